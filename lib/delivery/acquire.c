@@ -206,10 +206,11 @@ static void add_range(cnk_delivery_part *part, const cnk_window_span *s) {
 
 /* From half the limit on, failing records come without others, and in halves. The last attempt is a single record. */
 static bool is_suspect(const cnk_delivery_window *w, const cnk_window_span *s) {
-    return 2 * s->count >= w->rules.deliveries_max;
+    return 2 * s->count >= w->rules.deliveries_max || (s->cause & CNK_MARK_ALONE);
 }
 
 static int64_t suspects_end(const cnk_delivery_window *w, const cnk_window_span *s) {
+    if (s->cause & CNK_MARK_ALONE) return s->first + 1;
     return s->first + 1 + (s->count + 1 >= w->rules.deliveries_max ? 0 : (s->last - s->first) / 2);
 }
 
@@ -231,7 +232,8 @@ static int take_span(cnk_delivery_part *part, cnk_window_span *s, const cnk_bloc
     const int64_t count = allowance(part, s, batch);
     if (count <= 0 || (!is_lent && c->bytes > 0 && c->bytes + batch->bytes > c->op->bytes_max)) return 0;
     s->last = s->first + count - 1;
-    const bool counted = c->op->count_first && !DELIVERY_BUG(COUNT_UNWRITTEN);
+    uint8_t counted = c->op->remote ? CNK_COUNTED_REMOTE : CNK_COUNTED;
+    if (!c->op->count_first || DELIVERY_BUG(COUNT_UNWRITTEN)) counted = CNK_UNCOUNTED;
     if (make_room(part, q->read.block) != 0 ||
         cnk_delivery_window_lock(&q->window, s->first, s->last, c->op->holder, counted) != 0)
         return CHRONIK_ENOMEM;

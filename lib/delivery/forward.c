@@ -98,6 +98,7 @@ static void serve(cnk_forwarded *call) {
     a->op.context = &call->context;
     a->op.parts = &a->part;
     a->op.part_count = 1;
+    a->op.remote = true;
     a->op.done = served;
     a->op.arg = call;
     if (a->op.bytes_max > ANSWER_BYTES_MAX) a->op.bytes_max = ANSWER_BYTES_MAX;

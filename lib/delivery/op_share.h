@@ -91,6 +91,7 @@ struct cnk_share_op {
     size_t next; /* `first` for the next fetch */
     int32_t lock_ms;
     /* the broker's */
+    bool remote; /* another node has forwarded it */
     struct cnk_delivery_call *call;
     struct cnk_forward *forward; /* instead of the call */
 };
@@ -115,7 +116,8 @@ bool cnk_broker_share_tenant_begin(cnk_shard *shard, uint64_t tenant);
 void cnk_broker_share_tenant_end(cnk_shard *shard, uint64_t tenant);
 /* Counts a session. False: the node has group.share.max.share.sessions already. */
 bool cnk_broker_share_session_begin(cnk_shard *shard);
-/* Ends the session, and its locks on this node. None of its operations may be under way. */
-void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder);
+/* Ends the session, and its locks on this node. None of its operations may be under way. The locked records use up an
+ * attempt only if the member has ended the session (Q7). */
+void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder, bool by_member);
 
 #endif

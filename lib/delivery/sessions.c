@@ -9,6 +9,7 @@ typedef struct release {
     chronik_post post;
     cnk_shard *home, *owner;
     uint64_t holder;
+    bool by_member;
 } release;
 
 uint64_t cnk_broker_share_holder(cnk_text group, cnk_text member, cnk_text principal, uint64_t connection) {
@@ -45,13 +46,25 @@ bool cnk_broker_share_session_begin(cnk_shard *shard) {
     return true;
 }
 
-static void release_locks(const cnk_shard *shard, uint64_t holder) {
-    CNK_LIST_EACH (node, &shard->delivery.queues) {
+/* Whole spans are acknowledged, so none is split. */
+static void take_back(cnk_delivery_window *w, uint64_t holder) {
+    for (const cnk_window_span *s = w->spans; s < w->spans + w->count; s++) {
+        const cnk_share_ack ack = {.first = s->first, .last = s->last, .type = CNK_ACK_UNTAKEN};
+        if (s->state == CNK_SHARE_ACQUIRED && s->holder == holder)
+            (void)cnk_delivery_window_acknowledge(w, holder, &ack, 1);
+    }
+}
+
+static void release_locks(const release *r) {
+    CNK_LIST_EACH (node, &r->owner->delivery.queues) {
         cnk_share_queue *q = CNK_CONTAINER(node, cnk_share_queue, node);
         const uint64_t version = q->window.version;
         if (q->window.totals.locked == 0) continue;
         cnk_delivery_refresh(q);
-        cnk_delivery_window_release(&q->window, holder);
+        if (r->by_member)
+            cnk_delivery_window_release(&q->window, r->holder);
+        else
+            take_back(&q->window, r->holder);
         if (q->window.version != version) cnk_delivery_changed(q);
     }
 }
@@ -64,17 +77,21 @@ static void run_at_home(chronik_post *post) {
 
 static void run_at_owner(chronik_post *post) {
     const release *r = CNK_CONTAINER(post, release, post);
-    release_locks(r->owner, r->holder);
+    release_locks(r);
     post->run = run_at_home;
     cnk_shard_post(r->owner, r->home, post);
 }
 
-void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder) {
+void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder, bool by_member) {
     cnk_counter_sub(&shard->delivery.stats[CNK_QUEUE_SESSIONS], 1);
     for (size_t i = 0; i < shard->broker->shard_count && !shard->stopping; i++) {
         release *r = cnk_malloc(sizeof *r);
         if (r == NULL) continue; /* the locks expire */
-        *r = (release){.post.run = run_at_owner, .home = shard, .owner = &shard->broker->shards[i], .holder = holder};
+        *r = (release){.post.run = run_at_owner,
+                       .home = shard,
+                       .owner = &shard->broker->shards[i],
+                       .holder = holder,
+                       .by_member = by_member};
         cnk_shard_hold(shard);
         cnk_shard_post(shard, r->owner, &r->post);
     }

@@ -130,7 +130,9 @@ static void tally(const cnk_delivery_window *w, cnk_queue_stat stat, const span 
 
 static void move(cnk_delivery_window *w, span *s, uint8_t state) {
     if (s->state == CNK_SHARE_ACQUIRED && state != CNK_SHARE_AVAILABLE) w->finished += length(s);
+    const uint8_t marks = state == CNK_SHARE_AVAILABLE ? s->cause : 0;
     *s = (span){.first = s->first, .last = s->last, .count = s->count, .state = state, .changed = true};
+    s->cause = marks;
     if (state == CNK_SHARE_ACKNOWLEDGED) s->count = 0;
     w->version++;
 }
@@ -157,9 +159,24 @@ static int64_t backoff_ms(const cnk_delivery_window *w, const span *s) {
     return ms + (int64_t)(cnk_hash_u64((uint64_t)s->first + (uint64_t)w->now_ms) % (uint64_t)(ms / JITTER_PART + 1));
 }
 
+static bool is_exhausted(const cnk_delivery_window *w, const span *s) {
+    return s->count - ((s->cause & CNK_MARK_EXCUSED) != 0) - s->cause / CNK_MARK_OUTLIVED >= w->rules.deliveries_max;
+}
+
+/* For a counted attempt without an answer, among so many. A job that ends so by itself is to blame for the earlier one too. */
+static uint8_t unanswered_marks(const span *s, int64_t records) {
+    return (uint8_t)((s->cause & ~CNK_MARK_EXCUSED) | CNK_MARK_ALONE | (records > 1 ? CNK_MARK_EXCUSED : 0));
+}
+
+/* For a counted attempt that ends with this leader. */
+static uint8_t interrupted_marks(const cnk_delivery_window *w, const span *s) {
+    const bool outlives = s->counted == CNK_COUNTED_REMOTE && s->cause / CNK_MARK_OUTLIVED < CNK_OUTLIVED_MAX;
+    return outlives ? (uint8_t)(s->cause + CNK_MARK_OUTLIVED) : unanswered_marks(s, w->totals.locked);
+}
+
 static void fail_attempt(cnk_delivery_window *w, span *s, cnk_queue_stat how, int64_t delay_ms) {
     tally(w, how, s);
-    if (s->count >= w->rules.deliveries_max) {
+    if (is_exhausted(w, s)) {
         give_up(w, s, CNK_CAUSE_EXHAUSTED);
         return;
     }
@@ -175,7 +192,7 @@ cnk_window_span cnk_delivery_window_available(const cnk_delivery_window *w, int6
     return s;
 }
 
-int cnk_delivery_window_lock(cnk_delivery_window *w, int64_t first, int64_t last, uint64_t holder, bool counted) {
+int cnk_delivery_window_lock(cnk_delivery_window *w, int64_t first, int64_t last, uint64_t holder, uint8_t counted) {
     const bool is_new = first >= w->end;
     span *s = isolate(w, first, last, last - first + 1);
     if (s == NULL) return CHRONIK_ENOMEM;
@@ -186,8 +203,8 @@ int cnk_delivery_window_lock(cnk_delivery_window *w, int64_t first, int64_t last
     s->holder = holder;
     s->due_ms = w->now_ms + w->rules.lock_ms;
     s->counted = counted;
-    s->changed |= counted;
-    w->version += counted;
+    s->changed |= counted != CNK_UNCOUNTED;
+    w->version += counted != CNK_UNCOUNTED;
     w->totals.locked += length(s);
     if (is_new) w->totals.unfinished += length(s);
     tally(w, CNK_QUEUE_DELIVERED, s);
@@ -259,10 +276,14 @@ void cnk_delivery_window_release(cnk_delivery_window *w, uint64_t holder) {
 }
 
 void cnk_delivery_window_expire(cnk_delivery_window *w) {
+    int64_t unanswered = 0;
+    for (size_t i = 0; i < w->count; i++)
+        if (w->spans[i].counted && w->spans[i].due_ms <= w->now_ms) unanswered += length(&w->spans[i]);
     for (size_t i = 0; i < w->count; i++) {
         span *s = &w->spans[i];
         if (s->due_ms > w->now_ms) continue;
         s->due_ms = 0;
+        if (s->counted) s->cause = unanswered_marks(s, unanswered);
         if (s->state == CNK_SHARE_ACQUIRED) fail_attempt(w, s, CNK_QUEUE_EXPIRED, backoff_ms(w, s));
     }
 }
@@ -292,10 +313,10 @@ static void load_range(cnk_delivery_window *w, const cnk_share_range *r, int64_t
         s.state = r->state;
         s.count = r->count;
     }
-    if (s.state == CNK_SHARE_ARCHIVING) s.cause = r->cause;
+    if (s.state != CNK_SHARE_ACKNOWLEDGED) s.cause = r->cause;
     if (s.state == CNK_SHARE_AVAILABLE) s.due_ms = loaded_due_ms(w, r->due_ms, wall_ms);
     /* The last attempt was counted first, and ended with its leader. */
-    if (s.state == CNK_SHARE_AVAILABLE && s.count >= w->rules.deliveries_max) give_up(w, &s, CNK_CAUSE_EXHAUSTED);
+    if (s.state == CNK_SHARE_AVAILABLE && is_exhausted(w, &s)) give_up(w, &s, CNK_CAUSE_EXHAUSTED);
     if (s.first > w->end) append(w, (span){.first = w->end, .last = s.first - 1});
     append(w, s);
 }
@@ -322,6 +343,7 @@ static cnk_share_range stored(const cnk_delivery_window *w, const span *s, int64
     if (s->state == CNK_SHARE_ACQUIRED) {
         r.state = CNK_SHARE_AVAILABLE;
         if (!s->counted) r.count--;
+        if (s->counted) r.cause = interrupted_marks(w, s);
     } else if (s->due_ms != 0 && !s->damaged) {
         r.due_ms = wall_ms + (s->due_ms - w->now_ms);
     }

@@ -20,6 +20,17 @@
 #define CNK_WINDOW_NEVER INT64_MAX
 
 enum { CNK_CAUSE_REJECTED = 1, CNK_CAUSE_EXHAUSTED = 2 }; /* of a dead letter; stored */
+/* The bits of `cause` while a job is AVAILABLE or ACQUIRED; stored. They follow a counted attempt that got no answer (Q7). */
+enum {
+    CNK_MARK_ALONE = 4,   /* it comes without other records */
+    CNK_MARK_EXCUSED = 8, /* other records were locked with it, so that attempt does not count towards the limit */
+    CNK_MARK_OUTLIVED =
+        16, /* times the number of leaders that its holders have outlived; these attempts do not either */
+    CNK_OUTLIVED_MAX = 15
+};
+
+/* Whether the stored count includes a delivery. A crash of the leader may be the fault of a job in its own process. */
+enum { CNK_UNCOUNTED, CNK_COUNTED, CNK_COUNTED_REMOTE };
 
 typedef struct cnk_window_span {
     int64_t first, last;
@@ -27,8 +38,8 @@ typedef struct cnk_window_span {
     uint64_t holder;
     int16_t count; /* of deliveries */
     uint8_t state, cause;
-    bool counted; /* ACQUIRED: the stored count includes this delivery */
-    bool changed; /* since the last snapshot */
+    uint8_t counted; /* ACQUIRED: CNK_COUNTED… */
+    bool changed;    /* since the last snapshot */
     bool damaged; /* AVAILABLE: its last read has failed. Not stored */
 } cnk_window_span;
 
@@ -79,7 +90,7 @@ cnk_window_span cnk_delivery_window_available(const cnk_delivery_window *w, int6
 bool cnk_delivery_window_is_delivered(const cnk_window_span *s);
 
 /* These take offsets of one such span, and return 0 or ENOMEM. */
-int cnk_delivery_window_lock(cnk_delivery_window *w, int64_t first, int64_t last, uint64_t holder, bool counted);
+int cnk_delivery_window_lock(cnk_delivery_window *w, int64_t first, int64_t last, uint64_t holder, uint8_t counted);
 int cnk_delivery_window_skip(cnk_delivery_window *w, int64_t first, int64_t last); /* they have no record to deliver */
 /* They are damaged, and wait between one and two times the delay. Neighbours mostly get the same time, and merge. */
 int cnk_delivery_window_postpone(cnk_delivery_window *w, int64_t first, int64_t last, int32_t delay_ms);

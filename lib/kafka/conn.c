@@ -154,6 +154,8 @@ static void turn_begun(cnk_kafka_conn *c) {
     c->turn_left = UINT_MAX;
 }
 
+void cnk_kafka_conn_peer_left(cnk_kafka_conn *conn) { conn->peer_left = !conn->must_close; }
+
 void cnk_kafka_conn_close(cnk_kafka_conn *conn) {
     cnk_kafka_conn *c = conn;
     if (!c) return;
@@ -188,7 +190,7 @@ bool cnk_kafka_conn_settled(const cnk_kafka_conn *conn) {
 void cnk_kafka_conn_free_if_done(cnk_kafka_conn *c) {
     if (!c->closed || c->calls > 0 || c->pumping || !cnk_list_empty(&c->requests)) return;
     if (--c->kafka->conn_count == 0) cnk_kafka_spares_free(c->kafka);
-    while (c->share_sessions) cnk_kafka_share_session_end(c, c->share_sessions);
+    while (c->share_sessions) cnk_kafka_share_session_end(c, c->share_sessions, c->peer_left);
     cnk_kafka_login_free(c);
     cnk_free((void *)(uintptr_t)c->principal.p);
     cnk_free(c->listener);

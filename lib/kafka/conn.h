@@ -156,6 +156,9 @@ void cnk_kafka_conn_guest(cnk_kafka_conn *conn, cnk_kafka_guest *guest);
 int cnk_kafka_conn_known(cnk_kafka_conn *conn, cnk_text name);
 cnk_text cnk_kafka_conn_user(const cnk_kafka_conn *conn); /* that principal; p NULL: none */
 
+/* Before the close: the peer has ended the connection, or is gone. Only then do the records that it has locked as a
+ * member of a share group use up an attempt. */
+void cnk_kafka_conn_peer_left(cnk_kafka_conn *conn);
 /* Cancels what waits. The handle is gone; memory lives on until operations under way are done. NULL-safe. */
 void cnk_kafka_conn_close(cnk_kafka_conn *conn);
 

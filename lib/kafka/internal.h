@@ -464,6 +464,7 @@ struct cnk_kafka_conn {
     cnk_list node;           /* in kafka->conns */
     cnk_list muted_node;     /* in kafka->muted */
     uint64_t muted_until_ns; /* … until then */
+    uint64_t acquires_at_ns; /* its quota lets a ShareFetch lock records from then on */
     cnk_kafka *kafka;
     uint64_t id;
     char *listener;
@@ -496,6 +497,7 @@ struct cnk_kafka_conn {
     size_t refused_limit;          /* … or has more elements than this; 0: it has not */
     const char *refused_mechanism; /* … for a mechanism that is switched off; constant */
     bool abandoned;                /* closes at once: its peer does not take the answers that are due */
+    bool peer_left;                /* the peer has ended the connection before the broker wanted to */
     unsigned turn_left;            /* requests that may begin in this turn */
     unsigned calls;                /* owner's calls under way: no wake from inside */
     /* receiving: a prefix, then a frame of our own; or frames in the chunk; what cannot begin yet in the backlog */
@@ -566,6 +568,10 @@ void cnk_kafka_conn_free_if_done(cnk_kafka_conn *c);
 /* How long the client of this request has to wait, in ms; the connection is muted for so long. Charged once. */
 int32_t cnk_kafka_throttle(cnk_kafka_request *r);
 void cnk_kafka_throttle_answer(cnk_kafka_request *r); /* the same, and the answer says so */
+/* Whether a ShareFetch may lock records, as far as its client's quota goes. */
+static inline bool cnk_kafka_throttle_may_acquire(const cnk_kafka_request *r) {
+    return !r->quotas || r->context.begun_ns >= r->conn->acquires_at_ns;
+}
 const char *cnk_kafka_quota_key(cnk_quota_kind kind);
 int cnk_kafka_quota_find(cnk_kafka_string key);         /* -1: there is none */
 unsigned cnk_kafka_quota_entity(cnk_kafka_string type); /* CNK_QUOTA_USER, _CLIENT or _ADDRESS; 0: there is none */

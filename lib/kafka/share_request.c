@@ -131,7 +131,7 @@ static int answer(cnk_kafka_share *s) {
     if (shown == NULL) return CHRONIK_ENOMEM;
     for (size_t i = 0; i < s->op.part_count; i++) shown[i] = note(s, &s->op.parts[i]);
     s->session->turn = s->op.next;
-    if (s->epoch == CNK_KAFKA_SHARE_EPOCH_FINAL) cnk_kafka_share_session_end(r->conn, s->session);
+    if (s->epoch == CNK_KAFKA_SHARE_EPOCH_FINAL) cnk_kafka_share_session_end(r->conn, s->session, true);
     return cnk_kafka_share_encode(r, CNK_KAFKA_NONE, &s->op, shown);
 }
 

@@ -36,11 +36,11 @@ int16_t cnk_kafka_share_session_use(cnk_kafka_conn *c, uint64_t holder, int32_t 
     return CNK_KAFKA_NONE;
 }
 
-void cnk_kafka_share_session_end(cnk_kafka_conn *c, session *s) {
+void cnk_kafka_share_session_end(cnk_kafka_conn *c, session *s, bool by_member) {
     session **link = &c->share_sessions;
     while (*link != s) link = &(*link)->next;
     *link = s->next;
-    cnk_broker_share_session_end(c->kafka->shard, s->holder);
+    cnk_broker_share_session_end(c->kafka->shard, s->holder, by_member);
     cnk_broker_share_tenant_end(c->kafka->shard, s->tenant);
     cnk_free(s->entries);
     cnk_free(s);

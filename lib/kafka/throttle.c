@@ -4,7 +4,20 @@
  * Without quotas a request costs a look at a null pointer. */
 #include "kafka/internal.h"
 
-#define REQUEST_NS_MAX UINT64_C(1000000000) /* that a request's own time makes anybody wait for, as with Kafka */
+#define REQUEST_NS_MAX UINT64_C(1000000000)    /* that a request's own time makes anybody wait for, as with Kafka */
+#define SHARE_PAUSE_NS_MAX UINT64_C(500000000) /* that a member of a share group is told to wait at a time */
+
+/* A member must acknowledge its records while their locks last. So it waits only briefly, and pays the rest of its debt
+ * with fetches that lock nothing. These are free. */
+static uint64_t share_fetch_pause_ns(const cnk_kafka_request *r, cnk_text user, cnk_text client) {
+    cnk_kafka_conn *c = r->conn;
+    const uint64_t now = c->kafka->loop->ops->now_ns(c->kafka->loop->self);
+    if (cnk_kafka_throttle_may_acquire(r))
+        c->acquires_at_ns =
+            now + cnk_shard_throttle_ns(c->kafka->shard, CNK_QUOTA_FETCH, user, client, r->answer_bytes);
+    const uint64_t left_ns = c->acquires_at_ns > now ? c->acquires_at_ns - now : 0;
+    return left_ns < SHARE_PAUSE_NS_MAX ? left_ns : SHARE_PAUSE_NS_MAX;
+}
 
 int32_t cnk_kafka_throttle(cnk_kafka_request *r) {
     const cnk_kafka_conn *c = r->conn;
@@ -16,7 +29,9 @@ int32_t cnk_kafka_throttle(cnk_kafka_request *r) {
     r->throttled = true;
     if (r->api->key == CNK_KAFKA_API_PRODUCE)
         ns = cnk_shard_throttle_ns(shard, CNK_QUOTA_PRODUCE, user, client, r->frame_len);
-    if (cnk_kafka_is_fetch(r->api->key))
+    if (r->api->key == CNK_KAFKA_API_SHARE_FETCH)
+        ns = share_fetch_pause_ns(r, user, client);
+    else if (cnk_kafka_is_fetch(r->api->key))
         ns = cnk_shard_throttle_ns(shard, CNK_QUOTA_FETCH, user, client, r->answer_bytes);
     uint64_t time_ns = cnk_shard_throttle_ns(shard, CNK_QUOTA_TIME, user, client, r->thread_ns);
     if (time_ns > REQUEST_NS_MAX) time_ns = REQUEST_NS_MAX;

@@ -86,6 +86,7 @@ static void conn_close(transport_conn *c, transport_close why) {
     if (why == TRANSPORT_CLOSE_PROTOCOL) tell_refused(c);
     if (!c->secure) tell_carrier(transport, c->socket.io, why);
     cnk_counter_add(&s->closed_for[why], 1);
+    if (why == TRANSPORT_CLOSE_PEER) cnk_kafka_conn_peer_left(c->kafka);
     cnk_kafka_conn_close(c->kafka);
     cnk_transport_tally_leave(transport, c->of_address);
     cnk_transport_tally_leave(transport, c->of_user);

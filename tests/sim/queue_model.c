@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "delivery/op_share.h"
+#include "delivery/window.h"
 #include "log/batch_reader.h"
 #include "request/op_share_state.h"
 #include "shard/shard.h"
@@ -32,7 +32,7 @@ typedef struct job {
     bool accepted, lettered;
     uint64_t finished_at, counted_at; /* ticks of the answers */
     int16_t counted;
-    uint64_t holder;
+    uint64_t holder, counted_holder;
     int64_t locked_ms, due_ms; /* until then at least */
 } job;
 
@@ -305,11 +305,13 @@ static void judge_delivery(member *w, int p, int64_t offset, int16_t deliveries)
     queue_model *m = w->model;
     job *j = &m->jobs[p][offset];
     check(m, j->finished_at == 0 || j->finished_at > w->begun_at, "a finished record comes again", p, offset);
-    check(m, deliveries >= 1 && deliveries <= DELIVERIES, "its count is out of range", p, offset);
+    const int excused = 1 + (m->host.cluster ? CNK_OUTLIVED_MAX : 0); /* at most (Q7) */
+    check(m, deliveries >= 1 && deliveries <= DELIVERIES + excused, "its count is out of range", p, offset);
     check(m, deliveries > j->counted || j->counted_at > w->begun_at, "a committed count is forgotten", p, offset);
     if (w->op.count_first) {
         j->counted = deliveries;
         j->counted_at = m->tick;
+        j->counted_holder = w->holder;
     }
     const cnk_shard *shard = m->host.cluster ? NULL : m->host.shard(m->host.self, w->place);
     if (shard && now_ms(shard) < w->begun_ms + LOCK_MS) { /* else the answer may be older than the next delivery */
@@ -452,7 +454,12 @@ static void run_end(void *arg) {
 
 static void run_close(void *arg) {
     member *w = arg;
-    if (cnk_broker_share_session_begin(w->model->shard)) cnk_broker_share_session_end(w->model->shard, w->old_holder);
+    queue_model *m = w->model;
+    const bool by_member = w->old_holder % 2 == 0;
+    for (int p = 0; p < PARTITIONS && !by_member; p++)
+        for (job *j = m->jobs[p]; j < m->jobs[p] + OFFSETS; j++)
+            if (j->counted_holder == w->old_holder) j->counted = 0;
+    if (cnk_broker_share_session_begin(m->shard)) cnk_broker_share_session_end(m->shard, w->old_holder, by_member);
     w->old_holder = 0;
 }
 
