@@ -52,9 +52,12 @@ static int work(chronik_consumer *worker, chronik_error *err) {
         chronik_record job = CHRONIK_RECORD_INIT;
         int rc = chronik_consumer_poll_sync(worker, IDLE_MS, err, &event);
         if (rc == 0) rc = chronik_consumer_poll_sync(worker, CHRONIK_UNTIL_END, err, &event);
-        if (rc == CHRONIK_ERECORDSTATE) continue; /* a job took too long, and comes again */
+        if (rc == CHRONIK_ERECORDSTATE) continue; /* a lock was lost, and its job comes again */
         if (rc <= 0) return rc;
-        while (rc >= 0 && chronik_event_record(event, &job) == 1) rc = run_job(worker, event, &job, err);
+        while (rc >= 0 && chronik_event_record(event, &job) == 1) {
+            rc = run_job(worker, event, &job, err);
+            if (rc == CHRONIK_ERECORDSTATE) rc = 0; /* the job has outlasted its lock, and comes again */
+        }
         chronik_event_free(event);
         if (rc < 0) return rc;
     }

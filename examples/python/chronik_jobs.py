@@ -2,10 +2,14 @@
 
     with chronik.Node('data') as node, Worker(node, 'workers', 'mails', share_redelivery_delay_ms=1000) as worker:
         for job in worker:  # or: async for
-            if send(job.record.value):
-                job.accept()
-            else:
-                job.release()
+            sent = send(job.record.value)
+            try:
+                if sent:
+                    job.accept()
+                else:
+                    job.release()
+            except chronik.Error as error:  # ERECORDSTATE: the job has outlasted its lock, and may come again
+                print(error)
 
 Jobs may go to other threads. One that gets no answer is released when the program has dropped all jobs of its poll.
 """
@@ -20,6 +24,7 @@ from chronik import _ECANCELED, _ESHUTDOWN, START, Error, Node, Record, _check, 
 FUNCTIONS = 'event_deliveries(p)i consumer_ack(ppqiqp)i consumer_pass_on(ppqspnpp)i consumer_pass_on_sync(ppqspnp)i'.split()
 _declare(FUNCTIONS)
 _ACCEPT, _RELEASE, _REJECT, _RENEW = 1, 2, 3, 4
+_ERECORDSTATE = -116
 _STEP_MS = 1000  # of a wait, so that Ctrl-C works
 
 
@@ -62,7 +67,7 @@ class Job:
 
 
 class Worker:
-    """A member of a share group. chronik_jobs.h(3) has the settings and the errors. After ERECORDSTATE, iterate again."""
+    """A member of a share group. chronik_jobs.h(3) has the settings and the errors. A lost lock ends no loop: commit reports it."""
 
     def __init__(self, node: Node, group: str, *topics: str, offset: int = START, **settings: object) -> None:
         self._node, self._member = node, node.consumer(*topics, group=group, offset=offset, group_protocol='share', **settings)
@@ -103,7 +108,8 @@ class Worker:
         self._poll = None
         if not event.handle or lib.chronik_event_error(event.handle) in (_ESHUTDOWN, _ECANCELED):
             return False
-        self._take(event.check())
+        if lib.chronik_event_error(event.handle) != _ERECORDSTATE:
+            self._take(event.check())
         return True
 
     def _next(self, timeout_ms: int | None) -> Job | None:
@@ -113,6 +119,8 @@ class Worker:
             code = lib.chronik_consumer_poll_sync(self._member._consumer, step, byref(failure), byref(handle))
             if code in (_ESHUTDOWN, _ECANCELED) or (code == 0 and step == timeout_ms):
                 break
+            if code == _ERECORDSTATE:
+                continue
             if _check(code, failure):
                 self._take(_Event(self._node, handle.value))
             elif timeout_ms is not None:

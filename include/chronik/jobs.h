@@ -3,7 +3,10 @@
  *     const char *settings[] = {"group.protocol", "share", NULL};
  *     chronik_consumer_new(node, "workers", settings, &err, &consumer);
  *     chronik_consumer_subscribe(consumer, "jobs", -1, CHRONIK_OFFSET_START, &err);
- *     while (chronik_consumer_poll_sync(consumer, -1, &err, &event) == 1) {
+ *     for (;;) {
+ *         int rc = chronik_consumer_poll_sync(consumer, -1, &err, &event);
+ *         if (rc == CHRONIK_ERECORDSTATE) continue;
+ *         if (rc != 1) break;
  *         while (chronik_event_record(event, &job) == 1) {
  *             int how = work(&job) ? CHRONIK_ACK_ACCEPT : CHRONIK_ACK_RELEASE;
  *             chronik_consumer_ack(consumer, event, job.offset, how, -1, &err);
@@ -13,22 +16,29 @@
  *
  * A job is a record of any topic. A worker is a consumer in a share group, on any node of a cluster. Each job is
  * locked for one worker at a time, and is delivered at least once. chronik-queues(7) describes the group's options.
+ * The topic's retention also deletes unfinished jobs, by default after seven days.
+ *
+ * A job's time (share.record.lock.duration.ms, 30 s) begins when chronik_event_record returns it. Until then the worker
+ * renews its lock. If the program takes no job from an event for that time, the waiting jobs go back to the queue, and
+ * lose no attempt.
  *
  * The functions of chronik/node.h differ for a worker:
  *  - chronik_consumer_new takes max.poll.records (100), fetch.max.bytes, max.poll.interval.ms, client.id, and the
  *    group's options share.* and errors.*. The first poll stores these options, or answers EINVALIDCONFIG.
+ *    isolation.level stands for share.isolation.level. If the group lacks that option, the first poll stores
+ *    read_committed, so the jobs of aborted transactions do not run.
  *  - chronik_consumer_subscribe takes partition -1, and CHRONIK_OFFSET_START or _END, the same for all topics. The
  *    offset is the start of a new group, unless the group has the option share.auto.offset.reset.
  *  - chronik_consumer_poll gives only FETCHED events. It first syncs the earlier acknowledgements and the jobs' delivery
  *    counts, even beyond its timeout. With CHRONIK_UNTIL_END, it is empty if all unfinished jobs are locked or delayed.
  *    A timeout of 0 does the same, but looks for 100 ms at most.
- *  - chronik_consumer_commit syncs the earlier acknowledgements. It fails if one has failed since the last commit; a
- *    poll before it reports the failure too. ERECORDSTATE: the lock had expired, or the leader had changed. After any
- *    such error, the job may come again, and the worker can go on.
+ *  - chronik_consumer_commit syncs the earlier acknowledgements. It fails if one has failed since the last commit. A
+ *    poll before it reports the failure too, unless chronik_consumer_ack has. ERECORDSTATE: the lock had expired, or the
+ *    leader had changed. After any such error, the job may come again, and the worker can go on.
  *  - chronik_event_free releases the jobs that lack an acknowledgement. Jobs that chronik_event_record has not
  *    returned lose no attempt. A worker may hold several events, and give them to other threads.
  *  - chronik_consumer_free does the same for all its events, which then give no more jobs. It waits for no sync, so
- *    commit first.
+ *    commit first. A node that stops gives the unanswered jobs back itself, and they lose no attempt.
  *  - chronik_consumer_seek and chronik_producer_new answer EINVAL. chronik_event_data gives NULL. */
 #ifndef CHRONIK_JOBS_H
 #define CHRONIK_JOBS_H
@@ -47,7 +57,8 @@ enum {
 };
 
 /* The delivery count of the job that chronik_event_record returned last; 1 at its first attempt. 0: there is no such
- * job. For the thread that reads the event. */
+ * job. The count includes attempts that are excused after a crash or a change of the leader, so it may pass the group's
+ * limit. For the thread that reads the event. */
 CHRONIK_API int chronik_event_deliveries(const chronik_event *event);
 
 /* Acknowledges a job that chronik_event_record has returned. Returns at once, on any thread. A RENEW is sent at once;
@@ -55,7 +66,7 @@ CHRONIK_API int chronik_event_deliveries(const chronik_event *event);
  * how: CHRONIK_ACK_…. delay_ms: -1, or for a RELEASE a wait of up to a day, which replaces the group's delay.
  *
  * EINVAL: a wrong argument, or the event has not given this offset to this consumer. ERECORDSTATE: the job is
- * acknowledged already, or its lock has expired. ESHUTDOWN: the node stops. */
+ * acknowledged already, or its lock has expired; the worker can go on. ESHUTDOWN: the node stops. */
 CHRONIK_API int chronik_consumer_ack(chronik_consumer *consumer, chronik_event *event, int64_t offset, int how,
                                      int64_t delay_ms, chronik_error *err);
 

@@ -11,6 +11,8 @@
  *
  * A transaction has records for any partitions, a position of the host's own, and the offsets of a consumer. All of them
  * are committed, or none. These are Kafka's transactions: its clients need isolation.level=read_committed.
+ * The library's consumers and workers read committed records by default. A share group that has only Kafka's clients needs
+ * the option share.isolation.level=read_committed.
  *
  * Everything works on any node of a cluster, and tries for 30 s while leaders and coordinators change. The rules of
  * chronik/node.h hold for calls, errors, threads and fork. Producers, consumers and nodes may be freed in any order.
@@ -98,7 +100,7 @@ CHRONIK_API int chronik_producer_send_sync(chronik_producer *producer, const cha
  * `position` is a number of the host's from 0, such as a row of its outbox, or CHRONIK_POSITION_…. It is stored as an
  * offset of the group `__producer.ID`. It never expires, and clients cannot change it.
  *  - ETXNABORTABLE: nothing is committed; abort. A send has failed, a topic with its records was deleted, the
- *    transaction has timed out, or the consumer has lost its partitions. The text names the cause.
+ *    transaction has timed out, or the consumer has lost its partitions or the program has skipped records. The text names the cause.
  *  - ETIMEDOUT: the outcome is open. Only a commit or a start may follow. That commit repeats this one, and ignores its
  *    own position.
  *  - EPRODUCERFENCED: a newer producer has the id. EPRODUCERMAPPING: the id has expired after a long idle time.

@@ -16,6 +16,7 @@ enum { CLIENT_LENT_SHARDS, CLIENT_LENT_RETURNS, CLIENT_LENT_STAYS };
 
 typedef struct cnk_client {
     _Atomic uint32_t keyless; /* calls that chose a partition for records without a key */
+    _Atomic uint32_t workers; /* that have started, and not ended */
     atomic_bool running;      /* the broker is open, and shard 0's loop takes calls */
     int lent;                 /* CLIENT_LENT_…; under the runtime's mutex, as is the next */
     cnk_list returned;        /* calls whose events are freed */

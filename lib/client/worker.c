@@ -49,6 +49,7 @@ static bool take_setting(client_worker *w, cnk_copier *memory, const char *name,
     if (strcmp(name, "max.poll.records") == 0) return take_number(value, &w->records_max);
     if (strcmp(name, "fetch.max.bytes") == 0) return take_number(value, &w->bytes_max);
     if (strcmp(name, "max.poll.interval.ms") == 0) return take_number(value, &w->poll_interval_ms);
+    if (strcmp(name, "isolation.level") == 0) name = WORKER_ISOLATION_OPTION;
     if (strcmp(name, "client.id") == 0 && strlen(value) <= CLIENT_ID_MAX)
         w->context.client_id = keep(memory, value);
     else if (is_group_option(name) && w->option_count < WORKER_OPTIONS_MAX)
@@ -66,7 +67,7 @@ static int take_settings(client_worker *w, const char *group, const char *const 
         if (!take_setting(w, &memory, s[0], s[1]))
             return cnk_error(err, CHRONIK_EINVAL, 0,
                              "%s=%s: a share consumer takes fetch.max.bytes, max.poll.records, max.poll.interval.ms (1 "
-                             "to 2147483647), client.id, and the group's options in chronik-queues(7)",
+                             "to 2147483647), client.id, isolation.level, and the group's options in chronik-queues(7)",
                              s[0], s[1]);
     }
     if (w->records_max > RECORDS_MAX) w->records_max = RECORDS_MAX;

@@ -11,7 +11,13 @@
 #include "delivery/op_share.h"
 
 #define WORKER_NS_OF_MS UINT64_C(1000000)
-enum { WORKER_OPTIONS_MAX = 32, WORKER_RETRY_MS = 50 };
+#define WORKER_ISOLATION_OPTION "share.isolation.level"
+enum {
+    WORKER_OPTIONS_MAX = 32,
+    WORKER_DEFAULTS = 2, /* options that a worker adds unless the group has them: the start and the isolation level */
+    WORKER_RETRY_MS = 50,
+    WORKER_TICK_MS = 1000 /* between two turns at most, which send acknowledgements and find new partitions */
+};
 
 typedef struct worker_topic {
     cnk_list node;
@@ -70,7 +76,7 @@ typedef struct client_worker {
     cnk_text group;
     cnk_context context;
     int32_t records_max, bytes_max, poll_interval_ms;
-    cnk_topic_setting options[WORKER_OPTIONS_MAX + 1]; /* of the group; one more for the start */
+    cnk_topic_setting options[WORKER_OPTIONS_MAX + WORKER_DEFAULTS]; /* of the group */
     size_t option_count;
     chronik_post turn;
     atomic_bool polling;
@@ -80,6 +86,11 @@ typedef struct client_worker {
     atomic_size_t topic_count;
     bool from_start, waking, closed, ended;
     uint64_t ticket; /* of the next poll or commit, which waits for the acknowledgements with tickets up to its own */
+    struct {
+        chronik_error error;
+        uint64_t ticket;
+        bool told;
+    } failed; /* the last acknowledgement that failed */
     /* the shard's */
     cnk_list link; /* in shard->workers */
     chronik_timer *timer;
@@ -96,11 +107,6 @@ typedef struct client_worker {
         struct worker_lease *lease; /* fetched, and not delivered yet */
         chronik_error error;
     } poll;
-    struct {
-        chronik_error error;
-        uint64_t ticket;
-        bool told;
-    } failed; /* the last acknowledgement that failed */
 } client_worker;
 
 #ifdef CNK_TEST_HOOKS
@@ -110,6 +116,11 @@ extern bool
 
 static inline uint64_t cnk_client_worker_now(const client_worker *w) {
     return w->shard->loop->ops->now_ns(w->shard->loop->self);
+}
+
+/* The same clock for any thread. With the mutex, and only while the worker is not closed. */
+static inline uint64_t cnk_client_worker_now_anywhere(const client_worker *w) {
+    return w->rt->io->jobs_ops->now_ns(w->rt->io->jobs);
 }
 
 static inline bool cnk_client_worker_in_cluster(const client_worker *w) {

@@ -29,11 +29,15 @@ static int check_lease(const chronik_consumer *c, const worker_lease *lease, chr
     return CHRONIK_EINVAL;
 }
 
-/* With the mutex. */
-static int check_job(const client_worker *w, const worker_job *job) {
+/* With the mutex. *ret_urgent: the lock may expire before the worker's next turn. */
+static int check_job(const worker_lease *lease, worker_job *job, bool *ret_urgent) {
+    const client_worker *w = lease->source->worker;
     if (w->closed) return CHRONIK_ESHUTDOWN;
     if (!job || job->state == JOB_UNTAKEN) return CHRONIK_EINVAL;
-    return job->state == JOB_OPEN ? 0 : CHRONIK_ERECORDSTATE;
+    const uint64_t now_ns = cnk_client_worker_now_anywhere(w);
+    if (job->state != JOB_OPEN || cnk_client_lease_close_late(lease, job, now_ns)) return CHRONIK_ERECORDSTATE;
+    *ret_urgent = job->expires_ns < now_ns + WORKER_NS_OF_MS * WORKER_TICK_MS * 2;
+    return 0;
 }
 
 int chronik_consumer_ack(chronik_consumer *c, chronik_event *event, int64_t offset, int how, int64_t delay_ms,
@@ -47,8 +51,9 @@ int chronik_consumer_ack(chronik_consumer *c, chronik_event *event, int64_t offs
         return cnk_error(err, CHRONIK_EINVAL, 0, "only a release takes a delay, of up to a day. Otherwise pass -1");
     client_worker *w = c->worker;
     worker_job *job = cnk_client_lease_find(lease, offset);
+    bool urgent = false;
     pthread_mutex_lock(&w->mutex);
-    rc = check_job(w, job);
+    rc = check_job(lease, job, &urgent);
     if (rc == 0) {
         job->asked = true;
         cnk_client_lease_ack(lease, job, (cnk_share_ack_type)how, (int32_t)delay_ms);
@@ -59,7 +64,7 @@ int chronik_consumer_ack(chronik_consumer *c, chronik_event *event, int64_t offs
                          rc == CHRONIK_EINVAL         ? "chronik_event_record has not returned it from this event"
                          : rc == CHRONIK_ERECORDSTATE ? "the job is acknowledged already, or its lock has expired"
                                                       : chronik_strerror(rc));
-    if (w->polling || how == CHRONIK_ACK_RENEW) cnk_client_worker_wake(w);
+    if (urgent || w->polling || how == CHRONIK_ACK_RENEW) cnk_client_worker_wake(w);
     return 0;
 }
 
@@ -108,7 +113,7 @@ int chronik_consumer_pass_on(chronik_consumer *c, chronik_event *event, int64_t 
     client_worker *w = c->worker;
     worker_job *job = cnk_client_lease_find(lease, offset);
     pthread_mutex_lock(&w->mutex);
-    rc = check_job(w, job);
+    rc = check_job(lease, job, &(bool){false});
     if (rc == 0) cnk_client_lease_pass(lease, job);
     pthread_mutex_unlock(&w->mutex);
     if (rc) {

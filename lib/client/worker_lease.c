@@ -5,6 +5,9 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "meta/group_settings.h"
+
+enum { ROUNDS = 4 }; /* of renewals, in a lock's time */
 
 static worker_lease *lease_of(cnk_list *node) { return CNK_CONTAINER(node, worker_lease, node); }
 
@@ -34,12 +37,12 @@ void cnk_client_lease_pass(const worker_lease *lease, worker_job *job) {
     job->asked = true;
 }
 
-bool cnk_client_lease_abandon(worker_lease *lease) {
+bool cnk_client_lease_abandon(worker_lease *lease, bool failed) {
     bool any = false;
     lease->abandoned = true;
     for (worker_job *job = lease->jobs; job < lease->jobs + lease->count; job++) {
         if (job->state != JOB_UNTAKEN && job->state != JOB_OPEN) continue;
-        cnk_client_lease_ack(lease, job, job->state == JOB_OPEN ? CNK_ACK_RELEASE : CNK_ACK_UNTAKEN, -1);
+        cnk_client_lease_ack(lease, job, failed && job->state == JOB_OPEN ? CNK_ACK_RELEASE : CNK_ACK_UNTAKEN, -1);
         any = true;
     }
     return any;
@@ -56,8 +59,8 @@ static void skip_to(worker_lease *lease, int64_t offset) {
     }
 }
 
-/* Notes the result of a read. True: the record is a job for the program. */
-static bool take(worker_lease *lease, int rc, int64_t offset) {
+/* Notes the result of a read. True: the record is a job for the program. A forked child has no clock of the node's. */
+static bool take(worker_lease *lease, int rc, int64_t offset, bool has_clock) {
     lease->unreadable |= rc < 0;
     if (rc == CHRONIK_ENOMEM) return false;
     skip_to(lease, rc == 1 ? offset : rc == 0 ? INT64_MAX : lease->jobs[lease->next].offset + 1);
@@ -65,7 +68,13 @@ static bool take(worker_lease *lease, int rc, int64_t offset) {
     worker_job *job = &lease->jobs[lease->next++];
     lease->unreadable = false;
     if (job->state != JOB_UNTAKEN) return false;
+    if (has_clock && cnk_client_worker_now_anywhere(lease->source->worker) >= job->expires_ns) {
+        cnk_client_lease_ack(lease, job, CNK_ACK_UNTAKEN, -1);
+        return false;
+    }
     job->state = JOB_OPEN;
+    job->newly_taken = true;
+    lease->idle_rounds = 0;
     lease->deliveries = job->deliveries;
     return true;
 }
@@ -78,7 +87,7 @@ int cnk_client_lease_record(worker_lease *lease, cnk_log_batch_reader *reader, c
         reader->wanted = lease->jobs[lease->next].offset;
         const int rc = cnk_log_batch_reader_record(reader, ret_record, &end);
         if (locks) pthread_mutex_lock(&w->mutex);
-        const bool taken = take(lease, rc, end - 1);
+        const bool taken = take(lease, rc, end - 1, locks);
         if (locks) pthread_mutex_unlock(&w->mutex);
         if (taken || rc != 1) return rc;
     }
@@ -94,7 +103,7 @@ void cnk_client_lease_drop(worker_lease *lease) {
     client_worker *w = lease->source->worker;
     cnk_free(lease->data.iov_base);
     pthread_mutex_lock(&w->mutex);
-    const bool any = cnk_client_lease_abandon(lease);
+    const bool any = cnk_client_lease_abandon(lease, true);
     lease->held = false;
     if (w->ended) lease_free(lease);
     pthread_mutex_unlock(&w->mutex);
@@ -103,16 +112,33 @@ void cnk_client_lease_drop(worker_lease *lease) {
 
 /* ---- the shard -------------------------------------------------------------------------------------------------- */
 
+/* With the mutex, on any thread. */
 static void note_failure(const worker_source *s, const worker_job *job, int error) {
     client_worker *w = s->worker;
     if (!job->asked) return;
     cnk_error(&w->failed.error, error, 0, "%s. The job may come again: offset %lld in partition %d of topic %s",
-              error == CHRONIK_ERECORDSTATE ? "The lock is lost; renew locks, or lower max.poll.records"
+              error == CHRONIK_ERECORDSTATE ? "The lock is lost; renew it, or raise share.record.lock.duration.ms"
                                             : chronik_strerror(error),
               (long long)job->offset, s->route.partition, s->topic->name);
     if (job->ticket > w->failed.ticket) w->failed.ticket = job->ticket;
     w->failed.told = false;
 }
+
+/* While a renewal is unsettled, only the leader knows the lock's end. */
+bool cnk_client_lease_close_late(const worker_lease *lease, worker_job *job, uint64_t now_ns) {
+    client_worker *w = lease->source->worker;
+    if (now_ns < job->expires_ns || is_unsettled(job)) return false;
+    const bool told = w->failed.error.code == 0 || w->failed.told;
+    job->state = JOB_CLOSED;
+    job->asked = true;
+    job->ticket = w->ticket;
+    note_failure(lease->source, job, CHRONIK_ERECORDSTATE);
+    w->failed.told = told; /* the caller tells the program, so no poll has to */
+    return true;
+}
+
+/* Of the locks that the source's call has made or renewed. */
+static uint64_t lock_ns(const worker_source *s) { return (uint64_t)s->call.op.lock_ms * WORKER_NS_OF_MS; }
 
 /* A job has come again. An acknowledgement from its old lease would hit the new lock. */
 static void supersede(worker_lease *old, worker_lease *lease) {
@@ -129,9 +155,11 @@ int cnk_client_lease_fill(worker_lease *lease, worker_source *s) {
     client_worker *w = s->worker;
     const cnk_share_part *part = &s->call.part;
     *lease = (worker_lease){.source = s, .held = true, .data = {cnk_malloc((size_t)part->bytes + 1), part->bytes}};
+    lease->round_ns = s->asked_ns + lock_ns(s) / ROUNDS;
     for (const cnk_share_acquired *a = part->acquired; a < part->acquired + part->acquired_count; a++)
         for (int64_t offset = a->first; offset <= a->last && lease->count < (size_t)w->records_max; offset++)
-            lease->jobs[lease->count++] = (worker_job){.offset = offset, .deliveries = a->deliveries};
+            lease->jobs[lease->count++] =
+                (worker_job){.offset = offset, .expires_ns = s->asked_ns + lock_ns(s), .deliveries = a->deliveries};
     pthread_mutex_lock(&w->mutex);
     CNK_LIST_EACH (l, &s->leases) supersede(lease_of(l), lease);
     cnk_list_push_back(&s->leases, &lease->node);
@@ -139,6 +167,41 @@ int cnk_client_lease_fill(worker_lease *lease, worker_source *s) {
     if (!lease->data.iov_base) return CHRONIK_ENOMEM;
     cnk_slices_copy(&(cnk_slices){part->slices, 0, part->bytes}, lease->data.iov_base, part->bytes);
     return 0;
+}
+
+/* The job keeps its state. */
+static void renew(const worker_lease *lease, worker_job *job) {
+    const uint8_t state = job->state;
+    cnk_client_lease_ack(lease, job, CNK_ACK_RENEW, -1);
+    job->state = state;
+}
+
+/* A group may forbid renewals. Then the waiting jobs go back while most of their time is left. */
+static void run_round(worker_lease *lease, uint64_t now_ns) {
+    const client_worker *w = lease->source->worker;
+    const cnk_group_settings group = cnk_meta_group_settings(cnk_shard_image(w->shard->broker), w->group);
+    if (lease->idle_rounds <= ROUNDS) lease->idle_rounds++;
+    for (worker_job *job = lease->jobs; job < lease->jobs + lease->count; job++) {
+        if (job->state == JOB_UNTAKEN && (!group.renew || lease->idle_rounds > ROUNDS))
+            cnk_client_lease_ack(lease, job, CNK_ACK_UNTAKEN, -1);
+        else if (job->state == JOB_UNTAKEN || (job->state != JOB_CLOSED && job->newly_taken && group.renew))
+            renew(lease, job);
+        job->newly_taken = false;
+    }
+    lease->round_ns = now_ns + (uint64_t)group.lock_ms * WORKER_NS_OF_MS / ROUNDS;
+}
+
+uint64_t cnk_client_leases_renew(worker_source *s, uint64_t now_ns) {
+    uint64_t next_ns = UINT64_MAX;
+    pthread_mutex_lock(&s->worker->mutex);
+    CNK_LIST_EACH (l, &s->leases) {
+        worker_lease *lease = lease_of(l);
+        if (lease->abandoned) continue;
+        if (now_ns >= lease->round_ns) run_round(lease, now_ns);
+        if (lease->round_ns < next_ns) next_ns = lease->round_ns;
+    }
+    pthread_mutex_unlock(&s->worker->mutex);
+    return next_ns;
 }
 
 static void each_job(worker_source *s, void (*step)(worker_source *s, worker_job *job)) {
@@ -183,9 +246,19 @@ void cnk_client_leases_resend(worker_source *s) { each_job(s, resend_job); }
 
 static void settle_job(worker_source *s, worker_job *job) {
     const int error = s->call.part.ack_error;
-    if (job->sent && error) note_failure(s, job, error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : error);
-    if (job->sent && job->due && job->ack == CNK_ACK_RENEW) job->due = false; /* it has just been renewed */
+    if (!job->sent) return;
     job->sent = false;
+    if (job->due && job->ack != CNK_ACK_RENEW) return; /* this was a renewal, and the job's answer follows */
+    job->due = false;
+    if (error == 0) {
+        job->expires_ns = s->asked_ns + lock_ns(s);
+    } else if (job->state == JOB_UNTAKEN) { /* its lock is in doubt, so the program does not get it */
+        job->state = JOB_CLOSED;
+        job->ack = CNK_ACK_UNTAKEN;
+        job->due = true;
+    } else {
+        note_failure(s, job, error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : error);
+    }
 }
 
 void cnk_client_leases_settle(worker_source *s) { each_job(s, settle_job); }

@@ -2,7 +2,10 @@
  * freeing an event cannot fail.
  *
  *   UNTAKEN ──the program reads it──► OPEN ◄──► PASSING
- *      └───────────────────────────────┴───────────┴──► CLOSED: acknowledged, or its lock is lost */
+ *      └───────────────────────────────┴───────────┴──► CLOSED: acknowledged, or its lock is lost
+ *
+ * A job pays only for its own time. So a lease renews the locks of UNTAKEN jobs in rounds, and each job's lock once more
+ * after the program has taken it. If the program takes none for a lock's time, the UNTAKEN jobs go back to the queue. */
 #ifndef CNK_CLIENT_WORKER_LEASE_H
 #define CNK_CLIENT_WORKER_LEASE_H
 
@@ -13,19 +16,23 @@ enum { JOB_UNTAKEN, JOB_OPEN, JOB_PASSING, JOB_CLOSED };
 typedef struct worker_job {
     int64_t offset;
     uint64_t ticket;
-    int32_t delay_ms; /* -1: the group's */
+    uint64_t expires_ns; /* the leader keeps the lock until then at least */
+    int32_t delay_ms;    /* -1: the group's */
     int16_t deliveries;
     uint8_t state, ack;
-    bool due, sent;  /* an acknowledgement waits; one is under way */
-    bool asked;      /* by the program, which hears of a failure */
-    bool superseded; /* a later lease has the job */
+    bool due, sent;   /* an acknowledgement waits; one is under way */
+    bool asked;       /* by the program, which hears of a failure */
+    bool superseded;  /* a later lease has the job */
+    bool newly_taken; /* since the last round of renewals */
 } worker_job;
 
 typedef struct worker_lease {
     cnk_list node; /* in source->leases */
     worker_source *source;
-    bool held;      /* by a poll or its event */
-    bool abandoned; /* the program can acknowledge no more */
+    bool held;         /* by a poll or its event */
+    bool abandoned;    /* the program can acknowledge no more */
+    uint64_t round_ns; /* of the next renewals */
+    int idle_rounds;   /* since the program took a job */
     /* the holder's */
     struct iovec data; /* a copy: jobs may take long, and must not pin the log's memory */
     size_t next;       /* the job to read */
@@ -46,7 +53,10 @@ static inline worker_lease *cnk_client_lease_of(const chronik_event *event) {
 worker_job *cnk_client_lease_find(worker_lease *lease, int64_t offset); /* NULL: it has no such job */
 void cnk_client_lease_ack(const worker_lease *lease, worker_job *job, cnk_share_ack_type ack, int32_t delay_ms);
 void cnk_client_lease_pass(const worker_lease *lease, worker_job *job);
-bool cnk_client_lease_abandon(worker_lease *lease); /* gives back the jobs that are left; false: there were none */
+/* Gives back the jobs that are left. `failed`: the taken ones use up an attempt. Returns false if there were none. */
+bool cnk_client_lease_abandon(worker_lease *lease, bool failed);
+/* Closes an OPEN job whose lock has expired, and makes the next commit fail. Returns whether it has. */
+bool cnk_client_lease_close_late(const worker_lease *lease, worker_job *job, uint64_t now_ns);
 /* Frees the finished leases. Returns the lowest ticket of an unsettled acknowledgement; UINT64_MAX: there is none. */
 uint64_t cnk_client_leases_sweep(client_worker *w);
 
@@ -58,6 +68,8 @@ void cnk_client_lease_drop(worker_lease *lease);
 
 /* The rest is for the shard. Fills a lease from the source's answer; the caller holds it even after ENOMEM. */
 int cnk_client_lease_fill(worker_lease *lease, worker_source *source);
+/* Makes the renewals that are due. Returns the time of the next round, or UINT64_MAX. */
+uint64_t cnk_client_leases_renew(worker_source *source, uint64_t now_ns);
 /* Puts due acknowledgements into the source's call. Returns 0 or ENOMEM. */
 int cnk_client_leases_send(worker_source *source);
 void cnk_client_leases_resend(worker_source *source); /* none of them was applied */

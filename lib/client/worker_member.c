@@ -61,11 +61,16 @@ static void configured(cnk_alter_configs *op) {
     step_ended(w, op->topics->error, cnk_text_of(op->topics->error_text), w->group);
 }
 
+static void add_default(client_worker *w, const char *name, const char *value) {
+    if (!wanted_option(w, name) && !stored_option(w, name))
+        w->options[w->option_count++] = (cnk_topic_setting){cnk_text_of(name), cnk_text_of(value)};
+}
+
 static void configure(client_worker *w) {
-    static const uint8_t all_set[WORKER_OPTIONS_MAX + 1] = {CNK_CHANGE_SET};
+    static const uint8_t all_set[WORKER_OPTIONS_MAX + WORKER_DEFAULTS] = {CNK_CHANGE_SET};
     worker_member *m = &w->member;
-    if (w->from_start && !wanted_option(w, START_OPTION) && !stored_option(w, START_OPTION))
-        w->options[w->option_count++] = (cnk_topic_setting){cnk_text_of(START_OPTION), cnk_text_of("earliest")};
+    if (w->from_start) add_default(w, START_OPTION, "earliest");
+    add_default(w, WORKER_ISOLATION_OPTION, "read_committed");
     m->step = STEP_CONFIGURES;
     m->altered = (cnk_alter_topic){
         .group = true, .name = w->group, .settings = w->options, .changes = all_set, .setting_count = w->option_count};

@@ -188,22 +188,24 @@ static bool advance(worker_source *s, bool looks, uint64_t now) {
 
 uint64_t cnk_client_sources_advance(client_worker *w, bool looks) {
     const uint64_t now = cnk_client_worker_now(w);
-    uint64_t retry_ns = UINT64_MAX;
+    uint64_t next_ns = UINT64_MAX;
     worker_source *served = NULL;
     CNK_LIST_EACH (l, &w->sources) {
         worker_source *s = source_of(l);
+        const uint64_t round_ns = cnk_client_leases_renew(s, now);
+        if (round_ns < next_ns) next_ns = round_ns;
         if (!w->member.assigned) s->fresh = true; /* a group without members can be reset */
         if (now < s->retry_ns && !w->closed)
-            retry_ns = s->retry_ns < retry_ns ? s->retry_ns : retry_ns;
+            next_ns = s->retry_ns < next_ns ? s->retry_ns : next_ns;
         else if (!s->call.busy && advance(s, looks && is_read(s), now))
             served = s;
     }
-    if (!served) return retry_ns;
+    if (!served) return next_ns;
     pthread_mutex_lock(&w->mutex); /* partitions take turns */
     cnk_list_remove(&served->node);
     cnk_list_push_back(&w->sources, &served->node);
     pthread_mutex_unlock(&w->mutex);
-    return retry_ns;
+    return next_ns;
 }
 
 bool cnk_client_sources_are_empty(const client_worker *w) {

@@ -11,21 +11,24 @@
 #include "client/worker_member.h"
 #include "client/worker_source.h"
 
-enum {
-    TICK_MS = 1000, /* between two turns at most, which send acknowledgements and find new partitions */
-    GLANCE_MS = 100 /* of a poll with a timeout of 0 */
-};
+enum { GLANCE_MS = 100 }; /* of a poll with a timeout of 0 */
 
 static uint64_t earlier(uint64_t a, uint64_t b) { return a < b ? a : b; }
 
 /* ---- answers ---------------------------------------------------------------------------------------------------- */
 
 static void answer_commits(client_worker *w, uint64_t unsettled) {
+    if (cnk_list_empty(&w->commits)) return;
+    pthread_mutex_lock(&w->mutex);
     const chronik_error failure = w->failed.error;
+    CNK_LIST_EACH (l, &w->commits) {
+        const uint64_t ticket = CNK_CONTAINER(l, client_call, commit_link)->jobs.ticket;
+        if (ticket < unsettled && ticket >= w->failed.ticket) w->failed.error.code = 0;
+    }
+    pthread_mutex_unlock(&w->mutex);
     CNK_LIST_EACH (l, &w->commits) {
         client_call *call = CNK_CONTAINER(l, client_call, commit_link);
         if (call->jobs.ticket >= unsettled) continue;
-        if (call->jobs.ticket >= w->failed.ticket) w->failed.error.code = 0;
         cnk_list_remove(l);
         cnk_call_answer(call, failure.code, failure.text);
     }
@@ -54,17 +57,27 @@ static void end_poll(client_worker *w, int error, const char *text) {
     cnk_call_answer(call, error, text);
 }
 
-static bool has_failure_to_tell(const client_worker *w) { return w->failed.error.code != 0 && !w->failed.told; }
+/* With `ret_failure`, the caller takes the failure, and tells the program. */
+static bool has_failure_to_tell(client_worker *w, chronik_error *ret_failure) {
+    pthread_mutex_lock(&w->mutex);
+    const bool has = w->failed.error.code != 0 && !w->failed.told;
+    if (has && ret_failure) {
+        *ret_failure = w->failed.error;
+        w->failed.told = true;
+    }
+    pthread_mutex_unlock(&w->mutex);
+    return has;
+}
 
 /* `complete`: the worker has a source for each partition, and may read them. */
 static void answer_poll(client_worker *w, uint64_t unsettled, bool complete, bool late) {
+    chronik_error failure;
     if (!w->poll.call || w->poll.fetching || w->poll.call->jobs.ticket >= unsettled) return;
     if (w->closed) {
         end_poll(w, w->close_error, NULL);
         cnk_client_worker_wake(w);
-    } else if (has_failure_to_tell(w)) {
-        w->failed.told = true;
-        end_poll(w, w->failed.error.code, w->failed.error.text);
+    } else if (has_failure_to_tell(w, &failure)) {
+        end_poll(w, failure.code, failure.text);
     } else if (w->poll.error.code != 0) {
         end_poll(w, w->poll.error.code, w->poll.error.text);
         w->poll.error.code = 0;
@@ -82,6 +95,7 @@ static void end_worker(client_worker *w) {
     w->shard->loop->ops->timer_free(w->shard->loop->self, w->timer);
     cnk_list_remove(&w->link);
     cnk_client_worker_unref(w);
+    atomic_fetch_sub(&rt->client->workers, 1);
     atomic_fetch_sub(&rt->calls_open, 1);
 }
 
@@ -90,8 +104,8 @@ static void turn(client_worker *w) {
     const uint64_t now = cnk_client_worker_now(w);
     const bool polls = w->poll.call && !w->closed, late = now >= w->poll.deadline_ns;
     const char *missing = polls ? cnk_client_sources_update(w) : NULL;
-    uint64_t next_ns = earlier(now + TICK_MS * WORKER_NS_OF_MS, cnk_client_worker_member_advance(w, missing));
-    const bool looks = polls && !late && w->member.assigned && w->poll.error.code == 0 && !has_failure_to_tell(w);
+    uint64_t next_ns = earlier(now + WORKER_TICK_MS * WORKER_NS_OF_MS, cnk_client_worker_member_advance(w, missing));
+    const bool looks = polls && !late && w->member.assigned && w->poll.error.code == 0 && !has_failure_to_tell(w, NULL);
     next_ns = earlier(next_ns, cnk_client_sources_advance(w, looks));
     const bool may_end = w->closed && w->member.step == STEP_NONE && !cnk_client_sources_are_busy(w) && !w->poll.lease;
     pthread_mutex_lock(&w->mutex);
@@ -129,17 +143,19 @@ void cnk_client_worker_start(client_worker *w) {
     w->turn.run = on_wake;
     atomic_fetch_add(&w->refs, 1);
     atomic_fetch_add(&w->rt->calls_open, 1);
+    atomic_fetch_add(&w->rt->client->workers, 1);
     cnk_list_push_back(&cnk_client_shard_of(w->shard)->workers, &w->link);
     on_wake(&w->turn);
 }
 
 void cnk_client_worker_close(client_worker *w, int poll_error) {
+    const bool failed = poll_error != CHRONIK_ESHUTDOWN; /* a node's stop is no fault of the jobs at hand */
     w->close_error = poll_error;
     pthread_mutex_lock(&w->mutex);
     w->closed = true;
     CNK_LIST_EACH (node, &w->sources) {
         worker_source *s = CNK_CONTAINER(node, worker_source, node);
-        CNK_LIST_EACH (l, &s->leases) (void)cnk_client_lease_abandon(CNK_CONTAINER(l, worker_lease, node));
+        CNK_LIST_EACH (l, &s->leases) (void)cnk_client_lease_abandon(CNK_CONTAINER(l, worker_lease, node), failed);
     }
     pthread_mutex_unlock(&w->mutex);
     cnk_client_sources_cancel(w);

@@ -26,7 +26,7 @@ typedef struct node_thread { /* runs one shard, and stops it */
     cnk_event_loop *own_loop;      /* NULL on a host's loop */
     pthread_t thread;
     bool has_thread;
-    chronik_post stop_post, close_post, leaves_post;
+    chronik_post workers_post, stop_post, close_post, leaves_post;
     chronik_post down_post; /* to shard 0: nothing is open here any more */
     chronik_timer *tick;
 } node_thread;
@@ -78,7 +78,7 @@ struct chronik_node {
     uint64_t stop_deadline_ns;
     uint64_t leaves_until_ns; /* in a cluster: when consumers that still leave their groups are canceled; 0: not due */
     chronik_timer *stop_timer;
-    uint64_t needed_until_ns, leaving_ns;
+    uint64_t workers_until_ns, needed_until_ns, leaving_ns;
     bool stop_begun, hands_over, drains, broker_stopping;
     size_t shards_closed;
     int stop_code;

@@ -1,4 +1,4 @@
-/* How a node stops. Shard 0's thread drives it, in this order: in a cluster, it waits for replicas that catch up, and then refuses new
+/* How a node stops. Shard 0's thread drives it, in this order: in a cluster, it waits for its workers and for replicas that catch up, and then refuses new
  * clients while others take over what it leads; all listeners close; every shard stops reading and lets requests end, and at the deadline
  * closes its connections; when no shard has a connection or a call, a last copy goes to the object store; the tier ends its jobs; the broker stops, which drains the WAL's ports;
  * then the loops. */
@@ -21,7 +21,8 @@
 #include "transport/transport.h"
 
 enum {
-    STOP_TICK_MS = 5, /* how often a stopping node looks whether all is closed */
+    STOP_TICK_MS = 5,  /* how often a stopping node looks whether all is closed */
+    WORKERS_MS = 5000, /* for workers to give their jobs back */
     HAND_OVER_MS = 500,
     LEAVES_MS = 500,  /* after the deadline: a lost LeaveGroup would block its group for a whole session */
     GREETING_MS = 100 /* for a new connection's first requests */
@@ -102,12 +103,27 @@ static void drain(chronik_node *node) {
     }
 }
 
+static void on_workers_stop(chronik_post *post) {
+    cnk_client_workers_stop(shard_of(CNK_CONTAINER(post, node_thread, workers_post)));
+}
+
+/* The program's workers give their jobs back while this node still leads. The next leader would count a crash. */
+static void stop_workers(chronik_node *node, uint64_t now, int most_ms) {
+    if (node->rt.peer_count == 0 || atomic_load(&node->client.workers) == 0) return;
+    node->workers_until_ns = now + (uint64_t)(most_ms < WORKERS_MS ? most_ms : WORKERS_MS) * 1000000u;
+    for (size_t i = 0; i < node->rt.shard_count; i++) {
+        node->threads[i].workers_post.run = on_workers_stop;
+        node->loops[i]->ops->post(node->loops[i]->self, &node->threads[i].workers_post);
+    }
+}
+
 /* True: not yet. It leads on while it is needed, for a copy would begin again with another leader.
  *
  * Some clients give up when a connection ends before its first answer, but not when it is refused. So new ones are refused a little earlier. */
 static bool leave(chronik_node *node, uint64_t now) {
     const bool has_time = now < node->stop_deadline_ns;
     if (node->rt.peer_count == 0) return false;
+    if (has_time && now < node->workers_until_ns && atomic_load(&node->client.workers) > 0) return true;
     if (has_time && now < node->needed_until_ns && cnk_broker_is_needed(node->rt.broker)) return true;
     node->needed_until_ns = 0;
     if (node->leaving_ns == 0) node->leaving_ns = now;
@@ -232,6 +248,7 @@ static void stop_message(chronik_post *post) {
     cnk_runtime_log(&node->rt, CHRONIK_LOG_INFO, "stopping");
     const uint64_t now = loop->ops->now_ns(loop->self);
     const int needed_ms = deadline_ms / 2;
+    stop_workers(node, now, needed_ms);
     if (needed_ms > 0 && cnk_broker_is_needed(node->rt.broker)) {
         node->needed_until_ns = now + (uint64_t)needed_ms * 1000000u;
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,

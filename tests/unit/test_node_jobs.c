@@ -100,6 +100,24 @@ START_TEST(each_answer_has_its_effect) {
 }
 END_TEST
 
+START_TEST(a_stop_of_the_node_uses_no_attempt) {
+    char dir[128];
+    begin_with(NULL);
+    chronik_event *event = polled();
+    ck_assert_str_eq(read_jobs(event, 2), "0/1 1/1 ");
+    OK(ack(event, 0, CHRONIK_ACK_RELEASE));
+    chronik_node_free(node);
+    chronik_event_free(event);
+    snprintf(dir, sizeof dir, "%s/data", root);
+    node = host_open(dir, NULL);
+    OK(join(share));
+    event = polled();
+    ck_assert_str_eq(read_jobs(event, 9), "0/2 1/1 2/1 3/1 4/1 ");
+    chronik_event_free(event);
+    end();
+}
+END_TEST
+
 START_TEST(misuse_is_refused) {
     static const char *const wrong[][2] = {
         {"max.poll.records", "0"}, {"share.none", "1"}, {"group.instance.id", "i"}, {"client.id", NULL}};
@@ -230,6 +248,7 @@ int main(void) {
     tcase_set_timeout(t, 0);
     suite_add_tcase(s, t);
     tcase_add_test(t, each_answer_has_its_effect);
+    if (!setup_is_cluster()) tcase_add_test(t, a_stop_of_the_node_uses_no_attempt); /* the test restarts one node */
     tcase_add_test(t, misuse_is_refused);
 #if defined CNK_TEST_HOOKS && !defined __SANITIZE_THREAD__
     if (!setup_is_cluster()) tcase_add_test(t, only_one_port_accepts_before_the_sync); /* other disks commit there */
