@@ -117,7 +117,7 @@ void cnk_broker_share_tenant_end(cnk_shard *shard, uint64_t tenant);
 /* Counts a session. False: the node has group.share.max.share.sessions already. */
 bool cnk_broker_share_session_begin(cnk_shard *shard);
 /* Ends the session, and its locks on this node. None of its operations may be under way. The locked records use up an
- * attempt only if the member has ended the session (Q7). */
+ * attempt only if the member has ended the session (Q8). */
 void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder, bool by_member);
 
 #endif

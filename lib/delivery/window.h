@@ -20,12 +20,12 @@
 #define CNK_WINDOW_NEVER INT64_MAX
 
 enum { CNK_CAUSE_REJECTED = 1, CNK_CAUSE_EXHAUSTED = 2 }; /* of a dead letter; stored */
-/* The bits of `cause` while a job is AVAILABLE or ACQUIRED; stored. They follow a counted attempt that got no answer (Q7). */
+/* The bits of `cause` while a job is AVAILABLE or ACQUIRED; stored. They follow a counted attempt that got no answer (Q8). */
 enum {
     CNK_MARK_ALONE = 4,   /* it comes without other records */
     CNK_MARK_EXCUSED = 8, /* other records were locked with it, so that attempt does not count towards the limit */
-    CNK_MARK_OUTLIVED =
-        16, /* times the number of leaders that its holders have outlived; these attempts do not either */
+    /* Times the number of leaders that its holders have outlived. These attempts do not count either. */
+    CNK_MARK_OUTLIVED = 16,
     CNK_OUTLIVED_MAX = 15
 };
 
@@ -40,7 +40,7 @@ typedef struct cnk_window_span {
     uint8_t state, cause;
     uint8_t counted; /* ACQUIRED: CNK_COUNTED… */
     bool changed;    /* since the last snapshot */
-    bool damaged; /* AVAILABLE: its last read has failed. Not stored */
+    bool damaged;    /* AVAILABLE: its last read has failed. Not stored */
 } cnk_window_span;
 
 /* The group's options. */
