@@ -95,6 +95,7 @@ int cnk_conf_variables_read(cnk_conf_variables *list, char *const *environment) 
     for (; environment && *environment; environment++) {
         char name[CNK_CONF_VARIABLE_BYTES], key[CNK_CONF_VARIABLE_BYTES];
         size_t len = strcspn(*environment, "=");
+        list->of_bitnami |= begins(*environment, BITNAMI_PREFIX) || begins(*environment, "ALLOW_PLAINTEXT_LISTENER=");
         if (!begins(*environment, PREFIX) || !(*environment)[len]) continue;
         snprintf(name, sizeof name, "%.*s", (int)len, *environment);
         const char *value = cnk_text_trim(*environment + len + 1, true, &len);

@@ -15,6 +15,7 @@ typedef struct cnk_conf_variable {
 typedef struct cnk_conf_variables {
     cnk_conf_variable *items;
     size_t count, capacity;
+    bool of_bitnami; /* the environment has a variable that only Bitnami's image reads */
 } cnk_conf_variables;
 
 /* Collects those that may be options of a broker, and have a value. `list` starts as zeros, and is freed also after a failure. ENOMEM. */

@@ -12,7 +12,7 @@
 #include "conf/internal.h"
 #include "conf/role.h"
 
-enum { PEERS_BYTES_MAX = 1 << 20 };
+enum { PEERS_BYTES_MAX = 1 << 20, DRAWN_ID_MIN = 1001 };
 
 typedef struct voter {
     long id, port;
@@ -103,13 +103,30 @@ static int set_peers(cnk_conf *conf, const quorum *q, long kafka, chronik_error 
     return rc;
 }
 
+/* Kafka keeps three replicas of the offsets by default, so a single broker has to ask for one. The images of Bitnami and of wurstmeister
+ * ask for one themselves. There only the id is left as a sign: a single broker has 0 or 1, or one that ZooKeeper has drawn. */
+static bool expects_others(const cnk_conf_variables *list) {
+    const char *replicas = cnk_conf_variables_value(list, "offsets.topic.replication.factor");
+    const long id = strtol(cnk_conf_variables_value(list, "node.id"), NULL, 10);
+    if (replicas[0]) return strtol(replicas, NULL, 10) > 1;
+    const bool one_by_default = list->of_bitnami || cnk_conf_variables_find(list, "create.topics") ||
+                                cnk_conf_variables_find(list, "advertised.host.name");
+    return !one_by_default || (id > 1 && id < DRAWN_ID_MIN);
+}
+
 /* ZooKeeper and a dynamic quorum do not name the nodes. Several brokers must not become single nodes unnoticed. */
-static int check_alone(cnk_conf *conf, cnk_conf_variables *list, bool only_broker, chronik_error *err) {
+static int check_alone(cnk_conf *conf, cnk_conf_variables *list, bool only_broker, bool began_alone,
+                       chronik_error *err) {
     const cnk_conf_variable *servers = cnk_conf_variables_take(list, "controller.quorum.bootstrap.servers");
     const cnk_conf_variable *v = servers ? servers : cnk_conf_variables_take(list, "zookeeper.connect");
     if (!v) return 0;
-    if (only_broker || (servers && strchr(servers->value, ',')) ||
-        strtol(cnk_conf_variables_value(list, "offsets.topic.replication.factor"), NULL, 10) > 1)
+    const bool several = only_broker || (servers && strchr(servers->value, ',')) || expects_others(list);
+    if (several && began_alone)
+        return cnk_conf_note(conf, false,
+                             "%s suggests several brokers, but %s began as a single node, and shares no topic with "
+                             "others; chronik-cluster(7) shows how to add nodes",
+                             v->name, cnk_conf_text(conf, CNK_CONF_DATA_DIR));
+    if (several)
         return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
                          "%s does not name the brokers; name them in CHRONIK_CLUSTER_PEERS, as "
                          "1@host1,2@host2,3@host3, or set CHRONIK_CLUSTER_ENABLED=false for a single node",
@@ -141,8 +158,10 @@ int cnk_conf_voters_take(cnk_conf *conf, cnk_conf_variables *list, const cnk_con
             conf, false,
             "%s is not applied, since %s began as a single node; chronik-cluster(7) shows how to add nodes",
             voters->name, cnk_conf_text(conf, CNK_CONF_DATA_DIR));
+    if (!voters)
+        return check_alone(conf, list, roles && !cnk_conf_list_has(roles->value, "controller"), directory->began_alone,
+                           err);
     if (directory->began_alone) return 0;
-    if (!voters) return check_alone(conf, list, roles && !cnk_conf_list_has(roles->value, "controller"), err);
     quorum q = {.at = voters->name};
     rc = read_quorum(voters->value, &q, err);
     if (!rc) rc = check_member(conf, list, &q, err);
