@@ -207,6 +207,7 @@ BY_PATH = [
     script('sql/ci_engine', 30, f'{BUILD_FILES} lib/sql lib/search tests/sql'),
     script('sql/ci_logic', 25, 'lib/sql tests/sql'),
     script('package/ci_image', 70, PACKAGES),
+    script('package/ci_volumes', 50, 'lib/conf lib/datadir/kafka_env.c tools/package man/chronik-compose.7.in'),
     script('package/ci_outside', 265, PACKAGES),
     script('tools/ci_connect', 35, 'lib/coord lib/housekeeping/compaction.c tests/tools/connect.xml'),
     script('tools/ci_ctl', 70, 'server man/chronik-ctl.1.in tests/node/ctl*'),

@@ -67,7 +67,9 @@ static int hold_back(cnk_conf *conf, cnk_conf_variable *v, const cnk_conf_direct
     int64_t number = 0;
     const bool was_ignored = o && directory->earlier && cnk_value_parse(o, v->value, &number) == 0;
     int rc;
-    if (o && o->id == CNK_CONF_DATA_DIR)
+    if (o && o->id == CNK_CONF_DATA_DIR && strstr(dir, CNK_CONF_VOLUME_FOLDER))
+        rc = 0; /* volume.c has applied it */
+    else if (o && o->id == CNK_CONF_DATA_DIR)
         rc =
             cnk_conf_note(conf, false, "%s is not applied: the records are in %s (data.dir), so mount the volume there",
                           v->name, dir);

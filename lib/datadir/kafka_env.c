@@ -1,10 +1,52 @@
-/* chronik_config_load_kafka_env: the data directory's past decides which of Kafka's variables apply (conf/image.h). */
+/* chronik_config_load_kafka_env: the container's volumes decide where the data directory is, and its past decides which of Kafka's
+ * variables apply (conf/image.h). */
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include "base/error.h"
 #include "conf/image.h"
 #include "datadir/identity.h"
 #include "io/posix.h"
 #include "io/system.h"
 #include "runtime/config.h"
+
+enum { MOUNTS_BYTES_MAX = 64 << 20 };
+
+static bool has(const char *dir, const char *name) {
+    char path[PATH_MAX];
+    return snprintf(path, sizeof path, "%s/%s", dir, name) < (int)sizeof path && access(path, F_OK) == 0;
+}
+
+/* A node that has lost its identity, or is half restored, is a node too. */
+static cnk_conf_sight look(const char *dir) {
+    char path[PATH_MAX];
+    struct stat status = {0};
+    snprintf(path, sizeof path, "%s", dir);
+    for (char *slash; stat(path, &status) != 0 && (slash = strrchr(path, '/')) != NULL;) *slash = '\0';
+    return (cnk_conf_sight){.node = has(dir, "identity") || has(dir, "wal") || has(dir, CNK_DIRECTORY_RECOVERING),
+                            .kafka = has(dir, "meta.properties"),
+                            .writable = access(path, W_OK | X_OK) == 0,
+                            .owner = status.st_uid};
+}
+
+/* Without /proc no mounts are known. A node that exists is found all the same. */
+static int choose_volume(cnk_conf *conf, char *const *environment, chronik_error *err) {
+    char piece[4096];
+    cnk_writer mounts;
+    cnk_writer_growing(&mounts, MOUNTS_BYTES_MAX);
+    FILE *file = fopen("/proc/self/mountinfo", "re");
+    while (file && fgets(piece, sizeof piece, file)) cnk_write_bytes(&mounts, piece, strlen(piece));
+    if (file) fclose(file);
+    cnk_write_bytes(&mounts, "", 1);
+    const cnk_conf_container container = {(const char *)mounts.data, look};
+    const int rc = mounts.error ? cnk_error(err, CHRONIK_ENOMEM, 0, "the list of mounts: out of memory")
+                                : cnk_conf_choose_volume(conf, environment, &container, err);
+    cnk_writer_free(&mounts);
+    return rc;
+}
 
 /* The start reports an identity that cannot be read. A backup's age is unknown until it is restored. */
 static cnk_conf_directory inspect(const cnk_conf *conf) {
@@ -23,7 +65,10 @@ static cnk_conf_directory inspect(const cnk_conf *conf) {
 int chronik_config_load_kafka_env(chronik_config *config, char *const *environment, chronik_error *err) {
     if (!config) return cnk_error(err, CHRONIK_EINVAL, 0, "a config is needed");
     cnk_conf *conf = cnk_config_edit(config);
-    const cnk_conf_directory directory =
-        cnk_conf_bool(conf, CNK_CONF_KAFKA_ENVIRONMENT) ? inspect(conf) : (cnk_conf_directory){0};
-    return cnk_conf_load_image(conf, environment ? environment : cnk_environment(), &directory, err);
+    const bool wanted = cnk_conf_bool(conf, CNK_CONF_KAFKA_ENVIRONMENT);
+    if (!environment) environment = cnk_environment();
+    const int rc = choose_volume(conf, environment, err);
+    if (rc) return rc;
+    const cnk_conf_directory directory = wanted ? inspect(conf) : (cnk_conf_directory){0};
+    return cnk_conf_load_image(conf, environment, &directory, err);
 }

@@ -21,6 +21,12 @@ static int words_of(char *text, size_t size, char **words) {
     return count;
 }
 
+/* Any answer will do, if a directory always gets the same. */
+static cnk_conf_sight look(const char *dir) {
+    const size_t len = strlen(dir);
+    return (cnk_conf_sight){.node = len % 16 == 1, .kafka = len % 3 == 0, .writable = len % 5 != 0};
+}
+
 static void check_shown(const cnk_conf *conf) {
     chronik_error err = CHRONIK_ERROR_INIT;
     cnk_conf *again;
@@ -57,9 +63,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         rc = cnk_conf_load_args(conf, count, words, &err, &count);
     else
         rc = cnk_conf_load_env(conf, words, &err);
-    if (rc == 0 && data[0] % 4 == 2) { /* the next bits describe the data directory */
+    if (rc == 0 && data[0] % 4 == 2) { /* the next bits describe the data directory, and the last word has the mounts */
+        const cnk_conf_container container = {count ? words[count - 1] : "", look};
         const cnk_conf_directory directory = {data[0] & 4, data[0] & 8, data[0] & 16, 1};
-        rc = cnk_conf_load_image(conf, words, &directory, &err);
+        rc = cnk_conf_choose_volume(conf, words, &container, &err);
+        if (rc == 0) rc = cnk_conf_load_image(conf, words, &directory, &err);
     }
     CNK_ASSERT(rc == 0 || err.text[0] || rc == CHRONIK_ENOMEM);
     if (rc == 0) {

@@ -4,7 +4,7 @@
 #     docker run -p 127.0.0.1:9092:9092 -e CHRONIK_ADVERTISED_ADDR=localhost -v chronik:/data chronik
 #
 # Options are variables (CHRONIK_…) or follow the image's name: `docker run chronik start --num-partitions 12`.
-# The variables of Kafka's images (KAFKA_…) work too: see chronik-compose(7).
+# The variables of Kafka's images (KAFKA_…) and their volumes work too: see chronik-compose(7).
 # For a bucket of S3, Google Cloud Storage or Azure, build the larger variant: add `--build-arg STORE=yes`.
 # For the other processor, add `--platform linux/arm64` or `linux/amd64`. The build needs no emulator.
 # For the Kafka modules of Testcontainers, add `--target testcontainers`: see chronik-testing(7).
