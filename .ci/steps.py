@@ -221,6 +221,7 @@ BY_PATH = [
     script('cluster/ci_admission', 65, 'lib/controller lib/cluster tests/cluster/pods.py'),
     script('cluster/ci_shrink', 45, 'lib/controller lib/rest/admin_nodes.c server/common/cluster* tests/cluster/pods.py'),
     script('deploy/ci_chart', 30, 'tools/deploy/chart tools/deploy/chart/README.md tools/deploy/render-example examples/kubernetes'),
+    script('deploy/ci_stops', 160, 'tools/deploy/chart examples/kubernetes lib/controller/readiness.c lib/rest/admin_may_stop.* lib/rest/admin_status.*'),
     script('deploy/ci_helm', 240, 'tools/deploy/chart tools/package/Dockerfile lib/conf/pattern.* server/common/cluster*'),
     script('package/ci_wheel', 35, f'{BUILD_FILES} tools/package tools/testing examples/python tests/package/users'),
     script('package/ci_junit', 45, 'tools/package tools/testing tests/package/users'),

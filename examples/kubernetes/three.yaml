@@ -60,6 +60,18 @@ spec:
     - {name: wal, port: 9291}
     - {name: raft, port: 5001}
 ---
+# This name exists while some pod is ready and is not being deleted. Without it, no pod waits before it stops.
+apiVersion: v1
+kind: Service
+metadata:
+  name: chronik-ready
+  labels: {app: chronik}
+spec:
+  clusterIP: None
+  selector: {app: chronik}
+  ports:
+    - {name: http, port: 6092}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -89,7 +101,7 @@ spec:
         runAsUser: 1000
         seccompProfile:
           type: RuntimeDefault
-      terminationGracePeriodSeconds: 300 # longer than shutdown.timeout.ms
+      terminationGracePeriodSeconds: 604800 # a pod waits up to a week for one that is down
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -133,9 +145,30 @@ spec:
             - {name: http, containerPort: 6092}
             - {name: wal, containerPort: 9291}
             - {name: raft, containerPort: 5001}
+          lifecycle:
+            preStop: # an update must not stop a node that the cluster needs
+              exec:
+                command:
+                  - /bin/sh
+                  - -c
+                  - |
+                    ask() { timeout 5 wget -Y off -qO- "http://$1:6092/ready/caught-up" 2>&1; }
+                    waiting_helps() {
+                      # This node serves, a node or a replica is missing, and some pod is meant to stay.
+                      ask 127.0.0.1 >/dev/null &&
+                        chronikd cluster status --json | grep -qE '"up":false|"unwell_count":[1-9]' &&
+                        ! ask chronik-ready | grep -q 'bad address'
+                    }
+                    doubts=0
+                    until reason=$(chronikd cluster may-stop 2>&1) || [ $doubts = 10 ]; do
+                      if waiting_helps; then doubts=0; else doubts=$((doubts + 1)); fi
+                      [ "$reason" = "$told" ] || echo "the pod waits before it stops: $reason" >>/proc/1/fd/2
+                      told=$reason
+                      sleep 1
+                    done
           # A large log, or a restore from the object store, may take an hour.
-          startupProbe: {httpGet: {path: /health, port: http}, periodSeconds: 1, failureThreshold: 3600}
-          livenessProbe: {httpGet: {path: /health, port: http}, periodSeconds: 10, timeoutSeconds: 5}
+          startupProbe: {httpGet: {path: /health, port: http}, periodSeconds: 1, failureThreshold: 3600, terminationGracePeriodSeconds: 300}
+          livenessProbe: {httpGet: {path: /health, port: http}, periodSeconds: 10, timeoutSeconds: 5, terminationGracePeriodSeconds: 300}
           readinessProbe: {httpGet: {path: /ready/caught-up, port: http}, periodSeconds: 2, timeoutSeconds: 5}
           resources:
             limits:

@@ -100,7 +100,7 @@ def quick_root(chronikd=CHRONIKD):
     network.sh(f'''rm -rf {root}; mkdir -p {root}/usr/bin {root}/bin; cp {chronikd} {root}/usr/bin/chronikd; cp /bin/busybox {root}/bin
         opened=$(ldconfig -p | grep -oE '/.*/lib(ssl.so.3|curl.so.4|xml2.so.2)$')
         cp -L --parents $(ldd {chronikd} $opened | grep -o '/[^ ]*[.]so[.0-9]*' | sort -u) {root}
-        for name in sh sed cat; do ln -s busybox {root}/bin/$name; done''')
+        for name in sh sed cat grep kill sleep timeout wget; do ln -s busybox {root}/bin/$name; done''')
     return root
 
 

@@ -66,6 +66,7 @@ class Pod:
         self.folder = pathlib.Path(kubelet.directory, 'pods', self.uid)
         (self.folder / 'etc').mkdir(parents=True)
         (self.folder / 'log').touch()
+        (self.folder / 'log').chmod(0o666)  # a hook may write to the container's output
         self.container, self.reported, self.projected, self.restarts = None, None, {}, 0
 
     def grace_s(self):
@@ -116,15 +117,17 @@ class Pod:
     def supervise(self):
         """Returns the container's exit code."""
         startup, liveness, readiness = (Probe(self.wanted, f'{name}Probe', self.sandbox.ip) for name in ('startup', 'liveness', 'readiness'))
-        state, stopped_at = {'running': {'startedAt': now()}}, None
+        state, stopped_at, hook, signalled = {'running': {'startedAt': now()}}, None, None, False
         while self.container.process.poll() is None:
             self.report('Running', state, bool((startup.result or startup.poll()) and readiness.poll()))
             grace_s = self.grace_s()
             if grace_s is None and (stopped_at or (startup.result and liveness.poll()) is False):
-                grace_s = self.spec['terminationGracePeriodSeconds']
+                grace_s = liveness.spec.get('terminationGracePeriodSeconds', self.spec['terminationGracePeriodSeconds'])
             if grace_s is not None:
-                if not stopped_at or not startup.result:  # process 1 loses a signal that comes before its handler
+                hook = hook or self.kubelet.spawn(self.before_stop)
+                if not hook.is_alive() and not (signalled and startup.result):  # process 1 loses a signal that comes before its handler
                     self.container.signal(signal.SIGTERM)
+                    signalled = True
                 stopped_at = stopped_at or time.monotonic()
                 if time.monotonic() >= stopped_at + grace_s:
                     self.container.signal(signal.SIGKILL)
@@ -132,6 +135,11 @@ class Pod:
                 self.volumes()
             time.sleep(TURN_S)
         return self.container.process.returncode
+
+    def before_stop(self):
+        if 'lifecycle' in self.wanted and self.grace_s() != 0:
+            with contextlib.suppress(OSError, ValueError):  # the container has ended, or has not begun
+                self.container.exec(*self.wanted['lifecycle']['preStop']['exec']['command'])
 
     def report(self, phase, state, ready=False):
         if self.reported == (phase, state, ready):
@@ -239,8 +247,10 @@ class Kubelet:
             except Exception as e:
                 traceback.print_exc()
                 self.faults.append(repr(e))
-        self.threads.append(threading.Thread(target=guarded, daemon=True))
-        self.threads[-1].start()
+        thread = threading.Thread(target=guarded, daemon=True)
+        thread.start()
+        self.threads.append(thread)
+        return thread
 
     def run(self):
         while not self.api.closed:

@@ -63,6 +63,8 @@ resources:
 
 # The pause between two restarts of an update. Meanwhile DNS caches expire, and clients find the new pod.
 minReadySeconds: 30
+# With true, a pod that is deleted or updated stops even if the cluster needs it.
+stopWithoutAsking: false
 
 networkPolicy: true
 podDisruptionBudget: true

@@ -39,6 +39,20 @@ spec:
     - {name: wal, port: {{ .Values.ports.wal }}}
     - {name: raft, port: {{ .Values.ports.raft }}}
 {{- end }}
+{{- if include "chronik.asks" . }}
+---
+# This name exists while some pod is ready and is not being deleted. Without it, no pod waits before it stops.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-ready
+  labels: {{ $labels }}
+spec:
+  clusterIP: None
+  selector: {{ $labels }}
+  ports:
+    - {name: http, port: {{ .Values.ports.http }}}
+{{- end }}
 {{- range $l := $listeners }}
 {{- if ne $l.type "internal" }}
 {{- range $n := until (int $.Values.replicas) }}

@@ -9,6 +9,19 @@
 {{- if ne $service (lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "serviceName" $service) }}
   {{- fail "replicas cannot change between one node and a cluster. To make a cluster of one node, uninstall and install again: the data stays." }}
 {{- end }}
+{{- if .Release.IsInstall }}
+  {{- $kept := 0 }}
+  {{- range (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "").items }}
+    {{- if and (regexMatch (printf "^data-%s-[0-9]+$" $name) .metadata.name) (not .metadata.deletionTimestamp) }}
+      {{- $kept = splitList "-" .metadata.name | last | atoi | add1 | max $kept }}
+    {{- end }}
+  {{- end }}
+  {{- if gt (int $kept) (int .Values.replicas) }}
+    {{- fail (printf "The claim data-%s-%d would get no pod, and may hold records. Install with replicas=%d, and lower it with an upgrade. Delete claims only if a shrink has removed their nodes: that deletes their records." $name (sub $kept 1) $kept) }}
+  {{- end }}
+{{- end }}
+{{- $asks := include "chronik.asks" . }}
+{{- if $asks }}{{ include "chronik.checkUpgrade" . }}{{ end }}
 {{- $options := include "chronik.options" . | fromYaml }}
 {{- if pick $options "admin.api.key" "cluster.secret" }}
   {{- fail "admin.api.key and cluster.secret come from a Secret. Take them out of config, and set existingSecret." }}
@@ -38,7 +51,11 @@ spec:
       annotations: {{- mergeOverwrite $scrape .Values.podAnnotations | toYaml | nindent 8 }}
     spec:
       {{- include "chronik.pod" . | nindent 6 }}
+      {{- if $asks }}
+      terminationGracePeriodSeconds: 604800 # a pod waits up to a week for one that is down
+      {{- else }}
       terminationGracePeriodSeconds: 300 # longer than shutdown.timeout.ms
+      {{- end }}
       {{- with .Values.affinity }}
       affinity: {{ toJson . }}
       {{- end }}
@@ -94,9 +111,20 @@ spec:
             - {name: wal, containerPort: {{ .Values.ports.wal }}}
             - {name: raft, containerPort: {{ .Values.ports.raft }}}
             {{- end }}
+          {{- if $asks }}
+          lifecycle:
+            preStop: # an update must not stop a node that the cluster needs
+              exec:
+                command:
+                  - /bin/sh
+                  - -c
+                  - |
+                    {{- include "chronik.preStop" . | nindent 20 }}
+          {{- end }}
+          {{- $grace := ternary ", terminationGracePeriodSeconds: 300" "" (ne $asks "") }}
           # A large log, or a restore from the object store, may take an hour.
-          startupProbe: {httpGet: {path: /health, port: http}, periodSeconds: 1, failureThreshold: 3600}
-          livenessProbe: {httpGet: {path: /health, port: http}, periodSeconds: 10, timeoutSeconds: 5}
+          startupProbe: {httpGet: {path: /health, port: http}, periodSeconds: 1, failureThreshold: 3600{{ $grace }}}
+          livenessProbe: {httpGet: {path: /health, port: http}, periodSeconds: 10, timeoutSeconds: 5{{ $grace }}}
           readinessProbe: {httpGet: {path: /ready/caught-up, port: http}, periodSeconds: 2, timeoutSeconds: 5}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:

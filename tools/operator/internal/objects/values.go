@@ -62,6 +62,7 @@ func (c *Cluster) values(replicas int) fields {
 		"storage":            s.Storage,
 		"adminKeySecret":     s.AdminAPIKeySecret,
 		"minReadySeconds":    s.UpdateStrategy.RestartDelaySecs,
+		"stopWithoutAsking":  true, // the operator asks before it deletes a pod
 		"tls":                s.TLS,
 		"nodeSelector":       s.NodeSelector,
 		"tolerations":        s.Tolerations,
