@@ -45,7 +45,7 @@ def image():
 
 
 def install(k, manifests):
-    k.kubectl('apply', '-f-', input=manifests)
+    k.kubectl('apply', '-f', f'{MANIFESTS}/crds.yaml', '-f-', input=manifests)
     kube.wait(lambda: k.kubectl('wait', 'crd', '--all', '--for=condition=Established'), 'the kinds are not served')
     kube.wait(lambda: k.kubectl('api-resources', '--api-group=chronik.io', '-oname').count('.chronik.io') == 5, 'the kinds are not listed')
 

@@ -1,4 +1,4 @@
-# Three nodes with logins, a topic, and a user of that topic. Apply operator.yaml first; see chronik-operator(7).
+# Three nodes with logins, a topic, and a user of that topic. Apply crds.yaml and operator.yaml first; see chronik-operator(7).
 apiVersion: chronik.io/v1alpha1
 kind: ChronikCluster
 metadata:

@@ -1,11 +1,15 @@
 package api
 
-import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+import (
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
 
 // ChronikCluster is a cluster of 3 to 128 nodes.
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:shortName=ccl
 // +kubebuilder:validation:XValidation:rule="self.metadata.name.matches('^[a-z][a-z0-9-]{0,39}$')",message="the name is part of host names: use a letter, then up to 39 letters, digits and dashes"
+// +kubebuilder:validation:XValidation:rule="!quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.spec.storage.size))) || has(oldSelf.status) && has(oldSelf.status.volumeSize) && !quantity(string(self.spec.storage.size)).isLessThan(quantity(string(oldSelf.status.volumeSize)))",message="a volume cannot shrink: storage.size must be at least status.volumeSize"
 // +kubebuilder:subresource:status
 // +kubebuilder:subresource:scale:specpath=.spec.replicas,statuspath=.status.replicas,selectorpath=.status.selector
 // +kubebuilder:printcolumn:name=Ready,type=integer,JSONPath=.status.readyNodes
@@ -86,6 +90,8 @@ type ClusterStatus struct {
 	Nodes            []NodeStatus      `json:"nodes,omitempty"`
 	Listeners        []ListenerStatus  `json:"listeners,omitempty"`
 	PartitionSummary *PartitionSummary `json:"partitionSummary,omitempty"`
+	// The size of the smallest volume. It stays below storage.size while a growth fails.
+	VolumeSize *resource.Quantity `json:"volumeSize,omitempty"`
 }
 
 // NodeStatus describes a pod and its node.

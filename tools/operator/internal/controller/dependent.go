@@ -3,8 +3,10 @@ package controller
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
@@ -24,7 +26,8 @@ type dependent struct {
 	status   *api.Status
 	cluster  api.ClusterRef
 	sync     kafkaTask
-	remove   kafkaTask // nil if deleting the resource changes nothing in the cluster
+	remove   kafkaTask                   // nil if deleting the resource changes nothing in the cluster
+	prepare  func(context.Context) error // runs first, also without a cluster; may be nil
 }
 
 type kafkaTask func(context.Context, *objects.Cluster, *broker.Kafka) error
@@ -51,6 +54,15 @@ func (o *operator) syncDependent(ctx context.Context, d dependent) time.Duration
 }
 
 func (o *operator) runDependent(ctx context.Context, d dependent) error {
+	deleted := d.resource.GetDeletionTimestamp()
+	if deleted != nil && !controllerutil.ContainsFinalizer(d.resource, finalizer) {
+		return nil
+	}
+	if d.prepare != nil {
+		if err := d.prepare(ctx); err != nil {
+			return err
+		}
+	}
 	var cluster client.Object = &api.ChronikCluster{}
 	if d.cluster.Kind == "ChronikStandalone" {
 		cluster = &api.ChronikStandalone{}
@@ -62,18 +74,39 @@ func (o *operator) runDependent(ctx context.Context, d dependent) error {
 	if !found || cluster.GetDeletionTimestamp() != nil { // a finalizer would block the deletion of the namespace
 		return errors.Join(o.setFinalizer(ctx, d.resource, false), pending("there is no "+d.cluster.Kind+" "+d.cluster.Name))
 	}
-	if d.resource.GetDeletionTimestamp() == nil {
+	if deleted == nil {
 		if err := o.setFinalizer(ctx, d.resource, d.remove != nil); err != nil {
 			return err
 		}
 		return o.withKafka(ctx, objects.ClusterOf(cluster), d.sync)
 	}
-	if d.remove != nil && controllerutil.ContainsFinalizer(d.resource, finalizer) {
-		if err := o.withKafka(ctx, objects.ClusterOf(cluster), d.remove); err != nil {
+	// A cluster resource that is younger than the deletion has taken over the volumes of the one that was meant.
+	if d.remove != nil && cluster.GetCreationTimestamp().Time.Before(deleted.Time) {
+		wholesale, err := o.goesWithItsKind(ctx, d.resource)
+		if err == nil && !wholesale {
+			err = o.withKafka(ctx, objects.ClusterOf(cluster), d.remove)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return o.setFinalizer(ctx, d.resource, false)
+}
+
+// goesWithItsKind says whether the kind's definition is being deleted. The API server then refuses new resources of the kind.
+// A dry run shows that, and needs no right outside of the namespace.
+func (o *operator) goesWithItsKind(ctx context.Context, resource client.Object) (bool, error) {
+	twin := resource.DeepCopyObject().(client.Object)
+	twin.SetResourceVersion("")
+	err := o.Create(ctx, twin, client.DryRunAll)
+	if err != nil && strings.Contains(err.Error(), "custom resource definition is terminating") {
+		return true, nil
+	}
+	// A quota, a webhook or a namespace that is being deleted may refuse too. The API server asks these after it has checked the kind.
+	if apierrors.IsAlreadyExists(err) || apierrors.IsForbidden(err) || apierrors.IsBadRequest(err) || apierrors.IsInvalid(err) {
+		return false, nil
+	}
+	return false, err
 }
 
 func (o *operator) setFinalizer(ctx context.Context, resource client.Object, wanted bool) error {

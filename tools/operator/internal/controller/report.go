@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+
 	"chronik.example/operator/api"
 	"chronik.example/operator/internal/plan"
 )
@@ -16,6 +19,7 @@ func (p *pass) report(step plan.Step) {
 	for _, l := range p.Listeners() {
 		s.Listeners = append(s.Listeners, api.ListenerStatus{Name: l.Name, BootstrapServers: p.Bootstrap(l)})
 	}
+	s.VolumeSize = p.volumeSize()
 	troubles := strings.Join(append(p.reportNodes(), p.reportPartitions()...), "; ")
 	progressing := step.Action != plan.Done && step.Action != actionPaused
 	message := step.Message
@@ -37,6 +41,21 @@ func (p *pass) report(step plan.Step) {
 	setCondition(&s.Status, "Degraded", troubles != "", s.Phase, troubles)
 	setCondition(&s.Status, "Progressing", progressing, string(step.Action), step.Message)
 	setIgnored(&s.Status, p.ignored())
+}
+
+// volumeSize is nil without claims. A claim's capacity may lag behind its request, or be rounded up.
+func (p *pass) volumeSize() (least *resource.Quantity) {
+	for _, n := range p.nodes {
+		if n.claim == nil {
+			continue
+		}
+		for _, sizes := range []corev1.ResourceList{n.claim.Spec.Resources.Requests, n.claim.Status.Capacity} {
+			if size := sizes.Storage(); !size.IsZero() && (least == nil || size.Cmp(*least) < 0) {
+				least = size
+			}
+		}
+	}
+	return least
 }
 
 func (p *pass) reportNodes() (troubles []string) {

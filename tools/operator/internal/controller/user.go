@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,10 @@ import (
 	"chronik.example/operator/internal/objects"
 )
 
+// userAnnotation marks a Secret that the operator has made for the user of this name. The Secret has no owner, so the password
+// outlives the resource as the login does.
+const userAnnotation = "chronik.io/user"
+
 type user struct {
 	*api.ChronikUser
 	operator *operator
@@ -23,7 +28,7 @@ type user struct {
 
 func (o *operator) syncUser(ctx context.Context, resource *api.ChronikUser) time.Duration {
 	u := user{resource, o}
-	d := dependent{resource: resource, status: &u.Status.Status, cluster: u.Spec.ClusterRef, sync: u.sync}
+	d := dependent{resource: resource, status: &u.Status.Status, cluster: u.Spec.ClusterRef, sync: u.sync, prepare: u.keepSecret}
 	if u.Name != objects.Operator {
 		d.remove = u.remove
 	}
@@ -45,7 +50,7 @@ func (u user) sync(ctx context.Context, c *objects.Cluster, kafka *broker.Kafka)
 		return err
 	}
 	u.Status.ACLCount = int32(count)
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: u.Namespace, Name: u.Name + "-credentials"}}
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: u.Namespace, Name: u.secretName()}}
 	if _, err := controllerutil.CreateOrUpdate(ctx, u.operator, secret, func() error { return u.fill(ctx, c, secret) }); err != nil {
 		return err
 	}
@@ -57,8 +62,45 @@ func (u user) sync(ctx context.Context, c *objects.Cluster, kafka *broker.Kafka)
 	return nil
 }
 
+// remove makes the resource the Secret's owner, so Kubernetes deletes both.
 func (u user) remove(ctx context.Context, _ *objects.Cluster, kafka *broker.Kafka) error {
-	return kafka.DeleteUser(ctx, u.Name)
+	if err := kafka.DeleteUser(ctx, u.Name); err != nil {
+		return err
+	}
+	return u.editSecret(ctx, func(secret *corev1.Secret) {
+		secret.OwnerReferences = append(secret.OwnerReferences, metav1.OwnerReference{
+			APIVersion: "chronik.io/v1alpha1", Kind: "ChronikUser", Name: u.Name, UID: u.UID,
+		})
+	})
+}
+
+// keepSecret frees a Secret that this resource owns, as those of earlier releases are.
+func (u user) keepSecret(ctx context.Context) error {
+	return u.editSecret(ctx, func(secret *corev1.Secret) {
+		secret.OwnerReferences = slices.DeleteFunc(secret.OwnerReferences, func(owner metav1.OwnerReference) bool { return owner.UID == u.UID })
+		u.mark(secret)
+	})
+}
+
+// editSecret does nothing if the Secret is missing, or is somebody else's.
+func (u user) editSecret(ctx context.Context, change func(*corev1.Secret)) error {
+	secret := &corev1.Secret{}
+	if found, err := u.operator.find(ctx, u.Namespace, u.secretName(), secret); !found || !u.owns(secret) {
+		return err
+	}
+	return u.operator.edit(ctx, secret, func() { change(secret) })
+}
+
+func (u user) secretName() string { return u.Name + "-credentials" }
+
+func (u user) owns(secret *corev1.Secret) bool {
+	return secret.Annotations[userAnnotation] == u.Name || metav1.IsControlledBy(secret, u)
+}
+
+// mark adds the cluster's label, so the command that deletes its data deletes this Secret too.
+func (u user) mark(secret *corev1.Secret) {
+	metav1.SetMetaDataAnnotation(&secret.ObjectMeta, userAnnotation, u.Name)
+	metav1.SetMetaDataLabel(&secret.ObjectMeta, "app", u.Spec.ClusterRef.Name)
 }
 
 func (u user) mechanism() string {
@@ -70,10 +112,8 @@ func (u user) fill(ctx context.Context, c *objects.Cluster, secret *corev1.Secre
 	source := u.Spec.Authentication.PasswordSecret
 	named := source != nil && source.Name == secret.Name
 	if secret.UID == "" {
-		if err := controllerutil.SetControllerReference(u.ChronikUser, secret, u.operator.Scheme()); err != nil {
-			return err
-		}
-	} else if !named && !metav1.IsControlledBy(secret, u) {
+		u.mark(secret)
+	} else if !named && !u.owns(secret) {
 		return broker.Conflict("the Secret " + secret.Name + " exists already; delete it, or name it in passwordSecret")
 	}
 	listener, err := c.AdminListener()
