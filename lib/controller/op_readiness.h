@@ -9,7 +9,7 @@
 bool cnk_broker_caught_up(const cnk_broker *broker);
 bool cnk_broker_is_removed(const cnk_broker *broker); /* this node leaves, and has no part in the metadata any more */
 
-/* Would the metadata, or the partition, lack a majority in sync without this node? Never if it has one replica. */
+/* Would the metadata, or the partition, lack a majority in sync without this node, or its min.insync.replicas? Never if it has one replica. */
 bool cnk_broker_metadata_blocks_stop(const cnk_broker *broker);
 /* Asks all shards. `done` gets the streams of the blocking partitions as keys, or NULL without memory. It comes
  * later, unless this fails with ENOMEM or ESHUTDOWN. */

@@ -1,4 +1,4 @@
-/* GET /admin/may-stop: do the metadata and all partitions keep a majority in sync without this node?
+/* GET /admin/may-stop: do the metadata and all partitions keep a majority in sync without this node, and their min.insync.replicas?
  *
  *     {"node_id":1,"blocking":[{"topic":"orders","partition":0}],"blocking_count":1,"metadata_blocks":false,"may_stop":false,"reason":"…"}
  *
@@ -24,12 +24,34 @@ static size_t put_blocking(cnk_writer *w, cnk_broker *broker, const cnk_map *blo
             if (!cnk_map_get(blocking, topic->partitions[i].stream)) continue;
             if (json && count < LISTED_MAX)
                 cnk_putf(w, "%s{\"topic\":\"%s\",\"partition\":%d}", count ? "," : "", topic->name, i);
-            if (!json && count < NAMED_MAX)
+            if (!json && count < NAMED_MAX) {
+                const int replicas = topic->partitions[i].replica_count, minimum = topic->settings.min_insync_replicas;
                 cnk_putf(w, "%s%s-%d%s", count ? ", " : "", topic->name, i,
-                         topic->partitions[i].replica_count == 2 ? " (needs a third replica)" : "");
+                         replicas == 2 ? " (needs a third replica)" : "");
+                if (minimum > replicas / 2 + 1 && minimum < replicas) cnk_putf(w, " (min.insync.replicas=%d)", minimum);
+            }
             count++;
         }
     return count;
+}
+
+/* No waiting helps a partition that needs every replica, so it does not block. The answer names the first one. */
+static void put_unavoidable(cnk_writer *w, cnk_broker *broker, int32_t node) {
+    const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(broker, 0));
+    for (size_t t = 0; t < image->topic_count; t++)
+        for (int i = 0; i < image->by_name[t]->partition_count; i++) {
+            const cnk_meta_topic *topic = image->by_name[t];
+            const cnk_meta_partition *p = &topic->partitions[i];
+            if (p->replica_count < 2 || topic->settings.min_insync_replicas != p->replica_count) continue;
+            for (unsigned r = 0; r < p->replica_count; r++) {
+                if (p->replicas[r] != node) continue;
+                cnk_putf(w,
+                         "; %s-%d takes no records with acks=all meanwhile, since its min.insync.replicas needs all "
+                         "replicas",
+                         topic->name, i);
+                return;
+            }
+        }
 }
 
 static void put_answer(const cnk_runtime *rt, const cnk_map *blocking, cnk_writer *body) {
@@ -41,8 +63,9 @@ static void put_answer(const cnk_runtime *rt, const cnk_map *blocking, cnk_write
              metadata ? "true" : "false", may ? "true" : "false");
     if (may) {
         cnk_putf(body, "node %d may stop", id);
+        put_unavoidable(body, rt->broker, id);
     } else {
-        cnk_putf(body, "without node %d, no majority is in sync for ", id);
+        cnk_putf(body, "without node %d, too few replicas are in sync for ", id);
         if (metadata) cnk_put(body, count ? "the metadata, " : "the metadata");
         (void)put_blocking(body, rt->broker, blocking, false);
         if (count > NAMED_MAX) cnk_putf(body, " and %zu more", count - NAMED_MAX);

@@ -155,7 +155,7 @@ bool cnk_shard_isr_look(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_re
 }
 
 /* A voter whose directory has been replaced is out of sync until the new directory votes in its place. */
-static cnk_quorum_state quorum_of(const cnk_nodes *n, const cnk_voters *voters, const behind *l) {
+static cnk_quorum_state quorum_of(const cnk_nodes *n, const cnk_voters *voters, const behind *l, int32_t minimum) {
     size_t in_sync = 0, well = 0;
     if (voters->count < 2 || !cnk_shard_peers_among(n, voters, n->broker->options.node_id)) return CNK_QUORUM_KEPT;
     for (size_t i = 0; i < voters->count; i++) {
@@ -164,13 +164,24 @@ static cnk_quorum_state quorum_of(const cnk_nodes *n, const cnk_voters *voters, 
         well++;
         in_sync += cnk_shard_peers_among(n, voters, node) && !(l && cnk_meta_list_has(&l->out, node));
     }
-    return in_sync * 2 > voters->count ? CNK_QUORUM_KEPT : well * 2 > voters->count ? CNK_QUORUM_LAGS : CNK_QUORUM_LOST;
+    const size_t majority = voters->count / 2u + 1;
+    const size_t needed = minimum > (int32_t)majority && minimum < voters->count ? (size_t)minimum : majority;
+    return in_sync >= needed ? CNK_QUORUM_KEPT : well >= needed ? CNK_QUORUM_LAGS : CNK_QUORUM_LOST;
+}
+
+/* The topic's min.insync.replicas. It is 0 for the metadata, and while this node's replica does not count towards it. */
+static int32_t minimum_of(const cnk_nodes *n, uint64_t stream, const behind *l) {
+    int32_t number = 0;
+    const cnk_meta_topic *topic = cnk_shard_peers_topic(n->shard->image, stream, &number);
+    if (topic == NULL || (l && cnk_meta_list_has(&l->out, n->broker->options.node_id))) return 0;
+    return topic->settings.min_insync_replicas;
 }
 
 cnk_quorum_state cnk_shard_isr_without_self(const cnk_nodes *n, const cnk_replica *r) {
     const behind *l = cnk_map_get(&n->behind.by_stream, cnk_replica_stream_id(r));
-    const cnk_quorum_state next = quorum_of(n, &cnk_replica_config_of(r)->new_, l);
-    const cnk_quorum_state old = quorum_of(n, &cnk_replica_config_of(r)->old, l);
+    const int32_t minimum = minimum_of(n, cnk_replica_stream_id(r), l);
+    const cnk_quorum_state next = quorum_of(n, &cnk_replica_config_of(r)->new_, l, minimum);
+    const cnk_quorum_state old = quorum_of(n, &cnk_replica_config_of(r)->old, l, minimum);
     return next > old ? next : old;
 }
 

@@ -20,7 +20,8 @@ typedef enum cnk_quorum_state {
     CNK_QUORUM_LOST
 } cnk_quorum_state;
 
-/* The state of the replica's group if this node stopped. */
+/* The state of the replica's group if this node stopped. A min.insync.replicas above the majority takes its place, unless it needs
+ * all voters: no waiting would help then. */
 cnk_quorum_state cnk_shard_isr_without_self(const cnk_nodes *nodes, const cnk_replica *replica);
 
 bool cnk_shard_isr_needs_self(cnk_nodes *nodes); /* as cnk_broker_is_needed, for this shard's partitions */
