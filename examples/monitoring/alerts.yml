@@ -35,7 +35,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $value }} of the nodes are down, as others see them'
-          description: 'Start them again. For a node that has lost its disk: chronik-ctl cluster replace-node ID'
+          description: 'Start them again. To give up a disk that is lost for good: chronik-ctl cluster replace-node ID'
       - alert: ChronikReplicasMissing
         expr: sum by (job) (chronik_replicas_missing) > 0
         for: 15m

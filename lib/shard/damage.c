@@ -74,7 +74,7 @@ static const char *remedy(const cnk_log_cold *cold, uint64_t stream, int64_t off
     switch (code) {
     case CHRONIK_ECORRUPT:
         return "Consumers get CORRUPT_MESSAGE there until they seek past it. Stop chronikd, and run `chronikd fsck` to "
-               "list all damage; `chronikd fsck cut` (files in wal) or `chronikd fsck quarantine` (packs) removes it";
+               "list all damage; `chronikd fsck cut` (files in wal) or `chronikd fsck quarantine` (packs) gives it up";
     case CHRONIK_EUNSUPPORTED: return "A newer chronikd can read them";
     case CHRONIK_EUNSUPPORTEDFORMAT: return "Consumers that use Fetch 4 or later can read them";
     default: return "The disk may be failing: the system's log says more";
@@ -180,7 +180,7 @@ static void stop_node(cnk_broker *broker) {
     chronik_error why = CHRONIK_ERROR_INIT;
     cnk_error(&why, CHRONIK_ECORRUPT, 0,
               "this node's metadata differs from the majority's. Move its data directory aside, start it empty, and "
-              "run `chronikd cluster replace-node %d`",
+              "run `chronikd cluster replace-node %d`. Partitions whose only replica is here are lost then",
               (int)broker->options.node_id);
     cnk_wal_fence(broker->wal, &why);
 }

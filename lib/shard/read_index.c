@@ -115,10 +115,11 @@ void cnk_shard_read_index_tell_wait(cnk_nodes *n) {
         if (has_left || cnk_broker_node_up(n->broker, others[i])) continue;
         snprintf(down + len, sizeof down - len, "%s%d", len ? ", " : "", (int)others[i]);
     }
-    cnk_shard_notice(
-        cnk_nodes_shard(n), CHRONIK_ENOTCONTROLLER, "not ready yet: %s; nodes that are down: %s%s",
-        cnk_broker_controller(n->broker) < 0 ? "it waits for a majority to elect a leader" : "it fetches the metadata",
-        down[0] ? down : "none",
-        down[0] && cnk_broker_controller(n->broker) < 0 ? ". If they are lost for good, see 'chronikd cluster recover'"
-                                                        : "");
+    cnk_shard_notice(cnk_nodes_shard(n), CHRONIK_ENOTCONTROLLER, "not ready yet: %s; nodes that are down: %s%s",
+                     cnk_broker_controller(n->broker) < 0 ? "it waits for a majority to elect a leader"
+                                                          : "it fetches the metadata",
+                     down[0] ? down : "none",
+                     down[0] && cnk_broker_controller(n->broker) < 0
+                         ? ". If they are lost for good, see 'chronikd cluster recover', which may lose records"
+                         : "");
 }

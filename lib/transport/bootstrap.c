@@ -309,8 +309,9 @@ static void describe(const founder *f, cnk_found_why why, size_t place, char *te
                  "cluster status' on one of its nodes says why");
     else
         snprintf(text, size,
-                 "the cluster has begun without this data directory. On one of its nodes run 'chronikd cluster "
-                 "add-node %u' if this node is new, or 'chronikd cluster replace-node %u' if it has lost its disk",
+                 "the cluster has begun without this data directory. Is its disk mounted? On another node, 'chronikd "
+                 "cluster add-node %u' lets a new node in, and 'chronikd cluster replace-node %u' gives up a lost disk "
+                 "for ever",
                  f->own_place - 1, f->own_place - 1);
 }
 
