@@ -22,7 +22,7 @@ FUNCTIONS = '''
 '''.split()
 _declare(FUNCTIONS)
 _text_address = CFUNCTYPE(c_void_p, c_void_p)(('chronik_event_text', lib))  # a body may contain NUL
-_ADD, _REMOVE, _REPLACE = 1, 2, 3
+_ADD, _REMOVE, _REPLACE, _CANCEL, _FORCE, _ACCEPT_LOSS = 1, 2, 3, 4, 256, 512
 
 
 class Found(NamedTuple):
@@ -106,14 +106,19 @@ class Admin:
             return {int(node): state for node, state in event.values().items()}
 
     def add_node(self, node_id: int) -> None:
-        """Returns when the change has begun, as do the next two."""
+        """Returns when the change has begun, as do the next three."""
         self._do(lib.chronik_cluster_change_sync, _ADD, node_id)
 
-    def remove_node(self, node_id: int) -> None:
-        self._do(lib.chronik_cluster_change_sync, _REMOVE, node_id)
+    def remove_node(self, node_id: int, *, force: bool = False) -> None:
+        """With `force` it begins though nodes or room are lacking."""
+        self._do(lib.chronik_cluster_change_sync, _REMOVE | (_FORCE if force else 0), node_id)
 
-    def replace_node(self, node_id: int) -> None:
-        self._do(lib.chronik_cluster_change_sync, _REPLACE, node_id)
+    def cancel_removal(self, node_id: int) -> None:
+        self._do(lib.chronik_cluster_change_sync, _CANCEL, node_id)
+
+    def replace_node(self, node_id: int, *, accept_loss: bool = False) -> None:
+        """With `accept_loss` it also gives up a disk that has the last copy of records."""
+        self._do(lib.chronik_cluster_change_sync, _REPLACE | (_ACCEPT_LOSS if accept_loss else 0), node_id)
 
     def _set_acl(self, present: bool, /, **fields: str | bool) -> None:
         texts = [_text(part) for name, value in fields.items() for part in (name.replace('_', '-'), value)]

@@ -59,9 +59,13 @@ CHRONIK_API int chronik_cluster_describe(chronik_node *node, chronik_queue *queu
 CHRONIK_API int chronik_cluster_describe_sync(chronik_node *node, chronik_error *err, chronik_event **ret_event);
 
 enum {
-    CHRONIK_CLUSTER_ADD = 1,    /* admit a waiting node */
-    CHRONIK_CLUSTER_REMOVE = 2, /* move a node's partitions to the others, then remove it */
-    CHRONIK_CLUSTER_REPLACE = 3 /* admit a waiting node with an empty disk in the place of a lost one */
+    CHRONIK_CLUSTER_ADD = 1,     /* admit a waiting node */
+    CHRONIK_CLUSTER_REMOVE = 2,  /* move a node's partitions to the others, then remove it */
+    CHRONIK_CLUSTER_REPLACE = 3, /* admit a waiting node with an empty disk in the place of a lost one */
+    CHRONIK_CLUSTER_CANCEL = 4,  /* keep a node that is being removed */
+    /* These may be added to a change with `|`. A refusal's text calls them --force and --accept-loss. */
+    CHRONIK_CLUSTER_FORCE = 256,      /* begin a removal though nodes or room are lacking; it loses no record */
+    CHRONIK_CLUSTER_ACCEPT_LOSS = 512 /* give up a disk that may have the last copy of acknowledged records */
 };
 
 /* Changes the cluster's nodes. CHRONIK_EVENT_DONE follows when the change has begun; chronik_cluster_describe shows when

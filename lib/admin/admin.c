@@ -287,6 +287,10 @@ int cnk_admin_check_nodes(const cnk_admin *admin, cnk_admin_item *item, const cn
                                     "The manual partition assignment includes the broker %d more than once.",
                                     (int)a->nodes[n]);
         const cnk_meta_node *node = cnk_meta_node_find(head, a->nodes[n]);
+        if (node ? node->flags & CNK_NODE_LEAVES : head->nodes != NULL)
+            return cnk_admin_refuse(item, CHRONIK_EINVALIDASSIGNMENT,
+                                    "The manual partition assignment includes node %d, which is being removed.",
+                                    (int)a->nodes[n]);
         if (node && !cnk_meta_node_stores(head, node))
             return cnk_admin_refuse(
                 item, CHRONIK_EINVALIDASSIGNMENT,

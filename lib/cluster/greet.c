@@ -133,7 +133,7 @@ static int refuse_other(const cnk_link *l) {
 
 static int refuse_dismissed(const cnk_link *l) {
     return refuse(l, l->from.who.node,
-                  "was refused: a recovery has given up its data directory. Start it with an empty one");
+                  "was refused: a replacement or a recovery has given up its data directory. Move that aside");
 }
 
 /* It is believed who has answered: from now on messages are sent. */

@@ -1,7 +1,7 @@
 /* cluster.admit=auto: the metadata's leader gives the commands add-node and replace-node itself, for one node at a time.
  * New observers change no majority, so in a large cluster those that have waited as long come in together.
  *
- *     the same directory asks, and nothing speaks against it, in STEADY_ROUNDS rounds ─► a majority confirms the leader
+ *     the same directory asks, and no rule of change_rules.c objects, in STEADY_ROUNDS rounds ─► a majority confirms the leader
  *     ─► all is checked again, on metadata without an open proposal ─► membership.c
  *
  * The rounds outlast old news: a node that has died silently, or a directory that has made way for the node's real disk. The confirmation
@@ -10,84 +10,25 @@
  * Owner: shard 0's thread. */
 #include "controller/admission.h"
 
-#include <stdio.h>
-#include <strings.h>
-
 #include "base/ascii.h"
+#include "controller/change_rules.h"
 #include "controller/controller.h"
-#include "controller/node_loss.h"
-#include "controller/voters.h"
 #include "meta/roles.h"
 
 enum { STEADY_ROUNDS = 4 };
 
-static bool is_at(const cnk_meta_link *link, const cnk_stranger *s) {
-    return link->host[0] && strcasecmp(link->host, s->host) == 0 && link->raft == s->raft;
-}
-
-/* A founder that has never registered has only its entry in this node's list. */
-static bool has_same_address(const cnk_nodes *n, const cnk_meta_node *known, const cnk_stranger *s) {
-    const cnk_broker_options *o = &n->broker->options;
-    if (known->own.host[0] || known->link.host[0]) return is_at(&known->own, s) || is_at(&known->link, s);
-    for (size_t i = 0; i < o->nodes.count; i++)
-        if (o->nodes.voter[i].node == s->who.node)
-            return strcasecmp(o->addresses[i].host, s->host) == 0 && o->addresses[i].port == s->kafka;
-    return false;
-}
-
-/* Another node that is to vote on the metadata, and does not yet. -1: there is none. */
-static int32_t still_joining(const cnk_nodes *n, int32_t except) {
-    const cnk_voters all = cnk_controller_voters_wanted(n);
-    const cnk_voters *voters = &cnk_replica_config_of(cnk_publisher_replica(n->broker->publisher))->new_;
-    for (size_t i = 0; i < all.count; i++)
-        if (all.voter[i].node != except && !cnk_shard_peers_among(n, voters, all.voter[i].node))
-            return all.voter[i].node;
-    return -1;
-}
-
-static const char *against_adding(const cnk_meta_image *image) {
-    const cnk_meta_nodes *all = image->nodes;
-    for (size_t i = 0; i < all->count; i++)
-        if (all->at[i].flags & CNK_NODE_LEAVES) return "another node is being removed";
-    if (all->count < cnk_meta_nodes_max(image)) return NULL;
-    return cnk_meta_roles_wait(image) ? "more than 15 nodes need 'chronikd cluster upgrade'"
-                                      : "the cluster has the largest possible number of nodes";
-}
-
-static const char *against_replacing(const cnk_nodes *n, const cnk_meta_node *known, const cnk_stranger *s) {
-    if (cnk_uuid_equal(&known->who.directory, &s->who.directory)) return "it has been let in already";
-    if (cnk_cluster_up(n->cluster, s->who.node) || cnk_cluster_answers(n->cluster, s->who.node))
-        return "a node with this id is up, and has its data; give the new node another id";
-    if (known->flags & CNK_NODE_LEAVES) return "the node with this id is being removed";
-    return has_same_address(n, known, s)
-               ? NULL
-               : "the node with this id had another address; if its disk is lost, use replace-node";
-}
-
-static bool is_refused(const cnk_nodes *n, const cnk_stranger *s, char ret_reason[CNK_NODE_REASON_BYTES]) {
-    const cnk_meta_image *image = cnk_nodes_shard(n)->image;
-    const cnk_meta_node *known = cnk_meta_node_find(image, s->who.node);
-    const char *why;
-    if (!s->proven)
-        why = "it has not proved cluster.secret";
-    else if (image->nodes == NULL || cnk_broker_controller(n->broker) < 0)
-        why = "the metadata has no leader. If a majority is lost for good, see 'chronikd cluster recover'";
-    else
-        why = known ? against_replacing(n, known, s) : against_adding(image);
-    if (why) {
-        snprintf(ret_reason, CNK_NODE_REASON_BYTES, "%s", why);
-        return true;
-    }
-    if (known && !BROKER_BUG(REPLACES_ANY) && cnk_controller_loss_risks_data(n, known, ret_reason)) return true;
-    const int32_t other = still_joining(n, s->who.node);
-    if (other >= 0) snprintf(ret_reason, CNK_NODE_REASON_BYTES, "node %d has to finish joining first", (int)other);
-    return other >= 0;
+static bool is_refused(const cnk_nodes *n, const cnk_meta_image *image, int32_t node,
+                       char ret_reason[CNK_NODE_REASON_BYTES]) {
+    const cnk_change change = {.what = cnk_meta_node_find(image, node) ? CNK_NODE_REPLACE : CNK_NODE_ADD,
+                               .node = node,
+                               .words = n->broker->options.admits ? CNK_CHANGE_AUTOMATIC : 0};
+    return cnk_controller_change_check(n, image, &change, ret_reason) != 0;
 }
 
 bool cnk_broker_admission_refused(const cnk_broker *broker, int32_t node, char ret_reason[CNK_NODE_REASON_BYTES]) {
     cnk_stranger s;
-    return broker->nodes && broker->options.admits && cnk_cluster_stranger(broker->nodes->cluster, node, &s) &&
-           is_refused(broker->nodes, &s, ret_reason);
+    return broker->nodes && cnk_cluster_stranger(broker->nodes->cluster, node, &s) &&
+           is_refused(broker->nodes, broker->shards[0].image, node, ret_reason);
 }
 
 /* Of the nodes that may come, the one with the lowest id. Node -1: there is none. */
@@ -98,7 +39,7 @@ static cnk_voter choose(const cnk_nodes *n) {
     if (cnk_replica_role_of(cnk_publisher_replica(n->broker->publisher)) != CNK_ROLE_LEADER) return best;
     for (size_t i = 0; i < CNK_CLUSTER_NODES_MAX; i++)
         if (cnk_cluster_stranger_at(n->cluster, i, &s) && (best.node < 0 || s.who.node < best.node) &&
-            !is_refused(n, &s, reason))
+            !is_refused(n, n->shard->image, s.who.node, reason))
             best = s.who;
     return best;
 }
@@ -124,14 +65,15 @@ static void on_other_added(void *arg, int code, const char *text) {
 static void add_others(cnk_nodes *n) {
     const cnk_controller *c = n->controller;
     cnk_stranger s;
+    char reason[CNK_NODE_REASON_BYTES];
     if (cnk_meta_roles_wait(cnk_nodes_head(n)) || cnk_nodes_head(n)->nodes->count < CNK_META_VOTERS_MAX) return;
-    for (size_t i = 0; i < CNK_CLUSTER_NODES_MAX && !against_adding(cnk_nodes_head(n)); i++) {
-        if (!cnk_cluster_stranger_at(n->cluster, i, &s) || !s.proven || s.since_ns > c->admission.since_ns ||
+    for (size_t i = 0; i < CNK_CLUSTER_NODES_MAX; i++) {
+        if (!cnk_cluster_stranger_at(n->cluster, i, &s) || s.since_ns > c->admission.since_ns ||
             cnk_cluster_stranger_heard_ns(n->cluster, s.who.node) < c->admission.round_ns[1] ||
-            cnk_meta_node_find(cnk_nodes_head(n), s.who.node))
+            cnk_meta_node_find(cnk_nodes_head(n), s.who.node) || is_refused(n, cnk_nodes_head(n), s.who.node, reason))
             continue;
         cnk_shard_notice(cnk_nodes_shard(n), 0, "node %d is being let in automatically", (int)s.who.node);
-        (void)cnk_broker_change_node(n->broker, CNK_NODE_ADD, s.who.node, on_other_added, n);
+        (void)cnk_broker_change_node(n->broker, CNK_NODE_ADD, s.who.node, CNK_CHANGE_AUTOMATIC, on_other_added, n);
     }
 }
 
@@ -146,7 +88,8 @@ static void on_confirmed(cnk_replica_confirm *confirm, int code) {
     if (!is_candidate(c, &who)) return;
     const cnk_node_change what = cnk_meta_node_find(cnk_nodes_head(n), who.node) ? CNK_NODE_REPLACE : CNK_NODE_ADD;
     c->admission.busy = true;
-    if (cnk_broker_change_node(n->broker, what, who.node, on_changed, c) != 0) c->admission.busy = false;
+    if (cnk_broker_change_node(n->broker, what, who.node, CNK_CHANGE_AUTOMATIC, on_changed, c) != 0)
+        c->admission.busy = false;
     if (what == CNK_NODE_ADD) add_others(&c->nodes);
 }
 

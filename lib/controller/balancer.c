@@ -1,5 +1,5 @@
 /* Partitions go to nodes that are to fill, and away from nodes that leave or whose role has none. The metadata's leader chooses, a few at a time; reassignment.c brings it about. All
- * else stays where it is: somebody may have wanted it there.
+ * else stays where it is: somebody may have wanted it there. A replica goes only to a node that has room for it (room.c).
  *
  * The first of a partition's replicas is its preferred leader (preferred_leader.c). Replicas and leaders are shared out within each topic, since topics differ in their load.
  *
@@ -7,6 +7,8 @@
 #include "admin/placement.h"
 #include "base/mem.h"
 #include "controller/balancer.h"
+#include "controller/controller.h"
+#include "controller/removal.h"
 #include "meta/machine_topic.h"
 #include "meta/roles.h"
 #include "shard/peers.h"
@@ -110,16 +112,17 @@ static bool has_more_room(const load *a, const load *b) {
 }
 
 /* Takes the place of `from`, or with NULL one more: the node with the fewest replicas in its rack, then the one that has least. NULL: there is none. */
-static load *taker(balance *b, const cnk_meta_list *replicas, const load *from) {
+static load *taker(balance *b, const cnk_meta_partition *p, const cnk_meta_list *replicas, const load *from) {
     load *best = NULL;
     unsigned fewest = 0;
     for (load *l = b->load; l < b->load + b->count; l++) {
-        if (l->drains || !cnk_broker_node_up(b->nodes->broker, l->node->who.node) ||
+        if (l->drains || !cnk_shard_peers_well(b->nodes, l->node->who.node) ||
             cnk_meta_list_has(replicas, l->node->who.node))
             continue;
         if (from && !from->drains && !(may_fill(b, l) && is_gain(b, replicas, from, l))) continue;
         const unsigned near = neighbours(b, replicas, from, l);
         if (best && (near > fewest || (near == fewest && !has_more_room(l, best)))) continue;
+        if (!cnk_controller_room_fits(b->nodes, l->node->who.node, p->stream)) continue;
         best = l;
         fewest = near;
     }
@@ -166,15 +169,16 @@ static bool grow(balance *b, const cnk_meta_topic *topic, int32_t partition) {
     }
     memcpy(to.node, p->replicas, sizeof to.node);
     move.previous = to;
-    for (load *l; to.count < wanted && (l = taker(b, &to, NULL)) != NULL; to.count++) {
+    for (load *l; to.count < wanted && (l = taker(b, p, &to, NULL)) != NULL; to.count++) {
         to.node[to.count] = l->node->who.node;
         l->replicas++;
         l->topic_replicas++;
     }
-    if (to.count < wanted) { /* a node is down */
+    if (to.count < wanted) { /* a node is down, or has no room */
         b->waits = true;
         return false;
     }
+    for (unsigned r = p->replica_count; r < to.count; r++) cnk_controller_room_charge(b->nodes, to.node[r], p->stream);
     choose_first(b, to.node[0], &to, false);
     cnk_meta_command_target(&b->command, &topic->id, &to, &move);
     b->moving++;
@@ -194,7 +198,7 @@ static void look_at(balance *b, const cnk_meta_topic *topic, int32_t partition) 
     for (unsigned r = 0; r < to.count; r++) {
         load *l = load_of(b, to.node[r]);
         if (l == NULL || (from && (from->drains || (!l->drains && l->replicas <= from->replicas)))) continue;
-        load *other = taker(b, &to, l);
+        load *other = taker(b, p, &to, l);
         if (other == NULL) continue;
         from = l;
         with = other;
@@ -204,6 +208,7 @@ static void look_at(balance *b, const cnk_meta_topic *topic, int32_t partition) 
     move.previous = to;
     move.pinned = false;
     to.node[at] = with->node->who.node;
+    cnk_controller_room_charge(b->nodes, to.node[at], p->stream);
     choose_first(b, p->replicas[0], &to, false);
     cnk_meta_command_target(&b->command, &topic->id, &to, &move);
     from->replicas--;
@@ -212,6 +217,42 @@ static void look_at(balance *b, const cnk_meta_topic *topic, int32_t partition) 
     with->topic_replicas++;
     b->moving++;
     b->changes++;
+}
+
+/* A move to a node that has failed and is being removed would never end, so it gets another target. */
+static void redirect(balance *b, const cnk_meta_topic *topic, cnk_meta_move move) {
+    const cnk_meta_partition *p = &topic->partitions[move.partition];
+    cnk_meta_list to = {.count = p->replica_count};
+    memcpy(to.node, p->replicas, sizeof to.node);
+    for (unsigned r = 0; r < to.count; r++) {
+        const load *from = load_of(b, to.node[r]);
+        if (from == NULL || !(from->node->flags & CNK_NODE_LEAVES) || cnk_meta_list_has(&move.previous, to.node[r]) ||
+            cnk_shard_peers_well(b->nodes, to.node[r]))
+            continue;
+        load *with = taker(b, p, &to, from);
+        if (with == NULL) continue;
+        to.node[r] = with->node->who.node;
+        with->replicas++;
+        move.back = move.pinned = false;
+        cnk_controller_room_charge(b->nodes, to.node[r], p->stream);
+        cnk_meta_command_target(&b->command, &topic->id, &to, &move);
+        b->changes++;
+        return;
+    }
+}
+
+static void tend_removals(balance *b) {
+    for (const load *l = b->load; l < b->load + b->count; l++) {
+        if (!cnk_controller_removal_must_hold(b->nodes, b->head, l->node)) continue;
+        cnk_meta_node node = *l->node;
+        node.flags = CNK_NODE_LEAVES;
+        cnk_meta_command_node(&b->command, &node);
+        b->changes++;
+    }
+    for (size_t t = 0; t < b->head->topic_count; t++)
+        for (size_t m = 0; m < b->head->by_id[t]->move_count && b->changes < CHANGES_MAX; m++)
+            if (b->head->by_id[t]->moves[m].previous.count > 0)
+                redirect(b, b->head->by_id[t], b->head->by_id[t]->moves[m]);
 }
 
 /* A node that is to fill becomes the preferred leader if it leads too few partitions. No replica moves. */
@@ -295,6 +336,26 @@ static void note_drained(balance *b) {
     }
 }
 
+/* The first moves need not wait for the next round. */
+static void on_surveyed(void *arg, cnk_partition_sizes *sizes) {
+    cnk_nodes *n = arg;
+    const bool was_known = cnk_controller_room_known(n);
+    n->controller->room.surveying = false;
+    if (sizes == NULL) return;
+    cnk_controller_room_update(n, sizes);
+    if (!was_known) cnk_controller_balance(n);
+}
+
+static void survey(cnk_nodes *n) {
+    cnk_writer news;
+    cnk_writer_growing(&news, 0);
+    cnk_controller_removal_news(n, &news);
+    n->controller->room.surveying = true;
+    if (cnk_controller_sizes_survey(n, news.error ? NULL : &news, on_surveyed, n) != 0)
+        n->controller->room.surveying = false;
+    cnk_writer_free(&news);
+}
+
 void cnk_controller_balance(cnk_nodes *n) {
     cnk_publisher *pub = n->broker->publisher;
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
@@ -304,12 +365,19 @@ void cnk_controller_balance(cnk_nodes *n) {
     for (size_t i = 0; head->nodes && i < head->nodes->count; i++)
         wanted |= head->nodes->at[i].flags != 0 || is_drain_due(head, &head->nodes->at[i]);
     if (!wanted || cnk_replica_role_of(cnk_publisher_replica(pub)) != CNK_ROLE_LEADER) return;
+    if (!cnk_controller_room_known(n)) {
+        if (cnk_controller_room_survey_due(n)) survey(n);
+        return;
+    }
+    cnk_controller_removal_round(n);
     count(&b);
     cnk_meta_command_init(&b.command);
     note_drained(&b);
+    if (b.changes == 0) tend_removals(&b); /* two records of one node would undo each other */
     move_replicas(&b);
     if (b.moving == 0) each_partition(&b, share_lead);
     if (b.moving == 0 && b.changes == 0) finish(&b);
     if (b.changes > 0) (void)cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &b.command, &index);
     cnk_meta_command_free(&b.command);
+    if (cnk_controller_room_survey_due(n)) survey(n);
 }

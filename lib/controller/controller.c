@@ -322,18 +322,22 @@ static void on_older(void *arg, int32_t node) {
         (int)node);
 }
 
-/* By the head, since a node that has just started knows of no commit. */
+/* A recovery counts by the head, since a node that has just started knows of no commit. A replacement counts once it is committed. */
 static bool on_is_dismissed(void *arg, const cnk_voter *who) {
     const cnk_meta_image *image = cnk_nodes_is_first(arg) ? cnk_nodes_head(arg) : first(arg)->image;
+    const cnk_meta_node *node = first(arg)->image ? cnk_meta_node_find(first(arg)->image, who->node) : NULL;
+    if (node && !cnk_uuid_is_zero(&node->former) && cnk_uuid_equal(&node->former, &who->directory)) return true;
     return image && cnk_meta_is_dismissed(image, who) && !BROKER_BUG(LOST_RETURN);
 }
 
 static void on_dismissed(void *arg, int32_t node) {
     chronik_error why = CHRONIK_ERROR_INIT;
-    cnk_error(&why, CHRONIK_EFENCED, 0,
-              "node %d says that the cluster was recovered without this data directory. Move it aside, start with an "
-              "empty one, and run 'chronikd cluster replace-node'",
-              (int)node);
+    cnk_error(
+        &why, CHRONIK_EFENCED, 0,
+        "node %d says that this node was replaced, or the cluster was recovered without this data directory. It "
+        "cannot join again, but may have the last copy of records. Move it aside, start with an empty one, and see "
+        "'chronikd cluster status'",
+        (int)node);
     cnk_wal_fence(((const cnk_nodes *)arg)->broker->wal, &why);
 }
 
@@ -444,6 +448,7 @@ static void controller_free(cnk_nodes *n) {
     cnk_shard_damages_free(n);
     cnk_cluster_free(n->cluster);
     cnk_free(n->controller->observers.feed);
+    cnk_map_free(&n->controller->room.sizes.kib_by_stream);
     free_early(n);
     parked *p;
     for (size_t it = 0; (p = cnk_map_next(&n->controller->parked, &it)) != NULL;) parked_free(p);

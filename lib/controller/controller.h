@@ -4,6 +4,7 @@
 #define CNK_CONTROLLER_CONTROLLER_H
 
 #include "cluster/roster.h"
+#include "controller/room.h"
 #include "controller/rounds.h"
 #include "shard/peers.h"
 
@@ -48,6 +49,8 @@ typedef struct cnk_controller {
     size_t stale_at; /* the place in the shard's partitions, while none is suspect */
     cnk_rounds rounds;
     cnk_auto_balance auto_balance;
+    cnk_room room;
+    uint64_t cancelled_ns;  /* when this node has last cancelled a removal; 0: never */
     uint64_t whole_version; /* see cnk_admin_topics_give_up */
     uint32_t away_round;    /* the last that found a partition led here, and not by its preferred leader */
     cnk_cluster_call stale_call;

@@ -1,7 +1,7 @@
 /* Partitions with two voters, of which one is gone for good. They have no majority, so Raft cannot take it out. But the other one has all
  * that was committed, and goes on alone; reassignment.c then gives it new members.
  *
- * Both must never do so. A node is *dismissed* once it is to leave, or its directory is replaced, and that is never taken back. A replica
+ * Both must never do so. A node is *dismissed* once its removal is final, or its directory is replaced, and that is never taken back. A replica
  * goes on only if its partner is dismissed and its own node is not: whoever was dismissed first cannot see that.
  *
  * An unsure replica (replica/unsure.c) goes on, too: its partner is gone for good, so waiting would bring nothing back.
@@ -18,7 +18,9 @@ enum { TELL_FIRST_ROUNDS = 3, TELL_AGAIN_ROUNDS = 60 };
 
 static bool is_dismissed(const cnk_nodes *n, const cnk_voter *who) {
     const cnk_meta_node *node = cnk_meta_node_find(cnk_nodes_shard(n)->image, who->node);
-    return node == NULL || !cnk_uuid_equal(&node->who.directory, &who->directory) || (node->flags & CNK_NODE_LEAVES);
+    if (BROKER_BUG(ALONE_EARLY) && node && (node->flags & CNK_NODE_LEAVES)) return true;
+    return node == NULL || !cnk_uuid_equal(&node->who.directory, &who->directory) ||
+           (node->flags & (CNK_NODE_LEAVES | CNK_NODE_MAY_STAY)) == CNK_NODE_LEAVES;
 }
 
 /* While a partner answers, the two have a leader, and that takes it out. NULL: there is none that has to be left behind. */
@@ -43,7 +45,8 @@ static void tell_stranded(cnk_nodes *n, size_t count) {
     if (n->controller->pairs.stranded_rounds % TELL_AGAIN_ROUNDS == TELL_FIRST_ROUNDS)
         cnk_shard_notice(
             cnk_nodes_shard(n), CHRONIK_ENOTENOUGHREPLICAS,
-            "partitions here whose majority was on replaced or removed nodes: %zu. See 'chronikd cluster recover'",
+            "partitions here whose majority was on replaced or removed nodes: %zu. 'chronikd cluster recover' "
+            "gives them leaders, and may lose acknowledged records",
             count);
 }
 

@@ -2,12 +2,17 @@
  *
  * Who comes has an empty data directory, and asks all that its list names whether it is in the cluster. Somebody has to let it in.
  *
+ *     a majority confirms the leader ─► change_rules.c ─► for a removal: the sizes of all replicas, and both steps again ─► the metadata
+ *
  * Owner: shard 0's thread. */
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "controller/change_rules.h"
+#include "controller/controller.h"
 #include "controller/membership.h"
 #include "controller/op_nodes.h"
+#include "controller/removal.h"
 #include "controller/shrink.h"
 #include "meta/roles.h"
 #include "shard/features.h"
@@ -23,14 +28,19 @@ typedef struct change {
     cnk_nodes *nodes;
     cnk_asked asked;
     cnk_node_change what;
-    int32_t node;
+    int32_t node; /* for a shrink: the number of nodes that stay */
+    unsigned words;
     cnk_replica_confirm confirm;
-    bool shrinks; /* the removal is a step of a shrink */
+    bool surveyed; /* `sizes` has been filled */
+    cnk_partition_sizes sizes;
     char text[CNK_NODE_REASON_BYTES];
 } change;
 
+static void begin(change *x);
+
 static void answer(change *x, int code, const char *text) {
     x->done(x->arg, code, text);
+    cnk_map_free(&x->sizes.kib_by_stream);
     cnk_free(x);
 }
 
@@ -40,77 +50,40 @@ static void on_committed(cnk_wait *wait, int code) {
         [CNK_NODE_REMOVE] = "the node's partitions move to other nodes; then it leaves the cluster",
         [CNK_NODE_REPLACE] = "the node is replaced, and gets its replicas from the other nodes",
         [CNK_NODE_REBALANCE] = "partitions move until all nodes have their share",
-        [CNK_NODE_UPGRADE] = "the cluster uses all features of this release; earlier releases cannot run in it"};
+        [CNK_NODE_UPGRADE] = "the cluster uses all features of this release; earlier releases cannot run in it",
+        [CNK_NODE_CANCEL] = "the removal is cancelled; the node stays, and gets its share of the partitions"};
     change *x = CNK_CONTAINER(wait, change, wait);
-    if (x->shrinks && code == 0)
-        answer(x, CHRONIK_EBUSY, x->text);
+    if (code != 0)
+        answer(x, code, chronik_strerror(code));
     else
-        answer(x, code, code ? chronik_strerror(code) : texts[x->what]);
+        answer(x, x->what == CNK_NODE_SHRINK ? CHRONIK_EBUSY : 0, x->text[0] ? x->text : texts[x->what]);
 }
 
-/* Why it cannot be, for people; NULL: it can. */
-static const char *may_leave(change *x, const cnk_meta_image *head) {
-    size_t left = 0;
-    for (size_t i = 0; i < head->nodes->count; i++)
-        left += head->nodes->at[i].who.node != x->node && !(head->nodes->at[i].flags & CNK_NODE_LEAVES) &&
-                cnk_meta_node_stores(head, &head->nodes->at[i]);
-    for (size_t t = 0; t < head->topic_count; t++)
-        for (int32_t i = 0; i < head->by_id[t]->partition_total; i++) {
-            if (head->by_id[t]->partitions[i].replica_count <= left) continue;
-            snprintf(x->text, sizeof x->text, "topic %.200s has %d replicas, and %zu nodes would be left",
-                     head->by_id[t]->name, head->by_id[t]->partitions[i].replica_count, left);
-            return x->text;
-        }
-    return left == 0 ? "it is the only node" : NULL;
+static uint8_t leaving_flags(const cnk_nodes *n, const cnk_meta_image *head, const cnk_meta_node *node) {
+    if (node->flags & CNK_NODE_LEAVES) return node->flags; /* a final removal stays final */
+    const bool final =
+        head->features[CNK_FEATURE_CLUSTER] < CNK_META_CANCEL_LEVEL || cnk_controller_removal_is_awaited(n, head, node);
+    return final ? CNK_NODE_LEAVES : CNK_NODE_LEAVES | CNK_NODE_MAY_STAY;
 }
 
-static const char *may_come(change *x, const cnk_meta_image *head) {
-    if (head->nodes->count >= cnk_meta_nodes_max(head)) {
-        snprintf(x->text, sizeof x->text, "a cluster has at most %zu nodes%s", cnk_meta_nodes_max(head),
-                 cnk_meta_roles_wait(head) ? " until 'chronikd cluster upgrade'" : "");
-        return x->text;
-    }
-    if (!cnk_meta_roles_wait(head) || head->nodes->count != CNK_CLUSTER_NODES_EARLIER) return NULL;
-    for (size_t i = 0; i < head->nodes->count; i++) {
-        const int32_t node = head->nodes->at[i].who.node;
-        if (!cnk_cluster_earlier(x->nodes->cluster, node)) continue;
-        snprintf(x->text, sizeof x->text, "node %d is down, or runs an earlier release, which supports only %d nodes",
-                 (int)node, CNK_CLUSTER_NODES_EARLIER);
-        return x->text;
-    }
-    return NULL;
-}
-
-/* What becomes of the node; NULL, or the reason against it. */
-static const char *changed(change *x, const cnk_meta_image *head, cnk_meta_node *node) {
-    const cnk_meta_node *known = cnk_meta_node_find(head, x->node);
+/* The node's record once the directory that waits is let in. */
+static cnk_meta_node admitted(const cnk_nodes *n, const cnk_meta_image *head, int32_t id) {
+    const cnk_meta_node *known = cnk_meta_node_find(head, id);
     cnk_stranger who = {.kafka = 0};
-    const bool waits = cnk_cluster_stranger(x->nodes->cluster, x->node, &who);
-    if (x->what == CNK_NODE_ADD && known)
-        return "the cluster has a node with this id already; if that node has an empty disk, use replace-node";
-    if (x->what != CNK_NODE_ADD && known == NULL) return "the cluster has no node with this id";
-    if (x->what == CNK_NODE_REPLACE && cnk_cluster_up(x->nodes->cluster, x->node))
-        return "the node is up and still has its data directory; only a node with an empty disk can be replaced";
-    if (x->what != CNK_NODE_REMOVE && !waits)
-        return "no node is waiting to join at that address; start chronikd there first, with an empty data.dir, and "
-               "with all nodes in cluster.peers";
-    if (x->what == CNK_NODE_ADD && may_come(x, head)) return x->text;
-    *node = known ? *known : (cnk_meta_node){.port = who.kafka, .flags = CNK_NODE_FILLS};
-    if (x->what == CNK_NODE_REMOVE) {
-        node->flags = CNK_NODE_LEAVES;
-        return may_leave(x, head);
-    }
-    node->who = who.who;
-    memcpy(node->link.host, who.host, sizeof node->link.host);
-    node->link.wal = who.wal;
-    node->link.raft = who.raft;
-    if (known == NULL) memcpy(node->host, who.host, sizeof node->host);
+    (void)cnk_cluster_stranger(n->cluster, id, &who);
+    cnk_meta_node node = known ? *known : (cnk_meta_node){.port = who.kafka, .flags = CNK_NODE_FILLS};
+    if (known && head->features[CNK_FEATURE_CLUSTER] >= CNK_META_FORMER_LEVEL) node.former = known->who.directory;
+    node.who = who.who;
+    memcpy(node.link.host, who.host, sizeof node.link.host);
+    node.link.wal = who.wal;
+    node.link.raft = who.raft;
+    if (known == NULL) memcpy(node.host, who.host, sizeof node.host);
     if (known == NULL &&
         !cnk_meta_roles_wait(head)) { /* before it registers, so that no partition goes there in vain */
-        node->role = who.role;
-        node->drained = !cnk_meta_node_stores(head, node);
+        node.role = who.role;
+        node.drained = !cnk_meta_node_stores(head, &node);
     }
-    return NULL;
+    return node;
 }
 
 /* Its replicas are to come from the others, and do not count until they are there. */
@@ -134,69 +107,102 @@ static void begin_anew(cnk_meta_command *command, const cnk_meta_image *head, in
         }
 }
 
-static const char *may_upgrade(change *x, const cnk_meta_image *head) {
-    const int32_t node = cnk_broker_upgrade_lacks(x->nodes->broker, head);
-    if (node < 0) return NULL;
-    snprintf(x->text, sizeof x->text, "node %d %s", (int)node,
-             cnk_broker_node_up(x->nodes->broker, node) ? "runs an earlier release; restart it with this one first"
-                                                        : "is down; start it with this release, or remove it");
-    return x->text;
+/* False: there is nothing to write. */
+static bool write_change(const cnk_nodes *n, const cnk_meta_image *head, const cnk_change *c,
+                         cnk_meta_command *command) {
+    bool any = c->what != CNK_NODE_CANCEL;
+    if (c->what == CNK_NODE_UPGRADE) cnk_meta_command_feature(command, CNK_FEATURE_CLUSTER, CNK_META_CLUSTER_LEVEL);
+    if (c->what == CNK_NODE_ADD || c->what == CNK_NODE_REPLACE) {
+        const cnk_meta_node node = admitted(n, head, c->node);
+        cnk_meta_command_node(command, &node);
+    }
+    if (c->what == CNK_NODE_REPLACE) begin_anew(command, head, c->node);
+    for (size_t i = 0; i < head->nodes->count; i++) {
+        cnk_meta_node node = head->nodes->at[i];
+        const bool named = node.who.node == c->node, leaves = node.flags & CNK_NODE_LEAVES;
+        if (c->what == CNK_NODE_CANCEL && leaves && (named || c->node < 0)) {
+            cnk_controller_removal_cancel(n, head, &node, command);
+            any = true;
+        } else if (c->what == CNK_NODE_REBALANCE && !leaves) {
+            node.flags |= CNK_NODE_FILLS;
+            cnk_meta_command_node(command, &node);
+        } else if ((c->what == CNK_NODE_REMOVE || c->what == CNK_NODE_SHRINK) && named) {
+            node.flags = leaving_flags(n, head, &node);
+            cnk_meta_command_node(command, &node);
+        }
+    }
+    return any;
 }
 
-static void carry_out(change *x) {
+static void propose(change *x, const cnk_change *c) {
     cnk_publisher *pub = x->nodes->broker->publisher;
-    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
-    cnk_meta_node node;
     cnk_meta_command command;
-    uint64_t index;
-    const char *why = head->nodes == NULL             ? "the cluster is still forming; try again"
-                      : x->what == CNK_NODE_REBALANCE ? NULL
-                      : x->what == CNK_NODE_UPGRADE   ? may_upgrade(x, head)
-                                                      : changed(x, head, &node);
-    if (why) {
-        answer(x, CHRONIK_EINVAL, why);
-        return;
-    }
+    uint64_t index = 0;
     cnk_meta_command_init(&command);
     cnk_shard_feature_add_members(x->nodes->broker, &command);
-    if (x->what == CNK_NODE_UPGRADE) cnk_meta_command_feature(&command, CNK_FEATURE_CLUSTER, CNK_META_CLUSTER_LEVEL);
-    if (x->what < CNK_NODE_REBALANCE) cnk_meta_command_node(&command, &node);
-    if (x->what == CNK_NODE_REPLACE) begin_anew(&command, head, x->node);
-    for (size_t i = 0; i < head->nodes->count && x->what == CNK_NODE_REBALANCE; i++) {
-        node = head->nodes->at[i];
-        node.flags |= CNK_NODE_FILLS;
-        cnk_meta_command_node(&command, &node);
-    }
-    const int rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index);
+    const bool any = write_change(x->nodes, cnk_nodes_head(x->nodes), c, &command);
+    const int rc = any ? cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index) : 0;
     cnk_meta_command_free(&command);
+    if (x->surveyed) cnk_controller_room_update(x->nodes, &x->sizes); /* the balancer's may be older */
+    x->sizes = (cnk_partition_sizes){.total_bytes = 0};
+    if (c->what == CNK_NODE_CANCEL) x->nodes->controller->cancelled_ns = cnk_shard_now_ns(x->nodes->shard);
+    if (c->what == CNK_NODE_SHRINK) snprintf(x->text, sizeof x->text, "node %d is being removed", (int)c->node);
     x->wait.run = on_committed;
-    if (rc == 0)
+    if (rc == 0 && any)
         cnk_publisher_when_committed(pub, &x->wait, index);
     else
+        answer(x, rc, rc ? chronik_strerror(rc) : "no node is being removed");
+}
+
+static void on_surveyed(void *arg, cnk_partition_sizes *sizes) {
+    change *x = arg;
+    if (sizes == NULL) {
+        answer(x, CHRONIK_EAGAIN, "the sizes of the partitions are not known; try again");
+        return;
+    }
+    x->sizes = *sizes;
+    x->surveyed = true;
+    begin(x);
+}
+
+static void decide(change *x) {
+    cnk_node_set goes = {.count = 0};
+    cnk_change c = {.what = x->what, .node = x->node, .words = x->words, .sizes = x->surveyed ? &x->sizes : NULL};
+    if (x->what == CNK_NODE_SHRINK) {
+        const int step = cnk_controller_shrink_step(x->nodes, x->node, &goes, x->text);
+        if (goes.count == 0) {
+            answer(x, step, x->text);
+            return;
+        }
+        c.goes = &goes;
+        c.node = goes.voter[goes.count - 1].node;
+    }
+    int rc = cnk_controller_change_check(x->nodes, cnk_nodes_head(x->nodes), &c, x->text);
+    if (rc != 0)
+        answer(x, rc, x->text);
+    else if (x->surveyed || (x->what != CNK_NODE_REMOVE && x->what != CNK_NODE_SHRINK))
+        propose(x, &c);
+    else if ((rc = cnk_controller_sizes_survey(x->nodes, NULL, on_surveyed, x)) != 0)
         answer(x, rc, chronik_strerror(rc));
 }
 
-static void on_shrink_confirmed(cnk_replica_confirm *confirm, int code) {
+static void on_confirmed(cnk_replica_confirm *confirm, int code) {
     change *x = CNK_CONTAINER(confirm, change, confirm);
-    int32_t node = -1;
-    const int rc = code ? code : cnk_controller_shrink_step(x->nodes, x->node, &node, x->text);
-    if (node < 0) {
-        answer(x, rc, code ? chronik_strerror(code) : x->text);
-        return;
-    }
-    x->shrinks = true;
-    x->what = CNK_NODE_REMOVE;
-    x->node = node;
-    carry_out(x);
+    if (code != 0)
+        answer(x, code, chronik_strerror(code));
+    else
+        decide(x);
 }
 
-/* Disks are deleted when a shrink is said to be done, so a deposed leader must not say it. */
+/* A deposed leader must not say that a shrink is done, since disks are deleted then. Nor may it give up a disk by its old news: its proposal
+ * could be committed when that disk is back. */
 static void begin(change *x) {
-    x->confirm.run = on_shrink_confirmed;
-    if (x->what == CNK_NODE_SHRINK)
+    const bool gives_up = x->what == CNK_NODE_REMOVE || x->what == CNK_NODE_REPLACE || x->what == CNK_NODE_SHRINK;
+    x->confirm.run = on_confirmed;
+    if (gives_up && !(x->words & CNK_CHANGE_AUTOMATIC))
         cnk_replica_confirm_leader(cnk_publisher_replica(x->nodes->broker->publisher), &x->confirm);
     else
-        carry_out(x);
+        decide(x);
 }
 
 bool cnk_broker_waits(const cnk_broker *broker, size_t *it, int32_t *ret_node, char ret_host[256], uint16_t *ret_port) {
@@ -222,14 +228,18 @@ static void answer_afar(void *arg, int code, const char *text) {
     cnk_cluster_answer(x->nodes->cluster, &x->asked, code, &w);
 }
 
-/* u8 what · i32 node. Answered by a sentence. */
+/* u8 what · i32 node · u8 words, which an earlier release neither sends nor reads. Answered by a sentence. */
 int cnk_controller_membership_change(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     const uint8_t what = cnk_read_u8(&question);
     const int32_t node = (int32_t)cnk_read_le32(&question);
-    if (question.error != 0 || what > CNK_NODE_SHRINK) return CHRONIK_EPROTO;
+    const unsigned words = cnk_reader_left(&question) > 0 ? cnk_read_u8(&question) : 0;
+    if (question.error != 0 || what > CNK_NODE_CANCEL || (node < 0 && what != CNK_NODE_CANCEL) ||
+        words > (CNK_CHANGE_FORCE | CNK_CHANGE_ACCEPT_LOSS))
+        return CHRONIK_EPROTO;
     change *x = cnk_calloc(1, sizeof *x);
     if (x == NULL) return CHRONIK_ENOMEM;
-    *x = (change){.done = answer_afar, .arg = x, .nodes = n, .asked = *asked, .what = what, .node = node};
+    *x = (change){
+        .done = answer_afar, .arg = x, .nodes = n, .asked = *asked, .what = what, .node = node, .words = words};
     begin(x);
     return 0;
 }
@@ -241,32 +251,46 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader r) {
     x->text[len] = 0;
     if (code == CHRONIK_EPROTO && x->what == CNK_NODE_SHRINK)
         answer(x, CHRONIK_EINVAL, "the metadata's leader runs an earlier release; upgrade it, or use remove-node");
+    else if (code == CHRONIK_EPROTO && x->what == CNK_NODE_CANCEL)
+        answer(x, CHRONIK_EINVAL, "the metadata's leader runs an earlier release, whose removals are final");
     else
         answer(x, code, len > 0 ? x->text : chronik_strerror(code));
 }
 
-int cnk_broker_change_node(cnk_broker *broker, cnk_node_change what, int32_t node,
+/* A leader of an earlier release lacks some rules, and could not say why it refuses an upgrade. */
+static int check_here(change *x, int32_t leader) {
+    const cnk_nodes *n = x->nodes;
+    const cnk_change c = {.what = x->what, .node = x->node, .words = x->words};
+    if (x->what == CNK_NODE_UPGRADE) return cnk_controller_change_check(n, n->shard->image, &c, x->text);
+    if (x->what == CNK_NODE_SHRINK || cnk_cluster_condition(n->cluster, leader).level >= CNK_META_CANCEL_LEVEL)
+        return 0;
+    return cnk_controller_change_check_risks(n, n->shard->image, &c, x->text);
+}
+
+int cnk_broker_change_node(cnk_broker *broker, cnk_node_change what, int32_t node, unsigned words,
                            void (*done)(void *arg, int code, const char *text), void *arg) {
     cnk_nodes *n = broker->nodes;
     const int32_t leader = cnk_broker_controller(broker);
-    uint8_t bytes[5];
+    uint8_t bytes[6];
     cnk_writer w;
     if (n == NULL) return CHRONIK_EUNSUPPORTED;
     if (leader < 0) return CHRONIK_ENOTCONTROLLER;
     change *x = cnk_calloc(1, sizeof *x);
     if (x == NULL) return CHRONIK_ENOMEM;
-    *x = (change){.done = done, .arg = arg, .nodes = n, .call.done = on_answer, .what = what, .node = node};
-    if (what == CNK_NODE_UPGRADE && may_upgrade(x, broker->shards[0].image)) { /* an older leader could not say why */
-        answer(x, CHRONIK_EINVAL, x->text);
-        return 0;
-    }
+    *x = (change){
+        .done = done, .arg = arg, .nodes = n, .call.done = on_answer, .what = what, .node = node, .words = words};
     if (leader == broker->options.node_id) {
         begin(x);
+        return 0;
+    }
+    if (check_here(x, leader) != 0) {
+        answer(x, CHRONIK_EINVAL, x->text);
         return 0;
     }
     cnk_writer_fixed(&w, bytes, sizeof bytes);
     cnk_write_u8(&w, (uint8_t)what);
     cnk_write_le32(&w, (uint32_t)node);
+    cnk_write_u8(&w, (uint8_t)words);
     const int rc = cnk_cluster_ask(n->cluster, leader, CNK_ASK_CHANGE, &w, &x->call);
     if (rc != 0) cnk_free(x);
     return rc;

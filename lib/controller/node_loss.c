@@ -1,12 +1,11 @@
-/* A disk that seems lost may only be unmounted. Once its node is replaced or removed, the disk is refused for ever. So no automatic
- * step gives it up while a partition could still need it.
+/* A disk that seems lost may only be unmounted. Once its node is replaced or removed, the disk is refused for ever. So it is not
+ * given up while a partition could still need it, unless an operator accepts the loss.
  *
  * A partition is safe if a majority of the nodes that have its records is well, and one of its members leads. Each test alone could
  * mislead: the metadata does not know the voters during a move, and news of a leader may be old. */
 #include "controller/node_loss.h"
 
-#include <stdio.h>
-
+static const char only_replica[] = "has its only replica on";
 /* An earlier target of its move may have made the lost node the only voter. The operator knows, and the metadata does not. */
 static const char moving_pair[] = "is moving from two replicas, one of them on";
 
@@ -21,30 +20,28 @@ static const char *risk(const cnk_nodes *n, const cnk_meta_topic *topic, int32_t
     if (p->state != CNK_PARTITION_ONLINE || !(cnk_meta_list_has(holders, lost) || cnk_meta_list_has(&wanted, lost)))
         return NULL;
     if ((holders->count == 1 && holders->node[0] == lost) || (wanted.count == 1 && wanted.node[0] == lost))
-        return "has its only replica on";
+        return only_replica;
     for (unsigned i = 0; i < holders->count; i++) well += cnk_shard_peers_well(n, holders->node[i]);
     /* Each of two voters has all that is committed. They get a leader only after the replacement: forced_reconfig.c. */
     const bool pair = wanted.count == 2 && move.previous.count <= 1 && cnk_meta_list_has(&wanted, holders->node[0]);
-    const bool safe =
-        pair ? well == 1 : well * 2 > holders->count && cnk_broker_node_up(n->broker, cnk_leader_of(p->leader).id);
     if (move.previous.count == 2 && well == 1 && cnk_meta_list_has(holders, lost)) return moving_pair;
-    return safe ? NULL : "has no majority without";
+    if (pair ? well != 1 : well * 2 <= holders->count) return "has no majority without";
+    return pair || cnk_broker_node_up(n->broker, cnk_leader_of(p->leader).id) ? NULL : "has no leader yet without";
 }
 
-bool cnk_controller_loss_risks_data(const cnk_nodes *n, const cnk_meta_node *lost,
-                                    char ret_reason[CNK_NODE_REASON_BYTES]) {
-    const cnk_meta_image *image = cnk_nodes_shard(n)->image;
+/* A partition that needs a recovery is named first, since the other advice would not bring it back. */
+bool cnk_controller_loss_risks_data(const cnk_nodes *n, const cnk_meta_image *image, const cnk_meta_node *lost,
+                                    cnk_loss *ret_loss) {
+    bool found = false;
     if (cnk_meta_is_dismissed(image, &lost->who)) return false; /* an operator has given the disk up */
     for (size_t t = 0; t < image->topic_count; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) {
             const char *why = risk(n, image->by_id[t], i, lost->who.node);
-            if (why == NULL) continue;
-            snprintf(ret_reason, CNK_NODE_REASON_BYTES,
-                     "partition %d of %.200s %s the disk of node %d. Bring the missing disks back, or give them up "
-                     "with 'chronikd cluster %s'",
-                     (int)i, image->by_id[t]->name, why, (int)lost->who.node,
-                     why == moving_pair ? "replace-node" : "recover");
-            return true;
+            const bool mild = why == only_replica || why == moving_pair;
+            if (why == NULL || (found && mild)) continue;
+            *ret_loss = (cnk_loss){image->by_id[t], i, why, mild};
+            if (!mild) return true;
+            found = true;
         }
-    return false;
+    return found;
 }

@@ -2,11 +2,17 @@
 #ifndef CNK_CONTROLLER_NODE_LOSS_H
 #define CNK_CONTROLLER_NODE_LOSS_H
 
-#include "controller/op_nodes.h"
 #include "shard/peers.h"
 
-/* True: the disk may have acknowledged records that no running node has. The reason names a partition. */
-bool cnk_controller_loss_risks_data(const cnk_nodes *nodes, const cnk_meta_node *lost,
-                                    char ret_reason[CNK_NODE_REASON_BYTES]);
+typedef struct cnk_loss {
+    const cnk_meta_topic *topic; /* borrowed from the image */
+    int32_t partition;
+    const char *why;          /* words that stand between the partition and the disk in a sentence */
+    bool replacement_ends_it; /* false: only a recovery gives the partition a leader again */
+} cnk_loss;
+
+/* True: the disk may have acknowledged records that no running node has. `ret_loss` names one such partition. */
+bool cnk_controller_loss_risks_data(const cnk_nodes *nodes, const cnk_meta_image *image, const cnk_meta_node *lost,
+                                    cnk_loss *ret_loss);
 
 #endif

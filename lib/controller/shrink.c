@@ -5,11 +5,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "controller/node_loss.h"
-#include "meta/roles.h"
-
-enum { NODES_MIN = 3 };
-
 static int say(char *text, int code, const char *format, ...) CHRONIK_PRINTF(3, 4);
 static int say(char *text, int code, const char *format, ...) {
     va_list args;
@@ -26,18 +21,6 @@ static bool stays(const cnk_nodes *n, const cnk_meta_nodes *all, int32_t size, i
     return n->broker->options.ids_by_pattern ? node <= size : lower < size;
 }
 
-static int check_size(const cnk_meta_image *image, size_t left, char *text) {
-    if (left < NODES_MIN)
-        return say(text, CHRONIK_EINVAL, "a cluster needs %d nodes, and %zu would be left", NODES_MIN, left);
-    for (size_t t = 0; t < image->topic_count; t++)
-        for (int32_t i = 0; i < image->by_id[t]->partition_total; i++)
-            if (image->by_id[t]->partitions[i].replica_count > left)
-                return say(text, CHRONIK_EINVAL,
-                           "topic %.200s has %d replicas, and %zu nodes would be left; give it fewer first",
-                           image->by_id[t]->name, image->by_id[t]->partitions[i].replica_count, left);
-    return 0;
-}
-
 /* A node that is admitted just after the end would be stopped as a member. */
 static int finish(const cnk_nodes *n, const cnk_meta_nodes *all, int32_t size, char *text) {
     cnk_stranger s;
@@ -47,32 +30,16 @@ static int finish(const cnk_nodes *n, const cnk_meta_nodes *all, int32_t size, c
     return say(text, 0, "the cluster has %zu nodes; removed nodes hold nothing, and can be stopped", all->count);
 }
 
-int cnk_controller_shrink_step(const cnk_nodes *n, int32_t size, int32_t *ret_remove,
+int cnk_controller_shrink_step(const cnk_nodes *n, int32_t size, cnk_node_set *ret_goes,
                                char text[CNK_NODE_REASON_BYTES]) {
     const cnk_meta_image *image = cnk_nodes_shard(n)->image;
     const cnk_meta_nodes *all = image->nodes;
-    const cnk_meta_node *last = NULL, *unwell = NULL;
-    size_t left = 0;
-    *ret_remove = -1;
+    ret_goes->count = 0;
     if (all == NULL || image->version < cnk_nodes_head(n)->version)
         return say(text, CHRONIK_EBUSY, "a change of the metadata is being committed");
-    for (const cnk_meta_node *node = all->at; node < all->at + all->count; node++) {
-        if (node->flags & CNK_NODE_LEAVES)
-            return say(text, CHRONIK_EBUSY, "node %d is being removed", (int)node->who.node);
-        if (stays(n, all, size, node->who.node)) {
-            left += cnk_meta_node_stores(image, node);
-            if (!cnk_shard_peers_well(n, node->who.node) && !cnk_meta_node_queries(node)) unwell = node;
-        } else if (last == NULL || node->who.node > last->who.node) {
-            last = node;
-        }
-    }
-    if (last == NULL) return finish(n, all, size, text);
-    if (check_size(image, left, text) != 0) return CHRONIK_EINVAL;
-    if (unwell)
-        return say(text, CHRONIK_EBUSY, "waiting for node %d, which is %s", (int)unwell->who.node,
-                   cnk_broker_node_state(n->broker, unwell->who.node));
-    if (!cnk_broker_node_up(n->broker, last->who.node) && cnk_controller_loss_risks_data(n, last, text))
-        return CHRONIK_EBUSY;
-    *ret_remove = last->who.node;
-    return say(text, CHRONIK_EBUSY, "node %d is being removed", (int)last->who.node);
+    for (size_t i = 0; i < all->count; i++)
+        if (cnk_broker_removal_state(n->broker, all->at[i].who.node, text)) return CHRONIK_EBUSY;
+    for (size_t i = 0; i < all->count; i++)
+        if (!stays(n, all, size, all->at[i].who.node)) ret_goes->voter[ret_goes->count++] = all->at[i].who;
+    return ret_goes->count == 0 ? finish(n, all, size, text) : 0;
 }

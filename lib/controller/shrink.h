@@ -5,11 +5,11 @@
 #include "controller/op_nodes.h"
 #include "shard/peers.h"
 
-/* On the metadata's confirmed leader. Always writes a sentence.
+/* On the metadata's confirmed leader. Fills `ret_goes` with the nodes that are to go; the last of them is next, and change_rules.c decides
+ * whether it may. If that set is empty, it writes a sentence, and returns:
  *  0       the cluster has `size` nodes at most
- *  EBUSY   not yet. *ret_remove is the node to remove, or -1 if there is something to wait for
- *  EINVAL  the cluster cannot be so small */
-int cnk_controller_shrink_step(const cnk_nodes *nodes, int32_t size, int32_t *ret_remove,
+ *  EBUSY   there is something to wait for */
+int cnk_controller_shrink_step(const cnk_nodes *nodes, int32_t size, cnk_node_set *ret_goes,
                                char ret_text[CNK_NODE_REASON_BYTES]);
 
 #endif

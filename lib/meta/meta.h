@@ -184,6 +184,8 @@ typedef enum cnk_feature {
 #define CNK_META_CLUSTER_LEVEL 8
 #define CNK_META_LISTENERS_LEVEL 4 /* from this one on, NODE records have listeners */
 #define CNK_META_SHARDS_LEVEL 7    /* from this one on, a node may have several shards */
+#define CNK_META_CANCEL_LEVEL 8    /* from this one on, a removal can be cancelled */
+#define CNK_META_FORMER_LEVEL 8    /* from this one on, a NODE record names the directory that was replaced */
 /* May the feature come into force beside `levels`, those of an image? In a cluster, only if every node knows it. */
 bool cnk_meta_feature_allowed(const uint16_t *levels, cnk_feature feature, uint16_t level);
 
@@ -274,6 +276,7 @@ typedef struct cnk_meta_link {
 
 typedef struct cnk_meta_node { /* of a cluster */
     cnk_voter who;
+    cnk_uuid former; /* the directory that the last replacement gave up; zero: none */
     uint16_t port;
     char host[256]; /* where Kafka's clients reach it */
     char rack[64];  /* "": none */
@@ -288,8 +291,9 @@ typedef struct cnk_meta_node { /* of a cluster */
     cnk_meta_listener listeners[CNK_META_LISTENERS_MAX]; /* the first is the main one, at `host` and `port` */
 } cnk_meta_node;
 enum {
-    CNK_NODE_FILLS = 1, /* it gets its share of the partitions */
-    CNK_NODE_LEAVES = 2 /* others get them, then it is no node of the cluster any more */
+    CNK_NODE_FILLS = 1,   /* it gets its share of the partitions */
+    CNK_NODE_LEAVES = 2,  /* others get them, then it is no node of the cluster any more */
+    CNK_NODE_MAY_STAY = 4 /* beside LEAVES: the removal can still be cancelled */
 };
 
 typedef struct cnk_meta_nodes { /* immutable */

@@ -1,10 +1,11 @@
 /* The nodes of a cluster, and the founders of partitions.
  *
  * NODE, a record of the metadata: i32 node · 16 directory · u16 host length · host · u16 port · u16 rack length · rack. In place of what
- * was known of the node. Then, where one of them is not zero: u8 flags (1, 2: meta.h; 128: it is none any more) · u16 host length · host · u16 WAL port ·
+ * was known of the node. Then, where one of them is not zero: u8 flags (1, 2, 4: meta.h; 128: it is none any more) · u16 host length · host · u16 WAL port ·
  * u16 Raft port, for the other nodes. Then, once the node has registered them: its own host and ports for other nodes, in the same form ·
  * u8 count · each listener: u16 length · name · u8 protocol · u16 length · host · u16 port. That part waits for CNK_META_LISTENERS_LEVEL, because
  * an earlier release drops it when it rewrites the record. From CNK_META_ROLES_LEVEL on, the flags also have 16 × the role, and 64 if it is drained.
+ * From CNK_META_FORMER_LEVEL on, the flag 8 says that the former directory (16) follows the flags.
  *
  * Founders stand behind a TOPIC and behind PARTITIONS: u8 count · each: i32 node · 16 directory. They are the same in all replicas, whatever
  * has become of the nodes by then, so all write the same first entry. */
@@ -12,7 +13,7 @@
 #include "base/mem.h"
 #include "meta/internal.h"
 
-enum { ROLE_SHIFT = 4, ROLE_BITS = 3 << ROLE_SHIFT, DRAINED = 64, GONE = 128 };
+enum { FORMER = 8, ROLE_SHIFT = 4, ROLE_BITS = 3 << ROLE_SHIFT, DRAINED = 64, GONE = 128 };
 
 void cnk_meta_nodes_unref(cnk_meta_nodes *nodes) {
     if (nodes && atomic_fetch_sub_explicit(&nodes->refs, 1, memory_order_acq_rel) == 1) cnk_free(nodes);
@@ -49,13 +50,16 @@ static void write_link(const cnk_meta_link *link, cnk_writer *w) {
 }
 
 void cnk_meta_node_write(const cnk_meta_node *node, cnk_writer *w) {
-    const uint8_t flags = (uint8_t)(node->flags | node->role << ROLE_SHIFT | (node->drained ? DRAINED : 0));
+    const bool replaced = !cnk_uuid_is_zero(&node->former);
+    const uint8_t flags =
+        (uint8_t)(node->flags | (replaced ? FORMER : 0) | node->role << ROLE_SHIFT | (node->drained ? DRAINED : 0));
     write_voter(&node->who, w);
     write_text(w, node->host);
     cnk_write_le16(w, node->port);
     write_text(w, node->rack);
     if (flags == 0 && !node->link.host[0] && !node->own.host[0]) return; /* earlier releases know no more */
     cnk_write_u8(w, flags);
+    if (replaced) cnk_write_uuid(w, &node->former);
     write_link(&node->link, w);
     if (!node->own.host[0]) return;
     write_link(&node->own, w);
@@ -112,9 +116,10 @@ int cnk_meta_node_read(cnk_reader *body, cnk_meta_node *ret, bool *ret_gone) {
     read_text(body, ret->rack, sizeof ret->rack);
     if (cnk_reader_left(body) > 0) {
         const uint8_t flags = cnk_read_u8(body);
-        ret->flags = (uint8_t)(flags & ~(ROLE_BITS | DRAINED));
+        ret->flags = (uint8_t)(flags & ~(FORMER | ROLE_BITS | DRAINED));
         ret->role = (uint8_t)((flags & ROLE_BITS) >> ROLE_SHIFT);
         ret->drained = flags & DRAINED;
+        if (flags & FORMER) ret->former = cnk_read_uuid(body);
         read_link(body, &ret->link);
     }
     if (cnk_reader_left(body) > 0) read_registered(body, ret);

@@ -65,10 +65,12 @@ static int64_t id_of(const cnk_json_value *body, bool adds) {
 static int change_node(cnk_http_request *r, bool adds) {
     cnk_arena arena;
     const cnk_json_value *body = NULL;
-    char query[32];
+    char query[40];
     cnk_arena_init(&arena, 4096, 0);
     const int rc = cnk_json_tree(r->content.p, r->content.len, &arena, NULL, &body);
     const int64_t id = rc ? -1 : id_of(body, adds);
+    const cnk_json_value *force = id < 0 ? NULL : cnk_json_member(body, "force");
+    const bool forced = force && force->type == CNK_JSON_TRUE;
     cnk_arena_free(&arena);
     if (rc == CHRONIK_ENOMEM) return cnk_http_refuse(r, 503, "out of memory");
     if (id < 0)
@@ -76,7 +78,7 @@ static int change_node(cnk_http_request *r, bool adds) {
             r, 400,
             adds ? "send an object with the number node_id; the strings kafka_addr, wal_addr and raft_addr are optional"
                  : "send an object with the number node_id; force is optional, and true or false");
-    snprintf(query, sizeof query, "%s=%" PRId64, adds ? "add" : "remove", id);
+    snprintf(query, sizeof query, "%s=%" PRId64 "%s", adds ? "add" : "remove", id, forced ? "&force" : "");
     return change_nodes(r, query);
 }
 

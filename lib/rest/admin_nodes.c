@@ -1,5 +1,6 @@
-/* POST /admin/nodes?add=4, remove=4, replace=4, rebalance or upgrade: what becomes of the cluster's nodes. The answer says what has begun: {"status":"…"}; GET
+/* POST /admin/nodes?add=4, remove=4, replace=4, cancel=4, cancel=all, rebalance or upgrade: what becomes of the cluster's nodes. The answer says what has begun: {"status":"…"}; GET
  * /admin/status shows how far it is. One at a time. Instead of an id it takes the address of a node that waits.
+ * &force and &accept-loss may follow an id: controller/change_rules.c.
  * begin=ADDRESS makes a single node the first of a cluster (node/grow.c).
  *
  * POST /admin/shrink?nodes=3 takes one step: 202 {"done":false,"status":"…"}. The caller repeats it until 200 {"done":true,…}.
@@ -69,6 +70,29 @@ static long id_of(const cnk_broker *broker, const char *text) {
     return -1;
 }
 
+/* Reads the parameters behind the change, each with its ampersand. False: one is unknown. */
+static bool read_words(const char *text, unsigned *ret_words) {
+    static const struct {
+        const char *text;
+        unsigned word;
+    } all[] = {{"&force", CNK_CHANGE_FORCE},
+               {"&force=true", CNK_CHANGE_FORCE},
+               {"&force=false", 0},
+               {"&accept-loss", CNK_CHANGE_ACCEPT_LOSS},
+               {"&accept-loss=true", CNK_CHANGE_ACCEPT_LOSS},
+               {"&accept-loss=false", 0}};
+    *ret_words = 0;
+    for (size_t len; *text; text += len) {
+        size_t i = 0;
+        len = 1 + strcspn(text + 1, "&");
+        while (i < sizeof all / sizeof all[0] && (strlen(all[i].text) != len || strncmp(text, all[i].text, len) != 0))
+            i++;
+        if (i == sizeof all / sizeof all[0]) return false;
+        *ret_words |= all[i].word;
+    }
+    return true;
+}
+
 static int begin(const cnk_http_request *r, const char *list) {
     chronik_error err = CHRONIK_ERROR_INIT;
     const cnk_rest *rest = cnk_rest_of(r);
@@ -81,42 +105,53 @@ static int begin(const cnk_http_request *r, const char *list) {
     return refuse(r, 409, CHRONIK_EINVAL, err.text);
 }
 
-static int change(const cnk_http_request *r, cnk_node_change what, int32_t id) {
+static int change(const cnk_http_request *r, cnk_node_change what, int32_t id, unsigned words) {
     cnk_rest *rest = cnk_rest_of(r);
     const bool shrinks = what == CNK_NODE_SHRINK;
     if (rest->nodes_change)
         return refuse(r, shrinks ? 503 : 409, CHRONIK_EBUSY, "another change is being committed; try again");
     rest->nodes_change = true;
     rest->nodes_waiter = r->waiter;
-    const int rc = cnk_broker_change_node(rest->rt->broker, what, id, shrinks ? on_shrink_step : on_done, rest);
+    const int rc = cnk_broker_change_node(rest->rt->broker, what, id, words, shrinks ? on_shrink_step : on_done, rest);
     if (rc == 0) return CNK_HTTP_LATER;
     rest->nodes_change = false;
     rest->nodes_waiter = NULL;
-    return refuse(
-        r, 503, rc,
-        "the nodes have no leader at the moment; try again. If half of the voters or more are lost for good, run "
-        "'chronikd cluster recover --lost ID,ID'");
+    return refuse(r, 503, rc,
+                  "the nodes have no leader at the moment; try again. If half of the voters or more are lost for good, "
+                  "'chronikd cluster recover --lost ID,ID' goes on without them, and may lose acknowledged records");
+}
+
+static int change_one(const cnk_http_request *r, cnk_node_change what, const char *value) {
+    const size_t len = strcspn(value, "&");
+    char node[CNK_HTTP_TARGET_MAX];
+    unsigned words;
+    snprintf(node, sizeof node, "%.*s", (int)len, value);
+    if (!read_words(value + len, &words))
+        return refuse(r, 400, CHRONIK_EINVAL, "only the parameters force and accept-loss may follow the node");
+    if (what == CNK_NODE_CANCEL && strcmp(node, "all") == 0) return change(r, what, -1, 0);
+    const long id = id_of(cnk_rest_of(r)->rt->broker, node);
+    if (id < 0)
+        return refuse(r, 400, CHRONIK_EINVAL, "give the id of a node, or the host of a node that is waiting to join");
+    return change(r, what, (int32_t)id, words);
 }
 
 int cnk_rest_admin_nodes(cnk_http_request *r) {
-    static const char *const names[] = {[CNK_NODE_ADD] = "add=",
-                                        [CNK_NODE_REMOVE] = "remove=",
-                                        [CNK_NODE_REPLACE] = "replace=",
-                                        [CNK_NODE_REBALANCE] = "rebalance",
-                                        [CNK_NODE_UPGRADE] = "upgrade"};
-    size_t what = 0;
+    static const struct {
+        const char *name;
+        cnk_node_change what;
+    } all[] = {{"add=", CNK_NODE_ADD},       {"remove=", CNK_NODE_REMOVE},      {"replace=", CNK_NODE_REPLACE},
+               {"cancel=", CNK_NODE_CANCEL}, {"rebalance", CNK_NODE_REBALANCE}, {"upgrade", CNK_NODE_UPGRADE}};
+    size_t i = 0;
     if (strncmp(r->query, "begin=", 6) == 0) return begin(r, r->query + 6);
-    while (what < sizeof names / sizeof names[0] && strncmp(r->query, names[what], strlen(names[what])) != 0) what++;
-    if (what == sizeof names / sizeof names[0])
+    while (i < sizeof all / sizeof all[0] && strncmp(r->query, all[i].name, strlen(all[i].name)) != 0) i++;
+    if (i == sizeof all / sizeof all[0])
         return refuse(r, 400, CHRONIK_EINVAL,
-                      "give one of add=ID, remove=ID, replace=ID, rebalance, upgrade or begin=ADDRESS");
+                      "give one of add=ID, remove=ID, replace=ID, cancel=ID, rebalance, upgrade or begin=ADDRESS");
     if (cnk_rest_of(r)->rt->peer_count == 0)
         return refuse(r, 409, CHRONIK_EUNSUPPORTED,
                       "this is a single node; 'chronikd cluster add-node HOST' begins a cluster");
-    const long id = what >= CNK_NODE_REBALANCE ? 0 : id_of(cnk_rest_of(r)->rt->broker, r->query + strlen(names[what]));
-    if (id < 0)
-        return refuse(r, 400, CHRONIK_EINVAL, "give the id of a node, or the host of a node that is waiting to join");
-    return change(r, (cnk_node_change)what, (int32_t)id);
+    if (strchr(all[i].name, '=') == NULL) return change(r, all[i].what, 0, 0);
+    return change_one(r, all[i].what, r->query + strlen(all[i].name));
 }
 
 int cnk_rest_admin_shrink(cnk_http_request *r) {
@@ -124,7 +159,7 @@ int cnk_rest_admin_shrink(cnk_http_request *r) {
     const long size = strncmp(r->query, "nodes=", 6) == 0 ? strtol(r->query + 6, &end, 10) : 0;
     if (size < 1 || size > INT32_MAX || *end)
         return refuse(r, 400, CHRONIK_EINVAL, "give the number of nodes that stay, as in nodes=3");
-    if (cnk_rest_of(r)->rt->peer_count > 0) return change(r, CNK_NODE_SHRINK, (int32_t)size);
+    if (cnk_rest_of(r)->rt->peer_count > 0) return change(r, CNK_NODE_SHRINK, (int32_t)size, 0);
     cnk_put(r->body, "{\"done\":true,\"status\":\"this is a single node\"}\n");
     return 200;
 }

@@ -9,7 +9,8 @@
  *      "cluster_id":"…","partition_count":1,"unwell_count":1,"leaderless_count":0}
  *
  * waiting: nodes that have not been let into the cluster. voter and leader_id: of the metadata; -1: unknown. isr: the replicas that are in sync.
- * A waiting node has a "reason" if cluster.admit=auto refuses it. version and free_bytes are null for a node that is down or does not tell them.
+ * A waiting node has a "reason" if a rule keeps it out. A node that is leaving has "removal": how far that is, or why it waits.
+ * version and free_bytes are null for a node that is down or does not tell them.
  * A partition with a query replica also has "query_node":4,"query_in_sync":true.
  * For people, and with ?partitions=unwell, only partitions that want attention are listed.
  *
@@ -147,8 +148,9 @@ static cnk_condition condition_of(const status *s, int32_t id) {
 static void put_node_end(const status *s, int32_t id) {
     const cnk_meta_node *node = cnk_meta_node_find(s->image, id);
     const cnk_condition c = condition_of(s, id);
-    char version[32] = "null", free_bytes[24] = "null";
+    char version[32] = "null", free_bytes[24] = "null", removal[CNK_NODE_REASON_BYTES];
     cnk_putf(s->r->body, ",\"leads\":%zu", led_by(s, id));
+    if (cnk_broker_removal_state(s->broker, id, removal)) cnk_putf(s->r->body, ",\"removal\":\"%s\"", removal);
     if (c.release)
         snprintf(version, sizeof version, "\"%u.%u.%u\"", c.release / 10000, c.release / 100 % 100, c.release % 100);
     if (c.release && c.free_bytes >= 0) snprintf(free_bytes, sizeof free_bytes, "%" PRId64, c.free_bytes);
@@ -258,17 +260,21 @@ static void put_roles(const status *s, const cnk_members_stats *members) {
 static void put_advice(const status *s, const cnk_members_stats *members) {
     if (s->leader < 0 && members->voters_up * 2 <= members->voters)
         cnk_put(s->r->body,
-                "\nThis node reaches no majority. If the others are lost for good: chronikd cluster recover\n");
+                "\nThis node reaches no majority. Start the others. If they are lost for good, this goes on without "
+                "them, and may lose acknowledged records: chronikd cluster recover\n");
     for (size_t i = 0; s->image->nodes && i < s->image->nodes->count; i++) {
         const cnk_meta_node *node = &s->image->nodes->at[i];
         const int id = node->who.node;
-        if (node->flags & CNK_NODE_LEAVES)
-            cnk_putf(s->r->body, "\nNode %d is being removed\n", id);
-        else if (cnk_meta_is_dismissed(s->image, &node->who))
+        char removal[CNK_NODE_REASON_BYTES];
+        if (cnk_broker_removal_state(s->broker, id, removal)) {
+            cnk_putf(s->r->body, "\nN%s\n", removal + 1);
+            if (node->flags & CNK_NODE_MAY_STAY) cnk_putf(s->r->body, "To keep it: chronikd cluster cancel %d\n", id);
+        } else if (cnk_meta_is_dismissed(s->image, &node->who)) {
             cnk_putf(
                 s->r->body,
                 "\nNode %d is lost. Start it with an empty data directory, then: chronikd cluster replace-node %d\n",
                 id, id);
+        }
     }
 }
 

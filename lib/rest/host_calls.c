@@ -103,14 +103,19 @@ int chronik_search_sync(chronik_node *node, const char *topics, const char *quer
 /* ---- nodes ---------------------------------------------------------------------------------------------------------- */
 
 int chronik_cluster_change(chronik_node *node, int change, int32_t node_id, chronik_queue *queue, void *opaque) {
-    static const char *const names[] = {
-        [CHRONIK_CLUSTER_ADD] = "add", [CHRONIK_CLUSTER_REMOVE] = "remove", [CHRONIK_CLUSTER_REPLACE] = "replace"};
+    static const char *const names[] = {[CHRONIK_CLUSTER_ADD] = "add",
+                                        [CHRONIK_CLUSTER_REMOVE] = "remove",
+                                        [CHRONIK_CLUSTER_REPLACE] = "replace",
+                                        [CHRONIK_CLUSTER_CANCEL] = "cancel"};
+    const int what = change & ~(CHRONIK_CLUSTER_FORCE | CHRONIK_CLUSTER_ACCEPT_LOSS);
     rest_host_request *q;
     const int rc = cnk_rest_host_new(node, CHRONIK_EVENT_DONE, "POST", queue, opaque, &q);
     if (rc) return rc;
-    if (change < CHRONIK_CLUSTER_ADD || change > CHRONIK_CLUSTER_REPLACE || node_id < 0)
-        return refuse(q, "give CHRONIK_CLUSTER_ADD, _REMOVE or _REPLACE, and the id of a node");
-    cnk_putf(&q->target, "/admin/nodes?%s=%" PRId32, names[change], node_id);
+    if (what < CHRONIK_CLUSTER_ADD || what > CHRONIK_CLUSTER_CANCEL || node_id < 0)
+        return refuse(q, "give CHRONIK_CLUSTER_ADD, _REMOVE, _REPLACE or _CANCEL, and the id of a node");
+    cnk_putf(&q->target, "/admin/nodes?%s=%" PRId32 "%s%s", names[what], node_id,
+             change & CHRONIK_CLUSTER_FORCE ? "&force" : "",
+             change & CHRONIK_CLUSTER_ACCEPT_LOSS ? "&accept-loss" : "");
     return cnk_rest_host_send(q);
 }
 

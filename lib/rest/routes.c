@@ -64,6 +64,10 @@ typedef struct route {
 #define ACL_USER QUERY("principal", "User:alice") "," QUERY("host", "the client's address; may be left out")
 #define ACL_ACTION QUERY("operation", "READ") "," QUERY("resource", "topic") "," QUERY("name", "of the resource")
 #define ALL_NODES QUERY("nodes", "all: every node of the cluster compacts, and counts for `running`") "," PARTIAL
+#define NODE_CANCEL QUERY("cancel", "the id of a node that is being removed, or all")
+#define NODE_FORCE QUERY("force", "after remove: begin though nodes or room are lacking")
+#define NODE_ACCEPT_LOSS QUERY("accept-loss", "after replace or remove: give up the last copy of records")
+#define NODE_MORE "," NODE_CANCEL "," NODE_FORCE "," NODE_ACCEPT_LOSS
 #define RECOVER_LOST QUERY("lost", "the ids of the lost nodes: 2,3")
 #define RECOVER_YES QUERY("yes", "true carries the plan out")
 #define RECOVER_EMPTY QUERY("empty", "true lets partitions without a surviving replica begin empty")
@@ -81,10 +85,10 @@ static const route routes[] = {
                                                          "without a value") "," QUERY("begin",
                                                                                       "on a single node: its address, "
                                                                                       "at which the nodes of its new "
-                                                                                      "cluster reach it"),
+                                                                                      "cluster reach it") NODE_MORE,
      NULL, 202, "Progress", "{\"status\":\"node 4 is let in\"}"},
     {"GET", "/admin/may-stop", cnk_rest_admin_may_stop, ON(CLUSTER, DESCRIBE),
-     "Whether the metadata and all partitions keep a majority in sync without this node", "", NULL, 200, "MayStop",
+     "Whether the metadata and all partitions keep enough replicas in sync without this node", "", NULL, 200, "MayStop",
      "{\"node_id\":1,\"blocking\":[],\"blocking_count\":0,\"metadata_blocks\":false,\"may_stop\":true,"
      "\"reason\":\"node 1 may stop\"}"},
     {"POST", "/admin/shrink", cnk_rest_admin_shrink, ON(CLUSTER, ALTER),
@@ -105,7 +109,7 @@ static const route routes[] = {
      "\"example\":{\"node_id\":4}}",
      202, "Progress", "{\"status\":\"node 4 is let in\"}"},
     {"POST", "/admin/remove-node", cnk_rest_admin_remove_node, ON(CLUSTER, ALTER),
-     "The same as /admin/nodes?remove=ID. Other nodes always get its partitions first, so force has no effect", "",
+     "The same as /admin/nodes?remove=ID. Other nodes always get its partitions first, also with force", "",
      "{\"type\":\"object\",\"required\":[\"node_id\"],\"additionalProperties\":false,\"properties\":{" NODE_ID
      ",\"force\":{\"type\":\"boolean\"}},\"example\":{\"node_id\":4}}",
      202, "Progress", "{\"status\":\"…\"}"},

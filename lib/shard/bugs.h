@@ -78,6 +78,8 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_QUERY_SPARED,    /* compaction waits for a query replica */
     CNK_BROKER_BUG_QUERY_OVERTAKEN, /* its copy goes on although the leader has compacted meanwhile */
     CNK_BROKER_BUG_MOVES_PINNED,    /* a partition moves by itself although a client has chosen its nodes */
+    CNK_BROKER_BUG_IGNORES_ROOM,    /* a removal moves replicas to any disk */
+    CNK_BROKER_BUG_ALONE_EARLY, /* one of two voters goes on alone while the removal of the other can be cancelled */
     CNK_BROKER_BUG_SIZE_OVER_RACKS, /* a move for size puts two replicas into one rack */
     /* State machines. */
     CNK_BROKER_BUG_STALE_READ,      /* a read asks this node's replica for the log's end */

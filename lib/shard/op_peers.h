@@ -24,6 +24,8 @@ int cnk_broker_ask_compaction(cnk_broker *broker, int32_t node, bool start, stru
 typedef struct cnk_members_stats {
     uint64_t nodes, up, led, missing;
     uint64_t voters, voters_up;         /* of the metadata */
+    uint64_t leaving;                   /* nodes that are being removed */
+    uint64_t upgrade_due;               /* 1 or 0, as cnk_broker_upgrade_due */
     uint64_t query_missing;             /* query replicas of the partitions led here that cannot search */
     uint64_t damaged, repaired, unsure; /* replicas here */
     uint64_t refilled;                  /* bytes that others got from packs */

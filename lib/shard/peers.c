@@ -84,7 +84,8 @@ cnk_node_set cnk_shard_peers_storing(const cnk_broker *broker, const cnk_meta_im
     if (image->nodes == NULL) return cnk_shard_peers_of(broker, image);
     cnk_node_set set = {.count = 0};
     for (size_t i = 0; i < image->nodes->count; i++)
-        if (cnk_meta_node_stores(image, &image->nodes->at[i])) set.voter[set.count++] = image->nodes->at[i].who;
+        if (cnk_meta_node_stores(image, &image->nodes->at[i]) && !(image->nodes->at[i].flags & CNK_NODE_LEAVES))
+            set.voter[set.count++] = image->nodes->at[i].who;
     return set;
 }
 
@@ -254,6 +255,9 @@ void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret) {
     }
     ret->voters = cnk_replica_config_of(cnk_publisher_replica(broker->publisher))->new_.count;
     ret->voters_up = ret->up;
+    ret->upgrade_due = cnk_broker_upgrade_due(broker);
+    for (size_t i = 0; image->nodes && i < image->nodes->count; i++)
+        ret->leaving += (image->nodes->at[i].flags & CNK_NODE_LEAVES) != 0;
     for (size_t i = 0; i < all.count; i++) {
         if (!cnk_broker_node_up(broker, all.voter[i].node)) continue;
         ret->up++;

@@ -181,6 +181,9 @@ static const plain_metric plain[] = {
     /* the cluster */
     GAUGE("chronik_nodes", members.nodes, "Nodes of the cluster, this one among them."),
     GAUGE("chronik_nodes_up", members.up, "Of these, nodes that are up, as this one sees it."),
+    GAUGE("chronik_nodes_leaving", members.leaving, "Nodes that are being removed. The status says why one waits."),
+    GAUGE("chronik_cluster_upgrade_due", members.upgrade_due,
+          "1 while the cluster uses only the features of an earlier release."),
     GAUGE("chronik_metadata_voters", members.voters, "Nodes that vote on the metadata. The others observe it."),
     GAUGE("chronik_metadata_voters_up", members.voters_up,
           "Of these, nodes that are up. Changes of the metadata need a majority."),

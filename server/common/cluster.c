@@ -3,10 +3,11 @@
  *     cluster [status]          the nodes, who waits to be let in, and partitions that want attention
  *     cluster add-node ID|HOST… new nodes, which wait with empty data directories
  *                               on a single node: it becomes the first of a cluster, and goes on serving
- *     cluster replace-node ID   likewise, in the place of one that has lost its disk
- *     cluster remove-node ID    others get the node's partitions, then it is gone
+ *     cluster replace-node ID [--accept-loss]   likewise, in the place of one that has lost its disk
+ *     cluster remove-node ID [--force]          others get the node's partitions, then it is gone
+ *     cluster cancel [ID]       that node stays, or all that are being removed
  *     cluster shrink N [--wait] removes the highest ids until N nodes are left
- *     cluster may-stop [--wait] do the others keep all majorities without this node?
+ *     cluster may-stop [--wait] do the others keep enough replicas in sync without this node?
  *     cluster rebalance         all nodes get their share of the partitions
  *     cluster upgrade           all nodes run this release, so its features may be used
  *     cluster recover --lost ID,ID [--empty] [--yes]    goes on without a majority; only the plan without --yes
@@ -31,7 +32,7 @@
 enum { TARGET_BYTES = 2400, HOST_BYTES = 256, LOST_BYTES = 1500, TRIES = 100, PAUSE_NS = 100000000 };
 
 bool cluster_yes;
-static bool empty, waits;
+static bool empty, waits, forces, accepts_loss;
 static char lost[LOST_BYTES];
 
 /* Returns the number of words that the option takes, or 0 if it is not one of `cluster`. `next` may be NULL. */
@@ -39,6 +40,8 @@ static int take(const char *word, const char *next, bool recovers) {
     static const char *const valued[] = {"--lost", "--kafka", "--wal", "--raft"};
     bool *flag = strcmp(word, "--json") == 0                         ? &http_wants_json
                  : strcmp(word, "--wait") == 0                       ? &waits
+                 : strcmp(word, "--force") == 0                      ? &forces
+                 : strcmp(word, "--accept-loss") == 0                ? &accepts_loss
                  : !recovers                                         ? NULL
                  : strcmp(word, "--empty") == 0                      ? &empty
                  : strcmp(word, "--yes") == 0 || !strcmp(word, "-y") ? &cluster_yes
@@ -146,8 +149,16 @@ int cluster(const chronik_config *config, int count, char **words) {
     static const struct {
         const char *word, *query;
         bool several;
-    } changes[] = {{"add-node", "add=", true}, {"remove-node", "remove=", false}, {"replace-node", "replace=", false}};
+    } changes[] = {{"add-node", "add=", true},
+                   {"remove-node", "remove=", false},
+                   {"replace-node", "replace=", false},
+                   {"cancel", "cancel=", false}};
     char target[TARGET_BYTES];
+    if ((forces || accepts_loss) &&
+        (count == 0 || (strcmp(words[0], "remove-node") != 0 && strcmp(words[0], "replace-node") != 0))) {
+        program_fail("--force and --accept-loss go with 'cluster remove-node ID' and 'cluster replace-node ID'", NULL);
+        return 2;
+    }
     if (count == 1 && strcmp(words[0], "may-stop") == 0) return cluster_may_stop(config, waits);
     if (count == 2 && strcmp(words[0], "shrink") == 0) return cluster_shrink(config, words[1], waits);
     if (waits) {
@@ -158,6 +169,7 @@ int cluster(const chronik_config *config, int count, char **words) {
         return http_show(config, "GET", "/admin/status", false);
     if (count == 1 && strcmp(words[0], "rebalance") == 0) return change(config, "/admin/nodes?rebalance", 1);
     if (count == 1 && strcmp(words[0], "upgrade") == 0) return change(config, "/admin/nodes?upgrade", 1);
+    if (count == 1 && strcmp(words[0], "cancel") == 0) return change(config, "/admin/nodes?cancel=all", 1);
     if (strcmp(words[0], "recover") == 0) return recover(config, count);
     for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
         int failed = 0;
@@ -165,13 +177,14 @@ int cluster(const chronik_config *config, int count, char **words) {
         const bool begins = changes[i].several && is_single(config); /* the others find it a moment later */
         if (begins) failed = begin(config, words[1]);
         for (int w = 1; w < count && !failed; w++) {
-            snprintf(target, sizeof target, "/admin/nodes?%s%.255s", changes[i].query, words[w]);
+            snprintf(target, sizeof target, "/admin/nodes?%s%.255s%s%s", changes[i].query, words[w],
+                     forces ? "&force" : "", accepts_loss ? "&accept-loss" : "");
             failed = change(config, target, begins ? TRIES : 1);
         }
         return failed;
     }
-    program_fail("'cluster' knows status, add-node ID, remove-node ID, replace-node ID, shrink N, may-stop, rebalance, "
-                 "upgrade and recover",
+    program_fail("'cluster' knows status, add-node ID, remove-node ID, replace-node ID, shrink N, cancel, may-stop, "
+                 "rebalance, upgrade and recover",
                  NULL);
     return 2;
 }

@@ -46,11 +46,11 @@ class Changing(Cluster):
         self.members = sorted([*self.members, *nodes])
         self.settled()
 
-    def remove(self, *nodes):
+    def remove(self, *nodes, options=()):
         """They go on running."""
         self.members = [n for n in self.members if n not in nodes]
         for n in nodes:
-            change(self, self.members[0], 'remove-node', str(n))
+            change(self, self.members[0], 'remove-node', str(n), *options)
         self.settled()
 
     def replace(self, node):

@@ -32,11 +32,13 @@ def command(cluster, node, *words, port=None):
 
 def change(cluster, node, what, *whom):
     """Until the command is taken. One that has failed may have let in some of its nodes, so each is named alone then."""
+    options, whom = [w for w in whom if w.startswith('--')], [w for w in whom if not w.startswith('--')]
+
     def attempt(words):
-        done = command(cluster, node, what, *words)
+        done = command(cluster, node, what, *words, *options)
         assert done.returncode == 0 or 'has a node with this id already' in done.stderr, done.stderr
         return True
-    if command(cluster, node, what, *whom).returncode:
+    if command(cluster, node, what, *whom, *options).returncode:
         for words in [[one] for one in whom] or [[]]:
             until(lambda words=words: attempt(words), f'{what} {words} is refused')
 

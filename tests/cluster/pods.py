@@ -51,9 +51,9 @@ class Pods(Cluster):
         return (['unshare', '--uts', 'sh', '-ec', f'hostname pod-{node - 1}; exec "$@"', 'sh', CHRONIKD, '--data-dir', self.path(node, 'data'),
                  '--bind-addr', self.ip(node), *self.place, *self.options], clean_env(**self.preload, DISK_FAULTS=self.path(node, 'disk')))
 
-    def http(self, node, path, method='GET', key=KEY[1]):
+    def http(self, node, path, method='GET', key=KEY[1], body=None):
         """(status, JSON)"""
-        request = urllib.request.Request(f'http://{self.ip(node)}:6092{path}', method=method, headers={'X-API-Key': key} if key else {})
+        request = urllib.request.Request(f'http://{self.ip(node)}:6092{path}', body and json.dumps(body).encode(), method=method, headers={'X-API-Key': key} if key else {})
         try:
             answer = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30)
         except urllib.error.HTTPError as e:
@@ -63,6 +63,10 @@ class Pods(Cluster):
 
     def status(self, node=1):
         return self.http(node, '/admin/status')[1]
+
+    def metric(self, node, name):
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f'http://{self.ip(node)}:6092/metrics', timeout=30) as answer:
+            return next(float(line.split()[1]) for line in answer.read().decode().splitlines() if line.startswith(f'{name} '))
 
     def probe(self, node):
         code, body = self.http(node, '/ready/caught-up', key=None)

@@ -1,6 +1,6 @@
 /* cluster.admit=auto in sim_cluster. New nodes and lost disks get a command only if the status asks for it.
  * In the scenes, disks are only unmounted, and come back. Checked, also afterwards: a node is not replaced
- *  - if it has a partition's only replica;
+ *  - if it has a partition's only replica, also by a command without the further word;
  *  - if a second disk goes a moment later, while the leader still believes in its majority;
  *  - by a directory that has stopped asking. */
 #include "cluster/internal.h"
@@ -45,7 +45,7 @@ bool cluster_admission_needs_command(const sim *t) {
     char reason[CNK_NODE_REASON_BYTES];
     for (const node *n = t->nodes; t->replaced.waits && n < t->nodes + t->count; n++)
         if (awake(t, n) && n->ready && cnk_broker_admission_refused(n->broker, t->replaced.node + 1, reason) &&
-            strstr(reason, "cluster replace-node"))
+            strstr(reason, "is moving from two replicas"))
             return true;
     return false;
 }
@@ -68,13 +68,26 @@ static void mount_all(sim *t) {
     for (int i = 0; i < t->count; i++) t->nodes[i].back_at = 0;
 }
 
+static void on_commanded(void *arg, int code, const char *text) {
+    (void)arg, (void)code, (void)text; /* the metadata tells */
+}
+
+static void run_command(void *arg) {
+    const question *q = arg;
+    (void)cnk_broker_change_node(q->to->broker, CNK_NODE_REPLACE, q->who.node, 0, on_commanded, NULL);
+}
+
 static void only_replica(sim *t, node *n) {
     const lane *l = &t->lanes[below(t, LANES)];
     while (t->move.busy && !t->failed) cluster_step(t);
     for (int i = 0; i < REPLICAS; i++) t->move.nodes[i] = (n->index + i) % t->count + 1;
     cluster_until_moved(t, l, 1);
     unmount(t, n);
-    ask_in_vain(t, AWAY_STEPS);
+    for (const node *at = t->nodes; at < t->nodes + t->count; at++) {
+        ask_in_vain(t, AWAY_STEPS / (unsigned)t->count);
+        if (awake(t, at) && at->ready) sim_world_on(at->world, 0, run_command, &(question){at, {.node = n->index + 1}});
+    }
+    ask_in_vain(t, AWAY_STEPS / 10);
     mount_all(t);
     cluster_until_moved(t, l, REPLICAS);
 }

@@ -116,4 +116,7 @@ void fleet_slow_query_copy(fleet *f);
 /* fleet_sizes.c */
 void fleet_uneven_disks(fleet *f);
 
+/* fleet_removal.c */
+void fleet_removal(fleet *f);
+
 #endif

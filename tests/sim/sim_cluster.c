@@ -113,7 +113,7 @@ static void run_replace(void *arg) {
     const cnk_broker *broker = t->nodes[t->replaced.at].broker;
     t->replaced.busy = true;
     if (cnk_broker_change_node((cnk_broker *)(uintptr_t)broker, t->grows.so ? CNK_NODE_ADD : CNK_NODE_REPLACE,
-                               t->replaced.node + 1, on_replaced, t) != 0)
+                               t->replaced.node + 1, CNK_CHANGE_ACCEPT_LOSS, on_replaced, t) != 0)
         t->replaced.busy = false;
 }
 

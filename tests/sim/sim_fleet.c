@@ -15,7 +15,7 @@
 #include "sim/fleet.h"
 
 enum { HUNDRED_FROM = 1000000, HUNDRED_END = 1001000, LOOK_STEPS = 25 };
-enum { SEEDS_OF_A_KIND = 1000000, QUERY_KIND = 2, SLOW_QUERY_KIND = 3, SIZES_KIND = 4 };
+enum { SEEDS_OF_A_KIND = 1000000, QUERY_KIND = 2, SLOW_QUERY_KIND = 3, SIZES_KIND = 4, REMOVAL_KIND = 5 };
 
 static struct { unsigned long long nodes, scenes, batches; } totals;
 
@@ -233,7 +233,7 @@ static void on_removed(void *arg, int code, const char *text) {
 
 static void run_remove(void *arg) {
     const fleet_node *n = arg;
-    (void)cnk_broker_change_node(leader_of(n->fleet)->sim.broker, CNK_NODE_REMOVE, n->id, on_removed, NULL);
+    (void)cnk_broker_change_node(leader_of(n->fleet)->sim.broker, CNK_NODE_REMOVE, n->id, 0, on_removed, NULL);
 }
 
 static void removal(fleet *f) {
@@ -360,7 +360,7 @@ static void play_slow_query(fleet *f) {
     play(f, &(struct scene)SCENE(fleet_slow_query_copy));
 }
 
-static void play_sizes(fleet *f) {
+static void play_sizes(fleet *f, const struct scene *scene) {
     f->sized = f->quiet = true;
     f->founders = 6;
     f->racks = f->run->seed % 2 ? 3 : 0;
@@ -370,7 +370,7 @@ static void play_sizes(fleet *f) {
     settle(f, "the growth");
     f->quiet = false;
     settle(f, "the start");
-    play(f, &(struct scene)SCENE(fleet_uneven_disks));
+    play(f, scene);
 }
 
 static bool run_seed(sim_run *run) {
@@ -380,7 +380,8 @@ static bool run_seed(sim_run *run) {
     cnk_rng_seed(&f->rng, run->seed);
     switch (run->seed / SEEDS_OF_A_KIND) {
     case SLOW_QUERY_KIND: play_slow_query(f); break;
-    case SIZES_KIND: play_sizes(f); break;
+    case SIZES_KIND: play_sizes(f, &(struct scene)SCENE(fleet_uneven_disks)); break;
+    case REMOVAL_KIND: play_sizes(f, &(struct scene)SCENE(fleet_removal)); break;
     default: play_roles(f);
     }
     const bool ok = !f->failed;
@@ -405,6 +406,8 @@ int main(int argc, char **argv) {
                                    {"query-overtaken", .broker = CNK_BROKER_BUG_QUERY_OVERTAKEN},
                                    {"moves-pinned", .broker = CNK_BROKER_BUG_MOVES_PINNED},
                                    {"size-over-racks", .broker = CNK_BROKER_BUG_SIZE_OVER_RACKS},
+                                   {"ignores-room", .broker = CNK_BROKER_BUG_IGNORES_ROOM},
+                                   {"alone-early", .broker = CNK_BROKER_BUG_ALONE_EARLY},
                                    {.name = NULL}};
     return sim_main_of_broker(&(sim_program){"sim_fleet", 2, .run = run_seed, .print_totals = print_totals}, bugs, argc,
                               argv);

@@ -130,7 +130,9 @@ START_TEST(what_other_nodes_need_to_know_is_kept) {
     n.flags = CNK_NODE_FILLS;
     snprintf(n.link.host, sizeof n.link.host, "inside");
     n.link.wal = 7001, n.link.raft = 7002;
+    n.former.bytes[15] = 9;
     ck_assert_int_eq(add_node(&n), 0);
+    ck_assert(cnk_uuid_equal(&cnk_meta_node_find(now(), 2)->former, &n.former));
     check_node(cnk_meta_node_find(now(), 2), &n);
     check_snapshot();
 }

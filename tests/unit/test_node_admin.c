@@ -89,7 +89,8 @@ START_TEST(invalid_arguments_are_named) {
     REFUSED(EINVAL, "name", chronik_user_set_sync(node, NULL, "x", &err));
     REFUSED(EINVAL, "password", chronik_user_set_sync(node, "a", "\xff", &err));
     REFUSED(ENOTFOUND, "no such user", chronik_user_set_sync(node, "a", NULL, &err));
-    REFUSED(EINVAL, "_ADD", chronik_cluster_change_sync(node, 4, 1, &err));
+    REFUSED(EINVAL, "_ADD", chronik_cluster_change_sync(node, 5, 1, &err));
+    REFUSED(EINVAL, "_ADD", chronik_cluster_change_sync(node, CHRONIK_CLUSTER_FORCE, 1, &err));
     REFUSED(EINVAL, "user and operation", grant(NULL));
     REFUSED(EINVAL, "once", grant(LIST("user")));
     REFUSED(EINVAL, "once", grant(LIST("topic", "a", "topic", "b")));

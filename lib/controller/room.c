@@ -1,0 +1,87 @@
+/* A node measures its free space every five seconds. So a move is charged to its target from its start until the second survey after its end.
+ * Its bytes may count twice meanwhile, which only delays the next move. */
+#include "controller/room.h"
+
+#include "controller/controller.h"
+
+enum { SURVEY_ROUNDS = 6, STALE_ROUNDS = 3 * SURVEY_ROUNDS };
+#define UNLIMITED (UINT64_MAX / 2)
+
+/* A disk that is full of other files, as on a laptop, still takes a small cluster. */
+uint64_t cnk_controller_room_of(const cnk_nodes *n, const cnk_partition_sizes *sizes, int32_t node) {
+    const cnk_condition c = cnk_cluster_condition(n->cluster, node);
+    if (c.disk_bytes == 0 || c.free_bytes < 0 || sizes->total_bytes <= (uint64_t)c.free_bytes / 2) return UNLIMITED;
+    const uint64_t reserve = c.disk_bytes / 100 * (100 - CNK_ROOM_FILL_PERCENT);
+    return (uint64_t)c.free_bytes > reserve ? (uint64_t)c.free_bytes - reserve : 0;
+}
+
+uint64_t cnk_controller_room_coming(const cnk_meta_image *image, const cnk_partition_sizes *sizes, int32_t node) {
+    uint64_t bytes = 0;
+    for (size_t t = 0; t < image->topic_count; t++)
+        for (size_t m = 0; m < image->by_id[t]->move_count; m++) {
+            const cnk_meta_move *move = &image->by_id[t]->moves[m];
+            const cnk_meta_partition *p = &image->by_id[t]->partitions[move->partition];
+            if (move->previous.count == 0 || cnk_meta_list_has(&move->previous, node)) continue;
+            for (unsigned r = 0; r < p->replica_count; r++)
+                if (p->replicas[r] == node) bytes += cnk_controller_sizes_get(sizes, p->stream);
+        }
+    return bytes;
+}
+
+static bool measures(const cnk_nodes *n) { return n->broker->options.release != 0; }
+
+bool cnk_controller_room_survey_due(const cnk_nodes *n) {
+    const cnk_room *room = &n->controller->room;
+    return measures(n) && !room->surveying && (!room->whole || n->round - room->survey_round >= SURVEY_ROUNDS);
+}
+
+bool cnk_controller_room_known(const cnk_nodes *n) {
+    const cnk_room *room = &n->controller->room;
+    return !measures(n) || (room->whole && n->round - room->survey_round < STALE_ROUNDS);
+}
+
+/* NULL: nothing is charged to the node. */
+static struct cnk_room_charge *charge_of(cnk_room *room, int32_t node) {
+    for (size_t i = 0; i < room->count; i++)
+        if (room->charges[i].node == node) return &room->charges[i];
+    return NULL;
+}
+
+void cnk_controller_room_update(const cnk_nodes *n, const cnk_partition_sizes *sizes) {
+    const cnk_meta_image *head = cnk_nodes_head(n);
+    cnk_room *room = &n->controller->room, before = *room;
+    cnk_map_free(&room->sizes.kib_by_stream);
+    room->sizes = *sizes;
+    room->whole = true;
+    if (before.whole && n->round - before.survey_round < SURVEY_ROUNDS) return; /* too soon to forget a charge */
+    room->survey_round = n->round;
+    for (room->count = 0; head->nodes && room->count < head->nodes->count; room->count++) {
+        const int32_t node = head->nodes->at[room->count].who.node;
+        const struct cnk_room_charge *old = charge_of(&before, node);
+        const uint64_t coming = cnk_controller_room_coming(head, sizes, node);
+        room->charges[room->count] =
+            (struct cnk_room_charge){node, old && old->recent_bytes > coming ? old->recent_bytes : coming, coming};
+    }
+}
+
+bool cnk_controller_room_fits(const cnk_nodes *n, int32_t node, uint64_t stream) {
+    cnk_room *room = &n->controller->room;
+    const uint64_t bytes = cnk_controller_sizes_get(&room->sizes, stream);
+    if (bytes == 0 || BROKER_BUG(IGNORES_ROOM)) return true;
+    const struct cnk_room_charge *charge = charge_of(room, node);
+    if (charge == NULL && room->count == CNK_META_NODES_MAX) return false; /* until the next survey */
+    return bytes + (charge ? charge->bytes : 0) <= cnk_controller_room_of(n, &room->sizes, node);
+}
+
+void cnk_controller_room_charge(const cnk_nodes *n, int32_t node, uint64_t stream) {
+    cnk_room *room = &n->controller->room;
+    const uint64_t bytes = cnk_controller_sizes_get(&room->sizes, stream);
+    struct cnk_room_charge *charge = charge_of(room, node);
+    if (bytes == 0) return;
+    if (charge == NULL) {
+        charge = &room->charges[room->count++];
+        *charge = (struct cnk_room_charge){.node = node};
+    }
+    charge->bytes += bytes;
+    charge->recent_bytes += bytes;
+}
