@@ -85,6 +85,11 @@ func (n Node) Shrink(ctx context.Context, nodes int) error {
 	return NotYet(answer.Status)
 }
 
+// CancelRemoval keeps a node that is being removed. It fails if the removal is final.
+func (n Node) CancelRemoval(ctx context.Context, id int) error {
+	return n.call(ctx, http.MethodPost, fmt.Sprint("/admin/nodes?cancel=", id), nil)
+}
+
 // Upgrade makes the cluster use the data format of its release.
 func (n Node) Upgrade(ctx context.Context) error {
 	return n.call(ctx, http.MethodPost, "/admin/nodes?upgrade", nil)

@@ -132,12 +132,19 @@ func (p *pass) scale(ctx context.Context, replicas int) error {
 	return p.applyAll(ctx, replicas)
 }
 
-// shrink gives up a removal that the cluster refuses to begin, once the spec wants the node back.
+// shrink gives up a removal once the spec wants the node back, if the cluster cancels it or refuses to begin it.
 func (p *pass) shrink(ctx context.Context, nodes int) error {
-	err := p.leader.http.Shrink(ctx, nodes)
 	n := p.nodes[nodes]
-	if errors.As(err, new(broker.Conflict)) && int(p.Spec.Replicas) > nodes && n.member != nil && !n.member.Leaving {
+	wanted := int(p.Spec.Replicas) > nodes && n.member != nil
+	keep := func() error {
 		return p.edit(ctx, n.claim, func() { delete(n.claim.Annotations, leavingAnnotation) })
+	}
+	if wanted && n.member.Leaving && p.leader.http.CancelRemoval(ctx, n.member.ID) == nil {
+		return keep()
+	}
+	err := p.leader.http.Shrink(ctx, nodes)
+	if wanted && !n.member.Leaving && errors.As(err, new(broker.Conflict)) {
+		return keep()
 	}
 	return err
 }

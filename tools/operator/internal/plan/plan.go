@@ -107,7 +107,7 @@ func keepMembers(s State) *Step {
 	return nil
 }
 
-// A removal is finished even if the spec wants the node back: it can only join again with an empty volume.
+// If the spec wants the node back, the step Shrink cancels its removal. Once that is too late, the node can only join again with an empty volume.
 func finishRemoval(s State) *Step {
 	i := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.Leaving })
 	if i < 0 {
