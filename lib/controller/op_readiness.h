@@ -7,6 +7,8 @@
 
 /* True from the first moment at which all replicas here were in sync. Always true on a single node. */
 bool cnk_broker_caught_up(const cnk_broker *broker);
+/* The metadata has a leader, or each partition of this node has a majority of its replicas up. */
+bool cnk_broker_has_majority(const cnk_broker *broker);
 bool cnk_broker_is_removed(const cnk_broker *broker); /* this node leaves, and has no part in the metadata any more */
 
 /* Would the metadata, or the partition, lack a majority in sync without this node, or its min.insync.replicas? Never if it has one replica. */

@@ -73,6 +73,27 @@ bool cnk_broker_caught_up(const cnk_broker *broker) {
     return broker->nodes == NULL || broker->nodes->controller->caught_up.reached;
 }
 
+static bool has_majority_up(const cnk_broker *broker, const cnk_meta_partition *partition) {
+    unsigned up = 0;
+    for (unsigned i = 0; i < partition->replica_count; i++) up += cnk_broker_node_up(broker, partition->replicas[i]);
+    return up > partition->replica_count / 2U;
+}
+
+/* Partitions with one replica do not count in favour: with those alone, the last node of three would be ready. */
+bool cnk_broker_has_majority(const cnk_broker *broker) {
+    const cnk_meta_image *image = broker->shards[0].image;
+    bool replicates = false;
+    if (cnk_broker_controller(broker) >= 0) return true;
+    for (size_t t = 0; t < image->topic_count; t++)
+        for (int32_t i = 0; i < image->by_id[t]->partition_count; i++) {
+            const cnk_meta_partition *partition = &image->by_id[t]->partitions[i];
+            if (!cnk_shard_has(broker->shards, partition)) continue;
+            if (!has_majority_up(broker, partition)) return false;
+            replicates |= partition->replica_count > 1;
+        }
+    return replicates && broker->nodes->confirmed;
+}
+
 /* The others close their connections when they commit the record of its removal, so a node rarely sees it. */
 bool cnk_broker_is_removed(const cnk_broker *broker) {
     const cnk_nodes *n = broker->nodes;

@@ -12,8 +12,6 @@ bool cnk_broker_node_up(const cnk_broker *broker, int32_t node);
 bool cnk_broker_node_listed(const cnk_broker *broker, int32_t node);
 bool cnk_broker_node_ended(const cnk_broker *broker, int32_t node); /* its process is known to be gone */
 int32_t cnk_broker_controller(const cnk_broker *broker); /* who leads the metadata; -1: nobody, as far as is known */
-/* Shard 0's thread. The metadata has a leader, or each partition of this node has a majority of its replicas up. */
-bool cnk_broker_has_majority(const cnk_broker *broker);
 struct cnk_cluster *cnk_broker_cluster(const cnk_broker *broker); /* its connections; NULL: there is none */
 /* Shard 0's thread, in a cluster; as cnk_cluster_ask. `call` NULL: nobody waits for the answer. */
 int cnk_broker_ask_search(cnk_broker *broker, int32_t node, const cnk_writer *question, struct cnk_cluster_call *call);

@@ -199,27 +199,6 @@ void cnk_shard_peers_observers(const cnk_nodes *n, cnk_node_set *ret, uint64_t r
     }
 }
 
-static bool has_majority_up(const cnk_broker *broker, const cnk_meta_partition *partition) {
-    unsigned up = 0;
-    for (unsigned i = 0; i < partition->replica_count; i++) up += cnk_broker_node_up(broker, partition->replicas[i]);
-    return up > partition->replica_count / 2U;
-}
-
-/* Partitions with one replica do not count in favour: with those alone, the last node of three would be ready. */
-bool cnk_broker_has_majority(const cnk_broker *broker) {
-    const cnk_meta_image *image = broker->shards[0].image;
-    bool replicates = false;
-    if (cnk_broker_controller(broker) >= 0) return true;
-    for (size_t t = 0; t < image->topic_count; t++)
-        for (int32_t i = 0; i < image->by_id[t]->partition_count; i++) {
-            const cnk_meta_partition *partition = &image->by_id[t]->partitions[i];
-            if (!cnk_shard_has(broker->shards, partition)) continue;
-            if (!has_majority_up(broker, partition)) return false;
-            replicates |= partition->replica_count > 1;
-        }
-    return replicates && broker->nodes->confirmed;
-}
-
 static void look_at(const cnk_broker *broker, const cnk_meta_topic *topic, int32_t number, cnk_members_stats *ret) {
     const cnk_meta_partition *mp = &topic->partitions[number];
     if (cnk_leader_of(mp->leader).id != broker->options.node_id) return;
