@@ -283,8 +283,18 @@ static void meet_all(cnk_nodes *n) {
     for (size_t i = 0; nodes && i < nodes->count; i++) meet(n, &nodes->at[i]);
 }
 
+/* In the same turn of the loop as the commit, so before any checkpoint has the level. */
+static void note_level(const cnk_nodes *n) {
+    const cnk_broker_options *o = &n->broker->options;
+    const uint16_t level = first(n)->image->features[CNK_FEATURE_CLUSTER];
+    if (level <= n->controller->level_noted) return;
+    n->controller->level_noted = level;
+    if (o->upgraded) o->upgraded(o->hook_arg, level);
+}
+
 void cnk_controller_begin(cnk_broker *broker) {
     if (broker->nodes == NULL) return;
+    note_level(broker->nodes);
     meet_all(broker->nodes);
     cnk_controller_bulletins_begin(broker);
     cnk_shard_retry_later(first(broker->nodes));
@@ -748,6 +758,7 @@ static void stand_soon(cnk_nodes *n) {
 }
 
 static void metadata_changed_first(cnk_nodes *n) {
+    note_level(n);
     allow_shards(n);
     meet_all(n);
     take_early(n);

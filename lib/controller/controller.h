@@ -39,6 +39,7 @@ typedef struct cnk_controller {
     bool registering;
     bool shares_address; /* with another node, and the log says so */
     cnk_cluster_call register_call;
+    uint16_t level_noted; /* of the feature `cluster`, in the data directory */
     cnk_list refills;
     size_t refill_count;
     uint64_t told_behind_ns;

@@ -4,7 +4,8 @@
  *     identity   written before anything else, and once more when there is a log:
  *
  *         chronik-directory=1                       the version of this file's form; 2: the metadata has features, which
- *                                                   releases that know version 1 alone would take for damage
+ *                                                   releases that know version 1 alone would take for damage; 3: the feature `cluster`
+ *                                                   has level 8. Each later level raises the form by one
  *         node.id=1
  *         directory.id=<22 characters of base64>    random
  *         cluster.id=<22 characters of base64>      random, unless the cluster has one already
@@ -12,7 +13,7 @@
  *         wal=made                                  wal/ has held a log
  *         recovered=<how often>                     it was made from a copy in the object store
  *         expiring.since=<Unix time, ms>            the first start of a release in which records expire; 0: it made this
- *         cluster.stage=agreed, or begun            in a cluster, with the next two (cluster/found.h); then the form is 2
+ *         cluster.stage=agreed, or begun            in a cluster, with the next two (cluster/found.h); then the form is 2 or more
  *         cluster.number=<number of the proposal>
  *         cluster.nodes=1:<directory.id>,2:…        all of them, this one too
  *         cluster.proofs=wanted                     nodes that do not prove who they are are refused (cluster/greet.c)
@@ -58,11 +59,15 @@
 #define FORM "chronik-directory="
 
 enum {
+    FORM_FEATURES = 2,
+    FORM_BELOW_LEVEL = 5,
+    FORM_NEWEST = CNK_META_CLUSTER_LEVEL - FORM_BELOW_LEVEL,
     LINES_ADDED_MAX = 64,
     PATH_BYTES = 4200,
     IDENTITY_BYTES_MAX = 1024, /* with the NUL that follows it in memory */
     CRC_LINE_BYTES = 16
 };
+_Static_assert(FORM_NEWEST <= 9, "the form is one digit");
 
 static int stop_listing(void *arg, const char *name) { return (void)arg, (void)name, 1; }
 
@@ -132,6 +137,13 @@ static const char *field(const char *text, const char *name, char *buf, size_t s
 /* Where the line of the checksum begins: after the newline found. NULL: there is none. */
 static const char *crc_newline(const char *text) { return strstr(text, "\ncrc32c="); }
 
+/* 0: this release does not know it. */
+static int form_of(const char *text) {
+    char digit[2];
+    const int form = field(text, "chronik-directory", digit, sizeof digit) ? digit[0] - '0' : 0;
+    return form >= 1 && form <= FORM_NEWEST ? form : 0;
+}
+
 static int parse_founding(const char *text, cnk_identity *id) {
     char buf[IDENTITY_BYTES_MAX];
     cnk_founding *f = &id->founding;
@@ -165,7 +177,7 @@ static int parse_identity(const char *path, const char *text, chronik_error *err
     if (!crc_line || !field(crc_line + 1, "crc32c", buf, sizeof buf)) return corrupt(err, path, "it has no checksum");
     if (strtoul(buf, NULL, 16) != cnk_crc32c(0, text, (size_t)(crc_line + 1 - text)))
         return corrupt(err, path, "its checksum does not match");
-    if (!field(text, "chronik-directory", buf, sizeof buf) || (strcmp(buf, "1") != 0 && strcmp(buf, "2") != 0))
+    if (form_of(text) == 0)
         return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "%s: the directory was made by a later version; use that one",
                          path);
     cnk_identity id;
@@ -381,14 +393,22 @@ int cnk_directory_log_note(const chronik_io *io, const char *dir, cnk_identity *
     return 0;
 }
 
-int cnk_directory_features_note(const chronik_io *io, const char *dir, chronik_error *err) {
+static int raise_form(const chronik_io *io, const char *dir, int form, chronik_error *err) {
     char text[IDENTITY_BYTES_MAX + LINES_ADDED_MAX];
     size_t len;
     int rc = read_whole(io, dir, text, &len, err);
-    char *form = rc ? NULL : strstr(text, FORM "1\n");
-    if (!form) return rc;
-    form[strlen(FORM)] = '2';
+    char *line = rc || form_of(text) >= form ? NULL : strstr(text, FORM);
+    if (!line) return rc;
+    line[strlen(FORM)] = (char)('0' + form);
     return write_identity(io, dir, text, len, err);
+}
+
+int cnk_directory_features_note(const chronik_io *io, const char *dir, chronik_error *err) {
+    return raise_form(io, dir, FORM_FEATURES, err);
+}
+
+int cnk_directory_level_note(const chronik_io *io, const char *dir, uint16_t level, chronik_error *err) {
+    return raise_form(io, dir, level - FORM_BELOW_LEVEL, err);
 }
 
 /* Lines of these names are written anew. */
@@ -410,7 +430,8 @@ int cnk_directory_found(const chronik_io *io, const char *dir, cnk_identity *ide
     if (rc) return rc;
     (void)cnk_founding_has(f, &identity->directory_id, &node);
     cnk_uuid_format(&f->cluster_id, id);
-    n = (size_t)snprintf(text, sizeof text, FORM "2\nnode.id=%" PRId32 "\ncluster.id=%s\n", node, id);
+    const int form = form_of(old) > FORM_FEATURES ? form_of(old) : FORM_FEATURES;
+    n = (size_t)snprintf(text, sizeof text, FORM "%d\nnode.id=%" PRId32 "\ncluster.id=%s\n", form, node, id);
     for (size_t at = 0; at < len && n < IDENTITY_BYTES_MAX;) {
         const size_t line = strcspn(old + at, "\n") + 1;
         if (!is_founding_line(old + at)) n += (size_t)snprintf(text + n, sizeof text - n, "%.*s", (int)line, old + at);

@@ -23,6 +23,8 @@ int cnk_directory_log_note(const chronik_io *io, const char *path, cnk_identity 
                            chronik_error *err);
 /* Before the first feature of the metadata (meta/features.c): releases that know none refuse the directory from then on. */
 int cnk_directory_features_note(const chronik_io *io, const char *path, chronik_error *err);
+/* The feature `cluster` has this level: releases that know only lower ones refuse the directory from then on. */
+int cnk_directory_level_note(const chronik_io *io, const char *path, uint16_t level, chronik_error *err);
 /* What has become of the founding: written, durable, and in the identity. */
 int cnk_directory_found(const chronik_io *io, const char *path, cnk_identity *identity, const cnk_founding *founding,
                         chronik_error *err);

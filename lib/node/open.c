@@ -316,6 +316,14 @@ static int on_first_feature(void *arg, chronik_error *err) {
     return cnk_directory_features_note(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), err);
 }
 
+static void on_upgraded(void *arg, uint16_t level) {
+    chronik_node *node = arg;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    if (cnk_directory_level_note(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), level, &why))
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                        "%s: until the next start, an earlier release would call this directory damaged", why.text);
+}
+
 /* All nodes of a cluster that was founded without a secret have one now. */
 static void on_proved(void *arg) {
     chronik_node *node = arg;
@@ -458,6 +466,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.metadata = on_metadata;
     o.notice = on_notice;
     o.first_feature = on_first_feature;
+    o.upgraded = on_upgraded;
     o.search = on_search;
     o.authorizer = &node->rt.authorizer;
     o.hook_arg = node;

@@ -116,6 +116,8 @@ typedef struct cnk_broker_options {
     int (*space)(void *hook_arg, uint64_t *ret_total_bytes, uint64_t *ret_usable_bytes);
     /* In a job: marks the data directory, so that releases without features refuse it. 0, or why not. */
     int (*first_feature)(void *hook_arg, chronik_error *err);
+    /* On shard 0's thread: the feature `cluster` has this level. Marks the data directory, so that earlier releases refuse it. */
+    void (*upgraded)(void *hook_arg, uint16_t level);
     /* Any shard's thread: something to tell the operator (a lost replica, a dropped stream). */
     void (*notice)(void *hook_arg, int code, const char *text);
     /* Shard 0's thread: another node asks for a search. 0: it will get its answer (cnk_cluster_answer); else that is the answer. */

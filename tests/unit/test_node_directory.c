@@ -212,12 +212,37 @@ END_TEST
 START_TEST(a_later_version_is_left_alone) {
     cnk_identity id;
     ck_assert_int_eq(take(3, &id), 0);
-    const char *text = "chronik-directory=3\nnode.id=3\n";
+    const char *text = "chronik-directory=4\nnode.id=3\n";
     char whole[256];
     uint32_t cnk_crc32c(uint32_t crc, const void *p, size_t len);
     snprintf(whole, sizeof whole, "%scrc32c=%08x\n", text, cnk_crc32c(0, text, strlen(text)));
     put("identity", whole);
     ck_assert_int_eq(take(3, &id), CHRONIK_EUNSUPPORTED);
+}
+END_TEST
+
+static char form_now(void) {
+    char path[256], line[64];
+    snprintf(path, sizeof path, "%s/identity", dir);
+    FILE *f = fopen(path, "r");
+    ck_assert_ptr_nonnull(f);
+    ck_assert_ptr_nonnull(fgets(line, sizeof line, f));
+    fclose(f);
+    return line[strlen("chronik-directory=")];
+}
+
+START_TEST(the_form_rises_with_level_8_and_stays) {
+    cnk_identity id;
+    ck_assert_int_eq(take(3, &id), 0);
+    const cnk_founding founding = {.stage = CNK_FOUND_BEGUN, .nodes = {1, {{3, id.directory_id}}}};
+    ck_assert_int_eq(cnk_directory_found(io, dir, &id, &founding, &err), 0);
+    ck_assert_int_eq(cnk_directory_level_note(io, dir, 7, &err), 0);
+    ck_assert_int_eq(form_now(), '2');
+    ck_assert_int_eq(cnk_directory_level_note(io, dir, 8, &err), 0);
+    ck_assert_int_eq(cnk_directory_features_note(io, dir, &err), 0);
+    ck_assert_int_eq(cnk_directory_found(io, dir, &id, &founding, &err), 0);
+    ck_assert_int_eq(form_now(), '3');
+    ck_assert_int_eq(take(3, &id), 0);
 }
 END_TEST
 
@@ -243,6 +268,7 @@ int main(void) {
     tcase_add_test(t, lines_of_later_versions_stay);
     tcase_add_test(t, a_directory_of_kafkas_is_left_alone);
     tcase_add_test(t, a_later_version_is_left_alone);
+    tcase_add_test(t, the_form_rises_with_level_8_and_stays);
     tcase_add_test(t, what_cannot_be_a_directory_is_refused);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
