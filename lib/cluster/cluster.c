@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "cluster/internal.h"
 
+static void tick(cnk_cluster *c);
 static void on_timer(void *arg);
 static void run_lost(chronik_post *post);
 
@@ -12,6 +13,7 @@ int cnk_cluster_new(const cnk_cluster_options *options, cnk_cluster **ret) {
     const chronik_loop *loop = options->loop;
     c->options = *options;
     c->condition.level = CNK_META_CLUSTER_LEVEL;
+    c->condition.has_store = options->has_store;
     options->io->entropy(options->io->entropy_self, &c->incarnation, sizeof c->incarnation);
     c->incarnation = options->first ? options->first->incarnation : c->incarnation | 1;
     if (options->range.shards == 0) c->options.range.shards = 1;
@@ -24,7 +26,8 @@ int cnk_cluster_new(const cnk_cluster_options *options, cnk_cluster **ret) {
         cnk_free(c);
         return CHRONIK_ENOMEM;
     }
-    on_timer(c);
+    tick(c);
+    cnk_probe_rest(c);
     *ret = c;
     return 0;
 }
@@ -34,6 +37,7 @@ void cnk_cluster_stop(cnk_cluster *c) {
     c->stopping = true;
     if (c->timer) loop->ops->timer_free(loop->self, c->timer);
     c->timer = NULL;
+    cnk_probe_rest(c);
     for (cnk_peer *p = NULL; (p = cnk_peer_next(c, p)) != NULL;) {
         cnk_peer_calls_end(p);
         cnk_calls_caller_end(&p->caller);
@@ -204,6 +208,7 @@ void cnk_peer_check(cnk_peer *p) {
 
 void cnk_cluster_refused(cnk_cluster *c, int32_t node) {
     cnk_peer *p = cnk_cluster_peer(c, node);
+    if (p) p->probe.awaited = false;
     if (p == NULL || p->in[CNK_LINK_FAST] || p->gone) return;
     p->gone = true; /* once: groups may sleep without it */
     if (p->missed < CNK_CLUSTER_SILENT_BEATS) p->missed = CNK_CLUSTER_SILENT_BEATS;
@@ -332,18 +337,24 @@ int cnk_cluster_fill(cnk_cluster *c, uint64_t stream, const chronik_raft_message
     return note(p, class_of(stream, m), &w);
 }
 
-static int ask(cnk_cluster *c, cnk_peer *p, uint16_t kind, const cnk_writer *question, cnk_cluster_call *call) {
+static int note_call(cnk_peer *p, uint16_t kind, const cnk_writer *question) {
     cnk_writer w;
-    if (question->error != 0) return question->error;
-    if (p == NULL || !p->up || c->stopping) return CHRONIK_ECLOSED;
-    call->id = ++c->next_call;
     begin(&w);
-    cnk_write_le32(&w, call->id);
+    cnk_write_le32(&w, ++p->cluster->next_call);
     cnk_write_le16(&w, kind);
     cnk_write_le16(&w, 0);
     cnk_write_bytes(&w, question->data, question->len);
     cnk_frame_end(&w, CNK_FRAME_CALL, 1, 0);
-    const int rc = note(p, CNK_LINK_FAST, &w);
+    return note(p, CNK_LINK_FAST, &w);
+}
+
+void cnk_peer_probe(cnk_peer *p) { (void)note_call(p, 0, &(cnk_writer){.len = 0}); }
+
+static int ask(cnk_cluster *c, cnk_peer *p, uint16_t kind, const cnk_writer *question, cnk_cluster_call *call) {
+    if (question->error != 0) return question->error;
+    if (p == NULL || !p->up || c->stopping) return CHRONIK_ECLOSED;
+    const int rc = note_call(p, kind, question);
+    call->id = c->next_call;
     if (rc == 0) cnk_list_push_back(&p->calls, &call->node);
     return rc;
 }
@@ -411,10 +422,17 @@ void cnk_peer_beat(cnk_peer *p) {
     cnk_write_le64(&w, h->synced(h->arg));
     cnk_write_le64(&w, p->synced_once);
     cnk_write_u8(&w, p->cluster->condition.headroom);
-    if (p->cluster->condition.release != 0) {
-        cnk_write_le32(&w, p->cluster->condition.release);
-        cnk_write_le64(&w, (uint64_t)p->cluster->condition.free_bytes);
-        cnk_write_le64(&w, p->cluster->condition.disk_bytes);
+    const cnk_condition *own = &p->cluster->condition;
+    const unsigned store =
+        (own->has_store ? CNK_FRAME_HAS_STORE : 0u) | (own->lacks_store ? CNK_FRAME_LACKS_STORE : 0u);
+    if (own->release != 0 || store != 0) {
+        cnk_write_le32(&w, own->release);
+        cnk_write_le64(&w, (uint64_t)own->free_bytes);
+        cnk_write_le64(&w, own->disk_bytes);
+    }
+    if (store != 0) {
+        cnk_write_u8(&w, (uint8_t)store);
+        cnk_write_uuid(&w, &own->store_id);
     }
     cnk_frame_end(&w, CNK_FRAME_BEAT, 1, 0);
     (void)note(p, CNK_LINK_FAST, &w);
@@ -473,8 +491,7 @@ static void look_for_proofs(cnk_cluster *c) {
     if (all) c->options.proofs = c->options.hooks.proved(c->options.hooks.arg);
 }
 
-static void on_timer(void *arg) {
-    cnk_cluster *c = arg;
+static void tick(cnk_cluster *c) {
     const chronik_loop *loop = c->options.loop;
     const bool first = c->options.range.shard == 0; /* the other shards go by its roster */
     for (size_t i = 0; first && i < c->peer_count; i++) cnk_peer_check(&c->peers[i]);
@@ -492,12 +509,20 @@ static void on_timer(void *arg) {
     if (!c->stopping) loop->ops->timer_set(loop->self, c->timer, now_ns(c) + CNK_CLUSTER_BEAT_MS * UINT64_C(1000000));
 }
 
+static void on_timer(void *arg) {
+    cnk_cluster *c = arg;
+    if (c->options.range.shard == 0) cnk_probe_tick(c);
+    tick(c);
+    cnk_probe_resume(c);
+}
+
 /* ---- what is heard -------------------------------------------------------------------------------------------------- */
 
 static int answered(cnk_peer *p, cnk_reader r) {
     const uint32_t id = cnk_read_le32(&r);
     const int code = (int)cnk_read_le32(&r);
     if (r.error != 0) return CHRONIK_EPROTO;
+    cnk_probe_answered(p, id);
     CNK_LIST_EACH (node, &p->calls) {
         cnk_cluster_call *call = CNK_CONTAINER(node, cnk_cluster_call, node);
         if (call->id != id) continue;
@@ -552,6 +577,12 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         condition.free_bytes = (int64_t)cnk_read_le64(&r);
     }
     if (cnk_reader_left(&r) > 0) condition.disk_bytes = cnk_read_le64(&r);
+    if (cnk_reader_left(&r) > 0) {
+        const uint8_t store = cnk_read_u8(&r);
+        condition.has_store = store & CNK_FRAME_HAS_STORE;
+        condition.lacks_store = store & CNK_FRAME_LACKS_STORE;
+        condition.store_id = cnk_read_uuid(&r);
+    }
     if (r.error != 0) return CHRONIK_EPROTO;
     if (p->of) return pair_heard(p, incarnation, own_once);
     if (incarnation != p->incarnation || p->missed >= CNK_CLUSTER_SILENT_BEATS || condition.disk != p->condition.disk ||

@@ -68,6 +68,9 @@ typedef struct cnk_condition {
     uint32_t release;    /* its CHRONIK_VERSION_NUMBER; 0: unknown, and so is the free space */
     int64_t free_bytes;  /* on its disk; -1: unknown */
     uint64_t disk_bytes; /* 0: unknown */
+    bool has_store;      /* it was started with an object store */
+    bool lacks_store;    /* it cannot read the records that are in the cluster's */
+    cnk_uuid store_id;   /* of its own, until the metadata has recorded one; zero: unknown */
 } cnk_condition;
 
 typedef struct cnk_cluster_hooks {
@@ -105,6 +108,9 @@ typedef struct cnk_cluster_hooks {
     void (*pair_unreachable)(void *arg, uint64_t member, cnk_range range);
     void (*pair_silent)(void *arg, uint64_t member, cnk_range range, bool first);
     void (*changed)(void *arg); /* the roster has, or a pair is up. It may only note that */
+    /* Both may be NULL. The node says that another process runs on a copy of this directory. And: cnk_cluster_withholds has ended. */
+    void (*twin)(void *arg, int32_t node);
+    void (*resumed)(void *arg);
 } cnk_cluster_hooks;
 
 typedef struct cnk_cluster_options {
@@ -117,9 +123,10 @@ typedef struct cnk_cluster_options {
     cnk_stranger at;  /* where the others reach it; host "": as their lists say */
     cnk_secrets secrets;
     bool proofs; /* nodes without one are refused */
+    bool has_store;
     cnk_cluster_hooks hooks;
-    cnk_range range;          /* this shard's */
-    const cnk_cluster *first; /* shard 0's, while the others are made */
+    cnk_range range;    /* this shard's */
+    cnk_cluster *first; /* shard 0's, which outlives the others; NULL on shard 0 */
 } cnk_cluster_options;
 
 int cnk_cluster_new(const cnk_cluster_options *options, cnk_cluster **ret_cluster);
@@ -179,6 +186,8 @@ bool cnk_cluster_answers(const cnk_cluster *cluster, int32_t node);
 /* The other nodes, also those that the metadata here does not name yet. Returns how many. */
 size_t cnk_cluster_others(const cnk_cluster *cluster, int32_t ret_nodes[CNK_CLUSTER_NODES_MAX]);
 void cnk_cluster_writable(cnk_cluster *cluster); /* there may be room in the WAL again */
+/* True: this node has stood still, and must acknowledge nothing until the others have answered it. The hook `resumed` follows. */
+bool cnk_cluster_withholds(cnk_cluster *cluster);
 
 /* ---- connections -------------------------------------------------------------------------------------------------- */
 
@@ -187,6 +196,8 @@ void cnk_cluster_writable(cnk_cluster *cluster); /* there may be room in the WAL
 int cnk_link_dialled(cnk_cluster *cluster, int32_t node, cnk_link_class class_, void (*wake)(void *arg), void *arg,
                      cnk_link **ret_link);
 int cnk_link_accepted(cnk_cluster *cluster, void (*wake)(void *arg), void *arg, cnk_link **ret_link);
+void cnk_link_source_set(cnk_link *link,
+                         const char *ip); /* of an accepted one, for the log; borrowed until the close */
 void cnk_link_close(cnk_link *link);
 /* The node refuses connections: no process listens there any more. */
 void cnk_cluster_refused(cnk_cluster *cluster, int32_t node);

@@ -6,9 +6,12 @@
  *   HELLO    u16 version · u8 class · u8 1 for a pair of shards, else 0 · 16 cluster · i32 node · 16 directory · i32 the node that is meant
  *            · where the sender is reached, as in found.h · 16 random (earlier releases leave both out, or the last)
  *            · for a pair, first of the sender and then of the receiver: u8 shard · u8 shards · u64 incarnation
+ *            · else: u64 the sender's incarnation (earlier releases leave it out)
  *   WELCOME  u16 version · u16 bits (1: its groups may sleep; 2: PROOFs are wanted; 4: it offers the link `calls`; upper byte: its shards − 1) · i32 node · 16 directory
- *            · with the second bit: 16 random. The answer, also where it is none; who sends it takes what comes, or closes
- *   PROOF    u8 refuses (1: what the other node has proved is wrong, or missing; 2: its directory is dismissed) · proofs (proof.h)
+ *            · with the second bit: 16 random · u64 incarnation (earlier releases leave it out)
+ *            The answer, also where it is none; who sends it takes what comes, or closes
+ *   PROOF    u8 refuses (1: what the other node has proved is wrong, or missing; 2: its directory is dismissed; 3: another process
+ *            runs on a copy of it) · proofs (proof.h)
  *   RAFT     messages, each: u64 stream · u8 type · u8 flags · u16 zero · u32 term · u64 index · u64 commit · u64 hint · u32 log term ·
  *            u32 round · u32 entries, each: u32 term · u16 kind · u16 zero · u32 count · i64 base offset · i64 greatest timestamp ·
  *            16 aux · u32 length · u32 CRC. chronik/raft.h and replica/diverge.c say what the fields mean
@@ -17,8 +20,8 @@
  *            A last node below 0 is the complement of the node whose query replica is in sync.
  *   BEAT     u64 version of the metadata · u8 state of the disk · u16 level · u64 incarnation, random · u64 how far the log is durable
  *            · u64 the same, as the receiver's last incarnation said it · u8 headroom of a full disk · u32 release · i64 free bytes
- *            · u64 size of the disk
- *            (earlier releases end after the version, after the level, or before or after the headroom)
+ *            · u64 size of the disk · u8 bits (1: it has an object store; 2: it lacks the cluster's) · 16 id of its store
+ *            (earlier releases end after the version, after the level, before or after the headroom, or after the size)
  *   FOUND    found.c                                        from a node that has no cluster yet; answered by the same
  *
  * After its greeting, the link `calls` has only these. Their payloads are record batches, which have their own CRCs.
@@ -54,6 +57,9 @@ enum {
 #define CNK_FRAME_OFFERS_CALLS 4u
 #define CNK_FRAME_SHARDS_SHIFT 8
 #define CNK_FRAME_DISMISSED 2u /* in PROOF */
+#define CNK_FRAME_TWIN 3u
+#define CNK_FRAME_HAS_STORE 1u /* in BEAT */
+#define CNK_FRAME_LACKS_STORE 2u
 #define CNK_FRAME_HEADER_BYTES 16u
 #define CNK_FRAME_MESSAGE_BYTES 52u
 #define CNK_FRAME_ROW_BYTES 52u

@@ -18,22 +18,27 @@
 
 typedef enum verdict { RIGHT, MISSING, WRONG } verdict;
 
-/* The other node tries again soon, and the same is not said each time. `node` -1: it is not known. */
-static int refuse(const cnk_link *l, int32_t node, const char *why) {
-    cnk_cluster *c = l->cluster;
-    const cnk_cluster_hooks *h = &c->options.hooks;
+/* The other node tries again soon, so each reason is logged once a minute. True: now, which is noted. */
+static bool take_turn_in_log(cnk_cluster *c, int32_t node, const char *why) {
     const uint64_t now = c->options.loop->ops->now_ns(c->options.loop->self);
     const size_t count = sizeof c->refused / sizeof c->refused[0];
     size_t at = 0, oldest = 0;
-    char text[256];
     while (at < count && (c->refused[at].why != why || c->refused[at].node != node)) at++;
     for (size_t i = 0; i < count; i++)
         if (c->refused[i].ns < c->refused[oldest].ns) oldest = i;
-    if (at < count && now - c->refused[at].ns < UINT64_C(60000000000)) return CHRONIK_EPROTO;
+    if (at < count && now - c->refused[at].ns < UINT64_C(60000000000)) return false;
     if (at == count) at = oldest;
     c->refused[at].why = why;
     c->refused[at].node = node;
     c->refused[at].ns = now;
+    return true;
+}
+
+/* `node` -1: it is not known. */
+static int refuse(const cnk_link *l, int32_t node, const char *why) {
+    const cnk_cluster_hooks *h = &l->cluster->options.hooks;
+    char text[256];
+    if (!take_turn_in_log(l->cluster, node, why)) return CHRONIK_EPROTO;
     if (node < 0)
         snprintf(text, sizeof text, "%s", why);
     else
@@ -136,6 +141,31 @@ static int refuse_dismissed(const cnk_link *l) {
                   "was refused: a replacement or a recovery has given up its data directory. Move that aside");
 }
 
+/* A cloned machine names the same address as its original, so the log has the connections' sources too. */
+static void tell_twin(const cnk_link *l, const cnk_link *known) {
+    const cnk_cluster_hooks *h = &l->cluster->options.hooks;
+    char text[1024];
+    if (!take_turn_in_log(l->cluster, l->from.who.node, __func__)) return;
+    snprintf(text, sizeof text,
+             "two nodes have the id %d, on copies of one data directory. The one at %s:%u (from %s) stays; the one at "
+             "%s:%u (from %s) was refused",
+             (int)l->from.who.node, known->from.host, known->from.raft, known->source ? known->source : "?",
+             l->from.host, l->from.raft, l->source ? l->source : "?");
+    h->notice(h->arg, CHRONIK_EPROTO, text);
+}
+
+/* It has proved the secret. A process that may be a twin is closed out without a word, and dials again. */
+static int admit_unless_twin(cnk_link *l, bool proven) {
+    cnk_peer *p = cnk_cluster_peer(l->cluster, l->from.who.node);
+    const bool known = p && cnk_uuid_equal(&p->who.directory, &l->from.who.directory);
+    const cnk_twin twin = known ? cnk_probe_twin(p, l->incarnation) : CNK_TWIN_NO;
+    if (twin != CNK_TWIN_YES) return twin == CNK_TWIN_NO ? admit(l, proven) : CHRONIK_EPROTO;
+    l->refuses = true;
+    l->ends = CNK_FRAME_TWIN;
+    tell_twin(l, p->in[CNK_LINK_FAST]);
+    return 0;
+}
+
 /* It is believed who has answered: from now on messages are sent. */
 static int begin(cnk_link *l, bool proven) {
     const cnk_cluster_hooks *h = &l->cluster->options.hooks;
@@ -188,6 +218,8 @@ static int on_hello(cnk_link *l, cnk_reader r) {
     if (l->pair.so) {
         l->pair.from_incarnation = read_shard(&r, &l->pair.from);
         l->pair.to_incarnation = read_shard(&r, &l->pair.to);
+    } else if (cnk_reader_left(&r) > 0) {
+        l->incarnation = cnk_read_le64(&r);
     }
     if (r.error != 0 || class_ >= CNK_LINK_CLASSES) return CHRONIK_EPROTO;
     if (class_ == CNK_LINK_CALLS && c->calls_hooks.serve == NULL) return CHRONIK_EPROTO;
@@ -213,6 +245,7 @@ static int on_welcome(cnk_link *l, cnk_reader r) {
     l->from.who.directory = cnk_read_uuid(&r);
     l->proves = bits & CNK_FRAME_PROVES;
     if (l->proves) (void)cnk_read_uuid(&r);
+    if (l->proves && cnk_reader_left(&r) > 0) l->incarnation = cnk_read_le64(&r);
     if (r.error != 0 || version != CNK_FRAME_VERSION) return CHRONIK_EPROTO;
     if ((unsigned)bits >> CNK_FRAME_SHARDS_SHIFT >= CNK_RANGE_SHARDS_MAX) return CHRONIK_EPROTO;
     l->bits = bits;
@@ -239,10 +272,11 @@ static int on_dialler_proof(cnk_link *l, const cnk_proofs *given) {
     if (v == WRONG) (void)refuse(l, l->from.who.node, "was refused: it has another cluster.secret than this one");
     if (v == MISSING && l->refuses) (void)refuse(l, l->from.who.node, "was refused: it has no cluster.secret");
     if (!l->refuses && cnk_cluster_is_dismissed(l->cluster, &l->from.who)) {
-        l->refuses = l->dismisses = true;
+        l->refuses = true;
+        l->ends = CNK_FRAME_DISMISSED;
         (void)refuse_dismissed(l);
     }
-    return l->refuses ? 0 : admit(l, v == RIGHT);
+    return l->refuses ? 0 : admit_unless_twin(l, v == RIGHT);
 }
 
 static int on_listener_proof(cnk_link *l, const cnk_proofs *given, uint8_t refuses) {
@@ -252,6 +286,10 @@ static int on_listener_proof(cnk_link *l, const cnk_proofs *given, uint8_t refus
     const bool believed = v == RIGHT || (v == MISSING && !l->cluster->options.proofs);
     if (refuses == CNK_FRAME_DISMISSED && believed && h->dismissed) {
         h->dismissed(h->arg, node);
+        return CHRONIK_EPROTO;
+    }
+    if (refuses == CNK_FRAME_TWIN && believed && h->twin) {
+        h->twin(h->arg, node);
         return CHRONIK_EPROTO;
     }
     if (refuses && l->cluster->options.secrets.count > 0)

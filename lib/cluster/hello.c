@@ -38,6 +38,8 @@ void cnk_greet_hello(cnk_link *l, cnk_writer *w) {
     if (l->peer->of) {
         write_shard(w, o->range, l->cluster->incarnation);
         write_shard(w, l->peer->range, l->peer->incarnation);
+    } else {
+        cnk_write_le64(w, l->cluster->incarnation);
     }
     remember_own(l, w);
 }
@@ -52,6 +54,7 @@ void cnk_greet_welcome(cnk_link *l, cnk_writer *w) {
     cnk_write_uuid(w, &o->self.directory);
     if (!l->proves) return;
     write_random(l, w);
+    cnk_write_le64(w, l->cluster->incarnation);
     remember_own(l, w);
 }
 
@@ -65,9 +68,9 @@ void cnk_greet_answer(cnk_link *l, cnk_writer *w) {
 
 void cnk_greet_proof(cnk_link *l, cnk_writer *w) {
     cnk_proofs own = {0};
-    if ((!l->refuses || l->dismisses) && l->said.error == 0)
+    if ((!l->refuses || l->ends) && l->said.error == 0)
         cnk_proofs_make(&l->cluster->options.secrets, cnk_greet_part(l->dialled), cnk_greet_said(l), &own);
-    cnk_write_u8(w, l->dismisses ? CNK_FRAME_DISMISSED : l->refuses);
+    cnk_write_u8(w, l->ends ? l->ends : l->refuses);
     cnk_proofs_write(w, &own);
     if (!l->dialled) cnk_writer_free(&l->said);
 }

@@ -39,18 +39,29 @@ typedef struct cnk_peer {
     uint64_t incarnation;         /* of its process; 0: it has said none */
     uint64_t synced, synced_once; /* its log, as it said last: in this incarnation, and in the one before */
     bool up;
-    uint64_t welcomed_ns; /* when its directory last answered a greeting that led to nothing; 0: it has not */
-    bool gone;            /* it has refused a connection, and has not been heard since */
-    bool sleeps;          /* it understands groups that sleep; earlier releases do not */
-    bool lost;            /* something that was sent: replicas are to hear of it */
-    bool proven;          /* it knows the secret */
-    bool offers_calls;    /* as its last WELCOME said */
+    uint64_t welcomed_ns;         /* when its directory last answered a greeting that led to nothing; 0: it has not */
+    bool gone;                    /* it has refused a connection, and has not been heard since */
+    bool sleeps;                  /* it understands groups that sleep; earlier releases do not */
+    bool lost;                    /* something that was sent: replicas are to hear of it */
+    bool proven;                  /* it knows the secret */
+    bool offers_calls;            /* as its last WELCOME said */
+    struct {                      /* probe.c; of a node, on shard 0 */
+        uint32_t after;           /* the last call before the probes */
+        bool answered;            /* a later call */
+        bool awaited;             /* since this node has stood still */
+        uint64_t newcomer, known; /* the incarnations of two processes that may be twins */
+    } probe;
     cnk_calls_caller caller;
     cnk_calls_server server;
     cnk_range range;     /* of a node: shard 0. No shards: their number is unknown, or the pair is not in use */
     struct cnk_peer *of; /* a pair's node; NULL: this is a node */
     struct cnk_peer *pairs, *next; /* a node's first pair; a pair's next one. They live as long as the cluster */
 } cnk_peer;
+
+typedef struct cnk_moment {
+    uint64_t ns;
+    int64_t wall_ms;
+} cnk_moment;
 
 struct cnk_cluster {
     cnk_cluster_options options;
@@ -60,6 +71,13 @@ struct cnk_cluster {
     cnk_pair_dialler *dial_pair;
     void *dial_pair_arg;
     uint32_t ticks;
+    struct { /* probe.c, like the next three. Shard 0 writes it, and all shards read it */
+        _Atomic uint64_t ns;
+        _Atomic int64_t wall_ms;
+    } lease;
+    cnk_moment tick_due;  /* a later tick means that the node has stood still */
+    uint32_t doubt_ticks; /* for so long it still waits for answers */
+    bool withheld;        /* anything, on this shard */
     chronik_timer *timer;
     chronik_post lost_post;
     bool lost_posted, stopping, older;
@@ -150,6 +168,15 @@ static inline void cnk_pair_dial(const cnk_peer *pair) {
             c->dial_pair(c->dial_pair_arg, (cnk_pair_target){pair->who.node, pair->range.shard, (cnk_link_class)l});
 }
 
+/* probe.c */
+typedef enum cnk_twin { CNK_TWIN_NO, CNK_TWIN_PERHAPS, CNK_TWIN_YES } cnk_twin;
+void cnk_probe_rest(cnk_cluster *cluster);   /* no ticks come for now: before the loop runs, and after a stop */
+void cnk_probe_tick(cnk_cluster *cluster);   /* on shard 0 */
+void cnk_probe_resume(cnk_cluster *cluster); /* each tick, on each shard */
+void cnk_probe_answered(cnk_peer *peer, uint32_t id);
+/* A process with the node's directory greets: does the known one run beside it? PERHAPS: ask again at its next greeting. */
+cnk_twin cnk_probe_twin(cnk_peer *node, uint64_t incarnation);
+
 /* cluster.c */
 static inline bool cnk_cluster_is_dismissed(const cnk_cluster *c, const cnk_voter *who) {
     const cnk_cluster_hooks *h = &c->options.hooks;
@@ -160,6 +187,7 @@ void cnk_peer_links_end(cnk_peer *peer);
 void cnk_peer_lost(cnk_peer *peer);  /* told later */
 void cnk_peer_check(cnk_peer *peer); /* is it up? */
 void cnk_peer_beat(cnk_peer *peer);
+void cnk_peer_probe(cnk_peer *peer);                       /* sends a call for which no caller waits */
 void cnk_peer_drop(cnk_peer *peer, cnk_link_class class_); /* all that waits for the connection is lost */
 void cnk_peer_calls_end(cnk_peer *peer);
 /* A frame from a link of the peer's, but RAFT. 0 or EPROTO. */
@@ -182,16 +210,18 @@ struct cnk_link {
     bool dialled, greeted, welcomed, over;
     cnk_calls_wire *calls; /* NULL unless it is the peer's greeted link of that class */
     /* greet.c's, until it is known who that is */
-    bool proves;       /* the other node knows of proofs */
-    bool proof_due;    /* is to be sent */
-    bool answer_due;   /* to a node that looks for its cluster; it is in `said` */
-    bool dismisses;    /* it is refused because a recovery has given its directory up */
-    bool refuses;      /* what was proved was wrong: the other node is told, and the connection ends */
-    uint16_t bits;     /* of WELCOME */
-    int32_t to;        /* that HELLO means */
-    cnk_stranger from; /* who the other node says it is, and where */
-    cnk_writer said;   /* both greetings */
-    struct {           /* what the HELLO of a pair says */
+    bool proves;          /* the other node knows of proofs */
+    bool proof_due;       /* is to be sent */
+    bool answer_due;      /* to a node that looks for its cluster; it is in `said` */
+    uint8_t ends;         /* it is refused, and has to end: CNK_FRAME_DISMISSED or CNK_FRAME_TWIN; else 0 */
+    bool refuses;         /* what was proved was wrong: the other node is told, and the connection ends */
+    uint16_t bits;        /* of WELCOME */
+    int32_t to;           /* that HELLO means */
+    cnk_stranger from;    /* who the other node says it is, and where */
+    cnk_writer said;      /* both greetings */
+    uint64_t incarnation; /* of the other process, as its greeting says; 0: an earlier release */
+    const char *source;   /* the IP that an accepted link comes from; NULL: unknown */
+    struct {              /* what the HELLO of a pair says */
         bool so;
         bool moves; /* it is proved, and waits for cnk_pair_adopt */
         cnk_range from, to;

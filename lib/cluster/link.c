@@ -49,6 +49,8 @@ int cnk_link_accepted(cnk_cluster *c, void (*wake)(void *arg), void *arg, cnk_li
     return link_new(c, wake, arg, ret);
 }
 
+void cnk_link_source_set(cnk_link *l, const char *ip) { l->source = ip; }
+
 /* The other links do not depend on this one, so replicas hear nothing. */
 static void calls_close(cnk_peer *p, const cnk_link *l) {
     const bool awaited = p->dialled[CNK_LINK_CALLS] == l;

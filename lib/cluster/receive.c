@@ -99,8 +99,9 @@ static void tell_loss(cnk_link *l) {
     h->notice(h->arg, CHRONIK_ECORRUPT, text);
 }
 
-/* One message: 0; EAGAIN: there is no room for it; EPROTO. */
-static int take_message(cnk_link *l, cnk_reader *head, cnk_reader *payload, bool skip) {
+/* `withholds`: messages that could lead to a commit are lost, and Raft sends them again.
+ * One message: 0; EAGAIN: there is no room for it; EPROTO. */
+static int take_message(cnk_link *l, cnk_reader *head, cnk_reader *payload, bool skip, bool withholds) {
     cnk_cluster *c = l->cluster;
     const cnk_cluster_hooks *h = &c->options.hooks;
     chronik_raft_message m;
@@ -114,6 +115,7 @@ static int take_message(cnk_link *l, cnk_reader *head, cnk_reader *payload, bool
         c->entries[i] =
             (chronik_raft_entry){.term = c->rows[i].entry.term, .bytes = c->rows[i].entry.len, .data = &c->rows[i]};
     }
+    if (withholds && (m.type == CHRONIK_RAFT_APPEND || m.type == CHRONIK_RAFT_APPEND_REPLY)) return 0;
     cnk_replica *r = skip ? NULL : h->replica(h->arg, stream);
     if (r == NULL && !cnk_range_has(c->options.range, stream)) return CHRONIK_EPROTO;
     if (r == NULL) return 0; /* not here any more, or not yet */
@@ -136,8 +138,9 @@ static int take_message(cnk_link *l, cnk_reader *head, cnk_reader *payload, bool
 
 static int take_messages(cnk_link *l, const cnk_frame *f) {
     cnk_reader head = f->head, payload = f->payload;
+    const bool withholds = cnk_cluster_withholds(l->cluster);
     for (uint16_t i = 0; i < f->items; i++) {
-        const int rc = take_message(l, &head, &payload, i < l->taken);
+        const int rc = take_message(l, &head, &payload, i < l->taken, withholds);
         if (rc != 0) return rc;
         if (i >= l->taken) l->taken = (uint16_t)(i + 1);
     }

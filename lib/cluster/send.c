@@ -53,7 +53,7 @@ void cnk_link_sent(cnk_link *l, size_t len) {
     CNK_ASSERT(l->sent <= l->total);
     if (l->sent < l->total) return;
     frame_clear(l);
-    l->over |= l->refuses && !l->proof_due && !l->dismisses; /* a dismissed node closes once it has heard so */
+    l->over |= l->refuses && !l->proof_due && !l->ends; /* a node that has to end closes once it has heard so */
 }
 
 static bool piece_add(cnk_link *l, const uint8_t *p, size_t len, cnk_wal_slab *slab) {

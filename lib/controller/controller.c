@@ -351,6 +351,19 @@ static void on_dismissed(void *arg, int32_t node) {
     cnk_wal_fence(((const cnk_nodes *)arg)->broker->wal, &why);
 }
 
+static void on_twin(void *arg, int32_t node) {
+    const cnk_broker *broker = ((const cnk_nodes *)arg)->broker;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_error(
+        &why, CHRONIK_EFENCED, 0,
+        "node %d says that another process already runs as node %d, on a copy of this data directory; its log has "
+        "the address. A further node needs its own id and an empty data.dir",
+        (int)node, (int)broker->options.node_id);
+    cnk_wal_fence(broker->wal, &why);
+}
+
+static void on_resumed(void *arg) { cnk_replica_shard_writable(first(arg)->replicas); }
+
 static void on_acknowledged(void *arg, uint64_t stream) {
     cnk_nodes *n = arg;
     if (n->controller->acknowledged) n->controller->acknowledged(n, stream);
@@ -405,7 +418,9 @@ static int controller_new(cnk_shard *shard) {
                                        on_older,        on_acknowledged,  on_hold,
                                        on_release,      on_message_bytes, n,
                                        on_is_dismissed, on_dismissed,     on_pair_unreachable,
-                                       on_pair_silent,  on_changed},
+                                       on_pair_silent,  on_changed,       on_twin,
+                                       on_resumed},
+                             .has_store = o->store != NULL,
                              .secrets = o->secrets,
                              .proofs = o->proofs};
     memcpy(c.at.host, o->self.link.host, sizeof c.at.host);

@@ -482,6 +482,7 @@ static int check_conditions(cnk_partition *p, cnk_produce_part *part) {
 /* EAGAIN: it is still the caller's; else it waits for its commit or for a claim, or is answered. */
 static int propose(cnk_partition *p, cnk_produce_part *part) {
     cnk_replica_place place = {0, -1, -1};
+    if (cnk_shard_peers_withholds(p)) return CHRONIK_EAGAIN;
     if (cnk_batch_transactional(&part->batch)) {
         part->claimant.run = on_claimed;
         if (!part->claimed &&

@@ -380,7 +380,9 @@ void cnk_transport_peer_accept(cnk_transport *transport, int fd, const chronik_a
     }
     limit_strangers(transport->links);
     peer_conn *c = conn_new(transport->links, NULL, NULL, NULL, fd);
-    if (c) c->source = *source;
+    if (c == NULL) return;
+    c->source = *source;
+    cnk_link_source_set(c->to, c->source.host);
 }
 
 static int64_t dial_step(chronik_job *job) {

@@ -23,6 +23,7 @@ static uint64_t l_now_ns(void *loop) {
     (void)loop;
     return 1000000000;
 }
+static int64_t l_wall_ms(void *loop) { return (void)loop, 0; }
 static int l_timer_new(void *loop, void (*fire)(void *), void *arg, chronik_timer **ret) {
     (void)loop, (void)fire, (void)arg;
     *ret = NULL;
@@ -33,6 +34,7 @@ static void l_timer_free(void *loop, chronik_timer *timer) { (void)loop, (void)t
 static void l_defer(void *loop, chronik_post *post) { (void)loop, (void)post; }
 static const chronik_loop_ops loop_ops = {.size = sizeof loop_ops,
                                           .now_ns = l_now_ns,
+                                          .wall_ms = l_wall_ms,
                                           .timer_new = l_timer_new,
                                           .timer_set = l_timer_set,
                                           .timer_free = l_timer_free,

@@ -3,7 +3,8 @@
  *  - a fetch, ListOffsets and DeleteRecords that follow an acknowledgement see its batch;
  *  - with min.insync.replicas=3 the answer waits for the leader's disk;
  *  - a leader whose disk hangs soon stops acknowledging, and the batches outlive its power cut;
- *  - commits between the batches of a steady producer take no messages of their own. */
+ *  - commits between the batches of a steady producer take no messages of their own;
+ *  - a majority that has stood still acknowledges nothing after a recovery without it. */
 #include "sim/cluster_world.h"
 
 enum { SAMPLES = 800, INTERVAL_MS = 5, PAUSE_MS = 50, LATE_MS = 200 };
@@ -181,6 +182,48 @@ static void hang_and_lose_power(sim *t) {
     read_last(t);
 }
 
+static void on_recovered(void *arg, int code, const cnk_unclean_report *report) {
+    (void)arg;
+    s.open--;
+    if (code != 0) violation(the_sim, "the recovery fails: %s", report->why);
+}
+
+static void run_recover(void *arg) {
+    cnk_unclean_options o = {.carry_out = true, .empty = true, .done = on_recovered};
+    for (int i = 0; i < the_sim->count; i++)
+        if (the_sim->nodes[i].dismissed) o.lost.node[o.lost.count++] = i + 1;
+    s.open++;
+    if (cnk_broker_unclean(((node *)arg)->broker, &o) != 0) violation(the_sim, "the recovery does not begin");
+}
+
+/* The frozen nodes reach each other at once, and the survivor a second later. Only their wall clocks have gone on. */
+static void freeze_and_recover(sim *t) {
+    cluster_steps(t, 2000);
+    find_leader(t, 0);
+    const int survivor = (s.leader->index + 1) % t->count;
+    const uint64_t since = t->step;
+    t->unclean = true;
+    for (int i = 0; i < t->count; i++) {
+        t->nodes[i].dismissed = i != survivor;
+        t->nodes[i].still_until = i != survivor ? UINT64_MAX : 0;
+    }
+    cluster_steps(t, 2 * CNK_CLUSTER_SILENCE_MS);
+    if (!t->failed) sim_world_on(t->nodes[survivor].world, 0, run_recover, &t->nodes[survivor]);
+    until_answered(t);
+    for (int i = 0; i < t->count && !t->failed; i++) {
+        if (i == survivor) continue;
+        sim_world_wall_jump(t->nodes[i].world, (int64_t)(t->step - since));
+        t->nodes[i].still_until = 0;
+        t->cut[i][survivor] = true;
+    }
+    produce(t, 1, false);
+    cluster_steps(t, 1000);
+    memset(t->cut, 0, sizeof t->cut);
+    for (const uint64_t until = t->step + HEALING_STEPS; !t->failed && !s.leader->fenced; cluster_step(t))
+        if (t->step > until) violation(t, "a frozen node was dismissed, and runs on");
+    if (s.samples[0].answered != 0) violation(t, "a frozen node acknowledges a batch after the recovery");
+}
+
 void cluster_pauses(sim *t) {
     static const cnk_topic_setting all_three = {{"min.insync.replicas", 19}, {"3", 1}};
     static cnk_create_topic topics[2];
@@ -205,5 +248,6 @@ void cluster_pauses(sim *t) {
     read_last(t);
     measure(t);
     hang_and_lose_power(t);
+    freeze_and_recover(t);
     cnk_writer_free(&s.batch);
 }

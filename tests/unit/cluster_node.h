@@ -13,14 +13,16 @@ typedef struct node {
     void (*fire)(void *arg);
     void *fire_arg;
     uint64_t now_ns;
+    int64_t wall_ms;
     int32_t id;
-    bool unsure;     /* it does not know all that is committed: it believes who shows the cluster's id */
-    int met, proved; /* calls */
+    bool unsure;                    /* it does not know all that is committed: it believes who shows the cluster's id */
+    int met, proved, twin, resumed; /* calls */
     char told[1024];
     cnk_asked asked; /* the last question */
 } node;
 
 static uint64_t l_now_ns(void *self) { return ((node *)self)->now_ns; }
+static int64_t l_wall_ms(void *self) { return ((node *)self)->wall_ms; }
 static int l_timer_new(void *self, void (*fire)(void *), void *arg, chronik_timer **ret) {
     node *n = self;
     n->fire = fire;
@@ -33,6 +35,7 @@ static void l_timer_free(void *self, chronik_timer *timer) { (void)self, (void)t
 static void l_defer(void *self, chronik_post *post) { (void)self, (void)post; }
 static const chronik_loop_ops loop_ops = {.size = sizeof loop_ops,
                                           .now_ns = l_now_ns,
+                                          .wall_ms = l_wall_ms,
                                           .timer_new = l_timer_new,
                                           .timer_set = l_timer_set,
                                           .timer_free = l_timer_free,
@@ -86,6 +89,8 @@ static void h_asked(void *arg, const cnk_asked *asked, cnk_reader question) {
     (void)question;
     ((node *)arg)->asked = *asked;
 }
+static void h_twin(void *arg, int32_t other) { (void)other, ((node *)arg)->twin++; }
+static void h_resumed(void *arg) { ((node *)arg)->resumed++; }
 static void on_wake(void *arg) { (void)arg; }
 
 static void node_begin(node *n, int32_t id, cnk_secrets secrets, bool proofs) {
@@ -113,6 +118,8 @@ static void node_begin(node *n, int32_t id, cnk_secrets secrets, bool proofs) {
                                              .older = h_older,
                                              .asked = h_asked,
                                              .notice = h_notice,
+                                             .twin = h_twin,
+                                             .resumed = h_resumed,
                                              .arg = n}};
     ck_assert_int_eq(cnk_cluster_new(&o, &n->cluster), 0);
 }

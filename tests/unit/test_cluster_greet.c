@@ -1,5 +1,6 @@
 /* How two nodes get to know each other: with the same secret, another one, none, and as an earlier release says it. Each case has a line on either
- * side that says what is wrong. And what becomes of answers when a node has started again. */
+ * side that says what is wrong. And what becomes of answers when a node has started again,
+ * of a second process on a copy of its directory, and of a node that has stood still. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,7 +28,7 @@ static size_t move(cnk_link *from, cnk_link *to, bool old) {
     if (len > 0 && old && (bytes[4] == CNK_FRAME_HELLO || bytes[4] == CNK_FRAME_WELCOME)) {
         cnk_writer w;
         cnk_writer_fixed(&w, bytes, sizeof bytes);
-        w.len = len - 16;
+        w.len = len - 24;
         if (bytes[4] == CNK_FRAME_WELCOME) bytes[CNK_FRAME_HEADER_BYTES + 2] &= (uint8_t)~CNK_FRAME_PROVES;
         cnk_frame_end(&w, bytes[4], 1, 0);
         len = w.len;
@@ -346,6 +347,115 @@ START_TEST(a_node_that_has_left_is_not_dialled) {
 }
 END_TEST
 
+/* ---- probes ---- */
+
+typedef struct couple {
+    node one, two;
+    pair there, back;
+} couple;
+
+static void exchange(couple *c) {
+    move(c->there.out, c->there.in, false);
+    move(c->back.out, c->back.in, false);
+}
+
+static void couple_begin(couple *c) {
+    node_begin(&c->one, 1, first, true);
+    node_begin(&c->two, 2, first, true);
+    c->there = join(&c->one, &c->two, false, false);
+    c->back = join(&c->two, &c->one, false, false);
+    c->one.fire(c->one.fire_arg);
+    exchange(c);
+    ck_assert(cnk_cluster_up(c->one.cluster, 2));
+}
+
+static void couple_end(couple *c) {
+    part(c->there), part(c->back);
+    node_end(&c->one), node_end(&c->two);
+}
+
+/* Node 2 gets node 1's calls, and answers the last one. The answer is still on its way. */
+static void answer_probe(couple *c) {
+    move(c->there.out, c->there.in, false);
+    cnk_cluster_answer(c->two.cluster, &c->two.asked, CHRONIK_EUNSUPPORTED, NULL);
+}
+
+static bool is_let_in(const node *newcomer, const node *by) {
+    const int before = newcomer->met;
+    part(join(newcomer, by, false, false));
+    return newcomer->met > before;
+}
+
+START_TEST(a_twin_ends_once_the_known_process_has_answered) {
+    couple c;
+    node twin;
+    couple_begin(&c);
+    node_begin(&twin, 2, first, true);
+    ck_assert(!is_let_in(&twin, &c.one) && twin.twin == 0);
+    answer_probe(&c);
+    exchange(&c);
+    ck_assert(!is_let_in(&twin, &c.one) && twin.twin == 1);
+    ck_assert_ptr_nonnull(strstr(c.one.told, "two nodes have the id 2"));
+    ck_assert(cnk_cluster_up(c.one.cluster, 2) && !cnk_link_over(c.back.in));
+    node_end(&twin);
+    couple_end(&c);
+}
+END_TEST
+
+/* The old process's last beat and last answer arrive after the new one has come. */
+START_TEST(a_new_process_is_no_twin_of_a_dead_one) {
+    couple c;
+    node next;
+    cnk_cluster_call call = {.done = on_answer};
+    couple_begin(&c);
+    ck_assert_int_eq(cnk_cluster_ask(c.one.cluster, 2, 1, &(cnk_writer){0}, &call), 0);
+    answer_probe(&c);
+    c.two.fire(c.two.fire_arg);
+    node_begin(&next, 2, first, true);
+    ck_assert(!is_let_in(&next, &c.one));
+    move(c.back.out, c.back.in, false);
+    ck_assert(!is_let_in(&next, &c.one));
+    if (_i == 0) { /* the old one is missed */
+        c.one.now_ns += CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000);
+        c.one.fire(c.one.fire_arg);
+    } else { /* the new one answers at the node's address */
+        part(c.there);
+        c.there = join(&c.one, &next, false, false);
+    }
+    ck_assert(is_let_in(&next, &c.one) && next.twin == 0);
+    couple_end(&c);
+    node_end(&next);
+}
+END_TEST
+
+/* Either clock may show it. Node 2 answers, or refuses a connection, or stays silent. */
+START_TEST(a_node_that_has_stood_still_asks_the_others_first) {
+    enum { ANSWERS, REFUSES, SILENT, TICKS_MAX = 50 };
+    const int other = _i / 2;
+    couple c;
+    int ticks = 0;
+    couple_begin(&c);
+    ck_assert(!cnk_cluster_withholds(c.one.cluster));
+    for (int freezes = 0; freezes < 2; freezes++) { /* an answer from before the second one does not count */
+        c.one.now_ns += _i % 2 ? CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000) : 0;
+        c.one.wall_ms += _i % 2 ? 0 : CNK_CLUSTER_SILENCE_MS;
+        ck_assert(cnk_cluster_withholds(c.one.cluster));
+        c.one.fire(c.one.fire_arg);
+        if (freezes == 0) answer_probe(&c);
+    }
+    move(c.back.out, c.back.in, false);
+    c.one.fire(c.one.fire_arg);
+    ck_assert(cnk_cluster_withholds(c.one.cluster) && c.one.resumed == 0);
+    if (other == ANSWERS) answer_probe(&c);
+    if (other == REFUSES) cnk_cluster_refused(c.one.cluster, 2);
+    move(c.back.out, c.back.in, false);
+    for (; ticks < TICKS_MAX && cnk_cluster_withholds(c.one.cluster); ticks++) c.one.fire(c.one.fire_arg);
+    ck_assert_int_eq(ticks, other == SILENT ? 39 : 1);
+    ck_assert_int_eq(c.one.resumed, 1);
+    couple_end(&c);
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("cluster_greet");
     TCase *t = tcase_create("cluster_greet");
@@ -359,6 +469,9 @@ int main(void) {
     tcase_add_test(t, a_node_that_has_left_is_not_dialled);
     tcase_add_test(t, nobody_waits_for_a_greeting_for_ever);
     tcase_add_loop_test(t, an_answer_to_the_process_before_is_not_taken, 0, 2);
+    tcase_add_test(t, a_twin_ends_once_the_known_process_has_answered);
+    tcase_add_loop_test(t, a_new_process_is_no_twin_of_a_dead_one, 0, 2);
+    tcase_add_loop_test(t, a_node_that_has_stood_still_asks_the_others_first, 0, 6);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
     srunner_set_fork_status(r, CK_NOFORK);
