@@ -38,7 +38,7 @@ CLUSTER = lib('raft replica cluster') + ' ' + ' '.join(
      'lib/shard/isr.[ch] lib/shard/peers.[ch] lib/shard/rpc_client.[ch] lib/broker/remote.[ch]',
      'lib/transport/peer* lib/transport/bootstrap* lib/node/grow.c lib/rest/admin_nodes.*'])
 SHARDS = f'{CLUSTER} lib/shard/messages.* lib/node/shards.*'
-STORE = lib('store backup tier') + ' lib/housekeeping/archive.c lib/housekeeping/backup.c lib/replica/manifest.c lib/shard/tiered.c lib/housekeeping/orphans.c lib/runtime/store.c lib/datadir/restore* server/common/store.c'
+STORE = lib('store backup tier') + ' lib/housekeeping/archive.c lib/housekeeping/backup.c lib/replica/manifest.c lib/shard/tiered.c lib/housekeeping/orphans.c lib/housekeeping/store_watch.c lib/runtime/store.c lib/datadir/restore* server/common/store.c'
 SECURITY = lib('auth tls') + ' lib/*/*rights* lib/*/*acls* lib/*/*login* lib/base/regex.* lib/runtime/caller.* lib/rest/access.c lib/net/certificates.c lib/transport/listener_security.c lib/net/tls_stream.c'
 REGISTRY = 'lib/registry lib/schema lib/rest/registry.* tests/node/registry.py'
 QUEUES = 'lib/delivery lib/coord/share* lib/kafka/*share* lib/request/share* tests/lib/queues.py'
@@ -138,6 +138,8 @@ BY_PATH = [
     script('cluster/ci_send_offsets', 20, f'{CLUSTER} lib/kafka/brokers.c'),
     script('cluster/ci_fifteen', 30, CLUSTER),
     script('cluster/ci_paged', 25, f'{STORE} lib/segment lib/shard/features.c'),
+    script('cluster/ci_other_store', 50, f'{CLUSTER} {STORE} lib/controller/disk_health.c', steady=True),
+    script('cluster/ci_twins', 35, f'{CLUSTER} lib/request/produce.c', steady=True),
     script('cluster/ci_rebuilt', 20, f'{CLUSTER} {STORE} lib/datadir/rebuild*'),
     script('cluster/ci_unclean', 35, f'{CLUSTER} lib/meta lib/rest/admin_recover.c server/common/cluster.c', steady=True),
     script('cluster/ci_diverged', 70, 'lib/raft lib/replica lib/shard/damage.c lib/controller/repair.c'),

@@ -41,6 +41,14 @@ void cnk_backup_abandon(cnk_backup *b); /* gives back what a copy under way has 
 int cnk_backup_claim(const chronik_store_ops *store, void *store_self, const cnk_uuid *cluster_id,
                      const cnk_uuid *directory_id, cnk_tier *tier, chronik_error *err, bool *ret_unprotected);
 
+/* The first of the store's ids (store_id.c). A store without any gets `spare`. Returns 0 or the store's errors. */
+int cnk_backup_store_id_find(const chronik_store_ops *store, void *store_self, const cnk_uuid *spare,
+                             chronik_error *err, cnk_uuid *ret_id);
+/* Checks that the store has this id, unless it is zero. A store with the tier's segments and without any id gets it back. EEXIST: it is
+ * another store. Else the store's errors. */
+int cnk_backup_store_id_check(const chronik_store_ops *store, void *store_self, const cnk_uuid *id, cnk_tier *tier,
+                              chronik_error *err);
+
 /* EFENCED: the directory has been recovered, and is in use elsewhere. Else what the store says. */
 int cnk_backup_superseded(const chronik_store_ops *store, void *store_self, const cnk_uuid *directory_id,
                           uint32_t recoveries, chronik_error *err);

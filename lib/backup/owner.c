@@ -36,16 +36,21 @@ static int check_copies(const chronik_store_ops *store, void *self, const cnk_uu
     return rc < 0 ? rc : 0;
 }
 
-static int check_segments(const chronik_store_ops *store, void *self, cnk_tier *tier, chronik_error *err) {
+int cnk_backup_has_segments(const chronik_store_ops *store, void *self, cnk_tier *tier, chronik_error *err) {
     char key[CNK_TIER_KEY_BYTES];
-    size_t n = 0;
-    for (; n < SEGMENTS_ASKED && cnk_tier_segment_key(tier, n, key); n++) {
+    for (size_t n = 0; n < SEGMENTS_ASKED && cnk_tier_segment_key(tier, n, key); n++) {
         chronik_error why = CHRONIK_ERROR_INIT;
         uint64_t len;
         const int64_t got = store->get(self, key, 0, NULL, 0, &why, &len);
-        if (got != CHRONIK_ENOTFOUND) return got < 0 ? cnk_error_because(err, (int)got, &why) : 0;
+        if (got != CHRONIK_ENOTFOUND) return got < 0 ? cnk_error_because(err, (int)got, &why) : 1;
     }
-    if (n == 0) return 0;
+    return 0;
+}
+
+static int check_segments(const chronik_store_ops *store, void *self, cnk_tier *tier, chronik_error *err) {
+    char key[CNK_TIER_KEY_BYTES];
+    const int has = cnk_tier_segment_key(tier, 0, key) ? cnk_backup_has_segments(store, self, tier, err) : 1;
+    if (has != 0) return has < 0 ? has : 0;
     return cnk_error(err, CHRONIK_EEXIST, 0,
                      "it has neither " OWNER_KEY " nor this node's old records. Correct the URL, or mount the "
                      "directory. If the store is lost, see chronik-recovery(7)");

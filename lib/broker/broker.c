@@ -34,6 +34,7 @@
 #include "housekeeping/backup.h"
 #include "housekeeping/compaction.h"
 #include "housekeeping/retention.h"
+#include "housekeeping/store_watch.h"
 #include "meta/machine_topic.h"
 #include "request/fetch.h"
 #include "shard/damage.h"
@@ -94,6 +95,8 @@ int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options
         broker->shards_open += rc == 0;
     }
     if (rc == 0 && (rc = cnk_housekeeping_backup_new(broker)) != 0)
+        cnk_error(err, rc, 0, "out of memory for the broker");
+    if (rc == 0 && (rc = cnk_housekeeping_store_watch_new(broker)) != 0)
         cnk_error(err, rc, 0, "out of memory for the broker");
     if (rc == 0) rc = open_nodes(broker, err);
     if (rc == 0) rc = recover_metadata(broker, err);
@@ -168,6 +171,7 @@ void cnk_broker_free(cnk_broker *broker) {
     for (size_t i = 0; i < broker->shards_open; i++) cnk_shard_close(&broker->shards[i]);
     cnk_controller_free(broker);
     cnk_housekeeping_backup_free(broker);
+    cnk_housekeeping_store_watch_free(broker);
     cnk_publisher_free(broker->publisher);
     cnk_shard_features_free(broker);
     cnk_shard_throttle_free(broker);

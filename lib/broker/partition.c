@@ -20,6 +20,7 @@
 #include "housekeeping/compaction.h"
 #include "housekeeping/producer_expiry.h"
 #include "housekeeping/retention.h"
+#include "housekeeping/store_watch.h"
 #include "housekeeping/txn_watchdog.h"
 #include "request/coordinators.h"
 #include "request/delete_records.h"
@@ -275,6 +276,7 @@ void cnk_shard_image_apply(cnk_shard *shard, cnk_meta_image *image) {
         cnk_housekeeping_retention_soon(shard);
     if (old && backoff_ms != cnk_shard_option(shard, "log.cleaner.backoff.ms", -1))
         cnk_housekeeping_compaction_start(shard);
+    cnk_housekeeping_store_watch_start(shard);
     cnk_meta_image_unref(old);
 }
 

@@ -1,4 +1,4 @@
-/* Watches this node's disk. While it hangs or is full, other nodes lead.
+/* Watches this node's disk. While it hangs or is full, or the node lacks the object store, other nodes lead.
  *
  * Raft does not notice either: heartbeats need no disk. So the node looks for itself, and tells the others in its beats.
  * Looks are counted, not timed, since a process that has stood still knows nothing about its disk.
@@ -111,6 +111,13 @@ static void measure(const cnk_nodes *n) {
     n->broker->io->jobs_ops->submit(n->broker->io->jobs, CHRONIK_LANE_REMOTE, &c->disk.job);
 }
 
+static bool should_step_back(const cnk_nodes *n) {
+    const int32_t self = n->broker->options.node_id;
+    const uint8_t disk = cnk_cluster_condition(n->cluster, self).disk;
+    if (disk == CNK_DISK_WELL) return !cnk_shard_peers_may_lead(n, self);
+    return (disk == CNK_DISK_HUNG || disk == CNK_DISK_FULL) && !BROKER_BUG(HANGS_ON);
+}
+
 static void on_due(cnk_deadline *deadline) {
     cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, disk.due)->nodes;
     if (cnk_nodes_shard(n)->stopping) return;
@@ -120,8 +127,7 @@ static void on_due(cnk_deadline *deadline) {
         measure(n);
         cnk_shard_peers_changed(n); /* fetches the reports for the next look */
     }
-    const uint8_t now = cnk_cluster_condition(n->cluster, n->broker->options.node_id).disk;
-    if ((now == CNK_DISK_HUNG || now == CNK_DISK_FULL) && !BROKER_BUG(HANGS_ON)) step_back(n);
+    if (should_step_back(n)) step_back(n);
     cnk_controller_disk_full_look(n);
     cnk_shard_peers_after(n, deadline, LOOK_TICKS);
 }

@@ -27,7 +27,7 @@ static void on_balance(cnk_deadline *deadline) {
     const size_t most = CNK_NODES_BALANCE_MAX + cnk_nodes_shard(n)->partitions.count / CNK_NODES_BALANCE_PART;
     if (cnk_nodes_shard(n)->stopping) return;
     for (size_t i = 0; i < n->known_count; i++)
-        n->known[i].rounds = cnk_shard_peers_well(n, n->known[i].id) ? n->known[i].rounds + 1 : 0;
+        n->known[i].rounds = cnk_shard_peers_may_lead(n, n->known[i].id) ? n->known[i].rounds + 1 : 0;
     const bool any_away = n->round - n->controller->away_round <= CNK_ROUNDS_IN_A_SWEEP;
     for (size_t t = 0; any_away && t < image->topic_count; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_total && handed < most; i++)

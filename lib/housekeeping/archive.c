@@ -14,7 +14,7 @@
  * - Partitions take turns for the tasks, so that a few busy ones cannot keep the others out of the store.
  * - A reader that found a segment before it was dropped has an hour to finish.
  * - The metadata keeps the name of a deleted topic until its leader has deleted the topic's objects, also after an hour.
- * - A store that belongs to another cluster is not touched (backup/owner.c).
+ * - A store that belongs to another cluster is not touched (backup/owner.c), nor is one without the recorded id (store_watch.c).
  *
  * Owner: the shard's thread. A task belongs to its job until `done`. */
 #include <stdio.h>
@@ -25,6 +25,7 @@
 #include "base/mem.h"
 #include "housekeeping/archive.h"
 #include "housekeeping/orphans.h"
+#include "housekeeping/store_watch.h"
 #include "shard/features.h"
 #include "shard/publish.h"
 #include "shard/tiered.h"
@@ -50,7 +51,7 @@ typedef struct task {
     task_kind kind;
     uint64_t stream;
     cnk_segment_name name;
-    cnk_uuid cluster_id;
+    cnk_uuid cluster_id, store_id;
     bool single; /* the node was in no cluster when this task began */
     cnk_tier_upload upload;
     uint64_t pending_bytes;  /* UPLOAD */
@@ -115,7 +116,10 @@ static uint64_t round_ns(const cnk_shard *shard) {
     return (uint64_t)shard->broker->options.store_check_ms * UINT64_C(1000000);
 }
 
-void cnk_housekeeping_archive_start(cnk_shard *shard) { due_in(shard->archive, round_ns(shard)); }
+void cnk_housekeeping_archive_start(cnk_shard *shard) {
+    due_in(shard->archive, round_ns(shard));
+    cnk_housekeeping_store_watch_start(shard);
+}
 
 /* The last task may not have been all. What it has proposed is committed by then, mostly. */
 static void look_again(cnk_archive *a, cnk_partition *p) {
@@ -134,7 +138,9 @@ static int claim(const task *k, chronik_error *err) {
     const cnk_broker_options *o = &broker->options;
     const uint64_t now_ns = broker->io->jobs_ops->now_ns(broker->io->jobs);
     if ((k->kind == DELETE || k->kind == SWEEP) && now_ns < atomic_load(&broker->store_ours_ns)) return 0;
-    int rc = cnk_backup_claim(o->store, o->store_self, &k->cluster_id, k->single ? &o->directory_id : NULL, o->tier,
+    int rc = cnk_housekeeping_store_check(broker, &k->store_id, err);
+    if (rc == 0)
+        rc = cnk_backup_claim(o->store, o->store_self, &k->cluster_id, k->single ? &o->directory_id : NULL, o->tier,
                               err, NULL);
     if (rc == 0) rc = cnk_backup_superseded(o->store, o->store_self, &o->directory_id, o->recoveries, err);
     if (rc == 0) atomic_store(&broker->store_ours_ns, now_ns + OURS_NS);
@@ -255,6 +261,7 @@ static task *task_new(cnk_shard *shard, task_kind kind) {
     k->shard = shard;
     k->kind = kind;
     k->cluster_id = shard->image->cluster_id;
+    k->store_id = shard->image->store_id;
     k->single = shard->broker->nodes == NULL;
     cnk_shard_hold(shard);
     return k;
@@ -479,6 +486,7 @@ static void upload(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
         p->archive.in_vain.end == end)
         return;
     if (!may_upload(a, p) || !cnk_shard_feature_ready(a->shard, CNK_FEATURE_SEGMENTS)) return;
+    if (!cnk_housekeeping_store_chosen(a->shard)) return;
     task *k = begin(a, p, topic, UPLOAD);
     if (k == NULL) return;
     k->upload.first_index = next;

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "housekeeping/backup.h"
 #include "housekeeping/op_backup.h"
+#include "housekeeping/store_watch.h"
 
 enum { SOON_MS = 50 };
 
@@ -21,7 +22,7 @@ struct cnk_backups {
     int64_t begun_ms;
     int code;
     chronik_error error;
-    cnk_uuid cluster_id;
+    cnk_uuid cluster_id, store_id;
     bool single;  /* the node was in no cluster when this copy began */
     bool claimed; /* the store's owner has been checked for this copy */
     bool busy;
@@ -146,6 +147,8 @@ static int64_t step(chronik_job *job) {
     if (!c->claimed) {
         const cnk_broker_options *o = &c->shard->broker->options;
         const cnk_uuid *single = c->single ? &o->directory_id : NULL;
+        c->code = cnk_housekeeping_store_check(c->shard->broker, &c->store_id, &c->error);
+        if (c->code) return CHRONIK_JOB_DONE;
         c->code = cnk_backup_claim(o->store, o->store_self, &c->cluster_id, single, o->tier, &c->error, NULL);
         if (c->code) return CHRONIK_JOB_DONE;
         c->claimed = true;
@@ -188,6 +191,7 @@ static void on_due(cnk_deadline *deadline) {
         due_in(c, SOON_MS);
         return;
     }
+    c->store_id = c->shard->image->store_id;
     c->single = c->shard->broker->nodes == NULL;
     c->claimed = false;
     c->begun_ms = cnk_shard_wall_ms(c->shard);

@@ -86,6 +86,7 @@ static int claim(cnk_indexer *x) {
     const cnk_store *store = store_of(x);
     const uint64_t now_ns = rt->io->jobs_ops->now_ns(rt->io->jobs);
     chronik_error err = CHRONIK_ERROR_INIT;
+    if (cnk_broker_lacks_store(rt->broker)) return CHRONIK_EEXIST;
     if (now_ns < x->ours_ns) return 0;
     int rc = cnk_backup_claim(store->ops, store->self, &x->cluster_id, rt->peer_count ? NULL : &id->directory_id,
                               rt->tier, &err, NULL);

@@ -186,6 +186,7 @@ typedef enum cnk_feature {
 #define CNK_META_SHARDS_LEVEL 7    /* from this one on, a node may have several shards */
 #define CNK_META_CANCEL_LEVEL 8    /* from this one on, a removal can be cancelled */
 #define CNK_META_FORMER_LEVEL 8    /* from this one on, a NODE record names the directory that was replaced */
+#define CNK_META_STORE_LEVEL 8     /* from this one on, the id of the object store is recorded */
 /* May the feature come into force beside `levels`, those of an image? In a cluster, only if every node knows it. */
 bool cnk_meta_feature_allowed(const uint16_t *levels, cnk_feature feature, uint16_t level);
 
@@ -456,6 +457,7 @@ typedef struct cnk_meta_image {
     atomic_uint refs;
     uint64_t version; /* the index of the last entry applied */
     cnk_uuid cluster_id;
+    cnk_uuid store_id; /* of the object store that has the segments; zero: none is recorded */
     size_t topic_count;
     cnk_meta_topic **by_name;   /* sorted bytewise; also topics that are still being created */
     cnk_meta_topic **by_id;     /* sorted */
@@ -598,6 +600,7 @@ typedef struct cnk_meta_topic_spec {
 void cnk_meta_command_init(cnk_meta_command *command);
 void cnk_meta_command_free(cnk_meta_command *command);
 void cnk_meta_command_cluster(cnk_meta_command *command, const cnk_uuid *cluster_id);
+void cnk_meta_command_store(cnk_meta_command *command, const cnk_uuid *store_id);
 /* Streams are numbered by the command itself, from the head's next_stream on, in the order of the topics. */
 void cnk_meta_command_topic(cnk_meta_command *command, const cnk_meta_image *head, uint64_t *next_stream,
                             const cnk_meta_topic_spec *spec);

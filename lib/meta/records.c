@@ -5,6 +5,7 @@
  *     u16 kind; bit 15: a reader that does not know the kind may skip it · u16 version (1) · u32 length of the body ·
  * body
  *   CLUSTER         16 cluster id
+ *   STORE           may be skipped · 16 id of the object store (backup/store_id.c)
  *   COUNTERS        u64 next stream · i64 next producer id · u32 epoch floor (none goes back) · u32 feature level
  *   TOPIC           16 id · u8 flags (1 internal, 2 online, 4 grows although it has founders, 8 made since records expire, 16 refounded)
  *                   · u32 epoch floor · u16 name length · name
@@ -92,6 +93,16 @@ void cnk_meta_command_cluster(cnk_meta_command *command, const cnk_uuid *cluster
     size_t at = record_open(&command->bytes, RECORD_CLUSTER);
     cnk_write_uuid(&command->bytes, cluster_id);
     record_close(&command->bytes, at);
+}
+
+static void write_store(cnk_writer *w, const cnk_uuid *store_id) {
+    size_t at = record_open(w, RECORD_STORE);
+    cnk_write_uuid(w, store_id);
+    record_close(w, at);
+}
+
+void cnk_meta_command_store(cnk_meta_command *command, const cnk_uuid *store_id) {
+    write_store(&command->bytes, store_id);
 }
 
 /* Of these nodes, each once. None where there is no cluster, or one that still grows: such partitions get more replicas later. */
@@ -372,6 +383,7 @@ void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out) {
         cnk_meta_node_write(&image->nodes->at[i], out);
         record_close(out, at);
     }
+    if (!cnk_uuid_is_zero(&image->store_id)) write_store(out, &image->store_id);
     if (image->dismissed.recoveries > 0) write_dismissed(out, &image->dismissed);
     for (size_t i = 0; image->users && i < image->users->count; i++) {
         at = record_open(out, RECORD_SCRAM);
@@ -465,6 +477,7 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
     int rc = 0;
     switch (kind) {
     case RECORD_CLUSTER: image->cluster_id = cnk_read_uuid(body); break;
+    case RECORD_STORE: image->store_id = cnk_read_uuid(body); break;
     case RECORD_COUNTERS: rc = apply_counters(image, body, ret_newer); break;
     case RECORD_TOPIC: rc = apply_topic(image, options, body); break;
     case RECORD_ONLINE: rc = apply_online(image, body); break;

@@ -7,7 +7,7 @@
  *     /ready    200 while the node serves producers and consumers; 503 before and after that, while producers are refused
  *               because the disk is full ("full"), and once the node is fenced
  *     /ready/caught-up   200 once all replicas here have been in sync, until the node stops, is fenced or is removed. A full disk
- *               or a lost majority does not end it: clients must still reach the node
+ *               or a lost majority does not end it: clients must still reach the node. 503 while it lacks the object store
  *     /metrics  what telemetry/metrics.c tells, in Prometheus' text format 0.0.4
  *
  * A node of a cluster that waits to get ready serves only these and the page's files. Its ACLs may be old then, so /metrics names no topic.
@@ -80,6 +80,7 @@ static int put_caught_up(chronik_node *node, cnk_writer *body) {
     const char *against = wal.fenced                                          ? "fenced"
                           : atomic_load(&node->rt.state) != CNK_RUNTIME_READY ? "not ready"
                           : cnk_broker_is_removed(node->rt.broker)            ? "removed"
+                          : cnk_broker_lacks_store(node->rt.broker)           ? "without the object store"
                           : !cnk_broker_caught_up(node->rt.broker)            ? "catching up"
                                                                               : NULL;
     cnk_putf(body, "{\"status\":\"%s\"}\n", against ? against : "ready");

@@ -20,7 +20,7 @@ static const cnk_meta_partition *meta_of(const cnk_partition *p) {
 
 static bool is_in_sync(const cnk_partition *p, const cnk_meta_partition *mp, int32_t node) {
     return cnk_shard_peers_among(p->shard->nodes, &cnk_replica_config_of(p->replica)->new_, node) &&
-           cnk_shard_peers_well(p->shard->nodes, node) && cnk_shard_in_sync(p->shard, mp, node);
+           cnk_shard_peers_may_lead(p->shard->nodes, node) && cnk_shard_in_sync(p->shard, mp, node);
 }
 
 /* ---- the leader ---- */

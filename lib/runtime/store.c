@@ -151,6 +151,8 @@ int cnk_runtime_store_claim(cnk_runtime *rt, chronik_error *err) {
     options.host = rt->host_store;
     options.timeout_ms = START_TIMEOUT_MS;
     int rc = cnk_store_open(url, &options, &why, &store);
+    const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(rt->broker, 0));
+    if (!rc) rc = cnk_backup_store_id_check(store.ops, store.self, &image->store_id, rt->tier, &why);
     if (!rc)
         rc = cnk_backup_claim(store.ops, store.self, &id->cluster_id, rt->peer_count ? NULL : &id->directory_id,
                               rt->tier, &why, &unprotected);

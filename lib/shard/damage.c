@@ -31,6 +31,10 @@ static const char *remedy(const cnk_log_cold *cold, uint64_t stream, int64_t off
 int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const chronik_error *why) {
     int32_t number = 0;
     if (why->code == CHRONIK_ENOMEM) return CHRONIK_ENOMEM;
+    const cnk_log_cold *cold = shard->broker->options.cold;
+    if (why->code == CHRONIK_ECORRUPT && atomic_load(&shard->broker->lacks_store) && cold && cold->is_far &&
+        cold->is_far(cold->self, stream, offset))
+        return CHRONIK_ESTORAGE; /* the segment is in the right store */
     /* Clients raise the first, and retry the second. */
     const bool corrupt = why->code == CHRONIK_ECORRUPT || why->code == CHRONIK_EUNSUPPORTEDFORMAT;
     const outlook repair = note_read(shard, stream, offset, why->code);

@@ -34,7 +34,7 @@ bool cnk_broker_node_votes(const cnk_broker *broker, int32_t node); /* on the me
 /* Its node is up, and the partition's leader has not said that it lags. */
 bool cnk_broker_in_sync(const cnk_broker *broker, const cnk_meta_partition *partition, int32_t node);
 const char *cnk_broker_node_state(const cnk_broker *broker,
-                                  int32_t node);       /* up, down; or its disk: hung, full, fenced */
+                                  int32_t node);       /* up, down, storeless; or its disk: hung, full, fenced */
 bool cnk_broker_upgrade_due(const cnk_broker *broker); /* the cluster uses only what an earlier release knows */
 /* A node that is down, or runs an earlier release; -1: there is none. */
 int32_t cnk_broker_upgrade_lacks(const cnk_broker *broker, const cnk_meta_image *image);

@@ -113,10 +113,23 @@ bool cnk_shard_peers_well(const cnk_nodes *n, int32_t node) {
     return cnk_cluster_up(n->cluster, node) && cnk_cluster_condition(n->cluster, node).disk == CNK_DISK_WELL;
 }
 
+static bool serves_store(const cnk_nodes *n, int32_t node) {
+    const cnk_condition its = cnk_cluster_condition(n->cluster, node);
+    return its.has_store && !its.lacks_store && cnk_shard_peers_well(n, node);
+}
+
+bool cnk_shard_peers_may_lead(const cnk_nodes *n, int32_t node) {
+    if (!cnk_shard_peers_well(n, node)) return false;
+    if (!cnk_cluster_condition(n->cluster, node).lacks_store) return true;
+    for (size_t i = 0; i < n->known_count; i++)
+        if (serves_store(n, n->known[i].id)) return false;
+    return !serves_store(n, n->broker->options.node_id);
+}
+
 int32_t cnk_shard_query_searcher(const cnk_shard *shard, const cnk_meta_topic *topic, int32_t partition) {
     const int32_t node = cnk_leader_query_of(topic->partitions[partition].leader);
     const cnk_voter *who = node >= 0 ? cnk_meta_query_node(shard->image, topic, partition) : NULL;
-    return who && who->node == node && cnk_shard_peers_well(shard->nodes, node) ? node : -1;
+    return who && who->node == node && cnk_shard_peers_may_lead(shard->nodes, node) ? node : -1;
 }
 
 void cnk_shard_peers_after(const cnk_nodes *n, cnk_deadline *deadline, uint32_t ticks) {
@@ -134,6 +147,7 @@ static bool add_heirs(const cnk_nodes *n, const cnk_replica *r, const cnk_voters
         const cnk_voter *v = &voters->voter[i];
         if (!cnk_shard_peers_well(n, v->node)) continue;
         well++;
+        if (!cnk_shard_peers_may_lead(n, v->node)) continue;
         if (v->node != n->broker->options.node_id && cnk_replica_match(r, cnk_replica_member(v), &has) == 0 &&
             has >= cnk_replica_commit_index(r))
             heirs[(*count)++] = cnk_replica_member(v);
@@ -158,7 +172,8 @@ bool cnk_shard_peers_step_back(const cnk_nodes *n, cnk_replica *r, uint32_t turn
 const char *cnk_broker_node_state(const cnk_broker *broker, int32_t node) {
     if (!cnk_broker_node_up(broker, node)) return "down";
     switch (broker->nodes ? cnk_cluster_condition(broker->nodes->cluster, node).disk : CNK_DISK_WELL) {
-    case CNK_DISK_WELL: return "up";
+    case CNK_DISK_WELL:
+        return broker->nodes && cnk_cluster_condition(broker->nodes->cluster, node).lacks_store ? "storeless" : "up";
     case CNK_DISK_HUNG: return "hung";
     case CNK_DISK_FULL: return "full";
     default: return "fenced";

@@ -116,6 +116,8 @@ void cnk_shard_peers_observers(const cnk_nodes *nodes, cnk_node_set *ret_set, ui
 const cnk_meta_topic *cnk_shard_peers_topic(const cnk_meta_image *image, uint64_t stream, int32_t *ret_partition);
 uint64_t cnk_shard_peers_member(const cnk_nodes *nodes, int32_t node); /* as Raft names it; 0: there is none */
 bool cnk_shard_peers_well(const cnk_nodes *nodes, int32_t node);       /* it is up, and its disk is well */
+/* It is well, and has the cluster's object store. If no node that is up has it, none is worse than another. */
+bool cnk_shard_peers_may_lead(const cnk_nodes *nodes, int32_t node);
 /* Is the node one of the voters, with its present directory? */
 bool cnk_shard_peers_among(const cnk_nodes *nodes, const cnk_voters *voters, int32_t node);
 void cnk_shard_peers_count(const cnk_nodes *nodes, cnk_members_stats *ret_stats); /* this shard's replicas and bytes */

@@ -344,6 +344,8 @@ struct cnk_broker {
     const cnk_shard_hooks *hooks;
     cnk_publisher *publisher;
     struct cnk_features *features;
+    struct cnk_store_watch *store_watch;
+    atomic_bool lacks_store;                 /* see cnk_broker_lacks_store */
     _Atomic(struct cnk_throttle *) throttle; /* throttle.c's; NULL: nobody has had a quota yet */
     _Atomic uint64_t
         store_ours_ns; /* until then the object store is this node's, as far as is known; 0: it has to be asked */

@@ -458,6 +458,14 @@ static void put_backends(cnk_writer *w, const cnk_telemetry *telemetry, const to
     cnk_prometheus_value(w, t->tier.segment_bytes);
 }
 
+static void put_store_lacking(cnk_writer *w, const cnk_telemetry *telemetry) {
+    static const char name[] = "chronik_store_lacking";
+    cnk_prometheus_head(w, name, "gauge",
+                        "1: old records are in an object store, and this node has another one or none.");
+    cnk_write_bytes(w, name, sizeof name - 1);
+    cnk_prometheus_number(w, cnk_broker_lacks_store(telemetry->rt->broker));
+}
+
 static void put_backup(cnk_writer *w, const cnk_telemetry *telemetry) {
     static const char name[] = "chronik_backup_timestamp_seconds";
     cnk_prometheus_head(w, name, "gauge", "Unix time of the last backup in the object store; 0: none since the start.");
@@ -516,6 +524,7 @@ void cnk_telemetry_metrics_put(cnk_telemetry *telemetry, cnk_writer *to) {
     put_groups(to, &t.broker.groups);
     put_budgets(to, t.budgets);
     put_backends(to, telemetry, &t);
+    put_store_lacking(to, telemetry);
     put_backup(to, telemetry);
     cnk_query_metrics_put(telemetry->searches, to);
     cnk_executor_metrics_put(telemetry->executor, to);

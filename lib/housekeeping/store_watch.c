@@ -1,0 +1,238 @@
+/* Finds out whether this node has the object store that holds the cluster's records.
+ *
+ *     the first segment is due ─► each node reads its store's id, or gives it one, and names it in its beats
+ *                              ─► the metadata's leader records the id that most of them have ─► uploads begin
+ *
+ * From then on each node looks for that id, once a minute. A node *lacks the store* if its store answers and does not have the id, or if it
+ * has segments and no store. Its beats say so, and other nodes lead (controller/disk_health.c). A store that does not answer changes nothing.
+ * Uploads, deletions and backups do not rely on this verdict: each looks for the id itself. If one misses it, the next look comes at once.
+ *
+ * Owner: shard 0's thread; `look` is the job's while one is under way. */
+#include "housekeeping/store_watch.h"
+
+#include "backup/backup.h"
+#include "base/mem.h"
+#include "housekeeping/op_backup.h"
+#include "meta/roles.h"
+#include "shard/peers.h"
+
+#define MINUTE_NS UINT64_C(60000000000)
+
+enum {
+    TICKS_IN_ROUND = 5,  /* a round is store_check_ms */
+    RETRY_TICKS = 10,    /* between looks, unless the last one has found the recorded id */
+    UNDECIDED_TICKS = 50 /* until the log says that the nodes disagree */
+};
+
+struct cnk_store_watch {
+    cnk_shard *shard;
+    cnk_deadline deadline;
+    uint64_t look_ns;    /* of the next look */
+    uint32_t undecided;  /* ticks */
+    cnk_uuid found;      /* before an id is recorded: the one of this node's store; zero: not known */
+    bool busy, told;     /* told: that looks fail */
+    atomic_bool doubted; /* a job has missed the id; any thread */
+    struct {
+        chronik_job job;
+        cnk_uuid cluster_id, recorded, found;
+        bool single;
+        int code;
+        chronik_error error;
+    } look;
+};
+typedef struct cnk_store_watch watch;
+
+static void on_due(cnk_deadline *deadline);
+
+int cnk_housekeeping_store_watch_new(cnk_broker *broker) {
+    watch *w = broker->store_watch = cnk_calloc(1, sizeof *w);
+    if (w == NULL) return CHRONIK_ENOMEM;
+    w->shard = broker->shards;
+    w->deadline.fire = on_due;
+    return 0;
+}
+
+void cnk_housekeeping_store_watch_free(cnk_broker *broker) { cnk_free(broker->store_watch); }
+
+bool cnk_broker_lacks_store(const cnk_broker *broker) {
+    return atomic_load_explicit(&broker->lacks_store, memory_order_relaxed);
+}
+
+/* An earlier release would leave the record out of its snapshots, so a cluster waits for its upgrade. */
+bool cnk_housekeeping_store_chosen(const cnk_shard *shard) {
+    const uint16_t level = shard->image->features[CNK_FEATURE_CLUSTER];
+    return !cnk_uuid_is_zero(&shard->image->store_id) || (level > 0 && level < CNK_META_STORE_LEVEL);
+}
+
+int cnk_housekeeping_store_check(const cnk_broker *broker, const cnk_uuid *store_id, chronik_error *err) {
+    const cnk_broker_options *o = &broker->options;
+    const int rc = cnk_backup_store_id_check(o->store, o->store_self, store_id, o->tier, err);
+    if (rc == CHRONIK_EEXIST) atomic_store(&broker->store_watch->doubted, true);
+    return rc;
+}
+
+static uint64_t tick_ns(const watch *w) {
+    return (uint64_t)w->shard->broker->options.store_check_ms * UINT64_C(1000000) / TICKS_IN_ROUND;
+}
+
+static void due_in(watch *w, uint64_t ns) {
+    cnk_shard *shard = w->shard;
+    if (shard->stopping || shard->fenced || w->deadline.slot != 0) return;
+    if (cnk_shard_deadline_set(shard, &w->deadline, cnk_shard_now_ns(shard) + ns) != 0) cnk_shard_retry_later(shard);
+}
+
+void cnk_housekeeping_store_watch_start(cnk_shard *shard) {
+    if (shard->index == 0 && shard->image->features[CNK_FEATURE_SEGMENTS] > 0) due_in(shard->broker->store_watch, 0);
+}
+
+/* ---- this node ---- */
+
+static bool has_segments(const watch *w) {
+    char key[CNK_TIER_KEY_BYTES];
+    cnk_tier *tier = w->shard->broker->options.tier;
+    return tier && cnk_tier_segment_key(tier, 0, key);
+}
+
+/* `why` NULL: the node does not lack the store. */
+static void judge(watch *w, const char *why) {
+    if (atomic_exchange(&w->shard->broker->lacks_store, why != NULL) == (why != NULL)) return;
+    if (why)
+        cnk_shard_notice(w->shard, CHRONIK_EEXIST, "this node cannot read old records from its object store: %s", why);
+    else
+        cnk_shard_notice(w->shard, 0, "this node no longer lacks the object store");
+}
+
+static void tell_others(const watch *w) {
+    const cnk_nodes *n = w->shard->nodes;
+    if (n == NULL) return;
+    cnk_condition own = cnk_cluster_condition(n->cluster, n->broker->options.node_id);
+    const bool lacks = cnk_broker_lacks_store(n->broker);
+    if (own.lacks_store == lacks && cnk_uuid_equal(&own.store_id, &w->found)) return;
+    own.lacks_store = lacks;
+    own.store_id = w->found;
+    cnk_cluster_condition_set(n->cluster, own);
+}
+
+static int find(watch *w) {
+    const cnk_broker *broker = w->shard->broker;
+    const cnk_broker_options *o = &broker->options;
+    uint8_t entropy[16];
+    cnk_uuid spare;
+    broker->io->entropy(broker->io->entropy_self, entropy, sizeof entropy);
+    cnk_uuid_make(entropy, &spare);
+    const int rc = cnk_backup_claim(o->store, o->store_self, &w->look.cluster_id,
+                                    w->look.single ? &o->directory_id : NULL, o->tier, &w->look.error, NULL);
+    return rc ? rc : cnk_backup_store_id_find(o->store, o->store_self, &spare, &w->look.error, &w->look.found);
+}
+
+static int64_t look_step(chronik_job *job) {
+    watch *w = CNK_CONTAINER(job, watch, look.job);
+    const cnk_broker_options *o = &w->shard->broker->options;
+    w->look.code = cnk_uuid_is_zero(&w->look.recorded)
+                       ? find(w)
+                       : cnk_backup_store_id_check(o->store, o->store_self, &w->look.recorded, o->tier, &w->look.error);
+    return CHRONIK_JOB_DONE;
+}
+
+/* No upload is tried meanwhile, so the failure counts as one. */
+static void found_none(watch *w) {
+    cnk_tier_upload_failed(w->shard->broker->options.tier);
+    if (!w->told)
+        cnk_shard_notice(w->shard, CHRONIK_EIO, "the object store could not be used, and will be tried again: %s",
+                         w->look.error.text[0] ? w->look.error.text : chronik_strerror(w->look.code));
+    w->told = true;
+}
+
+static void look_done(chronik_job *job) {
+    watch *w = CNK_CONTAINER(job, watch, look.job);
+    const bool checked = !cnk_uuid_is_zero(&w->look.recorded);
+    const int code = w->look.code;
+    w->busy = false;
+    w->look_ns = cnk_shard_now_ns(w->shard) + (checked && code == 0 ? MINUTE_NS : RETRY_TICKS * tick_ns(w));
+    if (checked && (code == 0 || code == CHRONIK_EEXIST)) judge(w, code ? w->look.error.text : NULL);
+    if (!checked && code == 0) w->found = w->look.found;
+    if (!checked && code != 0 && !w->shard->stopping) found_none(w);
+    cnk_shard_release(w->shard);
+}
+
+static void look(watch *w) {
+    cnk_shard *shard = w->shard;
+    const chronik_io *io = shard->broker->io;
+    if (w->busy) return;
+    const bool doubted = atomic_exchange(&w->doubted, false) && !cnk_broker_lacks_store(shard->broker);
+    const bool recorded_anew = !cnk_uuid_equal(&shard->image->store_id, &w->look.recorded);
+    if (!doubted && !recorded_anew && cnk_shard_now_ns(shard) < w->look_ns) return;
+    w->look.job = (chronik_job){.loop = shard->loop, .step = look_step, .done = look_done};
+    w->look.cluster_id = shard->image->cluster_id;
+    w->look.recorded = shard->image->store_id;
+    w->look.single = shard->nodes == NULL;
+    w->look.error = (chronik_error)CHRONIK_ERROR_INIT;
+    w->busy = true;
+    cnk_shard_hold(shard);
+    io->jobs_ops->submit(io->jobs, CHRONIK_LANE_REMOTE, &w->look.job);
+}
+
+/* ---- the metadata's leader ---- */
+
+/* A store is switched on node by node. Until the first segment, the others are fine without it. */
+static bool all_have_a_store(const cnk_nodes *n) {
+    const cnk_meta_image *image = n->shard->image;
+    for (const cnk_meta_node *at = image->nodes->at; at < image->nodes->at + image->nodes->count; at++)
+        if (cnk_cluster_up(n->cluster, at->who.node) && cnk_meta_node_stores(image, at) &&
+            !cnk_cluster_condition(n->cluster, at->who.node).has_store)
+            return false;
+    return true;
+}
+
+/* The id of more than half of the nodes that are up and have a store. Zero: there is none. */
+static cnk_uuid id_of_most(const cnk_nodes *n) {
+    const cnk_meta_nodes *all = n->shard->image->nodes;
+    cnk_uuid ids[CNK_META_NODES_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < all->count; i++) {
+        const cnk_condition its = cnk_cluster_condition(n->cluster, all->at[i].who.node);
+        if (its.has_store && cnk_cluster_up(n->cluster, all->at[i].who.node)) ids[count++] = its.store_id;
+    }
+    for (size_t i = 0; i < count; i++) {
+        size_t same = 0;
+        for (size_t k = 0; k < count; k++) same += cnk_uuid_equal(&ids[i], &ids[k]);
+        if (same * 2 > count) return ids[i];
+    }
+    return (cnk_uuid){{0}};
+}
+
+static void record(watch *w) {
+    const cnk_nodes *n = w->shard->image->nodes ? w->shard->nodes : NULL;
+    cnk_publisher *pub = w->shard->broker->publisher;
+    cnk_meta_command command;
+    uint64_t index;
+    if (cnk_replica_role_of(cnk_publisher_replica(pub)) != CNK_ROLE_LEADER ||
+        !cnk_uuid_is_zero(&cnk_meta_image_head(cnk_publisher_meta(pub))->store_id))
+        return;
+    const cnk_uuid id = n ? id_of_most(n) : w->found;
+    if (cnk_uuid_is_zero(&id) || (n && !has_segments(w) && !all_have_a_store(n))) {
+        if (n && ++w->undecided == UNDECIDED_TICKS)
+            cnk_shard_notice(w->shard, CHRONIK_EIO,
+                             "no records go to the object store until the nodes reach the same one: give all of them "
+                             "the same object.store.url");
+        return;
+    }
+    cnk_meta_command_init(&command);
+    cnk_meta_command_store(&command, &id);
+    (void)cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index); /* else later */
+    cnk_meta_command_free(&command);
+}
+
+static void on_due(cnk_deadline *deadline) {
+    watch *w = CNK_CONTAINER(deadline, watch, deadline);
+    const cnk_shard *shard = w->shard;
+    const bool chosen = cnk_housekeeping_store_chosen(shard);
+    if (shard->stopping || shard->fenced) return;
+    if (shard->broker->options.store == NULL)
+        judge(w, has_segments(w) ? "it has been started without one. Set object.store.url as it was before" : NULL);
+    else if (!chosen || !cnk_uuid_is_zero(&shard->image->store_id))
+        look(w);
+    tell_others(w);
+    if (!chosen) record(w);
+    due_in(w, tick_ns(w));
+}

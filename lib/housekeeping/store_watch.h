@@ -1,0 +1,16 @@
+/* Does this node have the object store that holds the cluster's records? store_watch.c has the rules. */
+#ifndef CNK_HOUSEKEEPING_STORE_WATCH_H
+#define CNK_HOUSEKEEPING_STORE_WATCH_H
+
+#include "shard/shard.h"
+
+int cnk_housekeeping_store_watch_new(cnk_broker *broker); /* 0 or ENOMEM */
+void cnk_housekeeping_store_watch_free(cnk_broker *broker);
+/* Begins to watch once the metadata says that records go to a store. Any shard may call it, at any time. */
+void cnk_housekeeping_store_watch_start(cnk_shard *shard);
+/* False while the metadata has yet to record which store is the cluster's. */
+bool cnk_housekeeping_store_chosen(const cnk_shard *shard);
+/* In a job, before it changes the store: checks that it has the image's store_id. See cnk_backup_store_id_check. */
+int cnk_housekeeping_store_check(const cnk_broker *broker, const cnk_uuid *store_id, chronik_error *err);
+
+#endif
