@@ -3,6 +3,7 @@
 #include "backup/backup.h"
 #include "shard/shard.h"
 #include "broker_sim.h"
+#include "housekeeping/op_backup.h"
 #include "replica/internal.h"
 #include "tier/internal.h"
 
@@ -499,6 +500,41 @@ START_TEST(an_empty_store_is_not_taken) {
 }
 END_TEST
 
+static int fetch_error(int64_t offset) {
+    fetched = (cnk_fetch_part){.route.topic = {"t", 1}, .leader_epoch = -1, .offset = offset, .bytes_max = 1};
+    do_it(run_fetch);
+    do_it(run_fetch_end);
+    return fetched.error;
+}
+
+/* It has this cluster's chronik.json, but not the id. Its missing segments are no damage, so readers try again. */
+START_TEST(another_store_of_this_cluster_is_not_taken) {
+    make();
+    fill(0, 60);
+    sim_store *right = w.store;
+    const cnk_uuid cluster_id = cnk_broker_shard(w.broker, 0)->image->cluster_id;
+    ck_assert(!cnk_broker_lacks_store(w.broker));
+    down(true);
+    w.store = sim_store_new(2);
+    char id[CNK_UUID_TEXT_SIZE], owner[100];
+    cnk_uuid_format(&cluster_id, id);
+    const chronik_store_body body =
+        cnk_store_body(owner, (size_t)snprintf(owner, sizeof owner, "{\"format\": 1, \"cluster_id\": \"%s\"}\n", id));
+    boot(1);
+    const cnk_store other = sim_store_of(&w.door);
+    ck_assert_int_eq(other.ops->put(other.self, "chronik.json", &body, 0, NULL), 0);
+    fill(60, 80);
+    ck_assert(cnk_broker_lacks_store(w.broker));
+    ck_assert_uint_eq(sim_store_count(w.store, ""), 1);
+    ck_assert_int_eq(fetch_error(4), CHRONIK_ESTORAGE);
+    down(true);
+    sim_store_free(w.store);
+    w.store = right;
+    boot(1);
+    read_all(0, 80);
+}
+END_TEST
+
 /* A store with another cluster's objects is left alone, and nothing is let go of here. */
 START_TEST(another_clusters_store_is_refused) {
     make();
@@ -613,13 +649,6 @@ START_TEST(no_record_leaves_the_disk_for_a_lost_object) {
 }
 END_TEST
 
-static int fetch_error(int64_t offset) {
-    fetched = (cnk_fetch_part){.route.topic = {"t", 1}, .leader_epoch = -1, .offset = offset, .bytes_max = 1};
-    do_it(run_fetch);
-    do_it(run_fetch_end);
-    return fetched.error;
-}
-
 /* Another object with the offsets of the listed one, of term 0. */
 static void put_orphan(char *key) {
     const cnk_store store = sim_store_of(&w.door);
@@ -715,6 +744,7 @@ int main(void) {
     tcase_add_loop_test(tc, a_lost_segment_is_uploaded_again, 0, 4);
     tcase_add_test(tc, a_full_disk_does_not_drop_the_last_copy);
     tcase_add_test(tc, an_empty_store_is_not_taken);
+    tcase_add_test(tc, another_store_of_this_cluster_is_not_taken);
     tcase_add_test(tc, another_clusters_store_is_refused);
     suite_add_tcase(s, tc);
     suite_add_tcase(s, with_pages());
