@@ -77,6 +77,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} cannot put records into the object store'
           description: 'They stay on the disk until it can. To see why: chronikd store check'
+      - alert: ChronikStoreLacking
+        expr: chronik_store_lacking == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has another object store than its cluster, or none'
+          description: 'It cannot serve old records. Its log has the reason; correct object.store.url.'
       - alert: ChronikCopyIsOld
         expr: time() - (chronik_backup_timestamp_seconds > 0) > 900
         for: 5m
