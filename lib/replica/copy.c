@@ -25,6 +25,19 @@ uint64_t cnk_replica_new_name(cnk_replica_shard *shard, uint64_t group) {
     }
 }
 
+static uint32_t commit_term(const cnk_replica *r) {
+    cnk_wal_place place;
+    if (cnk_wal_find_index(r->stream, r->commit_index, &place) == 0) return place.entry.term;
+    return cnk_wal_stream_state(r->stream)->released_term;
+}
+
+/* The entries that stayed for an earlier copy go first, or each try would have more to fetch. */
+void cnk_replica_copy_begins(cnk_replica *r, uint64_t member) {
+    cnk_progress_copy_set(r, member, 0, 0);
+    cnk_replica_release_deleted(r);
+    cnk_progress_copy_set(r, member, r->commit_index, commit_term(r));
+}
+
 int cnk_replica_origin_get(const cnk_replica *r, cnk_wal_origin *ret, cnk_writer *state) {
     const cnk_wal_state *now = cnk_wal_stream_state(r->stream);
     cnk_wal_place place;

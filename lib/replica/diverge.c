@@ -1,6 +1,7 @@
 /* Compares this log with those of leaders and voters. Messages say more for that, in fields that Raft's core leaves unused:
  *
  *   APPEND, HEARTBEAT            hint: the tag of `term` in the upper half, that of `log_term` in the lower
+ *   HEARTBEAT, TIMEOUT_NOW       have no `log_term`. The lower half says how often the leader has doubled its election timeout
  *   a granted PREVOTE or VOTE    commit, log_term, hint: the voter's last committed entry, its term, and that term's tag
  *   HEARTBEAT_REPLY              the same, until an APPEND of this leader has been accepted
  *
@@ -11,7 +12,7 @@
 
 #include "replica/internal.h"
 
-/* A leader without a majority steps down within two election timeouts. */
+/* A leader without a majority steps down within two of its election timeouts. */
 #define OUTVOTED_TIMEOUTS 4u
 
 static bool is_leaders(const chronik_raft_message *m) {
@@ -54,6 +55,7 @@ static void report(cnk_replica *r, cnk_replica_difference what, const chronik_ra
 void cnk_replica_stamp(const cnk_replica *r, chronik_raft_message *m) {
     if (is_leaders(m)) {
         m->hint = (uint64_t)tag_of(r, m->term) << 32 | (m->log_term ? tag_of(r, m->log_term) : 0);
+        if (m->type != CHRONIK_RAFT_APPEND) m->hint |= r->shard->timeouts.doublings;
     } else if (is_grant(m) || (m->type == CHRONIK_RAFT_HEARTBEAT_REPLY && m->index == 0)) {
         m->commit = last_committed(r);
         m->log_term = term_at(r, m->commit);
@@ -94,7 +96,7 @@ static const cnk_wal_entry *entry_of(const chronik_raft_message *m, uint32_t i) 
 }
 
 static uint64_t first_reused(const cnk_replica *r, const chronik_raft_message *m) {
-    uint64_t index = reused_at(r, m->log_term, (uint32_t)m->hint);
+    uint64_t index = m->log_term ? reused_at(r, m->log_term, (uint32_t)m->hint) : 0;
     for (uint32_t i = 0; index == 0 && i < m->count; i++)
         index = reused_at(r, m->entries[i].term, cnk_tag_of_entry(entry_of(m, i)));
     return index ? index : reused_at(r, m->term, (uint32_t)(m->hint >> 32));
@@ -115,11 +117,12 @@ static bool cannot_follow(const cnk_replica *r, const chronik_raft_message *m) {
 static cnk_diverge_action ignore_leader(cnk_replica *r, const chronik_raft_message *m) {
     const chronik_loop *loop = r->shard->options.loop;
     const uint32_t tick = cnk_replica_tick_of(r->shard, loop->ops->now_ns(loop->self));
-    const unsigned enough = OUTVOTED_TIMEOUTS * r->shard->raft.election_ticks;
+    const unsigned usual = (unsigned)r->shard->raft.election_ticks >> r->shard->timeouts.doublings;
     cnk_divergence *d = &r->divergence;
-    if (m->type != CHRONIK_RAFT_HEARTBEAT || tick == d->tick || d->beats == enough) return CNK_DIVERGE_IGNORE;
+    if (m->type != CHRONIK_RAFT_HEARTBEAT || tick == d->tick || d->beats == UINT16_MAX) return CNK_DIVERGE_IGNORE;
     d->tick = tick;
-    if (++d->beats < enough) return CNK_DIVERGE_IGNORE;
+    if (++d->beats < OUTVOTED_TIMEOUTS * usual << cnk_timeouts_doublings_of(m)) return CNK_DIVERGE_IGNORE;
+    d->beats = UINT16_MAX;
     report(r, CNK_DIFFERS_FROM_MAJORITY, m);
     return CNK_DIVERGE_OUTVOTED;
 }

@@ -8,7 +8,7 @@ typedef struct cnk_divergence {
     uint64_t leader; /* the member that is ignored in `term`; 0: none */
     uint32_t term;
     uint32_t tick;   /* of its last heartbeat */
-    uint8_t beats;   /* ticks in which one came */
+    uint16_t beats;  /* ticks in which one came; UINT16_MAX once they were enough */
     bool voter_told; /* a voter's log differs, and that has been reported */
 } cnk_divergence;
 

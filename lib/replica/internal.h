@@ -7,8 +7,10 @@
 #include "replica/congestion.h"
 #include "replica/diverge.h"
 #include "replica/notices.h"
+#include "replica/progress.h"
 #include "replica/replica.h"
 #include "replica/tags.h"
+#include "replica/timeouts.h"
 
 /* A configuration that is the same for many replicas, which is what most are: a node has one for all its partitions. */
 typedef struct cnk_replica_shared {
@@ -74,6 +76,11 @@ struct cnk_replica {
     cnk_notices notices;
     cnk_tags tags;
     cnk_divergence divergence;
+    cnk_progress *progress; /* NULL unless it leads others, and is awake */
+    cnk_timeouts timeouts;
+    uint64_t heir;            /* the member of the last hand-over, until it leads */
+    uint8_t vain_hand_overs;  /* begun since one has succeeded */
+    bool has_deleted_entries; /* a trim may have left some */
 };
 
 struct cnk_replica_shard {
@@ -99,6 +106,9 @@ struct cnk_replica_shard {
     cnk_list notices;                 /* replicas whose notices wait */
     chronik_timer *notice_timer;      /* NULL: none has yet */
     cnk_congestion congestion;
+    struct { /* timeouts.c */
+        uint32_t doublings, doubled_tick, slow_tick;
+    } timeouts;
     cnk_replica vacant;
 };
 

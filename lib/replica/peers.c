@@ -112,6 +112,7 @@ void cnk_peers_send(cnk_replica *r, const chronik_raft_message *message, uint64_
     chronik_raft_message m = *message;
     cnk_replica_stamp(r, &m);
     cnk_replica_notices_sending(r, &m);
+    cnk_timeouts_sent(r, &m);
     cnk_replica_congestion_sent(&r->shard->congestion, &m);
     if (lsn > r->peers->durable_lsn && !CNK_REPLICA_BUG(SAYS_UNSYNCED))
         hold(r->peers, &m, lsn);

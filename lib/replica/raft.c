@@ -22,6 +22,7 @@
 #define BEHIND_TICKS 20u
 #define PATIENCE_TICKS 100u /* that a group without a leader asks for one at Raft's pace */
 #define PAUSE_TICKS_MAX 100u
+#define VAIN_HAND_OVERS 3u
 
 struct outcome;
 static uint32_t term_at(void *arg, uint64_t index);
@@ -94,6 +95,7 @@ void cnk_replica_raft_forget(cnk_replica *r) {
     cnk_list_remove(&r->flush_node);
     r->proposed = 0; /* the next core finds them in the log */
     cnk_replica_notices_drop(r);
+    cnk_progress_forget(r);
     r->flush_wanted = false;
     cnk_free(r->raft);
     r->raft = NULL;
@@ -175,7 +177,7 @@ static bool is_full(const cnk_replica *r) {
 static bool pauses(const cnk_replica *r, uint32_t now) {
     if (CNK_REPLICA_BUG(FULL_NO_TICKS) && !cnk_replica_leads(r) && is_full(r)) return true;
     const uint32_t since = now - ((int32_t)(r->shard->hope - r->heard) > 0 ? r->shard->hope : r->heard);
-    if (cnk_replica_leads(r) || r->leader != 0 || since < PATIENCE_TICKS) return false;
+    if (cnk_replica_leads(r) || r->leader != 0 || since < PATIENCE_TICKS || cnk_timeouts_is_electing(r)) return false;
     return now - r->ticked < (since / 4 < PAUSE_TICKS_MAX ? since / 4 : PAUSE_TICKS_MAX);
 }
 
@@ -191,8 +193,11 @@ void cnk_replica_raft_tick(cnk_replica *r, uint32_t now) {
         (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_SNAPSHOT_SENT, .peer = member});
     look_if_sure(r);
     if (!pauses(r, now)) {
+        const bool led = cnk_replica_leads(r);
         r->ticked = now;
+        cnk_progress_tick(r);
         (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_TICK, .now = now - r->skipped});
+        cnk_timeouts_ticked(r, led);
     }
     const cnk_replica_shard_options *o = &r->shard->options;
     if (r->hands_over && hand_over_failed(r) && o->writable) o->writable(o->arg);
@@ -224,6 +229,8 @@ int cnk_replica_receive(cnk_replica *r, const chronik_raft_message *message) {
         o->observed(o->arg, r, message);
     cnk_replica_congestion_heard(&r->shard->congestion, message);
     cnk_replica_notices_heard(r, message);
+    cnk_progress_heard(r, message);
+    cnk_timeouts_heard(r, message);
     if (r->raft == NULL || r->shard->fenced || !admit(r, &opened)) return CHRONIK_ENOTLEADER;
     for (uint32_t i = 0; message->type == CHRONIK_RAFT_APPEND && i < message->count; i++) {
         const cnk_replica_entry *e =
@@ -361,7 +368,13 @@ int cnk_replica_hand_over(cnk_replica *r, uint64_t member) {
     r->hands_over = true;
     const int rc = tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_TRANSFER, .peer = member});
     (void)hand_over_failed(r); /* it has not begun, and nobody has been refused */
+    if (rc == 0 && member != 0) r->heir = member;
+    if (rc == 0 && member != 0 && r->vain_hand_overs < VAIN_HAND_OVERS) r->vain_hand_overs++;
     return rc;
+}
+
+bool cnk_replica_hands_over_in_vain(const cnk_replica *r) {
+    return r->vain_hand_overs == VAIN_HAND_OVERS && !r->hands_over;
 }
 
 bool cnk_replica_full_set(cnk_replica *r, bool full) {

@@ -110,6 +110,7 @@ int cnk_replica_start(cnk_replica *r, uint32_t term_floor, chronik_error *err) {
                          (unsigned long long)r->id);
     if (rc == 0) rc = cnk_replica_raft_make(r, term_floor, err);
     if (rc == 0 && r->peers) { /* who leads is found out together */
+        r->has_deleted_entries = cnk_log_start(r->log) > 0; /* it may have led, or be a copy */
         cnk_list_push_back(&r->shard->groups, &r->group_node);
         cnk_replica_kick(r->shard);
         return cnk_replica_ticks_begin(r->shard);
@@ -273,17 +274,33 @@ static int write_trim(cnk_replica *r, uint64_t first_index, int64_t start_offset
 
 /* The first index that is still wanted: that of the entry with the offset, where the WAL has it; else as far as whole
  * sections of packs lie before the offset. */
-static int trim_here(cnk_replica *r, int64_t start_offset) {
+static uint64_t first_wanted(const cnk_replica *r, int64_t start_offset) {
     const cnk_wal_state *state = cnk_wal_stream_state(r->stream);
     cnk_wal_place place;
-    uint64_t first = state->first_index;
-    if (start_offset <= state->start_offset) return 0;
     if (start_offset >= state->released_offset)
-        first = cnk_wal_find_offset(r->stream, start_offset, &place) == 0 ? place.entry.index : r->commit_index + 1;
-    else if (r->shard->tier)
-        first = cnk_tier_last_index_before(r->shard->tier, r->id, start_offset) + 1;
+        return cnk_wal_find_offset(r->stream, start_offset, &place) == 0 ? place.entry.index : state->last_index + 1;
+    return r->shard->tier ? cnk_tier_last_index_before(r->shard->tier, r->id, start_offset) + 1 : state->first_index;
+}
+
+/* Readers go by the offset alone. Earlier entries stay while they are uncommitted, or a follower needs them. */
+static int trim_to(cnk_replica *r, int64_t start_offset) {
+    const cnk_wal_state *state = cnk_wal_stream_state(r->stream);
+    const uint64_t wanted = first_wanted(r, start_offset), needed = cnk_replica_first_needed(r);
+    uint64_t first = wanted < needed ? wanted : needed;
     if (first > r->commit_index + 1) first = r->commit_index + 1;
-    return write_trim(r, first > state->first_index ? first : state->first_index, start_offset);
+    if (first < state->first_index) first = state->first_index;
+    const bool moves = first > state->first_index || start_offset > state->start_offset;
+    const int rc = moves ? write_trim(r, first, start_offset) : 0;
+    if (rc == 0) r->has_deleted_entries = first < wanted;
+    return rc;
+}
+
+static int trim_here(cnk_replica *r, int64_t start_offset) {
+    return start_offset > cnk_wal_stream_state(r->stream)->start_offset ? trim_to(r, start_offset) : 0;
+}
+
+void cnk_replica_release_deleted(cnk_replica *r) {
+    if (r->has_deleted_entries && r->raft) (void)trim_to(r, cnk_log_start(r->log)); /* else with the next call */
 }
 
 int cnk_replica_trim_entries(cnk_replica *r, uint64_t first_index) {
@@ -346,6 +363,7 @@ void cnk_replica_elected(cnk_replica *r) {
 
 void cnk_replica_deposed(cnk_replica *r, uint64_t leader) {
     r->leader = leader;
+    if (leader != 0 && leader == r->heir) r->heir = r->vain_hand_overs = 0;
     if (!cnk_replica_leads(r)) return;
     r->refuse = CHRONIK_ENOTLEADER;
     set_role(r, CNK_ROLE_FOLLOWER);

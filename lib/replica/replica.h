@@ -94,6 +94,8 @@ typedef struct cnk_replica_shard_options {
     void (*woken)(void *arg, cnk_replica *replica); /* its group sleeps no more. May be NULL */
     /* May states have the tags of terms? Earlier releases refuse such states. NULL: no. */
     bool (*saves_tags)(void *arg);
+    /* May deleted entries stay for the member on this node? For the own node: is there room for them? NULL: none stay. */
+    bool (*may_spare)(void *arg, int32_t node);
     uint32_t tick_ms;     /* 0: CNK_REPLICA_TICK_MS */
     uint16_t sleep_ticks; /* that a group of several is idle before it sleeps. 0: CNK_REPLICA_SLEEP_TICKS */
     bool joins;           /* a recovered stream whose members are others may yet let this node in */
@@ -188,18 +190,29 @@ void cnk_replica_shard_back(cnk_replica_shard *shard, uint64_t member); /* it is
 void cnk_replica_shard_unsure(cnk_replica_shard *shard);
 size_t cnk_replica_shard_unsure_count(const cnk_replica_shard *shard); /* those that have not caught up yet */
 bool cnk_replica_shard_is_crowded(const cnk_replica_shard *shard);     /* hundreds of its groups are awake */
+/* Returns the shortest election timeout, which grows while answers are late (timeouts.c). */
+uint32_t cnk_replica_shard_election_ms(const cnk_replica_shard *shard);
 /* Stands for election now, where nobody leads, and votes are not under way already. */
 void cnk_replica_stand(cnk_replica *replica);
 /* As the leader sees a member: up to which index it has the log. ENOTLEADER, ENOTFOUND. */
 int cnk_replica_match(const cnk_replica *replica, uint64_t member, uint64_t *ret_index);
 /* As the leader sees it: the member needs entries that the log has no more. */
 bool cnk_replica_is_behind(const cnk_replica *replica, uint64_t member);
+/* As the leader sees it: the member has the entries that were committed a second ago, or is steady. */
+bool cnk_replica_keeps_up(const cnk_replica *replica, uint64_t member);
+/* As the leader sees it: the member is behind, but has followed within ten seconds for a while, as a distant one does. */
+bool cnk_replica_is_steady(const cnk_replica *replica, uint64_t member);
+/* Takes the entries that are on their way already out of a message for `send`. False: it is not to be sent. An APPEND that has
+ * become empty must not overtake those entries. */
+bool cnk_replica_skip_sent(cnk_replica *replica, chronik_raft_message *message);
 /* An APPEND to the member, without entries, behind all that has left the log: what a leader would say. Whoever has older entries says the same
  * of them (index, log_term, count), and Raft knows no difference. ENOTLEADER. */
 int cnk_replica_append_of(const cnk_replica *replica, uint64_t member, chronik_raft_message *ret_append);
 
 /* The member is to lead. Until it does, proposals here get EAGAIN; where nothing comes of it, they are taken again (`writable`). ENOTLEADER; EBUSY, EINVAL: it cannot now. */
 int cnk_replica_hand_over(cnk_replica *replica, uint64_t member);
+/* Returns true if the last hand-overs to a named member have all failed, as those to a distant one do under load. */
+bool cnk_replica_hands_over_in_vain(const cnk_replica *replica);
 
 /* ---- members without room ---- */
 
@@ -255,6 +268,11 @@ bool cnk_replica_settled(const cnk_replica *replica);
  * index. */
 /* Of the leader's, which appends its state. ENOTLEADER, ENOMEM. */
 int cnk_replica_origin_get(const cnk_replica *replica, cnk_wal_origin *ret_origin, cnk_writer *state);
+/* The member gets the origin next. Trims leave its entries, and those behind it, for as long as the copy goes on. */
+void cnk_replica_copy_begins(cnk_replica *replica, uint64_t member);
+void cnk_replica_copy_goes_on(cnk_replica *replica, uint64_t member);
+/* Returns true if the member's copy ends with this entry, and gives its term. The entry itself may be gone. */
+bool cnk_replica_copy_ends_at(const cnk_replica *replica, uint64_t member, uint64_t index, uint32_t *ret_term);
 uint64_t cnk_replica_new_name(cnk_replica_shard *shard, uint64_t group);
 void cnk_replica_copy_take(cnk_replica_shard *shard, cnk_tier_taking *taking);
 void cnk_replica_copy_dropped(cnk_replica_shard *shard, uint64_t name); /* nothing comes of it */
@@ -363,6 +381,10 @@ int cnk_replica_trim(cnk_replica *replica, int64_t start_offset, uint64_t *ret_r
  * short: then cnk_replica_trim_again is due. EOFFSETRANGE, ENOTLEADER, what the WAL says. */
 int cnk_replica_propose_trim(cnk_replica *replica, int64_t start_offset, uint64_t *ret_index);
 int cnk_replica_trim_again(cnk_replica *replica); /* 0: nothing is due */
+/* Returns the first entry that a trim has to leave for a follower, or UINT64_MAX. */
+uint64_t cnk_replica_first_needed(const cnk_replica *replica);
+/* Gives back the deleted entries that a trim has left for followers, as far as these need them no more. Call it now and then. */
+void cnk_replica_release_deleted(cnk_replica *replica);
 /* Gives up committed entries of which the caller knows that they lie before the start offset. On this replica alone. */
 int cnk_replica_trim_entries(cnk_replica *replica, uint64_t first_index);
 /* Proposes that the log forgets its idle producers: see cnk_log_expirable. */
@@ -400,6 +422,10 @@ enum cnk_replica_bug {
     CNK_REPLICA_BUG_UNTAGGED,          /* the tags of terms are not compared */
     CNK_REPLICA_BUG_ANY_VOTE,          /* a candidate counts a voter whose committed entries it lacks */
     CNK_REPLICA_BUG_CUTS_UNTOLD,       /* a truncation is not told if the append after it fails */
+    CNK_REPLICA_BUG_REPEATS,           /* entries are sent again while they are on their way */
+    CNK_REPLICA_BUG_COUNTS_ENTRIES,    /* a follower keeps up only if it lacks few entries */
+    CNK_REPLICA_BUG_TRIMS_NEEDED,      /* a trim takes the entries that a follower or a copy needs next */
+    CNK_REPLICA_BUG_FIXED_TIMEOUT,     /* the election timeout stays, however late the answers are */
     CNK_REPLICA_BUG_TICKS_ON,          /* groups time out while their messages wait in a backlog */
     CNK_REPLICA_BUG_SLEEPS_ON          /* a silent node wakes nobody */
 };

@@ -128,6 +128,7 @@ static void tick(void *arg) {
     const uint32_t now = cnk_replica_tick_of(shard, loop->ops->now_ns(loop->self));
     cnk_list rest, *node;
     cnk_replica_congestion_tick(shard, now);
+    cnk_timeouts_shard_tick(shard, now);
     cnk_list_move(&shard->groups, &rest);
     while ((node = cnk_list_turn(&rest, &shard->groups)) != NULL)
         cnk_replica_raft_tick(CNK_CONTAINER(node, cnk_replica, group_node), now);
@@ -146,6 +147,7 @@ void cnk_replica_sleeps(cnk_replica *r, bool asleep) {
     cnk_replica_shard *shard = r->shard;
     r->asleep = asleep;
     r->now = r->heard = 0;
+    if (asleep) cnk_progress_forget(r);
     cnk_list_remove(&r->group_node);
     cnk_list_push_back(asleep ? &shard->sleepers : &shard->groups, &r->group_node);
     if (!asleep) (void)cnk_replica_ticks_begin(shard); /* the timer is there */
