@@ -4,7 +4,7 @@
  *
  *     begin ─── sent ─── append.index ─── shares of jobs ─── not read yet ─── last
  *
- * Raft repeats an APPEND with each heartbeat while its answer is late. In a range the repeats take no room, so they cannot clog a slow link.
+ * In a range, repeated entries take no room.
  * If the follower really lacks entries that were sent, it refuses the rest of the range, and Raft's next APPEND begins a new one.
  *
  * The WAL interleaves the entries of all streams. So a job covers a span of the log, and reads the entries of all ranges in it. The oldest span

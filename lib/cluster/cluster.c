@@ -277,6 +277,7 @@ void cnk_cluster_send(cnk_cluster *c, cnk_replica *replica, const chronik_raft_m
     if (p == NULL || c->stopping) return;
     chronik_raft_message sent = *m;
     if (is_full_for(p, stream) && class_ == CNK_LINK_BULK && !cnk_replica_without_data(replica, &sent)) return;
+    if (!cnk_replica_skip_sent(replica, &sent)) return;
     cnk_peer *to = cnk_peer_for(p, stream);
     cnk_outgoing *o = NULL;
     if (to) p = to;
@@ -324,7 +325,8 @@ int cnk_cluster_fill(cnk_cluster *c, uint64_t stream, const chronik_raft_message
     for (size_t i = 0; i < c->peer_count; i++)
         if (c->peers[i].member == m->to) p = &c->peers[i];
     if (p == NULL || c->stopping) return CHRONIK_ECLOSED;
-    if (is_full_for(p, stream) && class_of(stream, m) == CNK_LINK_BULK) return CHRONIK_ENOSPC;
+    const bool full = is_full_for(p, stream);
+    if (full && class_of(stream, m) == CNK_LINK_BULK) return CHRONIK_ENOSPC;
     if ((p = cnk_peer_for(p, stream)) == NULL) return CHRONIK_ECLOSED;
     const cnk_replica *replica = c->options.hooks.replica(c->options.hooks.arg, stream);
     chronik_raft_message stamped = *m;
@@ -334,7 +336,7 @@ int cnk_cluster_fill(cnk_cluster *c, uint64_t stream, const chronik_raft_message
     for (uint32_t i = 0; i < m->count; i++) cnk_frame_row_write(&w, &rows[i]);
     cnk_frame_end(&w, CNK_FRAME_RAFT, 1, payload_bytes);
     cnk_write_bytes(&w, payloads, payload_bytes);
-    return note(p, class_of(stream, m), &w);
+    return note(p, stream == CNK_META_STREAM || full ? CNK_LINK_FAST : CNK_LINK_BULK, &w);
 }
 
 static int note_call(cnk_peer *p, uint16_t kind, const cnk_writer *question) {
@@ -355,6 +357,9 @@ static int ask(cnk_cluster *c, cnk_peer *p, uint16_t kind, const cnk_writer *que
     if (p == NULL || !p->up || c->stopping) return CHRONIK_ECLOSED;
     const int rc = note_call(p, kind, question);
     call->id = c->next_call;
+    call->peer = p;
+    call->tick = c->ticks;
+    call->bulk_link = p->bulk_link;
     if (rc == 0) cnk_list_push_back(&p->calls, &call->node);
     return rc;
 }
@@ -382,7 +387,8 @@ void cnk_cluster_answer(cnk_cluster *c, const cnk_asked *asked, int code, const 
     cnk_write_le32(&w, (uint32_t)(answer && answer->error ? answer->error : code));
     if (answer && answer->error == 0) cnk_write_bytes(&w, answer->data, answer->len);
     cnk_frame_end(&w, CNK_FRAME_ANSWER, 1, 0);
-    (void)note(p, data ? CNK_LINK_BULK : CNK_LINK_FAST, &w); /* without a connection the caller has been told already */
+    const int rc = note(p, data ? CNK_LINK_BULK : CNK_LINK_FAST, &w);
+    if (rc != 0 && data) cnk_link_end(p->out[CNK_LINK_BULK]); /* so the caller learns of the loss */
 }
 
 void cnk_peer_calls_end(cnk_peer *p) {
@@ -470,7 +476,7 @@ static void miss(cnk_peer *p) {
     if (++p->missed % CNK_CLUSTER_SILENT_BEATS == 0 && !cnk_uuid_is_zero(&p->who.directory))
         h->silent(h->arg, p->member, p->missed == CNK_CLUSTER_SILENT_BEATS);
     if (p->missed % CNK_CLUSTER_SILENT_BEATS == 0) cnk_cluster_changed(p->cluster);
-    if (p->missed % CNK_CLUSTER_REDIAL_BEATS == 0) cnk_peer_links_end(p);
+    if (++p->quiet % CNK_CLUSTER_REDIAL_BEATS == 0) cnk_peer_links_end(p);
 }
 
 /* Who waits for a greeting sends nothing, so he would never learn that the other end is gone. */

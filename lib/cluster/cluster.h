@@ -148,13 +148,16 @@ bool cnk_cluster_stranger_at(const cnk_cluster *cluster, size_t place,
 /* For cnk_replica_shard_options.send. */
 void cnk_cluster_send(cnk_cluster *cluster, cnk_replica *replica, const chronik_raft_message *message);
 
-/* An APPEND whose entries are not in the log any more: their rows, and all payloads, one after the other. ECLOSED, ENOMEM; ENOSPC: the node is full. */
+/* An APPEND whose entries are not in the log any more: their rows, and all payloads, one after the other. ECLOSED, ENOMEM; ENOSPC: the node is full.
+ * One without entries does not overtake the others. */
 int cnk_cluster_fill(cnk_cluster *cluster, uint64_t stream, const chronik_raft_message *append,
                      const cnk_wal_place *rows, const uint8_t *payloads, size_t payload_bytes);
 
 typedef struct cnk_cluster_call { /* the caller's, until `done` */
     cnk_list node;
     uint32_t id;
+    struct cnk_peer *peer;    /* that was asked, */
+    uint32_t tick, bulk_link; /* and when */
     /* 0 or an error of the other node's, and its answer; ECLOSED: nobody knows what has become of it. */
     void (*done)(struct cnk_cluster_call *call, int code, cnk_reader answer);
 } cnk_cluster_call;
@@ -165,6 +168,8 @@ int cnk_cluster_ask(cnk_cluster *cluster, int32_t node, uint16_t kind, const cnk
 /* The same, about a stream of this shard. It asks the stream's shard. */
 int cnk_cluster_ask_about(cnk_cluster *cluster, int32_t node, uint64_t stream, uint16_t kind,
                           const cnk_writer *question, cnk_cluster_call *call);
+/* For an open call with a large answer: true if that will not come. A slow line never makes it so. */
+bool cnk_cluster_answer_is_lost(const cnk_cluster_call *call);
 void cnk_cluster_answer(cnk_cluster *cluster, const cnk_asked *asked, int code, const cnk_writer *answer); /* or NULL */
 
 /* This node leads the stream since the epoch: all others are told, or only the one (`node` -1: all). The epoch CNK_CLUSTER_RESIGNED says that

@@ -80,6 +80,7 @@ static void attach(cnk_link *l, cnk_peer *p) {
     cnk_cluster *c = l->cluster;
     l->peer = p;
     put(&p->in[l->class_], l);
+    if (l->class_ == CNK_LINK_BULK) p->bulk_link++;
     if (l->class_ == CNK_LINK_CALLS) cnk_calls_server_open(&p->server, l);
     if (l->class_ != CNK_LINK_FAST) return;
     const uint64_t now = c->options.loop->ops->now_ns(c->options.loop->self);

@@ -32,8 +32,10 @@ typedef struct cnk_peer {
     cnk_list notes[CNK_LINK_CLASSES];
     cnk_list calls; /* without an answer yet */
     uint32_t link;  /* numbers the connection on which its questions come */
+    uint32_t bulk_link, bulk_tick; /* the same for its data; the tick of their last byte */
     uint64_t heard_ns;
     uint32_t missed;   /* beats, while this node was running itself */
+    uint32_t quiet;    /* likewise, since the last byte on a link `fast` */
     uint32_t timeouts; /* a pair only: since it last had all its links */
     cnk_condition condition;
     uint64_t incarnation;         /* of its process; 0: it has said none */
@@ -270,6 +272,9 @@ cnk_text cnk_greet_said(const cnk_link *link);
 
 /* greet.c: what the other one says. */
 int cnk_greet_take(cnk_link *link, const cnk_frame *frame); /* 0 or EPROTO */
+
+/* silence.c */
+void cnk_link_heard(cnk_link *link); /* bytes have come, and their whole frames are taken */
 
 /* receive.c */
 void cnk_link_rest(cnk_link *link);  /* a large buffer shrinks if nothing has come since the last call. NULL-safe */

@@ -64,6 +64,7 @@ void cnk_link_added(cnk_link *l, size_t len) {
     l->received = true;
     if (l->calls) l->calls->silent_ms = 0; /* a beat may wait behind a large frame */
     take_frames(l);
+    cnk_link_heard(l);
 }
 
 void cnk_link_go_on(cnk_link *l) {

@@ -184,9 +184,11 @@ static void make_from_queue(cnk_link *l) {
     if (!cnk_link_frame_open(l)) return;
     while (!cnk_list_empty(queue) && all.items < FRAME_ITEMS_MAX) {
         cnk_outgoing *o = CNK_CONTAINER(cnk_list_pop_front(queue), cnk_outgoing, node);
-        const bool waits = o->message.count > 0 && (all.payload >= CNK_CLUSTER_FRAME_BYTES ||
-                                                    (l->backlog && cnk_backlog_has(l->backlog, o->stream)));
-        int rc = waits ? CHRONIK_EAGAIN : fill(l, o->stream, &o->message, NULL, &all);
+        const bool has_backlog = l->backlog && cnk_backlog_has(l->backlog, o->stream);
+        const bool waits = o->message.count > 0 && (all.payload >= CNK_CLUSTER_FRAME_BYTES || has_backlog);
+        /* On `bulk` an empty APPEND asks whether the entries before it have arrived, so it must not pass them. */
+        const bool overtakes = o->message.count == 0 && has_backlog && l->class_ == CNK_LINK_BULK;
+        int rc = waits ? CHRONIK_EAGAIN : overtakes ? 0 : fill(l, o->stream, &o->message, NULL, &all);
         if (rc == CHRONIK_EAGAIN) rc = postpone(l, o);
         if (rc != 0) cnk_peer_lost(p);
         p->message_count[l->class_]--;
