@@ -128,6 +128,7 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                    .send = on_send,
                                    .joins = broker->options.nodes.count > 0,
                                    .behind = on_behind,
+                                   .may_spare = cnk_controller_catch_up_may_spare,
                                    .answered = on_answered,
                                    .observed = on_observed,
                                    .impatient = on_impatient,

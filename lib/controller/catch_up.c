@@ -4,6 +4,7 @@
  *
  * To Raft these are APPENDs like any other, and their answers count: once the member has all that has left the log, the leader's core goes on by
  * itself. Several are under way at a time. After a refusal the member is asked again where its log ends.
+ * Silence makes nothing be sent twice: a question follows the entries on their link, and is refused if they were lost.
  *
  * Not so what compaction has been at: of what it has removed nobody knows any more whether the member still has it. So it leaves alone what
  * a member lacks, for a day. And not what retention has deleted. Whoever misses any of that is told to replace its replica by a copy (snapshot_receive.c).
@@ -27,7 +28,9 @@ enum {
     WINDOW_MESSAGES = WINDOW_BYTES / REFILL_BYTES,
     MEMBER_BYTES = 16 << 20 /* under way to one member; beyond that, each partition has one APPEND */
 };
-#define SILENCE_NS UINT64_C(2000000000) /* then the question is asked again */
+#define SILENCE_NS UINT64_C(2000000000) /* then the member is asked how far it has come */
+#define UNWANTED_NS (4 * SILENCE_NS)    /* Raft names a member that is behind every second, if it is heard at all */
+#define SPARE_FREE_PART 20              /* deleted entries stay only while one part in so many of the disk is free */
 
 typedef struct unanswered {
     uint64_t index, last; /* the entry before those of the APPEND, and the last of them */
@@ -45,6 +48,7 @@ typedef struct refill {
     unanswered sent[WINDOW_MESSAGES]; /* the oldest first */
     size_t sent_count, sent_bytes;
     uint64_t active_ns; /* of the last message or answer */
+    uint64_t wanted_ns; /* when the member was last said to be behind */
     bool asks;          /* a question is under way */
     bool reading;
     bool stale, over;    /* an answer during the read has moved `index`; it has ended the refill */
@@ -82,14 +86,20 @@ static refill *find(const cnk_nodes *n, uint64_t stream, uint64_t member) {
     return NULL;
 }
 
+/* Returns -1 if the metadata does not name the member. */
+static int32_t node_of(const refill *f) {
+    const cnk_node_set all = cnk_shard_peers_of(f->nodes->broker, cnk_nodes_shard(f->nodes)->image);
+    for (size_t i = 0; i < all.count; i++)
+        if (cnk_replica_member(&all.voter[i]) == f->member) return all.voter[i].node;
+    return -1;
+}
+
 /* Comes again and again while the member is behind. It is logged at most once a minute, whichever it is. */
 static void give_up(refill *f) {
     cnk_nodes *n = f->nodes;
-    const cnk_node_set all = cnk_shard_peers_of(n->broker, cnk_nodes_shard(n)->image);
     const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(n));
-    int32_t partition = 0, node = -1;
-    for (size_t i = 0; i < all.count; i++)
-        if (cnk_replica_member(&all.voter[i]) == f->member) node = all.voter[i].node;
+    const int32_t node = node_of(f);
+    int32_t partition = 0;
     const cnk_meta_topic *topic = cnk_shard_peers_topic(cnk_nodes_shard(n)->image, f->stream, &partition);
     if (node >= 0) cnk_shard_rpc_renew(n, node, f->stream, f->index);
     if (topic && (n->controller->told_behind_ns == 0 || now - n->controller->told_behind_ns > UINT64_C(60000000000))) {
@@ -185,26 +195,26 @@ static void read_done(chronik_job *job) {
 }
 
 /* Forgets the APPENDs under way, and goes on behind this entry. */
-static void restart(refill *f, uint64_t index) {
+static void restart(refill *f, const cnk_replica *r, uint64_t index) {
     f->index = index;
     f->log_term = 0;
-    f->known = index == 0;
+    f->known = index == 0 || cnk_replica_copy_ends_at(r, f->member, index, &f->log_term);
     f->sent_count = f->sent_bytes = 0;
     f->stale = true;
 }
 
-/* Returns false if the refusal is for none of the APPENDs under way. */
-static bool take_refusal(refill *f, const chronik_raft_message *reply) {
+/* Returns false if the refusal is for none of the APPENDs under way, nor for a question behind them. */
+static bool take_refusal(refill *f, const cnk_replica *r, const chronik_raft_message *reply) {
     size_t i = 0;
     while (i < f->sent_count && f->sent[i].index != reply->index) i++;
-    if (i == f->sent_count) return false;
-    restart(f, reply->hint < reply->index ? reply->hint : reply->index > 0 ? reply->index - 1 : 0);
+    if (i == f->sent_count && (i == 0 || reply->index != f->sent[i - 1].last)) return false;
+    restart(f, r, reply->hint < reply->index ? reply->hint : reply->index > 0 ? reply->index - 1 : 0);
     return true;
 }
 
 /* Returns false if the acknowledgement is an old one. It may stand for several APPENDs. It may also end within one, since a member takes only
  * one configuration from each. */
-static bool take_acknowledgement(refill *f, uint64_t index) {
+static bool take_acknowledgement(refill *f, const cnk_replica *r, uint64_t index) {
     size_t whole = 0;
     if (f->sent_count == 0 || (index < f->sent[0].last && index <= f->sent[0].index)) return false;
     while (whole < f->sent_count && f->sent[whole].last <= index) f->sent_bytes -= f->sent[whole++].bytes;
@@ -212,7 +222,7 @@ static bool take_acknowledgement(refill *f, uint64_t index) {
         f->sent_count -= whole;
         memmove(f->sent, f->sent + whole, f->sent_count * sizeof f->sent[0]);
     } else {
-        restart(f, index);
+        restart(f, r, index);
     }
     return true;
 }
@@ -221,7 +231,7 @@ void cnk_controller_catch_up_answered(cnk_broker *broker, const cnk_replica *r, 
     refill *f = find(cnk_nodes_of(broker, cnk_replica_stream_id(r)), cnk_replica_stream_id(r), reply->from);
     const bool refused = reply->flags & CHRONIK_RAFT_REFUSED;
     if (f == NULL || f->over || cnk_nodes_shard(f->nodes)->stopping) return;
-    if (!(refused ? take_refusal(f, reply) : take_acknowledgement(f, reply->index))) return;
+    if (!(refused ? take_refusal(f, r, reply) : take_acknowledgement(f, r, reply->index))) return;
     f->active_ns = cnk_shard_now_ns(cnk_nodes_shard(f->nodes));
     f->over = !cnk_replica_leads(r) || (!refused && reply->index >= cnk_replica_released_index(r));
     if (!f->over)
@@ -230,12 +240,25 @@ void cnk_controller_catch_up_answered(cnk_broker *broker, const cnk_replica *r, 
         refill_free(f); /* Raft goes on */
 }
 
-/* Makes room: whoever is silent begins anew. */
+/* Makes room. A member that is only slow keeps its place. */
 static void forget_silent(cnk_nodes *n, uint64_t now) {
     CNK_LIST_EACH (node, &n->controller->refills) {
         refill *f = CNK_CONTAINER(node, refill, node);
-        if (!f->reading && now - f->active_ns > SILENCE_NS) refill_free(f);
+        if (f->reading || now - f->active_ns <= SILENCE_NS) continue;
+        if (f->sent_count == 0 || now - f->wanted_ns > UNWANTED_NS || !cnk_shard_peers_well(n, node_of(f)))
+            refill_free(f);
     }
+}
+
+/* More entries may have left the log since the last answer. `m` is an empty APPEND of the present term. */
+static void go_on(refill *f, const cnk_replica *r, chronik_raft_message *m, uint64_t now) {
+    f->wanted_ns = now;
+    if (f->sent_count > 0) read_on(f, r);
+    if (f->reading || now - f->active_ns <= SILENCE_NS) return;
+    m->index = f->index;
+    m->log_term = f->log_term;
+    f->active_ns = now;
+    if (cnk_cluster_fill(f->nodes->cluster, f->stream, m, NULL, NULL, 0) != 0) refill_free(f);
 }
 
 static bool is_query_replica(const cnk_nodes *n, const cnk_replica *r, uint64_t member) {
@@ -250,19 +273,33 @@ void cnk_controller_catch_up_begin(cnk_broker *broker, const cnk_replica *r, uin
     if (broker->options.tier == NULL || cnk_nodes_shard(n)->stopping || cnk_replica_append_of(r, member, &m) != 0)
         return;
     forget_silent(n, now);
-    if (find(n, cnk_replica_stream_id(r), member) || n->controller->refill_count >= REFILLS_MAX) return;
+    refill *f = find(n, cnk_replica_stream_id(r), member);
+    if (f) {
+        go_on(f, r, &m, now);
+        return;
+    }
+    if (n->controller->refill_count >= REFILLS_MAX) return;
     if (n->controller->refill_count >= REFILLS_MAX / 2 && is_query_replica(n, r, member)) return;
-    refill *f = cnk_calloc(1, sizeof *f);
+    f = cnk_calloc(1, sizeof *f);
     if (f == NULL) return;
     f->nodes = n;
     f->stream = cnk_replica_stream_id(r);
     f->member = member;
+    f->wanted_ns = now;
     cnk_list_push_back(&n->controller->refills, &f->node);
     n->controller->refill_count++;
     if (say(f, &m) != 0) refill_free(f);
 }
 
-/* ---- what compaction has to leave alone ---- */
+/* ---- what deletion and compaction have to leave alone ---- */
+
+bool cnk_controller_catch_up_may_spare(void *shard, int32_t node) {
+    const cnk_nodes *n = ((const cnk_shard *)shard)->nodes;
+    if (n == NULL || !cnk_shard_peers_well(n, node)) return false;
+    const cnk_condition disk = cnk_cluster_condition(n->cluster, node);
+    return node != n->broker->options.node_id || disk.free_bytes < 0 ||
+           (uint64_t)disk.free_bytes >= disk.disk_bytes / SPARE_FREE_PART;
+}
 
 /* On the leader: all members have the entries up to here, but for the query replica and those that have been away for too long. */
 static uint64_t shared_index(const cnk_nodes *n, const cnk_replica *r) {

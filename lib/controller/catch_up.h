@@ -6,6 +6,8 @@
 
 /* The member needs entries that have left the log. */
 void cnk_controller_catch_up_begin(cnk_broker *broker, const cnk_replica *replica, uint64_t member);
+/* For cnk_replica_shard_options.may_spare. */
+bool cnk_controller_catch_up_may_spare(void *shard, int32_t node);
 bool cnk_controller_catch_up_needs(cnk_partition *p); /* a member does, of what has left the log */
 void cnk_controller_catch_up_answered(cnk_broker *broker, const cnk_replica *replica,
                                       const chronik_raft_message *reply);

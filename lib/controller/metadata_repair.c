@@ -17,7 +17,6 @@
 #include "shard/rpc_client.h"
 
 #define LOOK_TICKS 2u
-#define SILENCE_LOOKS 50u /* the answer may be lost with its connection, though the node is up */
 
 static cnk_replica *replica_of(const cnk_nodes *n) { return cnk_publisher_replica(n->broker->publisher); }
 
@@ -33,7 +32,7 @@ static void on_state(cnk_cluster_call *call, int code, cnk_reader answer) {
     chronik_error why = CHRONIK_ERROR_INIT;
     cnk_wal_origin origin;
     uint32_t term;
-    n->renewal.patience = 0;
+    n->renewal.asks = false;
     if (code != 0 || cnk_nodes_shard(n)->stopping || cnk_controller_snapshot_origin_read(&answer, &term, &origin) != 0)
         return;
     origin.first_index = origin.last_index + 1;
@@ -61,8 +60,7 @@ static int32_t whom_to_ask(cnk_nodes *n) {
 
 static void ask(cnk_nodes *n) {
     n->renewal.call.done = on_state;
-    n->renewal.patience =
-        cnk_shard_rpc_state(n, whom_to_ask(n), CNK_META_STREAM, &n->renewal.call) == 0 ? SILENCE_LOOKS : 0;
+    n->renewal.asks = cnk_shard_rpc_state(n, whom_to_ask(n), CNK_META_STREAM, &n->renewal.call) == 0;
 }
 
 static void start(cnk_nodes *n) {
@@ -84,15 +82,16 @@ static void on_due(cnk_deadline *deadline) {
     if (cnk_nodes_shard(n)->stopping || cnk_nodes_shard(n)->fenced) return;
     if (n->renewal.copied) {
         start(n);
-    } else if (n->renewal.patience > 0) {
-        if (--n->renewal.patience == 0) cnk_list_remove(&n->renewal.call.node);
+    } else if (n->renewal.asks) {
+        n->renewal.asks = !cnk_cluster_answer_is_lost(&n->renewal.call);
+        if (!n->renewal.asks) cnk_list_remove(&n->renewal.call.node);
     } else if (leads) {
         n->renewal.from = -1;
         if (n->renewal.damaged) (void)cnk_shard_peers_step_back(n, replica_of(n), n->renewal.turn++);
     } else if (is_wanted(n)) {
         ask(n);
     }
-    if (is_wanted(n) || n->renewal.copied || n->renewal.patience > 0)
+    if (is_wanted(n) || n->renewal.copied || n->renewal.asks)
         cnk_shard_meta_repair_after(n, leads ? CNK_NODES_MEMBERS_TICKS : LOOK_TICKS);
 }
 

@@ -3,6 +3,9 @@
  *     a probe: do you have this entry? ─► yes ─► the committed entries behind it, one APPEND at a time
  *                                      └► no ──► a probe further back, or the advice to copy the state (metadata_repair.c)
  *
+ * The advice is only the shorter way. Once an observer has followed it, it gets all later entries, however many they are, and from packs
+ * if need be (catch_up.c). Otherwise each copy could be out of date before it arrives.
+ *
  * Invariants
  *  - Observers get only committed entries, and their answers count for nothing.
  *  - The messages are Raft's own, so the observer checks terms, logs and tags as a follower does, and can become a learner at any time.
@@ -12,6 +15,7 @@
 #include "controller/observers.h"
 
 #include "base/mem.h"
+#include "controller/catch_up.h"
 #include "controller/controller.h"
 #include "meta/roles.h"
 #include "shard/rpc_client.h"
@@ -23,7 +27,7 @@ enum {
     APPEND_LOOKS = 10,  /* likewise after entries */
     RENEW_LOOKS = 10,   /* between two advices to the same observer */
     RENEWS_MAX = 4,     /* advices in one look */
-    LAG_MAX = 1000,     /* entries; an observer that lacks more copies the state */
+    LAG_MAX = 1000,     /* entries; an observer that lacks more copies the state, once */
     HISTORY_MAX = 64,   /* likewise for a new one */
     SILENCE_TICKS = 60, /* then an observer knows no leader */
     OUTDATED_ROUNDS = 5
@@ -33,6 +37,7 @@ typedef struct observer {
     uint64_t member; /* 0: the node is a member, or down */
     int32_t node;
     uint64_t index;      /* the next APPEND goes on behind this entry */
+    uint64_t copy_index; /* its copy has this entry at least; 0: none was advised */
     bool matches;        /* the observer is known to have that entry */
     uint8_t patience;    /* looks that are left for an answer; 0: none is expected */
     uint8_t renew_pause; /* looks */
@@ -67,6 +72,7 @@ static void advise_copy(const cnk_nodes *n, feed *f, observer *o) {
         cnk_shard_rpc_renew(n, o->node, CNK_META_STREAM, o->index);
         o->renew_pause = RENEW_LOOKS;
         f->renews++;
+        if (o->copy_index == 0) o->copy_index = end_of(replica_of(n));
     }
     o->index = end_of(replica_of(n));
     o->matches = false;
@@ -92,7 +98,12 @@ static void send_next(const cnk_nodes *n, feed *f, observer *o) {
     if (o->patience > 0 || (o->matches && o->index == end_of(r)) || cnk_replica_append_of(r, o->member, &m) != 0)
         return;
     const uint64_t lag_max = o->index <= 1 ? HISTORY_MAX : LAG_MAX; /* each node writes the first entry itself */
-    if (o->index < cnk_replica_released_index(r) || end_of(r) - o->index > lag_max) {
+    const bool has_copy = o->copy_index != 0 && o->index >= o->copy_index;
+    if (has_copy && o->index < cnk_replica_released_index(r) && n->broker->options.tier) {
+        cnk_controller_catch_up_begin(n->broker, r, o->member);
+        return;
+    }
+    if (o->index < cnk_replica_released_index(r) || (!has_copy && end_of(r) - o->index > lag_max)) {
         advise_copy(n, f, o);
         return;
     }
@@ -136,6 +147,7 @@ void cnk_controller_observers_reply(cnk_nodes *n, const chronik_raft_message *re
     if (reply->type != CHRONIK_RAFT_APPEND_REPLY && reply->type != CHRONIK_RAFT_HEARTBEAT_REPLY) return;
     for (observer *o = f->at; o < f->at + CNK_META_NODES_MAX; o++) {
         if (o->member != reply->from) continue;
+        if (reply->type == CHRONIK_RAFT_APPEND_REPLY) cnk_controller_catch_up_answered(n->broker, replica_of(n), reply);
         take_reply(o, reply, end_of(replica_of(n)));
         send_next(n, f, o);
     }

@@ -1,5 +1,6 @@
 /* Leaders go home: the first of a partition's replicas is to lead it, so that all nodes have the same to do. After a failure others lead;
- * once the first one has been well for a whole round, and has all that is committed, it gets its partition back.
+ * once the first one has been well for a whole round, and keeps up, it gets its partition back. A hand-over stops the producers for a moment.
+ * So after some that have failed, it is tried again only when that replica has all that is committed.
  *
  * Owner: the shard's thread. */
 #include "controller/controller.h"
@@ -16,8 +17,10 @@ static bool goes_home(const cnk_nodes *n, const cnk_meta_partition *mp) {
     const cnk_partition *p = steady ? cnk_shard_partition(cnk_nodes_shard(n), mp->stream) : NULL;
     if (p == NULL || p->gone || p->replica == NULL || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return false;
     const uint64_t member = cnk_shard_peers_member(n, mp->replicas[0]);
-    return cnk_replica_match(p->replica, member, &has) == 0 && has >= cnk_replica_commit_index(p->replica) &&
-           cnk_replica_hand_over(p->replica, member) == 0;
+    const bool has_all =
+        cnk_replica_match(p->replica, member, &has) == 0 && has >= cnk_replica_commit_index(p->replica);
+    const bool may_get_all = cnk_replica_keeps_up(p->replica, member) && !cnk_replica_hands_over_in_vain(p->replica);
+    return (has_all || may_get_all) && cnk_replica_hand_over(p->replica, member) == 0;
 }
 
 static void on_balance(cnk_deadline *deadline) {

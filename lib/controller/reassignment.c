@@ -1,7 +1,7 @@
 /* Partitions get the members that they are to have.
  *
- *     the metadata: which nodes are to have it ──► the partition's leader: lets them in as learners, when they ask ──► all of them have what is
- *     committed: they vote, and whoever is not wanted goes ──► the metadata: it has moved
+ *     the metadata: which nodes are to have it ──► the partition's leader: lets them in as learners, when they ask ──► all of them keep
+ *     up: they vote, and whoever is not wanted goes ──► the metadata: it has moved
  *
  * What is wanted may change at any time: the next step goes from what there is to what is wanted then. A node whose directory is another one
  * than it was is another member. voters.c chooses the metadata's own members. A query node joins in the same way, and stays a learner.
@@ -40,7 +40,6 @@
 #define FOLLOWER_LOOKS 32u     /* in a round, for a replica to ask about */
 #define TURN_PAUSE_NS 200000u  /* between the pieces of a round */
 #define SMALL_BYTES (1u << 20) /* copies up to this size need no order among them */
-#define CAUGHT_UP 100u         /* entries: whoever lacks no more may vote */
 
 static bool has(const cnk_voters *set, const cnk_voter *who) {
     for (size_t i = 0; i < set->count; i++)
@@ -72,15 +71,14 @@ static bool wanted_of(const cnk_nodes *n, const cnk_meta_partition *mp, cnk_vote
 /* ---- the leader's side -------------------------------------------------------------------------------------------------- */
 
 static bool caught_up(const cnk_replica *r, const cnk_voter *who) {
-    uint64_t index;
-    return cnk_replica_match(r, cnk_replica_member(who), &index) == 0 && index > 0 && /* it has a log at all */
-           index + CAUGHT_UP >= cnk_replica_commit_index(r);
+    return cnk_replica_keeps_up(r, cnk_replica_member(who));
 }
 
-/* Whoever leads and is not to stay gives the lead to one who is, if there is one: without that the others would notice only after a while. */
+/* Whoever leads and is not to stay gives the lead to one who is, if there is one: without that the others would notice only after a while.
+ * If that keeps failing, it takes itself out all the same. */
 static bool hands_over(cnk_replica *r, const cnk_voters *wanted, const cnk_voter *self) {
     const cnk_voters *now = &cnk_replica_config_of(r)->new_;
-    if (has(wanted, self)) return false;
+    if (has(wanted, self) || cnk_replica_hands_over_in_vain(r)) return false;
     for (size_t i = 0; i < wanted->count; i++)
         if (has(now, &wanted->voter[i]) && caught_up(r, &wanted->voter[i]) &&
             cnk_replica_hand_over(r, cnk_replica_member(&wanted->voter[i])) == 0)
@@ -277,6 +275,7 @@ static cnk_attention tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, i
     const bool leads = p && !p->gone && p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
     const bool lags = cnk_shard_isr_look(n, mp, leads ? p->replica : NULL);
     if (p == NULL || p->gone) return CNK_PARTITION_QUIET;
+    if (p->replica) cnk_replica_release_deleted(p->replica);
     const bool query_lags = cnk_shard_query_look(p);
     answer_producers(n, mp->stream);
     disclaim(n, p);
@@ -469,11 +468,22 @@ static void tend_metadata(cnk_nodes *n) {
     cnk_controller_waiting_round(n);
 }
 
+static void tell_election_timeout(cnk_nodes *n) {
+    const uint32_t ms = cnk_replica_shard_election_ms(n->shard->replicas), before = n->controller->rounds.election_ms;
+    n->controller->rounds.election_ms = ms;
+    if (before != 0 && ms > before)
+        cnk_shard_notice(n->shard, CHRONIK_ETIMEDOUT,
+                         "other nodes answer late, so the election timeout is %u ms for now: check the network, the "
+                         "disks and the load",
+                         (unsigned)ms);
+}
+
 static void again(cnk_nodes *n) { cnk_shard_peers_after(n, &n->controller->members, CNK_NODES_MEMBERS_TICKS); }
 
 static void on_due(cnk_deadline *deadline) {
     cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, members)->nodes;
     cnk_shard *shard = cnk_nodes_shard(n);
+    tell_election_timeout(n);
     if (!shard->stopping && n->confirmed && !cnk_controller_rounds_walk(n, tend_partition)) {
         (void)cnk_shard_deadline_set(shard, deadline, cnk_shard_now_ns(shard) + TURN_PAUSE_NS);
         return;

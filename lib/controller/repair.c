@@ -46,9 +46,12 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
     p->shard->broker->hooks->partition_leave(p);
 }
 
+/* An answer may take several rounds. Meanwhile the question is repeated without one, since the leader's check ends when nobody asks. */
 static bool ask(cnk_damage *d, const cnk_partition *p) {
+    if (cnk_list_linked(&d->call.node) && !cnk_cluster_answer_is_lost(&d->call))
+        return cnk_shard_rpc_member(d->nodes, p, CNK_ASK_DISMISS, false, NULL) == 0;
     d->call.done = on_answer;
-    cnk_list_remove(&d->call.node); /* the last question's answer is late, or lost */
+    cnk_list_remove(&d->call.node);
     return cnk_shard_rpc_member(d->nodes, p, CNK_ASK_DISMISS, false, &d->call) == 0;
 }
 

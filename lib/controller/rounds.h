@@ -18,6 +18,7 @@ typedef struct cnk_rounds {
     int32_t partition;
     size_t sweep_left; /* in this round */
     bool begun;
+    uint32_t election_ms; /* the shard's timeout at the last round */
 } cnk_rounds;
 
 typedef cnk_attention cnk_rounds_look(cnk_nodes *nodes, const cnk_meta_topic *topic, int32_t partition);

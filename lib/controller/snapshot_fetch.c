@@ -3,8 +3,9 @@
  * A question names a range of indexes, and its answer has as many of them as fit. The last answer shows how long a range should be. The rest
  * of a range that did not fit is asked for again.
  *
- * The window begins with one question. Each quick answer adds one, and a slow or refused one halves it. So a slow link or a throttled
- * leader gets no long queue, in front of Raft's own messages. */
+ * The window begins with one small question. Each quick answer doubles the size until that is at its most, and then adds a question. A slow
+ * or refused one halves the window, and a very slow one the size, too. So a slow link or a throttled leader gets no long queue, in front of
+ * Raft's own messages. Answers are measured against the fastest one, since distance is no queue. An answer is taken however late it is. */
 #include "controller/snapshot_fetch.h"
 
 #include "base/mem.h"
@@ -12,6 +13,9 @@
 #include "shard/rpc_client.h"
 
 #define QUICK_NS UINT64_C(250000000)
+#define SLOW_NS (2 * QUICK_NS) /* later than a quick answer; then less is asked for */
+#define WINDOW_MIN 2u          /* on a slow line: one answer comes while the next is asked for */
+#define ANSWER_BYTES_MIN (CNK_SNAPSHOT_ANSWER_BYTES / 16)
 #define BROKEN_LOOKS_MAX 100u
 #define WINDOW_BYTES_MAX ((size_t)16 << 20) /* for entries that are longer than an answer */
 #define REST_SPANS_MAX 2u                   /* a longer rest of a range shows that all ranges are too long */
@@ -38,6 +42,7 @@ void cnk_controller_fetch_begin(cnk_snapshot_fetch *f, uint64_t first, uint64_t 
     f->last = last;
     f->span = 0;
     f->window = 1;
+    f->answer_bytes = 2 * ANSWER_BYTES_MIN;
     f->code = 0;
     f->broken = f->waits = false;
     f->broken_looks = 0;
@@ -58,6 +63,22 @@ static void missed(cnk_snapshot_question *q, int code) {
     if (!f->broken && code != CHRONIK_EAGAIN) f->code = code;
 }
 
+static void adapt(cnk_snapshot_fetch *f, const cnk_snapshot_question *q) {
+    const uint64_t took_ns = now_ns(f) - q->asked_ns;
+    if (took_ns < f->fastest_ns) f->fastest_ns = took_ns;
+    const uint64_t quick_ns = QUICK_NS + 2 * f->fastest_ns;
+    if (q->answer.len > WINDOW_BYTES_MAX / f->window)
+        f->window = (f->window + 1) / 2;
+    else if (took_ns > quick_ns + SLOW_NS && f->window <= WINDOW_MIN && f->answer_bytes > ANSWER_BYTES_MIN)
+        f->answer_bytes /= 2;
+    else if (took_ns > quick_ns)
+        f->window = f->window > 2 * WINDOW_MIN ? (f->window + 1) / 2 : WINDOW_MIN;
+    else if (f->answer_bytes < CNK_SNAPSHOT_ANSWER_BYTES)
+        f->answer_bytes *= 2;
+    else if (f->window < CNK_SNAPSHOT_QUESTIONS_MAX)
+        f->window++;
+}
+
 static int keep(cnk_snapshot_question *q, cnk_reader answer) {
     cnk_snapshot_fetch *f = q->fetch;
     if (!q->answer.data) cnk_writer_growing(&q->answer, 0);
@@ -66,10 +87,7 @@ static int keep(cnk_snapshot_question *q, cnk_reader answer) {
     q->state = CNK_QUESTION_ANSWERED;
     f->broken = false;
     f->broken_looks = 0;
-    if (now_ns(f) - q->asked_ns > QUICK_NS || q->answer.len > WINDOW_BYTES_MAX / f->window)
-        f->window = (f->window + 1) / 2;
-    else if (f->window < CNK_SNAPSHOT_QUESTIONS_MAX)
-        f->window++;
+    adapt(f, q);
     return q->answer.error;
 }
 
@@ -80,15 +98,16 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
     q->fetch->answered(q->fetch);
 }
 
-/* u64 stream · u32 term · u64 the first one wanted · u64 the last one */
+/* u64 stream · u32 term · u64 the first one wanted · u64 the last one · u32 bytes at most, which earlier releases neither send nor read */
 static void ask(cnk_snapshot_fetch *f, cnk_snapshot_question *q) {
-    uint8_t bytes[28];
+    uint8_t bytes[32];
     cnk_writer w;
     cnk_writer_fixed(&w, bytes, sizeof bytes);
     cnk_write_le64(&w, f->stream);
     cnk_write_le32(&w, f->term);
     cnk_write_le64(&w, q->first);
     cnk_write_le64(&w, q->last);
+    cnk_write_le32(&w, f->answer_bytes);
     q->call.done = on_answer;
     q->state = CNK_QUESTION_ASKED;
     q->asked_ns = now_ns(f);
@@ -114,7 +133,7 @@ void cnk_controller_fetch_look(cnk_snapshot_fetch *f) {
     f->waits = false;
     for (unsigned n = 0; n < f->count; n++) {
         cnk_snapshot_question *q = nth(f, n);
-        if (q->state != CNK_QUESTION_ASKED || now_ns(f) - q->asked_ns <= CNK_SNAPSHOT_SILENCE_NS) continue;
+        if (q->state != CNK_QUESTION_ASKED || !cnk_cluster_answer_is_lost(&q->call)) continue;
         cnk_list_remove(&q->call.node);
         missed(q, CHRONIK_ECLOSED);
     }
@@ -144,9 +163,8 @@ static int parse(const cnk_snapshot_question *q, cnk_tier_entries *to, uint64_t 
 }
 
 /* Aims at seven eighths of an answer, so that most ranges fit. */
-static uint64_t span_of(uint64_t indexes, size_t bytes) {
-    const uint64_t span =
-        (indexes < UINT32_MAX ? indexes : UINT32_MAX) * (CNK_SNAPSHOT_ANSWER_BYTES / 8) * 7 / (bytes + 1);
+static uint64_t span_of(const cnk_snapshot_fetch *f, uint64_t indexes, size_t bytes) {
+    const uint64_t span = (indexes < UINT32_MAX ? indexes : UINT32_MAX) * (f->answer_bytes / 8) * 7 / (bytes + 1);
     return span > 0 ? span : 1;
 }
 
@@ -155,7 +173,7 @@ int cnk_controller_fetch_next(cnk_snapshot_fetch *f, cnk_tier_entries *entries, 
     if (f->count == 0 || q->state != CNK_QUESTION_ANSWERED) return CHRONIK_EAGAIN;
     const int rc = parse(q, entries, ret_next);
     if (rc != 0) return rc;
-    f->span = span_of(*ret_next - q->first, q->answer.len);
+    f->span = span_of(f, *ret_next - q->first, q->answer.len);
     q->first = *ret_next;
     q->state = CNK_QUESTION_WANTED;
     if (q->first > q->last) {

@@ -14,8 +14,6 @@ extern unsigned cnk_snapshot_shift; /* simulations make the sizes of a copy smal
 #define CNK_SNAPSHOT_ANSWER_BYTES                                                                                      \
     ((UINT32_C(1) << 20) >> cnk_snapshot_shift) /* of payloads, unless one entry has more */
 #define CNK_SNAPSHOT_QUESTIONS_MAX 8u
-#define CNK_SNAPSHOT_SILENCE_NS                                                                                        \
-    UINT64_C(5000000000) /* an answer may be lost with its connection, though the node is up */
 
 typedef struct cnk_snapshot_question {
     struct cnk_snapshot_fetch *fetch;
@@ -31,6 +29,7 @@ typedef struct cnk_snapshot_fetch { /* zeroed, but for the caller's part */
     uint64_t stream;
     int32_t from;
     uint32_t term;
+    uint64_t fastest_ns; /* the shortest time that the leader has taken to answer; kept up to date here */
     void (*answered)(struct cnk_snapshot_fetch *fetch); /* may free it */
     /* for the caller to read */
     int code;    /* not 0: the fetch has failed */
@@ -40,6 +39,7 @@ typedef struct cnk_snapshot_fetch { /* zeroed, but for the caller's part */
     uint32_t broken_looks;
     uint64_t next, last; /* indexes that no question has yet */
     uint64_t span;       /* of indexes that fill an answer; 0: unknown */
+    uint32_t answer_bytes; /* that are asked for */
     unsigned window, head, count;
     cnk_snapshot_question questions[CNK_SNAPSHOT_QUESTIONS_MAX]; /* a ring, in the order of their ranges */
 } cnk_snapshot_fetch;

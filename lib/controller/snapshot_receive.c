@@ -35,6 +35,7 @@ enum { COPIES_MAX = 4, TAKE_ROWS = 16384, PACK_ROWS = 90000 };
 #define TAKE_BYTES (((size_t)4 << 20) >> cnk_snapshot_shift)
 #define PACK_BYTES ((UINT64_C(128) << 20) >> cnk_snapshot_shift)
 #define LEADERLESS_LOOKS_MAX 100u
+#define STALLED_NS UINT64_C(60000000000) /* without an entry; then the log says so */
 
 typedef struct copy {
     cnk_list node; /* in nodes->controller->copies */
@@ -51,6 +52,7 @@ typedef struct copy {
     } stage;
     cnk_cluster_call call;
     uint64_t asked_ns;
+    uint64_t moved_ns; /* of the last entries, or of the last message that none come */
     uint32_t leaderless_looks;
     cnk_snapshot_fetch source; /* has the leader and its term */
     cnk_wal_origin origin;
@@ -211,6 +213,8 @@ static void take(copy *c) {
     c->taken = e;
     c->pack_bytes += e.bytes.len;
     c->pack_rows += e.count;
+    if (e.count > 0 && e.rows[0].entry.base_offset < c->first_offset) /* deleted entries may precede the start */
+        c->first_offset = e.rows[0].entry.base_offset;
     c->taking = (cnk_tier_taking){.stream = c->name,
                                   .rows = e.rows,
                                   .count = e.count,
@@ -250,6 +254,7 @@ static int add_entries(copy *c) {
     size_t i = c->got.count, at = c->got.bytes.len;
     const int rc = cnk_controller_fetch_next(&c->source, &c->got, &c->next);
     if (rc != 0) return rc;
+    c->moved_ns = cnk_shard_now_ns(cnk_nodes_shard(c->nodes));
     c->thinned |= c->got.count - i != c->next - from;
     for (; i < c->got.count; at += c->got.rows[i++].entry.len) note_entry(c, &c->got.rows[i], at);
     return c->resumed && c->thinned && !BROKER_BUG(RESUMES_COMPACTED) ? CHRONIK_ECANCELED : 0;
@@ -343,6 +348,7 @@ static int fetch_begin(copy *c) {
 
 static void on_state(cnk_cluster_call *call, int code, cnk_reader answer) {
     copy *c = CNK_CONTAINER(call, copy, call);
+    c->source.fastest_ns = cnk_shard_now_ns(cnk_nodes_shard(c->nodes)) - c->asked_ns;
     c->asked_ns = 0;
     if (code == 0) code = read_state(c, answer);
     if (code == 0) code = fetch_begin(c);
@@ -384,10 +390,23 @@ static void join(copy *c, int32_t leader) {
     if (cnk_shard_rpc_member(c->nodes, c->p, CNK_ASK_JOIN, true, &c->call) != 0) call_failed(c);
 }
 
+static void tell_if_stalled(copy *c) {
+    cnk_shard *shard = cnk_nodes_shard(c->nodes);
+    const uint64_t now = cnk_shard_now_ns(shard);
+    if (now - c->moved_ns < STALLED_NS || c->p == NULL) return;
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(shard->image, &c->p->topic_id);
+    c->moved_ns = now;
+    if (topic)
+        cnk_shard_notice(shard, CHRONIK_ETIMEDOUT,
+                         "the snapshot of partition %d of %s has made no progress for a minute: check the line from "
+                         "node %d, both disks, and leader.replication.throttled.rate",
+                         (int)c->p->number, topic->name, (int)c->source.from);
+}
+
 static void look_at(copy *c) {
-    const uint64_t now = cnk_shard_now_ns(cnk_nodes_shard(c->nodes));
     const int32_t leader = c->p ? cnk_leader_of(c->p->leader).id : -1;
-    if (c->stage == ASKING && now - c->asked_ns > CNK_SNAPSHOT_SILENCE_NS) {
+    tell_if_stalled(c);
+    if (c->stage == ASKING && cnk_cluster_answer_is_lost(&c->call)) {
         cnk_list_remove(&c->call.node);
         call_failed(c);
     } else if (c->stage == LEADERLESS && ++c->leaderless_looks > LEADERLESS_LOOKS_MAX) {
@@ -414,6 +433,7 @@ static copy *copy_new(cnk_partition *p, int32_t from) {
     c->nodes = n;
     c->p = p;
     c->stream = p->stream;
+    c->moved_ns = cnk_shard_now_ns(p->shard);
     c->source = (cnk_snapshot_fetch){.nodes = n, .stream = p->stream, .from = from, .answered = on_answered};
     cnk_writer_growing(&c->got.bytes, 0);
     cnk_writer_growing(&c->taken.bytes, 0);

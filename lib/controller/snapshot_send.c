@@ -37,7 +37,7 @@ static bool is_overtaken(const cnk_partition *p, int32_t node) {
  * what a member lacks. */
 int cnk_controller_snapshot_send_state(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
     const uint64_t stream = cnk_read_le64(&question);
-    const cnk_replica *r = question.error ? NULL : cnk_controller_replica(n, stream);
+    cnk_replica *r = question.error ? NULL : cnk_controller_replica(n, stream);
     cnk_wal_origin origin;
     cnk_writer w, state;
     if (r == NULL) return CHRONIK_ENOTLEADER;
@@ -46,6 +46,7 @@ int cnk_controller_snapshot_send_state(cnk_nodes *n, const cnk_asked *asked, cnk
     if (p && p->replica && cnk_shard_tiered_pass_gap(p) != 0) return CHRONIK_EAGAIN;
     /* A copy ends a replica's doubts about its lost entries, so it must have those that were acknowledged. */
     if (p && p->replica && cnk_shard_early_ack_overdue(p)) return CHRONIK_EAGAIN;
+    if (p) cnk_replica_copy_begins(r, cnk_shard_peers_member(n, asked->from));
     cnk_writer_growing(&state, CNK_WAL_BLOB_MAX);
     int rc = cnk_replica_origin_get(r, &origin, &state);
     if (rc == 0 && is_overtaken(p, asked->from)) p->query.overtaken = 0; /* its next copy begins */
@@ -85,7 +86,7 @@ typedef struct giving {
     cnk_nodes *nodes;
     cnk_asked asked;
     struct cnk_check *check; /* NULL: the entries are sent */
-    uint32_t term;
+    uint32_t term, bytes_max;
     uint64_t stream, index, last, next;
     bool packed; /* they are in packs; else in the log, whose places stand in the rows */
     bool is_paced, is_read;
@@ -116,8 +117,8 @@ static int64_t read_step(chronik_job *job) {
     if (g->is_read) return CHRONIK_JOB_DONE;
     g->is_read = true;
     if (g->packed)
-        g->code = cnk_tier_entries_left(broker->options.tier, g->stream, g->index, g->last, CNK_SNAPSHOT_ANSWER_BYTES,
-                                        &g->entries, &g->next, NULL);
+        g->code = cnk_tier_entries_left(broker->options.tier, g->stream, g->index, g->last, g->bytes_max, &g->entries,
+                                        &g->next, NULL);
     for (size_t at = 0; !g->packed && at < g->entries.count && g->code == 0;) g->code = read_file(g, &gather, &at);
     cnk_gather_free(&gather);
     if (!g->is_paced) cnk_wal_pace_bypass(broker->wal);
@@ -198,7 +199,7 @@ static int find_in_log(giving *g, const cnk_replica *r, uint32_t term) {
     for (g->next = g->index; g->next <= g->last && e->count < GIVE_ROWS; g->next++) {
         cnk_wal_place place;
         int rc = cnk_replica_sent(r, &m, g->next, &place);
-        if (rc == 0 && e->count > 0 && bytes + place.entry.len > CNK_SNAPSHOT_ANSWER_BYTES) break;
+        if (rc == 0 && e->count > 0 && bytes + place.entry.len > g->bytes_max) break;
         if (rc == 0) rc = cnk_array_reserve((void **)&e->rows, &e->capacity, e->count + 1, sizeof *e->rows);
         if (rc != 0) return rc;
         bytes += place.entry.len;
@@ -218,6 +219,7 @@ static int read_begin(const cnk_replica *r, const giving *wanted) {
         return CHRONIK_EPROTO;
     giving *g = cnk_memdup(wanted, sizeof *g);
     if (g == NULL) return CHRONIK_ENOMEM;
+    if (g->bytes_max == 0 || g->bytes_max > CNK_SNAPSHOT_ANSWER_BYTES) g->bytes_max = CNK_SNAPSHOT_ANSWER_BYTES;
     g->packed = g->index <= m.index;
     if (g->packed && g->last > m.index) g->last = m.index; /* what has left the log */
     const int rc = g->packed ? 0 : find_in_log(g, r, g->term);
@@ -238,10 +240,13 @@ int cnk_controller_snapshot_send_entries(cnk_nodes *n, const cnk_asked *asked, c
     g.term = cnk_read_le32(&question);
     g.index = cnk_read_le64(&question);
     g.last = cnk_read_le64(&question);
+    if (cnk_reader_left(&question) > 0) g.bytes_max = cnk_read_le32(&question);
+    cnk_replica *r = question.error ? NULL : cnk_controller_replica(n, g.stream);
+    if (r) cnk_replica_copy_goes_on(r, cnk_shard_peers_member(n, asked->from));
     g.is_paced = cnk_controller_snapshot_throttle(n) == INT64_MAX;
     if (cnk_controller_shared(n)->copies_free_ns > cnk_shard_now_ns(cnk_nodes_shard(n)) + BURST_NS)
         return CHRONIK_EAGAIN;
-    return read_begin(question.error ? NULL : cnk_controller_replica(n, g.stream), &g);
+    return read_begin(r, &g);
 }
 
 /* ---- checks ---- */

@@ -17,7 +17,6 @@
 #include "request/op_partitions.h"
 #include "shard/early_ack.h"
 #include "shard/features.h"
-#include "shard/peers.h"
 #include "shard/route.h"
 
 static void run_at_owner(chronik_post *post);
@@ -85,23 +84,6 @@ static void run_at_owner(chronik_post *post) {
     if (error != 0) answer(shard, part, error);
 }
 
-/* Lowers the offset so that each of these members that is well can go on from the log. */
-static int64_t spare(const cnk_partition *p, const cnk_voters *members, int64_t offset) {
-    const cnk_broker *broker = p->shard->broker;
-    const int64_t start = cnk_log_start(cnk_replica_log(p->replica));
-    for (const cnk_voter *v = members->voter; v < members->voter + members->count; v++) {
-        uint64_t has;
-        cnk_wal_place next;
-        if (v->node == broker->options.node_id || !cnk_shard_peers_well(p->shard->nodes, v->node) ||
-            cnk_replica_match(p->replica, cnk_replica_member(v), &has) != 0 ||
-            has >= cnk_replica_commit_index(p->replica))
-            continue;
-        if (cnk_wal_find_index(cnk_replica_stream(p->replica), has + 1, &next) != 0) return start;
-        if (next.entry.base_offset <= offset) offset = next.entry.base_offset - 1;
-    }
-    return offset > start ? offset : start;
-}
-
 /* The part waits in one of the lists, or it is said why not. Whoever uses DeleteRecords alone can still go back to an earlier release:
  * only retention brings the feature into force. In a cluster all replicas have to hear of it, so there it is always an entry. */
 static int cut(cnk_shard *shard, cnk_partition *p, cnk_delete_records_part *part) {
@@ -112,11 +94,6 @@ static int cut(cnk_shard *shard, cnk_partition *p, cnk_delete_records_part *part
         part->offset--; /* the last record has the checkpoint */
     if (shard->broker->nodes && !cnk_shard_feature_ready(shard, CNK_FEATURE_TRIM))
         return CHRONIK_ENOTLEADER; /* clients try again */
-    if (shard->broker->nodes && part->op->context && part->op->context->machine) {
-        /* A state machine may trim more often than a replica can be copied. That replica would never catch up. */
-        const cnk_replica_config *members = cnk_replica_config_of(p->replica);
-        part->offset = spare(p, &members->learners, spare(p, &members->new_, part->offset));
-    }
     int rc;
     if (shard->image->features[CNK_FEATURE_TRIM] > 0 && part->offset > cnk_log_start(log)) {
         rc = cnk_replica_propose_trim(p->replica, part->offset, &part->rows);

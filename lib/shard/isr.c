@@ -5,7 +5,8 @@
  *     that does not vote, or needs entries that have left the WAL       at once
  *     any other one                                                     after LATE_ROUNDS
  *
- * It is in sync again in the first round in which it has them. The list is for people, tools, stops and min.insync.replicas: commits do not use it.
+ * It is in sync again in the first round in which it has them. A distant replica never has them under load, and is in sync while it is steady
+ * (replica/progress.c). The list is for people, tools, stops and min.insync.replicas: commits do not use it.
  * A partition whose replicas lack nothing takes no memory here.
  *
  * Owner: the thread of the partition's shard. The other shards read the list as bits in cnk_meta_leader. */
@@ -128,10 +129,13 @@ static void judge(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica 
     cnk_meta_list out = {.count = 0};
     for (unsigned i = 0; i < mp->replica_count; i++) {
         const int32_t node = mp->replicas[i];
+        const uint64_t member = cnk_shard_peers_member(n, node);
         if (!lacks(n, r, node, l->committed ? l->committed : committed))
             l->late[i] = 0;
+        else if (cnk_replica_is_steady(r, member) && cnk_shard_peers_well(n, node))
+            continue;
         else if (cnk_meta_list_has(&l->out, node) || !cnk_shard_peers_well(n, node) || !votes(n, r, node) ||
-                 cnk_replica_is_behind(r, cnk_shard_peers_member(n, node)) || ++l->late[i] >= LATE_ROUNDS)
+                 (cnk_replica_is_behind(r, member) && !cnk_replica_keeps_up(r, member)) || ++l->late[i] >= LATE_ROUNDS)
             out.node[out.count++] = node;
     }
     l->committed = committed;

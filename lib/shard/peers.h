@@ -75,7 +75,8 @@ typedef struct cnk_nodes {
         cnk_cluster_call call;
         cnk_wal_stream *retired; /* the old replica's, until it is dropped */
         int32_t from;            /* the leader that has asked for it; -1: none has */
-        uint32_t patience, turn; /* patience: looks that are left for an answer; 0: nothing is asked */
+        uint32_t turn;           /* of the nodes to ask */
+        bool asks;               /* `call` is under way */
         int told;                /* the failure that was logged last */
         bool damaged, copied;    /* copied: and not started yet */
     } renewal;

@@ -29,7 +29,8 @@ const cnk_voter *cnk_shard_query_learner(const cnk_partition *p) {
 }
 
 static bool is_in_sync(cnk_partition *p, const cnk_voter *who, uint64_t has) {
-    if (has >= (p->query.committed ? p->query.committed : cnk_replica_commit_index(p->replica))) {
+    if (has >= (p->query.committed ? p->query.committed : cnk_replica_commit_index(p->replica)) ||
+        cnk_replica_is_steady(p->replica, cnk_replica_member(who))) {
         p->query.late_rounds = 0;
         return true;
     }

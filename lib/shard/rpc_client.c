@@ -108,8 +108,11 @@ int cnk_shard_rpc_member(cnk_nodes *n, const cnk_partition *p, uint16_t kind, bo
     uint8_t bytes[9];
     cnk_store_le64(bytes, p->stream);
     bytes[8] = joins;
-    return cnk_cluster_ask_about(n->cluster, cnk_leader_of(p->leader).id, p->stream, kind,
-                                 &(cnk_writer){.data = bytes, .len = sizeof bytes}, call);
+    const cnk_writer question = {.data = bytes, .len = sizeof bytes};
+    const int32_t leader = cnk_leader_of(p->leader).id;
+    if (call) return cnk_cluster_ask_about(n->cluster, leader, p->stream, kind, &question, call);
+    cnk_shard_rpc_notify_about(n, leader, p->stream, kind, &question);
+    return 0;
 }
 
 /* u64 stream */

@@ -39,7 +39,7 @@ bool cnk_shard_rpc_verify(cnk_shard *shard, const cnk_txn_request *what, struct 
 bool cnk_shard_rpc_marker(cnk_shard *shard, uint64_t stream, const cnk_marker *marker, int32_t leader,
                           struct cnk_cluster_call *call);
 
-/* Asks the partition's leader JOIN or DISMISS. `joins`: this node has no replica, and wants one */
+/* Asks the partition's leader JOIN or DISMISS. `joins`: this node has no replica, and wants one. `call` NULL: nobody waits for the answer. */
 int cnk_shard_rpc_member(cnk_nodes *nodes, const cnk_partition *partition, uint16_t kind, bool joins,
                          cnk_cluster_call *call);
 int cnk_shard_rpc_state(cnk_nodes *nodes, int32_t node, uint64_t stream, cnk_cluster_call *call);
