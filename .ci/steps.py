@@ -130,6 +130,7 @@ BY_PATH = [
     script('bench/ci_search_instructions', 40, 'lib/search lib/index lib/base/json* tests/bench/*search_instructions* tests/bench/bench_index.c tests/bench/bench_columns.c'),
     script('cluster/ci_calls', 20, f'{CLUSTER} {SOCKETS} lib/node/stop.c', steady=True),
     script('cluster/ci_catchup', 20, f'{CLUSTER} lib/tier/entries.c'),
+    script('cluster/ci_lines', 60, f'{CLUSTER} lib/request/delete_records.c'),
     script('cluster/ci_transactions', 60, f'{CLUSTER} lib/client lib/coord examples/python', steady=True),
     script('cluster/ci_readers', 70, f'{CLUSTER} lib/client examples/python'),
     script('node/ci_search_meaning', 10, 'lib/search lib/index lib/query lib/rest/es_* server/common/search.c'),

@@ -17,6 +17,19 @@ def reserve():
     return s
 
 
+class Line:
+    """One direction of a node's bandwidth, which its links share."""
+
+    def __init__(self, bytes_per_s):
+        self.bytes_per_s, self.free_at, self.carried = bytes_per_s, 0.0, 0
+
+    async def carry(self, size):
+        now = asyncio.get_running_loop().time()
+        self.free_at = max(self.free_at, now - 0.1) + size / self.bytes_per_s  # it makes up for a sleep that was too long
+        self.carried += size
+        await asyncio.sleep(self.free_at - now)
+
+
 class Link:
     def __init__(self, targets):
         self.targets = targets  # ports of the other node
@@ -26,6 +39,7 @@ class Link:
         self.delay_s, self.open = 0.0, asyncio.Event()
         self.open.set()
         self.latency_s = 0.0  # unlike delay_s, it does not limit the throughput
+        self.line = None  # a Line for the bytes to the other node
         self.unanswered = False  # the other node's bytes are dropped; only a cut mends such a connection
 
     async def listen(self, on):
@@ -49,7 +63,9 @@ class Link:
 
     async def pump(self, reader, writer, answers=False):
         with contextlib.suppress(OSError):
-            while data := await reader.read(1 << 16):
+            while data := await reader.read(1 << 13 if self.line else 1 << 16):
+                if self.line and not answers:
+                    await self.line.carry(len(data))
                 if self.delay_s:
                     await asyncio.sleep(random.random() * self.delay_s)
                 await self.open.wait()
@@ -104,6 +120,20 @@ class Relay:
                 if cut:
                     link.cut()
         self.run(change())
+
+    def limit(self, node, bytes_per_s):
+        """Returns the Line that carries all bytes to the node from now on."""
+        line = Line(bytes_per_s)
+        for (_, b), link in self.links.items():
+            if b == node:
+                link.line = line
+        return line
+
+    def lengthen(self, nodes, latency_s):
+        """Each way, for all links of these nodes."""
+        for pair, link in self.links.items():
+            if set(pair) & set(nodes):
+                link.latency_s = latency_s
 
     def heal(self):
         self.set(self.links)

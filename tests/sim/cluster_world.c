@@ -21,7 +21,8 @@ void cluster_pipe_clear(pipe_end *p) {
         free(c);
     }
     p->end = &p->first;
-    p->bytes = 0;
+    p->bytes = p->carried = p->unsent_bytes = 0;
+    p->unsent = NULL;
 }
 
 static void on_wake(void *arg) { (void)arg; } /* every step looks at all */
@@ -90,7 +91,7 @@ static void check_frame(sim *t, const cnk_link *l) {
 
 bool cluster_pipe_send(sim *t, cnk_link *l, pipe_end *p) {
     struct iovec iov[8];
-    while (p->bytes < PIPE_MAX) {
+    while ((p->has_line ? p->unsent_bytes : p->bytes) < PIPE_MAX) {
         const int n = cnk_link_send(l, iov, 8);
         size_t len = 0, room = t->calm ? CHUNK_MAX : 1 + below(t, CHUNK_MAX);
         for (int i = 0; i < n; i++) len += iov[i].iov_len;
@@ -106,6 +107,11 @@ bool cluster_pipe_send(sim *t, cnk_link *l, pipe_end *p) {
             at += part;
         }
         cnk_link_sent(l, len);
+        if (p->has_line) {
+            c->at = UINT64_MAX;
+            p->unsent_bytes += len;
+            if (p->unsent == NULL) p->unsent = c;
+        }
         *p->end = c;
         p->end = &c->next;
         p->bytes += len;
@@ -165,6 +171,7 @@ static bool calls_pass(sim *t, connection *c) {
 
 void cluster_connections(sim *t) {
     if (t->shards) cluster_shards_step(t);
+    if (t->real_ticks) cluster_lines_step(t);
     for (size_t i = 0; i < t->connection_count; i++) {
         connection *c = &t->connections[i];
         node *from = &t->nodes[c->from], *to = &t->nodes[c->to];

@@ -43,6 +43,7 @@ enum {
     ADMISSION_SEEDS_FROM = 1900000, /* up to the next range, nodes are let in without a command */
     RACK_SEEDS_FROM = 6000000,
     PAUSE_SEEDS_FROM = 6500000,
+    LINE_SEEDS_FROM = 6800000,
     CROWD_SEEDS_FROM = 6900000,
     QUEUE_SEEDS_FROM = 7000000,
     QUEUE_SEEDS_END = 8000000,
@@ -69,6 +70,9 @@ typedef struct pipe_end { /* what is on its way, one way */
     chunk *first, **end;
     size_t bytes;
     uint64_t sent; /* bytes, ever */
+    bool has_line; /* cluster_lines.c says when its chunks arrive */
+    chunk *unsent; /* the first that the line has not carried whole, */
+    size_t carried, unsent_bytes; /* how much of it, and all bytes from there on */
 } pipe_end;
 
 typedef struct connection {
@@ -79,8 +83,15 @@ typedef struct connection {
     uint64_t next;
 } connection;
 
+typedef struct node_line { /* between a node and all others */
+    size_t rate;           /* bytes in a step, each way; 0: there is no such line */
+    uint64_t delay;        /* steps, each way */
+    uint64_t carried;      /* bytes to the node */
+} node_line;
+
 typedef struct node {
     int index;
+    node_line line;
     sim_disk *disk;
     struct { /* sealed files of which the tier hears later: cluster_full.c */
         bool so;
@@ -352,7 +363,11 @@ void cluster_racks_options(const node *n, cnk_broker_options *o);
 void cluster_racks_step(sim *t);
 void cluster_racks_end(sim *t);
 
-/* cluster_pauses.c, cluster_crowd.c: each is a whole run */
+/* cluster_lines.c */
+void cluster_lines_step(sim *t);
+
+/* cluster_pauses.c, cluster_distance.c, cluster_crowd.c: each is a whole run */
+void cluster_distance(sim *t);
 void cluster_pauses(sim *t);
 void cluster_crowd(sim *t);
 void cluster_begin_calm(sim *t); /* with real ticks, no faults and no other clients */

@@ -28,7 +28,7 @@
  * From seed 2,000,000 to 2,249,999, readers ask any node (cluster_readers.c).
  * From seed 1,900,000 to 1,999,999, the cluster lets nodes in by itself (cluster_admission.c).
  * From seed 6,000,000, readers have racks (cluster_racks.c); from 6,500,000, a leader's disk pauses (cluster_pauses.c); from
- * 6,900,000, slow nodes get thousands of topics (cluster_crowd.c).
+ * 6,800,000, lines are slow or long (cluster_distance.c); from 6,900,000, slow nodes get thousands of topics (cluster_crowd.c).
  * From seed 7,000,000 to 7,999,999, a share group works off its queues (cluster_queues.c).
  * From seed 10,000,000 to 20,999,999, nodes have several shards (cluster_shards.c).
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
@@ -798,6 +798,8 @@ static bool run_seed(sim_run *run) {
         for (int l = 0; l < LANES && !t->failed; l++) cluster_read_all(t, &t->lanes[l]);
     } else if (t->groups && !t->shards && run->seed % 100 == 99) { /* four nodes, with transactions */
         cluster_forward_scenes(t);
+    } else if (run->seed >= LINE_SEEDS_FROM && run->seed < CROWD_SEEDS_FROM) {
+        cluster_distance(t);
     } else if (run->seed >= PAUSE_SEEDS_FROM && run->seed < QUEUE_SEEDS_FROM) {
         (run->seed < CROWD_SEEDS_FROM ? cluster_pauses : cluster_crowd)(t);
     } else if (sim_seed_is_paced(run->seed) && run->seed % 12 == 9 && t->keys &&
@@ -901,6 +903,10 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"stale-serves", .broker = CNK_BROKER_BUG_STALE_SERVES},
                                {"names-earlier", .broker = CNK_BROKER_BUG_NAMES_EARLIER},
                                {"ticks-on", .replica = CNK_REPLICA_BUG_TICKS_ON},
+                               {"repeats", .replica = CNK_REPLICA_BUG_REPEATS},
+                               {"counts-entries", .replica = CNK_REPLICA_BUG_COUNTS_ENTRIES},
+                               {"trims-needed", .replica = CNK_REPLICA_BUG_TRIMS_NEEDED},
+                               {"fixed-timeout", .replica = CNK_REPLICA_BUG_FIXED_TIMEOUT},
                                {"any-epoch", .broker = CNK_BROKER_BUG_ANY_EPOCH},
                                {"any-image", .broker = CNK_BROKER_BUG_ANY_IMAGE},
                                {"trusts-caller", .broker = CNK_BROKER_BUG_TRUSTS_CALLER},
