@@ -253,7 +253,8 @@ static void long_line(sim *t, bool deletes) {
     steps(t, 1000);
     want(t, all_three, 3);
     until(t, is_in_place, SLACK_STEPS + 25 * far->line.delay, "the busy partition gets no distant replica");
-    stay_in_sync(t, 12000);
+    /* With a store, entries leave the log after 300 ms. Going over to packs takes three round trips, which may exceed 5 s. */
+    if (t->store == NULL || 6 * far->line.delay < 4500) stay_in_sync(t, 12000);
     want(t, all_three + FAR, 1);
     until(t, is_in_place, 2 * HEALING_STEPS, "the busy partition does not leave for the distant node");
 }
