@@ -30,8 +30,8 @@ typedef struct cnk_peer {
     cnk_list messages[CNK_LINK_CLASSES];                    /* cnk_outgoing */
     size_t message_count[CNK_LINK_CLASSES];
     cnk_list notes[CNK_LINK_CLASSES];
-    cnk_list calls; /* without an answer yet */
-    uint32_t link;  /* numbers the connection on which its questions come */
+    cnk_list calls;                /* without an answer yet */
+    uint32_t link;                 /* numbers the connection on which its questions come */
     uint32_t bulk_link, bulk_tick; /* the same for its data; the tick of their last byte */
     uint64_t heard_ns;
     uint32_t missed;   /* beats, while this node was running itself */

@@ -37,8 +37,8 @@ typedef struct cnk_snapshot_fetch { /* zeroed, but for the caller's part */
     /* its own */
     bool waits; /* for the next look */
     uint32_t broken_looks;
-    uint64_t next, last; /* indexes that no question has yet */
-    uint64_t span;       /* of indexes that fill an answer; 0: unknown */
+    uint64_t next, last;   /* indexes that no question has yet */
+    uint64_t span;         /* of indexes that fill an answer; 0: unknown */
     uint32_t answer_bytes; /* that are asked for */
     unsigned window, head, count;
     cnk_snapshot_question questions[CNK_SNAPSHOT_QUESTIONS_MAX]; /* a ring, in the order of their ranges */

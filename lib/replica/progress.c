@@ -33,7 +33,7 @@ typedef struct follower {
     uint32_t steady_rounds;
     uint32_t idle_rounds; /* since its last entry has changed */
     uint64_t had;         /* that entry */
-    uint64_t lacked; /* entries, GAIN_ROUNDS ago at most */
+    uint64_t lacked;      /* entries, GAIN_ROUNDS ago at most */
     bool loses_ground;
     uint64_t copy_index; /* the last entry of its copy; 0: it makes none */
     uint32_t copy_term, copy_idle_rounds;

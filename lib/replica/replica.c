@@ -109,7 +109,7 @@ int cnk_replica_start(cnk_replica *r, uint32_t term_floor, chronik_error *err) {
         return cnk_error(err, CHRONIK_ECORRUPT, 0, "stream %llu: the leader epoch has run out",
                          (unsigned long long)r->id);
     if (rc == 0) rc = cnk_replica_raft_make(r, term_floor, err);
-    if (rc == 0 && r->peers) { /* who leads is found out together */
+    if (rc == 0 && r->peers) {                              /* who leads is found out together */
         r->has_deleted_entries = cnk_log_start(r->log) > 0; /* it may have led, or be a copy */
         cnk_list_push_back(&r->shard->groups, &r->group_node);
         cnk_replica_kick(r->shard);

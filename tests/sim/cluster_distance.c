@@ -141,8 +141,8 @@ static void tell_replicas(const sim *t) {
     for (int i = 0; i < t->count * s.partitions; i++) {
         const cnk_replica *r = replica_on(&t->nodes[i / s.partitions], i % s.partitions);
         if (r)
-            trace(t, "node %d, partition %d: role %d, term %u, entries %d to %d, committed %d",
-                  i / s.partitions + 1, i % s.partitions, (int)r->role, r->term, (int)cnk_replica_first_index(r),
+            trace(t, "node %d, partition %d: role %d, term %u, entries %d to %d, committed %d", i / s.partitions + 1,
+                  i % s.partitions, (int)r->role, r->term, (int)cnk_replica_first_index(r),
                   (int)cnk_wal_stream_state(r->stream)->last_index, (int)r->commit_index);
     }
 }

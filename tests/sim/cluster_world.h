@@ -69,9 +69,9 @@ typedef struct chunk {
 typedef struct pipe_end { /* what is on its way, one way */
     chunk *first, **end;
     size_t bytes;
-    uint64_t sent; /* bytes, ever */
-    bool has_line; /* cluster_lines.c says when its chunks arrive */
-    chunk *unsent; /* the first that the line has not carried whole, */
+    uint64_t sent;                /* bytes, ever */
+    bool has_line;                /* cluster_lines.c says when its chunks arrive */
+    chunk *unsent;                /* the first that the line has not carried whole, */
     size_t carried, unsent_bytes; /* how much of it, and all bytes from there on */
 } pipe_end;
 

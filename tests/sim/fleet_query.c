@@ -145,7 +145,7 @@ void fleet_slow_query_copy(fleet *f) {
     fleet_lose_disk(query);
     fleet_steps(f, 50);
     for (int i = 0; i < STORING; i++) cnk_controller_shared(f->nodes[i]->sim.broker->nodes)->copies_free_ns = 0;
-    shrink_answers(9);
+    shrink_answers(6);
     FLEET_UNTIL(f, pause_copy(f), "a query node does not begin its copy");
     shrink_answers(0);
     FLEET_UNTIL(f, replica_of(query, 0), "a query node does not end its copy");
