@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "controller/controller.h"
 #include "controller/node_loss.h"
 #include "controller/removal.h"

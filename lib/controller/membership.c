@@ -165,9 +165,22 @@ static void on_surveyed(void *arg, cnk_partition_sizes *sizes) {
     begin(x);
 }
 
+/* The answer to the first command may have been lost. */
+static bool repeats_replacement(const change *x) {
+    const cnk_meta_node *known = cnk_meta_node_find(x->nodes->shard->image, x->node);
+    cnk_stranger waiting;
+    return x->what == CNK_NODE_REPLACE && !(x->words & CNK_CHANGE_AUTOMATIC) && known &&
+           cnk_cluster_stranger(x->nodes->cluster, x->node, &waiting) &&
+           cnk_uuid_equal(&known->who.directory, &waiting.who.directory);
+}
+
 static void decide(change *x) {
     cnk_node_set goes = {.count = 0};
     cnk_change c = {.what = x->what, .node = x->node, .words = x->words, .sizes = x->surveyed ? &x->sizes : NULL};
+    if (repeats_replacement(x)) {
+        answer(x, 0, "the node has been replaced already");
+        return;
+    }
     if (x->what == CNK_NODE_SHRINK) {
         const int step = cnk_controller_shrink_step(x->nodes, x->node, &goes, x->text);
         if (goes.count == 0) {
