@@ -527,6 +527,7 @@ static void index_open(sim *t) {
     t->shard.broker = cnk_broker_shard(n->broker, 0);
     t->rt.wal = n->wal;
     t->rt.tier = n->tier;
+    t->rt.broker = n->broker;
     t->rt.io = sim_world_io(n->world);
     t->rt.shards = &t->shard;
     t->rt.identity.node_id = n->options.node_id;
