@@ -74,6 +74,7 @@ typedef struct ctl_spot {
     int64_t start, end, at; /* offsets; at: of the position */
     int error;              /* the partition has none to ask */
     int64_t answer;         /* of ctl_ask_leaders */
+    const char *metadata;   /* of a committed offset */
     /* only of a share group */
     int queue_error; /* its state cannot be read */
     const unsigned char *topic_id;

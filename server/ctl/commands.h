@@ -35,6 +35,7 @@ typedef enum ctl_option { /* places in the table of options */
                           CTL_WAIT,
                           CTL_WATCH,
                           CTL_DRY_RUN,
+                          CTL_FORGET_SKIPPED,
                           CTL_PARTITION,
                           CTL_KEY,
                           CTL_KEY_TYPE,

@@ -37,7 +37,7 @@ ctl_spots ctl_group_committed(const char *group, int32_t node) {
             for (int i = 0; i < count; i++) {
                 ctl_spot s = {.topic = topic, .partition = wire_get_i32(&a)};
                 s.at = wire_get_i64(&a);
-                wire_get_text(&a); /* what the client has noted */
+                s.metadata = wire_get_text(&a);
                 wire_get_i16(&a);
                 if (s.at >= 0) found.spots[found.count++] = s;
             }
@@ -64,14 +64,33 @@ static void put_offset(wire_request *q, const ctl_spot *s) {
     wire_text(q, "");
 }
 
-void ctl_group_commit(const ctl_group *g, const ctl_spots *to) {
+static void put_offset_and_metadata(wire_request *q, const ctl_spot *s) {
+    wire_i64(q, s->at);
+    wire_text(q, s->metadata);
+}
+
+static wire_answer ask_commit(const ctl_group *g, const ctl_spots *to, void (*put)(wire_request *, const ctl_spot *)) {
     wire_request q = ctl_request(WIRE_OFFSET_COMMIT);
     wire_text(&q, g->name);
     wire_i32(&q, -1); /* not as a member */
     wire_text(&q, "");
     wire_i64(&q, -1); /* kept as long as the broker keeps them */
-    ctl_spots_write(&q, to, put_offset);
-    wire_answer a = ctl_ask(g->node, &q);
+    ctl_spots_write(&q, to, put);
+    return ctl_ask(g->node, &q);
+}
+
+int ctl_group_commit_with_metadata(const ctl_group *g, ctl_spot *to) {
+    wire_answer a = ask_commit(g, &(ctl_spots){to, 1}, put_offset_and_metadata);
+    wire_get_count(&a);
+    wire_get_text(&a);
+    wire_skip(&a, 8); /* one partition, and its number */
+    const int error = wire_get_i16(&a);
+    free(a.data);
+    return error;
+}
+
+void ctl_group_commit(const ctl_group *g, const ctl_spots *to) {
+    wire_answer a = ask_commit(g, to, put_offset);
     for (int topics = wire_get_count(&a); topics > 0; topics--) {
         const char *topic = wire_get_text(&a);
         for (int n = wire_get_count(&a); n > 0; n--) {

@@ -12,6 +12,8 @@ void ctl_groups_each(void (*tell)(const char *name, const char *state));
 ctl_spots ctl_group_committed(const char *group, int32_t node); /* `at` is the committed offset */
 void ctl_group_commit(const ctl_group *g, const ctl_spots *to); /* `to` is sorted */
 ctl_spots ctl_group_offsets(const ctl_group *g);                /* of any type of group; sorted */
+/* Commits one offset with its `metadata`, and returns Kafka's error code. */
+int ctl_group_commit_with_metadata(const ctl_group *g, ctl_spot *to);
 
 /* Both suggest a group with a similar name. */
 _Noreturn void ctl_group_tell_missing(const char *name);

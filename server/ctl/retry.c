@@ -1,6 +1,7 @@
 /* One pass counts the letters, and a second one produces them. The group GROUP.retry keeps the position among the letters.
  * The second pass goes in steps: it collects records for one partition, sends them, and then commits the position. So a
- * failure loses no record, and doubles those of one step at most.
+ * failure loses no record, and doubles those of one step at most. The position lists the skipped letters, and each run
+ * begins with them. A step is sent only if the list has room for its outcome.
  *
  * A letter's headers name its source. Any writer of the topic can forge them, so only the group's own partitions count. */
 #include "retry.h"
@@ -17,26 +18,33 @@
 #include "print.h"
 #include "queue.h"
 #include "range.h"
+#include "retry_position.h"
 
 #define PREFIX "__dlq.errors."
 
-enum { POLL_MS = 100, STEP_JOBS = 100, STEP_BYTES = 16 << 20 };
+enum { POLL_MS = 100, STEP_JOBS = 100, STEP_BYTES = 16 << 20, TOPIC_NAME_MAX = 249 };
 
 typedef struct job {
     int64_t letter;    /* its offset */
     void *key, *value; /* may be NULL */
     size_t key_len, value_len;
-    rd_kafka_headers_t *headers;
+    rd_kafka_headers_t *headers; /* NULL: the letter has no record to send */
     rd_kafka_resp_err_t error;
 } job;
 
 typedef struct retrying {
     const ctl *c;
-    const ctl_group *position;
+    const ctl_group *keeper; /* of the positions */
     const char *group;
     ctl_spots sources;
-    int64_t *counts;         /* of letters, for each source */
-    const ctl_spot *reading; /* the partition of the letters at hand */
+    ctl_spots strangers;           /* other topics that letters name, with their errors */
+    int64_t *counts;               /* of letters, for each source */
+    ctl_retry_position *positions; /* one for each partition of letters */
+    int position_count;
+    ctl_retry_position *position; /* the one at hand */
+    const ctl_spot *reading;      /* its range at hand */
+    bool skipping;                /* the last letter in that range was skipped */
+    int list_bytes_max;
     const rd_kafka_message_t *letter;
     ctl_range_reader originals;
     rd_kafka_t *producer;   /* NULL: the pass that counts */
@@ -44,10 +52,11 @@ typedef struct retrying {
     struct {
         const ctl_spot *to;
         job jobs[STEP_JOBS];
-        int count;
+        int count, most;
         size_t bytes;
     } step;
     int64_t letters, produced;
+    bool denied; /* the count has ended at a missing right */
 } retrying;
 
 static bool header_is(const rd_kafka_headers_t *headers, const char *name, const char *text) {
@@ -87,8 +96,51 @@ static rd_kafka_headers_t *own_headers(const rd_kafka_message_t *m) {
     return to;
 }
 
-static void skip(const char *topic, int32_t partition, int64_t offset, const char *why) {
-    ctl_note("letter %s/%" PRId32 "/%" PRId64 " is skipped: %s", topic, partition, offset, why);
+/* The topic of a letter without a source, with the broker's error for it. NULL: the letter has no valid name. */
+static const ctl_spot *stranger_of(retrying *r, const rd_kafka_headers_t *headers) {
+    static const char legal[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    const void *name;
+    size_t len;
+    if (rd_kafka_header_get_last(headers, PREFIX "topic", &name, &len) || !name || len == 0 || len > TOPIC_NAME_MAX ||
+        strspn(name, legal) != len)
+        return NULL;
+    for (int i = 0; i < r->strangers.count; i++)
+        if (strcmp(r->strangers.spots[i].topic, name) == 0) return &r->strangers.spots[i];
+    char *topic = ctl_text("%s", (const char *)name);
+    const ctl_topics found = ctl_topics_of(&topic, 1);
+    ctl_spots_add(&r->strangers, (ctl_spot){.topic = topic, .error = found.count ? found.topics[0].error : 0});
+    return &r->strangers.spots[r->strangers.count - 1];
+}
+
+/* The group's offsets leave out the topics that the user may not describe. */
+static bool is_denied(const ctl_spot *stranger) {
+    return stranger && stranger->error == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED;
+}
+
+static const char *why_no_source(const ctl_spot *stranger) {
+    if (!stranger) return "it names no topic";
+    if (stranger->error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART)
+        return ctl_text("its topic %s does not exist; create it, and let the group read it", stranger->topic);
+    return ctl_text("its source in topic %s is no partition of the group", stranger->topic);
+}
+
+static const char *name_of(const retrying *r, int64_t letter) {
+    return ctl_text("letter %s/%" PRId32 "/%" PRId64, r->reading->topic, r->reading->partition, letter);
+}
+
+static void note_skip(const retrying *r, int64_t letter, const char *why) {
+    ctl_note("%s is skipped: %s", name_of(r, letter), why);
+}
+
+static const char *failure_text(const char *topic, int error) {
+    return ctl_text("%s: %s%s", topic, ctl_error(error, NULL),
+                    error == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED
+                        ? "; you need WRITE on this topic, and READ for letters without a copy"
+                        : "");
+}
+
+static _Noreturn void end_at(const retrying *r, int64_t letter, const char *why) {
+    ctl_die(CTL_FAILED, "%s; the next retry goes on with %s", why, name_of(r, letter));
 }
 
 /* ---- sending a step --------------------------------------------------------------------------------------------- */
@@ -110,6 +162,7 @@ static rd_kafka_t *open_producer(const ctl *c, const char *codec) {
 
 static void send_jobs(rd_kafka_t *producer, const ctl_spot *to, job *jobs, int count) {
     for (job *j = jobs; j < jobs + count; j++) {
+        if (!j->headers) continue;
         rd_kafka_headers_t *headers = rd_kafka_headers_copy(j->headers);
         const rd_kafka_vu_t fields[] = {{RD_KAFKA_VTYPE_TOPIC, {.cstr = to->topic}},
                                         {RD_KAFKA_VTYPE_PARTITION, {.i32 = to->partition}},
@@ -138,34 +191,52 @@ static void send_alone(retrying *r, job *j) {
     send_jobs(r->compressor, r->step.to, j, 1);
 }
 
-static void commit(const retrying *r, int64_t next) {
-    ctl_spot position = *r->reading;
-    position.at = next;
-    ctl_group_commit(r->position, &(ctl_spots){&position, 1});
+static bool is_sent(const job *j) { return j->headers && !j->error; }
+static bool has_failed(const job *j) { return j->error && !is_refused(j); }
+
+static void need_room(const retrying *r, int64_t next) {
+    if (ctl_retry_position_bytes(r->position, next) <= r->list_bytes_max) return;
+    ctl_die(CTL_FAILED,
+            "the list of skipped letters in %s/%" PRId32 " is full, so the run ends here; mend their causes, raise the "
+            "broker's offset.metadata.max.bytes, or give them up for good with --forget-skipped",
+            r->reading->topic, r->reading->partition);
+}
+
+/* Adds the unsent letters to the list, up to a failure that no sent letter follows. Returns that job, or NULL. */
+static const job *list_unsent(retrying *r) {
+    const job *end = r->step.jobs + r->step.count, *behind_sent = end;
+    while (behind_sent > r->step.jobs && !is_sent(behind_sent - 1)) behind_sent--;
+    for (const job *j = r->step.jobs; j < end; j++) {
+        if (has_failed(j) && j >= behind_sent) return j;
+        if (is_refused(j))
+            note_skip(r, j->letter,
+                      ctl_text("topic %s refuses its record: %s", r->step.to->topic, ctl_error(j->error, NULL)));
+        if (!is_sent(j)) ctl_retry_position_skip(r->position, j->letter, r->skipping);
+        r->skipping = !is_sent(j);
+        r->produced += is_sent(j);
+    }
+    return NULL;
 }
 
 /* Sends the step, and moves the position to `next`. A failure that is not a record's own ends the program. */
 static void send_step(retrying *r, int64_t next) {
-    const ctl_spot *to = r->step.to;
-    send_jobs(r->producer, to, r->step.jobs, r->step.count);
-    for (job *j = r->step.jobs; j < r->step.jobs + r->step.count; j++) {
+    job *const end = r->step.jobs + r->step.count;
+    if (r->step.count == 1 && r->step.jobs->headers) need_room(r, next);
+    send_jobs(r->producer, r->step.to, r->step.jobs, r->step.count);
+    for (job *j = r->step.jobs; j < end; j++)
         if (is_refused(j)) send_alone(r, j);
-        if (is_refused(j)) {
-            skip(r->reading->topic, r->reading->partition, j->letter,
-                 ctl_text("topic %s refuses its record: %s", to->topic, ctl_error(j->error, NULL)));
-        } else if (j->error) {
-            commit(r, j->letter);
-            ctl_die(CTL_FAILED, "%s: %s; the next retry goes on with letter %s/%" PRId32 "/%" PRId64, to->topic,
-                    ctl_error(j->error, NULL), r->reading->topic, r->reading->partition, j->letter);
-        }
-        r->produced += !j->error;
+    const job *stop = list_unsent(r);
+    if (stop) next = stop->letter;
+    need_room(r, next);
+    ctl_retry_position_commit(r->position, r->keeper, next);
+    for (job *j = r->step.jobs; j < end; j++) {
+        if (has_failed(j)) end_at(r, j->letter, failure_text(r->step.to->topic, j->error));
         free(j->key);
         free(j->value);
-        rd_kafka_headers_destroy(j->headers);
+        if (j->headers) rd_kafka_headers_destroy(j->headers);
     }
     r->step.count = 0;
     r->step.bytes = 0;
-    commit(r, next);
 }
 
 /* ---- the record of a letter ------------------------------------------------------------------------------------- */
@@ -226,20 +297,42 @@ static const char *restore(retrying *r, const rd_kafka_headers_t *headers) {
 
 /* ---- the two passes --------------------------------------------------------------------------------------------- */
 
-static void count_letter(retrying *r, const ctl_spot *source) {
+static void count_letter(retrying *r, const ctl_spot *source, const rd_kafka_headers_t *headers) {
+    if (r->denied) return;
+    const ctl_spot *stranger = source ? NULL : stranger_of(r, headers);
     r->letters++;
+    r->denied = is_denied(stranger);
     if (source)
         r->counts[source - r->sources.spots]++;
+    else if (r->denied)
+        ctl_note("the run will end at %s: %s", name_of(r, r->letter->offset),
+                 failure_text(stranger->topic, stranger->error));
     else
-        skip(r->reading->topic, r->reading->partition, r->letter->offset, "its source is no partition of the group");
+        note_skip(r, r->letter->offset, why_no_source(stranger));
+}
+
+/* So many letters fit into the list, even if all are skipped. A single letter is checked when it is sent. */
+static int step_jobs_max(const retrying *r) {
+    const int room = r->list_bytes_max - ctl_retry_position_bytes(r->position, r->letter->offset);
+    const int most = room / CTL_POSITION_LETTER_BYTES;
+    return most < 1 ? 1 : most < STEP_JOBS ? most : STEP_JOBS;
 }
 
 static void retry_letter(retrying *r, const ctl_spot *source, const rd_kafka_headers_t *headers) {
-    if (r->step.count > 0 && (source != r->step.to || r->step.count == STEP_JOBS || r->step.bytes >= STEP_BYTES))
-        send_step(r, r->letter->offset);
-    r->step.to = source;
-    const char *why = restore(r, headers);
-    if (why) skip(r->reading->topic, r->reading->partition, r->letter->offset, why);
+    const int64_t letter = r->letter->offset;
+    const ctl_spot *stranger = source ? NULL : stranger_of(r, headers);
+    if (is_denied(stranger)) {
+        send_step(r, letter);
+        end_at(r, letter, failure_text(stranger->topic, stranger->error));
+    }
+    if (r->step.count > 0 &&
+        ((source && source != r->step.to) || r->step.count == r->step.most || r->step.bytes >= STEP_BYTES))
+        send_step(r, letter);
+    if (r->step.count == 0) r->step.most = step_jobs_max(r);
+    if (source) r->step.to = source;
+    const char *why = source ? restore(r, headers) : NULL;
+    if (why) note_skip(r, letter, why);
+    if (why || !source) r->step.jobs[r->step.count++] = (job){.letter = letter};
 }
 
 static void on_letter(void *arg, const rd_kafka_message_t *m) {
@@ -249,10 +342,10 @@ static void on_letter(void *arg, const rd_kafka_message_t *m) {
     if (rd_kafka_message_headers(m, &headers) || !header_is(headers, PREFIX "group", r->group)) return;
     const ctl_spot *source = source_of(r, headers);
     r->letter = m;
-    if (!r->producer)
-        count_letter(r, source);
-    else if (source)
+    if (r->producer)
         retry_letter(r, source, headers);
+    else
+        count_letter(r, source, headers);
 }
 
 static void need_ends(const ctl_spots *all) {
@@ -273,23 +366,31 @@ static ctl_topics letter_topic(const char *group) {
     ctl_die(CTL_FAILED, "group %s has no dead letters: its option %s is not set", group, option);
 }
 
-static ctl_spots new_letters(const ctl_topics *topic, const ctl_group *position) {
-    ctl_spots all, done = ctl_group_committed(position->name, position->node);
+static void load_positions(retrying *r, const ctl_topics *topic) {
+    ctl_spots all, done = ctl_group_committed(r->keeper->name, r->keeper->node);
     all.spots = ctl_spots_of(topic, &all.count);
     need_ends(&all);
     ctl_sort(done.spots, done.count, sizeof *done.spots, ctl_spot_compare);
-    for (ctl_spot *s = all.spots; s < all.spots + all.count; s++) {
-        const ctl_spot *old = ctl_find(s, done.spots, done.count, sizeof *s, ctl_spot_compare);
-        s->at = old && old->at > s->start && old->at <= s->end ? old->at : s->start;
-    }
-    return all;
+    r->positions = ctl_alloc((size_t)all.count, sizeof *r->positions);
+    for (const ctl_spot *s = all.spots; s < all.spots + all.count; s++)
+        r->positions[r->position_count++] = ctl_retry_position_load(s, ctl_spots_get(&done, s->topic, s->partition));
+    free(done.spots);
 }
 
-static void read_letters(const ctl *c, retrying *r, const ctl_spots *letters) {
+/* A missing right on the keeper shows here, before any record is produced. */
+static void commit_unchanged(const retrying *r) {
+    for (int i = 0; i < r->position_count; i++) ctl_retry_position_commit(&r->positions[i], r->keeper, 0);
+}
+
+static void read_letters(const ctl *c, retrying *r) {
     ctl_range_reader reader = {.c = c, .take = on_letter, .arg = r};
-    for (r->reading = letters->spots; r->reading < letters->spots + letters->count; r->reading++) {
-        ctl_range_read(&reader, r->reading);
-        if (r->producer && r->reading->at < r->reading->end) send_step(r, r->reading->end);
+    for (r->position = r->positions; r->position < r->positions + r->position_count; r->position++) {
+        const ctl_spots *due = &r->position->due;
+        for (r->reading = due->spots; r->reading < due->spots + due->count; r->reading++) {
+            r->skipping = false;
+            ctl_range_read(&reader, r->reading);
+            if (r->producer && r->reading->at < r->reading->end) send_step(r, r->reading->end);
+        }
     }
     ctl_range_close(&reader);
     ctl_range_close(&r->originals);
@@ -306,24 +407,53 @@ static void preview(const retrying *r) {
     ctl_table_print(t, NULL);
 }
 
+static int forget_skipped(const ctl *c, const retrying *r) {
+    ctl_table *t = ctl_table_new("topic|#partition|#first|#last");
+    int ranges = 0;
+    for (int i = 0; i < r->position_count; i++) {
+        ctl_spots *due = &r->positions[i].due;
+        for (; due->count > 1; due->spots++, due->count--, ranges++) {
+            ctl_cell(t, "%s", due->spots->topic);
+            ctl_cell_number(t, true, due->spots->partition);
+            ctl_cell_number(t, true, due->spots->at);
+            ctl_cell_number(t, true, due->spots->end - 1);
+        }
+    }
+    ctl_table_print(t, NULL);
+    if (ctl_value(c, CTL_DRY_RUN)) return CTL_OK;
+    if (ranges > 0) ctl_confirm(c, "Give up these skipped letters, so that no retry ever sends them");
+    commit_unchanged(r);
+    return CTL_OK;
+}
+
+static int retry_all(const ctl *c, retrying *r) {
+    r->counts = ctl_alloc((size_t)r->sources.count, sizeof *r->counts);
+    need_ends(&r->sources);
+    read_letters(c, r);
+    preview(r);
+    if (r->letters == 0 || ctl_value(c, CTL_DRY_RUN)) return r->denied ? CTL_FAILED : CTL_OK;
+    ctl_confirm(c, "Produce these records again, for all readers of their topics");
+    r->list_bytes_max = ctl_retry_position_probe(r->positions, r->keeper);
+    commit_unchanged(r);
+    r->producer = open_producer(c, "none");
+    read_letters(c, r);
+    rd_kafka_destroy(r->producer);
+    if (r->compressor) rd_kafka_destroy(r->compressor);
+    if (r->produced == r->letters) return CTL_OK;
+    ctl_note("skipped %s; each retry tries skipped letters again, until --forget-skipped gives them up for good",
+             ctl_counted(r->letters - r->produced, "letter"));
+    return CTL_FAILED;
+}
+
 int ctl_group_retry(const ctl *c) {
     const ctl_group g = ctl_members_ask(c->words[0]);
     if (!g.share) ctl_die(CTL_FAILED, "there is no share group %s; only share groups have dead letters", g.name);
     const ctl_topics topic = letter_topic(g.name);
-    const ctl_group position = ctl_members_ask(ctl_text("%s.retry", g.name));
-    const ctl_spots letters = new_letters(&topic, &position);
-    retrying r = {.c = c, .position = &position, .group = g.name, .sources = ctl_queue_offsets(g.name, g.node)};
+    const ctl_group keeper = ctl_members_ask(ctl_text("%s.retry", g.name));
+    retrying r = {.c = c, .keeper = &keeper, .group = g.name};
+    load_positions(&r, &topic);
+    if (ctl_value(c, CTL_FORGET_SKIPPED)) return forget_skipped(c, &r);
+    r.sources = ctl_queue_offsets(g.name, g.node);
     r.originals = (ctl_range_reader){.c = c, .take = on_original, .arg = &r, .lenient = true};
-    r.counts = ctl_alloc((size_t)r.sources.count, sizeof *r.counts);
-    need_ends(&r.sources);
-    read_letters(c, &r, &letters);
-    preview(&r);
-    if (r.letters == 0 || ctl_value(c, CTL_DRY_RUN)) return CTL_OK;
-    ctl_confirm(c, "Produce these records again, for all readers of their topics");
-    ctl_group_commit(&position, &letters); /* a missing right shows before any record is produced */
-    r.producer = open_producer(c, "none");
-    read_letters(c, &r, &letters);
-    rd_kafka_destroy(r.producer);
-    if (r.compressor) rd_kafka_destroy(r.compressor);
-    return r.produced == r.letters ? CTL_OK : CTL_FAILED;
+    return retry_all(c, &r);
 }
