@@ -1,8 +1,12 @@
 /* The assigned partitions take turns. A turn is one share session: it locks offsets, prints their records, and accepts
  * them once they are written. librdkafka 2.0 has no share consumer and no call that decodes a batch, so it reads the
- * locked offsets with a fetch of its own. */
+ * locked offsets with a fetch of its own.
+ *
+ * Kafka's protocol cannot give a record back without using an attempt. So the output is probed before each turn, the first
+ * turn takes one record, and a failure names the records that it has cost an attempt. */
 #include "consume_share.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,10 +18,11 @@
 #include "base/uuid.h"
 #include "client.h"
 #include "options.h"
+#include "output.h"
 #include "print.h"
 #include "queue.h"
 
-enum { RECORDS_MAX = 500, BYTES_MAX = 1 << 20, ROUND_MS = 200, HEARTBEAT_MS = 1000, IDLE_MS = 2000 };
+enum { RECORDS_MAX = 500, GROWTH = 4, BYTES_MAX = 1 << 20, ROUND_MS = 200, HEARTBEAT_MS = 1000, IDLE_MS = 2000 };
 enum { OPENS = 0, CLOSES = -1, ACCEPT = 1, RECORD_LIMIT = 1, FENCED_MEMBER_EPOCH = 110 };
 
 typedef struct member {
@@ -28,7 +33,8 @@ typedef struct member {
     ctl_spots assigned;
     ctl_range_reader *reader;
     int64_t wanted, heartbeat_ms; /* records still to print; the last heartbeat */
-    bool failed;
+    int32_t turn_records;         /* the most that the next turn takes */
+    bool failed, output_broken;
 } member;
 
 static wire_request begin(const member *m, wire_api api, int32_t epoch) {
@@ -130,6 +136,7 @@ static bool read_partition(wire_answer *a, int *ret_error) {
     return *ret_error == 0;
 }
 
+/* `answer` of each range is its highest delivery count. */
 static void read_locked(wire_answer *a, ctl_spot range, ctl_spots *to) {
     size_t len;
     read_error(a);   /* of acknowledgements */
@@ -139,17 +146,17 @@ static void read_locked(wire_answer *a, ctl_spot range, ctl_spots *to) {
     for (int n = wire_get_count(a); n > 0; n--) {
         range.at = wire_get_i64(a);
         range.end = wire_get_i64(a) + 1;
-        wire_get_i16(a); /* deliveries */
+        range.answer = wire_get_i16(a);
         wire_get_end(a);
-        if (to->count > 0 && to->spots[to->count - 1].end == range.at)
-            to->spots[to->count - 1].end = range.end;
-        else
-            ctl_spots_add(to, range);
+        if (to->count == 0 || to->spots[to->count - 1].end != range.at) ctl_spots_add(to, range);
+        ctl_spot *last = &to->spots[to->count - 1];
+        last->end = range.end;
+        if (range.answer > last->answer) last->answer = range.answer;
     }
 }
 
 static int lock(const member *m, int32_t leader, const ctl_spot *s, ctl_spots *locked) {
-    const int32_t most = m->wanted < RECORDS_MAX ? (int32_t)m->wanted : RECORDS_MAX;
+    const int32_t most = m->wanted < m->turn_records ? (int32_t)m->wanted : m->turn_records;
     int error;
     if (leader < 0) return RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
     wire_request q = begin(m, WIRE_SHARE_FETCH, OPENS);
@@ -168,7 +175,7 @@ static int lock(const member *m, int32_t leader, const ctl_spot *s, ctl_spots *l
     return error;
 }
 
-static void accept_all(member *m, int32_t leader, const ctl_spot *s, const ctl_spots *locked) {
+static bool accept_all(const member *m, int32_t leader, const ctl_spot *s, const ctl_spots *locked) {
     int error;
     wire_request q = begin(m, WIRE_SHARE_ACKNOWLEDGE, CLOSES);
     put_partition(&q, s, locked);
@@ -179,7 +186,7 @@ static void accept_all(member *m, int32_t leader, const ctl_spot *s, const ctl_s
     if (error)
         ctl_note("%s/%" PRId32 ": printed records were not accepted, and may come again: %s", s->topic, s->partition,
                  ctl_error(error, NULL));
-    m->failed |= error != 0;
+    return error == 0;
 }
 
 /* -1: none */
@@ -192,6 +199,37 @@ static int32_t leader_of(member *m, const ctl_spot *s, bool anew) {
     return -1;
 }
 
+/* The note for the case that these records are not accepted. The caller frees it. */
+static char *describe_cost(const ctl_spots *locked) {
+    char *text = NULL;
+    size_t len;
+    FILE *f = open_memstream(&text, &len);
+    if (!f) ctl_die(CTL_FAILED, "out of memory");
+    fputs("these records have used an attempt:", f);
+    for (const ctl_spot *s = locked->spots; s < locked->spots + locked->count; s++) {
+        const bool several = s->end - 1 > s->at;
+        fprintf(f, "%s %s/%" PRId32 "/%" PRId64, s > locked->spots ? "," : "", s->topic, s->partition, s->at);
+        if (several) fprintf(f, " to %" PRId64, s->end - 1);
+        fprintf(f, " (delivery %" PRId64 "%s)", s->answer, several ? " at most" : "");
+    }
+    fputs("; the group gives a record up after share.delivery.count.limit attempts", f);
+    if (fclose(f)) ctl_die(CTL_FAILED, "out of memory");
+    return text;
+}
+
+static void print_and_accept(member *m, int32_t leader, const ctl_spot *s, const ctl_spots *locked) {
+    ctl_last_note = describe_cost(locked);
+    for (int i = 0; i < locked->count; i++) m->wanted -= ctl_range_read(m->reader, &locked->spots[i]);
+    m->output_broken = !ctl_output_deliver();
+    if (m->output_broken || !accept_all(m, leader, s, locked)) {
+        ctl_note("%s%s", m->output_broken ? "the output has failed, so " : "", ctl_last_note);
+        m->failed = true;
+    }
+    free(ctl_last_note);
+    ctl_last_note = NULL;
+    m->turn_records = m->turn_records < RECORDS_MAX / GROWTH ? m->turn_records * GROWTH : RECORDS_MAX;
+}
+
 /* True: it has got offsets. */
 static bool take_turn(member *m, const ctl_spot *s) {
     ctl_spots locked = {0};
@@ -200,8 +238,7 @@ static bool take_turn(member *m, const ctl_spot *s) {
     for (int64_t began = 0; (error = lock(m, leader, s, &locked)) != 0; leader = leader_of(m, s, true))
         if (!ctl_again(error, &began))
             ctl_die(CTL_FAILED, "%s/%" PRId32 ": %s", s->topic, s->partition, ctl_error(error, NULL));
-    for (int i = 0; i < locked.count; i++) m->wanted -= ctl_range_read(m->reader, &locked.spots[i]);
-    if (locked.count > 0 && fflush(stdout) == 0 && !ferror(stdout)) accept_all(m, leader, s, &locked);
+    if (locked.count > 0) print_and_accept(m, leader, s, &locked);
     free(locked.spots);
     return locked.count > 0;
 }
@@ -216,11 +253,19 @@ static void await_partitions(const ctl *c, member *m) {
     }
 }
 
+/* A reader that has left needs no note. */
+static bool check_output(member *m) {
+    const int error = ctl_output_probe();
+    if (error && error != EPIPE) ctl_note("the output cannot be written: %s", strerror(error));
+    m->failed |= error != 0;
+    return error == 0;
+}
+
 static void read_on(const ctl *c, member *m) {
     int64_t idle_ms = 0, idle_turns = 0;
-    for (int turn = 0; !ctl_interrupted && m->wanted > 0 && !ferror(stdout); turn++) {
+    for (int turn = 0; !ctl_interrupted && m->wanted > 0 && !m->output_broken; turn++) {
         if (m->assigned.count == 0 || ctl_now_ms() - m->heartbeat_ms > HEARTBEAT_MS) await_partitions(c, m);
-        if (m->assigned.count == 0) return;
+        if (m->assigned.count == 0 || !check_output(m)) return;
         turn %= m->assigned.count;
         const int64_t began_ms = ctl_now_ms();
         const bool busy = take_turn(m, &m->assigned.spots[turn]);
@@ -231,7 +276,7 @@ static void read_on(const ctl *c, member *m) {
 }
 
 int ctl_consume_share(const ctl *c, ctl_range_reader *reader) {
-    member m = {.group = ctl_value(c, CTL_GROUP), .reader = reader};
+    member m = {.group = ctl_value(c, CTL_GROUP), .reader = reader, .turn_records = 1};
     cnk_uuid id;
     if (!m.group) ctl_die(CTL_USAGE, "--share needs the group's name: --group NAME");
     if (ctl_value(c, CTL_FROM))
@@ -241,6 +286,7 @@ int ctl_consume_share(const ctl *c, ctl_range_reader *reader) {
     if (RAND_bytes((unsigned char *)&id, sizeof id) != 1) ctl_die(CTL_FAILED, "OpenSSL gives no random numbers");
     cnk_uuid_format(&id, m.id);
     m.wanted = ctl_number(c, CTL_COUNT, INT64_MAX, 1, INT64_MAX);
+    if (!check_output(&m)) return CTL_FAILED; /* before a connection can get the descriptor of a closed output */
     m.topics = ctl_topics_need(c->words, c->count);
     m.node = ctl_coordinator(m.group);
     ctl_range_open(reader, m.topics.topics[0].name);

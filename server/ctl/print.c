@@ -33,11 +33,14 @@ static void put_note(const char *format, va_list args) {
     free(text);
 }
 
+char *ctl_last_note;
+
 void ctl_die(int code, const char *format, ...) {
     va_list args;
     va_start(args, format);
     put_note(format, args);
     va_end(args);
+    if (ctl_last_note) ctl_note("%s", ctl_last_note);
     fflush(stdout);
     _exit(code); /* librdkafka's threads may be at work, and exit() takes OpenSSL from under them */
 }
