@@ -16,6 +16,7 @@
 #include "properties.h"
 #include "queue.h"
 #include "range.h"
+#include "waiting_letters.h"
 
 typedef struct target { /* the group that changes */
     ctl_group g;
@@ -98,12 +99,30 @@ static void find(const target *t, const ctl_spots *to, const ctl_position *posit
                     ctl_error(s->error, NULL));
 }
 
+/* The waiting dead letters in these partitions of a share group, in words. NULL: there are none, or nobody is asked. */
+static const char *letters_in(const ctl *c, const target *t, const ctl_spots *changed) {
+    ctl_spots own = {0};
+    if (!t->g.share || (ctl_value(c, CTL_YES) && !ctl_value(c, CTL_DRY_RUN))) return NULL;
+    for (int i = 0; i < t->own.count; i++)
+        if (ctl_spots_get(changed, t->own.spots[i].topic, t->own.spots[i].partition))
+            ctl_spots_add(&own, t->own.spots[i]);
+    const char *letters = ctl_waiting_letters(c, t->g.name, &own);
+    free(own.spots);
+    return letters;
+}
+
+static const char *and_discard(const char *letters) { return letters ? ctl_text(", and discard %s", letters) : ""; }
+
 /* False: it was a dry run. */
 static bool move(const ctl *c, const target *t, const ctl_spots *to) {
     if (t->is_new) ctl_group_note_new(t->g.name);
     preview(to, &t->own);
-    if (ctl_value(c, CTL_DRY_RUN)) return false;
-    ctl_confirm(c, "Move group %s to these offsets", t->g.name);
+    const char *letters = letters_in(c, t, to);
+    if (ctl_value(c, CTL_DRY_RUN)) {
+        if (letters) ctl_note("this would discard %s", letters);
+        return false;
+    }
+    ctl_confirm(c, "Move group %s to these offsets%s", t->g.name, and_discard(letters));
     if (t->share)
         ctl_queue_reset(t->g.name, t->g.node, to);
     else
@@ -355,19 +374,35 @@ static int forget_topics(const ctl *c) {
         const ctl_spots all = in_topics(c, t.own, t.g.name, false);
         for (int first = 0, end = 0; first < all.count; first = end) {
             while (end < all.count && strcmp(all.spots[first].topic, all.spots[end].topic) == 0) end++;
-            ctl_confirm(c, "Delete the offsets of group %s in topic %s", t.g.name, all.spots[first].topic);
-            failed += !forget_topic(&t, &(ctl_spots){all.spots + first, end - first});
+            const ctl_spots topic = {all.spots + first, end - first};
+            ctl_confirm(c, "Delete the offsets of group %s in topic %s%s", t.g.name, topic.spots->topic,
+                        and_discard(letters_in(c, &t, &topic)));
+            failed += !forget_topic(&t, &topic);
         }
     }
     return failed ? CTL_FAILED : CTL_OK;
 }
 
+/* A user sees no offsets in a topic that it may not describe. */
+static const char *discarded_with(const ctl *c, const char *group) {
+    target t = {.g = ctl_members_ask(group)};
+    if (!t.g.share) return "";
+    t.own = ctl_group_offsets(&t.g);
+    return and_discard(t.own.count ? letters_in(c, &t, &t.own)
+                                   : ctl_text("any waiting dead letters of group %s", group));
+}
+
 int ctl_group_delete(const ctl *c) {
+    const char *discarded = "";
     int failed = 0;
     if (ctl_value(c, CTL_TOPIC)) return forget_topics(c);
-    ctl_confirm(c, "Delete %s and %s committed offsets",
+    for (int i = 0; i < c->count && !ctl_value(c, CTL_YES); i++) {
+        const char *more = discarded_with(c, c->words[i]);
+        if (*more) discarded = ctl_text("%s%s", discarded, more);
+    }
+    ctl_confirm(c, "Delete %s and %s committed offsets%s",
                 c->count == 1 ? ctl_text("group %s", c->words[0]) : ctl_text("these %d groups", c->count),
-                c->count == 1 ? "its" : "their");
+                c->count == 1 ? "its" : "their", discarded);
     for (int i = 0; i < c->count; i++) failed += !delete_group(c->words[i]);
     return failed ? CTL_FAILED : CTL_OK;
 }
