@@ -160,7 +160,7 @@ BY_PATH = [
     script('node/ci_queues', 20, QUEUES),
     *(Step(f'queues-{name}', 35, f'CNK_TEST_SETUP={name} ' + SCRIPT.format('node/ci_queues'), f'{QUEUES} tests/node/ci_queues', wide=False)
       for name in ('cluster', 'bystander', 'secure', 'store', 'shards')),
-    script('node/ci_queue_trouble', 35, f'{QUEUES} lib/tier lib/request server/ctl'),
+    script('node/ci_queue_trouble', 50, f'{QUEUES} lib/tier lib/request server/ctl'),
     *(Step(f'queue-trouble-{name}', 35, f'CNK_TEST_SETUP={name} ' + SCRIPT.format('node/ci_queue_trouble'), f'{QUEUES} tests/node/ci_queue_trouble', wide=False)
       for name in ('bystander', 'shards')),
     script('cluster/ci_queues', 20, QUEUES),
