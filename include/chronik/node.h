@@ -459,7 +459,9 @@ CHRONIK_API void chronik_consumer_free(chronik_consumer *consumer);
 /* Adds a topic. partition -1: all its partitions, also later ones; in a group, the consumer's share of them. Another number: this
  * partition, whoever else reads it. In a group, one consumer cannot have both kinds (EINVAL). offset: where reading begins (a number,
  * or CHRONIK_OFFSET_…); in a group, only where the group has committed nothing. A missing topic is made as by chronik_produce; where
- * that is not allowed, polls answer EUNKNOWNTOPIC until it exists. Returns at once. */
+ * that is not allowed, polls answer EUNKNOWNTOPIC until it exists. Returns at once.
+ * The first poll finds the end. A number or CHRONIK_OFFSET_END holds for the partitions that exist then. Later partitions are read from
+ * their start, and so is a topic that is deleted and made again. Commits leave out the offsets of a deleted topic. */
 CHRONIK_API int chronik_consumer_subscribe(chronik_consumer *consumer, const char *topic, int32_t partition,
                                            int64_t offset, chronik_error *err);
 
@@ -486,7 +488,8 @@ CHRONIK_API int chronik_consumer_poll_sync(chronik_consumer *consumer, int timeo
 /* Commits the offset after the last record that chronik_event_record returned. It commits the offset after the whole
  * event once that function has returned 0 or chronik_event_data was used. It never passes a record that the program has not taken: an
  * unfinished event holds its partition's commits back. A member that takes over begins at the committed offset. Nothing is committed by
- * itself. EINVAL: no group. EGENERATION, EUNKNOWNMEMBER: the partitions are another member's. EREBALANCE: poll, then commit again. */
+ * itself. EINVAL: no group. EGENERATION, EUNKNOWNMEMBER: the partitions are another member's. EREBALANCE: poll, then commit again.
+ * ETXNSTATE: the consumer's producer has an open transaction, whose commit stores the offsets (chronik/producer.h). */
 CHRONIK_API int chronik_consumer_commit(chronik_consumer *consumer, chronik_queue *queue, void *opaque);
 CHRONIK_API int chronik_consumer_commit_sync(chronik_consumer *consumer, chronik_error *err);
 

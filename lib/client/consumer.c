@@ -249,7 +249,28 @@ static size_t key_of(char key[KEY_MAX], const char *topic, int32_t partition) {
     return 4 + len;
 }
 
-client_slot *cnk_client_slot_own(chronik_consumer *c, const char *topic, int32_t partition, int64_t offset) {
+/* The first that names the partition, else the first of its whole topic. NULL: there is none. */
+static const client_subscription *subscription_of(const chronik_consumer *c, const client_slot *slot) {
+    const client_subscription *whole = NULL;
+    CNK_LIST_EACH (l, &c->subscriptions) {
+        const client_subscription *s = CNK_CONTAINER(l, client_subscription, node);
+        if (s->partition == slot->partition && strcmp(s->topic, slot->topic) == 0) return s;
+        if (!whole && s->partition == -1 && strcmp(s->topic, slot->topic) == 0) whole = s;
+    }
+    return whole;
+}
+
+/* Where reading begins if the group has no offset. The end is looked up once, or each rebalance would skip records. */
+static int64_t first_position(const chronik_consumer *c, const client_subscription *s, const client_slot *slot) {
+    if (!s) return CHRONIK_OFFSET_END;
+    if (!s->begun || s->offset < CHRONIK_OFFSET_END) return s->offset; /* the start, or a time */
+    const bool had_it = !cnk_uuid_is_zero(&slot->topic_id) && cnk_uuid_equal(&slot->topic_id, &s->topic_id);
+    if (!had_it || s->offset >= 0) return slot->partition < s->partitions ? s->offset : CHRONIK_OFFSET_START;
+    if (slot->taken >= 0 && !c->txn.producer) return slot->taken; /* a transaction may have lost its records */
+    return slot->first >= 0 ? slot->first : slot->position;
+}
+
+client_slot *cnk_client_slot_own(chronik_consumer *c, const char *topic, int32_t partition) {
     char key[KEY_MAX];
     const size_t len = key_of(key, topic, partition);
     client_slot *slot = cnk_map_get_bytes(&c->slot_of, key, len);
@@ -266,23 +287,16 @@ client_slot *cnk_client_slot_own(chronik_consumer *c, const char *topic, int32_t
         }
         cnk_list_push_back(&c->slots, &slot->node);
     }
+    const client_subscription *s = subscription_of(c, slot);
     slot->owned = true;
-    slot->paused = slot->outside = false;
+    slot->paused = slot->outside = slot->missing = false;
     slot->ask_group = c->group != NULL;
-    slot->position = offset;
+    slot->position = first_position(c, s, slot);
     slot->end = -1;
     slot->taken = slot->first = -1;
     slot->epoch++;
-    slot->topic_id = (cnk_uuid){{0}};
+    slot->topic_id = s ? s->topic_id : (cnk_uuid){{0}};
     return slot;
-}
-
-int64_t cnk_client_subscribed_offset(const chronik_consumer *c, const char *topic, int32_t partition) {
-    CNK_LIST_EACH (l, &c->subscriptions) {
-        const client_subscription *s = CNK_CONTAINER(l, client_subscription, node);
-        if ((s->partition == -1 || s->partition == partition) && strcmp(s->topic, topic) == 0) return s->offset;
-    }
-    return CHRONIK_OFFSET_END;
 }
 
 static void run_wake(chronik_post *post) {
@@ -333,12 +347,14 @@ int chronik_consumer_subscribe(chronik_consumer *c, const char *topic, int32_t p
     if (c->group && !cnk_list_empty(&c->subscriptions) && c->shares != (partition == -1))
         rc = cnk_error(err, CHRONIK_EINVAL, 0,
                        "a consumer in a group cannot subscribe to both whole topics and single partitions");
-    if (!rc && partition >= 0 && !cnk_client_slot_own(c, topic, partition, offset))
+    if (!rc) cnk_list_push_back(&c->subscriptions, &s->node);
+    if (!rc && partition >= 0 && !cnk_client_slot_own(c, topic, partition)) {
+        cnk_list_remove(&s->node);
         rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    }
     if (!rc) {
         c->shares = partition == -1;
         c->resubscribed = true;
-        cnk_list_push_back(&c->subscriptions, &s->node);
         wake(c);
     }
     pthread_mutex_unlock(&c->mutex);

@@ -22,6 +22,7 @@ typedef struct client_slot {
     struct client_remote *remote; /* the shard's; NULL: polls fetch it from this node */
     bool lead_lost;               /* the shard's: the last such fetch was refused */
     bool owned, paused;
+    bool missing;      /* it is assigned, but not owned while its topic is deleted */
     bool ask_group;    /* the group may have committed an offset for it */
     bool outside;      /* its position is outside of the log */
     int64_t position;  /* where the next fetch begins; CHRONIK_OFFSET_…: to be looked up */
@@ -38,8 +39,11 @@ typedef struct client_slot {
 
 typedef struct client_subscription {
     cnk_list node;
-    int32_t partition; /* -1: all */
-    int64_t offset;    /* where reading begins */
+    int32_t partition;  /* -1: all */
+    int64_t offset;     /* where reading begins */
+    bool begun;         /* a poll has set the next two */
+    cnk_uuid topic_id;  /* zero: no poll has found the topic */
+    int32_t partitions; /* `offset` holds for so many. The others have appeared since, so all their records are new */
     char topic[];
 } client_subscription;
 
@@ -139,9 +143,8 @@ static inline bool cnk_client_slot_is_read(const chronik_consumer *c, const clie
            !(c->until_end && slot->position >= slot->end);
 }
 
-/* Mutex; NULL: no memory. */
-client_slot *cnk_client_slot_own(chronik_consumer *c, const char *topic, int32_t partition, int64_t offset);
-int64_t cnk_client_subscribed_offset(const chronik_consumer *c, const char *topic, int32_t partition); /* mutex */
+/* Makes the partition the consumer's, unless it is. With the mutex. Returns NULL if there is no memory. */
+client_slot *cnk_client_slot_own(chronik_consumer *c, const char *topic, int32_t partition);
 void cnk_client_consumer_wake(chronik_consumer *c); /* the poll looks again, but not from inside */
 void cnk_client_consumer_ref(chronik_consumer *c);
 void cnk_client_consumer_unref(chronik_consumer *c);

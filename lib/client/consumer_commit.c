@@ -28,7 +28,8 @@ static void answer(client_call *call) {
 
 /* False: it is answered already. */
 static bool start(client_call *call) {
-    const int rc = cnk_broker_group(call->shard->broker, &call->u.commit);
+    cnk_client_commit_drop_deleted(call, &call->u.commit.call);
+    const int rc = call->row_count > 0 ? cnk_broker_group(call->shard->broker, &call->u.commit) : CNK_DONE;
     if (rc < 0) call->u.commit.call.head.error = rc;
     if (rc != CNK_PENDING) answer(call);
     return rc == CNK_PENDING;
@@ -100,8 +101,8 @@ int cnk_client_commit_fill(chronik_consumer *c, client_call *call, cnk_group_req
                                         .leader_epoch = -1,
                                         .timestamp_ms = -1,
                                         .metadata = {"", 0}};
-        topics[n] =
-            (cnk_coord_topic){.name = {slot->topic, strlen(slot->topic)}, .offsets = &offsets[n], .offset_count = 1};
+        topics[n] = (cnk_coord_topic){
+            .name = {slot->topic, strlen(slot->topic)}, .id = slot->topic_id, .offsets = &offsets[n], .offset_count = 1};
         call->rows[n] = CLIENT_ROW(slot->topic, slot->partition);
         call->rows[n++].offset = slot->taken;
     }
@@ -116,6 +117,19 @@ int cnk_client_commit_fill(chronik_consumer *c, client_call *call, cnk_group_req
     to->member_id = (cnk_text){id, strlen(id)};
     to->generation = c->member.generation;
     return 0;
+}
+
+void cnk_client_commit_drop_deleted(client_call *call, cnk_group_request *request) {
+    const cnk_meta_image *image = cnk_shard_image(call->shard->broker);
+    size_t kept = 0;
+    for (size_t i = 0; i < request->topic_count; i++) {
+        const cnk_uuid *id = &request->topics[i].id;
+        if (!cnk_uuid_is_zero(id) && !cnk_meta_topic_by_id(image, id)) continue;
+        call->rows[kept] = call->rows[i];
+        request->topics[kept++] = request->topics[i];
+    }
+    request->topic_count = kept;
+    if (call->row_count > kept) call->row_count = kept;
 }
 
 int chronik_consumer_commit(chronik_consumer *c, chronik_queue *queue, void *opaque) {

@@ -162,8 +162,7 @@ static int own(void *arg, cnk_text topic, int32_t partition) {
     if (topic.len > CNK_TOPIC_NAME_MAX || partition < 0) return CHRONIK_EGROUPPROTOCOL;
     memcpy(name, topic.p, topic.len);
     name[topic.len] = 0;
-    return cnk_client_slot_own(c, name, partition, cnk_client_subscribed_offset(c, name, partition)) ? 0
-                                                                                                     : CHRONIK_ENOMEM;
+    return cnk_client_slot_own(c, name, partition) ? 0 : CHRONIK_ENOMEM;
 }
 
 static void synced(cnk_group_call *op) {
@@ -383,6 +382,7 @@ static bool has_any(chronik_consumer *c, bool give_up) {
         any |= slot->owned;
         if (slot->owned && give_up) slot->epoch++;
         slot->owned &= !give_up;
+        slot->missing &= !give_up;
     }
     c->txn.revoked |= give_up && c->txn.taken;
     pthread_mutex_unlock(&c->mutex);

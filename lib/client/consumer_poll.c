@@ -148,20 +148,31 @@ static void create(client_call *call, const char *topic, bool coordinator) {
     if (rc != CNK_PENDING) created(&c->create);
 }
 
-/* A topic that has been made anew is read from where the program wants to begin, not from where it was in the one before. With the mutex. */
+/* Notes which partitions are older than the subscription. A number waits for its topic. With the mutex. */
+static void follow_topic(client_subscription *s, const cnk_meta_topic *topic) {
+    if (!s->begun && topic) s->partitions = topic->partition_count;
+    if (s->begun && topic && !cnk_uuid_equal(&s->topic_id, &topic->id)) s->partitions = 0;
+    if (topic) s->topic_id = topic->id;
+    s->begun |= topic || s->offset == CHRONIK_OFFSET_END;
+}
+
+/* A position holds only in the topic that it was reached in. A partition that does not exist yet ends at its start.
+ * With the mutex. */
 static void know_topics(chronik_consumer *c, const cnk_view *view) {
     const cnk_meta_topic *topic = NULL;
     const char *name = "";
     CNK_LIST_EACH (l, &c->slots) {
         client_slot *slot = CNK_CONTAINER(l, client_slot, node);
-        if (!slot->owned) continue;
+        if (!slot->owned && !slot->missing) continue;
         if (strcmp(name, slot->topic) != 0)
             topic = cnk_shard_view_topic(view, (cnk_text){slot->topic, strlen(slot->topic)}, NULL);
         name = slot->topic;
-        if (!topic || cnk_uuid_equal(&slot->topic_id, &topic->id)) continue;
-        if (!cnk_uuid_is_zero(&slot->topic_id)) {
+        const bool exists = topic && slot->partition < topic->partition_count;
+        if (!exists && slot->position == CHRONIK_OFFSET_END) slot->position = CHRONIK_OFFSET_START;
+        if (!topic || (slot->missing && !exists)) continue;
+        if (slot->missing || cnk_coord_other_topic(&slot->topic_id, &topic->id)) {
             slot->owned = false;
-            (void)cnk_client_slot_own(c, name, slot->partition, cnk_client_subscribed_offset(c, name, slot->partition));
+            (void)cnk_client_slot_own(c, name, slot->partition);
         }
         slot->topic_id = topic->id;
     }
@@ -175,12 +186,13 @@ static bool have_topics(client_call *call) {
     bool memory = true;
     pthread_mutex_lock(&c->mutex);
     CNK_LIST_EACH (l, &c->subscriptions) {
-        const client_subscription *s = CNK_CONTAINER(l, client_subscription, node);
-        if (s->partition >= 0) continue;
+        client_subscription *s = CNK_CONTAINER(l, client_subscription, node);
         const cnk_meta_topic *topic = cnk_shard_view_topic(&view, (cnk_text){s->topic, strlen(s->topic)}, NULL);
+        follow_topic(s, topic);
+        if (s->partition >= 0) continue;
         if (!topic) missing = s->topic; /* a subscription stays as long as the consumer */
         for (int32_t i = 0; topic && !c->group && memory && i < topic->partition_count; i++)
-            memory = cnk_client_slot_own(c, s->topic, i, s->offset) != NULL;
+            memory = cnk_client_slot_own(c, s->topic, i) != NULL;
     }
     know_topics(c, &view);
     pthread_mutex_unlock(&c->mutex);
@@ -286,7 +298,10 @@ static bool is_wrong(const chronik_consumer *c, client_slot *slot, int error) {
     if (error == 0 || error == CHRONIK_ECANCELED || error == CHRONIK_ESHUTDOWN) return false;
     if (error == CHRONIK_EOFFSETRANGE && c->reset == RESET_NONE) return slot->owned;
     if (error == CHRONIK_EOFFSETRANGE) slot->outside = true;
-    if (error == CHRONIK_EUNKNOWNTOPIC && c->shares) slot->owned = false; /* a new one of its name begins anew */
+    if (error == CHRONIK_EUNKNOWNTOPIC && c->shares && slot->owned) { /* a new one of its name begins anew */
+        slot->owned = false;
+        slot->missing = true;
+    }
     return error != CHRONIK_EOFFSETRANGE && slot->owned;
 }
 

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "base/error.h"
+#include "client/consumer_commit.h"
 #include "client/consumer_txn.h"
 #include "client/producer_queue.h"
 #include "client/producer_send.h"
@@ -257,7 +258,9 @@ static void store_position(chronik_producer *p) {
 static void offsets_stored(chronik_producer *p) { stored(p, "Storing the offsets", store_offsets, store_position); }
 
 static void store_offsets(chronik_producer *p) {
-    const cnk_group_request *offsets = &cnk_client_producer_call(p)->u.txn.offsets;
+    client_call *call = cnk_client_producer_call(p);
+    cnk_group_request *offsets = &call->u.txn.offsets;
+    cnk_client_commit_drop_deleted(call, offsets);
     if (offsets->topic_count == 0)
         store_position(p);
     else
