@@ -72,29 +72,39 @@ static bool make_group(cnk_groups *m, cnk_group_request *call, cnk_part_writer *
 /* ---- heartbeats ------------------------------------------------------------------------------------------------- */
 
 /* Orders a state for each partition that lacks one. A partition that was added to a known topic starts at 0, since all
- * its records are new to the group. An INIT may replace an open DELETE: its stamp is higher. */
-static cnk_share_topic *initialize(cnk_share_draft *draft, const cnk_meta_topic *meta) {
+ * its records are new to the group. So does all of a topic with `from_start`. An INIT may replace an open DELETE: its
+ * stamp is higher. */
+static cnk_share_topic *initialize(cnk_share_draft *draft, const cnk_meta_topic *meta, bool from_start) {
     cnk_share_topic *topic = cnk_share_topics_add(&draft->topics, &meta->id, (cnk_text){meta->name, meta->name_len});
     if (topic->deleting) topic->partitions = 0;
     topic->deleting = false;
     draft->changed |= topic->partitions < meta->partition_count;
-    const cnk_share_order order = {draft->stamp, topic->partitions > 0 ? 0 : -1};
+    const cnk_share_order order = {draft->stamp, topic->partitions > 0 || from_start ? 0 : -1};
     cnk_share_topic_grow(topic, meta->partition_count, order, &draft->memory);
     return topic;
 }
 
+static bool has_state(const cnk_share_group *g, cnk_text name) {
+    for (size_t t = 0; t < g->topics.count; t++)
+        if (!g->topics.at[t].deleting && cnk_text_equal(g->topics.at[t].name, name)) return true;
+    return false;
+}
+
+/* A group that starts at the end does so once: a topic that is made again has only new records. */
 static int prepare(cnk_part_member *member, cnk_group_request *call, cnk_coord_out *out) {
     const cnk_part *part = member->part;
     const cnk_meta_image *image = cnk_part_image(part);
     cnk_share_group *g = cnk_share_group_of(part);
-    const cnk_part_topic *subscribed;
+    cnk_part_topic *subscribed;
     cnk_share_draft draft;
     (void)call;
     if (g->prepared_version == image->version && g->prepared_epoch == part->epoch) return 0;
+    const bool latest = cnk_meta_group_settings(image, cnk_group_id(part->group)).reset == CNK_SHARE_RESET_LATEST;
     const bool copied = cnk_share_draft_begin(g, part->topics.count, out, &draft);
     for (size_t it = 0; copied && (subscribed = cnk_map_next(&part->topics, &it));) {
         const cnk_meta_topic *meta = cnk_meta_topic_by_name(image, subscribed->name.p, subscribed->name.len);
-        if (meta) (void)initialize(&draft, meta);
+        subscribed->had_state = latest && (subscribed->had_state || has_state(g, subscribed->name));
+        if (meta) (void)initialize(&draft, meta, subscribed->had_state);
     }
     g->prepared_version = copied && !draft.changed ? image->version : 0;
     g->prepared_epoch = part->epoch;
@@ -169,7 +179,7 @@ static void set_starts(const cnk_meta_image *image, cnk_group_request *call, cnk
             const bool exists = meta && o->partition >= 0 && o->partition < meta->partition_count;
             o->error = !exists ? CHRONIK_EUNKNOWNTOPIC : o->offset < -1 ? CHRONIK_EINVALIDREQUEST : 0;
             if (o->error != 0) continue;
-            const cnk_share_topic *topic = initialize(draft, meta);
+            const cnk_share_topic *topic = initialize(draft, meta, false);
             if (draft->memory.error != 0) return;
             topic->orders[o->partition] = (cnk_share_order){draft->stamp, o->offset};
             draft->changed = true;
