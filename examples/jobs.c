@@ -66,6 +66,8 @@ static int work(chronik_consumer *worker, chronik_error *err) {
 int main(int argc, char **argv) {
     static const char *const settings[] = {"group.protocol",
                                            "share",
+                                           "share.redelivery.delay.ms",
+                                           "100", /* a service waits for seconds, so that its jobs outlast an outage */
                                            "errors.deadletterqueue.topic.name",
                                            "dlq.jobs",
                                            "errors.deadletterqueue.copy.record.enable",

@@ -1,6 +1,8 @@
 /* chronik/jobs.h: a durable job queue, with retries, delays and dead letters.
  *
- *     const char *settings[] = {"group.protocol", "share", NULL};
+ *     const char *settings[] = {"group.protocol", "share", "share.redelivery.delay.ms", "10000",
+ *                               "errors.deadletterqueue.topic.name", "dlq.jobs",
+ *                               "errors.deadletterqueue.copy.record.enable", "true", NULL};
  *     chronik_consumer_new(node, "workers", settings, &err, &consumer);
  *     chronik_consumer_subscribe(consumer, "jobs", -1, CHRONIK_OFFSET_START, &err);
  *     for (;;) {
@@ -16,7 +18,12 @@
  *
  * A job is a record of any topic. A worker is a consumer in a share group, on any node of a cluster. Each job is
  * locked for one worker at a time, and is delivered at least once. chronik-queues(7) describes the group's options.
- * The topic's retention also deletes unfinished jobs, by default after seven days.
+ * The topic's retention also deletes unfinished jobs, by default after seven days. A deleted topic takes its jobs with it,
+ * and their acknowledgements have no effect.
+ *
+ * Set a delay and a topic for dead letters, as above. Without the delay, a short outage uses up a job's five attempts.
+ * Without the topic, the job is then dropped, and only a LOG event in the node's queue says so. The first poll makes a
+ * missing topic for dead letters, with a retention.ms at least as long as that of the jobs' topics.
  *
  * A job's time (share.record.lock.duration.ms, 30 s) begins when chronik_event_record returns it. Until then the worker
  * renews its lock. If the program takes no job from an event for that time, the waiting jobs go back to the queue, and
@@ -38,7 +45,10 @@
  *  - chronik_event_free releases the jobs that lack an acknowledgement. Jobs that chronik_event_record has not
  *    returned lose no attempt. A worker may hold several events, and give them to other threads.
  *  - chronik_consumer_free does the same for all its events, which then give no more jobs. It waits for no sync, so
- *    commit first. A node that stops gives the unanswered jobs back itself, and they lose no attempt.
+ *    commit first.
+ *  - After chronik_node_stop or chronik_node_free, the unanswered jobs lose no attempt, in whatever order events and
+ *    workers are freed. So stop the node first for an orderly end, and release a job that has failed before that.
+ *    In a cluster, wait for the stop: the jobs need time to reach their leaders.
  *  - chronik_consumer_seek and chronik_producer_new answer EINVAL. chronik_event_data gives NULL. */
 #ifndef CHRONIK_JOBS_H
 #define CHRONIK_JOBS_H
@@ -53,7 +63,8 @@ enum {
     CHRONIK_ACK_ACCEPT = 1,  /* the job is done */
     CHRONIK_ACK_RELEASE = 2, /* this attempt has failed; after the last one, the job is given up */
     CHRONIK_ACK_REJECT = 3,  /* the job is given up: it goes to the dead letters, if the group has such a topic */
-    CHRONIK_ACK_RENEW = 4    /* the work goes on, and the lock's time begins anew */
+    CHRONIK_ACK_RENEW = 4,   /* the work goes on, and the lock's time begins anew */
+    CHRONIK_ACK_RETURN = 5   /* the job has not failed, but the worker ends: it comes again, and loses no attempt */
 };
 
 /* The delivery count of the job that chronik_event_record returned last; 1 at its first attempt. 0: there is no such

@@ -57,6 +57,7 @@ enum {
  *
  * `consumer` may be NULL. Otherwise each commit includes the offsets behind the records that the program has taken from
  * it. Once a partition of that consumer is moved or revoked, earlier events of that partition give no more records.
+ * From a transaction's first send to its end, chronik_consumer_commit answers ETXNSTATE, since no abort could undo it.
  *
  * `settings` is NULL, or name, value, …, NULL. After `transaction.timeout.ms` (60000) an open transaction is aborted.
  *  - EINVAL: the id is empty or too long, a setting is wrong, or the consumer has no group or another node.

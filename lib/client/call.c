@@ -121,6 +121,14 @@ int cnk_call_refuse(client_call *call, int error, const char *why) {
     return cnk_call_send(call, refusal_run);
 }
 
+/* A node without peers loses its leaders and coordinators only through its disk. */
+static bool may_come_from_fence(const cnk_runtime *rt, int error) {
+    const bool unserved = error == CHRONIK_ENOTLEADER || error == CHRONIK_ELEADERUNAVAILABLE ||
+                          error == CHRONIK_ENOTCOORDINATOR || error == CHRONIK_ECOORDINATORUNAVAILABLE ||
+                          error == CHRONIK_ECOORDINATORLOADING || error == CHRONIK_ENOTCONTROLLER;
+    return error == CHRONIK_ESTORAGE || (unserved && rt->peer_count == 0);
+}
+
 /* What went wrong, and where: the topic's name comes last, for a long one may be cut. A text about a topic names what it has to. */
 static const char *explain(client_call *call, int error, const char *text) {
     const client_row *row = &call->one;
@@ -129,7 +137,7 @@ static const char *explain(client_call *call, int error, const char *text) {
     const bool own = text && text[0];
     const char *what = own ? text : chronik_strerror(error), *topic = row->topic;
     chronik_error fence = CHRONIK_ERROR_INIT;
-    if (error == CHRONIK_ESTORAGE && call->rt->wal) cnk_wal_fenced_by(call->rt->wal, &fence);
+    if (may_come_from_fence(call->rt, error) && call->rt->wal) cnk_wal_fenced_by(call->rt->wal, &fence);
     if (fence.code) {
         cnk_error(&call->error, error, 0, "the node takes no writes until a restart: %s", fence.text);
         return call->error.text;

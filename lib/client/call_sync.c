@@ -112,7 +112,11 @@ int chronik_consumer_poll_sync(chronik_consumer *consumer, int timeout_ms, chron
     chronik_event *event = NULL;
     if (!ret_event) return cnk_error(err, CHRONIK_EINVAL, 0, "ret_event must not be NULL");
     int rc = cnk_queue_new_waiter(err, &queue);
-    if (!rc) rc = cnk_client_await(queue, chronik_consumer_poll(consumer, timeout_ms, queue, NULL), err, &event);
+    if (rc) return rc;
+    const int started = chronik_consumer_poll(consumer, timeout_ms, queue, NULL);
+    rc = cnk_client_await(queue, started, err, &event);
+    if (started == CHRONIK_EBUSY)
+        return cnk_error(err, rc, 0, "another poll of this consumer is under way. Give each thread its own consumer");
     if (rc) return rc;
     if (event->type == CHRONIK_EVENT_FETCHED && !cnk_client_event_has_data(event)) {
         chronik_event_free(event);

@@ -230,6 +230,7 @@ int chronik_consumer_new(chronik_node *node, const char *group, const char *cons
 
 void chronik_consumer_free(chronik_consumer *c) {
     if (!c || cnk_forked(c->rt->process)) return;
+    if (c->worker) c->worker->deserted = !cnk_client_worker_is_excused(c->worker);
     atomic_store(&c->closed, true);
     pthread_mutex_lock(&c->mutex);
     const bool gone = c->gone;

@@ -9,6 +9,7 @@
 #include "client/call.h"
 #include "client/consumer.h"
 #include "client/consumer_member.h"
+#include "client/producer.h"
 #include "client/worker_turn.h"
 #include "runtime/runtime.h"
 
@@ -101,8 +102,10 @@ int cnk_client_commit_fill(chronik_consumer *c, client_call *call, cnk_group_req
                                         .leader_epoch = -1,
                                         .timestamp_ms = -1,
                                         .metadata = {"", 0}};
-        topics[n] = (cnk_coord_topic){
-            .name = {slot->topic, strlen(slot->topic)}, .id = slot->topic_id, .offsets = &offsets[n], .offset_count = 1};
+        topics[n] = (cnk_coord_topic){.name = {slot->topic, strlen(slot->topic)},
+                                      .id = slot->topic_id,
+                                      .offsets = &offsets[n],
+                                      .offset_count = 1};
         call->rows[n] = CLIENT_ROW(slot->topic, slot->partition);
         call->rows[n++].offset = slot->taken;
     }
@@ -137,12 +140,16 @@ int chronik_consumer_commit(chronik_consumer *c, chronik_queue *queue, void *opa
     if (cnk_forked(c->rt->process)) return CHRONIK_EFORKED;
     if (c->worker) return cnk_client_worker_commit(c->worker, queue, opaque);
     pthread_mutex_lock(&c->mutex);
-    const bool gone = c->gone;
+    const bool gone = c->gone, in_transaction = c->txn.producer && c->txn.producer->sent;
     pthread_mutex_unlock(&c->mutex);
     if (gone) return CHRONIK_ESHUTDOWN;
     client_call *call;
     int rc = cnk_call_new(cnk_runtime_node(c->rt), CHRONIK_EVENT_COMMITTED, NULL, -1, queue, opaque, &call);
     if (rc) return rc;
+    if (in_transaction)
+        return cnk_call_refuse(call, CHRONIK_ETXNSTATE,
+                               "the consumer's producer has an open transaction, and an abort could not undo this "
+                               "commit. Commit the producer instead: that stores the offsets");
     cnk_client_consumer_ref(c);
     call->consumer = c;
     call->shard = c->shard;

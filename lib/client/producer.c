@@ -116,6 +116,7 @@ int chronik_producer_send(chronik_producer *p, const char *topic, int32_t partit
     if (atomic_load(&p->busy)) return CHRONIK_EBUSY;
     if (!topic || partition < -1 || !records || !record_count) return note_send(p, CHRONIK_EINVAL);
     rc = cnk_client_keyed_new(cnk_runtime_node(p->rt), topic, partition, records, record_count, queue, opaque, &call);
+    if (!rc) atomic_store(&p->sent, true);
     return note_send(p, rc ? rc : cnk_client_producer_post(p, call, cnk_client_producer_send));
 }
 

@@ -30,6 +30,7 @@ struct chronik_producer {
     cnk_text id;                                                           /* the end of `group` */
     _Atomic uint32_t refs;
     atomic_bool busy;   /* a start, commit or abort is under way */
+    atomic_bool sent;   /* since the last start, commit or abort that has succeeded */
     atomic_int refused; /* the error of a send that has not reached the shard */
     atomic_int state;   /* only the shard writes it */
     /* the shard's */

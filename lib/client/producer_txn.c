@@ -99,6 +99,7 @@ static const char *explain(const chronik_producer *p, int error, int32_t node, c
 
 static void succeed(chronik_producer *p, bool rewinds) {
     p->state = PRODUCER_READY;
+    p->sent = false;
     p->cause.code = 0;
     cnk_client_producer_sends_clear(p);
     if (rewinds && p->consumer) cnk_client_consumer_rewind(p->consumer, p);

@@ -112,6 +112,13 @@ void cnk_client_worker_unref(client_worker *w) {
     cnk_free(w);
 }
 
+bool cnk_client_worker_is_excused(const client_worker *w) {
+    pthread_mutex_lock(&w->rt->mutex);
+    const bool stops = w->rt->stop_asked;
+    pthread_mutex_unlock(&w->rt->mutex);
+    return stops && !w->deserted;
+}
+
 /* The worker cannot end while `waking` is set, so its loop is there. */
 void cnk_client_worker_wake(client_worker *w) {
     pthread_mutex_lock(&w->mutex);

@@ -53,6 +53,7 @@ typedef struct worker_source {
 typedef struct worker_member {
     enum { STEP_NONE, STEP_CONFIGURES, STEP_CREATES, STEP_BEATS } step; /* the operation under way */
     bool configured, assigned;
+    bool made_letters;  /* it has made the topic for dead letters, and has yet to check the retention */
     bool known;         /* the group may have this member */
     int32_t epoch;      /* 0: it has to join */
     size_t topics_told; /* to the group */
@@ -64,6 +65,8 @@ typedef struct worker_member {
     cnk_text *names; /* of `beat` */
     cnk_alter_configs alter;
     cnk_alter_topic altered;
+    cnk_topic_setting retention; /* of `altered` */
+    char retention_ms[sizeof "-9223372036854775808"];
     cnk_create_topics create;
     cnk_create_topic created;
 } worker_member;
@@ -80,6 +83,7 @@ typedef struct client_worker {
     size_t option_count;
     chronik_post turn;
     atomic_bool polling;
+    atomic_bool deserted; /* freed while its node runs, so its open jobs have failed */
     pthread_mutex_t mutex;
     /* with the mutex; the shard also reads `sources`, `closed` and `ended` without it */
     cnk_list topics, sources;
@@ -135,6 +139,9 @@ void cnk_client_worker_unref(client_worker *w); /* NULL-safe */
 int cnk_client_worker_subscribe(client_worker *w, const char *topic, int32_t partition, int64_t offset,
                                 chronik_error *err);
 int cnk_client_worker_pause(client_worker *w, const char *topic, int32_t partition, bool paused, chronik_error *err);
+/* Whether unanswered jobs keep their attempt: the program has asked the node to stop before it freed the worker.
+ * Without the mutex. */
+bool cnk_client_worker_is_excused(const client_worker *w);
 void cnk_client_worker_wake(client_worker *w); /* a turn follows; without the mutex */
 
 #endif

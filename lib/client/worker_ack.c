@@ -9,6 +9,7 @@
 #include "runtime/state.h"
 
 _Static_assert(CHRONIK_ACK_ACCEPT == (int)CNK_ACK_ACCEPT && CHRONIK_ACK_RENEW == (int)CNK_ACK_RENEW, "Kafka's numbers");
+_Static_assert(CHRONIK_ACK_RETURN == (int)CNK_ACK_UNTAKEN, "the broker's number");
 
 #ifdef CNK_TEST_HOOKS
 bool cnk_client_bug_pass_on_across_ports;
@@ -45,8 +46,9 @@ int chronik_consumer_ack(chronik_consumer *c, chronik_event *event, int64_t offs
     worker_lease *lease = cnk_client_lease_of(event);
     int rc = check_lease(c, lease, err);
     if (rc) return rc;
-    if (how < CHRONIK_ACK_ACCEPT || how > CHRONIK_ACK_RENEW)
-        return cnk_error(err, CHRONIK_EINVAL, 0, "%d is none of CHRONIK_ACK_ACCEPT, _RELEASE, _REJECT and _RENEW", how);
+    if (how < CHRONIK_ACK_ACCEPT || how > CHRONIK_ACK_RETURN)
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "%d is none of CHRONIK_ACK_ACCEPT, _RELEASE, _REJECT, _RENEW and _RETURN", how);
     if (delay_ms < -1 || delay_ms > (how == CHRONIK_ACK_RELEASE ? CNK_SHARE_DELAY_MAX_MS : 0))
         return cnk_error(err, CHRONIK_EINVAL, 0, "only a release takes a delay, of up to a day. Otherwise pass -1");
     client_worker *w = c->worker;
@@ -73,11 +75,13 @@ int chronik_consumer_ack(chronik_consumer *c, chronik_event *event, int64_t offs
 
 static void end_passing(worker_lease *lease, worker_job *job, int error) {
     client_worker *w = lease->source->worker;
+    cnk_share_ack_type ack = CNK_ACK_ACCEPT;
+    if (error) ack = cnk_client_worker_is_excused(w) ? CNK_ACK_UNTAKEN : CNK_ACK_RELEASE;
     pthread_mutex_lock(&w->mutex);
     if (job->superseded)
         job->state = JOB_CLOSED;
     else if (error == 0 || lease->abandoned)
-        cnk_client_lease_ack(lease, job, error == 0 ? CNK_ACK_ACCEPT : CNK_ACK_RELEASE, -1);
+        cnk_client_lease_ack(lease, job, ack, -1);
     else
         job->state = JOB_OPEN;
     pthread_mutex_unlock(&w->mutex);

@@ -101,9 +101,10 @@ static void lease_free(worker_lease *lease) {
 
 void cnk_client_lease_drop(worker_lease *lease) {
     client_worker *w = lease->source->worker;
+    const bool failed = !cnk_client_worker_is_excused(w);
     cnk_free(lease->data.iov_base);
     pthread_mutex_lock(&w->mutex);
-    const bool any = cnk_client_lease_abandon(lease, true);
+    const bool any = cnk_client_lease_abandon(lease, failed);
     lease->held = false;
     if (w->ended) lease_free(lease);
     pthread_mutex_unlock(&w->mutex);
@@ -244,6 +245,13 @@ static void resend_job(worker_source *s, worker_job *job) {
 
 void cnk_client_leases_resend(worker_source *s) { each_job(s, resend_job); }
 
+/* The leader may know of a topic's deletion before this node does. */
+static int told_error(int error) {
+    if (error == CHRONIK_EUNKNOWNTOPIC || error == CHRONIK_EUNKNOWNTOPICID) return CHRONIK_ERECORDSTATE;
+    return error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : error;
+}
+
+/* The job of a deleted topic is gone, whatever its answer. */
 static void settle_job(worker_source *s, worker_job *job) {
     const int error = s->call.part.ack_error;
     if (!job->sent) return;
@@ -256,8 +264,8 @@ static void settle_job(worker_source *s, worker_job *job) {
         job->state = JOB_CLOSED;
         job->ack = CNK_ACK_UNTAKEN;
         job->due = true;
-    } else {
-        note_failure(s, job, error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : error);
+    } else if (cnk_meta_topic_by_id(cnk_shard_image(s->worker->shard->broker), &s->route.topic_id)) {
+        note_failure(s, job, told_error(error));
     }
 }
 

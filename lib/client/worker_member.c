@@ -5,6 +5,7 @@
  * member that is busy or dead. */
 #include "client/worker_member.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/error.h"
@@ -66,23 +67,58 @@ static void add_default(client_worker *w, const char *name, const char *value) {
         w->options[w->option_count++] = (cnk_topic_setting){cnk_text_of(name), cnk_text_of(value)};
 }
 
-static void configure(client_worker *w) {
+/* Sets the options in member.altered. `needed` false: it only calls `done`. */
+static void alter(client_worker *w, bool needed, void (*done)(cnk_alter_configs *op)) {
     static const uint8_t all_set[WORKER_OPTIONS_MAX + WORKER_DEFAULTS] = {CNK_CHANGE_SET};
     worker_member *m = &w->member;
-    if (w->from_start) add_default(w, START_OPTION, "earliest");
-    add_default(w, WORKER_ISOLATION_OPTION, "read_committed");
     m->step = STEP_CONFIGURES;
-    m->altered = (cnk_alter_topic){
-        .group = true, .name = w->group, .settings = w->options, .changes = all_set, .setting_count = w->option_count};
+    m->altered.changes = all_set;
     m->alter = (cnk_alter_configs){.context = &w->context,
                                    .timeout_ms = CALL_TIMEOUT_MS,
                                    .topics = &m->altered,
                                    .topic_count = 1,
-                                   .done = configured,
+                                   .done = done,
                                    .arg = w};
-    const int rc = options_are_stored(w) ? CNK_DONE : cnk_broker_alter_configs(w->shard->broker, &m->alter);
+    const int rc = needed ? cnk_broker_alter_configs(w->shard->broker, &m->alter) : CNK_DONE;
     if (rc < 0) m->altered.error = rc;
-    if (rc != CNK_PENDING) configured(&m->alter);
+    if (rc != CNK_PENDING) done(&m->alter);
+}
+
+static void configure(client_worker *w) {
+    if (w->from_start) add_default(w, START_OPTION, "earliest");
+    add_default(w, WORKER_ISOLATION_OPTION, "read_committed");
+    w->member.altered =
+        (cnk_alter_topic){.group = true, .name = w->group, .settings = w->options, .setting_count = w->option_count};
+    alter(w, !options_are_stored(w), configured);
+}
+
+/* INT64_MAX: for ever. 0: there is no such topic. */
+static int64_t kept_ms(const client_worker *w, const char *name) {
+    const cnk_meta_topic *topic = cnk_meta_topic_any(cnk_shard_image(w->shard->broker), name, strlen(name));
+    if (!topic) return 0;
+    return topic->settings.delete_ && topic->settings.retention_ms >= 0 ? topic->settings.retention_ms : INT64_MAX;
+}
+
+static void retention_raised(cnk_alter_configs *op) {
+    client_worker *w = op->arg;
+    w->member.made_letters = op->topics->error != 0;
+    step_ended(w, op->topics->error, cnk_text_of(op->topics->error_text), op->topics->name);
+}
+
+/* Dead letters are kept at least as long as their jobs would have been. */
+static void raise_retention(client_worker *w, const char *letters) {
+    worker_member *m = &w->member;
+    int64_t longest_ms = 0;
+    pthread_mutex_lock(&w->mutex);
+    CNK_LIST_EACH (l, &w->topics) {
+        const int64_t ms = kept_ms(w, CNK_CONTAINER(l, worker_topic, node)->name);
+        if (ms > longest_ms) longest_ms = ms;
+    }
+    pthread_mutex_unlock(&w->mutex);
+    snprintf(m->retention_ms, sizeof m->retention_ms, "%lld", longest_ms == INT64_MAX ? -1 : (long long)longest_ms);
+    m->retention = (cnk_topic_setting){cnk_text_of("retention.ms"), cnk_text_of(m->retention_ms)};
+    m->altered = (cnk_alter_topic){.name = cnk_text_of(letters), .settings = &m->retention, .setting_count = 1};
+    alter(w, longest_ms > kept_ms(w, letters), retention_raised);
 }
 
 /* ---- topics ----------------------------------------------------------------------------------------------------- */
@@ -98,6 +134,7 @@ static void create(client_worker *w, const char *name, topic_use use) {
     static const cnk_topic_setting takes_letters = {{option, sizeof option - 1}, {"true", 4}};
     worker_member *m = &w->member;
     m->step = STEP_CREATES;
+    m->made_letters |= use == FOR_LETTERS;
     m->created = (cnk_create_topic){.name = cnk_text_of(name),
                                     .partitions = -1,
                                     .replication = -1,
@@ -125,6 +162,8 @@ static bool set_up(client_worker *w, const char *missing) {
         create(w, letters, FOR_LETTERS);
     else if (missing)
         create(w, missing, FOR_JOBS);
+    else if (letters && w->member.made_letters)
+        raise_retention(w, letters);
     else if (cnk_broker_group_partitions(w->shard->broker) == 0)
         create(w, CNK_COORD_GROUPS_TOPIC, FOR_GROUPS);
     else

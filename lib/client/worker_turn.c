@@ -149,7 +149,7 @@ void cnk_client_worker_start(client_worker *w) {
 }
 
 void cnk_client_worker_close(client_worker *w, int poll_error) {
-    const bool failed = poll_error != CHRONIK_ESHUTDOWN; /* a node's stop is no fault of the jobs at hand */
+    const bool failed = w->deserted;
     w->close_error = poll_error;
     pthread_mutex_lock(&w->mutex);
     w->closed = true;

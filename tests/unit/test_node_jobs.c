@@ -118,6 +118,28 @@ START_TEST(a_stop_of_the_node_uses_no_attempt) {
 }
 END_TEST
 
+/* The frees race with the stop, so there are more rounds than attempts. */
+START_TEST(frees_after_a_stop_use_no_attempt) {
+    char dir[128];
+    begin_with(NULL);
+    snprintf(dir, sizeof dir, "%s/data", root);
+    for (int round = 0; round < 6; round++) {
+        chronik_event *event = polled();
+        ck_assert_str_eq(read_jobs(event, 2), "0/1 1/1 ");
+        OK(ack(event, 0, CHRONIK_ACK_RETURN));
+        chronik_node_stop(node, PATIENCE_MS);
+        if (round % 2) chronik_event_free(event);
+        chronik_consumer_free(worker);
+        worker = NULL;
+        if (round % 2 == 0) chronik_event_free(event);
+        chronik_node_free(node);
+        node = host_open(dir, NULL);
+        OK(join(share));
+    }
+    end();
+}
+END_TEST
+
 START_TEST(misuse_is_refused) {
     static const char *const wrong[][2] = {
         {"max.poll.records", "0"}, {"share.none", "1"}, {"group.instance.id", "i"}, {"client.id", NULL}};
@@ -249,6 +271,7 @@ int main(void) {
     suite_add_tcase(s, t);
     tcase_add_test(t, each_answer_has_its_effect);
     if (!setup_is_cluster()) tcase_add_test(t, a_stop_of_the_node_uses_no_attempt); /* the test restarts one node */
+    if (!setup_is_cluster()) tcase_add_test(t, frees_after_a_stop_use_no_attempt);
     tcase_add_test(t, misuse_is_refused);
 #if defined CNK_TEST_HOOKS && !defined __SANITIZE_THREAD__
     if (!setup_is_cluster()) tcase_add_test(t, only_one_port_accepts_before_the_sync); /* other disks commit there */
