@@ -1,20 +1,22 @@
 // Package chronik is a broker in a Go program. Copy this folder; besides it takes the library (pkg-config chronik).
 //
 // A record has been synced to the disk when Produce returns. Methods may be called from any goroutine; Close comes last. jobs/main.go is
-// a whole program.
+// a whole program. A node's warnings and errors go to the standard logger.
 package chronik
 
 /*
 #cgo pkg-config: chronik
 #include <stdlib.h>
-#include <chronik/node.h>
+#include <chronik/jobs.h>
 */
 import "C"
 
 import (
 	"fmt"
 	"io"
+	"log"
 	"math"
+	"runtime"
 	"sync"
 	"time"
 	"unsafe"
@@ -143,6 +145,7 @@ type Node struct {
 	node      *C.chronik_node
 	mutex     sync.Mutex
 	consumers map[*Consumer]bool
+	logged    chan struct{} // is closed after the node's last event
 }
 
 // Open makes the directory where it is missing. Options are those of chronik.toml(5): with "kafka.enable": "true" it serves Kafka's clients.
@@ -150,22 +153,60 @@ func Open(dir string, options map[string]string) (*Node, error) {
 	var m memory
 	defer m.free()
 	var err C.chronik_error
-	n := &Node{consumers: map[*Consumer]bool{}}
-	if err := check(C.chronik_node_open(m.text(dir), m.options(options), nil, &err, &n.node), &err); err != nil {
+	var queue *C.chronik_queue
+	if err := check(C.chronik_queue_new(&err, &queue), &err); err != nil {
 		return nil, err
 	}
+	n := &Node{consumers: map[*Consumer]bool{}, logged: make(chan struct{})}
+	if err := check(C.chronik_node_open(m.text(dir), m.options(options), queue, &err, &n.node), &err); err != nil {
+		C.chronik_queue_free(queue)
+		return nil, err
+	}
+	go forwardLog(queue, n.logged)
 	return n, nil
 }
 
-// Close closes its consumers, too.
+// forwardLog prints the node's warnings and errors until it has stopped.
+func forwardLog(queue *C.chronik_queue, done chan<- struct{}) {
+	defer close(done)
+	defer C.chronik_queue_free(queue)
+	var e *C.chronik_event
+	for kind := C.int(0); kind != C.CHRONIK_EVENT_STOPPED && C.chronik_queue_poll(queue, -1, &e) == 1; {
+		kind = C.chronik_event_type(e)
+		if kind == C.CHRONIK_EVENT_LOG && C.chronik_event_level(e) <= C.CHRONIK_LOG_WARN {
+			log.Print("chronik: ", C.GoString(C.chronik_event_text(e)))
+		}
+		C.chronik_event_free(e)
+	}
+}
+
+// panicking tells whether the caller runs because of a panic. Unlike recover, it lets the panic go on.
+func panicking() bool {
+	callers := make([]uintptr, 64)
+	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers)])
+	for {
+		if frame, more := frames.Next(); frame.Function == "runtime.gopanic" || !more {
+			return frame.Function == "runtime.gopanic"
+		}
+	}
+}
+
+// Close closes its consumers, too. The unanswered jobs of its workers lose no attempt, except during a panic.
+// So release a job that has failed first.
 func (n *Node) Close() {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
+	orderly, hadJobs := !panicking(), false
 	for c := range n.consumers {
-		c.close()
+		hadJobs = c.close(orderly) || hadJobs
+	}
+	if hadJobs { // they need time to reach their leaders
+		C.chronik_node_stop(n.node, -1)
+		C.chronik_node_wait_stopped(n.node, -1)
 	}
 	C.chronik_node_free(n.node)
 	n.node = nil
+	<-n.logged
 }
 
 // Address is where it listens: "kafka", "http"; "" where it does not.
@@ -295,6 +336,7 @@ type Consumer struct {
 	node     *Node
 	consumer *C.chronik_consumer
 	event    *C.chronik_event // the one that Next reads
+	last     C.int64_t        // the offset of the record that Next gave last
 	mutex    sync.Mutex
 }
 
@@ -317,17 +359,20 @@ func (n *Node) Consumer(group string, options map[string]string) (*Consumer, err
 	return c, nil
 }
 
-func (c *Consumer) close() {
+// close tells whether it has returned a worker's job, which it does only if returnJob is set.
+func (c *Consumer) close(returnJob bool) bool {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
+	returned := returnJob && C.chronik_consumer_ack(c.consumer, c.event, c.last, C.CHRONIK_ACK_RETURN, -1, nil) == 0
 	C.chronik_event_free(c.event)
 	C.chronik_consumer_free(c.consumer)
 	c.event, c.consumer = nil, nil
+	return returned
 }
 
 // Close leaves the group, without a commit. A Next under way gives io.EOF.
 func (c *Consumer) Close() {
-	c.close()
+	c.close(false)
 	c.node.mutex.Lock()
 	defer c.node.mutex.Unlock()
 	delete(c.node.consumers, c)
@@ -392,6 +437,7 @@ func (c *Consumer) step(wait time.Duration) (record Record, found bool, err erro
 			r := C.chronik_record{size: C.size_t(unsafe.Sizeof(C.chronik_record{}))}
 			code := C.chronik_event_record(c.event, &r)
 			if code == 1 {
+				c.last = r.offset
 				return recordOf(c.event, &r), true, nil
 			}
 			C.chronik_event_free(c.event)

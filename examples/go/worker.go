@@ -22,6 +22,7 @@ type Job struct {
 }
 
 // Worker joins a share group. A new group starts at the oldest records, unless share.auto.offset.reset says otherwise.
+// Set share.redelivery.delay.ms and errors.deadletterqueue.topic.name: by default a job is retried at once, and dropped after five attempts.
 func (n *Node) Worker(group string, options map[string]string, topics ...string) (*Worker, error) {
 	all := map[string]string{}
 	for name, value := range options {
@@ -61,7 +62,7 @@ func (w *Worker) Commit() error {
 	return w.member.Commit()
 }
 
-// Close gives the unfinished jobs back. It does not commit.
+// Close gives the unfinished jobs back. The one in hand uses an attempt, unless it is returned first. Close does not commit.
 func (w *Worker) Close() { w.member.Close() }
 
 func (j *Job) call(f func(c *Consumer, err *C.chronik_error) C.int) error {
@@ -89,6 +90,9 @@ func (j *Job) Release(delay time.Duration) error { return j.ack(C.CHRONIK_ACK_RE
 
 // Reject sends the job to the dead letters, if the group has such a topic.
 func (j *Job) Reject() error { return j.ack(C.CHRONIK_ACK_REJECT, GroupDelay) }
+
+// Return gives back a job that has not failed, before the worker ends. The job loses no attempt.
+func (j *Job) Return() error { return j.ack(C.CHRONIK_ACK_RETURN, GroupDelay) }
 
 // Renew begins the lock's time anew.
 func (j *Job) Renew() error { return j.ack(C.CHRONIK_ACK_RENEW, GroupDelay) }

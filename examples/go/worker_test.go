@@ -2,6 +2,9 @@ package chronik
 
 import (
 	"io"
+	"log"
+	"os"
+	"strings"
 	"testing"
 	"time"
 )
@@ -22,4 +25,40 @@ func TestWorker(t *testing.T) {
 	expect(t, []any{string(again.Value), again.Deliveries, again.PassOn("done", again.Record), w.Commit()}, []any{"c", 2, nil, nil})
 	_, err = w.Next(UntilEnd)
 	expect(t, err, io.EOF)
+}
+
+func TestOnlyAPanicCostsAnAttempt(t *testing.T) {
+	dir, deliveries := t.TempDir(), []int{}
+	run := func(end func(n *Node, job *Job)) {
+		defer func() { recover() }()
+		n, err := Open(dir, nil)
+		expect(t, err, nil)
+		defer n.Close()
+		n.Produce("jobs", AnyPartition, Record{})
+		w, _ := n.Worker("g", nil, "jobs")
+		job, _ := w.Next(Forever)
+		deliveries = append(deliveries, job.Deliveries)
+		end(n, job)
+	}
+	run(func(*Node, *Job) {})
+	run(func(_ *Node, job *Job) { expect(t, job.Return(), nil) })
+	run(func(*Node, *Job) { panic("the job fails") })
+	run(func(*Node, *Job) {})
+	expect(t, deliveries, []int{1, 1, 1, 2})
+}
+
+func TestADroppedJobIsLogged(t *testing.T) {
+	var said strings.Builder
+	log.SetOutput(&said)
+	defer log.SetOutput(os.Stderr)
+	n := open(t)
+	n.Produce("jobs", AnyPartition, Record{})
+	w, _ := n.Worker("hopeless", nil, "jobs")
+	for i := 0; i < 5; i++ {
+		job, _ := w.Next(Forever)
+		expect(t, job.Release(0), nil)
+	}
+	expect(t, w.Commit(), nil)
+	n.Close()
+	expect(t, strings.Contains(said.String(), "hopeless"), true)
 }

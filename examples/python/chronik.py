@@ -15,7 +15,7 @@ Without an argument `records` waits for new ones for ever. In asyncio: `await no
 
 A record has been synced to the disk when `produce` returns. The calls release the interpreter's lock; one handle's `close` is for one
 thread. `LIBCHRONIK` names the library where neither the system nor pkg-config finds it. `lib` has every function of chronik/node.h under
-its own name.
+its own name. A node's log goes to the logger `chronik`; unless the program sets up `logging`, warnings and errors go to standard error.
 
 This file needs no other. The files beside it build on it: chronik_NAME.py binds chronik/NAME.h. Copy and import those that you need.
 """
@@ -24,9 +24,11 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import ctypes
+import logging
 import os
 import re
 import subprocess
+import sys
 import threading
 import weakref
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
@@ -36,8 +38,9 @@ from typing import Any, NamedTuple
 
 END, START = -1, -2  # where an offset is asked for
 UNTIL_END = -2  # where a timeout is asked for: do not wait for new records
-_ETIMEDOUT, _ECANCELED, _ESHUTDOWN = -11, -12, -14
-_FETCHED = 18
+_ETIMEDOUT, _ECANCELED, _ESHUTDOWN, _ETXNSTATE = -11, -12, -14, -103
+_STOPPED, _LOG, _FETCHED = 5, 6, 18
+_LEVELS = logging.ERROR, logging.WARNING, logging.INFO, logging.DEBUG, logging.DEBUG
 
 
 def since(time_ms: int) -> int:
@@ -335,28 +338,61 @@ class _Caller:
 
 # ---- nodes ------------------------------------------------------------------------------------------------------------------------------
 
+class _Log:
+    """A queue for a node's own events, and a thread that hands its log lines to `logging` until the node has stopped."""
+
+    def __init__(self) -> None:
+        self.queue = c_void_p()
+        self.thread = threading.Thread(target=self._forward, name='chronik log', daemon=True)
+        _checked(lib.chronik_queue_new, outputs=[self.queue])
+
+    def _forward(self) -> None:
+        event, kind, logger = c_void_p(), 0, logging.getLogger('chronik')
+        while kind != _STOPPED and lib.chronik_queue_poll(self.queue, -1, byref(event)) == 1:
+            kind, level, text = lib.chronik_event_type(event), lib.chronik_event_level(event), lib.chronik_event_text(event)
+            lib.chronik_event_free(event)
+            if kind == _LOG:
+                logger.log(_LEVELS[level], '%s', text.decode('utf-8', 'replace'))
+
+    def close(self) -> None:
+        """The wait is limited, since the garbage collector may call this while it holds a lock of `logging`."""
+        if self.thread.is_alive() and self.thread is not threading.current_thread() and not sys.is_finalizing():
+            self.thread.join(5)
+        if not self.thread.is_alive():
+            lib.chronik_queue_free(self.queue)
+
+
+def _is_failing() -> bool:
+    """Whether an exception is under way, or has ended the program. KeyboardInterrupt, SystemExit and CancelledError do not count."""
+    ended_by = getattr(sys, 'last_value', None) if not threading.main_thread().is_alive() else None
+    return isinstance(sys.exc_info()[1] or ended_by, Exception)
+
+
 class Node(_Caller):
     """A broker with a data directory of its own, which is made where it is missing. `store` is a Store of chronik_store.py."""
 
     def __init__(self, data_dir: str | os.PathLike[str], store: Any = None, **options: object) -> None:
         self._node = c_void_p()
         super().__init__()
+        self._log = _Log()
         try:
             self._start(store, {'data.dir': os.fsdecode(data_dir), 'kafka.enable': False, 'http.enable': False}, options)
         except BaseException:
             node, self._node = self._node, c_void_p()
             lib.chronik_node_free(node)
             lib.chronik_queue_free(self._queue)
+            self._log.close()
             raise
 
     def _start(self, store: Any, *sources: Mapping[str, object]) -> None:
         """A node of a cluster waits for its peers without a limit. It waits in steps, so that Ctrl-C works."""
         failure = _Failure()
         with _config(*sources) as config:
-            _check(lib.chronik_node_new(config, None, byref(failure), byref(self._node)), failure)
+            _check(lib.chronik_node_new(config, self._log.queue, byref(failure), byref(self._node)), failure)
         if store:
             store._give_to(self)
         _check(lib.chronik_node_start(self._node, byref(failure)), failure)
+        self._log.thread.start()
         code = _ETIMEDOUT
         while code == _ETIMEDOUT:
             failure = _Failure()
@@ -364,12 +400,24 @@ class Node(_Caller):
         _check(code, failure)
 
     def close(self) -> None:
-        """Everything is synced. Iterators over its records end; calls that cannot finish get ESHUTDOWN."""
+        """Everything is synced. Iterators over its records end; calls that cannot finish get ESHUTDOWN.
+        Unanswered jobs lose no attempt, unless an exception is under way (chronik_jobs.py)."""
+        self._close(_is_failing())
+
+    def __del__(self) -> None:
+        self._close(True)
+
+    def _close(self, failing: bool) -> None:
         if not self._node:
             return
-        for child in list(self._children):
-            child.close()
+        children = list(self._children)
+        workers = [child for child in children if getattr(child, '_has_jobs', False) and not failing]
+        for child in children:
+            if child not in workers:
+                child.close()
         lib.chronik_node_stop(self._node, -1)
+        for worker in workers:
+            worker.close()
         while True:
             for event in list(self._events):
                 event.free()
@@ -379,8 +427,7 @@ class Node(_Caller):
         lib.chronik_node_free(self._node)
         self._close_queue()
         self._node = c_void_p()
-
-    __del__ = close
+        self._log.close()
 
     def __enter__(self) -> Node:
         return self
@@ -480,6 +527,9 @@ class Consumer:
         self._poll: asyncio.Future[_Event] | None = None
         self._rest: Iterator[Record] = iter(())  # of the last poll; all loops share it, since one that was left may be cleaned up late
         self._reading = threading.Lock()
+        self._has_jobs = False  # it is a Worker's
+        self._has_end = False  # the library remembers the end of a loop with UNTIL_END until that is reached
+        self._in_transaction = False
         _check(lib.chronik_consumer_new(node._handle(), group.encode() if group is not None else None, _settings(settings),
                                         byref(failure), byref(self._consumer)), failure)
         node._children.add(self)
@@ -516,6 +566,8 @@ class Consumer:
 
     def commit(self) -> None:
         """Up to the last record that the program has got. A loop that is left skips nothing: the next one goes on there."""
+        if self._in_transaction:
+            raise Error(_ETXNSTATE, "an abort could not undo the consumer's commit. Leave it out: the transaction stores the offsets")
         self._do(lib.chronik_consumer_commit_sync)
 
     def records(self, timeout_ms: int | None = None) -> Iterator[Record]:
@@ -523,6 +575,9 @@ class Consumer:
         if self._poll and self._poll.done():  # its loop was left, so its records come again
             self._poll.result().free()
             self._poll = None
+        if timeout_ms == UNTIL_END and self._has_end:
+            self._give_back()
+            self._forget_end()
         try:
             while self._consumer:
                 if record := self._next():
@@ -553,11 +608,18 @@ class Consumer:
         """The next poll brings the records that the program has not got. It takes no lock, since the garbage collector calls it."""
         self._rest = iter(())
 
+    def _forget_end(self) -> None:
+        """Any other poll does that. Its records come again, and a lasting error does too."""
+        handle = c_void_p()
+        if lib.chronik_consumer_poll_sync(self._consumer, 0, None, byref(handle)) == 1:
+            lib.chronik_event_free(handle)
+
     def _fetch(self, timeout_ms: int | None) -> bool:
         while self._consumer:
             failure, handle = _Failure(), c_void_p()
             step = 1000 if timeout_ms is None else min(timeout_ms, 1000)  # so that Ctrl-C works
             code = lib.chronik_consumer_poll_sync(self._consumer, step, byref(failure), byref(handle))
+            self._has_end = step == UNTIL_END and code != 0
             if code in (_ESHUTDOWN, _ECANCELED) or (code == 0 and step == timeout_ms):
                 break
             if _check(code, failure):

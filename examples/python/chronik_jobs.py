@@ -1,6 +1,8 @@
 """A durable job queue: chronik/jobs.h in Python. Copy this file beside chronik.py.
 
-    with chronik.Node('data') as node, Worker(node, 'workers', 'mails', share_redelivery_delay_ms=1000) as worker:
+    retries = dict(share_redelivery_delay_ms=10000, errors_deadletterqueue_topic_name='dlq.mails',
+                   errors_deadletterqueue_copy_record_enable=True)
+    with chronik.Node('data') as node, Worker(node, 'workers', 'mails', **retries) as worker:
         for job in worker:  # or: async for
             sent = send(job.record.value)
             try:
@@ -11,19 +13,28 @@
             except chronik.Error as error:  # ERECORDSTATE: the job has outlasted its lock, and may come again
                 print(error)
 
-Jobs may go to other threads. One that gets no answer is released when the program has dropped all jobs of its poll.
+Without the delay, a short outage uses up a job's five attempts. Without the topic for dead letters, the job is then dropped, and only
+a warning of the logger `chronik` says so.
+
+Threads or tasks may share a worker, and jobs may go to other threads. A job that gets no answer is released when the program has
+dropped all jobs of its poll. Closing the worker or its node costs the jobs in hand no attempt, also after Ctrl-C or sys.exit.
+While an Exception is under way it does cost one, so that a job which ends the program cannot do so for ever.
 """
 from __future__ import annotations
 
 import asyncio
+import atexit
+import contextlib
+import threading
+import weakref
 from collections.abc import AsyncIterator, Iterator
 from ctypes import byref, c_void_p
 
-from chronik import _ECANCELED, _ESHUTDOWN, START, Error, Node, Record, _check, _declare, _Event, _Failure, _given, lib
+from chronik import _ECANCELED, _ESHUTDOWN, START, Error, Node, Record, _check, _declare, _Event, _Failure, _given, _is_failing, lib
 
 FUNCTIONS = 'event_deliveries(p)i consumer_ack(ppqiqp)i consumer_pass_on(ppqspnpp)i consumer_pass_on_sync(ppqspnp)i'.split()
 _declare(FUNCTIONS)
-_ACCEPT, _RELEASE, _REJECT, _RENEW = 1, 2, 3, 4
+_ACCEPT, _RELEASE, _REJECT, _RENEW, _RETURN = 1, 2, 3, 4, 5
 _ERECORDSTATE = -116
 _STEP_MS = 1000  # of a wait, so that Ctrl-C works
 
@@ -34,6 +45,7 @@ class Job:
     def __init__(self, worker: Worker, event: _Event, record: Record) -> None:
         self._member, self._event, self.record = worker._member, event, record
         self.deliveries: int = lib.chronik_event_deliveries(event.handle)
+        worker._in_hand[id(self)] = self
 
     def accept(self) -> None:
         self._ack(_ACCEPT)
@@ -73,6 +85,10 @@ class Worker:
         self._node, self._member = node, node.consumer(*topics, group=group, offset=offset, group_protocol='share', **settings)
         self._fetched: Iterator[Job] = iter(())  # the rest of the last poll
         self._poll: asyncio.Future[_Event] | None = None
+        self._taking = threading.Lock()
+        self._in_hand = weakref.WeakValueDictionary[int, Job]()
+        self._member._has_jobs = True
+        _workers[id(self)] = self
 
     def commit(self) -> None:
         """Makes the acknowledgements durable, as each poll does."""
@@ -80,6 +96,10 @@ class Worker:
 
     def close(self) -> None:
         """Gives the unfinished jobs back. It does not commit."""
+        for reference in () if _is_failing() else self._in_hand.valuerefs():
+            if job := reference():
+                with contextlib.suppress(Error):  # it has its answer
+                    job._ack(_RETURN)
         self._member.close()
 
     def __enter__(self) -> Worker:
@@ -103,8 +123,10 @@ class Worker:
                 return
 
     async def _fetch_async(self) -> bool:
-        self._poll = self._poll or self._node._call(lib.chronik_consumer_poll, self._member._consumer, -1)
-        event = await asyncio.shield(self._poll)  # an abandoned poll goes on, and the next iteration takes its jobs
+        poll = self._poll = self._poll or self._node._call(lib.chronik_consumer_poll, self._member._consumer, -1)
+        event = await asyncio.shield(poll)  # an abandoned poll goes on, and the next iteration takes its jobs
+        if self._poll is not poll:  # another task has taken the event
+            return True
         self._poll = None
         if not event.handle or lib.chronik_event_error(event.handle) in (_ESHUTDOWN, _ECANCELED):
             return False
@@ -113,6 +135,10 @@ class Worker:
         return True
 
     def _next(self, timeout_ms: int | None) -> Job | None:
+        with self._taking:
+            return self._wait(timeout_ms)
+
+    def _wait(self, timeout_ms: int | None) -> Job | None:
         while (job := next(self._fetched, None)) is None and self._member._consumer:
             failure, handle = _Failure(), c_void_p()
             step = _STEP_MS if timeout_ms is None else min(timeout_ms, _STEP_MS)
@@ -129,3 +155,14 @@ class Worker:
 
     def _take(self, event: _Event) -> None:
         self._fetched = (Job(self, event, record) for record in event.records())
+
+
+_workers = weakref.WeakValueDictionary[int, Worker]()
+
+
+@atexit.register
+def _close_workers() -> None:
+    """Later, the interpreter no longer knows why the program ends."""
+    for reference in _workers.valuerefs():
+        if worker := reference():
+            worker.close()

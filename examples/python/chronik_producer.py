@@ -10,10 +10,11 @@ With `Producer(node, 'copier', consumer)`, each commit includes the consumer's o
 from __future__ import annotations
 
 import contextlib
+import threading
 from collections.abc import Callable, Iterator
 from ctypes import byref, c_int64, c_void_p
 
-from chronik import _ESHUTDOWN, Consumer, Error, Node, Record, _check, _declare, _Failure, _given, _settings, lib
+from chronik import _ESHUTDOWN, _ETXNSTATE, Consumer, Error, Node, Record, _check, _declare, _Failure, _given, _settings, lib
 
 NO_POSITION, DELETE_POSITION = -1, -2
 _ECONFLICT = -111
@@ -50,6 +51,7 @@ class Producer:
 
     def __init__(self, node: Node, transactional_id: str, consumer: Consumer | None = None, **settings: object) -> None:
         self._node, self._consumer, self._producer, failure = node, consumer, c_void_p(), _Failure()
+        self._in_block = threading.Lock()
         if consumer and not consumer._consumer:
             raise Error(_ESHUTDOWN, 'the consumer is closed')
         _check(lib.chronik_producer_new(node._handle(), transactional_id.encode(), consumer._consumer if consumer else None,
@@ -94,14 +96,23 @@ class Producer:
 
     @contextlib.contextmanager
     def transaction(self, position: int = NO_POSITION) -> Iterator[None]:
-        """Commits at the end of the block. After an exception it aborts if it can, and passes the exception on."""
+        """Commits at the end of the block. After an exception it aborts if it can, and passes the exception on.
+        Within the block, another such block and the consumer's own commit raise ETXNSTATE."""
+        if not self._in_block.acquire(blocking=False):
+            raise Error(_ETXNSTATE, 'a producer has one transaction at a time. Send within the open one, or use another producer')
         try:
+            if self._consumer:
+                self._consumer._in_transaction = True
             yield
             self.commit(position)
         except BaseException:
             with contextlib.suppress(Error):  # the producer's next call reports its state
                 self.abort()
             raise
+        finally:
+            if self._consumer:
+                self._consumer._in_transaction = False
+            self._in_block.release()
 
     async def start_async(self) -> int:
         return await self._await(lib.chronik_producer_start)

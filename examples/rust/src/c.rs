@@ -109,6 +109,11 @@ extern "C" {
     pub fn chronik_event_column_integer(event: *const Event, column: usize) -> i64;
     pub fn chronik_event_column_real(event: *const Event, column: usize) -> f64;
     pub fn chronik_event_column_text(event: *const Event, column: usize, len: *mut usize) -> *const c_char;
+    pub fn chronik_queue_new(err: *mut Error, ret: *mut *mut Queue) -> c_int;
+    pub fn chronik_queue_poll(queue: *mut Queue, timeout_ms: c_int, ret: *mut *mut Event) -> c_int;
+    pub fn chronik_queue_free(queue: *mut Queue);
+    pub fn chronik_event_type(event: *const Event) -> c_int;
+    pub fn chronik_event_level(event: *const Event) -> c_int;
     pub fn chronik_event_a(event: *const Event) -> i64;
     pub fn chronik_event_b(event: *const Event) -> i64;
     pub fn chronik_event_free(event: *mut Event);

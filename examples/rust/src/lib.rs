@@ -1,8 +1,9 @@
 //! A broker in a Rust program. Copy this folder; besides it takes the library (pkg-config chronik).
 //!
 //! A record has been synced to the disk when `produce` returns. Nodes, consumers and batches are closed when they are dropped, in the
-//! order that the borrow checker asks for. `examples/jobs.rs` is a whole program.
+//! order that the borrow checker asks for. `examples/jobs.rs` is a whole program. A node's warnings and errors go to standard error.
 mod c;
+mod log;
 mod producer;
 mod search;
 mod sql;
@@ -13,7 +14,7 @@ pub use search::Found;
 pub use sql::{Rows, Value};
 pub use worker::Ack;
 
-use std::{collections::BTreeMap, ffi::CStr, ffi::CString, fmt, marker::PhantomData, mem::size_of, ptr, slice, time::Duration};
+use std::{collections::BTreeMap, ffi::CStr, ffi::CString, fmt, marker::PhantomData, mem::size_of, ptr, slice, thread, time::Duration};
 
 /// Where a partition is asked for: the one of each record's key, or all of them.
 pub const ANY_PARTITION: i32 = -1;
@@ -137,7 +138,7 @@ pub struct Partition {
 pub type Description = (Vec<Partition>, BTreeMap<String, String>);
 
 /// A broker with a data directory of its own.
-pub struct Node(*mut c::Node);
+pub struct Node(*mut c::Node, Option<thread::JoinHandle<()>>);
 
 // SAFETY: the library's functions may be called from any thread.
 unsafe impl Send for Node {}
@@ -146,7 +147,8 @@ unsafe impl Sync for Node {}
 impl Drop for Node {
     fn drop(&mut self) {
         // SAFETY: consumers and batches borrow the node, and are gone.
-        unsafe { c::chronik_node_free(self.0) }
+        unsafe { c::chronik_node_free(self.0) };
+        let _ = self.1.take().map(thread::JoinHandle::join);
     }
 }
 
@@ -154,9 +156,10 @@ impl Node {
     /// Makes the directory where it is missing. Options are those of chronik.toml(5): with `("kafka.enable", "true")` it serves Kafka's clients.
     pub fn open(dir: &str, options: &[(&str, &str)]) -> Result<Self> {
         let (dir, options, mut failure, mut node) = (name(dir)?, Settings::new(options)?, c::Error::default(), ptr::null_mut());
+        let log = log::Log::new()?;
         // SAFETY: all pointers live until it returns; so they do below.
-        let code = unsafe { c::chronik_node_open(dir.as_ptr(), options.1.as_ptr(), ptr::null_mut(), &mut failure, &mut node) };
-        check(code, &failure).map(|_| Self(node))
+        let code = unsafe { c::chronik_node_open(dir.as_ptr(), options.1.as_ptr(), log.0, &mut failure, &mut node) };
+        check(code, &failure).map(|_| Self(node, Some(thread::spawn(|| log.forward()))))
     }
 
     /// Where it listens: "kafka", "http".

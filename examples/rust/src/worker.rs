@@ -26,10 +26,13 @@ pub enum Ack {
     Reject,
     /// The lock's time begins anew.
     Renew,
+    /// The job has not failed, but the program ends. It comes again, and loses no attempt.
+    Return,
 }
 
 impl Node {
     /// A consumer in a share group. A new group starts at the oldest record. chronik_jobs.h(3) has the options and the errors.
+    /// Set share.redelivery.delay.ms and errors.deadletterqueue.topic.name: by default a job is retried at once, and dropped after five attempts.
     pub fn worker(&self, group: &str, topic: &str, options: &[(&str, &str)]) -> Result<Consumer<'_>> {
         let worker = self.consumer(Some(group), &[options, &[("group.protocol", "share")]].concat())?;
         worker.subscribe(topic, ANY_PARTITION, START).map(|_| worker)
@@ -52,6 +55,7 @@ impl Consumer<'_> {
             Ack::Release(delay) => (2, delay),
             Ack::Reject => (3, None),
             Ack::Renew => (4, None),
+            Ack::Return => (5, None),
         };
         let (delay_ms, mut failure) = (delay.map_or(-1, |d| i64::try_from(d.as_millis()).unwrap_or(i64::MAX)), c::Error::default());
         check(unsafe { chronik_consumer_ack(self.0, batch.event.0, offset, how, delay_ms, &mut failure) }, &failure).map(|_| ())

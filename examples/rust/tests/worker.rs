@@ -10,6 +10,9 @@ fn work(node: &Node) -> Result<()> {
         worker.ack(&first, offset, Ack::Renew)?;
         worker.ack(&first, offset, ack)?;
     }
+    let mut returned = worker.poll(Wait::Forever)?.unwrap();
+    let offset = returned.record()?.unwrap().offset;
+    worker.ack(&returned, offset, Ack::Return)?;
     let mut again = worker.poll(Wait::Forever)?.unwrap();
     assert_eq!((again.record()?.unwrap().offset, again.deliveries()), (2, 2));
     assert_eq!(worker.ack(&first, 2, Ack::Accept).unwrap_err().name, "ERECORDSTATE");
