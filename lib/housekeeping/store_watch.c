@@ -120,8 +120,9 @@ static int find(watch *w) {
     cnk_uuid spare;
     broker->io->entropy(broker->io->entropy_self, entropy, sizeof entropy);
     cnk_uuid_make(entropy, &spare);
-    const int rc = cnk_backup_claim(o->store, o->store_self, &w->look.cluster_id,
-                                    w->look.single ? &o->directory_id : NULL, o->tier, &w->look.error, NULL);
+    int rc = cnk_backup_claim(o->store, o->store_self, &w->look.cluster_id, w->look.single ? &o->directory_id : NULL,
+                              o->tier, &w->look.error, NULL);
+    if (rc == 0) rc = cnk_backup_superseded(o->store, o->store_self, &o->directory_id, o->recoveries, &w->look.error);
     return rc ? rc : cnk_backup_store_id_find(o->store, o->store_self, &spare, &w->look.error, &w->look.found);
 }
 
