@@ -32,6 +32,7 @@ static struct sim {
     cnk_rng rng;
     sim_node node;
     bool up, busy;
+    bool remade; /* the group has had a state in an earlier topic of the name */
     cnk_uuid topic;
     int32_t partitions, initialized, leader_epoch;
     model models[PARTITIONS];
@@ -139,6 +140,7 @@ static void remake_topic(void) {
     t.drop = (cnk_delete_topics){.context = &context, .timeout_ms = 30000, .topics = &topic, .topic_count = 1};
     const int rc = call(run_drop, &topic.error, NULL);
     EXPECT(rc == 0 || rc == CHRONIK_EUNKNOWNTOPIC);
+    t.remade |= t.initialized > 0;
     for (int tries = 0; t.initialized > 0 && pause_before(tries); tries++)
         t.initialized -= read_state(t.initialized - 1) == CHRONIK_ENOTFOUND;
     make_topic(TOPIC);
@@ -147,8 +149,8 @@ static void remake_topic(void) {
 
 /* ---- the group -------------------------------------------------------------------------------------------------- */
 
-static void model_initialize(void) {
-    const int64_t start = t.initialized > 0 ? 0 : -1;
+static void model_initialize(bool from_start) {
+    const int64_t start = t.initialized > 0 || from_start ? 0 : -1;
     while (t.initialized < t.partitions) t.models[t.initialized++] = (model){.start = start};
 }
 
@@ -161,7 +163,8 @@ static void join_and_leave(void) {
         for (size_t i = 0; !t.node.failed && i < got.count; i++, assigned++)
             EXPECT(cnk_uuid_equal(&got.at[i].topic, &t.topic) && read_state(got.at[i].partition) == 0);
     }
-    model_initialize();
+    /* A topic that is made again begins at its start, as long as the group remembers the earlier one. */
+    model_initialize(t.remade && t.initialized == 0 && read_state(0) == 0 && t.state.call.ret.start == 0);
     EXPECT(topic_call(CNK_GROUP_SHARE_RESET, 0, 1) == CHRONIK_ENONEMPTYGROUP);
     const int rc = heartbeat(CNK_MEMBER_LEAVES);
     EXPECT(rc == 0 || rc == CHRONIK_EUNKNOWNMEMBER);
@@ -170,13 +173,14 @@ static void join_and_leave(void) {
 static void reset_start(void) {
     const int32_t partition = below(t.partitions), start = below(OFFSETS / 2);
     EXPECT(topic_call(CNK_GROUP_SHARE_RESET, partition, start) == 0);
-    model_initialize();
+    model_initialize(false);
     t.models[partition] = (model){.start = start};
     EXPECT(read_state(partition) == 0 && t.state.call.ret.start == start && t.state.call.ret.opener == 0);
 }
 
 static void delete_state(void) {
-    const int rc = topic_call(below(2) ? CNK_GROUP_SHARE_FORGET : CNK_GROUP_DELETE, 0, 0);
+    const int kind = below(2) ? CNK_GROUP_SHARE_FORGET : CNK_GROUP_DELETE, rc = topic_call(kind, 0, 0);
+    t.remade &= kind != CNK_GROUP_DELETE;
     EXPECT(rc == 0 || rc == CHRONIK_EGROUPNOTFOUND);
     while (t.initialized > 0) EXPECT(read_state(--t.initialized) == CHRONIK_ENOTFOUND);
 }
