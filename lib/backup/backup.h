@@ -40,6 +40,8 @@ void cnk_backup_abandon(cnk_backup *b); /* gives back what a copy under way has 
  * none, and lacks the tier's segments. Else the store's errors. */
 int cnk_backup_claim(const chronik_store_ops *store, void *store_self, const cnk_uuid *cluster_id,
                      const cnk_uuid *directory_id, cnk_tier *tier, chronik_error *err, bool *ret_unprotected);
+/* True only if the store says that it belongs to another cluster. Changes nothing. */
+bool cnk_backup_has_other_owner(const chronik_store_ops *store, void *store_self, const cnk_uuid *cluster_id);
 
 /* The first of the store's ids (store_id.c). A store without any gets `spare`. Returns 0 or the store's errors. */
 int cnk_backup_store_id_find(const chronik_store_ops *store, void *store_self, const cnk_uuid *spare,

@@ -77,12 +77,24 @@ static int take(const chronik_store_ops *store, void *self, const cnk_uuid *dire
     return rc ? cnk_error_because(err, rc, &why) : 0;
 }
 
+static void text_of(const cnk_uuid *cluster_id, char ret_text[TEXT_BYTES]) {
+    char id[CNK_UUID_TEXT_SIZE];
+    cnk_uuid_format(cluster_id, id);
+    snprintf(ret_text, TEXT_BYTES, "{\"format\": 1, \"cluster_id\": \"%s\"}\n", id);
+}
+
+bool cnk_backup_has_other_owner(const chronik_store_ops *store, void *self, const cnk_uuid *cluster_id) {
+    char ours[TEXT_BYTES];
+    chronik_error why = CHRONIK_ERROR_INIT;
+    text_of(cluster_id, ours);
+    return compare(store, self, ours, &why) == CHRONIK_EEXIST;
+}
+
 int cnk_backup_claim(const chronik_store_ops *store, void *self, const cnk_uuid *cluster_id,
                      const cnk_uuid *directory_id, cnk_tier *tier, chronik_error *err, bool *ret_unprotected) {
-    char ours[TEXT_BYTES], id[CNK_UUID_TEXT_SIZE];
+    char ours[TEXT_BYTES];
     chronik_error why = CHRONIK_ERROR_INIT;
-    cnk_uuid_format(cluster_id, id);
-    snprintf(ours, sizeof ours, "{\"format\": 1, \"cluster_id\": \"%s\"}\n", id);
+    text_of(cluster_id, ours);
     int rc = compare(store, self, ours, &why);
     if (rc && rc != CHRONIK_ENOTFOUND) return cnk_error_because(err, rc, &why);
     if (rc) rc = take(store, self, directory_id, tier, ours, err);

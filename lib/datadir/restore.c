@@ -13,6 +13,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "datadir/identity.h"
+#include "datadir/living.h"
 #include "datadir/restore_cluster.h"
 #include "runtime/config.h"
 #include "runtime/runtime.h"
@@ -135,11 +136,14 @@ static int recover(directory *d, const char *url, chronik_error *err) {
         opened && rc == CHRONIK_ENOTFOUND && d->rt && cnk_conf_bool(r->conf, CNK_CONF_RECOVER_OPTIONAL);
     if (!rc) rc = has_cluster(r, &why, &cluster);
     if (!rc && cluster) rc = check_alone(d, &why);
+    const int living = !rc && !d->rt ? cnk_datadir_living_check(r, &why) : 0;
+    if (living) rc = living;
     if (!rc && d->rt) cnk_runtime_log(d->rt, CHRONIK_LOG_INFO, "recovering the data directory from %s", url);
     if (!rc) rc = restore(r, cluster, &why, &result);
     if (!rc) tell(r, url, cluster, &result);
     cnk_store_close(&r->store);
     cnk_free(r->copies.at);
+    if (living) return cnk_error_because(err, living, &why); /* with the URL, the remedy would be cut off */
     if (begins_empty) cnk_runtime_log(d->rt, CHRONIK_LOG_WARN, "%s has no backup, so this node begins empty", url);
     return rc && !begins_empty ? cnk_error(err, rc, 0, "nothing can be recovered from %s: %s", url, why.text) : 0;
 }
