@@ -67,8 +67,8 @@ int cnk_backup_superseded(const chronik_store_ops *store, void *self, const cnk_
     if (got < 0) return cnk_error_because(err, (int)got, &why);
     return cnk_error(
         err, CHRONIK_EFENCED, 0,
-        "this data directory has been recovered, and goes on elsewhere. Use the new node, or give this one an empty "
-        "data.dir. To read its records, start it without the object store");
+        "this data directory has been recovered, and goes on elsewhere. Keep it: it may have newer records than the "
+        "restored one, and emptying it loses them. See ERRORS in chronik-recovery(7)");
 }
 
 static int superseded(const cnk_backup *b, chronik_error *err) {

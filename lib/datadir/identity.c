@@ -357,6 +357,12 @@ int cnk_directory_log_check(const chronik_io *io, const char *dir, const cnk_ide
     int rc = io->disk_ops->list(io->disk, path, stop_at_log, NULL, err);
     if (rc > 0) return 0;
     if (rc < 0 && rc != CHRONIK_ENOTFOUND) return rc;
+    if (identity->founding.stage == CNK_FOUND_BEGUN)
+        return cnk_error(
+            err, CHRONIK_ECORRUPT, 0,
+            "%s: the log that was made here is missing; mount its volume, or start empty and use 'chronikd "
+            "cluster replace-node'. A restore would end the other nodes, and lose their newer records",
+            path);
     return cnk_error(
         err, CHRONIK_ECORRUPT, 0,
         "%s: the log that was made here is missing, and packs cannot be read without it; mount its volume, "
