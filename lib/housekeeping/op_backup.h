@@ -9,6 +9,8 @@ int64_t cnk_broker_copied_ms(const cnk_broker *broker);
 /* Makes one of this moment or a later one. Shard 0's thread. False: it is not copied at all. */
 bool cnk_broker_copy_now(cnk_broker *broker);
 const char *cnk_broker_copy_failure(const cnk_broker *broker); /* of the last try; "": none. Shard 0's thread */
+/* Has the metadata record this node's store now, and not only when the first segment is due. Before the shards run. */
+void cnk_broker_record_store(cnk_broker *broker);
 /* True if this node cannot read the records in the object store, since it has another store or none. Any thread. */
 bool cnk_broker_lacks_store(const cnk_broker *broker);
 

@@ -1,8 +1,9 @@
 /* Finds out whether this node has the object store that holds the cluster's records.
  *
- *     the first segment is due ─► each node reads its store's id, or gives it one, and names it in its beats
- *                              ─► the metadata's leader records the id that most of them have ─► uploads begin
+ *     a node starts with a store ─► it reads its store's id, or gives it one, and names it in its beats
+ *                                ─► the metadata's leader records the id that most of them have ─► uploads begin
  *
+ * The record also tells a node without a store that no record expires by default (meta/topic_config.c).
  * From then on each node looks for that id, once a minute. A node *lacks the store* if its store answers and does not have the id, or if it
  * has segments and no store. Its beats say so, and other nodes lead (controller/disk_health.c). A store that does not answer changes nothing.
  * Uploads, deletions and backups do not rely on this verdict: each looks for the id itself. If one misses it, the next look comes at once.
@@ -31,6 +32,8 @@ struct cnk_store_watch {
     uint32_t undecided;  /* ticks */
     cnk_uuid found;      /* before an id is recorded: the one of this node's store; zero: not known */
     bool busy, told;     /* told: that looks fail */
+    bool wanted;         /* the store is to be recorded before a segment is due */
+    bool told_none;      /* that the node has no store, though one is recorded */
     atomic_bool doubted; /* a job has missed the id; any thread */
     struct {
         chronik_job job;
@@ -43,6 +46,7 @@ struct cnk_store_watch {
 typedef struct cnk_store_watch watch;
 
 static void on_due(cnk_deadline *deadline);
+static void record(watch *w);
 
 int cnk_housekeeping_store_watch_new(cnk_broker *broker) {
     watch *w = broker->store_watch = cnk_calloc(1, sizeof *w);
@@ -82,7 +86,17 @@ static void due_in(watch *w, uint64_t ns) {
 }
 
 void cnk_housekeeping_store_watch_start(cnk_shard *shard) {
-    if (shard->index == 0 && shard->image->features[CNK_FEATURE_SEGMENTS] > 0) due_in(shard->broker->store_watch, 0);
+    const cnk_meta_image *image = shard->image;
+    watch *w = shard->broker->store_watch;
+    if (shard->index != 0) return;
+    const bool founded = !cnk_uuid_is_zero(&image->cluster_id) && (shard->nodes == NULL || image->nodes != NULL);
+    if (image->features[CNK_FEATURE_SEGMENTS] > 0 || !cnk_uuid_is_zero(&image->store_id) || (founded && w && w->wanted))
+        due_in(w, 0);
+}
+
+void cnk_broker_record_store(cnk_broker *broker) {
+    broker->store_watch->wanted = true;
+    cnk_housekeeping_store_watch_start(broker->shards);
 }
 
 /* ---- this node ---- */
@@ -153,6 +167,10 @@ static void look_done(chronik_job *job) {
     if (checked && (code == 0 || code == CHRONIK_EEXIST)) judge(w, code ? w->look.error.text : NULL);
     if (!checked && code == 0) w->found = w->look.found;
     if (!checked && code != 0 && !w->shard->stopping) found_none(w);
+    if (!checked && code == 0 && w->wanted && !w->shard->stopping && !w->shard->fenced) { /* a short run counts, too */
+        tell_others(w);
+        if (!cnk_housekeeping_store_chosen(w->shard)) record(w);
+    }
     cnk_shard_release(w->shard);
 }
 
@@ -224,13 +242,24 @@ static void record(watch *w) {
     cnk_meta_command_free(&command);
 }
 
+/* Without segments it can serve all records, so a store may be given up. */
+static void judge_storeless(watch *w) {
+    const bool lacks = has_segments(w);
+    judge(w, lacks ? "it has been started without one. Set object.store.url as it was before" : NULL);
+    if (lacks || w->told_none || cnk_uuid_is_zero(&w->shard->image->store_id)) return;
+    w->told_none = true;
+    cnk_shard_notice(w->shard, CHRONIK_EEXIST,
+                     "this node has been started without the object store, so it makes no backups. Records still "
+                     "expire only where a retention is set. Set object.store.url as it was before");
+}
+
 static void on_due(cnk_deadline *deadline) {
     watch *w = CNK_CONTAINER(deadline, watch, deadline);
     const cnk_shard *shard = w->shard;
     const bool chosen = cnk_housekeeping_store_chosen(shard);
     if (shard->stopping || shard->fenced) return;
     if (shard->broker->options.store == NULL)
-        judge(w, has_segments(w) ? "it has been started without one. Set object.store.url as it was before" : NULL);
+        judge_storeless(w);
     else if (!chosen || !cnk_uuid_is_zero(&shard->image->store_id))
         look(w);
     tell_others(w);

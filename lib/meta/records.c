@@ -477,7 +477,10 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
     int rc = 0;
     switch (kind) {
     case RECORD_CLUSTER: image->cluster_id = cnk_read_uuid(body); break;
-    case RECORD_STORE: image->store_id = cnk_read_uuid(body); break;
+    case RECORD_STORE: /* from now on, retention is as with a store */
+        image->store_id = cnk_read_uuid(body);
+        if (!options->stores) rc = resolve_topics(image, options);
+        break;
     case RECORD_COUNTERS: rc = apply_counters(image, body, ret_newer); break;
     case RECORD_TOPIC: rc = apply_topic(image, options, body); break;
     case RECORD_ONLINE: rc = apply_online(image, body); break;
@@ -497,7 +500,13 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
     case RECORD_NODE: rc = cnk_meta_node_apply(image, body); break;
     case RECORD_DISMISSED: rc = cnk_meta_dismissed_apply(image, body); break;
     case RECORD_TARGET: rc = apply_target(image, body); break;
-    case RECORD_FEATURES: rc = cnk_meta_features_apply(image->features, body, ret_newer); break;
+    case RECORD_FEATURES: {
+        const bool had_segments = image->features[CNK_FEATURE_SEGMENTS] > 0;
+        rc = cnk_meta_features_apply(image->features, body, ret_newer);
+        if (rc == 0 && !options->stores && !had_segments && image->features[CNK_FEATURE_SEGMENTS] > 0)
+            rc = resolve_topics(image, options);
+        break;
+    }
     case RECORD_PRODUCER_BLOCK: {
         int64_t next = (int64_t)cnk_read_le64(body);
         if (next < image->next_producer_id) return CHRONIK_ECORRUPT;

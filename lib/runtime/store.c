@@ -160,6 +160,7 @@ int cnk_runtime_store_claim(cnk_runtime *rt, chronik_error *err) {
     cnk_store_close(&store);
     if (rc == CHRONIK_EEXIST || rc == CHRONIK_EFENCED)
         return cnk_error(err, CHRONIK_EACCES, 0, "the object store cannot be used: %s", why.text);
+    cnk_broker_record_store(rt->broker);
     if (rc)
         cnk_runtime_log(rt, CHRONIK_LOG_WARN, "the object store cannot be used now, and will be tried again: %s",
                         why.text);
