@@ -51,7 +51,7 @@ static int open_sources(rebuild *b) {
     return rc;
 }
 
-/* As Raft compares logs. NULL: no copy of this cluster has the group. */
+/* As Raft compares logs; its source counts as used. NULL: no copy of this cluster has the group. */
 static const cnk_site_stream *newest(const rebuild *b, uint64_t group) {
     const cnk_site_stream *best = NULL;
     for (const cnk_site *site = b->sources; site < b->sources + b->count; site++) {
@@ -63,6 +63,7 @@ static const cnk_site_stream *newest(const rebuild *b, uint64_t group) {
         if (!y || x->last_term > y->last_term || (x->last_term == y->last_term && x->last_index > y->last_index))
             best = s;
     }
+    if (best && b->of->used) b->of->used[best->site - b->sources] = true;
     return best;
 }
 

@@ -21,6 +21,7 @@ typedef struct cnk_rebuild_options {
     const char *const
         *sources; /* restored directories, which are changed. The first one with metadata names the cluster */
     size_t source_count;
+    bool *used;          /* NULL, or one for each source: set if the metadata or a partition is taken from it */
     uint64_t file_bytes; /* of the logs' new files */
     cnk_voter self;
     uint32_t recoveries; /* with this one */

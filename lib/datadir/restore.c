@@ -66,21 +66,13 @@ static void end(const cnk_recovery *r) {
     (void)r->io->disk_ops->sync_dir(r->io->disk, r->path, NULL);
 }
 
-/* Of a cluster, the oldest copy may be the only one that has some partition. */
-static int64_t moment_of(const cnk_backup_copies *copies, bool cluster) {
-    int64_t ms = copies->at->moment_ms;
-    for (size_t i = 1; cluster && i < copies->listed; i++)
-        if (copies->at[i].moment_ms < ms) ms = copies->at[i].moment_ms;
-    return ms;
-}
-
 static void tell(const cnk_recovery *r, const char *url, bool cluster, const cnk_backup_result *result) {
     char when[CNK_TIME_TEXT], text[RECOVER_PATH_BYTES + 400];
     snprintf(text, sizeof text,
              "the data directory has been recovered from %s: %llu files, %llu MB, as of %s. Data stored after that is "
              "lost. %s",
              url, (unsigned long long)result->files, (unsigned long long)((result->bytes + 999999) / 1000000),
-             cnk_runtime_time_text(moment_of(&r->copies, cluster), when),
+             cnk_runtime_time_text(r->moment_ms, when),
              cluster ? "The old nodes must not run any more. This single node has all partitions of the cluster; "
                        "chronik-recovery(7) says how to add others"
                      : "The node that made the backup must not run any more");
@@ -113,6 +105,7 @@ static int restore(cnk_recovery *r, bool cluster, chronik_error *err, cnk_backup
         rc = cnk_backup_supersede(store, r->store.self, r->copies.at, cluster ? r->copies.count : 1, err,
                                   &r->recoveries);
     if (!rc) rc = cnk_backup_find(store, r->store.self, &r->copies, err);
+    if (!rc) r->moment_ms = r->copies.at->moment_ms;
     if (!rc)
         rc = cluster ? cnk_datadir_restore_cluster(r, err, ret_result)
                      : cnk_backup_restore(r->io, r->path, store, r->store.self, r->copies.at, err, ret_result);

@@ -28,6 +28,8 @@ typedef struct rebuilding {
     chronik_timer *timer;
     char dirs[CNK_REBUILD_SOURCES_MAX][RECOVER_PATH_BYTES + 32];
     const char *sources[CNK_REBUILD_SOURCES_MAX];
+    int64_t moments_ms[CNK_REBUILD_SOURCES_MAX];
+    bool used[CNK_REBUILD_SOURCES_MAX];
     size_t count;
 } rebuilding;
 
@@ -69,6 +71,7 @@ static int restore_source(rebuilding *b, const cnk_backup_copy *copy, cnk_backup
     if (!rc || rc == CHRONIK_EEXIST) rc = r->io->disk_ops->sync_dir(r->io->disk, r->path, err);
     if (!rc) rc = cnk_backup_restore(r->io, dir, r->store.ops, r->store.self, copy, err, &one);
     if (rc) return rc;
+    b->moments_ms[b->count] = copy->moment_ms;
     sum->files += one.files;
     sum->bytes += one.bytes;
     cnk_uuid_format(&copy->directory_id, id);
@@ -117,6 +120,7 @@ static int rebuild(rebuilding *b, cnk_backup_result *result, chronik_error *err)
                              .dir = r->path,
                              .sources = b->sources,
                              .source_count = b->count,
+                             .used = b->used,
                              .file_bytes = FILE_BYTES,
                              .self.node = named ? (int32_t)cnk_conf_int(r->conf, CNK_CONF_NODE_ID) : 1,
                              .recoveries = r->recoveries,
@@ -138,7 +142,15 @@ static int rebuild(rebuilding *b, cnk_backup_result *result, chronik_error *err)
     return rc;
 }
 
-int cnk_datadir_restore_cluster(const cnk_recovery *r, chronik_error *err, cnk_backup_result *ret_result) {
+/* The oldest copy of which something is taken. That of a node that has left long ago is not among them. */
+static int64_t moment_of(const rebuilding *b) {
+    int64_t ms = INT64_MAX;
+    for (size_t i = 0; i < b->count; i++)
+        if (b->used[i] && b->moments_ms[i] < ms) ms = b->moments_ms[i];
+    return ms;
+}
+
+int cnk_datadir_restore_cluster(cnk_recovery *r, chronik_error *err, cnk_backup_result *ret_result) {
     rebuilding *b = cnk_calloc(1, sizeof *b);
     if (!b) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     b->r = r;
@@ -149,6 +161,7 @@ int cnk_datadir_restore_cluster(const cnk_recovery *r, chronik_error *err, cnk_b
     int rc = restore_sources(b, ret_result, err);
     if (!rc) rc = cnk_event_loop_new(NULL, err, &b->loop);
     if (!rc) rc = rebuild(b, ret_result, err);
+    if (!rc) r->moment_ms = moment_of(b);
     cnk_event_loop_free(b->loop);
     remove_sources(b);
     cnk_free(b);

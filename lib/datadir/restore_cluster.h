@@ -6,6 +6,6 @@
 #include "runtime/runtime.h"
 
 /* Makes wal/ and packs/ from all copies. Of the result, the identity is a new one, and the sizes are sums. */
-int cnk_datadir_restore_cluster(const cnk_recovery *r, chronik_error *err, cnk_backup_result *ret_result);
+int cnk_datadir_restore_cluster(cnk_recovery *r, chronik_error *err, cnk_backup_result *ret_result);
 
 #endif
