@@ -102,7 +102,8 @@ CHRONIK_API int chronik_store_backup(const chronik_config *config, const char *u
                                      void (*line)(void *arg, const char *text), void *arg, chronik_error *err);
 
 /* Makes the configuration's data directory from the newest copy, or a cluster's copies, as recover.from does, but starts no node. The
- * nodes that made them stop storing anything. 0; EEXIST: the directory has data; EBUSY: a node uses it. Else as above. */
+ * nodes that made them stop storing anything. 0; EEXIST: the directory has data; EBUSY: a node uses it, or a node of cluster.peers
+ * still runs. Else as above. */
 CHRONIK_API int chronik_store_restore(const chronik_config *config, const char *url,
                                       void (*line)(void *arg, const char *text), void *arg, chronik_error *err);
 
