@@ -222,7 +222,7 @@ BY_PATH = [
     script('cluster/ci_founding', 40, 'lib/transport/bootstrap* lib/cluster/found.* lib/node/waiting.* lib/conf/pattern.* lib/datadir tests/cluster/pods.py'),
     script('cluster/ci_restarts', 40, 'lib/controller lib/transport/peer.c lib/shard/isr.* lib/node lib/rest/admin_* tests/cluster/pods.py'),
     script('cluster/ci_admission', 65, 'lib/controller lib/cluster tests/cluster/pods.py'),
-    script('cluster/ci_change_rules', 60, 'lib/controller lib/shard/isr.* lib/rest/admin_* server/common/cluster* tests/cluster/pods.py'),
+    script('cluster/ci_change_rules', 120, 'lib/controller lib/shard/isr.* lib/rest/admin_* server/common/cluster* tests/cluster/pods.py'),
     script('cluster/ci_shrink', 45, 'lib/controller lib/rest/admin_nodes.c server/common/cluster* tests/cluster/pods.py'),
     script('deploy/ci_chart', 30, 'tools/deploy/chart tools/deploy/chart/README.md tools/deploy/render-example examples/kubernetes'),
     script('deploy/ci_stops', 160, 'tools/deploy/chart examples/kubernetes lib/controller/readiness.c lib/rest/admin_may_stop.* lib/rest/admin_status.*'),

@@ -14,6 +14,7 @@ int cnk_cluster_new(const cnk_cluster_options *options, cnk_cluster **ret) {
     c->options = *options;
     c->condition.level = CNK_META_CLUSTER_LEVEL;
     c->condition.has_store = options->has_store;
+    c->condition.doubts = options->doubts;
     options->io->entropy(options->io->entropy_self, &c->incarnation, sizeof c->incarnation);
     c->incarnation = options->first ? options->first->incarnation : c->incarnation | 1;
     if (options->range.shards == 0) c->options.range.shards = 1;
@@ -429,15 +430,15 @@ void cnk_peer_beat(cnk_peer *p) {
     cnk_write_le64(&w, p->synced_once);
     cnk_write_u8(&w, p->cluster->condition.headroom);
     const cnk_condition *own = &p->cluster->condition;
-    const unsigned store =
-        (own->has_store ? CNK_FRAME_HAS_STORE : 0u) | (own->lacks_store ? CNK_FRAME_LACKS_STORE : 0u);
-    if (own->release != 0 || store != 0) {
+    const unsigned bits =
+        (own->has_store ? CNK_FRAME_HAS_STORE : 0u) | (own->lacks_store ? CNK_FRAME_LACKS_STORE : 0u) | own->doubts;
+    if (own->release != 0 || bits != 0) {
         cnk_write_le32(&w, own->release);
         cnk_write_le64(&w, (uint64_t)own->free_bytes);
         cnk_write_le64(&w, own->disk_bytes);
     }
-    if (store != 0) {
-        cnk_write_u8(&w, (uint8_t)store);
+    if (bits != 0) {
+        cnk_write_u8(&w, (uint8_t)bits);
         cnk_write_uuid(&w, &own->store_id);
     }
     cnk_frame_end(&w, CNK_FRAME_BEAT, 1, 0);
@@ -584,9 +585,10 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
     }
     if (cnk_reader_left(&r) > 0) condition.disk_bytes = cnk_read_le64(&r);
     if (cnk_reader_left(&r) > 0) {
-        const uint8_t store = cnk_read_u8(&r);
-        condition.has_store = store & CNK_FRAME_HAS_STORE;
-        condition.lacks_store = store & CNK_FRAME_LACKS_STORE;
+        const uint8_t bits = cnk_read_u8(&r);
+        condition.has_store = bits & CNK_FRAME_HAS_STORE;
+        condition.lacks_store = bits & CNK_FRAME_LACKS_STORE;
+        condition.doubts = bits & (CNK_DOUBT_UNSURE | CNK_DOUBT_DAMAGED | CNK_DOUBT_OLDER);
         condition.store_id = cnk_read_uuid(&r);
     }
     if (r.error != 0) return CHRONIK_EPROTO;

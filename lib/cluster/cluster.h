@@ -61,6 +61,11 @@ typedef struct cnk_asked {
 
 /* What a node says of itself in its beats. Nodes tell each other these numbers; earlier releases say nothing, which is 0. */
 typedef enum cnk_disk_state { CNK_DISK_WELL, CNK_DISK_HUNG, CNK_DISK_FULL, CNK_DISK_FAILED } cnk_disk_state;
+enum {
+    CNK_DOUBT_UNSURE = 4,  /* it may have lost synced entries of a partition without a leader, or is still starting */
+    CNK_DOUBT_DAMAGED = 8, /* a replica of a partition is damaged */
+    CNK_DOUBT_OLDER = 16   /* it was started on an older copy of its directory */
+};
 typedef struct cnk_condition {
     uint8_t disk;        /* a cnk_disk_state */
     uint16_t level;      /* the newest that it knows of the feature `cluster` */
@@ -70,6 +75,7 @@ typedef struct cnk_condition {
     uint64_t disk_bytes; /* 0: unknown */
     bool has_store;      /* it was started with an object store */
     bool lacks_store;    /* it cannot read the records that are in the cluster's */
+    uint8_t doubts;      /* CNK_DOUBT_… */
     cnk_uuid store_id;   /* of its own, until the metadata has recorded one; zero: unknown */
 } cnk_condition;
 
@@ -124,6 +130,7 @@ typedef struct cnk_cluster_options {
     cnk_secrets secrets;
     bool proofs; /* nodes without one are refused */
     bool has_store;
+    uint8_t doubts; /* its first beats have them */
     cnk_cluster_hooks hooks;
     cnk_range range;    /* this shard's */
     cnk_cluster *first; /* shard 0's, which outlives the others; NULL on shard 0 */

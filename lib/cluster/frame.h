@@ -20,7 +20,7 @@
  *            A last node below 0 is the complement of the node whose query replica is in sync.
  *   BEAT     u64 version of the metadata · u8 state of the disk · u16 level · u64 incarnation, random · u64 how far the log is durable
  *            · u64 the same, as the receiver's last incarnation said it · u8 headroom of a full disk · u32 release · i64 free bytes
- *            · u64 size of the disk · u8 bits (1: it has an object store; 2: it lacks the cluster's) · 16 id of its store
+ *            · u64 size of the disk · u8 bits (1: it has an object store; 2: it lacks the cluster's; 4, 8, 16: CNK_DOUBT_…) · 16 id of its store
  *            (earlier releases end after the version, after the level, before or after the headroom, or after the size)
  *   FOUND    found.c                                        from a node that has no cluster yet; answered by the same
  *

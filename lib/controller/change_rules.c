@@ -229,20 +229,31 @@ static bool lacks_nodes_for_min_insync(const facts *f) {
     return false;
 }
 
+/* What else the operator has to know of the partition. */
+static void explain(const facts *f, const cnk_loss *loss, char *text, size_t size) {
+    if (loss->doubted >= 0)
+        snprintf(text, size, ", since node %d %s", (int)loss->doubted,
+                 cnk_cluster_condition(f->nodes->cluster, loss->doubted).doubts & CNK_DOUBT_UNSURE
+                     ? "may have lost synced data, or is still starting"
+                     : "has damaged replicas");
+}
+
 static bool loses_records(const facts *f) {
     cnk_loss loss;
+    char more[128] = "";
     if (cnk_cluster_up(f->nodes->cluster, f->id) || BROKER_BUG(REPLACES_ANY) ||
         !cnk_controller_loss_risks_data(f->nodes, f->image, f->known, &loss))
         return false;
+    explain(f, &loss, more, sizeof more);
     if (f->change->what == CNK_NODE_REPLACE && loss.replacement_ends_it)
         return object(f,
-                      "partition %d of %s %s the disk of node %d. Bring that disk back. If it is lost for good, this "
+                      "partition %d of %s %s the disk of node %d%s. Bring that disk back. If it is lost for good, this "
                       "gives up its records for ever: chronikd cluster replace-node %d --accept-loss",
-                      (int)loss.partition, loss.topic->name, loss.why, f->id, f->id);
+                      (int)loss.partition, loss.topic->name, loss.why, f->id, more, f->id);
     return object(f,
-                  "partition %d of %s %s the disk of node %d. Bring the missing disks back. If they are lost for good, "
+                  "partition %d of %s %s the disk of node %d%s. Bring the missing disks back. If they are lost for good, "
                   "'chronikd cluster recover' gives them up, and may lose acknowledged records",
-                  (int)loss.partition, loss.topic->name, loss.why, f->id);
+                  (int)loss.partition, loss.topic->name, loss.why, f->id, more);
 }
 
 /* Gives each replica that goes to the node with the most room. False: one fits nowhere. */

@@ -421,6 +421,7 @@ static int controller_new(cnk_shard *shard) {
                                        on_pair_silent,  on_changed,       on_twin,
                                        on_resumed},
                              .has_store = o->store != NULL,
+                             .doubts = o->release != 0 ? CNK_DOUBT_UNSURE : 0,
                              .secrets = o->secrets,
                              .proofs = o->proofs};
     memcpy(c.at.host, o->self.link.host, sizeof c.at.host);

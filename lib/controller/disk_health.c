@@ -7,6 +7,7 @@
 #include "controller/controller.h"
 #include "controller/disk_full.h"
 #include "controller/disk_health.h"
+#include "controller/doubts.h"
 #include "request/delete_records.h"
 #include "request/markers.h"
 #include "request/produce.h"
@@ -125,6 +126,7 @@ static void on_due(cnk_deadline *deadline) {
     if (cnk_nodes_is_first(n)) {
         tell(n, look(n));
         measure(n);
+        cnk_controller_doubts_look(n);
         cnk_shard_peers_changed(n); /* fetches the reports for the next look */
     }
     if (should_step_back(n)) step_back(n);

@@ -2,15 +2,42 @@
  * given up while a partition could still need it, unless an operator accepts the loss.
  *
  * A partition is safe if a majority of the nodes that have its records is well, and one of its members leads. Each test alone could
- * mislead: the metadata does not know the voters during a move, and news of a leader may be old. */
+ * mislead: the metadata does not know the voters during a move, and news of a leader may be old.
+ *
+ * A node that doubts its own replicas (doubts.c) is no proof of a copy. Earlier releases tell no doubts. */
 #include "controller/node_loss.h"
 
 static const char only_replica[] = "has its only replica on";
 /* An earlier target of its move may have made the lost node the only voter. The operator knows, and the metadata does not. */
 static const char moving_pair[] = "is moving from two replicas, one of them on";
+static const char only_whole[] = "may have its only whole copy on";
+
+/* Returns a holder whose doubts leave no proof of a copy, or -1. An unsure node may have forgotten what it has acknowledged, so the sure ones
+ * must be enough. A damaged one still votes rightly, so one sound holder that is in sync will do. */
+static int32_t doubted_holder(const cnk_nodes *n, const cnk_meta_partition *p, const cnk_meta_list *holders,
+                              unsigned needed) {
+    int32_t unsure = -1, damaged = -1;
+    unsigned sure = 0;
+    bool has_copy = false;
+    for (const int32_t *node = holders->node; node < holders->node + holders->count; node++) {
+        if (!cnk_shard_peers_well(n, *node)) continue;
+        const uint8_t doubts = cnk_cluster_condition(n->cluster, *node).doubts;
+        if (doubts & CNK_DOUBT_UNSURE) {
+            unsure = *node;
+            continue;
+        }
+        sure++;
+        if (doubts & CNK_DOUBT_DAMAGED)
+            damaged = *node;
+        else
+            has_copy |= cnk_broker_in_sync(n->broker, p, *node);
+    }
+    return sure < needed ? unsure : has_copy ? -1 : damaged;
+}
 
 /* NULL: the partition is safe without the node. */
-static const char *risk(const cnk_nodes *n, const cnk_meta_topic *topic, int32_t number, int32_t lost) {
+static const char *risk(const cnk_nodes *n, const cnk_meta_topic *topic, int32_t number, int32_t lost,
+                        int32_t *ret_doubted) {
     const cnk_meta_partition *p = &topic->partitions[number];
     const cnk_meta_move move = cnk_meta_move_begin(topic, number);
     cnk_meta_list wanted = {.count = p->replica_count};
@@ -26,7 +53,9 @@ static const char *risk(const cnk_nodes *n, const cnk_meta_topic *topic, int32_t
     const bool pair = wanted.count == 2 && move.previous.count <= 1 && cnk_meta_list_has(&wanted, holders->node[0]);
     if (move.previous.count == 2 && well == 1 && cnk_meta_list_has(holders, lost)) return moving_pair;
     if (pair ? well != 1 : well * 2 <= holders->count) return "has no majority without";
-    return pair || cnk_broker_node_up(n->broker, cnk_leader_of(p->leader).id) ? NULL : "has no leader yet without";
+    if (!pair && !cnk_broker_node_up(n->broker, cnk_leader_of(p->leader).id)) return "has no leader yet without";
+    *ret_doubted = doubted_holder(n, p, holders, pair ? 1 : holders->count / 2U + 1);
+    return *ret_doubted >= 0 ? only_whole : NULL;
 }
 
 /* A partition that needs a recovery is named first, since the other advice would not bring it back. */
@@ -36,10 +65,11 @@ bool cnk_controller_loss_risks_data(const cnk_nodes *n, const cnk_meta_image *im
     if (cnk_meta_is_dismissed(image, &lost->who)) return false; /* an operator has given the disk up */
     for (size_t t = 0; t < image->topic_count; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) {
-            const char *why = risk(n, image->by_id[t], i, lost->who.node);
-            const bool mild = why == only_replica || why == moving_pair;
+            int32_t doubted = -1;
+            const char *why = risk(n, image->by_id[t], i, lost->who.node, &doubted);
+            const bool mild = why == only_replica || why == moving_pair || why == only_whole;
             if (why == NULL || (found && mild)) continue;
-            *ret_loss = (cnk_loss){image->by_id[t], i, why, mild};
+            *ret_loss = (cnk_loss){image->by_id[t], i, why, mild, doubted};
             if (!mild) return true;
             found = true;
         }

@@ -9,6 +9,7 @@ typedef struct cnk_loss {
     int32_t partition;
     const char *why;          /* words that stand between the partition and the disk in a sentence */
     bool replacement_ends_it; /* false: only a recovery gives the partition a leader again */
+    int32_t doubted;          /* the node that is up, but counts as no copy; -1: that is not the reason */
 } cnk_loss;
 
 /* True: the disk may have acknowledged records that no running node has. `ret_loss` names one such partition. */
