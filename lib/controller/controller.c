@@ -328,7 +328,9 @@ static void on_older(void *arg, int32_t node) {
     cnk_shard_peers_changed(n);
     cnk_shard_notice(
         first(arg), CHRONIK_ECORRUPT,
-        "node %d reports that this node has lost synced data: was this node started on an older copy of its data?",
+        "node %d reports that this node has lost synced data: was this node started on an older copy of its data? "
+        "Partitions whose only replica is here lack their newest records, and would use those offsets again. If "
+        "there are any, stop this node, and bring the right disk back before clients write",
         (int)node);
 }
 

@@ -257,6 +257,26 @@ static void put_roles(const status *s, const cnk_members_stats *members) {
                        : "* has partitions until other nodes can take them\n");
 }
 
+static size_t only_replicas_on(const status *s, int32_t node) {
+    size_t count = 0;
+    for (size_t t = 0; t < s->image->topic_count; t++)
+        for (int32_t i = 0; i < s->image->by_id[t]->partition_count; i++) {
+            const cnk_meta_partition *p = &s->image->by_id[t]->partitions[i];
+            count += p->replica_count == 1 && p->replicas[0] == node;
+        }
+    return count;
+}
+
+static void put_older(const status *s, int id) {
+    const size_t count = condition_of(s, id).doubts & CNK_DOUBT_OLDER ? only_replicas_on(s, id) : 0;
+    if (count > 0)
+        cnk_putf(s->r->body,
+                 "\nNode %d has lost synced data: was it started on an older copy of its directory? Partitions whose "
+                 "only replica is there: %zu. They lack the records since that copy, and use those offsets again. "
+                 "Stop the node, and bring the right disk back before clients write.\n",
+                 id, count);
+}
+
 static void put_advice(const status *s, const cnk_members_stats *members) {
     if (s->leader < 0 && members->voters_up * 2 <= members->voters)
         cnk_put(s->r->body,
@@ -266,6 +286,7 @@ static void put_advice(const status *s, const cnk_members_stats *members) {
         const cnk_meta_node *node = &s->image->nodes->at[i];
         const int id = node->who.node;
         char removal[CNK_NODE_REASON_BYTES];
+        put_older(s, id);
         if (cnk_broker_removal_state(s->broker, id, removal)) {
             cnk_putf(s->r->body, "\nN%s\n", removal + 1);
             if (node->flags & CNK_NODE_MAY_STAY) cnk_putf(s->r->body, "To keep it: chronikd cluster cancel %d\n", id);
