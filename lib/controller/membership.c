@@ -53,6 +53,8 @@ static void on_committed(cnk_wait *wait, int code) {
         [CNK_NODE_UPGRADE] = "the cluster uses all features of this release; earlier releases cannot run in it",
         [CNK_NODE_CANCEL] = "the removal is cancelled; the node stays, and gets its share of the partitions"};
     change *x = CNK_CONTAINER(wait, change, wait);
+    if (code == 0 && x->what == CNK_NODE_REPLACE && x->text[0])
+        cnk_shard_notice(x->nodes->shard, CHRONIK_ENOTENOUGHREPLICAS, "%s", x->text);
     if (code != 0)
         answer(x, code, chronik_strerror(code));
     else
@@ -134,12 +136,30 @@ static bool write_change(const cnk_nodes *n, const cnk_meta_image *head, const c
     return any;
 }
 
+/* Tells of the partitions that begin_anew leaves without a node to copy from. */
+static void describe_loss(change *x, const cnk_meta_image *head) {
+    size_t count = 0;
+    for (size_t t = 0; t < head->topic_count; t++)
+        for (int32_t i = 0; i < head->by_id[t]->partition_total; i++) {
+            const cnk_meta_partition *p = &head->by_id[t]->partitions[i];
+            const cnk_meta_list from = cnk_meta_move_begin(head->by_id[t], i).previous;
+            count += from.count > 0 ? from.count == 1 && from.node[0] == x->node
+                                    : p->replica_count == 1 && p->replicas[0] == x->node;
+        }
+    if (count > 0)
+        snprintf(x->text, sizeof x->text,
+                 "node %d is replaced. Partitions whose only replica was on its old disk: %zu. They have lost their "
+                 "records, and have no leader until 'chronikd cluster recover --empty --yes' lets them begin empty",
+                 (int)x->node, count);
+}
+
 static void propose(change *x, const cnk_change *c) {
     cnk_publisher *pub = x->nodes->broker->publisher;
     cnk_meta_command command;
     uint64_t index = 0;
     cnk_meta_command_init(&command);
     cnk_shard_feature_add_members(x->nodes->broker, &command);
+    if (c->what == CNK_NODE_REPLACE) describe_loss(x, cnk_nodes_head(x->nodes));
     const bool any = write_change(x->nodes, cnk_nodes_head(x->nodes), c, &command);
     const int rc = any ? cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index) : 0;
     cnk_meta_command_free(&command);

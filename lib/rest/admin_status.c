@@ -277,6 +277,27 @@ static void put_older(const status *s, int id) {
                  id, count);
 }
 
+/* The metadata shows a partition whose only disk was replaced just like one that has moved to other nodes. Only the latter gets a leader. */
+static bool may_lack_replicas(const status *s, const cnk_meta_topic *topic, const cnk_meta_move *move) {
+    const cnk_meta_partition *p = &topic->partitions[move->partition];
+    for (unsigned i = 0; i < p->replica_count; i++)
+        if (!cnk_broker_node_up(s->broker, p->replicas[i])) return false;
+    return move->previous.count == 0 && move->stayed.count == 0 && leader_of(s, p) < 0;
+}
+
+static void put_lost_partitions(const status *s) {
+    size_t count = 0;
+    for (size_t t = 0; t < s->image->topic_count; t++)
+        for (size_t m = 0; m < s->image->by_id[t]->move_count; m++)
+            count += may_lack_replicas(s, s->image->by_id[t], &s->image->by_id[t]->moves[m]);
+    if (count > 0 && s->leader >= 0)
+        cnk_putf(s->r->body,
+                 "\nPartitions that have no leader though their nodes are up: %zu. If their only replica was on a disk "
+                 "that was replaced, their records are lost, and this lets them begin empty: chronikd cluster recover "
+                 "--empty --yes\n",
+                 count);
+}
+
 static void put_advice(const status *s, const cnk_members_stats *members) {
     if (s->leader < 0 && members->voters_up * 2 <= members->voters)
         cnk_put(s->r->body,
@@ -330,6 +351,7 @@ int cnk_rest_admin_status(cnk_http_request *r) {
                      members.damaged);
         put_roles(&s, &members);
         put_advice(&s, &members);
+        put_lost_partitions(&s);
         put_upgrade(&s);
         put_ailing(&s);
         return 200;
