@@ -231,11 +231,15 @@ static bool lacks_nodes_for_min_insync(const facts *f) {
 
 /* What else the operator has to know of the partition. */
 static void explain(const facts *f, const cnk_loss *loss, char *text, size_t size) {
+    const int32_t leader = cnk_leader_of(loss->topic->partitions[loss->partition].leader).id;
     if (loss->doubted >= 0)
         snprintf(text, size, ", since node %d %s", (int)loss->doubted,
                  cnk_cluster_condition(f->nodes->cluster, loss->doubted).doubts & CNK_DOUBT_UNSURE
                      ? "may have lost synced data, or is still starting"
                      : "has damaged replicas");
+    else if (loss->replacement_ends_it && cnk_cluster_up(f->nodes->cluster, leader))
+        snprintf(text, size, ". Node %d seems to lead it, and has all its records if it still takes writes",
+                 (int)leader);
 }
 
 static bool loses_records(const facts *f) {

@@ -10,6 +10,8 @@
 static const char only_replica[] = "has its only replica on";
 /* An earlier target of its move may have made the lost node the only voter. The operator knows, and the metadata does not. */
 static const char moving_pair[] = "is moving from two replicas, one of them on";
+/* The metadata hears late that a move is done, and news of a leader may be old. So its source is no proof of a copy. */
+static const char moving_single[] = "is moving, and may have its only replica on";
 static const char only_whole[] = "may have its only whole copy on";
 
 /* Returns a holder whose doubts leave no proof of a copy, or -1. An unsure node may have forgotten what it has acknowledged, so the sure ones
@@ -47,7 +49,9 @@ static const char *risk(const cnk_nodes *n, const cnk_meta_topic *topic, int32_t
     if (p->state != CNK_PARTITION_ONLINE || !(cnk_meta_list_has(holders, lost) || cnk_meta_list_has(&wanted, lost)))
         return NULL;
     if ((holders->count == 1 && holders->node[0] == lost) || (wanted.count == 1 && wanted.node[0] == lost))
-        return only_replica;
+        return move.previous.count > 0 && (move.back || !cnk_meta_list_has(holders, lost) || holders->count > 1)
+                   ? moving_single
+                   : only_replica;
     for (unsigned i = 0; i < holders->count; i++) well += cnk_shard_peers_well(n, holders->node[i]);
     /* Each of two voters has all that is committed. They get a leader only after the replacement: forced_reconfig.c. */
     const bool pair = wanted.count == 2 && move.previous.count <= 1 && cnk_meta_list_has(&wanted, holders->node[0]);
@@ -67,7 +71,7 @@ bool cnk_controller_loss_risks_data(const cnk_nodes *n, const cnk_meta_image *im
         for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) {
             int32_t doubted = -1;
             const char *why = risk(n, image->by_id[t], i, lost->who.node, &doubted);
-            const bool mild = why == only_replica || why == moving_pair || why == only_whole;
+            const bool mild = why == only_replica || why == moving_single || why == moving_pair || why == only_whole;
             if (why == NULL || (found && mild)) continue;
             *ret_loss = (cnk_loss){image->by_id[t], i, why, mild, doubted};
             if (!mild) return true;
