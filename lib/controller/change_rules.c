@@ -74,8 +74,11 @@ static bool is_unknown(const facts *f) {
 
 static bool is_member(const facts *f) {
     if (f->known == NULL) return false;
-    if (f->known->flags & CNK_NODE_LEAVES)
+    if ((f->known->flags & CNK_NODE_LEAVES) && (f->known->flags & CNK_NODE_MAY_STAY))
         return object(f, "node %d is being removed; 'chronikd cluster cancel %d' keeps it", f->id, f->id);
+    if (f->known->flags & CNK_NODE_LEAVES)
+        return object(f, "node %d is being removed, and that is final. It can join as a new node once it has left",
+                      f->id);
     return object(f, "the cluster has a node with this id already. If its disk is lost for good, replace-node gives "
                      "that disk up");
 }
@@ -253,6 +256,12 @@ static bool loses_records(const facts *f) {
         return object(f,
                       "partition %d of %s %s the disk of node %d%s. Bring that disk back. If it is lost for good, this "
                       "gives up its records for ever: chronikd cluster replace-node %d --accept-loss",
+                      (int)loss.partition, loss.topic->name, loss.why, f->id, more, f->id);
+    if (loss.replacement_ends_it)
+        return object(f,
+                      "partition %d of %s %s the disk of node %d%s. Bring that disk back. If it is lost for good, "
+                      "'chronikd cluster remove-node %d --accept-loss' gives it up, and may lose acknowledged records. "
+                      "The status then says if a partition needs a recovery",
                       (int)loss.partition, loss.topic->name, loss.why, f->id, more, f->id);
     return object(f,
                   "partition %d of %s %s the disk of node %d%s. Bring the missing disks back. If they are lost for good, "
