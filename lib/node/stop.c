@@ -57,7 +57,11 @@ static void broker_stopped(void *arg, int code) {
     chronik_node *node = arg;
     cnk_transport_peers_close(&node->transport);
     node->stop_code = code;
-    if (code)
+    chronik_error why = CHRONIK_ERROR_INIT;
+    if (code) cnk_wal_fenced_by(node->rt.wal, &why);
+    if (why.code == CHRONIK_EFENCED) /* no fault of the disk */
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_ERROR, "stopped: %s", why.text);
+    else if (code)
         cnk_runtime_log(&node->rt, CHRONIK_LOG_ERROR, "stopped, but not everything could be synced: %s",
                         chronik_strerror(code));
     else
