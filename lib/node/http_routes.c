@@ -118,7 +118,8 @@ static int status_for(chronik_node *node, cnk_http_request *r) {
         return cnk_http_refuse(
             r, 503,
             "the node is not ready: it has started, and needs a majority of the cluster's nodes to catch up. "
-            "If these are lost for good, see 'chronikd cluster recover', which may lose records");
+            "If these run, ask one for the status: this node may have been removed. "
+            "If they are lost for good, see 'chronikd cluster recover', which may lose records");
     if (strncmp(r->path, "/admin/", 7) == 0) return cnk_rest_admin(r);
     status = cnk_console_serve(&node->console, r);
     if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_sql(r);

@@ -298,8 +298,24 @@ static void put_lost_partitions(const status *s) {
                  count);
 }
 
+/* A node that runs with its data, and does not talk to this one. -1: there is none. */
+static int32_t refuser(const status *s) {
+    const cnk_cluster *cluster = cnk_broker_cluster(s->broker);
+    for (size_t i = 0; cluster && s->image->nodes && i < s->image->nodes->count; i++) {
+        const int32_t id = s->image->nodes->at[i].who.node;
+        if (!cnk_cluster_up(cluster, id) && cnk_cluster_answers(cluster, id)) return id;
+    }
+    return -1;
+}
+
 static void put_advice(const status *s, const cnk_members_stats *members) {
-    if (s->leader < 0 && members->voters_up * 2 <= members->voters)
+    const bool alone = s->leader < 0 && members->voters_up * 2 <= members->voters;
+    if (alone && refuser(s) >= 0)
+        cnk_putf(s->r->body,
+                 "\nThis node reaches no majority. Node %" PRId32 " runs, but refuses it. If that node's status does "
+                 "not list this one, it was removed: stop it. Else compare cluster.secret.\n",
+                 refuser(s));
+    else if (alone)
         cnk_put(s->r->body,
                 "\nThis node reaches no majority. Start the others. If they are lost for good, this goes on without "
                 "them, and may lose acknowledged records: chronikd cluster recover\n");

@@ -107,19 +107,23 @@ void cnk_shard_read_index_tell_wait(cnk_nodes *n) {
     if (now < n->tell_wait_ns) return;
     n->tell_wait_ns = now + WAIT_AGAIN_NS;
     const cnk_meta_image *image = cnk_nodes_shard(n)->image;
-    int32_t others[CNK_CLUSTER_NODES_MAX];
+    int32_t others[CNK_CLUSTER_NODES_MAX], refuser = -1;
     const size_t count = cnk_cluster_others(n->cluster, others);
     for (size_t i = 0; i < count; i++) {
         const size_t len = strlen(down);
         const bool has_left = image->nodes && cnk_meta_node_find(image, others[i]) == NULL;
         if (has_left || cnk_broker_node_up(n->broker, others[i])) continue;
+        if (cnk_cluster_answers(n->cluster, others[i])) refuser = others[i];
         snprintf(down + len, sizeof down - len, "%s%d", len ? ", " : "", (int)others[i]);
     }
+    char advice[200] = ". If they are lost for good, see 'chronikd cluster recover', which may lose records";
+    if (refuser >= 0)
+        snprintf(advice, sizeof advice,
+                 ". Node %d runs, but refuses this node. If this node was removed or replaced, stop it. Else compare "
+                 "cluster.secret",
+                 (int)refuser);
     cnk_shard_notice(cnk_nodes_shard(n), CHRONIK_ENOTCONTROLLER, "not ready yet: %s; nodes that are down: %s%s",
                      cnk_broker_controller(n->broker) < 0 ? "it waits for a majority to elect a leader"
                                                           : "it fetches the metadata",
-                     down[0] ? down : "none",
-                     down[0] && cnk_broker_controller(n->broker) < 0
-                         ? ". If they are lost for good, see 'chronikd cluster recover', which may lose records"
-                         : "");
+                     down[0] ? down : "none", down[0] && cnk_broker_controller(n->broker) < 0 ? advice : "");
 }
