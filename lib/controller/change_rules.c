@@ -264,8 +264,8 @@ static bool loses_records(const facts *f) {
                       "The status then says if a partition needs a recovery",
                       (int)loss.partition, loss.topic->name, loss.why, f->id, more, f->id);
     return object(f,
-                  "partition %d of %s %s the disk of node %d%s. Bring the missing disks back. If they are lost for good, "
-                  "'chronikd cluster recover' gives them up, and may lose acknowledged records",
+                  "partition %d of %s %s the disk of node %d%s. Bring the missing disks back. If they are lost for "
+                  "good, 'chronikd cluster recover' gives them up, and may lose acknowledged records",
                   (int)loss.partition, loss.topic->name, loss.why, f->id, more);
 }
 
