@@ -4,6 +4,7 @@ import struct
 
 from lib import raw, until
 
+INIT_PRODUCER_ID = 22
 TOPIC_EXISTS = 36
 
 
@@ -33,6 +34,13 @@ def create_on(cluster, topic, nodes, timeout_ms):
     body = struct.pack('>i', 1) + raw.string(topic) + struct.pack('>ih', -1, -1) + assignment + struct.pack('>ii', 0, timeout_ms)
     with contextlib.closing(raw.Connection(f'127.0.0.1:{cluster.ports[1][0]}')) as c:
         return struct.unpack('>h', c.request(raw.CREATE_TOPICS, 0, body)[-2:])[0]
+
+
+def new_producer(cluster, node):
+    with contextlib.closing(raw.Connection(cluster.address_of(node))) as c:
+        _, error, producer, _ = raw.Reader(c.request(INIT_PRODUCER_ID, 0, struct.pack('>hi', -1, 0))).numbers('ihqh')
+    assert error == 0, f'node {node} refuses a new producer with error {error}'
+    return producer
 
 
 def read_all(c, topic, partition):
