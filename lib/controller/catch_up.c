@@ -250,15 +250,20 @@ static void forget_silent(cnk_nodes *n, uint64_t now) {
     }
 }
 
-/* More entries may have left the log since the last answer. `m` is an empty APPEND of the present term. */
+/* More entries may have left the log since the last answer. `m` is an empty APPEND of the present term.
+ * The question comes before the read: a read that finds compacted entries only waits for an answer, which may be lost. */
 static void go_on(refill *f, const cnk_replica *r, chronik_raft_message *m, uint64_t now) {
     f->wanted_ns = now;
+    if (!f->reading && now - f->active_ns > SILENCE_NS) {
+        m->index = f->index;
+        m->log_term = f->log_term;
+        f->active_ns = now;
+        if (cnk_cluster_fill(f->nodes->cluster, f->stream, m, NULL, NULL, 0) != 0) {
+            refill_free(f);
+            return;
+        }
+    }
     if (f->sent_count > 0) read_on(f, r);
-    if (f->reading || now - f->active_ns <= SILENCE_NS) return;
-    m->index = f->index;
-    m->log_term = f->log_term;
-    f->active_ns = now;
-    if (cnk_cluster_fill(f->nodes->cluster, f->stream, m, NULL, NULL, 0) != 0) refill_free(f);
 }
 
 static bool is_query_replica(const cnk_nodes *n, const cnk_replica *r, uint64_t member) {
