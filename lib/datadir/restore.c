@@ -134,6 +134,7 @@ static int recover(directory *d, const char *url, chronik_error *err) {
     if (!rc && d->rt) cnk_runtime_log(d->rt, CHRONIK_LOG_INFO, "recovering the data directory from %s", url);
     if (!rc) rc = restore(r, cluster, &why, &result);
     if (!rc) tell(r, url, cluster, &result);
+    if (!rc && d->rt) d->rt->recovered = true;
     cnk_store_close(&r->store);
     cnk_free(r->copies.at);
     if (living) return cnk_error_because(err, living, &why); /* with the URL, the remedy would be cut off */

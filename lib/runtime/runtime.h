@@ -88,6 +88,7 @@ struct cnk_runtime {
     cnk_store store;         /* none: old records stay here */
     cnk_store store_to_read; /* the same store; it gives up before a waiting client does */
     cnk_objects *objects;
+    bool recovered;            /* this start has made the data directory from a backup */
     chronik_store *host_store; /* from chronik_node_store_set; may be NULL */
     cnk_runtime_remote remote;
     cnk_runtime_disk disk;

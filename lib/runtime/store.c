@@ -138,6 +138,17 @@ static bool is_same_disk(const cnk_runtime *rt, const char *url) {
            here.st_dev == there.st_dev;
 }
 
+/* A node may be recovered from one store and go on in a new one, unless records would stay behind. That store gets the recorded id. */
+static int adopt_after_recovery(const cnk_runtime *rt, const cnk_store *store, const cnk_uuid *store_id,
+                                chronik_error *err) {
+    char key[CNK_TIER_KEY_BYTES];
+    cnk_uuid found;
+    if (!rt->recovered || cnk_uuid_is_zero(store_id) || cnk_tier_segment_key(rt->tier, 0, key)) return 0;
+    const int rc = cnk_backup_claim(store->ops, store->self, &rt->identity.cluster_id,
+                                    rt->peer_count ? NULL : &rt->identity.directory_id, rt->tier, err, NULL);
+    return rc ? rc : cnk_backup_store_id_find(store->ops, store->self, store_id, err, &found);
+}
+
 /* Only the store's answer stops the start: it is not this node's, or the node has a successor. Every upload and copy asks again. */
 int cnk_runtime_store_claim(cnk_runtime *rt, chronik_error *err) {
     const cnk_identity *id = &rt->identity;
@@ -152,6 +163,7 @@ int cnk_runtime_store_claim(cnk_runtime *rt, chronik_error *err) {
     options.timeout_ms = START_TIMEOUT_MS;
     int rc = cnk_store_open(url, &options, &why, &store);
     const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(rt->broker, 0));
+    if (!rc) rc = adopt_after_recovery(rt, &store, &image->store_id, &why);
     if (!rc) rc = cnk_backup_store_id_check(store.ops, store.self, &image->store_id, rt->tier, &why);
     if (!rc)
         rc = cnk_backup_claim(store.ops, store.self, &id->cluster_id, rt->peer_count ? NULL : &id->directory_id,
