@@ -61,8 +61,11 @@ static void on_committed(cnk_wait *wait, int code) {
         answer(x, x->what == CNK_NODE_SHRINK ? CHRONIK_EBUSY : 0, x->text[0] ? x->text : texts[x->what]);
 }
 
-static uint8_t leaving_flags(const cnk_nodes *n, const cnk_meta_image *head, const cnk_meta_node *node) {
-    if (node->flags & CNK_NODE_LEAVES) return node->flags; /* a final removal stays final */
+/* A final removal stays final. A repeated command makes one final only if it accepts the loss. */
+static uint8_t leaving_flags(const cnk_nodes *n, const cnk_meta_image *head, const cnk_meta_node *node,
+                             unsigned words) {
+    const bool may_change = (node->flags & CNK_NODE_MAY_STAY) && (words & CNK_CHANGE_ACCEPT_LOSS);
+    if ((node->flags & CNK_NODE_LEAVES) && !may_change) return node->flags;
     const bool final =
         head->features[CNK_FEATURE_CLUSTER] < CNK_META_CANCEL_LEVEL || cnk_controller_removal_is_awaited(n, head, node);
     return final ? CNK_NODE_LEAVES : CNK_NODE_LEAVES | CNK_NODE_MAY_STAY;
@@ -129,7 +132,7 @@ static bool write_change(const cnk_nodes *n, const cnk_meta_image *head, const c
             node.flags |= CNK_NODE_FILLS;
             cnk_meta_command_node(command, &node);
         } else if ((c->what == CNK_NODE_REMOVE || c->what == CNK_NODE_SHRINK) && named) {
-            node.flags = leaving_flags(n, head, &node);
+            node.flags = leaving_flags(n, head, &node, c->words);
             cnk_meta_command_node(command, &node);
         }
     }

@@ -79,3 +79,24 @@ bool cnk_controller_loss_risks_data(const cnk_nodes *n, const cnk_meta_image *im
         }
     return found;
 }
+
+/* The balancer never gives a partition fewer replicas. So only a move by hand can have made the lost node the only voter. */
+bool cnk_controller_loss_risks_pair(const cnk_nodes *n, const cnk_meta_image *image, const cnk_meta_node *lost,
+                                    cnk_loss *ret_loss) {
+    for (size_t t = 0; t < image->topic_count && !cnk_meta_is_dismissed(image, &lost->who); t++)
+        for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) {
+            const cnk_meta_partition *p = &image->by_id[t]->partitions[i];
+            const cnk_meta_move move = cnk_meta_move_begin(image->by_id[t], i);
+            int32_t doubted = -1;
+            if ((move.previous.count > 0 ? move.previous.count : p->replica_count) != 2) continue;
+            const char *why = risk(n, image->by_id[t], i, lost->who.node, &doubted);
+            if (why == moving_pair && !move.pinned && !move.back) {
+                doubted = doubted_holder(n, p, &move.previous, 1);
+                why = doubted >= 0 ? only_whole : NULL;
+            }
+            if (why == NULL) continue;
+            *ret_loss = (cnk_loss){image->by_id[t], i, why, true, doubted};
+            return true;
+        }
+    return false;
+}

@@ -15,5 +15,8 @@ typedef struct cnk_loss {
 /* True: the disk may have acknowledged records that no running node has. `ret_loss` names one such partition. */
 bool cnk_controller_loss_risks_data(const cnk_nodes *nodes, const cnk_meta_image *image, const cnk_meta_node *lost,
                                     cnk_loss *ret_loss);
+/* Asks the same for the partitions with two replicas, whose other replica would go on alone. */
+bool cnk_controller_loss_risks_pair(const cnk_nodes *nodes, const cnk_meta_image *image, const cnk_meta_node *lost,
+                                    cnk_loss *ret_loss);
 
 #endif

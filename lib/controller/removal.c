@@ -3,6 +3,7 @@
  *
  * One of two voters goes on alone once its partner's removal is final (forced_reconfig.c). The partner must never count as a member again,
  * since it could then do the same with its older log. Below CNK_META_CANCEL_LEVEL every removal is final from its start.
+ * If the other voter may lack records, only an operator who accepts the loss makes the removal final.
  *
  * The reason why a removal waits follows from the metadata, the beats, and the sizes in cnk_room. So every node can tell it.
  *
@@ -13,6 +14,7 @@
 #include <stdio.h>
 
 #include "controller/controller.h"
+#include "controller/node_loss.h"
 #include "meta/roles.h"
 
 #define FINAL_AFTER_NS UINT64_C(5000000000) /* down for so long: elections that can succeed are over */
@@ -111,11 +113,22 @@ static void look_at(removal *r, const cnk_meta_topic *topic, int32_t number) {
     if (stays) look_for_taker(r, topic, number);
 }
 
+static void look_at_pairs(removal *r, const cnk_meta_node *node) {
+    cnk_loss loss;
+    if ((node->flags & CNK_NODE_MAY_STAY) && !cnk_broker_node_up(r->nodes->broker, r->node) &&
+        cnk_controller_loss_risks_pair(r->nodes, r->nodes->shard->image, node, &loss))
+        note(r, WAITS,
+             "partition %d of %s %s the disk of node %d. Start that node. If its disk is lost for good, 'chronikd "
+             "cluster remove-node %d --accept-loss' goes on without it, and may lose acknowledged records",
+             (int)loss.partition, loss.topic->name, loss.why, (int)r->node, (int)r->node);
+}
+
 /* False: the node is not being removed. */
 static bool examine(const cnk_nodes *n, const cnk_meta_node *node, removal *ret) {
     const cnk_meta_image *image = n->shard->image;
     if (!(node->flags & CNK_NODE_LEAVES)) return false;
     *ret = (removal){.nodes = n, .takers = cnk_shard_peers_storing(n->broker, image), .node = node->who.node};
+    look_at_pairs(ret, node);
     for (size_t t = 0; t < image->topic_count; t++)
         for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) look_at(ret, image->by_id[t], i);
     return true;
@@ -197,8 +210,9 @@ bool cnk_controller_removal_is_awaited(const cnk_nodes *n, const cnk_meta_image 
 }
 
 bool cnk_controller_removal_must_hold(const cnk_nodes *n, const cnk_meta_image *head, const cnk_meta_node *node) {
+    cnk_loss loss;
     return (node->flags & CNK_NODE_MAY_STAY) && is_long_down(n, node->who.node) &&
-           cnk_controller_removal_is_awaited(n, head, node);
+           cnk_controller_removal_is_awaited(n, head, node) && !cnk_controller_loss_risks_pair(n, head, node, &loss);
 }
 
 /* As admin/reassign.c cancels a move. An operator's own moves go on, and so do all while the node is not well. */

@@ -14,7 +14,7 @@ void cnk_controller_removal_round(const cnk_nodes *nodes);
 
 /* True: the node is down, and a partition may have to go on without it. A removal that begins now is final. */
 bool cnk_controller_removal_is_awaited(const cnk_nodes *nodes, const cnk_meta_image *head, const cnk_meta_node *node);
-/* True: that has lasted for some seconds of a removal, which must now be made final. */
+/* True: that has lasted for some seconds of a removal, which loses nothing if it is made final now. */
 bool cnk_controller_removal_must_hold(const cnk_nodes *nodes, const cnk_meta_image *head, const cnk_meta_node *node);
 /* Adds the records with which the node stays, and its partitions turn back. */
 void cnk_controller_removal_cancel(const cnk_nodes *nodes, const cnk_meta_image *head, const cnk_meta_node *node,
