@@ -112,6 +112,7 @@ void cnk_admin_create_partitions(cnk_admin *admin);
 void cnk_admin_alter_configs(cnk_admin *admin);
 void cnk_admin_set_levels(cnk_admin *admin);
 void cnk_admin_reassign(cnk_admin *admin);
+void cnk_admin_reassign_propose(cnk_admin *admin); /* The step after the check of room. It skips refused items. */
 void cnk_admin_alter_users(cnk_admin *admin);
 void cnk_admin_alter_token(cnk_admin *admin);
 void cnk_admin_alter_acls(cnk_admin *admin);

@@ -86,6 +86,14 @@ static bool target_of(const cnk_admin *admin, cnk_admin_item *item, cnk_meta_lis
         return false;
     }
     if (item->assigned && cnk_admin_check_nodes(admin, item, a) != 0) return false;
+    if (item->assigned && !admin->machine && a->node_count < now.count &&
+        (int32_t)a->node_count < topic->settings.min_insync_replicas) {
+        cnk_admin_refuse(item, CHRONIK_EINVALIDASSIGNMENT,
+                         "The topic has min.insync.replicas=%d, so %zu replica(s) could take no records with acks=all. "
+                         "Lower that option first.",
+                         (int)topic->settings.min_insync_replicas, a->node_count);
+        return false;
+    }
     item->id = topic->id;
     if (!item->assigned)
         turn_back(&now, ret_move, ret);
@@ -99,6 +107,14 @@ static bool target_of(const cnk_admin *admin, cnk_admin_item *item, cnk_meta_lis
 }
 
 void cnk_admin_reassign(cnk_admin *admin) {
+    const cnk_broker *broker = admin->home->broker;
+    if (broker->nodes && !admin->machine)
+        broker->hooks->check_moves(admin);
+    else
+        cnk_admin_reassign_propose(admin);
+}
+
+void cnk_admin_reassign_propose(cnk_admin *admin) {
     cnk_publisher *pub = admin->home->broker->publisher;
     cnk_meta_command command;
     size_t count = 0;
@@ -108,7 +124,7 @@ void cnk_admin_reassign(cnk_admin *admin) {
     for (size_t i = 0; i < admin->item_count; i++) {
         cnk_meta_list to;
         cnk_meta_move move;
-        if (!target_of(admin, &admin->items[i], &to, &move)) continue;
+        if (admin->items[i].error != 0 || !target_of(admin, &admin->items[i], &to, &move)) continue;
         cnk_meta_command_target(&command, &admin->items[i].id, &to, &move);
         count++;
     }

@@ -24,6 +24,7 @@
 #include "broker/remote.h"
 #include "controller/bulletin.h"
 #include "controller/controller.h"
+#include "controller/manual_moves.h"
 #include "controller/disk_health.h"
 #include "controller/metadata_repair.h"
 #include "controller/reassignment.h"
@@ -68,6 +69,7 @@ static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
                                       .read_index_answered = cnk_controller_confirm,
                                       .create_internal_topic = cnk_admin_internal_topic_create,
                                       .forward_admin = cnk_remote_forward_admin,
+                                      .check_moves = cnk_controller_manual_moves_check,
                                       .share_row = &cnk_delivery_row,
                                       .serve_rpc = cnk_remote_serve};
 

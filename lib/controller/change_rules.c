@@ -41,15 +41,10 @@ static bool object(const facts *f, const char *format, ...) {
     return true;
 }
 
-static bool has(const cnk_node_set *set, int32_t node) {
-    for (size_t i = 0; set && i < set->count; i++)
-        if (set->voter[i].node == node) return true;
-    return false;
-}
-
 static bool goes(const facts *f, int32_t id) {
     const cnk_meta_node *node = cnk_meta_node_find(f->image, id);
-    return id == f->id || has(f->change->goes, id) || (node && (node->flags & CNK_NODE_LEAVES));
+    return id == f->id || (f->change->goes && cnk_node_set_has(f->change->goes, id)) ||
+           (node && (node->flags & CNK_NODE_LEAVES));
 }
 
 /* ---- the node, and the directory that waits ---- */
@@ -290,11 +285,8 @@ static bool lacks_room(const facts *f) {
     const cnk_partition_sizes *sizes = f->change->sizes;
     uint64_t room[CNK_META_NODES_MAX] = {0};
     if (sizes == NULL) return false;
-    for (size_t i = 0; i < f->left.count; i++) {
-        const uint64_t all = cnk_controller_room_of(f->nodes, sizes, f->left.voter[i].node);
-        const uint64_t coming = cnk_controller_room_coming(f->image, sizes, f->left.voter[i].node);
-        room[i] = all > coming ? all - coming : 0;
-    }
+    for (size_t i = 0; i < f->left.count; i++)
+        room[i] = cnk_controller_room_left(f->nodes, f->image, sizes, f->left.voter[i].node);
     for (size_t t = 0; t < f->image->topic_count; t++) {
         const cnk_meta_topic *topic = f->image->by_id[t];
         for (int32_t i = 0; i < topic->partition_total; i++) {

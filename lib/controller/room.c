@@ -15,7 +15,8 @@ uint64_t cnk_controller_room_of(const cnk_nodes *n, const cnk_partition_sizes *s
     return (uint64_t)c.free_bytes > reserve ? (uint64_t)c.free_bytes - reserve : 0;
 }
 
-uint64_t cnk_controller_room_coming(const cnk_meta_image *image, const cnk_partition_sizes *sizes, int32_t node) {
+/* Returns the bytes of the moves to the node that are under way. */
+static uint64_t room_coming(const cnk_meta_image *image, const cnk_partition_sizes *sizes, int32_t node) {
     uint64_t bytes = 0;
     for (size_t t = 0; t < image->topic_count; t++)
         for (size_t m = 0; m < image->by_id[t]->move_count; m++) {
@@ -28,16 +29,23 @@ uint64_t cnk_controller_room_coming(const cnk_meta_image *image, const cnk_parti
     return bytes;
 }
 
-static bool measures(const cnk_nodes *n) { return n->broker->options.release != 0; }
+uint64_t cnk_controller_room_left(const cnk_nodes *n, const cnk_meta_image *image, const cnk_partition_sizes *sizes,
+                                  int32_t node) {
+    const uint64_t all = cnk_controller_room_of(n, sizes, node), coming = room_coming(image, sizes, node);
+    return all > coming ? all - coming : 0;
+}
+
+bool cnk_controller_room_is_measured(const cnk_nodes *n) { return n->broker->options.release != 0; }
 
 bool cnk_controller_room_survey_due(const cnk_nodes *n) {
     const cnk_room *room = &n->controller->room;
-    return measures(n) && !room->surveying && (!room->whole || n->round - room->survey_round >= SURVEY_ROUNDS);
+    return cnk_controller_room_is_measured(n) && !room->surveying &&
+           (!room->whole || n->round - room->survey_round >= SURVEY_ROUNDS);
 }
 
 bool cnk_controller_room_known(const cnk_nodes *n) {
     const cnk_room *room = &n->controller->room;
-    return !measures(n) || (room->whole && n->round - room->survey_round < STALE_ROUNDS);
+    return !cnk_controller_room_is_measured(n) || (room->whole && n->round - room->survey_round < STALE_ROUNDS);
 }
 
 /* NULL: nothing is charged to the node. */
@@ -58,7 +66,7 @@ void cnk_controller_room_update(const cnk_nodes *n, const cnk_partition_sizes *s
     for (room->count = 0; head->nodes && room->count < head->nodes->count; room->count++) {
         const int32_t node = head->nodes->at[room->count].who.node;
         const struct cnk_room_charge *old = charge_of(&before, node);
-        const uint64_t coming = cnk_controller_room_coming(head, sizes, node);
+        const uint64_t coming = room_coming(head, sizes, node);
         room->charges[room->count] =
             (struct cnk_room_charge){node, old && old->recent_bytes > coming ? old->recent_bytes : coming, coming};
     }

@@ -27,8 +27,11 @@ typedef struct cnk_room {
 
 /* Returns the bytes that moves may add to the node's disk, by its last beat. A disk of unknown size takes everything. */
 uint64_t cnk_controller_room_of(const cnk_nodes *nodes, const cnk_partition_sizes *sizes, int32_t node);
-/* Returns the bytes of the moves to the node that are under way. */
-uint64_t cnk_controller_room_coming(const cnk_meta_image *image, const cnk_partition_sizes *sizes, int32_t node);
+/* Returns that room, less the moves to the node that are under way. */
+uint64_t cnk_controller_room_left(const cnk_nodes *nodes, const cnk_meta_image *image, const cnk_partition_sizes *sizes,
+                                  int32_t node);
+/* Returns false if this node knows nothing of free space, as in some simulations. */
+bool cnk_controller_room_is_measured(const cnk_nodes *nodes);
 
 /* The rest is for the balancer, on the metadata's leader. */
 

@@ -59,12 +59,6 @@ static int refuse(cnk_writer *answer, int code, int32_t node, const char *why) {
     return code;
 }
 
-static bool survives(const cnk_unclean_question *q, int32_t node) {
-    for (size_t i = 0; i < q->survivors.count; i++)
-        if (q->survivors.voter[i].node == node) return true;
-    return false;
-}
-
 static bool is_named_lost(const cnk_unclean_question *q, int32_t node) {
     for (size_t i = 0; i < q->lost.count; i++)
         if (q->lost.node[i] == node) return true;
@@ -76,16 +70,17 @@ static int check_nodes(const cnk_nodes *n, const cnk_unclean_question *q, cnk_wr
     const cnk_node_set all = cnk_shard_peers_of(n->broker, cnk_nodes_head(n));
     int32_t others[CNK_CLUSTER_NODES_MAX];
     for (size_t i = cnk_cluster_others(n->cluster, others); i-- > 0;)
-        if (cnk_cluster_up(n->cluster, others[i]) && !survives(q, others[i]))
+        if (cnk_cluster_up(n->cluster, others[i]) && !cnk_node_set_has(&q->survivors, others[i]))
             return refuse(answer, CHRONIK_EINVAL, others[i],
                           "is up, but not all survivors reach it. Repair the network, or stop that node");
     for (const cnk_voter *v = all.voter; v < all.voter + all.count; v++)
-        if (cnk_cluster_answers(n->cluster, v->node) && !survives(q, v->node))
+        if (cnk_cluster_answers(n->cluster, v->node) && !cnk_node_set_has(&q->survivors, v->node))
             return refuse(answer, CHRONIK_EINVAL, v->node,
                           "runs with its data, and refuses this node. If this node was removed or replaced, stop it. "
                           "Else compare cluster.secret");
     for (const cnk_voter *v = all.voter; v < all.voter + all.count; v++)
-        if (!survives(q, v->node) && !is_named_lost(q, v->node) && !cnk_meta_is_dismissed(cnk_nodes_head(n), v))
+        if (!cnk_node_set_has(&q->survivors, v->node) && !is_named_lost(q, v->node) &&
+            !cnk_meta_is_dismissed(cnk_nodes_head(n), v))
             return refuse(answer, CHRONIK_EINVAL, v->node,
                           "is down. Start it, or name it in --lost if its data is gone for good");
     return 0;

@@ -211,6 +211,7 @@ typedef struct cnk_node_set { /* may hold all nodes of a cluster; cnk_voters hol
     uint8_t count;
     cnk_voter voter[CNK_META_NODES_MAX];
 } cnk_node_set;
+bool cnk_node_set_has(const cnk_node_set *set, int32_t node);
 
 typedef struct cnk_meta_founder_list { /* as long as it has to be, since each topic has one */
     uint8_t count;

@@ -32,6 +32,12 @@ const cnk_meta_move *cnk_meta_move_of(const cnk_meta_topic *topic, int32_t parti
     return at < topic->move_count && topic->moves[at].partition == partition ? &topic->moves[at] : NULL;
 }
 
+bool cnk_node_set_has(const cnk_node_set *set, int32_t node) {
+    for (size_t i = 0; i < set->count; i++)
+        if (set->voter[i].node == node) return true;
+    return false;
+}
+
 bool cnk_meta_list_has(const cnk_meta_list *list, int32_t node) {
     for (unsigned i = 0; i < list->count; i++)
         if (list->node[i] == node) return true;

@@ -332,6 +332,7 @@ typedef struct cnk_shard_hooks {
     /* On shard 0, and only in a cluster. */
     void (*read_index_answered)(struct cnk_nodes *nodes);
     bool (*forward_admin)(struct cnk_admin *admin); /* to the metadata's leader; false: it is this node */
+    void (*check_moves)(struct cnk_admin *admin);   /* controller/manual_moves.h */
     const struct cnk_forward_row *share_row;
 } cnk_shard_hooks;
 
