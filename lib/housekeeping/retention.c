@@ -11,7 +11,7 @@
  *  - For its size: in every round.
  *  - For its age: when its oldest batch expires, but not within a sixteenth of its retention or an hour of the last
  *    time, whichever is less. So each entry frees a worthwhile amount of space.
- *  - When its options change: at once, without the other partitions.
+ *  - When its options change: at once, without the other partitions. The log then says how much has gone.
  *
  * A wrong clock could delete everything. So nothing expires for its age for CLOCK_DOUBT_MS after the clock has moved by more
  * than that against the monotonic clock. The same holds after a start, if the clock is that far from the broker's last reading
@@ -26,6 +26,8 @@
  *    first round only adds up the records that will go, and logs the sum.
  *
  * Owner: the shard's thread. A search belongs to its job until `done`. */
+#include <stdio.h>
+
 #include "base/assert.h"
 #include "base/mem.h"
 #include "housekeeping/clock_file.h"
@@ -63,6 +65,10 @@ struct cnk_retention {
     /* what will go of topics whose retention an earlier release had ignored */
     uint64_t old_topics_bytes;
     bool old_told;
+    struct { /* the records that changes of options have deleted in this round */
+        uint64_t records, partitions;
+        char first[CNK_TOPIC_NAME_MAX + 100]; /* a topic, with its limits */
+    } lost;
     /* the search under way */
     chronik_job job;
     uint64_t stream;
@@ -168,7 +174,7 @@ void cnk_housekeeping_retention_soon(cnk_shard *shard) {
 void cnk_housekeeping_retention_changed(cnk_shard *shard, const cnk_meta_topic *topic) {
     for (int32_t i = 0; i < topic->partition_count; i++) {
         cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
-        if (p) p->retention.changed = true;
+        if (p) p->retention.changed = p->retention.untold = true;
     }
     cnk_housekeeping_retention_soon(shard);
 }
@@ -292,6 +298,12 @@ static void on_due(cnk_deadline *deadline) {
 
 static void round_over(cnk_retention *r) {
     r->it = 0;
+    if (r->lost.partitions > 0)
+        cnk_shard_notice(
+            r->shard, 0,
+            "after a change of options, retention deletes %llu offsets of %llu partitions, among them of %s",
+            (unsigned long long)r->lost.records, (unsigned long long)r->lost.partitions, r->lost.first);
+    r->lost.records = r->lost.partitions = 0;
     if (r->old_topics_bytes == 0 || r->old_told) return;
     r->old_told = true;
     const int64_t hours = (r->shard->broker->options.retention_old_from_ms - r->wall_ms) / 3600000;
@@ -325,6 +337,7 @@ static bool look(cnk_retention *r, cnk_partition *p) {
     if (p->replica == NULL || p->gone || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return false;
     if (r->changed_only && !p->retention.changed) return false;
     if (p->retention.changed) p->retention.due_ms = 0;
+    p->retention.untold &= p->retention.changed;
     p->retention.changed = false;
     const cnk_meta_topic *topic = topic_of(p);
     const cnk_log *log = cnk_replica_log(p->replica);
@@ -392,6 +405,13 @@ static bool still_asked(const cnk_topic_settings *s, const cnk_log_keep *keep, i
     return s->delete_ && (age || keep->since_ms == 0) && size;
 }
 
+static void count_lost(cnk_retention *r, const cnk_meta_topic *topic, int64_t records) {
+    r->lost.records += (uint64_t)records;
+    if (r->lost.partitions++ == 0)
+        snprintf(r->lost.first, sizeof r->lost.first, "topic %s, which has retention.ms=%lld and retention.bytes=%lld",
+                 topic->name, (long long)topic->settings.retention_ms, (long long)topic->settings.retention_bytes);
+}
+
 static void found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k) {
     const cnk_topic_settings *s = &topic->settings;
     const cnk_broker_options *o = &r->shard->broker->options;
@@ -402,7 +422,8 @@ static void found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topi
             k->oldest_ms >= 0 && k->oldest_ms < INT64_MAX - s->retention_ms ? k->oldest_ms + s->retention_ms : 0;
         p->retention.due_ms = r->wall_ms + least_ms > old_ms ? r->wall_ms + least_ms : old_ms;
     }
-    if (k->start <= cnk_log_start(cnk_replica_log(p->replica))) return;
+    const int64_t records = k->start - cnk_log_start(cnk_replica_log(p->replica));
+    if (records <= 0) return;
     if (s->retention_old && r->wall_ms < o->retention_old_from_ms) {
         r->old_topics_bytes += r->old_told ? 0 : k->freed;
         return;
@@ -410,6 +431,7 @@ static void found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topi
     int rc = CHRONIK_EAGAIN;
     if (cnk_shard_feature_ready(r->shard, CNK_FEATURE_TRIM))
         rc = cnk_replica_propose_trim(p->replica, k->start, &p->retention.index);
+    if (rc == 0 && p->retention.untold) count_lost(r, topic, records);
     if (rc == 0)
         cnk_counter_add(&r->shard->stats.expired_bytes, k->freed);
     else

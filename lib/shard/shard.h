@@ -121,6 +121,7 @@ typedef struct cnk_partition {
         int64_t due_ms; /* not looked at for its age before */
         uint64_t index; /* likewise, of the entry that moves the log's start */
         bool changed;   /* its options have, or it could not be cut yet: looked at before the next round */
+        bool untold;    /* its options have changed, and the log has to say what that deletes */
     } retention;
     struct { /* in a cluster: does this node still lead? */
         cnk_replica_confirm question;

@@ -108,6 +108,7 @@ START_TEST(test_policies) {
     ck_assert_int_eq(log_start(), 0);
     sim_world_run(w.sim, DAYS(3));
     ck_assert_int_eq(log_start(), rows[_i].start);
+    ck_assert_str_eq(w.notice, "");
 }
 END_TEST
 
@@ -138,6 +139,8 @@ START_TEST(test_changes_count_at_once) {
     alter_topic();
     sim_world_run(w.sim, HOURS(1) / 60);
     ck_assert_int_eq(log_start(), 1);
+    ck_assert_ptr_nonnull(
+        strstr(w.notice, "1 offsets of 1 partitions, among them of topic t, which has retention.ms=18000000"));
     set("retention.ms", "-1");
     alter_topic();
     sim_world_run(w.sim, DAYS(100));
