@@ -8,10 +8,9 @@
 
 #include "backup/internal.h"
 #include "base/error.h"
+#include "store/store.h"
 
 #define FOLDER "id/"
-/* What store/local.c says after an unmount. It has no code of its own: from a put, EEXIST would mean that the object is there. */
-#define REPLACED "is no longer the directory"
 
 enum { KEY_BYTES = sizeof FOLDER + CNK_UUID_TEXT_SIZE };
 
@@ -60,7 +59,7 @@ int cnk_backup_store_id_check(const chronik_store_ops *store, void *self, const 
     if (cnk_uuid_is_zero(id)) return 0;
     key_of(id, key);
     const int64_t got = store->get(self, key, 0, NULL, 0, &why, &len);
-    if (got == CHRONIK_EIO && strstr(why.text, REPLACED)) return cnk_error_because(err, CHRONIK_EEXIST, &why);
+    if (got == CHRONIK_EIO && why.sys_errno == CNK_STORE_REPLACED) return cnk_error_because(err, CHRONIK_EEXIST, &why);
     if (got != CHRONIK_ENOTFOUND) return got < 0 ? cnk_error_because(err, (int)got, &why) : 0;
     const int rc = restore(store, self, id, tier, err);
     if (rc != CHRONIK_EEXIST) return rc;

@@ -97,9 +97,8 @@ static void tell_topic(cnk_broker *broker, const cnk_meta_topic *topic) {
 /* A new node must soon have a copy: until then its store has an owner, and nothing to recover. With segments it waits until these are
  * checked, or the copy would have all of their packs. */
 static int64_t first_copy_ms(const cnk_broker *broker) {
-    char key[CNK_TIER_KEY_BYTES];
     const int64_t ms = broker->options.backup_ms;
-    return ms < SOON_MS || cnk_tier_segment_key(broker->options.tier, 0, key) ? ms : SOON_MS;
+    return ms < SOON_MS || cnk_tier_has_segments(broker->options.tier) ? ms : SOON_MS;
 }
 
 void cnk_housekeeping_backup_tell(cnk_broker *broker) {

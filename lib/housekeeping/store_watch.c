@@ -102,9 +102,8 @@ void cnk_broker_record_store(cnk_broker *broker) {
 /* ---- this node ---- */
 
 static bool has_segments(const watch *w) {
-    char key[CNK_TIER_KEY_BYTES];
     cnk_tier *tier = w->shard->broker->options.tier;
-    return tier && cnk_tier_segment_key(tier, 0, key);
+    return tier && cnk_tier_has_segments(tier);
 }
 
 /* `why` NULL: the node does not lack the store. */

@@ -139,14 +139,18 @@ static bool is_same_disk(const cnk_runtime *rt, const char *url) {
 }
 
 /* A node may be recovered from one store and go on in a new one, unless records would stay behind. That store gets the recorded id. */
-static int adopt_after_recovery(const cnk_runtime *rt, const cnk_store *store, const cnk_uuid *store_id,
-                                chronik_error *err) {
-    char key[CNK_TIER_KEY_BYTES];
+static int claim(const cnk_runtime *rt, const cnk_store *store, chronik_error *err, bool *ret_unprotected) {
+    const cnk_identity *id = &rt->identity;
+    const cnk_uuid *store_id = &cnk_shard_image(cnk_broker_shard(rt->broker, 0))->store_id;
+    const bool adopts = rt->recovered && !cnk_uuid_is_zero(store_id) && !cnk_tier_has_segments(rt->tier);
     cnk_uuid found;
-    if (!rt->recovered || cnk_uuid_is_zero(store_id) || cnk_tier_segment_key(rt->tier, 0, key)) return 0;
-    const int rc = cnk_backup_claim(store->ops, store->self, &rt->identity.cluster_id,
-                                    rt->peer_count ? NULL : &rt->identity.directory_id, rt->tier, err, NULL);
-    return rc ? rc : cnk_backup_store_id_find(store->ops, store->self, store_id, err, &found);
+    int rc = adopts ? 0 : cnk_backup_store_id_check(store->ops, store->self, store_id, rt->tier, err);
+    if (!rc)
+        rc = cnk_backup_claim(store->ops, store->self, &id->cluster_id, rt->peer_count ? NULL : &id->directory_id,
+                              rt->tier, err, ret_unprotected);
+    if (rc || !adopts) return rc;
+    rc = cnk_backup_store_id_find(store->ops, store->self, store_id, err, &found);
+    return rc ? rc : cnk_backup_store_id_check(store->ops, store->self, store_id, rt->tier, err);
 }
 
 /* Only the store's answer stops the start: it is not this node's, or the node has a successor. Every upload and copy asks again. */
@@ -162,12 +166,7 @@ int cnk_runtime_store_claim(cnk_runtime *rt, chronik_error *err) {
     options.host = rt->host_store;
     options.timeout_ms = START_TIMEOUT_MS;
     int rc = cnk_store_open(url, &options, &why, &store);
-    const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(rt->broker, 0));
-    if (!rc) rc = adopt_after_recovery(rt, &store, &image->store_id, &why);
-    if (!rc) rc = cnk_backup_store_id_check(store.ops, store.self, &image->store_id, rt->tier, &why);
-    if (!rc)
-        rc = cnk_backup_claim(store.ops, store.self, &id->cluster_id, rt->peer_count ? NULL : &id->directory_id,
-                              rt->tier, &why, &unprotected);
+    if (!rc) rc = claim(rt, &store, &why, &unprotected);
     if (!rc) rc = cnk_backup_superseded(store.ops, store.self, &id->directory_id, id->recoveries, &why);
     cnk_store_close(&store);
     if (rc == CHRONIK_EEXIST || rc == CHRONIK_EFENCED)

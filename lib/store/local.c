@@ -53,10 +53,12 @@ static int check_root(const local *l, chronik_error *err) {
     struct stat st;
     if (stat(l->root, &st)) return failed(err, l->root, "open the directory");
     if (st.st_dev == l->device && st.st_ino == l->inode) return 0;
-    return cnk_error(
+    (void)cnk_error(
         err, CHRONIK_EIO, 0,
         "%s is no longer the directory that the store was opened with; put that back, or open the store again",
         l->root);
+    if (err) err->sys_errno = CNK_STORE_REPLACED; /* the system's text for it would mislead */
+    return CHRONIK_EIO;
 }
 
 /* If the directory itself has gone, no object is missing for that. */

@@ -2,6 +2,7 @@
 #ifndef CNK_STORE_STORE_H
 #define CNK_STORE_STORE_H
 
+#include <errno.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -45,6 +46,9 @@ typedef struct cnk_store_options {
     void *tell_arg;
     chronik_store *host; /* the store behind the URL host:, borrowed like the texts. May be NULL */
 } cnk_store_options;
+
+/* The sys_errno of an EIO from a directory store whose path now leads to another directory, as after an unmount. */
+#define CNK_STORE_REPLACED EXDEV
 
 #define CNK_STORE_RATE_MIN 100000u /* a lower limit counts as this one: connections must not stall */
 

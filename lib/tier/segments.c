@@ -101,6 +101,11 @@ bool cnk_tier_segment_key(cnk_tier *t, size_t n, char ret_key[CNK_TIER_KEY_BYTES
     return stored != NULL;
 }
 
+bool cnk_tier_has_segments(cnk_tier *t) {
+    char key[CNK_TIER_KEY_BYTES];
+    return cnk_tier_segment_key(t, 0, key);
+}
+
 static void range_add(cnk_tier_range *r, const tier_section *x, size_t count) {
     if (r->count == 0) r->first_offset = x->s->first_offset;
     r->end_offset = x->s->end_offset;

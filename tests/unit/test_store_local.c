@@ -269,6 +269,7 @@ START_TEST(another_directory_at_its_path_is_refused) {
     ck_assert_int_eq(store.ops->remove(store.self, "a", &err), CHRONIK_EIO);
     ck_assert_int_eq(put("b", "hello", 0), CHRONIK_EIO);
     ck_assert_ptr_nonnull(strstr(err.text, "is no longer the directory"));
+    ck_assert_int_eq(err.sys_errno, CNK_STORE_REPLACED);
     ck_assert_int_eq(rename(away, dir), 0); /* so the other one is empty */
     expect("a", "hello");
 }
