@@ -22,8 +22,7 @@
 #include "indexer/work.h"
 #include "meta/roles.h"
 
-#define TICK_NS UINT64_C(100000000) /* while an answer is missing: does the node stop? */
-enum { SILENCE_TICKS = 100 };
+#define TICK_NS UINT64_C(100000000) /* while an answer is missing: is it lost, or does the node stop? */
 
 typedef struct index_copy {
     index_work work;
@@ -32,7 +31,6 @@ typedef struct index_copy {
     int64_t below; /* the source's newer splits have been seen; 0: all have */
     cnk_cluster_call call;
     chronik_timer *timer; /* while a question is open */
-    unsigned ticks;
     chronik_file *file;
     char *piece; /* that is still to be written */
 } index_copy;
@@ -157,7 +155,7 @@ static void tick_later(const index_copy *c) {
 
 static void on_tick(void *arg) {
     index_copy *c = arg;
-    if (++c->ticks < SILENCE_TICKS && !atomic_load(&c->work.index->stopped)) {
+    if (!cnk_cluster_answer_is_lost(&c->call) && !atomic_load(&c->work.index->stopped)) {
         tick_later(c);
         return;
     }
@@ -171,7 +169,6 @@ static void ask(index_copy *c) {
     cnk_writer w;
     cnk_writer_fixed(&w, bytes, sizeof bytes);
     cnk_indexer_question_write(&c->question, &w);
-    c->ticks = 0;
     c->call.done = on_answer;
     int rc = loop->ops->timer_new(loop->self, on_tick, c, &c->timer);
     if (!rc) rc = cnk_broker_ask_search(c->work.index->rt->broker, c->node, &w, &c->call);
