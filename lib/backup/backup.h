@@ -40,6 +40,12 @@ void cnk_backup_abandon(cnk_backup *b); /* gives back what a copy under way has 
  * none, and lacks the tier's segments. Else the store's errors. */
 int cnk_backup_claim(const chronik_store_ops *store, void *store_self, const cnk_uuid *cluster_id,
                      const cnk_uuid *directory_id, cnk_tier *tier, chronik_error *err, bool *ret_unprotected);
+#define CNK_BACKUP_UNPROTECTED                                                                                         \
+    "is unprotected against a second cluster: it ignores conditional writes (put if absent). Make sure that no other " \
+    "cluster uses it"
+/* Checks as cnk_backup_claim does, but a store without an owner is left as it is: ENOTFOUND. */
+int cnk_backup_owner_check(const chronik_store_ops *store, void *store_self, const cnk_uuid *cluster_id, cnk_tier *tier,
+                           chronik_error *err, bool *ret_unprotected);
 /* True only if the store says that it belongs to another cluster. Changes nothing. */
 bool cnk_backup_has_other_owner(const chronik_store_ops *store, void *store_self, const cnk_uuid *cluster_id);
 

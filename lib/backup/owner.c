@@ -65,11 +65,10 @@ static int compare(const chronik_store_ops *store, void *self, const char *ours,
     return cnk_error(err, CHRONIK_EEXIST, 0, "it belongs to another cluster (%s, says " OWNER_KEY "). " REMEDY, id);
 }
 
-static int take(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, cnk_tier *tier,
-                const char *ours, chronik_error *err) {
+static int take(const chronik_store_ops *store, void *self, const cnk_uuid *directory_id, const char *ours,
+                chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
-    int rc = check_segments(store, self, tier, err);
-    if (!rc && directory_id) rc = check_copies(store, self, directory_id, err);
+    int rc = directory_id ? check_copies(store, self, directory_id, err) : 0;
     if (rc) return rc;
     rc = cnk_backup_put(store, self, OWNER_KEY, ours, strlen(ours), 1, &why, NULL);
     if (rc == CHRONIK_EEXIST && !BACKUP_BUG(CLAIM_NOT_OURS)) return compare(store, self, ours, err);
@@ -89,15 +88,31 @@ bool cnk_backup_has_other_owner(const chronik_store_ops *store, void *self, cons
     return compare(store, self, ours, &why) == CHRONIK_EEXIST;
 }
 
+/* The store has this text already, so the put changes nothing. */
+static bool is_unprotected(const chronik_store_ops *store, void *self, const char *ours) {
+    return cnk_backup_put(store, self, OWNER_KEY, ours, strlen(ours), 1, NULL, NULL) == 0;
+}
+
+int cnk_backup_owner_check(const chronik_store_ops *store, void *self, const cnk_uuid *cluster_id, cnk_tier *tier,
+                           chronik_error *err, bool *ret_unprotected) {
+    char ours[TEXT_BYTES];
+    chronik_error why = CHRONIK_ERROR_INIT;
+    text_of(cluster_id, ours);
+    int rc = compare(store, self, ours, &why);
+    if (!rc && ret_unprotected) *ret_unprotected = is_unprotected(store, self, ours);
+    if (rc != CHRONIK_ENOTFOUND) return rc ? cnk_error_because(err, rc, &why) : 0;
+    rc = check_segments(store, self, tier, err);
+    return rc ? rc : cnk_error(err, CHRONIK_ENOTFOUND, 0, "it has no " OWNER_KEY);
+}
+
 int cnk_backup_claim(const chronik_store_ops *store, void *self, const cnk_uuid *cluster_id,
                      const cnk_uuid *directory_id, cnk_tier *tier, chronik_error *err, bool *ret_unprotected) {
     char ours[TEXT_BYTES];
     chronik_error why = CHRONIK_ERROR_INIT;
     text_of(cluster_id, ours);
-    int rc = compare(store, self, ours, &why);
+    int rc = cnk_backup_owner_check(store, self, cluster_id, tier, &why, NULL);
     if (rc && rc != CHRONIK_ENOTFOUND) return cnk_error_because(err, rc, &why);
-    if (rc) rc = take(store, self, directory_id, tier, ours, err);
-    if (!rc && ret_unprotected)
-        *ret_unprotected = cnk_backup_put(store, self, OWNER_KEY, ours, strlen(ours), 1, NULL, NULL) == 0;
+    if (rc) rc = take(store, self, directory_id, ours, err);
+    if (!rc && ret_unprotected) *ret_unprotected = is_unprotected(store, self, ours);
     return rc;
 }

@@ -67,15 +67,17 @@ static void end(const cnk_recovery *r) {
 }
 
 static void tell(const cnk_recovery *r, const char *url, bool cluster, const cnk_backup_result *result) {
-    char when[CNK_TIME_TEXT], text[RECOVER_PATH_BYTES + 400];
+    char when[CNK_TIME_TEXT], text[RECOVER_PATH_BYTES + 500];
     snprintf(text, sizeof text,
              "the data directory has been recovered from %s: %llu files, %llu MB, as of %s. Data stored after that is "
              "lost. %s",
              url, (unsigned long long)result->files, (unsigned long long)((result->bytes + 999999) / 1000000),
              cnk_runtime_time_text(r->moment_ms, when),
-             cluster ? "The old nodes must not run any more. This single node has all partitions of the cluster; "
+             cluster ? "Old nodes that still run will stop. Keep their directories, which have the newer records. This "
+                       "single node has all partitions of the cluster; "
                        "chronik-recovery(7) says how to add others"
-                     : "The node that made the backup must not run any more");
+                     : "If the node that made the backup still runs, it will stop. Keep its directory, which has the "
+                       "newer records");
     r->line(r->arg, text);
 }
 
@@ -101,9 +103,7 @@ static int check_alone(const directory *d, chronik_error *err) {
 static int restore(cnk_recovery *r, bool cluster, chronik_error *err, cnk_backup_result *ret_result) {
     const chronik_store_ops *store = r->store.ops;
     int rc = begin(r, err);
-    if (!rc)
-        rc = cnk_backup_supersede(store, r->store.self, r->copies.at, cluster ? r->copies.count : 1, err,
-                                  &r->recoveries);
+    if (!rc) rc = cnk_backup_supersede(store, r->store.self, r->copies.at, r->copies.count, err, &r->recoveries);
     if (!rc) rc = cnk_backup_find(store, r->store.self, &r->copies, err);
     if (!rc) r->moment_ms = r->copies.at->moment_ms;
     if (!rc)

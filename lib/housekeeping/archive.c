@@ -24,6 +24,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "housekeeping/archive.h"
+#include "housekeeping/op_backup.h"
 #include "housekeeping/orphans.h"
 #include "housekeeping/store_watch.h"
 #include "shard/features.h"
@@ -51,8 +52,7 @@ typedef struct task {
     task_kind kind;
     uint64_t stream;
     cnk_segment_name name;
-    cnk_uuid cluster_id, store_id;
-    bool single; /* the node was in no cluster when this task began */
+    cnk_store_target target;
     cnk_tier_upload upload;
     uint64_t pending_bytes;  /* UPLOAD */
     bool in_vain;            /* UPLOAD: the entries have no record, or only those of an open transaction */
@@ -138,10 +138,7 @@ static int claim(const task *k, chronik_error *err) {
     const cnk_broker_options *o = &broker->options;
     const uint64_t now_ns = broker->io->jobs_ops->now_ns(broker->io->jobs);
     if ((k->kind == DELETE || k->kind == SWEEP) && now_ns < atomic_load(&broker->store_ours_ns)) return 0;
-    int rc = cnk_housekeeping_store_check(broker, &k->store_id, err);
-    if (rc == 0)
-        rc = cnk_backup_claim(o->store, o->store_self, &k->cluster_id, k->single ? &o->directory_id : NULL, o->tier,
-                              err, NULL);
+    int rc = cnk_broker_store_claim(broker, &k->target, err);
     if (rc == 0) rc = cnk_backup_superseded(o->store, o->store_self, &o->directory_id, o->recoveries, err);
     if (rc == 0) atomic_store(&broker->store_ours_ns, now_ns + OURS_NS);
     return rc;
@@ -199,7 +196,7 @@ static int sweep(task *k) {
 static int check(task *k) {
     const cnk_broker_options *o = &k->shard->broker->options;
     int rc = cnk_tier_segment_check(o->tier, k->stream, &k->error);
-    if (rc == CHRONIK_ECORRUPT) {
+    if (rc == CHRONIK_ECORRUPT && !k->target.unsure) {
         chronik_error why = CHRONIK_ERROR_INIT;
         rc = claim(k, &why);
         if (rc == 0) rc = cnk_tier_segment_replace(o->tier, k->stream, o->store, o->store_self, &why);
@@ -260,9 +257,7 @@ static task *task_new(cnk_shard *shard, task_kind kind) {
     if (k == NULL) return NULL;
     k->shard = shard;
     k->kind = kind;
-    k->cluster_id = shard->image->cluster_id;
-    k->store_id = shard->image->store_id;
-    k->single = shard->broker->nodes == NULL;
+    k->target = cnk_shard_store_target(shard);
     cnk_shard_hold(shard);
     return k;
 }
@@ -486,7 +481,7 @@ static void upload(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
         p->archive.in_vain.end == end)
         return;
     if (!may_upload(a, p) || !cnk_shard_feature_ready(a->shard, CNK_FEATURE_SEGMENTS)) return;
-    if (!cnk_housekeeping_store_chosen(a->shard)) return;
+    if (!cnk_housekeeping_store_chosen(a->shard) || cnk_shard_store_target(a->shard).unsure) return;
     task *k = begin(a, p, topic, UPLOAD);
     if (k == NULL) return;
     k->upload.first_index = next;

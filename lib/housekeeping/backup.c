@@ -10,7 +10,7 @@
 #include "housekeeping/op_backup.h"
 #include "housekeeping/store_watch.h"
 
-enum { SOON_MS = 50 };
+enum { SOON_MS = 50, UNSURE_MS = 1000 };
 
 struct cnk_backups {
     cnk_shard *shard;
@@ -22,8 +22,7 @@ struct cnk_backups {
     int64_t begun_ms;
     int code;
     chronik_error error;
-    cnk_uuid cluster_id, store_id;
-    bool single;  /* the node was in no cluster when this copy began */
+    cnk_store_target target;
     bool claimed; /* the store's owner has been checked for this copy */
     bool busy;
     bool again;                                 /* somebody has asked for one of a later moment */
@@ -144,11 +143,7 @@ static int64_t step(chronik_job *job) {
         return CHRONIK_JOB_DONE;
     }
     if (!c->claimed) {
-        const cnk_broker_options *o = &c->shard->broker->options;
-        const cnk_uuid *single = c->single ? &o->directory_id : NULL;
-        c->code = cnk_housekeeping_store_check(c->shard->broker, &c->store_id, &c->error);
-        if (c->code) return CHRONIK_JOB_DONE;
-        c->code = cnk_backup_claim(o->store, o->store_self, &c->cluster_id, single, o->tier, &c->error, NULL);
+        c->code = cnk_broker_store_claim(c->shard->broker, &c->target, &c->error);
         if (c->code) return CHRONIK_JOB_DONE;
         c->claimed = true;
     }
@@ -177,21 +172,20 @@ static void done(chronik_job *job) {
     const int64_t ms = shard->broker->options.backup_ms;
     const bool soon = (hurry || c->again) && ms > SOON_MS;
     c->again &= hurry;
-    due_in(c, soon ? SOON_MS : ms);
+    due_in(c, !soon ? ms : c->target.unsure ? UNSURE_MS : SOON_MS);
     cnk_shard_release(shard);
 }
 
+/* A node that is unsure of its store waits for the metadata. A cluster before its upgrade records no store, so its last node goes on. */
 static void on_due(cnk_deadline *deadline) {
     cnk_backups *c = CNK_CONTAINER(deadline, cnk_backups, deadline);
     const chronik_io *io = c->shard->broker->io;
     if (c->shard->stopping || c->shard->fenced) return;
-    c->cluster_id = c->shard->image->cluster_id;
-    if (cnk_uuid_is_zero(&c->cluster_id)) { /* the node has no metadata yet */
+    c->target = cnk_shard_store_target(c->shard);
+    if (cnk_uuid_is_zero(&c->target.cluster_id) || (c->target.unsure && !cnk_housekeeping_store_chosen(c->shard))) {
         due_in(c, SOON_MS);
         return;
     }
-    c->store_id = c->shard->image->store_id;
-    c->single = c->shard->broker->nodes == NULL;
     c->claimed = false;
     c->begun_ms = cnk_shard_wall_ms(c->shard);
     c->error = (chronik_error)CHRONIK_ERROR_INIT;

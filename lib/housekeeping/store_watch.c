@@ -1,27 +1,32 @@
 /* Finds out whether this node has the object store that holds the cluster's records.
  *
- *     a node starts with a store ─► it reads its store's id, or gives it one, and names it in its beats
+ *     a node starts with a store ─► its metadata is confirmed, and has no id
+ *                                ─► it reads its store's id, or gives it one, and names it in its beats
  *                                ─► the metadata's leader records the id that most of them have ─► uploads begin
  *
  * The record also tells a node without a store that no record expires by default (meta/topic_config.c).
- * From then on each node looks for that id, once a minute. A node *lacks the store* if its store answers and does not have the id, or if it
+ * From then on each node looks for that id, every ten seconds. A node *lacks the store* if its store answers and does not have the id, or if it
  * has segments and no store. Its beats say so, and other nodes lead (controller/disk_health.c). A store that does not answer changes nothing.
  * Uploads, deletions and backups do not rely on this verdict: each looks for the id itself. If one misses it, the next look comes at once.
+ *
+ * Each look also asks whether a recovery has taken the store over. The node then fences itself, since its new records would be lost.
+ * A recovery marks the directories that it finds in the store. So a cluster's node, which may make no backups, announces its own.
  *
  * Owner: shard 0's thread; `look` is the job's while one is under way. */
 #include "housekeeping/store_watch.h"
 
 #include "backup/backup.h"
+#include "base/error.h"
 #include "base/mem.h"
 #include "housekeeping/op_backup.h"
 #include "meta/roles.h"
 #include "shard/peers.h"
 
-#define MINUTE_NS UINT64_C(60000000000)
+#define LOOK_NS UINT64_C(10000000000)
 
 enum {
     TICKS_IN_ROUND = 5,  /* a round is store_check_ms */
-    RETRY_TICKS = 10,    /* between looks, unless the last one has found the recorded id */
+    RETRY_TICKS = 10,    /* between looks, after a failure, and until the id is recorded */
     UNDECIDED_TICKS = 50 /* until the log says that the nodes disagree */
 };
 
@@ -37,8 +42,12 @@ struct cnk_store_watch {
     atomic_bool doubted; /* a job has missed the id; any thread */
     struct {
         chronik_job job;
-        cnk_uuid cluster_id, recorded, found;
-        bool single;
+        cnk_store_target target;
+        cnk_uuid found;
+        bool chosen;      /* no id is to be found */
+        bool announced;   /* the store knows this directory */
+        bool probes;      /* it asks whether the store ignores put if absent, */
+        bool unprotected; /* and the store does */
         int code;
         chronik_error error;
     } look;
@@ -68,11 +77,33 @@ bool cnk_housekeeping_store_chosen(const cnk_shard *shard) {
     return !cnk_uuid_is_zero(&shard->image->store_id) || (level > 0 && level < CNK_META_STORE_LEVEL);
 }
 
-int cnk_housekeeping_store_check(const cnk_broker *broker, const cnk_uuid *store_id, chronik_error *err) {
+/* The image of shard 0 may lag behind its confirmation. */
+static bool is_confirmed(const cnk_shard *shard) {
+    if (!cnk_shard_peers_confirmed(shard)) return false;
+    return shard->index > 0 ||
+           cnk_uuid_is_zero(&cnk_meta_image_now(cnk_publisher_meta(shard->broker->publisher))->store_id);
+}
+
+cnk_store_target cnk_shard_store_target(const cnk_shard *shard) {
+    const cnk_meta_image *image = shard->image;
+    const bool single = shard->broker->nodes == NULL;
+    return (cnk_store_target){.cluster_id = image->cluster_id,
+                              .store_id = image->store_id,
+                              .single = single,
+                              .unsure = !single && cnk_uuid_is_zero(&image->store_id) && !is_confirmed(shard)};
+}
+
+int cnk_broker_store_claim(const cnk_broker *broker, const cnk_store_target *target, chronik_error *err) {
     const cnk_broker_options *o = &broker->options;
-    const int rc = cnk_backup_store_id_check(o->store, o->store_self, store_id, o->tier, err);
+    int rc = cnk_backup_store_id_check(o->store, o->store_self, &target->store_id, o->tier, err);
     if (rc == CHRONIK_EEXIST) atomic_store(&broker->store_watch->doubted, true);
-    return rc;
+    if (rc) return rc;
+    if (!target->unsure)
+        return cnk_backup_claim(o->store, o->store_self, &target->cluster_id, target->single ? &o->directory_id : NULL,
+                                o->tier, err, NULL);
+    chronik_error why = CHRONIK_ERROR_INIT;
+    rc = cnk_backup_owner_check(o->store, o->store_self, &target->cluster_id, o->tier, &why, NULL);
+    return rc == CHRONIK_ENOTFOUND ? CHRONIK_EAGAIN : rc ? cnk_error_because(err, rc, &why) : 0;
 }
 
 static uint64_t tick_ns(const watch *w) {
@@ -96,6 +127,7 @@ void cnk_housekeeping_store_watch_start(cnk_shard *shard) {
 
 void cnk_broker_record_store(cnk_broker *broker) {
     broker->store_watch->wanted = true;
+    broker->store_watch->look.probes = broker->nodes != NULL; /* the start of a single node has asked */
     cnk_housekeeping_store_watch_start(broker->shards);
 }
 
@@ -133,18 +165,23 @@ static int find(watch *w) {
     cnk_uuid spare;
     broker->io->entropy(broker->io->entropy_self, entropy, sizeof entropy);
     cnk_uuid_make(entropy, &spare);
-    int rc = cnk_backup_claim(o->store, o->store_self, &w->look.cluster_id, w->look.single ? &o->directory_id : NULL,
-                              o->tier, &w->look.error, NULL);
-    if (rc == 0) rc = cnk_backup_superseded(o->store, o->store_self, &o->directory_id, o->recoveries, &w->look.error);
-    return rc ? rc : cnk_backup_store_id_find(o->store, o->store_self, &spare, &w->look.error, &w->look.found);
+    return cnk_backup_store_id_find(o->store, o->store_self, &spare, &w->look.error, &w->look.found);
 }
 
 static int64_t look_step(chronik_job *job) {
     watch *w = CNK_CONTAINER(job, watch, look.job);
     const cnk_broker_options *o = &w->shard->broker->options;
-    w->look.code = cnk_uuid_is_zero(&w->look.recorded)
-                       ? find(w)
-                       : cnk_backup_store_id_check(o->store, o->store_self, &w->look.recorded, o->tier, &w->look.error);
+    const cnk_store_target *t = &w->look.target;
+    chronik_error *err = &w->look.error;
+    int rc = cnk_uuid_is_zero(&t->store_id)
+                 ? cnk_backup_claim(o->store, o->store_self, &t->cluster_id, t->single ? &o->directory_id : NULL,
+                                    o->tier, err, w->look.probes ? &w->look.unprotected : NULL)
+                 : cnk_backup_store_id_check(o->store, o->store_self, &t->store_id, o->tier, err);
+    if (rc == 0) rc = cnk_backup_superseded(o->store, o->store_self, &o->directory_id, o->recoveries, err);
+    if (rc == 0 && !w->look.chosen) rc = find(w);
+    if (rc == 0 && !t->single && !w->look.announced)
+        w->look.announced = cnk_backup_announce(o->store, o->store_self, &o->directory_id, o->recoveries, NULL) == 0;
+    w->look.code = rc;
     return CHRONIK_JOB_DONE;
 }
 
@@ -159,14 +196,17 @@ static void found_none(watch *w) {
 
 static void look_done(chronik_job *job) {
     watch *w = CNK_CONTAINER(job, watch, look.job);
-    const bool checked = !cnk_uuid_is_zero(&w->look.recorded);
+    const bool checked = !cnk_uuid_is_zero(&w->look.target.store_id), chosen = w->look.chosen;
     const int code = w->look.code;
     w->busy = false;
-    w->look_ns = cnk_shard_now_ns(w->shard) + (checked && code == 0 ? MINUTE_NS : RETRY_TICKS * tick_ns(w));
+    w->look_ns = cnk_shard_now_ns(w->shard) + (chosen && code == 0 ? LOOK_NS : RETRY_TICKS * tick_ns(w));
+    if (code == CHRONIK_EFENCED && !w->shard->stopping) cnk_wal_fence(w->shard->broker->wal, &w->look.error);
+    if (w->look.unprotected) cnk_shard_notice(w->shard, CHRONIK_EEXIST, "the object store " CNK_BACKUP_UNPROTECTED);
+    if (code == 0 || w->look.unprotected) w->look.probes = w->look.unprotected = false;
     if (checked && (code == 0 || code == CHRONIK_EEXIST)) judge(w, code ? w->look.error.text : NULL);
-    if (!checked && code == 0) w->found = w->look.found;
-    if (!checked && code != 0 && !w->shard->stopping) found_none(w);
-    if (!checked && code == 0 && w->wanted && !w->shard->stopping && !w->shard->fenced) { /* a short run counts, too */
+    if (!chosen && code == 0) w->found = w->look.found;
+    if (!chosen && code != 0 && code != CHRONIK_EFENCED && !w->shard->stopping) found_none(w);
+    if (!chosen && code == 0 && w->wanted && !w->shard->stopping && !w->shard->fenced) { /* a short run counts, too */
         tell_others(w);
         if (!cnk_housekeeping_store_chosen(w->shard)) record(w);
     }
@@ -176,14 +216,15 @@ static void look_done(chronik_job *job) {
 static void look(watch *w) {
     cnk_shard *shard = w->shard;
     const chronik_io *io = shard->broker->io;
-    if (w->busy) return;
+    const cnk_store_target target = cnk_shard_store_target(shard);
+    if (w->busy || target.unsure) return;
     const bool doubted = atomic_exchange(&w->doubted, false) && !cnk_broker_lacks_store(shard->broker);
-    const bool recorded_anew = !cnk_uuid_equal(&shard->image->store_id, &w->look.recorded);
-    if (!doubted && !recorded_anew && cnk_shard_now_ns(shard) < w->look_ns) return;
+    const bool chosen = cnk_housekeeping_store_chosen(shard);
+    const bool changed = chosen != w->look.chosen || !cnk_uuid_equal(&target.store_id, &w->look.target.store_id);
+    if (!doubted && !changed && cnk_shard_now_ns(shard) < w->look_ns) return;
     w->look.job = (chronik_job){.loop = shard->loop, .step = look_step, .done = look_done};
-    w->look.cluster_id = shard->image->cluster_id;
-    w->look.recorded = shard->image->store_id;
-    w->look.single = shard->nodes == NULL;
+    w->look.target = target;
+    w->look.chosen = chosen;
     w->look.error = (chronik_error)CHRONIK_ERROR_INIT;
     w->busy = true;
     cnk_shard_hold(shard);
@@ -259,7 +300,7 @@ static void on_due(cnk_deadline *deadline) {
     if (shard->stopping || shard->fenced) return;
     if (shard->broker->options.store == NULL)
         judge_storeless(w);
-    else if (!chosen || !cnk_uuid_is_zero(&shard->image->store_id))
+    else
         look(w);
     tell_others(w);
     if (!chosen) record(w);

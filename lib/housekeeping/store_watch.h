@@ -10,7 +10,5 @@ void cnk_housekeeping_store_watch_free(cnk_broker *broker);
 void cnk_housekeeping_store_watch_start(cnk_shard *shard);
 /* False while the metadata has yet to record which store is the cluster's. */
 bool cnk_housekeeping_store_chosen(const cnk_shard *shard);
-/* In a job, before it changes the store: checks that it has the image's store_id. See cnk_backup_store_id_check. */
-int cnk_housekeeping_store_check(const cnk_broker *broker, const cnk_uuid *store_id, chronik_error *err);
 
 #endif

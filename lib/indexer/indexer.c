@@ -159,7 +159,7 @@ static bool look_at_all(cnk_indexer *x) {
     bool any = false;
     x->round++;
     cnk_indexer_dedicate(x, cnk_shard_is_query_node(x->rt->shards[0].broker));
-    if (!x->working) x->cluster_id = view.image->cluster_id;
+    if (!x->working) x->target = cnk_shard_store_target(x->rt->shards[0].broker);
     for (const cnk_meta_topic *topic; (topic = cnk_shard_view_next(&view, &it));) {
         if (!topic->settings.searchable || topic->internal) continue;
         const uint64_t tail_bytes = cnk_indexer_tail_share(count_led(x, topic));

@@ -179,7 +179,7 @@ struct cnk_indexer {
     uint64_t brim_bytes;          /* of the others, when the budget last dropped one of them */
     uint64_t stored_bytes, splits;
     bool store_down; /* until the next look */
-    cnk_uuid cluster_id;
+    cnk_store_target target;
     uint64_t ours_ns;      /* until then the store is taken to be this cluster's */
     bool crowded;          /* the disk is: nothing is written until the next look */
     bool working, turning; /* a turn or a work is under way; a turn is */

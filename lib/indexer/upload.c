@@ -79,7 +79,7 @@ static bool read_key(const index_part *part, const chronik_store_object *object,
 
 /* ---- jobs --------------------------------------------------------------------------------------------------------------- */
 
-/* Nothing is changed in a store that is another cluster's, or by a directory that has been recovered elsewhere. Asked once a minute. */
+/* Nothing is changed in a store that is not this cluster's, or by a directory that has been recovered elsewhere. Asked once a minute. */
 static int claim(cnk_indexer *x) {
     const cnk_runtime *rt = x->rt;
     const cnk_identity *id = &rt->identity;
@@ -88,7 +88,10 @@ static int claim(cnk_indexer *x) {
     chronik_error err = CHRONIK_ERROR_INIT;
     if (cnk_broker_lacks_store(rt->broker)) return CHRONIK_EEXIST;
     if (now_ns < x->ours_ns) return 0;
-    int rc = cnk_backup_claim(store->ops, store->self, &x->cluster_id, rt->peer_count ? NULL : &id->directory_id,
+    if (x->target.unsure) return CHRONIK_EAGAIN;
+    int rc = cnk_backup_store_id_check(store->ops, store->self, &x->target.store_id, rt->tier, &err);
+    if (!rc)
+        rc = cnk_backup_claim(store->ops, store->self, &x->target.cluster_id, rt->peer_count ? NULL : &id->directory_id,
                               rt->tier, &err, NULL);
     if (!rc) rc = cnk_backup_superseded(store->ops, store->self, &id->directory_id, id->recoveries, &err);
     if (!rc) x->ours_ns = now_ns + UINT64_C(60000000000);

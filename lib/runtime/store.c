@@ -144,6 +144,11 @@ static int claim(const cnk_runtime *rt, const cnk_store *store, chronik_error *e
     const cnk_uuid *store_id = &cnk_shard_image(cnk_broker_shard(rt->broker, 0))->store_id;
     const bool adopts = rt->recovered && !cnk_uuid_is_zero(store_id) && !cnk_tier_has_segments(rt->tier);
     cnk_uuid found;
+    if (rt->peer_count > 0 &&
+        cnk_uuid_is_zero(store_id)) { /* the others may know an id, so the store is claimed later */
+        const int rc = cnk_backup_owner_check(store->ops, store->self, &id->cluster_id, rt->tier, err, ret_unprotected);
+        return rc == CHRONIK_ENOTFOUND ? 0 : rc;
+    }
     int rc = adopts ? 0 : cnk_backup_store_id_check(store->ops, store->self, store_id, rt->tier, err);
     if (!rc)
         rc = cnk_backup_claim(store->ops, store->self, &id->cluster_id, rt->peer_count ? NULL : &id->directory_id,
@@ -175,11 +180,7 @@ int cnk_runtime_store_claim(cnk_runtime *rt, chronik_error *err) {
     if (rc)
         cnk_runtime_log(rt, CHRONIK_LOG_WARN, "the object store cannot be used now, and will be tried again: %s",
                         why.text);
-    if (unprotected)
-        cnk_runtime_log(rt, CHRONIK_LOG_WARN,
-                        "%s is unprotected against a second cluster: it ignores conditional writes (put if absent). "
-                        "Make sure that no other cluster uses it",
-                        url);
+    if (unprotected) cnk_runtime_log(rt, CHRONIK_LOG_WARN, "%s " CNK_BACKUP_UNPROTECTED, url);
     return 0;
 }
 

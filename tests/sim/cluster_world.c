@@ -204,7 +204,7 @@ void cluster_connections(sim *t) {
 static void on_ready(void *arg) { ((node *)arg)->ready = true; }
 static void on_fenced(void *arg, const chronik_error *why) {
     node *n = arg;
-    n->fenced = n->dismissed && strstr(why->text, "recovered without");
+    n->fenced = n->dismissed && (strstr(why->text, "recovered without") || strstr(why->text, "goes on elsewhere"));
     if (alive(n) && !n->fenced) violation(the_sim, "node %d: %s", n->index + 1, why->text);
 }
 static void on_notice(void *arg, int code, const char *text) {
