@@ -70,9 +70,10 @@ static int hold_back(cnk_conf *conf, cnk_conf_variable *v, const cnk_conf_direct
     if (o && o->id == CNK_CONF_DATA_DIR && strstr(dir, CNK_CONF_VOLUME_FOLDER))
         rc = 0; /* volume.c has applied it */
     else if (o && o->id == CNK_CONF_DATA_DIR)
-        rc =
-            cnk_conf_note(conf, false, "%s is not applied: the records are in %s (data.dir), so mount the volume there",
-                          v->name, dir);
+        rc = cnk_conf_note(
+            conf, false,
+            "%s is not applied: the records are in %s (data.dir), so mount the volume there or correct the variable",
+            v->name, dir);
     else if (stronger && o->id == CNK_CONF_LISTENERS) /* a single listener's protocol and address still count */
         return cnk_conf_note(conf, false, "%s yields to %s", v->name, stronger);
     else if (stronger)

@@ -107,9 +107,13 @@ static int visit_all(survey *s, char *const *environment) {
     const int rc = cnk_conf_variables_read(&list, environment);
     const char *p = cnk_conf_variables_value(&list, "log.dirs");
     if (!p[0]) p = cnk_conf_variables_value(&list, "log.dir");
+    const bool named = p[0] != '\0';
     for (; *(p += strspn(p, ", ")); p += strcspn(p, ",")) visit(s, p, strcspn(p, ","), NULL);
     for (size_t i = 0; i < sizeof usual / sizeof *usual; i++)
         visit(s, usual[i].logs, strlen(usual[i].logs), usual[i].top);
+    /* wurstmeister's image has its logs below /kafka, where other images have certificates. */
+    if (!named && s->container->look("/kafka").writable) visit(s, "/kafka/data", strlen("/kafka/data"), "/kafka");
+    visit(s, IMAGE_DIR, strlen(IMAGE_DIR), ""); /* Kafka's volume may have been mounted there since. */
     cnk_conf_variables_free(&list);
     return rc;
 }
@@ -125,6 +129,10 @@ static bool has_images_dir(const cnk_conf *conf) {
 static int pass_by(cnk_conf *conf, const survey *s) {
     const char *dir = cnk_conf_text(conf, CNK_CONF_DATA_DIR);
     const place *p = s->node.logs[0] ? &s->node : &s->mounted;
+    if (!p->volume.path[0] && has_images_dir(conf) && mount_of(s->container->mounts, IMAGE_DIR).anonymous)
+        return cnk_conf_note(conf, false,
+                             "the records are in " IMAGE_DIR ", an anonymous volume that a new container does not get; "
+                             "chronik-compose(7) shows where to mount a volume that keeps them");
     if (!p->volume.path[0] || is_within(dir, p->volume.path)) return 0;
     return cnk_conf_note(conf, false,
                          "the volume at %s is not used: the records are in %s, and last only as long as the volume "
