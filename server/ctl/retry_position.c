@@ -10,30 +10,27 @@
 #include "client.h"
 #include "group.h"
 #include "print.h"
-
-#define LABEL "skipped"
+#include "retry_list.h"
 
 enum { LIST_BYTES_MAX = 16384 };
 
-/* Adds the listed ranges that the partition still has. Metadata without the label is another program's. */
+/* Adds the listed ranges that the partition still has. */
 static void read_list(ctl_spots *to, const ctl_spot *letters, const ctl_spot *stored) {
+    ctl_retry_list list = ctl_retry_list_of(stored->metadata, stored->at);
     ctl_spot range = *letters;
     bool expired = false;
-    if (strncmp(stored->metadata, LABEL " ", strlen(LABEL " ")) != 0) return;
-    range.end = 0;
-    char *rest = ctl_text("%s", stored->metadata + strlen(LABEL));
-    do {
-        const int64_t first = strtoll(rest + 1, &rest, 10), last = *rest == '-' ? strtoll(rest + 1, &rest, 10) : first;
-        if (first < range.end || last < first || last >= stored->at || (*rest && *rest != ',' && *rest != ' '))
-            ctl_die(CTL_FAILED,
-                    "%s/%" PRId32 ": the list of skipped letters is damaged; 'group reset' of the group "
-                    "that ends in .retry discards it",
-                    letters->topic, letters->partition);
-        expired |= first < letters->start;
-        range.at = first > letters->start ? first : letters->start;
-        range.end = last + 1;
+    int rc;
+    while ((rc = ctl_retry_list_next(&list)) == 1) {
+        expired |= list.at < letters->start;
+        range.at = list.at > letters->start ? list.at : letters->start;
+        range.end = list.end;
         if (range.at < range.end) ctl_spots_add(to, range);
-    } while (*rest == ',');
+    }
+    if (rc < 0)
+        ctl_die(CTL_FAILED,
+                "%s/%" PRId32 ": the list of skipped letters is damaged; 'group reset' of the group "
+                "that ends in .retry discards it",
+                letters->topic, letters->partition);
     if (expired)
         ctl_note("%s/%" PRId32 ": the skipped letters before offset %" PRId64 " were deleted before they were sent",
                  letters->topic, letters->partition, letters->start);
@@ -57,21 +54,15 @@ void ctl_retry_position_skip(ctl_retry_position *p, int64_t letter, bool joins) 
     p->skipped.spots[p->skipped.count - 1].end = letter + 1;
 }
 
-static void put_range(FILE *f, int64_t at, int64_t end) {
-    if (at >= end) return;
-    fprintf(f, "%s%" PRId64, ftell(f) == 0 ? LABEL " " : ",", at);
-    if (end - 1 > at) fprintf(f, "-%" PRId64, end - 1);
-}
-
 /* The list, filled up with spaces to `width`. The caller frees it. */
 static char *write_list(const ctl_retry_position *p, int64_t next, int width) {
     char *text = NULL;
     size_t len;
     FILE *f = open_memstream(&text, &len);
     if (!f) ctl_die(CTL_FAILED, "out of memory");
-    for (int i = 0; i < p->skipped.count; i++) put_range(f, p->skipped.spots[i].at, p->skipped.spots[i].end);
+    for (int i = 0; i < p->skipped.count; i++) ctl_retry_list_put(f, p->skipped.spots[i].at, p->skipped.spots[i].end);
     for (const ctl_spot *s = p->due.spots; s < p->due.spots + p->due.count - 1; s++)
-        put_range(f, s->at > next ? s->at : next, s->end);
+        ctl_retry_list_put(f, s->at > next ? s->at : next, s->end);
     if (ftell(f) < width) fprintf(f, "%*s", width - (int)ftell(f), "");
     if (fclose(f)) ctl_die(CTL_FAILED, "out of memory");
     return text;
