@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "admin/admin.h"
+#include "admin/letter_topics.h"
 #include "admin/mutation_quota.h"
 #include "admin/op_configs.h"
 #include "admin/op_topics.h"
@@ -367,6 +368,9 @@ static int changed_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta_conf
     for (size_t i = 0; i < item->setting_count; i++)
         if (change_one(admin, item, i, configs, &count) != 0) return item->error;
     if (check_together(admin, item, configs, count) != 0) return item->error;
+    if (is_topic(item) && cnk_admin_check_letter_topic(admin, item, configs, count) != 0) return item->error;
+    if (item->broker && cnk_admin_check_letter_defaults(admin, item, node_of(item), configs, count) != 0)
+        return item->error;
     qsort(configs, count, sizeof *configs, compare_configs);
     *ret_configs = configs;
     *ret_count = count;

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "client/description.h"
+#include "client/letter_warnings.h"
 
 enum { VALUES_MAX = 6 + CNK_QUEUE_FIGURES }; /* of one group */
 
@@ -74,8 +75,9 @@ static int trouble_add(client_call *call, const cnk_queue_survey *queue) {
     return 0;
 }
 
-static int take_queue(client_call *call, const cnk_queue_survey *queue) {
-    int rc = 0;
+static int take_queue(client_call *call, cnk_queue_survey *queue) {
+    int rc = cnk_client_letter_warnings_add(queue);
+    if (rc) return rc;
     call->rows = cnk_arena_alloc(&call->arena, (queue->count + 1) * sizeof *call->rows);
     if (!call->rows) return CHRONIK_ENOMEM;
     for (const cnk_queue_row *from = queue->rows; from < queue->rows + queue->count; from++) {

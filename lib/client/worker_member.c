@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "delivery/letter_topic.h"
 #include "meta/group_config.h"
 
 #define START_OPTION "share.auto.offset.reset"
@@ -130,16 +131,14 @@ static void created(cnk_create_topics *op) {
 }
 
 static void create(client_worker *w, const char *name, topic_use use) {
-    static const char option[] = "errors.deadletterqueue.group.enable";
-    static const cnk_topic_setting takes_letters = {{option, sizeof option - 1}, {"true", 4}};
     worker_member *m = &w->member;
     m->step = STEP_CREATES;
     m->made_letters |= use == FOR_LETTERS;
     m->created = (cnk_create_topic){.name = cnk_text_of(name),
                                     .partitions = -1,
                                     .replication = -1,
-                                    .settings = &takes_letters,
-                                    .setting_count = use == FOR_LETTERS};
+                                    .settings = cnk_delivery_letter_topic_settings,
+                                    .setting_count = use == FOR_LETTERS ? CNK_LETTER_TOPIC_SETTINGS : 0};
     m->create = (cnk_create_topics){.context = &w->context,
                                     .timeout_ms = CALL_TIMEOUT_MS,
                                     .automatic = use != FOR_LETTERS,

@@ -8,15 +8,19 @@
 
 #include <stdio.h>
 
-#include "admin/op_topics.h"
 #include "base/mem.h"
 #include "delivery/bugs.h"
 #include "delivery/letter_batch.h"
-#include "meta/group_settings.h"
+#include "delivery/letter_topic.h"
+#include "meta/group_config.h"
 #include "request/op_produce.h"
 
-#define ENABLE "errors.deadletterqueue.group.enable"
+#define TEXT(s) s, sizeof(s) - 1
 enum { TIMEOUT_MS = 10000, READ_BYTES = 1 << 20 };
+
+/* The broker's default policy may be to compact. */
+const cnk_topic_setting cnk_delivery_letter_topic_settings[CNK_LETTER_TOPIC_SETTINGS] = {
+    {{TEXT(CNK_TOPIC_TAKES_LETTERS)}, {TEXT("true")}}, {{TEXT("cleanup.policy")}, {TEXT("delete")}}};
 
 static const cnk_context as_broker = {.anywhere = CNK_ANYWHERE_BROKER};
 
@@ -177,9 +181,11 @@ static void created(cnk_create_topics *op) {
 
 /* The topic counts for the user whose fetch has loaded the queue. The leader of the metadata needs only the tenant. */
 static void create_topic(letters *l) {
-    static const cnk_topic_setting enabled = {{ENABLE, sizeof ENABLE - 1}, {"true", sizeof "true" - 1}};
-    l->created = (cnk_create_topic){
-        .name = cnk_text_of(l->target), .partitions = -1, .replication = -1, .settings = &enabled, .setting_count = 1};
+    l->created = (cnk_create_topic){.name = cnk_text_of(l->target),
+                                    .partitions = -1,
+                                    .replication = -1,
+                                    .settings = cnk_delivery_letter_topic_settings,
+                                    .setting_count = CNK_LETTER_TOPIC_SETTINGS};
     l->creator = (cnk_context){.tenant = l->queue->tenant, .principal = cnk_text_of("")};
     l->create = (cnk_create_topics){.context = &l->creator,
                                     .timeout_ms = TIMEOUT_MS,
@@ -217,21 +223,16 @@ static void start(letters *l) {
         cnk_meta_topic_by_name(q->shard->image, s.dead_letter_topic, strlen(s.dead_letter_topic));
     snprintf(l->target, sizeof l->target, "%s", s.dead_letter_topic);
     l->started = true;
-    const bool usable = topic ? topic->settings.dead_letters && !topic->settings.compact : s.dead_letter_create;
+    const char *why = NULL;
+    const int rc = cnk_group_letter_topic_check(q->shard->image, &s, &why);
     if (!q->window.rules.dead_letters)
         archive(l, false);
-    else if (usable && q->state.verified < l->verify)
+    else if (rc != 0)
+        fail(l, rc, why);
+    else if (q->state.verified < l->verify)
         await_opener(l);
-    else if (strncmp(l->target, s.dead_letter_prefix, strlen(s.dead_letter_prefix)) != 0)
-        fail(l, CHRONIK_EINVALIDTOPIC, "its name must begin with errors.deadletterqueue.topic.name.prefix");
-    else if (topic == NULL && s.dead_letter_create)
-        create_topic(l);
     else if (topic == NULL)
-        fail(l, CHRONIK_EUNKNOWNTOPIC, "it does not exist; create it with " ENABLE "=true");
-    else if (!topic->settings.dead_letters)
-        fail(l, CHRONIK_EINVALIDCONFIG, "set its option " ENABLE "=true");
-    else if (topic->settings.compact)
-        fail(l, CHRONIK_EINVALIDCONFIG, "compaction would delete letters; set its cleanup.policy=delete");
+        create_topic(l);
     else
         send_to(l, topic, s.dead_letter_copy);
 }

@@ -7,6 +7,7 @@
 #define CNK_META_GROUPS_MAX 100000           /* that have options of their own */
 #define CNK_META_GROUPS_BYTES_MAX (8u << 20) /* of their ids, names and values */
 #define CNK_GROUP_DEAD_LETTER_TOPIC "errors.deadletterqueue.topic.name"
+#define CNK_TOPIC_TAKES_LETTERS "errors.deadletterqueue.group.enable"
 
 /* ---- the table (group_settings.c) ---- */
 
@@ -19,6 +20,9 @@ int cnk_group_option_check(const cnk_meta_image *image, const cnk_meta_options *
                            const char *value, chronik_error *err);
 int cnk_group_options_agree(const cnk_meta_image *image, const cnk_meta_config *configs, size_t count,
                             chronik_error *err);
+/* Whether the group's dead-letter topic takes letters, or the broker may make it. Returns 0, or an error with a
+ * constant clause in *ret_why. */
+int cnk_group_letter_topic_check(const cnk_meta_image *image, const cnk_group_settings *settings, const char **ret_why);
 /* Sets image->group_defaults from the broker's options. */
 void cnk_meta_group_defaults_resolve(cnk_meta_image *image, const cnk_meta_options *options);
 

@@ -221,6 +221,19 @@ static int check_dead_letter_topic(const cnk_meta_image *image, const char *topi
                      CNK_GROUP_DEAD_LETTER_TOPIC, prefix, CNK_GROUP_DEAD_LETTER_TOPIC);
 }
 
+int cnk_group_letter_topic_check(const cnk_meta_image *image, const cnk_group_settings *s, const char **ret_why) {
+    const cnk_meta_topic *topic = cnk_meta_topic_by_name(image, s->dead_letter_topic, strlen(s->dead_letter_topic));
+    if (strncmp(s->dead_letter_topic, s->dead_letter_prefix, strlen(s->dead_letter_prefix)) != 0) {
+        *ret_why = "its name must begin with " CNK_GROUP_DEAD_LETTER_TOPIC ".prefix";
+        return CHRONIK_EINVALIDTOPIC;
+    }
+    if (topic ? topic->settings.dead_letters && !topic->settings.compact : s->dead_letter_create) return 0;
+    *ret_why = topic == NULL                  ? "it does not exist; create it with " CNK_TOPIC_TAKES_LETTERS "=true"
+               : topic->settings.dead_letters ? "compaction would delete letters; set its cleanup.policy=delete"
+                                              : "set its option " CNK_TOPIC_TAKES_LETTERS "=true";
+    return topic ? CHRONIK_EINVALIDCONFIG : CHRONIK_EUNKNOWNTOPIC;
+}
+
 int cnk_group_option_check(const cnk_meta_image *image, const cnk_meta_options *options, const char *name,
                            const char *value, chronik_error *err) {
     const row *r = row_find(name);
