@@ -196,9 +196,9 @@ func panicking() bool {
 func (n *Node) Close() {
 	n.mutex.Lock()
 	defer n.mutex.Unlock()
-	orderly, hadJobs := !panicking(), false
+	hadJobs := false
 	for c := range n.consumers {
-		hadJobs = c.close(orderly) || hadJobs
+		hadJobs = c.close(true) || hadJobs
 	}
 	if hadJobs { // they need time to reach their leaders
 		C.chronik_node_stop(n.node, -1)
@@ -359,10 +359,13 @@ func (n *Node) Consumer(group string, options map[string]string) (*Consumer, err
 	return c, nil
 }
 
-// close tells whether it has returned a worker's job, which it does only if returnJob is set.
+// close tells whether it has returned a worker's job, which it does only if returnJob is set. A panic releases the job.
 func (c *Consumer) close(returnJob bool) bool {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
+	if panicking() {
+		C.chronik_consumer_ack(c.consumer, c.event, c.last, C.CHRONIK_ACK_RELEASE, -1, nil)
+	}
 	returned := returnJob && C.chronik_consumer_ack(c.consumer, c.event, c.last, C.CHRONIK_ACK_RETURN, -1, nil) == 0
 	C.chronik_event_free(c.event)
 	C.chronik_consumer_free(c.consumer)

@@ -62,7 +62,8 @@ func (w *Worker) Commit() error {
 	return w.member.Commit()
 }
 
-// Close gives the unfinished jobs back. The one in hand uses an attempt, unless it is returned first. Close does not commit.
+// Close gives the unfinished jobs back. The attempt of the one in hand is excused, 15 times for a job, but never during a panic.
+// Close does not commit.
 func (w *Worker) Close() { w.member.Close() }
 
 func (j *Job) call(f func(c *Consumer, err *C.chronik_error) C.int) error {

@@ -47,6 +47,22 @@ func TestOnlyAPanicCostsAnAttempt(t *testing.T) {
 	expect(t, deliveries, []int{1, 1, 1, 2})
 }
 
+func TestAClosedWorkerIsExcusedUnlessItPanics(t *testing.T) {
+	n := open(t)
+	n.Produce("jobs", AnyPartition, Record{}, Record{})
+	run := func(panics bool) (offset int64) {
+		defer func() { recover() }()
+		w, _ := n.Worker("g", map[string]string{"share.delivery.count.limit": "2"}, "jobs")
+		defer w.Close()
+		job, _ := w.Next(Forever)
+		if offset = job.Offset; panics {
+			panic("the job fails")
+		}
+		return
+	}
+	expect(t, []int64{run(false), run(false), run(false), run(true), run(true), run(false)}, []int64{0, 0, 0, 0, 0, 1})
+}
+
 func TestADroppedJobIsLogged(t *testing.T) {
 	var said strings.Builder
 	log.SetOutput(&said)

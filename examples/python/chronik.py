@@ -402,7 +402,11 @@ class Node(_Caller):
     def close(self) -> None:
         """Everything is synced. Iterators over its records end; calls that cannot finish get ESHUTDOWN.
         Unanswered jobs lose no attempt, unless an exception is under way (chronik_jobs.py)."""
-        self._close(_is_failing())
+        failing = _is_failing()
+        for child in list(self._children) if failing and self._node else ():
+            if release_jobs := getattr(child, '_release_jobs', None):
+                release_jobs()
+        self._close(failing)
 
     def __del__(self) -> None:
         self._close(True)
@@ -411,7 +415,7 @@ class Node(_Caller):
         if not self._node:
             return
         children = list(self._children)
-        workers = [child for child in children if getattr(child, '_has_jobs', False) and not failing]
+        workers = [child for child in children if getattr(child, '_release_jobs', None) and not failing]
         for child in children:
             if child not in workers:
                 child.close()
@@ -527,7 +531,7 @@ class Consumer:
         self._poll: asyncio.Future[_Event] | None = None
         self._rest: Iterator[Record] = iter(())  # of the last poll; all loops share it, since one that was left may be cleaned up late
         self._reading = threading.Lock()
-        self._has_jobs = False  # it is a Worker's
+        self._release_jobs: Callable[[], None] | None = None  # a Worker's consumer has it
         self._has_end = False  # the library remembers the end of a loop with UNTIL_END until that is reached
         self._in_transaction = False
         _check(lib.chronik_consumer_new(node._handle(), group.encode() if group is not None else None, _settings(settings),

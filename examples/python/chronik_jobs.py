@@ -17,7 +17,8 @@ Without the delay, a short outage uses up a job's five attempts. Without the top
 a warning of the logger `chronik` says so.
 
 Threads or tasks may share a worker, and jobs may go to other threads. A job that gets no answer is released when the program has
-dropped all jobs of its poll. Closing the worker or its node costs the jobs in hand no attempt, also after Ctrl-C or sys.exit.
+dropped all jobs of its poll, and goes on. If the worker is closed first, the attempt is excused, 15 times for a job.
+Closing the worker or its node costs the jobs in hand no attempt, also after Ctrl-C or sys.exit.
 While an Exception is under way it does cost one, so that a job which ends the program cannot do so for ever.
 """
 from __future__ import annotations
@@ -25,6 +26,7 @@ from __future__ import annotations
 import asyncio
 import atexit
 import contextlib
+import functools
 import threading
 import weakref
 from collections.abc import AsyncIterator, Iterator
@@ -78,6 +80,13 @@ class Job:
         self._member._do(lib.chronik_consumer_ack, self._event.handle, self.record.offset, how, delay_ms)
 
 
+def _answer_all(jobs: weakref.WeakValueDictionary[int, Job], how: int) -> None:
+    for reference in jobs.valuerefs():
+        if job := reference():
+            with contextlib.suppress(Error):  # it has its answer
+                job._ack(how)
+
+
 class Worker:
     """A member of a share group. chronik_jobs.h(3) has the settings and the errors. A lost lock ends no loop: commit reports it."""
 
@@ -87,7 +96,7 @@ class Worker:
         self._poll: asyncio.Future[_Event] | None = None
         self._taking = threading.Lock()
         self._in_hand = weakref.WeakValueDictionary[int, Job]()
-        self._member._has_jobs = True
+        self._member._release_jobs = functools.partial(_answer_all, self._in_hand, _RELEASE)
         _workers[id(self)] = self
 
     def commit(self) -> None:
@@ -96,10 +105,7 @@ class Worker:
 
     def close(self) -> None:
         """Gives the unfinished jobs back. It does not commit."""
-        for reference in () if _is_failing() else self._in_hand.valuerefs():
-            if job := reference():
-                with contextlib.suppress(Error):  # it has its answer
-                    job._ack(_RETURN)
+        _answer_all(self._in_hand, _RELEASE if _is_failing() else _RETURN)
         self._member.close()
 
     def __enter__(self) -> Worker:

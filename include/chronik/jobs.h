@@ -42,13 +42,14 @@
  *  - chronik_consumer_commit syncs the earlier acknowledgements. It fails if one has failed since the last commit. A
  *    poll before it reports the failure too, unless chronik_consumer_ack has. ERECORDSTATE: the lock had expired, or the
  *    leader had changed. After any such error, the job may come again, and the worker can go on.
- *  - chronik_event_free releases the jobs that lack an acknowledgement. Jobs that chronik_event_record has not
- *    returned lose no attempt. A worker may hold several events, and give them to other threads.
- *  - chronik_consumer_free does the same for all its events, which then give no more jobs. It waits for no sync, so
- *    commit first.
- *  - After chronik_node_stop or chronik_node_free, the unanswered jobs lose no attempt, in whatever order events and
- *    workers are freed. So stop the node first for an orderly end, and release a job that has failed before that.
- *    In a cluster, wait for the stop: the jobs need time to reach their leaders.
+ *  - chronik_event_free gives back the jobs that chronik_event_record has not returned. They lose no attempt. A returned
+ *    job without an acknowledgement is released by the next poll, or after a quarter of its lock's time. A worker may
+ *    hold several events, and give them to other threads.
+ *  - chronik_consumer_free gives back the jobs of all its events, which then give no more. The attempt of a returned job
+ *    that is not released yet is excused, 15 times for each job. So release a job that has failed. The call waits for
+ *    no sync, so commit first.
+ *  - After chronik_node_stop or chronik_node_free, the jobs of the remaining events and workers lose no attempt, however
+ *    often that happens. A stop gives them at least 2 s to reach their leaders, whatever its deadline.
  *  - chronik_consumer_seek and chronik_producer_new answer EINVAL. chronik_event_data gives NULL. */
 #ifndef CHRONIK_JOBS_H
 #define CHRONIK_JOBS_H
@@ -68,8 +69,8 @@ enum {
 };
 
 /* The delivery count of the job that chronik_event_record returned last; 1 at its first attempt. 0: there is no such
- * job. The count includes attempts that are excused after a crash or a change of the leader, so it may pass the group's
- * limit. For the thread that reads the event. */
+ * job. The count includes attempts that are excused after a crash, a close or a change of the leader, so it may pass the
+ * group's limit. For the thread that reads the event. */
 CHRONIK_API int chronik_event_deliveries(const chronik_event *event);
 
 /* Acknowledges a job that chronik_event_record has returned. Returns at once, on any thread. A RENEW is sent at once;

@@ -246,8 +246,8 @@ CHRONIK_API void chronik_node_stop(chronik_node *node, int deadline_ms);
 /* Waits until the node has stopped: STOPPED's error, or ETIMEDOUT; as chronik_node_wait_ready. */
 CHRONIK_API int chronik_node_wait_stopped(chronik_node *node, int timeout_ms);
 
-/* Stops the node with deadline 0 where it runs, waits for it, and frees it. It waits for the disk, and for calls of its store. Not on a
- * thread of the node's loops. NULL-safe. */
+/* Stops the node with deadline 0 where it runs, waits for it, and frees it. It waits for the disk, for calls of its store, and up to
+ * 2 s for workers to give their jobs back. Not on a thread of the node's loops. NULL-safe. */
 CHRONIK_API void chronik_node_free(chronik_node *node);
 
 /* Where it listens, once started: "127.0.0.1:9092" for "kafka", "http", "metrics"; NULL where it does not. Borrowed. */

@@ -83,7 +83,7 @@ typedef struct client_worker {
     size_t option_count;
     chronik_post turn;
     atomic_bool polling;
-    atomic_bool deserted; /* freed while its node runs, so its open jobs have failed */
+    atomic_bool deserted; /* freed while its node runs, so its open jobs may have failed */
     pthread_mutex_t mutex;
     /* with the mutex; the shard also reads `sources`, `closed` and `ended` without it */
     cnk_list topics, sources;
@@ -139,7 +139,7 @@ void cnk_client_worker_unref(client_worker *w); /* NULL-safe */
 int cnk_client_worker_subscribe(client_worker *w, const char *topic, int32_t partition, int64_t offset,
                                 chronik_error *err);
 int cnk_client_worker_pause(client_worker *w, const char *topic, int32_t partition, bool paused, chronik_error *err);
-/* Whether unanswered jobs keep their attempt: the program has asked the node to stop before it freed the worker.
+/* Whether unanswered jobs go back uncounted: the program has asked the node to stop before it freed the worker.
  * Without the mutex. */
 bool cnk_client_worker_is_excused(const client_worker *w);
 void cnk_client_worker_wake(client_worker *w); /* a turn follows; without the mutex */

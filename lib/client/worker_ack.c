@@ -80,6 +80,8 @@ static void end_passing(worker_lease *lease, worker_job *job, int error) {
     pthread_mutex_lock(&w->mutex);
     if (job->superseded)
         job->state = JOB_CLOSED;
+    else if (error && lease->abandoned && w->deserted)
+        cnk_client_lease_excuse(lease, job);
     else if (error == 0 || lease->abandoned)
         cnk_client_lease_ack(lease, job, ack, -1);
     else

@@ -37,15 +37,34 @@ void cnk_client_lease_pass(const worker_lease *lease, worker_job *job) {
     job->asked = true;
 }
 
-bool cnk_client_lease_abandon(worker_lease *lease, bool failed) {
+void cnk_client_lease_excuse(const worker_lease *lease, worker_job *job) {
+    cnk_client_lease_ack(lease, job, CNK_ACK_UNTAKEN, -1);
+    job->begun = true;
+}
+
+/* `stops`: the node's stop is the cause, so the taken jobs go back too. Returns false if all jobs had an answer. */
+static bool abandon(worker_lease *lease, bool stops) {
     bool any = false;
     lease->abandoned = true;
     for (worker_job *job = lease->jobs; job < lease->jobs + lease->count; job++) {
         if (job->state != JOB_UNTAKEN && job->state != JOB_OPEN) continue;
-        cnk_client_lease_ack(lease, job, failed && job->state == JOB_OPEN ? CNK_ACK_RELEASE : CNK_ACK_UNTAKEN, -1);
         any = true;
+        if (job->state == JOB_UNTAKEN || stops) {
+            cnk_client_lease_ack(lease, job, CNK_ACK_UNTAKEN, -1);
+        } else {
+            job->state = JOB_LEFT;
+            lease->left.any = true;
+            lease->left.ticket = lease->source->worker->ticket;
+        }
     }
     return any;
+}
+
+void cnk_client_lease_close(worker_lease *lease) {
+    (void)abandon(lease, !lease->source->worker->deserted);
+    for (worker_job *job = lease->jobs; job < lease->jobs + lease->count; job++)
+        if (job->state == JOB_LEFT) cnk_client_lease_excuse(lease, job);
+    lease->left.any = false;
 }
 
 /* ---- the holder ------------------------------------------------------------------------------------------------- */
@@ -101,10 +120,10 @@ static void lease_free(worker_lease *lease) {
 
 void cnk_client_lease_drop(worker_lease *lease) {
     client_worker *w = lease->source->worker;
-    const bool failed = !cnk_client_worker_is_excused(w);
+    const bool stops = cnk_client_worker_is_excused(w);
     cnk_free(lease->data.iov_base);
     pthread_mutex_lock(&w->mutex);
-    const bool any = cnk_client_lease_abandon(lease, failed);
+    const bool any = abandon(lease, stops);
     lease->held = false;
     if (w->ended) lease_free(lease);
     pthread_mutex_unlock(&w->mutex);
@@ -192,11 +211,31 @@ static void run_round(worker_lease *lease, uint64_t now_ns) {
     lease->round_ns = now_ns + (uint64_t)group.lock_ms * WORKER_NS_OF_MS / ROUNDS;
 }
 
+/* Returns the time at which the LEFT jobs are released at the latest, or UINT64_MAX once they are. */
+static uint64_t release_left(worker_lease *lease, uint64_t now_ns) {
+    const client_worker *w = lease->source->worker;
+    if (lease->left.until_ns == 0) {
+        const int32_t lock_ms = cnk_meta_group_settings(cnk_shard_image(w->shard->broker), w->group).lock_ms;
+        lease->left.until_ns = now_ns + (uint64_t)lock_ms * WORKER_NS_OF_MS / ROUNDS;
+    }
+    const bool has_polled = w->poll.call && w->poll.call->jobs.ticket >= lease->left.ticket;
+    if (!has_polled && now_ns < lease->left.until_ns) return lease->left.until_ns;
+    for (worker_job *job = lease->jobs; job < lease->jobs + lease->count; job++) {
+        if (job->state != JOB_LEFT) continue;
+        cnk_client_lease_ack(lease, job, CNK_ACK_RELEASE, -1);
+        if (job->ticket > lease->left.ticket) job->ticket = lease->left.ticket; /* so that the poll waits for it */
+    }
+    lease->left.any = false;
+    return UINT64_MAX;
+}
+
 uint64_t cnk_client_leases_renew(worker_source *s, uint64_t now_ns) {
     uint64_t next_ns = UINT64_MAX;
     pthread_mutex_lock(&s->worker->mutex);
     CNK_LIST_EACH (l, &s->leases) {
         worker_lease *lease = lease_of(l);
+        const uint64_t release_ns = lease->left.any ? release_left(lease, now_ns) : UINT64_MAX;
+        if (release_ns < next_ns) next_ns = release_ns;
         if (lease->abandoned) continue;
         if (now_ns >= lease->round_ns) run_round(lease, now_ns);
         if (lease->round_ns < next_ns) next_ns = lease->round_ns;
@@ -219,11 +258,12 @@ static void send_job(worker_source *s, worker_job *job) {
     job->sent = true;
     s->sent++;
     cnk_share_ack *last = part->ack_count > 0 ? &s->acks[part->ack_count - 1] : NULL;
-    if (last && last->last + 1 == job->offset && last->type == job->ack && last->delay_ms == job->delay_ms)
+    if (last && last->last + 1 == job->offset && last->type == job->ack && last->delay_ms == job->delay_ms &&
+        last->begun == job->begun)
         last->last++;
     else if (cnk_array_reserve((void **)&s->acks, &s->ack_capacity, part->ack_count + 1, sizeof *s->acks) == 0)
         s->acks[part->ack_count++] =
-            (cnk_share_ack){job->offset, job->offset, job->ack, job->delay_ms >= 0, job->delay_ms};
+            (cnk_share_ack){job->offset, job->offset, job->ack, job->delay_ms >= 0, job->delay_ms, job->begun};
     else
         part->ack_error = CHRONIK_ENOMEM;
 }
@@ -272,7 +312,7 @@ static void settle_job(worker_source *s, worker_job *job) {
 void cnk_client_leases_settle(worker_source *s) { each_job(s, settle_job); }
 
 static uint64_t sweep(worker_lease *lease, uint64_t lowest) {
-    bool needed = lease->held;
+    bool needed = lease->held || lease->left.any;
     for (const worker_job *job = lease->jobs; job < lease->jobs + lease->count; job++) {
         if (!is_unsettled(job)) continue;
         needed = true;

@@ -149,13 +149,12 @@ void cnk_client_worker_start(client_worker *w) {
 }
 
 void cnk_client_worker_close(client_worker *w, int poll_error) {
-    const bool failed = w->deserted;
     w->close_error = poll_error;
     pthread_mutex_lock(&w->mutex);
     w->closed = true;
     CNK_LIST_EACH (node, &w->sources) {
         worker_source *s = CNK_CONTAINER(node, worker_source, node);
-        CNK_LIST_EACH (l, &s->leases) (void)cnk_client_lease_abandon(CNK_CONTAINER(l, worker_lease, node), failed);
+        CNK_LIST_EACH (l, &s->leases) cnk_client_lease_close(CNK_CONTAINER(l, worker_lease, node));
     }
     pthread_mutex_unlock(&w->mutex);
     cnk_client_sources_cancel(w);

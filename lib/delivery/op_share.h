@@ -23,6 +23,9 @@ typedef struct cnk_share_ack {
     uint8_t type;
     bool own_delay; /* RELEASE: delay_ms replaces the group's backoff */
     int32_t delay_ms;
+    /* UNTAKEN: a program had taken the record, and has closed its worker. The delivery counts, and the attempt is excused
+     * (Q8). A leader of an earlier release ignores the flag. */
+    bool begun;
 } cnk_share_ack;
 
 /* Offsets that the member has locked. In a compacted batch, some may have no record: acknowledge these as GAP. */

@@ -168,9 +168,11 @@ static uint8_t unanswered_marks(const span *s, int64_t records) {
     return (uint8_t)((s->cause & ~CNK_MARK_EXCUSED) | CNK_MARK_ALONE | (records > 1 ? CNK_MARK_EXCUSED : 0));
 }
 
+static bool may_outlive(const span *s) { return s->cause / CNK_MARK_OUTLIVED < CNK_OUTLIVED_MAX; }
+
 /* For a counted attempt that ends with this leader. */
 static uint8_t interrupted_marks(const cnk_delivery_window *w, const span *s) {
-    const bool outlives = s->counted == CNK_COUNTED_REMOTE && s->cause / CNK_MARK_OUTLIVED < CNK_OUTLIVED_MAX;
+    const bool outlives = s->counted == CNK_COUNTED_REMOTE && may_outlive(s);
     return outlives ? (uint8_t)(s->cause + CNK_MARK_OUTLIVED) : unanswered_marks(s, w->totals.locked);
 }
 
@@ -240,6 +242,19 @@ static bool holds(const cnk_delivery_window *w, uint64_t holder, const cnk_share
     return ack->last < w->end && (ack->type != CNK_ACK_RENEW || w->rules.renew);
 }
 
+/* A begun job may have made its program end, so its excuses are limited. */
+static void give_back(cnk_delivery_window *w, span *s, bool begun) {
+    if (begun && !may_outlive(s)) {
+        fail_attempt(w, s, CNK_QUEUE_RELEASED, backoff_ms(w, s));
+        return;
+    }
+    if (begun)
+        s->cause = (uint8_t)(s->cause + CNK_MARK_OUTLIVED);
+    else
+        s->count--;
+    move(w, s, CNK_SHARE_AVAILABLE);
+}
+
 static void apply(cnk_delivery_window *w, span *s, const cnk_share_ack *ack) {
     switch (ack->type) {
     case CNK_ACK_RELEASE:
@@ -247,10 +262,7 @@ static void apply(cnk_delivery_window *w, span *s, const cnk_share_ack *ack) {
         break;
     case CNK_ACK_REJECT: give_up(w, s, CNK_CAUSE_REJECTED); break;
     case CNK_ACK_RENEW: s->due_ms = w->now_ms + w->rules.lock_ms; break;
-    case CNK_ACK_UNTAKEN:
-        s->count--;
-        move(w, s, CNK_SHARE_AVAILABLE);
-        break;
+    case CNK_ACK_UNTAKEN: give_back(w, s, ack->begun); break;
     default:
         if (ack->type == CNK_ACK_ACCEPT) tally(w, CNK_QUEUE_ACCEPTED, s);
         move(w, s, CNK_SHARE_ACKNOWLEDGED);

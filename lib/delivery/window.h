@@ -24,7 +24,7 @@ enum { CNK_CAUSE_REJECTED = 1, CNK_CAUSE_EXHAUSTED = 2 }; /* of a dead letter; s
 enum {
     CNK_MARK_ALONE = 4,   /* it comes without other records */
     CNK_MARK_EXCUSED = 8, /* other records were locked with it, so that attempt does not count towards the limit */
-    /* Times the number of leaders that its holders have outlived. These attempts do not count either. */
+    /* Times the number of attempts that a remote leader's end or a worker's close has cut short. These do not count either. */
     CNK_MARK_OUTLIVED = 16,
     CNK_OUTLIVED_MAX = 15
 };

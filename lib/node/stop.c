@@ -1,4 +1,4 @@
-/* How a node stops. Shard 0's thread drives it, in this order: in a cluster, it waits for its workers and for replicas that catch up, and then refuses new
+/* How a node stops. Shard 0's thread drives it, in this order: it waits for its workers; in a cluster, it waits for replicas that catch up, and then refuses new
  * clients while others take over what it leads; all listeners close; every shard stops reading and lets requests end, and at the deadline
  * closes its connections; when no shard has a connection or a call, a last copy goes to the object store; the tier ends its jobs; the broker stops, which drains the WAL's ports;
  * then the loops. */
@@ -21,8 +21,9 @@
 #include "transport/transport.h"
 
 enum {
-    STOP_TICK_MS = 5,  /* how often a stopping node looks whether all is closed */
-    WORKERS_MS = 5000, /* for workers to give their jobs back */
+    STOP_TICK_MS = 5,       /* how often a stopping node looks whether all is closed */
+    WORKERS_MS = 5000,      /* for workers to give their jobs back */
+    WORKERS_LATE_MS = 2000, /* they get so long whatever the deadline */
     HAND_OVER_MS = 500,
     LEAVES_MS = 500,  /* after the deadline: a lost LeaveGroup would block its group for a whole session */
     GREETING_MS = 100 /* for a new connection's first requests */
@@ -111,9 +112,11 @@ static void on_workers_stop(chronik_post *post) {
     cnk_client_workers_stop(shard_of(CNK_CONTAINER(post, node_thread, workers_post)));
 }
 
-/* The program's workers give their jobs back while this node still leads. The next leader would count a crash. */
+/* The program's workers give their jobs back while this node still leads. Otherwise even a job that the program has not
+ * taken would pay for a crash or an expired lock. */
 static void stop_workers(chronik_node *node, uint64_t now, int most_ms) {
-    if (node->rt.peer_count == 0 || atomic_load(&node->client.workers) == 0) return;
+    if (atomic_load(&node->client.workers) == 0) return;
+    if (most_ms < WORKERS_LATE_MS) most_ms = WORKERS_LATE_MS;
     node->workers_until_ns = now + (uint64_t)(most_ms < WORKERS_MS ? most_ms : WORKERS_MS) * 1000000u;
     for (size_t i = 0; i < node->rt.shard_count; i++) {
         node->threads[i].workers_post.run = on_workers_stop;
@@ -126,8 +129,9 @@ static void stop_workers(chronik_node *node, uint64_t now, int most_ms) {
  * Some clients give up when a connection ends before its first answer, but not when it is refused. So new ones are refused a little earlier. */
 static bool leave(chronik_node *node, uint64_t now) {
     const bool has_time = now < node->stop_deadline_ns;
+    const bool workers_have_time = has_time || now - node->stop_deadline_ns < WORKERS_LATE_MS * UINT64_C(1000000);
+    if (workers_have_time && now < node->workers_until_ns && atomic_load(&node->client.workers) > 0) return true;
     if (node->rt.peer_count == 0) return false;
-    if (has_time && now < node->workers_until_ns && atomic_load(&node->client.workers) > 0) return true;
     if (has_time && now < node->needed_until_ns && cnk_broker_is_needed(node->rt.broker)) return true;
     node->needed_until_ns = 0;
     if (node->leaving_ns == 0) node->leaving_ns = now;

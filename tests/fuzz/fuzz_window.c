@@ -42,7 +42,7 @@ static void acknowledge(cnk_delivery_window *w, uint64_t holder, cnk_reader *r) 
         acks[i].last = number(r);
         acks[i].type = cnk_read_u8(r);
         acks[i].delay_ms = (int32_t)number(r);
-        acks[i].own_delay = acks[i].delay_ms != 0;
+        acks[i].own_delay = acks[i].begun = acks[i].delay_ms != 0;
     }
     if (cnk_delivery_window_acknowledge(w, holder, acks, count) != 0)
         check(w->version == before.version && w->count == before.count);

@@ -140,6 +140,44 @@ START_TEST(frees_after_a_stop_use_no_attempt) {
 }
 END_TEST
 
+/* The job has five attempts. Its first 15 closes are excused, whether its event is freed before the worker or after it. */
+START_TEST(a_close_is_excused_fifteen_times) {
+    chronik_event *event;
+    char wanted[16];
+    begin_with(NULL);
+    for (int round = 1; round <= 20; round++) {
+        event = polled();
+        snprintf(wanted, sizeof wanted, "0/%d ", round);
+        ck_assert_str_eq(read_jobs(event, 1), wanted);
+        if (round % 2) chronik_event_free(event);
+        OK(chronik_consumer_commit_sync(worker, &err));
+        chronik_consumer_free(worker);
+        worker = NULL;
+        if (round % 2 == 0) chronik_event_free(event);
+        OK(join(share));
+    }
+    event = polled();
+    ck_assert_str_eq(read_jobs(event, 9), "1/1 2/1 3/1 4/1 ");
+    chronik_event_free(event);
+    end();
+}
+END_TEST
+
+START_TEST(a_worker_that_goes_on_pays_for_a_job_without_an_answer) {
+    chronik_event *event;
+    begin_with(NULL);
+    for (int round = 1; round <= 5; round++) {
+        event = polled();
+        ck_assert_int_eq(read_jobs(event, 1)[0], '0');
+        chronik_event_free(event);
+    }
+    event = polled();
+    ck_assert_str_eq(read_jobs(event, 9), "1/1 2/1 3/1 4/1 ");
+    chronik_event_free(event);
+    end();
+}
+END_TEST
+
 START_TEST(misuse_is_refused) {
     static const char *const wrong[][2] = {
         {"max.poll.records", "0"}, {"share.none", "1"}, {"group.instance.id", "i"}, {"client.id", NULL}};
@@ -272,6 +310,8 @@ int main(void) {
     tcase_add_test(t, each_answer_has_its_effect);
     if (!setup_is_cluster()) tcase_add_test(t, a_stop_of_the_node_uses_no_attempt); /* the test restarts one node */
     if (!setup_is_cluster()) tcase_add_test(t, frees_after_a_stop_use_no_attempt);
+    tcase_add_test(t, a_close_is_excused_fifteen_times);
+    tcase_add_test(t, a_worker_that_goes_on_pays_for_a_job_without_an_answer);
     tcase_add_test(t, misuse_is_refused);
 #if defined CNK_TEST_HOOKS && !defined __SANITIZE_THREAD__
     if (!setup_is_cluster()) tcase_add_test(t, only_one_port_accepts_before_the_sync); /* other disks commit there */

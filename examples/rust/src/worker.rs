@@ -48,7 +48,8 @@ impl Batch<'_> {
 }
 
 impl Consumer<'_> {
-    /// The next poll or commit makes it durable. Dropping a batch releases its jobs that have no answer.
+    /// The next poll or commit makes it durable. The next poll also releases the taken jobs of dropped batches that have no answer.
+    /// If the worker is dropped first, their attempt is excused, 15 times for a job. That includes `?` and panics.
     pub fn ack(&self, batch: &Batch<'_>, offset: i64, ack: Ack) -> Result<()> {
         let (how, delay) = match ack {
             Ack::Accept => (1, None),
