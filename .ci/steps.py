@@ -147,6 +147,7 @@ BY_PATH = [
     script('cluster/ci_unclean', 35, f'{CLUSTER} lib/meta lib/rest/admin_recover.c server/common/cluster.c', steady=True),
     script('cluster/ci_diverged', 70, 'lib/raft lib/replica lib/shard/damage.c lib/controller/repair.c'),
     script('cluster/ci_lost_end', 25, 'lib/wal lib/replica lib/broker/events.c'),
+    script('cluster/ci_halted', 45, 'lib/controller lib/cluster lib/replica'),
     script('cluster/ci_many_ids', 25, CLUSTER),
     script('cluster/ci_replicas', 20, f'{CLUSTER} lib/request/produce.c lib/shard/configs.c lib/controller/disk_health.c lib/runtime/disk_status.c lib/node/option_rows.c'),
     script('cluster/ci_returns', 35, CLUSTER, steady=True),

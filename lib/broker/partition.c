@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "broker/partition.h"
 #include "controller/controller.h"
+#include "controller/halt.h"
 #include "controller/snapshot_receive.h"
 #include "delivery/queues.h"
 #include "housekeeping/archive.h"
@@ -195,6 +196,7 @@ void cnk_partition_begin(cnk_partition *p) {
     if (rc == 0) rc = found(p);
     if (rc == 0) {
         const uint32_t floor = cnk_shard_epoch_floor(p->shard->broker);
+        cnk_controller_halt_if_due(p);
         rc = cnk_replica_start(p->replica, floor > p->epoch_floor ? floor : p->epoch_floor, &err);
         if (rc == CHRONIK_ECORRUPT)
             cnk_shard_damage_found(p->shard->broker, p->stream); /* in a cluster it is replaced */
@@ -409,13 +411,5 @@ static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint
     cnk_leader_set(p->leader, (cnk_leader){cnk_replica_leader(replica), (int32_t)term});
     cnk_request_forward_wake(p->shard);
     cnk_shard_peers_lead(p->shard, p->stream, (int32_t)term);
-    cnk_up_message *up = p->up;
-    p->up = NULL;
-    if (up) { /* always by message: shard 0's own partitions must not propose inside a commit */
-        const chronik_loop *loop = p->shard->broker->shards[0].loop;
-        if (p->shard->index == 0)
-            loop->ops->defer(loop->self, &up->post);
-        else
-            loop->ops->post(loop->self, &up->post);
-    }
+    cnk_publisher_tell_up(p);
 }

@@ -106,7 +106,7 @@ int cnk_cluster_node_set(cnk_cluster *c, const cnk_voter *who) {
         p->condition = (cnk_condition){0};
         p->missed = 0;
         p->gone = false;
-        p->incarnation = p->synced = p->synced_once = 0;
+        p->incarnation = p->synced = p->synced_once = p->vouched = p->vouched_once = 0;
     } else {
         p = &c->peers[c->peer_count++];
         cnk_peer_init(p, c);
@@ -432,14 +432,19 @@ void cnk_peer_beat(cnk_peer *p) {
     const cnk_condition *own = &p->cluster->condition;
     const unsigned bits =
         (own->has_store ? CNK_FRAME_HAS_STORE : 0u) | (own->lacks_store ? CNK_FRAME_LACKS_STORE : 0u) | own->doubts;
-    if (own->release != 0 || bits != 0) {
+    if (own->release != 0 || bits != 0 || h->vouches) {
         cnk_write_le32(&w, own->release);
         cnk_write_le64(&w, (uint64_t)own->free_bytes);
         cnk_write_le64(&w, own->disk_bytes);
     }
-    if (bits != 0) {
+    if (bits != 0 || h->vouches) {
         cnk_write_u8(&w, (uint8_t)bits);
         cnk_write_uuid(&w, &own->store_id);
+    }
+    if (h->vouches) {
+        cnk_write_le64(&w, h->vouches(h->arg) ? h->synced(h->arg) : 0);
+        cnk_write_le64(&w, p->incarnation);
+        cnk_write_le64(&w, p->vouched_once);
     }
     cnk_frame_end(&w, CNK_FRAME_BEAT, 1, 0);
     (void)note(p, CNK_LINK_FAST, &w);
@@ -545,12 +550,29 @@ static void lives_heard(cnk_peer *p, uint64_t incarnation, uint64_t synced, uint
     cnk_cluster *c = p->cluster;
     const bool anew = incarnation != p->incarnation;
     if (anew) p->synced_once = p->synced;
+    if (anew) p->vouched_once = p->vouched;
     p->incarnation = incarnation;
     p->synced = synced;
     if (anew) cnk_peer_beat(p);
     if (own_once <= c->synced_at_start || c->older) return;
     c->older = true;
     c->options.hooks.older(c->options.hooks.arg, p->who.node);
+}
+
+/* A node on an older copy catches up, so its log may grow longer than the right directory's. It does not vouch for that log, and
+ * so the right directory is not taken for a loss. `vouched_once` counts only if the sender has `compared`. */
+static void vouch_heard(cnk_peer *p, uint64_t vouched, bool compared, uint64_t vouched_once) {
+    const cnk_cluster_hooks *h = &p->cluster->options.hooks;
+    if (vouched != 0) p->vouched = vouched;
+    p->compared |= compared;
+    if (compared && vouched_once > p->cluster->synced_at_start && h->lacks) h->lacks(h->arg);
+}
+
+bool cnk_cluster_all_compared(const cnk_cluster *c) {
+    for (const cnk_peer *p = c->peers; p < c->peers + c->peer_count; p++)
+        if (!p->compared && !p->gone && !cnk_uuid_is_zero(&p->who.directory) && !cnk_cluster_is_dismissed(c, &p->who))
+            return false;
+    return true;
 }
 
 static int pair_heard(cnk_peer *p, uint64_t incarnation, uint64_t own_once) {
@@ -591,12 +613,21 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         condition.doubts = bits & (CNK_DOUBT_UNSURE | CNK_DOUBT_DAMAGED | CNK_DOUBT_OLDER);
         condition.store_id = cnk_read_uuid(&r);
     }
+    /* An earlier release vouches for all that it has synced. Its first beat may be from before it has heard this node. */
+    uint64_t vouched = synced, vouched_once = own_once;
+    bool compared = p->heard_ns != 0;
+    if (cnk_reader_left(&r) > 0) {
+        vouched = cnk_read_le64(&r);
+        compared = cnk_read_le64(&r) == p->cluster->incarnation;
+        vouched_once = cnk_read_le64(&r);
+    }
     if (r.error != 0) return CHRONIK_EPROTO;
     if (p->of) return pair_heard(p, incarnation, own_once);
     if (incarnation != p->incarnation || p->missed >= CNK_CLUSTER_SILENT_BEATS || condition.disk != p->condition.disk ||
         condition.headroom != p->condition.headroom)
         cnk_cluster_changed(p->cluster);
     lives_heard(p, incarnation, synced, own_once);
+    vouch_heard(p, vouched, compared, vouched_once);
     p->condition = condition;
     p->heard_ns = now_ns(p->cluster);
     if (p->missed >= CNK_CLUSTER_SILENT_BEATS) h->back(h->arg, p->member);

@@ -64,7 +64,7 @@ typedef enum cnk_disk_state { CNK_DISK_WELL, CNK_DISK_HUNG, CNK_DISK_FULL, CNK_D
 enum {
     CNK_DOUBT_UNSURE = 4,  /* it may have lost synced entries of a partition without a leader, or is still starting */
     CNK_DOUBT_DAMAGED = 8, /* a replica of a partition is damaged */
-    CNK_DOUBT_OLDER = 16   /* it was started on an older copy of its directory */
+    CNK_DOUBT_OLDER = 16   /* it has lost synced data, so the partitions that are only there are halted */
 };
 typedef struct cnk_condition {
     uint8_t disk;        /* a cnk_disk_state */
@@ -117,6 +117,10 @@ typedef struct cnk_cluster_hooks {
     /* Both may be NULL. The node says that another process runs on a copy of this directory. And: cnk_cluster_withholds has ended. */
     void (*twin)(void *arg, int32_t node);
     void (*resumed)(void *arg);
+    /* Both may be NULL. Does this node vouch that its log has all records of the partitions that are only here? And, on shard 0:
+     * another node knows that it has vouched for a longer log before this start. That is told again and again. */
+    bool (*vouches)(void *arg);
+    void (*lacks)(void *arg);
 } cnk_cluster_hooks;
 
 typedef struct cnk_cluster_options {
@@ -200,6 +204,8 @@ size_t cnk_cluster_others(const cnk_cluster *cluster, int32_t ret_nodes[CNK_CLUS
 void cnk_cluster_writable(cnk_cluster *cluster); /* there may be room in the WAL again */
 /* True: this node has stood still, and must acknowledge nothing until the others have answered it. The hook `resumed` follows. */
 bool cnk_cluster_withholds(cnk_cluster *cluster);
+/* Has each other node compared this start with the last one, or refused a connection? */
+bool cnk_cluster_all_compared(const cnk_cluster *cluster);
 
 /* ---- connections -------------------------------------------------------------------------------------------------- */
 

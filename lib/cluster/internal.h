@@ -40,6 +40,9 @@ typedef struct cnk_peer {
     cnk_condition condition;
     uint64_t incarnation;         /* of its process; 0: it has said none */
     uint64_t synced, synced_once; /* its log, as it said last: in this incarnation, and in the one before */
+    uint64_t vouched,
+        vouched_once; /* the last length that it has vouched for: in any incarnation, and in an earlier one */
+    bool compared;    /* it has said what it knows of this node's earlier incarnations */
     bool up;
     uint64_t welcomed_ns;         /* when its directory last answered a greeting that led to nothing; 0: it has not */
     bool gone;                    /* it has refused a connection, and has not been heard since */

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "cluster/pairs.h"
 #include "controller/controller.h"
+#include "controller/halt.h"
 #include "controller/preferred_leader.h"
 #include "request/forward_events.h"
 #include "request/op_partitions.h"
@@ -38,6 +39,7 @@ static void deliver(cnk_tour *tour, cnk_shard *shard) {
     n->metadata_leader = b->quorum.leader;
     b->kept = b->quorum;
     cnk_controller_doubt(n);
+    cnk_controller_halt_look(n);
     cnk_controller_roster(n, &b->roster);
     b->report = (cnk_shard_report){.stalled = n->controller->disk.stalled,
                                    .ready = n->confirmed && cnk_pairs_settled(n->cluster),

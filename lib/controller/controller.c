@@ -10,6 +10,8 @@
 #include "controller/bulletin.h"
 #include "controller/catch_up.h"
 #include "controller/controller.h"
+#include "controller/doubts.h"
+#include "controller/halt.h"
 #include "controller/observers.h"
 #include "controller/preferred_leader.h"
 #include "controller/snapshot_receive.h"
@@ -119,6 +121,8 @@ static void on_met(void *arg, int32_t node) {
     for (size_t it = 0; (p = cnk_map_next(&first(n)->partitions, &it)) != NULL;)
         if (p->replica && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER)
             cnk_shard_isr_tell(n, node, p->stream, (int32_t)cnk_replica_term(p->replica));
+        else if (cnk_shard_peers_halted(p) && cnk_leader_of(p->leader).id == n->broker->options.node_id)
+            cnk_shard_isr_tell(n, node, p->stream, cnk_leader_of(p->leader).epoch);
 }
 
 static bool has_left(const cnk_nodes *n, int32_t node) {
@@ -314,6 +318,9 @@ void cnk_controller_doubt(cnk_nodes *n) {
     n->controller->older = true;
     cnk_replica_shard_unsure(n->shard->replicas);
     cnk_wal_torn_release(n->broker->wal);
+    if (!cnk_nodes_is_first(n)) return;
+    n->controller->doubts.older = true;
+    cnk_controller_doubts_mark(n);
 }
 
 /* Any shard may hear it first. That one holds the log's mark for each shard, until all have made their replicas unsure. */
@@ -329,10 +336,16 @@ static void on_older(void *arg, int32_t node) {
     cnk_shard_notice(
         first(arg), CHRONIK_ECORRUPT,
         "node %d reports that this node has lost synced data: was this node started on an older copy of its data? "
-        "Partitions whose only replica is here lack their newest records, and would use those offsets again. If "
-        "there are any, stop this node, and bring the right disk back before clients write",
+        "Partitions with other replicas catch up from these",
         (int)node);
 }
+
+static bool on_vouches(void *arg) {
+    const cnk_nodes *n = arg;
+    return n->confirmed && cnk_controller_halt_is_whole(n);
+}
+
+static void on_lacks(void *arg) { cnk_controller_halt_begin(arg); }
 
 /* A recovery counts by the head, since a node that has just started knows of no commit. A replacement counts once it is committed. */
 static bool on_is_dismissed(void *arg, const cnk_voter *who) {
@@ -411,17 +424,39 @@ static int controller_new(cnk_shard *shard) {
                              .self = {o->node_id, o->directory_id},
                              .nodes = o->nodes,
                              .at = {.wal = o->self.link.wal, .raft = o->self.link.raft},
-                             .hooks = {on_replica,      on_unreachable,   on_gone,
-                                       on_silent,       on_back,          on_asked,
-                                       on_led,          on_met,           on_up,
-                                       on_beat,         on_founding,      on_knows,
-                                       on_names,        on_proved,        on_says,
-                                       on_notice,       on_damaged,       on_synced,
-                                       on_older,        on_acknowledged,  on_hold,
-                                       on_release,      on_message_bytes, n,
-                                       on_is_dismissed, on_dismissed,     on_pair_unreachable,
-                                       on_pair_silent,  on_changed,       on_twin,
-                                       on_resumed},
+                             .hooks = {on_replica,
+                                       on_unreachable,
+                                       on_gone,
+                                       on_silent,
+                                       on_back,
+                                       on_asked,
+                                       on_led,
+                                       on_met,
+                                       on_up,
+                                       on_beat,
+                                       on_founding,
+                                       on_knows,
+                                       on_names,
+                                       on_proved,
+                                       on_says,
+                                       on_notice,
+                                       on_damaged,
+                                       on_synced,
+                                       on_older,
+                                       on_acknowledged,
+                                       on_hold,
+                                       on_release,
+                                       on_message_bytes,
+                                       n,
+                                       on_is_dismissed,
+                                       on_dismissed,
+                                       on_pair_unreachable,
+                                       on_pair_silent,
+                                       on_changed,
+                                       on_twin,
+                                       on_resumed,
+                                       o->release != 0 ? on_vouches : NULL,
+                                       on_lacks},
                              .has_store = o->store != NULL,
                              .doubts = o->release != 0 ? CNK_DOUBT_UNSURE : 0,
                              .secrets = o->secrets,
@@ -444,7 +479,10 @@ int cnk_controller_new(cnk_broker *broker, chronik_error *err) {
         return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "a host's event loops cannot be the shards of a cluster's node");
     for (size_t i = 0; rc == 0 && i < broker->shard_count; i++) rc = controller_new(&broker->shards[i]);
     broker->nodes = broker->shards[0].nodes;
-    if (rc == 0) return 0;
+    if (rc == 0) {
+        cnk_controller_doubts_recall(broker->nodes);
+        return 0;
+    }
     cnk_controller_free(broker);
     return cnk_error(err, rc, 0, "out of memory for the cluster");
 }
@@ -634,7 +672,7 @@ void cnk_controller_confirm(cnk_nodes *n) {
     /* A log that has diverged may be long enough, but it has no entry of the leader's term. */
     const bool caught_up = cnk_replica_commit_index(meta) >= n->current.index &&
                            cnk_wal_stream_state(cnk_replica_stream(meta))->last_term >= n->current.term;
-    if (!caught_up && !BROKER_BUG(DROPS_EARLY)) return;
+    if ((!caught_up && !BROKER_BUG(DROPS_EARLY)) || cnk_controller_halt_waits(n)) return;
     n->confirmed = true;
     meet_all(n);
     allow_shards(n);

@@ -17,10 +17,13 @@
 #define CNK_NODES_EARLY_MAX 100000u
 #define CNK_NODES_STAND_MS 5u /* until an election in a new partition; then twice that, and so on */
 
+typedef enum cnk_halt_state { CNK_HALT_NONE, CNK_HALT_HALTED, CNK_HALT_ACCEPTED, CNK_HALT_ENDED } cnk_halt_state;
+
 typedef struct cnk_controllers_shared { /* by all shards; any thread */
     atomic_size_t copies;               /* that this node receives */
     _Atomic uint64_t copies_free_ns;    /* the copies that it has sent are paid for by then */
     atomic_bool older;                  /* another node knows that this one has lost synced data */
+    _Atomic cnk_halt_state halt;        /* halt.c */
 } cnk_controllers_shared;
 
 typedef struct cnk_auto_balance { /* auto_balance.c */
@@ -112,6 +115,19 @@ typedef struct cnk_controller {
         uint32_t term, round; /* round: when it was asked for last */
         bool reading;
     } checks[CNK_NODES_CHECKS_MAX];
+    struct {                 /* halt.c */
+        uint64_t wait_ns;    /* the start waits for the other nodes until then; 0: it has not begun to */
+        uint64_t leapt_rows; /* of the shard's port, behind the last leap */
+        atomic_bool settled; /* nothing is left to do on this shard. Shard 0 reads it */
+        bool swept;          /* all partitions of the confirmed metadata have been looked at */
+        bool told;
+    } halt;
+    struct {                /* doubts.c */
+        bool older;         /* since this start or an earlier one, and it has not caught up yet */
+        bool marked_older;  /* the data directory says so */
+        bool marked_halted; /* the data directory says that partitions are halted */
+        bool told;          /* that a mark cannot be written */
+    } doubts;
     bool older;                    /* this shard has heard of shared.older */
     bool hands_over;               /* before a stop */
     atomic_bool handed_over;       /* shard 0 reads it */

@@ -8,6 +8,7 @@
 #include "controller/disk_full.h"
 #include "controller/disk_health.h"
 #include "controller/doubts.h"
+#include "controller/halt.h"
 #include "request/delete_records.h"
 #include "request/markers.h"
 #include "request/produce.h"
@@ -126,6 +127,7 @@ static void on_due(cnk_deadline *deadline) {
     if (cnk_nodes_is_first(n)) {
         tell(n, look(n));
         measure(n);
+        cnk_controller_halt_look(n);
         cnk_controller_doubts_look(n);
         cnk_shard_peers_changed(n); /* fetches the reports for the next look */
     }

@@ -4,6 +4,10 @@
 
 #include "shard/peers.h"
 
+/* At the start: takes up the doubts that the data directory is marked with. */
+void cnk_controller_doubts_recall(cnk_nodes *nodes);
+/* Makes the marks agree with the doubts. It blocks if they differ. */
+void cnk_controller_doubts_mark(cnk_nodes *nodes);
 void cnk_controller_doubts_look(cnk_nodes *nodes);
 
 #endif

@@ -51,4 +51,8 @@ typedef struct cnk_unclean_options {
 /* 0: `done` comes later. EUNSUPPORTED: there is no cluster. EBUSY: this node drives a recovery already. ENOMEM, ESHUTDOWN. */
 int cnk_broker_unclean(cnk_broker *broker, const cnk_unclean_options *options);
 
+/* This node's halted partitions (halt.c) go on without the records that it has lost.
+ * ENOTFOUND: none is halted. EAGAIN: the node is still starting. */
+int cnk_broker_accept_loss(cnk_broker *broker);
+
 #endif

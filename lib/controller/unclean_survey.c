@@ -123,7 +123,7 @@ static surveyed describe(const cnk_nodes *n, const cnk_replica *r) {
                   .end_offset = state->next_offset,
                   .newest_ms = newest_ms(r)};
     const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), s.stream);
-    if (cnk_replica_role_of(r) == CNK_ROLE_LEADER) s.flags |= LEADS;
+    if (cnk_replica_role_of(r) == CNK_ROLE_LEADER || cnk_replica_is_halted(r)) s.flags |= LEADS;
     if (cnk_replica_leads(r) || state->durable_index < state->last_index) s.flags |= CHANGES;
     if (p && p->damaged) s.flags |= DAMAGED;
     return s;

@@ -48,6 +48,7 @@ struct cnk_replica {
     bool full;         /* a majority has no room: data is refused */
     bool nearly_full;  /* a majority has little headroom left */
     bool unsure;       /* it may have lost synced entries */
+    bool halted;       /* halt.c */
     uint32_t proposed; /* entries that Raft has not been told of */
     uint64_t commit_index;
     uint64_t command_index; /* of the newest command for the machine, or later; 0: there is none */

@@ -185,7 +185,7 @@ void cnk_replica_raft_tick(cnk_replica *r, uint32_t now) {
     r->skipped += cnk_replica_congestion_skips(r);
     if (r->now == 0) r->heard = now;
     r->now = now;
-    if (r->raft == NULL && cnk_wal_port_durable(r->shard->port) >= r->lost_row && !r->shard->fenced &&
+    if (r->raft == NULL && !r->halted && cnk_wal_port_durable(r->shard->port) >= r->lost_row && !r->shard->fenced &&
         cnk_replica_raft_make(r, 0, NULL) == 0 && cnk_replica_sole(r)) /* else with the next tick */
         (void)cnk_replica_raft_campaign(r);
     /* Members for whom the log does not reach back are asked again now and then: they may have come up to it. */

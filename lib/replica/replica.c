@@ -95,6 +95,7 @@ int cnk_replica_start(cnk_replica *r, uint32_t term_floor, chronik_error *err) {
         return cnk_error(err, CHRONIK_EINVAL, 0, "stream %llu belongs to other voters than this node and directory",
                          (unsigned long long)r->id);
     if (r->raft) return 0; /* it has */
+    if (r->halted) return 0;
     if (!is_safe(r)) return CHRONIK_EAGAIN;
     int rc = r->tier_due ? cnk_replica_tier_attach(r->shard, r->stream, err) : 0;
     if (rc != 0) return rc;

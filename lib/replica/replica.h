@@ -189,6 +189,14 @@ void cnk_replica_shard_back(cnk_replica_shard *shard, uint64_t member); /* it is
 /* This node has lost entries that it had synced: until its replicas have caught up, they make no majority in elections. */
 void cnk_replica_shard_unsure(cnk_replica_shard *shard);
 size_t cnk_replica_shard_unsure_count(const cnk_replica_shard *shard); /* those that have not caught up yet */
+
+/* A sole voter stops leading, and does not start, until it is resumed. False: it is no sole voter, and nothing has changed. */
+bool cnk_replica_halt(cnk_replica *replica);
+bool cnk_replica_is_halted(const cnk_replica *replica);
+/* A halted replica goes to that term, and leaves out so many offsets. EAGAIN, ENOSPC, EFENCED, ETOOLARGE. */
+int cnk_replica_leap(cnk_replica *replica, uint32_t term, int32_t offsets);
+/* Errors as cnk_replica_start; then it stays halted. `follows`: the group has another leader, so it does not elect itself at once. */
+int cnk_replica_resume(cnk_replica *replica, uint32_t term_floor, bool follows);
 bool cnk_replica_shard_is_crowded(const cnk_replica_shard *shard);     /* hundreds of its groups are awake */
 /* Returns the shortest election timeout, which grows while answers are late (timeouts.c). */
 uint32_t cnk_replica_shard_election_ms(const cnk_replica_shard *shard);

@@ -17,7 +17,7 @@ void cnk_unsure_begin(cnk_replica *r) {
 
 /* One that sleeps has agreed with its leader since this start, with the whole log. */
 bool cnk_unsure_begin_late(cnk_replica *r) {
-    if (r->unsure || r->asleep || (r->raft && r->peers == NULL)) return false;
+    if (r->unsure || r->asleep || r->halted || (r->raft && r->peers == NULL)) return false;
     if (r->shard->unsure++ == 0) cnk_wal_torn_hold(r->shard->options.wal);
     if (r->peers) *cnk_peers_unsure(r->peers) = (cnk_unsure){0};
     return r->unsure = true;

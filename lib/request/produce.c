@@ -363,12 +363,21 @@ static void run_cancel_home(chronik_post *post) {
 
 /* ---- the owner's shard ------------------------------------------------------------------------------------------ */
 
+/* Kafka's clients would hide a storage error behind their retries, and report a timeout at last. The broker's own callers report it. */
+static void refuse_halted(cnk_shard *shard, cnk_produce_part *part) {
+    part->error_text = "The node with this partition's only replica has lost synced data. Start it on the right data "
+                       "directory, or give up the lost records for ever: see 'chronikd cluster status'";
+    answer(shard, part, part->op->version == CNK_PRODUCE_VERSION_INTERNAL ? CHRONIK_ESTORAGE : CHRONIK_EPOLICY);
+}
+
 static void run_at_owner(chronik_post *post) {
     cnk_produce_part *part = CNK_CONTAINER(post, cnk_produce_part, post);
     cnk_shard *shard = part->route.owner;
     cnk_partition *p;
     const int rc = cnk_shard_route_partition(shard, part->route.stream, &p);
-    if (rc != 0) {
+    if (rc == CHRONIK_ESTORAGE && cnk_shard_peers_halted(p)) {
+        refuse_halted(shard, part);
+    } else if (rc != 0) {
         answer(shard, part, rc);
     } else if (shard->stopping) {
         answer(shard, part, CHRONIK_ESHUTDOWN);

@@ -1,5 +1,5 @@
 /* POST /admin/recover?lost=2,3[&yes][&empty]: an unclean recovery (controller/op_unclean.h), or without `yes` its plan. The report is JSON, or
- * text for people.
+ * text for people. With accept-loss alone, this node's halted partitions go on (controller/halt.c).
  *
  * Owner: shard 0's thread. */
 #include "rest/admin_recover.h"
@@ -179,7 +179,7 @@ static bool read_flag(const char *value, bool *ret) {
     return *ret || strcmp(value, "false") == 0;
 }
 
-static bool read_query(const char *query, cnk_unclean_options *o) {
+static bool read_query(const char *query, cnk_unclean_options *o, bool *accepts_loss) {
     char text[2000], *rest = NULL;
     bool good = strlen(query) < sizeof text;
     if (!good) return false;
@@ -188,21 +188,37 @@ static bool read_query(const char *query, cnk_unclean_options *o) {
         char *value = strchr(name, '=');
         if (value) *value++ = '\0';
         if (value) value[cnk_http_decode(value)] = '\0';
-        good = strcmp(name, "yes") == 0     ? read_flag(value, &o->carry_out)
-               : strcmp(name, "empty") == 0 ? read_flag(value, &o->empty)
-                                            : strcmp(name, "lost") == 0 && value && read_lost(value, &o->lost);
+        good = strcmp(name, "yes") == 0           ? read_flag(value, &o->carry_out)
+               : strcmp(name, "empty") == 0       ? read_flag(value, &o->empty)
+               : strcmp(name, "accept-loss") == 0 ? read_flag(value, accepts_loss)
+                                                  : strcmp(name, "lost") == 0 && value && read_lost(value, &o->lost);
     }
     return good;
+}
+
+static int accept_loss(cnk_http_request *r, const cnk_unclean_options *o) {
+    if (o->lost.count > 0 || o->empty)
+        return cnk_http_refuse(r, 400, "accept-loss goes with neither lost nor empty; ask for one after the other");
+    const int rc = cnk_broker_accept_loss(cnk_rest_of(r)->rt->broker);
+    if (rc == CHRONIK_EAGAIN) return cnk_http_refuse(r, 503, "this node is still starting; try again");
+    if (rc != 0)
+        return cnk_http_refuse(
+            r, 409, "no partition is halted on this node; ask the node that 'chronikd cluster status' names");
+    cnk_put(r->body, "{\"status\":\"the halted partitions go on without the lost records. If a partition has moved "
+                     "here since the copy, it has no replica left: see 'chronikd cluster recover'\"}\n");
+    return 202;
 }
 
 int cnk_rest_admin_recover(cnk_http_request *r) {
     cnk_rest *rest = cnk_rest_of(r);
     cnk_unclean_options options = {.done = on_done};
-    if (!read_query(r->query, &options))
+    bool accepts_loss = false;
+    if (!read_query(r->query, &options, &accepts_loss))
         return cnk_http_refuse(
             r, 400, "give lost=ID,ID with the ids of up to 128 nodes; the parameters yes and empty are optional");
     if (rest->rt->peer_count == 0)
         return cnk_http_refuse(r, 409, "this is a single node; chronik-recovery(7) says how to recover one");
+    if (accepts_loss) return accept_loss(r, &options);
     if (rest->nodes_change) return cnk_http_refuse(r, 409, "another change of the nodes is under way; try again");
     request *q = options.arg = cnk_calloc(1, sizeof *q);
     if (q) *q = (request){.rest = rest, .options = options, .text = cnk_http_wants_text(r->head)};

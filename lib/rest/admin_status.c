@@ -257,31 +257,23 @@ static void put_roles(const status *s, const cnk_members_stats *members) {
                        : "* has partitions until other nodes can take them\n");
 }
 
-static size_t only_replicas_on(const status *s, int32_t node) {
-    size_t count = 0;
-    for (size_t t = 0; t < s->image->topic_count; t++)
-        for (int32_t i = 0; i < s->image->by_id[t]->partition_count; i++) {
-            const cnk_meta_partition *p = &s->image->by_id[t]->partitions[i];
-            count += p->replica_count == 1 && p->replicas[0] == node;
-        }
-    return count;
-}
-
 static void put_older(const status *s, int id) {
-    const size_t count = condition_of(s, id).doubts & CNK_DOUBT_OLDER ? only_replicas_on(s, id) : 0;
-    if (count > 0)
-        cnk_putf(s->r->body,
-                 "\nNode %d has lost synced data: was it started on an older copy of its directory? Partitions whose "
-                 "only replica is there: %zu. They lack the records since that copy, and use those offsets again. "
-                 "Stop the node, and bring the right disk back before clients write.\n",
-                 id, count);
+    if (!cnk_broker_node_up(s->broker, id) || !(condition_of(s, id).doubts & CNK_DOUBT_OLDER)) return;
+    cnk_putf(s->r->body,
+             "\nNode %d has lost synced data: was it started on an older copy of its directory? The partitions whose "
+             "only replica is there are halted. Start it on the right directory. If that is gone, run this on node %d. "
+             "It gives up for ever the records that these partitions have got since the copy: chronikd cluster recover "
+             "--accept-loss\n",
+             id, id);
 }
 
 /* The metadata shows a partition whose only disk was replaced just like one that has moved to other nodes. Only the latter gets a leader. */
 static bool may_lack_replicas(const status *s, const cnk_meta_topic *topic, const cnk_meta_move *move) {
     const cnk_meta_partition *p = &topic->partitions[move->partition];
     for (unsigned i = 0; i < p->replica_count; i++)
-        if (!cnk_broker_node_up(s->broker, p->replicas[i])) return false;
+        if (!cnk_broker_node_up(s->broker, p->replicas[i]) ||
+            (condition_of(s, p->replicas[i]).doubts & CNK_DOUBT_OLDER))
+            return false;
     return move->previous.count == 0 && move->stayed.count == 0 && leader_of(s, p) < 0;
 }
 

@@ -71,6 +71,8 @@ typedef struct route {
 #define RECOVER_LOST QUERY("lost", "the ids of the lost nodes: 2,3")
 #define RECOVER_YES QUERY("yes", "true carries the plan out")
 #define RECOVER_EMPTY QUERY("empty", "true lets partitions without a surviving replica begin empty")
+#define RECOVER_ACCEPT_LOSS                                                                                            \
+    QUERY("accept-loss", "true, alone: this node's halted partitions give up their lost records")
 
 static const route routes[] = {
     {"GET", "/admin/status", cnk_rest_admin_status, ON(CLUSTER, DESCRIBE), "The nodes, and who leads which partition",
@@ -96,7 +98,7 @@ static const route routes[] = {
      QUERY("nodes", "how many stay"), NULL, 200, "Progress", "{\"done\":true,\"status\":\"the cluster has 3 nodes\"}"},
     {"POST", CNK_REST_RECOVER_PATH, cnk_rest_admin_recover, ON(CLUSTER, ALTER),
      "Go on from the surviving replicas after a majority is lost for good. Acknowledged records may be lost",
-     RECOVER_LOST "," RECOVER_YES "," RECOVER_EMPTY, NULL, 200, "Recovery",
+     RECOVER_LOST "," RECOVER_YES "," RECOVER_EMPTY "," RECOVER_ACCEPT_LOSS, NULL, 200, "Recovery",
      "{\"changed\":false,\"complete\":true,\"aborted\":0,\"metadata_node\":1,\"partitions\":[{\"state\":\"survives\","
      "\"topic\":\"orders\",\"partition\":0,\"node\":1,\"end_offset\":48121,\"newest_ms\":1798106400000}]}"},
     {"GET", "/admin/health", cnk_rest_admin_health, ON(CLUSTER, DESCRIBE),

@@ -26,6 +26,7 @@ typedef struct cnk_members_stats {
     uint64_t upgrade_due;               /* 1 or 0, as cnk_broker_upgrade_due */
     uint64_t query_missing;             /* query replicas of the partitions led here that cannot search */
     uint64_t damaged, repaired, unsure; /* replicas here */
+    uint64_t halted;                    /* partitions: controller/halt.c */
     uint64_t refilled;                  /* bytes that others got from packs */
     uint64_t scrubbed;                  /* bytes that were read only to find damage */
 } cnk_members_stats;

@@ -227,6 +227,7 @@ void cnk_shard_peers_count(const cnk_nodes *n, cnk_members_stats *ret) {
     ret->refilled = n->refilled;
     ret->damaged = n->damage.by_stream.count + n->renewal.damaged;
     ret->unsure = cnk_replica_shard_unsure_count(n->shard->replicas);
+    ret->halted = n->halted;
     ret->scrubbed = n->scrubbed;
     ret->repaired = n->damage.repaired;
 }
@@ -235,6 +236,7 @@ static void add_counts(cnk_members_stats *to, const cnk_members_stats *from) {
     to->refilled += from->refilled;
     to->damaged += from->damaged;
     to->unsure += from->unsure;
+    to->halted += from->halted;
     to->scrubbed += from->scrubbed;
     to->repaired += from->repaired;
 }

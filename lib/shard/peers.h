@@ -59,6 +59,7 @@ typedef struct cnk_nodes {
         cnk_replica_confirm confirm;
     } current;
     uint64_t refilled, scrubbed; /* bytes */
+    uint64_t halted;             /* partitions of this shard: controller/halt.c */
     uint32_t round;              /* of controller/reassignment.c */
     struct {
         cnk_map by_stream;
@@ -96,6 +97,11 @@ static inline const cnk_meta_image *cnk_nodes_head(const cnk_nodes *n) {
 static inline bool cnk_shard_peers_withholds(const cnk_partition *p) {
     return p->shard->nodes && cnk_replica_config_of(p->replica)->new_.count == 1 &&
            cnk_cluster_withholds(p->shard->nodes->cluster);
+}
+
+/* See controller/halt.c. */
+static inline bool cnk_shard_peers_halted(const cnk_partition *p) {
+    return p->shard->nodes && p->shard->nodes->halted > 0 && p->replica && cnk_replica_is_halted(p->replica);
 }
 
 void cnk_shard_peers_send(cnk_shard *shard, cnk_replica *replica, const chronik_raft_message *message);

@@ -250,6 +250,18 @@ void cnk_publisher_look(cnk_publisher *pub) {
     ready_check(pub);
 }
 
+void cnk_publisher_tell_up(cnk_partition *p) {
+    cnk_up_message *up = p->up;
+    p->up = NULL;
+    if (up) { /* always by message: shard 0's own partitions must not propose inside a commit */
+        const chronik_loop *loop = p->shard->broker->shards[0].loop;
+        if (p->shard->index == 0)
+            loop->ops->defer(loop->self, &up->post);
+        else
+            loop->ops->post(loop->self, &up->post);
+    }
+}
+
 void cnk_publisher_partition_up(chronik_post *post) {
     cnk_up_message *up = CNK_CONTAINER(post, cnk_up_message, post);
     cnk_publisher *pub = up->broker->publisher;

@@ -6,6 +6,7 @@
  * commit in the leader's term. */
 #include "shard/route.h"
 
+#include "shard/peers.h"
 #include "shard/query_replica.h"
 
 int cnk_shard_route_find(cnk_shard *home, const cnk_context *context, cnk_right right, cnk_route *route,
@@ -56,7 +57,7 @@ int cnk_shard_route_partition(const cnk_shard *owner, uint64_t stream, cnk_parti
     cnk_partition *p = cnk_shard_partition(owner, stream);
     *ret_partition = p;
     if (p == NULL || p->gone) return CHRONIK_EUNKNOWNTOPIC;
-    return p->replica ? 0 : CHRONIK_ESTORAGE;
+    return p->replica && !cnk_shard_peers_halted(p) ? 0 : CHRONIK_ESTORAGE;
 }
 
 static bool leads(const cnk_partition *p) {

@@ -16,7 +16,7 @@ int cnk_shard_route_find_any(cnk_shard *home, const cnk_context *context, cnk_ri
 bool cnk_shard_route_is_denied(const cnk_shard *home, const cnk_context *context, cnk_right right,
                                const cnk_route *route);
 
-/* On its owner: 0, EUNKNOWNTOPIC (it is gone), ESTORAGE (it is lost). *ret_partition NULL: there is none. */
+/* On its owner: 0, EUNKNOWNTOPIC (it is gone), ESTORAGE (it is lost, or halted). *ret_partition NULL: there is none. */
 int cnk_shard_route_partition(const cnk_shard *owner, uint64_t stream, cnk_partition **ret_partition);
 cnk_leader cnk_shard_route_leader(const cnk_partition *p);
 

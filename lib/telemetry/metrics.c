@@ -197,6 +197,8 @@ static const plain_metric plain[] = {
     COUNTER("chronik_replicas_repaired_total", members.repaired, "Damaged replicas that snapshots have replaced."),
     GAUGE("chronik_replicas_unsure", members.unsure,
           "Replicas on this node that may have lost their last write, and have not caught up yet."),
+    GAUGE("chronik_partitions_halted", members.halted,
+          "Partitions that are halted, because their only replica is on this node, which has lost synced data."),
     COUNTER("chronik_replicas_scrubbed_bytes_total", members.scrubbed, "Bytes that were read only to find damage."),
     COUNTER("chronik_replicas_refilled_bytes_total", members.refilled,
             "Bytes sent from this node's packs to replicas that were far behind."),

@@ -204,6 +204,7 @@ static int help(void) {
          "  chronikd cluster rebalance         spread the partitions evenly over the nodes\n"
          "  chronikd cluster upgrade           use the features of a new release, once all nodes run it\n"
          "  chronikd cluster recover --lost ID,ID [--empty] [--yes]   go on without a lost majority; may lose records\n"
+         "  chronikd cluster recover --accept-loss   on an older copy of the data: give up the records that it lacks\n"
          "  chronikd store check [URL]   try out a store for old data: s3://bucket/prefix, or a directory\n"
          "  chronikd backup now|list|verify|restore  the data directory's backup in that store; also named "
          "chronik-backup\n"

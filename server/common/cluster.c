@@ -11,6 +11,7 @@
  *     cluster rebalance         all nodes get their share of the partitions
  *     cluster upgrade           all nodes run this release, so its features may be used
  *     cluster recover --lost ID,ID [--empty] [--yes]    goes on without a majority; only the plan without --yes
+ *     cluster recover --accept-loss             this node's halted partitions go on without the records that it has lost
  *
  * --json prints the node's answer as JSON.
  *
@@ -140,8 +141,8 @@ static int recover(const chronik_config *config, int count) {
         program_fail("name the lost nodes by their ids, with commas between them: cluster recover --lost 2,3", NULL);
         return 2;
     }
-    snprintf(target, sizeof target, "/admin/recover?lost=%s%s%s", lost, empty ? "&empty" : "",
-             cluster_yes ? "&yes" : "");
+    snprintf(target, sizeof target, "/admin/recover?lost=%s%s%s%s", lost, empty ? "&empty" : "",
+             cluster_yes ? "&yes" : "", accepts_loss ? "&accept-loss" : "");
     return change(config, target, 1);
 }
 
@@ -154,9 +155,12 @@ int cluster(const chronik_config *config, int count, char **words) {
                    {"replace-node", "replace=", false},
                    {"cancel", "cancel=", false}};
     char target[TARGET_BYTES];
-    if ((forces || accepts_loss) &&
+    const bool recovers = count > 0 && strcmp(words[0], "recover") == 0;
+    if ((forces || (accepts_loss && !recovers)) &&
         (count == 0 || (strcmp(words[0], "remove-node") != 0 && strcmp(words[0], "replace-node") != 0))) {
-        program_fail("--force and --accept-loss go with 'cluster remove-node ID' and 'cluster replace-node ID'", NULL);
+        program_fail("--force and --accept-loss go with 'cluster remove-node ID' and 'cluster replace-node ID'; "
+                     "--accept-loss also with 'cluster recover'",
+                     NULL);
         return 2;
     }
     if (count == 1 && strcmp(words[0], "may-stop") == 0) return cluster_may_stop(config, waits);
@@ -170,7 +174,7 @@ int cluster(const chronik_config *config, int count, char **words) {
     if (count == 1 && strcmp(words[0], "rebalance") == 0) return change(config, "/admin/nodes?rebalance", 1);
     if (count == 1 && strcmp(words[0], "upgrade") == 0) return change(config, "/admin/nodes?upgrade", 1);
     if (count == 1 && strcmp(words[0], "cancel") == 0) return change(config, "/admin/nodes?cancel=all", 1);
-    if (strcmp(words[0], "recover") == 0) return recover(config, count);
+    if (recovers) return recover(config, count);
     for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++) {
         int failed = 0;
         if (strcmp(words[0], changes[i].word) != 0 || count < 2 || (count > 2 && !changes[i].several)) continue;

@@ -208,7 +208,7 @@ const ctl_command ctl_commands[] = {
     {"cluster", "may-stop", "[--wait]", 0, 1, 0, ctl_cluster, "Check that writes go on without this node.", true},
     {"cluster", "rebalance", "", 0, 0, 0, ctl_cluster, "Spread the partitions evenly over the nodes.", true},
     {"cluster", "upgrade", "", 0, 0, 0, ctl_cluster, "Use a new release's features, once all nodes run it.", true},
-    {"cluster", "recover", "--lost ID,ID [--empty]", 0, -1, 0, ctl_cluster,
+    {"cluster", "recover", "--lost ID,ID [--empty] | --accept-loss", 0, -1, 0, ctl_cluster,
      "Go on after a majority is lost for good, which may lose records. Without --yes it prints the plan.", true},
     {"backup", "now", "", 0, 0, 0, ctl_backup,
      "Copy the broker's data directory to its object store, and wait until the backup is complete.", true},
