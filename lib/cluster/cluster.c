@@ -3,6 +3,8 @@
 #include "base/mem.h"
 #include "cluster/internal.h"
 
+enum { BEATS_UNCOMPARED = 3 };
+
 static void tick(cnk_cluster *c);
 static void on_timer(void *arg);
 static void run_lost(chronik_post *post);
@@ -613,9 +615,10 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         condition.doubts = bits & (CNK_DOUBT_UNSURE | CNK_DOUBT_DAMAGED | CNK_DOUBT_OLDER);
         condition.store_id = cnk_read_uuid(&r);
     }
-    /* An earlier release vouches for all that it has synced. Its first beat may be from before it has heard this node. */
+    /* An earlier release vouches for all that it has synced. Its first beats may be from before it has heard this node. */
     uint64_t vouched = synced, vouched_once = own_once;
-    bool compared = p->heard_ns != 0;
+    bool compared = p->beats_up >= BEATS_UNCOMPARED;
+    if (p->up && !compared) p->beats_up++;
     if (cnk_reader_left(&r) > 0) {
         vouched = cnk_read_le64(&r);
         compared = cnk_read_le64(&r) == p->cluster->incarnation;

@@ -43,6 +43,7 @@ typedef struct cnk_peer {
     uint64_t vouched,
         vouched_once; /* the last length that it has vouched for: in any incarnation, and in an earlier one */
     bool compared;    /* it has said what it knows of this node's earlier incarnations */
+    uint8_t beats_up; /* its first beats since it was up */
     bool up;
     uint64_t welcomed_ns;         /* when its directory last answered a greeting that led to nothing; 0: it has not */
     bool gone;                    /* it has refused a connection, and has not been heard since */
