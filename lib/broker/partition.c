@@ -14,7 +14,6 @@
 #include "base/mem.h"
 #include "broker/partition.h"
 #include "controller/controller.h"
-#include "controller/halt.h"
 #include "controller/snapshot_receive.h"
 #include "delivery/queues.h"
 #include "housekeeping/archive.h"

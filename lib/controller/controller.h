@@ -150,7 +150,8 @@ bool cnk_controller_parked(const cnk_broker *broker, uint64_t stream);
 
 /* Gives it the replica of its stream; NULL: damaged. ENOTFOUND: there is none; ENOMEM. */
 int cnk_controller_unpark(cnk_partition *partition);
-bool cnk_controller_retry(cnk_broker *broker); /* true: there is something to try again */
+void cnk_controller_halt_if_due(cnk_partition *partition); /* before its replica starts: halt.c */
+bool cnk_controller_retry(cnk_broker *broker);             /* true: there is something to try again */
 void cnk_controller_metadata_changed(struct cnk_nodes *nodes);
 void cnk_controller_confirm(struct cnk_nodes *nodes); /* confirms the metadata once the read index is committed */
 

@@ -6,8 +6,6 @@
 
 /* Shard 0: another node knows that this one has lost records. */
 void cnk_controller_halt_begin(cnk_nodes *nodes);
-/* Before a replica starts. */
-void cnk_controller_halt_if_due(cnk_partition *partition);
 /* Halts and resumes the shard's replicas. Shard 0 also ends the halt. */
 void cnk_controller_halt_look(cnk_nodes *nodes);
 /* Shard 0: true while the start has to wait for other nodes, which may know of a loss. */

@@ -189,14 +189,6 @@ void cnk_replica_shard_back(cnk_replica_shard *shard, uint64_t member); /* it is
 /* This node has lost entries that it had synced: until its replicas have caught up, they make no majority in elections. */
 void cnk_replica_shard_unsure(cnk_replica_shard *shard);
 size_t cnk_replica_shard_unsure_count(const cnk_replica_shard *shard); /* those that have not caught up yet */
-
-/* A sole voter stops leading, and does not start, until it is resumed. False: it is no sole voter, and nothing has changed. */
-bool cnk_replica_halt(cnk_replica *replica);
-bool cnk_replica_is_halted(const cnk_replica *replica);
-/* A halted replica goes to that term, and leaves out so many offsets. EAGAIN, ENOSPC, EFENCED, ETOOLARGE. */
-int cnk_replica_leap(cnk_replica *replica, uint32_t term, int32_t offsets);
-/* Errors as cnk_replica_start; then it stays halted. `follows`: the group has another leader, so it does not elect itself at once. */
-int cnk_replica_resume(cnk_replica *replica, uint32_t term_floor, bool follows);
 bool cnk_replica_shard_is_crowded(const cnk_replica_shard *shard);     /* hundreds of its groups are awake */
 /* Returns the shortest election timeout, which grows while answers are late (timeouts.c). */
 uint32_t cnk_replica_shard_election_ms(const cnk_replica_shard *shard);
@@ -216,6 +208,14 @@ bool cnk_replica_skip_sent(cnk_replica *replica, chronik_raft_message *message);
 /* An APPEND to the member, without entries, behind all that has left the log: what a leader would say. Whoever has older entries says the same
  * of them (index, log_term, count), and Raft knows no difference. ENOTLEADER. */
 int cnk_replica_append_of(const cnk_replica *replica, uint64_t member, chronik_raft_message *ret_append);
+
+/* A sole voter stops leading, and does not start, until it is resumed. False: it is no sole voter, and nothing has changed. */
+bool cnk_replica_halt(cnk_replica *replica);
+bool cnk_replica_is_halted(const cnk_replica *replica);
+/* A halted replica goes to that term, and leaves out so many offsets. EAGAIN, ENOSPC, EFENCED, ETOOLARGE. */
+int cnk_replica_leap(cnk_replica *replica, uint32_t term, int32_t offsets);
+/* Errors as cnk_replica_start; then it stays halted. `follows`: the group has another leader, so it does not elect itself at once. */
+int cnk_replica_resume(cnk_replica *replica, uint32_t term_floor, bool follows);
 
 /* The member is to lead. Until it does, proposals here get EAGAIN; where nothing comes of it, they are taken again (`writable`). ENOTLEADER; EBUSY, EINVAL: it cannot now. */
 int cnk_replica_hand_over(cnk_replica *replica, uint64_t member);

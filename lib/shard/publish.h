@@ -28,7 +28,7 @@ typedef struct cnk_up_message { /* owned by its partition until sent, then by sh
     cnk_uuid topic_id;
     bool online; /* the partition has been so before: the start waits for it */
 } cnk_up_message;
-void cnk_publisher_tell_up(cnk_partition *partition); /* on its shard; only the first call counts */
+void cnk_publisher_tell_up(cnk_partition *p);        /* on its shard; only the first call counts */
 void cnk_publisher_partition_up(chronik_post *post); /* on shard 0: a partition leads now; frees the message */
 
 /* Another node leads one of its partitions. */
