@@ -488,6 +488,14 @@ static int check_conditions(cnk_partition *p, cnk_produce_part *part) {
     return doubtful || cnk_log_high_watermark(log) < part->end_offset ? CHRONIK_EAGAIN : CHRONIK_ECONFLICT;
 }
 
+/* From ADDS_VERSION on, each transaction has its own epoch and starts at sequence 0. A log never forgets the producer of an open
+ * transaction. So a later sequence of an unknown producer means that the first records are gone, as after the topic was made again. */
+static bool lacks_first_records(const cnk_partition *p, const cnk_produce_part *part) {
+    return part->claimed && part->op->version >= ADDS_VERSION && part->batch.base_sequence > 0 &&
+           cnk_replica_leads(p->replica) &&
+           cnk_log_sequence_next(cnk_replica_log(p->replica), part->batch.producer_id) < 0;
+}
+
 /* EAGAIN: it is still the caller's; else it waits for its commit or for a claim, or is answered. */
 static int propose(cnk_partition *p, cnk_produce_part *part) {
     cnk_replica_place place = {0, -1, -1};
@@ -504,7 +512,11 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
     }
     int64_t stamp = part->append_time ? cnk_shard_wall_ms(p->shard) : -1;
     if (part->batch.latest < 0) part->batch.latest = cnk_shard_wall_ms(p->shard); /* it expires like others */
-    int rc = part->op->version == CNK_PRODUCE_VERSION_INTERNAL ? check_conditions(p, part) : 0;
+    int rc = 0;
+    if (part->op->version == CNK_PRODUCE_VERSION_INTERNAL)
+        rc = check_conditions(p, part);
+    else if (lacks_first_records(p, part))
+        rc = CHRONIK_EOUTOFORDER;
     if (rc == 0) rc = cnk_replica_propose_batch(p->replica, &part->batch, stamp, part->claimed, &place);
     if (rc == CHRONIK_EAGAIN) return rc;
     if (rc != 0 && !whole(part)) rc = CHRONIK_ECORRUPTMESSAGE;
