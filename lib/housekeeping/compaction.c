@@ -8,6 +8,7 @@
  *  - A partition without new records is due when its tombstones are.
  *  - Only packs are compacted. So the WAL's open file is sealed where Kafka would roll a segment and then compact it: by
  *    max.compaction.lag.ms, segment.ms or segment.bytes. A shard seals once in log.cleaner.backoff.ms at most.
+ *  - Records in the object store, from before the topic was compacted, stay as they are. The log says so.
  *  - Records younger than min.compaction.lag.ms stay as they are.
  *  - In a cluster each replica is compacted by its own node, once no member lacks what is in its packs.
  *  - Rounds begin only in the hours of log.cleaner.hours.
@@ -186,6 +187,23 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, cnk_partition *p
     if (best->p == NULL || ratio > best->ratio) *best = (candidate){p, topic, ratio, end};
 }
 
+/* Logs it once for each partition and start, in one line for the topic. */
+static void tell_uncompacted(cnk_shard *shard, const cnk_meta_topic *topic) {
+    int count = 0;
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
+        if (!is_led(p) || p->compaction.store_told || p->manifest == NULL || p->manifest->count == 0) continue;
+        p->compaction.store_told = true;
+        count++;
+    }
+    if (count > 0)
+        cnk_shard_notice(
+            shard, CHRONIK_EINVALIDCONFIG,
+            "topic %s is compacted, but %d of its partitions have older records in the object store. These "
+            "stay uncompacted, also those of deleted keys; see UPLOADS in chronik-store(7)",
+            topic->name, count);
+}
+
 static candidate choose(cnk_compactor *c, int64_t now_ms) {
     const cnk_meta_image *image = c->shard->image;
     candidate best = {.p = NULL};
@@ -195,6 +213,7 @@ static candidate choose(cnk_compactor *c, int64_t now_ms) {
     for (size_t t = 0; t < image->topic_count; t++) {
         const cnk_meta_topic *topic = image->by_id[t];
         if (!topic->settings.compact) continue;
+        tell_uncompacted(c->shard, topic);
         for (int32_t i = 0; i < topic->partition_count; i++)
             look(c, topic, cnk_shard_partition(c->shard, topic->partitions[i].stream), now_ms, &best);
     }

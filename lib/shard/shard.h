@@ -136,6 +136,7 @@ typedef struct cnk_partition {
         int64_t round_ms;  /* when its last round began */
         uint32_t file_seq; /* the WAL's file with its oldest record there, at the last look */
         int64_t since_ms;  /* when that record came */
+        bool store_told;   /* the log has said that its records in the object store stay uncompacted */
     } compaction;
     struct {
         bool busy;         /* a task of it is under way */
