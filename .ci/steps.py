@@ -182,6 +182,7 @@ BY_PATH = [
            'tests/node/check_admin tests/node/check_http_rights'),
     script('node/ci_admin', 95, f'{HTTP} lib/rest/admin* lib/rest/routes.c lib/rest/types.c lib/base/json.c'),
     script('node/ci_jobs', 50, f'{QUEUES} lib/client lib/kafka/throttle.c lib/node/stop.c lib/transport/conn.c examples/python examples/jobs.c'),
+    script('node/ci_lost_state', 15, 'lib/admin lib/coord lib/request lib/housekeeping server/ctl tests/node/ctl*'),
     script('node/ci_producer', 20, 'lib/client lib/coord lib/request examples/python examples/outbox.c'),
     script('node/ci_bindings', 40, f'{BUILD_FILES} include pkgconfig examples/go examples/rust lib/client lib/node/call_stats.c'),
     script('node/ci_kafka_env', 5, 'lib/conf lib/datadir server/chronikd'),

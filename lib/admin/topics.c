@@ -457,6 +457,25 @@ static void add_topic(cnk_admin *admin, cnk_admin_item *item, cnk_placer *placer
                          item->name.p);
 }
 
+/* The broker keeps its own state in some topics. Kafka lets them be deleted, so the log names the loss and the way on. */
+static void tell_loss(const cnk_admin *admin, const char *name) {
+    static const char *const losses[][2] = {
+        {CNK_COORD_GROUPS_TOPIC,
+         "all groups lose their offsets. Consumers start again by auto.offset.reset, and so skip "
+         "or repeat records. 'chronik-ctl group reset' sets new offsets"},
+        {CNK_COORD_TXN_TOPIC,
+         "open transactions lose their coordinator, and block read_committed consumers until they are aborted. "
+         "'chronik-ctl txn list' shows them, and 'chronik-ctl txn abort' discards their records"},
+        {CNK_COORD_SHARE_TOPIC,
+         "all share groups lose their progress, and get no records until their offsets are set. 'chronik-ctl group "
+         "reset GROUP --share --topic TOPIC --to start' delivers all records again, also the finished ones"},
+        {"_schemas", "all schemas are lost. Avro and Protobuf records cannot be decoded until their schemas are "
+                     "imported with the same ids"}};
+    for (size_t i = 0; i < sizeof losses / sizeof *losses; i++)
+        if (strcmp(name, losses[i][0]) == 0)
+            cnk_shard_notice(admin->home, CHRONIK_EUNKNOWNTOPIC, "topic %s is being deleted: %s", name, losses[i][1]);
+}
+
 void cnk_admin_delete_topics(cnk_admin *admin) {
     cnk_publisher *pub = admin->home->broker->publisher;
     cnk_meta_command command;
@@ -475,6 +494,8 @@ void cnk_admin_delete_topics(cnk_admin *admin) {
     if (count > 0)
         rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &admin->version);
     cnk_meta_command_free(&command);
+    for (size_t i = 0; i < admin->item_count && rc == 0; i++)
+        if (admin->items[i].error == 0) tell_loss(admin, admin->items[i].name_found);
     cnk_admin_home_everywhere(admin, rc);
 }
 

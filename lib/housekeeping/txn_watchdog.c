@@ -30,7 +30,8 @@ void cnk_housekeeping_watchdog_check(cnk_partition *p) {
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
     cnk_shard_notice(p->shard, CHRONIK_ETXNSTATE,
                      "a transaction that began at offset %lld of partition %d of topic %s has blocked read_committed "
-                     "consumers for %lld minutes, and no coordinator will end it. Abort it with: kafka-transactions.sh "
+                     "consumers for %lld minutes, and no coordinator will end it. To discard its records, use "
+                     "'chronik-ctl txn list' and 'txn abort', or: kafka-transactions.sh "
                      "--bootstrap-server HOST abort --topic %s --partition %d --start-offset %lld",
                      (long long)p->held.first, (int)p->number, topic ? topic->name : "?",
                      (long long)(cnk_shard_wall_ms(p->shard) - since_ms) / 60000, topic ? topic->name : "?",

@@ -48,6 +48,8 @@ typedef enum wire_api { /* with the one version of each that is spoken: wire.c *
                         WIRE_OFFSET_DELETE,
                         WIRE_DESCRIBE_QUOTAS,
                         WIRE_ALTER_QUOTAS,
+                        WIRE_WRITE_MARKERS,
+                        WIRE_DESCRIBE_PRODUCERS,
                         WIRE_DESCRIBE_TRANSACTIONS,
                         WIRE_LIST_TRANSACTIONS,
                         WIRE_DELETE_SHARE_OFFSETS,
