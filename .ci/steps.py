@@ -200,6 +200,7 @@ BY_PATH = [
     script('node/ci_columns', 8, 'lib/search/* lib/query/*'),
     script('sql/ci_service', 45, 'lib/sql lib/executor lib/query lib/indexer lib/rest server/common server/ctl examples/python tests/sql/asking.py'),
     script('sql/ci_duckdb', 20, 'lib/sql lib/executor tests/sql/asking.py'),
+    script('node/ci_guard_gaps', 15, f'{SECURITY} lib/*/guards.* lib/*/*user* lib/node/warnings.c'),
     script('node/ci_guards', 15, f'{SECURITY} {SOCKETS}'),
     script('node/ci_store_turns', 15, STORE),
     script('node/ci_host_store', 85, f'{STORE} lib/log lib/wal/public.c lib/indexer examples/python'),

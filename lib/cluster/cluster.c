@@ -106,6 +106,7 @@ int cnk_cluster_node_set(cnk_cluster *c, const cnk_voter *who) {
         for (int l = 0; l < CNK_LINK_CLASSES && leaves; l++) /* ungreeted ones too: the place may go to another node */
             if (p->dialled[l]) cnk_link_end(p->dialled[l]);
         p->condition = (cnk_condition){0};
+        p->guards = (cnk_guards){0};
         p->missed = 0;
         p->gone = false;
         p->incarnation = p->synced = p->synced_once = p->vouched = p->vouched_once = 0;
@@ -448,6 +449,7 @@ void cnk_peer_beat(cnk_peer *p) {
         cnk_write_le64(&w, p->incarnation);
         cnk_write_le64(&w, p->vouched_once);
     }
+    if (h->vouches && p->cluster->guards.told) cnk_guards_write(&p->cluster->guards, &w);
     cnk_frame_end(&w, CNK_FRAME_BEAT, 1, 0);
     (void)note(p, CNK_LINK_FAST, &w);
 }
@@ -624,8 +626,11 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         compared = cnk_read_le64(&r) == p->cluster->incarnation;
         vouched_once = cnk_read_le64(&r);
     }
+    cnk_guards guards = {0};
+    if (cnk_reader_left(&r) > 0) cnk_guards_read(&r, &guards);
     if (r.error != 0) return CHRONIK_EPROTO;
     if (p->of) return pair_heard(p, incarnation, own_once);
+    cnk_peer_guards_heard(p, &guards, incarnation != p->incarnation);
     if (incarnation != p->incarnation || p->missed >= CNK_CLUSTER_SILENT_BEATS || condition.disk != p->condition.disk ||
         condition.headroom != p->condition.headroom)
         cnk_cluster_changed(p->cluster);

@@ -22,7 +22,7 @@
  *            · u64 the same, as the receiver's last incarnation said it · u8 headroom of a full disk · u32 release · i64 free bytes
  *            · u64 size of the disk · u8 bits (1: it has an object store; 2: it lacks the cluster's; 4, 8, 16: CNK_DOUBT_…) · 16 id of its store
  *            · u64 how far the sender vouches for its log (0: not at all) · u64 the receiver's incarnation, as the sender knows it
- *            · u64 how far the receiver has last vouched in an earlier one
+ *            · u64 how far the receiver has last vouched in an earlier one · the options that guard the sender (guards.c)
  *            (earlier releases end after the version, after the level, before or after the headroom, after the size, or after the id)
  *   FOUND    found.c                                        from a node that has no cluster yet; answered by the same
  *

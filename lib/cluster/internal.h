@@ -6,6 +6,7 @@
 #include "cluster/calls_server.h"
 #include "cluster/cluster.h"
 #include "cluster/frame.h"
+#include "cluster/guards.h"
 #include "cluster/pairs.h"
 
 typedef struct cnk_outgoing { /* a message of Raft's; entries are taken when the connection can take them */
@@ -38,6 +39,7 @@ typedef struct cnk_peer {
     uint32_t quiet;    /* likewise, since the last byte on a link `fast` */
     uint32_t timeouts; /* a pair only: since it last had all its links */
     cnk_condition condition;
+    cnk_guards guards;
     uint64_t incarnation;         /* of its process; 0: it has said none */
     uint64_t synced, synced_once; /* its log, as it said last: in this incarnation, and in the one before */
     uint64_t vouched,
@@ -91,6 +93,7 @@ struct cnk_cluster {
     uint32_t next_call, next_link;
     uint64_t version;
     cnk_condition condition;
+    cnk_guards guards;
     struct {
         const char *why; /* NULL: nobody */
         int32_t node;
@@ -193,6 +196,7 @@ void cnk_peer_links_end(cnk_peer *peer);
 void cnk_peer_lost(cnk_peer *peer);  /* told later */
 void cnk_peer_check(cnk_peer *peer); /* is it up? */
 void cnk_peer_beat(cnk_peer *peer);
+void cnk_peer_guards_heard(cnk_peer *p, const cnk_guards *its, bool restarted); /* Logs a difference once. */
 void cnk_peer_probe(cnk_peer *peer);                       /* sends a call for which no caller waits */
 void cnk_peer_drop(cnk_peer *peer, cnk_link_class class_); /* all that waits for the connection is lost */
 void cnk_peer_calls_end(cnk_peer *peer);

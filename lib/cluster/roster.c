@@ -11,6 +11,7 @@ void cnk_roster_get(const cnk_cluster *c, cnk_roster *ret) {
         if (!cnk_uuid_is_zero(&p->who.directory))
             ret->rows[ret->count++] = (cnk_roster_row){.who = p->who,
                                                        .condition = p->condition,
+                                                       .guards = p->guards,
                                                        .incarnation = p->incarnation,
                                                        .synced_once = p->synced_once,
                                                        .heard_ns = p->heard_ns,
@@ -31,6 +32,7 @@ static void take_row(cnk_peer *p, const cnk_roster_row *row) {
     const uint32_t was_silent = p->missed / CNK_CLUSTER_SILENT_BEATS, silent = row->missed / CNK_CLUSTER_SILENT_BEATS;
     const bool was_up = p->up, was_gone = p->gone;
     p->condition = row->condition;
+    p->guards = row->guards;
     p->incarnation = row->incarnation;
     p->synced_once = row->synced_once;
     p->heard_ns = row->heard_ns;

@@ -3,10 +3,12 @@
 #define CNK_CLUSTER_ROSTER_H
 
 #include "cluster/cluster.h"
+#include "cluster/guards.h"
 
 typedef struct cnk_roster_row { /* these members of cnk_peer */
     cnk_voter who;
     cnk_condition condition;
+    cnk_guards guards;
     uint64_t incarnation, synced_once, heard_ns;
     uint32_t missed;
     uint8_t shards;

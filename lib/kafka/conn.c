@@ -196,6 +196,7 @@ void cnk_kafka_conn_free_if_done(cnk_kafka_conn *c) {
     cnk_free(c->listener);
     cnk_free(c->guest);
     cnk_free(c->asker);
+    cnk_free(c->cluster_asker);
     cnk_free(c);
 }
 

@@ -72,6 +72,11 @@ typedef struct cnk_kafka_options {
         cnk_text secret;              /* borrowed; empty: there are no delegation tokens */
         int64_t expiry_ms, lifetime_max_ms;
     } delegation;
+    struct {                              /* for requests that change the metadata */
+        const cnk_authorizer *own;        /* this node's, also if it enforces nothing; borrowed */
+        bool (*narrow)(cnk_asker *asker); /* Takes the rights that other nodes refuse; false: none. May be NULL. */
+        int32_t (*naming_node)(const cnk_shard *shard, cnk_text user); /* in its sasl.users, or -1. May be NULL. */
+    } cluster_rights;
     struct cnk_instances *instances; /* clients that push their metrics; borrowed; NULL: none may */
     _Atomic int *log_level;          /* the node's; borrowed; NULL: there is no logger */
     /* Gets the client id of each ApiVersions request, on connections without a login or an authorizer. May be NULL. */

@@ -1,9 +1,13 @@
 /* AlterUserScramCredentials (KIP-554): users get credentials, and lose them. The client has salted the password; what comes of that is
- * kept. Each user is changed as a whole, or not at all. */
+ * kept. Each user is changed as a whole, or not at all.
+ *
+ * A user that sasl.users names on some node is refused. A deletion still removes the stored passwords that the option hides, since they would work again
+ * without it. It takes those of both mechanisms, because a client stops at the first error. */
 #include "base/map.h"
 #include "kafka/internal.h"
 
 #define NOT_THERE "Attempt to delete a user credential that does not exist"
+#define CONFIGURED "The option sasl.users of a node names this user: change it there"
 
 typedef cnk_alter_user_scram_credentials_response_alter_user_scram_credentials_result user_out;
 
@@ -19,6 +23,7 @@ typedef struct user_state {
     cnk_kafka_string name;
     cnk_credential credentials[2];
     size_t count;
+    bool hidden; /* sasl.users names it, and its stored passwords go */
     int16_t error;
     const char *text;
     cnk_alter_user *op; /* NULL: it is refused already */
@@ -49,6 +54,10 @@ static int answer(cnk_kafka_request *r, users_state *s) {
         take_error(&s->users[i]);
         if (!s->users[i].error)
             cnk_kafka_changed(r, CNK_RESOURCE_USER, cnk_kafka_text_of(s->users[i].name), (cnk_text){NULL, 0});
+        if (!s->users[i].error && s->users[i].hidden) {
+            s->users[i].error = CNK_KAFKA_UNACCEPTABLE_CREDENTIAL;
+            s->users[i].text = CONFIGURED ". The stored password that it was hiding is deleted";
+        }
         out.results.items[out.results.count++] =
             (user_out){s->users[i].name, s->users[i].error, cnk_kafka_string_of(s->users[i].text)};
     }
@@ -79,6 +88,31 @@ static bool is_salted(const change *c) {
            c->salted.len == (int32_t)cnk_mechanism_bytes((cnk_mechanism)c->mechanism);
 }
 
+static bool is_configured(const cnk_kafka_request *r, cnk_text name) {
+    const cnk_kafka_options *o = &r->conn->kafka->options;
+    return cnk_users_find(o->users, name, CNK_PLAIN) ||
+           (o->cluster_rights.naming_node && o->cluster_rights.naming_node(r->conn->kafka->shard, name) >= 0);
+}
+
+static bool is_stored(const cnk_kafka_request *r, cnk_text name) {
+    const cnk_meta_image *image = cnk_kafka_request_view(r).image;
+    return cnk_meta_user_find(image, name, CNK_SCRAM_SHA_256) || cnk_meta_user_find(image, name, CNK_SCRAM_SHA_512);
+}
+
+static bool deletes_hidden(const cnk_kafka_request *r, const change *c) {
+    const cnk_text name = cnk_kafka_text_of(c->name);
+    return c->salted.len < 0 && (c->mechanism == CNK_SCRAM_SHA_256 || c->mechanism == CNK_SCRAM_SHA_512) &&
+           is_configured(r, name) && is_stored(r, name);
+}
+
+static void delete_hidden(const cnk_kafka_request *r, user_state *u) {
+    u->hidden = true;
+    u->count = 0;
+    for (cnk_mechanism m = CNK_SCRAM_SHA_256; m <= CNK_SCRAM_SHA_512; m++)
+        if (cnk_meta_user_find(cnk_kafka_request_view(r).image, cnk_kafka_text_of(u->name), m))
+            u->credentials[u->count++] = (cnk_credential){.mechanism = m};
+}
+
 /* The first thing that is wrong is told. */
 static void check(const cnk_kafka_request *r, user_state *u, const change *c) {
     const cnk_text name = cnk_kafka_text_of(c->name);
@@ -90,8 +124,10 @@ static void check(const cnk_kafka_request *r, user_state *u, const change *c) {
         refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, "Username must not have more than 255 bytes");
     else if (mechanism != CNK_SCRAM_SHA_256 && mechanism != CNK_SCRAM_SHA_512)
         refuse(u, CNK_KAFKA_UNSUPPORTED_SASL_MECHANISM, "Unknown SCRAM mechanism");
-    else if (cnk_users_find(r->conn->kafka->options.users, name, CNK_PLAIN))
-        refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, "The option sasl.users names this user: change it there");
+    else if (is_configured(r, name))
+        refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL,
+               is_stored(r, name) ? CONFIGURED ". It hides a stored password, which deleting the user removes"
+                                  : CONFIGURED);
     else if (goes && !cnk_meta_user_find(cnk_kafka_request_view(r).image, name, mechanism))
         refuse(u, CNK_KAFKA_RESOURCE_NOT_FOUND, NOT_THERE);
     else if (!goes && c->iterations < CNK_SCRAM_ITERATIONS_MIN)
@@ -112,6 +148,10 @@ static int add(cnk_kafka_request *r, users_state *s, const change *c) {
         u = &s->users[s->count++];
         u->name = c->name;
         if (cnk_map_put_bytes(&s->by_name, name.p, name.len, u)) return CHRONIK_ENOMEM;
+    }
+    if (deletes_hidden(r, c)) {
+        delete_hidden(r, u);
+        return 0;
     }
     check(r, u, c);
     if (u->error) return 0;

@@ -195,6 +195,8 @@ static int answer_expiry(cnk_kafka_request *r, change *c) {
 static int set_expiry(cnk_kafka_request *r, cnk_kafka_bytes hmac, int64_t asked_ms, int64_t longest_ms) {
     change *c = cnk_kafka_request_alloc(r, 1, sizeof *c);
     if (!c || cnk_delegation_fingerprint(cnk_kafka_text_of_bytes(hmac), c->op.token.fingerprint)) return CHRONIK_ENOMEM;
+    if (hmac.len == CNK_DELEGATION_FINGERPRINT_BYTES) /* of another secret: see describe */
+        memcpy(c->op.token.fingerprint, hmac.data, CNK_DELEGATION_FINGERPRINT_BYTES);
     c->answer = answer_expiry;
     c->error = admit(r);
     c->owner = CNK_KAFKA_STRING_NULL;
@@ -238,20 +240,22 @@ static bool is_shown(const cnk_kafka_request *r, const cnk_describe_delegation_t
            may_for(r, CNK_RIGHT_DESCRIBE_TOKENS, cnk_meta_token_user(token, CNK_TOKEN_OWNER));
 }
 
-/* A token of another secret is shown without a password. */
+/* A token of another secret is shown with its fingerprint as the HMAC. That logs nobody in, but lets the owner expire the token, which
+ * would work again with its secret. */
 static int describe(const cnk_kafka_request *r, cnk_arena *arena, const cnk_meta_token *token, token_out *out) {
     size_t renewers = 0;
     while (cnk_meta_token_user(token, CNK_TOKEN_RENEWERS + renewers).p) renewers++;
     token_secrets *s = cnk_arena_alloc(arena, sizeof *s);
     if (!s || secrets_make(r, &token->id, s)) return CHRONIK_ENOMEM;
     const bool ours = memcmp(s->fingerprint, token->fingerprint, sizeof s->fingerprint) == 0;
+    const cnk_text fingerprint = {(const char *)token->fingerprint, sizeof token->fingerprint};
     *out = (token_out){.principal_type = USER,
                        .principal_name = cnk_kafka_string_from(cnk_meta_token_user(token, CNK_TOKEN_OWNER)),
                        .issue_timestamp = token->issued_ms,
                        .expiry_timestamp = token->expiry_ms,
                        .max_timestamp = token->max_ms,
                        .token_id = cnk_kafka_string_of(s->id),
-                       .hmac = cnk_kafka_bytes_from(ours ? hmac_of(s) : cnk_text_of(""))};
+                       .hmac = cnk_kafka_bytes_from(ours ? hmac_of(s) : fingerprint)};
     if (r->version >= 3) {
         out->token_requester_principal_type = USER;
         out->token_requester_principal_name = cnk_kafka_string_from(cnk_meta_token_user(token, CNK_TOKEN_REQUESTER));

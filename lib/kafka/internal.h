@@ -296,6 +296,8 @@ static inline bool cnk_kafka_may_see(const cnk_kafka_request *r, cnk_right right
     return !r->context.asker ||
            cnk_shard_may_use(&r->context, right, resource, (cnk_text){name.data, (size_t)name.len});
 }
+/* A request that changes the metadata gets only the rights that all nodes give. 0 or ENOMEM. */
+int cnk_kafka_narrow_rights(cnk_kafka_request *r);
 /* Are there ACLs at all? */
 static inline bool cnk_kafka_has_rights(const cnk_kafka_request *r) {
     return r->context.asker && r->context.asker->authorizer->enforced;
@@ -477,6 +479,7 @@ struct cnk_kafka_conn {
     uint64_t login_end_ns;         /* when that login expires; 0: never */
     uint64_t tenant;               /* shard/rights.h */
     cnk_asker *asker;              /* where there is an authorizer; ours */
+    cnk_asker *cluster_asker;      /* once another node has been stricter; ours */
     bool locked;                   /* until then, where one has to; login.h */
     bool bare;                     /* what comes are tokens without a header */
     bool expired;                  /* a request came after login_end_ns */

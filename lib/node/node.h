@@ -14,6 +14,7 @@
 #include "io/gate.h"
 #include "query/query.h"
 #include "rest/rest.h"
+#include "runtime/guards.h"
 #include "runtime/runtime.h"
 #include "telemetry/telemetry.h"
 #include "transport/transport.h"
@@ -52,6 +53,7 @@ struct chronik_node {
     cnk_rest rest;
     cnk_console console;
     struct node_sweep *sweep; /* tokens.c's; NULL: there are no delegation tokens */
+    cnk_guard_gaps gaps;      /* as warnings.c saw them last */
 
     /* threads and I/O */
     node_thread *threads;
@@ -105,5 +107,7 @@ int cnk_node_broker_grow(chronik_node *node, chronik_error *err); /* open.c */
 int cnk_node_stop_timer_new(chronik_node *node);                  /* before anybody can ask for a stop; ENOMEM */
 void cnk_node_stop_timer_free(chronik_node *node);
 void cnk_node_warn(chronik_node *node); /* warnings.c */
+/* Logs ACLs that the node ignores and passwords that it hides, when they appear. Shard 0's thread. */
+void cnk_node_warn_of_gaps(chronik_node *node);
 
 #endif

@@ -263,6 +263,7 @@ static void on_ready(void *arg) {
     (void)cnk_runtime_is_full(&node->rt);
     cnk_indexer_changed(node->searches.indexer);
     cnk_views_changed(&node->views);
+    cnk_node_warn_of_gaps(node);
     cnk_runtime_ready_set(&node->rt, 0, NULL);
     cnk_runtime_notify(&node->rt, &node->ready_event, 0, text);
 }
@@ -280,6 +281,7 @@ static void on_metadata(void *arg) {
     chronik_node *node = arg;
     cnk_indexer_changed(node->searches.indexer);
     cnk_views_changed(&node->views);
+    cnk_node_warn_of_gaps(node);
 }
 
 static void on_met(void *arg, const cnk_meta_node *other) {
@@ -387,7 +389,9 @@ static void set_cluster(const chronik_node *node, cnk_broker_options *o, cnk_met
 int cnk_node_broker_grow(chronik_node *node, chronik_error *err) {
     cnk_broker_options o = *cnk_broker_settings(node->rt.broker);
     set_cluster(node, &o, node->addresses);
-    return cnk_broker_grow(node->rt.broker, &o, err);
+    const int rc = cnk_broker_grow(node->rt.broker, &o, err);
+    if (!rc) cnk_runtime_guards_tell(&node->rt, node->transport.users);
+    return rc;
 }
 
 static int open_broker(chronik_node *node, chronik_error *err) {
@@ -472,6 +476,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.hook_arg = node;
     int rc = cnk_broker_open(node->rt.io, node->rt.wal, &o, err, &node->rt.broker);
     if (rc) return rc;
+    cnk_runtime_guards_tell(&node->rt, node->transport.users);
     cnk_broker_on_options(node->rt.broker, cnk_transport_limits_read, &node->transport);
     cnk_transport_limits_read(&node->transport);
     return 0;
@@ -502,6 +507,9 @@ static int open_shards(chronik_node *node, chronik_error *err) {
     o.log_level = &node->rt.log_level;
     o.login_secret = (cnk_text){(const char *)&node->rt.identity.cluster_id, sizeof node->rt.identity.cluster_id};
     o.authorizer = node->rt.authorizer.enforced || node->rt.authorizer.audit ? &node->rt.authorizer : NULL;
+    o.cluster_rights.own = &node->rt.authorizer;
+    o.cluster_rights.narrow = cnk_runtime_guards_narrow;
+    o.cluster_rights.naming_node = cnk_runtime_guards_naming_node;
     o.login_delay_ms = (uint32_t)cnk_conf_int(c, CNK_CONF_SASL_FAILED_DELAY);
     uint64_t slots = (uint64_t)cnk_conf_int(c, CNK_CONF_FETCH_SESSIONS);
     o.session_slots = (uint32_t)((slots + node->rt.shard_count - 1) / node->rt.shard_count);

@@ -1,6 +1,7 @@
 /* Who may ask over HTTP.
  *
- * Whoever shows the key may do everything. A user who logs in (login.c) may do what the ACLs allow. Without either:
+ * Whoever shows the key may do everything. A user who logs in (login.c) may do what the ACLs allow, by the strictest options of any node
+ * (runtime/guards.c). Without either:
  *
  *     paths                       open to                                          until there is
  *     /metrics, /openapi.json     everybody                                        a user, or an authorizer; but see metrics.open
@@ -33,6 +34,7 @@
 #include "rest/admin_recover.h"
 #include "rest/rest.h"
 #include "runtime/caller.h"
+#include "runtime/guards.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 
@@ -82,11 +84,30 @@ static int make_key(cnk_rest *rest, const char *path, chronik_error *err) {
     return rc;
 }
 
+/* A key that the option has replaced must not work again when the option is lost. The option may have been read from the file. */
+static void delete_replaced_key(const cnk_rest *rest, const char *path) {
+    const chronik_io *io = rest->rt->io;
+    char key[ADMIN_KEY_BYTES];
+    const int rc = read_key(io, path, key);
+    const bool replaced = rc != CHRONIK_ENOTFOUND && (rc || strcmp(key, rest->admin_key) != 0);
+    cnk_wipe(key, sizeof key);
+    if (!replaced) return;
+    if (io->disk_ops->unlink(io->disk, path, NULL) == 0)
+        cnk_runtime_log(rest->rt, CHRONIK_LOG_INFO,
+                        "admin.api.key replaces the key in admin.key, so that file is deleted");
+    else
+        cnk_runtime_log(rest->rt, CHRONIK_LOG_WARN,
+                        "the key in admin.key works again in a start without admin.api.key: delete that file");
+}
+
 int cnk_rest_admin_key(cnk_rest *rest, chronik_error *err) {
     char path[PATH_BYTES];
     snprintf(rest->admin_key, sizeof rest->admin_key, "%s", cnk_conf_text(rest->rt->conf, CNK_CONF_ADMIN_API_KEY));
-    if (rest->admin_key[0]) return 0;
     key_path(rest, path);
+    if (rest->admin_key[0]) {
+        delete_replaced_key(rest, path);
+        return 0;
+    }
     const int rc = read_key(rest->rt->io, path, rest->admin_key);
     return rc == CHRONIK_ENOTFOUND ? make_key(rest, path, err) : rc;
 }
@@ -275,6 +296,7 @@ const chronik_address *cnk_rest_user_address(const cnk_http_request *r) {
 
 void cnk_rest_caller_init(cnk_runtime_caller *caller, const cnk_http_request *r) {
     cnk_runtime_caller_init(caller, cnk_rest_of(r)->rt, r->principal, cnk_rest_user_address(r));
+    if (caller->context.asker) (void)cnk_runtime_guards_narrow(&caller->asker);
 }
 
 bool cnk_rest_may(const cnk_http_request *r, cnk_right right, cnk_resource resource, const char *name) {

@@ -5,7 +5,7 @@
  *                "role":"all","voter":true,"leaving":false,"version":"0.1.2","free_bytes":1000000}, …],
  *      "waiting":[{"node_id":4,"address":"node4:9092"}, …],
  *      "partitions":[{"topic":"orders","partition":0,"leader":1,"replicas":[1,2,3],"isr":[1,2]}, …],
- *      "damaged_replicas":0,"upgrade_due":false,
+ *      "damaged_replicas":0,"upgrade_due":false,"security_warnings":["node 3 differs from this node in super.users. …"],
  *      "cluster_id":"…","partition_count":1,"unwell_count":1,"leaderless_count":0}
  *
  * waiting: nodes that have not been let into the cluster. voter and leader_id: of the metadata; -1: unknown. isr: the replicas that are in sync.
@@ -20,12 +20,14 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "base/put.h"
 #include "cluster/cluster.h"
 #include "http/server.h"
 #include "http/text.h"
 #include "meta/roles.h"
 #include "rest/rest.h"
+#include "runtime/guards.h"
 #include "transport/announce.h"
 #include "transport/transport.h"
 
@@ -328,6 +330,18 @@ static void put_advice(const status *s, const cnk_members_stats *members) {
     }
 }
 
+static void put_gap(void *request, const char *sentence) {
+    const cnk_http_request *r = request;
+    if (r->text) {
+        cnk_put(r->body, "\nSecurity: ");
+        cnk_put(r->body, sentence);
+        cnk_put(r->body, "\n");
+        return;
+    }
+    if (!r->body->error && r->body->data[r->body->len - 1] != '[') cnk_put(r->body, ",");
+    cnk_json_write(r->body, sentence, strlen(sentence));
+}
+
 int cnk_rest_admin_status(cnk_http_request *r) {
     const cnk_rest *rest = cnk_rest_of(r);
     const status s = {r, rest->rt->broker, cnk_shard_image(cnk_broker_shard(rest->rt->broker, 0)),
@@ -361,10 +375,14 @@ int cnk_rest_admin_status(cnk_http_request *r) {
         put_advice(&s, &members);
         put_lost_partitions(&s);
         put_upgrade(&s);
+        (void)cnk_runtime_guards_gaps(rest->rt, rest->transport->users, put_gap, r);
         put_ailing(&s);
         return 200;
     }
     put_partitions(&s);
+    cnk_put(r->body, ",\"security_warnings\":[");
+    (void)cnk_runtime_guards_gaps(rest->rt, rest->transport->users, put_gap, r);
+    cnk_put(r->body, "]");
     cnk_putf(r->body, ",\"cluster_id\":\"%s\",\"damaged_replicas\":%" PRIu64 ",\"upgrade_due\":%s}\n", cluster,
              members.damaged, cnk_broker_upgrade_due(s.broker) ? "true" : "false");
     return 200;

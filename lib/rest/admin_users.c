@@ -1,8 +1,11 @@
 /* Users over HTTP.
  *
- *     GET    /admin/users          {"users":["alice"]}: those in the metadata, not those that an option names
+ *     GET    /admin/users          {"users":["alice"]}: those in the metadata, also if an option hides their password
  *     POST   /admin/users          {"user":"alice","password":"…"}: makes one, or gives it another password
  *     DELETE /admin/users/{user}
+ *
+ * A user that sasl.users names on some node can be changed only there, so the answer is 409. DELETE still removes a stored password,
+ * which would work again once the option no longer hides it.
  *
  * A password becomes a credential for each mechanism, in a job, for that takes milliseconds; then it is wiped.
  *
@@ -19,8 +22,9 @@
 #include "http/server.h"
 #include "rest/host_request.h"
 #include "rest/rest.h"
+#include "runtime/guards.h"
 
-enum { ITERATIONS = 8192, SALT_BYTES = 24 };
+enum { ITERATIONS = 8192, SALT_BYTES = 24, WHY_BYTES = 160 };
 
 typedef struct user_change {
     struct user_change *next; /* node->user_changes */
@@ -32,7 +36,8 @@ typedef struct user_change {
     cnk_credential credentials[2];
     cnk_alter_user user;
     cnk_alter_users op;
-    int code, status; /* status: of success */
+    int code, status;    /* status: of success */
+    char why[WHY_BYTES]; /* not empty: the answer is this error, even after a success */
 } user_change;
 
 static int refuse(const cnk_http_request *r, int status, const char *why) {
@@ -59,14 +64,26 @@ int cnk_rest_users_get(cnk_http_request *r) {
 
 /* ---- changes ---------------------------------------------------------------------------------------------------------- */
 
+/* Returns whether sasl.users names the user on some node, and the error for that. */
+static bool is_configured(const cnk_rest *rest, cnk_text name, bool deleted, char ret_why[WHY_BYTES]) {
+    const int32_t node = cnk_users_find(rest->transport->users, name, CNK_PLAIN)
+                             ? rest->rt->identity.node_id
+                             : cnk_runtime_guards_naming_node(rest->rt->shards[0].broker, name);
+    if (node < 0) return false;
+    snprintf(ret_why, WHY_BYTES, "%sthe option sasl.users of node %d names this user: change it there",
+             deleted ? "the stored password is deleted, but " : "", (int)node);
+    return true;
+}
+
 static void finish(user_change *c, int code) {
     cnk_rest *rest = c->rest;
     cnk_writer body;
     user_change **at = &rest->user_changes;
     const bool missing = code == CHRONIK_ENOTFOUND, wrong = code == CHRONIK_EINVAL || code == CHRONIK_EINVALIDREQUEST;
     cnk_writer_growing(&body, 0);
-    cnk_put(&body, code ? "{\"error\":" : "{");
-    if (code) cnk_json_write(&body, chronik_strerror(code), strlen(chronik_strerror(code)));
+    const char *why = code ? chronik_strerror(code) : c->why;
+    cnk_put(&body, why[0] ? "{\"error\":" : "{");
+    if (why[0]) cnk_json_write(&body, why, strlen(why));
     cnk_put(&body, "}\n");
     cnk_rest_host_cause(c->waiter, code);
     if (c->waiter)
@@ -139,7 +156,7 @@ static bool take(const cnk_json_value *body, const char *name, char *to, size_t 
 }
 
 int cnk_rest_user_post(cnk_http_request *r) {
-    char name[CNK_USER_BYTES_MAX + 1], password[CNK_REST_PASSWORD_MAX + 1];
+    char name[CNK_USER_BYTES_MAX + 1], password[CNK_REST_PASSWORD_MAX + 1], why[WHY_BYTES];
     const cnk_json_value *body = NULL;
     const chronik_io *io = cnk_rest_of(r)->rt->io;
     size_t name_len, password_len;
@@ -151,6 +168,10 @@ int cnk_rest_user_post(cnk_http_request *r) {
     cnk_arena_free(&arena);
     if (rc == CHRONIK_ENOMEM) return refuse(r, 503, "out of memory");
     if (!right) return refuse(r, 400, "send a JSON object with the strings user and password, and nothing else");
+    if (is_configured(cnk_rest_of(r), (cnk_text){name, name_len}, false, why)) {
+        cnk_wipe(password, sizeof password);
+        return refuse(r, 409, why);
+    }
     user_change *c = change_new(r, 201);
     if (!c) return refuse(r, 503, "out of memory");
     memcpy(c->name, name, name_len + 1);
@@ -179,9 +200,12 @@ int cnk_rest_user_delete(cnk_http_request *r) {
         const cnk_credential *known = cnk_meta_user_find(image, name, m);
         if (known && known->mechanism == m) gone[count++] = (cnk_credential){.mechanism = m};
     }
-    if (count == 0) return refuse(r, 404, "there is no such user in the metadata");
-    user_change *c = change_new(r, 200);
+    char why[WHY_BYTES] = "";
+    const bool stays = is_configured(cnk_rest_of(r), name, count > 0, why);
+    if (count == 0) return stays ? refuse(r, 409, why) : refuse(r, 404, "there is no such user in the metadata");
+    user_change *c = change_new(r, stays ? 409 : 200);
     if (!c) return refuse(r, 503, "out of memory");
+    memcpy(c->why, why, sizeof why);
     memcpy(c->name, r->name, strlen(r->name) + 1);
     memcpy(c->credentials, gone, sizeof gone);
     c->user.credential_count = count;

@@ -171,9 +171,8 @@ static const route routes[] = {
      "{\"node_id\":1,\"clients\":[{\"client_instance_id\":\"b0yfQ0mVQ3mzYtDbXh0d5g\",\"interval_ms\":10000,"
      "\"terminated\":false,\"client_id\":\"billing\",\"principal\":\"User:alice\",\"pushed_ms\":1760000000000,"
      "\"metrics\":[{\"name\":\"org.apache.kafka.producer.record.queue.time.avg\",\"labels\":{},\"value\":4.5}]}]}"},
-    {"GET", "/admin/users", cnk_rest_users_get, ON(CLUSTER, DESCRIBE),
-     "The users that may log in, but for those that an option names", "", NULL, 200, "Users",
-     "{\"users\":[\"alice\"]}"},
+    {"GET", "/admin/users", cnk_rest_users_get, ON(CLUSTER, DESCRIBE), "The users that have a stored password", "",
+     NULL, 200, "Users", "{\"users\":[\"alice\"]}"},
     {"POST", "/admin/users", cnk_rest_user_post, ON(CLUSTER, ALTER), "Make a user, or give one another password", "",
      "{\"type\":\"object\",\"required\":[\"user\",\"password\"],\"additionalProperties\":false,\"properties\":{"
      "\"user\":{\"type\":"

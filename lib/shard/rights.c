@@ -8,23 +8,27 @@
 
 _Static_assert(CNK_RIGHT_COUNT <= 16, "a bit for each");
 
-/* One of those between the semicolons. */
-static bool is_super(const char *list, cnk_text principal) {
-    while (list && *list) {
-        const size_t len = strcspn(list, ";");
-        size_t from = 0, to = len;
-        while (from < to && list[from] == ' ') from++;
-        while (to > from && list[to - 1] == ' ') to--;
-        if (to > from && cnk_text_equal((cnk_text){list + from, to - from}, principal)) return true;
-        list += len + (list[len] == ';');
-    }
+bool cnk_shard_super_user_next(const char **list, cnk_text *ret) {
+    if (!*list) return false;
+    *list += strspn(*list, "; ");
+    *ret = (cnk_text){*list, strcspn(*list, ";")};
+    *list += ret->len;
+    while (ret->len > 0 && ret->p[ret->len - 1] == ' ') ret->len--;
+    return ret->len > 0;
+}
+
+bool cnk_shard_is_super_user(const cnk_authorizer *authorizer, cnk_text principal) {
+    cnk_text named;
+    for (const char *list = authorizer->super_users; cnk_shard_super_user_next(&list, &named);)
+        if (cnk_text_equal(named, principal)) return true;
     return false;
 }
 
 void cnk_shard_asker_init(cnk_asker *asker, const cnk_authorizer *authorizer, const cnk_shard *shard,
                           cnk_text principal, cnk_text host) {
     *asker = (cnk_asker){.authorizer = authorizer, .shard = shard, .principal = principal, .host = host};
-    asker->super = !authorizer->enforced || is_super(authorizer->super_users, principal);
+    asker->super = !authorizer->enforced || cnk_shard_is_super_user(authorizer, principal);
+    asker->open = authorizer->open;
 }
 
 static cnk_acl question(const cnk_asker *asker, cnk_right right, cnk_resource resource, cnk_text name) {
@@ -38,7 +42,7 @@ static cnk_acl question(const cnk_asker *asker, cnk_right right, cnk_resource re
 static bool ask(const cnk_asker *asker, cnk_right right, cnk_resource resource, cnk_text name) {
     const cnk_acl who = question(asker, right, resource, name);
     const cnk_verdict verdict = cnk_meta_acls_ask(cnk_shard_image(asker->shard)->acls, &who);
-    return verdict == CNK_VERDICT_ALLOWED || (verdict == CNK_VERDICT_NONE && asker->authorizer->open);
+    return verdict == CNK_VERDICT_ALLOWED || (verdict == CNK_VERDICT_NONE && asker->open);
 }
 
 bool cnk_shard_may_use(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {

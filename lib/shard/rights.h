@@ -37,12 +37,17 @@ typedef struct cnk_asker {
     const cnk_shard *shard;
     cnk_text principal, host;
     bool super;
+    bool open;        /* it may use resources without an ACL */
     uint64_t version; /* of the metadata that `known` is about */
     struct {
         const cnk_meta_topic *topic;
         uint16_t asked, allowed; /* bits of rights */
     } known[CNK_ASKER_TOPICS];
 } cnk_asker;
+
+/* Takes the next principal from a list like super.users. Returns false at the end. */
+bool cnk_shard_super_user_next(const char **list, cnk_text *ret_principal);
+bool cnk_shard_is_super_user(const cnk_authorizer *authorizer, cnk_text principal);
 
 /* The texts are borrowed. Again, where somebody has logged in. */
 void cnk_shard_asker_init(cnk_asker *asker, const cnk_authorizer *authorizer, const cnk_shard *shard,

@@ -23,6 +23,7 @@
 #include "oauth/oauth.h"
 #include "query/metrics.h"
 #include "registry/registry.h"
+#include "runtime/guards.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 #include "runtime/store.h"
@@ -51,6 +52,7 @@ typedef struct totals {
     uint64_t pace;
     uint64_t connections, accepted, received_bytes, sent_bytes, storage_bytes, ready, wal_full, fenced, paused, damaged,
         rights_refused, acls, spans_sent, spans_dropped;
+    cnk_guard_gaps gaps;
     cnk_oauth_stats oauth;
     cnk_instances_stats clients;
     uint64_t pushes_sent, pushes_dropped, delegation_tokens;
@@ -92,6 +94,10 @@ static const plain_metric plain[] = {
     COUNTER("chronik_accepted_connections_total", accepted, "Connections accepted."),
     COUNTER("chronik_rights_refused_total", rights_refused, "Operations of clients that authorization refused."),
     GAUGE("chronik_acls", acls, "Access control lists."),
+    GAUGE("chronik_acls_ignored", gaps.ignored_acls, "ACLs that this node ignores, because it has no authorizer."),
+    GAUGE("chronik_passwords_hidden", gaps.hidden_passwords, "Users whose stored password sasl.users hides."),
+    GAUGE("chronik_nodes_guarded_differently", gaps.differing_nodes,
+          "Other nodes whose options for logins and ACLs differ from this node's."),
     GAUGE("chronik_oauth_keys", oauth.keys, "Keys that verify tokens."),
     COUNTER("chronik_oauth_key_fetches_failed_total", oauth.fetches_failed, "Fetches of these keys that failed."),
     COUNTER("chronik_oauth_tokens_accepted_total", oauth.accepted, "Tokens that were checked and accepted."),
@@ -356,6 +362,7 @@ static void gather(const cnk_telemetry *telemetry, totals *t) {
     t->wal_full = t->wal.full;
     const cnk_meta_acls *acls = cnk_shard_image(telemetry->rt->shards[0].broker)->acls;
     t->acls = acls ? acls->count : 0;
+    t->gaps = cnk_runtime_guards_gaps(telemetry->rt, telemetry->transport->users, NULL, NULL);
     t->rights_refused = atomic_load(&telemetry->rt->rights_refused);
     add_tokens(telemetry, t);
     add_pushes(telemetry, t);

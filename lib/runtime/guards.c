@@ -1,0 +1,108 @@
+/* ACLs and stored passwords are the same on all nodes, but each node has its own options. A change that one node accepts reaches the
+ * whole cluster, so that node has to go by the strictest options that it knows of. */
+#include "runtime/guards.h"
+
+#include <stdio.h>
+
+#include "cluster/guards.h"
+#include "shard/peers.h"
+
+static const cnk_shard *first_of(const cnk_runtime *rt) { return cnk_broker_shard(rt->broker, 0); }
+
+/* Gives the other nodes in turn; `it` begins as 0. Nodes that are down count only while no leader is up: one of them may become it. */
+static const cnk_guards *next_node(const cnk_shard *shard, size_t *it, int32_t *ret_node) {
+    const cnk_meta_nodes *all = cnk_shard_image(shard)->nodes;
+    while (shard->nodes && all && *it < all->count) {
+        const int32_t node = all->at[(*it)++].who.node, leader = cnk_shard_controller(shard);
+        const bool led = leader >= 0 && cnk_shard_node_up(shard, leader);
+        if (node == shard->broker->options.node_id || (led && !cnk_shard_node_up(shard, node))) continue;
+        *ret_node = node;
+        return cnk_cluster_guards(shard->nodes->cluster, node);
+    }
+    return NULL;
+}
+
+static const cnk_guards *own_guards(const cnk_runtime *rt) {
+    return cnk_cluster_guards(cnk_broker_cluster(rt->broker), rt->identity.node_id);
+}
+
+static cnk_name_set super_users_of(const cnk_authorizer *authorizer) {
+    cnk_name_set set = {0};
+    cnk_text principal;
+    for (const char *list = authorizer->super_users; cnk_shard_super_user_next(&list, &principal);)
+        cnk_name_set_add(&set, principal);
+    return set;
+}
+
+void cnk_runtime_guards_tell(cnk_runtime *rt, const cnk_users *users) {
+    struct cnk_cluster *cluster = cnk_broker_cluster(rt->broker);
+    cnk_guards own = {.told = true, .enforced = rt->authorizer.enforced, .open = rt->authorizer.open};
+    if (!cluster) return;
+    own.token_secret = cnk_guards_hash(cnk_text_of(cnk_conf_text(rt->conf, CNK_CONF_DELEGATION_SECRET)));
+    own.super_users = super_users_of(&rt->authorizer);
+    for (size_t i = 0; i < cnk_users_count(users); i++) cnk_name_set_add(&own.users, cnk_users_name(users, i));
+    cnk_cluster_guards_set(cluster, &own);
+}
+
+cnk_guard_gaps cnk_runtime_guards_own_gaps(const cnk_runtime *rt, const cnk_users *users, cnk_guard_say *say,
+                                           void *arg) {
+    const cnk_meta_image *image = cnk_shard_image(first_of(rt));
+    cnk_guard_gaps gaps = {.ignored_acls = image->acls && !rt->authorizer.enforced ? image->acls->count : 0};
+    char text[CNK_USER_BYTES_MAX + 256];
+    if (gaps.ignored_acls > 0 && say)
+        say(arg, "there are ACLs, but this node does not check them: set authorizer.class.name");
+    for (size_t i = 0; image->users && i < cnk_users_count(users); i++) {
+        const cnk_text name = cnk_users_name(users, i);
+        if (!cnk_meta_user_find(image, name, CNK_SCRAM_SHA_256) && !cnk_meta_user_find(image, name, CNK_SCRAM_SHA_512))
+            continue;
+        gaps.hidden_passwords++;
+        if (!say) continue;
+        snprintf(text, sizeof text,
+                 "sasl.users hides a stored password of the user '%.*s', which works wherever the option does not "
+                 "name that user. Delete the user to remove it; the option's password stays",
+                 (int)name.len, name.p);
+        say(arg, text);
+    }
+    return gaps;
+}
+
+cnk_guard_gaps cnk_runtime_guards_gaps(const cnk_runtime *rt, const cnk_users *users, cnk_guard_say *say, void *arg) {
+    cnk_guard_gaps gaps = cnk_runtime_guards_own_gaps(rt, users, say, arg);
+    char text[CNK_GUARDS_TEXT_BYTES];
+    const cnk_guards *its;
+    int32_t node;
+    for (size_t it = 0; (its = next_node(first_of(rt), &it, &node)) != NULL;) {
+        if (!cnk_broker_node_up(rt->broker, node) || !cnk_guards_differ(own_guards(rt), its, node, text)) continue;
+        gaps.differing_nodes++;
+        if (say) say(arg, text);
+    }
+    return gaps;
+}
+
+/* A set that is too long to list everybody may still be known to equal this node's. */
+static bool is_super_at(const cnk_guards *its, const cnk_asker *asker) {
+    return cnk_name_set_lists(&its->super_users, asker->principal) ||
+           (cnk_shard_is_super_user(asker->authorizer, asker->principal) &&
+            super_users_of(asker->authorizer).sum == its->super_users.sum);
+}
+
+bool cnk_runtime_guards_narrow(cnk_asker *asker) {
+    asker->open |= asker->super;
+    const bool was_super = asker->super, was_open = asker->open;
+    const cnk_guards *its;
+    int32_t node;
+    for (size_t it = 0; (its = next_node(asker->shard, &it, &node)) != NULL;) {
+        if (!its->enforced || is_super_at(its, asker)) continue;
+        asker->super = false;
+        asker->open &= its->open;
+    }
+    return asker->super != was_super || asker->open != was_open;
+}
+
+int32_t cnk_runtime_guards_naming_node(const cnk_shard *shard, cnk_text user) {
+    const cnk_guards *its;
+    int32_t node;
+    for (size_t it = 0; (its = next_node(shard, &it, &node)) != NULL;)
+        if (cnk_name_set_lists(&its->users, user)) return node;
+    return -1;
+}

@@ -1,0 +1,29 @@
+/* Compares the options that guard this node with the other nodes' options, and with the metadata. Shard 0's thread.
+ * `users` are those of sasl.users, and may be NULL. */
+#ifndef CNK_RUNTIME_GUARDS_H
+#define CNK_RUNTIME_GUARDS_H
+
+#include "auth/auth.h"
+#include "runtime/runtime.h"
+
+typedef struct cnk_guard_gaps {
+    uint64_t differing_nodes;  /* that are up */
+    uint64_t ignored_acls;     /* because this node has no authorizer */
+    uint64_t hidden_passwords; /* users of sasl.users who also have a password in the metadata */
+} cnk_guard_gaps;
+
+typedef void cnk_guard_say(void *arg, const char *sentence);
+
+/* Has the beats carry this node's options. Call it when the broker has got its cluster. */
+void cnk_runtime_guards_tell(cnk_runtime *rt, const cnk_users *users);
+/* Counts the gaps. `say` gets a sentence about each, with the remedy, and may be NULL. */
+cnk_guard_gaps cnk_runtime_guards_gaps(const cnk_runtime *rt, const cnk_users *users, cnk_guard_say *say, void *arg);
+/* The same without the other nodes, which the cluster logs itself. */
+cnk_guard_gaps cnk_runtime_guards_own_gaps(const cnk_runtime *rt, const cnk_users *users, cnk_guard_say *say,
+                                           void *arg);
+/* Takes from the asker each right that another node's options would refuse. Returns whether it took any. On the asker's shard. */
+bool cnk_runtime_guards_narrow(cnk_asker *asker);
+/* Returns another node whose sasl.users names the user, or -1. On that shard. */
+int32_t cnk_runtime_guards_naming_node(const cnk_shard *shard, cnk_text user);
+
+#endif
