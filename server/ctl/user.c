@@ -195,8 +195,8 @@ int ctl_user_delete(const ctl *c) {
         for (int k = 0; k < count; k++)
             if (strcmp(users[k].user, c->words[i]) == 0) failed += !delete_credential(&users[k]);
         if (failed == before)
-            ctl_note("user %s is deleted, but keeps open connections and ACLs. 'chronik-ctl acl remove %s' ends the "
-                     "access that these ACLs give; a restart of the brokers closes the connections",
+            ctl_note("user %s is deleted, but its ACLs stay and its delegation tokens still log in. 'chronik-ctl acl "
+                     "remove %s' ends the access that these ACLs give",
                      c->words[i], c->words[i]);
     }
     return failed ? CTL_FAILED : CTL_OK;
