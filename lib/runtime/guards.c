@@ -5,19 +5,19 @@
 #include <stdio.h>
 
 #include "cluster/guards.h"
-#include "shard/peers.h"
 
 static const cnk_shard *first_of(const cnk_runtime *rt) { return cnk_broker_shard(rt->broker, 0); }
 
-/* Gives the other nodes in turn; `it` begins as 0. Nodes that are down count only while no leader is up: one of them may become it. */
+/* Gives the nodes in turn; `it` begins as 0. Nodes that are down count only while no leader is up: one of them may become it. */
 static const cnk_guards *next_node(const cnk_shard *shard, size_t *it, int32_t *ret_node) {
+    const struct cnk_cluster *cluster = cnk_shard_cluster(shard);
     const cnk_meta_nodes *all = cnk_shard_image(shard)->nodes;
-    while (shard->nodes && all && *it < all->count) {
+    while (cluster && all && *it < all->count) {
         const int32_t node = all->at[(*it)++].who.node, leader = cnk_shard_controller(shard);
         const bool led = leader >= 0 && cnk_shard_node_up(shard, leader);
-        if (node == shard->broker->options.node_id || (led && !cnk_shard_node_up(shard, node))) continue;
+        if (led && !cnk_shard_node_up(shard, node)) continue;
         *ret_node = node;
-        return cnk_cluster_guards(shard->nodes->cluster, node);
+        return cnk_cluster_guards(cluster, node);
     }
     return NULL;
 }

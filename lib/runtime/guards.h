@@ -23,7 +23,7 @@ cnk_guard_gaps cnk_runtime_guards_own_gaps(const cnk_runtime *rt, const cnk_user
                                            void *arg);
 /* Takes from the asker each right that another node's options would refuse. Returns whether it took any. On the asker's shard. */
 bool cnk_runtime_guards_narrow(cnk_asker *asker);
-/* Returns another node whose sasl.users names the user, or -1. On that shard. */
+/* Returns a node whose sasl.users names the user, or -1. This node may be left out. On that shard. */
 int32_t cnk_runtime_guards_naming_node(const cnk_shard *shard, cnk_text user);
 
 #endif
