@@ -70,6 +70,21 @@ static void warn_of_mechanisms(chronik_node *node, const transport_listener *l) 
         offered & 1u << CNK_SCRAM_SHA_512 ? " SCRAM-SHA-512" : "", l->door.oauth ? " OAUTHBEARER" : "");
 }
 
+/* The HTTP port has no options of its own, so turning PLAIN off for each listener does not reach it. */
+static void warn_of_http_passwords(chronik_node *node) {
+    bool login = false, plain = false;
+    for (size_t i = 0; i < node->transport.listener_count; i++) {
+        const transport_listener *l = &node->transport.listeners[i];
+        login |= l->door.login;
+        plain |= l->door.login && !(l->door.mechanisms_off & 1u << CNK_PLAIN);
+    }
+    if (login && !plain && cnk_conf_bool(node->rt.conf, CNK_CONF_HTTP_ENABLE) &&
+        (cnk_conf_mechanisms(node->rt.conf) & 1u << CNK_PLAIN))
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
+                        "no listener offers PLAIN, but the HTTP port still accepts passwords: to refuse them, set "
+                        "sasl.enabled.mechanisms without a listener's prefix, and without PLAIN");
+}
+
 static void warn_of_nodes(chronik_node *node) {
     const char *wal = cnk_conf_option_at(CNK_CONF_WAL_PORT)->name, *raft = cnk_conf_option_at(CNK_CONF_RAFT_PORT)->name;
     if (node->transport.secrets.count == 0)
@@ -108,6 +123,7 @@ void cnk_node_warn(chronik_node *node) {
                             "one with openssl rand -hex 24",
                             l->text, KEY_BYTES_MIN);
     }
+    warn_of_http_passwords(node);
     if (open && node->rt.peer_count > 0) warn_of_nodes(node);
     if (node->rt.authorizer.enforced && !node->rt.authorizer.super_users[0] && !node->rt.authorizer.open)
         cnk_runtime_log(
