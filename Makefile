@@ -316,8 +316,8 @@ $(B)/$(SHARED): $(B)/$(SONAME)
 # ---- programs and tests ---------------------------------------------------------------------------------------------
 
 # These test programs include chronikd's main.c.
-$(B)/obj/tests/crash/prog_broken_chronikd.o $(B)/obj/tests/cluster/prog_producing_chronikd.o $(B)/obj/tests/node/prog_mistaken_chronikd.o: OWN_FLAGS = -Iserver
-$(B)/crash/prog_broken_chronikd $(B)/cluster/prog_producing_chronikd $(B)/node/prog_mistaken_chronikd: $(filter-out %/main.o,$(DAEMON_OBJECTS))
+$(B)/obj/tests/crash/prog_broken_chronikd.o $(B)/obj/tests/cluster/prog_producing_chronikd.o $(B)/obj/tests/security/prog_mistaken_chronikd.o: OWN_FLAGS = -Iserver
+$(B)/crash/prog_broken_chronikd $(B)/cluster/prog_producing_chronikd $(B)/security/prog_mistaken_chronikd: $(filter-out %/main.o,$(DAEMON_OBJECTS))
 
 $(DAEMON): $(DAEMON_OBJECTS) $(B)/libchronik.a
 	@mkdir -p $(@D)

@@ -1,4 +1,4 @@
-/* CPU time of the columns alone, for each record: building them, and queries on chunks in memory. Records are like those of node/logs.py.
+/* CPU time of the columns alone, for each record: building them, and queries on chunks in memory. Records are like those of tests/lib/logs.py.
  *
  *     bench_columns [RUNS [PART OF A QUERY'S NAME]]      a run has 27,000 records */
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* The index alone, on one thread: the processor time for indexing and merging, the size, and the time of queries on the merged split in the page cache.
- * The records are like those of tests/node/logs.py.
+ * The records are like those of tests/lib/logs.py.
  *
  *     bench_index [RECORDS [QUERY]]      with a query's number: only that one, and many times, for a profiler */
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* Writes log records like those of tests/node/logs.py, fast. A record depends only on its number.
+/* Writes log records like those of tests/lib/logs.py, fast. A record depends only on its number.
  *
  *     bench_logs FROM TO                       one a line
  *     bench_logs FROM TO PARTITIONS BLANKS     as Produce requests with acks=0 for the topic "logs"; each record ends with so many blanks

@@ -6,9 +6,9 @@ import subprocess
 import time
 from typing import Any, NamedTuple
 
-import logs
+from lib import logs
 from lib import BUILD, Daemon, raw, until
-from stores import metric
+from lib.stores import metric
 
 GENERATOR = f'{BUILD}/bench/bench_logs'
 

@@ -8,17 +8,13 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaExcepti
 from confluent_kafka.admin import AdminClient, NewTopic
 from history import History
 from lib import PATIENCE_S, Failed, until
+from lib.client_python import common
 
 TOPIC, PARTITIONS = 'history', 6
 GROUP = 'members'
 CODECS = ['none', 'lz4', 'zstd']
 AHEAD = 500  # records that a producer sends before their acknowledgements
 OLD = (KafkaError.ILLEGAL_GENERATION, KafkaError.UNKNOWN_MEMBER_ID, KafkaError.REBALANCE_IN_PROGRESS, KafkaError._NO_OFFSET)
-
-
-def common(address):
-    return {'bootstrap.servers': address, 'broker.address.family': 'v4', 'log_level': 0, 'reconnect.backoff.max.ms': 500,
-            'socket.timeout.ms': 10000, 'topic.metadata.refresh.interval.ms': 5000}
 
 
 def value(producer, number):

@@ -4,7 +4,7 @@ import threading
 import time
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
-from leaders import create
+from lib.leaders import create
 from lib import Failed, raw, until
 
 TOPIC, PARTITIONS = 'out', 3

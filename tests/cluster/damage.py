@@ -1,7 +1,7 @@
 """Looks into a node's files, and damages them."""
 import glob
 
-from leaders import create, partitions
+from lib.leaders import create, partitions
 from lib import until
 
 MARK = 'in-the-metadata'  # a topic whose name stands nowhere else

@@ -13,9 +13,9 @@ import urllib.error
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
-from leaders import read_all
+from lib.leaders import read_all
 from lib import CHRONIKD, OPTIONS, PATIENCE_S, Cluster, clean_env, raw, until
-from members import KEY
+from lib.members import KEY
 
 SECRET = ['--cluster-secret', 'known-to-all-the-pods']
 PATTERN = ['--cluster-peers-pattern', 'pod-{n}']

@@ -1,9 +1,9 @@
 """A topic with partitions on every shard."""
 import signal
 
-from leaders import at_leader, create, read_all
+from lib.leaders import at_leader, create, read_all
 from lib import raw, until
-from members import whole
+from lib.members import whole
 
 
 class Spread:

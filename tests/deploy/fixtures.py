@@ -2,14 +2,11 @@
 import json
 import os
 import pathlib
-import sys
 
-import kube
 import network
 from traffic import kafka
 
-sys.path.append(f'{kube.ROOT}/tests/node')
-import stores
+from lib import stores
 
 
 def refusal(function, *arguments, **more):

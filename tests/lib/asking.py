@@ -1,10 +1,8 @@
 """For tests and benchmarks of SQL in a broker: statements over HTTP, records with keys and times, and DuckDB."""
 import gzip, importlib, json, os, struct, subprocess, sys, tempfile, time
 
-from lib import BUILD, CACHE, ROOT, Daemon, clean_env, raw
-
-sys.path.append(f'{ROOT}/tests/node')
-from secured import ask
+from . import BUILD, CACHE, Daemon, clean_env, raw
+from .secured import ask
 
 DUCKDB = 'duckdb==2.0.1'
 ENDLESS = 'WITH RECURSIVE c(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM c) '

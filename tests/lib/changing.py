@@ -2,10 +2,10 @@
 import contextlib
 import shutil
 
-from kept import PARTITIONS, append, check
-from leaders import create
-from lib import NODES, OPTIONS, Cluster, reserve, until
-from members import KEY, change, status, whole
+from .kept import PARTITIONS, append, check
+from .leaders import create
+from . import NODES, OPTIONS, Cluster, reserve, until
+from .members import KEY, change, status, whole
 
 
 class Changing(Cluster):

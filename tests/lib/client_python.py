@@ -5,6 +5,11 @@ import subprocess
 import sys
 
 
+def common(address):
+    return {'bootstrap.servers': address, 'broker.address.family': 'v4', 'log_level': 0, 'reconnect.backoff.max.ms': 500,
+            'socket.timeout.ms': 10000, 'topic.metadata.refresh.interval.ms': 5000}
+
+
 def need(install=False):
     if importlib.util.find_spec('confluent_kafka'):
         return

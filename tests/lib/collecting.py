@@ -1,10 +1,10 @@
 """The OpenTelemetry Collector's receiver (collector/, built with Go)."""
 import contextlib, glob, json, os, shutil, subprocess, zlib
 
-from lib import CACHE, ROOT
-from secured import until
+from . import CACHE, ROOT
+from .secured import until
 
-SOURCE = f'{ROOT}/tests/node/collector'
+SOURCE = f'{ROOT}/tests/lib/collector'
 COLLECTOR = f'{CACHE}/collector-%08x' % zlib.crc32(b''.join(open(path, 'rb').read() for path in sorted(glob.glob(f'{SOURCE}/*'))))
 
 

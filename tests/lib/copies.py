@@ -4,7 +4,7 @@ import os
 import struct
 import time
 
-from lib import messages, raw, until
+from . import messages, raw, until
 
 TOPIC, BATCH_BYTES = 'moves', 200000
 INCREMENTAL_ALTER_CONFIGS, BROKER = 44, 4

@@ -9,7 +9,7 @@ import subprocess
 import termios
 import time
 
-from lib import BUILD, ROOT, clean_env
+from . import BUILD, ROOT, clean_env
 
 PATIENCE_S = 30 * float(os.environ.get('CNK_TEST_SLOWNESS', '1'))
 CTL = os.path.join(BUILD, 'bin/chronik-ctl')

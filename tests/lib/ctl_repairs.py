@@ -2,9 +2,9 @@
 import json
 import time
 
-from ctl import ctl, listed
-from lib import messages, raw, until
-from lib.routing import TRANSACTION, Routed
+from .ctl import ctl, listed
+from . import messages, raw, until
+from .routing import TRANSACTION, Routed
 
 HOUR_MS = 3600000
 

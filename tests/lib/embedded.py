@@ -1,7 +1,7 @@
 """A node in the test's process, in the place of a Daemon. It has no HTTP port, so requests go through chronik_request."""
 import base64, json, os, sys
 
-from lib import BUILD, ROOT
+from . import BUILD, ROOT
 
 os.environ['LIBCHRONIK'] = os.path.realpath(f'{BUILD}/libchronik.so')
 sys.path.insert(0, f'{ROOT}/examples/python')

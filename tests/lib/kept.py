@@ -1,6 +1,6 @@
 """Numbered records in the topic `kept`: written to each partition's leader, and read back."""
-from lib import Failed, raw
-from leaders import at_leader, read_all
+from . import Failed, raw
+from .leaders import at_leader, read_all
 
 PARTITIONS = 2
 

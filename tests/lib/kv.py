@@ -8,7 +8,7 @@ import subprocess
 import threading
 import time
 
-from lib import BUILD, ROOT, Cluster, Failed, until
+from . import BUILD, ROOT, Cluster, Failed, until
 
 KV = f'{BUILD}/examples/kv'
 OPEN = {None, 'ETIMEDOUT', 'ESTORAGE'}  # chronik/machine.h: such a command may still be applied
@@ -90,5 +90,5 @@ class KvCluster(Cluster):
 def porcupine(history):
     """'Ok', 'Illegal' or 'Unknown'."""
     go = shutil.which('go') or '/usr/local/go/bin/go'
-    return subprocess.run([go, 'run', '.'], cwd=f'{ROOT}/tests/cluster/porcupine', input=json.dumps(history), stdout=subprocess.PIPE, text=True,
+    return subprocess.run([go, 'run', '.'], cwd=f'{ROOT}/tests/library/porcupine', input=json.dumps(history), stdout=subprocess.PIPE, text=True,
                           check=True).stdout.strip()

@@ -3,8 +3,8 @@ import contextlib
 import glob
 import struct
 
-from lib import NODES, raw, until
-from leaders import TOPIC_EXISTS, partitions
+from . import NODES, raw, until
+from .leaders import TOPIC_EXISTS, partitions
 
 LEADER, FOLLOWER = 1, 3
 

@@ -2,7 +2,7 @@
 import contextlib
 import struct
 
-from lib import raw, until
+from . import raw, until
 
 INIT_PRODUCER_ID = 22
 TOPIC_EXISTS = 36

@@ -2,8 +2,8 @@
 import itertools
 import struct
 
-from lib import Failed, raw, until
-from leaders import at_leader, read_all
+from . import Failed, raw, until
+from .leaders import at_leader, read_all
 
 LEAP = 1 << 30
 TOPICS = {'kept': (2, -1, ()), 'single': (3, 1, ()), 'here': (1, -1, [('remote.storage.enable', 'false')]), 'open': (1, -1, ())}

@@ -4,7 +4,7 @@ import re
 import subprocess
 import urllib.request
 
-from lib import CHRONIKD, clean_env, until
+from . import CHRONIKD, clean_env, until
 
 KEY = ['--admin-api-key', 'let-me-in']
 

@@ -4,9 +4,9 @@ import json
 import random
 import struct
 
-from lib import raw
-from secured import ask
-from views import KEY
+from . import raw
+from .secured import ask
+from .views import KEY
 
 STATES = ['NEW', 'PAID', 'SHIPPED', 'DECLINED']
 CITIES = ['München', 'Köln', 'Москва', 'Lyon', 'New York']

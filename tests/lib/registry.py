@@ -1,7 +1,7 @@
 """A client of the schema registry, for tests."""
 import http.client, json
 
-from lib import PATIENCE_S
+from . import PATIENCE_S
 
 KEY, WITH_KEY = {'X-API-Key': 'the-key'}, ['--admin-api-key', 'the-key']
 

@@ -2,11 +2,11 @@
 import contextlib
 import struct
 
-from changing import Changing
-from kept import PARTITIONS, append
-from leaders import create
-from lib import raw, until
-from members import status, voters
+from .changing import Changing
+from .kept import PARTITIONS, append
+from .leaders import create
+from . import raw, until
+from .members import status, voters
 
 DESCRIBE_QUORUM = 55
 

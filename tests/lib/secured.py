@@ -2,7 +2,7 @@
 import base64, collections, ctypes, functools, http.client, json, time
 
 import lib
-from lib import PATIENCE_S, security
+from . import PATIENCE_S, security
 
 USERS = ['--sasl-users', 'alice:secret,bob:secret', '--connection-failed-authentication-delay-ms', '1']
 RIGHTS = [*USERS, '--super-users', 'User:alice', '--authorizer-class-name', security.AUTHORIZER]

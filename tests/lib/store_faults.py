@@ -13,8 +13,8 @@ import threading
 import time
 import urllib.parse
 
-from lib import Daemon, raw, run
-from stores import BACKENDS, metric, until
+from . import Daemon, raw, run
+from .stores import BACKENDS, metric, until
 
 FAULTS = ('delay', 'cut request', 'cut answer', 'repeat', 'refuse', '503', 'lost answer')
 PARTITIONS, RECORD_BYTES = 3, 50000

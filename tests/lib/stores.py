@@ -19,7 +19,7 @@ import sys
 import urllib.request
 
 import lib
-from lib import CACHE, clean_env
+from . import CACHE, clean_env
 
 FITS = 'Chronik can use this store.\n'
 # Azurite's documented defaults

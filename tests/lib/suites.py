@@ -14,12 +14,12 @@ SEEDS = f'{ROOT}/tests/sim/seeds'
 SEEDS_AT_ONCE = 125  # a longer range is cut up, so that all processors have work until the end
 # `make check` has five minutes, the build included. These programs take about ten seconds or more each, so they are `make check-slow`.
 SLOW = '''test_tier test_node_host test_node_index test_broker_groups test_wal_fsck test_segment_pack test_search_index test_broker_pressure
-    test_node_producer test_node_memory sim_cluster sim_compact sim_pace sim_broker sim_kafka node/check_bench node/check_recover node/check_damage node/check_examples
-    lint/check_linters lint/check_headers lint/check_configured test_wal test_log_api replay_fuzz_wal sim_tier cluster/check_away
+    test_node_producer test_node_memory sim_cluster sim_compact sim_pace sim_broker sim_kafka daemon/check_bench storage/check_recover storage/check_damage library/check_examples
+    lint/check_linters lint/check_headers lint/check_configured test_wal test_log_api replay_fuzz_wal sim_tier cluster/check_absent_node
     test_wal_public test_broker_recovery test_node_search test_query_tasks test_log_archive sim_search cluster/check_directory'''.split()
 # These begin first, so that none of them is left to run alone at the end.
-LONGEST = SLOW + '''node/check_chronikd cluster/check_pairs cluster/check_grows lint/check_docs
-    cluster/check_racks node/check_ctl cluster/check_cut_off node/check_security node/check_search'''.split()
+LONGEST = SLOW + '''daemon/check_chronikd cluster/check_two_replicas cluster/check_grows lint/check_docs
+    cluster/check_racks admin/check_ctl cluster/check_cut_off security/check_security search/check_search'''.split()
 
 
 def stems(pattern):

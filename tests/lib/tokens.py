@@ -1,8 +1,8 @@
 """For the tests of tokens: keys that openssl signs with, an OIDC provider on loopback, logins by hand, and subscriptions."""
 import base64, contextlib, functools, hashlib, hmac, http.server, json, subprocess, threading, time
 
-from lib import raw
-from lib.messages import call
+from . import raw
+from .messages import call
 
 AUDIENCE, AUTHENTICATION_FAILED, LOGGER, SUBSCRIPTION = 'kafka', 58, 8, 16
 

@@ -1,7 +1,7 @@
 """Checks answers against their types in /openapi.json."""
 import re
 
-from secured import ask
+from .secured import ask
 
 KINDS = {'string': [str], 'boolean': [bool], 'integer': [int], 'number': [int, float], 'array': [list], 'object': [dict]}
 

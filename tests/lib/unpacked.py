@@ -1,14 +1,17 @@
-"""The data directories that check_directory has made, and written as text."""
+"""The data directories in tests/formats, which tests/unit/dump_directory has written as text."""
 import os
 
-from members import KEY
+from .members import KEY
+from .programs import ROOT
 
+FORMATS = f'{ROOT}/tests/formats'
 RECORDS = 40
 SMALL = ['--wal-rotation-size', '150000', '--offsets-topic-num-partitions', '1', '--features-wait-ms', '0', *KEY]
 
 
 def unpack(text, folder):
-    with open(text) as f:
+    """text: a file's name in tests/formats, or its absolute path."""
+    with open(os.path.join(FORMATS, text)) as f:
         for line in f:
             words = line.split()
             if words[0] == 'dir':

@@ -2,8 +2,8 @@
 import json
 import time
 
-from lib import raw
-from secured import ask, until
+from . import raw
+from .secured import ask, until
 
 KEY, WITH_KEY = {'X-API-Key': 'let-me-in'}, ['--admin-api-key', 'let-me-in']
 AT_ONCE = "grace='0s', idle='0s'"

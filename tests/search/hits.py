@@ -2,7 +2,7 @@
 import json, os, struct, subprocess, sys
 
 from lib import raw
-from secured import ask
+from lib.secured import ask
 
 KEY, WITH_KEY = {'X-API-Key': 'the key'}, ['--admin-api-key', 'the key']
 

@@ -1,4 +1,4 @@
-/* lib/trace: parents, sampling, and the limits. A collector judges the encoding (tests/node/ci_tracing). */
+/* lib/trace: parents, sampling, and the limits. A collector judges the encoding (tests/admin/ci_tracing). */
 #include <check.h>
 #include <pthread.h>
 #include <stdio.h>
