@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from lib import logs
 from lib import BUILD, Daemon, raw, until
-from lib.stores import metric
+from lib.web import metric
 
 GENERATOR = f'{BUILD}/bench/bench_logs'
 

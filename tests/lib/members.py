@@ -4,7 +4,7 @@ import re
 import subprocess
 import urllib.request
 
-from . import CHRONIKD, clean_env, until
+from . import CHRONIKD, clean_env, until, web
 
 KEY = ['--admin-api-key', 'let-me-in']
 
@@ -16,8 +16,7 @@ def http_port(cluster, node):
 
 def metric(cluster, node, name, port=None):
     """`port`: of a node that is not ready, and so has not named it."""
-    with urllib.request.urlopen(f'http://127.0.0.1:{port or http_port(cluster, node)}/metrics') as answer:
-        return float(re.search(rf'^{name} (\S+)$', answer.read().decode(), re.M)[1])
+    return web.metric(f'127.0.0.1:{port or http_port(cluster, node)}', name)
 
 
 def status(cluster, node):

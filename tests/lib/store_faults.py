@@ -14,7 +14,8 @@ import time
 import urllib.parse
 
 from . import Daemon, raw, run
-from .stores import BACKENDS, metric, until
+from .stores import BACKENDS, until
+from .web import metric
 
 FAULTS = ('delay', 'cut request', 'cut answer', 'repeat', 'refuse', '503', 'lost answer')
 PARTITIONS, RECORD_BYTES = 3, 50000

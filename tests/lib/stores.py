@@ -16,7 +16,6 @@ import os
 import re
 import subprocess
 import sys
-import urllib.request
 
 import lib
 from . import CACHE, clean_env
@@ -54,11 +53,6 @@ def go_program(package, version):
 
 def until(condition, what, seconds=120):
     return lib.until(condition, what, seconds, transient=())
-
-
-def metric(broker, name):
-    with urllib.request.urlopen(f'http://{broker.addresses["http"]}/metrics') as answer:
-        return float(re.search(rf'^{re.escape(name)} (\S+)$', answer.read().decode(), re.M)[1])
 
 
 def port_of(process):
