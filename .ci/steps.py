@@ -237,7 +237,7 @@ BY_PATH = [
     script('package/ci_snap', 20, 'tools/package'),
     script('diff/ci_consumer_groups', 55, 'lib/coord lib/kafka/*consumer_group* tests/diff/*.java'),
     script('deploy/ci_operator_kinds', 120, 'tools/operator tools/deploy/k8s tools/deploy/chart'),
-    script('deploy/ci_clouds', 280, 'tools/deploy/deploy-* tools/deploy/cloud tools/package/debian tests/deploy/clouds tests/package/bare.py'),
+    script('deploy/ci_clouds', 280, 'tools/deploy/deploy-* tools/deploy/cloud tools/package/debian tests/deploy/clouds tests/lib/bare.py'),
     script('security/ci_oauth', 30, 'lib/oauth lib/kafka/login* lib/rest/login.c lib/rest/access.c lib/store/post.c server/ctl/token.c server/ctl/properties.c'),
     script('security/ci_delegation', 35, 'lib/auth lib/*/*tokens.* lib/kafka/login* tests/formats/delegation-directory.txt'),
     script('admin/ci_client_metrics', 15, 'lib/trace lib/meta/subscriptions.c lib/kafka/instances.c lib/kafka/handle_telemetry.c lib/kafka/logger.c'),

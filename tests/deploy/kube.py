@@ -22,10 +22,8 @@ from api import Api, path_of
 from container import Image
 from kubelet import Kubelet
 from lib import CACHE, CHRONIKD, PATIENCE_S, ROOT, Failed, until
-
-sys.path.append(f'{ROOT}/tests/package')
-from bare import need
-from image import root as dockerfile_root
+from lib.bare import need
+from lib.image import root as dockerfile_root
 
 CHART = f'{ROOT}/tools/deploy/chart'
 PACKAGES = 'kubernetes-server=1.34 kubernetes-client=1.34 etcd coredns kubernetes-helm=4'.split()

@@ -1,10 +1,8 @@
 """Small Debian systems in directories of their own, for tests of packages."""
 import fcntl, hashlib, os, re, shutil, signal, subprocess, sys, time
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
-from lib import ROOT
+from .programs import CACHE, ROOT
 
-CACHE = os.environ.get('CNK_TEST_CACHE') or os.path.join(os.environ.get('XDG_CACHE_HOME') or os.path.expanduser('~/.cache'), 'chronik-tests')
 ENV = {'HOME': '/root', 'PATH': '/usr/sbin:/usr/bin:/sbin:/bin', 'TERM': 'dumb', 'LC_ALL': 'C.UTF-8', 'DEBIAN_FRONTEND': 'noninteractive'}
 # What the packages depend on, and what it takes to compile a program and to talk to the broker.
 PACKAGES = ('systemd', 'procps', 'adduser', 'kcat', 'librdkafka1', 'libevent-dev', 'liblz4-dev', 'libmbedtls-dev', 'libsnappy-dev', 'libzstd-dev', 'zlib1g-dev',

@@ -1,9 +1,8 @@
 """The image's root folder, made by the Dockerfile's steps in folders, without an engine."""
 import atexit, os, re, shutil, sys, tempfile
 
-sys.path.append(os.path.dirname(os.path.abspath(__file__)))
-from bare import ROOT, need, run
-from lib import BUILD
+from .bare import need, run
+from .programs import BUILD, ROOT
 
 
 def stages():

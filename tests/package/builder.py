@@ -1,8 +1,8 @@
 """Builds the Dockerfile with buildah, which needs no engine. Its base image is made from Debian's packages, so no registry is asked."""
 import ctypes, glob, os, sys
 
-from bare import ROOT, need, run, system
-from image import copy_objects
+from lib.bare import ROOT, need, run, system
+from lib.image import copy_objects
 
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 

@@ -1,7 +1,7 @@
 """Docker's engine in an emulated machine. An engine changes control groups and the firewall, so it never runs on the machine of the tests."""
 import contextlib, glob, os, shutil, subprocess, urllib.request
 
-from bare import CACHE, need, run, wait
+from lib.bare import CACHE, need, run, wait
 from builder import unshare_mounts
 
 FOLDER = f'{CACHE}/systems/docker-guest'

@@ -1,7 +1,7 @@
 """A short trial of a packaged chronikd."""
 import re, shutil, subprocess
 
-from bare import run
+from lib.bare import run
 from lib import clean_env
 from lib.security import certificate
 

@@ -4,7 +4,7 @@ import atexit, base64, os, subprocess, sys
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.dirname(HERE))
 from lib import BUILD
-from package.bare import installed
+from lib.bare import installed
 
 PACKAGES = ('fastavro==1.14.0', 'protobuf==7.37.1', 'grpcio-tools==1.86.0', 'googleapis-common-protos==1.76.0')
 MODULES = installed('-'.join((*PACKAGES, sys.implementation.cache_tag)), lambda to: ('pip3', 'install', '--no-deps', '--target', to, *PACKAGES))

@@ -8,10 +8,7 @@ import tempfile
 
 import kube
 from fixtures import s3_server
-from lib import BUILD, CACHE, ROOT
-
-sys.path.append(f'{ROOT}/tests/package')
-import bare
+from lib import BUILD, CACHE, ROOT, bare
 
 SYSTEM, TOOLS, MODULES = f'{CACHE}/systems/cloud-machine', f'{CACHE}/cloud-tools', f'{CACHE}/moto-5.2.1-{sys.implementation.cache_tag}'
 UNPACK = '''mkdir -p "$0/debs"; cd "$0/debs"; apt-get download -qq "$@"
