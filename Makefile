@@ -4,13 +4,14 @@
 #   make                  the library, the programs, the manual, in build/release/
 #   make run ARGS='…'     installs what is missing, builds, starts a broker
 #   make check            installs what is missing, builds, runs the tests; ONLY=NAME builds and runs one
-#   make quick            the linters and the unit tests for what has changed
+#   make quick            the linters for the changed files, and the tests in C that link one of them
+#   make coverage         runs the tests, and prints the functions of lib/ that none executes
 #   make hunt             simulations with new seeds, at the lowest priority, until Ctrl-C or for MINUTES=
 #   make check-slow, check-asan, check-tsan, sim, fuzz, bench, check-long, lint
 #   make install, uninstall, dist, clean      with prefix= and DESTDIR=
 #   make package          Debian packages, a tarball and a wheel, in build/package/
 #
-# VARIANT=release|debug|test|asan|tsan|fuzz chooses the flags; each variant has a directory of its own under build/.
+# VARIANT=release|debug|test|asan|tsan|fuzz|coverage chooses the flags; each variant has a directory of its own under build/.
 # WERROR=1 turns warnings into errors. `make` alone touches neither the network nor anything outside this directory.
 # PORTABLE=1 takes the code for other systems on Linux, too: see "Ports" in lib/io/README.md.
 
@@ -34,7 +35,7 @@ all:
 
 # ---- goals that come before the configuration -----------------------------------------------------------------------
 
-WRAPPERS := deps run check check-slow quick check-asan check-tsan check-long sim hunt fuzz bench package ci clean distclean help dist
+WRAPPERS := deps run check check-slow quick coverage check-asan check-tsan check-long sim hunt fuzz bench package ci clean distclean help dist
 GOALS    := $(or $(MAKECMDGOALS),all)
 .PHONY: $(WRAPPERS)
 
@@ -53,6 +54,14 @@ run:
 check check-slow quick:
 	@tools/deps install build check
 	+@tests/run --make --suite $(@:check-%=%) --only '$(ONLY)'
+
+# The counts of a failed test hold, too.
+coverage:
+	@tools/deps install build check
+	@$(MAKE) --no-print-directory VARIANT=coverage all tests
+	@find build/coverage -name '*.gcda' -delete
+	-@for suite in check slow; do tests/run --variant coverage --suite $$suite; done
+	@tests/coverage build/coverage
 
 check-asan check-tsan: check-%:
 	@tools/deps install build check
@@ -184,6 +193,7 @@ FLAGS_debug   := -O0 -g3
 TEST_DEBUG    ?= -g1
 FLAGS_test    := -O1 $(TEST_DEBUG) -DCNK_TEST_HOOKS
 FLAGS_asan    := -O1 $(TEST_DEBUG) -DCNK_TEST_HOOKS -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=undefined
+FLAGS_coverage := $(FLAGS_test) --coverage
 # Tests look for gcc's __SANITIZE_THREAD__, which clang does not define.
 FLAGS_tsan    := -O1 $(TEST_DEBUG) -DCNK_TEST_HOOKS -fno-omit-frame-pointer -fsanitize=thread -D__SANITIZE_THREAD__
 # FUZZ_SANITIZE=undefined tries up to ten times as many inputs in the same time: for long searches, whose finds the usual
@@ -191,11 +201,11 @@ FLAGS_tsan    := -O1 $(TEST_DEBUG) -DCNK_TEST_HOOKS -fno-omit-frame-pointer -fsa
 FUZZ_SANITIZE ?= address,undefined
 FLAGS_fuzz    := -O2 -g -DCNK_TEST_HOOKS -fno-omit-frame-pointer -fsanitize=fuzzer-no-link,$(FUZZ_SANITIZE) -fno-sanitize-recover=undefined
 ifeq ($(VARIANT)$(FLAGS_$(VARIANT)),$(VARIANT))
-$(error VARIANT=$(VARIANT) is unknown; it is one of release, debug, test, asan, tsan, fuzz)
+$(error VARIANT=$(VARIANT) is unknown; it is one of release, debug, test, asan, tsan, fuzz, coverage)
 endif
 
 CFLAGS  := $(FLAGS_$(VARIANT)) $(CONFIG_CFLAGS)
-LDFLAGS := $(filter -fsanitize=%,$(FLAGS_$(VARIANT))) $(CONFIG_LDFLAGS) $(AS_NEEDED)
+LDFLAGS := $(filter -fsanitize=% --coverage,$(FLAGS_$(VARIANT))) $(CONFIG_LDFLAGS) $(AS_NEEDED)
 CCACHE  := $(shell command -v ccache)
 export CCACHE_DEPEND ?= 1
 COMPILE  = $(CC) -std=c11 -D_GNU_SOURCE -Iinclude -Ilib -I$(B)/gen $(WARNINGS) $(CFLAGS)
@@ -243,13 +253,14 @@ BENCH_PROGRAMS  := $(patsubst tests/%.c,$(B)/%,$(sort $(wildcard tests/bench/ben
 # Public headers; those of lib/ that are not for installation stay where they are.
 HEADERS := $(sort $(wildcard include/chronik/*.h))
 
-.PHONY: all lib programs completion tests test-programs simulations fuzzers examples manual bench-programs lint install uninstall
+.PHONY: all lib programs completion tests test-objects test-programs simulations fuzzers examples manual bench-programs lint install uninstall
 all: lib programs manual completion $(B)/chronik.pc
 lib: $(B)/libchronik.a $(B)/$(SHARED)
 programs: $(DAEMON) $(B)/bin/chronik-backup $(or $(BENCH),$(filter-out $(LEFT_OUT),$(B)/without-bench)) $(or $(CTL),$(B)/without-ctl)
 examples: $(EXAMPLES)
 tests: $(UNIT_TESTS) $(SIM_TESTS) $(FUZZ_NAMES:%=$(B)/fuzz/replay_%) $(TEST_PROGRAMS) $(EXAMPLES) $(B)/$(SHARED)
 test-programs: $(TEST_PROGRAMS) $(EXAMPLES) $(B)/$(SHARED)
+test-objects: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/unit/*.c tests/sim/sim_*.c tests/fuzz/*.c)) $(B)/libsim.a $(B)/libchronik.a
 simulations: $(SIM_TESTS)
 fuzzers: $(FUZZ_NAMES:%=$(B)/fuzz/%)
 bench-programs: $(BENCH_PROGRAMS)

@@ -1,6 +1,6 @@
 """Continuous integration; .ci/run starts it. tests/README.md says what runs when.
 
-    .ci/run                    the gate, and the steps whose paths have changed since the commit in .ci/base
+    .ci/run                    the build, `make check`, and the steps whose files have changed since the commit in .ci/base
     CI_ALL=1 .ci/run           every step that has not yet passed with these files; at the end it moves .ci/base
     CI_ONLY='check asan' …     these steps alone, after the build; `slow` names all scripts
     CI_JOBS=2 …                so many scripts side by side; by default two for each processor
@@ -11,9 +11,10 @@ import signal
 import sys
 import time
 
-from choice import BASE, Checkout
-from runner import Run, Shell, measured
-from steps import ROOT, STEPS, Step
+from choice import BASE, SKIPS, Checkout
+from rules import ROOT
+from runner import Result, Run, Shell, measured
+from steps import STEPS, Step
 
 # These variables choose tests, seeds or programs. With one of them, a step could pass on less than it claims.
 NARROWING = re.compile(r'CK_.*|CNK_(?!TEST_CACHE$).*|CHRONIKD|ONLY|SEED|SIM|SIM_ARGS|VARIANT|B|PORTABLE|MAKEFLAGS')
@@ -55,8 +56,16 @@ def main() -> int:
         del os.environ[name]
     os.environ['CNK_TEST_SEED'] = '1'
     shell = Shell()
-    run = Run(shell, time.monotonic, measured(), jobs(), lambda step, passed: checkout.note(step, files if passed else None),
-              timed=not (everything or only))
+    narrowed = [] if everything or only else checkout.narrowed(steps)
+
+    def execute(step: Step, limit: int, env: dict[str, str]) -> Result:
+        return shell(step, limit, {**env, 'CNK_TEST_SINCE': checkout.base()} if step in narrowed else env)
+
+    def ended(step: Step, passed: bool, skips: list[str]) -> None:
+        if not (passed and step in narrowed):  # a part of its programs is no pass of the whole
+            checkout.note(step, files if passed else None, skips)
+
+    run = Run(execute, time.monotonic, measured(), jobs(), ended, timed=not (everything or only))
 
     def stop(*_: object) -> None:
         shell.end_all()
@@ -67,7 +76,9 @@ def main() -> int:
     if signal.getsignal(signal.SIGHUP) == signal.SIG_DFL:  # nohup ignores it
         signal.signal(signal.SIGHUP, stop)
     run.steps(steps)
-    return run.end(checkout.move_base(STEPS) if everything else '')
+    remarks = [f'NOT PASSED {name}: {SKIPS} does not list these skips:' + ''.join(f'\n    {skip}' for skip in skips)
+               for name, skips in checkout.unlisted_skips(steps).items()]
+    return run.end('\n'.join([*remarks, checkout.move_base(STEPS)] if everything else remarks))
 
 
 if __name__ == '__main__':

@@ -1,6 +1,6 @@
 """Runs the steps of continuous integration within the time that there is, and adds up what they say.
 
-The gate always runs. Another step starts only if it will probably end by minute 80; else it is named, and counted as skipped. Its time
+A step of the gate is never left out. Another step starts only if it will probably end by minute 80; else it is named, and counted as skipped. Its time
 follows from its `seconds`, and from how much slower this machine is than the reference: a fixed piece of work tells at the start, and each
 step that has ended corrects it. A slow machine changes time limits, and never a step's seeds or rounds.
 
@@ -22,7 +22,8 @@ import time
 import zlib
 from collections.abc import Callable, Collection, Sequence
 
-from steps import ROOT, Step
+from rules import ROOT
+from steps import Step
 
 STOP_S = 80 * 60  # a step outside the gate should have ended by then
 LAST_S = 86 * 60  # every step is stopped then, whatever its own limit
@@ -33,6 +34,8 @@ PIECE_S = 0.45  # one piece of work (work()) on the reference machine, both proc
 # Linux shares the processors among sessions first, whatever their processes' priorities.
 LOWEST = ['sh', '-c', '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"', 'sh']
 TOTALS = re.compile(rb'^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?\s*$', re.M)
+SKIPS = re.compile(rb'^SKIPPED (.*)$', re.M)  # tests/run names each skip so, except those that it counts in the next pattern
+EXCEPTED = re.compile(rb'^tests/lib/exceptions.txt lists (\d+) of the skips$', re.M)
 REASONS = re.compile(rb'^(?:FAIL|.*: Assertion|.*:[EF]:|.*SUMMARY: [A-Za-z]*Sanitizer|.*runtime error).*$', re.M)
 
 
@@ -135,10 +138,10 @@ def judged(code: int | None, log: bytes, limit: int) -> Result:
 class Run:
     """One run. The clock, the speed and the way to run a step are arguments, so that its test needs no time.
 
-    ended: hears of each step that has run whether it has passed. timed: the run has to end by minute 86."""
+    ended: hears of each step that has run whether it has passed, and its skips. timed: the run has to end by minute 86."""
 
     def __init__(self, execute: Callable[[Step, int, dict[str, str]], Result], clock: Callable[[], float], slowness: float, jobs: int,
-                 ended: Callable[[Step, bool], None], timed: bool = True):
+                 ended: Callable[[Step, bool, list[str]], None], timed: bool = True):
         self.execute, self.clock, self.measured, self.jobs, self.ended, self.timed = execute, clock, slowness, jobs, ended, timed
         self.began = clock()
         self.took = self.expected = 0.0
@@ -180,7 +183,7 @@ class Run:
             print('\n'.join(r.log.decode('utf-8', 'replace').splitlines()[-150 if r.failed else -15:]))
             self.flaky += [line.decode('utf-8', 'replace') for line in re.findall(rb'^FLAKY .*', r.log, re.M)]
             stale = any(s.prepares and result.failed for s, (result, _) in self.results.items())  # it may have tested an earlier build
-            self.ended(step, r.passed > 0 and not r.failed and not stale)
+            self.ended(step, r.passed > 0 and not r.failed and not stale, skips(step, r))
             self.count(step, r, seconds)
 
     def count(self, step: Step, r: Result, seconds: float) -> None:
@@ -242,6 +245,13 @@ class Run:
         passed, failed, skipped = (sum(getattr(r, what) for r, _ in self.results.values()) for what in ('passed', 'failed', 'skipped'))
         print(f'{passed} passed, {failed} failed' + (f', {skipped} skipped' if skipped else ''), flush=True)
         return int(failed != 0)
+
+
+def skips(step: Step, r: Result) -> list[str]:
+    """A line for each skip that is no exception of a set-up. One line stands for all that the log does not name."""
+    named = [line.decode('utf-8', 'replace') for line in SKIPS.findall(r.log)]
+    unnamed = r.skipped - len(named) - sum(map(int, EXCEPTED.findall(r.log)[-1:]))
+    return named + [f'{step.name}: {unnamed} without a name'] * (unnamed > 0)
 
 
 def reasons(r: Result) -> list[str]:

@@ -1,5 +1,6 @@
 """The programs of each suite of tests/run. They are found by their sources, so that a run can build just what it needs."""
 import collections
+import contextlib
 import glob
 import os
 import re
@@ -12,14 +13,10 @@ from .programs import ROOT
 Program = collections.namedtuple('Program', 'name argv target')
 SEEDS = f'{ROOT}/tests/sim/seeds'
 SEEDS_AT_ONCE = 125  # a longer range is cut up, so that all processors have work until the end
-# `make check` has five minutes, the build included. These programs take about ten seconds or more each, so they are `make check-slow`.
-SLOW = '''test_tier test_node_host test_node_index test_broker_groups test_wal_fsck test_segment_pack test_search_index test_broker_pressure
-    test_node_producer test_node_memory sim_cluster sim_compact sim_pace sim_broker sim_kafka daemon/check_bench storage/check_recover storage/check_damage library/check_examples
-    lint/check_linters lint/check_headers lint/check_configured test_wal test_log_api replay_fuzz_wal sim_tier cluster/check_absent_node
-    test_wal_public test_broker_recovery test_node_search test_query_tasks test_log_archive sim_search cluster/check_directory'''.split()
-# These begin first, so that none of them is left to run alone at the end.
-LONGEST = SLOW + '''daemon/check_chronikd cluster/check_two_replicas cluster/check_grows lint/check_docs
-    cluster/check_racks admin/check_ctl cluster/check_cut_off security/check_security search/check_search'''.split()
+with open(f'{ROOT}/tests/lib/seconds.txt') as table:
+    MEASURED = [line.split() for line in table if not line.startswith('#')]
+SECONDS = {row[1]: int(row[0]) for row in MEASURED}
+SLOW = {row[1] for row in MEASURED if 'slow' in row}
 
 
 def stems(pattern):
@@ -70,36 +67,41 @@ def embedded(built):
     return [compiled(built, 'unit', name) for name in stems('unit/test_*') if follows(name)]
 
 
+def git(*words):
+    return subprocess.run(['git', *words, '-z'], cwd=ROOT, capture_output=True, errors='surrogateescape', check=True).stdout.split('\0')[:-1]
+
+
+def changed_since(commit):
+    """Committed or not, and deleted ones too."""
+    return git('diff', '--name-only', '--no-renames', commit) + git('ls-files', '--others', '--exclude-standard')
+
+
 def changed_files():
     """Those that are not committed. If there are none, those of the last commit."""
-    def git(*words):
-        return subprocess.run(['git', *words, '-z'], cwd=ROOT, capture_output=True, errors='surrogateescape').stdout.split('\0')[:-1]
-    changed = git('diff', '--name-only', 'HEAD') + git('ls-files', '--others', '--exclude-standard') or git('diff', '--name-only', 'HEAD^')
-    return [path for path in changed if os.path.isfile(f'{ROOT}/{path}')]
+    with contextlib.suppress(subprocess.CalledProcessError):
+        return changed_since('HEAD') or changed_since('HEAD^')
+    return []
 
 
-def quick(built, files):
-    """The linters for the files, the layers, and the programs that carry the name of a changed module or test."""
-    modules = {path.split('/')[1] for path in files if path.startswith('lib/') and not path.endswith('.md')}
-    tests = {os.path.basename(path)[:-len('.c')] for path in files if path.startswith('tests/') and path.endswith('.c')}
-    programs = [p for p in units(built) + simulations(built)
-                if (name := p.name.removeprefix('replay_')) in tests or name.split('_')[1] in modules]
-    return programs + scripts('lint/check_layers') + (scripts('lint/check_linters', files) if files else [])
+def quick(built):
+    """The layers, the linters for the changed files, and all programs in C. tests/run keeps those that link a changed file."""
+    files = [path for path in changed_files() if os.path.isfile(f'{ROOT}/{path}')]
+    return units(built) + simulations(built) + scripts('lint/check_layers') + (scripts('lint/check_linters', files) if files else [])
 
 
 def programs(suite, built, words):
-    """The longest come first. words: arguments for each simulation and script."""
+    """The longest come first, but last in `quick`. words: arguments for each simulation and script."""
     def checks():
         return units(built) + simulations(built, words) + scripts('*/check_*', words)
     found = {
         'check': lambda: [p for p in checks() if p.name not in SLOW],
         'slow': lambda: [p for p in checks() if p.name in SLOW],
         'unit': lambda: units(built) + simulations(built, words),
-        'quick': lambda: quick(built, changed_files()),
+        'quick': lambda: quick(built),
         'setup': lambda: [s for s in scripts('*/check_*', words) if starts_a_daemon(s)] + embedded(built) * setups.IS_CLUSTER,
         'sim': lambda: simulations(built, words) if words else seeded(built),
         'lint': lambda: scripts('lint/check_*', words),
         'ci': lambda: scripts('*/ci_*', words),
         'long': lambda: scripts('*/long_*', words),
     }[suite]()
-    return sorted(found, key=lambda p: LONGEST.index(name) if (name := p.name.split()[0]) in LONGEST else len(LONGEST))
+    return sorted(found, key=lambda p: SECONDS.get(p.name.split()[0], 0), reverse=suite != 'quick')
