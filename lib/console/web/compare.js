@@ -1,14 +1,59 @@
-'use strict';
-// #compare/PLACE/PLACE: two messages side by side.
+// The view #compare/PLACE/PLACE: two messages side by side.
 
-views.compare = async (...args) => {
-  const places = [args.slice(0, 3).join('/'), args.slice(3).join('/')], both = await Promise.all(places.map(p => fetchMessage(p, SHOWN_BYTES, view.signal)));
+import { currentView } from './address.js';
+import { Refusal } from './api.js';
+import { hexDump } from './binary.js';
+import { button, element, headline, softText } from './dom.js';
+import { formatCount, formatTime, plural } from './format.js';
+import { MESSAGE_VALUE_BYTES, fetchMessage } from './message.js';
+import { showPage } from './router.js';
+import { MASK, displayText, maskedLine, parseValue, unescapeUnicode } from './values.js';
+
+async function showComparison(...args) {
+  const places = [args.slice(0, 3).join('/'), args.slice(3).join('/')];
+  const both = await Promise.all(places.map(place => fetchMessage(place, MESSAGE_VALUE_BYTES, currentView.signal)));
   if (!both[0] || !both[1]) throw new Refusal('One of the two messages is not there any more');
-  const values = both.map(s => valueOf(s, 'value')), json = values.every(v => v.all);
-  const sides = values.map(v => new Map(json ? v.all.filter(t => t.path !== undefined).map((t, i, all) => [t.path + '′'.repeat(all.slice(0, i).filter(x => x.path === t.path).length), t.secret ? DOTS : unescaped(t.text)])
-    : (v.bytes ? hex(v.bytes) : line(v.text)).split('\n').map((text, i) => [i, text])));
-  const names = [...new Set([...sides[0].keys(), ...sides[1].keys()])], differs = n => sides[0].get(n) !== sides[1].get(n);
-  page(sum('Two messages', soft(`${count(names.filter(differs).length)} of ${many(names.length, json ? 'field' : 'line')} differ`), button('Back', () => history.back())),
-    el('div.card.two', places.map((p, i) => el('h3', el('a', { href: '#/' + p }, p), clock(both[i].timestamp))),
-      names.map(n => [json && el('div.path.mono', shown(n)), sides.map(side => el(differs(n) ? 'pre.other' : 'pre', side.has(n) ? shown(side.get(n)) : soft('not there')))])));
-};
+  const values = both.map(source => parseValue(source, 'value'));
+  const json = values.every(value => value.all);
+  const sides = values.map(
+    value =>
+      new Map(
+        json
+          ? value.all
+              .filter(token => token.path !== undefined)
+              .map((token, i, all) => [
+                token.path + '′'.repeat(all.slice(0, i).filter(other => other.path === token.path).length),
+                token.secret ? MASK : unescapeUnicode(token.text),
+              ])
+          : (value.bytes ? hexDump(value.bytes) : maskedLine(value.text)).split('\n').map((text, i) => [i, text]),
+      ),
+  );
+  const names = [...new Set([...sides[0].keys(), ...sides[1].keys()])];
+  const differs = name => sides[0].get(name) !== sides[1].get(name);
+  showPage(
+    headline(
+      'Two messages',
+      softText(
+        `${formatCount(names.filter(differs).length)} of ${plural(names.length, json ? 'field' : 'line')} differ`,
+      ),
+      button('Back', () => history.back()),
+    ),
+    element(
+      'div.card.two',
+      places.map((place, i) =>
+        element('h3', element('a', { href: '#/' + place }, place), formatTime(both[i].timestamp)),
+      ),
+      names.map(name => [
+        json && element('div.path.mono', displayText(name)),
+        sides.map(side =>
+          element(
+            differs(name) ? 'pre.other' : 'pre',
+            side.has(name) ? displayText(side.get(name)) : softText('not there'),
+          ),
+        ),
+      ]),
+    ),
+  );
+}
+
+export const views = { compare: showComparison };

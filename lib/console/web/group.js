@@ -1,44 +1,166 @@
-'use strict';
-// #groups and #group/NAME.
+// The views #groups and #group/NAME.
 
-views.groups = async () => {
-  let a;
-  const title = el('span'), rows = el('div'), filter = finder('Filter groups', () => show());
-  const show = () => swap(rows, gaps(a), a.total ? el('div.card', groupTable(a.groups.filter(g => g.group.toLowerCase().includes(filter.value.toLowerCase())), a.now)) : card('A group appears here when its first consumer joins.'));
-  await every(5000, async signal => {
-    a = await ask(`_page/groups?partial=true&size=1000&filter=${a?.total > 1000 ? enc(filter.value) : ''}`, null, signal);
-    swap(title, many(a.total, 'group'), a.missing > 0 && soft(' (the list is incomplete)'));
+import { parsePlace } from './address.js';
+import { poll, requestJson, search } from './api.js';
+import { pollHistoryCharts } from './chart.js';
+import { card, element, headline, softText, updateChildren } from './dom.js';
+import { formatCount, formatDuration, plural } from './format.js';
+import { actionButton } from './loader.js';
+import { countOrUnknown, filterInput, gapCards, groupTable, meter, table, topicLink } from './parts.js';
+import { nullOnStatus } from './requests.js';
+import { showPage } from './router.js';
+import { displayText } from './values.js';
+
+async function showGroups() {
+  let answer;
+  const title = element('span');
+  const rows = element('div');
+  const filter = filterInput('Filter groups', () => show());
+  const show = () =>
+    updateChildren(
+      rows,
+      gapCards(answer),
+      answer.total
+        ? element(
+            'div.card',
+            groupTable(
+              answer.groups.filter(group => group.group.toLowerCase().includes(filter.value.toLowerCase())),
+              answer.now,
+            ),
+          )
+        : card('A group appears here when its first consumer joins.'),
+    );
+  await poll(5000, async signal => {
+    answer = await requestJson(
+      `_page/groups?partial=true&size=1000&filter=${answer?.total > 1000 ? encodeURIComponent(filter.value) : ''}`,
+      null,
+      signal,
+    );
+    updateChildren(title, plural(answer.total, 'group'), answer.missing > 0 && softText(' (the list is incomplete)'));
     show();
-    if (!rows.isConnected) page(sum(title, a.total > 10 && filter), rows);
+    if (!rows.isConnected) showPage(headline(title, answer.total > 10 && filter), rows);
   });
-};
-
-const QUEUE_COLUMNS = [['Waiting', 'waiting'], ['Locked', 'locked'], ['Delayed', 'delayed'], ['Dead letters due', 'archiving'], ['Oldest offset', 'next']];
-
-function partitionRows(g, waits) {
-  const member = r => r.member === undefined ? 'nobody' : [shown(r.member), ' at ', shown(r.host.replace('/', '')), r.revoking && el('b', ' has to give it up')];
-  const committed = r => r.committed < 0 ? 'nothing' : r.lag ? el('a', { href: `#/${r.topic}/${r.partition}/${r.next}?in=${r.topic}`, title: 'Open the next message' }, count(r.committed)) : count(r.committed);
-  const queue = g.type === 'share', most = g.rows[0]?.lag;
-  return table(['Partition', 'Behind', '', 'In time', ...queue ? QUEUE_COLUMNS.map(p => p[0]) : ['Committed', 'End', 'Member']], g.rows.map(r => [
-    [topicLink(r.topic), `/${r.partition}`], figure(r.lag), meter(r.lag / most, r.waits), r.lag ? waits[`${r.topic}${r.partition}-${r.next}`] || '?' : '',
-    ...queue ? QUEUE_COLUMNS.map(p => figure(r[p[1]])) : [committed(r), figure(r.end), member(r)]]));
 }
+
+const QUEUE_COLUMNS = [
+  ['Waiting', 'waiting'],
+  ['Locked', 'locked'],
+  ['Delayed', 'delayed'],
+  ['Dead letters due', 'archiving'],
+  ['Oldest offset', 'next'],
+];
+
+function partitionRows(group, waits) {
+  const member = row =>
+    row.member === undefined
+      ? 'nobody'
+      : [
+          displayText(row.member),
+          ' at ',
+          displayText(row.host.replace('/', '')),
+          row.revoking && element('b', ' has to give it up'),
+        ];
+  const committed = row =>
+    row.committed < 0
+      ? 'nothing'
+      : row.lag
+        ? element(
+            'a',
+            { href: `#/${row.topic}/${row.partition}/${row.next}?in=${row.topic}`, title: 'Open the next message' },
+            formatCount(row.committed),
+          )
+        : formatCount(row.committed);
+  const queue = group.type === 'share';
+  const most = group.rows[0]?.lag;
+  return table(
+    [
+      'Partition',
+      'Behind',
+      '',
+      'In time',
+      ...(queue ? QUEUE_COLUMNS.map(column => column[0]) : ['Committed', 'End', 'Member']),
+    ],
+    group.rows.map(row => [
+      [topicLink(row.topic), `/${row.partition}`],
+      countOrUnknown(row.lag),
+      meter(row.lag / most, row.waits),
+      row.lag ? waits[`${row.topic}${row.partition}-${row.next}`] || '?' : '',
+      ...(queue
+        ? QUEUE_COLUMNS.map(column => countOrUnknown(row[column[1]]))
+        : [committed(row), countOrUnknown(row.end), member(row)]),
+    ]),
+  );
+}
+
 // How long the next message of each partition has waited.
-async function waitingTimes(g, signal) {
-  const only = g.rows.filter(r => r.lag).map(r => ({ topic: r.topic, partition: r.partition, from: r.next, to: r.next + 1 }));
-  const a = only.length && await search('', { size: 20, _source: ['timestamp'], _chronik: { only } }, signal).catch(unless(403));
-  return Object.fromEntries(a ? a.hits.hits.map(h => [h._index + h._id, span(g.now - h._source.timestamp)]) : []);
+async function waitingTimes(group, signal) {
+  const only = group.rows
+    .filter(row => row.lag)
+    .map(row => ({ topic: row.topic, partition: row.partition, from: row.next, to: row.next + 1 }));
+  const answer =
+    only.length &&
+    (await search('', { size: 20, _source: ['timestamp'], _chronik: { only } }, signal).catch(nullOnStatus(403)));
+  return Object.fromEntries(
+    answer
+      ? answer.hits.hits.map(hit => [hit._index + hit._id, formatDuration(group.now - hit._source.timestamp)])
+      : [],
+  );
 }
 
-views.group = (...parts) => {
-  const name = parts.join('/'), filter = finder('Filter partitions'), members = soft(), top = el('div'), charts = el('div'), rows = el('div.card');
-  const tools = el('span.end', action('Reset offsets', 'group_actions', () => resetGroup(name)), action('Delete group', 'group_actions', () => deleteGroup(name), '.danger'));
-  return Promise.all([historyCharts(charts, 'group', name), every(2000, async signal => {
-    const g = await ask(`_page/groups/${enc(name)}?partial=true&size=20&filter=${enc(filter.value)}`, null, signal), waits = await waitingTimes(g, signal);
-    swap(top, card([el('b', g.says), ' ', g.because], g.look && el('a.button.main', { href: `#/${g.look}?in=${split(g.look).topic}` }, 'Open the message'),
-      g.look && g.type !== 'share' && [action('Skip this message', 'group_actions', () => skipMessage(name, g.look)), `${g.look} is the next to be read.`]), gaps(g));
-    swap(rows, partitionRows(g, waits), g.partitions > g.rows.length && soft(`The ${g.rows.length} that lag most, of ${count(g.partitions)}.`));
-    swap(members, `a ${g.type === 'classic' ? 'consumer' : g.type} group of ${many(g.members, 'member')}`);
-    if (!top.isConnected) page(sum(shown(name), members, g.partitions > 20 && filter, tools), top, charts, rows);
-  })]);
-};
+function showGroup(...parts) {
+  const name = parts.join('/');
+  const filter = filterInput('Filter partitions');
+  const members = softText();
+  const top = element('div');
+  const charts = element('div');
+  const rows = element('div.card');
+  const tools = element(
+    'span.end',
+    actionButton('Reset offsets', 'group_actions', module => module.resetGroup(name)),
+    actionButton('Delete group', 'group_actions', module => module.deleteGroup(name), '.danger'),
+  );
+  return Promise.all([
+    pollHistoryCharts(charts, 'group', name),
+    poll(2000, async signal => {
+      const group = await requestJson(
+        `_page/groups/${encodeURIComponent(name)}?partial=true&size=20&filter=${encodeURIComponent(filter.value)}`,
+        null,
+        signal,
+      );
+      const waits = await waitingTimes(group, signal);
+      updateChildren(
+        top,
+        card(
+          [element('b', group.says), ' ', group.because],
+          group.look &&
+            element(
+              'a.button.main',
+              { href: `#/${group.look}?in=${parsePlace(group.look).topic}` },
+              'Open the message',
+            ),
+          group.look &&
+            group.type !== 'share' && [
+              actionButton('Skip this message', 'group_actions', module => module.skipMessage(name, group.look)),
+              `${group.look} is the next to be read.`,
+            ],
+        ),
+        gapCards(group),
+      );
+      updateChildren(
+        rows,
+        partitionRows(group, waits),
+        group.partitions > group.rows.length &&
+          softText(`The ${group.rows.length} that lag most, of ${formatCount(group.partitions)}.`),
+      );
+      updateChildren(
+        members,
+        `a ${group.type === 'classic' ? 'consumer' : group.type} group of ${plural(group.members, 'member')}`,
+      );
+      if (!top.isConnected) {
+        showPage(headline(displayText(name), members, group.partitions > 20 && filter, tools), top, charts, rows);
+      }
+    }),
+  ]);
+}
+
+export const views = { groups: showGroups, group: showGroup };

@@ -1,61 +1,190 @@
-'use strict';
-// Moves and deletes groups. Both need a group without members, so the dialog waits for that.
+// The dialogs that move and delete groups. Both need a group without members, so a dialog waits for that.
+
+import { currentView, parsePlace } from './address.js';
+import { Refusal, requestJson, search } from './api.js';
+import { ctlCommand } from './command.js';
+import { openChangeDialog, withoutUnit } from './dialog.js';
+import { element, softText } from './dom.js';
+import { formatCount, plural, sumOf } from './format.js';
+import { ROW_VALUE_BYTES } from './list.js';
+import { table } from './parts.js';
+import { allPartitions, fetchPartitions } from './requests.js';
+import { hitRow } from './rows.js';
 
 const MOVES_SHOWN = 12;
-const groupPath = name => `admin/groups/${enc(name)}`;
-const askGroup = (name, signal = view.signal) => ask(groupPath(name) + '?partial=true', null, signal);
-const stillRuns = g => g.state !== 'Empty' && 'Stop the group’s consumers first: they would overwrite the change. This dialog notices when they have left.';
+
+const groupPath = name => `admin/groups/${encodeURIComponent(name)}`;
+
+const fetchGroup = (name, signal = currentView.signal) => requestJson(groupPath(name) + '?partial=true', null, signal);
+
+const runningWarning = group =>
+  group.state !== 'Empty' &&
+  'Stop the group’s consumers first: they would overwrite the change. This dialog notices when they have left.';
 
 // Each move is {topic, partition, from, offset}.
-function movePlan(g, moves, command) {
-  const skipped = total(moves, m => Math.max(0, m.offset - m.from)), again = total(moves, m => Math.max(0, m.from - m.offset));
-  const effects = [skipped && `skips ${many(skipped, 'message')}`, again && `reads ${many(again, 'message')} again`].filter(Boolean).join(', and ');
-  return { says: ['The group ', el('b', effects || 'stays where it is'), '.'], command, waits: stillRuns(g), done: 'The group has moved',
-    warning: g.type === 'share' && 'A share group also forgets which later messages it has finished, and delivers them again.',
-    more: [table(['Partition', 'From offset', 'To offset'], moves.slice(0, MOVES_SHOWN).map(m => [`${m.topic}/${m.partition}`, count(m.from), count(m.offset)])), moves.length > MOVES_SHOWN && soft(`And ${count(moves.length - MOVES_SHOWN)} more.`)],
+function movePlan(group, moves, command) {
+  const skipped = sumOf(moves, move => Math.max(0, move.offset - move.from));
+  const again = sumOf(moves, move => Math.max(0, move.from - move.offset));
+  const effects = [skipped && `skips ${plural(skipped, 'message')}`, again && `reads ${plural(again, 'message')} again`]
+    .filter(Boolean)
+    .join(', and ');
+  return {
+    says: ['The group ', element('b', effects || 'stays where it is'), '.'],
+    command,
+    waits: runningWarning(group),
+    done: 'The group has moved',
+    warning:
+      group.type === 'share' &&
+      'A share group also forgets which later messages it has finished, and delivers them again.',
+    more: [
+      table(
+        ['Partition', 'From offset', 'To offset'],
+        moves
+          .slice(0, MOVES_SHOWN)
+          .map(move => [`${move.topic}/${move.partition}`, formatCount(move.from), formatCount(move.offset)]),
+      ),
+      moves.length > MOVES_SHOWN && softText(`And ${formatCount(moves.length - MOVES_SHOWN)} more.`),
+    ],
     async run(call) {
-      const offsets = x => x.partitions.map(p => p.offset).join();
-      if (offsets(await askGroup(g.group)) !== offsets(g)) throw new Refusal('The group has moved since this preview. Close the dialog, and look again');
-      await call('POST', groupPath(g.group) + '/offsets', { offsets: moves.map(({ from: _, ...m }) => m) });
-    } };
+      const offsets = state => state.partitions.map(partition => partition.offset).join();
+      if (offsets(await fetchGroup(group.group)) !== offsets(group)) {
+        throw new Refusal('The group has moved since this preview. Close the dialog, and look again');
+      }
+      await call('POST', groupPath(group.group) + '/offsets', { offsets: moves.map(({ from: _, ...move }) => move) });
+    },
+  };
 }
-const nextOf = (g, topic, p) => Math.max(p.start, g.partitions.find(x => x.topic === topic && x.partition === p.partition)?.offset ?? 0);
 
-function moveTo(title, verb, name, place, step) {
-  const { topic, partition, offset } = split(place);
-  act(title, verb, {}, async (_, signal) => {
-    const g = await askGroup(name, signal), from = nextOf(g, topic, (await partitionsOf(topic)).partitions[partition]);
+const nextOffsetOf = (group, topic, partition) =>
+  Math.max(
+    partition.start,
+    group.partitions.find(committed => committed.topic === topic && committed.partition === partition.partition)
+      ?.offset ?? 0,
+  );
+
+function openMoveDialog(title, verb, name, place, step) {
+  const { topic, partition, offset } = parsePlace(place);
+  openChangeDialog(title, verb, {}, async (_, signal) => {
+    const group = await fetchGroup(name, signal);
+    const from = nextOffsetOf(group, topic, (await fetchPartitions(topic)).partitions[partition]);
     if (step && from !== offset) return { says: `The group is at offset ${from}, so this is not its next message.` };
-    const only = [{ topic, partition, from, to: from + 1000 }]; // markers of transactions and compaction leave offsets without a message
-    const hit = step && (await search(topic, { size: 1, sort: [{ offset: 'asc' }], _chronik: { only, value_bytes: LIST_BYTES } }, signal)).hits.hits[0], to = (hit ? hit._source.offset : offset) + step;
-    const plan = movePlan(g, [{ topic, partition, from, offset: to }], ctl('group', 'reset', name, '-t', topic, '-p', partition, '--to', to));
-    return hit ? { ...plan, says: ['The group ', el('b', 'skips this message'), '. It stays in the topic.'], more: [el('ul.rows', row(hit, /$^/g)), plan.more] } : plan;
+    // Transaction markers and compaction leave offsets without a message.
+    const only = [{ topic, partition, from, to: from + 1000 }];
+    const hit =
+      step &&
+      (
+        await search(
+          topic,
+          { size: 1, sort: [{ offset: 'asc' }], _chronik: { only, value_bytes: ROW_VALUE_BYTES } },
+          signal,
+        )
+      ).hits.hits[0];
+    const newOffset = (hit ? hit._source.offset : offset) + step;
+    const plan = movePlan(
+      group,
+      [{ topic, partition, from, offset: newOffset }],
+      ctlCommand('group', 'reset', name, '-t', topic, '-p', partition, '--to', newOffset),
+    );
+    return hit
+      ? {
+          ...plan,
+          says: ['The group ', element('b', 'skips this message'), '. It stays in the topic.'],
+          more: [element('ul.rows', hitRow(hit, /$^/g)), plan.more],
+        }
+      : plan;
   });
 }
-const skipMessage = (name, place) => moveTo(`Skip a message in ${name}`, 'Skip', name, place, 1);
-const readAgain = (name, place) => moveTo(`Let ${name} read again from ${place}`, 'Read again', name, place, 0);
+
+export const skipMessage = (name, place) => openMoveDialog(`Skip a message in ${name}`, 'Skip', name, place, 1);
+
+export const readAgain = (name, place) =>
+  openMoveDialog(`Let ${name} read again from ${place}`, 'Read again', name, place, 0);
 
 // A position that is a time, in ms. undefined: it is start, end or an offset.
-function timeOf(position) {
+function positionTime(position) {
   if (/^(start|end|\d+)$/.test(position)) return undefined;
-  const ms = /^\d+ ?[a-z]+$/i.test(position) ? Date.now() - withoutUnit('ms', position) : /^\d{4}-\d\d-\d\d/.test(position) ? Date.parse(position.replace(/^[\d-]+$/, '$& 00:00').replace(' ', 'T')) : NaN;
-  if (isNaN(ms)) throw new Refusal('Give start, end, an offset, an age such as 2h, or a local time such as 2026-12-24 18:30');
+  const ms = /^\d+ ?[a-z]+$/i.test(position)
+    ? Date.now() - withoutUnit('ms', position)
+    : /^\d{4}-\d\d-\d\d/.test(position)
+      ? Date.parse(position.replace(/^[\d-]+$/, '$& 00:00').replace(' ', 'T'))
+      : NaN;
+  if (isNaN(ms)) {
+    throw new Refusal('Give start, end, an offset, an age such as 2h, or a local time such as 2026-12-24 18:30');
+  }
   return ms;
 }
-async function resetGroup(name) {
-  const known = [...new Set((await askGroup(name)).partitions.map(p => p.topic))];
-  act(`Reset the offsets of ${name}`, 'Reset', { to: { label: 'To', hint: 'start, end, 2h, a time or an offset', suggest: ['start', 'end', '1h', '1d'] },
-    topic: { label: 'Topic', hint: 'all that it reads', suggest: known }, partition: { label: 'Partition', type: 'number', min: 0, hint: 'all' } }, async ({ to, topic: one, partition }, signal) => {
-    if (!to) return { says: 'With start the group reads everything again; with end it skips everything. 2h goes back two hours.' };
-    const at = timeOf(to), topics = one ? [one] : known, g = await askGroup(name, signal), target = p => p.offset_at ?? p[to] ?? Math.min(p.end, Math.max(p.start, +to));
-    const moves = (await Promise.all(topics.map(async topic => (await allPartitions(topic, at)).filter(p => partition === '' || p.partition === +partition)
-      .map(p => ({ topic, partition: p.partition, from: nextOf(g, topic, p), offset: target(p) }))))).flat();
-    return !moves.length ? { says: 'Name a topic and a partition that exist.' }
-      : movePlan(g, moves, ctl('group', 'reset', name, topics.map(t => ['-t', t]), partition !== '' && ['-p', partition], '--to', at === undefined ? to : new Date(at).toISOString()));
-  });
+
+export async function resetGroup(name) {
+  const known = [...new Set((await fetchGroup(name)).partitions.map(bounds => bounds.topic))];
+  openChangeDialog(
+    `Reset the offsets of ${name}`,
+    'Reset',
+    {
+      to: { label: 'To', hint: 'start, end, 2h, a time or an offset', suggest: ['start', 'end', '1h', '1d'] },
+      topic: { label: 'Topic', hint: 'all that it reads', suggest: known },
+      partition: { label: 'Partition', type: 'number', min: 0, hint: 'all' },
+    },
+    async ({ to: position, topic: one, partition }, signal) => {
+      if (!position) {
+        return {
+          says: 'With start the group reads everything again; with end it skips everything. 2h goes back two hours.',
+        };
+      }
+      const at = positionTime(position);
+      const topics = one ? [one] : known;
+      const group = await fetchGroup(name, signal);
+      const target = bounds =>
+        bounds.offset_at ?? bounds[position] ?? Math.min(bounds.end, Math.max(bounds.start, +position));
+      const moves = (
+        await Promise.all(
+          topics.map(async topic =>
+            (await allPartitions(topic, at))
+              .filter(bounds => partition === '' || bounds.partition === +partition)
+              .map(bounds => ({
+                topic,
+                partition: bounds.partition,
+                from: nextOffsetOf(group, topic, bounds),
+                offset: target(bounds),
+              })),
+          ),
+        )
+      ).flat();
+      return !moves.length
+        ? { says: 'Name a topic and a partition that exist.' }
+        : movePlan(
+            group,
+            moves,
+            ctlCommand(
+              'group',
+              'reset',
+              name,
+              topics.map(topic => ['-t', topic]),
+              partition !== '' && ['-p', partition],
+              '--to',
+              at === undefined ? position : new Date(at).toISOString(),
+            ),
+          );
+    },
+  );
 }
-const deleteGroup = name => act(`Delete the group ${name}`, 'Delete', {}, async (_, signal) => {
-  const g = await askGroup(name, signal);
-  return { says: `Deletes its offsets in ${many(g.partitions.length, 'partition')}. The messages stay. A consumer that joins later starts by its auto.offset.reset.`, waits: stillRuns(g),
-    command: ctl('group', 'delete', name), run: call => call('DELETE', groupPath(name)), done: 'The group is deleted', next: '#groups' };
-}, true);
+
+export const deleteGroup = name =>
+  openChangeDialog(
+    `Delete the group ${name}`,
+    'Delete',
+    {},
+    async (_, signal) => {
+      const group = await fetchGroup(name, signal);
+      return {
+        says:
+          `Deletes its offsets in ${plural(group.partitions.length, 'partition')}. ` +
+          'The messages stay. A consumer that joins later starts by its auto.offset.reset.',
+        waits: runningWarning(group),
+        command: ctlCommand('group', 'delete', name),
+        run: call => call('DELETE', groupPath(name)),
+        done: 'The group is deleted',
+        next: '#groups',
+      };
+    },
+    true,
+  );

@@ -1,159 +1,355 @@
-'use strict';
-// Searches, and draws the hits.
+// The list of messages: runs the search that the address names, and draws its hits.
 
-// Hits over time. Two of them, and what is between, can be drawn over.
-function bars(b) {
-  const SVG = 'http://www.w3.org/2000/svg', n = b.hits.length, most = Math.max(...b.hits), svg = document.createElementNS(SVG, 'svg');
-  const set = (e, attributes) => { for (const k in attributes) e.setAttribute(k, attributes[k]); return e; };
-  const rect = (x, width, height, kind) => svg.appendChild(set(document.createElementNS(SVG, 'rect'), { x, width, y: 56 - height, height, class: kind }));
-  const at = e => Math.max(0, Math.min(n - 1, Math.floor(e.offsetX / svg.clientWidth * n)));
-  let begin = null, pick = null;
-  set(svg, { class: 'bars', viewBox: `0 0 ${n * 10} 56`, preserveAspectRatio: 'none', role: 'img',
-    'aria-label': `Over time: most of them, ${count(most)} within ${span(b.step)}, at ${clock(b.from + b.hits.indexOf(most) * b.step, b.step)}` });
-  b.hits.forEach((v, i) => v && rect(i * 10 + .75, 8.5, Math.max(2, v / most * 54), v === most ? 'most' : ''));
-  svg.onpointerdown = svg.onpointermove = e => {
-    if (e.type === 'pointerdown') begin = at(e);
+import { address, currentView, linkWith, placeOf } from './address.js';
+import { search } from './api.js';
+import { button, byId, card, element, headline, listPane, softText } from './dom.js';
+import { asSentence, formatBytes, formatCount, formatDuration, formatTime, plural } from './format.js';
+import { actionButton, loadModule, withModule } from './loader.js';
+import { goLive, navigate, route, showFailure, showPage } from './router.js';
+import { rowList } from './rows.js';
+import { displayText, highlightPattern, looksLikeId } from './values.js';
+
+export const PAGE_HITS = 50;
+export const ROW_VALUE_BYTES = 12288;
+
+// Draws the hits over time. Dragging across bars narrows the search to their time.
+function histogram(buckets) {
+  const SVG = 'http://www.w3.org/2000/svg';
+  const bucketCount = buckets.hits.length;
+  const most = Math.max(...buckets.hits);
+  const svg = document.createElementNS(SVG, 'svg');
+  const setAttributes = (shape, attributes) => {
+    for (const name in attributes) shape.setAttribute(name, attributes[name]);
+    return shape;
+  };
+  const rect = (x, width, height, kind) =>
+    svg.appendChild(
+      setAttributes(document.createElementNS(SVG, 'rect'), { x, width, y: 56 - height, height, class: kind }),
+    );
+  const bucketAt = event =>
+    Math.max(0, Math.min(bucketCount - 1, Math.floor((event.offsetX / svg.clientWidth) * bucketCount)));
+  let begin = null;
+  let pick = null;
+  setAttributes(svg, {
+    class: 'bars',
+    viewBox: `0 0 ${bucketCount * 10} 56`,
+    preserveAspectRatio: 'none',
+    role: 'img',
+    'aria-label':
+      `Over time: most of them, ${formatCount(most)} within ${formatDuration(buckets.step)}, ` +
+      `at ${formatTime(buckets.from + buckets.hits.indexOf(most) * buckets.step, buckets.step)}`,
+  });
+  buckets.hits.forEach(
+    (hits, i) => hits && rect(i * 10 + 0.75, 8.5, Math.max(2, (hits / most) * 54), hits === most ? 'most' : ''),
+  );
+  svg.onpointerdown = svg.onpointermove = event => {
+    if (event.type === 'pointerdown') begin = bucketAt(event);
     if (begin === null) return;
     if (pick) pick.remove();
-    pick = rect(Math.min(begin, at(e)) * 10, (Math.abs(at(e) - begin) + 1) * 10, 56, 'pick');
+    pick = rect(Math.min(begin, bucketAt(event)) * 10, (Math.abs(bucketAt(event) - begin) + 1) * 10, 56, 'pick');
   };
-  svg.onpointerup = e => narrow(b.from + Math.min(begin, at(e)) * b.step, b.from + (Math.max(begin, at(e)) + 1) * b.step);
-  return [svg, el('div.axis.num', { 'aria-hidden': true }, [0, .25, .5, .75, 1].map(x => el('span', clock(b.from + x * n * b.step, n * b.step > 5000 ? Math.max(b.step, 1000) : 1))))];
+  svg.onpointerup = event =>
+    narrowToTime(
+      buckets.from + Math.min(begin, bucketAt(event)) * buckets.step,
+      buckets.from + (Math.max(begin, bucketAt(event)) + 1) * buckets.step,
+    );
+  return [
+    svg,
+    element(
+      'div.axis.num',
+      { 'aria-hidden': true },
+      [0, 0.25, 0.5, 0.75, 1].map(share =>
+        element(
+          'span',
+          formatTime(
+            buckets.from + share * bucketCount * buckets.step,
+            bucketCount * buckets.step > 5000 ? Math.max(buckets.step, 1000) : 1,
+          ),
+        ),
+      ),
+    ),
+  ];
 }
-const narrow = (from, to) => go(link({ from: Math.floor(from), to: Math.ceil(to) }));
 
-// ---- searching ---------------------------------------------------------------------------------------------------------
+export const narrowToTime = (from, to) => navigate(linkWith({ from: Math.floor(from), to: Math.ceil(to) }));
 
-let found = null; // what the list shows
+// The state of the search that the list shows. A search ends when its results are no longer this object.
+// Beside `hits`, it has `left` (the ranges not searched yet), `full` (a page was filled, so more may follow), `after`
+// (the cursor of the next page), `arrival` (the ranges left when listing by offsets), `reading` (how the node read the
+// query), `missing` and `held` (partitions that are away, or behind an open transaction), and `bars` (the histogram).
+export let listing = null;
 
-const piece = () => now.q.replace(/^"([^"]+)"$/, '$1'); // the text that a scan looks for
-const mayScan = () => !!now.q && !now.within && !/\*.+\*/.test(now.q);
-const query = (words, within = words && now.within) => ({ bool: { must: [within ? { contains: piece() } : { plain: words }], filter: now.from || now.to ? [{ range: { timestamp: { gte: now.from, lt: now.to || 1e15 } } }] : [] } });
-const unseen = f => many(f.left.reduce((n, r) => n + r.to - r.from, 0), 'message');
-const notesOf = f => (f.notes || []).map(note => el('p.warn.hint', shown(sentence(note))));
-const start = () => { found = { hits: [], words: wanted(now.q), places: new Set(), bytes: 0, binary: 0, began: Date.now() }; return found; };
+export function setListing(results) {
+  listing = results;
+}
 
-const none = (f, { signal } = view) => load('live').then(() => signal.aborted || noHit(f));
+// Returns the text that a scan looks for.
+export const scanText = () => address.q.replace(/^"([^"]+)"$/, '$1');
 
-function add(f, hits) {
-  const fresh = hits.filter(h => !f.places.has(placeOf(h._source)));
-  for (const h of fresh) f.places.add(placeOf(h._source));
-  f.hits.push(...fresh);
+export const mayScan = () => !!address.q && !address.within && !/\*.+\*/.test(address.q);
+
+export const buildQuery = (words, within = words && address.within) => ({
+  bool: {
+    must: [within ? { contains: scanText() } : { plain: words }],
+    filter: address.from || address.to ? [{ range: { timestamp: { gte: address.from, lt: address.to || 1e15 } } }] : [],
+  },
+});
+
+export const describeUnsearched = results =>
+  plural(
+    results.left.reduce((sum, range) => sum + range.to - range.from, 0),
+    'message',
+  );
+
+export const notesOf = results =>
+  (results.notes || []).map(note => element('p.warn.hint', displayText(asSentence(note))));
+
+export const startListing = () => {
+  listing = { hits: [], words: highlightPattern(address.q), places: new Set(), bytes: 0, binary: 0, began: Date.now() };
+  return listing;
+};
+
+const reportNoHits = (results, { signal } = currentView) =>
+  loadModule('no_hits').then(module => signal.aborted || module.showNoHits(results));
+
+export function addHits(results, hits) {
+  const fresh = hits.filter(hit => !results.places.has(placeOf(hit._source)));
+  for (const hit of fresh) results.places.add(placeOf(hit._source));
+  results.hits.push(...fresh);
   return fresh;
 }
-// The next hits. While there is none it goes on by itself; for an id, which has a way through several topics, until there is nothing left.
-async function further(f, again) {
+
+// Fetches the next hits, and goes on by itself while there is none. An id may pass through several topics, so its
+// search goes on to the end.
+export async function searchFurther(results, again) {
   const until = Date.now() + (again ? 10000 : 60000);
-  for (let timeout = 1; f === found; timeout = Math.min(2 * timeout, 10)) {
-    const a = await search(now.topic, { query: query(now.q), size: PAGE, timeout: timeout + 's', sort: [{ timestamp: now.old ? 'asc' : 'desc' }], track_total_hits: false,
-      search_after: f.after, _chronik: { value_bytes: LIST_BYTES, bars: true, only: f.left } }), own = a._chronik, hits = a.hits.hits;
-    f.bytes += own.bytes;
-    f.binary += own.unreadable_records || 0;
-    f.reading = now.within ? `contains “${piece()}”, by a scan${f.instead ? '. No message has it as whole words' : ''}` : own.read_as;
-    f.notes = own.notes;
-    f.missing = a._shards.failed;
-    f.held = own.partitions_behind_open_transactions;
-    f.full = hits.length === PAGE || own.page_cut;
-    if (!f.hits.length && !f.full && !own.left) f.bars = own.bars;
-    add(f, hits);
-    f.hits.sort((a, b) => (now.old ? 1 : -1) * (a._source.timestamp - b._source.timestamp));
-    f.after = f.full && !own.left ? hits[hits.length - 1].sort : undefined;
-    f.left = own.left || (f.full ? f.left : undefined);
-    f.busy = !f.full && f.left && (!f.hits.length || isId(now.q)) && Date.now() < until;
-    draw(f);
-    if (!f.busy) break;
+  for (let timeout = 1; results === listing; timeout = Math.min(2 * timeout, 10)) {
+    const answer = await search(address.topic, {
+      query: buildQuery(address.q),
+      size: PAGE_HITS,
+      timeout: timeout + 's',
+      sort: [{ timestamp: address.old ? 'asc' : 'desc' }],
+      track_total_hits: false,
+      search_after: results.after,
+      _chronik: { value_bytes: ROW_VALUE_BYTES, bars: true, only: results.left },
+    });
+    const extras = answer._chronik;
+    const hits = answer.hits.hits;
+    results.bytes += extras.bytes;
+    results.binary += extras.unreadable_records || 0;
+    results.reading = address.within
+      ? `contains “${scanText()}”, by a scan${results.instead ? '. No message has it as whole words' : ''}`
+      : extras.read_as;
+    results.notes = extras.notes;
+    results.missing = answer._shards.failed;
+    results.held = extras.partitions_behind_open_transactions;
+    results.full = hits.length === PAGE_HITS || extras.page_cut;
+    if (!results.hits.length && !results.full && !extras.left) results.bars = extras.bars;
+    addHits(results, hits);
+    results.hits.sort((a, b) => (address.old ? 1 : -1) * (a._source.timestamp - b._source.timestamp));
+    results.after = results.full && !extras.left ? hits[hits.length - 1].sort : undefined;
+    results.left = extras.left || (results.full ? results.left : undefined);
+    results.busy =
+      !results.full && results.left && (!results.hits.length || looksLikeId(address.q)) && Date.now() < until;
+    drawListing(results);
+    if (!results.busy) break;
   }
-  if (f !== found) return;
-  if (!f.hits.length) await none(f);
-  else if (!f.bars) await overview(f);
-}
-// Where only the newest are shown: how many there are, and when.
-async function overview(f) {
-  const a = await search(now.topic, { query: query(now.q), size: 0, timeout: '2s', track_total_hits: 1000000, _chronik: { bars: true } });
-  f.total = a.hits.total;
-  f.bars = a._chronik.bars;
-  draw(f);
+  if (results !== listing) return;
+  if (!results.hits.length) await reportNoHits(results);
+  else if (!results.bars) await loadOverview(results);
 }
 
-// What has come last to a topic, whatever its producers' clocks say: by offsets.
-const endsNow = async () => (await search(now.topic, { size: 0, track_total_hits: false, _chronik: { ends: true } }))._chronik.ends;
-async function earlier(f) {
-  const first = !f.arrival;
-  if (first) f.arrival = (await endsNow()).map(e => ({ ...e, to: e.from }));
-  for (let step = Math.max(5, Math.ceil(PAGE / f.arrival.length)), got = 0; !got && f.arrival.some(r => r.to); step *= 4) {
-    const only = f.arrival.filter(r => r.to).map(r => ({ ...r, from: Math.max(0, r.to - step) }));
-    got = add(f, arrived((await search(now.topic, { size: 1000, track_total_hits: false, _chronik: { only, value_bytes: LIST_BYTES } })).hits.hits)).length;
-    f.arrival = only.map(r => ({ ...r, to: r.from }));
-  }
-  draw(f);
-  if (!f.hits.length) await none(f);
-  else if (first) await overview(f);
+// Fetches the number of all hits and their histogram, when the list shows only the newest.
+async function loadOverview(results) {
+  const answer = await search(address.topic, {
+    query: buildQuery(address.q),
+    size: 0,
+    timeout: '2s',
+    track_total_hits: 1000000,
+    _chronik: { bars: true },
+  });
+  results.total = answer.hits.total;
+  results.bars = answer._chronik.bars;
+  drawListing(results);
 }
-// Newest first. Within a partition the offsets tell; between partitions the latest time up to there, as far as it is not in the future.
-function arrived(hits) {
+
+// Returns the end offset of each partition in view.
+export const fetchPartitionEnds = async () =>
+  (await search(address.topic, { size: 0, track_total_hits: false, _chronik: { ends: true } }))._chronik.ends;
+
+// Lists a topic backwards by offsets, so that the producers' clocks do not matter.
+export async function loadEarlier(results) {
+  const first = !results.arrival;
+  if (first) results.arrival = (await fetchPartitionEnds()).map(end => ({ ...end, to: end.from }));
+  for (
+    let step = Math.max(5, Math.ceil(PAGE_HITS / results.arrival.length)), got = 0;
+    !got && results.arrival.some(range => range.to);
+    step *= 4
+  ) {
+    const only = results.arrival
+      .filter(range => range.to)
+      .map(range => ({ ...range, from: Math.max(0, range.to - step) }));
+    const answer = await search(address.topic, {
+      size: 1000,
+      track_total_hits: false,
+      _chronik: { only, value_bytes: ROW_VALUE_BYTES },
+    });
+    got = addHits(results, sortByArrival(answer.hits.hits)).length;
+    results.arrival = only.map(range => ({ ...range, to: range.from }));
+  }
+  drawListing(results);
+  if (!results.hits.length) await reportNoHits(results);
+  else if (first) await loadOverview(results);
+}
+
+// Sorts the newest first. Offsets decide within a partition. Between partitions the latest timestamp up to the hit
+// decides, capped at the present.
+export function sortByArrival(hits) {
   const latest = {};
   hits.sort((a, b) => a._source.offset - b._source.offset);
-  for (const h of hits) h.came = latest[h._index + h._source.partition] = Math.max(latest[h._index + h._source.partition] || 0, Math.min(h._source.timestamp, Date.now()));
+  for (const hit of hits) {
+    hit.came = latest[hit._index + hit._source.partition] = Math.max(
+      latest[hit._index + hit._source.partition] || 0,
+      Math.min(hit._source.timestamp, Date.now()),
+    );
+  }
   return hits.sort((a, b) => b.came - a.came || b._source.offset - a._source.offset);
 }
 
-function draw(f) {
-  if (found !== f || live.on) return;
-  if (!f.hits.length) {
-    if (f.busy) page(card(`Nothing yet: ${size(f.bytes)} looked through.`, button('Stop', () => { found = null; none(f).catch(failed); })));
+function drawListing(results) {
+  if (listing !== results || live.on) return;
+  if (!results.hits.length) {
+    if (results.busy) {
+      showPage(
+        card(
+          `Nothing yet: ${formatBytes(results.bytes)} looked through.`,
+          button('Stop', () => {
+            listing = null;
+            reportNoHits(results).catch(showFailure);
+          }),
+        ),
+      );
+    }
     return;
   }
-  const hits = f.hits, trail = isId(now.q) && hits.length <= PAGE && !f.full, topics = new Set(hits.map(h => h._index)).size, less = f.total ? f.total.relation !== 'eq' : f.full || f.left;
-  const b = f.bars && f.bars.hits.filter(Boolean).length > 2 && f.bars, most = b && b.from + b.hits.indexOf(Math.max(...b.hits)) * b.step;
-  const amount = (f.total || !f.arrival ? many(f.total ? f.total.value : hits.length, 'message') : '') + (less ? ' or more' : '');
-  const gap = (i, before = hits[i + (now.old ? -1 : 1)]) => trail && (before ? '+ ' + span(Math.abs(hits[i]._source.timestamp - before._source.timestamp)) : 'first');
-  page(
-    sum((amount || 'Messages') + (trail && topics > 1 ? ` in ${topics} topics` : ''),
-      !!(now.from || now.to) && el('span', `${clock(now.from, 1000)} to ${clock(now.to, 1000)} `, button('all time', () => narrow(0, 0), '.plain')),
-      b && b.step * b.hits.length > 5000 && soft('most at ', button(clock(most, b.step), () => narrow(most, most + b.step), '.plain')),
-      mayScan() && !/["<>]|\w:\S| OR |(^| )(-|NOT )/.test(piece()) && button('Scan within words too', () => go(link({ within: 1 })), '.plain'),
-      f.arrival ? soft('latest arrival first') : button(now.old ? 'Oldest first' : 'Newest first', () => go(link({ old: now.old ? 0 : 1 })), '.plain'),
-      el('span.end', button('Export', later('export', () => exportHits()), '.plain'), action('Send these to a topic', 'produce', () => replay(), '.plain'))),
-    notesOf(f),
-    b && bars(b), rowList(hits, f.words, gap), end(f));
-}
-// Either "all there are", or what was not looked at.
-function end(f) {
-  const more = (text, step, kind) => button(text, () => step(f, true).catch(failed), kind);
-  return el('div.more',
-    f.busy ? `Looking further: ${size(f.bytes)} so far …`
-    : f.arrival ? (f.arrival.some(r => r.to) ? more('Show earlier ones', earlier) : 'These are all.')
-    : f.full ? more(now.old ? 'Show later ones' : 'Show earlier ones', further)
-    : f.left ? [more('Look further back', further, '.main'), el('span', `Up to ${unseen(f)} not looked at yet.`)]
-    : `These are all: everything was looked at, in ${span(Date.now() - f.began)}.`,
-    f.missing ? el('span', `${many(f.missing, 'partition')} could not be looked at: other nodes have them.`) : '', f.held ? el('span', `An open transaction hides the newest messages of ${many(f.held, 'partition')}.`) : '');
+  const hits = results.hits;
+  const trail = looksLikeId(address.q) && hits.length <= PAGE_HITS && !results.full;
+  const topicCount = new Set(hits.map(hit => hit._index)).size;
+  const isLowerBound = results.total ? results.total.relation !== 'eq' : results.full || results.left;
+  const buckets = results.bars && results.bars.hits.filter(Boolean).length > 2 && results.bars;
+  const most = buckets && buckets.from + buckets.hits.indexOf(Math.max(...buckets.hits)) * buckets.step;
+  const amount =
+    (results.total || !results.arrival ? plural(results.total ? results.total.value : hits.length, 'message') : '') +
+    (isLowerBound ? ' or more' : '');
+  const gap = (i, before = hits[i + (address.old ? -1 : 1)]) =>
+    trail && (before ? '+ ' + formatDuration(Math.abs(hits[i]._source.timestamp - before._source.timestamp)) : 'first');
+  showPage(
+    headline(
+      (amount || 'Messages') + (trail && topicCount > 1 ? ` in ${topicCount} topics` : ''),
+      !!(address.from || address.to) &&
+        element(
+          'span',
+          `${formatTime(address.from, 1000)} to ${formatTime(address.to, 1000)} `,
+          button('all time', () => narrowToTime(0, 0), '.plain'),
+        ),
+      buckets &&
+        buckets.step * buckets.hits.length > 5000 &&
+        softText(
+          'most at ',
+          button(formatTime(most, buckets.step), () => narrowToTime(most, most + buckets.step), '.plain'),
+        ),
+      mayScan() &&
+        !/["<>]|\w:\S| OR |(^| )(-|NOT )/.test(scanText()) &&
+        button('Scan within words too', () => navigate(linkWith({ within: 1 })), '.plain'),
+      results.arrival
+        ? softText('latest arrival first')
+        : button(
+            address.old ? 'Oldest first' : 'Newest first',
+            () => navigate(linkWith({ old: address.old ? 0 : 1 })),
+            '.plain',
+          ),
+      element(
+        'span.end',
+        button(
+          'Export',
+          withModule('export', module => module.exportHits()),
+          '.plain',
+        ),
+        actionButton('Send these to a topic', 'produce', module => module.replayHits(), '.plain'),
+      ),
+    ),
+    notesOf(results),
+    buckets && histogram(buckets),
+    rowList(hits, results.words, gap),
+    listingFooter(results),
+  );
 }
 
-// ---- live ----------------------------------------------------------------------------------------------------------------
-
-const live = { on: false, paused: '', missed: 0, text: '' };
-
-function status() {
-  $('live').setAttribute('aria-pressed', live.on);
-  $('live').textContent = live.paused ? `Go on: ${count(live.missed)} new` : 'Live';
-  if ($('live-text')) $('live-text').textContent = live.paused ? `Paused since you ${live.paused}: ${many(live.missed, 'message')} since.` : live.text;
+// Says that these are all hits, or names the messages that were not searched.
+function nextStep(results) {
+  const more = (text, step, kind) => button(text, () => step(results, true).catch(showFailure), kind);
+  if (results.busy) return `Looking further: ${formatBytes(results.bytes)} so far …`;
+  if (results.arrival) {
+    return results.arrival.some(range => range.to) ? more('Show earlier ones', loadEarlier) : 'These are all.';
+  }
+  if (results.full) return more(address.old ? 'Show later ones' : 'Show earlier ones', searchFurther);
+  if (results.left) {
+    return [
+      more('Look further back', searchFurther, '.main'),
+      element('span', `Up to ${describeUnsearched(results)} not looked at yet.`),
+    ];
+  }
+  return `These are all: everything was looked at, in ${formatDuration(Date.now() - results.began)}.`;
 }
-function pause(why) {
+
+function listingFooter(results) {
+  return element(
+    'div.more',
+    nextStep(results),
+    results.missing
+      ? element('span', `${plural(results.missing, 'partition')} could not be looked at: other nodes have them.`)
+      : '',
+    results.held
+      ? element('span', `An open transaction hides the newest messages of ${plural(results.held, 'partition')}.`)
+      : '',
+  );
+}
+
+// The state of the Live button. `paused` names the cause of a pause, and `missed` counts the messages since.
+export const live = { on: false, paused: '', missed: 0, text: '' };
+
+export function showLiveStatus() {
+  byId('live').setAttribute('aria-pressed', live.on);
+  byId('live').textContent = live.paused ? `Go on: ${formatCount(live.missed)} new` : 'Live';
+  if (byId('live-text')) {
+    byId('live-text').textContent = live.paused
+      ? `Paused since you ${live.paused}: ${plural(live.missed, 'message')} since.`
+      : live.text;
+  }
+}
+
+export function pauseLive(why) {
   if (!live.on || live.paused) return;
   live.paused = why;
-  status();
+  showLiveStatus();
 }
-function toggleLive() {
+
+export function toggleLive() {
   if (live.paused) {
     live.paused = '';
-    list.scrollTop = 0;
-    status();
-  } else if (now.view) {
-    route.live = true;
-    go(link({}));
+    listPane.scrollTop = 0;
+    showLiveStatus();
+  } else if (address.view) {
+    goLive();
   } else {
     route(true, !live.on);
   }
 }
-list.addEventListener('scroll', () => { if (list.scrollTop > 8) pause('scrolled'); });
-document.addEventListener('selectionchange', () => { if (!getSelection().isCollapsed && list.contains(getSelection().anchorNode)) pause('marked text'); });
+
+listPane.addEventListener('scroll', () => {
+  if (listPane.scrollTop > 8) pauseLive('scrolled');
+});
+
+document.addEventListener('selectionchange', () => {
+  if (!getSelection().isCollapsed && listPane.contains(getSelection().anchorNode)) pauseLive('marked text');
+});

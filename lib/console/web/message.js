@@ -1,78 +1,314 @@
-'use strict';
-// One message: its value, its readers and its neighbours.
+// Shows one message: its value, its readers and its neighbors.
 
-let compared = '';
-const here = hash => location.href.split('#')[0] + hash;
+import { address, linkWith, parsePlace, placeOf } from './address.js';
+import { apiKey, brokerAddress, poll, request, requestJson, search } from './api.js';
+import { guessProtobuf, hexDump } from './binary.js';
+import { button, byId, element, messagePane, showToast, softText, updateChildren } from './dom.js';
+import { asSentence, formatBytes, formatDay, formatDuration, formatTime, plural } from './format.js';
+import { ROW_VALUE_BYTES } from './list.js';
+import { actionButton, withModule } from './loader.js';
+import { copyToClipboard, saveFile } from './output.js';
+import { SCHEMA_FORMATS, groupLink } from './parts.js';
+import { navigate, neighborLinks, openMessage, openedMessage, showFailure } from './router.js';
+import { hitRow, sharedFields } from './rows.js';
+import { layOutJson, maskSecrets, maskedText } from './tree.js';
+import {
+  MASK,
+  decodeBase64,
+  displayText,
+  highlightPattern,
+  isSecretName,
+  keyText,
+  numberIn,
+  parseValue,
+  sourceOf,
+  tokenizeJson,
+} from './values.js';
 
-async function fetchMessage(place, bytes, signal) {
-  const { topic, partition, offset } = split(place);
-  const a = await search(topic, { size: 1, _chronik: { only: [{ topic, partition, from: offset, to: offset + 1 }], value_bytes: bytes, header_list: true } }, signal);
-  return a.hits.hits.length ? sourceOf(a.hits.hits[0]) : null;
+export const MESSAGE_VALUE_BYTES = 262144;
+let placeToCompare = '';
+
+const absoluteUrl = hash => location.href.split('#')[0] + hash;
+
+export const copyLink = place => copyToClipboard(absoluteUrl('#/' + place), 'link');
+
+export async function fetchMessage(place, bytes, signal) {
+  const { topic, partition, offset } = parsePlace(place);
+  const answer = await search(
+    topic,
+    {
+      size: 1,
+      _chronik: { only: [{ topic, partition, from: offset, to: offset + 1 }], value_bytes: bytes, header_list: true },
+    },
+    signal,
+  );
+  return answer.hits.hits.length ? sourceOf(answer.hits.hits[0]) : null;
 }
-const lengthOf = s => s.value_size || (s.value === undefined ? bytesOf(s.value_base64) : new TextEncoder().encode(s.value)).length;
-async function download(s) {
+
+export const valueLength = source =>
+  source.value_size ||
+  (source.value === undefined ? decodeBase64(source.value_base64) : new TextEncoder().encode(source.value)).length;
+
+async function downloadValue(source) {
+  const path = `${encodeURIComponent(source.topic)}/_doc/${source.partition}-${source.offset}/value`;
   const parts = [];
-  for (let from = 0; from < lengthOf(s); from += 8e6)
-    parts.push(await (await request(`${encodeURIComponent(s.topic)}/_doc/${s.partition}-${s.offset}/value?from=${from}&size=8000000`, null, opened.signal)).blob());
-  save(parts, `${s.topic}-${s.partition}-${s.offset}`);
-}
-function valueParts(s, words, more) {
-  const v = valueOf(s, 'value'), number = v.bytes && numberIn(v.bytes);
-  if (v.none) return [el('h3', 'Value'), soft('None: with this message the key is deleted.')];
-  const pick = t => later('field', () => fieldMenu(t, s.topic))(), guess = v.bytes && !number && byNumbers(v.bytes, v.schema !== undefined);
-  const body = v.bytes ? el('pre.hex', hex(v.bytes)) : el('pre', v.all ? laidOut(v.all, words, pick) : covered(v.text, words));
-  const kind = v.format ? [FORMATS[v.format], v.message].filter(Boolean).join(' ') : v.all ? 'JSON' : v.bytes ? 'binary' : 'text';
-  return [
-    el('h3', el('span', `Value, ${size(lengthOf(s))}, ${kind}`, v.schema !== undefined && [', ', el('a', { href: '#schemas/' + v.schema }, `schema ${v.schema}`)]), button('Download', () => download(s).catch(failed), '.plain')),
-    v.error && el('p.warn.hint', shown(sentence(v.error))), number && el('p', `As a number: ${number}`), guess && el('p.soft.hint', 'Read as Protobuf, by field numbers:'),
-    guess ? el('pre', laidOut(tokens(guess), words)) : v.bytes && !number && v.text && el('pre', shown(v.text, words)), body,
-    v.all && soft('Press a field’s name to filter by it, or to make it a column. '),
-    body.textContent.includes(DOTS) && soft('Masked for screenshots. Any user with access to the topic can read it.'),
-    (s.value_size || v.size) && el('div.more', button('Show more', more), el('span', `The first ${size(s.shown)} are here.`))];
+  for (let from = 0; from < valueLength(source); from += 8e6) {
+    const response = await request(`${path}?from=${from}&size=8000000`, null, openedMessage.signal);
+    parts.push(await response.blob());
+  }
+  saveFile(parts, `${source.topic}-${source.partition}-${source.offset}`);
 }
 
-async function showMessage(place, signal, bytes = SHOWN_BYTES) {
-  const words = wanted(now.q);
-  const { topic, partition, offset } = split(place), s = await fetchMessage(place, bytes, signal), near = el('div'), readers = el('div');
-  const close = el('button', { type: 'button', 'aria-label': 'Close', click: () => go(link({})) }, '✕'), title = el('h2', `${topic} / ${partition} / ${offset}`);
-  if (!s) {
-    message.replaceChildren(el('div.tools', title, close), el('p', 'There is no message here. It has expired, was compacted away, is still to come, or its node does not answer.'), near);
-    return neighbours(place, near, signal);
+function valueParts(source, words, showMore) {
+  const value = parseValue(source, 'value');
+  const number = value.bytes && numberIn(value.bytes);
+  if (value.none) return [element('h3', 'Value'), softText('None: with this message the key is deleted.')];
+  const pick = token => withModule('field', module => module.openFieldMenu(token, source.topic))();
+  const guess = value.bytes && !number && guessProtobuf(value.bytes, value.schema !== undefined);
+  const body = value.bytes
+    ? element('pre.hex', hexDump(value.bytes))
+    : element('pre', value.all ? layOutJson(value.all, words, pick) : maskSecrets(value.text, words));
+  const kind = value.format
+    ? [SCHEMA_FORMATS[value.format], value.message].filter(Boolean).join(' ')
+    : value.all
+      ? 'JSON'
+      : value.bytes
+        ? 'binary'
+        : 'text';
+  return [
+    element(
+      'h3',
+      element(
+        'span',
+        `Value, ${formatBytes(valueLength(source))}, ${kind}`,
+        value.schema !== undefined && [
+          ', ',
+          element('a', { href: '#schemas/' + value.schema }, `schema ${value.schema}`),
+        ],
+      ),
+      button('Download', () => downloadValue(source).catch(showFailure), '.plain'),
+    ),
+    value.error && element('p.warn.hint', displayText(asSentence(value.error))),
+    number && element('p', `As a number: ${number}`),
+    guess && element('p.soft.hint', 'Read as Protobuf, by field numbers:'),
+    guess
+      ? element('pre', layOutJson(tokenizeJson(guess), words))
+      : value.bytes && !number && value.text && element('pre', displayText(value.text, words)),
+    body,
+    value.all && softText('Press a field’s name to filter by it, or to make it a column. '),
+    body.textContent.includes(MASK) &&
+      softText('Masked for screenshots. Any user with access to the topic can read it.'),
+    (source.value_size || value.size) &&
+      element(
+        'div.more',
+        button('Show more', showMore),
+        element('span', `The first ${formatBytes(source.shown)} are here.`),
+      ),
+  ];
+}
+
+function describeDate(date) {
+  const age = date > Date.now() ? 'in the future' : formatDuration(Date.now() - date) + ' ago';
+  const utc = date.getTimezoneOffset() ? '; UTC ' + date.toISOString().slice(11, 23) : '';
+  return `, ${formatDay(date)}, ${age}${utc}`;
+}
+
+export async function showMessage(place, signal, bytes = MESSAGE_VALUE_BYTES) {
+  const words = highlightPattern(address.q);
+  const { topic, partition, offset } = parsePlace(place);
+  const source = await fetchMessage(place, bytes, signal);
+  const neighbors = element('div');
+  const readers = element('div');
+  const close = element('button', { type: 'button', 'aria-label': 'Close', click: () => navigate(linkWith({})) }, '✕');
+  const title = element('h2', `${topic} / ${partition} / ${offset}`);
+  if (!source) {
+    messagePane.replaceChildren(
+      element('div.tools', title, close),
+      element(
+        'p',
+        'There is no message here. It has expired, was compacted away, is still to come, or its node does not answer.',
+      ),
+      neighbors,
+    );
+    return showNeighbors(place, neighbors, signal);
   }
-  s.shown = bytes;
-  const k = valueOf(s, 'key'), date = new Date(s.timestamp), { shown: _, decoded, ...plain } = s;
-  const menu = el('details.menu', el('summary.button', 'Copy'), el('div', Object.entries({
-    Link: here('#/' + place), Value: decoded?.value?.text ?? s.value_base64 ?? s.value, 'Message as JSON': JSON.stringify(plain, null, 2),
-    'kcat command': `kcat -b ${broker()} -C -t ${topic} -p ${partition} -o ${offset} -c 1`,
-    'curl command': `curl -s ${key ? '-H "X-API-Key: $CHRONIK_ADMIN_API_KEY" ' : ''}'${here(`${topic}/_doc/${partition}-${offset}`)}'`,
-  }).map(([name, text]) => text !== null && button([name, name === 'Link' && el('kbd.wide', 'y')], () => { menu.open = false; copy(text, name.toLowerCase()); }))));
-  message.replaceChildren(...[
-    el('div.tools', title, menu, button('Compare', () => {
-      if (compared && compared !== place) go(`#compare/${compared}/${place}`);
-      else say('Now press Compare on another message');
-      compared = place;
-    }, '.compare'), close),
-    el('dl', el('dt', 'Time'), el('dd.num', clock(s.timestamp), !isNaN(date) && soft(`, ${day(date)}, ${date > Date.now() ? 'in the future' : span(Date.now() - date) + ' ago'}${date.getTimezoneOffset() ? '; UTC ' + date.toISOString().slice(11, 23) : ''}`, el('span', { id: 'whose' }))),
-      el('dt', 'Key'), el('dd', k.none ? soft('none') : shown(keyText(k), words), ' ', (k.bytes ? numberIn(k.bytes) : k.text) && el('a', { href: link({ q: `key:"${keyText(k).replace(/"/g, ' ')}"`, topic }) }, 'same key'))),
-    el('div.more.act', action('Edit and send again', 'produce', () => sendAgain(place))), readers, s.headers.length && el('h3', 'Headers'),
-    el('dl.mono', s.headers.map(([name, v]) => [el('dt', shown(name, words)), el('dd', v === null ? soft('none') : v.base64 !== undefined ? hex(bytesOf(v.base64)) : isSecret(name) ? cover(v, words) : shown(v, words))])),
-    valueParts(s, words, () => open(place, bytes * 8).catch(failed)), near].flat().filter(Boolean));
-  message.scrollTop = 0;
-  await Promise.all([neighbours(place, near, signal), readBy(place, readers, signal)]);
+  source.shown = bytes;
+  const parsedKey = parseValue(source, 'key');
+  const date = new Date(source.timestamp);
+  const { shown: _, decoded, ...plain } = source;
+  const menu = element(
+    'details.menu',
+    element('summary.button', 'Copy'),
+    element(
+      'div',
+      Object.entries({
+        Link: absoluteUrl('#/' + place),
+        Value: decoded?.value?.text ?? source.value_base64 ?? source.value,
+        'Message as JSON': JSON.stringify(plain, null, 2),
+        'kcat command': `kcat -b ${brokerAddress()} -C -t ${topic} -p ${partition} -o ${offset} -c 1`,
+        'curl command':
+          'curl -s ' +
+          `${apiKey ? '-H "X-API-Key: $CHRONIK_ADMIN_API_KEY" ' : ''}` +
+          `'${absoluteUrl(`${topic}/_doc/${partition}-${offset}`)}'`,
+      }).map(
+        ([name, text]) =>
+          text !== null &&
+          button([name, name === 'Link' && element('kbd.wide', 'y')], () => {
+            menu.open = false;
+            copyToClipboard(text, name.toLowerCase());
+          }),
+      ),
+    ),
+  );
+  messagePane.replaceChildren(
+    ...[
+      element(
+        'div.tools',
+        title,
+        menu,
+        button(
+          'Compare',
+          () => {
+            if (placeToCompare && placeToCompare !== place) navigate(`#compare/${placeToCompare}/${place}`);
+            else showToast('Now press Compare on another message');
+            placeToCompare = place;
+          },
+          '.compare',
+        ),
+        close,
+      ),
+      element(
+        'dl',
+        element('dt', 'Time'),
+        element(
+          'dd.num',
+          formatTime(source.timestamp),
+          !isNaN(date) && softText(describeDate(date), element('span', { id: 'whose' })),
+        ),
+        element('dt', 'Key'),
+        element(
+          'dd',
+          parsedKey.none ? softText('none') : displayText(keyText(parsedKey), words),
+          ' ',
+          (parsedKey.bytes ? numberIn(parsedKey.bytes) : parsedKey.text) &&
+            element(
+              'a',
+              { href: linkWith({ q: `key:"${keyText(parsedKey).replace(/"/g, ' ')}"`, topic }) },
+              'same key',
+            ),
+        ),
+      ),
+      element(
+        'div.more.act',
+        actionButton('Edit and send again', 'produce', module => module.sendAgain(place)),
+      ),
+      readers,
+      source.headers.length && element('h3', 'Headers'),
+      element(
+        'dl.mono',
+        source.headers.map(([name, value]) => [
+          element('dt', displayText(name, words)),
+          element(
+            'dd',
+            value === null
+              ? softText('none')
+              : value.base64 !== undefined
+                ? hexDump(decodeBase64(value.base64))
+                : isSecretName(name)
+                  ? maskedText(value, words)
+                  : displayText(value, words),
+          ),
+        ]),
+      ),
+      valueParts(source, words, () => openMessage(place, bytes * 8).catch(showFailure)),
+      neighbors,
+    ]
+      .flat()
+      .filter(Boolean),
+  );
+  messagePane.scrollTop = 0;
+  await Promise.all([showNeighbors(place, neighbors, signal), pollReaders(place, readers, signal)]);
 }
-async function neighbours(place, to, signal) {
-  const { topic, partition, offset } = split(place), only = [{ topic, partition, from: Math.max(0, offset - 50), to: offset + 50 }];
-  const hits = (await search(topic, { size: 100, _chronik: { only, value_bytes: LIST_BYTES } }, signal)).hits.hits.sort((a, b) => a._source.offset - b._source.offset);
-  const shared = sharedBy(hits), before = hits.filter(h => h._source.offset < offset), after = hits.filter(h => h._source.offset > offset);
-  const step = (sign, hit, text, none) => hit ? el('a.button', { href: around[sign] = link({ place: placeOf(hit._source) }) }, text) : soft(none);
-  to.replaceChildren(el('h3', `Around it, in partition ${partition}`), el('ul.rows', [...before.slice(-2), ...after.slice(0, 2)].map(h => row(h, /$^/g, shared))),
-    el('div.more', step('[', before[before.length - 1], '← Before it', 'It is the first here.'), step(']', after[0], 'After it →', 'It is the last here.')));
+
+async function showNeighbors(place, target, signal) {
+  const { topic, partition, offset } = parsePlace(place);
+  const only = [{ topic, partition, from: Math.max(0, offset - 50), to: offset + 50 }];
+  const hits = (
+    await search(topic, { size: 100, _chronik: { only, value_bytes: ROW_VALUE_BYTES } }, signal)
+  ).hits.hits.sort((a, b) => a._source.offset - b._source.offset);
+  const shared = sharedFields(hits);
+  const before = hits.filter(hit => hit._source.offset < offset);
+  const after = hits.filter(hit => hit._source.offset > offset);
+  const step = (sign, hit, text, none) =>
+    hit
+      ? element('a.button', { href: (neighborLinks[sign] = linkWith({ place: placeOf(hit._source) })) }, text)
+      : softText(none);
+  target.replaceChildren(
+    element('h3', `Around it, in partition ${partition}`),
+    element(
+      'ul.rows',
+      [...before.slice(-2), ...after.slice(0, 2)].map(hit => hitRow(hit, /$^/g, shared)),
+    ),
+    element(
+      'div.more',
+      step('[', before[before.length - 1], '← Before it', 'It is the first here.'),
+      step(']', after[0], 'After it →', 'It is the last here.'),
+    ),
+  );
 }
-const readBy = (place, to, signal) => every(5000, async () => {
-  const { topic, partition, offset } = split(place), a = await ask(`_page/groups?partial=true&topic=${encodeURIComponent(topic)}&partition=${partition}`, null, signal);
-  if ($('whose')) $('whose').textContent = `; the ${a.clock}’s clock`;
-  swap(to, el('h3', 'Read by'), a.groups.length ? el('ul.read', a.groups.map(g => el('li', el(g.offset > offset ? 'span.dot' : 'span.dot.not'), groupLink(g.group),
-    soft(g.offset > offset ? 'has read it' : g.type === 'share' ? 'may not have finished it' : g.offset === offset ? 'not yet: it is the next' : `not yet: ${many(offset - g.offset, 'message')} before it`),
-    g.offset > offset ? action('Read again from here', 'group_actions', () => readAgain(g.group, place), '.plain')
-      : g.offset === offset && g.type !== 'share' && action('Skip this message', 'group_actions', () => skipMessage(g.group, place), '.plain')))) : !a.missing && soft('No group has committed anything in this partition.'), a.missing > 0 && soft('The list is incomplete.'));
-}, signal);
+
+const pollReaders = (place, target, signal) =>
+  poll(
+    5000,
+    async () => {
+      const { topic, partition, offset } = parsePlace(place);
+      const answer = await requestJson(
+        `_page/groups?partial=true&topic=${encodeURIComponent(topic)}&partition=${partition}`,
+        null,
+        signal,
+      );
+      if (byId('whose')) byId('whose').textContent = `; the ${answer.clock}’s clock`;
+      updateChildren(
+        target,
+        element('h3', 'Read by'),
+        answer.groups.length
+          ? element(
+              'ul.read',
+              answer.groups.map(group =>
+                element(
+                  'li',
+                  element(group.offset > offset ? 'span.dot' : 'span.dot.not'),
+                  groupLink(group.group),
+                  softText(
+                    group.offset > offset
+                      ? 'has read it'
+                      : group.type === 'share'
+                        ? 'may not have finished it'
+                        : group.offset === offset
+                          ? 'not yet: it is the next'
+                          : `not yet: ${plural(offset - group.offset, 'message')} before it`,
+                  ),
+                  group.offset > offset
+                    ? actionButton(
+                        'Read again from here',
+                        'group_actions',
+                        module => module.readAgain(group.group, place),
+                        '.plain',
+                      )
+                    : group.offset === offset &&
+                        group.type !== 'share' &&
+                        actionButton(
+                          'Skip this message',
+                          'group_actions',
+                          module => module.skipMessage(group.group, place),
+                          '.plain',
+                        ),
+                ),
+              ),
+            )
+          : !answer.missing && softText('No group has committed anything in this partition.'),
+        answer.missing > 0 && softText('The list is incomplete.'),
+      );
+    },
+    signal,
+  );

@@ -1,19 +1,40 @@
-'use strict';
-// Completes the names of fields, from _mapping. app.js loads this file when somebody types.
+// Completes field names in the search field, from the route _mapping.
+
+import { address } from './address.js';
+import { requestJson } from './api.js';
+import { byId, element, searchField, updateChildren } from './dom.js';
+import { MINUTE } from './format.js';
 
 const NAMES_SHOWN = 8;
-let mapped = {}; // the names of one topic, or of all; kept for a minute
 
-const pathsOf = (properties, before = '') => Object.entries(properties).flatMap(([name, f]) => f.properties ? pathsOf(f.properties, `${before}${name}.`) : before + name);
-async function namesOf(topic) {
-  const topics = Object.values(await ask(`${encodeURIComponent(topic) || '_all'}/_mapping?timeout=2s`));
-  const paths = topics.flatMap(t => pathsOf(t.mappings.properties)).map(path => path.replace(/^value\./, ''));
+// The field names of one topic, or of all. They are kept for a minute.
+let cachedNames = {};
+
+const pathsOf = (properties, before = '') =>
+  Object.entries(properties).flatMap(([name, field]) =>
+    field.properties ? pathsOf(field.properties, `${before}${name}.`) : before + name,
+  );
+
+async function fetchFieldNames(topic) {
+  const topics = Object.values(await requestJson(`${encodeURIComponent(topic) || '_all'}/_mapping?timeout=2s`));
+  const paths = topics
+    .flatMap(mapping => pathsOf(mapping.mappings.properties))
+    .map(path => path.replace(/^value\./, ''));
   return [...new Set(paths)].filter(path => /^[\p{L}\p{M}\p{N}_.@$-]+$/u.test(path)).sort();
 }
-async function complete() {
-  if (mapped.topic !== now.topic || Date.now() - mapped.at > MINUTE) mapped = { topic: now.topic, at: Date.now(), names: namesOf(now.topic) };
-  const names = await mapped.names, [, before, has, begun] = /^((?:.*[\s(])?-?(has:)?)(.*)$/s.exec(field.value);
-  const rests = names.flatMap(name => name.split('.').map((_, i, parts) => parts.slice(i).join('.'))); // a query may name the end of a path
-  const fitting = begun || has ? [...new Set(rests)].filter(name => name.toLowerCase().startsWith(begun.toLowerCase())) : [];
-  swap($('names'), fitting.slice(0, NAMES_SHOWN).map(name => el('option', { value: before + name + (has ? '' : ':') })));
+
+export async function completeFieldName() {
+  if (cachedNames.topic !== address.topic || Date.now() - cachedNames.at > MINUTE) {
+    cachedNames = { topic: address.topic, at: Date.now(), names: fetchFieldNames(address.topic) };
+  }
+  const names = await cachedNames.names;
+  const [, before, has, begun] = /^((?:.*[\s(])?-?(has:)?)(.*)$/s.exec(searchField.value);
+  // A query may name only the end of a path.
+  const rests = names.flatMap(name => name.split('.').map((_, i, parts) => parts.slice(i).join('.')));
+  const fitting =
+    begun || has ? [...new Set(rests)].filter(name => name.toLowerCase().startsWith(begun.toLowerCase())) : [];
+  updateChildren(
+    byId('names'),
+    fitting.slice(0, NAMES_SHOWN).map(name => element('option', { value: before + name + (has ? '' : ':') })),
+  );
 }

@@ -1,86 +1,189 @@
-'use strict';
-// #sql/STATEMENT: a field, a table, and a chart where the first column is a time.
+// The view #sql/STATEMENT: an editor, a table, and a chart if the first column is a time.
+
+import { address, currentView } from './address.js';
+import { Refusal, requestJson } from './api.js';
+import { lineChart } from './chart.js';
+import { button, card, element, headline, showToast, softText } from './dom.js';
+import { formatDuration, formatTime, plural } from './format.js';
+import { saveFile } from './output.js';
+import { sendOnce } from './requests.js';
+import { navigate, showPage } from './router.js';
+import { MASK, displayText, isSecretName, maskedLine } from './values.js';
 
 const CELL_CHARS = 500;
+
 const sqlLink = text => '#sql/' + encodeURIComponent(text);
 
 // Unlike a search, a failed statement is not sent again: it may be costly, or change a view.
-const runSql = (query, signal, accept, limit = 1000) => send('POST', '_sql', { query, limit }, { signal, accept });
-// Integers that JavaScript would round become text.
-const parseExactly = text => JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[-+.\de]+/g, t => /^-?\d{16,}$/.test(t) ? `"${t}"` : t));
+const runSql = (query, signal, accept, limit = 1000) => sendOnce('POST', '_sql', { query, limit }, { signal, accept });
 
-// ---- the chart -------------------------------------------------------------------------------------------------------
+// Integers that JavaScript would round become text.
+const parseExactly = text =>
+  JSON.parse(
+    text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[-+.\de]+/g, token => (/^-?\d{16,}$/.test(token) ? `"${token}"` : token)),
+  );
 
 // Milliseconds from 2001 to 2100, or ISO 8601, which is in UTC unless it names a zone. Else NaN.
-function instant(v) {
-  if (typeof v === 'number') return v >= 1e12 && v < 41e11 ? v : NaN;
-  return /^\d{4}-\d\d-\d\d/.test(v) ? Date.parse(v.replace(/[ T]([\d:.]+)$/, 'T$1Z')) : NaN;
+function parseInstant(value) {
+  if (typeof value === 'number') return value >= 1e12 && value < 41e11 ? value : NaN;
+  return /^\d{4}-\d\d-\d\d/.test(value) ? Date.parse(value.replace(/[ T]([\d:.]+)$/, 'T$1Z')) : NaN;
 }
+
 // A line for each column of numbers, and for each value of the one column of text. The highest come first.
 function seriesOf({ columns: [time, ...others], rows }) {
-  const columns = others.filter(c => !rows.every(r => instant(r[c]))), lines = new Map();
-  const labels = columns.filter(c => rows.some(r => typeof r[c] === 'string')), numbers = columns.filter(c => !labels.includes(c));
-  if (labels.length > 1 || !rows.every(r => instant(r[time]))) return [];
-  for (const r of rows) for (const c of numbers.filter(c => r[c] !== null)) {
-    const name = !labels.length ? c : numbers.length > 1 ? `${r[labels[0]]} ${c}` : String(r[labels[0]]);
-    if (!lines.has(name)) lines.set(name, []);
-    lines.get(name).push([instant(r[time]), r[c]]);
+  const columns = others.filter(column => !rows.every(row => parseInstant(row[column])));
+  const lines = new Map();
+  const labels = columns.filter(column => rows.some(row => typeof row[column] === 'string'));
+  const numbers = columns.filter(column => !labels.includes(column));
+  if (labels.length > 1 || !rows.every(row => parseInstant(row[time]))) return [];
+  for (const row of rows) {
+    for (const column of numbers.filter(column => row[column] !== null)) {
+      const name = !labels.length
+        ? column
+        : numbers.length > 1
+          ? `${row[labels[0]]} ${column}`
+          : String(row[labels[0]]);
+      if (!lines.has(name)) lines.set(name, []);
+      lines.get(name).push([parseInstant(row[time]), row[column]]);
+    }
   }
-  return [...lines].map(([name, points]) => ({ name, points: points.sort((a, b) => a[0] - b[0]), top: Math.max(...points.map(p => p[1])) })).sort((a, b) => b.top - a.top);
+  return [...lines]
+    .map(([name, points]) => ({
+      name,
+      points: points.sort((a, b) => a[0] - b[0]),
+      top: Math.max(...points.map(point => point[1])),
+    }))
+    .sort((a, b) => b.top - a.top);
 }
-
-// ---- the table -------------------------------------------------------------------------------------------------------
 
 function rowTable({ columns, rows }) {
-  const isTime = c => /^(_timestamp|window_start|window_end)$/.test(c), kinds = columns.map(c => isTime(c) || rows.some(r => typeof r[c] === 'string') ? '' : '.r');
-  const cell = (c, v) => v === null ? soft('NULL') : isSecret(c) ? button(DOTS, e => e.target.replaceWith(el('span', shown(String(v)))), '.plain')
-    : typeof v === 'string' ? shown(line(v.slice(0, CELL_CHARS), v.length > CELL_CHARS) + (v.length > CELL_CHARS ? ' …' : ''))
-    : isTime(c) ? el('span', { title: v }, clock(v, c === '_timestamp' || v % 1000 ? 1 : 1000)) : String(v);
-  return el('div.card', { tabindex: 0, role: 'region', 'aria-label': 'Rows' }, el('table.num', el('tr', columns.map((c, i) => el('th' + kinds[i], shown(c)))),
-    rows.map(r => el('tr', columns.map((c, i) => el('td' + kinds[i], cell(c, r[c])))))));
-}
-async function saveCsv(text) {
-  const answer = await runSql(text, view.signal, 'text/csv', 1e9);
-  save([await answer.blob()], 'rows.csv');
-  if (answer.headers.has('Chronik-Truncated')) say('There are more rows: the file ends at 15 MiB.');
-}
-async function sqlResult(text, signal) {
-  const a = parseExactly(await (await runSql(text, signal)).text()), has = a.columns.length > 0;
-  return [sum(has ? `${a.truncated ? 'The first ' : ''}${many(a.row_count, 'row')}` : 'Done', soft(span(a.execution_time_ms)),
-    has && onlyReads(text) && button('Save as CSV', () => saveCsv(text).catch(e => say(e.message)))),
-  a.warnings.map(w => el('p.warning', shown(w))), lineChart(seriesOf(a), 'The rows over time'), has && rowTable(a)];
-}
-async function sqlExamples(signal) {
-  const { tables } = await ask('_sql/tables', null, signal), t = tables.length && `"${tables[0].name}"`;
-  if (!t) return card('Every topic is a table. There are no topics yet.');
-  return el('div.card', el('p.say', 'Every topic is a table, and its JSON fields are columns. Try one:'),
-    [`SELECT * FROM ${t} LIMIT 20`, `SELECT _key, count(*) AS records FROM ${t} GROUP BY _key ORDER BY records DESC LIMIT 10`,
-      `SELECT window_start, count(*) AS records FROM tumble(${t}, _timestamp, '1m') WHERE _timestamp > ago('1h') GROUP BY window_start`]
-      .map(s => el('a.mono.example', { href: sqlLink(s) }, s)));
+  const isTime = column => /^(_timestamp|window_start|window_end)$/.test(column);
+  const kinds = columns.map(column =>
+    isTime(column) || rows.some(row => typeof row[column] === 'string') ? '' : '.r',
+  );
+  const cell = (column, value) =>
+    value === null
+      ? softText('NULL')
+      : isSecretName(column)
+        ? button(MASK, error => error.target.replaceWith(element('span', displayText(String(value)))), '.plain')
+        : typeof value === 'string'
+          ? displayText(
+              maskedLine(value.slice(0, CELL_CHARS), value.length > CELL_CHARS) +
+                (value.length > CELL_CHARS ? ' …' : ''),
+            )
+          : isTime(column)
+            ? element('span', { title: value }, formatTime(value, column === '_timestamp' || value % 1000 ? 1 : 1000))
+            : String(value);
+  return element(
+    'div.card',
+    { tabindex: 0, role: 'region', 'aria-label': 'Rows' },
+    element(
+      'table.num',
+      element(
+        'tr',
+        columns.map((column, i) => element('th' + kinds[i], displayText(column))),
+      ),
+      rows.map(row =>
+        element(
+          'tr',
+          columns.map((column, i) => element('td' + kinds[i], cell(column, row[column]))),
+        ),
+      ),
+    ),
+  );
 }
 
-// ---- the view --------------------------------------------------------------------------------------------------------
+async function saveCsv(text) {
+  const answer = await runSql(text, currentView.signal, 'text/csv', 1e9);
+  saveFile([await answer.blob()], 'rows.csv');
+  if (answer.headers.has('Chronik-Truncated')) showToast('There are more rows: the file ends at 15 MiB.');
+}
+
+async function sqlResult(text, signal) {
+  const answer = parseExactly(await (await runSql(text, signal)).text());
+  const has = answer.columns.length > 0;
+  return [
+    headline(
+      has ? `${answer.truncated ? 'The first ' : ''}${plural(answer.row_count, 'row')}` : 'Done',
+      softText(formatDuration(answer.execution_time_ms)),
+      has && onlyReads(text) && button('Save as CSV', () => saveCsv(text).catch(error => showToast(error.message))),
+    ),
+    answer.warnings.map(warning => element('p.warning', displayText(warning))),
+    lineChart(seriesOf(answer), 'The rows over time'),
+    has && rowTable(answer),
+  ];
+}
+
+async function sqlExamples(signal) {
+  const { tables } = await requestJson('_sql/tables', null, signal);
+  const tableName = tables.length && `"${tables[0].name}"`;
+  if (!tableName) return card('Every topic is a table. There are no topics yet.');
+  return element(
+    'div.card',
+    element('p.say', 'Every topic is a table, and its JSON fields are columns. Try one:'),
+    [
+      `SELECT * FROM ${tableName} LIMIT 20`,
+      `SELECT _key, count(*) AS records FROM ${tableName} GROUP BY _key ORDER BY records DESC LIMIT 10`,
+      `SELECT window_start, count(*) AS records FROM tumble(${tableName}, ` +
+        `_timestamp, '1m') WHERE _timestamp > ago('1h') GROUP BY window_start`,
+    ].map(statement => element('a.mono.example', { href: sqlLink(statement) }, statement)),
+  );
+}
 
 const onlyReads = text => /^\s*(select|with|show)\b/i.test(text);
 
+// The statement for which the user has just pressed Run.
+let submitted = null;
+
 // A link or the button Back runs only statements that read.
-async function sqlView() {
-  const { signal } = view, text = now.args.join('/'), pressed = sqlView.pressed === text, result = el('div');
-  const run = () => go(sqlLink(sqlView.pressed = input.value.trim()));
-  const input = el('textarea.mono', { rows: 4, 'aria-label': 'SQL statement', placeholder: 'SELECT …', spellcheck: 'false', autocapitalize: 'off',
-    keydown: e => e.key === 'Enter' && (e.ctrlKey || e.metaKey) && run() }, text);
-  const show = (...inside) => result.replaceChildren(el('div', inside));
-  sqlView.pressed = null;
-  page(el('div.sql', input, el('div.more', button('Run', run, '.main'), el('kbd.wide', 'Ctrl+Enter')), result));
+async function showSql() {
+  const { signal } = currentView;
+  const text = address.args.join('/');
+  const pressed = submitted === text;
+  const result = element('div');
+  const run = () => {
+    submitted = input.value.trim();
+    navigate(sqlLink(submitted));
+  };
+  const input = element(
+    'textarea.mono',
+    {
+      rows: 4,
+      'aria-label': 'SQL statement',
+      placeholder: 'SELECT …',
+      spellcheck: 'false',
+      autocapitalize: 'off',
+      keydown: event => event.key === 'Enter' && (event.ctrlKey || event.metaKey) && run(),
+    },
+    text,
+  );
+  const show = (...children) => result.replaceChildren(element('div', children));
+  submitted = null;
+  showPage(
+    element(
+      'div.sql',
+      input,
+      element('div.more', button('Run', run, '.main'), element('kbd.wide', 'Ctrl+Enter')),
+      result,
+    ),
+  );
   input.setSelectionRange(text.length, text.length);
   input.focus();
   if (text && !pressed && !onlyReads(text)) return;
-  if (text) show(sum('Running …', button('Stop', () => view.abort())));
+  if (text) {
+    show(
+      headline(
+        'Running …',
+        button('Stop', () => currentView.abort()),
+      ),
+    );
+  }
   try {
     show(await (text ? sqlResult(text, signal) : sqlExamples(signal)));
-  } catch (e) {
-    if (!signal.aborted && !(e instanceof Refusal)) throw e;
-    show(card(signal.aborted ? 'Stopped.' : shown(e.message)));
+  } catch (error) {
+    if (!signal.aborted && !(error instanceof Refusal)) throw error;
+    show(card(signal.aborted ? 'Stopped.' : displayText(error.message)));
   }
 }
-views.sql = sqlView;
+
+export const views = { sql: showSql };

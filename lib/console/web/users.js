@@ -1,13 +1,44 @@
-'use strict';
-// #users: users, their ACLs and their quotas.
+// The view #users: users, their ACLs and their quotas.
 
-const RIGHTS = ['read', 'write', 'describe', 'create', 'delete', 'alter', 'describe-configs', 'alter-configs', 'all'], RESOURCES = ['topic', 'group', 'transactional id', 'cluster'];
-const ROLES = { consume: { topic: ['read', 'describe'], group: ['read'] }, produce: { topic: ['write', 'describe', 'create'], 'transactional id': ['write', 'describe'], cluster: ['idempotent-write'] } };
-const RATES = { producer_byte_rate: 'Produces', consumer_byte_rate: 'Consumes' }, CLUSTER_NAME = 'kafka-cluster', USERS_SHOWN = 50;
+import { currentView } from './address.js';
+import { requestJson } from './api.js';
+import { ctlCommand } from './command.js';
+import { formFields, formValues, openChangeDialog, topicNames, withoutUnit } from './dialog.js';
+import { card, element, headline, softText, updateChildren } from './dom.js';
+import { asSentence, formatBytes, plural } from './format.js';
+import { actionButton } from './loader.js';
+import { filterInput, section, table, warningText } from './parts.js';
+import { nullOnStatus } from './requests.js';
+import { showPage } from './router.js';
+import { displayText } from './values.js';
 
-const principalOf = user => user.includes(':') ? user : 'User:' + user, userOf = acl => acl.principal.replace(/^User:(?!.*:)/, '');
-const operationOf = right => right.toUpperCase().replaceAll('-', '_'), rightOf = acl => acl.operation.toLowerCase().replaceAll('_', '-');
+const RIGHTS = ['read', 'write', 'describe', 'create', 'delete', 'alter', 'describe-configs', 'alter-configs', 'all'];
+
+const RESOURCES = ['topic', 'group', 'transactional id', 'cluster'];
+
+const ROLES = {
+  consume: { topic: ['read', 'describe'], group: ['read'] },
+  produce: {
+    topic: ['write', 'describe', 'create'],
+    'transactional id': ['write', 'describe'],
+    cluster: ['idempotent-write'],
+  },
+};
+
+const QUOTA_VERBS = { producer_byte_rate: 'Produces', consumer_byte_rate: 'Consumes' };
+const CLUSTER_NAME = 'kafka-cluster';
+const USERS_SHOWN = 50;
+
+const principalOf = user => (user.includes(':') ? user : 'User:' + user);
+
+const userOf = acl => acl.principal.replace(/^User:(?!.*:)/, '');
+
+const operationOf = right => right.toUpperCase().replaceAll('-', '_');
+
+const rightOf = acl => acl.operation.toLowerCase().replaceAll('_', '-');
+
 const patternOf = acl => acl.name + (acl.prefixed ? '*' : '');
+
 const resourceFlag = acl => ['--' + acl.resource.replace(' ', '-'), acl.resource !== 'cluster' && patternOf(acl)];
 
 // ACLs that differ only in their operation share a row.
@@ -15,64 +46,271 @@ function aclTable(acls, last = () => '') {
   const rows = new Map();
   for (const acl of acls) {
     const id = JSON.stringify({ ...acl, operation: 0 });
-    rows.set(id, [...rows.get(id) || [], acl]);
+    rows.set(id, [...(rows.get(id) || []), acl]);
   }
-  return table(['Resource', 'Operations', 'From', ''], [...rows.values()].map((same, _, __, [acl] = same) => [[soft(acl.resource, ' '), acl.resource !== 'cluster' && shown(patternOf(acl))],
-    [acl.deny && warn('denied: '), same.map(rightOf).join(', ')], acl.host === '*' ? 'anywhere' : acl.host, last(same)]));
+  return table(
+    ['Resource', 'Operations', 'From', ''],
+    [...rows.values()].map((same, _, __, [acl] = same) => [
+      [softText(acl.resource, ' '), acl.resource !== 'cluster' && displayText(patternOf(acl))],
+      [acl.deny && warningText('denied: '), same.map(rightOf).join(', ')],
+      acl.host === '*' ? 'anywhere' : acl.host,
+      last(same),
+    ]),
+  );
 }
 
-const grant = (user, users) => act('Add a right', 'Add', { user: { label: 'User', value: user, suggest: users, hint: 'a name, or * for all' }, deny: { label: 'Permission', choices: { '': 'may', deny: 'may never' } },
-  right: { label: 'Operation', choices: [...Object.keys(ROLES), ...RIGHTS] }, resource: { label: 'Resource', choices: RESOURCES }, pattern: { label: 'Its name', hint: 'orders, orders-* or *', suggest: topicNames() },
-  group: { label: 'And the group', hint: 'a consumer needs one' } }, v => {
-  const targets = [[v.resource, v.resource === 'cluster' ? CLUSTER_NAME : v.pattern], ['group', v.group]].filter(t => t[1]).map(([resource, name]) => ({ resource, name: name.replace(/(?<=.)\*$/, ''), prefixed: /.\*$/.test(name) }));
-  const add = targets.flatMap(t => (ROLES[v.right] ? ROLES[v.right][t.resource] || [] : [v.right]).map(right => ({ ...t, principal: principalOf(v.user), operation: operationOf(right), host: '*', deny: !!v.deny })));
-  return !v.user || !add.length ? { says: 'Name a user, and a resource to which the operation applies.' } : { says: [el('b', v.user), ` gets ${many(add.length, 'ACL')}:`], more: aclTable(add),
-    command: ctl('acl', 'add', v.user, v.right, targets.map(resourceFlag), !!v.deny && '--deny'), run: call => call('PATCH', 'admin/acls', { add }), done: 'The right is added' };
-});
-const revoke = (remove, [acl] = remove) => act('Remove a right', 'Remove', {}, () => ({ says: [el('b', shown(userOf(acl))), ` loses ${many(remove.length, 'ACL')}:`], more: aclTable(remove),
-  command: RESOURCES.includes(acl.resource) && ctl('acl', 'remove', userOf(acl), remove.map(rightOf), resourceFlag(acl), '--host', acl.host, acl.deny && '--deny'),
-  run: call => call('PATCH', 'admin/acls', { remove }), done: 'The right is removed' }), true);
+const grantRight = (user, users) =>
+  openChangeDialog(
+    'Add a right',
+    'Add',
+    {
+      user: { label: 'User', value: user, suggest: users, hint: 'a name, or * for all' },
+      deny: { label: 'Permission', choices: { '': 'may', deny: 'may never' } },
+      right: { label: 'Operation', choices: [...Object.keys(ROLES), ...RIGHTS] },
+      resource: { label: 'Resource', choices: RESOURCES },
+      pattern: { label: 'Its name', hint: 'orders, orders-* or *', suggest: topicNames() },
+      group: { label: 'And the group', hint: 'a consumer needs one' },
+    },
+    values => {
+      const targets = [
+        [values.resource, values.resource === 'cluster' ? CLUSTER_NAME : values.pattern],
+        ['group', values.group],
+      ]
+        .filter(target => target[1])
+        .map(([resource, name]) => ({ resource, name: name.replace(/(?<=.)\*$/, ''), prefixed: /.\*$/.test(name) }));
+      const add = targets.flatMap(target =>
+        (ROLES[values.right] ? ROLES[values.right][target.resource] || [] : [values.right]).map(right => ({
+          ...target,
+          principal: principalOf(values.user),
+          operation: operationOf(right),
+          host: '*',
+          deny: !!values.deny,
+        })),
+      );
+      return !values.user || !add.length
+        ? { says: 'Name a user, and a resource to which the operation applies.' }
+        : {
+            says: [element('b', values.user), ` gets ${plural(add.length, 'ACL')}:`],
+            more: aclTable(add),
+            command: ctlCommand(
+              'acl',
+              'add',
+              values.user,
+              values.right,
+              targets.map(resourceFlag),
+              !!values.deny && '--deny',
+            ),
+            run: call => call('PATCH', 'admin/acls', { add }),
+            done: 'The right is added',
+          };
+    },
+  );
 
-const setUser = (name, users) => act(name ? `Change the password of ${name}` : 'Add a user', 'Save', { user: !name && { label: 'Name' }, password: { label: 'Password', type: 'password' } }, ({ user = name, password }) => !user ? { says: 'Give a name and a password.' } : {
-  says: [el('b', user), users.includes(user) ? ' gets a new password; the old one stops working.' : ' can then log in with SCRAM, with PLAIN, and on this page.'],
-  warning: !users.length && 'Once there is a user, this page and /metrics need a login or the key.', command: ctl('user', 'add', user), run: password && (call => call('POST', 'admin/users', { user, password })), done: `Saved ${user}` });
-const deleteUser = user => act(`Delete the user ${user}`, 'Delete', {}, () => ({ says: 'The user cannot log in afterwards. Its ACLs and quotas stay.', command: ctl('user', 'delete', user),
-  run: call => call('DELETE', `admin/users/${enc(user)}`), done: `Deleted ${user}` }), true);
+const revokeRight = (remove, [acl] = remove) =>
+  openChangeDialog(
+    'Remove a right',
+    'Remove',
+    {},
+    () => ({
+      says: [element('b', displayText(userOf(acl))), ` loses ${plural(remove.length, 'ACL')}:`],
+      more: aclTable(remove),
+      command:
+        RESOURCES.includes(acl.resource) &&
+        ctlCommand(
+          'acl',
+          'remove',
+          userOf(acl),
+          remove.map(rightOf),
+          resourceFlag(acl),
+          '--host',
+          acl.host,
+          acl.deny && '--deny',
+        ),
+      run: call => call('PATCH', 'admin/acls', { remove }),
+      done: 'The right is removed',
+    }),
+    true,
+  );
 
-const quotaText = quota => Object.entries(RATES).filter(([name]) => quota[name]).map(([name, verb]) => `${verb} up to ${size(quota[name])} a second on each node.`).join(' ');
-const setQuota = (user, old) => act(`Limit ${user}`, 'Save', Object.fromEntries(Object.entries(RATES).map(([name, verb]) => [name, { label: `${verb} in a second`, value: old[name], hint: 'no limit, or 5 MB' }])), v => {
-  const names = Object.keys(RATES), quota = Object.fromEntries(names.map(n => [n, v[n] ? +withoutUnit(n, v[n]) : null])), set = names.filter(n => v[n]), unset = names.filter(n => old[n] && !v[n]);
-  return { says: quotaText(quota) || 'The user has no limits of its own.', run: call => call('PATCH', 'admin/quotas', { user, ...quota }), done: 'The limits are saved',
-    command: [set.length && ctl('quota', 'set', '--user', user, set.map(n => `${n}=${quota[n]}`)), unset.length && ctl('quota', 'unset', '--user', user, unset)].filter(Boolean).join('\n') };
-});
+const setUser = (name, users) =>
+  openChangeDialog(
+    name ? `Change the password of ${name}` : 'Add a user',
+    'Save',
+    { user: !name && { label: 'Name' }, password: { label: 'Password', type: 'password' } },
+    ({ user = name, password }) =>
+      !user
+        ? { says: 'Give a name and a password.' }
+        : {
+            says: [
+              element('b', user),
+              users.includes(user)
+                ? ' gets a new password; the old one stops working.'
+                : ' can then log in with SCRAM, with PLAIN, and on this page.',
+            ],
+            warning: !users.length && 'Once there is a user, this page and /metrics need a login or the key.',
+            command: ctlCommand('user', 'add', user),
+            run: password && (call => call('POST', 'admin/users', { user, password })),
+            done: `Saved ${user}`,
+          },
+  );
+
+const deleteUser = user =>
+  openChangeDialog(
+    `Delete the user ${user}`,
+    'Delete',
+    {},
+    () => ({
+      says: 'The user cannot log in afterwards. Its ACLs and quotas stay.',
+      command: ctlCommand('user', 'delete', user),
+      run: call => call('DELETE', `admin/users/${encodeURIComponent(user)}`),
+      done: `Deleted ${user}`,
+    }),
+    true,
+  );
+
+const quotaText = quota =>
+  Object.entries(QUOTA_VERBS)
+    .filter(([name]) => quota[name])
+    .map(([name, verb]) => `${verb} up to ${formatBytes(quota[name])} a second on each node.`)
+    .join(' ');
+
+const setQuota = (user, old) =>
+  openChangeDialog(
+    `Limit ${user}`,
+    'Save',
+    Object.fromEntries(
+      Object.entries(QUOTA_VERBS).map(([name, verb]) => [
+        name,
+        { label: `${verb} in a second`, value: old[name], hint: 'no limit, or 5 MB' },
+      ]),
+    ),
+    values => {
+      const names = Object.keys(QUOTA_VERBS);
+      const quota = Object.fromEntries(
+        names.map(name => [name, values[name] ? +withoutUnit(name, values[name]) : null]),
+      );
+      const set = names.filter(name => values[name]);
+      const unset = names.filter(name => old[name] && !values[name]);
+      return {
+        says: quotaText(quota) || 'The user has no limits of its own.',
+        run: call => call('PATCH', 'admin/quotas', { user, ...quota }),
+        done: 'The limits are saved',
+        command: [
+          set.length &&
+            ctlCommand(
+              'quota',
+              'set',
+              '--user',
+              user,
+              set.map(name => `${name}=${quota[name]}`),
+            ),
+          unset.length && ctlCommand('quota', 'unset', '--user', user, unset),
+        ]
+          .filter(Boolean)
+          .join('\n'),
+      };
+    },
+  );
 
 // "May bob read orders?"
 function rightsCheck(users) {
-  const verdict = el('p.verdict', { role: 'status' }), form = formFields({ asker: { label: 'May the user', suggest: users, hint: 'bob' }, does: { label: 'do this', choices: RIGHTS },
-    kind: { label: 'to the', choices: RESOURCES }, target: { label: 'named', suggest: topicNames(), hint: 'orders' }, host: { label: 'from', hint: 'any address' } });
+  const verdict = element('p.verdict', { role: 'status' });
+  const form = formFields({
+    asker: { label: 'May the user', suggest: users, hint: 'bob' },
+    does: { label: 'do this', choices: RIGHTS },
+    kind: { label: 'to the', choices: RESOURCES },
+    target: { label: 'named', suggest: topicNames(), hint: 'orders' },
+    host: { label: 'from', hint: 'any address' },
+  });
   let turn = 0;
   form.addEventListener('input', async () => {
-    const v = formValues(form), mine = ++turn, name = v.kind === 'cluster' ? CLUSTER_NAME : v.target;
-    const question = new URLSearchParams({ principal: principalOf(v.asker), operation: operationOf(v.does), resource: v.kind, name, host: v.host });
-    const says = v.asker && name && await ask(`admin/acls/check?${question}`).then(a => [a.allowed ? el('b', 'Yes:') : warn('No:'), ` ${a.reason}.`], e => sentence(e.message));
-    if (mine === turn) swap(verdict, says);
+    const values = formValues(form);
+    const ownTurn = ++turn;
+    const name = values.kind === 'cluster' ? CLUSTER_NAME : values.target;
+    const question = new URLSearchParams({
+      principal: principalOf(values.asker),
+      operation: operationOf(values.does),
+      resource: values.kind,
+      name,
+      host: values.host,
+    });
+    const says =
+      values.asker &&
+      name &&
+      (await requestJson(`admin/acls/check?${question}`).then(
+        answer => [answer.allowed ? element('b', 'Yes:') : warningText('No:'), ` ${answer.reason}.`],
+        error => asSentence(error.message),
+      ));
+    if (ownTurn === turn) updateChildren(verdict, says);
   });
   return section('Check a right', form, verdict);
 }
 
-views.users = async () => {
-  const get = path => ask('admin/' + path, null, view.signal), [{ users }, { acls, enforced }, limits] = await Promise.all([get('users'), get('acls'), get('quotas').catch(unless(403))]);
-  const quotas = (limits?.quotas || []).filter(q => q.user && q.client_id === undefined), all = [...new Set([...users, ...acls.map(userOf), ...quotas.map(q => q.user)])].sort();
-  const plain = (text, run) => action(text, 'users', run, '.plain'), cards = el('div'), filter = finder('Filter users', () => show());
+async function showUsers() {
+  const get = path => requestJson('admin/' + path, null, currentView.signal);
+  const [{ users }, { acls, enforced }, limits] = await Promise.all([
+    get('users'),
+    get('acls'),
+    get('quotas').catch(nullOnStatus(403)),
+  ]);
+  const quotas = (limits?.quotas || []).filter(entry => entry.user && entry.client_id === undefined);
+  const all = [...new Set([...users, ...acls.map(userOf), ...quotas.map(entry => entry.user)])].sort();
+  const plain = (text, run) => actionButton(text, 'users', run, '.plain');
+  const cards = element('div');
+  const filter = filterInput('Filter users', () => show());
   const userCard = user => {
-    const own = acls.filter(acl => userOf(acl) === user), quota = quotas.find(q => q.user === user) || {};
-    return el('div.card.user', el('div.sum', el('h2', user === '*' ? 'Every user' : shown(user)), soft(quotaText(quota)), el('span.end', enforced && plain('Add a right', () => grant(user, all)),
-      limits && user !== '*' && plain('Limits', () => setQuota(user, quota)), users.includes(user) && [plain('Password', () => setUser(user, users)), plain('Delete user', () => deleteUser(user))])),
-    own.length ? aclTable(own, same => plain('Remove', () => revoke(same))) : soft('No ACL names this user.'));
+    const own = acls.filter(acl => userOf(acl) === user);
+    const quota = quotas.find(entry => entry.user === user) || {};
+    return element(
+      'div.card.user',
+      element(
+        'div.sum',
+        element('h2', user === '*' ? 'Every user' : displayText(user)),
+        softText(quotaText(quota)),
+        element(
+          'span.end',
+          enforced && plain('Add a right', () => grantRight(user, all)),
+          limits && user !== '*' && plain('Limits', () => setQuota(user, quota)),
+          users.includes(user) && [
+            plain('Password', () => setUser(user, users)),
+            plain('Delete user', () => deleteUser(user)),
+          ],
+        ),
+      ),
+      own.length
+        ? aclTable(own, same => plain('Remove', () => revokeRight(same)))
+        : softText('No ACL names this user.'),
+    );
   };
-  const show = (some = all.filter(u => u.includes(filter.value))) => swap(cards, some.slice(0, USERS_SHOWN).map(userCard), some.length > USERS_SHOWN && soft('There are more: type a part of the name.'));
+  const show = (some = all.filter(user => user.includes(filter.value))) =>
+    updateChildren(
+      cards,
+      some.slice(0, USERS_SHOWN).map(userCard),
+      some.length > USERS_SHOWN && softText('There are more: type a part of the name.'),
+    );
   show();
-  page(sum('Users and rights', all.length > 10 && filter, el('span.end', enforced && action('Add a right', 'users', () => grant('', all)), action('Add a user', 'users', () => setUser('', users)))),
-    card(enforced ? [el('b', 'Rights are checked.'), ` ${many(users.length, 'user')} with a stored password, ${many(acls.length, 'ACL')}.`]
-      : [el('b', 'Rights are not checked.'), ' Every client that gets in may do everything.'], !enforced && 'To use ACLs, set authorizer.class.name: see chronik-security(7).'), enforced && rightsCheck(all), cards);
-};
+  showPage(
+    headline(
+      'Users and rights',
+      all.length > 10 && filter,
+      element(
+        'span.end',
+        enforced && actionButton('Add a right', 'users', () => grantRight('', all)),
+        actionButton('Add a user', 'users', () => setUser('', users)),
+      ),
+    ),
+    card(
+      enforced
+        ? [
+            element('b', 'Rights are checked.'),
+            ` ${plural(users.length, 'user')} with a stored password, ${plural(acls.length, 'ACL')}.`,
+          ]
+        : [element('b', 'Rights are not checked.'), ' Every client that gets in may do everything.'],
+      !enforced && 'To use ACLs, set authorizer.class.name: see chronik-security(7).',
+    ),
+    enforced && rightsCheck(all),
+    cards,
+  );
+}
+
+export const views = { users: showUsers };

@@ -1,0 +1,134 @@
+// Sends requests to the node. It asks for a login when the node wants one, and retries while the node is away.
+
+import { currentView } from './address.js';
+import { byId } from './dom.js';
+import { formatTime } from './format.js';
+
+// The latest response of /_page/node.
+export let nodeInfo = { host: '', port: 9092, paused: [] };
+
+export const refreshNodeInfo = async signal => (nodeInfo = await requestJson('_page/node', null, signal));
+
+export const brokerAddress = () => `${nodeInfo.host || location.hostname}:${nodeInfo.port}`;
+
+export let apiKey = sessionStorage.getItem('key');
+
+// While the login form is open, this promise waits for its submission.
+export let pendingLogin = null;
+
+let lastResponseTime = Date.now();
+let failures = 0;
+
+// Asks the user for a key in place of the refused one. All callers wait for the same form.
+export function login(refusedKey) {
+  // Another request may have got a new key meanwhile.
+  if (apiKey !== refusedKey) return null;
+  if (!pendingLogin) {
+    byId('login-why').textContent = refusedKey
+      ? 'Wrong name, password or key.'
+      : 'admin.api.key, or the file admin.key in its data directory';
+    (document.querySelector('dialog[open]') || byId('bar')).append(byId('login'));
+    byId('login').hidden = false;
+    byId('bar').hidden = !byId('bar').contains(byId('login'));
+    byId('key').focus();
+    pendingLogin = new Promise(done => byId('login').addEventListener('submit', done, { once: true }));
+  }
+  return pendingLogin;
+}
+
+function onSubmitLogin(event) {
+  event.preventDefault();
+  apiKey = byId('key').value.trim();
+  sessionStorage.setItem('key', apiKey);
+  byId('key').value = '';
+  byId('bar').hidden = byId('login').hidden = true;
+  byId('bar').append(byId('login'));
+  pendingLogin = null;
+}
+
+byId('login').addEventListener('submit', onSubmitLogin);
+
+// Says that the node is away and when the next try is. With 0 seconds it hides the notice.
+function showOutage(seconds, cause) {
+  byId('gone').textContent = seconds
+    ? (cause
+        ? `No data: ${cause}`
+        : `The node has not answered since ${formatTime(lastResponseTime, 1000)}: the page shows data from then`) +
+      `. The next try is in ${seconds} s.`
+    : '';
+  byId('gone').hidden = !seconds;
+  byId('bar').hidden = !seconds && byId('login').hidden;
+}
+
+// An expected failure, whose message is for the user.
+export class Refusal extends Error {}
+
+export const errorTextOf = response =>
+  response
+    .json()
+    .then(body => body.message || body.error.reason || body.error)
+    .catch(() => '');
+
+export const keyHeader = () => ({ 'X-API-Key': unescape(encodeURI(apiKey || '')) });
+
+// Sends a GET, or a POST of `body`, and repeats it while the node is busy or away. It is for requests that only read.
+export async function request(path, body, signal) {
+  for (let waitSeconds = 1; ; waitSeconds = Math.min(2 * waitSeconds, 30)) {
+    const usedKey = apiKey;
+    const headers = keyHeader();
+    const response = await fetch(path, { method: body ? 'POST' : 'GET', body, headers, signal }).catch(error => {
+      if (signal && signal.aborted) throw error;
+    });
+    if (response && ![429, 502, 503, 504].includes(response.status)) {
+      lastResponseTime = Date.now();
+      if (failures) showOutage((failures = 0));
+      if (response.ok) return response;
+      const text = await errorTextOf(response);
+      if (response.status !== 401) {
+        throw Object.assign(new Refusal(text || `the node says ${response.status}`), { status: response.status });
+      }
+      await login(usedKey);
+      waitSeconds = 0.5;
+      continue;
+    }
+    // A node that is busy only once is not reported.
+    if (!response || ++failures > 1) showOutage((failures = waitSeconds), response && (await errorTextOf(response)));
+    await sleep(waitSeconds * 1000, signal);
+  }
+}
+
+// Like `request`, with JSON both ways. JavaScript would round the large number in a hit's `sort`, so it stays a string
+// until it is sent back as `search_after`.
+export async function requestJson(path, body, signal) {
+  const text = await (
+    await request(path, body && JSON.stringify(body).replace(/("search_after":\[)"#(-?\d+)"/, '$1$2'), signal)
+  ).text();
+  return JSON.parse(text.replace(/"sort":\[(-?\d+),/g, '"sort":["#$1",'));
+}
+
+export const search = (topic, body, signal = currentView.signal) =>
+  requestJson(`${topic && encodeURIComponent(topic) + '/'}_search`, body, signal);
+
+export const sleep = (ms, signal = new AbortController().signal) =>
+  new Promise((resolve, reject) => {
+    const abort = () => reject(signal.reason);
+    signal.addEventListener('abort', abort);
+    setTimeout(() => {
+      signal.removeEventListener('abort', abort);
+      resolve();
+    }, ms);
+  });
+
+export const untilVisible = () =>
+  document.hidden &&
+  new Promise(done => document.addEventListener('visibilitychange', done, { once: true })).then(untilVisible);
+
+// Calls `step` every `ms` until the signal aborts. It rests while the tab is hidden or text is selected.
+export async function poll(ms, step, signal = currentView.signal) {
+  for (;;) {
+    await step(signal);
+    do await sleep(ms, signal);
+    while (!getSelection().isCollapsed); // A redraw would drop the selection.
+    await untilVisible();
+  }
+}

@@ -1,0 +1,190 @@
+// Keeps the frame around the views up to date: the topics, the health badges and the notices.
+
+import { address, linkWith } from './address.js';
+import { Refusal, nodeInfo, refreshNodeInfo, requestJson, sleep, untilVisible } from './api.js';
+import { byId, element, updateChildren } from './dom.js';
+import { formatBytes, formatCompact, formatCount, plural } from './format.js';
+import { actionButton } from './loader.js';
+import { displayText } from './values.js';
+
+export const isBehind = (group, time) =>
+  group.lag > 0 && (group.state === 'Empty' || group.lag >= 10000 || (group.since >= 0 && time - group.since > 20000));
+
+const DISK_TROUBLE = {
+  full: 'The disk is full: producers wait.',
+  fenced: 'The disk has failed: nothing is written until a restart.',
+};
+
+// Returns the most serious problem as a sentence, or an empty string.
+export function describeTrouble(status, incomplete) {
+  const down = status.nodes.filter(node => !node.up).map(node => node.node);
+  if (status.status !== 'ok') return DISK_TROUBLE[status.status] || `It is ${status.status}.`;
+  if (down.length) return down.length > 1 ? `Nodes ${down.join(', ')} are down.` : `Node ${down} is down.`;
+  if (incomplete) return 'Some partitions do not answer.';
+  if (status.damaged) return 'The disk is damaged.';
+  const unwell = status.cluster?.nodes?.find(node => node.state !== 'up');
+  if (unwell) return `Node ${unwell.node_id} is ${unwell.state}.`;
+  if (status.paused.length) {
+    return status.paused.length > 1 ? `${status.paused.length} views are paused.` : 'A view is paused.';
+  }
+  return status.cluster?.unwell_count ? 'Some replicas are out of sync.' : '';
+}
+
+// Returns the advice for a paused view, followed by the verbs of its buttons.
+function remedyFor(why) {
+  if (/Drop the view/.test(why)) return ['It cannot go on.', 'Drop'];
+  if (/^a user asked/.test(why)) return ['It writes no rows until it is resumed.', 'Resume'];
+  if (/window|offset/.test(why)) {
+    return [
+      'It writes no rows meanwhile. Mend the cause and resume it, or skip the part that fails.',
+      'Resume',
+      'Skip',
+    ];
+  }
+  return ['It writes no rows meanwhile. Mend the cause, then resume it.', 'Resume'];
+}
+
+export function pauseNotice({ topic, reason: why }) {
+  const [remedy, ...verbs] = remedyFor(why);
+  return element(
+    'div.notice',
+    element(
+      'p',
+      element('b', `View ${topic} is paused: `),
+      displayText(why.replace(/\.?$/, '.')),
+      element('br'),
+      remedy,
+    ),
+    element(
+      'span.end',
+      verbs.map(verb => actionButton(verb, 'topic_actions', module => module.changeView(topic, verb))),
+    ),
+  );
+}
+
+export const showNotices = () =>
+  updateChildren(
+    byId('notices'),
+    address.view !== 'node' &&
+      nodeInfo.paused.length > 0 && [
+        pauseNotice(
+          nodeInfo.paused.find(paused => paused.topic === (address.topic || address.args[0])) || nodeInfo.paused[0],
+        ),
+        nodeInfo.paused.length > 1 &&
+          element('a.notice', { href: '#node' }, `See all ${nodeInfo.paused.length} paused views`),
+      ],
+  );
+
+export async function fetchNodeStatus(signal) {
+  const node = await refreshNodeInfo(signal);
+  document.body.classList.toggle('writable', !node.read_only);
+  byId('health').previousSibling.textContent = node.nodes.length ? 'Cluster' : 'Node';
+  byId('read-only').hidden = !node.read_only;
+  showNotices();
+  return { ...node, cluster: node.admin && (await requestJson('admin/status?partitions=unwell', null, signal)) };
+}
+
+// The latest response of /_page/topics, with the filter that it was requested for.
+export let topicList = { topics: [] };
+
+export async function refreshTopics() {
+  const filter = byId('filter').value.trim();
+  const answer = await requestJson(
+    `_page/topics?partial=true&size=100&bytes=true&filter=${encodeURIComponent(filter)}`,
+  );
+  const previous = new Map(
+    topicList.filter === filter ? topicList.topics.map((entry, i) => [entry.topic, { ...entry, i }]) : [],
+  );
+  const rate = entry =>
+    entry.missing
+      ? null
+      : previous.has(entry.topic) && !previous.get(entry.topic).missing
+        ? ((entry.end - previous.get(entry.topic).end) * 1000) / (answer.now - topicList.now)
+        : NaN;
+  const rateText = amount =>
+    amount === null ? 'unknown' : !(amount > 0) ? '' : `${amount < 1 ? '< 1' : formatCount(amount)}/s`;
+  const details = address.view === 'topic';
+  const brief = amount => (amount < 1e4 ? plural(amount, 'message') : `${formatCompact(amount)} messages`);
+  const item = (name, topic, amount, entry) =>
+    element(
+      'a',
+      {
+        href: details && entry ? '#topic/' + topic : linkWith({ topic, from: 0, to: 0, columns: [] }),
+        title: name,
+        'aria-current': details ? address.args[0] === topic : !address.view && address.topic === topic,
+      },
+      element('span', name),
+      entry?.paused ? element('span.warn', 'paused') : element('span.num', rateText(amount)),
+      entry &&
+        !entry.missing &&
+        element(
+          'small.num',
+          entry.end > entry.start
+            ? [brief(entry.end - entry.start), entry.bytes > 0 && `, ${formatBytes(entry.bytes)}`]
+            : 'empty',
+        ),
+    );
+  // Topics keep their order, so that nothing jumps under the pointer.
+  const positionOf = entry => (previous.has(entry.topic) ? previous.get(entry.topic).i : 1000);
+  answer.topics.sort((left, right) => positionOf(left) - positionOf(right));
+  byId('filter').placeholder = plural(answer.total, 'topic');
+  updateChildren(
+    byId('topics'),
+    !filter &&
+      item('All topics', '', answer.gaps ? null : answer.topics.reduce((sum, entry) => sum + (rate(entry) || 0), 0)),
+    answer.topics.map(entry => item(entry.topic, entry.topic, rate(entry), entry)),
+    answer.found > answer.topics.length
+      ? element('p', `${formatCount(answer.found - answer.topics.length)} more: type a part of the name.`)
+      : answer.found
+        ? ''
+        : element('p', filter ? 'No topic has that in its name.' : 'No topics yet.'),
+  );
+  topicList = { ...answer, filter };
+  if (answer.topics.some(entry => !entry.paused === nodeInfo.paused.some(paused => paused.topic === entry.topic))) {
+    await refreshHealth();
+  }
+}
+
+const setBadge = (id, text, well) => {
+  byId(id).textContent = text;
+  byId(id).className = well ? '' : 'warn';
+};
+
+export const showHealth = well =>
+  setBadge('health', well ? 'all well' : nodeInfo.status === 'ok' ? 'needs a look' : nodeInfo.status, well);
+
+export async function refreshHealth() {
+  const [status, answer] = await Promise.all([fetchNodeStatus(), requestJson('_page/groups?partial=true&size=1000')]);
+  const behind = answer.groups.filter(group => isBehind(group, answer.now)).length;
+  showHealth(!describeTrouble(status, answer.gaps || topicList.gaps));
+  setBadge(
+    'behind',
+    behind
+      ? `${behind} of ${answer.total} behind`
+      : answer.gaps
+        ? 'unknown'
+        : answer.total
+          ? 'none behind'
+          : 'none yet',
+    !behind && !answer.gaps,
+  );
+}
+
+export async function watchSidebar() {
+  for (let turn = 0; ; turn++) {
+    try {
+      await Promise.all([turn && refreshTopics(), turn % 3 || refreshHealth()]);
+      // The node keeps a history only while somebody requests it.
+      if (turn % 1000 === 1) await requestJson('_page/history');
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+    }
+    await Promise.race([
+      sleep(turn ? 5000 : 1000),
+      new Promise(resolve => {
+        byId('filter').oninput = () => setTimeout(resolve, 150);
+      }),
+    ]);
+    await untilVisible();
+  }
+}
