@@ -7,14 +7,22 @@ const [ca, username, right, address, topic] = process.argv.slice(2);
 
 async function thereAndBack(mechanism, password) {
   const kafka = new Kafka({
-    brokers: [address], ssl: { ca: fs.readFileSync(ca) }, sasl: { mechanism, username, password },
-    logLevel: logLevel.NOTHING, connectionTimeout: 30000, authenticationTimeout: 30000, retry: { retries: password === right ? 10 : 0 },
+    brokers: [address],
+    ssl: { ca: fs.readFileSync(ca) },
+    sasl: { mechanism, username, password },
+    logLevel: logLevel.NOTHING,
+    connectionTimeout: 30000,
+    authenticationTimeout: 30000,
+    retry: { retries: password === right ? 10 : 0 },
   });
-  const producer = kafka.producer(), consumer = kafka.consumer({ groupId: mechanism, maxWaitTimeInMs: 100 });
+  const producer = kafka.producer();
+  const consumer = kafka.consumer({ groupId: mechanism, maxWaitTimeInMs: 100 });
   await producer.connect();
   const [{ baseOffset }] = await producer.send({ topic, messages: [{ value: mechanism }] });
   await consumer.subscribe({ topic, fromBeginning: true });
-  return new Promise((done) => consumer.run({ eachMessage: async ({ message }) => message.offset === baseOffset && done(String(message.value)) }));
+  return new Promise(done =>
+    consumer.run({ eachMessage: async ({ message }) => message.offset === baseOffset && done(String(message.value)) }),
+  );
 }
 
 (async () => {
