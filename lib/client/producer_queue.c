@@ -2,6 +2,7 @@
  * pause. Steps run only from run_steps, so a stop that cancels one call never sees another one answered. */
 #include "client/producer_queue.h"
 
+#include "base/backoff.h"
 #include "base/error.h"
 
 enum { PAUSE_MAX_MS = 100 };
@@ -154,7 +155,7 @@ bool cnk_client_producer_retry(chronik_producer *p, int error, producer_step *st
     const uint64_t at_ns = now_ns(p) + p->queue.pause_ms * NS_OF_MS;
     if (at_ns >= cnk_client_producer_call(p)->context.deadline_ns) return false;
     if (!timer_set(p, at_ns, cnk_client_producer_resume)) return false;
-    p->queue.pause_ms = p->queue.pause_ms < PAUSE_MAX_MS / 2 ? 2 * p->queue.pause_ms : PAUSE_MAX_MS;
+    p->queue.pause_ms = (uint32_t)cnk_backoff(p->queue.pause_ms, 1, PAUSE_MAX_MS);
     p->queue.next = step;
     return true;
 }

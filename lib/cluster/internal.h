@@ -2,6 +2,7 @@
 #ifndef CNK_CLUSTER_INTERNAL_H
 #define CNK_CLUSTER_INTERNAL_H
 
+#include "base/backoff.h"
 #include "cluster/calls_caller.h"
 #include "cluster/calls_server.h"
 #include "cluster/cluster.h"
@@ -166,8 +167,8 @@ static inline bool cnk_pair_lacks(const cnk_peer *pair, cnk_link_class class_) {
 /* Ticks until links are dialled anew. All pairs greet at once when a node starts. If their TLS handshakes take longer together than
  * a fixed time, none would ever end. */
 static inline uint32_t cnk_peer_patience(const cnk_peer *peer) {
-    enum { DOUBLINGS_MAX = 3 };
-    return CNK_CLUSTER_REDIAL_BEATS << (peer->timeouts < DOUBLINGS_MAX ? peer->timeouts : DOUBLINGS_MAX);
+    enum { BEATS_MAX = 8 * CNK_CLUSTER_REDIAL_BEATS };
+    return (uint32_t)cnk_backoff(CNK_CLUSTER_REDIAL_BEATS, peer->timeouts, BEATS_MAX);
 }
 
 static inline void cnk_pair_dial(const cnk_peer *pair) {

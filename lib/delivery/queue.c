@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/backoff.h"
 #include "base/mem.h"
 #include "base/siphash.h"
 #include "delivery/bugs.h"
@@ -146,8 +147,7 @@ void cnk_delivery_work_soon(cnk_share_queue *q) {
 }
 
 void cnk_delivery_retry_later(cnk_share_queue *q, cnk_queue_retry *retry) {
-    retry->pause_ms = retry->pause_ms == 0 ? PAUSE_MIN_MS : retry->pause_ms * 2;
-    if (retry->pause_ms > PAUSE_MAX_MS) retry->pause_ms = PAUSE_MAX_MS;
+    retry->pause_ms = (int32_t)cnk_backoff_next((uint64_t)retry->pause_ms, PAUSE_MIN_MS, PAUSE_MAX_MS);
     retry->at_ms = q->window.now_ms + retry->pause_ms;
     cnk_delivery_work_soon(q);
 }

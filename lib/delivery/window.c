@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/map.h"
 #include "base/mem.h"
 
@@ -153,10 +154,9 @@ static void give_up(cnk_delivery_window *w, span *s, uint8_t cause) {
 
 /* Doubles with each attempt, and gets up to a fifth more at random. */
 static int64_t backoff_ms(const cnk_delivery_window *w, const span *s) {
-    int64_t ms = w->rules.delay_ms;
-    for (int i = 1; i < s->count && ms < w->rules.delay_max_ms; i++) ms *= 2;
-    if (ms > w->rules.delay_max_ms) ms = w->rules.delay_max_ms;
-    return ms + (int64_t)(cnk_hash_u64((uint64_t)s->first + (uint64_t)w->now_ms) % (uint64_t)(ms / JITTER_PART + 1));
+    const uint64_t doublings = s->count > 1 ? (uint64_t)s->count - 1 : 0;
+    const uint64_t ms = cnk_backoff((uint64_t)w->rules.delay_ms, doublings, (uint64_t)w->rules.delay_max_ms);
+    return (int64_t)(ms + cnk_hash_u64((uint64_t)s->first + (uint64_t)w->now_ms) % (ms / JITTER_PART + 1));
 }
 
 static bool is_exhausted(const cnk_delivery_window *w, const span *s) {

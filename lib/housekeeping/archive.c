@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "backup/backup.h"
+#include "base/backoff.h"
 #include "base/error.h"
 #include "base/mem.h"
 #include "housekeeping/archive.h"
@@ -37,7 +38,7 @@
 #define TASKS_MAX 4u  /* uploads and deletions */
 #define CHECKS_MAX 3u /* beside them */
 #define DELETES_MAX 32u
-#define FAILURES_MAX 9u /* that double the pause: from a second to four minutes */
+#define PAUSE_MAX_S 256u /* after failures; the first pause is a second */
 #define SEGMENT_MIN (UINT64_C(1) << 20)
 #define SEGMENT_MAX (UINT64_C(64) << 20)
 #define OURS_NS UINT64_C(60000000000)
@@ -322,8 +323,7 @@ static void undo(task *k) {
 
 /* Told once for each partition and failure; the store itself tells what keeps everybody out. */
 static void failed(const task *k, cnk_partition *p) {
-    const uint64_t pause_ns = UINT64_C(1000000000)
-                              << (p->archive.failures < FAILURES_MAX ? p->archive.failures : FAILURES_MAX - 1);
+    const uint64_t pause_ns = cnk_backoff(1, p->archive.failures, PAUSE_MAX_S) * UINT64_C(1000000000);
     if (p->archive.failures++ == 0)
         cnk_shard_notice(k->shard, CHRONIK_EIO, "%s: the object store could not be used, and will be tried again: %s",
                          k->name.place, reason(k));

@@ -9,6 +9,7 @@
 
 #include <stdio.h>
 
+#include "base/backoff.h"
 #include "base/mem.h"
 #include "indexer/budget.h"
 #include "indexer/build.h"
@@ -200,7 +201,7 @@ static uint64_t look_ms_max(const cnk_indexer *x) {
 static void look(void *arg) {
     cnk_indexer *x = arg;
     if (atomic_load(&x->stopped)) return;
-    x->look_ms = x->look_ms * 2 < look_ms_max(x) ? x->look_ms * 2 : look_ms_max(x);
+    x->look_ms = cnk_backoff(x->look_ms, 1, look_ms_max(x));
     x->crowded = x->store_down = false;
     const bool any = look_at_all(x);
     forget_others(x);

@@ -10,6 +10,7 @@
  * Hosts often snapshot at the same offset. So a host leaves an unfinished snapshot alone while that grows. */
 #include "machine/snapshot.h"
 
+#include "base/backoff.h"
 #include "base/crc32c.h"
 #include "io/system.h"
 #include "machine/job.h"
@@ -58,7 +59,8 @@ static void trim_both(machine_op *op, int outcome) {
 static void on_appended(machine_op *op) {
     machine_writer *w = &op->machine->writer;
     if (op->error == CHRONIK_ECONFLICT) {
-        if (w->patience_ms < PATIENCE_MAX_MS) w->patience_ms *= 2; /* or two slow hosts interrupt each other for ever */
+        /* With a fixed patience, two slow hosts would interrupt each other for ever. */
+        w->patience_ms = (int32_t)cnk_backoff((uint64_t)w->patience_ms, 1, PATIENCE_MAX_MS);
         look(op);
     } else if (op->error != 0) {
         cnk_machine_job_finish(w->job, op->error, op->text);

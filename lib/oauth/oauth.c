@@ -8,6 +8,7 @@
 
 #include <chronik/node.h>
 
+#include "base/backoff.h"
 #include "base/error.h"
 #include "base/list.h"
 #include "base/map.h"
@@ -116,8 +117,7 @@ static int64_t take_failure(cnk_oauth *o) {
                                                : "no token is accepted until they come: ",
              o->why.text);
     o->stats.fetches_failed++;
-    o->retry_ms = o->failing ? 2 * o->retry_ms : 0;
-    if (o->retry_ms > longest_ms) o->retry_ms = longest_ms;
+    o->retry_ms = o->failing ? (int64_t)cnk_backoff((uint64_t)o->retry_ms, 1, (uint64_t)longest_ms) : 0;
     if (o->retry_ms < RETRY_MS_MIN) o->retry_ms = RETRY_MS_MIN;
     return o->retry_ms;
 }

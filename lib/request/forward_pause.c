@@ -4,6 +4,7 @@
  * pauses, after the events at hand.
  *
  * Owner: the shard's thread. */
+#include "base/backoff.h"
 #include "request/forward.h"
 #include "request/forward_events.h"
 #include "shard/view.h"
@@ -35,8 +36,7 @@ static bool has_new_leader(const cnk_forward_pause *pause) {
 }
 
 int cnk_request_forward_pause(cnk_shard *shard, cnk_forward_pause *pause, const cnk_route *route) {
-    const uint32_t ms = pause->last_ms == 0 ? CNK_FORWARD_PAUSE_MIN_MS : 2 * pause->last_ms;
-    pause->last_ms = ms < CNK_FORWARD_PAUSE_MAX_MS ? ms : CNK_FORWARD_PAUSE_MAX_MS;
+    pause->last_ms = (uint32_t)cnk_backoff_next(pause->last_ms, CNK_FORWARD_PAUSE_MIN_MS, CNK_FORWARD_PAUSE_MAX_MS);
     int rc = cnk_request_forward_await_leader(shard, pause, route);
     if (rc != 0) return rc;
     const uint32_t wait_ms = has_new_leader(pause) ? 1 : pause->last_ms; /* announced during the try */

@@ -1,6 +1,7 @@
 /* What an answer means, and what to do next: by its status first, since stores invent codes for "later", then by its code. */
 #include <string.h>
 
+#include "base/backoff.h"
 #include "store/internal.h"
 
 /* clang-format off */
@@ -68,7 +69,5 @@ cnk_verdict cnk_verdict_of(int status, const char *code) {
 }
 
 uint32_t cnk_verdict_pause(uint32_t tries, uint32_t min_ms, uint32_t max_ms, uint64_t random) {
-    uint64_t most = tries < 32 ? (uint64_t)min_ms << tries : max_ms;
-    if (most > max_ms) most = max_ms;
-    return (uint32_t)(random % (most + 1));
+    return (uint32_t)(random % (cnk_backoff(min_ms, tries, max_ms) + 1));
 }

@@ -13,6 +13,7 @@
 #include <strings.h>
 
 #include "base/ascii.h"
+#include "base/backoff.h"
 #include "base/error.h"
 #include "base/mem.h"
 #include "kafka/instances.h"
@@ -64,7 +65,7 @@ static uint64_t in_ms(const telemetry_tracing *t, uint64_t ms) {
 
 static void pause_sending(telemetry_tracing *t) {
     const uint64_t ms = (uint64_t)cnk_conf_int(t->telemetry->rt->conf, CNK_CONF_OTEL_DELAY);
-    const uint64_t pause_ms = (ms < PAUSE_MS_MIN ? PAUSE_MS_MIN : ms) << t->tries;
+    const uint64_t pause_ms = cnk_backoff(ms < PAUSE_MS_MIN ? PAUSE_MS_MIN : ms, t->tries, UINT64_MAX);
     const int64_t asked_s = t->answer.retry_s < RETRY_S_MAX ? t->answer.retry_s : RETRY_S_MAX;
     const uint64_t asked_ms = t->tries > 0 && asked_s > 0 ? (uint64_t)asked_s * 1000 : 0;
     t->loop->ops->timer_set(t->loop->self, t->timer, in_ms(t, asked_ms > pause_ms ? asked_ms : pause_ms));

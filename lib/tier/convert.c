@@ -16,6 +16,7 @@
  * Then nothing in the file is live, and the WAL frees it. If entries cannot be rewritten yet, the file stays, and is
  * walked again a second later. */
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/error.h"
 #include "base/mem.h"
 #include "tier/internal.h"
@@ -158,7 +159,7 @@ void cnk_tier_pause(cnk_tier *t, const chronik_error *why) {
     cnk_tier_unlock(t);
     if (!t->paused_told && t->events.paused) t->events.paused(t->events_arg, why);
     t->paused_told = true;
-    cnk_tier_wake(t, (uint64_t)t->options.retry_ms << t->retries);
+    cnk_tier_wake(t, cnk_backoff(t->options.retry_ms, t->retries, UINT64_MAX));
     if (t->retries < RETRY_DOUBLINGS_MAX) t->retries++;
     cnk_tier_move(t); /* where it is to stop */
 }

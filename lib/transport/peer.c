@@ -21,6 +21,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/backoff.h"
 #include "base/mem.h"
 #include "cluster/calls.h"
 #include "cluster/pairs.h"
@@ -70,7 +71,7 @@ static bool is_wanted(const dial *d) {
 static void redial(dial *d) {
     const chronik_loop *loop = d->peers->loop;
     const uint32_t ms = d->pause_ms;
-    d->pause_ms = ms == 0 ? REDIAL_FIRST_MS : ms * 2 < REDIAL_MS ? ms * 2 : REDIAL_MS;
+    d->pause_ms = (uint32_t)cnk_backoff_next(ms, REDIAL_FIRST_MS, REDIAL_MS);
     if (!is_quiet(d))
         loop->ops->timer_set(loop->self, d->timer, loop->ops->now_ns(loop->self) + ms * UINT64_C(1000000));
 }

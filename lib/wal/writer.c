@@ -17,6 +17,7 @@
 #include <limits.h>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
@@ -268,7 +269,7 @@ static void header_put(cnk_wal *wal) {
 
 /* The file system copies on write, and is full. The spares give their space, and no data is accepted. */
 static int64_t hold_commit(cnk_wal *wal) {
-    uint64_t ms = (uint64_t)CNK_WAL_WRITE_RETRY_MS << (wal->writer.write_tries < 7 ? wal->writer.write_tries : 7);
+    const uint64_t ms = cnk_backoff(CNK_WAL_WRITE_RETRY_MS, wal->writer.write_tries, CNK_WAL_FULL_RETRY_MS);
     pthread_mutex_lock(&wal->mutex);
     wal->writer.write_tries++;
     wal->locked.commit_held = wal->locked.tight = true;
@@ -278,7 +279,7 @@ static int64_t hold_commit(cnk_wal *wal) {
     cnk_wal_room_update(wal);
     cnk_wal_background_wake(wal);
     cnk_wal_ports_wake(wal);
-    int64_t wait = (int64_t)(ms < CNK_WAL_FULL_RETRY_MS ? ms : CNK_WAL_FULL_RETRY_MS) * 1000000;
+    int64_t wait = (int64_t)ms * 1000000;
     wal->locked.commit_given_up = atomic_load(&wal->shutdown) && wal->writer.write_tries >= CNK_WAL_WRITE_TRIES;
     if (wal->locked.commit_given_up) wait = rest(wal);
     pthread_mutex_unlock(&wal->mutex);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/bytes.h"
 #include "base/error.h"
 #include "base/list.h"
@@ -495,6 +496,21 @@ START_TEST(ranges_are_kept_and_filled) {
 }
 END_TEST
 
+START_TEST(a_pause_doubles_up_to_its_limit) {
+    static const uint64_t pauses[] = {5, 10, 20, 40, 75, 75};
+    uint64_t last = 0;
+    for (size_t i = 0; i < sizeof pauses / sizeof *pauses; i++) {
+        last = cnk_backoff_next(last, 5, 75);
+        ck_assert_uint_eq(last, pauses[i]);
+        ck_assert_uint_eq(cnk_backoff(5, i, 75), pauses[i]);
+    }
+    ck_assert_uint_eq(cnk_backoff(100, 0, 75), 75);
+    ck_assert_uint_eq(cnk_backoff(0, 1000, 75), 0);
+    ck_assert_uint_eq(cnk_backoff(1, 64, 75), 75);
+    ck_assert_uint_eq(cnk_backoff(2, 63, UINT64_MAX), UINT64_MAX);
+}
+END_TEST
+
 START_TEST(uuids_have_kafkas_text) {
     /* Uuid.toString of Kafka's client for these bytes. */
     static const cnk_uuid u = {
@@ -743,6 +759,7 @@ int main(void) {
     tcase_add_test(t, a_list_knows_what_is_linked);
     tcase_add_test(t, the_generator_is_xoshiro256starstar);
     tcase_add_test(t, ranges_are_kept_and_filled);
+    tcase_add_test(t, a_pause_doubles_up_to_its_limit);
     tcase_add_test(t, uuids_have_kafkas_text);
     tcase_add_test(t, made_uuids_are_version_4_and_no_option);
     tcase_add_test(t, slices_are_copied_and_cut_at_any_place);
