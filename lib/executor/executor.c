@@ -39,16 +39,11 @@ static cnk_executor_queue *queue_of(const executor_run *run) {
 }
 
 static void pace(cnk_executor *e) {
-    const uint64_t now = cnk_executor_now_ns(e), ns = now - e->paced_ns;
+    const uint64_t now = cnk_executor_now_ns(e), ns = now - e->producers.at_ns;
     const size_t running = e->queries.running_count + e->views.running_count;
-    if (ns >= TICK_NS) {
-        cnk_wal_stats wal;
-        cnk_wal_stats_get(e->rt->wal, &wal);
-        const double rate = (double)(wal.payload_bytes - e->paced_bytes) * 1e9 / (double)ns;
-        if (rate > (double)(BUSY_BYTES * e->processors) && ns < BUSY_NS) e->busy_until_ns = now + BUSY_NS;
-        e->paced_ns = now;
-        e->paced_bytes = wal.payload_bytes;
-    }
+    const bool busy =
+        ns >= TICK_NS && cnk_wal_pace_measure_busy(e->rt->wal, &e->producers, now, BUSY_BYTES * e->processors);
+    if (busy && ns < BUSY_NS) e->busy_until_ns = now + BUSY_NS;
     atomic_store(&e->rest_ratio, now < e->busy_until_ns && running > 0 ? (unsigned)running * BUSY_SHARE - 1 : 0);
 }
 

@@ -9,6 +9,7 @@
 
 #include "runtime/caller.h"
 #include "sql/sql.h"
+#include "wal/pace.h"
 
 enum { CNK_EXECUTOR_WAITING_MAX = 16, CNK_EXECUTOR_WAITING_PER_USER_MAX = 4 }; /* one-shot queries */
 
@@ -58,7 +59,7 @@ typedef struct cnk_executor { /* shard 0's thread, except for atomic members */
     unsigned threads, processors;     /* 0 until the first use */
     uint64_t memory_max, scratch_max; /* these three are constant while statements run */
     const char *data_dir;
-    uint64_t paced_ns, paced_bytes; /* when producers were last measured, and their bytes until then */
+    cnk_wal_gauge producers;
     uint64_t busy_until_ns;
     atomic_uint rest_ratio; /* a query thread rests so many times as long as it works */
     _Atomic uint64_t memory_bytes, scratch_bytes, scratch_number, scratch_written, records;

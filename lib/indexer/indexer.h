@@ -8,6 +8,7 @@
 #include "index/index.h"
 #include "log/batch_reader.h"
 #include "runtime/runtime.h"
+#include "wal/pace.h"
 
 enum {
     INDEX_READ_BYTES =
@@ -188,9 +189,9 @@ struct cnk_indexer {
     cnk_list ended, spare_builds; /* index_work.link */
     _Atomic int64_t pause_ns;     /* between two steps of the lane IDLE; jobs.c sets it */
     struct {
-        uint64_t at_ns, bytes; /* of all records that the node had taken by then */
-        uint64_t rate_max;     /* bytes a second */
-        bool always;           /* jobs=inline has no processor but the loop's */
+        cnk_wal_gauge producers;
+        uint64_t rate_max; /* bytes a second */
+        bool always;       /* jobs=inline has no processor but the loop's */
     } pace;
     index_cache cache;
     struct {

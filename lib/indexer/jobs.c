@@ -47,15 +47,11 @@ void cnk_indexer_dedicate(cnk_indexer *x, bool dedicated) {
 /* A thread that runs only on idle processors still slows the busy ones: they share cores, caches and the disk. So it works for a fiftieth of the
  * time while producers are busy. It could not keep up with them anyway. */
 void cnk_indexer_pace(cnk_indexer *x) {
-    const uint64_t now = cnk_indexer_loop(x)->ops->now_ns(cnk_indexer_loop(x)->self), ns = now - x->pace.at_ns;
-    cnk_wal_stats wal;
-    if (x->pace.always || x->dedicated || ns < PACE_NS) return;
+    const uint64_t now = cnk_indexer_loop(x)->ops->now_ns(cnk_indexer_loop(x)->self);
+    if (x->pace.always || x->dedicated || now - x->pace.producers.at_ns < PACE_NS) return;
     if (x->pace.rate_max == 0) x->pace.rate_max = BUSY_BYTES * cnk_processors();
-    cnk_wal_stats_get(x->rt->wal, &wal);
-    const double rate = (double)(wal.payload_bytes - x->pace.bytes) * 1e9 / (double)ns;
-    x->pause_ns = rate > (double)x->pace.rate_max ? long_pause_ns() : 0;
-    x->pace.at_ns = now;
-    x->pace.bytes = wal.payload_bytes;
+    const bool busy = cnk_wal_pace_measure_busy(x->rt->wal, &x->pace.producers, now, x->pace.rate_max);
+    x->pause_ns = busy ? long_pause_ns() : 0;
 }
 
 static void job_done(chronik_job *job) {

@@ -149,3 +149,10 @@ uint64_t cnk_wal_pace_rate(cnk_wal *wal) {
     leave(wal);
     return rate;
 }
+
+bool cnk_wal_pace_measure_busy(cnk_wal *wal, cnk_wal_gauge *gauge, uint64_t now_ns, uint64_t bytes_per_s) {
+    const uint64_t bytes = cnk_counter_get(&wal->payload_bytes);
+    const double rate = (double)(bytes - gauge->bytes) * 1e9 / (double)(now_ns - gauge->at_ns);
+    *gauge = (cnk_wal_gauge){now_ns, bytes};
+    return rate > (double)bytes_per_s;
+}

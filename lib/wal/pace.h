@@ -28,4 +28,13 @@ bool cnk_wal_pace_try(cnk_wal *wal, cnk_work work, uint64_t bytes);
 void cnk_wal_pace_bypass(cnk_wal *wal);
 uint64_t cnk_wal_pace_rate(cnk_wal *wal); /* bytes a second; 0: there is no pace */
 
+/* Measures producers for one user. It belongs to that user's thread, and begins zeroed. */
+typedef struct cnk_wal_gauge {
+    uint64_t at_ns, bytes; /* the last measurement, and the log's payload until then */
+} cnk_wal_gauge;
+
+/* Returns true if producers have written more than `bytes_per_s` since the last measurement, which must lie before `now_ns`.
+ * It also works without the option `paces`. */
+bool cnk_wal_pace_measure_busy(cnk_wal *wal, cnk_wal_gauge *gauge, uint64_t now_ns, uint64_t bytes_per_s);
+
 #endif
