@@ -14,6 +14,7 @@
 #include "controller/halt.h"
 
 #include "backup/backup.h"
+#include "base/assert.h"
 #include "controller/controller.h"
 #include "controller/doubts.h"
 #include "controller/op_unclean.h"
@@ -22,6 +23,12 @@
 static cnk_halt_state state_of(const cnk_nodes *n) { return atomic_load(&cnk_controller_shared(n)->halt); }
 
 static void move_to(cnk_nodes *n, cnk_halt_state state) {
+    static const unsigned from[] = {
+        [CNK_HALT_HALTED] = 1u << CNK_HALT_NONE,
+        [CNK_HALT_ACCEPTED] = 1u << CNK_HALT_HALTED | 1u << CNK_HALT_ACCEPTED,
+        [CNK_HALT_ENDED] = ~(1u << CNK_HALT_NONE),
+    };
+    CNK_ASSERT(from[state] >> state_of(n) & 1);
     atomic_store(&cnk_controller_shared(n)->halt, state);
     cnk_controller_doubts_mark(n);
     cnk_shard_peers_changed(n);

@@ -8,6 +8,7 @@
  * Raft's own messages. Answers are measured against the fastest one, since distance is no queue. An answer is taken however late it is. */
 #include "controller/snapshot_fetch.h"
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "cluster/frame.h"
 #include "shard/rpc_client.h"
@@ -93,6 +94,7 @@ static int keep(cnk_snapshot_question *q, cnk_reader answer) {
 
 static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
     cnk_snapshot_question *q = CNK_CONTAINER(call, cnk_snapshot_question, call);
+    CNK_ASSERT(q->state == CNK_QUESTION_ASKED);
     if (code == 0) code = keep(q, answer);
     if (code != 0) missed(q, code);
     q->fetch->answered(q->fetch);
@@ -116,6 +118,7 @@ static void ask(cnk_snapshot_fetch *f, cnk_snapshot_question *q) {
 }
 
 void cnk_controller_fetch_ask(cnk_snapshot_fetch *f) {
+    CNK_ASSERT(f->window <= CNK_SNAPSHOT_QUESTIONS_MAX); /* or the ring would overrun a question */
     while (f->count < f->window && f->next <= f->last) {
         cnk_snapshot_question *q = nth(f, f->count++);
         q->fetch = f;

@@ -21,6 +21,7 @@
  * would outlive a crash.
  *
  * Owner: the shard's thread. */
+#include "base/assert.h"
 #include "base/mem.h"
 #include "controller/controller.h"
 #include "controller/metadata_repair.h"
@@ -37,19 +38,21 @@ enum { COPIES_MAX = 4, TAKE_ROWS = 16384, PACK_ROWS = 90000 };
 #define LEADERLESS_LOOKS_MAX 100u
 #define STALLED_NS UINT64_C(60000000000) /* without an entry; then the log says so */
 
+typedef enum copy_stage {
+    ASKING, /* `call` is under way, to join or for the state */
+    FETCHING,
+    LEADERLESS, /* it has entries, and waits for another leader */
+    COMPARING,  /* it fetches its last entry again, from that leader */
+    WHOLE,      /* it waits for the replica that it renews to retire */
+    OVER        /* it waits for its taking to end */
+} copy_stage;
+
 typedef struct copy {
     cnk_list node; /* in nodes->controller->copies */
     cnk_nodes *nodes;
     cnk_partition *p; /* NULL: gone */
     uint64_t stream, name;
-    enum {
-        ASKING, /* `call` is under way, to join or for the state */
-        FETCHING,
-        LEADERLESS, /* it has entries, and waits for another leader */
-        COMPARING,  /* it fetches its last entry again, from that leader */
-        WHOLE,      /* it waits for the replica that it renews to retire */
-        OVER        /* it waits for its taking to end */
-    } stage;
+    copy_stage stage;
     cnk_cluster_call call;
     uint64_t asked_ns;
     uint64_t moved_ns; /* of the last entries, or of the last message that none come */
@@ -75,6 +78,19 @@ typedef struct copy {
 
 static void go_on(copy *c);
 
+static void move_to(copy *c, copy_stage to) {
+    static const unsigned from[] = {
+        [ASKING] = 1u << ASKING | 1u << LEADERLESS,
+        [FETCHING] = 1u << ASKING | 1u << COMPARING,
+        [LEADERLESS] = ~(1u << OVER),
+        [COMPARING] = 1u << ASKING,
+        [WHOLE] = 1u << FETCHING | 1u << WHOLE,
+        [OVER] = ~0u,
+    };
+    CNK_ASSERT(from[to] >> c->stage & 1);
+    c->stage = to;
+}
+
 static copy *find(const cnk_nodes *n, uint64_t stream) {
     CNK_LIST_EACH (node, &n->controller->copies)
         if (CNK_CONTAINER(node, copy, node)->stream == stream) return CNK_CONTAINER(node, copy, node);
@@ -98,7 +114,7 @@ static void give_up(copy *c) {
     if (c->asked_ns != 0) cnk_list_remove(&c->call.node);
     c->asked_ns = 0;
     cnk_controller_fetch_begin(&c->source, 1, 0);
-    c->stage = OVER;
+    move_to(c, OVER);
     if (!c->takes) end(c, false);
 }
 
@@ -139,7 +155,7 @@ static bool goes_on(copy *c, int code) {
     const bool may_resume = c->next > c->begin && !c->thinned && !c->transactional;
     if (leaderless && may_resume && is_wanted(c) && c->p->replica == NULL) {
         cnk_controller_fetch_begin(&c->source, 1, 0);
-        c->stage = LEADERLESS;
+        move_to(c, LEADERLESS);
     } else {
         give_up(c);
     }
@@ -148,7 +164,7 @@ static bool goes_on(copy *c, int code) {
 
 static void asks(copy *c, void (*done)(cnk_cluster_call *call, int code, cnk_reader answer)) {
     c->call.done = done;
-    c->stage = ASKING;
+    move_to(c, ASKING);
     c->asked_ns = cnk_shard_now_ns(cnk_nodes_shard(c->nodes));
 }
 
@@ -163,7 +179,7 @@ static void create(copy *c) {
     cnk_partition *p = c->p;
     const cnk_wal_stream *retired = cnk_map_get(&c->nodes->controller->retired, p->stream);
     chronik_error why = CHRONIK_ERROR_INIT;
-    c->stage = WHOLE;
+    move_to(c, WHOLE);
     if (p->replica) return;
     if (retired && !cnk_replica_origin_replaces(&c->origin, retired)) {
         end(c, false);
@@ -208,6 +224,7 @@ static bool has_enough(const copy *c) { return c->got.bytes.len >= TAKE_BYTES ||
 /* The next entries are fetched into the other buffer meanwhile. */
 static void take(copy *c) {
     const cnk_tier_entries e = c->got;
+    CNK_ASSERT(!c->takes); /* the tier would still read the other buffer */
     c->got = c->taken;
     c->got.count = c->got.bytes.len = 0;
     c->taken = e;
@@ -272,7 +289,7 @@ static int compare_last(copy *c) {
     cnk_tier_entries_free(&e);
     if (rc != 0) return rc;
     if (!same && !BROKER_BUG(RESUMES_COMPACTED)) return CHRONIK_ECANCELED;
-    c->stage = FETCHING;
+    move_to(c, FETCHING);
     c->resumed = true;
     c->leaderless_looks = 0;
     cnk_controller_fetch_begin(&c->source, c->next, c->origin.last_index);
@@ -334,14 +351,14 @@ static int fetch_begin(copy *c) {
     const int rc = pass_stored(c, &index, &offset);
     if (rc != 0) return rc;
     if (c->name != 0) {
-        c->stage = COMPARING;
+        move_to(c, COMPARING);
         cnk_controller_fetch_begin(&c->source, c->next - 1, c->next - 1);
         return index >= c->begin && index < c->next && c->next - 1 <= c->origin.last_index ? 0 : CHRONIK_ECANCELED;
     }
     c->name = cnk_replica_new_name(cnk_nodes_shard(c->nodes)->replicas, c->stream);
     c->begin = c->first = c->next = index;
     c->first_offset = offset;
-    c->stage = FETCHING;
+    move_to(c, FETCHING);
     cnk_controller_fetch_begin(&c->source, index, c->origin.last_index);
     return 0;
 }
