@@ -515,6 +515,7 @@ static int step_loaded(void *machine, void *arg, cnk_coord_out *out) {
 }
 
 static void load_go_on(cnk_coord *c) {
+    CNK_ASSERT(c->state == LOADING && !c->reading);
     if (c->load_at >= c->load_end || (CNK_COORD_BUG(LOAD_STOPS_EARLY) && c->load_at == c->load_end - 1)) {
         char text[96];
         c->state = ACTIVE;

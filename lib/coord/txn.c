@@ -13,6 +13,8 @@
  * Owner: the instance's shard. */
 #include "coord/txn.h"
 
+#include "base/assert.h"
+
 #define MS UINT64_C(1000000)
 
 const char *const cnk_txn_state_names[CNK_TXN_STATES] = {"Empty",        "Ongoing",        "PrepareCommit",
@@ -130,12 +132,27 @@ int cnk_txn_write(cnk_text id, const cnk_txn_value *v, cnk_coord_out *out) {
     return rc;
 }
 
+/* Only new records pass here. A record from the log may have any state, since compaction drops those before it. */
+void cnk_txn_move(cnk_txn_value *v, cnk_txn_state to) {
+    enum { CLOSED = 1 << CNK_TXN_EMPTY | 1 << CNK_TXN_COMPLETE_COMMIT | 1 << CNK_TXN_COMPLETE_ABORT };
+    static const unsigned from[CNK_TXN_STATES] = {
+        [CNK_TXN_EMPTY] = CLOSED,
+        [CNK_TXN_ONGOING] = CLOSED | 1u << CNK_TXN_ONGOING,
+        [CNK_TXN_PREPARE_COMMIT] = 1u << CNK_TXN_ONGOING,
+        [CNK_TXN_PREPARE_ABORT] = CLOSED | 1u << CNK_TXN_ONGOING, /* KIP-890 allows an abort of nothing */
+        [CNK_TXN_COMPLETE_COMMIT] = 1u << CNK_TXN_PREPARE_COMMIT,
+        [CNK_TXN_COMPLETE_ABORT] = 1u << CNK_TXN_PREPARE_ABORT,
+    };
+    CNK_ASSERT(from[to] >> v->state & 1);
+    v->state = to;
+}
+
 /* ---- how a transaction ends ----------------------------------------------------------------------------------------- */
 
 int cnk_txn_prepare(cnk_txn *t, bool commit, cnk_txn_bump bump, int client_version, int64_t next_id,
                     cnk_coord_out *out) {
     cnk_txn_value v = t->v;
-    v.state = commit ? CNK_TXN_PREPARE_COMMIT : CNK_TXN_PREPARE_ABORT;
+    cnk_txn_move(&v, commit ? CNK_TXN_PREPARE_COMMIT : CNK_TXN_PREPARE_ABORT);
     v.update_ms = out->now_ms;
     if (v.start_ms < 0) v.start_ms = out->now_ms;
     v.client_version = client_version;
@@ -158,9 +175,10 @@ static int step_complete(void *machine, void *arg, cnk_coord_out *out) {
     cnk_txn *t = arg;
     cnk_txn_value v = t->v;
     (void)machine;
+    CNK_ASSERT(t->marked);
     again_later(t, out);
     t->committed = v.state == CNK_TXN_PREPARE_COMMIT;
-    v.state = t->committed ? CNK_TXN_COMPLETE_COMMIT : CNK_TXN_COMPLETE_ABORT;
+    cnk_txn_move(&v, t->committed ? CNK_TXN_COMPLETE_COMMIT : CNK_TXN_COMPLETE_ABORT);
     v.update_ms = out->now_ms;
     v.partition_count = 0;
     if (v.next_id >= 0) { /* the epochs of the old one are used up */

@@ -65,6 +65,7 @@ static inline bool cnk_txn_open(const cnk_txn *t) { return t->v.state == CNK_TXN
 /* txn.c */
 bool cnk_txn_bumps(const cnk_txn *t); /* its markers have a newer epoch than its records */
 cnk_txn *cnk_txns_find(const cnk_txns *m, cnk_text id);
+void cnk_txn_move(cnk_txn_value *v, cnk_txn_state to);
 int cnk_txn_write(cnk_text id, const cnk_txn_value *v, cnk_coord_out *out); /* the record that makes it so */
 /* The epoch of the markers, and of what follows. */
 typedef enum cnk_txn_bump {

@@ -127,7 +127,7 @@ static int init(cnk_txns *m, cnk_txn_request *call, cnk_coord_out *out) {
         v.last_epoch = call->producer_id >= 0 ? v.epoch : -1;
         v.epoch++;
     }
-    v.state = CNK_TXN_EMPTY;
+    cnk_txn_move(&v, CNK_TXN_EMPTY);
     v.timeout_ms = call->timeout_ms;
     v.update_ms = out->now_ms;
     v.start_ms = -1;
@@ -176,7 +176,7 @@ static int add(cnk_txns *m, cnk_txn_request *call, cnk_coord_out *out) {
         cnk_coord_out_answer(out, &call->head, 0);
         const bool news = v.state != CNK_TXN_ONGOING || count > v.partition_count;
         if (v.state != CNK_TXN_ONGOING) v.start_ms = out->now_ms;
-        v.state = CNK_TXN_ONGOING;
+        cnk_txn_move(&v, CNK_TXN_ONGOING);
         v.update_ms = out->now_ms;
         v.client_version = call->client_version;
         v.partitions = all;
