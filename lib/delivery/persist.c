@@ -8,6 +8,7 @@
  * it of a reset or a deletion, so a queue that has unfinished records and nothing to write asks with a READ. */
 #include "delivery/persist.h"
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "delivery/bugs.h"
 #include "meta/group_settings.h"
@@ -98,6 +99,7 @@ static int opened(cnk_share_queue *q, const cnk_share_stored *s) {
 }
 
 static void written(cnk_share_queue *q) {
+    CNK_ASSERT(q->loaded && q->state.committed < q->state.sent);
     q->state.unknown = false;
     q->state.committed = q->state.sent;
     q->state.finished_committed = q->state.finished_sent;
@@ -137,6 +139,7 @@ static void answered(cnk_share_state_call *op) {
 }
 
 static void call(cnk_share_queue *q, cnk_share_state_request request) {
+    CNK_ASSERT(!q->state.calling && !q->state.seeking);
     request.head.key = q->group;
     request.topic_id = q->p->topic_id;
     request.partition = q->p->number;

@@ -130,6 +130,12 @@ static void tally(const cnk_delivery_window *w, cnk_queue_stat stat, const span 
 }
 
 static void move(cnk_delivery_window *w, span *s, uint8_t state) {
+    static const unsigned from[] = {
+        [CNK_SHARE_AVAILABLE] = 1u << CNK_SHARE_ACQUIRED,
+        [CNK_SHARE_ACKNOWLEDGED] = ~(1u << CNK_SHARE_ACKNOWLEDGED),
+        [CNK_SHARE_ARCHIVING] = 1u << CNK_SHARE_ACQUIRED | 1u << CNK_SHARE_AVAILABLE, /* loaded without attempts left */
+    };
+    CNK_ASSERT(from[state] >> s->state & 1);
     if (s->state == CNK_SHARE_ACQUIRED && state != CNK_SHARE_AVAILABLE) w->finished += length(s);
     const uint8_t marks = state == CNK_SHARE_AVAILABLE ? s->cause : 0;
     *s = (span){.first = s->first, .last = s->last, .count = s->count, .state = state, .changed = true};
