@@ -1,6 +1,7 @@
 /* See round.h. */
 #include "view/round.h"
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "view/bugs.h"
 #include "view/windows.h"
@@ -163,6 +164,7 @@ int cnk_view_round_choose(view_state *s, int64_t span, int64_t *ret_end_ms) {
 
 void cnk_view_round_close(view_state *s, int64_t end_ms) {
     if (s->rules.kind != VIEW_PLAIN) {
+        CNK_ASSERT(end_ms > s->closed_ms); /* a window closes once */
         s->closed_ms = end_ms;
         s->knows_next = false;
         windows_of(s)->drop(s, end_ms);

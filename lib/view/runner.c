@@ -9,6 +9,7 @@
 
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "runtime/state.h"
 #include "view/progress.h"
@@ -189,6 +190,7 @@ static void take_counts(view_runner *r) {
 static void proceed(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
     const cnk_meta_topic *topic = topic_of(r);
+    CNK_ASSERT(r->loaded);
     take_counts(r);
     if (!topic || cnk_meta_topic_config(topic, CNK_VIEW_PAUSED)) {
         cnk_view_task_continue(t, 0, begin_round);
@@ -241,6 +243,7 @@ static void ask_bounds(view_task *t) {
 static void on_inspected(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
     if (has_failed(r, t->err.code)) return;
+    CNK_ASSERT(!r->loaded && r->state.input_count == 0);
     cnk_view_state_init(&r->state, &r->definition.rules);
     r->uncommitted = true;
     r->span = FIRST_SPAN;
