@@ -12,6 +12,7 @@
 
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
 
 enum {
@@ -19,11 +20,13 @@ enum {
     TICK_MS = 250
 };
 
+typedef enum reader_stage { DUE, FETCHING, READY, WATCHING } reader_stage;
+
 typedef struct client_remote {
     chronik_consumer *consumer;
     client_slot *slot; /* NULL: dropped, and waiting for the end of its fetch or watch */
     cnk_list node;     /* in consumer->remote.due or .ready */
-    enum { DUE, FETCHING, READY, WATCHING } stage;
+    reader_stage stage;
     uint32_t epoch; /* the slot's */
     cnk_uuid topic_id;
     int64_t position; /* the slot's, at the last update */
@@ -36,6 +39,17 @@ typedef struct client_remote {
 } client_remote;
 
 static void start_due(chronik_consumer *c);
+
+static void move_to(client_remote *r, reader_stage to) {
+    static const unsigned from[] = {
+        [DUE] = 1u << DUE | 1u << WATCHING, /* a new reader is DUE */
+        [FETCHING] = 1u << DUE,
+        [READY] = 1u << FETCHING,
+        [WATCHING] = 1u << FETCHING,
+    };
+    CNK_ASSERT(from[to] >> r->stage & 1);
+    r->stage = to;
+}
 
 static void reader_free(client_remote *r) {
     chronik_consumer *c = r->consumer;
@@ -62,7 +76,7 @@ static void drop_all(cnk_list *readers) {
 }
 
 static void make_due(client_remote *r) {
-    r->stage = DUE;
+    move_to(r, DUE);
     cnk_list_push_back(&r->consumer->remote.due, &r->node);
 }
 
@@ -82,7 +96,7 @@ static void make_ready(client_remote *r) {
     cnk_log_batch_reader batches = {0};
     cnk_log_batch_reader_set(&batches, p->slices, p->slice_count, p->offset, INT64_MAX);
     if (p->slice_count == 1 && p->aborted_count == 0) r->end = cnk_log_batch_reader_next_offset(&batches);
-    r->stage = READY;
+    move_to(r, READY);
     cnk_list_push_back(&r->consumer->remote.ready, &r->node);
     cnk_client_consumer_wake(r->consumer);
 }
@@ -107,7 +121,7 @@ static void on_fetch(cnk_fetch *op) {
         make_ready(r);
         return;
     }
-    r->stage = WATCHING;
+    move_to(r, WATCHING);
     c->remote.answers--;
     if (c->call && cnk_client_outage_is_long(&r->outage, cnk_client_consumer_now(c))) cnk_client_consumer_wake(c);
     start_due(c);
@@ -115,7 +129,7 @@ static void on_fetch(cnk_fetch *op) {
 
 static void fetch(client_remote *r) {
     chronik_consumer *c = r->consumer;
-    r->stage = FETCHING;
+    move_to(r, FETCHING);
     r->asked_ns = cnk_client_consumer_now(c);
     c->remote.answers++;
     r->op = (cnk_fetch){.context = &c->context,

@@ -2,6 +2,7 @@
  * pause. Steps run only from run_steps, so a stop that cancels one call never sees another one answered. */
 #include "client/producer_queue.h"
 
+#include "base/assert.h"
 #include "base/backoff.h"
 #include "base/error.h"
 
@@ -10,6 +11,18 @@ enum { GRACE_MS = 500 }; /* a forwarded operation ends at the deadline by itself
 #define NS_OF_MS UINT64_C(1000000)
 
 static uint64_t now_ns(const chronik_producer *p) { return p->shard->loop->ops->now_ns(p->shard->loop->self); }
+
+void cnk_client_producer_move(chronik_producer *p, int to) {
+    static const unsigned from[] = {
+        [PRODUCER_NEW] = ~0u,
+        [PRODUCER_READY] = ~(1u << PRODUCER_OPEN),
+        [PRODUCER_OPEN] = 1u << PRODUCER_READY | 1u << PRODUCER_OPEN,
+        [PRODUCER_ABORTABLE] = 1u << PRODUCER_READY | 1u << PRODUCER_OPEN | 1u << PRODUCER_COMMITTING,
+        [PRODUCER_COMMITTING] = 1u << PRODUCER_OPEN,
+    };
+    CNK_ASSERT(from[to] >> p->state & 1);
+    p->state = to;
+}
 
 static void on_timer(void *arg) {
     chronik_producer *p = arg;
@@ -178,7 +191,7 @@ void cnk_client_producer_fail(chronik_producer *p, const char *part, int error, 
     if (p->state == PRODUCER_NEW || p->state == PRODUCER_ABORTABLE) return;
     if (error == CHRONIK_EPRODUCEREPOCH || error == CHRONIK_EPRODUCERFENCED)
         why = "transaction.timeout.ms has passed, or a newer producer has the id";
-    p->state = PRODUCER_ABORTABLE;
+    cnk_client_producer_move(p, PRODUCER_ABORTABLE);
     cnk_error(&p->cause, CHRONIK_ETXNABORTABLE, 0, "Abort the transaction. %s has failed: %s", part,
               why && why[0] ? why : chronik_strerror(error));
 }

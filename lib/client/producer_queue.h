@@ -8,6 +8,9 @@
 /* Sends a call to the producer's shard, where `begin` is its first step. Frees it on failure. */
 int cnk_client_producer_post(chronik_producer *p, client_call *call, producer_step *begin);
 
+/* Changes the state as producer.h draws it. A call that the state forbids is refused before it gets here. */
+void cnk_client_producer_move(chronik_producer *p, int to);
+
 /* The call whose turn it is. Its context has its deadline. */
 static inline client_call *cnk_client_producer_call(const chronik_producer *p) {
     return CNK_CONTAINER(p->queue.calls.next, client_call, producer.link);

@@ -241,7 +241,7 @@ void cnk_client_producer_send(chronik_producer *p) {
         cnk_client_producer_create(p, call->topic, false, created);
         return;
     }
-    p->state = PRODUCER_OPEN;
+    cnk_client_producer_move(p, PRODUCER_OPEN);
     const int rc = gather(p);
     if (rc)
         end_round(p, rc, NULL);

@@ -59,7 +59,7 @@ static void ask_group(chronik_producer *p, const cnk_group_request *request, pro
         op->call.transactional = true;
         op->call.producer_id = p->producer_id;
         op->call.producer_epoch = p->epoch;
-        p->state = PRODUCER_OPEN;
+        cnk_client_producer_move(p, PRODUCER_OPEN);
     }
     cnk_client_producer_await(p, cnk_broker_group(p->shard->broker, op), &op->call.head.error, cancel_group, next);
 }
@@ -98,7 +98,7 @@ static const char *explain(const chronik_producer *p, int error, int32_t node, c
 }
 
 static void succeed(chronik_producer *p, bool rewinds) {
-    p->state = PRODUCER_READY;
+    cnk_client_producer_move(p, PRODUCER_READY);
     p->sent = false;
     p->cause.code = 0;
     cnk_client_producer_sends_clear(p);
@@ -157,7 +157,7 @@ static void created(chronik_producer *p) {
 
 void cnk_client_producer_start(chronik_producer *p) {
     cnk_shard *shard = p->shard->broker;
-    p->state = PRODUCER_NEW;
+    cnk_client_producer_move(p, PRODUCER_NEW);
     p->cause.code = 0;
     p->producer_id = p->epoch = -1;
     cnk_broker_txn_expected(shard);
@@ -194,7 +194,7 @@ static void ended(chronik_producer *p) {
         cnk_client_producer_fail(p, "The commit", CHRONIK_EPRODUCEREPOCH, NULL);
         cnk_client_producer_refuse(p);
     } else if (error == CHRONIK_EPRODUCERFENCED || error == CHRONIK_EPRODUCERMAPPING) {
-        p->state = PRODUCER_NEW;
+        cnk_client_producer_move(p, PRODUCER_NEW);
         cnk_error(&p->cause, error, 0, "%s. End this producer, or start it again to take the id back: %s",
                   error == CHRONIK_EPRODUCERFENCED ? "A newer producer has the id" : "The id has expired", p->id.p);
         cnk_client_producer_refuse(p);
@@ -231,7 +231,7 @@ static void decide(chronik_producer *p) {
         cnk_client_producer_refuse(p);
         return;
     }
-    p->state = PRODUCER_COMMITTING;
+    cnk_client_producer_move(p, PRODUCER_COMMITTING);
     end_txn(p);
 }
 

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "delivery/letter_topic.h"
 #include "meta/group_config.h"
@@ -24,6 +25,7 @@ static void step_ended(client_worker *w, int error, cnk_text why, cnk_text subje
     worker_member *m = &w->member;
     const uint64_t now = cnk_client_worker_now(w);
     if (error) m->retry_ns = now + WORKER_RETRY_MS * WORKER_NS_OF_MS;
+    CNK_ASSERT(m->step != STEP_NONE);
     m->step = STEP_NONE;
     cnk_client_worker_wake(w);
     cnk_client_outage_note(&m->outage, error, m->asked_ns);
@@ -72,6 +74,7 @@ static void add_default(client_worker *w, const char *name, const char *value) {
 static void alter(client_worker *w, bool needed, void (*done)(cnk_alter_configs *op)) {
     static const uint8_t all_set[WORKER_OPTIONS_MAX + WORKER_DEFAULTS] = {CNK_CHANGE_SET};
     worker_member *m = &w->member;
+    CNK_ASSERT(m->step == STEP_NONE);
     m->step = STEP_CONFIGURES;
     m->altered.changes = all_set;
     m->alter = (cnk_alter_configs){.context = &w->context,
@@ -132,6 +135,7 @@ static void created(cnk_create_topics *op) {
 
 static void create(client_worker *w, const char *name, topic_use use) {
     worker_member *m = &w->member;
+    CNK_ASSERT(m->step == STEP_NONE);
     m->step = STEP_CREATES;
     m->made_letters |= use == FOR_LETTERS;
     m->created = (cnk_create_topic){.name = cnk_text_of(name),
@@ -210,6 +214,7 @@ static int tell_topics(client_worker *w, cnk_group_heartbeat *h) {
 static void beat(client_worker *w, int32_t epoch) {
     worker_member *m = &w->member;
     const bool in_cluster = cnk_client_worker_in_cluster(w);
+    CNK_ASSERT(m->step == STEP_NONE);
     m->step = STEP_BEATS;
     m->known = true;
     m->context = w->context;
