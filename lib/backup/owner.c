@@ -89,7 +89,7 @@ bool cnk_backup_has_other_owner(const chronik_store_ops *store, void *self, cons
 }
 
 /* The store has this text already, so the put changes nothing. */
-static bool is_unprotected(const chronik_store_ops *store, void *self, const char *ours) {
+static bool try_overwrite(const chronik_store_ops *store, void *self, const char *ours) {
     return cnk_backup_put(store, self, OWNER_KEY, ours, strlen(ours), 1, NULL, NULL) == 0;
 }
 
@@ -99,7 +99,7 @@ int cnk_backup_owner_check(const chronik_store_ops *store, void *self, const cnk
     chronik_error why = CHRONIK_ERROR_INIT;
     text_of(cluster_id, ours);
     int rc = compare(store, self, ours, &why);
-    if (!rc && ret_unprotected) *ret_unprotected = is_unprotected(store, self, ours);
+    if (!rc && ret_unprotected) *ret_unprotected = try_overwrite(store, self, ours);
     if (rc != CHRONIK_ENOTFOUND) return rc ? cnk_error_because(err, rc, &why) : 0;
     rc = check_segments(store, self, tier, err);
     return rc ? rc : cnk_error(err, CHRONIK_ENOTFOUND, 0, "it has no " OWNER_KEY);
@@ -113,6 +113,6 @@ int cnk_backup_claim(const chronik_store_ops *store, void *self, const cnk_uuid 
     int rc = cnk_backup_owner_check(store, self, cluster_id, tier, &why, NULL);
     if (rc && rc != CHRONIK_ENOTFOUND) return cnk_error_because(err, rc, &why);
     if (rc) rc = take(store, self, directory_id, ours, err);
-    if (!rc && ret_unprotected) *ret_unprotected = is_unprotected(store, self, ours);
+    if (!rc && ret_unprotected) *ret_unprotected = try_overwrite(store, self, ours);
     return rc;
 }

@@ -512,7 +512,7 @@ static int keep(run *u, way w) {
     return 0;
 }
 
-static bool is_new(run *u, int32_t at_step, size_t at) {
+static bool try_once(run *u, int32_t at_step, size_t at) {
     const size_t bit = (size_t)at_step * (u->len + 1) + at;
     const bool tried = u->tried[bit / 8] >> bit % 8 & 1;
     u->tried[bit / 8] |= (uint8_t)(1u << bit % 8);
@@ -529,7 +529,7 @@ static bool takes(const cnk_regex *p, const step *s, int32_t c) {
 /* From one place on, until it fails (ENOTFOUND) or all matches. */
 static int follow(run *u, int32_t here, size_t at) {
     int rc = 0;
-    while (!rc && is_new(u, here, at)) {
+    while (!rc && try_once(u, here, at)) {
         const step *s = &u->p->steps[here++];
         const uint8_t *from = u->text + at, *p = from;
         const int before = at > 0 ? from[-1] : -1, behind = at < u->len ? from[0] : -1;

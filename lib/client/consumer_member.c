@@ -373,20 +373,23 @@ static void join(chronik_consumer *c) {
 
 /* ---- a poll's part ------------------------------------------------------------------------------------------------- */
 
-/* Gives up its partitions, of which the program knows; true: it had any that the program has not been told of. */
-static bool has_any(chronik_consumer *c, bool give_up) {
+static bool has_partitions(chronik_consumer *c) {
     bool any = false;
+    pthread_mutex_lock(&c->mutex);
+    CNK_LIST_EACH (l, &c->slots) any |= CNK_CONTAINER(l, client_slot, node)->owned;
+    pthread_mutex_unlock(&c->mutex);
+    return any;
+}
+
+static void give_up_partitions(chronik_consumer *c) {
     pthread_mutex_lock(&c->mutex);
     CNK_LIST_EACH (l, &c->slots) {
         client_slot *slot = CNK_CONTAINER(l, client_slot, node);
-        any |= slot->owned;
-        if (slot->owned && give_up) slot->epoch++;
-        slot->owned &= !give_up;
-        slot->missing &= !give_up;
+        if (slot->owned) slot->epoch++;
+        slot->owned = slot->missing = false;
     }
-    c->txn.revoked |= give_up && c->txn.taken;
+    c->txn.revoked |= c->txn.taken;
     pthread_mutex_unlock(&c->mutex);
-    return any;
 }
 
 /* True: the poll has ended with the error of a long outage. */
@@ -399,7 +402,7 @@ static bool tell_outage(chronik_consumer *c) {
     return true;
 }
 
-bool cnk_client_member_ready(chronik_consumer *c, client_call *call) {
+bool cnk_client_member_prepare(chronik_consumer *c, client_call *call) {
     client_member *m = &c->member;
     if (m->outage.error && tell_outage(c)) return false;
     pthread_mutex_lock(&c->mutex);
@@ -408,12 +411,12 @@ bool cnk_client_member_ready(chronik_consumer *c, client_call *call) {
     m->polled_ns = cnk_client_consumer_now(c);
     m->rejoins |= m->state == MEMBER_IN && resubscribed;
     if (m->lost || (m->rejoins && m->state == MEMBER_IN)) {
-        if (!m->told && !m->assigned && has_any(c, false)) {
+        if (!m->told && !m->assigned && has_partitions(c)) {
             m->told = true;
             cnk_client_poll_tell(call, CHRONIK_EVENT_REVOKED, m->lost);
             return false;
         }
-        (void)has_any(c, true);
+        give_up_partitions(c);
         m->told = m->assigned = m->rejoins = false;
         m->lost = 0;
         m->state = MEMBER_OUT;

@@ -5,7 +5,8 @@
 #include "client/call.h"
 #include "client/consumer.h"
 
-bool cnk_client_member_ready(chronik_consumer *c, client_call *call); /* false: the poll waits, or has been answered */
+bool cnk_client_member_prepare(chronik_consumer *c,
+                               client_call *call); /* false: the poll waits, or has been answered */
 void cnk_client_member_tick(chronik_consumer *c, uint64_t now);
 uint64_t cnk_client_member_due(const chronik_consumer *c); /* UINT64_MAX: nothing is */
 void cnk_client_member_end(chronik_consumer *c);           /* leaves the group; what is under way comes home later */

@@ -179,7 +179,7 @@ static void know_topics(chronik_consumer *c, const cnk_view *view) {
 }
 
 /* Whole topics: all partitions that they have now are the consumer's, unless a group divides them. False: the poll waits, or is over. */
-static bool have_topics(client_call *call) {
+static bool ensure_topics(client_call *call) {
     chronik_consumer *c = call->consumer;
     const cnk_view view = cnk_shard_view_of(c->shard->broker, &call->context);
     const char *missing = NULL;
@@ -294,7 +294,7 @@ static void found(const chronik_consumer *c, client_slot *slot, const cnk_list_o
 
 /* The log has been cut, or the topic deleted: the poll looks again. True: it is something else, which the program is told. With the
  * mutex. */
-static bool is_wrong(const chronik_consumer *c, client_slot *slot, int error) {
+static bool note_error(const chronik_consumer *c, client_slot *slot, int error) {
     if (error == 0 || error == CHRONIK_ECANCELED || error == CHRONIK_ESHUTDOWN) return false;
     if (error == CHRONIK_EOFFSETRANGE && c->reset == RESET_NONE) return slot->owned;
     if (error == CHRONIK_EOFFSETRANGE) slot->outside = true;
@@ -314,7 +314,7 @@ static void listed(cnk_list_offsets *op) {
         const cnk_list_offsets_part *p = &op->parts[i];
         if (cnk_client_consumer_in_cluster(c) && cnk_client_leader_passes(p->error))
             unserved = p;
-        else if (is_wrong(c, c->looks[i].slot, p->error))
+        else if (note_error(c, c->looks[i].slot, p->error))
             wrong = p;
         if (!p->error) found(c, c->looks[i].slot, p, c->looks[i].what);
     }
@@ -428,7 +428,7 @@ static void take_remote(client_call *call) {
     cnk_broker_fetch_end(&call->u.fetch.op);
     call->u.fetch.begun = false;
     pthread_mutex_lock(&c->mutex);
-    const bool wrong = is_wrong(c, slot, part->error);
+    const bool wrong = note_error(c, slot, part->error);
     pthread_mutex_unlock(&c->mutex);
     if (wrong)
         tell_route(call, &part->route, part->error);
@@ -455,7 +455,7 @@ static void fetched(cnk_fetch *op) {
         pthread_mutex_lock(&c->mutex);
         if (op->parts[n].bytes > 0 && is_there(c->parts[n], op->parts[n].offset)) data = n;
         c->parts[n]->lead_lost = has_lost_lead(c, op->parts[n].error);
-        if (!c->parts[n]->lead_lost && is_wrong(c, c->parts[n], op->parts[n].error)) wrong = n;
+        if (!c->parts[n]->lead_lost && note_error(c, c->parts[n], op->parts[n].error)) wrong = n;
         pthread_mutex_unlock(&c->mutex);
         changed |= op->parts[n].error != 0;
     }
@@ -541,7 +541,7 @@ void cnk_client_poll_go_on(client_call *call) {
         return;
     }
     cnk_arena_reset(&call->arena);
-    if (!have_topics(call) || (c->group && c->shares && !cnk_client_member_ready(c, call)) || !ask_group(call) ||
+    if (!ensure_topics(call) || (c->group && c->shares && !cnk_client_member_prepare(c, call)) || !ask_group(call) ||
         !look_up(call))
         return;
     if (c->member.assigned) {

@@ -57,14 +57,19 @@ static void end_poll(client_worker *w, int error, const char *text) {
     cnk_call_answer(call, error, text);
 }
 
-/* With `ret_failure`, the caller takes the failure, and tells the program. */
-static bool has_failure_to_tell(client_worker *w, chronik_error *ret_failure) {
+static bool has_failure_to_tell(client_worker *w) {
     pthread_mutex_lock(&w->mutex);
     const bool has = w->failed.error.code != 0 && !w->failed.told;
-    if (has && ret_failure) {
-        *ret_failure = w->failed.error;
-        w->failed.told = true;
-    }
+    pthread_mutex_unlock(&w->mutex);
+    return has;
+}
+
+/* Returns false if there is none. Otherwise the caller tells the program. */
+static bool take_failure(client_worker *w, chronik_error *ret_failure) {
+    pthread_mutex_lock(&w->mutex);
+    const bool has = w->failed.error.code != 0 && !w->failed.told;
+    if (has) *ret_failure = w->failed.error;
+    w->failed.told |= has;
     pthread_mutex_unlock(&w->mutex);
     return has;
 }
@@ -76,7 +81,7 @@ static void answer_poll(client_worker *w, uint64_t unsettled, bool complete, boo
     if (w->closed) {
         end_poll(w, w->close_error, NULL);
         cnk_client_worker_wake(w);
-    } else if (has_failure_to_tell(w, &failure)) {
+    } else if (take_failure(w, &failure)) {
         end_poll(w, failure.code, failure.text);
     } else if (w->poll.error.code != 0) {
         end_poll(w, w->poll.error.code, w->poll.error.text);
@@ -105,7 +110,7 @@ static void turn(client_worker *w) {
     const bool polls = w->poll.call && !w->closed, late = now >= w->poll.deadline_ns;
     const char *missing = polls ? cnk_client_sources_update(w) : NULL;
     uint64_t next_ns = earlier(now + WORKER_TICK_MS * WORKER_NS_OF_MS, cnk_client_worker_member_advance(w, missing));
-    const bool looks = polls && !late && w->member.assigned && w->poll.error.code == 0 && !has_failure_to_tell(w, NULL);
+    const bool looks = polls && !late && w->member.assigned && w->poll.error.code == 0 && !has_failure_to_tell(w);
     next_ns = earlier(next_ns, cnk_client_sources_advance(w, looks));
     const bool may_end = w->closed && w->member.step == STEP_NONE && !cnk_client_sources_are_busy(w) && !w->poll.lease;
     pthread_mutex_lock(&w->mutex);

@@ -114,7 +114,7 @@ typedef struct cnk_cluster_hooks {
     void (*pair_unreachable)(void *arg, uint64_t member, cnk_range range);
     void (*pair_silent)(void *arg, uint64_t member, cnk_range range, bool first);
     void (*changed)(void *arg); /* the roster has, or a pair is up. It may only note that */
-    /* Both may be NULL. The node says that another process runs on a copy of this directory. And: cnk_cluster_withholds has ended. */
+    /* Both may be NULL. The node says that another process runs on a copy of this directory. And: cnk_cluster_withhold has ended. */
     void (*twin)(void *arg, int32_t node);
     void (*resumed)(void *arg);
     /* Both may be NULL. Does this node vouch that its log has all records of the partitions that are only here? And, on shard 0:
@@ -203,7 +203,7 @@ bool cnk_cluster_answers(const cnk_cluster *cluster, int32_t node);
 size_t cnk_cluster_others(const cnk_cluster *cluster, int32_t ret_nodes[CNK_CLUSTER_NODES_MAX]);
 void cnk_cluster_writable(cnk_cluster *cluster); /* there may be room in the WAL again */
 /* True: this node has stood still, and must acknowledge nothing until the others have answered it. The hook `resumed` follows. */
-bool cnk_cluster_withholds(cnk_cluster *cluster);
+bool cnk_cluster_withhold(cnk_cluster *cluster);
 /* Has each other node compared this start with the last one, or refused a connection? */
 bool cnk_cluster_all_compared(const cnk_cluster *cluster);
 

@@ -8,7 +8,7 @@
  * Twins. A greeting names a known node's directory, but another process, while the known process is up. The newcomer waits. If the known
  * process answers a later probe, both run at once, and the newcomer is told to end. If the known one goes down instead, the newcomer is in.
  *
- * Owner: shard 0's thread; any shard's for cnk_cluster_withholds and cnk_probe_resume. */
+ * Owner: shard 0's thread; any shard's for cnk_cluster_withhold and cnk_probe_resume. */
 #include "cluster/internal.h"
 
 enum {
@@ -41,7 +41,7 @@ void cnk_probe_rest(cnk_cluster *c) {
     if (c->doubt_ticks == 0) lease_set(c, c->tick_due);
 }
 
-bool cnk_cluster_withholds(cnk_cluster *c) {
+bool cnk_cluster_withhold(cnk_cluster *c) {
     if (has_lease(c)) return false;
     c->withheld = true;
     return true;

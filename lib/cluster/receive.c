@@ -76,7 +76,7 @@ void cnk_link_go_on(cnk_link *l) {
 static bool has_no_room(int code) { return code == CHRONIK_EAGAIN || code == CHRONIK_ENOSPC; }
 
 /* A message has found no room. */
-static bool skims(cnk_link *l) {
+static bool decide_skimming(cnk_link *l) {
     const chronik_loop *loop = l->cluster->options.loop;
     const uint64_t now = loop->ops->now_ns(loop->self);
     if (now < l->skims_until_ns) return true;
@@ -124,7 +124,7 @@ static int take_message(cnk_link *l, cnk_reader *head, cnk_reader *payload, bool
     m.to = cnk_replica_member(&c->options.self);
     m.entries = c->entries;
     int rc = cnk_replica_receive(r, &m);
-    if (has_no_room(rc) && skims(l)) {
+    if (has_no_room(rc) && decide_skimming(l)) {
         m.count = 0;
         rc = cnk_replica_receive(r, &m);
     }
@@ -139,7 +139,7 @@ static int take_message(cnk_link *l, cnk_reader *head, cnk_reader *payload, bool
 
 static int take_messages(cnk_link *l, const cnk_frame *f) {
     cnk_reader head = f->head, payload = f->payload;
-    const bool withholds = cnk_cluster_withholds(l->cluster);
+    const bool withholds = cnk_cluster_withhold(l->cluster);
     for (uint16_t i = 0; i < f->items; i++) {
         const int rc = take_message(l, &head, &payload, i < l->taken, withholds);
         if (rc != 0) return rc;

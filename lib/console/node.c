@@ -24,7 +24,7 @@
 
 static const char *status_of(cnk_runtime *rt, const cnk_wal_stats *wal) {
     return wal->fenced                                    ? "fenced"
-           : cnk_runtime_is_full(rt)                      ? "full"
+           : cnk_runtime_check_full(rt)                   ? "full"
            : cnk_broker_controller(rt->broker) < 0        ? "without a majority"
            : atomic_load(&rt->state) != CNK_RUNTIME_READY ? "not ready"
                                                           : "ok";

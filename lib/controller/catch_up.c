@@ -355,7 +355,7 @@ static void ask_shared(const cnk_nodes *n, const cnk_partition *p) {
 }
 
 /* A follower may lead tomorrow, so it spares the same entries. It goes by the leader's last answer, and asks for the next look. */
-bool cnk_controller_catch_up_needs(cnk_partition *p) {
+bool cnk_controller_catch_up_check_need(cnk_partition *p) {
     const cnk_nodes *n = p->shard->nodes;
     if (n == NULL) return false;
     const uint64_t released = cnk_replica_released_index(p->replica);

@@ -180,7 +180,7 @@ static void make_place(cnk_nodes *n, int32_t node) {
 static bool may_be_outdated(const cnk_nodes *n) { return !n->confirmed || cnk_controller_observers_outdated(n); }
 
 /* Until it knows all that is committed, a node believes whoever shows the cluster's id: what it has may be old, or nothing at all. */
-static bool on_knows(void *arg, const cnk_voter *who) {
+static bool on_greeting(void *arg, const cnk_voter *who) {
     cnk_nodes *n = arg;
     if (!may_be_outdated(n)) return on_names(arg, who);
     make_place(n, who->node);
@@ -266,7 +266,7 @@ static void on_says(void *arg, const cnk_stranger *at) {
     node.link.wal = at->wal;
     node.link.raft = at->raft;
     const bool moved = note_move(n, &node);
-    const bool believes = !n->confirmed || !on_names(n, &at->who); /* on_knows has let it in */
+    const bool believes = !n->confirmed || !on_names(n, &at->who); /* on_greeting has let it in */
     if (believes) meet(n, &node);
     if (o->met && (moved || (believes && !is_founder(o, &at->who))))
         o->met(o->hook_arg, &node);
@@ -435,7 +435,7 @@ static int controller_new(cnk_shard *shard) {
                                        on_up,
                                        on_beat,
                                        on_founding,
-                                       on_knows,
+                                       on_greeting,
                                        on_names,
                                        on_proved,
                                        on_says,
@@ -672,7 +672,7 @@ void cnk_controller_confirm(cnk_nodes *n) {
     /* A log that has diverged may be long enough, but it has no entry of the leader's term. */
     const bool caught_up = cnk_replica_commit_index(meta) >= n->current.index &&
                            cnk_wal_stream_state(cnk_replica_stream(meta))->last_term >= n->current.term;
-    if ((!caught_up && !BROKER_BUG(DROPS_EARLY)) || cnk_controller_halt_waits(n)) return;
+    if ((!caught_up && !BROKER_BUG(DROPS_EARLY)) || cnk_controller_halt_await_peers(n)) return;
     n->confirmed = true;
     meet_all(n);
     allow_shards(n);

@@ -21,7 +21,7 @@
 #define ABANDONED_LOOKS 10u /* then waiting producers are sent to the new leaders */
 
 /* A log that has all the files it may have makes no new one, so it does not find the disk full. It stays so until packs are written again. */
-static bool is_starved(cnk_nodes *n, const cnk_wal_stats *wal) {
+static bool update_starved(cnk_nodes *n, const cnk_wal_stats *wal) {
     cnk_tier_stats tier = {0};
     const bool refuses = n->controller->disk.starved || wal->room_refused != n->controller->disk.refused;
     n->controller->disk.refused = wal->room_refused;
@@ -42,7 +42,7 @@ static cnk_disk_state look(cnk_nodes *n) {
     cnk_wal_stats wal;
     cnk_wal_stats_get(n->broker->wal, &wal);
     if (wal.fenced) return CNK_DISK_FAILED;
-    if (is_starved(n, &wal) || wal.full) return CNK_DISK_FULL;
+    if (update_starved(n, &wal) || wal.full) return CNK_DISK_FULL;
     for (size_t i = 1; i < n->broker->shard_count && !BROKER_BUG(FIRST_PORT); i++)
         if (n->broker->shards[i].nodes->report.stalled >= HUNG_LOOKS) return CNK_DISK_HUNG;
     return n->controller->disk.stalled >= HUNG_LOOKS ? CNK_DISK_HUNG : CNK_DISK_WELL;

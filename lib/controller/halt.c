@@ -146,7 +146,7 @@ static bool has_only_replicas(const cnk_nodes *n) {
 }
 
 /* The majority that has confirmed the metadata may have restarted, and know nothing of this node's last life. */
-bool cnk_controller_halt_waits(cnk_nodes *n) {
+bool cnk_controller_halt_await_peers(cnk_nodes *n) {
     uint64_t *until_ns = &n->controller->halt.wait_ns;
     if (n->broker->options.release == 0 || cnk_cluster_all_compared(n->cluster) || !has_only_replicas(n)) return false;
     if (*until_ns == 0) *until_ns = cnk_shard_now_ns(n->shard) + CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000);

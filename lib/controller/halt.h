@@ -9,7 +9,7 @@ void cnk_controller_halt_begin(cnk_nodes *nodes);
 /* Halts and resumes the shard's replicas. Shard 0 also ends the halt. */
 void cnk_controller_halt_look(cnk_nodes *nodes);
 /* Shard 0: true while the start has to wait for other nodes, which may know of a loss. */
-bool cnk_controller_halt_waits(cnk_nodes *nodes);
+bool cnk_controller_halt_await_peers(cnk_nodes *nodes);
 /* Any shard: has this directory all records of the partitions that are only here, as far as anybody knows? */
 bool cnk_controller_halt_is_whole(const cnk_nodes *nodes);
 /* Shard 0: the number of halted partitions on all shards. */

@@ -21,9 +21,9 @@
 static cnk_replica *replica_of(const cnk_nodes *n) { return cnk_publisher_replica(n->broker->publisher); }
 
 /* Unlike a partition's, this copy may end where the old log does: else a cluster at rest would never repair it. */
-static bool may_replace(const cnk_nodes *n, cnk_wal_origin *origin, const cnk_wal_stream *old) {
+static bool prepare_replacement(const cnk_nodes *n, cnk_wal_origin *origin, const cnk_wal_stream *old) {
     return origin->last_index >= cnk_meta_image_now(cnk_publisher_meta(n->broker->publisher))->version &&
-           (cnk_replica_origin_replaces(origin, old) || cnk_wal_stream_state(old)->last_index == origin->last_index);
+           (cnk_replica_origin_prepare(origin, old) || cnk_wal_stream_state(old)->last_index == origin->last_index);
 }
 
 static void on_state(cnk_cluster_call *call, int code, cnk_reader answer) {
@@ -37,7 +37,7 @@ static void on_state(cnk_cluster_call *call, int code, cnk_reader answer) {
         return;
     origin.first_index = origin.last_index + 1;
     cnk_wal_stream *old = n->renewal.retired ? n->renewal.retired : cnk_replica_stream(replica_of(n));
-    if (!may_replace(n, &origin, old) || (n->renewal.retired == NULL && cnk_publisher_retire(pub) != 0)) return;
+    if (!prepare_replacement(n, &origin, old) || (n->renewal.retired == NULL && cnk_publisher_retire(pub) != 0)) return;
     n->renewal.retired = old;
     const int rc = cnk_publisher_copy(pub, &origin, answer.p, cnk_reader_left(&answer), &why);
     n->renewal.copied = rc == 0;

@@ -279,7 +279,7 @@ static cnk_attention tend_partition(cnk_nodes *n, const cnk_meta_topic *topic, i
     const bool query_lags = cnk_shard_query_look(p);
     answer_producers(n, mp->stream);
     disclaim(n, p);
-    if (cnk_request_rack_expires(p)) cnk_fetch_moved(p);
+    if (cnk_request_rack_expire(p)) cnk_fetch_moved(p);
     if (leads) tend_members(n, topic, p);
     if (leads && cnk_request_rack_strands(p, mp)) (void)cnk_shard_peers_step_back(n, p->replica, n->round);
     if (is_stale(p)) return CNK_PARTITION_SUSPECT;
@@ -312,7 +312,7 @@ static void answer_member(const cnk_nodes *n, const cnk_asked *asked, int code, 
 }
 
 /* A founder that is no member goes only once all know that: else it could found the partition again. */
-static bool founded(cnk_nodes *n, uint64_t stream, int32_t node) {
+static bool tell_if_founder(cnk_nodes *n, uint64_t stream, int32_t node) {
     int32_t partition = 0;
     const cnk_meta_topic *topic = cnk_shard_peers_topic(cnk_nodes_shard(n)->image, stream, &partition);
     if (topic == NULL) return true;
@@ -328,7 +328,7 @@ static void on_confirmed(cnk_replica_confirm *c, int code) {
     const cnk_replica *r = cnk_controller_replica(l->nodes, l->stream);
     if (code == 0 && (r == NULL || !cnk_replica_settled(r))) code = CHRONIK_EAGAIN;
     const bool member = code != 0 || is_member(r, &l->who);
-    if (!member && founded(l->nodes, l->stream, l->who.node)) code = CHRONIK_EAGAIN;
+    if (!member && tell_if_founder(l->nodes, l->stream, l->who.node)) code = CHRONIK_EAGAIN;
     answer_member(l->nodes, &l->asked, code, member, 0);
     cnk_free(l);
 }
@@ -402,9 +402,9 @@ int cnk_controller_reassign_dismiss(cnk_nodes *n, const cnk_asked *asked, cnk_re
     if (!is_member(r, &node->who)) return cnk_controller_reassign_join(n, asked, question);
     cnk_request_rack_shun(p, asked->from);
     if (p->damaged) return CHRONIK_ECORRUPT;
-    if (cnk_controller_snapshot_checked(n, r) && cnk_replica_settled(r) &&
+    if (cnk_controller_snapshot_check(n, r) && cnk_replica_settled(r) &&
         may_do_without(n, r, &node->who, topic->partitions[p->number].replica_count) &&
-        !founded(n, p->stream, asked->from)) {
+        !tell_if_founder(n, p->stream, asked->from)) {
         const cnk_replica_config *now = cnk_replica_config_of(r);
         configure(n, r,
                   &(cnk_replica_config){.new_ = without(&now->new_, asked->from),

@@ -66,7 +66,7 @@ static void hand_over(cnk_nodes *n, cnk_damage *d, cnk_replica *r) {
 }
 
 /* The damaged replica is gone: deleted with its topic, moved away, or replaced. */
-static bool is_over(cnk_nodes *n, cnk_damage *d, const cnk_partition *p) {
+static bool try_finish(cnk_nodes *n, cnk_damage *d, const cnk_partition *p) {
     if (p == NULL) return drop_offline(d);
     if (p->damaged || p->replica == NULL || cnk_replica_leader(p->replica) < 0) return false;
     const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
@@ -102,7 +102,7 @@ static void on_due(cnk_deadline *deadline) {
         cnk_damage *d = CNK_CONTAINER(node, cnk_damage, node);
         cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), d->stream);
         if (p && d->offline) p->damaged = true;
-        if (is_over(n, d, p))
+        if (try_finish(n, d, p))
             cnk_shard_damage_free(n, d);
         else if (p == NULL || p->gone || !p->damaged)
             continue;

@@ -148,8 +148,8 @@ int cnk_controller_snapshot_forget(const cnk_partition *p) {
 
 static bool is_wanted(const copy *c) { return c->p && c->stage != OVER && !cnk_nodes_shard(c->nodes)->stopping; }
 
-/* Is there anything to go on for? If only the leader is gone, the copy may wait for the next one. */
-static bool goes_on(copy *c, int code) {
+/* Returns true if the copy goes on, and stops it otherwise. If only the leader is gone, the copy may wait for the next one. */
+static bool continue_or_stop(copy *c, int code) {
     if (code == 0 && is_wanted(c)) return true;
     const bool leaderless = code == CHRONIK_ENOTLEADER || code == CHRONIK_ECLOSED || code == CHRONIK_EAGAIN;
     const bool may_resume = c->next > c->begin && !c->thinned && !c->transactional;
@@ -170,7 +170,7 @@ static void asks(copy *c, void (*done)(cnk_cluster_call *call, int code, cnk_rea
 
 static void call_failed(copy *c) {
     c->asked_ns = 0;
-    (void)goes_on(c, CHRONIK_ECLOSED);
+    (void)continue_or_stop(c, CHRONIK_ECLOSED);
 }
 
 /* ---- the replica ---------------------------------------------------------------------------------------------------------- */
@@ -181,7 +181,7 @@ static void create(copy *c) {
     chronik_error why = CHRONIK_ERROR_INIT;
     move_to(c, WHOLE);
     if (p->replica) return;
-    if (retired && !cnk_replica_origin_replaces(&c->origin, retired)) {
+    if (retired && !cnk_replica_origin_prepare(&c->origin, retired)) {
         end(c, false);
         return;
     }
@@ -297,7 +297,7 @@ static int compare_last(copy *c) {
 }
 
 static void go_on(copy *c) {
-    if ((c->stage != FETCHING && c->stage != COMPARING) || !goes_on(c, c->source.code)) return;
+    if ((c->stage != FETCHING && c->stage != COMPARING) || !continue_or_stop(c, c->source.code)) return;
     int rc = c->stage == COMPARING ? compare_last(c) : 0;
     while (rc == 0) {
         const bool unwritten = c->first < c->next || c->taking.more;
@@ -369,7 +369,7 @@ static void on_state(cnk_cluster_call *call, int code, cnk_reader answer) {
     c->asked_ns = 0;
     if (code == 0) code = read_state(c, answer);
     if (code == 0) code = fetch_begin(c);
-    if (goes_on(c, code)) go_on(c);
+    if (continue_or_stop(c, code)) go_on(c);
 }
 
 static void ask_state(copy *c) {
@@ -398,7 +398,7 @@ static void on_joined(cnk_cluster_call *call, int code, cnk_reader answer) {
         code = CHRONIK_EAGAIN; /* a smaller one may want its place */
     }
     if (code == 0 && (answer.error != 0 || member == 0)) code = CHRONIK_EAGAIN; /* not yet */
-    if (goes_on(c, code)) ask_state(c);
+    if (continue_or_stop(c, code)) ask_state(c);
 }
 
 static void join(copy *c, int32_t leader) {
@@ -431,7 +431,7 @@ static void look_at(copy *c) {
     } else if (c->stage == LEADERLESS && leader >= 0) {
         join(c, leader);
     } else if (c->source.broken && leader >= 0 && leader != c->source.from) {
-        (void)goes_on(c, CHRONIK_ENOTLEADER);
+        (void)continue_or_stop(c, CHRONIK_ENOTLEADER);
     } else {
         cnk_controller_fetch_look(&c->source);
         go_on(c);
@@ -499,7 +499,7 @@ int cnk_controller_snapshot_renew_asked(cnk_nodes *n, const cnk_asked *asked, cn
 static int retire(copy *c) {
     cnk_partition *p = c->p;
     cnk_wal_stream *stream = cnk_replica_stream(p->replica);
-    if (cnk_replica_role_of(p->replica) != CNK_ROLE_FOLLOWER || !cnk_replica_origin_replaces(&c->origin, stream) ||
+    if (cnk_replica_role_of(p->replica) != CNK_ROLE_FOLLOWER || !cnk_replica_origin_prepare(&c->origin, stream) ||
         cnk_replica_state_keep(p->replica) != 0 ||
         cnk_map_put(&c->nodes->controller->retired, p->stream, stream) != 0) {
         end(c, false);

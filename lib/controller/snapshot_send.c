@@ -266,7 +266,7 @@ static void check_on(cnk_nodes *n, struct cnk_check *c, const cnk_replica *r) {
     if (c->next <= c->last && is_wanted(n, c) && reading < CHECK_READS_MAX) c->reading = read_begin(r, &g) == 0;
 }
 
-bool cnk_controller_snapshot_checked(cnk_nodes *n, const cnk_replica *r) {
+bool cnk_controller_snapshot_check(cnk_nodes *n, const cnk_replica *r) {
     const uint64_t stream = cnk_replica_stream_id(r);
     struct cnk_check *c = NULL, *unused = NULL;
     for (struct cnk_check *at = n->controller->checks; at < n->controller->checks + CNK_NODES_CHECKS_MAX; at++) {

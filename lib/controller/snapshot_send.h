@@ -12,7 +12,7 @@ int64_t cnk_controller_snapshot_throttle(const cnk_nodes *nodes);    /* bytes in
 int cnk_controller_snapshot_send_entries(cnk_nodes *nodes, const cnk_asked *asked, cnk_reader question);
 
 /* Has all of this replica been read lately, without a fault? If not, that begins or goes on; ask again each round. */
-bool cnk_controller_snapshot_checked(cnk_nodes *nodes, const cnk_replica *led);
+bool cnk_controller_snapshot_check(cnk_nodes *nodes, const cnk_replica *led);
 
 /* Compaction begins, and has not waited for the query replica. Its copy ends, since that could keep a key and miss the tombstone. */
 void cnk_controller_snapshot_overtake(cnk_partition *partition);

@@ -37,7 +37,7 @@ static int decode(cnk_group_request *call, cnk_streams_heartbeat *h, cnk_coord_o
     if (h->decoded->has_expression)
         return cnk_members_refuse(call, out, CHRONIK_EINVALIDREQUEST,
                                   "A source is a regular expression. Name its topics, or use group.protocol=classic.");
-    return cnk_topology_is_valid(h->decoded)
+    return cnk_topology_validate(h->decoded)
                ? 0
                : cnk_members_refuse(call, out, CHRONIK_ETOPOLOGY, "%s", h->decoded->detail);
 }

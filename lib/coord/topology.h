@@ -96,7 +96,7 @@ cnk_key_values cnk_topology_pairs_read(cnk_reader *r, cnk_copier *memory);
 /* topology_sizes.c */
 struct cnk_meta_image;
 /* Whether the topology could run on any cluster. After false, `detail` has the reason. */
-bool cnk_topology_is_valid(cnk_topology *t);
+bool cnk_topology_validate(cnk_topology *t);
 /* Derives the sizes of the internal topics and the numbers of tasks, and sets the status. */
 void cnk_topology_resolve(cnk_topology *t, const struct cnk_meta_image *image);
 

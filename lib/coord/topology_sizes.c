@@ -145,7 +145,7 @@ void cnk_topology_resolve(cnk_topology *t, const cnk_meta_image *image) {
         (void)compare_internal(t, CNK_USE_CHANGELOG, image);
 }
 
-bool cnk_topology_is_valid(cnk_topology *t) {
+bool cnk_topology_validate(cnk_topology *t) {
     const cnk_streams_status status = CNK_STREAMS_WRONG_PARTITIONS;
     const cnk_topology_topic *topic;
     for (const cnk_text *name = t->names.at; name < t->names.at + t->names.count; name++)

@@ -236,7 +236,7 @@ static int copy_partition(rebuild *b, const cnk_meta_topic *topic, int32_t numbe
 /* ---- the end ---------------------------------------------------------------------------------------------------------- */
 
 /* A copy starts once a checkpoint has its state. */
-static bool have_started(void *arg) {
+static bool try_start(void *arg) {
     rebuild *b = arg;
     const cnk_site_stream *s;
     b->code = 0;
@@ -271,7 +271,7 @@ static int abort_open(rebuild *b, cnk_replica *replica) {
 static int finish(rebuild *b) {
     char text[LINE_BYTES];
     const cnk_site_stream *s;
-    b->of->wait(b->of->arg, have_started, b);
+    b->of->wait(b->of->arg, try_start, b);
     int rc = b->code;
     for (size_t it = 0; !rc && (s = cnk_map_next(&b->to.streams, &it)) != NULL;) rc = abort_open(b, s->replica);
     snprintf(text, sizeof text, "open transactions are aborted: %zu, each counted once for every partition", b->open);

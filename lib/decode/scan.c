@@ -6,7 +6,7 @@
 #include "search/values.h"
 
 /* Frees the writer. */
-static bool words_have_needle(const cnk_query *q, cnk_writer *words) {
+static bool search_and_free(const cnk_query *q, cnk_writer *words) {
     static const uint8_t padding[CNK_QUERY_PADDING_BYTES];
     const size_t len = words->len;
     cnk_write_bytes(words, padding, sizeof padding);
@@ -19,7 +19,7 @@ static bool symbol_has_needle(const void *query, cnk_text symbol) {
     cnk_writer word;
     cnk_writer_growing(&word, 0);
     cnk_write_bytes(&word, symbol.p, symbol.len);
-    return words_have_needle(query, &word);
+    return search_and_free(query, &word);
 }
 
 /* Besides those in e->symbols. */
@@ -29,7 +29,7 @@ static bool may_add_needle(const cnk_query *q, cnk_decode_entry *e) {
     cnk_writer_growing(&words, 0);
     e->symbols = (cnk_schema_symbols){.sought = symbol_has_needle, .arg = q};
     const bool listed = cnk_schema_words(e->schema, &e->symbols, &words);
-    return words_have_needle(q, &words) || !listed;
+    return search_and_free(q, &words) || !listed;
 }
 
 static inline bool may_hide_needle(const cnk_query *q, const cnk_decoder *d, unsigned part) {

@@ -25,7 +25,7 @@ typedef struct cnk_delivery_part {
     cnk_queue_waiter waiter;
     uint64_t ack_version; /* of the window; the acknowledgements need its commit */
     uint64_t verify;      /* with `fresh`: the queue's call that must find its opener */
-    uint32_t doubt;       /* cnk_shard_route_doubtful */
+    uint32_t doubt;       /* cnk_shard_route_raise_doubt */
     cnk_block *blocks[CNK_DELIVERY_BLOCKS_MAX];
     size_t block_count, acquired_capacity, slice_capacity;
     int64_t lent_end; /* the offset after the answer's last batch */

@@ -112,8 +112,8 @@ static void begin(cnk_delivery_part *part) {
 
 /* ---- TAKE ------------------------------------------------------------------------------------------------------- */
 
-static bool is_doubtful(cnk_delivery_part *part) {
-    return !DELIVERY_BUG(DEPOSED_DELIVERS) && cnk_shard_route_doubtful(part->queue->p, &part->doubt);
+static bool raise_doubt(cnk_delivery_part *part) {
+    return !DELIVERY_BUG(DEPOSED_DELIVERS) && cnk_shard_route_raise_doubt(part->queue->p, &part->doubt);
 }
 
 /* Starts all that the part needs before its turn, so that the parts wait side by side. */
@@ -132,7 +132,7 @@ static void prepare(cnk_delivery_part *part) {
         cnk_delivery_work_soon(q);
     }
     if (!cnk_delivery_has_records(q) || c->op->watch) return;
-    (void)is_doubtful(part);
+    (void)raise_doubt(part);
     c->tour.seen_bytes += c->op->min_bytes > 1 ? cnk_delivery_bytes_available(q, c->op->min_bytes) : 1;
 }
 
@@ -154,7 +154,7 @@ static cnk_list *take_turn(cnk_delivery_part *part) {
         return NULL;
     }
     if (c->tour.seen_bytes < c->op->min_bytes && !c->tour.expired) return &q->blocked;
-    if (is_doubtful(part)) return keep_turn(part);
+    if (raise_doubt(part)) return keep_turn(part);
     cnk_delivery_acquire(part);
     if (part->asked->acquired_count == 0) return q->read.busy ? keep_turn(part) : &q->waiting;
     if (c->op->count_first) part->waiter.version = q->window.version;

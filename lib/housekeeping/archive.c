@@ -491,7 +491,7 @@ static void upload(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic
     submit(k);
 }
 
-static bool fold_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
+static bool fold_if_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     size_t first = 0;
     const uint32_t count =
         cnk_replica_manifest_foldable(p->manifest, a->shard->broker->options.store_page_segments, &first);
@@ -508,10 +508,10 @@ static bool fold_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *top
     return true;
 }
 
-static bool page_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
+static bool page_if_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     const cnk_manifest *m = p->manifest;
     if (m == NULL || m->count == 0 || cnk_shard_now_ns(a->shard) < p->archive.page_ns) return false;
-    if (fold_due(a, p, topic)) return true;
+    if (fold_if_due(a, p, topic)) return true;
     task *k = cnk_is_page(&m->segments->segment) ? begin(a, p, topic, UNFOLD) : NULL;
     if (k == NULL) return false;
     k->page = m->segments[0];
@@ -520,7 +520,7 @@ static bool page_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *top
 }
 
 /* Segments of which no entry is wanted any more. */
-static bool drop_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
+static bool drop_if_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     cnk_manifest *m = p->manifest;
     const uint64_t first = cnk_replica_first_index(p->replica);
     size_t n = 0;
@@ -534,7 +534,7 @@ static bool drop_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *top
     return true;
 }
 
-static bool delete_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
+static bool delete_if_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     const cnk_manifest *m = p->manifest;
     const int64_t since_ms = cnk_shard_wall_ms(a->shard) - a->shard->broker->options.store_delete_ms;
     if (m == NULL || m->dropped_count == 0 || m->dropped[0].dropped_ms > since_ms) return false;
@@ -560,7 +560,7 @@ static void let_go(const cnk_archive *a, const cnk_partition *p, const cnk_topic
 }
 
 /* False: no check is due. Evictions wait for checks, so these take turns, and do not wait for the next round. */
-static bool check_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
+static bool check_if_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     if (p->manifest == NULL || !cnk_tier_segment_unchecked(a->shard->broker->options.tier, p->stream)) return false;
     task *k = begin(a, p, topic, CHECK);
     if (k)
@@ -572,10 +572,10 @@ static bool check_due(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *to
 
 static void lead(cnk_archive *a, cnk_partition *p, const cnk_meta_topic *topic) {
     if (cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER || cnk_replica_manifest_busy(p->manifest)) return;
-    if (drop_due(a, p, topic)) return;
+    if (drop_if_due(a, p, topic)) return;
     const bool uploads_first = p->archive.uploads_next;
     if (topic->settings.stored && uploads_first) upload(a, p, topic);
-    if (p->archive.busy || page_due(a, p, topic) || delete_due(a, p, topic)) return;
+    if (p->archive.busy || page_if_due(a, p, topic) || delete_if_due(a, p, topic)) return;
     if (topic->settings.stored && !uploads_first) upload(a, p, topic);
 }
 
@@ -587,12 +587,12 @@ static void look(cnk_archive *a, cnk_partition *p) {
     (void)cnk_shard_tiered_pass_gap(p); /* else with the next round */
     let_go(a, p, &topic->settings);
     orphans_due(a, p);
-    if (p->archive.failures == 0 && check_due(a, p, topic)) {
+    if (p->archive.failures == 0 && check_if_due(a, p, topic)) {
         a->seen += cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER;
         return;
     }
     lead(a, p, topic);
-    if (p->archive.failures > 0 && !p->archive.busy) (void)check_due(a, p, topic);
+    if (p->archive.failures > 0 && !p->archive.busy) (void)check_if_due(a, p, topic);
 }
 
 /* Without memory for a task, a partition would come back into the list at once. So each one has one turn. */

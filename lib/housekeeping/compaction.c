@@ -179,7 +179,7 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, cnk_partition *p
     const bool due = ratio > s->dirty_ratio || late ||
                      (tombstones && now_ms - p->compaction.round_ms >= (int64_t)backoff_ms(c->shard));
     if (all ? p->compaction.done_for == c->sealed : now_ms < p->compaction.from_ms || !due) return;
-    if (cnk_controller_catch_up_needs(p) && !BROKER_BUG(SPARES_NOTHING)) {
+    if (cnk_controller_catch_up_check_need(p) && !BROKER_BUG(SPARES_NOTHING)) {
         c->spared = true;
         return;
     }
@@ -290,7 +290,7 @@ static bool files_wait(const cnk_broker *broker) {
 }
 
 /* Whether records from before the request's first look are still in the WAL. Seals again once they are committed. */
-static bool records_wait(cnk_compactor *c) {
+static bool wait_for_records(cnk_compactor *c) {
     if (c->shard->nodes == NULL || c->pack_looks == SPARED_LOOKS) return false;
     const cnk_meta_image *image = c->shard->image;
     bool waiting = false, committed = false;
@@ -333,7 +333,7 @@ static void on_due(cnk_deadline *deadline) {
     cnk_shard *shard = c->shard;
     const int64_t now_ms = cnk_shard_wall_ms(shard);
     if (c->busy || shard->stopping || shard->fenced) return;
-    if (c->sealed != c->done && (files_wait(shard->broker) || records_wait(c))) {
+    if (c->sealed != c->done && (files_wait(shard->broker) || wait_for_records(c))) {
         due_in(c, WAIT_MS);
         return;
     }

@@ -64,7 +64,7 @@ void *cnk_chunk_reserve(column_reader *r, chunk_buffer *buffer, size_t bytes) {
     return buffer->p;
 }
 
-static bool has_crc(column_reader *r, const void *p, size_t len, uint32_t crc) {
+static bool check_crc(column_reader *r, const void *p, size_t len, uint32_t crc) {
     return cnk_crc32c(0, p, len) == crc || INDEX_BUG(TRUSTS_BLOCK) || corrupt(r);
 }
 
@@ -76,7 +76,7 @@ static bool read_head(column_reader *r, uint32_t name, chunk_buffer *to, cnk_rea
     uint8_t *p = cnk_chunk_reserve(r, to, piece.len);
     if (!p || !cnk_chunk_ok(r, r->source.read(r->source.arg, piece.pos, p, piece.len))) return false;
     *ret_head = cnk_reader_of(p, len);
-    return has_crc(r, p, len, cnk_load_le32(p + len));
+    return check_crc(r, p, len, cnk_load_le32(p + len));
 }
 
 static bool read_body(const run_column *c, uint32_t at, uint32_t len, void *to) {
@@ -263,7 +263,7 @@ static bool load_texts(run_column *c) {
     const uint32_t len = c->dictionary.len;
     char *p = cnk_chunk_reserve(r, &c->text_bytes, len);
     c->values.texts = cnk_chunk_reserve(r, &c->texts, c->text_count * sizeof(cnk_text));
-    if (!p || !c->values.texts || !read_body(c, 0, len, p) || !has_crc(r, p, len, c->dictionary.crc)) return false;
+    if (!p || !c->values.texts || !read_body(c, 0, len, p) || !check_crc(r, p, len, c->dictionary.crc)) return false;
     for (uint32_t i = 0, at = 0; i < c->text_count; i++) {
         if (at == len || (uint8_t)p[at] >= len - at) return corrupt(r);
         c->values.texts[i] = (cnk_text){p + at + 1, (uint8_t)p[at]};
@@ -284,7 +284,7 @@ static const void *fetch_block(run_column *c) {
         if (!(c->eager ? read_body(c, first, len, all) : read_body(c, b->at, b->len, p))) return NULL;
         c->fetched |= c->eager ? UINT32_MAX : bit;
     }
-    if (!(c->checked & bit) && !has_crc(r, p, b->len, b->crc)) return NULL;
+    if (!(c->checked & bit) && !check_crc(r, p, b->len, b->crc)) return NULL;
     c->checked |= bit;
     return p;
 }

@@ -44,7 +44,7 @@ static cnk_offsets taken_before(const index_part *part, int64_t offset) {
     return split->to > claim.to ? *split : claim;
 }
 
-static bool tail_is_due(const cnk_indexer *x, index_part *part, uint64_t offsets) {
+static bool check_tail_due(const cnk_indexer *x, index_part *part, uint64_t offsets) {
     if (!part->tail_due_ns) part->tail_due_ns = part->visited_ns + cnk_indexer_visit_ms() * 1000000u;
     if (!cnk_indexer_budget_has_room(x) && !part->fresh) return false;
     return part->record_bytes == 0 || offsets >= part->tail_bytes / part->record_bytes || cnk_indexer_tail_is_old(part);
@@ -62,7 +62,7 @@ bool cnk_indexer_gap(const cnk_indexer *x, index_part *part, cnk_offsets *ret) {
         const cnk_offsets taken = taken_before(part, high);
         const int64_t low = taken.to > start ? taken.to : start;
         const uint64_t offsets = high > low ? (uint64_t)(high - low) : 0;
-        if (offsets > 0 && (high == x->end ? tail_is_due(x, part, offsets) : cnk_indexer_budget_has_room(x))) {
+        if (offsets > 0 && (high == x->end ? check_tail_due(x, part, offsets) : cnk_indexer_budget_has_room(x))) {
             *ret = (cnk_offsets){offsets > run ? high - (int64_t)run : low, high};
             return true;
         }

@@ -67,7 +67,7 @@ static void part_free(cnk_indexer *x, index_part *part) {
 }
 
 /* True: its leader has something to index, or to try again. */
-static bool has_news(const cnk_indexer *x, index_part *part, const cnk_meta_leader *leader, uint64_t now_ns) {
+static bool take_news(const cnk_indexer *x, index_part *part, const cnk_meta_leader *leader, uint64_t now_ns) {
     const uint64_t messages =
         x->dedicated ? (uint64_t)atomic_load(&leader->high_watermark) : cnk_counter_get(&leader->messages_in);
     const uint64_t bytes = cnk_counter_get(&leader->bytes_in);
@@ -114,7 +114,7 @@ static void look_at(cnk_indexer *x, index_part *part, const cnk_meta_topic *topi
     part->retired = !topic->settings.searchable;
     part->compacted = topic->settings.compact;
     const bool tail_is_due = part->visited_ns < part->tail_due_ns && now_ns >= part->tail_due_ns;
-    if (has_news(x, part, leader, now_ns))
+    if (take_news(x, part, leader, now_ns))
         x->look_ms = cnk_index_look_ms + x->parts.count; /* looking at 10,000 takes a millisecond */
     else if (now_ns - part->visited_ns < cnk_indexer_visit_ms() * 1000000u && !tail_is_due)
         return;

@@ -99,7 +99,7 @@ static void append(machine_op *op) {
         cnk_machine_job_finish(w->job, rc, NULL);
 }
 
-static bool has_rival(chronik_machine *m) {
+static bool yield_to_rival(chronik_machine *m) {
     machine_writer *w = &m->writer;
     if (w->newest.end == w->newest.snapshot.end) return false;
     if (w->newest.end != w->rival_end) w->take_over_ns = cnk_machine_time_ns(m, w->patience_ms);
@@ -123,7 +123,7 @@ static void on_found(machine_op *op) {
         cnk_machine_job_finish(w->job, op->error, op->text);
     else if (w->newest.snapshot.next >= w->job->next)
         trim_both(op, CHRONIK_EEXIST); /* its writer may have died before the trims */
-    else if (has_rival(op->machine))
+    else if (yield_to_rival(op->machine))
         await_rival(op);
     else if (BROKER_BUG(TRIMS_EARLY))
         cnk_machine_op_trim(op, CNK_MACHINE_COMMANDS, w->job->next, append);

@@ -285,7 +285,7 @@ int cnk_net_certificates_watch(cnk_net_certificates *certs, const chronik_io *io
     return rc;
 }
 
-bool cnk_net_certificates_settled(cnk_net_certificates *certs) {
+bool cnk_net_certificates_settle(cnk_net_certificates *certs) {
     if (certs) certs->stops = true;
     return !certs || !certs->busy;
 }

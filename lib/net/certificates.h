@@ -33,7 +33,7 @@ int cnk_net_certificates_open(const cnk_net_certificates_options *options, chron
 /* These four take NULL for "no TLS". They run on the loop's thread, or while the loop does not run. */
 /* Begins to reload, with jobs of `io`. ENOMEM. */
 int cnk_net_certificates_watch(cnk_net_certificates *certificates, const chronik_io *io, const chronik_loop *loop);
-bool cnk_net_certificates_settled(cnk_net_certificates *certificates); /* ends reloads. True: none is under way */
+bool cnk_net_certificates_settle(cnk_net_certificates *certificates); /* ends reloads. True: none is under way */
 void cnk_net_certificates_unwatch(cnk_net_certificates *certificates);
 void cnk_net_certificates_close(cnk_net_certificates *certificates);
 

@@ -90,7 +90,7 @@ static int grow(chronik_node *node, chronik_error *err) {
     cnk_runtime_log(&node->rt, CHRONIK_LOG_INFO, "the cluster has begun; this is node %d, at %s",
                     (int)node->rt.identity.node_id, node->rt.identity.self);
     cnk_node_rows_cluster(node);
-    (void)cnk_runtime_is_full(&node->rt); /* starts its timer */
+    (void)cnk_runtime_check_full(&node->rt); /* starts its timer */
     if (cnk_transport_peers_open(&node->transport) != 0)
         return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory; restart the node");
     return cnk_transport_peers_accept_start(&node->transport, err);

@@ -62,12 +62,12 @@ static int put_ready(chronik_node *node, cnk_writer *body) {
     cnk_wal_stats wal;
     cnk_wal_stats_get(node->rt.wal, &wal);
     const int state = atomic_load(&node->rt.state);
-    const char *status = state > CNK_RUNTIME_READY                                      ? "not ready"
-                         : wal.fenced                                                   ? "fenced"
-                         : state == CNK_RUNTIME_READY && cnk_runtime_is_full(&node->rt) ? "full"
-                         : !cnk_broker_has_majority(node->rt.broker)                    ? "without a majority"
-                         : state < CNK_RUNTIME_READY                                    ? "not ready"
-                                                                                        : "ready";
+    const char *status = state > CNK_RUNTIME_READY                                         ? "not ready"
+                         : wal.fenced                                                      ? "fenced"
+                         : state == CNK_RUNTIME_READY && cnk_runtime_check_full(&node->rt) ? "full"
+                         : !cnk_broker_has_majority(node->rt.broker)                       ? "without a majority"
+                         : state < CNK_RUNTIME_READY                                       ? "not ready"
+                                                                                           : "ready";
     cnk_put(body, "{\"status\":\"");
     cnk_put(body, status);
     cnk_put(body, "\"}\n");
@@ -93,7 +93,7 @@ static int put_metrics(chronik_node *node, cnk_http_request *r) {
         const char *why;
         const int status = cnk_rest_admit(r, REST_AREA_METRICS, &why);
         if (status != 200) return cnk_http_refuse(r, status, why);
-        if (!cnk_rest_may(r, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_CLUSTER, CNK_CLUSTER_NAME)) return 403;
+        if (!cnk_rest_authorize(r, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_CLUSTER, CNK_CLUSTER_NAME)) return 403;
     }
     r->type = "text/plain; version=0.0.4; charset=utf-8";
     cnk_rest_name_node(r);

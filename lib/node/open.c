@@ -260,7 +260,7 @@ static void on_ready(void *arg) {
     cnk_tier_start(node->rt.tier);
     cnk_runtime_state_set(&node->rt, CNK_RUNTIME_READY);
     cnk_runtime_damages_log(&node->rt);
-    (void)cnk_runtime_is_full(&node->rt);
+    (void)cnk_runtime_check_full(&node->rt);
     cnk_indexer_changed(node->searches.indexer);
     cnk_views_changed(&node->views);
     cnk_node_warn_of_gaps(node);

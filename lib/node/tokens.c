@@ -57,11 +57,11 @@ int cnk_node_tokens_open(chronik_node *node, chronik_error *err) {
     return rc ? cnk_error(err, rc, 0, "out of memory") : 0;
 }
 
-bool cnk_node_tokens_settled(chronik_node *node) {
+bool cnk_node_tokens_settle(chronik_node *node) {
     bool settled = true;
     sweep_close(node);
     for (size_t i = 0; i < node->transport.provider_count; i++)
-        settled &= cnk_oauth_settled(node->transport.providers[i]);
+        settled &= cnk_oauth_settle(node->transport.providers[i]);
     return settled;
 }
 

@@ -7,7 +7,7 @@
 #include <chronik/node.h>
 
 int cnk_node_tokens_open(chronik_node *node, chronik_error *err); /* ENOMEM */
-bool cnk_node_tokens_settled(chronik_node *node);                 /* the node stops; ask until it is true */
+bool cnk_node_tokens_settle(chronik_node *node);                  /* the node stops; ask until it is true */
 void cnk_node_tokens_close(chronik_node *node);
 
 #endif

@@ -286,7 +286,7 @@ int cnk_oauth_watch(cnk_oauth *o, const chronik_loop *loop) {
     return 0;
 }
 
-bool cnk_oauth_settled(cnk_oauth *o) {
+bool cnk_oauth_settle(cnk_oauth *o) {
     cnk_oauth_unwatch(o);
     atomic_store(&o->source.given_up, true);
     pthread_mutex_lock(&o->mutex);

@@ -29,7 +29,7 @@ bool cnk_oauth_serves(const cnk_oauth *oauth, const cnk_conf *conf); /* these op
 /* These three belong to the loop's thread. */
 int cnk_oauth_watch(cnk_oauth *oauth,
                     const chronik_loop *loop); /* fetches the keys at once, and then regularly. ENOMEM */
-bool cnk_oauth_settled(cnk_oauth *oauth);      /* the node stops; ask until no fetch is under way */
+bool cnk_oauth_settle(cnk_oauth *oauth);       /* the node stops; ask until no fetch is under way */
 void cnk_oauth_unwatch(cnk_oauth *oauth);
 
 /* ---- any thread ----------------------------------------------------------------------------------------------------- */

@@ -19,7 +19,7 @@ void cnk_query_go_on(query_search *s) {
     s->going = false;
 }
 
-bool cnk_query_is_given_up(query_search *s) {
+bool cnk_query_check_given_up(query_search *s) {
     if ((!s->waiter && s->number == 0) || s->rt->shards[0].draining) atomic_store(&s->stopped, true);
     return atomic_load(&s->stopped) || s->error;
 }

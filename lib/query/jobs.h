@@ -4,8 +4,8 @@
 
 #include "query/query.h"
 
-void cnk_query_go_on(query_search *s);       /* calls s->step; from inside of that, once it has returned */
-bool cnk_query_is_given_up(query_search *s); /* it has failed, or nobody waits for it */
+void cnk_query_go_on(query_search *s);          /* calls s->step; from inside of that, once it has returned */
+bool cnk_query_check_given_up(query_search *s); /* it has failed, or nobody waits for it */
 /* Runs on the lane COMPUTE, once one of the searches' threads is free. */
 void cnk_query_job_submit(query_search *s, search_job *job, int64_t (*step)(chronik_job *job),
                           void (*done)(search_job *job));

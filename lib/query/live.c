@@ -87,7 +87,7 @@ static bool target_next(query_search *s) {
     cnk_map_free(&l->newest);
     cnk_arena_free(&l->keys);
     while (l->next < s->open_count && !s->open[l->next]->has_documents) l->next++;
-    const bool more = l->next < s->open_count && !cnk_query_is_given_up(s);
+    const bool more = l->next < s->open_count && !cnk_query_check_given_up(s);
     *l = (search_live){.target = more ? s->open[l->next] : NULL,
                        .next = more ? l->next + 1 : 0,
                        .replaced = l->replaced,
@@ -101,7 +101,7 @@ bool cnk_query_live_find(query_search *s) {
     search_live *l = &s->live;
     do {
         search_target *t = l->target;
-        if (!t || t->error || l->at >= t->log_end || cnk_query_is_given_up(s)) continue;
+        if (!t || t->error || l->at >= t->log_end || cnk_query_check_given_up(s)) continue;
         if (cnk_query_now_ns(s) < s->deadline_ns && l->bytes < SEARCH_READ_BYTES_MAX) {
             cnk_query_fetch_range(s, &l->fetch, t, (cnk_offsets){l->at, t->log_end}, fetched);
             return true;

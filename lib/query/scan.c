@@ -32,7 +32,7 @@ static void phase_begin(query_search *s, void (*step)(query_search *s)) {
 /* ---- the last phases ---------------------------------------------------------------------------------------------------- */
 
 static void finish(query_search *s) {
-    if (!cnk_query_is_given_up(s) && cnk_query_fetch_hits(s)) return;
+    if (!cnk_query_check_given_up(s) && cnk_query_fetch_hits(s)) return;
     cnk_query_bare_free(&s->bare);
     for (size_t i = 0; i < s->target_count; i++) {
         search_target *t = &s->targets[i];
@@ -47,7 +47,7 @@ static void run_tasks(query_search *s) {
 }
 
 static void take_sample(query_search *s) {
-    if (s->scorer && !s->sample.settled && s->open_count > 0 && !cnk_query_is_given_up(s) && cnk_query_sample(s))
+    if (s->scorer && !s->sample.settled && s->open_count > 0 && !cnk_query_check_given_up(s) && cnk_query_sample(s))
         return;
     cnk_query_schedule_begin(s);
     phase_begin(s, run_tasks);
@@ -166,7 +166,7 @@ static void ask_times(query_search *s) {
 }
 
 static void ask_offsets(query_search *s) {
-    if (cnk_query_is_given_up(s) || s->target_count == 0)
+    if (cnk_query_check_given_up(s) || s->target_count == 0)
         phase_begin(s, finish);
     else if (s->lists == ASK_BOUNDS)
         ask_bounds(s);

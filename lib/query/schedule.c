@@ -250,10 +250,10 @@ static void schedule_end(query_search *s) {
 
 bool cnk_query_schedule_step(query_search *s) {
     const bool late = cnk_query_now_ns(s) >= s->deadline_ns || s->bytes >= SEARCH_READ_BYTES_MAX;
-    if (!cnk_query_is_given_up(s)) join_all(s, late);
+    if (!cnk_query_check_given_up(s)) join_all(s, late);
     const census c = census_of(s);
     const bool timed_out = late && s->tasks.joined;
-    const bool ends = timed_out || cnk_query_is_given_up(s) || (s->page.wanted == 0 && cnk_query_has_enough(s));
+    const bool ends = timed_out || cnk_query_check_given_up(s) || (s->page.wanted == 0 && cnk_query_has_enough(s));
     if (!ends && (c.tasks > 0 || newest(s))) {
         run(s, c);
         return true;

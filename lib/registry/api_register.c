@@ -91,7 +91,7 @@ static bool is_identical(const cnk_registry_version *a, const cnk_registry_versi
 }
 
 /* Serializers send no metadata, and still find a version that has some. May refuse the request. */
-static bool matches(candidate *c, const cnk_registry_version *v) {
+static bool try_match(candidate *c, const cnk_registry_version *v) {
     cnk_schema *schema = NULL;
     cnk_writer text;
     if (!is_comparable(&c->version, v)) return false;
@@ -111,7 +111,7 @@ static bool matches(candidate *c, const cnk_registry_version *v) {
 static const cnk_registry_version *find_in_subject(candidate *c, bool deleted) {
     const cnk_registry_range all = cnk_registry_versions(c->q->image, c->q->subject);
     for (size_t i = all.count; !c->q->code && i-- > 0;)
-        if (all.at[i]->deleted == deleted && matches(c, all.at[i])) return all.at[i];
+        if (all.at[i]->deleted == deleted && try_match(c, all.at[i])) return all.at[i];
     return NULL;
 }
 
@@ -239,7 +239,7 @@ static int import(candidate *c) {
     if (id < 1) return cnk_registry_refuse(q, REGISTRY_NOT_PERMITTED, "The mode is IMPORT, so a schema needs an 'id'.");
     const cnk_registry_version *same = cnk_registry_by_id(q->image, id);
     const cnk_registry_version *taken = number > 0 ? cnk_registry_by_subject(q->image, q->subject, number) : NULL;
-    if (same && !matches(c, same))
+    if (same && !try_match(c, same))
         return q->code
                    ? q->code
                    : cnk_registry_refuse(q, REGISTRY_NOT_PERMITTED, "The id %d belongs to another schema.", (int)id);

@@ -57,7 +57,7 @@ int cnk_replica_origin_get(const cnk_replica *r, cnk_wal_origin *ret, cnk_writer
 
 /* Raft's rule for snapshots (section 7). A log with the origin's last entry may have acknowledged later ones. Any other log has nothing committed
  * that the copy lacks. */
-bool cnk_replica_origin_replaces(cnk_wal_origin *origin, const cnk_wal_stream *stream) {
+bool cnk_replica_origin_prepare(cnk_wal_origin *origin, const cnk_wal_stream *stream) {
     const cnk_wal_state *old = cnk_wal_stream_state(stream);
     cnk_wal_place place;
     origin->term = CNK_REPLICA_BUG(FORGETS_VOTE) ? 0 : old->term;

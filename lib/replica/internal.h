@@ -179,7 +179,7 @@ void cnk_replica_raft_synced(cnk_replica *replica, uint64_t rows); /* so many of
 void cnk_unsure_begin(cnk_replica *replica);      /* it has been recovered */
 bool cnk_unsure_begin_late(cnk_replica *replica); /* false: there is no need */
 void cnk_unsure_heard(cnk_replica *replica, const chronik_raft_message *message);
-bool cnk_unsure_ends(cnk_replica *replica, bool leads); /* true: it was time */
+bool cnk_unsure_end_if_due(cnk_replica *replica, bool leads); /* true: it was time */
 void cnk_unsure_end(cnk_replica *replica);
 
 /* peers.c */

@@ -142,7 +142,7 @@ static int tell(cnk_replica *r, const chronik_raft_event *event) {
 }
 
 static void look_if_sure(cnk_replica *r) {
-    if (r->unsure && cnk_unsure_ends(r, cnk_replica_leads(r)))
+    if (r->unsure && cnk_unsure_end_if_due(r, cnk_replica_leads(r)))
         (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_SURE});
 }
 
@@ -156,7 +156,7 @@ void cnk_replica_shard_unsure(cnk_replica_shard *shard) {
 }
 
 /* True: nothing came of it, and proposals are taken again. Whoever does not lead any more has another `refuse`. */
-static bool hand_over_failed(cnk_replica *r) {
+static bool end_failed_hand_over(cnk_replica *r) {
     chronik_raft_status now = {0};
     if (r->raft) chronik_raft_status_get(r->raft, &now);
     if (now.transferring) return false;
@@ -200,7 +200,7 @@ void cnk_replica_raft_tick(cnk_replica *r, uint32_t now) {
         cnk_timeouts_ticked(r, led);
     }
     const cnk_replica_shard_options *o = &r->shard->options;
-    if (r->hands_over && hand_over_failed(r) && o->writable) o->writable(o->arg);
+    if (r->hands_over && end_failed_hand_over(r) && o->writable) o->writable(o->arg);
 }
 
 void cnk_replica_raft_synced(cnk_replica *r, uint64_t rows) {
@@ -367,7 +367,7 @@ int cnk_replica_hand_over(cnk_replica *r, uint64_t member) {
     r->refuse = CHRONIK_EAGAIN;
     r->hands_over = true;
     const int rc = tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_TRANSFER, .peer = member});
-    (void)hand_over_failed(r); /* it has not begun, and nobody has been refused */
+    (void)end_failed_hand_over(r); /* it has not begun, and nobody has been refused */
     if (rc == 0 && member != 0) r->heir = member;
     if (rc == 0 && member != 0 && r->vain_hand_overs < VAIN_HAND_OVERS) r->vain_hand_overs++;
     return rc;
@@ -406,7 +406,7 @@ bool cnk_replica_without_data(const cnk_replica *r, chronik_raft_message *m) {
 }
 
 /* A sole voter's core counts entries; with others it hears of rows. So it begins anew, as after a crash, and leads again at once. */
-static int have_peers(cnk_replica *r) {
+static int create_peers(cnk_replica *r) {
     if (cnk_peers_new(r) != 0) return CHRONIK_ENOMEM;
     cnk_list_push_back(&r->shard->groups, &r->group_node);
     core_lost(r);
@@ -417,7 +417,7 @@ static int have_peers(cnk_replica *r) {
 int cnk_replica_configure(cnk_replica *r, const cnk_replica_config *wanted) {
     chronik_raft_config ids;
     if (r->raft == NULL || r->refuse != 0 || r->role != CNK_ROLE_LEADER) return CHRONIK_ENOTLEADER;
-    if (r->peers == NULL) return have_peers(r);
+    if (r->peers == NULL) return create_peers(r);
     if (!cnk_replica_settled(r)) return CHRONIK_EBUSY;
     cnk_members_ids(wanted, &ids);
     r->shard->wanted = wanted;

@@ -296,10 +296,10 @@ int cnk_replica_state_with(const cnk_replica *replica, const cnk_replica_config 
 
 /* A copy that replaces a replica of this node (copy.c has the order):
  *
- *     _origin_replaces → _state_keep → _retire → _create_copy → _succeed → _start */
+ *     _origin_prepare → _state_keep → _retire → _create_copy → _succeed → _start */
 
-/* May it replace the stream? Gives the origin the stream's vote. */
-bool cnk_replica_origin_replaces(cnk_wal_origin *origin, const cnk_wal_stream *stream);
+/* Gives the origin the stream's vote. Returns true if it may replace the stream. */
+bool cnk_replica_origin_prepare(cnk_wal_origin *origin, const cnk_wal_stream *stream);
 cnk_wal_stream *cnk_replica_stream(const cnk_replica *replica);
 int cnk_replica_state_keep(cnk_replica *replica); /* for checkpoints, once the replica is gone. ENOMEM */
 void cnk_replica_retire(cnk_replica *replica);    /* it is gone, but its stream stays: a start recovers it */

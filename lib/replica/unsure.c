@@ -40,7 +40,7 @@ void cnk_unsure_heard(cnk_replica *r, const chronik_raft_message *m) {
     if (m->term > u->term) *u = (cnk_unsure){.index = m->index, .term = m->term};
 }
 
-bool cnk_unsure_ends(cnk_replica *r, bool leads) {
+bool cnk_unsure_end_if_due(cnk_replica *r, bool leads) {
     const cnk_replica_shard_options *o = &r->shard->options;
     cnk_unsure *u = cnk_peers_unsure(r->peers);
     if (r->leader != 0) u->since = 0;

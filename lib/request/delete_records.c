@@ -21,7 +21,7 @@
 
 static void run_at_owner(chronik_post *post);
 static int cut(cnk_shard *shard, cnk_partition *p, cnk_delete_records_part *part);
-static void is_cut(cnk_shard *shard, cnk_partition *p, cnk_delete_records_part *part);
+static void finish_cut(cnk_shard *shard, cnk_partition *p, cnk_delete_records_part *part);
 static void answer(cnk_shard *owner, cnk_delete_records_part *part, int error);
 static void run_at_home(chronik_post *post);
 static void finish(cnk_op *head);
@@ -77,7 +77,7 @@ static void run_at_owner(chronik_post *post) {
     int error = cnk_shard_route_partition(shard, part->route.stream, &p);
     if (error == 0 && shard->fenced) error = CHRONIK_ESTORAGE;
     if (error == 0 && cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) error = CHRONIK_ENOTLEADER;
-    if (error == 0 && cnk_shard_early_ack_holds(p, &part->barrier, post)) return;
+    if (error == 0 && cnk_shard_early_ack_hold(p, &part->barrier, post)) return;
     if (error == 0 && (cnk_shard_early_ack_overdue(p) || (shard->stopping && cnk_shard_early_ack_any(shard))))
         error = CHRONIK_ENOTLEADER; /* the high watermark may lack acknowledged batches */
     if (error == 0) error = cut(shard, p, part);
@@ -100,13 +100,13 @@ static int cut(cnk_shard *shard, cnk_partition *p, cnk_delete_records_part *part
         if (rc == 0) cnk_list_push_back(&p->delete_records.waiting, &part->node);
     } else {
         rc = cnk_replica_trim(p->replica, part->offset, &part->rows);
-        if (rc == 0) is_cut(shard, p, part);
+        if (rc == 0) finish_cut(shard, p, part);
     }
     return cnk_shard_route_error(rc);
 }
 
 /* The start has moved, by the last of the port's rows. */
-static void is_cut(cnk_shard *shard, cnk_partition *p, cnk_delete_records_part *part) {
+static void finish_cut(cnk_shard *shard, cnk_partition *p, cnk_delete_records_part *part) {
     part->low_watermark = cnk_log_start(cnk_replica_log(p->replica));
     cnk_fetch_moved(p); /* who waits below the start has to hear of it */
     if (part->rows <= cnk_wal_port_durable(cnk_shard_port(shard)))
@@ -123,7 +123,7 @@ void cnk_delete_records_committed(cnk_partition *p, uint64_t commit_index) {
         const int rc = cnk_replica_trim_again(p->replica); /* else it moves with the next commit */
         part->rows = cnk_wal_port_appended(cnk_shard_port(p->shard));
         if (rc == 0)
-            is_cut(p->shard, p, part);
+            finish_cut(p->shard, p, part);
         else
             answer(p->shard, part, cnk_shard_route_error(rc));
     }

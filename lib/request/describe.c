@@ -76,7 +76,7 @@ static void run_at_owner(chronik_post *post) {
     part->error = cnk_shard_route_partition(part->route.owner, part->route.stream, &p);
     if (part->error == 0 && cnk_request_forwards(p->shard, part->op->context))
         part->error = cnk_shard_route_leads(p, -1, &part->route.leader);
-    if (part->error == 0 && cnk_shard_early_ack_holds(p, &part->barrier, post)) return;
+    if (part->error == 0 && cnk_shard_early_ack_hold(p, &part->barrier, post)) return;
     if (part->error == 0) {
         const cnk_log *log = cnk_replica_log(p->replica);
         part->bytes = cnk_log_bytes(log);

@@ -36,7 +36,7 @@ typedef struct cnk_fetch_want {
     /* asked */
     uint32_t bytes_max;
     int32_t leader_epoch;
-    uint32_t doubt; /* the owner's: cnk_shard_route_doubtful */
+    uint32_t doubt; /* the owner's: cnk_shard_route_raise_doubt */
     /* answered by the owner */
     int error;
     int64_t high_watermark, last_stable, log_start;

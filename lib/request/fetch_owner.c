@@ -24,11 +24,11 @@ static void look_behind(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log, 
 static void disarm(cnk_subfetch *g);
 
 /* A fetch sees the batches that were acknowledged before it began. */
-static bool is_held(cnk_subfetch *g) {
+static bool hold_back(cnk_subfetch *g) {
     cnk_partition *p;
     for (size_t i = 0; !g->barrier.passed && i < g->want_count && cnk_shard_early_ack_any(g->owner); i++)
         if (cnk_shard_route_partition(g->owner, g->wants[i].read.stream, &p) == 0 &&
-            cnk_shard_early_ack_holds(p, &g->barrier, &g->collect_post))
+            cnk_shard_early_ack_hold(p, &g->barrier, &g->collect_post))
             return true;
     g->barrier.passed = true;
     return false;
@@ -36,7 +36,7 @@ static bool is_held(cnk_subfetch *g) {
 
 void cnk_fetch_collect(chronik_post *post) {
     cnk_subfetch *g = CNK_CONTAINER(post, cnk_subfetch, collect_post);
-    if (is_held(g)) return;
+    if (hold_back(g)) return;
     clear(g);
     for (size_t i = 0; i < g->want_count; i++) {
         cnk_fetch_want *w = &g->wants[i];
@@ -166,7 +166,7 @@ static int check_want(const cnk_subfetch *g, cnk_fetch_want *w, cnk_partition **
     const cnk_log *log = cnk_replica_log((*ret_partition)->replica);
     if (w->read.offset < cnk_log_start(log)) return CHRONIK_EOFFSETRANGE;
     if (w->read.offset <= cnk_log_end(log)) return 0; /* R7: between the watermark and the end is fine */
-    return !g->any_replica && cnk_shard_route_doubtful(*ret_partition, &w->doubt) ? 0 : CHRONIK_EOFFSETRANGE;
+    return !g->any_replica && cnk_shard_route_raise_doubt(*ret_partition, &w->doubt) ? 0 : CHRONIK_EOFFSETRANGE;
 }
 
 /* Small answers that nobody reads hold little, but much of the WAL's memory with it, and that is capped too. The last part of

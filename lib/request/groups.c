@@ -102,7 +102,7 @@ static void claimed(cnk_claimant *claimant, int code) {
 static void claim(cnk_partition *p, cnk_coordinator_trip *trip) {
     cnk_group_call *op = CNK_CONTAINER(trip, cnk_group_call, trip);
     op->claimant.run = claimed;
-    if (cnk_request_verify_joins(p, op->claim.producer_id, op->claim.producer_epoch, &op->claimant)) return;
+    if (cnk_request_verify_join(p, op->claim.producer_id, op->claim.producer_epoch, &op->claimant)) return;
     const int rc = cnk_request_verify_begin(p, &op->claim, &op->claimant);
     if (rc != 0) claimed(&op->claimant, rc);
 }

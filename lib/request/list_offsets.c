@@ -113,10 +113,10 @@ static void answer(cnk_shard *owner, cnk_list_offsets_part *part, int error) {
 }
 
 /* Another leader may have acknowledged more. */
-static bool is_doubtful(cnk_partition *p, cnk_list_offsets_part *part) {
+static bool raise_doubt(cnk_partition *p, cnk_list_offsets_part *part) {
     return part->op->current && !part->op->any_replica && part->timestamp != CNK_OFFSET_EARLIEST &&
            cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER && !BROKER_BUG(ENDS_UNASKED) &&
-           cnk_shard_route_doubtful(p, &part->doubt);
+           cnk_shard_route_raise_doubt(p, &part->doubt);
 }
 
 static void run_at_owner(chronik_post *post) {
@@ -125,11 +125,11 @@ static void run_at_owner(chronik_post *post) {
     cnk_partition *p;
     int error = cnk_shard_route_partition(shard, part->route.stream, &p);
     if (error == 0 && !part->op->any_replica) error = cnk_shard_route_leads(p, part->leader_epoch, &part->route.leader);
-    if (error == 0 && cnk_shard_early_ack_holds(p, &part->barrier, post)) return;
+    if (error == 0 && cnk_shard_early_ack_hold(p, &part->barrier, post)) return;
     part->barrier.passed = true;
     if (error != 0)
         answer(shard, part, error);
-    else if (!is_doubtful(p, part))
+    else if (!raise_doubt(p, part))
         serve(shard, p, part);
     else if (p->confirm.busy && !shard->stopping && !shard->fenced)
         cnk_list_push_back(&p->confirm.offsets, &part->node);

@@ -36,7 +36,7 @@ typedef struct cnk_list_offsets_part {
     cnk_barrier barrier;
     cnk_list_offsets *op;
     int64_t from;   /* a timestamp is looked up from here on */
-    uint32_t doubt; /* cnk_shard_route_doubtful's */
+    uint32_t doubt; /* cnk_shard_route_raise_doubt's */
     unsigned looks; /* that found what had moved when it was read */
 } cnk_list_offsets_part;
 

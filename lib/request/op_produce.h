@@ -26,7 +26,7 @@ typedef struct cnk_produce_part {
     int64_t base_offset, log_append_time_ms, log_start_offset; /* -1: none */
     int64_t end_offset;                                        /* with ECONFLICT: the log's committed end */
     /* the broker's */
-    uint32_t doubt; /* cnk_shard_route_doubtful */
+    uint32_t doubt; /* cnk_shard_route_raise_doubt */
     chronik_post post;
     cnk_list node;
     cnk_produce *op;

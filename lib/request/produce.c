@@ -296,7 +296,7 @@ static INLINED int validate(const cnk_shard *shard, const cnk_produce *op, const
 
 static void run_at_home(chronik_post *post) {
     cnk_produce_part *part = CNK_CONTAINER(post, cnk_produce_part, post);
-    if (part->queue && cnk_produce_queue_keeps(part)) return;
+    if (part->queue && cnk_produce_queue_take_back(part)) return;
     part_taken(part);
     part_closed(part->op);
 }
@@ -484,7 +484,7 @@ static int check_conditions(cnk_partition *p, cnk_produce_part *part) {
     if (rc != 0 && !BROKER_BUG(CONFLICTS_ITSELF)) return rc == CHRONIK_EDUPLICATE ? 0 : rc;
     part->end_offset = cnk_log_end(log);
     if (BROKER_BUG(CONFLICTS_EARLY)) return CHRONIK_ECONFLICT;
-    const bool doubtful = cnk_shard_route_doubtful(p, &part->doubt);
+    const bool doubtful = cnk_shard_route_raise_doubt(p, &part->doubt);
     return doubtful || cnk_log_high_watermark(log) < part->end_offset ? CHRONIK_EAGAIN : CHRONIK_ECONFLICT;
 }
 
@@ -503,7 +503,7 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
     if (cnk_batch_transactional(&part->batch)) {
         part->claimant.run = on_claimed;
         if (!part->claimed &&
-            cnk_request_verify_joins(p, part->batch.producer_id, part->batch.producer_epoch, &part->claimant)) {
+            cnk_request_verify_join(p, part->batch.producer_id, part->batch.producer_epoch, &part->claimant)) {
             cnk_list_remove(&part->node);
             part->step = STEP_CLAIMING;
             cnk_counter_add(&p->shard->stats.waiting_parts, 1);
@@ -521,7 +521,7 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
     if (rc == CHRONIK_EAGAIN) return rc;
     if (rc != 0 && !whole(part)) rc = CHRONIK_ECORRUPTMESSAGE;
     if (rc == CHRONIK_EOUTOFORDER) rc = cnk_log_refusal(cnk_replica_log(p->replica), &part->batch);
-    if ((rc == CHRONIK_EOUTOFORDER || rc == CHRONIK_EUNKNOWNPRODUCER) && cnk_shard_route_doubtful(p, &part->doubt))
+    if ((rc == CHRONIK_EOUTOFORDER || rc == CHRONIK_EUNKNOWNPRODUCER) && cnk_shard_route_raise_doubt(p, &part->doubt))
         return CHRONIK_EAGAIN; /* another leader may have what is missing here */
     cnk_list_remove(&part->node);
     if (rc == CHRONIK_ECLAIM) {

@@ -309,7 +309,7 @@ static void refuse_passed(queue *q, const cnk_produce_part *taken) {
     }
 }
 
-bool cnk_produce_queue_keeps(cnk_produce_part *part) {
+bool cnk_produce_queue_take_back(cnk_produce_part *part) {
     queue *q = part->queue;
     CNK_ASSERT(part->place == PLACE_LOCAL);
     if (--q->local_open == 0) make_due(q);

@@ -10,7 +10,7 @@
 /* Takes a new part. cnk_produce_close follows, perhaps from inside. */
 void cnk_produce_queue_add(cnk_produce_part *part);
 /* This node's replica has answered the part. Returns true if the queue keeps it for another try. */
-bool cnk_produce_queue_keeps(cnk_produce_part *part);
+bool cnk_produce_queue_take_back(cnk_produce_part *part);
 /* The part's operation has a stop code. Does nothing to a part that is with this node's replica. */
 void cnk_produce_queue_give_up(cnk_produce_part *part);
 

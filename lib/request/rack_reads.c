@@ -129,7 +129,7 @@ void cnk_request_rack_send_back(const cnk_shard *home, cnk_fetch_part *part) {
     part->read_replica = leader.id;
 }
 
-bool cnk_request_rack_expires(cnk_partition *p) {
+bool cnk_request_rack_expire(cnk_partition *p) {
     if (!p->rack_reads.serving || p->replica == NULL) return false;
     p->rack_reads.serving = !cnk_replica_leads(p->replica) && cnk_request_follower_has_readers(p);
     return p->rack_reads.serving && !may_serve(p);

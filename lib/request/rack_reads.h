@@ -17,7 +17,7 @@ int cnk_request_rack_admit(cnk_partition *partition, const char *rack, int32_t l
 /* On the caller's shard: if a follower has refused the part, its answer also names the leader as the replica to read from. */
 void cnk_request_rack_send_back(const cnk_shard *home, cnk_fetch_part *part);
 /* Once a round. Returns true if readers wait at a follower that must serve them no more: the caller wakes them. */
-bool cnk_request_rack_expires(cnk_partition *partition);
+bool cnk_request_rack_expire(cnk_partition *partition);
 
 /* The leader tells of commits at once only while a follower has readers, of whatever kind. */
 void cnk_request_follower_read(cnk_partition *partition);

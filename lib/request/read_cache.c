@@ -251,7 +251,7 @@ static void read_begin(cnk_extent *e) {
     cnk_cold_read_start(&e->read, e->home->loop, done);
 }
 
-static bool has_turn(cnk_shard *home, const cnk_extent *e) {
+static bool claim_turn(cnk_shard *home, const cnk_extent *e) {
     cnk_wal *wal = home->broker->wal;
     return home->cold.large == 0 || !cnk_wal_busy(wal) || cnk_wal_pace_try(wal, CNK_WORK_READ, e->read.bytes_max);
 }
@@ -259,7 +259,7 @@ static bool has_turn(cnk_shard *home, const cnk_extent *e) {
 /* Begins those whose turn it is. */
 static void reads_go_on(cnk_shard *home) {
     while (!cnk_list_empty(&home->cold.waiting) &&
-           has_turn(home, CNK_CONTAINER(home->cold.waiting.next, cnk_extent, turn)))
+           claim_turn(home, CNK_CONTAINER(home->cold.waiting.next, cnk_extent, turn)))
         read_begin(CNK_CONTAINER(cnk_list_pop_front(&home->cold.waiting), cnk_extent, turn));
 }
 

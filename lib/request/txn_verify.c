@@ -82,7 +82,7 @@ static void answered(cnk_txn_call *op) {
     told(c, error);
 }
 
-bool cnk_request_verify_joins(cnk_partition *p, int64_t producer_id, int16_t epoch, cnk_claimant *claimant) {
+bool cnk_request_verify_join(cnk_partition *p, int64_t producer_id, int16_t epoch, cnk_claimant *claimant) {
     claimant->epoch = epoch;
     claim *c = cnk_list_empty(&p->claims.open) ? NULL : find(p, producer_id);
     if (c) cnk_list_push_back(&c->claimants, &claimant->node);

@@ -6,7 +6,7 @@
 #include "shard/shard.h"
 
 /* Waits behind the claim that the producer has here already; false: it has none. */
-bool cnk_request_verify_joins(cnk_partition *p, int64_t producer_id, int16_t epoch, cnk_claimant *claimant);
+bool cnk_request_verify_join(cnk_partition *p, int64_t producer_id, int16_t epoch, cnk_claimant *claimant);
 
 /* 0: `run` comes; else it does not. */
 int cnk_request_verify_begin(cnk_partition *p, const cnk_claim *what, cnk_claimant *claimant);

@@ -299,7 +299,7 @@ void cnk_rest_caller_init(cnk_runtime_caller *caller, const cnk_http_request *r)
     if (caller->context.asker) (void)cnk_runtime_guards_narrow(&caller->asker);
 }
 
-bool cnk_rest_may(const cnk_http_request *r, cnk_right right, cnk_resource resource, const char *name) {
+bool cnk_rest_authorize(const cnk_http_request *r, cnk_right right, cnk_resource resource, const char *name) {
     char why[CNK_RUNTIME_WHY_BYTES];
     cnk_runtime_caller c;
     cnk_rest_caller_init(&c, r);

@@ -31,7 +31,7 @@ bool cnk_rest_has_users(const cnk_rest *rest); /* with passwords or with tokens 
 /* 200: the request may go on, a user's as far as ACLs allow it. Otherwise the status of the refusal, and why. */
 int cnk_rest_admit(const cnk_http_request *request, rest_area area, const char **ret_why);
 /* Whether ACLs allow it. If not, the audit log is told, and the request's body has the answer for a 403. */
-bool cnk_rest_may(const cnk_http_request *request, cnk_right right, cnk_resource resource, const char *name);
+bool cnk_rest_authorize(const cnk_http_request *request, cnk_right right, cnk_resource resource, const char *name);
 const char *cnk_rest_author(const cnk_http_request *request); /* in the audit log: its principal, or a constant */
 void cnk_rest_audit_request(const cnk_http_request *request, const char *event);
 

@@ -102,7 +102,7 @@ static int add_offset(group_change *c, const cnk_http_request *r, const cnk_json
     const cnk_route route = {.topic = cnk_rest_text(v, "topic"), .partition = (int32_t)cnk_rest_number(v, "partition")};
     const cnk_meta_topic *topic = cnk_rest_task_topic(&c->task, route.topic);
     const size_t i = c->bounds.part_count++;
-    if (!cnk_rest_may(r, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, route.topic.p)) return 403;
+    if (!cnk_rest_authorize(r, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, route.topic.p)) return 403;
     if (!topic || route.partition >= topic->partition_count)
         return cnk_http_refuse(r, 404, "there is no such topic or partition");
     c->bounds.parts[i] = (cnk_list_offsets_part){.route = route, .leader_epoch = -1, .timestamp = CNK_OFFSET_BOUNDS};

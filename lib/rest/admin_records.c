@@ -51,7 +51,7 @@ static int append(cnk_http_request *r, int32_t partition, const chronik_record *
     if (!topic) return cnk_http_refuse(r, 404, "there is no such topic; create it first");
     if (topic->internal) return cnk_http_refuse(r, 400, "only the broker writes to this topic");
     if (partition >= topic->partition_count) return cnk_http_refuse(r, 400, "the topic has no such partition");
-    if (!cnk_rest_quota_admits(r, CNK_QUOTA_PRODUCE)) return 429;
+    if (!cnk_rest_quota_admit(r, CNK_QUOTA_PRODUCE)) return 429;
     rest_call *http = cnk_rest_call_new(r, sizeof *http, put_appended);
     client_call *call;
     if (!http) return cnk_http_refuse(r, 503, "out of memory");

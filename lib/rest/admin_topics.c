@@ -285,14 +285,15 @@ static bool read_wish(const cnk_http_request *r, bool changes, wish *w) {
 }
 
 /* The rights of CreateTopics, CreatePartitions and IncrementalAlterConfigs. A change of nothing counts as one of options. */
-static bool may_wish(const cnk_http_request *r, const topic_call *call, const wish *w) {
+static bool authorize_wish(const cnk_http_request *r, const topic_call *call, const wish *w) {
     const cnk_text cluster = {CNK_CLUSTER_NAME, sizeof CNK_CLUSTER_NAME - 1};
     const bool grows = w->options.partitions > 0;
     if (w->topic)
         return cnk_shard_may_use(&call->http.caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cluster) ||
-               cnk_rest_may(r, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, w->topic);
-    if (grows && !cnk_rest_may(r, CNK_RIGHT_ALTER, CNK_RESOURCE_TOPIC, r->name)) return false;
-    return (grows && !w->options.settings) || cnk_rest_may(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, r->name);
+               cnk_rest_authorize(r, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, w->topic);
+    if (grows && !cnk_rest_authorize(r, CNK_RIGHT_ALTER, CNK_RESOURCE_TOPIC, r->name)) return false;
+    return (grows && !w->options.settings) ||
+           cnk_rest_authorize(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, r->name);
 }
 
 static int with_wish(cnk_http_request *r, bool changes) {
@@ -304,7 +305,7 @@ static int with_wish(cnk_http_request *r, bool changes) {
     }
     int status;
     const bool valid = read_wish(r, changes, w);
-    if (valid && may_wish(r, call, w)) {
+    if (valid && authorize_wish(r, call, w)) {
         chronik_queue *queue = call->http.queue;
         const cnk_context *user = &call->http.caller.context;
         status = cnk_rest_call_begun(r, &call->http,

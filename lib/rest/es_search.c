@@ -300,7 +300,7 @@ int cnk_rest_es_search(cnk_http_request *r) {
         return refuse_by_name(r);
     const int may = cnk_rest_admit(r, REST_AREA_MESSAGES, &why);
     if (may != 200) return refuse(r, may, why);
-    if (!cnk_rest_quota_admits(r, CNK_QUOTA_FETCH)) return 429;
+    if (!cnk_rest_quota_admit(r, CNK_QUOTA_FETCH)) return 429;
     if (kind == SEARCH_MANY) return many_begin(r, index ? index : "");
     const int status = begin(r, kind, index, id, NULL, &err);
     return status == 200 ? CNK_HTTP_LATER : refuse(r, status, status == 503 ? "out of memory" : err.text);

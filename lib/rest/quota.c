@@ -16,14 +16,14 @@ uint64_t cnk_rest_quota_charge(cnk_runtime *rt, const cnk_runtime_caller *caller
     return cnk_shard_throttle_ns(shard, kind, cnk_user_of(c->principal), c->client_id, bytes);
 }
 
-bool cnk_rest_quota_admits(cnk_http_request *r, cnk_quota_kind kind) {
+bool cnk_rest_quota_admit(cnk_http_request *r, cnk_quota_kind kind) {
     char why[CNK_RUNTIME_WHY_BYTES];
-    if (cnk_rest_quota_is_paid(r, kind, why)) return true;
+    if (cnk_rest_quota_check(r, kind, why)) return true;
     cnk_query_error_put_as(r->body, 429, "es_rejected_execution_exception", why);
     return false;
 }
 
-bool cnk_rest_quota_is_paid(cnk_http_request *r, cnk_quota_kind kind, char ret_why[CNK_RUNTIME_WHY_BYTES]) {
+bool cnk_rest_quota_check(cnk_http_request *r, cnk_quota_kind kind, char ret_why[CNK_RUNTIME_WHY_BYTES]) {
     cnk_runtime_caller caller;
     cnk_rest_caller_init(&caller, r);
     const uint64_t seconds = (cnk_rest_quota_charge(cnk_rest_of(r)->rt, &caller, kind, 0) + SECOND_NS - 1) / SECOND_NS;

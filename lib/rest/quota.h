@@ -11,8 +11,8 @@
 /* `kind` is CNK_QUOTA_PRODUCE or CNK_QUOTA_FETCH. Returns the user's debt in nanoseconds. */
 uint64_t cnk_rest_quota_charge(cnk_runtime *rt, const cnk_runtime_caller *caller, cnk_quota_kind kind, size_t bytes);
 /* False: the user is in debt, and the request has the body and the header Retry-After for a 429. */
-bool cnk_rest_quota_admits(cnk_http_request *request, cnk_quota_kind kind);
+bool cnk_rest_quota_admit(cnk_http_request *request, cnk_quota_kind kind);
 /* Likewise, but the caller writes the body. */
-bool cnk_rest_quota_is_paid(cnk_http_request *request, cnk_quota_kind kind, char ret_why[CNK_RUNTIME_WHY_BYTES]);
+bool cnk_rest_quota_check(cnk_http_request *request, cnk_quota_kind kind, char ret_why[CNK_RUNTIME_WHY_BYTES]);
 
 #endif

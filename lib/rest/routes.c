@@ -291,7 +291,7 @@ int cnk_rest_openapi(cnk_http_request *r) {
 /* ---- requests ---------------------------------------------------------------------------------------------------------- */
 
 /* Notes the path's name, if it has one. */
-static bool fits(cnk_http_request *r, const route *t) {
+static bool match_route(cnk_http_request *r, const route *t) {
     const size_t len = strcspn(t->path, "{");
     r->name[0] = '\0';
     if (strncmp(r->path, t->path, len) != 0) return false;
@@ -321,7 +321,8 @@ static int run(cnk_http_request *r, const route *t) {
         return cnk_http_refuse(r, 403,
                                "without an authorizer, a login may not change the nodes: send the key as X-API-Key");
     }
-    const int status = t->right == CNK_RIGHT_NONE || cnk_rest_may(r, t->right, t->resource, name) ? t->run(r) : 403;
+    const int status =
+        t->right == CNK_RIGHT_NONE || cnk_rest_authorize(r, t->right, t->resource, name) ? t->run(r) : 403;
     r->route = t->path;
     if (status == 403)
         r->text = false;
@@ -340,7 +341,7 @@ int cnk_rest_admin(cnk_http_request *r) {
     if (status != 200) return cnk_http_refuse(r, status, why);
     r->text = reads && cnk_http_wants_text(r->head);
     for (size_t i = 0; i < ROUTES; i++) {
-        if (!fits(r, &routes[i])) continue;
+        if (!match_route(r, &routes[i])) continue;
         known = true;
         if (strcmp(reads ? "GET" : r->method, routes[i].method) == 0) return run(r, &routes[i]);
     }
@@ -348,7 +349,7 @@ int cnk_rest_admin(cnk_http_request *r) {
     if (!known) return cnk_http_refuse(r, 404, "there is no such path; /openapi.json has them all");
     size_t n = 0;
     for (size_t i = 0; i < ROUTES; i++)
-        if (fits(r, &routes[i]))
+        if (match_route(r, &routes[i]))
             n += (size_t)snprintf(r->allow + n, sizeof r->allow - n, "%s%s", n ? ", " : "Allow: ", routes[i].method);
     snprintf(r->allow + n, sizeof r->allow - n, "\r\n");
     r->headers = r->allow;

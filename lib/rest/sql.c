@@ -300,7 +300,7 @@ static int admit(cnk_http_request *r) {
         cnk_rest_host_cause(r->waiter, CHRONIK_EUNSUPPORTED);
         return refuse(r->body, 501, "NotSupported", err.text);
     }
-    return cnk_rest_quota_is_paid(r, CNK_QUOTA_FETCH, debt) ? 200 : refuse(r->body, 429, "TooManyRequests", debt);
+    return cnk_rest_quota_check(r, CNK_QUOTA_FETCH, debt) ? 200 : refuse(r->body, 429, "TooManyRequests", debt);
 }
 
 int cnk_rest_sql(cnk_http_request *r) {

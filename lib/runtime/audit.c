@@ -116,8 +116,8 @@ static void put_number(cnk_writer *w, const char *name, uint64_t value) {
 }
 
 /* False: it is only counted. */
-static bool is_said(struct runtime_audit *a, const cnk_writer *body, bool change, int64_t now_ms,
-                    unsigned *ret_repeated) {
+static bool admit_line(struct runtime_audit *a, const cnk_writer *body, bool change, int64_t now_ms,
+                       unsigned *ret_repeated) {
     const uint64_t what = cnk_siphash_of(a->secret, body->data, body->len).part[0];
     const size_t at = what % SEEN;
     const bool same = a->seen[at].what == what;
@@ -187,7 +187,7 @@ static void on_audit(void *arg, const cnk_audit *e) {
     cnk_writer_fixed(&body, bytes, sizeof bytes);
     put_event(&body, e);
     pthread_mutex_lock(&a->mutex);
-    if (is_said(a, &body, strcmp(e->event, "changed") == 0, now_ms, &repeated))
+    if (admit_line(a, &body, strcmp(e->event, "changed") == 0, now_ms, &repeated))
         a->unsaid = say(a, &body, now_ms, repeated) ? 0 : a->unsaid + 1;
     pthread_mutex_unlock(&a->mutex);
 }

@@ -47,7 +47,7 @@ static bool is_reported_full(const cnk_runtime *rt) {
     return rt->peer_count > 0 && strcmp(cnk_broker_node_state(rt->broker, rt->identity.node_id), "full") == 0;
 }
 
-bool cnk_runtime_is_full(cnk_runtime *rt) {
+bool cnk_runtime_check_full(cnk_runtime *rt) {
     const chronik_loop *loop = rt->shards[0].loop;
     cnk_wal_stats wal;
     cnk_wal_stats_get(rt->wal, &wal);
@@ -64,12 +64,12 @@ bool cnk_runtime_is_full(cnk_runtime *rt) {
     return full;
 }
 
-static void on_tick(void *arg) { (void)cnk_runtime_is_full(arg); }
+static void on_tick(void *arg) { (void)cnk_runtime_check_full(arg); }
 
 static void look(chronik_post *post) {
     cnk_runtime *rt = CNK_CONTAINER(post, cnk_runtime, disk.full_post);
     atomic_store(&rt->disk.full_posted, false);
-    if (atomic_load(&rt->state) == CNK_RUNTIME_READY) (void)cnk_runtime_is_full(rt);
+    if (atomic_load(&rt->state) == CNK_RUNTIME_READY) (void)cnk_runtime_check_full(rt);
 }
 
 void cnk_runtime_room_wanted(cnk_runtime *rt, const chronik_loop *from) {

@@ -245,7 +245,7 @@ static const char *last_copy_outcome(const cnk_runtime *rt, bool overdue) {
     return late ? "shutdown.timeout.ms has expired" : NULL;
 }
 
-bool cnk_runtime_store_copies(cnk_runtime *rt, bool quiet, bool overdue) {
+bool cnk_runtime_store_await_copy(cnk_runtime *rt, bool quiet, bool overdue) {
     const chronik_loop *loop = rt->shards[0].loop;
     if (rt->remote.last_copy_until_ns == 0) return false;
     const char *outcome = last_copy_outcome(rt, overdue);

@@ -12,7 +12,7 @@ int cnk_runtime_store_claim(cnk_runtime *rt, chronik_error *err);            /* 
 void cnk_runtime_store_stop(cnk_runtime *rt, int deadline_ms); /* a stop begins; shard 0's thread, like the next */
 /* Each tick of a stop. quiet: nothing is acknowledged any more. overdue: the deadline has passed.
  * True: the last copy is not there yet, and has time left. */
-bool cnk_runtime_store_copies(cnk_runtime *rt, bool quiet, bool overdue);
+bool cnk_runtime_store_await_copy(cnk_runtime *rt, bool quiet, bool overdue);
 void cnk_runtime_store_close(cnk_runtime *rt);
 const char *cnk_runtime_store_name(const cnk_runtime *rt);     /* s3, gcs, azure, directory; NULL: there is none */
 uint64_t cnk_runtime_store_local_bytes(const cnk_runtime *rt); /* of packs, where there is a store; else 0 */

@@ -19,7 +19,8 @@ static cnk_text scalar(const cnk_json_value *v) {
 }
 
 /* Only members of these names, which end with NULL, may be there. */
-static bool takes(search_builder *b, const cnk_json_value *object, const char *clause, const char *const *names) {
+static bool check_members(search_builder *b, const cnk_json_value *object, const char *clause,
+                          const char *const *names) {
     if (object->type != CNK_JSON_OBJECT) {
         cnk_search_refuse(b, "%s takes an object", clause);
         return false;
@@ -43,7 +44,7 @@ static bool one_field(search_builder *b, const cnk_json_value *v, const char *cl
     }
     const cnk_json_value *given = v->first;
     *ret_options = given->type == CNK_JSON_OBJECT ? given : NULL;
-    if (*ret_options && !takes(b, given, clause, names)) return false;
+    if (*ret_options && !check_members(b, given, clause, names)) return false;
     *ret_value = scalar(*ret_options ? cnk_json_member(given, names[0]) : given);
     if (!ret_value->p) {
         cnk_search_refuse(b, "%s: '%.*s' has no text to look for", clause, NAME(given));
@@ -142,7 +143,7 @@ static search_node *multi_match(search_builder *b, const cnk_json_value *v) {
     static const char *const types[] = {"best_fields", "most_fields", "phrase", "phrase_prefix"};
     search_field fields[FIELDS_MAX];
     search_words how = {0};
-    if (!takes(b, v, "multi_match", names) || !read_how(b, v, "operator", &how)) return NULL;
+    if (!check_members(b, v, "multi_match", names) || !read_how(b, v, "operator", &how)) return NULL;
     const cnk_json_value *type = cnk_json_member(v, "type");
     const cnk_text text = scalar(cnk_json_member(v, "query"));
     size_t kind = 0;
@@ -163,7 +164,7 @@ static search_node *string_of(search_builder *b, const cnk_json_value *v, const 
                                         NULL};
     search_field fields[FIELDS_MAX];
     search_words how = {0};
-    if (!takes(b, v, clause, names) || !read_how(b, v, "default_operator", &how)) return NULL;
+    if (!check_members(b, v, clause, names) || !read_how(b, v, "default_operator", &how)) return NULL;
     const cnk_text text = scalar(cnk_json_member(v, "query")), name = scalar(cnk_json_member(v, "default_field"));
     if (!text.p) return cnk_search_refuse(b, "%s needs a query", clause);
     search_syntax s = {.syntax = syntax, .fields = fields, .all = how.all};
@@ -183,7 +184,7 @@ static search_node *simple_query_string(search_builder *b, const cnk_json_value 
 static search_node *plain(search_builder *b, const cnk_json_value *v) {
     static const char *const names[] = {"query", NULL};
     if (v->type == CNK_JSON_STRING) return cnk_search_plain(b, v->text);
-    if (!takes(b, v, "plain", names)) return NULL;
+    if (!check_members(b, v, "plain", names)) return NULL;
     const cnk_text text = scalar(cnk_json_member(v, "query"));
     return text.p ? cnk_search_plain(b, text) : cnk_search_refuse(b, "plain needs a query");
 }
@@ -252,7 +253,7 @@ static search_node *terms(search_builder *b, const cnk_json_value *v) {
 
 static search_node *ids(search_builder *b, const cnk_json_value *v) {
     static const char *const names[] = {"values", NULL};
-    if (!takes(b, v, "ids", names)) return NULL;
+    if (!check_members(b, v, "ids", names)) return NULL;
     const cnk_json_value *list = cnk_json_member(v, "values");
     const cnk_text *texts = texts_of(b, list, "ids");
     return texts ? cnk_search_ids(b, texts, list->count) : NULL;
@@ -261,7 +262,7 @@ static search_node *ids(search_builder *b, const cnk_json_value *v) {
 static search_node *exists(search_builder *b, const cnk_json_value *v) {
     static const char *const names[] = {"field", NULL};
     search_field field;
-    if (!takes(b, v, "exists", names)) return NULL;
+    if (!check_members(b, v, "exists", names)) return NULL;
     const cnk_text name = scalar(cnk_json_member(v, "field"));
     if (!name.p) return cnk_search_refuse(b, "exists needs a field");
     return cnk_search_field_read(b, name, &field) ? cnk_search_exists(b, &field) : NULL;
@@ -294,7 +295,7 @@ static search_node *range(search_builder *b, const cnk_json_value *v) {
     if (v->type != CNK_JSON_OBJECT || v->count != 1 || v->first->type != CNK_JSON_OBJECT)
         return cnk_search_refuse(b, "range takes one field with its bounds");
     const cnk_json_value *o = v->first, *format = cnk_json_member(o, "format");
-    if (!takes(b, o, "range", names) || !cnk_search_field_read(b, o->name, &field)) return NULL;
+    if (!check_members(b, o, "range", names) || !cnk_search_field_read(b, o->name, &field)) return NULL;
     search_limits limits = {
         .above = scalar(cnk_json_member(o, "gt")),
         .from = scalar(cnk_json_member(o, "gte")),
@@ -325,7 +326,7 @@ static void add_each(search_builder *b, search_node *some, const cnk_json_value 
 
 static search_node *bool_(search_builder *b, const cnk_json_value *v) {
     static const char *const names[] = {"must", "filter", "should", "must_not", "minimum_should_match", NULL};
-    if (!takes(b, v, "bool", names)) return NULL;
+    if (!check_members(b, v, "bool", names)) return NULL;
     search_node *all = cnk_search_some(b, 0), *should = cnk_search_some(b, 0);
     add_each(b, all, cnk_json_member(v, "must"), ADD_SCORING);
     add_each(b, all, cnk_json_member(v, "filter"), ADD_FILTER);
@@ -341,19 +342,19 @@ static search_node *bool_(search_builder *b, const cnk_json_value *v) {
 
 static search_node *constant_score(search_builder *b, const cnk_json_value *v) {
     static const char *const names[] = {"filter", NULL};
-    if (!takes(b, v, "constant_score", names)) return NULL;
+    if (!check_members(b, v, "constant_score", names)) return NULL;
     const cnk_json_value *filter = cnk_json_member(v, "filter");
     return filter ? constant(cnk_search_dsl(b, filter)) : cnk_search_refuse(b, "constant_score needs a filter");
 }
 
 static search_node *match_all(search_builder *b, const cnk_json_value *v) {
     static const char *const names[] = {NULL};
-    return takes(b, v, "match_all", names) ? cnk_search_some(b, 0) : NULL;
+    return check_members(b, v, "match_all", names) ? cnk_search_some(b, 0) : NULL;
 }
 
 static search_node *match_none(search_builder *b, const cnk_json_value *v) {
     static const char *const names[] = {NULL};
-    return takes(b, v, "match_none", names) ? cnk_search_some(b, 1) : NULL;
+    return check_members(b, v, "match_none", names) ? cnk_search_some(b, 1) : NULL;
 }
 
 static const struct {

@@ -106,7 +106,7 @@ static void add_at(uint64_t *limbs, size_t at, exact_int carry) {
     }
 }
 
-static bool has_reals(exact_sum *sum) {
+static bool ensure_reals(exact_sum *sum) {
     if (!sum->reals) sum->reals = cnk_calloc(LIMBS, sizeof *sum->reals);
     return sum->reals != NULL;
 }
@@ -116,7 +116,7 @@ int cnk_exact_add_real(exact_sum *sum, double real, uint32_t times) {
     const uint64_t lowest = exponent ? exponent - 1 : 0;
     const exact_uint shifted = (exact_uint)((bits & (hidden - 1)) | (exponent ? hidden : 0)) << lowest % 64;
     const exact_int factor = bits >> 63 ? -(exact_int)times : times;
-    if (!has_reals(sum)) return CHRONIK_ENOMEM;
+    if (!ensure_reals(sum)) return CHRONIK_ENOMEM;
     add_at(sum->reals, lowest / 64, factor * (uint64_t)shifted);
     add_at(sum->reals, lowest / 64 + 1, factor * (uint64_t)(shifted >> 64));
     return 0;
@@ -234,7 +234,7 @@ int cnk_exact_take_sum(exact_sum *sum, cnk_reader *from) {
     sum->whole += read_wide(from);
     sum->fraction += read_wide(from);
     if (!cnk_read_u8(from)) return 0;
-    if (!has_reals(sum)) return CHRONIK_ENOMEM;
+    if (!ensure_reals(sum)) return CHRONIK_ENOMEM;
     for (size_t i = 0; i < LIMBS; i++) add_at(sum->reals, i, (uint64_t)cnk_read_varint(from));
     return 0;
 }

@@ -62,16 +62,16 @@ static void on_lapse(cnk_deadline *deadline) {
 }
 
 /* Sets the deadline that ends the wait. */
-static bool may_wait(cnk_shard *shard) {
+static bool arm_lapse(cnk_shard *shard) {
     cnk_deadline *lapse = &shard->early_ack.lapse;
     lapse->fire = on_lapse;
     return !shard->stopping && cnk_shard_now_ns(shard) < lapse_ns(shard) &&
            (lapse->slot != 0 || cnk_shard_deadline_set(shard, lapse, lapse_ns(shard)) == 0);
 }
 
-bool cnk_shard_early_ack_holds(const cnk_partition *p, cnk_barrier *b, chronik_post *post) {
+bool cnk_shard_early_ack_hold(const cnk_partition *p, cnk_barrier *b, chronik_post *post) {
     cnk_shard *shard = p->shard;
-    if (b->passed || !lacks(p) || BROKER_BUG(READS_EARLY) || !may_wait(shard)) return false;
+    if (b->passed || !lacks(p) || BROKER_BUG(READS_EARLY) || !arm_lapse(shard)) return false;
     *b = (cnk_barrier){.post = post, .rows = shard->early_ack.rows, .passed = true};
     cnk_list_push_back(&shard->early_ack.held, &b->node);
     return true;
@@ -80,7 +80,7 @@ bool cnk_shard_early_ack_holds(const cnk_partition *p, cnk_barrier *b, chronik_p
 void cnk_shard_early_ack_release(cnk_shard *shard) {
     while (!cnk_list_empty(&shard->early_ack.held)) {
         cnk_barrier *b = CNK_CONTAINER(shard->early_ack.held.next, cnk_barrier, node);
-        if (b->rows > synced_rows(shard) && may_wait(shard)) return;
+        if (b->rows > synced_rows(shard) && arm_lapse(shard)) return;
         cnk_list_remove(&b->node);
         b->post->run(b->post);
     }

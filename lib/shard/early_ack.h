@@ -16,7 +16,7 @@ bool cnk_shard_early_ack_overdue(const cnk_partition *partition);
 
 /* For an operation that reads the partition. True: the disk lacks an acknowledged batch, and `post` runs again later.
  * A barrier holds only once. */
-bool cnk_shard_early_ack_holds(const cnk_partition *partition, cnk_barrier *barrier, chronik_post *post);
+bool cnk_shard_early_ack_hold(const cnk_partition *partition, cnk_barrier *barrier, chronik_post *post);
 /* After a sync, and when the shard stops. */
 void cnk_shard_early_ack_release(cnk_shard *shard);
 

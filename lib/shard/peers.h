@@ -93,10 +93,10 @@ static inline const cnk_meta_image *cnk_nodes_head(const cnk_nodes *n) {
     return cnk_meta_image_head(cnk_publisher_meta(n->broker->publisher));
 }
 
-/* See cnk_cluster_withholds. A sole voter needs no message for a commit, so its producers have to wait. */
+/* See cnk_cluster_withhold. A sole voter needs no message for a commit, so its producers have to wait. */
 static inline bool cnk_shard_peers_withholds(const cnk_partition *p) {
     return p->shard->nodes && cnk_replica_config_of(p->replica)->new_.count == 1 &&
-           cnk_cluster_withholds(p->shard->nodes->cluster);
+           cnk_cluster_withhold(p->shard->nodes->cluster);
 }
 
 /* See controller/halt.c. */

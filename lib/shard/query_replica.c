@@ -28,7 +28,7 @@ const cnk_voter *cnk_shard_query_learner(const cnk_partition *p) {
     return who && cnk_shard_peers_among(p->shard->nodes, &members->learners, who->node) ? who : NULL;
 }
 
-static bool is_in_sync(cnk_partition *p, const cnk_voter *who, uint64_t has) {
+static bool update_in_sync(cnk_partition *p, const cnk_voter *who, uint64_t has) {
     if (has >= (p->query.committed ? p->query.committed : cnk_replica_commit_index(p->replica)) ||
         cnk_replica_is_steady(p->replica, cnk_replica_member(who))) {
         p->query.late_rounds = 0;
@@ -46,7 +46,7 @@ bool cnk_shard_query_look(cnk_partition *p) {
     const cnk_voter *who = cnk_shard_query_learner(p);
     uint64_t has = 0;
     if (who) (void)cnk_replica_match(p->replica, cnk_replica_member(who), &has);
-    const int32_t node = who && is_in_sync(p, who, has) ? who->node : -1;
+    const int32_t node = who && update_in_sync(p, who, has) ? who->node : -1;
     p->query.committed = cnk_replica_commit_index(p->replica);
     if (node != cnk_leader_query_of(p->leader)) {
         cnk_leader_query_set(p->leader, node);

@@ -70,7 +70,7 @@ void cnk_shard_read_index_progress(cnk_nodes *n) {
     p->answered_version = p->committed_version;
 }
 
-static bool is_told_current(const cnk_shard *shard, uint64_t since) {
+static bool ask_if_current(const cnk_shard *shard, uint64_t since) {
     const cnk_meta_progress *p = &shard->nodes->progress;
     if (p->answered < since) cnk_shard_signal(shard->broker->shards, CNK_SIGNAL_READ_INDEX);
     return p->answered >= since && shard->image->version >= p->answered_version;
@@ -80,7 +80,7 @@ bool cnk_shard_metadata_current(cnk_shard *shard, uint64_t *since) {
     cnk_broker *broker = shard->broker;
     cnk_nodes *n = broker->nodes;
     if (*since == 0) *since = n->current.asked + 1;
-    if (shard->index > 0) return is_told_current(shard, *since);
+    if (shard->index > 0) return ask_if_current(shard, *since);
     if (n->current.answered < *since) {
         cnk_shard_read_index_ask(n);
         return false;

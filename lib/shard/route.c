@@ -90,7 +90,7 @@ static void on_confirmed(cnk_replica_confirm *question, int code) {
     p->shard->broker->hooks->leadership_answered(p);
 }
 
-bool cnk_shard_route_doubtful(cnk_partition *p, uint32_t *asked) {
+bool cnk_shard_route_raise_doubt(cnk_partition *p, uint32_t *asked) {
     if (p->shard->broker->nodes == NULL || BROKER_BUG(SURE)) return false;
     if (*asked == 0) *asked = p->confirm.asked + 1;
     if ((int32_t)(p->confirm.confirmed - *asked) >= 0) return false;

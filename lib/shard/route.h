@@ -32,6 +32,6 @@ int cnk_shard_route_error(int rc); /* what callers are told: ESTORAGE where the 
 
 /* What this node says of a partition may be out of date, where another one leads by now. False: it has been confirmed since *asked, which is 0 at
  * first; true: not yet, and whoever reads or writes the partition is woken when it is. */
-bool cnk_shard_route_doubtful(cnk_partition *p, uint32_t *asked);
+bool cnk_shard_route_raise_doubt(cnk_partition *p, uint32_t *asked);
 
 #endif

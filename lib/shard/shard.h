@@ -323,7 +323,7 @@ typedef struct cnk_shard_hooks {
     /* On the partition's shard. */
     const cnk_replica_events *partition_events;    /* for every partition's replica */
     void (*partition_leave)(cnk_partition *p);     /* this node is no member: frees the partition */
-    void (*leadership_answered)(cnk_partition *p); /* the question of cnk_shard_route_doubtful has its answer */
+    void (*leadership_answered)(cnk_partition *p); /* the question of cnk_shard_route_raise_doubt has its answer */
     /* On each shard: the metadata has changed. Takes the reference. */
     void (*image_apply)(cnk_shard *shard, cnk_meta_image *image);
     int (*create_internal_topic)(cnk_shard *shard, const char *name, cnk_wait *wait); /* admin/internal_topic.h */

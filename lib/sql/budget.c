@@ -25,7 +25,7 @@ bool cnk_sql_accept(sql_budget *b, int rc, const chronik_error *why) {
 }
 
 /* SQLite cannot be stopped in the middle of a row. So a row begins only if it is sure to end in time. */
-static bool row_fits(sql_budget *b) {
+static bool check_row_time(sql_budget *b) {
     const uint64_t row_ns = b->row_ns_per_kib * (b->value_bytes >> 10);
     if (row_ns <= OVERRUN_NS_MAX || !b->host->left_ns || row_ns - OVERRUN_NS_MAX <= b->host->left_ns(b->arg))
         return true;
@@ -39,7 +39,7 @@ bool cnk_sql_check(sql_budget *b) {
     chronik_error why = CHRONIK_ERROR_INIT;
     if (!cnk_sql_ok(b)) return false;
     b->work_ns = 0;
-    return cnk_sql_accept(b, b->host->check(b->arg, &why), &why) && row_fits(b);
+    return cnk_sql_accept(b, b->host->check(b->arg, &why), &why) && check_row_time(b);
 }
 
 bool cnk_sql_charge(sql_budget *b, int64_t bytes) {

@@ -99,7 +99,7 @@ static bool hold(sql_source *s, cnk_sql_value *row) {
 }
 
 /* Reads another row ahead. True if it has the keys of `row`. */
-static bool key_goes_on(sql_source *s, const cnk_sql_value *row) {
+static bool advance_in_key(sql_source *s, const cnk_sql_value *row) {
     s->has_ahead = cnk_sql_groups_next(s->groups, s->ahead);
     for (size_t i = 0; s->has_ahead && i < s->key_count; i++)
         if (cnk_sql_value_compare(&row[s->columns[i]], &s->ahead[s->columns[i]]) != 0) return false;
@@ -108,7 +108,7 @@ static bool key_goes_on(sql_source *s, const cnk_sql_value *row) {
 
 static bool next_latest(sql_source *s, cnk_sql_value *row) {
     while (s->has_ahead && hold(s, row)) {
-        while (key_goes_on(s, row))
+        while (advance_in_key(s, row))
             if (s->ahead[SQL_OFFSET].integer > row[SQL_OFFSET].integer && !hold(s, row)) return false;
         if (!row[SQL_MARK].integer) return cnk_sql_ok(s->budget);
     }
@@ -124,7 +124,7 @@ static bool read_session(sql_source *s, cnk_sql_value *row) {
     do {
         end = s->ahead[SQL_MARK].integer + t->about.size_ms;
         if (!hold(s, row) || !cnk_sql_spool_append(&s->session, &s->held)) return false;
-    } while (key_goes_on(s, row) && s->ahead[SQL_MARK].integer < end);
+    } while (advance_in_key(s, row) && s->ahead[SQL_MARK].integer < end);
     row[SQL_WINDOW_END] = cnk_sql_integer(end);
     cnk_sql_entries_seek(&s->entries, 0, end >= t->window_end_min && end <= t->window_end_max ? s->session.len : 0);
     return true;

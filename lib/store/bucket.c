@@ -146,7 +146,7 @@ static int judge(cnk_bucket *b, const cnk_bucket_call *c, const cnk_answer *a, c
 }
 
 /* Nobody is served by a million requests with a wrong key: one in five minutes finds out whether it is right now. */
-static bool rests(cnk_bucket *b, chronik_error *err) {
+static bool refuse_while_resting(cnk_bucket *b, chronik_error *err) {
     const uint64_t now = cnk_posix_now_ns();
     pthread_mutex_lock(&b->mutex);
     const bool yes = now < b->rest_until_ns;
@@ -183,7 +183,7 @@ static int try_all(cnk_bucket *b, cnk_bucket_call *c, chronik_error *err, cnk_an
     cnk_rng rng;
     cnk_rng_seed(&rng, cnk_posix_now_ns());
     chronik_error why = CHRONIK_ERROR_INIT; /* of a try; only the last one's is told */
-    if (rests(b, err)) return CHRONIK_EACCES;
+    if (refuse_while_resting(b, err)) return CHRONIK_EACCES;
     for (uint32_t pauses = 0, at_once = 0;;) {
         cnk_then then = CNK_THEN_END;
         *ret_answer = (cnk_answer){0};

@@ -137,7 +137,7 @@ static void timer_end(telemetry_tracing *t) {
     t->timer = NULL;
 }
 
-static bool is_settled(telemetry_tracing *t) {
+static bool try_settle(telemetry_tracing *t) {
     if (!t) return true;
     timer_end(t);
     if (!t->stop_ns) t->stop_ns = in_ms(t, STOP_MS);
@@ -149,8 +149,8 @@ static bool is_settled(telemetry_tracing *t) {
 }
 
 bool cnk_telemetry_tracing_settled(cnk_telemetry *telemetry) {
-    const bool settled = is_settled(telemetry->tracing);
-    return is_settled(telemetry->pushes) && settled;
+    const bool settled = try_settle(telemetry->tracing);
+    return try_settle(telemetry->pushes) && settled;
 }
 
 void cnk_telemetry_pushes_count(const cnk_telemetry *telemetry, uint64_t *ret_sent, uint64_t *ret_dropped) {

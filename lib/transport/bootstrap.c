@@ -212,7 +212,7 @@ static void tell_refused(founder *f, bool came, const char *text) {
 }
 
 /* Is the answer one of a node that knows the same secret as this one, or none where none is known? */
-static bool believes(founder *f, const talk *t, const cnk_found_say *s) {
+static bool check_proofs(founder *f, const talk *t, const cnk_found_say *s) {
     const cnk_conf_peer *p = &f->transport->peers[t->place];
     const bool open =
         s->founding.stage == CNK_FOUND_BEGUN && !s->founding.proofs; /* the members have none, or not all */
@@ -244,7 +244,7 @@ static void heard(founder *f, talk *t) {
     const int rc = cnk_frame_read(t->with->bytes, t->with->len, &frame, &needed);
     if (rc == CHRONIK_EAGAIN && needed <= sizeof t->with->bytes) return;
     if (rc == 0 && frame.type == CNK_FRAME_FOUND && cnk_found_read(&frame.head, &s) == 0) {
-        if (t->place >= 0 && believes(f, t, &s)) {
+        if (t->place >= 0 && check_proofs(f, t, &s)) {
             if (cnk_uuid_equal(&s.directory, &f->transport->rt->identity.directory_id))
                 f->own_place = (uint32_t)f->transport->peers[t->place].id + 1;
             if ((size_t)t->place < f->seeds) {

@@ -563,7 +563,7 @@ void cnk_transport_shard_check(cnk_transport_shard *s) {
     if (!cnk_list_empty(&s->conns) || s->tls.count > 0 || s->trimming || cnk_kafka_conn_count(s->kafka) ||
         !cnk_kafka_quiesce(s->kafka) ||
         (s == &s->transport->shards[0] &&
-         (!cnk_net_certificates_settled(s->transport->certificates) || !cnk_runtime_audit_settled(s->transport->rt))))
+         (!cnk_net_certificates_settle(s->transport->certificates) || !cnk_runtime_audit_settled(s->transport->rt))))
         return;
     s->closed = true;
     cnk_transport_shard_free(s);

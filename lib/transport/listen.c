@@ -211,7 +211,7 @@ static void rest_until(const transport_listener *l, uint64_t ns) {
 }
 
 /* Over max.connection.creation.rate, clients wait in the sockets' backlogs. */
-static bool is_over_rate(cnk_transport *transport) {
+static bool rest_if_over_rate(cnk_transport *transport) {
     const uint64_t until_ns = cnk_transport_limit_rate(transport);
     for (size_t i = 0; until_ns && i < transport->listener_count; i++)
         if (transport->listeners[i].kind == LISTENER_KAFKA && transport->listeners[i].retry)
@@ -256,7 +256,7 @@ static void on_arrival(void *arg, unsigned events) {
             cnk_transport_conn_accept(l, fd, &local, &peer);
         else
             transport->rt->io->net_ops->close(transport->rt->io->net, fd);
-        if (l->kind == LISTENER_KAFKA && is_over_rate(transport)) return;
+        if (l->kind == LISTENER_KAFKA && rest_if_over_rate(transport)) return;
     }
 }
 

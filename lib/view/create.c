@@ -22,7 +22,7 @@ static const char *const defaults[][2] = {{"cleanup.policy", "delete"},
 
 static view_command *command_of(view_task *t) { return CNK_CONTAINER(t, view_command, task); }
 
-static bool has_failed(view_command *c, int error) {
+static bool finish_on_error(view_command *c, int error) {
     if (error != 0) cnk_view_task_continue(&c->task, error, c->finish);
     return error != 0;
 }
@@ -100,18 +100,18 @@ static void create_topic(view_task *t) {
 static void on_bounds(view_task *t) {
     view_command *c = command_of(t);
     cnk_writer w;
-    if (has_failed(c, cnk_view_sources_error(&c->definition, &c->start, &t->bounds, &t->err))) return;
+    if (finish_on_error(c, cnk_view_sources_error(&c->definition, &c->start, &t->bounds, &t->err))) return;
     for (size_t i = 0; i < c->start.input_count; i++) {
         view_input *in = &c->start.inputs[i];
         in->position = in->cut = c->from_latest ? t->bounds.parts[i].end : t->bounds.parts[i].start;
     }
     cnk_writer_growing(&w, 0);
     cnk_view_checkpoint_write(&c->start, &w);
-    if (has_failed(c, set_written(c, VIEW_START, &w))) return;
+    if (finish_on_error(c, set_written(c, VIEW_START, &w))) return;
     cnk_writer_growing(&w, 0);
     cnk_view_definition_put_tables(&c->definition, &w);
     c->until_ms = cnk_view_task_now_ms(t) + VIEW_CALL_TIMEOUT_MS;
-    if (!has_failed(c, set_written(c, VIEW_TABLES, &w))) create_topic(t);
+    if (!finish_on_error(c, set_written(c, VIEW_TABLES, &w))) create_topic(t);
 }
 
 static int find_sources(view_definition *d, const cnk_meta_image *image, chronik_error *err) {
@@ -136,7 +136,7 @@ static void on_inspected(view_task *t) {
     t->bounds.context = &c->context;
     if (rc == 0) rc = find_sources(&c->definition, image, &t->err);
     if (rc == 0) rc = cnk_view_sources_list(&c->definition, image, &c->start, &t->bounds, &t->err);
-    if (!has_failed(c, rc)) cnk_view_task_bounds(t, on_bounds);
+    if (!finish_on_error(c, rc)) cnk_view_task_bounds(t, on_bounds);
 }
 
 static int inspect(cnk_execution *x, chronik_error *err) {
@@ -157,5 +157,5 @@ void cnk_view_create(view_command *c) {
         rc = cnk_error(&t->err, CHRONIK_EINVAL, 0,
                        "views need this release on all nodes. Upgrade them, then run `chronikd cluster upgrade`");
     t->execution = (cnk_execution){.caller = c->asked->caller, .work = inspect};
-    if (!has_failed(c, rc)) cnk_view_task_execute(t, c->views->executor, on_inspected);
+    if (!finish_on_error(c, rc)) cnk_view_task_execute(t, c->views->executor, on_inspected);
 }

@@ -91,14 +91,14 @@ static void fail(view_runner *r) {
 }
 
 /* These two end the step if there is an error. The first keeps the state. */
-static bool is_held_up(view_runner *r, int error) {
+static bool retry_on_error(view_runner *r, int error) {
     if (cnk_view_task_error(&r->task, error) != 0) fail(r);
     return error != 0;
 }
 
-static bool has_failed(view_runner *r, int error) {
+static bool reload_on_error(view_runner *r, int error) {
     if (error != 0) forget(r);
-    return is_held_up(r, error);
+    return retry_on_error(r, error);
 }
 
 static void succeed(view_runner *r) {
@@ -133,7 +133,7 @@ static void on_committed(view_task *t) {
 static void on_written(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
     if (t->err.code != 0) r->run[0] = 0;
-    if (has_failed(r, t->err.code)) return;
+    if (reload_on_error(r, t->err.code)) return;
     if (r->batch.len > 0) {
         r->rows += (uint64_t)(r->state.output_end - r->batch_offset);
         succeed(r);
@@ -141,7 +141,7 @@ static void on_written(view_task *t) {
     cnk_writer_free(&r->batch);
     t->err = r->run_error;
     if (t->err.code == CHRONIK_ETIMEDOUT) r->span = 0;
-    if (!is_held_up(r, t->err.code)) proceed(t);
+    if (!retry_on_error(r, t->err.code)) proceed(t);
 }
 
 static void on_run(view_task *t) {
@@ -150,7 +150,7 @@ static void on_run(view_task *t) {
     const int rc =
         t->err.code ? t->err.code
                     : cnk_view_definition_check(&r->definition, cnk_shard_image(t->shard), &r->owner.context, &t->err);
-    if (has_failed(r, rc < 0 ? rc : 0)) return;
+    if (reload_on_error(r, rc < 0 ? rc : 0)) return;
     if (r->batch.len > 0)
         cnk_view_task_produce(t, &r->id, &r->batch, r->batch_offset, on_written);
     else
@@ -160,9 +160,9 @@ static void on_run(view_task *t) {
 static void on_probed(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
     cnk_view_task_release(t);
-    if (has_failed(r, t->err.code)) return;
+    if (reload_on_error(r, t->err.code)) return;
     if (t->decoder.schemas.unavailable)
-        (void)is_held_up(r, cnk_error(&t->err, CHRONIK_ELEADERUNAVAILABLE, 0, "%s", t->decoder.schemas.note));
+        (void)retry_on_error(r, cnk_error(&t->err, CHRONIK_ELEADERUNAVAILABLE, 0, "%s", t->decoder.schemas.note));
     else if (r->needs_schema)
         cnk_view_task_schema(t, proceed);
     else
@@ -172,7 +172,7 @@ static void on_probed(view_task *t) {
 static void on_fetched(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
     if (t->err.code != 0) cnk_view_task_release(t);
-    if (!is_held_up(r, t->err.code)) cnk_view_statement_probe(r, on_probed);
+    if (!retry_on_error(r, t->err.code)) cnk_view_statement_probe(r, on_probed);
 }
 
 static void take_counts(view_runner *r) {
@@ -226,23 +226,23 @@ static void on_bounds(view_task *t) {
     int rc = cnk_view_sources_error(&r->definition, &r->state, &t->bounds, &t->err);
     for (size_t i = 0; i < r->state.input_count && rc == 0; i++)
         rc = observe(r, &r->state.inputs[i], &t->bounds.parts[i]);
-    if (!is_held_up(r, rc)) proceed(t);
+    if (!retry_on_error(r, rc)) proceed(t);
 }
 
 static void ask_bounds(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
-    if (has_failed(r, t->err.code)) return;
+    if (reload_on_error(r, t->err.code)) return;
     r->loaded = true;
     r->state.now_ms = r->round_ms = cnk_view_task_now_ms(t);
     r->state.wall_ms = t->loop->ops->wall_ms(t->loop->self);
     t->bounds.context = &r->owner.context;
     const int rc = cnk_view_sources_list(&r->definition, cnk_shard_image(t->shard), &r->state, &t->bounds, &t->err);
-    if (!has_failed(r, rc)) cnk_view_task_bounds(t, on_bounds);
+    if (!reload_on_error(r, rc)) cnk_view_task_bounds(t, on_bounds);
 }
 
 static void on_inspected(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
-    if (has_failed(r, t->err.code)) return;
+    if (reload_on_error(r, t->err.code)) return;
     CNK_ASSERT(!r->loaded && r->state.input_count == 0);
     cnk_view_state_init(&r->state, &r->definition.rules);
     r->uncommitted = true;
@@ -271,7 +271,7 @@ static void begin_round(view_task *t) {
     }
     int rc = cnk_view_definition_of_topic(&r->definition, topic, &t->err);
     if (rc == 0) rc = cnk_view_definition_check(&r->definition, cnk_shard_image(t->shard), &r->owner.context, &t->err);
-    if (!has_failed(r, rc < 0 ? rc : 0)) cnk_view_statement_inspect(r, on_inspected);
+    if (!reload_on_error(r, rc < 0 ? rc : 0)) cnk_view_statement_inspect(r, on_inspected);
 }
 
 /* ---- its life ------------------------------------------------------------------------------------------------------- */

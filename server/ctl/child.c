@@ -16,7 +16,7 @@ enum { WATCH_MS = 2000 };
 #define CLEAR_SCREEN "\033[H\033[J"
 
 /* True in the child. The parent waits for its status. */
-static bool is_child(int *ret_status) {
+static bool fork_and_wait(int *ret_status) {
     fflush(NULL);
     signal(SIGCHLD, SIG_DFL);
     const pid_t child = fork();
@@ -31,7 +31,7 @@ const void *ctl_child_try(bool (*work)(const void *arg, void *result), const voi
     int status = 0;
     void *shared = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (shared == MAP_FAILED) ctl_die(CTL_FAILED, "out of memory");
-    if (is_child(&status)) {
+    if (fork_and_wait(&status)) {
         alarm(timeout_s);
         _exit(freopen("/dev/null", "w", stderr) && work(arg, shared) ? CTL_OK : CTL_FAILED);
     }
@@ -40,7 +40,7 @@ const void *ctl_child_try(bool (*work)(const void *arg, void *result), const voi
 
 void ctl_child_watch(void) {
     const bool clears = !ctl_json && isatty(STDOUT_FILENO);
-    for (int status = 0; !is_child(&status);) {
+    for (int status = 0; !fork_and_wait(&status);) {
         struct pollfd output = {.fd = STDOUT_FILENO};
         if (!WIFEXITED(status)) exit(CTL_FAILED);
         if (WEXITSTATUS(status) == CTL_USAGE) exit(CTL_USAGE);

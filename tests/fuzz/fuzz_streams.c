@@ -12,7 +12,7 @@ static cnk_meta_topic *topics[] = {&t, &u};
 static const cnk_meta_image image = {.topic_count = 2, .by_name = topics};
 
 static void check_topology(cnk_topology *topology) {
-    const bool valid = cnk_topology_is_valid(topology);
+    const bool valid = cnk_topology_validate(topology);
     cnk_topology_resolve(topology, &image);
     const bool sized =
         valid && (topology->status == CNK_STREAMS_READY || topology->status == CNK_STREAMS_MISSING_INTERNAL);

@@ -435,21 +435,21 @@ START_TEST(a_node_that_has_stood_still_asks_the_others_first) {
     couple c;
     int ticks = 0;
     couple_begin(&c);
-    ck_assert(!cnk_cluster_withholds(c.one.cluster));
+    ck_assert(!cnk_cluster_withhold(c.one.cluster));
     for (int freezes = 0; freezes < 2; freezes++) { /* an answer from before the second one does not count */
         c.one.now_ns += _i % 2 ? CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000) : 0;
         c.one.wall_ms += _i % 2 ? 0 : CNK_CLUSTER_SILENCE_MS;
-        ck_assert(cnk_cluster_withholds(c.one.cluster));
+        ck_assert(cnk_cluster_withhold(c.one.cluster));
         c.one.fire(c.one.fire_arg);
         if (freezes == 0) answer_probe(&c);
     }
     move(c.back.out, c.back.in, false);
     c.one.fire(c.one.fire_arg);
-    ck_assert(cnk_cluster_withholds(c.one.cluster) && c.one.resumed == 0);
+    ck_assert(cnk_cluster_withhold(c.one.cluster) && c.one.resumed == 0);
     if (other == ANSWERS) answer_probe(&c);
     if (other == REFUSES) cnk_cluster_refused(c.one.cluster, 2);
     move(c.back.out, c.back.in, false);
-    for (; ticks < TICKS_MAX && cnk_cluster_withholds(c.one.cluster); ticks++) c.one.fire(c.one.fire_arg);
+    for (; ticks < TICKS_MAX && cnk_cluster_withhold(c.one.cluster); ticks++) c.one.fire(c.one.fire_arg);
     ck_assert_int_eq(ticks, other == SILENT ? 39 : 1);
     ck_assert_int_eq(c.one.resumed, 1);
     couple_end(&c);
