@@ -1,0 +1,135 @@
+/* The JSON writer: commas, values, fragments, streaming and errors. */
+#include <check.h>
+
+#include "base/json_writer.h"
+
+static cnk_writer out;
+static cnk_writer *const w = &out;
+
+static void setup(void) { cnk_writer_growing(w, 0); }
+static void teardown(void) { cnk_writer_free(w); }
+
+static void expect(const char *json) {
+    cnk_write_u8(w, 0);
+    ck_assert_int_eq(w->error, 0);
+    ck_assert_str_eq((const char *)w->data, json);
+}
+
+static const char sample[] = "{\"a\":[{},[],1,\n\"[\",\n{\"b\":null}],\"c\":\":\",\"d\":true}\n";
+
+/* Calls `between` behind each step. */
+static void write_sample(cnk_writer *to, void (*between)(cnk_writer *)) {
+    cnk_json_object(to, NULL), between(to);
+    cnk_json_array(to, "a"), between(to);
+    cnk_json_object(to, NULL), between(to);
+    cnk_json_object_end(to), between(to);
+    cnk_json_array(to, NULL), between(to);
+    cnk_json_array_end(to), between(to);
+    cnk_json_int(to, NULL, 1), between(to);
+    cnk_json_line(to), between(to);
+    cnk_json_string(to, NULL, "["), between(to);
+    cnk_json_line(to), between(to);
+    cnk_json_object(to, NULL), between(to);
+    cnk_json_null(to, "b"), between(to);
+    cnk_json_object_end(to), between(to);
+    cnk_json_array_end(to), between(to);
+    cnk_json_key(to, "c"), between(to);
+    cnk_json_string(to, NULL, ":"), between(to);
+    cnk_json_bool(to, "d", true), between(to);
+    cnk_json_finish(to), between(to);
+}
+
+static void hold(cnk_writer *from) { (void)from; }
+
+static void send_ready(cnk_writer *from) {
+    cnk_write_bytes(w, from->data, cnk_json_ready(from));
+    cnk_json_drain(from);
+    ck_assert_uint_le(from->len, 1);
+}
+
+START_TEST(commas_stand_between_members_and_elements) {
+    write_sample(w, hold);
+    expect(sample);
+}
+END_TEST
+
+START_TEST(a_stream_gives_the_same_bytes) {
+    uint8_t room[12];
+    cnk_writer piece;
+    cnk_writer_fixed(&piece, room, sizeof room);
+    write_sample(&piece, send_ready);
+    ck_assert_uint_eq(piece.len, 0);
+    expect(sample);
+}
+END_TEST
+
+START_TEST(a_full_writer_keeps_its_error_and_its_bounds) {
+    for (size_t limit = 1; limit < sizeof sample - 1; limit++) {
+        cnk_writer small;
+        cnk_writer_growing(&small, limit);
+        write_sample(&small, hold);
+        ck_assert_int_eq(small.error, CHRONIK_ETOOLARGE);
+        ck_assert_mem_eq(small.data, sample, small.len);
+        cnk_writer_free(&small);
+    }
+}
+END_TEST
+
+START_TEST(numbers_reach_their_limits) {
+    cnk_json_int(w, NULL, INT64_MIN);
+    cnk_json_int(w, NULL, INT64_MAX);
+    cnk_json_uint(w, NULL, UINT64_MAX);
+    cnk_json_int_or_null(w, NULL, true, 0);
+    cnk_json_int_or_null(w, NULL, false, 7);
+    expect("-9223372036854775808,9223372036854775807,18446744073709551615,0,null");
+}
+END_TEST
+
+START_TEST(texts_and_foreign_names_are_escaped) {
+    cnk_json_key_text(w, (cnk_text){"\"\0", 2});
+    cnk_json_stringf(w, NULL, "%s-%d", "\\\n\xff", 1);
+    cnk_json_string(w, "none", NULL);
+    cnk_json_text(w, "empty", (cnk_text){NULL, 0});
+    cnk_json_base64(w, "bytes", "\xfb\xff", 2);
+    expect("\"\\\"\\u0000\":\"\\\\\\u000a\xef\xbf\xbd-1\",\"none\":null,\"empty\":\"\",\"bytes\":\"+/8=\"");
+}
+END_TEST
+
+START_TEST(members_are_spliced_in_and_taken_back) {
+    char room[32];
+    cnk_writer part;
+    cnk_writer_fixed(&part, room, sizeof room);
+    cnk_json_raw(&part, "a", "[1]");
+    cnk_json_bool(&part, "b", false);
+    cnk_json_object(w, NULL);
+    const size_t before = w->len;
+    cnk_json_int(w, "gone", 1);
+    w->len = before;
+    cnk_json_splice(w, part.data, part.len);
+    cnk_json_splice(w, NULL, 0);
+    cnk_json_splice(w, part.data, part.len);
+    cnk_json_finish(w);
+    cnk_json_message(w, "error", "why");
+    expect("{\"a\":[1],\"b\":false,\"a\":[1],\"b\":false}\n{\"error\":\"why\"}\n");
+}
+END_TEST
+
+int main(void) {
+    Suite *s = suite_create("base_json_writer");
+    TCase *t = tcase_create("base_json_writer");
+    tcase_set_timeout(t, 0);
+    tcase_add_checked_fixture(t, setup, teardown);
+    tcase_add_test(t, commas_stand_between_members_and_elements);
+    tcase_add_test(t, a_stream_gives_the_same_bytes);
+    tcase_add_test(t, a_full_writer_keeps_its_error_and_its_bounds);
+    tcase_add_test(t, numbers_reach_their_limits);
+    tcase_add_test(t, texts_and_foreign_names_are_escaped);
+    tcase_add_test(t, members_are_spliced_in_and_taken_back);
+    suite_add_tcase(s, t);
+    SRunner *r = srunner_create(s);
+    srunner_set_fork_status(r, CK_NOFORK);
+    srunner_run_all(r, CK_NORMAL);
+    int failed = srunner_ntests_failed(r);
+    srunner_free(r);
+    return failed != 0;
+}
