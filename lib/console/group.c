@@ -17,7 +17,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "client/consumer_protocol.h"
 #include "console/console.h"
 #include "console/gaps.h"
@@ -199,26 +199,26 @@ static int by_lag(const void *a, const void *b) {
     return x != y ? (x > y ? -1 : 1) : by_place(a, b);
 }
 
-static void put_row(page_ask *ask, const page_offset *o, bool first) {
+static void put_row(page_ask *ask, const page_offset *o) {
     const group_state *s = ask->state;
     const group_member *m = o->member ? &s->members[o->member - 1] : NULL;
-    cnk_putf(&ask->body, "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"next\":%" PRId64, first ? "" : ",",
-             o->topic.p, o->partition, cnk_console_next(o));
-    cnk_rest_put_figure(&ask->body, "lag", !o->missing, cnk_console_lag(o));
-    cnk_rest_put_figure(&ask->body, "committed", true, o->offset);
-    cnk_rest_put_figure(&ask->body, "end", !o->missing, o->end);
-    cnk_putf(&ask->body, ",\"at\":%" PRId64 ",\"waits\":%s", o->at_ms, o->waits ? "true" : "false");
+    cnk_writer *w = &ask->body;
+    cnk_json_line(w);
+    cnk_json_object(w, NULL);
+    cnk_json_string(w, "topic", o->topic.p);
+    cnk_json_int(w, "partition", o->partition);
+    cnk_json_int(w, "next", cnk_console_next(o));
+    cnk_json_int_or_null(w, "lag", !o->missing, cnk_console_lag(o));
+    cnk_json_int(w, "committed", o->offset);
+    cnk_json_int_or_null(w, "end", !o->missing, o->end);
+    cnk_json_int(w, "at", o->at_ms);
+    cnk_json_bool(w, "waits", o->waits);
     for (size_t i = 0; i < CNK_QUEUE_FIGURES && o->queue; i++)
-        cnk_rest_put_figure(&ask->body, cnk_client_queue_figure_names[i], !o->missing,
-                            cnk_client_queue_figure(o->queue, i));
-    if (o->revoking) cnk_put(&ask->body, ",\"revoking\":true");
-    if (m) {
-        cnk_put(&ask->body, ",\"member\":");
-        cnk_json_write(&ask->body, m->client_id.p, m->client_id.len);
-        cnk_put(&ask->body, ",\"host\":");
-        cnk_json_write(&ask->body, m->host.p, m->host.len);
-    }
-    cnk_put(&ask->body, "}");
+        cnk_json_int_or_null(w, cnk_client_queue_figure_names[i], !o->missing, cnk_client_queue_figure(o->queue, i));
+    if (o->revoking) cnk_json_bool(w, "revoking", true);
+    if (m) cnk_json_text(w, "member", m->client_id);
+    if (m) cnk_json_text(w, "host", m->host);
+    cnk_json_object_end(w);
 }
 
 static bool is_found(const page_ask *ask, const page_offset *o) {
@@ -244,11 +244,11 @@ static void put_why(page_ask *ask) {
         snprintf(says.because, sizeof says.because, "%zu of %zu partitions did not answer.", ask->missing.count,
                  v.count);
     }
-    cnk_putf(&ask->body, ",\"says\":\"%s\",\"because\":", says.title);
-    cnk_json_write(&ask->body, says.because, strlen(says.because));
+    cnk_json_string(&ask->body, "says", says.title);
+    cnk_json_string(&ask->body, "because", says.because);
     if (says.at)
-        cnk_putf(&ask->body, ",\"look\":\"%s/%" PRId32 "/%" PRId64 "\"", says.at->topic.p, says.at->partition,
-                 says.failing ? says.at->queue->failing_offset : cnk_console_next(says.at));
+        cnk_json_stringf(&ask->body, "look", "%s/%" PRId32 "/%" PRId64, says.at->topic.p, says.at->partition,
+                         says.failing ? says.at->queue->failing_offset : cnk_console_next(says.at));
 }
 
 static void put_answer(page_ask *ask) {
@@ -256,18 +256,23 @@ static void put_answer(page_ask *ask) {
     size_t shown = 0;
     int64_t lag = 0;
     for (size_t i = 0; i < s->offsets.count; i++) lag += cnk_console_lag(&s->offsets.at[i]);
-    cnk_putf(&ask->body, "{\"now\":%" PRId64 ",\"group\":", cnk_wall_ms());
-    cnk_json_write(&ask->body, ask->group.p, ask->group.len);
-    cnk_putf(&ask->body, ",\"state\":\"%s\",\"members\":%zu,\"partitions\":%zu", cnk_coord_state_names[s->state],
-             s->member_count, s->offsets.count);
-    cnk_putf(&ask->body, ",\"type\":\"%s\"", cnk_group_type_names[s->type]);
-    cnk_rest_put_figure(&ask->body, "lag", ask->missing.count == 0, lag);
+    cnk_json_object(&ask->body, NULL);
+    cnk_json_int(&ask->body, "now", cnk_wall_ms());
+    cnk_json_text(&ask->body, "group", ask->group);
+    cnk_json_string(&ask->body, "state", cnk_coord_state_names[s->state]);
+    cnk_json_uint(&ask->body, "members", s->member_count);
+    cnk_json_uint(&ask->body, "partitions", s->offsets.count);
+    cnk_json_string(&ask->body, "type", cnk_group_type_names[s->type]);
+    cnk_json_int_or_null(&ask->body, "lag", ask->missing.count == 0, lag);
     put_why(ask);
     if (s->offsets.count > 1) qsort(s->offsets.at, s->offsets.count, sizeof *s->offsets.at, by_lag);
-    cnk_put(&ask->body, ",\"rows\":[");
-    for (size_t i = 0; i < s->offsets.count && shown < ask->size; i++)
-        if (is_found(ask, &s->offsets.at[i])) put_row(ask, &s->offsets.at[i], shown++ == 0);
-    cnk_put(&ask->body, "]");
+    cnk_json_array(&ask->body, "rows");
+    for (size_t i = 0; i < s->offsets.count && shown < ask->size; i++) {
+        if (!is_found(ask, &s->offsets.at[i])) continue;
+        put_row(ask, &s->offsets.at[i]);
+        shown++;
+    }
+    cnk_json_array_end(&ask->body);
     cnk_console_finish(ask);
 }
 
@@ -350,9 +355,7 @@ static void fail(page_ask *ask, int error) {
     ask->status = error == CHRONIK_EGROUPNOTFOUND ? 404 : error == CHRONIK_EGROUPAUTH ? 403 : 503;
     const bool elsewhere = s && ask->status == 503 && cnk_broker_cluster(ask->rt->broker);
     const char *why = elsewhere ? cnk_broker_forward_why(error, s->op.node, text) : chronik_strerror(error);
-    cnk_put(&ask->body, "{\"error\":");
-    cnk_json_write(&ask->body, why, strlen(why));
-    cnk_put(&ask->body, "}\n");
+    cnk_json_message(&ask->body, "error", why);
     ask->done(ask);
 }
 

@@ -11,10 +11,9 @@
  * Owner: shard 0's thread. */
 #include "console/groups.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "client/group_list.h"
 #include "console/console.h"
 #include "console/gaps.h"
@@ -77,25 +76,30 @@ static void put_answer(page_ask *ask) {
     count(s);
     if (s->count > 1) qsort(s->groups, s->count, sizeof *s->groups, by_lag);
     for (size_t i = 0; i < s->count; i++) total += s->groups[i].partitions > 0 || !ask->topic.p;
-    cnk_putf(&ask->body, "{\"now\":%" PRId64 ",\"total\":%zu,\"missing\":%" PRId32 "", cnk_wall_ms(), total,
-             s->missing);
+    cnk_json_object(&ask->body, NULL);
+    cnk_json_int(&ask->body, "now", cnk_wall_ms());
+    cnk_json_uint(&ask->body, "total", total);
+    cnk_json_int(&ask->body, "missing", s->missing);
     const cnk_view view = cnk_shard_view_of(cnk_console_shard(ask), &ask->caller.context);
     const cnk_meta_topic *topic = ask->topic.p ? cnk_shard_view_topic(&view, ask->topic, NULL) : NULL;
-    if (topic) cnk_putf(&ask->body, ",\"clock\":\"%s\"", topic->settings.append_time ? "broker" : "producer");
-    cnk_put(&ask->body, ",\"groups\":[");
+    if (topic) cnk_json_string(&ask->body, "clock", topic->settings.append_time ? "broker" : "producer");
+    cnk_json_array(&ask->body, "groups");
     for (size_t i = 0; i < s->count && shown < ask->size; i++) {
         const group_row *g = &s->groups[i];
         if ((g->partitions == 0 && ask->topic.p) || !cnk_http_text_has(g->name, ask->filter)) continue;
-        cnk_put(&ask->body, shown++ ? ",\n{\"group\":" : "\n{\"group\":");
-        cnk_json_write(&ask->body, g->name.p, g->name.len);
-        cnk_putf(&ask->body, ",\"state\":\"%s\",\"partitions\":%zu", cnk_coord_state_names[g->state], g->partitions);
-        cnk_putf(&ask->body, ",\"type\":\"%s\"", cnk_group_type_names[g->type]);
-        cnk_rest_put_figure(&ask->body, "lag", !g->missing, g->lag);
-        cnk_rest_put_figure(&ask->body, "since", !g->missing, g->since_ms);
-        if (ask->partition >= 0) cnk_putf(&ask->body, ",\"offset\":%" PRId64, g->offset);
-        cnk_put(&ask->body, "}");
+        shown++;
+        cnk_json_line(&ask->body);
+        cnk_json_object(&ask->body, NULL);
+        cnk_json_text(&ask->body, "group", g->name);
+        cnk_json_string(&ask->body, "state", cnk_coord_state_names[g->state]);
+        cnk_json_uint(&ask->body, "partitions", g->partitions);
+        cnk_json_string(&ask->body, "type", cnk_group_type_names[g->type]);
+        cnk_json_int_or_null(&ask->body, "lag", !g->missing, g->lag);
+        cnk_json_int_or_null(&ask->body, "since", !g->missing, g->since_ms);
+        if (ask->partition >= 0) cnk_json_int(&ask->body, "offset", g->offset);
+        cnk_json_object_end(&ask->body);
     }
-    cnk_put(&ask->body, "]");
+    cnk_json_array_end(&ask->body);
     cnk_console_finish(ask);
 }
 

@@ -1,10 +1,8 @@
 /* See history.h. */
 #include "console/history.h"
 
-#include <inttypes.h>
-
+#include "base/json_writer.h"
 #include "base/mem.h"
-#include "base/put.h"
 
 enum { ABSENT = -2, KEY_HEAD = 2 };
 
@@ -71,15 +69,10 @@ void cnk_console_history_end(console_history *h) { h->rounds++; }
 
 static void put_list(const console_history *h, const char *name, const int64_t figures[HISTORY_SLOTS], cnk_writer *to) {
     const uint64_t first = h->rounds > HISTORY_POINTS ? h->rounds - HISTORY_POINTS : 0;
-    cnk_putf(to, ",\"%s\":[", name);
-    for (uint64_t round = first; round < h->rounds; round++) {
-        if (round > first) cnk_put(to, ",");
-        if (figures[round % HISTORY_SLOTS] < 0)
-            cnk_put(to, "null");
-        else
-            cnk_putf(to, "%" PRId64, figures[round % HISTORY_SLOTS]);
-    }
-    cnk_put(to, "]");
+    cnk_json_array(to, name);
+    for (uint64_t round = first; round < h->rounds; round++)
+        cnk_json_int_or_null(to, NULL, figures[round % HISTORY_SLOTS] >= 0, figures[round % HISTORY_SLOTS]);
+    cnk_json_array_end(to);
 }
 
 static void put_sums(const console_history *h, const cnk_runtime_caller *user, history_kind kind, cnk_text name,
@@ -98,7 +91,7 @@ static void put_sums(const console_history *h, const cnk_runtime_caller *user, h
 
 void cnk_console_history_put(const console_history *h, const cnk_runtime_caller *user, cnk_text group, cnk_text topic,
                              cnk_writer *to) {
-    cnk_putf(to, ",\"full\":%s", h->full ? "true" : "false");
+    cnk_json_bool(to, "full", h->full);
     put_list(h, "times", h->times_ms, to);
     if (topic.p) put_sums(h, user, HISTORY_END, topic, to);
     if (group.p) put_sums(h, user, HISTORY_LAG, group, to);

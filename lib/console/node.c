@@ -8,9 +8,7 @@
  * Owner: shard 0's thread. */
 #include "console/node.h"
 
-#include <inttypes.h>
-
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "console/topics.h"
 #include "http/server.h"
 #include "io/system.h"
@@ -32,14 +30,16 @@ static const char *status_of(cnk_runtime *rt, const cnk_wal_stats *wal) {
 
 static void put_nodes(const cnk_runtime *rt, cnk_writer *w) {
     const cnk_meta_nodes *nodes = cnk_shard_image(rt->shards[0].broker)->nodes;
-    cnk_put(w, ",\"nodes\":[");
+    cnk_json_array(w, "nodes");
     for (size_t i = 0; nodes && i < nodes->count; i++) {
-        cnk_putf(w, "%s{\"node\":%" PRId32 ",\"address\":", i ? "," : "", nodes->at[i].who.node);
-        cnk_json_write(w, nodes->at[i].host, strlen(nodes->at[i].host));
-        cnk_putf(w, ",\"port\":%u,\"up\":%s}", (unsigned)nodes->at[i].port,
-                 cnk_broker_node_up(rt->broker, nodes->at[i].who.node) ? "true" : "false");
+        cnk_json_object(w, NULL);
+        cnk_json_int(w, "node", nodes->at[i].who.node);
+        cnk_json_string(w, "address", nodes->at[i].host);
+        cnk_json_uint(w, "port", nodes->at[i].port);
+        cnk_json_bool(w, "up", cnk_broker_node_up(rt->broker, nodes->at[i].who.node));
+        cnk_json_object_end(w);
     }
-    cnk_put(w, "]");
+    cnk_json_array_end(w);
 }
 
 static bool sees_cluster(const cnk_http_request *r) {
@@ -54,22 +54,22 @@ static void put_paused(const cnk_http_request *r) {
     cnk_rest_caller_init(&caller, r);
     const cnk_view view = cnk_shard_view_of(cnk_rest_of(r)->rt->shards[0].broker, &caller.context);
     const cnk_meta_topic *topic;
-    cnk_put(r->body, ",\"paused\":[");
-    for (size_t it = 0, count = 0; (topic = cnk_shard_view_next(&view, &it));) {
+    cnk_json_array(r->body, "paused");
+    for (size_t it = 0; (topic = cnk_shard_view_next(&view, &it));) {
         const char *reason = cnk_console_pause_of(&caller.context, topic);
         if (!reason) continue;
-        cnk_putf(r->body, "%s{\"topic\":\"%s\",\"reason\":", count++ ? "," : "", topic->name);
-        cnk_json_write(r->body, reason, strlen(reason));
-        cnk_put(r->body, "}");
+        cnk_json_object(r->body, NULL);
+        cnk_json_string(r->body, "topic", topic->name);
+        cnk_json_string(r->body, "reason", reason);
+        cnk_json_object_end(r->body);
     }
-    cnk_put(r->body, "]");
+    cnk_json_array_end(r->body);
 }
 
 static void put_access(const cnk_http_request *r) {
     const char *why;
-    cnk_putf(r->body, ",\"read_only\":%s,\"admin\":%s",
-             cnk_conf_bool(cnk_rest_of(r)->rt->conf, CNK_CONF_CONSOLE_READ_ONLY) ? "true" : "false",
-             cnk_rest_admit(r, REST_AREA_ADMIN_READ, &why) == 200 && sees_cluster(r) ? "true" : "false");
+    cnk_json_bool(r->body, "read_only", cnk_conf_bool(cnk_rest_of(r)->rt->conf, CNK_CONF_CONSOLE_READ_ONLY));
+    cnk_json_bool(r->body, "admin", cnk_rest_admit(r, REST_AREA_ADMIN_READ, &why) == 200 && sees_cluster(r));
 }
 
 int cnk_console_node(cnk_http_request *r) {
@@ -84,21 +84,28 @@ int cnk_console_node(cnk_http_request *r) {
     cnk_tier_stats_get(rt->tier, &tier);
     if (settings->space) (void)settings->space(settings->hook_arg, &total, &usable);
     while (kafka + 1 < transport->listeners + transport->listener_count && kafka->kind != LISTENER_KAFKA) kafka++;
-    cnk_putf(r->body, "{\"now\":%" PRId64 ",\"node\":%" PRId32 ",\"version\":\"%s\",\"status\":\"%s\"", cnk_wall_ms(),
-             rt->identity.node_id, CNK_VERSION, status_of(rt, &wal));
-    cnk_put(r->body, ",\"host\":");
-    cnk_json_write(r->body, kafka->told_host, strlen(kafka->told_host));
-    cnk_putf(r->body, ",\"port\":%u", (unsigned)(kafka->door.port ? kafka->door.port : kafka->local.port));
+    cnk_json_object(r->body, NULL);
+    cnk_json_int(r->body, "now", cnk_wall_ms());
+    cnk_json_int(r->body, "node", rt->identity.node_id);
+    cnk_json_string(r->body, "version", CNK_VERSION);
+    cnk_json_string(r->body, "status", status_of(rt, &wal));
+    cnk_json_string(r->body, "host", kafka->told_host);
+    cnk_json_uint(r->body, "port", kafka->door.port ? kafka->door.port : kafka->local.port);
     put_paused(r);
     put_access(r);
-    if (!sees_cluster(r)) {
-        cnk_put(r->body, ",\"damaged\":null,\"disk\":null,\"nodes\":[]}\n");
-        return 200;
+    if (sees_cluster(r)) {
+        cnk_json_uint(r->body, "damaged", cnk_runtime_damage_count(rt));
+        cnk_json_object(r->body, "disk");
+        cnk_json_uint(r->body, "total", total);
+        cnk_json_uint(r->body, "usable", usable);
+        cnk_json_uint(r->body, "used", wal.bytes_on_disk + tier.pack_bytes);
+        cnk_json_object_end(r->body);
+        put_nodes(rt, r->body);
+    } else {
+        cnk_json_null(r->body, "damaged");
+        cnk_json_null(r->body, "disk");
+        cnk_json_raw(r->body, "nodes", "[]");
     }
-    cnk_putf(r->body,
-             ",\"damaged\":%" PRIu64 ",\"disk\":{\"total\":%" PRIu64 ",\"usable\":%" PRIu64 ",\"used\":%" PRIu64 "}",
-             cnk_runtime_damage_count(rt), total, usable, wal.bytes_on_disk + tier.pack_bytes);
-    put_nodes(rt, r->body);
-    cnk_put(r->body, "}\n");
+    cnk_json_finish(r->body);
     return 200;
 }

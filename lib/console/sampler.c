@@ -1,9 +1,7 @@
 /* See sampler.h. */
 #include "console/sampler.h"
 
-#include <inttypes.h>
-
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "console/gaps.h"
 #include "console/groups.h"
 #include "console/topics.h"
@@ -70,7 +68,9 @@ void cnk_console_history(page_ask *ask) {
     s->asked_ns = loop->ops->now_ns(loop->self);
     if (!s->timer && interval_ms(s->rt) > 0) (void)loop->ops->timer_new(loop->self, round_begin, s, &s->timer);
     if (s->timer && !s->running) round_begin(s);
-    cnk_putf(&ask->body, "{\"node\":%" PRId32 ",\"interval_ms\":%" PRId64, s->rt->identity.node_id, interval_ms(s->rt));
+    cnk_json_object(&ask->body, NULL);
+    cnk_json_int(&ask->body, "node", s->rt->identity.node_id);
+    cnk_json_int(&ask->body, "interval_ms", interval_ms(s->rt));
     cnk_console_history_put(&s->history, &ask->caller, ask->group, ask->topic, &ask->body);
     cnk_console_finish(ask);
 }

@@ -8,11 +8,9 @@
  * Owner: shard 0's thread. */
 #include "console/topics.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/json.h"
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "console/console.h"
 #include "console/gaps.h"
 #include "console/history.h"
@@ -52,9 +50,7 @@ const char *cnk_console_pause_of(const cnk_context *user, const cnk_meta_topic *
 static void put_pause(page_ask *ask, const topic_row *row) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_name(cnk_shard_image(cnk_console_shard(ask)), row->name, row->len);
     const char *reason = topic ? cnk_console_pause_of(&ask->caller.context, topic) : NULL;
-    if (!reason) return;
-    cnk_put(&ask->body, ",\"paused\":");
-    cnk_json_write(&ask->body, reason, strlen(reason));
+    if (reason) cnk_json_string(&ask->body, "paused", reason);
 }
 
 static void put_bytes(page_ask *ask, const topic_row *row) {
@@ -66,25 +62,31 @@ static void put_bytes(page_ask *ask, const topic_row *row) {
         known = !cnk_console_gap(ask, row->name, i, p->error, p->route.leader.id);
         bytes += p->bytes;
     }
-    cnk_rest_put_figure(&ask->body, "bytes", known, (int64_t)bytes);
+    cnk_json_int_or_null(&ask->body, "bytes", known, (int64_t)bytes);
 }
 
 static void put_answer(page_ask *ask) {
     const topics_state *s = ask->state;
-    cnk_putf(&ask->body, "{\"now\":%" PRId64 ",\"total\":%zu,\"found\":%zu,\"topics\":[", s->now_ms, s->total,
-             s->count);
+    cnk_json_object(&ask->body, NULL);
+    cnk_json_int(&ask->body, "now", s->now_ms);
+    cnk_json_uint(&ask->body, "total", s->total);
+    cnk_json_uint(&ask->body, "found", s->count);
+    cnk_json_array(&ask->body, "topics");
     for (size_t t = 0; t < s->count && t < ask->size; t++) {
         const topic_row *row = &s->rows[t];
-        cnk_putf(&ask->body, "%s\n{\"topic\":\"%s\",\"partitions\":%" PRId32 ",\"missing\":%" PRId32, t ? "," : "",
-                 row->name, row->partitions, row->missing);
-        cnk_rest_put_figure(&ask->body, "start", row->missing == 0, row->start);
-        cnk_rest_put_figure(&ask->body, "end", row->missing == 0, row->end);
-        cnk_rest_put_figure(&ask->body, "newest", row->missing == 0, row->newest);
+        cnk_json_line(&ask->body);
+        cnk_json_object(&ask->body, NULL);
+        cnk_json_string(&ask->body, "topic", row->name);
+        cnk_json_int(&ask->body, "partitions", row->partitions);
+        cnk_json_int(&ask->body, "missing", row->missing);
+        cnk_json_int_or_null(&ask->body, "start", row->missing == 0, row->start);
+        cnk_json_int_or_null(&ask->body, "end", row->missing == 0, row->end);
+        cnk_json_int_or_null(&ask->body, "newest", row->missing == 0, row->newest);
         if (ask->wants_bytes) put_bytes(ask, row);
         put_pause(ask, row);
-        cnk_put(&ask->body, "}");
+        cnk_json_object_end(&ask->body);
     }
-    cnk_put(&ask->body, "]");
+    cnk_json_array_end(&ask->body);
     cnk_console_finish(ask);
 }
 

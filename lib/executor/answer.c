@@ -1,11 +1,10 @@
 /* See answer.h. */
 #include "executor/answer.h"
 
-#include <inttypes.h>
 #include <math.h>
 
 #include "base/base64.h"
-#include "base/json.h"
+#include "base/json_writer.h"
 #include "base/put.h"
 
 enum { WARNING_HEADERS_BYTES = 2048 }; /* proxies refuse a long head */
@@ -135,13 +134,17 @@ void cnk_executor_answer_warning(cnk_executor_answer *a, const char *text) {
 int cnk_executor_answer_end(cnk_executor_answer *a, uint64_t took_ms) {
     const bool json = a->format == CNK_EXECUTOR_JSON;
     if (a->row_count == 0) cnk_put(&a->body, formats[a->format].names_end);
-    if (json)
-        cnk_putf(&a->body,
-                 "],\"row_count\":%" PRIu64 ",\"execution_time_ms\":%" PRIu64 ",\"truncated\":%s,\"warnings\":[",
-                 a->row_count, took_ms, a->truncated ? "true" : "false");
+    if (json) {
+        cnk_json_array_end(&a->body);
+        cnk_json_uint(&a->body, "row_count", a->row_count);
+        cnk_json_uint(&a->body, "execution_time_ms", took_ms);
+        cnk_json_bool(&a->body, "truncated", a->truncated);
+        cnk_json_array(&a->body, "warnings");
+    }
     if (a->format != CNK_EXECUTOR_CSV && a->warnings.len > 0)
         cnk_write_bytes(&a->body, a->warnings.data, a->warnings.len);
-    if (json) cnk_put(&a->body, "]}\n");
+    if (json) cnk_json_array_end(&a->body);
+    if (json) cnk_json_finish(&a->body);
     return a->body.error || a->names.error || a->warnings.error ? CHRONIK_ENOMEM : 0;
 }
 

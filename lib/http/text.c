@@ -7,14 +7,11 @@
 #include <strings.h>
 
 #include "base/ascii.h"
-#include "base/json.h"
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "http/server.h"
 
 int cnk_http_refuse(const cnk_http_request *r, int status, const char *why) {
-    cnk_put(r->body, "{\"error\":");
-    cnk_json_write(r->body, why, strlen(why));
-    cnk_put(r->body, "}\n");
+    cnk_json_message(r->body, "error", why);
     return status;
 }
 

@@ -2,11 +2,9 @@
  *
  * Each request is matched against the subscriptions anew. The subscription id is a hash of the result, so all nodes agree on it. A client that
  * is to push nothing takes no place in instances.c. A job unpacks and checks a push; the client never waits for the collector. */
-#include <inttypes.h>
 #include <stdio.h>
 
-#include "base/json.h"
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "codec/codec.h"
 #include "kafka/instances.h"
 #include "kafka/internal.h"
@@ -139,11 +137,9 @@ static int keep(const push *p, cnk_text otlp) {
     cnk_writer about, metrics;
     cnk_writer_growing(&about, 0);
     cnk_writer_growing(&metrics, CNK_PUSH_BYTES_MAX);
-    for (const cnk_pushed_label *l = &p->labels[CNK_SELECTOR_CLIENT_ID]; l->name; l++) {
-        cnk_putf(&about, ",\"%s\":", l->name);
-        cnk_json_write(&about, l->value.p, l->value.len);
-    }
-    cnk_putf(&about, ",\"pushed_ms\":%" PRId64, p->time_ms);
+    for (const cnk_pushed_label *l = &p->labels[CNK_SELECTOR_CLIENT_ID]; l->name; l++)
+        cnk_json_text(&about, l->name, l->value);
+    cnk_json_int(&about, "pushed_ms", p->time_ms);
     cnk_pushed_json(otlp, &metrics);
     const int code = about.error;
     if (!code)

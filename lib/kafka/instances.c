@@ -3,8 +3,8 @@
 
 #include <pthread.h>
 
+#include "base/json_writer.h"
 #include "base/list.h"
-#include "base/put.h"
 #include "broker/broker.h"
 
 #define MS UINT64_C(1000000)
@@ -169,23 +169,25 @@ size_t cnk_instances_take(cnk_instances *t, cnk_writer *out) {
 static void put_instance(const instance *i, cnk_writer *out) {
     char id[CNK_UUID_TEXT_SIZE];
     cnk_uuid_format(&i->key.id, id);
-    cnk_putf(out, "{\"client_instance_id\":\"%s\",\"interval_ms\":%d,\"terminated\":%s", id, (int)i->interval_ms,
-             i->terminated ? "true" : "false");
-    if (i->shown) cnk_write_bytes(out, i->shown, i->about_len);
-    cnk_put(out, ",\"metrics\":");
-    if (i->metrics_len > 0) cnk_write_bytes(out, i->shown + i->about_len, i->metrics_len);
-    cnk_put(out, i->metrics_len > 0 ? "}" : "null}");
+    cnk_json_object(out, NULL);
+    cnk_json_string(out, "client_instance_id", id);
+    cnk_json_int(out, "interval_ms", i->interval_ms);
+    cnk_json_bool(out, "terminated", i->terminated);
+    if (i->shown) cnk_json_splice(out, i->shown, i->about_len);
+    cnk_json_key(out, "metrics");
+    if (i->metrics_len > 0)
+        cnk_json_splice(out, i->shown + i->about_len, i->metrics_len);
+    else
+        cnk_json_null(out, NULL);
+    cnk_json_object_end(out);
 }
 
 void cnk_instances_json(cnk_instances *t, uint64_t now_ns, cnk_writer *out) {
     pthread_mutex_lock(&t->mutex);
     sweep(t, now_ns);
-    cnk_put(out, "[");
-    CNK_LIST_EACH (node, &t->all) {
-        if (node != t->all.next) cnk_put(out, ",");
-        put_instance(CNK_CONTAINER(node, instance, node), out);
-    }
-    cnk_put(out, "]");
+    cnk_json_array(out, NULL);
+    CNK_LIST_EACH (node, &t->all) put_instance(CNK_CONTAINER(node, instance, node), out);
+    cnk_json_array_end(out);
     pthread_mutex_unlock(&t->mutex);
 }
 

@@ -43,7 +43,7 @@ int cnk_instances_admit(cnk_instances *instances, const cnk_instance_request *re
 
 typedef struct cnk_instance_push { /* copied, as far as there is room */
     cnk_text otlp;
-    cnk_text about;   /* members of a JSON object, each with a comma before it */
+    cnk_text about;   /* members of a JSON object, without its braces */
     cnk_text metrics; /* JSON; p NULL: it is too large */
 } cnk_instance_push;
 void cnk_instances_keep(cnk_instances *instances, const cnk_instance_key *key, const cnk_instance_push *push);

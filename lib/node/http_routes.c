@@ -13,10 +13,9 @@
  * A node of a cluster that waits to get ready serves only these and the page's files. Its ACLs may be old then, so /metrics names no topic.
  *
  * Owner: shard 0's thread. */
-#include <inttypes.h>
 #include <stdio.h>
 
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "console/console.h"
 #include "http/server.h"
 #include "http/text.h"
@@ -46,12 +45,13 @@ typedef struct conn_state { /* cnk_http_state */
 
 static int put_health(chronik_node *node, cnk_http_request *r) {
     cnk_wal_stats wal;
-    char text[96], damaged[40] = "", cluster[CNK_UUID_TEXT_SIZE];
+    char cluster[CNK_UUID_TEXT_SIZE];
     const uint64_t places = cnk_runtime_damage_count(&node->rt);
     cnk_wal_stats_get(node->rt.wal, &wal);
-    if (places) snprintf(damaged, sizeof damaged, ",\"damaged\":%" PRIu64, places);
-    snprintf(text, sizeof text, "{\"status\":\"%s\"%s}\n", wal.fenced ? "fenced" : wal.full ? "full" : "ok", damaged);
-    cnk_put(r->body, text);
+    cnk_json_object(r->body, NULL);
+    cnk_json_string(r->body, "status", wal.fenced ? "fenced" : wal.full ? "full" : "ok");
+    if (places) cnk_json_uint(r->body, "damaged", places);
+    cnk_json_finish(r->body);
     cnk_uuid_format(&node->rt.identity.cluster_id, cluster);
     snprintf(r->allow, sizeof r->allow, "Chronik-Cluster-Id: %s\r\n", cluster);
     r->headers = r->allow;
@@ -68,9 +68,7 @@ static int put_ready(chronik_node *node, cnk_writer *body) {
                          : !cnk_broker_has_majority(node->rt.broker)                       ? "without a majority"
                          : state < CNK_RUNTIME_READY                                       ? "not ready"
                                                                                            : "ready";
-    cnk_put(body, "{\"status\":\"");
-    cnk_put(body, status);
-    cnk_put(body, "\"}\n");
+    cnk_json_message(body, "status", status);
     return strcmp(status, "ready") == 0 ? 200 : 503;
 }
 
@@ -83,7 +81,7 @@ static int put_caught_up(chronik_node *node, cnk_writer *body) {
                           : cnk_broker_lacks_store(node->rt.broker)           ? "without the object store"
                           : !cnk_broker_caught_up(node->rt.broker)            ? "catching up"
                                                                               : NULL;
-    cnk_putf(body, "{\"status\":\"%s\"}\n", against ? against : "ready");
+    cnk_json_message(body, "status", against ? against : "ready");
     return against ? 503 : 200;
 }
 
@@ -128,8 +126,9 @@ static int status_for(chronik_node *node, cnk_http_request *r) {
     if (status != CNK_HTTP_ELSEWHERE) return status;
     if (!reads) return 405;
     if (strcmp(r->path, "/openapi.json") == 0) return cnk_rest_openapi(r);
-    cnk_put(r->body, "{\"error\":\"no such path; try /health, /ready, /metrics, /_search, /TOPIC/_search, "
-                     "/openapi.json, or / in a browser\"}\n");
+    cnk_json_message(r->body, "error",
+                     "no such path; try /health, /ready, /metrics, /_search, /TOPIC/_search, "
+                     "/openapi.json, or / in a browser");
     return 404;
 }
 

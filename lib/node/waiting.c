@@ -7,7 +7,7 @@
 #include "node/waiting.h"
 
 #include "base/error.h"
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "http/text.h"
 #include "runtime/state.h"
 #include "transport/bootstrap.h"
@@ -28,11 +28,14 @@ static int on_request(void *arg, cnk_http_request *r) {
     waiting *w = arg;
     if (strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0) return cnk_http_refuse(r, 503, w->wait.reason);
     if (strcmp(r->path, "/health") == 0) {
-        cnk_put(r->body, "{\"status\":\"ok\"}\n");
+        cnk_json_message(r->body, "status", "ok");
         return 200;
     }
     if (strcmp(r->path, "/ready") == 0 || strcmp(r->path, "/ready/caught-up") == 0) {
-        cnk_putf(r->body, "{\"status\":\"waiting\",\"reason\":\"%s\"}\n", w->wait.reason);
+        cnk_json_object(r->body, NULL);
+        cnk_json_string(r->body, "status", "waiting");
+        cnk_json_string(r->body, "reason", w->wait.reason);
+        cnk_json_finish(r->body);
         return 503;
     }
     r->service = &w->node->rest;

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "query/hit_decoded.h"
 #include "search/text.h"
 
@@ -77,20 +77,10 @@ bool cnk_query_is_utf8(const void *bytes, size_t len) {
 void cnk_query_scalar_put(cnk_writer *w, cnk_json_type type, cnk_text text) {
     double number;
     if (type == CNK_JSON_STRING || (type == CNK_JSON_NUMBER && !cnk_number_read(text, &number)))
-        cnk_json_write(w, text.p, text.len);
+        cnk_json_text(w, NULL, text);
     else
-        cnk_write_bytes(w, text.p, text.len);
+        cnk_json_splice(w, text.p, text.len);
 }
-
-static void container_end(cnk_writer *w, size_t begin, const char *brackets) {
-    if (w->len > begin)
-        w->data[begin] = (uint8_t)brackets[0]; /* instead of the first comma */
-    else
-        cnk_write_bytes(w, brackets, 1);
-    cnk_put(w, brackets + 1);
-}
-
-void cnk_query_object_end(cnk_writer *w, size_t begin) { container_end(w, begin, "{}"); }
 
 static bool is_named(const search_pattern *p, const reader *r) {
     const cnk_text path = {r->path, r->path_len};
@@ -112,14 +102,13 @@ static void copy_contents(reader *r, cnk_writer *w, const search_form *form, boo
         bool included = all || (name.p && is_named(form->includes, r)),
              excluded = name.p && is_named(form->excludes, r);
         for (size_t i = 0; name.p && taken && taken[i]; i++) excluded |= cnk_text_is(name, taken[i]);
-        cnk_put(w, ",");
-        if (name.p) cnk_json_write(w, name.p, name.len);
-        if (name.p) cnk_put(w, ":");
+        if (name.p) cnk_json_key_text(w, name);
         if (is_container(type)) {
+            (type == CNK_JSON_OBJECT ? cnk_json_object : cnk_json_array)(w, NULL);
             const size_t begin = w->len;
             copy_contents(r, w, form, included, NULL);
             included |= w->len > begin;
-            container_end(w, begin, type == CNK_JSON_OBJECT ? "{}" : "[]");
+            (type == CNK_JSON_OBJECT ? cnk_json_object_end : cnk_json_array_end)(w);
         } else if (included) {
             cnk_query_scalar_put(w, type, text_of(r, type));
         }

@@ -28,7 +28,6 @@ typedef struct search_values { /* those of one field stand together */
 bool cnk_query_document_put(cnk_writer *to, const cnk_record *record, const search_form *form,
                             const char *const *taken);
 void cnk_query_scalar_put(cnk_writer *to, cnk_json_type type, cnk_text text);
-void cnk_query_object_end(cnk_writer *to, size_t begin); /* makes an object of the ,"name":value from `begin` on */
 bool cnk_query_is_utf8(const void *p, size_t len);
 
 void cnk_query_values_read(search_values *values,

@@ -4,10 +4,9 @@
  * Clocks go wrong. One record of 1970 would leave a single bar for all others, so times before 2000 and after tomorrow are counted apart. */
 #include "query/histogram.h"
 
-#include <inttypes.h>
 #include <string.h>
 
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "query/query.h"
 
 #define SECOND 1000
@@ -89,8 +88,12 @@ void cnk_query_histogram_take(search_bars *b, cnk_reader *r) {
 }
 
 void cnk_query_histogram_put(cnk_writer *w, const search_bars *b) {
-    cnk_putf(w, ",\"bars\":{\"from\":%" PRId64 ",\"step\":%" PRId64 ",\"others\":%" PRIu64 ",\"hits\":[",
-             b->first * steps[b->step], steps[b->step], b->others);
-    for (int64_t i = 0; i < b->count; i++) cnk_putf(w, "%s%" PRIu64, i ? "," : "", b->hits[i]);
-    cnk_put(w, "]}");
+    cnk_json_object(w, "bars");
+    cnk_json_int(w, "from", b->first * steps[b->step]);
+    cnk_json_int(w, "step", steps[b->step]);
+    cnk_json_uint(w, "others", b->others);
+    cnk_json_array(w, "hits");
+    for (int64_t i = 0; i < b->count; i++) cnk_json_uint(w, NULL, b->hits[i]);
+    cnk_json_array_end(w);
+    cnk_json_object_end(w);
 }

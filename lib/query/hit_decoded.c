@@ -5,9 +5,7 @@
  * The bytes may come from another node. A part that is malformed counts as absent. */
 #include "query/hit_decoded.h"
 
-#include <inttypes.h>
-
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "query/document.h"
 
 typedef struct packed_part {
@@ -64,33 +62,28 @@ cnk_record cnk_query_decoded_record(const search_hit *hit) {
 
 static void put_part(cnk_writer *w, const packed_part *p, bool with_text) {
     char name[CNK_DECODE_NAME_TEXT];
+    cnk_json_object(w, p->part == CNK_DECODE_KEY ? "key" : "value");
     if (p->problem)
-        cnk_putf(w, "{\"error\":\"%s\"", cnk_decode_problem_text((cnk_decode_problem)p->problem));
+        cnk_json_string(w, "error", cnk_decode_problem_text((cnk_decode_problem)p->problem));
     else
-        cnk_putf(w, "{\"format\":\"%s\"", cnk_schema_type_name((cnk_schema_type)p->format));
+        cnk_json_string(w, "format", cnk_schema_type_name((cnk_schema_type)p->format));
     cnk_decode_name_format(&p->name, name);
-    if (p->name.kind == CNK_DECODE_BY_ID) cnk_putf(w, ",\"id\":%s", name);
-    if (p->name.kind == CNK_DECODE_BY_GUID) cnk_putf(w, ",\"guid\":\"%s\"", name);
-    if (p->message.len > 0) {
-        cnk_put(w, ",\"message\":");
-        cnk_json_write(w, p->message.p, p->message.len);
+    if (p->name.kind == CNK_DECODE_BY_ID) cnk_json_raw(w, "id", name);
+    if (p->name.kind == CNK_DECODE_BY_GUID) cnk_json_string(w, "guid", name);
+    if (p->message.len > 0) cnk_json_text(w, "message", p->message);
+    if (p->text.p && with_text) cnk_json_text(w, "text", p->text);
+    if (p->text.p && with_text && p->text.len < p->size) {
+        cnk_json_uint(w, "from", p->from);
+        cnk_json_uint(w, "size", p->size);
     }
-    if (p->text.p && with_text) {
-        cnk_put(w, ",\"text\":");
-        cnk_json_write(w, p->text.p, p->text.len);
-        if (p->text.len < p->size) cnk_putf(w, ",\"from\":%" PRIu32 ",\"size\":%" PRIu32, p->from, p->size);
-    }
-    cnk_put(w, "}");
+    cnk_json_object_end(w);
 }
 
 void cnk_query_decoded_put(cnk_writer *w, const search_hit *hit, unsigned texts) {
     if (hit->decoded.len == 0) return;
     cnk_reader r = cnk_reader_of(hit->decoded.p, hit->decoded.len);
-    cnk_put(w, ",\"_decoded\":");
-    const size_t begin = w->len;
-    for (packed_part p; next_part(&r, &p);) {
-        cnk_put(w, p.part == CNK_DECODE_KEY ? ",\"key\":" : ",\"value\":");
+    cnk_json_object(w, "_decoded");
+    for (packed_part p; next_part(&r, &p);)
         put_part(w, &p, texts & (p.part == CNK_DECODE_KEY ? SOURCE_KEY : SOURCE_VALUE));
-    }
-    cnk_query_object_end(w, begin);
+    cnk_json_object_end(w);
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json_writer.h"
 #include "base/put.h"
 #include "query/document.h"
 #include "search/date.h"
@@ -33,8 +34,8 @@ static void put_iso(cnk_writer *w, int64_t ms, cnk_text finer) {
     const int of_day = (int)((ms % DAY_MS + DAY_MS) % DAY_MS);
     int64_t year, month, day;
     cnk_date_of_days(ms / DAY_MS - (ms % DAY_MS < 0), &year, &month, &day);
-    cnk_putf(w, "\"%04d-%02d-%02dT%02d:%02d:%02d.%03d%.*sZ\"", (int)year, (int)month, (int)day, of_day / 3600000,
-             of_day / 60000 % 60, of_day / 1000 % 60, of_day % 1000, (int)finer.len, finer.p);
+    cnk_json_stringf(w, NULL, "%04d-%02d-%02dT%02d:%02d:%02d.%03d%.*sZ", (int)year, (int)month, (int)day,
+                     of_day / 3600000, of_day / 60000 % 60, of_day / 1000 % 60, of_day % 1000, (int)finer.len, finer.p);
 }
 
 static void put_value(cnk_writer *w, query_search *s, const search_value *v, const search_pattern *asked,
@@ -42,11 +43,11 @@ static void put_value(cnk_writer *w, query_search *s, const search_value *v, con
     const bool of_record = v->origin == ORIGIN_TIME;
     int64_t ms = of_record ? strtoll(v->text.p, NULL, 10) : 0;
     (void)s;
-    if ((*count)++) cnk_put(w, ",");
+    ++*count;
     if (!of_record && (asked->format == TIME_AS_WRITTEN || !cnk_date_of_value(v->text, &ms)))
         cnk_query_scalar_put(w, v->type, v->text);
     else if (asked->format == TIME_MILLIS || asked->format == TIME_SECONDS)
-        cnk_putf(w, "\"%" PRId64 "\"", asked->format == TIME_MILLIS ? ms : ms / 1000);
+        cnk_json_stringf(w, NULL, "%" PRId64, asked->format == TIME_MILLIS ? ms : ms / 1000);
     else
         put_iso(w, ms, asked->format == TIME_ISO_NANOS && !of_record ? finer_digits(v->text) : cnk_text_of(""));
 }
@@ -70,7 +71,7 @@ static void put_fragment(cnk_writer *w, cnk_text text, const uint8_t *marks, con
     if (tagged.error)
         w->error = tagged.error;
     else
-        cnk_json_write(w, tagged.data, tagged.len);
+        cnk_json_text(w, NULL, (cnk_text){(const char *)tagged.data, tagged.len});
     if (w->len >= SEARCH_ANSWER_BYTES) w->error = CHRONIK_ETOOLARGE;
     cnk_writer_free(&tagged);
 }
@@ -94,7 +95,7 @@ static void put_fragments(cnk_writer *w, cnk_text text, const uint8_t *marks, co
         while (from > 0 && from < match && cnk_is_blank(text.p[from])) from++;
         to = text.len - from > bytes ? border(text, from + bytes, text.len) : text.len;
         while (to < text.len && marks[to]) to++;
-        if ((*count)++) cnk_put(w, ",");
+        ++*count;
         put_fragment(w, (cnk_text){text.p + from, to - from}, marks + from, how);
     }
 }
@@ -119,7 +120,7 @@ static void put_marked(cnk_writer *w, query_search *s, const search_value *v, co
 static void put_member(cnk_writer *w, query_search *s, const search_values *values, const char *name,
                        const search_pattern *patterns, elements_put *put) {
     const size_t before = w->len;
-    cnk_putf(w, ",\"%s\":", name);
+    cnk_json_object(w, name);
     const size_t begin = w->len;
     for (size_t first = 0, end; patterns && first < values->count && !w->error; first = end) {
         search_names names = {.patterns = patterns, .origin = values->at[first].origin, .path = values->at[first].path};
@@ -127,16 +128,15 @@ static void put_member(cnk_writer *w, query_search *s, const search_values *valu
         while (cnk_query_names_next(&names)) {
             const size_t field = w->len;
             size_t count = 0;
-            cnk_put(w, ",");
-            cnk_json_write(w, names.name.p, names.name.len);
-            cnk_put(w, ":[");
+            cnk_json_key_text(w, names.name);
+            cnk_json_array(w, NULL);
             for (size_t i = first; i < end && !w->error; i++) put(w, s, &values->at[i], names.pattern, &count);
-            cnk_put(w, "]");
+            cnk_json_array_end(w);
             if (count == 0) w->len = field;
         }
     }
     if (w->len > begin)
-        cnk_query_object_end(w, begin);
+        cnk_json_object_end(w);
     else
         w->len = before;
 }

@@ -4,7 +4,7 @@
 
 #include "query/query.h"
 
-/* Appends those that are asked for and not empty, each behind a comma. Errors stay in the writer: ENOMEM, ETOOLARGE. */
+/* Appends those that are asked for and not empty. Errors stay in the writer: ENOMEM, ETOOLARGE. */
 void cnk_query_hit_fields_put(cnk_writer *to, query_search *s, const search_hit *hit);
 
 #endif

@@ -10,8 +10,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "query/document.h"
 #include "query/hit_decoded.h"
 #include "query/hit_fields.h"
@@ -19,33 +18,25 @@
 
 enum { HEADERS_SHOWN_MAX = 256 };
 
-static void put_base64(cnk_writer *w, const uint8_t *p, size_t len) {
-    cnk_put(w, "\"");
-    cnk_base64_write(w, CNK_BASE64_STANDARD, p, len);
-    cnk_put(w, "\"");
-}
-
 /* "name":"text", or "name_base64":"…" where it is none. */
-static void put_bytes(cnk_writer *w, const char *name, const uint8_t *p, size_t len) {
-    const bool text = !p || cnk_query_is_utf8(p, len);
-    cnk_putf(w, ",\"%s%s\":", name, text ? "" : "_base64");
+static void put_bytes(cnk_writer *w, const char *name, const char *coded_name, const uint8_t *p, size_t len) {
     if (!p)
-        cnk_put(w, "null");
-    else if (text)
-        cnk_json_write(w, p, len);
+        cnk_json_null(w, name);
+    else if (cnk_query_is_utf8(p, len))
+        cnk_json_text(w, name, (cnk_text){(const char *)p, len});
     else
-        put_base64(w, p, len);
+        cnk_json_base64(w, coded_name, p, len);
 }
 
 static void put_header_value(cnk_writer *w, const cnk_record_header *h) {
     if (!h->value) {
-        cnk_put(w, "null");
+        cnk_json_null(w, NULL);
     } else if (cnk_query_is_utf8(h->value, (size_t)h->value_len)) {
-        cnk_json_write(w, h->value, (size_t)h->value_len);
+        cnk_json_text(w, NULL, (cnk_text){(const char *)h->value, (size_t)h->value_len});
     } else {
-        cnk_put(w, "{\"base64\":");
-        put_base64(w, h->value, (size_t)h->value_len);
-        cnk_put(w, "}");
+        cnk_json_object(w, NULL);
+        cnk_json_base64(w, "base64", h->value, (size_t)h->value_len);
+        cnk_json_object_end(w);
     }
 }
 
@@ -57,15 +48,14 @@ static bool same_name(const cnk_record_header *a, const cnk_record_header *b) {
 static void put_header_list(cnk_writer *w, const cnk_record *r) {
     cnk_record_header h;
     cnk_reader reader = cnk_record_headers(r);
-    cnk_put(w, ",\"headers\":[");
-    for (size_t i = 0; cnk_record_header_next(&reader, &h) == 1; i++) {
-        cnk_put(w, i ? ",[" : "[");
-        cnk_json_write(w, h.key, (size_t)h.key_len);
-        cnk_put(w, ",");
+    cnk_json_array(w, "headers");
+    while (cnk_record_header_next(&reader, &h) == 1) {
+        cnk_json_array(w, NULL);
+        cnk_json_text(w, NULL, (cnk_text){(const char *)h.key, (size_t)h.key_len});
         put_header_value(w, &h);
-        cnk_put(w, "]");
+        cnk_json_array_end(w);
     }
-    cnk_put(w, "]");
+    cnk_json_array_end(w);
 }
 
 /* Each name once: repeated ones have a list of values. */
@@ -74,41 +64,38 @@ static void put_headers(cnk_writer *w, const cnk_record *r) {
     cnk_reader reader = cnk_record_headers(r);
     size_t count = 0;
     while (count < HEADERS_SHOWN_MAX && cnk_record_header_next(&reader, &headers[count]) == 1) count++;
-    cnk_put(w, ",\"headers\":{");
-    for (size_t i = 0, names = 0; i < count; i++) {
+    cnk_json_object(w, "headers");
+    for (size_t i = 0; i < count; i++) {
         size_t before = 0, same = 0;
         while (before < i && !same_name(&headers[before], &headers[i])) before++;
         if (before < i) continue;
-        if (names++) cnk_put(w, ",");
-        cnk_json_write(w, headers[i].key, (size_t)headers[i].key_len);
-        cnk_put(w, ":");
+        cnk_json_key_text(w, (cnk_text){(const char *)headers[i].key, (size_t)headers[i].key_len});
         for (size_t n = i + 1; n < count; n++) same += same_name(&headers[n], &headers[i]);
-        if (same) cnk_put(w, "[");
+        if (same) cnk_json_array(w, NULL);
         put_header_value(w, &headers[i]);
         for (size_t n = i + 1; same && n < count; n++)
-            if (same_name(&headers[n], &headers[i])) {
-                cnk_put(w, ",");
-                put_header_value(w, &headers[n]);
-            }
-        if (same) cnk_put(w, "]");
+            if (same_name(&headers[n], &headers[i])) put_header_value(w, &headers[n]);
+        if (same) cnk_json_array_end(w);
     }
-    cnk_put(w, "}");
-    if ((size_t)r->header_count > count) cnk_putf(w, ",\"headers_left_out\":%zu", (size_t)r->header_count - count);
+    cnk_json_object_end(w);
+    if ((size_t)r->header_count > count) cnk_json_uint(w, "headers_left_out", (size_t)r->header_count - count);
 }
 
 static void put_members(cnk_writer *w, const query_search *s, const search_hit *hit, unsigned wanted, bool with_value) {
     const cnk_record *r = &hit->record;
-    if (wanted & SOURCE_TOPIC) cnk_putf(w, ",\"topic\":\"%s\"", hit->target->topic.p);
-    if (wanted & SOURCE_PARTITION) cnk_putf(w, ",\"partition\":%" PRId32, hit->target->partition);
-    if (wanted & SOURCE_OFFSET) cnk_putf(w, ",\"offset\":%" PRId64, r->offset);
-    if (wanted & SOURCE_TIMESTAMP) cnk_putf(w, ",\"timestamp\":%" PRId64, r->timestamp);
-    if (wanted & SOURCE_KEY) put_bytes(w, "key", r->key, r->key ? (size_t)r->key_len : 0);
+    if (wanted & SOURCE_TOPIC) cnk_json_text(w, "topic", hit->target->topic);
+    if (wanted & SOURCE_PARTITION) cnk_json_int(w, "partition", hit->target->partition);
+    if (wanted & SOURCE_OFFSET) cnk_json_int(w, "offset", r->offset);
+    if (wanted & SOURCE_TIMESTAMP) cnk_json_int(w, "timestamp", r->timestamp);
+    if (wanted & SOURCE_KEY) put_bytes(w, "key", "key_base64", r->key, r->key ? (size_t)r->key_len : 0);
     if (wanted & SOURCE_VALUE && with_value)
-        put_bytes(w, "value", r->value, r->value ? (size_t)r->value_len : 0);
+        put_bytes(w, "value", "value_base64", r->value, r->value ? (size_t)r->value_len : 0);
     else if (wanted & SOURCE_VALUE)
-        cnk_putf(w, ",\"value_left_out\":%" PRId32, r->value_len);
-    if (wanted & SOURCE_VALUE && r->value && r->value_len < hit->value_size)
-        cnk_putf(w, ",\"value_from\":%" PRId32 ",\"value_size\":%" PRId32, hit->value_from, hit->value_size);
+        cnk_json_int(w, "value_left_out", r->value_len);
+    if (wanted & SOURCE_VALUE && r->value && r->value_len < hit->value_size) {
+        cnk_json_int(w, "value_from", hit->value_from);
+        cnk_json_int(w, "value_size", hit->value_size);
+    }
     if (wanted & SOURCE_HEADERS) (s->header_list ? put_header_list : put_headers)(w, r);
 }
 
@@ -118,8 +105,7 @@ static void put_source(cnk_writer *w, const query_search *s, const search_hit *h
     const search_form *form = &s->form;
     const cnk_record decoded = cnk_query_decoded_record(hit);
     unsigned texts = with_value && !form->fields_left_out ? form->members : 0;
-    cnk_put(w, ",\"_source\":");
-    const size_t begin = w->len;
+    cnk_json_object(w, "_source");
     if (!form->documents) {
         put_members(w, s, hit, form->members, with_value);
         if (with_value && form->adds_fields) (void)cnk_query_document_put(w, &decoded, form, taken);
@@ -128,7 +114,7 @@ static void put_source(cnk_writer *w, const query_search *s, const search_hit *h
     } else {
         texts &= SOURCE_KEY;
     }
-    cnk_query_object_end(w, begin);
+    cnk_json_object_end(w);
     cnk_query_decoded_put(w, hit, texts);
 }
 
@@ -136,18 +122,20 @@ void cnk_query_score_put(cnk_writer *w, const query_search *s, const search_hit 
     if (s->scorer && hit)
         cnk_score_put(w, hit->score);
     else
-        cnk_put(w, "null");
+        cnk_json_null(w, NULL);
 }
 
 static void put_sort(cnk_writer *w, const query_search *s, const search_hit *hit) {
-    cnk_put(w, ",\"_score\":");
+    cnk_json_key(w, "_score");
     cnk_query_score_put(w, s, hit);
-    cnk_put(w, ",\"sort\":[");
+    cnk_json_array(w, "sort");
     if (s->page.order)
         cnk_order_put(s->page.order, hit->rank.p, w);
     else
-        cnk_putf(w, "%" PRId64 ",", hit->record.timestamp);
-    cnk_putf(w, "\"%s/%" PRId32 "/%" PRId64 "\"]", hit->target->topic.p, hit->target->partition, hit->record.offset);
+        cnk_json_int(w, NULL, hit->record.timestamp);
+    cnk_json_stringf(w, NULL, "%s/%" PRId32 "/%" PRId64, hit->target->topic.p, hit->target->partition,
+                     hit->record.offset);
+    cnk_json_array_end(w);
 }
 
 /* GET /{index}/_doc/{id} finds the hit again by it. */
@@ -159,19 +147,20 @@ static void put_id(cnk_writer *w, const query_search *s, const search_hit *hit) 
     const bool number = (key.len == 4 || key.len == 8) && !cnk_text_is_plain(key); /* `ids` would miss its bytes */
     if (s->form.documents && (hit->target->has_documents || s->by_key) && key.len > 0 && !number &&
         cnk_query_is_utf8(key.p, key.len) && !cnk_query_id_is_place(key, &partition, &offset))
-        cnk_json_write(w, key.p, key.len);
+        cnk_json_text(w, "_id", key);
     else
-        cnk_putf(w, "\"%" PRId32 "-%" PRId64 "\"", hit->target->partition, r->offset);
+        cnk_json_stringf(w, "_id", "%" PRId32 "-%" PRId64, hit->target->partition, r->offset);
 }
 
 static void put_hit(cnk_writer *w, query_search *s, const search_hit *hit, bool with_value) {
-    cnk_putf(w, "{\"_index\":\"%s\",\"_id\":", hit->target->topic.p); /* its letters need no escapes */
+    cnk_json_object(w, NULL);
+    cnk_json_text(w, "_index", hit->target->topic);
     put_id(w, s, hit);
-    if (s->kind == SEARCH_DOCUMENT) cnk_put(w, ",\"found\":true");
+    if (s->kind == SEARCH_DOCUMENT) cnk_json_bool(w, "found", true);
     if (s->kind != SEARCH_DOCUMENT) put_sort(w, s, hit);
     if (!s->form.no_source) put_source(w, s, hit, with_value);
     if (with_value) cnk_query_hit_fields_put(w, s, hit);
-    cnk_put(w, "}");
+    cnk_json_object_end(w);
 }
 
 /* False: the page ends early, before the response's limit. */
@@ -179,7 +168,7 @@ static bool put_page(cnk_writer *w, query_search *s) {
     s->page.shown = 0;
     for (size_t i = s->from; i < s->page.count; i++, s->page.shown++) {
         const size_t before = w->len;
-        if (i > s->from) cnk_put(w, ",\n");
+        if (i > s->from) cnk_json_line(w);
         put_hit(w, s, s->page.hits[i], true);
         if (w->len < SEARCH_ANSWER_BYTES && !w->error) continue;
         w->len = before;

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json_writer.h"
 #include "base/mem.h"
 #include "base/put.h"
 #include "query/histogram.h"
@@ -282,79 +283,86 @@ const char *cnk_query_failure_text(int error) {
 static void put_shards(cnk_writer *w, const query_search *s) {
     size_t failed = 0, told = 0;
     for (size_t i = 0; i < s->target_count; i++) failed += s->targets[i].error != 0;
-    cnk_putf(w, "\"_shards\":{\"total\":%zu,\"successful\":%zu,\"skipped\":0,\"failed\":%zu", s->target_count,
-             s->target_count - failed, failed);
+    cnk_json_object(w, "_shards");
+    cnk_json_uint(w, "total", s->target_count);
+    cnk_json_uint(w, "successful", s->target_count - failed);
+    cnk_json_uint(w, "skipped", 0);
+    cnk_json_uint(w, "failed", failed);
+    if (failed > 0) cnk_json_array(w, "failures");
     for (size_t i = 0; i < s->target_count && told < 10; i++) { /* the first few */
         const search_target *t = &s->targets[i];
         if (!t->error) continue;
-        cnk_putf(w, "%s{\"index\":", told++ ? "," : ",\"failures\":[");
-        cnk_json_write(w, t->topic.p, t->topic.len);
-        cnk_putf(w, ",\"shard\":%" PRId32 ",\"reason\":{\"type\":\"%s\",\"reason\":\"%s\"}}", t->partition,
-                 t->error == CHRONIK_ENOTLEADER ? "led_by_another_node" : "partition_exception",
-                 cnk_query_failure_text(t->error));
+        told++;
+        cnk_json_object(w, NULL);
+        cnk_json_text(w, "index", t->topic);
+        cnk_json_int(w, "shard", t->partition);
+        cnk_json_object(w, "reason");
+        cnk_json_string(w, "type", t->error == CHRONIK_ENOTLEADER ? "led_by_another_node" : "partition_exception");
+        cnk_json_string(w, "reason", cnk_query_failure_text(t->error));
+        cnk_json_object_end(w);
+        cnk_json_object_end(w);
     }
-    cnk_put(w, told ? "]}" : "}");
+    if (failed > 0) cnk_json_array_end(w);
+    cnk_json_object_end(w);
 }
 
-static void put_range(cnk_writer *w, const search_target *t, int64_t from, int64_t to, size_t *count) {
+static void put_range(cnk_writer *w, const search_target *t, int64_t from, int64_t to) {
     if (from >= to) return;
-    cnk_putf(w, "%s{\"topic\":", (*count)++ ? "," : "");
-    cnk_json_write(w, t->topic.p, t->topic.len);
-    cnk_putf(w, ",\"partition\":%" PRId32 ",\"from\":%" PRId64, t->partition, from);
-    if (to < INT64_MAX) cnk_putf(w, ",\"to\":%" PRId64, to);
-    cnk_put(w, "}");
+    cnk_json_object(w, NULL);
+    cnk_json_text(w, "topic", t->topic);
+    cnk_json_int(w, "partition", t->partition);
+    cnk_json_int(w, "from", from);
+    if (to < INT64_MAX) cnk_json_int(w, "to", to);
+    cnk_json_object_end(w);
 }
 
 /* How the query was understood, and why it may have found nothing. */
 static void put_reading(cnk_writer *w, const query_search *s) {
     const cnk_text reading = cnk_query_reading(s->query);
-    size_t count = 0;
-    if (reading.len > 0) {
-        cnk_put(w, ",\"read_as\":");
-        cnk_json_write(w, reading.p, reading.len);
+    const char *name;
+    if (reading.len > 0) cnk_json_text(w, "read_as", reading);
+    if (cnk_query_shadowed(s->query, 0) || s->decoding.note[0]) {
+        cnk_json_array(w, "notes");
+        for (size_t i = 0; (name = cnk_query_shadowed(s->query, i)); i++)
+            cnk_json_stringf(w, NULL, "'%s' is a part of the record; a JSON field of that name is 'value.%s'", name,
+                             name);
+        if (s->decoding.note[0]) cnk_json_string(w, NULL, s->decoding.note);
+        cnk_json_array_end(w);
     }
-    for (const char *name; (name = cnk_query_shadowed(s->query, count)); count++)
-        cnk_putf(w, "%s\"'%s' is a part of the record; a JSON field of that name is 'value.%s'\"",
-                 count ? "," : ",\"notes\":[", name, name);
-    if (s->decoding.note[0]) {
-        cnk_put(w, count++ ? "," : ",\"notes\":[");
-        cnk_json_write(w, s->decoding.note, strlen(s->decoding.note));
-    }
-    if (count > 0) cnk_put(w, "]");
     if ((s->found == 0 || s->decoding.note[0]) && s->unreadable > 0)
-        cnk_putf(w, ",\"unreadable_records\":%" PRIu64, s->unreadable);
+        cnk_json_uint(w, "unreadable_records", s->unreadable);
 }
 
 static void put_own(cnk_writer *w, const query_search *s) {
-    size_t held = 0, count = 0;
+    size_t held = 0;
     for (size_t i = 0; i < s->target_count; i++) held += s->targets[i].held;
-    cnk_putf(w, "\"_chronik\":{\"bytes\":%" PRIu64, s->bytes + s->afar.bytes);
-    if (held) cnk_putf(w, ",\"partitions_behind_open_transactions\":%zu", held);
-    if (s->judged) cnk_putf(w, ",\"counted_by_index\":%" PRIu64, s->judged);
-    if (s->unindexed) cnk_putf(w, ",\"unindexed_records\":%" PRIu64, s->unindexed);
-    if (s->unread) cnk_putf(w, ",\"batches_not_opened\":%" PRIu64, s->unread);
-    if (s->page.cut) cnk_put(w, ",\"page_cut\":true");
-    if (s->form.fields_left_out) cnk_put(w, ",\"source_fields_left_out\":true");
+    cnk_json_object(w, "_chronik");
+    cnk_json_uint(w, "bytes", s->bytes + s->afar.bytes);
+    if (held) cnk_json_uint(w, "partitions_behind_open_transactions", held);
+    if (s->judged) cnk_json_uint(w, "counted_by_index", s->judged);
+    if (s->unindexed) cnk_json_uint(w, "unindexed_records", s->unindexed);
+    if (s->unread) cnk_json_uint(w, "batches_not_opened", s->unread);
+    if (s->page.cut) cnk_json_bool(w, "page_cut", true);
+    if (s->form.fields_left_out) cnk_json_bool(w, "source_fields_left_out", true);
     put_reading(w, s);
     if (s->bars.wanted) cnk_query_histogram_put(w, &s->bars);
     if (s->timed_out) {
-        cnk_put(w, ",\"left\":[");
+        cnk_json_array(w, "left");
         for (size_t i = 0; i < s->target_count; i++) {
             const search_target *t = &s->targets[i];
             if (t->error) continue;
-            put_range(w, t, t->floor, t->low, &count);
-            put_range(w, t, t->at, t->high, &count);
+            put_range(w, t, t->floor, t->low);
+            put_range(w, t, t->at, t->high);
         }
-        cnk_put(w, "]");
+        cnk_json_array_end(w);
     }
     if (s->tells_ends) {
-        cnk_put(w, ",\"ends\":[");
-        count = 0;
+        cnk_json_array(w, "ends");
         for (size_t i = 0; i < s->target_count; i++)
-            if (!s->targets[i].error) put_range(w, &s->targets[i], s->targets[i].end, INT64_MAX, &count);
-        cnk_put(w, "]");
+            if (!s->targets[i].error) put_range(w, &s->targets[i], s->targets[i].end, INT64_MAX);
+        cnk_json_array_end(w);
     }
-    cnk_put(w, "}");
+    cnk_json_object_end(w);
 }
 
 int cnk_query_target_error(const query_search *s, const search_target *t) {
@@ -375,13 +383,19 @@ bool cnk_query_is_whole(const query_search *s) {
 /* ---- answers ---------------------------------------------------------------------------------------------------------- */
 
 void cnk_query_error_put_as(cnk_writer *w, int status, const char *type, const char *text) {
-    for (int i = 0; i < 2; i++) {
-        cnk_putf(w,
-                 i ? ",\"type\":\"%s\",\"reason\":" : "{\"error\":{\"root_cause\":[{\"type\":\"%s\",\"reason\":", type);
-        cnk_json_write(w, text, strlen(text));
-        if (i == 0) cnk_put(w, "}]");
-    }
-    cnk_putf(w, "},\"status\":%d}\n", status);
+    cnk_json_object(w, NULL);
+    cnk_json_object(w, "error");
+    cnk_json_array(w, "root_cause");
+    cnk_json_object(w, NULL);
+    cnk_json_string(w, "type", type);
+    cnk_json_string(w, "reason", text);
+    cnk_json_object_end(w);
+    cnk_json_array_end(w);
+    cnk_json_string(w, "type", type);
+    cnk_json_string(w, "reason", text);
+    cnk_json_object_end(w);
+    cnk_json_int(w, "status", status);
+    cnk_json_finish(w);
 }
 
 void cnk_query_error_put(cnk_writer *w, int status, const char *text) {
@@ -394,34 +408,39 @@ void cnk_query_error_put(cnk_writer *w, int status, const char *text) {
 
 static void answer_hits(query_search *s, cnk_writer *w) {
     const chronik_io *io = s->rt->io;
-    cnk_putf(w, "{\"took\":%" PRIu64 ",\"timed_out\":%s,", (io->jobs_ops->now_ns(io->jobs) - s->begun_ns) / 1000000,
-             s->timed_out ? "true" : "false");
+    cnk_json_object(w, NULL);
+    cnk_json_uint(w, "took", (io->jobs_ops->now_ns(io->jobs) - s->begun_ns) / 1000000);
+    cnk_json_bool(w, "timed_out", s->timed_out);
     put_shards(w, s);
-    cnk_put(w, ",\"hits\":{");
-    if (s->track >= 0)
-        cnk_putf(w, "\"total\":{\"value\":%" PRIu64 ",\"relation\":\"%s\"},", s->found,
-                 cnk_query_is_whole(s) ? "eq" : "gte");
-    cnk_put(w, "\"max_score\":");
+    cnk_json_object(w, "hits");
+    if (s->track >= 0) {
+        cnk_json_object(w, "total");
+        cnk_json_uint(w, "value", s->found);
+        cnk_json_string(w, "relation", cnk_query_is_whole(s) ? "eq" : "gte");
+        cnk_json_object_end(w);
+    }
+    cnk_json_key(w, "max_score");
     cnk_query_score_put(w, s,
                         s->page.count > 0 && s->page.kind.by_score && s->page.kind.descending ? s->page.hits[0] : NULL);
-    cnk_put(w, ",\"hits\":[");
+    cnk_json_array(w, "hits");
     cnk_query_hits_put(w, s);
-    cnk_put(w, "]},");
+    cnk_json_array_end(w);
+    cnk_json_object_end(w);
     if (s->aggs) {
-        cnk_put(w, "\"aggregations\":");
+        cnk_json_key(w, "aggregations");
         cnk_aggs_put(s->aggs, w);
-        cnk_put(w, ",");
     }
     put_own(w, s);
-    cnk_put(w, "}\n");
+    cnk_json_finish(w);
 }
 
 static void answer_count(query_search *s, cnk_writer *w) {
-    cnk_putf(w, "{\"count\":%" PRIu64 ",\"timed_out\":%s,", s->found, s->timed_out ? "true" : "false");
+    cnk_json_object(w, NULL);
+    cnk_json_uint(w, "count", s->found);
+    cnk_json_bool(w, "timed_out", s->timed_out);
     put_shards(w, s);
-    cnk_put(w, ",");
     put_own(w, s);
-    cnk_put(w, "}\n");
+    cnk_json_finish(w);
 }
 
 static void answer_document(query_search *s, cnk_writer *w) {
@@ -450,17 +469,17 @@ static void answer_value(query_search *s, cnk_writer *w) {
 }
 
 static void answer_field_caps(query_search *s, cnk_writer *w) {
-    cnk_putf(w, "{\"timed_out\":%s,", s->timed_out ? "true" : "false");
+    cnk_json_object(w, NULL);
+    cnk_json_bool(w, "timed_out", s->timed_out);
     put_shards(w, s);
     cnk_query_field_caps_put(s, w);
-    cnk_put(w, "}\n");
+    cnk_json_finish(w);
 }
 
 /* A row for each topic. */
 static void answer_topics(query_search *s, cnk_writer *w) {
-    size_t rows = 0;
     if (s->text && s->head_line) cnk_put(w, "health status index pri docs.count\n");
-    if (!s->text) cnk_put(w, "[");
+    if (!s->text) cnk_json_array(w, NULL);
     for (size_t i = 0, next; i < s->target_count; i = next) {
         const cnk_text topic = s->targets[i].topic;
         int64_t records = 0;
@@ -471,15 +490,22 @@ static void answer_topics(query_search *s, cnk_writer *w) {
             if (!t->error) records += t->end - t->start;
         }
         const char *health = whole ? "green" : "red"; /* Elasticsearch's yellow says that all records are there */
-        if (s->text)
+        if (s->text) {
             cnk_putf(w, "%s open %s %zu %" PRId64 "\n", health, topic.p, next - i, records);
-        else
-            cnk_putf(w,
-                     "%s\n{\"health\":\"%s\",\"status\":\"open\",\"index\":\"%s\",\"pri\":\"%zu\","
-                     "\"docs.count\":\"%" PRId64 "\"}",
-                     rows++ ? "," : "", health, topic.p, next - i, records);
+            continue;
+        }
+        cnk_json_line(w);
+        cnk_json_object(w, NULL);
+        cnk_json_string(w, "health", health);
+        cnk_json_string(w, "status", "open");
+        cnk_json_text(w, "index", topic);
+        cnk_json_stringf(w, "pri", "%zu", next - i);
+        cnk_json_stringf(w, "docs.count", "%" PRId64, records);
+        cnk_json_object_end(w);
     }
-    if (!s->text) cnk_put(w, "]\n");
+    if (s->text) return;
+    cnk_json_array_end(w);
+    cnk_put(w, "\n");
 }
 
 void cnk_query_answer(query_search *s) {

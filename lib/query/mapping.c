@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "query/document.h"
 #include "query/hit_decoded.h"
 #include "query/query.h"
@@ -128,16 +128,17 @@ static fields fields_of(query_search *s, const cnk_text *only) {
 
 static void put_fields(cnk_writer *w, const field *first) {
     for (const field *f = first; f; f = f->next) {
-        if (f != first) cnk_put(w, ",");
-        cnk_json_write(w, f->name.p, f->name.len);
-        if (f->kind != KIND_OBJECT) {
-            cnk_putf(w, ":{\"type\":\"%s\"%s}", types[f->kind],
-                     f->kind == KIND_TEXT ? ",\"fields\":{\"keyword\":{\"type\":\"keyword\"}}" : "");
-            continue;
+        cnk_json_key_text(w, f->name);
+        cnk_json_object(w, NULL);
+        if (f->kind == KIND_OBJECT) {
+            cnk_json_object(w, "properties");
+            put_fields(w, f->first);
+            cnk_json_object_end(w);
+        } else {
+            cnk_json_string(w, "type", types[f->kind]);
         }
-        cnk_put(w, ":{\"properties\":{");
-        put_fields(w, f->first);
-        cnk_put(w, "}}");
+        if (f->kind == KIND_TEXT) cnk_json_raw(w, "fields", "{\"keyword\":{\"type\":\"keyword\"}}");
+        cnk_json_object_end(w);
     }
 }
 
@@ -160,28 +161,34 @@ static void put_topic(query_search *s, cnk_writer *w, const search_target *first
     fields f = fields_of(s, &first->topic);
     f.headers.next = &f.value;
     if (s->form.documents) lift_fields(&f.value);
-    cnk_json_write(w, first->topic.p, first->topic.len);
-    cnk_put(w, ":{\"mappings\":{");
+    cnk_json_key_text(w, first->topic);
+    cnk_json_object(w, NULL);
+    cnk_json_object(w, "mappings");
     if (first->mappings) {
-        cnk_put(w, "\"_meta\":{\"made_with\":");
-        cnk_put(w, first->mappings);
-        cnk_put(w, "},");
+        cnk_json_object(w, "_meta");
+        cnk_json_raw(w, "made_with", first->mappings);
+        cnk_json_object_end(w);
     }
-    cnk_put(w, "\"properties\":{");
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
-        cnk_putf(w, "\"%s\":{\"type\":\"%s\"},", parts[i].name, parts[i].type);
+    cnk_json_object(w, "properties");
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        cnk_json_object(w, parts[i].name);
+        cnk_json_string(w, "type", parts[i].type);
+        cnk_json_object_end(w);
+    }
     put_fields(w, &f.headers);
-    cnk_put(w, "}}}");
+    cnk_json_object_end(w);
+    cnk_json_object_end(w);
+    cnk_json_object_end(w);
 }
 
 void cnk_query_fields_put(query_search *s, cnk_writer *w) {
-    cnk_put(w, "{");
+    cnk_json_object(w, NULL);
     for (size_t i = 0; i < s->target_count; i++) {
         if (i > 0 && s->targets[i].topic.p == s->targets[i - 1].topic.p) continue; /* another partition of it */
-        if (i > 0) cnk_put(w, ",\n");
+        if (i > 0) cnk_json_line(w);
         put_topic(s, w, &s->targets[i]);
     }
-    cnk_put(w, "}\n");
+    cnk_json_finish(w);
 }
 
 /* ---- _field_caps ------------------------------------------------------------------------------------------------------ */
@@ -189,13 +196,18 @@ void cnk_query_fields_put(query_search *s, cnk_writer *w) {
 static void put_caps(const query_search *s, cnk_writer *w, search_origin origin, cnk_text path, const char *type) {
     search_names names = {
         .patterns = s->form.fields, .origin = origin, .path = path, .has_keyword = strcmp(type, "text") == 0};
-    const char *usable = strcmp(type, "object") == 0 ? "false" : "true";
+    const bool usable = strcmp(type, "object") != 0;
     while (cnk_query_names_next(&names) && (names.has_keyword || !names.keyword)) {
         const char *shown = names.keyword ? "keyword" : type;
-        cnk_put(w, ",");
-        cnk_json_write(w, names.name.p, names.name.len);
-        cnk_putf(w, ":{\"%s\":{\"type\":\"%s\",\"metadata_field\":false,\"searchable\":%s,\"aggregatable\":%s}}", shown,
-                 shown, usable, usable);
+        cnk_json_key_text(w, names.name);
+        cnk_json_object(w, NULL);
+        cnk_json_object(w, shown);
+        cnk_json_string(w, "type", shown);
+        cnk_json_bool(w, "metadata_field", false);
+        cnk_json_bool(w, "searchable", usable);
+        cnk_json_bool(w, "aggregatable", usable);
+        cnk_json_object_end(w);
+        cnk_json_object_end(w);
     }
 }
 
@@ -214,18 +226,17 @@ static void put_caps_in(const query_search *s, cnk_writer *w, search_origin orig
 void cnk_query_field_caps_put(query_search *s, cnk_writer *w) {
     const fields f = fields_of(s, NULL);
     char path[SEARCH_PATH_MAX];
-    cnk_put(w, ",\"indices\":[");
+    cnk_json_array(w, "indices");
     for (size_t i = 0; i < s->target_count; i++) {
         if (i > 0 && cnk_text_equal(s->targets[i].topic, s->targets[i - 1].topic)) continue;
-        if (i > 0) cnk_put(w, ",");
-        cnk_json_write(w, s->targets[i].topic.p, s->targets[i].topic.len);
+        cnk_json_text(w, NULL, s->targets[i].topic);
     }
-    cnk_put(w, "],\"fields\":");
-    const size_t begin = w->len;
+    cnk_json_array_end(w);
+    cnk_json_object(w, "fields");
     for (size_t i = 0; s->target_count > 0 && i < sizeof parts / sizeof parts[0]; i++)
         put_caps(s, w, ORIGIN_PLACE, cnk_text_of(parts[i].name), parts[i].type);
     if (s->target_count > 0) put_caps(s, w, ORIGIN_VALUE, cnk_text_of(""), types[f.value.kind]);
     put_caps_in(s, w, ORIGIN_HEADER, &f.headers, path, 0);
     put_caps_in(s, w, ORIGIN_VALUE, &f.value, path, 0);
-    cnk_query_object_end(w, begin);
+    cnk_json_object_end(w);
 }

@@ -5,7 +5,6 @@
 #include "query/query.h"
 
 void cnk_query_fields_put(query_search *s, cnk_writer *w);
-void cnk_query_field_caps_put(query_search *s,
-                              cnk_writer *w); /* the members `indices` and `fields`, each behind a comma */
+void cnk_query_field_caps_put(query_search *s, cnk_writer *w); /* the members `indices` and `fields` */
 
 #endif

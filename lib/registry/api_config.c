@@ -1,7 +1,7 @@
 /* See api_config.h. A subject's own setting wins over the global one, except over READONLY_OVERRIDE. */
 #include "registry/api_config.h"
 
-#include "base/put.h"
+#include "base/json_writer.h"
 
 static const cnk_registry_settings *own(const cnk_registry_request *q) {
     return cnk_registry_settings_of(q->image, q->subject);
@@ -48,8 +48,10 @@ int cnk_registry_get_config(cnk_registry_request *q) {
     if (wants_own(q) && !own(q)->level && !own(q)->normalize)
         return cnk_registry_refuse(q, REGISTRY_NO_LEVEL, "Subject '%s' has no compatibility level of its own.",
                                    q->subject);
-    cnk_putf(&q->body, "{\"compatibilityLevel\":\"%s\"%s}", cnk_registry_level(q),
-             cnk_registry_normalizes(q) ? ",\"normalize\":true" : "");
+    cnk_json_object(&q->body, NULL);
+    cnk_json_string(&q->body, "compatibilityLevel", cnk_registry_level(q));
+    if (cnk_registry_normalizes(q)) cnk_json_bool(&q->body, "normalize", true);
+    cnk_json_object_end(&q->body);
     return 0;
 }
 
@@ -78,9 +80,10 @@ int cnk_registry_set_config(cnk_registry_request *q) {
                                    "_TRANSITIVE.");
     cnk_registry_write_config(&q->change, q->subject, either(level, own(q)->level),
                               either(normalize, own(q)->normalize));
-    cnk_registry_text_put(&q->body, "{\"compatibility\":", either(level, cnk_registry_level(q)));
-    if (normalize) cnk_putf(&q->body, ",\"normalize\":%s", normalize);
-    cnk_put(&q->body, "}");
+    cnk_json_object(&q->body, NULL);
+    cnk_json_string(&q->body, "compatibility", either(level, cnk_registry_level(q)));
+    if (normalize) cnk_json_raw(&q->body, "normalize", normalize);
+    cnk_json_object_end(&q->body);
     return 0;
 }
 
@@ -94,11 +97,17 @@ int cnk_registry_delete_config(cnk_registry_request *q) {
 
 /* ---- /mode -------------------------------------------------------------------------------------------------------- */
 
+static int answer_mode(cnk_registry_request *q, const char *mode) {
+    cnk_json_object(&q->body, NULL);
+    cnk_json_string(&q->body, "mode", mode);
+    cnk_json_object_end(&q->body);
+    return 0;
+}
+
 int cnk_registry_get_mode(cnk_registry_request *q) {
     if (wants_own(q) && !own(q)->mode)
         return cnk_registry_refuse(q, REGISTRY_NO_MODE, "Subject '%s' has no mode of its own.", q->subject);
-    cnk_putf(&q->body, "{\"mode\":\"%s\"}", cnk_registry_mode(q));
-    return 0;
+    return answer_mode(q, cnk_registry_mode(q));
 }
 
 static bool has_schemas(const cnk_registry_request *q) {
@@ -122,8 +131,7 @@ int cnk_registry_set_mode(cnk_registry_request *q) {
         return cnk_registry_refuse(q, REGISTRY_NOT_PERMITTED,
                                    "There are schemas already. To import beside them, add ?force=true.");
     cnk_registry_write_mode(&q->change, q->subject, mode);
-    cnk_putf(&q->body, "{\"mode\":\"%s\"}", mode);
-    return 0;
+    return answer_mode(q, mode);
 }
 
 int cnk_registry_delete_mode(cnk_registry_request *q) {

@@ -2,7 +2,7 @@
  * be deleted permanently. A subject loses its settings with its last version. */
 #include "registry/api_delete.h"
 
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "registry/api_config.h"
 #include "registry/api_read.h"
 
@@ -45,12 +45,12 @@ int cnk_registry_delete_subject(cnk_registry_request *q) {
                                    q->subject);
     if (cnk_registry_check_writable(q) || check_unreferenced(q, 1, INT32_MAX, permanent)) return q->code;
     if (permanent) cnk_registry_write_highest_id(&q->change, q->image->highest_id);
+    cnk_json_array(&q->body, NULL);
     for (size_t i = 0; i < all.count; i++) {
         if (permanent) cnk_registry_write_tombstone(&q->change, all.at[i]);
-        if (permanent || !all.at[i]->deleted)
-            cnk_putf(&q->body, "%c%d", q->body.len ? ',' : '[', (int)all.at[i]->version);
+        if (permanent || !all.at[i]->deleted) cnk_json_int(&q->body, NULL, all.at[i]->version);
     }
-    cnk_put(&q->body, "]");
+    cnk_json_array_end(&q->body);
     cnk_registry_write_deletion(&q->change, q->subject, permanent ? 0 : all.at[all.count - 1]->version);
     if (!permanent) drop_settings(q);
     return 0;
@@ -75,6 +75,6 @@ int cnk_registry_delete_version(cnk_registry_request *q) {
         cnk_registry_write_version(&q->change, v, true);
         if (count_live(cnk_registry_versions(q->image, q->subject)) == 1) drop_settings(q);
     }
-    cnk_putf(&q->body, "%d", (int)v->version);
+    cnk_json_int(&q->body, NULL, v->version);
     return 0;
 }

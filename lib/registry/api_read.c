@@ -1,6 +1,7 @@
 /* See api_read.h. */
 #include "registry/api_read.h"
 
+#include "base/json_writer.h"
 #include "base/put.h"
 #include "schema/schema.h"
 
@@ -36,12 +37,11 @@ static int answer(cnk_registry_request *q, const cnk_registry_version *v, put_me
         v = shown;
     }
     if (put) {
-        cnk_put(&q->body, "{");
+        cnk_json_object(&q->body, NULL);
         put(&q->body, v);
-        if (put == cnk_registry_version_put && v->deleted) cnk_put(&q->body, ",\"deleted\":true");
-        if (cnk_registry_flag(q, "fetchMaxId") && q->image)
-            cnk_putf(&q->body, ",\"maxId\":%d", (int)q->image->highest_id);
-        cnk_put(&q->body, "}");
+        if (put == cnk_registry_version_put && v->deleted) cnk_json_bool(&q->body, "deleted", true);
+        if (cnk_registry_flag(q, "fetchMaxId") && q->image) cnk_json_int(&q->body, "maxId", q->image->highest_id);
+        cnk_json_object_end(&q->body);
     } else {
         cnk_write_bytes(&q->body, v->text.p, v->text.len);
     }
@@ -85,7 +85,6 @@ typedef struct listing {
     size_t at;
     bool live, deleted; /* the kinds of versions that it shows */
     int32_t skip, left; /* negative: none, all */
-    bool begun;
     const char *prefix;
     char room[CNK_HTTP_TARGET_MAX];
 } listing;
@@ -98,7 +97,7 @@ static void list_open(listing *l, cnk_registry_request *q, const char *subject) 
     l->left = cnk_registry_number(cnk_registry_parameter(q, "limit", l->room));
     l->prefix = cnk_registry_parameter(q, "subjectPrefix", l->room);
     if (strncmp(l->prefix, ":*:", 3) == 0) l->prefix += 3; /* in any context */
-    cnk_put(&q->body, "[");
+    cnk_json_array(&q->body, NULL);
 }
 
 static const cnk_registry_version *list_next(listing *l) {
@@ -114,14 +113,12 @@ static const cnk_registry_version *list_next(listing *l) {
 /* Begins an element. False: it lies before the offset. */
 static bool list_add(listing *l) {
     if (l->skip-- > 0) return false;
-    if (l->begun) cnk_put(&l->q->body, ",");
-    l->begun = true;
     l->left--;
     return true;
 }
 
 static int list_close(listing *l) {
-    cnk_put(&l->q->body, "]");
+    cnk_json_array_end(&l->q->body);
     return 0;
 }
 
@@ -141,7 +138,7 @@ int cnk_registry_list_subjects(cnk_registry_request *q) {
         if ((schema && v->id != schema->id) || strcmp(v->subject, last) == 0) continue;
         last = v->subject;
         if (!l.live && cnk_registry_by_subject(q->image, v->subject, CNK_REGISTRY_LATEST)) continue;
-        if (list_add(&l)) cnk_registry_text_put(&q->body, "", v->subject);
+        if (list_add(&l)) cnk_json_string(&q->body, NULL, v->subject);
     }
     return list_close(&l);
 }
@@ -151,7 +148,7 @@ int cnk_registry_list_versions(cnk_registry_request *q) {
     list_open(&l, q, q->subject);
     if (!cnk_registry_has_subject(q, l.deleted)) return cnk_registry_no_subject(q);
     for (const cnk_registry_version *v; (v = list_next(&l));)
-        if (list_add(&l)) cnk_putf(&q->body, "%d", (int)v->version);
+        if (list_add(&l)) cnk_json_int(&q->body, NULL, v->version);
     return list_close(&l);
 }
 
@@ -174,15 +171,23 @@ int cnk_registry_list_uses(cnk_registry_request *q) {
     list_open(&l, q, NULL);
     for (const cnk_registry_version *v; (v = list_next(&l));) {
         if (v->id != schema->id || !list_add(&l)) continue;
-        cnk_registry_text_put(&q->body, "{\"subject\":", v->subject);
-        cnk_putf(&q->body, ",\"version\":%d}", (int)v->version);
+        cnk_json_object(&q->body, NULL);
+        cnk_json_string(&q->body, "subject", v->subject);
+        cnk_json_int(&q->body, "version", v->version);
+        cnk_json_object_end(&q->body);
     }
     return list_close(&l);
 }
 
 int cnk_registry_list_ids(cnk_registry_request *q) {
     const cnk_registry_version *schema = named_schema(q);
-    if (schema) cnk_putf(&q->body, "[{\"context\":\".\",\"id\":%d}]", (int)schema->id);
+    if (!schema) return q->code;
+    cnk_json_array(&q->body, NULL);
+    cnk_json_object(&q->body, NULL);
+    cnk_json_string(&q->body, "context", ".");
+    cnk_json_int(&q->body, "id", schema->id);
+    cnk_json_object_end(&q->body);
+    cnk_json_array_end(&q->body);
     return q->code;
 }
 
@@ -203,7 +208,7 @@ int cnk_registry_list_referrers(cnk_registry_request *q) {
     list_open(&l, q, NULL);
     for (const cnk_registry_version *v; rc == 0 && (v = list_next(&l));) {
         if (!cnk_registry_refers(v, q->subject, target->version, target->version)) continue;
-        if (!cnk_map_get(&seen, (uint32_t)v->id) && list_add(&l)) cnk_putf(&q->body, "%d", (int)v->id);
+        if (!cnk_map_get(&seen, (uint32_t)v->id) && list_add(&l)) cnk_json_int(&q->body, NULL, v->id);
         rc = cnk_map_put(&seen, (uint32_t)v->id, q);
     }
     cnk_map_free(&seen);

@@ -4,6 +4,7 @@
  * Functions that return an int return 0 or the request's error code. */
 #include "registry/api_register.h"
 
+#include "base/json_writer.h"
 #include "base/put.h"
 #include "registry/api_config.h"
 #include "registry/api_read.h"
@@ -166,15 +167,15 @@ static int compare_with_subject(candidate *c) {
 }
 
 static void put_reasons(const candidate *c, cnk_writer *to) {
-    cnk_put(to, ",\"messages\":[");
+    cnk_json_array(to, "messages");
     for (const char *line = c->against ? (const char *)c->reasons.data : ""; *line; line += strspn(line, "\n")) {
-        cnk_json_write(to, line, strcspn(line, "\n"));
-        cnk_put(to, ",");
+        cnk_json_text(to, NULL, (cnk_text){line, strcspn(line, "\n")});
         line += strcspn(line, "\n");
     }
     if (c->against)
-        cnk_putf(to, "\"Checked against version %d, at the level %s.\"", (int)c->against, cnk_registry_level(c->q));
-    cnk_put(to, "]");
+        cnk_json_stringf(to, NULL, "Checked against version %d, at the level %s.", (int)c->against,
+                         cnk_registry_level(c->q));
+    cnk_json_array_end(to);
 }
 
 /* Any schema may be a subject's first, so `latest` need not exist. */
@@ -187,9 +188,10 @@ static int check(candidate *c) {
         if (v) compare(c, v);
     }
     if (q->code) return q->code;
-    cnk_putf(&q->body, "{\"is_compatible\":%s", c->against ? "false" : "true");
+    cnk_json_object(&q->body, NULL);
+    cnk_json_bool(&q->body, "is_compatible", !c->against);
     if (cnk_registry_flag(q, "verbose")) put_reasons(c, &q->body);
-    cnk_put(&q->body, "}");
+    cnk_json_object_end(&q->body);
     return 0;
 }
 

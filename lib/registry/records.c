@@ -19,7 +19,7 @@
 #include <strings.h>
 
 #include "base/ascii.h"
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "registry/bugs.h"
 
 #define OWN_HEADER "chronik.registry"
@@ -175,22 +175,20 @@ typedef struct record {
     int32_t header_len;
 } record;
 
-static void put_subject(cnk_writer *to, const char *before, const char *subject) {
-    cnk_put(to, before);
-    if (subject[0])
-        cnk_registry_text_put(to, "\"subject\":", subject);
-    else
-        cnk_put(to, "\"subject\":null");
+static void put_subject(cnk_writer *to, const char *subject) {
+    cnk_json_string(to, "subject", subject[0] ? subject : NULL);
 }
 
 static record begin(const char *type, const char *subject, int32_t version) {
     record r = {0};
     cnk_writer_growing(&r.key, 0);
     cnk_writer_growing(&r.value, 0);
-    cnk_registry_text_put(&r.key, "{\"keytype\":", type);
-    put_subject(&r.key, ",", subject);
-    if (version) cnk_putf(&r.key, ",\"version\":%d", (int)version);
-    cnk_putf(&r.key, ",\"magic\":%d}", version != 0);
+    cnk_json_object(&r.key, NULL);
+    cnk_json_string(&r.key, "keytype", type);
+    put_subject(&r.key, subject);
+    if (version) cnk_json_int(&r.key, "version", version);
+    cnk_json_int(&r.key, "magic", version != 0);
+    cnk_json_object_end(&r.key);
     return r;
 }
 
@@ -199,7 +197,7 @@ static void finish(cnk_registry_change *change, record *r) {
                                    .key_len = sizeof OWN_HEADER - 1,
                                    .value = r->header,
                                    .value_len = r->header_len};
-    if (r->value.len > 0) cnk_put(&r->value, "}");
+    if (r->value.len > 0) cnk_json_object_end(&r->value);
     const cnk_record_spec spec = {change->now_ms, r->key.data, r->value.data, r->key.len, r->value.len, &own, 1};
     if (r->key.error || r->value.error) change->error = CHRONIK_ENOMEM;
     if (!change->error) change->error = cnk_batch_builder_add(&change->batch, &spec);
@@ -209,9 +207,9 @@ static void finish(cnk_registry_change *change, record *r) {
 
 void cnk_registry_write_version(cnk_registry_change *change, const cnk_registry_version *v, bool deleted) {
     record r = begin("SCHEMA", v->subject, v->version);
-    cnk_put(&r.value, "{");
+    cnk_json_object(&r.value, NULL);
     cnk_registry_version_put(&r.value, v);
-    cnk_putf(&r.value, ",\"deleted\":%s", deleted ? "true" : "false");
+    cnk_json_bool(&r.value, "deleted", deleted);
     finish(change, &r);
 }
 
@@ -222,7 +220,7 @@ void cnk_registry_write_tombstone(cnk_registry_change *change, const cnk_registr
 
 void cnk_registry_write_highest_id(cnk_registry_change *change, int32_t id) {
     record r = begin("NOOP", HIGHEST_ID_SUBJECT, 0);
-    cnk_put(&r.value, "{");
+    cnk_json_object(&r.value, NULL);
     cnk_store_be32(r.header, (uint32_t)id);
     r.header_len = sizeof r.header;
     finish(change, &r);
@@ -231,8 +229,9 @@ void cnk_registry_write_highest_id(cnk_registry_change *change, int32_t id) {
 void cnk_registry_write_deletion(cnk_registry_change *change, const char *subject, int32_t last_version) {
     record r = begin("DELETE_SUBJECT", subject, 0);
     if (last_version) {
-        put_subject(&r.value, "{", subject);
-        cnk_putf(&r.value, ",\"version\":%d", (int)last_version);
+        cnk_json_object(&r.value, NULL);
+        put_subject(&r.value, subject);
+        cnk_json_int(&r.value, "version", last_version);
     }
     finish(change, &r);
 }
@@ -240,17 +239,21 @@ void cnk_registry_write_deletion(cnk_registry_change *change, const char *subjec
 void cnk_registry_write_config(cnk_registry_change *change, const char *subject, const char *level,
                                const char *normalize) {
     record r = begin("CONFIG", subject, 0);
-    if (level || normalize) put_subject(&r.value, "{", subject);
-    if (level) cnk_registry_text_put(&r.value, ",\"compatibilityLevel\":", level);
-    if (normalize) cnk_putf(&r.value, ",\"normalize\":%s", normalize);
+    if (level || normalize) {
+        cnk_json_object(&r.value, NULL);
+        put_subject(&r.value, subject);
+    }
+    if (level) cnk_json_string(&r.value, "compatibilityLevel", level);
+    if (normalize) cnk_json_raw(&r.value, "normalize", normalize);
     finish(change, &r);
 }
 
 void cnk_registry_write_mode(cnk_registry_change *change, const char *subject, const char *mode) {
     record r = begin("MODE", subject, 0);
     if (mode) {
-        put_subject(&r.value, "{", subject);
-        cnk_registry_text_put(&r.value, ",\"mode\":", mode);
+        cnk_json_object(&r.value, NULL);
+        put_subject(&r.value, subject);
+        cnk_json_string(&r.value, "mode", mode);
     }
     finish(change, &r);
 }

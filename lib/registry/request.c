@@ -6,16 +6,17 @@
 #include <strings.h>
 
 #include "base/ascii.h"
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "base/utf8.h"
 #include "http/text.h"
 
 enum { MESSAGE_BYTES_MAX = 4096 };
 
 void cnk_registry_error_put(cnk_writer *to, int code, const char *message) {
-    cnk_putf(to, "{\"error_code\":%d", code);
-    cnk_registry_text_put(to, ",\"message\":", message);
-    cnk_put(to, "}");
+    cnk_json_object(to, NULL);
+    cnk_json_int(to, "error_code", code);
+    cnk_json_string(to, "message", message);
+    cnk_json_object_end(to);
 }
 
 void cnk_registry_answer_clear(cnk_registry_request *q) {

@@ -7,6 +7,7 @@
 #include <mbedtls/md.h>
 
 #include "base/error.h"
+#include "base/json_writer.h"
 #include "base/put.h"
 #include "base/siphash.h"
 #include "schema/schema.h"
@@ -120,21 +121,19 @@ bool cnk_registry_guid_read(const char *text, cnk_uuid *ret_guid) {
 static void put_tree(cnk_writer *to, const cnk_json_value *value) {
     const bool object = value->type == CNK_JSON_OBJECT;
     switch (value->type) {
-    case CNK_JSON_STRING: cnk_json_write(to, value->text.p, value->text.len); return;
-    case CNK_JSON_NUMBER: cnk_put(to, value->text.p); return;
-    case CNK_JSON_TRUE: cnk_put(to, "true"); return;
-    case CNK_JSON_FALSE: cnk_put(to, "false"); return;
-    case CNK_JSON_NULL: cnk_put(to, "null"); return;
+    case CNK_JSON_STRING: cnk_json_text(to, NULL, value->text); return;
+    case CNK_JSON_NUMBER: cnk_json_raw(to, NULL, value->text.p); return;
+    case CNK_JSON_TRUE:
+    case CNK_JSON_FALSE: cnk_json_bool(to, NULL, value->type == CNK_JSON_TRUE); return;
+    case CNK_JSON_NULL: cnk_json_null(to, NULL); return;
     default: break;
     }
-    cnk_put(to, object ? "{" : "[");
+    (object ? cnk_json_object : cnk_json_array)(to, NULL);
     for (const cnk_json_value *m = value->first; m; m = m->next) {
-        if (object) cnk_json_write(to, m->name.p, m->name.len);
-        if (object) cnk_put(to, ":");
+        if (object) cnk_json_key_text(to, m->name);
         put_tree(to, m);
-        if (m->next) cnk_put(to, ",");
     }
-    cnk_put(to, object ? "}" : "]");
+    (object ? cnk_json_object_end : cnk_json_array_end)(to);
 }
 
 /* Clients send nulls and empty lists in the place of absent members. */
@@ -199,31 +198,31 @@ int cnk_registry_version_read(const cnk_json_value *object, cnk_arena *arena, ch
 
 /* ---- writing ------------------------------------------------------------------------------------------------------ */
 
-void cnk_registry_text_put(cnk_writer *to, const char *before, const char *text) {
-    cnk_put(to, before);
-    cnk_json_write(to, text, strlen(text));
-}
-
 void cnk_registry_content_put(cnk_writer *to, const cnk_registry_version *v) {
-    cnk_put(to, "\"guid\":\"");
-    for (size_t i = 0; i < sizeof v->guid.bytes; i++) cnk_putf(to, "%s%02x", has_dash(i) ? "-" : "", v->guid.bytes[i]);
-    cnk_put(to, "\"");
-    if (strcmp(v->type, "AVRO") != 0) cnk_registry_text_put(to, ",\"schemaType\":", v->type);
+    char room[40];
+    cnk_writer guid;
+    cnk_writer_fixed(&guid, room, sizeof room);
+    for (size_t i = 0; i < sizeof v->guid.bytes; i++)
+        cnk_putf(&guid, "%s%02x", has_dash(i) ? "-" : "", v->guid.bytes[i]);
+    cnk_json_text(to, "guid", (cnk_text){room, guid.len});
+    if (strcmp(v->type, "AVRO") != 0) cnk_json_string(to, "schemaType", v->type);
+    if (v->reference_count > 0) cnk_json_array(to, "references");
     for (size_t i = 0; i < v->reference_count; i++) {
-        cnk_registry_text_put(to, i ? ",{\"name\":" : ",\"references\":[{\"name\":", v->references[i].name);
-        cnk_registry_text_put(to, ",\"subject\":", v->references[i].subject);
-        cnk_putf(to, ",\"version\":%d}%s", (int)v->references[i].version, i + 1 == v->reference_count ? "]" : "");
+        cnk_json_object(to, NULL);
+        cnk_json_string(to, "name", v->references[i].name);
+        cnk_json_string(to, "subject", v->references[i].subject);
+        cnk_json_int(to, "version", v->references[i].version);
+        cnk_json_object_end(to);
     }
-    if (v->metadata[0]) cnk_put(to, ",\"metadata\":");
-    cnk_put(to, v->metadata);
-    if (v->rule_set[0]) cnk_put(to, ",\"ruleSet\":");
-    cnk_put(to, v->rule_set);
-    cnk_put(to, ",\"schema\":");
-    cnk_json_write(to, v->text.p, v->text.len);
+    if (v->reference_count > 0) cnk_json_array_end(to);
+    if (v->metadata[0]) cnk_json_raw(to, "metadata", v->metadata);
+    if (v->rule_set[0]) cnk_json_raw(to, "ruleSet", v->rule_set);
+    cnk_json_text(to, "schema", v->text);
 }
 
 void cnk_registry_version_put(cnk_writer *to, const cnk_registry_version *v) {
-    cnk_registry_text_put(to, "\"subject\":", v->subject);
-    cnk_putf(to, ",\"version\":%d,\"id\":%d,", (int)v->version, (int)v->id);
+    cnk_json_string(to, "subject", v->subject);
+    cnk_json_int(to, "version", v->version);
+    cnk_json_int(to, "id", v->id);
     cnk_registry_content_put(to, v);
 }

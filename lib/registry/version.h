@@ -28,6 +28,5 @@ bool cnk_registry_guid_read(const char *text, cnk_uuid *ret_guid); /* hexadecima
 int32_t cnk_registry_number(const char *text);                     /* -1: it is not a number from 0 to INT32_MAX */
 int32_t cnk_registry_member_number(const cnk_json_value *object, const char *name);   /* likewise */
 const char *cnk_registry_member_text(const cnk_json_value *object, const char *name); /* "": no string, or with a NUL */
-void cnk_registry_text_put(cnk_writer *to, const char *before, const char *text);     /* only `text` is quoted */
 
 #endif

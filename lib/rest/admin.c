@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "base/json.h"
+#include "base/json_writer.h"
 #include "base/mem.h"
 #include "base/put.h"
 #include "http/server.h"
@@ -26,7 +26,7 @@
 enum { CHANGES_MAX = 16, TEXT_BYTES = 2048 };
 
 static int refuse(const cnk_http_request *r, int status, const char *why) {
-    cnk_putf(r->body, "{\"error\":\"%s\"}\n", why);
+    cnk_json_message(r->body, "error", why);
     return status;
 }
 
@@ -35,9 +35,11 @@ static int refuse(const cnk_http_request *r, int status, const char *why) {
 int cnk_rest_backup_get(cnk_http_request *r) {
     const char *why = cnk_broker_copy_failure(cnk_rest_of(r)->rt->broker);
     r->text = false;
-    cnk_putf(r->body, "{\"made_ms\":%" PRId64 ",\"failure\":", cnk_broker_copied_ms(cnk_rest_of(r)->rt->broker));
-    cnk_json_write(r->body, why, strlen(why));
-    cnk_putf(r->body, ",\"node_id\":%" PRId32 "}\n", cnk_rest_of(r)->rt->identity.node_id);
+    cnk_json_object(r->body, NULL);
+    cnk_json_int(r->body, "made_ms", cnk_broker_copied_ms(cnk_rest_of(r)->rt->broker));
+    cnk_json_string(r->body, "failure", why);
+    cnk_json_int(r->body, "node_id", cnk_rest_of(r)->rt->identity.node_id);
+    cnk_json_finish(r->body);
     return 200;
 }
 
@@ -45,7 +47,9 @@ int cnk_rest_backup_post(cnk_http_request *r) {
     const int64_t now_ms = cnk_wall_ms();
     if (!cnk_broker_copy_now(cnk_rest_of(r)->rt->broker))
         return refuse(r, 409, "backups are off: set object.store.url and object.store.backup.ms");
-    cnk_putf(r->body, "{\"since\":%" PRId64 "}\n", now_ms);
+    cnk_json_object(r->body, NULL);
+    cnk_json_int(r->body, "since", now_ms);
+    cnk_json_finish(r->body);
     return 202;
 }
 
@@ -66,7 +70,6 @@ typedef struct options_change {
 typedef struct rows_arg {
     const cnk_http_request *r;
     char prefix[64];
-    bool first;
 } rows_arg;
 
 static void put_json_text(cnk_writer *w, const char *text) {
@@ -86,20 +89,20 @@ static int put_option(void *arg, const cnk_config_row *row) {
     if (a->r->text) {
         cnk_putf(a->r->body, "%-42s %s\n", row->name, value);
     } else {
-        cnk_putf(a->r->body, "%s\n\"%s\":", a->first ? "" : ",", row->name);
+        cnk_json_line(a->r->body);
+        cnk_json_key_text(a->r->body, cnk_text_of(row->name));
         put_json_text(a->r->body, value);
     }
-    a->first = false;
     return 0;
 }
 
 int cnk_rest_options_get(cnk_http_request *r) {
-    rows_arg a = {.r = r, .first = true};
+    rows_arg a = {.r = r};
     cnk_rest_name_node(r);
     if (sscanf(r->query, "prefix=%63[a-z0-9.]", a.prefix) != 1) a.prefix[0] = '\0';
-    if (!r->text) cnk_put(r->body, "{");
+    if (!r->text) cnk_json_object(r->body, NULL);
     (void)cnk_broker_node_configs(cnk_broker_shard(cnk_rest_of(r)->rt->broker, 0), put_option, &a);
-    if (!r->text) cnk_put(r->body, "}\n");
+    if (!r->text) cnk_json_finish(r->body);
     return 200;
 }
 
@@ -110,16 +113,19 @@ static void change_free(options_change *c) {
     cnk_free(c);
 }
 
+static void put_outcome(cnk_writer *w, const options_change *c, int error) {
+    cnk_json_object(w, NULL);
+    if (error) cnk_json_key(w, "error");
+    if (error) put_json_text(w, c->broker.error_text[0] ? c->broker.error_text : chronik_strerror(error));
+    cnk_json_finish(w);
+}
+
 static void change_done(cnk_alter_configs *op) {
     options_change *c = op->arg;
     if (c->waiter) {
         cnk_writer body;
         cnk_writer_growing(&body, 0);
-        cnk_put(&body, "{");
-        if (c->broker.error) cnk_put(&body, "\"error\":");
-        if (c->broker.error)
-            put_json_text(&body, c->broker.error_text[0] ? c->broker.error_text : chronik_strerror(c->broker.error));
-        cnk_put(&body, "}\n");
+        put_outcome(&body, c, c->broker.error);
         cnk_write_u8(&body, 0);
         cnk_http_answer(c->waiter, c->broker.error ? 400 : 200, body.error ? "{}" : (const char *)body.data);
         cnk_writer_free(&body);
@@ -160,9 +166,7 @@ int cnk_rest_options_post(cnk_http_request *r) {
     const int rc = cnk_broker_alter_configs(cnk_broker_shard(cnk_rest_of(r)->rt->broker, 0), &c->op);
     if (rc == CNK_PENDING) return CNK_HTTP_LATER;
     const int error = rc < 0 ? rc : c->broker.error;
-    if (error) cnk_put(r->body, "{\"error\":");
-    if (error) put_json_text(r->body, c->broker.error_text[0] ? c->broker.error_text : chronik_strerror(error));
-    cnk_put(r->body, error ? "}\n" : "{}\n");
+    put_outcome(r->body, c, error);
     change_free(c);
     return error ? 400 : 200;
 }

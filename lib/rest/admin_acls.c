@@ -6,7 +6,7 @@
 #include <strings.h>
 
 #include "base/ascii.h"
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "http/text.h"
 #include "meta/acl_text.h"
 #include "rest/access.h"
@@ -22,27 +22,28 @@ typedef struct acl_change {
     chronik_address peer;
 } acl_change;
 
-static void put_member(cnk_writer *w, const char *name, cnk_text text) {
-    cnk_putf(w, ",\"%s\":", name);
-    cnk_json_write(w, text.p, text.len);
-}
-
 int cnk_rest_acls_get(cnk_http_request *r) {
     const cnk_runtime *rt = cnk_rest_of(r)->rt;
     const cnk_meta_acls *all = cnk_shard_image(rt->shards[0].broker)->acls;
     r->text = false;
-    cnk_putf(r->body, "{\"enforced\":%s,\"acls\":[", rt->authorizer.enforced ? "true" : "false");
+    cnk_json_object(r->body, NULL);
+    cnk_json_bool(r->body, "enforced", rt->authorizer.enforced);
+    cnk_json_array(r->body, "acls");
     for (size_t i = 0; all && i < all->count; i++) {
         const cnk_acl *acl = &all->at[i]->acl;
-        cnk_putf(r->body, "%s\n{\"operation\":\"%s\",\"resource\":\"%s\"", i ? "," : "", cnk_right_name(acl->right),
-                 cnk_resource_name(acl->resource));
-        put_member(r->body, "name", acl->name);
-        put_member(r->body, "principal", acl->principal);
-        put_member(r->body, "host", acl->host);
-        cnk_putf(r->body, ",\"prefixed\":%s,\"deny\":%s}", acl->pattern == CNK_PATTERN_PREFIXED ? "true" : "false",
-                 acl->permission == CNK_PERMISSION_DENY ? "true" : "false");
+        cnk_json_line(r->body);
+        cnk_json_object(r->body, NULL);
+        cnk_json_string(r->body, "operation", cnk_right_name(acl->right));
+        cnk_json_string(r->body, "resource", cnk_resource_name(acl->resource));
+        cnk_json_text(r->body, "name", acl->name);
+        cnk_json_text(r->body, "principal", acl->principal);
+        cnk_json_text(r->body, "host", acl->host);
+        cnk_json_bool(r->body, "prefixed", acl->pattern == CNK_PATTERN_PREFIXED);
+        cnk_json_bool(r->body, "deny", acl->permission == CNK_PERMISSION_DENY);
+        cnk_json_object_end(r->body);
     }
-    cnk_put(r->body, "]}\n");
+    cnk_json_array_end(r->body);
+    cnk_json_finish(r->body);
     return 200;
 }
 
@@ -89,8 +90,10 @@ int cnk_rest_acls_check(cnk_http_request *r) {
     cnk_shard_asker_init(&asker, &rt->authorizer, rt->shards[0].broker, question.principal, question.host);
     const bool allowed =
         cnk_shard_may_use(&(cnk_context){.asker = &asker}, question.right, question.resource, question.name);
-    cnk_putf(r->body, "{\"allowed\":%s,\"reason\":\"%s\"}\n", allowed ? "true" : "false",
-             reason_for(&asker, &question));
+    cnk_json_object(r->body, NULL);
+    cnk_json_bool(r->body, "allowed", allowed);
+    cnk_json_string(r->body, "reason", reason_for(&asker, &question));
+    cnk_json_finish(r->body);
     return 200;
 }
 

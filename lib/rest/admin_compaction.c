@@ -12,6 +12,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/json_writer.h"
 #include "base/put.h"
 #include "cluster/cluster.h"
 #include "http/text.h"
@@ -36,33 +37,36 @@ typedef struct compaction_call {
 
 /* ---- the answer ------------------------------------------------------------------------------------------------- */
 
-static void put_partition(const compaction_call *c, const cnk_meta_topic *topic, int32_t number, bool first,
-                          cnk_writer *body) {
+static void put_partition(const compaction_call *c, const cnk_meta_topic *topic, int32_t number, cnk_writer *body) {
     const cnk_tier_dirt dirt = cnk_tier_dirt_of(c->rt->tier, topic->partitions[number].stream, INT64_MAX);
     const uint64_t bytes = dirt.clean_bytes + dirt.dirty_bytes;
     if (c->text && bytes > 0)
         cnk_putf(body, "%-40s %9" PRId32 " %15" PRIu64 " %12.0f %%\n", topic->name, number, bytes,
                  100.0 * (double)dirt.dirty_bytes / (double)bytes);
-    else if (!c->text)
-        cnk_putf(body,
-                 "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"bytes\":%" PRIu64 ",\"dirty_bytes\":%" PRIu64 "}",
-                 first ? "" : ",", topic->name, number, bytes, dirt.dirty_bytes);
+    if (c->text) return;
+    cnk_json_line(body);
+    cnk_json_object(body, NULL);
+    cnk_json_string(body, "topic", topic->name);
+    cnk_json_int(body, "partition", number);
+    cnk_json_uint(body, "bytes", bytes);
+    cnk_json_uint(body, "dirty_bytes", dirt.dirty_bytes);
+    cnk_json_object_end(body);
 }
 
 static void put_partitions(const compaction_call *c, cnk_writer *body) {
     const cnk_meta_image *image = cnk_shard_image(c->rt->shards[0].broker);
-    bool first = true;
     for (size_t t = 0; t < image->topic_count; t++) {
         const cnk_meta_topic *topic = image->by_name[t];
-        for (int32_t i = 0; topic->settings.compact && i < topic->partition_count; i++, first = false)
-            put_partition(c, topic, i, first, body);
+        for (int32_t i = 0; topic->settings.compact && i < topic->partition_count; i++)
+            put_partition(c, topic, i, body);
     }
 }
 
 static int put_answer(const compaction_call *c, cnk_writer *body) {
     const int32_t self = c->rt->identity.node_id;
     if (c->start) {
-        cnk_put(body, "{\"status\":\"compacting\"");
+        cnk_json_object(body, NULL);
+        cnk_json_string(body, "status", "compacting");
         return cnk_rest_missing_close(&c->missing, "missing", 202, body);
     }
     if (c->text) {
@@ -72,9 +76,15 @@ static int put_answer(const compaction_call *c, cnk_writer *body) {
         if (cnk_broker_cluster(c->rt->broker)) cnk_putf(body, "\nThese are the replicas of node %" PRId32 "\n", self);
         return 200;
     }
-    cnk_putf(body, "{\"running\":%s,\"partitions\":[", c->running ? "true" : c->missing.count > 0 ? "null" : "false");
+    cnk_json_object(body, NULL);
+    if (c->running || c->missing.count == 0)
+        cnk_json_bool(body, "running", c->running);
+    else
+        cnk_json_null(body, "running");
+    cnk_json_array(body, "partitions");
     put_partitions(c, body);
-    cnk_putf(body, "],\"node_id\":%" PRId32, self);
+    cnk_json_array_end(body);
+    cnk_json_int(body, "node_id", self);
     return cnk_rest_missing_close(&c->missing, "missing", 200, body);
 }
 

@@ -13,8 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json.h"
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "http/server.h"
 #include "http/text.h"
 #include "rest/admin_nodes.h"
@@ -26,12 +25,12 @@ int cnk_rest_admin_health(cnk_http_request *r) {
     cnk_wal_stats wal;
     cnk_wal_stats_get(cnk_rest_of(r)->rt->wal, &wal);
     r->text = false;
-    cnk_putf(r->body, "{\"status\":\"%s\",\"node_id\":%" PRId32 ",\"is_leader\":%s,\"cluster_nodes\":%zu}\n",
-             wal.fenced ? "fenced"
-             : wal.full ? "full"
-                        : "ok",
-             self, cnk_broker_controller(cnk_rest_of(r)->rt->broker) == self ? "true" : "false",
-             nodes ? (size_t)nodes->count : 1);
+    cnk_json_object(r->body, NULL);
+    cnk_json_string(r->body, "status", wal.fenced ? "fenced" : wal.full ? "full" : "ok");
+    cnk_json_int(r->body, "node_id", self);
+    cnk_json_bool(r->body, "is_leader", cnk_broker_controller(cnk_rest_of(r)->rt->broker) == self);
+    cnk_json_uint(r->body, "cluster_nodes", nodes ? nodes->count : 1);
+    cnk_json_finish(r->body);
     return wal.fenced ? 503 : 200;
 }
 

@@ -5,8 +5,7 @@
  * Owner: shard 0's thread; the job has the task's body while it runs. */
 #include "rest/admin_encode.h"
 
-#include "base/base64.h"
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "registry/registry.h"
 #include "rest/call.h"
 #include "rest/task.h"
@@ -37,9 +36,9 @@ static int64_t encode(chronik_job *job) {
         e->error = cnk_schema_encode(schema, message ? message : "", true, cnk_rest_text(e->task.asked, "json"), &value,
                                      &e->why);
     if (!e->error) {
-        cnk_put(&e->task.body, "{\"base64\":\"");
-        cnk_base64_write(&e->task.body, CNK_BASE64_STANDARD, value.data, value.len);
-        cnk_put(&e->task.body, "\"}\n");
+        cnk_json_object(&e->task.body, NULL);
+        cnk_json_base64(&e->task.body, "base64", value.data, value.len);
+        cnk_json_finish(&e->task.body);
     }
     cnk_writer_free(&value);
     return CHRONIK_JOB_DONE;

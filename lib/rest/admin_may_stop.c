@@ -7,6 +7,7 @@
  * Owner: shard 0's thread. */
 #include "rest/admin_may_stop.h"
 
+#include "base/json_writer.h"
 #include "base/put.h"
 #include "http/text.h"
 #include "rest/call.h"
@@ -22,8 +23,12 @@ static size_t put_blocking(cnk_writer *w, cnk_broker *broker, const cnk_map *blo
         for (int i = 0; i < image->by_name[t]->partition_count; i++) {
             const cnk_meta_topic *topic = image->by_name[t];
             if (!cnk_map_get(blocking, topic->partitions[i].stream)) continue;
-            if (json && count < LISTED_MAX)
-                cnk_putf(w, "%s{\"topic\":\"%s\",\"partition\":%d}", count ? "," : "", topic->name, i);
+            if (json && count < LISTED_MAX) {
+                cnk_json_object(w, NULL);
+                cnk_json_string(w, "topic", topic->name);
+                cnk_json_int(w, "partition", i);
+                cnk_json_object_end(w);
+            }
             if (!json && count < NAMED_MAX) {
                 const int replicas = topic->partitions[i].replica_count, minimum = topic->settings.min_insync_replicas;
                 cnk_putf(w, "%s%s-%d%s", count ? ", " : "", topic->name, i,
@@ -56,21 +61,30 @@ static void put_unavoidable(cnk_writer *w, cnk_broker *broker, int32_t node) {
 
 static void put_answer(const cnk_runtime *rt, const cnk_map *blocking, cnk_writer *body) {
     const int id = rt->identity.node_id;
-    cnk_putf(body, "{\"node_id\":%d,\"blocking\":[", id);
+    cnk_writer reason;
+    cnk_json_object(body, NULL);
+    cnk_json_int(body, "node_id", id);
+    cnk_json_array(body, "blocking");
     const size_t count = put_blocking(body, rt->broker, blocking, true);
     const bool metadata = cnk_broker_metadata_blocks_stop(rt->broker), may = count == 0 && !metadata;
-    cnk_putf(body, "],\"blocking_count\":%zu,\"metadata_blocks\":%s,\"may_stop\":%s,\"reason\":\"", count,
-             metadata ? "true" : "false", may ? "true" : "false");
+    cnk_json_array_end(body);
+    cnk_json_uint(body, "blocking_count", count);
+    cnk_json_bool(body, "metadata_blocks", metadata);
+    cnk_json_bool(body, "may_stop", may);
+    cnk_writer_growing(&reason, 0);
     if (may) {
-        cnk_putf(body, "node %d may stop", id);
-        put_unavoidable(body, rt->broker, id);
+        cnk_putf(&reason, "node %d may stop", id);
+        put_unavoidable(&reason, rt->broker, id);
     } else {
-        cnk_putf(body, "without node %d, too few replicas are in sync for ", id);
-        if (metadata) cnk_put(body, count ? "the metadata, " : "the metadata");
-        (void)put_blocking(body, rt->broker, blocking, false);
-        if (count > NAMED_MAX) cnk_putf(body, " and %zu more", count - NAMED_MAX);
+        cnk_putf(&reason, "without node %d, too few replicas are in sync for ", id);
+        if (metadata) cnk_put(&reason, count ? "the metadata, " : "the metadata");
+        (void)put_blocking(&reason, rt->broker, blocking, false);
+        if (count > NAMED_MAX) cnk_putf(&reason, " and %zu more", count - NAMED_MAX);
     }
-    cnk_put(body, "\"}\n");
+    cnk_json_text(body, "reason", (cnk_text){(const char *)reason.data, reason.len});
+    cnk_json_finish(body);
+    if (reason.error) body->error = reason.error;
+    cnk_writer_free(&reason);
 }
 
 typedef struct stop_call {
@@ -85,7 +99,7 @@ static void on_checked(void *arg, const cnk_map *blocking) {
     if (blocking)
         put_answer(c->rt, blocking, &body);
     else
-        cnk_put(&body, "{\"error\":\"out of memory\"}\n");
+        cnk_json_message(&body, "error", "out of memory");
     if (c->http.waiter) cnk_http_answer_with(c->http.waiter, blocking ? 200 : 503, "application/json", &body);
     cnk_writer_free(&body);
     cnk_rest_call_free(&c->http);

@@ -12,46 +12,55 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json_writer.h"
 #include "base/put.h"
 #include "http/server.h"
 #include "rest/host_request.h"
 #include "rest/rest.h"
 #include "runtime/runtime.h"
 
-enum { BODY_BYTES = CNK_NODE_REASON_BYTES + 40 };
+/* An escaped byte takes up to six. */
+enum { BODY_BYTES = 6 * CNK_NODE_REASON_BYTES + 40 };
 
-static void put(char body[BODY_BYTES], int code, const char *text) {
-    snprintf(body, BODY_BYTES, "{\"%s\":\"%s\"}\n", code ? "error" : "status", text);
+static void end_change(cnk_rest *rest, int status, cnk_writer *body) {
+    cnk_write_u8(body, 0);
+    rest->nodes_change = false;
+    if (rest->nodes_waiter)
+        cnk_http_answer(rest->nodes_waiter, status, body->error ? "{}\n" : (const char *)body->data);
+    rest->nodes_waiter = NULL;
 }
 
 static int status_of(int code) { return code == 0 ? 202 : code == CHRONIK_EINVAL ? 409 : 503; }
 
 static void on_done(void *arg, int code, const char *text) {
     cnk_rest *rest = arg;
-    char body[BODY_BYTES];
-    put(body, code, text);
-    rest->nodes_change = false;
+    char room[BODY_BYTES];
+    cnk_writer body;
+    cnk_writer_fixed(&body, room, sizeof room);
+    cnk_json_message(&body, code ? "error" : "status", text ? text : "");
     cnk_rest_host_cause(rest->nodes_waiter, code);
-    if (rest->nodes_waiter) cnk_http_answer(rest->nodes_waiter, status_of(code), body);
-    rest->nodes_waiter = NULL;
+    end_change(rest, status_of(code), &body);
 }
 
 static void on_shrink_step(void *arg, int code, const char *text) {
     cnk_rest *rest = arg;
-    char body[BODY_BYTES];
+    char room[BODY_BYTES];
+    cnk_writer body;
     if (code != 0 && code != CHRONIK_EBUSY) {
         on_done(rest, code, text);
         return;
     }
-    snprintf(body, sizeof body, "{\"done\":%s,\"status\":\"%s\"}\n", code ? "false" : "true", text);
-    rest->nodes_change = false;
-    if (rest->nodes_waiter) cnk_http_answer(rest->nodes_waiter, code ? 202 : 200, body);
-    rest->nodes_waiter = NULL;
+    cnk_writer_fixed(&body, room, sizeof room);
+    cnk_json_object(&body, NULL);
+    cnk_json_bool(&body, "done", code == 0);
+    cnk_json_string(&body, "status", text);
+    cnk_json_finish(&body);
+    end_change(rest, code ? 202 : 200, &body);
 }
 
 static int refuse(const cnk_http_request *r, int status, int cause, const char *text) {
     cnk_rest_host_cause(r->waiter, cause);
-    cnk_putf(r->body, "{\"error\":\"%s\"}\n", text);
+    cnk_json_message(r->body, "error", text);
     return status;
 }
 
@@ -97,7 +106,7 @@ static int begin(const cnk_http_request *r, const char *list) {
     chronik_error err = CHRONIK_ERROR_INIT;
     const cnk_rest *rest = cnk_rest_of(r);
     if (rest->grow(cnk_runtime_node(rest->rt), list, &err) == 0) {
-        cnk_putf(r->body, "{\"status\":\"this node is the first of a cluster\"}\n");
+        cnk_json_message(r->body, "status", "this node is the first of a cluster");
         return 202;
     }
     for (char *p = err.text; *p; p++)

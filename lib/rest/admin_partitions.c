@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "client/description.h"
 #include "http/text.h"
 #include "indexer/indexer.h"
@@ -33,8 +33,8 @@ static void put_unindexed(survey *s, const cnk_meta_topic *topic, const cnk_list
     bool known = false;
     for (unsigned i = 0; i < p->replica_count && !bounds->error; i++)
         known |= p->replicas[i] == s->task.rest->rt->identity.node_id;
-    cnk_rest_put_figure(&s->task.body, "unindexed", known,
-                        known ? (int64_t)cnk_indexer_unindexed(s->task.rest->searches->indexer, &key, all) : 0);
+    cnk_json_int_or_null(&s->task.body, "unindexed", known,
+                         known ? (int64_t)cnk_indexer_unindexed(s->task.rest->searches->indexer, &key, all) : 0);
 }
 
 static void put_partition(survey *s, const cnk_meta_topic *topic, int32_t number) {
@@ -51,18 +51,20 @@ static void put_partition(survey *s, const cnk_meta_topic *topic, int32_t number
     if (cnk_client_is_missing(error))
         cnk_rest_missing_add(&s->task.missing, topic->name, number, node,
                              cnk_rest_task_why(&s->task, error, node, why));
-    cnk_putf(w, "%s\n{\"partition\":%d", number ? "," : "", number);
+    cnk_json_line(w);
+    cnk_json_object(w, NULL);
+    cnk_json_int(w, "partition", number);
     cnk_rest_put_placement(w, s->task.rest->rt->broker, topic, number);
-    cnk_rest_put_figure(w, "start", !error, p[BOUNDS].start);
-    cnk_rest_put_figure(w, "end", !error, p[BOUNDS].offset);
-    cnk_rest_put_figure(w, "newest_ms", !error, p[BOUNDS].record_timestamp);
-    cnk_rest_put_figure(w, "stable", !error, p[STABLE].offset);
-    cnk_rest_put_figure(w, "stored_end", !error, p[STORED].offset);
+    cnk_json_int_or_null(w, "start", !error, p[BOUNDS].start);
+    cnk_json_int_or_null(w, "end", !error, p[BOUNDS].offset);
+    cnk_json_int_or_null(w, "newest_ms", !error, p[BOUNDS].record_timestamp);
+    cnk_json_int_or_null(w, "stable", !error, p[STABLE].offset);
+    cnk_json_int_or_null(w, "stored_end", !error, p[STORED].offset);
     if (s->questions > AT_TIME)
-        cnk_rest_put_figure(w, "offset_at", !error, p[p[AT_TIME].offset < 0 ? STABLE : AT_TIME].offset);
+        cnk_json_int_or_null(w, "offset_at", !error, p[p[AT_TIME].offset < 0 ? STABLE : AT_TIME].offset);
     if (topic->settings.searchable) put_unindexed(s, topic, p);
-    cnk_rest_put_figure(w, "bytes", !error, (int64_t)size->bytes);
-    cnk_put(w, "}");
+    cnk_json_int_or_null(w, "bytes", !error, (int64_t)size->bytes);
+    cnk_json_object_end(w);
 }
 
 static void answered(survey *s) {
@@ -73,9 +75,10 @@ static void answered(survey *s) {
         cnk_rest_task_end(&s->task, CHRONIK_EUNKNOWNTOPIC, -1);
         return;
     }
-    cnk_put(&s->task.body, "{\"partitions\":[");
+    cnk_json_object(&s->task.body, NULL);
+    cnk_json_array(&s->task.body, "partitions");
     for (size_t i = 0; i < s->sizes.part_count; i++) put_partition(s, topic, (int32_t)i);
-    cnk_put(&s->task.body, "]");
+    cnk_json_array_end(&s->task.body);
     cnk_rest_task_answer(&s->task, cnk_rest_missing_close(&s->task.missing, "missing", 200, &s->task.body));
 }
 
@@ -133,12 +136,14 @@ static int put_option(void *arg, const cnk_config_row *row) {
     const bool own = row->source == CNK_SOURCE_TOPIC;
     const char *inherited = own ? row->inherited : row->value;
     if (w->error) return w->error;
-    cnk_putf(w, "%s\n{\"own\":%s", w->data[w->len - 1] == '[' ? "" : ",", own ? "true" : "false");
-    cnk_rest_put_text(w, "name", row->name);
-    cnk_rest_put_text(w, "value", row->sensitive ? NULL : row->value);
-    cnk_rest_put_text(w, "default", row->sensitive ? NULL : inherited);
-    cnk_rest_put_text(w, "description", row->doc);
-    cnk_put(w, "}");
+    cnk_json_line(w);
+    cnk_json_object(w, NULL);
+    cnk_json_bool(w, "own", own);
+    cnk_json_string(w, "name", row->name);
+    cnk_json_string(w, "value", row->sensitive ? NULL : row->value);
+    cnk_json_string(w, "default", row->sensitive ? NULL : inherited);
+    cnk_json_string(w, "description", row->doc);
+    cnk_json_object_end(w);
     return 0;
 }
 
@@ -147,8 +152,10 @@ int cnk_rest_topic_options_get(cnk_http_request *r) {
     r->text = false;
     if (!cnk_meta_topic_by_name(cnk_shard_image(shard), r->name, strlen(r->name)))
         return cnk_http_refuse(r, 404, "there is no such topic");
-    cnk_put(r->body, "{\"options\":[");
+    cnk_json_object(r->body, NULL);
+    cnk_json_array(r->body, "options");
     (void)cnk_broker_topic_configs(shard, &(cnk_context){0}, cnk_text_of(r->name), put_option, r->body);
-    cnk_put(r->body, "]}\n");
+    cnk_json_array_end(r->body);
+    cnk_json_finish(r->body);
     return 200;
 }

@@ -3,6 +3,7 @@
  * Owner: shard 0's thread. */
 #include "rest/admin_quotas.h"
 
+#include "base/json_writer.h"
 #include "base/put.h"
 #include "http/text.h"
 #include "rest/task.h"
@@ -22,30 +23,29 @@ typedef struct quota_change {
 /* Without printf's %g, whose decimal point depends on the host program's locale. */
 static void put_value(cnk_writer *w, const char *name, double value) {
     const unsigned long long whole = (unsigned long long)value;
-    cnk_putf(w, ",\"%s\":%llu", name, whole);
+    cnk_json_uint(w, name, whole);
     if (value > (double)whole) cnk_putf(w, ".%06u", (unsigned)((value - (double)whole) * 1e6 + 1e-3) % 1000000);
 }
 
 static void put_quota(cnk_writer *w, const cnk_meta_quota *q) {
-    for (unsigned i = 0, shown = 0; i < 2; i++) {
-        if (!cnk_meta_quota_part(q, i)) continue;
-        cnk_putf(w, "%s\"%s\":", shown++ ? "," : "\n{", parts[cnk_meta_quota_part(q, i)]);
-        cnk_json_write(w, q->name[i], q->len[i]);
-    }
+    cnk_json_line(w);
+    cnk_json_object(w, NULL);
+    for (unsigned i = 0; i < 2; i++)
+        if (cnk_meta_quota_part(q, i))
+            cnk_json_text(w, parts[cnk_meta_quota_part(q, i)], (cnk_text){q->name[i], q->len[i]});
     for (size_t k = 0; k < CNK_QUOTA_KINDS; k++)
         if (q->value[k] > 0) put_value(w, kinds[k], q->value[k]);
-    cnk_put(w, "}");
+    cnk_json_object_end(w);
 }
 
 int cnk_rest_quotas_get(cnk_http_request *r) {
     const cnk_meta_quotas *all = cnk_shard_image(cnk_rest_of(r)->rt->shards[0].broker)->quotas;
     r->text = false;
-    cnk_put(r->body, "{\"quotas\":[");
-    for (size_t i = 0; all && i < all->count; i++) {
-        if (i) cnk_put(r->body, ",");
-        put_quota(r->body, &all->at[i]);
-    }
-    cnk_put(r->body, "]}\n");
+    cnk_json_object(r->body, NULL);
+    cnk_json_array(r->body, "quotas");
+    for (size_t i = 0; all && i < all->count; i++) put_quota(r->body, &all->at[i]);
+    cnk_json_array_end(r->body);
+    cnk_json_finish(r->body);
     return 200;
 }
 

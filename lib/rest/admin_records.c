@@ -6,7 +6,7 @@
 #include "rest/admin_records.h"
 
 #include "base/error.h"
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "client/call_keyed.h"
 #include "http/text.h"
 #include "rest/call.h"
@@ -17,17 +17,19 @@
 
 enum { RECORDS_MEMORY_MAX = 64 << 20 };
 
-static void put_outcome(cnk_writer *w, bool first, int32_t partition, int64_t offset, const char *why) {
-    cnk_putf(w, "%s\n{\"partition\":%d", first ? "" : ",", partition);
-    cnk_rest_put_figure(w, "offset", !why, offset);
-    if (why) cnk_rest_put_text(w, "error", why);
-    cnk_put(w, "}");
+static void put_outcome(cnk_writer *w, int32_t partition, int64_t offset, const char *why) {
+    cnk_json_line(w);
+    cnk_json_object(w, NULL);
+    cnk_json_int(w, "partition", partition);
+    cnk_json_int_or_null(w, "offset", !why, offset);
+    if (why) cnk_json_string(w, "error", why);
+    cnk_json_object_end(w);
 }
 
 static int put_end(cnk_writer *w, int error, const char *why) {
-    cnk_put(w, "]");
-    if (error) cnk_rest_put_text(w, "error", why);
-    cnk_put(w, "}\n");
+    cnk_json_array_end(w);
+    if (error) cnk_json_string(w, "error", why);
+    cnk_json_finish(w);
     return error ? cnk_rest_status_of(error) : 200;
 }
 
@@ -36,10 +38,11 @@ static int put_end(cnk_writer *w, int error, const char *why) {
 static int put_appended(const rest_call *call, chronik_event *event, int error, const char *why, cnk_writer *body) {
     const client_call *from = event ? cnk_call_of(event) : NULL;
     (void)call;
-    cnk_put(body, "{\"partitions\":[");
+    cnk_json_object(body, NULL);
+    cnk_json_array(body, "partitions");
     for (size_t i = 0; from && i < from->row_count; i++) {
         const client_row *row = &from->rows[i];
-        put_outcome(body, i == 0, row->partition, row->offset, row->error ? chronik_strerror(row->error) : NULL);
+        put_outcome(body, row->partition, row->offset, row->error ? chronik_strerror(row->error) : NULL);
     }
     return put_end(body, error, why);
 }
@@ -95,9 +98,10 @@ static void trimmed(cnk_delete_records *op) {
     rest_task *task = op->arg;
     const cnk_delete_records_part *failed = NULL;
     char why[CNK_FORWARD_WHY_BYTES];
-    cnk_put(&task->body, "{\"partitions\":[");
+    cnk_json_object(&task->body, NULL);
+    cnk_json_array(&task->body, "partitions");
     for (const cnk_delete_records_part *p = op->parts; p < op->parts + op->part_count; p++) {
-        put_outcome(&task->body, p == op->parts, p->route.partition, p->low_watermark, why_kept(task, p, why));
+        put_outcome(&task->body, p->route.partition, p->low_watermark, why_kept(task, p, why));
         if (p->error) failed = p;
     }
     cnk_rest_task_answer(task, put_end(&task->body, failed ? failed->error : 0, why_kept(task, failed, why)));

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json.h"
+#include "base/json_writer.h"
 #include "base/mem.h"
 #include "base/put.h"
 #include "http/server.h"
@@ -44,23 +44,22 @@ static void put_row_text(request *q, const char *topic, long long number, const 
 }
 
 static void put_member(cnk_writer *w, const char *name, long long value) {
-    if (value < 0)
-        cnk_putf(w, ",\"%s\":null", name);
-    else
-        cnk_putf(w, ",\"%s\":%lld", name, value);
+    cnk_json_int_or_null(w, name, value >= 0, value);
 }
 
 static void put_row_json(request *q, const char *topic, long long number, const cnk_unclean_row *row) {
     static const char *const fates[] = {
         [CNK_UNCLEAN_GOES_ON] = "survives", [CNK_UNCLEAN_DAMAGED] = "damaged",   [CNK_UNCLEAN_EMPTY] = "empty",
         [CNK_UNCLEAN_OFFLINE] = "offline",  [CNK_UNCLEAN_BROKEN] = "unreadable", [CNK_UNCLEAN_UNNAMED] = "unnamed"};
-    cnk_putf(&q->body, "%s\n{\"state\":\"%s\"", q->rows ? "," : "", fates[row->fate]);
-    if (topic) cnk_putf(&q->body, ",\"topic\":\"%s\"", topic);
+    cnk_json_line(&q->body);
+    cnk_json_object(&q->body, NULL);
+    cnk_json_string(&q->body, "state", fates[row->fate]);
+    if (topic) cnk_json_string(&q->body, "topic", topic);
     put_member(&q->body, topic ? "partition" : "stream", number);
     put_member(&q->body, "node", row->node);
     put_member(&q->body, "end_offset", row->end_offset);
     put_member(&q->body, "newest_ms", row->newest_ms);
-    cnk_put(&q->body, "}");
+    cnk_json_object_end(&q->body);
 }
 
 static void put_row(request *q, const char *topic, long long number, const cnk_unclean_row *row) {
@@ -130,12 +129,15 @@ static void put_text(request *q, const cnk_unclean_report *report) {
 }
 
 static void put_json(request *q, const cnk_unclean_report *report) {
-    cnk_putf(&q->body, "{\"changed\":%s,\"complete\":%s,\"aborted\":%zu", report->changed ? "true" : "false",
-             report->newer_node < 0 && !report->unchecked ? "true" : "false", report->aborted);
+    cnk_json_object(&q->body, NULL);
+    cnk_json_bool(&q->body, "changed", report->changed);
+    cnk_json_bool(&q->body, "complete", report->newer_node < 0 && !report->unchecked);
+    cnk_json_uint(&q->body, "aborted", report->aborted);
     put_member(&q->body, "metadata_node", report->metadata_node);
-    cnk_put(&q->body, ",\"partitions\":[");
+    cnk_json_array(&q->body, "partitions");
     put_rows(q, report);
-    cnk_put(&q->body, "]}\n");
+    cnk_json_array_end(&q->body);
+    cnk_json_finish(&q->body);
 }
 
 static void on_done(void *arg, int code, const cnk_unclean_report *report) {
@@ -143,9 +145,7 @@ static void on_done(void *arg, int code, const cnk_unclean_report *report) {
     cnk_rest *rest = q->rest;
     cnk_writer_growing(&q->body, 0);
     if (code != 0) {
-        cnk_put(&q->body, "{\"error\":");
-        cnk_json_write(&q->body, report->why, strlen(report->why));
-        cnk_put(&q->body, "}\n");
+        cnk_json_message(&q->body, "error", report->why);
     } else {
         (q->text ? put_text : put_json)(q, report);
     }
@@ -204,8 +204,9 @@ static int accept_loss(cnk_http_request *r, const cnk_unclean_options *o) {
     if (rc != 0)
         return cnk_http_refuse(
             r, 409, "no partition is halted on this node; ask the node that 'chronikd cluster status' names");
-    cnk_put(r->body, "{\"status\":\"the halted partitions go on without the lost records. If a partition has moved "
-                     "here since the copy, it has no replica left: see 'chronikd cluster recover'\"}\n");
+    cnk_json_message(r->body, "status",
+                     "the halted partitions go on without the lost records. If a partition has moved "
+                     "here since the copy, it has no replica left: see 'chronikd cluster recover'");
     return 202;
 }
 

@@ -20,7 +20,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/json.h"
+#include "base/json_writer.h"
 #include "base/put.h"
 #include "cluster/cluster.h"
 #include "http/server.h"
@@ -51,23 +51,27 @@ static bool in_sync(const status *s, const cnk_meta_topic *topic, int32_t number
 }
 
 /* "[1,2]", or "1,2" for people; gives how many there are. */
-static int put_replicas(const status *s, const cnk_meta_topic *topic, int32_t number, bool only_in_sync) {
+static void put_replicas(const status *s, const cnk_meta_topic *topic, int32_t number, bool only_in_sync) {
     const cnk_meta_partition *p = &topic->partitions[number];
     int count = 0;
-    if (!s->r->text) cnk_put(s->r->body, "[");
-    for (unsigned i = 0; i < p->replica_count; i++)
-        if (!only_in_sync || in_sync(s, topic, number, p->replicas[i]))
+    for (unsigned i = 0; i < p->replica_count; i++) {
+        if (only_in_sync && !in_sync(s, topic, number, p->replicas[i])) continue;
+        if (s->r->text)
             cnk_putf(s->r->body, "%s%" PRId32, count++ ? "," : "", p->replicas[i]);
-    if (!s->r->text) cnk_put(s->r->body, "]");
-    return count;
+        else
+            cnk_json_int(s->r->body, NULL, p->replicas[i]);
+    }
 }
 
 void cnk_rest_put_placement(cnk_writer *body, const cnk_broker *broker, const cnk_meta_topic *topic, int32_t number) {
     const status s = {.r = &(cnk_http_request){.body = body}, .broker = broker};
-    cnk_putf(body, ",\"leader\":%" PRId32 ",\"replicas\":", leader_of(&s, &topic->partitions[number]));
-    (void)put_replicas(&s, topic, number, false);
-    cnk_put(body, ",\"isr\":");
-    (void)put_replicas(&s, topic, number, true);
+    cnk_json_int(body, "leader", leader_of(&s, &topic->partitions[number]));
+    cnk_json_array(body, "replicas");
+    put_replicas(&s, topic, number, false);
+    cnk_json_array_end(body);
+    cnk_json_array(body, "isr");
+    put_replicas(&s, topic, number, true);
+    cnk_json_array_end(body);
 }
 
 static void put_query_node(const status *s, const cnk_meta_topic *topic, int32_t number) {
@@ -75,14 +79,18 @@ static void put_query_node(const status *s, const cnk_meta_topic *topic, int32_t
     if (query == NULL) return;
     const bool searches =
         cnk_shard_query_searcher(cnk_broker_shard(cnk_rest_of(s->r)->rt->broker, 0), topic, number) >= 0;
-    cnk_putf(s->r->body, ",\"query_node\":%" PRId32 ",\"query_in_sync\":%s", query->node, searches ? "true" : "false");
+    cnk_json_int(s->r->body, "query_node", query->node);
+    cnk_json_bool(s->r->body, "query_in_sync", searches);
 }
 
-static void put_partition(const status *s, const cnk_meta_topic *topic, int32_t number, bool first) {
-    cnk_putf(s->r->body, "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32, first ? "" : ",", topic->name, number);
+static void put_partition(const status *s, const cnk_meta_topic *topic, int32_t number) {
+    cnk_json_line(s->r->body);
+    cnk_json_object(s->r->body, NULL);
+    cnk_json_string(s->r->body, "topic", topic->name);
+    cnk_json_int(s->r->body, "partition", number);
     cnk_rest_put_placement(s->r->body, s->broker, topic, number);
     put_query_node(s, topic, number);
-    cnk_put(s->r->body, "}");
+    cnk_json_object_end(s->r->body);
 }
 
 static bool is_well(const status *s, const cnk_meta_topic *topic, int32_t number) {
@@ -94,18 +102,20 @@ static bool is_well(const status *s, const cnk_meta_topic *topic, int32_t number
 
 static void put_partitions(const status *s) {
     const bool only_unwell = cnk_http_query_has(s->r->query, "partitions=unwell");
-    size_t all = 0, listed = 0, unwell = 0, leaderless = 0;
-    cnk_put(s->r->body, "],\"partitions\":[");
+    size_t all = 0, unwell = 0, leaderless = 0;
+    cnk_json_array(s->r->body, "partitions");
     for (size_t t = 0; t < s->image->topic_count; t++)
         for (int32_t i = 0; i < s->image->by_name[t]->partition_count; i++, all++) {
             const cnk_meta_topic *topic = s->image->by_name[t];
             const bool well = is_well(s, topic, i);
             unwell += !well;
             leaderless += leader_of(s, &topic->partitions[i]) < 0;
-            if (!well || !only_unwell) put_partition(s, topic, i, listed++ == 0);
+            if (!well || !only_unwell) put_partition(s, topic, i);
         }
-    cnk_putf(s->r->body, "],\"partition_count\":%zu,\"unwell_count\":%zu,\"leaderless_count\":%zu", all, unwell,
-             leaderless);
+    cnk_json_array_end(s->r->body);
+    cnk_json_uint(s->r->body, "partition_count", all);
+    cnk_json_uint(s->r->body, "unwell_count", unwell);
+    cnk_json_uint(s->r->body, "leaderless_count", leaderless);
 }
 
 static void put_ailing(const status *s) {
@@ -121,9 +131,9 @@ static void put_ailing(const status *s) {
                 cnk_putf(w, "\n%-40s %9s %6s  %s\n", "TOPIC", "PARTITION", "LEADER", "IN SYNC / REPLICAS");
             if (leader_of(s, p) >= 0) snprintf(leader, sizeof leader, "%" PRId32, leader_of(s, p));
             cnk_putf(w, "%-40s %9" PRId32 " %6s  ", topic->name, i, leader);
-            (void)put_replicas(s, topic, i, true);
+            put_replicas(s, topic, i, true);
             cnk_put(w, " / ");
-            (void)put_replicas(s, topic, i, false);
+            put_replicas(s, topic, i, false);
             cnk_put(w, "\n");
         }
     cnk_putf(w, "\n%zu partition%s, %zu of them with a replica missing or without a leader\n", all, all == 1 ? "" : "s",
@@ -150,19 +160,22 @@ static cnk_condition condition_of(const status *s, int32_t id) {
 static void put_node_end(const status *s, int32_t id) {
     const cnk_meta_node *node = cnk_meta_node_find(s->image, id);
     const cnk_condition c = condition_of(s, id);
-    char version[32] = "null", free_bytes[24] = "null", removal[CNK_NODE_REASON_BYTES];
-    cnk_putf(s->r->body, ",\"leads\":%zu", led_by(s, id));
-    if (cnk_broker_removal_state(s->broker, id, removal)) cnk_putf(s->r->body, ",\"removal\":\"%s\"", removal);
+    cnk_writer *w = s->r->body;
+    char removal[CNK_NODE_REASON_BYTES];
+    cnk_json_uint(w, "leads", led_by(s, id));
+    if (cnk_broker_removal_state(s->broker, id, removal)) cnk_json_string(w, "removal", removal);
+    cnk_json_string(w, "role", cnk_meta_role_name(node ? node->role : CNK_NODE_ALL));
+    cnk_json_bool(w, "voter", cnk_broker_node_votes(s->broker, id));
+    cnk_json_bool(w, "leaving", node && (node->flags & CNK_NODE_LEAVES));
     if (c.release)
-        snprintf(version, sizeof version, "\"%u.%u.%u\"", c.release / 10000, c.release / 100 % 100, c.release % 100);
-    if (c.release && c.free_bytes >= 0) snprintf(free_bytes, sizeof free_bytes, "%" PRId64, c.free_bytes);
-    cnk_putf(s->r->body, ",\"role\":\"%s\",\"voter\":%s", cnk_meta_role_name(node ? node->role : CNK_NODE_ALL),
-             cnk_broker_node_votes(s->broker, id) ? "true" : "false");
-    cnk_putf(s->r->body, ",\"leaving\":%s,\"version\":%s,\"free_bytes\":%s}",
-             node && (node->flags & CNK_NODE_LEAVES) ? "true" : "false", version, free_bytes);
+        cnk_json_stringf(w, "version", "%u.%u.%u", c.release / 10000, c.release / 100 % 100, c.release % 100);
+    else
+        cnk_json_null(w, "version");
+    cnk_json_int_or_null(w, "free_bytes", c.release && c.free_bytes >= 0, c.free_bytes);
+    cnk_json_object_end(w);
 }
 
-static void put_node(const status *s, int32_t id, const char *address, bool first) {
+static void put_node(const status *s, int32_t id, const char *address) {
     const bool up = cnk_broker_node_up(s->broker, id), leads = id == s->leader;
     if (s->r->text)
         cnk_putf(s->r->body, "%4" PRId32 " %-28s %-6s %6zu%s%s\n", id, address, cnk_broker_node_state(s->broker, id),
@@ -170,12 +183,14 @@ static void put_node(const status *s, int32_t id, const char *address, bool firs
                  id != s->self ? ""
                  : leads       ? ", answers here"
                                : "  answers here");
-    else
-        cnk_putf(s->r->body,
-                 "%s{\"node_id\":%" PRId32 ",\"address\":\"%s\",\"is_leader\":%s,\"up\":%s,\"state\":\"%s\"",
-                 first ? "" : ",", id, address, leads ? "true" : "false", up ? "true" : "false",
-                 cnk_broker_node_state(s->broker, id));
-    if (!s->r->text) put_node_end(s, id);
+    if (s->r->text) return;
+    cnk_json_object(s->r->body, NULL);
+    cnk_json_int(s->r->body, "node_id", id);
+    cnk_json_string(s->r->body, "address", address);
+    cnk_json_bool(s->r->body, "is_leader", leads);
+    cnk_json_bool(s->r->body, "up", up);
+    cnk_json_string(s->r->body, "state", cnk_broker_node_state(s->broker, id));
+    put_node_end(s, id);
 }
 
 /* A single node knows no ids of others, so its command names the address. */
@@ -189,8 +204,10 @@ static void put_announced(const status *s) {
             cnk_putf(s->r->body, "chronikd cluster add-node %s%s%s:%u:%u:%u\n", v6 ? "[" : "", p->host, v6 ? "]" : "",
                      p->kafka, p->wal, p->raft);
         } else {
-            cnk_putf(s->r->body, "%s{\"node_id\":%" PRId32 ",\"address\":\"%s:%u\"}", p == peers ? "" : ",", p->id,
-                     p->host, p->kafka);
+            cnk_json_object(s->r->body, NULL);
+            cnk_json_int(s->r->body, "node_id", p->id);
+            cnk_json_stringf(s->r->body, "address", "%s:%u", p->host, p->kafka);
+            cnk_json_object_end(s->r->body);
         }
     }
 }
@@ -199,17 +216,17 @@ static void put_waiting(const status *s) {
     char host[256];
     int32_t id;
     uint16_t port;
-    bool first = true;
-    if (!s->r->text) cnk_put(s->r->body, "],\"waiting\":[");
     if (cnk_rest_of(s->r)->rt->peer_count == 0) put_announced(s);
-    for (size_t it = 0; cnk_broker_waits(s->broker, &it, &id, host, &port); first = false) {
+    for (size_t it = 0; cnk_broker_waits(s->broker, &it, &id, host, &port);) {
         const bool known = cnk_meta_node_find(s->image, id) != NULL;
         char reason[CNK_NODE_REASON_BYTES];
         const bool refused = cnk_broker_admission_refused(s->broker, id, reason);
         if (!s->r->text) {
-            cnk_putf(s->r->body, "%s{\"node_id\":%" PRId32 ",\"address\":\"%s:%u\"", first ? "" : ",", id, host, port);
-            if (refused) cnk_putf(s->r->body, ",\"reason\":\"%s\"", reason);
-            cnk_put(s->r->body, "}");
+            cnk_json_object(s->r->body, NULL);
+            cnk_json_int(s->r->body, "node_id", id);
+            cnk_json_stringf(s->r->body, "address", "%s:%u", host, port);
+            if (refused) cnk_json_string(s->r->body, "reason", reason);
+            cnk_json_object_end(s->r->body);
             continue;
         }
         cnk_putf(s->r->body, "%4" PRId32 " %s:%u waits to be let in: ", id, host, port);
@@ -338,8 +355,7 @@ static void put_gap(void *request, const char *sentence) {
         cnk_put(r->body, "\n");
         return;
     }
-    if (!r->body->error && r->body->data[r->body->len - 1] != '[') cnk_put(r->body, ",");
-    cnk_json_write(r->body, sentence, strlen(sentence));
+    cnk_json_string(r->body, NULL, sentence);
 }
 
 int cnk_rest_admin_status(cnk_http_request *r) {
@@ -347,21 +363,28 @@ int cnk_rest_admin_status(cnk_http_request *r) {
     const status s = {r, rest->rt->broker, cnk_shard_image(cnk_broker_shard(rest->rt->broker, 0)),
                       rest->rt->identity.node_id, cnk_broker_controller(rest->rt->broker)};
     const cnk_meta_nodes *nodes = s.image->nodes;
-    if (r->text)
+    if (r->text) {
         cnk_putf(r->body, "%4s %-28s %-6s %6s\n", "NODE", "ADDRESS", "STATE", "LEADS");
-    else
-        cnk_putf(r->body, "{\"node_id\":%" PRId32 ",\"leader_id\":%" PRId32 ",\"is_leader\":%s,\"nodes\":[", s.self,
-                 s.leader, s.leader == s.self ? "true" : "false");
+    } else {
+        cnk_json_object(r->body, NULL);
+        cnk_json_int(r->body, "node_id", s.self);
+        cnk_json_int(r->body, "leader_id", s.leader);
+        cnk_json_bool(r->body, "is_leader", s.leader == s.self);
+        cnk_json_array(r->body, "nodes");
+    }
     for (size_t i = 0; nodes && i < nodes->count; i++) {
         char address[300];
         snprintf(address, sizeof address, "%s:%u", nodes->at[i].host, (unsigned)nodes->at[i].port);
-        put_node(&s, nodes->at[i].who.node, address, i == 0);
+        put_node(&s, nodes->at[i].who.node, address);
     }
     size_t own = 0;
     while (own + 1 < rest->transport->listener_count && rest->transport->listeners[own].kind != LISTENER_KAFKA) own++;
     if (nodes == NULL)
-        put_node(&s, s.self, rest->transport->listener_count > 0 ? rest->transport->listeners[own].text : "", true);
+        put_node(&s, s.self, rest->transport->listener_count > 0 ? rest->transport->listeners[own].text : "");
+    if (!r->text) cnk_json_array_end(r->body);
+    if (!r->text) cnk_json_array(r->body, "waiting");
     put_waiting(&s);
+    if (!r->text) cnk_json_array_end(r->body);
     char cluster[CNK_UUID_TEXT_SIZE];
     cnk_uuid_format(&rest->rt->identity.cluster_id, cluster);
     cnk_members_stats members;
@@ -380,10 +403,12 @@ int cnk_rest_admin_status(cnk_http_request *r) {
         return 200;
     }
     put_partitions(&s);
-    cnk_put(r->body, ",\"security_warnings\":[");
+    cnk_json_array(r->body, "security_warnings");
     (void)cnk_runtime_guards_gaps(rest->rt, rest->transport->users, put_gap, r);
-    cnk_put(r->body, "]");
-    cnk_putf(r->body, ",\"cluster_id\":\"%s\",\"damaged_replicas\":%" PRIu64 ",\"upgrade_due\":%s}\n", cluster,
-             members.damaged, cnk_broker_upgrade_due(s.broker) ? "true" : "false");
+    cnk_json_array_end(r->body);
+    cnk_json_string(r->body, "cluster_id", cluster);
+    cnk_json_uint(r->body, "damaged_replicas", members.damaged);
+    cnk_json_bool(r->body, "upgrade_due", cnk_broker_upgrade_due(s.broker));
+    cnk_json_finish(r->body);
     return 200;
 }

@@ -13,15 +13,13 @@
  * Owner: shard 0's thread. */
 #include "rest/admin_topics.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/error.h"
-#include "base/json.h"
+#include "base/json_writer.h"
 #include "base/mem.h"
-#include "base/put.h"
 #include "client/call_groups.h"
 #include "client/call_topics.h"
 #include "client/description.h"
@@ -50,15 +48,14 @@ struct topic_call {
 
 /* ---- answers ---------------------------------------------------------------------------------------------------------- */
 
-static void put_text(cnk_writer *body, const char *text) { cnk_json_write(body, text, strlen(text)); }
-
 static bool is_known(const chronik_event *e) { return !cnk_client_is_missing(chronik_event_error(e)); }
 
 static void put_topics(cnk_writer *body, chronik_event *e, const topic_call *call) {
     bool more = chronik_event_next_partition(e) == 1;
     (void)call;
-    cnk_put(body, "{\"topics\":[");
-    for (bool first = true; more; first = false) {
+    cnk_json_object(body, NULL);
+    cnk_json_array(body, "topics");
+    while (more) {
         const char *topic = chronik_event_topic(e);
         int64_t partitions = 0, messages = 0;
         bool known = true;
@@ -67,69 +64,75 @@ static void put_topics(cnk_writer *body, chronik_event *e, const topic_call *cal
             messages += chronik_event_end_offset(e) - chronik_event_start_offset(e);
             more = chronik_event_next_partition(e) == 1;
         }
-        cnk_putf(body, "%s\n{\"topic\":\"%s\",\"partitions\":%" PRId64, first ? "" : ",", topic, partitions);
-        cnk_rest_put_figure(body, "messages", known, messages);
-        cnk_put(body, "}");
+        cnk_json_line(body);
+        cnk_json_object(body, NULL);
+        cnk_json_string(body, "topic", topic);
+        cnk_json_int(body, "partitions", partitions);
+        cnk_json_int_or_null(body, "messages", known, messages);
+        cnk_json_object_end(body);
     }
-    cnk_put(body, "]");
+    cnk_json_array_end(body);
 }
 
 static void put_topic(cnk_writer *body, chronik_event *e, const topic_call *call) {
     const char *name, *value;
-    cnk_putf(body, "{\"partitions\":[");
-    for (bool first = true; chronik_event_next_partition(e) == 1; first = false) {
-        cnk_putf(body, "%s\n{\"partition\":%" PRId32, first ? "" : ",", chronik_event_partition(e));
-        cnk_rest_put_figure(body, "start", is_known(e), chronik_event_start_offset(e));
-        cnk_rest_put_figure(body, "end", is_known(e), chronik_event_end_offset(e));
-        cnk_put(body, "}");
+    cnk_json_object(body, NULL);
+    cnk_json_array(body, "partitions");
+    while (chronik_event_next_partition(e) == 1) {
+        cnk_json_line(body);
+        cnk_json_object(body, NULL);
+        cnk_json_int(body, "partition", chronik_event_partition(e));
+        cnk_json_int_or_null(body, "start", is_known(e), chronik_event_start_offset(e));
+        cnk_json_int_or_null(body, "end", is_known(e), chronik_event_end_offset(e));
+        cnk_json_object_end(body);
     }
-    cnk_put(body, "],\n\"config\":{");
-    for (bool first = true; call->shows_config && chronik_event_next_value(e, &name, &value) == 1; first = false) {
-        cnk_putf(body, "%s\n\"%s\":", first ? "" : ",", name);
-        put_text(body, value);
+    cnk_json_array_end(body);
+    cnk_json_line(body);
+    cnk_json_object(body, "config");
+    while (call->shows_config && chronik_event_next_value(e, &name, &value) == 1) {
+        cnk_json_line(body);
+        cnk_json_key_text(body, cnk_text_of(name));
+        cnk_json_string(body, NULL, value);
     }
-    cnk_put(body, "}");
+    cnk_json_object_end(body);
 }
 
 static void put_done(cnk_writer *body, chronik_event *e, const topic_call *call) {
     (void)call;
-    cnk_putf(body, "{\"partitions\":%" PRId64, chronik_event_a(e));
+    cnk_json_object(body, NULL);
+    cnk_json_int(body, "partitions", chronik_event_a(e));
 }
 
 static void put_gone(cnk_writer *body, chronik_event *e, const topic_call *call) {
     (void)e, (void)call;
-    cnk_put(body, "{");
+    cnk_json_object(body, NULL);
 }
 
 static void put_type(cnk_writer *body, const chronik_event *e, size_t group) {
-    cnk_putf(body, ",\"type\":\"%s\"", cnk_group_type_names[cnk_client_group_details(cnk_call_of(e))->types[group]]);
+    cnk_json_string(body, "type", cnk_group_type_names[cnk_client_group_details(cnk_call_of(e))->types[group]]);
 }
 
 static void put_counts(cnk_writer *body, bool known, const cnk_share_counts *counts) {
     for (size_t i = 0; i < CNK_QUEUE_FIGURES; i++)
-        cnk_rest_put_figure(body, cnk_client_queue_figure_names[i], known, cnk_client_queue_figure(counts, i));
-    if (counts->trouble.p) {
-        cnk_put(body, ",\"trouble\":");
-        put_text(body, counts->trouble.p);
-    }
-    if (!counts->letter_why.p) return;
-    cnk_put(body, ",\"dead_letter_error\":");
-    put_text(body, counts->letter_why.p);
+        cnk_json_int_or_null(body, cnk_client_queue_figure_names[i], known, cnk_client_queue_figure(counts, i));
+    if (counts->trouble.p) cnk_json_string(body, "trouble", counts->trouble.p);
+    if (counts->letter_why.p) cnk_json_string(body, "dead_letter_error", counts->letter_why.p);
 }
 
 static void put_groups(cnk_writer *body, chronik_event *e, const topic_call *call) {
     const char *name, *value;
     (void)call;
-    cnk_put(body, "{\"groups\":[");
-    for (size_t shown = 0; chronik_event_next_value(e, &name, &value) == 1;) {
-        cnk_put(body, shown++ == 0 ? "\n{\"group\":" : ",\n{\"group\":");
-        put_text(body, name);
-        cnk_put(body, ",\"state\":");
-        put_text(body, value);
-        put_type(body, e, shown - 1);
-        cnk_put(body, "}");
+    cnk_json_object(body, NULL);
+    cnk_json_array(body, "groups");
+    for (size_t i = 0; chronik_event_next_value(e, &name, &value) == 1; i++) {
+        cnk_json_line(body);
+        cnk_json_object(body, NULL);
+        cnk_json_string(body, "group", name);
+        cnk_json_string(body, "state", value);
+        put_type(body, e, i);
+        cnk_json_object_end(body);
     }
-    cnk_put(body, "]");
+    cnk_json_array_end(body);
 }
 
 static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call) {
@@ -138,32 +141,34 @@ static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call
     int64_t all = 0;
     (void)call;
     (void)chronik_event_next_value(e, &name, &value);
-    cnk_put(body, "{\"group\":");
-    put_text(body, name);
-    cnk_put(body, ",\"state\":");
-    put_text(body, value);
+    cnk_json_object(body, NULL);
+    cnk_json_string(body, "group", name);
+    cnk_json_string(body, "state", value);
     put_type(body, e, 0);
     while (chronik_event_next_value(e, &name, &value) == 1)
         if (strcmp(name, "type") != 0 && strcmp(name, "trouble") != 0)
-            cnk_putf(body, ",\"%s\":%s", name, value); /* the others are numbers */
+            cnk_json_raw(body, name, value); /* the others are numbers */
     for (size_t i = 0; i < CNK_QUEUE_FIGURES && queue && chronik_event_missing(e) > 0; i++)
-        cnk_rest_put_figure(body, cnk_client_queue_figure_names[i], false, 0);
-    cnk_put(body, ",\"partitions\":[");
-    for (size_t shown = 0; chronik_event_next_partition(e) == 1;) {
+        cnk_json_int_or_null(body, cnk_client_queue_figure_names[i], false, 0);
+    cnk_json_array(body, "partitions");
+    for (size_t shown = 0; chronik_event_next_partition(e) == 1; shown++) {
         const int64_t start = chronik_event_start_offset(e), end = chronik_event_end_offset(e);
         const int64_t next = chronik_event_offset(e) < start ? start : chronik_event_offset(e);
         const cnk_share_counts *counts = queue ? &queue->rows[shown].counts : NULL;
         const int64_t lag = counts ? counts->lag : end > next ? end - next : 0;
-        cnk_putf(body, "%s\n{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"offset\":%" PRId64, shown++ ? "," : "",
-                 chronik_event_topic(e), chronik_event_partition(e), chronik_event_offset(e));
-        cnk_rest_put_figure(body, "end", is_known(e), end);
-        cnk_rest_put_figure(body, "lag", is_known(e), lag);
+        cnk_json_line(body);
+        cnk_json_object(body, NULL);
+        cnk_json_string(body, "topic", chronik_event_topic(e));
+        cnk_json_int(body, "partition", chronik_event_partition(e));
+        cnk_json_int(body, "offset", chronik_event_offset(e));
+        cnk_json_int_or_null(body, "end", is_known(e), end);
+        cnk_json_int_or_null(body, "lag", is_known(e), lag);
         if (counts) put_counts(body, is_known(e), counts);
-        cnk_put(body, "}");
+        cnk_json_object_end(body);
         all += lag;
     }
-    cnk_put(body, "]");
-    cnk_rest_put_figure(body, "lag", chronik_event_missing(e) == 0, all);
+    cnk_json_array_end(body);
+    cnk_json_int_or_null(body, "lag", chronik_event_missing(e) == 0, all);
 }
 
 static int put_end(cnk_writer *body, const chronik_event *e, const topic_call *call) {
@@ -189,9 +194,7 @@ static int answer(const rest_call *http, chronik_event *event, int error, const 
         call->put(body, event, call);
         return put_end(body, event, call);
     }
-    cnk_put(body, "{\"error\":");
-    put_text(body, why);
-    cnk_put(body, "}\n");
+    cnk_json_message(body, "error", why);
     return cnk_rest_status_of(error);
 }
 

@@ -16,9 +16,8 @@
 #include <string.h>
 
 #include "auth/auth.h"
-#include "base/json.h"
+#include "base/json_writer.h"
 #include "base/mem.h"
-#include "base/put.h"
 #include "http/server.h"
 #include "rest/host_request.h"
 #include "rest/rest.h"
@@ -41,24 +40,23 @@ typedef struct user_change {
 } user_change;
 
 static int refuse(const cnk_http_request *r, int status, const char *why) {
-    cnk_put(r->body, "{\"error\":");
-    cnk_json_write(r->body, why, strlen(why));
-    cnk_put(r->body, "}\n");
+    cnk_json_message(r->body, "error", why);
     return status;
 }
 
 int cnk_rest_users_get(cnk_http_request *r) {
     const cnk_meta_users *users = cnk_shard_image(cnk_rest_of(r)->rt->shards[0].broker)->users;
     cnk_text last = {NULL, 0};
-    cnk_put(r->body, "{\"users\":[");
+    cnk_json_object(r->body, NULL);
+    cnk_json_array(r->body, "users");
     for (size_t i = 0; users && i < users->count; i++) {
         const cnk_text name = {users->at[i].name, users->at[i].name_len};
         if (last.p && cnk_text_equal(last, name)) continue; /* another mechanism */
-        if (last.p) cnk_put(r->body, ",");
-        cnk_json_write(r->body, name.p, name.len);
+        cnk_json_text(r->body, NULL, name);
         last = name;
     }
-    cnk_put(r->body, "]}\n");
+    cnk_json_array_end(r->body);
+    cnk_json_finish(r->body);
     return 200;
 }
 
@@ -82,9 +80,9 @@ static void finish(user_change *c, int code) {
     const bool missing = code == CHRONIK_ENOTFOUND, wrong = code == CHRONIK_EINVAL || code == CHRONIK_EINVALIDREQUEST;
     cnk_writer_growing(&body, 0);
     const char *why = code ? chronik_strerror(code) : c->why;
-    cnk_put(&body, why[0] ? "{\"error\":" : "{");
-    if (why[0]) cnk_json_write(&body, why, strlen(why));
-    cnk_put(&body, "}\n");
+    cnk_json_object(&body, NULL);
+    if (why[0]) cnk_json_string(&body, "error", why);
+    cnk_json_finish(&body);
     cnk_rest_host_cause(c->waiter, code);
     if (c->waiter)
         cnk_http_answer_with(c->waiter,

@@ -15,7 +15,7 @@
 
 #include <chronik/node.h>
 
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "query/hits.h"
 #include "rest/access.h"
 #include "rest/es_search.h"
@@ -36,11 +36,17 @@ static int put_info(const cnk_http_request *r) {
     const cnk_runtime *rt = cnk_rest_of(r)->rt;
     char cluster[CNK_UUID_TEXT_SIZE];
     cnk_uuid_format(&rt->identity.cluster_id, cluster);
-    cnk_putf(r->body,
-             "{\"name\":\"node-%" PRId32 "\",\"cluster_name\":\"chronik\",\"cluster_uuid\":\"%s\","
-             "\"version\":{\"distribution\":\"chronik\",\"number\":\"" API_VERSION "\",\"chronik\":\"%s\"},"
-             "\"tagline\":\"Try /_search, /health, /metrics, /openapi.json, or / in a browser\"}\n",
-             rt->identity.node_id, cluster, chronik_version());
+    cnk_json_object(r->body, NULL);
+    cnk_json_stringf(r->body, "name", "node-%" PRId32, rt->identity.node_id);
+    cnk_json_string(r->body, "cluster_name", "chronik");
+    cnk_json_string(r->body, "cluster_uuid", cluster);
+    cnk_json_object(r->body, "version");
+    cnk_json_string(r->body, "distribution", "chronik");
+    cnk_json_string(r->body, "number", API_VERSION);
+    cnk_json_string(r->body, "chronik", chronik_version());
+    cnk_json_object_end(r->body);
+    cnk_json_string(r->body, "tagline", "Try /_search, /health, /metrics, /openapi.json, or / in a browser");
+    cnk_json_finish(r->body);
     return 200;
 }
 
@@ -95,10 +101,14 @@ static int put_health(const cnk_http_request *r) {
     const int colour = h.led < h.partitions || cnk_broker_controller(rt->broker) < 0 ? RED
                        : h.in_sync < h.replicas                                      ? YELLOW
                                                                                      : GREEN;
-    cnk_putf(r->body,
-             "{\"cluster_name\":\"chronik\",\"status\":\"%s\",\"timed_out\":%s,"
-             "\"active_primary_shards\":%zu,\"active_shards\":%zu,\"unassigned_shards\":%zu}\n",
-             colours[colour], colour > wanted ? "true" : "false", h.led, h.in_sync, h.replicas - h.in_sync);
+    cnk_json_object(r->body, NULL);
+    cnk_json_string(r->body, "cluster_name", "chronik");
+    cnk_json_string(r->body, "status", colours[colour]);
+    cnk_json_bool(r->body, "timed_out", colour > wanted);
+    cnk_json_uint(r->body, "active_primary_shards", h.led);
+    cnk_json_uint(r->body, "active_shards", h.in_sync);
+    cnk_json_uint(r->body, "unassigned_shards", h.replicas - h.in_sync);
+    cnk_json_finish(r->body);
     return colour > wanted ? 408 : 200;
 }
 

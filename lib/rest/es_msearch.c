@@ -6,13 +6,12 @@
  * Owner: shard 0's thread. */
 #include "rest/es_msearch.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/error.h"
+#include "base/json_writer.h"
 #include "base/mem.h"
-#include "base/put.h"
 #include "http/server.h"
 #include "http/text.h"
 #include "query/hits.h"
@@ -99,22 +98,30 @@ static int read_head(search_many *m, cnk_text line, char *index, size_t size, ch
 
 /* ---- the answer ------------------------------------------------------------------------------------------------------- */
 
+/* A refusal ends its own line, so cnk_json_line would put no comma behind it. */
+static void separate(search_many *m) {
+    if (m->count > 1) cnk_write_bytes(&m->answer, ",\n", 2);
+}
+
 void cnk_rest_msearch_refuse(search_many *m, int status, const char *why) {
-    cnk_put(&m->answer, m->count > 1 ? ",\n" : "");
+    separate(m);
     cnk_query_error_put(&m->answer, status, why);
 }
 
 void cnk_rest_msearch_take(search_many *m, int status, const cnk_writer *answer) {
     const size_t len = answer->len > 2 ? answer->len - 2 : 0; /* without "}\n" */
-    cnk_put(&m->answer, m->count > 1 ? ",\n" : "");
-    cnk_write_bytes(&m->answer, answer->data, len);
-    cnk_put(&m->answer, status == 200 ? ",\"status\":200}" : "}");
+    separate(m);
+    cnk_json_splice(&m->answer, answer->data, len);
+    if (status == 200) cnk_json_int(&m->answer, "status", status);
+    cnk_json_object_end(&m->answer);
 }
 
 bool cnk_rest_msearch_next(search_many *m, char *index, size_t size, int *ret_status, chronik_error *err) {
     const cnk_text head = next_line(m);
     if (head.len == 0 && m->at >= m->content.len) { /* the end, or an empty line there */
-        cnk_putf(&m->answer, "],\"took\":%" PRIu64 "}\n", (now_ns(m) - m->begun_ns) / 1000000);
+        cnk_json_array_end(&m->answer);
+        cnk_json_uint(&m->answer, "took", (now_ns(m) - m->begun_ns) / 1000000);
+        cnk_json_finish(&m->answer);
         return false;
     }
     m->request.content = next_line(m);
@@ -142,6 +149,7 @@ search_many *cnk_rest_msearch_new(const cnk_http_request *r, const char *index) 
     m->begun_ns = now_ns(m);
     snprintf(m->index, sizeof m->index, "%s", index);
     cnk_writer_growing(&m->answer, 0);
-    cnk_put(&m->answer, "{\"responses\":[");
+    cnk_json_object(&m->answer, NULL);
+    cnk_json_array(&m->answer, "responses");
     return m;
 }

@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/json_writer.h"
 #include "base/put.h"
 #include "client/call_keyed.h"
 #include "client/call_topics.h"
@@ -78,8 +79,12 @@ static int put_index(const rest_call *call, chronik_event *event, int error, con
     const change *c = (const change *)call;
     (void)event;
     if (error) return put_failure(error, why, body);
-    cnk_putf(body, "{\"acknowledged\":true,\"shards_acknowledged\":true,\"index\":\"%s\"%s}\n", c->index,
-             c->keeps ? ",\"_chronik\":{\"topic_kept\":true}" : "");
+    cnk_json_object(body, NULL);
+    cnk_json_bool(body, "acknowledged", true);
+    cnk_json_bool(body, "shards_acknowledged", true);
+    cnk_json_string(body, "index", c->index);
+    if (c->keeps) cnk_json_raw(body, "_chronik", "{\"topic_kept\":true}");
+    cnk_json_finish(body);
     return 200;
 }
 
@@ -89,14 +94,16 @@ static int put_document(const rest_call *call, chronik_event *event, int error, 
     if (error) return put_failure(error, why, body);
     (void)chronik_event_next_partition(event);
     const int64_t offset = chronik_event_offset(event);
-    cnk_putf(body, "{\"_index\":\"%s\",\"_id\":", c->index);
+    cnk_json_object(body, NULL);
+    cnk_json_string(body, "_index", c->index);
     if (c->id_len > 0)
-        cnk_json_write(body, c->id, c->id_len);
+        cnk_json_text(body, "_id", (cnk_text){c->id, c->id_len});
     else
-        cnk_putf(body, "\"%" PRId32 "-%" PRId64 "\"", chronik_event_partition(event), offset);
-    cnk_putf(body,
-             ",\"result\":\"%s\",\"_seq_no\":%" PRId64 ",\"_shards\":{\"total\":1,\"successful\":1,\"failed\":0}}\n",
-             c->deletes ? "deleted" : "created", offset);
+        cnk_json_stringf(body, "_id", "%" PRId32 "-%" PRId64, chronik_event_partition(event), offset);
+    cnk_json_string(body, "result", c->deletes ? "deleted" : "created");
+    cnk_json_int(body, "_seq_no", offset);
+    cnk_json_raw(body, "_shards", "{\"total\":1,\"successful\":1,\"failed\":0}");
+    cnk_json_finish(body);
     return c->deletes ? 200 : 201;
 }
 
@@ -118,14 +125,12 @@ static int copy_field(const cnk_json_value *field, int depth, cnk_writer *to, ch
 
 static int copy_fields(const cnk_json_value *fields, int depth, cnk_writer *to, chronik_error *err) {
     int rc = fields->type == CNK_JSON_OBJECT ? 0 : cnk_error(err, CHRONIK_EINVAL, 0, "properties must be an object");
-    cnk_put(to, "{");
+    cnk_json_object(to, NULL);
     for (const cnk_json_value *f = fields->first; f && !rc; f = f->next) {
-        if (f != fields->first) cnk_put(to, ",");
-        cnk_json_write(to, f->name.p, f->name.len);
-        cnk_put(to, ":");
+        cnk_json_key_text(to, f->name);
         rc = copy_field(f, depth + 1, to, err);
     }
-    cnk_put(to, "}");
+    cnk_json_object_end(to);
     return rc;
 }
 
@@ -135,19 +140,19 @@ static int copy_field(const cnk_json_value *field, int depth, cnk_writer *to, ch
     if (field->type != CNK_JSON_OBJECT || depth > PROPERTIES_DEPTH_MAX)
         return cnk_error(err, CHRONIK_EINVAL, 0, "mappings must be objects, nested up to %d deep",
                          PROPERTIES_DEPTH_MAX);
-    cnk_put(to, "{");
+    cnk_json_object(to, NULL);
     for (const cnk_json_value *m = field->first; m && !rc; m = m->next) {
         const bool is_type = cnk_text_is(m->name, "type") && m->type == CNK_JSON_STRING;
         if (!is_type && !cnk_text_is(m->name, "properties") && !cnk_text_is(m->name, "fields"))
             return not_offered(err, "in mappings", m->name);
         if (is_type && !is_plain_type(m->text)) return not_offered(err, "the type", m->text);
-        cnk_putf(to, "%s\"%s\":", m == field->first ? "" : ",", m->name.p);
+        cnk_json_key_text(to, m->name);
         if (is_type)
-            cnk_json_write(to, m->text.p, m->text.len);
+            cnk_json_text(to, NULL, m->text);
         else
             rc = copy_fields(m, depth, to, err);
     }
-    cnk_put(to, "}");
+    cnk_json_object_end(to);
     return rc;
 }
 

@@ -4,7 +4,7 @@
 
 #include <chronik/admin.h>
 
-#include "base/json.h"
+#include "base/json_writer.h"
 #include "base/put.h"
 #include "base/utf8.h"
 #include "client/call_sync.h"
@@ -76,9 +76,12 @@ static void put_query(cnk_writer *to, const char *query) {
         cnk_put(to, query);
         return;
     }
-    cnk_put(to, "{\"track_total_hits\":10000,\"query\":{\"plain\":");
-    cnk_json_write(to, query, strlen(query));
-    cnk_put(to, "}}");
+    cnk_json_object(to, NULL);
+    cnk_json_int(to, "track_total_hits", 10000);
+    cnk_json_object(to, "query");
+    cnk_json_string(to, "plain", query);
+    cnk_json_object_end(to);
+    cnk_json_object_end(to);
 }
 
 int chronik_search(chronik_node *node, const char *topics, const char *query, chronik_queue *queue, void *opaque) {
@@ -140,11 +143,10 @@ static void put_user(cnk_writer *to, const char *user, const char *password) {
     enum { ESCAPED = 6, FRAME = 32 }; /* bytes of JSON for one byte; around both texts */
     /* A buffer that grows would leave copies of the password behind. */
     (void)cnk_writer_reserve(to, ESCAPED * (strlen(user) + strlen(password)) + FRAME);
-    cnk_put(to, "{\"user\":");
-    cnk_json_write(to, user, strlen(user));
-    cnk_put(to, ",\"password\":");
-    cnk_json_write(to, password, strlen(password));
-    cnk_put(to, "}");
+    cnk_json_object(to, NULL);
+    cnk_json_string(to, "user", user);
+    cnk_json_string(to, "password", password);
+    cnk_json_object_end(to);
 }
 
 int chronik_user_set(chronik_node *node, const char *user, const char *password, chronik_queue *queue, void *opaque) {

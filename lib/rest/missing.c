@@ -4,8 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/json.h"
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "http/text.h"
 #include "rest/rest.h"
 
@@ -19,39 +18,33 @@ void cnk_rest_missing_init(rest_missing *m, bool partial) {
 void cnk_rest_missing_add(rest_missing *m, const char *topic, int32_t partition, int32_t node, const char *reason) {
     if (++m->count > CNK_REST_MISSING_MAX) return;
     if (m->count == 1) snprintf(m->first, sizeof m->first, "%s", reason);
-    cnk_put(&m->entries, m->count == 1 ? "\n{" : ",\n{");
-    if (topic) cnk_putf(&m->entries, "\"topic\":\"%s\",\"partition\":%" PRId32 ",", topic, partition);
-    cnk_put(&m->entries, "\"reason\":");
-    cnk_json_write(&m->entries, reason, strlen(reason));
-    cnk_rest_put_figure(&m->entries, "node", node >= 0, node);
-    cnk_put(&m->entries, "}");
+    cnk_json_line(&m->entries);
+    cnk_json_object(&m->entries, NULL);
+    if (topic) cnk_json_string(&m->entries, "topic", topic);
+    if (topic) cnk_json_int(&m->entries, "partition", partition);
+    cnk_json_string(&m->entries, "reason", reason);
+    cnk_json_int_or_null(&m->entries, "node", node >= 0, node);
+    cnk_json_object_end(&m->entries);
 }
 
 int cnk_rest_missing_close(const rest_missing *m, const char *name, int status, cnk_writer *body) {
     if (m->count > 0) {
-        cnk_putf(body, ",\"%s\":[", name);
-        if (!m->entries.error) cnk_write_bytes(body, m->entries.data, m->entries.len);
-        cnk_put(body, "]");
+        cnk_json_array(body, name);
+        if (!m->entries.error) cnk_json_splice(body, m->entries.data, m->entries.len);
+        cnk_json_array_end(body);
     }
     if (m->count > 0 && (!m->partial || m->entries.error)) {
         char text[sizeof m->first + 60];
         snprintf(text, sizeof text, "the answer lacks %zu part%s: %s", m->count, m->count == 1 ? "" : "s", m->first);
-        cnk_put(body, ",\n\"error\":");
-        cnk_json_write(body, text, strlen(text));
+        cnk_json_line(body);
+        cnk_json_string(body, "error", text);
         status = 503;
     }
-    cnk_put(body, "}\n");
+    cnk_json_finish(body);
     return status;
 }
 
 void cnk_rest_missing_free(rest_missing *m) { cnk_writer_free(&m->entries); }
-
-void cnk_rest_put_figure(cnk_writer *body, const char *name, bool known, int64_t figure) {
-    if (known)
-        cnk_putf(body, ",\"%s\":%" PRId64, name, figure);
-    else
-        cnk_putf(body, ",\"%s\":null", name);
-}
 
 void cnk_rest_name_node(cnk_http_request *r) {
     snprintf(r->allow, sizeof r->allow, "Chronik-Node-Id: %" PRId32 "\r\n", cnk_rest_of(r)->rt->identity.node_id);

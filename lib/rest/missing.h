@@ -30,8 +30,6 @@ void cnk_rest_missing_add(rest_missing *missing, const char *topic, int32_t part
 int cnk_rest_missing_close(const rest_missing *missing, const char *name, int status, cnk_writer *body);
 void cnk_rest_missing_free(rest_missing *missing);
 
-/* Appends a member that is not an object's first: the figure, or null. */
-void cnk_rest_put_figure(cnk_writer *body, const char *name, bool known, int64_t figure);
 /* Adds the header Chronik-Node-Id to an answer that covers only this node, and whose body has no place for the id. */
 void cnk_rest_name_node(cnk_http_request *request);
 

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "http/server.h"
 #include "http/text.h"
 #include "rest/access.h"
@@ -229,62 +229,99 @@ enum { ROUTES = sizeof routes / sizeof routes[0] };
 static void put_parameters(cnk_writer *w, const route *t) {
     const char *name = strchr(t->path, '{');
     if (!name && !t->query[0]) return;
-    cnk_put(w, ",\"parameters\":[");
-    if (name)
-        cnk_putf(w, "{\"name\":\"%.*s\",\"in\":\"path\",\"required\":true,\"schema\":{\"type\":\"string\"}}%s",
-                 (int)strcspn(name + 1, "}"), name + 1, t->query[0] ? "," : "");
-    cnk_put(w, t->query);
-    cnk_put(w, "]");
+    cnk_json_array(w, "parameters");
+    if (name) {
+        cnk_json_object(w, NULL);
+        cnk_json_text(w, "name", (cnk_text){name + 1, strcspn(name + 1, "}")});
+        cnk_json_string(w, "in", "path");
+        cnk_json_bool(w, "required", true);
+        cnk_json_raw(w, "schema", "{\"type\":\"string\"}");
+        cnk_json_object_end(w);
+    }
+    cnk_json_splice(w, t->query, strlen(t->query));
+    cnk_json_array_end(w);
+}
+
+static void put_content(cnk_writer *w, const route *t, bool of_request) {
+    cnk_json_object(w, "content");
+    cnk_json_object(w, "application/json");
+    if (of_request) {
+        cnk_json_raw(w, "schema", t->body);
+    } else {
+        cnk_json_object(w, "schema");
+        cnk_json_stringf(w, "$ref", "#/components/schemas/%s", t->type);
+        cnk_json_object_end(w);
+        cnk_json_raw(w, "example", t->answer);
+    }
+    cnk_json_object_end(w);
+    cnk_json_object_end(w);
 }
 
 static void put_route(cnk_writer *w, const route *t) {
-    char method[8];
+    char method[8], status[12];
     size_t n = 0;
     for (; t->method[n]; n++) method[n] = (char)(t->method[n] | 0x20);
     method[n] = '\0';
-    cnk_putf(w, "\n\"%s\":{\"summary\":\"%s\"", method, t->summary);
+    snprintf(status, sizeof status, "%d", t->status);
+    cnk_json_line(w);
+    cnk_json_object(w, method);
+    cnk_json_string(w, "summary", t->summary);
     if (strcmp(t->method, "GET") == 0)
-        cnk_put(w, ",\"security\":[{\"key\":[]},{\"login\":[]},{}]"); /* for this machine */
+        cnk_json_raw(w, "security", "[{\"key\":[]},{\"login\":[]},{}]"); /* for this machine */
     put_parameters(w, t);
     if (t->body) {
-        cnk_put(w, ",\"requestBody\":{\"required\":true,\"content\":{\"application/json\":{\"schema\":");
-        cnk_put(w, t->body);
-        cnk_put(w, "}}}");
+        cnk_json_object(w, "requestBody");
+        cnk_json_bool(w, "required", true);
+        put_content(w, t, true);
+        cnk_json_object_end(w);
     }
-    cnk_putf(w,
-             ",\"responses\":{\"%d\":{\"description\":\"It is done, or has begun\",\"content\":{\"application/json\":{"
-             "\"schema\":{\"$ref\":\"#/components/schemas/%s\"},\"example\":",
-             t->status, t->type);
-    cnk_put(w, t->answer);
-    cnk_put(w, "}}},\"default\":{\"$ref\":\"#/components/responses/Error\"}}}");
+    cnk_json_object(w, "responses");
+    cnk_json_object(w, status);
+    cnk_json_string(w, "description", "It is done, or has begun");
+    put_content(w, t, false);
+    cnk_json_object_end(w);
+    cnk_json_raw(w, "default", "{\"$ref\":\"#/components/responses/Error\"}");
+    cnk_json_object_end(w);
+    cnk_json_object_end(w);
 }
 
 int cnk_rest_openapi(cnk_http_request *r) {
     const char *why;
     const int status = cnk_rest_admit(r, REST_AREA_OPENAPI, &why);
     if (status != 200) return cnk_http_refuse(r, status, why);
-    cnk_putf(r->body,
-             "{\"openapi\":\"3.0.3\",\"info\":{\"title\":\"Chronik\",\"version\":\"%s\",\"description\":\"What "
-             "administrators ask. Show the key, or log in. Without users and ACLs, this machine may read without "
-             "either.\"},",
-             CNK_VERSION);
-    cnk_put(r->body,
-            "\"security\":[{\"key\":[]},{\"login\":[]}],\"components\":{\"securitySchemes\":{"
-            "\"login\":{\"type\":\"http\",\"scheme\":\"basic\"},\"key\":{\"type\":\"apiKey\",\"in\":"
-            "\"header\",\"name\":\"X-API-Key\"}},\"responses\":{\"Error\":{\"description\":\"It was refused, or could "
-            "not be done\",\"content\":{\"application/json\":{\"schema\":{\"type\":\"object\",\"required\":[\"error\"],"
-            "\"properties\":{\"error\":{\"type\":\"string\"}," MISSING "}}}}}},\"schemas\":");
+    cnk_json_object(r->body, NULL);
+    cnk_json_string(r->body, "openapi", "3.0.3");
+    cnk_json_object(r->body, "info");
+    cnk_json_string(r->body, "title", "Chronik");
+    cnk_json_string(r->body, "version", CNK_VERSION);
+    cnk_json_string(r->body, "description",
+                    "What administrators ask. Show the key, or log in. Without users and ACLs, this machine may read "
+                    "without either.");
+    cnk_json_object_end(r->body);
+    cnk_json_raw(r->body, "security", "[{\"key\":[]},{\"login\":[]}]");
+    cnk_json_object(r->body, "components");
+    cnk_json_raw(r->body, "securitySchemes",
+                 "{\"login\":{\"type\":\"http\",\"scheme\":\"basic\"},"
+                 "\"key\":{\"type\":\"apiKey\",\"in\":\"header\",\"name\":\"X-API-Key\"}}");
+    cnk_json_raw(r->body, "responses",
+                 "{\"Error\":{\"description\":\"It was refused, or could not be done\","
+                 "\"content\":{\"application/json\":{\"schema\":{\"type\":\"object\",\"required\":[\"error\"],"
+                 "\"properties\":{\"error\":{\"type\":\"string\"}," MISSING "}}}}}}");
+    cnk_json_key(r->body, "schemas");
     cnk_rest_types_put(r->body);
-    cnk_put(r->body, "},\"paths\":{");
+    cnk_json_object_end(r->body);
+    cnk_json_object(r->body, "paths");
     for (size_t i = 0; i < ROUTES; i++) {
-        const bool same = i > 0 && strcmp(routes[i].path, routes[i - 1].path) == 0;
-        if (same)
-            cnk_put(r->body, ",");
-        else
-            cnk_putf(r->body, "%s\n\"%s\":{", i ? "}," : "", routes[i].path);
+        if (i == 0 || strcmp(routes[i].path, routes[i - 1].path) != 0) {
+            if (i > 0) cnk_json_object_end(r->body);
+            cnk_json_line(r->body);
+            cnk_json_object(r->body, routes[i].path);
+        }
         put_route(r->body, &routes[i]);
     }
-    cnk_put(r->body, "}}}\n");
+    cnk_json_object_end(r->body);
+    cnk_json_object_end(r->body);
+    cnk_json_finish(r->body);
     return 200;
 }
 

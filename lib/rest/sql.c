@@ -12,7 +12,7 @@
 #include <stdio.h>
 
 #include "base/error.h"
-#include "base/json.h"
+#include "base/json_writer.h"
 #include "base/put.h"
 #include "executor/answer.h"
 #include "executor/host.h"
@@ -64,9 +64,9 @@ static int put_plan(sql_call *c, cnk_sql *sql, chronik_error *err) {
     cnk_writer_growing(&plan, 0);
     int rc = cnk_sql_explain(sql, &plan, err);
     if (!rc) rc = plan.error;
-    cnk_put(&c->body, "{\"logical_plan\":");
-    cnk_json_write(&c->body, plan.data ? (const char *)plan.data : "", plan.len);
-    cnk_put(&c->body, "}\n");
+    cnk_json_object(&c->body, NULL);
+    cnk_json_text(&c->body, "logical_plan", (cnk_text){(const char *)plan.data, plan.len});
+    cnk_json_finish(&c->body);
     cnk_writer_free(&plan);
     return rc;
 }
@@ -80,16 +80,20 @@ static bool is_nullable(const char *column) {
 
 static int put_columns(sql_call *c, cnk_sql *sql, chronik_error *err) {
     (void)err;
-    cnk_putf(&c->body, "{\"table\":\"%s\",\"columns\":[", c->table);
+    cnk_json_object(&c->body, NULL);
+    cnk_json_string(&c->body, "table", c->table);
+    cnk_json_array(&c->body, "columns");
     for (size_t i = 0; i < cnk_sql_column_count(sql); i++) {
         const char *name = cnk_sql_column_name(sql, i);
         if (strcmp(name, "_value:1") == 0) continue; /* `*` has it already */
-        cnk_put(&c->body, i > 0 ? ",{\"name\":" : "{\"name\":");
-        cnk_json_write(&c->body, name, strlen(name));
-        cnk_putf(&c->body, ",\"data_type\":\"%s\",\"nullable\":%s}", cnk_sql_column_type(sql, i),
-                 is_nullable(name) ? "true" : "false");
+        cnk_json_object(&c->body, NULL);
+        cnk_json_string(&c->body, "name", name);
+        cnk_json_string(&c->body, "data_type", cnk_sql_column_type(sql, i));
+        cnk_json_bool(&c->body, "nullable", is_nullable(name));
+        cnk_json_object_end(&c->body);
     }
-    cnk_put(&c->body, "]}\n");
+    cnk_json_array_end(&c->body);
+    cnk_json_finish(&c->body);
     return 0;
 }
 
@@ -107,9 +111,10 @@ static int work(cnk_execution *x, chronik_error *err) {
 /* ---- responses ------------------------------------------------------------------------------------------------------ */
 
 static int refuse(cnk_writer *to, int status, const char *type, const char *why) {
-    cnk_put(to, "{\"error\":");
-    cnk_json_write(to, why, strlen(why));
-    cnk_putf(to, ",\"error_type\":\"%s\"}\n", type);
+    cnk_json_object(to, NULL);
+    cnk_json_string(to, "error", why);
+    cnk_json_string(to, "error_type", type);
+    cnk_json_finish(to);
     return status;
 }
 
@@ -278,15 +283,20 @@ static int begin(const cnk_http_request *r, sql_output *output) {
 
 static int put_tables(const cnk_http_request *r) {
     cnk_runtime_caller caller;
-    size_t it = 0, count = 0;
+    size_t it = 0;
     cnk_rest_caller_init(&caller, r);
     const cnk_view view = cnk_shard_view_of(cnk_rest_of(r)->rt->shards[0].broker, &caller.context);
-    cnk_put(r->body, "{\"tables\":[");
-    for (const cnk_meta_topic *t; (t = cnk_shard_view_next(&view, &it));)
-        if (!t->internal)
-            cnk_putf(r->body, "%s{\"name\":\"%s\",\"table_type\":\"%s\"}", count++ ? "," : "", t->name,
-                     t->settings.view ? "VIEW" : "BASE TABLE");
-    cnk_put(r->body, "]}\n");
+    cnk_json_object(r->body, NULL);
+    cnk_json_array(r->body, "tables");
+    for (const cnk_meta_topic *t; (t = cnk_shard_view_next(&view, &it));) {
+        if (t->internal) continue;
+        cnk_json_object(r->body, NULL);
+        cnk_json_string(r->body, "name", t->name);
+        cnk_json_string(r->body, "table_type", t->settings.view ? "VIEW" : "BASE TABLE");
+        cnk_json_object_end(r->body);
+    }
+    cnk_json_array_end(r->body);
+    cnk_json_finish(r->body);
     return 200;
 }
 

@@ -100,8 +100,3 @@ void cnk_rest_tasks_gone(const cnk_rest *rest, const cnk_http_conn *waiter) {
     for (rest_task *task = rest->tasks; task; task = task->next)
         if (task->waiter == waiter) task->waiter = NULL;
 }
-
-void cnk_rest_put_text(cnk_writer *body, const char *name, const char *text) {
-    cnk_putf(body, ",\"%s\":%s", name, text ? "" : "null");
-    if (text) cnk_json_write(body, text, strlen(text));
-}

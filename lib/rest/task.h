@@ -43,7 +43,4 @@ void cnk_rest_task_end(rest_task *task, int error, int32_t node); /* {}, or the 
 
 void cnk_rest_tasks_gone(const cnk_rest *rest, const cnk_http_conn *waiter);
 
-/* Appends a member that is not an object's first: the text, or null. */
-void cnk_rest_put_text(cnk_writer *body, const char *name, const char *text);
-
 #endif

@@ -10,7 +10,7 @@
 
 #include "base/assert.h"
 #include "base/error.h"
-#include "base/put.h"
+#include "base/json_writer.h"
 
 #define MISSING " missing?:Missing[]"
 #define QUEUE " waiting?:integer|null locked?:integer|null delayed?:integer|null archiving?:integer|null"
@@ -149,40 +149,53 @@ static const struct scalar *scalar_of(const char *name) {
 
 static void put_schema(cnk_writer *to, const member *m) {
     const struct scalar *scalar = scalar_of(m->type);
-    if (m->list) cnk_put(to, "{\"type\":\"array\",\"items\":");
-    if (m->map) cnk_put(to, "{\"type\":\"object\",\"additionalProperties\":");
+    cnk_json_object(to, NULL);
+    if (m->list || m->map) {
+        cnk_json_string(to, "type", m->list ? "array" : "object");
+        cnk_json_object(to, m->list ? "items" : "additionalProperties");
+    }
     if (scalar)
-        cnk_putf(to, "{%s%s}", scalar->schema, m->nullable ? ",\"nullable\":true" : "");
+        cnk_json_splice(to, scalar->schema, strlen(scalar->schema));
     else
-        cnk_putf(to, "{\"$ref\":\"#/components/schemas/%s\"}", m->type);
-    if (m->list || m->map) cnk_put(to, "}");
+        cnk_json_stringf(to, "$ref", "#/components/schemas/%s", m->type);
+    if (scalar && m->nullable) cnk_json_bool(to, "nullable", true);
+    if (m->list || m->map) cnk_json_object_end(to);
+    cnk_json_object_end(to);
 }
 
 static void put_type(cnk_writer *to, const type *t, bool closed) {
     const char *at = t->members;
-    size_t count = 0, required = 0;
+    size_t required = 0;
     member m;
-    cnk_putf(to, "%s\n\"%s\":", t == requests ? "" : ",", t->name);
+    cnk_json_line(to);
+    cnk_json_key(to, t->name);
     if (next_member(&at, &m) && !m.name[0]) {
         put_schema(to, &m);
         return;
     }
-    cnk_putf(to, "{\"type\":\"object\",%s\"properties\":{", closed ? "\"additionalProperties\":false," : "");
+    cnk_json_object(to, NULL);
+    cnk_json_string(to, "type", "object");
+    if (closed) cnk_json_bool(to, "additionalProperties", false);
+    cnk_json_object(to, "properties");
     for (at = t->members; next_member(&at, &m);) {
-        cnk_putf(to, "%s\"%s\":", count++ ? "," : "", m.name);
+        cnk_json_key(to, m.name);
         put_schema(to, &m);
     }
-    cnk_put(to, "}");
-    for (at = t->members; next_member(&at, &m);)
-        if (!m.optional) cnk_putf(to, "%s\"%s\"", required++ ? "," : ",\"required\":[", m.name);
-    cnk_put(to, required ? "]}" : "}");
+    cnk_json_object_end(to);
+    for (at = t->members; next_member(&at, &m);) {
+        if (m.optional) continue;
+        if (required++ == 0) cnk_json_array(to, "required");
+        cnk_json_string(to, NULL, m.name);
+    }
+    if (required) cnk_json_array_end(to);
+    cnk_json_object_end(to);
 }
 
 void cnk_rest_types_put(cnk_writer *to) {
-    cnk_put(to, "{");
+    cnk_json_object(to, NULL);
     for (const type *t = requests; t->name; t++) put_type(to, t, true);
     for (const type *t = answers; t->name; t++) put_type(to, t, false);
-    cnk_put(to, "}");
+    cnk_json_object_end(to);
 }
 
 /* ---- checking ------------------------------------------------------------------------------------------------------- */

@@ -14,7 +14,7 @@
 #include <time.h>
 
 #include "base/error.h"
-#include "base/json.h"
+#include "base/json_writer.h"
 #include "base/mem.h"
 #include "base/siphash.h"
 #include "io/system.h"
@@ -88,14 +88,9 @@ static void submit(struct runtime_audit *a) {
 
 /* ---- lines ------------------------------------------------------------------------------------------------------- */
 
-static void put_raw(cnk_writer *w, const char *text) { cnk_write_bytes(w, text, strlen(text)); }
-
 static void put(cnk_writer *w, const char *name, cnk_text value) {
-    if (!value.p || value.len == 0) return;
-    put_raw(w, ",\"");
-    put_raw(w, name);
-    put_raw(w, "\":");
-    cnk_json_write(w, value.p, value.len < TEXT_MAX ? value.len : TEXT_MAX);
+    if (value.p && value.len > 0)
+        cnk_json_text(w, name, (cnk_text){value.p, value.len < TEXT_MAX ? value.len : TEXT_MAX});
 }
 
 static void put_time(cnk_writer *w, int64_t now_ms) {
@@ -103,16 +98,8 @@ static void put_time(cnk_writer *w, int64_t now_ms) {
     struct tm tm;
     char text[64];
     gmtime_r(&seconds, &tm);
-    const size_t len = strftime(text, sizeof text, "{\"time\":\"%Y-%m-%dT%H:%M:%S", &tm);
-    snprintf(text + len, sizeof text - len, ".%03dZ\"", (int)(now_ms % 1000));
-    put_raw(w, text);
-}
-
-static void put_number(cnk_writer *w, const char *name, uint64_t value) {
-    char text[64];
-    if (value == 0) return;
-    snprintf(text, sizeof text, ",\"%s\":%llu", name, (unsigned long long)value);
-    put_raw(w, text);
+    strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &tm);
+    cnk_json_stringf(w, "time", "%s.%03dZ", text, (int)(now_ms % 1000));
 }
 
 /* False: it is only counted. */
@@ -155,11 +142,12 @@ static bool say(struct runtime_audit *a, const cnk_writer *body, int64_t now_ms,
     cnk_writer *w = &a->waiting;
     if (w->len + body->len > WAITING_MAX) return false;
     const size_t from = w->len;
+    cnk_json_object(w, NULL);
     put_time(w, now_ms);
-    cnk_write_bytes(w, body->data, body->len);
-    put_number(w, "repeated", repeated);
-    put_number(w, "unsaid", a->unsaid);
-    put_raw(w, "}\n");
+    cnk_json_splice(w, body->data, body->len);
+    if (repeated > 0) cnk_json_uint(w, "repeated", repeated);
+    if (a->unsaid > 0) cnk_json_uint(w, "unsaid", a->unsaid);
+    cnk_json_finish(w);
     if (w->error) { /* no memory: what waits is lost with it */
         cnk_writer_free(w);
         cnk_writer_growing(w, 0);

@@ -1,6 +1,6 @@
 /* Prints an Avro schema, with its attributes in the order of Avro's Java library. Unlike the specification's Parsing
  * Canonical Form, the text keeps defaults, aliases, documentation and properties. */
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "schema/avro.h"
 #include "schema/tree.h"
 
@@ -20,15 +20,10 @@ void cnk_avro_print(cnk_schema_walk *w, const cnk_schema *schema, bool normalize
     print_type(&(printer){w, schema, to, normalized, 0}, schema->avro, "");
 }
 
-static void print_string(printer *p, const char *before, const char *text) {
-    cnk_put(p->to, before);
-    cnk_json_write(p->to, text, strlen(text));
-}
-
 static void print_attribute(printer *p, const cnk_json_value *source, const char *key) {
     const cnk_json_value *value = cnk_json_member(source, key);
     if (!value) return;
-    cnk_putf(p->to, ",\"%s\":", key);
+    cnk_json_key(p->to, key);
     cnk_schema_tree_print(p->w, value, p->normalized, p->to);
 }
 
@@ -42,48 +37,49 @@ static const char *relative(const char *full_name, const char *space) {
 }
 
 static void print_aliases(printer *p, const cnk_schema_names *aliases, const char *space) {
+    if (aliases->count) cnk_json_array(p->to, "aliases");
     for (size_t i = 0; i < aliases->count; i++) {
         const cnk_text alias = aliases->entries[i].name;
         /* An alias outside of all namespaces begins with a dot. */
         const bool outside = *space && !strchr(alias.p, '.');
-        print_string(p, i ? "," : ",\"aliases\":[",
-                     outside ? cnk_schema_prefix(p->w, '.', alias.p) : relative(alias.p, space));
+        cnk_json_string(p->to, NULL, outside ? cnk_schema_prefix(p->w, '.', alias.p) : relative(alias.p, space));
     }
-    if (aliases->count) cnk_put(p->to, "]");
+    if (aliases->count) cnk_json_array_end(p->to);
 }
 
 static void print_field(printer *p, const cnk_avro_member *field, const char *space) {
-    print_string(p, "{\"name\":", field->name.p);
-    cnk_put(p->to, ",\"type\":");
+    cnk_json_object(p->to, NULL);
+    cnk_json_string(p->to, "name", field->name.p);
+    cnk_json_key(p->to, "type");
     print_type(p, field->type, space);
     print_attribute(p, field->source, "doc");
     print_attribute(p, field->source, "default");
     if (!cnk_json_is(cnk_json_member(field->source, "order"), "ascending")) print_attribute(p, field->source, "order");
     print_aliases(p, &field->aliases, "");
     print_properties(p, field->source, "name type doc default order aliases");
-    cnk_put(p->to, "}");
+    cnk_json_object_end(p->to);
 }
 
 static void print_members(printer *p, const cnk_avro_type *type, const char *space) {
-    cnk_put(p->to, "[");
+    cnk_json_array(p->to, NULL);
     for (size_t i = 0; i < type->names.count; i++) {
-        if (i) cnk_put(p->to, ",");
         if (type->kind == CNK_AVRO_RECORD)
             print_field(p, &type->members[i], space);
         else
             print_type(p, type->members[i].type, space);
     }
-    cnk_put(p->to, "]");
+    cnk_json_array_end(p->to);
 }
 
 static void print_definition(printer *p, const cnk_avro_type *type, const char *space) {
     p->defined++;
-    print_string(p, "{\"type\":", cnk_json_member(type->source, "type")->text.p);
-    print_string(p, ",\"name\":", type->name);
-    if (strcmp(type->space, space) != 0) print_string(p, ",\"namespace\":", type->space);
+    cnk_json_object(p->to, NULL);
+    cnk_json_string(p->to, "type", cnk_json_member(type->source, "type")->text.p);
+    cnk_json_string(p->to, "name", type->name);
+    if (strcmp(type->space, space) != 0) cnk_json_string(p->to, "namespace", type->space);
     print_attribute(p, type->source, "doc");
     if (type->kind == CNK_AVRO_RECORD) {
-        cnk_put(p->to, ",\"fields\":");
+        cnk_json_key(p->to, "fields");
         print_members(p, type, type->space);
         print_properties(p, type->source, NAMED "fields");
     } else if (type->kind == CNK_AVRO_ENUM) {
@@ -95,7 +91,7 @@ static void print_definition(printer *p, const cnk_avro_type *type, const char *
         print_properties(p, type->source, NAMED "size");
     }
     print_aliases(p, &type->aliases, type->space);
-    cnk_put(p->to, "}");
+    cnk_json_object_end(p->to);
 }
 
 static bool has_properties(const cnk_avro_type *type) {
@@ -111,14 +107,15 @@ static void print_type(printer *p, const cnk_avro_type *type, const char *space)
     } else if (type->owner == p->schema && type->serial == p->defined) {
         print_definition(p, type, space);
     } else if (type->name || !has_properties(type)) {
-        print_string(p, "", relative(type->full_name, space));
+        cnk_json_string(p->to, NULL, relative(type->full_name, space));
     } else {
-        print_string(p, "{\"type\":", type->full_name);
+        cnk_json_object(p->to, NULL);
+        cnk_json_string(p->to, "type", type->full_name);
         if (type->items) {
-            cnk_put(p->to, map ? ",\"values\":" : ",\"items\":");
+            cnk_json_key(p->to, map ? "values" : "items");
             print_type(p, type->items, space);
         }
         print_properties(p, type->source, map ? "type values" : type->items ? "type items" : "type");
-        cnk_put(p->to, "}");
+        cnk_json_object_end(p->to);
     }
 }

@@ -98,6 +98,19 @@ static int print_descriptor(const cnk_schema *schema, cnk_writer *to) {
     return bytes.error;
 }
 
+/* The JSON gets a writer of its own, since a comma would follow the caller's earlier bytes. */
+static void print_json(cnk_schema_walk *w, const cnk_schema *schema, bool normalized, cnk_writer *to) {
+    cnk_writer text;
+    cnk_writer_growing(&text, to->limit);
+    if (schema->type == CNK_SCHEMA_AVRO)
+        cnk_avro_print(w, schema, normalized, &text);
+    else
+        cnk_schema_tree_print(w, schema->json, normalized, &text);
+    if (!to->error) to->error = text.error;
+    cnk_write_bytes(to, text.data, text.len);
+    cnk_writer_free(&text);
+}
+
 int cnk_schema_print(const cnk_schema *schema, cnk_schema_form form, cnk_writer *to) {
     const cnk_writer before = *to;
     const bool normalized = form == CNK_SCHEMA_NORMALIZED;
@@ -106,11 +119,10 @@ int cnk_schema_print(const cnk_schema *schema, cnk_schema_form form, cnk_writer 
     if (schema->type == CNK_SCHEMA_PROTOBUF && form == CNK_SCHEMA_SERIALIZED)
         return settle(to, &before, print_descriptor(schema, to));
     cnk_arena_init(&scratch, SCRATCH_CHUNK_BYTES, 0);
-    switch (schema->type) {
-    case CNK_SCHEMA_AVRO: cnk_avro_print(&w, schema, normalized, to); break;
-    case CNK_SCHEMA_PROTOBUF: cnk_proto_print(&w, schema->proto, normalized, to); break;
-    case CNK_SCHEMA_JSON: cnk_schema_tree_print(&w, schema->json, normalized, to); break;
-    }
+    if (schema->type == CNK_SCHEMA_PROTOBUF)
+        cnk_proto_print(&w, schema->proto, normalized, to);
+    else
+        print_json(&w, schema, normalized, to);
     cnk_arena_free(&scratch);
     return settle(to, &before, to->len - before.len > CNK_SCHEMA_TEXT_BYTES_MAX ? CHRONIK_ETOOLARGE : w.rc);
 }

@@ -1,7 +1,9 @@
 #include "search/aggs_metric.h"
 
 #include <math.h>
+#include <stdio.h>
 
+#include "base/json_writer.h"
 #include "base/put.h"
 #include "search/date.h"
 
@@ -163,46 +165,62 @@ static void put_spread(const agg *x, const agg_metric *m, cnk_writer *to) {
     static const char *const endings[] = {"", "_population", "_sampling"};
     for (unsigned stat = STAT_VARIANCE; stat < STATISTICS; stat++)
         for (size_t i = 0; i < 3; i++) {
-            cnk_put(to, stat == STAT_UPPER && i == 0 ? ",\"std_deviation_bounds\":{" : ",");
-            cnk_putf(to, "\"%s%s\":", names[stat] + (stat >= STAT_UPPER ? strlen("std_") : 0), endings[i]);
+            char name[48];
+            snprintf(name, sizeof name, "%s%s", names[stat] + (stat >= STAT_UPPER ? strlen("std_") : 0), endings[i]);
+            if (stat == STAT_UPPER && i == 0) cnk_json_object(to, "std_deviation_bounds");
+            cnk_json_key(to, name);
             cnk_exact_put_real(to, value_of(x, m, stat, i == 2));
         }
-    cnk_put(to, "}");
+    cnk_json_object_end(to);
 }
 
 static void put_stats(const agg *x, const agg_metric *m, cnk_writer *to) {
     for (unsigned stat = 0; stat <= (x->type == AGG_STATS ? STAT_SUM : STAT_SQUARES); stat++) {
-        cnk_putf(to, "%s\"%s\":", stat ? "," : "", names[stat]);
+        cnk_json_key(to, names[stat]);
         put_statistic(x, m, stat, to);
     }
     if (x->type == AGG_EXTENDED_STATS) put_spread(x, m, to);
 }
 
+static void put_percent(double percent, cnk_writer *to) {
+    cnk_exact_put_real(to, percent);
+    if (percent == (int)percent) cnk_put(to, ".0");
+}
+
 static void put_percentiles(const agg *x, const agg_metric *m, cnk_writer *to) {
     double values[AGG_CASES_MAX] = {0};
     if (!to->error) to->error = percentiles_of(m, x->percents, x->percent_count, values);
-    cnk_put(to, x->keyed ? "\"values\":{" : "\"values\":[");
+    (x->keyed ? cnk_json_object : cnk_json_array)(to, "values");
     for (size_t i = 0; i < x->percent_count; i++) {
-        cnk_putf(to, "%s%s", i ? "," : "", x->keyed ? "\"" : "{\"key\":");
-        cnk_exact_put_real(to, x->percents[i]);
-        cnk_putf(to, "%s%s", x->percents[i] == (int)x->percents[i] ? ".0" : "", x->keyed ? "\":" : ",\"value\":");
+        if (x->keyed) {
+            char room[400]; /* for any double in digits */
+            cnk_writer name;
+            cnk_writer_fixed(&name, room, sizeof room);
+            put_percent(x->percents[i], &name);
+            cnk_json_key_text(to, (cnk_text){room, name.len});
+        } else {
+            cnk_json_object(to, NULL);
+            cnk_json_key(to, "key");
+            put_percent(x->percents[i], to);
+            cnk_json_key(to, "value");
+        }
         cnk_exact_put_real(to, values[i]);
-        if (!x->keyed) cnk_put(to, "}");
+        if (!x->keyed) cnk_json_object_end(to);
     }
-    cnk_put(to, x->keyed ? "}" : "]");
+    (x->keyed ? cnk_json_object_end : cnk_json_array_end)(to);
 }
 
 void cnk_aggs_put_metric(const cnk_aggs *a, const agg *x, const agg_metric *m, cnk_writer *to) {
-    cnk_put(to, "{");
+    cnk_json_object(to, NULL);
     if (x->type == AGG_STATS || x->type == AGG_EXTENDED_STATS) {
         put_stats(x, m, to);
     } else if (x->type == AGG_PERCENTILES) {
         put_percentiles(x, m, to);
     } else if (x->type == AGG_CARDINALITY) {
-        cnk_putf(to, "\"value\":%llu", (unsigned long long)cnk_sketch_distinct(&m->sketch, &a->budget));
+        cnk_json_uint(to, "value", (uint64_t)cnk_sketch_distinct(&m->sketch, &a->budget));
     } else {
-        cnk_put(to, "\"value\":");
+        cnk_json_key(to, "value");
         put_statistic(x, m, only_statistic(x), to);
     }
-    cnk_put(to, "}");
+    cnk_json_object_end(to);
 }

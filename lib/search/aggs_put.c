@@ -1,7 +1,7 @@
 /* Writes the answer's member `aggregations`. Errors stay in the writer: ENOMEM, or ETOOLARGE for too many empty buckets. */
-#include <inttypes.h>
 #include <math.h>
 
+#include "base/json_writer.h"
 #include "base/put.h"
 #include "search/aggs_metric.h"
 #include "search/aggs_step.h"
@@ -16,27 +16,22 @@ static void fail(cnk_writer *w, int error) {
     if (!w->error) w->error = error;
 }
 
-static void put_name(cnk_writer *w, cnk_text name, bool first) {
-    cnk_put(w, first ? "" : ",");
-    cnk_json_write(w, name.p, name.len);
-    cnk_put(w, ":");
-}
-
 /* The members that every bucket has. `b` NULL: it is empty. */
 static void put_content(const cnk_aggs *a, const agg *x, const agg_bucket *b, cnk_writer *w) {
     if (w->len > ANSWER_BYTES_MAX) fail(w, CHRONIK_ETOOLARGE);
-    cnk_put(w, "\"doc_count\":");
-    cnk_exact_put(w, cnk_exact_of(b ? (int64_t)b->count : 0, 0));
+    cnk_json_uint(w, "doc_count", b ? b->count : 0);
     for (const agg *child = x->first; child && !w->error; child = child->next) {
         if (cnk_aggs_is_pipeline(child)) continue;
-        put_name(w, child->name, false);
+        cnk_json_key_text(w, child->name);
         put_result(a, child, &cnk_aggs_results_of(b)[child->place], w);
     }
 }
 
 static void put_terms(const cnk_aggs *a, const agg *x, const agg_result *r, const ranked_bucket *list, cnk_writer *w) {
     uint64_t others = r->dropped, shown = 0;
-    cnk_putf(w, "{\"doc_count_error_upper_bound\":%" PRId64 ",\"buckets\":[", cnk_aggs_terms_error(x, r));
+    cnk_json_object(w, NULL);
+    cnk_json_int(w, "doc_count_error_upper_bound", cnk_aggs_terms_error(x, r));
+    cnk_json_array(w, "buckets");
     for (size_t i = 0; i < r->buckets.count; i++) {
         const agg_bucket *b = list[i].bucket;
         if (b->count < x->least) continue;
@@ -44,16 +39,19 @@ static void put_terms(const cnk_aggs *a, const agg *x, const agg_result *r, cons
             others += b->count;
             continue;
         }
-        cnk_put(w, shown++ ? ",{\"key\":" : "{\"key\":");
+        shown++;
+        cnk_json_object(w, NULL);
+        cnk_json_key(w, "key");
         if (x->numeric_keys && b->is_number)
-            cnk_write_bytes(w, b->text.p, b->text.len);
+            cnk_json_splice(w, b->text.p, b->text.len);
         else
-            cnk_json_write(w, b->text.p, b->text.len);
-        cnk_put(w, ",");
+            cnk_json_text(w, NULL, b->text);
         put_content(a, x, b, w);
-        cnk_put(w, "}");
+        cnk_json_object_end(w);
     }
-    cnk_putf(w, "],\"sum_other_doc_count\":%" PRIu64 "}", others);
+    cnk_json_array_end(w);
+    cnk_json_uint(w, "sum_other_doc_count", others);
+    cnk_json_object_end(w);
 }
 
 /* ---- histograms ------------------------------------------------------------------------------------------------------- */
@@ -109,28 +107,29 @@ static void put_date(cnk_writer *w, int64_t ms) {
     const int clock = (int)(ms - midnight);
     int64_t year, month, day;
     cnk_date_of_days(midnight / DAY_MS, &year, &month, &day);
-    cnk_putf(w, "\"key_as_string\":\"%04d-%02d-%02dT%02d:%02d:%02d.%03dZ\",\"key\":%" PRId64, (int)year, (int)month,
-             (int)day, clock / 3600000, clock / 60000 % 60, clock / 1000 % 60, clock % 1000, ms);
+    cnk_json_stringf(w, "key_as_string", "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", (int)year, (int)month, (int)day,
+                     clock / 3600000, clock / 60000 % 60, clock / 1000 % 60, clock % 1000);
+    cnk_json_int(w, "key", ms);
 }
 
 static void put_step(const cnk_aggs *a, const agg *x, const histogram *h, size_t i, cnk_writer *w) {
-    cnk_put(w, i ? ",{" : "{");
+    cnk_json_object(w, NULL);
     if (x->type == AGG_DATES) {
         put_date(w, h->steps[i].step);
     } else {
-        cnk_put(w, "\"key\":");
+        cnk_json_key(w, "key");
         cnk_exact_put_rounded(w, (double)h->steps[i].step * x->interval);
     }
-    cnk_put(w, ",");
     put_content(a, x, h->steps[i].bucket, w);
     for (const agg *child = x->first; child; child = child->next) {
         if (!h->series[child->place] || i < child->lag) continue;
-        put_name(w, child->name, false);
-        cnk_put(w, "{\"value\":");
+        cnk_json_key_text(w, child->name);
+        cnk_json_object(w, NULL);
+        cnk_json_key(w, "value");
         cnk_exact_put_real(w, h->series[child->place][i]);
-        cnk_put(w, "}");
+        cnk_json_object_end(w);
     }
-    cnk_put(w, "}");
+    cnk_json_object_end(w);
 }
 
 static void put_histogram(const cnk_aggs *a, const agg *x, const ranked_bucket *list, size_t count, cnk_writer *w) {
@@ -141,9 +140,11 @@ static void put_histogram(const cnk_aggs *a, const agg *x, const ranked_bucket *
         double *values = h.series[child->place] = cnk_calloc(h.count + 1, sizeof *values);
         fail(w, values ? compute_series(a, child, &h, values) : CHRONIK_ENOMEM);
     }
-    cnk_put(w, "{\"buckets\":[");
+    cnk_json_object(w, NULL);
+    cnk_json_array(w, "buckets");
     for (size_t i = 0; i < h.count && !w->error; i++) put_step(a, x, &h, i, w);
-    cnk_put(w, "]}");
+    cnk_json_array_end(w);
+    cnk_json_object_end(w);
     for (size_t i = 0; i < x->children; i++) cnk_free(h.series[i]);
     cnk_free(h.steps);
 }
@@ -151,9 +152,9 @@ static void put_histogram(const cnk_aggs *a, const agg *x, const ranked_bucket *
 /* ---- ranges and filters ----------------------------------------------------------------------------------------------- */
 
 static void put_range(const agg_case *range, cnk_writer *w) {
-    cnk_put(w, "\"key\":");
+    cnk_json_key(w, "key");
     if (range->key.len > 0) {
-        cnk_json_write(w, range->key.p, range->key.len);
+        cnk_json_text(w, NULL, range->key);
     } else {
         cnk_put(w, "\"");
         if (range->has_from) cnk_exact_put(w, range->from);
@@ -161,28 +162,32 @@ static void put_range(const agg_case *range, cnk_writer *w) {
         if (range->has_to) cnk_exact_put(w, range->to);
         cnk_put(w, range->has_to ? "\"" : "*\"");
     }
-    if (range->has_from) cnk_put(w, ",\"from\":");
-    if (range->has_from) cnk_exact_put(w, range->from);
-    if (range->has_to) cnk_put(w, ",\"to\":");
-    if (range->has_to) cnk_exact_put(w, range->to);
-    cnk_put(w, ",");
+    if (range->has_from) {
+        cnk_json_key(w, "from");
+        cnk_exact_put(w, range->from);
+    }
+    if (range->has_to) {
+        cnk_json_key(w, "to");
+        cnk_exact_put(w, range->to);
+    }
 }
 
 static void put_case(const cnk_aggs *a, const agg *x, const agg_result *r, uint32_t i, cnk_writer *w) {
-    cnk_put(w, "{");
+    cnk_json_object(w, NULL);
     if (x->type == AGG_RANGE) put_range(&x->cases[i], w);
     put_content(a, x, cnk_map_get(&r->buckets, i), w);
-    cnk_put(w, "}");
+    cnk_json_object_end(w);
 }
 
 static void put_cases(const cnk_aggs *a, const agg *x, const agg_result *r, cnk_writer *w) {
-    cnk_put(w, x->keyed ? "{\"buckets\":{" : "{\"buckets\":[");
+    cnk_json_object(w, NULL);
+    (x->keyed ? cnk_json_object : cnk_json_array)(w, "buckets");
     for (uint32_t i = 0; i < x->case_count; i++) {
-        if (i > 0) cnk_put(w, ",");
-        if (x->keyed) put_name(w, x->cases[i].key, true);
+        if (x->keyed) cnk_json_key_text(w, x->cases[i].key);
         put_case(a, x, r, i, w);
     }
-    cnk_put(w, x->keyed ? "}}" : "]}");
+    (x->keyed ? cnk_json_object_end : cnk_json_array_end)(w);
+    cnk_json_object_end(w);
 }
 
 /* ---- the tree --------------------------------------------------------------------------------------------------------- */
@@ -210,10 +215,10 @@ static void put_result(const cnk_aggs *a, const agg *x, const agg_result *r, cnk
 }
 
 void cnk_aggs_put(const cnk_aggs *a, cnk_writer *to) {
-    cnk_put(to, "{");
+    cnk_json_object(to, NULL);
     for (const agg *x = a->request->first; x; x = x->next) {
-        put_name(to, x->name, x->place == 0);
+        cnk_json_key_text(to, x->name);
         put_result(a, x, &a->results[x->place], to);
     }
-    cnk_put(to, "}");
+    cnk_json_object_end(to);
 }

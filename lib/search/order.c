@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/json_writer.h"
 #include "base/list.h"
 #include "search/values.h"
 
@@ -246,11 +247,11 @@ void cnk_order_put(const cnk_order *o, const char *rank, cnk_writer *to) {
     for (size_t i = 0; i < o->count; i++) {
         uint8_t kind;
         const cnk_text value = rank_next(&rank, &kind);
+        cnk_json_key(to, NULL);
         if (kind == RANK_SCORE) cnk_score_put(to, score_in(value));
-        if (kind == RANK_NUMBER) cnk_write_bytes(to, value.p, value.len);
-        if (kind == RANK_TEXT) cnk_json_write(to, value.p, value.len);
-        if (kind == RANK_MISSING) cnk_write_bytes(to, "null", 4);
-        cnk_write_u8(to, ',');
+        if (kind == RANK_NUMBER) cnk_json_splice(to, value.p, value.len);
+        if (kind == RANK_TEXT) cnk_json_text(to, NULL, value);
+        if (kind == RANK_MISSING) cnk_json_null(to, NULL);
     }
 }
 

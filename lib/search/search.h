@@ -132,7 +132,7 @@ int cnk_order_rank(cnk_order *order, cnk_matcher *matcher, const cnk_search_plac
                    const cnk_values *known, float score, cnk_text *ret_rank);
 bool cnk_order_is_rank(const cnk_order *order, cnk_text bytes);                     /* that come from another node */
 int cnk_order_compare(const cnk_order *order, const char *rank, const char *other); /* negative: `rank` comes first */
-void cnk_order_put(const cnk_order *order, const char *rank, cnk_writer *to); /* as JSON, a comma behind each value */
+void cnk_order_put(const cnk_order *order, const char *rank, cnk_writer *to);       /* as elements of a JSON array */
 /* The rank from these values again; the list has one for each key. False: they do not fit. */
 bool cnk_order_read(cnk_order *order, const cnk_json_value *first, cnk_text *ret_rank);
 void cnk_order_free(cnk_order *order); /* NULL-safe */

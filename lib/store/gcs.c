@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/json_writer.h"
 #include "base/uuid.h"
 #include "store/bucket.h"
 
@@ -31,11 +32,12 @@ static int frame_body(cnk_bucket_call *c) {
     cnk_uuid_format(&boundary, c->mark);
     cnk_sign_crc(c->body->crc32c, crc);
     cnk_sign_field(&c->before, "--", c->mark);
-    cnk_sign_add(&c->before, "\r\nContent-Type: application/json; charset=UTF-8\r\n\r\n{\"name\":");
-    cnk_json_write(&c->before, c->name, strlen(c->name));
-    cnk_sign_add(&c->before, ",\"crc32c\":");
-    cnk_json_write(&c->before, crc, strlen(crc));
-    cnk_sign_field(&c->before, "}\r\n--", c->mark);
+    cnk_sign_add(&c->before, "\r\nContent-Type: application/json; charset=UTF-8\r\n\r\n");
+    cnk_json_object(&c->before, NULL);
+    cnk_json_string(&c->before, "name", c->name);
+    cnk_json_string(&c->before, "crc32c", crc);
+    cnk_json_object_end(&c->before);
+    cnk_sign_field(&c->before, "\r\n--", c->mark);
     cnk_sign_add(&c->before, "\r\nContent-Type: application/octet-stream\r\n\r\n");
     cnk_sign_field(&c->behind, "\r\n--", c->mark);
     cnk_sign_add(&c->behind, "--\r\n");

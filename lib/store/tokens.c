@@ -4,7 +4,6 @@
  *               the metadata server: Compute Engine, GKE, Cloud Run
  *     Azure     an application with a federated token (AKS) or a secret
  *               the metadata service: a machine's managed identity */
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
@@ -15,6 +14,7 @@
 
 #include "base/base64.h"
 #include "base/error.h"
+#include "base/json_writer.h"
 #include "store/internal.h"
 
 #define GOOGLE_TOKEN_URL "https://oauth2.googleapis.com/token"
@@ -90,14 +90,20 @@ static bool add_assertion(cnk_writer *form, const cnk_json_value *account) {
     const char *email = cnk_answers_member(account, "client_email");
     const int64_t now_s = cnk_store_now_ms() / 1000;
     const size_t from = form->len;
-    char claims[1024];
-    const int len = snprintf(claims, sizeof claims,
-                             "{\"iss\":\"%s\",\"scope\":\"%s\",\"aud\":\"%s\",\"iat\":%" PRId64 ",\"exp\":%" PRId64 "}",
-                             email, GOOGLE_SCOPE, GOOGLE_TOKEN_URL, now_s, now_s + ASSERTION_S);
-    if (!email[0] || strpbrk(email, "\"\\") || (size_t)len >= sizeof claims) return false;
+    char room[1023];
+    cnk_writer claims;
+    cnk_writer_fixed(&claims, room, sizeof room);
+    cnk_json_object(&claims, NULL);
+    cnk_json_string(&claims, "iss", email);
+    cnk_json_string(&claims, "scope", GOOGLE_SCOPE);
+    cnk_json_string(&claims, "aud", GOOGLE_TOKEN_URL);
+    cnk_json_int(&claims, "iat", now_s);
+    cnk_json_int(&claims, "exp", now_s + ASSERTION_S);
+    cnk_json_object_end(&claims);
+    if (!email[0] || strpbrk(email, "\"\\") || claims.error) return false;
     cnk_base64_write(form, CNK_BASE64_URL, header, sizeof header - 1);
     cnk_sign_add(form, ".");
-    cnk_base64_write(form, CNK_BASE64_URL, claims, (size_t)len);
+    cnk_base64_write(form, CNK_BASE64_URL, claims.data, claims.len);
     return form->error || add_signature(form, from, cnk_answers_member(account, "private_key"));
 }
 

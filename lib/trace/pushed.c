@@ -2,12 +2,11 @@
  * on unread: the table below names the fields that are copied. It has no cycle, which bounds the recursion. */
 #include "trace/pushed.h"
 
-#include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
 
 #include "base/ascii.h"
-#include "base/json.h"
+#include "base/json_writer.h"
 #include "base/put.h"
 #include "trace/protobuf.h"
 
@@ -109,10 +108,6 @@ int cnk_pushed_copy(cnk_text data, const cnk_pushed_label *labels, cnk_writer *o
 
 /* ---- JSON ------------------------------------------------------------------------------------------------------------ */
 
-static void put_comma(cnk_writer *out) {
-    if (!out->error && !strchr("[{", out->data[out->len - 1])) cnk_put(out, ",");
-}
-
 static void put_double(cnk_writer *out, uint64_t bits) {
     char text[40];
     double value;
@@ -126,40 +121,38 @@ static void put_label(cnk_writer *out, cnk_text pair) {
     cnk_reader r = cnk_reader_of(value.p, value.len);
     cnk_proto_field f;
     if (!cnk_proto_next(&r, &f)) return;
-    put_comma(out);
-    cnk_json_write(out, name.p, name.len);
-    cnk_put(out, ":");
+    cnk_json_key_text(out, name);
     switch (f.number) {
-    case VALUE_TEXT: cnk_json_write(out, f.bytes.p, f.bytes.len); break;
-    case VALUE_BOOL: cnk_put(out, f.value ? "true" : "false"); break;
-    case VALUE_INTEGER: cnk_putf(out, "%" PRId64, (int64_t)f.value); break;
+    case VALUE_TEXT: cnk_json_text(out, NULL, f.bytes); break;
+    case VALUE_BOOL: cnk_json_bool(out, NULL, f.value != 0); break;
+    case VALUE_INTEGER: cnk_json_int(out, NULL, (int64_t)f.value); break;
     default: put_double(out, f.value);
     }
 }
 
 static void put_value(cnk_writer *out, kind k, cnk_text point) {
     if (k == BUCKETS) {
-        cnk_putf(out, "\"count\":%" PRIu64 ",\"sum\":", cnk_proto_find(point, BUCKETS_COUNT).value);
+        cnk_json_uint(out, "count", cnk_proto_find(point, BUCKETS_COUNT).value);
+        cnk_json_key(out, "sum");
         put_double(out, cnk_proto_find(point, BUCKETS_SUM).value);
     } else if (cnk_proto_find(point, POINT_DOUBLE).number) {
-        cnk_put(out, "\"value\":");
+        cnk_json_key(out, "value");
         put_double(out, cnk_proto_find(point, POINT_DOUBLE).value);
     } else {
-        cnk_putf(out, "\"value\":%" PRId64, (int64_t)cnk_proto_find(point, POINT_INTEGER).value);
+        cnk_json_int(out, "value", (int64_t)cnk_proto_find(point, POINT_INTEGER).value);
     }
 }
 
 static void put_point(cnk_writer *out, kind k, cnk_text point, cnk_text name) {
     cnk_proto_field f;
-    put_comma(out);
-    cnk_put(out, "{\"name\":");
-    cnk_json_write(out, name.p, name.len);
-    cnk_put(out, ",\"labels\":{");
+    cnk_json_object(out, NULL);
+    cnk_json_text(out, "name", name);
+    cnk_json_object(out, "labels");
     for (cnk_reader r = cnk_reader_of(point.p, point.len); cnk_proto_next(&r, &f);)
         if (kind_of(k, &f) == PAIR) put_label(out, f.bytes);
-    cnk_put(out, "},");
+    cnk_json_object_end(out);
     put_value(out, k, point);
-    cnk_put(out, "}");
+    cnk_json_object_end(out);
 }
 
 static void put_points(cnk_writer *out, kind message, cnk_text bytes, cnk_text name) {
@@ -175,7 +168,7 @@ static void put_points(cnk_writer *out, kind message, cnk_text bytes, cnk_text n
 }
 
 void cnk_pushed_json(cnk_text copy, cnk_writer *out) {
-    cnk_put(out, "[");
+    cnk_json_array(out, NULL);
     put_points(out, DATA, copy, cnk_text_of(""));
-    cnk_put(out, "]");
+    cnk_json_array_end(out);
 }

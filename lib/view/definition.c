@@ -2,7 +2,7 @@
 #include "view/definition.h"
 
 #include "base/error.h"
-#include "base/put.h"
+#include "base/json_writer.h"
 
 #define LENGTH_MAX_MS (INT64_C(3660) * 86400000)
 #define REFUSE(...) cnk_error(err, CHRONIK_EINVAL, 0, __VA_ARGS__)
@@ -83,19 +83,20 @@ int cnk_view_definition_of_statement(view_definition *d, const cnk_sql *sql, chr
 }
 
 void cnk_view_definition_put_tables(const view_definition *d, cnk_writer *to) {
-    cnk_put(to, "[");
+    cnk_json_array(to, NULL);
     for (const view_table *t = d->tables; t < d->tables + d->table_count; t++) {
         char id[CNK_UUID_TEXT_SIZE];
         cnk_uuid_format(&t->id, id);
-        cnk_putf(to, "%s{\"topic\":\"%s\",\"id\":\"%s\",\"followed\":%s,\"fields\":[", t > d->tables ? "," : "",
-                 t->topic, id, t->followed ? "true" : "false");
-        for (size_t i = 0; i < t->field_count; i++) {
-            if (i > 0) cnk_put(to, ",");
-            cnk_json_write(to, t->fields[i], strlen(t->fields[i]));
-        }
-        cnk_put(to, "]}");
+        cnk_json_object(to, NULL);
+        cnk_json_string(to, "topic", t->topic);
+        cnk_json_string(to, "id", id);
+        cnk_json_bool(to, "followed", t->followed);
+        cnk_json_array(to, "fields");
+        for (size_t i = 0; i < t->field_count; i++) cnk_json_string(to, NULL, t->fields[i]);
+        cnk_json_array_end(to);
+        cnk_json_object_end(to);
     }
-    cnk_put(to, "]");
+    cnk_json_array_end(to);
 }
 
 static const cnk_json_value *member(const cnk_json_value *object, const char *name, cnk_json_type type) {

@@ -1,8 +1,7 @@
 /* See rows.h. In memory a row is: text value · text key · le64 timestamp. */
 #include "view/rows.h"
 
-#include "base/json.h"
-#include "base/put.h"
+#include "base/json_writer.h"
 #include "view/checkpoint.h"
 
 static size_t begin_text(cnk_writer *w) {
@@ -31,7 +30,7 @@ int cnk_view_rows_add(view_rows *rows, const cnk_sql *sql, int64_t timestamp) {
     const cnk_sql_value *row = cnk_sql_row(sql), *key = NULL, *stamp = NULL;
     cnk_writer *w = &rows->bytes;
     const size_t start = begin_text(w);
-    cnk_put(w, "{");
+    cnk_write_u8(w, '{'); /* cnk_json_object would take the length before it for a value */
     for (size_t i = 0; i < cnk_sql_column_count(sql); i++) {
         const char *name = cnk_sql_column_name(sql, i);
         const bool is_time = row[i].type == CNK_SQL_INTEGER && row[i].integer >= 0;
@@ -41,13 +40,11 @@ int cnk_view_rows_add(view_rows *rows, const cnk_sql *sql, int64_t timestamp) {
         } else if (is_time && strcmp(name, "_timestamp") == 0) {
             stamp = &row[i];
         } else {
-            if (w->len > start + 1) cnk_put(w, ",");
-            cnk_json_write(w, name, strlen(name));
-            cnk_put(w, ":");
+            cnk_json_key_text(w, cnk_text_of(name));
             cnk_sql_value_put(&row[i], w);
         }
     }
-    cnk_put(w, "}");
+    cnk_json_object_end(w);
     end_text(w, start);
     put_key(w, key);
     cnk_write_le64(w, (uint64_t)(stamp ? stamp->integer : cnk_view_max(timestamp, 0)));
