@@ -16,6 +16,8 @@
 
 #include "base/base64.h"
 #include "base/json_view.h"
+#include "base/json_writer.h"
+#include "base/put.h"
 #include "http_client.h"
 #include "program.h"
 #include "text.h"
@@ -197,36 +199,44 @@ static void put_hit(const searching *s, const char *hit) {
 /* ---- asking --------------------------------------------------------------------------------------------------------- */
 
 /* 2h is two hours ago; all else is as the node reads it. */
-static void put_limit(FILE *to, const char *name, const char *when) {
+static void put_limit(cnk_writer *to, const char *name, const char *when) {
     char text[100];
     const size_t digits = strspn(when, "0123456789");
     const bool ago = digits > 0 && when[digits] && strchr("yMwdhms", when[digits]) && !when[digits + 1];
     snprintf(text, sizeof text, "%s%s", ago ? "now-" : "", when);
-    fprintf(to, "\"%s\":", name);
-    text_put_json(to, text);
+    text_put_json(to, name, text);
 }
 
 static char *query_of(const search_options *o, int count, char **words) {
-    char *json = NULL;
-    size_t len;
-    FILE *to = open_memstream(&json, &len), *text_to;
-    char *text = NULL;
-    if (!to) return NULL;
-    text_to = open_memstream(&text, &len);
-    for (int i = 0; text_to && i < count; i++) fprintf(text_to, "%s%s", i ? " " : "", words[i]);
-    if (text_to) fclose(text_to);
-    fputs("{\"bool\":{\"must\":{\"plain\":", to);
-    text_put_json(to, text ? text : "");
-    fputs("},\"filter\":[", to);
-    if (o->since || o->until) fputs("{\"range\":{\"timestamp\":{", to);
-    if (o->since) put_limit(to, "gte", o->since);
-    if (o->since && o->until) fputc(',', to);
-    if (o->until) put_limit(to, "lte", o->until);
-    if (o->since || o->until) fputs("}}}", to);
-    fputs("]}}", to);
-    fclose(to);
+    cnk_writer to;
+    cnk_writer_growing(&to, 0);
+    for (int i = 0; i < count; i++) {
+        if (i > 0) cnk_put(&to, " ");
+        cnk_put(&to, words[i]);
+    }
+    char *text = text_take(&to);
+    if (!text) return NULL;
+    cnk_json_object(&to, NULL);
+    cnk_json_object(&to, "bool");
+    cnk_json_object(&to, "must");
+    text_put_json(&to, "plain", text);
+    cnk_json_object_end(&to);
+    cnk_json_array(&to, "filter");
+    if (o->since || o->until) {
+        cnk_json_object(&to, NULL);
+        cnk_json_object(&to, "range");
+        cnk_json_object(&to, "timestamp");
+        if (o->since) put_limit(&to, "gte", o->since);
+        if (o->until) put_limit(&to, "lte", o->until);
+        cnk_json_object_end(&to);
+        cnk_json_object_end(&to);
+        cnk_json_object_end(&to);
+    }
+    cnk_json_array_end(&to);
+    cnk_json_object_end(&to);
+    cnk_json_object_end(&to);
     free(text);
-    return json;
+    return text_take(&to);
 }
 
 static char *copy_of(const char *value) {
@@ -235,22 +245,26 @@ static char *copy_of(const char *value) {
 
 /* The next request; `ends`: for following, oldest first. */
 static char *request_of(const searching *s, bool ends) {
-    char *json = NULL;
-    size_t len;
-    FILE *to = open_memstream(&json, &len);
-    if (!to) return NULL;
-    fprintf(to, "{\"query\":%s", s->query);
-    if (!s->options->only_count)
-        fprintf(to, ",\"size\":%ld,\"timeout\":\"%lds\",\"track_total_hits\":false%s", s->page, s->timeout_s,
-                ends && s->page > 0 ? ",\"sort\":[{\"timestamp\":\"asc\"}]" : "");
-    if (!s->options->only_count) /* the value once, not also as fields */
-        fputs(",\"_source\":[\"topic\",\"partition\",\"offset\",\"timestamp\",\"key\",\"value\",\"headers\"]", to);
-    if (s->after) fprintf(to, ",\"search_after\":%s", s->after);
-    fprintf(to, ",\"_chronik\":{\"ends\":%s", ends ? "true" : "false");
-    if (s->only) fprintf(to, ",\"only\":%s", s->only);
-    fputs("}}", to);
-    fclose(to);
-    return json;
+    cnk_writer to;
+    cnk_writer_growing(&to, 0);
+    cnk_json_object(&to, NULL);
+    cnk_json_raw(&to, "query", s->query);
+    if (!s->options->only_count) {
+        cnk_json_int(&to, "size", s->page);
+        cnk_json_stringf(&to, "timeout", "%lds", s->timeout_s);
+        cnk_json_bool(&to, "track_total_hits", false);
+        if (ends && s->page > 0) cnk_json_raw(&to, "sort", "[{\"timestamp\":\"asc\"}]");
+        /* The value comes once, and not also as fields. */
+        cnk_json_raw(&to, "_source",
+                     "[\"topic\",\"partition\",\"offset\",\"timestamp\",\"key\",\"value\",\"headers\"]");
+    }
+    if (s->after) cnk_json_raw(&to, "search_after", s->after);
+    cnk_json_object(&to, "_chronik");
+    cnk_json_bool(&to, "ends", ends);
+    if (s->only) cnk_json_raw(&to, "only", s->only);
+    cnk_json_object_end(&to);
+    cnk_json_object_end(&to);
+    return text_take(&to);
 }
 
 static int tell_error(const char *body) {

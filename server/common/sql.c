@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/json_view.h"
+#include "base/json_writer.h"
 #include "http_client.h"
 #include "program.h"
 #include "text.h"
@@ -180,15 +181,14 @@ static long number_of(const char *text, long otherwise) {
 
 /* To be freed; NULL: no memory. */
 static char *request_of(const char *statement, long limit, long timeout_s) {
-    char *json = NULL;
-    size_t len;
-    FILE *to = open_memstream(&json, &len);
-    if (!to) return NULL;
-    fprintf(to, "{\"limit\":%ld,\"timeout_secs\":%ld,\"query\":", limit, timeout_s);
-    text_put_json(to, statement);
-    fputc('}', to);
-    fclose(to);
-    return json;
+    cnk_writer to;
+    cnk_writer_growing(&to, 0);
+    cnk_json_object(&to, NULL);
+    cnk_json_int(&to, "limit", limit);
+    cnk_json_int(&to, "timeout_secs", timeout_s);
+    text_put_json(&to, "query", statement);
+    cnk_json_object_end(&to);
+    return text_take(&to);
 }
 
 int sql(const chronik_config *config, const sql_options *o, int count, char **words) {

@@ -1,9 +1,11 @@
 #include "text.h"
 
 #include <stdlib.h>
+#include <string.h>
 
-#include "base/json.h"
 #include "base/json_view.h"
+#include "base/json_writer.h"
+#include "base/put.h"
 #include "base/utf8.h"
 
 char *text_from_json(const char *value, size_t *ret_len) {
@@ -42,9 +44,17 @@ void text_put_shown(FILE *to, const char *text, size_t len, bool lines) {
     }
 }
 
-void text_put_json(FILE *to, const char *text) {
-    fputc('"', to);
+void text_put_json(cnk_writer *to, const char *name, const char *text) {
+    cnk_json_key(to, name);
+    cnk_write_u8(to, '"');
     for (const unsigned char *p = (const unsigned char *)text; *p; p++)
-        fprintf(to, *p == '"' || *p == '\\' ? "\\%c" : *p < 0x20 ? "\\u%04x" : "%c", *p);
-    fputc('"', to);
+        cnk_putf(to, *p == '"' || *p == '\\' ? "\\%c" : *p < 0x20 ? "\\u%04x" : "%c", *p);
+    cnk_write_u8(to, '"');
+}
+
+char *text_take(cnk_writer *from) {
+    cnk_write_u8(from, 0);
+    char *text = from->error ? NULL : strdup((const char *)from->data);
+    cnk_writer_free(from);
+    return text;
 }

@@ -6,9 +6,14 @@
 #include <stddef.h>
 #include <stdio.h>
 
+#include "base/bytes.h"
+
 /* Decodes a string of base/json_view.h. The result has a NUL, and is to be freed. NULL: no string, or no memory. */
 char *text_from_json(const char *value, size_t *ret_len);
-void text_put_json(FILE *to, const char *text); /* as a string, in quotes */
+/* Unlike cnk_json_string, this keeps bytes that are not UTF-8: a node searches for them as they are. */
+void text_put_json(cnk_writer *to, const char *name, const char *text);
+/* Frees a growing writer, and returns its text, which is to be freed. NULL: no memory. */
+char *text_take(cnk_writer *from);
 
 size_t text_char(const char *p, size_t left);     /* the bytes of a character of valid UTF-8, or 0 */
 size_t text_showable(const char *p, size_t left); /* likewise, but 0 for a character that can command a terminal */

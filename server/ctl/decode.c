@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/json_view.h"
+#include "base/json_writer.h"
 #include "common/http_client.h"
 #include "common/text.h"
 #include "daemon.h"
@@ -44,11 +45,21 @@ static void check_answer(const char *body) {
 }
 
 static void ask_from(int64_t offset) {
-    char *request =
-        ctl_text("{\"size\":%" PRId64 ",\"sort\":[{\"offset\":\"asc\"}],\"_source\":[\"offset\",\"key\",\"value\"],"
-                 "\"_chronik\":{\"only\":[{\"topic\":\"%s\",\"partition\":%" PRId32 ",\"from\":%" PRId64
-                 ",\"to\":%" PRId64 "}]}}",
-                 window.size, window.topic, window.partition, offset, offset + window.size);
+    cnk_writer w = ctl_object();
+    cnk_json_int(&w, "size", window.size);
+    cnk_json_raw(&w, "sort", "[{\"offset\":\"asc\"}]");
+    cnk_json_raw(&w, "_source", "[\"offset\",\"key\",\"value\"]");
+    cnk_json_object(&w, "_chronik");
+    cnk_json_array(&w, "only");
+    cnk_json_object(&w, NULL);
+    cnk_json_string(&w, "topic", window.topic);
+    cnk_json_int(&w, "partition", window.partition);
+    cnk_json_int(&w, "from", offset);
+    cnk_json_int(&w, "to", offset + window.size);
+    cnk_json_object_end(&w);
+    cnk_json_array_end(&w);
+    cnk_json_object_end(&w);
+    char *request = ctl_object_text(&w);
     free(window.answer.all);
     if (http_post_json(window.config, "/_search", request, &window.answer))
         ctl_die(CTL_FAILED, "--decode needs the node's HTTP port");

@@ -77,6 +77,20 @@ char *ctl_text(const char *format, ...) {
     return text;
 }
 
+cnk_writer ctl_object(void) {
+    cnk_writer object;
+    cnk_writer_growing(&object, 0);
+    cnk_json_object(&object, NULL);
+    return object;
+}
+
+char *ctl_object_text(cnk_writer *object) {
+    cnk_json_object_end(object);
+    char *json = text_take(object);
+    if (!json) ctl_die(CTL_FAILED, "out of memory");
+    return json;
+}
+
 const char *ctl_counted(int64_t count, const char *noun) {
     return ctl_text("%" PRId64 " %s%s", count, noun, count == 1 ? "" : "s");
 }

@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/json_writer.h"
 #include "commands.h"
 
 _Noreturn void ctl_die(int code, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -16,6 +17,9 @@ char *ctl_text(const char *format, ...) __attribute__((format(printf, 1, 2))); /
 const char *ctl_list_text(const int32_t *numbers, int count);                  /* 1,2,3 */
 const char *ctl_counted(int64_t count, const char *noun);                      /* 1 record, 2 records */
 const char *ctl_url_encoded(const char *text);
+/* The first opens a JSON object in a new writer. The second closes it, frees the writer, and returns the text. */
+cnk_writer ctl_object(void);
+char *ctl_object_text(cnk_writer *object);
 
 /* qsort and bsearch for lists that may be NULL where they are empty. */
 void ctl_sort(void *list, int count, size_t size, int (*compare)(const void *, const void *));

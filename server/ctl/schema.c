@@ -5,8 +5,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/json.h"
 #include "base/json_view.h"
+#include "base/json_writer.h"
 #include "common/http_client.h"
 #include "common/text.h"
 #include "options.h"
@@ -73,20 +73,10 @@ static const char *path_of(const char *collection, const char *subject) {
     return ctl_text("/%s/%s", collection, ctl_url_encoded(subject));
 }
 
-static const char *quoted(const char *text, size_t len) {
-    cnk_writer json;
-    cnk_writer_growing(&json, 0);
-    cnk_json_write(&json, text, len);
-    if (json.error) ctl_die(CTL_FAILED, "out of memory");
-    const char *kept = ctl_text("%.*s", (int)json.len, (const char *)json.data);
-    cnk_writer_free(&json);
-    return kept;
-}
-
-static const char *quoted_capitals(const char *text) {
+static const char *capitals(const char *text) {
     char *copy = ctl_text("%s", text);
     for (char *p = copy; *p; p++) *p = (char)toupper((unsigned char)*p);
-    return quoted(copy, strlen(copy));
+    return copy;
 }
 
 /* ---- a schema in a file ------------------------------------------------------------------------------------------- */
@@ -99,31 +89,35 @@ static const char *type_of(const ctl *c) {
     ctl_die(CTL_USAGE, "name the schema's format: --type avro, --type protobuf or --type json");
 }
 
-static const char *references_of(const ctl *c) {
-    const char *list = "";
+static void put_references(const ctl *c, cnk_writer *w) {
     int it = 0;
+    cnk_json_array(w, "references");
     for (const char *name; (name = ctl_next(c, CTL_REFERENCE, &it));) {
         const char *sign = strchr(name, '=');
         if (!sign) ctl_die(CTL_USAGE, "--reference takes NAME=SUBJECT or NAME=SUBJECT:VERSION, and not '%s'", name);
         const char *subject = sign + 1, *colon = strrchr(subject, ':');
         const bool numbered = colon && colon[1] && !colon[1 + strspn(colon + 1, "0123456789")];
-        list = ctl_text("%s%s{\"name\":%s,\"subject\":%s,\"version\":%ld}", list, list[0] ? "," : "",
-                        quoted(name, (size_t)(sign - name)),
-                        quoted(subject, numbered ? (size_t)(colon - subject) : strlen(subject)),
-                        numbered ? strtol(colon + 1, NULL, 10) : -1L);
+        cnk_json_object(w, NULL);
+        cnk_json_text(w, "name", (cnk_text){name, (size_t)(sign - name)});
+        cnk_json_text(w, "subject", (cnk_text){subject, numbered ? (size_t)(colon - subject) : strlen(subject)});
+        cnk_json_int(w, "version", numbered ? strtol(colon + 1, NULL, 10) : -1);
+        cnk_json_object_end(w);
     }
-    return list;
+    cnk_json_array_end(w);
 }
 
 static const char *request_of(const ctl *c) {
-    const char *path = c->words[1], *type = quoted_capitals(type_of(c));
+    const char *path = c->words[1], *type = capitals(type_of(c));
     char *text = ctl_alloc(REQUEST_BYTES_MAX, 1);
     FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "rb");
     const size_t len = file ? fread(text, 1, REQUEST_BYTES_MAX, file) : 0;
     if (!file || ferror(file)) ctl_die(CTL_FAILED, "cannot read %s: %s", path, strerror(errno));
     if (file != stdin) fclose(file);
-    const char *json =
-        ctl_text("{\"schemaType\":%s,\"references\":[%s],\"schema\":%s}", type, references_of(c), quoted(text, len));
+    cnk_writer w = ctl_object();
+    cnk_json_string(&w, "schemaType", type);
+    put_references(c, &w);
+    cnk_json_text(&w, "schema", (cnk_text){text, len});
+    const char *json = ctl_object_text(&w);
     if (strlen(json) > REQUEST_BYTES_MAX) ctl_die(CTL_FAILED, "%s exceeds 1 MiB; split it, and use --reference", path);
     return json;
 }
@@ -191,6 +185,12 @@ static int delete_schemas(const ctl *c) {
 }
 
 /* `compatibility` and `mode`. A request's member has the command's name. */
+static const char *change_of(const char *name, const char *value) {
+    cnk_writer w = ctl_object();
+    cnk_json_string(&w, name, capitals(value));
+    return ctl_object_text(&w);
+}
+
 static int setting(const ctl *c, const char *collection, const char *member) {
     const int subjects = ctl_value(c, CTL_GLOBAL) || c->count == 0 ? 0 : 1;
     const char *path = subjects ? path_of(collection, c->words[0]) : ctl_text("/%s", collection);
@@ -199,7 +199,7 @@ static int setting(const ctl *c, const char *collection, const char *member) {
     if (value && strcmp(value, "default") == 0)
         (void)try_ask("DELETE", path, NULL, NO_SUBJECT);
     else if (value)
-        (void)try_ask("PUT", path, ctl_text("{\"%s\":%s}", c->command->name, quoted_capitals(value)), 0);
+        (void)try_ask("PUT", path, change_of(c->command->name, value), 0);
     /* A value in the place of the subject must not pass for a change. */
     else if (subjects && !try_ask("GET", path, NULL, strcmp(collection, "mode") == 0 ? NO_MODE : NO_LEVEL))
         (void)try_ask("GET", ctl_text("%s/versions", path_of("subjects", c->words[0])), NULL, 0);

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -14,6 +13,7 @@
 
 #include "base/base64.h"
 #include "base/json_view.h"
+#include "base/json_writer.h"
 #include "common/text.h"
 #include "options.h"
 #include "print.h"
@@ -34,17 +34,6 @@ static char *base64(const void *bytes, size_t len) {
     return text;
 }
 
-static char *quoted(const char *text) {
-    char *json = NULL;
-    size_t len;
-    FILE *f = open_memstream(&json, &len);
-    if (f) text_put_json(f, text);
-    if (!f || fclose(f)) ctl_die(CTL_FAILED, "out of memory");
-    char *kept = ctl_text("%s", json);
-    free(json);
-    return kept;
-}
-
 /* ---- keys ---------------------------------------------------------------------------------------------------------- */
 
 static char *number_of(const ASN1_TYPE *integer) {
@@ -52,22 +41,24 @@ static char *number_of(const ASN1_TYPE *integer) {
 }
 
 /* The members of the public key's JWK, as its thumbprint has them. They come from its DER, which OpenSSL 1.1 and 3 give alike. */
-static char *members_of(EVP_PKEY *key) {
+static void put_members(cnk_writer *w, EVP_PKEY *key) {
     unsigned char *der = NULL;
     const int len = i2d_PublicKey(key, &der);
     const unsigned char *p = der;
     ASN1_SEQUENCE_ANY *numbers = len > 0 ? d2i_ASN1_SEQUENCE_ANY(NULL, &p, len) : NULL;
     if (!numbers) ctl_die(CTL_FAILED, "out of memory");
-    char *members = ctl_text("\"e\":\"%s\",\"kty\":\"RSA\",\"n\":\"%s\"", number_of(sk_ASN1_TYPE_value(numbers, 1)),
-                             number_of(sk_ASN1_TYPE_value(numbers, 0)));
+    cnk_json_string(w, "e", number_of(sk_ASN1_TYPE_value(numbers, 1)));
+    cnk_json_string(w, "kty", "RSA");
+    cnk_json_string(w, "n", number_of(sk_ASN1_TYPE_value(numbers, 0)));
     sk_ASN1_TYPE_pop_free(numbers, ASN1_TYPE_free);
     OPENSSL_free(der);
-    return members;
 }
 
 static char *id_of(EVP_PKEY *key) {
     unsigned char hash[SHA256_DIGEST_LENGTH];
-    const char *jwk = ctl_text("{%s}", members_of(key));
+    cnk_writer w = ctl_object();
+    put_members(&w, key);
+    const char *jwk = ctl_object_text(&w);
     SHA256((const unsigned char *)jwk, strlen(jwk), hash);
     return base64(hash, sizeof hash);
 }
@@ -126,8 +117,19 @@ int ctl_token_key(const ctl *c) {
         ctl_die(CTL_FAILED, "%s exists; for a further key, name another file with --key-file", key_path);
     EVP_PKEY *key = key_generate();
     const char *id = id_of(key);
-    const char *set = ctl_text("{\"keys\":[\n%s{\"kid\":\"%s\",\"use\":\"sig\",\"alg\":\"RS256\",%s}\n]}\n", others, id,
-                               members_of(key));
+    cnk_writer w = ctl_object();
+    cnk_json_array(&w, "keys");
+    cnk_json_line(&w);
+    cnk_json_splice(&w, others, strlen(others));
+    cnk_json_object(&w, NULL);
+    cnk_json_string(&w, "kid", id);
+    cnk_json_string(&w, "use", "sig");
+    cnk_json_string(&w, "alg", "RS256");
+    put_members(&w, key);
+    cnk_json_object_end(&w);
+    cnk_write_u8(&w, '\n');
+    cnk_json_array_end(&w);
+    const char *set = ctl_text("%s\n", ctl_object_text(&w));
     const int failure = create(key_path, key, NULL) ? 0 : errno;
     EVP_PKEY_free(key);
     if (failure) ctl_die(CTL_FAILED, "%s: %s", key_path, strerror(failure));
@@ -138,7 +140,11 @@ int ctl_token_key(const ctl *c) {
         ctl_die(CTL_FAILED, "%s: %s", set_path, strerror(why));
     }
     if (ctl_json) {
-        printf("{\"kid\":\"%s\",\"key_file\":%s,\"jwks_file\":%s}\n", id, quoted(key_path), quoted(set_path));
+        w = ctl_object();
+        cnk_json_string(&w, "kid", id);
+        text_put_json(&w, "key_file", key_path);
+        text_put_json(&w, "jwks_file", set_path);
+        puts(ctl_object_text(&w));
         return CTL_OK;
     }
     char *absolute = realpath(set_path, NULL);
@@ -184,16 +190,26 @@ int ctl_token_sign(const ctl *c) {
     const int64_t now = time(NULL), expiry = now + seconds_of(value_or(c, CTL_FOR, "1h"));
     if (!*user) ctl_die(CTL_USAGE, "the user's name is empty");
     EVP_PKEY *key = key_read(value_or(c, CTL_KEY_FILE, KEY_FILE));
-    const char *header = ctl_text("{\"alg\":\"RS256\",\"typ\":\"JWT\",\"kid\":\"%s\"}", id_of(key));
-    const char *claims = ctl_text("{\"iss\":%s,\"aud\":%s,\"sub\":%s,\"iat\":%" PRId64 ",\"exp\":%" PRId64 "}",
-                                  quoted(value_or(c, CTL_ISSUER, PARTY)), quoted(value_or(c, CTL_AUDIENCE, PARTY)),
-                                  quoted(user), now, expiry);
+    cnk_writer w = ctl_object();
+    cnk_json_string(&w, "alg", "RS256");
+    cnk_json_string(&w, "typ", "JWT");
+    cnk_json_string(&w, "kid", id_of(key));
+    const char *header = ctl_object_text(&w);
+    w = ctl_object();
+    text_put_json(&w, "iss", value_or(c, CTL_ISSUER, PARTY));
+    text_put_json(&w, "aud", value_or(c, CTL_AUDIENCE, PARTY));
+    text_put_json(&w, "sub", user);
+    cnk_json_int(&w, "iat", now);
+    cnk_json_int(&w, "exp", expiry);
+    const char *claims = ctl_object_text(&w);
     const char *data = ctl_text("%s.%s", base64(header, strlen(header)), base64(claims, strlen(claims)));
     const char *token = ctl_text("%s.%s", data, signature_of(key, data));
     EVP_PKEY_free(key);
-    if (ctl_json)
-        printf("{\"token\":\"%s\",\"expires_ms\":%" PRId64 "}\n", token, expiry * 1000);
-    else
-        puts(token);
+    if (ctl_json) {
+        w = ctl_object();
+        cnk_json_string(&w, "token", token);
+        cnk_json_int(&w, "expires_ms", expiry * 1000);
+    }
+    puts(ctl_json ? ctl_object_text(&w) : token);
     return CTL_OK;
 }
