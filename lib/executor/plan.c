@@ -22,13 +22,13 @@ void cnk_executor_plan_free(executor_plan *p) {
     cnk_free(p->ranges.at);
 }
 
-static bool is_newer(const cnk_query_bound *bounds, int32_t a, int32_t b) {
+static bool is_newer(const cnk_service_bound *bounds, int32_t a, int32_t b) {
     return bounds[a].newest_ms != bounds[b].newest_ms ? bounds[a].newest_ms > bounds[b].newest_ms : a < b;
 }
 
 /* The ends of the partitions with the newest records. It passes over failed ones, since the statement may not need them. */
 static int sample_next(executor_plan *p, chronik_error *err) {
-    const cnk_query_bound *bounds = p->topic->bounds;
+    const cnk_service_bound *bounds = p->topic->bounds;
     int32_t next = -1, failed = -1;
     if (p->sampled_partitions >= SAMPLE_PARTITIONS_MIN && p->sampled_offsets >= CNK_SQL_SAMPLE_RECORDS) return 0;
     for (int32_t i = 0; i < p->topic->meta->partition_count; i++) {
@@ -53,7 +53,7 @@ static int partition_next(executor_plan *p, chronik_error *err) {
     cnk_execution *x = p->run->x;
     const int64_t next = scan->partition_min > p->partition ? scan->partition_min : p->partition + 1;
     if (next > scan->partition_max || next >= p->topic->meta->partition_count) return 0;
-    const cnk_query_bound *b = &p->topic->bounds[next];
+    const cnk_service_bound *b = &p->topic->bounds[next];
     cnk_offsets *left = &p->left;
     p->partition = (int32_t)next;
     p->ranges.count = 0;

@@ -11,7 +11,7 @@ typedef struct bounds_call {
     executor_call call;
     const cnk_meta_topic *topic;
     cnk_decode_session *session;
-    cnk_query_bounds op;
+    cnk_service_bounds op;
     char refusal[CNK_RUNTIME_WHY_BYTES];
 } bounds_call;
 
@@ -61,10 +61,10 @@ static cnk_route route_of(const executor_topic *topic, int32_t partition) {
     return (cnk_route){.topic_id = topic->meta->id, .partition = partition};
 }
 
-/* ---- bounds --------------------------------------------------------------------------------------------------------- */
+static void on_ended(cnk_service_task *t) { cnk_executor_call_done(CNK_CONTAINER(t, executor_call, task)); }
+static void cancel(executor_call *call) { cnk_service_task_cancel(&call->task); }
 
-static void bounds_done(cnk_query_bounds *op) { cnk_executor_call_done(&CNK_CONTAINER(op, bounds_call, op)->call); }
-static void bounds_cancel(executor_call *call) { cnk_query_bounds_cancel(&CNK_CONTAINER(call, bounds_call, call)->op); }
+/* ---- bounds --------------------------------------------------------------------------------------------------------- */
 
 static void bounds_begin(executor_call *call) {
     bounds_call *c = CNK_CONTAINER(call, bounds_call, call);
@@ -72,7 +72,7 @@ static void bounds_begin(executor_call *call) {
     c->op.context = &caller->context;
     cnk_decode_session_begin(c->session, call->run->executor->rt->decode, call->run->x->for_view);
     if (cnk_runtime_caller_may(caller, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, c->topic->name, c->refusal))
-        cnk_query_bounds_find(cnk_executor_shard(call->run), &c->op);
+        cnk_service_find_bounds(&call->task, &c->op, on_ended);
     else
         cnk_executor_call_done(call);
 }
@@ -80,13 +80,11 @@ static void bounds_begin(executor_call *call) {
 int cnk_executor_topic_open(executor_run *run, executor_topic *topic, chronik_error *err) {
     if (topic->bounds) return 0;
     const size_t count = (size_t)topic->meta->partition_count;
-    cnk_query_bound *parts = cnk_calloc(count + 1, sizeof *parts);
+    cnk_service_bound *parts = cnk_calloc(count + 1, sizeof *parts);
     if (!parts) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     for (size_t i = 0; i < count; i++) parts[i].route = route_of(topic, (int32_t)i);
-    bounds_call c = {.topic = topic->meta,
-                     .session = &topic->session,
-                     .op = {.parts = parts, .part_count = count, .done = bounds_done}};
-    cnk_executor_call_send(run, &c.call, bounds_begin, bounds_cancel);
+    bounds_call c = {.topic = topic->meta, .session = &topic->session, .op = {.parts = parts, .part_count = count}};
+    cnk_executor_call_send(run, &c.call, bounds_begin, cancel);
     int rc = cnk_executor_call_wait(&c.call, err);
     if (!rc && c.refusal[0]) rc = cnk_error(err, CHRONIK_ETOPICAUTH, 0, "%s", c.refusal);
     if (rc) {
@@ -101,18 +99,11 @@ int cnk_executor_topic_open(executor_run *run, executor_topic *topic, chronik_er
 
 /* ---- times ---------------------------------------------------------------------------------------------------------- */
 
-static void time_done(cnk_list_offsets *op) { cnk_executor_call_done(&CNK_CONTAINER(op, time_call, op)->call); }
-static void time_cancel(executor_call *call) {
-    cnk_broker_list_offsets_cancel(&CNK_CONTAINER(call, time_call, call)->op);
-}
-
 static void time_begin(executor_call *call) {
     time_call *c = CNK_CONTAINER(call, time_call, call);
     c->context = call->run->x->caller->context;
-    c->context.deadline_ns = cnk_executor_now_ns(call->run->executor) + CNK_QUERY_FETCH_TIMEOUT_MS * UINT64_C(1000000);
-    const int rc = cnk_broker_list_offsets(cnk_executor_shard(call->run), &c->op);
-    if (rc < 0) c->part.error = rc;
-    if (rc != CNK_PENDING) cnk_executor_call_done(call);
+    c->context.deadline_ns = cnk_executor_now_ns(call->run->executor) + CNK_SERVICE_SCAN_TIMEOUT_MS * UINT64_C(1000000);
+    cnk_service_list_offsets(&call->task, &c->op, on_ended);
 }
 
 int cnk_executor_time_find(executor_run *run, const executor_topic *topic, int32_t partition, int64_t timestamp,
@@ -122,9 +113,8 @@ int cnk_executor_time_find(executor_run *run, const executor_topic *topic, int32
                               .read_committed = true,
                               .any_replica = offsets->to <= topic->bounds[partition].local_end,
                               .parts = &c.part,
-                              .part_count = 1,
-                              .done = time_done};
-    cnk_executor_call_send(run, &c.call, time_begin, time_cancel);
+                              .part_count = 1};
+    cnk_executor_call_send(run, &c.call, time_begin, cancel);
     const int rc = cnk_executor_call_wait(&c.call, err);
     if (rc) return rc;
     if (c.part.error) return cnk_executor_read_error(topic, partition, -1, c.part.error, err);
@@ -135,8 +125,9 @@ int cnk_executor_time_find(executor_run *run, const executor_topic *topic, int32
 
 /* ---- batches -------------------------------------------------------------------------------------------------------- */
 
-static void fetch_done(cnk_query_fetch *f) {
-    executor_read *r = CNK_CONTAINER(f, executor_read, fetch);
+static void fetch_done(cnk_service_task *t) {
+    executor_read *r = CNK_CONTAINER(t, executor_read, call.task);
+    cnk_service_scan *f = &r->fetch;
     const cnk_log_batch_reader *got = &f->batches;
     (void)cnk_writer_reserve(&r->bytes, got->at.left);
     for (size_t i = 0; i < got->slice_count; i++)
@@ -144,18 +135,14 @@ static void fetch_done(cnk_query_fetch *f) {
     if (got->aborted.count > 0)
         cnk_write_bytes(&r->aborted, got->aborted.rows, got->aborted.count * sizeof *got->aborted.rows);
     r->overtaken = cnk_broker_fetch_compaction_reach(&f->op) > r->topic->bounds[r->partition].end;
-    cnk_query_fetch_end(f);
+    cnk_service_scan_end(f);
     cnk_executor_call_done(&r->call);
-}
-
-static void fetch_cancel(executor_call *call) {
-    cnk_query_fetch_cancel(&CNK_CONTAINER(call, executor_read, call)->fetch);
 }
 
 static void fetch_begin(executor_call *call) {
     executor_read *r = CNK_CONTAINER(call, executor_read, call);
     r->fetch.context = call->run->x->caller->context;
-    cnk_query_fetch_begin(cnk_executor_shard(call->run), &r->fetch);
+    cnk_service_read(&call->task, &r->fetch, fetch_done);
 }
 
 void cnk_executor_read_send(executor_run *run, executor_read *r, uint32_t bytes, int idle) {
@@ -164,20 +151,20 @@ void cnk_executor_read_send(executor_run *run, executor_read *r, uint32_t bytes,
         cnk_writer_growing(&r->aborted, 0);
     }
     r->bytes.len = r->aborted.len = 0;
-    r->fetch = (cnk_query_fetch){.route = route_of(r->topic, r->partition),
-                                 .offset = r->offsets.from,
-                                 .local_end = r->topic->bounds[r->partition].local_end,
-                                 .bytes = bytes,
-                                 .idle = idle,
-                                 .paced_by = run->executor->rt->wal,
-                                 .done = fetch_done};
-    cnk_executor_call_send(run, &r->call, fetch_begin, fetch_cancel);
+    r->fetch = (cnk_service_scan){.route = route_of(r->topic, r->partition),
+                                  .offset = r->offsets.from,
+                                  .local_end = r->topic->bounds[r->partition].local_end,
+                                  .bytes = bytes,
+                                  .wait_ms = CNK_SERVICE_SCAN_WAIT_MS,
+                                  .idle = idle,
+                                  .paced_by = run->executor->rt->wal};
+    cnk_executor_call_send(run, &r->call, fetch_begin, cancel);
 }
 
 int cnk_executor_read_wait(executor_read *r, chronik_error *err) {
     int rc = cnk_executor_call_wait(&r->call, err);
     if (rc) return rc;
-    rc = r->fetch.deleted || r->overtaken ? CHRONIK_EOFFSETRANGE : r->fetch.error;
+    rc = r->overtaken ? CHRONIK_EOFFSETRANGE : r->call.task.error;
     if (r->bytes.error || r->aborted.error) rc = CHRONIK_ENOMEM;
     if (rc) return cnk_executor_read_error(r->topic, r->partition, r->offsets.from, rc, err);
     if (r->fetch.next < r->offsets.to) r->offsets.to = r->fetch.next;

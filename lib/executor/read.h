@@ -4,12 +4,12 @@
 
 #include "executor/run.h"
 #include "index/index.h"
-#include "query/fetch.h"
+#include "service/scan.h"
 
 /* One fetch, copied: so a slow statement pins nothing of the log. Zeroed at first; its buffers are used again. */
 typedef struct executor_read {
     executor_call call;
-    cnk_query_fetch fetch;
+    cnk_service_scan fetch;
     const executor_topic *topic;
     int32_t partition;
     cnk_offsets offsets; /* asked; afterwards, those that have come */
@@ -25,7 +25,7 @@ int cnk_executor_topic_open(executor_run *run, executor_topic *topic,
 int cnk_executor_time_find(executor_run *run, const executor_topic *topic, int32_t partition, int64_t timestamp,
                            cnk_offsets *offsets, chronik_error *err);
 
-/* Set `topic`, `partition` and `offsets` first. `idle` is as in cnk_query_fetch. */
+/* Set `topic`, `partition` and `offsets` first. `idle` is as in cnk_service_scan. */
 void cnk_executor_read_send(executor_run *run, executor_read *read, uint32_t bytes, int idle);
 int cnk_executor_read_wait(executor_read *read, chronik_error *err);
 void cnk_executor_read_free(executor_read *read); /* leaves it zeroed */

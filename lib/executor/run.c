@@ -67,6 +67,7 @@ void cnk_executor_call_send(executor_run *run, executor_call *call, void (*begin
                             void (*cancel)(executor_call *call)) {
     const chronik_loop *loop = cnk_executor_loop(run->executor);
     *call = (executor_call){.post = {.run = call_begin}, .run = run, .begin = begin, .cancel = cancel, .open = true};
+    call->task = cnk_service_task_inner(cnk_executor_shard(run));
     cnk_list_init(&call->link);
     loop->ops->post(loop->self, &call->post);
 }

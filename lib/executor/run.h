@@ -4,11 +4,11 @@
 
 #include "decode/decoder.h"
 #include "executor/executor.h"
-#include "query/bounds.h"
+#include "service/task.h"
 
 typedef struct executor_topic {
     const cnk_meta_topic *meta;
-    cnk_query_bound *bounds;    /* one for each partition; NULL until the first scan */
+    cnk_service_bound *bounds;  /* one for each partition; NULL until the first scan */
     cnk_decode_session session; /* shard 0 begins it with the bounds */
     char *note;                 /* about records that stay bytes; NULL: none */
 } executor_topic;
@@ -48,7 +48,8 @@ typedef struct executor_call {
     executor_run *run;
     void (*begin)(struct executor_call *call);
     void (*cancel)(struct executor_call *call);
-    bool open; /* under the run's mutex */
+    cnk_service_task task; /* for a call to the broker */
+    bool open;             /* under the run's mutex */
 } executor_call;
 
 /* The query thread. With `cancel`, the call may be cut short or left out; _wait then returns the run's error. */

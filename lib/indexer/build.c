@@ -42,8 +42,7 @@ typedef struct index_build {
     index_batch last;  /* the last one with records in the run */
     int64_t newest_ms;
     bool full, any;
-    index_fetch fetch;
-    cnk_log_batch_reader fetched;
+    cnk_service_scan fetch;
     cnk_writer records; /* copied */
     size_t taken;       /* of them */
     int64_t next;       /* the offset behind them */
@@ -302,21 +301,20 @@ static void copy_batch(index_build *b, const cnk_batch *batch) {
 
 static int64_t copy_step(chronik_job *job) {
     index_build *b = CNK_CONTAINER(job, index_build, work.job);
-    const int rc = copies_more(b) ? cnk_log_batch_reader_batch(&b->fetched) : 0;
-    if (rc == 1 && b->fetched.batch.base_offset < b->work.offsets.to) {
-        copy_batch(b, &b->fetched.batch);
+    const int rc = copies_more(b) ? cnk_log_batch_reader_batch(&b->fetch.batches) : 0;
+    if (rc == 1 && b->fetch.batches.batch.base_offset < b->work.offsets.to) {
+        copy_batch(b, &b->fetch.batches.batch);
         if (!b->work.error && !b->records.error && !atomic_load(&b->work.index->stopped)) return 0;
     }
     if (rc < 0) b->work.error = rc;
     if (b->records.error) b->work.error = b->records.error;
-    if (copies_more(b)) b->next = cnk_log_batch_reader_next_offset(&b->fetched);
+    if (copies_more(b)) b->next = cnk_log_batch_reader_next_offset(&b->fetch.batches);
     return CHRONIK_JOB_DONE;
 }
 
 static void copied_all(index_work *work) {
     index_build *b = CNK_CONTAINER(work, index_build, work);
-    cnk_log_batch_reader_free(&b->fetched);
-    cnk_indexer_fetch_end(&b->fetch);
+    cnk_service_scan_end(&b->fetch);
     if (work->error)
         fail(b, work->error);
     else
@@ -325,17 +323,14 @@ static void copied_all(index_work *work) {
 
 /* ---- reading ---------------------------------------------------------------------------------------------------------------- */
 
-static void fetched(cnk_fetch *op) {
-    index_build *b = CNK_CONTAINER(op, index_build, fetch.op);
-    const cnk_fetch_part *p = &b->fetch.part;
-    b->fetched = (cnk_log_batch_reader){0};
-    b->work.error = p->error;
-    if (p->error) {
+static void fetched(cnk_service_scan *fetch) {
+    index_build *b = CNK_CONTAINER(fetch, index_build, fetch);
+    b->work.error = fetch->part.error;
+    if (b->work.error) {
         copied_all(&b->work);
         return;
     }
-    cnk_log_batch_reader_set(&b->fetched, p->slices, p->slice_count, b->at, b->work.offsets.to);
-    cnk_log_batch_reader_set_aborted(&b->fetched, p->aborted, p->aborted_count);
+    fetch->batches.limit = b->work.offsets.to;
     b->records.len = b->taken = 0;
     b->records.error = 0;
     b->decoder.work = 0;

@@ -8,6 +8,7 @@
 #include "index/index.h"
 #include "log/batch_reader.h"
 #include "runtime/runtime.h"
+#include "service/scan.h"
 #include "wal/pace.h"
 
 enum {
@@ -130,12 +131,6 @@ typedef struct index_cache { /* cache.c */
     cnk_counter misses;
 } index_cache;
 
-typedef struct index_fetch {
-    cnk_fetch op;
-    cnk_fetch_part part;
-    bool open;
-} index_fetch;
-
 typedef struct cnk_indexer cnk_indexer;
 
 typedef struct index_work { /* work.c */
@@ -214,7 +209,7 @@ struct cnk_indexer {
     int error;
     cnk_list_offsets list;
     cnk_list_offsets_part asked[3];
-    index_fetch fetch;
+    cnk_service_scan fetch;
     chronik_job job;
     cnk_counter text, merges, damaged, store_failures, store_reads, store_read_bytes, copied_bytes;
 };

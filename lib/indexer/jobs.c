@@ -77,27 +77,14 @@ void cnk_indexer_part_failed(cnk_indexer *x) {
     cnk_indexer_part_end(x, false);
 }
 
-void cnk_indexer_fetch(const cnk_indexer *x, index_fetch *f, const index_key *key, int64_t offset, uint32_t bytes,
-                       void (*done)(cnk_fetch *op)) {
-    f->part = (cnk_fetch_part){.route.topic_id = key->topic,
-                               .route.partition = key->partition,
-                               .leader_epoch = -1,
-                               .offset = offset,
-                               .bytes_max = bytes};
-    f->op = (cnk_fetch){.context = &cnk_indexer_context,
-                        .read_committed = true,
-                        .any_replica = true,
-                        .bytes_max = bytes,
-                        .parts = &f->part,
-                        .part_count = 1,
-                        .done = done};
-    const int rc = cnk_broker_fetch(x->rt->shards[0].broker, &f->op);
-    f->open = rc >= 0;
-    if (rc == CNK_PENDING) return;
-    if (rc < 0) f->part.error = rc;
-    done(&f->op);
-}
-
-void cnk_indexer_fetch_end(index_fetch *f) {
-    if (f->open) cnk_broker_fetch_end(&f->op);
+void cnk_indexer_fetch(const cnk_indexer *x, cnk_service_scan *f, const index_key *key, int64_t offset, uint32_t bytes,
+                       void (*done)(cnk_service_scan *fetch)) {
+    *f = (cnk_service_scan){.context = cnk_indexer_context,
+                            .route = {.topic_id = key->topic, .partition = key->partition},
+                            .offset = offset,
+                            .local_end = INT64_MAX,
+                            .bytes = bytes,
+                            .uncounted = true,
+                            .done = done};
+    cnk_service_scan_begin(x->rt->shards[0].broker, f);
 }

@@ -13,10 +13,9 @@ void cnk_indexer_job(cnk_indexer *x, unsigned lane, int64_t (*step)(chronik_job 
 void cnk_indexer_go_on(cnk_indexer *x);                /* with the turn */
 void cnk_indexer_part_end(cnk_indexer *x, bool again); /* again: it has another, after the others */
 void cnk_indexer_part_failed(cnk_indexer *x);          /* it has another at the next look */
-/* `done` follows, possibly from inside. Then comes cnk_indexer_fetch_end. */
-void cnk_indexer_fetch(const cnk_indexer *x, index_fetch *fetch, const index_key *key, int64_t offset, uint32_t bytes,
-                       void (*done)(cnk_fetch *op));
-void cnk_indexer_fetch_end(index_fetch *fetch);
+/* Reads this node's replica, without waiting. `done` follows, possibly from inside. Then comes cnk_service_scan_end. */
+void cnk_indexer_fetch(const cnk_indexer *x, cnk_service_scan *fetch, const index_key *key, int64_t offset,
+                       uint32_t bytes, void (*done)(cnk_service_scan *fetch));
 void cnk_indexer_dedicate(cnk_indexer *x, bool dedicated); /* then it takes all processors, and never pauses */
 
 #endif

@@ -28,8 +28,8 @@ static void reject(cnk_indexer *x, index_split *split) {
 }
 
 /* The log may have been repaired, restored or compacted since: then another batch stands there. */
-static void compared(cnk_fetch *op) {
-    cnk_indexer *x = CNK_CONTAINER(op, cnk_indexer, fetch.op);
+static void compared(cnk_service_scan *fetch) {
+    cnk_indexer *x = CNK_CONTAINER(fetch, cnk_indexer, fetch);
     index_split *split = x->split;
     uint8_t head[BATCH_CRC_END];
     const int error = x->fetch.part.put_off ? CHRONIK_EAGAIN : x->fetch.part.error;
@@ -42,7 +42,7 @@ static void compared(cnk_fetch *op) {
         same = (int64_t)cnk_load_be64(head) == split->place.last_offset &&
                cnk_load_be32(head + BATCH_CRC_AT) == split->place.last_crc;
     }
-    cnk_indexer_fetch_end(&x->fetch);
+    cnk_service_scan_end(&x->fetch);
     x->split = NULL;
     if (!told || (same && !cnk_indexer_cover(x, x->now, split))) {
         cnk_list_push_front(&x->now->found, &split->link);

@@ -35,7 +35,7 @@ static void on_leader_fetched(machine_op *op) {
     const int64_t end = has_data(op) ? unbroken_end(op->data, m->delivered) : m->delivered;
     if (end > m->delivered)
         deliver(op, end);
-    else if (end < 0 || (outside && m->delivered >= op->part.fetch.log_start_offset))
+    else if (end < 0 || (outside && m->delivered >= op->part.fetch.part.log_start_offset))
         cnk_machine_fail_ahead(m);
     else if (outside || has_data(op))
         cnk_machine_restore(m);
@@ -55,7 +55,7 @@ static void on_fetched(machine_op *op) {
     const int64_t end = has_data(op) ? unbroken_end(op->data, m->delivered) : m->delivered;
     if (end > m->delivered)
         deliver(op, end);
-    else if (op->error != 0 || op->part.fetch.high_watermark != m->delivered || is_awaited(m))
+    else if (op->error != 0 || op->part.fetch.part.high_watermark != m->delivered || is_awaited(m))
         cnk_machine_op_fetch(op, CNK_MACHINE_COMMANDS, m->delivered, MACHINE_FROM_LEADER, on_leader_fetched);
     else
         cnk_machine_apply_next(op);

@@ -7,6 +7,7 @@
 
 #include "broker/broker.h"
 #include "meta/machine_topic.h"
+#include "service/task.h"
 
 typedef struct machine_op machine_op;
 typedef void machine_then(machine_op *op);
@@ -20,28 +21,19 @@ struct machine_op {
     struct iovec data; /* fetched batches; freed when the next operation begins */
     union {
         cnk_produce_part produce;
-        cnk_fetch_part fetch;
+        cnk_service_scan fetch;
         cnk_list_offsets_part bounds;
         cnk_delete_records_part trim;
         cnk_create_topic create;
         cnk_reassign_part reassign[CNK_MACHINE_PARTITIONS];
     } part;
     /* op.c's */
-    enum {
-        MACHINE_PRODUCE,
-        MACHINE_FETCH,
-        MACHINE_BOUNDS,
-        MACHINE_TRIM,
-        MACHINE_CREATE,
-        MACHINE_REASSIGN,
-        MACHINE_PAUSE
-    } kind;
+    cnk_service_task task;
     machine_then *then;
     cnk_list link;
     cnk_context context;
     union {
         cnk_produce produce;
-        cnk_fetch fetch;
         cnk_list_offsets bounds;
         cnk_delete_records trim;
         cnk_create_topics create;

@@ -18,7 +18,7 @@ enum { GROUPS_MAX = 32 }; /* at a time */
 typedef struct search_group {
     search_hit **next, **end; /* hits that are still bare */
     bool fetched;
-    cnk_query_fetch fetch;
+    cnk_service_scan fetch;
 } search_group;
 
 static int by_place(const void *a, const void *b) {
@@ -98,7 +98,7 @@ static void filled(search_job *job) {
         pass_below(g, g->fetch.error ? INT64_MAX : g->fetch.next);
         if (moved) g->fetch.idle = 0; /* an earlier group may have taken its memory */
         moved |= g->fetch.next > g->fetch.offset;
-        cnk_query_fetch_end(&g->fetch);
+        cnk_service_scan_end(&g->fetch);
         g->fetched = false;
     }
     cnk_query_go_on(s);
@@ -108,7 +108,7 @@ static void one_less(query_search *s) {
     if (--s->bare.missing == 0) cnk_query_job_submit(s, &s->bare.job, fill, filled);
 }
 
-static void fetched(cnk_query_fetch *f) { one_less(f->arg); }
+static void fetched(cnk_service_scan *f) { one_less(f->arg); }
 
 static bool is_near(const search_hit *a, const search_hit *b) {
     return a->target == b->target &&

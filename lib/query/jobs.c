@@ -77,24 +77,25 @@ static uint32_t bytes_for(const search_target *t, uint64_t offsets, uint32_t mos
     return bytes < most ? (uint32_t)bytes : most;
 }
 
-void cnk_query_fetch_range(query_search *s, cnk_query_fetch *f, const search_target *t, cnk_offsets offsets,
-                           void (*done)(cnk_query_fetch *fetch)) {
+void cnk_query_fetch_range(query_search *s, cnk_service_scan *f, const search_target *t, cnk_offsets offsets,
+                           void (*done)(cnk_service_scan *fetch)) {
     const int idle = f->offset == offsets.from && !f->error ? f->idle : 0;
-    *f = (cnk_query_fetch){.context = s->caller.context,
-                           .route = cnk_query_route(t),
-                           .offset = offsets.from,
-                           .local_end = t->local_end,
-                           .bytes = bytes_for(t, (uint64_t)(offsets.to - offsets.from), s->service->fetch_bytes),
-                           .idle = idle,
-                           .done = done,
-                           .arg = s};
-    cnk_query_fetch_begin(s->rt->shards[0].broker, f);
+    *f = (cnk_service_scan){.context = s->caller.context,
+                            .route = cnk_query_route(t),
+                            .offset = offsets.from,
+                            .local_end = t->local_end,
+                            .bytes = bytes_for(t, (uint64_t)(offsets.to - offsets.from), s->service->fetch_bytes),
+                            .wait_ms = CNK_SERVICE_SCAN_WAIT_MS,
+                            .idle = idle,
+                            .done = done,
+                            .arg = s};
+    cnk_service_scan_begin(s->rt->shards[0].broker, f);
 }
 
 void cnk_query_times_ask(query_search *s, search_times *times, cnk_list_offsets_part *parts, size_t count, bool here,
                          void (*done)(cnk_list_offsets *op)) {
     times->context = s->caller.context;
-    times->context.deadline_ns = cnk_query_now_ns(s) + CNK_QUERY_FETCH_TIMEOUT_MS * UINT64_C(1000000);
+    times->context.deadline_ns = cnk_query_now_ns(s) + CNK_SERVICE_SCAN_TIMEOUT_MS * UINT64_C(1000000);
     times->op = (cnk_list_offsets){.context = &times->context,
                                    .read_committed = true,
                                    .any_replica = here,

@@ -13,8 +13,8 @@ void cnk_query_job_submit(query_search *s, search_job *job, int64_t (*step)(chro
 void cnk_query_job_fail(search_job *job, int error, cnk_decoder *decoder);
 uint64_t cnk_query_now_ns(const query_search *s); /* any thread */
 /* Begins a fetch of about these offsets, whose `arg` is the search. `fetch` is zeroed, or has ended. */
-void cnk_query_fetch_range(query_search *s, cnk_query_fetch *fetch, const search_target *t, cnk_offsets offsets,
-                           void (*done)(cnk_query_fetch *fetch));
+void cnk_query_fetch_range(query_search *s, cnk_service_scan *fetch, const search_target *t, cnk_offsets offsets,
+                           void (*done)(cnk_service_scan *fetch));
 /* Asks for the first offset of each part's time. `done` follows, perhaps from inside. `here`: of this node's replicas. */
 void cnk_query_times_ask(query_search *s, search_times *times, cnk_list_offsets_part *parts, size_t count, bool here,
                          void (*done)(cnk_list_offsets *op));

@@ -71,11 +71,11 @@ static void keys_taken(search_job *job) {
     search_live *l = &job->search->live;
     l->target->error = l->error;
     l->at = l->fetch.next;
-    cnk_query_fetch_end(&l->fetch);
+    cnk_service_scan_end(&l->fetch);
     cnk_query_go_on(job->search);
 }
 
-static void fetched(cnk_query_fetch *f) {
+static void fetched(cnk_service_scan *f) {
     query_search *s = f->arg;
     s->live.error = f->error;
     cnk_query_job_submit(s, &s->live.job, take_keys, keys_taken);

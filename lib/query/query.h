@@ -7,8 +7,8 @@
 #include "cluster/cluster.h"
 #include "decode/decoder.h"
 #include "indexer/indexer.h"
-#include "query/bounds.h"
-#include "query/fetch.h"
+#include "service/bounds.h"
+#include "service/scan.h"
 #include "query/names.h"
 #include "runtime/caller.h"
 #include "runtime/runtime.h"
@@ -51,7 +51,7 @@ typedef struct search_target {
     cnk_text topic;
     int32_t partition;
     int error;          /* it cannot be read here */
-    int unconfirmed;    /* as in cnk_query_bound; the replica is searched, and the partition counts as failed */
+    int unconfirmed;    /* as in cnk_service_bound; the replica is searched, and the partition counts as failed */
     int64_t local_end;  /* likewise */
     int64_t start, end; /* what is asked for */
     int64_t floor, low, at, high;
@@ -132,7 +132,7 @@ typedef struct search_sample { /* sample.c */
     uint64_t bytes;
     bool settled;
     bool again; /* the batch at hand is not done */
-    cnk_query_fetch fetch;
+    cnk_service_scan fetch;
     search_job job;
 } search_sample;
 
@@ -145,7 +145,7 @@ typedef struct search_live { /* live.c */
     cnk_arena keys;
     size_t capacity;          /* of target->replaced */
     uint64_t replaced, bytes; /* of all targets */
-    cnk_query_fetch fetch;
+    cnk_service_scan fetch;
     search_job job;
 } search_live;
 
@@ -305,7 +305,7 @@ typedef struct query_search {
     void (*step)(struct query_search *s); /* of the walk */
     bool going, again;
     cnk_runtime_caller caller;
-    cnk_query_bounds bounds;
+    cnk_service_bounds bounds;
     search_times times;
     cnk_list_offsets_part *parts;
     chronik_job job; /* before and after the walk; it has the whole search */

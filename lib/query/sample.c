@@ -64,11 +64,11 @@ static void learnt(search_job *job) {
     search_sample *p = &s->sample;
     if (p->fetch.error) target_of(s)->error = p->fetch.error;
     p->at = p->fetch.error || is_full(s) ? p->end : p->fetch.next;
-    cnk_query_fetch_end(&p->fetch);
+    cnk_service_scan_end(&p->fetch);
     cnk_query_go_on(s);
 }
 
-static void fetched(cnk_query_fetch *f) {
+static void fetched(cnk_service_scan *f) {
     query_search *s = f->arg;
     cnk_query_job_submit(s, &s->sample.job, learn, learnt);
 }

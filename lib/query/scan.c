@@ -101,7 +101,7 @@ static bool is_asked(const query_search *s, const search_target *t) {
     return s->lists == ASK_BOUNDS || (t->start < t->end && cnk_query_is_all_here(t) == (s->lists == ASK_TIMES_HERE));
 }
 
-static void take_bound(const query_search *s, search_target *t, const cnk_query_bound *b) {
+static void take_bound(const query_search *s, search_target *t, const cnk_service_bound *b) {
     t->error = b->error;
     if (b->error) return;
     const int64_t end = s->kind == SEARCH_TOPICS && b->high_watermark > b->end ? b->high_watermark : b->end;
@@ -127,7 +127,7 @@ static void all_answered(query_search *s) {
     cnk_query_go_on(s);
 }
 
-static void bounds_answered(cnk_query_bounds *op) {
+static void bounds_answered(cnk_service_bounds *op) {
     query_search *s = CNK_CONTAINER(op, query_search, bounds);
     for (size_t i = 0, part = 0; i < s->target_count; i++)
         if (is_asked(s, &s->targets[i])) take_bound(s, &s->targets[i], &op->parts[part++]);
@@ -147,14 +147,14 @@ static void times_answered(cnk_list_offsets *op) {
 }
 
 static void ask_bounds(query_search *s) {
-    cnk_query_bounds *op = &s->bounds;
+    cnk_service_bounds *op = &s->bounds;
     op->context = &s->caller.context;
     op->done = bounds_answered;
     op->patient = cnk_shard_is_query_node(s->rt->shards[0].broker);
     op->part_count = 0;
     for (size_t i = 0; i < s->target_count; i++)
         if (is_asked(s, &s->targets[i])) op->parts[op->part_count++].route = cnk_query_route(&s->targets[i]);
-    cnk_query_bounds_find(s->rt->shards[0].broker, op);
+    cnk_service_bounds_find(s->rt->shards[0].broker, op);
 }
 
 static void ask_times(query_search *s) {

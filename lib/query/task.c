@@ -191,11 +191,11 @@ static int64_t scan(chronik_job *job) {
 }
 
 static void read_end(search_task *task) {
-    cnk_query_fetch *f = &task->fetch;
+    cnk_service_scan *f = &task->fetch;
     task->error = f->error;
     task->at = f->next < task->high ? f->next : task->high;
     if (f->deleted) cnk_query_floor_raise(task->target, f->next);
-    cnk_query_fetch_end(f);
+    cnk_service_scan_end(f);
     note_skipping(task);
     step_end(task);
 }
@@ -207,7 +207,7 @@ static void scanned(search_job *job) {
     read_end(task);
 }
 
-static void fetched(cnk_query_fetch *f) {
+static void fetched(cnk_service_scan *f) {
     search_task *task = CNK_CONTAINER(f, search_task, fetch);
     if (f->error || f->deleted || f->next == f->offset) {
         read_end(task);

@@ -33,7 +33,7 @@ typedef struct search_task {
     search_job job;
     search_collector collector;
     index_lookup *lookup; /* NULL: it scans all */
-    cnk_query_fetch fetch;
+    cnk_service_scan fetch;
     cnk_scan scan;
     bool scanning;
     uint64_t bytes;

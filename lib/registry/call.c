@@ -91,8 +91,8 @@ static void note_append(const cnk_registry_call *c) {
     r->next_change_ns = cnk_registry_time_ns(r, ms < YIELD_MS_MAX ? ms : YIELD_MS_MAX);
 }
 
-static void on_appended(cnk_produce *op) {
-    cnk_registry_call *c = op->arg;
+static void on_appended(cnk_service_task *t) {
+    cnk_registry_call *c = CNK_CONTAINER(t, cnk_registry_call, task);
     const cnk_produce_part *part = &c->part;
     if (part->error == CHRONIK_ECONFLICT) {
         const bool stuck = part->expected_end == c->conflict_end; /* behind an open transaction */
@@ -123,17 +123,13 @@ static void append(cnk_registry_call *c) {
                                .version = CNK_PRODUCE_VERSION_INTERNAL,
                                .joinable = true,
                                .parts = &c->part,
-                               .part_count = 1,
-                               .done = on_appended,
-                               .arg = c};
+                               .part_count = 1};
     c->step = CALL_APPENDING;
-    const int rc = cnk_broker_produce(c->registry->shard, &c->produce);
-    if (rc < 0) c->part.error = rc;
-    if (rc != CNK_PENDING) on_appended(&c->produce);
+    cnk_service_produce(&c->task, &c->produce, on_appended);
 }
 
-static void on_created(cnk_create_topics *op) {
-    cnk_registry_call *c = op->arg;
+static void on_created(cnk_service_task *t) {
+    cnk_registry_call *c = CNK_CONTAINER(t, cnk_registry_call, task);
     const int error = c->topic.error;
     if (error == CHRONIK_EINVALIDREPLICATION && c->topic.replication == REPLICAS && !c->request.abandoned)
         create(c, -1);
@@ -153,16 +149,10 @@ static void create(cnk_registry_call *c, int16_t replicas) {
                                   .replication = replicas,
                                   .settings = settings,
                                   .setting_count = sizeof settings / sizeof settings[0]};
-    c->create = (cnk_create_topics){.context = &c->context,
-                                    .timeout_ms = left_ms(c),
-                                    .topics = &c->topic,
-                                    .topic_count = 1,
-                                    .done = on_created,
-                                    .arg = c};
+    c->create =
+        (cnk_create_topics){.context = &c->context, .timeout_ms = left_ms(c), .topics = &c->topic, .topic_count = 1};
     c->step = CALL_CREATING;
-    const int rc = cnk_broker_create_topics(c->registry->shard, &c->create);
-    if (rc < 0) c->topic.error = rc;
-    if (rc != CNK_PENDING) on_created(&c->create);
+    cnk_service_create_topics(&c->task, &c->create, on_created);
 }
 
 /* NULL: this node may write the topic. */
@@ -194,14 +184,14 @@ static void commit(cnk_registry_call *c) {
 
 /* ---- an attempt --------------------------------------------------------------------------------------------------- */
 
-static int64_t on_step(chronik_job *job) {
-    cnk_registry_call *c = CNK_CONTAINER(job, cnk_registry_call, job);
+static int run(cnk_service_task *t) {
+    cnk_registry_call *c = CNK_CONTAINER(t, cnk_registry_call, task);
     cnk_registry_route_run(&c->request, c->now_ms);
-    return CHRONIK_JOB_DONE;
+    return 0;
 }
 
-static void on_ran(chronik_job *job) {
-    cnk_registry_call *c = CNK_CONTAINER(job, cnk_registry_call, job);
+static void on_ran(cnk_service_task *t) {
+    cnk_registry_call *c = CNK_CONTAINER(t, cnk_registry_call, task);
     const char *why = c->request.batch.len > 0 ? objection(c) : NULL;
     if (why) cnk_registry_refuse(&c->request, REGISTRY_NOT_PERMITTED, "%s", why);
     if (c->read_error && c->request.code) /* an old image cannot tell that a schema is missing */
@@ -240,8 +230,7 @@ static void on_synced(cnk_registry_sync *sync) {
     }
     c->step = CALL_RUNNING;
     c->now_ms = r->loop->ops->wall_ms(r->loop->self);
-    c->job = (chronik_job){.loop = r->loop, .step = on_step, .done = on_ran};
-    r->io->jobs_ops->submit(r->io->jobs, CHRONIK_LANE_COMPUTE, &c->job);
+    cnk_service_compute(&c->task, r->io, run, on_ran);
 }
 
 static void on_timer(void *arg) {
@@ -272,6 +261,7 @@ int cnk_registry_call_begin(cnk_registry *r, cnk_registry_call *c) {
     r->call_count++;
     atomic_fetch_add(r->calls_open, 1);
     c->registry = r;
+    c->task = cnk_service_task_inner(r->shard);
     c->context = cnk_registry_context(cnk_registry_time_ns(r, CNK_REGISTRY_CALL_TIMEOUT_MS));
     c->sync = (cnk_registry_sync){.confirm = true, .done = on_synced};
     c->conflict_end = -1;
@@ -283,10 +273,8 @@ int cnk_registry_call_begin(cnk_registry *r, cnk_registry_call *c) {
 
 void cnk_registry_call_cancel(cnk_registry_call *c) {
     c->request.abandoned = true;
-    if (c->step == CALL_CREATING)
-        cnk_broker_create_topics_cancel(&c->create);
-    else if (c->step == CALL_APPENDING)
-        cnk_broker_produce_cancel(&c->produce);
+    if (c->step >= CALL_CREATING)
+        cnk_service_task_cancel(&c->task);
     else
         set_timer(c, 0);
 }

@@ -2,10 +2,9 @@
 #ifndef CNK_REGISTRY_CALL_H
 #define CNK_REGISTRY_CALL_H
 
-#include "admin/op_topics.h"
 #include "registry/registry.h"
 #include "registry/routes.h"
-#include "request/op_produce.h"
+#include "service/task.h"
 
 enum { CNK_REGISTRY_CALL_TIMEOUT_MS = 15000, CNK_REGISTRY_CALLS_MAX = 256 };
 
@@ -28,7 +27,7 @@ typedef struct cnk_registry_call { /* zeroed at first */
     bool *hidden;
     uint64_t attempt_ns;
     int64_t now_ms, conflict_end;
-    chronik_job job;
+    cnk_service_task task;
     cnk_create_topics create;
     cnk_create_topic topic;
     cnk_produce produce;

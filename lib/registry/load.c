@@ -9,12 +9,12 @@
  * It ends at the end that its last fetch names, since compaction may replace an unread record by a later one.
  * If no leader answers, the round fails. It still reads this node's replica if that is ahead of the image.
  *
- * Owner: the registry's shard. While the job runs, it alone uses the round, except for `step`. */
+ * Owner: the registry's shard. While the job runs, it alone uses the round, except for `running` and a cancel of `task`. */
 #include "registry/bugs.h"
 #include "registry/records.h"
 #include "registry/state.h"
 
-enum { FETCH_BYTES = 1 << 20, FETCH_WAIT_MS = 100, FETCH_TIMEOUT_MS = 10000, IDLE_FETCHES_MAX = 20 };
+enum { FETCH_BYTES = 1 << 20 };
 enum { NO_EPOCH = INT32_MIN };
 
 static void schedule(cnk_registry *r);
@@ -37,7 +37,7 @@ static const cnk_meta_topic *find_topic(cnk_registry *r) {
 }
 
 int cnk_registry_sync_begin(cnk_registry *r, cnk_registry_sync *sync) {
-    const bool idle = r->round.step == ROUND_NONE;
+    const bool idle = !r->round.running;
     sync->error = r->stopping ? CHRONIK_ESHUTDOWN : 0;
     /* A round may be using the image, so only that round drops it. */
     const bool known = idle ? find_topic(r) != NULL : r->image || cnk_registry_topic(r);
@@ -52,10 +52,7 @@ void cnk_registry_sync_cancel(cnk_registry_sync *sync) { cnk_list_remove(&sync->
 void cnk_registry_stop(cnk_registry *r) {
     if (!r) return;
     r->stopping = true;
-    if (r->round.step == ROUND_LISTING)
-        cnk_broker_list_offsets_cancel(&r->round.list);
-    else if (r->round.step == ROUND_FETCHING)
-        cnk_broker_fetch_cancel(&r->round.fetch);
+    cnk_service_task_cancel(&r->round.task);
 }
 
 /* ---- a round ------------------------------------------------------------------------------------------------------ */
@@ -69,30 +66,31 @@ static void finish(cnk_registry *r, int error) {
         sync->error = r->stopping ? CHRONIK_ESHUTDOWN : error;
         sync->done(sync);
     }
-    r->round.step = ROUND_NONE;
+    r->round.running = false;
     if (!cnk_list_empty(&r->waiting)) schedule(r);
     atomic_fetch_sub(r->calls_open, 1);
 }
 
 static void on_begin(chronik_post *post) {
     cnk_registry *r = CNK_CONTAINER(post, cnk_registry, round.post);
-    r->round = (registry_round){.step = ROUND_WORKING};
+    r->round = (registry_round){.running = true, .task = cnk_service_task_inner(r->shard)};
     cnk_list_move(&r->waiting, &r->served);
     list(r);
 }
 
 static void schedule(cnk_registry *r) {
     atomic_fetch_add(r->calls_open, 1);
-    r->round.step = ROUND_WORKING;
+    r->round.running = true;
     r->round.post.run = on_begin;
     r->loop->ops->post(r->loop->self, &r->round.post);
 }
 
-static void on_listed(cnk_list_offsets *op) {
-    cnk_registry *r = op->arg;
+static cnk_registry *registry_of(cnk_service_task *t) { return CNK_CONTAINER(t, cnk_registry, round.task); }
+
+static void on_listed(cnk_service_task *t) {
+    cnk_registry *r = registry_of(t);
     registry_round *round = &r->round;
     const int error = round->end.error;
-    round->step = ROUND_WORKING;
     if (error == CHRONIK_EUNKNOWNTOPIC || error == CHRONIK_EUNKNOWNTOPICID) {
         publish(r, NULL);
         finish(r, 0);
@@ -128,32 +126,25 @@ static void list(cnk_registry *r) {
                                      .any_replica = round->leader_error != 0,
                                      .current = !round->leader_error && cnk_registry_in_cluster(r),
                                      .parts = &round->end,
-                                     .part_count = 1,
-                                     .done = on_listed,
-                                     .arg = r};
-    round->step = ROUND_LISTING;
-    const int rc = r->stopping ? CHRONIK_ESHUTDOWN : cnk_broker_list_offsets(r->shard, &round->list);
-    if (rc < 0) round->end.error = rc;
-    if (rc != CNK_PENDING) on_listed(&round->list);
-}
-
-static int64_t read_part(cnk_registry_image *draft, const cnk_fetch_part *part) {
-    cnk_log_batch_reader reader = {0};
-    if (part->error == CHRONIK_EOFFSETRANGE && part->log_start_offset > part->offset) {
-        draft->end = part->log_start_offset;
-        return 0;
+                                     .part_count = 1};
+    if (r->stopping) {
+        round->end.error = CHRONIK_ESHUTDOWN;
+        on_listed(&round->task);
+    } else {
+        cnk_service_list_offsets(&round->task, &round->list, on_listed);
     }
-    if (part->error || part->slice_count == 0) return part->error;
-    cnk_log_batch_reader_set(&reader, part->slices, part->slice_count, part->offset, INT64_MAX);
-    cnk_log_batch_reader_set_aborted(&reader, part->aborted, part->aborted_count);
-    const int64_t count = cnk_registry_records_apply(draft, &reader);
-    cnk_log_batch_reader_free(&reader);
-    return count;
 }
 
-static int apply(registry_round *round) {
+static int64_t read_part(cnk_registry_image *draft, cnk_service_scan *fetch) {
+    if (fetch->deleted) draft->end = fetch->next;
+    if (fetch->part.error || fetch->part.slice_count == 0) return fetch->error;
+    return cnk_registry_records_apply(draft, &fetch->batches);
+}
+
+static int apply(cnk_service_task *t) {
+    registry_round *round = &registry_of(t)->round;
     if (!round->draft && cnk_registry_draft_new(round->base, &round->draft)) return CHRONIK_ENOMEM;
-    const int64_t count = read_part(round->draft, &round->part), end = round->draft->end;
+    const int64_t count = read_part(round->draft, &round->fetch), end = round->draft->end;
     if (count < 0) return (int)count;
     if (round->base && count != end - round->offset && !REGISTRY_BUG(GAPS_IGNORED)) {
         cnk_registry_image_unref(round->draft);
@@ -163,59 +154,45 @@ static int apply(registry_round *round) {
     }
     round->idle = end > round->offset ? 0 : round->idle + 1;
     round->offset = end;
-    round->whole = end >= round->end.offset && end >= round->part.last_stable_offset;
+    round->whole = end >= round->end.offset && end >= round->fetch.part.last_stable_offset;
     if (round->whole) return cnk_registry_draft_finish(round->draft);
-    return round->idle > IDLE_FETCHES_MAX ? CHRONIK_ETIMEDOUT : 0;
+    return round->idle > CNK_SERVICE_SCAN_IDLE_MAX ? CHRONIK_ETIMEDOUT : 0;
 }
 
-static int64_t on_step(chronik_job *job) {
-    registry_round *round = CNK_CONTAINER(job, registry_round, job);
-    round->error = apply(round);
-    return CHRONIK_JOB_DONE;
-}
-
-static void on_applied(chronik_job *job) {
-    cnk_registry *r = CNK_CONTAINER(job, cnk_registry, round.job);
+static void on_applied(cnk_service_task *t) {
+    cnk_registry *r = registry_of(t);
     registry_round *round = &r->round;
-    cnk_broker_fetch_end(&round->fetch);
-    if (!round->error && !round->whole) {
+    cnk_service_scan_end(&round->fetch);
+    if (!t->error && !round->whole) {
         fetch(r);
         return;
     }
-    if (!round->error) {
+    if (!t->error) {
         round->draft->topic_id = round->end.route.topic_id;
         r->epoch = round->leader_error ? NO_EPOCH : round->end.offset_epoch;
         publish(r, cnk_registry_image_ref(round->draft));
     }
-    finish(r, round->error);
+    finish(r, t->error);
 }
 
-static void on_fetched(cnk_fetch *op) {
-    cnk_registry *r = op->arg;
-    r->round.step = ROUND_WORKING;
-    r->round.job = (chronik_job){.loop = r->loop, .step = on_step, .done = on_applied};
-    r->io->jobs_ops->submit(r->io->jobs, CHRONIK_LANE_COMPUTE, &r->round.job);
+static void on_fetched(cnk_service_task *t) {
+    if (t->refused)
+        finish(registry_of(t), t->error);
+    else
+        cnk_service_compute(t, registry_of(t)->io, apply, on_applied);
 }
 
 static void fetch(cnk_registry *r) {
     registry_round *round = &r->round;
-    round->context.deadline_ns = cnk_registry_time_ns(r, FETCH_TIMEOUT_MS);
-    round->part = (cnk_fetch_part){.route = {.topic_id = round->end.route.topic_id},
-                                   .leader_epoch = -1,
-                                   .offset = round->offset,
-                                   .bytes_max = FETCH_BYTES};
-    round->fetch = (cnk_fetch){.context = &round->context,
-                               .max_wait_ms = round->end.offset > 0 ? FETCH_WAIT_MS : 0,
-                               .min_bytes = 1,
-                               .bytes_max = FETCH_BYTES,
-                               .read_committed = true,
-                               .any_replica = round->leader_error != 0,
-                               .parts = &round->part,
-                               .part_count = 1,
-                               .done = on_fetched,
-                               .arg = r};
-    const int rc = r->stopping ? CHRONIK_ESHUTDOWN : cnk_broker_fetch(r->shard, &round->fetch);
-    if (rc == CNK_PENDING) round->step = ROUND_FETCHING;
-    if (rc == CNK_DONE) on_fetched(&round->fetch);
-    if (rc < 0) finish(r, rc);
+    round->fetch = (cnk_service_scan){.context = round->context,
+                                      .route = {.topic_id = round->end.route.topic_id},
+                                      .offset = round->offset,
+                                      .local_end = round->leader_error ? INT64_MAX : 0,
+                                      .bytes = FETCH_BYTES,
+                                      .wait_ms = round->end.offset > 0 ? CNK_SERVICE_SCAN_WAIT_MS : 0,
+                                      .uncounted = true};
+    if (r->stopping)
+        finish(r, CHRONIK_ESHUTDOWN);
+    else
+        cnk_service_read(&round->task, &round->fetch, on_fetched);
 }

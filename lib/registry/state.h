@@ -5,26 +5,23 @@
 #include <pthread.h>
 
 #include "registry/registry.h"
-#include "request/op_fetch.h"
-#include "request/op_offsets.h"
+#include "service/task.h"
 #include "shard/op_peers.h"
 #include "shard/op_shard.h"
 
 typedef struct registry_round { /* load.c's */
-    enum { ROUND_NONE, ROUND_WORKING, ROUND_LISTING, ROUND_FETCHING } step;
+    bool running;
     chronik_post post;
-    chronik_job job;
+    cnk_service_task task;
     cnk_context context;
     cnk_list_offsets list;
     cnk_list_offsets_part end;
-    cnk_fetch fetch;
-    cnk_fetch_part part;
+    cnk_service_scan fetch;
     const cnk_registry_image *base; /* NULL: the round reads the whole topic */
     cnk_registry_image *draft;
     int64_t offset;
     int idle;         /* fetches in a row that brought nothing */
     int leader_error; /* not 0: this node's replica stands in */
-    int error;        /* the job's */
     bool whole;       /* the draft is finished */
 } registry_round;
 

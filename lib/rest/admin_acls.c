@@ -113,12 +113,14 @@ static void audit(const acl_change *c, const cnk_acl *acl, bool gone) {
     if (a->audit) a->audit(a->audit_arg, &entry);
 }
 
-static void altered(cnk_alter_acls *op) {
-    for (size_t i = 0; i < op->count && !op->error; i++) audit(op->arg, &op->acls[i], op->gone[i]);
+static void altered(cnk_service_task *core) {
+    acl_change *c = cnk_rest_task_of(core);
+    const cnk_alter_acls *op = &c->op;
+    for (size_t i = 0; i < op->count && !op->error; i++) audit(c, &op->acls[i], op->gone[i]);
     if (op->error == CHRONIK_EINVALIDREQUEST)
-        cnk_rest_task_refuse(op->arg, 409, "there is no room for more ACLs; remove some");
+        cnk_rest_task_refuse(&c->task, 409, "there is no room for more ACLs; remove some");
     else
-        cnk_rest_task_end(op->arg, op->error, -1);
+        cnk_rest_task_end(&c->task, op->error, -1);
 }
 
 static bool is_true(const cnk_json_value *object, const char *name) {
@@ -146,7 +148,7 @@ static int change_begin(rest_task *task, cnk_http_request *r) {
     cnk_acl *acls = cnk_rest_task_array(task, count, sizeof *acls);
     bool *gone = cnk_rest_task_array(task, count, sizeof *gone);
     if (!acls || !gone) return cnk_http_refuse(r, 503, "out of memory");
-    c->op = (cnk_alter_acls){.timeout_ms = CNK_REST_CHANGE_MS, .acls = acls, .gone = gone, .done = altered, .arg = c};
+    c->op = (cnk_alter_acls){.timeout_ms = CNK_REST_CHANGE_MS, .acls = acls, .gone = gone};
     for (const cnk_json_value *list = task->asked->first; list; list = list->next)
         for (const cnk_json_value *v = list->first; v; v = v->next) {
             const char *why = read_acl(v, &acls[c->op.count]);
@@ -155,9 +157,7 @@ static int change_begin(rest_task *task, cnk_http_request *r) {
         }
     c->author = r->principal ? task->caller.principal : cnk_rest_author(r);
     c->peer = *r->peer;
-    const int rc = cnk_broker_alter_acls(task->shard, &c->op);
-    if (rc < 0) c->op.error = rc;
-    if (rc != CNK_PENDING) altered(&c->op);
+    cnk_service_alter_acls(&task->core, &c->op, altered);
     return CNK_HTTP_LATER;
 }
 

@@ -27,9 +27,8 @@ typedef struct group_change {
     cnk_group_call op;
 } group_change;
 
-static void ask(group_change *c, cnk_group_kind kind, void (*done)(cnk_group_call *op)) {
-    c->op = (cnk_group_call){
-        .context = cnk_rest_task_step(&c->task, CNK_REST_CHANGE_MS), .partition = -1, .done = done, .arg = c};
+static void ask(group_change *c, cnk_group_kind kind, cnk_service_step *done) {
+    c->op = (cnk_group_call){.context = cnk_rest_task_step(&c->task, CNK_REST_CHANGE_MS), .partition = -1};
     c->op.call = (cnk_group_request){.head = {.kind = (int)kind, .key = cnk_text_of(c->task.name)},
                                      .version = 7,
                                      .member_id = cnk_text_of(""),
@@ -39,14 +38,17 @@ static void ask(group_change *c, cnk_group_kind kind, void (*done)(cnk_group_cal
         c->op.call.topics = c->topics;
         c->op.call.topic_count = c->topic_count;
     }
-    const int rc =
-        cnk_broker_group_partitions(c->task.shard) ? cnk_broker_group(c->task.shard, &c->op) : CHRONIK_EGROUPNOTFOUND;
-    if (rc < 0) c->op.call.head.error = rc;
-    if (rc != CNK_PENDING) done(&c->op);
+    if (cnk_broker_group_partitions(c->task.shard)) {
+        cnk_service_group(&c->task.core, &c->op, done);
+    } else {
+        c->op.call.head.error = CHRONIK_EGROUPNOTFOUND;
+        done(&c->task.core);
+    }
 }
 
-static void changed(cnk_group_call *op) {
-    group_change *c = op->arg;
+static void changed(cnk_service_task *core) {
+    group_change *c = cnk_rest_task_of(core);
+    cnk_group_call *op = &c->op;
     int error = op->call.head.error;
     for (size_t t = 0; t < op->call.topic_count && !error; t++)
         for (size_t i = 0; i < op->call.topics[t].offset_count && !error; i++)
@@ -70,22 +72,25 @@ int cnk_rest_group_delete(cnk_http_request *r) {
 
 /* ---- offsets -------------------------------------------------------------------------------------------------------- */
 
-static void described(cnk_group_call *op) {
+static void described(cnk_service_task *core) {
+    group_change *c = cnk_rest_task_of(core);
+    cnk_group_call *op = &c->op;
     if (op->call.head.error) {
-        changed(op);
+        changed(core);
         return;
     }
     cnk_broker_group_end(op);
-    ask(op->arg, op->call.type == CNK_GROUP_SHARE ? CNK_GROUP_SHARE_RESET : CNK_GROUP_OFFSET_COMMIT, changed);
+    ask(c, op->call.type == CNK_GROUP_SHARE ? CNK_GROUP_SHARE_RESET : CNK_GROUP_OFFSET_COMMIT, changed);
 }
 
-static void bounded(cnk_list_offsets *op) {
-    group_change *c = op->arg;
+static void bounded(cnk_service_task *core) {
+    group_change *c = cnk_rest_task_of(core);
+    const cnk_list_offsets *op = &c->bounds;
     char why[CNK_TOPIC_NAME_MAX + 128];
     for (size_t i = 0; i < op->part_count; i++) {
         const cnk_list_offsets_part *p = &op->parts[i];
         if (p->error) {
-            cnk_rest_task_end(&c->task, p->error, p->route.leader.id);
+            cnk_rest_task_end(&c->task, p->error, core->refused ? -1 : p->route.leader.id);
             return;
         }
         if (c->offsets[i].offset >= p->start && c->offsets[i].offset <= p->offset) continue;
@@ -121,8 +126,7 @@ static int offsets_begin(rest_task *task, cnk_http_request *r) {
     group_change *c = (group_change *)task;
     const cnk_json_value *list = cnk_json_member(task->asked, "offsets");
     if (list->count == 0 || list->count > OFFSETS_MAX) return cnk_http_refuse(r, 400, "give 1 to 10,000 offsets");
-    c->bounds = (cnk_list_offsets){
-        .context = cnk_rest_task_step(task, CNK_REST_CHANGE_MS), .current = true, .done = bounded, .arg = c};
+    c->bounds = (cnk_list_offsets){.context = cnk_rest_task_step(task, CNK_REST_CHANGE_MS), .current = true};
     c->bounds.parts = cnk_rest_task_array(task, list->count, sizeof *c->bounds.parts);
     c->offsets = cnk_rest_task_array(task, list->count, sizeof *c->offsets);
     c->topics = cnk_rest_task_array(task, list->count, sizeof *c->topics);
@@ -131,9 +135,7 @@ static int offsets_begin(rest_task *task, cnk_http_request *r) {
         const int status = add_offset(c, r, v);
         if (status != 200) return status;
     }
-    const int rc = cnk_broker_list_offsets(task->shard, &c->bounds);
-    if (rc < 0) cnk_rest_task_end(task, rc, -1);
-    if (rc == CNK_DONE) bounded(&c->bounds);
+    cnk_service_list_offsets(&task->core, &c->bounds, bounded);
     return CNK_HTTP_LATER;
 }
 

@@ -22,7 +22,8 @@ typedef struct survey {
     cnk_uuid topic_id;
     cnk_list_offsets offsets;
     cnk_describe sizes;
-    size_t questions, open; /* open: operations under way */
+    cnk_service_task listing, describing; /* both run at once, under one deadline */
+    size_t questions, open;               /* open: operations under way */
 } survey;
 
 /* The index is each replica's own. */
@@ -82,17 +83,14 @@ static void answered(survey *s) {
     cnk_rest_task_answer(&s->task, cnk_rest_missing_close(&s->task.missing, "missing", 200, &s->task.body));
 }
 
-static void listed(cnk_list_offsets *op) { answered(op->arg); }
-static void described(cnk_describe *op) { answered(op->arg); }
+static void listed(cnk_service_task *t) { answered(CNK_CONTAINER(t, survey, listing)); }
+static void described(cnk_service_task *t) { answered(CNK_CONTAINER(t, survey, describing)); }
 
 static void ask(survey *s) {
     s->open = 2;
-    int rc = cnk_broker_list_offsets(s->task.shard, &s->offsets);
-    for (size_t i = 0; rc < 0 && i < s->offsets.part_count; i++) s->offsets.parts[i].error = rc;
-    if (rc != CNK_PENDING) answered(s);
-    rc = cnk_broker_describe(s->task.shard, &s->sizes);
-    for (size_t i = 0; rc < 0 && i < s->sizes.part_count; i++) s->sizes.parts[i].error = rc;
-    if (rc != CNK_PENDING) answered(s);
+    s->listing = s->describing = cnk_service_task_inner(s->task.shard);
+    cnk_service_list_offsets(&s->listing, &s->offsets, listed);
+    cnk_service_describe(&s->describing, &s->sizes, described);
 }
 
 static int survey_begin(rest_task *task, cnk_http_request *r) {
@@ -116,13 +114,9 @@ static int survey_begin(rest_task *task, cnk_http_request *r) {
     }
     const cnk_context *user = cnk_rest_task_step(task, CNK_REST_PATIENCE_MS);
     s->topic_id = topic->id;
-    s->offsets = (cnk_list_offsets){.context = user,
-                                    .read_committed = true,
-                                    .parts = offsets,
-                                    .part_count = count * s->questions,
-                                    .done = listed,
-                                    .arg = s};
-    s->sizes = (cnk_describe){.context = user, .parts = sizes, .part_count = count, .done = described, .arg = s};
+    s->offsets = (cnk_list_offsets){
+        .context = user, .read_committed = true, .parts = offsets, .part_count = count * s->questions};
+    s->sizes = (cnk_describe){.context = user, .parts = sizes, .part_count = count};
     ask(s);
     return CNK_HTTP_LATER;
 }

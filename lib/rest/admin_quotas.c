@@ -49,11 +49,13 @@ int cnk_rest_quotas_get(cnk_http_request *r) {
     return 200;
 }
 
-static void altered(cnk_alter_quotas *op) {
+static void altered(cnk_service_task *core) {
+    quota_change *c = cnk_rest_task_of(core);
+    const cnk_alter_quotas *op = &c->op;
     if (op->error == CHRONIK_EINVALIDREQUEST)
-        cnk_rest_task_refuse(op->arg, 409, "there is no room for more quotas; remove some");
+        cnk_rest_task_refuse(&c->task, 409, "there is no room for more quotas; remove some");
     else
-        cnk_rest_task_end(op->arg, op->error, -1);
+        cnk_rest_task_end(&c->task, op->error, -1);
 }
 
 /* Returns NULL, or why the request is invalid. */
@@ -77,11 +79,8 @@ static int change_begin(rest_task *task, cnk_http_request *r) {
     quota_change *c = (quota_change *)task;
     const char *why = read_quota(task->asked, &c->quota);
     if (why) return cnk_http_refuse(r, 400, why);
-    c->op = (cnk_alter_quotas){
-        .timeout_ms = CNK_REST_CHANGE_MS, .quotas = &c->quota, .count = 1, .done = altered, .arg = c};
-    const int rc = cnk_broker_alter_quotas(task->shard, &c->op);
-    if (rc < 0) c->op.error = rc;
-    if (rc != CNK_PENDING) altered(&c->op);
+    c->op = (cnk_alter_quotas){.timeout_ms = CNK_REST_CHANGE_MS, .quotas = &c->quota, .count = 1};
+    cnk_service_alter_quotas(&task->core, &c->op, altered);
     return CNK_HTTP_LATER;
 }
 

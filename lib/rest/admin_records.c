@@ -94,8 +94,13 @@ static const char *why_kept(const rest_task *task, const cnk_delete_records_part
     return cnk_rest_task_why(task, p->error, p->route.leader.id, ret_why);
 }
 
-static void trimmed(cnk_delete_records *op) {
-    rest_task *task = op->arg;
+static void trimmed(cnk_service_task *core) {
+    rest_task *task = cnk_rest_task_of(core);
+    const cnk_delete_records *op = &((trim *)task)->op;
+    if (core->refused) {
+        cnk_rest_task_end(task, core->error, -1);
+        return;
+    }
     const cnk_delete_records_part *failed = NULL;
     char why[CNK_FORWARD_WHY_BYTES];
     cnk_json_object(&task->body, NULL);
@@ -114,17 +119,14 @@ static int trim_begin(rest_task *task, cnk_http_request *r) {
     cnk_delete_records_part *parts = cnk_rest_task_array(task, list->count, sizeof *parts);
     if (!topic) return cnk_http_refuse(r, 404, "there is no such topic");
     if (!parts) return cnk_http_refuse(r, 503, "out of memory");
-    *op = (cnk_delete_records){
-        .context = cnk_rest_task_step(task, CNK_REST_CHANGE_MS), .parts = parts, .done = trimmed, .arg = task};
+    *op = (cnk_delete_records){.context = cnk_rest_task_step(task, CNK_REST_CHANGE_MS), .parts = parts};
     for (const cnk_json_value *v = list->first; v; v = v->next) {
         const cnk_route route = {.topic_id = topic->id, .partition = (int32_t)cnk_rest_number(v, "partition")};
         if (route.partition >= topic->partition_count)
             return cnk_http_refuse(r, 400, "the topic has no such partition");
         parts[op->part_count++] = (cnk_delete_records_part){.route = route, .offset = cnk_rest_number(v, "offset")};
     }
-    const int rc = cnk_broker_delete_records(task->shard, op);
-    if (rc < 0) cnk_rest_task_end(task, rc, -1);
-    if (rc == CNK_DONE) trimmed(op);
+    cnk_service_delete_records(&task->core, op, trimmed);
     return CNK_HTTP_LATER;
 }
 

@@ -17,8 +17,8 @@ static void task_free(rest_task *task) {
     cnk_rest_missing_free(&task->missing);
     cnk_writer_free(&task->body);
     cnk_arena_free(&task->arena);
+    cnk_service_task_close(&task->core);
     cnk_free(task);
-    atomic_fetch_sub(&rest->rt->calls_open, 1);
 }
 
 int cnk_rest_task_run(cnk_http_request *r, size_t size, const char *type,
@@ -29,8 +29,11 @@ int cnk_rest_task_run(cnk_http_request *r, size_t size, const char *type,
     r->text = false;
     if (!task) return cnk_http_refuse(r, 503, "out of memory");
     *task = (rest_task){.next = rest->tasks, .rest = rest, .shard = rest->rt->shards[0].broker, .waiter = r->waiter};
+    if (cnk_service_task_open(&task->core, task->shard, &rest->rt->calls_open) != 0) {
+        cnk_free(task);
+        return cnk_http_refuse(r, 503, "out of memory");
+    }
     rest->tasks = task;
-    atomic_fetch_add(&rest->rt->calls_open, 1);
     memcpy(task->name, r->name, sizeof task->name);
     cnk_rest_caller_init(&task->caller, r);
     cnk_arena_init(&task->arena, 4096, MEMORY_BYTES_MAX);
@@ -66,8 +69,8 @@ const char *cnk_rest_task_why(const rest_task *task, int error, int32_t node, ch
     return elsewhere ? cnk_broker_forward_why(error, node, ret_why) : chronik_strerror(error);
 }
 
-static void send_answer(chronik_post *post) {
-    rest_task *task = CNK_CONTAINER(post, rest_task, post);
+static void send_answer(cnk_service_task *core) {
+    rest_task *task = cnk_rest_task_of(core);
     if (task->waiter && task->body.error)
         cnk_http_answer(task->waiter, 503, "{\"error\":\"out of memory\"}\n");
     else if (task->waiter)
@@ -76,10 +79,9 @@ static void send_answer(chronik_post *post) {
 }
 
 void cnk_rest_task_answer(rest_task *task, int status) {
-    const chronik_loop *loop = cnk_shard_loop(task->shard);
     task->status = status;
-    task->post.run = send_answer;
-    loop->ops->defer(loop->self, &task->post);
+    cnk_service_task_begin(&task->core, NULL, send_answer);
+    cnk_service_task_end(&task->core, 0, NULL);
 }
 
 void cnk_rest_task_refuse(rest_task *task, int status, const char *why) {

@@ -7,6 +7,7 @@
 #include "rest/missing.h"
 #include "rest/rest.h"
 #include "runtime/caller.h"
+#include "service/task.h"
 
 enum { CNK_REST_CHANGE_MS = 9000 }; /* for each operation that changes something */
 
@@ -14,6 +15,7 @@ typedef struct rest_task {
     struct rest_task *next; /* rest->tasks */
     cnk_rest *rest;
     cnk_shard *shard;
+    cnk_service_task core; /* runs the operations */
     cnk_http_conn *waiter; /* NULL: gone */
     cnk_runtime_caller caller;
     cnk_arena arena;
@@ -22,8 +24,10 @@ typedef struct rest_task {
     cnk_writer body;
     rest_missing missing;
     int status;
-    chronik_post post;
 } rest_task;
+
+/* Returns the request's struct, which begins with the rest_task of this core. */
+static inline void *cnk_rest_task_of(cnk_service_task *core) { return CNK_CONTAINER(core, rest_task, core); }
 
 /* Makes `size` zeroed bytes that begin with a task, reads a body of that type (types.h; NULL: none), and calls `begin`.
  * That returns CNK_HTTP_LATER, and an answer follows; or a status, with the response in the request. */

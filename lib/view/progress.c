@@ -72,7 +72,7 @@ static void ask_group(view_runner *r, cnk_group_kind kind, view_step *next) {
 /* ---- loading: the topic's end, its last record, the group ------------------------------------------------------------ */
 
 static int choose(view_runner *r, cnk_text of_group) {
-    const cnk_query_bound *output = r->task.bounds.parts;
+    const cnk_service_bound *output = r->task.bounds.parts;
     int rc = cnk_view_checkpoint_load(&r->state, text_of(&r->checkpoint), of_group, output->end);
     if (rc == CHRONIK_ENOTFOUND && output->start == 0)
         rc = cnk_view_checkpoint_load(&r->state, cnk_text_of(r->definition.start), (cnk_text){0}, output->end);
@@ -113,7 +113,7 @@ static void on_fetched(view_task *t);
 
 /* The last record lies just before the end, unless a recovery has left offsets out. */
 static void look_back(view_runner *r) {
-    const cnk_query_bound *output = r->task.bounds.parts;
+    const cnk_service_bound *output = r->task.bounds.parts;
     const int64_t all = output->end - output->start;
     if (r->checkpoint.len == 0 && r->look_back < all) {
         r->look_back = r->look_back > (all - 1) / LOOK_BACK_FACTOR ? all : r->look_back * LOOK_BACK_FACTOR + 1;
@@ -142,7 +142,7 @@ static void on_fetched(view_task *t) {
 }
 
 static void on_output_bounds(view_task *t) {
-    const cnk_query_bound *output = t->bounds.parts;
+    const cnk_service_bound *output = t->bounds.parts;
     if (output->error || output->unconfirmed)
         finish(cnk_view_runner_of(t), output->error ? output->error : output->unconfirmed);
     else
@@ -156,7 +156,7 @@ void cnk_view_progress_load(view_runner *r, view_step *next) {
     clear_checkpoint(r);
     cnk_free(t->bounds.parts);
     t->bounds =
-        (cnk_query_bounds){.context = &t->context, .parts = cnk_calloc(1, sizeof *t->bounds.parts), .part_count = 1};
+        (cnk_service_bounds){.context = &t->context, .parts = cnk_calloc(1, sizeof *t->bounds.parts), .part_count = 1};
     if (!t->bounds.parts) {
         finish(r, CHRONIK_ENOMEM);
         return;

@@ -209,7 +209,7 @@ static void proceed(view_task *t) {
 
 /* ---- the start of a round ------------------------------------------------------------------------------------------- */
 
-static int observe(view_runner *r, view_input *in, const cnk_query_bound *b) {
+static int observe(view_runner *r, view_input *in, const cnk_service_bound *b) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(r->task.shard), &b->route.topic_id);
     if (!topic) return CHRONIK_EUNKNOWNTOPIC;
     const view_bounds bounds = {b->start, b->end, b->high_watermark,

@@ -4,7 +4,7 @@
 #include "base/error.h"
 
 int cnk_view_sources_list(const view_definition *d, const cnk_meta_image *image, view_state *s,
-                          cnk_query_bounds *bounds, chronik_error *err) {
+                          cnk_service_bounds *bounds, chronik_error *err) {
     const int count = cnk_view_definition_check(d, image, bounds->context, err);
     if (count < 0) return count;
     for (uint32_t t = 0; t < d->table_count; t++) {
@@ -24,10 +24,10 @@ int cnk_view_sources_list(const view_definition *d, const cnk_meta_image *image,
     return 0;
 }
 
-int cnk_view_sources_error(const view_definition *d, const view_state *s, const cnk_query_bounds *bounds,
+int cnk_view_sources_error(const view_definition *d, const view_state *s, const cnk_service_bounds *bounds,
                            chronik_error *err) {
     for (size_t i = 0; i < bounds->part_count; i++) {
-        const cnk_query_bound *b = &bounds->parts[i];
+        const cnk_service_bound *b = &bounds->parts[i];
         const int rc = b->unconfirmed ? b->unconfirmed : b->error;
         if (rc != 0)
             return cnk_error(err, rc, 0, "partition %d of '%s' cannot be read: %s", (int)b->route.partition,

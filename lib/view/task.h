@@ -1,4 +1,4 @@
-/* A chain of steps with one operation under way at a time. Shard 0's thread.
+/* A view's task (service/task.h), with the operations that views need. Shard 0's thread.
  *
  * A step ends by starting one operation, and names the next step. That one runs later, never inside the call, and finds
  * the outcome in `err`. All arguments are borrowed until then.
@@ -8,8 +8,7 @@
 
 #include "decode/decoder.h"
 #include "executor/executor.h"
-#include "query/bounds.h"
-#include "query/fetch.h"
+#include "service/task.h"
 
 enum { VIEW_CALL_TIMEOUT_MS = 10000, VIEW_RUN_TIMEOUT_MS = 60000 };
 
@@ -21,19 +20,17 @@ struct view_task {
     cnk_shard *shard;
     chronik_error err;
     cnk_context context; /* of the broker itself */
-    cnk_query_bounds bounds;
-    cnk_query_fetch fetch;
+    cnk_service_bounds bounds;
+    cnk_service_scan fetch;
     cnk_execution execution;
     cnk_group_call group;
     cnk_decoder decoder;
     /* task.c's */
     const chronik_loop *loop;
-    chronik_timer *timer;
-    chronik_post post;
-    view_step *next, *cancel, *instead;
+    cnk_service_task core;
+    view_step *next, *instead;
     int (*work)(view_task *task);
     union {
-        chronik_job job;
         cnk_produce produce;
         cnk_create_topics create;
         cnk_delete_topics drop;
@@ -61,7 +58,7 @@ void cnk_view_task_compute(view_task *task, int (*work)(view_task *task), view_s
 void cnk_view_task_execute(view_task *task, cnk_executor *executor, view_step *next);       /* fill `execution` first */
 void cnk_view_task_bounds(view_task *task, view_step *next);                                /* fill `bounds` first */
 /* The data stays until the next fetch, or until cnk_view_task_release. */
-void cnk_view_task_fetch(view_task *task, const cnk_query_bound *bound, int64_t offset, view_step *next);
+void cnk_view_task_fetch(view_task *task, const cnk_service_bound *bound, int64_t offset, view_step *next);
 void cnk_view_task_schema(view_task *task, view_step *next); /* after the decoder's EAGAIN */
 /* Calls `each` for the fetched records below `end_offset`, until it fails. Any one thread. */
 int cnk_view_task_records(view_task *task, int64_t end_offset, int (*each)(view_task *task, const cnk_record *record));

@@ -33,7 +33,7 @@ static bool is_same(const cnk_route *a, const cnk_route *b) {
     return a->partition == b->partition && cnk_uuid_equal(&a->topic_id, &b->topic_id);
 }
 
-static bool arm(view_watch *w, const cnk_context *context, const cnk_query_bound *b) {
+static bool arm(view_watch *w, const cnk_context *context, const cnk_service_bound *b) {
     cnk_shard *shard = w->all->watcher.shard;
     if (!cnk_broker_cluster(cnk_shard_broker(shard)) || cnk_broker_is_led_here(shard, &b->route)) {
         if (w->here.state != CNK_WATCH_IDLE) return is_same(&w->here.route, &b->route);
@@ -46,7 +46,7 @@ static bool arm(view_watch *w, const cnk_context *context, const cnk_query_bound
     return w->there.state ? is_same(&w->there.route, &b->route) : cnk_broker_watch(shard, &w->there, &told) == 0;
 }
 
-bool cnk_view_watches_arm(view_watches *all, const cnk_query_bounds *bounds) {
+bool cnk_view_watches_arm(view_watches *all, const cnk_service_bounds *bounds) {
     if (cnk_array_reserve((void **)&all->at, &all->capacity, bounds->part_count, sizeof(view_watch *)) != 0)
         return false;
     for (; all->count < bounds->part_count; all->count++) {

@@ -2,7 +2,8 @@
 #ifndef CNK_VIEW_WATCHES_H
 #define CNK_VIEW_WATCHES_H
 
-#include "query/bounds.h"
+#include "broker/broker.h"
+#include "service/bounds.h"
 
 typedef struct view_watches {
     cnk_watcher watcher;
@@ -13,7 +14,7 @@ typedef struct view_watches {
 
 void cnk_view_watches_init(view_watches *watches, cnk_shard *shard, void (*changed)(view_watches *watches));
 /* Watches each part for a change from these bounds, and borrows their context. False: some are not watched. */
-bool cnk_view_watches_arm(view_watches *watches, const cnk_query_bounds *bounds);
+bool cnk_view_watches_arm(view_watches *watches, const cnk_service_bounds *bounds);
 bool cnk_view_watches_close(view_watches *watches); /* false: call it again after `changed` */
 
 #endif

@@ -7,35 +7,36 @@
  * It usually lacks the newest ones only for a moment. A search waits for them, which spares the leader a read.
  *
  * Owner: the caller's shard. */
-#include "query/bounds.h"
+#include "service/bounds.h"
 
 #include "base/mem.h"
-#include "broker/broker.h"
+#include "shard/op_peers.h"
+#include "shard/op_shard.h"
+#include "shard/query_replica.h"
 
 enum { LEADER_START, LEADER_END, REPLICA_START, REPLICA_END, STEPS };
 enum { WAIT_NS = 2000000, WAITS_MAX = 25 };
 
-static void ask(cnk_query_bounds *op);
+static void ask(cnk_service_bounds *op);
 
-static const cnk_meta_topic *topic_of(const cnk_query_bounds *op, const cnk_route *route) {
+static const cnk_meta_topic *topic_of(const cnk_service_bounds *op, const cnk_route *route) {
     const cnk_meta_image *image = cnk_shard_image(op->shard);
     return route->topic.p ? cnk_meta_topic_by_name(image, route->topic.p, route->topic.len)
                           : cnk_meta_topic_by_id(image, &route->topic_id);
 }
 
-static bool is_compacted(const cnk_query_bounds *op, const cnk_route *route) {
+static bool is_compacted(const cnk_service_bounds *op, const cnk_route *route) {
     const cnk_meta_topic *topic = topic_of(op, route);
     return topic && topic->settings.compact;
 }
 
-static bool is_searcher(const cnk_query_bounds *op, const cnk_route *route) {
+static bool is_searcher(const cnk_service_bounds *op, const cnk_route *route) {
     const cnk_meta_topic *topic = op->patient ? topic_of(op, route) : NULL;
     return topic && route->partition < topic->partition_count &&
-           cnk_shard_query_searcher(op->shard, topic, route->partition) ==
-               cnk_broker_settings(cnk_shard_broker(op->shard))->node_id;
+           cnk_shard_query_searcher(op->shard, topic, route->partition) == op->shard->broker->options.node_id;
 }
 
-static bool may_serve(const cnk_query_bounds *op, const cnk_query_bound *b, int64_t start) {
+static bool may_serve(const cnk_service_bounds *op, const cnk_service_bound *b, int64_t start) {
     return start <= b->start && (!is_compacted(op, &b->route) || is_searcher(op, &b->route));
 }
 
@@ -44,13 +45,13 @@ static bool is_unanswered(int error) {
            error == CHRONIK_EAGAIN;
 }
 
-static bool in_cluster(const cnk_query_bounds *op) { return cnk_broker_cluster(cnk_shard_broker(op->shard)) != NULL; }
+static bool in_cluster(const cnk_service_bounds *op) { return cnk_broker_cluster(cnk_shard_broker(op->shard)) != NULL; }
 
-static bool is_asked(const cnk_query_bounds *op, const cnk_query_bound *b) {
+static bool is_asked(const cnk_service_bounds *op, const cnk_service_bound *b) {
     return b->error == 0 && (op->step <= LEADER_END ? b->unconfirmed == 0 : b->local_end > 0);
 }
 
-static void take_offsets(cnk_query_bound *b, const cnk_list_offsets_part *p) {
+static void take_offsets(cnk_service_bound *b, const cnk_list_offsets_part *p) {
     b->end = p->offset;
     if (p->timestamp != CNK_OFFSET_BOUNDS) return;
     b->start = p->start;
@@ -58,7 +59,7 @@ static void take_offsets(cnk_query_bound *b, const cnk_list_offsets_part *p) {
     b->newest_ms = p->record_timestamp;
 }
 
-static void take(const cnk_query_bounds *op, cnk_query_bound *b, const cnk_list_offsets_part *p) {
+static void take(const cnk_service_bounds *op, cnk_service_bound *b, const cnk_list_offsets_part *p) {
     if (op->step <= LEADER_END) {
         if (in_cluster(op) && is_unanswered(p->error))
             b->unconfirmed = p->error;
@@ -75,34 +76,34 @@ static void take(const cnk_query_bounds *op, cnk_query_bound *b, const cnk_list_
     }
 }
 
-static bool lags(const cnk_query_bounds *op, const cnk_query_bound *b) {
+static bool lags(const cnk_service_bounds *op, const cnk_service_bound *b) {
     return is_asked(op, b) && !b->unconfirmed && b->local_end < b->end;
 }
 
 static void on_waited(void *arg) {
-    cnk_query_bounds *op = arg;
+    cnk_service_bounds *op = arg;
     const chronik_loop *loop = cnk_shard_loop(op->shard);
     loop->ops->timer_free(loop->self, op->timer);
     ask(op);
 }
 
 /* True: the replicas' ends are asked again. */
-static bool wait_for_replicas(cnk_query_bounds *op) {
+static bool wait_for_replicas(cnk_service_bounds *op) {
     const chronik_loop *loop = cnk_shard_loop(op->shard);
     bool any = false;
-    for (const cnk_query_bound *b = op->parts; b < op->parts + op->part_count; b++)
+    for (const cnk_service_bound *b = op->parts; b < op->parts + op->part_count; b++)
         any |= lags(op, b) && is_searcher(op, &b->route);
     if (any && op->waits++ < WAITS_MAX && loop->ops->timer_new(loop->self, on_waited, op, &op->timer) == 0) {
         loop->ops->timer_set(loop->self, op->timer, loop->ops->now_ns(loop->self) + WAIT_NS);
         return true;
     }
-    for (cnk_query_bound *b = op->parts; b < op->parts + op->part_count; b++)
+    for (cnk_service_bound *b = op->parts; b < op->parts + op->part_count; b++)
         if (lags(op, b) && is_compacted(op, &b->route)) b->local_end = 0; /* the leader may have dropped tombstones */
     return false;
 }
 
 static void answered(cnk_list_offsets *list) {
-    cnk_query_bounds *op = CNK_CONTAINER(list, cnk_query_bounds, list);
+    cnk_service_bounds *op = CNK_CONTAINER(list, cnk_service_bounds, list);
     for (size_t i = 0, n = 0; i < op->part_count; i++)
         if (is_asked(op, &op->parts[i])) take(op, &op->parts[i], &list->parts[n++]);
     if (op->patient && op->step == REPLICA_END && wait_for_replicas(op)) return;
@@ -114,7 +115,7 @@ static void answered(cnk_list_offsets *list) {
     op->done(op);
 }
 
-static void ask(cnk_query_bounds *op) {
+static void ask(cnk_service_bounds *op) {
     const chronik_loop *loop = cnk_shard_loop(op->shard);
     const bool leaders = op->step <= LEADER_END && in_cluster(op);
     const bool ends = op->step == LEADER_END || op->step == REPLICA_END;
@@ -126,7 +127,7 @@ static void ask(cnk_query_bounds *op) {
                                                      .leader_epoch = -1,
                                                      .timestamp = ends ? CNK_OFFSET_LATEST : CNK_OFFSET_BOUNDS};
     op->asking = *op->context;
-    op->asking.deadline_ns = loop->ops->now_ns(loop->self) + CNK_QUERY_LEADER_WAIT_MS * UINT64_C(1000000);
+    op->asking.deadline_ns = loop->ops->now_ns(loop->self) + CNK_SERVICE_LEADER_WAIT_MS * UINT64_C(1000000);
     if (!leaders) op->asking.anywhere = CNK_ANYWHERE_NO;
     op->list = (cnk_list_offsets){.context = &op->asking,
                                   .read_committed = true,
@@ -141,13 +142,13 @@ static void ask(cnk_query_bounds *op) {
     answered(&op->list);
 }
 
-void cnk_query_bounds_find(cnk_shard *shard, cnk_query_bounds *op) {
+void cnk_service_bounds_find(cnk_shard *shard, cnk_service_bounds *op) {
     op->shard = shard;
     op->step = LEADER_START;
     op->waits = 0;
     op->list.parts = cnk_calloc(op->part_count + 1, sizeof *op->list.parts);
     for (size_t i = 0; i < op->part_count; i++)
-        op->parts[i] = (cnk_query_bound){
+        op->parts[i] = (cnk_service_bound){
             .route = op->parts[i].route, .error = op->list.parts ? 0 : CHRONIK_ENOMEM, .local_end = INT64_MAX};
     if (op->list.parts)
         ask(op);
@@ -155,4 +156,4 @@ void cnk_query_bounds_find(cnk_shard *shard, cnk_query_bounds *op) {
         op->done(op);
 }
 
-void cnk_query_bounds_cancel(cnk_query_bounds *op) { cnk_broker_list_offsets_cancel(&op->list); }
+void cnk_service_bounds_cancel(cnk_service_bounds *op) { cnk_broker_list_offsets_cancel(&op->list); }

@@ -1,13 +1,13 @@
 /* The offsets that a scan covers, and where it reads them (E16). In a cluster the leaders name the offsets, so a scan
  * sees every record that was acknowledged before it began. The caller's shard. */
-#ifndef CNK_QUERY_BOUNDS_H
-#define CNK_QUERY_BOUNDS_H
+#ifndef CNK_SERVICE_BOUNDS_H
+#define CNK_SERVICE_BOUNDS_H
 
-#include "broker/broker.h"
+#include "request/op_offsets.h"
 
-enum { CNK_QUERY_LEADER_WAIT_MS = 3000 }; /* then this node's replica stands in */
+enum { CNK_SERVICE_LEADER_WAIT_MS = 3000 }; /* then this node's replica stands in */
 
-typedef struct cnk_query_bound {
+typedef struct cnk_service_bound {
     cnk_route route; /* asked */
     int error;       /* the partition cannot be read */
     int unconfirmed; /* the leader's error: the offsets are those of this node's replica, which may be behind */
@@ -15,14 +15,15 @@ typedef struct cnk_query_bound {
     int64_t end;       /* the last stable offset */
     int64_t newest_ms; /* the greatest timestamp */
     int64_t local_end; /* read offsets below it with `any_replica`, and the others from the leader */
-} cnk_query_bound;
+} cnk_service_bound;
 
-typedef struct cnk_query_bounds {
+typedef struct cnk_service_bounds {
     /* asked; borrowed until `done` */
     const cnk_context *context;
-    cnk_query_bound *parts;
+    cnk_service_bound *parts;
     size_t part_count;
-    void (*done)(struct cnk_query_bounds *op);
+    void (*done)(struct cnk_service_bounds *op);
+    void *arg;
     bool patient; /* waits a moment for query replicas. It cannot be cancelled then */
     /* bounds.c's */
     cnk_shard *shard;
@@ -30,10 +31,11 @@ typedef struct cnk_query_bounds {
     cnk_list_offsets list;
     size_t step, waits;
     chronik_timer *timer;
-} cnk_query_bounds;
+} cnk_service_bounds;
 
-/* Calls `done` once, perhaps from inside. Errors are those of the parts. */
-void cnk_query_bounds_find(cnk_shard *shard, cnk_query_bounds *op);
-void cnk_query_bounds_cancel(cnk_query_bounds *op); /* before `done`: ends the wait for other nodes */
+/* Finds the bounds of all parts, and calls `done` once, perhaps from inside. Each part has its own error. */
+void cnk_service_bounds_find(cnk_shard *shard, cnk_service_bounds *op);
+/* Ends the current wait for other nodes. It may be called only before `done`, which still follows. */
+void cnk_service_bounds_cancel(cnk_service_bounds *op);
 
 #endif
