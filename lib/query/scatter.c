@@ -5,7 +5,7 @@
  *
  *     ask all these leaders at once, and search the other partitions here meanwhile ─► a job takes their hits and counts
  *
- * Partitions whose leader does not answer in time are then searched here, too. bounds.c decides how they are read.
+ * Partitions whose leader does not answer in time are then searched here, too. service/bounds.c decides how they are read.
  * The node that is asked first has checked the rights. Searches for other nodes do not wait for a turn, since two nodes could wait for each other.
  *
  * Owner: shard 0's thread, but for `take` and `answer`, which are jobs'. */

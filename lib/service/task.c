@@ -137,7 +137,7 @@ void cnk_service_read(cnk_service_task *t, cnk_service_scan *op, cnk_service_ste
 
 /* ---- the broker's operations ---------------------------------------------------------------------------------------- */
 
-/* Defines cnk_service_NAME, which runs cnk_broker_NAME on a cnk_TYPE and takes its three kinds of return.
+/* Defines cnk_service_NAME, which runs cnk_broker_NAME on an operation of TYPE and takes its three kinds of return.
  * COUNT is the number of `op`'s parts. ERROR and TEXT are those of its part `i`. */
 #define OPERATION(NAME, TYPE, COUNT, ERROR, TEXT)                                                                      \
     static void on_##NAME(cnk_##TYPE *op) {                                                                            \
