@@ -6,17 +6,25 @@
 #include "net/tls_stream.h"
 
 enum { CNK_HTTP_METHOD_MAX = 8, CNK_HTTP_TARGET_MAX = 2048 }; /* bytes, with the NUL */
-enum { CNK_HTTP_CONTENT_MAX = 1 << 20 };
+enum { CNK_HTTP_CONTENT_MAX = 1 << 20, CNK_HTTP_RECORDS_MAX = 16 << 20 }; /* of a request's body, once it is inflated */
+enum { CNK_HTTP_ANSWER_MAX = 16 << 20 };                                  /* of an answer that is no stream */
+enum { CNK_HTTP_STREAM_FULL = 256 << 10 };                                /* unsent bytes at which a stream is full */
 
+/* The handle by which a handler answers one request later. It is valid until the answer or the cancel callback. */
 typedef struct cnk_http_conn cnk_http_conn;
 
-/* A request, and the place for its response. All of it is borrowed until the hook returns. */
+/* A request, and the place for its response. The struct and its texts live as long as `waiter`, but `content` only until the hook
+ * returns. cnk_http_hold keeps all of it longer. */
 typedef struct cnk_http_request {
     const char *method, *path, *query; /* query: behind the '?', as it was sent; "": none */
     const char *head;                  /* the request's lines */
     cnk_text content;                  /* the request's body */
     const chronik_address *peer;       /* lives as long as `waiter` */
     cnk_http_conn *waiter;             /* for a response that comes later */
+    size_t shard;                      /* the index of the shard whose thread runs the handler and its callbacks */
+    const char *listener;              /* the name of the port: "http", "metrics", "registry" */
+    bool over_tls;
+    size_t content_max; /* CNK_HTTP_CONTENT_MAX; the hook `head` may raise it up to CNK_HTTP_RECORDS_MAX */
     /* the response */
     cnk_writer *body;
     bool text;           /* it is text for people, not JSON */
@@ -94,5 +102,28 @@ void cnk_http_answer_with(cnk_http_conn *waiter, int status, const char *type, c
 void cnk_http_answer_headed(cnk_http_conn *waiter, int status, const char *type, const char *headers, cnk_writer *body);
 /* The answer may take so long, and then to be sent; until it comes the client may close, which ends the waiting. */
 void cnk_http_wait(cnk_http_conn *waiter, int64_t ms);
+/* Like cnk_http_wait, for a long poll: a stop of the node cancels it at once, and answers 503. */
+void cnk_http_poll(cnk_http_conn *waiter, int64_t ms);
+
+/* `cancel` is called if the request ends before its handler has answered it, or has ended its stream: the client has gone, the time is
+ * over, or the node stops. The handler must forget `waiter` then. It is called from the loop, never from inside a function of this header.
+ * A second call replaces the first. */
+void cnk_http_on_cancel(cnk_http_conn *waiter, void (*cancel)(void *arg), void *arg);
+/* Stores `waiter` in `*place`. A cancel sets `*place` to NULL. It replaces a cancel callback. */
+void cnk_http_keep(cnk_http_conn *waiter, cnk_http_conn **place);
+
+/* Keeps the request with its `content` until the release, also beyond the answer or a cancel, so a job may read it. The content counts
+ * against the server's memory meanwhile, and a stop waits for the release. Call it before the hook returns. */
+void cnk_http_hold(cnk_http_conn *waiter);
+void cnk_http_release(cnk_http_conn *waiter);
+
+/* Begins an answer of unknown length; the handler returns CNK_HTTP_LATER. `headers` are more lines for its head, or NULL. A stream has no
+ * deadline while the client reads it. A stop cancels it at once. `drained` is called from the loop when a full stream has been sent. */
+void cnk_http_stream_begin(cnk_http_conn *waiter, int status, const char *type, const char *headers,
+                           void (*drained)(void *arg), void *arg);
+/* Copies all bytes. False: the stream is full, and the handler makes no more until `drained`. A failure leads to the cancel callback. */
+bool cnk_http_stream_write(cnk_http_conn *waiter, const void *bytes, size_t len);
+/* Ends the stream, and `waiter` with it. Unless it is `whole`, the connection closes without the last chunk, so the client sees the failure. */
+void cnk_http_stream_end(cnk_http_conn *waiter, bool whole);
 
 #endif
