@@ -23,6 +23,7 @@ typedef struct cnk_produce_part {
     const char *error_text;   /* a constant sentence, or NULL */
     cnk_record_fault *faults; /* with `list_faults`, all records at fault; the caller's to free (cnk_free), or NULL */
     uint32_t fault_count;
+    int32_t duplicate_count; /* with a key: the records of the first batch, which is at `base_offset`; 0: this is it */
     int64_t base_offset, log_append_time_ms, log_start_offset; /* -1: none */
     int64_t end_offset;                                        /* with ECONFLICT: the log's committed end */
     /* the broker's */
@@ -58,6 +59,7 @@ struct cnk_produce {
     int32_t timeout_ms;
     int16_t version;           /* of Kafka's Produce; in-process: CNK_PRODUCE_VERSION_INTERNAL */
     cnk_text transactional_id; /* of transactional batches; p NULL: none */
+    uint64_t key;              /* an idempotency key from cnk_produce_key; 0: none */
     bool list_faults;
     bool
         certain; /* what has been appended is waited for, whatever the time: no part's fate stays open but by a stop, or ESTORAGE */
@@ -84,6 +86,8 @@ struct cnk_produce {
 };
 
 #define CNK_PRODUCE_VERSION_INTERNAL INT16_MAX
+#define CNK_PRODUCE_KEY_UNSUPPORTED                                                                                    \
+    "Idempotency keys need cluster level 8. Upgrade all nodes, then run 'chronikd cluster upgrade'"
 #define CNK_PRODUCE_FAULTS_MAX 32768u /* records that one operation lists as at fault, shared by its parts */
 
 /* Appends each part's one batch; below version 3 also a message set (record/message_set.h), one without a whole message
@@ -97,8 +101,17 @@ struct cnk_produce {
  * be CNK_PRODUCE_VERSION_INTERNAL and acks -1, or the call returns EINVAL. The data is needed until `done`, and `taken`
  * is not called. ESTORAGE, ESHUTDOWN, ECANCELED and, unless the operation is `certain`, ETIMEDOUT leave a batch's outcome
  * open. After any other error the batch is not in the log. A timeout or a cancel of a batch that was sent also leaves
- * the outcomes of the partition's other batches under way open (E12). */
+ * the outcomes of the partition's other batches under way open (E12).
+ *
+ * With a `key`, each partition stores its batch only if it does not remember the key (K15). Otherwise the part ends
+ * without an error, with the first batch's `base_offset` and `duplicate_count`. The batches are not compared. They must
+ * have no producer id, and each partition may come once. They keep no order with other operations. The call returns
+ *  - EAGAIN while the first key brings its feature into force: nothing has begun, so call again after a short pause;
+ *  - EUNSUPPORTED if the cluster's level is too low for keys, which CNK_PRODUCE_KEY_UNSUPPORTED explains. */
 int cnk_broker_produce(cnk_shard *shard, cnk_produce *op);
+/* Derives cnk_produce.key from a user's name and that user's key. The result is never 0, and evenly spread, so it can
+ * also choose a partition. It is the same in every release. Returns 0 or ENOMEM. Any thread. */
+int cnk_produce_key(cnk_text user, cnk_text key, uint64_t *ret_key);
 /* With acks=0 nothing is taken back: such a client closes as soon as it has sent, and what waits for a conversion or for
  * room goes on, until the operation's timeout at the latest. */
 void cnk_broker_produce_cancel(cnk_produce *op);

@@ -157,6 +157,7 @@ static INLINED int start(cnk_shard *shard, cnk_produce *op, bool anywhere) {
 }
 
 int cnk_broker_produce(cnk_shard *shard, cnk_produce *op) {
+    if (op->key != 0) return CHRONIK_EUNSUPPORTED;
     return cnk_request_forwards(shard, op->context) ? start(shard, op, true) : start(shard, op, false);
 }
 
