@@ -30,6 +30,7 @@ FOLDERS = {
     'daemon': 'server examples/kubernetes tools/package/Dockerfile',
     'diff': '',
     'groups': 'server/ctl',
+    'http': '',
     'library': 'examples pkgconfig',
     'oracle': '',
     'schema': 'server/ctl',

@@ -88,6 +88,11 @@
     X(HTTP_OPEN, NET, "http.open", BOOL, "false", 0, 0, "", 0, "",                                                    \
       "Whether everybody who reaches the HTTP port may search in messages, as long as there is no admin.api.key, "    \
       "user or authorizer. Else requests from this machine alone may.")                                               \
+    X(HTTP_OPEN_WRITE, NET, "http.open.write", BOOL, "false", 0, 0, "", 0, "",                                        \
+      "Whether everybody who reaches the HTTP port may produce records, as long as there is no admin.api.key, "       \
+      "user or authorizer. Else requests from this machine alone may.")                                               \
+    X(HTTP_CORS_ORIGINS, NET, "http.cors.origins", TEXT, "", 0, 4000, "origin,…", 0, "",                              \
+      "The web pages that may use /_topics and /_queues, as exact origins such as https://shop.example.")             \
     X(CONSOLE_READ_ONLY, NET, "console.read.only", BOOL, "false", 0, 0, "", 0, "",                                    \
       "Whether the web page changes nothing: it offers no actions, and changes from browsers are refused.")           \
     X(CONSOLE_HISTORY, NET, "console.history.interval.ms", MS, "30000", 0, 3600000, "", 0, "",                        \

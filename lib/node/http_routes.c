@@ -17,6 +17,7 @@
 
 #include "base/json_writer.h"
 #include "console/console.h"
+#include "gateway/gateway.h"
 #include "http/server.h"
 #include "http/text.h"
 #include "node/node.h"
@@ -118,6 +119,7 @@ static int status_for(chronik_node *node, cnk_http_request *r) {
             "the node is not ready: it has started, and needs a majority of the cluster's nodes to catch up. "
             "If these run, ask one for the status: this node may have been removed. "
             "If they are lost for good, see 'chronikd cluster recover', which may lose records");
+    if (cnk_gateway_has(r)) return (status = cnk_gateway_admit(r)) != 0 ? status : cnk_gateway_serve(r);
     if (strncmp(r->path, "/admin/", 7) == 0) return cnk_rest_admin(r);
     status = cnk_console_serve(&node->console, r);
     if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_sql(r);
@@ -125,7 +127,7 @@ static int status_for(chronik_node *node, cnk_http_request *r) {
     if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_es(r);
     if (status != CNK_HTTP_ELSEWHERE) return status;
     if (!reads) return 405;
-    if (strcmp(r->path, "/openapi.json") == 0) return cnk_rest_openapi(r);
+    if (strcmp(r->path, "/openapi.json") == 0) return cnk_rest_openapi(r, cnk_gateway_describe);
     cnk_json_message(r->body, "error",
                      "no such path; try /health, /ready, /metrics, /_search, /TOPIC/_search, "
                      "/openapi.json, or / in a browser");
@@ -217,6 +219,7 @@ static void on_closed(void *arg, const cnk_http_closed *c) {
     cnk_rest_es_gone(&node->rest, c->conn);
     cnk_rest_sql_gone(&node->rest, c->conn);
     cnk_rest_registry_gone(&node->rest, c->conn);
+    cnk_gateway_gone(&node->rest, c->conn);
     cnk_console_gone(&node->console, c->conn);
 }
 

@@ -92,6 +92,7 @@ static void wire(chronik_node *node) {
                             .grow = cnk_node_grow};
     cnk_list_init(&node->rest.sql_calls);
     cnk_list_init(&node->rest.registry_calls);
+    cnk_list_init(&node->rest.gateway_calls);
 }
 
 static int make(chronik_node *node, const chronik_config *config, size_t loop_count, chronik_error *err) {

@@ -7,6 +7,7 @@
  *     /metrics, /openapi.json     everybody                                        a user, or an authorizer; but see metrics.open
  *     searches, the page's data   this machine, or everybody with http.open=true   a user, an authorizer, or admin.api.key
  *     reading below /admin        this machine                                     a user, or an authorizer
+ *     producing, jobs             this machine, or all with http.open.write=true   a user, an authorizer, or admin.api.key
  *     changes                     nobody
  *
  * The key is admin.api.key; where that is not set, the file admin.key in the data directory, which the first start makes. It is shown as
@@ -29,6 +30,7 @@
 #include "auth/bugs.h"
 #include "base/ascii.h"
 #include "client/call.h"
+#include "conf/listener_options.h"
 #include "http/server.h"
 #include "http/text.h"
 #include "rest/admin_recover.h"
@@ -288,6 +290,45 @@ int cnk_rest_admit(const cnk_http_request *r, rest_area area, const char **ret_w
     return r->principal || cnk_rest_shows_key(r) ? 200 : admit_stranger(r, area, ret_why);
 }
 
+/* Whether some listener of Kafka lets a client write without a login and without a certificate. */
+static bool kafka_admits_strangers(const cnk_transport *transport) {
+    for (size_t i = 0; i < transport->listener_count; i++) {
+        const transport_listener *l = &transport->listeners[i];
+        const bool needs_certificate = l->name_rules && cnk_conf_client_auth(l->conf) == CNK_TLS_CLIENTS_REQUIRED;
+        if (l->kind == LISTENER_KAFKA && !l->door.login && !needs_certificate) return true;
+    }
+    return false;
+}
+
+static int admit_stranger_to_records(const cnk_http_request *r, unsigned access, bool local, const char **ret_why) {
+    const cnk_rest *rest = cnk_rest_of(r);
+    const int status =
+        admit_stranger(r, access & REST_RECORDS_CHANGE ? REST_AREA_ADMIN_CHANGE : REST_AREA_MESSAGES, ret_why);
+    if (status == 401) return status;
+    if (access & REST_RECORDS_READ && !local && !cnk_conf_bool(rest->rt->conf, CNK_CONF_HTTP_OPEN)) return 403;
+    if (!(access & REST_RECORDS_WRITE) || cnk_conf_bool(rest->rt->conf, CNK_CONF_HTTP_OPEN_WRITE)) return 200;
+    *ret_why = "Kafka's listeners ask for a certificate or a login, so " SHOW_KEY;
+    if (!kafka_admits_strangers(rest->transport)) return 401;
+    *ret_why =
+        "only clients on this machine may write. Other clients send the admin key as X-API-Key, or log in; or set "
+        "http.open.write=true, which admits every client that reaches the port";
+    return local ? 200 : 403;
+}
+
+int cnk_rest_admit_records(const cnk_http_request *r, unsigned access, bool listed_origin, const char **ret_why) {
+    const cnk_runtime *rt = cnk_rest_of(r)->rt;
+    const bool changes = access & (REST_RECORDS_WRITE | REST_RECORDS_CHANGE);
+    *ret_why = "cross-origin requests are refused. For /_topics and /_queues, list the origin in http.cors.origins";
+    if (!listed_origin && is_foreign(r)) return 403;
+    if (changes && !listed_origin && (*ret_why = why_no_change(r)) != NULL) return 403;
+    *ret_why = "console.read.only is set, so browsers change nothing";
+    if (changes && listed_origin && cnk_conf_bool(rt->conf, CNK_CONF_CONSOLE_READ_ONLY)) return 403;
+    *ret_why = "the node is not ready, or it stops; try again, or ask another node";
+    if (atomic_load(&rt->state) != CNK_RUNTIME_READY) return 503;
+    if (r->principal || cnk_rest_shows_key(r)) return 200;
+    return admit_stranger_to_records(r, access, !listed_origin && is_local(r), ret_why);
+}
+
 /* ---- the rights of users ------------------------------------------------------------------------------------------ */
 
 const chronik_address *cnk_rest_user_address(const cnk_http_request *r) {
@@ -295,7 +336,7 @@ const chronik_address *cnk_rest_user_address(const cnk_http_request *r) {
 }
 
 void cnk_rest_caller_init(cnk_runtime_caller *caller, const cnk_http_request *r) {
-    cnk_runtime_caller_init(caller, cnk_rest_of(r)->rt, r->principal, cnk_rest_user_address(r));
+    cnk_runtime_caller_init_on(caller, cnk_rest_of(r)->rt, r->shard, r->principal, cnk_rest_user_address(r));
     if (caller->context.asker) (void)cnk_runtime_guards_narrow(&caller->asker);
 }
 

@@ -15,6 +15,13 @@ typedef enum rest_area {
     REST_AREA_ADMIN_CHANGE
 } rest_area;
 
+/* What a route of lib/gateway does; bits. */
+enum {
+    REST_RECORDS_READ = 1,   /* it shows records, and is admitted like a search */
+    REST_RECORDS_WRITE = 2,  /* it appends records or changes a queue (N11) */
+    REST_RECORDS_CHANGE = 4, /* it needs the key or a login, like a change below /admin */
+};
+
 /* The client's address. NULL: the request speaks for the admin key, and not for a user. */
 const chronik_address *cnk_rest_user_address(const cnk_http_request *request);
 void cnk_rest_caller_init(cnk_runtime_caller *caller, const cnk_http_request *request); /* of an admitted request */
@@ -30,6 +37,8 @@ bool cnk_rest_has_passwords(const cnk_rest *rest);
 bool cnk_rest_has_users(const cnk_rest *rest); /* with passwords or with tokens */
 /* 200: the request may go on, a user's as far as ACLs allow it. Otherwise the status of the refusal, and why. */
 int cnk_rest_admit(const cnk_http_request *request, rest_area area, const char **ret_why);
+/* The same for a route of lib/gateway. `listed_origin`: the request comes from a page of http.cors.origins (N20). */
+int cnk_rest_admit_records(const cnk_http_request *request, unsigned access, bool listed_origin, const char **ret_why);
 /* Whether ACLs allow it. If not, the audit log is told, and the request's body has the answer for a 403. */
 bool cnk_rest_authorize(const cnk_http_request *request, cnk_right right, cnk_resource resource, const char *name);
 const char *cnk_rest_author(const cnk_http_request *request); /* in the audit log: its principal, or a constant */

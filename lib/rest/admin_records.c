@@ -58,7 +58,7 @@ static int append(cnk_http_request *r, int32_t partition, const chronik_record *
     rest_call *http = cnk_rest_call_new(r, sizeof *http, put_appended);
     client_call *call;
     if (!http) return cnk_http_refuse(r, 503, "out of memory");
-    (void)cnk_rest_quota_charge(rt, &http->caller, CNK_QUOTA_PRODUCE, r->content.len);
+    (void)cnk_rest_quota_charge(&http->caller, CNK_QUOTA_PRODUCE, r->content.len);
     int rc = cnk_client_keyed_new(cnk_runtime_node(rt), r->name, partition, records, count, http->queue, http, &call);
     if (!rc && (rc = cnk_call_for_user(call, &http->caller.context)) != 0) cnk_call_free(call);
     return cnk_rest_call_begun(r, http, rc ? rc : cnk_client_keyed_send(call));

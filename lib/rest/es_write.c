@@ -304,7 +304,7 @@ static int document_write(cnk_http_request *r, change *c) {
     const char *why = c->deletes ? NULL : why_no_document(r->content);
     if (why) return refuse(r, 400, why);
     if (!cnk_rest_quota_admit(r, CNK_QUOTA_PRODUCE)) return 429;
-    (void)cnk_rest_quota_charge(cnk_rest_of(r)->rt, &c->call.caller, CNK_QUOTA_PRODUCE, c->id_len + r->content.len);
+    (void)cnk_rest_quota_charge(&c->call.caller, CNK_QUOTA_PRODUCE, c->id_len + r->content.len);
     if (c->id_len == 0 && (!topic || topic->settings.compact)) make_id(cnk_rest_of(r)->rt->io, c); /* it needs keys */
     c->node = cnk_runtime_node(cnk_rest_of(r)->rt);
     c->document_len = r->content.len;

@@ -9,11 +9,20 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 
-uint64_t cnk_rest_quota_charge(cnk_runtime *rt, const cnk_runtime_caller *caller, cnk_quota_kind kind, size_t bytes) {
+uint64_t cnk_rest_quota_charge(const cnk_runtime_caller *caller, cnk_quota_kind kind, size_t bytes) {
     const cnk_context *c = &caller->context;
-    cnk_shard *shard = rt->shards[0].broker;
-    if (!c->peer || !cnk_shard_has_quotas(shard)) return 0;
-    return cnk_shard_throttle_ns(shard, kind, cnk_user_of(c->principal), c->client_id, bytes);
+    if (!c->peer || !cnk_shard_has_quotas(caller->shard)) return 0;
+    return cnk_shard_throttle_ns(caller->shard, kind, cnk_user_of(c->principal), c->client_id, bytes);
+}
+
+uint64_t cnk_rest_quota_wait_s(const cnk_runtime_caller *caller, cnk_quota_kind kind,
+                               char ret_why[CNK_RUNTIME_WHY_BYTES]) {
+    const uint64_t seconds = (cnk_rest_quota_charge(caller, kind, 0) + SECOND_NS - 1) / SECOND_NS;
+    if (seconds == 0) return 0;
+    snprintf(ret_why, CNK_RUNTIME_WHY_BYTES,
+             "%s has exceeded its %s_byte_rate. Try again in %" PRIu64 " s, or raise the quota", caller->principal,
+             kind == CNK_QUOTA_PRODUCE ? "producer" : "consumer", seconds);
+    return seconds;
 }
 
 bool cnk_rest_quota_admit(cnk_http_request *r, cnk_quota_kind kind) {
@@ -26,11 +35,8 @@ bool cnk_rest_quota_admit(cnk_http_request *r, cnk_quota_kind kind) {
 bool cnk_rest_quota_check(cnk_http_request *r, cnk_quota_kind kind, char ret_why[CNK_RUNTIME_WHY_BYTES]) {
     cnk_runtime_caller caller;
     cnk_rest_caller_init(&caller, r);
-    const uint64_t seconds = (cnk_rest_quota_charge(cnk_rest_of(r)->rt, &caller, kind, 0) + SECOND_NS - 1) / SECOND_NS;
+    const uint64_t seconds = cnk_rest_quota_wait_s(&caller, kind, ret_why);
     if (seconds == 0) return true;
-    snprintf(ret_why, CNK_RUNTIME_WHY_BYTES,
-             "%s has exceeded its %s_byte_rate. Try again in %" PRIu64 " s, or raise the quota", caller.principal,
-             kind == CNK_QUOTA_PRODUCE ? "producer" : "consumer", seconds);
     snprintf(r->allow, sizeof r->allow, "Retry-After: %" PRIu64 "\r\n", seconds);
     r->headers = r->allow;
     return false;

@@ -1,7 +1,7 @@
 /* Charges documents and search results to their user's quotas of bytes, at the node that the client asks (E8).
  *
  * As with Kafka's clients, the request that exceeds a quota is served. Later ones get 429 until the debt is paid, since a
- * connection carries one request and so cannot be muted. The admin key has no quota. Shard 0's thread. */
+ * connection may carry several users' requests and so cannot be muted. The admin key has no quota. The caller's shard. */
 #ifndef CNK_REST_QUOTA_H
 #define CNK_REST_QUOTA_H
 
@@ -9,7 +9,10 @@
 #include "runtime/caller.h"
 
 /* `kind` is CNK_QUOTA_PRODUCE or CNK_QUOTA_FETCH. Returns the user's debt in nanoseconds. */
-uint64_t cnk_rest_quota_charge(cnk_runtime *rt, const cnk_runtime_caller *caller, cnk_quota_kind kind, size_t bytes);
+uint64_t cnk_rest_quota_charge(const cnk_runtime_caller *caller, cnk_quota_kind kind, size_t bytes);
+/* Returns the user's debt in seconds. Unless that is 0, `ret_why` gets the sentence for a 429. */
+uint64_t cnk_rest_quota_wait_s(const cnk_runtime_caller *caller, cnk_quota_kind kind,
+                               char ret_why[CNK_RUNTIME_WHY_BYTES]);
 /* False: the user is in debt, and the request has the body and the header Retry-After for a 429. */
 bool cnk_rest_quota_admit(cnk_http_request *request, cnk_quota_kind kind);
 /* Likewise, but the caller writes the body. */

@@ -26,6 +26,7 @@ typedef struct cnk_rest {
     struct rest_task *tasks;          /* task.c's, under way */
     cnk_list sql_calls;               /* sql.c's, under way */
     cnk_list registry_calls;          /* likewise, of registry.c */
+    cnk_list gateway_calls;           /* likewise, of lib/gateway */
     bool nodes_change;                /* a change of the cluster's nodes is under way, … */
     cnk_http_conn *nodes_waiter;      /* … for this client; NULL: it has gone */
 } cnk_rest;

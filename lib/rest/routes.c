@@ -226,9 +226,9 @@ enum { ROUTES = sizeof routes / sizeof routes[0] };
     "\"topic\":{\"type\":\"string\"},\"partition\":{\"type\":\"integer\"},"                                            \
     "\"node\":{\"type\":\"integer\",\"nullable\":true},\"reason\":{\"type\":\"string\"}}}}"
 
-static void put_parameters(cnk_writer *w, const route *t) {
+static void put_parameters(cnk_writer *w, const cnk_rest_route_doc *t, const cnk_writer *query) {
     const char *name = strchr(t->path, '{');
-    if (!name && !t->query[0]) return;
+    if (!name && query->len == 0) return;
     cnk_json_array(w, "parameters");
     if (name) {
         cnk_json_object(w, NULL);
@@ -238,11 +238,11 @@ static void put_parameters(cnk_writer *w, const route *t) {
         cnk_json_raw(w, "schema", "{\"type\":\"string\"}");
         cnk_json_object_end(w);
     }
-    cnk_json_splice(w, t->query, strlen(t->query));
+    cnk_json_splice(w, query->data, query->len);
     cnk_json_array_end(w);
 }
 
-static void put_content(cnk_writer *w, const route *t, bool of_request) {
+static void put_content(cnk_writer *w, const cnk_rest_route_doc *t, bool of_request) {
     cnk_json_object(w, "content");
     cnk_json_object(w, "application/json");
     if (of_request) {
@@ -257,7 +257,7 @@ static void put_content(cnk_writer *w, const route *t, bool of_request) {
     cnk_json_object_end(w);
 }
 
-static void put_route(cnk_writer *w, const route *t) {
+static void put_route(cnk_writer *w, const cnk_rest_route_doc *t, const cnk_writer *query) {
     char method[8], status[12];
     size_t n = 0;
     for (; t->method[n]; n++) method[n] = (char)(t->method[n] | 0x20);
@@ -268,7 +268,7 @@ static void put_route(cnk_writer *w, const route *t) {
     cnk_json_string(w, "summary", t->summary);
     if (strcmp(t->method, "GET") == 0)
         cnk_json_raw(w, "security", "[{\"key\":[]},{\"login\":[]},{}]"); /* for this machine */
-    put_parameters(w, t);
+    put_parameters(w, t, query);
     if (t->body) {
         cnk_json_object(w, "requestBody");
         cnk_json_bool(w, "required", true);
@@ -285,7 +285,33 @@ static void put_route(cnk_writer *w, const route *t) {
     cnk_json_object_end(w);
 }
 
-int cnk_rest_openapi(cnk_http_request *r) {
+static bool next_admin_route(size_t *it, cnk_writer *parameters, cnk_rest_route_doc *ret_doc) {
+    if (*it == ROUTES) return false;
+    const route *t = &routes[(*it)++];
+    cnk_write_bytes(parameters, t->query, strlen(t->query));
+    *ret_doc = (cnk_rest_route_doc){t->method, t->path, t->summary, t->body, t->status, t->type, t->answer};
+    return true;
+}
+
+static void put_paths(cnk_writer *w, cnk_rest_route_source *source) {
+    const char *open = NULL; /* the path whose object is open */
+    cnk_rest_route_doc t;
+    cnk_writer query;
+    cnk_writer_growing(&query, 0);
+    for (size_t it = 0; source(&it, &query, &t); query.len = 0) {
+        if (!open || strcmp(t.path, open) != 0) {
+            if (open) cnk_json_object_end(w);
+            cnk_json_line(w);
+            cnk_json_object(w, open = t.path);
+        }
+        put_route(w, &t, &query);
+    }
+    if (open) cnk_json_object_end(w);
+    if (query.error) w->error = query.error;
+    cnk_writer_free(&query);
+}
+
+int cnk_rest_openapi(cnk_http_request *r, cnk_rest_route_source *more) {
     const char *why;
     const int status = cnk_rest_admit(r, REST_AREA_OPENAPI, &why);
     if (status != 200) return cnk_http_refuse(r, status, why);
@@ -311,15 +337,8 @@ int cnk_rest_openapi(cnk_http_request *r) {
     cnk_rest_types_put(r->body);
     cnk_json_object_end(r->body);
     cnk_json_object(r->body, "paths");
-    for (size_t i = 0; i < ROUTES; i++) {
-        if (i == 0 || strcmp(routes[i].path, routes[i - 1].path) != 0) {
-            if (i > 0) cnk_json_object_end(r->body);
-            cnk_json_line(r->body);
-            cnk_json_object(r->body, routes[i].path);
-        }
-        put_route(r->body, &routes[i]);
-    }
-    cnk_json_object_end(r->body);
+    put_paths(r->body, next_admin_route);
+    put_paths(r->body, more);
     cnk_json_object_end(r->body);
     cnk_json_finish(r->body);
     return 200;

@@ -5,8 +5,21 @@
 #include "http/server.h"
 #include "rest/rest.h"
 
+/* One route, as /openapi.json describes it. */
+typedef struct cnk_rest_route_doc {
+    const char *method, *path, *summary;
+    const char *body;   /* the schema of the request's body, with an example; NULL: it has none */
+    int status;         /* of success */
+    const char *type;   /* of the answer; see types.c */
+    const char *answer; /* an example */
+} cnk_rest_route_doc;
+
+/* Gives another module's next route, and writes OpenAPI's objects for its query to `parameters`. `*it` is 0 at first.
+ * Returns false after the last route. */
+typedef bool cnk_rest_route_source(size_t *it, cnk_writer *parameters, cnk_rest_route_doc *ret_doc);
+
 int cnk_rest_admin(cnk_http_request *request); /* the status, or CNK_HTTP_LATER */
-int cnk_rest_openapi(cnk_http_request *request);
+int cnk_rest_openapi(cnk_http_request *request, cnk_rest_route_source *more);
 void cnk_rest_gone(cnk_rest *rest, const cnk_http_conn *waiter); /* the client has closed: all of /admin forgets it */
 bool cnk_rest_path_is_fixed(const char *path);                   /* it wins over a topic's name */
 

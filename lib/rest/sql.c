@@ -166,7 +166,7 @@ static void respond(sql_call *c, int error) {
         return;
     }
     cnk_rest_host_sql_count(c->waiter, &c->answer);
-    (void)cnk_rest_quota_charge(c->rest->rt, &c->caller, CNK_QUOTA_FETCH, body->len);
+    (void)cnk_rest_quota_charge(&c->caller, CNK_QUOTA_FETCH, body->len);
     cnk_http_answer_headed(c->waiter, 200, csv ? "text/csv; charset=utf-8" : "application/json",
                            (const char *)headers.data, body);
     cnk_writer_free(&headers);

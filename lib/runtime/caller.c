@@ -6,6 +6,12 @@
 
 void cnk_runtime_caller_init(cnk_runtime_caller *c, cnk_runtime *rt, const char *principal,
                              const chronik_address *peer) {
+    cnk_runtime_caller_init_on(c, rt, 0, principal, peer);
+}
+
+void cnk_runtime_caller_init_on(cnk_runtime_caller *c, cnk_runtime *rt, size_t shard, const char *principal,
+                                const chronik_address *peer) {
+    c->shard = rt->shards[shard].broker;
     snprintf(c->principal, sizeof c->principal, "%s", principal ? principal : "User:ANONYMOUS");
     c->context = (cnk_context){
         .principal = {c->principal, strlen(c->principal)}, .listener = {"HTTP", 4}, .client_id = {"HTTP", 4}};
@@ -14,7 +20,7 @@ void cnk_runtime_caller_init(cnk_runtime_caller *c, cnk_runtime *rt, const char 
     c->peer = *peer;
     c->context.peer = &c->peer;
     if (!principal) return; /* this node has no ACLs, but a leader may have */
-    cnk_shard_asker_init(&c->asker, &rt->authorizer, rt->shards[0].broker, c->context.principal,
+    cnk_shard_asker_init(&c->asker, &rt->authorizer, c->shard, c->context.principal,
                          (cnk_text){c->peer.host, strlen(c->peer.host)});
     c->context.asker = &c->asker;
     c->context.tenant = cnk_tenant_of(c->context.principal, &c->asker);

@@ -1,4 +1,4 @@
-/* The user on whose behalf an HTTP request or a search runs. Shard 0's thread. */
+/* The user on whose behalf an HTTP request or a search runs. The thread of its shard. */
 #ifndef CNK_RUNTIME_CALLER_H
 #define CNK_RUNTIME_CALLER_H
 
@@ -14,6 +14,7 @@ enum {
 typedef struct cnk_runtime_caller {
     cnk_context context;
     cnk_asker asker;
+    cnk_shard *shard;
     chronik_address peer;
     char principal[CNK_RUNTIME_PRINCIPAL_BYTES];
 } cnk_runtime_caller;
@@ -22,6 +23,9 @@ typedef struct cnk_runtime_caller {
  * User:ANONYMOUS asks, on a node without an authorizer. The context has `anywhere` (E8). */
 void cnk_runtime_caller_init(cnk_runtime_caller *caller, cnk_runtime *rt, const char *principal,
                              const chronik_address *peer);
+/* The same for a caller on this shard, and not on shard 0. */
+void cnk_runtime_caller_init_on(cnk_runtime_caller *caller, cnk_runtime *rt, size_t shard, const char *principal,
+                                const chronik_address *peer);
 /* Whether ACLs allow it. A refusal goes to the audit log, and into `ret_why`. */
 bool cnk_runtime_caller_may(const cnk_runtime_caller *caller, cnk_right right, cnk_resource resource, const char *name,
                             char ret_why[CNK_RUNTIME_WHY_BYTES]);

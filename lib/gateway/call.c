@@ -1,0 +1,175 @@
+/* See call.h. */
+#include "gateway/call.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/error.h"
+#include "base/json_writer.h"
+#include "gateway/gateway.h"
+#include "rest/call.h"
+#include "rest/quota.h"
+#include "shard/op_shard.h"
+#include "shard/view.h"
+
+enum { ARENA_CHUNK_BYTES = 4096, WHY_BYTES = 1024, RETRY_BYTES = 40 };
+#define NO_MEMORY "the node is out of memory; try again"
+
+static const char *media_type(const cnk_gateway_handler *h) {
+    return h && h->media_type ? h->media_type : "application/json";
+}
+
+static void put_error(const cnk_gateway_handler *h, cnk_writer *to, int status, const char *why) {
+    if (h && h->put_error)
+        h->put_error(to, status, why);
+    else
+        cnk_json_message(to, "error", why);
+}
+
+int cnk_gateway_refuse_request(cnk_http_request *r, const cnk_gateway_handler *h, int status, const char *why) {
+    r->type = media_type(h);
+    put_error(h, r->body, status, why);
+    return status;
+}
+
+void cnk_gateway_gone(cnk_rest *rest, const cnk_http_conn *waiter) {
+    CNK_LIST_EACH (link, &rest->gateway_calls) {
+        cnk_gateway_call *call = CNK_CONTAINER(link, cnk_gateway_call, link);
+        if (call->waiter != waiter) continue;
+        call->waiter = NULL;
+        if (call->handler->cancel) call->handler->cancel(call);
+        return;
+    }
+}
+
+static void begin(cnk_gateway_call *call, const cnk_http_request *r) {
+    chronik_error err = CHRONIK_ERROR_INIT;
+    char *content = cnk_arena_alloc(&call->arena, r->content.len + 1);
+    if (content && r->content.len) memcpy(content, r->content.p, r->content.len);
+    call->content = (cnk_text){content, r->content.len};
+    const int rc =
+        cnk_gateway_arguments_read(call->handler->parameters, r->query, &call->arena, &err, &call->arguments);
+    if (rc == CHRONIK_EINVAL)
+        cnk_gateway_refuse(call, 400, "%s", err.text);
+    else if (rc || !content)
+        cnk_gateway_refuse(call, 503, NO_MEMORY);
+    else
+        call->handler->begin(call, r);
+}
+
+int cnk_gateway_call_run(cnk_http_request *r, const cnk_gateway_handler *h, const char *second) {
+    cnk_runtime *rt = cnk_rest_of(r)->rt;
+    cnk_gateway_call *call = cnk_calloc(1, h->size);
+    int status = CNK_HTTP_ELSEWHERE; /* the call has not ended */
+    if (!call || cnk_service_task_open(&call->task, rt->shards[r->shard].broker, &rt->calls_open) != 0) {
+        cnk_free(call);
+        return cnk_gateway_refuse_request(r, h, 503, NO_MEMORY);
+    }
+    call->rt = rt;
+    call->handler = h;
+    call->waiter = r->waiter;
+    call->starting = r;
+    call->status = &status;
+    cnk_rest_caller_init(&call->caller, r);
+    call->author = r->principal ? call->caller.principal : cnk_rest_author(r);
+    memcpy(call->name, r->name, sizeof call->name);
+    snprintf(call->second, sizeof call->second, "%s", second);
+    cnk_arena_init(&call->arena, ARENA_CHUNK_BYTES, CNK_GATEWAY_ARENA_BYTES_MAX);
+    cnk_writer_growing(&call->body, CNK_HTTP_ANSWER_MAX);
+    cnk_list_push_back(&cnk_rest_of(r)->gateway_calls, &call->link);
+    begin(call, r);
+    if (status != CNK_HTTP_ELSEWHERE) return status;
+    call->starting = NULL;
+    call->status = NULL;
+    return CNK_HTTP_LATER;
+}
+
+/* ---- for handlers --------------------------------------------------------------------------------------------------- */
+
+void *cnk_gateway_array(cnk_gateway_call *call, size_t count, size_t size) {
+    return cnk_copier_array(&(cnk_copier){&call->arena, 0}, count, size);
+}
+
+const cnk_context *cnk_gateway_context(cnk_gateway_call *call, int64_t ms) {
+    const chronik_loop *loop = cnk_shard_loop(call->task.shard);
+    call->caller.context.deadline_ns = loop->ops->now_ns(loop->self) + (uint64_t)ms * 1000000;
+    return &call->caller.context;
+}
+
+const cnk_meta_topic *cnk_gateway_topic(const cnk_gateway_call *call, const char *name) {
+    const cnk_view view = cnk_shard_view_of(call->task.shard, &call->caller.context);
+    return cnk_shard_view_topic(&view, cnk_text_of(name), NULL);
+}
+
+int cnk_gateway_status_of(int error) { return cnk_rest_status_of(error); }
+
+uint64_t cnk_gateway_charge(cnk_gateway_call *call, cnk_quota_kind kind, size_t bytes) {
+    return cnk_rest_quota_charge(&call->caller, kind, bytes);
+}
+
+bool cnk_gateway_require_right(cnk_gateway_call *call, cnk_right right, cnk_resource resource, const char *name) {
+    char why[CNK_RUNTIME_WHY_BYTES];
+    if (cnk_runtime_caller_may(&call->caller, right, resource, name, why)) return true;
+    cnk_gateway_refuse(call, 403, "%s", why);
+    return false;
+}
+
+bool cnk_gateway_require_quota(cnk_gateway_call *call, cnk_quota_kind kind) {
+    char why[CNK_RUNTIME_WHY_BYTES];
+    const uint64_t seconds = cnk_rest_quota_wait_s(&call->caller, kind, why);
+    if (seconds == 0) return true;
+    call->retry_s = seconds < UINT32_MAX ? (uint32_t)seconds : UINT32_MAX;
+    cnk_gateway_refuse(call, 429, "%s", why);
+    return false;
+}
+
+/* ---- the end -------------------------------------------------------------------------------------------------------- */
+
+static void replace_body(cnk_gateway_call *call, int status, const char *why) {
+    cnk_writer_free(&call->body);
+    cnk_writer_growing(&call->body, 0);
+    put_error(call->handler, &call->body, status, why);
+}
+
+void cnk_gateway_answer(cnk_gateway_call *call, int status) {
+    cnk_http_request *r = call->starting;
+    char retry[RETRY_BYTES] = "";
+    if (call->body.error) {
+        status = 503;
+        replace_body(call, status, NO_MEMORY);
+    }
+    if (call->retry_s || status == 429 || status == 503)
+        snprintf(retry, sizeof retry, "Retry-After: %" PRIu32 "\r\n", call->retry_s ? call->retry_s : 1);
+    if (r) {
+        snprintf(r->allow, sizeof r->allow, "%s", retry);
+        r->headers = r->allow;
+        r->type = media_type(call->handler);
+        cnk_write_bytes(r->body, call->body.data, call->body.len);
+        *call->status = status;
+        call->status = NULL;
+    } else if (call->waiter) {
+        cnk_http_answer_headed(call->waiter, status, media_type(call->handler), retry, &call->body);
+    }
+    cnk_gateway_close(call);
+}
+
+void cnk_gateway_refuse(cnk_gateway_call *call, int status, const char *format, ...) {
+    char why[WHY_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(why, sizeof why, format, arguments);
+    va_end(arguments);
+    replace_body(call, status, why);
+    cnk_gateway_answer(call, status);
+}
+
+void cnk_gateway_close(cnk_gateway_call *call) {
+    if (call->status) *call->status = CNK_HTTP_LATER;
+    if (call->handler->free) call->handler->free(call);
+    cnk_list_remove(&call->link);
+    cnk_writer_free(&call->body);
+    cnk_arena_free(&call->arena);
+    cnk_service_task_close(&call->task);
+    cnk_free(call);
+}

@@ -1,0 +1,23 @@
+/* Records over HTTP: the entry points for the server's hooks. Each runs on the thread of the request's shard. */
+#ifndef CNK_GATEWAY_GATEWAY_H
+#define CNK_GATEWAY_GATEWAY_H
+
+#include "http/server.h"
+#include "rest/routes.h"
+
+/* The name of the listener at rest.proxy.port. */
+#define CNK_GATEWAY_PROXY_LISTENER "rest-proxy"
+
+/* Returns whether the gateway answers this request. It reads only the path and the listener, on any thread. */
+bool cnk_gateway_has(const cnk_http_request *request);
+/* Admits a request of the gateway after its login, and needs no body. Returns 0, and raises `content_max` for records.
+ * Otherwise it returns the status of the answer that it has put into the request. `service` is the node's cnk_rest. */
+int cnk_gateway_admit(cnk_http_request *request);
+/* Runs an admitted request. Returns a status, or CNK_HTTP_LATER. */
+int cnk_gateway_serve(cnk_http_request *request);
+/* Describes the gateway's own routes for /openapi.json, as a cnk_rest_route_source. */
+bool cnk_gateway_describe(size_t *it, cnk_writer *parameters, cnk_rest_route_doc *ret_doc);
+/* Tells the call of this request, if there is one, that its client has gone. */
+void cnk_gateway_gone(cnk_rest *rest, const cnk_http_conn *waiter);
+
+#endif

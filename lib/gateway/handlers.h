@@ -1,0 +1,19 @@
+/* The handlers that routes.c names. */
+#ifndef CNK_GATEWAY_HANDLERS_H
+#define CNK_GATEWAY_HANDLERS_H
+
+#include "gateway/call.h"
+
+/* Appends the request's records to a topic. */
+extern const cnk_gateway_handler cnk_gateway_produce_handler;
+
+/* Reads a topic's records, at once or as a stream of events. */
+extern const cnk_gateway_handler cnk_gateway_read_handler;
+
+/* Locks jobs of a share group; acknowledges them. */
+extern const cnk_gateway_handler cnk_gateway_take_handler, cnk_gateway_ack_handler;
+
+/* Elasticsearch's _bulk. */
+extern const cnk_gateway_handler cnk_gateway_bulk_handler;
+
+#endif
