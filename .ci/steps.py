@@ -174,6 +174,7 @@ OTHERS = [
     script('search/ci_documents', 45),
     script('daemon/ci_extremes', 7),
     script('admin/ci_http_edges', 5),
+    script('http/ci_server', 25),
     script('search/ci_time_zones', 5),
     script('search/ci_columns', 8),
     script('sql/ci_service', 45),

@@ -93,6 +93,15 @@
       "user or authorizer. Else requests from this machine alone may.")                                               \
     X(HTTP_CORS_ORIGINS, NET, "http.cors.origins", TEXT, "", 0, 4000, "origin,…", 0, "",                              \
       "The web pages that may use /_topics and /_queues, as exact origins such as https://shop.example.")             \
+    X(HTTP_CONNECTIONS, NET, "http.max.connections", INT, "16384", 1, CNK_INT32_MAX, "", 0, "",                       \
+      "HTTP connections at one time, and at most half of those that the limit of open files allows. At the limit, "   \
+      "the longest idle one is closed, or a new client gets 503. Probes are still answered.")                         \
+    X(HTTP_MEMORY, NET, "http.memory.bytes", BYTES, "128MiB", 1 << 20, CNK_INT64_MAX, "", 0, "",                      \
+      "Memory for the bodies of HTTP requests and for unsent answers. When it is spent, requests wait, and "          \
+      "transfers below 64 KiB/s are ended.")                                                                          \
+    X(HTTP_KEEP_ALIVE, NET, "http.keep.alive", BOOL, "true", 0, 0, "", 0, "",                                         \
+      "Whether an HTTP connection serves more than one request. Set it to false for a client that reads each "        \
+      "answer until the connection ends.")                                                                            \
     X(CONSOLE_READ_ONLY, NET, "console.read.only", BOOL, "false", 0, 0, "", 0, "",                                    \
       "Whether the web page changes nothing: it offers no actions, and changes from browsers are refused.")           \
     X(CONSOLE_HISTORY, NET, "console.history.interval.ms", MS, "30000", 0, 3600000, "", 0, "",                        \

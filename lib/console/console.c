@@ -43,7 +43,6 @@ enum { PATIENCE_MS = 30000 };
     "Vary: Accept, Accept-Encoding\r\n"
 
 struct console_page {
-    cnk_list asks;
     lag_groups looks;
     console_sampler sampler;
     cnk_writer packed[]; /* the files, as browsers take them */
@@ -53,7 +52,6 @@ static struct console_page *page_of(cnk_console *console) {
     if (console->page) return console->page;
     console->page = cnk_calloc(1, sizeof *console->page + cnk_console_file_count * sizeof(cnk_writer));
     if (!console->page) return NULL;
-    cnk_list_init(&console->page->asks);
     for (size_t i = 0; i < cnk_console_file_count; i++) cnk_writer_growing(&console->page->packed[i], 0);
     return console->page;
 }
@@ -106,7 +104,7 @@ static void answered(chronik_post *post) {
     if (ask->body.error) cnk_writer_free(&ask->body);
     if (ask->waiter) cnk_http_answer_with(ask->waiter, ask->status, "application/json", &ask->body);
     cnk_runtime *rt = ask->rt;
-    cnk_list_remove(&ask->link);
+    --*ask->admin_count;
     cnk_rest_missing_free(&ask->missing);
     cnk_writer_free(&ask->body);
     cnk_arena_free(&ask->arena);
@@ -118,14 +116,6 @@ static void done(page_ask *ask) {
     const chronik_loop *loop = ask->rt->shards[0].loop;
     ask->post.run = answered;
     loop->ops->defer(loop->self, &ask->post);
-}
-
-void cnk_console_gone(cnk_console *console, const cnk_http_conn *waiter) {
-    if (!console->page) return;
-    CNK_LIST_EACH (l, &console->page->asks) {
-        page_ask *ask = CNK_CONTAINER(l, page_ask, link);
-        if (ask->waiter == waiter) ask->waiter = NULL;
-    }
 }
 
 static bool keep(page_ask *ask, const char *text, cnk_text *ret) {
@@ -159,11 +149,12 @@ static bool read_parameters(page_ask *ask, const char *query) {
 }
 
 static int begin(cnk_console *console, const cnk_http_request *r, void (*answer)(page_ask *ask), const char *group) {
+    if (cnk_rest_of(r)->admin_count >= CNK_REST_WAITING_MAX) return cnk_http_refuse(r, 429, CNK_REST_TOO_MANY);
     struct console_page *page = page_of(console);
     page_ask *ask = page ? cnk_calloc(1, sizeof *ask) : NULL;
     if (!ask) return cnk_http_refuse(r, 503, "out of memory");
     *ask = (page_ask){.rt = cnk_rest_of(r)->rt,
-                      .waiter = r->waiter,
+                      .admin_count = &cnk_rest_of(r)->admin_count,
                       .partition = -1,
                       .size = PAGE_ROWS,
                       .status = 200,
@@ -181,8 +172,9 @@ static int begin(cnk_console *console, const cnk_http_request *r, void (*answer)
     }
     cnk_rest_missing_init(&ask->missing, cnk_rest_takes_partial(r));
     atomic_fetch_add(&ask->rt->calls_open, 1);
-    cnk_list_push_back(&page->asks, &ask->link);
-    cnk_http_wait(r->waiter, PATIENCE_MS);
+    ++*ask->admin_count;
+    cnk_http_keep(r->waiter, &ask->waiter);
+    cnk_http_poll(r->waiter, PATIENCE_MS);
     answer(ask);
     return CNK_HTTP_LATER;
 }

@@ -30,8 +30,8 @@ typedef struct cnk_console {   /* zeroed at first; shard 0's */
 
 typedef struct page_ask page_ask;
 struct page_ask {
-    cnk_list link; /* console_page.asks */
     cnk_runtime *rt;
+    size_t *admin_count;   /* counts it; NULL for a history */
     cnk_http_conn *waiter; /* NULL: gone */
     cnk_runtime_caller caller;
     cnk_arena arena;
@@ -85,7 +85,6 @@ static inline int64_t cnk_console_lag(const page_offset *o) {
 /* The page's files, for a GET or HEAD. Returns the status, or CNK_HTTP_ELSEWHERE. The node need not be ready. */
 int cnk_console_serve_file(cnk_console *console, cnk_http_request *r);
 int cnk_console_serve(cnk_console *console, cnk_http_request *r); /* the status, CNK_HTTP_LATER or CNK_HTTP_ELSEWHERE */
-void cnk_console_gone(cnk_console *console, const cnk_http_conn *waiter);
 void cnk_console_close(cnk_console *console); /* after the stop, while the loop exists */
 void cnk_console_free(cnk_console *console);
 

@@ -33,26 +33,20 @@ int cnk_gateway_refuse_request(cnk_http_request *r, const cnk_gateway_handler *h
     return status;
 }
 
-void cnk_gateway_gone(cnk_rest *rest, const cnk_http_conn *waiter) {
-    CNK_LIST_EACH (link, &rest->gateway_calls) {
-        cnk_gateway_call *call = CNK_CONTAINER(link, cnk_gateway_call, link);
-        if (call->waiter != waiter) continue;
-        call->waiter = NULL;
-        if (call->handler->cancel) call->handler->cancel(call);
-        return;
-    }
+static void on_cancel(void *arg) {
+    cnk_gateway_call *call = arg;
+    call->waiter = NULL;
+    if (call->handler->cancel) call->handler->cancel(call);
 }
 
 static void begin(cnk_gateway_call *call, const cnk_http_request *r) {
     chronik_error err = CHRONIK_ERROR_INIT;
-    char *content = cnk_arena_alloc(&call->arena, r->content.len + 1);
-    if (content && r->content.len) memcpy(content, r->content.p, r->content.len);
-    call->content = (cnk_text){content, r->content.len};
+    call->content = r->content.p ? r->content : cnk_text_of("");
     const int rc =
         cnk_gateway_arguments_read(call->handler->parameters, r->query, &call->arena, &err, &call->arguments);
     if (rc == CHRONIK_EINVAL)
         cnk_gateway_refuse(call, 400, "%s", err.text);
-    else if (rc || !content)
+    else if (rc)
         cnk_gateway_refuse(call, 503, NO_MEMORY);
     else
         call->handler->begin(call, r);
@@ -77,7 +71,9 @@ int cnk_gateway_call_run(cnk_http_request *r, const cnk_gateway_handler *h, cons
     snprintf(call->second, sizeof call->second, "%s", second);
     cnk_arena_init(&call->arena, ARENA_CHUNK_BYTES, CNK_GATEWAY_ARENA_BYTES_MAX);
     cnk_writer_growing(&call->body, CNK_HTTP_ANSWER_MAX);
-    cnk_list_push_back(&cnk_rest_of(r)->gateway_calls, &call->link);
+    call->held = r->waiter;
+    cnk_http_hold(call->held);
+    cnk_http_on_cancel(r->waiter, on_cancel, call);
     begin(call, r);
     if (status != CNK_HTTP_ELSEWHERE) return status;
     call->starting = NULL;
@@ -167,9 +163,10 @@ void cnk_gateway_refuse(cnk_gateway_call *call, int status, const char *format, 
 void cnk_gateway_close(cnk_gateway_call *call) {
     if (call->status) *call->status = CNK_HTTP_LATER;
     if (call->handler->free) call->handler->free(call);
-    cnk_list_remove(&call->link);
     cnk_writer_free(&call->body);
     cnk_arena_free(&call->arena);
+    if (call->waiter) cnk_http_on_cancel(call->waiter, NULL, NULL);
+    cnk_http_release(call->held);
     cnk_service_task_close(&call->task);
     cnk_free(call);
 }

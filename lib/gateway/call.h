@@ -49,7 +49,7 @@ struct cnk_gateway_call {
     cnk_writer body;  /* of the answer */
     uint32_t retry_s; /* the answer's Retry-After; 0: one second with 429 and 503, otherwise none */
     /* call.c's */
-    cnk_list link;
+    cnk_http_conn *held;        /* the request, also after a cancel */
     cnk_http_request *starting; /* NULL once `begin` has returned */
     int *status;                /* gets an answer that is given inside `begin` */
     /* append.c's */

@@ -17,7 +17,5 @@ int cnk_gateway_admit(cnk_http_request *request);
 int cnk_gateway_serve(cnk_http_request *request);
 /* Describes the gateway's own routes for /openapi.json, as a cnk_rest_route_source. */
 bool cnk_gateway_describe(size_t *it, cnk_writer *parameters, cnk_rest_route_doc *ret_doc);
-/* Tells the call of this request, if there is one, that its client has gone. */
-void cnk_gateway_gone(cnk_rest *rest, const cnk_http_conn *waiter);
 
 #endif

@@ -1,465 +1,289 @@
-/* HTTP/1.x: reads a request, asks the hooks, sends the response, and closes.
+/* The server and its shards: who gets a connection, how one moves, and the shard's message and timer.
  *
- * With certificates for clients, the port takes TLS beside plain HTTP: the first byte tells which.
- *
- * A request's target may be absolute, and empty lines may come before it (RFC 9112, 3.2.2 and 2.2).
- *
- * Limits: HTTP_CONNS_MAX connections at a time, a target below CNK_HTTP_TARGET_MAX bytes, a request head of HTTP_HEAD_MAX bytes
- * with CNK_HTTP_CONTENT_MAX behind it, HTTP_TIMEOUT_MS for each, answers of HTTP_BODY_MAX. */
+ * Every connection begins on shard 0. When a request needs another shard, the whole connection moves there by a message, before the hooks see
+ * the request. So a connection, its request and its handler always have one thread, and shards share only atomic counters. */
 #include "http/server.h"
 
-#include <stddef.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <strings.h>
-#include <time.h>
 
-#include "auth/auth.h"
-#include "base/ascii.h"
-#include "base/bytes.h"
 #include "base/mem.h"
-#include "base/put.h"
-#include "http/text.h"
-#include "net/certificates.h"
-#include "net/socket.h"
-#include "net/tls_stream.h"
+#include "http/connection.h"
+#include "http/exchange.h"
+#include "http/memory.h"
 
-enum { HTTP_CONNS_MAX = 64, HTTP_HEAD_MAX = 24 << 10, HTTP_TIMEOUT_MS = 10000, HTTP_BODY_MAX = 16 << 20 };
-enum { TLS_FIRST_BYTE = 22 };
+enum { SPARES_MAX = 64, DISPLACING_MAX = 64 };
+enum { GRACE_MS = 1000 };                /* a connection that is idle for less is about to be used */
+enum { SWEEP_MS = 250, QUEUE_MS = 10 };  /* the least time between two looks at deadlines, and at the queue */
+enum { QUEUE_TURN = 64 };                /* requests that leave the queue before the loop goes on */
 
-struct cnk_http_conn {
-    cnk_list link;
-    cnk_http_server *server;
-    cnk_http_local *local; /* in the place of the socket; NULL: there is one */
-    cnk_net_socket socket;
-    cnk_net_tls_stream *secure; /* NULL: without TLS */
-    uint64_t begun_ns;
-    int status; /* 0: not answered */
-    chronik_address peer;
-    bool waiting; /* for an answer that comes later */
-    bool watches; /* and looks whether the client closes */
-    bool paused;  /* until cnk_http_resume */
-    bool has_head;
-    bool without_body; /* HEAD */
-    chronik_timer *timer;
-    size_t len;
-    char head[HTTP_HEAD_MAX];
-    char *content;
-    size_t content_len, content_size; /* received; all of it */
-    cnk_writer answer, rest;          /* rest: a large body, as it was made */
-    size_t sent;                      /* of both */
-    max_align_t state[];              /* the hooks' */
-};
+static void on_timer(void *arg);
+static void on_arrival(chronik_post *post);
 
-/* ---- what is told -------------------------------------------------------------------------------------------------- */
+/* ---- connections on a shard ------------------------------------------------------------------------------------------- */
 
-const char *cnk_http_reason(int status) {
-    switch (status) {
-    case 200: return "OK";
-    case 201: return "Created";
-    case 202: return "Accepted";
-    case 400: return "Bad Request";
-    case 401: return "Unauthorized";
-    case 403: return "Forbidden";
-    case 404: return "Not Found";
-    case 405: return "Method Not Allowed";
-    case 408: return "Request Timeout";
-    case 409: return "Conflict";
-    case 411: return "Length Required";
-    case 413: return "Content Too Large";
-    case 414: return "URI Too Long";
-    case 422: return "Unprocessable Content";
-    case 429: return "Too Many Requests";
-    case 431: return "Request Header Fields Too Large";
-    case 500: return "Internal Server Error";
-    case 501: return "Not Implemented";
-    case 504: return "Gateway Timeout";
-    case 507: return "Insufficient Storage";
-    default: return "Service Unavailable";
-    }
+/* 0 or ENOMEM. The connection is the shard's in any case. */
+static int join(http_shard *s, http_connection *c) {
+    const chronik_loop *loop = s->net->loop;
+    c->shard = s;
+    c->due_ns = 0;
+    if (c->secure) cnk_net_tls_stream_enter(c->secure, s->net);
+    if (c->exchange) c->exchange->shard = s;
+    if (c->exchange) c->exchange->request.shard = s->index;
+    cnk_list_push_back(&s->connections, &c->link);
+    if (s->timer) return 0;
+    s->timer_ns = s->sweep_ns = UINT64_MAX;
+    return loop->ops->timer_new(loop->self, on_timer, s, &s->timer);
 }
 
-/* Whether the request line, which may lack its end, has a target that read_line would cut. */
-static bool has_long_target(const char *line) {
-    const char *target = line + strcspn(line, " \r\n");
-    return strcspn(target + strspn(target, " \t\r\n\v\f"), " \r\n") >= CNK_HTTP_TARGET_MAX;
+static void send_to(http_shard *s, http_connection *c) {
+    c->destination = s;
+    c->arrival.run = on_arrival;
+    s->net->loop->ops->post(s->net->loop->self, &c->arrival);
 }
 
-/* The request line's method, path and query, without scheme and host. */
-static bool read_line(const char *line, char method[CNK_HTTP_METHOD_MAX], char path[CNK_HTTP_TARGET_MAX],
-                      char query[CNK_HTTP_TARGET_MAX]) {
-    char target[CNK_HTTP_TARGET_MAX];
-    if (sscanf(line, "%7[A-Z] %2047[^ \r\n]", method, target) != 2) return false;
-    const char *from = strncasecmp(target, "http://", 7) == 0    ? target + 7
-                       : strncasecmp(target, "https://", 8) == 0 ? target + 8
-                                                                 : NULL;
-    from = from ? from + strcspn(from, "/?") : target;
-    const size_t len = strcspn(from, "?");
-    snprintf(path, CNK_HTTP_TARGET_MAX, "%.*s", (int)len, from);
-    snprintf(query, CNK_HTTP_TARGET_MAX, "%s", from[len] ? from + len + 1 : "");
+/* False: its TLS still has a message on this loop. */
+static bool move(http_connection *c) {
+    if (c->secure && !cnk_net_tls_stream_idle(c->secure)) return false;
+    c->socket.loop->ops->watch_free(c->socket.loop->self, c->socket.watch);
+    c->socket = (cnk_net_socket){.fd = c->socket.fd};
+    if (c->secure) cnk_net_tls_stream_leave(c->secure);
+    cnk_http_connection_leave(c);
+    cnk_http_enter(c, HTTP_ADMITTING);
+    send_to(c->destination, c);
     return true;
 }
 
-/* RFC 9110, 5.6.7; strftime would ask the host's locale. */
-static void put_date(const chronik_loop *loop, char text[40]) {
-    static const char days[][4] = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-    static const char months[][4] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                     "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-    const time_t now = (time_t)(loop->ops->wall_ms(loop->self) / 1000);
-    struct tm t = {0};
-    gmtime_r(&now, &t);
-    snprintf(text, 40, "%s, %02d %s %04d %02d:%02d:%02d GMT", days[t.tm_wday], t.tm_mday, months[t.tm_mon],
-             (t.tm_year + 1900) % 10000, t.tm_hour, t.tm_min, t.tm_sec);
+/* ---- the limit of connections ----------------------------------------------------------------------------------------- */
+
+static bool is_past_grace(const http_shard *s, uint64_t idle_since_ns) {
+    return idle_since_ns != UINT64_MAX && idle_since_ns + cnk_http_ns(GRACE_MS) <= cnk_http_now_ns(s);
 }
 
-/* headers: more lines, or NULL. */
-static void put_head(cnk_http_conn *c, int status, const char *type, const char *headers, size_t body_len) {
-    char head[400], date[40];
-    c->status = status;
-    put_date(c->server->net->loop, date);
-    snprintf(head, sizeof head,
-             "HTTP/1.1 %d %s\r\nDate: %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\nCache-Control: no-store\r\n"
-             "X-Content-Type-Options: nosniff\r\n%s",
-             status, cnk_http_reason(status), date, type, body_len,
-             status == 405 && !headers ? "Allow: GET, HEAD\r\n" : "");
-    cnk_put(&c->answer, head);
-    if (headers) cnk_put(&c->answer, headers);
-    cnk_put(&c->answer, "Connection: close\r\n\r\n");
-}
-
-static void put_answer(cnk_http_conn *c, int status, const char *type, const char *headers, const cnk_writer *body) {
-    put_head(c, status, type, headers, body->len);
-    if (!c->without_body) cnk_write_bytes(&c->answer, body->data, body->len);
-    if (body->error) c->answer.error = body->error;
-}
-
-/* Fills c->answer from the request in c->head, unless it comes later. refused: with this status; else 0. */
-static void answer(cnk_http_conn *c, int refused) {
-    char method[CNK_HTTP_METHOD_MAX] = "", path[CNK_HTTP_TARGET_MAX] = "", query[CNK_HTTP_TARGET_MAX] = "";
-    cnk_writer body;
-    cnk_writer_growing(&body, HTTP_BODY_MAX);
-    cnk_http_request r = {.method = method,
-                          .path = path,
-                          .query = query,
-                          .head = c->head,
-                          .content = c->local ? c->local->content : (cnk_text){c->content, c->content_len},
-                          .peer = &c->peer,
-                          .body = &body,
-                          .waiter = c};
-    c->waiting = true;
-    int status = refused;
-    if (!status && !read_line(c->head, method, path, query)) status = 400;
-    if ((!status || status == 431) && has_long_target(c->head))
-        status = cnk_http_refuse(&r, 414, "the URL has more than 2047 bytes; send a long search as a POST's body");
-    if (!status) status = c->server->hooks->request(c->server->arg, &r);
-    const char *type = r.type ? r.type : r.text ? "text/plain; charset=utf-8" : "application/json";
-    c->without_body = strcmp(method, "HEAD") == 0;
-    if (status != CNK_HTTP_LATER && c->local) {
-        cnk_http_answer_with(c, status, type, &body);
-    } else if (status != CNK_HTTP_LATER) {
-        put_answer(c, status, type, r.headers, &body);
-        c->waiting = false;
+/* Closes the shard's longest idle connection, unless a request has just come on it. False: none is closed. */
+static bool displace(http_shard *s) {
+    while (is_past_grace(s, s->idle_since_ns)) {
+        http_connection *c = CNK_CONTAINER(s->idle.next, http_connection, place);
+        const uint64_t since_ns = c->since_ns;
+        if (!cnk_http_connection_pump(c, true)) return true;
+        if (s->idle.next != &c->place || c->since_ns != since_ns) continue;
+        cnk_counter_add(&s->displaced, 1);
+        cnk_http_connection_close(c);
+        return true;
     }
-    cnk_writer_free(&body);
+    return false;
 }
 
-/* ---- connections --------------------------------------------------------------------------------------------------- */
-
-static void detach(cnk_http_conn *c) {
-    cnk_http_server *server = c->server;
-    if (server->hooks->closed)
-        server->hooks->closed(server->arg, &(cnk_http_closed){.conn = c,
-                                                              .head = c->head,
-                                                              .peer = &c->peer,
-                                                              .begun_ns = c->begun_ns,
-                                                              .status = c->status,
-                                                              .waiting = c->waiting});
-    const chronik_loop *loop = server->net->loop;
-    if (c->timer) loop->ops->timer_free(loop->self, c->timer);
-    cnk_list_remove(&c->link);
+static http_shard *longest_idle(const cnk_http_server *server) {
+    http_shard *best = &server->shards[0];
+    for (size_t i = 1; i < server->options.shard_count; i++)
+        if (server->shards[i].idle_since_ns < best->idle_since_ns) best = &server->shards[i];
+    return best;
 }
 
-static void close_conn(cnk_http_conn *c) {
-    detach(c);
-    cnk_net_socket_close(&c->socket);
-    cnk_writer_free(&c->answer);
-    cnk_writer_free(&c->rest);
-    cnk_wipe(c->head, c->len); /* both may have a password */
-    if (c->content) cnk_wipe(c->content, c->content_len);
-    cnk_free(c->content);
-    c->server->conn_count--;
-    cnk_free(c);
-}
-
-static void on_timeout(void *arg) { close_conn(arg); }
-
-static void send_answer(cnk_http_conn *c) {
-    while (c->sent < c->answer.len + c->rest.len) {
-        const bool first = c->sent < c->answer.len;
-        const cnk_writer *from = first ? &c->answer : &c->rest;
-        const size_t at = first ? c->sent : c->sent - c->answer.len;
-        struct iovec iov = {from->data + at, from->len - at};
-        ssize_t n = cnk_net_socket_send(&c->socket, &iov, 1);
-        if (n == 0) {
-            cnk_net_socket_watch(&c->socket, CHRONIK_WATCH_WRITE);
-            return;
-        }
-        if (n < 0) break;
-        c->sent += (size_t)n;
+/* The oldest spare without a request gives way, or else the oldest of all. */
+static void become_spare(http_shard *s, http_connection *c) {
+    if (s->spare_count == SPARES_MAX) {
+        cnk_list *oldest = s->spares.next;
+        while (oldest != &s->spares && CNK_CONTAINER(oldest, http_connection, place)->exchange) oldest = oldest->next;
+        if (oldest == &s->spares) oldest = s->spares.next;
+        cnk_http_connection_abort(CNK_CONTAINER(oldest, http_connection, place), &cnk_http_no_connections);
     }
-    if (c->secure && cnk_net_tls_stream_unsent(c->secure))
-        cnk_net_socket_watch(&c->socket, CHRONIK_WATCH_WRITE);
+    c->spare = true;
+    s->spare_count++;
+    cnk_list_push_back(&s->spares, &c->place);
+}
+
+static void become_counted(cnk_http_server *server, http_connection *c) {
+    c->counted = true;
+    atomic_fetch_add(&server->connections, 1);
+}
+
+/* A connection that is neither counted nor spare looks for an idle one's place here. Without one it is a spare on shard 0. */
+static void on_arrival(chronik_post *post) {
+    http_connection *c = CNK_CONTAINER(post, http_connection, arrival);
+    http_shard *s = c->destination;
+    cnk_http_server *server = s->server;
+    if (!c->counted && displace(s)) become_counted(server, c);
+    if (!c->counted && s->index > 0) {
+        send_to(&server->shards[0], c);
+        return;
+    }
+    if (c->displaces) atomic_fetch_sub(&server->displacing, 1);
+    c->displaces = false;
+    if (!c->counted) become_spare(s, c);
+    if (join(s, c) || cnk_http_connection_open(c))
+        cnk_http_connection_close(c);
     else
-        close_conn(c);
+        (void)cnk_http_connection_pump(c, c->exchange != NULL);
 }
 
-void cnk_http_answer_with(cnk_http_conn *c, int status, const char *type, cnk_writer *body) {
-    cnk_http_answer_headed(c, status, type, NULL, body);
+/* ---- a shard's turns -------------------------------------------------------------------------------------------------- */
+
+/* Memory that another shard frees wakes nobody here, so the timer looks again. */
+static void serve_queue(http_shard *s) {
+    http_connection *c = NULL;
+    for (int i = 0; i < QUEUE_TURN && (c = cnk_http_memory_next(s)) != NULL; i++)
+        (void)cnk_http_connection_pump(c, true);
+    if (c)
+        cnk_http_wake_shard(s);
+    else if (!cnk_list_empty(&s->queue))
+        cnk_http_timer_by(s, cnk_http_now_ns(s) + cnk_http_ns(QUEUE_MS));
 }
 
-void cnk_http_answer_headed(cnk_http_conn *c, int status, const char *type, const char *headers, cnk_writer *body) {
-    c->waiting = c->watches = false;
-    if (c->local) { /* the timer ends it, because the handler may still use it */
-        const chronik_loop *loop = c->server->net->loop;
-        c->status = status;
-        c->rest = *body;
-        cnk_writer_growing(body, 0);
-        loop->ops->timer_set(loop->self, c->timer, loop->ops->now_ns(loop->self));
-        return;
+/* Connections that are woken meanwhile have their turn in the next message. */
+static void on_woken(chronik_post *post) {
+    http_shard *s = CNK_CONTAINER(post, http_shard, post);
+    cnk_list batch;
+    s->posted = false;
+    cnk_list_move(&s->woken, &batch);
+    for (cnk_list *l; (l = cnk_list_pop_front(&batch)) != NULL;) {
+        http_connection *c = CNK_CONTAINER(l, http_connection, woken);
+        if (c->phase != HTTP_MOVING || s->draining || !move(c))
+            (void)cnk_http_connection_pump(c, !(c->socket.watched & CHRONIK_WATCH_READ));
     }
-    put_head(c, status, type, headers, body->len);
-    if (!c->without_body) {
-        c->rest = *body;
-        cnk_writer_growing(body, 0);
+    serve_queue(s);
+    atomic_fetch_sub(&s->server->unfinished, 1);
+}
+
+static void sweep(http_shard *s, uint64_t now_ns) {
+    const uint64_t soonest_ns = now_ns + cnk_http_ns(SWEEP_MS);
+    s->sweep_ns = 0; /* so that no deadline sets the timer meanwhile */
+    uint64_t next_ns = UINT64_MAX;
+    CNK_LIST_EACH (l, &s->connections) {
+        http_connection *c = CNK_CONTAINER(l, http_connection, link);
+        if (c->due_ns < next_ns) next_ns = c->due_ns;
+        if (c->due_ns != 0 && c->due_ns <= now_ns) cnk_http_connection_expire(c);
     }
-    if (c->answer.error || c->rest.error)
-        close_conn(c); /* rather than half an answer */
-    else
-        cnk_net_socket_watch(&c->socket, CHRONIK_WATCH_WRITE);
+    s->sweep_ns = next_ns > soonest_ns ? next_ns : soonest_ns;
 }
 
-void cnk_http_answer(cnk_http_conn *c, int status, const char *text) {
-    cnk_writer body;
-    cnk_writer_growing(&body, HTTP_BODY_MAX);
-    cnk_put(&body, text);
-    cnk_http_answer_with(c, status, "application/json", &body);
-    cnk_writer_free(&body);
+/* The timer stands at the earliest deadline that was known, so it seldom fires. */
+static void on_timer(void *arg) {
+    http_shard *s = arg;
+    const uint64_t now_ns = cnk_http_now_ns(s);
+    s->timer_ns = UINT64_MAX;
+    if (now_ns >= s->sweep_ns) sweep(s, now_ns);
+    serve_queue(s);
+    if (s->timer) cnk_http_timer_by(s, s->sweep_ns);
 }
 
-void cnk_http_wait(cnk_http_conn *c, int64_t ms) {
-    if (c->local && c->status) return;
-    const chronik_loop *loop = c->server->net->loop;
-    const uint64_t until = loop->ops->now_ns(loop->self) + UINT64_C(1000000) * (uint64_t)(ms + HTTP_TIMEOUT_MS);
-    loop->ops->timer_set(loop->self, c->timer, until);
-    c->watches = true;
-}
+/* ---- new connections -------------------------------------------------------------------------------------------------- */
 
-/* The head is there, up to its empty line: makes room for what comes with it. 0, or the status to refuse it with. */
-static int begin_content(cnk_http_conn *c, size_t head_len) {
-    const char *text = NULL, *other = NULL;
-    const size_t behind = c->len - head_len;
-    char *rest = c->head + head_len, first = *rest;
-    *rest = '\0'; /* what follows has no headers */
-    const size_t len = cnk_http_header(c->head, "Content-Length", &text);
-    const size_t expects = cnk_http_header(c->head, "Expect", &other);
-    if (cnk_http_header(c->head, "Transfer-Encoding", &other) != SIZE_MAX) return 411;
-    if (len == SIZE_MAX) return 0;
-    if (len == 0 || strspn(text, "0123456789") != len ||
-        cnk_http_header(strchr(text, '\n'), "Content-Length", &other) != SIZE_MAX)
-        return 400;
-    if (len > 7 || (c->content_size = (size_t)atol(text)) > CNK_HTTP_CONTENT_MAX) return 413;
-    if (c->content_size == 0) return 0;
-    c->content = cnk_malloc(c->content_size);
-    if (!c->content) return 503;
-    c->content_len = behind < c->content_size ? behind : c->content_size;
-    if (c->content_len > 0) {
-        c->content[0] = first;
-        memcpy(c->content + 1, rest + 1, c->content_len - 1);
+static bool make_shards(cnk_http_server *server) {
+    if (server->shards) return true;
+    server->shards = cnk_calloc(server->options.shard_count, sizeof *server->shards);
+    for (size_t i = 0; server->shards && i < server->options.shard_count; i++) {
+        http_shard *s = &server->shards[i];
+        s->server = server;
+        s->index = i;
+        s->net = server->hooks->net(server->arg, i);
+        s->idle_since_ns = UINT64_MAX;
+        s->post.run = on_woken;
+        cnk_list *lists[] = {&s->connections, &s->idle, &s->spares, &s->woken, &s->queue};
+        for (size_t n = 0; n < sizeof lists / sizeof *lists; n++) cnk_list_init(lists[n]);
     }
-    if (expects != SIZE_MAX && c->content_len == 0) {
-        static const char go_on[] = "HTTP/1.1 100 Continue\r\n\r\n";
-        struct iovec iov = {(char *)go_on, sizeof go_on - 1};
-        (void)cnk_net_socket_send(&c->socket, &iov, 1); /* who does not get it goes on by itself */
-    }
-    return 0;
+    return server->shards != NULL;
 }
 
-/* How long the head is, with its empty line; 0: it is not all there. */
-static size_t head_end(const char *head) {
-    const char *a = strstr(head, "\r\n\r\n"), *b = strstr(head, "\n\n");
-    return a && (!b || a < b) ? (size_t)(a + 4 - head) : b ? (size_t)(b + 2 - head) : 0;
-}
-
-static void on_ready(void *arg, unsigned events);
-
-/* The `len` bytes in c->head begin a handshake: from now on the socket's bytes go through TLS. False: they cannot. */
-static bool begin_tls(cnk_http_conn *c, size_t len) {
-    const cnk_net_socket plain = c->socket;
-    if (cnk_net_tls_stream_new(c->server->net, plain.fd, CNK_NET_TLS_CLIENTS, c->peer.host, (cnk_text){c->head, len},
-                               &c->secure))
-        return false;
-    plain.loop->ops->watch_free(plain.loop->self, plain.watch);
-    if (cnk_net_socket_open(&c->socket, cnk_net_tls_stream_io(c->secure), cnk_net_tls_stream_loop(c->secure), plain.fd,
-                            on_ready, c))
-        return false; /* a secure socket can be closed without a watch */
-    cnk_net_socket_watch(&c->socket, CHRONIK_WATCH_READ);
-    return true;
-}
-
-/* Receives more of the request. False: not all of it is there yet, or the connection is closed. */
-static bool receive_request(cnk_http_conn *c, int *ret_refused) {
-    char *to = c->has_head ? c->content + c->content_len : c->head + c->len;
-    const size_t room = c->has_head ? c->content_size - c->content_len : sizeof c->head - 1 - c->len;
-    const ssize_t n = cnk_net_socket_receive(&c->socket, to, room);
-    if (n < 0) close_conn(c);
-    if (n <= 0) return false;
-    if (c->has_head) {
-        c->content_len += (size_t)n;
-        return c->content_len == c->content_size;
-    }
-    if (c->len == 0 && !c->secure && c->head[0] == TLS_FIRST_BYTE) {
-        if (!cnk_net_tls_has(c->server->net->certificates, CNK_NET_TLS_CLIENTS)) {
-            c->server->net->refused(
-                c->server->net->arg,
-                "a client speaks TLS to the HTTP port, but no listener has TLS: use http://, or set tls.cert");
-            *ret_refused = 400;
-            return true;
-        }
-        if (!begin_tls(c, (size_t)n)) close_conn(c);
-        return false;
-    }
-    c->len += (size_t)n;
-    c->head[c->len] = '\0';
-    const size_t empty = strspn(c->head, "\r\n"); /* lines before the request */
-    if (empty) memmove(c->head, c->head + empty, (c->len -= empty) + 1);
-    const size_t end = head_end(c->head);
-    if (end == 0 && c->len < sizeof c->head - 1) return false;
-    c->has_head = end > 0;
-    *ret_refused = end > 0 ? begin_content(c, end) : 431;
-    return *ret_refused || c->content_len == c->content_size;
-}
-
-/* Whoever waits for an answer has nothing more to say, unless he goes. */
-static void look_for_end(cnk_http_conn *c) {
-    char more[256];
-    if (cnk_net_socket_receive(&c->socket, more, sizeof more) < 0) close_conn(c);
-}
-
-static void respond(cnk_http_conn *c, int refused) {
-    answer(c, refused);
-    if (c->waiting)
-        cnk_net_socket_watch(&c->socket, c->watches ? CHRONIK_WATCH_READ : 0);
-    else if (c->answer.error)
-        close_conn(c);
-    else
-        send_answer(c);
-}
-
-void cnk_http_resume(cnk_http_conn *c) {
-    c->paused = false;
-    respond(c, 0);
-}
-
-void *cnk_http_state(cnk_http_conn *c) { return c->state; }
-
-static void on_ready(void *arg, unsigned events) {
-    cnk_http_conn *c = arg;
-    int refused = 0;
-    if (events & CHRONIK_WATCH_FAILED) {
-        close_conn(c);
-        return;
-    }
-    if (c->answer.len) {
-        send_answer(c);
-        return;
-    }
-    if (c->waiting || c->paused) {
-        look_for_end(c);
-        return;
-    }
-    if (!receive_request(c, &refused)) return;
-    cnk_http_request r = {.head = c->head, .peer = &c->peer, .waiter = c};
-    c->paused = !refused && c->server->hooks->head && !c->server->hooks->head(c->server->arg, &r, c->secure != NULL);
-    if (c->paused)
-        cnk_net_socket_watch(&c->socket, 0);
-    else
-        respond(c, refused);
-}
-
-/* The oldest that has not sent a whole request, so that peers that say nothing end nobody's search; else the oldest. */
-static cnk_http_conn *least_missed(const cnk_http_server *server) {
-    CNK_LIST_EACH (l, &server->conns) {
-        cnk_http_conn *c = CNK_CONTAINER(l, cnk_http_conn, link);
-        if (!c->waiting && !c->paused && c->answer.len == 0) return c;
-    }
-    return CNK_CONTAINER(server->conns.next, cnk_http_conn, link);
-}
-
-void cnk_http_init(cnk_http_server *server, cnk_net_tls_group *net, const cnk_http_hooks *hooks, void *arg) {
-    *server = (cnk_http_server){.net = net, .hooks = hooks, .arg = arg};
-    cnk_list_init(&server->conns);
-    cnk_list_init(&server->locals);
-}
-
-void cnk_http_accept(cnk_http_server *server, int fd, const chronik_address *peer) {
-    const chronik_loop *loop = server->net->loop;
-    if (server->conn_count == HTTP_CONNS_MAX) close_conn(least_missed(server)); /* so that probes get through */
-    cnk_http_conn *c = cnk_calloc(1, sizeof *c + server->hooks->state_bytes);
-    if (!c || cnk_net_socket_open(&c->socket, server->net->io, loop, fd, on_ready, c)) {
-        server->net->io->net_ops->close(server->net->io->net, fd);
-        cnk_free(c);
-        return;
-    }
-    c->server = server;
+static http_connection *connection_new(cnk_http_server *server, const chronik_address *peer, const char *listener) {
+    http_connection *c = make_shards(server) ? cnk_calloc(1, sizeof *c) : NULL;
+    if (!c) return NULL;
     c->peer = *peer;
-    cnk_writer_growing(&c->answer, HTTP_BODY_MAX + HTTP_HEAD_MAX);
-    cnk_list_push_back(&server->conns, &c->link);
-    server->conn_count++;
-    if (loop->ops->timer_new(loop->self, on_timeout, c, &c->timer)) {
-        close_conn(c);
+    c->listener = listener;
+    cnk_writer_growing(&c->in, 0);
+    cnk_writer_growing(&c->out, 0);
+    cnk_writer_growing(&c->content, 0);
+    atomic_fetch_add(&server->unfinished, 1);
+    return c;
+}
+
+void cnk_http_init(cnk_http_server *server, const cnk_http_options *options, const cnk_http_hooks *hooks, void *arg) {
+    *server = (cnk_http_server){.hooks = hooks, .arg = arg, .options = *options};
+}
+
+void cnk_http_accept(cnk_http_server *server, int fd, const chronik_address *peer, const char *listener) {
+    http_connection *c = connection_new(server, peer, listener);
+    if (!c) {
+        const chronik_io *io = server->hooks->net(server->arg, 0)->io;
+        io->net_ops->close(io->net, fd);
         return;
     }
-    c->begun_ns = loop->ops->now_ns(loop->self);
-    loop->ops->timer_set(loop->self, c->timer, c->begun_ns + UINT64_C(1000000) * HTTP_TIMEOUT_MS);
-    cnk_net_socket_watch(&c->socket, CHRONIK_WATCH_READ);
-}
-
-/* ---- requests without a socket ---------------------------------------------------------------------------------------- */
-
-static void close_local(cnk_http_conn *c, int unanswered) {
-    detach(c);
-    if (c->without_body) c->rest.len = 0;
-    c->server->local_count--;
-    c->local->done(c->local, c->status ? c->status : unanswered, &c->rest);
-    cnk_writer_free(&c->rest);
-    cnk_free(c);
-}
-
-static void on_local_timer(void *arg) { close_local(arg, CHRONIK_ETIMEDOUT); }
-
-int cnk_http_run(cnk_http_server *server, cnk_http_local *local) {
-    const chronik_loop *loop = server->net->loop;
-    cnk_http_conn *c = cnk_calloc(1, sizeof *c + server->hooks->state_bytes);
-    if (!c || loop->ops->timer_new(loop->self, on_local_timer, c, &c->timer)) {
-        cnk_free(c);
-        return CHRONIK_ENOMEM;
+    c->socket.fd = fd;
+    c->destination = &server->shards[0];
+    cnk_counter_add(&c->destination->accepted, 1);
+    const size_t count = server->connections;
+    if (count < server->options.connections_max && (!server->hooks->room || count < server->hooks->room(server->arg)))
+        become_counted(server, c);
+    http_shard *other = c->counted ? c->destination : longest_idle(server);
+    c->displaces = other->index > 0 && is_past_grace(c->destination, other->idle_since_ns) &&
+                   server->displacing < DISPLACING_MAX;
+    if (c->displaces) {
+        atomic_fetch_add(&server->displacing, 1);
+        send_to(other, c);
+    } else {
+        on_arrival(&c->arrival);
     }
-    c->server = server;
-    c->local = local;
-    c->peer = (chronik_address){.host = "local"};
-    c->begun_ns = loop->ops->now_ns(loop->self);
-    snprintf(c->head, sizeof c->head, "%s %s HTTP/1.1\r\n\r\n", local->method, local->target);
-    cnk_list_push_back(&server->locals, &c->link);
-    server->local_count++;
-    cnk_http_wait(c, 0);
-    answer(c, 0);
-    return 0;
 }
 
-cnk_http_local *cnk_http_local_of(const cnk_http_conn *c) { return c->local; }
+/* The content is copied, because a held request outlives `done`. */
+static int begin_local(http_connection *c) {
+    const cnk_http_local *local = c->local;
+    const size_t path_len = strcspn(local->target, "?");
+    const cnk_http_head head = {.method = cnk_text_of(local->method),
+                                .path = {local->target, path_len},
+                                .query = cnk_text_of(local->target + path_len + (local->target[path_len] != '\0'))};
+    char text[CNK_HTTP_METHOD_MAX + CNK_HTTP_TARGET_MAX + 16];
+    snprintf(text, sizeof text, "%s %s HTTP/1.1\r\n\r\n", local->method, local->target);
+    const int rc = cnk_http_exchange_begin(c, cnk_text_of(text), &head);
+    if (rc) return rc;
+    c->without_body = strcmp(local->method, "HEAD") == 0;
+    cnk_writer_growing(&c->exchange->content, 0);
+    cnk_write_bytes(&c->exchange->content, local->content.p, local->content.len);
+    return c->exchange->content.error;
+}
 
-void cnk_http_close(cnk_http_server *server) {
-    CNK_LIST_EACH (l, &server->locals) close_local(CNK_CONTAINER(l, cnk_http_conn, link), CHRONIK_ESHUTDOWN);
-    CNK_LIST_EACH (l, &server->conns) close_conn(CNK_CONTAINER(l, cnk_http_conn, link));
+void cnk_http_run(cnk_http_server *server, cnk_http_local *local) {
+    http_connection *c = connection_new(server, &(chronik_address){.host = "local"}, "http");
+    if (!c) {
+        local->done(local, CHRONIK_ENOMEM, NULL);
+        return;
+    }
+    c->local = local;
+    server->local_count++;
+    if (join(&server->shards[0], c) || begin_local(c)) {
+        c->local_error = CHRONIK_ENOMEM;
+        cnk_http_connection_close(c);
+        return;
+    }
+    cnk_http_exchange_handle(c);
+    cnk_http_wake(c);
+}
+
+/* ---- the stop --------------------------------------------------------------------------------------------------------- */
+
+void cnk_http_drain(cnk_http_server *server, size_t shard) {
+    if (!server->shards || server->shards[shard].draining) return;
+    http_shard *s = &server->shards[shard];
+    s->draining = true;
+    CNK_LIST_EACH (l, &s->connections) {
+        http_connection *c = CNK_CONTAINER(l, http_connection, link);
+        (void)cnk_http_connection_pump(c, true);
+    }
+}
+
+void cnk_http_close(cnk_http_server *server, size_t shard) {
+    cnk_http_drain(server, shard);
+    if (!server->shards) return;
+    CNK_LIST_EACH (l, &server->shards[shard].connections)
+        cnk_http_connection_abort(CNK_CONTAINER(l, http_connection, link), &cnk_http_cut_by_stop);
+}
+
+bool cnk_http_is_busy(const cnk_http_server *server) { return atomic_load(&server->unfinished) > 0; }
+
+void cnk_http_free(cnk_http_server *server) {
+    for (size_t i = 0; i < server->options.shard_count; i++) cnk_http_close(server, i);
+    cnk_free(server->shards);
+    server->shards = NULL;
+    server->unfinished = 0;
 }

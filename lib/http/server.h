@@ -1,119 +1,77 @@
-/* An HTTP/1.x server with one request for each connection. It knows no paths: hooks answer. The loop's thread owns all of it. */
+/* An HTTP/1.1 server. It knows no paths: hooks answer. A request belongs to the thread of its shard, and so do the functions that take it. */
 #ifndef CNK_HTTP_SERVER_H
 #define CNK_HTTP_SERVER_H
 
+#include <stdatomic.h>
+
 #include "base/list.h"
+#include "http/parse.h"
 #include "net/tls_stream.h"
 
-enum { CNK_HTTP_METHOD_MAX = 8, CNK_HTTP_TARGET_MAX = 2048 }; /* bytes, with the NUL */
-enum { CNK_HTTP_CONTENT_MAX = 1 << 20, CNK_HTTP_RECORDS_MAX = 16 << 20 }; /* of a request's body, once it is inflated */
-enum { CNK_HTTP_ANSWER_MAX = 16 << 20 };                                  /* of an answer that is no stream */
+enum { CNK_HTTP_CONTENT_MAX = 1 << 20, CNK_HTTP_RECORDS_MAX = 16 << 20 }; /* of a request's inflated body */
+enum { CNK_HTTP_ANSWER_MAX = 16 << 20 };                                  /* of a request's `body` */
 enum { CNK_HTTP_STREAM_FULL = 256 << 10 };                                /* unsent bytes at which a stream is full */
 
-/* The handle by which a handler answers one request later. It is valid until the answer or the cancel callback. */
-typedef struct cnk_http_conn cnk_http_conn;
+/* ---- requests, for handlers ------------------------------------------------------------------------------------------- */
 
-/* A request, and the place for its response. The struct and its texts live as long as `waiter`, but `content` only until the hook
- * returns. cnk_http_hold keeps all of it longer. */
+/* The handle by which a handler answers one request later. It is valid until the answer or the cancel callback. */
+typedef struct http_exchange cnk_http_conn;
+
+/* A request, and the place for its response. The struct and all that it points to live as long as `waiter`. */
 typedef struct cnk_http_request {
     const char *method, *path, *query; /* query: behind the '?', as it was sent; "": none */
     const char *head;                  /* the request's lines */
-    cnk_text content;                  /* the request's body */
-    const chronik_address *peer;       /* lives as long as `waiter` */
-    cnk_http_conn *waiter;             /* for a response that comes later */
-    size_t shard;                      /* the index of the shard whose thread runs the handler and its callbacks */
-    const char *listener;              /* the name of the port: "http", "metrics", "registry" */
+    cnk_text content;                  /* the request's body, without chunks and inflated */
+    const chronik_address *peer;
+    cnk_http_conn *waiter; /* for a response that comes later */
+    size_t shard;          /* the index of the shard whose thread runs the handler and its callbacks */
+    const char *listener;  /* the name of the port, such as "http" */
     bool over_tls;
     size_t content_max; /* CNK_HTTP_CONTENT_MAX; the hook `head` may raise it up to CNK_HTTP_RECORDS_MAX */
-    /* the response */
+    const char *common_headers; /* lines for the head of any response, also a later one or a refusal; NULL: none */
+    /* the response, if a hook returns a status */
     cnk_writer *body;
     bool text;           /* it is text for people, not JSON */
     const char *type;    /* NULL: as `text` says */
     const char *headers; /* more lines for its head; NULL: none */
     char allow[64];      /* room for `headers` */
-    /* The hook fills these in for its handlers. The server does not read them. */
+    /* The hooks fill these in for their handlers. */
     void *service;
-    const char *principal;     /* "User:alice"; NULL: nobody has logged in. Lives as long as `waiter` */
+    const char *principal;     /* "User:alice"; NULL: nobody has logged in */
     bool from_host;            /* the program itself asks, with the admin key's rights */
     const char *login_refused; /* why a login has failed; NULL: none has */
-    const char *route;         /* the path's pattern, a constant; NULL: none */
+    const char *route;         /* the path's pattern, a constant, by which requests are counted; NULL: none */
     char name[256];            /* the value of {name} in the pattern; "": there is none */
 } cnk_http_request;
 
 /* A handler returns a status, or one of these. */
 enum {
-    CNK_HTTP_LATER = 0,     /* cnk_http_answer follows */
+    CNK_HTTP_LATER = 0,     /* an answer or a stream follows, or has been given already */
     CNK_HTTP_ELSEWHERE = -1 /* the path is another handler's; no hook returns this */
 };
 
-typedef struct cnk_http_closed { /* a connection at its end */
-    cnk_http_conn *conn;
-    const char *head;
-    const chronik_address *peer;
-    uint64_t begun_ns;
-    int status;   /* 0: it got no response */
-    bool waiting; /* a handler still has `conn`, and must forget it */
-} cnk_http_closed;
-
-/* `head` and `closed` may be NULL. */
-typedef struct cnk_http_hooks {
-    size_t state_bytes; /* of cnk_http_state */
-    /* A whole request has come; only its head, peer and waiter are set. False: it waits for cnk_http_resume. */
-    bool (*head)(void *arg, cnk_http_request *request, bool over_tls);
-    int (*request)(void *arg, cnk_http_request *request);
-    void (*closed)(void *arg, const cnk_http_closed *closed);
-} cnk_http_hooks;
-
-typedef struct cnk_http_server {
-    cnk_net_tls_group *net; /* the io, the loop and the certificates; it also hears of TLS on a port without any */
-    const cnk_http_hooks *hooks;
-    void *arg;
-    cnk_list conns; /* the oldest first */
-    size_t conn_count;
-    cnk_list locals; /* those of cnk_http_run; no other connection replaces them */
-    size_t local_count;
-} cnk_http_server;
-
-/* Borrows all. `net` is first read when a connection comes. */
-void cnk_http_init(cnk_http_server *server, cnk_net_tls_group *net, const cnk_http_hooks *hooks, void *arg);
-void cnk_http_accept(cnk_http_server *server, int fd, const chronik_address *peer); /* takes the socket */
-void cnk_http_close(cnk_http_server *server);                                       /* closes all connections */
-
-/* A request from inside the process. It has no headers, and skips the hook `head`. */
-typedef struct cnk_http_local {
-    const char *method, *target; /* within their limits, and without blanks or line breaks */
-    cnk_text content;
-    const char *principal; /* for the hooks */
-    /* Called once, after the hook `closed`; it may take `body`. Without a response, `status` is ETIMEDOUT or ESHUTDOWN. */
-    void (*done)(struct cnk_http_local *local, int status, cnk_writer *body);
-} cnk_http_local;
-
-int cnk_http_run(cnk_http_server *server, cnk_http_local *local); /* borrows it until `done`. 0 or ENOMEM */
-cnk_http_local *cnk_http_local_of(const cnk_http_conn *conn);     /* NULL: it has a socket */
-
-void *cnk_http_state(cnk_http_conn *conn); /* the hooks' memory for this connection, zeroed at first */
-void cnk_http_resume(cnk_http_conn *conn);
 const char *cnk_http_reason(int status); /* "Not Found" */
 
-/* The response to a request whose handler has returned CNK_HTTP_LATER. */
+/* These answer a request whose handler returns CNK_HTTP_LATER. They take `body`. `headers` are more lines for the head, or NULL.
+ * A 429 gets Retry-After unless it has one. */
 void cnk_http_answer(cnk_http_conn *waiter, int status, const char *json);
-void cnk_http_answer_with(cnk_http_conn *waiter, int status, const char *type, cnk_writer *body); /* takes it */
-/* Likewise, with more lines for its head; NULL: none. */
+void cnk_http_answer_with(cnk_http_conn *waiter, int status, const char *type, cnk_writer *body);
 void cnk_http_answer_headed(cnk_http_conn *waiter, int status, const char *type, const char *headers, cnk_writer *body);
-/* The answer may take so long, and then to be sent; until it comes the client may close, which ends the waiting. */
+/* A handler has 10 s; then it is cancelled, and the server answers 504. This gives it `ms` and 10 s from now. It is also cancelled
+ * if the client closes its side of the connection. */
 void cnk_http_wait(cnk_http_conn *waiter, int64_t ms);
 /* Like cnk_http_wait, for a long poll: a stop of the node cancels it at once, and answers 503. */
 void cnk_http_poll(cnk_http_conn *waiter, int64_t ms);
 
 /* `cancel` is called if the request ends before its handler has answered it, or has ended its stream: the client has gone, the time is
- * over, or the node stops. The handler must forget `waiter` then. It is called from the loop, never from inside a function of this header.
+ * over, or the node stops. The handler must forget `waiter` then. It is never called from inside a function that takes `waiter`.
  * A second call replaces the first. */
 void cnk_http_on_cancel(cnk_http_conn *waiter, void (*cancel)(void *arg), void *arg);
 /* Stores `waiter` in `*place`. A cancel sets `*place` to NULL. It replaces a cancel callback. */
 void cnk_http_keep(cnk_http_conn *waiter, cnk_http_conn **place);
 
 /* Keeps the request with its `content` until the release, also beyond the answer or a cancel, so a job may read it. The content counts
- * against the server's memory meanwhile, and a stop waits for the release. Call it before the hook returns. */
+ * against the server's memory meanwhile, and a stop waits for the release. An answer after a cancel is dropped. */
 void cnk_http_hold(cnk_http_conn *waiter);
 void cnk_http_release(cnk_http_conn *waiter);
 
@@ -125,5 +83,80 @@ void cnk_http_stream_begin(cnk_http_conn *waiter, int status, const char *type, 
 bool cnk_http_stream_write(cnk_http_conn *waiter, const void *bytes, size_t len);
 /* Ends the stream, and `waiter` with it. Unless it is `whole`, the connection closes without the last chunk, so the client sees the failure. */
 void cnk_http_stream_end(cnk_http_conn *waiter, bool whole);
+
+/* ---- hooks ------------------------------------------------------------------------------------------------------------ */
+
+/* The flags that the hook `classify` returns. Without any, a request runs on shard 0. */
+enum {
+    CNK_HTTP_ANY_SHARD = 1, /* the connection moves to the shard that it was dealt */
+    CNK_HTTP_PROBE = 2      /* it waits for no memory, and is served beyond the limit of connections */
+};
+
+enum { CNK_HTTP_GO_ON = 100 }; /* from the hook `head` */
+
+/* Each runs on the thread of the request's shard. Only `net` and `request` must be set. */
+typedef struct cnk_http_hooks {
+    size_t state_bytes; /* of cnk_http_state */
+    /* Returns a shard's io, loop and certificates. The group also hears of refusals that belong in the log. */
+    cnk_net_tls_group *(*net)(void *arg, size_t shard);
+    size_t (*deal)(void *arg); /* returns the shard for the next connection */
+    size_t (*room)(void *arg); /* returns for how many connections there are descriptors now */
+    unsigned (*classify)(void *arg, const cnk_http_request *request);
+    /* Runs before the body is read. Returns CNK_HTTP_GO_ON, or a status that answers the request. After CNK_HTTP_LATER it runs again at
+     * cnk_http_resume, unless the request is cancelled. */
+    int (*head)(void *arg, cnk_http_request *request);
+    int (*request)(void *arg, cnk_http_request *request);
+    /* Runs once for each request. `status` 0: it got no response. */
+    void (*ended)(void *arg, const cnk_http_request *request, int status, uint64_t begun_ns);
+} cnk_http_hooks;
+
+void *cnk_http_state(cnk_http_conn *waiter); /* the hooks' memory for this request, zeroed at first */
+void cnk_http_resume(cnk_http_conn *waiter);
+bool cnk_http_expects_continue(const cnk_http_conn *waiter); /* the client holds its body back until it is asked */
+
+/* ---- the server ------------------------------------------------------------------------------------------------------- */
+
+typedef struct cnk_http_options {
+    size_t shard_count, connections_max;
+    uint64_t memory_bytes;
+    int64_t idle_ms; /* 0: for ever */
+    bool keep_alive;
+} cnk_http_options;
+
+typedef struct cnk_http_server {
+    const cnk_http_hooks *hooks;
+    void *arg;
+    cnk_http_options options;
+    struct http_shard *shards;     /* NULL until the first connection */
+    size_t local_count;            /* requests of cnk_http_run; shard 0's */
+    atomic_size_t connections;     /* that count against the limit */
+    atomic_size_t displacing;      /* further ones, on their way to a shard that has idle ones */
+    atomic_size_t unfinished;      /* all connections, held requests and messages */
+    _Atomic uint64_t memory_bytes; /* of bodies and unsent answers */
+} cnk_http_server;
+
+/* Borrows the hooks. It takes no memory and no timer before the first connection. */
+void cnk_http_init(cnk_http_server *server, const cnk_http_options *options, const cnk_http_hooks *hooks, void *arg);
+/* Takes the socket. `listener` must outlive it. Shard 0's thread. */
+void cnk_http_accept(cnk_http_server *server, int fd, const chronik_address *peer, const char *listener);
+/* Lets the shard's running handlers answer, and ends all else. No connection may be accepted afterwards. The shard's thread. */
+void cnk_http_drain(cnk_http_server *server, size_t shard);
+void cnk_http_close(cnk_http_server *server, size_t shard); /* ends those handlers too; the shard's thread */
+bool cnk_http_is_busy(const cnk_http_server *server);       /* the loops are still needed; any thread */
+void cnk_http_free(cnk_http_server *server);                /* while it is not busy, or no loop runs */
+void cnk_http_metrics_put(const cnk_http_server *server, cnk_writer *to); /* shard 0's thread */
+
+/* A request from inside the process. It has no headers, runs on shard 0, and skips the hooks `classify` and `head`. */
+typedef struct cnk_http_local {
+    const char *method, *target; /* within their limits, and without blanks or line breaks */
+    cnk_text content;
+    const char *principal; /* for the hooks */
+    /* Called once, after the hook `ended`; it may take `body`. Without a response, `status` is ETIMEDOUT, ESHUTDOWN, ENOMEM,
+     * or ECLOSED for a stream that has failed. */
+    void (*done)(struct cnk_http_local *local, int status, cnk_writer *body);
+} cnk_http_local;
+
+void cnk_http_run(cnk_http_server *server, cnk_http_local *local); /* borrows it until `done` */
+cnk_http_local *cnk_http_local_of(const cnk_http_conn *waiter);   /* NULL: it has a socket, or has ended */
 
 #endif

@@ -12,7 +12,7 @@
  *
  * A node of a cluster that waits to get ready serves only these and the page's files. Its ACLs may be old then, so /metrics names no topic.
  *
- * Owner: shard 0's thread. */
+ * Owner: the request's shard. That is shard 0, except for /health and the gateway's paths. */
 #include <stdio.h>
 
 #include "base/json_writer.h"
@@ -33,33 +33,35 @@
 #include "runtime/disk_status.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
+#include "shard/shard.h"
 #include "telemetry/metrics.h"
 #include "trace/trace.h"
+#include "transport/conn.h"
 
-typedef struct conn_state { /* cnk_http_state */
-    cnk_http_conn *conn;
+typedef struct request_state { /* cnk_http_state */
     rest_login login;
-    const char *route; /* for its span; NULL: it gets none */
-} conn_state;
+    bool login_begun;
+    bool is_gateway;
+} request_state;
 
 /* ---- paths -------------------------------------------------------------------------------------------------------- */
 
+/* It runs on any shard, and takes no lock. */
 static int put_health(chronik_node *node, cnk_http_request *r) {
-    cnk_wal_stats wal;
     char cluster[CNK_UUID_TEXT_SIZE];
     const uint64_t places = cnk_runtime_damage_count(&node->rt);
-    cnk_wal_stats_get(node->rt.wal, &wal);
+    const bool fenced = cnk_wal_is_fenced(node->rt.wal);
     cnk_json_object(r->body, NULL);
-    cnk_json_string(r->body, "status", wal.fenced ? "fenced" : wal.full ? "full" : "ok");
+    cnk_json_string(r->body, "status", fenced ? "fenced" : cnk_wal_is_full(node->rt.wal) ? "full" : "ok");
     if (places) cnk_json_uint(r->body, "damaged", places);
     cnk_json_finish(r->body);
-    cnk_uuid_format(&node->rt.identity.cluster_id, cluster);
+    cnk_uuid_format(&node->rt.broker->options.cluster_id, cluster);
     snprintf(r->allow, sizeof r->allow, "Chronik-Cluster-Id: %s\r\n", cluster);
     r->headers = r->allow;
-    return wal.fenced ? 503 : 200;
+    return fenced ? 503 : 200;
 }
 
-static int put_ready(chronik_node *node, cnk_writer *body) {
+static int put_ready(chronik_node *node, cnk_http_request *r) {
     cnk_wal_stats wal;
     cnk_wal_stats_get(node->rt.wal, &wal);
     const int state = atomic_load(&node->rt.state);
@@ -69,11 +71,11 @@ static int put_ready(chronik_node *node, cnk_writer *body) {
                          : !cnk_broker_has_majority(node->rt.broker)                       ? "without a majority"
                          : state < CNK_RUNTIME_READY                                       ? "not ready"
                                                                                            : "ready";
-    cnk_json_message(body, "status", status);
+    cnk_json_message(r->body, "status", status);
     return strcmp(status, "ready") == 0 ? 200 : 503;
 }
 
-static int put_caught_up(chronik_node *node, cnk_writer *body) {
+static int put_caught_up(chronik_node *node, cnk_http_request *r) {
     cnk_wal_stats wal;
     cnk_wal_stats_get(node->rt.wal, &wal);
     const char *against = wal.fenced                                          ? "fenced"
@@ -82,7 +84,7 @@ static int put_caught_up(chronik_node *node, cnk_writer *body) {
                           : cnk_broker_lacks_store(node->rt.broker)           ? "without the object store"
                           : !cnk_broker_caught_up(node->rt.broker)            ? "catching up"
                                                                               : NULL;
-    cnk_json_message(body, "status", against ? against : "ready");
+    cnk_json_message(r->body, "status", against ? against : "ready");
     return against ? 503 : 200;
 }
 
@@ -100,32 +102,53 @@ static int put_metrics(chronik_node *node, cnk_http_request *r) {
     return 200;
 }
 
-static int probe(chronik_node *node, cnk_http_request *r) {
-    if (strcmp(r->path, "/metrics") == 0) return put_metrics(node, r);
-    if (strcmp(r->path, "/health") == 0) return put_health(node, r);
-    if (strcmp(r->path, "/ready") == 0) return put_ready(node, r->body);
-    if (strcmp(r->path, "/ready/caught-up") == 0) return put_caught_up(node, r->body);
-    return CNK_HTTP_ELSEWHERE;
+typedef struct probe {
+    const char *path;
+    int (*put)(chronik_node *node, cnk_http_request *r);
+} probe;
+
+static bool is_read(const cnk_http_request *r) { return strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0; }
+static bool is_registry_port(const cnk_http_request *r) { return strcmp(r->listener, "registry") == 0; }
+
+/* NULL: the request is no probe. */
+static const probe *probe_of(const cnk_http_request *r) {
+    static const probe probes[] = {
+        {"/health", put_health}, {"/ready", put_ready}, {"/ready/caught-up", put_caught_up}, {"/metrics", put_metrics}};
+    for (size_t i = 0; i < sizeof probes / sizeof *probes; i++)
+        if (strcmp(r->path, probes[i].path) == 0) return is_read(r) && !is_registry_port(r) ? &probes[i] : NULL;
+    return NULL;
+}
+
+/* The first test spares a busy node the runtime's lock. */
+static bool was_ready(chronik_node *node) {
+    return atomic_load(&node->rt.state) == CNK_RUNTIME_READY || cnk_runtime_was_ready(&node->rt);
+}
+
+/* The services without patterns for their paths are counted under one name each. Their requests get no span. */
+static cnk_http_request *counted_as(cnk_http_request *r, const char *name) {
+    r->route = name;
+    return r;
+}
+
+static int refuse_unready(const cnk_http_request *r) {
+    return cnk_http_refuse(r, 503,
+                           "the node is not ready: it has started, and needs a majority of the cluster's nodes to "
+                           "catch up. If these run, ask one for the status: this node may have been removed. "
+                           "If they are lost for good, see 'chronikd cluster recover', which may lose records");
 }
 
 static int status_for(chronik_node *node, cnk_http_request *r) {
-    const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0;
-    int status = reads ? probe(node, r) : CNK_HTTP_ELSEWHERE;
-    if (reads && status == CNK_HTTP_ELSEWHERE) status = cnk_console_serve_file(&node->console, r);
+    const bool reads = is_read(r);
+    int status = reads ? cnk_console_serve_file(&node->console, counted_as(r, "console")) : CNK_HTTP_ELSEWHERE;
     if (status != CNK_HTTP_ELSEWHERE) return status;
-    if (!cnk_runtime_was_ready(&node->rt) && strcmp(r->path, CNK_REST_RECOVER_PATH) != 0)
-        return cnk_http_refuse(
-            r, 503,
-            "the node is not ready: it has started, and needs a majority of the cluster's nodes to catch up. "
-            "If these run, ask one for the status: this node may have been removed. "
-            "If they are lost for good, see 'chronikd cluster recover', which may lose records");
-    if (cnk_gateway_has(r)) return (status = cnk_gateway_admit(r)) != 0 ? status : cnk_gateway_serve(r);
-    if (strncmp(r->path, "/admin/", 7) == 0) return cnk_rest_admin(r);
-    status = cnk_console_serve(&node->console, r);
-    if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_sql(r);
+    if (!was_ready(node) && strcmp(r->path, CNK_REST_RECOVER_PATH) != 0) return refuse_unready(counted_as(r, NULL));
+    if (strncmp(r->path, "/admin/", 7) == 0) return cnk_rest_admin(counted_as(r, "admin"));
+    status = cnk_console_serve(&node->console, counted_as(r, "console"));
+    if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_sql(counted_as(r, NULL));
     if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_registry(r);
-    if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_es(r);
+    if (status == CNK_HTTP_ELSEWHERE) status = cnk_rest_es(counted_as(r, "elasticsearch"));
     if (status != CNK_HTTP_ELSEWHERE) return status;
+    r->route = NULL;
     if (!reads) return 405;
     if (strcmp(r->path, "/openapi.json") == 0) return cnk_rest_openapi(r, cnk_gateway_describe);
     cnk_json_message(r->body, "error",
@@ -136,25 +159,29 @@ static int status_for(chronik_node *node, cnk_http_request *r) {
 
 /* ---- hooks -------------------------------------------------------------------------------------------------------- */
 
-static void on_login(rest_login *login) { cnk_http_resume(CNK_CONTAINER(login, conn_state, login)->conn); }
+static cnk_net_tls_group *net_of(void *arg, size_t shard) { return &((chronik_node *)arg)->transport.shards[shard].tls; }
+static size_t deal(void *arg) { return cnk_transport_shard_next(&((chronik_node *)arg)->transport)->base->index; }
+static size_t room(void *arg) { return cnk_transport_http_room(&((chronik_node *)arg)->transport); }
 
-static bool on_head(void *arg, cnk_http_request *r, bool over_tls) {
-    chronik_node *node = arg;
-    conn_state *state = cnk_http_state(r->waiter);
-    state->conn = r->waiter;
-    state->login.done = on_login;
-    r->service = &node->rest;
-    cnk_rest_login_begin(&state->login, r, over_tls);
-    return !state->login.check;
+static bool is_gateway(const cnk_http_request *r) { return !is_registry_port(r) && cnk_gateway_has(r); }
+
+/* A node that was never ready serves on shard 0 only. */
+static unsigned classify(void *arg, const cnk_http_request *r) {
+    const probe *p = probe_of(r);
+    request_state *state = cnk_http_state(r->waiter);
+    state->is_gateway = !p && is_gateway(r);
+    const bool any_shard = state->is_gateway || (p && p->put == put_health);
+    return (p ? (unsigned)CNK_HTTP_PROBE : 0u) |
+           (any_shard && was_ready(arg) ? (unsigned)CNK_HTTP_ANY_SHARD : 0u);
 }
 
 #define BASIC "WWW-Authenticate: Basic realm=\"Chronik\", charset=\"UTF-8\"\r\n"
 #define BEARER "WWW-Authenticate: Bearer realm=\"Chronik\"\r\n"
 
 /* Some clients log in only when asked to. The page always sends X-API-Key, so that the browser opens no dialog over its form. */
-static const char *challenge(const chronik_node *node, const char *head) {
+static const char *challenge(const chronik_node *node, const cnk_http_request *r) {
     const char *key;
-    const bool basic = cnk_rest_has_passwords(&node->rest) && cnk_http_header(head, "X-API-Key", &key) == SIZE_MAX;
+    const bool basic = cnk_rest_meets_passwords(r) && cnk_http_header(r->head, "X-API-Key", &key) == SIZE_MAX;
     if (node->transport.provider_count == 0) return basic ? BASIC : NULL;
     return basic ? BASIC BEARER : BEARER;
 }
@@ -162,68 +189,98 @@ static const char *challenge(const chronik_node *node, const char *head) {
 #define NO_DRY_RUN "this request has no dry run, so nothing was changed. Without that parameter it takes effect"
 
 /* No route has a dry run by a parameter. To ignore one would delete the data that the user only asked about. */
-static bool is_dry_run(const cnk_http_request *r) {
-    return strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0 && cnk_http_asks_for_dry_run(r->query);
-}
+static bool is_dry_run(const cnk_http_request *r) { return !is_read(r) && cnk_http_asks_for_dry_run(r->query); }
 
-static int serve(chronik_node *node, cnk_http_request *r, bool registry_port) {
-    conn_state *state = cnk_http_state(r->waiter);
-    const cnk_http_local *local = cnk_http_local_of(r->waiter);
-    if (local && local->principal)
-        snprintf(state->login.principal, sizeof state->login.principal, "%s", local->principal);
-    r->from_host = local && !local->principal;
-    if (state->login.busy) return cnk_http_refuse(r, 503, state->login.refused);
-    r->service = &node->rest;
+/* Decides on all that needs no body. A client that holds its body back is spared from sending it with a wrong password. */
+static int admit(chronik_node *node, cnk_http_request *r) {
+    const request_state *state = cnk_http_state(r->waiter);
     r->principal = state->login.principal[0] ? state->login.principal : NULL;
     r->login_refused = state->login.refused;
-    const int status = is_dry_run(r)   ? cnk_http_refuse(r, 400, NO_DRY_RUN)
-                       : registry_port ? cnk_rest_registry_port(r)
-                                       : status_for(node, r);
-    if (status == 401) r->headers = challenge(node, r->head);
-    state->route = r->route;
+    if (state->login.busy) {
+        r->headers = "Retry-After: 1\r\n";
+        return cnk_http_refuse(r, 503, r->login_refused);
+    }
+    if (is_dry_run(r)) return cnk_http_refuse(r, 400, NO_DRY_RUN);
+    int status = 0;
+    if (state->is_gateway)
+        status = was_ready(node) ? cnk_gateway_admit(r) : refuse_unready(r);
+    else if (r->login_refused && cnk_http_expects_continue(r->waiter) && !cnk_rest_shows_key(r))
+        status = cnk_http_refuse(r, 401, r->login_refused);
+    if (status == 401) r->headers = challenge(node, r);
+    return status ? status : CNK_HTTP_GO_ON;
+}
+
+static void on_login(rest_login *login) { cnk_http_resume(login->request->waiter); }
+static void on_login_cancel(void *login) { cnk_rest_login_cancel(login); }
+
+/* A login belongs to its request, since a proxy sends many users' requests through one connection. */
+static int on_head(void *arg, cnk_http_request *r) {
+    chronik_node *node = arg;
+    request_state *state = cnk_http_state(r->waiter);
+    const probe *p = probe_of(r);
+    r->service = &node->rest;
+    if (p && p->put != put_metrics) return CNK_HTTP_GO_ON;
+    if (state->login_begun) return admit(node, r);
+    state->login_begun = true;
+    state->login.done = on_login;
+    if (!cnk_rest_login_begin(&state->login, r)) return admit(node, r);
+    cnk_http_on_cancel(r->waiter, on_login_cancel, &state->login);
+    return CNK_HTTP_LATER;
+}
+
+static int admit_local(chronik_node *node, cnk_http_request *r, const cnk_http_local *local) {
+    request_state *state = cnk_http_state(r->waiter);
+    if (local->principal) snprintf(state->login.principal, sizeof state->login.principal, "%s", local->principal);
+    r->from_host = !local->principal;
+    r->service = &node->rest;
+    state->is_gateway = is_gateway(r);
+    return admit(node, r);
+}
+
+static int serve(chronik_node *node, cnk_http_request *r) {
+    const request_state *state = cnk_http_state(r->waiter);
+    const probe *p = probe_of(r);
+    if (p) r->route = p->path;
+    if (p) return p->put(node, r);
+    if (state->is_gateway) return cnk_gateway_serve(r);
+    return is_registry_port(r) ? cnk_rest_registry_port(r) : status_for(node, r);
+}
+
+static int on_request(void *arg, cnk_http_request *r) {
+    const cnk_http_local *local = cnk_http_local_of(r->waiter);
+    int status = local ? admit_local(arg, r, local) : CNK_HTTP_GO_ON;
+    if (status == CNK_HTTP_GO_ON) status = serve(arg, r);
+    if (status == 401) r->headers = challenge(arg, r);
     return status;
 }
 
-static int on_request(void *arg, cnk_http_request *r) { return serve(arg, r, false); }
-static int on_registry_request(void *arg, cnk_http_request *r) { return serve(arg, r, true); }
-
-static void make_span(const chronik_node *node, const cnk_http_closed *c, const conn_state *state) {
-    const chronik_loop *loop = node->rt.shards[0].loop;
-    const cnk_text method = {c->head, strspn(c->head, "ABCDEFGHIJKLMNOPQRSTUVWXYZ")};
+static void on_ended(void *arg, const cnk_http_request *r, int status, uint64_t begun_ns) {
+    const chronik_node *node = arg;
+    const request_state *state = cnk_http_state(r->waiter);
+    if (!node->rt.tracer || !r->route || r->route[0] != '/' || probe_of(r)) return;
+    const chronik_loop *loop = node->rt.shards[r->shard].loop;
     cnk_text header = {NULL, 0};
     cnk_trace_parent parent;
     cnk_span span;
     char name[64];
-    header.len = cnk_http_header(c->head, "traceparent", &header.p);
+    header.len = cnk_http_header(r->head, "traceparent", &header.p);
     const bool joins = header.p && cnk_trace_parent_read(header, &parent);
     if (!cnk_span_begin(&span, node->rt.tracer, joins ? &parent : NULL)) return;
-    snprintf(name, sizeof name, "%.*s %s", (int)method.len, method.p, state->route);
-    cnk_span_text(&span, "http.request.method", method);
-    cnk_span_text(&span, "http.route", (cnk_text){state->route, strlen(state->route)});
-    cnk_span_text(&span, "client.address", (cnk_text){c->peer->host, strlen(c->peer->host)});
-    cnk_span_text(&span, "enduser.id", (cnk_text){state->login.principal, strlen(state->login.principal)});
-    if (c->status) cnk_span_number(&span, "http.response.status_code", c->status);
-    const char *error = c->status == 0     ? "closed before the answer"
-                        : c->status >= 500 ? cnk_http_reason(c->status)
-                                           : NULL;
-    cnk_span_end(&span, name, loop->ops->wall_ms(loop->self), loop->ops->now_ns(loop->self) - c->begun_ns, error);
+    snprintf(name, sizeof name, "%s %s", r->method, r->route);
+    cnk_span_text(&span, "http.request.method", cnk_text_of(r->method));
+    cnk_span_text(&span, "http.route", cnk_text_of(r->route));
+    cnk_span_text(&span, "client.address", cnk_text_of(r->peer->host));
+    cnk_span_text(&span, "enduser.id", cnk_text_of(state->login.principal));
+    if (status) cnk_span_number(&span, "http.response.status_code", status);
+    const char *error = status == 0 ? "closed before the answer" : status >= 500 ? cnk_http_reason(status) : NULL;
+    cnk_span_end(&span, name, loop->ops->wall_ms(loop->self), loop->ops->now_ns(loop->self) - begun_ns, error);
 }
 
-static void on_closed(void *arg, const cnk_http_closed *c) {
-    chronik_node *node = arg;
-    conn_state *state = cnk_http_state(c->conn);
-    if (node->rt.tracer && state->route) make_span(node, c, state);
-    cnk_rest_login_cancel(&state->login);
-    if (!c->waiting) return;
-    cnk_rest_gone(&node->rest, c->conn);
-    cnk_rest_es_gone(&node->rest, c->conn);
-    cnk_rest_sql_gone(&node->rest, c->conn);
-    cnk_rest_registry_gone(&node->rest, c->conn);
-    cnk_gateway_gone(&node->rest, c->conn);
-    cnk_console_gone(&node->console, c->conn);
-}
-
-const cnk_http_hooks cnk_node_http_hooks = {
-    .state_bytes = sizeof(conn_state), .head = on_head, .request = on_request, .closed = on_closed};
-const cnk_http_hooks cnk_node_registry_hooks = {
-    .state_bytes = sizeof(conn_state), .head = on_head, .request = on_registry_request, .closed = on_closed};
+const cnk_http_hooks cnk_node_http_hooks = {.state_bytes = sizeof(request_state),
+                                            .net = net_of,
+                                            .deal = deal,
+                                            .room = room,
+                                            .classify = classify,
+                                            .head = on_head,
+                                            .request = on_request,
+                                            .ended = on_ended};

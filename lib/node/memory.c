@@ -66,7 +66,6 @@ static void wire(chronik_node *node) {
     rt->transport = transport;
     transport->rt = rt;
     transport->http = &node->http;
-    transport->registry_http = &node->registry_http;
     for (size_t i = 0; i < rt->shard_count; i++) {
         rt->shards[i] = (cnk_runtime_shard){.rt = rt, .index = i};
         node->threads[i] = (node_thread){.node = node, .index = i};
@@ -74,8 +73,12 @@ static void wire(chronik_node *node) {
         transport->shards[i].base = &rt->shards[i];
     }
     cnk_client_init(&node->client);
-    cnk_http_init(&node->http, &transport->shards[0].tls, &cnk_node_http_hooks, node);
-    cnk_http_init(&node->registry_http, &transport->shards[0].tls, &cnk_node_registry_hooks, node);
+    const cnk_http_options http = {.shard_count = rt->shard_count,
+                                   .connections_max = (size_t)cnk_conf_int(rt->conf, CNK_CONF_HTTP_CONNECTIONS),
+                                   .memory_bytes = (uint64_t)cnk_conf_int(rt->conf, CNK_CONF_HTTP_MEMORY),
+                                   .idle_ms = cnk_conf_int(rt->conf, CNK_CONF_IDLE_MS),
+                                   .keep_alive = cnk_conf_bool(rt->conf, CNK_CONF_HTTP_KEEP_ALIVE)};
+    cnk_http_init(&node->http, &http, &cnk_node_http_hooks, node);
     cnk_query_service_init(&node->searches, rt);
     cnk_executor_init(&node->executor, rt, &node->searches);
     cnk_views_init(&node->views, rt, &node->executor);
@@ -90,9 +93,6 @@ static void wire(chronik_node *node) {
                             .executor = &node->executor,
                             .views = &node->views,
                             .grow = cnk_node_grow};
-    cnk_list_init(&node->rest.sql_calls);
-    cnk_list_init(&node->rest.registry_calls);
-    cnk_list_init(&node->rest.gateway_calls);
 }
 
 static int make(chronik_node *node, const chronik_config *config, size_t loop_count, chronik_error *err) {

@@ -197,6 +197,7 @@ static int enter_world(chronik_node *node, chronik_error *err) {
 
 static void close_world(chronik_node *node) {
     cnk_transport_listeners_close(&node->transport);
+    cnk_http_free(&node->http);
     if (node->lock) node->rt.io->disk_ops->close(node->rt.io->disk, node->lock);
     node->lock = NULL;
     node->transport.listener_count = 0;

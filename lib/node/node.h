@@ -44,7 +44,7 @@ struct chronik_node {
     cnk_runtime rt;
     cnk_client client;
     cnk_transport transport;
-    cnk_http_server http, registry_http;
+    cnk_http_server http;
     cnk_query_service searches; /* also holds the indexer */
     cnk_executor executor;
     cnk_views views;
@@ -94,7 +94,6 @@ struct chronik_node {
 _Static_assert(offsetof(chronik_node, rt) == 0, "cnk_runtime_of casts a node");
 
 extern const cnk_http_hooks cnk_node_http_hooks; /* http_routes.c; their argument is the node */
-extern const cnk_http_hooks cnk_node_registry_hooks;
 
 /* Stopped on a host's loop: frees it, if its owner has left that to the loop. */
 void cnk_node_orphan_end(chronik_node *node);

@@ -72,6 +72,7 @@ static void broker_stopped(void *arg, int code) {
 
 static void on_deadline(chronik_post *post) {
     node_thread *s = CNK_CONTAINER(post, node_thread, close_post);
+    cnk_http_close(&s->node->http, s->index);
     cnk_client_calls_cancel(shard_of(s), true);
     if (s->node->rt.peer_count == 0) cnk_client_consumers_cancel(shard_of(s));
     if (conns_of(s)->kafka) cnk_transport_shard_close_all(conns_of(s));
@@ -97,6 +98,7 @@ static void drain(chronik_node *node) {
     cnk_decode_stop(node->rt.decode);
     cnk_registry_stop(node->rt.registry);
     cnk_transport_listeners_close(&node->transport);
+    cnk_http_drain(&node->http, 0);
     cnk_transport_peers_quiet(&node->transport);
     for (size_t i = 0; i < node->rt.shard_count; i++) {
         node_thread *s = &node->threads[i];
@@ -170,7 +172,8 @@ static void stop_tick(void *arg) {
     /* A connection that the host sends may be on its way to a shard that has closed. No message of one follows its end, so they are
      * looked at before the calls. */
     const bool busy = !cnk_node_tokens_settle(node) || cnk_transport_peers_busy(&node->transport) ||
-                      node->shards_closed < node->rt.shard_count || atomic_load(&node->transport.connections);
+                      node->shards_closed < node->rt.shard_count || atomic_load(&node->transport.connections) ||
+                      cnk_http_is_busy(&node->http);
     if (cnk_runtime_store_await_copy(&node->rt, !busy, node->stop_deadline_ns == UINT64_MAX) || busy ||
         !cnk_telemetry_tracing_settled(&node->telemetry) || !cnk_client_lent_wait(&node->rt)) {
         loop->ops->timer_set(loop->self, node->stop_timer, now + (uint64_t)STOP_TICK_MS * 1000000u);
@@ -205,6 +208,7 @@ static void on_shard_tick(void *arg);
 
 static void shard_stop(chronik_post *post) {
     node_thread *s = CNK_CONTAINER(post, node_thread, stop_post);
+    cnk_http_drain(&s->node->http, s->index);
     cnk_transport_shard_drain(conns_of(s));
     cnk_client_calls_cancel(shard_of(s), false);
     cnk_client_consumers_stop(shard_of(s));

@@ -43,6 +43,17 @@ static int on_request(void *arg, cnk_http_request *r) {
     return status == CNK_HTTP_ELSEWHERE ? cnk_http_refuse(r, 503, w->wait.reason) : status;
 }
 
+static cnk_net_tls_group *net_of(void *arg, size_t shard) {
+    (void)shard;
+    return &((waiting *)arg)->tls;
+}
+
+/* No request here takes time. */
+static unsigned classify(void *arg, const cnk_http_request *r) {
+    (void)arg, (void)r;
+    return CNK_HTTP_PROBE;
+}
+
 static void on_tls_refused(void *arg, const char *why) {
     cnk_runtime_log(&((waiting *)arg)->node->rt, CHRONIK_LOG_DEBUG, "%s", why);
 }
@@ -64,13 +75,16 @@ static void turn(cnk_bootstrap_wait *wait) {
             int fd;
             chronik_address local, peer;
             if (wait->io->net_ops->accept(wait->io->net, l->fd, &fd, &local, &peer) != 0) break;
-            cnk_http_accept(&w->http, fd, &peer);
+            cnk_http_accept(&w->http, fd, &peer, l->name);
         }
     run_loop(w);
 }
 
 static int serve(waiting *w, chronik_error *err) {
-    static const cnk_http_hooks hooks = {.request = on_request};
+    static const cnk_http_hooks hooks = {.net = net_of, .classify = classify, .request = on_request};
+    const cnk_http_options options = {.shard_count = 1,
+                                      .connections_max = TRANSPORT_HTTP_KEPT,
+                                      .memory_bytes = w->node->http.options.memory_bytes};
     cnk_io_gate_open(w->gate);
     w->wait.io = cnk_io_gate_io(w->gate);
     w->tls = (cnk_net_tls_group){.io = w->wait.io,
@@ -79,11 +93,12 @@ static int serve(waiting *w, chronik_error *err) {
                                  .refused = on_tls_refused,
                                  .freed = on_tls_freed,
                                  .arg = w};
-    cnk_http_init(&w->http, &w->tls, &hooks, w);
+    cnk_http_init(&w->http, &options, &hooks, w);
     const int rc = cnk_transport_bootstrap(&w->node->transport, &w->wait, err);
-    for (int i = 0; i < LAST_TURNS && w->http.conn_count > 0; i++) run_loop(w);
-    cnk_http_close(&w->http);
-    while (w->tls.count > 0) run_loop(w);
+    for (int i = 0; i < LAST_TURNS && cnk_http_is_busy(&w->http); i++) run_loop(w);
+    cnk_http_close(&w->http, 0);
+    while (w->tls.count > 0 || cnk_http_is_busy(&w->http)) run_loop(w);
+    cnk_http_free(&w->http);
     return rc;
 }
 

@@ -325,7 +325,7 @@ typedef struct cnk_query_service { /* all searches of a node; shard 0's */
     cnk_indexer *indexer;                  /* NULL: all is scanned */
     cnk_list running, waiting, for_others; /* query_search.link */
     uint64_t shares;                       /* that other nodes have been asked for */
-    size_t running_count;
+    size_t running_count, waiting_count;
     size_t threads;                 /* of the lane COMPUTE, for all searches */
     uint32_t fetch_bytes;           /* of one read */
     uint64_t round_bytes;           /* of one split from the store, in the first wave */

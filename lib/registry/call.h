@@ -6,7 +6,7 @@
 #include "registry/routes.h"
 #include "service/task.h"
 
-enum { CNK_REGISTRY_CALL_TIMEOUT_MS = 15000, CNK_REGISTRY_CALLS_MAX = 256 };
+enum { CNK_REGISTRY_CALL_TIMEOUT_MS = 15000, CNK_REGISTRY_CALLS_MAX = 1024 };
 
 typedef struct cnk_registry_call { /* zeroed at first */
     /* asked; borrowed until `done` */

@@ -19,7 +19,7 @@
  * elsewhere may have its name lead here. A page from elsewhere may not ask, whatever it shows: GET changes nothing, and a foreign Origin is
  * refused, so no page that an administrator looks at can use his rights.
  *
- * Owner: shard 0's thread; the key is there before any loop runs. */
+ * Owner: the request's shard. The key is there before any loop runs; then shard 0 changes it, under the runtime's mutex. */
 #include "rest/access.h"
 
 #include <stdio.h>
@@ -130,9 +130,11 @@ static void on_read_again(chronik_job *job) {
         cnk_runtime_log(rest->rt, CHRONIK_LOG_WARN,
                         "admin.key is missing, empty or unreadable, so the last key stays valid. To revoke it, write "
                         "a new key into that file");
-    if (!k->code) memcpy(rest->admin_key, k->key, sizeof k->key);
     rest->key_unreadable = k->code != 0;
+    pthread_mutex_lock(&rest->rt->mutex);
+    if (!k->code) memcpy(rest->admin_key, k->key, sizeof k->key);
     rest->key_read = NULL;
+    pthread_mutex_unlock(&rest->rt->mutex);
     cnk_wipe(k, sizeof *k);
     cnk_free(k);
     atomic_fetch_sub(&rest->rt->calls_open, 1); /* a stop has waited for it */
@@ -146,17 +148,23 @@ static bool may_show_key(const char *head) {
     return len != SIZE_MAX && len > 7 && len < 7 + ADMIN_KEY_BYTES && strncasecmp(text, "Bearer ", 7) == 0;
 }
 
-static void read_if_old(cnk_rest *rest) {
+static uint64_t now_on(const cnk_rest *rest, size_t shard) {
+    const chronik_loop *loop = rest->rt->shards[shard].loop;
+    return loop->ops->now_ns(loop->self);
+}
+
+static void read_if_old(cnk_rest *rest, uint64_t now_ns) {
     cnk_runtime *rt = rest->rt;
-    const chronik_loop *loop = rt->shards[0].loop;
-    const uint64_t now_ns = loop->ops->now_ns(loop->self);
-    const bool is_old = !rest->key_read_ns || now_ns - rest->key_read_ns >= KEY_FRESH_NS;
-    if (!is_old || rest->key_read || atomic_load(&rt->state) > CNK_RUNTIME_READY) return;
-    rest_key_read *k = rest->key_read = cnk_calloc(1, sizeof *k);
+    rest_key_read *k = NULL;
+    pthread_mutex_lock(&rt->mutex);
+    const bool is_old = !rest->key_read_ns || now_ns >= rest->key_read_ns + KEY_FRESH_NS;
+    if (is_old && !rest->key_read && atomic_load(&rt->state) <= CNK_RUNTIME_READY)
+        k = rest->key_read = cnk_calloc(1, sizeof *k);
+    if (k) rest->key_read_ns = now_ns;
+    pthread_mutex_unlock(&rt->mutex);
     if (!k) return;
-    k->job = (chronik_job){.loop = loop, .step = read_again, .done = on_read_again};
+    k->job = (chronik_job){.loop = rt->shards[0].loop, .step = read_again, .done = on_read_again};
     k->rest = rest;
-    rest->key_read_ns = now_ns;
     atomic_fetch_add(&rt->calls_open, 1);
     rt->io->jobs_ops->submit(rt->io->jobs, CHRONIK_LANE_READ, &k->job);
 }
@@ -164,21 +172,25 @@ static void read_if_old(cnk_rest *rest) {
 bool cnk_rest_admin_key_refresh(const cnk_http_request *r) {
     cnk_rest *rest = cnk_rest_of(r);
     if (cnk_conf_text(rest->rt->conf, CNK_CONF_ADMIN_API_KEY)[0] || !may_show_key(r->head)) return false;
-    read_if_old(rest);
-    return cnk_rest_admin_key_is_awaited(rest);
+    read_if_old(rest, now_on(rest, r->shard));
+    return cnk_rest_admin_key_is_awaited(rest, r->shard);
 }
 
-bool cnk_rest_admin_key_is_awaited(const cnk_rest *rest) {
-    const chronik_loop *loop = rest->rt->shards[0].loop;
-    return rest->key_read && loop->ops->now_ns(loop->self) - rest->key_read_ns < KEY_WAIT_NS;
+bool cnk_rest_admin_key_is_awaited(const cnk_rest *rest, size_t shard) {
+    const uint64_t now_ns = now_on(rest, shard);
+    pthread_mutex_lock(&rest->rt->mutex);
+    const bool is_awaited = rest->key_read && now_ns < rest->key_read_ns + KEY_WAIT_NS;
+    pthread_mutex_unlock(&rest->rt->mutex);
+    return is_awaited;
 }
 
 /* Takes as long for every key of a length. */
 static bool is_key(const cnk_rest *rest, const char *text, size_t len) {
-    unsigned char differs = 0;
-    if (len == SIZE_MAX || len == 0 || len != strlen(rest->admin_key)) return false;
-    for (size_t i = 0; i < len; i++) differs |= (unsigned char)(text[i] ^ rest->admin_key[i]);
-    return differs == 0;
+    if (len == SIZE_MAX || len == 0) return false;
+    pthread_mutex_lock(&rest->rt->mutex);
+    const bool is_same = len == strlen(rest->admin_key) && cnk_same_secret(text, rest->admin_key, len);
+    pthread_mutex_unlock(&rest->rt->mutex);
+    return is_same;
 }
 
 bool cnk_rest_shows_key(const cnk_http_request *r) {
@@ -249,18 +261,20 @@ static const char *why_no_change(const cnk_http_request *r) {
 #define SHOW_KEY                                                                                                       \
     "send the key as X-API-Key: it is admin.api.key, or the content of the file admin.key in the data directory"
 
-bool cnk_rest_has_users(const cnk_rest *rest) {
-    return cnk_rest_has_passwords(rest) || (rest->transport->provider_count > 0 && !AUTH_BUG(JWT_NOT_A_USER));
-}
-
-bool cnk_rest_has_passwords(const cnk_rest *rest) {
-    const cnk_meta_users *users = cnk_shard_image(rest->rt->shards[0].broker)->users;
+static bool has_passwords_on(const cnk_rest *rest, size_t shard) {
+    const cnk_meta_users *users = cnk_shard_image(rest->rt->shards[shard].broker)->users;
     return rest->transport->has_users || (users && users->count > 0);
 }
 
+static bool has_tokens(const cnk_rest *rest) { return rest->transport->provider_count > 0 && !AUTH_BUG(JWT_NOT_A_USER); }
+bool cnk_rest_has_users(const cnk_rest *rest) { return has_passwords_on(rest, 0) || has_tokens(rest); }
+bool cnk_rest_has_passwords(const cnk_rest *rest) { return has_passwords_on(rest, 0); }
+bool cnk_rest_meets_users(const cnk_http_request *r) { return cnk_rest_meets_passwords(r) || has_tokens(cnk_rest_of(r)); }
+bool cnk_rest_meets_passwords(const cnk_http_request *r) { return has_passwords_on(cnk_rest_of(r), r->shard); }
+
 static int admit_stranger(const cnk_http_request *r, rest_area area, const char **ret_why) {
     const cnk_conf *conf = cnk_rest_of(r)->rt->conf;
-    const bool users = cnk_rest_has_users(cnk_rest_of(r));
+    const bool users = cnk_rest_meets_users(r);
     *ret_why = r->login_refused ? r->login_refused
                : cnk_rest_of(r)->transport->provider_count > 0
                    ? "send a token as Authorization: Bearer, log in, or " SHOW_KEY
@@ -278,7 +292,7 @@ static int admit_stranger(const cnk_http_request *r, rest_area area, const char 
 int cnk_rest_admit(const cnk_http_request *r, rest_area area, const char **ret_why) {
     const bool is_public = area == REST_AREA_METRICS || area == REST_AREA_OPENAPI;
     *ret_why = "cross-origin requests are refused: the Origin header must match the Host header";
-    if (is_public && !cnk_rest_has_users(cnk_rest_of(r)) && !cnk_rest_of(r)->rt->authorizer.enforced) return 200;
+    if (is_public && !cnk_rest_meets_users(r) && !cnk_rest_of(r)->rt->authorizer.enforced) return 200;
     if (is_foreign(r)) return 403;
     if (area == REST_AREA_ADMIN_CHANGE && (*ret_why = why_no_change(r)) != NULL) return 403;
     /* Until the node is ready, its users and ACLs may be old ones. So only the key counts. */

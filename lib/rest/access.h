@@ -1,4 +1,4 @@
-/* Admits HTTP requests, and checks their users' ACLs. Shard 0's thread; the key is read before any loop runs. */
+/* Admits HTTP requests, and checks their users' ACLs. The thread of the request's shard; the key is read before any loop runs. */
 #ifndef CNK_REST_ACCESS_H
 #define CNK_REST_ACCESS_H
 
@@ -30,11 +30,15 @@ int cnk_rest_admin_key(cnk_rest *rest, chronik_error *err);
 /* Begins to read admin.key again, if the request may show a key and the last read is a second old. True: the request should wait. */
 bool cnk_rest_admin_key_refresh(const cnk_http_request *request);
 /* Whether requests should wait for that read. They wait only briefly, since the disk may hang. */
-bool cnk_rest_admin_key_is_awaited(const cnk_rest *rest);
+bool cnk_rest_admin_key_is_awaited(const cnk_rest *rest, size_t shard);
 bool cnk_rest_shows_key(const cnk_http_request *request);
 bool cnk_rest_is_loopback(const chronik_address *peer);
+/* Whether the node has users with passwords, or any users, also with tokens. Shard 0's thread. */
 bool cnk_rest_has_passwords(const cnk_rest *rest);
-bool cnk_rest_has_users(const cnk_rest *rest); /* with passwords or with tokens */
+bool cnk_rest_has_users(const cnk_rest *rest);
+/* The same by the metadata of the request's shard. */
+bool cnk_rest_meets_passwords(const cnk_http_request *request);
+bool cnk_rest_meets_users(const cnk_http_request *request);
 /* 200: the request may go on, a user's as far as ACLs allow it. Otherwise the status of the refusal, and why. */
 int cnk_rest_admit(const cnk_http_request *request, rest_area area, const char **ret_why);
 /* The same for a route of lib/gateway. `listed_origin`: the request comes from a page of http.cors.origins (N20). */

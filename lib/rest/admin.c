@@ -56,7 +56,6 @@ int cnk_rest_backup_post(cnk_http_request *r) {
 /* ---- options ------------------------------------------------------------------------------------------------------ */
 
 typedef struct options_change {
-    struct options_change *next; /* rest->changes */
     cnk_rest *rest;
     cnk_http_conn *waiter; /* NULL: gone */
     cnk_context context;
@@ -107,9 +106,7 @@ int cnk_rest_options_get(cnk_http_request *r) {
 }
 
 static void change_free(options_change *c) {
-    options_change **at = &c->rest->changes;
-    while (*at != c) at = &(*at)->next;
-    *at = c->next;
+    c->rest->admin_count--;
     cnk_free(c);
 }
 
@@ -154,9 +151,8 @@ int cnk_rest_options_post(cnk_http_request *r) {
         c->broker.setting_count++;
     }
     c->rest = cnk_rest_of(r);
-    c->waiter = r->waiter;
-    c->next = cnk_rest_of(r)->changes;
-    cnk_rest_of(r)->changes = c;
+    cnk_http_keep(r->waiter, &c->waiter);
+    c->rest->admin_count++;
     c->op = (cnk_alter_configs){.context = &c->context,
                                 .timeout_ms = 9000,
                                 .topics = &c->broker,
@@ -169,10 +165,4 @@ int cnk_rest_options_post(cnk_http_request *r) {
     put_outcome(r->body, c, error);
     change_free(c);
     return error ? 400 : 200;
-}
-
-void cnk_rest_changes_gone(cnk_rest *rest, const cnk_http_conn *waiter) {
-    for (options_change *c = rest->changes; c; c = c->next)
-        if (c->waiter == waiter) c->waiter = NULL;
-    if (rest->nodes_waiter == waiter) rest->nodes_waiter = NULL;
 }

@@ -9,6 +9,5 @@ int cnk_rest_backup_get(cnk_http_request *request);
 int cnk_rest_backup_post(cnk_http_request *request);
 int cnk_rest_options_get(cnk_http_request *request);
 int cnk_rest_options_post(cnk_http_request *request);
-void cnk_rest_changes_gone(cnk_rest *rest, const cnk_http_conn *waiter);
 
 #endif

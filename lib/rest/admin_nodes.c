@@ -120,7 +120,7 @@ static int change(const cnk_http_request *r, cnk_node_change what, int32_t id, u
     if (rest->nodes_change)
         return refuse(r, shrinks ? 503 : 409, CHRONIK_EBUSY, "another change is being committed; try again");
     rest->nodes_change = true;
-    rest->nodes_waiter = r->waiter;
+    cnk_http_keep(r->waiter, &rest->nodes_waiter);
     const int rc = cnk_broker_change_node(rest->rt->broker, what, id, words, shrinks ? on_shrink_step : on_done, rest);
     if (rc == 0) return CNK_HTTP_LATER;
     rest->nodes_change = false;

@@ -229,7 +229,7 @@ int cnk_rest_admin_recover(cnk_http_request *r) {
         return cnk_http_refuse(r, 503, chronik_strerror(rc));
     }
     rest->nodes_change = true;
-    rest->nodes_waiter = r->waiter;
-    cnk_http_wait(r->waiter, CNK_UNCLEAN_TIMEOUT_MS);
+    cnk_http_keep(r->waiter, &rest->nodes_waiter);
+    cnk_http_poll(r->waiter, CNK_UNCLEAN_TIMEOUT_MS);
     return CNK_HTTP_LATER;
 }

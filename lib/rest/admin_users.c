@@ -26,7 +26,6 @@
 enum { ITERATIONS = 8192, SALT_BYTES = 24, WHY_BYTES = 160 };
 
 typedef struct user_change {
-    struct user_change *next; /* node->user_changes */
     cnk_rest *rest;
     cnk_http_conn *waiter; /* NULL: gone */
     chronik_job job;
@@ -76,7 +75,6 @@ static bool is_configured(const cnk_rest *rest, cnk_text name, bool deleted, cha
 static void finish(user_change *c, int code) {
     cnk_rest *rest = c->rest;
     cnk_writer body;
-    user_change **at = &rest->user_changes;
     const bool missing = code == CHRONIK_ENOTFOUND, wrong = code == CHRONIK_EINVAL || code == CHRONIK_EINVALIDREQUEST;
     cnk_writer_growing(&body, 0);
     const char *why = code ? chronik_strerror(code) : c->why;
@@ -92,8 +90,7 @@ static void finish(user_change *c, int code) {
                                        : 503,
                              "application/json", &body);
     cnk_writer_free(&body);
-    while (*at != c) at = &(*at)->next;
-    *at = c->next;
+    rest->admin_count--;
     cnk_wipe(c, sizeof *c);
     cnk_free(c);
     atomic_fetch_sub(&rest->rt->calls_open, 1); /* a stop has waited for it */
@@ -129,18 +126,12 @@ static user_change *change_new(const cnk_http_request *r, int status) {
     user_change *c = cnk_calloc(1, sizeof *c);
     if (!c) return NULL;
     c->rest = cnk_rest_of(r);
-    c->waiter = r->waiter;
+    cnk_http_keep(r->waiter, &c->waiter);
     c->status = status;
-    c->next = cnk_rest_of(r)->user_changes;
-    cnk_rest_of(r)->user_changes = c;
+    c->rest->admin_count++;
     atomic_fetch_add(&cnk_rest_of(r)->rt->calls_open, 1);
     cnk_http_wait(r->waiter, 0);
     return c;
-}
-
-void cnk_rest_users_gone(const cnk_rest *rest, const cnk_http_conn *waiter) {
-    for (user_change *c = rest->user_changes; c; c = c->next)
-        if (c->waiter == waiter) c->waiter = NULL;
 }
 
 /* A string without a NUL in it, that fits. */

@@ -10,6 +10,5 @@ enum { CNK_REST_PASSWORD_MAX = 1000 }; /* bytes */
 int cnk_rest_users_get(cnk_http_request *request);
 int cnk_rest_user_post(cnk_http_request *request);
 int cnk_rest_user_delete(cnk_http_request *request);
-void cnk_rest_users_gone(const cnk_rest *rest, const cnk_http_conn *waiter);
 
 #endif

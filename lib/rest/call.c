@@ -43,6 +43,7 @@ int cnk_rest_status_of(int error) {
 }
 
 void cnk_rest_call_free(rest_call *call) {
+    call->rest->admin_count--;
     cnk_list_remove(&call->link);
     cnk_free(call);
 }
@@ -90,7 +91,9 @@ void *cnk_rest_call_new(const cnk_http_request *r, size_t size, rest_call_put *p
     struct rest_calls *all = calls_of(cnk_rest_of(r));
     rest_call *call = all ? cnk_calloc(1, size) : NULL;
     if (!call) return NULL;
-    *call = (rest_call){.waiter = r->waiter, .queue = all->queue, .put = put};
+    *call = (rest_call){.rest = cnk_rest_of(r), .queue = all->queue, .put = put};
+    call->rest->admin_count++;
+    cnk_http_keep(r->waiter, &call->waiter);
     cnk_rest_caller_init(&call->caller, r);
     cnk_list_push_back(&all->open, &call->link);
     return call;
@@ -104,14 +107,6 @@ int cnk_rest_call_begun(const cnk_http_request *r, rest_call *call, int rc) {
     const int status = call->put(call, NULL, rc, chronik_strerror(rc), r->body);
     cnk_rest_call_free(call);
     return status;
-}
-
-void cnk_rest_calls_gone(const cnk_rest *rest, const cnk_http_conn *waiter) {
-    if (!rest->http_calls) return;
-    CNK_LIST_EACH (l, &rest->http_calls->open) {
-        rest_call *call = CNK_CONTAINER(l, rest_call, link);
-        if (call->waiter == waiter) call->waiter = NULL;
-    }
 }
 
 void cnk_rest_calls_free(cnk_rest *rest) {

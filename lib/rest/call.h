@@ -17,6 +17,7 @@ typedef int rest_call_put(const rest_call *call, chronik_event *event, int error
 
 struct rest_call {
     cnk_list link;
+    cnk_rest *rest;
     cnk_http_conn *waiter; /* NULL: gone */
     chronik_queue *queue;
     rest_call_put *put;
@@ -29,7 +30,6 @@ void cnk_rest_call_free(rest_call *call); /* one that has not begun */
 /* `rc` is what the call has said at once. CNK_HTTP_LATER; else the status, and the rest_call is freed. */
 int cnk_rest_call_begun(const cnk_http_request *request, rest_call *call, int rc);
 int cnk_rest_status_of(int error);
-void cnk_rest_calls_gone(const cnk_rest *rest, const cnk_http_conn *waiter);
 void cnk_rest_calls_free(cnk_rest *rest); /* on shard 0's thread, or no loop runs */
 
 #endif

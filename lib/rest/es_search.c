@@ -41,13 +41,16 @@
 
 static bool many_go_on(search_many *many);
 static void many_answer(search_many *many);
+static void on_cancel_running(void *arg);
 
 static void begin_next(cnk_query_service *all) {
     while (all->running_count < SEARCHES_RUNNING_MAX && !cnk_list_empty(&all->waiting)) {
         query_search *s = CNK_CONTAINER(cnk_list_pop_front(&all->waiting), query_search, link);
         cnk_list_push_back(&all->running, &s->link);
+        all->waiting_count--;
         all->running_count++;
         cnk_query_clock_start(s);
+        cnk_http_on_cancel(s->waiter, on_cancel_running, s);
         cnk_http_wait(s->waiter, s->timeout_ms);
         cnk_query_scatter(s);
     }
@@ -122,22 +125,20 @@ static void walked(query_search *s) {
     s->rt->io->jobs_ops->submit(s->rt->io->jobs, CHRONIK_LANE_COMPUTE, &s->job);
 }
 
-void cnk_rest_es_gone(cnk_rest *rest, const cnk_http_conn *waiter) {
-    cnk_query_service *all = rest->searches;
-    CNK_LIST_EACH (l, &all->running) {
-        query_search *s = CNK_CONTAINER(l, query_search, link);
-        if (s->waiter != waiter) continue;
-        s->waiter = NULL;
-        atomic_store(&s->stopped, true);
-    }
-    CNK_LIST_EACH (l, &all->waiting) {
-        query_search *s = CNK_CONTAINER(l, query_search, link);
-        if (s->waiter != waiter) continue;
-        cnk_list_remove(&s->link);
-        cnk_rest_msearch_free(s->many);
-        cnk_query_search_free(s);
-        atomic_fetch_sub(&rest->rt->calls_open, 1);
-    }
+static void on_cancel_running(void *arg) {
+    query_search *s = arg;
+    s->waiter = NULL;
+    atomic_store(&s->stopped, true);
+}
+
+static void on_cancel_waiting(void *arg) {
+    query_search *s = arg;
+    cnk_runtime *rt = s->rt;
+    s->service->waiting_count--;
+    cnk_list_remove(&s->link);
+    cnk_rest_msearch_free(s->many);
+    cnk_query_search_free(s);
+    atomic_fetch_sub(&rt->calls_open, 1);
 }
 
 /* ---- paths ------------------------------------------------------------------------------------------------------------ */
@@ -219,7 +220,9 @@ static int begin(const cnk_http_request *r, search_answer kind, char *index, cha
     s->walked = walked;
     atomic_fetch_add(&all->rt->calls_open, 1);
     cnk_list_push_back(&all->waiting, &s->link);
-    cnk_http_wait(r->waiter, s->timeout_ms);
+    all->waiting_count++;
+    cnk_http_on_cancel(r->waiter, on_cancel_waiting, s);
+    cnk_http_poll(r->waiter, s->timeout_ms); /* a stop cuts a search short, so it must not answer then */
     begin_next(all);
     return 200;
 }
@@ -301,6 +304,10 @@ int cnk_rest_es_search(cnk_http_request *r) {
     const int may = cnk_rest_admit(r, REST_AREA_MESSAGES, &why);
     if (may != 200) return refuse(r, may, why);
     if (!cnk_rest_quota_admit(r, CNK_QUOTA_FETCH)) return 429;
+    if (cnk_rest_of(r)->searches->waiting_count >= CNK_REST_WAITING_MAX) {
+        cnk_query_error_put_as(r->body, 429, "es_rejected_execution_exception", CNK_REST_TOO_MANY);
+        return 429;
+    }
     if (kind == SEARCH_MANY) return many_begin(r, index ? index : "");
     const int status = begin(r, kind, index, id, NULL, &err);
     return status == 200 ? CNK_HTTP_LATER : refuse(r, status, status == 503 ? "out of memory" : err.text);

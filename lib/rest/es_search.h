@@ -6,6 +6,5 @@
 #include "rest/rest.h"
 
 int cnk_rest_es_search(cnk_http_request *request); /* the status, CNK_HTTP_LATER, or ELSEWHERE: it is no path for it */
-void cnk_rest_es_gone(cnk_rest *rest, const cnk_http_conn *waiter); /* nobody waits any more */
 
 #endif

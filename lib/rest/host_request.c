@@ -101,8 +101,8 @@ static void run(chronik_post *post) {
         cnk_call_answer(call, CHRONIK_ESHUTDOWN, NULL);
     else if (server->local_count == CHRONIK_REQUESTS_MAX)
         cnk_call_answer(call, CHRONIK_EAGAIN, "too many requests are under way; wait for one of them");
-    else if (cnk_http_run(server, &q->http))
-        cnk_call_answer(call, CHRONIK_ENOMEM, NULL);
+    else
+        cnk_http_run(server, &q->http);
 }
 
 int cnk_rest_host_send(rest_host_request *q) {

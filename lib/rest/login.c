@@ -7,7 +7,9 @@
  * A token (RFC 6750) comes as `Authorization: Bearer …`, or from the page's form as X-API-Key. It is remembered in the same way, but not beyond
  * its expiry or a change of the keys.
  *
- * Owner: shard 0's thread; a check's `sasl` is its job's meanwhile. */
+ * Requests with equal credentials share one check. When too many checks are under way, further logins wait in a queue.
+ *
+ * Owner: each shard has its own checks, queue and memory of successes; a check's `sasl` is its job's meanwhile. */
 #include "rest/login.h"
 
 #include <stdio.h>
@@ -25,12 +27,15 @@
 #include "runtime/caller.h"
 
 enum { CHECKS_MAX = 32, CHECKS_OF_ADDRESS_MAX = 16, REMEMBERED_MAX = 256, REMEMBER_S = 300, SECRET_BYTES = 32 };
-enum { KEY_PAUSE_NS = 500000 };
+enum { QUEUE_MAX = 4096, KEY_PAUSE_NS = 500000 };
 
 #define BUSY "too many logins at once; try again"
 
 struct rest_logins {
-    cnk_list checks; /* under way, also those whose client has gone */
+    cnk_list checks; /* under way, also those whose clients have gone; next NULL: the shard has had no login */
+    cnk_list queue;  /* rest_login.link, the oldest first */
+    size_t queued;
+    struct login_check *key_wait; /* NULL: nobody waits for the admin key */
     uint8_t secret[SECRET_BYTES];
     struct remembered {
         uint8_t mark[CNK_HMAC_BYTES];
@@ -40,10 +45,12 @@ struct rest_logins {
 };
 
 typedef struct login_check {
-    cnk_list link; /* in logins->checks */
+    cnk_list link;   /* in all->checks */
+    cnk_list logins; /* rest_login.link: they wait for it */
     chronik_job job;
     cnk_rest *rest;
-    rest_login *login; /* NULL: gone */
+    size_t shard;
+    struct rest_logins *all; /* the shard's */
     chronik_address peer;
     cnk_sasl sasl;
     uint8_t mark[CNK_HMAC_BYTES];
@@ -54,10 +61,12 @@ typedef struct login_check {
     char token[];
 } login_check;
 
+static void serve_queue(struct rest_logins *all);
+
 static uint64_t now_ns(const login_check *c) { return c->job.loop->ops->now_ns(c->job.loop->self); }
 
 static struct remembered *place_of(const login_check *c) {
-    return &c->rest->logins->remembered[cnk_load_be32(c->mark) % REMEMBERED_MAX];
+    return &c->all->remembered[cnk_load_be32(c->mark) % REMEMBERED_MAX];
 }
 
 static int64_t wall_ms(const login_check *c) { return c->job.loop->ops->wall_ms(c->job.loop->self); }
@@ -78,28 +87,28 @@ static void put_principal(const login_check *c, char to[CNK_RUNTIME_PRINCIPAL_BY
     snprintf(to, CNK_RUNTIME_PRINCIPAL_BYTES, "User:%.*s", (int)c->sasl.user_len, c->sasl.user);
 }
 
-static void check_end(login_check *c, bool right) {
-    if (c->login) {
-        c->login->check = NULL;
-        c->login->busy = c->code != 0;
-        c->login->refused = right                      ? NULL
-                            : c->bearer.result.refused ? c->bearer.result.refused
-                            : c->code                  ? BUSY
-                                                       : "the name or the password is wrong";
-        if (right) put_principal(c, c->login->principal);
-    }
+static void put_result(const login_check *c, bool right, rest_login *login) {
+    login->busy = c->code != 0;
+    login->refused = right                      ? NULL
+                     : c->bearer.result.refused ? c->bearer.result.refused
+                     : c->code                  ? BUSY
+                                                : "the name or the password is wrong";
+    if (right) put_principal(c, login->principal);
+}
+
+static void check_free(login_check *c) {
     cnk_wipe(c, sizeof *c + c->bearer.token.len);
     cnk_free(c);
 }
 
-static void audit(const login_check *c, bool right) {
+static void audit(const login_check *c, bool right, const chronik_address *peer) {
     char principal[CNK_RUNTIME_PRINCIPAL_BYTES] = "User:ANONYMOUS";
     char detail[128] = "Basic";
     cnk_runtime_caller caller;
     if (c->bearer.token.p)
         snprintf(detail, sizeof detail, "Bearer%s%s", right ? "" : ": ", right ? "" : c->bearer.result.refused);
     if (right) put_principal(c, principal);
-    cnk_runtime_caller_init(&caller, c->rest->rt, principal, &c->peer);
+    cnk_runtime_caller_init_on(&caller, c->rest->rt, c->shard, principal, peer);
     cnk_shard_audit_login(&caller.context, right, (cnk_text){c->sasl.user, c->sasl.user_len}, cnk_text_of(detail));
 }
 
@@ -113,16 +122,24 @@ static void remember(const login_check *c) {
     place->until_ns = now_ns(c) + (uint64_t)(ms < most_ms ? ms : most_ms) * 1000000u;
 }
 
+/* The audit log gets one line for each address in a row. */
 static void on_hashed(chronik_job *job) {
     login_check *c = CNK_CONTAINER(job, login_check, job);
     cnk_rest *rest = c->rest;
-    rest_login *login = c->login;
+    struct rest_logins *all = c->all;
     const bool right = c->sasl.state == CNK_SASL_DONE;
     if (right) remember(c);
-    if (!c->code) audit(c, right);
+    if (!c->code) audit(c, right, &c->peer);
+    for (cnk_list *l; (l = cnk_list_pop_front(&c->logins)) != NULL;) {
+        rest_login *login = CNK_CONTAINER(l, rest_login, link);
+        if (!c->code && strcmp(login->request->peer->host, c->peer.host) != 0) audit(c, right, login->request->peer);
+        c->peer = *login->request->peer;
+        put_result(c, right, login);
+        login->done(login);
+    }
     cnk_list_remove(&c->link);
-    check_end(c, right);
-    if (login) login->done(login);
+    check_free(c);
+    serve_queue(all);
     atomic_fetch_sub(&rest->rt->calls_open, 1); /* a stop has waited for it */
 }
 
@@ -145,7 +162,7 @@ static int take_token(login_check *c, cnk_text token) {
     c->bearer = (cnk_oauth_check){.token = {c->token, token.len}, .now_ms = wall_ms(c)};
     const cnk_oauth_stats stats = cnk_oauth_stats_get(provider_of(c), c->bearer.now_ms);
     c->sasl.known = stats.keys > 0;
-    memcpy(key, c->rest->logins->secret, SECRET_BYTES);
+    memcpy(key, c->all->secret, SECRET_BYTES);
     cnk_store_le64(key + SECRET_BYTES, stats.generation);
     const int rc = cnk_hmac((cnk_text){key, sizeof key}, token, c->mark);
     cnk_wipe(key, sizeof key);
@@ -190,10 +207,10 @@ static int look_up(login_check *c) {
     const cnk_text name = {s->user, s->user_len};
     char key[SECRET_BYTES + CNK_HMAC_BYTES];
     const cnk_credential *found = cnk_users_find(rest->transport->users, name, CNK_PLAIN);
-    if (!found) found = cnk_meta_user_find(cnk_shard_image(rest->rt->shards[0].broker), name, CNK_PLAIN);
+    if (!found) found = cnk_meta_user_find(cnk_shard_image(rest->rt->shards[c->shard].broker), name, CNK_PLAIN);
     s->known = found != NULL;
     if (found) s->credential = *found;
-    memcpy(key, rest->logins->secret, SECRET_BYTES);
+    memcpy(key, c->all->secret, SECRET_BYTES);
     int rc = found ? 0 : cnk_credential_unknown(&s->credential, CNK_PLAIN, (cnk_text){key, SECRET_BYTES}, name);
     memcpy(key + SECRET_BYTES, s->credential.stored_key, CNK_HMAC_BYTES);
     if (!rc) rc = cnk_hmac((cnk_text){key, sizeof key}, (cnk_text){(const char *)s->token, s->token_len}, c->mark);
@@ -211,23 +228,39 @@ static bool has_room(const struct rest_logins *logins, const chronik_address *pe
     return all < CHECKS_MAX && own < CHECKS_OF_ADDRESS_MAX;
 }
 
-/* NULL: no memory, or too many checks. Remembered logins are refused then too: otherwise guessing them would take no time. */
-static login_check *check_new(rest_login *login, const cnk_http_request *r, size_t token_len) {
-    static const uint8_t no_nonce[CNK_SASL_NONCE_BYTES];
+/* NULL: no memory. */
+static struct rest_logins *logins_of(const cnk_http_request *r) {
     cnk_rest *rest = cnk_rest_of(r);
-    if (!rest->logins) {
-        rest->logins = cnk_calloc(1, sizeof *rest->logins);
-        if (!rest->logins) return NULL;
-        cnk_list_init(&rest->logins->checks);
-        rest->rt->io->entropy(rest->rt->io->entropy_self, rest->logins->secret, SECRET_BYTES);
+    struct rest_logins *shards = atomic_load(&rest->logins);
+    if (!shards) {
+        struct rest_logins *made = cnk_calloc(rest->rt->shard_count, sizeof *made);
+        if (!made) return NULL;
+        if (atomic_compare_exchange_strong(&rest->logins, &shards, made))
+            shards = made;
+        else
+            cnk_free(made);
     }
-    login_check *c = has_room(rest->logins, r->peer) ? cnk_calloc(1, sizeof *c + token_len) : NULL;
+    struct rest_logins *all = &shards[r->shard];
+    if (all->checks.next) return all;
+    cnk_list_init(&all->checks);
+    cnk_list_init(&all->queue);
+    rest->rt->io->entropy(rest->rt->io->entropy_self, all->secret, SECRET_BYTES);
+    return all;
+}
+
+/* NULL: no memory. */
+static login_check *check_new(const cnk_http_request *r, size_t token_len) {
+    static const uint8_t no_nonce[CNK_SASL_NONCE_BYTES];
+    struct rest_logins *all = logins_of(r);
+    login_check *c = all ? cnk_calloc(1, sizeof *c + token_len) : NULL;
     if (!c) return NULL;
-    c->job.loop = rest->rt->shards[0].loop;
-    c->rest = rest;
-    c->login = login;
+    c->rest = cnk_rest_of(r);
+    c->job.loop = c->rest->rt->shards[r->shard].loop;
+    c->shard = r->shard;
+    c->all = all;
     c->peer = *r->peer;
-    c->delay_ns = cnk_conf_int(rest->rt->conf, CNK_CONF_SASL_FAILED_DELAY) * 1000000;
+    c->delay_ns = cnk_conf_int(c->rest->rt->conf, CNK_CONF_SASL_FAILED_DELAY) * 1000000;
+    cnk_list_init(&c->logins);
     cnk_sasl_begin(&c->sasl, CNK_PLAIN, no_nonce);
     return c;
 }
@@ -255,11 +288,11 @@ static cnk_text find_token(const char *head) {
 }
 
 /* NULL: the login may be tried. */
-static const char *obstacle(const cnk_http_request *r, bool over_tls, bool by_password) {
+static const char *obstacle(const cnk_http_request *r, bool by_password) {
     const cnk_rest *rest = cnk_rest_of(r);
     if (by_password && !(cnk_conf_mechanisms(rest->rt->conf) & 1u << CNK_PLAIN))
         return "passwords are not accepted, since sasl.enabled.mechanisms has no PLAIN: send the key as X-API-Key";
-    if (!over_tls && cnk_net_tls_has(rest->transport->certificates, CNK_NET_TLS_CLIENTS) &&
+    if (!r->over_tls && cnk_net_tls_has(rest->transport->certificates, CNK_NET_TLS_CLIENTS) &&
         !cnk_rest_is_loopback(r->peer))
         return "a login from another machine needs TLS: use https:// with the same port";
     return NULL;
@@ -273,15 +306,52 @@ static bool recall(login_check *c) {
     return true;
 }
 
-static void check_begin(rest_login *login, const cnk_http_request *r, bool over_tls) {
-    cnk_rest *rest = cnk_rest_of(r);
+static login_check *find_equal(const login_check *c) {
+    CNK_LIST_EACH (l, &c->all->checks) {
+        login_check *other = CNK_CONTAINER(l, login_check, link);
+        if (!other->bearer.token.p == !c->bearer.token.p && cnk_same_secret(other->mark, c->mark, sizeof c->mark))
+            return other;
+    }
+    return NULL;
+}
+
+static void enqueue(rest_login *login, struct rest_logins *all) {
+    login->busy = all->queued == QUEUE_MAX;
+    login->refused = login->busy ? BUSY : NULL;
+    if (login->busy) return;
+    login->queued = true;
+    all->queued++;
+    cnk_list_push_back(&all->queue, &login->link);
+}
+
+/* Without room, even a remembered login waits: otherwise guessing it would take no time. Takes the check. */
+static void check_start(rest_login *login, login_check *c) {
+    login_check *equal = c->code ? NULL : find_equal(c);
+    if (equal) {
+        cnk_list_push_back(&equal->logins, &login->link);
+    } else if (!c->code && !has_room(c->all, &c->peer)) {
+        enqueue(login, c->all);
+    } else if (c->code || recall(c)) {
+        put_result(c, c->code == 0, login);
+    } else {
+        cnk_list_push_back(&c->all->checks, &c->link);
+        cnk_list_push_back(&c->logins, &login->link);
+        atomic_fetch_add(&c->rest->rt->calls_open, 1);
+        submit(c, c->bearer.token.p ? verify : hash, c->bearer.token.p ? on_verified : on_hashed);
+        return;
+    }
+    check_free(c);
+}
+
+static void check_begin(rest_login *login) {
+    const cnk_http_request *r = login->request;
     bool base64;
     const cnk_text pair = find_pair(r->head, &base64);
-    const cnk_text token = rest->transport->provider_count > 0 ? find_token(r->head) : (cnk_text){NULL, 0};
-    if ((!pair.p && !token.p) || !cnk_rest_has_users(rest) || cnk_rest_shows_key(r)) return;
-    login->refused = obstacle(r, over_tls, !token.p);
+    const cnk_text token = cnk_rest_of(r)->transport->provider_count > 0 ? find_token(r->head) : (cnk_text){NULL, 0};
+    if ((!pair.p && !token.p) || !cnk_rest_meets_users(r) || cnk_rest_shows_key(r)) return;
+    login->refused = obstacle(r, !token.p);
     if (login->refused) return;
-    login_check *c = login->check = check_new(login, r, token.len);
+    login_check *c = check_new(r, token.len);
     login->busy = !c;
     if (!c) {
         login->refused = BUSY;
@@ -291,13 +361,23 @@ static void check_begin(rest_login *login, const cnk_http_request *r, bool over_
         c->code = take_token(c, token);
     else if (cnk_sasl_receive_pair(&c->sasl, pair, base64))
         c->code = look_up(c);
-    if (c->code || recall(c)) {
-        check_end(c, c->code == 0);
-        return;
+    check_start(login, c);
+}
+
+/* A check has ended, so the oldest logins that have room begin. */
+static void serve_queue(struct rest_logins *all) {
+    const char *full_host = "";
+    CNK_LIST_EACH (l, &all->queue) {
+        rest_login *login = CNK_CONTAINER(l, rest_login, link);
+        const chronik_address *peer = login->request->peer;
+        if (strcmp(peer->host, full_host) == 0 || !has_room(all, peer)) {
+            full_host = peer->host;
+            continue;
+        }
+        cnk_rest_login_cancel(login);
+        check_begin(login);
+        if (!cnk_list_linked(&login->link)) login->done(login);
     }
-    cnk_list_push_back(&rest->logins->checks, &c->link);
-    atomic_fetch_add(&rest->rt->calls_open, 1);
-    submit(c, token.p ? verify : hash, token.p ? on_verified : on_hashed);
 }
 
 /* ---- waiting for the admin key ------------------------------------------------------------------------------------- */
@@ -311,43 +391,45 @@ static int64_t pause_for_key(chronik_job *job) {
 static void on_paused_for_key(chronik_job *job) {
     login_check *c = CNK_CONTAINER(job, login_check, job);
     cnk_rest *rest = c->rest;
-    rest_login *login = c->login;
-    if (login && cnk_rest_admin_key_is_awaited(rest)) {
+    if (!cnk_list_empty(&c->logins) && cnk_rest_admin_key_is_awaited(rest, c->shard)) {
         submit(c, pause_for_key, on_paused_for_key);
         return;
     }
-    cnk_free(c);
-    if (login) {
-        login->check = NULL;
+    c->all->key_wait = NULL;
+    for (cnk_list *l; (l = cnk_list_pop_front(&c->logins)) != NULL;) {
+        rest_login *login = CNK_CONTAINER(l, rest_login, link);
         login->done(login);
     }
+    cnk_free(c);
     atomic_fetch_sub(&rest->rt->calls_open, 1); /* a stop has waited for it */
 }
 
-/* The server's limit of connections bounds these waits. */
-static void await_key(rest_login *login, cnk_rest *rest) {
-    login_check *c = login->check = cnk_calloc(1, sizeof *c);
-    if (!c) return;
-    c->job.loop = rest->rt->shards[0].loop;
-    c->rest = rest;
-    c->login = login;
-    atomic_fetch_add(&rest->rt->calls_open, 1);
-    submit(c, pause_for_key, on_paused_for_key);
+/* One job pauses for all of the shard's requests. */
+static void await_key(rest_login *login) {
+    struct rest_logins *all = logins_of(login->request);
+    if (all && !all->key_wait && (all->key_wait = check_new(login->request, 0)) != NULL) {
+        atomic_fetch_add(&all->key_wait->rest->rt->calls_open, 1);
+        submit(all->key_wait, pause_for_key, on_paused_for_key);
+    }
+    if (all && all->key_wait) cnk_list_push_back(&all->key_wait->logins, &login->link);
 }
 
-void cnk_rest_login_begin(rest_login *login, const cnk_http_request *r, bool over_tls) {
+bool cnk_rest_login_begin(rest_login *login, const cnk_http_request *r) {
     const bool key_comes = cnk_rest_admin_key_refresh(r);
-    check_begin(login, r, over_tls);
-    if (key_comes && !login->check && !login->principal[0]) await_key(login, cnk_rest_of(r));
+    login->request = r;
+    check_begin(login);
+    if (key_comes && !cnk_list_linked(&login->link) && !login->principal[0]) await_key(login);
+    return cnk_list_linked(&login->link);
 }
 
 void cnk_rest_login_cancel(rest_login *login) {
-    if (login->check) login->check->login = NULL;
-    login->check = NULL;
+    if (login->queued) atomic_load(&cnk_rest_of(login->request)->logins)[login->request->shard].queued--;
+    login->queued = false;
+    cnk_list_remove(&login->link);
 }
 
 void cnk_rest_logins_free(cnk_rest *rest) {
-    if (rest->logins) cnk_wipe(rest->logins, sizeof *rest->logins);
-    cnk_free(rest->logins);
-    rest->logins = NULL;
+    struct rest_logins *shards = atomic_exchange(&rest->logins, NULL);
+    if (shards) cnk_wipe(shards, rest->rt->shard_count * sizeof *shards);
+    cnk_free(shards);
 }

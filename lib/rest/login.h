@@ -1,4 +1,4 @@
-/* Checks the passwords and tokens of HTTP requests. Shard 0's thread. */
+/* Checks the passwords and tokens of HTTP requests. The thread of the request's shard. */
 #ifndef CNK_REST_LOGIN_H
 #define CNK_REST_LOGIN_H
 
@@ -10,12 +10,16 @@ typedef struct rest_login {                      /* of one request; zeroed at fi
     char principal[CNK_RUNTIME_PRINCIPAL_BYTES]; /* "": nobody has logged in */
     const char *refused;                         /* why; NULL: nobody has tried */
     bool busy;                                   /* it could not be checked now */
-    struct login_check *check;                   /* under way; NULL: none */
     void (*done)(struct rest_login *login);
+    /* login.c's */
+    const cnk_http_request *request;
+    cnk_list link; /* in a check's logins, or in the shard's queue */
+    bool queued;
 } rest_login;
 
-/* Checks the request's password or token, if it has one, or waits until the admin key is current. Where `check` is set afterwards, `done` is called later. */
-void cnk_rest_login_begin(rest_login *login, const cnk_http_request *request, bool over_tls);
+/* Checks the request's password or token, if it has one, or waits until the admin key is current. True: `done` is called later, and
+ * the request is borrowed until then. */
+bool cnk_rest_login_begin(rest_login *login, const cnk_http_request *request);
 void cnk_rest_login_cancel(rest_login *login); /* `done` is not called */
 void cnk_rest_logins_free(cnk_rest *rest);
 

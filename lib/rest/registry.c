@@ -15,7 +15,6 @@
 #define MEDIA_TYPE "application/vnd.schemaregistry.v1+json"
 
 typedef struct registry_call {
-    cnk_list link;
     cnk_http_conn *waiter; /* NULL: gone */
     const char *type;
     cnk_runtime_caller caller;
@@ -69,7 +68,6 @@ static int check_rights(const cnk_http_request *r, registry_call *c, bool own_po
 }
 
 static void call_free(registry_call *c) {
-    cnk_list_remove(&c->link);
     cnk_registry_answer_clear(&c->call.request);
     cnk_free(c);
 }
@@ -79,6 +77,12 @@ static void on_done(cnk_registry_call *call) {
     if (c->waiter)
         cnk_http_answer_with(c->waiter, cnk_registry_status(call->request.code), c->type, &call->request.body);
     call_free(c);
+}
+
+static void on_cancel(void *arg) {
+    registry_call *c = arg;
+    c->waiter = NULL;
+    cnk_registry_call_cancel(&c->call);
 }
 
 static int begin(const cnk_http_request *r, registry_call *c) {
@@ -93,7 +97,7 @@ static int begin(const cnk_http_request *r, registry_call *c) {
     c->call.done = on_done;
     const int code = cnk_registry_call_begin(rest->rt->registry, &c->call);
     if (code) return code;
-    cnk_list_push_back(&rest->registry_calls, &c->link);
+    cnk_http_on_cancel(r->waiter, on_cancel, c);
     cnk_http_wait(r->waiter, CNK_REGISTRY_CALL_TIMEOUT_MS);
     if (c->call.request.route->kind == REGISTRY_CHANGES) cnk_rest_audit_request(r, "changed");
     return 0;
@@ -141,13 +145,3 @@ int cnk_rest_registry(cnk_http_request *r) {
 }
 
 int cnk_rest_registry_port(cnk_http_request *r) { return serve(r, r->path, true); }
-
-void cnk_rest_registry_gone(cnk_rest *rest, const cnk_http_conn *waiter) {
-    CNK_LIST_EACH (link, &rest->registry_calls) {
-        registry_call *c = CNK_CONTAINER(link, registry_call, link);
-        if (c->waiter != waiter) continue;
-        c->waiter = NULL;
-        cnk_registry_call_cancel(&c->call);
-        return;
-    }
-}

@@ -6,6 +6,5 @@
 
 int cnk_rest_registry(cnk_http_request *request);      /* below /registry; other paths are CNK_HTTP_ELSEWHERE */
 int cnk_rest_registry_port(cnk_http_request *request); /* any request at schema.registry.port */
-void cnk_rest_registry_gone(cnk_rest *rest, const cnk_http_conn *waiter);
 
 #endif

@@ -6,6 +6,9 @@
 #include "runtime/runtime.h"
 #include "transport/transport.h"
 
+enum { CNK_REST_WAITING_MAX = 1024 }; /* of `admin_count`, and of searches that wait; then requests get 429 */
+#define CNK_REST_TOO_MANY "1024 such requests are under way; try again"
+
 typedef struct cnk_rest {
     cnk_runtime *rt;
     cnk_transport *transport;
@@ -15,18 +18,14 @@ typedef struct cnk_rest {
     /* Makes a single node the first of a cluster. `list`: its address, or all as in cluster.peers. */
     int (*grow)(chronik_node *node, const char *list, chronik_error *err);
 
+    /* These three are changed under the runtime's mutex, and other shards read them under it. */
     char admin_key[1024];             /* "": none */
     struct rest_key_read *key_read;   /* access.c's job that reads admin.key again; NULL: none is under way */
     uint64_t key_read_ns;             /* when the last one began */
     bool key_unreadable;              /* the log has said so */
-    struct rest_logins *logins;       /* login.c's; NULL: nobody has tried yet */
+    _Atomic(struct rest_logins *) logins; /* login.c's, one for each shard; NULL: nobody has tried yet */
     struct rest_calls *http_calls;    /* call.c's; NULL: none has been made yet */
-    struct user_change *user_changes; /* admin_users.c's, under way */
-    struct options_change *changes;   /* admin.c's changes of options, under way */
-    struct rest_task *tasks;          /* task.c's, under way */
-    cnk_list sql_calls;               /* sql.c's, under way */
-    cnk_list registry_calls;          /* likewise, of registry.c */
-    cnk_list gateway_calls;           /* likewise, of lib/gateway */
+    size_t admin_count;               /* requests of /admin and of the page that are under way, also without a client */
     bool nodes_change;                /* a change of the cluster's nodes is under way, … */
     cnk_http_conn *nodes_waiter;      /* … for this client; NULL: it has gone */
 } cnk_rest;

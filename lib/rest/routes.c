@@ -377,9 +377,9 @@ static int run(cnk_http_request *r, const route *t) {
         return cnk_http_refuse(r, 403,
                                "without an authorizer, a login may not change the nodes: send the key as X-API-Key");
     }
+    r->route = t->path;
     const int status =
         t->right == CNK_RIGHT_NONE || cnk_rest_authorize(r, t->right, t->resource, name) ? t->run(r) : 403;
-    r->route = t->path;
     if (status == 403)
         r->text = false;
     else if (strcmp(t->method, "GET") != 0 && t->run != cnk_rest_encode_post &&
@@ -395,6 +395,7 @@ int cnk_rest_admin(cnk_http_request *r) {
     const int status = cnk_rest_admit(r, reads ? REST_AREA_ADMIN_READ : REST_AREA_ADMIN_CHANGE, &why);
     if (status == 401 || status == 403) cnk_rest_audit_request(r, "refused");
     if (status != 200) return cnk_http_refuse(r, status, why);
+    if (cnk_rest_of(r)->admin_count >= CNK_REST_WAITING_MAX) return cnk_http_refuse(r, 429, CNK_REST_TOO_MANY);
     r->text = reads && cnk_http_wants_text(r->head);
     for (size_t i = 0; i < ROUTES; i++) {
         if (!match_route(r, &routes[i])) continue;
@@ -410,13 +411,6 @@ int cnk_rest_admin(cnk_http_request *r) {
     snprintf(r->allow + n, sizeof r->allow - n, "\r\n");
     r->headers = r->allow;
     return cnk_http_refuse(r, 405, "this path takes other methods; /openapi.json has them all");
-}
-
-void cnk_rest_gone(cnk_rest *rest, const cnk_http_conn *waiter) {
-    cnk_rest_changes_gone(rest, waiter);
-    cnk_rest_calls_gone(rest, waiter);
-    cnk_rest_users_gone(rest, waiter);
-    cnk_rest_tasks_gone(rest, waiter);
 }
 
 bool cnk_rest_path_is_fixed(const char *path) {

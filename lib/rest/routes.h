@@ -20,7 +20,6 @@ typedef bool cnk_rest_route_source(size_t *it, cnk_writer *parameters, cnk_rest_
 
 int cnk_rest_admin(cnk_http_request *request); /* the status, or CNK_HTTP_LATER */
 int cnk_rest_openapi(cnk_http_request *request, cnk_rest_route_source *more);
-void cnk_rest_gone(cnk_rest *rest, const cnk_http_conn *waiter); /* the client has closed: all of /admin forgets it */
 bool cnk_rest_path_is_fixed(const char *path);                   /* it wins over a topic's name */
 
 #endif

@@ -28,7 +28,6 @@ typedef struct sql_call sql_call;
 typedef int sql_output(sql_call *c, cnk_sql *sql, chronik_error *err);
 
 struct sql_call {
-    cnk_list link; /* in rest->sql_calls */
     cnk_rest *rest;
     cnk_http_conn *waiter; /* NULL: the client has gone */
     cnk_runtime_caller caller;
@@ -181,7 +180,6 @@ static void call_free(sql_call *c) {
 
 static void finish(sql_call *c, int error) {
     cnk_runtime *rt = c->rest->rt;
-    cnk_list_remove(&c->link);
     if (c->waiter) respond(c, error);
     call_free(c);
     atomic_fetch_sub(&rt->calls_open, 1);
@@ -189,30 +187,31 @@ static void finish(sql_call *c, int error) {
 
 static void executed(cnk_execution *x) { finish(CNK_CONTAINER(x, sql_call, x), x->error); }
 
-void cnk_rest_sql_gone(cnk_rest *rest, const cnk_http_conn *waiter) {
-    CNK_LIST_EACH (l, &rest->sql_calls) {
-        sql_call *c = CNK_CONTAINER(l, sql_call, link);
-        if (c->waiter != waiter) continue;
-        c->waiter = NULL;
-        cnk_executor_cancel(&c->x);
-    }
+static void on_cancel(void *arg) {
+    sql_call *c = arg;
+    c->waiter = NULL;
+    cnk_executor_cancel(&c->x);
 }
 
 /* ---- statements about views ----------------------------------------------------------------------------------------- */
 
 static void command_done(cnk_executor_command *command, int error) {
-    finish(CNK_CONTAINER(command, sql_call, command), error);
+    sql_call *c = CNK_CONTAINER(command, sql_call, command);
+    c->rest->admin_count--;
+    finish(c, error);
 }
 
 /* Deferred, since a response may not come from inside its handler. */
 static void run_command(chronik_post *post) {
     sql_call *c = CNK_CONTAINER(post, sql_call, post);
+    c->rest->admin_count++;
     cnk_views_command(c->rest->views, &c->command);
 }
 
 /* Returns the status. A client that may only read must not change a view. */
 static int admit_command(const sql_call *c, const cnk_http_request *r) {
     const char *why;
+    if (c->rest->admin_count >= CNK_REST_WAITING_MAX) return refuse(r->body, 429, "TooManyRequests", CNK_REST_TOO_MANY);
     if (c->command.command.verb == CNK_SQL_SHOW_VIEWS) return 200;
     const int status = cnk_rest_admit(r, REST_AREA_ADMIN_CHANGE, &why);
     if (status != 200 || !r->principal) cnk_rest_audit_request(r, status == 200 ? "changed" : "refused");
@@ -276,7 +275,7 @@ static int begin(const cnk_http_request *r, sql_output *output) {
     }
     if (!selects) loop_of(c)->ops->defer(loop_of(c)->self, &c->post);
     atomic_fetch_add(&c->rest->rt->calls_open, 1);
-    cnk_list_push_back(&c->rest->sql_calls, &c->link);
+    cnk_http_on_cancel(r->waiter, on_cancel, c);
     cnk_http_wait(r->waiter, c->request.timeout_ms);
     return CNK_HTTP_LATER;
 }

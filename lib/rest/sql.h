@@ -5,6 +5,5 @@
 #include "rest/rest.h"
 
 int cnk_rest_sql(cnk_http_request *request); /* a status, CNK_HTTP_LATER or CNK_HTTP_ELSEWHERE */
-void cnk_rest_sql_gone(cnk_rest *rest, const cnk_http_conn *waiter);
 
 #endif

@@ -10,10 +10,7 @@
 enum { PATIENCE_MS = 30000, MEMORY_BYTES_MAX = 128 << 20 };
 
 static void task_free(rest_task *task) {
-    cnk_rest *rest = task->rest;
-    rest_task **at = &rest->tasks;
-    while (*at != task) at = &(*at)->next;
-    *at = task->next;
+    task->rest->admin_count--;
     cnk_rest_missing_free(&task->missing);
     cnk_writer_free(&task->body);
     cnk_arena_free(&task->arena);
@@ -28,12 +25,13 @@ int cnk_rest_task_run(cnk_http_request *r, size_t size, const char *type,
     rest_task *task = cnk_calloc(1, size);
     r->text = false;
     if (!task) return cnk_http_refuse(r, 503, "out of memory");
-    *task = (rest_task){.next = rest->tasks, .rest = rest, .shard = rest->rt->shards[0].broker, .waiter = r->waiter};
+    *task = (rest_task){.rest = rest, .shard = rest->rt->shards[0].broker};
     if (cnk_service_task_open(&task->core, task->shard, &rest->rt->calls_open) != 0) {
         cnk_free(task);
         return cnk_http_refuse(r, 503, "out of memory");
     }
-    rest->tasks = task;
+    rest->admin_count++;
+    cnk_http_keep(r->waiter, &task->waiter);
     memcpy(task->name, r->name, sizeof task->name);
     cnk_rest_caller_init(&task->caller, r);
     cnk_arena_init(&task->arena, 4096, MEMORY_BYTES_MAX);
@@ -96,9 +94,4 @@ void cnk_rest_task_end(rest_task *task, int error, int32_t node) {
     }
     cnk_put(&task->body, "{}\n");
     cnk_rest_task_answer(task, 200);
-}
-
-void cnk_rest_tasks_gone(const cnk_rest *rest, const cnk_http_conn *waiter) {
-    for (rest_task *task = rest->tasks; task; task = task->next)
-        if (task->waiter == waiter) task->waiter = NULL;
 }

@@ -12,7 +12,6 @@
 enum { CNK_REST_CHANGE_MS = 9000 }; /* for each operation that changes something */
 
 typedef struct rest_task {
-    struct rest_task *next; /* rest->tasks */
     cnk_rest *rest;
     cnk_shard *shard;
     cnk_service_task core; /* runs the operations */
@@ -45,6 +44,5 @@ void cnk_rest_task_answer(rest_task *task, int status); /* with task->body */
 void cnk_rest_task_refuse(rest_task *task, int status, const char *why);
 void cnk_rest_task_end(rest_task *task, int error, int32_t node); /* {}, or the error */
 
-void cnk_rest_tasks_gone(const cnk_rest *rest, const cnk_http_conn *waiter);
 
 #endif

@@ -18,6 +18,7 @@
 #include "base/prometheus.h"
 #include "base/put.h"
 #include "executor/metrics.h"
+#include "http/server.h"
 #include "kafka/instances.h"
 #include "meta/tokens.h"
 #include "oauth/oauth.h"
@@ -530,6 +531,7 @@ void cnk_telemetry_metrics_put(cnk_telemetry *telemetry, cnk_writer *to) {
     put_histograms(to, &t);
     put_requests(to, telemetry);
     put_closed(to, telemetry);
+    cnk_http_metrics_put(telemetry->transport->http, to);
     put_groups(to, &t.broker.groups);
     put_budgets(to, t.budgets);
     put_backends(to, telemetry, &t);

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "http/server.h"
 #include "net/certificates.h"
 #include "meta/addresses.h"
 #include "net/socket.h"
@@ -454,8 +455,19 @@ static void receive_newcomer(chronik_post *post) {
     cnk_free(n);
 }
 
+size_t cnk_transport_http_room(const cnk_transport *transport) {
+    const uint64_t room = transport->connections_room, kafka = atomic_load(&transport->connections);
+    const uint64_t left = kafka < room ? room - kafka : 0, most = left < room / 2 ? left : room / 2;
+    return most < TRANSPORT_HTTP_KEPT ? TRANSPORT_HTTP_KEPT : most < SIZE_MAX ? (size_t)most : SIZE_MAX;
+}
+
+/* Kafka's and HTTP's connections share the descriptors. */
 bool cnk_transport_conn_enter(cnk_transport *transport) {
-    if (atomic_fetch_add(&transport->connections, 1) < atomic_load(&transport->connections_max)) return true;
+    const uint64_t http = atomic_load(&transport->http->connections);
+    const uint64_t others = atomic_fetch_add(&transport->connections, 1);
+    if (others < atomic_load(&transport->connections_max) &&
+        (http <= TRANSPORT_HTTP_KEPT || others + http - TRANSPORT_HTTP_KEPT < transport->connections_room))
+        return true;
     cnk_transport_conn_leave(transport);
     return false;
 }

@@ -251,7 +251,7 @@ static void on_arrival(void *arg, unsigned events) {
         if (l->kind == LISTENER_PEERS)
             cnk_transport_peer_accept(transport, fd, &peer);
         else if (l->kind == LISTENER_HTTP)
-            cnk_http_accept(strcmp(l->name, "registry") == 0 ? transport->registry_http : transport->http, fd, &peer);
+            cnk_http_accept(transport->http, fd, &peer, l->name);
         else if (cnk_transport_listener_is_served(l, transport->shards))
             cnk_transport_conn_accept(l, fd, &local, &peer);
         else
@@ -304,6 +304,4 @@ void cnk_transport_kafka_listeners_close(cnk_transport *transport) {
 void cnk_transport_listeners_close(cnk_transport *transport) {
     for (size_t i = 0; i < transport->listener_count; i++) close_listener(transport, &transport->listeners[i]);
     cnk_transport_limits_close(transport);
-    cnk_http_close(transport->http);
-    cnk_http_close(transport->registry_http);
 }

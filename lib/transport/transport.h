@@ -21,6 +21,7 @@ enum {
     TRANSPORT_LISTENERS_MAX = CNK_CONF_LISTENERS_MAX + 5,
     TRANSPORT_FRESH_MAX = 512,  /* a shard's connections before their handshake or login; one more ends the oldest */
     TRANSPORT_FRESH_MS = 30000, /* for both */
+    TRANSPORT_HTTP_KEPT = 64,   /* HTTP connections whose descriptors are not part of `connections_room` */
     TRANSPORT_HELD_MAX = 16,    /* sockets over their address's quota that wait to be closed */
     TRANSPORT_SWEEP_MS = 1000   /* how often idle connections are looked for, while any can be idle */
 };
@@ -45,7 +46,7 @@ typedef struct cnk_transport_shard { /* its thread's */
     cnk_runtime_shard *base;
     const chronik_loop *loop; /* base->loop */
     cnk_kafka *kafka;
-    cnk_net_tls_group tls;     /* of Kafka's clients, and on shard 0 of HTTP's */
+    cnk_net_tls_group tls;     /* of Kafka's clients and of HTTP's */
     cnk_list conns;            /* transport_conn.link */
     cnk_list fresh;            /* transport_conn.fresh, the oldest first */
     atomic_size_t fresh_count; /* shard 0 reads it, too */
@@ -90,7 +91,7 @@ typedef struct transport_listener {
 
 struct cnk_transport {
     cnk_runtime *rt;
-    struct cnk_http_server *http, *registry_http;         /* get the connections of HTTP's listeners */
+    struct cnk_http_server *http;                         /* gets the connections of HTTP's listeners */
     void (*shard_closed)(const cnk_runtime_shard *shard); /* a draining shard has nothing open; on its thread */
     cnk_transport_shard *shards;
     _Atomic size_t next_shard; /* for the next connection */

@@ -110,6 +110,8 @@ void cnk_wal_fenced_by(cnk_wal *wal, chronik_error *ret_why) {
     pthread_mutex_unlock(&wal->mutex);
 }
 
+bool cnk_wal_is_fenced(const cnk_wal *wal) { return atomic_load(&wal->fenced); }
+
 uint64_t cnk_wal_durable_lsn(const cnk_wal *wal) { return atomic_load(&wal->durable_lsn); }
 
 void cnk_wal_stats_get(cnk_wal *wal, cnk_wal_stats *ret_stats) {

@@ -237,6 +237,7 @@ bool cnk_wal_stream_has_priority(const cnk_wal_stream *stream);
 /* How much of the headroom is left. LOW: half of it at most. Nodes tell each other these numbers. */
 typedef enum cnk_headroom { CNK_HEADROOM_NONE, CNK_HEADROOM_LOW, CNK_HEADROOM_AMPLE } cnk_headroom;
 cnk_headroom cnk_wal_headroom(const cnk_wal *wal); /* any thread */
+bool cnk_wal_is_fenced(const cnk_wal *wal);        /* any thread */
 bool cnk_wal_is_full(const cnk_wal *wal);          /* the disk has no space for the next file; any thread */
 
 /* State changes; durable in order with the entries. They work in the state FULL. */

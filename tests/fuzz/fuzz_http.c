@@ -1,170 +1,156 @@
-/* The HTTP server, from a socket's bytes to its response. Byte 0 is the size of the pieces in which the socket moves bytes. Byte 1 chooses whether
- * the hooks pause, answer later, or never answer. The rest is the client's.
+/* The HTTP server, from a socket's bytes to its responses. Byte 0 is the size of the pieces in which the socket moves bytes. Byte 1 chooses how
+ * the hooks behave. The rest is the client's.
  *
- * The hooks see one request at most, within the limits, with the body that the client sent. A response is whole. The connection is closed once. */
+ * The hooks see the same requests however the bytes are cut. Each request is in the client's bytes, behind the one before it. Each response
+ * is whole, and only the last one closes the connection. The server gives all memory back. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/assert.h"
-#include "base/put.h"
-#include "http/server.h"
+#include "../unit/http_world.h"
 #include "http/text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { PAUSES = 1, LATER = 2, NEVER = 4 };
+enum { PAUSES = 1, LATER = 2, NEVER = 4, MOVES = 8, LACKS_MEMORY = 16 };
 #define BODY "{}\n"
 
-static struct client {
-    const uint8_t *in;
-    size_t size, at, piece;
-    unsigned mode, watched;
-    void (*ready)(void *arg, unsigned events);
-    void *ready_arg;
-    cnk_writer out;
+static struct run {
+    cnk_text in;
+    size_t at; /* no request begins before it */
+    unsigned mode;
     cnk_http_conn *paused, *waiting;
-    bool wants_head; /* the method is HEAD */
-    int heads, requests, closings, socket_closings, status;
-} c;
-
-/* ---- the socket and its loop --------------------------------------------------------------------------------------- */
-
-static size_t least(size_t a, size_t b) { return a < b ? a : b; }
-
-static ssize_t receive(void *self, int fd, const struct iovec *iov, int count) {
-    const size_t n = least(least(c.piece, iov->iov_len), c.size - c.at);
-    (void)self, (void)fd, (void)count;
-    CNK_ASSERT(iov->iov_len > 0);
-    memcpy(iov->iov_base, c.in + c.at, n);
-    c.at += n;
-    return (ssize_t)n;
-}
-
-static ssize_t deliver(void *self, int fd, const struct iovec *iov, int count) {
-    static const char go_on[] = "HTTP/1.1 100 Continue\r\n\r\n";
-    const size_t n = least(c.piece, iov->iov_len);
-    (void)self, (void)fd, (void)count;
-    if (c.out.len == 0 && iov->iov_len == strlen(go_on) && memcmp(iov->iov_base, go_on, iov->iov_len) == 0)
-        return (ssize_t)iov->iov_len;
-    cnk_write_bytes(&c.out, iov->iov_base, n);
-    return (ssize_t)n;
-}
-
-static void end(void *self, int fd) { (void)self, (void)fd, c.socket_closings++; }
-static uint64_t now_ns(void *self) { return (void)self, 1; }
-static int64_t wall_ms(void *self) { return (void)self, 0; }
-static void timer_set(void *self, chronik_timer *timer, uint64_t ns) { (void)self, (void)timer, (void)ns; }
-static void timer_free(void *self, chronik_timer *timer) { (void)self, (void)timer; }
-static void watch_free(void *self, chronik_watch *watch) { (void)self, (void)watch; }
-static void watch_set(void *self, chronik_watch *watch, unsigned events) {
-    (void)self, (void)watch, c.watched = events;
-}
-static void refused(void *arg, const char *why) { (void)arg, (void)why; }
-
-static int timer_new(void *self, void (*fire)(void *arg), void *arg, chronik_timer **ret_timer) {
-    (void)fire, (void)arg;
-    *ret_timer = self;
-    return 0;
-}
-
-static int watch_new(void *self, int fd, void (*ready)(void *arg, unsigned events), void *arg,
-                     chronik_watch **ret_watch) {
-    (void)fd;
-    c.ready = ready;
-    c.ready_arg = arg;
-    *ret_watch = self;
-    return 0;
-}
+    size_t shard; /* of these */
+    size_t begun, ended;
+    cnk_writer *seen;
+} run;
 
 /* ---- hooks --------------------------------------------------------------------------------------------------------- */
 
-static bool on_head(void *arg, cnk_http_request *r, bool over_tls) {
+static unsigned classify(void *arg, const cnk_http_request *r) {
+    (void)arg, (void)r;
+    return run.begun++ % 2 == 0 && (run.mode & MOVES) ? CNK_HTTP_ANY_SHARD : 0;
+}
+
+static int on_head(void *arg, cnk_http_request *r) {
+    bool *has_paused = cnk_http_state(r->waiter);
     (void)arg;
-    CNK_ASSERT(c.heads++ == 0 && !over_tls);
-    if (c.mode & PAUSES) c.paused = r->waiter;
-    return !c.paused;
+    CNK_ASSERT(r->shard == world.running && !run.paused && !run.waiting);
+    run.shard = r->shard;
+    if (*has_paused || !(run.mode & PAUSES)) return CNK_HTTP_GO_ON;
+    *has_paused = true;
+    cnk_http_keep(r->waiter, &run.paused);
+    return CNK_HTTP_LATER;
 }
 
 static void check_request(const cnk_http_request *r) {
-    char decoded[2048];
+    char decoded[CNK_HTTP_TARGET_MAX];
     const char *length = "0", *other;
     const size_t head_len = strlen(r->head);
-    size_t at = 0;
+    const char *head = memmem(run.in.p + run.at, run.in.len - run.at, r->head, head_len);
+    CNK_ASSERT(head && head_len <= CNK_HTTP_HEAD_MAX && r->content.len <= CNK_HTTP_CONTENT_MAX);
     CNK_ASSERT(r->method[0] && !strpbrk(r->path, " ?\r\n") && strlen(r->path) + strlen(r->query) < sizeof decoded);
-    CNK_ASSERT(cnk_http_header(r->head, "Transfer-Encoding", &other) == SIZE_MAX);
-    (void)cnk_http_header(r->head, "Content-Length", &length);
-    CNK_ASSERT(r->content.len == strtoull(length, NULL, 10));
-    while (c.in[at] == '\r' || c.in[at] == '\n') at++;
-    CNK_ASSERT(at + head_len + r->content.len <= c.size && memcmp(r->head, c.in + at, head_len) == 0);
-    CNK_ASSERT(r->content.len == 0 || memcmp(r->content.p, c.in + at + head_len, r->content.len) == 0);
     snprintf(decoded, sizeof decoded, "%s", r->query);
     CNK_ASSERT(cnk_http_decode(decoded) <= strlen(r->query));
+    run.at = (size_t)(head - run.in.p) + head_len;
+    const bool has_length = cnk_http_header(r->head, "Content-Length", &length) != SIZE_MAX;
+    const bool chunked = cnk_http_header(r->head, "Transfer-Encoding", &other) != SIZE_MAX;
+    CNK_ASSERT(!has_length || !chunked);
+    if (chunked || cnk_http_header(r->head, "Content-Encoding", &other) != SIZE_MAX) return;
+    CNK_ASSERT(r->content.len == strtoull(length, NULL, 10) && run.at + r->content.len <= run.in.len);
+    CNK_ASSERT(r->content.len == 0 || memcmp(r->content.p, run.in.p + run.at, r->content.len) == 0);
+    run.at += r->content.len;
 }
 
 static int on_request(void *arg, cnk_http_request *r) {
     (void)arg;
-    CNK_ASSERT(c.requests++ == 0 && c.heads == 1 && !c.paused);
     check_request(r);
-    c.wants_head = strcmp(r->method, "HEAD") == 0;
+    cnk_putf(run.seen, "%zu ", r->content.len);
+    cnk_put(run.seen, r->head);
+    cnk_write_bytes(run.seen, r->content.p, r->content.len);
     r->text = cnk_http_wants_text(r->head);
-    if (!(c.mode & LATER)) {
+    if (!(run.mode & LATER)) {
         cnk_put(r->body, BODY);
         return 200;
     }
-    c.waiting = r->waiter;
-    cnk_http_wait(r->waiter, 1);
+    cnk_http_keep(r->waiter, &run.waiting);
     return CNK_HTTP_LATER;
 }
 
-static void on_closed(void *arg, const cnk_http_closed *closed) {
-    (void)arg;
-    CNK_ASSERT(c.closings++ == 0 && closed->waiting == (c.waiting != NULL));
-    c.status = closed->status;
+static void on_ended(void *arg, const cnk_http_request *r, int status, uint64_t begun_ns) {
+    (void)arg, (void)r, (void)status, (void)begun_ns;
+    CNK_ASSERT(++run.ended == run.begun && !run.paused && !run.waiting);
 }
 
 /* ---- one connection ------------------------------------------------------------------------------------------------ */
 
 static void step(void) {
-    cnk_http_conn *paused = c.paused, *waiting = c.waiting;
+    cnk_http_conn *paused = run.paused, *waiting = run.waiting;
+    world.running = run.shard;
     if (paused) {
-        c.paused = NULL;
+        run.paused = NULL;
         cnk_http_resume(paused);
-    } else if (waiting && !(c.mode & NEVER)) {
-        c.waiting = NULL;
+    } else if (waiting && !(run.mode & NEVER)) {
+        run.waiting = NULL;
         cnk_http_answer(waiting, 200, BODY);
     } else {
-        CNK_ASSERT(c.watched != 0);
-        c.ready(c.ready_arg, c.watched);
+        world.now_ns += UINT64_C(11000000000);
+    }
+    world_settle();
+}
+
+/* The answer to a HEAD has no body, so the next answer or the end follows its head. */
+static void check_responses(cnk_writer *heard) {
+    cnk_write_u8(heard, 0);
+    for (const char *p = (const char *)heard->data; *p;) {
+        const char *end = strstr(p, "\r\n\r\n"), *length = strstr(p, "\r\nContent-Length: ");
+        const char *closes = strstr(p, "\r\nConnection: close\r\n");
+        CNK_ASSERT(end && strncmp(p, "HTTP/1.1 ", 9) == 0);
+        const long status = strtol(p + 9, NULL, 10);
+        p = end + 4;
+        if (status == 100) continue;
+        CNK_ASSERT(length && length < end && (status == 200 || status >= 400));
+        if (*p == '{') {
+            const size_t len = strtoul(length + 18, NULL, 10);
+            CNK_ASSERT(len <= strlen(p) && p[len - 1] == '\n' && (status == 200 || strncmp(p, "{\"error\":", 9) == 0));
+            p += len;
+        }
+        CNK_ASSERT(!closes || closes > end || *p == '\0');
     }
 }
 
-static void check_response(void) {
-    CNK_ASSERT((c.status == 0) == (c.out.len == 0));
-    if (c.status == 0) return;
-    cnk_write_bytes(&c.out, "", 1);
-    const char *text = (const char *)c.out.data, *body = strstr(text, "\r\n\r\n");
-    CNK_ASSERT(body && strncmp(text, "HTTP/1.1 ", 9) == 0 && strtol(text + 9, NULL, 10) == c.status);
-    CNK_ASSERT(c.requests ? c.status == 200 && strcmp(body + 4, c.wants_head ? "" : BODY) == 0 : c.status >= 400);
+static void serve(cnk_text in, size_t piece, unsigned mode, cnk_writer *ret_seen) {
+    static const cnk_http_hooks hooks = {.state_bytes = sizeof(bool),
+                                         .net = world_net,
+                                         .deal = world_deal,
+                                         .classify = classify,
+                                         .head = on_head,
+                                         .request = on_request,
+                                         .ended = on_ended};
+    const cnk_http_options options = {.shard_count = WORLD_SHARDS,
+                                      .connections_max = 1,
+                                      .memory_bytes = mode & LACKS_MEMORY ? 64 << 10 : 1 << 30,
+                                      .keep_alive = true};
+    run = (struct run){.in = in, .mode = mode, .seen = ret_seen};
+    cnk_writer_growing(ret_seen, 0);
+    world_begin(&options, &hooks);
+    world_client *c = world_connect();
+    cnk_write_bytes(&c->said, in.p, in.len);
+    c->piece = piece;
+    c->ended = true;
+    for (world_settle(); !c->closed;) step();
+    CNK_ASSERT(run.begun == run.ended);
+    check_responses(&c->heard);
+    world_end();
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static const chronik_net_ops net_ops = {.size = sizeof net_ops, .recv = receive, .send = deliver, .close = end};
-    static const chronik_loop_ops loop_ops = {sizeof loop_ops, now_ns,    wall_ms,    timer_new, timer_set, timer_free,
-                                              watch_new,       watch_set, watch_free, NULL,      NULL};
-    static const chronik_io io = {.size = sizeof io, .net_ops = &net_ops};
-    static const chronik_loop loop = {&loop_ops, &c};
-    static const cnk_http_hooks hooks = {.head = on_head, .request = on_request, .closed = on_closed};
-    cnk_net_tls_group net = {.io = &io, .loop = &loop, .refused = refused};
-    cnk_http_server server;
+    cnk_writer cut, whole;
     if (size < 2) return 0;
-    c = (struct client){.in = data + 2, .size = size - 2, .piece = data[0] ? data[0] : SIZE_MAX, .mode = data[1]};
-    cnk_writer_growing(&c.out, 0);
-    cnk_http_init(&server, &net, &hooks, NULL);
-    cnk_http_accept(&server, 0, &(chronik_address){.host = "127.0.0.1"});
-    while (server.conn_count > 0) step();
-    CNK_ASSERT(c.closings == 1 && c.socket_closings == 1);
-    check_response();
-    cnk_writer_free(&c.out);
+    const cnk_text in = {(const char *)data + 2, size - 2};
+    serve(in, data[0] ? data[0] : SIZE_MAX, data[1], &cut);
+    serve(in, SIZE_MAX, 0, &whole);
+    CNK_ASSERT(cut.len == whole.len && (cut.len == 0 || memcmp(cut.data, whole.data, cut.len) == 0));
+    cnk_writer_free(&cut);
+    cnk_writer_free(&whole);
     return 0;
 }

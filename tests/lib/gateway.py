@@ -19,6 +19,15 @@ async def copy(reader, writer):
         await writer.drain()
 
 
+async def copy_chunks(reader, writer):
+    """Of a body without trailers."""
+    size = None
+    while size != 0:
+        line = await reader.readuntil(b'\r\n')
+        size = int(line.split(b';')[0], 16)
+        writer.write(line + await reader.readexactly(size + 2))
+
+
 class Gateway:
     """Its loop has a thread of its own; open() and close() are for other threads."""
 
@@ -77,6 +86,8 @@ class Gateway:
             writer.write(head if re.search(rb'(?im)^(authorization|x-api-key):', head) else head[:-2] + login + b'\r\n')
             if length := re.search(rb'(?im)^content-length: *(\d+)', head):
                 writer.write(await reader.readexactly(int(length[1])))
+            elif re.search(rb'(?im)^transfer-encoding:', head):
+                await copy_chunks(reader, writer)
             await writer.drain()
 
     def close(self):

@@ -430,7 +430,7 @@ START_TEST(http_tells_health_and_counts) {
         ck_assert_int_eq(chronik_fetch_sync(h.node, "t", 0, offset, &wait, &err, &e), 0);
         chronik_event_free(e);
     }
-    http(at, "GET /health HTTP/1.1\r\nHost: x\r\n\r\n", text, sizeof text);
+    http(at, "GET /health HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n", text, sizeof text);
     ck_assert_msg(strncmp(text, "HTTP/1.1 200 OK\r\n", 17) == 0 && strstr(text, "\"ok\""), "%s", text);
     http(at, "GET /ready?x=1 HTTP/1.0\r\n\r\n", text, sizeof text);
     ck_assert_ptr_nonnull(strstr(text, "\"ready\""));

@@ -366,7 +366,7 @@ START_TEST(requests_that_are_refused) {
         {"/t/_aliases", "", NULL, "400", "'GET _aliases' is not offered"},
         {"/_bulk", "", "{}", "400", "'POST _bulk' is not offered"},
         {"/t/_mapping", "", "{}", "400", "'POST _mapping' is not offered"},
-        {"/t/_search", "Transfer-Encoding: chunked\r\n", NULL, "411", ""},
+        {"/t/_search", "Transfer-Encoding: chunked\r\n", NULL, "400", "not both"},
         {"/t/_search", "Content-Length: 5\r\n", NULL, "400", ""},
         {"/t/_msearch", "", NULL, "400", "two lines"},
         {"/t/x", "", NULL, "404", "_search"},
