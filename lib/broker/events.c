@@ -113,6 +113,7 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
     cnk_coord_settings groups = broker->options.groups;
     groups.share_groups = &broker->share_groups;
     if (rc == 0) rc = cnk_coord_shard_new(broker->io, shard->loop, &groups, &shard->coord_shard);
+    const size_t keys = CNK_LOG_NODE_KEYS_MAX / broker->shard_count;
     cnk_replica_shard_options o = {.io = broker->io,
                                    .loop = shard->loop,
                                    .wal = broker->wal,
@@ -120,7 +121,10 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                    .self = {broker->options.node_id, broker->options.directory_id},
                                    .log = {.cold = broker->options.cold,
                                            .producers_per_log_max = broker->options.producers_per_partition_max,
-                                           .producers_max = broker->options.producers_max},
+                                           .producers_max = broker->options.producers_max,
+                                           .keys_max = keys < CNK_LOG_SHARD_KEYS_MAX ? keys : CNK_LOG_SHARD_KEYS_MAX,
+                                           .keys_gauge = &shard->stats.keys,
+                                           .keys_evicted = &shard->stats.keys_evicted},
                                    .fenced = on_fenced,
                                    .writable = on_writable,
                                    .committed_end = on_committed_end,

@@ -296,7 +296,7 @@ static int on_producer_ids(cnk_nodes *n, const cnk_asked *asked) {
 /* ---- features: who needs one asks again later anyway ------------------------------------------------------------------------ */
 
 static int on_features(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
-    cnk_shard_features_asked(cnk_nodes_shard(n), cnk_read_le32(&r));
+    cnk_shard_features_asked(cnk_nodes_shard(n), cnk_reader_left(&r) >= 8 ? cnk_read_le64(&r) : cnk_read_le32(&r));
     cnk_cluster_answer(n->cluster, asked, 0, NULL);
     return 0;
 }

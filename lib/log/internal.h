@@ -84,6 +84,8 @@ typedef struct epoch_row {
     uint64_t index; /* of the LEADER entry */
 } epoch_row;
 
+typedef struct cnk_log_keys cnk_log_keys;
+
 struct cnk_log {
     cnk_log_shard *shard;
     cnk_wal_stream *stream;
@@ -112,6 +114,7 @@ struct cnk_log {
     cnk_list refused;
     size_t refused_count;
 
+    cnk_log_keys *keys;         /* NULL: no batch has had an idempotency key */
     cnk_log_segments *segments; /* of a chronik_log; NULL in a replica's log */
 };
 
@@ -133,6 +136,17 @@ static inline int64_t log_start(const cnk_log *log) { return cnk_wal_stream_stat
 static inline pending_entry *pending_at(const cnk_log *log, size_t i) {
     return &log->pending[(log->pending_first + i) & (log->pending_capacity - 1)];
 }
+
+/* keys.c. A key stands where a row's aux has a producer id. */
+static inline bool log_is_key(int64_t id) { return id < NO_PRODUCER; }
+int cnk_log_key_ready(cnk_log *log); /* takes memory for one more key */
+void cnk_log_key_append(cnk_log *log, const cnk_wal_entry *entry);
+void cnk_log_keys_committed(cnk_log *log); /* the high watermark has moved, and the log has `keys` */
+void cnk_log_keys_truncated(cnk_log *log); /* pending entries are gone, and the log has `keys` */
+void cnk_log_keys_free(cnk_log *log);
+bool cnk_log_has_keys(const cnk_log *log); /* committed ones */
+void cnk_log_keys_write(const cnk_log *log, cnk_writer *out);
+int cnk_log_keys_read(cnk_log *log, cnk_reader *r);
 
 /* transactions.c */
 void cnk_log_transaction_begun(cnk_log *log, producer *p); /* committed.open is set */

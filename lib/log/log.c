@@ -59,6 +59,7 @@ void cnk_log_bind(cnk_log *log, cnk_wal_stream *stream) { log->stream = stream; 
 void cnk_log_free(cnk_log *log) {
     if (log == NULL) return;
     cnk_log_producers_free(log);
+    cnk_log_keys_free(log);
     cnk_free(log->pending);
     cnk_free(log->epochs);
     cnk_free(log->aborted);
@@ -142,7 +143,8 @@ int cnk_log_ready(cnk_log *log, const cnk_wal_entry *entry) {
     if (entry->kind != CNK_ENTRY_DATA || rc != 0) return rc;
     const int64_t id = (int64_t)cnk_load_le64(entry->aux);
     if (cnk_load_le16(entry->aux + 10) & CNK_BATCH_CONTROL) rc = cnk_log_aborted_reserve(log);
-    return rc == 0 && id >= 0 ? cnk_log_producer_ready(log, id) : rc;
+    if (rc != 0 || id == NO_PRODUCER) return rc;
+    return log_is_key(id) ? cnk_log_key_ready(log) : cnk_log_producer_ready(log, id);
 }
 
 /* An epoch that had no data has made way for the next one. If that is gone now, the data may still come: the epoch is there again,
@@ -194,7 +196,10 @@ void cnk_log_appended(cnk_log *log, const cnk_wal_entry *entry) {
     } else if (attributes & CNK_BATCH_TRANSACTIONAL) {
         e->part = PART_RECORDS;
     }
-    if (id >= 0) cnk_log_producer_append(log, id, e);
+    if (id >= 0)
+        cnk_log_producer_append(log, id, e);
+    else if (log_is_key(id))
+        cnk_log_key_append(log, entry);
 }
 
 void cnk_log_committed(cnk_log *log, uint64_t commit_index) {
@@ -206,6 +211,7 @@ void cnk_log_committed(cnk_log *log, uint64_t commit_index) {
         apply_commit(log, &e);
     }
     log->commit_index = commit_index;
+    if (log->keys) cnk_log_keys_committed(log);
     if (log->pending_count == 0 && log->pending_capacity > PENDING_KEPT) {
         cnk_free(log->pending);
         log->pending = NULL;
@@ -221,6 +227,7 @@ void cnk_log_truncated(cnk_log *log, uint64_t last_index_kept) {
     }
     while (log->epoch_count > 0 && log->epochs[log->epoch_count - 1].index > last_index_kept) log->epoch_count--;
     cnk_log_producers_rebuild(log);
+    if (log->keys) cnk_log_keys_truncated(log);
 }
 
 uint64_t cnk_log_stream_id(const cnk_log *log) { return cnk_wal_stream_state(log->stream)->id; }
@@ -288,7 +295,8 @@ void cnk_log_epoch_add(cnk_log *log, uint32_t epoch, int64_t start_offset, uint6
 }
 
 /* The row's aux, le: 0 i64 producer id · 8 i16 producer epoch · 10 u16 attributes · 12 i32 base sequence; of a marker: u32 epoch of
- * the coordinator, with bit 31 for abort. */
+ * the coordinator, with bit 31 for abort.
+ * A batch with an idempotency key has no producer. Its row has the key as an id below -1, and at 12 the leader's clock: u32 seconds. */
 static int fill_append(const cnk_log *log, const cnk_batch *batch, uint32_t term, int64_t append_time_ms,
                        cnk_log_append *out) {
     int64_t base_offset = cnk_log_end(log);

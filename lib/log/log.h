@@ -19,6 +19,8 @@
 #include <chronik/io.h>
 
 #include "base/bytes.h"
+#include "base/list.h"
+#include "base/metric.h"
 #include "base/rope.h"
 #include "record/batch.h"
 #include "record/marker.h"
@@ -32,6 +34,10 @@ typedef struct cnk_log cnk_log;
 #define CNK_LOG_REFUSAL_REPEATS 16     /* batches that get an earlier one's code; clients have five under way */
 #define CNK_LOG_REFUSED_MAX 1000       /* producers whose refused sequence is remembered, for each log */
 #define CNK_LOG_PENDING_MAX (1u << 20) /* idempotent entries above the commit index, for each log */
+#define CNK_LOG_KEYS_MAX 100000        /* idempotency keys of each log (K15) */
+#define CNK_LOG_SHARD_KEYS_MAX 1000000 /* of a shard */
+#define CNK_LOG_NODE_KEYS_MAX 8000000  /* of a node, whose checkpoint has them all */
+#define CNK_LOG_KEY_KEPT_S 86400       /* an older key counts as new */
 #define CNK_LOG_KEEP_ROWS_MAX 65536    /* looked at by one cnk_log_find_kept; the next one goes on */
 
 /* ---- what is kept ----------------------------------------------------------------------------------------------- */
@@ -97,6 +103,10 @@ typedef struct cnk_log_shard {
     uint32_t producers_max;         /* of all logs of the shard; likewise */
     uint32_t producers;             /* in use */
     uint64_t producers_evicted;     /* forgotten at one of the two limits */
+    uint64_t keys_max, keys;        /* committed idempotency keys of all logs; a limit of 0 is none */
+    cnk_counter *keys_gauge;        /* follows `keys`; may be NULL */
+    cnk_counter *keys_evicted;      /* counts the keys that a limit has taken early; may be NULL */
+    cnk_list keyed;                 /* the logs that have had keys */
 } cnk_log_shard;
 
 /* A log over the stream, which is new, or recovered: then `blob` is what cnk_log_snapshot gave (len 0: nothing), as of
@@ -132,6 +142,22 @@ typedef struct cnk_log_append {
  *   EAGAIN (CNK_LOG_PENDING_MAX) */
 int cnk_log_check(cnk_log *log, const cnk_batch *batch, uint32_t term, int64_t append_time_ms, bool claimed,
                   cnk_log_append *ret_append, uint64_t *ret_index, int64_t *ret_base_offset);
+
+typedef struct cnk_log_key {
+    uint64_t hash;  /* its highest 62 bits count */
+    int64_t now_ms; /* the leader's wall clock */
+} cnk_log_key;
+
+typedef struct cnk_log_original { /* the first batch of a key */
+    uint64_t index;               /* 0: it is committed */
+    int64_t base_offset;
+    int32_t count;
+} cnk_log_original;
+
+/* Does cnk_log_check's work for a batch with an idempotency key (K15). Returns EDUPLICATE and fills *ret_original if the
+ * log remembers the key. Returns EINVAL if the batch has a producer id. */
+int cnk_log_check_keyed(cnk_log *log, const cnk_batch *batch, cnk_log_key key, uint32_t term, int64_t append_time_ms,
+                        cnk_log_append *ret_append, cnk_log_original *ret_original);
 /* The end of a producer's transaction: may it be written now? Changes nothing.
  *   0                fills *ret_append, to be appended at once
  *   EDUPLICATE       it is in the log already, or there is nothing to end: done once *ret_index is committed
@@ -277,6 +303,8 @@ enum cnk_log_bug {
     CNK_LOG_BUG_EVICT_OPEN,        /* at the cap on producers, one is forgotten with its open transaction */
     CNK_LOG_BUG_ABORTED_CUT,       /* a reader is told only of aborted transactions whose markers it reads */
     CNK_LOG_BUG_ABORTED_UNWRITTEN, /* the state is written without aborted transactions */
+    CNK_LOG_BUG_KEYS_UNCUT,        /* the key of a truncated batch stays */
+    CNK_LOG_BUG_KEYS_UNWRITTEN,    /* the state is written without idempotency keys */
     CNK_LOG_BUG_EPOCH_OVER         /* an epoch without data is over, though its data comes after a truncation */
 };
 extern enum cnk_log_bug cnk_log_bug;

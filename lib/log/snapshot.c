@@ -1,7 +1,7 @@
 /* A log's committed state as bytes, for checkpoints and snapshots; and back, with the entries after it.
  *
  * Little-endian. The checkpoint that carries the bytes has a CRC over them; here lengths and counts are checked.
- *   0   u32 "CLOG"           4  u16 version            6  u16 must-understand flags (1: TRIMMED, 2: ARCHIVED)
+ *   0   u32 "CLOG"           4  u16 version            6  u16 must-understand flags (1: TRIMMED, 2: ARCHIVED, 4: KEYED)
  *   8   u64 commit index     16 i64 high watermark     24 i64 greatest max timestamp   32 i64 its batch's base offset
  *   40  u32 count of epochs, then each: u32 epoch · i64 start offset · u64 index
  *       u32 count of producers, the longest idle first, then each:
@@ -12,6 +12,8 @@
  *           · i64 last stable offset at its end
  *       if TRIMMED: i64 the start that committed entries ask for. Only with the feature `trim`, which earlier releases refuse anyway
  *       if ARCHIVED: the list of segments (segments.h). Only a chronik_log has one
+ *       if KEYED: u32 count of idempotency keys, the oldest first, then each: i64 id · i64 base offset · u32 the leader's clock in
+ *           seconds · u32 records. Only with the feature `idempotency-keys`
  *
  * Version 1 is written where no transaction has ever been, so that earlier releases read it.
  *
@@ -27,6 +29,7 @@
 #define VERSION 2
 #define TRIMMED 1u
 #define ARCHIVED 2u
+#define KEYED 4u
 #define EPOCH_BYTES 20u
 #define PRODUCER_BYTES 20u
 #define BATCH_BYTES 24u
@@ -56,10 +59,10 @@ static bool has_transactions(const cnk_log *log) {
 
 int cnk_log_snapshot(const cnk_log *log, cnk_writer *out) {
     const uint16_t version = has_transactions(log) ? VERSION : VERSION_PLAIN;
-    const bool archived = log->segments && log->segments->count > 0;
+    const bool archived = log->segments && log->segments->count > 0, keyed = cnk_log_has_keys(log);
     cnk_write_le32(out, MAGIC);
     cnk_write_le16(out, version);
-    cnk_write_le16(out, (uint16_t)((log->trim_to > 0 ? TRIMMED : 0) | (archived ? ARCHIVED : 0)));
+    cnk_write_le16(out, (uint16_t)((log->trim_to > 0 ? TRIMMED : 0) | (archived ? ARCHIVED : 0) | (keyed ? KEYED : 0)));
     cnk_write_le64(out, log->commit_index);
     cnk_write_le64(out, (uint64_t)log->high_watermark);
     cnk_write_le64(out, (uint64_t)log->max_timestamp);
@@ -102,6 +105,7 @@ int cnk_log_snapshot(const cnk_log *log, cnk_writer *out) {
     }
     if (log->trim_to > 0) cnk_write_le64(out, (uint64_t)log->trim_to);
     if (archived) cnk_log_segments_write(log->segments, out);
+    if (keyed) cnk_log_keys_write(log, out);
     return out->error;
 }
 
@@ -157,6 +161,7 @@ static int replay(cnk_log *log, uint64_t commit_index, chronik_error *err) {
         int64_t producer_id = (int64_t)cnk_load_le64(place.entry.aux);
         if (rc == 0 && place.entry.kind == CNK_ENTRY_DATA && producer_id >= 0)
             rc = cnk_log_producer_ready(log, producer_id);
+        if (rc == 0 && place.entry.kind == CNK_ENTRY_DATA && log_is_key(producer_id)) rc = cnk_log_key_ready(log);
         if (rc == 0) rc = cnk_log_aborted_reserve(log);
         if (rc != 0)
             return cnk_error(err, rc, 0, "stream %llu: no memory to replay entry %llu", (unsigned long long)id,
@@ -171,7 +176,7 @@ static int replay(cnk_log *log, uint64_t commit_index, chronik_error *err) {
 static int read_state(cnk_log *log, cnk_reader *r, uint64_t applied_index) {
     uint32_t magic = cnk_read_le32(r);
     uint16_t version = cnk_read_le16(r), flags = cnk_read_le16(r);
-    const unsigned known = log->segments ? TRIMMED | ARCHIVED : TRIMMED;
+    const unsigned known = log->segments ? TRIMMED | ARCHIVED : TRIMMED | KEYED;
     if (r->error != 0 || magic != MAGIC || version == 0 || version > VERSION || (flags & ~known))
         return CHRONIK_ECORRUPT;
     log->commit_index = cnk_read_le64(r);
@@ -184,6 +189,7 @@ static int read_state(cnk_log *log, cnk_reader *r, uint64_t applied_index) {
     if (rc == 0) rc = read_aborted(log, r);
     if (flags & TRIMMED) log->trim_to = (int64_t)cnk_read_le64(r);
     if (rc == 0 && (flags & ARCHIVED)) rc = cnk_log_segments_read(log->segments, r, cnk_read_le32(r));
+    if (rc == 0 && (flags & KEYED)) rc = cnk_log_keys_read(log, r);
     if (rc == 0 && (log->trim_to < 0 || log->trim_to > log->high_watermark)) rc = CHRONIK_ECORRUPT;
     if (rc == 0 && (r->error != 0 || cnk_reader_left(r) != 0)) rc = CHRONIK_ECORRUPT;
     return rc;

@@ -177,6 +177,7 @@ typedef enum cnk_feature {
     CNK_FEATURE_GROUP_VERSION,       /* this and the next two are Kafka's, like TRANSACTION_VERSION */
     CNK_FEATURE_SHARE_VERSION,
     CNK_FEATURE_STREAMS_VERSION,
+    CNK_FEATURE_IDEMPOTENCY_KEYS, /* in the rows and the state of a log */
     CNK_FEATURE_COUNT
 } cnk_feature;
 

@@ -248,6 +248,19 @@ int cnk_replica_propose_batch(cnk_replica *r, const cnk_batch *batch, int64_t ap
     return rc != 0 ? rc : append_data(r, &append, ret_place);
 }
 
+int cnk_replica_propose_keyed(cnk_replica *r, const cnk_batch *batch, cnk_log_key key, int64_t append_time_ms,
+                              cnk_replica_place *ret_place, int32_t *ret_count) {
+    if (r->refuse != 0) return r->refuse;
+    cnk_log_append append;
+    cnk_log_original original;
+    const int rc = cnk_log_check_keyed(r->log, batch, key, r->term, append_time_ms, &append, &original);
+    if (rc == CHRONIK_EDUPLICATE) {
+        *ret_place = (cnk_replica_place){original.index, original.base_offset, -1};
+        *ret_count = original.count;
+    }
+    return rc != 0 ? rc : append_data(r, &append, ret_place);
+}
+
 int cnk_replica_propose_marker(cnk_replica *r, const cnk_marker *marker, int64_t now_ms, cnk_replica_place *ret_place) {
     if (r->refuse != 0) return r->refuse;
     cnk_log_append append;

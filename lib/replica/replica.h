@@ -375,6 +375,9 @@ typedef struct cnk_replica_place {
  * ETOOLARGE of the WAL. After 0, `committed` or `truncated` tells what became of the index. */
 int cnk_replica_propose_batch(cnk_replica *replica, const cnk_batch *batch, int64_t append_time_ms, bool claimed,
                               cnk_replica_place *ret_place);
+/* Does the same for a batch with an idempotency key. With EDUPLICATE, *ret_count is the original's count of records. */
+int cnk_replica_propose_keyed(cnk_replica *replica, const cnk_batch *batch, cnk_log_key key, int64_t append_time_ms,
+                              cnk_replica_place *ret_place, int32_t *ret_count);
 /* Ends a producer's transaction: what cnk_log_check_marker and the WAL say; after 0 and EDUPLICATE, done once *ret_place's index is
  * committed. */
 int cnk_replica_propose_marker(cnk_replica *replica, const cnk_marker *marker, int64_t now_ms,

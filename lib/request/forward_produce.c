@@ -13,6 +13,7 @@ static const cnk_field asked[] = {{CNK_FIELD(1, TEXT, cnk_produce_args, transact
                                   {CNK_FIELD(2, BOOL, cnk_produce_args, sequenced), .must = true},
                                   {CNK_FIELD(3, BOOL, cnk_produce_args, compares), .must = true},
                                   {CNK_FIELD(4, INT, cnk_produce_args, expected_end), .must = true},
+                                  {CNK_FIELD(5, UINT, cnk_produce_args, key), .must = true},
                                   {0}};
 
 static const cnk_field answered[] = {{CNK_FIELD(1, BOOL, cnk_produce_args, appended), .must = true},
@@ -20,6 +21,7 @@ static const cnk_field answered[] = {{CNK_FIELD(1, BOOL, cnk_produce_args, appen
                                      {CNK_FIELD(3, INT, cnk_produce_args, append_time_ms)},
                                      {CNK_FIELD(4, INT, cnk_produce_args, start_offset)},
                                      {CNK_FIELD(5, INT, cnk_produce_args, end_offset)},
+                                     {CNK_FIELD(6, INT, cnk_produce_args, duplicate_count), .must = true},
                                      {0}};
 
 static int may(const cnk_context *context, const cnk_meta_topic *topic, const void *args) {
@@ -36,6 +38,7 @@ static void on_done(cnk_produce *op) {
     s->args.append_time_ms = part->append_time ? part->log_append_time_ms : -1; /* a duplicate has one on any topic */
     s->args.start_offset = part->log_start_offset;
     s->args.end_offset = part->end_offset;
+    s->args.duplicate_count = part->duplicate_count;
     cnk_request_forward_answer(op->arg, part->error, NULL, 0);
 }
 
@@ -53,6 +56,7 @@ static void serve(cnk_forwarded *call) {
                           .timeout_ms = CNK_FORWARD_TIMEOUT_MS,
                           .version = CNK_PRODUCE_VERSION_INTERNAL,
                           .transactional_id = s->args.transactional_id,
+                          .key = s->args.key,
                           .forwarded = true,
                           .sequenced = s->args.sequenced,
                           .parts = &s->part,

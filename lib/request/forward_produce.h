@@ -10,9 +10,11 @@ typedef struct cnk_produce_args {
     bool sequenced; /* the sending node has given the batch its producer and sequence (E10) */
     bool compares;
     int64_t expected_end;
+    uint64_t key;
     /* answered */
     bool appended; /* the batch has reached the leader's log, so an error leaves its outcome open */
     int64_t base_offset, append_time_ms, start_offset, end_offset;
+    int32_t duplicate_count;
 } cnk_produce_args;
 
 extern const cnk_forward_row cnk_request_produce_row;

@@ -105,7 +105,8 @@ struct cnk_produce {
  *
  * With a `key`, each partition stores its batch only if it does not remember the key (K15). Otherwise the part ends
  * without an error, with the first batch's `base_offset` and `duplicate_count`. The batches are not compared. They must
- * have no producer id, and each partition may come once. They keep no order with other operations. The call returns
+ * have no producer id and no comparison, and each partition may come once.
+ * They keep no order with other operations. The call returns
  *  - EAGAIN while the first key brings its feature into force: nothing has begun, so call again after a short pause;
  *  - EUNSUPPORTED if the cluster's level is too low for keys, which CNK_PRODUCE_KEY_UNSUPPORTED explains. */
 int cnk_broker_produce(cnk_shard *shard, cnk_produce *op);

@@ -33,6 +33,7 @@
 #include "request/produce_queue.h"
 #include "request/txn_verify.h"
 #include "shard/early_ack.h"
+#include "shard/features.h"
 #include "shard/isr.h"
 #include "shard/route.h"
 
@@ -156,8 +157,17 @@ static INLINED int start(cnk_shard *shard, cnk_produce *op, bool anywhere) {
     return CNK_PENDING;
 }
 
+static int check_key(cnk_shard *shard, const cnk_produce *op) {
+    if (shard->stopping) return CHRONIK_ESHUTDOWN;
+    for (size_t i = 0; i < op->part_count; i++)
+        if (op->parts[i].compares) return CHRONIK_EINVAL;
+    if (!cnk_meta_feature_allowed(shard->image->features, CNK_FEATURE_IDEMPOTENCY_KEYS, 1)) return CHRONIK_EUNSUPPORTED;
+    return cnk_shard_feature_ready(shard, CNK_FEATURE_IDEMPOTENCY_KEYS) ? 0 : CHRONIK_EAGAIN;
+}
+
 int cnk_broker_produce(cnk_shard *shard, cnk_produce *op) {
-    if (op->key != 0) return CHRONIK_EUNSUPPORTED;
+    const int rc = op->key != 0 ? check_key(shard, op) : 0;
+    if (rc != 0) return rc;
     return cnk_request_forwards(shard, op->context) ? start(shard, op, true) : start(shard, op, false);
 }
 
@@ -497,6 +507,14 @@ static bool lacks_first_records(const cnk_partition *p, const cnk_produce_part *
            cnk_log_sequence_next(cnk_replica_log(p->replica), part->batch.producer_id) < 0;
 }
 
+static int propose_keyed(cnk_partition *p, cnk_produce_part *part, int64_t stamp, cnk_replica_place *ret_place) {
+    const cnk_log_key key = {part->op->key, cnk_shard_wall_ms(p->shard)};
+    part->duplicate_count = 0;
+    const int rc = cnk_replica_propose_keyed(p->replica, &part->batch, key, stamp, ret_place, &part->duplicate_count);
+    if (rc == CHRONIK_EDUPLICATE) cnk_counter_add(&p->shard->stats.key_duplicates, 1);
+    return rc;
+}
+
 /* EAGAIN: it is still the caller's; else it waits for its commit or for a claim, or is answered. */
 static int propose(cnk_partition *p, cnk_produce_part *part) {
     cnk_replica_place place = {0, -1, -1};
@@ -518,7 +536,9 @@ static int propose(cnk_partition *p, cnk_produce_part *part) {
         rc = check_conditions(p, part);
     else if (lacks_first_records(p, part))
         rc = CHRONIK_EOUTOFORDER;
-    if (rc == 0) rc = cnk_replica_propose_batch(p->replica, &part->batch, stamp, part->claimed, &place);
+    if (rc == 0)
+        rc = part->op->key != 0 ? propose_keyed(p, part, stamp, &place)
+                                : cnk_replica_propose_batch(p->replica, &part->batch, stamp, part->claimed, &place);
     if (rc == CHRONIK_EAGAIN) return rc;
     if (rc != 0 && !whole(part)) rc = CHRONIK_ECORRUPTMESSAGE;
     if (rc == CHRONIK_EOUTOFORDER) rc = cnk_log_refusal(cnk_replica_log(p->replica), &part->batch);

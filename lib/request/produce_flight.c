@@ -59,7 +59,8 @@ cnk_flight *cnk_produce_flight_new(cnk_list *waiting) {
     flight->route = first->route;
     flight->args = (cnk_produce_args){.transactional_id = first->op->transactional_id,
                                       .compares = first->compares,
-                                      .expected_end = first->compares ? first->expected_end : 0};
+                                      .expected_end = first->compares ? first->expected_end : 0,
+                                      .key = first->op->key};
     /* All of a caller's bytes go, so that the leader sees a second batch behind the first. */
     const size_t len = flight->batch.data == first->data ? first->len : flight->batch.len;
     memcpy(flight->header, flight->batch.data, sizeof flight->header);
@@ -110,6 +111,7 @@ void cnk_produce_flight_report(const cnk_flight *flight) {
             part->base_offset = (int64_t)offset;
             part->log_append_time_ms = args->append_time_ms;
             part->log_start_offset = args->start_offset;
+            part->duplicate_count = args->duplicate_count;
             offset += (uint64_t)part->batch.count;
         } else if (flight->error == CHRONIK_ECONFLICT) {
             part->end_offset = args->end_offset;

@@ -10,6 +10,9 @@
  *  - The flights have consecutive sequences of one epoch. So if one is not in the log, none behind it is.
  *  - A batch with its caller's own producer id is the only flight.
  *
+ * Batches with an idempotency key have a queue of their own. Their flights need no sequence, and do not depend on each
+ * other, so the last two invariants do not apply to them (K15).
+ *
  * Events only mark a queue as due. It advances at the shard's flush, so batches that come together can be joined.
  *
  * A queue is found by the topic's name, since this node may not know the topic yet. All queues of a shard share one
@@ -26,7 +29,8 @@
 #include "shard/view.h"
 
 enum { PLACE_WAITING, PLACE_LOCAL, PLACE_RETURNED /* in `local`, and not in the log */, PLACE_FLIGHT };
-enum { KEY_BYTES_MAX = sizeof(int32_t) + 1 + CNK_TOPIC_NAME_MAX }; /* partition; 1 and a name, or 0 and an id */
+enum { KEY_BYTES_MAX = sizeof(int32_t) + 1 + CNK_TOPIC_NAME_MAX }; /* partition; flags; a name or an id */
+enum { BY_NAME = 1, KEYED = 4, KEYED_FLIGHTS_MAX = 256 };
 
 typedef struct cnk_produce_queue {
     cnk_shard *shard;
@@ -41,6 +45,7 @@ typedef struct cnk_produce_queue {
     bool resends;     /* the flights are to be tried again */
     bool gives_up;    /* a part of a flight has a stop code */
     bool paused;
+    bool keyed; /* its batches have idempotency keys */
     cnk_forward_pause pause, new_leader;
     cnk_deadline idle;
     cnk_list due_node;
@@ -131,7 +136,7 @@ static queues *queues_of(cnk_shard *shard) {
 }
 
 /* Finds or makes the route's queue. Returns NULL without memory. */
-static queue *queue_of(cnk_shard *shard, const cnk_route *route) {
+static queue *queue_of(cnk_shard *shard, const cnk_route *route, bool keyed) {
     queues *all = queues_of(shard);
     if (all == NULL) return NULL;
     const size_t name_at = sizeof route->partition + 1;
@@ -139,8 +144,8 @@ static queue *queue_of(cnk_shard *shard, const cnk_route *route) {
         route->topic.p ? route->topic : (cnk_text){(const char *)route->topic_id.bytes, sizeof route->topic_id.bytes};
     char key[KEY_BYTES_MAX];
     memcpy(key, &route->partition, sizeof route->partition);
-    key[name_at - 1] = (char)(route->topic.p != NULL);
-    if (BROKER_BUG(TWO_QUEUES) && cnk_shard_now_ns(shard) % 2) key[name_at - 1] = 2;
+    key[name_at - 1] = (char)((route->topic.p ? BY_NAME : 0) | (keyed ? KEYED : 0));
+    if (BROKER_BUG(TWO_QUEUES) && !keyed && cnk_shard_now_ns(shard) % 2) key[name_at - 1] = 2;
     memcpy(key + name_at, name.p, name.len);
     const size_t len = name_at + name.len;
     queue *q = cnk_map_get_bytes(&all->by_key, key, len);
@@ -148,6 +153,7 @@ static queue *queue_of(cnk_shard *shard, const cnk_route *route) {
     *q = (queue){.shard = shard,
                  .route = {.topic_id = route->topic_id, .partition = route->partition, .leader = {-1, -1}},
                  .producer_id = -1,
+                 .keyed = keyed,
                  .pause.over = on_pause_over,
                  .new_leader.over = on_new_leader,
                  .idle.fire = on_idle,
@@ -277,9 +283,9 @@ static void append_here(queue *q, cnk_produce_part *part) {
 }
 
 void cnk_produce_queue_add(cnk_produce_part *part) {
-    part->joins = part->op->joinable && !part->compares;
+    part->joins = part->op->joinable && !part->compares && part->op->key == 0;
     const int rc = check(part);
-    queue *q = rc == 0 ? queue_of(part->op->shard, &part->route) : NULL;
+    queue *q = rc == 0 ? queue_of(part->op->shard, &part->route, part->op->key != 0) : NULL;
     if (q == NULL) {
         part->route.owner = NULL;
         cnk_produce_close(part, rc != 0 ? rc : CHRONIK_ENOMEM);
@@ -367,6 +373,7 @@ static bool may_fly(const queue *q, const cnk_produce_part *part) {
     const cnk_flight *first = oldest(q);
     if (!cnk_list_empty(&q->local) && !BROKER_BUG(FORWARD_OVERTAKES)) return false;
     if (first == NULL) return true;
+    if (q->keyed) return q->flight_count < KEYED_FLIGHTS_MAX;
     if (q->flight_count >= CNK_LOG_PRODUCER_BATCHES && !BROKER_BUG(WIDE_WINDOW)) return false;
     return first->args.sequenced && part->batch.producer_id < 0 && q->producer_id >= 0 &&
            cnk_produce_first(&first->parts)->op->context->tenant == part->op->context->tenant;
@@ -374,7 +381,7 @@ static bool may_fly(const queue *q, const cnk_produce_part *part) {
 
 /* Sends or ends the first waiting part. Returns false if it has to wait for a producer id. */
 static bool take_off(queue *q, cnk_produce_part *first) {
-    const bool sequenced = first->batch.producer_id < 0;
+    const bool sequenced = first->batch.producer_id < 0 && !q->keyed;
     if (sequenced && q->producer_id < 0 && !begin_epoch(q)) {
         pause_begin(q);
         return false;
@@ -513,6 +520,33 @@ static void settle_flights(queue *q) {
     q->failed = q->gives_up = false;
 }
 
+/* Ends each keyed flight that needs no further try. The others are sent again together, once all have landed. */
+static void settle_keyed_flights(queue *q) {
+    CNK_LIST_EACH (node, &q->flights) {
+        cnk_flight *flight = CNK_CONTAINER(node, cnk_flight, node);
+        const bool stopped = stop_code_of(cnk_produce_first(&flight->parts)) != 0;
+        if (flight->busy) {
+            if (stopped) cnk_request_forward_cancel(&flight->call);
+        } else if (flight->error == 0) {
+            deliver(q, flight);
+            q->pause.last_ms = 0;
+            q->cause = 0;
+        } else if (may_pass(flight) && !stopped) {
+            q->cause = flight->cause;
+        } else if (flight->uncertain) {
+            leave_open(q, flight);
+        } else if (may_pass(flight)) {
+            wait_again(q, &flight->parts);
+            drop(q, flight);
+        } else {
+            deliver(q, flight);
+        }
+    }
+    if (q->flights_busy > 0) return;
+    if (q->failed && q->flight_count > 0) recover(q, oldest(q));
+    q->failed = false;
+}
+
 static void resend(queue *q) {
     q->resends = false;
     CNK_LIST_EACH (node, &q->flights) {
@@ -554,7 +588,10 @@ static bool dispatch(queue *q, cnk_produce_part *part) {
 
 static void advance(queue *q) {
     cnk_produce_part *part;
-    settle_flights(q);
+    if (q->keyed)
+        settle_keyed_flights(q);
+    else
+        settle_flights(q);
     if (q->local_open == 0 && q->local_returned > 0) {
         q->local_returned = 0;
         wait_again(q, &q->local);

@@ -13,12 +13,12 @@
 #include "shard/publish.h"
 #include "shard/rpc_client.h"
 
-enum { LEVELS = 2, LEVEL_BITS = 16 };
-_Static_assert((int)CNK_FEATURE_COUNT <= LEVEL_BITS, "each feature has a bit for each level");
+enum { LEVELS = 2, LEVEL_BITS = 16, WORDS = 2 };
+_Static_assert((int)CNK_FEATURE_COUNT <= WORDS * LEVEL_BITS, "each feature has a bit for each level");
 
 struct cnk_features {
     cnk_broker *broker;
-    _Atomic uint32_t wanted; /* bits */
+    _Atomic uint64_t wanted; /* bits */
     atomic_bool busy;        /* asked for, and not in force or refused yet */
     chronik_post post;
     chronik_job job;
@@ -46,9 +46,12 @@ int cnk_shard_features_new(cnk_broker *broker) {
 
 void cnk_shard_features_free(cnk_broker *broker) { cnk_free(broker->features); }
 
-static uint32_t bit_of(int feature, int level) { return 1u << (feature + (level - 1) * LEVEL_BITS); }
+/* Each word of 32 bits has 16 features. Nodes before cluster level 8 send and read only the lower word. */
+static uint64_t bit_of(int feature, int level) {
+    return UINT64_C(1) << ((feature / LEVEL_BITS * LEVELS + level - 1) * LEVEL_BITS + feature % LEVEL_BITS);
+}
 
-static uint16_t level_of(uint32_t wanted, int feature) {
+static uint16_t level_of(uint64_t wanted, int feature) {
     uint16_t level = LEVELS;
     while (level > 0 && !(wanted & bit_of(feature, level))) level--;
     return level;
@@ -58,7 +61,7 @@ bool cnk_shard_feature_ready(cnk_shard *shard, cnk_feature feature) {
     return cnk_shard_feature_level_ready(shard, feature, 1);
 }
 
-void cnk_shard_features_asked(cnk_shard *shard, uint32_t wanted) {
+void cnk_shard_features_asked(cnk_shard *shard, uint64_t wanted) {
     for (int i = 0; i < CNK_FEATURE_COUNT; i++)
         (void)cnk_shard_feature_level_ready(shard, (cnk_feature)i, level_of(wanted, i));
 }
@@ -125,7 +128,7 @@ static void asked(cnk_cluster_call *call, int code, cnk_reader answer) {
 
 static void propose(cnk_features *f) {
     cnk_publisher *pub = f->broker->publisher;
-    const uint32_t wanted = atomic_exchange(&f->wanted, 0);
+    const uint64_t wanted = atomic_exchange(&f->wanted, 0);
     cnk_meta_command command;
     uint64_t index = 0;
     int rc = f->code;

@@ -13,7 +13,7 @@ void cnk_shard_features_free(cnk_broker *broker);
 bool cnk_shard_feature_ready(cnk_shard *shard, cnk_feature feature); /* false: it has been asked for; ask again later */
 bool cnk_shard_feature_level_ready(cnk_shard *shard, cnk_feature feature,
                                    uint16_t level);               /* the same, for level 1 or 2 */
-void cnk_shard_features_asked(cnk_shard *shard, uint32_t wanted); /* by another node's cnk_shard_rpc_features */
+void cnk_shard_features_asked(cnk_shard *shard, uint64_t wanted); /* by another node's cnk_shard_rpc_features */
 
 /* On shard 0: once a feature is in force, so that the next may simply be proposed. */
 void cnk_shard_features_when_marked(cnk_broker *broker, cnk_wait *wait);

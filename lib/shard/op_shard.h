@@ -53,6 +53,7 @@ typedef struct cnk_shard_stats {
     uint64_t fetch_ahead_bytes; /* of the cold ones: were being read, or had been, when they were asked for */
     uint64_t stored_records;    /* committed */
     uint64_t partitions, connections, producers, waiting_parts, waiting_fetches, pinned_bytes, cold_bytes;
+    uint64_t keys, keys_evicted, key_duplicates;
     uint64_t producers_evicted; /* over a cap: forgotten before their time */
     uint64_t expired_bytes;     /* of records that went for their age, or for the size of the log */
     uint64_t dirty_permille;    /* of the partition that most is to be compacted of; of several shards the greatest */

@@ -52,14 +52,15 @@ bool cnk_shard_rpc_producer_ids(cnk_broker *broker, cnk_cluster_call *call) {
     return ask(n, leader, CNK_ASK_PRODUCER_IDS, &nothing, 0, call);
 }
 
-bool cnk_shard_rpc_features(cnk_broker *broker, uint32_t wanted, cnk_cluster_call *call) {
+bool cnk_shard_rpc_features(cnk_broker *broker, uint64_t wanted, cnk_cluster_call *call) {
     const cnk_nodes *n = broker->nodes;
     const int32_t leader = n ? cnk_broker_controller(broker) : -1;
-    uint8_t bytes[4];
+    uint8_t bytes[8];
     cnk_writer w;
     if (n == NULL || leader == broker->options.node_id) return false;
     cnk_writer_fixed(&w, bytes, sizeof bytes);
-    cnk_write_le32(&w, wanted);
+    cnk_write_le32(&w, (uint32_t)wanted);
+    if (wanted >> 32) cnk_write_le32(&w, (uint32_t)(wanted >> 32));
     return ask(n, leader, CNK_ASK_FEATURES, &w, CHRONIK_ENOTCONTROLLER, call);
 }
 

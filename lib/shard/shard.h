@@ -309,6 +309,7 @@ struct cnk_shard {
         cnk_counter partitions, connections, producers, waiting_parts, waiting_fetches, pinned_bytes, cold_bytes;
         cnk_counter stored_records, fetch_ahead_bytes, fetch_follower_bytes, early_acks;
         cnk_counter pinned_refused, cold_refused, parts_refused, producers_evicted;
+        cnk_counter keys, keys_evicted, key_duplicates;
         cnk_counter damaged_places, expired_bytes, dirty_permille;
         cnk_counter forward_calls, forward_retries, forward_failures, forward_served;
         cnk_latency produce_latency, fetch_latency;

@@ -121,6 +121,11 @@ static const plain_metric plain[] = {
     /* partitions, producers */
     GAUGE("chronik_partitions", broker.partitions, "Partitions."),
     GAUGE("chronik_producers", broker.producers, "Idempotent producers remembered."),
+    GAUGE("chronik_idempotency_keys", broker.keys, "Idempotency keys remembered."),
+    COUNTER("chronik_idempotency_keys_evicted_total", broker.keys_evicted,
+            "Idempotency keys forgotten early because there were too many."),
+    COUNTER("chronik_idempotency_duplicates_total", broker.key_duplicates,
+            "Batches that were not stored again because their idempotency key was known."),
     COUNTER("chronik_forward_calls_total", broker.forward_calls,
             "Calls that this node has forwarded to a leader or coordinator on another node."),
     COUNTER("chronik_forward_retries_total", broker.forward_retries,
@@ -277,6 +282,9 @@ static void add_shard(cnk_shard_stats *to, const cnk_shard_stats *from) {
     to->partitions += from->partitions;
     to->producers += from->producers;
     to->producers_evicted += from->producers_evicted;
+    to->keys += from->keys;
+    to->keys_evicted += from->keys_evicted;
+    to->key_duplicates += from->key_duplicates;
     to->forward_calls += from->forward_calls;
     to->forward_retries += from->forward_retries;
     to->forward_failures += from->forward_failures;

@@ -586,7 +586,6 @@ void cnk_wal_torn_step(cnk_wal *wal, bool mark);         /* [background] */
 
 /* checkpoint.c */
 void cnk_wal_checkpoint_port(chronik_post *post);
-void cnk_wal_stream_changed(cnk_wal_stream *s);   /* what a checkpoint says of it is not so any more */
 void cnk_wal_checkpoint_append(cnk_wal *wal);     /* the first port's thread */
 uint64_t cnk_wal_checkpoint_due_ns(cnk_wal *wal); /* [mutex] UINT64_MAX: there is nothing to free */
 void cnk_wal_checkpoint_if_due(cnk_wal *wal);     /* the first port's thread */

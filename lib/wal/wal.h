@@ -249,6 +249,8 @@ int cnk_wal_reset(cnk_wal_stream *stream, const cnk_wal_origin *origin);
 
 /* Entries up to it are committed: never truncated, and free to leave the WAL. Soft state; not written. */
 void cnk_wal_stream_commit_set(cnk_wal_stream *stream, uint64_t commit_index);
+/* Makes the next checkpoint ask for the owner's state again, which has changed for another reason. */
+void cnk_wal_stream_changed(cnk_wal_stream *s);
 
 /* Rows that the port has appended so far, and how many of them are durable: what was appended before a look at the first
  * is durable once the second has reached it. The first: the port's thread; the second: any. */

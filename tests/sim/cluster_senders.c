@@ -5,7 +5,11 @@
  *  - a producer's batches are in its order, and their records are whole;
  *  - a forwarded batch stays open only after a timeout or a lost right;
  *  - a compared batch is at its expected offset, and a conflict names a committed end that is not out of date;
- *  - when nothing is in the way, every node's batches are acknowledged. */
+ *  - when nothing is in the way, every node's batches are acknowledged.
+ *
+ * With keys (K15), the first partition's batches have an idempotency key and no order. Any node sends them again at any time:
+ *  - all acknowledged tries have one offset, and at most one of them is not called a duplicate;
+ *  - a batch is in the log once at most, and never if all its tries were refused. */
 #include "sim/cluster_world.h"
 
 enum { SENT_MAX = 40000, WINDOW = 12, COMPARED = 1 /* the partition */, CALM_ACKS = 3, STORM_STEPS = 3000 };
@@ -14,6 +18,8 @@ enum { SENT_MAX = 40000, WINDOW = 12, COMPARED = 1 /* the partition */, CALM_ACK
 typedef struct sent {
     enum { OUTCOME_OPEN, OUTCOME_ACKED, OUTCOME_REFUSED } outcome;
     int error, node, partition, life;
+    int tries;      /* that were not refused */
+    bool first;     /* a try was acknowledged as the first */
     int32_t seen;   /* records in the log */
     int64_t offset; /* acknowledged or expected; -1: any */
 } sent;
@@ -42,7 +48,7 @@ typedef struct sender {
 
 typedef struct cluster_senders {
     maker maker;
-    bool storm, ended;
+    bool storm, ended, keyed;
     int32_t count;
     int64_t acked_end[PARTITIONS], committed_end; /* committed: of COMPARED, on any node */
     struct {
@@ -58,8 +64,11 @@ static const cnk_text topic = {SENDERS_TOPIC, sizeof SENDERS_TOPIC - 1};
 static int32_t records_of(int32_t number) { return 1 + number % 3; }
 static int64_t time_of(int32_t number, int32_t record) { return FIRST_MS + number % 7 * INT64_C(1000) - record; }
 
-void cluster_senders_new(sim *t) {
+static bool has_keys(const sim *t, int partition) { return t->senders->keyed && partition != COMPARED; }
+
+void cluster_senders_new(sim *t, bool keyed) {
     t->senders = calloc(1, sizeof *t->senders);
+    t->senders->keyed = keyed;
     for (int i = 0; i < NODES * PARTITIONS; i++) {
         sender *s = &t->senders->senders[i];
         *s = (sender){.node = i / PARTITIONS, .partition = i % PARTITIONS, .last_read = -1};
@@ -119,6 +128,10 @@ static void on_produced(cnk_produce *op) {
     if (b->error == 0) {
         if (b->offset >= 0 && b->offset != x->part.base_offset)
             violation(t, "batch %d is appended at another offset than it expects", x->number);
+        const int32_t repeated = x->part.duplicate_count;
+        if (repeated == 0 ? b->first : repeated != records_of(x->number))
+            violation(t, "batch %d is acknowledged as a duplicate of %d records", x->number, repeated);
+        b->first |= repeated == 0;
         b->outcome = OUTCOME_ACKED;
         b->offset = x->part.base_offset;
         const int64_t end = b->offset + records_of(x->number);
@@ -131,7 +144,7 @@ static void on_produced(cnk_produce *op) {
         if (!has_reason_to_be_open(x)) violation(t, "batch %d stays open before its time is up", x->number);
         return;
     }
-    b->outcome = OUTCOME_REFUSED;
+    if (--b->tries == 0) b->outcome = OUTCOME_REFUSED;
     if (b->error == CHRONIK_ECONFLICT) {
         check_conflict(t, x);
         s->end = x->part.end_offset;
@@ -170,16 +183,27 @@ static void make_batch(slot *x) {
     }
 }
 
+/* Returns the number of an earlier batch with a key, mostly a recent one. Returns -1 for a new batch. */
+static int32_t choose_retry(sim *t, const sender *s) {
+    const int32_t count = t->senders->count;
+    if (!has_keys(t, s->partition) || count == 0 || chance(t, 1, 2)) return -1;
+    const int32_t number = count - 1 - (int32_t)below(t, (uint64_t)(count < 30 || chance(t, 1, 3) ? count : 30));
+    return t->senders->sent[number].partition == s->partition ? number : -1;
+}
+
 static void produce(sim *t, slot *x) {
     cluster_senders *all = t->senders;
     sender *s = x->sender;
     const bool compares = s->partition == COMPARED;
-    x->number = all->count++;
+    const int32_t retry = choose_retry(t, s);
+    x->number = retry >= 0 ? retry : all->count++;
     x->begun = t->step;
     x->acked_end = all->acked_end[s->partition];
     if (s->end < x->acked_end) s->end = x->acked_end;
-    all->sent[x->number] =
-        (sent){.node = s->node, .partition = s->partition, .life = s->life, .offset = compares ? s->end : -1};
+    sent *b = &all->sent[x->number];
+    if (retry < 0)
+        *b = (sent){.node = s->node, .partition = s->partition, .life = s->life, .offset = compares ? s->end : -1};
+    if (b->tries++ == 0) b->outcome = OUTCOME_OPEN;
     make_batch(x);
     x->part = (cnk_produce_part){.route = {.topic = topic, .partition = s->partition},
                                  .data = x->bytes.data,
@@ -197,7 +221,9 @@ static void produce(sim *t, slot *x) {
     x->op.timeout_ms = chance(t, 1, 10) ? CNK_PRODUCE_TIMEOUT_MIN_MS : 5000;
     x->op.certain = chance(t, 1, 2);
     x->op.joinable = chance(t, 1, 2);
+    if (has_keys(t, s->partition)) x->op.key = cnk_hash_u64((uint64_t)x->number + 1);
     const int rc = cnk_broker_produce(shard_of(&t->nodes[s->node]), &x->op);
+    if (rc < 0 && x->op.key != 0 && --b->tries == 0) b->outcome = OUTCOME_REFUSED;
     x->busy = rc == CNK_PENDING;
     if (rc == CNK_DONE) on_produced(&x->op);
 }
@@ -295,7 +321,7 @@ static void read_record(sim *t, const cnk_record *r) {
     if (index != b->seen++ || r->offset != b->offset + index)
         violation(t, "batch %d belongs at offset %lld, and is also at %lld", number, (long long)b->offset,
                   (long long)r->offset);
-    if (number < s->last_read && all->sent[s->last_read].life == b->life)
+    if (!has_keys(t, b->partition) && number < s->last_read && all->sent[s->last_read].life == b->life)
         violation(t, "node %d: batch %d is behind batch %d", b->node + 1, number, s->last_read);
     s->last_read = number;
 }

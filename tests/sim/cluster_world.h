@@ -49,6 +49,7 @@ enum {
     QUEUE_SEEDS_END = 8000000,
     FORWARDING_SEEDS_FROM = 2000000,
     SENDER_SEEDS_FROM = 2250000,      /* up to the next range, batches are forwarded */
+    KEYED_SEEDS_FROM = 2400000,       /* the part of that range whose batches have idempotency keys */
     COORDINATOR_SEEDS_FROM = 2500000, /* calls to coordinators are forwarded, too */
     FORWARDING_SEEDS_END = 3000000
 };
@@ -413,7 +414,7 @@ void cluster_keys_end(sim *t);
 void cluster_keys_read(sim *t, const cnk_batch *batch); /* meanwhile: each batch of one replica, in order */
 
 /* cluster_senders.c */
-void cluster_senders_new(sim *t);
+void cluster_senders_new(sim *t, bool keyed);
 void cluster_senders_free(sim *t);
 void cluster_senders_step(sim *t);
 void cluster_senders_stopped(sim *t, const node *n); /* before its broker is freed */

@@ -24,7 +24,8 @@
  * of a majority (cluster_unclean.c). From seed 2,500,000 to 2,999,999, any node forwards calls to coordinators (cluster_groups.c);
  * those that end in 99 play the scenes of cluster_forward.c.
  * From seed 4,000,000 to 4,999,999, a group has members of both protocols (cluster_consumers.c).
- * From seed 2,250,000 to 2,499,999, producers on every node leave the retries to it (cluster_senders.c).
+ * From seed 2,250,000 to 2,499,999, producers on every node leave the retries to it (cluster_senders.c). From
+ * 2,400,000 on, half of them have idempotency keys, and retry on any node.
  * From seed 2,000,000 to 2,249,999, readers ask any node (cluster_readers.c).
  * From seed 1,900,000 to 1,999,999, the cluster lets nodes in by itself (cluster_admission.c).
  * From seed 6,000,000, readers have racks (cluster_racks.c); from 6,500,000, a leader's disk pauses (cluster_pauses.c); from
@@ -737,7 +738,8 @@ static void choose_forwarding(sim *t, uint64_t seed) {
     t->forwards = hunted ? seed % 17 < 8 : seed >= FORWARDING_SEEDS_FROM && seed < FORWARDING_SEEDS_END;
     if (hunted ? seed % 17 >= 14 : t->forwards && seed < SENDER_SEEDS_FROM) cluster_readers_new(t);
     if (t->forwards && (hunted ? seed % 17 < 4 : seed >= COORDINATOR_SEEDS_FROM)) cluster_groups_new(t);
-    if (t->forwards && !t->groups && seed >= SENDER_SEEDS_FROM) cluster_senders_new(t);
+    if (t->forwards && !t->groups && seed >= SENDER_SEEDS_FROM)
+        cluster_senders_new(t, hunted ? seed % 17 == 7 : seed >= KEYED_SEEDS_FROM);
 }
 
 static bool run_seed(sim_run *run) {
@@ -890,6 +892,8 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"certain-times-out", .broker = CNK_BROKER_BUG_CERTAIN_TIMES_OUT},
                                {"conflicts-itself", .broker = CNK_BROKER_BUG_CONFLICTS_ITSELF},
                                {"conflicts-early", .broker = CNK_BROKER_BUG_CONFLICTS_EARLY},
+                               {"keys-uncut", .log = CNK_LOG_BUG_KEYS_UNCUT},
+                               {"keys-unwritten", .log = CNK_LOG_BUG_KEYS_UNWRITTEN},
                                {"takes-data", .broker = CNK_BROKER_BUG_TAKES_DATA},
                                {"sends-data", .replica = CNK_REPLICA_BUG_SENDS_DATA},
                                {"keeps-deleted", .broker = CNK_BROKER_BUG_KEEPS_DELETED},

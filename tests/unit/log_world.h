@@ -1,4 +1,4 @@
-/* A log over a stream of a real WAL, driven as its replica does. For test_log.c and test_log_transactions.c. */
+/* A log over a stream of a real WAL, driven as its replica does. For test_log*.c. */
 #ifndef TEST_LOG_WORLD_H
 #define TEST_LOG_WORLD_H
 #include <check.h>
@@ -199,6 +199,8 @@ static inline void check_restores(const cnk_writer *snapshot, uint64_t applied) 
     cnk_log_shard shard = w.shard;
     cnk_writer a, b;
     shard.producers = 0;
+    shard.keys = 0;
+    shard.keyed = (cnk_list){0};
     ck_assert_int_eq(cnk_log_new(&shard, w.stream, snapshot->data, snapshot->len, applied, cnk_log_commit_index(w.log),
                                  NULL, &other),
                      0);
