@@ -1,7 +1,8 @@
 /* Turns JSON into Avro's binary encoding.
  *
  * The JSON does not name a union's branch. The encoder takes the first branch that holds the value exactly as the decoder
- * would write it. If there is none, it takes the first that holds the value after rounding, or with defaults. */
+ * would write it. If there is none, it takes the first that holds the value after rounding, or with defaults.
+ * Only Avro's own JSON encoding is `tagged`, and names the branch. */
 #include "base/utf8.h"
 #include "schema/avro.h"
 #include "schema/iso_time.h"
@@ -13,6 +14,7 @@ typedef struct encoder {
     cnk_writer *to;
     size_t start;
     bool exact;
+    bool tagged;     /* it is Avro's own JSON encoding, which has bytes as defaults have them */
     bool in_default; /* defaults know no logical types, and have a character for each byte */
 } encoder;
 
@@ -41,6 +43,7 @@ static void write_latin1(encoder *e, const cnk_json_value *value) {
         valid = c <= UINT8_MAX;
         cnk_write_u8(e->to, (uint8_t)c);
     }
+    if (!valid && e->tagged) cnk_schema_fail(e->w, "expected a string of the characters U+0000 to U+00FF");
     if (!valid) cnk_schema_fail(e->w, "the field is missing, and its default is invalid");
 }
 
@@ -48,7 +51,7 @@ static void write_bytes(encoder *e, const cnk_avro_type *type, const cnk_json_va
     const size_t start = e->to->len;
     if (type->kind == CNK_AVRO_STRING)
         cnk_schema_take_string(e->w, value, e->to);
-    else if (e->in_default)
+    else if (e->in_default || e->tagged)
         write_latin1(e, value);
     else if (type->decimal.precision)
         cnk_schema_take_decimal(e->w, value, &type->decimal, type->size, e->to);
@@ -119,10 +122,24 @@ static bool try_branches(encoder e, const cnk_avro_type *type, const cnk_json_va
     return i < type->names.count;
 }
 
+static void write_tagged(encoder *e, const cnk_avro_type *type, const cnk_json_value *value) {
+    const cnk_json_value *member = value->type == CNK_JSON_OBJECT && value->count == 1 ? value->first : NULL;
+    const cnk_schema_name *branch = member ? cnk_schema_names_find(&type->names, member->name) : NULL;
+    if (!branch) {
+        cnk_schema_fail(e->w, "a union needs an object whose one member is named after a branch, such as %s",
+                        type->names.count ? type->members[type->names.count - 1].name.p : "none");
+    } else if (cnk_schema_enter(e->w, NULL)) {
+        write_branch(e, type, branch->position, member);
+        cnk_schema_leave(e->w);
+    }
+}
+
 static void write_union(encoder *e, const cnk_avro_type *type, const cnk_json_value *value) {
     const cnk_schema_name *null = cnk_schema_names_find(&type->names, cnk_text_of("null"));
     if (null && value->type == CNK_JSON_NULL)
         write_branch(e, type, null->position, value);
+    else if (e->tagged)
+        write_tagged(e, type, value);
     else if (null && type->names.count == 2)
         write_branch(e, type, 1 - null->position, value);
     else if (!try_branches(*e, type, value, true) && (e->exact || !try_branches(*e, type, value, false)))
@@ -168,9 +185,9 @@ static void write_value(encoder *e, const cnk_avro_type *type, const cnk_json_va
         check_exact(e, type, value->text, start);
 }
 
-void cnk_avro_encode(cnk_schema_walk *w, const cnk_avro_type *type, bool framed, const cnk_json_value *value,
-                     cnk_writer *to) {
-    encoder e = {.w = w, .to = to, .start = to->len};
+void cnk_avro_encode(cnk_schema_walk *w, const cnk_avro_type *type, bool framed, bool tagged,
+                     const cnk_json_value *value, cnk_writer *to) {
+    encoder e = {.w = w, .to = to, .start = to->len, .tagged = tagged};
     if (cnk_avro_is_raw(type, framed))
         write_bytes(&e, type, value, false);
     else

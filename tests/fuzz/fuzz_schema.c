@@ -89,6 +89,10 @@ static void encode(const cnk_schema *schema, const char *message, cnk_text json)
         const int rc = check_json(cnk_schema_json(schema, NULL, record.data, record.len, &decoded), &decoded);
         CNK_ASSERT(rc != CHRONIK_EPROTO);
     }
+    record.len = decoded.len = 0;
+    if (cnk_schema_type_of(schema) == CNK_SCHEMA_AVRO &&
+        cnk_schema_encode_avro_json(schema, true, json, &record, NULL) == 0)
+        (void)check_json(cnk_schema_json(schema, NULL, record.data, record.len, &decoded), &decoded);
     cnk_writer_free(&record);
     cnk_writer_free(&decoded);
 }
