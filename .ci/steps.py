@@ -175,6 +175,8 @@ OTHERS = [
     script('daemon/ci_extremes', 7),
     script('admin/ci_http_edges', 5),
     script('http/ci_server', 25),
+    script('http/ci_produce', 15),
+    script('http/ci_produce_cluster', 70),
     script('search/ci_time_zones', 5),
     script('search/ci_columns', 8),
     script('sql/ci_service', 45),

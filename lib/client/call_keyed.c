@@ -32,7 +32,7 @@ static void keyed_done(cnk_produce *op);
 static void go_on(client_call *call);
 
 /* MurmurHash2 with the seed of Kafka's Java client, without its sign: so both choose the same partition. */
-static uint32_t hash_of(const uint8_t *key, size_t len) {
+uint32_t cnk_client_key_hash(const uint8_t *key, size_t len) {
     const uint32_t m = 0x5bd1e995;
     uint32_t h = 0x9747b28c ^ (uint32_t)len;
     size_t at = 0;
@@ -90,7 +90,7 @@ static int take_records(client_call *call, const chronik_record *records, size_t
                                         .value_len = r.value_len,
                                         .headers = h,
                                         .header_count = r.header_count},
-                               .hash = r.key ? hash_of(r.key, r.key_len) : NO_KEY};
+                               .hash = r.key ? cnk_client_key_hash(r.key, r.key_len) : NO_KEY};
         for (size_t n = 0; n < r.header_count; n++, h++) {
             const chronik_header *from = &r.headers[n];
             *h = (cnk_record_header){copy(&at, from->name ? from->name : "", from->name_len),

@@ -4,6 +4,9 @@
 
 #include "client/call.h"
 
+/* Returns the hash whose remainder is the key's partition. Any thread. */
+uint32_t cnk_client_key_hash(const uint8_t *key, size_t len);
+
 /* `user` is as for cnk_call_for_user; NULL: the host program asks. */
 int cnk_client_produce_keyed(chronik_node *node, const cnk_context *user, const char *topic,
                              const chronik_record *records, size_t record_count, chronik_queue *queue, void *opaque);

@@ -8,9 +8,13 @@
 #include "gateway/call.h"
 
 enum {
-    CNK_GATEWAY_APPEND_MS = 30000,    /* for all of one append */
-    CNK_GATEWAY_RECORDS_MAX = 100000, /* in one request */
+    CNK_GATEWAY_APPEND_MS = 30000,            /* for all of one append */
+    CNK_GATEWAY_RECORDS_MAX = 100000,         /* in one request */
+    CNK_GATEWAY_RECORDS_BYTES_MAX = 64 << 20, /* of these, once they are encoded */
+    CNK_GATEWAY_MEMORY_BYTES = 256 << 20,     /* in the arenas of all of a node's calls that append */
 };
+
+#define CNK_GATEWAY_EMPTY_KEY "the idempotency key is empty; give each new request its own"
 
 typedef enum cnk_gateway_state {
     CNK_GATEWAY_NOT_STORED,
@@ -26,9 +30,10 @@ typedef struct cnk_gateway_outcome {
     const char *why;   /* a sentence; NULL if it is stored */
     int32_t partition; /* -1: none was chosen */
     int64_t offset;    /* of the first record; -1 unless it is stored */
-    uint32_t count;    /* of its records; of a duplicate, those that the first request has stored */
-    bool duplicate;    /* the partition knew the idempotency key, and has stored nothing new */
-    uint32_t first;    /* the index of its first record. cnk_gateway_record.next leads to the others */
+    uint32_t count;    /* of its records */
+    bool
+        duplicate; /* the partition knew the idempotency key, and has stored nothing new. If the key had another number of records, the error is ECONFLICT */
+    uint32_t first; /* the index of its first record. cnk_gateway_record.next leads to the others */
     struct cnk_gateway_outcome *next;
 } cnk_gateway_outcome;
 
@@ -54,7 +59,7 @@ typedef struct cnk_gateway_append { /* zeroed at first */
     bool each_alone; /* a record that is too large, lacks a needed key or names no partition of the topic fails alone.
                         Otherwise it keeps all records from being stored */
     /* answered; in the call's arena */
-    cnk_gateway_outcome *outcomes;    /* a list: by partition, then in the order of the records */
+    cnk_gateway_outcome *outcomes;    /* a list: refused records, then the batches by partition */
     const cnk_gateway_outcome *worst; /* an unknown one, else one that is not stored; NULL: all records are stored */
     uint32_t at_fault;                /* the record that has kept all from being stored, or CNK_GATEWAY_NO_RECORD */
     /* append.c's */
@@ -66,5 +71,9 @@ typedef struct cnk_gateway_append { /* zeroed at first */
  * request's time. It encodes nothing by a schema. The caller checks and charges the quota. A call may run several appends,
  * one after the other. */
 void cnk_gateway_append_run(cnk_gateway_call *call, cnk_gateway_append *append, cnk_service_step *next);
+/* A handler's `cancel`. It cuts the call's append short if the node stops. After a client has left, the append goes on. */
+void cnk_gateway_append_cancel(cnk_gateway_call *call);
+/* Returns the size of a record as the first of a batch. Any thread. */
+size_t cnk_gateway_record_bytes(const cnk_record_spec *record);
 
 #endif

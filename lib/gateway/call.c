@@ -4,10 +4,12 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <strings.h>
 
 #include "base/error.h"
 #include "base/json_writer.h"
 #include "gateway/gateway.h"
+#include "http/text.h"
 #include "rest/call.h"
 #include "rest/quota.h"
 #include "shard/op_shard.h"
@@ -61,11 +63,13 @@ int cnk_gateway_call_run(cnk_http_request *r, const cnk_gateway_handler *h, cons
         return cnk_gateway_refuse_request(r, h, 503, NO_MEMORY);
     }
     call->rt = rt;
+    call->rest = cnk_rest_of(r);
     call->handler = h;
     call->waiter = r->waiter;
     call->starting = r;
     call->status = &status;
     cnk_rest_caller_init(&call->caller, r);
+    call->caller.peer = *r->peer; /* the audit log also names the host of the admin key */
     call->author = r->principal ? call->caller.principal : cnk_rest_author(r);
     memcpy(call->name, r->name, sizeof call->name);
     snprintf(call->second, sizeof call->second, "%s", second);
@@ -98,7 +102,43 @@ const cnk_meta_topic *cnk_gateway_topic(const cnk_gateway_call *call, const char
     return cnk_shard_view_topic(&view, cnk_text_of(name), NULL);
 }
 
-int cnk_gateway_status_of(int error) { return cnk_rest_status_of(error); }
+int cnk_gateway_status_of(int error) {
+    switch (error) {
+    case CHRONIK_ECLUSTERAUTH: return 403;
+    case CHRONIK_ECONFLICT: return 409;
+    case CHRONIK_EPROTO: return 422;
+    case CHRONIK_EUNSUPPORTED: return 501;
+    case CHRONIK_ECANCELED:
+    case CHRONIK_ENOTENOUGHREPLICAS: return 503;
+    default: return cnk_rest_status_of(error);
+    }
+}
+
+void cnk_gateway_audit_change(const cnk_gateway_call *call, const char *action, const char *resource,
+                              const char *name) {
+    const cnk_authorizer *a = &call->rt->authorizer;
+    const cnk_audit entry = {.event = "changed",
+                             .action = action,
+                             .resource = resource,
+                             .name = cnk_text_of(name),
+                             .principal = cnk_text_of(call->author),
+                             .host = cnk_text_of(call->caller.peer.host),
+                             .client_id = call->caller.context.client_id};
+    if (a->audit) a->audit(a->audit_arg, &entry);
+}
+
+cnk_text cnk_gateway_header(const cnk_http_request *r, const char *name) {
+    const char *value = NULL;
+    const size_t len = cnk_http_header(r->head, name, &value);
+    return (cnk_text){value, value ? len : 0};
+}
+
+bool cnk_gateway_has_type(const cnk_http_request *r, const char *type) {
+    const cnk_text value = cnk_gateway_header(r, "Content-Type");
+    const size_t len = strlen(type);
+    return value.p && value.len >= len && strncasecmp(value.p, type, len) == 0 &&
+           (value.len == len || value.p[len] == ';' || value.p[len] == ' ');
+}
 
 uint64_t cnk_gateway_charge(cnk_gateway_call *call, cnk_quota_kind kind, size_t bytes) {
     return cnk_rest_quota_charge(&call->caller, kind, bytes);
@@ -117,6 +157,15 @@ bool cnk_gateway_require_quota(cnk_gateway_call *call, cnk_quota_kind kind) {
     if (seconds == 0) return true;
     call->retry_s = seconds < UINT32_MAX ? (uint32_t)seconds : UINT32_MAX;
     cnk_gateway_refuse(call, 429, "%s", why);
+    return false;
+}
+
+bool cnk_gateway_require_producer(cnk_gateway_call *call) {
+    chronik_error err = CHRONIK_ERROR_INIT;
+    if (!cnk_gateway_require_right(call, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, call->name)) return false;
+    if (cnk_topic_name_check(call->name, strlen(call->name), &err) == 0)
+        return cnk_gateway_require_quota(call, CNK_QUOTA_PRODUCE);
+    cnk_gateway_refuse(call, 400, "%s", err.text);
     return false;
 }
 
@@ -158,6 +207,14 @@ void cnk_gateway_refuse(cnk_gateway_call *call, int status, const char *format, 
     va_end(arguments);
     replace_body(call, status, why);
     cnk_gateway_answer(call, status);
+}
+
+void cnk_gateway_refuse_for_memory(cnk_gateway_call *call) {
+    if (call->arena.total > CNK_GATEWAY_ARENA_BYTES_MAX / 2)
+        cnk_gateway_refuse(call, 413, "the request needs more than %d MiB of memory; send fewer records at once",
+                           CNK_GATEWAY_ARENA_BYTES_MAX >> 20);
+    else
+        cnk_gateway_refuse(call, 503, NO_MEMORY);
 }
 
 void cnk_gateway_close(cnk_gateway_call *call) {

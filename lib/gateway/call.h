@@ -21,7 +21,7 @@ typedef struct cnk_gateway_handler {
     unsigned access;    /* REST_RECORDS_* of rest/access.h. The handler checks the ACLs itself */
     bool takes_records; /* the body may have CNK_HTTP_RECORDS_MAX bytes */
     const cnk_gateway_parameter *parameters; /* ends with a NULL name; any other is refused. NULL: there are none */
-    /* Starts the call. `request` is borrowed until it returns. */
+    /* Starts the call. `request` is borrowed until it returns, and the text of its head as long as the call. */
     void (*begin)(cnk_gateway_call *call, const cnk_http_request *request);
     /* The client has gone, its time is over, or the node stops; `waiter` is NULL already. A handler that waits for long
      * cuts that short here. NULL: the steps run to their end. */
@@ -37,6 +37,7 @@ typedef struct cnk_gateway_handler {
 struct cnk_gateway_call {
     cnk_service_task task; /* an open one; task.shard is the request's shard */
     cnk_runtime *rt;
+    cnk_rest *rest; /* only its atomic members are for other shards than 0 */
     const cnk_gateway_handler *handler;
     cnk_http_conn *waiter;     /* NULL: the client has gone */
     cnk_runtime_caller caller; /* its context has the user's rights, and reaches any node */
@@ -75,18 +76,28 @@ const cnk_meta_topic *cnk_gateway_topic(const cnk_gateway_call *call, const char
 int cnk_gateway_status_of(int error);
 /* Counts bytes against the user's quota. Returns how many nanoseconds the user has to wait now. */
 uint64_t cnk_gateway_charge(cnk_gateway_call *call, cnk_quota_kind kind, size_t bytes);
+/* Tells the audit log that the caller has changed something, such as a "topic". */
+void cnk_gateway_audit_change(const cnk_gateway_call *call, const char *action, const char *resource, const char *name);
+/* Returns the value of a request's header. Its pointer is NULL if there is no such header. */
+cnk_text cnk_gateway_header(const cnk_http_request *request, const char *name);
+/* Returns whether the request's Content-Type is this one, whatever its case and its parameters. */
+bool cnk_gateway_has_type(const cnk_http_request *request, const char *type);
 
-/* Each of these two returns true, or has ended the call with a refusal. */
+/* Each of these returns true, or has ended the call with a refusal. */
 /* Checks an ACL. A refusal is 403, and goes to the audit log. */
 bool cnk_gateway_require_right(cnk_gateway_call *call, cnk_right right, cnk_resource resource, const char *name);
 /* Checks that the user is within the quota CNK_QUOTA_PRODUCE or CNK_QUOTA_FETCH. A refusal is 429. */
 bool cnk_gateway_require_quota(cnk_gateway_call *call, cnk_quota_kind kind);
+/* Checks the name in the path as a topic's, the right WRITE on it, and the quota for producing. */
+bool cnk_gateway_require_producer(cnk_gateway_call *call);
 
-/* Each of these three ends the call. No operation of its task may be under way. */
+/* Each of these ends the call. No operation of its task may be under way. */
 /* Sends `body` with this status, or 503 if that writer has failed. */
 void cnk_gateway_answer(cnk_gateway_call *call, int status);
 /* Replaces `body` with an error in the handler's form, and sends it. */
 void cnk_gateway_refuse(cnk_gateway_call *call, int status, const char *format, ...) CHRONIK_PRINTF(3, 4);
+/* Refuses after ENOMEM: with 413 if the request has filled its arena, otherwise with 503. */
+void cnk_gateway_refuse_for_memory(cnk_gateway_call *call);
 /* Sends nothing: the handler has ended its stream, or the client has gone. */
 void cnk_gateway_close(cnk_gateway_call *call);
 

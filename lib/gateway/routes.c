@@ -20,6 +20,7 @@ typedef struct route {
 /* The routes of one path stand together. */
 static const route routes[] = {
     /* producing */
+    {"POST", "/_topics/{topic}/records", &cnk_gateway_produce_handler},
 
     /* reading */
 
@@ -90,8 +91,7 @@ static int refuse_method(cnk_http_request *r, const route *of_path) {
 }
 
 static bool has_listed_origin(const cnk_http_request *r) {
-    cnk_text origin = {NULL, 0};
-    origin.len = cnk_http_header(r->head, "Origin", &origin.p);
+    const cnk_text origin = cnk_gateway_header(r, "Origin");
     if (!origin.p || !is_own_api(r->path) || cnk_text_is(origin, "null")) return false;
     for (const char *p = cnk_conf_text(cnk_rest_of(r)->rt->conf, CNK_CONF_HTTP_CORS_ORIGINS); *p;) {
         p += strspn(p, ", ");

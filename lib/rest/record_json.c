@@ -30,7 +30,7 @@ static int read_header(const cnk_json_value *pair, cnk_arena *arena, chronik_err
     return read_bytes(plain, coded, arena, err, &ret->value, &ret->value_len);
 }
 
-static int read_record(const cnk_json_value *v, cnk_arena *arena, chronik_error *err, chronik_record *ret) {
+int cnk_rest_record_read(const cnk_json_value *v, cnk_arena *arena, chronik_error *err, chronik_record *ret) {
     const cnk_json_value *list = cnk_json_member(v, "headers");
     chronik_header *headers = cnk_arena_alloc(arena, (list ? list->count : 0) * sizeof *headers + 1);
     if (!headers) return CHRONIK_ENOMEM;
@@ -53,7 +53,7 @@ int cnk_rest_records_read(const cnk_json_value *list, cnk_arena *arena, chronik_
     if (list->count == 0) return cnk_error(err, CHRONIK_EINVAL, 0, "give at least one record");
     chronik_record *records = cnk_arena_alloc(arena, list->count * sizeof *records), *next = records;
     int rc = records ? 0 : CHRONIK_ENOMEM;
-    for (const cnk_json_value *v = list->first; v && !rc; v = v->next) rc = read_record(v, arena, err, next++);
+    for (const cnk_json_value *v = list->first; v && !rc; v = v->next) rc = cnk_rest_record_read(v, arena, err, next++);
     if (!rc) *ret_records = records;
     return rc;
 }

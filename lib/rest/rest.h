@@ -28,6 +28,10 @@ typedef struct cnk_rest {
     size_t admin_count;               /* requests of /admin and of the page that are under way, also without a client */
     bool nodes_change;                /* a change of the cluster's nodes is under way, … */
     cnk_http_conn *nodes_waiter;      /* … for this client; NULL: it has gone */
+
+    /* lib/gateway's, on any shard */
+    _Atomic uint64_t gateway_bytes;       /* of the calls that append */
+    _Atomic uint64_t no_schemas_until_ns; /* the metadata's leader has just said that there is no _schemas */
 } cnk_rest;
 
 /* Every handler here expects a cnk_rest as the request's service. */

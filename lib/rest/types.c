@@ -25,6 +25,8 @@ static const type requests[] = {
     {"Record", "key?:string|null key_base64?:string value?:string|null value_base64?:string timestamp?:count "
                "headers?:any[]"},
     {"Records", "records:Record[] partition?:index"},
+    {"Envelope", "key?:any key_base64?:string value?:any value_base64?:string timestamp?:count headers?:any[] "
+                 "partition?:index topic?:any offset?:any key_schema?:any value_schema?:any"},
     {"Unencoded", "id:index json:string message?:string"},
     {"PartitionOffset", "partition:index offset:count"},
     {"Trim", "offsets:PartitionOffset[]"},
@@ -70,6 +72,10 @@ static const type answers[] = {
     {"TopicOptions", "options:TopicOption[]"},
     {"Outcome", "partition:integer offset:integer|null error?:string"},
     {"Outcomes", "partitions:Outcome[]"},
+    {"ProducedBatch", "partition:integer offset:integer|null count:integer state:string duplicate?:boolean "
+                      "error?:string lines?:integer[]"},
+    {"Produced", "topic:string partitions:ProducedBatch[] duplicate?:boolean key_schema_id?:integer "
+                 "value_schema_id?:integer error?:string"},
     {"Encoded", "base64:string"},
     {"GroupSummary", "group:string state:string type:string"},
     {"Groups", "groups:GroupSummary[]" MISSING},

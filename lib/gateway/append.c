@@ -1,0 +1,514 @@
+/* See append.h.
+ *
+ *     find the topic ─► check and place the records ─► a round: the next batch of each partition ─► … ─► the next step
+ *        └─ make it ─┘
+ *
+ * The borders of the batches depend only on the records' sizes, and each round derives its own key from the idempotency
+ * key. So a repeated request sends the same batches under the same keys, and stores only those that are missing (N14). */
+#include "gateway/append.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "client/call_keyed.h"
+#include "client/client.h"
+#include "codec/codec.h"
+#include "request/op_forward.h"
+#include "shard/op_shard.h"
+
+enum {
+    BATCH_BYTES_MAX = 1000000, /* unless it has a single record. It is below the default of max.message.bytes */
+    RECORD_SLACK_BYTES = 14,   /* for the deltas of timestamp and offset, which a record has behind a batch's first */
+    FEATURE_PAUSE_MS = 10,
+    LEADER_PAUSE_MS = 100,
+    WHY_BYTES = 600
+};
+#define NO_RECORD CNK_GATEWAY_NO_RECORD
+#define NO_MEMORY "the node is out of memory; try again"
+
+typedef struct batch {
+    cnk_gateway_outcome outcome;
+    struct batch *later; /* of the same partition */
+    size_t bytes;        /* at most */
+} batch;
+
+/* A partition that gets records. */
+typedef struct lane {
+    batch *due, *last; /* `due` is sent next; NULL: the partition is done, or has failed */
+    uint32_t last_record;
+    cnk_writer data;
+} lane;
+
+typedef struct append_run {
+    cnk_service_step *next;
+    uint64_t deadline_ns;
+    uint64_t key, round;
+    uint64_t reserved; /* of CNK_GATEWAY_MEMORY_BYTES */
+    bool asked;        /* the leader of the metadata has told whether the topic exists */
+    bool stopped;
+    lane *lanes; /* by partition; there are fewer with each round */
+    size_t lane_count;
+    cnk_produce produce;
+    cnk_create_topics create;
+    cnk_create_topic topic;
+    cnk_list_offsets list;
+    cnk_list_offsets_part end;
+} append_run;
+
+static void find_topic(cnk_service_task *task);
+static void send_round(cnk_service_task *task);
+
+static uint64_t now_ns(const cnk_gateway_call *call) {
+    const chronik_loop *loop = cnk_shard_loop(call->task.shard);
+    return loop->ops->now_ns(loop->self);
+}
+
+/* Returns 0 if no further operation may begin. */
+static int32_t left_ms(const cnk_gateway_call *call) {
+    const append_run *run = call->append->run;
+    const uint64_t now = now_ns(call);
+    return run->stopped || now >= run->deadline_ns ? 0 : (int32_t)((run->deadline_ns - now) / 1000000);
+}
+
+static const char *sentence(cnk_gateway_call *call, const char *format, ...) CHRONIK_PRINTF(2, 3);
+static const char *sentence(cnk_gateway_call *call, const char *format, ...) {
+    char text[WHY_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    char *copy = cnk_arena_alloc(&call->arena, strlen(text) + 1);
+    return copy ? memcpy(copy, text, strlen(text) + 1) : "the node has no memory to say why";
+}
+
+static void set_error(cnk_gateway_outcome *o, int error, const char *why) {
+    o->state = CNK_GATEWAY_NOT_STORED;
+    o->error = error;
+    o->status = cnk_gateway_status_of(error);
+    o->why = why;
+    o->offset = -1;
+}
+
+/* ---- the end -------------------------------------------------------------------------------------------------------- */
+
+static void finish(cnk_gateway_call *call, cnk_service_step *next) {
+    cnk_gateway_append *a = call->append;
+    for (const cnk_gateway_outcome *o = a->outcomes; o; o = o->next) {
+        int64_t offset = o->offset;
+        for (uint32_t i = o->first; i != NO_RECORD; i = a->records[i].next) {
+            a->records[i].outcome = o;
+            a->records[i].offset = o->error ? -1 : offset++;
+        }
+        if (o->error && (!a->worst || (o->state == CNK_GATEWAY_UNKNOWN && a->worst->state != o->state))) a->worst = o;
+    }
+    if (a->run) atomic_fetch_sub(&call->rest->gateway_bytes, a->run->reserved);
+    call->append = NULL;
+    cnk_service_task_begin(&call->task, NULL, next);
+    cnk_service_task_end(&call->task, 0, NULL);
+}
+
+static void refuse_all(cnk_gateway_append *a, int error, const char *why) {
+    a->refusal = (cnk_gateway_outcome){.partition = -1, .count = (uint32_t)a->count};
+    set_error(&a->refusal, error, why);
+    a->outcomes = &a->refusal;
+    for (size_t i = 0; i < a->count; i++) a->records[i].next = i + 1 < a->count ? (uint32_t)i + 1 : NO_RECORD;
+}
+
+/* Ends the append before any batch was sent. */
+static void fail(cnk_gateway_call *call, int error, const char *why) {
+    refuse_all(call->append, error, why);
+    finish(call, call->append->run->next);
+}
+
+void cnk_gateway_append_cancel(cnk_gateway_call *call) {
+    if (!call->append || atomic_load(&call->rt->state) == CNK_RUNTIME_READY) return;
+    call->append->run->stopped = true;
+    cnk_service_task_cancel(&call->task);
+}
+
+/* ---- rounds --------------------------------------------------------------------------------------------------------- */
+
+static void fail_lane(lane *l, int error, const char *why) {
+    set_error(&l->due->outcome, error, why);
+    for (batch *b = l->due->later; b; b = b->later)
+        set_error(&b->outcome, error, "these records were not sent, since earlier ones of their partition have failed");
+    l->due = NULL;
+}
+
+static void fail_lanes(cnk_gateway_call *call, int error, const char *why) {
+    append_run *run = call->append->run;
+    for (lane *l = run->lanes; l < run->lanes + run->lane_count; l++) {
+        cnk_writer_free(&l->data);
+        fail_lane(l, error, why);
+    }
+    finish(call, run->next);
+}
+
+/* request/op_produce.h names these errors. */
+static bool leaves_open(int error) {
+    return error == CHRONIK_ESTORAGE || error == CHRONIK_ESHUTDOWN || error == CHRONIK_ECANCELED ||
+           error == CHRONIK_ETIMEDOUT;
+}
+
+static const char *why_failed(cnk_gateway_call *call, const cnk_produce_part *part) {
+    char why[CNK_FORWARD_WHY_BYTES];
+    const int error = part->error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : part->error;
+    const bool of_leader = error == CHRONIK_ELEADERUNAVAILABLE || error == CHRONIK_ENOTLEADER;
+    const char *text = of_leader          ? cnk_broker_forward_why(error, part->route.leader.id, why)
+                       : part->error_text ? part->error_text
+                                          : chronik_strerror(error);
+    if (!leaves_open(error)) return sentence(call, "%s", text);
+    return sentence(call, "the records may be stored or not (%s). %s", text,
+                    call->append->idempotency_key.p
+                        ? "Repeat the request with the same idempotency key"
+                        : "A repeated request may store them twice, unless both have the header Idempotency-Key");
+}
+
+static void take_part(cnk_gateway_call *call, lane *l, const cnk_produce_part *part) {
+    cnk_gateway_outcome *o = &l->due->outcome;
+    o->duplicate = !part->error && part->duplicate_count > 0;
+    if (part->error) {
+        fail_lane(l, part->error, why_failed(call, part));
+        if (!leaves_open(part->error)) return;
+        o->state = CNK_GATEWAY_UNKNOWN;
+        o->status = 504;
+    } else if (o->duplicate && (uint32_t)part->duplicate_count != o->count) {
+        fail_lane(
+            l, CHRONIK_ECONFLICT,
+            sentence(call,
+                     "an earlier request with this idempotency key had %d records for the partition, and this one "
+                     "has %u. Give each new request a new key",
+                     (int)part->duplicate_count, (unsigned)o->count));
+    } else {
+        o->state = CNK_GATEWAY_STORED;
+        o->status = 200;
+        o->offset = part->base_offset;
+        l->due = l->due->later;
+    }
+}
+
+static void on_produced(cnk_service_task *task) {
+    cnk_gateway_call *call = cnk_gateway_call_of(task);
+    append_run *run = call->append->run;
+    size_t open = 0;
+    if (task->refused && task->error == CHRONIK_EAGAIN && left_ms(call) > FEATURE_PAUSE_MS) {
+        cnk_service_sleep(task, FEATURE_PAUSE_MS, send_round);
+        return;
+    }
+    if (task->refused) {
+        const bool of_key = task->error == CHRONIK_EUNSUPPORTED && run->key;
+        fail_lanes(call, task->error, of_key ? CNK_PRODUCE_KEY_UNSUPPORTED : chronik_strerror(task->error));
+        return;
+    }
+    for (size_t i = 0; i < run->lane_count; i++) {
+        cnk_writer_free(&run->lanes[i].data);
+        take_part(call, &run->lanes[i], &run->produce.parts[i]);
+        if (run->lanes[i].due) run->lanes[open++] = run->lanes[i];
+    }
+    run->lane_count = open;
+    run->round++;
+    if (open > 0)
+        send_round(task);
+    else
+        finish(call, run->next);
+}
+
+static int build(const cnk_gateway_append *a, lane *l) {
+    cnk_batch_builder builder;
+    int rc = 0;
+    cnk_writer_free(&l->data);
+    cnk_writer_growing(&l->data, 0);
+    cnk_batch_builder_init(&builder, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
+    cnk_batch_builder_producer(&builder, -1, -1, -1);
+    cnk_batch_builder_expect(&builder, 0, l->due->bytes);
+    for (uint32_t i = l->due->outcome.first; i != NO_RECORD && !rc; i = a->records[i].next)
+        rc = cnk_batch_builder_add(&builder, &a->records[i].spec);
+    if (!rc) rc = cnk_batch_builder_finish(&builder, &l->data);
+    cnk_batch_builder_free(&builder);
+    return rc;
+}
+
+/* Logs store these keys, so the derivation never changes. No principal is empty, so no client can name such a key. */
+static int key_of_round(const append_run *run, uint64_t *ret_key) {
+    uint8_t both[16];
+    *ret_key = run->key;
+    if (!run->key || run->round == 0) return 0;
+    cnk_store_be64(both, run->key);
+    cnk_store_be64(both + 8, run->round);
+    return cnk_produce_key(cnk_text_of(""), (cnk_text){(const char *)both, sizeof both}, ret_key);
+}
+
+static void send_round(cnk_service_task *task) {
+    cnk_gateway_call *call = cnk_gateway_call_of(task);
+    const cnk_gateway_append *a = call->append;
+    append_run *run = a->run;
+    const int32_t ms = left_ms(call);
+    if (ms == 0) {
+        fail_lanes(call, CHRONIK_EAGAIN, "these records were not sent, since the time was over; try again");
+        return;
+    }
+    run->produce = (cnk_produce){.context = cnk_gateway_context(call, ms),
+                                 .acks = -1,
+                                 .timeout_ms = ms,
+                                 .version = CNK_PRODUCE_VERSION_INTERNAL,
+                                 .joinable = !run->key,
+                                 .parts = run->produce.parts,
+                                 .part_count = run->lane_count};
+    int rc = key_of_round(run, &run->produce.key);
+    for (size_t i = 0; i < run->lane_count && !rc; i++) {
+        lane *l = &run->lanes[i];
+        rc = build(a, l);
+        run->produce.parts[i] =
+            (cnk_produce_part){.route = {.topic = cnk_text_of(a->topic), .partition = l->due->outcome.partition},
+                               .data = l->data.data,
+                               .len = (uint32_t)l->data.len};
+    }
+    if (rc)
+        fail_lanes(call, CHRONIK_ENOMEM, NO_MEMORY);
+    else
+        cnk_service_produce(task, &run->produce, on_produced);
+}
+
+/* ---- placing the records -------------------------------------------------------------------------------------------- */
+
+static size_t slice_bytes(const void *p, size_t len) { return p ? cnk_varint_size((int64_t)len) + len : 1; }
+
+size_t cnk_gateway_record_bytes(const cnk_record_spec *r) {
+    size_t bytes = 3 + slice_bytes(r->key, r->key_len) + slice_bytes(r->value, r->value_len) +
+                   cnk_varint_size((int64_t)r->header_count);
+    for (const cnk_record_header *h = r->headers; r->header_count && h < r->headers + r->header_count; h++)
+        bytes += slice_bytes(h->key, (size_t)h->key_len) + slice_bytes(h->value, (size_t)h->value_len);
+    return cnk_varint_size((int64_t)bytes) + bytes;
+}
+
+/* Finds what the log would refuse, so that the record does not take its batch with it. Returns 0 if there is nothing. */
+static int check_record(cnk_gateway_call *call, const cnk_meta_topic *topic, const cnk_gateway_record *r,
+                        int64_t now_ms, const char **ret_why) {
+    const cnk_topic_settings *s = &topic->settings;
+    const size_t bytes = CNK_BATCH_HEADER_BYTES + cnk_gateway_record_bytes(&r->spec);
+    const int64_t ahead_ms = r->spec.timestamp - now_ms;
+    if (r->partition >= topic->partition_count) {
+        *ret_why = sentence(call, "the topic has no partition %d; its last is %d", (int)r->partition,
+                            (int)topic->partition_count - 1);
+        return CHRONIK_EINVALIDPARTITIONS;
+    }
+    if (bytes > s->max_message_bytes) {
+        *ret_why = sentence(call, "the record needs %zu bytes, and the topic's max.message.bytes is %u", bytes,
+                            (unsigned)s->max_message_bytes);
+        return CHRONIK_EMESSAGETOOLARGE;
+    }
+    *ret_why = "the topic is compacted, so each record needs a key";
+    if (s->compact && !r->spec.key) return CHRONIK_EINVALIDRECORD;
+    *ret_why = "the timestamp must be in milliseconds, and within the topic's message.timestamp.before.max.ms and "
+               "message.timestamp.after.max.ms";
+    if (!s->append_time && (ahead_ms > s->timestamp_after_max_ms || -ahead_ms > s->timestamp_before_max_ms))
+        return CHRONIK_EINVALIDTIMESTAMP;
+    return 0;
+}
+
+static int add_to_lane(cnk_gateway_call *call, lane *l, int32_t partition, uint32_t index, size_t batch_bytes_max) {
+    cnk_gateway_record *records = call->append->records;
+    const size_t bytes = cnk_gateway_record_bytes(&records[index].spec) + RECORD_SLACK_BYTES;
+    if (l->last && l->last->bytes + bytes <= batch_bytes_max) {
+        records[l->last_record].next = index;
+    } else {
+        batch *b = cnk_gateway_array(call, 1, sizeof *b);
+        if (!b) return CHRONIK_ENOMEM;
+        *b = (batch){.outcome = {.partition = partition, .first = index}, .bytes = CNK_BATCH_HEADER_BYTES};
+        *(l->last ? &l->last->later : &l->due) = b;
+        l->last = b;
+    }
+    l->last->bytes += bytes;
+    l->last->outcome.count++;
+    l->last_record = index;
+    return 0;
+}
+
+/* Puts each record into a batch of `all[its partition]`, or lists it as refused. `*end` is the end of the outcomes. */
+static int sort(cnk_gateway_call *call, const cnk_meta_topic *topic, lane *all, cnk_gateway_outcome ***end,
+                const char **ret_why) {
+    cnk_gateway_append *a = call->append;
+    const chronik_loop *loop = cnk_shard_loop(call->task.shard);
+    const int64_t now_ms = loop->ops->wall_ms(loop->self);
+    const uint64_t turn = a->run->key ? a->run->key : atomic_fetch_add(&call->rt->client->keyless, 1);
+    const size_t limit = topic->settings.max_message_bytes;
+    for (uint32_t i = 0; i < a->count; i++) {
+        cnk_gateway_record *r = &a->records[i];
+        r->next = NO_RECORD;
+        if (r->spec.timestamp < 0) r->spec.timestamp = now_ms;
+        const int error = check_record(call, topic, r, now_ms, ret_why);
+        if (error && !a->each_alone) {
+            a->at_fault = i;
+            return error;
+        }
+        if (error) {
+            cnk_gateway_outcome *o = **end = cnk_gateway_array(call, 1, sizeof *o);
+            if (!o) return CHRONIK_ENOMEM;
+            *o = (cnk_gateway_outcome){.partition = -1, .count = 1, .first = i};
+            set_error(o, error, *ret_why);
+            *end = &o->next;
+            continue;
+        }
+        const uint64_t choice = r->partition >= 0 ? (uint64_t)r->partition
+                                : r->spec.key     ? cnk_client_key_hash(r->spec.key, r->spec.key_len)
+                                                  : turn;
+        const int32_t p = (int32_t)(choice % (uint64_t)topic->partition_count);
+        if (add_to_lane(call, &all[p], p, i, limit < BATCH_BYTES_MAX ? limit : BATCH_BYTES_MAX)) return CHRONIK_ENOMEM;
+    }
+    return 0;
+}
+
+static int place(cnk_gateway_call *call, const cnk_meta_topic *topic, const char **ret_why) {
+    append_run *run = call->append->run;
+    cnk_gateway_outcome **end = &call->append->outcomes;
+    const size_t partitions = (size_t)topic->partition_count;
+    lane *all = cnk_calloc(partitions, sizeof *all);
+    size_t used = 0;
+    int rc = all ? sort(call, topic, all, &end, ret_why) : CHRONIK_ENOMEM;
+    for (size_t p = 0; !rc && p < partitions; p++) {
+        for (batch *b = all[p].due; b; b = b->later) {
+            *end = &b->outcome;
+            end = &b->outcome.next;
+        }
+        if (all[p].due) all[used++] = all[p];
+    }
+    if (!rc && used > 0) {
+        run->lanes = cnk_gateway_array(call, used, sizeof *run->lanes);
+        run->produce.parts = cnk_gateway_array(call, used, sizeof *run->produce.parts);
+        if (run->lanes && run->produce.parts)
+            memcpy(run->lanes, all, (run->lane_count = used) * sizeof *all);
+        else
+            rc = CHRONIK_ENOMEM;
+    }
+    if (rc == CHRONIK_ENOMEM) *ret_why = NO_MEMORY;
+    cnk_free(all);
+    return rc;
+}
+
+/* ---- the topic ------------------------------------------------------------------------------------------------------ */
+
+static void on_created(cnk_service_task *task) {
+    cnk_gateway_call *call = cnk_gateway_call_of(task);
+    append_run *run = call->append->run;
+    if (task->error == CHRONIK_ENOTCONTROLLER) {
+        cnk_service_sleep(task, LEADER_PAUSE_MS, find_topic);
+    } else if (task->error) {
+        fail(call, task->error, task->text && task->text[0] ? task->text : chronik_strerror(task->error));
+    } else {
+        run->asked = true;
+        if (run->topic.partitions_made > 0)
+            cnk_gateway_audit_change(call, "CreateTopics", "topic", call->append->topic);
+        find_topic(task);
+    }
+}
+
+/* It also succeeds if the topic exists, and this node has not heard of it yet. */
+static void create(cnk_gateway_call *call) {
+    append_run *run = call->append->run;
+    const int32_t ms = left_ms(call);
+    if (ms == 0) {
+        fail(call, CHRONIK_ENOTCONTROLLER, "the topic cannot be made while the metadata has no leader; try again");
+        return;
+    }
+    run->topic = (cnk_create_topic){.name = cnk_text_of(call->append->topic), .partitions = -1, .replication = -1};
+    run->create = (cnk_create_topics){.context = cnk_gateway_context(call, ms),
+                                      .timeout_ms = ms,
+                                      .automatic = true,
+                                      .topics = &run->topic,
+                                      .topic_count = 1};
+    cnk_service_create_topics(&call->task, &run->create, on_created);
+}
+
+static bool wants_topic_made(const cnk_gateway_call *call) {
+    return call->append->creates && cnk_conf_bool(call->rt->conf, CNK_CONF_AUTO_CREATE);
+}
+
+static bool may_create(const cnk_gateway_call *call) {
+    const cnk_context *user = &call->caller.context;
+    return cnk_shard_may_use(user, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME)) ||
+           cnk_shard_may_use(user, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, cnk_text_of(call->append->topic));
+}
+
+static void refuse_missing(cnk_gateway_call *call) {
+    const char *topic = call->append->topic;
+    if (!wants_topic_made(call) || may_create(call)) {
+        fail(call, CHRONIK_EUNKNOWNTOPIC, sentence(call, "there is no topic '%s'; create it first", topic));
+        return;
+    }
+    cnk_shard_audit_refusal(&call->caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, cnk_text_of(topic));
+    fail(call, CHRONIK_ETOPICAUTH,
+         sentence(call, "there is no topic '%s', and %s needs the permission CREATE to make it", topic, call->author));
+}
+
+static void on_confirmed(cnk_service_task *task) {
+    cnk_gateway_call *call = cnk_gateway_call_of(task);
+    call->append->run->asked = true;
+    if (cnk_gateway_status_of(task->error) == 503 && !cnk_gateway_topic(call, call->append->topic))
+        fail(call, task->error, "this node does not know the topic, and the metadata has no leader; try again");
+    else
+        find_topic(task);
+}
+
+/* This node's metadata may be behind. Any operation on the topic brings it up to date (E6). */
+static void confirm_missing(cnk_gateway_call *call) {
+    append_run *run = call->append->run;
+    run->end = (cnk_list_offsets_part){
+        .route.topic = cnk_text_of(call->append->topic), .leader_epoch = -1, .timestamp = CNK_OFFSET_LATEST};
+    run->list =
+        (cnk_list_offsets){.context = cnk_gateway_context(call, left_ms(call)), .parts = &run->end, .part_count = 1};
+    cnk_service_list_offsets(&call->task, &run->list, on_confirmed);
+}
+
+static void find_topic(cnk_service_task *task) {
+    cnk_gateway_call *call = cnk_gateway_call_of(task);
+    const cnk_gateway_append *a = call->append;
+    const cnk_meta_topic *topic = cnk_gateway_topic(call, a->topic);
+    const char *why = "only the broker writes to this topic";
+    if (!topic || topic->partition_count == 0) {
+        if (a->run->asked)
+            refuse_missing(call);
+        else if (wants_topic_made(call) && may_create(call))
+            create(call);
+        else
+            confirm_missing(call);
+        return;
+    }
+    int rc = cnk_shard_may(&call->caller.context, CNK_RIGHT_WRITE, topic);
+    if (rc == CHRONIK_ETOPICAUTH) why = chronik_strerror(rc);
+    if (!rc) rc = place(call, topic, &why);
+    if (rc)
+        fail(call, rc, why);
+    else if (a->run->lane_count == 0)
+        finish(call, a->run->next);
+    else
+        send_round(task);
+}
+
+/* The server counts the bodies. Small records need many times their size, so that memory has a limit of its own. */
+static bool reserve(cnk_gateway_call *call, append_run *run) {
+    run->reserved = call->arena.total;
+    return atomic_fetch_add(&call->rest->gateway_bytes, run->reserved) + run->reserved <= CNK_GATEWAY_MEMORY_BYTES;
+}
+
+void cnk_gateway_append_run(cnk_gateway_call *call, cnk_gateway_append *a, cnk_service_step *next) {
+    char denial[CNK_RUNTIME_WHY_BYTES];
+    append_run *run = a->run = cnk_gateway_array(call, 1, sizeof *run);
+    call->append = a;
+    a->at_fault = NO_RECORD;
+    if (call->waiter) cnk_http_wait(call->waiter, CNK_GATEWAY_APPEND_MS);
+    if (!run) {
+        refuse_all(a, CHRONIK_ENOMEM, NO_MEMORY);
+        finish(call, next);
+        return;
+    }
+    run->next = next;
+    run->deadline_ns = now_ns(call) + CNK_GATEWAY_APPEND_MS * UINT64_C(1000000);
+    if (!cnk_runtime_caller_may(&call->caller, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, a->topic, denial))
+        fail(call, CHRONIK_ETOPICAUTH, sentence(call, "%s", denial));
+    else if (!reserve(call, run))
+        fail(call, CHRONIK_EBUSY, "too many records wait at this node; try again");
+    else if (a->idempotency_key.p && cnk_produce_key(cnk_text_of(call->author), a->idempotency_key, &run->key))
+        fail(call, CHRONIK_ENOMEM, NO_MEMORY);
+    else
+        find_topic(&call->task);
+}

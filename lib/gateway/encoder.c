@@ -1,0 +1,46 @@
+/* See encoder.h. */
+#include "gateway/encoder.h"
+
+#include "base/error.h"
+#include "base/json.h"
+#include "registry/call.h"
+
+static int encode(const cnk_gateway_encoder *e, cnk_text json, cnk_writer *to, chronik_error *err) {
+    if (e->avro_json) return cnk_schema_encode_avro_json(e->schema, !e->bare, json, to, err);
+    return cnk_schema_encode(e->schema, e->message ? e->message : "", !e->bare, json, to, err);
+}
+
+static int encode_as_string(const cnk_gateway_encoder *e, cnk_text words, cnk_writer *to) {
+    cnk_writer json;
+    if (!cnk_registry_is_utf8(words)) return CHRONIK_EINVAL;
+    cnk_writer_growing(&json, 0);
+    cnk_json_write(&json, words.p, words.len);
+    const int rc = json.error ? json.error : encode(e, (cnk_text){(const char *)json.data, json.len}, to, NULL);
+    cnk_writer_free(&json);
+    return rc;
+}
+
+int cnk_gateway_encode(const cnk_gateway_encoder *e, cnk_arena *arena, chronik_error *err, const void **bytes,
+                       size_t *len) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const cnk_text json = {*bytes, *len};
+    cnk_writer out;
+    if (!e->schema || !json.p) return 0;
+    cnk_writer_growing(&out, 0);
+    if (!e->bare) {
+        cnk_write_u8(&out, 0);
+        cnk_write_be32(&out, (uint32_t)e->id);
+    }
+    int rc = out.error ? out.error : encode(e, json, &out, &why);
+    if (rc == CHRONIK_EINVAL && e->takes_words) rc = encode_as_string(e, json, &out);
+    void *copy = rc ? NULL : cnk_arena_alloc(arena, out.len);
+    if (copy) {
+        if (out.len) memcpy(copy, out.data, out.len);
+        *bytes = copy;
+        *len = out.len;
+    }
+    cnk_writer_free(&out);
+    if (rc && rc != CHRONIK_ENOMEM)
+        return cnk_error(err, CHRONIK_EPROTO, 0, "does not fit the schema with the id %d: %s", (int)e->id, why.text);
+    return copy ? 0 : CHRONIK_ENOMEM;
+}

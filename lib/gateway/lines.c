@@ -1,0 +1,136 @@
+/* See lines.h. */
+#include "gateway/lines.h"
+
+#include "base/error.h"
+#include "base/json_view.h"
+#include "rest/record_json.h"
+#include "rest/types.h"
+
+/* Takes the next line that is not empty from `rest`, and counts all lines in `*number`. Returns false at the end. */
+static bool next_line(cnk_text *rest, uint32_t *number, cnk_text *ret_line) {
+    while (rest->len > 0) {
+        const char *end = memchr(rest->p, '\n', rest->len);
+        cnk_text line = {rest->p, end ? (size_t)(end - rest->p) : rest->len};
+        const size_t taken = line.len + (end != NULL);
+        *rest = (cnk_text){rest->p + taken, rest->len - taken};
+        ++*number;
+        if (end && line.len > 0 && line.p[line.len - 1] == '\r') line.len--;
+        *ret_line = line;
+        if (line.len > 0) return true;
+    }
+    return false;
+}
+
+static int check_json(cnk_text line, chronik_error *err) {
+    cnk_json json;
+    cnk_json_type type;
+    cnk_json_open(&json, line.p, line.len);
+    do type = cnk_json_next(&json);
+    while (type != CNK_JSON_END && type != CNK_JSON_ERROR);
+    if (type == CNK_JSON_END) return 0;
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "this is not one JSON value. Lines of other text need raw=true. With curl, send a file by "
+                     "--data-binary, since -d removes its line breaks");
+}
+
+/* ---- envelopes ------------------------------------------------------------------------------------------------------ */
+
+/* A key or value that is no string stands for its own JSON text, as it is written. */
+static int take_json(const cnk_json_value *envelope, cnk_text line, const char *name, cnk_arena *arena,
+                     chronik_error *err, const void **bytes, size_t *len) {
+    const cnk_json_value *v = cnk_json_member(envelope, name);
+    if (!v || v->type == CNK_JSON_STRING || v->type == CNK_JSON_NULL) return 0;
+    if (*bytes) return cnk_error(err, CHRONIK_EINVAL, 0, "give a %s as JSON or in base64, not both", name);
+    char *copy = cnk_arena_alloc(arena, line.len + 1);
+    if (!copy) return CHRONIK_ENOMEM;
+    memcpy(copy, line.p, line.len);
+    copy[line.len] = '\0';
+    const char *start = strlen(copy) == line.len ? cnk_json_view_member(strchr(copy, '{'), name) : NULL;
+    if (!start) return cnk_error(err, CHRONIK_EINVAL, 0, "escape each NUL byte, and write '%s' without escapes", name);
+    *bytes = line.p + (start - copy);
+    *len = (size_t)(cnk_json_view_end(start) - start);
+    return 0;
+}
+
+static int add_headers(cnk_record_spec *to, const chronik_record *from, cnk_arena *arena) {
+    if (from->header_count == 0) return 0;
+    cnk_record_header *all = cnk_arena_alloc(arena, (to->header_count + from->header_count) * sizeof *all);
+    if (!all) return CHRONIK_ENOMEM;
+    if (to->header_count) memcpy(all, to->headers, to->header_count * sizeof *all);
+    for (const chronik_header *h = from->headers; h < from->headers + from->header_count; h++)
+        all[to->header_count++] = (cnk_record_header){(const uint8_t *)h->name, h->value, (int32_t)h->name_len,
+                                                      h->value ? (int32_t)h->value_len : -1};
+    to->headers = all;
+    return 0;
+}
+
+/* Bytes in base64 are exact, so no schema encodes them. */
+static int read_envelope(cnk_gateway_lines *l, cnk_text line, cnk_arena *arena, chronik_error *err,
+                         cnk_gateway_record *r) {
+    const cnk_json_value *v = NULL;
+    chronik_record read;
+    int rc = cnk_rest_type_read("Envelope", line, arena, err, &v);
+    if (!rc) rc = cnk_rest_record_read(v, arena, err, &read);
+    if (!rc) rc = take_json(v, line, "key", arena, err, &read.key, &read.key_len);
+    if (!rc) rc = take_json(v, line, "value", arena, err, &read.value, &read.value_len);
+    if (!rc) rc = add_headers(&r->spec, &read, arena);
+    if (rc) return rc;
+    l->part = "key";
+    if (!cnk_json_member(v, "key_base64")) rc = cnk_gateway_encode(&l->key, arena, err, &read.key, &read.key_len);
+    if (rc) return rc;
+    l->part = "value";
+    if (!cnk_json_member(v, "value_base64"))
+        rc = cnk_gateway_encode(&l->value, arena, err, &read.value, &read.value_len);
+    if (read.key || cnk_json_member(v, "key")) {
+        r->spec.key = read.key;
+        r->spec.key_len = read.key_len;
+    }
+    r->spec.value = read.value;
+    r->spec.value_len = read.value_len;
+    if (read.timestamp_ms >= 0) r->spec.timestamp = read.timestamp_ms;
+    if (cnk_json_member(v, "partition")) r->partition = (int32_t)cnk_rest_number(v, "partition");
+    return rc;
+}
+
+/* ---- the body ------------------------------------------------------------------------------------------------------- */
+
+static int read_value(cnk_gateway_lines *l, cnk_text text, cnk_arena *arena, chronik_error *err,
+                      cnk_gateway_record *r) {
+    const int rc = l->form == CNK_GATEWAY_JSON_LINES ? check_json(text, err) : 0;
+    r->spec.value = text.p ? text.p : "";
+    r->spec.value_len = text.len;
+    l->part = "value";
+    return rc ? rc : cnk_gateway_encode(&l->value, arena, err, &r->spec.value, &r->spec.value_len);
+}
+
+static int add_record(cnk_gateway_lines *l, cnk_text text, cnk_arena *arena, chronik_error *err) {
+    cnk_gateway_record *r = &l->records[l->count];
+    *r = l->common;
+    l->numbers[l->count++] = l->line ? l->line : 1;
+    const int rc =
+        l->form == CNK_GATEWAY_ENVELOPES ? read_envelope(l, text, arena, err, r) : read_value(l, text, arena, err, r);
+    if (rc) return rc;
+    l->bytes += cnk_gateway_record_bytes(&r->spec);
+    if (l->bytes <= CNK_GATEWAY_RECORDS_BYTES_MAX) return 0;
+    return cnk_error(err, CHRONIK_EMESSAGETOOLARGE, 0,
+                     "the records exceed %d MiB with their keys and headers; send fewer at once",
+                     CNK_GATEWAY_RECORDS_BYTES_MAX >> 20);
+}
+
+int cnk_gateway_lines_read(cnk_gateway_lines *l, cnk_text content, cnk_arena *arena, chronik_error *err) {
+    cnk_text rest = content, line;
+    size_t count = l->form == CNK_GATEWAY_WHOLE;
+    for (uint32_t number = 0; l->form != CNK_GATEWAY_WHOLE && next_line(&rest, &number, &line);) count++;
+    if (count == 0) return cnk_error(err, CHRONIK_EINVAL, 0, "the body has no lines; send one for each record");
+    if (count > CNK_GATEWAY_RECORDS_MAX)
+        return cnk_error(err, CHRONIK_EMESSAGETOOLARGE, 0, "the body has %zu records; send at most %d at once", count,
+                         CNK_GATEWAY_RECORDS_MAX);
+    l->records = cnk_arena_alloc(arena, count * sizeof *l->records);
+    l->numbers = cnk_arena_alloc(arena, count * sizeof *l->numbers);
+    if (!l->records || !l->numbers) return CHRONIK_ENOMEM;
+    l->part = "key";
+    int rc = cnk_gateway_encode(&l->key, arena, err, &l->common.spec.key, &l->common.spec.key_len);
+    if (l->form == CNK_GATEWAY_WHOLE) return rc ? rc : add_record(l, content, arena, err);
+    for (rest = content; !rc && next_line(&rest, &l->line, &line);) rc = add_record(l, line, arena, err);
+    return rc;
+}
