@@ -106,6 +106,8 @@
       "Whether the web page changes nothing: it offers no actions, and changes from browsers are refused.")           \
     X(CONSOLE_HISTORY, NET, "console.history.interval.ms", MS, "30000", 0, 3600000, "", 0, "",                        \
       "The time between two points in the web page's charts of rate and lag. They have 120 points. 0: no charts.")    \
+    X(REST_PROXY_PORT, NET, "rest.proxy.port", PORT, "", 0, 65535, "", 0, "",                                         \
+      "A port for clients of Confluent's REST Proxy, such as 8082. Unset: they are served only below /_rest at http.port.")\
     X(METRICS_PORT, NET, "metrics.port", PORT, "", 0, 65535, "", 0, "",                                               \
       "One more port for /metrics. Unset: none.")                                                                     \
     X(METRICS_OPEN, NET, "metrics.open", BOOL, "false", 0, 0, "", 0, "",                                              \

@@ -163,6 +163,7 @@ bool cnk_gateway_require_quota(cnk_gateway_call *call, cnk_quota_kind kind) {
 bool cnk_gateway_require_producer(cnk_gateway_call *call) {
     chronik_error err = CHRONIK_ERROR_INIT;
     if (!cnk_gateway_require_right(call, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, call->name)) return false;
+    cnk_http_wait(call->waiter, CNK_GATEWAY_JOB_WAIT_MS);
     if (cnk_topic_name_check(call->name, strlen(call->name), &err) == 0)
         return cnk_gateway_require_quota(call, CNK_QUOTA_PRODUCE);
     cnk_gateway_refuse(call, 400, "%s", err.text);

@@ -12,6 +12,7 @@
 #include "service/task.h"
 
 enum { CNK_GATEWAY_ARENA_BYTES_MAX = 128 << 20 };
+enum { CNK_GATEWAY_JOB_WAIT_MS = 20000 }; /* for the job that reads a producer's body */
 
 typedef struct cnk_gateway_call cnk_gateway_call;
 
@@ -88,7 +89,7 @@ bool cnk_gateway_has_type(const cnk_http_request *request, const char *type);
 bool cnk_gateway_require_right(cnk_gateway_call *call, cnk_right right, cnk_resource resource, const char *name);
 /* Checks that the user is within the quota CNK_QUOTA_PRODUCE or CNK_QUOTA_FETCH. A refusal is 429. */
 bool cnk_gateway_require_quota(cnk_gateway_call *call, cnk_quota_kind kind);
-/* Checks the name in the path as a topic's, the right WRITE on it, and the quota for producing. */
+/* Checks the name in the path as a topic's, the right WRITE on it, and the quota for producing. It belongs in `begin`. */
 bool cnk_gateway_require_producer(cnk_gateway_call *call);
 
 /* Each of these ends the call. No operation of its task may be under way. */

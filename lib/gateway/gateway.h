@@ -5,9 +5,6 @@
 #include "http/server.h"
 #include "rest/routes.h"
 
-/* The name of the listener at rest.proxy.port. */
-#define CNK_GATEWAY_PROXY_LISTENER "rest-proxy"
-
 /* Returns whether the gateway answers this request. It reads only the path and the listener, on any thread. */
 bool cnk_gateway_has(const cnk_http_request *request);
 /* Admits a request of the gateway after its login, and needs no body. Returns 0, and raises `content_max` for records.

@@ -16,4 +16,7 @@ extern const cnk_gateway_handler cnk_gateway_take_handler, cnk_gateway_ack_handl
 /* Elasticsearch's _bulk. */
 extern const cnk_gateway_handler cnk_gateway_bulk_handler;
 
+/* Confluent's REST Proxy: appends records; describes topics. */
+extern const cnk_gateway_handler cnk_gateway_proxy_produce_handler, cnk_gateway_proxy_topics_handler;
+
 #endif

@@ -29,17 +29,23 @@ static const route routes[] = {
     /* Elasticsearch's API */
 
     /* Confluent's API */
+    {"GET", PROXY_PREFIX "/topics", &cnk_gateway_proxy_topics_handler},
+    {"GET", PROXY_PREFIX "/topics/{topic}", &cnk_gateway_proxy_topics_handler},
+    {"POST", PROXY_PREFIX "/topics/{topic}", &cnk_gateway_proxy_produce_handler},
+    {"POST", PROXY_PREFIX "/topics/{topic}/partitions/{partition}", &cnk_gateway_proxy_produce_handler},
 
     {NULL, NULL, NULL}};
 
 static bool begins(const char *text, const char *start) { return strncmp(text, start, strlen(start)) == 0; }
 
 static bool is_proxy_port(const cnk_http_request *r) {
-    return r->listener && strcmp(r->listener, CNK_GATEWAY_PROXY_LISTENER) == 0;
+    return r->listener && strcmp(r->listener, TRANSPORT_PROXY_LISTENER) == 0;
 }
 
 /* Only these paths are open to the origins of http.cors.origins. */
 static bool is_own_api(const char *path) { return begins(path, "/_topics/") || begins(path, "/_queues/"); }
+
+static bool is_proxy_api(const cnk_http_request *r) { return is_proxy_port(r) || begins(r->path, PROXY_PREFIX "/"); }
 
 /* Notes the parts of the path that stand for the pattern's {…}. */
 static bool matches(const cnk_http_request *r, const route *t, cnk_text ret_parts[2]) {
@@ -76,7 +82,8 @@ static const char *method_of(const cnk_http_request *r) { return strcmp(r->metho
 /* A topic may be named _topics, so paths like /_topics/_search stay with Elasticsearch's API. */
 bool cnk_gateway_has(const cnk_http_request *r) {
     cnk_text parts[2];
-    return is_proxy_port(r) || find(r, NULL, parts) || (is_own_api(r->path) && !strstr(r->path + 1, "/_"));
+    return is_proxy_port(r) || find(r, NULL, parts) ||
+           ((is_own_api(r->path) || is_proxy_api(r)) && !strstr(r->path + 1, "/_"));
 }
 
 static int refuse_method(cnk_http_request *r, const route *of_path) {
@@ -92,7 +99,7 @@ static int refuse_method(cnk_http_request *r, const route *of_path) {
 
 static bool has_listed_origin(const cnk_http_request *r) {
     const cnk_text origin = cnk_gateway_header(r, "Origin");
-    if (!origin.p || !is_own_api(r->path) || cnk_text_is(origin, "null")) return false;
+    if (!origin.p || !is_own_api(r->path) || is_proxy_port(r) || cnk_text_is(origin, "null")) return false;
     for (const char *p = cnk_conf_text(cnk_rest_of(r)->rt->conf, CNK_CONF_HTTP_CORS_ORIGINS); *p;) {
         p += strspn(p, ", ");
         const cnk_text listed = {p, strcspn(p, ", ")};
@@ -107,6 +114,10 @@ int cnk_gateway_admit(cnk_http_request *r) {
     const char *why;
     const route *t = find(r, method_of(r), parts), *of_path = t ? t : find(r, NULL, parts);
     const bool listed = has_listed_origin(r);
+    if (!of_path && is_proxy_api(r))
+        return cnk_gateway_refuse_request(r, &cnk_gateway_proxy_topics_handler, 404,
+                                          "of the REST Proxy's API, only /topics, /topics/TOPIC and "
+                                          "/topics/TOPIC/partitions/NUMBER are offered; see chronik-http(7)");
     if (!of_path)
         return cnk_gateway_refuse_request(r, NULL, 404,
                                           "there is no such path; try /_topics/TOPIC/records, or see chronik-http(7)");

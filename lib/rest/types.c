@@ -27,6 +27,9 @@ static const type requests[] = {
     {"Records", "records:Record[] partition?:index"},
     {"Envelope", "key?:any key_base64?:string value?:any value_base64?:string timestamp?:count headers?:any[] "
                  "partition?:index topic?:any offset?:any key_schema?:any value_schema?:any"},
+    {"ProxyRecord", "key?:any value?:any partition?:index|null"},
+    {"ProxyRecords", "records:ProxyRecord[] key_schema?:string|null key_schema_id?:index|null "
+                     "value_schema?:string|null value_schema_id?:index|null"},
     {"Unencoded", "id:index json:string message?:string"},
     {"PartitionOffset", "partition:index offset:count"},
     {"Trim", "offsets:PartitionOffset[]"},
@@ -253,12 +256,16 @@ static int check_object(const char *type_name, const char *place, const cnk_json
     return rc;
 }
 
+int cnk_rest_type_check(const char *type_name, const cnk_json_value *value, chronik_error *err) {
+    return check_object(type_name, "the request", value, err);
+}
+
 int cnk_rest_type_read(const char *type_name, cnk_text content, cnk_arena *arena, chronik_error *err,
                        const cnk_json_value **ret_value) {
     const cnk_json_value *value;
     if (content.len == 0) return cnk_error(err, CHRONIK_EINVAL, 0, "the request needs a JSON object");
     int rc = cnk_json_tree(content.p, content.len, arena, err, &value);
-    if (!rc) rc = check_object(type_name, "the request", value, err);
+    if (!rc) rc = cnk_rest_type_check(type_name, value, err);
     if (!rc) *ret_value = value;
     return rc;
 }

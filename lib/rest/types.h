@@ -5,6 +5,8 @@
 #include "base/json.h"
 
 void cnk_rest_types_put(cnk_writer *to); /* OpenAPI's components.schemas */
+/* Checks a request's body that is parsed already. EINVAL names the member that is wrong. */
+int cnk_rest_type_check(const char *type_name, const cnk_json_value *value, chronik_error *err);
 /* Parses a request's body of that type into the arena. EINVAL names the member that is wrong. ENOMEM. */
 int cnk_rest_type_read(const char *type_name, cnk_text content, cnk_arena *arena, chronik_error *err,
                        const cnk_json_value **ret_value);

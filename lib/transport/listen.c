@@ -99,7 +99,8 @@ static bool is_for_other_use(const cnk_transport *transport, uint16_t port) {
         port == port_of(transport, CNK_CONF_WAL_PORT) || port == port_of(transport, CNK_CONF_RAFT_PORT);
     return port != 0 &&
            ((of_nodes && transport->rt->peer_count > 0) || port == port_of(transport, CNK_CONF_HTTP_PORT) ||
-            port == port_of(transport, CNK_CONF_METRICS_PORT) || port == port_of(transport, CNK_CONF_REGISTRY_PORT));
+            port == port_of(transport, CNK_CONF_METRICS_PORT) || port == port_of(transport, CNK_CONF_REGISTRY_PORT) ||
+            port == port_of(transport, CNK_CONF_REST_PROXY_PORT));
 }
 
 /* Earlier releases left the inner listener closed. On their directories it must neither let strangers into a closed node, nor stop the
@@ -158,6 +159,8 @@ int cnk_transport_listen(cnk_transport *transport, chronik_error *err) {
         rc = listen_at(transport, "metrics", CNK_CONF_METRICS_PORT, err);
     if (!rc && cnk_conf_is_set(c, CNK_CONF_REGISTRY_PORT))
         rc = listen_at(transport, "registry", CNK_CONF_REGISTRY_PORT, err);
+    if (!rc && cnk_conf_is_set(c, CNK_CONF_REST_PROXY_PORT))
+        rc = listen_at(transport, TRANSPORT_PROXY_LISTENER, CNK_CONF_REST_PROXY_PORT, err);
     return !rc && transport->rt->peer_count > 0 ? cnk_transport_peers_listen(transport, err) : rc;
 }
 

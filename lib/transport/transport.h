@@ -18,13 +18,15 @@ enum {
     TRANSPORT_SEND_SMALL_BYTES = 64 << 10, /* responses up to this size always go */
     TRANSPORT_IOV_MAX = 64,                /* pieces in one send */
     TRANSPORT_ADDRESS_TEXT = 96,
-    TRANSPORT_LISTENERS_MAX = CNK_CONF_LISTENERS_MAX + 5,
+    TRANSPORT_LISTENERS_MAX = CNK_CONF_LISTENERS_MAX + 6,
     TRANSPORT_FRESH_MAX = 512,  /* a shard's connections before their handshake or login; one more ends the oldest */
     TRANSPORT_FRESH_MS = 30000, /* for both */
     TRANSPORT_HTTP_KEPT = 64,   /* HTTP connections whose descriptors are not part of `connections_room` */
     TRANSPORT_HELD_MAX = 16,    /* sockets over their address's quota that wait to be closed */
     TRANSPORT_SWEEP_MS = 1000   /* how often idle connections are looked for, while any can be idle */
 };
+
+#define TRANSPORT_PROXY_LISTENER "rest-proxy" /* the name of the listener at rest.proxy.port */
 
 /* Why connections were closed; telemetry/metrics.c has their names. */
 typedef enum transport_close {
