@@ -50,8 +50,12 @@ void cnk_decode_metrics_put(cnk_decode *d, cnk_writer *w) {
 /* ---- sessions ------------------------------------------------------------------------------------------------------- */
 
 void cnk_decode_session_begin(cnk_decode_session *s, cnk_decode *d, bool confirm) {
+    if (d) cnk_decode_session_begin_on(s, d, d->shard, confirm);
+}
+
+void cnk_decode_session_begin_on(cnk_decode_session *s, cnk_decode *d, const cnk_shard *shard, bool confirm) {
     if (!d) return;
-    const cnk_meta_image *image = cnk_shard_image(d->shard);
+    const cnk_meta_image *image = cnk_shard_image(shard);
     const uint16_t level = image->features[CNK_FEATURE_CLUSTER];
     if (level > 0 && level < CLUSTER_LEVEL_MIN) return; /* U4 */
     s->confirm = confirm && level > 0;

@@ -53,6 +53,8 @@ typedef struct cnk_decode_session {
 
 /* With `confirm`, only the leader of the metadata can tell that there is no _schemas. `decode` may be NULL. */
 void cnk_decode_session_begin(cnk_decode_session *session, cnk_decode *decode, bool confirm);
+/* Does the same on the thread of another shard. The session's lookups still begin on shard 0. */
+void cnk_decode_session_begin_on(cnk_decode_session *session, cnk_decode *decode, const cnk_shard *shard, bool confirm);
 void cnk_decode_session_end(cnk_decode_session *session); /* leaves it zeroed */
 
 typedef struct cnk_decode_lookup {

@@ -14,12 +14,12 @@
 #include "query/document.h"
 #include "query/hit_decoded.h"
 #include "query/hit_fields.h"
+#include "query/hits.h"
 #include "search/text.h"
 
 enum { HEADERS_SHOWN_MAX = 256 };
 
-/* "name":"text", or "name_base64":"…" where it is none. */
-static void put_bytes(cnk_writer *w, const char *name, const char *coded_name, const uint8_t *p, size_t len) {
+void cnk_query_bytes_put(cnk_writer *w, const char *name, const char *coded_name, const uint8_t *p, size_t len) {
     if (!p)
         cnk_json_null(w, name);
     else if (cnk_query_is_utf8(p, len))
@@ -44,8 +44,7 @@ static bool same_name(const cnk_record_header *a, const cnk_record_header *b) {
     return a->key_len == b->key_len && memcmp(a->key, b->key, (size_t)a->key_len) == 0;
 }
 
-/* All of them, in their order: [["name","value"], …]. */
-static void put_header_list(cnk_writer *w, const cnk_record *r) {
+void cnk_query_header_list_put(cnk_writer *w, const cnk_record *r) {
     cnk_record_header h;
     cnk_reader reader = cnk_record_headers(r);
     cnk_json_array(w, "headers");
@@ -87,16 +86,16 @@ static void put_members(cnk_writer *w, const query_search *s, const search_hit *
     if (wanted & SOURCE_PARTITION) cnk_json_int(w, "partition", hit->target->partition);
     if (wanted & SOURCE_OFFSET) cnk_json_int(w, "offset", r->offset);
     if (wanted & SOURCE_TIMESTAMP) cnk_json_int(w, "timestamp", r->timestamp);
-    if (wanted & SOURCE_KEY) put_bytes(w, "key", "key_base64", r->key, r->key ? (size_t)r->key_len : 0);
+    if (wanted & SOURCE_KEY) cnk_query_bytes_put(w, "key", "key_base64", r->key, r->key ? (size_t)r->key_len : 0);
     if (wanted & SOURCE_VALUE && with_value)
-        put_bytes(w, "value", "value_base64", r->value, r->value ? (size_t)r->value_len : 0);
+        cnk_query_bytes_put(w, "value", "value_base64", r->value, r->value ? (size_t)r->value_len : 0);
     else if (wanted & SOURCE_VALUE)
         cnk_json_int(w, "value_left_out", r->value_len);
     if (wanted & SOURCE_VALUE && r->value && r->value_len < hit->value_size) {
         cnk_json_int(w, "value_from", hit->value_from);
         cnk_json_int(w, "value_size", hit->value_size);
     }
-    if (wanted & SOURCE_HEADERS) (s->header_list ? put_header_list : put_headers)(w, r);
+    if (wanted & SOURCE_HEADERS) (s->header_list ? cnk_query_header_list_put : put_headers)(w, r);
 }
 
 static void put_source(cnk_writer *w, const query_search *s, const search_hit *hit, bool with_value) {
