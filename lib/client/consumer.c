@@ -93,11 +93,13 @@ static void detach(chronik_consumer *c) {
 void cnk_client_consumers_stop(cnk_runtime_shard *s) {
     while (!cnk_list_empty(&cnk_client_shard_of(s)->consumers))
         detach(CNK_CONTAINER(cnk_client_shard_of(s)->consumers.next, chronik_consumer, link));
+    cnk_client_shared_workers_close(s);
 }
 
 void cnk_client_workers_stop(cnk_runtime_shard *s) {
     CNK_LIST_EACH (l, &cnk_client_shard_of(s)->consumers)
         if (CNK_CONTAINER(l, chronik_consumer, link)->worker) detach(CNK_CONTAINER(l, chronik_consumer, link));
+    cnk_client_shared_workers_close(s);
 }
 
 /* A coordinator may be unable to answer, for the disk is full. */

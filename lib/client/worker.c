@@ -91,6 +91,7 @@ int cnk_client_worker_new(cnk_runtime *rt, const cnk_context *context, const cha
     cnk_list_init(&w->topics);
     cnk_list_init(&w->sources);
     cnk_list_init(&w->commits);
+    cnk_list_init(&w->takes.waiting);
     const int rc = take_settings(w, group, settings, err);
     if (rc)
         cnk_client_worker_unref(w);
@@ -107,6 +108,7 @@ void cnk_client_worker_unref(client_worker *w) {
         cnk_free(s);
     }
     for (cnk_list *l; (l = cnk_list_pop_front(&w->topics));) cnk_free(CNK_CONTAINER(l, worker_topic, node));
+    cnk_free(w->takes.user);
     cnk_arena_free(&w->arena);
     pthread_mutex_destroy(&w->mutex);
     cnk_free(w);

@@ -3,12 +3,15 @@
  * The program's threads change the members under `mutex`, and wake the shard. There a turn (worker_turn.c) starts all
  * operations that are due. An operation's end only notes its result and wakes, so turns never nest.
  *
+ * A shared worker has no consumer and no leases. It serves takes (take.h), which lock their jobs themselves.
+ *
  * The consumer, the shard and each call hold a reference. The node's stop waits until the worker has ended. */
 #ifndef CNK_CLIENT_WORKER_H
 #define CNK_CLIENT_WORKER_H
 
 #include "client/outage.h"
 #include "delivery/op_share.h"
+#include "runtime/caller.h"
 
 #define WORKER_NS_OF_MS UINT64_C(1000000)
 #define WORKER_ISOLATION_OPTION "share.isolation.level"
@@ -36,7 +39,11 @@ typedef struct worker_source {
     cnk_list leases; /* with the mutex */
     enum { SOURCE_UNKNOWN, SOURCE_AVAILABLE, SOURCE_EMPTY } state;
     bool fresh;
-    uint64_t poll_number; /* of the poll for which it was asked last */
+    uint64_t poll_number;  /* of the poll for which it was asked last */
+    uint64_t empty_number; /* of the last poll for which a probe has found it empty */
+    struct {
+        int fetching, successes; /* fetches under way; fetches in a row that have found jobs */
+    } takes;
     uint64_t retry_ns, asked_ns;
     client_outage outage;
     struct worker_op {
@@ -111,6 +118,12 @@ typedef struct client_worker {
         struct worker_lease *lease; /* fetched, and not delivered yet */
         chronik_error error;
     } poll;
+    struct {
+        cnk_runtime_caller *user; /* has a copy of `context`, and its texts. NULL: the worker is not shared */
+        cnk_list waiting;         /* cnk_client_take.node */
+        size_t option_count;      /* of the options that the takes ask for: none, or those of dead letters */
+        size_t count;             /* of the takes that wait or fetch */
+    } takes;
 } client_worker;
 
 #ifdef CNK_TEST_HOOKS
@@ -126,6 +139,9 @@ static inline uint64_t cnk_client_worker_now(const client_worker *w) {
 static inline uint64_t cnk_client_worker_now_anywhere(const client_worker *w) {
     return w->rt->io->jobs_ops->now_ns(w->rt->io->jobs);
 }
+
+/* Returns true while a poll or a take is under way. */
+static inline bool cnk_client_worker_is_polled(const client_worker *w) { return w->poll.call || w->takes.count > 0; }
 
 static inline bool cnk_client_worker_in_cluster(const client_worker *w) {
     return cnk_broker_cluster(cnk_shard_broker(w->shard->broker)) != NULL;

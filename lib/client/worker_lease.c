@@ -263,7 +263,7 @@ static void send_job(worker_source *s, worker_job *job) {
         last->last++;
     else if (cnk_array_reserve((void **)&s->acks, &s->ack_capacity, part->ack_count + 1, sizeof *s->acks) == 0)
         s->acks[part->ack_count++] =
-            (cnk_share_ack){job->offset, job->offset, job->ack, job->delay_ms >= 0, job->delay_ms, job->begun};
+            (cnk_share_ack){job->offset, job->offset, job->ack, job->delay_ms >= 0, job->delay_ms, job->begun, false};
     else
         part->ack_error = CHRONIK_ENOMEM;
 }

@@ -51,18 +51,48 @@ static const char *stored_option(const client_worker *w, const char *name) {
     return NULL;
 }
 
-static bool options_are_stored(const client_worker *w) {
-    for (size_t i = 0; i < w->option_count; i++) {
+static bool options_are_stored(const client_worker *w, size_t count) {
+    for (size_t i = 0; i < count; i++) {
         const char *value = stored_option(w, w->options[i].name.p);
         if (!value || strcmp(value, w->options[i].value.p) != 0) return false;
     }
     return true;
 }
 
+/* Only a shared worker has a user, who may lack rights. These three return false after they have set the poll's error. */
+static bool may(client_worker *w, cnk_right right, cnk_resource resource, const char *name) {
+    char why[CNK_RUNTIME_WHY_BYTES];
+    if (!w->takes.user || cnk_runtime_caller_may(w->takes.user, right, resource, name, why)) return true;
+    cnk_error(&w->poll.error, resource == CNK_RESOURCE_GROUP ? CHRONIK_EGROUPAUTH : CHRONIK_ETOPICAUTH, 0, "%s", why);
+    cnk_client_worker_wake(w);
+    return false;
+}
+
+static bool may_create(client_worker *w, const char *topic) {
+    return cnk_meta_topic_any(cnk_shard_image(w->shard->broker), topic, strlen(topic)) ||
+           cnk_shard_may_use(&w->context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME)) ||
+           may(w, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, topic);
+}
+
+/* The defaults need no right. The dead letters' options need those of Kafka's port, unless the group has them already. */
+static bool may_configure(client_worker *w) {
+    const char *letters = wanted_option(w, CNK_GROUP_DEAD_LETTER_TOPIC);
+    return !w->takes.user || options_are_stored(w, w->takes.option_count) ||
+           (may(w, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_GROUP, w->group.p) &&
+            may(w, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, letters) && may_create(w, letters));
+}
+
 static void configured(cnk_alter_configs *op) {
     client_worker *w = op->arg;
     w->member.configured = op->topics->error == 0;
     step_ended(w, op->topics->error, cnk_text_of(op->topics->error_text), w->group);
+}
+
+static void configured_by_user(cnk_alter_configs *op) {
+    const client_worker *w = op->arg;
+    for (size_t i = 0; op->topics->error == 0 && i < w->option_count; i++)
+        cnk_shard_audit_change(&w->context, "take", "group", w->group, w->options[i].name);
+    configured(op);
 }
 
 static void add_default(client_worker *w, const char *name, const char *value) {
@@ -89,11 +119,13 @@ static void alter(client_worker *w, bool needed, void (*done)(cnk_alter_configs 
 }
 
 static void configure(client_worker *w) {
+    if (!may_configure(w)) return;
     if (w->from_start) add_default(w, START_OPTION, "earliest");
     add_default(w, WORKER_ISOLATION_OPTION, "read_committed");
     w->member.altered =
         (cnk_alter_topic){.group = true, .name = w->group, .settings = w->options, .setting_count = w->option_count};
-    alter(w, !options_are_stored(w), configured);
+    const bool needed = !options_are_stored(w, w->option_count);
+    alter(w, needed, needed && w->takes.user ? configured_by_user : configured);
 }
 
 /* INT64_MAX: for ever. 0: there is no such topic. */
@@ -130,12 +162,16 @@ static void raise_retention(client_worker *w, const char *letters) {
 typedef enum topic_use { FOR_JOBS, FOR_GROUPS, FOR_LETTERS } topic_use;
 
 static void created(cnk_create_topics *op) {
+    const client_worker *w = op->arg;
+    if (w->takes.user && !op->coordinator && op->topics->error == 0)
+        cnk_shard_audit_change(&w->context, "take", "topic", op->topics->name, cnk_text_of("created"));
     step_ended(op->arg, op->topics->error, cnk_text_of(op->topics->error_text), op->topics->name);
 }
 
 static void create(client_worker *w, const char *name, topic_use use) {
     worker_member *m = &w->member;
     CNK_ASSERT(m->step == STEP_NONE);
+    if (use != FOR_GROUPS && !may_create(w, name)) return;
     m->step = STEP_CREATES;
     m->made_letters |= use == FOR_LETTERS;
     m->created = (cnk_create_topic){.name = cnk_text_of(name),
@@ -238,7 +274,8 @@ uint64_t cnk_client_worker_member_advance(client_worker *w, const char *missing)
     worker_member *m = &w->member;
     if (m->step != STEP_NONE || w->canceled) return UINT64_MAX;
     const uint64_t now = m->asked_ns = cnk_client_worker_now(w);
-    if (w->closed || (!w->poll.call && now - w->poll.ended_ns >= (uint64_t)w->poll_interval_ms * WORKER_NS_OF_MS)) {
+    const bool polled = cnk_client_worker_is_polled(w);
+    if (w->closed || (!polled && now - w->poll.ended_ns >= (uint64_t)w->poll_interval_ms * WORKER_NS_OF_MS)) {
         m->assigned = false;
         if (m->known) beat(w, CNK_MEMBER_LEAVES);
         return UINT64_MAX;
@@ -248,7 +285,7 @@ uint64_t cnk_client_worker_member_advance(client_worker *w, const char *missing)
     const bool joins = m->epoch == CNK_MEMBER_JOINS;
     if (!joins && now >= m->beat_ns)
         beat(w, m->epoch);
-    else if ((w->poll.call ? !set_up(w, missing) : m->assigned) && joins)
+    else if ((polled ? !set_up(w, missing) : m->assigned) && joins)
         beat(w, CNK_MEMBER_JOINS);
     return m->step == STEP_NONE && !joins ? m->beat_ns : UINT64_MAX;
 }

@@ -95,14 +95,24 @@ static void take_jobs(worker_source *s) {
     w->poll.fetching = false;
 }
 
+static void note_answer(worker_source *s, const cnk_share_part *part) {
+    if (part->fetch) note_outage(s, part->error ? part->error : part->fresh ? CHRONIK_ECOORDINATORUNAVAILABLE : 0);
+    s->fresh = part->fresh || part->error != 0;
+}
+
+void cnk_client_source_note_fetch(worker_source *s, const cnk_share_part *part) {
+    if (part->acquired_count == 0) s->state = SOURCE_UNKNOWN;
+    note_answer(s, part);
+}
+
 static void called(cnk_share_op *op) {
     worker_source *s = op->arg;
     const cnk_share_part *part = op->parts;
     if (op->watch) s->state = part->available ? SOURCE_AVAILABLE : SOURCE_EMPTY;
     if (s->sent > 0) take_ack_result(s);
     if (s->filling) take_jobs(s);
-    if (part->fetch) note_outage(s, part->error ? part->error : part->fresh ? CHRONIK_ECOORDINATORUNAVAILABLE : 0);
-    s->fresh = part->fresh || part->error != 0;
+    note_answer(s, part);
+    if (op->watch && s->state == SOURCE_EMPTY) s->empty_number = s->poll_number;
     s->call.busy = false;
     cnk_broker_share_end(op);
     cnk_client_worker_wake(s->worker);
@@ -170,7 +180,7 @@ static bool needs_probe(const worker_source *s) {
 /* True: it has begun a fetch. */
 static bool advance(worker_source *s, bool looks, uint64_t now) {
     const client_worker *w = s->worker;
-    const bool fetches = looks && s->state == SOURCE_AVAILABLE && !w->poll.fetching && !w->poll.lease;
+    const bool fetches = looks && s->state == SOURCE_AVAILABLE && !w->poll.fetching && !w->poll.lease && !w->takes.user;
     prepare(s, &s->call, called);
     int rc = cnk_client_leases_send(s);
     if (rc == 0 && fetches) rc = add_fetch(s);
@@ -184,6 +194,14 @@ static bool advance(worker_source *s, bool looks, uint64_t now) {
     else if (looks && s->state == SOURCE_EMPTY && !s->watch.busy && !w->poll.sweeps)
         watch(s);
     return fetches;
+}
+
+/* Partitions take turns. */
+static void move_to_back(worker_source *s) {
+    pthread_mutex_lock(&s->worker->mutex);
+    cnk_list_remove(&s->node);
+    cnk_list_push_back(&s->worker->sources, &s->node);
+    pthread_mutex_unlock(&s->worker->mutex);
 }
 
 uint64_t cnk_client_sources_advance(client_worker *w, bool looks) {
@@ -200,12 +218,25 @@ uint64_t cnk_client_sources_advance(client_worker *w, bool looks) {
         else if (!s->call.busy && advance(s, looks && is_read(s), now))
             served = s;
     }
-    if (!served) return next_ns;
-    pthread_mutex_lock(&w->mutex); /* partitions take turns */
-    cnk_list_remove(&served->node);
-    cnk_list_push_back(&w->sources, &served->node);
-    pthread_mutex_unlock(&w->mutex);
+    if (served) move_to_back(served);
     return next_ns;
+}
+
+worker_source *cnk_client_sources_next_available(client_worker *w) {
+    CNK_LIST_EACH (l, &w->sources) {
+        worker_source *s = source_of(l);
+        if (!is_read(s) || s->state != SOURCE_AVAILABLE || s->takes.fetching > s->takes.successes) continue;
+        move_to_back(s);
+        return s;
+    }
+    return NULL;
+}
+
+worker_source *cnk_client_sources_least_probed(const client_worker *w) {
+    worker_source *least = NULL;
+    CNK_LIST_EACH (l, &w->sources)
+        if (is_read(source_of(l)) && (!least || source_of(l)->empty_number < least->empty_number)) least = source_of(l);
+    return least;
 }
 
 bool cnk_client_sources_are_empty(const client_worker *w) {

@@ -10,6 +10,7 @@
 #include "client/worker_lease.h"
 #include "client/worker_member.h"
 #include "client/worker_source.h"
+#include "client/worker_take.h"
 
 enum { GLANCE_MS = 100 }; /* of a poll with a timeout of 0 */
 
@@ -104,12 +105,27 @@ static void end_worker(client_worker *w) {
     atomic_fetch_sub(&rt->calls_open, 1);
 }
 
+static void begin_close(client_worker *w, int poll_error) {
+    w->close_error = poll_error;
+    pthread_mutex_lock(&w->mutex);
+    w->closed = true;
+    CNK_LIST_EACH (node, &w->sources) {
+        worker_source *s = CNK_CONTAINER(node, worker_source, node);
+        CNK_LIST_EACH (l, &s->leases) cnk_client_lease_close(CNK_CONTAINER(l, worker_lease, node));
+    }
+    pthread_mutex_unlock(&w->mutex);
+    cnk_client_sources_cancel(w);
+    cnk_client_worker_member_cancel(w);
+}
+
 /* It may free the worker. */
 static void turn(client_worker *w) {
     const uint64_t now = cnk_client_worker_now(w);
-    const bool polls = w->poll.call && !w->closed, late = now >= w->poll.deadline_ns;
+    if (w->takes.user && !w->closed && cnk_client_takes_have_ceased(w, now)) begin_close(w, 0);
+    const bool polls = cnk_client_worker_is_polled(w) && !w->closed, late = now >= w->poll.deadline_ns;
     const char *missing = polls ? cnk_client_sources_update(w) : NULL;
     uint64_t next_ns = earlier(now + WORKER_TICK_MS * WORKER_NS_OF_MS, cnk_client_worker_member_advance(w, missing));
+    if (w->takes.user) next_ns = earlier(next_ns, cnk_client_takes_advance(w, w->member.assigned && !missing, now));
     const bool looks = polls && !late && w->member.assigned && w->poll.error.code == 0 && !has_failure_to_tell(w);
     next_ns = earlier(next_ns, cnk_client_sources_advance(w, looks));
     const bool may_end = w->closed && w->member.step == STEP_NONE && !cnk_client_sources_are_busy(w) && !w->poll.lease;
@@ -127,6 +143,11 @@ static void turn(client_worker *w) {
 }
 
 static void on_timer(void *worker) { cnk_client_worker_wake(worker); }
+
+int cnk_client_worker_make_timer(client_worker *w) {
+    const chronik_loop *loop = w->shard->loop;
+    return w->timer ? 0 : loop->ops->timer_new(loop->self, on_timer, w, &w->timer);
+}
 
 static void on_wake(chronik_post *post) {
     client_worker *w = CNK_CONTAINER(post, client_worker, turn);
@@ -154,17 +175,15 @@ void cnk_client_worker_start(client_worker *w) {
 }
 
 void cnk_client_worker_close(client_worker *w, int poll_error) {
-    w->close_error = poll_error;
-    pthread_mutex_lock(&w->mutex);
-    w->closed = true;
-    CNK_LIST_EACH (node, &w->sources) {
-        worker_source *s = CNK_CONTAINER(node, worker_source, node);
-        CNK_LIST_EACH (l, &s->leases) cnk_client_lease_close(CNK_CONTAINER(l, worker_lease, node));
-    }
-    pthread_mutex_unlock(&w->mutex);
-    cnk_client_sources_cancel(w);
-    cnk_client_worker_member_cancel(w);
+    begin_close(w, poll_error);
     turn(w);
+}
+
+void cnk_client_shared_workers_close(cnk_runtime_shard *shard) {
+    CNK_LIST_EACH (l, &cnk_client_shard_of(shard)->workers) {
+        client_worker *w = CNK_CONTAINER(l, client_worker, link);
+        if (w->takes.user && !w->closed) cnk_client_worker_close(w, CHRONIK_ESHUTDOWN);
+    }
 }
 
 void cnk_client_workers_cancel(cnk_runtime_shard *shard) {
@@ -182,7 +201,6 @@ void cnk_client_workers_cancel(cnk_runtime_shard *shard) {
 static void run_poll(chronik_post *post) {
     client_call *call = CNK_CONTAINER(post, client_call, post);
     client_worker *w = call->jobs.worker;
-    const chronik_loop *loop = w->shard->loop;
     const int timeout_ms = call->jobs.timeout_ms;
     const int wait_ms = timeout_ms > 0 ? timeout_ms : timeout_ms == 0 ? GLANCE_MS : CALL_TIMEOUT_MS;
     w->poll.call = call;
@@ -192,7 +210,7 @@ static void run_poll(chronik_post *post) {
         timeout_ms == -1 ? UINT64_MAX : cnk_client_worker_now(w) + (uint64_t)wait_ms * WORKER_NS_OF_MS;
     if (w->closed)
         end_poll(w, w->close_error, NULL);
-    else if (!w->timer && loop->ops->timer_new(loop->self, on_timer, w, &w->timer) != 0)
+    else if (cnk_client_worker_make_timer(w) != 0)
         end_poll(w, CHRONIK_ENOMEM, NULL);
     else
         turn(w);

@@ -26,6 +26,9 @@ typedef struct cnk_share_ack {
     /* UNTAKEN: a program had taken the record, and has closed its worker. The delivery counts, and the attempt is excused
      * (Q8). A leader of an earlier release ignores the flag. */
     bool begun;
+    /* An offset below the group's start is refused like a lost lock. Otherwise it is ignored, as Kafka does. A leader of an
+     * earlier release ignores the flag. */
+    bool strict;
 } cnk_share_ack;
 
 /* Offsets that the member has locked. In a compacted batch, some may have no record: acknowledge these as GAP. */
@@ -85,6 +88,7 @@ struct cnk_share_op {
     bool count_first;              /* the delivery counts are committed before the answer, with the acknowledgements */
     bool watch;                    /* waits like a fetch, but acquires nothing. So it may be cancelled at no cost */
     bool describe;                 /* only answers `counts` */
+    bool remote;                   /* the holder is another process, so its job cannot crash the leader (Q8) */
     size_t first;                  /* the part whose turn it is */
     cnk_share_part *parts;         /* each partition once */
     size_t part_count;
@@ -94,7 +98,6 @@ struct cnk_share_op {
     size_t next; /* `first` for the next fetch */
     int32_t lock_ms;
     /* the broker's */
-    bool remote; /* another node has forwarded it */
     struct cnk_delivery_call *call;
     struct cnk_forward *forward; /* instead of the call */
 };

@@ -245,6 +245,7 @@ static bool well_formed(const cnk_share_ack *acks, size_t count) {
 static bool holds(const cnk_delivery_window *w, uint64_t holder, const cnk_share_ack *ack) {
     for (size_t i = find(w, ack->first); i < w->count && w->spans[i].first <= ack->last; i++)
         if (w->spans[i].state != CNK_SHARE_ACQUIRED || w->spans[i].holder != holder) return false;
+    if (ack->strict && ack->first < w->start) return false;
     return ack->last < w->end && (ack->type != CNK_ACK_RENEW || w->rules.renew);
 }
 

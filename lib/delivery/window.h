@@ -95,7 +95,8 @@ int cnk_delivery_window_skip(cnk_delivery_window *w, int64_t first, int64_t last
 /* They are damaged, and wait between one and two times the delay. Neighbours mostly get the same time, and merge. */
 int cnk_delivery_window_postpone(cnk_delivery_window *w, int64_t first, int64_t last, int32_t delay_ms);
 
-/* Applies all or none. Returns 0, EINVALIDREQUEST or ERECORDSTATE. Offsets below the start are ignored. */
+/* Applies all or none. Returns 0, EINVALIDREQUEST or ERECORDSTATE. Offsets below the start are ignored,
+ * unless the acknowledgement is strict. */
 int cnk_delivery_window_acknowledge(cnk_delivery_window *w, uint64_t holder, const cnk_share_ack *acks, size_t count);
 void cnk_delivery_window_release(cnk_delivery_window *w, uint64_t holder); /* ends all its locks, without a delay */
 void cnk_delivery_window_expire(cnk_delivery_window *w);                   /* ends the locks and delays that are due */

@@ -43,9 +43,12 @@ static void acknowledge(cnk_delivery_window *w, uint64_t holder, cnk_reader *r) 
         acks[i].type = cnk_read_u8(r);
         acks[i].delay_ms = (int32_t)number(r);
         acks[i].own_delay = acks[i].begun = acks[i].delay_ms != 0;
+        acks[i].strict = acks[i].delay_ms & 1;
     }
     if (cnk_delivery_window_acknowledge(w, holder, acks, count) != 0)
         check(w->version == before.version && w->count == before.count);
+    else
+        check(count == 0 || !acks[0].strict || acks[0].first >= before.start);
     check(w->capacity == before.capacity);
 }
 
