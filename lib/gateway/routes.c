@@ -25,6 +25,8 @@ static const route routes[] = {
     /* reading */
 
     /* jobs */
+    {"POST", "/_queues/{group}/take", &cnk_gateway_take_handler},
+    {"POST", "/_queues/{group}/ack", &cnk_gateway_ack_handler},
 
     /* Elasticsearch's API */
 

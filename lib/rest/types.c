@@ -35,6 +35,7 @@ static const type requests[] = {
     {"Trim", "offsets:PartitionOffset[]"},
     {"GroupOffset", "topic:string partition:index offset:count"},
     {"GroupOffsets", "offsets:GroupOffset[]"},
+    {"Receipts", "string[]"},
     {"Acl", "principal:string operation:string resource:string name:string prefixed?:boolean host?:string "
             "deny?:boolean"},
     {"AclChange", "add?:Acl[] remove?:Acl[]"},
@@ -86,6 +87,12 @@ static const type answers[] = {
                        " trouble?:string dead_letter_error?:string"},
     {"Group", "group:string state:string type:string members?:integer epoch?:integer target_epoch?:integer" QUEUE
               " partitions:GroupPartition[] lag:integer|null" MISSING},
+    {"Job", "receipt:string deliveries:integer partition:integer offset:integer timestamp:integer key?:string|null "
+            "key_base64?:string key_schema?:any{} value?:string|null value_base64?:string value_schema?:any{} "
+            "headers:any[]"},
+    {"Jobs", "jobs:Job[] lock_ms?:integer"},
+    {"FailedReceipt", "receipt:string status:integer"},
+    {"Acknowledged", "acknowledged:integer error?:string failed?:FailedReceipt[]"},
     {"ClientMetric", "name:string labels:any{} value?:number|null count?:integer sum?:number|null"},
     {"Client", "client_instance_id:string interval_ms:integer terminated:boolean client_id?:string principal?:string "
                "pushed_ms?:integer|null metrics?:ClientMetric[]"},
