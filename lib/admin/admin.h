@@ -48,7 +48,8 @@ typedef enum cnk_admin_kind {
     CNK_ADMIN_USERS,
     CNK_ADMIN_ACLS,
     CNK_ADMIN_QUOTAS,
-    CNK_ADMIN_TOKENS
+    CNK_ADMIN_TOKENS,
+    CNK_ADMIN_LOGOUT
 } cnk_admin_kind; /* nodes tell each other these numbers */
 
 typedef struct cnk_admin_asker { /* mutation_quota.c */
@@ -115,6 +116,7 @@ void cnk_admin_reassign(cnk_admin *admin);
 void cnk_admin_reassign_propose(cnk_admin *admin); /* The step after the check of room. It skips refused items. */
 void cnk_admin_alter_users(cnk_admin *admin);
 void cnk_admin_alter_token(cnk_admin *admin);
+void cnk_admin_log_out(cnk_admin *admin);
 void cnk_admin_alter_acls(cnk_admin *admin);
 void cnk_admin_alter_quotas(cnk_admin *admin);
 

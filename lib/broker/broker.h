@@ -29,6 +29,7 @@
 
 #include "admin/op_acls.h"
 #include "admin/op_configs.h"
+#include "admin/op_logout.h"
 #include "admin/op_quotas.h"
 #include "admin/op_tokens.h"
 #include "admin/op_topics.h"

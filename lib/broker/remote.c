@@ -43,7 +43,8 @@ static void (*const operations[])(cnk_admin *admin) = {
     [CNK_ADMIN_GROW] = cnk_admin_create_partitions, [CNK_ADMIN_ALTER] = cnk_admin_alter_configs,
     [CNK_ADMIN_LEVELS] = cnk_admin_set_levels,      [CNK_ADMIN_REASSIGN] = cnk_admin_reassign,
     [CNK_ADMIN_USERS] = cnk_admin_alter_users,      [CNK_ADMIN_ACLS] = cnk_admin_alter_acls,
-    [CNK_ADMIN_QUOTAS] = cnk_admin_alter_quotas,    [CNK_ADMIN_TOKENS] = cnk_admin_alter_token};
+    [CNK_ADMIN_QUOTAS] = cnk_admin_alter_quotas,    [CNK_ADMIN_TOKENS] = cnk_admin_alter_token,
+    [CNK_ADMIN_LOGOUT] = cnk_admin_log_out};
 #define OPERATIONS (sizeof operations / sizeof operations[0])
 
 /* u8 which · u8 flags (1 validate only, 2 automatic, 4 a coordinator's, 8 an index, 16 a machine's, 32 a view's) · u32 items, each: i32 error · text error text · text name · 16 id ·

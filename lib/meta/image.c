@@ -8,6 +8,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "meta/internal.h"
+#include "meta/logouts.h"
 #include "meta/subscriptions.h"
 #include "meta/tokens.h"
 
@@ -30,6 +31,7 @@ void cnk_meta_image_unref(cnk_meta_image *image) {
     cnk_meta_nodes_unref(image->nodes);
     cnk_meta_users_unref(image->users);
     cnk_meta_tokens_unref(image->tokens);
+    cnk_meta_logouts_unref(image->logouts);
     cnk_meta_subscriptions_unref(image->subscriptions);
     cnk_meta_remains_unref(image->remains);
     cnk_meta_groups_unref(image->groups);
@@ -167,6 +169,7 @@ int cnk_meta_image_copy(const cnk_meta_image *from, size_t extra_topics, cnk_met
     if (image->nodes) atomic_fetch_add_explicit(&image->nodes->refs, 1, memory_order_relaxed);
     if (image->subscriptions) atomic_fetch_add_explicit(&image->subscriptions->refs, 1, memory_order_relaxed);
     if (image->tokens) atomic_fetch_add_explicit(&image->tokens->refs, 1, memory_order_relaxed);
+    if (image->logouts) atomic_fetch_add_explicit(&image->logouts->refs, 1, memory_order_relaxed);
     if (image->users) atomic_fetch_add_explicit(&image->users->refs, 1, memory_order_relaxed);
     if (image->remains) atomic_fetch_add_explicit(&image->remains->refs, 1, memory_order_relaxed);
     if (image->groups) atomic_fetch_add_explicit(&image->groups->refs, 1, memory_order_relaxed);

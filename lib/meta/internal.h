@@ -28,7 +28,8 @@ enum {
     /* A reader that does not know these may skip them. */
     RECORD_BROKER_CONFIGS = 0x800a,
     RECORD_STORE = 0x8020,
-    RECORD_RATE = 0x8011, /* quotas.c */
+    RECORD_LOGOUTS = 0x8021, /* logouts.c */
+    RECORD_RATE = 0x8011,    /* quotas.c */
     RECORD_MAKER = 0x8012,
     RECORD_SUBSCRIPTION = 0x8017
 };

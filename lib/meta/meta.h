@@ -482,6 +482,7 @@ typedef struct cnk_meta_image {
     cnk_group_settings group_defaults;
     struct cnk_meta_tokens *tokens;               /* tokens.h; NULL: there has never been one */
     struct cnk_meta_subscriptions *subscriptions; /* subscriptions.h; likewise */
+    struct cnk_meta_logouts *logouts;             /* logouts.h; likewise */
 } cnk_meta_image;
 
 bool cnk_meta_is_dismissed(const cnk_meta_image *image, const cnk_voter *who);

@@ -29,6 +29,7 @@
  *   DISMISSED       dismissed.c
  *   SCRAM           users.c
  *   TOKEN           tokens.c
+ *   LOGOUTS         may be skipped · logouts.c
  *   ACL             acls.c
  *   QUOTA, RATE     quotas.c
  *   MAKER           may be skipped · 16 topic id · u32 first partition · u32 partitions · u64 the tenant that has made them
@@ -41,6 +42,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "meta/internal.h"
+#include "meta/logouts.h"
 #include "meta/subscriptions.h"
 #include "meta/tokens.h"
 
@@ -256,6 +258,16 @@ void cnk_meta_command_token(cnk_meta_command *command, const cnk_meta_token *tok
     write_token(&command->bytes, token);
 }
 
+static void write_logouts(cnk_writer *w, const cnk_meta_logout *logouts, size_t count, int64_t forget_ms) {
+    size_t at = record_open(w, RECORD_LOGOUTS);
+    cnk_meta_logouts_write(logouts, count, forget_ms, w);
+    record_close(w, at);
+}
+
+void cnk_meta_command_logout(cnk_meta_command *command, const cnk_meta_logout *logout, int64_t forget_ms) {
+    write_logouts(&command->bytes, logout, 1, forget_ms);
+}
+
 void cnk_meta_command_user(cnk_meta_command *command, cnk_text body) {
     size_t at = record_open(&command->bytes, RECORD_SCRAM);
     cnk_write_bytes(&command->bytes, body.p, body.len);
@@ -405,6 +417,7 @@ void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out) {
         write_named_configs(out, RECORD_SUBSCRIPTION, s->name, s->configs, s->config_count);
     }
     for (size_t i = 0; image->tokens && i < image->tokens->count; i++) write_token(out, image->tokens->at[i]);
+    if (image->logouts) write_logouts(out, image->logouts->at, image->logouts->count, 0);
     for (size_t i = 0; image->quotas && i < image->quotas->count; i++) write_quota(out, &image->quotas->at[i], NULL);
     for (size_t i = 0; image->groups && i < image->groups->count; i++) {
         const cnk_meta_group *group = image->groups->at[i];
@@ -489,6 +502,7 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
     case RECORD_CONFIGS: rc = apply_configs(image, options, body); break;
     case RECORD_SUBSCRIPTION: rc = apply_subscription(image, body); break;
     case RECORD_TOKEN: rc = cnk_meta_token_apply(image, body); break;
+    case RECORD_LOGOUTS: rc = cnk_meta_logouts_apply(image, body); break;
     case RECORD_SCRAM: rc = cnk_meta_user_apply(image, body); break;
     case RECORD_REMAINS: rc = cnk_meta_remains_apply(image, body); break;
     case RECORD_ACL: rc = cnk_meta_acl_apply(image, body); break;

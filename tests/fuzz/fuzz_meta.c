@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "meta/internal.h"
+#include "meta/logouts.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -34,6 +35,8 @@ static void check_image(const cnk_meta_image *image) {
     }
     CNK_ASSERT(partitions == image->partition_count);
     check_acls(image->acls);
+    for (size_t i = 0; image->logouts && i < image->logouts->count; i++)
+        CNK_ASSERT(cnk_meta_is_logged_out(image, &image->logouts->at[i].id));
     for (size_t i = 0; i < image->broker_count; i++) {
         CNK_ASSERT(i == 0 || image->brokers[i - 1]->node < image->brokers[i]->node);
         CNK_ASSERT(image->brokers[i]->config_count > 0);
