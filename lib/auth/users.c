@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "auth/hash.h"
+#include "auth/users.h"
 #include "base/error.h"
 #include "base/mem.h"
 
@@ -42,6 +43,7 @@ typedef struct user {
     char *name; /* its memory has the password behind it, until that is hashed */
     size_t name_len;
     cnk_credential credentials[2]; /* SCRAM-SHA-256, SCRAM-SHA-512 */
+    uint8_t password_mark[CNK_HMAC_BYTES];
 } user;
 
 struct cnk_users {
@@ -77,7 +79,7 @@ static int add(cnk_users *users, cnk_text name, cnk_text password, cnk_text secr
     if (!u->name) return CHRONIK_ENOMEM;
     memcpy(u->name, name.p, name.len + 1);
     users->count++;
-    int rc = 0;
+    int rc = cnk_hmac(password, name, u->password_mark);
     for (int i = 0; !rc && i < 2; i++) {
         rc = cnk_credential_unknown(&u->credentials[i], (cnk_mechanism)(CNK_SCRAM_SHA_256 + i), secret, name);
         if (!rc) rc = cnk_credential_hash(&u->credentials[i], password);
@@ -123,11 +125,21 @@ int cnk_users_new(const char *text, cnk_text secret, chronik_error *err, cnk_use
     return rc;
 }
 
-const cnk_credential *cnk_users_find(const cnk_users *users, cnk_text name, cnk_mechanism mechanism) {
+static const user *find(const cnk_users *users, cnk_text name) {
     for (size_t i = 0; users && i < users->count; i++)
         if (users->items[i].name_len == name.len && memcmp(users->items[i].name, name.p, name.len) == 0)
-            return &users->items[i].credentials[mechanism == CNK_SCRAM_SHA_512];
+            return &users->items[i];
     return NULL;
+}
+
+const cnk_credential *cnk_users_find(const cnk_users *users, cnk_text name, cnk_mechanism mechanism) {
+    const user *u = find(users, name);
+    return u ? &u->credentials[mechanism == CNK_SCRAM_SHA_512] : NULL;
+}
+
+const uint8_t *cnk_users_password_mark(const cnk_users *users, cnk_text name) {
+    const user *u = find(users, name);
+    return u ? u->password_mark : NULL;
 }
 
 size_t cnk_users_count(const cnk_users *users) { return users ? users->count : 0; }

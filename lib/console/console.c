@@ -7,6 +7,7 @@
  *     GET /_page/history?topic=&group=
  *     GET /_page/groups?topic=&partition=, /_page/groups/{group}?filter=&size=
  *     GET /_page/node
+ *     POST /_page/login, /_page/logout  rest/session_routes.c
  *
  * The page holds no data, so everybody gets it. What the rest may be shown to: rest/access.c.
  *
@@ -29,6 +30,7 @@
 #include "http/text.h"
 #include "rest/access.h"
 #include "rest/rest.h"
+#include "rest/session.h"
 #include "runtime/runtime.h"
 
 enum { PATIENCE_MS = 30000 };
@@ -199,6 +201,8 @@ int cnk_console_serve(cnk_console *console, cnk_http_request *r) {
                    {"/_page/groups", cnk_console_groups},
                    {"/_page/history", cnk_console_history}};
     if (strncmp(r->path, "/_page/", 7) != 0) return CNK_HTTP_ELSEWHERE;
+    if (strcmp(r->path, "/_page/login") == 0) return cnk_rest_session_login(r);
+    if (strcmp(r->path, "/_page/logout") == 0) return cnk_rest_session_logout(r);
     if (strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0) return 405;
     const char *why;
     const int may = cnk_rest_admit(r, REST_AREA_MESSAGES, &why);

@@ -3,6 +3,7 @@
  *
  * host, port: where Kafka's clients are told to come; "": to the host by which they have called. nodes: of a cluster.
  * paused: the paused views, as {"topic":…,"reason":…}. read_only: the option. admin: the client may read /admin/status.
+ * user: the name of the user who asks, or "". login: "password", "token" or "key" if a cookie is valid, or else "".
  * Without DESCRIBE on the cluster, damaged and disk are null, and nodes is empty.
  *
  * Owner: shard 0's thread. */
@@ -14,6 +15,7 @@
 #include "io/system.h"
 #include "rest/access.h"
 #include "rest/rest.h"
+#include "rest/session.h"
 #include "runtime/caller.h"
 #include "runtime/disk_status.h"
 #include "runtime/runtime.h"
@@ -67,7 +69,13 @@ static void put_paused(const cnk_http_request *r) {
 }
 
 static void put_access(const cnk_http_request *r) {
+    static const char *const logins[] = {[REST_SESSION_NONE] = "",
+                                         [REST_SESSION_PASSWORD] = "password",
+                                         [REST_SESSION_TOKEN] = "token",
+                                         [REST_SESSION_KEY] = "key"};
     const char *why;
+    cnk_json_string(r->body, "user", r->principal ? r->principal + strlen("User:") : "");
+    cnk_json_string(r->body, "login", logins[cnk_rest_session_of(r).kind]);
     cnk_json_bool(r->body, "read_only", cnk_conf_bool(cnk_rest_of(r)->rt->conf, CNK_CONF_CONSOLE_READ_ONLY));
     cnk_json_bool(r->body, "admin", cnk_rest_admit(r, REST_AREA_ADMIN_READ, &why) == 200 && sees_cluster(r));
 }

@@ -39,6 +39,7 @@ typedef struct cnk_http_request {
     void *service;
     const char *principal;     /* "User:alice"; NULL: nobody has logged in */
     bool from_host;            /* the program itself asks, with the admin key's rights */
+    bool takes_cookie;         /* the console's cookie counts for this path */
     const char *login_refused; /* why a login has failed; NULL: none has */
     const char *route;         /* the path's pattern, a constant, by which requests are counted; NULL: none */
     char name[256];            /* the value of {name} in the pattern; "": there is none */

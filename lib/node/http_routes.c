@@ -222,6 +222,7 @@ static int on_head(void *arg, cnk_http_request *r) {
     if (p && p->put != put_metrics) return CNK_HTTP_GO_ON;
     if (state->login_begun) return admit(node, r);
     state->login_begun = true;
+    r->takes_cookie = !state->is_gateway;
     state->login.done = on_login;
     if (!cnk_rest_login_begin(&state->login, r)) return admit(node, r);
     cnk_http_on_cancel(r->waiter, on_login_cancel, &state->login);

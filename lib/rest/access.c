@@ -13,6 +13,8 @@
  * The key is admin.api.key; where that is not set, the file admin.key in the data directory, which the first start makes. It is shown as
  * `X-API-Key: KEY` or `Authorization: Bearer KEY`. Such a request has the file read again, once a second at most, so a new key counts at once.
  *
+ * The console's cookie (session.c) counts as the key or the login for which it was given.
+ *
  * The host program (chronik/admin.h) counts as showing the key, or as the user that it names.
  *
  * A request is from this machine if its Host is, too, and no proxy has passed it on: behind a proxy everybody looks local, and a page from
@@ -35,6 +37,7 @@
 #include "http/text.h"
 #include "rest/admin_recover.h"
 #include "rest/rest.h"
+#include "rest/session.h"
 #include "runtime/caller.h"
 #include "runtime/guards.h"
 #include "runtime/runtime.h"
@@ -171,7 +174,8 @@ static void read_if_old(cnk_rest *rest, uint64_t now_ns) {
 
 bool cnk_rest_admin_key_refresh(const cnk_http_request *r) {
     cnk_rest *rest = cnk_rest_of(r);
-    if (cnk_conf_text(rest->rt->conf, CNK_CONF_ADMIN_API_KEY)[0] || !may_show_key(r->head)) return false;
+    if (cnk_conf_text(rest->rt->conf, CNK_CONF_ADMIN_API_KEY)[0]) return false;
+    if (!may_show_key(r->head) && !cnk_rest_session_is_offered(r)) return false;
     read_if_old(rest, now_on(rest, r->shard));
     return cnk_rest_admin_key_is_awaited(rest, r->shard);
 }
@@ -197,6 +201,7 @@ bool cnk_rest_shows_key(const cnk_http_request *r) {
     const char *text = NULL;
     size_t len = cnk_http_header(r->head, "X-API-Key", &text);
     if (r->from_host || is_key(cnk_rest_of(r), text, len)) return true;
+    if (cnk_rest_session_of(r).kind == REST_SESSION_KEY) return true;
     len = cnk_http_header(r->head, "Authorization", &text);
     return len != SIZE_MAX && len > 7 && strncasecmp(text, "Bearer ", 7) == 0 &&
            is_key(cnk_rest_of(r), text + 7, len - 7);
@@ -243,6 +248,14 @@ static bool is_foreign(const cnk_http_request *r) {
     if (len == SIZE_MAX) return false;
     if (!at || host_len == SIZE_MAX || len < (size_t)(at + 2 - origin)) return true;
     return len - (size_t)(at + 2 - origin) != host_len || strncasecmp(at + 2, host, host_len) != 0;
+}
+
+bool cnk_rest_is_from_page(const cnk_http_request *r) {
+    cnk_text site = {NULL, 0};
+    const char *page;
+    if (cnk_http_header(r->head, "X-Chronik-Page", &page) == SIZE_MAX) return false;
+    site.len = cnk_http_header(r->head, "Sec-Fetch-Site", &site.p);
+    return !is_foreign(r) && (!site.p || cnk_text_is(site, "same-origin"));
 }
 
 /* NULL: the request may change something. Sec-Fetch-Site also tells of another site where a proxy has dropped Origin. */

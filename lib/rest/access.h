@@ -32,6 +32,8 @@ bool cnk_rest_admin_key_refresh(const cnk_http_request *request);
 /* Whether requests should wait for that read. They wait only briefly, since the disk may hang. */
 bool cnk_rest_admin_key_is_awaited(const cnk_rest *rest, size_t shard);
 bool cnk_rest_shows_key(const cnk_http_request *request);
+/* Returns whether the request has the header X-Chronik-Page, and nothing says that another origin has sent it. */
+bool cnk_rest_is_from_page(const cnk_http_request *request);
 bool cnk_rest_is_loopback(const chronik_address *peer);
 /* Whether the node has users with passwords, or any users, also with tokens. Shard 0's thread. */
 bool cnk_rest_has_passwords(const cnk_rest *rest);

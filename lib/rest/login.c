@@ -24,6 +24,7 @@
 #include "oauth/oauth.h"
 #include "rest/access.h"
 #include "rest/rest.h"
+#include "rest/session.h"
 #include "runtime/caller.h"
 
 enum { CHECKS_MAX = 32, CHECKS_OF_ADDRESS_MAX = 16, REMEMBERED_MAX = 256, REMEMBER_S = 300, SECRET_BYTES = 32 };
@@ -343,6 +344,15 @@ static void check_start(rest_login *login, login_check *c) {
     check_free(c);
 }
 
+/* The console's cookie wins over Authorization, which may be a proxy's. */
+static bool take_cookie(rest_login *login, const cnk_http_request *r) {
+    const rest_session session = cnk_rest_session_of(r);
+    if (!session.user[0] || cnk_rest_shows_key(r)) return false;
+    login->refused = obstacle(r, session.kind == REST_SESSION_PASSWORD);
+    if (!login->refused) snprintf(login->principal, sizeof login->principal, "User:%s", session.user);
+    return true;
+}
+
 static void check_begin(rest_login *login) {
     const cnk_http_request *r = login->request;
     bool base64;
@@ -417,7 +427,7 @@ static void await_key(rest_login *login) {
 bool cnk_rest_login_begin(rest_login *login, const cnk_http_request *r) {
     const bool key_comes = cnk_rest_admin_key_refresh(r);
     login->request = r;
-    check_begin(login);
+    if (!take_cookie(login, r)) check_begin(login);
     if (key_comes && !cnk_list_linked(&login->link) && !login->principal[0]) await_key(login);
     return cnk_list_linked(&login->link);
 }

@@ -72,7 +72,7 @@ static void send_answer(cnk_service_task *core) {
     if (task->waiter && task->body.error)
         cnk_http_answer(task->waiter, 503, "{\"error\":\"out of memory\"}\n");
     else if (task->waiter)
-        cnk_http_answer_with(task->waiter, task->status, "application/json", &task->body);
+        cnk_http_answer_headed(task->waiter, task->status, "application/json", task->headers, &task->body);
     task_free(task);
 }
 

@@ -21,6 +21,7 @@ typedef struct rest_task {
     char name[sizeof((cnk_http_request *)0)->name]; /* in the path */
     const cnk_json_value *asked;                    /* the request's body */
     cnk_writer body;
+    const char *headers; /* more lines for the response's head; NULL: none */
     rest_missing missing;
     int status;
 } rest_task;
