@@ -167,6 +167,14 @@ class Page:
     def type(self, text):
         self.call('Input.insertText', text=text)
 
+    def log_in(self, name, secret):
+        """Fills in the console's form with the keyboard. A key or a token has the name ''."""
+        self.until('document.activeElement.id === "login-name"')
+        self.type(name)
+        self.key('Tab')
+        self.type(secret)
+        self.key('Enter')
+
     def click(self, selector):
         """Presses the middle of what the selector finds, which has to be on the screen."""
         x, y = self.run(f'(e => {{ e.scrollIntoView({{block: "nearest"}}); const r = e.getBoundingClientRect(); '

@@ -3,6 +3,7 @@
 import { currentView } from './address.js';
 import { byId } from './dom.js';
 import { formatTime } from './format.js';
+import { loadModule } from './loader.js';
 
 // The latest response of /_page/node.
 export let nodeInfo = { host: '', port: 9092, paused: [] };
@@ -11,42 +12,30 @@ export const refreshNodeInfo = async signal => (nodeInfo = await requestJson('_p
 
 export const brokerAddress = () => `${nodeInfo.host || location.hostname}:${nodeInfo.port}`;
 
-export let apiKey = sessionStorage.getItem('key');
+// The node accepts its cookie only with the first header. The second keeps the browser's own login dialog closed.
+export const pageHeaders = { 'X-Chronik-Page': location.pathname, 'X-API-Key': '' };
 
-// While the login form is open, this promise waits for its submission.
+export let loginCount = 0;
+
+// While the login form is open, this promise waits for a login.
 export let pendingLogin = null;
+
+// Tells the page's other tabs of a login or a logout. After a logout they drop the data that they show.
+export const otherTabs = new BroadcastChannel(location.pathname);
+otherTabs.addEventListener('message', event => event.data === 'logout' && location.reload());
 
 let lastResponseTime = Date.now();
 let failures = 0;
 
-// Asks the user for a key in place of the refused one. All callers wait for the same form.
-export function login(refusedKey) {
-  // Another request may have got a new key meanwhile.
-  if (apiKey !== refusedKey) return null;
-  if (!pendingLogin) {
-    byId('login-why').textContent = refusedKey
-      ? 'Wrong name, password or key.'
-      : 'admin.api.key, or the file admin.key in its data directory';
-    (document.querySelector('dialog[open]') || byId('bar')).append(byId('login'));
-    byId('login').hidden = false;
-    byId('bar').hidden = !byId('bar').contains(byId('login'));
-    byId('key').focus();
-    pendingLogin = new Promise(done => byId('login').addEventListener('submit', done, { once: true }));
-  }
+// Asks for a login, unless there was one since the refused request began. All callers wait for the same form.
+export function login(countBefore) {
+  if (loginCount !== countBefore) return null;
+  pendingLogin ||= loadModule('login')
+    .then(module => module.askForLogin())
+    .then(() => loginCount++)
+    .finally(() => (pendingLogin = null));
   return pendingLogin;
 }
-
-function onSubmitLogin(event) {
-  event.preventDefault();
-  apiKey = byId('key').value.trim();
-  sessionStorage.setItem('key', apiKey);
-  byId('key').value = '';
-  byId('bar').hidden = byId('login').hidden = true;
-  byId('bar').append(byId('login'));
-  pendingLogin = null;
-}
-
-byId('login').addEventListener('submit', onSubmitLogin);
 
 // Says that the node is away and when the next try is. With 0 seconds it hides the notice.
 function showOutage(seconds, cause) {
@@ -69,13 +58,11 @@ export const errorTextOf = response =>
     .then(body => body.message || body.error.reason || body.error)
     .catch(() => '');
 
-export const keyHeader = () => ({ 'X-API-Key': unescape(encodeURI(apiKey || '')) });
-
 // Sends a GET, or a POST of `body`, and repeats it while the node is busy or away. It is for requests that only read.
 export async function request(path, body, signal) {
   for (let waitSeconds = 1; ; waitSeconds = Math.min(2 * waitSeconds, 30)) {
-    const usedKey = apiKey;
-    const headers = keyHeader();
+    const countBefore = loginCount;
+    const headers = pageHeaders;
     const response = await fetch(path, { method: body ? 'POST' : 'GET', body, headers, signal }).catch(error => {
       if (signal && signal.aborted) throw error;
     });
@@ -87,7 +74,7 @@ export async function request(path, body, signal) {
       if (response.status !== 401) {
         throw Object.assign(new Refusal(text || `the node says ${response.status}`), { status: response.status });
       }
-      await login(usedKey);
+      await login(countBefore);
       waitSeconds = 0.5;
       continue;
     }

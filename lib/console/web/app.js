@@ -57,6 +57,11 @@ byId('new').addEventListener(
   withModule('topic_actions', module => module.createTopic()),
 );
 
+byId('logout').addEventListener(
+  'click',
+  withModule('login', module => module.logOut()),
+);
+
 byId('live').addEventListener('click', toggleLive);
 
 // Typing works without the names, so a failure is ignored.

@@ -1,7 +1,8 @@
 // Shows one message: its value, its readers and its neighbors.
 
 import { address, linkWith, parsePlace, placeOf } from './address.js';
-import { apiKey, brokerAddress, poll, request, requestJson, search } from './api.js';
+import { brokerAddress, poll, request, requestJson, search } from './api.js';
+import { curlLogin } from './command.js';
 import { guessProtobuf, hexDump } from './binary.js';
 import { button, byId, element, messagePane, showToast, softText, updateChildren } from './dom.js';
 import { asSentence, formatBytes, formatDay, formatDuration, formatTime, plural } from './format.js';
@@ -146,10 +147,7 @@ export async function showMessage(place, signal, bytes = MESSAGE_VALUE_BYTES) {
         Value: decoded?.value?.text ?? source.value_base64 ?? source.value,
         'Message as JSON': JSON.stringify(plain, null, 2),
         'kcat command': `kcat -b ${brokerAddress()} -C -t ${topic} -p ${partition} -o ${offset} -c 1`,
-        'curl command':
-          'curl -s ' +
-          `${apiKey ? '-H "X-API-Key: $CHRONIK_ADMIN_API_KEY" ' : ''}` +
-          `'${absoluteUrl(`${topic}/_doc/${partition}-${offset}`)}'`,
+        'curl command': `curl -s ${curlLogin()}'${absoluteUrl(`${topic}/_doc/${partition}-${offset}`)}'`,
       }).map(
         ([name, text]) =>
           text !== null &&

@@ -1,7 +1,7 @@
 // Requests that only the later views and the dialogs make.
 
 import { currentView } from './address.js';
-import { Refusal, apiKey, errorTextOf, keyHeader, login, requestJson } from './api.js';
+import { Refusal, errorTextOf, login, loginCount, pageHeaders, requestJson } from './api.js';
 
 export const fetchPartitions = (topic, query = '') =>
   requestJson(`admin/topics/${encodeURIComponent(topic)}/partitions?partial=true${query}`, null, currentView.signal);
@@ -16,8 +16,8 @@ export const nullOnStatus = status => error => {
 export async function sendOnce(method, path, body, { signal, accept = 'application/json' } = {}) {
   if (/\/\.\.?(\/|$)/.test(path)) throw new Refusal('A browser cannot name this in an address. Use the command');
   for (;;) {
-    const usedKey = apiKey;
-    const headers = { ...keyHeader(), Accept: accept, 'Content-Type': 'application/json' };
+    const countBefore = loginCount;
+    const headers = { ...pageHeaders, Accept: accept, 'Content-Type': 'application/json' };
     const response = await fetch(path, { method, body: body && JSON.stringify(body), headers, signal }).catch(error => {
       throw signal?.aborted
         ? error
@@ -29,7 +29,7 @@ export async function sendOnce(method, path, body, { signal, accept = 'applicati
         status: response.status,
       });
     }
-    await login(usedKey);
+    await login(countBefore);
     signal?.throwIfAborted();
   }
 }

@@ -80,6 +80,9 @@ export async function fetchNodeStatus(signal) {
   document.body.classList.toggle('writable', !node.read_only);
   byId('health').previousSibling.textContent = node.nodes.length ? 'Cluster' : 'Node';
   byId('read-only').hidden = !node.read_only;
+  byId('who').hidden = !node.user && !node.login;
+  byId('user').textContent = node.user || 'Admin key';
+  byId('logout').hidden = !node.login;
   showNotices();
   return { ...node, cluster: node.admin && (await requestJson('admin/status?partitions=unwell', null, signal)) };
 }
