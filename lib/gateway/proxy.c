@@ -184,14 +184,25 @@ static void on_registered(cnk_service_task *task) {
     register_next(p);
 }
 
+/* Confluent's own client sends the name of a primitive Avro type without its quotes. */
+static cnk_text schema_text(const proxying *p) {
+    static const char *const primitives[] = {"\"boolean\"", "\"int\"",   "\"long\"",  "\"float\"",
+                                             "\"double\"",  "\"bytes\"", "\"string\""};
+    const cnk_text text = p->body.schemas[p->part].text;
+    for (size_t i = 0; p->format->type == CNK_SCHEMA_AVRO && i < sizeof primitives / sizeof *primitives; i++)
+        if (cnk_text_equal(text, (cnk_text){primitives[i] + 1, strlen(primitives[i]) - 2}))
+            return cnk_text_of(primitives[i]);
+    return text;
+}
+
 /* An id wins over a text. The right WRITE on the topic is also the right to register its subjects. */
 static void register_next(proxying *p) {
     for (; p->part < CNK_DECODE_PARTS; p->part++) {
         p->schemas.of[p->part].id = p->body.schemas[p->part].id;
         if (p->body.schemas[p->part].id >= 0 || !p->body.schemas[p->part].text.p) continue;
         snprintf(p->subject, sizeof p->subject, "%.*s-%s", CNK_TOPIC_NAME_MAX, p->call.name, part_names[p->part]);
-        p->registration = (cnk_gateway_registration){
-            .subject = p->subject, .type = p->format->type, .text = p->body.schemas[p->part].text};
+        p->registration =
+            (cnk_gateway_registration){.subject = p->subject, .type = p->format->type, .text = schema_text(p)};
         cnk_gateway_schema_register(&p->call, &p->registration, on_registered);
         return;
     }
@@ -227,7 +238,7 @@ static void on_read(cnk_service_task *task) {
         register_next(p);
 }
 
-/* Version 1 has the same bodies. */
+/* Version 1 has the same bodies. Confluent's own client names no format for binary. */
 static const format *format_of(const cnk_http_request *r) {
     char type[64];
     for (size_t i = 0; i < sizeof formats / sizeof *formats; i++)
@@ -235,7 +246,9 @@ static const format *format_of(const cnk_http_request *r) {
             snprintf(type, sizeof type, "application/vnd.kafka.%s.v%d+json", formats[i].name, version);
             if (cnk_gateway_has_type(r, type)) return &formats[i];
         }
-    return NULL;
+    const bool plain =
+        cnk_gateway_has_type(r, CNK_GATEWAY_PROXY_TYPE) || cnk_gateway_has_type(r, "application/vnd.kafka.v1+json");
+    return plain ? &formats[0] : NULL;
 }
 
 static void begin(cnk_gateway_call *call, const cnk_http_request *r) {
