@@ -13,8 +13,7 @@
 #include "client/call_keyed.h"
 #include "client/client.h"
 #include "codec/codec.h"
-#include "request/op_forward.h"
-#include "shard/op_shard.h"
+#include "broker/broker.h"
 
 enum {
     BATCH_BYTES_MAX = 1000000, /* unless it has a single record. It is below the default of max.message.bytes */

@@ -4,16 +4,15 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <strings.h>
 
 #include "base/error.h"
+#include "base/ascii.h"
 #include "base/json_writer.h"
 #include "gateway/gateway.h"
 #include "http/text.h"
 #include "rest/call.h"
 #include "rest/quota.h"
-#include "shard/op_shard.h"
-#include "shard/view.h"
+#include "broker/broker.h"
 
 enum { ARENA_CHUNK_BYTES = 4096, WHY_BYTES = 1024, RETRY_BYTES = 40 };
 #define NO_MEMORY "the node is out of memory; try again"

@@ -2,8 +2,8 @@
  *
  *     rights, quota, parameters ─► find the schemas ─► read the body, in a job if that is long ─► append ─► answer */
 #include <stdio.h>
-#include <strings.h>
 
+#include "base/ascii.h"
 #include "base/json_writer.h"
 #include "gateway/handlers.h"
 #include "gateway/lines.h"

@@ -2,7 +2,7 @@
 #ifndef CNK_GATEWAY_PROXY_BODY_H
 #define CNK_GATEWAY_PROXY_BODY_H
 
-#include "decode/frame.h"
+#include "decode/decode.h"
 #include "gateway/append.h"
 
 typedef struct cnk_gateway_proxy_body {

@@ -3,8 +3,7 @@
 #include "gateway/handlers.h"
 #include "gateway/proxy.h"
 #include "registry/call.h"
-#include "shard/op_peers.h"
-#include "shard/view.h"
+#include "broker/broker.h"
 
 enum { NO_TOPIC = 40401 };
 

@@ -7,7 +7,7 @@
 #include "base/json_writer.h"
 #include "registry/call.h"
 #include "registry/version.h"
-#include "shard/op_shard.h"
+#include "broker/broker.h"
 
 enum { TRIES_MAX = 3 }; /* each waits CNK_REGISTRY_LEADER_WAIT_MS, so that an election passes */
 /* For so long a node of a cluster believes the metadata's leader that there is no _schemas. */
