@@ -5,11 +5,14 @@
 #include "http/server.h"
 #include "rest/routes.h"
 
+enum { CNK_GATEWAY_CORS_BYTES = 384 };
+
 /* Returns whether the gateway answers this request. It reads only the path and the listener, on any thread. */
 bool cnk_gateway_has(const cnk_http_request *request);
 /* Admits a request of the gateway after its login, and needs no body. Returns 0, and raises `content_max` for records.
- * Otherwise it returns the status of the answer that it has put into the request. `service` is the node's cnk_rest. */
-int cnk_gateway_admit(cnk_http_request *request);
+ * Otherwise it returns the status of the answer that it has put into the request. `service` is the node's cnk_rest.
+ * `cors` is room for the headers of N20, and lives as long as the request. */
+int cnk_gateway_admit(cnk_http_request *request, char cors[CNK_GATEWAY_CORS_BYTES]);
 /* Runs an admitted request. Returns a status, or CNK_HTTP_LATER. */
 int cnk_gateway_serve(cnk_http_request *request);
 /* Describes the gateway's own routes for /openapi.json, as a cnk_rest_route_source. */

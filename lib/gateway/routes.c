@@ -99,8 +99,7 @@ static int refuse_method(cnk_http_request *r, const route *of_path) {
     return cnk_gateway_refuse_request(r, of_path->handler, 405, "this path takes other methods; see the header Allow");
 }
 
-static bool has_listed_origin(const cnk_http_request *r) {
-    const cnk_text origin = cnk_gateway_header(r, "Origin");
+static bool is_listed(const cnk_http_request *r, cnk_text origin) {
     if (!origin.p || !is_own_api(r->path) || is_proxy_port(r) || cnk_text_is(origin, "null")) return false;
     for (const char *p = cnk_conf_text(cnk_rest_of(r)->rt->conf, CNK_CONF_HTTP_CORS_ORIGINS); *p;) {
         p += strspn(p, ", ");
@@ -111,11 +110,24 @@ static bool has_listed_origin(const cnk_http_request *r) {
     return false;
 }
 
-int cnk_gateway_admit(cnk_http_request *r) {
+/* Lets a listed page read each answer to this request, also a refusal. Returns false for any other request. */
+static bool allow_origin(cnk_http_request *r, char cors[CNK_GATEWAY_CORS_BYTES]) {
+    const cnk_text origin = cnk_gateway_header(r, "Origin");
+    if (!is_listed(r, origin)) return false;
+    const int len =
+        snprintf(cors, CNK_GATEWAY_CORS_BYTES,
+                 "Access-Control-Allow-Origin: %.*s\r\nAccess-Control-Expose-Headers: *\r\nVary: Origin\r\n",
+                 (int)origin.len, origin.p);
+    if (len >= CNK_GATEWAY_CORS_BYTES) return false;
+    r->common_headers = cors;
+    return true;
+}
+
+int cnk_gateway_admit(cnk_http_request *r, char cors[CNK_GATEWAY_CORS_BYTES]) {
     cnk_text parts[2];
     const char *why;
     const route *t = find(r, method_of(r), parts), *of_path = t ? t : find(r, NULL, parts);
-    const bool listed = has_listed_origin(r);
+    const bool listed = allow_origin(r, cors);
     if (!of_path && is_proxy_api(r))
         return cnk_gateway_refuse_request(r, &cnk_gateway_proxy_topics_handler, 404,
                                           "of the REST Proxy's API, only /topics, /topics/TOPIC and "
@@ -126,7 +138,7 @@ int cnk_gateway_admit(cnk_http_request *r) {
     r->route = of_path->path;
     if (listed && strcmp(r->method, "OPTIONS") == 0) {
         r->headers = PREFLIGHT;
-        return 200;
+        return 204;
     }
     if (!t) return refuse_method(r, of_path);
     const int status = cnk_rest_admit_records(r, t->handler->access, listed, &why);

@@ -42,6 +42,7 @@ typedef struct request_state { /* cnk_http_state */
     rest_login login;
     bool login_begun;
     bool is_gateway;
+    char cors[CNK_GATEWAY_CORS_BYTES];
 } request_state;
 
 /* ---- paths -------------------------------------------------------------------------------------------------------- */
@@ -107,7 +108,9 @@ typedef struct probe {
     int (*put)(chronik_node *node, cnk_http_request *r);
 } probe;
 
-static bool is_read(const cnk_http_request *r) { return strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0; }
+static bool is_read(const cnk_http_request *r) {
+    return strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0;
+}
 static bool is_registry_port(const cnk_http_request *r) { return strcmp(r->listener, "registry") == 0; }
 
 /* NULL: the request is no probe. */
@@ -159,7 +162,9 @@ static int status_for(chronik_node *node, cnk_http_request *r) {
 
 /* ---- hooks -------------------------------------------------------------------------------------------------------- */
 
-static cnk_net_tls_group *net_of(void *arg, size_t shard) { return &((chronik_node *)arg)->transport.shards[shard].tls; }
+static cnk_net_tls_group *net_of(void *arg, size_t shard) {
+    return &((chronik_node *)arg)->transport.shards[shard].tls;
+}
 static size_t deal(void *arg) { return cnk_transport_shard_next(&((chronik_node *)arg)->transport)->base->index; }
 static size_t room(void *arg) { return cnk_transport_http_room(&((chronik_node *)arg)->transport); }
 
@@ -171,8 +176,7 @@ static unsigned classify(void *arg, const cnk_http_request *r) {
     request_state *state = cnk_http_state(r->waiter);
     state->is_gateway = !p && is_gateway(r);
     const bool any_shard = state->is_gateway || (p && p->put == put_health);
-    return (p ? (unsigned)CNK_HTTP_PROBE : 0u) |
-           (any_shard && was_ready(arg) ? (unsigned)CNK_HTTP_ANY_SHARD : 0u);
+    return (p ? (unsigned)CNK_HTTP_PROBE : 0u) | (any_shard && was_ready(arg) ? (unsigned)CNK_HTTP_ANY_SHARD : 0u);
 }
 
 #define BASIC "WWW-Authenticate: Basic realm=\"Chronik\", charset=\"UTF-8\"\r\n"
@@ -193,7 +197,7 @@ static bool is_dry_run(const cnk_http_request *r) { return !is_read(r) && cnk_ht
 
 /* Decides on all that needs no body. A client that holds its body back is spared from sending it with a wrong password. */
 static int admit(chronik_node *node, cnk_http_request *r) {
-    const request_state *state = cnk_http_state(r->waiter);
+    request_state *state = cnk_http_state(r->waiter);
     r->principal = state->login.principal[0] ? state->login.principal : NULL;
     r->login_refused = state->login.refused;
     if (state->login.busy) {
@@ -203,7 +207,7 @@ static int admit(chronik_node *node, cnk_http_request *r) {
     if (is_dry_run(r)) return cnk_http_refuse(r, 400, NO_DRY_RUN);
     int status = 0;
     if (state->is_gateway)
-        status = was_ready(node) ? cnk_gateway_admit(r) : refuse_unready(r);
+        status = was_ready(node) ? cnk_gateway_admit(r, state->cors) : refuse_unready(r);
     else if (r->login_refused && cnk_http_expects_continue(r->waiter) && !cnk_rest_shows_key(r))
         status = cnk_http_refuse(r, 401, r->login_refused);
     if (status == 401) r->headers = challenge(node, r);
