@@ -184,6 +184,7 @@ OTHERS = [
     script('http/ci_produce_fates', 45),
     script('http/ci_rest_proxy', 15),
     *in_setups('http/ci_rest_proxy', 20, 'shards bystander'),
+    script('http/ci_idempotency_keys', 30),
     script('search/ci_time_zones', 5),
     script('search/ci_columns', 8),
     script('sql/ci_service', 45),

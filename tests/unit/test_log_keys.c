@@ -1,6 +1,7 @@
 /* log: idempotency keys (K15). */
 #include "base/map.h"
 #include "log_world.h"
+#include "request/op_produce.h"
 
 #define NOW_MS INT64_C(1800000000000)
 #define DAY_MS (CNK_LOG_KEY_KEPT_S * INT64_C(1000))
@@ -145,6 +146,14 @@ START_TEST(test_a_full_shard_spares_quiet_logs) {
 }
 END_TEST
 
+/* A release with another hash would store retries twice after an upgrade. The value is from Python's hmac. */
+START_TEST(test_the_hash_of_a_key_never_changes) {
+    uint64_t key = 0;
+    ck_assert_int_eq(cnk_produce_key(cnk_text_of("User:alice"), cnk_text_of("delivery-1"), &key), 0);
+    ck_assert_uint_eq(key, UINT64_C(0x32636fb258d46fa4));
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("idempotency keys in a log");
     TCase *tc = tcase_create("log");
@@ -157,6 +166,7 @@ int main(void) {
     tcase_add_test(tc, test_the_state_and_the_rows_bring_keys_back);
     tcase_add_test(tc, test_a_full_log_forgets_its_oldest_keys);
     tcase_add_loop_test(tc, test_a_full_shard_spares_quiet_logs, 0, 2);
+    tcase_add_test(tc, test_the_hash_of_a_key_never_changes);
     suite_add_tcase(s, tc);
     SRunner *runner = srunner_create(s);
     srunner_run_all(runner, CK_NORMAL);
