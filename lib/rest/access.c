@@ -11,7 +11,8 @@
  *     changes                     nobody
  *
  * The key is admin.api.key; where that is not set, the file admin.key in the data directory, which the first start makes. It is shown as
- * `X-API-Key: KEY` or `Authorization: Bearer KEY`. Such a request has the file read again, once a second at most, so a new key counts at once.
+ * `X-API-Key: KEY`, as `Authorization: Bearer KEY`, or as Basic's password, which is all that most log shippers can send.
+ * Such a request has the file read again, once a second at most, so a new key counts at once.
  *
  * The console's cookie (session.c) counts as the key or the login for which it was given.
  *
@@ -28,6 +29,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+
+#include <mbedtls/base64.h>
 
 #include "auth/bugs.h"
 #include "base/ascii.h"
@@ -148,6 +151,7 @@ static bool may_show_key(const char *head) {
     size_t len = cnk_http_header(head, "X-API-Key", &text);
     if (len != SIZE_MAX && len > 0) return true;
     len = cnk_http_header(head, "Authorization", &text);
+    if (len != SIZE_MAX && len > 6 && strncasecmp(text, "Basic ", 6) == 0) return true;
     return len != SIZE_MAX && len > 7 && len < 7 + ADMIN_KEY_BYTES && strncasecmp(text, "Bearer ", 7) == 0;
 }
 
@@ -197,12 +201,29 @@ static bool is_key(const cnk_rest *rest, const char *text, size_t len) {
     return is_same;
 }
 
+/* A user's name makes the pair a login. So a user whose password equals the key still has only that user's rights. */
+static bool is_key_as_password(const cnk_http_request *r, cnk_text base64) {
+    const cnk_rest *rest = cnk_rest_of(r);
+    char pair[CNK_USER_BYTES_MAX + 1 + ADMIN_KEY_BYTES];
+    size_t len = 0;
+    if (mbedtls_base64_decode((uint8_t *)pair, sizeof pair, &len, (const uint8_t *)base64.p, base64.len)) return false;
+    const char *colon = memchr(pair, ':', len);
+    const cnk_text name = {pair, colon ? (size_t)(colon - pair) : 0};
+    const bool shows = colon && is_key(rest, colon + 1, len - name.len - 1) &&
+                       !cnk_users_find(rest->transport->users, name, CNK_PLAIN) &&
+                       !cnk_meta_user_find(cnk_shard_image(rest->rt->shards[r->shard].broker), name, CNK_PLAIN);
+    cnk_wipe(pair, len);
+    return shows;
+}
+
 bool cnk_rest_shows_key(const cnk_http_request *r) {
     const char *text = NULL;
     size_t len = cnk_http_header(r->head, "X-API-Key", &text);
     if (r->from_host || is_key(cnk_rest_of(r), text, len)) return true;
     if (cnk_rest_session_of(r).kind == REST_SESSION_KEY) return true;
     len = cnk_http_header(r->head, "Authorization", &text);
+    if (len != SIZE_MAX && len > 6 && strncasecmp(text, "Basic ", 6) == 0)
+        return is_key_as_password(r, (cnk_text){text + 6, len - 6});
     return len != SIZE_MAX && len > 7 && strncasecmp(text, "Bearer ", 7) == 0 &&
            is_key(cnk_rest_of(r), text + 7, len - 7);
 }
