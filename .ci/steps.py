@@ -185,6 +185,8 @@ OTHERS = [
     script('http/ci_rest_proxy', 15),
     *in_setups('http/ci_rest_proxy', 20, 'shards bystander'),
     script('http/ci_idempotency_keys', 30),
+    script('http/ci_bulk', 15),
+    script('http/ci_bulk_shippers', 45),
     script('search/ci_time_zones', 5),
     script('search/ci_columns', 8),
     script('sql/ci_service', 45),

@@ -30,6 +30,7 @@ typedef struct cnk_gateway_handler {
     void (*free)(cnk_gateway_call *call); /* frees what is not in the arena; may be NULL */
     /* For another product's API: writes the body of a refusal. NULL: {"error":why}. */
     void (*put_error)(cnk_writer *to, int status, const char *why);
+    const char *headers;    /* lines for the head of its answers; NULL: none */
     const char *media_type; /* of its answers; NULL: application/json */
     /* For /openapi.json, as in rest/routes.h. Another product's API has no summary, and is not described. */
     const char *summary, *body, *type, *answer;

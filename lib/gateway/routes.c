@@ -29,6 +29,12 @@ static const route routes[] = {
     {"POST", "/_queues/{group}/ack", &cnk_gateway_ack_handler},
 
     /* Elasticsearch's API */
+    {"POST", "/_bulk", &cnk_gateway_bulk_handler},
+    {"PUT", "/_bulk", &cnk_gateway_bulk_handler},
+    {"POST", "/{index}/_bulk", &cnk_gateway_bulk_handler},
+    {"PUT", "/{index}/_bulk", &cnk_gateway_bulk_handler},
+    {"POST", "/_documents/{index}/_bulk", &cnk_gateway_bulk_handler},
+    {"PUT", "/_documents/{index}/_bulk", &cnk_gateway_bulk_handler},
 
     /* Confluent's API */
     {"GET", PROXY_PREFIX "/topics", &cnk_gateway_proxy_topics_handler},
@@ -163,6 +169,7 @@ int cnk_gateway_serve(cnk_http_request *r) {
     const route *t = find(r, method_of(r), parts);
     if (!decode(parts[0], r->name, sizeof r->name) || !decode(parts[1], second, sizeof second))
         return cnk_gateway_refuse_request(r, t->handler, 400, "a name in the path is too long, or has a NUL byte");
+    if (t->handler->headers) r->common_headers = t->handler->headers;
     return cnk_gateway_call_run(r, t->handler, second);
 }
 

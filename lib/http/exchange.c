@@ -208,7 +208,9 @@ static void put_head(http_connection *c, int status, const char *type, const cha
 
 /* Takes `body`. */
 static void put_answer(http_connection *c, int status, const char *type, const char *headers, cnk_writer *body) {
-    if (!c->local) put_head(c, status, type, headers, body->len);
+    const bool breaks_off = cnk_http_may_pass(status) && c->exchange && cnk_http_ignores_status(&c->exchange->request);
+    c->closes |= breaks_off; /* one byte before the announced end */
+    if (!c->local) put_head(c, status, type, headers, body->len + breaks_off);
     if (c->without_body || status == 204) {
         cnk_writer_free(body);
     } else if (body->growing) {

@@ -50,6 +50,15 @@ bool cnk_http_text_has(cnk_text text, cnk_text part) {
     return part.len == 0;
 }
 
+bool cnk_http_ignores_status(const cnk_http_request *r) {
+    cnk_text type = {NULL, 0};
+    const char *agent, *last = strrchr(r->path, '/');
+    if (!last || strcmp(last, "/_bulk") != 0) return false;
+    type.len = cnk_http_header(r->head, "Content-Type", &type.p);
+    return type.len != SIZE_MAX && cnk_text_is(type, "application/json; charset=utf-8") &&
+           cnk_http_header(r->head, "User-Agent", &agent) == SIZE_MAX;
+}
+
 bool cnk_http_wants_text(const char *head) {
     const char *accept = NULL;
     const size_t len = cnk_http_header(head, "Accept", &accept);

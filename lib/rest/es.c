@@ -32,10 +32,11 @@ typedef struct health {
     size_t partitions, led, replicas, in_sync;
 } health;
 
-static int put_info(const cnk_http_request *r) {
+static int put_info(cnk_http_request *r) {
     const cnk_runtime *rt = cnk_rest_of(r)->rt;
     char cluster[CNK_UUID_TEXT_SIZE];
     cnk_uuid_format(&rt->identity.cluster_id, cluster);
+    r->headers = CNK_REST_ES_PRODUCT_HEADER;
     cnk_json_object(r->body, NULL);
     cnk_json_stringf(r->body, "name", "node-%" PRId32, rt->identity.node_id);
     cnk_json_string(r->body, "cluster_name", "chronik");

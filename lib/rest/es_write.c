@@ -33,7 +33,7 @@
 #include "runtime/caller.h"
 #include "runtime/runtime.h"
 
-enum { ID_BYTES_MAX = 512, ID_RANDOM_BYTES = 12, PROPERTIES_DEPTH_MAX = 20, BODY_MEMORY_MAX = 16 << 20 };
+enum { ID_BYTES_MAX = 512, PROPERTIES_DEPTH_MAX = 20, BODY_MEMORY_MAX = 16 << 20 };
 
 typedef struct change {
     rest_call call;
@@ -88,6 +88,12 @@ static int put_index(const rest_call *call, chronik_event *event, int error, con
     return 200;
 }
 
+void cnk_rest_es_put_stored(cnk_writer *to, const char *result, int64_t offset) {
+    cnk_json_string(to, "result", result);
+    cnk_json_int(to, "_seq_no", offset);
+    cnk_json_raw(to, "_shards", "{\"total\":1,\"successful\":1,\"failed\":0}");
+}
+
 /* The log is not searched for an older record of the key: so every document is "created". */
 static int put_document(const rest_call *call, chronik_event *event, int error, const char *why, cnk_writer *body) {
     const change *c = (const change *)call;
@@ -100,9 +106,7 @@ static int put_document(const rest_call *call, chronik_event *event, int error, 
         cnk_json_text(body, "_id", (cnk_text){c->id, c->id_len});
     else
         cnk_json_stringf(body, "_id", "%" PRId32 "-%" PRId64, chronik_event_partition(event), offset);
-    cnk_json_string(body, "result", c->deletes ? "deleted" : "created");
-    cnk_json_int(body, "_seq_no", offset);
-    cnk_json_raw(body, "_shards", "{\"total\":1,\"successful\":1,\"failed\":0}");
+    cnk_rest_es_put_stored(body, c->deletes ? "deleted" : "created", offset);
     cnk_json_finish(body);
     return c->deletes ? 200 : 201;
 }
@@ -258,8 +262,7 @@ static int index_delete(cnk_http_request *r, change *c) {
         r, cnk_client_topic_alter_for(cnk_runtime_node(cnk_rest_of(r)->rt), user, c->index, &o, c->call.queue, c));
 }
 
-/* NULL: the text is a JSON object. */
-static const char *why_no_document(cnk_text text) {
+const char *cnk_rest_es_why_no_document(cnk_text text) {
     static const char form[] = "a document must be a JSON object";
     cnk_json json;
     cnk_json_open(&json, text.p, text.len);
@@ -271,10 +274,18 @@ static const char *why_no_document(cnk_text text) {
     return json.depth == CNK_JSON_DEPTH_MAX ? "the document is nested too deep; the limit is 512 levels" : form;
 }
 
-static void make_id(const chronik_io *io, change *c) {
-    uint8_t random[ID_RANDOM_BYTES];
-    io->entropy(io->entropy_self, random, sizeof random);
-    for (size_t i = 0; i < sizeof random; i++) c->id_len += (size_t)snprintf(c->id + c->id_len, 3, "%02x", random[i]);
+const char *cnk_rest_es_why_no_id(cnk_text id) {
+    int32_t partition;
+    int64_t offset;
+    _Static_assert(ID_BYTES_MAX == 512, "the sentence names the limit");
+    if (id.len > ID_BYTES_MAX) return "an id may have at most 512 bytes";
+    if (!cnk_query_id_is_place(id, &partition, &offset)) return NULL;
+    return "an id like 3-1201 names an offset, which cannot be changed";
+}
+
+void cnk_rest_es_make_ids(const chronik_io *io, size_t count, char *ret_ids) {
+    io->entropy(io->entropy_self, ret_ids, count * CNK_REST_ES_MADE_ID_BYTES);
+    for (size_t i = 0; i < count * CNK_REST_ES_MADE_ID_BYTES; i++) ret_ids[i] = "0123456789abcdef"[ret_ids[i] & 15];
 }
 
 static int document_append(change *c, cnk_writer *body) {
@@ -301,11 +312,14 @@ static int document_write(cnk_http_request *r, change *c) {
                          cnk_conf_bool(cnk_rest_of(r)->rt->conf, CNK_CONF_AUTO_CREATE);
     if (!may(r, c, CNK_RIGHT_WRITE)) return 403;
     if (topic ? topic->internal : !creates) return refuse_topic(r, c, topic);
-    const char *why = c->deletes ? NULL : why_no_document(r->content);
+    const char *why = c->deletes ? NULL : cnk_rest_es_why_no_document(r->content);
     if (why) return refuse(r, 400, why);
     if (!cnk_rest_quota_admit(r, CNK_QUOTA_PRODUCE)) return 429;
     (void)cnk_rest_quota_charge(&c->call.caller, CNK_QUOTA_PRODUCE, c->id_len + r->content.len);
-    if (c->id_len == 0 && (!topic || topic->settings.compact)) make_id(cnk_rest_of(r)->rt->io, c); /* it needs keys */
+    if (c->id_len == 0 && (!topic || topic->settings.compact)) { /* it needs keys */
+        cnk_rest_es_make_ids(cnk_rest_of(r)->rt->io, 1, c->id);
+        c->id_len = CNK_REST_ES_MADE_ID_BYTES;
+    }
     c->node = cnk_runtime_node(cnk_rest_of(r)->rt);
     c->document_len = r->content.len;
     if (r->content.len) memcpy(c->document, r->content.p, r->content.len);
@@ -329,8 +343,6 @@ static change_run *run_of(const char *method, const char *rest) {
 
 static int read_address(const cnk_http_request *r, const char *rest, change *c, chronik_error *err) {
     char text[SEARCH_INDEX_TEXT], *save = NULL;
-    int32_t partition;
-    int64_t offset;
     snprintf(text, sizeof text, "%.*s", (int)(rest - r->path - 1), r->path + 1);
     const size_t len = cnk_http_decode(text);
     if (len >= sizeof c->index || strcspn(text, "*,") < len)
@@ -338,11 +350,9 @@ static int read_address(const cnk_http_request *r, const char *rest, change *c, 
     memcpy(c->index, text, len + 1);
     snprintf(text, sizeof text, "%s", strlen(rest) > 6 ? rest + 6 : "");
     c->id_len = cnk_http_decode(text);
-    if (c->id_len > sizeof c->id)
-        return cnk_error(err, CHRONIK_EINVAL, 0, "an id may have at most %d bytes", ID_BYTES_MAX);
+    const char *why = cnk_rest_es_why_no_id((cnk_text){text, c->id_len});
+    if (why) return cnk_error(err, CHRONIK_EINVAL, 0, "%s", why);
     memcpy(c->id, text, c->id_len);
-    if (cnk_query_id_is_place((cnk_text){text, c->id_len}, &partition, &offset))
-        return cnk_error(err, CHRONIK_EINVAL, 0, "an id like 3-1201 names an offset, which cannot be changed");
     snprintf(text, sizeof text, "%s", r->query);
     for (char *word = strtok_r(text, "&", &save); word; word = strtok_r(NULL, "&", &save)) {
         word[strcspn(word, "=")] = '\0';

@@ -7,4 +7,16 @@
 
 int cnk_rest_es_write(cnk_http_request *request); /* the status, CNK_HTTP_LATER or CNK_HTTP_ELSEWHERE */
 
+/* _bulk stores documents in the same way, so it shares the functions below. They are for any thread. */
+enum { CNK_REST_ES_MADE_ID_BYTES = 24 };
+
+/* Returns NULL if the text is a JSON object, or else a constant sentence. */
+const char *cnk_rest_es_why_no_document(cnk_text text);
+/* Returns NULL if a document may have this id, or else a constant sentence. */
+const char *cnk_rest_es_why_no_id(cnk_text id);
+/* Writes `count` random ids, one behind the other and without a NUL. */
+void cnk_rest_es_make_ids(const chronik_io *io, size_t count, char *ret_ids);
+/* Adds the members that tell of a committed record to a JSON object. */
+void cnk_rest_es_put_stored(cnk_writer *to, const char *result, int64_t offset);
+
 #endif

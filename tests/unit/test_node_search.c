@@ -364,7 +364,7 @@ START_TEST(requests_that_are_refused) {
         {"/x/_search", "", NULL, "404", "no topic 'x'"},
         {"/t/_doc/1", "", "{}", "401", "X-API-Key"},
         {"/t/_aliases", "", NULL, "400", "'GET _aliases' is not offered"},
-        {"/_bulk", "", "{}", "400", "'POST _bulk' is not offered"},
+        {"/_bulk", "", "{}", "401", "X-API-Key"},
         {"/t/_mapping", "", "{}", "400", "'POST _mapping' is not offered"},
         {"/t/_search", "Transfer-Encoding: chunked\r\n", NULL, "400", "not both"},
         {"/t/_search", "Content-Length: 5\r\n", NULL, "400", ""},

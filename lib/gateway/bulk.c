@@ -1,0 +1,358 @@
+/* Elasticsearch's _bulk. It stores each document as rest/es_write.c does, and answers for each item.
+ *
+ *     parse ─► for each index: check it ─► (make it, below /_documents) ─► append its items ─► write the answer
+ *
+ * Nothing is stored before the whole body is parsed. The items of an index keep their order in each partition.
+ *
+ * Owner: the call's shard. A job parses a large body, and writes its answer. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/json_writer.h"
+#include "broker/broker.h"
+#include "gateway/append.h"
+#include "gateway/bulk_parse.h"
+#include "gateway/handlers.h"
+#include "http/text.h"
+#include "query/hits.h"
+#include "rest/es.h"
+#include "rest/es_write.h"
+
+#define DOCUMENTS_PREFIX "/_documents/"
+#define NO_MEMORY "the node is out of memory; try again"
+
+enum { PARSED_HERE_BYTES_MAX = 64 << 10, TOPIC_PAUSE_MS = 20 };
+
+/* An item of the body, and what has become of it. */
+typedef struct result {
+    cnk_gateway_bulk_item *item;
+    int status;                       /* 0: it is not decided yet */
+    const char *why;                  /* NULL: it is stored */
+    const cnk_gateway_record *record; /* of a stored one */
+    bool id_made;
+} result;
+
+typedef struct bulk {
+    cnk_gateway_call call;
+    bool creates;        /* missing indices */
+    bool ignores_status; /* the client does: see cnk_http_ignores_status */
+    uint64_t begun_ns, took_ms;
+    chronik_error error;
+    cnk_gateway_bulk_items items;
+    result *results;  /* one for each item */
+    result **storing; /* those that the parser has not refused, by index and then in the body's order */
+    size_t storing_count;
+    /* the index that has its turn */
+    size_t first, end; /* in `storing` */
+    bool create_asked;
+    int64_t waited_ms;
+    cnk_create_topic topic;
+    cnk_create_topics create;
+    cnk_gateway_append append;
+} bulk;
+
+static void next_index(bulk *b);
+
+static uint64_t now_ns(const bulk *b) {
+    const chronik_loop *loop = cnk_shard_loop(b->call.task.shard);
+    return loop->ops->now_ns(loop->self);
+}
+
+/* Runs `work`, and then `next` with its result as the task's error. */
+static void compute(bulk *b, int (*work)(cnk_service_task *), cnk_service_step *next) {
+    if (b->call.content.len > PARSED_HERE_BYTES_MAX) {
+        cnk_service_compute(&b->call.task, b->call.rt->io, work, next);
+        return;
+    }
+    b->call.task.error = work(&b->call.task);
+    next(&b->call.task);
+}
+
+/* ---- the answer ------------------------------------------------------------------------------------------------------- */
+
+static const char *error_type(const result *r) {
+    if (r->item->bad_document) return "mapper_parsing_exception";
+    if (r->status == 403) return "security_exception";
+    if (r->status == 429) return "es_rejected_execution_exception";
+    if (r->status == 404) return "index_not_found_exception";
+    return r->status >= 500 ? "unavailable_shards_exception" : "illegal_argument_exception";
+}
+
+static void put_result(cnk_writer *to, const result *r) {
+    cnk_json_object(to, NULL);
+    cnk_json_object(to, r->item->action);
+    cnk_json_string(to, "_index", r->item->index);
+    if (r->item->id.p)
+        cnk_json_text(to, "_id", r->item->id);
+    else if (r->why)
+        cnk_json_null(to, "_id");
+    else
+        cnk_json_stringf(to, "_id", "%" PRId32 "-%" PRId64, r->record->outcome->partition, r->record->offset);
+    cnk_json_int(to, "status", r->status);
+    if (r->why) {
+        cnk_json_object(to, "error");
+        cnk_json_string(to, "type", error_type(r));
+        cnk_json_string(to, "reason", r->why);
+        cnk_json_object_end(to);
+    } else {
+        cnk_rest_es_put_stored(to, "created", r->record->offset);
+    }
+    cnk_json_object_end(to);
+    cnk_json_object_end(to);
+}
+
+/* The answer has no limit of its own: the documents are stored by now, and the body's limits bound it. */
+static int put_answer(cnk_service_task *task) {
+    bulk *b = cnk_gateway_call_of(task);
+    cnk_writer *to = &b->call.body;
+    bool errors = false;
+    for (size_t i = 0; i < b->items.count; i++) errors |= b->results[i].why != NULL;
+    cnk_writer_free(to);
+    cnk_writer_growing(to, 0);
+    cnk_json_object(to, NULL);
+    cnk_json_uint(to, "took", b->took_ms);
+    cnk_json_bool(to, "errors", errors);
+    cnk_json_array(to, "items");
+    for (size_t i = 0; i < b->items.count; i++) put_result(to, &b->results[i]);
+    cnk_json_array_end(to);
+    cnk_json_finish(to);
+    return 0;
+}
+
+/* A client that ignores the items' statuses has to repeat the whole request, or it loses them. */
+static void send_answer(cnk_service_task *task) {
+    bulk *b = cnk_gateway_call_of(task);
+    int status = 200;
+    for (size_t i = 0; i < b->items.count && b->ignores_status; i++)
+        if (cnk_http_may_pass(b->results[i].status)) status = b->results[i].status;
+    cnk_gateway_answer(&b->call, status);
+}
+
+/* ---- one index -------------------------------------------------------------------------------------------------------- */
+
+static const char *index_of(const bulk *b) { return b->storing[b->first]->item->index; }
+
+static void refuse_index(bulk *b, int status, const char *why) {
+    const size_t size = strlen(why) + 1;
+    char *copy = cnk_gateway_array(&b->call, size, 1);
+    if (copy) memcpy(copy, why, size);
+    for (size_t i = b->first; i < b->end; i++) {
+        b->storing[i]->status = status;
+        b->storing[i]->why = copy ? copy : NO_MEMORY;
+    }
+}
+
+static void on_appended(cnk_service_task *task) {
+    bulk *b = cnk_gateway_call_of(task);
+    const cnk_meta_topic *topic = cnk_gateway_topic(&b->call, index_of(b));
+    for (size_t i = 0; i < b->append.count; i++) {
+        result *r = b->storing[b->first + i];
+        r->record = &b->append.records[i];
+        r->why = r->record->outcome->why;
+        r->status = r->why ? r->record->outcome->status : 201;
+        if (r->id_made && (!topic || !topic->settings.compact)) r->item->id.p = NULL; /* it finds no document */
+    }
+    next_index(b);
+}
+
+/* A compacted topic needs keys. Returns false without memory. */
+static bool give_ids(bulk *b) {
+    size_t count = 0;
+    for (size_t i = b->first; i < b->end; i++) count += b->storing[i]->item->id.p == NULL;
+    if (count == 0) return true;
+    char *ids = cnk_gateway_array(&b->call, count, CNK_REST_ES_MADE_ID_BYTES);
+    if (!ids) return false;
+    cnk_rest_es_make_ids(b->call.rt->io, count, ids);
+    for (size_t i = b->first; i < b->end; i++) {
+        if (b->storing[i]->item->id.p) continue;
+        b->storing[i]->item->id = (cnk_text){ids, CNK_REST_ES_MADE_ID_BYTES};
+        b->storing[i]->id_made = true;
+        ids += CNK_REST_ES_MADE_ID_BYTES;
+    }
+    return true;
+}
+
+/* `topic` is NULL if this node does not know it. It may exist all the same, and be compacted. Returns false without memory. */
+static bool append(bulk *b, const cnk_meta_topic *topic) {
+    const size_t count = b->end - b->first;
+    cnk_gateway_record *records = cnk_gateway_array(&b->call, count, sizeof *records);
+    size_t bytes = 0;
+    if (!records || ((!topic || topic->settings.compact) && !give_ids(b))) return false;
+    for (size_t i = 0; i < count; i++) {
+        const cnk_gateway_bulk_item *item = b->storing[b->first + i]->item;
+        records[i].partition = -1;
+        records[i].spec = (cnk_record_spec){.timestamp = -1,
+                                            .key = item->id.p,
+                                            .key_len = item->id.len,
+                                            .value = item->document.p,
+                                            .value_len = item->document.len};
+        bytes += item->id.len + item->document.len;
+    }
+    (void)cnk_gateway_charge(&b->call, CNK_QUOTA_PRODUCE, bytes);
+    b->append = (cnk_gateway_append){.topic = index_of(b), .records = records, .count = count, .each_alone = true};
+    cnk_gateway_append_run(&b->call, &b->append, on_appended);
+    return true;
+}
+
+static bool begin_index(bulk *b);
+
+static void look_again(cnk_service_task *task) {
+    bulk *b = cnk_gateway_call_of(task);
+    if (!begin_index(b)) next_index(b);
+}
+
+/* Another client may have made the index first. */
+static void on_created(cnk_service_task *task) {
+    bulk *b = cnk_gateway_call_of(task);
+    if (task->error == 0 || task->error == CHRONIK_ETOPICEXISTS) {
+        if (task->error == 0) cnk_gateway_audit_change(&b->call, "CreateTopics", "topic", index_of(b));
+        look_again(task);
+        return;
+    }
+    refuse_index(b, cnk_gateway_status_of(task->error),
+                 task->text && task->text[0] ? task->text : chronik_strerror(task->error));
+    next_index(b);
+}
+
+/* Makes the index as PUT /INDEX does without a body. */
+static void create(bulk *b) {
+#define TEXT(literal)                                                                                                  \
+    { literal, sizeof(literal) - 1 }
+    static const cnk_topic_setting settings[] = {{TEXT("searchable"), TEXT("true")},
+                                                 {TEXT("cleanup.policy"), TEXT("compact")},
+                                                 {TEXT(CNK_TOPIC_MAPPINGS), TEXT("{}")}};
+    b->create_asked = true;
+    b->topic = (cnk_create_topic){.name = cnk_text_of(index_of(b)),
+                                  .partitions = -1,
+                                  .replication = -1,
+                                  .settings = settings,
+                                  .setting_count = sizeof settings / sizeof settings[0]};
+    b->create = (cnk_create_topics){.context = cnk_gateway_context(&b->call, CNK_GATEWAY_APPEND_MS),
+                                    .timeout_ms = CNK_GATEWAY_APPEND_MS,
+                                    .index = true,
+                                    .topics = &b->topic,
+                                    .topic_count = 1};
+    if (b->call.waiter) cnk_http_wait(b->call.waiter, 2 * (int64_t)CNK_GATEWAY_APPEND_MS);
+    cnk_service_create_topics(&b->call.task, &b->create, on_created);
+}
+
+static bool may_create(const bulk *b, char ret_why[CNK_RUNTIME_WHY_BYTES]) {
+    const cnk_runtime_caller *user = &b->call.caller;
+    return cnk_runtime_caller_may(user, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, index_of(b), ret_why) &&
+           (cnk_shard_may_use(&user->context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME)) ||
+            cnk_runtime_caller_may(user, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, index_of(b), ret_why));
+}
+
+/* Returns true if an operation has begun. Otherwise the index's items are refused. */
+static bool begin_index(bulk *b) {
+    char why[CNK_RUNTIME_WHY_BYTES];
+    const cnk_meta_topic *topic = cnk_gateway_topic(&b->call, index_of(b));
+    if (topic || !b->creates) {
+        if (append(b, topic)) return true;
+        refuse_index(b, 503, NO_MEMORY);
+    } else if (!may_create(b, why)) {
+        refuse_index(b, 403, why);
+    } else if (!b->create_asked) {
+        create(b);
+        return true;
+    } else if (b->waited_ms < CNK_GATEWAY_APPEND_MS && b->call.waiter) {
+        b->waited_ms += TOPIC_PAUSE_MS;
+        cnk_service_sleep(&b->call.task, TOPIC_PAUSE_MS, look_again);
+        return true;
+    } else {
+        refuse_index(b, 503, "the index is still being made; try again");
+    }
+    return false;
+}
+
+static void next_index(bulk *b) {
+    while (b->call.waiter && b->end < b->storing_count) {
+        b->first = b->end;
+        while (b->end < b->storing_count && strcmp(b->storing[b->end]->item->index, index_of(b)) == 0) b->end++;
+        b->create_asked = false;
+        b->waited_ms = 0;
+        if (begin_index(b)) return;
+    }
+    b->took_ms = (now_ns(b) - b->begun_ns) / 1000000;
+    if (b->call.waiter)
+        compute(b, put_answer, send_answer);
+    else
+        cnk_gateway_close(&b->call);
+}
+
+/* ---- the request ------------------------------------------------------------------------------------------------------ */
+
+static int by_index(const void *left, const void *right) {
+    const result *a = *(const result *const *)left, *b = *(const result *const *)right;
+    const int order = strcmp(a->item->index, b->item->index);
+    return order != 0 ? order : (a > b) - (a < b);
+}
+
+static int parse(cnk_service_task *task) {
+    bulk *b = cnk_gateway_call_of(task);
+    cnk_gateway_call *call = &b->call;
+    const int rc =
+        cnk_gateway_bulk_parse(call->content, call->name, CNK_GATEWAY_RECORDS_MAX, &call->arena, &b->error, &b->items);
+    if (rc) return rc;
+    b->results = cnk_gateway_array(call, b->items.count, sizeof *b->results);
+    b->storing = cnk_gateway_array(call, b->items.count, sizeof(result *));
+    if (!b->results || !b->storing) return CHRONIK_ENOMEM;
+    for (size_t i = 0; i < b->items.count; i++) {
+        cnk_gateway_bulk_item *item = &b->items.at[i];
+        b->results[i] = (result){.item = item, .status = item->refusal ? 400 : 0, .why = item->refusal};
+        if (!item->refusal) b->storing[b->storing_count++] = &b->results[i];
+    }
+    qsort(b->storing, b->storing_count, sizeof(result *), by_index);
+    return 0;
+}
+
+static void on_parsed(cnk_service_task *task) {
+    bulk *b = cnk_gateway_call_of(task);
+    if (task->error == 0)
+        next_index(b);
+    else if (task->error == CHRONIK_ENOMEM)
+        cnk_gateway_refuse_for_memory(&b->call);
+    else
+        cnk_gateway_refuse(&b->call, task->error == CHRONIK_ETOOLARGE ? 413 : 400, "%s", b->error.text);
+}
+
+static void begin(cnk_gateway_call *call, const cnk_http_request *r) {
+    bulk *b = (bulk *)call;
+    if (cnk_gateway_header(r, "Idempotency-Key").p) {
+        cnk_gateway_refuse(call, 400, "_bulk takes no Idempotency-Key; use /_topics/TOPIC/records");
+        return;
+    }
+    if (!cnk_gateway_require_quota(call, CNK_QUOTA_PRODUCE)) return;
+    if (strcmp(r->path, DOCUMENTS_PREFIX "_bulk") == 0) call->name[0] = '\0';
+    b->creates = strncmp(r->path, DOCUMENTS_PREFIX, strlen(DOCUMENTS_PREFIX)) == 0 &&
+                 cnk_conf_bool(call->rt->conf, CNK_CONF_AUTO_CREATE);
+    b->ignores_status = cnk_http_ignores_status(r);
+    b->begun_ns = now_ns(b);
+    b->error = (chronik_error)CHRONIK_ERROR_INIT;
+    if (call->waiter) cnk_http_wait(call->waiter, CNK_GATEWAY_APPEND_MS);
+    compute(b, parse, on_parsed);
+}
+
+static void cancel(cnk_gateway_call *call) {
+    if (call->append)
+        cnk_gateway_append_cancel(call);
+    else
+        cnk_service_task_cancel(&call->task);
+}
+
+/* Clients send these by habit. None changes what is stored. */
+static const cnk_gateway_parameter parameters[] = {{.name = "refresh", .kind = CNK_GATEWAY_TEXT},
+                                                   {.name = "timeout", .kind = CNK_GATEWAY_TEXT},
+                                                   {.name = "filter_path", .kind = CNK_GATEWAY_TEXT},
+                                                   {.name = "pretty", .kind = CNK_GATEWAY_TEXT},
+                                                   {0}};
+
+const cnk_gateway_handler cnk_gateway_bulk_handler = {.size = sizeof(bulk),
+                                                      .access = REST_RECORDS_CHANGE,
+                                                      .takes_records = true,
+                                                      .parameters = parameters,
+                                                      .begin = begin,
+                                                      .cancel = cancel,
+                                                      .put_error = cnk_query_error_put,
+                                                      .headers = CNK_REST_ES_PRODUCT_HEADER};
