@@ -140,6 +140,8 @@ static inline pending_entry *pending_at(const cnk_log *log, size_t i) {
 /* keys.c. A key stands where a row's aux has a producer id. */
 static inline bool log_is_key(int64_t id) { return id < NO_PRODUCER; }
 int cnk_log_key_ready(cnk_log *log); /* takes memory for one more key */
+bool cnk_log_key_find(const cnk_log *log, cnk_log_key key, cnk_log_original *ret_original);
+void cnk_log_key_stamp(cnk_log_key key, cnk_wal_entry *entry); /* puts the key into a batch's row */
 void cnk_log_key_append(cnk_log *log, const cnk_wal_entry *entry);
 void cnk_log_keys_committed(cnk_log *log); /* the high watermark has moved, and the log has `keys` */
 void cnk_log_keys_truncated(cnk_log *log); /* pending entries are gone, and the log has `keys` */

@@ -96,24 +96,21 @@ static uint64_t index_of(const cnk_log *log, const key_row *row) {
     return 0;
 }
 
-int cnk_log_check_keyed(cnk_log *log, const cnk_batch *batch, cnk_log_key key, uint32_t term, int64_t append_time_ms,
-                        cnk_log_append *ret_append, cnk_log_original *ret_original) {
+static uint32_t seconds_of(cnk_log_key key) {
     const int64_t seconds = key.now_ms / 1000;
-    const uint32_t now_s = seconds < 0 ? 0 : seconds > UINT32_MAX ? UINT32_MAX : (uint32_t)seconds;
-    if (batch->producer_id >= 0) return CHRONIK_EINVAL;
+    return seconds < 0 ? 0 : seconds > UINT32_MAX ? UINT32_MAX : (uint32_t)seconds;
+}
+
+bool cnk_log_key_find(const cnk_log *log, cnk_log_key key, cnk_log_original *ret_original) {
     const key_row *row = find(log->keys, id_of(key.hash));
-    if (row && !is_expired(row, now_s)) {
-        *ret_original = (cnk_log_original){index_of(log, row), row->base_offset, (int32_t)row->count};
-        return CHRONIK_EDUPLICATE;
-    }
-    uint64_t no_index;
-    int64_t no_offset;
-    int rc = cnk_log_key_ready(log);
-    if (rc == 0) rc = cnk_log_check(log, batch, term, append_time_ms, false, ret_append, &no_index, &no_offset);
-    if (rc != 0) return rc;
-    cnk_store_le64(ret_append->entry.aux, (uint64_t)id_of(key.hash));
-    cnk_store_le32(ret_append->entry.aux + 12, now_s);
-    return 0;
+    if (row == NULL || is_expired(row, seconds_of(key))) return false;
+    *ret_original = (cnk_log_original){index_of(log, row), row->base_offset, (int32_t)row->count};
+    return true;
+}
+
+void cnk_log_key_stamp(cnk_log_key key, cnk_wal_entry *entry) {
+    cnk_store_le64(entry->aux, (uint64_t)id_of(key.hash));
+    cnk_store_le32(entry->aux + 12, seconds_of(key));
 }
 
 void cnk_log_key_append(cnk_log *log, const cnk_wal_entry *entry) {

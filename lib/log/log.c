@@ -86,6 +86,18 @@ int cnk_log_check(cnk_log *log, const cnk_batch *batch, uint32_t term, int64_t a
     return rc;
 }
 
+int cnk_log_check_keyed(cnk_log *log, const cnk_batch *batch, cnk_log_key key, uint32_t term, int64_t append_time_ms,
+                        cnk_log_append *ret_append, cnk_log_original *ret_original) {
+    uint64_t no_index;
+    int64_t no_offset;
+    if (batch->producer_id >= 0) return CHRONIK_EINVAL;
+    if (cnk_log_key_find(log, key, ret_original)) return CHRONIK_EDUPLICATE;
+    int rc = cnk_log_key_ready(log);
+    if (rc == 0) rc = cnk_log_check(log, batch, term, append_time_ms, false, ret_append, &no_index, &no_offset);
+    if (rc == 0) cnk_log_key_stamp(key, &ret_append->entry);
+    return rc;
+}
+
 int cnk_log_check_marker(cnk_log *log, const cnk_marker *marker, int64_t now_ms, uint32_t term,
                          cnk_log_append *ret_append, uint64_t *ret_index) {
     const producer_window *w = cnk_log_producer_newest(log, marker->producer_id);
