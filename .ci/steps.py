@@ -187,6 +187,7 @@ OTHERS = [
     script('http/ci_idempotency_keys', 30),
     script('http/ci_bulk', 15),
     script('http/ci_bulk_shippers', 45),
+    script('http/ci_neighbours', 10),
     script('search/ci_time_zones', 5),
     script('search/ci_columns', 8),
     script('sql/ci_service', 45),

@@ -94,10 +94,10 @@
     X(HTTP_CORS_ORIGINS, NET, "http.cors.origins", TEXT, "", 0, 4000, "origin,…", 0, "",                              \
       "The web pages that may use /_topics and /_queues, as exact origins such as https://shop.example.")             \
     X(HTTP_CONNECTIONS, NET, "http.max.connections", INT, "16384", 1, CNK_INT32_MAX, "", 0, "",                       \
-      "HTTP connections at one time, and at most half of those that the limit of open files allows. At the limit, "   \
-      "the longest idle one is closed, or a new client gets 503. Probes are still answered.")                         \
+      "HTTP connections at one time, and at most two thirds of those that the limit of open files allows. At the "    \
+      "limit, the longest idle one is closed, or a new client gets 503. Probes are still answered.")                  \
     X(HTTP_MEMORY, NET, "http.memory.bytes", BYTES, "128MiB", 1 << 20, CNK_INT64_MAX, "", 0, "",                      \
-      "Memory for the bodies of HTTP requests and for unsent answers. When it is spent, requests wait, and "          \
+      "Memory for the bodies of HTTP requests and for unsent answers. When it is spent, large bodies wait, and "      \
       "transfers below 64 KiB/s are ended.")                                                                          \
     X(HTTP_KEEP_ALIVE, NET, "http.keep.alive", BOOL, "true", 0, 0, "", 0, "",                                         \
       "Whether an HTTP connection serves more than one request. Set it to false for a client that reads each "        \

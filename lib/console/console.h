@@ -85,7 +85,7 @@ static inline int64_t cnk_console_lag(const page_offset *o) {
 /* The page's files, for a GET or HEAD. Returns the status, or CNK_HTTP_ELSEWHERE. The node need not be ready. */
 int cnk_console_serve_file(cnk_console *console, cnk_http_request *r);
 int cnk_console_serve(cnk_console *console, cnk_http_request *r); /* the status, CNK_HTTP_LATER or CNK_HTTP_ELSEWHERE */
-void cnk_console_close(cnk_console *console); /* after the stop, while the loop exists */
+void cnk_console_close(cnk_console *console);                     /* after the stop, while the loop exists */
 void cnk_console_free(cnk_console *console);
 
 #endif

@@ -93,7 +93,8 @@ typedef struct inflation {
 static int64_t inflate_body(chronik_job *job) {
     inflation *i = CNK_CONTAINER(job, inflation, job);
     const http_exchange *x = i->exchange;
-    i->code = cnk_codec_decompress(CNK_CODEC_GZIP, x->content.data, x->content.len, x->request.content_max, &i->content);
+    i->code =
+        cnk_codec_decompress(CNK_CODEC_GZIP, x->content.data, x->content.len, x->request.content_max, &i->content);
     return CHRONIK_JOB_DONE;
 }
 

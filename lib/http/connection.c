@@ -57,9 +57,9 @@ static void on_socket(void *arg, unsigned events) {
 int cnk_http_connection_open(http_connection *c) {
     const cnk_net_tls_group *net = c->shard->net;
     const cnk_net_socket closed = {.fd = c->socket.fd};
-    const int rc = cnk_net_socket_open(&c->socket, c->secure ? cnk_net_tls_stream_io(c->secure) : net->io,
-                                       c->secure ? cnk_net_tls_stream_loop(c->secure) : net->loop, closed.fd,
-                                       on_socket, c);
+    const int rc =
+        cnk_net_socket_open(&c->socket, c->secure ? cnk_net_tls_stream_io(c->secure) : net->io,
+                            c->secure ? cnk_net_tls_stream_loop(c->secure) : net->loop, closed.fd, on_socket, c);
     if (rc) c->socket = closed;
     return rc;
 }
@@ -181,13 +181,12 @@ static step begin_request(http_connection *c, cnk_text text) {
     const cnk_http_refusal *refusal = cnk_http_head_parse(text, &head);
     if (refusal) return refuse(c, refusal);
     if (cnk_http_exchange_begin(c, text, &head)) return refuse(c, &no_memory);
-    http_exchange *x = c->exchange;
-    x->flags = server->hooks->classify ? server->hooks->classify(server->arg, &x->request) : 0;
-    if (c->spare && !(x->flags & CNK_HTTP_PROBE)) {
+    const unsigned flags = server->hooks->classify ? server->hooks->classify(server->arg, &c->exchange->request) : 0;
+    if (c->spare && !(flags & CNK_HTTP_PROBE)) {
         c->shard->net->refused(c->shard->net->arg, cnk_http_no_connections.why);
         return refuse(c, &cnk_http_no_connections);
     }
-    c->destination = shard_for(c, x->flags);
+    c->destination = shard_for(c, flags);
     cnk_http_enter(c, c->destination == c->shard ? HTTP_ADMITTING : HTTP_MOVING);
     return GO_ON;
 }
@@ -233,17 +232,11 @@ static step admit(http_connection *c) {
     else if (x->head.content_length > x->request.content_max)
         cnk_http_exchange_refuse(c, cnk_http_body_too_large(x));
     else
-        cnk_http_enter(c, x->flags & CNK_HTTP_PROBE ? HTTP_BODY : HTTP_WAITING);
+        cnk_http_enter(c, HTTP_BODY);
     return GO_ON;
 }
 
 /* ---- the body --------------------------------------------------------------------------------------------------------- */
-
-static step await_memory(http_connection *c) {
-    if (!cnk_http_memory_ask(c)) return WAIT;
-    cnk_http_enter(c, HTTP_BODY);
-    return GO_ON;
-}
 
 /* A body with a length goes straight into its buffer. */
 static step receive_body(http_connection *c) {
@@ -335,18 +328,16 @@ static step stop(http_connection *c) {
         (void)send_output(c);
         return CLOSE;
     }
-    if (cnk_http_connection_is_silent(c))
-        return c->readable && !c->shakes ? receive_input(c, HTTP_SMALL_BYTES) : CLOSE;
+    if (cnk_http_connection_is_silent(c)) return c->readable && !c->shakes ? receive_input(c, HTTP_SMALL_BYTES) : CLOSE;
     idle_end(c);
     return refuse(c, &stopping);
 }
 
 static step take_step(http_connection *c) {
-    static step (*const steps[HTTP_PHASES])(http_connection *c) = {
-        [HTTP_HEAD] = read_head,         [HTTP_MOVING] = await_move,     [HTTP_ADMITTING] = admit,
-        [HTTP_WAITING] = await_memory,   [HTTP_BODY] = read_body,        [HTTP_INFLATING] = await_job,
-        [HTTP_HANDLING] = await_handler, [HTTP_STREAMING] = send_stream, [HTTP_SENDING] = send_answer,
-        [HTTP_LINGERING] = linger};
+    static step (*const steps[HTTP_PHASES])(http_connection * c) = {
+        [HTTP_HEAD] = read_head,        [HTTP_MOVING] = await_move,   [HTTP_ADMITTING] = admit,
+        [HTTP_BODY] = read_body,        [HTTP_INFLATING] = await_job, [HTTP_HANDLING] = await_handler,
+        [HTTP_STREAMING] = send_stream, [HTTP_SENDING] = send_answer, [HTTP_LINGERING] = linger};
     if (!c->shard->draining || c->phase >= HTTP_SENDING) return steps[c->phase](c);
     return c->phase == HTTP_HANDLING && !c->exchange->polls && !c->local ? await_handler(c) : stop(c);
 }
@@ -362,7 +353,7 @@ static int64_t patience_ms(const http_connection *c) {
     if (c->phase == HTTP_STREAMING && !c->local && !has_output(c)) return -1;
     if (is_transfer(c)) return PACE_MS;
     if (c->phase == HTTP_LINGERING) return LINGER_MS;
-    if (c->phase == HTTP_BODY) return HTTP_SILENCE_MS;
+    if (c->phase == HTTP_BODY && c->exchange->content.len > 0) return HTTP_SILENCE_MS;
     if (c->phase == HTTP_HEAD && c->spare) return SPARE_MS;
     if (!c->served || !cnk_http_connection_is_silent(c)) return HTTP_STEP_MS;
     return idle_ms > 0 && idle_ms < INT64_MAX / 4000000 ? idle_ms : -1;

@@ -51,6 +51,7 @@ int cnk_http_exchange_begin(http_connection *c, cnk_text text, const cnk_http_he
     r->over_tls = c->secure != NULL;
     r->content_max = CNK_HTTP_CONTENT_MAX;
     r->body = &x->body;
+    r->only_reads = cnk_text_is(head->method, "GET");
     x->shard = c->shard;
     x->connection = c;
     x->head = *head;
@@ -237,10 +238,10 @@ void cnk_http_exchange_refuse(http_connection *c, const cnk_http_refusal *refusa
     put_refusal(c, refusal);
 }
 
-/* Only the answer to a GET may be dropped for its size: the client of another method must learn what has been done. */
+/* The client of a change must learn what has been done, so its answer is never dropped for its size. */
 static void answer(http_connection *c, int status, const char *type, const char *headers, cnk_writer *body) {
-    const bool is_dropped = body->len > LARGE_ANSWER_BYTES && cnk_http_memory_is_exhausted(c->shard->server) &&
-                            strcmp(c->exchange->request.method, "GET") == 0;
+    const bool is_dropped = body->len > LARGE_ANSWER_BYTES && c->exchange->request.only_reads &&
+                            cnk_http_memory_is_exhausted(c->shard->server);
     if (c->local || (!body->error && !is_dropped)) {
         put_answer(c, status, type, headers, body);
         return;

@@ -32,17 +32,20 @@ bool cnk_http_memory_is_exhausted(const cnk_http_server *server) {
     return used(server) / 2 >= server->options.memory_bytes;
 }
 
-static bool lacks_job(const http_connection *c) {
-    return c->phase == HTTP_BODY && c->exchange->is_read && c->shard->inflating >= INFLATING_MAX;
+static bool lacks_job(const http_connection *c) { return c->exchange->is_read && c->shard->inflating >= INFLATING_MAX; }
+
+static uint64_t begun_ns(cnk_list *queued) {
+    return CNK_CONTAINER(queued, http_connection, queued)->exchange->begun_ns;
 }
 
-/* A request that has begun its body stands before newer ones. */
+/* The search for its place begins at the end that is nearer in time. */
 static void enqueue(http_connection *c) {
-    cnk_list *queue = &c->shard->queue, *before = c->phase == HTTP_WAITING ? queue : queue->next;
-    for (; before != queue; before = before->next) {
-        const http_connection *other = CNK_CONTAINER(before, http_connection, queued);
-        if (other->phase == HTTP_WAITING || other->exchange->begun_ns > c->exchange->begun_ns) break;
-    }
+    cnk_list *queue = &c->shard->queue, *before = queue;
+    const uint64_t ns = c->exchange->begun_ns;
+    if (!cnk_list_empty(queue) && ns < begun_ns(queue->next) / 2 + begun_ns(queue->prev) / 2)
+        for (before = queue->next; begun_ns(before) <= ns;) before = before->next;
+    else
+        while (before->prev != queue && begun_ns(before->prev) > ns) before = before->prev;
     cnk_list_push_back(before, &c->queued);
     c->due_ns = 0;
     cnk_http_wake_shard(c->shard);
@@ -50,10 +53,9 @@ static void enqueue(http_connection *c) {
 
 bool cnk_http_memory_ask(http_connection *c) {
     const http_shard *s = c->shard;
-    if (cnk_list_linked(&c->queued)) return false;
     if (s->favoured == c->exchange) return true;
     cnk_http_memory_count(c);
-    const bool would_overtake = c->phase == HTTP_WAITING && !cnk_list_empty(&s->queue);
+    const bool would_overtake = !cnk_list_empty(&s->queue) && begun_ns(s->queue.next) < c->exchange->begun_ns;
     if (!would_overtake && !cnk_http_memory_is_spent(s->server) && !lacks_job(c)) return true;
     enqueue(c);
     return false;
@@ -66,7 +68,7 @@ http_connection *cnk_http_memory_next(http_shard *s) {
     if (lacks_job(c) || (spent && s->favoured)) return NULL;
     if (spent) s->favoured = c->exchange;
     cnk_list_remove(&c->queued);
-    cnk_http_enter(c, HTTP_BODY);
+    c->due_ns = 0;
     return c;
 }
 

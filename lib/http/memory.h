@@ -12,7 +12,7 @@ bool cnk_http_memory_is_spent(const cnk_http_server *server);
 /* Twice the budget is in use. Memory that cannot wait in the queue is refused then. */
 bool cnk_http_memory_is_exhausted(const cnk_http_server *server);
 
-/* Returns true if the request may take more memory now. Otherwise its connection waits in the shard's queue. */
+/* Returns true if the request's body may take more memory now. Otherwise its connection waits in the shard's queue. */
 bool cnk_http_memory_ask(http_connection *c);
 /* Takes the next connection that may go on out of the queue, or returns NULL. */
 http_connection *cnk_http_memory_next(http_shard *s);

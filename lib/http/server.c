@@ -13,9 +13,9 @@
 #include "http/memory.h"
 
 enum { SPARES_MAX = 64, DISPLACING_MAX = 64 };
-enum { GRACE_MS = 1000 };                /* a connection that is idle for less is about to be used */
-enum { SWEEP_MS = 250, QUEUE_MS = 10 };  /* the least time between two looks at deadlines, and at the queue */
-enum { QUEUE_TURN = 64 };                /* requests that leave the queue before the loop goes on */
+enum { GRACE_MS = 1000 };               /* a connection that is idle for less is about to be used */
+enum { SWEEP_MS = 250, QUEUE_MS = 10 }; /* the least time between two looks at deadlines, and at the queue */
+enum { QUEUE_TURN = 64 };               /* requests that leave the queue before the loop goes on */
 
 static void on_timer(void *arg);
 static void on_arrival(chronik_post *post);
@@ -216,8 +216,8 @@ void cnk_http_accept(cnk_http_server *server, int fd, const chronik_address *pee
     if (count < server->options.connections_max && (!server->hooks->room || count < server->hooks->room(server->arg)))
         become_counted(server, c);
     http_shard *other = c->counted ? c->destination : longest_idle(server);
-    c->displaces = other->index > 0 && is_past_grace(c->destination, other->idle_since_ns) &&
-                   server->displacing < DISPLACING_MAX;
+    c->displaces =
+        other->index > 0 && is_past_grace(c->destination, other->idle_since_ns) && server->displacing < DISPLACING_MAX;
     if (c->displaces) {
         atomic_fetch_add(&server->displacing, 1);
         send_to(other, c);

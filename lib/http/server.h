@@ -27,7 +27,7 @@ typedef struct cnk_http_request {
     size_t shard;          /* the index of the shard whose thread runs the handler and its callbacks */
     const char *listener;  /* the name of the port, such as "http" */
     bool over_tls;
-    size_t content_max; /* CNK_HTTP_CONTENT_MAX; the hook `head` may raise it up to CNK_HTTP_RECORDS_MAX */
+    size_t content_max;         /* CNK_HTTP_CONTENT_MAX; the hook `head` may raise it up to CNK_HTTP_RECORDS_MAX */
     const char *common_headers; /* lines for the head of any response, also a later one or a refusal; NULL: none */
     /* the response, if a hook returns a status */
     cnk_writer *body;
@@ -35,6 +35,7 @@ typedef struct cnk_http_request {
     const char *type;    /* NULL: as `text` says */
     const char *headers; /* more lines for its head; NULL: none */
     char allow[64];      /* room for `headers` */
+    bool only_reads;     /* it changes nothing, so a large answer may be dropped when memory is short; set for a GET */
     /* The hooks fill these in for their handlers. */
     void *service;
     const char *principal;     /* "User:alice"; NULL: nobody has logged in */
@@ -90,7 +91,7 @@ void cnk_http_stream_end(cnk_http_conn *waiter, bool whole);
 /* The flags that the hook `classify` returns. Without any, a request runs on shard 0. */
 enum {
     CNK_HTTP_ANY_SHARD = 1, /* the connection moves to the shard that it was dealt */
-    CNK_HTTP_PROBE = 2      /* it waits for no memory, and is served beyond the limit of connections */
+    CNK_HTTP_PROBE = 2      /* it is served beyond the limit of connections */
 };
 
 enum { CNK_HTTP_GO_ON = 100 }; /* from the hook `head` */
@@ -158,6 +159,6 @@ typedef struct cnk_http_local {
 } cnk_http_local;
 
 void cnk_http_run(cnk_http_server *server, cnk_http_local *local); /* borrows it until `done` */
-cnk_http_local *cnk_http_local_of(const cnk_http_conn *waiter);   /* NULL: it has a socket, or has ended */
+cnk_http_local *cnk_http_local_of(const cnk_http_conn *waiter);    /* NULL: it has a socket, or has ended */
 
 #endif

@@ -20,7 +20,6 @@ typedef enum http_phase {
     HTTP_HEAD,
     HTTP_MOVING,
     HTTP_ADMITTING,
-    HTTP_WAITING, /* for memory, before its body or its handler begins */
     HTTP_BODY,
     HTTP_INFLATING,
     HTTP_HANDLING,
@@ -103,13 +102,12 @@ struct http_exchange {
     cnk_http_chunks chunks;
     cnk_writer content, body;
     chronik_address peer;
-    unsigned flags; /* of the hook `classify` */
     size_t holds, charged, head_len;
     uint64_t begun_ns;
-    int status;       /* 0: not answered */
-    bool is_read;     /* with all of its body */
-    bool paused;      /* by the hook `head` */
-    bool watches_end; /* the end of the client's bytes cancels it */
+    int status;        /* 0: not answered */
+    bool is_read;      /* with all of its body */
+    bool paused;       /* by the hook `head` */
+    bool watches_end;  /* the end of the client's bytes cancels it */
     bool is_cancelled; /* its handler has no say any more */
     bool polls, full;
     void (*cancel)(void *arg), (*drained)(void *arg);

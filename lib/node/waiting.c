@@ -82,9 +82,8 @@ static void turn(cnk_bootstrap_wait *wait) {
 
 static int serve(waiting *w, chronik_error *err) {
     static const cnk_http_hooks hooks = {.net = net_of, .classify = classify, .request = on_request};
-    const cnk_http_options options = {.shard_count = 1,
-                                      .connections_max = TRANSPORT_HTTP_KEPT,
-                                      .memory_bytes = w->node->http.options.memory_bytes};
+    const cnk_http_options options = {
+        .shard_count = 1, .connections_max = TRANSPORT_HTTP_KEPT, .memory_bytes = w->node->http.options.memory_bytes};
     cnk_io_gate_open(w->gate);
     w->wait.io = cnk_io_gate_io(w->gate);
     w->tls = (cnk_net_tls_group){.io = w->wait.io,

@@ -300,10 +300,14 @@ static bool has_passwords_on(const cnk_rest *rest, size_t shard) {
     return rest->transport->has_users || (users && users->count > 0);
 }
 
-static bool has_tokens(const cnk_rest *rest) { return rest->transport->provider_count > 0 && !AUTH_BUG(JWT_NOT_A_USER); }
+static bool has_tokens(const cnk_rest *rest) {
+    return rest->transport->provider_count > 0 && !AUTH_BUG(JWT_NOT_A_USER);
+}
 bool cnk_rest_has_users(const cnk_rest *rest) { return has_passwords_on(rest, 0) || has_tokens(rest); }
 bool cnk_rest_has_passwords(const cnk_rest *rest) { return has_passwords_on(rest, 0); }
-bool cnk_rest_meets_users(const cnk_http_request *r) { return cnk_rest_meets_passwords(r) || has_tokens(cnk_rest_of(r)); }
+bool cnk_rest_meets_users(const cnk_http_request *r) {
+    return cnk_rest_meets_passwords(r) || has_tokens(cnk_rest_of(r));
+}
 bool cnk_rest_meets_passwords(const cnk_http_request *r) { return has_passwords_on(cnk_rest_of(r), r->shard); }
 
 static int admit_stranger(const cnk_http_request *r, rest_area area, const char **ret_why) {

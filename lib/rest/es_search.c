@@ -308,6 +308,7 @@ int cnk_rest_es_search(cnk_http_request *r) {
         cnk_query_error_put_as(r->body, 429, "es_rejected_execution_exception", CNK_REST_TOO_MANY);
         return 429;
     }
+    r->only_reads = true;
     if (kind == SEARCH_MANY) return many_begin(r, index ? index : "");
     const int status = begin(r, kind, index, id, NULL, &err);
     return status == 200 ? CNK_HTTP_LATER : refuse(r, status, status == 503 ? "out of memory" : err.text);

@@ -19,15 +19,15 @@ typedef struct cnk_rest {
     int (*grow)(chronik_node *node, const char *list, chronik_error *err);
 
     /* These three are changed under the runtime's mutex, and other shards read them under it. */
-    char admin_key[1024];             /* "": none */
-    struct rest_key_read *key_read;   /* access.c's job that reads admin.key again; NULL: none is under way */
-    uint64_t key_read_ns;             /* when the last one began */
-    bool key_unreadable;              /* the log has said so */
+    char admin_key[1024];                 /* "": none */
+    struct rest_key_read *key_read;       /* access.c's job that reads admin.key again; NULL: none is under way */
+    uint64_t key_read_ns;                 /* when the last one began */
+    bool key_unreadable;                  /* the log has said so */
     _Atomic(struct rest_logins *) logins; /* login.c's, one for each shard; NULL: nobody has tried yet */
-    struct rest_calls *http_calls;    /* call.c's; NULL: none has been made yet */
-    size_t admin_count;               /* requests of /admin and of the page that are under way, also without a client */
-    bool nodes_change;                /* a change of the cluster's nodes is under way, … */
-    cnk_http_conn *nodes_waiter;      /* … for this client; NULL: it has gone */
+    struct rest_calls *http_calls;        /* call.c's; NULL: none has been made yet */
+    size_t admin_count;          /* requests of /admin and of the page that are under way, also without a client */
+    bool nodes_change;           /* a change of the cluster's nodes is under way, … */
+    cnk_http_conn *nodes_waiter; /* … for this client; NULL: it has gone */
 
     /* lib/gateway's, on any shard */
     _Atomic uint64_t gateway_bytes;       /* of the calls that append */

@@ -20,6 +20,6 @@ typedef bool cnk_rest_route_source(size_t *it, cnk_writer *parameters, cnk_rest_
 
 int cnk_rest_admin(cnk_http_request *request); /* the status, or CNK_HTTP_LATER */
 int cnk_rest_openapi(cnk_http_request *request, cnk_rest_route_source *more);
-bool cnk_rest_path_is_fixed(const char *path);                   /* it wins over a topic's name */
+bool cnk_rest_path_is_fixed(const char *path); /* it wins over a topic's name */
 
 #endif

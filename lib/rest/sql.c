@@ -251,7 +251,7 @@ static int read_request(sql_call *c, const cnk_http_request *r) {
     return cnk_sql_command_read(c->request.text, &c->x.err, &c->command.command);
 }
 
-static int begin(const cnk_http_request *r, sql_output *output) {
+static int begin(cnk_http_request *r, sql_output *output) {
     sql_call *c = cnk_malloc(sizeof *c);
     if (!c) return refuse(r->body, 503, "ServiceUnavailable", "out of memory");
     *c = (sql_call){.rest = cnk_rest_of(r),
@@ -266,6 +266,7 @@ static int begin(const cnk_http_request *r, sql_output *output) {
     cnk_writer_growing(&c->body, 0);
     int rc = read_request(c, r);
     const bool selects = c->command.command.verb == CNK_SQL_SELECT;
+    r->only_reads = selects;
     c->x.timeout_ms = c->request.timeout_ms;
     if (!rc && selects) rc = cnk_executor_begin(c->rest->executor, &c->x);
     const int status = rc ? put_error(c, rc, r->body) : selects ? 200 : admit_command(c, r);

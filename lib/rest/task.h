@@ -45,5 +45,4 @@ void cnk_rest_task_answer(rest_task *task, int status); /* with task->body */
 void cnk_rest_task_refuse(rest_task *task, int status, const char *why);
 void cnk_rest_task_end(rest_task *task, int error, int32_t node); /* {}, or the error */
 
-
 #endif

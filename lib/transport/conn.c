@@ -457,7 +457,7 @@ static void receive_newcomer(chronik_post *post) {
 
 size_t cnk_transport_http_room(const cnk_transport *transport) {
     const uint64_t room = transport->connections_room, kafka = atomic_load(&transport->connections);
-    const uint64_t left = kafka < room ? room - kafka : 0, most = left < room / 2 ? left : room / 2;
+    const uint64_t left = kafka < room ? room - kafka : 0, most = left < room / 3 * 2 ? left : room / 3 * 2;
     return most < TRANSPORT_HTTP_KEPT ? TRANSPORT_HTTP_KEPT : most < SIZE_MAX ? (size_t)most : SIZE_MAX;
 }
 

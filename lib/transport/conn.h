@@ -29,7 +29,7 @@ typedef struct transport_arrival {
 /* Counts one more connection, if there may be one: what cnk_transport_conn_arrive needs. Any thread. */
 bool cnk_transport_conn_enter(cnk_transport *transport);
 void cnk_transport_conn_leave(cnk_transport *transport); /* it does not come after all */
-/* Returns how many HTTP connections may be open now: half of all that have descriptors, unless Kafka's clients hold more. */
+/* Returns how many HTTP connections may be open now: two thirds of all that have descriptors, unless Kafka's clients hold those. */
 size_t cnk_transport_http_room(const cnk_transport *transport);
 /* Opens the connection, or closes it where that cannot be. Takes all of it. The shard's thread. */
 void cnk_transport_conn_arrive(const transport_arrival *arrival);

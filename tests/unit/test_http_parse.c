@@ -117,9 +117,9 @@ END_TEST
 
 START_TEST(test_unclear_chunks_are_refused) {
     static char long_extension[CNK_HTTP_HEAD_MAX + 16] = "1;";
-    const char *const bodies[] = {"1\na\r\n",      "1\r\na\n0",       "1\r\nab\r\n",   "1\r\ra",
-                                  "\r\n",          "0x1\r\n",         "1 \r\n",        "-1\r\n",
-                                  "1;a\nb\r\n",    "1\r\na\r\n\r\n",  "0\r\n\n",       "0\r\n\r\r",
+    const char *const bodies[] = {"1\na\r\n",      "1\r\na\n0",       "1\r\nab\r\n",  "1\r\ra",
+                                  "\r\n",          "0x1\r\n",         "1 \r\n",       "-1\r\n",
+                                  "1;a\nb\r\n",    "1\r\na\r\n\r\n",  "0\r\n\n",      "0\r\n\r\r",
                                   "0\r\nA: b\n\n", "0\r\n a\r\n\r\n", long_extension, "10000000000000001\r\n"};
     memset(long_extension + 2, 'x', CNK_HTTP_HEAD_MAX);
     for (size_t i = 0; i < sizeof bodies / sizeof *bodies; i++) {

@@ -264,7 +264,7 @@ START_TEST(test_bodies_that_spend_the_memory_finish_in_turn) {
 }
 END_TEST
 
-START_TEST(test_slow_clients_lose_spent_memory_and_probes_need_none) {
+START_TEST(test_slow_clients_lose_spent_memory_and_small_requests_need_none) {
     begin(_i, 99, MIB);
     world_client *writer = ask(world_connect(), "POST", "/", "Content-Length: 1048576\r\n");
     fill(writer, 100 * KIB);
@@ -273,9 +273,13 @@ START_TEST(test_slow_clients_lose_spent_memory_and_probes_need_none) {
         reader->appetite = KIB;
         ask(reader, "POST", "/large", "");
     }
-    world_client *probe = get("/probe"), *waits = get("/");
-    HEARS(probe, "HTTP/1.1 200");
-    world_client *dropped = get("/probe/large");
+    world_client *small = say(ask(world_connect(), "POST", "/", "Content-Length: 1\r\n"), "a"),
+                 *dropped = get("/large");
+    world_client *favoured = ask(world_connect(), "POST", "/", "Content-Length: 9000\r\n");
+    fill(favoured, 1);
+    world_client *waits = ask(world_connect(), "POST", "/", "Content-Length: 9000\r\n");
+    fill(waits, 9000);
+    HEARS(small, "<1:a>");
     HEARS(dropped, "too many answers");
     ck_assert_uint_eq(waits->heard.len, 0);
     world_pass(4600);
@@ -382,7 +386,7 @@ int main(void) {
                                   test_only_the_longest_idle_connection_gives_way,
                                   test_probes_pass_a_full_port,
                                   test_bodies_that_spend_the_memory_finish_in_turn,
-                                  test_slow_clients_lose_spent_memory_and_probes_need_none,
+                                  test_slow_clients_lose_spent_memory_and_small_requests_need_none,
                                   test_a_full_stream_waits_for_its_reader,
                                   test_a_stream_that_fails_has_no_last_chunk,
                                   test_a_stop_lets_handlers_answer_and_ends_the_rest};
