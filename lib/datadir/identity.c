@@ -466,7 +466,8 @@ int cnk_directory_found(const chronik_io *io, const char *dir, cnk_identity *ide
     rc = write_identity(io, dir, text, n, err);
     if (rc) return rc;
     identity->node_id = node;
-    identity->cluster_id = f->cluster_id;
+    if (!cnk_uuid_equal(&identity->cluster_id, &f->cluster_id)) /* /health reads it on any shard */
+        identity->cluster_id = f->cluster_id;
     identity->founding = *f;
     return 0;
 }

@@ -33,7 +33,6 @@
 #include "runtime/disk_status.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
-#include "shard/shard.h"
 #include "telemetry/metrics.h"
 #include "trace/trace.h"
 #include "transport/conn.h"
@@ -56,7 +55,7 @@ static int put_health(chronik_node *node, cnk_http_request *r) {
     cnk_json_string(r->body, "status", fenced ? "fenced" : cnk_wal_is_full(node->rt.wal) ? "full" : "ok");
     if (places) cnk_json_uint(r->body, "damaged", places);
     cnk_json_finish(r->body);
-    cnk_uuid_format(&node->rt.broker->options.cluster_id, cluster);
+    cnk_uuid_format(&node->rt.identity.cluster_id, cluster);
     snprintf(r->allow, sizeof r->allow, "Chronik-Cluster-Id: %s\r\n", cluster);
     r->headers = r->allow;
     return fenced ? 503 : 200;

@@ -43,6 +43,7 @@ static const char *reason_of(rest_host_request *q) {
 static int error_of(const rest_host_request *q, int status) {
     if (q->cause) return q->cause;
     if (status == 404) return q->call->event.type == CHRONIK_EVENT_FOUND ? CHRONIK_EUNKNOWNTOPIC : CHRONIK_ENOTFOUND;
+    if (status == 429) return CHRONIK_EAGAIN;
     return status < 500 ? CHRONIK_EINVAL : CHRONIK_ENOMEM;
 }
 
