@@ -47,6 +47,7 @@ void cnk_service_scan_begin(cnk_shard *shard, cnk_service_scan *f) {
     f->part = (cnk_fetch_part){.route = f->route, .leader_epoch = -1, .offset = f->offset, .bytes_max = f->bytes};
     f->op = (cnk_fetch){.context = &f->context,
                         .read_committed = !f->uncommitted,
+                        .one_try = f->one_try,
                         .any_replica = f->offset<f->local_end, .max_wait_ms = f->wait_ms, .min_bytes = f->wait_ms> 0,
                         .bytes_max = f->bytes,
                         .parts = &f->part,

@@ -24,6 +24,7 @@ typedef struct cnk_service_scan {
     uint64_t deadline_ns; /* replaces the context's. 0: CNK_SERVICE_SCAN_TIMEOUT_MS from now */
     bool uncommitted;     /* it also reads open and aborted transactions */
     bool uncounted;       /* the caller tracks its progress, so the shard walks no batches for `next` and `idle` */
+    bool one_try;         /* without a leader it fails at once, instead of waiting for one */
     int idle;             /* as the fetch before has left it */
     cnk_wal *paced_by;    /* after a read from this node's disk, `done` waits for its pace; NULL: never */
     void (*done)(struct cnk_service_scan *scan);
