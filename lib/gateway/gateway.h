@@ -15,6 +15,11 @@ bool cnk_gateway_has(const cnk_http_request *request);
 int cnk_gateway_admit(cnk_http_request *request, char cors[CNK_GATEWAY_CORS_BYTES]);
 /* Runs an admitted request. Returns a status, or CNK_HTTP_LATER. */
 int cnk_gateway_serve(cnk_http_request *request);
+/* Returns whether the request asks for server-sent events. */
+bool cnk_gateway_events_are_wanted(const cnk_http_request *request);
+/* Returns `status`, unless that is 503 and the request asks for events. Then it replaces the answer by a stream that
+ * ends with an error, and returns 200, since an EventSource never reconnects after another status. */
+int cnk_gateway_events_put_off(cnk_http_request *request, int status);
 /* Describes the gateway's own routes for /openapi.json, as a cnk_rest_route_source. */
 bool cnk_gateway_describe(size_t *it, cnk_writer *parameters, cnk_rest_route_doc *ret_doc);
 

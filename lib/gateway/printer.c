@@ -4,7 +4,6 @@
 #include "base/json_writer.h"
 #include "base/mem.h"
 #include "query/hits.h"
-#include "shard/op_shard.h"
 
 static const struct {
     const char *text, *base64, *schema;

@@ -3,6 +3,7 @@
 
 #include "gateway/gateway.h"
 #include "gateway/handlers.h"
+#include "gateway/readmit.h"
 #include "http/text.h"
 
 #define PROXY_PREFIX "/_rest"
@@ -23,6 +24,7 @@ static const route routes[] = {
     {"POST", "/_topics/{topic}/records", &cnk_gateway_produce_handler},
 
     /* reading */
+    {"GET", "/_topics/{topic}/records", &cnk_gateway_read_handler},
 
     /* jobs */
     {"POST", "/_queues/{group}/take", &cnk_gateway_take_handler},
@@ -127,6 +129,10 @@ static bool allow_origin(cnk_http_request *r, char cors[CNK_GATEWAY_CORS_BYTES])
     if (len >= CNK_GATEWAY_CORS_BYTES) return false;
     r->common_headers = cors;
     return true;
+}
+
+int cnk_gateway_admission(const cnk_http_request *r, const cnk_gateway_handler *h, const char **ret_why) {
+    return cnk_rest_admit_records(r, h->access, is_listed(r, cnk_gateway_header(r, "Origin")), ret_why);
 }
 
 int cnk_gateway_admit(cnk_http_request *r, char cors[CNK_GATEWAY_CORS_BYTES]) {

@@ -201,11 +201,14 @@ static int admit(chronik_node *node, cnk_http_request *r) {
     r->login_refused = state->login.refused;
     if (state->login.busy) {
         r->headers = "Retry-After: 1\r\n";
-        return cnk_http_refuse(r, 503, r->login_refused);
+        const int busy = cnk_http_refuse(r, 503, r->login_refused);
+        return state->is_gateway ? cnk_gateway_events_put_off(r, busy) : busy;
     }
     if (is_dry_run(r)) return cnk_http_refuse(r, 400, NO_DRY_RUN);
     int status = 0;
-    if (state->is_gateway)
+    if (state->is_gateway && cnk_gateway_events_are_wanted(r))
+        status = cnk_gateway_events_put_off(r, cnk_gateway_admit(r, state->cors));
+    else if (state->is_gateway)
         status = was_ready(node) ? cnk_gateway_admit(r, state->cors) : refuse_unready(r);
     else if (r->login_refused && cnk_http_expects_continue(r->waiter) && !cnk_rest_shows_key(r))
         status = cnk_http_refuse(r, 401, r->login_refused);

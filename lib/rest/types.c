@@ -81,6 +81,14 @@ static const type answers[] = {
     {"Produced", "topic:string partitions:ProducedBatch[] duplicate?:boolean key_schema_id?:integer "
                  "value_schema_id?:integer error?:string"},
     {"Encoded", "base64:string"},
+    {"RecordSchema", "format?:string id?:integer guid?:string message?:string error?:string"},
+    {"ReadRecord", "partition:integer offset:integer timestamp:integer key?:string|null key_base64?:string "
+                   "key_schema?:RecordSchema value?:string|null value_base64?:string value_schema?:RecordSchema "
+                   "headers:any[]"},
+    {"SkippedOffsets", "partition:integer from:integer to:integer"},
+    {"StalledPartition", "partition:integer offset:integer error:string"},
+    {"ReadRecords",
+     "records:ReadRecord[] skipped?:SkippedOffsets[] stalled?:StalledPartition[] more:boolean next:string"},
     {"GroupSummary", "group:string state:string type:string"},
     {"Groups", "groups:GroupSummary[]" MISSING},
     {"GroupPartition", "topic:string partition:integer offset:integer end:integer|null lag:integer|null" QUEUE

@@ -14,6 +14,7 @@
 #include <chronik/node.h>
 
 #include "base/list.h"
+#include "base/map.h"
 #include "base/process.h"
 #include "base/uuid.h"
 #include "broker/broker.h"
@@ -47,7 +48,8 @@ typedef struct cnk_runtime_shard { /* its thread's */
     size_t index;
     const chronik_loop *loop;
     cnk_shard *broker;
-    bool draining; /* the node stops, and this shard takes no new work */
+    bool draining;        /* the node stops, and this shard takes no new work */
+    cnk_map http_watches; /* gateway/watches.c's */
 } cnk_runtime_shard;
 
 typedef struct cnk_runtime_disk { /* disk_status.c's */
@@ -67,6 +69,10 @@ typedef struct cnk_runtime_remote { /* store.c's */
     uint64_t last_copy_until_ns;          /* 0: the stop waits for no backup */
     int64_t last_copy_ms;                 /* when it was asked for; 0: not yet */
 } cnk_runtime_remote;
+
+typedef struct cnk_runtime_readers { /* over HTTP; all shards count here */
+    _Atomic uint64_t streams, records, offsets_skipped;
+} cnk_runtime_readers;
 
 struct cnk_runtime {
     uint32_t process;
@@ -98,6 +104,8 @@ struct cnk_runtime {
     struct runtime_audit *audit; /* NULL: there is no audit log */
     _Atomic uint64_t rights_refused;
     struct cnk_tracer *tracer; /* NULL: off */
+
+    cnk_runtime_readers readers;
 
     /* Opaque here. The public functions of these two modules get a node, and find their state through it. */
     struct cnk_client *client;

@@ -516,6 +516,16 @@ static void put_budgets(cnk_writer *w, const cnk_kafka_use *uses) {
     }
 }
 
+static void put_readers(cnk_writer *to, const cnk_runtime_readers *readers) {
+    cnk_prometheus_one(to, "chronik_http_read_records_total", "counter", "Records given to polls and event streams.",
+                       readers->records);
+    cnk_prometheus_one(to, "chronik_http_read_skipped_offsets_total", "counter",
+                       "Offsets that were deleted before a poll or an event stream read them.",
+                       readers->offsets_skipped);
+    cnk_prometheus_one(to, "chronik_http_event_streams", "gauge", "Open streams of server-sent events.",
+                       readers->streams);
+}
+
 /* ---- all of it ------------------------------------------------------------------------------------------------------ */
 
 static telemetry_metrics *remembered(cnk_telemetry *telemetry) {
@@ -549,6 +559,7 @@ void cnk_telemetry_metrics_put(cnk_telemetry *telemetry, cnk_writer *to) {
     cnk_executor_metrics_put(telemetry->executor, to);
     cnk_views_metrics_put(telemetry->views, to);
     cnk_registry_metrics_put(telemetry->rt->registry, to);
+    put_readers(to, &telemetry->rt->readers);
     if (cnk_runtime_was_ready(telemetry->rt))
         cnk_telemetry_metrics_topics(to, &m->topics, telemetry->rt->tier,
                                      cnk_shard_image(telemetry->rt->shards[0].broker),
