@@ -23,7 +23,8 @@ static void respond(query_search *s, const cnk_record *record) {
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static const search_answer kinds[] = {SEARCH_HITS, SEARCH_FIELDS, SEARCH_FIELD_CAPS};
-    static cnk_runtime rt;
+    static cnk_runtime_shard shard;
+    static cnk_runtime rt = {.shards = &shard};
     cnk_query_service searches;
     const uint8_t *line = size ? memchr(data, '\n', size) : NULL;
     if (!line) return 0;

@@ -31,7 +31,8 @@ static void take_answer(query_search *s, const char *body, cnk_reader *r) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static cnk_runtime rt;
+    static cnk_runtime_shard shard;
+    static cnk_runtime rt = {.shards = &shard};
     cnk_query_service searches;
     if (size == 0) return 0;
     if (!rt.io) rt.io = sim_world_io(sim_world_new(sim_disk_new(1, NULL), NULL)); /* for its clock */
