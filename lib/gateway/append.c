@@ -163,6 +163,28 @@ static const char *why_failed(cnk_gateway_call *call, const cnk_produce_part *pa
                         : "A repeated request may store them twice, unless both have the header Idempotency-Key");
 }
 
+/* The earlier request may have been the same one: a new schema or another max.message.bytes moves the borders of its batches.
+ * Only a stored batch with more records than this request has left proves that it was another. */
+static void fail_other_count(cnk_gateway_call *call, lane *l, const cnk_produce_part *part) {
+    batch *first = l->due;
+    uint64_t left = 0;
+    for (const batch *b = first; b; b = b->later) left += b->outcome.count;
+    const bool differs = (uint64_t)part->duplicate_count > left;
+    const char *why = sentence(
+        call,
+        "this idempotency key has stored %d records of the partition from offset %lld on, and this request has %u "
+        "there. %s",
+        (int)part->duplicate_count, (long long)part->base_offset, (unsigned)first->outcome.count,
+        differs ? "Give each new request a new key"
+                : "A new request needs a new key. If this is a repeat, the schema or max.message.bytes has changed "
+                  "since: read from that offset to see what is missing, since a new key would store all again");
+    fail_lane(l, CHRONIK_ECONFLICT, why);
+    for (batch *b = first; b && !differs; b = b->later) {
+        b->outcome.state = CNK_GATEWAY_UNKNOWN;
+        b->outcome.why = why;
+    }
+}
+
 static void take_part(cnk_gateway_call *call, lane *l, const cnk_produce_part *part) {
     cnk_gateway_outcome *o = &l->due->outcome;
     o->duplicate = !part->error && part->duplicate_count > 0;
@@ -172,12 +194,7 @@ static void take_part(cnk_gateway_call *call, lane *l, const cnk_produce_part *p
         o->state = CNK_GATEWAY_UNKNOWN;
         o->status = 504;
     } else if (o->duplicate && (uint32_t)part->duplicate_count != o->count) {
-        fail_lane(
-            l, CHRONIK_ECONFLICT,
-            sentence(call,
-                     "an earlier request with this idempotency key had %d records for the partition, and this one "
-                     "has %u. Give each new request a new key",
-                     (int)part->duplicate_count, (unsigned)o->count));
+        fail_other_count(call, l, part);
     } else {
         o->state = CNK_GATEWAY_STORED;
         o->status = 200;
