@@ -359,12 +359,18 @@ static int admit_stranger_to_records(const cnk_http_request *r, unsigned access,
     if (status == 401) return status;
     if (access & REST_RECORDS_READ && !local && !cnk_conf_bool(rest->rt->conf, CNK_CONF_HTTP_OPEN)) return 403;
     if (!(access & REST_RECORDS_WRITE) || cnk_conf_bool(rest->rt->conf, CNK_CONF_HTTP_OPEN_WRITE)) return 200;
-    *ret_why = "Kafka's listeners ask for a certificate or a login, so " SHOW_KEY;
+    *ret_why = "no listener of Kafka takes clients without a certificate or a login, so " SHOW_KEY;
     if (!kafka_admits_strangers(rest->transport)) return 401;
     *ret_why =
         "only clients on this machine may write. Other clients send the admin key as X-API-Key, or log in; or set "
         "http.open.write=true, which admits every client that reaches the port";
     return local ? 200 : 403;
+}
+
+/* By default nginx adds no header to a request that it passes on, but it speaks HTTP/1.0. */
+static bool may_be_from_nginx(const char *head) {
+    const size_t len = strcspn(head, "\r\n");
+    return len >= 8 && memcmp(head + len - 8, "HTTP/1.0", 8) == 0;
 }
 
 int cnk_rest_admit_records(const cnk_http_request *r, unsigned access, bool listed_origin, const char **ret_why) {
@@ -378,7 +384,12 @@ int cnk_rest_admit_records(const cnk_http_request *r, unsigned access, bool list
     *ret_why = "the node is not ready, or it stops; try again, or ask another node";
     if (atomic_load(&rt->state) != CNK_RUNTIME_READY) return 503;
     if (r->principal || cnk_rest_shows_key(r)) return 200;
-    return admit_stranger_to_records(r, access, !listed_origin && is_local(r), ret_why);
+    const bool seems_local = !listed_origin && is_local(r), doubtful = seems_local && may_be_from_nginx(r->head);
+    const int status = admit_stranger_to_records(r, access, seems_local && !doubtful, ret_why);
+    if (status == 403 && doubtful)
+        *ret_why = "a request in HTTP/1.0 may come from a proxy, so it does not count as from this machine. Use "
+                   "HTTP/1.1, log in, or set http.open and http.open.write";
+    return status;
 }
 
 /* ---- the rights of users ------------------------------------------------------------------------------------------ */
