@@ -53,7 +53,7 @@ static int read_records(cnk_gateway_proxy_body *b, const cnk_json_value *list, c
         cnk_gateway_record *r = &b->records[b->count];
         const int32_t partition = (int32_t)cnk_rest_number(v, "partition");
         view = cnk_json_view_next(list_view, view);
-        *r = (cnk_gateway_record){.spec.timestamp = -1, .partition = partition >= 0 ? partition : b->partition};
+        *r = (cnk_gateway_record){.spec.timestamp = -1, .partition = b->partition >= 0 ? b->partition : partition};
         int rc = read_part(b, v, view, "key", arena, err, &r->spec.key, &r->spec.key_len);
         if (!rc) rc = read_part(b, v, view, "value", arena, err, &r->spec.value, &r->spec.value_len);
         if (rc) return rc;
