@@ -1,8 +1,8 @@
 /* POST /_queues/G/take (N18).
  *
- *     take ─► print ─► settle the offsets that the client does not get ─► answer
- *       ▲                  │        ▲                                       │ a large answer is watched until it is sent
- *       └── no job is left ┘        └────────── the client has gone ────────┘
+ *     take ─► print ─► check the login ─► settle the offsets that the client does not get ─► answer
+ *       ▲                                     │        ▲                                       │ a large one is watched
+ *       └──────────── no job is left ─────────┘        └────────── the client has gone ────────┘ until it is sent
  *
  * Between the take and the answer the node holds the locks, and every way out of there passes `settle`. */
 #include "base/json_writer.h"
@@ -10,6 +10,7 @@
 #include "client/take.h"
 #include "gateway/handlers.h"
 #include "gateway/jobs_print.h"
+#include "gateway/readmit.h"
 
 enum {
     WAIT_MAX_MS = 300000,
@@ -27,6 +28,9 @@ typedef struct take_call {
     cnk_share_part settled;
     int error; /* that has stopped the printing */
     const char *why;
+    cnk_gateway_readmission readmission;
+    int refusal; /* the status, if the login has ended during the wait */
+    char refusal_why[CNK_RUNTIME_WHY_BYTES];
 } take_call;
 
 static void taken(cnk_service_task *task);
@@ -104,11 +108,13 @@ static void acknowledge(take_call *t, size_t count) {
 }
 
 static void settle(take_call *t) {
-    const size_t count = cnk_gateway_jobs_settle(&t->jobs, !t->call.waiter || t->call.body.error);
+    const size_t count = cnk_gateway_jobs_settle(&t->jobs, !t->call.waiter || t->call.body.error || t->refusal);
     if (count > 0)
         acknowledge(t, count);
     else if (!t->call.waiter)
         cnk_gateway_close(&t->call);
+    else if (t->refusal)
+        cnk_gateway_refuse(&t->call, t->refusal, "%s", t->refusal_why);
     else if (t->call.body.error)
         cnk_gateway_answer(&t->call, 503);
     else if (t->jobs.printed > 0)
@@ -121,6 +127,12 @@ static void settle(take_call *t) {
 
 /* ---- printing --------------------------------------------------------------------------------------------------- */
 
+static void readmitted(cnk_service_task *task) {
+    take_call *t = cnk_gateway_call_of(task);
+    if (t->call.waiter) t->refusal = cnk_gateway_readmit_status(&t->readmission, t->refusal_why);
+    settle(t);
+}
+
 static void end_printing(take_call *t, int error) {
     const char *why = error == CHRONIK_ELEADERUNAVAILABLE ? cnk_gateway_printer_why(&t->jobs.printer) : NULL;
     t->error = error;
@@ -128,7 +140,10 @@ static void end_printing(take_call *t, int error) {
     if (!t->why) t->why = chronik_strerror(error);
     cnk_gateway_jobs_end_reading(&t->jobs);
     cnk_client_take_end(&t->take);
-    settle(t);
+    if (t->call.waiter && t->jobs.printed > 0)
+        cnk_gateway_readmit(&t->readmission, readmitted);
+    else
+        settle(t);
 }
 
 static int print_jobs(cnk_service_task *task) {
@@ -203,7 +218,7 @@ static void begin(cnk_gateway_call *call, const cnk_http_request *request) {
     const int64_t wait_ms = cnk_gateway_number(asked, "wait", 0), limit = cnk_gateway_number(asked, "limit", 1);
     const chronik_loop *loop = cnk_shard_loop(call->task.shard);
     const char *fault = fault_of(call, topic, letters, from);
-    (void)request;
+    t->readmission = (cnk_gateway_readmission){.call = call, .request = request};
     if (fault) {
         cnk_gateway_refuse(call, 400, "%s", fault);
         return;
