@@ -5,6 +5,7 @@
  *     that does not vote, or needs entries that have left the WAL       at once
  *     any other one                                                     after LATE_ROUNDS
  *
+ * A replica that has just caught up from packs counts as any other one, since it needs some rounds to reach the WAL or to become steady.
  * It is in sync again in the first round in which it has them. A distant replica never has them under load, and is in sync while it is steady
  * (replica/progress.c). The list is for people, tools, stops and min.insync.replicas: commits do not use it.
  * A partition whose replicas lack nothing takes no memory here.
@@ -24,7 +25,8 @@ typedef struct behind {
     uint64_t committed; /* a round ago; 0: another node led then */
     uint32_t round;
     cnk_meta_list out;
-    uint8_t late[CNK_META_REPLICAS_MAX]; /* rounds, by the replica's place in the metadata */
+    uint8_t late[CNK_META_REPLICAS_MAX];   /* rounds, by the replica's place in the metadata */
+    bool caught_up[CNK_META_REPLICAS_MAX]; /* when it last lacked nothing, it was reading from packs */
 } behind;
 
 static void forget(cnk_nodes *n, behind *l) {
@@ -130,13 +132,16 @@ static void judge(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica 
     for (unsigned i = 0; i < mp->replica_count; i++) {
         const int32_t node = mp->replicas[i];
         const uint64_t member = cnk_shard_peers_member(n, node);
-        if (!lacks(n, r, node, l->committed ? l->committed : committed))
+        const bool is_far = cnk_replica_is_behind(r, member) && !cnk_replica_keeps_up(r, member) && !l->caught_up[i];
+        if (!lacks(n, r, node, l->committed ? l->committed : committed)) {
             l->late[i] = 0;
-        else if (cnk_replica_is_steady(r, member) && cnk_shard_peers_well(n, node))
+            l->caught_up[i] = cnk_replica_is_behind(r, member);
+        } else if (cnk_replica_is_steady(r, member) && cnk_shard_peers_well(n, node)) {
             continue;
-        else if (cnk_meta_list_has(&l->out, node) || !cnk_shard_peers_well(n, node) || !votes(n, r, node) ||
-                 (cnk_replica_is_behind(r, member) && !cnk_replica_keeps_up(r, member)) || ++l->late[i] >= LATE_ROUNDS)
+        } else if (cnk_meta_list_has(&l->out, node) || !cnk_shard_peers_well(n, node) || !votes(n, r, node) || is_far ||
+                   ++l->late[i] >= LATE_ROUNDS) {
             out.node[out.count++] = node;
+        }
     }
     l->committed = committed;
     if (out.count == l->out.count && memcmp(out.node, l->out.node, out.count * sizeof out.node[0]) == 0) return;
