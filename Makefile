@@ -226,8 +226,8 @@ $(B)/calls.portable $(B)/calls.native:
 # ---- sources --------------------------------------------------------------------------------------------------------
 
 LIB_SOURCES     := $(sort $(wildcard lib/*/*.c))
-# The files that call SQLite become one object with it. Without SQLite, absent.c stands in for them.
-SQLITE_CALLERS  := $(patsubst %,$(B)/obj/lib/sql/%.o,functions percentile sandbox statement system vtab)
+# The files that include SQLite's header become one object with it. Without SQLite, absent.c stands in for them.
+SQLITE_CALLERS  := $(patsubst %.c,$(B)/obj/%.o,$(shell grep -l 'include <sqlite3.h>' lib/sql/*.c))
 LIB_OBJECTS     := $(filter-out $(SQLITE_CALLERS) %/sql/absent.o,$(LIB_SOURCES:%.c=$(B)/obj/%.o)) \
                    $(if $(SQLITE_ARCHIVE),$(SQLITE_OBJECTS),$(B)/obj/lib/sql/absent.o)
 # Each program is a folder of server/. chronikd and chronik-ctl share server/common/.
