@@ -2248,7 +2248,13 @@ START_TEST(a_pack_that_is_cut_leaves_its_offsets_empty) {
     chronik_io_posix_free(real);
     world_open();
     ck_assert_msg(w.damaged == 0, "%s", w.damage.text);
-    ck_assert_int_gt(passed_over(2, cnk_wal_stream_state(w.streams[2])->released_offset), 50);
+    const int64_t released = cnk_wal_stream_state(w.streams[2])->released_offset;
+    const int64_t end = damaged_end < released ? damaged_end : released;
+    int held = 0;
+    for (uint64_t index = index_at(2, damaged_first, 0); base_offset(2, index) < end; index++)
+        held += entry_of(2, index).kind == CNK_ENTRY_DATA;
+    ck_assert_int_gt(held, 0);
+    ck_assert_int_eq(passed_over(2, released), held);
     world_remove();
 }
 END_TEST
