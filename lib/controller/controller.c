@@ -7,6 +7,7 @@
  * the node is ready.
  *
  * Owner: the shard's thread. */
+#include "base/backoff.h"
 #include "controller/bulletin.h"
 #include "controller/catch_up.h"
 #include "controller/controller.h"
@@ -801,7 +802,7 @@ static bool stand(const cnk_nodes *n) {
 static void on_stand(cnk_deadline *deadline) {
     cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, stand)->nodes;
     if (!stand(n) || first(n)->stopping) return;
-    n->controller->stand_ms = n->controller->stand_ms < CNK_RETRY_MS ? n->controller->stand_ms * 2 : CNK_RETRY_MS;
+    n->controller->stand_ms = cnk_backoff(n->controller->stand_ms, 1, CNK_RETRY_MS);
     (void)cnk_shard_deadline_set(first(n), deadline, now_ns(n) + n->controller->stand_ms * UINT64_C(1000000));
 }
 

@@ -5,6 +5,7 @@
  * A group has one round at a time. A round outlives its group until its last answer. Owner: the instance's shard. */
 #include "coord/share_orders.h"
 
+#include "base/backoff.h"
 #include "coord/share_state_request.h"
 
 enum {
@@ -158,7 +159,7 @@ static int round_end(cnk_share_group *g, cnk_coord_out *out) {
     }
     cnk_free(g->round);
     g->round = NULL;
-    g->retry_ms = g->retry_ms < CNK_COORD_RETRY_MS ? 2 * g->retry_ms + RETRY_MIN_MS : g->retry_ms;
+    g->retry_ms = (uint32_t)cnk_backoff_next(g->retry_ms, RETRY_MIN_MS, CNK_COORD_RETRY_MS);
     wake_in(g, g->retry_ms);
     return cnk_share_draft_end(g, &draft, out);
 }

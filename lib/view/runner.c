@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/error.h"
 #include "runtime/state.h"
 #include "view/progress.h"
@@ -23,7 +24,7 @@ enum {
     CLOCK_CHECK_MS = 60000, /* the wall clock may be set while a window waits for it */
     RETRY_MAX_MS = 2000,
     LIMIT_TRIES = 5, /* other queries may have taken the memory or the scratch space */
-    QUIET_TRIES = 10,
+    QUIET_TRIES = 7,
     FIRST_SPAN = 4096
 };
 
@@ -69,7 +70,7 @@ static bool is_lasting(const view_runner *r, int error) {
 static void back_off(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
     r->changed = true; /* so news do not cut the sleep short */
-    cnk_view_task_sleep(t, cnk_view_min((int64_t)r->failures * ROUND_MIN_MS, RETRY_MAX_MS), begin_round);
+    cnk_view_task_sleep(t, (int64_t)cnk_backoff(ROUND_MIN_MS / 2, r->failures, RETRY_MAX_MS), begin_round);
 }
 
 static void fail(view_runner *r) {
