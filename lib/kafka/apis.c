@@ -7,11 +7,13 @@
 #include "kafka/internal.h"
 
 #define HANDLER(name) cnk_kafka_handle_##name
-#define API(NAME, name, min, max, in_place, needs)                                                                     \
+#define ROW(NAME, name, min, max, in_place, changes_metadata, ...)                                                     \
     {                                                                                                                  \
-        CNK_KAFKA_API_##NAME, min, max, in_place, needs, HANDLER(denied), &cnk_##name##_request_message,               \
-            &cnk_##name##_response_message, HANDLER(name)                                                              \
+        CNK_KAFKA_API_##NAME, min, max, in_place, changes_metadata, __VA_ARGS__, HANDLER(denied),                      \
+            &cnk_##name##_request_message, &cnk_##name##_response_message, HANDLER(name)                               \
     }
+#define API(NAME, name, min, max, in_place, needs) ROW(NAME, name, min, max, in_place, false, needs)
+#define CHANGE(NAME, name, min, max, needs) ROW(NAME, name, min, max, false, true, needs)
 
 /* What whoever asks needs to be allowed. FREE: nothing. CLUSTER: without it the request is refused as a whole, before its handler sees it. The
  * others name resources: groups and transactional ids are looked at before their coordinator is asked, topics where they are looked up. Handlers
@@ -42,8 +44,8 @@ const cnk_kafka_api cnk_kafka_apis[] = {
     API(DESCRIBE_GROUPS, describe_groups, 0, 6, false, GROUP(DESCRIBE, NONE)),
     API(LIST_GROUPS, list_groups, 0, 5, false, GROUP(DESCRIBE, NONE)),
     API(API_VERSIONS, api_versions, 0, 5, false, FREE),
-    API(CREATE_TOPICS, create_topics, 0, 7, false, TOPIC(CREATE)),
-    API(DELETE_TOPICS, delete_topics, 0, 6, false, TOPIC(DELETE)),
+    CHANGE(CREATE_TOPICS, create_topics, 0, 7, TOPIC(CREATE)),
+    CHANGE(DELETE_TOPICS, delete_topics, 0, 6, TOPIC(DELETE)),
     API(INIT_PRODUCER_ID, init_producer_id, 0, 5, false, TXN_ID(WRITE, NONE)), /* 6 is unstable in Kafka 4.4 */
     API(ADD_PARTITIONS_TO_TXN, add_partitions_to_txn, 0, 5, false, TXN_ID(WRITE, WRITE)),
     API(ADD_OFFSETS_TO_TXN, add_offsets_to_txn, 0, 4, false, TXN_ID(WRITE, NONE)),
@@ -61,24 +63,24 @@ const cnk_kafka_api cnk_kafka_apis[] = {
     API(CONSUMER_GROUP_DESCRIBE, consumer_group_describe, 0, 1, false, GROUP(DESCRIBE, DESCRIBE)),
     API(DELETE_RECORDS, delete_records, 0, 2, false, TOPIC(DELETE)),
     API(OFFSET_FOR_LEADER_EPOCH, offset_for_leader_epoch, 0, 4, false, TOPIC(DESCRIBE)),
-    API(ALTER_CONFIGS, alter_configs, 0, 2, false, TOPIC(ALTER_CONFIGS)),
+    CHANGE(ALTER_CONFIGS, alter_configs, 0, 2, TOPIC(ALTER_CONFIGS)),
     API(DESCRIBE_LOG_DIRS, describe_log_dirs, 0, 5, false, CLUSTER(DESCRIBE)),
-    API(CREATE_PARTITIONS, create_partitions, 0, 3, false, TOPIC(ALTER)),
-    API(ELECT_LEADERS, elect_leaders, 0, 2, false, CLUSTER(ALTER)),
-    API(INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs, 0, 1, false, TOPIC(ALTER_CONFIGS)),
+    CHANGE(CREATE_PARTITIONS, create_partitions, 0, 3, TOPIC(ALTER)),
+    CHANGE(ELECT_LEADERS, elect_leaders, 0, 2, CLUSTER(ALTER)),
+    CHANGE(INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs, 0, 1, TOPIC(ALTER_CONFIGS)),
     API(LIST_PARTITION_REASSIGNMENTS, list_partition_reassignments, 0, 0, false, CLUSTER(DESCRIBE)),
     API(DESCRIBE_QUORUM, describe_quorum, 0, 2, false, CLUSTER(DESCRIBE)),
-    API(UPDATE_FEATURES, update_features, 0, 2, false, CLUSTER(ALTER)),
+    CHANGE(UPDATE_FEATURES, update_features, 0, 2, CLUSTER(ALTER)),
     API(DESCRIBE_PRODUCERS, describe_producers, 0, 0, false, TOPIC(READ)),
     API(LIST_CONFIG_RESOURCES, list_config_resources, 0, 1, false, CLUSTER(DESCRIBE_CONFIGS)),
     API(DESCRIBE_TOPIC_PARTITIONS, describe_topic_partitions, 0, 0, false, TOPIC(DESCRIBE)),
-    API(ALTER_PARTITION_REASSIGNMENTS, alter_partition_reassignments, 0, 1, false, CLUSTER(ALTER)),
+    CHANGE(ALTER_PARTITION_REASSIGNMENTS, alter_partition_reassignments, 0, 1, CLUSTER(ALTER)),
     API(SASL_HANDSHAKE, sasl_handshake, 0, 1, false, FREE),
     API(SASL_AUTHENTICATE, sasl_authenticate, 0, 2, true, FREE),
     API(WRITE_TXN_MARKERS, write_txn_markers, 1, 2, false, CLUSTER(ALTER)),
     API(DESCRIBE_ACLS, describe_acls, 0, 3, false, CLUSTER(DESCRIBE)),
-    API(CREATE_ACLS, create_acls, 0, 3, false, CLUSTER(ALTER)),
-    API(DELETE_ACLS, delete_acls, 0, 3, false, CLUSTER(ALTER)),
+    CHANGE(CREATE_ACLS, create_acls, 0, 3, CLUSTER(ALTER)),
+    CHANGE(DELETE_ACLS, delete_acls, 0, 3, CLUSTER(ALTER)),
     API(SHARE_GROUP_HEARTBEAT, share_group_heartbeat, 1, 1, false, GROUP(READ, DESCRIBE)),
     API(SHARE_GROUP_DESCRIBE, share_group_describe, 1, 1, false, GROUP(DESCRIBE, DESCRIBE)),
     API(DESCRIBE_SHARE_GROUP_OFFSETS, describe_share_group_offsets, 0, 1, false, GROUP(DESCRIBE, DESCRIBE)),
@@ -90,12 +92,12 @@ const cnk_kafka_api cnk_kafka_apis[] = {
         GROUP(READ, NONE)),
     API(DESCRIBE_USER_SCRAM_CREDENTIALS, describe_user_scram_credentials, 0, 0, false, CLUSTER(DESCRIBE)),
     API(DESCRIBE_CLIENT_QUOTAS, describe_client_quotas, 0, 1, false, CLUSTER(DESCRIBE_CONFIGS)),
-    API(ALTER_CLIENT_QUOTAS, alter_client_quotas, 0, 1, false, CLUSTER(ALTER_CONFIGS)),
+    CHANGE(ALTER_CLIENT_QUOTAS, alter_client_quotas, 0, 1, CLUSTER(ALTER_CONFIGS)),
     /* Users need no right for their own tokens; the handlers ask for those of others. */
-    API(CREATE_DELEGATION_TOKEN, create_delegation_token, 0, 3, false, FREE),
+    CHANGE(CREATE_DELEGATION_TOKEN, create_delegation_token, 0, 3, FREE),
     API(RENEW_DELEGATION_TOKEN, renew_delegation_token, 0, 2, false, FREE),
     API(EXPIRE_DELEGATION_TOKEN, expire_delegation_token, 0, 2, false, FREE),
-    API(DESCRIBE_DELEGATION_TOKEN, describe_delegation_token, 0, 3, false, FREE),
+    CHANGE(DESCRIBE_DELEGATION_TOKEN, describe_delegation_token, 0, 3, FREE), /* its passwords work on every node */
     API(GET_TELEMETRY_SUBSCRIPTIONS, get_telemetry_subscriptions, 0, 0, false, FREE),
     API(PUSH_TELEMETRY, push_telemetry, 0, 0, false, FREE),
     API(ALTER_REPLICA_LOG_DIRS, alter_replica_log_dirs, 0, 2, false, CLUSTER(ALTER)),
@@ -103,7 +105,7 @@ const cnk_kafka_api cnk_kafka_apis[] = {
     API(UNREGISTER_CONTROLLER, unregister_controller, 0, 0, false, CLUSTER(ALTER)),
     API(ADD_RAFT_VOTER, add_raft_voter, 0, 1, false, CLUSTER(ALTER)),
     API(REMOVE_RAFT_VOTER, remove_raft_voter, 0, 0, false, CLUSTER(ALTER)),
-    API(ALTER_USER_SCRAM_CREDENTIALS, alter_user_scram_credentials, 0, 0, false, CLUSTER(ALTER)),
+    CHANGE(ALTER_USER_SCRAM_CREDENTIALS, alter_user_scram_credentials, 0, 0, CLUSTER(ALTER)),
 };
 const size_t cnk_kafka_api_count = sizeof cnk_kafka_apis / sizeof *cnk_kafka_apis;
 _Static_assert(sizeof cnk_kafka_apis / sizeof *cnk_kafka_apis <= CNK_KAFKA_APIS_MAX, "each has a row in the counts");

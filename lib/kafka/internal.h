@@ -68,6 +68,7 @@ typedef struct cnk_kafka_needs { /* to be allowed; apis.c */
 typedef struct cnk_kafka_api {
     int16_t key, version_min, version_max;
     bool in_place; /* the handler copies what it keeps of the frame, or pins it; else the frame is kept for it */
+    bool changes_metadata; /* it gets only the rights that all nodes give */
     cnk_kafka_needs needs;
     int (*deny)(cnk_kafka_request *r); /* in its place, where the request as a whole is denied */
     const cnk_kafka_message *request, *response;
@@ -296,7 +297,7 @@ static inline bool cnk_kafka_may_see(const cnk_kafka_request *r, cnk_right right
     return !r->context.asker ||
            cnk_shard_may_use(&r->context, right, resource, (cnk_text){name.data, (size_t)name.len});
 }
-/* A request that changes the metadata gets only the rights that all nodes give. 0 or ENOMEM. */
+/* Leaves the request only the rights that all nodes give. 0 or ENOMEM. */
 int cnk_kafka_narrow_rights(cnk_kafka_request *r);
 /* Are there ACLs at all? */
 static inline bool cnk_kafka_has_rights(const cnk_kafka_request *r) {

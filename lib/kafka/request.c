@@ -166,8 +166,7 @@ static bool request_open(cnk_kafka_request *r, const uint8_t *frame, size_t len)
 
 /* Rights to the cluster are those to the request as a whole. */
 static int handle(cnk_kafka_request *r) {
-    /* Produce and Fetch have the keys 0 and 1. They change no metadata, and are spared the call. */
-    if (r->api->key > CNK_KAFKA_API_FETCH && cnk_kafka_narrow_rights(r)) return CHRONIK_ENOMEM;
+    if (r->api->changes_metadata && cnk_kafka_narrow_rights(r)) return CHRONIK_ENOMEM;
     if (r->context.asker && !cnk_kafka_may_ask(r)) return r->api->deny(r);
     return r->api->handle(r);
 }

@@ -25,32 +25,11 @@ bool cnk_kafka_may_ask(const cnk_kafka_request *r) {
     return cnk_kafka_may_all(r, (cnk_right)needs->right);
 }
 
-/* Describing tokens counts too, because their passwords work on every node. */
-static bool changes_metadata(const cnk_kafka_request *r) {
-    switch (r->api->key) {
-    case CNK_KAFKA_API_CREATE_TOPICS:
-    case CNK_KAFKA_API_DELETE_TOPICS:
-    case CNK_KAFKA_API_CREATE_PARTITIONS:
-    case CNK_KAFKA_API_ALTER_CONFIGS:
-    case CNK_KAFKA_API_INCREMENTAL_ALTER_CONFIGS:
-    case CNK_KAFKA_API_CREATE_ACLS:
-    case CNK_KAFKA_API_DELETE_ACLS:
-    case CNK_KAFKA_API_ALTER_USER_SCRAM_CREDENTIALS:
-    case CNK_KAFKA_API_ALTER_CLIENT_QUOTAS:
-    case CNK_KAFKA_API_ALTER_PARTITION_REASSIGNMENTS:
-    case CNK_KAFKA_API_ELECT_LEADERS:
-    case CNK_KAFKA_API_UPDATE_FEATURES:
-    case CNK_KAFKA_API_CREATE_DELEGATION_TOKEN:
-    case CNK_KAFKA_API_DESCRIBE_DELEGATION_TOKEN: return true;
-    default: return false;
-    }
-}
-
 /* The metadata's leader carries out such a request without knowing who sent it. */
 int cnk_kafka_narrow_rights(cnk_kafka_request *r) {
     cnk_kafka_conn *c = r->conn;
     const cnk_kafka_options *o = &c->kafka->options;
-    if (!changes_metadata(r) || !o->cluster_rights.narrow) return 0;
+    if (!o->cluster_rights.narrow) return 0;
     cnk_asker asker;
     cnk_shard_asker_init(&asker, o->cluster_rights.own, c->kafka->shard, r->context.principal,
                          cnk_text_of(c->peer.host));
