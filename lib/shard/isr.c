@@ -5,9 +5,9 @@
  *     that does not vote, or needs entries that have left the WAL       at once
  *     any other one                                                     after LATE_ROUNDS
  *
- * A replica that has just caught up from packs counts as any other one, since it needs some rounds to reach the WAL or to become steady.
  * It is in sync again in the first round in which it has them. A distant replica never has them under load, and is in sync while it is steady
- * (replica/progress.c). The list is for people, tools, stops and min.insync.replicas: commits do not use it.
+ * (replica/progress.c). One that has just caught up from packs counts as any other one, since it needs some rounds to reach the WAL.
+ * The list is for people, tools, stops and min.insync.replicas: commits do not use it.
  * A partition whose replicas lack nothing takes no memory here.
  *
  * Owner: the thread of the partition's shard. The other shards read the list as bits in cnk_meta_leader. */
@@ -126,20 +126,23 @@ static bool votes(const cnk_nodes *n, const cnk_replica *r, int32_t node) {
     return cnk_shard_peers_among(n, &cnk_replica_config_of(r)->new_, node);
 }
 
+static bool is_far(const cnk_replica *r, uint64_t member) {
+    return cnk_replica_is_behind(r, member) && !cnk_replica_keeps_up(r, member);
+}
+
 static void judge(cnk_nodes *n, const cnk_meta_partition *mp, const cnk_replica *r, behind *l) {
     const uint64_t committed = cnk_replica_commit_index(r);
     cnk_meta_list out = {.count = 0};
     for (unsigned i = 0; i < mp->replica_count; i++) {
         const int32_t node = mp->replicas[i];
         const uint64_t member = cnk_shard_peers_member(n, node);
-        const bool is_far = cnk_replica_is_behind(r, member) && !cnk_replica_keeps_up(r, member) && !l->caught_up[i];
         if (!lacks(n, r, node, l->committed ? l->committed : committed)) {
             l->late[i] = 0;
             l->caught_up[i] = cnk_replica_is_behind(r, member);
         } else if (cnk_replica_is_steady(r, member) && cnk_shard_peers_well(n, node)) {
             continue;
-        } else if (cnk_meta_list_has(&l->out, node) || !cnk_shard_peers_well(n, node) || !votes(n, r, node) || is_far ||
-                   ++l->late[i] >= LATE_ROUNDS) {
+        } else if (cnk_meta_list_has(&l->out, node) || !cnk_shard_peers_well(n, node) || !votes(n, r, node) ||
+                   (!l->caught_up[i] && is_far(r, member)) || ++l->late[i] >= LATE_ROUNDS) {
             out.node[out.count++] = node;
         }
     }
