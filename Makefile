@@ -234,7 +234,7 @@ LIB_OBJECTS     := $(filter-out $(SQLITE_CALLERS) %/sql/absent.o,$(LIB_SOURCES:%
 server_objects   = $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard $(1:%=server/%/*.c))))
 DAEMON_OBJECTS  := $(call server_objects,chronikd common)
 CTL_OBJECTS     := $(call server_objects,ctl common)
-BENCH_OBJECTS   := $(call server_objects,bench) $(B)/obj/lib/base/edit_distance.o
+BENCH_OBJECTS   := $(call server_objects,bench)
 DAEMON          := $(B)/bin/chronikd
 BENCH           := $(if $(filter yes,$(HAVE_RDKAFKA)),$(filter-out $(LEFT_OUT),$(B)/bin/chronik-bench))
 CTL             := $(if $(CTL_LIBS),$(B)/bin/chronik-ctl)
@@ -337,9 +337,9 @@ $(DAEMON): $(DAEMON_OBJECTS) $(B)/libchronik.a
 $(B)/bin/chronik-backup: | $(B)/bin/chronikd
 	$(call say,LN)ln -sf chronikd $@
 
-$(B)/bin/chronik-bench: $(BENCH_OBJECTS)
+$(B)/bin/chronik-bench: $(BENCH_OBJECTS) $(B)/libchronik.a
 	@mkdir -p $(@D)
-	$(call say,LINK)$(CC) -o $@ $(BENCH_OBJECTS) $(LDFLAGS) -lrdkafka -lpthread
+	$(call say,LINK)$(CC) -o $@ $(BENCH_OBJECTS) $(B)/libchronik.a $(LDFLAGS) -lrdkafka -lpthread
 $(B)/without-bench: $(B)/flags
 	@echo 'chronik-bench is left out: librdkafka is missing (Debian: librdkafka-dev; or: make deps)'; touch $@
 

@@ -6,6 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json_writer.h"
+#include "base/put.h"
+
 static const struct {
     const char *name;
     double q; /* 1: the maximum */
@@ -177,25 +180,16 @@ static bool close_file(FILE *f, const char *path) {
     return good;
 }
 
-static void put_number(FILE *f, double v) {
-    if (v == (double)(int64_t)v)
-        fprintf(f, "%lld", (long long)v);
-    else
-        fprintf(f, "%.6g", v);
+enum { NUMBER_BYTES = 32 };
+
+static const char *number_text(double v, char ret_text[NUMBER_BYTES]) {
+    snprintf(ret_text, NUMBER_BYTES, v == (double)(int64_t)v ? "%.0f" : "%.6g", v);
+    return ret_text;
 }
 
-static void put_json_string(FILE *f, const char *s) {
-    fputc('"', f);
-    for (; *s; s++) {
-        unsigned char c = (unsigned char)*s;
-        if (c == '"' || c == '\\')
-            fprintf(f, "\\%c", c);
-        else if (c < 0x20)
-            fprintf(f, "\\u%04x", c);
-        else
-            fputc(c, f);
-    }
-    fputc('"', f);
+static void put_number(FILE *f, double v) {
+    char text[NUMBER_BYTES];
+    fputs(number_text(v, text), f);
 }
 
 static void put_csv_string(FILE *f, const char *s) {
@@ -207,59 +201,86 @@ static void put_csv_string(FILE *f, const char *s) {
     fputc('"', f);
 }
 
-static void put_json_figures(FILE *f, const char *name, const figures *all) {
-    fprintf(f, "  \"%s\": {", name);
-    for (int i = 0; i < all->count; i++) {
-        fprintf(f, "%s\n    \"%s\": ", i ? "," : "", all->all[i].name);
-        if (all->all[i].text)
-            put_json_string(f, all->all[i].text);
-        else
-            put_number(f, all->all[i].number);
-    }
-    fputs("\n  }", f);
+static void json_number(cnk_writer *w, const char *name, int decimals, double number) {
+    cnk_json_key(w, name);
+    cnk_putf(w, "%.*f", decimals, number);
 }
 
-static void put_json_latency(FILE *f, const bench_result *r) {
-    fputs("  \"latency_ms\": {", f);
-    for (int i = 0; i < QUANTILES && r->latency.count; i++)
-        fprintf(f, "\n    \"%s\": %.6f,", quantiles[i].name, quantile_ms(r, i));
-    if (r->latency.count) fprintf(f, "\n    \"mean\": %.6f", mean_ms(r));
-    fputs("\n  },\n  \"histogram_ms\": [", f);
-    const char *between = "\n    ";
+static void json_figures(cnk_writer *w, const char *name, const figures *all) {
+    char number[NUMBER_BYTES];
+    cnk_json_object(w, name);
+    for (int i = 0; i < all->count; i++) {
+        cnk_json_line(w);
+        if (all->all[i].text)
+            cnk_json_string(w, all->all[i].name, all->all[i].text);
+        else
+            cnk_json_raw(w, all->all[i].name, number_text(all->all[i].number, number));
+    }
+    cnk_json_object_end(w);
+    cnk_json_line(w);
+}
+
+static void json_latency(cnk_writer *w, const bench_result *r) {
+    cnk_json_object(w, "latency_ms");
+    for (int i = 0; i < QUANTILES && r->latency.count; i++) json_number(w, quantiles[i].name, 6, quantile_ms(r, i));
+    if (r->latency.count) json_number(w, "mean", 6, mean_ms(r));
+    cnk_json_object_end(w);
+    cnk_json_line(w);
+    cnk_json_array(w, "histogram_ms");
     for (int i = 0; i < BENCH_BUCKETS; i++) {
         if (!r->latency.buckets[i]) continue;
-        fprintf(f, "%s[%.6f, %.6f, %llu]", between, ms_of(bench_bucket_lower_ns(i)), ms_of(bench_bucket_upper_ns(i)),
-                (unsigned long long)r->latency.buckets[i]);
-        between = ",\n    ";
+        cnk_json_line(w);
+        cnk_json_array(w, NULL);
+        json_number(w, NULL, 6, ms_of(bench_bucket_lower_ns(i)));
+        json_number(w, NULL, 6, ms_of(bench_bucket_upper_ns(i)));
+        cnk_json_uint(w, NULL, r->latency.buckets[i]);
+        cnk_json_array_end(w);
     }
-    fputs("\n  ]", f);
+    cnk_json_array_end(w);
+    cnk_json_line(w);
+}
+
+static void json_intervals(cnk_writer *w, const bench_result *r) {
+    cnk_json_array(w, "intervals");
+    for (int i = 0; i < r->interval_count; i++) {
+        const bench_interval *x = &r->intervals[i];
+        cnk_json_line(w);
+        cnk_json_object(w, NULL);
+        json_number(w, "at_s", 3, x->at_s);
+        json_number(w, "per_s", 1, x->per_s);
+        json_number(w, "p50_ms", 6, ms_of(x->p50_ns));
+        json_number(w, "p99_ms", 6, ms_of(x->p99_ns));
+        cnk_json_uint(w, "failed", x->failed);
+        cnk_json_object_end(w);
+    }
+    cnk_json_array_end(w);
+    cnk_json_line(w);
 }
 
 bool bench_report_json(const bench_options *o, const bench_result *r) {
     FILE *f = open_file(o->json_output);
     figures options = {0}, results = {0};
+    cnk_writer w;
     if (!f) return false;
     collect_options(o, r, &options);
     collect_results(r, &results);
-    fputs("{\n", f);
-    put_json_figures(f, "options", &options);
-    fputs(",\n", f);
-    put_json_figures(f, "results", &results);
-    fputs(",\n", f);
-    put_json_latency(f, r);
-    fputs(",\n  \"intervals\": [", f);
-    for (int i = 0; i < r->interval_count; i++) {
-        const bench_interval *x = &r->intervals[i];
-        fprintf(f, "%s\n    {\"at_s\": %.3f, \"per_s\": %.1f, \"p50_ms\": %.6f, \"p99_ms\": %.6f, \"failed\": %llu}",
-                i ? "," : "", x->at_s, x->per_s, ms_of(x->p50_ns), ms_of(x->p99_ns), (unsigned long long)x->failed);
-    }
-    fputs("\n  ],\n  \"problems\": [", f);
-    for (int i = 0; i < r->problem_count && i < BENCH_PROBLEMS_MAX; i++) {
-        fputs(i ? ",\n    " : "\n    ", f);
-        put_json_string(f, r->problems[i]);
-    }
-    fputs("\n  ]\n}\n", f);
-    return close_file(f, o->json_output);
+    cnk_writer_growing(&w, 0);
+    cnk_json_object(&w, NULL);
+    json_figures(&w, "options", &options);
+    json_figures(&w, "results", &results);
+    json_latency(&w, r);
+    json_intervals(&w, r);
+    cnk_json_array(&w, "problems");
+    for (int i = 0; i < r->problem_count && i < BENCH_PROBLEMS_MAX; i++) cnk_json_string(&w, NULL, r->problems[i]);
+    cnk_json_array_end(&w);
+    cnk_json_finish(&w);
+    const bool whole = !w.error;
+    if (whole)
+        fwrite(w.data, 1, w.len, f);
+    else
+        fprintf(stderr, "chronik-bench: there is no memory for the report in %s\n", o->json_output);
+    cnk_writer_free(&w);
+    return close_file(f, o->json_output) && whole;
 }
 
 static void put_csv_figures(FILE *f, const char *kind, const figures *all) {
