@@ -7,7 +7,7 @@
 
 static int encode(const cnk_gateway_encoder *e, cnk_text json, cnk_writer *to, chronik_error *err) {
     if (e->avro_json) return cnk_schema_encode_avro_json(e->schema, !e->bare, json, to, err);
-    return cnk_schema_encode(e->schema, e->message ? e->message : "", !e->bare, json, to, err);
+    return cnk_schema_encode_strictly(e->schema, e->message ? e->message : "", !e->bare, json, to, err);
 }
 
 static int encode_as_string(const cnk_gateway_encoder *e, cnk_text words, cnk_writer *to) {

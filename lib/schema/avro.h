@@ -73,7 +73,10 @@ void cnk_avro_parse(cnk_schema_walk *w, cnk_schema *schema, cnk_text text);
 void cnk_avro_print(cnk_schema_walk *w, const cnk_schema *schema, bool normalized, cnk_writer *to);
 void cnk_avro_check(cnk_schema_checker *c, const cnk_avro_type *reader, const cnk_avro_type *writer);
 void cnk_avro_decode(cnk_schema_output *o, const cnk_avro_type *type, bool framed, cnk_reader *data);
-void cnk_avro_encode(cnk_schema_walk *w, const cnk_avro_type *type, bool framed, bool tagged,
+
+/* How the encoder finds a union's branch: the first that fits, the only one that fits, or by its name alone. */
+typedef enum cnk_avro_branches { CNK_AVRO_FIRST, CNK_AVRO_ONLY, CNK_AVRO_TAGGED } cnk_avro_branches;
+void cnk_avro_encode(cnk_schema_walk *w, const cnk_avro_type *type, bool framed, cnk_avro_branches branches,
                      const cnk_json_value *value, cnk_writer *to);
 
 #endif

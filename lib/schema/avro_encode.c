@@ -2,7 +2,7 @@
  *
  * The JSON does not name a union's branch. The encoder takes the first branch that holds the value exactly as the decoder
  * would write it. If there is none, it takes the first that holds the value after rounding, or with defaults.
- * Only Avro's own JSON encoding is `tagged`, and names the branch. */
+ * A value that fits no branch may name one, as {"BRANCH": value}. In Avro's own JSON encoding, which is `tagged`, all do. */
 #include "base/utf8.h"
 #include "schema/avro.h"
 #include "schema/iso_time.h"
@@ -14,6 +14,7 @@ typedef struct encoder {
     cnk_writer *to;
     size_t start;
     bool exact;
+    bool only;       /* a string or an object must not fit two branches */
     bool tagged;     /* it is Avro's own JSON encoding, which has bytes as defaults have them */
     bool in_default; /* defaults know no logical types, and have a character for each byte */
 } encoder;
@@ -72,7 +73,7 @@ static void write_enum(encoder *e, const cnk_avro_type *type, const cnk_json_val
 }
 
 static void write_record(encoder *e, const cnk_avro_type *type, const cnk_json_value *value) {
-    const cnk_json_value **given = cnk_schema_names_match(e->w, &type->names, value);
+    const cnk_json_value **given = cnk_schema_names_match(e->w, &type->names, value, NULL);
     encoder defaults = {e->w, e->to, e->start, .in_default = true};
     for (size_t i = 0; given && i < type->names.count && cnk_schema_enter(e->w, type->members[i].name.p); i++) {
         const cnk_avro_member *field = &type->members[i];
@@ -106,11 +107,9 @@ static void write_branch(encoder *e, const cnk_avro_type *type, size_t index, co
     write_value(e, type->members[index].type, value);
 }
 
-/* Returns false if no branch holds the value. */
-static bool try_branches(encoder e, const cnk_avro_type *type, const cnk_json_value *value, bool exact) {
+/* Writes the first branch from `i` on that holds the value, and returns its index; the number of branches if none does. */
+static size_t try_branches(encoder e, const cnk_avro_type *type, size_t i, const cnk_json_value *value) {
     const size_t start = e.to->len;
-    size_t i = 0;
-    e.exact = exact;
     for (e.w->quiet++; i < type->names.count; i++) {
         cnk_schema_step(e.w, TRIAL_STEPS);
         write_branch(&e, type, i, value);
@@ -119,19 +118,38 @@ static bool try_branches(encoder e, const cnk_avro_type *type, const cnk_json_va
         e.to->len = start;
     }
     e.w->quiet--;
-    return i < type->names.count;
+    return i;
 }
 
-static void write_tagged(encoder *e, const cnk_avro_type *type, const cnk_json_value *value) {
+/* Returns false if no branch holds the value. A number means the same in each branch that holds it. */
+static bool write_fitting(encoder e, const cnk_avro_type *type, const cnk_json_value *value, bool exact) {
+    e.exact = exact;
+    const size_t count = type->names.count, first = try_branches(e, type, 0, value), end = e.to->len;
+    if (first == count) return false;
+    if (!e.only || e.w->rc || value->type == CNK_JSON_NUMBER) return true;
+    const size_t second = try_branches(e, type, first + 1, value);
+    e.to->len = end;
+    if (second < count)
+        cnk_schema_fail(e.w, "the value fits the branches %s and %s; name one, as in {\"%s\": …}",
+                        type->members[first].name.p, type->members[second].name.p, type->members[second].name.p);
+    return true;
+}
+
+/* Returns false unless the value is an object whose one member is named after a branch. */
+static bool write_named(encoder *e, const cnk_avro_type *type, const cnk_json_value *value) {
     const cnk_json_value *member = value->type == CNK_JSON_OBJECT && value->count == 1 ? value->first : NULL;
     const cnk_schema_name *branch = member ? cnk_schema_names_find(&type->names, member->name) : NULL;
-    if (!branch) {
-        cnk_schema_fail(e->w, "a union needs an object whose one member is named after a branch, such as %s",
-                        type->names.count ? type->members[type->names.count - 1].name.p : "none");
-    } else if (cnk_schema_enter(e->w, NULL)) {
+    if (branch && cnk_schema_enter(e->w, NULL)) {
         write_branch(e, type, branch->position, member);
         cnk_schema_leave(e->w);
     }
+    return branch != NULL;
+}
+
+static void write_tagged(encoder *e, const cnk_avro_type *type, const cnk_json_value *value) {
+    if (!write_named(e, type, value))
+        cnk_schema_fail(e->w, "a union needs an object whose one member is named after a branch, such as %s",
+                        type->names.count ? type->members[type->names.count - 1].name.p : "none");
 }
 
 static void write_union(encoder *e, const cnk_avro_type *type, const cnk_json_value *value) {
@@ -142,7 +160,8 @@ static void write_union(encoder *e, const cnk_avro_type *type, const cnk_json_va
         write_tagged(e, type, value);
     else if (null && type->names.count == 2)
         write_branch(e, type, 1 - null->position, value);
-    else if (!try_branches(*e, type, value, true) && (e->exact || !try_branches(*e, type, value, false)))
+    else if (!write_fitting(*e, type, value, true) && (e->exact || !write_fitting(*e, type, value, false)) &&
+             !write_named(e, type, value))
         cnk_schema_fail(e->w, "the value fits no branch of the union");
 }
 
@@ -185,9 +204,10 @@ static void write_value(encoder *e, const cnk_avro_type *type, const cnk_json_va
         check_exact(e, type, value->text, start);
 }
 
-void cnk_avro_encode(cnk_schema_walk *w, const cnk_avro_type *type, bool framed, bool tagged,
+void cnk_avro_encode(cnk_schema_walk *w, const cnk_avro_type *type, bool framed, cnk_avro_branches branches,
                      const cnk_json_value *value, cnk_writer *to) {
-    encoder e = {.w = w, .to = to, .start = to->len, .tagged = tagged};
+    encoder e = {
+        .w = w, .to = to, .start = to->len, .only = branches == CNK_AVRO_ONLY, .tagged = branches == CNK_AVRO_TAGGED};
     if (cnk_avro_is_raw(type, framed))
         write_bytes(&e, type, value, false);
     else

@@ -49,13 +49,16 @@ cnk_schema_names cnk_schema_names_of(cnk_schema_walk *w, const cnk_json_value *c
 }
 
 const cnk_json_value **cnk_schema_names_match(cnk_schema_walk *w, const cnk_schema_names *names,
-                                              const cnk_json_value *object) {
+                                              const cnk_json_value *object,
+                                              bool (*is_alias)(const void *item, cnk_text name)) {
     if (object->type != CNK_JSON_OBJECT) cnk_schema_fail(w, "expected an object");
     const cnk_json_value **members =
         cnk_schema_step(w, names->count) ? cnk_calloc(names->count + 1, sizeof *members) : NULL;
     if (!members) cnk_schema_ok(w, CHRONIK_ENOMEM);
     for (const cnk_json_value *v = object->first; members && v && !w->rc; v = v->next) {
         const cnk_schema_name *known = cnk_schema_names_find(names, v->name);
+        for (size_t i = 0; !known && is_alias && i < names->count && cnk_schema_step(w, 1); i++)
+            if (is_alias(names->entries[i].item, v->name)) known = &names->entries[i];
         if (!known)
             cnk_schema_fail(w, "the schema has no field \"%s\"", v->name.p);
         else if (members[known->position])

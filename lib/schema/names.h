@@ -24,9 +24,11 @@ const cnk_schema_name *cnk_schema_names_find(const cnk_schema_names *names, cnk_
 /* Indexes the members of an object, or the texts of an array. For NULL or another value the index is empty. */
 cnk_schema_names cnk_schema_names_of(cnk_schema_walk *w, const cnk_json_value *container);
 
-/* Returns an object's members by the positions of their names, for cnk_free. An unknown or repeated member fails. */
+/* Returns an object's members by the positions of their names, for cnk_free. An unknown or repeated member fails.
+ * `is_alias`, unless NULL, tells whether an item also goes by a name that `names` lacks. */
 const cnk_json_value **cnk_schema_names_match(cnk_schema_walk *w, const cnk_schema_names *names,
-                                              const cnk_json_value *object);
+                                              const cnk_json_value *object,
+                                              bool (*is_alias)(const void *item, cnk_text name));
 
 bool cnk_schema_name_in(cnk_text name, const char *words); /* the words are separated by blanks */
 

@@ -1,4 +1,5 @@
-/* Turns JSON into a Protobuf message, with its fields in the order of their numbers. null leaves a field unset. */
+/* Turns JSON into a Protobuf message, with its fields in the order of their numbers. null leaves a field unset.
+ * As in Protobuf's own JSON, a field also goes by its JSON name, and an integer may stand in quotes. */
 #include "schema/iso_time.h"
 #include "schema/proto.h"
 #include "schema/scalar.h"
@@ -22,8 +23,9 @@ static uint64_t take_number(cnk_schema_walk *w, const cnk_proto_node *field, con
     const cnk_proto_type *type = &cnk_proto_types[field->type];
     if (field->type == CNK_PROTO_ENUM) return take_enum(w, field->target.node, value);
     if (field->type == CNK_PROTO_BOOL) return cnk_schema_take_bool(w, value);
-    if (type->bits) return cnk_schema_take_integer(w, value, type->bits, type->is_signed);
-    return cnk_schema_take_real(w, value, field->type == CNK_PROTO_FLOAT);
+    if (!type->bits) return cnk_schema_take_real(w, value, field->type == CNK_PROTO_FLOAT);
+    const cnk_json_value unquoted = {.type = CNK_JSON_NUMBER, .text = value->text};
+    return cnk_schema_take_integer(w, value->type == CNK_JSON_STRING ? &unquoted : value, type->bits, type->is_signed);
 }
 
 static void write_item(cnk_schema_walk *w, const cnk_proto_node *field, const cnk_json_value *value, cnk_writer *to) {
@@ -78,9 +80,20 @@ static void write_field(cnk_schema_walk *w, const cnk_proto_node *field, const c
     cnk_schema_leave(w);
 }
 
+static bool is_json_name(const void *item, cnk_text name) {
+    const cnk_proto_node *field = item;
+    if (field->json_name.p) return cnk_text_equal(field->json_name, name);
+    size_t at = 0;
+    for (const char *p = field->name; *p; p++) {
+        const bool upper = p > field->name && p[-1] == '_' && *p >= 'a' && *p <= 'z';
+        if (*p != '_' && (at == name.len || name.p[at++] != (upper ? *p - 'a' + 'A' : *p))) return false;
+    }
+    return at == name.len;
+}
+
 static void write_fields(cnk_schema_walk *w, const cnk_proto_node *message, const cnk_json_value *object,
                          cnk_writer *to) {
-    const cnk_json_value **given = cnk_schema_names_match(w, &message->members, object);
+    const cnk_json_value **given = cnk_schema_names_match(w, &message->members, object, is_json_name);
     bool *chosen = cnk_calloc(message->oneof_count + 1, sizeof *chosen);
     if (!chosen) cnk_schema_ok(w, CHRONIK_ENOMEM);
     for (size_t i = 0; i < message->members.count && !w->rc; i++) {

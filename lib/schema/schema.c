@@ -202,7 +202,7 @@ static void encode_protobuf(cnk_schema_walk *w, const cnk_schema *schema, const 
     cnk_proto_encode(w, message, value, to);
 }
 
-static int encode(const cnk_schema *schema, const char *message, bool framed, bool avro_json, cnk_text json,
+static int encode(const cnk_schema *schema, const char *message, bool framed, cnk_avro_branches branches, cnk_text json,
                   cnk_writer *to, chronik_error *err) {
     const cnk_writer before = *to;
     cnk_arena scratch;
@@ -210,7 +210,7 @@ static int encode(const cnk_schema *schema, const char *message, bool framed, bo
     cnk_arena_init(&scratch, SCRATCH_CHUNK_BYTES, 0);
     if (json.len > CNK_SCHEMA_JSON_BYTES_MAX) cnk_schema_exceed(&w, CNK_SCHEMA_JSON_BYTES_MAX, "bytes in a record");
     const cnk_json_value *value = cnk_schema_read_json(&w, json);
-    if (value && schema->type == CNK_SCHEMA_AVRO) cnk_avro_encode(&w, schema->avro, framed, avro_json, value, to);
+    if (value && schema->type == CNK_SCHEMA_AVRO) cnk_avro_encode(&w, schema->avro, framed, branches, value, to);
     if (value && schema->type == CNK_SCHEMA_PROTOBUF) encode_protobuf(&w, schema, message, framed, value, to);
     if (value && schema->type == CNK_SCHEMA_JSON) cnk_write_bytes(to, json.p, json.len);
     cnk_arena_free(&scratch);
@@ -220,10 +220,15 @@ static int encode(const cnk_schema *schema, const char *message, bool framed, bo
 
 int cnk_schema_encode(const cnk_schema *schema, const char *message, bool framed, cnk_text json, cnk_writer *to,
                       chronik_error *err) {
-    return encode(schema, message, framed, false, json, to, err);
+    return encode(schema, message, framed, CNK_AVRO_FIRST, json, to, err);
+}
+
+int cnk_schema_encode_strictly(const cnk_schema *schema, const char *message, bool framed, cnk_text json,
+                               cnk_writer *to, chronik_error *err) {
+    return encode(schema, message, framed, CNK_AVRO_ONLY, json, to, err);
 }
 
 int cnk_schema_encode_avro_json(const cnk_schema *schema, bool framed, cnk_text json, cnk_writer *to,
                                 chronik_error *err) {
-    return encode(schema, "", framed, true, json, to, err);
+    return encode(schema, "", framed, CNK_AVRO_TAGGED, json, to, err);
 }

@@ -86,6 +86,9 @@ const char *cnk_schema_message_of(const cnk_schema *schema, const void *payload,
  * record is only checked to be JSON. EINVAL, naming the field. ENOTFOUND, ETOOLARGE, ENOMEM. */
 int cnk_schema_encode(const cnk_schema *schema, const char *message, bool framed, cnk_text json, cnk_writer *to,
                       chronik_error *err);
+/* The same, but a string or an object that fits several branches of an Avro union is EINVAL. It needs {"BRANCH": value}. */
+int cnk_schema_encode_strictly(const cnk_schema *schema, const char *message, bool framed, cnk_text json,
+                               cnk_writer *to, chronik_error *err);
 /* The same for Avro's own JSON encoding: a union's value is null or {"BRANCH": value}, bytes are the characters U+0000
  * to U+00FF, and logical types count as their base types. The schema must be Avro's. */
 int cnk_schema_encode_avro_json(const cnk_schema *schema, bool framed, cnk_text json, cnk_writer *to,

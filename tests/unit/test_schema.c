@@ -319,6 +319,35 @@ START_TEST(json_that_does_not_fit_is_explained) {
 }
 END_TEST
 
+#define EVENTS                                                                                                         \
+    "A[{'type':'record','name':'Made','fields':[{'name':'id','type':'int'}]},{'type':'record','name':'Gone','fields':" \
+    "[{'name':'id','type':'int'}]}]"
+/* A schema, JSON, and the bare record in hex, or the error. */
+static const char *const strict[][3] = {
+    {"A['null','bytes','string']", "'test'", "fits the branches bytes and string; name one, as in {'string': "},
+    {"A['null','bytes','string']", "{'string':'test'}", "040874657374"},
+    {"A['null','bytes','string']", "'hi'", "04046869"},
+    {"A['int','long']", "1", "0002"},
+    {EVENTS, "{'id':1}", "fits the branches Made and Gone"},
+    {EVENTS, "{'Gone':{'id':1}}", "0202"},
+    {EVENTS, "{'Gone':{'id':'1'}}", "id: expected an integer"},
+    {P3("int64 order_id=1; bool b=2 [json_name='paid'];"), "{'orderId':'7','paid':true}", "08071001"},
+    {P3("int64 order_id=1;"), "{'orderId':1,'order_id':2}", "occurs twice"},
+    {P3("int64 order_id=1;"), "{'orderid':1}", "no field 'orderid'"},
+    {P3("int64 order_id=1;"), "{'orderId':''}", "expected an integer"},
+};
+
+START_TEST(a_branch_is_never_guessed_and_protobufs_own_json_is_taken) {
+    const int rc = cnk_schema_encode_strictly(parse(strict[_i][0]), "", false, quoted(strict[_i][1]), &out, &err);
+    char hex[64] = "";
+    for (size_t i = 0; i < out.len; i++) snprintf(hex + 2 * i, 3, "%02x", out.data[i]);
+    if (strict[_i][2][0] != '0')
+        expect_error(rc, CHRONIK_EINVAL, strict[_i][2]);
+    else
+        ck_assert_msg(rc == 0 && strcmp(hex, strict[_i][2]) == 0, "%s %s", hex, err.text);
+}
+END_TEST
+
 START_TEST(a_message_is_found_by_name) {
     const cnk_schema *schema = parse("Psyntax='proto3'; package p; message A {bool a=1; message B {bool b=1;}}");
     const char *const names[] = {"", "A.B", "p.A.B"};
@@ -453,6 +482,7 @@ int main(void) {
     tcase_add_loop_test(t, changes_have_their_reasons, 0, COUNT(changes));
     tcase_add_loop_test(t, records_become_json_and_back, 0, COUNT(records));
     tcase_add_loop_test(t, json_that_does_not_fit_is_explained, 0, COUNT(misfits));
+    tcase_add_loop_test(t, a_branch_is_never_guessed_and_protobufs_own_json_is_taken, 0, COUNT(strict));
     tcase_add_test(t, a_message_is_found_by_name);
     tcase_add_test(t, protobuf_is_read_without_a_schema);
     tcase_add_test(t, schemas_have_limits);
