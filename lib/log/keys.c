@@ -15,12 +15,13 @@
 #include "base/mem.h"
 #include "log/internal.h"
 
-enum { CAPACITY_MIN = 4, STORED_ROW_BYTES = 24, TRIM_SHARE = 64 /* a full shard forgets so small a part at once */ };
+enum { CAPACITY_MIN = 4, STORED_ROW_BYTES = 26, TRIM_SHARE = 64 /* a full shard forgets so small a part at once */ };
 
 typedef struct key_row {
     int64_t id, base_offset;
     uint64_t previous; /* the number of the bucket's next older row */
     uint32_t time_s, count;
+    uint16_t tag;
 } key_row;
 
 struct cnk_log_keys {
@@ -104,12 +105,13 @@ static uint32_t seconds_of(cnk_log_key key) {
 bool cnk_log_key_find(const cnk_log *log, cnk_log_key key, cnk_log_original *ret_original) {
     const key_row *row = find(log->keys, id_of(key.hash));
     if (row == NULL || is_expired(row, seconds_of(key))) return false;
-    *ret_original = (cnk_log_original){index_of(log, row), row->base_offset, (int32_t)row->count};
+    *ret_original = (cnk_log_original){index_of(log, row), row->base_offset, (int32_t)row->count, row->tag};
     return true;
 }
 
 void cnk_log_key_stamp(cnk_log_key key, cnk_wal_entry *entry) {
     cnk_store_le64(entry->aux, (uint64_t)id_of(key.hash));
+    cnk_store_le16(entry->aux + 8, key.tag);
     cnk_store_le32(entry->aux + 12, seconds_of(key));
 }
 
@@ -120,7 +122,8 @@ void cnk_log_key_append(cnk_log *log, const cnk_wal_entry *entry) {
         (key_row){.id = (int64_t)cnk_load_le64(entry->aux),
                   .base_offset = entry->base_offset,
                   .time_s = cnk_load_le32(entry->aux + 12),
-                  .count = entry->count});
+                  .count = entry->count,
+                  .tag = cnk_load_le16(entry->aux + 8)});
 }
 
 void cnk_log_keys_truncated(cnk_log *log) {
@@ -205,6 +208,7 @@ void cnk_log_keys_write(const cnk_log *log, cnk_writer *out) {
         cnk_write_le64(out, (uint64_t)row->base_offset);
         cnk_write_le32(out, row->time_s);
         cnk_write_le32(out, row->count);
+        cnk_write_le16(out, row->tag);
     }
 }
 
@@ -217,6 +221,7 @@ int cnk_log_keys_read(cnk_log *log, cnk_reader *r) {
         row.base_offset = (int64_t)cnk_read_le64(r);
         row.time_s = cnk_read_le32(r);
         row.count = cnk_read_le32(r);
+        row.tag = cnk_read_le16(r);
         if (!log_is_key(row.id) || row.base_offset < end || row.count == 0 || row.count > INT32_MAX ||
             row.count > log->high_watermark - row.base_offset)
             return CHRONIK_ECORRUPT;

@@ -91,7 +91,9 @@ int cnk_log_check_keyed(cnk_log *log, const cnk_batch *batch, cnk_log_key key, u
     uint64_t no_index;
     int64_t no_offset;
     if (batch->producer_id >= 0) return CHRONIK_EINVAL;
-    if (cnk_log_key_find(log, key, ret_original)) return CHRONIK_EDUPLICATE;
+    if (cnk_log_key_find(log, key, ret_original))
+        return key.tag == 0 || key.tag == ret_original->tag ? CHRONIK_EDUPLICATE : CHRONIK_ECONFLICT;
+    if (key.only_looks) return CHRONIK_ENOTFOUND;
     int rc = cnk_log_key_ready(log);
     if (rc == 0) rc = cnk_log_check(log, batch, term, append_time_ms, false, ret_append, &no_index, &no_offset);
     if (rc == 0) cnk_log_key_stamp(key, &ret_append->entry);
@@ -308,7 +310,8 @@ void cnk_log_epoch_add(cnk_log *log, uint32_t epoch, int64_t start_offset, uint6
 
 /* The row's aux, le: 0 i64 producer id · 8 i16 producer epoch · 10 u16 attributes · 12 i32 base sequence; of a marker: u32 epoch of
  * the coordinator, with bit 31 for abort.
- * A batch with an idempotency key has no producer. Its row has the key as an id below -1, and at 12 the leader's clock: u32 seconds. */
+ * A batch with an idempotency key has no producer. Its row has the key as an id below -1, at 8 the key's u16 tag, and at 12 the
+ * leader's clock: u32 seconds. */
 static int fill_append(const cnk_log *log, const cnk_batch *batch, uint32_t term, int64_t append_time_ms,
                        cnk_log_append *out) {
     int64_t base_offset = cnk_log_end(log);

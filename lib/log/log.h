@@ -144,18 +144,22 @@ int cnk_log_check(cnk_log *log, const cnk_batch *batch, uint32_t term, int64_t a
                   cnk_log_append *ret_append, uint64_t *ret_index, int64_t *ret_base_offset);
 
 typedef struct cnk_log_key {
-    uint64_t hash;  /* its highest 62 bits count */
-    int64_t now_ms; /* the leader's wall clock */
+    uint64_t hash;   /* its highest 62 bits count */
+    int64_t now_ms;  /* the leader's wall clock */
+    uint16_t tag;    /* it is remembered with the key, and a repeat must have the same; 0: any fits */
+    bool only_looks; /* the batch is not appended */
 } cnk_log_key;
 
 typedef struct cnk_log_original { /* the first batch of a key */
     uint64_t index;               /* 0: it is committed */
     int64_t base_offset;
     int32_t count;
+    uint16_t tag;
 } cnk_log_original;
 
 /* Does cnk_log_check's work for a batch with an idempotency key (K15). Returns EDUPLICATE and fills *ret_original if the
- * log remembers the key. Returns EINVAL if the batch has a producer id. */
+ * log remembers the key, or ECONFLICT if with another tag. Returns ENOTFOUND for an unknown key that only looks, and EINVAL if the
+ * batch has a producer id. */
 int cnk_log_check_keyed(cnk_log *log, const cnk_batch *batch, cnk_log_key key, uint32_t term, int64_t append_time_ms,
                         cnk_log_append *ret_append, cnk_log_original *ret_original);
 /* The end of a producer's transaction: may it be written now? Changes nothing.

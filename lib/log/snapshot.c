@@ -13,7 +13,7 @@
  *       if TRIMMED: i64 the start that committed entries ask for. Only with the feature `trim`, which earlier releases refuse anyway
  *       if ARCHIVED: the list of segments (segments.h). Only a chronik_log has one
  *       if KEYED: u32 count of idempotency keys, the oldest first, then each: i64 id · i64 base offset · u32 the leader's clock in
- *           seconds · u32 records. Only with the feature `idempotency-keys`
+ *           seconds · u32 records · u16 tag. Only with the feature `idempotency-keys`
  *
  * Version 1 is written where no transaction has ever been, so that earlier releases read it.
  *

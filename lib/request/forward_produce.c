@@ -14,6 +14,8 @@ static const cnk_field asked[] = {{CNK_FIELD(1, TEXT, cnk_produce_args, transact
                                   {CNK_FIELD(3, BOOL, cnk_produce_args, compares), .must = true},
                                   {CNK_FIELD(4, INT, cnk_produce_args, expected_end), .must = true},
                                   {CNK_FIELD(5, UINT, cnk_produce_args, key), .must = true},
+                                  {CNK_FIELD(6, UINT, cnk_produce_args, key_tag), .must = true},
+                                  {CNK_FIELD(7, BOOL, cnk_produce_args, only_looks), .must = true},
                                   {0}};
 
 static const cnk_field answered[] = {{CNK_FIELD(1, BOOL, cnk_produce_args, appended), .must = true},
@@ -57,6 +59,8 @@ static void serve(cnk_forwarded *call) {
                           .version = CNK_PRODUCE_VERSION_INTERNAL,
                           .transactional_id = s->args.transactional_id,
                           .key = s->args.key,
+                          .key_tag = s->args.key_tag,
+                          .only_looks = s->args.only_looks,
                           .forwarded = true,
                           .sequenced = s->args.sequenced,
                           .parts = &s->part,

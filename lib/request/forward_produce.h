@@ -11,6 +11,8 @@ typedef struct cnk_produce_args {
     bool compares;
     int64_t expected_end;
     uint64_t key;
+    uint16_t key_tag;
+    bool only_looks;
     /* answered */
     bool appended; /* the batch has reached the leader's log, so an error leaves its outcome open */
     int64_t base_offset, append_time_ms, start_offset, end_offset;

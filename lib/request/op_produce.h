@@ -60,6 +60,8 @@ struct cnk_produce {
     int16_t version;           /* of Kafka's Produce; in-process: CNK_PRODUCE_VERSION_INTERNAL */
     cnk_text transactional_id; /* of transactional batches; p NULL: none */
     uint64_t key;              /* an idempotency key from cnk_produce_key; 0: none */
+    uint16_t key_tag;          /* describes the request that has the key; 0: any fits */
+    bool only_looks;           /* for the key: no batch is stored */
     bool list_faults;
     bool
         certain; /* what has been appended is waited for, whatever the time: no part's fate stays open but by a stop, or ESTORAGE */
@@ -106,7 +108,8 @@ struct cnk_produce {
  * With a `key`, each partition stores its batch only if it does not remember the key (K15). Otherwise the part ends
  * without an error, with the first batch's `base_offset` and `duplicate_count`. The batches are not compared. They must
  * have no producer id and no comparison, and each partition may come once.
- * They keep no order with other operations. The call returns
+ * A part ends with ECONFLICT if the key is remembered with another tag, and with ENOTFOUND if it is unknown and `only_looks` is set.
+ * The batches keep no order with other operations. The call returns
  *  - EAGAIN while the first key brings its feature into force: nothing has begun, so call again after a short pause;
  *  - EUNSUPPORTED if the cluster's level is too low for keys, which CNK_PRODUCE_KEY_UNSUPPORTED explains. */
 int cnk_broker_produce(cnk_shard *shard, cnk_produce *op);

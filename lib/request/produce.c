@@ -508,11 +508,12 @@ static bool lacks_first_records(const cnk_partition *p, const cnk_produce_part *
 }
 
 static int propose_keyed(cnk_partition *p, cnk_produce_part *part, int64_t stamp, cnk_replica_place *ret_place) {
-    const cnk_log_key key = {part->op->key, cnk_shard_wall_ms(p->shard)};
+    const cnk_log_key key = {part->op->key, cnk_shard_wall_ms(p->shard), part->op->key_tag, part->op->only_looks};
     part->duplicate_count = 0;
     const int rc = cnk_replica_propose_keyed(p->replica, &part->batch, key, stamp, ret_place, &part->duplicate_count);
     if (rc == CHRONIK_EDUPLICATE) cnk_counter_add(&p->shard->stats.key_duplicates, 1);
-    return rc;
+    const bool may_be_stale = rc == CHRONIK_ENOTFOUND || rc == CHRONIK_ECONFLICT; /* another leader may know better */
+    return may_be_stale && cnk_shard_route_raise_doubt(p, &part->doubt) ? CHRONIK_EAGAIN : rc;
 }
 
 /* EAGAIN: it is still the caller's; else it waits for its commit or for a claim, or is answered. */

@@ -60,7 +60,9 @@ cnk_flight *cnk_produce_flight_new(cnk_list *waiting) {
     flight->args = (cnk_produce_args){.transactional_id = first->op->transactional_id,
                                       .compares = first->compares,
                                       .expected_end = first->compares ? first->expected_end : 0,
-                                      .key = first->op->key};
+                                      .key = first->op->key,
+                                      .key_tag = first->op->key_tag,
+                                      .only_looks = first->op->only_looks};
     /* All of a caller's bytes go, so that the leader sees a second batch behind the first. */
     const size_t len = flight->batch.data == first->data ? first->len : flight->batch.len;
     memcpy(flight->header, flight->batch.data, sizeof flight->header);

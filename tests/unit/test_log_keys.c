@@ -9,20 +9,23 @@
 static int32_t first_count; /* of the last duplicate */
 
 /* Its records are far older than the leader's clock. */
-static attempt try_key(uint64_t key, int count, int64_t now_ms) {
+static attempt try_with(cnk_log_key key, int count) {
     cnk_writer bytes;
     cnk_batch batch;
     cnk_log_append a;
-    cnk_log_original original = {0, -1, 0};
+    cnk_log_original original = {.base_offset = -1};
     build(&bytes, -1, -1, -1, count, 1000);
     ck_assert_int_eq(cnk_batch_parse(bytes.data, bytes.len, &batch), 0);
-    const int rc =
-        cnk_log_check_keyed(w.log, &batch, (cnk_log_key){cnk_hash_u64(key), now_ms}, w.term, -1, &a, &original);
+    const int rc = cnk_log_check_keyed(w.log, &batch, key, w.term, -1, &a, &original);
     attempt result = {rc, original.index, original.base_offset};
     first_count = original.count;
     append_filled(&a, &result);
     cnk_writer_free(&bytes);
     return result;
+}
+
+static attempt try_key(uint64_t key, int count, int64_t now_ms) {
+    return try_with((cnk_log_key){.hash = cnk_hash_u64(key), .now_ms = now_ms}, count);
 }
 
 static void stored(uint64_t key, int64_t now_ms) { ck_assert_int_eq(try_key(key, 1, now_ms).rc, 0); }
@@ -55,6 +58,29 @@ START_TEST(test_a_producer_id_never_names_a_key) {
     stored(1, NOW_MS);
     ck_assert_int_eq(try_append(id, 0, 0, 1).rc, 0);
     known_at(1, NOW_MS, 1);
+}
+END_TEST
+
+static int try_tag(uint16_t tag, bool only_looks) { return try_with((cnk_log_key){64, NOW_MS, tag, only_looks}, 1).rc; }
+
+START_TEST(test_a_tag_tells_requests_apart_and_a_look_stores_nothing) {
+    cnk_writer state;
+    cnk_log *restored = NULL, *first = w.log;
+    cnk_log_shard shard = {.wal = w.wal};
+    ck_assert_int_eq(try_tag(7, true), CHRONIK_ENOTFOUND);
+    ck_assert_int_eq(try_tag(7, false), 0);
+    commit_all();
+    const uint64_t applied = cnk_log_commit_index(w.log);
+    snapshot_bytes(w.log, &state);
+    ck_assert_int_eq(cnk_log_new(&shard, w.stream, state.data, state.len, applied, applied, NULL, &restored), 0);
+    for (int i = 0; i < 4; i++) {
+        w.log = i < 2 ? restored : first;
+        ck_assert_int_eq(try_tag(7, i % 2), CHRONIK_EDUPLICATE);
+        ck_assert_int_eq(try_tag(0, i % 2), CHRONIK_EDUPLICATE);
+        ck_assert_int_eq(try_tag(8, i % 2), CHRONIK_ECONFLICT);
+    }
+    cnk_log_free(restored);
+    cnk_writer_free(&state);
 }
 END_TEST
 
@@ -161,6 +187,7 @@ int main(void) {
     tcase_set_timeout(tc, 0);
     tcase_add_test(tc, test_a_retry_gets_the_first_batch);
     tcase_add_test(tc, test_a_producer_id_never_names_a_key);
+    tcase_add_test(tc, test_a_tag_tells_requests_apart_and_a_look_stores_nothing);
     tcase_add_test(tc, test_a_truncation_forgets_only_its_keys);
     tcase_add_test(tc, test_a_key_lasts_a_day);
     tcase_add_test(tc, test_the_state_and_the_rows_bring_keys_back);
