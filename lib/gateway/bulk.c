@@ -16,7 +16,6 @@
 #include "gateway/handlers.h"
 #include "http/text.h"
 #include "query/hits.h"
-#include "rest/es.h"
 #include "rest/es_write.h"
 
 #define DOCUMENTS_PREFIX "/_documents/"
@@ -353,6 +352,4 @@ const cnk_gateway_handler cnk_gateway_bulk_handler = {.size = sizeof(bulk),
                                                       .takes_records = true,
                                                       .parameters = parameters,
                                                       .begin = begin,
-                                                      .cancel = cancel,
-                                                      .put_error = cnk_query_error_put,
-                                                      .headers = CNK_REST_ES_PRODUCT_HEADER};
+                                                      .cancel = cancel};

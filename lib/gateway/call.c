@@ -10,29 +10,13 @@
 #include "base/json_writer.h"
 #include "gateway/gateway.h"
 #include "http/text.h"
+#include "registry/image.h"
 #include "rest/call.h"
 #include "rest/quota.h"
 #include "broker/broker.h"
 
 enum { ARENA_CHUNK_BYTES = 4096, WHY_BYTES = 1024, RETRY_BYTES = 40 };
 #define NO_MEMORY "the node is out of memory; try again"
-
-static const char *media_type(const cnk_gateway_handler *h) {
-    return h && h->media_type ? h->media_type : "application/json";
-}
-
-static void put_error(const cnk_gateway_handler *h, cnk_writer *to, int status, const char *why) {
-    if (h && h->put_error)
-        h->put_error(to, status, why);
-    else
-        cnk_json_message(to, "error", why);
-}
-
-int cnk_gateway_refuse_request(cnk_http_request *r, const cnk_gateway_handler *h, int status, const char *why) {
-    r->type = media_type(h);
-    put_error(h, r->body, status, why);
-    return status;
-}
 
 static void on_cancel(void *arg) {
     cnk_gateway_call *call = arg;
@@ -59,11 +43,12 @@ int cnk_gateway_call_run(cnk_http_request *r, const cnk_gateway_handler *h, cons
     int status = CNK_HTTP_ELSEWHERE; /* the call has not ended */
     if (!call || cnk_service_task_open(&call->task, rt->shards[r->shard].broker, &rt->calls_open) != 0) {
         cnk_free(call);
-        return cnk_gateway_refuse_request(r, h, 503, NO_MEMORY);
+        return cnk_http_refuse(r, 503, NO_MEMORY);
     }
     call->rt = rt;
     call->rest = cnk_rest_of(r);
     call->handler = h;
+    call->style = &r->style;
     call->waiter = r->waiter;
     call->starting = r;
     call->status = &status;
@@ -159,8 +144,19 @@ bool cnk_gateway_require_quota(cnk_gateway_call *call, cnk_quota_kind kind) {
     return false;
 }
 
+/* A record in this topic changes a schema, so it needs what a change below /registry needs. */
+static bool require_login_for_schemas(cnk_gateway_call *call) {
+    const cnk_http_request *r = call->starting;
+    if (strcmp(call->name, CNK_REGISTRY_TOPIC) != 0 || r->principal || cnk_rest_shows_key(r)) return true;
+    cnk_rest_audit_request(r, "refused");
+    cnk_gateway_refuse(call, 401,
+                       "this topic holds the registry's schemas, so log in, or send the admin key as X-API-Key");
+    return false;
+}
+
 bool cnk_gateway_require_producer(cnk_gateway_call *call) {
     chronik_error err = CHRONIK_ERROR_INIT;
+    if (!require_login_for_schemas(call)) return false;
     if (!cnk_gateway_require_right(call, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, call->name)) return false;
     cnk_http_wait(call->waiter, CNK_GATEWAY_JOB_WAIT_MS);
     if (cnk_topic_name_check(call->name, strlen(call->name), &err) == 0)
@@ -174,7 +170,7 @@ bool cnk_gateway_require_producer(cnk_gateway_call *call) {
 static void replace_body(cnk_gateway_call *call, int status, const char *why) {
     cnk_writer_free(&call->body);
     cnk_writer_growing(&call->body, 0);
-    put_error(call->handler, &call->body, status, why);
+    cnk_http_error_put(call->style, &call->body, status, why);
 }
 
 void cnk_gateway_answer(cnk_gateway_call *call, int status) {
@@ -189,12 +185,12 @@ void cnk_gateway_answer(cnk_gateway_call *call, int status) {
     if (r) {
         snprintf(r->allow, sizeof r->allow, "%s", retry);
         r->headers = r->allow;
-        r->type = media_type(call->handler);
         cnk_write_bytes(r->body, call->body.data, call->body.len);
         *call->status = status;
         call->status = NULL;
     } else if (call->waiter) {
-        cnk_http_answer_headed(call->waiter, status, media_type(call->handler), retry, &call->body);
+        const char *type = call->style->type ? call->style->type : "application/json";
+        cnk_http_answer_headed(call->waiter, status, type, retry, &call->body);
     }
     cnk_gateway_close(call);
 }

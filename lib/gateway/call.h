@@ -28,10 +28,6 @@ typedef struct cnk_gateway_handler {
      * cuts that short here. NULL: the steps run to their end. */
     void (*cancel)(cnk_gateway_call *call);
     void (*free)(cnk_gateway_call *call); /* frees what is not in the arena; may be NULL */
-    /* For another product's API: writes the body of a refusal. NULL: {"error":why}. */
-    void (*put_error)(cnk_writer *to, int status, const char *why);
-    const char *headers;    /* lines for the head of its answers; NULL: none */
-    const char *media_type; /* of its answers; NULL: application/json */
     /* For /openapi.json, as in rest/routes.h. Another product's API has no summary, and is not described. */
     const char *summary, *body, *type, *answer;
 } cnk_gateway_handler;
@@ -52,11 +48,14 @@ struct cnk_gateway_call {
     cnk_writer body;  /* of the answer */
     uint32_t retry_s; /* the answer's Retry-After; 0: one second with 429 and 503, otherwise none */
     /* call.c's */
-    cnk_http_conn *held;        /* the request, also after a cancel */
-    cnk_http_request *starting; /* NULL once `begin` has returned */
-    int *status;                /* gets an answer that is given inside `begin` */
+    cnk_http_conn *held;         /* the request, also after a cancel */
+    const cnk_http_style *style; /* the request's */
+    cnk_http_request *starting;  /* NULL once `begin` has returned */
+    int *status;                 /* gets an answer that is given inside `begin` */
     /* append.c's */
     struct cnk_gateway_append *append;
+    /* recall.c's */
+    struct cnk_gateway_recall *recall;
 };
 
 /* Returns the handler's struct of this task. */
@@ -64,9 +63,6 @@ static inline void *cnk_gateway_call_of(cnk_service_task *task) { return CNK_CON
 
 /* Makes the call of an admitted request, and begins it. Returns a status, or CNK_HTTP_LATER. For routes.c. */
 int cnk_gateway_call_run(cnk_http_request *request, const cnk_gateway_handler *handler, const char *second);
-/* Puts a refusal in the handler's form into a request that has no call. Returns `status`. For routes.c. */
-int cnk_gateway_refuse_request(cnk_http_request *request, const cnk_gateway_handler *handler, int status,
-                               const char *why);
 
 /* Returns `count` zeroed elements from the arena, or NULL without memory. */
 void *cnk_gateway_array(cnk_gateway_call *call, size_t count, size_t size);
@@ -96,7 +92,7 @@ bool cnk_gateway_require_producer(cnk_gateway_call *call);
 /* Each of these ends the call. No operation of its task may be under way. */
 /* Sends `body` with this status, or 503 if that writer has failed. */
 void cnk_gateway_answer(cnk_gateway_call *call, int status);
-/* Replaces `body` with an error in the handler's form, and sends it. */
+/* Replaces `body` with an error in the request's style, and sends it. */
 void cnk_gateway_refuse(cnk_gateway_call *call, int status, const char *format, ...) CHRONIK_PRINTF(3, 4);
 /* Refuses after ENOMEM: with 413 if the request has filled its arena, otherwise with 503. */
 void cnk_gateway_refuse_for_memory(cnk_gateway_call *call);

@@ -121,9 +121,10 @@ static void end(cnk_gateway_read *read) {
         read->out.len = 0;
         read->out.error = 0;
         put_error(&read->out, r->status, r->why);
-        if (read->out.error) read->out.len = 0;
+        const bool says_why = !read->out.error;
+        if (!says_why) read->out.len = 0;
         send_events(read);
-        cnk_http_stream_end(r->call.waiter, false);
+        cnk_http_stream_end(r->call.waiter, says_why);
     }
     cnk_gateway_close(&r->call);
 }

@@ -5,14 +5,13 @@
 #include "http/server.h"
 #include "rest/routes.h"
 
-enum { CNK_GATEWAY_CORS_BYTES = 384 };
-
 /* Returns whether the gateway answers this request. It reads only the path and the listener, on any thread. */
 bool cnk_gateway_has(const cnk_http_request *request);
+/* Fills in the style of such a request, with the headers of N20. `service` is the node's cnk_rest. */
+void cnk_gateway_style(cnk_http_request *request);
 /* Admits a request of the gateway after its login, and needs no body. Returns 0, and raises `content_max` for records.
- * Otherwise it returns the status of the answer that it has put into the request. `service` is the node's cnk_rest.
- * `cors` is room for the headers of N20, and lives as long as the request. */
-int cnk_gateway_admit(cnk_http_request *request, char cors[CNK_GATEWAY_CORS_BYTES]);
+ * Otherwise it returns the status of the answer that it has put into the request. */
+int cnk_gateway_admit(cnk_http_request *request);
 /* Runs an admitted request. Returns a status, or CNK_HTTP_LATER. */
 int cnk_gateway_serve(cnk_http_request *request);
 /* Returns whether the request asks for server-sent events. */

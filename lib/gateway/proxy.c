@@ -75,8 +75,8 @@ static int code_of(const cnk_gateway_outcome *o) {
 static void put_offset(cnk_writer *w, const cnk_gateway_record *r) {
     const cnk_gateway_outcome *o = r->outcome;
     cnk_json_object(w, NULL);
-    cnk_json_int_or_null(w, "partition", !o->error, o->partition);
-    cnk_json_int_or_null(w, "offset", !o->error, r->offset);
+    cnk_json_int_or_null(w, "partition", r->offset >= 0, o->partition);
+    cnk_json_int_or_null(w, "offset", r->offset >= 0, r->offset);
     cnk_json_int_or_null(w, "error_code", o->error != 0, o->error ? code_of(o) : 0);
     cnk_json_string(w, "error", !o->error ? NULL : o->state == CNK_GATEWAY_UNKNOWN ? "unknown" : "not stored");
     cnk_json_object_end(w);
@@ -278,6 +278,4 @@ const cnk_gateway_handler cnk_gateway_proxy_produce_handler = {.size = sizeof(pr
                                                                .takes_records = true,
                                                                .begin = begin,
                                                                .cancel = cnk_gateway_append_cancel,
-                                                               .free = free_proxying,
-                                                               .put_error = cnk_gateway_proxy_error_put,
-                                                               .media_type = CNK_GATEWAY_PROXY_TYPE};
+                                                               .free = free_proxying};

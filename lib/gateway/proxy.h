@@ -6,7 +6,7 @@
 
 #define CNK_GATEWAY_PROXY_TYPE "application/vnd.kafka.v2+json"
 
-/* A handler's `put_error`. It gives each status the error code that Confluent's proxy has for it. */
+/* A style's `put_error`. It gives each status the error code that Confluent's proxy has for it. */
 void cnk_gateway_proxy_error_put(cnk_writer *to, int status, const char *why);
 
 #endif

@@ -68,8 +68,5 @@ static void begin(cnk_gateway_call *call, const cnk_http_request *r) {
         list_topics(call);
 }
 
-const cnk_gateway_handler cnk_gateway_proxy_topics_handler = {.size = sizeof(cnk_gateway_call),
-                                                              .access = REST_RECORDS_READ,
-                                                              .begin = begin,
-                                                              .put_error = cnk_gateway_proxy_error_put,
-                                                              .media_type = CNK_GATEWAY_PROXY_TYPE};
+const cnk_gateway_handler cnk_gateway_proxy_topics_handler = {
+    .size = sizeof(cnk_gateway_call), .access = REST_RECORDS_READ, .begin = begin};

@@ -3,8 +3,10 @@
 
 #include "gateway/gateway.h"
 #include "gateway/handlers.h"
+#include "gateway/proxy.h"
 #include "gateway/readmit.h"
 #include "http/text.h"
+#include "rest/es.h"
 
 #define PROXY_PREFIX "/_rest"
 #define PREFLIGHT                                                                                                      \
@@ -104,7 +106,7 @@ static int refuse_method(cnk_http_request *r, const route *of_path) {
             len += (size_t)snprintf(r->allow + len, sizeof r->allow - len, "%s%s", len ? ", " : "Allow: ", t->method);
     snprintf(r->allow + len, sizeof r->allow - len, "\r\n");
     r->headers = r->allow;
-    return cnk_gateway_refuse_request(r, of_path->handler, 405, "this path takes other methods; see the header Allow");
+    return cnk_http_refuse(r, 405, "this path takes other methods; see the header Allow");
 }
 
 static bool is_listed(const cnk_http_request *r, cnk_text origin) {
@@ -118,35 +120,43 @@ static bool is_listed(const cnk_http_request *r, cnk_text origin) {
     return false;
 }
 
-/* Lets a listed page read each answer to this request, also a refusal. Returns false for any other request. */
-static bool allow_origin(cnk_http_request *r, char cors[CNK_GATEWAY_CORS_BYTES]) {
+/* Lets a listed page read each answer to this request, also a refusal. */
+static void allow_origin(cnk_http_request *r) {
     const cnk_text origin = cnk_gateway_header(r, "Origin");
-    if (!is_listed(r, origin)) return false;
+    if (!is_listed(r, origin)) return;
     const int len =
-        snprintf(cors, CNK_GATEWAY_CORS_BYTES,
+        snprintf(r->style.headers, sizeof r->style.headers,
                  "Access-Control-Allow-Origin: %.*s\r\nAccess-Control-Expose-Headers: *\r\nVary: Origin\r\n",
                  (int)origin.len, origin.p);
-    if (len >= CNK_GATEWAY_CORS_BYTES) return false;
-    r->common_headers = cors;
-    return true;
+    if (len >= (int)sizeof r->style.headers) r->style.headers[0] = '\0';
+}
+
+void cnk_gateway_style(cnk_http_request *r) {
+    cnk_text parts[2];
+    const route *t = find(r, NULL, parts);
+    if (t && t->handler == &cnk_gateway_bulk_handler)
+        cnk_rest_es_style(r);
+    else if (is_proxy_api(r))
+        r->style = (cnk_http_style){.put_error = cnk_gateway_proxy_error_put, .type = CNK_GATEWAY_PROXY_TYPE};
+    else
+        allow_origin(r);
 }
 
 int cnk_gateway_admission(const cnk_http_request *r, const cnk_gateway_handler *h, const char **ret_why) {
     return cnk_rest_admit_records(r, h->access, is_listed(r, cnk_gateway_header(r, "Origin")), ret_why);
 }
 
-int cnk_gateway_admit(cnk_http_request *r, char cors[CNK_GATEWAY_CORS_BYTES]) {
+int cnk_gateway_admit(cnk_http_request *r) {
     cnk_text parts[2];
     const char *why;
     const route *t = find(r, method_of(r), parts), *of_path = t ? t : find(r, NULL, parts);
-    const bool listed = allow_origin(r, cors);
+    const bool listed = is_listed(r, cnk_gateway_header(r, "Origin"));
     if (!of_path && is_proxy_api(r))
-        return cnk_gateway_refuse_request(r, &cnk_gateway_proxy_topics_handler, 404,
-                                          "of the REST Proxy's API, only /topics, /topics/TOPIC and "
-                                          "/topics/TOPIC/partitions/NUMBER are offered; see chronik-http(7)");
+        return cnk_http_refuse(r, 404,
+                               "of the REST Proxy's API, only /topics, /topics/TOPIC and "
+                               "/topics/TOPIC/partitions/NUMBER are offered; see chronik-http(7)");
     if (!of_path)
-        return cnk_gateway_refuse_request(r, NULL, 404,
-                                          "there is no such path; try /_topics/TOPIC/records, or see chronik-http(7)");
+        return cnk_http_refuse(r, 404, "there is no such path; try /_topics/TOPIC/records, or see chronik-http(7)");
     r->route = of_path->path;
     if (listed && strcmp(r->method, "OPTIONS") == 0) {
         r->headers = PREFLIGHT;
@@ -155,7 +165,7 @@ int cnk_gateway_admit(cnk_http_request *r, char cors[CNK_GATEWAY_CORS_BYTES]) {
     if (!t) return refuse_method(r, of_path);
     const int status = cnk_rest_admit_records(r, t->handler->access, listed, &why);
     if (status == 401 || status == 403) cnk_rest_audit_request(r, "refused");
-    if (status != 200) return cnk_gateway_refuse_request(r, t->handler, status, why);
+    if (status != 200) return cnk_http_refuse(r, status, why);
     if (t->handler->takes_records) r->content_max = CNK_HTTP_RECORDS_MAX;
     return 0;
 }
@@ -174,8 +184,8 @@ int cnk_gateway_serve(cnk_http_request *r) {
     cnk_text parts[2];
     const route *t = find(r, method_of(r), parts);
     if (!decode(parts[0], r->name, sizeof r->name) || !decode(parts[1], second, sizeof second))
-        return cnk_gateway_refuse_request(r, t->handler, 400, "a name in the path is too long, or has a NUL byte");
-    if (t->handler->headers) r->common_headers = t->handler->headers;
+        return cnk_http_refuse(r, 400, "a name in the path is too long, or has a NUL byte");
+    r->is_patient = t->handler->access != REST_RECORDS_READ && t->handler != &cnk_gateway_take_handler;
     return cnk_gateway_call_run(r, t->handler, second);
 }
 

@@ -15,7 +15,7 @@
 
 enum { TLS_FIRST_BYTE = 22, INPUT_BYTES_MAX = 32 << 10 };
 enum { TURN_STEPS = 128, TURN_BYTES = 512 << 10 }; /* then other connections have their turn */
-enum { SPARE_MS = 1000, LINGER_MS = 1000 };
+enum { SPARE_MS = 1000, LINGER_MS = 1000, GRACE_MS = 1000 };
 enum { PACE_MS = 2000, PACE_BYTES = 128 << 10 }; /* the slowest transfer that may go on when memory is spent */
 
 const cnk_http_refusal cnk_http_no_connections = {
@@ -176,11 +176,11 @@ static http_shard *shard_for(http_connection *c, unsigned flags) {
 static step begin_request(http_connection *c, cnk_text text) {
     const cnk_http_server *server = c->shard->server;
     cnk_http_head head;
-    c->used += text.len;
     c->searched = 0;
     const cnk_http_refusal *refusal = cnk_http_head_parse(text, &head);
     if (refusal) return refuse(c, refusal);
     if (cnk_http_exchange_begin(c, text, &head)) return refuse(c, &no_memory);
+    c->used += text.len;
     const unsigned flags = server->hooks->classify ? server->hooks->classify(server->arg, &c->exchange->request) : 0;
     if (c->spare && !(flags & CNK_HTTP_PROBE)) {
         c->shard->net->refused(c->shard->net->arg, cnk_http_no_connections.why);
@@ -274,10 +274,21 @@ static step await_job(http_connection *c) {
 
 /* ---- the answer ------------------------------------------------------------------------------------------------------- */
 
+/* A client that has closed its side may have gone, or may wait for its answer: TCP does not tell which. */
+static step await_last_answer(http_connection *c) {
+    http_exchange *x = c->exchange;
+    const uint64_t now_ns = cnk_http_now_ns(c->shard);
+    if (c->phase == HTTP_STREAMING || (x->polls && !x->request.only_reads)) return CLOSE;
+    if (x->grace_ns == 0) x->grace_ns = now_ns + cnk_http_ns(GRACE_MS);
+    if (now_ns >= x->grace_ns) return CLOSE;
+    cnk_http_due(c, x->grace_ns);
+    return WAIT;
+}
+
 /* Reads on, to learn whether the client goes. A next request stays in the input. */
 static step await_handler(http_connection *c) {
     if (c->local) return WAIT;
-    if (c->peer_ended) return c->exchange->watches_end ? CLOSE : WAIT;
+    if (c->peer_ended) return c->exchange->watches_end ? await_last_answer(c) : WAIT;
     return c->in.len - c->used < HTTP_SMALL_BYTES ? receive_input(c, HTTP_SMALL_BYTES) : WAIT;
 }
 

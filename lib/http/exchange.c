@@ -61,6 +61,7 @@ int cnk_http_exchange_begin(http_connection *c, cnk_text text, const cnk_http_he
     x->begun_ns = cnk_http_now_ns(c->shard);
     cnk_writer_growing(&x->body, CNK_HTTP_ANSWER_MAX);
     c->exchange = x;
+    if (c->shard->server->hooks->style) c->shard->server->hooks->style(c->shard->server->arg, r);
     return 0;
 }
 
@@ -201,7 +202,7 @@ static void put_head(http_connection *c, int status, const char *type, const cha
     if (status == 405 && !headers) cnk_put(out, "Allow: GET, HEAD\r\n");
     if (status == 429 && !(headers && strstr(headers, "Retry-After:"))) cnk_put(out, "Retry-After: 1\r\n");
     if (headers) cnk_put(out, headers);
-    if (x && x->request.common_headers) cnk_put(out, x->request.common_headers);
+    if (x) cnk_put(out, x->request.style.headers);
     cnk_put(out, c->closes ? "Connection: close\r\n\r\n" : "\r\n");
 }
 
@@ -225,12 +226,36 @@ static void put_answer(http_connection *c, int status, const char *type, const c
     cnk_http_enter(c, HTTP_SENDING);
 }
 
+static const char *media_type(const cnk_http_style *style) { return style->type ? style->type : "application/json"; }
+
+/* Returns the style for a connection without a request, by its port and by the bytes that it has sent. */
+static cnk_http_style guess_style(const http_connection *c) {
+    const cnk_http_server *server = c->shard->server;
+    const cnk_text bytes = {c->in.len > c->used ? (const char *)c->in.data + c->used : "", c->in.len - c->used};
+    const cnk_http_head head = cnk_http_head_guess(bytes);
+    cnk_http_request r = {.listener = c->listener};
+    const size_t size = bytes.len + head.method.len + head.path.len + 3;
+    char *texts = server->hooks->style ? cnk_malloc(size) : NULL, *to = texts;
+    if (!texts) return r.style;
+    r.head = copy_text(&to, bytes);
+    r.method = copy_text(&to, head.method);
+    r.path = copy_text(&to, head.path);
+    server->hooks->style(server->arg, &r);
+    cnk_wipe(texts, size);
+    cnk_free(texts);
+    return r.style;
+}
+
 static void put_refusal(http_connection *c, const cnk_http_refusal *refusal) {
+    const cnk_http_style style = c->exchange ? c->exchange->request.style : guess_style(c);
+    char headers[sizeof style.headers + 32];
     cnk_writer body;
     cnk_writer_growing(&body, 0);
-    cnk_json_message(&body, "error", refusal->why);
+    cnk_http_error_put(&style, &body, refusal->status, refusal->why);
+    snprintf(headers, sizeof headers, "%s%s", refusal->status == 503 ? "Retry-After: 1\r\n" : "",
+             c->exchange ? "" : style.headers);
     cnk_counter_add(&c->shard->refused[refusal->cause], 1);
-    put_answer(c, refusal->status, "application/json", refusal->status == 503 ? "Retry-After: 1\r\n" : NULL, &body);
+    put_answer(c, refusal->status, media_type(&style), headers, &body);
 }
 
 void cnk_http_exchange_refuse(http_connection *c, const cnk_http_refusal *refusal) {
@@ -252,9 +277,9 @@ static void answer(http_connection *c, int status, const char *type, const char 
 
 void cnk_http_exchange_respond(http_connection *c, int status) {
     cnk_http_request *r = &c->exchange->request;
-    const char *type = r->type ? r->type : r->text ? "text/plain; charset=utf-8" : "application/json";
+    const char *type = r->type ? r->type : r->text ? "text/plain; charset=utf-8" : media_type(&r->style);
     if (status >= 400 && r->body->len == 0 && !c->without_body) {
-        type = "application/json";
+        type = media_type(&r->style);
         cnk_http_refuse(r, status,
                         status == 405 ? "this path takes other methods; /openapi.json has them all"
                                       : cnk_http_reason(status));
@@ -303,7 +328,8 @@ void cnk_http_wait(http_exchange *x, int64_t ms) {
     http_connection *c = in_phase(x, HTTP_HANDLING);
     if (!c) return;
     cnk_http_due(c, cnk_http_now_ns(c->shard) + cnk_http_ns(ms + HTTP_STEP_MS));
-    x->watches_end = true;
+    x->watches_end = !x->request.is_patient;
+    if (c->peer_ended) cnk_http_wake(c);
 }
 
 void cnk_http_poll(http_exchange *x, int64_t ms) {

@@ -185,6 +185,14 @@ const cnk_http_refusal *cnk_http_head_parse(cnk_text text, cnk_http_head *ret_he
     return NULL;
 }
 
+cnk_http_head cnk_http_head_guess(cnk_text bytes) {
+    cnk_text line = take_until(&bytes, '\n');
+    cnk_http_head head = {.method = take_until(&line, ' ')};
+    line = trimmed(line);
+    read_target(take_until(&line, ' '), &head);
+    return head;
+}
+
 const cnk_http_refusal *cnk_http_head_too_long(cnk_text bytes) {
     cnk_text line = take_until(&bytes, '\n');
     (void)take_until(&line, ' ');

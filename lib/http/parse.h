@@ -39,6 +39,8 @@ typedef struct cnk_http_head {
 size_t cnk_http_head_end(cnk_text bytes, size_t searched);
 /* Parses a whole head. Returns NULL, or a constant refusal. */
 const cnk_http_refusal *cnk_http_head_parse(cnk_text text, cnk_http_head *ret_head);
+/* Finds the method and the path in any bytes that begin a request. Either may be empty. */
+cnk_http_head cnk_http_head_guess(cnk_text bytes);
 /* Returns the refusal for `bytes`, whose head is longer than CNK_HTTP_HEAD_MAX. */
 const cnk_http_refusal *cnk_http_head_too_long(cnk_text bytes);
 

@@ -17,6 +17,13 @@ enum { CNK_HTTP_STREAM_FULL = 256 << 10 };                                /* uns
 /* The handle by which a handler answers one request later. It is valid until the answer or the cancel callback. */
 typedef struct http_exchange cnk_http_conn;
 
+/* What all responses of a family of routes share, also the server's own refusals. */
+typedef struct cnk_http_style {
+    void (*put_error)(cnk_writer *to, int status, const char *why); /* NULL: {"error":why} */
+    const char *type;                                               /* of JSON; NULL: application/json */
+    char headers[384];                                              /* more lines for the head */
+} cnk_http_style;
+
 /* A request, and the place for its response. The struct and all that it points to live as long as `waiter`. */
 typedef struct cnk_http_request {
     const char *method, *path, *query; /* query: behind the '?', as it was sent; "": none */
@@ -27,8 +34,9 @@ typedef struct cnk_http_request {
     size_t shard;          /* the index of the shard whose thread runs the handler and its callbacks */
     const char *listener;  /* the name of the port, such as "http" */
     bool over_tls;
-    size_t content_max;         /* CNK_HTTP_CONTENT_MAX; the hook `head` may raise it up to CNK_HTTP_RECORDS_MAX */
-    const char *common_headers; /* lines for the head of any response, also a later one or a refusal; NULL: none */
+    size_t content_max; /* CNK_HTTP_CONTENT_MAX; the hook `head` may raise it up to CNK_HTTP_RECORDS_MAX */
+    bool is_patient;    /* its answer is sent whenever it comes, also if the client has closed its side */
+    cnk_http_style style;
     /* the response, if a hook returns a status */
     cnk_writer *body;
     bool text;           /* it is text for people, not JSON */
@@ -60,9 +68,10 @@ void cnk_http_answer(cnk_http_conn *waiter, int status, const char *json);
 void cnk_http_answer_with(cnk_http_conn *waiter, int status, const char *type, cnk_writer *body);
 void cnk_http_answer_headed(cnk_http_conn *waiter, int status, const char *type, const char *headers, cnk_writer *body);
 /* A handler has 10 s; then it is cancelled, and the server answers 504. This gives it `ms` and 10 s from now. It is also cancelled
- * if the client closes its side of the connection. */
+ * a second after the client has closed its side of the connection, unless the request is patient. */
 void cnk_http_wait(cnk_http_conn *waiter, int64_t ms);
-/* Like cnk_http_wait, for a long poll: a stop of the node cancels it at once, and answers 503. */
+/* Like cnk_http_wait, for a long poll: a stop of the node cancels it at once, and answers 503. A poll that changes something
+ * gets no such second, since a client that has gone would lose what the poll takes. */
 void cnk_http_poll(cnk_http_conn *waiter, int64_t ms);
 
 /* `cancel` is called if the request ends before its handler has answered it, or has ended its stream: the client has gone, the time is
@@ -103,6 +112,9 @@ typedef struct cnk_http_hooks {
     cnk_net_tls_group *(*net)(void *arg, size_t shard);
     size_t (*deal)(void *arg); /* returns the shard for the next connection */
     size_t (*room)(void *arg); /* returns for how many connections there are descriptors now */
+    /* Fills `style` in, before any other hook. For a head that is refused or unfinished, the request has only `listener`, and
+     * `method`, `path` and `head` as far as they have come. */
+    void (*style)(void *arg, cnk_http_request *request);
     unsigned (*classify)(void *arg, const cnk_http_request *request);
     /* Runs before the body is read. Returns CNK_HTTP_GO_ON, or a status that answers the request. After CNK_HTTP_LATER it runs again at
      * cnk_http_resume, unless the request is cancelled. */

@@ -104,6 +104,7 @@ struct http_exchange {
     chronik_address peer;
     size_t holds, charged, head_len;
     uint64_t begun_ns;
+    uint64_t grace_ns; /* the client has closed its side, and the handler has until then; 0: it has not */
     int status;        /* 0: not answered */
     bool is_read;      /* with all of its body */
     bool paused;       /* by the hook `head` */

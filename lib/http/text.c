@@ -10,8 +10,15 @@
 #include "base/json_writer.h"
 #include "http/server.h"
 
+void cnk_http_error_put(const cnk_http_style *style, cnk_writer *to, int status, const char *why) {
+    if (style->put_error)
+        style->put_error(to, status, why);
+    else
+        cnk_json_message(to, "error", why);
+}
+
 int cnk_http_refuse(const cnk_http_request *r, int status, const char *why) {
-    cnk_json_message(r->body, "error", why);
+    cnk_http_error_put(&r->style, r->body, status, why);
     return status;
 }
 

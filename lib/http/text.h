@@ -4,9 +4,10 @@
 
 #include "http/server.h"
 
+void cnk_http_error_put(const cnk_http_style *style, cnk_writer *to, int status, const char *why);
 int cnk_http_refuse(const cnk_http_request *request, int status, const char *why); /* returns status */
 size_t cnk_http_decode(char *text); /* percent-encoding, in place: the length */
-/* a header's value, without blanks around it: its length; SIZE_MAX: there is none. */
+/* a header's value, without blanks around it: its length; SIZE_MAX: there is none. With a value as `head`, it finds the next. */
 size_t cnk_http_header(const char *head, const char *name, const char **ret_value);
 /* Decodes a parameter's value. False: it is missing or empty, and the value is "". */
 bool cnk_http_parameter(const char *query, const char *name, char ret_value[CNK_HTTP_TARGET_MAX]);

@@ -41,7 +41,6 @@ typedef struct request_state { /* cnk_http_state */
     rest_login login;
     bool login_begun;
     bool is_gateway;
-    char cors[CNK_GATEWAY_CORS_BYTES];
 } request_state;
 
 /* ---- paths -------------------------------------------------------------------------------------------------------- */
@@ -169,6 +168,17 @@ static size_t room(void *arg) { return cnk_transport_http_room(&((chronik_node *
 
 static bool is_gateway(const cnk_http_request *r) { return !is_registry_port(r) && cnk_gateway_has(r); }
 
+void cnk_node_http_style(void *node, cnk_http_request *r) {
+    r->service = &((chronik_node *)node)->rest;
+    if (probe_of(r)) return;
+    if (is_gateway(r))
+        cnk_gateway_style(r);
+    else if (is_registry_port(r) || cnk_rest_registry_has(r))
+        cnk_rest_registry_style(r);
+    else if (cnk_rest_es_has(r))
+        cnk_rest_es_style(r);
+}
+
 /* A node that was never ready serves on shard 0 only. */
 static unsigned classify(void *arg, const cnk_http_request *r) {
     const probe *p = probe_of(r);
@@ -207,9 +217,9 @@ static int admit(chronik_node *node, cnk_http_request *r) {
     if (is_dry_run(r)) return cnk_http_refuse(r, 400, NO_DRY_RUN);
     int status = 0;
     if (state->is_gateway && cnk_gateway_events_are_wanted(r))
-        status = cnk_gateway_events_put_off(r, cnk_gateway_admit(r, state->cors));
+        status = cnk_gateway_events_put_off(r, cnk_gateway_admit(r));
     else if (state->is_gateway)
-        status = was_ready(node) ? cnk_gateway_admit(r, state->cors) : refuse_unready(r);
+        status = was_ready(node) ? cnk_gateway_admit(r) : refuse_unready(r);
     else if (r->login_refused && cnk_http_expects_continue(r->waiter) && !cnk_rest_shows_key(r))
         status = cnk_http_refuse(r, 401, r->login_refused);
     if (status == 401) r->headers = challenge(node, r);
@@ -224,7 +234,6 @@ static int on_head(void *arg, cnk_http_request *r) {
     chronik_node *node = arg;
     request_state *state = cnk_http_state(r->waiter);
     const probe *p = probe_of(r);
-    r->service = &node->rest;
     if (p && p->put != put_metrics) return CNK_HTTP_GO_ON;
     if (state->login_begun) return admit(node, r);
     state->login_begun = true;
@@ -239,7 +248,6 @@ static int admit_local(chronik_node *node, cnk_http_request *r, const cnk_http_l
     request_state *state = cnk_http_state(r->waiter);
     if (local->principal) snprintf(state->login.principal, sizeof state->login.principal, "%s", local->principal);
     r->from_host = !local->principal;
-    r->service = &node->rest;
     state->is_gateway = is_gateway(r);
     return admit(node, r);
 }
@@ -287,6 +295,7 @@ const cnk_http_hooks cnk_node_http_hooks = {.state_bytes = sizeof(request_state)
                                             .net = net_of,
                                             .deal = deal,
                                             .room = room,
+                                            .style = cnk_node_http_style,
                                             .classify = classify,
                                             .head = on_head,
                                             .request = on_request,

@@ -93,7 +93,8 @@ struct chronik_node {
 };
 _Static_assert(offsetof(chronik_node, rt) == 0, "cnk_runtime_of casts a node");
 
-extern const cnk_http_hooks cnk_node_http_hooks; /* http_routes.c; their argument is the node */
+void cnk_node_http_style(void *node, cnk_http_request *request); /* that hook alone */
+extern const cnk_http_hooks cnk_node_http_hooks;                 /* http_routes.c; their argument is the node */
 
 /* Stopped on a host's loop: frees it, if its owner has left that to the loop. */
 void cnk_node_orphan_end(chronik_node *node);

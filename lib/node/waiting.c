@@ -48,6 +48,8 @@ static cnk_net_tls_group *net_of(void *arg, size_t shard) {
     return &((waiting *)arg)->tls;
 }
 
+static void style(void *arg, cnk_http_request *r) { cnk_node_http_style(((waiting *)arg)->node, r); }
+
 /* No request here takes time. */
 static unsigned classify(void *arg, const cnk_http_request *r) {
     (void)arg, (void)r;
@@ -81,7 +83,7 @@ static void turn(cnk_bootstrap_wait *wait) {
 }
 
 static int serve(waiting *w, chronik_error *err) {
-    static const cnk_http_hooks hooks = {.net = net_of, .classify = classify, .request = on_request};
+    static const cnk_http_hooks hooks = {.net = net_of, .style = style, .classify = classify, .request = on_request};
     const cnk_http_options options = {
         .shard_count = 1, .connections_max = TRANSPORT_HTTP_KEPT, .memory_bytes = w->node->http.options.memory_bytes};
     cnk_io_gate_open(w->gate);

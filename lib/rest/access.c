@@ -244,12 +244,24 @@ static size_t host_of(const char *text, size_t len) {
     return end ? (size_t)(end - text) + (text[0] == '[') : len;
 }
 
+static bool is_http_1_0(const char *head) {
+    const size_t len = strcspn(head, "\r\n");
+    return len >= 8 && memcmp(head + len - 8, "HTTP/1.0", 8) == 0;
+}
+
+/* By default nginx names no client. But it speaks HTTP/1.0 and adds Connection: close, which that version does not need. */
+static bool seems_from_nginx(const char *head) {
+    cnk_text value = {NULL, 0};
+    value.len = cnk_http_header(head, "Connection", &value.p);
+    return value.p && cnk_text_is(value, "close") && is_http_1_0(head);
+}
+
 static bool is_passed_on(const char *head) {
     static const char *const names[] = {"Forwarded:", "X-Forwarded-", "X-Real-IP:", "Via:"};
     for (const char *line = strchr(head, '\n'); line; line = strchr(line + 1, '\n'))
         for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
             if (strncasecmp(line + 1, names[i], strlen(names[i])) == 0) return true;
-    return false;
+    return seems_from_nginx(head);
 }
 
 bool cnk_rest_is_loopback(const chronik_address *peer) { return is_loopback(peer->host, strlen(peer->host)); }
@@ -324,6 +336,9 @@ static int admit_stranger(const cnk_http_request *r, rest_area area, const char 
     *ret_why = "only clients on this machine may read messages. For other machines, start the broker with a key "
                "(admin.api.key, or CHRONIK_ADMIN_API_KEY) and send it as X-API-Key; or set http.open=true, which "
                "admits every client that reaches the port";
+    if (cnk_rest_is_loopback(r->peer) && seems_from_nginx(r->head))
+        *ret_why = "a request in HTTP/1.0 with Connection: close looks like a proxy's, so it does not count as from "
+                   "this machine. Use HTTP/1.1, leave that header out, send the admin key, or set http.open=true";
     return is_local(r) || cnk_conf_bool(conf, CNK_CONF_HTTP_OPEN) ? 200 : 403;
 }
 
@@ -367,12 +382,6 @@ static int admit_stranger_to_records(const cnk_http_request *r, unsigned access,
     return local ? 200 : 403;
 }
 
-/* By default nginx adds no header to a request that it passes on, but it speaks HTTP/1.0. */
-static bool may_be_from_nginx(const char *head) {
-    const size_t len = strcspn(head, "\r\n");
-    return len >= 8 && memcmp(head + len - 8, "HTTP/1.0", 8) == 0;
-}
-
 int cnk_rest_admit_records(const cnk_http_request *r, unsigned access, bool listed_origin, const char **ret_why) {
     const cnk_runtime *rt = cnk_rest_of(r)->rt;
     const bool changes = access & (REST_RECORDS_WRITE | REST_RECORDS_CHANGE);
@@ -384,7 +393,7 @@ int cnk_rest_admit_records(const cnk_http_request *r, unsigned access, bool list
     *ret_why = "the node is not ready, or it stops; try again, or ask another node";
     if (atomic_load(&rt->state) != CNK_RUNTIME_READY) return 503;
     if (r->principal || cnk_rest_shows_key(r)) return 200;
-    const bool seems_local = !listed_origin && is_local(r), doubtful = seems_local && may_be_from_nginx(r->head);
+    const bool seems_local = !listed_origin && is_local(r), doubtful = seems_local && is_http_1_0(r->head);
     const int status = admit_stranger_to_records(r, access, seems_local && !doubtful, ret_why);
     if (status == 403 && doubtful)
         *ret_why = "a request in HTTP/1.0 may come from a proxy, so it does not count as from this machine. Use "

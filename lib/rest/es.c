@@ -21,6 +21,7 @@
 #include "rest/es_search.h"
 #include "rest/es_write.h"
 #include "rest/rest.h"
+#include "rest/routes.h"
 
 #define DOCUMENTS_PREFIX "/_documents"
 #define API_VERSION "7.17.0"
@@ -36,7 +37,6 @@ static int put_info(cnk_http_request *r) {
     const cnk_runtime *rt = cnk_rest_of(r)->rt;
     char cluster[CNK_UUID_TEXT_SIZE];
     cnk_uuid_format(&rt->identity.cluster_id, cluster);
-    r->headers = CNK_REST_ES_PRODUCT_HEADER;
     cnk_json_object(r->body, NULL);
     cnk_json_stringf(r->body, "name", "node-%" PRId32, rt->identity.node_id);
     cnk_json_string(r->body, "cluster_name", "chronik");
@@ -125,6 +125,18 @@ static int route(cnk_http_request *r) {
     if (status == 200) return root ? put_info(r) : put_health(r);
     cnk_query_error_put(r->body, status, why);
     return status;
+}
+
+bool cnk_rest_es_has(const cnk_http_request *r) {
+    if (r->path[0] != '/' || cnk_rest_path_is_fixed(r->path)) return false;
+    const cnk_text first = {r->path + 1, strcspn(r->path + 1, "/")};
+    if (cnk_text_is(first, "admin") || cnk_text_is(first, "_page") || cnk_text_is(first, "_sql")) return false;
+    return strstr(r->path, "/_") || (!first.p[first.len] && strcmp(r->method, "POST") != 0);
+}
+
+/* Elasticsearch's own clients refuse a server whose answers lack the header. */
+void cnk_rest_es_style(cnk_http_request *r) {
+    r->style = (cnk_http_style){.put_error = cnk_query_error_put, .headers = "X-Elastic-Product: Elasticsearch\r\n"};
 }
 
 int cnk_rest_es(cnk_http_request *r) {

@@ -4,9 +4,9 @@
 
 #include "http/server.h"
 
-/* Elasticsearch's own clients refuse a server whose first answer lacks this header. */
-#define CNK_REST_ES_PRODUCT_HEADER "X-Elastic-Product: Elasticsearch\r\n"
-
+/* Returns whether the request has the form of this API, unless another service has its path. Any thread, as the next. */
+bool cnk_rest_es_has(const cnk_http_request *request);
+void cnk_rest_es_style(cnk_http_request *request);
 int cnk_rest_es(cnk_http_request *request); /* the status, CNK_HTTP_LATER, or CNK_HTTP_ELSEWHERE */
 
 #endif

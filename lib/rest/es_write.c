@@ -280,7 +280,7 @@ const char *cnk_rest_es_why_no_id(cnk_text id) {
     _Static_assert(ID_BYTES_MAX == 512, "the sentence names the limit");
     if (id.len > ID_BYTES_MAX) return "an id may have at most 512 bytes";
     if (!cnk_query_id_is_place(id, &partition, &offset)) return NULL;
-    return "an id like 3-1201 names an offset, which cannot be changed";
+    return "an id like 3-1201 names an offset, which cannot be changed; put a letter in front of such ids";
 }
 
 void cnk_rest_es_make_ids(const chronik_io *io, size_t count, char *ret_ids) {

@@ -18,6 +18,7 @@
 #include "auth/auth.h"
 #include "base/ascii.h"
 #include "base/mem.h"
+#include "base/utf8.h"
 #include "http/server.h"
 #include "http/text.h"
 #include "net/certificates.h"
@@ -54,6 +55,8 @@ typedef struct login_check {
     struct rest_logins *all; /* the shard's */
     chronik_address peer;
     cnk_sasl sasl;
+    uint8_t recoded[CNK_SASL_TOKEN_BYTES_MAX]; /* the token as UTF-8, if it came as Latin-1 */
+    size_t recoded_len;
     uint8_t mark[CNK_HMAC_BYTES];
     int64_t delay_ns;
     int code;
@@ -149,6 +152,11 @@ static int64_t hash(chronik_job *job) {
     if (c->hashed) return CHRONIK_JOB_DONE;
     c->hashed = true;
     c->code = cnk_sasl_answer(&c->sasl);
+    if (!c->code && c->sasl.state != CNK_SASL_DONE && c->recoded_len > 0) {
+        memcpy(c->sasl.token, c->recoded, c->sasl.token_len = c->recoded_len);
+        c->sasl.state = CNK_SASL_FIRST;
+        c->code = cnk_sasl_answer(&c->sasl);
+    }
     return c->sasl.state == CNK_SASL_DONE ? CHRONIK_JOB_DONE : c->delay_ns;
 }
 
@@ -217,6 +225,26 @@ static int look_up(login_check *c) {
     if (!rc) rc = cnk_hmac((cnk_text){key, sizeof key}, (cnk_text){(const char *)s->token, s->token_len}, c->mark);
     cnk_wipe(key, sizeof key);
     return rc;
+}
+
+static bool is_utf8(const void *text, size_t len) {
+    for (const uint8_t *p = text, *end = p + len; p < end;)
+        if (cnk_utf8_next(&p, end) < 0) return false;
+    return true;
+}
+
+/* Some clients send Basic's text as Latin-1, whatever the challenge says. The bytes as they are count first. ENOMEM. */
+static int look_up_in_both_encodings(login_check *c) {
+    static const uint8_t no_nonce[CNK_SASL_NONCE_BYTES];
+    cnk_sasl *s = &c->sasl;
+    const int rc = look_up(c);
+    if (rc || is_utf8(s->token, s->token_len) || 2 * s->token_len > sizeof c->recoded) return rc;
+    for (size_t i = 0; i < s->token_len; i++) c->recoded_len += cnk_utf8_put(s->token[i], c->recoded + c->recoded_len);
+    if (s->known || is_utf8(s->user, s->user_len)) return 0;
+    cnk_sasl_begin(s, CNK_PLAIN, no_nonce);
+    if (cnk_sasl_receive(s, c->recoded, c->recoded_len)) return look_up(c);
+    c->recoded_len = 0;
+    return 0;
 }
 
 /* No address takes all places. */
@@ -370,7 +398,7 @@ static void check_begin(rest_login *login) {
     if (token.p)
         c->code = take_token(c, token);
     else if (cnk_sasl_receive_pair(&c->sasl, pair, base64))
-        c->code = look_up(c);
+        c->code = look_up_in_both_encodings(c);
     check_start(login, c);
 }
 

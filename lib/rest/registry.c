@@ -89,7 +89,7 @@ static int begin(const cnk_http_request *r, registry_call *c) {
     cnk_rest *rest = cnk_rest_of(r);
     if (r->content.len > 0) memcpy(c->content, r->content.p, r->content.len);
     c->waiter = r->waiter;
-    c->type = r->type;
+    c->type = r->style.type;
     c->call.request.content = (cnk_text){c->content, r->content.len};
     c->call.user = &c->caller.context;
     c->call.takes_over = option_is(rest, "on");
@@ -109,11 +109,6 @@ static const char *media_type(const cnk_http_request *r) {
     return cnk_text_is(accept, "application/json") ? "application/json" : MEDIA_TYPE;
 }
 
-static int refuse(const cnk_http_request *r, int status, const char *why) {
-    cnk_registry_error_put(r->body, status, why);
-    return status;
-}
-
 static void name_methods(cnk_http_request *r, const char *path) {
     cnk_writer allow;
     cnk_writer_fixed(&allow, r->allow, sizeof r->allow);
@@ -123,10 +118,9 @@ static void name_methods(cnk_http_request *r, const char *path) {
 }
 
 static int serve(cnk_http_request *r, const char *path, bool own_port) {
-    r->type = media_type(r);
-    if (option_is(cnk_rest_of(r), "off")) return refuse(r, 404, "This node has schema.registry=off.");
+    if (option_is(cnk_rest_of(r), "off")) return cnk_http_refuse(r, 404, "This node has schema.registry=off.");
     registry_call *c = cnk_calloc(1, sizeof *c + r->content.len);
-    if (!c) return refuse(r, 503, "out of memory");
+    if (!c) return cnk_http_refuse(r, 503, "out of memory");
     cnk_registry_request *q = &c->call.request;
     int code = cnk_registry_route_find(q, r->method, path, r->query);
     if (code == 0) r->route = q->route->path;
@@ -139,9 +133,16 @@ static int serve(cnk_http_request *r, const char *path, bool own_port) {
     return cnk_registry_status(code);
 }
 
+bool cnk_rest_registry_has(const cnk_http_request *r) {
+    return strncmp(r->path, PREFIX, strlen(PREFIX)) == 0 && cnk_registry_has_path(r->path + strlen(PREFIX));
+}
+
+void cnk_rest_registry_style(cnk_http_request *r) {
+    r->style = (cnk_http_style){.put_error = cnk_registry_error_put, .type = media_type(r)};
+}
+
 int cnk_rest_registry(cnk_http_request *r) {
-    const bool ours = strncmp(r->path, PREFIX, strlen(PREFIX)) == 0 && cnk_registry_has_path(r->path + strlen(PREFIX));
-    return ours ? serve(r, r->path + strlen(PREFIX), false) : CNK_HTTP_ELSEWHERE;
+    return cnk_rest_registry_has(r) ? serve(r, r->path + strlen(PREFIX), false) : CNK_HTTP_ELSEWHERE;
 }
 
 int cnk_rest_registry_port(cnk_http_request *r) { return serve(r, r->path, true); }

@@ -107,9 +107,9 @@ class Stream(Listener):
             fields = {}
 
     def ends_with(self, status):
-        """Returns the error's text. curl must see that the answer is not whole."""
+        """Returns the error's text. The stream must end cleanly behind it."""
         error = self.expect('error').data
-        assert error['status'] == status and self.next() is None and self.process.wait() != 0, error
+        assert error['status'] == status and self.next() is None and self.process.wait() == 0, error
         return error['error']
 
 

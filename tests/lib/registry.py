@@ -32,8 +32,8 @@ class Registry:
         if response.status == 200:
             return 0, data.decode() if path.endswith('/schema') else json.loads(data)
         answer = json.loads(data)
-        code = answer.get('error_code', 503)  # of a node that is not ready
-        assert str(code).startswith(str(response.status)), (response.status, answer)
+        code = answer.get('error_code')
+        assert str(code).startswith(str(response.status)) and answer.get('message'), (response.status, answer)
         return code, answer
 
     def __call__(self, request, content=None):

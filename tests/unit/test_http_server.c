@@ -42,6 +42,7 @@ static int on_request(void *arg, cnk_http_request *r) {
     seen.shard = r->shard;
     cnk_http_on_cancel(r->waiter, on_cancel, NULL);
     if (asks(r, "/stream")) cnk_http_stream_begin(r->waiter, 200, "text/plain", NULL, on_drained, NULL);
+    r->is_patient = asks(r, "/patient");
     if (asks(r, "/wait")) cnk_http_wait(r->waiter, 5000);
     if (asks(r, "/poll")) cnk_http_poll(r->waiter, 5000);
     if (asks(r, "/stream") || asks(r, "/wait") || asks(r, "/poll")) return CNK_HTTP_LATER;
@@ -159,13 +160,33 @@ START_TEST(test_limits_count_whole_and_inflated_bodies) {
 }
 END_TEST
 
+START_TEST(test_a_client_that_closes_its_side_gets_its_answer) {
+    begin(_i, 9, MIB);
+    for (int patient = 0; patient < 2; patient++) {
+        world_client *c = ask(world_connect(), "GET", patient ? "/wait/patient" : "/wait", "");
+        c->ended = true;
+        world_pass(patient ? 9000 : 900);
+        as_handler();
+        cnk_http_answer(seen.waiter, 200, "late");
+        world_settle();
+        HEARS(c, "late");
+        ck_assert(c->closed && seen.cancels == 0);
+    }
+    world_client *taker = ask(world_connect(), "POST", "/poll", "");
+    taker->ended = true;
+    world_settle();
+    ck_assert(taker->closed && seen.cancels == 1);
+    world_end();
+}
+END_TEST
+
 START_TEST(test_a_held_request_outlives_its_client) {
     begin(_i, 1, MIB);
     world_client *c = ask(world_connect(), "POST", "/wait", "Content-Length: 65536\r\n");
     fill(c, 64 * KIB);
     cnk_http_hold(seen.waiter);
     c->ended = true;
-    world_settle();
+    world_pass(1300);
     ck_assert(c->closed && seen.cancels == 1 && world.server.memory_bytes == 64 * KIB);
     ck_assert(cnk_http_is_busy(&world.server));
     as_handler();
@@ -380,6 +401,7 @@ int main(void) {
     const TTest *const tests[] = {test_pipelined_requests_run_one_at_a_time_on_their_shards,
                                   test_a_body_is_asked_for_only_when_it_is_wanted,
                                   test_limits_count_whole_and_inflated_bodies,
+                                  test_a_client_that_closes_its_side_gets_its_answer,
                                   test_a_held_request_outlives_its_client,
                                   test_each_phase_has_its_deadline,
                                   test_slow_transfers_end_only_by_silence,
