@@ -3,8 +3,9 @@
  *     find the topic ─► check and place the records ─► a round: the next batch of each partition ─► … ─► the next step
  *        └─ make it ─┘
  *
- * The borders of the batches depend only on the records' sizes, and each round derives its own key from the idempotency
- * key. So a repeated request sends the same batches under the same keys, and stores only those that are missing (N14). */
+ * Each round derives its own key from the idempotency key. A partition that knows the key tells how many records it has
+ * stored, and the batch takes that border. So a repeated request stores only the missing records, whatever their sizes are
+ * now. A request that would be refused now, or placed elsewhere, first recalls what its key has stored (N14). */
 #include "gateway/append.h"
 
 #include <stdarg.h>
@@ -13,6 +14,7 @@
 #include "client/call_keyed.h"
 #include "client/client.h"
 #include "codec/codec.h"
+#include "gateway/recall.h"
 #include "broker/broker.h"
 
 enum {
@@ -24,6 +26,10 @@ enum {
 };
 #define NO_RECORD CNK_GATEWAY_NO_RECORD
 #define NO_MEMORY "the node is out of memory; try again"
+#define OTHER_REQUEST "this idempotency key has stored another number of records. Give each new request a new key"
+#define OTHER_OR_MOVED                                                                                                 \
+    "this idempotency key has stored other records. A new request needs a new key. If this is a repeat, a new key "    \
+    "schema or more partitions have moved its records: see what is missing, since a new key would store all again"
 
 typedef struct batch {
     cnk_gateway_outcome outcome;
@@ -42,6 +48,11 @@ typedef struct append_run {
     cnk_service_step *next;
     uint64_t deadline_ns;
     uint64_t key, round;
+    uint16_t tag;   /* of the key */
+    bool is_spread; /* some record's key chooses its partition */
+    cnk_gateway_recall recall;
+    int misfit; /* the error that awaits the request, unless its key has stored it */
+    const char *misfit_why;
     uint64_t reserved; /* of CNK_GATEWAY_MEMORY_BYTES */
     bool asked;        /* the leader of the metadata has told whether the topic exists */
     bool stopped;
@@ -94,7 +105,7 @@ static void finish(cnk_gateway_call *call, cnk_service_step *next) {
     cnk_gateway_append *a = call->append;
     for (const cnk_gateway_outcome *o = a->outcomes; o; o = o->next) {
         int64_t offset = o->offset;
-        for (uint32_t i = o->first; i != NO_RECORD; i = a->records[i].next) {
+        for (uint32_t i = o->first; a->records && i != NO_RECORD; i = a->records[i].next) {
             a->records[i].outcome = o;
             a->records[i].offset = o->error ? -1 : offset++;
         }
@@ -110,7 +121,8 @@ static void refuse_all(cnk_gateway_append *a, int error, const char *why) {
     a->refusal = (cnk_gateway_outcome){.partition = -1, .count = (uint32_t)a->count};
     set_error(&a->refusal, error, why);
     a->outcomes = &a->refusal;
-    for (size_t i = 0; i < a->count; i++) a->records[i].next = i + 1 < a->count ? (uint32_t)i + 1 : NO_RECORD;
+    for (size_t i = 0; a->records && i < a->count; i++)
+        a->records[i].next = i + 1 < a->count ? (uint32_t)i + 1 : NO_RECORD;
 }
 
 /* Ends the append before any batch was sent. */
@@ -122,6 +134,7 @@ static void fail(cnk_gateway_call *call, int error, const char *why) {
 void cnk_gateway_append_cancel(cnk_gateway_call *call) {
     if (!call->append || atomic_load(&call->rt->state) == CNK_RUNTIME_READY) return;
     call->append->run->stopped = true;
+    call->append->run->recall.deadline_ns = 0;
     cnk_service_task_cancel(&call->task);
 }
 
@@ -163,39 +176,62 @@ static const char *why_failed(cnk_gateway_call *call, const cnk_produce_part *pa
                         : "A repeated request may store them twice, unless both have the header Idempotency-Key");
 }
 
-/* The earlier request may have been the same one: a new schema or another max.message.bytes moves the borders of its batches.
- * Only a stored batch with more records than this request has left proves that it was another. */
-static void fail_other_count(cnk_gateway_call *call, lane *l, const cnk_produce_part *part) {
+/* The key's tag differs, or its batch has more records than this request has left. */
+static void fail_other_request(const append_run *run, lane *l) {
     batch *first = l->due;
-    uint64_t left = 0;
-    for (const batch *b = first; b; b = b->later) left += b->outcome.count;
-    const bool differs = (uint64_t)part->duplicate_count > left;
-    const char *why = sentence(
-        call,
-        "this idempotency key has stored %d records of the partition from offset %lld on, and this request has %u "
-        "there. %s",
-        (int)part->duplicate_count, (long long)part->base_offset, (unsigned)first->outcome.count,
-        differs ? "Give each new request a new key"
-                : "A new request needs a new key. If this is a repeat, the schema or max.message.bytes has changed "
-                  "since: read from that offset to see what is missing, since a new key would store all again");
-    fail_lane(l, CHRONIK_ECONFLICT, why);
-    for (batch *b = first; b && !differs; b = b->later) {
-        b->outcome.state = CNK_GATEWAY_UNKNOWN;
-        b->outcome.why = why;
+    fail_lane(l, CHRONIK_ECONFLICT, run->is_spread ? OTHER_OR_MOVED : OTHER_REQUEST);
+    for (batch *b = first; b && run->is_spread; b = b->later) b->outcome.state = CNK_GATEWAY_UNKNOWN;
+}
+
+/* Leaves `count` records in the batch, and puts the others into a new one behind it. */
+static int split(cnk_gateway_call *call, batch *b, uint32_t count) {
+    cnk_gateway_record *records = call->append->records;
+    batch *rest = cnk_gateway_array(call, 1, sizeof *rest);
+    uint32_t last = b->outcome.first;
+    if (!rest) return CHRONIK_ENOMEM;
+    for (uint32_t i = 1; i < count; i++) last = records[last].next;
+    *rest = *b;
+    rest->outcome.first = records[last].next;
+    rest->outcome.count -= count;
+    records[last].next = NO_RECORD;
+    b->outcome.count = count;
+    b->outcome.next = &rest->outcome;
+    b->later = rest;
+    return 0;
+}
+
+/* Gives the batch the first `count` of its lane's remaining records. ECONFLICT: there are fewer. ENOMEM. */
+static int move_border(cnk_gateway_call *call, batch *b, uint32_t count) {
+    cnk_gateway_record *records = call->append->records;
+    batch *end = b;
+    uint32_t before = 0;
+    for (; end && before + end->outcome.count < count; end = end->later) before += end->outcome.count;
+    if (!end) return CHRONIK_ECONFLICT;
+    if (before + end->outcome.count > count && split(call, end, count - before)) return CHRONIK_ENOMEM;
+    for (const batch *from = b; from != end; from = from->later) {
+        uint32_t last = from->outcome.first;
+        while (records[last].next != NO_RECORD) last = records[last].next;
+        records[last].next = from->later->outcome.first;
     }
+    b->outcome.count = count;
+    b->outcome.next = end->outcome.next;
+    b->later = end->later;
+    return 0;
 }
 
 static void take_part(cnk_gateway_call *call, lane *l, const cnk_produce_part *part) {
     cnk_gateway_outcome *o = &l->due->outcome;
-    o->duplicate = !part->error && part->duplicate_count > 0;
-    if (part->error) {
-        fail_lane(l, part->error, why_failed(call, part));
-        if (!leaves_open(part->error)) return;
+    const bool is_known = !part->error && part->duplicate_count > 0;
+    const int error = is_known ? move_border(call, l->due, (uint32_t)part->duplicate_count) : part->error;
+    if (error == CHRONIK_ECONFLICT) {
+        fail_other_request(call->append->run, l);
+    } else if (error) {
+        fail_lane(l, error, is_known ? NO_MEMORY : why_failed(call, part));
+        if (!is_known && !leaves_open(error)) return;
         o->state = CNK_GATEWAY_UNKNOWN;
         o->status = 504;
-    } else if (o->duplicate && (uint32_t)part->duplicate_count != o->count) {
-        fail_other_count(call, l, part);
     } else {
+        o->duplicate = is_known;
         o->state = CNK_GATEWAY_STORED;
         o->status = 200;
         o->offset = part->base_offset;
@@ -244,16 +280,6 @@ static int build(const cnk_gateway_append *a, lane *l) {
     return rc;
 }
 
-/* Logs store these keys, so the derivation never changes. No principal is empty, so no client can name such a key. */
-static int key_of_round(const append_run *run, uint64_t *ret_key) {
-    uint8_t both[16];
-    *ret_key = run->key;
-    if (!run->key || run->round == 0) return 0;
-    cnk_store_be64(both, run->key);
-    cnk_store_be64(both + 8, run->round);
-    return cnk_produce_key(cnk_text_of(""), (cnk_text){(const char *)both, sizeof both}, ret_key);
-}
-
 static void send_round(cnk_service_task *task) {
     cnk_gateway_call *call = cnk_gateway_call_of(task);
     const cnk_gateway_append *a = call->append;
@@ -267,10 +293,11 @@ static void send_round(cnk_service_task *task) {
                                  .acks = -1,
                                  .timeout_ms = ms,
                                  .version = CNK_PRODUCE_VERSION_INTERNAL,
+                                 .key_tag = run->tag,
                                  .joinable = !run->key,
                                  .parts = run->produce.parts,
                                  .part_count = run->lane_count};
-    int rc = key_of_round(run, &run->produce.key);
+    int rc = cnk_gateway_key_of_round(run->key, run->round, &run->produce.key);
     for (size_t i = 0; i < run->lane_count && !rc; i++) {
         lane *l = &run->lanes[i];
         rc = build(a, l);
@@ -322,6 +349,13 @@ static int check_record(cnk_gateway_call *call, const cnk_meta_topic *topic, con
     return 0;
 }
 
+static int32_t partition_of(const cnk_gateway_record *r, uint64_t turn, size_t partition_count) {
+    const uint64_t choice = r->partition >= 0 ? (uint64_t)r->partition
+                            : r->spec.key     ? cnk_client_key_hash(r->spec.key, r->spec.key_len)
+                                              : turn;
+    return (int32_t)(choice % partition_count);
+}
+
 static int add_to_lane(cnk_gateway_call *call, lane *l, int32_t partition, uint32_t index, size_t batch_bytes_max) {
     cnk_gateway_record *records = call->append->records;
     const size_t bytes = cnk_gateway_record_bytes(&records[index].spec) + RECORD_SLACK_BYTES;
@@ -365,10 +399,7 @@ static int sort(cnk_gateway_call *call, const cnk_meta_topic *topic, lane *all, 
             *end = &o->next;
             continue;
         }
-        const uint64_t choice = r->partition >= 0 ? (uint64_t)r->partition
-                                : r->spec.key     ? cnk_client_key_hash(r->spec.key, r->spec.key_len)
-                                                  : turn;
-        const int32_t p = (int32_t)(choice % (uint64_t)topic->partition_count);
+        const int32_t p = partition_of(r, turn, (size_t)topic->partition_count);
         if (add_to_lane(call, &all[p], p, i, limit < BATCH_BYTES_MAX ? limit : BATCH_BYTES_MAX)) return CHRONIK_ENOMEM;
     }
     return 0;
@@ -399,6 +430,91 @@ static int place(cnk_gateway_call *call, const cnk_meta_topic *topic, const char
     if (rc == CHRONIK_ENOMEM) *ret_why = NO_MEMORY;
     cnk_free(all);
     return rc;
+}
+
+/* ---- repeated requests ---------------------------------------------------------------------------------------------- */
+
+/* The tag has the number of records, and all else that decides which of them meet in a partition. Logs store it. */
+static void make_tag(const cnk_gateway_append *a, const cnk_meta_topic *topic) {
+    append_run *run = a->run;
+    for (size_t i = 0; a->records && i < a->count; i++)
+        run->is_spread |= a->records[i].partition < 0 && a->records[i].spec.key;
+    const uint64_t partitions = run->is_spread && a->count > 1 ? (uint64_t)topic->partition_count : 0;
+    const uint64_t schema = run->is_spread && topic->partition_count > 1 ? (uint64_t)a->key_schema_id : 0;
+    run->tag = (uint16_t)(1 + (a->count + partitions * 40507 + schema * 27073) % UINT16_MAX);
+}
+
+static void start_rounds(cnk_gateway_call *call) {
+    if (call->append->run->lane_count == 0)
+        finish(call, call->append->run->next);
+    else
+        send_round(&call->task);
+}
+
+/* Makes the recalled batches the outcomes. A record that would go elsewhere now gets no offset. */
+static void adopt_recalled(cnk_gateway_append *a) {
+    const cnk_gateway_recall *r = &a->run->recall;
+    cnk_gateway_outcome **end = &a->outcomes;
+    for (size_t p = 0; p < r->partition_count; p++)
+        for (*end = r->batches[p]; *end;) end = &(*end)->next;
+    a->at_fault = NO_RECORD;
+    for (size_t i = 0; a->records && i < a->count; i++) {
+        cnk_gateway_record *record = &a->records[i];
+        const int32_t p = partition_of(record, a->run->key, r->partition_count);
+        cnk_gateway_outcome *o = r->batches[p];
+        const bool is_here = o && o->partition == p && !r->has_other_tag;
+        record->outcome = is_here ? o : a->outcomes;
+        record->offset = is_here ? o->offset + o->adopted++ : -1;
+        if (is_here && o->adopted == o->count) r->batches[p] = o->next;
+    }
+}
+
+static void on_recalled(cnk_service_task *task) {
+    cnk_gateway_call *call = cnk_gateway_call_of(task);
+    cnk_gateway_append *a = call->append;
+    const append_run *run = a->run;
+    const uint64_t count = run->recall.count;
+    if (task->error && task->error != CHRONIK_EUNSUPPORTED) {
+        a->at_fault = NO_RECORD;
+        fail(call, cnk_gateway_status_of(task->error) == 403 ? task->error : CHRONIK_EAGAIN,
+             sentence(call, "not all partitions have told what this idempotency key has stored (%s); try again",
+                      chronik_strerror(task->error)));
+    } else if (count == a->count) {
+        adopt_recalled(a);
+        finish(call, run->next);
+    } else if (count > 0 && run->misfit) {
+        fail(call, CHRONIK_ECONFLICT,
+             sentence(call, "%s. This idempotency key has stored %llu records before, and this request has %zu",
+                      run->misfit_why, (unsigned long long)count, a->count));
+    } else if (run->misfit) {
+        fail(call, run->misfit, run->misfit_why);
+    } else if (run->recall.has_other_tag) {
+        fail(call, CHRONIK_ECONFLICT, OTHER_OR_MOVED);
+    } else {
+        start_rounds(call);
+    }
+}
+
+/* Options and schemas may have changed since an earlier try, and must not refuse or move what that has stored. */
+static void begin_writing(cnk_gateway_call *call, const cnk_meta_topic *topic) {
+    cnk_gateway_append *a = call->append;
+    append_run *run = a->run;
+    run->misfit_why = a->misfit;
+    run->misfit = a->misfit ? CHRONIK_EPROTO : place(call, topic, &run->misfit_why);
+    if (run->key) make_tag(a, topic);
+    const bool may_have_moved = a->key_schema_id && run->is_spread && topic->partition_count > 1;
+    if (run->key && run->misfit != CHRONIK_ENOMEM && (run->misfit || may_have_moved)) {
+        run->recall = (cnk_gateway_recall){.topic = a->topic,
+                                           .partition_count = (size_t)topic->partition_count,
+                                           .key = run->key,
+                                           .deadline_ns = run->deadline_ns,
+                                           .tag = run->tag};
+        cnk_gateway_recall_run(call, &run->recall, on_recalled);
+    } else if (run->misfit) {
+        fail(call, run->misfit, run->misfit_why);
+    } else {
+        start_rounds(call);
+    }
 }
 
 /* ---- the topic ------------------------------------------------------------------------------------------------------ */
@@ -489,15 +605,12 @@ static void find_topic(cnk_service_task *task) {
             confirm_missing(call);
         return;
     }
-    int rc = cnk_shard_may(&call->caller.context, CNK_RIGHT_WRITE, topic);
+    const int rc = cnk_shard_may(&call->caller.context, CNK_RIGHT_WRITE, topic);
     if (rc == CHRONIK_ETOPICAUTH) why = chronik_strerror(rc);
-    if (!rc) rc = place(call, topic, &why);
     if (rc)
         fail(call, rc, why);
-    else if (a->run->lane_count == 0)
-        finish(call, a->run->next);
     else
-        send_round(task);
+        begin_writing(call, topic);
 }
 
 /* The server counts the bodies. Small records need many times their size, so that memory has a limit of its own. */

@@ -31,9 +31,9 @@ typedef struct cnk_gateway_outcome {
     int32_t partition; /* -1: none was chosen */
     int64_t offset;    /* of the first record; -1 unless it is stored */
     uint32_t count;    /* of its records */
-    bool
-        duplicate; /* the partition knew the idempotency key, and has stored nothing new. If the key had another number of records, the error is ECONFLICT */
-    uint32_t first; /* the index of its first record. cnk_gateway_record.next leads to the others */
+    bool duplicate;    /* the partition knew the idempotency key, and has stored nothing new */
+    uint32_t first;    /* the index of its first record. cnk_gateway_record.next leads to the others */
+    uint32_t adopted;  /* append.c's: so many records of a recalled batch have got their offsets */
     struct cnk_gateway_outcome *next;
 } cnk_gateway_outcome;
 
@@ -46,7 +46,7 @@ typedef struct cnk_gateway_record {
     /* answered */
     uint32_t next;                      /* the next record of the same outcome, or CNK_GATEWAY_NO_RECORD */
     const cnk_gateway_outcome *outcome; /* never NULL */
-    int64_t offset;                     /* -1 unless it is stored */
+    int64_t offset;                     /* -1 unless it is stored, and its place is known */
 } cnk_gateway_record;
 
 typedef struct cnk_gateway_append { /* zeroed at first */
@@ -55,7 +55,11 @@ typedef struct cnk_gateway_append { /* zeroed at first */
     cnk_gateway_record *records;
     size_t count;             /* from 1 to CNK_GATEWAY_RECORDS_MAX */
     cnk_text idempotency_key; /* p NULL: none */
-    bool creates;             /* a missing topic is made, if auto.create.topics.enable and the ACLs allow it */
+    int32_t key_schema_id;    /* of the schema that has encoded the keys, and so chooses their partitions; 0: none */
+    /* With an idempotency key: why the records cannot be made now. `records` is NULL then, and the append only succeeds if
+     * the key has stored `count` records before. Otherwise it fails with EPROTO and this text. NULL: there are records. */
+    const char *misfit;
+    bool creates;    /* a missing topic is made, if auto.create.topics.enable and the ACLs allow it */
     bool each_alone; /* a record that is too large, lacks a needed key or names no partition of the topic fails alone.
                         Otherwise it keeps all records from being stored */
     /* answered; in the call's arena */

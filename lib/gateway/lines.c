@@ -21,13 +21,24 @@ static bool next_line(cnk_text *rest, uint32_t *number, cnk_text *ret_line) {
     return false;
 }
 
-static int check_json(cnk_text line, chronik_error *err) {
+static bool is_json(cnk_text line) {
     cnk_json json;
     cnk_json_type type;
     cnk_json_open(&json, line.p, line.len);
     do type = cnk_json_next(&json);
     while (type != CNK_JSON_END && type != CNK_JSON_ERROR);
-    if (type == CNK_JSON_END) return 0;
+    return type == CNK_JSON_END;
+}
+
+/* Returns whether the line begins an object or an array, and breaks off where a printer of JSON breaks its lines. */
+static bool is_continued(cnk_text line) {
+    while (line.len > 0 && (line.p[line.len - 1] == ' ' || line.p[line.len - 1] == '\t')) line.len--;
+    const char last = line.len > 0 ? line.p[line.len - 1] : '\0';
+    return last == '{' || last == '[' || (last == ',' && line.p[0] == '{');
+}
+
+static int check_json(cnk_text line, chronik_error *err) {
+    if (is_json(line)) return 0;
     return cnk_error(err, CHRONIK_EINVAL, 0,
                      "this is not one JSON value. Lines of other text need raw=true. With curl, send a file by "
                      "--data-binary, since -d removes its line breaks");
@@ -109,6 +120,8 @@ static int add_record(cnk_gateway_lines *l, cnk_text text, cnk_arena *arena, chr
     l->numbers[l->count++] = l->line ? l->line : 1;
     const int rc =
         l->form == CNK_GATEWAY_ENVELOPES ? read_envelope(l, text, arena, err, r) : read_value(l, text, arena, err, r);
+    if (rc == CHRONIK_EINVAL && l->form != CNK_GATEWAY_WHOLE && is_continued(text))
+        return cnk_error(err, rc, 0, "the JSON goes on in the next line. Write each record on one line, as jq -c does");
     if (rc) return rc;
     l->bytes += cnk_gateway_record_bytes(&r->spec);
     if (l->bytes <= CNK_GATEWAY_RECORDS_BYTES_MAX) return 0;
@@ -117,10 +130,16 @@ static int add_record(cnk_gateway_lines *l, cnk_text text, cnk_arena *arena, chr
                      CNK_GATEWAY_RECORDS_BYTES_MAX >> 20);
 }
 
+size_t cnk_gateway_lines_count(cnk_gateway_form form, cnk_text content) {
+    cnk_text line;
+    size_t count = form == CNK_GATEWAY_WHOLE;
+    for (uint32_t number = 0; form != CNK_GATEWAY_WHOLE && next_line(&content, &number, &line);) count++;
+    return count;
+}
+
 int cnk_gateway_lines_read(cnk_gateway_lines *l, cnk_text content, cnk_arena *arena, chronik_error *err) {
-    cnk_text rest = content, line;
-    size_t count = l->form == CNK_GATEWAY_WHOLE;
-    for (uint32_t number = 0; l->form != CNK_GATEWAY_WHOLE && next_line(&rest, &number, &line);) count++;
+    cnk_text rest, line;
+    const size_t count = cnk_gateway_lines_count(l->form, content);
     if (count == 0) return cnk_error(err, CHRONIK_EINVAL, 0, "the body has no lines; send one for each record");
     if (count > CNK_GATEWAY_RECORDS_MAX)
         return cnk_error(err, CHRONIK_EMESSAGETOOLARGE, 0, "the body has %zu records; send at most %d at once", count,

@@ -26,6 +26,7 @@ typedef struct cnk_gateway_lines {
     const char *part; /* after EPROTO: "key" or "value" */
 } cnk_gateway_lines;
 
+size_t cnk_gateway_lines_count(cnk_gateway_form form, cnk_text content); /* of the records */
 /* The records borrow from `content` and from the arena. Lines end with LF or CR LF, and empty ones are left out.
  * EINVAL: a line is malformed. EPROTO: it does not fit a schema. EMESSAGETOOLARGE: the records exceed a limit. ENOMEM. */
 int cnk_gateway_lines_read(cnk_gateway_lines *lines, cnk_text content, cnk_arena *arena, chronik_error *err);

@@ -1,6 +1,7 @@
 /* POST /_topics/T/records (N12 to N15). The call's shard; the job has the call's arena while it runs.
  *
  *     rights, quota, parameters ─► find the schemas ─► read the body, in a job if that is long ─► append ─► answer */
+#include <stdarg.h>
 #include <stdio.h>
 
 #include "base/ascii.h"
@@ -8,6 +9,7 @@
 #include "gateway/handlers.h"
 #include "gateway/lines.h"
 #include "gateway/schemas.h"
+#include "http/text.h"
 
 enum { INLINE_BYTES_MAX = 64 << 10 }; /* of a body that the shard's own thread reads */
 #define NO_MEMORY "the node is out of memory; try again"
@@ -18,6 +20,8 @@ typedef struct producing {
     cnk_gateway_lines lines;
     cnk_gateway_append append;
     chronik_error why;
+    char misfit[sizeof((chronik_error *)0)->text + 320];
+    int misfit_status;
 } producing;
 
 static const cnk_gateway_parameter parameters[] = {
@@ -60,7 +64,9 @@ static void on_appended(cnk_service_task *task) {
     cnk_writer *w = &p->call.body;
     bool duplicate = false;
     if (worst && worst->partition < 0) {
-        if (p->append.at_fault != CNK_GATEWAY_NO_RECORD && p->lines.form != CNK_GATEWAY_WHOLE)
+        if (p->append.misfit && (worst->error == CHRONIK_EPROTO || worst->error == CHRONIK_EUNKNOWNTOPIC))
+            cnk_gateway_refuse(&p->call, p->misfit_status, "%s", p->misfit);
+        else if (p->append.at_fault != CNK_GATEWAY_NO_RECORD && p->lines.form != CNK_GATEWAY_WHOLE)
             cnk_gateway_refuse(&p->call, worst->status, "line %u: %s", (unsigned)p->lines.numbers[p->append.at_fault],
                                worst->why);
         else
@@ -77,8 +83,8 @@ static void on_appended(cnk_service_task *task) {
     }
     cnk_json_array_end(w);
     if (duplicate) cnk_json_bool(w, "duplicate", true);
-    if (p->lines.key.schema) cnk_json_int(w, "key_schema_id", p->lines.key.id);
-    if (p->lines.value.schema) cnk_json_int(w, "value_schema_id", p->lines.value.id);
+    if (p->lines.key.schema && !duplicate) cnk_json_int(w, "key_schema_id", p->lines.key.id);
+    if (p->lines.value.schema && !duplicate) cnk_json_int(w, "value_schema_id", p->lines.value.id);
     cnk_json_finish(w);
     cnk_gateway_answer(&p->call, worst ? worst->status : 200);
 }
@@ -92,16 +98,35 @@ static int read_body(cnk_service_task *task) {
     return rc ? rc : cnk_gateway_lines_read(&p->lines, p->call.content, &p->call.arena, &p->why);
 }
 
+/* A schema refuses the body. With an idempotency key, an earlier schema may have let it in. */
+static void refuse_misfit(producing *p, int status, const char *format, ...) CHRONIK_PRINTF(3, 4);
+static void refuse_misfit(producing *p, int status, const char *format, ...) {
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(p->misfit, sizeof p->misfit, format, arguments);
+    va_end(arguments);
+    p->misfit_status = status;
+    p->append.topic = p->call.name;
+    p->append.count = p->append.idempotency_key.p ? cnk_gateway_lines_count(p->lines.form, p->call.content) : 0;
+    p->append.misfit = p->misfit;
+    if (p->append.count > 0 && p->append.count <= CNK_GATEWAY_RECORDS_MAX)
+        cnk_gateway_append_run(&p->call, &p->append, on_appended);
+    else
+        cnk_gateway_refuse(&p->call, status, "%s", p->misfit);
+}
+
 static void refuse_body(producing *p, int error) {
     char place[32] = "";
     if (p->lines.line) snprintf(place, sizeof place, "line %u: ", (unsigned)p->lines.line);
     if (error == CHRONIK_ENOMEM)
         cnk_gateway_refuse_for_memory(&p->call);
     else if (error == CHRONIK_EPROTO && p->lines.part)
-        cnk_gateway_refuse(&p->call, 422, "%sthe %s %s. For bytes that are encoded already, add raw=true", place,
-                           p->lines.part, p->why.text);
-    else
+        refuse_misfit(p, 422, "%sthe %s %s. For bytes that are encoded already, add raw=true", place, p->lines.part,
+                      p->why.text);
+    else if (error == CHRONIK_EINVAL)
         cnk_gateway_refuse(&p->call, cnk_gateway_status_of(error), "%s%s", place, p->why.text);
+    else
+        refuse_misfit(p, cnk_gateway_status_of(error), "%s%s", place, p->why.text);
 }
 
 static void on_read(cnk_service_task *task) {
@@ -116,6 +141,7 @@ static void on_read(cnk_service_task *task) {
     p->append.topic = p->call.name;
     p->append.records = p->lines.records;
     p->append.count = p->lines.count;
+    p->append.key_schema_id = p->lines.key.schema ? p->lines.key.id : 0;
     p->append.creates = true;
     cnk_gateway_append_run(&p->call, &p->append, on_appended);
 }
@@ -142,10 +168,10 @@ static void on_schemas(cnk_service_task *task) {
                            "if the topic has none",
                            task->text);
     else if (!value->version && value->id >= 0)
-        cnk_gateway_refuse(&p->call, 422, "the registry has no schema with the id %d", (int)value->id);
+        refuse_misfit(p, 422, "the registry has no schema with the id %d", (int)value->id);
     else if (!value->version && p->lines.value.bare)
-        cnk_gateway_refuse(&p->call, 422, "the topic's value.schema names the subject '%s', and the registry lacks it",
-                           value->subject);
+        refuse_misfit(p, 422, "the topic's value.schema names the subject '%s', and the registry lacks it",
+                      value->subject);
     else
         begin_reading(p);
 }
@@ -206,33 +232,45 @@ static bool is_credential(const char *name) {
            strcasecmp(name, "X-API-Key") == 0 || strcasecmp(name, "Cookie") == 0;
 }
 
-/* Returns NULL, or why the argument is refused. A header that the request lacks leaves `ret->key` NULL. */
-static const char *read_header(const cnk_gateway_argument *a, const cnk_http_request *r, cnk_record_header *ret) {
-    const bool copies = strcmp(a->name, "copy.header") == 0;
+/* Returns NULL, or why the argument is refused. */
+static const char *check_header(const cnk_gateway_argument *a) {
     const char *colon = memchr(a->text.p, ':', a->text.len);
-    if (!copies && (!colon || colon == a->text.p)) return "the parameter 'header' must be NAME:VALUE";
-    if (copies && !is_header_name(a->text)) return "the parameter 'copy.header' must name one HTTP header";
-    if (copies && is_credential(a->text.p)) return "the parameter 'copy.header' may not name a header with credentials";
-    const size_t name_len = copies ? a->text.len : (size_t)(colon - a->text.p);
-    const cnk_text value =
-        copies ? cnk_gateway_header(r, a->text.p) : (cnk_text){colon + 1, a->text.len - name_len - 1};
-    if (value.p)
-        *ret = (cnk_record_header){(const uint8_t *)a->text.p, (const uint8_t *)value.p, (int32_t)name_len,
-                                   (int32_t)value.len};
-    return NULL;
+    if (strcmp(a->name, "header") == 0 && (!colon || colon == a->text.p))
+        return "the parameter 'header' must be NAME:VALUE";
+    if (strcmp(a->name, "copy.header") != 0) return NULL;
+    if (!is_header_name(a->text)) return "the parameter 'copy.header' must name one HTTP header";
+    return is_credential(a->text.p) ? "the parameter 'copy.header' may not name a header with credentials" : NULL;
 }
 
-static const char *read_headers(producing *p, const cnk_http_request *r, cnk_record_header *room) {
-    const cnk_gateway_arguments *all = &p->call.arguments;
-    cnk_record_spec *spec = &p->lines.common.spec;
-    spec->headers = room;
+static void put_header(cnk_record_header *all, size_t at, cnk_text name, cnk_text value) {
+    if (all)
+        all[at] = (cnk_record_header){(const uint8_t *)name.p, (const uint8_t *)value.p, (int32_t)name.len,
+                                      (int32_t)value.len};
+}
+
+/* Returns the number of the records' common headers, and writes them unless `to` is NULL. */
+static size_t list_headers(const cnk_gateway_arguments *all, const char *head, cnk_record_header *to) {
+    size_t count = 0;
     for (size_t i = 0; i < all->count; i++) {
-        if (strcmp(all->at[i].name, "header") != 0 && strcmp(all->at[i].name, "copy.header") != 0) continue;
-        const char *why = read_header(&all->at[i], r, &room[spec->header_count]);
-        if (why) return why;
-        spec->header_count += room[spec->header_count].key != NULL;
+        const cnk_text text = all->at[i].text;
+        if (strcmp(all->at[i].name, "header") == 0) {
+            const size_t len = (size_t)((const char *)memchr(text.p, ':', text.len) - text.p);
+            put_header(to, count++, (cnk_text){text.p, len}, (cnk_text){text.p + len + 1, text.len - len - 1});
+        } else if (strcmp(all->at[i].name, "copy.header") == 0) {
+            for (cnk_text value = {head, 0}; (value.len = cnk_http_header(value.p, text.p, &value.p)) != SIZE_MAX;)
+                put_header(to, count++, text, value);
+        }
     }
-    return NULL;
+    return count;
+}
+
+/* Returns false without memory. */
+static bool read_headers(producing *p, const cnk_http_request *r) {
+    cnk_record_header *room =
+        cnk_gateway_array(&p->call, list_headers(&p->call.arguments, r->head, NULL) + 1, sizeof *room);
+    p->lines.common.spec.headers = room;
+    if (room) p->lines.common.spec.header_count = list_headers(&p->call.arguments, r->head, room);
+    return room != NULL;
 }
 
 static const char *read_idempotency_key(producing *p, const cnk_http_request *r) {
@@ -257,20 +295,18 @@ static void begin(cnk_gateway_call *call, const cnk_http_request *r) {
     const cnk_text key = cnk_gateway_text(arguments, "key");
     const bool raw = cnk_gateway_number(arguments, "raw", 0);
     if (!cnk_gateway_require_producer(call)) return;
-    cnk_record_header *headers = cnk_gateway_array(call, arguments->count + 1, sizeof *headers);
-    if (!headers) {
-        cnk_gateway_refuse(call, 503, NO_MEMORY);
-        return;
-    }
     p->why = (chronik_error)CHRONIK_ERROR_INIT;
     p->lines.form = form_of(p, r, raw);
     p->lines.common = (cnk_gateway_record){.spec = {.timestamp = -1, .key = key.p, .key_len = key.len},
                                            .partition = (int32_t)cnk_gateway_number(arguments, "partition", -1)};
-    const char *why = read_headers(p, r, headers);
+    const char *why = NULL;
+    for (size_t i = 0; !why && i < arguments->count; i++) why = check_header(&arguments->at[i]);
     if (!why) why = read_idempotency_key(p, r);
     if (!why && raw && cnk_gateway_text(arguments, "schema").p) why = "give raw=true or schema=ID, not both";
     if (why)
         cnk_gateway_refuse(call, 400, "%s", why);
+    else if (!read_headers(p, r))
+        cnk_gateway_refuse(call, 503, NO_MEMORY);
     else if (raw)
         begin_reading(p);
     else
