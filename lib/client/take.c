@@ -94,7 +94,7 @@ static int find_worker(cnk_runtime_shard *shard, cnk_client_take *take, client_w
     return worker_new(shard, take, ret_worker);
 }
 
-static int check_rights(cnk_client_take *take) {
+int cnk_client_take_check_rights(cnk_client_take *take) {
     char why[CNK_RUNTIME_WHY_BYTES];
     if (!cnk_runtime_caller_may(take->caller, CNK_RIGHT_READ, CNK_RESOURCE_GROUP, take->group, why))
         return cnk_error(&take->error, CHRONIK_EGROUPAUTH, 0, "%s", why);
@@ -112,7 +112,7 @@ void cnk_client_take_jobs(cnk_service_task *task, cnk_runtime_shard *shard, cnk_
     take->task = task;
     take->canceled = false;
     take->error.text[0] = 0;
-    int rc = check_rights(take);
+    int rc = cnk_client_take_check_rights(take);
     if (rc == 0) rc = find_worker(shard, take, &w, &is_new);
     if (rc) {
         cnk_service_task_end(task, rc, take->error.text[0] ? take->error.text : chronik_strerror(rc));

@@ -105,6 +105,7 @@ uint64_t cnk_client_takes_advance(client_worker *w, bool complete, uint64_t now_
     while (complete && !w->closed && !cnk_list_empty(&w->takes.waiting) && (s = cnk_client_sources_next_available(w)))
         fetch(CNK_CONTAINER(w->takes.waiting.next, cnk_client_take, node), s);
     s = complete ? cnk_client_sources_least_probed(w) : NULL;
+    const bool is_hindered = !s || s->outage.error; /* that is also how a lost right shows */
     w->poll.sweeps = false;
     CNK_LIST_EACH (l, &w->takes.waiting) {
         cnk_client_take *take = CNK_CONTAINER(l, cnk_client_take, node);
@@ -114,6 +115,9 @@ uint64_t cnk_client_takes_advance(client_worker *w, bool complete, uint64_t now_
             end_take(take, CHRONIK_ESHUTDOWN, NULL);
         } else if (failure->code != 0) {
             end_take(take, failure->code, failure->text);
+        } else if ((is_hindered || late) && cnk_client_take_check_rights(take) != 0) {
+            const chronik_error denial = take->error;
+            end_take(take, denial.code, denial.text);
         } else if (late && s && s->empty_number >= take->number) {
             end_take(take, 0, NULL);
         } else if (now_ns >= due_ns) {
