@@ -26,6 +26,12 @@ static struct run {
 
 /* ---- hooks --------------------------------------------------------------------------------------------------------- */
 
+/* It also gets the heads that are refused. */
+static void style(void *arg, cnk_http_request *r) {
+    (void)arg;
+    CNK_ASSERT(!strchr(r->method, ' ') && !strpbrk(r->path, " ?\n") && strlen(r->method) <= strlen(r->head));
+}
+
 static unsigned classify(void *arg, const cnk_http_request *r) {
     (void)arg, (void)r;
     return run.begun++ % 2 == 0 && (run.mode & MOVES) ? CNK_HTTP_ANY_SHARD : 0;
@@ -122,6 +128,7 @@ static void serve(cnk_text in, size_t piece, unsigned mode, cnk_writer *ret_seen
     static const cnk_http_hooks hooks = {.state_bytes = sizeof(bool),
                                          .net = world_net,
                                          .deal = world_deal,
+                                         .style = style,
                                          .classify = classify,
                                          .head = on_head,
                                          .request = on_request,
