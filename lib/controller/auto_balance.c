@@ -125,8 +125,7 @@ static bool add_move(plan *p, uint64_t stream, uint64_t bytes, cnk_meta_command 
     cnk_placer_node *taker = topic ? taker_of(p, topic, number, bytes) : NULL;
     if (taker == NULL) return false;
     cnk_meta_move move = cnk_meta_move_begin(topic, number);
-    cnk_meta_list to = {.count = topic->partitions[number].replica_count};
-    memcpy(to.node, topic->partitions[number].replicas, sizeof to.node);
+    cnk_meta_list to = cnk_meta_replicas_of(&topic->partitions[number]);
     move.previous = to;
     move.balanced_ms = cnk_shard_wall_ms(p->nodes->shard);
     for (unsigned r = 0; r < to.count; r++)

@@ -160,14 +160,13 @@ static bool grow(balance *b, const cnk_meta_topic *topic, int32_t partition) {
     const size_t wanted = (size_t)b->nodes->broker->options.default_replication_factor;
     const cnk_meta_partition *p = &topic->partitions[partition];
     cnk_meta_move move = cnk_meta_move_begin(topic, partition);
-    cnk_meta_list to = {.count = p->replica_count};
+    cnk_meta_list to = cnk_meta_replicas_of(p);
     const bool grows = topic->grows || (topic->internal && !cnk_meta_is_machine(topic));
     if (!grows || p->replica_count >= wanted || b->staying < wanted) return false;
     if (p->state != CNK_PARTITION_ONLINE) {
         b->waits = true;
         return false;
     }
-    memcpy(to.node, p->replicas, sizeof to.node);
     move.previous = to;
     for (load *l; to.count < wanted && (l = taker(b, p, &to, NULL)) != NULL; to.count++) {
         to.node[to.count] = l->node->who.node;
@@ -190,11 +189,10 @@ static bool grow(balance *b, const cnk_meta_topic *topic, int32_t partition) {
 static void look_at(balance *b, const cnk_meta_topic *topic, int32_t partition) {
     const cnk_meta_partition *p = &topic->partitions[partition];
     cnk_meta_move move = cnk_meta_move_begin(topic, partition);
-    cnk_meta_list to = {.count = p->replica_count};
+    cnk_meta_list to = cnk_meta_replicas_of(p);
     load *from = NULL, *with = NULL;
     unsigned at = 0;
     if (move.previous.count > 0 || grow(b, topic, partition) || p->state != CNK_PARTITION_ONLINE) return;
-    memcpy(to.node, p->replicas, sizeof to.node);
     for (unsigned r = 0; r < to.count; r++) {
         load *l = load_of(b, to.node[r]);
         if (l == NULL || (from && (from->drains || (!l->drains && l->replicas <= from->replicas)))) continue;
@@ -222,8 +220,7 @@ static void look_at(balance *b, const cnk_meta_topic *topic, int32_t partition) 
 /* A move to a node that has failed and is being removed would never end, so it gets another target. */
 static void redirect(balance *b, const cnk_meta_topic *topic, cnk_meta_move move) {
     const cnk_meta_partition *p = &topic->partitions[move.partition];
-    cnk_meta_list to = {.count = p->replica_count};
-    memcpy(to.node, p->replicas, sizeof to.node);
+    cnk_meta_list to = cnk_meta_replicas_of(p);
     for (unsigned r = 0; r < to.count; r++) {
         const load *from = load_of(b, to.node[r]);
         if (from == NULL || !(from->node->flags & CNK_NODE_LEAVES) || cnk_meta_list_has(&move.previous, to.node[r]) ||
@@ -258,9 +255,8 @@ static void tend_removals(balance *b) {
 /* A node that is to fill becomes the preferred leader if it leads too few partitions. No replica moves. */
 static void share_lead(balance *b, const cnk_meta_topic *topic, int32_t partition) {
     const cnk_meta_partition *p = &topic->partitions[partition];
-    cnk_meta_list to = {.count = p->replica_count};
+    cnk_meta_list to = cnk_meta_replicas_of(p);
     if (p->state != CNK_PARTITION_ONLINE) return;
-    memcpy(to.node, p->replicas, sizeof to.node);
     choose_first(b, to.node[0], &to, true);
     if (to.node[0] == p->replicas[0]) return;
     const cnk_meta_move move = cnk_meta_move_begin(topic, partition);

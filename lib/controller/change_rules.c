@@ -266,8 +266,7 @@ static bool loses_records(const facts *f) {
 
 /* Gives each replica that goes to the node with the most room. False: one fits nowhere. */
 static bool place(const facts *f, const cnk_meta_partition *p, uint64_t bytes, uint64_t *room) {
-    cnk_meta_list taken = {.count = p->replica_count};
-    memcpy(taken.node, p->replicas, sizeof taken.node);
+    cnk_meta_list taken = cnk_meta_replicas_of(p);
     for (unsigned r = 0; r < taken.count; r++) {
         size_t best = f->left.count;
         if (!goes(f, taken.node[r])) continue;

@@ -15,11 +15,10 @@ typedef struct disks {
 /* Returns the room of a node that gets a new replica. NULL: the node has one already, or is unknown. */
 static uint64_t *room_for(disks *d, const cnk_meta_topic *topic, int32_t partition, int32_t id) {
     const cnk_meta_node *node = cnk_meta_node_find(d->head, id);
-    const cnk_meta_partition *p = &topic->partitions[partition];
+    const cnk_meta_list now = cnk_meta_replicas_of(&topic->partitions[partition]);
     const cnk_meta_list previous = cnk_meta_move_begin(topic, partition).previous;
-    for (unsigned r = 0; r < p->replica_count; r++)
-        if (p->replicas[r] == id) return NULL;
-    return node && !cnk_meta_list_has(&previous, id) ? &d->room[node - d->head->nodes->at] : NULL;
+    if (node == NULL || cnk_meta_list_has(&now, id) || cnk_meta_list_has(&previous, id)) return NULL;
+    return &d->room[node - d->head->nodes->at];
 }
 
 static void take_room(disks *d, cnk_admin_item *item) {

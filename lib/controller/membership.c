@@ -97,8 +97,7 @@ static void begin_anew(cnk_meta_command *command, const cnk_meta_image *head, in
         for (int32_t i = 0; i < head->by_id[t]->partition_total; i++) {
             const cnk_meta_partition *p = &head->by_id[t]->partitions[i];
             cnk_meta_move move = cnk_meta_move_begin(head->by_id[t], i);
-            cnk_meta_list to = {.count = p->replica_count}, from = {.count = 0};
-            memcpy(to.node, p->replicas, sizeof to.node);
+            cnk_meta_list to = cnk_meta_replicas_of(p), from = {.count = 0};
             const cnk_meta_list *all = move.previous.count > 0 ? &move.previous : &to;
             if (!cnk_meta_list_has(all, node)) continue;
             for (unsigned r = 0; r < all->count; r++)

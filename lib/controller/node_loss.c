@@ -42,8 +42,7 @@ static const char *risk(const cnk_nodes *n, const cnk_meta_topic *topic, int32_t
                         int32_t *ret_doubted) {
     const cnk_meta_partition *p = &topic->partitions[number];
     const cnk_meta_move move = cnk_meta_move_begin(topic, number);
-    cnk_meta_list wanted = {.count = p->replica_count};
-    memcpy(wanted.node, p->replicas, sizeof wanted.node);
+    const cnk_meta_list wanted = cnk_meta_replicas_of(p);
     const cnk_meta_list *holders = move.previous.count > 0 ? &move.previous : &wanted;
     unsigned well = 0;
     if (p->state != CNK_PARTITION_ONLINE || !(cnk_meta_list_has(holders, lost) || cnk_meta_list_has(&wanted, lost)))

@@ -193,8 +193,7 @@ static void pass_on(cnk_tour *tour, cnk_shard *first) {
 /* Unless it is heard, it is told again. */
 static void tell(cnk_nodes *n, const cnk_meta_topic *topic, int32_t partition, int32_t left) {
     const cnk_meta_partition *p = &topic->partitions[partition];
-    move_news news = {{.visit = pass_on}, topic->id, partition, left, {.count = p->replica_count}}, *copy;
-    memcpy(news.replicas.node, p->replicas, sizeof news.replicas.node);
+    move_news news = {{.visit = pass_on}, topic->id, partition, left, cnk_meta_replicas_of(p)}, *copy;
     if (cnk_nodes_is_first(n))
         pass_on(&news.tour, n->shard);
     else if (!n->shard->stopping && (copy = cnk_memdup(&news, sizeof news)) != NULL)

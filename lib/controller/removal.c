@@ -32,12 +32,6 @@ typedef struct removal {
     char reason[CNK_NODE_REASON_BYTES - 60];
 } removal;
 
-static cnk_meta_list replicas_of(const cnk_meta_partition *p) {
-    cnk_meta_list list = {.count = p->replica_count};
-    memcpy(list.node, p->replicas, sizeof list.node);
-    return list;
-}
-
 static bool has_leader(const cnk_nodes *n, const cnk_meta_partition *p) {
     return p->state == CNK_PARTITION_ONLINE && cnk_broker_node_up(n->broker, cnk_leader_of(p->leader).id);
 }
@@ -71,7 +65,7 @@ static void look_at_move(removal *r, const cnk_meta_topic *topic, const cnk_meta
 static void look_for_taker(removal *r, const cnk_meta_topic *topic, int32_t number) {
     const cnk_partition_sizes *sizes = &r->nodes->controller->room.sizes;
     const cnk_meta_partition *p = &topic->partitions[number];
-    const cnk_meta_list replicas = replicas_of(p);
+    const cnk_meta_list replicas = cnk_meta_replicas_of(p);
     const uint64_t bytes = cnk_controller_sizes_get(sizes, p->stream);
     int32_t unwell = -1;
     bool cramped = false;
@@ -98,7 +92,7 @@ static void look_for_taker(removal *r, const cnk_meta_topic *topic, int32_t numb
 static void look_at(removal *r, const cnk_meta_topic *topic, int32_t number) {
     const cnk_meta_partition *p = &topic->partitions[number];
     const cnk_meta_move *move = cnk_meta_move_of(topic, number);
-    const cnk_meta_list replicas = replicas_of(p);
+    const cnk_meta_list replicas = cnk_meta_replicas_of(p);
     const bool stays = cnk_meta_list_has(&replicas, r->node), moves = move && move->previous.count > 0;
     if (!stays && !(moves && cnk_meta_list_has(&move->previous, r->node))) return;
     r->left++;
@@ -201,7 +195,8 @@ bool cnk_controller_removal_is_awaited(const cnk_nodes *n, const cnk_meta_image 
     for (size_t t = 0; t < head->topic_count; t++)
         for (int32_t i = 0; i < head->by_id[t]->partition_total; i++) {
             const cnk_meta_partition *p = &head->by_id[t]->partitions[i];
-            const cnk_meta_list wanted = replicas_of(p), previous = cnk_meta_move_begin(head->by_id[t], i).previous;
+            const cnk_meta_list wanted = cnk_meta_replicas_of(p),
+                                previous = cnk_meta_move_begin(head->by_id[t], i).previous;
             if (!cnk_meta_list_has(&wanted, node->who.node) && !cnk_meta_list_has(&previous, node->who.node)) continue;
             if (wanted.count == 1 && previous.count <= 1) continue;
             if (wanted.count == 2 || previous.count == 2 || !has_leader(n, p)) return true;
@@ -224,7 +219,8 @@ void cnk_controller_removal_cancel(const cnk_nodes *n, const cnk_meta_image *hea
     for (size_t t = 0; t < head->topic_count && cnk_shard_peers_well(n, node->who.node); t++)
         for (size_t m = 0; m < head->by_id[t]->move_count; m++) {
             cnk_meta_move move = head->by_id[t]->moves[m];
-            const cnk_meta_list now = replicas_of(&head->by_id[t]->partitions[move.partition]), to = move.previous;
+            const cnk_meta_list now = cnk_meta_replicas_of(&head->by_id[t]->partitions[move.partition]),
+                                to = move.previous;
             if (move.back || move.pinned || to.count != now.count || !cnk_meta_list_has(&to, node->who.node) ||
                 cnk_meta_list_has(&now, node->who.node))
                 continue;

@@ -22,9 +22,9 @@ static uint64_t room_coming(const cnk_meta_image *image, const cnk_partition_siz
         for (size_t m = 0; m < image->by_id[t]->move_count; m++) {
             const cnk_meta_move *move = &image->by_id[t]->moves[m];
             const cnk_meta_partition *p = &image->by_id[t]->partitions[move->partition];
-            if (move->previous.count == 0 || cnk_meta_list_has(&move->previous, node)) continue;
-            for (unsigned r = 0; r < p->replica_count; r++)
-                if (p->replicas[r] == node) bytes += cnk_controller_sizes_get(sizes, p->stream);
+            const cnk_meta_list to = cnk_meta_replicas_of(p);
+            if (move->previous.count > 0 && !cnk_meta_list_has(&move->previous, node) && cnk_meta_list_has(&to, node))
+                bytes += cnk_controller_sizes_get(sizes, p->stream);
         }
     return bytes;
 }

@@ -131,8 +131,7 @@ static bool place(const cnk_nodes *n, const cnk_unclean_order *o, cnk_meta_comma
     int32_t number = 0;
     const cnk_meta_topic *topic = cnk_shard_peers_topic(cnk_nodes_head(n), o->stream, &number);
     if (topic == NULL) return false;
-    cnk_meta_list to = {.count = topic->partitions[number].replica_count};
-    memcpy(to.node, topic->partitions[number].replicas, sizeof to.node);
+    cnk_meta_list to = cnk_meta_replicas_of(&topic->partitions[number]);
     if (cnk_meta_list_has(&to, o->node)) return false;
     cnk_meta_move move = cnk_meta_move_begin(topic, number);
     to.node[0] = o->node;

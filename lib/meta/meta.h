@@ -207,6 +207,8 @@ typedef struct cnk_meta_list { /* of nodes */
     int32_t node[CNK_META_REPLICAS_MAX];
 } cnk_meta_list;
 bool cnk_meta_list_has(const cnk_meta_list *list, int32_t node);
+/* Returns the nodes that are to have the partition. During a move these are its targets. */
+cnk_meta_list cnk_meta_replicas_of(const cnk_meta_partition *partition);
 
 typedef struct cnk_node_set { /* may hold all nodes of a cluster; cnk_voters holds the members of one group */
     uint8_t count;

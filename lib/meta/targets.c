@@ -44,14 +44,18 @@ bool cnk_meta_list_has(const cnk_meta_list *list, int32_t node) {
     return false;
 }
 
+cnk_meta_list cnk_meta_replicas_of(const cnk_meta_partition *p) {
+    cnk_meta_list list = {.count = p->replica_count};
+    memcpy(list.node, p->replicas, sizeof list.node);
+    return list;
+}
+
 cnk_meta_move cnk_meta_move_begin(const cnk_meta_topic *topic, int32_t partition) {
     const cnk_meta_partition *p = &topic->partitions[partition];
     const cnk_meta_move *before = cnk_meta_move_of(topic, partition);
     cnk_meta_move m = {.partition = partition};
     if (before) return *before;
-    m.founders.count = p->replica_count;
-    memcpy(m.founders.node, p->replicas, sizeof m.founders.node);
-    m.stayed = m.founders;
+    m.stayed = m.founders = cnk_meta_replicas_of(p);
     return m;
 }
 
@@ -125,9 +129,7 @@ void cnk_meta_moves_write(const cnk_meta_topic *topic, cnk_writer *w) {
     cnk_write_uuid(w, &topic->id);
     cnk_write_le32(w, (uint32_t)topic->move_count);
     for (size_t i = 0; i < topic->move_count; i++) {
-        const cnk_meta_partition *p = &topic->partitions[topic->moves[i].partition];
-        cnk_meta_list replicas = {.count = p->replica_count};
-        memcpy(replicas.node, p->replicas, sizeof replicas.node);
+        const cnk_meta_list replicas = cnk_meta_replicas_of(&topic->partitions[topic->moves[i].partition]);
         write_move(w, &replicas, &topic->moves[i]);
     }
     for (size_t i = 0; i < topic->move_count; i++) write_flags(w, &topic->moves[i]);
