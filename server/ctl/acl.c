@@ -1,6 +1,7 @@
 /* Access control lists: a user, an operation, and what it is about. `produce` and `consume` stand for the operations that clients need. */
 #include "acl.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,11 +11,13 @@
 
 #include "admin.h"
 #include "client.h"
+#include "config.h"
 #include "options.h"
 #include "print.h"
 #include "wire.h"
 
 enum { ANY = 1, LITERAL = 3, PREFIXED = 4, DENY = 2, ALLOW = 3 };
+enum { ALL = 2, READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS = 10, ALTER_CONFIGS };
 enum { TOPIC = 2, GROUP = 3, CLUSTER = 4, TRANSACTIONAL_ID = 5 };
 
 /* By their numbers in the protocol. */
@@ -196,16 +199,25 @@ static int by_rule(const void *a, const void *b) {
                                         : x->operation - y->operation;
 }
 
+static const char *short_user(const rule *r) { return strncmp(r->user, "User:", 5) == 0 ? r->user + 5 : r->user; }
+
+static const char *operation_name(const rule *r) {
+    return r->operation > 0 && r->operation < OPERATIONS ? operations[r->operation] : "unknown";
+}
+
+static const char *resource_name(const rule *r) {
+    return r->resource > 0 && r->resource < RESOURCES ? resources[r->resource] : "unknown";
+}
+
 static void print_rules(const rules *r) {
     ctl_table *t = ctl_table_new("user|may|operation|resource|name|host");
     ctl_sort(r->list, r->count, sizeof *r->list, by_rule);
     for (int i = 0; i < r->count; i++) {
         const rule *one = &r->list[i];
-        const char *user = strncmp(one->user, "User:", 5) == 0 ? one->user + 5 : one->user;
-        ctl_cell(t, "%s", user);
+        ctl_cell(t, "%s", short_user(one));
         ctl_cell(t, "%s", one->permission == DENY ? "deny" : "allow");
-        ctl_cell(t, "%s", one->operation > 0 && one->operation < OPERATIONS ? operations[one->operation] : "unknown");
-        ctl_cell(t, "%s", one->resource > 0 && one->resource < RESOURCES ? resources[one->resource] : "unknown");
+        ctl_cell(t, "%s", operation_name(one));
+        ctl_cell(t, "%s", resource_name(one));
         ctl_cell(t, "%s%s", one->name, one->pattern == PREFIXED ? "*" : "");
         ctl_cell(t, "%s", one->host);
     }
@@ -221,6 +233,117 @@ int ctl_acl_list(const ctl *c) {
     }
     print_rules(&all);
     return CTL_OK;
+}
+
+/* ---- the access that a removal leaves ----------------------------------------------------------------------------- */
+
+static bool is_same_subject(const rule *a, const rule *b) {
+    return a->resource == b->resource && a->pattern == b->pattern && strcmp(a->name, b->name) == 0;
+}
+
+static bool is_among(const rules *all, const rule *r) {
+    for (const rule *o = all->list; o < all->list + all->count; o++)
+        if (is_same_subject(o, r) && by_rule(o, r) == 0 && o->permission == r->permission &&
+            strcmp(o->host, r->host) == 0)
+            return true;
+    return false;
+}
+
+/* Returns true if `wide` is about every resource that `narrow` is about. */
+static bool covers(const rule *wide, const rule *narrow) {
+    if (wide->resource != narrow->resource) return false;
+    if (wide->pattern == PREFIXED) return strncmp(wide->name, narrow->name, strlen(wide->name)) == 0;
+    return strcmp(wide->name, "*") == 0 || is_same_subject(wide, narrow);
+}
+
+static bool applies_to(const rule *r, const char *user) {
+    return strcmp(r->user, "User:*") == 0 || strcmp(r->user, user) == 0;
+}
+
+/* The right to use or change a resource includes the right to describe it. */
+static bool grants(int allowed, int asked) {
+    if (allowed == ALL || allowed == asked) return true;
+    if (asked == DESCRIBE) return allowed == READ || allowed == WRITE || allowed == DELETE || allowed == ALTER;
+    return asked == DESCRIBE_CONFIGS && allowed == ALTER_CONFIGS;
+}
+
+/* Returns true if `allow` gives a part of the access that `gone` is about, and no rule that is left denies that part. */
+static bool keeps_access(const rules *left, const rule *allow, const rule *gone) {
+    const rule *narrow = covers(allow, gone) ? gone : covers(gone, allow) ? allow : NULL;
+    const int operation = gone->operation == ALL ? allow->operation : gone->operation;
+    if (!narrow || allow->permission != ALLOW || !applies_to(allow, gone->user) || !grants(allow->operation, operation))
+        return false;
+    for (const rule *deny = left->list; deny < left->list + left->count; deny++)
+        if (deny->permission == DENY && covers(deny, narrow) && applies_to(deny, gone->user) &&
+            (deny->operation == ALL || deny->operation == operation) &&
+            (strcmp(deny->host, "*") == 0 || strcmp(deny->host, allow->host) == 0))
+            return false;
+    return true;
+}
+
+static const char *subject_text(const rule *r) {
+    if (r->resource == CLUSTER) return "the cluster";
+    return ctl_text("%s %s%s", resource_name(r), r->name, r->pattern == PREFIXED ? "*" : "");
+}
+
+/* "": the broker does not tell it. */
+static const char *broker_option(const char *name) {
+    const ctl_topics cluster = ctl_topics_of(NULL, 0);
+    if (cluster.node_count == 0) return "";
+    return ctl_config_try(CTL_RESOURCE_BROKER, ctl_text("%" PRId32, cluster.nodes[0]), name);
+}
+
+static void tell_other_rules(const rules *left, const rules *gone) {
+    for (const rule *allow = left->list; allow < left->list + left->count; allow++) {
+        bool keeps = false;
+        for (int i = 0; i < gone->count && !keeps; i++) keeps = keeps_access(left, allow, &gone->list[i]);
+        if (keeps)
+            ctl_note("access remains: another ACL allows %s on %s to %s%s", operation_name(allow), subject_text(allow),
+                     strcmp(allow->user, "User:*") == 0 ? "every user" : short_user(allow),
+                     strcmp(allow->host, "*") == 0 ? "" : ctl_text(" from host %s", allow->host));
+    }
+}
+
+static void tell_unguarded(const rules *left, const rules *gone) {
+    const char *open = NULL;
+    for (const rule *r = gone->list; r < gone->list + gone->count; r++) {
+        bool guarded = false, told = false, partly = false;
+        for (const rule *o = left->list; o < left->list + left->count; o++) {
+            guarded |= covers(o, r);
+            partly |= covers(r, o);
+        }
+        for (const rule *o = gone->list; o < r; o++) told |= is_same_subject(o, r);
+        if (guarded || told) continue;
+        if (!open) open = broker_option("allow.everyone.if.no.acl.found");
+        if (strcasecmp(open, "false") == 0) return;
+        ctl_note("this leaves no ACL for %s%s, so everyone may do everything there %s allow.everyone.if.no.acl.found "
+                 "is true",
+                 partly ? "a part of " : "", subject_text(r), *open ? "while" : "if the broker's option");
+    }
+}
+
+static void tell_super_user(const rule *gone) {
+    char *rest = NULL;
+    for (const char *name = strtok_r(ctl_text("%s", broker_option("super.users")), ";", &rest); name;
+         name = strtok_r(NULL, ";", &rest)) {
+        name += strspn(name, " ");
+        const size_t len = strlen(gone->user);
+        if (strncmp(name, gone->user, len) == 0 && name[len + strspn(name + len, " ")] == '\0')
+            ctl_note("access remains: %s is in super.users, and needs no ACL", short_user(gone));
+    }
+}
+
+/* This comes before the removal, which may take the caller's own right to list ACLs. All of `gone` are of one user. */
+static void tell_remaining_access(const rules *gone) {
+    const rules all = ask_rules(&(rule){.resource = ANY, .pattern = ANY, .operation = ANY, .permission = ANY});
+    rules left = {0};
+    for (int i = 0; i < all.count; i++)
+        if (!is_among(gone, &all.list[i])) add(&left, all.list[i]);
+    tell_other_rules(&left, gone);
+    tell_unguarded(&left, gone);
+    tell_super_user(&gone->list[0]);
+    free(left.list);
+    free(all.list);
 }
 
 /* ---- add, remove -------------------------------------------------------------------------------------------------- */
@@ -291,6 +414,7 @@ int ctl_acl_remove(const ctl *c) {
     if (found.count == 0)
         ctl_die(CTL_FAILED, "there is no such ACL; 'chronik-ctl acl list %s' shows the existing ones", c->words[0]);
     if (!ctl_value(c, CTL_YES)) print_rules(&found);
+    tell_remaining_access(&found);
     ctl_confirm(c, "Remove %s", found.count == 1 ? "this" : "these");
     return change_rules(try_remove, &found);
 }

@@ -84,7 +84,7 @@ static int change(const ctl *c, bool set) {
     return CTL_OK;
 }
 
-enum { VALUE_BYTES = 64, TRY_TIMEOUT_S = 10 };
+enum { VALUE_BYTES = 65536, TRY_TIMEOUT_S = 10 };
 
 static bool copy_value(const void *arg, void *result) {
     const subject *s = arg;
