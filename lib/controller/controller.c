@@ -674,6 +674,7 @@ void cnk_controller_confirm(cnk_nodes *n) {
     const bool caught_up = cnk_replica_commit_index(meta) >= n->current.index &&
                            cnk_wal_stream_state(cnk_replica_stream(meta))->last_term >= n->current.term;
     if ((!caught_up && !BROKER_BUG(DROPS_EARLY)) || cnk_controller_halt_await_peers(n)) return;
+    if (cnk_controller_doubts_are_unmarked(n)) return;
     n->confirmed = true;
     meet_all(n);
     allow_shards(n);

@@ -19,6 +19,14 @@
 
 typedef enum cnk_halt_state { CNK_HALT_NONE, CNK_HALT_HALTED, CNK_HALT_ACCEPTED, CNK_HALT_ENDED } cnk_halt_state;
 
+typedef struct cnk_mark_write { /* doubts.c; it belongs to its job until `done` */
+    chronik_job job;
+    const char *name;
+    bool wanted, *marked;
+    int code;
+    chronik_error why;
+} cnk_mark_write;
+
 typedef struct cnk_controllers_shared { /* by all shards; any thread */
     atomic_size_t copies;               /* that this node receives */
     _Atomic uint64_t copies_free_ns;    /* the copies that it has sent are paid for by then */
@@ -127,6 +135,8 @@ typedef struct cnk_controller {
         bool marked_older;  /* the data directory says so */
         bool marked_halted; /* the data directory says that partitions are halted */
         bool told;          /* that a mark cannot be written */
+        bool writing;
+        cnk_mark_write write;
     } doubts;
     bool older;                    /* this shard has heard of shared.older */
     bool hands_over;               /* before a stop */

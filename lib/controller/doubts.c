@@ -2,7 +2,7 @@
  * Like the free space, this is told only by a broker that tells its release.
  *
  * After a restart the others compare this node with its last life, which was doubtful already. So two empty files in the data directory
- * keep the doubts. Each is synced with its directory. Earlier releases ignore them.
+ * keep the doubts. A job syncs each with its directory, and a node that starts waits for that. Earlier releases ignore them.
  *
  *     older    the node has lost synced data, and has not caught up yet. The log's own mark (wal/torn.c) keeps its replicas unsure
  *     halted   the partitions that are only here are halted (halt.c)
@@ -21,6 +21,8 @@
 
 enum { PATH_BYTES = 4200 };
 
+static void set_marks(cnk_nodes *n);
+
 static int open_mark(const cnk_broker *broker, const char *name, unsigned flags, chronik_error *err) {
     char path[PATH_BYTES];
     const chronik_io *io = broker->io;
@@ -38,25 +40,60 @@ static int delete_mark(const cnk_broker *broker, const char *name, chronik_error
     return rc == CHRONIK_ENOTFOUND ? 0 : rc;
 }
 
-/* After a failure the next look tries again. */
-static void set_mark(cnk_nodes *n, const char *name, bool wanted, bool *marked) {
-    const cnk_broker *broker = n->broker;
-    chronik_error why = CHRONIK_ERROR_INIT;
-    if (wanted == *marked || broker->options.data_dir == NULL) return;
-    int rc = wanted ? open_mark(broker, name, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, &why)
-                    : delete_mark(broker, name, &why);
-    if (rc == 0) rc = broker->io->disk_ops->sync_dir(broker->io->disk, broker->options.data_dir, &why);
-    if (rc == 0) *marked = wanted;
-    if (rc == 0 || !wanted || n->controller->doubts.told) return;
-    n->controller->doubts.told = true;
-    cnk_shard_notice(n->shard, rc, "cannot record that this node has lost synced data, so a restart may forget it: %s",
-                     why.text);
+static int64_t write_step(chronik_job *job) {
+    cnk_controller *c = CNK_CONTAINER(job, cnk_controller, doubts.write.job);
+    const cnk_broker *broker = c->nodes.broker;
+    cnk_mark_write *w = &c->doubts.write;
+    w->code = w->wanted ? open_mark(broker, w->name, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, &w->why)
+                        : delete_mark(broker, w->name, &w->why);
+    if (w->code == 0) w->code = broker->io->disk_ops->sync_dir(broker->io->disk, broker->options.data_dir, &w->why);
+    return CHRONIK_JOB_DONE;
 }
 
-void cnk_controller_doubts_mark(cnk_nodes *n) {
+/* After a failure the next look tries again. */
+static void on_written(chronik_job *job) {
+    cnk_controller *c = CNK_CONTAINER(job, cnk_controller, doubts.write.job);
+    const cnk_mark_write *w = &c->doubts.write;
+    c->doubts.writing = false;
+    if (w->code == 0) {
+        *w->marked = w->wanted;
+        set_marks(&c->nodes);
+    } else if (w->wanted && !c->doubts.told) {
+        c->doubts.told = true;
+        cnk_shard_notice(c->nodes.shard, w->code,
+                         "cannot record that this node has lost synced data, so a restart may forget it: %s",
+                         w->why.text);
+    }
+    cnk_shard_release(c->nodes.shard);
+}
+
+static void set_mark(cnk_nodes *n, const char *name, bool wanted, bool *marked) {
+    cnk_controller *c = n->controller;
+    const chronik_io *io = n->broker->io;
+    if (wanted == *marked || c->doubts.writing || n->broker->options.data_dir == NULL) return;
+    c->doubts.writing = true;
+    c->doubts.write = (cnk_mark_write){.job = {.loop = n->shard->loop, .step = write_step, .done = on_written},
+                                       .name = name,
+                                       .wanted = wanted,
+                                       .why = CHRONIK_ERROR_INIT};
+    c->doubts.write.marked = marked;
+    cnk_shard_hold(n->shard);
+    io->jobs_ops->submit(io->jobs, CHRONIK_LANE_BACKGROUND, &c->doubts.write.job);
+}
+
+static void set_marks(cnk_nodes *n) {
     cnk_controller *c = n->controller;
     set_mark(n, MARK_HALTED, !cnk_controller_halt_is_whole(n), &c->doubts.marked_halted);
     set_mark(n, MARK_OLDER, c->doubts.older, &c->doubts.marked_older);
+}
+
+void cnk_controller_doubts_mark(cnk_nodes *n) {
+    if (!n->shard->stopping) set_marks(n);
+}
+
+bool cnk_controller_doubts_are_unmarked(const cnk_nodes *n) {
+    const cnk_controller *c = n->controller;
+    return c->doubts.writing && c->doubts.write.wanted && !c->doubts.told;
 }
 
 void cnk_controller_doubts_recall(cnk_nodes *n) {
@@ -66,6 +103,7 @@ void cnk_controller_doubts_recall(cnk_nodes *n) {
     c->doubts.marked_halted = open_mark(n->broker, MARK_HALTED, CHRONIK_OPEN_READ, NULL) != CHRONIK_ENOTFOUND;
     c->doubts.older = c->doubts.marked_older;
     if (c->doubts.marked_halted) atomic_store(&c->shared.halt, CNK_HALT_HALTED);
+    atomic_store(&n->lacks_data, c->doubts.marked_halted);
 }
 
 /* Whoever leads a partition has all its records. Without a leader, nobody can tell what this node lacks. */

@@ -6,8 +6,10 @@
 
 /* At the start: takes up the doubts that the data directory is marked with. */
 void cnk_controller_doubts_recall(cnk_nodes *nodes);
-/* Makes the marks agree with the doubts. It blocks if they differ. */
+/* Begins to make the marks agree with the doubts. */
 void cnk_controller_doubts_mark(cnk_nodes *nodes);
+/* Returns true while a new mark is being written, unless one has failed before. */
+bool cnk_controller_doubts_are_unmarked(const cnk_nodes *nodes);
 void cnk_controller_doubts_look(cnk_nodes *nodes);
 
 #endif

@@ -60,6 +60,7 @@ typedef struct cnk_nodes {
     } current;
     uint64_t refilled, scrubbed; /* bytes */
     uint64_t halted;             /* partitions of this shard: controller/halt.c */
+    _Atomic bool lacks_data;     /* shard 0's: the halt has begun, and has not ended. Other shards read it */
     uint32_t round;              /* of controller/reassignment.c */
     struct {
         cnk_map by_stream;
