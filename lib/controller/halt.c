@@ -8,6 +8,7 @@
  *  - A halted replica appends nothing and begins no term. So the right directory can come back, and nothing is lost by that.
  *  - The node stays the partition's leader in Metadata, so that clients come and are told the cause.
  *  - The mark (doubts.c) goes only in ENDED, when the batches that leave the lost offsets out are durable.
+ *  - The node makes no backup until ENDED, since the last one may have the lost records (housekeeping/backup.c).
  *  - The node vouches for its log only in NONE and ENDED. Until then the others compare each start with the last whole directory.
  *
  * Owner: each shard's thread for its replicas. Only shard 0 changes the state. */
@@ -30,6 +31,7 @@ static void move_to(cnk_nodes *n, cnk_halt_state state) {
     };
     CNK_ASSERT(from[state] >> state_of(n) & 1);
     atomic_store(&cnk_controller_shared(n)->halt, state);
+    atomic_store(&n->lacks_data, state != CNK_HALT_ENDED);
     cnk_controller_doubts_mark(n);
     cnk_shard_peers_changed(n);
 }
@@ -86,11 +88,17 @@ static void resume(cnk_partition *p, const cnk_meta_topic *topic, bool leaps) {
     (void)cnk_replica_resume(p->replica, floor, follows);
 }
 
+bool cnk_controller_halt_covers_missing(const cnk_nodes *n, const cnk_partition *p) {
+    if (p->replica || p->gone || state_of(n) != CNK_HALT_HALTED) return false;
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(n->shard->image, &p->topic_id);
+    return topic && is_only_here(n, &topic->partitions[p->number]);
+}
+
 /* Returns true if the partition waits for the operator, or for its leap. */
 static bool tend(cnk_nodes *n, cnk_partition *p, cnk_halt_state state) {
     const cnk_meta_topic *topic = p->gone ? NULL : cnk_meta_topic_any_by_id(n->shard->image, &p->topic_id);
     if (topic == NULL) return false;
-    if (p->replica == NULL) return state == CNK_HALT_HALTED && is_only_here(n, &topic->partitions[p->number]);
+    if (p->replica == NULL) return cnk_controller_halt_covers_missing(n, p);
     if (state == CNK_HALT_HALTED || (state == CNK_HALT_ACCEPTED && !n->controller->halt.swept)) halt(p);
     if (cnk_replica_is_halted(p->replica) && n->confirmed && (state != CNK_HALT_HALTED || is_led_elsewhere(p)))
         resume(p, topic, state == CNK_HALT_ACCEPTED);
@@ -128,7 +136,7 @@ void cnk_controller_halt_look(cnk_nodes *n) {
 }
 
 void cnk_controller_halt_begin(cnk_nodes *n) {
-    if (n->broker->options.release == 0 || state_of(n) != CNK_HALT_NONE) return;
+    if (n->broker->options.release == 0 || state_of(n) != CNK_HALT_NONE || BROKER_BUG(NEVER_HALTS)) return;
     move_to(n, CNK_HALT_HALTED);
     cnk_controller_halt_look(n);
 }

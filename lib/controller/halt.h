@@ -12,6 +12,8 @@ void cnk_controller_halt_look(cnk_nodes *nodes);
 bool cnk_controller_halt_await_peers(cnk_nodes *nodes);
 /* Any shard: has this directory all records of the partitions that are only here, as far as anybody knows? */
 bool cnk_controller_halt_is_whole(const cnk_nodes *nodes);
+/* Returns true if the partition is halted, and this directory has no replica of it. The right directory may have one. */
+bool cnk_controller_halt_covers_missing(const cnk_nodes *nodes, const cnk_partition *partition);
 /* Shard 0: the number of halted partitions on all shards. */
 uint64_t cnk_controller_halt_count(const cnk_nodes *nodes);
 

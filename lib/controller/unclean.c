@@ -7,6 +7,8 @@
  *  - A group gets one winner. A winner's log has the highest term, so every later survey finds that it can lead. Of two recoveries at
  *    a time, each claims all survivors before its survey, and a survivor obeys only the last claim.
  *  - Nothing is forced in a group whose survivors can elect a leader.
+ *  - A voter on an older directory may lack its replica, and then never votes. Such a group goes on like a stranded one, also from a
+ *    replica that a move has left behind.
  *  - The driver writes nothing down. After a crash the same command finds out what is left to do.
  *
  * Owner: shard 0's thread. */
@@ -39,6 +41,7 @@ typedef struct cnk_unclean {
     cnk_unclean_report report;
     cnk_survey survey;
     cnk_hanging hanging;
+    cnk_map deserted; /* stream → 1 + the last index of a group that an earlier survey has found deserted */
     call calls[CNK_CLUSTER_NODES_MAX];
     size_t open; /* calls */
     int code;
@@ -72,6 +75,7 @@ static void finish(recovery *x) {
     x->options.done(x->options.arg, x->code, &x->report);
     for (size_t it = 0; (row = cnk_map_next(&x->report.rows, &it)) != NULL;) cnk_free(row);
     cnk_map_free(&x->report.rows);
+    cnk_map_free(&x->deserted);
     cnk_controller_survey_clear(&x->survey);
     cnk_controller_hanging_clear(&x->hanging);
     cnk_free(x);
@@ -189,9 +193,22 @@ static cnk_unclean_order order_empty(const recovery *x, const cnk_meta_partition
     return o;
 }
 
-static bool has_founder(const recovery *x, const cnk_meta_topic *topic, const cnk_meta_partition *mp) {
+/* Returns true if a survivor is still going to make its replica. `g` may be NULL. */
+static bool has_founder(const recovery *x, const cnk_meta_topic *topic, const cnk_meta_partition *mp,
+                        const cnk_surveyed_group *g) {
     for (size_t i = 0; i < x->question.survivors.count; i++)
-        if (cnk_meta_may_found(topic, (int32_t)(mp - topic->partitions), &x->question.survivors.voter[i])) return true;
+        if (!(g && cnk_controller_survey_holds(g, i)) &&
+            cnk_meta_may_found(topic, (int32_t)(mp - topic->partitions), &x->question.survivors.voter[i]))
+            return true;
+    return false;
+}
+
+/* A survey is not of one moment: a move's target may have answered before the move, and its source after it. So two must agree. */
+static bool confirm_deserted(recovery *x, const cnk_surveyed_group *g) {
+    void *const mark = (void *)(uintptr_t)(g->order.last_index + 1);
+    if (cnk_map_get(&x->deserted, g->order.stream) == mark) return true;
+    if (cnk_map_put(&x->deserted, g->order.stream, mark) != 0)
+        fail(x, CHRONIK_ENOMEM, "there is no memory for the plan");
     return false;
 }
 
@@ -201,9 +218,12 @@ static bool plan_partition(recovery *x, const cnk_meta_topic *topic, const cnk_m
     const bool online = mp->state == CNK_PARTITION_ONLINE;
     const bool blank = g == NULL || g->order.last_index <= 1; /* any founder writes the first entry by itself */
     if (g && g->verdict == CNK_GROUP_LED) return true;
-    if (g && g->verdict == CNK_GROUP_ELECTS) return !online || !x->options.carry_out;
+    const bool deserted = g && g->verdict == CNK_GROUP_DESERTED;
+    if ((g && g->verdict == CNK_GROUP_ELECTS) || (deserted && (!online || has_founder(x, topic, mp, g))))
+        return !online || !x->options.carry_out;
+    if (deserted && !confirm_deserted(x, g)) return false;
     if (g && g->verdict == CNK_GROUP_CHANGES) return !online;
-    if (g == NULL && !online && has_founder(x, topic, mp)) return true; /* it is being made */
+    if (g == NULL && !online && has_founder(x, topic, mp, NULL)) return true; /* it is being made */
     const cnk_unclean_fate fate = g && g->verdict == CNK_GROUP_BROKEN ? CNK_UNCLEAN_BROKEN
                                   : blank      ? (x->options.empty || !online ? CNK_UNCLEAN_EMPTY : CNK_UNCLEAN_OFFLINE)
                                   : g->damaged ? CNK_UNCLEAN_DAMAGED

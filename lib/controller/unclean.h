@@ -45,6 +45,7 @@ typedef enum cnk_group_verdict {
     CNK_GROUP_ELECTS,   /* the survivors can elect one */
     CNK_GROUP_CHANGES,  /* its logs are still changing: survey again */
     CNK_GROUP_STRANDED, /* no survivor can be elected */
+    CNK_GROUP_DESERTED, /* no voter is lost, but too few of them have a replica */
     CNK_GROUP_BROKEN    /* no replica can be opened */
 } cnk_group_verdict;
 
@@ -52,8 +53,9 @@ typedef struct cnk_surveyed_group {
     cnk_group_verdict verdict;
     cnk_unclean_order order; /* for its best replica */
     int64_t end_offset, newest_ms;
-    bool damaged; /* that replica */
-    bool behind;  /* the driver's own replica has less */
+    const struct cnk_surveyed_replica *first, *end; /* its replicas, in the survey */
+    bool damaged;                                   /* that replica */
+    bool behind;                                    /* the driver's own replica has less */
 } cnk_surveyed_group;
 
 typedef struct cnk_survey {
@@ -79,6 +81,8 @@ int cnk_controller_survey_judge(cnk_survey *survey,
                                 const cnk_node_set *survivors); /* the driver is the first. ENOMEM */
 const cnk_surveyed_group *cnk_controller_survey_find(const cnk_survey *survey,
                                                      uint64_t stream); /* NULL: no survivor has it */
+/* Returns true if that survivor has a replica of the group. */
+bool cnk_controller_survey_holds(const cnk_surveyed_group *group, size_t survivor);
 void cnk_controller_survey_clear(cnk_survey *survey);
 
 /* ---- unclean_survivor.c ---- */

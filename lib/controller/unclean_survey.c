@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "controller/controller.h"
+#include "controller/halt.h"
 #include "controller/unclean.h"
 #include "shard/peers.h"
 
@@ -129,6 +130,16 @@ static surveyed describe(const cnk_nodes *n, const cnk_replica *r) {
     return s;
 }
 
+/* Like a halted replica, it counts as led. So no recovery touches the partition while the right directory may come back. */
+static void write_halted(const cnk_nodes *n, const cnk_unclean_question *q, uint64_t stream, cnk_node_set *lost,
+                         cnk_writer *w) {
+    const cnk_broker_options *o = &n->broker->options;
+    const cnk_replica_config alone = {.new_ = {.count = 1, .voter = {{o->node_id, o->directory_id}}}};
+    surveyed s = {.stream = stream, .flags = LEADS, .end_offset = -1, .newest_ms = -1};
+    count_voters(&s, &alone, &q->survivors, lost);
+    write_replica(w, q->survivors.count, &s);
+}
+
 void cnk_controller_survey_write(const cnk_nodes *n, const cnk_unclean_question *q, cnk_node_set *lost, cnk_writer *w) {
     const cnk_shard *shard = cnk_nodes_shard(n);
     const cnk_partition *p;
@@ -148,7 +159,9 @@ void cnk_controller_survey_write(const cnk_nodes *n, const cnk_unclean_question 
     }
     for (size_t it = 0; (p = cnk_map_next(&shard->partitions, &it)) != NULL;) {
         const bool renews = cnk_map_get(&n->controller->retired, p->stream) != NULL;
-        if (p->replica || p->gone || (p->fresh && !renews)) continue;
+        const bool unmade = p->fresh && !renews;
+        if (unmade && cnk_controller_halt_covers_missing(n, p)) write_halted(n, q, p->stream, lost, w);
+        if (p->replica || p->gone || unmade) continue;
         write_replica(
             w, q->survivors.count,
             &(surveyed){
@@ -230,10 +243,12 @@ static cnk_surveyed_group judge(const surveyed *first, const surveyed *end, cons
                    : flags & CHANGES      ? CNK_GROUP_CHANGES
                    : best->flags & BROKEN ? CNK_GROUP_BROKEN
                    : flags & HAS_LOST     ? CNK_GROUP_STRANDED
-                                          : CNK_GROUP_ELECTS, /* its founders are still making it */
+                                          : CNK_GROUP_DESERTED,
         .order = {best->stream, survivors->voter[best->survivor].node, term + CNK_META_TERM_LEAP, best->last_index},
         .end_offset = best->end_offset,
         .newest_ms = best->newest_ms,
+        .first = first,
+        .end = end,
         .damaged = best->flags & DAMAGED,
         .behind = first->survivor != 0 || is_newer(best, first)};
 }
@@ -261,6 +276,12 @@ static int to_group(const void *key, const void *group) {
 
 const cnk_surveyed_group *cnk_controller_survey_find(const cnk_survey *survey, uint64_t stream) {
     return bsearch(&stream, survey->groups, survey->group_count, sizeof *survey->groups, to_group);
+}
+
+bool cnk_controller_survey_holds(const cnk_surveyed_group *g, size_t survivor) {
+    for (const surveyed *s = g->first; s < g->end; s++)
+        if (s->survivor == survivor) return true;
+    return false;
 }
 
 void cnk_controller_survey_clear(cnk_survey *survey) {

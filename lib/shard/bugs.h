@@ -80,6 +80,7 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_MOVES_PINNED,    /* a partition moves by itself although a client has chosen its nodes */
     CNK_BROKER_BUG_IGNORES_ROOM,    /* a removal moves replicas to any disk */
     CNK_BROKER_BUG_ALONE_EARLY, /* one of two voters goes on alone while the removal of the other can be cancelled */
+    CNK_BROKER_BUG_NEVER_HALTS, /* an only replica goes on although its node has lost synced data */
     CNK_BROKER_BUG_SIZE_OVER_RACKS, /* a move for size puts two replicas into one rack */
     /* State machines. */
     CNK_BROKER_BUG_STALE_READ,      /* a read asks this node's replica for the log's end */
