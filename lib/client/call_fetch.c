@@ -10,7 +10,9 @@
 
 static void list_start(client_call *call);
 
-const char *cnk_client_read_why(int error, const cnk_route *route, char ret_why[CNK_FORWARD_WHY_BYTES]) {
+const char *cnk_client_read_why(const client_call *call, int error, const cnk_route *route,
+                                char ret_why[CNK_FORWARD_WHY_BYTES]) {
+    if (cnk_shard_route_is_halted(call->shard->broker, route, error)) return CNK_HALTED_WHY;
     const bool unserved = error == CHRONIK_ENOTLEADER || error == CHRONIK_ELEADERUNAVAILABLE ||
                           (error == CHRONIK_ETIMEDOUT && route->leader.id >= 0);
     return unserved ? cnk_broker_forward_why(error, route->leader.id, ret_why) : NULL;
@@ -20,7 +22,7 @@ const char *cnk_client_read_why(int error, const cnk_route *route, char ret_why[
 static void answer(client_call *call, int error, const cnk_route *route) {
     char why[CNK_FORWARD_WHY_BYTES];
     cnk_call_answer(call, error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : error,
-                    cnk_client_read_why(error, route, why));
+                    cnk_client_read_why(call, error, route, why));
 }
 
 /* ---- fetch --------------------------------------------------------------------------------------------------------- */

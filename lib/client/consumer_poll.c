@@ -80,7 +80,7 @@ static void tell_partition(client_call *call, const char *topic, int32_t partiti
 /* The route has a slot's topic. */
 static void tell_route(client_call *call, const cnk_route *route, int error) {
     char why[CNK_FORWARD_WHY_BYTES];
-    tell_partition(call, route->topic.p, route->partition, error, cnk_client_read_why(error, route, why));
+    tell_partition(call, route->topic.p, route->partition, error, cnk_client_read_why(call, error, route, why));
 }
 
 /* Once more, a little later. */

@@ -107,6 +107,10 @@ static void try_later(state *s) {
 static void failed(state *s, int cause) {
     cnk_forward *call = s->call;
     call->cause = cause;
+    if (!call->row->coordinator && cnk_shard_route_is_halted(s->shard, call->route, cause)) {
+        give_up(s, cause); /* only an operator ends a halt */
+        return;
+    }
     cnk_counter_add(&s->shard->stats.forward_retries, 1);
     if (!call->row->repeats) {
         finish(s, CHRONIK_ELEADERUNAVAILABLE);

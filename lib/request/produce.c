@@ -376,8 +376,7 @@ static void run_cancel_home(chronik_post *post) {
 
 /* Kafka's clients would hide a storage error behind their retries, and report a timeout at last. The broker's own callers report it. */
 static void refuse_halted(cnk_shard *shard, cnk_produce_part *part) {
-    part->error_text = "The node with this partition's only replica has lost synced data. Start it on the right data "
-                       "directory, or give up the lost records for ever: see 'chronikd cluster status'";
+    part->error_text = CNK_HALTED_WHY;
     answer(shard, part, part->op->version == CNK_PRODUCE_VERSION_INTERNAL ? CHRONIK_ESTORAGE : CHRONIK_EPOLICY);
 }
 

@@ -26,6 +26,7 @@
 #include "request/op_producer_ids.h"
 #include "request/produce.h"
 #include "request/produce_flight.h"
+#include "shard/op_peers.h"
 #include "shard/view.h"
 
 enum { PLACE_WAITING, PLACE_LOCAL, PLACE_RETURNED /* in `local`, and not in the log */, PLACE_FLIGHT };
@@ -213,6 +214,7 @@ static void finish(cnk_produce_part *part, int error) {
     cnk_list_remove(&part->queue_node);
     part->route.leader = part->queue->route.leader;
     part->queue = NULL;
+    if (cnk_shard_route_is_halted(part->op->shard, &part->route, error)) part->error_text = CNK_HALTED_WHY;
     cnk_produce_close(part, error);
 }
 

@@ -10,6 +10,7 @@
  *
  * waiting: nodes that have not been let into the cluster. voter and leader_id: of the metadata; -1: unknown. isr: the replicas that are in sync.
  * A waiting node has a "reason" if a rule keeps it out. A node that is leaving has "removal": how far that is, or why it waits.
+ * A node has "halted" while the partitions whose only replica is there are halted.
  * version and free_bytes are null for a node that is down or does not tell them.
  * A partition with a query replica also has "query_node":4,"query_in_sync":true.
  * For people, and with ?partitions=unwell, only partitions that want attention are listed.
@@ -157,6 +158,10 @@ static cnk_condition condition_of(const status *s, int32_t id) {
                            .free_bytes = o->space(o->hook_arg, &total, &usable) == 0 ? (int64_t)usable : -1};
 }
 
+static bool is_halted(const status *s, int32_t id) {
+    return cnk_broker_node_up(s->broker, id) && (condition_of(s, id).doubts & CNK_DOUBT_OLDER);
+}
+
 static void put_node_end(const status *s, int32_t id) {
     const cnk_meta_node *node = cnk_meta_node_find(s->image, id);
     const cnk_condition c = condition_of(s, id);
@@ -167,6 +172,7 @@ static void put_node_end(const status *s, int32_t id) {
     cnk_json_string(w, "role", cnk_meta_role_name(node ? node->role : CNK_NODE_ALL));
     cnk_json_bool(w, "voter", cnk_broker_node_votes(s->broker, id));
     cnk_json_bool(w, "leaving", node && (node->flags & CNK_NODE_LEAVES));
+    if (is_halted(s, id)) cnk_json_bool(w, "halted", true);
     if (c.release)
         cnk_json_stringf(w, "version", "%u.%u.%u", c.release / 10000, c.release / 100 % 100, c.release % 100);
     else
@@ -277,7 +283,7 @@ static void put_roles(const status *s, const cnk_members_stats *members) {
 }
 
 static void put_older(const status *s, int id) {
-    if (!cnk_broker_node_up(s->broker, id) || !(condition_of(s, id).doubts & CNK_DOUBT_OLDER)) return;
+    if (!is_halted(s, id)) return;
     cnk_putf(s->r->body,
              "\nNode %d has lost synced data: was it started on an older copy of its directory? The partitions whose "
              "only replica is there are halted. Start it on the right directory. If that is gone, run this on node %d. "

@@ -49,7 +49,8 @@ static const type answers[] = {
     {"Missing", "topic?:string partition?:integer node:integer|null reason:string"},
     {"Progress", "status:string done?:boolean" MISSING},
     {"Node", "node_id:integer address:string is_leader:boolean up:boolean state:string leaving:boolean "
-             "version:string|null free_bytes:integer|null leads:integer role:string voter:boolean removal?:string"},
+             "version:string|null free_bytes:integer|null leads:integer role:string voter:boolean removal?:string "
+             "halted?:boolean"},
     {"WaitingNode", "node_id:integer address:string reason?:string"},
     {"Placement", "topic:string partition:integer" PLACEMENT " query_node?:integer query_in_sync?:boolean"},
     {"Status", "node_id:integer leader_id:integer is_leader:boolean nodes:Node[] waiting:WaitingNode[] "

@@ -50,6 +50,12 @@ int32_t cnk_shard_controller(const cnk_shard *shard);
 bool cnk_shard_in_sync(const cnk_shard *shard, const cnk_meta_partition *partition, int32_t node);
 struct cnk_cluster *cnk_shard_cluster(const cnk_shard *shard);
 
+#define CNK_HALTED_WHY                                                                                                 \
+    "The node with this partition's only replica has lost synced data. Start it on the right data directory, or give " \
+    "up the lost records for ever: see 'chronikd cluster status'"
+/* On the caller's shard: returns true if the error of an operation comes from a halt, on this node or another. */
+bool cnk_shard_route_is_halted(const cnk_shard *home, const cnk_route *route, int error);
+
 /* Query replicas: query_replica.h. The shard's thread. */
 bool cnk_shard_is_query_node(const cnk_shard *shard);
 /* This node is to have the partition's query replica. */

@@ -45,11 +45,15 @@ int cnk_shard_route_find_any(cnk_shard *home, const cnk_context *context, cnk_ri
     return rc == CHRONIK_ENOTLEADER && cnk_shard_query_holds(home, *ret_topic, route->partition) ? 0 : rc;
 }
 
+static const cnk_meta_topic *topic_of(const cnk_shard *home, const cnk_route *route) {
+    return route->topic.p ? cnk_meta_topic_by_name(home->image, route->topic.p, route->topic.len)
+                          : cnk_meta_topic_by_id(home->image, &route->topic_id);
+}
+
 bool cnk_shard_route_is_denied(const cnk_shard *home, const cnk_context *context, cnk_right right,
                                const cnk_route *route) {
     if (context == NULL || context->asker == NULL) return false;
-    const cnk_meta_topic *topic = route->topic.p ? cnk_meta_topic_by_name(home->image, route->topic.p, route->topic.len)
-                                                 : cnk_meta_topic_by_id(home->image, &route->topic_id);
+    const cnk_meta_topic *topic = topic_of(home, route);
     return topic && cnk_shard_may(context, right, topic) == CHRONIK_ETOPICAUTH;
 }
 
@@ -58,6 +62,16 @@ int cnk_shard_route_partition(const cnk_shard *owner, uint64_t stream, cnk_parti
     *ret_partition = p;
     if (p == NULL || p->gone) return CHRONIK_EUNKNOWNTOPIC;
     return p->replica && !cnk_shard_peers_halted(p) ? 0 : CHRONIK_ESTORAGE;
+}
+
+bool cnk_shard_route_is_halted(const cnk_shard *home, const cnk_route *route, int error) {
+    if (error != CHRONIK_ESTORAGE || home->nodes == NULL) return false;
+    const cnk_meta_topic *topic = topic_of(home, route);
+    if (topic == NULL || route->partition < 0 || route->partition >= topic->partition_count) return false;
+    const cnk_meta_partition *p = &topic->partitions[route->partition];
+    if (p->replica_count != 1) return false;
+    if (p->replicas[0] == home->broker->options.node_id) return atomic_load(&home->broker->nodes->lacks_data);
+    return cnk_cluster_condition(home->nodes->cluster, p->replicas[0]).doubts & CNK_DOUBT_OLDER;
 }
 
 static bool leads(const cnk_partition *p) {
