@@ -5,12 +5,14 @@
 #include <time.h>
 
 #include "backup/backup.h"
+#include "base/error.h"
 #include "base/mem.h"
 #include "housekeeping/backup.h"
 #include "housekeeping/op_backup.h"
 #include "housekeeping/store_watch.h"
+#include "shard/peers.h"
 
-enum { SOON_MS = 50, UNSURE_MS = 1000 };
+enum { SOON_MS = 50, UNSURE_MS = 1000, PEERS_WAITS = 200 /* of SOON_MS each */ };
 
 struct cnk_backups {
     cnk_shard *shard;
@@ -21,6 +23,7 @@ struct cnk_backups {
     atomic_llong done_ms; /* when the moment was of which there is a copy; wall clock; 0: there is none */
     int64_t begun_ms;
     int code;
+    unsigned peers_waits; /* that are left before the first copy */
     chronik_error error;
     cnk_store_target target;
     bool claimed; /* the store's owner has been checked for this copy */
@@ -52,6 +55,7 @@ int cnk_housekeeping_backup_new(cnk_broker *broker) {
     }
     c->shard = &broker->shards[0];
     c->deadline.fire = on_due;
+    c->peers_waits = PEERS_WAITS;
     broker->copier = c;
     return 0;
 }
@@ -125,6 +129,7 @@ bool cnk_broker_copy_now(cnk_broker *broker) {
     if (c == NULL) return false;
     c->again = c->busy;
     c->why[0] = '\0';
+    c->peers_waits = 0;
     if (c->busy) return true;
     cnk_shard_deadline_clear(c->shard, &c->deadline);
     on_due(&c->deadline);
@@ -137,8 +142,16 @@ bool cnk_housekeeping_backup_busy(const cnk_broker *broker) { return broker->cop
 
 static int64_t step(chronik_job *job) {
     cnk_backups *c = CNK_CONTAINER(job, cnk_backups, job);
+    const cnk_nodes *nodes = c->shard->broker->nodes;
     if (atomic_load(&c->stopping)) {
         c->code = CHRONIK_ESHUTDOWN;
+        cnk_backup_abandon(c->backup);
+        return CHRONIK_JOB_DONE;
+    }
+    if (nodes && atomic_load(&nodes->lacks_data)) {
+        c->code = cnk_error(&c->error, CHRONIK_ESTORAGE, 0,
+                            "this node has lost synced data, so it keeps the last backup, which may have that data. "
+                            "See 'chronikd cluster status'");
         cnk_backup_abandon(c->backup);
         return CHRONIK_JOB_DONE;
     }
@@ -181,6 +194,11 @@ static void on_due(cnk_deadline *deadline) {
     cnk_backups *c = CNK_CONTAINER(deadline, cnk_backups, deadline);
     const chronik_io *io = c->shard->broker->io;
     if (c->shard->stopping || c->shard->fenced) return;
+    if (c->shard->nodes && !c->shard->nodes->confirmed && c->peers_waits > 0) {
+        c->peers_waits--; /* the other nodes may know that this directory is an older copy */
+        due_in(c, SOON_MS);
+        return;
+    }
     c->target = cnk_shard_store_target(c->shard);
     if (cnk_uuid_is_zero(&c->target.cluster_id) || (c->target.unsure && !cnk_housekeeping_store_chosen(c->shard))) {
         due_in(c, SOON_MS);
