@@ -61,6 +61,7 @@ struct fleet {
     bool failed, quiet;        /* quiet: producers pause */
     bool searchable, compacts; /* FLEET_TOPIC */
     bool sized;                /* its partitions differ in size, and nodes measure their disks */
+    bool halts;                /* its partitions have one replica, and a node may start on an older disk */
     int32_t batches_max;       /* of each lane; 0: no limit */
     int count, founders, racks, lane_count;
     fleet_node *nodes[FLEET_NODES_MAX];
@@ -115,6 +116,9 @@ void fleet_slow_query_copy(fleet *f);
 
 /* fleet_sizes.c */
 void fleet_uneven_disks(fleet *f);
+
+/* fleet_halt.c */
+void fleet_older_disk(fleet *f);
 
 /* fleet_removal.c */
 void fleet_removal(fleet *f);

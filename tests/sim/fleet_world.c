@@ -107,7 +107,7 @@ static void on_notice(void *arg, int code, const char *text) {
     const fleet_node *n = arg;
     if (sim_node_dead(&n->sim)) return;
     if (n->fleet->run->trace) printf("%llu node %d says: %s\n", (unsigned long long)n->fleet->step, n->id, text);
-    if (code == CHRONIK_ECORRUPT) FLEET_WRONG(n->fleet, "node %d: %s", n->id, text);
+    if (code == CHRONIK_ECORRUPT && !n->fleet->halts) FLEET_WRONG(n->fleet, "node %d: %s", n->id, text);
 }
 
 static int on_space(void *arg, uint64_t *ret_total_bytes, uint64_t *ret_usable_bytes) {
@@ -135,10 +135,14 @@ static void disk_new(fleet_node *n) {
     o->voter_timeout_ms = VOTER_TIMEOUT_MS;
     o->notice = on_notice;
     if (f->compacts || f->sized) n->sim.wal_options.seal_after_ms = 500;
-    if (!f->sized) return;
-    o->release = 1;
-    o->space = on_space;
-    o->balance_ms = FLEET_BALANCE_MS;
+    o->release = f->halts || f->sized;
+    o->space = f->halts || f->sized ? on_space : NULL;
+    if (f->halts) {
+        o->default_replication_factor = 1;
+        o->data_dir = "data";
+        if (sim_disk_mkdir(n->sim.disk, o->data_dir) != 0 || sim_disk_sync_dir(n->sim.disk, ".") != 0) abort();
+    }
+    if (f->sized) o->balance_ms = FLEET_BALANCE_MS;
 }
 
 fleet_node *fleet_add(fleet *f, uint8_t role) {

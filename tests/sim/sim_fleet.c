@@ -15,7 +15,7 @@
 #include "sim/fleet.h"
 
 enum { HUNDRED_FROM = 1000000, HUNDRED_END = 1001000, LOOK_STEPS = 25 };
-enum { SEEDS_OF_A_KIND = 1000000, QUERY_KIND = 2, SLOW_QUERY_KIND = 3, SIZES_KIND = 4, REMOVAL_KIND = 5 };
+enum { SEEDS_OF_A_KIND = 1000000, QUERY_KIND = 2, SLOW_QUERY_KIND = 3, SIZES_KIND = 4, REMOVAL_KIND = 5, HALT_KIND };
 
 static struct { unsigned long long nodes, scenes, batches; } totals;
 
@@ -373,6 +373,15 @@ static void play_sizes(fleet *f, const struct scene *scene) {
     play(f, scene);
 }
 
+static void play_halt(fleet *f) {
+    f->halts = true;
+    f->founders = 3 + fleet_below(f, 3);
+    f->lane_count = 2 * f->founders;
+    while (f->count < f->founders) (void)fleet_add(f, CNK_NODE_ALL);
+    settle(f, "the start");
+    play(f, &(struct scene)SCENE(fleet_older_disk));
+}
+
 static bool run_seed(sim_run *run) {
     fleet *f = calloc(1, sizeof *f);
     if (f == NULL) abort();
@@ -382,6 +391,7 @@ static bool run_seed(sim_run *run) {
     case SLOW_QUERY_KIND: play_slow_query(f); break;
     case SIZES_KIND: play_sizes(f, &(struct scene)SCENE(fleet_uneven_disks)); break;
     case REMOVAL_KIND: play_sizes(f, &(struct scene)SCENE(fleet_removal)); break;
+    case HALT_KIND: play_halt(f); break;
     default: play_roles(f);
     }
     const bool ok = !f->failed;
@@ -408,6 +418,7 @@ int main(int argc, char **argv) {
                                    {"size-over-racks", .broker = CNK_BROKER_BUG_SIZE_OVER_RACKS},
                                    {"ignores-room", .broker = CNK_BROKER_BUG_IGNORES_ROOM},
                                    {"alone-early", .broker = CNK_BROKER_BUG_ALONE_EARLY},
+                                   {"never-halts", .broker = CNK_BROKER_BUG_NEVER_HALTS},
                                    {.name = NULL}};
     return sim_main_of_broker(&(sim_program){"sim_fleet", 2, .run = run_seed, .print_totals = print_totals}, bugs, argc,
                               argv);
