@@ -103,6 +103,17 @@ int cnk_client_take_check_rights(cnk_client_take *take) {
     return 0;
 }
 
+static int find_topic(const cnk_runtime_shard *shard, cnk_client_take *take) {
+    const cnk_view view = cnk_shard_view_of(shard->broker, &take->caller->context);
+    if (!cnk_uuid_is_zero(&take->topic_id)) return 0;
+    const cnk_meta_topic *topic = cnk_shard_view_topic(&view, cnk_text_of(take->topic), NULL);
+    if (!topic)
+        return cnk_error(&take->error, CHRONIK_EUNKNOWNTOPIC, 0,
+                         "there is no topic '%s'. Check the name, or make the topic first", take->topic);
+    take->topic_id = topic->id;
+    return 0;
+}
+
 void cnk_client_take_jobs(cnk_service_task *task, cnk_runtime_shard *shard, cnk_client_take *take,
                           cnk_service_step *next) {
     client_worker *w = NULL;
@@ -113,6 +124,7 @@ void cnk_client_take_jobs(cnk_service_task *task, cnk_runtime_shard *shard, cnk_
     take->canceled = false;
     take->error.text[0] = 0;
     int rc = cnk_client_take_check_rights(take);
+    if (rc == 0) rc = find_topic(shard, take);
     if (rc == 0) rc = find_worker(shard, take, &w, &is_new);
     if (rc) {
         cnk_service_task_end(task, rc, take->error.text[0] ? take->error.text : chronik_strerror(rc));

@@ -1,8 +1,8 @@
 /* A take locks jobs of a share group for a caller that has no worker of its own, such as an HTTP request. The caller
  * then owns the locks, and acknowledges them with cnk_broker_share on any node. For the thread of the task's shard.
  *
- * The takes of one user, group and topic share a worker on each shard. It stores a worker's defaults, makes a missing
- * topic, keeps a member in the group, and watches the partitions. It ends a lock's time after the last take. */
+ * The takes of one user, group and topic share a worker on each shard. It stores a worker's defaults, keeps a member
+ * in the group, and watches the partitions. It makes no topic of jobs. It ends a lock's time after the last take. */
 #ifndef CNK_CLIENT_TAKE_H
 #define CNK_CLIENT_TAKE_H
 
@@ -17,7 +17,7 @@ enum {
 
 typedef struct cnk_client_take {
     /* asked */
-    const cnk_runtime_caller *caller; /* needs READ on the group and the topic, and CREATE on a missing topic */
+    const cnk_runtime_caller *caller; /* needs READ on the group and the topic */
     const char *group, *topic;
     /* The group's dead-letter topic, which gets copies of the records; NULL: the group keeps its options. A change needs
      * ALTER_CONFIGS on the group, WRITE on this topic, and CREATE if it is missing. */
@@ -28,6 +28,7 @@ typedef struct cnk_client_take {
     uint32_t bytes_max;
     uint64_t until_ns; /* the end of the wait for jobs, on the loop's clock */
     /* answered */
+    cnk_uuid topic_id; /* zero at first, and while this node knows no such topic */
     cnk_share_part
         part;        /* the jobs, all of one partition. Without an error, none means that every partition was empty */
     cnk_share_op op; /* has `lock_ms` */
@@ -42,7 +43,8 @@ typedef struct cnk_client_take {
 } cnk_client_take;
 
 /* Runs a take as an operation of an open task. Cancelling ends the wait, but never a fetch: a take that still answers
- * jobs holds their locks. The task's error is EAGAIN if the shard has too many workers, and ESHUTDOWN during a stop. */
+ * jobs holds their locks. The task's error is EAGAIN if the shard has too many workers, and ESHUTDOWN during a stop.
+ * It is EUNKNOWNTOPIC if the topic is missing, or has been deleted since the take first ran. */
 void cnk_client_take_jobs(cnk_service_task *task, cnk_runtime_shard *shard, cnk_client_take *take,
                           cnk_service_step *next);
 /* Frees the answer, whatever the outcome. The struct may then be used again. It accepts a take that never ran. */

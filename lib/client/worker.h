@@ -10,6 +10,7 @@
 #define CNK_CLIENT_WORKER_H
 
 #include "client/outage.h"
+#include "delivery/letter_topic.h"
 #include "delivery/op_share.h"
 #include "runtime/caller.h"
 
@@ -60,6 +61,7 @@ typedef struct worker_source {
 typedef struct worker_member {
     enum { STEP_NONE, STEP_CONFIGURES, STEP_CREATES, STEP_BEATS } step; /* the operation under way */
     bool configured, assigned;
+    bool checked;       /* the group can take a shared worker, so its options may be stored */
     bool made_letters;  /* it has made the topic for dead letters, and has yet to check the retention */
     bool known;         /* the group may have this member */
     int32_t epoch;      /* 0: it has to join */
@@ -76,6 +78,7 @@ typedef struct worker_member {
     char retention_ms[sizeof "-9223372036854775808"];
     cnk_create_topics create;
     cnk_create_topic created;
+    cnk_letter_topic letter_options; /* of `created` */
 } worker_member;
 
 typedef struct client_worker {

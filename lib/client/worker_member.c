@@ -10,8 +10,8 @@
 
 #include "base/assert.h"
 #include "base/error.h"
-#include "delivery/letter_topic.h"
 #include "meta/group_config.h"
+#include "meta/group_settings.h"
 
 #define START_OPTION "share.auto.offset.reset"
 enum { BEAT_DEADLINE_MS = 3000 }; /* in a cluster; a stop waits for the heartbeat */
@@ -118,6 +118,40 @@ static void alter(client_worker *w, bool needed, void (*done)(cnk_alter_configs 
     if (rc != CNK_PENDING) done(&m->alter);
 }
 
+static void described(cnk_group_call *op) {
+    client_worker *w = op->arg;
+    const cnk_group_request *call = &op->call;
+    const int32_t most = cnk_meta_group_settings(cnk_shard_image(w->shard->broker), w->group).share.members_max;
+    const char *why = "";
+    int error = call->head.error;
+    if (error == CHRONIK_EGROUPNOTFOUND) {
+        error = 0;
+    } else if (error == 0 && call->type != CNK_GROUP_SHARE) {
+        error = CHRONIK_EGROUPNOTFOUND;
+        why = "this group is not a share group; choose another name";
+    } else if (error == 0 && call->member_count >= (size_t)most) {
+        error = CHRONIK_EGROUPFULL;
+        why = "the group is full; see group.share.max.size";
+    }
+    w->member.checked = error == 0;
+    step_ended(w, error, cnk_text_of(why), w->group);
+    cnk_broker_group_end(op);
+}
+
+/* The options must be stored before the join. So a take first asks whether the group would refuse that join. */
+static void check_group(client_worker *w) {
+    worker_member *m = &w->member;
+    CNK_ASSERT(m->step == STEP_NONE);
+    m->step = STEP_BEATS;
+    m->context = w->context;
+    if (cnk_client_worker_in_cluster(w)) m->context.deadline_ns = m->asked_ns + BEAT_DEADLINE_MS * WORKER_NS_OF_MS;
+    m->beat = (cnk_group_call){.context = &m->context, .partition = -1, .done = described, .arg = w};
+    m->beat.call = (cnk_group_request){.head = {.kind = CNK_GROUP_DESCRIBE, .key = w->group}};
+    const int rc = cnk_broker_group(w->shard->broker, &m->beat);
+    if (rc < 0) m->beat.call.head.error = rc;
+    if (rc != CNK_PENDING) described(&m->beat);
+}
+
 static void configure(client_worker *w) {
     if (!may_configure(w)) return;
     if (w->from_start) add_default(w, START_OPTION, "earliest");
@@ -125,7 +159,12 @@ static void configure(client_worker *w) {
     w->member.altered =
         (cnk_alter_topic){.group = true, .name = w->group, .settings = w->options, .setting_count = w->option_count};
     const bool needed = !options_are_stored(w, w->option_count);
-    alter(w, needed, needed && w->takes.user ? configured_by_user : configured);
+    if (needed && w->takes.user && !w->member.checked && cnk_broker_group_partitions(w->shard->broker) > 0) {
+        w->option_count = w->takes.option_count; /* the defaults are chosen anew */
+        check_group(w);
+    } else {
+        alter(w, needed, needed && w->takes.user ? configured_by_user : configured);
+    }
 }
 
 /* INT64_MAX: for ever. 0: there is no such topic. */
@@ -168,17 +207,32 @@ static void created(cnk_create_topics *op) {
     step_ended(op->arg, op->topics->error, cnk_text_of(op->topics->error_text), op->topics->name);
 }
 
+/* Returns the largest max.message.bytes of the worker's topics. */
+static uint32_t job_bytes_max(client_worker *w) {
+    uint32_t most = 0;
+    pthread_mutex_lock(&w->mutex);
+    CNK_LIST_EACH (l, &w->topics) {
+        const char *name = CNK_CONTAINER(l, worker_topic, node)->name;
+        const cnk_meta_topic *topic = cnk_meta_topic_any(cnk_shard_image(w->shard->broker), name, strlen(name));
+        if (topic && topic->settings.max_message_bytes > most) most = topic->settings.max_message_bytes;
+    }
+    pthread_mutex_unlock(&w->mutex);
+    return most;
+}
+
 static void create(client_worker *w, const char *name, topic_use use) {
     worker_member *m = &w->member;
     CNK_ASSERT(m->step == STEP_NONE);
     if (use != FOR_GROUPS && !may_create(w, name)) return;
     m->step = STEP_CREATES;
     m->made_letters |= use == FOR_LETTERS;
+    const size_t count =
+        use == FOR_LETTERS ? cnk_delivery_letter_topic(w->shard->broker, job_bytes_max(w), &m->letter_options) : 0;
     m->created = (cnk_create_topic){.name = cnk_text_of(name),
                                     .partitions = -1,
                                     .replication = -1,
-                                    .settings = cnk_delivery_letter_topic_settings,
-                                    .setting_count = use == FOR_LETTERS ? CNK_LETTER_TOPIC_SETTINGS : 0};
+                                    .settings = m->letter_options.settings,
+                                    .setting_count = count};
     m->create = (cnk_create_topics){.context = &w->context,
                                     .timeout_ms = CALL_TIMEOUT_MS,
                                     .automatic = use != FOR_LETTERS,
@@ -195,12 +249,13 @@ static void create(client_worker *w, const char *name, topic_use use) {
 /* False: all is ready for the join. */
 static bool set_up(client_worker *w, const char *missing) {
     const char *letters = wanted_option(w, CNK_GROUP_DEAD_LETTER_TOPIC);
+    if (missing && w->takes.user) return true; /* the topic is deleted, which ends its takes */
     if (!w->member.configured)
         configure(w);
-    else if (letters && letters[0] && !cnk_meta_topic_any(cnk_shard_image(w->shard->broker), letters, strlen(letters)))
-        create(w, letters, FOR_LETTERS);
     else if (missing)
         create(w, missing, FOR_JOBS);
+    else if (letters && letters[0] && !cnk_meta_topic_any(cnk_shard_image(w->shard->broker), letters, strlen(letters)))
+        create(w, letters, FOR_LETTERS);
     else if (letters && w->member.made_letters)
         raise_retention(w, letters);
     else if (cnk_broker_group_partitions(w->shard->broker) == 0)

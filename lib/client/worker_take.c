@@ -98,10 +98,20 @@ static void end_unserved(cnk_client_take *take, const worker_source *s) {
     end_take(take, error, why.text);
 }
 
+/* A new topic of the same name is another topic. */
+static void end_takes_of_deleted_topics(client_worker *w) {
+    CNK_LIST_EACH (l, &w->takes.waiting) {
+        cnk_client_take *take = CNK_CONTAINER(l, cnk_client_take, node);
+        if (!cnk_meta_topic_any_by_id(cnk_shard_image(w->shard->broker), &take->topic_id))
+            end_take(take, CHRONIK_EUNKNOWNTOPIC, "the topic has been deleted during the take");
+    }
+}
+
 uint64_t cnk_client_takes_advance(client_worker *w, bool complete, uint64_t now_ns) {
     uint64_t next_ns = UINT64_MAX;
     const chronik_error *failure = &w->poll.error;
     worker_source *s;
+    end_takes_of_deleted_topics(w);
     while (complete && !w->closed && !cnk_list_empty(&w->takes.waiting) && (s = cnk_client_sources_next_available(w)))
         fetch(CNK_CONTAINER(w->takes.waiting.next, cnk_client_take, node), s);
     s = complete ? cnk_client_sources_least_probed(w) : NULL;

@@ -7,6 +7,7 @@
 #include "delivery/dead_letters.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/mem.h"
 #include "delivery/bugs.h"
@@ -14,13 +15,11 @@
 #include "delivery/letter_topic.h"
 #include "meta/group_config.h"
 #include "request/op_produce.h"
+#include "shard/publish.h"
 
 #define TEXT(s) s, sizeof(s) - 1
 enum { TIMEOUT_MS = 10000, READ_BYTES = 1 << 20 };
-
-/* The broker's default policy may be to compact. */
-const cnk_topic_setting cnk_delivery_letter_topic_settings[CNK_LETTER_TOPIC_SETTINGS] = {
-    {{TEXT(CNK_TOPIC_TAKES_LETTERS)}, {TEXT("true")}}, {{TEXT("cleanup.policy")}, {TEXT("delete")}}};
+enum { HEADERS_BYTES_MAX = 64 << 10 }; /* that a letter adds to its record */
 
 static const cnk_context as_broker = {.anywhere = CNK_ANYWHERE_BROKER};
 
@@ -39,6 +38,7 @@ typedef struct cnk_letters {
     cnk_context creator;
     cnk_create_topics create;
     cnk_create_topic created;
+    cnk_letter_topic options; /* of `created` */
 } letters;
 
 /* ---- the end of a batch ----------------------------------------------------------------------------------------- */
@@ -171,6 +171,19 @@ static void read_records(letters *l, uint32_t bytes) {
 
 /* ---- the topic -------------------------------------------------------------------------------------------------- */
 
+/* The broker's default policy may be to compact. A codec takes a sixteenth of the limit (see send_to). */
+size_t cnk_delivery_letter_topic(const cnk_shard *shard, uint32_t job_bytes_max, cnk_letter_topic *ret) {
+    const cnk_meta_options *options = cnk_publisher_meta_options(shard->broker->publisher);
+    const char *usual = cnk_meta_broker_value(shard->image, options, "message.max.bytes");
+    const int64_t needed = ((int64_t)job_bytes_max + HEADERS_BYTES_MAX) * 16 / 15;
+    snprintf(ret->bytes_max, sizeof ret->bytes_max, "%d", needed < INT32_MAX ? (int)needed : INT32_MAX);
+    ret->settings[0] = (cnk_topic_setting){{TEXT(CNK_TOPIC_TAKES_LETTERS)}, {TEXT("true")}};
+    ret->settings[1] = (cnk_topic_setting){{TEXT("cleanup.policy")}, {TEXT("delete")}};
+    ret->settings[2] = (cnk_topic_setting){{TEXT("max.message.bytes")}, cnk_text_of(ret->bytes_max)};
+    if (!usual) usual = cnk_topic_option_find("max.message.bytes", strlen("max.message.bytes"))->default_value;
+    return CNK_LETTER_TOPIC_SETTINGS - (strtoll(usual, NULL, 10) >= needed);
+}
+
 static void created(cnk_create_topics *op) {
     letters *l = CNK_CONTAINER(op, letters, create);
     if (l->created.error == 0 || l->created.error == CHRONIK_ETOPICEXISTS)
@@ -181,11 +194,14 @@ static void created(cnk_create_topics *op) {
 
 /* The topic counts for the user whose fetch has loaded the queue. The leader of the metadata needs only the tenant. */
 static void create_topic(letters *l) {
+    const cnk_shard *shard = l->queue->shard;
+    const cnk_meta_topic *jobs = cnk_meta_topic_any_by_id(shard->image, &l->queue->p->topic_id);
+    const size_t count = cnk_delivery_letter_topic(shard, jobs ? jobs->settings.max_message_bytes : 0, &l->options);
     l->created = (cnk_create_topic){.name = cnk_text_of(l->target),
                                     .partitions = -1,
                                     .replication = -1,
-                                    .settings = cnk_delivery_letter_topic_settings,
-                                    .setting_count = CNK_LETTER_TOPIC_SETTINGS};
+                                    .settings = l->options.settings,
+                                    .setting_count = count};
     l->creator = (cnk_context){.tenant = l->queue->tenant, .principal = cnk_text_of("")};
     l->create = (cnk_create_topics){.context = &l->creator,
                                     .timeout_ms = TIMEOUT_MS,

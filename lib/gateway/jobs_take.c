@@ -11,9 +11,11 @@
 #include "gateway/handlers.h"
 #include "gateway/jobs_print.h"
 #include "gateway/readmit.h"
+#include "service/metadata.h"
 
 enum {
     WAIT_MAX_MS = 300000,
+    METADATA_PAUSE_MS = 20,
     FETCH_BYTES = 1 << 20,
     ANSWER_BYTES_MAX = 128 << 20,
     WORK_MS = CNK_CLIENT_TAKE_PATIENCE_MS + 2 * CNK_SHARE_COMMIT_MS /* beyond the wait */
@@ -28,6 +30,7 @@ typedef struct take_call {
     cnk_share_part settled;
     int error; /* that has stopped the printing */
     const char *why;
+    uint64_t metadata_asked, metadata_until_ns;
     cnk_gateway_readmission readmission;
     int refusal; /* the status, if the login has ended during the wait */
     char refusal_why[CNK_RUNTIME_WHY_BYTES];
@@ -183,6 +186,29 @@ static void print_taken(take_call *t) {
         end_printing(t, rc);
 }
 
+static void take_again(cnk_service_task *task) {
+    take_call *t = cnk_gateway_call_of(task);
+    if (t->call.waiter)
+        take(t);
+    else
+        cnk_gateway_close(&t->call);
+}
+
+/* Another node may just have made the topic. So it counts as missing only if this node's metadata is current. */
+static void lack_topic(take_call *t) {
+    cnk_service_task *task = &t->call.task;
+    const chronik_loop *loop = cnk_shard_loop(task->shard);
+    if (!cnk_uuid_is_zero(&t->take.topic_id))
+        cnk_gateway_refuse(&t->call, 410, "%s", task->text);
+    else if (cnk_service_metadata_is_current(task->shard, &t->metadata_asked))
+        cnk_gateway_refuse(&t->call, 404, "%s", task->text);
+    else if (loop->ops->now_ns(loop->self) < t->metadata_until_ns)
+        cnk_service_sleep(task, METADATA_PAUSE_MS, take_again);
+    else
+        cnk_gateway_refuse(&t->call, 503,
+                           "this node does not know the topic, and cannot reach the leader of the metadata");
+}
+
 static void taken(cnk_service_task *task) {
     take_call *t = cnk_gateway_call_of(task);
     const int error = task->error;
@@ -192,6 +218,8 @@ static void taken(cnk_service_task *task) {
         cnk_gateway_close(&t->call);
     else if (error == 0)
         answer(t);
+    else if (error == CHRONIK_EUNKNOWNTOPIC)
+        lack_topic(t);
     else /* the group is not found if it is no share group */
         cnk_gateway_refuse(&t->call, error == CHRONIK_EGROUPNOTFOUND ? 409 : cnk_gateway_status_of(error), "%s",
                            task->text);
@@ -226,6 +254,7 @@ static void begin(cnk_gateway_call *call, const cnk_http_request *request) {
     if (!cnk_gateway_require_quota(call, CNK_QUOTA_FETCH)) return;
     t->owner = (cnk_gateway_owner){cnk_text_of(call->name), cnk_text_of(call->author)};
     t->jobs.owner = &t->owner;
+    t->metadata_until_ns = loop->ops->now_ns(loop->self) + CNK_CLIENT_TAKE_PATIENCE_MS * UINT64_C(1000000);
     t->take = (cnk_client_take){.caller = &call->caller,
                                 .group = call->name,
                                 .topic = topic.p,
