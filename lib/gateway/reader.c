@@ -15,6 +15,7 @@
 #include "base/backoff.h"
 #include "base/json_writer.h"
 #include "base/mem.h"
+#include "broker/broker.h"
 #include "gateway/printer.h"
 #include "service/metadata.h"
 
@@ -59,6 +60,17 @@ static const cnk_meta_topic *topic_of(const cnk_gateway_reader *r) {
 
 static cnk_route route_of(const cnk_gateway_reader *r, uint32_t index) {
     return (cnk_route){.topic_id = r->cursor.topic_id, .partition = r->cursor.partitions[index]};
+}
+
+static const cnk_broker_options *options_of(const cnk_gateway_reader *r) {
+    return cnk_broker_settings(cnk_shard_broker(r->call.task.shard));
+}
+
+/* Returns NULL unless the error may mean that the store lacks an object. A leader answers that like damage. */
+static const char *store_fault(const cnk_gateway_reader *r, int error) {
+    if (error != CHRONIK_ECORRUPTMESSAGE || !options_of(r)->store) return NULL;
+    return "an object is missing from the object store, or records are damaged. The log of the partition's leader "
+           "names the place. Restore a missing object; see A LOST SEGMENT in chronik-recovery(7)";
 }
 
 static CHRONIK_PRINTF(3, 4) int refuse(cnk_gateway_reader *r, int status, const char *format, ...) {
@@ -166,6 +178,14 @@ static int print_group(cnk_service_task *task) {
 
 /* ---- a group of partitions ------------------------------------------------------------------------------------------ */
 
+static bool may_have_copy(const cnk_gateway_reader *r, const cnk_service_scan *scan) {
+    const cnk_log_cold *cold = options_of(r)->cold;
+    const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(r->call.task.shard), &r->cursor.topic_id);
+    const int32_t p = scan->route.partition;
+    if (topic && p < topic->partition_count && topic->partitions[p].replica_count > 1) return true;
+    return cold && cold->is_far && cold->is_far(cold->self, scan->part.route.stream, scan->offset);
+}
+
 static void stall(cnk_gateway_reader *r, const partition_read *read) {
     cnk_gateway_stall *s = &r->stalls[read->index];
     const cnk_gateway_stall before = *s;
@@ -173,6 +193,7 @@ static void stall(cnk_gateway_reader *r, const partition_read *read) {
     s->node = read->scan.error ? read->scan.part.route.leader.id : -1;
     s->since_ns = before.error ? before.since_ns : cnk_gateway_now_ns(r->call.task.shard);
     s->reported = before.reported;
+    s->has_copy = read->scan.error && may_have_copy(r, &read->scan);
     s->pause_ms = cnk_backoff_next(before.pause_ms, PAUSE_FIRST_MS, PAUSE_MAX_MS);
     if (s->of_registry)
         snprintf(r->registry_why, sizeof r->registry_why, "%s", cnk_gateway_printer_why(&r->pass->printer));
@@ -344,10 +365,11 @@ static void on_offsets(cnk_service_task *task) {
     const cnk_list_offsets_part *parts = r->pass->list.parts;
     char why[CNK_FORWARD_WHY_BYTES];
     for (uint32_t i = 0; i < r->cursor.count && !r->status; i++) {
+        const char *cause = store_fault(r, parts[i].error);
         if (parts[i].error)
             refuse(r, parts[i].error == CHRONIK_ETOPICAUTH ? 403 : 503,
                    "cannot find the first offset of partition %d: %s", (int)r->cursor.partitions[i],
-                   cnk_broker_forward_why(parts[i].error, parts[i].route.leader.id, why));
+                   cause ? cause : cnk_broker_forward_why(parts[i].error, parts[i].route.leader.id, why));
         else if (parts[i].offset >= 0)
             r->cursor.offsets[i] = parts[i].offset;
     }
@@ -473,16 +495,24 @@ int cnk_gateway_reader_stalled(const cnk_gateway_reader *r, uint32_t from) {
     return -1;
 }
 
+/* Records may be left out only if they are lost: a copy can be restored, and other failures pass. */
+static bool is_lost(const cnk_gateway_stall *s) {
+    return s->damage_end > 0 && !s->has_copy && !s->of_registry && s->error != CHRONIK_ESTORAGE &&
+           s->error != CHRONIK_ENOMEM;
+}
+
 void cnk_gateway_reader_stall_why(const cnk_gateway_reader *r, uint32_t index, char ret_why[CNK_RUNTIME_WHY_BYTES]) {
     const cnk_gateway_stall *s = &r->stalls[index];
     const int partition = (int)r->cursor.partitions[index];
     char why[CNK_FORWARD_WHY_BYTES], remedy[160] = "";
-    const char *cause = s->of_registry                  ? r->registry_why
+    const char *of_store = is_lost(s) ? NULL : store_fault(r, s->error);
+    const char *cause = of_store                        ? of_store
+                        : s->of_registry                ? r->registry_why
                         : s->error == CHRONIK_ETOOLARGE ? "the record exceeds 128 MiB as JSON; read it on Kafka's port"
                         : s->error == CHRONIK_EAGAIN    ? "the node has no memory for the read now"
                                                         : cnk_broker_forward_why(s->error, s->node, why);
     if (s->of_registry) snprintf(remedy, sizeof remedy, ". With raw=true, records need no schemas");
-    if (s->damage_end > 0)
+    if (is_lost(s))
         snprintf(remedy, sizeof remedy,
                  ". To leave out the records before offset %" PRId64 ", add ,%d:%" PRId64 " to the cursor",
                  s->damage_end, partition, s->damage_end);
