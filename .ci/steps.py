@@ -180,6 +180,8 @@ OTHERS = [
     script('admin/ci_http_edges', 5),
     script('http/ci_server', 25),
     script('http/ci_produce', 15),
+    script('http/ci_copies', 10),
+    *in_setups('http/ci_copies', 15, 'bystander shards'),
     script('http/ci_produce_cluster', 25),
     script('http/ci_produce_fates', 45),
     script('http/ci_rest_proxy', 15),

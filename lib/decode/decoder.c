@@ -62,7 +62,7 @@ static int decode_part(cnk_decoder *d, unsigned i, bool all) {
     const char *message = f->indexes.p ? cnk_decoder_message(d, i) : NULL;
     if (message && !message[0] && f->indexes.len > 0 && e->type == CNK_SCHEMA_PROTOBUF) return CHRONIK_ENOTFOUND;
     int rc = !all && write_selected(d, e, f->data, to) ? 0 : write_json(d, e->schema, message, f->data, to);
-    if (!rc && to->data[0] == '"' && to->data[to->len - 1] == '"') rc = unquote(to);
+    if (!rc && !d->is_strict && to->data[0] == '"' && to->data[to->len - 1] == '"') rc = unquote(to);
     if (!rc) rc = cnk_writer_reserve(to, CNK_QUERY_PADDING_BYTES);
     if (!rc) memset(to->data + to->len, 0, CNK_QUERY_PADDING_BYTES);
     return rc;
@@ -112,6 +112,17 @@ static int find_key(cnk_decoder *d) {
     return 0;
 }
 
+/* A value of 8 bytes may be a number too. */
+static int find_value(cnk_decoder *d, const cnk_record *r) {
+    cnk_decode_entry *subject = NULL;
+    if (!d->is_strict || d->frames[CNK_DECODE_VALUE].indexes.p || r->value_len != sizeof(int64_t))
+        return find_named(d, CNK_DECODE_VALUE);
+    const int rc = get(d, &(cnk_decode_name){.kind = CNK_DECODE_VALUE_SUBJECT}, &subject);
+    if (rc || !subject->problem) return rc ? rc : find_named(d, CNK_DECODE_VALUE);
+    if (subject->problem == CNK_DECODE_UNAVAILABLE) d->parts[CNK_DECODE_VALUE].entry = subject;
+    return 0;
+}
+
 /* Avro without a frame may begin with 0. Such a value is framed only if it does not fit value.schema. */
 static int find_by_option(cnk_decoder *d, const cnk_record *r, bool named) {
     cnk_decode_frame *f = &d->frames[CNK_DECODE_VALUE];
@@ -137,7 +148,7 @@ int cnk_decoder_find(cnk_decoder *d, const cnk_record *r) {
     if (d->schemas.count > CNK_DECODE_SCHEMAS_MAX) cnk_decode_schemas_trim(&d->schemas);
     int rc = d->schemas.option && d->wanted >> CNK_DECODE_VALUE & 1 ? find_by_option(d, r, value_named) : 0;
     if (!rc && named >> CNK_DECODE_KEY & 1) rc = find_key(d);
-    if (!rc && value_named && !d->parts[CNK_DECODE_VALUE].entry) rc = find_named(d, CNK_DECODE_VALUE);
+    if (!rc && value_named && !d->parts[CNK_DECODE_VALUE].entry) rc = find_value(d, r);
     for (unsigned i = 0; !rc && i < CNK_DECODE_PARTS; i++) {
         const cnk_decode_entry *e = d->parts[i].entry;
         if (!e) continue;

@@ -21,6 +21,8 @@ typedef struct cnk_decoder { /* zeroed at first */
     uint64_t work;           /* bytes of JSON so far; the caller may reset it */
     cnk_schema_wants *wants; /* may be set after the begin: the value's other fields may be left out */
     const void *wants_arg;
+    /* May be set after the begin. A string keeps its quotes, and 8 bytes are a frame only if TOPIC-value exists. */
+    bool is_strict;
     /* the record at hand */
     cnk_decode_frame frames[CNK_DECODE_PARTS];
     cnk_decode_part parts[CNK_DECODE_PARTS];

@@ -18,8 +18,10 @@ static inline bool read_frame(const uint8_t *p, int32_t len, cnk_decode_frame *r
     return true;
 }
 
-static bool read_header(const cnk_record_header *h, const uint8_t *data, int32_t len, cnk_decode_frame *ret) {
-    if (!data) return false;
+bool cnk_decode_header(const cnk_record_header *h, unsigned part, cnk_decode_frame *ret) {
+    const cnk_text name = {(const char *)h->key, (size_t)h->key_len};
+    if (part == CNK_DECODE_KEY ? !cnk_text_is(name, "__key_schema_id") : !cnk_text_is(name, "__value_schema_id"))
+        return false;
     if (h->value_len >= GUID_HEADER_BYTES && h->value[0] == 1) {
         ret->name.kind = CNK_DECODE_BY_GUID;
         memcpy(ret->name.bytes, h->value + 1, sizeof ret->name.bytes);
@@ -29,7 +31,6 @@ static bool read_header(const cnk_record_header *h, const uint8_t *data, int32_t
     } else {
         return false;
     }
-    ret->data = (cnk_text){(const char *)data, (size_t)len};
     return true;
 }
 
@@ -37,11 +38,12 @@ static unsigned read_headers(const cnk_record *r, cnk_decode_frame ret[CNK_DECOD
     cnk_reader headers = cnk_record_headers(r);
     unsigned parts = 0;
     for (cnk_record_header h; cnk_record_header_next(&headers, &h) == 1;) {
-        const cnk_text name = {(const char *)h.key, (size_t)h.key_len};
-        if (cnk_text_is(name, "__key_schema_id") && read_header(&h, r->key, r->key_len, &ret[CNK_DECODE_KEY]))
-            parts |= 1u << CNK_DECODE_KEY;
-        if (cnk_text_is(name, "__value_schema_id") && read_header(&h, r->value, r->value_len, &ret[CNK_DECODE_VALUE]))
-            parts |= 1u << CNK_DECODE_VALUE;
+        for (unsigned i = 0; i < CNK_DECODE_PARTS; i++) {
+            const uint8_t *data = i == CNK_DECODE_KEY ? r->key : r->value;
+            if (!data || !cnk_decode_header(&h, i, &ret[i])) continue;
+            ret[i].data = (cnk_text){(const char *)data, (size_t)(i == CNK_DECODE_KEY ? r->key_len : r->value_len)};
+            parts |= 1u << i;
+        }
     }
     return parts;
 }

@@ -12,6 +12,7 @@ enum { CNK_DECODE_NAME_TEXT = 37 };
 
 /* Splits store these numbers. The last two stand for the subject TOPIC-key, and for the topic's value.schema. */
 enum { CNK_DECODE_BY_ID = 1, CNK_DECODE_BY_GUID, CNK_DECODE_KEY_SUBJECT, CNK_DECODE_BY_OPTION };
+enum { CNK_DECODE_VALUE_SUBJECT = CNK_DECODE_BY_OPTION + 1 }; /* stands for TOPIC-value; no split has it */
 
 typedef struct cnk_decode_name { /* of a schema */
     uint8_t kind;
@@ -26,6 +27,8 @@ typedef struct cnk_decode_frame {
 
 /* Returns a bit for each part that names a schema, and fills its frame. */
 unsigned cnk_decode_frames(const cnk_record *record, cnk_decode_frame ret_frames[CNK_DECODE_PARTS]);
+/* Returns whether the header names the schema of this part. If so, it sets the frame's name and indexes. */
+bool cnk_decode_header(const cnk_record_header *header, unsigned part, cnk_decode_frame *ret_frame);
 void cnk_decode_name_format(const cnk_decode_name *name, char ret_text[CNK_DECODE_NAME_TEXT]); /* an id or GUID */
 
 #endif

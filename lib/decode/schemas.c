@@ -47,9 +47,13 @@ void cnk_decode_schemas_free(cnk_decode_schemas *s) {
     memset(s, 0, sizeof *s);
 }
 
+static bool is_own_subject(const cnk_decode_name *name) {
+    return name->kind == CNK_DECODE_KEY_SUBJECT || name->kind == CNK_DECODE_VALUE_SUBJECT;
+}
+
 static int parse(const cnk_decode_schemas *s, cnk_decode_entry *e) {
     const cnk_registry_version *version = s->lookup.version;
-    if (e->name.kind == CNK_DECODE_KEY_SUBJECT) { /* it only has to exist */
+    if (is_own_subject(&e->name)) { /* it only has to exist */
         e->fingerprint = 1;
         return 0;
     }
@@ -60,6 +64,7 @@ static int parse(const cnk_decode_schemas *s, cnk_decode_entry *e) {
         return rc == CHRONIK_ENOMEM ? rc : 0;
     }
     const uint32_t message = e->name.kind == CNK_DECODE_BY_OPTION ? cnk_crc32c(0, s->message, strlen(s->message)) : 0;
+    e->id = version->id;
     e->type = cnk_schema_type_of(e->schema);
     e->fingerprint = (version->hash ^ message) << 1 | 1;
     return 0;
@@ -83,8 +88,9 @@ static int take_answer(cnk_decode_schemas *s) {
 
 /* NULL: the name is an id or GUID. */
 static const char *subject_of(cnk_decode_schemas *s, const cnk_decode_name *name) {
-    if (name->kind == CNK_DECODE_KEY_SUBJECT) {
-        snprintf(s->subject, sizeof s->subject, "%s-key", s->topic);
+    if (is_own_subject(name)) {
+        snprintf(s->subject, sizeof s->subject, "%s-%s", s->topic,
+                 name->kind == CNK_DECODE_KEY_SUBJECT ? "key" : "value");
         return s->subject;
     }
     if (name->kind != CNK_DECODE_BY_OPTION || !s->option) return NULL;

@@ -18,6 +18,7 @@ typedef struct cnk_decode_entry {
     cnk_decode_problem noted;   /* of a record */
     const cnk_schema *schema;   /* NULL with a problem, and for the subject of the keys */
     cnk_schema_type type;
+    int32_t id;           /* of the schema, in its registry */
     uint64_t fingerprint; /* equal ones decode alike; 0 with a problem */
     cnk_registry_image *image;
     enum { CNK_NEEDLES_UNTRIED, CNK_NEEDLES_STORED, CNK_NEEDLES_ADDED } needles; /* these two are scan.c's */

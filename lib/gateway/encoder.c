@@ -5,7 +5,23 @@
 #include "base/json.h"
 #include "registry/call.h"
 
+static int copy_payload(const cnk_gateway_encoder *e, cnk_text json, cnk_writer *to, chronik_error *err) {
+    const cnk_text data = e->payload;
+    const char *message = e->message ? e->message : "";
+    cnk_writer text;
+    cnk_writer_growing(&text, 0);
+    const int rc = cnk_schema_json(e->schema, e->bare ? message : NULL, data.p, data.len, &text);
+    const bool same = rc == 0 && cnk_text_equal(json, (cnk_text){(const char *)text.data, text.len}) &&
+                      (e->bare || strcmp(message, cnk_schema_message_of(e->schema, data.p, data.len)) == 0);
+    cnk_writer_free(&text);
+    if (rc == CHRONIK_ENOMEM) return rc;
+    if (!same) return cnk_error(err, CHRONIK_EPROTO, 0, "it differs from the schema's member 'stored'. Remove that");
+    cnk_write_bytes(to, data.p, data.len);
+    return to->error;
+}
+
 static int encode(const cnk_gateway_encoder *e, cnk_text json, cnk_writer *to, chronik_error *err) {
+    if (e->payload.p) return copy_payload(e, json, to, err);
     if (e->avro_json) return cnk_schema_encode_avro_json(e->schema, !e->bare, json, to, err);
     return cnk_schema_encode_strictly(e->schema, e->message ? e->message : "", !e->bare, json, to, err);
 }
@@ -18,6 +34,15 @@ static int encode_as_string(const cnk_gateway_encoder *e, cnk_text words, cnk_wr
     const int rc = json.error ? json.error : encode(e, (cnk_text){(const char *)json.data, json.len}, to, NULL);
     cnk_writer_free(&json);
     return rc;
+}
+
+int cnk_gateway_encodes_as(const cnk_gateway_encoder *e, cnk_text json, cnk_text payload) {
+    cnk_writer out;
+    cnk_writer_growing(&out, 0);
+    const int rc = encode(e, json, &out, NULL);
+    const bool same = rc == 0 && out.len == payload.len && (out.len == 0 || memcmp(out.data, payload.p, out.len) == 0);
+    cnk_writer_free(&out);
+    return rc == CHRONIK_ENOMEM ? rc : same;
 }
 
 int cnk_gateway_encode(const cnk_gateway_encoder *e, cnk_arena *arena, chronik_error *err, const void **bytes,

@@ -75,7 +75,44 @@ static int add_headers(cnk_record_spec *to, const chronik_record *from, cnk_aren
     return 0;
 }
 
-/* Bytes in base64 are exact, so no schema encodes them. */
+/* The topic's schema encodes nothing while a header names a schema, since readers would go by the header. */
+static int check_prefix(cnk_gateway_lines *l, unsigned part, const cnk_record_spec *r, const void *bytes,
+                        chronik_error *err) {
+    const cnk_gateway_encoder *e = part == CNK_DECODE_KEY ? &l->key : &l->value;
+    cnk_decode_frame header;
+    l->part = part == CNK_DECODE_KEY ? "key" : "value";
+    if (e->schema && bytes && cnk_gateway_has_schema_header(r, part, &header))
+        return cnk_error(err, CHRONIK_EPROTO, 0,
+                         "has the header __%s_schema_id. Remove it, or name that schema in an envelope's %s_schema",
+                         l->part, l->part);
+    return 0;
+}
+
+static int encode(cnk_gateway_lines *l, unsigned part, const cnk_record_spec *r, cnk_arena *arena, chronik_error *err,
+                  const void **bytes, size_t *len) {
+    const int rc = check_prefix(l, part, r, *bytes, err);
+    return rc ? rc : cnk_gateway_encode(part == CNK_DECODE_KEY ? &l->key : &l->value, arena, err, bytes, len);
+}
+
+/* Bytes in base64 are exact, so no schema encodes them. A line with an offset is a copy, and keeps its bytes (N21). */
+static int encode_member(cnk_gateway_lines *l, const cnk_json_value *envelope, unsigned part, const cnk_record_spec *r,
+                         cnk_arena *arena, chronik_error *err, const void **bytes, size_t *len) {
+    const bool is_key = part == CNK_DECODE_KEY;
+    const cnk_json_value *named = cnk_json_member(envelope, is_key ? "key_schema" : "value_schema");
+    cnk_gateway_encoder own = {0};
+    l->part = is_key ? "key" : "value";
+    if (!*bytes || cnk_json_member(envelope, is_key ? "key_base64" : "value_base64")) return 0;
+    if (!named && cnk_json_member(envelope, "offset") && (is_key ? l->key : l->value).schema)
+        return cnk_error(err, CHRONIK_EPROTO, 0,
+                         "was read without a schema, and this topic has one. To encode it, remove the line's offset");
+    if (!named) return encode(l, part, r, arena, err, bytes, len);
+    l->named[part] = true;
+    int rc = cnk_gateway_encoder_of(named, r, part, l->schemas, arena, err, &own);
+    if (!rc) rc = cnk_gateway_encode(&own, arena, err, bytes, len);
+    l->is_own_schema = rc == CHRONIK_EPROTO;
+    return rc;
+}
+
 static int read_envelope(cnk_gateway_lines *l, cnk_text line, cnk_arena *arena, chronik_error *err,
                          cnk_gateway_record *r) {
     const cnk_json_value *v = NULL;
@@ -85,16 +122,14 @@ static int read_envelope(cnk_gateway_lines *l, cnk_text line, cnk_arena *arena, 
     if (!rc) rc = take_json(v, line, "key", arena, err, &read.key, &read.key_len);
     if (!rc) rc = take_json(v, line, "value", arena, err, &read.value, &read.value_len);
     if (!rc) rc = add_headers(&r->spec, &read, arena);
+    if (!rc) rc = encode_member(l, v, CNK_DECODE_KEY, &r->spec, arena, err, &read.key, &read.key_len);
+    if (!rc) rc = encode_member(l, v, CNK_DECODE_VALUE, &r->spec, arena, err, &read.value, &read.value_len);
     if (rc) return rc;
-    l->part = "key";
-    if (!cnk_json_member(v, "key_base64")) rc = cnk_gateway_encode(&l->key, arena, err, &read.key, &read.key_len);
-    if (rc) return rc;
-    l->part = "value";
-    if (!cnk_json_member(v, "value_base64"))
-        rc = cnk_gateway_encode(&l->value, arena, err, &read.value, &read.value_len);
     if (read.key || cnk_json_member(v, "key")) {
         r->spec.key = read.key;
         r->spec.key_len = read.key_len;
+    } else { /* the line may add a header to the common key, which is encoded already */
+        rc = check_prefix(l, CNK_DECODE_KEY, &r->spec, r->spec.key, err);
     }
     r->spec.value = read.value;
     r->spec.value_len = read.value_len;
@@ -110,8 +145,7 @@ static int read_value(cnk_gateway_lines *l, cnk_text text, cnk_arena *arena, chr
     const int rc = l->form == CNK_GATEWAY_JSON_LINES ? check_json(text, err) : 0;
     r->spec.value = text.p ? text.p : "";
     r->spec.value_len = text.len;
-    l->part = "value";
-    return rc ? rc : cnk_gateway_encode(&l->value, arena, err, &r->spec.value, &r->spec.value_len);
+    return rc ? rc : encode(l, CNK_DECODE_VALUE, &r->spec, arena, err, &r->spec.value, &r->spec.value_len);
 }
 
 static int add_record(cnk_gateway_lines *l, cnk_text text, cnk_arena *arena, chronik_error *err) {
@@ -137,8 +171,7 @@ size_t cnk_gateway_lines_count(cnk_gateway_form form, cnk_text content) {
     return count;
 }
 
-int cnk_gateway_lines_read(cnk_gateway_lines *l, cnk_text content, cnk_arena *arena, chronik_error *err) {
-    cnk_text rest, line;
+static int begin(cnk_gateway_lines *l, cnk_text content, cnk_arena *arena, chronik_error *err) {
     const size_t count = cnk_gateway_lines_count(l->form, content);
     if (count == 0) return cnk_error(err, CHRONIK_EINVAL, 0, "the body has no lines; send one for each record");
     if (count > CNK_GATEWAY_RECORDS_MAX)
@@ -147,9 +180,20 @@ int cnk_gateway_lines_read(cnk_gateway_lines *l, cnk_text content, cnk_arena *ar
     l->records = cnk_arena_alloc(arena, count * sizeof *l->records);
     l->numbers = cnk_arena_alloc(arena, count * sizeof *l->numbers);
     if (!l->records || !l->numbers) return CHRONIK_ENOMEM;
-    l->part = "key";
-    int rc = cnk_gateway_encode(&l->key, arena, err, &l->common.spec.key, &l->common.spec.key_len);
+    l->rest = content;
+    return encode(l, CNK_DECODE_KEY, &l->common.spec, arena, err, &l->common.spec.key, &l->common.spec.key_len);
+}
+
+int cnk_gateway_lines_read(cnk_gateway_lines *l, cnk_text content, cnk_arena *arena, chronik_error *err) {
+    int rc = l->records ? 0 : begin(l, content, arena, err);
     if (l->form == CNK_GATEWAY_WHOLE) return rc ? rc : add_record(l, content, arena, err);
-    for (rest = content; !rc && next_line(&rest, &l->line, &line);) rc = add_record(l, line, arena, err);
+    for (cnk_text rest = l->rest, line; !rc && next_line(&rest, &l->line, &line);) {
+        rc = add_record(l, line, arena, err);
+        l->rest = rest;
+        if (rc != CHRONIK_EAGAIN) continue;
+        l->rest = (cnk_text){line.p, (size_t)(rest.p - line.p) + rest.len};
+        l->line--;
+        l->count--;
+    }
     return rc;
 }

@@ -3,6 +3,7 @@
 
 #include "base/json_writer.h"
 #include "base/mem.h"
+#include "gateway/encoder.h"
 #include "query/hits.h"
 
 static const struct {
@@ -12,13 +13,19 @@ static const struct {
 
 int cnk_gateway_printer_begin(cnk_gateway_printer *p, cnk_runtime *rt, cnk_shard *shard, const cnk_meta_topic *topic,
                               bool raw) {
-    const char *option = cnk_meta_topic_config(topic, CNK_DECODE_OPTION);
-    if (!raw) cnk_decode_session_begin_on(&p->session, rt->decode, shard, true);
+    return raw ? 0
+               : cnk_gateway_printer_open(p, rt, shard, topic->name, cnk_meta_topic_config(topic, CNK_DECODE_OPTION));
+}
+
+int cnk_gateway_printer_open(cnk_gateway_printer *p, cnk_runtime *rt, cnk_shard *shard, const char *topic,
+                             const char *option) {
+    cnk_decode_session_begin_on(&p->session, rt->decode, shard, true);
     if (!p->session.decode) return 0;
-    p->topic = cnk_strdup(topic->name);
+    p->topic = cnk_strdup(topic);
     p->option = option ? cnk_strdup(option) : NULL;
     if (!p->topic || (option && !p->option)) return CHRONIK_ENOMEM;
     cnk_decoder_begin(&p->decoder, &p->session, p->topic, p->option, CNK_DECODE_ALL);
+    p->decoder.is_strict = true;
     return 0;
 }
 
@@ -32,7 +39,24 @@ void cnk_gateway_printer_end(cnk_gateway_printer *p) {
 
 /* ---- one record ----------------------------------------------------------------------------------------------------- */
 
-static void put_schema(cnk_writer *w, const cnk_decoder *d, unsigned i) {
+/* JSON may lose a union's branch, unknown fields, or the order of fields. The stored bytes then come with it. */
+static void put_encoding(cnk_writer *w, cnk_decoder *d, unsigned i, const char *message) {
+    const cnk_decode_part *part = &d->parts[i];
+    const cnk_decode_frame *f = &d->frames[i];
+    const cnk_gateway_encoder encoder = {
+        .schema = part->entry->schema, .message = message, .bare = f->indexes.p != NULL};
+    const int same =
+        cnk_gateway_encodes_as(&encoder, (cnk_text){(const char *)part->text.data, part->text.len}, f->data);
+    d->work += part->text.len;
+    if (part->entry->name.kind == CNK_DECODE_BY_OPTION) {
+        cnk_json_int(w, "id", part->entry->id);
+        cnk_json_bool(w, "prefix", false);
+    }
+    if (same == 0) cnk_json_base64(w, "stored", f->data.p, f->data.len);
+    if (same < 0) w->error = same;
+}
+
+static void put_schema(cnk_writer *w, cnk_decoder *d, unsigned i) {
     const cnk_decode_part *part = &d->parts[i];
     const char *message = part->problem ? "" : cnk_decoder_message(d, i);
     char name[CNK_DECODE_NAME_TEXT];
@@ -45,15 +69,29 @@ static void put_schema(cnk_writer *w, const cnk_decoder *d, unsigned i) {
     if (part->entry->name.kind == CNK_DECODE_BY_ID) cnk_json_raw(w, "id", name);
     if (part->entry->name.kind == CNK_DECODE_BY_GUID) cnk_json_string(w, "guid", name);
     if (message[0]) cnk_json_string(w, "message", message);
+    if (!part->problem) put_encoding(w, d, i, message);
     cnk_json_object_end(w);
 }
 
-static void put_part(cnk_writer *w, const cnk_decoder *d, unsigned i, const uint8_t *bytes, int32_t len) {
+static void put_part(cnk_writer *w, cnk_decoder *d, unsigned i, const uint8_t *bytes, int32_t len) {
     if (bytes && d->parts[i].entry && d->parts[i].problem)
         cnk_json_base64(w, names[i].base64, bytes, (size_t)len);
     else
         cnk_query_bytes_put(w, names[i].text, names[i].base64, bytes, bytes ? (size_t)len : 0);
     if (d->parts[i].entry) put_schema(w, d, i);
+}
+
+/* Unlike in a search, a name that is not UTF-8 keeps its bytes. */
+static void put_headers(cnk_writer *w, const cnk_record *r) {
+    cnk_reader reader = cnk_record_headers(r);
+    cnk_json_array(w, "headers");
+    for (cnk_record_header h; cnk_record_header_next(&reader, &h) == 1;) {
+        cnk_json_array(w, NULL);
+        cnk_query_header_bytes_put(w, h.key, h.key_len);
+        cnk_query_header_bytes_put(w, h.value, h.value_len);
+        cnk_json_array_end(w);
+    }
+    cnk_json_array_end(w);
 }
 
 int cnk_gateway_printer_put(cnk_gateway_printer *p, cnk_writer *w, int32_t partition, const cnk_record *record) {
@@ -69,7 +107,7 @@ int cnk_gateway_printer_put(cnk_gateway_printer *p, cnk_writer *w, int32_t parti
     cnk_json_int(w, "timestamp", r->timestamp);
     put_part(w, d, CNK_DECODE_KEY, r->key, r->key_len);
     put_part(w, d, CNK_DECODE_VALUE, r->value, r->value_len);
-    cnk_query_header_list_put(w, r);
+    put_headers(w, r);
     return w->error;
 }
 

@@ -3,7 +3,8 @@
  *     "partition":0,"offset":7,"timestamp":1798133400250,"key":null,"value":"{\"id\":7}","headers":[["source","shop"]]
  *
  * A key or value is a string, or null. If it names a schema, the string is its JSON, and "key_schema" or "value_schema"
- * has the schema's format and id. Bytes that are not UTF-8 stand in "key_base64" or "value_base64" instead. So do bytes
+ * has the schema's format and id. It also has all else that copies.h needs to make the same bytes again.
+ * Bytes that are not UTF-8 stand in "key_base64" or "value_base64" instead. So do bytes
  * that cannot be decoded, and then the schema's member has an "error".
  *
  * A printer serves the records that were fetched before its first use, since it reads the schemas only once (U1). */
@@ -28,6 +29,9 @@ typedef struct cnk_gateway_printer {
  * it decodes nothing. Returns 0 or ENOMEM; cnk_gateway_printer_end is due in both cases. */
 int cnk_gateway_printer_begin(cnk_gateway_printer *printer, cnk_runtime *rt, cnk_shard *shard,
                               const cnk_meta_topic *topic, bool raw);
+/* Does the same by a topic's name and its value.schema, which may be NULL. */
+int cnk_gateway_printer_open(cnk_gateway_printer *printer, cnk_runtime *rt, cnk_shard *shard, const char *topic,
+                             const char *option);
 /* Frees the printer's memory, and leaves it zeroed. It accepts a zeroed one. */
 void cnk_gateway_printer_end(cnk_gateway_printer *printer);
 

@@ -8,6 +8,7 @@
 #include "base/json_writer.h"
 #include "gateway/handlers.h"
 #include "gateway/lines.h"
+#include "gateway/printer.h"
 #include "gateway/schemas.h"
 #include "http/text.h"
 
@@ -18,6 +19,7 @@ typedef struct producing {
     cnk_gateway_call call;
     cnk_gateway_schemas schemas;
     cnk_gateway_lines lines;
+    cnk_gateway_printer finder; /* of the schemas that lines name; it prints nothing */
     cnk_gateway_append append;
     chronik_error why;
     char misfit[sizeof((chronik_error *)0)->text + 320];
@@ -33,7 +35,7 @@ static const cnk_gateway_parameter parameters[] = {
     {"envelope", CNK_GATEWAY_FLAG, 0, 0, "Each line of the body is an object of the type Envelope"},
     {"schema", CNK_GATEWAY_NUMBER, 0, INT32_MAX, "The id of the values' schema, instead of the subject TOPIC-value"},
     {"message", CNK_GATEWAY_TEXT, 0, 0, "The values' Protobuf type, instead of the schema's first"},
-    {"raw", CNK_GATEWAY_FLAG, 0, 0, "No schema encodes the records, and lines need not be JSON"},
+    {"raw", CNK_GATEWAY_FLAG, 0, 0, "No schema of the topic encodes the records, and lines need not be JSON"},
     {NULL, CNK_GATEWAY_TEXT, 0, 0, NULL}};
 
 /* ---- the answer ----------------------------------------------------------------------------------------------------- */
@@ -83,8 +85,10 @@ static void on_appended(cnk_service_task *task) {
     }
     cnk_json_array_end(w);
     if (duplicate) cnk_json_bool(w, "duplicate", true);
-    if (p->lines.key.schema && !duplicate) cnk_json_int(w, "key_schema_id", p->lines.key.id);
-    if (p->lines.value.schema && !duplicate) cnk_json_int(w, "value_schema_id", p->lines.value.id);
+    if (p->lines.key.schema && !p->lines.named[CNK_DECODE_KEY] && !duplicate)
+        cnk_json_int(w, "key_schema_id", p->lines.key.id);
+    if (p->lines.value.schema && !p->lines.named[CNK_DECODE_VALUE] && !duplicate)
+        cnk_json_int(w, "value_schema_id", p->lines.value.id);
     cnk_json_finish(w);
     cnk_gateway_answer(&p->call, worst ? worst->status : 200);
 }
@@ -121,16 +125,44 @@ static void refuse_body(producing *p, int error) {
     if (error == CHRONIK_ENOMEM)
         cnk_gateway_refuse_for_memory(&p->call);
     else if (error == CHRONIK_EPROTO && p->lines.part)
-        refuse_misfit(p, 422, "%sthe %s %s. For bytes that are encoded already, add raw=true", place, p->lines.part,
-                      p->why.text);
-    else if (error == CHRONIK_EINVAL)
+        refuse_misfit(p, 422, "%sthe %s %s%s", place, p->lines.part, p->why.text,
+                      p->lines.is_own_schema ? "" : ". For bytes that are encoded already, add raw=true");
+    else if (error == CHRONIK_EINVAL || error == CHRONIK_ELEADERUNAVAILABLE)
         cnk_gateway_refuse(&p->call, cnk_gateway_status_of(error), "%s%s", place, p->why.text);
     else
         refuse_misfit(p, cnk_gateway_status_of(error), "%s%s", place, p->why.text);
 }
 
+static void on_read(cnk_service_task *task);
+
+static void read_on(cnk_service_task *task) {
+    const producing *p = cnk_gateway_call_of(task);
+    cnk_service_compute(task, p->call.rt->io, read_body, on_read);
+}
+
+/* A line names a schema that is not at hand. */
+static void find_named_schema(producing *p) {
+    cnk_gateway_call *call = &p->call;
+    if (call->waiter) cnk_http_wait(call->waiter, CNK_GATEWAY_APPEND_MS);
+    if (p->lines.schemas) {
+        cnk_gateway_printer_wait(&call->task, &p->finder, read_on);
+        return;
+    }
+    p->lines.schemas = &p->finder.decoder.schemas;
+    if (cnk_gateway_printer_open(&p->finder, call->rt, call->task.shard, call->name, NULL))
+        cnk_gateway_refuse_for_memory(call);
+    else if (!p->lines.schemas->topic)
+        cnk_gateway_refuse(call, 501, "a line names a schema, which needs `chronikd cluster upgrade` first");
+    else
+        read_on(&call->task);
+}
+
 static void on_read(cnk_service_task *task) {
     producing *p = cnk_gateway_call_of(task);
+    if (task->error == CHRONIK_EAGAIN) {
+        find_named_schema(p);
+        return;
+    }
     if (task->error) {
         refuse_body(p, task->error);
         return;
@@ -313,7 +345,10 @@ static void begin(cnk_gateway_call *call, const cnk_http_request *r) {
         find_schemas(p);
 }
 
-static void free_producing(cnk_gateway_call *call) { cnk_gateway_schemas_free(&((producing *)call)->schemas); }
+static void free_producing(cnk_gateway_call *call) {
+    cnk_gateway_schemas_free(&((producing *)call)->schemas);
+    cnk_gateway_printer_end(&((producing *)call)->finder);
+}
 
 const cnk_gateway_handler cnk_gateway_produce_handler = {
     .size = sizeof(producing),

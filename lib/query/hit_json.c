@@ -28,14 +28,14 @@ void cnk_query_bytes_put(cnk_writer *w, const char *name, const char *coded_name
         cnk_json_base64(w, coded_name, p, len);
 }
 
-static void put_header_value(cnk_writer *w, const cnk_record_header *h) {
-    if (!h->value) {
+void cnk_query_header_bytes_put(cnk_writer *w, const uint8_t *p, int32_t len) {
+    if (!p) {
         cnk_json_null(w, NULL);
-    } else if (cnk_query_is_utf8(h->value, (size_t)h->value_len)) {
-        cnk_json_text(w, NULL, (cnk_text){(const char *)h->value, (size_t)h->value_len});
+    } else if (cnk_query_is_utf8(p, (size_t)len)) {
+        cnk_json_text(w, NULL, (cnk_text){(const char *)p, (size_t)len});
     } else {
         cnk_json_object(w, NULL);
-        cnk_json_base64(w, "base64", h->value, (size_t)h->value_len);
+        cnk_json_base64(w, "base64", p, (size_t)len);
         cnk_json_object_end(w);
     }
 }
@@ -44,14 +44,14 @@ static bool same_name(const cnk_record_header *a, const cnk_record_header *b) {
     return a->key_len == b->key_len && memcmp(a->key, b->key, (size_t)a->key_len) == 0;
 }
 
-void cnk_query_header_list_put(cnk_writer *w, const cnk_record *r) {
+static void put_header_list(cnk_writer *w, const cnk_record *r) {
     cnk_record_header h;
     cnk_reader reader = cnk_record_headers(r);
     cnk_json_array(w, "headers");
     while (cnk_record_header_next(&reader, &h) == 1) {
         cnk_json_array(w, NULL);
         cnk_json_text(w, NULL, (cnk_text){(const char *)h.key, (size_t)h.key_len});
-        put_header_value(w, &h);
+        cnk_query_header_bytes_put(w, h.value, h.value_len);
         cnk_json_array_end(w);
     }
     cnk_json_array_end(w);
@@ -71,9 +71,10 @@ static void put_headers(cnk_writer *w, const cnk_record *r) {
         cnk_json_key_text(w, (cnk_text){(const char *)headers[i].key, (size_t)headers[i].key_len});
         for (size_t n = i + 1; n < count; n++) same += same_name(&headers[n], &headers[i]);
         if (same) cnk_json_array(w, NULL);
-        put_header_value(w, &headers[i]);
+        cnk_query_header_bytes_put(w, headers[i].value, headers[i].value_len);
         for (size_t n = i + 1; same && n < count; n++)
-            if (same_name(&headers[n], &headers[i])) put_header_value(w, &headers[n]);
+            if (same_name(&headers[n], &headers[i]))
+                cnk_query_header_bytes_put(w, headers[n].value, headers[n].value_len);
         if (same) cnk_json_array_end(w);
     }
     cnk_json_object_end(w);
@@ -95,7 +96,7 @@ static void put_members(cnk_writer *w, const query_search *s, const search_hit *
         cnk_json_int(w, "value_from", hit->value_from);
         cnk_json_int(w, "value_size", hit->value_size);
     }
-    if (wanted & SOURCE_HEADERS) (s->header_list ? cnk_query_header_list_put : put_headers)(w, r);
+    if (wanted & SOURCE_HEADERS) (s->header_list ? put_header_list : put_headers)(w, r);
 }
 
 static void put_source(cnk_writer *w, const query_search *s, const search_hit *hit, bool with_value) {

@@ -27,7 +27,7 @@ void cnk_query_error_put_as(cnk_writer *to, int status, const char *type, const 
 
 /* Writes the bytes as the string `name`, or as `coded_name` in base64 if they are not UTF-8. NULL gives null. */
 void cnk_query_bytes_put(cnk_writer *to, const char *name, const char *coded_name, const uint8_t *p, size_t len);
-/* Writes all headers of a record in their order, as "headers":[["name","value"], …]. */
-void cnk_query_header_list_put(cnk_writer *to, const cnk_record *record);
+/* Writes a header's value as an element of an array: a string, null, or {"base64": …}. */
+void cnk_query_header_bytes_put(cnk_writer *to, const uint8_t *bytes, int32_t len);
 
 #endif

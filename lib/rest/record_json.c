@@ -20,14 +20,19 @@ static int read_bytes(cnk_text plain, cnk_text coded, cnk_arena *arena, chronik_
 
 static int read_header(const cnk_json_value *pair, cnk_arena *arena, chronik_error *err, chronik_header *ret) {
     static const char form[] = "a header is [NAME, VALUE]; the value is a string, null, or {\"base64\": …}";
-    if (pair->type != CNK_JSON_ARRAY || pair->count != 2 || pair->first->type != CNK_JSON_STRING)
-        return cnk_error(err, CHRONIK_EINVAL, 0, "%s", form);
+    if (pair->type != CNK_JSON_ARRAY || pair->count != 2) return cnk_error(err, CHRONIK_EINVAL, 0, "%s", form);
+    const cnk_text name = pair->first->type == CNK_JSON_STRING ? pair->first->text : (cnk_text){NULL, 0};
+    const cnk_text coded_name = cnk_rest_text(pair->first, "base64");
+    const void *name_bytes = NULL;
+    if (!name.p && !coded_name.p) return cnk_error(err, CHRONIK_EINVAL, 0, "%s", form);
     const cnk_json_value *value = pair->first->next;
     const cnk_text plain = value->type == CNK_JSON_STRING ? value->text : (cnk_text){NULL, 0};
     const cnk_text coded = cnk_rest_text(value, "base64");
     if (!plain.p && !coded.p && value->type != CNK_JSON_NULL) return cnk_error(err, CHRONIK_EINVAL, 0, "%s", form);
-    *ret = (chronik_header){.name = pair->first->text.p, .name_len = pair->first->text.len};
-    return read_bytes(plain, coded, arena, err, &ret->value, &ret->value_len);
+    *ret = (chronik_header){0};
+    const int rc = read_bytes(name, coded_name, arena, err, &name_bytes, &ret->name_len);
+    ret->name = name_bytes;
+    return rc ? rc : read_bytes(plain, coded, arena, err, &ret->value, &ret->value_len);
 }
 
 int cnk_rest_record_read(const cnk_json_value *v, cnk_arena *arena, chronik_error *err, chronik_record *ret) {

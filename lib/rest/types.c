@@ -26,7 +26,10 @@ static const type requests[] = {
                "headers?:any[]"},
     {"Records", "records:Record[] partition?:index"},
     {"Envelope", "key?:any key_base64?:string value?:any value_base64?:string timestamp?:count headers?:any[] "
-                 "partition?:index topic?:any offset?:any key_schema?:any value_schema?:any"},
+                 "partition?:index topic?:any offset?:any receipt?:any deliveries?:any key_schema?:LineSchema "
+                 "value_schema?:LineSchema"},
+    {"LineSchema",
+     "format?:string id?:index guid?:string message?:string prefix?:boolean stored?:string error?:string"},
     {"ProxyRecord", "key?:any value?:any partition?:index|null"},
     {"ProxyRecords", "records:ProxyRecord[] key_schema?:string|null key_schema_id?:index|null "
                      "value_schema?:string|null value_schema_id?:index|null"},
@@ -82,7 +85,8 @@ static const type answers[] = {
     {"Produced", "topic:string partitions:ProducedBatch[] duplicate?:boolean key_schema_id?:integer "
                  "value_schema_id?:integer error?:string"},
     {"Encoded", "base64:string"},
-    {"RecordSchema", "format?:string id?:integer guid?:string message?:string error?:string"},
+    {"RecordSchema",
+     "format?:string id?:integer guid?:string message?:string prefix?:boolean stored?:string error?:string"},
     {"ReadRecord", "partition:integer offset:integer timestamp:integer key?:string|null key_base64?:string "
                    "key_schema?:RecordSchema value?:string|null value_base64?:string value_schema?:RecordSchema "
                    "headers:any[]"},
