@@ -157,23 +157,28 @@ static void fail_lanes(cnk_gateway_call *call, int error, const char *why) {
 }
 
 /* request/op_produce.h names these errors. */
-static bool leaves_open(int error) {
-    return error == CHRONIK_ESTORAGE || error == CHRONIK_ESHUTDOWN || error == CHRONIK_ECANCELED ||
-           error == CHRONIK_ETIMEDOUT;
+static bool leaves_open(const cnk_produce_part *part) {
+    return part->may_be_stored && (part->error == CHRONIK_ESTORAGE || part->error == CHRONIK_ESHUTDOWN ||
+                                   part->error == CHRONIK_ECANCELED || part->error == CHRONIK_ETIMEDOUT);
+}
+
+static const char *advice_for_repeat(const cnk_gateway_append *a) {
+    if (a->keyless) return "Send them again, unless a second copy is worse than a loss";
+    return a->idempotency_key.p
+               ? "Repeat the request with the same idempotency key"
+               : "A repeated request may store them twice, unless both have the header Idempotency-Key";
 }
 
 static const char *why_failed(cnk_gateway_call *call, const cnk_produce_part *part) {
     char why[CNK_FORWARD_WHY_BYTES];
     const int error = part->error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : part->error;
     const bool of_leader = error == CHRONIK_ELEADERUNAVAILABLE || error == CHRONIK_ENOTLEADER;
-    const char *text = of_leader          ? cnk_broker_forward_why(error, part->route.leader.id, why)
-                       : part->error_text ? part->error_text
-                                          : chronik_strerror(error);
-    if (!leaves_open(error)) return sentence(call, "%s", text);
-    return sentence(call, "the records may be stored or not (%s). %s", text,
-                    call->append->idempotency_key.p
-                        ? "Repeat the request with the same idempotency key"
-                        : "A repeated request may store them twice, unless both have the header Idempotency-Key");
+    const char *text = of_leader                   ? cnk_broker_forward_why(error, part->route.leader.id, why)
+                       : part->error_text          ? part->error_text
+                       : error == CHRONIK_ESTORAGE ? "a disk of the partition is full, or has failed"
+                                                   : chronik_strerror(error);
+    if (!leaves_open(part)) return sentence(call, "%s", text);
+    return sentence(call, "the records may be stored or not (%s). %s", text, advice_for_repeat(call->append));
 }
 
 /* The key's tag differs, or its batch has more records than this request has left. */
@@ -227,7 +232,7 @@ static void take_part(cnk_gateway_call *call, lane *l, const cnk_produce_part *p
         fail_other_request(call->append->run, l);
     } else if (error) {
         fail_lane(l, error, is_known ? NO_MEMORY : why_failed(call, part));
-        if (!is_known && !leaves_open(error)) return;
+        if (!is_known && !leaves_open(part)) return;
         o->state = CNK_GATEWAY_UNKNOWN;
         o->status = 504;
     } else {

@@ -19,6 +19,7 @@ typedef struct cnk_produce_part {
     int32_t leader_epoch;
     /* answered */
     int error;
+    bool may_be_stored;       /* false: even after an error that leaves outcomes open, this batch is not in the log */
     int32_t fault_record;     /* the record at fault (RecordErrors); -1: none */
     const char *error_text;   /* a constant sentence, or NULL */
     cnk_record_fault *faults; /* with `list_faults`, all records at fault; the caller's to free (cnk_free), or NULL */
@@ -102,7 +103,7 @@ struct cnk_produce {
  * deadline. Batches that one shard starts for a partition, all by name or all by id, keep their order. The version must
  * be CNK_PRODUCE_VERSION_INTERNAL and acks -1, or the call returns EINVAL. The data is needed until `done`, and `taken`
  * is not called. ESTORAGE, ESHUTDOWN, ECANCELED and, unless the operation is `certain`, ETIMEDOUT leave a batch's outcome
- * open. After any other error the batch is not in the log. A timeout or a cancel of a batch that was sent also leaves
+ * open, if `may_be_stored` is set. Otherwise the batch is not in the log. A timeout or a cancel of a batch that was sent also leaves
  * the outcomes of the partition's other batches under way open (E12).
  *
  * With a `key`, each partition stores its batch only if it does not remember the key (K15). Otherwise the part ends

@@ -81,6 +81,7 @@ static void on_deadline(cnk_deadline *deadline);
 static bool retriable(int error);
 
 static inline void part_reset(cnk_produce_part *part) {
+    part->may_be_stored = false;
     part->fault_record = -1;
     part->error_text = NULL;
     part->faults = NULL;
@@ -584,15 +585,16 @@ static void remember_refused(cnk_partition *p, const cnk_produce_part *part, int
         cnk_log_refused(cnk_replica_log(p->replica), &part->batch, retriable(code) ? code : 0);
 }
 
+static bool is_local(const cnk_produce_part *part) {
+    return part->op->version == CNK_PRODUCE_VERSION_INTERNAL && !part->op->forwarded;
+}
+
 static void refuse(cnk_partition *p, cnk_produce_part *part, int rc) {
+    if (rc == CHRONIK_ENOSPC && is_local(part)) part->error_text = "The disk is full. Free some space, and try again";
     rc = cnk_shard_route_error(rc);
     if (rc == CHRONIK_ENOTLEADER) part->route.leader = cnk_shard_route_leader(p);
     if (retriable(rc)) remember_refused(p, part, rc);
     answer(p->shard, part, rc);
-}
-
-static bool is_local(const cnk_produce_part *part) {
-    return part->op->version == CNK_PRODUCE_VERSION_INTERNAL && !part->op->forwarded;
 }
 
 int cnk_produce_open_outcome(const cnk_produce_part *part) {
@@ -628,6 +630,7 @@ static void wait_for_commit(cnk_partition *p, cnk_produce_part *part) {
     while (before != &p->produce.waiting && CNK_CONTAINER(before, cnk_produce_part, node)->index > part->index)
         before = before->prev;
     part->step = STEP_WAITING;
+    part->may_be_stored = true;
     if (is_local(part)) part->term = term_at(p, part->index);
     cnk_list_push_front(before, &part->node);
     if (part->op->taken == NULL) return;

@@ -428,6 +428,7 @@ static void leave_open(queue *q, cnk_flight *flight) {
     for (cnk_produce_part *part; (part = cnk_produce_first(&flight->parts)) != NULL;) {
         const int code = stop_code_of(part);
         const bool stopped = code != 0 && code != CHRONIK_ETIMEDOUT;
+        part->may_be_stored = true;
         if (!stopped) part->error_text = "The leader did not confirm the batch, so it may be in the log or not";
         finish(part, stopped ? code : cnk_produce_open_outcome(part));
     }

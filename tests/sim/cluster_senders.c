@@ -141,6 +141,7 @@ static void on_produced(cnk_produce *op) {
     }
     trace(t, "node %d, batch %d: %s", s->node + 1, x->number, chronik_error_name(b->error));
     if (b->error == CHRONIK_ESTORAGE || (b->error == CHRONIK_ETIMEDOUT && !op->certain)) {
+        if (!x->part.may_be_stored && --b->tries == 0) b->outcome = OUTCOME_REFUSED;
         if (!has_reason_to_be_open(x)) violation(t, "batch %d stays open before its time is up", x->number);
         return;
     }
