@@ -57,6 +57,13 @@ int cnk_codec_decompress(unsigned codec, const void *src, size_t len, uint64_t b
     return error ? undo(out, sink.start, error) : 0;
 }
 
+int cnk_codec_zlib_decompress(const void *src, size_t len, uint64_t bytes_max, cnk_writer *out) {
+    if (out->error) return out->error;
+    cnk_codec_sink sink = {.out = out, .start = out->len, .max = bounded(bytes_max)};
+    const int error = cnk_codec_zlib_inflate(src ? src : "", len, &sink);
+    return error ? undo(out, sink.start, error) : 0;
+}
+
 int cnk_codec_stream(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_codec_take *take, void *arg) {
     const cnk_codec_format *format = format_of(codec);
     if (format == NULL) return CHRONIK_EUNSUPPORTEDCODEC;

@@ -43,6 +43,9 @@ bool cnk_codec_level_valid(unsigned codec, int level);
  * ENOMEM, ETOOLARGE (the writer's own limit). NONE copies. */
 int cnk_codec_decompress(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_writer *out);
 
+/* Does the same for zlib's format (RFC 1950), which HTTP calls deflate. It is no codec of Kafka. */
+int cnk_codec_zlib_decompress(const void *src, size_t len, uint64_t bytes_max, cnk_writer *out);
+
 /* Gives what src[0..len) decompresses to, piece by piece, in order. A piece lives until `take` returns; another result
  * than 0, a negative one, ends the call, which returns it. Memory does not depend on how much comes out: a piece, which has
  * CNK_CODEC_PIECE_BYTES, or up to CNK_CODEC_WHOLE_BYTES where that is all, and the library's window (zstd: as the frame

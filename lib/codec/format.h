@@ -43,6 +43,7 @@ typedef struct cnk_codec_format {
 int cnk_codec_lz4_decompress_unchecked(const uint8_t *src, size_t len, cnk_codec_sink *sink);
 void cnk_codec_lz4_mistake(uint8_t *frame); /* of a frame that cnk_codec_lz4 has written */
 
+int cnk_codec_zlib_inflate(const uint8_t *src, size_t len, cnk_codec_sink *sink);
 extern const cnk_codec_format cnk_codec_gzip, cnk_codec_snappy, cnk_codec_lz4, cnk_codec_zstd;
 
 #endif

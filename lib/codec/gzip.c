@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "codec/format.h"
 
+#define WINDOW_ZLIB 15
 #define WINDOW_GZIP (15 + 16)       /* the largest window, gzip's header and trailer */
 #define INPUT_MAX ((size_t)1 << 30) /* zlib counts in unsigned int */
 
@@ -37,11 +38,11 @@ static int inflate_some(z_stream *z, const uint8_t *end, cnk_codec_sink *sink) {
     return rc == Z_OK ? 0 : CHRONIK_ECORRUPTMESSAGE;
 }
 
-static int gzip_decompress(const uint8_t *src, size_t len, cnk_codec_sink *sink) {
+static int inflate_all(int window, const uint8_t *src, size_t len, cnk_codec_sink *sink) {
     z_stream z = {.zalloc = z_alloc, .zfree = z_release, .next_in = (Bytef *)(uintptr_t)src};
     const uint8_t *end = src + len;
     if (len == 0) return CHRONIK_ECORRUPTMESSAGE;
-    if (inflateInit2(&z, WINDOW_GZIP) != Z_OK) return CHRONIK_ENOMEM;
+    if (inflateInit2(&z, window) != Z_OK) return CHRONIK_ENOMEM;
     int error;
     do {
         error = inflate_some(&z, end, sink);
@@ -49,6 +50,14 @@ static int gzip_decompress(const uint8_t *src, size_t len, cnk_codec_sink *sink)
     } while (error == 0);
     inflateEnd(&z);
     return error == 1 ? 0 : error;
+}
+
+static int gzip_decompress(const uint8_t *src, size_t len, cnk_codec_sink *sink) {
+    return inflate_all(WINDOW_GZIP, src, len, sink);
+}
+
+int cnk_codec_zlib_inflate(const uint8_t *src, size_t len, cnk_codec_sink *sink) {
+    return inflate_all(WINDOW_ZLIB, src, len, sink);
 }
 
 static int gzip_compress(int level, const uint8_t *src, size_t len, cnk_writer *out) {

@@ -1,4 +1,4 @@
-/* A body's buffer doubles as its bytes arrive, up to its declared length. A job inflates gzip, and the limit holds for both forms. */
+/* A body's buffer doubles as its bytes arrive, up to its declared length. A job inflates gzip and deflate, and the limit holds for both forms. */
 #include "http/body.h"
 
 #include <string.h>
@@ -17,6 +17,8 @@ static const cnk_http_refusal large_records = {413, CNK_HTTP_TOO_LARGE,
                                                "the body has more than 16 MiB; send fewer records in a request"};
 static const cnk_http_refusal bad_gzip = {400, CNK_HTTP_MALFORMED,
                                           "Content-Encoding says gzip, but the body is no whole gzip file"};
+static const cnk_http_refusal bad_deflate = {400, CNK_HTTP_MALFORMED,
+                                             "Content-Encoding says deflate, but the body is no whole zlib stream"};
 static const cnk_http_refusal no_memory = {503, CNK_HTTP_MEMORY, "out of memory"};
 
 const cnk_http_refusal *cnk_http_body_too_large(const http_exchange *x) {
@@ -93,8 +95,9 @@ typedef struct inflation {
 static int64_t inflate_body(chronik_job *job) {
     inflation *i = CNK_CONTAINER(job, inflation, job);
     const http_exchange *x = i->exchange;
-    i->code =
-        cnk_codec_decompress(CNK_CODEC_GZIP, x->content.data, x->content.len, x->request.content_max, &i->content);
+    const size_t most = x->request.content_max;
+    i->code = x->head.gzip ? cnk_codec_decompress(CNK_CODEC_GZIP, x->content.data, x->content.len, most, &i->content)
+                           : cnk_codec_zlib_decompress(x->content.data, x->content.len, most, &i->content);
     return CHRONIK_JOB_DONE;
 }
 
@@ -107,11 +110,12 @@ static void on_inflated(chronik_job *job) {
     cnk_wipe(x->content.data, x->content.len);
     cnk_writer_free(&x->content);
     x->content = i->content;
-    x->head.gzip = false;
+    const cnk_http_refusal *bad_body = x->head.gzip ? &bad_gzip : &bad_deflate;
+    x->head.gzip = x->head.deflate = false;
     if (c && i->code)
         cnk_http_exchange_refuse(c, i->code == CHRONIK_EBOMB    ? cnk_http_body_too_large(x)
                                     : i->code == CHRONIK_ENOMEM ? &no_memory
-                                                                : &bad_gzip);
+                                                                : bad_body);
     else if (c)
         cnk_http_enter(c, HTTP_BODY);
     if (c) cnk_http_memory_count(c);
@@ -123,7 +127,7 @@ static void on_inflated(chronik_job *job) {
 void cnk_http_body_finish(http_connection *c) {
     http_exchange *x = c->exchange;
     const cnk_net_tls_group *net = c->shard->net;
-    if (!x->head.gzip || x->content.len == 0) {
+    if ((!x->head.gzip && !x->head.deflate) || x->content.len == 0) {
         cnk_http_exchange_handle(c);
         return;
     }

@@ -22,7 +22,7 @@ static const cnk_http_refusal bad_coding = {501, CNK_HTTP_MALFORMED,
                                             "Transfer-Encoding must be 'chunked', given once; for gzip, "
                                             "use Content-Encoding"};
 static const cnk_http_refusal bad_encoding = {415, CNK_HTTP_MALFORMED,
-                                              "Content-Encoding must be gzip; or send the body uncompressed"};
+                                              "Content-Encoding must be gzip or deflate; or send the body as it is"};
 static const cnk_http_refusal long_target = {414, CNK_HTTP_TOO_LARGE,
                                              "the URL has more than 2047 bytes; send a long search as a POST's body"};
 static const cnk_http_refusal long_head = {431, CNK_HTTP_TOO_LARGE,
@@ -87,6 +87,7 @@ static void read_target(cnk_text target, cnk_http_head *head) {
     while (at > 0 && at < target.len && target.p[at] != '/' && target.p[at] != '?') at++;
     head->query = (cnk_text){target.p + at, target.len - at};
     head->path = take_until(&head->query, '?');
+    if (at > 0 && head->path.len == 0) head->path = cnk_text_of("/");
 }
 
 static const cnk_http_refusal *read_first_line(cnk_text line, head_facts *f) {
@@ -122,8 +123,11 @@ static const cnk_http_refusal *read_length(cnk_text value, head_facts *f) {
 
 /* Some clients name their character set here by mistake. */
 static void read_encoding(cnk_text value, head_facts *f) {
-    if (!f->head.gzip && (is_word(value, "gzip") || is_word(value, "x-gzip")))
+    const bool is_first = !f->head.gzip && !f->head.deflate;
+    if (is_first && (is_word(value, "gzip") || is_word(value, "x-gzip")))
         f->head.gzip = true;
+    else if (is_first && is_word(value, "deflate"))
+        f->head.deflate = true;
     else if (value.len > 0 && !is_word(value, "identity") && !is_word(value, "utf-8") && !is_word(value, "utf8"))
         f->has_unknown_encoding = true;
 }
@@ -201,13 +205,15 @@ const cnk_http_refusal *cnk_http_head_too_long(cnk_text bytes) {
 
 /* ---- chunks (RFC 9112, 7.1) ------------------------------------------------------------------------------------------ */
 
-/*     SIZE [EXTENSION] SIZE_LF ─► DATA DATA_CR DATA_LF ─► SIZE
- *                         └─ size 0 ─► TRAILER_START ─► TRAILER TRAILER_LF ─► TRAILER_START
- *                                           └─► LAST_LF ─► done */
-enum { SIZE, EXTENSION, SIZE_LF, DATA, DATA_CR, DATA_LF, TRAILER_START, TRAILER, TRAILER_LF, LAST_LF, WRONG };
+/*     SIZE [[BLANK] EXTENSION] SIZE_LF ─► DATA DATA_CR DATA_LF ─► SIZE
+ *                                 └─ size 0 ─► TRAILER_START ─► TRAILER TRAILER_LF ─► TRAILER_START
+ *                                                   └─► LAST_LF ─► done */
+enum { SIZE, BLANK, EXTENSION, SIZE_LF, DATA, DATA_CR, DATA_LF, TRAILER_START, TRAILER, TRAILER_LF, LAST_LF, WRONG };
+
+static int read_blank_byte(char byte) { return byte == ';' ? EXTENSION : is_blank(byte) ? BLANK : WRONG; }
 
 static int read_size_byte(cnk_http_chunks *c, char byte) {
-    if (!isxdigit(byte)) return c->digits == 0 ? WRONG : byte == '\r' ? SIZE_LF : byte == ';' ? EXTENSION : WRONG;
+    if (!isxdigit(byte)) return c->digits == 0 ? WRONG : byte == '\r' ? SIZE_LF : read_blank_byte(byte);
     if (++c->digits > 16) return WRONG;
     c->left = c->left << 4 | (uint64_t)(isdigit(byte) ? byte - '0' : tolower(byte) - 'a' + 10);
     return SIZE;
@@ -217,6 +223,7 @@ static int read_size_byte(cnk_http_chunks *c, char byte) {
 static int read_chunk_byte(cnk_http_chunks *c, char byte) {
     switch (c->state) {
     case SIZE: return read_size_byte(c, byte);
+    case BLANK: return read_blank_byte(byte);
     case EXTENSION: return byte == '\r' ? SIZE_LF : is_control(byte) ? WRONG : EXTENSION;
     case SIZE_LF: return byte != '\n' ? WRONG : c->left > 0 ? DATA : TRAILER_START;
     case DATA_CR: return byte == '\r' ? DATA_LF : WRONG;
@@ -233,7 +240,7 @@ size_t cnk_http_chunks_read(cnk_http_chunks *c, cnk_text bytes, cnk_text *ret_da
     while (used < bytes.len && c->state != DATA && !c->done && !c->refusal) {
         c->state = (uint8_t)read_chunk_byte(c, bytes.p[used++]);
         if (c->state == WRONG) c->refusal = &bad_chunk;
-        if ((c->state == EXTENSION || c->state == TRAILER) && ++c->extra_bytes > CNK_HTTP_HEAD_MAX)
+        if ((c->state == BLANK || c->state == EXTENSION || c->state == TRAILER) && ++c->extra_bytes > CNK_HTTP_HEAD_MAX)
             c->refusal = &long_extras;
     }
     *ret_data = (cnk_text){bytes.p + used, 0};

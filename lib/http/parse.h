@@ -28,7 +28,7 @@ typedef struct cnk_http_refusal {
 typedef struct cnk_http_head {
     cnk_text method, path, query; /* point into the head; the path has no scheme and no host */
     uint64_t content_length;      /* UINT64_MAX: that or more */
-    bool chunked, gzip;
+    bool chunked, gzip, deflate;
     bool expects_continue;
     bool takes_chunks; /* the client can read a chunked answer */
     bool keeps_alive;  /* another request may follow on the connection */

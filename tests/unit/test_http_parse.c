@@ -103,7 +103,7 @@ static size_t read_chunks(const char *bytes, size_t piece, cnk_http_chunks *ret_
 }
 
 START_TEST(test_chunks_end_at_the_same_byte_however_they_are_cut) {
-    static const char body[] = "3\r\nabc\r\n00A;x=\"y\"\r\n\r\n0\r\n\r\nxyz\r\n0\r\nSum: 1\r\n\r\nGET";
+    static const char body[] = "3\r\nabc\r\n00A ;x=\"y\"\r\n\r\n0\r\n\r\nxyz\r\n0\r\nSum: 1\r\n\r\nGET";
     for (size_t piece = 1; piece < sizeof body; piece++) {
         char data[64];
         cnk_http_chunks chunks;

@@ -674,8 +674,8 @@ START_TEST(http_is_understood_as_others_speak_it) {
     } rows[] = {
         {"GET http://a.example:6092/health HTTP/1.1\r\nHost: a.example\r\n\r\n", "200", "\"status\":\"ok\""},
         {"GET HTTPS://[::1]/ready?now=1 HTTP/1.1\r\n\r\n", "200", "\"ready\""},
-        {"GET http://a.example HTTP/1.1\r\n\r\n", "404", "no such path; try /health"},
-        {"GET http://a.example?/health HTTP/1.1\r\n\r\n", "404", "no such path; try /health"},
+        {"GET http://a.example HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n", "200", "\"tagline\""},
+        {"GET http://a.example?/health HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n", "200", "\"tagline\""},
         {"\r\nGET /health HTTP/1.1\r\n\r\n", "200", "\"status\":\"ok\""},
         {"\r\n\r\nHEAD /health HTTP/1.1\r\n\r\n", "200", "Content-Length: 16\r\n"},
         {"GET /health\n\n", "200", "\"status\":\"ok\""},
