@@ -61,17 +61,9 @@ static int put_health(chronik_node *node, cnk_http_request *r) {
 }
 
 static int put_ready(chronik_node *node, cnk_http_request *r) {
-    cnk_wal_stats wal;
-    cnk_wal_stats_get(node->rt.wal, &wal);
-    const int state = atomic_load(&node->rt.state);
-    const char *status = state > CNK_RUNTIME_READY                                         ? "not ready"
-                         : wal.fenced                                                      ? "fenced"
-                         : state == CNK_RUNTIME_READY && cnk_runtime_check_full(&node->rt) ? "full"
-                         : !cnk_broker_has_majority(node->rt.broker)                       ? "without a majority"
-                         : state < CNK_RUNTIME_READY                                       ? "not ready"
-                                                                                           : "ready";
-    cnk_json_message(r->body, "status", status);
-    return strcmp(status, "ready") == 0 ? 200 : 503;
+    const char *against = cnk_runtime_why_unready(&node->rt);
+    cnk_json_message(r->body, "status", against ? against : "ready");
+    return against ? 503 : 200;
 }
 
 static int put_caught_up(chronik_node *node, cnk_http_request *r) {
@@ -111,12 +103,15 @@ static bool is_read(const cnk_http_request *r) {
 }
 static bool is_registry_port(const cnk_http_request *r) { return strcmp(r->listener, "registry") == 0; }
 
-/* NULL: the request is no probe. */
+/* NULL: the request is no probe. HAProxy asks with OPTIONS, and for / unless it is given a path. */
 static const probe *probe_of(const cnk_http_request *r) {
     static const probe probes[] = {
         {"/health", put_health}, {"/ready", put_ready}, {"/ready/caught-up", put_caught_up}, {"/metrics", put_metrics}};
+    const bool is_options = strcmp(r->method, "OPTIONS") == 0;
+    const char *path = is_options && strcmp(r->path, "/") == 0 ? "/ready" : r->path;
+    if ((!is_read(r) && !is_options) || is_registry_port(r)) return NULL;
     for (size_t i = 0; i < sizeof probes / sizeof *probes; i++)
-        if (strcmp(r->path, probes[i].path) == 0) return is_read(r) && !is_registry_port(r) ? &probes[i] : NULL;
+        if (strcmp(path, probes[i].path) == 0) return is_options && probes[i].put == put_metrics ? NULL : &probes[i];
     return NULL;
 }
 

@@ -1,7 +1,8 @@
 /* Hands a request to es_write.c or es_search.c, and answers the two by which clients test a connection:
  *
  *     GET /                  the node, and the version of Elasticsearch whose API is followed
- *     GET /_cluster/health   green; yellow if a replica is out of sync; red if a partition has no leader. Only topics that the caller may read count
+ *     GET /_cluster/health   green; yellow if a replica is out of sync; red if a partition has no leader. Only topics that the caller may read count.
+ *                            It is never green while /ready fails
  *
  * Each path also exists below /_documents, where hits are documents instead of records. It is a prefix since every client can be given one.
  * It becomes a parameter here, and reaches other nodes as that.
@@ -22,6 +23,7 @@
 #include "rest/es_write.h"
 #include "rest/rest.h"
 #include "rest/routes.h"
+#include "runtime/disk_status.h"
 
 #define DOCUMENTS_PREFIX "/_documents"
 #define API_VERSION "7.17.0"
@@ -94,17 +96,24 @@ static int colour_wanted(const cnk_http_request *r) {
     return wanted;
 }
 
+/* Other nodes take the records of a node that is full. */
+static int colour_of(const cnk_runtime *rt, const health *h, const char *unready) {
+    if (h->led < h->partitions || cnk_broker_controller(rt->broker) < 0) return RED;
+    if (unready) return rt->peer_count > 1 && strcmp(unready, "full") == 0 ? YELLOW : RED;
+    return h->in_sync < h->replicas ? YELLOW : GREEN;
+}
+
 static int put_health(const cnk_http_request *r) {
-    const cnk_runtime *rt = cnk_rest_of(r)->rt;
+    cnk_runtime *rt = cnk_rest_of(r)->rt;
     const int wanted = colour_wanted(r);
     if (wanted == COLOURS) return 400;
     const health h = health_of(r);
-    const int colour = h.led < h.partitions || cnk_broker_controller(rt->broker) < 0 ? RED
-                       : h.in_sync < h.replicas                                      ? YELLOW
-                                                                                     : GREEN;
+    const char *unready = cnk_runtime_why_unready(rt);
+    const int colour = colour_of(rt, &h, unready);
     cnk_json_object(r->body, NULL);
     cnk_json_string(r->body, "cluster_name", "chronik");
     cnk_json_string(r->body, "status", colours[colour]);
+    if (unready) cnk_json_string(r->body, "node_status", unready);
     cnk_json_bool(r->body, "timed_out", colour > wanted);
     cnk_json_uint(r->body, "active_primary_shards", h.led);
     cnk_json_uint(r->body, "active_shards", h.in_sync);

@@ -64,6 +64,15 @@ bool cnk_runtime_check_full(cnk_runtime *rt) {
     return full;
 }
 
+const char *cnk_runtime_why_unready(cnk_runtime *rt) {
+    const int state = atomic_load(&rt->state);
+    if (state > CNK_RUNTIME_READY) return "not ready";
+    if (cnk_wal_is_fenced(rt->wal)) return "fenced";
+    if (state == CNK_RUNTIME_READY && cnk_runtime_check_full(rt)) return "full";
+    if (!cnk_broker_has_majority(rt->broker)) return "without a majority";
+    return state < CNK_RUNTIME_READY ? "not ready" : NULL;
+}
+
 static void on_tick(void *arg) { (void)cnk_runtime_check_full(arg); }
 
 static void look(chronik_post *post) {

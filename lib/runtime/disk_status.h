@@ -10,6 +10,8 @@ void cnk_runtime_disk_unwatch(cnk_runtime *rt); /* likewise; also where it was n
 void cnk_runtime_room_wanted(cnk_runtime *rt, const chronik_loop *from);
 /* Shard 0's thread: are producers refused, since the disk is full? Tells of it when it begins, and when it is over. */
 bool cnk_runtime_check_full(cnk_runtime *rt);
+/* Shard 0's thread: returns why the node does not serve producers, in the words of /ready; or NULL if it does. */
+const char *cnk_runtime_why_unready(cnk_runtime *rt);
 void cnk_runtime_damaged(cnk_runtime *rt, uint64_t stream, const chronik_error *what); /* any thread */
 void cnk_runtime_damages_log(cnk_runtime *rt);            /* shard 0's thread, or no loop runs */
 uint64_t cnk_runtime_damage_count(const cnk_runtime *rt); /* places found since the start; with a broker */
