@@ -12,6 +12,7 @@
  *
  * The key is admin.api.key; where that is not set, the file admin.key in the data directory, which the first start makes. It is shown as
  * `X-API-Key: KEY`, as `Authorization: Bearer KEY`, or as Basic's password, which is all that most log shippers can send.
+ * Elasticsearch's clients send `Authorization: ApiKey`, with the key itself or with a pair like Basic's.
  * Such a request has the file read again, once a second at most, so a new key counts at once.
  *
  * The console's cookie (session.c) counts as the key or the login for which it was given.
@@ -152,6 +153,7 @@ static bool may_show_key(const char *head) {
     if (len != SIZE_MAX && len > 0) return true;
     len = cnk_http_header(head, "Authorization", &text);
     if (len != SIZE_MAX && len > 6 && strncasecmp(text, "Basic ", 6) == 0) return true;
+    if (len != SIZE_MAX && len > 7 && strncasecmp(text, "ApiKey ", 7) == 0) return true;
     return len != SIZE_MAX && len > 7 && len < 7 + ADMIN_KEY_BYTES && strncasecmp(text, "Bearer ", 7) == 0;
 }
 
@@ -224,6 +226,8 @@ bool cnk_rest_shows_key(const cnk_http_request *r) {
     len = cnk_http_header(r->head, "Authorization", &text);
     if (len != SIZE_MAX && len > 6 && strncasecmp(text, "Basic ", 6) == 0)
         return is_key_as_password(r, (cnk_text){text + 6, len - 6});
+    if (len != SIZE_MAX && len > 7 && strncasecmp(text, "ApiKey ", 7) == 0)
+        return is_key(cnk_rest_of(r), text + 7, len - 7) || is_key_as_password(r, (cnk_text){text + 7, len - 7});
     return len != SIZE_MAX && len > 7 && strncasecmp(text, "Bearer ", 7) == 0 &&
            is_key(cnk_rest_of(r), text + 7, len - 7);
 }
@@ -273,14 +277,23 @@ static bool is_local(const cnk_http_request *r) {
            !is_passed_on(r->head);
 }
 
-/* A browser names the page that asks. */
+/* Only a browser sets this header, and it knows the address that it has asked. */
+static bool says_same_origin(const cnk_http_request *r) {
+    cnk_text site = {NULL, 0};
+    site.len = cnk_http_header(r->head, "Sec-Fetch-Site", &site.p);
+    return site.p && cnk_text_is(site, "same-origin");
+}
+
+/* A browser names the page that asks. A proxy may have dropped the port from Host, as nginx's $host does. */
 static bool is_foreign(const cnk_http_request *r) {
     const char *origin = NULL, *host = NULL;
     const size_t len = cnk_http_header(r->head, "Origin", &origin), host_len = cnk_http_header(r->head, "Host", &host);
     const char *at = len == SIZE_MAX ? NULL : memchr(origin, '/', len);
     if (len == SIZE_MAX) return false;
     if (!at || host_len == SIZE_MAX || len < (size_t)(at + 2 - origin)) return true;
-    return len - (size_t)(at + 2 - origin) != host_len || strncasecmp(at + 2, host, host_len) != 0;
+    const size_t page_len = len - (size_t)(at + 2 - origin);
+    const bool lacks_port = page_len > host_len && host_of(at + 2, page_len) == host_len && says_same_origin(r);
+    return (page_len != host_len && !lacks_port) || strncasecmp(at + 2, host, host_len) != 0;
 }
 
 bool cnk_rest_is_from_page(const cnk_http_request *r) {

@@ -218,6 +218,20 @@ static int begin_logout(rest_task *task, cnk_http_request *r) {
 
 /* ---- both ----------------------------------------------------------------------------------------------------------- */
 
+static int refuse_other_page(const cnk_http_request *r) {
+    const char *origin = "", *host = "";
+    const size_t origin_len = cnk_http_header(r->head, "Origin", &origin);
+    const size_t host_len = cnk_http_header(r->head, "Host", &host);
+    char why[512];
+    snprintf(why, sizeof why,
+             "only this node's own page may log in and out: the request needs the header X-Chronik-Page, and its "
+             "Origin (%.*s) must match its Host (%.*s). A proxy must pass Host on with its port; in nginx, use "
+             "'proxy_set_header Host $http_host'",
+             origin_len < 100 ? (int)origin_len : 0, origin ? origin : "", host_len < 100 ? (int)host_len : 0,
+             host ? host : "");
+    return cnk_http_refuse(r, 403, why);
+}
+
 /* console.read.only does not apply: a read-only page needs its login too. */
 static int run(cnk_http_request *r, const char *route, int (*begin)(rest_task *task, cnk_http_request *r)) {
     r->route = route;
@@ -225,10 +239,7 @@ static int run(cnk_http_request *r, const char *route, int (*begin)(rest_task *t
         r->headers = "Allow: POST\r\n";
         return cnk_http_refuse(r, 405, "use POST");
     }
-    if (!cnk_rest_is_from_page(r))
-        return cnk_http_refuse(r, 403,
-                               "only this node's own page may log in and out: the request needs the header "
-                               "X-Chronik-Page, and its Origin must match its Host");
+    if (!cnk_rest_is_from_page(r)) return refuse_other_page(r);
     if (atomic_load(&cnk_rest_of(r)->rt->state) != CNK_RUNTIME_READY)
         return cnk_http_refuse(r, 503, "the node is not ready");
     return cnk_rest_task_run(r, sizeof(session_change), NULL, begin);
