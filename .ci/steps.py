@@ -191,6 +191,7 @@ OTHERS = [
     *in_setups('http/ci_retries', 15, 'bystander shards'),
     script('http/ci_styles', 5),
     script('http/ci_bulk', 15),
+    script('http/ci_bulk_full', 35),
     script('http/ci_bulk_shippers', 45),
     script('http/ci_neighbours', 10),
     script('http/ci_read', 25),

@@ -1,6 +1,6 @@
 /* Elasticsearch's _bulk. It stores each document as rest/es_write.c does, and answers for each item.
  *
- *     parse ─► for each index: check it ─► (make it, below /_documents) ─► append its items ─► write the answer
+ *     parse ─► for each index: check it ─► (make it) ─► append its items ─► write the answer
  *
  * Nothing is stored before the whole body is parsed. The items of an index keep their order in each partition.
  *
@@ -17,11 +17,20 @@
 #include "http/text.h"
 #include "query/hits.h"
 #include "rest/es_write.h"
+#include "rest/rest.h"
+#include "runtime/state.h"
 
 #define DOCUMENTS_PREFIX "/_documents/"
 #define NO_MEMORY "the node is out of memory; try again"
 
-enum { PARSED_HERE_BYTES_MAX = 64 << 10, TOPIC_PAUSE_MS = 20 };
+enum { PARSED_HERE_BYTES_MAX = 64 << 10, TOPIC_PAUSE_MS = 20, LOG_PAUSE_MS = 10000 };
+
+/* What makes a client send items again. */
+typedef enum client_kind {
+    READS_BOTH,   /* the request's status, or an item's */
+    READS_STATUS, /* only the request's status */
+    READS_ITEMS   /* only an item's status: it gives up after any other status than 200 */
+} client_kind;
 
 /* An item of the body, and what has become of it. */
 typedef struct result {
@@ -34,8 +43,10 @@ typedef struct result {
 
 typedef struct bulk {
     cnk_gateway_call call;
-    bool creates;        /* missing indices */
-    bool ignores_status; /* the client does: see cnk_http_ignores_status */
+    bool creates;      /* missing topics */
+    bool of_documents; /* the path is below /_documents, so a new topic is compacted */
+    client_kind client;
+    int status; /* of the answer */
     uint64_t begun_ns, took_ms;
     chronik_error error;
     cnk_gateway_bulk_items items;
@@ -78,6 +89,13 @@ static const char *error_type(const result *r) {
     return r->status >= 500 ? "unavailable_shards_exception" : "illegal_argument_exception";
 }
 
+static void put_error(cnk_writer *to, const result *r) {
+    cnk_json_object(to, "error");
+    cnk_json_string(to, "type", error_type(r));
+    cnk_json_string(to, "reason", r->why);
+    cnk_json_object_end(to);
+}
+
 static void put_result(cnk_writer *to, const result *r) {
     cnk_json_object(to, NULL);
     cnk_json_object(to, r->item->action);
@@ -89,27 +107,38 @@ static void put_result(cnk_writer *to, const result *r) {
     else
         cnk_json_stringf(to, "_id", "%" PRId32 "-%" PRId64, r->record->outcome->partition, r->record->offset);
     cnk_json_int(to, "status", r->status);
-    if (r->why) {
-        cnk_json_object(to, "error");
-        cnk_json_string(to, "type", error_type(r));
-        cnk_json_string(to, "reason", r->why);
-        cnk_json_object_end(to);
-    } else {
+    if (r->why)
+        put_error(to, r);
+    else
         cnk_rest_es_put_stored(to, "created", r->record->offset);
+    cnk_json_object_end(to);
+    cnk_json_object_end(to);
+}
+
+/* Returns the item whose status the whole request gets, so that the client repeats it; or NULL for status 200. A repeat
+ * doubles the stored items, so it is asked for beside them only if the client would lose the others. */
+static const result *cause_of_repeat(const bulk *b) {
+    const result *cause = NULL;
+    for (const result *r = b->results; r < b->results + b->items.count; r++) {
+        if (!r->why && b->client != READS_STATUS) return NULL;
+        if (cnk_http_may_pass(r->status) && (!cause || r->status > cause->status)) cause = r;
     }
-    cnk_json_object_end(to);
-    cnk_json_object_end(to);
+    return b->client == READS_ITEMS ? NULL : cause;
 }
 
 /* The answer has no limit of its own: the documents are stored by now, and the body's limits bound it. */
 static int put_answer(cnk_service_task *task) {
     bulk *b = cnk_gateway_call_of(task);
     cnk_writer *to = &b->call.body;
+    const result *cause = cause_of_repeat(b);
     bool errors = false;
+    b->status = cause ? cause->status : 200;
     for (size_t i = 0; i < b->items.count; i++) errors |= b->results[i].why != NULL;
     cnk_writer_free(to);
     cnk_writer_growing(to, 0);
     cnk_json_object(to, NULL);
+    if (cause) put_error(to, cause);
+    if (cause) cnk_json_int(to, "status", cause->status);
     cnk_json_uint(to, "took", b->took_ms);
     cnk_json_bool(to, "errors", errors);
     cnk_json_array(to, "items");
@@ -119,25 +148,43 @@ static int put_answer(cnk_service_task *task) {
     return 0;
 }
 
-/* A client that ignores the items' statuses has to repeat the whole request, or it loses them. */
+/* Many shippers drop refused items in silence. An index's name may have any bytes, so only a valid one is logged. */
+static void log_dropped(const bulk *b) {
+    const result *first = NULL;
+    size_t count = 0;
+    for (const result *r = b->results; r < b->results + b->items.count; r++)
+        if (r->why && !cnk_http_may_pass(r->status) && count++ == 0) first = r;
+    _Atomic uint64_t *quiet = &b->call.rest->bulk_quiet_until_ns;
+    if (!first || now_ns(b) < atomic_load(quiet)) return;
+    atomic_store(quiet, now_ns(b) + LOG_PAUSE_MS * UINT64_C(1000000));
+    const char *index = first->item->index;
+    cnk_runtime_log(b->call.rt, CHRONIK_LOG_WARN,
+                    "_bulk has refused %zu of %zu items from %s, and a repeat will not help. The first is for the "
+                    "index '%s', and has status %d (%s); the answer says why",
+                    count, b->items.count, b->call.caller.peer.host,
+                    cnk_topic_name_check(index, strlen(index), NULL) == 0 ? index : "?", first->status,
+                    error_type(first));
+}
+
 static void send_answer(cnk_service_task *task) {
     bulk *b = cnk_gateway_call_of(task);
-    int status = 200;
-    for (size_t i = 0; i < b->items.count && b->ignores_status; i++)
-        if (cnk_http_may_pass(b->results[i].status)) status = b->results[i].status;
-    cnk_gateway_answer(&b->call, status);
+    log_dropped(b);
+    cnk_gateway_answer(&b->call, b->status);
 }
 
 /* ---- one index -------------------------------------------------------------------------------------------------------- */
 
 static const char *index_of(const bulk *b) { return b->storing[b->first]->item->index; }
 
+/* Elasticsearch's clients send an item again only after 429. */
+static int item_status(int status) { return status == 503 ? 429 : status; }
+
 static void refuse_index(bulk *b, int status, const char *why) {
     const size_t size = strlen(why) + 1;
     char *copy = cnk_gateway_array(&b->call, size, 1);
     if (copy) memcpy(copy, why, size);
     for (size_t i = b->first; i < b->end; i++) {
-        b->storing[i]->status = status;
+        b->storing[i]->status = item_status(status);
         b->storing[i]->why = copy ? copy : NO_MEMORY;
     }
 }
@@ -149,7 +196,7 @@ static void on_appended(cnk_service_task *task) {
         result *r = b->storing[b->first + i];
         r->record = &b->append.records[i];
         r->why = r->record->outcome->why;
-        r->status = r->why ? r->record->outcome->status : 201;
+        r->status = r->why ? item_status(r->record->outcome->status) : 201;
         if (r->id_made && (!topic || !topic->settings.compact)) r->item->id.p = NULL; /* it finds no document */
     }
     next_index(b);
@@ -189,7 +236,12 @@ static bool append(bulk *b, const cnk_meta_topic *topic) {
         bytes += item->id.len + item->document.len;
     }
     (void)cnk_gateway_charge(&b->call, CNK_QUOTA_PRODUCE, bytes);
-    b->append = (cnk_gateway_append){.topic = index_of(b), .records = records, .count = count, .each_alone = true};
+    b->append = (cnk_gateway_append){.topic = index_of(b),
+                                     .records = records,
+                                     .count = count,
+                                     .keyless = true,
+                                     .creates = b->creates && !topic,
+                                     .each_alone = true};
     cnk_gateway_append_run(&b->call, &b->append, on_appended);
     return true;
 }
@@ -205,16 +257,18 @@ static void look_again(cnk_service_task *task) {
 static void on_created(cnk_service_task *task) {
     bulk *b = cnk_gateway_call_of(task);
     if (task->error == 0 || task->error == CHRONIK_ETOPICEXISTS) {
-        if (task->error == 0) cnk_gateway_audit_change(&b->call, "CreateTopics", "topic", index_of(b));
+        if (task->error == 0 && (b->of_documents || b->topic.partitions_made > 0))
+            cnk_gateway_audit_change(&b->call, "CreateTopics", "topic", index_of(b));
         look_again(task);
         return;
     }
-    refuse_index(b, cnk_gateway_status_of(task->error),
+    const bool lacks_nodes = task->error == CHRONIK_EINVALIDREPLICATION;
+    refuse_index(b, lacks_nodes ? 503 : cnk_gateway_status_of(task->error),
                  task->text && task->text[0] ? task->text : chronik_strerror(task->error));
     next_index(b);
 }
 
-/* Makes the index as PUT /INDEX does without a body. */
+/* Makes the topic as a producer does; below /_documents, as PUT /INDEX does without a body. */
 static void create(bulk *b) {
 #define TEXT(literal)                                                                                                  \
     { literal, sizeof(literal) - 1 }
@@ -226,32 +280,35 @@ static void create(bulk *b) {
                                   .partitions = -1,
                                   .replication = -1,
                                   .settings = settings,
-                                  .setting_count = sizeof settings / sizeof settings[0]};
+                                  .setting_count = !b->of_documents ? 0 : sizeof settings / sizeof settings[0]};
     b->create = (cnk_create_topics){.context = cnk_gateway_context(&b->call, CNK_GATEWAY_APPEND_MS),
                                     .timeout_ms = CNK_GATEWAY_APPEND_MS,
-                                    .index = true,
+                                    .index = b->of_documents,
+                                    .automatic = !b->of_documents,
                                     .topics = &b->topic,
                                     .topic_count = 1};
     if (b->call.waiter) cnk_http_wait(b->call.waiter, 2 * (int64_t)CNK_GATEWAY_APPEND_MS);
     cnk_service_create_topics(&b->call.task, &b->create, on_created);
 }
 
-static bool may_create(const bulk *b, char ret_why[CNK_RUNTIME_WHY_BYTES]) {
-    const cnk_runtime_caller *user = &b->call.caller;
-    return cnk_runtime_caller_may(user, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, index_of(b), ret_why) &&
-           (cnk_shard_may_use(&user->context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME)) ||
-            cnk_runtime_caller_may(user, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, index_of(b), ret_why));
+static bool may_create(const bulk *b) {
+    const cnk_context *user = &b->call.caller.context;
+    const cnk_text name = cnk_text_of(index_of(b));
+    return cnk_shard_may_use(user, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, name) &&
+           (cnk_shard_may_use(user, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME)) ||
+            cnk_shard_may_use(user, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, name));
 }
 
-/* Returns true if an operation has begun. Otherwise the index's items are refused. */
+/* Returns true if an operation has begun. Otherwise the index's items are refused. Without the right to make a topic, the
+ * append finds out whether it is really missing. */
 static bool begin_index(bulk *b) {
-    char why[CNK_RUNTIME_WHY_BYTES];
+    chronik_error err = CHRONIK_ERROR_INIT;
     const cnk_meta_topic *topic = cnk_gateway_topic(&b->call, index_of(b));
-    if (topic || !b->creates) {
+    if (!topic && cnk_topic_name_check(index_of(b), strlen(index_of(b)), &err) != 0) {
+        refuse_index(b, 400, index_of(b)[0] == '<' ? "date math is not offered; put the date into the name" : err.text);
+    } else if (topic || !b->creates || !may_create(b)) {
         if (append(b, topic)) return true;
         refuse_index(b, 503, NO_MEMORY);
-    } else if (!may_create(b, why)) {
-        refuse_index(b, 403, why);
     } else if (!b->create_asked) {
         create(b);
         return true;
@@ -316,17 +373,37 @@ static void on_parsed(cnk_service_task *task) {
         cnk_gateway_refuse(&b->call, task->error == CHRONIK_ETOOLARGE ? 413 : 400, "%s", b->error.text);
 }
 
+/* rsyslog and syslog-ng do not read the items. Node's helper does not repeat a request. */
+static client_kind client_of(const cnk_http_request *r) {
+    const cnk_text agent = cnk_gateway_header(r, "User-Agent");
+    if (cnk_http_ignores_status(r) || cnk_http_text_has(agent, cnk_text_of("syslog-ng"))) return READS_STATUS;
+    const bool is_node = cnk_http_text_has(agent, cnk_text_of("search-js/")) ||
+                         cnk_http_text_has(agent, cnk_text_of("elastic-transport-js/"));
+    return is_node ? READS_ITEMS : READS_BOTH;
+}
+
+/* Returns true, or has ended the call with a refusal. */
+static bool require_no_effect(cnk_gateway_call *call) {
+    for (size_t i = 0; i < call->arguments.count; i++) {
+        const cnk_gateway_argument *a = &call->arguments.at[i];
+        if (cnk_gateway_bulk_option_of(cnk_text_of(a->name), a->text) != CNK_GATEWAY_BULK_NOT_OFFERED) continue;
+        cnk_gateway_refuse(call, 400, "the parameter '%s' is not offered with this value; leave it out", a->name);
+        return false;
+    }
+    return true;
+}
+
 static void begin(cnk_gateway_call *call, const cnk_http_request *r) {
     bulk *b = (bulk *)call;
     if (cnk_gateway_header(r, "Idempotency-Key").p) {
         cnk_gateway_refuse(call, 400, "_bulk takes no Idempotency-Key; use /_topics/TOPIC/records");
         return;
     }
-    if (!cnk_gateway_require_quota(call, CNK_QUOTA_PRODUCE)) return;
-    if (strcmp(r->path, DOCUMENTS_PREFIX "_bulk") == 0) call->name[0] = '\0';
-    b->creates = strncmp(r->path, DOCUMENTS_PREFIX, strlen(DOCUMENTS_PREFIX)) == 0 &&
-                 cnk_conf_bool(call->rt->conf, CNK_CONF_AUTO_CREATE);
-    b->ignores_status = cnk_http_ignores_status(r);
+    if (!require_no_effect(call) || !cnk_gateway_require_quota(call, CNK_QUOTA_PRODUCE)) return;
+    b->of_documents = strncmp(r->path, DOCUMENTS_PREFIX, strlen(DOCUMENTS_PREFIX)) == 0;
+    if (b->of_documents && strcmp(call->name, "_documents") == 0) call->name[0] = '\0';
+    b->creates = cnk_conf_bool(call->rt->conf, CNK_CONF_AUTO_CREATE);
+    b->client = client_of(r);
     b->begun_ns = now_ns(b);
     b->error = (chronik_error)CHRONIK_ERROR_INIT;
     if (call->waiter) cnk_http_wait(call->waiter, CNK_GATEWAY_APPEND_MS);
@@ -340,11 +417,17 @@ static void cancel(cnk_gateway_call *call) {
         cnk_service_task_cancel(&call->task);
 }
 
-/* Clients send these by habit. None changes what is stored. */
-static const cnk_gateway_parameter parameters[] = {{.name = "refresh", .kind = CNK_GATEWAY_TEXT},
-                                                   {.name = "timeout", .kind = CNK_GATEWAY_TEXT},
-                                                   {.name = "filter_path", .kind = CNK_GATEWAY_TEXT},
-                                                   {.name = "pretty", .kind = CNK_GATEWAY_TEXT},
+/* Clients send these by habit. None changes what is stored. Each takes any text. */
+static const cnk_gateway_parameter parameters[] = {{.name = "refresh"},
+                                                   {.name = "timeout"},
+                                                   {.name = "filter_path"},
+                                                   {.name = "pretty"},
+                                                   {.name = "routing"},
+                                                   {.name = "_source"},
+                                                   {.name = "pipeline"},
+                                                   {.name = "require_alias"},
+                                                   {.name = "require_data_stream"},
+                                                   {.name = "wait_for_active_shards"},
                                                    {0}};
 
 const cnk_gateway_handler cnk_gateway_bulk_handler = {.size = sizeof(bulk),

@@ -4,7 +4,7 @@
  *     {"message":"hello"}
  *
  * A line that is no known action fails the whole body, because the lines behind it could be either kind. Any other
- * mistake fails only its item. Blank lines between items are skipped.
+ * mistake fails only its item. Blank lines between items are skipped, and so is a byte order mark at the start.
  *
  * Any thread. */
 #include "gateway/bulk_parse.h"
@@ -60,7 +60,7 @@ static void refuse(cnk_gateway_bulk_item *item, const char *why) {
 }
 
 static int read_index(parser *p, const cnk_json_value *v, cnk_gateway_bulk_item *item) {
-    if (v->type != CNK_JSON_STRING || strlen(v->text.p) != v->text.len) {
+    if (v->type != CNK_JSON_STRING || v->text.len == 0 || strlen(v->text.p) != v->text.len) {
         refuse(item, "_index must be the name of a topic");
         return 0;
     }
@@ -79,10 +79,40 @@ static int read_id(const parser *p, const cnk_json_value *v, cnk_gateway_bulk_it
     return item->id.p ? 0 : CHRONIK_ENOMEM;
 }
 
-/* Shippers write null for what is not set. _type is left from Elasticsearch 6, and has no meaning. */
+cnk_gateway_bulk_option cnk_gateway_bulk_option_of(cnk_text name, cnk_text value) {
+    static const struct {
+        const char *name, *value; /* NULL: any */
+    } idle[] = {{"_type", NULL},
+                {"routing", NULL},
+                {"_source", NULL},
+                {"pipeline", ""},
+                {"pipeline", "_none"},
+                {"require_alias", "false"},
+                {"require_data_stream", "false"},
+                {"wait_for_active_shards", "1"},
+                {"op_type", "index"},
+                {"op_type", "create"}};
+    cnk_gateway_bulk_option option = CNK_GATEWAY_BULK_OTHER;
+    for (size_t i = 0; i < sizeof idle / sizeof idle[0]; i++) {
+        if (!cnk_text_is(name, idle[i].name)) continue;
+        if (!idle[i].value || cnk_text_is(value, idle[i].value)) return CNK_GATEWAY_BULK_NO_EFFECT;
+        option = CNK_GATEWAY_BULK_NOT_OFFERED;
+    }
+    return option;
+}
+
+/* Shippers write null for what is not set. */
+static bool has_no_effect(const cnk_json_value *m) {
+    const cnk_text value =
+        m->type == CNK_JSON_STRING ? m->text : cnk_text_of(m->type == CNK_JSON_FALSE ? "false" : "?");
+    return m->type == CNK_JSON_NULL || cnk_gateway_bulk_option_of(m->name, value) == CNK_GATEWAY_BULK_NO_EFFECT;
+}
+
 static int read_member(parser *p, const cnk_json_value *m, cnk_gateway_bulk_item *item) {
     char why[REFUSAL_BYTES];
-    if (m->type == CNK_JSON_NULL || cnk_text_is(m->name, "_type")) return 0;
+    if (cnk_text_is(m->name, "op_type") && cnk_json_is(m, "create") && strcmp(item->action, "index") == 0)
+        item->action = "create";
+    if (has_no_effect(m)) return 0;
     if (cnk_text_is(m->name, "_index")) return read_index(p, m, item);
     if (cnk_text_is(m->name, "_id")) return read_id(p, m, item);
     if (item->refusal) return 0;
@@ -129,10 +159,11 @@ static int read_item(parser *p, cnk_text line, cnk_gateway_bulk_item *item) {
         refuse(item, "'create' with an _id is not offered, because a log cannot check that the id is new. Leave the "
                      "_id out, or use the action 'index', which replaces a document");
     if (!item->index[0]) refuse(item, "the action has no _index, and the path names no index");
-    if (item->refusal) return 0;
-    item->refusal = cnk_rest_es_why_no_document(item->document);
-    item->bad_document = item->refusal != NULL;
-    return 0;
+    char why[CNK_REST_ES_WHY_BYTES];
+    if (item->refusal || cnk_rest_es_is_document(item->document, why)) return 0;
+    item->refusal = copy(p, cnk_text_of(why));
+    item->bad_document = true;
+    return item->refusal ? 0 : CHRONIK_ENOMEM;
 }
 
 /* An item begins with a line that is not blank. */
@@ -144,6 +175,7 @@ static size_t count_lines(parser p, size_t most) {
 
 int cnk_gateway_bulk_parse(cnk_text body, const char *index, size_t items_max, cnk_arena *arena, chronik_error *err,
                            cnk_gateway_bulk_items *ret_items) {
+    if (body.len >= 3 && memcmp(body.p, "\xef\xbb\xbf", 3) == 0) body = (cnk_text){body.p + 3, body.len - 3};
     parser p = {.rest = body, .arena = arena, .err = err};
     const size_t capacity = count_lines(p, items_max);
     if (capacity == 0) return cnk_error(err, CHRONIK_EINVAL, 0, "the body has no action");

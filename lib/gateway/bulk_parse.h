@@ -21,6 +21,15 @@ typedef struct cnk_gateway_bulk_items { /* in the order of the body */
     size_t count;
 } cnk_gateway_bulk_items;
 
+typedef enum cnk_gateway_bulk_option {
+    CNK_GATEWAY_BULK_OTHER,      /* the name is no option of Elasticsearch that is known here */
+    CNK_GATEWAY_BULK_NO_EFFECT,  /* the value asks for nothing that is left undone */
+    CNK_GATEWAY_BULK_NOT_OFFERED /* the option is only taken with another value */
+} cnk_gateway_bulk_option;
+
+/* Judges an action's member, or a parameter of the address. */
+cnk_gateway_bulk_option cnk_gateway_bulk_option_of(cnk_text name, cnk_text value);
+
 /* Reads all items into the arena. `index` is borrowed, and stands for those that name none. Returns 0, or
  *  - EINVAL: the lines cannot be told apart as items, or there are none. The error names the line;
  *  - ETOOLARGE: there are more than `items_max`;

@@ -39,6 +39,10 @@ static const route routes[] = {
     {"PUT", "/{index}/_bulk", &cnk_gateway_bulk_handler},
     {"POST", "/_documents/{index}/_bulk", &cnk_gateway_bulk_handler},
     {"PUT", "/_documents/{index}/_bulk", &cnk_gateway_bulk_handler},
+    {"POST", "/{index}/_doc/_bulk", &cnk_gateway_bulk_handler},
+    {"PUT", "/{index}/_doc/_bulk", &cnk_gateway_bulk_handler},
+    {"POST", "/_documents/{index}/_doc/_bulk", &cnk_gateway_bulk_handler},
+    {"PUT", "/_documents/{index}/_doc/_bulk", &cnk_gateway_bulk_handler},
 
     /* Confluent's API */
     {"GET", PROXY_PREFIX "/topics", &cnk_gateway_proxy_topics_handler},
@@ -79,7 +83,7 @@ static bool matches(const cnk_http_request *r, const route *t, cnk_text ret_part
         path += len;
         pattern = strchr(pattern, '}') + 1;
     }
-    return *path == '\0';
+    return *path == '\0' || (t->handler == &cnk_gateway_bulk_handler && strcmp(path, "/") == 0);
 }
 
 /* Returns the first route of the request's path with this method, or with any if that is NULL. */

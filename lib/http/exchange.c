@@ -213,6 +213,7 @@ static void put_answer(http_connection *c, int status, const char *type, const c
     const bool breaks_off = cnk_http_may_pass(status) && c->exchange && cnk_http_ignores_status(&c->exchange->request);
     c->closes |= breaks_off; /* one byte before the announced end */
     if (!c->local) put_head(c, status, type, headers, body->len + breaks_off);
+    c->lingers |= breaks_off; /* the client tries again as soon as the connection ends, so that must take a while */
     if (c->without_body || status == 204) {
         cnk_writer_free(body);
     } else if (body->growing) {

@@ -262,16 +262,27 @@ static int index_delete(cnk_http_request *r, change *c) {
         r, cnk_client_topic_alter_for(cnk_runtime_node(cnk_rest_of(r)->rt), user, c->index, &o, c->call.queue, c));
 }
 
-const char *cnk_rest_es_why_no_document(cnk_text text) {
-    static const char form[] = "a document must be a JSON object";
+bool cnk_rest_es_is_document(cnk_text text, char ret_why[CNK_REST_ES_WHY_BYTES]) {
+    enum { SHOWN_BYTES = 10 }; /* on each side of a fault */
     cnk_json json;
     cnk_json_open(&json, text.p, text.len);
     cnk_json_type type = text.len > 0 ? cnk_json_next(&json) : CNK_JSON_ERROR;
-    if (type != CNK_JSON_OBJECT) return form;
-    while (type != CNK_JSON_END && type != CNK_JSON_ERROR) type = cnk_json_next(&json);
-    _Static_assert(CNK_JSON_DEPTH_MAX == 512, "the sentence names the limit");
-    if (type == CNK_JSON_END) return NULL;
-    return json.depth == CNK_JSON_DEPTH_MAX ? "the document is nested too deep; the limit is 512 levels" : form;
+    const bool is_object = type == CNK_JSON_OBJECT;
+    while (is_object && type != CNK_JSON_END && type != CNK_JSON_ERROR) type = cnk_json_next(&json);
+    if (is_object && type == CNK_JSON_END) return true;
+    const size_t at = is_object ? (size_t)((const char *)json.p - text.p) : 0;
+    const size_t from = at > SHOWN_BYTES ? at - SHOWN_BYTES : 0;
+    const size_t end = text.len - at > SHOWN_BYTES ? at + SHOWN_BYTES : text.len;
+    if (!is_object)
+        snprintf(ret_why, CNK_REST_ES_WHY_BYTES, "a document must be a JSON object, so it must begin with {");
+    else if (json.depth == CNK_JSON_DEPTH_MAX)
+        snprintf(ret_why, CNK_REST_ES_WHY_BYTES, "the document is nested too deep; the limit is %d levels",
+                 CNK_JSON_DEPTH_MAX);
+    else
+        snprintf(ret_why, CNK_REST_ES_WHY_BYTES,
+                 "a document must be a JSON object; its JSON breaks at byte %zu, near: %.*s", at, (int)(end - from),
+                 text.p + from);
+    return false;
 }
 
 const char *cnk_rest_es_why_no_id(cnk_text id) {
@@ -312,8 +323,8 @@ static int document_write(cnk_http_request *r, change *c) {
                          cnk_conf_bool(cnk_rest_of(r)->rt->conf, CNK_CONF_AUTO_CREATE);
     if (!may(r, c, CNK_RIGHT_WRITE)) return 403;
     if (topic ? topic->internal : !creates) return refuse_topic(r, c, topic);
-    const char *why = c->deletes ? NULL : cnk_rest_es_why_no_document(r->content);
-    if (why) return refuse(r, 400, why);
+    char why[CNK_REST_ES_WHY_BYTES];
+    if (!c->deletes && !cnk_rest_es_is_document(r->content, why)) return refuse(r, 400, why);
     if (!cnk_rest_quota_admit(r, CNK_QUOTA_PRODUCE)) return 429;
     (void)cnk_rest_quota_charge(&c->call.caller, CNK_QUOTA_PRODUCE, c->id_len + r->content.len);
     if (c->id_len == 0 && (!topic || topic->settings.compact)) { /* it needs keys */

@@ -8,10 +8,10 @@
 int cnk_rest_es_write(cnk_http_request *request); /* the status, CNK_HTTP_LATER or CNK_HTTP_ELSEWHERE */
 
 /* _bulk stores documents in the same way, so it shares the functions below. They are for any thread. */
-enum { CNK_REST_ES_MADE_ID_BYTES = 24 };
+enum { CNK_REST_ES_MADE_ID_BYTES = 24, CNK_REST_ES_WHY_BYTES = 128 };
 
-/* Returns NULL if the text is a JSON object, or else a constant sentence. */
-const char *cnk_rest_es_why_no_document(cnk_text text);
+/* Returns whether the text is a JSON object. Otherwise it writes a sentence that names the place. */
+bool cnk_rest_es_is_document(cnk_text text, char ret_why[CNK_REST_ES_WHY_BYTES]);
 /* Returns NULL if a document may have this id, or else a constant sentence. */
 const char *cnk_rest_es_why_no_id(cnk_text id);
 /* Writes `count` random ids, one behind the other and without a NUL. */

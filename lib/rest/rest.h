@@ -31,6 +31,7 @@ typedef struct cnk_rest {
 
     /* lib/gateway's, on any shard */
     _Atomic uint64_t gateway_bytes;       /* of the calls that append */
+    _Atomic uint64_t bulk_quiet_until_ns; /* the log has just named a refused item of _bulk */
     _Atomic uint64_t no_schemas_until_ns; /* the metadata's leader has just said that there is no _schemas */
 } cnk_rest;
 
