@@ -19,6 +19,11 @@ def text_of(path):
         return f.read()
 
 
+def status(pid: int, field: str) -> int:
+    """A number of /proc/PID/status. Sizes are in KiB."""
+    return int(re.search(rf'^{field}:\s*(\d+)', text_of(f'/proc/{pid}/status'), re.M)[1])
+
+
 def cpu_ms(pid: int) -> float:
     total = 0
     for path in glob.glob(f'/proc/{pid}/task/*/schedstat'):

@@ -12,7 +12,7 @@
 
 #include "bench/wire.h"
 
-enum { PRODUCERS_MAX = 4096, SAMPLES_MAX = 8000000, ANSWER_MAX = 512, VALUE_MIN = 16, FETCH_BYTES = 1 << 20 };
+enum { PRODUCERS_MAX = 4096, SAMPLES_MAX = 8000000, ANSWER_MAX = 512, VALUE_MIN = 16 };
 
 typedef struct producer {
     int fd;
@@ -161,26 +161,10 @@ static bool batch_good(const unsigned char *b, size_t size, int64_t offset) {
 
 /* Reads a partition from `offset` on; returns the next offset, or -1 where something is wrong. */
 static int64_t fetch_some(int fd, int32_t partition, int64_t offset) {
-    begin(API_FETCH, 4);
-    put(UINT32_MAX, 4);
-    put(1000, 4);
-    put(1, 4);
-    put(FETCH_BYTES, 4);
-    put(0, 1);
-    put(1, 4);
-    put_text(opt.topic);
-    put(1, 4);
-    put((uint32_t)partition, 4);
-    put((uint64_t)offset, 8);
-    put(FETCH_BYTES, 4);
-    size_t got = exchange(fd), at = 4 + 4 + 4 + 4 + 2 + strlen(opt.topic) + 4 + 4;
-    if (get(at, 2, got) != 0) return -1;
-    at += 2 + 8 + 8;
-    int32_t aborted = (int32_t)get(at, 4, got);
-    at += 4 + (aborted > 0 ? (size_t)aborted * 16 : 0);
-    size_t end = at + 4 + (size_t)get(at, 4, got);
-    for (at += 4; at + WIRE_BATCH_HEADER <= end;) {
-        size_t size = 12 + (size_t)get(at + 8, 4, got);
+    size_t at, end;
+    if (fetch_batches(fd, opt.topic, partition, offset, &at, &end) != 0) return -1;
+    while (at + WIRE_BATCH_HEADER <= end) {
+        size_t size = 12 + (size_t)get(at + 8, 4, end);
         if (at + size > end) break; /* cut off at the limit */
         if (size < WIRE_BATCH_HEADER + (size_t)opt.size || !batch_good(buf + at, size, offset)) return -1;
         offset++;

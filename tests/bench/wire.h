@@ -96,7 +96,7 @@ static int wire_connect(const char *address) {
     return fd;
 }
 
-static void topic_create(int fd, const char *topic, uint32_t partitions) {
+static inline void topic_create(int fd, const char *topic, uint32_t partitions) {
     begin(API_CREATE_TOPICS, 2);
     put(1, 4);
     put_text(topic);
@@ -159,6 +159,33 @@ static void produce_begin(const char *topic, int32_t partition, const void *valu
 
 /* Where in its answer the error is; the base offset follows. */
 static size_t produce_error_at(const char *topic) { return 4 + 4 + 4 + 2 + strlen(topic) + 4 + 4; }
+
+/* Fetches up to 1 MiB, and tells where in `buf` the batches begin and end. The last may be cut off. Returns Kafka's error. */
+static inline int fetch_batches(int fd, const char *topic, int32_t partition, int64_t offset, size_t *ret_at,
+                                size_t *ret_end) {
+    begin(API_FETCH, 4);
+    put(UINT32_MAX, 4);
+    put(1000, 4);
+    put(1, 4);
+    put(1 << 20, 4);
+    put(0, 1);
+    put(1, 4);
+    put_text(topic);
+    put(1, 4);
+    put((uint32_t)partition, 4);
+    put((uint64_t)offset, 8);
+    put(1 << 20, 4);
+    size_t got = exchange(fd), at = 4 + 4 + 4 + 4 + 2 + strlen(topic) + 4 + 4;
+    const int error = (int16_t)get(at, 2, got);
+    if (error) return error;
+    at += 2 + 8 + 8;
+    int32_t aborted = (int32_t)get(at, 4, got);
+    at += 4 + (aborted > 0 ? (size_t)aborted * 16 : 0);
+    *ret_at = at + 4;
+    *ret_end = at + 4 + (size_t)get(at, 4, got);
+    if (*ret_end > got) errno = EPROTO, die("the answer is too short");
+    return 0;
+}
 
 /* Apache Kafka's partitions come up after CreateTopics has been answered. */
 static int error_passes(int error) { return error == 3 || error == 5 || error == 6; }
