@@ -45,12 +45,22 @@ struct sql_call {
 
 /* ---- the query thread ----------------------------------------------------------------------------------------------- */
 
+static int put_run(cnk_executor_answer *answer, cnk_sql *sql, chronik_error *err) {
+    int rc = cnk_sql_step(sql, err);
+    for (size_t i = 0; i < cnk_sql_column_count(sql); i++)
+        cnk_executor_answer_column(answer, cnk_sql_column_name(sql, i));
+    while (rc == 1 && cnk_executor_answer_row(answer, cnk_sql_row(sql))) rc = cnk_sql_step(sql, err);
+    return rc;
+}
+
 static int put_rows(sql_call *c, cnk_sql *sql, chronik_error *err) {
     const char *warning;
-    for (size_t i = 0; i < cnk_sql_column_count(sql); i++)
-        cnk_executor_answer_column(&c->answer, cnk_sql_column_name(sql, i));
-    int rc = cnk_sql_step(sql, err);
-    while (rc == 1 && cnk_executor_answer_row(&c->answer, cnk_sql_row(sql))) rc = cnk_sql_step(sql, err);
+    int rc = put_run(&c->answer, sql, err);
+    while (rc == CNK_SQL_AGAIN) {
+        cnk_executor_answer_free(&c->answer);
+        cnk_executor_answer_init(&c->answer, c->answer.format, c->answer.limit);
+        rc = put_run(&c->answer, sql, err);
+    }
     if (rc < 0) return rc;
     for (size_t i = 0; (warning = cnk_executor_warning(&c->x, i)); i++)
         cnk_executor_answer_warning(&c->answer, warning);
@@ -98,8 +108,10 @@ static int put_columns(sql_call *c, cnk_sql *sql, chronik_error *err) {
 
 static int work(cnk_execution *x, chronik_error *err) {
     sql_call *c = CNK_CONTAINER(x, sql_call, x);
-    const cnk_sql_request request = {
-        .text = c->request.text, .params = c->request.params, .param_count = c->request.param_count};
+    const cnk_sql_request request = {.text = c->request.text,
+                                     .params = c->request.params,
+                                     .param_count = c->request.param_count,
+                                     .may_restart = true};
     cnk_sql *sql = NULL;
     int rc = cnk_executor_prepare(x, request, err, &sql);
     if (!rc) rc = c->output(c, sql, err);

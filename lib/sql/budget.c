@@ -7,6 +7,7 @@
 #include "base/error.h"
 
 enum { OVERRUN_NS_MAX = 1000 * 1000 * 1000, RESERVE_BYTES = 1 << 20, POOL_BLOCK_MIN = 512, POOL_BLOCK_MAX = 128 << 10 };
+enum { STACK_BYTES_MAX = 128 << 10 };
 
 bool cnk_sql_fail(sql_budget *b, int code, const char *format, ...) {
     char text[2 * sizeof b->error.text];
@@ -40,6 +41,11 @@ bool cnk_sql_check(sql_budget *b) {
     if (!cnk_sql_ok(b)) return false;
     b->work_ns = 0;
     return cnk_sql_accept(b, b->host->check(b->arg, &why), &why) && check_row_time(b);
+}
+
+bool cnk_sql_stack_fits(sql_budget *b) {
+    if ((uintptr_t)__builtin_frame_address(0) + STACK_BYTES_MAX >= b->stack) return cnk_sql_ok(b);
+    return cnk_sql_fail(b, CHRONIK_EINVAL, "the query or its JSON is nested too deeply");
 }
 
 bool cnk_sql_charge(sql_budget *b, int64_t bytes) {

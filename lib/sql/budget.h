@@ -22,6 +22,7 @@ typedef struct sql_budget {
 bool cnk_sql_fail(sql_budget *b, int code, const char *format, ...) CHRONIK_PRINTF(3, 4); /* returns false */
 bool cnk_sql_accept(sql_budget *b, int rc, const chronik_error *why); /* false if rc < 0; `why` may be NULL */
 bool cnk_sql_check(sql_budget *b);
+bool cnk_sql_stack_fits(sql_budget *b); /* fails if the caller is too deep in the stack. False after any error */
 static inline bool cnk_sql_ok(const sql_budget *b) { return b->error.code == 0; }
 static inline bool cnk_sql_work(sql_budget *b, size_t ns) {
     return (b->work_ns += ns) < SQL_CHECK_NS || cnk_sql_check(b);

@@ -1,12 +1,16 @@
-/* SQLite's names ignore case, and JSON's do not. A field whose name is taken becomes the column "name:1". */
+/* Finds topics by their names, and keeps their tables from one run of a statement to the next. */
 #include "sql/catalog.h"
 
 #include <stdio.h>
 
 #include "base/edit_distance.h"
-#include "sql/feed.h"
-#include "sql/fields.h"
+#include "sql/guess.h"
 #include "sql/lexer.h"
+#include "sql/sample.h"
+
+static const char *const parts[SQL_FIRST_FIELD] = {"_topic",         "_partition",   "_offset",   "_timestamp",
+                                                   "_key",           "_value",       "_headers",  "_decoded_key",
+                                                   "_decoded_value", "window_start", "window_end"};
 
 static bool fits(cnk_text name, const char *topic) {
     if (strlen(topic) != name.len) return false;
@@ -42,165 +46,69 @@ const char *cnk_sql_catalog_topic(sql_catalog *c, cnk_text name, bool exact) {
     return cnk_sql_ok(b) ? found : NULL;
 }
 
-sql_table *cnk_sql_catalog_find(const sql_catalog *c, cnk_text name) {
+sql_table *cnk_sql_catalog_find(const sql_catalog *c, const char *module) {
     for (size_t i = 0; i < c->count; i++)
-        if (cnk_sql_same_name(name, cnk_text_of(c->tables[i]->name))) return c->tables[i];
+        if (strcmp(module, c->tables[i]->module) == 0) return c->tables[i];
     return NULL;
 }
 
-int cnk_sql_catalog_column(const sql_table *t, cnk_text name) {
-    for (size_t i = 0; i < t->column_count; i++)
-        if (t->columns[i].name && cnk_sql_same_name(name, cnk_text_of(t->columns[i].name))) return (int)i;
-    return -1;
+static void begin_run(sql_table *t) {
+    t->column_count = SQL_FIRST_FIELD;
+    for (size_t i = 0; i < SQL_FIRST_FIELD; i++)
+        t->columns[i] = (sql_column){.name = i < SQL_WINDOW_START || cnk_sql_has_windows(t) ? parts[i] : NULL};
+    t->watch_count = 0;
+    t->not_json = t->timeless = 0;
+    t->watches_star = t->is_refuted = false;
+    t->refuter = NULL;
 }
 
-static int field_of(const sql_table *t, cnk_text path) {
-    for (size_t i = SQL_FIRST_FIELD; i < t->column_count; i++)
-        if (cnk_text_is(path, t->columns[i].path)) return (int)i;
-    return -1;
+void cnk_sql_catalog_restart(sql_catalog *c) {
+    for (size_t i = 0; i < c->count; i++) begin_run(c->tables[i]);
 }
 
-/* Of two fields, the one that the statement spells keeps the plain name. */
-static void settle_names(sql_catalog *c, sql_table *t, sql_column *added, sql_column *holder) {
-    char name[SQL_NAME_BYTES_MAX + 16];
-    const bool yields =
-        holder->path && cnk_sql_lex_spells(c->text, added->path) && !cnk_sql_lex_spells(c->text, holder->path);
-    sql_column *renamed = yields ? holder : added;
-    unsigned n = 0;
-    do snprintf(name, sizeof name, "%s:%u", renamed->path, ++n);
-    while (cnk_sql_work(c->budget, 10 * t->column_count) && cnk_sql_catalog_column(t, cnk_text_of(name)) >= 0);
-    renamed->name = cnk_sql_pool_text(c->budget, &c->pool, cnk_text_of(name));
-}
-
-static bool is_name(cnk_text path) {
-    return path.len > 0 && path.len <= SQL_NAME_BYTES_MAX && !memchr(path.p, 0, path.len);
-}
-
-static int add_field(sql_catalog *c, sql_table *t, cnk_text path, bool hidden) {
-    const char *copy = cnk_sql_pool_text(c->budget, &c->pool, path);
-    sql_column *columns = copy ? cnk_sql_resize(c->budget, t->columns, (t->column_count + 1) * sizeof *columns) : NULL;
-    if (!columns) return -1;
-    t->columns = columns;
-    t->is_declared = false;
-    const int holder = cnk_sql_catalog_column(t, path), added = (int)t->column_count++;
-    columns[added] = (sql_column){.name = copy, .path = copy, .hidden = hidden};
-    if (holder >= 0) settle_names(c, t, &columns[added], &columns[holder]);
-    return cnk_sql_ok(c->budget) ? added : -1;
-}
-
-int cnk_sql_catalog_need(sql_catalog *c, sql_table *t, cnk_text name) {
-    int column = cnk_sql_catalog_column(t, name);
-    if (column == SQL_WINDOW_START || column == SQL_WINDOW_END) column = field_of(t, name);
-    if (column >= 0) return column;
-    if (!is_name(name))
-        cnk_sql_fail(c->budget, CHRONIK_EINVAL,
-                     "the name of a column has 1 to %d bytes. Read other fields with _value ->> 'name'",
-                     SQL_NAME_BYTES_MAX);
-    if (t->column_count == SQL_COLUMNS_MAX)
-        cnk_sql_fail(c->budget, CHRONIK_EINVAL, "the query names too many fields of %s", t->about.topic);
-    return cnk_sql_ok(c->budget) ? add_field(c, t, name, true) : -1;
-}
-
-/* ---- the columns of `*` ---------------------------------------------------------------------------------------------- */
-
-static void show_field(sql_catalog *c, sql_table *t, cnk_text path, unsigned types) {
-    int column = field_of(t, path);
-    if (column < 0 && is_name(path) && t->column_count < SQL_FIRST_FIELD + SQL_STAR_FIELDS_MAX)
-        column = add_field(c, t, path, false);
-    if (column >= 0)
-        t->columns[column].sampled |= (uint8_t)types;
-    else
-        t->lacks_fields = true;
-}
-
-static unsigned type_bit(cnk_json_type type, cnk_text text) {
-    switch (type) {
-    case CNK_JSON_NULL: return 1 << CNK_SQL_NULL;
-    case CNK_JSON_STRING: return 1 << CNK_SQL_TEXT;
-    case CNK_JSON_NUMBER: return 1u << cnk_sql_value_of_number(text).type;
-    case CNK_JSON_TRUE:
-    case CNK_JSON_FALSE: return 1 << CNK_SQL_INTEGER;
-    default: return SQL_SEEN_JSON;
-    }
-}
-
-static void show_members(sql_catalog *c, sql_table *t, cnk_text valid) {
-    uint8_t room[6 * SQL_NAME_BYTES_MAX];
-    cnk_json json;
-    cnk_json_open(&json, valid.p, valid.len);
-    for (cnk_json_type type;
-         cnk_sql_work(c->budget, 2 * t->column_count) && (type = cnk_json_next(&json)) > CNK_JSON_END;) {
-        if (type != CNK_JSON_NAME || json.depth != 1) continue;
-        cnk_text name = json.text;
-        if (json.escaped && name.len <= sizeof room)
-            name = (cnk_text){(const char *)room, cnk_json_unescape(name, room)};
-        type = cnk_json_next(&json);
-        show_field(c, t, name, type_bit(type, json.text));
-    }
-}
-
-static void read_sample(sql_catalog *c, sql_table *t) {
-    static const uint16_t value = SQL_DECODED_VALUE;
-    /* Readers get a table of their own, since `t` grows while they run. */
-    sql_column columns[SQL_FIRST_FIELD] = {0};
-    sql_table plain = {.about = {.topic = t->about.topic}, .columns = columns, .column_count = SQL_FIRST_FIELD};
-    sql_feed feed = {.budget = c->budget, .scan = cnk_sql_scan_of(&plain, (sql_columns){&value, 1})};
-    cnk_sql_value row[SQL_FIRST_FIELD] = {0};
-    sql_fields none = {0};
-    feed.scan.about.sample = true;
-    if (!cnk_sql_feed_open(&feed)) return;
-    while (cnk_sql_feed_next(&feed, row)) {
-        const int rc = row[value].type == CNK_SQL_NULL ? 0 : cnk_sql_fields_read(&none, row[value].text);
-        if (cnk_sql_accept(c->budget, rc, NULL) && rc == 1) show_members(c, t, cnk_sql_behind_schema(row[value].text));
-    }
-    cnk_sql_fields_free(&none);
-    cnk_sql_feed_close(&feed);
-}
-
-static bool find_fields(sql_catalog *c, sql_table *t) {
-    sql_budget *b = c->budget;
-    const char *name;
-    if (!b->host->field) read_sample(c, t);
-    for (size_t i = 0; b->host->field && (name = b->host->field(b->arg, t->about.topic, i)) != NULL; i++)
-        show_field(c, t, cnk_text_of(name), 0);
-    const size_t count = t->column_count - SQL_FIRST_FIELD;
-    const char **fields = cnk_sql_pool_take(b, &c->pool, count * sizeof *fields);
-    for (size_t i = 0; fields && i < count; i++) fields[i] = t->columns[SQL_FIRST_FIELD + i].path;
-    t->about.fields = fields;
-    t->about.field_count = count;
-    t->columns[SQL_VALUE].hidden = count > 0;
-    return cnk_sql_ok(b);
-}
-
-sql_table *cnk_sql_catalog_add(sql_catalog *c, const char *name, const char *topic, cnk_sql_kind kind) {
-    static const char *const names[SQL_FIRST_FIELD] = {"_topic",         "_partition",   "_offset",   "_timestamp",
-                                                       "_key",           "_value",       "_headers",  "_decoded_key",
-                                                       "_decoded_value", "window_start", "window_end"};
+sql_table *cnk_sql_catalog_add(sql_catalog *c, const char *topic, cnk_sql_kind kind) {
     sql_budget *b = c->budget;
     if (c->count == CNK_SQL_TABLES_MAX)
         cnk_sql_fail(b, CHRONIK_EINVAL, "a query may read %d tables at most", CNK_SQL_TABLES_MAX);
     sql_table *t = cnk_sql_ok(b) ? cnk_sql_pool_take(b, &c->pool, sizeof *t) : NULL;
     if (!t) return NULL;
-    c->tables[c->count++] = t;
     *t = (sql_table){.about = {.kind = kind, .topic = topic},
                      .window_end_min = c->window_end_min,
                      .window_end_max = c->window_end_max};
-    t->name = cnk_sql_pool_text(b, &c->pool, cnk_text_of(name));
+    snprintf(t->module, sizeof t->module, "x%u", (uint8_t)c->count);
+    c->tables[c->count++] = t;
     t->columns = cnk_sql_zeroed(b, SQL_FIRST_FIELD * sizeof *t->columns);
     if (!t->columns) return NULL;
-    t->column_count = SQL_FIRST_FIELD;
-    for (size_t i = 0; i < SQL_FIRST_FIELD; i++) {
-        t->columns[i].name = i < SQL_WINDOW_START || cnk_sql_has_windows(t) ? names[i] : NULL;
-        t->columns[i].hidden = i == SQL_TOPIC || (i >= SQL_HEADERS && i <= SQL_DECODED_VALUE);
-    }
-    return find_fields(c, t) ? t : NULL;
+    begin_run(t);
+    return cnk_sql_sample(b, t) ? t : NULL;
 }
 
-const char *cnk_sql_catalog_type(const sql_table *t, size_t column) {
+int cnk_sql_table_part(const sql_table *t, cnk_text name) {
+    for (int i = 0; i < SQL_FIRST_FIELD; i++)
+        if (t->columns[i].name && cnk_sql_same_name(name, cnk_text_of(t->columns[i].name))) return i;
+    return -1;
+}
+
+int cnk_sql_table_field(sql_budget *b, sql_table *t, const char *path) {
+    if (!cnk_sql_work(b, 5 * t->column_count)) return -1;
+    for (size_t i = SQL_FIRST_FIELD; i < t->column_count; i++)
+        if (strcmp(path, t->columns[i].path) == 0) return (int)i;
+    if (t->column_count == SQL_COLUMNS_MAX)
+        cnk_sql_fail(b, CHRONIK_EINVAL, "the query names too many fields of %s", t->about.topic);
+    const char *copy = cnk_sql_ok(b) ? cnk_sql_pool_text(b, &t->pool, cnk_text_of(path)) : NULL;
+    sql_column *columns = copy ? cnk_sql_resize(b, t->columns, (t->column_count + 1) * sizeof *columns) : NULL;
+    if (!columns) return -1;
+    t->columns = columns;
+    columns[t->column_count] = (sql_column){.name = copy, .path = copy, .is_known = cnk_sql_has_field(t, path)};
+    return (int)t->column_count++;
+}
+
+const char *cnk_sql_table_type(const sql_table *t, size_t column) {
     if (column == SQL_HEADERS) return "json";
     if (column < SQL_FIRST_FIELD)
         return column == SQL_TOPIC || (column >= SQL_KEY && column <= SQL_DECODED_VALUE) ? "text" : "integer";
-    switch (t->columns[column].sampled & ~(1 << CNK_SQL_NULL)) {
+    const sql_fact *fact = cnk_sql_fact_of(t, cnk_text_of(t->columns[column].path));
+    switch (fact ? fact->sampled & ~(1 << CNK_SQL_NULL) : 0) {
     case 1 << CNK_SQL_INTEGER: return "integer";
     case 1 << CNK_SQL_INTEGER | 1 << CNK_SQL_REAL:
     case 1 << CNK_SQL_REAL: return "real";
@@ -211,6 +119,12 @@ const char *cnk_sql_catalog_type(const sql_table *t, size_t column) {
 }
 
 void cnk_sql_catalog_free(sql_catalog *c) {
-    for (size_t i = 0; i < c->count; i++) cnk_sql_release(c->budget, c->tables[i]->columns);
+    for (size_t i = 0; i < c->count; i++) {
+        sql_table *t = c->tables[i];
+        cnk_sql_release(c->budget, t->columns);
+        cnk_sql_release(c->budget, t->facts);
+        cnk_sql_release(c->budget, t->watches);
+        cnk_sql_pool_free(c->budget, &t->pool);
+    }
     cnk_sql_pool_free(c->budget, &c->pool);
 }

@@ -106,7 +106,8 @@ int cnk_sql_command_read(cnk_text text, chronik_error *err, cnk_sql_command *ret
     };
     cnk_sql_command c = {.verb = CNK_SQL_SELECT};
     sql_lexer l = cnk_sql_lex(text);
-    for (size_t i = 0; i < sizeof forms / sizeof *forms; i++)
+    const bool lists_topics = cnk_sql_lex_sees(l, "SHOW TABLES") || cnk_sql_lex_sees(l, "SHOW TOPICS");
+    for (size_t i = 0; !lists_topics && i < sizeof forms / sizeof *forms; i++)
         if (cnk_sql_lex_sees(l, forms[i].verb) &&
             !(cnk_sql_lex_take(&l, forms[i].head) && forms[i].read(&l, &c) && ends(&l)))
             return cnk_error(err, CHRONIK_EINVAL, 0, "syntax error at byte %td. Write: %s %s", l.begin - text.p,
@@ -114,27 +115,4 @@ int cnk_sql_command_read(cnk_text text, chronik_error *err, cnk_sql_command *ret
     if (c.verb == CNK_SQL_SELECT) c.select = text;
     *ret_command = c;
     return 0;
-}
-
-static bool is_aggregate(sql_lexer l) {
-    static const char *const names[] = {"avg",        "count", "group_concat", "json_group_array", "json_group_object",
-                                        "percentile", "sum",   "total"};
-    cnk_text name;
-    if (!cnk_sql_lex_name(&l, &name) || !cnk_sql_lex_sees(l, "(")) return false;
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        if (cnk_sql_same_name(name, cnk_text_of(names[i]))) return true;
-    return (cnk_sql_same_name(name, cnk_text_of("min")) || cnk_sql_same_name(name, cnk_text_of("max"))) &&
-           cnk_sql_lex_arguments(&l) == 1;
-}
-
-const char *cnk_sql_part_spanning_rows(cnk_text select) {
-    static const char *const parts[] = {"GROUP BY", "ORDER BY", "LIMIT", "DISTINCT", "UNION", "EXCEPT", "INTERSECT"};
-    for (sql_lexer l = cnk_sql_lex(select); l.kind != SQL_END; cnk_sql_lex_next(&l)) {
-        if (cnk_sql_lex_sees(l, "UNION ALL") || cnk_sql_lex_sees(l, "DISTINCT FROM")) continue;
-        if (is_aggregate(l)) return "an aggregate";
-        if (cnk_sql_lex_sees(l, ") OVER")) return "a window function";
-        for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
-            if (cnk_sql_lex_sees(l, parts[i])) return parts[i];
-    }
-    return NULL;
 }

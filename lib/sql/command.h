@@ -5,6 +5,5 @@
 #include "sql/lexer.h"
 
 bool cnk_sql_duration_take(sql_lexer *l, int64_t *ret_ms); /* '1m', INTERVAL '1' MINUTE, INTERVAL '1 minute' */
-const char *cnk_sql_part_spanning_rows(cnk_text select);   /* as cnk_sql_spans_rows */
 
 #endif

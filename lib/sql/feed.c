@@ -1,6 +1,8 @@
 /* Takes pieces from the host, and notes in the table what their readers saw. */
 #include "sql/feed.h"
 
+#include "sql/guess.h"
+
 bool cnk_sql_feed_open(sql_feed *f) {
     sql_budget *b = f->budget;
     chronik_error why = CHRONIK_ERROR_INIT;
@@ -32,18 +34,22 @@ static bool take_piece(sql_feed *f, cnk_sql_piece *piece) {
     if (f->not_json > t->not_json) t->not_json = f->not_json;
     if (f->timeless > t->timeless) t->timeless = f->timeless;
     for (size_t i = SQL_FIRST_FIELD; i < t->column_count; i++) t->columns[i].seen |= piece->seen[i];
-    return true;
+    return cnk_sql_guesses_learn(f->budget, t, piece);
 }
 
+/* Behind a piece that refutes a guess, some more are read only for their news. That bounds the number of runs. */
 bool cnk_sql_feed_refill(sql_feed *f) {
     sql_budget *b = f->budget;
-    while (f->is_open && f->rows_left == 0) {
+    sql_table *t = f->scan.table;
+    for (size_t more = t->patience; f->is_open && (f->rows_left == 0 || t->refuter);) {
         chronik_error why = CHRONIK_ERROR_INIT;
         cnk_sql_piece *piece = NULL;
         drop_piece(f);
-        const int rc = cnk_sql_check(b) ? b->host->next(b->arg, f->cursor, &why, &piece) : 0;
+        const bool goes_on = (!t->refuter || more-- > 0) && cnk_sql_check(b);
+        const int rc = goes_on ? b->host->next(b->arg, f->cursor, &why, &piece) : 0;
         if (!cnk_sql_accept(b, rc, &why) || rc == 0 || !take_piece(f, piece)) cnk_sql_feed_close(f);
     }
+    if (t->refuter) cnk_sql_guesses_fail(b, t);
     return f->is_open;
 }
 

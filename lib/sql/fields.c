@@ -9,6 +9,8 @@
 
 #define INLINE static inline __attribute__((always_inline))
 
+enum { NEWS_BYTES_MAX = 64 << 10 };
+
 static const sql_field root = {.path = {"", 0}, .has_members = true};
 
 INLINE size_t bucket_of(size_t path_len, char last) { return (path_len * 37 + (uint8_t)last) % SQL_FIELD_BUCKETS; }
@@ -23,7 +25,7 @@ INLINE sql_field *member_of(const sql_fields *f, const sql_field *object, cnk_te
     return field;
 }
 
-const sql_field *cnk_sql_fields_want(sql_fields *f, cnk_text path, cnk_sql_value *value) {
+sql_field *cnk_sql_fields_want(sql_fields *f, cnk_text path, cnk_sql_value *value) {
     sql_field *field = NULL;
     for (size_t len = 1; len <= path.len; len++) {
         if (len < path.len && path.p[len] != '.') continue;
@@ -37,7 +39,7 @@ const sql_field *cnk_sql_fields_want(sql_fields *f, cnk_text path, cnk_sql_value
         }
         if (len < path.len)
             field->has_members = true;
-        else
+        else if (value)
             field->value = value;
     }
     return field;
@@ -179,7 +181,25 @@ INLINE bool is_right(const sql_guess *g, const uint8_t *p, const uint8_t *end, c
         1);
 }
 
-/* With its colon. */
+static void note_name(sql_fields *f, const sql_field *field, cnk_text name, bool is_nested) {
+    sql_buffer *news = &f->news;
+    const cnk_text path = field ? field->path : name;
+    if ((field ? field->is_known : is_nested) || !f->is_news(f->arg, path, is_nested)) return;
+    if (news->len > NEWS_BYTES_MAX || memchr(path.p, 0, path.len)) return;
+    for (size_t at = 0, len; at < news->len; at += len + 2) {
+        len = strlen((const char *)news->p + at + 1);
+        if (cnk_text_equal(path, (cnk_text){(const char *)news->p + at + 1, len})) return;
+    }
+    if (!cnk_sql_buffer_reserve(NULL, news, path.len + 2)) {
+        f->no_memory = true;
+        return;
+    }
+    news->p[news->len] = is_nested ? 'n' : 't';
+    *(char *)cnk_mempcpy(news->p + news->len + 1, path.p, path.len) = '\0';
+    news->len += path.len + 2;
+}
+
+/* With its colon. Each name comes here at least the first time that it is met. */
 __attribute__((noinline)) static const uint8_t *read_name(sql_fields *f, const uint8_t *begin, const sql_field *object,
                                                           sql_guess *guess) {
     static const uint64_t ones_then_zeros[4] = {UINT64_MAX, UINT64_MAX};
@@ -189,7 +209,12 @@ __attribute__((noinline)) static const uint8_t *read_name(sql_fields *f, const u
     if (!p) return NULL;
     guess->len = 0;
     guess->object = object;
-    guess->field = object ? member_of(f, object, string_of(f, name, p, escaped)) : NULL;
+    guess->field = NULL;
+    if (object) {
+        const cnk_text text = string_of(f, name, p, escaped);
+        guess->field = member_of(f, object, text);
+        if (f->is_news) note_name(f, guess->field, text, object != &root);
+    }
     p = skip_blanks(p, end);
     if (p == end || *p++ != ':') return NULL;
     if (escaped || p - begin > SQL_GUESS_BYTES || end - begin < SQL_GUESS_BYTES) return p;
@@ -226,12 +251,18 @@ int cnk_sql_fields_read(sql_fields *f, cnk_text bytes) {
     bytes = cnk_sql_behind_schema(bytes);
     f->end = (const uint8_t *)bytes.p + bytes.len;
     f->no_memory = false;
+    const size_t news_len = f->news.len;
     const bool is_json = read_value(f, (const uint8_t *)bytes.p, f->end, NULL, 0) == f->end;
     if (!is_json) clear(f);
+    if (!is_json && f->news.len > news_len) {
+        f->news.len = news_len;
+        memset(f->guesses, 0, sizeof f->guesses);
+    }
     return f->no_memory ? CHRONIK_ENOMEM : is_json;
 }
 
 void cnk_sql_fields_free(sql_fields *f) {
     cnk_sql_pool_free(NULL, &f->pool);
     cnk_sql_buffer_free(NULL, &f->unescaped);
+    cnk_sql_buffer_free(NULL, &f->news);
 }

@@ -11,6 +11,7 @@ typedef struct sql_field {
     cnk_text path;
     cnk_sql_value *value; /* NULL: it only leads to other fields */
     bool has_members;     /* that are wanted */
+    bool is_known;        /* so it is no news */
     bool found;           /* in the last value, also as null */
     struct sql_field *next, *next_in_bucket;
 } sql_field;
@@ -24,6 +25,10 @@ typedef struct sql_guess {
 } sql_guess;
 
 typedef struct sql_fields { /* zeroed at first */
+    /* Optional: chooses the names for `news`. It is asked about top-level names, and about the wanted nested ones. */
+    bool (*is_news)(const void *arg, cnk_text path, bool is_nested);
+    const void *arg;
+    sql_buffer news; /* of all values so far, each once: 't' if it is top-level or else 'n', its path, and a NUL */
     sql_field *first, *buckets[SQL_FIELD_BUCKETS];
     sql_pool pool;
     sql_buffer unescaped;
@@ -33,8 +38,9 @@ typedef struct sql_fields { /* zeroed at first */
     sql_guess guesses[SQL_GUESSES];
 } sql_fields;
 
-/* Borrows the path, which is not empty. Comes before the first read. Each read fills *value. NULL: no memory. */
-const sql_field *cnk_sql_fields_want(sql_fields *f, cnk_text path, cnk_sql_value *value);
+/* Borrows the path, which is not empty. Comes before the first read. Each read fills *value, unless `value` is NULL.
+ * Returns NULL without memory. */
+sql_field *cnk_sql_fields_want(sql_fields *f, cnk_text path, cnk_sql_value *value);
 /* 1; 0: it is not JSON, and all values are NULL; ENOMEM. Texts live as long as the bytes, and until the next read. */
 int cnk_sql_fields_read(sql_fields *f, cnk_text bytes);
 void cnk_sql_fields_free(sql_fields *f);

@@ -1,4 +1,4 @@
-/* Tokens. A number is a word; a quote that is never closed is a sign that reaches to the end. */
+/* Tokens. Digits are a word, and each sign is one byte; a quote that is never closed is a sign that reaches to the end. */
 #include "sql/lexer.h"
 
 static bool is_letter(char c) {
@@ -90,25 +90,47 @@ bool cnk_sql_lex_topic(sql_lexer *l, cnk_text *ret_name) {
     return cnk_sql_lex_name(l, ret_name);
 }
 
-size_t cnk_sql_lex_arguments(sql_lexer *l) {
-    size_t count = 1;
-    for (int depth = 0; l->kind != SQL_END; cnk_sql_lex_next(l)) {
-        if (l->kind != SQL_SIGN) continue;
-        depth += (*l->begin == '(') - (*l->begin == ')');
-        count += depth == 1 && *l->begin == ',';
-        if (depth == 0) break;
+void cnk_sql_lex_move(sql_lexer *l, const char *to) {
+    l->next = to;
+    cnk_sql_lex_next(l);
+}
+
+bool cnk_sql_lex_sign(sql_lexer *l, const char *sign) {
+    const size_t len = strlen(sign);
+    if (l->kind != SQL_SIGN || (size_t)(l->end - l->begin) < len || memcmp(l->begin, sign, len) != 0) return false;
+    cnk_sql_lex_move(l, l->begin + len);
+    return true;
+}
+
+static const char *behind_digits(const char *p, const char *end) {
+    while (p < end && *p >= '0' && *p <= '9') p++;
+    return p;
+}
+
+static const char *behind_decimal(const char *begin, const char *end) {
+    const char *p = behind_digits(begin, end);
+    if (p < end && *p == '.') p = behind_digits(p + 1, end);
+    if (p == begin || (p == begin + 1 && *begin == '.')) return begin;
+    if (end - p < 2 || (*p | 32) != 'e') return p;
+    const char *exponent = p + 1 + (p[1] == '+' || p[1] == '-'), *behind_exponent = behind_digits(exponent, end);
+    return behind_exponent > exponent ? behind_exponent : p;
+}
+
+bool cnk_sql_lex_number(sql_lexer *l, cnk_text *ret_number) {
+    const bool is_hex = l->kind == SQL_WORD && l->text.len > 2 && l->begin[0] == '0' && (l->begin[1] | 32) == 'x';
+    const char *p = is_hex ? l->begin + 2 : behind_decimal(l->begin, l->end);
+    while (is_hex && p < l->end && memchr("0123456789abcdefABCDEF", *p, 22)) p++;
+    if (p == l->begin || (p < l->end && is_letter(*p))) return false;
+    *ret_number = (cnk_text){l->begin, (size_t)(p - l->begin)};
+    cnk_sql_lex_move(l, p);
+    return true;
+}
+
+bool cnk_sql_is_among(cnk_text word, const char *words) {
+    while (*words) {
+        const cnk_text one = {words, strcspn(words, " ")};
+        if (cnk_sql_same_name(word, one)) return true;
+        words += one.len + (words[one.len] == ' ');
     }
-    return count;
-}
-
-bool cnk_sql_lex_finds(cnk_text statement, const char *words) {
-    for (sql_lexer l = cnk_sql_lex(statement); l.kind != SQL_END; cnk_sql_lex_next(&l))
-        if (cnk_sql_lex_sees(l, words)) return true;
-    return false;
-}
-
-bool cnk_sql_lex_spells(cnk_text statement, const char *name) {
-    for (sql_lexer l = cnk_sql_lex(statement); l.kind != SQL_END; cnk_sql_lex_next(&l))
-        if (l.kind != SQL_STRING && cnk_text_is(l.text, name)) return true;
     return false;
 }

@@ -18,12 +18,13 @@ void cnk_sql_lex_next(sql_lexer *l);
 /* If these words or signs follow, in any case, moves behind them: "GROUP BY". */
 bool cnk_sql_lex_take(sql_lexer *l, const char *words);
 static inline bool cnk_sql_lex_sees(sql_lexer l, const char *words) { return cnk_sql_lex_take(&l, words); }
-bool cnk_sql_lex_name(sql_lexer *l, cnk_text *ret_name);  /* takes a word, a quoted name or a string */
-bool cnk_sql_lex_topic(sql_lexer *l, cnk_text *ret_name); /* likewise; a word may contain - and . */
-size_t cnk_sql_lex_arguments(sql_lexer *l);               /* moves from ( to its ), and counts them */
-bool cnk_sql_lex_finds(cnk_text statement, const char *words);
-bool cnk_sql_lex_spells(cnk_text statement, const char *name); /* as one name, in exactly this case */
-bool cnk_sql_same_name(cnk_text a, cnk_text b);                /* the case of ASCII does not matter */
+bool cnk_sql_lex_name(sql_lexer *l, cnk_text *ret_name);     /* takes a word, a quoted name or a string */
+bool cnk_sql_lex_topic(sql_lexer *l, cnk_text *ret_name);    /* likewise; a word may contain - and . */
+bool cnk_sql_lex_sign(sql_lexer *l, const char *sign);       /* takes signs that stand side by side: "->>" */
+bool cnk_sql_lex_number(sql_lexer *l, cnk_text *ret_number); /* takes 1, 1.5, .5e-3 or 0xff */
+void cnk_sql_lex_move(sql_lexer *l, const char *to);         /* goes on with the first token at or behind this byte */
+bool cnk_sql_same_name(cnk_text a, cnk_text b);              /* the case of ASCII does not matter */
+bool cnk_sql_is_among(cnk_text word, const char *words);     /* in any case; blanks separate the words */
 static inline int cnk_sql_lower(int c) { return c >= 'A' && c <= 'Z' ? c + 32 : c; }
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "search/conditions.h"
 #include "search/text.h"
+#include "sql/guess.h"
 
 enum { SEARCHED_BYTES_MAX = 255 };
 
@@ -44,7 +45,7 @@ static bool is_searchable(cnk_text text) {
     return text.len > 0 && text.len <= SEARCHED_BYTES_MAX && cnk_text_is_plain(text);
 }
 
-static bool search_for(const sql_table *t, const sql_condition *c, cnk_condition *ret) {
+static bool search_for(sql_table *t, const sql_condition *c, cnk_condition *ret) {
     if (c->value.type != CNK_SQL_TEXT || !is_searchable(c->value.text)) return false;
     const cnk_text text = c->value.text, path = cnk_text_of(t->columns[c->column].path);
     *ret = (cnk_condition){c->accepts == SQL_MATCH ? CNK_VALUE_MATCHES
@@ -53,7 +54,8 @@ static bool search_for(const sql_table *t, const sql_condition *c, cnk_condition
                            path, text};
     if (c->accepts != SQL_EQUAL) return c->accepts == SQL_MATCH;
     if (c->column == SQL_KEY || c->column == SQL_DECODED_KEY) return c->is_literal || !cnk_sql_reads_as_number(text);
-    return is_searchable(path) && !cnk_sql_reads_as_number(text) && text.p[0] != '{' && text.p[0] != '[';
+    return is_searchable(path) && !cnk_sql_reads_as_number(text) && text.p[0] != '{' && text.p[0] != '[' &&
+           cnk_sql_allow_search(t, path);
 }
 
 bool cnk_sql_push(sql_budget *b, sql_scan *scan, const sql_condition *conditions, size_t count) {

@@ -1,10 +1,11 @@
 /* Turns records into packed rows, on any thread. A probe is a reader with a table of its own. */
 #include "sql/fields.h"
-#include "sql/table.h"
+#include "sql/guess.h"
 
 struct cnk_sql_reader {
     const sql_scan *scan;
     bool wants[SQL_FIRST_FIELD];
+    bool has_fields, reads_json; /* it may also read JSON only to watch for names */
     sql_fields fields;
     cnk_writer headers;
     cnk_sql_piece piece;
@@ -20,9 +21,27 @@ struct cnk_sql_probe {
 };
 
 static bool want(cnk_sql_reader *r, uint16_t column) {
+    r->has_fields |= column >= SQL_FIRST_FIELD;
     if (column >= SQL_FIRST_FIELD)
         return cnk_sql_fields_want(&r->fields, cnk_text_of(r->scan->table->columns[column].path), &r->row[column]);
     r->wants[column] = true;
+    return true;
+}
+
+static bool is_news(const void *table, cnk_text path, bool is_nested) {
+    return cnk_sql_is_watched(table, path, is_nested);
+}
+
+static bool watch(cnk_sql_reader *r, const sql_table *t) {
+    r->fields.is_news = is_news;
+    r->fields.arg = t;
+    for (size_t i = 0; i < t->watch_count; i++)
+        if (!cnk_sql_fields_want(&r->fields, cnk_text_of(t->watches[i].name), NULL)) return false;
+    for (size_t i = SQL_FIRST_FIELD; t->watches_star && i < t->column_count; i++) {
+        sql_field *field = cnk_sql_fields_want(&r->fields, cnk_text_of(t->columns[i].path), NULL);
+        if (!field) return false;
+        field->is_known = t->columns[i].is_known;
+    }
     return true;
 }
 
@@ -37,6 +56,8 @@ int cnk_sql_reader_new(const cnk_sql_scan *about, cnk_sql_reader **ret_reader) {
     cnk_writer_growing(&r->headers, 0);
     bool ok = want(r, t->time);
     for (size_t i = 0; ok && i < scan->columns.count; i++) ok = want(r, scan->columns.at[i]);
+    if (ok && (t->watch_count || t->watches_star)) ok = watch(r, t);
+    r->reads_json = r->has_fields || r->fields.is_news;
     if (!ok) {
         cnk_sql_reader_free(r);
         return CHRONIK_ENOMEM;
@@ -64,7 +85,7 @@ static int read_headers(cnk_sql_reader *r, const cnk_record *record) {
 
 static int read_fields(cnk_sql_reader *r, const cnk_record *record) {
     const int rc = cnk_sql_fields_read(&r->fields, (cnk_text){(const char *)record->value, (size_t)record->value_len});
-    r->piece.not_json += rc == 0 && record->value;
+    r->piece.not_json += rc == 0 && record->value && r->has_fields;
     for (const sql_field *f = r->fields.first; f; f = f->next)
         if (f->found) r->piece.seen[f->value - r->row] |= (uint8_t)(1 << f->value->type);
     return rc;
@@ -84,7 +105,7 @@ static int read_row(cnk_sql_reader *r, int32_t partition, const cnk_record *reco
     if (r->wants[SQL_DECODED_VALUE])
         row[SQL_DECODED_VALUE] = cnk_sql_value_of_bytes(decoded->value, (size_t)decoded->value_len);
     if (r->wants[SQL_HEADERS] && read_headers(r, record) < 0) return CHRONIK_ENOMEM;
-    if (r->fields.first && read_fields(r, decoded) < 0) return CHRONIK_ENOMEM;
+    if (r->reads_json && read_fields(r, decoded) < 0) return CHRONIK_ENOMEM;
     if (t->about.kind == CNK_SQL_TOPIC) return 1;
     if (t->about.kind == CNK_SQL_LATEST) {
         row[SQL_MARK].integer = !record->value;
@@ -122,13 +143,13 @@ int cnk_sql_reader_add(cnk_sql_reader *r, int32_t partition, const cnk_record *r
 }
 
 unsigned cnk_sql_reader_decodes(const cnk_sql_reader *r) {
-    return (r->wants[SQL_DECODED_KEY] ? 1u : 0) | (r->wants[SQL_DECODED_VALUE] || r->fields.first ? 2u : 0);
+    return (r->wants[SQL_DECODED_KEY] ? 1u : 0) | (r->wants[SQL_DECODED_VALUE] || r->reads_json ? 2u : 0);
 }
 
 bool cnk_sql_reader_wants(const cnk_sql_reader *r, cnk_text name) {
     for (const sql_field *f = r->fields.first; f; f = f->next)
         if (cnk_text_equal(f->path, name)) return true;
-    return r->wants[SQL_DECODED_VALUE];
+    return r->wants[SQL_DECODED_VALUE] || cnk_sql_is_watched(r->scan->table, name, false);
 }
 
 size_t cnk_sql_reader_bytes(const cnk_sql_reader *r) { return r->piece.rows.len; }
@@ -137,6 +158,8 @@ int cnk_sql_reader_take(cnk_sql_reader *r, cnk_sql_piece **ret_piece) {
     cnk_sql_piece *piece = cnk_memdup(&r->piece, sizeof *piece);
     if (!piece) return CHRONIK_ENOMEM;
     memset(&r->piece, 0, sizeof r->piece);
+    piece->news = r->fields.news;
+    r->fields.news = (sql_buffer){0};
     *ret_piece = piece;
     return 0;
 }
@@ -149,21 +172,25 @@ void cnk_sql_reader_free(cnk_sql_reader *r) {
     cnk_free(r);
 }
 
-size_t cnk_sql_piece_bytes(const cnk_sql_piece *piece) { return sizeof *piece + piece->rows.size; }
+size_t cnk_sql_piece_bytes(const cnk_sql_piece *piece) { return sizeof *piece + piece->rows.size + piece->news.size; }
 
 void cnk_sql_piece_free(cnk_sql_piece *piece) {
-    if (piece) cnk_sql_buffer_free(NULL, &piece->rows);
+    if (!piece) return;
+    cnk_sql_buffer_free(NULL, &piece->rows);
+    cnk_sql_buffer_free(NULL, &piece->news);
     cnk_free(piece);
 }
 
 static bool copy_table(cnk_sql_probe *probe, const sql_table *from) {
     sql_table *t = &probe->table;
-    *t = *from;
-    t->about = (cnk_sql_table){.kind = from->about.kind,
-                               .topic = cnk_sql_pool_text(NULL, &probe->pool, cnk_text_of(from->about.topic))};
-    t->name = t->about.topic;
+    *t = (sql_table){.about = {.kind = from->about.kind},
+                     .column_count = from->column_count,
+                     .time = from->time,
+                     .key_count = from->key_count};
+    memcpy(t->keys, from->keys, sizeof t->keys);
+    t->about.topic = cnk_sql_pool_text(NULL, &probe->pool, cnk_text_of(from->about.topic));
     t->columns = cnk_sql_pool_take(NULL, &probe->pool, t->column_count * sizeof *t->columns);
-    if (!t->name || !t->columns) return false;
+    if (!t->about.topic || !t->columns) return false;
     for (size_t i = SQL_FIRST_FIELD; i < t->column_count; i++) {
         t->columns[i].path = cnk_sql_pool_text(NULL, &probe->pool, cnk_text_of(from->columns[i].path));
         if (!t->columns[i].path) return false;

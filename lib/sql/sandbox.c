@@ -7,7 +7,7 @@
 #include "sql/functions.h"
 #include "sql/lexer.h"
 
-enum { EXPRESSION_DEPTH_MAX = 200, PARAMETERS_MAX = 1000, ARGUMENTS_MAX = 100, PROGRESS_STEPS = 16, STEP_NS = 10 };
+enum { EXPRESSION_DEPTH_MAX = 400, PARAMETERS_MAX = 1000, ARGUMENTS_MAX = 100, PROGRESS_STEPS = 16, STEP_NS = 10 };
 enum { COPY_NS_PER_KIB = 250, SCAN_NS_PER_KIB = 8000 }; /* the most that one step takes for a value */
 
 static bool refuse(sql_budget *b) {
@@ -24,8 +24,7 @@ bool cnk_sql_sandbox_admits(sql_budget *b, sqlite3_stmt *statement, const char *
 }
 
 static bool may_read(const sql_catalog *c, const char *table, const char *column) {
-    if (cnk_sql_catalog_find(c, cnk_text_of(table)) || !sqlite3_stricmp(table, "json_each") ||
-        !sqlite3_stricmp(table, "json_tree"))
+    if (cnk_sql_catalog_find(c, table) || !sqlite3_stricmp(table, "json_each") || !sqlite3_stricmp(table, "json_tree"))
         return true;
     /* count(*) names no column, and its table may be one of WITH. */
     return !column[0] && sqlite3_strnicmp(table, "pragma_", 7) != 0 && sqlite3_strnicmp(table, "sqlite_", 7) != 0;

@@ -1,4 +1,4 @@
-/* A database in which a statement can only read its tables. README.md describes the three guards; system.c has the third. */
+/* A database in which a statement can only read its tables. README.md describes the guards; system.c has the third. */
 #ifndef CNK_SQL_SANDBOX_H
 #define CNK_SQL_SANDBOX_H
 

@@ -112,8 +112,15 @@ enum { /* for tests: parts that are turned off */
        CNK_SQL_NO_GROUPING = 2,
        CNK_SQL_NO_AUTHORIZER = 4,
        CNK_SQL_NO_READONLY = 8,
-       CNK_SQL_NO_VFS = 16
+       CNK_SQL_NO_VFS = 16,
+       CNK_SQL_NO_PARSER = 32
 };
+
+typedef enum cnk_sql_dialect {
+    CNK_SQL_RELEASED, /* LIKE ignores case, and NULL sorts first */
+    CNK_SQL_POSTGRES,
+    CNK_SQL_UNTYPED /* for a stored view that names no dialect: expressions and values are SQLite's */
+} cnk_sql_dialect;
 
 typedef struct cnk_sql_request {
     cnk_text text; /* copied, like the parameters */
@@ -126,15 +133,22 @@ typedef struct cnk_sql_request {
     /* With `cut`, windowed tables have only the windows whose window_end lies within these, inclusive. */
     bool cut;
     int64_t window_end_min, window_end_max;
-    unsigned off; /* CNK_SQL_NO_* */
+    cnk_sql_dialect dialect;
+    /* A record may refute what the sample suggested about a name or about `*`. The statement then begins again.
+     * If it has given rows by then, it fails, unless one of these two is set. */
+    bool may_restart; /* cnk_sql_step may return CNK_SQL_AGAIN */
+    bool rehearses;   /* a statement with guesses first runs without giving rows */
+    unsigned off;     /* CNK_SQL_NO_* */
 } cnk_sql_request;
 
 typedef struct cnk_sql cnk_sql;
 
 int cnk_sql_prepare(const cnk_sql_request *request, chronik_error *err, cnk_sql **ret_sql); /* reads only samples */
-int cnk_sql_step(cnk_sql *sql, chronik_error *err); /* 1: a row; 0: the end. An error is final */
+enum { CNK_SQL_AGAIN = 2 }; /* the rows so far are void, and the next step gives the first row again */
+int cnk_sql_step(cnk_sql *sql, chronik_error *err); /* 1: a row; 0: the end; CNK_SQL_AGAIN. An error is final */
 void cnk_sql_free(cnk_sql *sql);                    /* NULL-safe; closes its scans and files */
 
+/* The columns of `*` may change until the first step returns, and again after CNK_SQL_AGAIN. */
 size_t cnk_sql_column_count(const cnk_sql *sql);
 const char *cnk_sql_column_name(const cnk_sql *sql, size_t column); /* unique: the second `a` is `a:1` */
 /* Of a table's column, by the sample: "integer", "real", "text", "json" or "any". Of an expression: "any". */

@@ -7,8 +7,6 @@
 #include "base/rng.h"
 #include "sql/spool.h"
 
-enum { STACK_BYTES_MAX = 128 << 10 };
-
 static _Thread_local sql_budget *current;
 
 sql_budget *cnk_sql_system_enter(sql_budget *b) {
@@ -25,8 +23,7 @@ void cnk_sql_system_leave(sql_budget *outer) { current = outer; }
 /* While SQLite prepares, only a failed allocation stops it. So the deadline and the depth of the stack are checked here. */
 static void *on_realloc(void *old, int size) {
     sql_budget *b = current;
-    if (b && (uintptr_t)__builtin_frame_address(0) + STACK_BYTES_MAX < b->stack)
-        cnk_sql_fail(b, CHRONIK_EINVAL, "the query or its JSON is nested too deeply");
+    if (b) (void)cnk_sql_stack_fits(b);
     if (b && (size_t)size > b->value_bytes) {
         b->value_bytes = (size_t)size;
         if (b->row_ns_per_kib) b->work_ns = SQL_CHECK_NS;

@@ -1,10 +1,10 @@
-/* A table of one statement, and a scan of it. The columns are final once the statement is prepared. */
+/* A table of one statement, and a scan of it. Its columns and watches are final while the statement runs. */
 #ifndef CNK_SQL_TABLE_H
 #define CNK_SQL_TABLE_H
 
 #include "sql/value.h"
 
-enum { SQL_SESSION_KEYS_MAX = 16, SQL_CONDITIONS_MAX = 16 };
+enum { SQL_SESSION_KEYS_MAX = 16, SQL_CONDITIONS_MAX = 16, SQL_STAR_FIELDS_MAX = 500, SQL_NAME_BYTES_MAX = 255 };
 
 enum { /* places in a row */
        SQL_TOPIC,
@@ -24,24 +24,54 @@ enum { /* places in a row */
 
 enum { SQL_SEEN_JSON = 1 << (CNK_SQL_BLOB + 1) };
 
+/* What the records have told about one name. It holds for all runs of the statement. */
+typedef struct sql_fact {
+    const char *path;
+    bool is_absent;  /* the whole table lacks this field. Otherwise some record has it */
+    bool is_shown;   /* by `*` */
+    uint8_t sampled; /* a bit for each cnk_sql_type, and SQL_SEEN_JSON */
+} sql_fact;
+
+/* A field that would change the meaning of a name. No record has had it so far. */
+typedef struct sql_watch {
+    const char *name;
+    bool in_any_case;
+    bool is_read;     /* the statement reads the field in this spelling, so only another case is a rival */
+    bool must_decide; /* before the first run, a pass looks for the field */
+    bool yields;      /* the name is bound to an outer query */
+} sql_watch;
+
 typedef struct sql_column {
-    const char *name; /* in SQL */
-    const char *path; /* of a field */
-    bool hidden;      /* from `*` */
+    const char *name;  /* for messages */
+    const char *path;  /* of a field */
+    const char *label; /* its name in `*`, if that is not its path */
+    bool is_known;     /* a fact says that some record has it */
     bool was_read;
-    uint8_t sampled, seen; /* a bit for each cnk_sql_type; `sampled` also has SQL_SEEN_JSON */
-    uint8_t compared;      /* the types of the values in its conditions */
+    uint8_t seen;     /* a bit for each cnk_sql_type */
+    uint8_t compared; /* the types of the values in its conditions */
 } sql_column;
 
 typedef struct sql_table {
-    cnk_sql_table about; /* first */
-    const char *name;    /* in the text that SQLite gets */
+    cnk_sql_table about;                         /* first */
+    const char *name;                            /* as the statement writes it. NULL: it is a call */
+    const char *key_names[SQL_SESSION_KEYS_MAX]; /* likewise */
+    char module[8];                              /* its name in SQLite */
+    int64_t window_end_min, window_end_max;
+    sql_pool pool;
+    sql_fact *facts;
+    size_t fact_count, shown_count;
+    bool lacks_fields;
+    size_t patience; /* pieces that are still read behind one that refutes a guess */
+    /* These belong to one run. */
     sql_column *columns;
     size_t column_count;
+    sql_watch *watches;
+    size_t watch_count;
+    bool watches_star;
     uint16_t time, keys[SQL_SESSION_KEYS_MAX];
     size_t key_count;
-    int64_t window_end_min, window_end_max;
-    bool is_declared, lacks_fields;
+    const char *refuter;         /* the field that has refuted a guess */
+    bool is_refuted;             /* the budget's error says so */
     uint64_t not_json, timeless; /* records, in the scan that met the most */
 } sql_table;
 
@@ -72,6 +102,7 @@ static inline sql_scan cnk_sql_scan_of(sql_table *t, sql_columns columns) {
 
 struct cnk_sql_piece {
     sql_buffer rows; /* packed */
+    sql_buffer news; /* fields that the table watches for, as sql_fields has them */
     uint64_t row_count, not_json, timeless;
     uint8_t seen[SQL_COLUMNS_MAX];
 };

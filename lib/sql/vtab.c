@@ -6,7 +6,6 @@
 
 #include "base/put.h"
 #include "sql/convert.h"
-#include "sql/lexer.h"
 #include "sql/loop.h"
 
 enum { ASSUMED_ROWS = 1000000, LAST_BIT = 63 };
@@ -15,8 +14,6 @@ typedef struct vtab {
     sqlite3_vtab base;
     sql_vtabs *all;
     sql_table *table;
-    int count;
-    uint16_t places[SQL_COLUMNS_MAX]; /* in a row, of SQLite's columns */
 } vtab;
 
 typedef struct cursor {
@@ -25,42 +22,26 @@ typedef struct cursor {
     bool has_row;
 } cursor;
 
-/* A declared type gives a column its affinity. BLOB gives none, unless INT or TEXT stands beside it. */
-static const struct {
-    const char *ours, *declared;
-} types[] = {{"integer", "BLOB_WHOLE"}, {"real", "BLOB_FRACTION"}, {"text", "BLOB_STRING"},
-             {"json", "BLOB_JSON"},     {"any", "BLOB"},           {"integer", "INTEGER"}};
-
-const char *cnk_sql_vtabs_type(const char *declared) {
-    for (size_t i = 0; declared && i < sizeof types / sizeof *types; i++)
-        if (strcmp(declared, types[i].declared) == 0) return types[i].ours;
-    return "any";
-}
-
-static const char *declared_type(const sql_table *t, size_t column) {
-    const char *ours = cnk_sql_catalog_type(t, column);
-    size_t i = 0;
-    while (strcmp(types[i].ours, ours) != 0) i++;
-    return i == 0 && column < SQL_FIRST_FIELD ? "INTEGER" : types[i].declared;
+/* Only the numbers of a record's place and time have an affinity. */
+static bool is_integer(size_t column) {
+    return (column >= SQL_PARTITION && column <= SQL_TIMESTAMP) || column == SQL_WINDOW_START ||
+           column == SQL_WINDOW_END;
 }
 
 static int on_connect(sqlite3 *db, void *arg, int argc, const char *const *argv, sqlite3_vtab **ret, char **message) {
     (void)argc;
     sql_vtabs *all = arg;
-    sql_table *t = cnk_sql_catalog_find(all->catalog, cnk_text_of(argv[0]));
+    sql_table *t = cnk_sql_catalog_find(all->catalog, argv[0]);
     vtab *v = sqlite3_malloc(sizeof *v);
     if (!v) return SQLITE_NOMEM;
     *v = (vtab){.all = all, .table = t};
     sqlite3_str *text = sqlite3_str_new(db);
-    sqlite3_str_appendf(text, "CREATE TABLE \"%w\"(", t->name);
-    for (size_t i = 0; i < t->column_count; i++) {
-        if (!t->columns[i].name) continue;
-        v->places[v->count++] = (uint16_t)i;
-        sqlite3_str_appendf(text, "\"%w\" %s%s,", t->columns[i].name, declared_type(t, i),
-                            t->columns[i].hidden ? " HIDDEN" : "");
-    }
-    sqlite3_str_appendf(text, "PRIMARY KEY(_partition,_offset%s)) WITHOUT ROWID",
-                        t->about.kind == CNK_SQL_HOP ? ",window_start" : "");
+    sqlite3_str_appendf(text, "CREATE TABLE %s(", t->module);
+    for (size_t i = 0; i < t->column_count; i++)
+        sqlite3_str_appendf(text, "c%d %s,", (int)i, is_integer(i) ? "INTEGER" : "BLOB");
+    sqlite3_str_appendf(text, "PRIMARY KEY(c%d,c%d", SQL_PARTITION, SQL_OFFSET);
+    if (t->about.kind == CNK_SQL_HOP) sqlite3_str_appendf(text, ",c%d", SQL_WINDOW_START);
+    sqlite3_str_appendall(text, ")) WITHOUT ROWID");
     char *declaration = sqlite3_str_finish(text);
     all->catalog->is_declaring = true;
     const int rc = declaration ? sqlite3_declare_vtab(db, declaration) : SQLITE_NOMEM;
@@ -82,26 +63,13 @@ static int on_disconnect(sqlite3_vtab *v) {
 
 /* ---- planning ------------------------------------------------------------------------------------------------------- */
 
-/* (a, b) IN …; also true of f(a, b) IN …. */
-static bool may_have_row_in(cnk_text text) {
-    int depth = 0, comma_depth = 0; /* the open parentheses up to this depth contain a comma */
-    for (sql_lexer l = cnk_sql_lex(text); l.kind != SQL_END; cnk_sql_lex_next(&l)) {
-        if (l.kind != SQL_SIGN) continue;
-        if (comma_depth == depth && cnk_sql_lex_sees(l, ") IN")) return true;
-        depth += (*l.begin == '(') - (*l.begin == ')');
-        if (*l.begin == ',' || comma_depth > depth) comma_depth = depth;
-    }
-    return false;
-}
-
-void cnk_sql_vtabs_init(sql_vtabs *v, sql_catalog *c, unsigned off) {
+void cnk_sql_vtabs_init(sql_vtabs *v, sql_catalog *c, const sql_written *written, unsigned off) {
     *v = (sql_vtabs){.catalog = c, .pushes = !(off & CNK_SQL_NO_PUSHDOWN)};
     /* For OR and these joins, SQLite reads the primary key without saying so. Groups do not keep it; no side of an OR has groups. */
-    const bool right_join = cnk_sql_lex_finds(c->text, "RIGHT") || cnk_sql_lex_finds(c->text, "FULL");
-    v->needs_primary_key = right_join || cnk_sql_lex_finds(c->text, "OR");
-    v->groups = !(off & CNK_SQL_NO_GROUPING) && !right_join;
+    v->needs_primary_key = written->has_right_join || written->has_or;
+    v->groups = !(off & CNK_SQL_NO_GROUPING) && !written->has_right_join;
     /* SQLite offers the parts of a row's IN as if they were joins. If we take them, it checks them with the wrong affinity. */
-    v->joins = !may_have_row_in(c->text);
+    v->joins = !written->has_row_in;
 }
 
 static uint8_t accepted_by(int op, uint16_t column) {
@@ -124,7 +92,7 @@ static void plan_conditions(const vtab *v, sqlite3_index_info *info, sql_loop *l
         const struct sqlite3_index_constraint *c = &info->aConstraint[i];
         sqlite3_value *literal;
         if (!c->usable || c->iColumn < 0) continue;
-        sql_condition it = {.column = v->places[c->iColumn], .accepts = accepted_by(c->op, v->places[c->iColumn])};
+        sql_condition it = {.column = (uint16_t)c->iColumn, .accepts = accepted_by(c->op, (uint16_t)c->iColumn)};
         if (!it.accepts || sqlite3_stricmp(sqlite3_vtab_collation(info, i), "BINARY") != 0) continue;
         rows /= it.accepts == SQL_EQUAL ? 10 : 2;
         if (sqlite3_vtab_in(info, i, -1)) continue; /* it would begin a pass for each value */
@@ -160,15 +128,15 @@ static void plan_columns(const vtab *v, sqlite3_index_info *info, sql_loop *l, u
         if (is_key[column]) continue;
         is_key[column] = true;
         if (info->aOrderBy[i].desc) l->grouping.descending |= 1u << count;
-        columns[count++] = v->places[column];
+        columns[count++] = (uint16_t)column;
     }
     const size_t keys = count;
     uint64_t used = info->colUsed;
     if (keys == 0 && v->all->needs_primary_key)
         used |=
             1u << SQL_PARTITION | 1u << SQL_OFFSET | (v->table->about.kind == CNK_SQL_HOP ? 1u << SQL_WINDOW_START : 0);
-    for (int i = 0; i < v->count; i++)
-        if (!is_key[i] && used >> (i < LAST_BIT ? i : LAST_BIT) & 1) columns[count++] = v->places[i];
+    for (uint16_t i = 0; i < v->table->column_count; i++)
+        if (!is_key[i] && v->table->columns[i].name && used >> (i < LAST_BIT ? i : LAST_BIT) & 1) columns[count++] = i;
     l->columns = (sql_columns){columns, count};
     l->grouping.keys = (sql_columns){columns, keys};
     l->grouping.others = (sql_columns){columns + keys, count - keys};
@@ -183,7 +151,7 @@ static int on_best_index(sqlite3_vtab *base, sqlite3_index_info *info) {
     const size_t most = info->nConstraint < SQL_CONDITIONS_MAX ? (size_t)info->nConstraint : SQL_CONDITIONS_MAX;
     sql_loop *l = cnk_sql_pool_take(c->budget, &c->pool, sizeof *l);
     sql_condition *conditions = cnk_sql_pool_take(c->budget, &c->pool, most * sizeof *conditions);
-    uint16_t *columns = cnk_sql_pool_take(c->budget, &c->pool, (size_t)v->count * sizeof *columns);
+    uint16_t *columns = cnk_sql_pool_take(c->budget, &c->pool, v->table->column_count * sizeof *columns);
     info->idxNum = (int)loop_count(v->all);
     info->idxStr = "topic"; /* tells our loops from those of json_each, in a plan */
     if (!l || !conditions || !columns || !cnk_sql_buffer_add(c->budget, &v->all->loops, &l, sizeof(sql_loop *)))
@@ -241,7 +209,7 @@ static int on_eof(sqlite3_vtab_cursor *base) { return !((cursor *)base)->has_row
 
 static int on_column(sqlite3_vtab_cursor *base, sqlite3_context *to, int column) {
     const cursor *c = (cursor *)base;
-    if (c->has_row) cnk_sql_return(to, &c->loop->row[((vtab *)base->pVtab)->places[column]]);
+    if (c->has_row) cnk_sql_return(to, &c->loop->row[column]);
     return SQLITE_OK;
 }
 
@@ -263,11 +231,8 @@ int cnk_sql_vtabs_declare(sql_vtabs *v, sqlite3 *db) {
                                           .xColumn = on_column,
                                           .xRowid = on_rowid};
     int rc = SQLITE_OK;
-    for (size_t i = 0; rc == SQLITE_OK && i < v->catalog->count; i++) {
-        sql_table *t = v->catalog->tables[i];
-        if (!t->is_declared) rc = sqlite3_create_module(db, t->name, &module, v);
-        t->is_declared = true;
-    }
+    for (size_t i = 0; rc == SQLITE_OK && i < v->catalog->count; i++)
+        rc = sqlite3_create_module(db, v->catalog->tables[i]->module, &module, v);
     return rc;
 }
 

@@ -4,7 +4,7 @@
 
 #include <sqlite3.h>
 
-#include "sql/catalog.h"
+#include "sql/writer.h"
 
 typedef struct sql_vtabs {
     sql_catalog *catalog;
@@ -12,11 +12,9 @@ typedef struct sql_vtabs {
     sql_buffer loops; /* pointers to all that the planner has considered; SQLite's idxNum is the place */
 } sql_vtabs;
 
-void cnk_sql_vtabs_init(sql_vtabs *v, sql_catalog *c, unsigned off); /* the catalog has its text */
-
-int cnk_sql_vtabs_declare(sql_vtabs *v, sqlite3 *db); /* the tables that are new or have grown. Returns SQLite's code */
+void cnk_sql_vtabs_init(sql_vtabs *v, sql_catalog *c, const sql_written *written, unsigned off);
+int cnk_sql_vtabs_declare(sql_vtabs *v, sqlite3 *db);                             /* returns SQLite's code */
 void cnk_sql_vtabs_explain(const sql_vtabs *v, const char *line, cnk_writer *to); /* a line of EXPLAIN QUERY PLAN */
-const char *cnk_sql_vtabs_type(const char *declared);                             /* as cnk_sql_column_type */
 void cnk_sql_vtabs_free(sql_vtabs *v);                                            /* after the database */
 
 #endif

@@ -24,11 +24,12 @@ CHRONIK_PRINTF(2, 3) static void warn(warnings *w, const char *format, ...) {
 
 static const char *nearest_name(const sql_table *t, const char *name) {
     const char *nearest = NULL;
-    for (size_t i = 0, best = strlen(name) > 3 ? 3 : 2; i < t->column_count; i++) {
-        const sql_column *c = &t->columns[i];
-        if (!c->name || (c->path && !c->sampled && !c->seen)) continue;
-        const size_t distance = cnk_edit_distance(name, c->name, best);
-        if (distance < best) nearest = c->name;
+    for (size_t i = 0, best = strlen(name) > 3 ? 3 : 2; i < SQL_FIRST_FIELD + t->fact_count; i++) {
+        const sql_fact *fact = i < SQL_FIRST_FIELD ? NULL : &t->facts[i - SQL_FIRST_FIELD];
+        const char *other = !fact ? t->columns[i].name : fact->is_absent ? NULL : fact->path;
+        if (!other) continue;
+        const size_t distance = cnk_edit_distance(name, other, best);
+        if (distance < best) nearest = other;
         best = distance;
     }
     return nearest;
@@ -36,8 +37,8 @@ static const char *nearest_name(const sql_table *t, const char *name) {
 
 static void warn_of_field(warnings *w, const sql_table *t, const sql_column *c) {
     const char *topic = t->about.topic;
-    if (c->name != c->path && c->path[0] != '_')
-        warn(w, "The field \"%s\" of %s is the column \"%s\", since its name is taken.", c->path, topic, c->name);
+    if (c->label && c->path[0] != '_')
+        warn(w, "The field \"%s\" of %s is the column \"%s\", since its name is taken.", c->path, topic, c->label);
     if (!c->was_read) return;
     const bool has_text = c->seen & TEXT, has_numbers = c->seen & NUMBER;
     if (has_text != has_numbers && c->compared & (has_text ? NUMBER : TEXT))
@@ -48,7 +49,7 @@ static void warn_of_field(warnings *w, const sql_table *t, const sql_column *c) 
              "The field \"%s\" of %s has both numbers and text, and text sorts above all numbers. Use CAST to compare "
              "them.",
              c->path, topic);
-    if (c->seen || !c->hidden) return;
+    if (c->seen || c->is_known) return;
     const char *nearest = w->count == w->wanted ? nearest_name(t, c->path) : NULL;
     if (nearest)
         warn(w, "No record read from %s has the field \"%s\". Did you mean \"%s\"?", topic, c->path, nearest);
@@ -71,6 +72,12 @@ bool cnk_sql_warning_at(const sql_catalog *c, size_t n, char ret_text[SQL_WARNIN
         const sql_table *t = c->tables[i];
         warn_of_times(&w, t);
         for (size_t k = SQL_FIRST_FIELD; k < t->column_count; k++) warn_of_field(&w, t, &t->columns[k]);
+        for (const sql_watch *it = t->watches; it && it < t->watches + t->watch_count; it++)
+            if (it->yields)
+                warn(&w,
+                     "No record of %s has the field \"%s\", so this name belongs to the outer query. Write its table "
+                     "before it.",
+                     t->about.topic, it->name);
         if (t->not_json)
             warn(&w, "Values of %s that are not JSON: %" PRIu64 ". Their fields are NULL.", t->about.topic,
                  t->not_json);

@@ -142,7 +142,8 @@ static void on_inspected(view_task *t) {
 static int inspect(cnk_execution *x, chronik_error *err) {
     view_command *c = CNK_CONTAINER(x, view_command, task.execution);
     cnk_sql *sql = NULL;
-    int rc = cnk_executor_prepare(x, (cnk_sql_request){.text = c->asked->command.select}, err, &sql);
+    int rc = cnk_executor_prepare(x, (cnk_sql_request){.text = c->asked->command.select, .dialect = CNK_SQL_UNTYPED},
+                                  err, &sql);
     if (rc == 0) rc = cnk_view_definition_of_statement(&c->definition, sql, err);
     cnk_sql_free(sql);
     return rc;

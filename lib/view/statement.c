@@ -46,16 +46,27 @@ static const char *field(cnk_execution *x, const char *topic, size_t n) {
     return NULL;
 }
 
+/* The topics that are only looked up may come in any order. */
+static bool is_stored(const view_definition *d, size_t place, const cnk_sql_table *t) {
+    for (size_t i = 0; i < d->table_count; i++)
+        if (strcmp(t->topic, d->tables[i].topic) == 0 &&
+            (i == place || (!d->tables[i].followed && !d->tables[place].followed)))
+            return true;
+    return false;
+}
+
 /* A name in the statement may come to mean another topic. */
 static int prepare(view_runner *r, cnk_sql_request request, chronik_error *err, cnk_sql **ret_sql) {
     const view_definition *d = &r->definition;
     request.text = cnk_text_of(d->query);
+    request.dialect = CNK_SQL_UNTYPED;
+    request.may_restart = true;
     const int rc = cnk_executor_prepare(&r->task.execution, request, err, ret_sql);
     if (rc != 0) return rc;
     r->sql = *ret_sql;
     for (size_t i = 0; i <= d->table_count; i++) {
         const cnk_sql_table *t = cnk_sql_table_at(r->sql, i);
-        if (i < d->table_count ? !t || strcmp(t->topic, d->tables[i].topic) != 0 : t != NULL)
+        if (i < d->table_count ? !t || !is_stored(d, i, t) : t != NULL)
             return cnk_error(err, CHRONIK_EINVAL, 0,
                              "its query names other topics than at its creation. Drop the view, and create it again");
     }
@@ -179,7 +190,12 @@ static int select_rows(view_runner *r, int64_t end_ms, view_rows *rows, chronik_
     int rc = note_begin(r, err);
     if (rc == 0) rc = prepare(r, request, err, &sql);
     while (rc == 0 && (rc = cnk_sql_step(sql, err)) > 0) {
-        rc = cnk_view_rows_add(rows, sql, s->rules.kind == VIEW_PLAIN ? s->wall_ms : end_ms - 1);
+        if (rc == CNK_SQL_AGAIN) {
+            rows->count = before.count;
+            rows->bytes.len = before.bytes.len;
+        }
+        rc = rc == CNK_SQL_AGAIN ? 0
+                                 : cnk_view_rows_add(rows, sql, s->rules.kind == VIEW_PLAIN ? s->wall_ms : end_ms - 1);
         if (rows->bytes.len - before.bytes.len > VIEW_ROWS_BYTES_MAX)
             rc = cnk_error(err, CHRONIK_EINVAL, 0, "its rows have more than %d MiB", VIEW_ROWS_BYTES_MAX >> 20);
     }

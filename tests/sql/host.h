@@ -27,6 +27,7 @@ typedef struct host {
     size_t topic_count;
     size_t repeats; /* a scan gives the records so many more times */
     bool never_searches;
+    cnk_sql_dialect dialect;
     long failing_call; /* counts down; the call that reaches 0 fails with EIO */
     long checks_max;   /* then ETIMEDOUT; 0: no limit */
     unsigned left_s;   /* until the deadline, at any time; 0: there is none */
@@ -36,7 +37,7 @@ typedef struct host {
     int64_t reserved_bytes, peak_bytes, scratch_bytes;
     chronik_error error;
     cnk_writer answer;
-    char warnings[2048];
+    char columns[1024], warnings[2048];
 } host;
 
 typedef struct host_cursor {
@@ -194,7 +195,12 @@ static inline cnk_sql_request host_request(host *h, const char *text) {
     static const cnk_sql_host ops = {
         host_name,         host_open,          host_next,         host_close,         host_check, host_reserve,
         host_scratch_open, host_scratch_write, host_scratch_read, host_scratch_close, NULL,       host_left_ns};
-    return (cnk_sql_request){.text = cnk_text_of(text), .host = &ops, .arg = h, .now_ms = 3600000};
+    return (cnk_sql_request){.text = cnk_text_of(text),
+                             .host = &ops,
+                             .arg = h,
+                             .now_ms = 3600000,
+                             .dialect = h->dialect,
+                             .may_restart = true};
 }
 
 /* Leaves the rows in h->answer: [1,"a"],[2,"b"] and a NUL. */
@@ -206,7 +212,11 @@ static inline int host_run(host *h, cnk_sql_request request) {
     h->checks = h->scans = h->given = h->peak_bytes = h->scratch_bytes = 0;
     h->warnings[0] = h->error.text[0] = '\0';
     int rc = cnk_sql_prepare(&request, &h->error, &sql);
-    while (rc >= 0 && (rc = cnk_sql_step(sql, &h->error)) == 1) {
+    while (rc >= 0 && (rc = cnk_sql_step(sql, &h->error)) > 0) {
+        if (rc == CNK_SQL_AGAIN) {
+            to->len = 0;
+            continue;
+        }
         for (size_t i = 0; i < cnk_sql_column_count(sql); i++) {
             cnk_put(to, i ? "," : to->len ? ",[" : "[");
             cnk_sql_value_put(&cnk_sql_row(sql)[i], to);
@@ -214,6 +224,10 @@ static inline int host_run(host *h, cnk_sql_request request) {
         cnk_put(to, "]");
     }
     cnk_write_u8(to, 0);
+    h->columns[0] = '\0';
+    for (size_t i = 0, len = 0; rc == 0 && len < sizeof h->columns && i < cnk_sql_column_count(sql); i++)
+        len += (size_t)snprintf(h->columns + len, sizeof h->columns - len, "%s%s", i ? "|" : "",
+                                cnk_sql_column_name(sql, i));
     const char *warning;
     for (size_t i = 0, len = 0; rc == 0 && len < sizeof h->warnings && (warning = cnk_sql_warning(sql, i)) != NULL; i++)
         len += (size_t)snprintf(h->warnings + len, sizeof h->warnings - len, "%s", warning);

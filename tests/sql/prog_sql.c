@@ -4,6 +4,7 @@
  *     record TOPIC PARTITION MS KEY VALUE     key and value in base64, or - for null
  *     repeat COUNT                            scans give their records so many more times, and without a search
  *     query OFF MEMORY_BYTES TEXT             prints a line of JSON
+ *     dialect released|postgres|untyped       of the further queries, also behind `clear`
  *     clear */
 #include <time.h>
 
@@ -11,6 +12,7 @@
 #include "sql/host.h"
 
 static host h;
+static cnk_sql_dialect dialect;
 
 static long long number(char **line) { return strtoll(strsep(line, " "), NULL, 10); }
 
@@ -31,6 +33,7 @@ static void record(char *line) {
 static void query(char *line) {
     const long long off = number(&line), memory_bytes = number(&line);
     cnk_sql_request request = host_request(&h, line);
+    request.dialect = dialect;
     request.off = (unsigned)off;
     request.memory_bytes = (size_t)memory_bytes;
     const clock_t begin = clock();
@@ -59,6 +62,8 @@ int main(void) {
         if (strcmp(verb, "record") == 0) record(rest);
         if (strcmp(verb, "query") == 0) query(rest);
         if (strcmp(verb, "clear") == 0) host_clear(&h);
+        if (strcmp(verb, "dialect") == 0)
+            dialect = rest[0] == 'p' ? CNK_SQL_POSTGRES : rest[0] == 'u' ? CNK_SQL_UNTYPED : CNK_SQL_RELEASED;
         if (strcmp(verb, "repeat") == 0) {
             h.repeats = (size_t)number(&rest);
             h.never_searches = true;

@@ -1,7 +1,7 @@
 /* A statement touches no file, and ends at its limits. Deadlines are counted in checks, so no test depends on a clock. */
 #include "unit/sql_rig.h"
 
-enum { NO_GUARDS = CNK_SQL_NO_AUTHORIZER | CNK_SQL_NO_READONLY | CNK_SQL_NO_VFS };
+enum { NO_GUARDS = CNK_SQL_NO_AUTHORIZER | CNK_SQL_NO_READONLY | CNK_SQL_NO_VFS | CNK_SQL_NO_PARSER };
 
 static int run_with(unsigned guards, const char *text) {
     cnk_sql_request request = host_request(&h, text);
@@ -10,7 +10,7 @@ static int run_with(unsigned guards, const char *text) {
 }
 
 START_TEST(each_guard_alone_keeps_files_away) {
-    static const unsigned guards[] = {0, CNK_SQL_NO_AUTHORIZER, CNK_SQL_NO_READONLY, CNK_SQL_NO_VFS};
+    static const unsigned guards[] = {0, CNK_SQL_NO_AUTHORIZER, CNK_SQL_NO_READONLY, CNK_SQL_NO_VFS, CNK_SQL_NO_PARSER};
     static const char *const forms[][2] = {
         {"VACUUM INTO '", "'"}, {"ATTACH '", "' AS a"}, {"ATTACH 'file:", "?vfs=unix' AS a"}};
     char directory[] = "/tmp/chronik-test-XXXXXX", path[64], text[128];
@@ -49,7 +49,10 @@ START_TEST(only_a_select_of_topics_runs) {
         for (unsigned guard = CNK_SQL_NO_AUTHORIZER; guard <= CNK_SQL_NO_VFS; guard *= 2)
             ck_assert_msg(run_with(guard, rows[i].text) == (guard & rows[i].refusing ? CHRONIK_EINVAL : 0),
                           "%s, guard %u: %s", rows[i].text, guard, h.error.text);
-    ck_assert_int_eq(run_with(0, "SELECT * FROM dbstat"), CHRONIK_EUNKNOWNTOPIC);
+    for (int i = 0; i < COUNT(rows); i++)
+        ck_assert_msg(run_with(CNK_SQL_NO_PARSER, rows[i].text) < 0, "%s", rows[i].text);
+    ck_assert_int_eq(run_with(0, "SELECT * FROM dbstat"), CHRONIK_EINVAL);
+    contains(h.error.text, "no such table");
 }
 END_TEST
 
@@ -150,7 +153,7 @@ END_TEST
 int main(void) {
     TCase *t = tcase_create("all");
     tcase_add_checked_fixture(t, NULL, clear);
-    tcase_add_loop_test(t, each_guard_alone_keeps_files_away, 0, 4);
+    tcase_add_loop_test(t, each_guard_alone_keeps_files_away, 0, 5);
     tcase_add_test(t, only_a_select_of_topics_runs);
     tcase_add_test(t, the_deadline_ends_all_work);
     tcase_add_test(t, a_row_that_could_outlast_the_deadline_does_not_begin);

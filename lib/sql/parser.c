@@ -1,0 +1,146 @@
+/* Names, keywords and syntax errors. Only words that a SELECT cannot do without are reserved, since any word may be a field. */
+#include "sql/parser.h"
+
+static const char reserved[] =
+    "ALL AND AS BETWEEN CASE COLLATE DISTINCT ELSE ESCAPE EXCEPT EXISTS FROM GROUP HAVING IN "
+    "INTERSECT INTO IS ISNULL JOIN LIMIT NOT NOTNULL NULL ON OR ORDER SELECT THEN UNION USING "
+    "VALUES WHEN WHERE";
+static const char joining[] = "CROSS FULL INNER LEFT NATURAL OUTER RIGHT";
+/* These begin a clause, unless they are the last word of their item. Then they are its alias. */
+static const char beginning[] = "EMIT FETCH FOR OFFSET QUALIFY TABLESAMPLE WINDOW";
+static const char ending[] = ", ) ; EXCEPT FROM GROUP HAVING INTERSECT JOIN LIMIT ON ORDER UNION USING WHERE";
+
+static const struct {
+    const char *words, *remedy;
+} foreign[] = {
+    {"EMIT", "A query ends at the newest record. For a running one, write CREATE MATERIALIZED VIEW over tumble()"},
+    {"TUMBLING", "Write FROM tumble(topic, _timestamp, '1h') GROUP BY window_start"},
+    {"HOPPING", "Write FROM hop(topic, _timestamp, '10s', '1m') GROUP BY window_start"},
+    {"SESSION (", "Write FROM session(topic, _timestamp, '5m', key) GROUP BY key, window_start"},
+    {"TABLESAMPLE", "Write WHERE _offset % 100 = 0"},
+    {"FOR", "A query locks nothing, and reads no past state. Leave this out"},
+    {"INTO", "To keep the rows, write CREATE MATERIALIZED VIEW name AS SELECT"},
+    {"-", "Write a name with - in quotes, or with _"},
+    {"[", "Write list ->> 0 for the first element"},
+};
+
+bool cnk_sql_sees_one_of(const sql_parser *p, const char *words) {
+    return (p->l.kind == SQL_WORD || p->l.kind == SQL_SIGN) && cnk_sql_is_among(p->l.text, words);
+}
+
+bool cnk_sql_sees_name(const sql_parser *p) {
+    if (p->l.kind != SQL_WORD) return p->l.kind == SQL_QUOTED;
+    return !strchr("$0123456789", *p->l.begin) && !cnk_sql_is_among(p->l.text, reserved);
+}
+
+bool cnk_sql_sees_query(const sql_parser *p) {
+    sql_parser ahead = *p;
+    if (!cnk_sql_take(&ahead, "WITH")) return cnk_sql_sees_one_of(p, "SELECT VALUES");
+    return cnk_sql_sees_name(&ahead) || ahead.l.kind == SQL_STRING;
+}
+
+bool cnk_sql_parser_goes_on(sql_parser *p) {
+    if (cnk_sql_tree_goes_on(p->tree)) return true;
+    cnk_sql_lex_move(&p->l, p->l.end);
+    return false;
+}
+
+static const char *remedy_here(const sql_parser *p) {
+    if (p->l.kind == SQL_SIGN && strchr("'\"`", *p->l.begin)) return "Close this quote";
+    for (size_t i = 0; i < sizeof foreign / sizeof *foreign; i++)
+        if (cnk_sql_sees(p, foreign[i].words)) return foreign[i].remedy;
+    return cnk_sql_sees_one_of(p, reserved) ? "If this word is a name, write it in double quotes" : NULL;
+}
+
+static void fail(sql_parser *p, const char *remedy, const char *expected) {
+    const sql_lexer *l = &p->l;
+    const size_t len = (size_t)(l->next - l->begin);
+    if (!remedy) remedy = remedy_here(p);
+    if (!remedy && expected) remedy = cnk_sql_tree_print(p->tree, "%s is missing", expected);
+    if (l->kind == SQL_END)
+        cnk_sql_refuse(p->tree, l->begin, "syntax error: the query ends too early" SQL_PLACE "%s%s", remedy ? ". " : "",
+                       remedy ? remedy : "");
+    else
+        cnk_sql_refuse(p->tree, l->begin, "near \"%.*s\": syntax error" SQL_PLACE "%s%s", (int)(len < 40 ? len : 40),
+                       l->begin, remedy ? ". " : "", remedy ? remedy : "");
+    cnk_sql_lex_move(&p->l, l->end);
+}
+
+void cnk_sql_syntax_error(sql_parser *p, const char *remedy) { fail(p, remedy, NULL); }
+
+void cnk_sql_expect(sql_parser *p, const char *words) {
+    if (!cnk_sql_take(p, words)) fail(p, NULL, words);
+}
+
+const char *cnk_sql_parse_token(sql_parser *p) {
+    const cnk_text text = p->l.text;
+    const bool doubles = (p->l.kind == SQL_STRING || p->l.kind == SQL_QUOTED) && *p->l.begin != '[';
+    char *plain = cnk_sql_pool_take(p->tree->budget, &p->tree->pool, text.len + 1);
+    for (size_t i = 0, len = 0; plain && i < text.len; i += doubles && text.p[i] == *p->l.begin ? 2 : 1)
+        plain[len++] = text.p[i];
+    cnk_sql_lex_next(&p->l);
+    return plain ? plain : "";
+}
+
+const char *cnk_sql_parse_name(sql_parser *p) {
+    if (!cnk_sql_sees_name(p) && p->l.kind != SQL_STRING) fail(p, NULL, "A name");
+    return cnk_sql_parse_token(p);
+}
+
+const char *cnk_sql_parse_alias(sql_parser *p) {
+    if (cnk_sql_take(p, "AS")) {
+        const bool is_keyword = cnk_sql_sees_one_of(p, reserved) && !cnk_sql_sees(p, "FROM");
+        return is_keyword ? cnk_sql_parse_token(p) : cnk_sql_parse_name(p);
+    }
+    if ((!cnk_sql_sees_name(p) && p->l.kind != SQL_STRING) || cnk_sql_sees_one_of(p, joining)) return NULL;
+    sql_parser ahead = *p;
+    cnk_sql_lex_next(&ahead.l);
+    const bool is_last =
+        ahead.l.kind == SQL_END || cnk_sql_sees_one_of(&ahead, ending) || cnk_sql_sees_one_of(&ahead, joining);
+    return is_last || !cnk_sql_sees_one_of(p, beginning) ? cnk_sql_parse_token(p) : NULL;
+}
+
+void cnk_sql_parse_names(sql_parser *p, sql_exprs *to) {
+    cnk_sql_expect(p, "(");
+    do {
+        const char *at = p->l.begin;
+        sql_expr *name = cnk_sql_expr(p->tree, EXPR_NAME, at, cnk_sql_parse_name(p));
+        cnk_sql_exprs_add(p->tree, to, name);
+    } while (cnk_sql_take(p, ","));
+    cnk_sql_expect(p, ")");
+}
+
+/* SELECT column1 AS name FROM (VALUES (NULL), ('a'), …) WHERE column1 IS NOT NULL ORDER BY 1 */
+static sql_query *list_topics(sql_tree *t) {
+    const char *at = t->text.p, *topic;
+    sql_expr *none = cnk_sql_expr(t, EXPR_NULL, at, ""), *name = cnk_sql_expr(t, EXPR_NAME, at, "column1");
+    sql_from *rows = cnk_sql_from(t, FROM_VALUES, at);
+    cnk_sql_exprs_add(t, &rows->args, cnk_sql_expr_of(t, EXPR_ROW, "", none, NULL));
+    for (size_t i = 0; cnk_sql_tree_goes_on(t) && (topic = t->budget->host->topic(t->budget->arg, i)) != NULL; i++) {
+        sql_expr *text = cnk_sql_expr(t, EXPR_STRING, at, cnk_sql_tree_text(t, cnk_text_of(topic)));
+        cnk_sql_exprs_add(t, &rows->args, cnk_sql_expr_of(t, EXPR_ROW, "", text, NULL));
+    }
+    sql_query *q = cnk_sql_query_over(t, rows);
+    q->first->where = cnk_sql_expr_of(t, EXPR_INFIX, "IS NOT", name, none);
+    cnk_sql_exprs_add(t, &q->column_names, cnk_sql_expr(t, EXPR_NAME, at, "name"));
+    cnk_sql_exprs_add(t, &q->order, cnk_sql_expr_of(t, EXPR_ORDER, "", cnk_sql_expr(t, EXPR_NUMBER, at, "1"), NULL));
+    return q;
+}
+
+bool cnk_sql_parse(sql_tree *t) {
+    static const char one_select[] = "a query is one SELECT. To change a topic, produce to it";
+    sql_parser p = {.tree = t, .l = cnk_sql_lex(t->text)};
+    if (cnk_sql_take(&p, "SHOW TABLES") || cnk_sql_take(&p, "SHOW TOPICS"))
+        t->query = list_topics(t);
+    else if (cnk_sql_sees_one_of(&p, "SELECT VALUES WITH ("))
+        t->query = cnk_sql_parse_query(&p);
+    else if (cnk_sql_sees_one_of(&p, "DESC DESCRIBE"))
+        return cnk_sql_refuse(t, NULL, "a query is one SELECT. To see the columns, write SELECT * FROM topic LIMIT 1");
+    else if (cnk_sql_sees(&p, "EXPLAIN"))
+        return cnk_sql_refuse(t, NULL, "a query is one SELECT. For its plan, use --explain or POST /_sql/explain");
+    else
+        return cnk_sql_refuse(t, NULL, one_select);
+    if (cnk_sql_take(&p, ";") && p.l.kind != SQL_END) return cnk_sql_refuse(t, NULL, one_select);
+    if (p.l.kind != SQL_END) cnk_sql_syntax_error(&p, NULL);
+    return cnk_sql_ok(t->budget);
+}

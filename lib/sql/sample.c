@@ -1,0 +1,70 @@
+/* The newest records give a table its first facts, and so the columns of `*`. */
+#include "sql/sample.h"
+
+#include "sql/feed.h"
+#include "sql/fields.h"
+#include "sql/guess.h"
+
+static unsigned type_bit(cnk_json_type type, cnk_text text) {
+    switch (type) {
+    case CNK_JSON_NULL: return 1 << CNK_SQL_NULL;
+    case CNK_JSON_STRING: return 1 << CNK_SQL_TEXT;
+    case CNK_JSON_NUMBER: return 1u << cnk_sql_value_of_number(text).type;
+    case CNK_JSON_TRUE:
+    case CNK_JSON_FALSE: return 1 << CNK_SQL_INTEGER;
+    default: return SQL_SEEN_JSON;
+    }
+}
+
+static void show_members(sql_budget *b, sql_table *t, cnk_text valid) {
+    uint8_t room[6 * SQL_NAME_BYTES_MAX];
+    cnk_json json;
+    cnk_json_open(&json, valid.p, valid.len);
+    for (cnk_json_type type; cnk_sql_work(b, 20 + 2 * t->fact_count) && (type = cnk_json_next(&json)) > CNK_JSON_END;) {
+        if (type != CNK_JSON_NAME || json.depth != 1) continue;
+        cnk_text name = json.text;
+        if (json.escaped && name.len <= sizeof room)
+            name = (cnk_text){(const char *)room, cnk_json_unescape(name, room)};
+        type = cnk_json_next(&json);
+        sql_fact *fact = cnk_sql_fact_show(b, t, name);
+        if (fact) fact->sampled |= (uint8_t)type_bit(type, json.text);
+    }
+}
+
+static void read_sample(sql_budget *b, sql_table *t) {
+    static const uint16_t value = SQL_DECODED_VALUE;
+    /* Readers get a table of their own, since `t` grows while they run. */
+    sql_column columns[SQL_FIRST_FIELD] = {0};
+    sql_table plain = {.about = {.topic = t->about.topic}, .columns = columns, .column_count = SQL_FIRST_FIELD};
+    sql_feed feed = {.budget = b, .scan = cnk_sql_scan_of(&plain, (sql_columns){&value, 1})};
+    cnk_sql_value row[SQL_FIRST_FIELD] = {0};
+    sql_fields none = {0};
+    feed.scan.about.sample = true;
+    if (!cnk_sql_feed_open(&feed)) return;
+    while (cnk_sql_feed_next(&feed, row)) {
+        const int rc = row[value].type == CNK_SQL_NULL ? 0 : cnk_sql_fields_read(&none, row[value].text);
+        if (cnk_sql_accept(b, rc, NULL) && rc == 1) show_members(b, t, cnk_sql_behind_schema(row[value].text));
+    }
+    cnk_sql_fields_free(&none);
+    cnk_sql_feed_close(&feed);
+}
+
+bool cnk_sql_sample(sql_budget *b, sql_table *t) {
+    const char *name;
+    if (!b->host->field) read_sample(b, t);
+    for (size_t i = 0; b->host->field && (name = b->host->field(b->arg, t->about.topic, i)) != NULL; i++)
+        (void)cnk_sql_fact_show(b, t, cnk_text_of(name));
+    const char **fields = cnk_sql_pool_take(b, &t->pool, t->fact_count * sizeof *fields);
+    for (size_t i = 0; fields && i < t->fact_count; i++) fields[i] = t->facts[i].path;
+    t->about.fields = fields;
+    t->about.field_count = t->fact_count;
+    return cnk_sql_ok(b);
+}
+
+bool cnk_sql_survey(sql_budget *b, sql_table *t) {
+    sql_feed feed = {.budget = b, .scan = cnk_sql_scan_of(t, (sql_columns){NULL, 0})};
+    if (!cnk_sql_feed_open(&feed)) return false;
+    while (cnk_sql_feed_refill(&feed)) feed.rows_left = 0;
+    cnk_sql_feed_close(&feed);
+    return cnk_sql_ok(b) && cnk_sql_guesses_end(b, t);
+}
