@@ -81,7 +81,7 @@ static void like(const call *c) {
         return;
     }
     const int32_t escape = c->count > 2 ? cnk_sql_first_character(text_of(c, 2)) : SQL_NO_ESCAPE;
-    sqlite3_result_int(c->to, cnk_sql_like(c->budget, text_of(c, 1), text_of(c, 0), escape));
+    sqlite3_result_int(c->to, cnk_sql_like(c->budget, text_of(c, 1), text_of(c, 0), escape, SQL_FOLD_ASCII));
 }
 
 static void glob(const call *c) { sqlite3_result_int(c->to, cnk_sql_glob(c->budget, text_of(c, 1), text_of(c, 0))); }

@@ -125,12 +125,3 @@ bool cnk_sql_lex_number(sql_lexer *l, cnk_text *ret_number) {
     cnk_sql_lex_move(l, p);
     return true;
 }
-
-bool cnk_sql_is_among(cnk_text word, const char *words) {
-    while (*words) {
-        const cnk_text one = {words, strcspn(words, " ")};
-        if (cnk_sql_same_name(word, one)) return true;
-        words += one.len + (words[one.len] == ' ');
-    }
-    return false;
-}

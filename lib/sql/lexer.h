@@ -2,7 +2,7 @@
 #ifndef CNK_SQL_LEXER_H
 #define CNK_SQL_LEXER_H
 
-#include "sql/sql.h"
+#include "sql/datum.h"
 
 typedef enum sql_token_kind { SQL_END, SQL_WORD, SQL_QUOTED, SQL_STRING, SQL_SIGN } sql_token_kind;
 
@@ -24,7 +24,6 @@ bool cnk_sql_lex_sign(sql_lexer *l, const char *sign);       /* takes signs that
 bool cnk_sql_lex_number(sql_lexer *l, cnk_text *ret_number); /* takes 1, 1.5, .5e-3 or 0xff */
 void cnk_sql_lex_move(sql_lexer *l, const char *to);         /* goes on with the first token at or behind this byte */
 bool cnk_sql_same_name(cnk_text a, cnk_text b);              /* the case of ASCII does not matter */
-bool cnk_sql_is_among(cnk_text word, const char *words);     /* in any case; blanks separate the words */
 static inline int cnk_sql_lower(int c) { return c >= 'A' && c <= 'Z' ? c + 32 : c; }
 
 #endif

@@ -3,7 +3,7 @@
 
 #include <sqlite3.h>
 
-#include "base/rng.h"
+#include "sql/rank.h"
 
 typedef struct numbers {
     sql_buffer all;
@@ -31,38 +31,12 @@ static void on_step(sqlite3_context *to, int argc, sqlite3_value **argv) {
         sqlite3_result_error_nomem(to);
 }
 
-/* Hoare's selection: no number before the nth is greater, and none behind it is less. */
-static double select_nth(sql_budget *b, double *at, int64_t count, int64_t nth) {
-    cnk_rng rng;
-    cnk_rng_seed(&rng, (uint64_t)count);
-    for (int64_t low = 0, high = count - 1; low < high && cnk_sql_work(b, 3 * (size_t)(high - low));) {
-        const double pivot = at[cnk_rng_between(&rng, low, high)];
-        int64_t left = low, right = high;
-        while (left <= right) {
-            while (at[left] < pivot) left++;
-            while (at[right] > pivot) right--;
-            if (left > right) break;
-            const double moved = at[left];
-            at[left++] = at[right];
-            at[right--] = moved;
-        }
-        if (right < nth) low = left;
-        if (nth < left) high = right;
-    }
-    return at[nth];
-}
-
 static void on_final(sqlite3_context *to) {
     sql_budget *b = sqlite3_user_data(to);
     numbers *n = sqlite3_aggregate_context(to, 0);
     if (!n || n->all.len == 0) return;
-    double *at = (double *)n->all.p;
-    const int64_t count = (int64_t)(n->all.len / sizeof *at);
-    const double place = n->percent * (double)(count - 1) / 100;
-    const int64_t nth = (int64_t)place;
-    const double low = select_nth(b, at, count, nth), part = place - (double)nth;
-    const double high = part > 0 ? select_nth(b, at + nth + 1, count - nth - 1, 0) : low;
-    sqlite3_result_double(to, high == low ? low : low + (high - low) * part);
+    const int64_t count = (int64_t)(n->all.len / sizeof(double));
+    sqlite3_result_double(to, cnk_sql_rank(b, (double *)n->all.p, count, n->percent * (double)(count - 1) / 100));
     cnk_sql_buffer_free(b, &n->all);
 }
 

@@ -5,6 +5,7 @@
 
 #include "sql/convert.h"
 #include "sql/functions.h"
+#include "sql/runtime.h"
 #include "sql/lexer.h"
 
 enum { EXPRESSION_DEPTH_MAX = 400, PARAMETERS_MAX = 1000, ARGUMENTS_MAX = 100, PROGRESS_STEPS = 16, STEP_NS = 10 };
@@ -36,9 +37,10 @@ static int authorize(void *catalog, int action, const char *first, const char *s
     if (((const sql_catalog *)catalog)->is_declaring) return SQLITE_OK;
     /* Declaring json_each compiles an update of the empty schema, which never runs. */
     if ((action == SQLITE_UPDATE || action == SQLITE_READ) && strcmp(first, "sqlite_master") == 0) return SQLITE_IGNORE;
-    const bool allowed = action == SQLITE_SELECT || action == SQLITE_RECURSIVE ||
-                         (action == SQLITE_READ && may_read(catalog, first, second)) ||
-                         (action == SQLITE_FUNCTION && cnk_sql_function_is_offered(second));
+    const bool allowed =
+        action == SQLITE_SELECT || action == SQLITE_RECURSIVE ||
+        (action == SQLITE_READ && may_read(catalog, first, second)) ||
+        (action == SQLITE_FUNCTION && (cnk_sql_function_is_offered(second) || cnk_sql_runtime_has(second)));
     return allowed ? SQLITE_OK : SQLITE_DENY;
 }
 

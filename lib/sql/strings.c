@@ -1,8 +1,9 @@
 /* A byte that is not UTF-8 counts as a character of its own. */
 #include "sql/strings.h"
 
+#include "base/ascii.h"
 #include "base/utf8.h"
-#include "sql/lexer.h"
+#include "search/text.h"
 
 static bool continues(char c) { return ((uint8_t)c & 0xc0) == 0x80; }
 static cnk_text behind(cnk_text text, size_t len) { return (cnk_text){text.p + len, text.len - len}; }
@@ -65,11 +66,28 @@ static bool take_class(sql_budget *b, cnk_text *pattern, int32_t c) {
     return false;
 }
 
-static inline bool take_one(sql_budget *b, cnk_text *pattern, int32_t c, bool glob, int32_t escape) {
+/* Search folds the final sigma into the other one, and knows a capital of the sharp s. PostgreSQL does neither. */
+int32_t cnk_sql_case_of(int32_t c, bool is_upper) {
+    enum { FINAL_SIGMA = 0x3c2, CAPITAL_SIGMA = 0x3a3, SHARP_S = 0xdf };
+    int32_t forms[CNK_FORMS_MAX];
+    if (c < 128) return is_upper ? toupper(c) : tolower(c);
+    if (c == FINAL_SIGMA) return is_upper ? CAPITAL_SIGMA : c;
+    const size_t count = c > 0x10ffff || c == SHARP_S ? 0 : cnk_letter_forms(c, forms);
+    return count == 0 ? c : !is_upper ? forms[0] : c == forms[0] && count > 1 ? forms[1] : c;
+}
+
+static inline bool is_same(sql_budget *b, int32_t x, int32_t y, sql_folding folding) {
+    if (x == y || folding == SQL_FOLD_NONE) return x == y;
+    if (folding == SQL_FOLD_ASCII || x < 128 || y < 128) return tolower(x) == tolower(y);
+    return cnk_sql_work(b, 1000) && cnk_sql_case_of(x, false) == cnk_sql_case_of(y, false);
+}
+
+static inline bool take_one(sql_budget *b, cnk_text *pattern, int32_t c, bool glob, int32_t escape,
+                            sql_folding folding) {
     const int32_t wanted = take(pattern);
     if (glob) return wanted == '[' ? take_class(b, pattern, c) : wanted == '?' || wanted == c;
-    if (wanted == escape) return pattern->len > 0 && cnk_sql_lower(take(pattern)) == cnk_sql_lower(c);
-    return wanted == '_' || cnk_sql_lower(wanted) == cnk_sql_lower(c);
+    if (wanted == escape) return pattern->len > 0 && is_same(b, take(pattern), c, folding);
+    return wanted == '_' || is_same(b, wanted, c, folding);
 }
 
 /* Passes over the bytes at which the pattern cannot begin. */
@@ -81,7 +99,7 @@ static cnk_text skip_to_start(cnk_text text, char first, int32_t escape) {
 }
 
 /* After a mismatch, only the last wildcard has to take more. */
-static bool matches(sql_budget *b, cnk_text text, cnk_text pattern, bool glob, int32_t escape) {
+static bool matches(sql_budget *b, cnk_text text, cnk_text pattern, bool glob, int32_t escape, sql_folding folding) {
     const int any = glob ? '*' : '%';
     cnk_text retry_text = {0}, retry_pattern = {0};
     while (cnk_sql_work(b, 5)) {
@@ -91,7 +109,7 @@ static bool matches(sql_budget *b, cnk_text text, cnk_text pattern, bool glob, i
             if (pattern.len == 0) return true;
         } else if (text.len == 0) {
             return pattern.len == 0;
-        } else if (pattern.len == 0 || !take_one(b, &pattern, take(&text), glob, escape)) {
+        } else if (pattern.len == 0 || !take_one(b, &pattern, take(&text), glob, escape, folding)) {
             if (!retry_pattern.p) return false;
             (void)take(&retry_text);
             text = retry_text = skip_to_start(retry_text, retry_pattern.p[0], escape);
@@ -101,9 +119,9 @@ static bool matches(sql_budget *b, cnk_text text, cnk_text pattern, bool glob, i
     return false;
 }
 
-bool cnk_sql_like(sql_budget *b, cnk_text text, cnk_text pattern, int32_t escape) {
-    return matches(b, text, pattern, false, escape);
+bool cnk_sql_like(sql_budget *b, cnk_text text, cnk_text pattern, int32_t escape, sql_folding folding) {
+    return matches(b, text, pattern, false, escape, folding);
 }
 bool cnk_sql_glob(sql_budget *b, cnk_text text, cnk_text pattern) {
-    return matches(b, text, pattern, true, SQL_NO_ESCAPE);
+    return matches(b, text, pattern, true, SQL_NO_ESCAPE, SQL_FOLD_NONE);
 }

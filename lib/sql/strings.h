@@ -12,7 +12,11 @@ int32_t cnk_sql_first_character(cnk_text text); /* which is not empty */
 cnk_text cnk_sql_trim(sql_budget *b, cnk_text text, cnk_text set, int sides);
 /* Stops once the result is longer than CNK_SQL_VALUE_MAX. `old` is not empty. */
 bool cnk_sql_replace(sql_budget *b, cnk_text text, cnk_text old, cnk_text with, sql_buffer *to);
-bool cnk_sql_like(sql_budget *b, cnk_text text, cnk_text pattern, int32_t escape);
+/* Returns the character in upper or lower case, or itself if it has no such form. */
+int32_t cnk_sql_case_of(int32_t character, bool is_upper);
+/* The letters whose case does not matter. */
+typedef enum sql_folding { SQL_FOLD_NONE, SQL_FOLD_ASCII, SQL_FOLD_ALL } sql_folding;
+bool cnk_sql_like(sql_budget *b, cnk_text text, cnk_text pattern, int32_t escape, sql_folding folding);
 bool cnk_sql_glob(sql_budget *b, cnk_text text, cnk_text pattern);
 
 #endif

@@ -1,0 +1,91 @@
+#include "sql/arithmetic.h"
+
+#include <math.h>
+
+void cnk_sql_refuse_digits(sql_call *c) {
+    cnk_sql_reject(c, "an integer has more than %d digits. Write CAST(x AS DOUBLE PRECISION) to compute roughly",
+                   SQL_DIGITS_MAX);
+}
+
+void cnk_sql_give_whole(sql_call *c, sql_decimal d) {
+    char text[SQL_NUMBER_BYTES];
+    c->result = cnk_sql_integer((int64_t)d.digits);
+    if (d.exponent == 0 && d.digits == c->result.integer) return;
+    const cnk_text digits = cnk_sql_decimal_text(d, 0, text);
+    if (cnk_sql_integer_read(digits, &c->result.integer)) return;
+    c->room.buffer->len = 0;
+    cnk_sql_room_add(&c->room, digits);
+    c->result = cnk_sql_room_value(&c->room, CNK_SQL_BLOB);
+}
+
+void cnk_sql_give_real(sql_call *c, double real) {
+    c->result = isnan(real) ? (cnk_sql_value){0} : cnk_sql_real(real + 0.0); /* -0 becomes 0 */
+    if (isinf(real))
+        cnk_sql_reject(c, "a number is out of range: it is beyond 1e308. Leave such values out with WHERE or CASE");
+}
+
+static double of_reals(char sign, double a, double b) {
+    return sign == '+' ? a + b : sign == '-' ? a - b : sign == '*' ? a * b : sign == '/' ? a / b : fmod(a, b);
+}
+
+/* A quotient drops its remainder. Returns false if the result has too many digits. */
+static bool of_decimals(char sign, sql_decimal a, sql_decimal b, sql_decimal *ret) {
+    if (sign == '*') return cnk_sql_decimal_multiply(a, b, ret);
+    if (sign == '+' || sign == '-') return cnk_sql_decimal_add(a, sign == '+' ? b : cnk_sql_decimal_negated(b), ret);
+    if (!cnk_sql_decimal_align(&a, &b)) return false;
+    *ret = sign == '/' ? (sql_decimal){a.digits / b.digits, 0} : (sql_decimal){a.digits % b.digits, a.exponent};
+    return true;
+}
+
+/* Returns false if the result is no integer of 64 bits, or a quotient that has dropped a remainder. */
+static bool of_integers(char sign, int64_t a, int64_t b, int64_t *ret) {
+    if (sign == '+') return !__builtin_add_overflow(a, b, ret);
+    if (sign == '-') return !__builtin_sub_overflow(a, b, ret);
+    if (sign == '*') return !__builtin_mul_overflow(a, b, ret);
+    if (b == -1) return false;
+    *ret = sign == '/' ? a / b : a % b;
+    return sign == '%' || a % b == 0;
+}
+
+static void of_wholes(sql_call *c, char sign, sql_type type, cnk_sql_value x, cnk_sql_value y) {
+    sql_decimal a, b, d;
+    if (!cnk_sql_decimal_of(&x, &a) || !cnk_sql_decimal_of(&y, &b) || !of_decimals(sign, a, b, &d)) {
+        cnk_sql_refuse_digits(c);
+        return;
+    }
+    const bool has_rest = sign == '/' && d.digits * b.digits != a.digits;
+    if (has_rest && type == SQL_TYPE_DECIMAL)
+        cnk_sql_give_real(c, cnk_sql_decimal_divide(a, b));
+    else
+        cnk_sql_give_whole(c, d);
+    if (has_rest && type == SQL_TYPE_NUMBER)
+        cnk_sql_warn(c->shared, "A division of whole numbers dropped a remainder, as in 7 / 2 = 3. Write x / 2.0 or "
+                                "CAST(x AS decimal) to keep it.");
+    if (type == SQL_TYPE_INTEGER && c->result.type != CNK_SQL_INTEGER)
+        cnk_sql_reject(
+            c, "an integer is out of range: it needs more than 64 bits. Write CAST(x AS decimal) for 38 digits");
+}
+
+void cnk_sql_operate(sql_call *c, char sign, sql_type type, cnk_sql_value x, cnk_sql_value y) {
+    sql_decimal a, b, d;
+    c->result = (cnk_sql_value){0};
+    if (x.type == CNK_SQL_NULL || y.type == CNK_SQL_NULL || ((sign == '/' || sign == '%') && cnk_sql_real_of(&y) == 0))
+        return;
+    if (type != SQL_TYPE_FLOAT && x.type != CNK_SQL_REAL && y.type != CNK_SQL_REAL) {
+        c->result.type = CNK_SQL_INTEGER;
+        if (x.type != CNK_SQL_INTEGER || y.type != CNK_SQL_INTEGER ||
+            !of_integers(sign, x.integer, y.integer, &c->result.integer))
+            of_wholes(c, sign, type, x, y);
+        return;
+    }
+    /* A remainder depends on the last digit, so it takes all 17. */
+    bool (*const read)(const cnk_sql_value *, sql_decimal *) =
+        sign == '%' ? cnk_sql_decimal_of : cnk_sql_decimal_of_exact;
+    const bool is_exact = type != SQL_TYPE_FLOAT && read(&x, &a) && read(&y, &b);
+    if (is_exact && sign == '/')
+        cnk_sql_give_real(c, cnk_sql_decimal_divide(a, b));
+    else if (is_exact && of_decimals(sign, a, b, &d))
+        cnk_sql_give_real(c, cnk_sql_decimal_real(d));
+    else
+        cnk_sql_give_real(c, of_reals(sign, cnk_sql_real_of(&x), cnk_sql_real_of(&y)));
+}

@@ -1,0 +1,19 @@
+/* The operators + - * / and %. Whole operands give a whole result, and a real among them gives a real. Numbers of up to 15
+ * digits are computed in decimal, unless their type is float. */
+#ifndef CNK_SQL_ARITHMETIC_H
+#define CNK_SQL_ARITHMETIC_H
+
+#include "sql/call.h"
+#include "sql/decimal.h"
+
+/* Sets the call's result. `type` is integer, number, decimal or float. Division by zero gives NULL. */
+void cnk_sql_operate(sql_call *c, char sign, sql_type type, cnk_sql_value a, cnk_sql_value b);
+
+/* Gives a decimal without a fraction as an integer, or as its digits in the room. */
+void cnk_sql_give_whole(sql_call *c, sql_decimal d);
+/* Gives a real. One that is not a number is NULL, and an infinite one an error. */
+void cnk_sql_give_real(sql_call *c, double real);
+/* Fails the statement because an integer needs more than 38 digits. */
+void cnk_sql_refuse_digits(sql_call *c);
+
+#endif

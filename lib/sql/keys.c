@@ -1,0 +1,96 @@
+/*     value                       key
+ *     a boolean                   0 or 1
+ *     a number from 2^63 on       a tag, the count of digits in 4 bytes, and the digits without the zeros at their end.
+ *                                 SQLite sorts blobs behind all numbers
+ *     a number below -2^63        for equality the same, with its minus
+ *     a text that is an ISO time  the time in UTC, or only its date at midnight. It sorts among other texts
+ *     an object or a list         its canonical text, as a blob
+ *     an interval                 its length; in the type any, behind a tag */
+#include "sql/keys.h"
+
+#include <math.h>
+
+#include "sql/decimal.h"
+#include "sql/interval.h"
+#include "sql/nested.h"
+
+enum { DATE_BYTES = 10 };
+
+bool cnk_sql_is_own_key(sql_type type) {
+    return type != SQL_TYPE_ANY && type != SQL_TYPE_AMOUNT && type != SQL_TYPE_NUMBER && type != SQL_TYPE_DECIMAL &&
+           type != SQL_TYPE_JSON && type != SQL_TYPE_INTERVAL;
+}
+
+static void add_big_endian(sql_room *room, uint64_t n, int bytes) {
+    while (bytes-- > 0) cnk_sql_room_put(room, (char)(n >> 8 * bytes));
+}
+
+static sql_outcome key_of_number(sql_use use, cnk_sql_value *v, sql_room *room) {
+    char text[SQL_NUMBER_BYTES];
+    sql_decimal d;
+    if (v->type == CNK_SQL_INTEGER || (v->type == CNK_SQL_REAL && v->real >= -0x1p63 && v->real < 0x1p63))
+        return SQL_READ;
+    const double real = cnk_sql_real_of(v);
+    if (real < 0 && (use == SQL_USE_ORDER || (v->type == CNK_SQL_REAL && isinf(real)))) {
+        const bool is_rounded = v->type == CNK_SQL_BLOB;
+        *v = cnk_sql_real(real < -0x1p63 ? real : nextafter(real, -INFINITY));
+        return is_rounded ? SQL_ROUNDED : SQL_READ;
+    }
+    cnk_text digits = v->type != CNK_SQL_REAL     ? v->text
+                      : cnk_sql_decimal_of(v, &d) ? cnk_sql_decimal_text(d, 0, text)
+                                                  : (cnk_text){"", 0};
+    cnk_sql_room_put(room, SQL_TAG_NUMBER_KEY);
+    add_big_endian(room, digits.len ? digits.len : UINT32_MAX, 4);
+    while (digits.len > 0 && digits.p[digits.len - 1] == '0') digits.len--;
+    cnk_sql_room_add(room, digits);
+    *v = cnk_sql_room_value(room, CNK_SQL_BLOB);
+    return SQL_READ;
+}
+
+/* The fraction keeps all its digits, so times that differ by nanoseconds stay apart. */
+static void key_of_text(cnk_sql_value *v, sql_room *room) {
+    char text[SQL_TIME_BYTES];
+    sql_spelled_time t;
+    if (v->text.len <= DATE_BYTES || v->text.p[4] != '-' || v->text.p[7] != '-' || !cnk_sql_time_read(v->text, &t) ||
+        !cnk_sql_time_is_valid(t.local - t.offset))
+        return;
+    while (t.fraction.len > 0 && t.fraction.p[t.fraction.len - 1] == '0') t.fraction.len--;
+    const bool is_midnight = (t.local - t.offset) % SQL_DAY == 0 && t.fraction.len == 0;
+    cnk_sql_room_add(
+        room, cnk_sql_time_text(t.local - t.offset, is_midnight ? SQL_TYPE_DATE : SQL_TYPE_TIMESTAMP, true, text));
+    if (t.fraction.len > 0) cnk_sql_room_put(room, '.');
+    cnk_sql_room_add(room, t.fraction);
+    *v = cnk_sql_room_value(room, CNK_SQL_TEXT);
+}
+
+sql_outcome cnk_sql_key_make(sql_type type, sql_use use, cnk_sql_value *v, sql_room *room) {
+    cnk_sql_value opened = *v;
+    if (cnk_sql_is_own_key(type)) return SQL_READ;
+    switch (cnk_sql_datum_open(&opened)) {
+    case SQL_TYPE_NUMBER: return key_of_number(use, v, room);
+    case SQL_TYPE_TEXT: key_of_text(v, room); break;
+    case SQL_TYPE_BOOLEAN: *v = opened; break;
+    case SQL_TYPE_JSON:
+        cnk_sql_json_add_canonical(room, opened.text);
+        *v = cnk_sql_room_value(room, CNK_SQL_BLOB);
+        break;
+    case SQL_TYPE_INTERVAL:
+        *v = cnk_sql_integer(cnk_sql_interval_length(cnk_sql_interval_of(v)));
+        if (type == SQL_TYPE_INTERVAL) break;
+        cnk_sql_room_put(room, SQL_TAG_INTERVAL_KEY);
+        add_big_endian(room, (uint64_t)v->integer ^ UINT64_C(1) << 63, 8);
+        *v = cnk_sql_room_value(room, CNK_SQL_BLOB);
+        break;
+    default: break;
+    }
+    return SQL_READ;
+}
+
+sql_type cnk_sql_key_kind(const cnk_sql_value *key) {
+    if (key->type != CNK_SQL_BLOB) return key->type == CNK_SQL_TEXT ? SQL_TYPE_TEXT : SQL_TYPE_NUMBER;
+    const int tag = key->text.len ? key->text.p[0] : SQL_TAG_BYTES;
+    return tag == SQL_TAG_NUMBER_KEY     ? SQL_TYPE_NUMBER
+           : tag == SQL_TAG_INTERVAL_KEY ? SQL_TYPE_INTERVAL
+           : tag == SQL_TAG_BYTES        ? SQL_TYPE_BYTES
+                                         : SQL_TYPE_JSON;
+}

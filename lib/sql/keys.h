@@ -1,0 +1,19 @@
+/* Keys are values that SQLite's own comparison treats rightly: equal values have equal keys, and these sort as the values do. */
+#ifndef CNK_SQL_KEYS_H
+#define CNK_SQL_KEYS_H
+
+#include "sql/datum.h"
+#include "sql/reading.h"
+
+/* Returns whether the values of the type are their own keys. */
+bool cnk_sql_is_own_key(sql_type type);
+
+/* Replaces a value by its key, which may lie in the room. The room is empty. `use` is SQL_USE_EQUAL or SQL_USE_ORDER.
+ * Returns SQL_READ, or SQL_ROUNDED for the order of an integer below -2^63, whose key is the nearest double. */
+sql_outcome cnk_sql_key_make(sql_type type, sql_use use, cnk_sql_value *value, sql_room *room);
+
+/* Returns the kind of the key of a value of the type any: number, text, json, bytes or interval. Only keys of one kind
+ * have an order. */
+sql_type cnk_sql_key_kind(const cnk_sql_value *key);
+
+#endif

@@ -1,0 +1,142 @@
+/* search/date.h reads only milliseconds, and does not tell a text's offset. So the digits are read here. */
+#include "sql/times.h"
+
+#include <math.h>
+
+#include "base/ascii.h"
+#include "search/date.h"
+#include "sql/datum.h"
+#include "sql/decimal.h"
+
+#define TIME_MIN (INT64_C(-719162) * SQL_DAY)
+#define TIME_END (INT64_C(2932897) * SQL_DAY)
+
+bool cnk_sql_time_is_valid(int64_t time) { return time >= TIME_MIN && time < TIME_END; }
+
+bool cnk_sql_date_make(int64_t year, int64_t month, int64_t day, int64_t *ret) {
+    if (year < 1 || year > 9999 || month < 1 || month > 12 || day < 1) return false;
+    const int64_t first = cnk_date_days(year, month, 1);
+    if (day > 28 && day > cnk_date_days(year, month + 1, 1) - first) return false;
+    *ret = (first + day - 1) * SQL_DAY;
+    return true;
+}
+
+sql_calendar cnk_sql_calendar_of(int64_t time) {
+    sql_calendar c = {.days = cnk_sql_floor(time, SQL_DAY) / SQL_DAY};
+    int64_t month, day;
+    c.clock = time - c.days * SQL_DAY;
+    cnk_date_of_days(c.days, &c.year, &c.month, &c.day);
+    c.weekday = (c.days % 7 + 10) % 7 + 1;
+    c.year_day = c.days - cnk_date_days(c.year, 1, 1) + 1;
+    const int64_t thursday = c.days + 4 - c.weekday; /* a week belongs to the year of its Thursday */
+    cnk_date_of_days(thursday, &c.iso_year, &month, &day);
+    c.iso_week = (thursday - cnk_date_days(c.iso_year, 1, 1)) / 7 + 1;
+    return c;
+}
+
+/* ---- reading -------------------------------------------------------------------------------------------------------- */
+
+static bool take(cnk_text *text, char wanted) {
+    if (text->len == 0 || tolower(text->p[0]) != wanted) return false;
+    *text = cnk_sql_behind(*text, 1);
+    return true;
+}
+
+static bool take_number(cnk_text *text, size_t digits_min, size_t digits_max, int64_t *ret) {
+    size_t len = 0;
+    for (*ret = 0; len < text->len && len < digits_max && isdigit(text->p[len]); len++)
+        *ret = *ret * 10 + (text->p[len] - '0');
+    *text = cnk_sql_behind(*text, len);
+    return len >= digits_min;
+}
+
+static bool take_clock(cnk_text *text, sql_spelled_time *t) {
+    int64_t hour, minute, second = 0;
+    if (!take_number(text, 1, 2, &hour) || !take(text, ':') || !take_number(text, 1, 2, &minute)) return false;
+    if (take(text, ':')) {
+        if (!take_number(text, 1, 2, &second)) return false;
+        if (take(text, '.') || take(text, ',')) {
+            for (t->fraction.p = text->p; t->fraction.len < text->len && isdigit(text->p[t->fraction.len]);)
+                t->fraction.len++;
+            *text = cnk_sql_behind(*text, t->fraction.len);
+        }
+    }
+    const int64_t clock = hour * SQL_HOUR + minute * SQL_MINUTE + second * SQL_SECOND;
+    t->local += clock;
+    t->has_clock = true;
+    return minute < 60 && second <= 60 && clock <= SQL_DAY;
+}
+
+static bool read_offset(cnk_text text, int64_t *ret) {
+    int64_t ms = 0;
+    text = cnk_sql_trimmed(text);
+    if (text.len > 0 && !cnk_zone_read(text, &ms) && !cnk_sql_is_among(text, "z utc gmt")) return false;
+    *ret = ms * 1000;
+    return true;
+}
+
+bool cnk_sql_time_read(cnk_text text, sql_spelled_time *ret) {
+    sql_spelled_time t = {0};
+    int64_t year, month, day;
+    text = cnk_sql_trimmed(text);
+    if (!take_number(&text, 4, 4, &year) || !take(&text, '-') || !take_number(&text, 1, 2, &month) ||
+        !take(&text, '-') || !take_number(&text, 1, 2, &day) || !cnk_sql_date_make(year, month, day, &t.local))
+        return false;
+    if (text.len > 0 &&
+        (!(take(&text, 't') || take(&text, ' ')) || !take_clock(&text, &t) || !read_offset(text, &t.offset)))
+        return false;
+    *ret = t;
+    return true;
+}
+
+int64_t cnk_sql_time_local(const sql_spelled_time *t) {
+    int64_t tenths = 0; /* of a microsecond */
+    bool has_more = false;
+    if (t->fraction.len == 0) return t->local;
+    for (size_t i = 0; i < 7; i++) tenths = tenths * 10 + (i < t->fraction.len ? t->fraction.p[i] - '0' : 0);
+    for (size_t i = 7; i < t->fraction.len; i++) has_more |= t->fraction.p[i] != '0';
+    return t->local + (tenths + 4 + (has_more || tenths / 10 % 2)) / 10; /* a half goes to the even neighbour */
+}
+
+bool cnk_sql_clock_read(cnk_text text, int64_t *ret) {
+    sql_spelled_time t = {0};
+    text = cnk_sql_trimmed(text);
+    if (!take_clock(&text, &t) || !read_offset(text, &t.offset) || cnk_sql_time_local(&t) > SQL_DAY) return false;
+    *ret = cnk_sql_time_local(&t);
+    return true;
+}
+
+bool cnk_sql_time_of_number(const cnk_sql_value *number, int64_t unit, int64_t *ret) {
+    const double real = cnk_sql_real_of(number), whole = floor(real);
+    if (!(fabs(real) * (double)unit < 1e18)) return false;
+    const int64_t time = (int64_t)whole * unit + (int64_t)rint((real - whole) * (double)unit);
+    if (!cnk_sql_time_is_valid(time)) return false;
+    *ret = time;
+    return true;
+}
+
+/* ---- writing -------------------------------------------------------------------------------------------------------- */
+
+static char *put_number(char *to, int64_t n, int width, char behind) {
+    for (int i = width; i-- > 0; n /= 10) to[i] = (char)('0' + n % 10);
+    to[width] = behind;
+    return to + width + 1;
+}
+
+cnk_text cnk_sql_time_text(int64_t time, sql_type type, bool as_iso, char room[SQL_TIME_BYTES]) {
+    const int64_t midnight = type == SQL_TYPE_TIME ? 0 : cnk_sql_floor(time, SQL_DAY), clock = time - midnight;
+    char *p = room;
+    if (type != SQL_TYPE_TIME) {
+        int64_t year, month, day;
+        cnk_date_of_days(midnight / SQL_DAY, &year, &month, &day);
+        p = put_number(put_number(put_number(p, year, year > 9999 ? 5 : 4, '-'), month, 2, '-'), day, 2,
+                       as_iso ? 'T' : ' ');
+    }
+    if (type == SQL_TYPE_DATE) return (cnk_text){room, (size_t)(p - 1 - room)};
+    p = put_number(put_number(p, clock / SQL_HOUR, 2, ':'), clock / SQL_MINUTE % 60, 2, ':');
+    p = put_number(put_number(p, clock / SQL_SECOND % 60, 2, '.'), clock % SQL_SECOND, 6, 0) - 1;
+    while (p[-1] == '0') p--;
+    p -= p[-1] == '.';
+    if (type == SQL_TYPE_TIMESTAMPTZ) p = stpcpy(p, as_iso ? "Z" : "+00");
+    return (cnk_text){room, (size_t)(p - room)};
+}
