@@ -16,12 +16,13 @@ typedef enum op { OP_CHAR, OP_SET, OP_SPLIT, OP_JUMP, OP_SAVE, OP_BEGIN, OP_END,
 
 typedef struct range {
     int32_t from, to;
+    bool is_class; /* it belongs to a class, such as \w */
 } range;
 
 typedef struct step {
     op op;
     int32_t a,
-        b; /* CHAR: a character; SPLIT: where first, where then; JUMP: where; SAVE: a place; SET: its ranges, from a up to b; BEGIN and END: 1, of lines too */
+        b; /* CHAR: a character; SPLIT: where first, where then; JUMP: where; SAVE: a place; SET: its ranges, from a up to b; BEGIN and END: 1, of lines too; EDGE: 1, only its start, -1, only its end */
     bool not ; /* SET: all others; EDGE, of a word: anywhere else */
 } step;
 
@@ -31,6 +32,7 @@ struct cnk_regex {
     range *ranges;
     size_t range_count, range_capacity;
     int groups;
+    bool folds, prefers_short; /* for cnk_regex_find */
 };
 
 typedef struct parser {
@@ -39,6 +41,8 @@ typedef struct parser {
     size_t at;
     int depth;
     bool re2;
+    bool postgres;       /* it differs from RE2 only where this is asked */
+    bool has_preference; /* a quantifier or a | has decided between long and short matches */
     unsigned flags;
     bool quoted; /* between \Q and \E */
     chronik_error *err;
@@ -66,7 +70,7 @@ static int add_exactly(parser *r, int32_t from, int32_t to) {
     void *ranges = p->ranges;
     if (cnk_array_reserve(&ranges, &p->range_capacity, p->range_count + 1, sizeof *p->ranges)) return CHRONIK_ENOMEM;
     p->ranges = ranges;
-    p->ranges[p->range_count++] = (range){from, to};
+    p->ranges[p->range_count++] = (range){from, to, false};
     return 0;
 }
 
@@ -101,18 +105,21 @@ static int32_t character(parser *r) {
 
 /* pairs: the first and the last character of each range, in their order. others: all but these. */
 static int add_pairs(parser *r, const char *pairs, size_t len, bool others) {
+    const size_t first = r->p->range_count;
     int32_t from = 0;
     for (size_t i = 0; i < len; i += 2) {
         const int rc = others ? add_range(r, from, pairs[i] - 1) : add_range(r, pairs[i], pairs[i + 1]);
         if (rc) return rc;
         from = pairs[i + 1] + 1;
     }
-    return others ? add_range(r, from, INT32_MAX) : 0;
+    const int rc = others ? add_range(r, from, INT32_MAX) : 0;
+    for (size_t i = first; i < r->p->range_count; i++) r->p->ranges[i].is_class = true;
+    return rc;
 }
 
 /* \d, \w and \s add ranges, and their capitals all others. ENOTFOUND: it is another letter. */
 static int add_class(parser *r, char letter) {
-    const char small = (char)(letter | 32), *spaces = r->re2 ? "\t\n\f\r  " : "\t\r  ";
+    const char small = (char)(letter | 32), *spaces = r->re2 && !r->postgres ? "\t\n\f\r  " : "\t\r  ";
     const char *of = small == 'd' ? "09" : small == 'w' ? "09AZ__az" : small == 's' ? spaces : NULL;
     return of ? add_pairs(r, of, strlen(of), letter != small) : CHRONIK_ENOTFOUND;
 }
@@ -168,6 +175,12 @@ static int escaped(parser *r, int32_t *ret) {
     const char *letters = r->re2 ? "tnrfav" : "tnrfe", *means = r->re2 ? "\t\n\r\f\a\v" : "\t\n\r\f\033";
     const char c = next(r);
     if (!c) return wrong(r, "something should follow the backslash");
+    if (r->postgres && c == 'b') return wrong(r, "write \\y for the edge of a word");
+    if (r->postgres && c >= '1' && c <= '9') return wrong(r, "references to groups are not offered");
+    if (r->postgres && skip(r, "u"))
+        return (*ret = digits(r, 16, 4, 4)) < 0 ? wrong(r, "four digits should be here") : 0;
+    if (r->postgres && skip(r, "x"))
+        return (*ret = digits(r, 16, 1, 8)) < 0 ? wrong(r, "this is no character's number") : 0;
     if (r->re2 && (c == 'x' || (c >= '0' && c <= '7'))) return numbered(r, ret);
     const char *found = strchr(letters, c);
     if ((c >= '0' && c <= '9') || (!found && ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'))))
@@ -182,6 +195,7 @@ static int set_member(parser *r) {
     int32_t from, to;
     int rc = 0;
     if (r->re2 && skip(r, "[:")) return add_named_class(r);
+    if (r->postgres && (skip(r, "[.") || skip(r, "[="))) return wrong(r, "collating elements are not offered");
     if (!r->re2 && (next(r) == '[' || next(r) == '&'))
         return wrong(r, "sets in sets are not offered; write \\[ or \\&");
     if (next(r) == '\\') {
@@ -218,6 +232,7 @@ static int set(parser *r) {
         rc = set_member(r);
     } while (!rc && next(r) != ']');
     r->at++;
+    if (!rc && s.not &&r->postgres && (r->flags & LINES)) rc = add_exactly(r, '\n', '\n');
     s.b = (int32_t)r->p->range_count;
     return rc ? rc : add(r, s);
 }
@@ -256,7 +271,7 @@ static int group(parser *r) {
     const unsigned flags = r->flags;
     bool ended = false;
     int number = 0, rc = 0;
-    if (r->re2) {
+    if (r->re2 && !r->postgres) {
         rc = re2_group_head(r, &ended);
         if (rc || ended) return rc;
     } else if (next(r) == '?') {
@@ -320,7 +335,15 @@ static int backslash(parser *r) {
     const size_t from = r->p->range_count;
     const char c = next(r);
     int32_t it;
-    if (r->re2 && c && strchr("AzbBQ", c)) {
+    if (r->postgres && c && strchr("AZyYmM", c)) {
+        r->at++;
+        return add(r, (step){.op = c == 'A'   ? OP_BEGIN
+                                   : c == 'Z' ? OP_END
+                                              : OP_EDGE,
+                             .a = (c == 'm') - (c == 'M'),
+                             .not = c == 'Y'});
+    }
+    if (r->re2 && !r->postgres && c && strchr("AzbBQ", c)) {
         r->at++;
         return c == 'Q' ? quoted(r)
                         : add(r, (step){.op = c == 'A'   ? OP_BEGIN
@@ -391,14 +414,22 @@ static int quantity(parser *r, int *least, int *most) {
     return rc;
 }
 
+static void prefer(parser *r, bool is_short) {
+    r->has_preference = true;
+    r->p->prefers_short = is_short;
+}
+
 static int repeated(parser *r) {
     const size_t from = r->p->count;
+    const bool decides = !r->has_preference;
     int least, most;
     int rc = atom(r);
     if (rc || !is_at_quantity(r)) return rc;
     const size_t to = r->p->count, size = to - from;
+    const size_t quantifier = r->at;
     if ((rc = quantity(r, &least, &most))) return rc;
     const bool lazy = next(r) == '?';
+    if (decides && (least != most || memchr(r->text.p + quantifier, ',', r->at - quantifier))) prefer(r, lazy);
     if (next(r) == '+') return wrong(r, "possessive quantifiers are not offered");
     r->at += lazy;
     /* The atom stands there once. So many copies follow it; then it is taken away, and what is to be there is at `to`. */
@@ -436,8 +467,10 @@ static int sequence(parser *r) {
 /* a|b|c: SPLIT a, b' · a · JUMP end · b': SPLIT b, c' … */
 static int either(parser *r) {
     const size_t from = r->p->count;
+    const bool decides = !r->has_preference;
     int rc = sequence(r);
     if (rc || next(r) != '|') return rc;
+    if (decides) prefer(r, false);
     r->at++;
     /* Room for a SPLIT in front of what is there already. */
     if ((rc = add(r, (step){.op = OP_JUMP}))) return rc;
@@ -455,8 +488,9 @@ static int either(parser *r) {
     return rc;
 }
 
-static int parse(cnk_text text, bool re2, chronik_error *err, cnk_regex **ret) {
-    parser r = {.p = cnk_calloc(1, sizeof *r.p), .text = text, .re2 = re2, .err = err};
+static int parse(parser r, chronik_error *err, cnk_regex **ret) {
+    r.p = cnk_calloc(1, sizeof *r.p);
+    r.err = err;
     int rc = r.p ? either(&r) : CHRONIK_ENOMEM;
     if (!rc && more(&r)) rc = wrong(&r, "there is no ( for this");
     if (!rc) rc = add(&r, (step){.op = OP_MATCH});
@@ -468,11 +502,23 @@ static int parse(cnk_text text, bool re2, chronik_error *err, cnk_regex **ret) {
     return 0;
 }
 
-int cnk_regex_new(cnk_text text, chronik_error *err, cnk_regex **ret) { return parse(text, false, err, ret); }
+int cnk_regex_new(cnk_text text, chronik_error *err, cnk_regex **ret) {
+    return parse((parser){.text = text}, err, ret);
+}
 
 int cnk_regex_new_re2(cnk_text text, chronik_error *err, cnk_regex **ret) {
     return text.len > RE2_BYTES_MAX ? cnk_error(err, CHRONIK_EINVAL, 0, "the expression is too long")
-                                    : parse(text, true, err, ret);
+                                    : parse((parser){.text = text, .re2 = true}, err, ret);
+}
+
+int cnk_regex_new_postgres(cnk_text text, bool ignores_case, bool by_lines, chronik_error *err, cnk_regex **ret) {
+    parser r = {.text = text, .re2 = true, .postgres = true};
+    if (text.len > RE2_BYTES_MAX) return cnk_error(err, CHRONIK_EINVAL, 0, "the expression is too long");
+    ignores_case |= skip(&r, "(?i)");
+    r.flags = (ignores_case ? FOLD : 0u) | (by_lines ? LINES : DOT_ALL);
+    const int rc = parse(r, err, ret);
+    if (!rc) (*ret)->folds = ignores_case;
+    return rc;
 }
 
 void cnk_regex_free(cnk_regex *p) {
@@ -597,4 +643,139 @@ int cnk_regex_match(const cnk_regex *p, cnk_text text, cnk_text groups[CNK_REGEX
 int cnk_regex_test(const cnk_regex *p, cnk_text text, int64_t *work) {
     cnk_text groups[CNK_REGEX_GROUPS_MAX + 1];
     return match(p, text, work, groups);
+}
+
+/* ---- finding ----------------------------------------------------------------------------------------------------- */
+
+/* All ways go through the text together, in the order of their priority (Pike). So each character is read once. */
+
+typedef struct letter {
+    int32_t itself, other_case, kind; /* -1: the text has ended. `kind` is what the classes see */
+} letter;
+
+typedef struct threads { /* each is a step that takes a character or matches, and then its places */
+    uint32_t *words;
+    size_t count;
+} threads;
+
+typedef struct search {
+    const cnk_regex *p;
+    const cnk_regex_host *host;
+    size_t width;   /* words of a thread */
+    uint32_t *seen; /* for each step, the last place of the text at which it was reached, plus one */
+    way *ways;
+    size_t steps; /* that the host has not been told of */
+    uint32_t at;
+    letter before, behind;
+} search;
+
+enum { NOWHERE = UINT32_MAX >> 1 };
+
+static letter letter_at(const search *s, const uint8_t **p, const uint8_t *end) {
+    if (*p == end) return (letter){-1, -1, -1};
+    const int32_t c = **p < 128 ? *(*p)++ : cnk_utf8_next(p, end);
+    letter it = {c < 0 ? 0xfffd : c, c, c};
+    if (it.itself >= 128) it.kind = s->host->classify(s->host->arg, it.itself, &it.other_case);
+    return it;
+}
+
+static bool takes_letter(search *s, const step *set, letter c) {
+    bool in = false;
+    if (set->op == OP_CHAR) return c.itself == set->a;
+    s->steps += (size_t)(set->b - set->a);
+    for (int32_t i = set->a; i < set->b && !in; i++) {
+        const range *r = &s->p->ranges[i];
+        const int32_t seen = r->is_class ? c.kind : c.itself;
+        in = (seen >= r->from && seen <= r->to) ||
+             (s->p->folds && !r->is_class && c.other_case >= r->from && c.other_case <= r->to);
+    }
+    return c.itself >= 0 && in != set->not ;
+}
+
+static bool holds(const search *s, const step *it) {
+    const int edge =
+        (s->behind.kind < 128 && is_word(s->behind.kind)) - (s->before.kind < 128 && is_word(s->before.kind));
+    const int32_t beyond = it->op == OP_BEGIN ? s->before.itself : s->behind.itself;
+    if (it->op == OP_EDGE) return it->a ? edge == it->a : (edge != 0) != it->not ;
+    return beyond < 0 || (it->a && beyond == '\n');
+}
+
+/* Adds the threads that a step leads to without taking a character. `places` is as before when it returns. */
+static void spread(search *s, int32_t first, uint32_t *places, threads *to) {
+    size_t count = 0;
+    s->ways[count++] = (way){.step = first, .place = -1};
+    for (; count > 0; s->steps++) {
+        const way w = s->ways[--count];
+        if (w.place >= 0) places[w.place] = (uint32_t)w.at;
+        if (w.place >= 0 || s->seen[w.step] == s->at + 1) continue;
+        const step *it = &s->p->steps[w.step];
+        s->seen[w.step] = s->at + 1;
+        if (it->op == OP_CHAR || it->op == OP_SET || it->op == OP_MATCH) {
+            uint32_t *thread = to->words + s->width * to->count++;
+            thread[0] = (uint32_t)w.step;
+            memcpy(thread + 1, places, (s->width - 1) * sizeof *places);
+            continue;
+        }
+        if (it->op == OP_SPLIT) s->ways[count++] = (way){.step = it->b, .place = -1};
+        if (it->op == OP_SAVE) {
+            s->ways[count++] = (way){.place = it->a, .at = places[it->a]};
+            places[it->a] = s->at;
+        }
+        if (it->op < OP_BEGIN || holds(s, it))
+            s->ways[count++] = (way){.step = it->op == OP_SPLIT || it->op == OP_JUMP ? it->a : w.step + 1, .place = -1};
+    }
+}
+
+/* The threads have stood before `taken`, at the place `from`. A match that began earlier beats all that began later. */
+static void advance(search *s, threads *now, threads *next, letter taken, uint32_t from, uint32_t *best) {
+    next->count = 0;
+    for (size_t i = 0; i < now->count; i++, s->steps++) {
+        uint32_t *places = now->words + s->width * i + 1;
+        const step *it = &s->p->steps[places[-1]];
+        if (places[0] > best[0] || (places[0] == best[0] && s->p->prefers_short)) break;
+        if (it->op == OP_MATCH) {
+            memcpy(best, places, (s->width - 1) * sizeof *places);
+            best[1] = from;
+        } else if (takes_letter(s, it, taken)) {
+            spread(s, (int32_t)places[-1] + 1, places, next);
+        }
+    }
+}
+
+static int run_search(search *s, cnk_text text, threads lists[2], uint32_t best[PLACES]) {
+    const uint8_t *begin = (const uint8_t *)text.p, *end = begin + text.len, *p = begin + s->at, *back = p;
+    uint32_t fresh[PLACES];
+    for (int i = 0; i < PLACES; i++) fresh[i] = best[i] = NOWHERE;
+    while (back > begin && p - back < 4 && (back == p || (*back & 0xc0) == 0x80)) back--;
+    s->before = letter_at(s, &back, p);
+    s->behind = letter_at(s, &p, end);
+    for (size_t turn = 0;; turn ^= 1) {
+        const uint32_t from = fresh[0] = s->at;
+        if (best[0] == NOWHERE) spread(s, 0, fresh, &lists[turn]);
+        s->before = s->behind;
+        s->at = (uint32_t)(p - begin);
+        s->behind = letter_at(s, &p, end);
+        advance(s, &lists[turn], &lists[!turn], s->before, from, best);
+        if (!s->host->work(s->host->arg, s->steps)) return CHRONIK_ETOOLARGE;
+        s->steps = 0;
+        if (s->before.itself < 0 || (best[0] != NOWHERE && lists[!turn].count == 0))
+            return best[0] == NOWHERE ? CHRONIK_ENOTFOUND : 0;
+    }
+}
+
+int cnk_regex_find(const cnk_regex *p, cnk_text text, size_t from, const cnk_regex_host *host,
+                   cnk_text groups[CNK_REGEX_GROUPS_MAX + 1]) {
+    search s = {.p = p, .host = host, .width = 2 * (size_t)p->groups + 3, .steps = p->count, .at = (uint32_t)from};
+    uint32_t best[PLACES];
+    s.ways = cnk_malloc((p->count + 1) * (sizeof *s.ways + (1 + 2 * s.width) * sizeof *s.seen));
+    if (!s.ways) return CHRONIK_ENOMEM;
+    s.seen = memset(s.ways + p->count + 1, 0, p->count * sizeof *s.seen);
+    threads lists[2] = {{s.seen + p->count, 0}, {s.seen + p->count * (1 + s.width), 0}};
+    const int rc = run_search(&s, text, lists, best);
+    for (size_t i = 0; i <= CNK_REGEX_GROUPS_MAX && !rc; i++) {
+        const uint32_t begin = best[2 * i], end = best[2 * i + 1];
+        groups[i] = end != NOWHERE && begin <= end ? (cnk_text){text.p + begin, end - begin} : (cnk_text){NULL, 0};
+    }
+    cnk_free(s.ways);
+    return rc;
 }

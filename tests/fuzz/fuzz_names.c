@@ -1,5 +1,5 @@
 /* Names in clients' certificates: a certificate; or, where the first byte is no SEQUENCE's, rules up to the first byte 1, and then a name. The
- * same bytes are also an expression in RE2's syntax, and a text for it.
+ * same bytes are also an expression in RE2's and PostgreSQL's syntax, and a text for it.
  *
  * What is read stays within the certificate, and what is written within its text. Rules that are
  * refused have a sentence. */
@@ -48,7 +48,33 @@ static void expression(const uint8_t *data, size_t size) {
     cnk_regex_free(p);
 }
 
+static int32_t on_classify(void *arg, int32_t character, int32_t *ret_other_case) {
+    *ret_other_case = character ^ 32;
+    return (void)arg, character & 1 ? 'g' : character;
+}
+
+static bool on_work(void *left, size_t steps) { return (*(int64_t *)left -= (int64_t)steps) >= 0; }
+
+static void search(const uint8_t *data, size_t size) {
+    const uint8_t *end = size > 0 ? memchr(data, 1, size) : NULL;
+    cnk_text groups[CNK_REGEX_GROUPS_MAX + 1];
+    cnk_regex *p = NULL;
+    int64_t left = 100000;
+    if (!end ||
+        cnk_regex_new_postgres((cnk_text){(const char *)data, (size_t)(end - data)}, size & 1, size & 2, NULL, &p))
+        return;
+    const cnk_text text = {(const char *)end + 1, (size_t)(data + size - end - 1)};
+    const int rc = cnk_regex_find(p, text, text.len / 4, &(cnk_regex_host){on_classify, on_work, &left}, groups);
+    CNK_ASSERT(rc == CHRONIK_ENOMEM || (rc == CHRONIK_ETOOLARGE) == (left < 0));
+    for (int i = 0; rc == 0 && i <= CNK_REGEX_GROUPS_MAX; i++)
+        CNK_ASSERT(groups[i].p
+                       ? groups[i].p >= text.p + text.len / 4 && groups[i].p + groups[i].len <= text.p + text.len
+                       : i > 0);
+    cnk_regex_free(p);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    search(data, size);
     expression(data, size);
     if (size > 0 && data[0] == 0x30)
         certificate(data, size);
