@@ -100,6 +100,10 @@ void cnk_sql_buffer_drop(sql_buffer *queue, size_t *bytes) {
 void cnk_sql_shared_free(sql_shared *s) {
     for (size_t i = 0; i < 2; i++) cnk_sql_buffer_free(s->budget, &s->keys[i]);
     for (size_t i = 0; i < s->warning_count; i++) cnk_sql_release(s->budget, s->warnings[i].text);
+    for (size_t i = 0; i < SQL_PATTERNS_KEPT; i++) {
+        cnk_sql_buffer_free(s->budget, &s->patterns[i].text);
+        cnk_regex_free(s->patterns[i].regex);
+    }
     for (size_t i = 0; i < SQL_ZONES_KEPT; i++) {
         cnk_sql_buffer_free(s->budget, &s->zones[i].name);
         cnk_sql_release(s->budget, s->zones[i].zone);

@@ -2,12 +2,13 @@
 #ifndef CNK_SQL_CALL_H
 #define CNK_SQL_CALL_H
 
+#include "base/regex.h"
 #include "search/zone.h"
 #include "sql/calls.h"
 #include "sql/datum.h"
 #include "sql/reading.h"
 
-enum { SQL_WARNINGS_MAX = 8, SQL_ZONES_KEPT = 16, SQL_STATE_BYTES = 256 };
+enum { SQL_WARNINGS_MAX = 8, SQL_ZONES_KEPT = 16, SQL_PATTERNS_KEPT = 16, SQL_STATE_BYTES = 256 };
 
 /* The state that the calls of one statement share. It starts as zeros, with its budget. */
 typedef struct sql_shared {
@@ -24,6 +25,12 @@ typedef struct sql_shared {
         time_zone *zone;
     } zones[SQL_ZONES_KEPT];
     size_t zones_loaded;
+    struct sql_kept_pattern {
+        sql_buffer text;
+        unsigned flags;
+        cnk_regex *regex;
+    } patterns[SQL_PATTERNS_KEPT];
+    size_t patterns_made;
 } sql_shared;
 
 typedef enum sql_phase {
@@ -52,7 +59,7 @@ struct sql_call {
 #define SQL_SECTION(title, rows)                                                                                       \
     { title, rows, sizeof(rows) / sizeof *(rows) }
 extern const sql_section cnk_sql_choices, cnk_sql_numbers, cnk_sql_texts, cnk_sql_patterns, cnk_sql_times,
-    cnk_sql_millis, cnk_sql_jsons, cnk_sql_aggregates, cnk_sql_collections, cnk_sql_windows;
+    cnk_sql_formats, cnk_sql_millis, cnk_sql_jsons, cnk_sql_aggregates, cnk_sql_collections, cnk_sql_windows;
 
 /* Returns the row that a call's first argument names, and the type in it. Returns NULL if there is no such row. */
 const sql_function *cnk_sql_function_of(int64_t code, sql_type *ret_type);

@@ -21,7 +21,7 @@ enum { SAME = SQL_TYPE_COUNT, NUMERIC, FRACTION, ALL, PLAIN, SORTABLE, FIELD, PA
 enum { ROW_BITS = 7, TYPE_SHIFT = 11, PARAMETERS_MAX = 8 };
 
 static const sql_section *const sections[] = {
-    &cnk_sql_choices, &cnk_sql_numbers, &cnk_sql_texts,      &cnk_sql_patterns,    &cnk_sql_times,
+    &cnk_sql_choices, &cnk_sql_numbers, &cnk_sql_texts,      &cnk_sql_patterns,    &cnk_sql_times,  &cnk_sql_formats,
     &cnk_sql_millis,  &cnk_sql_jsons,   &cnk_sql_aggregates, &cnk_sql_collections, &cnk_sql_windows};
 enum { SECTION_COUNT = sizeof sections / sizeof(const sql_section *) };
 
