@@ -89,15 +89,27 @@ static void bind_function(sql_tree *t, sql_from *f) {
     enum { COUNT = sizeof columns / sizeof *columns, SHOWN = COUNT - 2 };
     f->kind = FROM_FUNCTION;
     f->name = cnk_sql_lowered(t, f->name);
+    const bool gives_elements =
+        t->dialect != CNK_SQL_UNTYPED && cnk_sql_is_among(cnk_text_of(f->name), SQL_UNNEST_NAMES);
+    const char *element = f->column_names.count ? f->column_names.at[0]->name : f->name[0] == 'u' ? f->alias : "value";
+    if (gives_elements && (f->args.count != 1 || f->column_names.count > 1))
+        cnk_sql_refuse(t, f->at,
+                       "%s() takes one list, and gives one column" SQL_PLACE ". json_each(list) has its place as key",
+                       f->name);
+    if (gives_elements) f->name = "json_each";
     if (!cnk_sql_is_among(cnk_text_of(f->name), "json_each json_tree"))
-        cnk_sql_refuse(
-            t, f->at,
-            "no such table function: %.60s" SQL_PLACE
-            ". There are latest, tumble, hop, session, json_each and json_tree. For a series, write WITH RECURSIVE",
-            f->name);
+        cnk_sql_refuse(t, f->at,
+                       "no such table function: %.60s" SQL_PLACE
+                       ". There are latest, tumble, hop, session, unnest, json_each and json_tree. For a series, write "
+                       "WITH RECURSIVE",
+                       f->name);
     if (f->args.count > 2 || f->column_names.count > SHOWN)
         cnk_sql_refuse(t, f->at, "%s() has too many arguments or columns" SQL_PLACE, f->name);
     for (size_t i = 0; i < COUNT && cnk_sql_ok(t->budget); i++) add_column(t, f, i, columns[i], i >= SHOWN);
+    for (size_t i = 0; gives_elements && i < COUNT && cnk_sql_ok(t->budget); i++) {
+        f->column_names.at[i]->name = i == SQL_EACH_VALUE ? element : " ";
+        f->column_names.at[i]->is_hidden = i != SQL_EACH_VALUE || element[0] == ' ';
+    }
 }
 
 static void bind_values(sql_tree *t, const sql_scope *scope, sql_from *f) {

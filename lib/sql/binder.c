@@ -1,6 +1,7 @@
 /* Goes through the clauses of each query. Its scopes alternate: one for a query's WITH, and inside it one for each SELECT. */
 #include "sql/binder.h"
 
+#include "sql/calls.h"
 #include "sql/functions.h"
 
 static void note_spanning(sql_tree *t, bool spans, const char *part) {
@@ -10,8 +11,11 @@ static void note_spanning(sql_tree *t, bool spans, const char *part) {
 /* ---- expressions ---------------------------------------------------------------------------------------------------- */
 
 bool cnk_sql_is_aggregate(const sql_tree *t, const sql_expr *call) {
-    (void)t;
     if (call->kind != EXPR_CALL || call->over) return false;
+    if (t->dialect != CNK_SQL_UNTYPED) {
+        const int flags = cnk_sql_function_flags(cnk_text_of(call->name), call->args.count + call->is_within_group);
+        return flags > 0 && flags & (SQL_AGGREGATE | SQL_COLLECTS);
+    }
     return cnk_sql_is_among(cnk_text_of(call->name),
                             "avg count group_concat json_group_array json_group_object percentile sum total") ||
            (call->args.count == 1 && cnk_sql_is_among(cnk_text_of(call->name), "min max"));
@@ -55,7 +59,7 @@ static void check_untyped(sql_tree *t, const sql_expr *e) {
         cnk_sql_refuse(t, e->at,
                        "this cast is not offered" SQL_PLACE
                        ". Write CAST(x AS INTEGER), millis('2026-12-24') or ago('1h')");
-    if (e->kind == EXPR_INFIX && (strchr("~#@^", e->name[0]) || cnk_sql_is_among(cnk_text_of(e->name), "ILIKE") ||
+    if (e->kind == EXPR_INFIX && (strpbrk(e->name, "~#@^?") || cnk_sql_is_among(cnk_text_of(e->name), "ILIKE") ||
                                   strcmp(e->name, "SIMILAR TO") == 0))
         cnk_sql_refuse(t, e->at, "%s is not offered" SQL_PLACE ". Write LIKE, GLOB, ->> or power()", e->name);
 }
@@ -72,7 +76,7 @@ void cnk_sql_bind_expr(sql_tree *t, const sql_scope *scope, sql_expr **slot) {
     if (is_aggregate && inside.clause == SQL_IN_GROUPS) inside.clause = SQL_IN_ROWS;
     note_spanning(t, is_aggregate, "an aggregate");
     note_spanning(t, e->over, "a window function");
-    check_untyped(t, e);
+    if (t->dialect == CNK_SQL_UNTYPED) check_untyped(t, e);
     bind_exprs(t, &inside, &e->args);
     bind_exprs(t, &inside, &e->order);
     cnk_sql_bind_expr(t, &inside, &e->filter);

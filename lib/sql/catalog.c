@@ -58,7 +58,7 @@ static void begin_run(sql_table *t) {
         t->columns[i] = (sql_column){.name = i < SQL_WINDOW_START || cnk_sql_has_windows(t) ? parts[i] : NULL};
     t->watch_count = 0;
     t->not_json = t->timeless = 0;
-    t->watches_star = t->is_refuted = false;
+    t->watches_star = t->watches_traits = t->is_refuted = false;
     t->refuter = NULL;
 }
 
@@ -73,9 +73,11 @@ sql_table *cnk_sql_catalog_add(sql_catalog *c, const char *topic, cnk_sql_kind k
     sql_table *t = cnk_sql_ok(b) ? cnk_sql_pool_take(b, &c->pool, sizeof *t) : NULL;
     if (!t) return NULL;
     *t = (sql_table){.about = {.kind = kind, .topic = topic},
+                     .number = (uint8_t)c->count,
+                     .is_typed = c->is_typed,
                      .window_end_min = c->window_end_min,
                      .window_end_max = c->window_end_max};
-    snprintf(t->module, sizeof t->module, "x%u", (uint8_t)c->count);
+    snprintf(t->module, sizeof t->module, "x%u", t->number);
     c->tables[c->count++] = t;
     t->columns = cnk_sql_zeroed(b, SQL_FIRST_FIELD * sizeof *t->columns);
     if (!t->columns) return NULL;
@@ -92,7 +94,7 @@ int cnk_sql_table_part(const sql_table *t, cnk_text name) {
 int cnk_sql_table_field(sql_budget *b, sql_table *t, const char *path) {
     if (!cnk_sql_work(b, 5 * t->column_count)) return -1;
     for (size_t i = SQL_FIRST_FIELD; i < t->column_count; i++)
-        if (strcmp(path, t->columns[i].path) == 0) return (int)i;
+        if (!t->columns[i].source && strcmp(path, t->columns[i].path) == 0) return (int)i;
     if (t->column_count == SQL_COLUMNS_MAX)
         cnk_sql_fail(b, CHRONIK_EINVAL, "the query names too many fields of %s", t->about.topic);
     const char *copy = cnk_sql_ok(b) ? cnk_sql_pool_text(b, &t->pool, cnk_text_of(path)) : NULL;

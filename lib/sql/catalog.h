@@ -9,6 +9,7 @@ typedef struct sql_catalog {
     sql_pool pool;
     sql_table *tables[CNK_SQL_TABLES_MAX];
     size_t count;
+    bool is_typed;
     bool is_declaring; /* SQLite compiles our own CREATE TABLE, which the authorizer lets pass */
     int64_t window_end_min, window_end_max;
 } sql_catalog;

@@ -114,7 +114,7 @@ cnk_text cnk_sql_trimmed(cnk_text text) {
 bool cnk_sql_is_among(cnk_text word, const char *list) {
     while (*list) {
         size_t len = 0;
-        while (len < word.len && list[len] && list[len] != ' ' && list[len] == tolower(word.p[len])) len++;
+        while (len < word.len && list[len] && list[len] != ' ' && tolower(list[len]) == tolower(word.p[len])) len++;
         if (len == word.len && (!list[len] || list[len] == ' ')) return true;
         for (list += len; *list && *list++ != ' ';) continue;
     }

@@ -8,7 +8,10 @@ bool cnk_sql_feed_open(sql_feed *f) {
     chronik_error why = CHRONIK_ERROR_INIT;
     sql_table *t = f->scan.table;
     t->columns[t->time].was_read = true;
-    for (size_t i = 0; i < f->scan.columns.count; i++) t->columns[f->scan.columns.at[i]].was_read = true;
+    for (size_t i = 0; i < f->scan.columns.count; i++) {
+        sql_column *column = &t->columns[f->scan.columns.at[i]];
+        column->was_read = t->columns[column->source].was_read = true;
+    }
     f->is_open = cnk_sql_ok(b) && cnk_sql_accept(b, b->host->open(b->arg, &f->scan.about, &why, &f->cursor), &why);
     return f->is_open;
 }
@@ -33,7 +36,10 @@ static bool take_piece(sql_feed *f, cnk_sql_piece *piece) {
     f->timeless += piece->timeless;
     if (f->not_json > t->not_json) t->not_json = f->not_json;
     if (f->timeless > t->timeless) t->timeless = f->timeless;
-    for (size_t i = SQL_FIRST_FIELD; i < t->column_count; i++) t->columns[i].seen |= piece->seen[i];
+    for (size_t i = SQL_FIRST_FIELD; i < t->column_count; i++) {
+        t->columns[i].seen |= piece->seen[i];
+        t->columns[i].outcomes |= piece->outcomes[i];
+    }
     return cnk_sql_guesses_learn(f->budget, t, piece);
 }
 

@@ -128,14 +128,17 @@ INLINE cnk_text string_of(sql_fields *f, const uint8_t *begin, const uint8_t *en
 static void keep(sql_fields *f, sql_field *field, const uint8_t *begin, const uint8_t *end, bool escaped) {
     if (!field->value || field->found) return;
     field->found = true;
-    switch (*begin) {
-    case '"': *field->value = (cnk_sql_value){.type = CNK_SQL_TEXT, .text = string_of(f, begin, end, escaped)}; break;
-    case '{':
-    case '[': *field->value = cnk_sql_text(begin, (size_t)(end - begin)); break;
-    case 't':
-    case 'f': *field->value = cnk_sql_integer(*begin == 't'); break;
-    case 'n': break;
-    default: *field->value = cnk_sql_value_of_number((cnk_text){(const char *)begin, (size_t)(end - begin)});
+    cnk_sql_value *v = field->value;
+    const cnk_text json = {(const char *)begin, (size_t)(end - begin)};
+    if (*begin == '"') {
+        *v = (cnk_sql_value){.type = CNK_SQL_TEXT, .text = string_of(f, begin, end, escaped)};
+    } else if (*begin <= '9') {
+        *v = cnk_sql_value_of_number(json);
+        if (v->type == CNK_SQL_TEXT && f->is_typed) v->type = CNK_SQL_BLOB;
+    } else if (*begin != 'n' && f->is_typed) {
+        *v = (cnk_sql_value){.type = CNK_SQL_BLOB, .text = json};
+    } else if (*begin != 'n') {
+        *v = *begin == 't' || *begin == 'f' ? cnk_sql_integer(*begin == 't') : cnk_sql_text(json.p, json.len);
     }
 }
 

@@ -29,6 +29,7 @@ typedef struct sql_fields { /* zeroed at first */
     bool (*is_news)(const void *arg, cnk_text path, bool is_nested);
     const void *arg;
     sql_buffer news; /* of all values so far, each once: 't' if it is top-level or else 'n', its path, and a NUL */
+    bool is_typed;   /* objects, lists, booleans and integers beyond 64 bits are blobs with their JSON */
     sql_field *first, *buckets[SQL_FIELD_BUCKETS];
     sql_pool pool;
     sql_buffer unescaped;

@@ -1,4 +1,4 @@
-/* Facts only grow, and each refutation adds one. So the runs of a statement end. */
+/* Facts only grow, and each refutation adds to them. So the runs of a statement end. */
 #include "sql/guess.h"
 
 #include "sql/lexer.h"
@@ -95,6 +95,14 @@ static bool refutes(const sql_table *t, const sql_fact *fact) {
     return t->watches_star && fact->is_shown;
 }
 
+static void learn_traits(sql_budget *b, sql_table *t, const sql_column *c) {
+    const sql_fact *old = cnk_sql_fact_of(t, cnk_text_of(c->path));
+    sql_fact *fact = old ? &t->facts[old - t->facts] : add_fact(b, t, cnk_text_of(c->path));
+    if (!fact) return;
+    fact->traits |= c->seen;
+    t->refuter = fact->path;
+}
+
 bool cnk_sql_guesses_learn(sql_budget *b, sql_table *t, const cnk_sql_piece *piece) {
     const size_t old_count = t->fact_count;
     for (size_t at = 0; at < piece->news.len && cnk_sql_work(b, 5 * t->fact_count);) {
@@ -106,6 +114,8 @@ bool cnk_sql_guesses_learn(sql_budget *b, sql_table *t, const cnk_sql_piece *pie
     }
     for (size_t i = old_count; i < t->fact_count && !t->refuter; i++)
         if (refutes(t, &t->facts[i])) t->refuter = t->facts[i].path;
+    for (size_t i = SQL_FIRST_FIELD; t->watches_traits && i < t->column_count; i++)
+        if (t->columns[i].seen & t->columns[i].refuting) learn_traits(b, t, &t->columns[i]);
     return cnk_sql_ok(b);
 }
 
@@ -114,8 +124,8 @@ void cnk_sql_guesses_fail(sql_budget *b, sql_table *t) {
     t->is_refuted = true;
     t->patience = 4 * t->patience + 1;
     cnk_sql_fail(b, CHRONIK_EINVAL,
-                 "the field \"%.50s\" of %.50s changes what the query means, but came after its first rows. Name each "
-                 "field with its table, and as the records spell it",
+                 "the field \"%.50s\" of %.50s changes what the query means, but came after its first rows. Name it "
+                 "with its table, spell it as the records do, and cast it if it is divided",
                  t->refuter, t->about.topic);
 }
 

@@ -1,6 +1,7 @@
 /* A join needs a column on the side that is looked up. For `ON lower(c.name) = o.name`, c becomes a subquery that computes
  * the key lower(c.name) once for each row, and SQLite indexes that. The subquery repeats the conditions on c alone, so they are
  * still pushed down. */
+#include "sql/calls.h"
 #include "sql/rewrite.h"
 
 enum { OWN = 1, OTHERS = 2, UNSTEADY = 4 };
@@ -8,7 +9,7 @@ enum { OWN = 1, OTHERS = 2, UNSTEADY = 4 };
 /* Returns which leaves the expression reads. */
 static unsigned reads(sql_tree *t, const sql_expr *e, const sql_from *leaf) {
     const sql_expr *child;
-    unsigned found = e->query || cnk_sql_expr_is(e, EXPR_CALL, "random") ? UNSTEADY : 0;
+    unsigned found = e->query || (e->function && e->function->flags & SQL_VOLATILE) ? UNSTEADY : 0;
     if (e->kind == EXPR_COLUMN || e->kind == EXPR_KEY)
         found |= e->from == leaf && e->kind == EXPR_COLUMN ? OWN : OTHERS;
     for (size_t n = 0; cnk_sql_tree_goes_on(t) && (child = cnk_sql_expr_child(e, n)) != NULL; n++)

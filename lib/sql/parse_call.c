@@ -169,6 +169,11 @@ static void parse_substring(sql_parser *p, sql_expr *call) {
     if (cnk_sql_take(p, "FOR")) cnk_sql_expr_add(p->tree, call, cnk_sql_parse_expr(p));
 }
 
+static void parse_overlay(sql_parser *p, sql_expr *call) {
+    parse_arguments(p, call);
+    if (cnk_sql_take(p, "PLACING")) parse_substring(p, call);
+}
+
 static void parse_trim(sql_parser *p, sql_expr *call) {
     sql_parser ahead = *p;
     cnk_sql_lex_next(&ahead.l);
@@ -186,8 +191,11 @@ static void parse_inside(sql_parser *p, sql_expr *call) {
     static const struct {
         const char *name;
         void (*parse)(sql_parser *p, sql_expr *call);
-    } forms[] = {
-        {"extract", parse_extract}, {"position", parse_position}, {"substring", parse_substring}, {"trim", parse_trim}};
+    } forms[] = {{"extract", parse_extract},
+                 {"overlay", parse_overlay},
+                 {"position", parse_position},
+                 {"substring", parse_substring},
+                 {"trim", parse_trim}};
     size_t i = 0;
     call->is_distinct = !cnk_sql_take(p, "ALL") && cnk_sql_take(p, "DISTINCT");
     if (cnk_sql_take(p, "*") || cnk_sql_sees(p, ")")) return;

@@ -154,7 +154,8 @@ static sql_expr *parse_word(sql_parser *p) {
     if (cnk_sql_take(p, "CASE")) return parse_case(p, at);
     if (cnk_sql_take(p, "EXISTS (")) return parse_subquery(p, cnk_sql_expr(t, EXPR_EXISTS, at, ""));
     if (take_array(p)) return parse_list(p, cnk_sql_expr(t, EXPR_CALL, at, "json_array"), "]");
-    if (cnk_sql_sees_one_of(p, "current_date current_time current_timestamp")) {
+    if (cnk_sql_sees_one_of(p, "current_date current_time current_timestamp") ||
+        (t->dialect != CNK_SQL_UNTYPED && cnk_sql_sees(p, "localtimestamp"))) {
         sql_expr *e = cnk_sql_expr(t, EXPR_CALL, at, cnk_sql_lowered(t, cnk_sql_parse_token(p)));
         (void)cnk_sql_take(p, "( )");
         return e;
@@ -303,6 +304,8 @@ static const infix operators[] = {
     {"#>>", "#>>", ARROW, CONCAT, parse_plain},
     {"#>", "#>", ARROW, CONCAT, parse_plain},
     {"@>", "@>", BITS, BITS, parse_plain},
+    {"<@ ", "<@", BITS, BITS, parse_plain}, /* without the blank, @ begins a parameter */
+    {"?", "?", BITS, BITS, parse_plain},
     {"||", "||", BITS, CONCAT, parse_plain},
     {"<<", "<<", BITS, BITS, parse_plain},
     {">>", ">>", BITS, BITS, parse_plain},
@@ -346,23 +349,25 @@ static const infix *take_operator(sql_parser *p, level least, bool *ret_is_negat
     return NULL;
 }
 
-/* SQLite would take the [1] of list[1] for an alias. */
-static void refuse_subscript(sql_parser *p) {
-    const char *at = p->l.begin;
-    if (p->tree->dialect != CNK_SQL_UNTYPED && p->l.kind == SQL_QUOTED && *at == '[' && at > p->tree->text.p &&
-        (uint8_t)at[-1] > ' ' && strchr("0123456789'-", at[1]))
-        cnk_sql_syntax_error(p, "Write list ->> 0 for the first element, and object ->> 'name' for a member");
+/* To the lexer, the [1] of list[1] is a name in quotes. With a blank before it, it is an alias. */
+static sql_expr *parse_subscripts(sql_parser *p, sql_expr *e) {
+    while (p->tree->dialect != CNK_SQL_UNTYPED && p->l.kind != SQL_END && *p->l.begin == '[' &&
+           (uint8_t)p->l.begin[-1] > ' ' && cnk_sql_parser_goes_on(p)) {
+        cnk_sql_lex_move(&p->l, p->l.begin + 1);
+        e = cnk_sql_expr_of(p->tree, EXPR_INFIX, "[]", e, cnk_sql_parse_expr(p));
+        cnk_sql_expect(p, "]");
+    }
+    return e;
 }
 
 static sql_expr *parse_from_level(sql_parser *p, level least) {
     (void)cnk_sql_parser_goes_on(p);
-    sql_expr *e = parse_operand(p);
+    sql_expr *e = parse_subscripts(p, parse_operand(p));
     const infix *op;
     for (bool is_negated; cnk_sql_parser_goes_on(p) && (op = take_operator(p, least, &is_negated)) != NULL;) {
         e = op->parse(p, op, e);
         if (is_negated) e = negated(p->tree, e);
     }
-    refuse_subscript(p);
     return e;
 }
 

@@ -60,6 +60,26 @@ static void parse_windows(sql_parser *p, sql_select *s) {
     } while (cnk_sql_take(p, ","));
 }
 
+/* SELECT unnest(list) FROM t is SELECT element FROM t, unnest(list) AS element. */
+static void join_unnest(sql_tree *t, sql_select *s) {
+    sql_from **end = &s->from;
+    while (*end && cnk_sql_ok(t->budget)) end = &(*end)->next;
+    for (size_t i = 0; i < s->results.count && cnk_sql_ok(t->budget); i++) {
+        sql_expr *result = s->results.at[i];
+        const sql_expr *call = result->kind == EXPR_RESULT ? result->args.at[0] : result;
+        if (call->kind != EXPR_CALL || !cnk_sql_is_among(cnk_text_of(call->name), SQL_UNNEST_NAMES)) continue;
+        if (*end)
+            cnk_sql_refuse(t, call->at,
+                           "a SELECT has a second unnest()" SQL_PLACE ". Write FROM t, unnest(a) x, unnest(b) y");
+        *end = cnk_sql_from(t, FROM_FUNCTION, call->at);
+        **end = (sql_from){FROM_FUNCTION, call->at, "unnest", " unnest", .args = call->args};
+        result->args.at[0] = cnk_sql_expr(t, EXPR_NAME, call->at, " unnest. unnest");
+        result->args.at[0]->number = strlen(" unnest");
+        if (!result->is_alias) result->name = result->label = call->name;
+        result->is_alias = true;
+    }
+}
+
 static sql_select *parse_select(sql_parser *p) {
     sql_select *s = cnk_sql_select(p->tree, p->l.begin);
     cnk_sql_expect(p, "SELECT");
@@ -77,6 +97,7 @@ static sql_select *parse_select(sql_parser *p) {
     if (cnk_sql_take(p, "HAVING")) s->having = cnk_sql_parse_expr(p);
     if (cnk_sql_take(p, "WINDOW")) parse_windows(p, s);
     if (cnk_sql_take(p, "QUALIFY")) s->qualify = cnk_sql_parse_expr(p);
+    if (p->tree->dialect != CNK_SQL_UNTYPED) join_unnest(p->tree, s);
     return s;
 }
 

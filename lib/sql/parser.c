@@ -21,7 +21,6 @@ static const struct {
     {"FOR", "A query locks nothing, and reads no past state. Leave this out"},
     {"INTO", "To keep the rows, write CREATE MATERIALIZED VIEW name AS SELECT"},
     {"-", "Write a name with - in quotes, or with _"},
-    {"[", "Write list ->> 0 for the first element"},
 };
 
 bool cnk_sql_sees_one_of(const sql_parser *p, const char *words) {

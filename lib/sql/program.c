@@ -1,4 +1,4 @@
-/* text ─► parser ─► binder ─► rewrites ─► writer ─► SQLite */
+/* text ─► parser ─► binder ─► typer ─► writer ─► SQLite */
 #include "sql/program.h"
 
 #include <sqlite3.h>
@@ -7,8 +7,10 @@
 #include "sql/binder.h"
 #include "sql/convert.h"
 #include "sql/parser.h"
+#include "sql/reading.h"
 #include "sql/rewrite.h"
 #include "sql/sandbox.h"
+#include "sql/typer.h"
 
 enum { PLAN_DEPTH_MAX = 32 };
 
@@ -27,7 +29,14 @@ static bool translate(sql_program *p, const cnk_sql_request *r) {
     sql_tree *t = &p->tree;
     if (r->off & CNK_SQL_NO_PARSER) return cnk_sql_buffer_add(t->budget, &p->written.text, r->text.p, r->text.len + 1);
     return cnk_sql_parse(t) && cnk_sql_bind(t) && cnk_sql_rewrite_qualify(t) &&
-           (t->dialect == CNK_SQL_UNTYPED || cnk_sql_rewrite_joins(t)) && cnk_sql_write(t, &p->written);
+           (t->dialect == CNK_SQL_UNTYPED || (cnk_sql_type_tree(t) && cnk_sql_rewrite_joins(t))) &&
+           cnk_sql_write(t, &p->written);
+}
+
+static bool add_runtime(sql_program *p) {
+    if (p->tree.dialect == CNK_SQL_UNTYPED) return true;
+    p->runtime = cnk_sql_runtime_new(p->tree.budget, p->tree.dialect == CNK_SQL_RELEASED);
+    return succeeds(p, p->runtime ? cnk_sql_runtime_attach(p->runtime, p->db) : SQLITE_NOMEM);
 }
 
 static bool compile(sql_program *p, sql_catalog *c, unsigned off) {
@@ -36,7 +45,7 @@ static bool compile(sql_program *p, sql_catalog *c, unsigned off) {
     cnk_sql_vtabs_init(&p->vtabs, c, &p->written, off);
     return (!is_guarded || cnk_sql_sandbox_admits_text(c->budget, cnk_text_of(text))) &&
            succeeds(p, cnk_sql_sandbox_open(c, off, &p->db)) && succeeds(p, cnk_sql_vtabs_declare(&p->vtabs, p->db)) &&
-           succeeds(p, sqlite3_prepare_v2(p->db, text, -1, &p->statement, &rest)) &&
+           add_runtime(p) && succeeds(p, sqlite3_prepare_v2(p->db, text, -1, &p->statement, &rest)) &&
            (!is_guarded || cnk_sql_sandbox_admits(c->budget, p->statement, rest));
 }
 
@@ -65,13 +74,9 @@ static int bind_value(sqlite3_stmt *to, int place, const cnk_sql_value *v) {
 }
 
 static bool bind_parameters(sql_program *p) {
-    for (size_t i = 0; i < p->tree.parameters.count; i++) {
-        const sql_expr *e = p->tree.parameters.at[i];
-        const cnk_sql_value *value = cnk_sql_parameter_value(&p->tree, e);
-        if (!value) return false;
-        const bool is_written = (int)e->number <= sqlite3_bind_parameter_count(p->statement);
-        if (is_written && !succeeds(p, bind_value(p->statement, (int)e->number, value))) return false;
-    }
+    const cnk_sql_value *values = (const cnk_sql_value *)p->written.values.p;
+    for (size_t i = 0; i < p->written.values.len / sizeof *values; i++)
+        if (!succeeds(p, bind_value(p->statement, (int)i + 1, &values[i]))) return false;
     return true;
 }
 
@@ -83,13 +88,12 @@ static bool is_taken(const sql_program *p, const char *name) {
     return false;
 }
 
-static const char *sampled_type(sql_expr *result) {
-    for (const sql_expr *e = cnk_sql_expr_value(result); e->kind == EXPR_COLUMN;) {
-        if (e->from->table) return cnk_sql_table_type(e->from->table, e->number);
-        if (!e->from->query) break;
-        e = cnk_sql_expr_value(e->from->query->first->results.at[e->number]);
-    }
-    return "any";
+static const char *sampled_type(const sql_expr *e) {
+    while (e->kind == EXPR_RESULT || e->kind == EXPR_ALIAS || cnk_sql_is_only(e) ||
+           (e->kind == EXPR_COLUMN && e->from->query))
+        e = e->kind == EXPR_COLUMN ? e->from->query->first->results.at[e->number] : e->args.at[0];
+    const sql_table *table = e->kind == EXPR_COLUMN ? e->from->table : NULL;
+    return table && !table->columns[e->number].source ? cnk_sql_table_type(table, e->number) : "any";
 }
 
 static bool name_columns(sql_program *p) {
@@ -101,7 +105,8 @@ static bool name_columns(sql_program *p) {
         const char *label = cnk_sql_query_label(t->query, i), *name = label;
         for (int n = 1; is_taken(p, name) && cnk_sql_work(t->budget, 5 * i); n++)
             name = cnk_sql_tree_print(t, "%s:%d", label, n);
-        p->headings[p->column_count++] = (sql_heading){name, sampled_type(t->query->first->results.at[i])};
+        sql_expr *result = t->query->first->results.at[i];
+        p->headings[p->column_count++] = (sql_heading){name, sampled_type(result), result->type, {0}};
     }
     return cnk_sql_ok(t->budget);
 }
@@ -112,11 +117,19 @@ bool cnk_sql_program_make(sql_program *p, sql_catalog *c, const cnk_sql_request 
            (sqlite3_stmt_isexplain(p->statement) || weigh(p)) && bind_parameters(p);
 }
 
+static void show(const sql_program *p, sql_heading *column, cnk_sql_value *v) {
+    const sql_shape shape = cnk_sql_show(p->tree.budget, column->type, v, &column->room);
+    if (shape != SQL_SHAPE_PLAIN && (p->tree.request->keeps_types || p->tree.dialect == CNK_SQL_POSTGRES))
+        v->form = shape == SQL_SHAPE_BOOLEAN ? CNK_SQL_AS_BOOLEAN : CNK_SQL_AS_JSON;
+}
+
 bool cnk_sql_program_step(sql_program *p) {
     const int rc = sqlite3_step(p->statement);
     if (!succeeds(p, rc) || rc != SQLITE_ROW) return false;
-    for (size_t i = 0; i < p->column_count; i++)
+    for (size_t i = 0; i < p->column_count; i++) {
         p->row[i] = cnk_sql_value_from(sqlite3_column_value(p->statement, (int)i));
+        if (p->runtime) show(p, &p->headings[i], &p->row[i]);
+    }
     return cnk_sql_ok(p->tree.budget);
 }
 
@@ -143,6 +156,8 @@ void cnk_sql_program_explain(sql_program *p, cnk_writer *to) {
 void cnk_sql_program_free(sql_program *p) {
     sqlite3_finalize(p->statement);
     sqlite3_close(p->db);
+    cnk_sql_runtime_free(p->runtime);
+    for (size_t i = 0; i < p->column_count; i++) cnk_sql_buffer_free(p->tree.budget, &p->headings[i].room);
     cnk_sql_vtabs_free(&p->vtabs);
     cnk_sql_written_free(p->tree.budget, &p->written);
     cnk_sql_pool_free(p->tree.budget, &p->tree.pool);

@@ -4,16 +4,20 @@
 
 #include <sqlite3.h>
 
+#include "sql/runtime.h"
 #include "sql/vtab.h"
 
 typedef struct sql_heading {
-    const char *name, *type;
+    const char *name, *sampled_type;
+    sql_type type;
+    sql_buffer room; /* for its value in the row */
 } sql_heading;
 
 typedef struct sql_program {
     sql_tree tree;
     sql_written written;
     sql_vtabs vtabs;
+    sql_runtime *runtime; /* NULL: the statement has no types */
     sqlite3 *db;
     sqlite3_stmt *statement;
     size_t column_count;

@@ -45,8 +45,18 @@ static bool is_searchable(cnk_text text) {
     return text.len > 0 && text.len <= SEARCHED_BYTES_MAX && cnk_text_is_plain(text);
 }
 
+static bool is_word(const sql_column *way, cnk_text text) {
+    return way->how.use == SQL_USE_EQUAL && text.p[0] > '9' && !cnk_text_is(text, "true") &&
+           !cnk_text_is(text, "false");
+}
+
 static bool search_for(sql_table *t, const sql_condition *c, cnk_condition *ret) {
     if (c->value.type != CNK_SQL_TEXT || !is_searchable(c->value.text)) return false;
+    const sql_column *column = &t->columns[c->column];
+    /* Other ways change a text, or make one of a number or a time. */
+    if (column->source && column->how.to != SQL_TYPE_LITERAL &&
+        !(column->how.to == SQL_TYPE_TEXT && is_word(column, c->value.text)))
+        return false;
     const cnk_text text = c->value.text, path = cnk_text_of(t->columns[c->column].path);
     *ret = (cnk_condition){c->accepts == SQL_MATCH ? CNK_VALUE_MATCHES
                            : path.p                ? CNK_FIELD_IS

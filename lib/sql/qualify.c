@@ -23,6 +23,7 @@ void cnk_sql_select_sink(sql_tree *t, sql_query *q, sql_select *s) {
     leaf->query = cnk_sql_query_of(t, inner);
     if (!cnk_sql_ok(t->budget)) return;
     leaf->query->is_bound = true;
+    leaf->query->is_typed = q->is_being_typed;
     *inner = *s;
     *s = (sql_select){.at = s->at,
                       .combiner = s->combiner,
@@ -35,7 +36,10 @@ void cnk_sql_select_sink(sql_tree *t, sql_query *q, sql_select *s) {
     inner->is_distinct = false;
     for (size_t i = 0; i < inner->results.count; i++) {
         const sql_expr *old = inner->results.at[i];
-        sql_expr *result = cnk_sql_expr_result(t, cnk_sql_expr_column(t, old->at, leaf, i), old->name);
+        sql_expr *column = cnk_sql_expr_column(t, old->at, leaf, i);
+        column->type = old->type;
+        column->name = old->name;
+        sql_expr *result = cnk_sql_expr_result(t, column, old->name);
         result->label = old->label;
         result->is_hidden = old->is_hidden;
         cnk_sql_exprs_add(t, &s->results, result);

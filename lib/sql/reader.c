@@ -1,6 +1,12 @@
 /* Turns records into packed rows, on any thread. A probe is a reader with a table of its own. */
 #include "sql/fields.h"
 #include "sql/guess.h"
+#include "sql/ways.h"
+
+typedef struct way {
+    uint16_t column;
+    sql_buffer room;
+} way;
 
 struct cnk_sql_reader {
     const sql_scan *scan;
@@ -8,6 +14,8 @@ struct cnk_sql_reader {
     bool has_fields, reads_json; /* it may also read JSON only to watch for names */
     sql_fields fields;
     cnk_writer headers;
+    way *ways;
+    size_t way_count;
     cnk_sql_piece piece;
     cnk_sql_value row[];
 };
@@ -21,6 +29,10 @@ struct cnk_sql_probe {
 };
 
 static bool want(cnk_sql_reader *r, uint16_t column) {
+    if (r->scan->table->columns[column].source) {
+        r->ways[r->way_count++].column = column;
+        column = r->scan->table->columns[column].source;
+    }
     r->has_fields |= column >= SQL_FIRST_FIELD;
     if (column >= SQL_FIRST_FIELD)
         return cnk_sql_fields_want(&r->fields, cnk_text_of(r->scan->table->columns[column].path), &r->row[column]);
@@ -38,6 +50,7 @@ static bool watch(cnk_sql_reader *r, const sql_table *t) {
     for (size_t i = 0; i < t->watch_count; i++)
         if (!cnk_sql_fields_want(&r->fields, cnk_text_of(t->watches[i].name), NULL)) return false;
     for (size_t i = SQL_FIRST_FIELD; t->watches_star && i < t->column_count; i++) {
+        if (t->columns[i].source) continue;
         sql_field *field = cnk_sql_fields_want(&r->fields, cnk_text_of(t->columns[i].path), NULL);
         if (!field) return false;
         field->is_known = t->columns[i].is_known;
@@ -54,7 +67,9 @@ int cnk_sql_reader_new(const cnk_sql_scan *about, cnk_sql_reader **ret_reader) {
     r->row[SQL_TOPIC] = cnk_sql_text(t->about.topic, strlen(t->about.topic));
     r->row[SQL_PARTITION] = r->row[SQL_OFFSET] = r->row[SQL_TIMESTAMP] = r->row[SQL_MARK] = cnk_sql_integer(0);
     cnk_writer_growing(&r->headers, 0);
-    bool ok = want(r, t->time);
+    r->fields.is_typed = t->is_typed;
+    r->ways = cnk_calloc(scan->columns.count + 1, sizeof *r->ways);
+    bool ok = r->ways && want(r, t->time);
     for (size_t i = 0; ok && i < scan->columns.count; i++) ok = want(r, scan->columns.at[i]);
     if (ok && (t->watch_count || t->watches_star)) ok = watch(r, t);
     r->reads_json = r->has_fields || r->fields.is_news;
@@ -87,8 +102,22 @@ static int read_fields(cnk_sql_reader *r, const cnk_record *record) {
     const int rc = cnk_sql_fields_read(&r->fields, (cnk_text){(const char *)record->value, (size_t)record->value_len});
     r->piece.not_json += rc == 0 && record->value && r->has_fields;
     for (const sql_field *f = r->fields.first; f; f = f->next)
-        if (f->found) r->piece.seen[f->value - r->row] |= (uint8_t)(1 << f->value->type);
+        if (f->found) r->piece.seen[f->value - r->row] |= cnk_sql_traits_of(f->value);
     return rc;
+}
+
+static int fill_ways(cnk_sql_reader *r) {
+    for (way *it = r->ways; it < r->ways + r->way_count; it++) {
+        const int outcomes = cnk_sql_way_fill(r->scan->table, it->column, r->row, &it->room);
+        if (outcomes < 0) return outcomes;
+        r->piece.outcomes[it->column] |= (uint8_t)outcomes;
+        const sql_column *about = &r->scan->table->columns[it->column];
+        /* The text "0.5" has a fraction too. */
+        if (r->row[it->column].type == CNK_SQL_REAL &&
+            (about->how.to == SQL_TYPE_NUMBER || about->how.to == SQL_TYPE_AMOUNT))
+            r->piece.seen[about->source] |= 1 << CNK_SQL_REAL;
+    }
+    return 0;
 }
 
 /* 1; 0: the table has no row for the record; ENOMEM. */
@@ -120,7 +149,7 @@ static int read_row(cnk_sql_reader *r, int32_t partition, const cnk_record *reco
 /* SQLite may turn a text into a number before it compares, so such pairs are left to it. */
 static bool may_pass(const sql_condition *filter, const cnk_sql_value *v) {
     if (v->type == CNK_SQL_NULL) return false;
-    if (cnk_sql_is_number(v) != cnk_sql_is_number(&filter->value)) return true;
+    if (cnk_sql_is_number(v) != cnk_sql_is_number(&filter->value) || cnk_sql_is_mark(v)) return true;
     const int order = cnk_sql_value_compare(v, &filter->value);
     if (filter->accepts & (order < 0 ? SQL_LESS : order > 0 ? SQL_GREATER : SQL_EQUAL)) return true;
     return filter->accepts != SQL_EQUAL && v->type == CNK_SQL_TEXT && cnk_sql_reads_as_number(v->text);
@@ -131,6 +160,7 @@ int cnk_sql_reader_add(cnk_sql_reader *r, int32_t partition, const cnk_record *r
     if (record->timestamp < scan->about.timestamp_min || record->timestamp > scan->about.timestamp_max) return 0;
     const int rc = read_row(r, partition, record, decoded);
     if (rc <= 0) return rc;
+    if (fill_ways(r) < 0) return CHRONIK_ENOMEM;
     for (size_t i = 0; i < scan->filter_count; i++)
         if (!may_pass(&scan->filters[i], &r->row[scan->filters[i].column])) return 0;
     const size_t len = r->piece.rows.len;
@@ -168,6 +198,8 @@ void cnk_sql_reader_free(cnk_sql_reader *r) {
     if (!r) return;
     cnk_sql_fields_free(&r->fields);
     cnk_writer_free(&r->headers);
+    for (size_t i = 0; i < r->way_count; i++) cnk_sql_buffer_free(NULL, &r->ways[i].room);
+    cnk_free(r->ways);
     cnk_sql_buffer_free(NULL, &r->piece.rows);
     cnk_free(r);
 }
@@ -185,6 +217,7 @@ static bool copy_table(cnk_sql_probe *probe, const sql_table *from) {
     sql_table *t = &probe->table;
     *t = (sql_table){.about = {.kind = from->about.kind},
                      .column_count = from->column_count,
+                     .is_typed = from->is_typed,
                      .time = from->time,
                      .key_count = from->key_count};
     memcpy(t->keys, from->keys, sizeof t->keys);

@@ -16,6 +16,11 @@ static unsigned type_bit(cnk_json_type type, cnk_text text) {
     }
 }
 
+static uint8_t traits_of(cnk_json_type type, cnk_text text) {
+    if (type == CNK_JSON_STRING) return cnk_sql_traits_of(&(cnk_sql_value){.type = CNK_SQL_TEXT, .text = text});
+    return (uint8_t)(type == CNK_JSON_NUMBER || type == CNK_JSON_NULL ? type_bit(type, text) : 1 << CNK_SQL_BLOB);
+}
+
 static void show_members(sql_budget *b, sql_table *t, cnk_text valid) {
     uint8_t room[6 * SQL_NAME_BYTES_MAX];
     cnk_json json;
@@ -27,7 +32,9 @@ static void show_members(sql_budget *b, sql_table *t, cnk_text valid) {
             name = (cnk_text){(const char *)room, cnk_json_unescape(name, room)};
         type = cnk_json_next(&json);
         sql_fact *fact = cnk_sql_fact_show(b, t, name);
-        if (fact) fact->sampled |= (uint8_t)type_bit(type, json.text);
+        if (!fact) continue;
+        fact->sampled |= (uint8_t)type_bit(type, json.text);
+        fact->traits |= traits_of(type, json.text);
     }
 }
 

@@ -7,8 +7,9 @@
 #include "sql/functions.h"
 #include "sql/runtime.h"
 #include "sql/lexer.h"
+#include "sql/ways.h"
 
-enum { EXPRESSION_DEPTH_MAX = 400, PARAMETERS_MAX = 1000, ARGUMENTS_MAX = 100, PROGRESS_STEPS = 16, STEP_NS = 10 };
+enum { EXPRESSION_DEPTH_MAX = 400, PARAMETERS_MAX = 32766, ARGUMENTS_MAX = 127, PROGRESS_STEPS = 16, STEP_NS = 10 };
 enum { COPY_NS_PER_KIB = 250, SCAN_NS_PER_KIB = 8000 }; /* the most that one step takes for a value */
 
 static bool refuse(sql_budget *b) {
@@ -40,7 +41,8 @@ static int authorize(void *catalog, int action, const char *first, const char *s
     const bool allowed =
         action == SQLITE_SELECT || action == SQLITE_RECURSIVE ||
         (action == SQLITE_READ && may_read(catalog, first, second)) ||
-        (action == SQLITE_FUNCTION && (cnk_sql_function_is_offered(second) || cnk_sql_runtime_has(second)));
+        (action == SQLITE_FUNCTION && (cnk_sql_function_is_offered(second) || cnk_sql_runtime_has(second) ||
+                                       strcmp(second, SQL_CHECK_FUNCTION) == 0));
     return allowed ? SQLITE_OK : SQLITE_DENY;
 }
 

@@ -25,8 +25,16 @@ bool cnk_sql_is_built(void);
 
 typedef enum cnk_sql_type { CNK_SQL_NULL, CNK_SQL_INTEGER, CNK_SQL_REAL, CNK_SQL_TEXT, CNK_SQL_BLOB } cnk_sql_type;
 
+/* What a value of a result is in JSON, if the statement keeps types. */
+typedef enum cnk_sql_form {
+    CNK_SQL_AS_TYPE,
+    CNK_SQL_AS_BOOLEAN, /* the integer 0 or 1 */
+    CNK_SQL_AS_JSON     /* a text that is JSON: an object, a list, or an integer beyond 64 bits */
+} cnk_sql_form;
+
 typedef struct cnk_sql_value {
     cnk_sql_type type;
+    cnk_sql_form form;
     union {
         int64_t integer;
         double real;
@@ -134,7 +142,8 @@ typedef struct cnk_sql_request {
     bool cut;
     int64_t window_end_min, window_end_max;
     cnk_sql_dialect dialect;
-    /* A record may refute what the sample suggested about a name or about `*`. The statement then begins again.
+    bool keeps_types; /* results have their cnk_sql_form, as they always have with CNK_SQL_POSTGRES */
+    /* A record may refute what the sample suggested about a name, a field's values or `*`. The statement then begins again.
      * If it has given rows by then, it fails, unless one of these two is set. */
     bool may_restart; /* cnk_sql_step may return CNK_SQL_AGAIN */
     bool rehearses;   /* a statement with guesses first runs without giving rows */

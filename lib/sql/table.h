@@ -2,7 +2,7 @@
 #ifndef CNK_SQL_TABLE_H
 #define CNK_SQL_TABLE_H
 
-#include "sql/value.h"
+#include "sql/types.h"
 
 enum { SQL_SESSION_KEYS_MAX = 16, SQL_CONDITIONS_MAX = 16, SQL_STAR_FIELDS_MAX = 500, SQL_NAME_BYTES_MAX = 255 };
 
@@ -22,14 +22,22 @@ enum { /* places in a row */
        SQL_FIRST_FIELD
 };
 
-enum { SQL_SEEN_JSON = 1 << (CNK_SQL_BLOB + 1) };
+/* The traits of a field's values are a bit for each cnk_sql_type, and these. */
+enum { SQL_SEEN_JSON = 1 << (CNK_SQL_BLOB + 1), SQL_SEEN_TIME = 2 * SQL_SEEN_JSON };
+
+/* Returns the traits of one value. A text that only looks like a time counts as one. */
+static inline uint8_t cnk_sql_traits_of(const cnk_sql_value *v) {
+    const bool is_time = v->type == CNK_SQL_TEXT && v->text.len > 10 && v->text.p[4] == '-' && v->text.p[7] == '-';
+    return (uint8_t)(1 << v->type | (is_time ? SQL_SEEN_TIME : 0));
+}
 
 /* What the records have told about one name. It holds for all runs of the statement. */
 typedef struct sql_fact {
     const char *path;
     bool is_absent;  /* the whole table lacks this field. Otherwise some record has it */
     bool is_shown;   /* by `*` */
-    uint8_t sampled; /* a bit for each cnk_sql_type, and SQL_SEEN_JSON */
+    uint8_t sampled; /* the traits of the sample, in which a boolean is an integer */
+    uint8_t traits;  /* of all values so far, as a statement with types reads them */
 } sql_fact;
 
 /* A field that would change the meaning of a name. No record has had it so far. */
@@ -47,8 +55,13 @@ typedef struct sql_column {
     const char *label; /* its name in `*`, if that is not its path */
     bool is_known;     /* a fact says that some record has it */
     bool was_read;
-    uint8_t seen;     /* a bit for each cnk_sql_type */
-    uint8_t compared; /* the types of the values in its conditions */
+    uint8_t seen;     /* traits */
+    uint8_t refuting; /* the traits that the statement assumes it lacks */
+    /* of a way; see ways.h */
+    uint16_t source; /* 0: it is none */
+    sql_reading how;
+    bool defers;
+    uint8_t outcomes; /* a bit for each sql_outcome that a reader has met */
 } sql_column;
 
 typedef struct sql_table {
@@ -56,6 +69,8 @@ typedef struct sql_table {
     const char *name;                            /* as the statement writes it. NULL: it is a call */
     const char *key_names[SQL_SESSION_KEYS_MAX]; /* likewise */
     char module[8];                              /* its name in SQLite */
+    uint8_t number;                              /* in the catalog */
+    bool is_typed; /* its fields have the type any. Otherwise objects are texts, and booleans are integers */
     int64_t window_end_min, window_end_max;
     sql_pool pool;
     sql_fact *facts;
@@ -67,7 +82,7 @@ typedef struct sql_table {
     size_t column_count;
     sql_watch *watches;
     size_t watch_count;
-    bool watches_star;
+    bool watches_star, watches_traits;
     uint16_t time, keys[SQL_SESSION_KEYS_MAX];
     size_t key_count;
     const char *refuter;         /* the field that has refuted a guess */
@@ -104,7 +119,7 @@ struct cnk_sql_piece {
     sql_buffer rows; /* packed */
     sql_buffer news; /* fields that the table watches for, as sql_fields has them */
     uint64_t row_count, not_json, timeless;
-    uint8_t seen[SQL_COLUMNS_MAX];
+    uint8_t seen[SQL_COLUMNS_MAX], outcomes[SQL_COLUMNS_MAX];
 };
 
 #endif

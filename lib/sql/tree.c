@@ -6,9 +6,20 @@
 
 #include "sql/lexer.h"
 
+void cnk_sql_tree_place(sql_tree *t, const char *at, int *ret_line, int *ret_column) {
+    int line = 1, column = 1;
+    for (const char *p = t->text.p; at && p < at; p++) {
+        line += *p == '\n';
+        column = *p == '\n' ? 1 : column + (((uint8_t)*p & 0xc0) != 0x80);
+    }
+    (void)cnk_sql_work(t->budget, at ? (size_t)(at - t->text.p) : 0);
+    *ret_line = line;
+    *ret_column = column;
+}
+
 bool cnk_sql_refuse(sql_tree *t, const char *at, const char *format, ...) {
     char text[2 * sizeof t->budget->error.text];
-    int line = 1, column = 1;
+    int line, column;
     va_list args;
     if (!cnk_sql_ok(t->budget)) return false;
     va_start(args, format);
@@ -16,10 +27,7 @@ bool cnk_sql_refuse(sql_tree *t, const char *at, const char *format, ...) {
     va_end(args);
     const char *mark = strrchr(text, SQL_PLACE[0]);
     if (!mark) return cnk_sql_fail(t->budget, CHRONIK_EINVAL, "%s", text);
-    for (const char *p = t->text.p; at && p < at; p++) {
-        line += *p == '\n';
-        column = *p == '\n' ? 1 : column + (((uint8_t)*p & 0xc0) != 0x80);
-    }
+    cnk_sql_tree_place(t, at, &line, &column);
     return cnk_sql_fail(t->budget, CHRONIK_EINVAL, "%.*s at line %d, column %d%s", (int)(mark - text), text, line,
                         column, mark + 1);
 }
@@ -77,8 +85,9 @@ sql_expr *cnk_sql_expr(sql_tree *t, sql_expr_kind kind, const char *at, const ch
 void cnk_sql_expr_add(sql_tree *t, sql_expr *parent, sql_expr *arg) {
     cnk_sql_exprs_add(t, &parent->args, arg);
     if (!cnk_sql_ok(t->budget)) *parent = (sql_expr){.kind = EXPR_NULL, .at = parent->at, .name = ""};
+    parent->can_fail |= arg->can_fail;
     if (arg->height >= parent->height) parent->height = (uint16_t)(arg->height + (parent->kind < EXPR_STAR));
-    if (parent->height > SQL_HEIGHT_MAX)
+    if (parent->height > (t->query && t->query->is_bound ? 2 : 1) * SQL_HEIGHT_MAX)
         cnk_sql_refuse(t, parent->at, "an expression exceeds the depth %d" SQL_PLACE ". Divide it with WITH",
                        SQL_HEIGHT_MAX);
 }
@@ -104,6 +113,9 @@ sql_expr *cnk_sql_expr_column(sql_tree *t, const char *at, sql_from *from, size_
 sql_expr *cnk_sql_expr_result(sql_tree *t, sql_expr *value, const char *name) {
     sql_expr *e = cnk_sql_expr_of(t, EXPR_RESULT, name, value, NULL);
     e->label = name;
+    e->type = value->type;
+    e->has_scale = value->has_scale;
+    e->scale = value->scale;
     return e;
 }
 

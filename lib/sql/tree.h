@@ -40,6 +40,9 @@ typedef enum sql_expr_kind {
     EXPR_ROW,       /* args */
     EXPR_EXISTS,    /* query */
     EXPR_SUBQUERY,  /* query */
+    /* These come from the typer. */
+    EXPR_VALUE,    /* value */
+    EXPR_TEMPLATE, /* name: SQLite's text, with $1 for an argument as in calls.h; args; filter; over */
     /* These are no values. */
     EXPR_STAR,   /* name: the table, or NULL */
     EXPR_RESULT, /* name; label; args: one */
@@ -70,6 +73,14 @@ struct sql_expr {
     sql_expr *filter, *over;
     sql_query *query;
     sql_from *from;
+    /* from the typer */
+    sql_type type;
+    bool can_fail;
+    bool has_scale; /* it is known how many digits a decimal has behind its point */
+    int16_t scale;
+    cnk_sql_value value;
+    const struct sql_function *function; /* TEMPLATE; may be NULL */
+    const char *links;                   /* TEMPLATE: the operators of its chain, or NULL */
 };
 
 /* A table of WITH. */
@@ -100,6 +111,10 @@ typedef enum sql_from_kind {
     FROM_FUNCTION, /* name; args */
     FROM_GROUP     /* first: joins in parentheses */
 } sql_from_kind;
+
+#define SQL_UNNEST_NAMES                                                                                               \
+    "unnest json_array_elements jsonb_array_elements json_array_elements_text jsonb_array_elements_text"
+enum { SQL_EACH_KEY, SQL_EACH_VALUE, SQL_EACH_TYPE }; /* the first columns of a function */
 
 typedef enum sql_join_kind { JOIN_INNER, JOIN_CROSS, JOIN_LEFT, JOIN_RIGHT, JOIN_FULL } sql_join_kind;
 
@@ -148,6 +163,7 @@ typedef struct sql_select {
     sql_from *leaves;
     sql_merge *merges;
     bool is_bound;
+    bool is_grouped; /* from the typer */
 } sql_select;
 
 struct sql_query {
@@ -158,6 +174,8 @@ struct sql_query {
     sql_expr *limit, *offset;
     /* from the binder */
     bool is_bound, is_recursive, is_star_watched;
+    /* from the typer */
+    bool is_being_typed, is_typed, is_traced;
     struct sql_query *next; /* of all in the tree */
 };
 
@@ -173,9 +191,11 @@ typedef struct sql_tree {
     sql_exprs names;      /* all that the parser has read */
     sql_exprs parameters; /* likewise */
     sql_query *queries;
-    unsigned numbered;    /* items of FROM, and tables of WITH */
-    bool has_keys;        /* some leaf has */
-    const char *spanning; /* as cnk_sql_spans_rows */
+    unsigned numbered;       /* items of FROM, and tables of WITH */
+    bool has_keys;           /* some leaf has */
+    bool has_patterns;       /* some WHERE or ON has a LIKE */
+    struct sql_match *match; /* room for the typer */
+    const char *spanning;    /* as cnk_sql_spans_rows */
     struct {
         sql_expr expr;
         sql_from from;
@@ -187,6 +207,7 @@ typedef struct sql_tree {
 /* Fails with EINVAL, and returns false. SQL_PLACE in the format becomes " at line 1, column 8". */
 #define SQL_PLACE "\1"
 bool cnk_sql_refuse(sql_tree *t, const char *at, const char *format, ...) CHRONIK_PRINTF(3, 4);
+void cnk_sql_tree_place(sql_tree *t, const char *at, int *ret_line, int *ret_column);
 /* Each recursive function asks this first. False: there is an error, the time is up, or the stack is too deep. */
 bool cnk_sql_tree_goes_on(sql_tree *t);
 

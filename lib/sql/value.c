@@ -9,7 +9,32 @@
 
 #define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
 
+/* On one line. Records may have control characters in their strings, which JSON forbids. */
+static void put_json(cnk_text json, cnk_writer *to) {
+    bool in_string = false;
+    size_t begin = 0;
+    for (size_t i = 0; i < json.len; i++) {
+        if ((uint8_t)json.p[i] < ' ') {
+            cnk_write_bytes(to, json.p + begin, i - begin);
+            if (in_string) cnk_putf(to, "\\u%04x", (unsigned)json.p[i]);
+            begin = i + 1;
+        }
+        in_string ^= json.p[i] == '"';
+        i += json.p[i] == '\\';
+    }
+    cnk_write_bytes(to, json.p + begin, json.len - begin);
+}
+
 void cnk_sql_value_put(const cnk_sql_value *v, cnk_writer *to) {
+    if (v->form == CNK_SQL_AS_BOOLEAN && v->type == CNK_SQL_INTEGER) {
+        cnk_put(to, v->integer ? "true" : "false");
+        return;
+    }
+    if (v->form == CNK_SQL_AS_JSON && v->type == CNK_SQL_TEXT &&
+        cnk_sql_value_of_bytes(v->text.p, v->text.len).type == CNK_SQL_TEXT) {
+        put_json(v->text, to);
+        return;
+    }
     switch (v->type) {
     case CNK_SQL_NULL: cnk_put(to, "null"); break;
     case CNK_SQL_INTEGER: cnk_exact_put(to, cnk_exact_of(v->integer, 0)); break;

@@ -7,6 +7,7 @@
 #include "base/put.h"
 #include "sql/convert.h"
 #include "sql/loop.h"
+#include "sql/ways.h"
 
 enum { ASSUMED_ROWS = 1000000, LAST_BIT = 63 };
 
@@ -22,7 +23,7 @@ typedef struct cursor {
     bool has_row;
 } cursor;
 
-/* Only the numbers of a record's place and time have an affinity. */
+/* Without types, the numbers of a record's place and time have an affinity. */
 static bool is_integer(size_t column) {
     return (column >= SQL_PARTITION && column <= SQL_TIMESTAMP) || column == SQL_WINDOW_START ||
            column == SQL_WINDOW_END;
@@ -38,7 +39,7 @@ static int on_connect(sqlite3 *db, void *arg, int argc, const char *const *argv,
     sqlite3_str *text = sqlite3_str_new(db);
     sqlite3_str_appendf(text, "CREATE TABLE %s(", t->module);
     for (size_t i = 0; i < t->column_count; i++)
-        sqlite3_str_appendf(text, "c%d %s,", (int)i, is_integer(i) ? "INTEGER" : "BLOB");
+        sqlite3_str_appendf(text, "c%d %s,", (int)i, is_integer(i) && !t->is_typed ? "INTEGER" : "BLOB");
     sqlite3_str_appendf(text, "PRIMARY KEY(c%d,c%d", SQL_PARTITION, SQL_OFFSET);
     if (t->about.kind == CNK_SQL_HOP) sqlite3_str_appendf(text, ",c%d", SQL_WINDOW_START);
     sqlite3_str_appendall(text, ")) WITHOUT ROWID");
@@ -67,7 +68,7 @@ void cnk_sql_vtabs_init(sql_vtabs *v, sql_catalog *c, const sql_written *written
     *v = (sql_vtabs){.catalog = c, .pushes = !(off & CNK_SQL_NO_PUSHDOWN)};
     /* For OR and these joins, SQLite reads the primary key without saying so. Groups do not keep it; no side of an OR has groups. */
     v->needs_primary_key = written->has_right_join || written->has_or;
-    v->groups = !(off & CNK_SQL_NO_GROUPING) && !written->has_right_join;
+    v->groups = !(off & CNK_SQL_NO_GROUPING) && !written->has_right_join && !written->has_patterns;
     /* SQLite offers the parts of a row's IN as if they were joins. If we take them, it checks them with the wrong affinity. */
     v->joins = !written->has_row_in;
 }
@@ -115,7 +116,12 @@ static bool should_group(const vtab *v, sqlite3_index_info *info) {
         if (info->aConstraint[i].op >= SQLITE_INDEX_CONSTRAINT_MATCH &&
             info->aConstraint[i].op <= SQLITE_INDEX_CONSTRAINT_GLOB)
             return false;
-    return !(info->colUsed & (1 << SQL_VALUE | 1 << SQL_DECODED_VALUE | 1 << SQL_HEADERS));
+    for (size_t i = 0; i < v->table->column_count; i++) {
+        const size_t source = v->table->columns[i].source ? v->table->columns[i].source : i;
+        const bool is_long = source == SQL_VALUE || source == SQL_DECODED_VALUE || source == SQL_HEADERS;
+        if (is_long && info->colUsed >> (i < LAST_BIT ? i : LAST_BIT) & 1) return false;
+    }
+    return true;
 }
 
 static void plan_columns(const vtab *v, sqlite3_index_info *info, sql_loop *l, uint16_t *columns) {
@@ -187,12 +193,6 @@ static int on_next(sqlite3_vtab_cursor *base) {
     return cnk_sql_ok(c->loop->budget) ? SQLITE_OK : SQLITE_ERROR;
 }
 
-/* For a warning. A number that is no literal may come from a CAST, whose affinity converts the column's text. */
-static void note_comparison(sql_table *t, const sql_condition *c, const cnk_sql_value *v) {
-    if (v->type == CNK_SQL_TEXT && c->column < SQL_FIRST_FIELD && cnk_sql_reads_as_number(v->text)) return;
-    if (v->type == CNK_SQL_TEXT || c->is_literal) t->columns[c->column].compared |= (uint8_t)(1 << v->type);
-}
-
 static int on_filter(sqlite3_vtab_cursor *base, int number, const char *text, int argc, sqlite3_value **argv) {
     (void)text;
     cursor *c = (cursor *)base;
@@ -200,7 +200,6 @@ static int on_filter(sqlite3_vtab_cursor *base, int number, const char *text, in
     for (int i = 0; i < argc; i++) values[i] = cnk_sql_value_from(argv[i]);
     if (c->loop) cnk_sql_loop_end(c->loop);
     c->loop = loop_at(((vtab *)base->pVtab)->all, (size_t)number);
-    for (int i = 0; i < argc; i++) note_comparison(c->loop->table, &c->loop->conditions[i], &values[i]);
     c->has_row = cnk_sql_loop_begin(c->loop, argc ? values : NULL);
     return on_next(base);
 }
@@ -209,8 +208,27 @@ static int on_eof(sqlite3_vtab_cursor *base) { return !((cursor *)base)->has_row
 
 static int on_column(sqlite3_vtab_cursor *base, sqlite3_context *to, int column) {
     const cursor *c = (cursor *)base;
-    if (c->has_row) cnk_sql_return(to, &c->loop->row[column]);
+    if (!c->has_row) return SQLITE_OK;
+    const cnk_sql_value *v = &c->loop->row[column];
+    const sql_column *about = &c->loop->table->columns[column];
+    if (v->type == CNK_SQL_BLOB && about->source && !about->defers && cnk_sql_is_mark(v)) {
+        cnk_sql_mark_fail(((vtab *)base->pVtab)->all->catalog, v);
+        return SQLITE_ERROR;
+    }
+    cnk_sql_return(to, v);
     return SQLITE_OK;
+}
+
+static void on_check(sqlite3_context *to, int count, sqlite3_value **args) {
+    (void)count;
+    const cnk_sql_value v =
+        sqlite3_value_type(args[0]) == SQLITE_BLOB ? cnk_sql_value_from(args[0]) : (cnk_sql_value){0};
+    if (cnk_sql_is_mark(&v)) {
+        cnk_sql_mark_fail(sqlite3_user_data(to), &v);
+        sqlite3_result_error_code(to, SQLITE_ERROR);
+    } else {
+        sqlite3_result_value(to, args[0]);
+    }
 }
 
 static int on_rowid(sqlite3_vtab_cursor *base, sqlite3_int64 *ret) {
@@ -230,7 +248,8 @@ int cnk_sql_vtabs_declare(sql_vtabs *v, sqlite3 *db) {
                                           .xEof = on_eof,
                                           .xColumn = on_column,
                                           .xRowid = on_rowid};
-    int rc = SQLITE_OK;
+    int rc = sqlite3_create_function(db, SQL_CHECK_FUNCTION, 1, SQLITE_UTF8 | SQLITE_DETERMINISTIC, v->catalog,
+                                     on_check, NULL, NULL);
     for (size_t i = 0; rc == SQLITE_OK && i < v->catalog->count; i++)
         rc = sqlite3_create_module(db, v->catalog->tables[i]->module, &module, v);
     return rc;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/edit_distance.h"
+#include "sql/reading.h"
 
 enum { TEXT = 1 << CNK_SQL_TEXT, NUMBER = 1 << CNK_SQL_INTEGER | 1 << CNK_SQL_REAL };
 
@@ -40,11 +41,7 @@ static void warn_of_field(warnings *w, const sql_table *t, const sql_column *c) 
     if (c->label && c->path[0] != '_')
         warn(w, "The field \"%s\" of %s is the column \"%s\", since its name is taken.", c->path, topic, c->label);
     if (!c->was_read) return;
-    const bool has_text = c->seen & TEXT, has_numbers = c->seen & NUMBER;
-    if (has_text != has_numbers && c->compared & (has_text ? NUMBER : TEXT))
-        warn(w, "The field \"%s\" of %s has %s, but is compared with %s. Use CAST, or millis() for a time.", c->path,
-             topic, has_text ? "text" : "numbers", has_text ? "a number" : "text");
-    if (has_text && has_numbers)
+    if (!t->is_typed && c->seen & TEXT && c->seen & NUMBER)
         warn(w,
              "The field \"%s\" of %s has both numbers and text, and text sorts above all numbers. Use CAST to compare "
              "them.",
@@ -57,21 +54,33 @@ static void warn_of_field(warnings *w, const sql_table *t, const sql_column *c) 
         warn(w, "No record read from %s has the field \"%s\".", topic, c->path);
 }
 
-static void warn_of_times(warnings *w, const sql_table *t) {
-    static const size_t times[] = {SQL_TIMESTAMP, SQL_WINDOW_START, SQL_WINDOW_END};
-    for (size_t i = 0; i < sizeof times / sizeof *times; i++)
-        if (t->columns[times[i]].compared & TEXT)
-            warn(w, "%s of %s is in milliseconds, but is compared with text. Write millis('2026-12-24') or ago('1h').",
-                 t->columns[times[i]].name, t->about.topic);
+static void warn_of_way(warnings *w, const sql_table *t, const sql_column *c) {
+    const sql_type to = c->how.to;
+    const char *type = to == SQL_TYPE_MILLIS || cnk_sql_is_instant(to) ? "time"
+                       : to == SQL_TYPE_DECIMAL                        ? "number"
+                                                                       : cnk_sql_type_name(to);
+    if (c->outcomes & 1 << SQL_UNEQUAL)
+        warn(w,
+             "The field \"%s\" of %s is compared with a value of the type %s, but has other values too. They equal "
+             "nothing.",
+             c->name, t->about.topic, type);
+    if (c->outcomes & 1 << SQL_ROUNDED)
+        warn(w, "The field \"%s\" of %s has numbers with more than 15 digits. They were rounded.", c->name,
+             t->about.topic);
+    if (c->outcomes & 1 << SQL_EARLY)
+        warn(w,
+             "The field \"%s\" of %s is read as milliseconds, and has times before 1973. For seconds, write "
+             "to_timestamp(x).",
+             c->name, t->about.topic);
 }
 
-bool cnk_sql_warning_at(const sql_catalog *c, size_t n, char ret_text[SQL_WARNING_BYTES]) {
+size_t cnk_sql_warning_at(const sql_catalog *c, size_t n, char ret_text[SQL_WARNING_BYTES]) {
     warnings w = {n, 0, ret_text};
     ret_text[0] = '\0';
     for (size_t i = 0; i < c->count && w.count <= n; i++) {
         const sql_table *t = c->tables[i];
-        warn_of_times(&w, t);
-        for (size_t k = SQL_FIRST_FIELD; k < t->column_count; k++) warn_of_field(&w, t, &t->columns[k]);
+        for (size_t k = SQL_FIRST_FIELD; k < t->column_count; k++)
+            (t->columns[k].source ? warn_of_way : warn_of_field)(&w, t, &t->columns[k]);
         for (const sql_watch *it = t->watches; it && it < t->watches + t->watch_count; it++)
             if (it->yields)
                 warn(&w,
@@ -88,5 +97,5 @@ bool cnk_sql_warning_at(const sql_catalog *c, size_t n, char ret_text[SQL_WARNIN
             warn(&w, "* leaves out some fields of %s: it has at most %d, with names of 1 to %d bytes.", t->about.topic,
                  SQL_STAR_FIELDS_MAX, SQL_NAME_BYTES_MAX);
     }
-    return w.count > n;
+    return w.count;
 }

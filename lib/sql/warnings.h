@@ -6,6 +6,7 @@
 
 enum { SQL_WARNING_BYTES = 1024 };
 
-bool cnk_sql_warning_at(const sql_catalog *c, size_t n, char ret_text[SQL_WARNING_BYTES]); /* false: no more */
+/* Writes the nth warning, if there is one. Returns how many there are, or any number above n. */
+size_t cnk_sql_warning_at(const sql_catalog *c, size_t n, char ret_text[SQL_WARNING_BYTES]);
 
 #endif

@@ -13,10 +13,10 @@ typedef struct writer {
     sql_written *to;
 } writer;
 
-typedef struct place {
+typedef struct call_place {
     size_t offset;
     const char *at;
-} place;
+} call_place;
 
 static void write_expr(const writer *w, const sql_expr *e, level least);
 static void write_query(const writer *w, const sql_query *q);
@@ -62,14 +62,33 @@ static void write_list(const writer *w, const sql_exprs *list, size_t first) {
     }
 }
 
-static void write_string(const writer *w, const char *text) {
+static void write_string(const writer *w, cnk_text text) {
     put(w, "'");
-    for (const char *quote; (quote = strchr(text, '\'')) != NULL; text = quote + 1) {
-        put_bytes(w, text, (size_t)(quote - text));
-        put(w, "''");
-    }
-    put(w, text);
+    for (size_t i = 0; i < text.len; i++)
+        put_bytes(w, text.p[i] == '\'' ? "''" : text.p + i, text.p[i] == '\'' ? 2 : 1);
     put(w, "'");
+}
+
+/* SQLite may read a fraction one bit off, so it gets it as a parameter. A long value is bound only once. */
+static void write_parameter(const writer *w, const cnk_sql_value *v) {
+    const cnk_sql_value *all = (const cnk_sql_value *)w->to->values.p;
+    const size_t count = w->to->values.len / sizeof *v;
+    size_t i = v->type >= CNK_SQL_TEXT ? 0 : count;
+    while (i < count && (all[i].type != v->type || all[i].text.p != v->text.p || all[i].text.len != v->text.len)) i++;
+    if (i == count) (void)cnk_sql_buffer_add(w->tree->budget, &w->to->values, v, sizeof *v);
+    putf(w, "?%zu", i + 1);
+}
+
+static void write_value(const writer *w, const cnk_sql_value *v) {
+    enum { INLINE_BYTES_MAX = 1000 };
+    if (!v || v->type == CNK_SQL_NULL)
+        put(w, "NULL");
+    else if (v->type == CNK_SQL_INTEGER)
+        putf(w, "%lld", (long long)v->integer);
+    else if (v->type == CNK_SQL_TEXT && v->text.len <= INLINE_BYTES_MAX && !memchr(v->text.p, 0, v->text.len))
+        write_string(w, v->text);
+    else
+        write_parameter(w, v);
 }
 
 static void write_column(const writer *w, const sql_expr *e) {
@@ -142,11 +161,27 @@ static void write_window(const writer *w, const sql_expr *e) {
     put(w, ")");
 }
 
+static void write_template(const writer *w, const sql_expr *e, const char *text) {
+    for (const char *sign; (sign = strchr(text, '$')) != NULL;) {
+        const size_t place = (size_t)(sign[1] - '1');
+        const bool is_argument = place < 9, is_list = is_argument && sign[2] == '+';
+        const bool opens = sign > text && strchr("(,", sign[-1]);
+        put_bytes(w, text, (size_t)(sign - text) + !is_argument);
+        text = sign + 1 + is_argument + is_list;
+        if (place == 0 && e->is_distinct) put(w, "DISTINCT ");
+        if (is_list)
+            write_list(w, &e->args, place);
+        else if (is_argument && place < e->args.count)
+            write_expr(w, e->args.at[place], opens && strchr(",)", *text) ? ANY : OPERAND);
+    }
+    put(w, text);
+}
+
 static void write_call(const writer *w, const sql_expr *e) {
-    (void)cnk_sql_buffer_add(w->tree->budget, &w->to->places, &(place){w->to->text.len, e->at}, sizeof(place));
-    putf(w, "\"%s\"(%s", e->name, e->is_distinct ? "DISTINCT " : "");
-    write_list(w, &e->args, 0);
-    put(w, ")");
+    (void)cnk_sql_buffer_add(w->tree->budget, &w->to->places, &(call_place){w->to->text.len, e->at},
+                             sizeof(call_place));
+    if (e->kind == EXPR_CALL) putf(w, "\"%s\"", e->name);
+    write_template(w, e, e->kind == EXPR_CALL ? "($1+)" : e->name);
     if (e->filter) {
         put(w, " FILTER (WHERE ");
         write_expr(w, e->filter, ANY);
@@ -164,12 +199,13 @@ static void write_direction(const writer *w, const sql_expr *e) {
 static void write_bare(const writer *w, const sql_expr *e) {
     switch (e->kind) {
     case EXPR_NULL: put(w, "NULL"); break;
-    case EXPR_STRING: write_string(w, e->name); break;
+    case EXPR_STRING: write_string(w, cnk_text_of(e->name)); break;
     case EXPR_BYTES:
         put(w, "x");
-        write_string(w, e->name);
+        write_string(w, cnk_text_of(e->name));
         break;
-    case EXPR_PARAMETER: putf(w, "?%zu", e->number); break;
+    case EXPR_PARAMETER: write_value(w, cnk_sql_parameter_value(w->tree, e)); break;
+    case EXPR_VALUE: write_value(w, &e->value); break;
     case EXPR_COLUMN: write_column(w, e); break;
     case EXPR_KEY: putf(w, "t%u.k%zu", e->from->number, e->number); break;
     case EXPR_PREFIX:
@@ -189,7 +225,8 @@ static void write_bare(const writer *w, const sql_expr *e) {
         write_expr(w, e->args.at[0], COLLATE);
         putf(w, " COLLATE %s", e->name);
         break;
-    case EXPR_CALL: write_call(w, e); break;
+    case EXPR_CALL:
+    case EXPR_TEMPLATE: write_call(w, e); break;
     case EXPR_ROW:
         put(w, "(");
         write_list(w, &e->args, 0);
@@ -283,10 +320,10 @@ static void write_items(const writer *w, const sql_from *first) {
 
 static bool is_number(const sql_expr *e) {
     while (e->kind == EXPR_ALIAS || e->kind == EXPR_RESULT || e->kind == EXPR_PREFIX) e = e->args.at[0];
-    return e->kind == EXPR_NUMBER;
+    return e->kind == EXPR_NUMBER || e->kind == EXPR_PARAMETER || e->kind == EXPR_VALUE;
 }
 
-/* In GROUP BY and ORDER BY, a number is the place of a result. So any other constant number becomes NULL. */
+/* In GROUP BY and ORDER BY, a number is the place of a result. So any other constant becomes NULL. */
 static void write_term(const writer *w, const sql_select *s, const sql_expr *term) {
     const sql_expr *value = term->kind == EXPR_ORDER ? term->args.at[0] : term, *plain = value;
     while (plain->kind == EXPR_COLLATE) plain = plain->args.at[0];
@@ -341,14 +378,15 @@ static void write_query(const writer *w, const sql_query *q) {
 bool cnk_sql_write(sql_tree *t, sql_written *to) {
     const writer w = {t, to};
     if (t->has_keys) write_query(&w, t->query);
-    to->text.len = to->places.len = 0;
+    to->text.len = to->places.len = to->values.len = 0;
+    to->has_patterns = t->has_patterns;
     write_query(&w, t->query);
     put_bytes(&w, "", 1);
     return cnk_sql_ok(t->budget);
 }
 
 const char *cnk_sql_written_place(const sql_written *written, int offset) {
-    const place *places = (const place *)written->places.p;
+    const call_place *places = (const call_place *)written->places.p;
     for (size_t i = 0; i < written->places.len / sizeof *places; i++)
         if (places[i].offset == (size_t)offset) return places[i].at;
     return NULL;
@@ -357,4 +395,5 @@ const char *cnk_sql_written_place(const sql_written *written, int offset) {
 void cnk_sql_written_free(sql_budget *b, sql_written *written) {
     cnk_sql_buffer_free(b, &written->text);
     cnk_sql_buffer_free(b, &written->places);
+    cnk_sql_buffer_free(b, &written->values);
 }

@@ -9,7 +9,8 @@
 typedef struct sql_written {
     sql_buffer text;   /* ends with a NUL */
     sql_buffer places; /* of the calls, in both texts */
-    bool has_or, has_right_join, has_row_in;
+    sql_buffer values; /* the cnk_sql_value of each parameter in the text */
+    bool has_patterns, has_or, has_right_join, has_row_in;
 } sql_written;
 
 bool cnk_sql_write(sql_tree *t, sql_written *to); /* `to` is zeroed, and must be freed in any case */

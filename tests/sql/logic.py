@@ -1,4 +1,5 @@
-"""Runs files of sqllogictest. Their statements fill an ordinary SQLite, whose tables become topics. Each query must give the same rows on both."""
+"""Runs files of sqllogictest. Their statements fill an ordinary SQLite, whose tables become topics. Each query must give the same rows on both,
+unless it is among the corrected answers."""
 import fnmatch
 import json
 import os
@@ -40,6 +41,13 @@ def entries(text):
             yield lines[0].split(), ' '.join(lines[1:])
 
 
+def is_corrected(sql, answer):
+    """Where SQLite's answer is not ours. The dialect of stored views still gives it."""
+    if 'error' in answer:
+        return 'has several values in one group' in answer['error']
+    return '/' in sql and 'SUM' in sql  # a sum is a decimal, so dividing it keeps the remainder
+
+
 def run_file(engine, text, stride):
     db, tables, count = sqlite3.connect(':memory:'), None, 0
     for n, (head, sql) in enumerate(entries(text)):
@@ -56,7 +64,13 @@ def run_file(engine, text, stride):
             assert 'error' in engine.ask(query), sql
             continue
         shape = list if head[2] == 'nosort' and 'ORDER BY' in sql else Counter
-        assert shape(engine.rows(query)) == shape(expected), sql
+        answer = engine.ask(query)
+        agrees = 'rows' in answer and shape(map(tuple, answer['rows'])) == shape(expected)
+        assert agrees or is_corrected(sql, answer), (sql, answer)
+        if not agrees or count % 4 == 0:
+            engine.tell('dialect', 'untyped')
+            assert shape(engine.rows(query)) == shape(expected), sql
+            engine.tell('dialect', 'released')
         count += 1
     return count
 

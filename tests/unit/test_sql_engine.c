@@ -55,7 +55,7 @@ static const char *const answers[][2] = {
      "[1000,3500],[3500,5000],[61000,63500]"},
     {"SELECT ago('1m'), millis('1970-01-01T01:00:00+01:00'), iso(-1), millis('x'), unixepoch()",
      "[3540000,0,\"1969-12-31T23:59:59.999Z\",null,3600]"},
-    {"SELECT percentile(ms, 0), percentile(ms, 50), percentile(ms, 100), percentile(level, 5) FROM web_logs",
+    {"SELECT percentile(ms, 0), percentile(ms, 50), percentile(ms, 100), percentile(absent, 5) FROM web_logs",
      "[1.0,1.75,200.0,null]"},
     {"SELECT json_extract_string(_value, '$.user.id'), json_extract_int(_value, 'level'), json_extract_float(_value, "
      "'ms') FROM web_logs LIMIT 1",
@@ -84,7 +84,7 @@ static const char *const errors[][2] = {
     {"SELECT ago('soon')", "a length of time"},
     {"SELECT percentile(1, 101)", "0 to 100"},
     {"SELECT zeroblob(16777217)", "16 MiB"},
-    {"SELECT _value ->> 'a' FROM plain", "malformed JSON"},
+    {"SELECT _value ->> 'a' FROM plain", "\"_value\" of plain, partition 0, offset 0: 'hello' is not JSON"},
 };
 
 START_TEST(errors_name_their_cause) {
@@ -95,13 +95,16 @@ START_TEST(errors_name_their_cause) {
 END_TEST
 
 START_TEST(warnings) {
-    rows_of("SELECT levle FROM tumble(web_logs, _timestamp, '1m') WHERE ms >= 500");
-    contains(h.warnings, "\"ms\" of web-logs has both numbers and text");
+    rows_of("SELECT levle FROM tumble(web_logs, _timestamp, '1m') WHERE ms >= 500 OR level = 1");
+    contains(h.warnings, "\"level\" of web-logs is compared with a value of the type number");
     contains(h.warnings, "\"levle\". Did you mean \"level\"?");
     contains(h.warnings, "not JSON: 1.");
     contains(h.warnings, "without a time in \"_timestamp\": 1.");
     rows_of("SELECT * FROM framed");
     ck_assert_str_eq(h.warnings, "");
+    h.dialect = CNK_SQL_UNTYPED;
+    rows_of("SELECT ms FROM web_logs");
+    contains(h.warnings, "\"ms\" of web-logs has both numbers and text");
 }
 END_TEST
 
@@ -112,7 +115,7 @@ START_TEST(fields_beyond_the_sample_and_beyond_bit_63) {
         snprintf(value, sizeof value, "{\"a%d\":%d,\"b%d\":1,\"c%d\":2}", i, i, i, i);
         add("wide", 0, 0, NULL, value);
     }
-    ck_assert_str_eq(rows_of("SELECT max(old), max(old = 5), max(a100), max(a199) FROM wide"), "[\"5\",0,100,199]");
+    ck_assert_str_eq(rows_of("SELECT max(old), max(old = 5), max(a100), max(a199) FROM wide"), "[\"5\",1,100,199]");
     contains(h.warnings, "at most 500");
 }
 END_TEST

@@ -112,6 +112,9 @@ START_TEST(a_row_that_could_outlast_the_deadline_does_not_begin) {
     static const char *const expressions[] = {"a+a", "a=a", "NOT a", "length(a)", "CAST(a AS REAL)", "a"};
     h.left_s = 30;
     for (int i = 0; i < COUNT(expressions); i++) {
+        h.dialect = CNK_SQL_RELEASED;
+        ck_assert_int_eq(run_with(NO_GUARDS, repeating(expressions[i], 1500, 4000000)), CHRONIK_ETIMEDOUT);
+        h.dialect = CNK_SQL_UNTYPED;
         ck_assert_int_eq(run_with(NO_GUARDS, repeating(expressions[i], 1500, 4000000)), CHRONIK_ETIMEDOUT);
         contains(h.error.text, "use fewer expressions");
         ck_assert_str_eq(rows_of(repeating(expressions[i], 1500, 10)), "[0]");

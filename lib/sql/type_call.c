@@ -1,0 +1,226 @@
+/* Functions, operators, aggregates and windows. The table of calls.h says how SQLite computes each. */
+#include "sql/calls.h"
+#include "sql/interval.h"
+#include "sql/lexer.h"
+#include "sql/reading.h"
+#include "sql/typer.h"
+
+/* ---- finding a row ---------------------------------------------------------------------------------------------------- */
+
+/* Not inlined, since its arrays would lie in each frame of the recursion. The match lives in the pool. */
+__attribute__((noinline)) static sql_match *find(sql_tree *t, const char *at, const char *name, const sql_exprs *args) {
+    sql_operand operands[SQL_ARGUMENTS_MAX];
+    char why[2 * sizeof t->budget->error.text];
+    if (args->count > SQL_ARGUMENTS_MAX)
+        cnk_sql_refuse(t, at, "a call has more than %d arguments" SQL_PLACE, SQL_ARGUMENTS_MAX);
+    if (!t->match) t->match = cnk_sql_pool_take(t->budget, &t->pool, sizeof *t->match);
+    if (!cnk_sql_work(t->budget, 5000) || !cnk_sql_ok(t->budget)) return NULL;
+    for (size_t i = 0; i < args->count; i++) operands[i] = cnk_sql_operand(args->at[i]);
+    if (cnk_sql_function_find(cnk_text_of(name), operands, args->count, t->match) == SQL_FOUND) return t->match;
+    cnk_sql_function_explain(cnk_text_of(name), operands, args->count, why, sizeof why);
+    (void)cnk_sql_refuse_typed(t, at, why);
+    return NULL;
+}
+
+/* (a + b) * c becomes one call, since SQLite can nest only few. */
+static sql_expr *chained(sql_tree *t, sql_expr *call, unsigned link) {
+    const sql_expr *first = call->args.count == 2 ? call->args.at[0] : NULL;
+    call->links = link && first ? cnk_sql_tree_print(t, "%u", link) : NULL;
+    if (!call->links || !first->links || first->args.count + 2 >= SQL_ARGUMENTS_MAX) return call;
+    sql_expr *second = call->args.at[1];
+    call->links = cnk_sql_tree_print(t, "%s,%s", first->links, call->links);
+    call->name = cnk_sql_tree_print(t, "f('%s', $1+)", call->links);
+    call->args = (sql_exprs){0};
+    call->height = 1;
+    for (size_t i = 0; i < first->args.count; i++) cnk_sql_expr_add(t, call, first->args.at[i]);
+    cnk_sql_expr_add(t, call, second);
+    return call;
+}
+
+/* The digits behind the point show when a decimal becomes text. */
+static void note_scale(sql_expr *call, const char *name, const sql_exprs *args) {
+    const sql_expr *a = args->count ? args->at[0] : NULL, *b = args->count > 1 ? args->at[1] : NULL;
+    if (call->type != SQL_TYPE_DECIMAL || !a) return;
+    if (cnk_sql_is_among(cnk_text_of(name), "round trunc") && b && b->kind == EXPR_VALUE &&
+        b->type == SQL_TYPE_INTEGER) {
+        call->has_scale = b->value.integer <= 38;
+        call->scale = (int16_t)(call->has_scale && b->value.integer > 0 ? b->value.integer : 0);
+    } else if (cnk_sql_is_among(cnk_text_of(name), "+ - * % abs sum min max")) {
+        const int other = b ? b->scale : 0, scale = name[0] == '*'     ? a->scale + other
+                                                    : a->scale > other ? a->scale
+                                                                       : other;
+        call->has_scale = (a->has_scale || a->type == SQL_TYPE_INTEGER) &&
+                          (!b || b->has_scale || b->type == SQL_TYPE_INTEGER) && scale <= 38;
+        call->scale = (int16_t)(call->has_scale ? scale : 0);
+    }
+}
+
+static sql_expr *build(const sql_typing *in, const char *at, const char *name, const sql_exprs *args, bool has_over) {
+    sql_tree *t = in->tree;
+    const sql_match *m = find(t, at, name, args);
+    sql_expr *call = cnk_sql_expr(t, EXPR_TEMPLATE, at,
+                                  m ? cnk_sql_tree_text(t, cnk_text_of(has_over ? m->window_text : m->text)) : "");
+    if (!m) return call;
+    for (size_t i = 0; i < args->count; i++)
+        cnk_sql_expr_add(t, call, cnk_sql_read_by(in, args->at[i], m->arguments[i]));
+    if (!cnk_sql_ok(t->budget)) return call;
+    call->type = m->result;
+    call->function = m->function;
+    call->can_fail |= (m->function->flags & SQL_CAN_FAIL) != 0;
+    note_scale(call, name, args);
+    if (strcmp(call->name, "($1||$2)") == 0) { /* as an operator, a long row of them needs no parentheses */
+        call->kind = EXPR_INFIX;
+        call->name = "||";
+    }
+    return chained(t, call, m->link);
+}
+
+sql_expr *cnk_sql_call(const sql_typing *in, const char *at, const char *name, sql_expr *first, sql_expr *second) {
+    sql_expr *both[] = {first, second};
+    return build(in, at, name, &(sql_exprs){both, second ? 2 : 1}, false);
+}
+
+/* ---- windows ---------------------------------------------------------------------------------------------------------- */
+
+static sql_expr *type_distance(const sql_typing *in, const sql_expr *e, bool is_range, sql_type *ret_key_type) {
+    sql_tree *t = in->tree;
+    sql_expr *distance = cnk_sql_type_expr(in, e);
+    if (!is_range) return cnk_sql_read_as(in, distance, SQL_TYPE_INTEGER);
+    if (distance->type == SQL_TYPE_LITERAL) distance = cnk_sql_read_as(in, distance, SQL_TYPE_INTERVAL);
+    *ret_key_type = distance->type == SQL_TYPE_INTERVAL ? SQL_TYPE_TIMESTAMPTZ : SQL_TYPE_NUMBER;
+    if (distance->type != SQL_TYPE_INTERVAL) return cnk_sql_read_as(in, distance, SQL_TYPE_NUMBER);
+    const sql_interval length = cnk_sql_interval_of(&distance->value);
+    if (distance->kind != EXPR_VALUE || length.months)
+        return cnk_sql_refuse_typed(t, e->at, "RANGE takes a fixed length. Write days, as in INTERVAL '30 days'");
+    return cnk_sql_constant(t, e->at, SQL_TYPE_INTEGER, cnk_sql_integer(cnk_sql_interval_length(length)));
+}
+
+/* A distance in RANGE says whether the rows are ordered by a number or by a time. */
+static sql_expr *type_frame(const sql_typing *in, const sql_expr *frame, sql_type *ret_key_type) {
+    sql_expr *typed = cnk_sql_expr(in->tree, EXPR_WORDS, frame->at, frame->name);
+    for (size_t i = 0; i < frame->args.count; i++) {
+        sql_expr *part = frame->args.at[i];
+        if (part->kind != EXPR_WORDS) part = type_distance(in, part, strcmp(frame->name, "RANGE") == 0, ret_key_type);
+        cnk_sql_expr_add(in->tree, typed, part);
+    }
+    return typed;
+}
+
+sql_expr *cnk_sql_type_window(const sql_typing *in, const sql_expr *w) {
+    sql_tree *t = in->tree;
+    sql_expr *typed = cnk_sql_expr(t, EXPR_WINDOW, w->at, NULL);
+    sql_type key_type = SQL_TYPE_NULL;
+    if (w->filter) typed->filter = type_frame(in, w->filter, &key_type);
+    for (size_t i = 0; i < w->args.count; i++)
+        cnk_sql_exprs_add(t, &typed->args, cnk_sql_key(in, cnk_sql_type_expr(in, w->args.at[i]), SQL_USE_EQUAL));
+    for (size_t i = 0; i < w->order.count; i++) {
+        sql_expr *value = cnk_sql_type_expr(in, w->order.at[i]->args.at[0]);
+        const bool is_clock = value->type == SQL_TYPE_TIME && key_type == SQL_TYPE_TIMESTAMPTZ;
+        sql_expr *key = is_clock   ? value
+                        : key_type ? cnk_sql_read_as(in, value, key_type)
+                                   : cnk_sql_key(in, value, SQL_USE_ORDER);
+        cnk_sql_exprs_add(t, &typed->order, cnk_sql_order_by(in, w->order.at[i], key));
+    }
+    return typed;
+}
+
+/* ---- aggregates ------------------------------------------------------------------------------------------------------- */
+
+/* Adds the arguments by which a collecting aggregate learns its DISTINCT and ORDER BY. */
+static void add_order(const sql_typing *in, sql_expr *call, const sql_expr *e) {
+    sql_tree *t = in->tree;
+    const size_t count = e->is_within_group ? 0 : e->order.count, first = call->args.count + 1;
+    char *letters = cnk_sql_pool_take(t->budget, &t->pool, count + 2);
+    if (!letters) return;
+    letters[0] = e->is_distinct ? 'u' : '-';
+    if (!strstr(call->name, "+)"))
+        call->name = cnk_sql_tree_print(t, "%.*s, $%zu+)", (int)strlen(call->name) - 1, call->name, first);
+    cnk_sql_expr_add(t, call, cnk_sql_constant(t, e->at, SQL_TYPE_TEXT, cnk_sql_text(letters, count + 1)));
+    for (size_t i = 0; i < count; i++) {
+        sql_expr *key = cnk_sql_key(in, cnk_sql_type_expr(in, e->order.at[i]->args.at[0]), SQL_USE_ORDER);
+        const sql_expr *term = cnk_sql_order_by(in, e->order.at[i], key);
+        const bool nulls_first = term->nulls ? term->nulls == SQL_NULLS_FIRST : !term->is_descending;
+        letters[i + 1] = (nulls_first ? "AD" : "ad")[term->is_descending];
+        cnk_sql_expr_add(t, call, key);
+    }
+}
+
+static bool check_clauses(const sql_typing *in, const sql_expr *e, unsigned flags) {
+    const bool aggregates = flags & (SQL_AGGREGATE | SQL_COLLECTS);
+    const char *why = NULL;
+    if (!aggregates && (e->is_distinct || e->order.count || e->filter || (e->over && !(flags & SQL_WINDOW))))
+        why = "is no aggregate. Leave out its DISTINCT, ORDER BY, FILTER or OVER";
+    else if (!aggregates && flags & SQL_WINDOW && !e->over)
+        why = "is a window function. Write OVER (ORDER BY x) behind it";
+    else if (e->over && in->stage != SQL_STAGE_RESULTS)
+        why = "cannot have OVER here. Compute it in a subquery, or write its condition in QUALIFY";
+    else if (aggregates && !e->over && in->stage < SQL_STAGE_GROUPS)
+        why = "is an aggregate, which cannot stand here. Compute it in a subquery, or write its condition in HAVING";
+    else if (e->is_distinct && !(flags & SQL_COLLECTS) && (e->over || e->args.count != 1))
+        why = "takes DISTINCT only with one argument and without OVER. Select the distinct rows in a subquery";
+    else if (e->is_within_group && (e->order.count > 1 || e->order.at[0]->is_descending))
+        why = "takes one ascending term in WITHIN GROUP. For DESC, write 1 - p";
+    return !why || !cnk_sql_refuse_typed(in->tree, e->at, cnk_sql_tree_print(in->tree, "%.60s() %s", e->name, why));
+}
+
+static void add_clauses(const sql_typing *inside, sql_expr *call, const sql_expr *e) {
+    call->filter = cnk_sql_type_condition(inside, e->filter);
+    if (e->over) call->over = cnk_sql_type_window(inside, e->over);
+    if (call->function->flags & SQL_COLLECTS)
+        add_order(inside, call, e);
+    else
+        call->is_distinct = e->is_distinct;
+}
+
+/* ---- calls ------------------------------------------------------------------------------------------------------------ */
+
+static const char *name_in_table(const sql_expr *e) {
+    static const char *const forms[][2] = {
+        {"LIKE", " like"}, {"ILIKE", " ilike"}, {"SIMILAR TO", " similar"}, {"GLOB", " glob"}, {"[]", " subscript"}};
+    for (size_t i = 0; e->kind == EXPR_INFIX && i < sizeof forms / sizeof *forms; i++)
+        if (strcmp(e->name, forms[i][0]) == 0) return forms[i][1];
+    return e->name;
+}
+
+/* A field that has a fraction in any record is a decimal in all, so that 7 / 2 does not depend on how 7 is spelled. */
+static void keep_remainders(const sql_typing *in, const sql_exprs *args) {
+    for (size_t i = 0; i < args->count; i++)
+        if (args->at[i]->type == SQL_TYPE_DECIMAL || args->at[i]->type == SQL_TYPE_FLOAT) return;
+    for (size_t i = 0; i < args->count; i++)
+        if (cnk_sql_has_fractions(in->tree, args->at[i])) {
+            args->at[i] = cnk_sql_read_as(in, args->at[i], SQL_TYPE_DECIMAL);
+            return;
+        }
+}
+
+static sql_typing inside_of(const sql_typing *in, const sql_expr *e, unsigned flags) {
+    sql_typing inside = *in;
+    if (e->over) {
+        inside.stage = SQL_STAGE_GROUPS;
+    } else if (flags & (SQL_AGGREGATE | SQL_COLLECTS)) {
+        inside.stage = SQL_STAGE_ARGUMENT;
+        inside.is_grouped = inside.is_guarded = false;
+    }
+    inside.is_guarded |= e->filter || cnk_sql_is_among(cnk_text_of(e->name), "coalesce ifnull iif");
+    return inside;
+}
+
+sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
+    sql_tree *t = in->tree;
+    const char *name = name_in_table(e);
+    const int flags = cnk_sql_function_flags(cnk_text_of(name), e->args.count + e->is_within_group);
+    const bool is_named = flags >= 0;
+    const sql_typing inside = inside_of(in, e, is_named ? (unsigned)flags : 0);
+    sql_exprs args = {0};
+    if (e->kind == EXPR_CALL && name[0] == ' ') return cnk_sql_refuse_typed(t, e->at, "no such function");
+    if (is_named && !check_clauses(in, e, (unsigned)flags)) return cnk_sql_expr(t, EXPR_NULL, e->at, "");
+    if (e->is_within_group) cnk_sql_exprs_add(t, &args, cnk_sql_type_expr(&inside, e->order.at[0]->args.at[0]));
+    for (size_t i = 0; i < e->args.count; i++) cnk_sql_exprs_add(t, &args, cnk_sql_type_expr(&inside, e->args.at[i]));
+    if (strcmp(name, "/") == 0) keep_remainders(&inside, &args);
+    if (e->is_distinct && args.count == 1 && strcmp(name, "count") == 0)
+        args.at[0] = cnk_sql_key(&inside, args.at[0], SQL_USE_EQUAL);
+    t->has_patterns |= in->stage == SQL_STAGE_FILTER && cnk_sql_is_among(cnk_text_of(e->name), "like ilike glob");
+    sql_expr *call = build(&inside, e->at, name, &args, e->over != NULL);
+    if (cnk_sql_ok(t->budget)) add_clauses(&inside, call, e);
+    return call;
+}

@@ -1,0 +1,182 @@
+/* Comparisons, BETWEEN and IN. Both sides become keys of one type, which SQLite's own operators compare. */
+#include "sql/reading.h"
+#include "sql/typer.h"
+
+static sql_expr *infix(sql_tree *t, const char *op, sql_expr *left, sql_expr *right) {
+    return cnk_sql_typed(t, SQL_TYPE_BOOLEAN, EXPR_INFIX, op, left, right);
+}
+
+static sql_use use_of(const char *op) {
+    return op[0] == '=' || op[0] == 'I' || strcmp(op, "<>") == 0 ? SQL_USE_EQUAL : SQL_USE_ORDER;
+}
+
+static bool find(sql_tree *t, const sql_expr *left, const sql_expr *right, sql_use use, sql_comparison *ret) {
+    if (!cnk_sql_tree_goes_on(t)) return false;
+    return cnk_sql_comparison_find(cnk_sql_operand(left), cnk_sql_operand(right), use, ret) ||
+           cnk_sql_refuse(t, left->at, "the types %s and %s cannot be compared" SQL_PLACE ". Write a CAST on one side",
+                          cnk_sql_type_name(left->type), cnk_sql_type_name(right->type));
+}
+
+static size_t width_of(const sql_expr *e) { return e->kind == EXPR_ROW ? e->args.count : 1; }
+static sql_expr *element_of(sql_expr *e, size_t i) { return e->kind == EXPR_ROW ? e->args.at[i] : e; }
+
+static sql_expr *refuse_widths(sql_tree *t, const sql_expr *left, size_t other) {
+    return cnk_sql_refuse_typed(
+        t, left->at,
+        cnk_sql_tree_print(t, "%zu values are compared with %zu. Name the same number on both sides", width_of(left),
+                           other));
+}
+
+/* (a, b) < (c, d) is a < c OR (a = c AND b < d). */
+static sql_expr *compare_rows(const sql_typing *in, const char *op, sql_expr *left, sql_expr *right) {
+    sql_tree *t = in->tree;
+    const bool tests_null = op[0] == 'I' && right->kind == EXPR_VALUE && right->type == SQL_TYPE_NULL;
+    sql_exprs parts = {0};
+    if (width_of(left) != width_of(right) && !tests_null) return refuse_widths(t, left, width_of(right));
+    for (size_t i = 0; use_of(op) == SQL_USE_EQUAL && i < left->args.count; i++)
+        cnk_sql_exprs_add(t, &parts, cnk_sql_type_comparison(in, op, left->args.at[i], element_of(right, i)));
+    if (use_of(op) == SQL_USE_EQUAL)
+        return cnk_sql_join_conditions(t, tests_null || strcmp(op, "=") == 0 || strcmp(op, "IS") == 0 ? "AND" : "OR",
+                                       parts);
+    size_t i = left->args.count - 1;
+    sql_expr *rest = cnk_sql_type_comparison(in, op, left->args.at[i], right->args.at[i]);
+    while (i-- > 0)
+        rest =
+            infix(t, "OR", cnk_sql_type_comparison(in, op[0] == '<' ? "<" : ">", left->args.at[i], right->args.at[i]),
+                  infix(t, "AND", cnk_sql_type_comparison(in, "=", left->args.at[i], right->args.at[i]), rest));
+    return rest;
+}
+
+/* Returns the number that a value reads as, or NULL. */
+static sql_expr *tried_as_number(const sql_typing *in, sql_expr *e) {
+    return cnk_sql_read_by(in, e, (sql_reading){.from = (uint8_t)e->type, .to = SQL_TYPE_FLOAT, .use = SQL_USE_TRY});
+}
+
+/* A field equals '42' if it is that text or that number. Either way it reads as 42, and that can be pushed down or looked up.
+ * Returns this weaker condition, or NULL. */
+static sql_expr *equals_a_number(const sql_typing *in, sql_expr *field, const sql_exprs *literals) {
+    if (field->kind != EXPR_COLUMN || in->stage != SQL_STAGE_FILTER) return NULL;
+    sql_exprs numbers = {0};
+    for (size_t i = 0; i < literals->count; i++) {
+        sql_expr *number = literals->at[i]->type == SQL_TYPE_LITERAL ? tried_as_number(in, literals->at[i]) : NULL;
+        if (!number || number->kind != EXPR_VALUE || number->value.type == CNK_SQL_NULL) return NULL;
+        cnk_sql_exprs_add(in->tree, &numbers, number);
+    }
+    sql_expr *among = cnk_sql_typed(in->tree, SQL_TYPE_BOOLEAN, EXPR_IN, "", tried_as_number(in, field), NULL);
+    for (size_t i = 0; i < numbers.count; i++) cnk_sql_expr_add(in->tree, among, numbers.at[i]);
+    return among;
+}
+
+static sql_expr *compare_values(const sql_typing *in, const char *op, sql_expr *left, sql_expr *right,
+                                bool *ret_is_call) {
+    sql_tree *t = in->tree;
+    sql_comparison how;
+    if (left->kind == EXPR_ROW || right->kind == EXPR_ROW) return compare_rows(in, op, left, right);
+    if (left->type == SQL_TYPE_NULL || right->type == SQL_TYPE_NULL) return infix(t, op, left, right);
+    if (!find(t, left, right, use_of(op), &how)) return left;
+    left = cnk_sql_read_by(in, left, how.left);
+    right = cnk_sql_read_by(in, right, how.right);
+    if (!how.function) return infix(t, op, left, right);
+    *ret_is_call = true;
+    return infix(t, op, cnk_sql_call(in, left->at, how.function, left, right),
+                 cnk_sql_constant(t, left->at, SQL_TYPE_INTEGER, cnk_sql_integer(0)));
+}
+
+sql_expr *cnk_sql_type_comparison(const sql_typing *in, const char *op, sql_expr *left, sql_expr *right) {
+    bool is_call = false;
+    if (!cnk_sql_tree_goes_on(in->tree)) return left;
+    sql_expr *exact = compare_values(in, op, left, right, &is_call);
+    sql_expr *weaker = is_call && op[0] == '=' ? equals_a_number(in, left, &(sql_exprs){&right, 1}) : NULL;
+    return weaker ? infix(in->tree, "AND", weaker, exact) : exact;
+}
+
+bool cnk_sql_comparison_keys(const sql_typing *in, sql_use use, sql_expr *left, const sql_exprs *others,
+                             sql_exprs *to) {
+    sql_tree *t = in->tree;
+    sql_reading of_left = {.from = (uint8_t)left->type, .to = (uint8_t)left->type};
+    sql_comparison how;
+    bool is_chosen = false;
+    for (size_t i = 0; i < others->count; i++) {
+        const sql_expr *other = others->at[i];
+        if (left->kind == EXPR_ROW || other->kind == EXPR_ROW) return false;
+        if (other->type == SQL_TYPE_NULL) continue;
+        if (!find(t, left, other, use, &how) || how.function) return false;
+        const bool are_numbers = (how.left.to == SQL_TYPE_NUMBER || how.left.to == SQL_TYPE_DECIMAL) &&
+                                 (of_left.to == SQL_TYPE_NUMBER || of_left.to == SQL_TYPE_DECIMAL);
+        if (is_chosen && how.left.to != of_left.to && !are_numbers) return false;
+        of_left = how.left;
+        is_chosen = true;
+    }
+    cnk_sql_exprs_add(t, to, cnk_sql_read_by(in, left, of_left));
+    for (size_t i = 0; i < others->count; i++) {
+        sql_expr *other = others->at[i];
+        const bool is_read = other->type != SQL_TYPE_NULL && find(t, left, other, use, &how);
+        cnk_sql_exprs_add(t, to, is_read ? cnk_sql_read_by(in, other, how.right) : other);
+    }
+    return true;
+}
+
+static sql_expr *with_args(sql_tree *t, sql_expr_kind kind, const char *at, const sql_exprs *args) {
+    sql_expr *e = cnk_sql_expr(t, kind, at, "");
+    for (size_t i = 0; i < args->count; i++) cnk_sql_expr_add(t, e, args->at[i]);
+    e->type = SQL_TYPE_BOOLEAN;
+    return e;
+}
+
+static sql_exprs type_others(const sql_typing *in, const sql_expr *e) {
+    sql_exprs others = {0};
+    for (size_t i = 1; i < e->args.count; i++)
+        cnk_sql_exprs_add(in->tree, &others, cnk_sql_type_row(in, e->args.at[i]));
+    return others;
+}
+
+sql_expr *cnk_sql_type_between(const sql_typing *in, const sql_expr *e) {
+    sql_expr *value = cnk_sql_type_row(in, e->args.at[0]);
+    sql_exprs bounds = type_others(in, e), keys = {0};
+    if (!cnk_sql_ok(in->tree->budget)) return value;
+    if (cnk_sql_comparison_keys(in, SQL_USE_ORDER, value, &bounds, &keys))
+        return with_args(in->tree, EXPR_BETWEEN, e->at, &keys);
+    sql_expr *low = cnk_sql_type_comparison(in, ">=", value, bounds.at[0]);
+    return infix(in->tree, "AND", low, cnk_sql_type_comparison(in, "<=", value, bounds.at[1]));
+}
+
+static sql_expr *type_in_query(const sql_typing *in, const sql_expr *e, sql_expr *left) {
+    sql_tree *t = in->tree;
+    cnk_sql_type_query(t, in, e->query);
+    if (!cnk_sql_ok(t->budget)) return left;
+    const size_t width = cnk_sql_select_width(e->query->first);
+    if (width != width_of(left)) return refuse_widths(t, left, width);
+    sql_query *keys = cnk_sql_type_over(t, e->query);
+    const sql_typing inside = {.tree = t, .select = keys->first, .stage = SQL_STAGE_ROWS};
+    sql_expr *row = cnk_sql_expr(t, EXPR_ROW, left->at, "");
+    bool changes = false;
+    for (size_t i = 0; i < width && cnk_sql_ok(t->budget); i++) {
+        sql_expr *value = element_of(left, i), **result = &keys->first->results.at[i]->args.at[0];
+        sql_comparison how;
+        if (value->type == SQL_TYPE_LITERAL && (*result)->type <= SQL_TYPE_AMOUNT)
+            value = cnk_sql_read_as(in, value, SQL_TYPE_TEXT);
+        if (!find(t, value, *result, SQL_USE_EQUAL, &how)) break;
+        changes |= cnk_sql_reading_changes(how.right);
+        *result = cnk_sql_read_by(&inside, *result, how.right);
+        cnk_sql_expr_add(t, row, cnk_sql_read_by(in, value, how.left));
+    }
+    if (!cnk_sql_ok(t->budget)) return left;
+    sql_expr *typed = cnk_sql_typed(t, SQL_TYPE_BOOLEAN, EXPR_IN, "", width == 1 ? row->args.at[0] : row, NULL);
+    typed->query = changes || width < e->query->first->results.count ? keys : e->query;
+    return typed;
+}
+
+sql_expr *cnk_sql_type_in(const sql_typing *in, const sql_expr *e) {
+    sql_tree *t = in->tree;
+    sql_expr *left = cnk_sql_type_row(in, e->args.at[0]);
+    if (e->query) return type_in_query(in, e, left);
+    sql_exprs list = type_others(in, e), parts = {0};
+    bool is_call = false;
+    if (list.count == 0) return cnk_sql_constant(t, e->at, SQL_TYPE_BOOLEAN, cnk_sql_integer(0));
+    if (cnk_sql_comparison_keys(in, SQL_USE_EQUAL, left, &list, &parts)) return with_args(t, EXPR_IN, e->at, &parts);
+    for (size_t i = 0; i < list.count && cnk_sql_tree_goes_on(t); i++)
+        cnk_sql_exprs_add(t, &parts, compare_values(in, "=", left, list.at[i], &is_call));
+    sql_expr *exact = cnk_sql_join_conditions(t, "OR", parts),
+             *weaker = is_call ? equals_a_number(in, left, &list) : NULL;
+    return weaker ? infix(t, "AND", weaker, exact) : exact;
+}

@@ -1,0 +1,149 @@
+/* How expressions get their types, and what follows from them. Where PostgreSQL can be asked, the answers are its own. */
+#include "unit/sql_rig.h"
+
+static void fill(void) {
+    add("orders", 0, 1798137000000, "1",
+        "{\"id\":1,\"at\":\"2026-12-24T18:30:00Z\",\"total\":0.1,\"n\":7,\"status\":200,\"paid\":true,\"who\":\"Ann\","
+        "\"user\":{\"id\":7,\"vip\":false},\"items\":[\"tea\",2],\"big\":18446744073709551615}");
+    add("orders", 0, 1798140600000, "2",
+        "{\"id\":2,\"at\":\"2026-12-24T19:30:00+01:00\",\"total\":0.2,\"n\":8,\"status\":\"503\",\"paid\":false,"
+        "\"who\":\"ann\",\"user\":{\"vip\":false,\"id\":7}}");
+    add("orders", 1, 1798223400000, "3", "{\"id\":3,\"at\":\"2026-12-25 08:00:00\",\"total\":7,\"status\":404,\"who\":\"Bob\"}");
+    add("mixed", 0, 0, NULL, "{\"kind\":\"a\",\"v\":5}");
+    add("mixed", 2, 0, NULL, "{\"kind\":\"b\",\"v\":\"n/a\"}");
+    add("mixed", 0, 0, NULL, "{\"kind\":\"a\",\"v\":9}");
+}
+
+static const char *const answers[][2] = {
+    /* Casts mean their type. */
+    {"SELECT CAST(at AS DATE), count(*) FROM orders GROUP BY 1 ORDER BY 1", "[\"2026-12-24\",2],[\"2026-12-25\",1]"},
+    {"SELECT CAST(who AS STRING), CAST(7 AS DECIMAL(10,2)) / 2, '12'::int + 1, 1.50::text FROM orders LIMIT 1", "[\"Ann\",3.5,13,\"1.50\"]"},
+    {"SELECT sum(TRY_CAST(v AS integer)), count(TRY_CAST(v AS date)) FROM mixed", "[14,0]"},
+    /* Times compare, group and sort as times, and keep their spelling. */
+    {"SELECT id FROM orders WHERE at BETWEEN '2026-12-24 18:00:00' AND '2026-12-24 19:00:00'", "[1],[2]"},
+    {"SELECT count(*) FROM orders WHERE at < ago('1h')", "[0]"},
+    {"SELECT count(DISTINCT at), count(DISTINCT user) FROM orders", "[2,1]"},
+    {"SELECT count(*) FROM orders GROUP BY at ORDER BY at DESC", "[1],[2]"},
+    {"SELECT DISTINCT at FROM orders WHERE id > 1 ORDER BY at", "[\"2026-12-24T19:30:00+01:00\"],[\"2026-12-25 08:00:00\"]"},
+    {"SELECT at FROM orders WHERE id > 1 EXCEPT SELECT at FROM orders WHERE id = 1", "[\"2026-12-25 08:00:00\"]"},
+    {"SELECT count(*) FROM (SELECT at FROM orders WHERE id = 1 INTERSECT SELECT at FROM orders WHERE id = 2 UNION SELECT at FROM orders)", "[2]"},
+    {"SELECT count(*) FROM orders a JOIN orders b USING (at)", "[5]"},
+    {"SELECT id, date(_timestamp) FROM orders WHERE _timestamp > TIMESTAMP '2026-12-25' - INTERVAL '1' HOUR", "[3,\"2026-12-25\"]"},
+    {"SELECT extract(hour FROM at AT TIME ZONE 'Europe/Berlin') = 19, _timestamp - 1 FROM orders LIMIT 1", "[1,1798136999999]"},
+    {"SELECT count(*) OVER (ORDER BY at RANGE INTERVAL '14 hours' PRECEDING) FROM orders", "[2],[2],[3]"},
+    /* Its use says how a field is read. */
+    {"SELECT id FROM orders WHERE status >= 500", "[2]"},
+    {"SELECT id FROM orders WHERE status IN ('200', '503') AND paid", "[1]"},
+    {"SELECT o.id FROM orders o JOIN orders k ON k._key = o.id WHERE o.status = '404'", "[3]"},
+    {"SELECT id FROM orders WHERE user -> 'id' > 4 AND (id, who) < (2, 'b') AND big = 18446744073709551615", "[1]"},
+    {"SELECT CASE status WHEN 503 THEN 'bad' ELSE who END FROM orders", "[\"Ann\"],[\"bad\"],[\"Bob\"]"},
+    {"SELECT unnest(items), items[2] FROM orders", "[\"tea\",2],[2,2]"},
+    /* Decimals are exact, and a field with a fraction is one in all records. */
+    {"SELECT sum(total), sum(total) = 7.3, 7 / 2, 7 / 0 FROM orders", "[7.3,1,3,null]"},
+    {"SELECT total / 2, (SELECT max(n) FROM orders WHERE id = 1) / 2 FROM orders WHERE id = 3", "[3.5,3]"},
+    {"SELECT x / 2 FROM (SELECT total + 0 AS x, id FROM orders) WHERE id = 3", "[3.5]"},
+    {"SELECT id + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 "
+     "+ 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 FROM orders LIMIT 1", "[41]"},
+    /* A condition that cannot fail protects the others, wherever it stands. */
+    {"SELECT v FROM mixed WHERE v > 6 AND kind = 'a'", "[9]"},
+    {"WITH m AS MATERIALIZED (SELECT * FROM mixed) SELECT v FROM m WHERE v > 6 AND kind = 'a'", "[9]"},
+    {"SELECT sum(v) FILTER (WHERE kind = 'a'), max(CASE WHEN kind = 'a' THEN v + 1 END) FROM mixed GROUP BY upper(kind)", "[14,10],[null,null]"},
+    {"SELECT v > 6 AND kind = 'a' FROM mixed", "[0],[0],[1]"},
+    {"SELECT count(*) FROM mixed WHERE v = 5", "[1]"},
+    /* A column outside GROUP BY has one value, or stands beside a lone min or max. */
+    {"SELECT who, max(total) FROM orders", "[\"Bob\",7]"},
+    {"SELECT who, (SELECT count(*) FROM mixed m WHERE m.kind < o.who) FROM orders o GROUP BY id", "[\"Ann\",0],[\"ann\",2],[\"Bob\",0]"},
+    {"WITH RECURSIVE r(x) AS (SELECT 1 UNION SELECT x * 1.5 FROM r WHERE x < 2) SELECT max(x) FROM r", "[2.25]"},
+    {"SELECT string_agg(who, '' ORDER BY id DESC), percentile_cont(0.5) WITHIN GROUP (ORDER BY n) FROM orders", "[\"BobannAnn\",7.5]"},
+};
+
+START_TEST(answers_are_right) {
+    cnk_sql_request request = host_request(&h, answers[_i][0]);
+    for (request.dialect = CNK_SQL_RELEASED; request.dialect <= CNK_SQL_POSTGRES; request.dialect++)
+        for (request.off = 0; request.off <= (CNK_SQL_NO_PUSHDOWN | CNK_SQL_NO_GROUPING); request.off++)
+            ck_assert_str_eq(rows_for(request), answers[_i][1]);
+}
+END_TEST
+
+static const char *const errors[][2] = {
+    {"SELECT sum(v) FROM mixed", "\"v\" of mixed, partition 2, offset 0: 'n/a' is not a number. Write TRY_CAST"},
+    {"SELECT 1 FROM (SELECT * FROM mixed) WHERE v < 0", "\"v\" of mixed, partition 2, offset 0"},
+    {"SELECT 1 FROM mixed WHERE v < 0", "offset 0"},
+    {"SELECT v FROM mixed ORDER BY v", "'n/a'"},
+    {"SELECT who, count(*) FROM orders", "\"who\""},
+    {"SELECT (SELECT 1 FROM mixed m WHERE m.kind = o.who) FROM orders o GROUP BY 1 + 1", "\"who\""},
+    {"SELECT (SELECT id FROM orders)", "row"},
+    {"SELECT CAST(1 AS money)", "there is no such type at line 1, column 8. Write INTEGER"},
+    {"SELECT 1 FROM orders WHERE _timestamp > 'yesterday'", "'yesterday' is not a time"},
+    {"SELECT DATE '2026-12-24' < INTERVAL '1 day'", "cannot be compared"},
+    {"SELECT sum(count(*)) FROM orders", "count() is an aggregate, which cannot stand here at line 1, column 12"},
+    {"SELECT 1 IN (SELECT 1, 2)", "1 values are compared with 2"},
+};
+
+START_TEST(errors_name_the_value_or_the_place) {
+    ck_assert_int_eq(host_run(&h, host_request(&h, errors[_i][0])), CHRONIK_EINVAL);
+    contains(h.error.text, errors[_i][1]);
+}
+END_TEST
+
+START_TEST(an_unequal_value_warns) {
+    rows_of("SELECT count(*) FROM mixed WHERE v = 5");
+    contains(h.warnings, "\"v\" of mixed is compared with a value of the type number");
+}
+END_TEST
+
+static const char *const by_dialect[][4] = {
+    {"SELECT n FROM orders ORDER BY n", "[null],[7],[8]", "[7],[8],[null]", "[null],[7],[8]"},
+    {"SELECT count(*) FROM orders WHERE who LIKE 'a%'", "[2]", "[1]", "[2]"},
+    {"SELECT paid, items, id = 1 FROM orders LIMIT 1", "[1,\"[\\\"tea\\\",2]\",1]", "[true,[\"tea\",2],1]", "[1,\"[\\\"tea\\\",2]\",1]"},
+    {"SELECT CAST(at AS DATE), total + 0.2, status > 999 FROM orders WHERE id = 2", "[\"2026-12-24\",0.4,0]", "[\"2026-12-24\",0.4,0]", "[2026,0.4,1]"},
+};
+
+START_TEST(dialects_differ_on_purpose) {
+    for (h.dialect = CNK_SQL_RELEASED; h.dialect <= CNK_SQL_UNTYPED; h.dialect++)
+        ck_assert_str_eq(rows_of(by_dialect[_i][0]), by_dialect[_i][1 + h.dialect]);
+}
+END_TEST
+
+START_TEST(old_records_refute_the_sample_about_values) {
+    add("old", 0, 0, NULL, "{\"n\":7,\"s\":\"2026-12-24T00:00:00Z\"}");
+    for (int i = 0; i < 6; i++) add("old", 0, 0, NULL, "{\"n\":7}");
+    add("old", 0, 0, NULL, "{\"n\":\"0.5\",\"s\":\"2026-12-24T01:00:00+01:00\"}");
+    for (int i = 0; i < CNK_SQL_SAMPLE_RECORDS; i++) add("old", 0, 0, NULL, "{\"n\":7,\"s\":\"x\"}");
+    ck_assert_str_eq(rows_of("SELECT DISTINCT n / 2 FROM old"), "[3.5],[0.25]");
+    ck_assert_str_eq(rows_of("SELECT count(*) FROM old WHERE s IS NOT NULL GROUP BY s"), "[2],[200]");
+}
+END_TEST
+
+START_TEST(typed_conditions_are_pushed_down) {
+    rows_of("WITH o AS (SELECT * FROM orders) SELECT id FROM o WHERE who = 'Bob'");
+    ck_assert_int_eq(h.given, 1);
+    rows_of("SELECT id FROM orders WHERE _timestamp >= DATE '2026-12-25'");
+    ck_assert_int_eq(h.given, 1);
+}
+END_TEST
+
+START_TEST(each_allocation_may_fail) {
+    for (long n = 0, made = 1; n <= made; n += 7) {
+        const long before = cnk_mem_count();
+        cnk_mem_fail_at(n);
+        const int rc = host_run(&h, host_request(&h, answers[_i][0]));
+        cnk_mem_fail_at(-1);
+        made = cnk_mem_count() - before;
+        if (rc != CHRONIK_ENOMEM) ck_assert_msg(rc == 0 && strcmp((char *)h.answer.data, answers[_i][1]) == 0, "%ld: %s", n, h.error.text);
+    }
+}
+END_TEST
+
+int main(void) {
+    TCase *t = tcase_create("all");
+    tcase_add_checked_fixture(t, fill, clear);
+    tcase_add_loop_test(t, answers_are_right, 0, COUNT(answers));
+    tcase_add_loop_test(t, errors_name_the_value_or_the_place, 0, COUNT(errors));
+    tcase_add_test(t, an_unequal_value_warns);
+    tcase_add_loop_test(t, dialects_differ_on_purpose, 0, COUNT(by_dialect));
+    tcase_add_test(t, old_records_refute_the_sample_about_values);
+    tcase_add_test(t, typed_conditions_are_pushed_down);
+    tcase_add_loop_test(t, each_allocation_may_fail, 0, COUNT(answers));
+    return run_with_sql("sql's typing", t);
+}
