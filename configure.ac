@@ -51,8 +51,9 @@ AS_IF([test "$with_sql" != no], [
     test -f "$SQLITE_ARCHIVE" || SQLITE_ARCHIVE=$folder/libsqlite3.a
   done
   AC_CHECK_DECL([sqlite3_vtab_distinct], [], [SQLITE_ARCHIVE=], [#include <sqlite3.h>])
-  AS_IF([test -f "$SQLITE_ARCHIVE"], [LIBS_NEEDED="$LIBS_NEEDED -lm"],
+  AS_IF([test -f "$SQLITE_ARCHIVE"], [],
     [MISSING="$MISSING libsqlite3.a (3.38 or later; or configure --without-sql)"])])
+LIBS_NEEDED="$LIBS_NEEDED -lm"
 AC_SUBST([with_sql])
 AC_SUBST([SQLITE_ARCHIVE])
 
