@@ -178,6 +178,8 @@ void cnk_broker_free(cnk_broker *broker) {
     cnk_shard_features_free(broker);
     cnk_shard_throttle_free(broker);
     cnk_free(broker->shards);
+    cnk_tallies_free(&broker->share_sessions);
+    cnk_tallies_free(&broker->share_groups);
     cnk_free(broker);
 }
 

@@ -24,7 +24,7 @@ static void read_record(cnk_part_record *record, cnk_reader *r) {
 /* Returns the tenant's groups at this node's coordinators. */
 static int32_t count_made(const cnk_groups *m, uint64_t tenant, int32_t change) {
     cnk_tallies *all = m->shard->settings.share_groups;
-    return all && tenant != 0 ? cnk_tally_add(all, tenant, change) : 0;
+    return all && tenant != 0 ? cnk_tallies_add(all, tenant, change) : 0;
 }
 
 static int applied(cnk_part *part, cnk_part_member *member, const cnk_part_record *old, const cnk_part_record *record) {

@@ -31,13 +31,13 @@ static int64_t free_sessions(const cnk_shard *shard) {
 bool cnk_broker_share_tenant_begin(cnk_shard *shard, uint64_t tenant) {
     enum { HELD_PER_FREE = 9 };
     if (tenant == 0) return true;
-    if (cnk_tally_add(&shard->broker->share_sessions, tenant, 1) <= HELD_PER_FREE * free_sessions(shard)) return true;
+    if (cnk_tallies_add(&shard->broker->share_sessions, tenant, 1) <= HELD_PER_FREE * free_sessions(shard)) return true;
     cnk_broker_share_tenant_end(shard, tenant);
     return false;
 }
 
 void cnk_broker_share_tenant_end(cnk_shard *shard, uint64_t tenant) {
-    if (tenant != 0) (void)cnk_tally_add(&shard->broker->share_sessions, tenant, -1);
+    if (tenant != 0) (void)cnk_tallies_add(&shard->broker->share_sessions, tenant, -1);
 }
 
 bool cnk_broker_share_session_begin(cnk_shard *shard) {
