@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
 #include "base/utf8.h"
@@ -32,7 +33,7 @@ struct cnk_regex {
     range *ranges;
     size_t range_count, range_capacity;
     int groups;
-    bool folds, prefers_short; /* for cnk_regex_find */
+    bool folds, prefers_short, has_lazy, has_choice, repeats_vaguely; /* for cnk_regex_find */
 };
 
 typedef struct parser {
@@ -414,6 +415,23 @@ static int quantity(parser *r, int *least, int *most) {
     return rc;
 }
 
+/* Notes a repetition whose groups depend on how it is cut into rounds: a round can be empty, or can leave a group out. */
+__attribute__((noinline)) static void note_repetition(parser *r, size_t from, size_t to, int most) {
+    bool reached[STEPS_MAX + 1] = {true}, may_skip = false;
+    size_t saves = 0;
+    for (size_t i = from; i < to; i++) {
+        const step *s = &r->p->steps[i];
+        saves += s->op == OP_SAVE;
+        may_skip |= s->op == OP_SPLIT;
+        if (!reached[i - from] || s->op == OP_CHAR || s->op == OP_SET) continue;
+        reached[(s->op == OP_SPLIT || s->op == OP_JUMP ? (size_t)s->a : i + 1) - from] = true;
+        if (s->op == OP_SPLIT) reached[(size_t)s->b - from] = true;
+    }
+    const bool has_rounds = most < 0 || most > 1;
+    r->p->repeats_vaguely |=
+        saves > 0 && (reached[to - from] ? has_rounds || r->p->has_lazy : has_rounds && saves > 2 && may_skip);
+}
+
 static void prefer(parser *r, bool is_short) {
     r->has_preference = true;
     r->p->prefers_short = is_short;
@@ -429,6 +447,8 @@ static int repeated(parser *r) {
     const size_t quantifier = r->at;
     if ((rc = quantity(r, &least, &most))) return rc;
     const bool lazy = next(r) == '?';
+    r->p->has_lazy |= lazy;
+    if (r->postgres) note_repetition(r, from, to, most);
     if (decides && (least != most || memchr(r->text.p + quantifier, ',', r->at - quantifier))) prefer(r, lazy);
     if (next(r) == '+') return wrong(r, "possessive quantifiers are not offered");
     r->at += lazy;
@@ -470,6 +490,7 @@ static int either(parser *r) {
     const bool decides = !r->has_preference;
     int rc = sequence(r);
     if (rc || next(r) != '|') return rc;
+    r->p->has_choice = true;
     if (decides) prefer(r, false);
     r->at++;
     /* Room for a SPLIT in front of what is there already. */
@@ -529,6 +550,8 @@ void cnk_regex_free(cnk_regex *p) {
 }
 
 int cnk_regex_groups(const cnk_regex *p) { return p->groups; }
+
+bool cnk_regex_has_clear_groups(const cnk_regex *p) { return !p->repeats_vaguely && !(p->has_lazy && p->has_choice); }
 
 /* ---- matching ---------------------------------------------------------------------------------------------------- */
 
@@ -661,8 +684,8 @@ typedef struct threads { /* each is a step that takes a character or matches, an
 typedef struct search {
     const cnk_regex *p;
     const cnk_regex_host *host;
-    size_t width;   /* words of a thread */
-    uint32_t *seen; /* for each step, the last place of the text at which it was reached, plus one */
+    size_t width;     /* words of a thread */
+    uint32_t *visits; /* for each step: the place of its last visit plus one, its thread, and the places then */
     way *ways;
     size_t steps; /* that the host has not been told of */
     uint32_t at;
@@ -700,22 +723,41 @@ static bool holds(const search *s, const step *it) {
     return beyond < 0 || (it->a && beyond == '\n');
 }
 
-/* Adds the threads that a step leads to without taking a character. `places` is as before when it returns. */
+/* Of two ways to one step, POSIX prefers the one whose first differing group is longer: https in (http|https)(.*). */
+static bool is_longer(const search *s, const uint32_t *places, const uint32_t *old) {
+    size_t i = 2;
+    while (i < s->width - 1 && places[i] == old[i]) i++;
+    return !s->p->has_lazy && places[0] == old[0] && i < s->width - 1 && i % 2 == 1 && places[i] != NOWHERE &&
+           places[i] > old[i] && old[i] >= old[i - 1];
+}
+
+/* Returns whether a way may go on from this step. A step that takes a character or matches becomes a thread instead. */
+static bool visit(search *s, int32_t number, const uint32_t *places, threads *to) {
+    uint32_t *last = s->visits + (s->width + 1) * (size_t)number;
+    const op kind = s->p->steps[number].op;
+    const bool is_new = last[0] != s->at + 1, waits = kind == OP_CHAR || kind == OP_SET || kind == OP_MATCH;
+    if (!is_new && !is_longer(s, places, last + 2)) return false;
+    last[0] = s->at + 1;
+    memcpy(last + 2, places, (s->width - 1) * sizeof *places);
+    if (!waits) return true;
+    if (is_new) last[1] = (uint32_t)to->count++;
+    uint32_t *thread = to->words + s->width * last[1];
+    thread[0] = (uint32_t)number;
+    memcpy(thread + 1, places, (s->width - 1) * sizeof *places);
+    return false;
+}
+
+/* Adds the threads that a step leads to without taking a character. `places` is as before when it returns. No way comes
+ * back to a step of its own with a longer group, so each step keeps at most one entry in `ways`. */
 static void spread(search *s, int32_t first, uint32_t *places, threads *to) {
     size_t count = 0;
     s->ways[count++] = (way){.step = first, .place = -1};
-    for (; count > 0; s->steps++) {
+    for (; count > 0; s->steps += 1 + s->width / 4) {
         const way w = s->ways[--count];
         if (w.place >= 0) places[w.place] = (uint32_t)w.at;
-        if (w.place >= 0 || s->seen[w.step] == s->at + 1) continue;
+        if (w.place >= 0 || !visit(s, w.step, places, to)) continue;
         const step *it = &s->p->steps[w.step];
-        s->seen[w.step] = s->at + 1;
-        if (it->op == OP_CHAR || it->op == OP_SET || it->op == OP_MATCH) {
-            uint32_t *thread = to->words + s->width * to->count++;
-            thread[0] = (uint32_t)w.step;
-            memcpy(thread + 1, places, (s->width - 1) * sizeof *places);
-            continue;
-        }
+        CNK_ASSERT(count < s->p->count);
         if (it->op == OP_SPLIT) s->ways[count++] = (way){.step = it->b, .place = -1};
         if (it->op == OP_SAVE) {
             s->ways[count++] = (way){.place = it->a, .at = places[it->a]};
@@ -767,10 +809,10 @@ int cnk_regex_find(const cnk_regex *p, cnk_text text, size_t from, const cnk_reg
                    cnk_text groups[CNK_REGEX_GROUPS_MAX + 1]) {
     search s = {.p = p, .host = host, .width = 2 * (size_t)p->groups + 3, .steps = p->count, .at = (uint32_t)from};
     uint32_t best[PLACES];
-    s.ways = cnk_malloc((p->count + 1) * (sizeof *s.ways + (1 + 2 * s.width) * sizeof *s.seen));
+    s.ways = cnk_malloc((p->count + 1) * (sizeof *s.ways + (1 + 3 * s.width) * sizeof *s.visits));
     if (!s.ways) return CHRONIK_ENOMEM;
-    s.seen = memset(s.ways + p->count + 1, 0, p->count * sizeof *s.seen);
-    threads lists[2] = {{s.seen + p->count, 0}, {s.seen + p->count * (1 + s.width), 0}};
+    s.visits = memset(s.ways + p->count + 1, 0, p->count * (s.width + 1) * sizeof *s.visits);
+    threads lists[2] = {{s.visits + p->count * (1 + s.width), 0}, {s.visits + p->count * (1 + 2 * s.width), 0}};
     const int rc = run_search(&s, text, lists, best);
     for (size_t i = 0; i <= CNK_REGEX_GROUPS_MAX && !rc; i++) {
         const uint32_t begin = best[2 * i], end = best[2 * i + 1];

@@ -36,6 +36,10 @@ int cnk_regex_test(const cnk_regex *pattern, cnk_text text, int64_t *work);
 int cnk_regex_new_postgres(cnk_text text, bool ignores_case, bool by_lines, chronik_error *err,
                            cnk_regex **ret_pattern);
 
+/* Returns false if cnk_regex_find may fill the groups otherwise than PostgreSQL: a repeated group can be empty or has groups
+ * inside, or a lazy quantifier meets a |. The whole match is the same in any case. */
+bool cnk_regex_has_clear_groups(const cnk_regex *pattern);
+
 /* What cnk_regex_find needs from its caller. */
 typedef struct cnk_regex_host {
     /* For a character beyond ASCII, gives its other case, or itself. Returns the character of ASCII that has the same classes,
