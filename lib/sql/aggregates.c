@@ -207,18 +207,17 @@ static void only(sql_call *c) {
 
 enum { GROUPS = SQL_AGGREGATE, FAILS = SQL_AGGREGATE | SQL_CAN_FAIL, CHECKS = FAILS | SQL_TAKES_NULL | SQL_INTERNAL };
 
-/* The examples read the rows 1, 2 and 4 as x. */
 /* clang-format off */
 static const sql_function rows[] = {
     {"count", "-> integer", NULL, 0, GROUPS, "count(*)", "3", "count(*)"},
     {"count", "all -> integer", NULL, 0, GROUPS, "count(DISTINCT x % 2)", "2", "count($1)"},
     {"sum", "numeric -> fraction", summing, SUM, FAILS, "sum(x * 0.1)", "0.7", NULL},
     {"sum", "interval -> interval", summing, SUM, FAILS, "sum(x * INTERVAL '1h')", "07:00:00", NULL},
-    {"sum", "amount -> amount", summing, SUM, FAILS, "sum(paid - sent)", NULL, NULL},
+    {"sum", "amount -> amount", summing, SUM, FAILS, "sum(paid - sent)", "3 days 06:00:00", NULL},
     {"total", "numeric -> fraction", summing, TOTAL, FAILS, "total(x) FILTER (WHERE x > 9)", "0.0", NULL},
     {"avg", "numeric -> fraction", summing, AVERAGE, FAILS, "avg(x * 3)", "7.0", NULL},
     {"avg", "interval -> interval", summing, AVERAGE, FAILS, "avg(x * INTERVAL '1h')", "02:20:00", NULL},
-    {"avg", "amount -> amount", summing, AVERAGE, FAILS, "avg(paid - sent)", NULL, NULL},
+    {"avg", "amount -> amount", summing, AVERAGE, FAILS, "avg(paid - sent)", "1 day 02:00:00", NULL},
     {"min", "plain -> plain", NULL, 0, GROUPS, "min(x)", "1", "min($1)"},
     {"min", "sortable -> sortable", choosing, -1, FAILS, "min(x * 0.5)", "0.5", NULL},
     {"max", "plain -> plain", NULL, 0, GROUPS, "max(x)", "4", "max($1)"},
@@ -234,7 +233,7 @@ static const sql_function rows[] = {
     {" single", "all -> all", only, 0, CHECKS, "(SELECT a FROM t)", NULL, NULL},
 };
 
-/* The answers are those of the last row. */
+
 static const sql_function window_rows[] = {
     {"row_number", "-> integer", NULL, 0, SQL_WINDOW, "row_number() OVER (ORDER BY x)", "3", "row_number()"},
     {"rank", "-> integer", NULL, 0, SQL_WINDOW, "rank() OVER (ORDER BY x > 2)", "3", "rank()"},

@@ -27,7 +27,8 @@ typedef struct sql_function {
     void (*run)(sql_call *c); /* NULL: SQLite computes it */
     int variant;              /* for `run` */
     unsigned flags;
-    const char *example, *answer; /* an expression, and its value as text */
+    /* An expression, and its value for the last record of the manual's example. An internal row has no answer. */
+    const char *example, *answer;
     const char *text; /* for SQLite; NULL calls `run`. $0 is this row's code, and ${name} an internal row's */
 } sql_function;
 

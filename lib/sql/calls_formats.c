@@ -233,7 +233,7 @@ static bool read_picture(cnk_text text, picture *ret) {
         *(points ? &p.behind : &p.before) += is_place(sign);
     }
     *ret = p;
-    return points < 2 && p.before + p.behind > 0 && p.before <= SQL_DIGITS_MAX && p.behind <= SQL_DIGITS_MAX &&
+    return points < 2 && p.before > 0 && p.before <= SQL_DIGITS_MAX && p.behind <= SQL_DIGITS_MAX &&
            (points == 0 || p.behind > 0);
 }
 
@@ -256,13 +256,23 @@ static void fill_places(const picture *p, sql_decimal d, char *places) {
         places[p->before - 1] = '0';
 }
 
+/* A float is rounded as the binary number that it is. */
+static cnk_sql_value rounded_float(double real, int places) {
+    char text[SQL_NUMBER_BYTES];
+    cnk_snprintf(text, sizeof text, "%.*f", places, real);
+    return cnk_sql_real(strtod(text, NULL));
+}
+
 /* The sign, or a blank for it, stands before the first digit or the point. */
 static void write_number(sql_call *c, const picture *p) {
     char places[2 * SQL_DIGITS_MAX];
     sql_decimal d;
     bool has_begun = false;
-    if (!cnk_sql_decimal_of(&c->args[0], &d)) d = (sql_decimal){1, 2 * SQL_DIGITS_MAX};
+    const bool is_float = c->variant == SQL_TYPE_FLOAT;
+    const cnk_sql_value number = is_float ? rounded_float(cnk_sql_real_of(&c->args[0]), p->behind) : c->args[0];
+    if (!cnk_sql_decimal_of(&number, &d)) d = (sql_decimal){1, 2 * SQL_DIGITS_MAX};
     d = cnk_sql_decimal_round(d, p->behind, SQL_NEAREST);
+    const bool is_negative = is_float ? cnk_sql_real_of(&c->args[0]) < 0 : d.digits < 0;
     fill_places(p, d, places);
     for (size_t i = 0, at = 0; i < p->signs.len && !c->room.has_failed; i++) {
         const char sign = p->signs.p[i];
@@ -272,8 +282,8 @@ static void write_number(sql_call *c, const picture *p) {
                                   : !is_comma(sign) ? sign
                                   : has_begun       ? ','
                                                     : ' ');
-        if (!has_begun && is_own && shown != ' ' && (d.digits < 0 || !p->is_tight))
-            cnk_sql_room_put(&c->room, d.digits < 0 ? '-' : ' ');
+        if (!has_begun && is_own && shown != ' ' && (is_negative || !p->is_tight))
+            cnk_sql_room_put(&c->room, is_negative ? '-' : ' ');
         has_begun |= is_own && shown != ' ';
         if (shown != ' ' || !is_own || !p->is_tight) cnk_sql_room_put(&c->room, shown);
     }
@@ -285,8 +295,9 @@ static void number_to_char(sql_call *c) {
     if (read_picture(cnk_sql_text_at(c, 1), &p))
         write_number(c, &p);
     else
-        cnk_sql_reject(c, "a number's template takes FM at its start, and 9, 0, a comma and one point: 'FM9,990.00'. Add "
-                          "other letters with ||");
+        cnk_sql_reject(
+            c, "a number's template takes FM at its start, then 9 or 0, commas and one point: 'FM9,990.00'. Add "
+               "other letters with ||");
 }
 
 /* A number is a time unless the template is a number's. */
@@ -391,8 +402,8 @@ static const sql_function rows[] = {
     {"to_char", "timestamp, text -> text", time_to_char, SQL_TYPE_TIMESTAMP, FAILS, "to_char(TIMESTAMP '2026-12-24 18:30', 'HH12:MI am')", "06:30 pm", NULL},
     {"to_char", "interval, text -> text", interval_to_char, 0, FAILS, "to_char(INTERVAL '90m', 'HH24:MI')", "01:30", NULL},
     {"to_char", "decimal, text -> text", number_to_char, 0, FAILS, "to_char(1234.5, 'FM9,990.00')", "1,234.50", NULL},
-    {"to_char", "float, text -> text", number_to_char, 0, FAILS, "to_char(pi(), 'FM0.00')", "3.14", NULL},
-    {"to_char", "field, text -> text", field_to_char, SQL_TYPE_TIMESTAMPTZ, FAILS, "to_char(sent, 'YYYY-MM')", NULL, NULL},
+    {"to_char", "float, text -> text", number_to_char, SQL_TYPE_FLOAT, FAILS, "to_char(pi(), 'FM0.00')", "3.14", NULL},
+    {"to_char", "field, text -> text", field_to_char, SQL_TYPE_TIMESTAMPTZ, FAILS, "to_char(sent, 'YYYY-MM')", "2026-12", NULL},
     {"to_timestamp", "text, text -> timestamptz", read_time, SQL_TYPE_TIMESTAMPTZ, FAILS, "to_timestamp('24.12.2026 18:30', 'DD.MM.YYYY HH24:MI')", "2026-12-24T18:30:00Z", NULL},
     {"to_date", "text, text -> date", read_time, SQL_TYPE_DATE, FAILS, "to_date('24 Dec 2026', 'DD Mon YYYY')", "2026-12-24", NULL},
 };

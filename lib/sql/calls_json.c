@@ -197,12 +197,10 @@ static void is_valid(sql_call *c) {
 }
 
 static bool is_equal(sql_call *c, cnk_text a, cnk_text b) {
-    const bool is_boolean = first_of(a) == 't' || first_of(a) == 'f' || first_of(b) == 't' || first_of(b) == 'f';
     if (first_of(a) == '"' && !memchr(a.p, '\\', a.len) && !memchr(b.p, '\\', b.len))
         return cnk_text_equal(cnk_sql_trimmed(a), cnk_sql_trimmed(b));
-    return is_boolean ? first_of(a) == first_of(b)
-                      : cnk_sql_compare(c->shared, SQL_TYPE_JSON, SQL_USE_EQUAL, false, cnk_sql_string(a),
-                                        cnk_sql_string(b)) == 0;
+    return cnk_sql_work(c->budget, 200 + 4 * (a.len + b.len)) &&
+           cnk_sql_compare(c->shared, SQL_TYPE_JSON, SQL_USE_EQUAL, false, cnk_sql_string(a), cnk_sql_string(b)) == 0;
 }
 
 static bool contains(sql_call *c, cnk_text whole, cnk_text part, int depth);

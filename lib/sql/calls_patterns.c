@@ -96,6 +96,15 @@ static bool find(sql_call *c, const cnk_regex *regex, size_t *from, groups found
     return true;
 }
 
+/* Returns the expression if its groups can be read. */
+static const cnk_regex *with_groups(sql_call *c, const cnk_regex *regex) {
+    if (!regex || cnk_regex_groups(regex) == 0 || cnk_regex_has_clear_groups(regex)) return regex;
+    cnk_sql_reject(
+        c, "the groups of this regular expression are ambiguous. Write (?:x)* for a repeated group, and [^,]* in "
+           "place of .*? beside a |");
+    return NULL;
+}
+
 static void is_found(sql_call *c) {
     groups found;
     c->result = cnk_sql_integer(find(c, compile_with(c, 2, NULL), &(size_t){0}, found));
@@ -114,14 +123,14 @@ static void whole_match(sql_call *c) {
 }
 
 static void first_group(sql_call *c) {
-    const cnk_regex *regex = compile_with(c, 2, NULL);
+    const cnk_regex *regex = with_groups(c, compile_with(c, 2, NULL));
     groups found;
     if (find(c, regex, &(size_t){0}, found) && found[cnk_regex_groups(regex) > 0].p)
         c->result = cnk_sql_string(found[cnk_regex_groups(regex) > 0]);
 }
 
 static void all_groups(sql_call *c) {
-    const cnk_regex *regex = compile_with(c, 2, NULL);
+    const cnk_regex *regex = with_groups(c, compile_with(c, 2, NULL));
     groups found;
     if (!find(c, regex, &(size_t){0}, found)) return;
     for (int i = cnk_regex_groups(regex) > 0; i <= cnk_regex_groups(regex); i++) {
@@ -145,6 +154,7 @@ static void replace_matches(sql_call *c) {
     const cnk_text text = cnk_sql_text_at(c, 0);
     bool is_global;
     const cnk_regex *regex = compile_with(c, 3, &is_global);
+    if (memchr(cnk_sql_text_at(c, 2).p, '\\', cnk_sql_text_at(c, 2).len)) regex = with_groups(c, regex);
     size_t copied = 0;
     groups found;
     for (size_t from = 0, count = 0; (is_global || count == 0) && find(c, regex, &from, found); count++) {

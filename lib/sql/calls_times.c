@@ -22,7 +22,7 @@ static void give_interval(sql_call *c, sql_interval i) {
         cnk_sql_reject(c, "an interval is out of range: it must stay below 95,000 years");
 }
 
-static bool is_interval(cnk_sql_value v) { return cnk_sql_datum_open(&v) == SQL_TYPE_INTERVAL; }
+static bool is_interval(cnk_sql_value v) { return cnk_sql_datum_type(v) == SQL_TYPE_INTERVAL; }
 
 /* Reads an amount that is no interval. */
 static bool read_instant(sql_call *c, cnk_sql_value v, int64_t *ret) {
@@ -398,16 +398,16 @@ static const sql_function rows[] = {
     {"-", "interval -> interval", negate, 0, 0, "-INTERVAL '2 days'", "-2 days", NULL},
     {"-", "millis, integer -> millis", move_millis, '-', FAILS, "millis('1980-01-01') - 1", "315532799999", NULL},
     {"-", "millis, millis -> integer", move_millis, '-', FAILS, "ago('1s') - ago('3s')", "2000", NULL},
-    {"-", "field, field -> amount", subtract_amounts, 0, FAILS, "paid - sent", NULL, NULL},
-    {"-", "millis, field -> amount", subtract_amounts, 0, FAILS, "_timestamp - sent", NULL, NULL},
-    {"-", "field, millis -> amount", subtract_amounts, 0, FAILS, "paid - _timestamp", NULL, NULL},
-    {"-", "date, field -> amount", subtract_amounts, 1, FAILS, "current_date - born", NULL, NULL},
-    {"-", "field, date -> amount", subtract_amounts, 2, FAILS, "due - current_date", NULL, NULL},
+    {"-", "field, field -> amount", subtract_amounts, 0, FAILS, "paid - sent", "1 day 02:00:00", NULL},
+    {"-", "millis, field -> amount", subtract_amounts, 0, FAILS, "_timestamp - sent", "00:00:01", NULL},
+    {"-", "field, millis -> amount", subtract_amounts, 0, FAILS, "paid - _timestamp", "1 day 01:59:59", NULL},
+    {"-", "date, field -> amount", subtract_amounts, 1, FAILS, DATE " - due", "-7", NULL},
+    {"-", "field, date -> amount", subtract_amounts, 2, FAILS, "due - " DATE, "7", NULL},
     {"*", "interval, float -> interval", scale, '*', FAILS, "INTERVAL '1 day' * 1.5", "1 day 12:00:00", NULL},
     {"*", "float, interval -> interval", scale, '*', FAILS, "90 * INTERVAL '1 second'", "00:01:30", NULL},
     {"/", "interval, float -> interval", scale, '/', FAILS, "INTERVAL '1 hour' / 4", "00:15:00", NULL},
-    {"*", "amount, numeric -> amount", scale, '*', FAILS, "(paid - sent) * 2", NULL, NULL},
-    {"/", "amount, numeric -> amount", scale, '/', FAILS, "(paid - sent) / 2", NULL, NULL},
+    {"*", "amount, numeric -> amount", scale, '*', FAILS, "(paid - sent) * 2", "2 days 04:00:00", NULL},
+    {"/", "amount, numeric -> amount", scale, '/', FAILS, "(paid - sent) / 2", "13:00:00", NULL},
     {"now transaction_timestamp statement_timestamp", "-> timestamptz", now, SQL_TYPE_TIMESTAMPTZ, 0, "now() > ago('1s')", "1", NULL},
     {"localtimestamp", "-> timestamp", now, SQL_TYPE_TIMESTAMP, 0, "localtimestamp = now()", "1", NULL},
     {"current_date", "-> date", now, SQL_TYPE_DATE, 0, "current_date = now()::date", "1", NULL},
@@ -421,7 +421,7 @@ static const sql_function rows[] = {
     {"extract date_part", "text, timestamptz -> decimal", extract, SQL_TYPE_TIMESTAMPTZ, FAILS, "extract(isodow FROM " DATE ")", "4", NULL},
     {"extract date_part", "text, time -> decimal", extract, SQL_TYPE_TIME, FAILS, "date_part('hour', TIME '18:30')", "18", NULL},
     {"extract date_part", "text, interval -> decimal", extract, SQL_TYPE_INTERVAL, FAILS, "extract(epoch FROM INTERVAL '1h')", "3600", NULL},
-    {"extract date_part", "text, amount -> decimal", extract, SQL_TYPE_AMOUNT, FAILS, "extract(epoch FROM paid - sent)", NULL, NULL},
+    {"extract date_part", "text, amount -> decimal", extract, SQL_TYPE_AMOUNT, FAILS, "extract(epoch FROM paid - sent)", "93600", NULL},
     {"timezone", "text, timestamptz -> timestamp", at_zone, 1, FAILS, INSTANT " AT TIME ZONE 'Asia/Tokyo'", "2026-12-25T03:30:00", NULL},
     {"timezone", "text, date -> timestamp", at_zone, 1, FAILS, DATE " AT TIME ZONE 'Asia/Tokyo'", "2026-12-24T09:00:00", NULL},
     {"timezone", "text, timestamp -> timestamptz", at_zone, -1, FAILS, STAMP " AT TIME ZONE 'Asia/Tokyo'", "2026-12-24T09:30:00Z", NULL},

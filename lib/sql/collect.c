@@ -199,7 +199,6 @@ static void interpolating(sql_call *c) {
 
 enum { RANKS = SQL_AGGREGATE | SQL_CAN_FAIL, JOINS = RANKS | SQL_COLLECTS, WITH_NULL = JOINS | SQL_TAKES_NULL };
 
-/* The examples read the rows 1, 2 and 4 as x. */
 /* clang-format off */
 static const sql_function rows[] = {
     {"string_agg group_concat", "text, text -> text", collecting, STRING, JOINS, "string_agg(x::text, '-' ORDER BY x DESC)", "4-2-1", NULL},

@@ -17,6 +17,7 @@ enum { SQL_TAG_UNEQUAL, SQL_TAG_BYTES, SQL_TAG_INTERVAL, SQL_TAG_NUMBER_KEY, SQL
 /* Returns the type that a value of the type any has, and replaces the value by its form in that type. The result is null,
  * number, text, boolean, json, bytes or interval. */
 sql_type cnk_sql_datum_open(cnk_sql_value *value);
+static inline sql_type cnk_sql_datum_type(cnk_sql_value value) { return cnk_sql_datum_open(&value); }
 /* Returns a boolean as a value of the type any. */
 cnk_sql_value cnk_sql_datum_boolean(bool truth);
 /* Writes a value of the type any as a message quotes it. A long text is cut. */

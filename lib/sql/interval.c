@@ -149,6 +149,16 @@ static bool take_clock(const char **p, amount first, sql_interval *sum) {
     return count > 1;
 }
 
+/* Reads what follows the years of 1-6. */
+static bool take_months(const char **p, amount years, sql_interval *sum) {
+    amount months;
+    ++*p;
+    if (!take_amount(p, &months) || months.whole > 11 || months.fraction != 0) return false;
+    months.sign = years.sign;
+    skip_blanks(p);
+    return add_amount(sum, years, SQL_YEARS) && add_amount(sum, months, SQL_MONTHS);
+}
+
 static cnk_text take_word(const char **p) {
     cnk_text word = {*p, 0};
     for (; isalpha(**p); ++*p) word.len++;
@@ -162,6 +172,10 @@ static bool read_words(const char *p, sql_interval *sum) {
     do {
         amount a;
         if (!take_amount(&p, &a)) return false;
+        if (*p == '-' && isdigit(p[1]) && a.fraction == 0) {
+            if (!take_months(&p, a, sum)) return false;
+            continue;
+        }
         if (*p == ':') {
             if (!take_clock(&p, a, sum)) return false;
             skip_blanks(&p);

@@ -104,7 +104,7 @@ static bool read_instant(reader *r, int64_t *ret) {
     if (r->source == SQL_TYPE_TEXT && cnk_sql_time_read(r->value.text, &t)) {
         const bool is_text = r->how.from == SQL_TYPE_TEXT || r->how.from == SQL_TYPE_LITERAL;
         const bool is_local = is_text && r->how.to != SQL_TYPE_TIMESTAMPTZ && r->how.to != SQL_TYPE_MILLIS;
-        *ret = cnk_sql_time_local(&t) - (is_local ? 0 : t.offset);
+        *ret = is_local && r->how.to == SQL_TYPE_DATE ? t.date : cnk_sql_time_local(&t) - (is_local ? 0 : t.offset);
         return cnk_sql_time_is_valid(*ret);
     }
     return r->source != SQL_TYPE_BOOLEAN && as_number(r) != SQL_UNREADABLE &&
@@ -257,10 +257,11 @@ static sql_outcome convert(reader *r) {
     return r->source == SQL_TYPE_NULL ? SQL_READ : readers[r->how.to](r);
 }
 
-/* A field that is compared with a text is compared as a time if it is one. JSON's null equals itself. */
+/* A field that is compared with a text is compared as a time if it is one. In JSON, null equals itself, and true is not 1. */
 static sql_outcome make_key(reader *r) {
     const bool is_field = r->how.to == SQL_TYPE_TEXT && r->how.from == SQL_TYPE_ANY && r->value.type == CNK_SQL_TEXT;
     if (r->how.to == SQL_TYPE_JSON && r->value.type == CNK_SQL_NULL) return give(r, cnk_sql_blob(cnk_text_of("null")));
+    if (r->how.to == SQL_TYPE_JSON && cnk_sql_datum_type(r->value) == SQL_TYPE_BOOLEAN) return SQL_READ;
     return cnk_sql_key_make(is_field ? SQL_TYPE_ANY : r->how.to, r->how.use, &r->value, &r->room);
 }
 

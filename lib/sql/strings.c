@@ -66,19 +66,34 @@ static bool take_class(sql_budget *b, cnk_text *pattern, int32_t c) {
     return false;
 }
 
-/* Search folds the final sigma into the other one, and knows a capital of the sharp s. PostgreSQL does neither. */
+/* Search has no use for these pairs, or folds them otherwise. Each is a character, its small form and its capital. */
+/* clang-format off */
+static const uint16_t odd_cases[][3] = {
+    {0xb5, 0xb5, 0x39c}, {0xdf, 0xdf, 0xdf}, {0x130, 0x69, 0x130}, {0x131, 0x131, 0x49}, {0x17f, 0x17f, 0x53},
+    {0x1c5, 0x1c6, 0x1c4}, {0x1c8, 0x1c9, 0x1c7}, {0x1cb, 0x1cc, 0x1ca}, {0x1f2, 0x1f3, 0x1f1}, {0x23a, 0x2c65, 0x23a},
+    {0x23e, 0x2c66, 0x23e}, {0x345, 0x345, 0x399}, {0x3c2, 0x3c2, 0x3a3}, {0x3d0, 0x3d0, 0x392}, {0x3d1, 0x3d1, 0x398},
+    {0x3d5, 0x3d5, 0x3a6}, {0x3d6, 0x3d6, 0x3a0}, {0x3f0, 0x3f0, 0x39a}, {0x3f1, 0x3f1, 0x3a1}, {0x3f5, 0x3f5, 0x395},
+    {0x1c80, 0x1c80, 0x412}, {0x1c81, 0x1c81, 0x414}, {0x1c82, 0x1c82, 0x41e}, {0x1c83, 0x1c83, 0x421},
+    {0x1c84, 0x1c84, 0x422}, {0x1c85, 0x1c85, 0x422}, {0x1c86, 0x1c86, 0x42a}, {0x1c87, 0x1c87, 0x462},
+    {0x1c88, 0x1c88, 0xa64a}, {0x1e9b, 0x1e9b, 0x1e60}, {0x1fbe, 0x1fbe, 0x399}, {0x212a, 0x6b, 0x212a},
+    {0x2c65, 0x2c65, 0x23a}, {0x2c66, 0x2c66, 0x23e}};
+/* clang-format on */
+
 int32_t cnk_sql_case_of(int32_t c, bool is_upper) {
-    enum { FINAL_SIGMA = 0x3c2, CAPITAL_SIGMA = 0x3a3, SHARP_S = 0xdf };
+    enum { CIRCLED_A = 0x24b6, LETTERS = 26 };
     int32_t forms[CNK_FORMS_MAX];
     if (c < 128) return is_upper ? toupper(c) : tolower(c);
-    if (c == FINAL_SIGMA) return is_upper ? CAPITAL_SIGMA : c;
-    const size_t count = c > 0x10ffff || c == SHARP_S ? 0 : cnk_letter_forms(c, forms);
+    for (size_t i = 0; i < sizeof odd_cases / sizeof *odd_cases && odd_cases[i][0] <= c; i++)
+        if (odd_cases[i][0] == c) return odd_cases[i][1 + is_upper];
+    if (c >= CIRCLED_A && c < CIRCLED_A + 2 * LETTERS)
+        return CIRCLED_A + (c - CIRCLED_A) % LETTERS + (is_upper ? 0 : LETTERS);
+    const size_t count = c > 0x10ffff ? 0 : cnk_letter_forms(c, forms);
     return count == 0 ? c : !is_upper ? forms[0] : c == forms[0] && count > 1 ? forms[1] : c;
 }
 
 static inline bool is_same(sql_budget *b, int32_t x, int32_t y, sql_folding folding) {
     if (x == y || folding == SQL_FOLD_NONE) return x == y;
-    if (folding == SQL_FOLD_ASCII || x < 128 || y < 128) return tolower(x) == tolower(y);
+    if (folding == SQL_FOLD_ASCII || (x < 128 && y < 128)) return tolower(x) == tolower(y);
     return cnk_sql_work(b, 1000) && cnk_sql_case_of(x, false) == cnk_sql_case_of(y, false);
 }
 
@@ -94,7 +109,7 @@ static inline bool take_one(sql_budget *b, cnk_text *pattern, int32_t c, bool gl
 static cnk_text skip_to_start(cnk_text text, char first, int32_t escape) {
     size_t len = 0;
     if ((uint8_t)first >= 128 || first == escape || strchr("%_*?[", first)) return text;
-    while (len < text.len && (text.p[len] | 32) != (first | 32)) len++;
+    while (len < text.len && (uint8_t)text.p[len] < 128 && (text.p[len] | 32) != (first | 32)) len++;
     return behind(text, len);
 }
 

@@ -80,8 +80,9 @@ bool cnk_sql_time_read(cnk_text text, sql_spelled_time *ret) {
     int64_t year, month, day;
     text = cnk_sql_trimmed(text);
     if (!take_number(&text, 4, 4, &year) || !take(&text, '-') || !take_number(&text, 1, 2, &month) ||
-        !take(&text, '-') || !take_number(&text, 1, 2, &day) || !cnk_sql_date_make(year, month, day, &t.local))
+        !take(&text, '-') || !take_number(&text, 1, 2, &day) || !cnk_sql_date_make(year, month, day, &t.date))
         return false;
+    t.local = t.date;
     if (text.len > 0 &&
         (!(take(&text, 't') || take(&text, ' ')) || !take_clock(&text, &t) || !read_offset(text, &t.offset)))
         return false;

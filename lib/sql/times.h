@@ -14,6 +14,7 @@
 enum { SQL_TIME_BYTES = 96 };
 
 typedef struct sql_spelled_time {
+    int64_t date;      /* its midnight */
     int64_t local;     /* without the fraction of its second */
     int64_t offset;    /* east of Greenwich */
     cnk_text fraction; /* its digits */

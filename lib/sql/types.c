@@ -81,7 +81,7 @@ int cnk_sql_type_distance(sql_operand operand, sql_type to) {
     if (from == SQL_TYPE_TEXT) return types[to].field_distance + (to == SQL_TYPE_JSON || to == SQL_TYPE_BYTES ? 0 : 10);
     if (cnk_sql_counts(from)) return distance_from_number(from, to);
     if (cnk_sql_is_instant(from) && (to == SQL_TYPE_TIMESTAMP || to == SQL_TYPE_TIMESTAMPTZ))
-        return to > from ? (int)(to - from) : 2;
+        return to == SQL_TYPE_TIMESTAMPTZ ? 2 : to > from ? 1 : 3;
     if (from == SQL_TYPE_TIME && to == SQL_TYPE_INTERVAL) return 5;
     return from == SQL_TYPE_BYTES && to == SQL_TYPE_JSON ? 12 : NEVER;
 }
