@@ -403,6 +403,13 @@ static int check_together(const cnk_admin *admin, cnk_admin_item *item, const cn
     return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "%s", err.text);
 }
 
+static int check_view_number(const cnk_admin *admin, cnk_admin_item *item, const char *before, const char *now) {
+    if (!cnk_shard_feature_level_ready(&admin->home->broker->shards[0], CNK_FEATURE_VIEWS, 2))
+        return cnk_admin_refuse(item, CHRONIK_EAGAIN, "The feature 'views' is not in force yet.");
+    if (strtoull(now, NULL, 10) == strtoull(before, NULL, 10) + 1) return 0;
+    return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST, "Another statement has just changed the view. Try again.");
+}
+
 static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_meta_config *configs, size_t *count) {
     const cnk_topic_setting *s = &item->settings[which];
     const uint8_t change = item->changes ? item->changes[which] : CNK_CHANGE_SET;
@@ -415,6 +422,9 @@ static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_
         if (change == CNK_CHANGE_SET && at < *count && cnk_text_is(value, configs[at].value)) return 0;
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "%s is read-only. Change a view with SQL.", name);
     }
+    if (admin->view && value.p && strcmp(name, CNK_VIEW_NUMBER) == 0 &&
+        check_view_number(admin, item, at < *count ? configs[at].value : "0", value.p) != 0)
+        return item->error;
     if (change == CNK_CHANGE_DELETE) { /* also what there is none of */
         if (at < *count) configs[at] = configs[--*count];
         return 0;
@@ -425,7 +435,8 @@ static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_
     if (change != CNK_CHANGE_SET &&
         list_value(admin, item, name, at < *count ? configs[at].value : NULL, change, s->value, &value) != 0)
         return item->error;
-    if (!admin->view && check_value(admin, item, name, value) != 0) return item->error;
+    if (!(admin->view && cnk_meta_is_view_option(name)) && check_value(admin, item, name, value) != 0)
+        return item->error;
     configs[at].name = (char *)(uintptr_t)name;
     configs[at].value = (char *)(uintptr_t)value.p;
     *count += at == *count;

@@ -229,7 +229,10 @@ static int check_view(const cnk_admin *admin, cnk_admin_item *item) {
     for (size_t i = 0; i < head->topic_count; i++) views += head->by_name[i]->settings.view;
     if (views >= CNK_VIEWS_MAX)
         return cnk_admin_refuse(item, CHRONIK_EPOLICY, "The limit is %d views. Drop one first.", CNK_VIEWS_MAX);
-    if (!cnk_shard_feature_ready(&admin->home->broker->shards[0], CNK_FEATURE_VIEWS))
+    bool is_numbered = false;
+    for (size_t i = 0; i < item->setting_count; i++)
+        is_numbered |= cnk_text_is(item->settings[i].name, CNK_VIEW_NUMBER);
+    if (!cnk_shard_feature_level_ready(&admin->home->broker->shards[0], CNK_FEATURE_VIEWS, is_numbered ? 2 : 1))
         return cnk_admin_refuse(item, CHRONIK_EAGAIN, "The feature 'views' is not in force yet.");
     return 0;
 }

@@ -25,7 +25,7 @@ static const struct {
     [CNK_FEATURE_SECURITY] = {"security", {1, 3, 3, 3, 3, 4, 4, 4}},
     [CNK_FEATURE_SEGMENTS] = {"segments", {0, 1, 2, 2, 2, 2, 2, 2}},
     [CNK_FEATURE_MACHINES] = {"machines", {0, 0, 0, 0, 1, 1, 1, 1}},
-    [CNK_FEATURE_VIEWS] = {"views", {0, 0, 0, 0, 1, 1, 1, 1}},
+    [CNK_FEATURE_VIEWS] = {"views", {0, 0, 0, 0, 1, 1, 1, 2}},
     [CNK_FEATURE_GROUP_CONFIGS] = {"group-configs", {0, 0, 0, 0, 0, 1, 1, 1}},
     [CNK_FEATURE_CONSUMER_GROUPS] = {"consumer-groups", {0, 0, 0, 0, 0, 1, 1, 1}},
     [CNK_FEATURE_SHARE_GROUPS] = {"share-groups", {0, 0, 0, 0, 0, 1, 1, 1}},

@@ -10,6 +10,7 @@
 #define CNK_VIEW_PREFIX "view."
 #define CNK_VIEW_QUERY "view.query"
 #define CNK_VIEW_PAUSED "view.paused" /* the reason */
+#define CNK_VIEW_NUMBER "view.number" /* of the definition; each change adds 1. It needs level 2 of `views` */
 
 enum { CNK_VIEWS_MAX = 100 };
 
