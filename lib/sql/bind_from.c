@@ -1,12 +1,14 @@
 /* Binds the items of FROM to topics, tables of WITH and functions, and turns USING and NATURAL into ON. */
+#include "sql/align.h"
 #include "sql/binder.h"
+#include "sql/grid.h"
 
 /* ---- topics --------------------------------------------------------------------------------------------------------- */
 
-static bool is_table_of(const sql_table *table, const sql_table_call *call, const char *topic) {
+static bool is_table_of(const sql_table *table, const sql_table_call *call, const cnk_sql_table *about) {
     const cnk_sql_table *a = &table->about;
-    bool same = !table->name && a->kind == call->kind && strcmp(a->topic, topic) == 0 && a->size_ms == call->size_ms &&
-                a->step_ms == call->step_ms && cnk_text_is(cnk_text_of(call->time), a->time) &&
+    bool same = !table->name && a->kind == call->kind && strcmp(a->topic, about->topic) == 0 &&
+                cnk_sql_windows_are_same(a, about) && cnk_text_is(cnk_text_of(call->time), a->time) &&
                 table->key_count == call->key_count;
     for (size_t i = 0; same && i < call->key_count; i++) same = cnk_sql_names_match(call->keys[i], table->key_names[i]);
     return same;
@@ -14,12 +16,18 @@ static bool is_table_of(const sql_table *table, const sql_table_call *call, cons
 
 static sql_table *table_of_call(sql_catalog *c, const sql_table_call *call) {
     const char *topic = cnk_sql_catalog_topic(c, cnk_text_of(call->topic), call->is_exact);
+    cnk_sql_table about = {.topic = topic, .size_ms = call->size_ms, .step_ms = call->step_ms};
+    for (size_t i = 0; topic && i < 2 && call->alignment[i]; i++)
+        if (!cnk_sql_windows_align(c->budget, &c->pool, &about, cnk_text_of(call->alignment[i]))) return NULL;
     for (size_t i = 0; topic && i < c->count; i++)
-        if (is_table_of(c->tables[i], call, topic)) return c->tables[i];
+        if (is_table_of(c->tables[i], call, &about)) return c->tables[i];
     sql_table *table = topic ? cnk_sql_catalog_add(c, topic, call->kind) : NULL;
     if (!table) return NULL;
     table->about.size_ms = call->size_ms;
     table->about.step_ms = call->step_ms;
+    table->about.offset_ms = about.offset_ms;
+    table->about.zone = about.zone;
+    table->about.zone_name = about.zone_name;
     if (call->time) table->about.time = cnk_sql_pool_text(c->budget, &c->pool, cnk_text_of(call->time));
     for (table->key_count = 0; table->key_count < call->key_count; table->key_count++)
         table->key_names[table->key_count] =

@@ -7,8 +7,11 @@ static const struct {
 } forms[] = {
     [CNK_SQL_TOPIC] = {"topic (", "Write topic('name')"},
     [CNK_SQL_LATEST] = {"latest (", "Write latest(topic)"},
-    [CNK_SQL_TUMBLE] = {"tumble (", "Write tumble(topic, time column, size), as in tumble(logs, _timestamp, '1m')"},
-    [CNK_SQL_HOP] = {"hop (", "Write hop(topic, time column, step, size), as in hop(logs, _timestamp, '10s', '1m')"},
+    [CNK_SQL_TUMBLE] =
+        {"tumble (", "Write tumble(topic, time column, size[, offset][, zone]), as in tumble(logs, _timestamp, '1m')"},
+    [CNK_SQL_HOP] =
+        {"hop (",
+         "Write hop(topic, time column, step, size[, offset][, zone]), as in hop(logs, _timestamp, '10s', '1m')"},
     [CNK_SQL_SESSION] = {"session (", "Write session(topic, time column, gap, up to 16 key columns), as in "
                                       "session(clicks, _timestamp, '5m', user)"},
 };
@@ -32,7 +35,12 @@ static bool take_window(sql_parser *p, sql_table_call *it) {
     it->size_ms = it->step_ms;
     while (it->kind == CNK_SQL_SESSION && it->key_count < SQL_SESSION_KEYS_MAX && cnk_sql_take(p, ","))
         if (!take_column(p, &it->keys[it->key_count++])) return false;
-    return it->kind != CNK_SQL_HOP || take_length(p, &it->size_ms);
+    if (it->kind == CNK_SQL_HOP && !take_length(p, &it->size_ms)) return false;
+    for (size_t i = 0; i < 2 && it->kind != CNK_SQL_SESSION && cnk_sql_take(p, ","); i++) {
+        if (p->l.kind != SQL_STRING) return false;
+        it->alignment[i] = cnk_sql_parse_token(p);
+    }
+    return true;
 }
 
 static bool take_arguments(sql_parser *p, sql_table_call *it) {

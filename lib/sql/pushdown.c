@@ -5,7 +5,7 @@
 #include "search/text.h"
 #include "sql/guess.h"
 
-enum { SEARCHED_BYTES_MAX = 255 };
+enum { SEARCHED_BYTES_MAX = 255, ZONE_SLACK_MS = 2 * 86400000 /* by which a zone may lengthen a window */ };
 
 bool cnk_sql_may_push(const sql_table *t, size_t column) {
     if (t->about.kind == CNK_SQL_LATEST) return column == SQL_PARTITION || column == SQL_KEY;
@@ -28,7 +28,7 @@ static void narrow(const sql_condition *c, int64_t low, int64_t high, int64_t *m
 
 static void push_comparison(sql_scan *scan, const sql_condition *c) {
     cnk_sql_scan *s = &scan->about;
-    const int64_t size = s->table->size_ms;
+    const int64_t size = s->table->size_ms + (s->table->zone ? ZONE_SLACK_MS : 0);
     switch (c->column) {
     case SQL_PARTITION: narrow(c, 0, 0, &s->partition_min, &s->partition_max); break;
     case SQL_OFFSET: narrow(c, 0, 0, &s->offset_min, &s->offset_max); break;

@@ -2,6 +2,7 @@
 #include "sql/source.h"
 
 #include "sql/feed.h"
+#include "sql/grid.h"
 #include "sql/groups.h"
 #include "sql/pushdown.h"
 #include "sql/spool.h"
@@ -12,8 +13,10 @@ struct sql_source {
     sql_feed feed;
     uint16_t columns[SQL_COLUMNS_MAX]; /* the keys come first */
     size_t column_count, key_count;
-    /* tumble() and hop(): starts of windows. Times from `from_ms` to before `to_ms` are in the windows `first` to `last` */
-    int64_t from_ms, to_ms, first, last, next;
+    /* tumble() and hop(): times from `from_ms` to before `to_ms` are in the windows that start at `first` to `last` */
+    cnk_sql_grid grid;
+    int64_t start_min, start_max; /* of the windows that the table has */
+    int64_t from_ms, to_ms, first, first_end, last, next, next_end;
     /* latest() and session() */
     sql_groups *groups;
     sql_buffer held;
@@ -41,6 +44,37 @@ static bool sort(sql_source *s) {
     return cnk_sql_ok(s->budget);
 }
 
+static int64_t least(int64_t a, int64_t b) { return a < b ? a : b; }
+static int64_t greatest(int64_t a, int64_t b) { return a > b ? a : b; }
+
+/* Returns the start of the first window that ends behind `ms`. */
+static int64_t first_start(const sql_source *s, int64_t ms) {
+    const cnk_sql_table *t = &s->table->about;
+    if (!t->zone) return cnk_sql_grid_move(s->grid, ms - t->size_ms, 1);
+    (void)cnk_sql_work(s->budget, 100 * (size_t)(t->size_ms / t->step_ms));
+    return cnk_sql_grid_move(s->grid, ms + 1, -t->size_ms / t->step_ms);
+}
+
+static int64_t end_of(const sql_source *s, int64_t start) {
+    const cnk_sql_table *t = &s->table->about;
+    return t->zone ? cnk_sql_grid_move(s->grid, start, t->size_ms / t->step_ms) : start + t->size_ms;
+}
+
+static int64_t step_on(const sql_source *s, int64_t ms) {
+    return s->grid.zone ? cnk_sql_grid_move(s->grid, ms, 1) : ms + s->grid.step_ms;
+}
+
+/* The scan of a view's single window leaves out the records of other windows early, if their timestamps tell. */
+static void bound_windows(sql_source *s) {
+    const sql_table *t = s->table;
+    s->grid = (cnk_sql_grid){t->about.step_ms, t->about.offset_ms, t->about.zone};
+    s->start_min = first_start(s, t->window_end_min - 1);
+    s->start_max = first_start(s, t->window_end_max) - 1;
+    if (t->time != SQL_TIMESTAMP || t->window_end_min != t->window_end_max) return;
+    s->feed.scan.about.timestamp_min = s->start_min;
+    s->feed.scan.about.timestamp_max = t->window_end_max - 1;
+}
+
 sql_source *cnk_sql_source_open(sql_budget *b, sql_table *t, sql_columns columns, const sql_condition *conditions,
                                 size_t count) {
     const cnk_sql_kind kind = t->about.kind;
@@ -55,6 +89,7 @@ sql_source *cnk_sql_source_open(sql_budget *b, sql_table *t, sql_columns columns
     if (kind != CNK_SQL_TOPIC) add_column(s, SQL_MARK);
     for (size_t i = 0; i < columns.count; i++) add_column(s, columns.at[i]);
     s->feed.scan = cnk_sql_scan_of(t, (sql_columns){s->columns, s->column_count});
+    if (kind == CNK_SQL_TUMBLE || kind == CNK_SQL_HOP) bound_windows(s);
     const bool sorts = kind == CNK_SQL_LATEST || kind == CNK_SQL_SESSION;
     if (cnk_sql_push(b, &s->feed.scan, conditions, count) && cnk_sql_feed_open(&s->feed) && (!sorts || sort(s)))
         return s;
@@ -62,18 +97,13 @@ sql_source *cnk_sql_source_open(sql_budget *b, sql_table *t, sql_columns columns
     return NULL;
 }
 
-static int64_t round_down(int64_t ms, int64_t step) { return ms - ms % step - (ms % step < 0 ? step : 0); }
-static int64_t least(int64_t a, int64_t b) { return a < b ? a : b; }
-static int64_t greatest(int64_t a, int64_t b) { return a > b ? a : b; }
-
 static void find_windows(sql_source *s, int64_t ms) {
-    const sql_table *t = s->table;
-    const int64_t size = t->about.size_ms, step = t->about.step_ms;
-    const int64_t first = round_down(ms - size, step) + step, last = round_down(ms, step);
-    s->from_ms = greatest(last, first - step + size);
-    s->to_ms = least(last + step, first + size);
-    s->first = first + size >= t->window_end_min ? first : round_down(t->window_end_min - size - 1, step) + step;
-    s->last = least(last, t->window_end_max - size);
+    const int64_t first = first_start(s, ms), last = cnk_sql_grid_floor(s->grid, ms), first_end = end_of(s, first);
+    s->from_ms = s->grid.zone ? last : greatest(last, first_end - s->grid.step_ms);
+    s->to_ms = least(step_on(s, last), first_end);
+    s->first = greatest(first, s->start_min);
+    s->first_end = s->first == first ? first_end : end_of(s, s->first);
+    s->last = least(last, s->start_max);
 }
 
 static bool next_in_window(sql_source *s, cnk_sql_value *row) {
@@ -82,10 +112,12 @@ static bool next_in_window(sql_source *s, cnk_sql_value *row) {
         const int64_t ms = row[SQL_MARK].integer;
         if (ms < s->from_ms || ms >= s->to_ms) find_windows(s, ms);
         s->next = s->first;
+        s->next_end = s->first_end;
     }
     row[SQL_WINDOW_START] = cnk_sql_integer(s->next);
-    row[SQL_WINDOW_END] = cnk_sql_integer(s->next + s->table->about.size_ms);
-    s->next += s->table->about.step_ms;
+    row[SQL_WINDOW_END] = cnk_sql_integer(s->next_end);
+    s->next = step_on(s, s->next);
+    s->next_end = step_on(s, s->next_end);
     return true;
 }
 

@@ -56,6 +56,9 @@ typedef struct cnk_sql_table {
     const char *time;          /* of windows: the column */
     const char *const *fields; /* of `*` */
     size_t field_count;
+    int64_t offset_ms; /* TUMBLE and HOP: these three place the windows, as grid.h says */
+    const struct time_zone *zone;
+    const char *zone_name;
 } cnk_sql_table;
 
 /* One pass over a topic. The bounds and the query only save work: the host may give more records. Bounds are inclusive. */
