@@ -25,6 +25,7 @@ typedef struct executor_cursor {
     executor_plan plan;
     cnk_sql_reader *reader;
     bool has_rows; /* since the last piece */
+    void *stock;   /* the reader of the execution's own records; NULL: it reads the log */
     executor_read reads[2];
     executor_read *read, *ahead; /* NULL: none. Shard 0 has `ahead` */
     int plan_error;              /* told when the rows before it are used up */
@@ -191,13 +192,40 @@ static int fill(executor_cursor *c, chronik_error *err) {
     return 0;
 }
 
+static int add_stocked(executor_cursor *c, int32_t partition, const cnk_record *record, chronik_error *err) {
+    cnk_decoder *decoder = &c->plan.decoder;
+    const cnk_record *decoded = record;
+    int rc = 0;
+    while (decoder->wanted && (rc = cnk_decoder_decode(decoder, record, &decoded)) == CHRONIK_EAGAIN)
+        if ((rc = cnk_executor_schemas_wait(c->plan.run, &decoder->schemas, err)) != 0) return rc;
+    if (rc == 0) rc = cnk_sql_reader_add(c->reader, partition, record, decoded);
+    return rc ? cnk_error(err, rc, 0, "%s", chronik_strerror(rc)) : 0;
+}
+
+/* Reads the stock until the deadline is due for a look. */
+static int fill_from_stock(executor_cursor *c, chronik_error *err) {
+    c->plan.decoder.work = 0;
+    for (size_t bytes = 0; bytes + c->plan.decoder.work < CHECK_BYTES;) {
+        cnk_record record;
+        int32_t partition;
+        int rc = c->plan.run->x->stock->next(c->stock, err, &partition, &record);
+        if (rc != 1) return rc;
+        if ((rc = add_stocked(c, partition, &record, err)) != 0) return rc;
+        bytes += sizeof record + (record.value ? (size_t)record.value_len : 0);
+        c->has_rows = true;
+    }
+    return 0;
+}
+
 /* ---- the host's members --------------------------------------------------------------------------------------------- */
 
 int cnk_executor_cursor_open(void *run, const cnk_sql_scan *scan, chronik_error *err, void **ret_cursor) {
     executor_cursor *c = cnk_calloc(1, sizeof *c);
     if (!c) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     int rc = cnk_executor_plan_begin(&c->plan, run, scan, err);
-    if (!rc && cnk_sql_reader_new(scan, &c->reader)) rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    cnk_execution *x = ((executor_run *)run)->x;
+    if (!rc && (cnk_sql_reader_new(scan, &c->reader) || (x->stock && x->stock->open(x, scan->table, &c->stock))))
+        rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     if (rc) {
         cnk_executor_cursor_close(run, c);
         return rc;
@@ -205,7 +233,7 @@ int cnk_executor_cursor_open(void *run, const cnk_sql_scan *scan, chronik_error 
     c->plan_err = (chronik_error)CHRONIK_ERROR_INIT;
     c->record_bytes = RECORD_BYTES_FIRST;
     decoding_begin(c);
-    read_ahead(c);
+    if (!c->stock) read_ahead(c);
     *ret_cursor = c;
     return 0;
 }
@@ -214,7 +242,7 @@ int cnk_executor_cursor_next(void *run, void *cursor, chronik_error *err, cnk_sq
     executor_cursor *c = cursor;
     (void)run;
     for (c->has_rows = false;;) {
-        int rc = c->read ? fill(c, err) : 0;
+        int rc = c->stock ? fill_from_stock(c, err) : c->read ? fill(c, err) : 0;
         if (!rc) rc = cnk_executor_schemas_note(c->plan.topic, &c->plan.decoder.schemas, err);
         if (rc) return rc;
         if (c->has_rows) break;
@@ -227,6 +255,7 @@ int cnk_executor_cursor_next(void *run, void *cursor, chronik_error *err, cnk_sq
 void cnk_executor_cursor_close(void *run, void *cursor) {
     executor_cursor *c = cursor;
     (void)run;
+    if (c->stock) c->plan.run->x->stock->close(c->stock);
     batch_close(c);
     reads_free(c);
     cnk_matcher_free(&c->matcher);

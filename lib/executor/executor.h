@@ -14,6 +14,16 @@
 enum { CNK_EXECUTOR_WAITING_MAX = 16, CNK_EXECUTOR_WAITING_PER_USER_MAX = 4 }; /* one-shot queries */
 
 typedef struct cnk_execution cnk_execution;
+
+/* Records that an execution has at hand. A scan reads them in place of the log. The query thread. */
+typedef struct cnk_executor_stock {
+    /* Leaves `*ret_reader` NULL if the table is to be read from the log. ENOMEM. */
+    int (*open)(cnk_execution *x, const cnk_sql_table *table, void **ret_reader);
+    /* 1: a record, which lives until the next call; 0: the end. */
+    int (*next)(void *reader, chronik_error *err, int32_t *ret_partition, cnk_record *ret_record);
+    void (*close)(void *reader);
+} cnk_executor_stock;
+
 struct cnk_execution {                /* borrowed until `done` */
     const cnk_runtime_caller *caller; /* its rights are checked */
     bool for_view;                    /* these take turns on a thread of their own */
@@ -27,6 +37,7 @@ struct cnk_execution {                /* borrowed until `done` */
     void (*range)(cnk_execution *x, const cnk_sql_table *table, int32_t partition, int64_t *from, int64_t *to);
     bool (*skips)(cnk_execution *x, const cnk_sql_table *table, int32_t partition, int64_t offset);
     const char *(*field)(cnk_execution *x, const char *topic, size_t n);
+    const cnk_executor_stock *stock;
 
     /* Answered, with a sentence: an error of `work` or of sql/sql.h; ETIMEDOUT; ECANCELED, also at a stop; ETOPICAUTH;
      * ENOSPC: scratch files; ELEADERUNAVAILABLE: another node has not answered; EOFFSETRANGE; other errors of a fetch. */

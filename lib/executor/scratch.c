@@ -112,11 +112,27 @@ int cnk_executor_scratch_read(void *run, void *file, uint64_t at, void *p, size_
 
 void cnk_executor_scratch_close(void *run, void *file) {
     executor_run *r = run;
-    const chronik_io *io = r->executor->rt->io;
+    cnk_executor_kept_close(r->executor, file);
+    r->scratch_files--;
+}
+
+int cnk_executor_kept_write(cnk_execution *x, void **file, uint64_t at, const void *p, size_t len, chronik_error *err) {
+    const cnk_executor *e = x->run->executor;
+    if (atomic_load(&e->scratch_bytes) + len > e->scratch_max / 2)
+        return cnk_error(err, CHRONIK_ENOSPC, 0, "half of sql.scratch.bytes is in use");
+    if (!*file) {
+        const int rc = cnk_executor_scratch_open(x->run, err, file);
+        if (rc) return rc;
+        x->run->scratch_files--;
+    }
+    return cnk_executor_scratch_write(x->run, *file, at, p, len, err);
+}
+
+void cnk_executor_kept_close(cnk_executor *e, void *file) {
+    const chronik_io *io = e->rt->io;
     scratch_file *f = file;
     io->disk_ops->close(io->disk, f->file);
     (void)io->disk_ops->unlink(io->disk, f->path, NULL); /* else the next start does */
-    atomic_fetch_sub(&r->executor->scratch_bytes, f->bytes);
-    r->scratch_files--;
+    atomic_fetch_sub(&e->scratch_bytes, f->bytes);
     cnk_free(f);
 }
