@@ -70,6 +70,11 @@ static bool read_create(sql_lexer *l, cnk_sql_command *c) {
     return c->select.len > 0;
 }
 
+static bool read_replace(sql_lexer *l, cnk_sql_command *c) {
+    c->replaces = true;
+    return !cnk_sql_lex_sees(*l, "IF NOT EXISTS") && read_create(l, c);
+}
+
 static bool read_drop(sql_lexer *l, cnk_sql_command *c) {
     c->verb = CNK_SQL_DROP_VIEW;
     c->lenient = cnk_sql_lex_take(l, "IF EXISTS");
@@ -78,6 +83,14 @@ static bool read_drop(sql_lexer *l, cnk_sql_command *c) {
 
 static bool read_alter(sql_lexer *l, cnk_sql_command *c) {
     if (!cnk_sql_lex_topic(l, &c->name)) return false;
+    if (cnk_sql_lex_take(l, "SET (")) {
+        c->verb = CNK_SQL_SET_OPTIONS;
+        return read_options(l, c);
+    }
+    if (cnk_sql_lex_take(l, "OWNER TO")) {
+        c->verb = CNK_SQL_SET_OWNER;
+        return cnk_sql_lex_take(l, "CURRENT_USER") || (cnk_sql_lex_topic(l, &c->owner) && c->owner.len > 0);
+    }
     if (cnk_sql_lex_take(l, "PAUSE"))
         c->verb = CNK_SQL_PAUSE_VIEW;
     else if (cnk_sql_lex_take(l, "RESUME"))
@@ -98,10 +111,13 @@ int cnk_sql_command_read(cnk_text text, chronik_error *err, cnk_sql_command *ret
         const char *verb, *head, *rest;
         bool (*read)(sql_lexer *l, cnk_sql_command *c);
     } forms[] = {
+        {"CREATE OR", "CREATE OR REPLACE MATERIALIZED VIEW", "name [WITH (option='value', ...)] AS SELECT ...",
+         read_replace},
         {"CREATE", "CREATE MATERIALIZED VIEW", "[IF NOT EXISTS] name [WITH (option='value', ...)] AS SELECT ...",
          read_create},
         {"DROP", "DROP MATERIALIZED VIEW", "[IF EXISTS] name", read_drop},
-        {"ALTER", "ALTER MATERIALIZED VIEW", "name PAUSE | RESUME | SKIP WINDOW", read_alter},
+        {"ALTER", "ALTER MATERIALIZED VIEW",
+         "name PAUSE | RESUME | SKIP WINDOW | SET (option='value', ...) | OWNER TO user", read_alter},
         {"SHOW", "SHOW", "VIEWS", read_show},
     };
     cnk_sql_command c = {.verb = CNK_SQL_SELECT};

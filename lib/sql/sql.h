@@ -193,13 +193,17 @@ typedef enum cnk_sql_verb {
     CNK_SQL_SHOW_VIEWS,
     CNK_SQL_PAUSE_VIEW,
     CNK_SQL_RESUME_VIEW,
-    CNK_SQL_SKIP_WINDOW
+    CNK_SQL_SKIP_WINDOW,
+    CNK_SQL_SET_OPTIONS,
+    CNK_SQL_SET_OWNER
 } cnk_sql_verb;
 
 typedef struct cnk_sql_command { /* its texts point into the statement, and lack their quotes */
     cnk_sql_verb verb;
     cnk_text name, select;
-    bool lenient; /* IF NOT EXISTS, IF EXISTS */
+    cnk_text owner; /* it has no bytes for CURRENT_USER */
+    bool lenient;   /* IF NOT EXISTS, IF EXISTS */
+    bool replaces;  /* OR REPLACE */
     struct {
         cnk_text name, value;
     } options[CNK_SQL_OPTIONS_MAX];

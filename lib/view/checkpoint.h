@@ -6,8 +6,10 @@
 
 #define VIEW_CHECKPOINT_HEADER "chronik.view"
 
+/* The state's `version` chooses the format. */
 void cnk_view_checkpoint_write(view_state *state, cnk_writer *to);
-/* Into a new state, which must be freed after an error too. ECORRUPT, EUNSUPPORTED (a later version), ENOMEM. */
+/* Into a new state, which must be freed after an error too. Until records are read, its `next_end_ms` is the
+ * stored one. ECORRUPT, EUNSUPPORTED (a later version), ENOMEM. */
 int cnk_view_checkpoint_read(view_state *state, cnk_text text);
 /* Reads the later of the last record's checkpoint and the group's; either may be empty. `output_end` is the committed
  * end of the view's topic. Errors as above; ENOTFOUND: there is none. */

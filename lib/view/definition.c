@@ -1,10 +1,13 @@
 /* See definition.h. */
 #include "view/definition.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+
 #include "base/error.h"
 #include "base/json_writer.h"
+#include "sql/usage.h"
 
-#define LENGTH_MAX_MS (INT64_C(3660) * 86400000)
 #define REFUSE(...) cnk_error(err, CHRONIK_EINVAL, 0, __VA_ARGS__)
 
 void cnk_view_definition_init(view_definition *d) {
@@ -21,7 +24,7 @@ const char *cnk_view_definition_copy(view_definition *d, cnk_text text) {
 }
 
 static bool read_length(cnk_text text, int64_t *ret_ms) {
-    return text.p && cnk_sql_duration_read(text, ret_ms) && *ret_ms <= LENGTH_MAX_MS;
+    return text.p && cnk_sql_duration_read(text, ret_ms) && *ret_ms <= VIEW_LENGTH_MAX_MS;
 }
 
 int cnk_view_rules_read_times(view_rules *rules, cnk_text grace, cnk_text idle, chronik_error *err) {
@@ -33,6 +36,17 @@ int cnk_view_rules_read_times(view_rules *rules, cnk_text grace, cnk_text idle, 
 
 static bool has_windows(const cnk_sql_table *t) { return t->kind != CNK_SQL_TOPIC && t->kind != CNK_SQL_LATEST; }
 
+bool cnk_view_follows(const view_rules *rules, const cnk_sql_table *t) {
+    return rules->kind == VIEW_PLAIN ? t->kind == CNK_SQL_TOPIC : has_windows(t);
+}
+
+static int copy_zone(view_definition *d, const time_zone *zone) {
+    const size_t bytes = sizeof *zone + zone->count * sizeof *zone->periods;
+    void *copy = cnk_arena_alloc(&d->arena, bytes);
+    d->rules.zone = copy ? memcpy(copy, zone, bytes) : NULL;
+    return copy ? 0 : CHRONIK_ENOMEM;
+}
+
 static int check_plain(const cnk_sql *sql, size_t topics, chronik_error *err) {
     const char *part = cnk_sql_spans_rows(sql);
     if (part)
@@ -42,7 +56,8 @@ static int check_plain(const cnk_sql *sql, size_t topics, chronik_error *err) {
     return topics == 1 ? 0 : REFUSE("a view without a window follows exactly one topic. Join others as latest(topic)");
 }
 
-int cnk_view_rules_read_windows(view_rules *rules, const cnk_sql *sql, chronik_error *err) {
+int cnk_view_definition_read_windows(view_definition *d, const cnk_sql *sql, chronik_error *err) {
+    view_rules *rules = &d->rules;
     const cnk_sql_table *t, *first = NULL;
     size_t topics = 0;
     for (size_t i = 0; (t = cnk_sql_table_at(sql, i)); i++) {
@@ -50,8 +65,9 @@ int cnk_view_rules_read_windows(view_rules *rules, const cnk_sql *sql, chronik_e
         if (!has_windows(t)) continue;
         if (first && (first->kind == CNK_SQL_SESSION || t->kind == CNK_SQL_SESSION))
             return REFUSE("a view with session() can have no other windows");
-        if (first && (first->size_ms != t->size_ms || first->step_ms != t->step_ms))
-            return REFUSE("all windows of a view need the same size and step. For joins across windows, use Kafka "
+        if (first && !cnk_sql_windows_are_same(first, t))
+            return REFUSE("all windows of a view need the same size and step, and the same offset and zone. For joins "
+                          "across windows, use Kafka "
                           "Streams or Flink");
         first = t;
     }
@@ -59,23 +75,35 @@ int cnk_view_rules_read_windows(view_rules *rules, const cnk_sql *sql, chronik_e
     if (!first) return check_plain(sql, topics, err);
     rules->size_ms = first->size_ms;
     rules->step_ms = rules->kind == VIEW_SESSIONS ? VIEW_STEP_MIN_MS : first->step_ms;
-    if (rules->step_ms < VIEW_STEP_MIN_MS || rules->size_ms > LENGTH_MAX_MS)
+    if (rules->step_ms < VIEW_STEP_MIN_MS || rules->size_ms > VIEW_LENGTH_MAX_MS)
         return REFUSE("a view's windows need a step of at least 1 second, and a size of at most 10 years");
     if (rules->kind == VIEW_WINDOWS &&
         (rules->size_ms % rules->step_ms || rules->size_ms / rules->step_ms > VIEW_STEPS_MAX))
         return REFUSE("the size of a view's windows must be 1 to %d whole steps", VIEW_STEPS_MAX);
-    return 0;
+    rules->offset_ms = first->offset_ms;
+    return first->zone ? copy_zone(d, first->zone) : 0;
+}
+
+static const char *shape_of(view_definition *d, const cnk_sql_table *table) {
+    cnk_writer w;
+    cnk_writer_growing(&w, 0);
+    cnk_sql_table_put_shape(table, &w);
+    const char *shape = w.error ? NULL : cnk_view_definition_copy(d, (cnk_text){(const char *)w.data, w.len});
+    cnk_writer_free(&w);
+    return shape;
 }
 
 int cnk_view_definition_of_statement(view_definition *d, const cnk_sql *sql, chronik_error *err) {
-    const int rc = cnk_view_rules_read_windows(&d->rules, sql, err);
+    const int rc = cnk_view_definition_read_windows(d, sql, err);
     for (const cnk_sql_table *from; rc == 0 && (from = cnk_sql_table_at(sql, d->table_count));) {
-        view_table *t = &d->tables[d->table_count++];
-        t->followed = d->rules.kind == VIEW_PLAIN ? from->kind == CNK_SQL_TOPIC : has_windows(from);
+        view_table *t = &d->tables[d->table_count];
+        t->slot = (uint32_t)d->table_count++;
+        t->followed = cnk_view_follows(&d->rules, from);
+        t->shape = shape_of(d, from);
         t->topic = cnk_view_definition_copy(d, cnk_text_of(from->topic));
         t->fields = cnk_arena_alloc(&d->arena, (from->field_count + 1) * sizeof *t->fields);
         t->field_count = from->field_count;
-        if (!t->topic || !t->fields) return CHRONIK_ENOMEM;
+        if (!t->topic || !t->fields || !t->shape) return CHRONIK_ENOMEM;
         for (size_t i = 0; i < t->field_count; i++)
             if (!(t->fields[i] = cnk_view_definition_copy(d, cnk_text_of(from->fields[i])))) return CHRONIK_ENOMEM;
     }
@@ -94,9 +122,26 @@ void cnk_view_definition_put_tables(const view_definition *d, cnk_writer *to) {
         cnk_json_array(to, "fields");
         for (size_t i = 0; i < t->field_count; i++) cnk_json_string(to, NULL, t->fields[i]);
         cnk_json_array_end(to);
+        if (t->followed) {
+            cnk_json_uint(to, "slot", t->slot);
+            cnk_json_uint(to, "since", (uint64_t)d->lineage.since[t->slot]);
+            cnk_json_string(to, "shape", t->shape);
+        }
         cnk_json_object_end(to);
     }
     cnk_json_array_end(to);
+}
+
+const view_table *cnk_view_definition_table(const view_definition *d, uint32_t slot) {
+    for (const view_table *t = d->tables; t < d->tables + d->table_count; t++)
+        if (t->followed && t->slot == slot) return t;
+    return NULL;
+}
+
+const view_table *cnk_view_definition_topic(const view_definition *d, const char *topic) {
+    for (const view_table *t = d->tables; t < d->tables + d->table_count; t++)
+        if (strcmp(t->topic, topic) == 0) return t;
+    return NULL;
 }
 
 static const cnk_json_value *member(const cnk_json_value *object, const char *name, cnk_json_type type) {
@@ -108,7 +153,14 @@ static int read_table(view_definition *d, const cnk_json_value *from) {
     const cnk_json_value *topic = member(from, "topic", CNK_JSON_STRING), *id = member(from, "id", CNK_JSON_STRING);
     const cnk_json_value *fields = member(from, "fields", CNK_JSON_ARRAY);
     if (!topic || !id || !fields || d->table_count == CNK_SQL_TABLES_MAX) return CHRONIK_EINVAL;
-    view_table *t = &d->tables[d->table_count++];
+    const cnk_json_value *slot = member(from, "slot", CNK_JSON_NUMBER), *since = member(from, "since", CNK_JSON_NUMBER);
+    const cnk_json_value *shape = member(from, "shape", CNK_JSON_STRING);
+    view_table *t = &d->tables[d->table_count];
+    t->slot = (uint32_t)(slot ? strtoul(slot->text.p, NULL, 10) : d->table_count);
+    if (t->slot >= CNK_SQL_TABLES_MAX) return CHRONIK_EINVAL;
+    if (since) d->lineage.since[t->slot] = strtoll(since->text.p, NULL, 10);
+    d->table_count++;
+    t->shape = shape ? shape->text.p : NULL;
     t->topic = topic->text.p;
     t->followed = member(from, "followed", CNK_JSON_TRUE) != NULL;
     t->fields = cnk_arena_alloc(&d->arena, (fields->count + 1) * sizeof *t->fields);
@@ -123,12 +175,24 @@ static cnk_text option(const cnk_meta_topic *topic, const char *name) {
     return cnk_text_of(value ? value : "");
 }
 
+int64_t cnk_view_number_of(const cnk_meta_topic *topic) { return strtoll(option(topic, CNK_VIEW_NUMBER).p, NULL, 10); }
+
+void cnk_view_owner_init(cnk_runtime_caller *caller, cnk_runtime *rt, const char *owner, const char *host) {
+    chronik_address peer = {0};
+    snprintf(peer.host, sizeof peer.host, "%s", host ? host : "");
+    if (owner && !*owner)
+        cnk_runtime_caller_init(caller, rt, NULL, NULL);
+    else
+        cnk_runtime_caller_init(caller, rt, owner ? owner : "User:ANONYMOUS", &peer);
+}
+
 int cnk_view_definition_of_topic(view_definition *d, const cnk_meta_topic *topic, chronik_error *err) {
     const cnk_text text = option(topic, VIEW_TABLES);
     const cnk_json_value *tables = NULL;
     d->query = cnk_view_definition_copy(d, option(topic, CNK_VIEW_QUERY));
-    d->start = cnk_view_definition_copy(d, option(topic, VIEW_START));
-    if (!d->query || !d->start) return CHRONIK_ENOMEM;
+    d->lineage.start = cnk_view_definition_copy(d, option(topic, VIEW_START));
+    d->lineage.number = cnk_view_number_of(topic);
+    if (!d->query || !d->lineage.start) return CHRONIK_ENOMEM;
     int rc = cnk_json_tree(text.p, text.len, &d->arena, NULL, &tables);
     for (const cnk_json_value *t = rc ? NULL : tables->first; t && rc == 0; t = t->next) rc = read_table(d, t);
     if (rc == CHRONIK_EINVAL) return REFUSE("this release cannot read the option " VIEW_TABLES);
@@ -141,7 +205,10 @@ int cnk_view_definition_check(const view_definition *d, const cnk_meta_image *im
     int partitions = 0;
     for (const view_table *t = d->tables; t < d->tables + d->table_count; t++) {
         const cnk_meta_topic *topic = cnk_meta_topic_by_id(image, &t->id);
-        if (!topic) return REFUSE("its source '%s' was deleted. Drop the view, and create it again", t->topic);
+        if (!topic)
+            return REFUSE("its source '%s' was deleted. Create that topic again, and RESUME; or change the query with "
+                          "CREATE OR REPLACE",
+                          t->topic);
         if (cnk_shard_may(owner, CNK_RIGHT_READ, topic) != 0)
             return REFUSE("its owner %s needs the permission READ on the topic '%s'", owner->principal.p, t->topic);
         if (topic->settings.view)

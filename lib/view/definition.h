@@ -5,13 +5,14 @@
 #include "base/json.h"
 #include "broker/broker.h"
 #include "meta/view_topic.h"
-#include "sql/sql.h"
-#include "view/state.h"
+#include "runtime/caller.h"
+#include "view/succession.h"
 
-#define VIEW_TABLES "view.tables" /* JSON: [{topic, id, followed, fields}], in the statement's order */
+#define VIEW_TABLES                                                                                                    \
+    "view.tables" /* JSON: [{topic, id, followed, fields, slot, since, shape}], in the statement's order */
 #define VIEW_GRACE "view.grace"
 #define VIEW_IDLE "view.idle"
-#define VIEW_START "view.start" /* the first checkpoint */
+#define VIEW_START "view.start" /* the first checkpoint with the present sources and windows */
 #define VIEW_OWNER "view.owner" /* empty: the admin key or the host program */
 #define VIEW_OWNER_HOST "view.owner.host"
 #define VIEW_FAILED "view.failed" /* the name of the run that failed */
@@ -20,14 +21,17 @@
 typedef struct view_table {
     const char *topic;
     cnk_uuid id;
-    bool followed; /* else each run reads all of it */
+    bool followed;     /* else each run reads all of it */
+    uint32_t slot;     /* the `table` of its inputs. It stays when a new query moves the table */
+    const char *shape; /* of its windows; NULL: the view is older than this member */
     const char **fields;
     size_t field_count;
 } view_table;
 
 typedef struct view_definition {
     cnk_arena arena; /* has all texts */
-    const char *query, *start;
+    const char *query;
+    view_lineage lineage;
     view_rules rules;
     view_table tables[CNK_SQL_TABLES_MAX];
     size_t table_count;
@@ -38,7 +42,7 @@ const char *cnk_view_definition_copy(view_definition *definition, cnk_text text)
 
 /* These fail with ENOMEM, or with EINVAL and a sentence. */
 int cnk_view_rules_read_times(view_rules *rules, cnk_text grace, cnk_text idle, chronik_error *err);
-int cnk_view_rules_read_windows(view_rules *rules, const cnk_sql *sql, chronik_error *err);
+int cnk_view_definition_read_windows(view_definition *definition, const cnk_sql *sql, chronik_error *err);
 int cnk_view_definition_of_statement(view_definition *definition, const cnk_sql *sql, chronik_error *err); /* no ids */
 int cnk_view_definition_of_topic(view_definition *definition, const cnk_meta_topic *topic,
                                  chronik_error *err); /* no windows */
@@ -47,5 +51,15 @@ int cnk_view_definition_check(const view_definition *definition, const cnk_meta_
                               chronik_error *err);
 
 void cnk_view_definition_put_tables(const view_definition *definition, cnk_writer *to);
+/* Returns the followed table with this slot, or NULL. */
+const view_table *cnk_view_definition_table(const view_definition *definition, uint32_t slot);
+/* Returns the first table of this topic, or NULL. */
+const view_table *cnk_view_definition_topic(const view_definition *definition, const char *topic);
+/* Returns true if a view with these rules follows that table of its statement. */
+bool cnk_view_follows(const view_rules *rules, const cnk_sql_table *table);
+
+int64_t cnk_view_number_of(const cnk_meta_topic *topic);
+/* Takes the values of the options view.owner and view.owner.host, which may be NULL. Shard 0's thread. */
+void cnk_view_owner_init(cnk_runtime_caller *caller, cnk_runtime *rt, const char *owner, const char *host);
 
 #endif

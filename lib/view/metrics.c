@@ -12,6 +12,7 @@ static const struct {
     {"chronik_view_late_records_total", "counter", "Records that came after their window had closed."},
     {"chronik_view_untimed_records_total", "counter", "Records without a time, or more than an hour ahead."},
     {"chronik_view_left_out_total", "counter", "Windows that were skipped, or whose records were deleted too early."},
+    {"chronik_view_unreadable_total", "counter", "Values that the view could not read, and took as NULL."},
 };
 
 static uint64_t value_of(const view_runner *r, size_t family) {
@@ -19,11 +20,12 @@ static uint64_t value_of(const view_runner *r, size_t family) {
     const bool paused = r->told || (topic && cnk_meta_topic_config(topic, CNK_VIEW_PAUSED));
     const uint64_t values[] = {paused,
                                r->waiting,
-                               (uint64_t)r->closed_ms / 1000,
+                               (uint64_t)cnk_view_max(r->closed_ms, 0) / 1000,
                                r->rows,
                                r->counts.late,
                                r->counts.untimed,
-                               r->counts.left_out};
+                               r->counts.left_out,
+                               r->counts.unreadable};
     return values[family];
 }
 

@@ -3,6 +3,7 @@
  *     begin_round ─► inspect, load ─► ask_bounds ─► proceed ─► commit ─► rest ─► begin_round
  *                    (only once)                     │  ▲
  *                                          fetch, probe; or run, produce
+ *                                          or, for a shared pass: fetch, probe, seal
  *
  * A failure leads back to begin_round. If it may have touched the state, the runner forgets it and loads again (V6). */
 #include "view/runner.h"
@@ -13,7 +14,8 @@
 #include "base/backoff.h"
 #include "base/error.h"
 #include "runtime/state.h"
-#include "view/progress.h"
+#include "view/counts.h"
+#include "view/pass.h"
 #include "view/round.h"
 #include "view/sources.h"
 #include "view/statement.h"
@@ -21,6 +23,7 @@
 enum {
     ROUND_MIN_MS = 100,
     COMMIT_MS = 10000,
+    NEWS_MS = 60000,        /* between two reports of losses in the log */
     CLOCK_CHECK_MS = 60000, /* the wall clock may be set while a window waits for it */
     RETRY_MAX_MS = 2000,
     LIMIT_TRIES = 5, /* other queries may have taken the memory or the scratch space */
@@ -35,6 +38,11 @@ static const cnk_meta_topic *topic_of(const view_runner *r) {
     return cnk_meta_topic_by_id(cnk_shard_image(r->task.shard), &r->id);
 }
 
+static bool is_paused(const cnk_meta_topic *topic) { return !topic || cnk_meta_topic_config(topic, CNK_VIEW_PAUSED); }
+static bool is_altered(const view_runner *r, const cnk_meta_topic *topic) {
+    return topic && cnk_view_number_of(topic) != r->number;
+}
+
 static void forget(view_runner *r) {
     for (size_t i = 0; i < CNK_SQL_TABLES_MAX; i++) {
         cnk_sql_probe_free(r->probes[i]);
@@ -46,6 +54,7 @@ static void forget(view_runner *r) {
     cnk_writer_free(&r->batch);
     cnk_arena_free(&r->definition.arena);
     cnk_view_definition_init(&r->definition);
+    cnk_view_state_init(&r->state, &r->definition.rules);
     r->loaded = false;
 }
 
@@ -80,7 +89,7 @@ static void fail(view_runner *r) {
     snprintf(reason, sizeof reason, "%s%s%s", r->run, r->run[0] ? ": " : "", t->err.text);
     r->failures++;
     cnk_view_round_interrupt(&r->state);
-    if (topic && is_lasting(r, t->err.code)) {
+    if (topic && !is_altered(r, topic) && is_lasting(r, t->err.code)) {
         if (!r->told) cnk_runtime_log(t->rt, CHRONIK_LOG_ERROR, "view %s pauses: %s", r->name, reason);
         r->told = true;
         cnk_view_task_mark(t, topic, reason, r->run[0] ? r->run : NULL, NULL, back_off);
@@ -115,6 +124,7 @@ static void rest(view_runner *r) {
     const int64_t now_ms = cnk_view_task_now_ms(t), wait_ms = cnk_view_round_wait_ms(&r->state);
     int64_t at_ms = wait_ms == VIEW_NEVER ? VIEW_NEVER : r->round_ms + cnk_view_min(wait_ms, CLOCK_CHECK_MS);
     if (r->uncommitted) at_ms = cnk_view_min(at_ms, r->commit_ms + COMMIT_MS);
+    if (r->has_news) at_ms = cnk_view_min(at_ms, r->news_ms + NEWS_MS);
     if (!cnk_view_watches_arm(&r->watches, &t->bounds) || r->changed) at_ms = 0;
     at_ms = cnk_view_max(at_ms, r->round_ms + ROUND_MIN_MS);
     succeed(r);
@@ -127,6 +137,15 @@ static void on_committed(view_task *t) {
     r->uncommitted = t->err.code != 0;
     r->commit_ms = cnk_view_task_now_ms(t);
     rest(r);
+}
+
+static void end_round(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    if (cnk_view_pass_end(r, end_round)) return;
+    if (r->uncommitted && cnk_view_task_now_ms(t) >= r->commit_ms + COMMIT_MS)
+        cnk_view_progress_commit(&r->progress, on_committed);
+    else
+        rest(r);
 }
 
 /* ---- reading and running -------------------------------------------------------------------------------------------- */
@@ -172,20 +191,52 @@ static void on_probed(view_task *t) {
 
 static void on_fetched(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
-    if (t->err.code != 0) cnk_view_task_release(t);
-    if (!retry_on_error(r, t->err.code)) cnk_view_statement_probe(r, on_probed);
+    const int rc =
+        t->err.code == 0 && t->fetch.deleted ? CHRONIK_EOFFSETRANGE : t->err.code; /* the next round counts the loss */
+    if (rc != 0) cnk_view_task_release(t);
+    if (!retry_on_error(r, rc)) cnk_view_statement_probe(r, on_probed);
+}
+
+static void fetch(view_runner *r, int64_t offset) {
+    cnk_view_task_fetch(&r->task, &r->task.bounds.parts[r->reading - r->state.inputs], offset, on_fetched);
+}
+
+static void on_sealed(view_task *t) {
+    if (!retry_on_error(cnk_view_runner_of(t), t->err.code)) proceed(t);
+}
+
+static void fill_spool(view_runner *r) {
+    r->reading = cnk_view_pass_unread(r);
+    if (r->reading && !cnk_view_spool_is_full(&r->pass.spool))
+        fetch(r, r->reading->unspooled.from);
+    else
+        cnk_view_pass_seal(r, on_sealed);
+}
+
+static void count(view_runner *r, uint64_t *metric, uint64_t before, uint64_t now) {
+    if (now <= before) return;
+    *metric += now - before;
+    r->has_news = true;
+}
+
+static void log_sentence(void *runner, const char *sentence) {
+    cnk_runtime_log(((view_runner *)runner)->task.rt, CHRONIK_LOG_WARN, "%s", sentence);
 }
 
 static void take_counts(view_runner *r) {
-    view_counts *counts = &r->state.counts;
-    if (counts->left_out > 0 && r->counts.left_out == 0)
-        cnk_runtime_log(r->task.rt, CHRONIK_LOG_WARN,
-                        "view %s leaves out results, because records were skipped or were deleted too early", r->name);
-    r->counts.late += counts->late;
-    r->counts.untimed += counts->untimed;
-    r->counts.left_out += counts->left_out;
-    r->closed_ms = cnk_view_max(r->state.closed_ms, 0);
-    *counts = (view_counts){0};
+    const view_counts *now = &r->state.counts;
+    count(r, &r->counts.late, r->shown.late, now->late);
+    count(r, &r->counts.untimed, r->shown.untimed, now->untimed);
+    count(r, &r->counts.unreadable, r->shown.unreadable, now->unreadable);
+    count(r, &r->counts.left_out, r->shown.left_out, now->left_out);
+    r->has_news |= now->unseen_len > r->shown.unseen_len;
+    r->shown = *now;
+    r->closed_ms = r->state.closed_ms;
+    r->has_shown = true;
+    if (!r->has_news || cnk_view_task_now_ms(&r->task) < r->news_ms + NEWS_MS) return;
+    cnk_view_counts_tell(now, r->name, &r->state.rules, log_sentence, r);
+    r->news_ms = cnk_view_task_now_ms(&r->task);
+    r->has_news = false;
 }
 
 static void proceed(view_task *t) {
@@ -193,18 +244,18 @@ static void proceed(view_task *t) {
     const cnk_meta_topic *topic = topic_of(r);
     CNK_ASSERT(r->loaded);
     take_counts(r);
-    if (!topic || cnk_meta_topic_config(topic, CNK_VIEW_PAUSED)) {
+    if (is_paused(topic) || is_altered(r, topic)) {
         cnk_view_task_continue(t, 0, begin_round);
+    } else if (r->pass.filling) {
+        fill_spool(r);
     } else if (cnk_view_round_is_due(&r->state)) {
         r->uncommitted = true;
         cnk_view_statement_run(r, on_run);
     } else if ((r->reading = cnk_view_round_unread(&r->state))) {
         r->uncommitted = true;
-        cnk_view_task_fetch(t, &t->bounds.parts[r->reading - r->state.inputs], r->reading->position, on_fetched);
-    } else if (r->uncommitted && cnk_view_task_now_ms(t) >= r->commit_ms + COMMIT_MS) {
-        cnk_view_progress_commit(r, on_committed);
+        fetch(r, r->reading->position);
     } else {
-        rest(r);
+        end_round(t);
     }
 }
 
@@ -218,7 +269,8 @@ static int observe(view_runner *r, view_input *in, const cnk_service_bound *b) {
                                 cnk_view_task_now_ms(&r->task)};
     if (cnk_view_round_observe(&r->state, in, &bounds)) return 0;
     return cnk_error(&r->task.err, CHRONIK_EINVAL, 0,
-                     "partition %d of '%s' has lost records that the view has read. Drop the view, and create it again",
+                     "partition %d of '%s' has lost records that the view has read. ALTER the view with SET "
+                     "(start='earliest') or 'latest', and RESUME",
                      (int)in->partition, topic->name);
 }
 
@@ -232,13 +284,26 @@ static void on_bounds(view_task *t) {
 
 static void ask_bounds(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
-    if (reload_on_error(r, t->err.code)) return;
-    r->loaded = true;
+    r->state.version = cnk_shard_image(t->shard)->features[CNK_FEATURE_VIEWS] >= 2 ? 2 : 1;
     r->state.now_ms = r->round_ms = cnk_view_task_now_ms(t);
     r->state.wall_ms = t->loop->ops->wall_ms(t->loop->self);
     t->bounds.context = &r->owner.context;
     const int rc = cnk_view_sources_list(&r->definition, cnk_shard_image(t->shard), &r->state, &t->bounds, &t->err);
-    if (!reload_on_error(r, rc)) cnk_view_task_bounds(t, on_bounds);
+    if (!(rc == CHRONIK_EINVAL ? retry_on_error(r, rc) : reload_on_error(r, rc))) cnk_view_task_bounds(t, on_bounds);
+}
+
+/* A checkpoint of version 1 has no counts, so the runner goes on with its own. */
+static void on_loaded(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    if (reload_on_error(r, t->err.code)) return;
+    if (r->state.version == 1) r->state.counts = r->shown;
+    r->shown = r->state.counts;
+    const int rc = cnk_view_succeed(&r->state, &r->definition.lineage);
+    if (rc == CHRONIK_EAGAIN) cnk_error(&t->err, rc, 0, "this node does not know its newest definition yet");
+    if (reload_on_error(r, rc)) return;
+    r->loaded = true;
+    take_counts(r);
+    ask_bounds(t);
 }
 
 static void on_inspected(view_task *t) {
@@ -248,31 +313,56 @@ static void on_inspected(view_task *t) {
     cnk_view_state_init(&r->state, &r->definition.rules);
     r->uncommitted = true;
     r->span = FIRST_SPAN;
-    cnk_view_progress_load(r, ask_bounds);
+    cnk_view_progress_load(&r->progress, on_loaded);
 }
 
-static void begin_round(view_task *t) {
-    view_runner *r = cnk_view_runner_of(t);
+static void load(view_runner *r, const cnk_meta_topic *topic) {
+    view_task *t = &r->task;
+    r->number = cnk_view_number_of(topic);
+    cnk_view_owner_init(&r->owner, t->rt, cnk_meta_topic_config(topic, VIEW_OWNER),
+                        cnk_meta_topic_config(topic, VIEW_OWNER_HOST));
+    int rc = cnk_view_definition_of_topic(&r->definition, topic, &t->err);
+    if (rc == 0) rc = cnk_view_definition_check(&r->definition, cnk_shard_image(t->shard), &r->owner.context, &t->err);
+    if (!reload_on_error(r, rc < 0 ? rc : 0)) cnk_view_statement_inspect(r, on_inspected);
+}
+
+static void go_on(view_runner *r) {
     const cnk_meta_topic *topic = topic_of(r);
-    cnk_view_statement_decoding_end(r);
-    r->changed = false;
-    r->run[0] = 0;
-    if (!topic || cnk_meta_topic_config(topic, CNK_VIEW_PAUSED)) {
+    if (is_altered(r, topic)) forget(r);
+    if (is_paused(topic)) {
         r->waiting = r->told = false;
         r->failures = 0;
         cnk_view_round_interrupt(&r->state);
-        cnk_view_task_sleep(t, -1, begin_round);
+        cnk_view_task_sleep(&r->task, r->changed ? ROUND_MIN_MS : -1, begin_round);
         return;
     }
     const char *skip = cnk_meta_topic_config(topic, VIEW_SKIP);
     snprintf(r->skip, sizeof r->skip, "%s", skip ? skip : "");
-    if (r->loaded) {
-        ask_bounds(t);
-        return;
-    }
-    int rc = cnk_view_definition_of_topic(&r->definition, topic, &t->err);
-    if (rc == 0) rc = cnk_view_definition_check(&r->definition, cnk_shard_image(t->shard), &r->owner.context, &t->err);
-    if (!reload_on_error(r, rc < 0 ? rc : 0)) cnk_view_statement_inspect(r, on_inspected);
+    if (r->loaded)
+        ask_bounds(&r->task);
+    else
+        load(r, topic);
+}
+
+static void on_saved(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    r->uncommitted = t->err.code != 0;
+    go_on(r);
+}
+
+/* Before a pause or a new definition the group gets the checkpoint, which SHOW VIEWS and the next load read. */
+static void begin_round(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    const cnk_meta_topic *topic = topic_of(r);
+    if (cnk_view_pass_end(r, begin_round)) return;
+    cnk_view_statement_decoding_end(r);
+    r->changed = false;
+    r->run[0] = 0;
+    if (r->loaded && topic && (is_paused(topic) || is_altered(r, topic)) &&
+        (r->uncommitted || cnk_view_progress_is_lost(&r->progress)))
+        cnk_view_progress_commit(&r->progress, on_saved);
+    else
+        go_on(r);
 }
 
 /* ---- its life ------------------------------------------------------------------------------------------------------- */
@@ -285,20 +375,14 @@ void cnk_view_runner_wake(view_runner *r) {
 
 static void on_watch(view_watches *watches) { cnk_view_runner_wake(CNK_CONTAINER(watches, view_runner, watches)); }
 
-static void set_owner(view_runner *r, const cnk_meta_topic *topic) {
-    const char *owner = cnk_meta_topic_config(topic, VIEW_OWNER), *host = cnk_meta_topic_config(topic, VIEW_OWNER_HOST);
-    const bool is_user = !owner || *owner;
-    chronik_address peer = {0};
-    snprintf(peer.host, sizeof peer.host, "%s", host ? host : "");
-    cnk_runtime_caller_init(&r->owner, r->task.rt,
-                            !is_user ? NULL
-                            : owner  ? owner
-                                     : "User:ANONYMOUS",
-                            is_user ? &peer : NULL);
+const view_runner *cnk_view_runner_find(const cnk_views *v, const cnk_uuid *id) {
+    CNK_LIST_EACH (link, &v->runners)
+        if (cnk_uuid_equal(&CNK_CONTAINER(link, view_runner, link)->id, id))
+            return CNK_CONTAINER(link, view_runner, link);
+    return NULL;
 }
 
 int cnk_view_runner_start(cnk_views *views, const cnk_meta_topic *topic) {
-    char id[CNK_UUID_TEXT_SIZE];
     view_runner *r = cnk_calloc(1, sizeof *r);
     if (!r || cnk_view_task_open(&r->task, views->rt) != 0) {
         cnk_free(r);
@@ -307,11 +391,10 @@ int cnk_view_runner_start(cnk_views *views, const cnk_meta_topic *topic) {
     r->views = views;
     r->id = topic->id;
     r->commit_ms = -COMMIT_MS;
-    cnk_uuid_format(&r->id, id);
-    snprintf(r->group, sizeof r->group, CNK_COORD_VIEW_GROUP "%s", id);
+    r->news_ms = -NEWS_MS;
     snprintf(r->name, sizeof r->name, "%s", topic->name);
-    set_owner(r, topic);
-    cnk_arena_init(&r->offsets, 4096, 0);
+    cnk_view_progress_init(&r->progress, &r->task, &r->id, &r->definition, &r->state);
+    cnk_view_pass_init(r);
     cnk_view_definition_init(&r->definition);
     cnk_view_state_init(&r->state, &r->definition.rules);
     cnk_view_watches_init(&r->watches, r->task.shard, on_watch);
@@ -327,18 +410,18 @@ static void destroy(view_task *t) {
         return;
     }
     forget(r);
-    cnk_writer_free(&r->checkpoint);
-    cnk_arena_free(&r->offsets);
+    cnk_view_progress_free(&r->progress);
     cnk_view_task_close(t);
     cnk_free(r);
 }
 
 static void leave(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
+    if (cnk_view_pass_end(r, leave)) return;
     if (topic_of(r))
         destroy(t);
     else
-        cnk_view_progress_delete(r, destroy);
+        cnk_view_progress_delete(&r->progress, destroy);
 }
 
 void cnk_view_runner_retire(view_runner *r) {

@@ -2,12 +2,20 @@
 #ifndef CNK_VIEW_RUNNER_H
 #define CNK_VIEW_RUNNER_H
 
-#include "view/definition.h"
-#include "view/task.h"
+#include "view/progress.h"
+#include "view/spool.h"
 #include "view/views.h"
 #include "view/watches.h"
 
 enum { VIEW_RUN_NAME_BYTES = 96 };
+
+typedef struct view_pass { /* the pass that due windows share (V19) */
+    view_spool spool;
+    void *file; /* NULL: none */
+    bool filling, ready;
+    int64_t end_ms; /* of the last window for which it was decided whether to share */
+    size_t windows, windows_max;
+} view_pass;
 
 typedef struct view_runner {
     view_task task;
@@ -26,25 +34,25 @@ typedef struct view_runner {
     view_counts counts;            /* these three are for the metrics */
     uint64_t rows;
     int64_t closed_ms;
-
-    /* progress.c's */
-    view_step *after;
-    char group[sizeof CNK_COORD_VIEW_GROUP + CNK_UUID_TEXT_SIZE];
-    cnk_arena offsets;
-    int64_t look_back;
+    int64_t number;           /* of the definition that it runs, or has tried to load */
+    view_counts shown;        /* a copy of the state's, for SHOW VIEWS */
+    bool has_shown, has_news; /* has_news: the log lacks some of these counts */
+    int64_t news_ms;          /* monotonic: when the log last got them */
+    view_progress progress;
 
     /* borrowed by jobs and executions */
     view_definition definition;
     view_state state;
-    cnk_writer checkpoint;
-    cnk_sql_probe *probes[CNK_SQL_TABLES_MAX];
+    view_pass pass;
+    cnk_sql_probe *probes[CNK_SQL_TABLES_MAX]; /* by their slots */
     view_input *reading;
     cnk_decode_session session; /* of the probes in this round */
     char *value_schema;         /* of the table that the task's decoder reads */
     uint32_t decoded_table;
-    bool needs_schema; /* the probe has ended early for one */
-    const cnk_sql *sql;
-    int64_t span; /* of cnk_view_round_choose */
+    bool needs_schema;                                 /* the probe has ended early for one */
+    const cnk_sql_table *followed[CNK_SQL_TABLES_MAX]; /* of the present statement, by the definition's order */
+    int64_t end_ms;                                    /* of the present run's window */
+    int64_t span;                                      /* of cnk_view_round_choose */
     cnk_writer batch;
     int64_t batch_offset;
     chronik_error run_error;        /* of the run after those of the batch */
@@ -54,6 +62,8 @@ typedef struct view_runner {
 
 static inline view_runner *cnk_view_runner_of(view_task *task) { return CNK_CONTAINER(task, view_runner, task); }
 
+/* Returns the runner of this view, or NULL if another node runs it. */
+const view_runner *cnk_view_runner_find(const cnk_views *views, const cnk_uuid *id);
 int cnk_view_runner_start(cnk_views *views, const cnk_meta_topic *topic); /* ENOMEM */
 void cnk_view_runner_wake(view_runner *runner);
 void cnk_view_runner_retire(view_runner *runner); /* it leaves the list at once, and frees itself later */

@@ -19,7 +19,7 @@ typedef struct session_key {
 typedef struct session {
     cnk_list link, key_link;
     session_key *key;
-    int64_t start_ms, end_ms;
+    int64_t start_ms, end_ms, arrived_ms;
     member *members;
     size_t count, capacity;
 } session;
@@ -98,11 +98,13 @@ static int add(view_state *s, view_input *in, int64_t offset, int64_t ms, cnk_te
     }
     x->start_ms = cnk_view_min(x->start_ms, ms);
     x->end_ms = cnk_view_max(x->end_ms, ms + s->rules.size_ms);
+    x->arrived_ms = s->now_ms;
     int rc = append(s, x, &(member){(size_t)(in - s->inputs), offset}, 1);
     session *older = session_at(k, x->key_link.next);
     if (rc != 0 || !older || older->end_ms <= ms) return rc;
     rc = append(s, older, x->members, x->count); /* the record fills the gap between the two */
     older->end_ms = x->end_ms;
+    older->arrived_ms = x->arrived_ms;
     session_free(s, x);
     return rc;
 }
@@ -116,7 +118,16 @@ static int64_t next_end(const view_state *s) {
         const session *x = CNK_CONTAINER(link, session, link);
         if (is_open(s, x)) end_ms = cnk_view_min(end_ms, x->end_ms);
     }
-    return end_ms == VIEW_NEVER ? VIEW_NEVER : cnk_view_floor(end_ms - 1, s->rules.step_ms) + s->rules.step_ms;
+    return end_ms == VIEW_NEVER ? VIEW_NEVER : cnk_view_step_after(&s->rules, end_ms - 1);
+}
+
+static int64_t arrived(const view_state *s, int64_t end_ms) {
+    int64_t last_ms = -VIEW_NEVER;
+    CNK_LIST_EACH (link, &s->sessions) {
+        const session *x = CNK_CONTAINER(link, session, link);
+        if (is_open(s, x) && x->end_ms <= end_ms) last_ms = cnk_view_max(last_ms, x->arrived_ms);
+    }
+    return last_ms;
 }
 
 static bool is_whole(const view_state *s, const session *x) {
@@ -166,6 +177,6 @@ static void lower_firsts(view_state *s) {
 }
 
 const view_windows *cnk_view_sessions(void) {
-    static const view_windows sessions = {add, next_end, choose, drop, lower_firsts};
+    static const view_windows sessions = {add, next_end, arrived, choose, drop, lower_firsts};
     return &sessions;
 }

@@ -22,8 +22,30 @@ view_input *cnk_view_input_add(view_state *s, uint32_t table, int32_t partition)
         cnk_map_put(&s->places, key_of(table, partition), (void *)(uintptr_t)(s->input_count + 1)) != 0)
         return NULL;
     in = &s->inputs[s->input_count++];
-    *in = (view_input){.table = table, .partition = partition, .max_ms = -VIEW_NEVER, .quiet_since_ms = VIEW_NEVER};
+    *in = (view_input){.table = table,
+                       .partition = partition,
+                       .max_ms = -VIEW_NEVER,
+                       .time_ms = -VIEW_NEVER,
+                       .ahead_ms = -VIEW_NEVER,
+                       .quiet_since_ms = VIEW_NEVER};
     return in;
+}
+
+int cnk_view_inputs_remove(view_state *s, uint32_t table) {
+    size_t kept = 0;
+    for (size_t i = 0; i < s->input_count; i++) {
+        if (s->inputs[i].table == table)
+            cnk_free(s->inputs[i].hidden.at);
+        else
+            s->inputs[kept++] = s->inputs[i];
+    }
+    s->input_count = kept;
+    cnk_map_free(&s->places);
+    for (size_t i = 0; i < kept; i++)
+        if (cnk_map_put(&s->places, key_of(s->inputs[i].table, s->inputs[i].partition), (void *)(uintptr_t)(i + 1)) !=
+            0)
+            return CHRONIK_ENOMEM;
+    return 0;
 }
 
 int cnk_view_ranges_add(view_ranges *r, view_range range) {

@@ -6,7 +6,10 @@
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "executor/host.h"
+#include "sql/usage.h"
 #include "view/checkpoint.h"
+#include "view/counts.h"
+#include "view/pass.h"
 #include "view/round.h"
 #include "view/rows.h"
 
@@ -17,14 +20,17 @@ static view_runner *runner_of(cnk_execution *x) { return CNK_CONTAINER(x, view_r
 /* ---- the statement's tables ------------------------------------------------------------------------------------------ */
 
 /* NULL: the table is read whole. */
+static const view_table *followed_as(const view_runner *r, const cnk_sql_table *table) {
+    for (size_t i = 0; i < r->definition.table_count; i++)
+        if (r->followed[i] == table) return &r->definition.tables[i];
+    return NULL;
+}
+
 static const view_ranges *chosen_of(const view_runner *r, const cnk_sql_table *table, int32_t partition) {
     static const view_ranges none;
-    for (uint32_t t = 0; t < r->definition.table_count; t++) {
-        if (!r->definition.tables[t].followed || cnk_sql_table_at(r->sql, t) != table) continue;
-        const view_input *in = cnk_view_input_find(&r->state, t, partition);
-        return in ? &in->chosen : &none;
-    }
-    return NULL;
+    const view_table *t = followed_as(r, table);
+    const view_input *in = t ? cnk_view_input_find(&r->state, t->slot, partition) : NULL;
+    return in ? &in->chosen : t ? &none : NULL;
 }
 
 static void range(cnk_execution *x, const cnk_sql_table *table, int32_t partition, int64_t *from, int64_t *to) {
@@ -40,46 +46,67 @@ static bool skips(cnk_execution *x, const cnk_sql_table *table, int32_t partitio
 }
 
 static const char *field(cnk_execution *x, const char *topic, size_t n) {
-    const view_definition *d = &runner_of(x)->definition;
-    for (const view_table *t = d->tables; t < d->tables + d->table_count; t++)
-        if (strcmp(t->topic, topic) == 0) return n < t->field_count ? t->fields[n] : NULL;
-    return NULL;
+    const view_table *t = cnk_view_definition_topic(&runner_of(x)->definition, topic);
+    return t && n < t->field_count ? t->fields[n] : NULL;
 }
 
-/* The topics that are only looked up may come in any order. */
-static bool is_stored(const view_definition *d, size_t place, const cnk_sql_table *t) {
-    for (size_t i = 0; i < d->table_count; i++)
-        if (strcmp(t->topic, d->tables[i].topic) == 0 &&
-            (i == place || (!d->tables[i].followed && !d->tables[place].followed)))
-            return true;
-    return false;
+static int stock_open(cnk_execution *x, const cnk_sql_table *table, void **ret_reader) {
+    view_runner *r = runner_of(x);
+    const view_table *t = r->pass.ready ? followed_as(r, table) : NULL;
+    if (!t) return 0;
+    const view_spool_reader reader = {.spool = &r->pass.spool,
+                                      .table = t->slot,
+                                      .start_ms = cnk_view_start_of(&r->state.rules, r->end_ms),
+                                      .end_ms = r->end_ms};
+    *ret_reader = cnk_memdup(&reader, sizeof reader);
+    return *ret_reader ? 0 : CHRONIK_ENOMEM;
 }
 
-/* A name in the statement may come to mean another topic. */
-static int prepare(view_runner *r, cnk_sql_request request, chronik_error *err, cnk_sql **ret_sql) {
+static int stock_next(void *reader, chronik_error *err, int32_t *ret_partition, cnk_record *ret_record) {
+    return cnk_view_spool_next(reader, err, ret_partition, ret_record);
+}
+
+static void stock_close(void *reader) {
+    cnk_view_spool_reader_free(reader);
+    cnk_free(reader);
+}
+
+/* Pairs the followed tables of the statement with those of the definition. A name may have come to mean another topic. */
+static int match_tables(view_runner *r, const cnk_sql *sql, chronik_error *err) {
     const view_definition *d = &r->definition;
-    request.text = cnk_text_of(d->query);
+    const cnk_sql_table *table;
+    bool same = true;
+    size_t at = 0;
+    for (size_t n = 0; same && (table = cnk_sql_table_at(sql, n)); n++) {
+        same = cnk_view_definition_topic(d, table->topic) != NULL;
+        if (!cnk_view_follows(&d->rules, table)) continue;
+        while (at < d->table_count && !d->tables[at].followed) at++;
+        same = at < d->table_count && strcmp(table->topic, d->tables[at].topic) == 0;
+        if (same) r->followed[at++] = table;
+    }
+    while (same && at < d->table_count) same = !d->tables[at++].followed;
+    return same ? 0
+                : cnk_error(err, CHRONIK_EINVAL, 0,
+                            "its query names other topics than at its creation. Mend it with CREATE OR REPLACE");
+}
+
+static int prepare(view_runner *r, cnk_sql_request request, chronik_error *err, cnk_sql **ret_sql) {
+    request.text = cnk_text_of(r->definition.query);
     request.dialect = CNK_SQL_UNTYPED;
     request.may_restart = true;
-    const int rc = cnk_executor_prepare(&r->task.execution, request, err, ret_sql);
-    if (rc != 0) return rc;
-    r->sql = *ret_sql;
-    for (size_t i = 0; i <= d->table_count; i++) {
-        const cnk_sql_table *t = cnk_sql_table_at(r->sql, i);
-        if (i < d->table_count ? !t || !is_stored(d, i, t) : t != NULL)
-            return cnk_error(err, CHRONIK_EINVAL, 0,
-                             "its query names other topics than at its creation. Drop the view, and create it again");
-    }
-    return 0;
+    memset(r->followed, 0, sizeof r->followed);
+    return cnk_executor_prepare(&r->task.execution, request, err, ret_sql);
 }
 
 static void execute(view_runner *r, int (*work)(cnk_execution *x, chronik_error *err), view_step *next) {
+    static const cnk_executor_stock stock = {stock_open, stock_next, stock_close};
     r->task.execution = (cnk_execution){.caller = &r->owner,
                                         .for_view = true,
                                         .work = work,
                                         .range = range,
                                         .skips = r->state.rules.kind == VIEW_SESSIONS ? skips : NULL,
-                                        .field = field};
+                                        .field = field,
+                                        .stock = &stock};
     cnk_view_task_execute(&r->task, r->views->executor, next);
 }
 
@@ -104,9 +131,10 @@ static int inspect(cnk_execution *x, chronik_error *err) {
     cnk_sql *sql = NULL;
     int rc = note_begin(r, err);
     if (rc == 0) rc = prepare(r, (cnk_sql_request){0}, err, &sql);
-    if (rc == 0) rc = cnk_view_rules_read_windows(&d->rules, sql, err);
+    if (rc == 0) rc = cnk_view_definition_read_windows(d, sql, err);
+    if (rc == 0) rc = match_tables(r, sql, err);
     for (size_t i = 0; i < d->table_count && rc == 0 && d->rules.kind != VIEW_PLAIN; i++)
-        if (d->tables[i].followed) rc = cnk_sql_probe_new(cnk_sql_table_at(sql, i), &r->probes[i]);
+        if (d->tables[i].followed) rc = cnk_sql_probe_new(r->followed[i], &r->probes[d->tables[i].slot]);
     cnk_sql_free(sql);
     note_end(r);
     return rc;
@@ -114,29 +142,38 @@ static int inspect(cnk_execution *x, chronik_error *err) {
 
 void cnk_view_statement_inspect(view_runner *r, view_step *next) { execute(r, inspect, next); }
 
+static void advance(view_runner *r, int64_t offset) {
+    if (r->pass.filling)
+        r->reading->unspooled.from = cnk_view_max(r->reading->unspooled.from, offset);
+    else
+        cnk_view_round_advance(&r->state, r->reading, offset);
+}
+
 /* EAGAIN: the next probe begins with this record. */
 static int probe_record(view_task *t, const cnk_record *record) {
     view_runner *r = cnk_view_runner_of(t);
     int64_t ms = 0;
     cnk_text key = {0};
     const cnk_record *decoded = record;
-    const bool turn_over = t->decoder.work > CNK_DECODE_JOB_WORK;
+    const bool turn_over =
+        t->decoder.work > CNK_DECODE_JOB_WORK || (r->pass.filling && cnk_view_spool_is_full(&r->pass.spool));
     const int rc = turn_over ? 0 : cnk_decoder_decode(&t->decoder, record, &decoded);
     r->needs_schema = rc == CHRONIK_EAGAIN;
     if (turn_over || r->needs_schema || t->decoder.schemas.unavailable) {
-        cnk_view_round_advance(&r->state, r->reading, record->offset);
+        advance(r, record->offset);
         return CHRONIK_EAGAIN;
     }
     const int timed =
         rc ? rc : cnk_sql_probe_read(r->probes[r->reading->table], r->reading->partition, record, decoded, &ms, &key);
-    return timed < 0 ? timed
-                     : cnk_view_round_record(&r->state, r->reading, record->offset, timed ? ms : VIEW_NEVER, key);
+    if (timed < 0) return timed;
+    if (r->pass.filling) return timed ? cnk_view_pass_add(r, record, ms) : 0;
+    return cnk_view_round_record(&r->state, r->reading, record->offset, timed ? ms : VIEW_NEVER, key);
 }
 
 static int probe(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
-    const int rc = cnk_view_task_records(t, r->reading->end, probe_record);
-    if (rc == 0) cnk_view_round_advance(&r->state, r->reading, t->fetch.next);
+    const int rc = cnk_view_task_records(t, r->pass.filling ? r->reading->unspooled.to : r->reading->end, probe_record);
+    if (rc == 0) advance(r, t->fetch.next);
     if (rc == 0) (void)cnk_view_round_is_due(&r->state); /* so the shard need not search for the next window */
     if (rc != CHRONIK_ETOOLARGE) return rc == CHRONIK_EAGAIN ? 0 : rc;
     snprintf(r->run, sizeof r->run, "the open windows after row %lld", (long long)r->state.output_end);
@@ -157,7 +194,7 @@ void cnk_view_statement_decoding_end(view_runner *r) {
 
 static int decoding_begin(view_runner *r, uint32_t table) {
     if (r->task.decoder.schemas.topic && r->decoded_table == table) return 0;
-    const view_table *source = &r->definition.tables[table];
+    const view_table *source = cnk_view_definition_table(&r->definition, table);
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(r->task.shard), &source->id);
     const char *option = topic ? cnk_meta_topic_config(topic, CNK_DECODE_OPTION) : NULL;
     cnk_view_statement_decoding_end(r);
@@ -181,6 +218,12 @@ void cnk_view_statement_probe(view_runner *r, view_step *next) {
 
 /* ---- runs ----------------------------------------------------------------------------------------------------------- */
 
+static void take_notes(view_runner *r, const cnk_sql *sql) {
+    cnk_view_counts_note_fields(&r->state.counts, sql);
+    for (size_t i = 0; i < r->definition.table_count; i++)
+        if (r->followed[i]) r->state.counts.unreadable += cnk_sql_table_unreadable(r->followed[i]);
+}
+
 static int select_rows(view_runner *r, int64_t end_ms, view_rows *rows, chronik_error *err) {
     const view_state *s = &r->state;
     const cnk_sql_request request = {
@@ -188,7 +231,9 @@ static int select_rows(view_runner *r, int64_t end_ms, view_rows *rows, chronik_
     const view_rows before = *rows;
     cnk_sql *sql = NULL;
     int rc = note_begin(r, err);
+    r->end_ms = end_ms;
     if (rc == 0) rc = prepare(r, request, err, &sql);
+    if (rc == 0) rc = match_tables(r, sql, err);
     while (rc == 0 && (rc = cnk_sql_step(sql, err)) > 0) {
         if (rc == CNK_SQL_AGAIN) {
             rows->count = before.count;
@@ -199,6 +244,7 @@ static int select_rows(view_runner *r, int64_t end_ms, view_rows *rows, chronik_
         if (rows->bytes.len - before.bytes.len > VIEW_ROWS_BYTES_MAX)
             rc = cnk_error(err, CHRONIK_EINVAL, 0, "its rows have more than %d MiB", VIEW_ROWS_BYTES_MAX >> 20);
     }
+    if (rc == 0) take_notes(r, sql);
     cnk_sql_free(sql);
     note_end(r);
     if (rc == 0) return 0;
@@ -266,8 +312,8 @@ static int run_due(cnk_execution *x, chronik_error *err) {
     cnk_writer_growing(&rows.bytes, 0);
     do {
         r->run_error = (chronik_error)CHRONIK_ERROR_INIT;
-        rc = run_next(r, &rows, &r->run_error);
-    } while (rc == 0 && cnk_view_round_is_due(&r->state) && rows.bytes.len < TURN_BYTES &&
+        rc = cnk_view_pass_plan(r) ? 0 : run_next(r, &rows, &r->run_error);
+    } while (rc == 0 && !r->pass.filling && cnk_view_round_is_due(&r->state) && rows.bytes.len < TURN_BYTES &&
              cnk_view_task_now_ms(&r->task) < until_ms);
     r->run_error.code = rc;
     if (rc == 0) r->run[0] = 0;

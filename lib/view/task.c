@@ -93,7 +93,7 @@ static void cancel_execution(cnk_service_task *core) { cnk_executor_cancel(&task
 void cnk_view_task_execute(view_task *t, cnk_executor *executor, view_step *next) {
     cnk_service_task_begin(prepare(t, next), cancel_execution, take_step);
     t->execution.done = on_executed;
-    t->execution.timeout_ms = VIEW_RUN_TIMEOUT_MS;
+    if (t->execution.timeout_ms == 0) t->execution.timeout_ms = VIEW_RUN_TIMEOUT_MS;
     int rc = cnk_executor_check(executor, &t->err);
     if (rc == 0) rc = cnk_executor_begin(executor, &t->execution);
     if (rc != 0) cnk_service_task_end(&t->core, rc, t->err.code ? NULL : t->execution.err.text);
@@ -192,21 +192,23 @@ void cnk_view_task_drop(view_task *t, const cnk_context *context, const cnk_uuid
 }
 
 /* The broker copies the settings when the operation starts. */
-void cnk_view_task_mark(view_task *t, const cnk_meta_topic *topic, const char *paused, const char *failed,
-                        const char *skip, view_step *next) {
-    const cnk_topic_setting settings[] = {{cnk_text_of(CNK_VIEW_PAUSED), cnk_text_of(paused)},
-                                          {cnk_text_of(VIEW_FAILED), cnk_text_of(failed)},
-                                          {cnk_text_of(VIEW_SKIP), cnk_text_of(skip)}};
-    const uint8_t changes[] = {paused ? CNK_CHANGE_SET : CNK_CHANGE_DELETE, failed ? CNK_CHANGE_SET : CNK_CHANGE_DELETE,
-                               CNK_CHANGE_SET};
-    t->part.alter = (cnk_alter_topic){.name = cnk_text_of(topic->name),
-                                      .settings = settings,
-                                      .changes = changes,
-                                      .setting_count = skip ? 3 : 2,
-                                      .view_id = topic->id};
+void cnk_view_task_alter(view_task *t, const char *name, const cnk_uuid *id, const cnk_topic_setting *settings,
+                         size_t count, view_step *next) {
+    uint8_t changes[VIEW_SETTINGS_MAX];
+    for (size_t i = 0; i < count; i++) changes[i] = settings[i].value.p ? CNK_CHANGE_SET : CNK_CHANGE_DELETE;
+    t->part.alter = (cnk_alter_topic){
+        .name = cnk_text_of(name), .settings = settings, .changes = changes, .setting_count = count, .view_id = *id};
     t->op.alter = (cnk_alter_configs){
         .context = &t->context, .timeout_ms = VIEW_CALL_TIMEOUT_MS, .topics = &t->part.alter, .topic_count = 1};
     cnk_service_alter_configs(prepare(t, next), &t->op.alter, take_step);
     t->part.alter.settings = NULL;
     t->part.alter.changes = NULL;
+}
+
+void cnk_view_task_mark(view_task *t, const cnk_meta_topic *topic, const char *paused, const char *failed,
+                        const char *skip, view_step *next) {
+    const cnk_topic_setting settings[] = {{cnk_text_of(CNK_VIEW_PAUSED), cnk_text_of(paused)},
+                                          {cnk_text_of(VIEW_FAILED), cnk_text_of(failed)},
+                                          {cnk_text_of(VIEW_SKIP), cnk_text_of(skip)}};
+    cnk_view_task_alter(t, topic->name, &topic->id, settings, skip ? 3 : 2, next);
 }

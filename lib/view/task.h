@@ -10,7 +10,7 @@
 #include "executor/executor.h"
 #include "service/task.h"
 
-enum { VIEW_CALL_TIMEOUT_MS = 10000, VIEW_RUN_TIMEOUT_MS = 60000 };
+enum { VIEW_CALL_TIMEOUT_MS = 10000, VIEW_RUN_TIMEOUT_MS = 60000, VIEW_SETTINGS_MAX = CNK_SQL_OPTIONS_MAX + 24 };
 
 typedef struct view_task view_task;
 typedef void view_step(view_task *task);
@@ -25,6 +25,7 @@ struct view_task {
     cnk_execution execution;
     cnk_group_call group;
     cnk_decoder decoder;
+    struct view_progress *progress; /* progress.c's */
     /* task.c's */
     const chronik_loop *loop;
     cnk_service_task core;
@@ -55,8 +56,9 @@ void cnk_view_task_wake(view_task *task, int64_t in_ms); /* if it sleeps */
 void cnk_view_task_continue(view_task *task, int error, view_step *next);
 void cnk_view_task_sleep(view_task *task, int64_t ms, view_step *next); /* negative: until it is woken */
 void cnk_view_task_compute(view_task *task, int (*work)(view_task *task), view_step *next); /* on another thread */
-void cnk_view_task_execute(view_task *task, cnk_executor *executor, view_step *next);       /* fill `execution` first */
-void cnk_view_task_bounds(view_task *task, view_step *next);                                /* fill `bounds` first */
+void cnk_view_task_execute(view_task *task, cnk_executor *executor,
+                           view_step *next);                 /* fill `execution` first; its timeout may be 0 */
+void cnk_view_task_bounds(view_task *task, view_step *next); /* fill `bounds` first */
 /* The data stays until the next fetch, or until cnk_view_task_release. */
 void cnk_view_task_fetch(view_task *task, const cnk_service_bound *bound, int64_t offset, view_step *next);
 void cnk_view_task_schema(view_task *task, view_step *next); /* after the decoder's EAGAIN */
@@ -71,6 +73,9 @@ void cnk_view_task_produce(view_task *task, const cnk_uuid *topic, const cnk_wri
 /* `context` NULL: it is a coordinator's topic. */
 void cnk_view_task_create(view_task *task, const cnk_context *context, const cnk_create_topic *topic, view_step *next);
 void cnk_view_task_drop(view_task *task, const cnk_context *context, const cnk_uuid *topic, view_step *next);
+/* Sets options of the view's topic, and deletes those whose value is NULL. Copies all. */
+void cnk_view_task_alter(view_task *task, const char *name, const cnk_uuid *id, const cnk_topic_setting *settings,
+                         size_t count, view_step *next);
 /* Sets the options view.paused and view.failed; NULL deletes one. Sets view.skip unless that is NULL. Copies all. */
 void cnk_view_task_mark(view_task *task, const cnk_meta_topic *topic, const char *paused, const char *failed,
                         const char *skip, view_step *next);

@@ -17,12 +17,6 @@ static bool is_ours(const cnk_views *v, const cnk_uuid *id) {
     return cnk_broker_is_led_here(shard, &(cnk_route){.topic_id = *id});
 }
 
-static bool has_runner(const cnk_views *v, const cnk_uuid *id) {
-    CNK_LIST_EACH (link, &v->runners)
-        if (cnk_uuid_equal(&CNK_CONTAINER(link, view_runner, link)->id, id)) return true;
-    return false;
-}
-
 static void look(void *arg) {
     cnk_views *v = arg;
     const chronik_loop *loop = v->rt->shards[0].loop;
@@ -36,7 +30,8 @@ static void look(void *arg) {
         const cnk_meta_topic *topic = image->by_name[i];
         if (!topic->settings.view) continue;
         if (cnk_broker_cluster(v->rt->broker)) again = true;
-        if (is_ours(v, &topic->id) && !has_runner(v, &topic->id) && cnk_view_runner_start(v, topic) != 0) again = true;
+        if (is_ours(v, &topic->id) && !cnk_view_runner_find(v, &topic->id) && cnk_view_runner_start(v, topic) != 0)
+            again = true;
     }
     if (again && (v->timer || loop->ops->timer_new(loop->self, look, v, &v->timer) == 0))
         loop->ops->timer_set(loop->self, v->timer, loop->ops->now_ns(loop->self) + LOOK_MS * UINT64_C(1000000));

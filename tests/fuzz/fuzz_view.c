@@ -28,7 +28,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         cnk_view_checkpoint_write(&s, &text);
         CNK_ASSERT(read_anew(&s, text.data, text.len) == 0);
         CNK_ASSERT(s.input_count == before.input_count && s.closed_ms == before.closed_ms &&
-                   s.output_end == before.output_end);
+                   s.output_end == before.output_end && s.number == before.number &&
+                   s.counts.unseen_len == before.counts.unseen_len);
     }
     cnk_view_state_free(&s);
     cnk_writer_free(&bytes);

@@ -4,7 +4,14 @@
  *  - No window comes twice, and none before the clock has passed its end and the grace.
  *  - A tumbling or hopping window has exactly its records below the cut.
  *  - No record is in two sessions, or twice in a view without windows.
+ *  - A spool gives a window the same records as the log, in the same order.
+ *  - After a change of the windows, none begins before the last written one has ended. After a source was made anew, no
+ *    window is written that the checkpoint knew to have deleted records.
  * At the end, each record that came in time is in all its windows. If none was late, sessions are those of the whole log.
+ * The counts of version 2 are exact.
+ *
+ * In some seeds the source is a file of old records, which fills one partition after the other, with single records from a
+ * fast clock among them. All of its records count as in time. In others the definition changes, and runners notice it late.
  *
  * Some runs yield no rows, as if a WHERE had dropped them. Then only the group has the progress. */
 #include <stdio.h>
@@ -16,8 +23,11 @@
 #include "view/bugs.h"
 #include "view/checkpoint.h"
 #include "view/round.h"
+#include "view/spool.h"
+#include "view/succession.h"
 
 enum { PARTITIONS = 3, RECORDS_MAX = 120, ROWS_MAX = PARTITIONS * RECORDS_MAX, STEPS = 900, TEXT_MAX = 2000 };
+enum { FILE_FIRST_STEP = 400, FILE_RECORDS = 30 /* of a partition */, FILE_IDLE_MS = 12000, SPOOL_BYTES = 1 << 16 };
 
 typedef struct record {
     int64_t ms;
@@ -32,15 +42,28 @@ typedef struct checkpoint {
     size_t len;
 } checkpoint;
 
+typedef struct definition {
+    view_rules rules;
+    view_lineage lineage; /* its `start` is set at each load */
+    checkpoint start;
+    int windows, source; /* these count their changes */
+} definition;
+
 typedef struct batch {
     record *rows[ROWS_MAX];
-    int64_t count, end_ms, expected_end;
+    int64_t count, start_ms, end_ms, expected_end;
+    int windows;
     checkpoint checkpoint;
 } batch;
 
 typedef struct runner {
     view_state state;
+    definition definition;
     bool loaded, observed;
+    int64_t deleted_ms; /* the greatest time in the deleted source, as far as the checkpoint had read it */
+    view_spool spool;
+    int64_t spooled_ms; /* the end of the spool's last window */
+    uint8_t file[SPOOL_BYTES];
     batch batch;       /* under way, also after a crash; count 0: none */
     checkpoint commit; /* likewise */
 } runner;
@@ -48,10 +71,13 @@ typedef struct runner {
 typedef struct world {
     sim_run *run;
     cnk_rng rng;
-    view_rules rules;
-    bool punctual, deletes, calm;
+    definition definition;
+    view_rules rules; /* the definition's */
+    bool punctual, deletes, loads_file, alters, calm;
+    int version, written_windows;
     int64_t now_ms;
-    record log[PARTITIONS][RECORDS_MAX];
+    record logs[2][PARTITIONS][RECORDS_MAX]; /* before and after the source is made anew */
+    record (*log)[RECORDS_MAX];
     int64_t start[PARTITIONS], end[PARTITIONS];
     int32_t partitions;
     runner runners[2];
@@ -59,7 +85,7 @@ typedef struct world {
     checkpoint of_record, of_group;
 } world;
 
-static struct { unsigned long long batches, conflicts, late, left_out; } totals;
+static struct { unsigned long long batches, conflicts, late, left_out, spooled, changes; } totals;
 
 static void check(world *w, bool good, const char *what) {
     if (!good && !w->run->what[0])
@@ -68,8 +94,8 @@ static void check(world *w, bool good, const char *what) {
 
 static bool one_in(world *w, uint32_t n) { return !w->calm && cnk_rng_chance(&w->rng, 1, n); }
 
-static bool is_filtered(const world *w, int64_t end_ms) {
-    return w->rules.kind == VIEW_WINDOWS && end_ms / w->rules.step_ms % 4 == 0;
+static bool is_filtered(const view_rules *rules, int64_t end_ms) {
+    return rules->kind == VIEW_WINDOWS && end_ms / rules->step_ms % 4 == 0;
 }
 
 static void produce(world *w) {
@@ -84,7 +110,50 @@ static void produce(world *w) {
                  .in_time = ms >= w->now_ms - w->rules.grace_ms && ms < w->now_ms + VIEW_AHEAD_MAX_MS};
 }
 
+static void produce_from_file(world *w, int n) {
+    const int p = n / FILE_RECORDS;
+    if (n < 0 || p >= PARTITIONS) return;
+    w->log[p][w->end[p]++] =
+        (record){.ms = 500000 + n % FILE_RECORDS * 300, .key = (char)cnk_rng_below(&w->rng, 4), .in_time = true};
+    if (one_in(w, 10)) w->log[p][w->end[p]++] = (record){.ms = w->now_ms + VIEW_AHEAD_MAX_MS / 2, .key = 9};
+}
+
+static void write_start(world *w) {
+    view_state s;
+    cnk_writer text;
+    cnk_view_state_init(&s, &w->rules);
+    s.number = w->definition.lineage.number;
+    s.version = w->version;
+    w->definition.start = (checkpoint){0};
+    cnk_writer_fixed(&text, w->definition.start.text, TEXT_MAX - 1);
+    cnk_view_checkpoint_write(&s, &text);
+    w->definition.rules = w->rules;
+}
+
+/* A new query with the same windows, other windows from the earliest records on, or a source that is made anew. */
+static void alter(world *w) {
+    definition *d = &w->definition;
+    d->lineage.number++;
+    totals.changes++;
+    if (w->rules.kind == VIEW_WINDOWS && one_in(w, 3)) {
+        w->rules.step_ms = cnk_rng_between(&w->rng, 1, 3) * 1000;
+        w->rules.size_ms = cnk_rng_between(&w->rng, 1, 2) * w->rules.step_ms;
+        d->windows++;
+        for (int32_t p = 0; p < w->partitions; p++)
+            for (int64_t offset = 0; offset < w->end[p]; offset++) w->log[p][offset].rows = 0;
+        d->lineage.since[0] = 0;
+        write_start(w);
+    } else if (d->source == 0 && one_in(w, 3)) {
+        w->log = w->logs[++d->source];
+        memset(w->end, 0, sizeof w->end);
+        w->partitions = 1;
+        d->lineage.since[0] = d->lineage.number;
+    }
+}
+
 static void crash(runner *r) {
+    cnk_view_spool_free(&r->spool);
+    r->spooled_ms = -VIEW_NEVER;
     totals.late += r->state.counts.late;
     totals.left_out += r->state.counts.left_out;
     cnk_view_state_free(&r->state);
@@ -98,7 +167,10 @@ static void append(world *w, runner *r) {
     if (fits && arrives) {
         if (w->run->trace) printf("%lld rows of the window %lld\n", (long long)b->count, (long long)b->end_ms);
         check(w, w->rules.kind == VIEW_PLAIN || b->end_ms > w->written_ms, "a window comes twice");
-        for (int64_t i = 0; i < b->count; i++) {
+        check(w, b->windows == w->written_windows || (b->windows > w->written_windows && b->start_ms >= w->written_ms),
+              "windows of two definitions overlap");
+        w->written_windows = b->windows;
+        for (int64_t i = 0; i < b->count && b->windows == w->definition.windows; i++) {
             check(w, b->rows[i]->rows++ == 0 || w->rules.kind == VIEW_WINDOWS, "a record comes twice");
             b->rows[i]->end_ms = b->end_ms;
         }
@@ -111,23 +183,84 @@ static void append(world *w, runner *r) {
     if (!fits || !arrives || one_in(w, 10)) crash(r);
 }
 
+static int write_file(void *file, uint64_t at, const void *p, size_t len, chronik_error *err) {
+    (void)err;
+    if (at + len > SPOOL_BYTES) return CHRONIK_ENOSPC;
+    memcpy((uint8_t *)file + at, p, len);
+    return 0;
+}
+
+static int read_file(void *file, uint64_t at, void *p, size_t len, chronik_error *err) {
+    (void)err;
+    memcpy(p, (uint8_t *)file + at, len);
+    return 0;
+}
+
+/* The due windows share a pass, whether that pays or not. */
+static int fill_spool(world *w, runner *r) {
+    view_state *s = &r->state;
+    size_t windows = (size_t)cnk_rng_between(&w->rng, 1, 8);
+    int rc = 0;
+    cnk_view_spool_free(&r->spool);
+    r->spool.run_bytes = (size_t)cnk_rng_between(&w->rng, 1, 1000);
+    check(w, cnk_view_round_share(s, -VIEW_NEVER, &windows, &r->spooled_ms), "due windows refuse a shared pass");
+    for (const view_input *in = s->inputs; in < s->inputs + s->input_count; in++)
+        for (int64_t offset = in->unspooled.from; offset < in->unspooled.to && rc == 0; offset++) {
+            const record *x = &w->log[in->partition][offset];
+            const cnk_record stored = {
+                .offset = offset, .timestamp = x->ms, .key = (const uint8_t *)&x->key, .key_len = 1};
+            if (x->ms < r->spooled_ms)
+                rc = cnk_view_spool_add(&r->spool, x->ms - x->ms % s->rules.step_ms, in, &stored);
+            if (rc == 0 && cnk_view_spool_is_full(&r->spool) && (rc = cnk_view_spool_seal(&r->spool)) == 0)
+                rc = cnk_view_spool_flush(&r->spool, NULL);
+        }
+    return rc ? rc : cnk_view_spool_seal(&r->spool);
+}
+
+static int compare_spool(world *w, runner *r, const batch *b) {
+    view_spool_reader reader = {.spool = &r->spool, .start_ms = b->start_ms, .end_ms = b->end_ms};
+    cnk_record got;
+    int32_t p;
+    int64_t count = 0;
+    int rc;
+    for (; (rc = cnk_view_spool_next(&reader, NULL, &p, &got)) > 0; count++) {
+        const record *x = &w->log[p][got.offset];
+        check(w, count < b->count && b->rows[count] == x, "the spool has another record than the log");
+        check(w, got.timestamp == x->ms && got.key_len == 1 && *got.key == x->key && !got.value,
+              "the spool changes a record");
+    }
+    cnk_view_spool_reader_free(&reader);
+    check(w, rc < 0 || count == b->count, "the spool lacks a record");
+    totals.spooled += rc == 0;
+    return rc;
+}
+
 static int close_window(world *w, runner *r) {
     view_state *s = &r->state;
     batch *b = &r->batch;
     const bool windows = w->rules.kind == VIEW_WINDOWS;
+    if (windows && cnk_view_round_next_end(s) > r->spooled_ms && one_in(w, 2)) return fill_spool(w, r);
     const int chosen = cnk_view_round_choose(s, cnk_rng_between(&w->rng, 0, 5), &b->end_ms);
     if (chosen < 0) return chosen;
     check(w, w->rules.kind == VIEW_PLAIN || b->end_ms + w->rules.grace_ms <= w->now_ms, "a window closes early");
-    for (size_t i = 0; i < s->input_count && chosen && !is_filtered(w, b->end_ms); i++) {
+    b->start_ms = b->end_ms - s->rules.size_ms;
+    b->windows = r->definition.windows;
+    check(w, !windows || !chosen || b->start_ms > r->deleted_ms, "a window lacks records of the deleted source");
+    for (size_t i = 0; i < s->input_count && chosen && !is_filtered(&s->rules, b->end_ms); i++) {
         const view_input *in = &s->inputs[i];
         for (int64_t offset = 0; offset < in->end; offset++) {
             record *x = &w->log[in->partition][offset];
-            if (windows && (x->ms < b->end_ms - w->rules.size_ms || x->ms >= b->end_ms)) continue;
+            if (windows && (x->ms < b->start_ms || x->ms >= b->end_ms)) continue;
             if (offset >= in->start && cnk_view_ranges_have(&in->chosen, offset))
                 b->rows[b->count++] = x;
             else
                 check(w, !windows, "a window lacks a record below the cut");
         }
+    }
+    const int rc = b->count > 0 && windows && b->end_ms <= r->spooled_ms ? compare_spool(w, r, b) : 0;
+    if (rc != 0) {
+        b->count = 0;
+        return rc;
     }
     cnk_view_round_close(s, b->end_ms);
     cnk_writer text;
@@ -151,6 +284,7 @@ static int read_some(world *w, view_state *s, view_input *in) {
 
 static int observe(world *w, view_state *s) {
     s->wall_ms = s->now_ms = w->now_ms;
+    s->version = w->version;
     for (int32_t p = 0; p < w->partitions; p++) {
         view_input *in = cnk_view_input_add(s, 0, p);
         if (!in) return CHRONIK_ENOMEM;
@@ -160,16 +294,46 @@ static int observe(world *w, view_state *s) {
     return 0;
 }
 
+static void note_deleted(world *w, runner *r) {
+    const view_state *s = &r->state;
+    for (const view_input *in = s->inputs; in < s->inputs + s->input_count; in++)
+        for (const record *x = w->logs[0][in->partition]; x < w->logs[0][in->partition] + in->cut; x++)
+            if (x->ms < w->now_ms + VIEW_AHEAD_MAX_MS && x->ms >= s->from_ms)
+                r->deleted_ms = cnk_view_max(r->deleted_ms, x->ms);
+}
+
+static int load(world *w, runner *r) {
+    view_state *s = &r->state;
+    definition *d = &r->definition;
+    view_state first;
+    d->lineage.start = d->start.text;
+    r->deleted_ms = -VIEW_NEVER;
+    cnk_view_state_init(s, &d->rules);
+    int rc = cnk_view_checkpoint_load(s, (cnk_text){w->of_record.text, w->of_record.len},
+                                      (cnk_text){w->of_group.text, w->of_group.len}, w->output_end);
+    if (rc == CHRONIK_ENOTFOUND)
+        rc = cnk_view_checkpoint_load(s, cnk_text_of(d->start.text), (cnk_text){0}, w->output_end);
+    cnk_view_state_init(&first, &d->rules);
+    if (rc == 0) rc = cnk_view_checkpoint_read(&first, cnk_text_of(d->start.text));
+    if (rc == 0 && s->number >= first.number && s->number < d->lineage.since[0]) note_deleted(w, r);
+    cnk_view_state_free(&first);
+    if (rc == 0) rc = cnk_view_succeed(s, &d->lineage);
+    r->loaded = rc == 0;
+    if (rc == CHRONIK_EAGAIN) crash(r);
+    return rc == CHRONIK_EAGAIN ? 0 : rc;
+}
+
 static int work(world *w, runner *r) {
     view_state *s = &r->state;
-    if (!r->loaded) {
-        const int rc = cnk_view_checkpoint_load(s, (cnk_text){w->of_record.text, w->of_record.len},
-                                                (cnk_text){w->of_group.text, w->of_group.len}, w->output_end);
-        r->loaded = true;
-        return rc == CHRONIK_ENOTFOUND ? 0 : rc;
+    const bool outdated = r->definition.lineage.number < w->definition.lineage.number;
+    if (outdated && (w->calm || r->definition.source != w->definition.source || one_in(w, 20))) {
+        crash(r);
+        r->definition = w->definition;
     }
+    if (!r->loaded) return load(w, r);
     if (!r->observed) {
         r->observed = true;
+        r->spooled_ms = -VIEW_NEVER;
         return observe(w, s);
     }
     if (cnk_view_round_is_due(s)) return close_window(w, r);
@@ -183,17 +347,18 @@ static int work(world *w, runner *r) {
 }
 
 static void step(world *w, runner *r) {
+    const uint32_t rarity = w->loads_file ? 20 : 1; /* after a crash, idle time counts from zero */
     w->run->calls++;
     if (one_in(w, 15)) w->of_group = r->commit;
     if (r->batch.count > 0) {
         append(w, r);
         return;
     }
-    if (one_in(w, 40)) cnk_mem_fail_at((long)cnk_rng_below(&w->rng, 6));
+    if (one_in(w, 40 * rarity)) cnk_mem_fail_at((long)cnk_rng_below(&w->rng, 6));
     const int rc = work(w, r);
     cnk_mem_fail_at(-1);
     check(w, rc == 0 || rc == CHRONIK_ENOMEM, chronik_strerror(rc));
-    if (rc == 0 && !one_in(w, 50)) return;
+    if (rc == 0 && !one_in(w, 50 * rarity)) return;
     w->run->crashes++;
     crash(r);
 }
@@ -212,11 +377,29 @@ static int64_t session_end(const world *w, const record *x) {
 static void check_record(world *w, const record *x) {
     int rows = w->rules.kind != VIEW_WINDOWS;
     if (w->rules.kind != VIEW_PLAIN && !x->in_time) return;
+    const int64_t from_ms = w->runners[0].state.from_ms;
+    if (from_ms > -VIEW_NEVER && (w->rules.kind == VIEW_SESSIONS || x->ms < from_ms + w->rules.size_ms)) return;
     for (int64_t ms = w->rules.step_ms; w->rules.kind == VIEW_WINDOWS && ms <= w->rules.size_ms; ms += w->rules.step_ms)
-        rows += !is_filtered(w, x->ms - x->ms % w->rules.step_ms + ms);
+        rows += !is_filtered(&w->rules, x->ms - x->ms % w->rules.step_ms + ms);
     check(w, x->rows == rows || w->deletes, "a record that came in time is missing");
     if (w->rules.kind == VIEW_SESSIONS && w->punctual && x->rows > 0)
         check(w, x->end_ms == session_end(w, x), "a session differs from that of the whole log");
+}
+
+static void check_counts(world *w) {
+    const view_counts *counts = &w->runners[0].state.counts;
+    uint64_t untimed = 0, delayed = 0, missing = 0;
+    for (int32_t p = 0; p < w->partitions; p++)
+        for (const record *x = w->log[p]; x < w->log[p] + w->end[p]; x++) {
+            untimed += x->ms > w->now_ms + VIEW_AHEAD_MAX_MS;
+            if (x->in_time || x->ms > w->now_ms) continue;
+            delayed++;
+            missing += x->rows == 0 && !is_filtered(&w->rules, x->ms - x->ms % w->rules.step_ms + w->rules.step_ms);
+        }
+    check(w, counts->untimed == untimed, "the count of untimed records is wrong");
+    check(w, counts->late >= missing && counts->late <= delayed, "the count of late records is wrong");
+    check(w, counts->late == 0 || counts->grace_ms > w->rules.grace_ms || counts->idle_ms > w->rules.idle_ms,
+          "late records have no remedy");
 }
 
 static void choose_rules(world *w) {
@@ -228,6 +411,12 @@ static void choose_rules(world *w) {
     rules->idle_ms = cnk_rng_between(&w->rng, 0, 2000);
     w->punctual = one_in(w, 2);
     w->deletes = w->punctual && one_in(w, 3);
+    w->loads_file = !w->deletes && one_in(w, 5);
+    w->alters = !w->deletes && !w->loads_file && one_in(w, 3);
+    w->version = w->alters || one_in(w, 2) ? 2 : 1;
+    if (w->loads_file) rules->idle_ms = FILE_IDLE_MS;
+    w->partitions = w->loads_file ? PARTITIONS : 1;
+    write_start(w);
 }
 
 static bool run_seed(sim_run *run) {
@@ -235,13 +424,22 @@ static bool run_seed(sim_run *run) {
     if (!w) abort();
     w->run = run;
     w->now_ms = 1000000;
-    w->partitions = 1;
+    w->log = w->logs[0];
     cnk_rng_seed(&w->rng, run->seed);
     choose_rules(w);
-    for (int i = 0; i < 2; i++) cnk_view_state_init(&w->runners[i].state, &w->rules);
+    const bool counts = w->version == 2 && w->rules.kind != VIEW_PLAIN && !w->deletes;
+    for (runner *r = w->runners; r < w->runners + 2; r++) {
+        cnk_view_state_init(&r->state, &w->rules);
+        cnk_view_spool_init(&r->spool, (view_spool_file){write_file, read_file, r->file}, 0);
+        r->definition = w->definition;
+        r->spooled_ms = -VIEW_NEVER;
+    }
     for (int i = 0; i < STEPS; i++) {
         w->now_ms += cnk_rng_between(&w->rng, 0, 120);
-        if (one_in(w, 4)) produce(w);
+        if (w->loads_file) produce_from_file(w, i - FILE_FIRST_STEP);
+        if (!w->loads_file && one_in(w, 4)) produce(w);
+        if (w->alters && one_in(w, 200)) alter(w);
+        if (one_in(w, 2000)) w->version = 2;
         if (one_in(w, 150) && w->partitions < PARTITIONS) w->partitions++;
         if (w->deletes && one_in(w, 80)) w->start[0] = cnk_rng_between(&w->rng, w->start[0], w->end[0]);
         step(w, &w->runners[(i / 100 + one_in(w, 4)) % 2]);
@@ -250,6 +448,7 @@ static bool run_seed(sim_run *run) {
     for (int i = 0; i < STEPS; i++, w->now_ms += 100) step(w, &w->runners[0]);
     for (int32_t p = 0; p < w->partitions; p++)
         for (int64_t offset = 0; offset < w->end[p]; offset++) check_record(w, &w->log[p][offset]);
+    if (counts && w->definition.windows + w->definition.source == 0) check_counts(w);
     for (int i = 0; i < 2; i++) crash(&w->runners[i]);
     free(w);
     run->worlds++;
@@ -259,13 +458,14 @@ static bool run_seed(sim_run *run) {
 static void bug_set(size_t bug) { cnk_view_bug = (enum cnk_view_bug)bug; }
 
 static void print_totals(void) {
-    printf("%llu batches, %llu conflicts, %llu late records, %llu windows left out", totals.batches, totals.conflicts,
-           totals.late, totals.left_out);
+    printf("%llu batches, %llu conflicts, %llu late records, %llu windows left out, %llu spooled, %llu changes",
+           totals.batches, totals.conflicts, totals.late, totals.left_out, totals.spooled, totals.changes);
 }
 
 int main(int argc, char **argv) {
-    static const char *const names[] = {"none",         "group-only", "late-reopens",  "no-clock",
-                                        "first-is-cut", "no-compare", "late-unlisted", NULL};
+    static const char *const names[] = {"none",         "group-only",       "late-reopens",   "no-clock",
+                                        "first-is-cut", "no-compare",       "late-unlisted",  "ahead-counts",
+                                        "idle-at-once", "closed-forgotten", "spool-unsorted", NULL};
     static const sim_program program = {"sim_view", 200, names, bug_set, run_seed, print_totals};
     return sim_main(&program, argc, argv);
 }
