@@ -115,9 +115,12 @@ typedef struct candidate {
     int64_t end;
 } candidate;
 
-/* In the object store older records may have their keys, from before the topic was compacted. */
-static int64_t tombstones_end(const cnk_partition *p) {
-    return p->manifest && p->manifest->count > 0 ? 0 : cnk_request_coordinator_tombstones_end(p);
+/* In the object store older records may have their keys, from before the topic was compacted. The last record of a view
+ * has its checkpoint. */
+static int64_t tombstones_end(const cnk_topic_settings *s, const cnk_partition *p) {
+    if (p->manifest && p->manifest->count > 0) return 0;
+    return s->view ? cnk_log_high_watermark(cnk_replica_log(p->replica)) - 1
+                   : cnk_request_coordinator_tombstones_end(p);
 }
 
 static double ratio_of(uint64_t dirty_bytes, uint64_t clean_bytes) {
@@ -155,8 +158,9 @@ static bool is_late(const cnk_topic_settings *s, const cnk_tier_dirt *dirt, int6
     return s->lag_max_ms < INT64_MAX && (dirt->clean_ms <= now_ms - s->lag_max_ms || dirt->clean_ms > now_ms);
 }
 
-static bool has_old_tombstones(const cnk_partition *p, const cnk_tier_dirt *dirt, int64_t now_ms) {
-    return dirt->tombstones_end > 0 && dirt->tombstones_ms <= now_ms && dirt->tombstones_end <= tombstones_end(p);
+static bool has_old_tombstones(const cnk_topic_settings *s, const cnk_partition *p, const cnk_tier_dirt *dirt,
+                               int64_t now_ms) {
+    return dirt->tombstones_end > 0 && dirt->tombstones_ms <= now_ms && dirt->tombstones_end <= tombstones_end(s, p);
 }
 
 static bool is_led(const cnk_partition *p) {
@@ -172,7 +176,7 @@ static void look(cnk_compactor *c, const cnk_meta_topic *topic, cnk_partition *p
     const cnk_tier_dirt dirt = cnk_replica_dirt(p->replica, end);
     look_at_wal(c, s, p, &dirt, now_ms);
     double ratio = dirt.clean_to < end ? ratio_of(dirt.dirty_bytes, dirt.clean_bytes) : 0;
-    const bool tombstones = has_old_tombstones(p, &dirt, now_ms);
+    const bool tombstones = has_old_tombstones(s, p, &dirt, now_ms);
     if (ratio <= 0 && !tombstones) return;
     if (ratio > c->dirtiest) c->dirtiest = ratio;
     const bool all = c->sealed != c->done, late = ratio > 0 && is_late(s, &dirt, now_ms);
@@ -267,7 +271,7 @@ static void begin(cnk_compactor *c, const candidate *chosen, int64_t now_ms) {
                                      .young_ms = s->lag_min_ms > 0 ? now_ms - s->lag_min_ms : INT64_MAX,
                                      .now_ms = now_ms,
                                      .delete_retention_ms = s->delete_retention_ms,
-                                     .tombstones_end = tombstones_end(chosen->p),
+                                     .tombstones_end = tombstones_end(s, chosen->p),
                                      .aborted = c->aborted,
                                      .aborted_count = aborted,
                                      .keys_bytes = keys_bytes(c->shard),
