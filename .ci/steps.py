@@ -142,6 +142,7 @@ OTHERS = [
     script('library/ci_machine', 25),
     script('sql/ci_views', 20),
     script('sql/ci_views_changes', 20),
+    script('sql/ci_views_rows', 15),
     *in_setups('sql/ci_views_changes', 45, 'bystander'),
     script('groups/ci_share_groups', 20),
     script('groups/ci_streams_state', 8),

@@ -20,5 +20,6 @@ const char *cnk_sql_column_type(const cnk_sql *s, size_t column) { return (void)
 const cnk_sql_value *cnk_sql_row(const cnk_sql *s) { return (void)s, NULL; }
 const char *cnk_sql_warning(cnk_sql *s, size_t n) { return (void)s, (void)n, NULL; }
 const cnk_sql_table *cnk_sql_table_at(const cnk_sql *s, size_t n) { return (void)s, (void)n, NULL; }
+const cnk_sql_view *cnk_sql_view_of(const cnk_sql *s) { return (void)s, NULL; }
 const char *cnk_sql_spans_rows(const cnk_sql *s) { return (void)s, NULL; }
 const char *cnk_sql_function_at(size_t n) { return (void)n, NULL; }

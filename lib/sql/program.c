@@ -6,6 +6,7 @@
 #include "base/put.h"
 #include "sql/binder.h"
 #include "sql/convert.h"
+#include "sql/for_view.h"
 #include "sql/parser.h"
 #include "sql/reading.h"
 #include "sql/rewrite.h"
@@ -28,7 +29,8 @@ static bool succeeds(sql_program *p, int rc) {
 static bool translate(sql_program *p, const cnk_sql_request *r) {
     sql_tree *t = &p->tree;
     if (r->off & CNK_SQL_NO_PARSER) return cnk_sql_buffer_add(t->budget, &p->written.text, r->text.p, r->text.len + 1);
-    return cnk_sql_parse(t) && cnk_sql_bind(t) && cnk_sql_rewrite_qualify(t) &&
+    return cnk_sql_parse(t) && cnk_sql_view_begin(t) && cnk_sql_bind(t) && cnk_sql_view_end(t) &&
+           cnk_sql_rewrite_qualify(t) &&
            (t->dialect == CNK_SQL_UNTYPED || (cnk_sql_type_tree(t) && cnk_sql_rewrite_joins(t))) &&
            cnk_sql_write(t, &p->written);
 }

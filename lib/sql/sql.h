@@ -148,9 +148,11 @@ typedef struct cnk_sql_request {
     bool keeps_types; /* results have their cnk_sql_form, as they always have with CNK_SQL_POSTGRES */
     /* A record may refute what the sample suggested about a name, a field's values or `*`. The statement then begins again.
      * If it has given rows by then, it fails, unless one of these two is set. */
-    bool may_restart; /* cnk_sql_step may return CNK_SQL_AGAIN */
-    bool rehearses;   /* a statement with guesses first runs without giving rows */
-    unsigned off;     /* CNK_SQL_NO_* */
+    bool may_restart;  /* cnk_sql_step may return CNK_SQL_AGAIN */
+    bool rehearses;    /* a statement with guesses first runs without giving rows */
+    bool for_view;     /* the rows are as cnk_sql_view describes them */
+    bool defines_view; /* besides, names that the sample cannot decide are refused */
+    unsigned off;      /* CNK_SQL_NO_* */
 } cnk_sql_request;
 
 typedef struct cnk_sql cnk_sql;
@@ -175,6 +177,18 @@ int cnk_sql_explain(cnk_sql *sql, cnk_writer *to, chronik_error *err); /* the pl
 const cnk_sql_table *cnk_sql_table_at(const cnk_sql *sql, size_t n); /* NULL: no more. Equal calls are one table */
 /* The first part whose result depends on several rows, such as "GROUP BY", "LIMIT" or "an aggregate". NULL: none. */
 const char *cnk_sql_spans_rows(const cnk_sql *sql);
+
+/* The rows of a statement. Only one that has `for_view` and no windows has more than `shown_count`. */
+typedef struct cnk_sql_view {
+    size_t shown_count; /* of the columns that the statement has asked for */
+    /* For each of these, whether it holds a record's whole value, and stands for its fields. NULL: none does. */
+    const bool *has_fields;
+    const char *const *merged; /* the names behind USING, and NULL */
+    /* The topic's column that the result _key plainly is, or NULL. Two more columns then have its record's partition and offset. */
+    const char *key;
+} cnk_sql_view;
+
+const cnk_sql_view *cnk_sql_view_of(const cnk_sql *sql); /* it lives until the next step */
 
 /* Reads from a record the time and the session's key, as a windowed table does. It outlives the statement; one thread at a time. */
 typedef struct cnk_sql_probe cnk_sql_probe;
@@ -201,9 +215,10 @@ typedef enum cnk_sql_verb {
 typedef struct cnk_sql_command { /* its texts point into the statement, and lack their quotes */
     cnk_sql_verb verb;
     cnk_text name, select;
-    cnk_text owner; /* it has no bytes for CURRENT_USER */
-    bool lenient;   /* IF NOT EXISTS, IF EXISTS */
-    bool replaces;  /* OR REPLACE */
+    cnk_text owner;          /* it has no bytes for CURRENT_USER */
+    bool lenient;            /* IF NOT EXISTS, IF EXISTS */
+    bool replaces;           /* OR REPLACE */
+    cnk_sql_dialect dialect; /* the door may set it. A new query has it, unless an option names another */
     struct {
         cnk_text name, value;
     } options[CNK_SQL_OPTIONS_MAX];

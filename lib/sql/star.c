@@ -1,12 +1,13 @@
 /* Opens `*` into results. */
 #include "sql/binder.h"
 
-static void add(sql_tree *t, sql_expr *column, const char *name, const char *label, sql_exprs *to) {
+static sql_expr *add(sql_tree *t, sql_expr *column, const char *name, const char *label, sql_exprs *to) {
     column->name = name;
     sql_expr *result = cnk_sql_expr_result(t, column, name);
     result->label = label;
     result->is_starred = true;
     cnk_sql_exprs_add(t, to, result);
+    return result;
 }
 
 static bool is_spelled(sql_tree *t, const char *path) {
@@ -38,8 +39,13 @@ static void star_of_table(sql_tree *t, sql_from *leaf, const char *at, sql_exprs
     sql_table *table = leaf->table;
     for (size_t i = SQL_PARTITION; i < SQL_FIRST_FIELD; i++) {
         const char *name = table->columns[i].name;
-        if (name && (i <= SQL_KEY || i >= SQL_WINDOW_START || (i == SQL_VALUE && table->shown_count == 0)))
+        if (name && (i <= SQL_KEY || i >= SQL_WINDOW_START ||
+                     (i == SQL_VALUE && table->shown_count == 0 && !t->passes_records)))
             add(t, cnk_sql_expr_column(t, at, leaf, i), name, name, to);
+    }
+    if (t->passes_records) {
+        add(t, cnk_sql_expr_column(t, at, leaf, SQL_DECODED_VALUE), " fields", " fields", to)->is_record = true;
+        return;
     }
     for (size_t i = 0; i < table->fact_count && cnk_sql_tree_goes_on(t); i++) {
         const sql_fact *fact = &table->facts[i];
@@ -57,7 +63,8 @@ void cnk_sql_star_of(sql_tree *t, sql_from *leaf, const char *at, sql_exprs *to)
     const sql_query *q = leaf->query;
     if (leaf->table) star_of_table(t, leaf, at, to);
     for (size_t i = 0; q && i < q->first->results.count && !q->first->results.at[i]->is_hidden; i++)
-        add(t, cnk_sql_expr_column(t, at, leaf, i), cnk_sql_query_name(q, i), cnk_sql_query_label(q, i), to);
+        add(t, cnk_sql_expr_column(t, at, leaf, i), cnk_sql_query_name(q, i), cnk_sql_query_label(q, i), to)
+            ->is_record = q->first->results.at[i]->is_record;
     for (size_t i = 0; i < leaf->column_names.count; i++) {
         const sql_expr *c = leaf->column_names.at[i];
         if (!c->is_hidden) add(t, cnk_sql_expr_column(t, at, leaf, i), c->name, c->name, to);
@@ -86,7 +93,7 @@ void cnk_sql_star_open(sql_tree *t, sql_select *s, const sql_expr *star, sql_exp
 }
 
 void cnk_sql_star_watch(sql_tree *t, sql_query *q) {
-    if (q->is_star_watched || t->budget->host->field) return;
+    if (q->is_star_watched || t->budget->host->field || t->passes_records) return;
     q->is_star_watched = true;
     for (const sql_select *s = q->first; s; s = s->next)
         for (const sql_from *leaf = s->leaves; leaf && cnk_sql_tree_goes_on(t); leaf = leaf->next_leaf) {

@@ -166,4 +166,5 @@ const char *cnk_sql_warning(cnk_sql *s, size_t n) {
 const cnk_sql_table *cnk_sql_table_at(const cnk_sql *s, size_t n) {
     return n < s->catalog.count ? &s->catalog.tables[n]->about : NULL;
 }
+const cnk_sql_view *cnk_sql_view_of(const cnk_sql *s) { return &s->program.tree.view; }
 const char *cnk_sql_spans_rows(const cnk_sql *s) { return s->program.tree.spanning; }

@@ -64,6 +64,7 @@ struct sql_expr {
     bool is_alias;        /* RESULT: the statement gives its name */
     bool is_starred;      /* RESULT: it comes from `*` */
     bool is_hidden;       /* RESULT: it only passes a name through `*` */
+    bool is_record;       /* RESULT: it is a whole value, which stands for the fields of `*` */
     sql_nulls nulls;      /* ORDER */
     const char *at;       /* in the statement */
     const char *name;
@@ -197,6 +198,8 @@ typedef struct sql_tree {
     bool has_patterns;       /* some WHERE or ON has a LIKE */
     struct sql_match *match; /* room for the typer */
     const char *spanning;    /* as cnk_sql_spans_rows */
+    bool passes_records;     /* it is the statement of a view without windows */
+    cnk_sql_view view;
     struct {
         sql_expr expr;
         sql_from from;

@@ -29,13 +29,13 @@ static int name_owner(view_command *c, chronik_error *err) {
     return 0;
 }
 
-/* `start` makes the view read other records, so the caller must be allowed to read them, too. */
+/* `start` and `dialect` make the view show other records or fields, so the caller must be allowed to read them, too. */
 int cnk_view_alter_choose_owner(view_command *c, const cnk_meta_topic *view, chronik_error *err) {
     const cnk_sql_command *command = &c->asked->command;
     if (command->verb == CNK_SQL_SET_OWNER) return command->owner.len > 0 ? name_owner(c, err) : 0;
     cnk_view_owner_init(&c->owner, c->task.rt, cnk_meta_topic_config(view, VIEW_OWNER),
                         cnk_meta_topic_config(view, VIEW_OWNER_HOST));
-    if (!c->has_start) c->reader = &c->owner;
+    if (!c->has_start && !c->binds_anew) c->reader = &c->owner;
     return 0;
 }
 

@@ -62,25 +62,37 @@ static cnk_text settle(view_command *c, const cnk_meta_topic *view, const char *
     return given;
 }
 
+/* A new query has the dialect of its request. The nodes of an earlier release know none. */
+static int choose_dialect(view_command *c, cnk_text given, chronik_error *err) {
+    view_definition *d = &c->definition;
+    c->binds_anew = has_new_query(c) || given.p;
+    if (!c->is_extended) return given.p ? need_upgrade(err, "dialects") : 0;
+    d->dialect = c->binds_anew ? c->asked->command.dialect : c->old.dialect;
+    const int rc = given.p ? cnk_view_dialect_read(given, err, &d->dialect) : 0;
+    if (c->binds_anew) cnk_view_command_set(c, VIEW_DIALECT, cnk_text_of(cnk_view_dialect_name(d->dialect)));
+    return rc;
+}
+
 static int read_options(view_command *c, const cnk_meta_topic *view, chronik_error *err) {
     const cnk_sql_command *command = &c->asked->command;
-    cnk_text grace = {0}, idle = {0}, start = {0};
+    cnk_text grace = {0}, idle = {0}, start = {0}, dialect = {0};
     for (size_t i = 0; !view && i < sizeof defaults / sizeof defaults[0]; i++)
         cnk_view_command_set(c, defaults[i][0], cnk_text_of(defaults[i][1]));
     for (size_t i = 0; i < command->option_count; i++) {
         const cnk_text name = command->options[i].name, value = command->options[i].value;
         const cnk_topic_option *of_topic = cnk_topic_option_find(name.p, name.len);
-        cnk_text *own = is_word(name, "grace")   ? &grace
-                        : is_word(name, "idle")  ? &idle
-                        : is_word(name, "start") ? &start
-                                                 : NULL;
+        cnk_text *own = is_word(name, "grace")     ? &grace
+                        : is_word(name, "idle")    ? &idle
+                        : is_word(name, "start")   ? &start
+                        : is_word(name, "dialect") ? &dialect
+                                                   : NULL;
         if (own)
             *own = value;
         else if (of_topic)
             cnk_view_command_set(c, of_topic->name, value);
         else
             return cnk_error(err, CHRONIK_EINVAL, 0,
-                             "'%.*s' is no option of a view. Use grace, idle, start, or an option of topics",
+                             "'%.*s' is no option of a view. Use grace, idle, start, dialect, or an option of topics",
                              (int)name.len, name.p);
     }
     c->has_start = start.p != NULL;
@@ -89,7 +101,8 @@ static int read_options(view_command *c, const cnk_meta_topic *view, chronik_err
         return cnk_error(err, CHRONIK_EINVAL, 0, "start must be 'earliest' or 'latest'");
     grace = settle(c, view, VIEW_GRACE, grace, "2s");
     idle = settle(c, view, VIEW_IDLE, idle, "10s");
-    return cnk_view_rules_read_times(&c->definition.rules, grace, idle, err);
+    const int rc = cnk_view_rules_read_times(&c->definition.rules, grace, idle, err);
+    return rc ? rc : choose_dialect(c, dialect, err);
 }
 
 /* ---- storing -------------------------------------------------------------------------------------------------------- */
@@ -181,9 +194,7 @@ static int try_sample(cnk_execution *x, chronik_error *err) {
     view_command *c = command_of(x);
     cnk_sql *sql = NULL;
     const char *warning;
-    int rc = cnk_executor_prepare(
-        x, (cnk_sql_request){.text = cnk_text_of(c->definition.query), .dialect = CNK_SQL_UNTYPED, .may_restart = true},
-        err, &sql);
+    int rc = cnk_executor_prepare(x, cnk_view_request_of(&c->definition), err, &sql);
     for (int rows = 0; rc >= 0 && rows < SAMPLE_ROWS_MAX && (rc = cnk_sql_step(sql, err)) > 0;) rows++;
     for (size_t n = 0; rc >= 0 && (warning = cnk_sql_warning(sql, n)); n++) cnk_view_command_warn(c, warning);
     for (size_t n = 0; rc >= 0 && (warning = cnk_executor_warning(x, n)); n++) cnk_view_command_warn(c, warning);
@@ -219,6 +230,19 @@ static int find_sources(view_definition *d, const cnk_meta_image *image, chronik
     return 0;
 }
 
+static void warn_of_key(view_command *c, const cnk_meta_image *image) {
+    const cnk_meta_topic *view = cnk_meta_topic_by_id(image, &c->id);
+    bool is_compacted = view && view->settings.compact;
+    for (const view_table *t = c->definition.tables; t < c->definition.tables + c->definition.table_count; t++)
+        is_compacted |= t->followed && cnk_meta_topic_by_id(image, &t->id)->settings.compact;
+    for (const cnk_topic_setting *s = c->settings; s < c->settings + c->setting_count; s++)
+        is_compacted |= cnk_text_is(s->name, "cleanup.policy") && !cnk_text_is(s->value, "delete");
+    if (is_compacted)
+        cnk_view_command_warn(
+            c,
+            "The view passes no deletions on, since its _key is not plainly the _key or _decoded_key of its source.");
+}
+
 static void on_inspected(view_task *t) {
     view_command *c = cnk_view_command_of(t);
     const cnk_meta_image *image = cnk_shard_image(t->shard);
@@ -233,7 +257,8 @@ static void on_inspected(view_task *t) {
     if (finish_on_error(c, rc)) return;
     t->execution =
         (cnk_execution){.caller = c->reader, .timeout_ms = SAMPLE_TIMEOUT_MS, .work = try_sample, .range = newest};
-    if (has_new_query(c))
+    if (c->has_own_key) warn_of_key(c, image);
+    if (c->binds_anew)
         cnk_view_task_execute(t, c->views->executor, on_sampled);
     else
         find_start(c);
@@ -244,11 +269,20 @@ static const char *old_field(cnk_execution *x, const char *topic, size_t n) {
     return t && n < t->field_count ? t->fields[n] : NULL;
 }
 
+static bool has_own_key(const cnk_sql *sql) {
+    for (size_t i = 0; i < cnk_sql_column_count(sql); i++)
+        if (strcmp(cnk_sql_column_name(sql, i), "_key") == 0) return !cnk_sql_view_of(sql)->key;
+    return false;
+}
+
 static int read_query(cnk_execution *x, view_definition *d, chronik_error *err) {
+    view_command *c = command_of(x);
+    cnk_sql_request request = cnk_view_request_of(d);
     cnk_sql *sql = NULL;
-    int rc = cnk_executor_prepare(x, (cnk_sql_request){.text = cnk_text_of(d->query), .dialect = CNK_SQL_UNTYPED}, err,
-                                  &sql);
+    request.defines_view = c->binds_anew;
+    int rc = cnk_executor_prepare(x, request, err, &sql);
     if (rc == 0) rc = cnk_view_definition_of_statement(d, sql, err);
+    c->has_own_key = rc == 0 && c->binds_anew && request.for_view && d->rules.kind == VIEW_PLAIN && has_own_key(sql);
     cnk_sql_free(sql);
     return rc;
 }
@@ -280,10 +314,10 @@ static int read_statement(view_command *c, const cnk_meta_topic *view, chronik_e
     view_definition *d = &c->definition;
     const uint16_t *features = cnk_shard_image(c->task.shard)->features;
     c->is_extended = cnk_meta_feature_allowed(features, CNK_FEATURE_VIEWS, 2);
-    int rc = read_options(c, view, err);
+    int rc = view ? cnk_view_definition_of_topic(&c->old, view, err) : 0;
+    if (rc == 0) rc = read_options(c, view, err);
     if (rc == 0 && !cnk_meta_feature_allowed(features, CNK_FEATURE_VIEWS, 1)) rc = need_upgrade(err, "views");
     if (rc == 0 && view && !c->is_extended) rc = need_upgrade(err, "changes of a view");
-    if (rc == 0 && view) rc = cnk_view_definition_of_topic(&c->old, view, err);
     if (rc == 0 && !has_new_query(c)) rc = cnk_view_alter_choose_owner(c, view, err);
     if (rc != 0) return rc;
     d->query = has_new_query(c) ? cnk_view_definition_copy(d, c->asked->command.select) : c->old.query;
@@ -301,6 +335,6 @@ void cnk_view_create(view_command *c, const cnk_meta_topic *view) {
     c->alters = view != NULL;
     if (view) c->id = view->id;
     if (finish_on_error(c, read_statement(c, view, &t->err))) return;
-    t->execution = (cnk_execution){.caller = c->reader, .work = inspect, .field = has_new_query(c) ? NULL : old_field};
+    t->execution = (cnk_execution){.caller = c->reader, .work = inspect, .field = c->binds_anew ? NULL : old_field};
     cnk_view_task_execute(t, c->views->executor, on_inspected);
 }

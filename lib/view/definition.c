@@ -11,7 +11,7 @@
 #define REFUSE(...) cnk_error(err, CHRONIK_EINVAL, 0, __VA_ARGS__)
 
 void cnk_view_definition_init(view_definition *d) {
-    *d = (view_definition){0};
+    *d = (view_definition){.dialect = CNK_SQL_UNTYPED};
     cnk_arena_init(&d->arena, 4096, 0);
 }
 
@@ -32,6 +32,26 @@ int cnk_view_rules_read_times(view_rules *rules, cnk_text grace, cnk_text idle, 
     if (!read_length(grace, &rules->grace_ms)) return REFUSE("grace must be a length such as '2s'");
     if (cnk_text_is(idle, "never") || read_length(idle, &rules->idle_ms)) return 0;
     return REFUSE("idle must be a length such as '10s', or 'never'");
+}
+
+const char *cnk_view_dialect_name(cnk_sql_dialect dialect) {
+    return dialect == CNK_SQL_POSTGRES ? "postgres" : "released";
+}
+
+int cnk_view_dialect_read(cnk_text name, chronik_error *err, cnk_sql_dialect *ret_dialect) {
+    const cnk_sql_dialect dialect =
+        cnk_text_is(name, cnk_view_dialect_name(CNK_SQL_POSTGRES)) ? CNK_SQL_POSTGRES : CNK_SQL_RELEASED;
+    if (!cnk_text_is(name, cnk_view_dialect_name(dialect))) return REFUSE("dialect must be 'released' or 'postgres'");
+    *ret_dialect = dialect;
+    return 0;
+}
+
+cnk_sql_request cnk_view_request_of(const view_definition *d) {
+    return (cnk_sql_request){.text = cnk_text_of(d->query),
+                             .dialect = d->dialect,
+                             .keeps_types = true,
+                             .may_restart = true,
+                             .for_view = d->dialect != CNK_SQL_UNTYPED};
 }
 
 static bool has_windows(const cnk_sql_table *t) { return t->kind != CNK_SQL_TOPIC && t->kind != CNK_SQL_LATEST; }
@@ -196,6 +216,8 @@ int cnk_view_definition_of_topic(view_definition *d, const cnk_meta_topic *topic
     int rc = cnk_json_tree(text.p, text.len, &d->arena, NULL, &tables);
     for (const cnk_json_value *t = rc ? NULL : tables->first; t && rc == 0; t = t->next) rc = read_table(d, t);
     if (rc == CHRONIK_EINVAL) return REFUSE("this release cannot read the option " VIEW_TABLES);
+    if (rc == 0 && option(topic, VIEW_DIALECT).len > 0)
+        rc = cnk_view_dialect_read(option(topic, VIEW_DIALECT), err, &d->dialect);
     return rc ? rc : cnk_view_rules_read_times(&d->rules, option(topic, VIEW_GRACE), option(topic, VIEW_IDLE), err);
 }
 

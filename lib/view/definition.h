@@ -10,6 +10,7 @@
 
 #define VIEW_TABLES                                                                                                    \
     "view.tables" /* JSON: [{topic, id, followed, fields, slot, since, shape}], in the statement's order */
+#define VIEW_DIALECT "view.dialect" /* without it, the view runs as in the release that made it (V12) */
 #define VIEW_GRACE "view.grace"
 #define VIEW_IDLE "view.idle"
 #define VIEW_START "view.start" /* the first checkpoint with the present sources and windows */
@@ -31,6 +32,7 @@ typedef struct view_table {
 typedef struct view_definition {
     cnk_arena arena; /* has all texts */
     const char *query;
+    cnk_sql_dialect dialect;
     view_lineage lineage;
     view_rules rules;
     view_table tables[CNK_SQL_TABLES_MAX];
@@ -42,6 +44,7 @@ const char *cnk_view_definition_copy(view_definition *definition, cnk_text text)
 
 /* These fail with ENOMEM, or with EINVAL and a sentence. */
 int cnk_view_rules_read_times(view_rules *rules, cnk_text grace, cnk_text idle, chronik_error *err);
+int cnk_view_dialect_read(cnk_text name, chronik_error *err, cnk_sql_dialect *ret_dialect);
 int cnk_view_definition_read_windows(view_definition *definition, const cnk_sql *sql, chronik_error *err);
 int cnk_view_definition_of_statement(view_definition *definition, const cnk_sql *sql, chronik_error *err); /* no ids */
 int cnk_view_definition_of_topic(view_definition *definition, const cnk_meta_topic *topic,
@@ -58,6 +61,9 @@ const view_table *cnk_view_definition_topic(const view_definition *definition, c
 /* Returns true if a view with these rules follows that table of its statement. */
 bool cnk_view_follows(const view_rules *rules, const cnk_sql_table *table);
 
+/* Returns the request that runs the definition's query. */
+cnk_sql_request cnk_view_request_of(const view_definition *definition);
+const char *cnk_view_dialect_name(cnk_sql_dialect dialect);
 int64_t cnk_view_number_of(const cnk_meta_topic *topic);
 /* Takes the values of the options view.owner and view.owner.host, which may be NULL. Shard 0's thread. */
 void cnk_view_owner_init(cnk_runtime_caller *caller, cnk_runtime *rt, const char *owner, const char *host);

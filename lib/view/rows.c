@@ -3,6 +3,7 @@
 
 #include "base/json_writer.h"
 #include "view/checkpoint.h"
+#include "view/members.h"
 
 static size_t begin_text(cnk_writer *w) {
     cnk_write_le32(w, 0);
@@ -28,10 +29,13 @@ static void put_key(cnk_writer *w, const cnk_sql_value *key) {
 
 int cnk_view_rows_add(view_rows *rows, const cnk_sql *sql, int64_t timestamp) {
     const cnk_sql_value *row = cnk_sql_row(sql), *key = NULL, *stamp = NULL;
+    const cnk_sql_view *view = cnk_sql_view_of(sql);
     cnk_writer *w = &rows->bytes;
+    view_members members;
+    cnk_view_members_begin(&members, view, w);
     const size_t start = begin_text(w);
     cnk_write_u8(w, '{'); /* cnk_json_object would take the length before it for a value */
-    for (size_t i = 0; i < cnk_sql_column_count(sql); i++) {
+    for (size_t i = 0; i < view->shown_count; i++) {
         const char *name = cnk_sql_column_name(sql, i);
         const bool is_time = row[i].type == CNK_SQL_INTEGER && row[i].integer >= 0;
         if (is_time && strcmp(name, "window_end") == 0) timestamp = row[i].integer - 1;
@@ -39,17 +43,28 @@ int cnk_view_rows_add(view_rows *rows, const cnk_sql *sql, int64_t timestamp) {
             key = &row[i];
         } else if (is_time && strcmp(name, "_timestamp") == 0) {
             stamp = &row[i];
+        } else if (view->has_fields) {
+            cnk_view_members_put(&members, i, name, &row[i]);
         } else {
             cnk_json_key_text(w, cnk_text_of(name));
             cnk_sql_value_put(&row[i], w);
         }
     }
+    cnk_view_members_end(&members);
     cnk_json_object_end(w);
     end_text(w, start);
     put_key(w, key);
     cnk_write_le64(w, (uint64_t)(stamp ? stamp->integer : cnk_view_max(timestamp, 0)));
     rows->count++;
     return w->error;
+}
+
+int cnk_view_rows_add_tombstone(view_rows *rows, const cnk_sql_value *key, int64_t timestamp) {
+    cnk_write_text(&rows->bytes, (cnk_text){0});
+    put_key(&rows->bytes, key);
+    cnk_write_le64(&rows->bytes, (uint64_t)timestamp);
+    rows->count++;
+    return rows->bytes.error;
 }
 
 int cnk_view_rows_build(const view_rows *rows, const cnk_writer *checkpoint, cnk_writer *batch) {

@@ -52,6 +52,7 @@ typedef struct view_runner {
     bool needs_schema;                                 /* the probe has ended early for one */
     const cnk_sql_table *followed[CNK_SQL_TABLES_MAX]; /* of the present statement, by the definition's order */
     int64_t end_ms;                                    /* of the present run's window */
+    bool is_compacted;                                 /* the view's own topic */
     int64_t span;                                      /* of cnk_view_round_choose */
     cnk_writer batch;
     int64_t batch_offset;

@@ -41,6 +41,16 @@ static cnk_sql_value option(const view_show *s, const char *name) {
 
 static void warn(void *answer, const char *sentence) { cnk_executor_answer_warning(answer, sentence); }
 
+static void warn_of_dialect(const view_show *s) {
+    char sentence[VIEW_SENTENCE_BYTES];
+    snprintf(sentence, sizeof sentence,
+             "The view %s runs as in an earlier release: it compares times as texts, writes objects as texts, and "
+             "passes no deletions. "
+             "This moves it on: ALTER MATERIALIZED VIEW %s SET (dialect='released')",
+             s->topic->name, s->topic->name);
+    warn(s->asked->answer, sentence);
+}
+
 /* `counts` is NULL if they are unknown. */
 static void put_row(view_show *s, int64_t closed_ms, const view_counts *counts) {
     static const view_counts none;
@@ -60,8 +70,10 @@ static void put_row(view_show *s, int64_t closed_ms, const view_counts *counts) 
                                  number(counts, (int64_t)c->untimed),
                                  number(counts, (int64_t)c->unreadable),
                                  number(counts, (int64_t)c->left_out)};
-    if (cnk_executor_answer_row(s->asked->answer, row))
+    if (cnk_executor_answer_row(s->asked->answer, row) && s->is_open) {
         cnk_view_counts_tell(c, s->topic->name, &s->definition.rules, warn, s->asked->answer);
+        if (!cnk_meta_topic_config(s->topic, VIEW_DIALECT)) warn_of_dialect(s);
+    }
     cnk_view_task_continue(&s->task, 0, show_next);
 }
 

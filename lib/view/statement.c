@@ -9,9 +9,9 @@
 #include "sql/usage.h"
 #include "view/checkpoint.h"
 #include "view/counts.h"
+#include "view/deletions.h"
 #include "view/pass.h"
 #include "view/round.h"
-#include "view/rows.h"
 
 enum { TURN_MS = 200, TURN_BYTES = 512 << 10 }; /* then the rows are written, and the next view has its turn */
 
@@ -91,9 +91,6 @@ static int match_tables(view_runner *r, const cnk_sql *sql, chronik_error *err) 
 }
 
 static int prepare(view_runner *r, cnk_sql_request request, chronik_error *err, cnk_sql **ret_sql) {
-    request.text = cnk_text_of(r->definition.query);
-    request.dialect = CNK_SQL_UNTYPED;
-    request.may_restart = true;
     memset(r->followed, 0, sizeof r->followed);
     return cnk_executor_prepare(&r->task.execution, request, err, ret_sql);
 }
@@ -130,7 +127,7 @@ static int inspect(cnk_execution *x, chronik_error *err) {
     view_definition *d = &r->definition;
     cnk_sql *sql = NULL;
     int rc = note_begin(r, err);
-    if (rc == 0) rc = prepare(r, (cnk_sql_request){0}, err, &sql);
+    if (rc == 0) rc = prepare(r, cnk_view_request_of(d), err, &sql);
     if (rc == 0) rc = cnk_view_definition_read_windows(d, sql, err);
     if (rc == 0) rc = match_tables(r, sql, err);
     for (size_t i = 0; i < d->table_count && rc == 0 && d->rules.kind != VIEW_PLAIN; i++)
@@ -218,38 +215,88 @@ void cnk_view_statement_probe(view_runner *r, view_step *next) {
 
 /* ---- runs ----------------------------------------------------------------------------------------------------------- */
 
-static void take_notes(view_runner *r, const cnk_sql *sql) {
-    cnk_view_counts_note_fields(&r->state.counts, sql);
+typedef struct view_run {
+    view_rows *rows;
+    view_rows before;         /* the rows of earlier runs */
+    view_deletions deletions; /* only if the view passes them on */
+    view_counts counts;       /* the state's, with those of this run */
+    int64_t timestamp;
+} view_run;
+
+static void take_back(view_run *run) {
+    run->rows->count = run->before.count;
+    run->rows->bytes.len = run->before.bytes.len;
+    cnk_view_deletions_free(&run->deletions);
+}
+
+static int check_size(size_t bytes, chronik_error *err) {
+    return bytes <= VIEW_ROWS_BYTES_MAX
+               ? 0
+               : cnk_error(err, CHRONIK_EINVAL, 0, "its rows have more than %d MiB", VIEW_ROWS_BYTES_MAX >> 20);
+}
+
+static int take_rows(view_run *run, cnk_sql *sql, chronik_error *err) {
+    int rc;
+    while ((rc = cnk_sql_step(sql, err)) > 0) {
+        if (rc == CNK_SQL_AGAIN) {
+            take_back(run);
+            continue;
+        }
+        rc = cnk_sql_view_of(sql)->key ? cnk_view_deletions_hold(&run->deletions, sql, run->timestamp)
+                                       : cnk_view_rows_add(run->rows, sql, run->timestamp);
+        if (rc == 0) rc = check_size(run->rows->bytes.len - run->before.bytes.len + run->deletions.held.bytes.len, err);
+        if (rc != 0) break;
+    }
+    return rc;
+}
+
+static void take_notes(const view_runner *r, const cnk_sql *sql, view_counts *counts) {
+    cnk_view_counts_note_fields(counts, sql);
     for (size_t i = 0; i < r->definition.table_count; i++)
-        if (r->followed[i]) r->state.counts.unreadable += cnk_sql_table_unreadable(r->followed[i]);
+        if (r->followed[i]) counts->unreadable += cnk_sql_table_unreadable(r->followed[i]);
+}
+
+/* V14. Frees the view's own statement first, since the two would share the memory. */
+static int pass_deletions(view_runner *r, view_run *run, cnk_sql **sql, chronik_error *err) {
+    char text[VIEW_DELETIONS_QUERY_BYTES];
+    size_t source = 0;
+    while (!r->definition.tables[source].followed) source++;
+    cnk_view_deletions_query(&run->deletions, *sql, r->definition.tables[source].topic, r->is_compacted, text);
+    cnk_sql_free(*sql);
+    *sql = NULL;
+    int rc = prepare(r, (cnk_sql_request){.text = cnk_text_of(text), .dialect = CNK_SQL_UNTYPED}, err, sql);
+    if (rc == 0) r->followed[source] = cnk_sql_table_at(*sql, 0);
+    while (rc == 0 && (rc = cnk_sql_step(*sql, err)) > 0) {
+        rc = cnk_view_deletions_merge(&run->deletions, cnk_sql_row(*sql), run->timestamp, run->rows);
+        if (rc == 0) rc = check_size(run->rows->bytes.len - run->before.bytes.len, err);
+    }
+    return rc ? rc : cnk_view_deletions_merge(&run->deletions, NULL, 0, run->rows);
 }
 
 static int select_rows(view_runner *r, int64_t end_ms, view_rows *rows, chronik_error *err) {
-    const view_state *s = &r->state;
-    const cnk_sql_request request = {
-        .cut = s->rules.kind == VIEW_WINDOWS, .window_end_min = end_ms, .window_end_max = end_ms};
-    const view_rows before = *rows;
+    view_state *s = &r->state;
+    view_run run = {.rows = rows,
+                    .before = *rows,
+                    .counts = s->counts,
+                    .timestamp = s->rules.kind == VIEW_PLAIN ? s->wall_ms : end_ms - 1};
+    cnk_sql_request request = cnk_view_request_of(&r->definition);
     cnk_sql *sql = NULL;
+    request.cut = s->rules.kind == VIEW_WINDOWS;
+    r->end_ms = request.window_end_min = request.window_end_max = end_ms;
+    cnk_view_deletions_init(&run.deletions);
     int rc = note_begin(r, err);
-    r->end_ms = end_ms;
     if (rc == 0) rc = prepare(r, request, err, &sql);
     if (rc == 0) rc = match_tables(r, sql, err);
-    while (rc == 0 && (rc = cnk_sql_step(sql, err)) > 0) {
-        if (rc == CNK_SQL_AGAIN) {
-            rows->count = before.count;
-            rows->bytes.len = before.bytes.len;
-        }
-        rc = rc == CNK_SQL_AGAIN ? 0
-                                 : cnk_view_rows_add(rows, sql, s->rules.kind == VIEW_PLAIN ? s->wall_ms : end_ms - 1);
-        if (rows->bytes.len - before.bytes.len > VIEW_ROWS_BYTES_MAX)
-            rc = cnk_error(err, CHRONIK_EINVAL, 0, "its rows have more than %d MiB", VIEW_ROWS_BYTES_MAX >> 20);
-    }
-    if (rc == 0) take_notes(r, sql);
+    if (rc == 0) rc = take_rows(&run, sql, err);
+    if (rc == 0) take_notes(r, sql, &run.counts);
+    if (rc == 0 && cnk_sql_view_of(sql)->key) rc = pass_deletions(r, &run, &sql, err);
     cnk_sql_free(sql);
     note_end(r);
-    if (rc == 0) return 0;
-    rows->count = before.count;
-    rows->bytes.len = before.bytes.len;
+    if (rc == 0)
+        s->counts = run.counts;
+    else
+        take_back(&run);
+    cnk_view_deletions_free(&run.deletions);
     return rc;
 }
 
@@ -322,4 +369,8 @@ static int run_due(cnk_execution *x, chronik_error *err) {
     return rc;
 }
 
-void cnk_view_statement_run(view_runner *r, view_step *next) { execute(r, run_due, next); }
+void cnk_view_statement_run(view_runner *r, view_step *next) {
+    const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(r->task.shard), &r->id);
+    r->is_compacted = topic && topic->settings.compact;
+    execute(r, run_due, next);
+}
