@@ -394,13 +394,21 @@ bool cnk_http_stream_write(http_exchange *x, const void *bytes, size_t len) {
     return !x->full && !to->error;
 }
 
-void cnk_http_stream_end(http_exchange *x, bool whole) {
+static void stream_end(http_exchange *x, bool whole, const char *trailers) {
     http_connection *c = in_phase(x, HTTP_STREAMING);
     if (!c) return;
-    if (whole && x->head.takes_chunks && !c->without_body) cnk_put(&c->out, "0\r\n\r\n");
+    if (whole && x->head.takes_chunks && !c->without_body) {
+        cnk_put(&c->out, "0\r\n");
+        cnk_put(&c->out, trailers);
+        cnk_put(&c->out, "\r\n");
+    }
     if (!whole && c->local) x->status = 0;
     c->closes |= !whole;
     x->cancel = x->drained = NULL;
     cnk_http_enter(c, HTTP_SENDING);
     cnk_http_wake(c);
 }
+
+void cnk_http_stream_end(http_exchange *x, bool whole) { stream_end(x, whole, ""); }
+void cnk_http_stream_end_with(http_exchange *x, const char *trailers) { stream_end(x, true, trailers); }
+bool cnk_http_takes_chunks(const http_exchange *x) { return x->head.takes_chunks; }

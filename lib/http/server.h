@@ -94,6 +94,10 @@ void cnk_http_stream_begin(cnk_http_conn *waiter, int status, const char *type, 
 bool cnk_http_stream_write(cnk_http_conn *waiter, const void *bytes, size_t len);
 /* Ends the stream, and `waiter` with it. Unless it is `whole`, the connection closes without the last chunk, so the client sees the failure. */
 void cnk_http_stream_end(cnk_http_conn *waiter, bool whole);
+/* Ends a whole stream with trailers, which are lines as in a head. A client that takes no chunks does not get them. */
+void cnk_http_stream_end_with(cnk_http_conn *waiter, const char *trailers);
+/* Returns whether the answer comes in chunks. Without them, a client cannot tell a failed stream from a whole one. */
+bool cnk_http_takes_chunks(const cnk_http_conn *waiter);
 
 /* ---- hooks ------------------------------------------------------------------------------------------------------------ */
 
