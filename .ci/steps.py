@@ -205,6 +205,7 @@ OTHERS = [
     script('search/ci_time_zones', 5),
     script('search/ci_columns', 8),
     script('sql/ci_service', 45),
+    script('sql/ci_streams', 30),
     script('sql/ci_duckdb', 20),
     script('security/ci_guard_gaps', 15),
     script('security/ci_guards', 15),

@@ -20,11 +20,53 @@ type Rows struct {
 
 // SQL runs one statement of chronik-sql(7), for up to 30 s. Each parameter is the value of a ?: an int, or a type of Rows.
 func (n *Node) SQL(statement string, params ...any) (Rows, error) {
-	if strings.ContainsRune(statement, 0) {
-		return Rows{}, errors.New("a statement must not contain NUL")
-	}
 	var m memory
 	defer m.free()
+	list, wrong := paramsOf(&m, statement, params)
+	if wrong != nil {
+		return Rows{}, wrong
+	}
+	var err C.chronik_error
+	var e *C.chronik_event
+	if err := check(C.chronik_sql_sync(n.node, m.text(statement), &list[0], C.size_t(len(params)), 0, &err, &e), &err); err != nil {
+		return Rows{}, err
+	}
+	defer C.chronik_event_free(e)
+	return rowsOf(e), nil
+}
+
+// SQLParts gives the rows of a SELECT to take in parts, without a limit, until take returns false.
+// The last part has the warnings, and only it is not Truncated.
+func (n *Node) SQLParts(take func(Rows) bool, statement string, params ...any) error {
+	var m memory
+	defer m.free()
+	list, wrong := paramsOf(&m, statement, params)
+	if wrong != nil {
+		return wrong
+	}
+	var err C.chronik_error
+	var cursor *C.chronik_sql_cursor
+	if err := check(C.chronik_sql_cursor_new(n.node, m.text(statement), &list[0], C.size_t(len(params)), 0, &err, &cursor), &err); err != nil {
+		return err
+	}
+	defer C.chronik_sql_cursor_free(cursor)
+	for {
+		var e *C.chronik_event
+		if err := check(C.chronik_sql_cursor_next_sync(cursor, &err, &e), &err); err != nil {
+			return err
+		}
+		part := rowsOf(e)
+		C.chronik_event_free(e)
+		if !take(part) || !part.Truncated {
+			return nil
+		}
+	}
+}
+
+func paramsOf(m *memory, statement string, params []any) ([]C.chronik_sql_param, error) {
+	if strings.ContainsRune(statement, 0) {
+		return nil, errors.New("a statement must not contain NUL")
+	}
 	list := make([]C.chronik_sql_param, len(params)+1)
 	for i, param := range params {
 		p := &list[i]
@@ -43,16 +85,10 @@ func (n *Node) SQL(statement string, params ...any) (Rows, error) {
 			p._type = C.CHRONIK_SQL_BLOB
 			p.data, p.len = m.bytes(v)
 		default:
-			return Rows{}, fmt.Errorf("parameter %d is a %T, which SQL cannot take", i+1, param)
+			return nil, fmt.Errorf("parameter %d is a %T, which SQL cannot take", i+1, param)
 		}
 	}
-	var err C.chronik_error
-	var e *C.chronik_event
-	if err := check(C.chronik_sql_sync(n.node, m.text(statement), &list[0], C.size_t(len(params)), 0, &err, &e), &err); err != nil {
-		return Rows{}, err
-	}
-	defer C.chronik_event_free(e)
-	return rowsOf(e), nil
+	return list, nil
 }
 
 func rowsOf(e *C.chronik_event) Rows {

@@ -12,4 +12,8 @@ func TestSQL(t *testing.T) {
 	expect(t, []any{r.Columns[0], r.Truncated, len(r.Warnings)}, []any{"n", false, 1})
 	_, err = n.SQL("SELECT * FROM missing")
 	expect(t, err.(*Error).Name, "EUNKNOWNTOPIC")
+	count := 0
+	err = n.SQLParts(func(r Rows) bool { count += len(r.Rows); return true },
+		"WITH RECURSIVE c(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM c) SELECT i FROM c LIMIT ?", 50000)
+	expect(t, []any{err, count}, []any{nil, 50000})
 }

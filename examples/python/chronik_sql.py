@@ -5,7 +5,7 @@
 """
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Generator, Sequence
 from ctypes import CFUNCTYPE, Structure, byref, c_char_p, c_double, c_int, c_int64, c_size_t, c_void_p, string_at
 from itertools import count, takewhile
 from math import ceil
@@ -16,6 +16,7 @@ from chronik import Node, _check, _declare, _Event, _Failure, lib
 FUNCTIONS = '''
     sql(pspnipp)i sql_sync(pspnipp)i event_column_count(p)n event_column_name(pn)s event_warning(pn)s event_next_row(p)i
     event_column_type(pn)i event_column_integer(pn)q event_column_real(pn)d event_column_text(pnp)s
+    sql_cursor_new(pspnipp)i sql_cursor_next_sync(ppp)i sql_cursor_free(p)-
 '''.split()
 _declare(FUNCTIONS)
 _text_address = CFUNCTYPE(c_void_p, c_void_p, c_size_t, c_void_p)(('chronik_event_column_text', lib))  # a value may contain NUL
@@ -42,6 +43,22 @@ def sql(node: Node, statement: str, *params: float | str | bytes | None, timeout
 
 async def sql_async(node: Node, statement: str, *params: float | str | bytes | None, timeout: float = 30) -> Rows:
     return _rows(await node._call(lib.chronik_sql, node._handle(), *_arguments(statement, params, timeout)))
+
+
+def sql_parts(node: Node, statement: str, *params: float | str | bytes | None, timeout: float = 600) -> Generator[Rows, None, None]:
+    """Gives the rows of a SELECT in parts, without a limit. The last part has the warnings, and only it is not `truncated`.
+    `timeout` is the longest time in which no rows move. Closing the generator ends the statement."""
+    failure, cursor, more = _Failure(), c_void_p(), True
+    _check(lib.chronik_sql_cursor_new(node._handle(), *_arguments(statement, params, timeout), byref(failure), byref(cursor)), failure)
+    try:
+        while more:
+            event = c_void_p()
+            _check(lib.chronik_sql_cursor_next_sync(cursor, byref(failure), byref(event)), failure)
+            part = _rows(_Event(node, event.value))
+            more = part.truncated
+            yield part
+    finally:
+        lib.chronik_sql_cursor_free(cursor)
 
 
 def _param(value: object) -> _Param:

@@ -21,7 +21,7 @@
 extern "C" {
 #endif
 
-/* chronik_sql is done. */
+/* chronik_sql or chronik_sql_cursor_next is done. */
 enum { CHRONIK_EVENT_ROWS = 27 };
 
 /* The type of a value. Values of one column may differ in type, as the records' fields do. */
@@ -45,18 +45,45 @@ typedef struct chronik_sql_param {
 /* Runs one statement over the committed records. The statement and its parameters are copied. `timeout_ms` is 600000 at
  * most; 0 means 30 s.
  *
- * CHRONIK_EVENT_ROWS follows. `a` counts its rows. `b` is 1 if further rows were left out, because an answer ends at 15 MiB.
- * If any record cannot be read, the event has an error and no rows. Its text names the cause.
+ * CHRONIK_EVENT_ROWS follows. `a` counts its rows. `b` is 1 if further rows were left out, because an answer ends at 15 MiB;
+ * a cursor has no such limit. If any record cannot be read, the event has an error and no rows. Its text names the cause.
  *
  * EINVAL: the statement or an argument is wrong. EUNKNOWNTOPIC. ETIMEDOUT. EAGAIN: too many statements wait for their turn.
  * ETOOLARGE: it needs more than sql.memory.bytes. ENOSPC: there is no room for scratch files. ELEADERUNAVAILABLE: a partition
- * has no leader. EOFFSETRANGE: retention or compaction has overtaken the scan. ESHUTDOWN. EUNSUPPORTED: SQL is not built in, sql.enable is
+ * has no leader. EOFFSETRANGE: compaction has overtaken the scan. ESHUTDOWN. EUNSUPPORTED: SQL is not built in, sql.enable is
  * false, jobs is inline, or the host's jobs lack CHRONIK_LANE_QUERY. */
 CHRONIK_API int chronik_sql(chronik_node *node, const char *statement, const chronik_sql_param *params,
                             size_t param_count, int timeout_ms, chronik_queue *queue, void *opaque);
 /* chronik_sql, and waits; never on a thread of the node's loops. The caller frees *ret_event. */
 CHRONIK_API int chronik_sql_sync(chronik_node *node, const char *statement, const chronik_sql_param *params,
                                  size_t param_count, int timeout_ms, chronik_error *err, chronik_event **ret_event);
+
+/* A statement whose rows come in parts, without a limit. Rows that the host has not taken wait in a scratch file. When that is
+ * full, the statement waits for the host.
+ *
+ *     chronik_sql_cursor_new(node, "SELECT * FROM orders", NULL, 0, 0, &err, &cursor);
+ *     for (int more = 1; more && chronik_sql_cursor_next_sync(cursor, &err, &event) == 0; chronik_event_free(event)) {
+ *         more = chronik_event_b(event) == 1;
+ *         while (chronik_event_next_row(event)) show(event);
+ *     }
+ *     chronik_sql_cursor_free(cursor); */
+typedef struct chronik_sql_cursor chronik_sql_cursor;
+
+/* Copies a SELECT and its parameters. The first chronik_sql_cursor_next begins it. The statement fails if no rows move for
+ * `timeout_ms` while it runs. That is 600000 at most; 0 means the same. EINVAL, ENOMEM. */
+CHRONIK_API int chronik_sql_cursor_new(chronik_node *node, const char *statement, const chronik_sql_param *params,
+                                       size_t param_count, int timeout_ms, chronik_error *err,
+                                       chronik_sql_cursor **ret_cursor);
+/* Asks for the next rows, about 128 KiB of them. CHRONIK_EVENT_ROWS follows, with the columns' names. `a` counts its rows, and
+ * `b` is 1 if another event follows. The last event has the warnings, and may have no rows. Later calls get neither.
+ *
+ * The errors are those of chronik_sql. The rows before an error are not the whole answer. After EAGAIN the call may be repeated.
+ * EBUSY: the last call has no event yet. ECANCELED: the cursor was freed. */
+CHRONIK_API int chronik_sql_cursor_next(chronik_sql_cursor *cursor, chronik_queue *queue, void *opaque);
+/* chronik_sql_cursor_next, and waits; never on a thread of the node's loops. The caller frees *ret_event. */
+CHRONIK_API int chronik_sql_cursor_next_sync(chronik_sql_cursor *cursor, chronik_error *err, chronik_event **ret_event);
+/* Ends the statement. The cursor's events stay readable. It accepts NULL, and may come after the node's free. */
+CHRONIK_API void chronik_sql_cursor_free(chronik_sql_cursor *cursor);
 
 /* The number of columns. They count from 0. */
 CHRONIK_API size_t chronik_event_column_count(const chronik_event *event);

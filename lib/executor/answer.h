@@ -2,22 +2,31 @@
 #ifndef CNK_EXECUTOR_ANSWER_H
 #define CNK_EXECUTOR_ANSWER_H
 
-#include "runtime/caller.h"
-#include "sql/sql.h"
+#include "executor/rows.h"
+#include "executor/stream.h"
 
 enum { CNK_EXECUTOR_ANSWER_BYTES = 15 << 20, CNK_EXECUTOR_ROWS_DEFAULT = 1000 };
 
-/* VALUES is for the C API: the names, the rows and the warnings, for cnk_executor_value_read. */
-typedef enum cnk_executor_format { CNK_EXECUTOR_JSON, CNK_EXECUTOR_CSV, CNK_EXECUTOR_VALUES } cnk_executor_format;
+typedef enum cnk_executor_format {
+    CNK_EXECUTOR_JSON,
+    CNK_EXECUTOR_CSV,       /* each text that begins like a formula gets a ' in front */
+    CNK_EXECUTOR_CSV_SAFE,  /* texts that can only be numbers, such as "-12.50" and "+49 30", get none */
+    CNK_EXECUTOR_CSV_EXACT, /* no value is changed */
+    CNK_EXECUTOR_NDJSON,
+    CNK_EXECUTOR_VALUES /* for the C API: the names, the rows and the warnings, for cnk_executor_value_read */
+} cnk_executor_format;
 
 typedef struct cnk_executor_answer {
+    cnk_executor_sink sink; /* for cnk_executor_rows, in place of _column, _row and _warning */
+    cnk_executor_stream
+        *stream; /* the door may set it: the sink then passes full blocks on, and no size is too large */
     cnk_executor_format format;
     uint64_t limit, row_count;
     size_t column_count, warning_count;
     bool truncated;
     cnk_writer body;
     cnk_writer names;    /* as JSON, each with a NUL */
-    cnk_writer warnings; /* in the format; for CSV, as HTTP headers */
+    cnk_writer warnings; /* in the format; for CSV and NDJSON, as HTTP headers */
 } cnk_executor_answer;
 
 /* In this order. All is copied. */
@@ -27,6 +36,11 @@ bool cnk_executor_answer_row(cnk_executor_answer *answer, const cnk_sql_value *r
 void cnk_executor_answer_warning(cnk_executor_answer *answer, const char *text);
 int cnk_executor_answer_end(cnk_executor_answer *answer, uint64_t took_ms); /* ENOMEM, of any step */
 void cnk_executor_answer_free(cnk_executor_answer *answer);
+
+/* Returns whether the format's body has only rows, so that its warnings are HTTP headers. */
+static inline bool cnk_executor_format_is_lines(cnk_executor_format format) {
+    return format != CNK_EXECUTOR_JSON && format != CNK_EXECUTOR_VALUES;
+}
 
 cnk_sql_value cnk_executor_value_read(cnk_reader *from); /* a text is borrowed, and ends with a NUL */
 

@@ -63,6 +63,7 @@ static void read_ahead(executor_cursor *c) {
     c->ahead->topic = p->topic;
     c->ahead->partition = p->partition;
     c->ahead->offsets = p->left;
+    c->ahead->skips_expired = p->scan->sample || !p->run->x->range; /* a view must learn of a loss */
     cnk_executor_read_send(p->run, c->ahead, (uint32_t)bytes, c->read ? c->read->fetch.idle : 0);
 }
 
@@ -82,13 +83,14 @@ static int read_next(executor_cursor *c, chronik_error *err) {
         reads_free(c);
         return c->plan_error ? cnk_error_because(err, c->plan_error, &c->plan_err) : 0;
     }
-    const int rc = cnk_executor_read_wait(r, err);
+    int rc = cnk_executor_read_wait(r, err);
+    if (!rc && r->fetch.deleted && !c->plan.scan->sample) rc = cnk_executor_read_note_expired(c->plan.topic, err);
     if (rc) return rc;
-    if (r->fetch.next > r->offsets.from)
+    if (r->fetch.next > r->offsets.from && !r->fetch.deleted)
         c->record_bytes = r->bytes.len / (uint64_t)(r->fetch.next - r->offsets.from) + 1;
     c->read_bytes += r->bytes.len;
     c->plan.left.from = r->offsets.to;
-    if (!c->plan.scan->sample)
+    if (!c->plan.scan->sample && !r->fetch.deleted)
         atomic_fetch_add(&c->plan.run->executor->records, (uint64_t)(r->offsets.to - r->offsets.from));
     read_ahead(c);
     return 1;

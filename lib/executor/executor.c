@@ -23,6 +23,7 @@ void cnk_executor_init(cnk_executor *e, cnk_runtime *rt, const struct cnk_query_
     cnk_list_init(&e->queries.running);
     cnk_list_init(&e->views.waiting);
     cnk_list_init(&e->views.running);
+    cnk_list_init(&e->streams);
 }
 
 int cnk_executor_check(const cnk_executor *e, chronik_error *err) {
@@ -69,6 +70,7 @@ static void run_free(executor_run *run) {
     for (size_t i = 0; i < run->topic_count; i++) {
         cnk_free(run->topics[i].bounds);
         cnk_free(run->topics[i].note);
+        cnk_free(run->topics[i].expired_note);
         cnk_decode_session_end(&run->topics[i].session);
     }
     cnk_free(run->topics);
@@ -106,7 +108,7 @@ static void tick_after(const executor_run *run, uint64_t ns) {
 static void on_tick(void *arg) {
     executor_run *run = arg;
     cnk_execution *x = run->x;
-    if (!x->for_view && cnk_executor_now_ns(run->executor) - run->begun_ns >= (uint64_t)x->timeout_ms * MS_NS)
+    if (!x->for_view && cnk_executor_now_ns(run->executor) - run->timed_since_ns >= (uint64_t)x->timeout_ms * MS_NS)
         cnk_executor_run_end(run, CHRONIK_ETIMEDOUT);
     if (run->running || !atomic_load(&run->ended)) {
         pace(run->executor);
@@ -128,6 +130,7 @@ void cnk_executor_cancel(cnk_execution *x) {
 void cnk_executor_stop(cnk_executor *e) {
     cnk_list *lists[] = {&e->queries.waiting, &e->queries.running, &e->views.waiting, &e->views.running};
     e->stopping = true;
+    cnk_executor_streams_cancel(e);
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         CNK_LIST_EACH (l, lists[i]) cnk_executor_cancel(CNK_CONTAINER(l, executor_run, link)->x);
 }
@@ -213,6 +216,7 @@ static executor_run *run_new(cnk_executor *e, cnk_execution *x) {
                           .memory_max = (uint64_t)cnk_conf_int(e->rt->conf, CNK_CONF_SQL_MEMORY),
                           .begun_ns = cnk_executor_now_ns(e),
                           .mutex = PTHREAD_MUTEX_INITIALIZER};
+    run->timed_since_ns = run->begun_ns;
     cnk_list_init(&run->link);
     cnk_list_init(&run->calls);
     if (cnk_condition_init(&run->changed)) {

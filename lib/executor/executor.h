@@ -66,6 +66,8 @@ typedef struct cnk_executor { /* shard 0's thread, except for atomic members */
     cnk_runtime *rt;
     const struct cnk_query_service *searches; /* has the indexer */
     cnk_executor_queue queries, views;
+    cnk_list streams;
+    size_t stream_count, stream_files;
     bool stopping;
     unsigned threads, processors;     /* 0 until the first use */
     uint64_t memory_max, scratch_max; /* these three are constant while statements run */

@@ -46,7 +46,9 @@ int cnk_executor_prepare(cnk_execution *x, cnk_sql_request request, chronik_erro
 }
 
 const char *cnk_executor_warning(const cnk_execution *x, size_t n) {
-    for (size_t i = 0; i < x->run->topic_count; i++)
-        if (x->run->topics[i].note && n-- == 0) return x->run->topics[i].note;
+    for (const executor_topic *t = x->run->topics; t < x->run->topics + x->run->topic_count; t++) {
+        if (t->expired_note && n-- == 0) return t->expired_note;
+        if (t->note && n-- == 0) return t->note;
+    }
     return NULL;
 }

@@ -15,6 +15,8 @@ void cnk_executor_metrics_put(const cnk_executor *e, cnk_writer *w) {
     cnk_prometheus_one(w, "chronik_sql_running", "gauge", "SQL queries that run.", e->queries.running_count);
     cnk_prometheus_one(w, "chronik_sql_waiting", "gauge", "SQL queries that wait for their turn.",
                        e->queries.waiting_count);
+    cnk_prometheus_one(w, "chronik_sql_streams", "gauge", "SQL streams that have not delivered all their rows.",
+                       e->stream_count);
     cnk_prometheus_head(w, "chronik_sql_latency_seconds", "histogram", "From an SQL query's arrival to its answer.");
     cnk_latency_read(&e->latency, &latency);
     cnk_prometheus_latency(w, "chronik_sql_latency_seconds", "", &latency);

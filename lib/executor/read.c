@@ -165,6 +165,7 @@ int cnk_executor_read_wait(executor_read *r, chronik_error *err) {
     int rc = cnk_executor_call_wait(&r->call, err);
     if (rc) return rc;
     rc = r->overtaken ? CHRONIK_EOFFSETRANGE : r->call.task.error;
+    if (r->fetch.deleted && r->skips_expired) rc = 0;
     if (r->bytes.error || r->aborted.error) rc = CHRONIK_ENOMEM;
     if (rc) return cnk_executor_read_error(r->topic, r->partition, r->offsets.from, rc, err);
     if (r->fetch.next < r->offsets.to) r->offsets.to = r->fetch.next;
@@ -173,6 +174,16 @@ int cnk_executor_read_wait(executor_read *r, chronik_error *err) {
     cnk_log_batch_reader_set_aborted(&r->batches, (const void *)r->aborted.data,
                                      r->aborted.len / sizeof(cnk_log_aborted));
     return 0;
+}
+
+int cnk_executor_read_note_expired(executor_topic *topic, chronik_error *err) {
+    char text[CNK_TOPIC_NAME_MAX + 128];
+    if (topic->expired_note) return 0;
+    snprintf(text, sizeof text,
+             "the oldest records of '%s' expired or were deleted while the statement ran, and are left out",
+             topic->meta->name);
+    topic->expired_note = cnk_strdup(text);
+    return topic->expired_note ? 0 : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
 }
 
 void cnk_executor_read_free(executor_read *r) {

@@ -13,6 +13,7 @@ typedef struct executor_read {
     const executor_topic *topic;
     int32_t partition;
     cnk_offsets offsets; /* asked; afterwards, those that have come */
+    bool skips_expired;  /* asked: offsets below the log's start count as read, and `fetch.deleted` tells of them */
     bool overtaken;      /* a record beyond the scan's end may have replaced one that the scan needs */
     cnk_writer bytes, aborted;
     struct iovec slice;
@@ -28,7 +29,8 @@ int cnk_executor_time_find(executor_run *run, const executor_topic *topic, int32
 /* Set `topic`, `partition` and `offsets` first. `idle` is as in cnk_service_scan. */
 void cnk_executor_read_send(executor_run *run, executor_read *read, uint32_t bytes, int idle);
 int cnk_executor_read_wait(executor_read *read, chronik_error *err);
-void cnk_executor_read_free(executor_read *read); /* leaves it zeroed */
+int cnk_executor_read_note_expired(executor_topic *topic, chronik_error *err); /* leaves a warning; ENOMEM */
+void cnk_executor_read_free(executor_read *read);                              /* leaves it zeroed */
 
 /* The statement's error for a partition's. `offset` -1: none. */
 int cnk_executor_read_error(const executor_topic *topic, int32_t partition, int64_t offset, int error,

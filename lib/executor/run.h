@@ -11,6 +11,7 @@ typedef struct executor_topic {
     cnk_service_bound *bounds;  /* one for each partition; NULL until the first scan */
     cnk_decode_session session; /* shard 0 begins it with the bounds */
     char *note;                 /* about records that stay bytes; NULL: none */
+    char *expired_note;         /* about records that a scan came too late for; NULL: none */
 } executor_topic;
 
 typedef struct executor_run {
@@ -25,7 +26,7 @@ typedef struct executor_run {
     cnk_list calls; /* that can be canceled */
     chronik_job job;
     chronik_timer *timer;
-    uint64_t begun_ns;
+    uint64_t begun_ns, timed_since_ns;
     bool running;
     /* the query thread, while it runs */
     executor_topic *topics; /* those that the caller may describe */
@@ -62,6 +63,7 @@ bool cnk_executor_run_reserve(executor_run *run, int64_t bytes);   /* of the mem
 /* Shard 0's thread. */
 void cnk_executor_call_done(executor_call *call);
 void cnk_executor_run_end(executor_run *run, int error);
+void cnk_executor_streams_cancel(cnk_executor *executor); /* in stream.c */
 
 /* Any thread. */
 uint64_t cnk_executor_now_ns(const cnk_executor *executor);

@@ -103,7 +103,11 @@ int cnk_executor_scratch_write(void *run, void *file, uint64_t at, const void *p
 }
 
 int cnk_executor_scratch_read(void *run, void *file, uint64_t at, void *p, size_t len, chronik_error *err) {
-    const chronik_io *io = ((executor_run *)run)->executor->rt->io;
+    return cnk_executor_kept_read(((executor_run *)run)->executor, file, at, p, len, err);
+}
+
+int cnk_executor_kept_read(const cnk_executor *e, void *file, uint64_t at, void *p, size_t len, chronik_error *err) {
+    const chronik_io *io = e->rt->io;
     const scratch_file *f = file;
     const int64_t got = io->disk_ops->read(io->disk, f->file, p, len, at, err);
     if (got < 0) return (int)got;

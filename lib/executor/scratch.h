@@ -15,6 +15,9 @@ void cnk_executor_scratch_close(void *run, void *file);
 /* Writes to a file that outlives the execution, and opens it if `*file` is NULL. It leaves half of the scratch space to
  * statements. The query thread, inside `work`. */
 int cnk_executor_kept_write(cnk_execution *x, void **file, uint64_t at, const void *p, size_t len, chronik_error *err);
+/* Reads such a file, also while it is written elsewhere. It blocks, so it is for a job. */
+int cnk_executor_kept_read(const cnk_executor *executor, void *file, uint64_t at, void *p, size_t len,
+                           chronik_error *err);
 /* Deletes such a file. It blocks, so it is for a job. */
 void cnk_executor_kept_close(cnk_executor *executor, void *file);
 

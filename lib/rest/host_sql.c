@@ -1,24 +1,13 @@
 /* chronik/sql.h. A call belongs to the host's thread, then to shard 0's, and then to the thread that has its event. */
 #include "rest/host_sql.h"
 
-#include <chronik/sql.h>
-
+#include "base/error.h"
 #include "base/put.h"
 #include "client/call_sync.h"
 
 _Static_assert(CHRONIK_SQL_INTEGER == (int)CNK_SQL_INTEGER && CHRONIK_SQL_REAL == (int)CNK_SQL_REAL &&
                    CHRONIK_SQL_TEXT == (int)CNK_SQL_TEXT && CHRONIK_SQL_BLOB == (int)CNK_SQL_BLOB,
                "the types have the same numbers");
-
-typedef struct rest_host_sql { /* in its call's arena */
-    rest_sql_request request;
-    void (*answer_by_status)(rest_host_request *q, int status);
-    size_t column_count, warning_count, warnings_at; /* warnings_at: in the response */
-    uint64_t rows_left;
-    bool truncated, has_row;
-    cnk_sql_value *names, *row, *warnings; /* their texts lie in the response */
-    cnk_reader rows;
-} rest_host_sql;
 
 /* ---- shard 0's thread ----------------------------------------------------------------------------------------------- */
 
@@ -41,24 +30,26 @@ static void read_values(cnk_reader *from, cnk_sql_value *values, size_t count) {
     for (size_t i = 0; i < count; i++) values[i] = cnk_executor_value_read(from);
 }
 
-static void answer_rows(rest_host_request *q, int status) {
+int cnk_rest_host_sql_read(rest_host_request *q) {
     rest_host_sql *s = q->sql;
-    if (status != 200) {
-        s->answer_by_status(q, status);
-        return;
-    }
     s->names = cnk_arena_alloc(&q->call->arena, (2 * s->column_count + s->warning_count + 1) * sizeof *s->names);
-    if (s->names) {
-        cnk_reader warnings = cnk_reader_of(q->response.data + s->warnings_at, q->response.len - s->warnings_at);
-        s->rows = cnk_reader_of(q->response.data, s->warnings_at);
-        s->row = s->names + s->column_count;
-        s->warnings = s->row + s->column_count;
-        read_values(&s->rows, s->names, s->column_count);
-        read_values(&warnings, s->warnings, s->warning_count);
-        q->call->event.a = (int64_t)s->rows_left;
-        q->call->event.b = s->truncated;
-    }
-    cnk_call_answer(q->call, s->names ? 0 : CHRONIK_ENOMEM, NULL);
+    if (!s->names) return CHRONIK_ENOMEM;
+    cnk_reader warnings = cnk_reader_of(q->response.data + s->warnings_at, q->response.len - s->warnings_at);
+    s->rows = cnk_reader_of(q->response.data, s->warnings_at);
+    s->row = s->names + s->column_count;
+    s->warnings = s->row + s->column_count;
+    read_values(&s->rows, s->names, s->column_count);
+    read_values(&warnings, s->warnings, s->warning_count);
+    q->call->event.a = (int64_t)s->rows_left;
+    q->call->event.b = s->truncated;
+    return 0;
+}
+
+static void answer_rows(rest_host_request *q, int status) {
+    if (status == 200)
+        cnk_call_answer(q->call, cnk_rest_host_sql_read(q), NULL);
+    else
+        q->sql->answer_by_status(q, status);
 }
 
 /* ---- calls ---------------------------------------------------------------------------------------------------------- */
@@ -83,27 +74,34 @@ static cnk_sql_value value_of(const chronik_sql_param *p) {
     return (cnk_sql_value){.type = (cnk_sql_type)p->type, .text = {p->data, p->len}};
 }
 
-int chronik_sql(chronik_node *node, const char *statement, const chronik_sql_param *params, size_t param_count,
-                int timeout_ms, chronik_queue *queue, void *opaque) {
-    rest_host_request *q;
-    const int rc = cnk_rest_host_new(node, CHRONIK_EVENT_ROWS, "POST", queue, opaque, &q);
-    if (rc) return rc;
+int cnk_rest_host_sql_copy(const char *statement, const chronik_sql_param *params, size_t param_count, int timeout_ms,
+                           cnk_arena *arena, chronik_error *err, rest_sql_request *ret) {
     const char *why = mistake_in(params, param_count);
     if (timeout_ms < 0 || timeout_ms > REST_SQL_TIMEOUT_MS_MAX) why = "the timeout must be from 0 to 600000 ms";
     if (!statement) why = "the statement is NULL";
-    if (why) return cnk_call_refuse(q->call, CHRONIK_EINVAL, why);
-    cnk_arena *arena = &q->call->arena;
+    if (why) return cnk_error(err, CHRONIK_EINVAL, 0, "%s", why);
     cnk_sql_param *list = cnk_arena_alloc(arena, (param_count + 1) * sizeof *list);
+    for (size_t i = 0; list && i < param_count; i++) list[i] = (cnk_sql_param){NULL, value_of(&params[i])};
+    *ret = (rest_sql_request){.text = cnk_text_of(statement),
+                              .params = list,
+                              .param_count = param_count,
+                              .limit = UINT64_MAX,
+                              .timeout_ms = timeout_ms ? timeout_ms : REST_SQL_TIMEOUT_MS};
+    return list && !cnk_rest_sql_request_keep(ret, arena) ? 0 : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+}
+
+int chronik_sql(chronik_node *node, const char *statement, const chronik_sql_param *params, size_t param_count,
+                int timeout_ms, chronik_queue *queue, void *opaque) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    rest_host_request *q;
+    int rc = cnk_rest_host_new(node, CHRONIK_EVENT_ROWS, "POST", queue, opaque, &q);
+    if (rc) return rc;
+    cnk_arena *arena = &q->call->arena;
     q->sql = cnk_arena_alloc(arena, sizeof *q->sql);
-    if (!list || !q->sql) return cnk_call_refuse(q->call, CHRONIK_ENOMEM, NULL);
-    for (size_t i = 0; i < param_count; i++) list[i] = (cnk_sql_param){NULL, value_of(&params[i])};
-    *q->sql = (rest_host_sql){.request = {.text = cnk_text_of(statement),
-                                          .params = list,
-                                          .param_count = param_count,
-                                          .limit = UINT64_MAX,
-                                          .timeout_ms = timeout_ms ? timeout_ms : REST_SQL_TIMEOUT_MS},
-                              .answer_by_status = q->answer};
-    if (cnk_rest_sql_request_keep(&q->sql->request, arena)) return cnk_call_refuse(q->call, CHRONIK_ENOMEM, NULL);
+    if (!q->sql) return cnk_call_refuse(q->call, CHRONIK_ENOMEM, NULL);
+    *q->sql = (rest_host_sql){.answer_by_status = q->answer};
+    rc = cnk_rest_host_sql_copy(statement, params, param_count, timeout_ms, arena, &why, &q->sql->request);
+    if (rc) return cnk_call_refuse(q->call, rc, why.text);
     q->answer = answer_rows;
     cnk_put(&q->target, "/_sql");
     return cnk_rest_host_send(q);

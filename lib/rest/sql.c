@@ -1,6 +1,7 @@
 /* SQL over HTTP. chronik_sql comes through here, too.
  *
- *     POST /_sql                   rows, as JSON or CSV
+ *     POST /_sql                   rows as JSON, or a stream of CSV or NDJSON
+ *     GET  /_sql?query=            the same, for a SELECT
  *     POST /_sql/explain           the plan
  *     GET  /_sql/tables            the topics
  *     GET  /_sql/describe/{table}  a topic's columns
@@ -18,6 +19,7 @@
 #include "executor/host.h"
 #include "http/text.h"
 #include "rest/access.h"
+#include "rest/host_cursor.h"
 #include "rest/host_sql.h"
 #include "rest/quota.h"
 #include "view/views.h"
@@ -36,7 +38,9 @@ struct sql_call {
     rest_sql_request request;
     char table[256]; /* to describe */
     sql_output *output;
-    cnk_execution x;
+    cnk_executor_stream stream; /* a whole answer uses only its execution */
+    bool is_streaming;          /* the response's head has left */
+    uint64_t pause_ns;          /* before the next block, for the user's quota */
     cnk_executor_command command;
     chronik_post post;
     cnk_executor_answer answer; /* of rows */
@@ -45,27 +49,8 @@ struct sql_call {
 
 /* ---- the query thread ----------------------------------------------------------------------------------------------- */
 
-static int put_run(cnk_executor_answer *answer, cnk_sql *sql, chronik_error *err) {
-    int rc = cnk_sql_step(sql, err);
-    for (size_t i = 0; i < cnk_sql_column_count(sql); i++)
-        cnk_executor_answer_column(answer, cnk_sql_column_name(sql, i));
-    while (rc == 1 && cnk_executor_answer_row(answer, cnk_sql_row(sql))) rc = cnk_sql_step(sql, err);
-    return rc;
-}
-
 static int put_rows(sql_call *c, cnk_sql *sql, chronik_error *err) {
-    const char *warning;
-    int rc = put_run(&c->answer, sql, err);
-    while (rc == CNK_SQL_AGAIN) {
-        cnk_executor_answer_free(&c->answer);
-        cnk_executor_answer_init(&c->answer, c->answer.format, c->answer.limit);
-        rc = put_run(&c->answer, sql, err);
-    }
-    if (rc < 0) return rc;
-    for (size_t i = 0; (warning = cnk_executor_warning(&c->x, i)); i++)
-        cnk_executor_answer_warning(&c->answer, warning);
-    for (size_t i = 0; (warning = cnk_sql_warning(sql, i)); i++) cnk_executor_answer_warning(&c->answer, warning);
-    return 0;
+    return cnk_executor_rows(&c->stream.x, sql, &c->answer.sink, err);
 }
 
 static int put_plan(sql_call *c, cnk_sql *sql, chronik_error *err) {
@@ -107,13 +92,9 @@ static int put_columns(sql_call *c, cnk_sql *sql, chronik_error *err) {
 }
 
 static int work(cnk_execution *x, chronik_error *err) {
-    sql_call *c = CNK_CONTAINER(x, sql_call, x);
-    const cnk_sql_request request = {.text = c->request.text,
-                                     .params = c->request.params,
-                                     .param_count = c->request.param_count,
-                                     .may_restart = true};
+    sql_call *c = CNK_CONTAINER(x, sql_call, stream.x);
     cnk_sql *sql = NULL;
-    int rc = cnk_executor_prepare(x, request, err, &sql);
+    int rc = cnk_executor_prepare(x, cnk_rest_sql_request_of(&c->request, c->answer.stream != NULL), err, &sql);
     if (!rc) rc = c->output(c, sql, err);
     cnk_sql_free(sql);
     return rc;
@@ -131,7 +112,8 @@ static int refuse(cnk_writer *to, int status, const char *type, const char *why)
 
 /* Returns the status. */
 static int put_error(const sql_call *c, int error, cnk_writer *to) {
-    const char *why = c->x.err.text[0] && error != CHRONIK_ENOMEM ? c->x.err.text : chronik_strerror(error);
+    const char *why =
+        c->stream.x.err.text[0] && error != CHRONIK_ENOMEM ? c->stream.x.err.text : chronik_strerror(error);
     cnk_rest_host_cause(c->waiter, error == CHRONIK_EBUSY ? CHRONIK_EAGAIN : error);
     if (error == CHRONIK_EUNKNOWNTOPIC && c->output == put_columns) return refuse(to, 404, "TableNotFound", why);
     switch (error) {
@@ -155,31 +137,58 @@ static int put_error(const sql_call *c, int error, cnk_writer *to) {
 static const chronik_loop *loop_of(const sql_call *c) { return c->rest->rt->shards[0].loop; }
 static uint64_t now_ns(const sql_call *c) { return loop_of(c)->ops->now_ns(loop_of(c)->self); }
 
+static const char *media_type_of(const sql_call *c) {
+    if (c->output != put_rows || !cnk_executor_format_is_lines(c->answer.format)) return "application/json";
+    return c->answer.format == CNK_EXECUTOR_NDJSON ? "application/x-ndjson" : "text/csv; charset=utf-8";
+}
+
 static int put_headers(const cnk_executor_answer *a, cnk_writer *to) {
     if (a->truncated) cnk_put(to, "Chronik-Truncated: true\r\n");
-    if (a->format == CNK_EXECUTOR_CSV && a->warnings.len > 0) cnk_write_bytes(to, a->warnings.data, a->warnings.len);
+    if (cnk_executor_format_is_lines(a->format) && a->warnings.len > 0)
+        cnk_write_bytes(to, a->warnings.data, a->warnings.len);
     cnk_write_u8(to, 0);
     return to->error;
 }
 
+/* A client that asks for a stream gets all rows or an error, also if it takes no chunks. */
+static int end_rows(sql_call *c) {
+    const cnk_executor_answer *a = &c->answer;
+    if (c->request.format != REST_SQL_JSON && a->truncated && a->row_count < a->limit)
+        return cnk_error(&c->stream.x.err, CHRONIK_ETOOLARGE, 0,
+                         "rows beyond 15 MiB need a client that reads chunks: use HTTP/1.1, also in a proxy, and send "
+                         "a User-Agent");
+    return cnk_executor_answer_end(&c->answer, (now_ns(c) - c->begun_ns) / 1000000);
+}
+
+static void respond_with_error(sql_call *c, int error, cnk_writer *body) {
+    cnk_writer_free(body);
+    cnk_writer_growing(body, 0);
+    const int status = put_error(c, error, body);
+    if (!c->is_streaming) {
+        cnk_http_answer_with(c->waiter, status, "application/json", body);
+        return;
+    }
+    if (!body->error) (void)cnk_http_stream_write(c->waiter, body->data, body->len);
+    cnk_http_stream_end(c->waiter, false);
+}
+
 static void respond(sql_call *c, int error) {
-    const bool rows = c->output == put_rows, csv = rows && c->answer.format == CNK_EXECUTOR_CSV;
+    const bool rows = c->output == put_rows;
     cnk_writer *body = rows ? &c->answer.body : &c->body;
     cnk_writer headers;
     cnk_writer_growing(&headers, 0);
-    if (!error) error = rows ? cnk_executor_answer_end(&c->answer, (now_ns(c) - c->begun_ns) / 1000000) : body->error;
+    if (!error) error = rows ? end_rows(c) : body->error;
     if (!error) error = put_headers(&c->answer, &headers);
+    if (!error) (void)cnk_rest_quota_charge(&c->caller, CNK_QUOTA_FETCH, body->len);
     if (error) {
-        cnk_writer_free(&headers);
-        cnk_writer_free(body);
-        cnk_writer_growing(body, 0);
-        cnk_http_answer_with(c->waiter, put_error(c, error, body), "application/json", body);
-        return;
+        respond_with_error(c, error, body);
+    } else if (c->is_streaming) {
+        (void)cnk_http_stream_write(c->waiter, body->data, body->len);
+        cnk_http_stream_end_with(c->waiter, (const char *)headers.data);
+    } else {
+        cnk_rest_host_sql_count(c->waiter, &c->answer);
+        cnk_http_answer_headed(c->waiter, 200, media_type_of(c), (const char *)headers.data, body);
     }
-    cnk_rest_host_sql_count(c->waiter, &c->answer);
-    (void)cnk_rest_quota_charge(&c->caller, CNK_QUOTA_FETCH, body->len);
-    cnk_http_answer_headed(c->waiter, 200, csv ? "text/csv; charset=utf-8" : "application/json",
-                           (const char *)headers.data, body);
     cnk_writer_free(&headers);
 }
 
@@ -197,12 +206,39 @@ static void finish(sql_call *c, int error) {
     atomic_fetch_sub(&rt->calls_open, 1);
 }
 
-static void executed(cnk_execution *x) { finish(CNK_CONTAINER(x, sql_call, x), x->error); }
+static void executed(cnk_execution *x) { finish(CNK_CONTAINER(x, sql_call, stream.x), x->error); }
 
 static void on_cancel(void *arg) {
     sql_call *c = arg;
     c->waiter = NULL;
-    cnk_executor_cancel(&c->x);
+    cnk_executor_stream_cancel(&c->stream);
+    cnk_executor_cancel(&c->stream.x);
+}
+
+/* ---- streams -------------------------------------------------------------------------------------------------------- */
+
+static void on_drained(void *arg) {
+    sql_call *c = arg;
+    cnk_executor_stream_more(&c->stream, c->pause_ns);
+}
+
+/* The head leaves with the first block, so a statement that fails before it has a status. */
+static void on_block(cnk_executor_stream *stream, cnk_text block) {
+    static const char headers[] = "Trailer: Chronik-Warning, Chronik-Truncated\r\n";
+    sql_call *c = CNK_CONTAINER(stream, sql_call, stream);
+    if (!c->is_streaming) cnk_http_stream_begin(c->waiter, 200, media_type_of(c), headers, on_drained, c);
+    c->is_streaming = true;
+    c->pause_ns = cnk_rest_quota_charge(&c->caller, CNK_QUOTA_FETCH, block.len);
+    if (cnk_http_stream_write(c->waiter, block.p, block.len)) on_drained(c);
+}
+
+static void streamed(cnk_executor_stream *stream) { executed(&stream->x); }
+
+static int execute(sql_call *c) {
+    if (c->output != put_rows || c->request.format == REST_SQL_JSON || !cnk_http_takes_chunks(c->waiter))
+        return cnk_executor_begin(c->rest->executor, &c->stream.x);
+    c->answer.stream = &c->stream;
+    return cnk_executor_stream_begin(c->rest->executor, &c->stream);
 }
 
 /* ---- statements about views ----------------------------------------------------------------------------------------- */
@@ -237,41 +273,49 @@ static int read_table(sql_call *c, const char *name) {
     snprintf(c->table, sizeof c->table, "%s", name);
     const size_t len = cnk_http_decode(c->table);
     if (len == 0 || len != strspn(c->table, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"))
-        return cnk_error(&c->x.err, CHRONIK_EUNKNOWNTOPIC, 0, "there is no topic '%s'", c->table);
+        return cnk_error(&c->stream.x.err, CHRONIK_EUNKNOWNTOPIC, 0, "there is no topic '%s'", c->table);
     const cnk_view view = cnk_shard_view_of(c->rest->rt->shards[0].broker, &c->caller.context);
     const bool exact = cnk_shard_view_topic(&view, cnk_text_of(c->table), NULL) != NULL;
     snprintf(text, sizeof text, "SELECT _topic, *, _value, _headers FROM %s%s%s", exact ? "topic('" : "\"", c->table,
              exact ? "')" : "\"");
-    return cnk_rest_sql_request_read(cnk_text_of(text), &c->arena, &c->x.err, &c->request);
+    return cnk_rest_sql_request_read(cnk_text_of(text), "", &c->arena, &c->stream.x.err, &c->request);
+}
+
+static cnk_executor_format format_of(const rest_sql_request *q, const cnk_http_request *r) {
+    cnk_text accept = {NULL, 0};
+    if (q->format == REST_SQL_NDJSON) return CNK_EXECUTOR_NDJSON;
+    accept.len = cnk_http_header(r->head, "Accept", &accept.p);
+    const bool accepts_csv = accept.len != SIZE_MAX && cnk_http_text_has(accept, cnk_text_of("text/csv"));
+    if (q->format == REST_SQL_JSON && !accepts_csv) return CNK_EXECUTOR_JSON;
+    return q->exact ? CNK_EXECUTOR_CSV_EXACT : q->format == REST_SQL_CSV ? CNK_EXECUTOR_CSV_SAFE : CNK_EXECUTOR_CSV;
 }
 
 static int read_request(sql_call *c, const cnk_http_request *r) {
     const rest_sql_request *typed = cnk_rest_host_sql_of(r->waiter);
-    cnk_text accept = {NULL, 0};
+    chronik_error *err = &c->stream.x.err;
     if (c->output == put_columns) return read_table(c, r->path + strlen(DESCRIBE_PATH));
     if (typed) c->request = *typed;
-    const int rc = typed ? cnk_rest_sql_request_keep(&c->request, &c->arena)
-                         : cnk_rest_sql_request_read(r->content, &c->arena, &c->x.err, &c->request);
+    int rc = typed ? cnk_rest_sql_request_keep(&c->request, &c->arena)
+                   : cnk_rest_sql_request_read(r->content, r->query, &c->arena, err, &c->request);
     if (rc || c->output != put_rows) return rc;
-    accept.len = cnk_http_header(r->head, "Accept", &accept.p);
-    const bool csv = accept.len != SIZE_MAX && cnk_http_text_has(accept, cnk_text_of("text/csv"));
-    cnk_executor_answer_init(&c->answer,
-                             typed ? CNK_EXECUTOR_VALUES
-                             : csv ? CNK_EXECUTOR_CSV
-                                   : CNK_EXECUTOR_JSON,
-                             c->request.limit);
-    return cnk_sql_command_read(c->request.text, &c->x.err, &c->command.command);
+    cnk_executor_answer_init(&c->answer, typed ? CNK_EXECUTOR_VALUES : format_of(&c->request, r), c->request.limit);
+    rc = cnk_sql_command_read(c->request.text, err, &c->command.command);
+    if (rc || c->command.command.verb == CNK_SQL_SELECT || strcmp(r->method, "POST") == 0) return rc;
+    return cnk_error(err, CHRONIK_EINVAL, 0, "GET runs only a SELECT: send this statement by POST");
 }
 
 static int begin(cnk_http_request *r, sql_output *output) {
     sql_call *c = cnk_malloc(sizeof *c);
     if (!c) return refuse(r->body, 503, "ServiceUnavailable", "out of memory");
-    *c = (sql_call){.rest = cnk_rest_of(r),
-                    .waiter = r->waiter,
-                    .output = output,
-                    .x = {.caller = &c->caller, .work = work, .done = executed, .err = CHRONIK_ERROR_INIT},
-                    .command = {.caller = &c->caller, .answer = &c->answer, .err = &c->x.err, .done = command_done},
-                    .post = {.run = run_command}};
+    *c = (sql_call){
+        .rest = cnk_rest_of(r),
+        .waiter = r->waiter,
+        .output = output,
+        .stream = {.x = {.caller = &c->caller, .work = work, .done = executed, .err = CHRONIK_ERROR_INIT},
+                   .take = on_block,
+                   .done = streamed},
+        .command = {.caller = &c->caller, .answer = &c->answer, .err = &c->stream.x.err, .done = command_done},
+        .post = {.run = run_command}};
     c->begun_ns = now_ns(c);
     cnk_rest_caller_init(&c->caller, r);
     cnk_arena_init(&c->arena, 4096, 0);
@@ -279,8 +323,8 @@ static int begin(cnk_http_request *r, sql_output *output) {
     int rc = read_request(c, r);
     const bool selects = c->command.command.verb == CNK_SQL_SELECT;
     r->only_reads = selects;
-    c->x.timeout_ms = c->request.timeout_ms;
-    if (!rc && selects) rc = cnk_executor_begin(c->rest->executor, &c->x);
+    c->stream.x.timeout_ms = c->request.timeout_ms;
+    if (!rc && selects) rc = execute(c);
     const int status = rc ? put_error(c, rc, r->body) : selects ? 200 : admit_command(c, r);
     if (status != 200) {
         call_free(c);
@@ -325,6 +369,15 @@ static int admit(cnk_http_request *r) {
     return cnk_rest_quota_check(r, CNK_QUOTA_FETCH, debt) ? 200 : refuse(r->body, 429, "TooManyRequests", debt);
 }
 
+static bool takes_method(const cnk_http_request *r, const char *method) {
+    return strcmp(strcmp(r->method, "HEAD") == 0 ? "GET" : r->method, method) == 0;
+}
+
+static bool selects_by_url(const cnk_http_request *r) {
+    char query[CNK_HTTP_TARGET_MAX];
+    return takes_method(r, "GET") && cnk_http_parameter(r->query, "query", query);
+}
+
 int cnk_rest_sql(cnk_http_request *r) {
     static const struct {
         const char *method, *path;
@@ -337,14 +390,15 @@ int cnk_rest_sql(cnk_http_request *r) {
         const size_t len = strcspn(routes[i].path, "{");
         if (strncmp(r->path, routes[i].path, len) != 0 || (!routes[i].path[len] && r->path[len])) continue;
         r->route = routes[i].path;
-        if (strcmp(strcmp(r->method, "HEAD") == 0 ? "GET" : r->method, routes[i].method) != 0) {
+        if (!takes_method(r, routes[i].method) && !(routes[i].output == put_rows && selects_by_url(r))) {
             snprintf(r->allow, sizeof r->allow, "Allow: %s\r\n", routes[i].method);
             r->headers = r->allow;
             return refuse(r->body, 405, "QueryError",
-                          "POST runs and explains statements; GET lists and describes tables");
+                          "POST runs and explains statements; GET takes /_sql?query=SELECT..., and shows tables");
         }
         const int status = admit(r);
         if (status != 200) return status;
+        if (cnk_rest_host_cursor_claim(r)) return 204;
         return routes[i].output ? begin(r, routes[i].output) : put_tables(r);
     }
     return CNK_HTTP_ELSEWHERE;

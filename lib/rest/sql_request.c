@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "base/json.h"
 #include "executor/answer.h"
+#include "http/text.h"
 #include "search/text.h"
 
 static int wrong(chronik_error *err, const char *why) { return cnk_error(err, CHRONIK_EINVAL, 0, "%s", why); }
@@ -63,10 +64,21 @@ static int read_params(rest_sql_request *q, const cnk_json_value *all, cnk_arena
     return 0;
 }
 
+static int read_format(rest_sql_request *q, const cnk_json_value *m, chronik_error *err) {
+    static const char *const names[] = {[REST_SQL_JSON] = "json", [REST_SQL_CSV] = "csv", [REST_SQL_NDJSON] = "ndjson"};
+    for (size_t i = 0; m->type == CNK_JSON_STRING && i < sizeof names / sizeof names[0]; i++) {
+        if (!cnk_text_is(m->text, names[i])) continue;
+        q->format = (rest_sql_format)i;
+        return 0;
+    }
+    return wrong(err, "'format' must be json, csv or ndjson");
+}
+
 static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *arena, chronik_error *err) {
     const cnk_sql_value v = value_of(m);
     if (m->type == CNK_JSON_NULL) return 0;
     if (cnk_text_is(m->name, "params")) return read_params(q, m, arena, err);
+    if (cnk_text_is(m->name, "format")) return read_format(q, m, err);
     if (cnk_text_is(m->name, "query")) {
         if (m->type == CNK_JSON_STRING) q->text = m->text;
     } else if (cnk_text_is(m->name, "limit")) {
@@ -76,26 +88,69 @@ static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *
         const double ms = 1000 * (v.type == CNK_SQL_INTEGER ? (double)v.integer : v.type == CNK_SQL_REAL ? v.real : 0);
         if (ms < 1 || ms > (int)REST_SQL_TIMEOUT_MS_MAX) return wrong(err, "'timeout_secs' must be from 0.001 to 600");
         q->timeout_ms = (int64_t)ms;
+    } else if (cnk_text_is(m->name, "exact")) {
+        if (m->type != CNK_JSON_TRUE && m->type != CNK_JSON_FALSE) return wrong(err, "'exact' must be true or false");
+        q->exact = m->type == CNK_JSON_TRUE;
     } else {
-        return cnk_error(err, CHRONIK_EINVAL, 0, "unknown member '%.64s': use query, params, limit and timeout_secs",
-                         m->name.p);
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "unknown member '%.64s': use query, params, limit, timeout_secs, format and exact", m->name.p);
     }
     return 0;
 }
 
-int cnk_rest_sql_request_read(cnk_text body, cnk_arena *arena, chronik_error *err, rest_sql_request *ret) {
-    rest_sql_request q = {.limit = CNK_EXECUTOR_ROWS_DEFAULT, .timeout_ms = REST_SQL_TIMEOUT_MS};
-    if (!keep(&body, arena)) return CHRONIK_ENOMEM;
-    if (body.p[strspn(body.p, " \t\r\n")] == '{') {
-        const cnk_json_value *tree;
-        int rc = cnk_json_tree(body.p, body.len, arena, err, &tree);
-        for (const cnk_json_value *m = rc ? NULL : tree->first; m && !rc; m = m->next)
-            rc = read_member(&q, m, arena, err);
-        if (rc) return rc;
-    } else {
-        q.text = body;
+/* A parameter is read like the member of its name. A text stands there without quotes. */
+static int read_url(rest_sql_request *q, const char *url, cnk_arena *arena, chronik_error *err) {
+    static const struct {
+        const char *name;
+        bool is_text;
+    } members[] = {{"query", true},  {"format", true}, {"params", false},
+                   {"limit", false}, {"exact", false}, {"timeout_secs", false}};
+    char value[CNK_HTTP_TARGET_MAX];
+    if (strstr(url, "%00")) return wrong(err, "the URL has a NUL");
+    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {
+        if (!cnk_http_parameter(url, members[i].name, value)) continue;
+        cnk_json_value m = {.type = CNK_JSON_STRING, .text = cnk_text_of(value)};
+        const cnk_json_value *tree = &m;
+        if (!keep(&m.text, arena)) return CHRONIK_ENOMEM;
+        int rc = members[i].is_text ? 0 : cnk_json_tree(m.text.p, m.text.len, arena, NULL, &tree);
+        if (rc == CHRONIK_ENOMEM) return rc;
+        if (rc == 0 && tree != &m) m = *tree;
+        m.name = cnk_text_of(members[i].name);
+        if ((rc = read_member(q, &m, arena, err)) != 0) return rc;
     }
+    return 0;
+}
+
+static int read_body(rest_sql_request *q, cnk_text body, cnk_arena *arena, chronik_error *err) {
+    const cnk_json_value *tree;
+    if (!keep(&body, arena)) return CHRONIK_ENOMEM;
+    if (body.p[strspn(body.p, " \t\r\n")] != '{') {
+        q->text = body;
+        return 0;
+    }
+    int rc = cnk_json_tree(body.p, body.len, arena, err, &tree);
+    for (const cnk_json_value *m = rc ? NULL : tree->first; m && !rc; m = m->next) rc = read_member(q, m, arena, err);
+    return rc;
+}
+
+int cnk_rest_sql_request_read(cnk_text body, const char *url, cnk_arena *arena, chronik_error *err,
+                              rest_sql_request *ret) {
+    rest_sql_request q = {.limit = UINT64_MAX};
+    int rc = read_url(&q, url, arena, err);
+    if (!rc && body.len > 0) rc = read_body(&q, body, arena, err);
+    if (rc) return rc;
     if (q.text.len == 0) return wrong(err, "the request has no statement: send {\"query\":\"SELECT ...\"}");
+    if (q.format == REST_SQL_JSON && q.limit == UINT64_MAX) q.limit = CNK_EXECUTOR_ROWS_DEFAULT;
+    if (q.timeout_ms == 0) q.timeout_ms = q.format == REST_SQL_JSON ? REST_SQL_TIMEOUT_MS : REST_SQL_TIMEOUT_MS_MAX;
     *ret = q;
     return 0;
+}
+
+cnk_sql_request cnk_rest_sql_request_of(const rest_sql_request *q, bool streams) {
+    return (cnk_sql_request){.text = q->text,
+                             .params = q->params,
+                             .param_count = q->param_count,
+                             .may_restart = !streams,
+                             .rehearses = streams,
+                             .rows_wanted = q->limit == UINT64_MAX ? 0 : q->limit + 1};
 }

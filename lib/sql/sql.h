@@ -153,6 +153,8 @@ typedef struct cnk_sql_request {
     bool for_view;     /* the rows are as cnk_sql_view describes them */
     bool defines_view; /* besides, names that the sample cannot decide are refused */
     unsigned off;      /* CNK_SQL_NO_* */
+    /* The caller takes no more rows than these, so a rehearsal ends there. 0: all. */
+    uint64_t rows_wanted;
 } cnk_sql_request;
 
 typedef struct cnk_sql cnk_sql;

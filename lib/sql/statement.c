@@ -109,8 +109,7 @@ static bool begin(cnk_sql *s) {
     for (sql_table *t; (t = table_that(s, cnk_sql_needs_survey)) != NULL;)
         if (!cnk_sql_survey(&s->budget, t) || !restart(s)) return false;
     if (s->request.rehearses && table_that(s, has_guesses)) {
-        while (cnk_sql_program_step(&s->program)) {
-        }
+        for (uint64_t rows = 1; cnk_sql_program_step(&s->program) && rows != s->request.rows_wanted;) rows++;
         s->request.rehearses = !cnk_sql_ok(&s->budget);
         if (s->request.rehearses || !restart(s)) return false;
     }

@@ -22,6 +22,7 @@ bool http_wants_json, http_wants_csv;
 int http_timeout_s = 120;
 http_carrier *http_transport;
 void (*http_locate)(http_address *at);
+static http_stream *streaming; /* of the request under way; NULL: its answer is read whole */
 
 /* As `admin.api.key` says, or what the node has made. */
 static void find_key(const chronik_config *config, char key[1024]) {
@@ -72,6 +73,7 @@ static ssize_t receive_plain(void *fd, char *to, size_t len) {
 }
 
 char *http_receive_all(ssize_t (*receive)(void *arg, char *to, size_t len), void *arg) {
+    if (streaming) return http_stream_receive(streaming, receive, arg);
     size_t len = 0, room = 65536;
     char *all = malloc(room);
     for (ssize_t n = 1; all && n > 0 && len < ANSWER_MAX;) {
@@ -119,9 +121,11 @@ static char *request_of(const chronik_config *config, const char *method, const 
     const char *name = key[0] ? "X-API-Key: " : http_authorization ? "Authorization: " : "";
     const char *value = key[0] || !http_authorization ? key : http_authorization;
     const char *accept = http_wants_csv ? "text/csv" : http_wants_json ? "application/json" : "text/plain";
+    /* The node sends no chunks to a request with this host and without an agent. */
+    const char *agent = streaming ? "User-Agent: chronik\r\nConnection: close\r\n" : "";
     if (json) snprintf(length, sizeof length, "Content-Length: %zu\r\n", strlen(json));
-    const int len = asprintf(&request, "%s %s HTTP/1.1\r\nHost: localhost\r\nAccept: %s\r\n%s%s%s%s\r\n%s", method,
-                             target, accept, length, name, value, name[0] ? "\r\n" : "", json ? json : "");
+    const int len = asprintf(&request, "%s %s HTTP/1.1\r\nHost: localhost\r\nAccept: %s\r\n%s%s%s%s%s\r\n%s", method,
+                             target, accept, agent, length, name, value, name[0] ? "\r\n" : "", json ? json : "");
     return len < 0 ? NULL : request;
 }
 
@@ -169,6 +173,15 @@ int http_request(const chronik_config *config, const char *method, const char *t
 
 int http_post_json(const chronik_config *config, const char *target, const char *json, http_response *ret_answer) {
     return http_send_json(config, "POST", target, json, ret_answer);
+}
+
+int http_post_streaming(const chronik_config *config, const char *target, const char *json, http_stream *stream,
+                        http_response *ret_answer) {
+    (void)address_of(config); /* it may send requests of its own */
+    streaming = stream;
+    const int code = http_post_json(config, target, json, ret_answer);
+    streaming = NULL;
+    return code;
 }
 
 void http_print_error(const http_response *response) {

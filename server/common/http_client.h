@@ -7,6 +7,8 @@
 
 #include <chronik/node.h>
 
+#include "http_stream.h"
+
 typedef struct http_response {
     int status;
     char *body; /* in `all` */
@@ -24,6 +26,9 @@ int http_post_json(const chronik_config *config, const char *target, const char 
                    http_response *ret_answer); /* a POST */
 int http_send_json(const chronik_config *config, const char *method, const char *target, const char *json,
                    http_response *ret_answer); /* json NULL: no body */
+/* A POST whose rows may come as a stream. */
+int http_post_streaming(const chronik_config *config, const char *target, const char *json, http_stream *stream,
+                        http_response *ret_answer);
 /* Prints the message of a refusal on standard error; with http_wants_json, its whole body. */
 void http_print_error(const http_response *response);
 /* Prints the answer, or why there is none: 0 or 1. quiet: errors only. */

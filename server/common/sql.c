@@ -1,4 +1,4 @@
-/* Sends one statement to POST /_sql, and prints its rows. No value can command the terminal. */
+/* Sends a statement to POST /_sql, and prints its rows. No value can command the terminal. */
 #include "sql.h"
 
 #include <limits.h>
@@ -10,6 +10,7 @@
 #include "base/json_writer.h"
 #include "http_client.h"
 #include "program.h"
+#include "sql_prompt.h"
 #include "text.h"
 
 enum { DONE = 0, FAILED = 1, USAGE = 2 };
@@ -27,11 +28,24 @@ typedef struct sql_column {
     bool has_text; /* else it is aligned to the right */
 } sql_column;
 
+typedef struct sql_session {
+    const chronik_config *config;
+    const sql_options *options;
+    long limit, timeout_s;
+} sql_session;
+
+typedef struct sql_stream {
+    http_stream http;
+    cnk_writer held; /* the last line, which is the error if the stream fails */
+} sql_stream;
+
 void sql_help(void) {
     puts("\nsql\n"
          "  --limit ROWS       print at most so many rows [1000 on a terminal, else all]\n"
-         "  --timeout SECONDS  up to 600 [30]\n"
-         "  --csv              print CSV\n"
+         "  --timeout SECONDS  up to 600 [30]; with --csv or --ndjson, the longest time without rows [600]\n"
+         "  --csv              print CSV, of any length\n"
+         "  --exact            with --csv: put no ' before a text that a spreadsheet would run\n"
+         "  --ndjson           print a line of JSON for each row, of any length\n"
          "  --json             print the answer of POST /_sql\n"
          "  --explain          print the plan instead of the rows");
 }
@@ -53,6 +67,10 @@ void sql_take(int *argc, char **argv, sql_options *o) {
             o->json = true;
         else if (strcmp(argv[i], "--csv") == 0)
             o->csv = true;
+        else if (strcmp(argv[i], "--ndjson") == 0)
+            o->ndjson = true;
+        else if (strcmp(argv[i], "--exact") == 0)
+            o->exact = true;
         else if (strcmp(argv[i], "--explain") == 0)
             o->explain = true;
         else if (!take_value(*argc, argv, &i, "--limit", &o->limit) &&
@@ -113,22 +131,67 @@ static void put_warning(const char *json) {
 static void put_table(const char *body) {
     sql_column columns[COLUMNS_MAX] = {{0}};
     const char *names = cnk_json_view_member(body, "columns"), *rows = cnk_json_view_member(body, "rows");
-    const char *warnings = cnk_json_view_member(body, "warnings");
     for (int prints = 0; names && prints < 2; prints++) {
         put_row(names, columns, prints);
         for (const char *row = NULL; (row = cnk_json_view_next(rows, row));) put_row(row, columns, prints);
     }
-    fflush(stdout);
-    for (const char *w = NULL; (w = cnk_json_view_next(warnings, w));) put_warning(w);
 }
 
-static void put_lines(const char *text) {
-    while (*text) {
-        const size_t len = strcspn(text, "\n");
+static void put_lines(const char *text, size_t left) {
+    while (left > 0) {
+        const char *end = memchr(text, '\n', left);
+        const size_t len = end ? (size_t)(end - text) : left;
         text_put_shown(stdout, text, len - (len > 0 && text[len - 1] == '\r'), true);
         putchar('\n');
-        text += len + (text[len] != '\0');
+        text += len + (end != NULL);
+        left -= len + (end != NULL);
     }
+}
+
+/* A file or a pipe gets the bytes as they are. */
+static void put_text(const char *text, size_t len) {
+    if (isatty(STDOUT_FILENO))
+        put_lines(text, len);
+    else if (len > 0)
+        (void)fwrite(text, 1, len, stdout);
+}
+
+/* A node of an earlier release answers JSON instead of NDJSON. */
+static void put_row_lines(const char *body) {
+    const char *rows = cnk_json_view_member(body, "rows");
+    for (const char *row = NULL; (row = cnk_json_view_next(rows, row));) {
+        put_text(row, (size_t)(cnk_json_view_end(row) - row));
+        if (!isatty(STDOUT_FILENO)) putchar('\n');
+    }
+}
+
+/* ---- streams -------------------------------------------------------------------------------------------------------- */
+
+static bool take_rows(http_stream *http, const char *bytes, size_t len) {
+    cnk_writer *held = &((sql_stream *)http)->held;
+    const size_t searched = held->len > 0 ? held->len - 1 : 0;
+    cnk_write_bytes(held, bytes, len);
+    if (held->error) exit(program_fail("out of memory", NULL));
+    size_t last = held->len - 1;
+    while (last > searched && held->data[last - 1] != '\n') last--;
+    if (last == searched) return true;
+    put_text((const char *)held->data, last);
+    memmove(held->data, held->data + last, held->len -= last);
+    return !ferror(stdout);
+}
+
+static int end_stream(sql_stream *s) {
+    static const char error[] = "{\"error\":\"";
+    if (s->http.is_whole) put_text((const char *)s->held.data, s->held.len);
+    if (fflush(stdout) || ferror(stdout)) return program_fail("cannot write the rows", NULL);
+    if (s->http.is_whole) return DONE;
+    cnk_write_u8(&s->held, 0);
+    const char *line = s->held.error ? "" : (const char *)s->held.data;
+    const bool says_why = strncmp(line, error, strlen(error)) == 0 && strstr(line, "\",\"error_type\":\"");
+    char *why = says_why ? shown(cnk_json_view_member(line, "error"), false) : NULL;
+    program_fail("the rows are incomplete", why ? why : "the answer broke off");
+    free(why);
+    return FAILED;
 }
 
 /* ---- the request ---------------------------------------------------------------------------------------------------- */
@@ -145,31 +208,42 @@ static void put_header_warnings(const http_response *a) {
         if (at[strlen(name)] == '"') put_warning(at + strlen(name));
 }
 
-static int put_answer(const http_response *a, const sql_options *o) {
+static int put_refusal(const http_response *a) {
+    const char *error = cnk_json_view_member(a->body, "error");
+    char *why = shown(error, false);
+    program_fail(error ? why : "the node refused the statement", NULL);
+    if (strstr(why, "X-API-Key")) program_fail("give the key with --admin-api-key, or in CHRONIK_ADMIN_API_KEY", NULL);
+    free(why);
+    return FAILED;
+}
+
+static int put_whole(const http_response *a, const sql_options *o) {
     const char *length = header_of(a, "\nContent-Length:");
     if (length && strtoull(length, NULL, 10) != strlen(a->body)) return program_fail("the answer broke off", NULL);
-    if (a->status != 200) {
-        const char *error = cnk_json_view_member(a->body, "error");
-        char *why = shown(error, false);
-        program_fail(error ? why : "the node refused the statement", NULL);
-        free(why);
-        return FAILED;
-    }
+    if (a->status != 200) return put_refusal(a);
     if (o->explain && !o->json) {
         char *plan = shown(cnk_json_view_member(a->body, "logical_plan"), true);
-        put_lines(plan);
+        put_lines(plan, strlen(plan));
         free(plan);
-    } else if (!o->json && !o->csv) {
-        put_table(a->body);
-    } else if (isatty(STDOUT_FILENO)) {
-        put_lines(a->body);
+    } else if (o->ndjson) {
+        put_row_lines(a->body);
+    } else if (o->json || o->csv) {
+        put_text(a->body, strlen(a->body));
     } else {
-        fputs(a->body, stdout);
+        put_table(a->body);
     }
     if (fflush(stdout) || ferror(stdout)) return program_fail("cannot write the rows", NULL);
+    const char *warnings = o->json ? NULL : cnk_json_view_member(a->body, "warnings");
+    for (const char *w = NULL; warnings && (w = cnk_json_view_next(warnings, w));) put_warning(w);
+    return DONE;
+}
+
+static int put_notes(const http_response *a, const sql_options *o) {
     put_header_warnings(a);
     if (!header_of(a, "\nChronik-Truncated:")) return DONE;
-    program_fail("there are more rows", "an answer ends at --limit, or at 15 MiB");
+    program_fail("there are more rows",
+                 o->csv || o->ndjson ? "an answer ends at --limit, and at 15 MiB from a node of an earlier release"
+                                     : "an answer ends at --limit, or at 15 MiB; --csv and --ndjson take any size");
     return o->limit ? DONE : FAILED;
 }
 
@@ -191,30 +265,51 @@ static char *request_of(const char *statement, long limit, long timeout_s) {
     return text_take(&to);
 }
 
+/* The format stands in the URL, which a node of an earlier release ignores. */
+static const char *target_of(const sql_options *o) {
+    if (o->explain) return "/_sql/explain";
+    if (o->csv) return o->exact ? "/_sql?format=csv&exact=true" : "/_sql?format=csv";
+    return o->ndjson ? "/_sql?format=ndjson" : "/_sql";
+}
+
+static int run_statement(const void *session, const char *statement) {
+    const sql_session *s = session;
+    const sql_options *o = s->options;
+    sql_stream stream = {.http = {.take = take_rows}};
+    http_response a = {0};
+    char *json = request_of(statement, s->limit, s->timeout_s);
+    if (!json) return program_fail("out of memory", NULL);
+    cnk_writer_growing(&stream.held, 0);
+    int code = http_post_streaming(s->config, target_of(o), json, o->csv || o->ndjson ? &stream.http : NULL, &a);
+    if (!code) {
+        code = stream.http.is_begun ? end_stream(&stream) : put_whole(&a, o);
+        if (!code) code = put_notes(&a, o);
+        free(a.all);
+    }
+    cnk_writer_free(&stream.held);
+    free(json);
+    return code;
+}
+
 int sql(const chronik_config *config, const sql_options *o, int count, char **words) {
     static char input[STATEMENT_BYTES + 1]; /* the node refuses a statement that fills it */
-    const long limit = number_of(o->limit, isatty(STDOUT_FILENO) ? TERMINAL_ROWS : LONG_MAX);
-    const long timeout_s = number_of(o->timeout, TIMEOUT_S);
+    const sql_session s = {.config = config,
+                           .options = o,
+                           .limit = number_of(o->limit, isatty(STDOUT_FILENO) ? TERMINAL_ROWS : LONG_MAX),
+                           .timeout_s = number_of(o->timeout, o->csv || o->ndjson ? TIMEOUT_S_MAX : TIMEOUT_S)};
     const char *mistake = NULL;
-    if (count > 1 || (count == 0 && isatty(STDIN_FILENO)))
-        mistake = "give one statement in quotes: sql 'SELECT count(*) FROM orders'";
-    if (limit < 0) mistake = "--limit takes a number of rows";
-    if (timeout_s < 1 || timeout_s > TIMEOUT_S_MAX) mistake = "--timeout takes 1 to 600 seconds";
-    if (o->csv && o->json) mistake = "choose either --csv or --json";
+    if (count > 1) mistake = "give one statement in quotes: sql 'SELECT count(*) FROM orders'";
+    if (s.limit < 0) mistake = "--limit takes a number of rows";
+    if (s.timeout_s < 1 || s.timeout_s > TIMEOUT_S_MAX) mistake = "--timeout takes 1 to 600 seconds";
+    if (o->exact && !o->csv) mistake = "--exact goes with --csv";
+    if (o->csv + o->ndjson + o->json > 1) mistake = "choose one of --csv, --ndjson and --json";
     if (mistake) {
         program_fail(mistake, NULL);
         return USAGE;
     }
-    if (count == 0) input[fread(input, 1, STATEMENT_BYTES, stdin)] = '\0';
-    http_response a = {0};
-    char *json = request_of(count > 0 ? words[0] : input, limit, timeout_s);
-    if (!json) return program_fail("out of memory", NULL);
     http_wants_csv = o->csv;
-    http_timeout_s += (int)timeout_s;
-    int code = http_post_json(config, o->explain ? "/_sql/explain" : "/_sql", json, &a);
-    free(json);
-    if (code) return code;
-    code = put_answer(&a, o);
-    free(a.all);
-    return code;
+    http_timeout_s += (int)s.timeout_s;
+    if (count == 0 && isatty(STDIN_FILENO)) return sql_prompt(run_statement, &s);
+    if (count == 0) input[fread(input, 1, STATEMENT_BYTES, stdin)] = '\0';
+    return run_statement(&s, count > 0 ? words[0] : input);
 }

@@ -215,7 +215,7 @@ const ctl_command ctl_commands[] = {
     {"backup", "list", "[URL]", 0, 1, 0, ctl_backup, "Describe the backup in an object store.", true},
     {"backup", "verify", "[URL]", 0, 1, 0, ctl_backup, "Read the whole backup, and check that it is intact.", true},
     {"search", NULL, "TEXT", 0, -1, 0, ctl_search, "Find messages, the newest first.", true},
-    {"sql", NULL, "STATEMENT", 0, -1, 0, ctl_sql, "Count, group and join topics with SQL.", true},
+    {"sql", NULL, "[STATEMENT]", 0, -1, 0, ctl_sql, "Count, group and join topics with SQL.", true},
     {"completion", NULL, "bash|zsh|fish", 1, 1, 0, ctl_completion,
      "Print the script that completes commands in a shell.", false},
     {"complete", NULL, NULL, 1, 1, 0, ctl_complete, NULL, false}, /* for these scripts */

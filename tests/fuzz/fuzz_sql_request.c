@@ -1,7 +1,8 @@
-/* The body of POST /_sql. Its parameters then become a row in each format. */
+/* The body or the URL of a request to /_sql. Its parameters then become a row in each format. */
 #include "base/assert.h"
 #include "base/json.h"
 #include "executor/answer.h"
+#include "http/parse.h"
 #include "rest/sql_request.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -16,7 +17,11 @@ static void answer_with(const rest_sql_request *q, cnk_executor_format format, c
     if (format == CNK_EXECUTOR_JSON) {
         CNK_ASSERT(cnk_json_tree(a.body.data, a.body.len, arena, NULL, &tree) == 0);
         CNK_ASSERT(cnk_json_member(tree, "rows")->count == a.row_count);
-    } else if (format == CNK_EXECUTOR_CSV) {
+    } else if (format == CNK_EXECUTOR_NDJSON) {
+        size_t lines = 0;
+        for (size_t i = 0; i < a.body.len; i++) lines += a.body.data[i] == '\n';
+        CNK_ASSERT(lines == a.row_count);
+    } else if (format == CNK_EXECUTOR_CSV || format == CNK_EXECUTOR_CSV_SAFE) {
         CNK_ASSERT(!memchr(a.body.data, 0, a.body.len) && a.body.data[0] != '=');
     } else {
         cnk_reader r = cnk_reader_of(a.body.data, a.body.len);
@@ -28,16 +33,22 @@ static void answer_with(const rest_sql_request *q, cnk_executor_format format, c
     cnk_executor_answer_free(&a);
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+static void read_request(cnk_text body, const char *url) {
     cnk_arena arena;
     rest_sql_request q;
     cnk_arena_init(&arena, 4096, 0);
-    if (cnk_rest_sql_request_read((cnk_text){(const char *)data, size}, &arena, NULL, &q) == 0) {
+    if (cnk_rest_sql_request_read(body, url, &arena, NULL, &q) == 0) {
         CNK_ASSERT(q.timeout_ms > 0 && q.timeout_ms <= REST_SQL_TIMEOUT_MS_MAX);
-        answer_with(&q, CNK_EXECUTOR_JSON, &arena);
-        answer_with(&q, CNK_EXECUTOR_CSV, &arena);
-        answer_with(&q, CNK_EXECUTOR_VALUES, &arena);
+        for (int format = CNK_EXECUTOR_JSON; format <= CNK_EXECUTOR_VALUES; format++)
+            if (format != CNK_EXECUTOR_CSV_EXACT) answer_with(&q, (cnk_executor_format)format, &arena);
     }
     cnk_arena_free(&arena);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
+    char url[CNK_HTTP_TARGET_MAX] = "";
+    if (size > 0 && size < sizeof url) memcpy(url, data, size);
+    read_request((cnk_text){(const char *)data, size}, "");
+    read_request(cnk_text_of(""), url);
     return 0;
 }

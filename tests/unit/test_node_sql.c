@@ -15,6 +15,8 @@
     "WITH RECURSIVE c(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM c) SELECT sum((SELECT n + i FROM t WHERE w = 'x' "   \
     "LIMIT 1)) FROM c"
 
+#define WIDE "WITH RECURSIVE c(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM c) SELECT i, zeroblob(50000) AS z FROM c"
+
 enum { BATCHES = 20, BATCH = 100 };
 
 static chronik_node *node;
@@ -138,7 +140,77 @@ START_TEST(a_timeout_at_any_moment_leaves_no_partial_answer) {
 }
 END_TEST
 
+/* Returns the number of rows, which must count from 0, or the error. */
+static int read_all(chronik_sql_cursor *cursor) {
+    chronik_event *e;
+    int count = 0;
+    for (bool more = true; more; chronik_event_free(e)) {
+        const int before = count, rc = chronik_sql_cursor_next_sync(cursor, &err, &e);
+        if (rc) return rc;
+        more = chronik_event_b(e) == 1;
+        ck_assert_str_eq(chronik_event_column_name(e, 0), "i");
+        while (chronik_event_next_row(e)) ck_assert_int_eq(chronik_event_column_integer(e, 0), count++);
+        ck_assert_int_eq(chronik_event_a(e), count - before);
+    }
+    return count;
+}
+
+START_TEST(a_cursor_gives_all_rows_or_an_error) {
+    chronik_sql_cursor *cursor;
+    chronik_event *e;
+    OK(chronik_sql_cursor_new(node, WIDE " LIMIT 400", NULL, 0, 0, &err, &cursor));
+    ck_assert_int_eq(read_all(cursor), 400);
+    ck_assert_int_eq(read_all(cursor), 0);
+    chronik_sql_cursor_free(cursor);
+    OK(chronik_sql_cursor_new(node, WIDE " WHERE abs(-9223372036854775807 - (i = 9)) > 0", NULL, 0, 0, &err, &cursor));
+    for (int i = 0; i < 2; i++) ck_assert_int_eq(read_all(cursor), CHRONIK_EINVAL);
+    chronik_sql_cursor_free(cursor);
+    OK(chronik_sql_cursor_new(node, "SELECT absent FROM t WHERE n < 0", NULL, 0, 0, &err, &cursor));
+    OK(chronik_sql_cursor_next_sync(cursor, &err, &e));
+    chronik_sql_cursor_free(cursor);
+    ck_assert(chronik_event_a(e) == 0 && chronik_event_b(e) == 0 && strstr(chronik_event_warning(e, 0), "absent"));
+    chronik_event_free(e);
+    ck_assert_int_eq(chronik_sql_cursor_new(node, NULL, NULL, 0, 0, &err, &cursor), CHRONIK_EINVAL);
+}
+END_TEST
+
+START_TEST(a_cursor_may_go_before_its_event_and_after_its_node) {
+    chronik_sql_cursor *cursor, *idle;
+    OK(chronik_sql_cursor_new(node, ENDLESS, NULL, 0, 0, &err, &cursor));
+    for (int i = 0; i < 2; i++) OK(chronik_sql_cursor_next(cursor, queue, NULL));
+    ck_assert_int_eq(next_error(), CHRONIK_EBUSY);
+    chronik_sql_cursor_free(cursor);
+    ck_assert_int_eq(next_error(), CHRONIK_ECANCELED);
+    OK(chronik_sql_cursor_new(node, WIDE " LIMIT 100", NULL, 0, 0, &err, &idle));
+    OK(chronik_sql_cursor_next_sync(idle, &err, NULL));
+    OK(chronik_sql_cursor_new(node, ENDLESS, NULL, 0, 0, &err, &cursor));
+    OK(chronik_sql_cursor_next(cursor, queue, NULL));
+    chronik_node_free(node);
+    node = NULL;
+    ck_assert_int_eq(next_error(), CHRONIK_ESHUTDOWN);
+    ck_assert_int_eq(chronik_sql_cursor_next(idle, queue, NULL), CHRONIK_ESHUTDOWN);
+    chronik_sql_cursor_free(cursor);
+    chronik_sql_cursor_free(idle);
+}
+END_TEST
+
 #ifdef CNK_TEST_HOOKS
+START_TEST(each_allocation_of_a_cursor_may_fail) {
+    bool reached = true;
+    for (long n = 0; reached; n++) {
+        chronik_sql_cursor *cursor = NULL;
+        const long before = cnk_mem_count();
+        cnk_mem_fail_at(n);
+        int rc = chronik_sql_cursor_new(node, WIDE " LIMIT 10", NULL, 0, 0, &err, &cursor);
+        if (!rc) rc = read_all(cursor);
+        cnk_mem_fail_at(-1);
+        reached = cnk_mem_count() - before > n;
+        ck_assert_msg(rc == 10 || (rc < 0 && reached), "%ld: %d, %s", n, rc, err.text);
+        chronik_sql_cursor_free(cursor);
+    }
+}
+END_TEST
+
 START_TEST(each_allocation_may_fail) {
     const chronik_sql_param word = {.type = CHRONIK_SQL_TEXT, .data = "x", .len = 1};
     bool reached = true;
@@ -195,7 +267,10 @@ int main(void) {
         tcase_add_test(t, errors_name_their_cause);
         tcase_add_test(t, a_stop_answers_running_and_waiting_statements_once);
         tcase_add_test(t, a_timeout_at_any_moment_leaves_no_partial_answer);
+        tcase_add_test(t, a_cursor_gives_all_rows_or_an_error);
+        tcase_add_test(t, a_cursor_may_go_before_its_event_and_after_its_node);
 #ifdef CNK_TEST_HOOKS
+        tcase_add_test(t, each_allocation_of_a_cursor_may_fail);
         tcase_add_test(t, each_allocation_may_fail);
 #endif
     } else {

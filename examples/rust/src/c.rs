@@ -4,7 +4,7 @@ use std::ffi::{c_char, c_int};
 macro_rules! handles {
     ($($name:ident)*) => { $(#[repr(C)] pub struct $name { _private: [u8; 0] })* };
 }
-handles!(Node Queue Event Consumer);
+handles!(Node Queue Event Consumer SqlCursor);
 
 #[repr(C)]
 pub struct SqlParam {
@@ -101,6 +101,17 @@ extern "C" {
         err: *mut Error,
         ret: *mut *mut Event,
     ) -> c_int;
+    pub fn chronik_sql_cursor_new(
+        node: *mut Node,
+        statement: *const c_char,
+        params: *const SqlParam,
+        count: usize,
+        timeout_ms: c_int,
+        err: *mut Error,
+        ret: *mut *mut SqlCursor,
+    ) -> c_int;
+    pub fn chronik_sql_cursor_next_sync(cursor: *mut SqlCursor, err: *mut Error, ret: *mut *mut Event) -> c_int;
+    pub fn chronik_sql_cursor_free(cursor: *mut SqlCursor);
     pub fn chronik_event_column_count(event: *const Event) -> usize;
     pub fn chronik_event_column_name(event: *const Event, column: usize) -> *const c_char;
     pub fn chronik_event_warning(event: *const Event, n: usize) -> *const c_char;

@@ -11,7 +11,7 @@ mod worker;
 
 pub use producer::{Append, Producer, DELETE_POSITION, NO_POSITION};
 pub use search::Found;
-pub use sql::{Rows, Value};
+pub use sql::{Parts, Rows, Value};
 pub use worker::Ack;
 
 use std::{collections::BTreeMap, ffi::CStr, ffi::CString, fmt, marker::PhantomData, mem::size_of, ptr, slice, thread, time::Duration};

@@ -32,17 +32,63 @@ impl Node {
     pub fn sql(&self, statement: &str, params: &[Value]) -> Result<Rows> {
         let (statement, mut failure, mut e) = (name(statement)?, c::Error::default(), ptr::null_mut());
         let params: Vec<_> = params.iter().map(param).collect();
-        // SAFETY: the texts outlive the call, and all values are copied before `event` is dropped.
+        // SAFETY: the texts outlive the call.
         unsafe {
             check(c::chronik_sql_sync(self.0, statement.as_ptr(), params.as_ptr(), params.len(), 0, &mut failure, &mut e), &failure)?;
-            let (event, count, mut rows) = (Event(e), c::chronik_event_column_count(e), Vec::new());
-            while c::chronik_event_next_row(e) == 1 {
-                rows.push((0..count).map(|i| cell(&event, i)).collect());
-            }
-            let columns = (0..count).map(|i| text(c::chronik_event_column_name(e, i))).collect();
-            let warnings = (0..).map(|n| c::chronik_event_warning(e, n)).take_while(|w| !w.is_null()).map(text).collect();
-            Ok(Rows { columns, rows, truncated: c::chronik_event_b(e) == 1, warnings })
+            Ok(rows_of(Event(e)))
         }
+    }
+
+    /// Gives the rows of a SELECT in parts, without a limit. The last part has the warnings, and only it is not `truncated`.
+    pub fn sql_parts(&self, statement: &str, params: &[Value]) -> Result<Parts> {
+        let (statement, mut failure, mut cursor) = (name(statement)?, c::Error::default(), ptr::null_mut());
+        let params: Vec<_> = params.iter().map(param).collect();
+        // SAFETY: the call copies the texts.
+        let code = unsafe { c::chronik_sql_cursor_new(self.0, statement.as_ptr(), params.as_ptr(), params.len(), 0, &mut failure, &mut cursor) };
+        check(code, &failure)?;
+        Ok(Parts { cursor, more: true })
+    }
+}
+
+/// The parts of an answer. Dropping them ends the statement.
+pub struct Parts {
+    cursor: *mut c::SqlCursor,
+    more: bool,
+}
+
+impl Iterator for Parts {
+    type Item = Result<Rows>;
+
+    fn next(&mut self) -> Option<Result<Rows>> {
+        if !self.more {
+            return None;
+        }
+        let (mut failure, mut e) = (c::Error::default(), ptr::null_mut());
+        // SAFETY: the cursor lives, also after its node.
+        let code = unsafe { c::chronik_sql_cursor_next_sync(self.cursor, &mut failure, &mut e) };
+        let part = check(code, &failure).map(|_| rows_of(Event(e)));
+        self.more = matches!(&part, Ok(rows) if rows.truncated);
+        Some(part)
+    }
+}
+
+impl Drop for Parts {
+    fn drop(&mut self) {
+        // SAFETY: nothing uses the cursor afterwards.
+        unsafe { c::chronik_sql_cursor_free(self.cursor) }
+    }
+}
+
+fn rows_of(event: Event) -> Rows {
+    // SAFETY: all values are copied before `event` is dropped.
+    unsafe {
+        let (e, count, mut rows) = (event.0, c::chronik_event_column_count(event.0), Vec::new());
+        while c::chronik_event_next_row(e) == 1 {
+            rows.push((0..count).map(|i| cell(&event, i)).collect());
+        }
+        let columns = (0..count).map(|i| text(c::chronik_event_column_name(e, i))).collect();
+        let warnings = (0..).map(|n| c::chronik_event_warning(e, n)).take_while(|w| !w.is_null()).map(text).collect();
+        Rows { columns, rows, truncated: c::chronik_event_b(e) == 1, warnings }
     }
 }
 

@@ -10,6 +10,8 @@ fn sql() {
     assert_eq!(answer.rows, [values]);
     assert_eq!((answer.columns[4].as_str(), answer.truncated, answer.warnings.len()), ("n", false, 1));
     assert_eq!(node.sql("SELECT * FROM missing", &[]).unwrap_err().name, "EUNKNOWNTOPIC");
+    let parts = node.sql_parts("WITH RECURSIVE c(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM c) SELECT i FROM c LIMIT 50000", &[]).unwrap();
+    assert_eq!(parts.map(|part| part.unwrap().rows.len()).sum::<usize>(), 50000);
     drop(node);
     std::fs::remove_dir_all(dir).unwrap();
 }
