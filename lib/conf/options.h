@@ -231,10 +231,12 @@
       "Disk space for search indexes. Over it the oldest go. 0: a quarter of the disk, less if the log needs room.")  \
     X(SQL_ENABLE, TOPICS, "sql.enable", BOOL, "true", 0, 0, "", 0, "",                                                \
       "Whether this node runs SQL. See chronik-sql(7).")                                                              \
+    X(SQL_DIALECT, TOPICS, "sql.dialect", CHOICE, "released", 0, 0, "released|postgres", 0, "",                       \
+      "The dialect of SQL statements whose request names none. See DIALECTS in chronik-sql(7).")                      \
     X(SQL_MEMORY, TOPICS, "sql.memory.bytes", BYTES, "128MiB", 16 << 20, CNK_INT64_MAX, "", 0, "",                    \
       "Memory of one SQL statement. All statements together get an eighth of the memory, or this much if that is more.")\
     X(SQL_SCRATCH, TOPICS, "sql.scratch.bytes", BYTES, "4GiB", 0, CNK_INT64_MAX, "", 0, "",                           \
-      "Disk space of all SQL statements, for sorts and groups that exceed their memory. 0: none.")                    \
+      "Disk space of all SQL statements, for large sorts and groups, and for rows that wait. 0: none.")               \
     /* clients */                                                                                                     \
     X(FETCH_MAX, CLIENTS, "fetch.max.bytes", BYTES, "57671680", 1024, CNK_INT32_MAX, "", 0, "",                       \
       "The most that one fetch returns, unless its first batch is larger. A value above 55 MiB counts as 55 MiB.")    \

@@ -321,6 +321,7 @@ static int begin(cnk_http_request *r, sql_output *output) {
     cnk_arena_init(&c->arena, 4096, 0);
     cnk_writer_growing(&c->body, 0);
     int rc = read_request(c, r);
+    cnk_rest_sql_request_complete(&c->request, c->rest->rt->conf);
     const bool selects = c->command.command.verb == CNK_SQL_SELECT;
     r->only_reads = selects;
     c->stream.x.timeout_ms = c->request.timeout_ms;

@@ -74,11 +74,28 @@ static int read_format(rest_sql_request *q, const cnk_json_value *m, chronik_err
     return wrong(err, "'format' must be json, csv or ndjson");
 }
 
+static int read_dialect(rest_sql_request *q, const cnk_json_value *m, chronik_error *err) {
+    const cnk_text name = m->type == CNK_JSON_STRING ? m->text : cnk_text_of("");
+    q->dialect = cnk_text_is(name, "postgres") ? CNK_SQL_POSTGRES : CNK_SQL_RELEASED;
+    q->names_dialect = q->dialect == CNK_SQL_POSTGRES || cnk_text_is(name, "released");
+    return q->names_dialect ? 0 : wrong(err, "'dialect' must be postgres or released");
+}
+
+static int read_flag(const cnk_json_value *m, chronik_error *err, bool *ret_flag) {
+    if (m->type != CNK_JSON_TRUE && m->type != CNK_JSON_FALSE)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "'%s' must be true or false", m->name.p);
+    *ret_flag = m->type == CNK_JSON_TRUE;
+    return 0;
+}
+
 static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *arena, chronik_error *err) {
     const cnk_sql_value v = value_of(m);
     if (m->type == CNK_JSON_NULL) return 0;
     if (cnk_text_is(m->name, "params")) return read_params(q, m, arena, err);
     if (cnk_text_is(m->name, "format")) return read_format(q, m, err);
+    if (cnk_text_is(m->name, "dialect")) return read_dialect(q, m, err);
+    if (cnk_text_is(m->name, "exact")) return read_flag(m, err, &q->exact);
+    if (cnk_text_is(m->name, "typed")) return read_flag(m, err, &q->typed);
     if (cnk_text_is(m->name, "query")) {
         if (m->type == CNK_JSON_STRING) q->text = m->text;
     } else if (cnk_text_is(m->name, "limit")) {
@@ -88,12 +105,11 @@ static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *
         const double ms = 1000 * (v.type == CNK_SQL_INTEGER ? (double)v.integer : v.type == CNK_SQL_REAL ? v.real : 0);
         if (ms < 1 || ms > (int)REST_SQL_TIMEOUT_MS_MAX) return wrong(err, "'timeout_secs' must be from 0.001 to 600");
         q->timeout_ms = (int64_t)ms;
-    } else if (cnk_text_is(m->name, "exact")) {
-        if (m->type != CNK_JSON_TRUE && m->type != CNK_JSON_FALSE) return wrong(err, "'exact' must be true or false");
-        q->exact = m->type == CNK_JSON_TRUE;
     } else {
-        return cnk_error(err, CHRONIK_EINVAL, 0,
-                         "unknown member '%.64s': use query, params, limit, timeout_secs, format and exact", m->name.p);
+        return cnk_error(
+            err, CHRONIK_EINVAL, 0,
+            "unknown member '%.64s': use query, params, limit, timeout_secs, format, exact, typed and dialect",
+            m->name.p);
     }
     return 0;
 }
@@ -103,8 +119,8 @@ static int read_url(rest_sql_request *q, const char *url, cnk_arena *arena, chro
     static const struct {
         const char *name;
         bool is_text;
-    } members[] = {{"query", true},  {"format", true}, {"params", false},
-                   {"limit", false}, {"exact", false}, {"timeout_secs", false}};
+    } members[] = {{"query", true},   {"format", true}, {"dialect", true}, {"typed", false},
+                   {"params", false}, {"limit", false}, {"exact", false},  {"timeout_secs", false}};
     char value[CNK_HTTP_TARGET_MAX];
     if (strstr(url, "%00")) return wrong(err, "the URL has a NUL");
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {
@@ -146,10 +162,17 @@ int cnk_rest_sql_request_read(cnk_text body, const char *url, cnk_arena *arena, 
     return 0;
 }
 
+void cnk_rest_sql_request_complete(rest_sql_request *q, const cnk_conf *conf) {
+    _Static_assert(CNK_SQL_RELEASED == 0 && CNK_SQL_POSTGRES == 1, "the option's choices have this order");
+    if (!q->names_dialect) q->dialect = (cnk_sql_dialect)cnk_conf_int(conf, CNK_CONF_SQL_DIALECT);
+}
+
 cnk_sql_request cnk_rest_sql_request_of(const rest_sql_request *q, bool streams) {
     return (cnk_sql_request){.text = q->text,
                              .params = q->params,
                              .param_count = q->param_count,
+                             .dialect = q->dialect,
+                             .keeps_types = q->typed || q->format != REST_SQL_JSON,
                              .may_restart = !streams,
                              .rehearses = streams,
                              .rows_wanted = q->limit == UINT64_MAX ? 0 : q->limit + 1};

@@ -43,6 +43,7 @@ void sql_help(void) {
     puts("\nsql\n"
          "  --limit ROWS       print at most so many rows [1000 on a terminal, else all]\n"
          "  --timeout SECONDS  up to 600 [30]; with --csv or --ndjson, the longest time without rows [600]\n"
+         "  --dialect NAME     postgres or released [the node's sql.dialect]\n"
          "  --csv              print CSV, of any length\n"
          "  --exact            with --csv: put no ' before a text that a spreadsheet would run\n"
          "  --ndjson           print a line of JSON for each row, of any length\n"
@@ -74,6 +75,7 @@ void sql_take(int *argc, char **argv, sql_options *o) {
         else if (strcmp(argv[i], "--explain") == 0)
             o->explain = true;
         else if (!take_value(*argc, argv, &i, "--limit", &o->limit) &&
+                 !take_value(*argc, argv, &i, "--dialect", &o->dialect) &&
                  !take_value(*argc, argv, &i, "--timeout", &o->timeout))
             argv[kept++] = argv[i];
     }
@@ -254,21 +256,23 @@ static long number_of(const char *text, long otherwise) {
 }
 
 /* To be freed; NULL: no memory. */
-static char *request_of(const char *statement, long limit, long timeout_s) {
+static char *request_of(const sql_session *s, const char *statement) {
     cnk_writer to;
     cnk_writer_growing(&to, 0);
     cnk_json_object(&to, NULL);
-    cnk_json_int(&to, "limit", limit);
-    cnk_json_int(&to, "timeout_secs", timeout_s);
+    cnk_json_int(&to, "limit", s->limit);
+    cnk_json_int(&to, "timeout_secs", s->timeout_s);
+    if (s->options->dialect) text_put_json(&to, "dialect", s->options->dialect);
+    if (s->options->exact) cnk_json_bool(&to, "exact", true);
     text_put_json(&to, "query", statement);
     cnk_json_object_end(&to);
     return text_take(&to);
 }
 
-/* The format stands in the URL, which a node of an earlier release ignores. */
+/* The format stands in the URL, which a node of an earlier release ignores. It refuses unknown members of the body. */
 static const char *target_of(const sql_options *o) {
     if (o->explain) return "/_sql/explain";
-    if (o->csv) return o->exact ? "/_sql?format=csv&exact=true" : "/_sql?format=csv";
+    if (o->csv) return "/_sql?format=csv";
     return o->ndjson ? "/_sql?format=ndjson" : "/_sql";
 }
 
@@ -277,7 +281,7 @@ static int run_statement(const void *session, const char *statement) {
     const sql_options *o = s->options;
     sql_stream stream = {.http = {.take = take_rows}};
     http_response a = {0};
-    char *json = request_of(statement, s->limit, s->timeout_s);
+    char *json = request_of(s, statement);
     if (!json) return program_fail("out of memory", NULL);
     cnk_writer_growing(&stream.held, 0);
     int code = http_post_streaming(s->config, target_of(o), json, o->csv || o->ndjson ? &stream.http : NULL, &a);

@@ -8,7 +8,7 @@
 
 typedef struct sql_options {
     bool json, csv, ndjson, exact, explain;
-    const char *limit, *timeout; /* as typed; NULL: not given */
+    const char *limit, *timeout, *dialect; /* as typed; NULL: not given */
 } sql_options;
 
 void sql_help(void); /* its options */

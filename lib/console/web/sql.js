@@ -15,13 +15,28 @@ const CELL_CHARS = 500;
 const sqlLink = text => '#sql/' + encodeURIComponent(text);
 
 // Unlike a search, a failed statement is not sent again: it may be costly, or change a view.
-const runSql = (query, signal, accept, limit = 1000) => sendOnce('POST', '_sql', { query, limit }, { signal, accept });
+const runSql = (query, signal, options, accept) => sendOnce('POST', '_sql?' + options, { query }, { signal, accept });
 
-// Integers that JavaScript would round become text.
-const parseExactly = text =>
-  JSON.parse(
-    text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[-+.\de]+/g, token => (/^-?\d{16,}$/.test(token) ? `"${token}"` : token)),
-  );
+// Integers that JavaScript would round become text. So do objects and lists in a row, which keep their spelling.
+function parseExactly(text) {
+  const ROW_DEPTH = 3;
+  let depth = 0;
+  let nested = '';
+  const rewrite = token => {
+    if (token === '{' || token === '[') depth++;
+    const isNested = depth > ROW_DEPTH;
+    if (token === '}' || token === ']') depth--;
+    if (!isNested) return /^-?\d{16,}$/.test(token) ? `"${token}"` : token;
+    nested += token;
+    if (depth > ROW_DEPTH) return '';
+    const cell = JSON.stringify(nested);
+    nested = '';
+    return cell;
+  };
+  return JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[-+.\de]+|[^]/g, rewrite));
+}
+
+const isLabel = value => typeof value === 'string' || typeof value === 'boolean';
 
 // Milliseconds from 2001 to 2100, or ISO 8601, which is in UTC unless it names a zone. Else NaN.
 function parseInstant(value) {
@@ -33,7 +48,7 @@ function parseInstant(value) {
 function seriesOf({ columns: [time, ...others], rows }) {
   const columns = others.filter(column => !rows.every(row => parseInstant(row[column])));
   const lines = new Map();
-  const labels = columns.filter(column => rows.some(row => typeof row[column] === 'string'));
+  const labels = columns.filter(column => rows.some(row => isLabel(row[column])));
   const numbers = columns.filter(column => !labels.includes(column));
   if (labels.length > 1 || !rows.every(row => parseInstant(row[time]))) return [];
   for (const row of rows) {
@@ -59,7 +74,7 @@ function seriesOf({ columns: [time, ...others], rows }) {
 function rowTable({ columns, rows }) {
   const isTime = column => /^(_timestamp|window_start|window_end)$/.test(column);
   const kinds = columns.map(column =>
-    isTime(column) || rows.some(row => typeof row[column] === 'string') ? '' : '.r',
+    isTime(column) || rows.some(row => isLabel(row[column])) ? '' : '.r',
   );
   const cell = (column, value) =>
     value === null
@@ -94,13 +109,17 @@ function rowTable({ columns, rows }) {
 }
 
 async function saveCsv(text) {
-  const answer = await runSql(text, currentView.signal, 'text/csv', 1e9);
-  saveFile([await answer.blob()], 'rows.csv');
-  if (answer.headers.has('Chronik-Truncated')) showToast('There are more rows: the file ends at 15 MiB.');
+  const answer = await runSql(text, currentView.signal, 'format=csv', 'text/csv');
+  const rows = await answer.blob().catch(() => {
+    throw new Refusal('The rows broke off, so no file was saved');
+  });
+  saveFile([rows], 'rows.csv');
+  // Only a node of an earlier release cuts the rows.
+  if (answer.headers.has('Chronik-Truncated')) showToast('There are more rows than the file has.');
 }
 
 async function sqlResult(text, signal) {
-  const answer = parseExactly(await (await runSql(text, signal)).text());
+  const answer = parseExactly(await (await runSql(text, signal, 'typed=true')).text());
   const has = answer.columns.length > 0;
   return [
     headline(
