@@ -73,9 +73,7 @@ function seriesOf({ columns: [time, ...others], rows }) {
 
 function rowTable({ columns, rows }) {
   const isTime = column => /^(_timestamp|window_start|window_end)$/.test(column);
-  const kinds = columns.map(column =>
-    isTime(column) || rows.some(row => isLabel(row[column])) ? '' : '.r',
-  );
+  const kinds = columns.map(column => (isTime(column) || rows.some(row => isLabel(row[column])) ? '' : '.r'));
   const cell = (column, value) =>
     value === null
       ? softText('NULL')
