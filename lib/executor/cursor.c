@@ -63,7 +63,7 @@ static void read_ahead(executor_cursor *c) {
     c->ahead->topic = p->topic;
     c->ahead->partition = p->partition;
     c->ahead->offsets = p->left;
-    c->ahead->skips_expired = p->scan->sample || !p->run->x->range; /* a view must learn of a loss */
+    c->ahead->skips_expired = p->scan->sample || !p->run->x->for_view; /* a view must learn of a loss */
     cnk_executor_read_send(p->run, c->ahead, (uint32_t)bytes, c->read ? c->read->fetch.idle : 0);
 }
 

@@ -32,7 +32,7 @@ struct cnk_execution {                /* borrowed until `done` */
     void (*done)(
         cnk_execution *x); /* once, never inside a function of this header; it may free `x` or begin it again */
 
-    /* Optional, on the query thread. `range` gets a partition's start and end, and may narrow them. Offsets that the log
+    /* Optional, on the query thread. `range` gets a partition's start and end, and may narrow them. For a view, offsets that the log
      * lacks are EOFFSETRANGE. `skips` hides single records. Samples use neither. `field` is as in cnk_sql_host. */
     void (*range)(cnk_execution *x, const cnk_sql_table *table, int32_t partition, int64_t *from, int64_t *to);
     bool (*skips)(cnk_execution *x, const cnk_sql_table *table, int32_t partition, int64_t offset);
