@@ -253,6 +253,7 @@ static void command_done(cnk_executor_command *command, int error) {
 static void run_command(chronik_post *post) {
     sql_call *c = CNK_CONTAINER(post, sql_call, post);
     c->rest->admin_count++;
+    c->command.command.dialect = c->request.dialect;
     cnk_views_command(c->rest->views, &c->command);
 }
 
