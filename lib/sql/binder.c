@@ -1,7 +1,6 @@
 /* Goes through the clauses of each query. Its scopes alternate: one for a query's WITH, and inside it one for each SELECT. */
 #include "sql/binder.h"
 
-#include "sql/calls.h"
 #include "sql/functions.h"
 
 static void note_spanning(sql_tree *t, bool spans, const char *part) {
@@ -9,27 +8,6 @@ static void note_spanning(sql_tree *t, bool spans, const char *part) {
 }
 
 /* ---- expressions ---------------------------------------------------------------------------------------------------- */
-
-bool cnk_sql_is_aggregate(const sql_tree *t, const sql_expr *call) {
-    if (call->kind != EXPR_CALL || call->over) return false;
-    if (t->dialect != CNK_SQL_UNTYPED) {
-        const int flags = cnk_sql_function_flags(cnk_text_of(call->name), call->args.count + call->is_within_group);
-        return flags > 0 && flags & (SQL_AGGREGATE | SQL_COLLECTS);
-    }
-    return cnk_sql_is_among(cnk_text_of(call->name),
-                            "avg count group_concat json_group_array json_group_object percentile sum total") ||
-           (call->args.count == 1 && cnk_sql_is_among(cnk_text_of(call->name), "min max"));
-}
-
-static bool has_call(sql_tree *t, const sql_expr *e, bool with_over) {
-    const sql_expr *child;
-    for (size_t n = 0; cnk_sql_tree_goes_on(t) && (child = cnk_sql_expr_child(e, n)) != NULL; n++)
-        if (has_call(t, child, with_over)) return true;
-    return with_over ? e->over != NULL : cnk_sql_is_aggregate(t, e);
-}
-
-bool cnk_sql_has_aggregate(sql_tree *t, const sql_expr *e) { return has_call(t, e, false); }
-bool cnk_sql_has_window(sql_tree *t, const sql_expr *e) { return has_call(t, e, true); }
 
 static void bind_exprs(sql_tree *t, const sql_scope *scope, const sql_exprs *list) {
     for (size_t i = 0; i < list->count; i++) cnk_sql_bind_expr(t, scope, &list->at[i]);

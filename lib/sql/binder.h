@@ -8,11 +8,6 @@
 /* Adds the statement's tables, columns and watches to the tree's catalog. */
 bool cnk_sql_bind(sql_tree *t);
 
-/* Returns whether a bound expression has a call of an aggregate without OVER, or one with OVER. Subqueries do not count. */
-bool cnk_sql_has_aggregate(sql_tree *t, const sql_expr *e);
-bool cnk_sql_has_window(sql_tree *t, const sql_expr *e);
-bool cnk_sql_is_aggregate(const sql_tree *t, const sql_expr *call);
-
 /* ---- shared by binder.c, bind_from.c, star.c and lookup.c -------------------------------------------------------------- */
 
 typedef enum sql_clause {

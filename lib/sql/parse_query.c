@@ -1,5 +1,7 @@
-/* WITH, SELECT, VALUES and their combinations. */
+/* WITH, SELECT, FROM, VALUES and their combinations. */
 #include "sql/parser.h"
+
+static sql_from *parse_from(sql_parser *p);
 
 sql_query *cnk_sql_query_over(sql_tree *t, sql_from *from) {
     sql_select *s = cnk_sql_select(t, from->at);
@@ -13,6 +15,111 @@ static sql_select *select_over(sql_tree *t, sql_query *q) {
     from->query = q;
     return cnk_sql_query_over(t, from)->first;
 }
+
+/* ---- FROM ---------------------------------------------------------------------------------------------------------- */
+
+sql_from *cnk_sql_parse_table(sql_parser *p) {
+    sql_from *call = cnk_sql_parse_table_call(p);
+    if (call) return call;
+    sql_from *f = cnk_sql_from(p->tree, FROM_NAME, p->l.begin);
+    (void)cnk_sql_take(p, "public .");
+    f->name = cnk_sql_parse_name(p);
+    if (cnk_sql_sees(p, ".")) cnk_sql_syntax_error(p, "Write a name with . in quotes, or with _");
+    if (!cnk_sql_take(p, "(")) return f;
+    f->kind = FROM_FUNCTION;
+    if (!cnk_sql_sees(p, ")")) cnk_sql_parse_exprs(p, &f->args);
+    cnk_sql_expect(p, ")");
+    return f;
+}
+
+static sql_from *as_subquery(sql_tree *t, sql_from *inner) {
+    sql_from *f = cnk_sql_from(t, FROM_QUERY, inner->at);
+    f->query = cnk_sql_query_over(t, inner);
+    return f;
+}
+
+/* ((SELECT …) UNION …) is a query, and ((SELECT …) a JOIN …) is not. */
+static bool sees_combined_query(const sql_parser *p) {
+    sql_parser ahead = *p;
+    int depth = 0;
+    if (!cnk_sql_sees(p, "(")) return false;
+    do {
+        depth += cnk_sql_sees(&ahead, "(") - cnk_sql_sees(&ahead, ")");
+        cnk_sql_lex_next(&ahead.l);
+    } while (depth > 0 && ahead.l.kind != SQL_END && cnk_sql_work(p->tree->budget, 20));
+    return cnk_sql_sees_one_of(&ahead, "UNION EXCEPT INTERSECT ORDER LIMIT");
+}
+
+static sql_from *parse_parenthesized(sql_parser *p) {
+    sql_from *f = cnk_sql_from(p->tree, FROM_QUERY, p->l.begin);
+    if (cnk_sql_sees_query(p) || sees_combined_query(p)) {
+        f->query = cnk_sql_parse_query(p);
+    } else {
+        f->kind = FROM_GROUP;
+        f->first = parse_from(p);
+        if (!f->first->next) f = f->first;
+    }
+    cnk_sql_expect(p, ")");
+    return f;
+}
+
+static sql_from *parse_item(sql_parser *p) {
+    sql_parser ahead = *p;
+    if (cnk_sql_take(&ahead, "LATERAL") && cnk_sql_sees(&ahead, "("))
+        cnk_sql_syntax_error(p, "Write the subquery among the results, or join it and use QUALIFY row_number()");
+    if (cnk_sql_sees(p, "LATERAL") && cnk_sql_sees_name(&ahead)) {
+        cnk_sql_lex_next(&ahead.l);
+        if (cnk_sql_sees(&ahead, "(")) cnk_sql_lex_next(&p->l);
+    }
+    sql_from *f = cnk_sql_take(p, "(") ? parse_parenthesized(p) : cnk_sql_parse_table(p);
+    const char *alias = cnk_sql_parse_alias(p);
+    const bool names_columns = alias && cnk_sql_sees(p, "(");
+    if (alias && (f->kind == FROM_GROUP || (names_columns && f->kind != FROM_QUERY && f->kind != FROM_FUNCTION)))
+        f = as_subquery(p->tree, f);
+    if (alias) f->alias = alias;
+    if (names_columns) cnk_sql_parse_names(p, f->query ? &f->query->column_names : &f->column_names);
+    (void)cnk_sql_take(p, "NOT INDEXED");
+    return f;
+}
+
+/* As in SQLite, the words before JOIN may stand in any order. */
+static bool take_join(sql_parser *p, sql_join_kind *ret_kind, bool *ret_is_natural) {
+    bool is_left = false, is_right = false, is_cross = false, has_words = false;
+    *ret_kind = JOIN_INNER;
+    *ret_is_natural = false;
+    if (cnk_sql_take(p, ",")) return true;
+    for (; cnk_sql_sees_one_of(p, "CROSS FULL INNER LEFT NATURAL OUTER RIGHT"); cnk_sql_lex_next(&p->l)) {
+        has_words = true;
+        is_left |= cnk_sql_sees_one_of(p, "LEFT FULL");
+        is_right |= cnk_sql_sees_one_of(p, "RIGHT FULL");
+        is_cross |= cnk_sql_sees(p, "CROSS");
+        *ret_is_natural |= cnk_sql_sees(p, "NATURAL");
+    }
+    if (!has_words && !cnk_sql_sees(p, "JOIN")) return false;
+    cnk_sql_expect(p, "JOIN");
+    if (is_cross) *ret_kind = JOIN_CROSS;
+    if (is_left || is_right) *ret_kind = !is_right ? JOIN_LEFT : !is_left ? JOIN_RIGHT : JOIN_FULL;
+    return true;
+}
+
+static sql_from *parse_from(sql_parser *p) {
+    (void)cnk_sql_parser_goes_on(p);
+    sql_from *first = parse_item(p), *last = first;
+    sql_join_kind kind;
+    for (bool is_natural; take_join(p, &kind, &is_natural);) {
+        last = last->next = parse_item(p);
+        last->join = kind;
+        last->is_natural = is_natural;
+        if (is_natural) continue;
+        if (cnk_sql_take(p, "ON"))
+            last->on = cnk_sql_parse_expr(p);
+        else if (cnk_sql_take(p, "USING"))
+            cnk_sql_parse_names(p, &last->using_names);
+    }
+    return first;
+}
+
+/* ---- SELECT -------------------------------------------------------------------------------------------------------- */
 
 static sql_expr *parse_star(sql_parser *p) {
     sql_parser ahead = *p;
@@ -91,7 +198,7 @@ static sql_select *parse_select(sql_parser *p) {
     }
     do cnk_sql_exprs_add(p->tree, &s->results, parse_result(p));
     while (cnk_sql_take(p, ","));
-    if (cnk_sql_take(p, "FROM")) s->from = cnk_sql_parse_from(p);
+    if (cnk_sql_take(p, "FROM")) s->from = parse_from(p);
     if (cnk_sql_take(p, "WHERE")) s->where = cnk_sql_parse_expr(p);
     if (cnk_sql_take(p, "GROUP BY")) parse_groups(p, s);
     if (cnk_sql_take(p, "HAVING")) s->having = cnk_sql_parse_expr(p);
@@ -115,6 +222,8 @@ static sql_select *parse_values(sql_parser *p) {
     } while (cnk_sql_take(p, ","));
     return cnk_sql_query_over(p->tree, rows)->first;
 }
+
+/* ---- queries ------------------------------------------------------------------------------------------------------- */
 
 static sql_select *parse_part(sql_parser *p) {
     if (cnk_sql_sees(p, "VALUES")) return parse_values(p);
@@ -223,4 +332,41 @@ sql_query *cnk_sql_parse_query(sql_parser *p) {
     if (cnk_sql_take(p, "ORDER BY")) cnk_sql_parse_order(p, &q->order);
     parse_limits(p, q);
     return q;
+}
+
+/* ---- statements ---------------------------------------------------------------------------------------------------- */
+
+/* SELECT column1 AS name FROM (VALUES (NULL), ('a'), …) WHERE column1 IS NOT NULL ORDER BY 1 */
+static sql_query *list_topics(sql_tree *t) {
+    const char *at = t->text.p, *topic;
+    sql_expr *none = cnk_sql_expr(t, EXPR_NULL, at, ""), *name = cnk_sql_expr(t, EXPR_NAME, at, "column1");
+    sql_from *rows = cnk_sql_from(t, FROM_VALUES, at);
+    cnk_sql_exprs_add(t, &rows->args, cnk_sql_expr_of(t, EXPR_ROW, "", none, NULL));
+    for (size_t i = 0; cnk_sql_tree_goes_on(t) && (topic = t->budget->host->topic(t->budget->arg, i)) != NULL; i++) {
+        sql_expr *text = cnk_sql_expr(t, EXPR_STRING, at, cnk_sql_tree_text(t, cnk_text_of(topic)));
+        cnk_sql_exprs_add(t, &rows->args, cnk_sql_expr_of(t, EXPR_ROW, "", text, NULL));
+    }
+    sql_query *q = cnk_sql_query_over(t, rows);
+    q->first->where = cnk_sql_expr_of(t, EXPR_INFIX, "IS NOT", name, none);
+    cnk_sql_exprs_add(t, &q->column_names, cnk_sql_expr(t, EXPR_NAME, at, "name"));
+    cnk_sql_exprs_add(t, &q->order, cnk_sql_expr_of(t, EXPR_ORDER, "", cnk_sql_expr(t, EXPR_NUMBER, at, "1"), NULL));
+    return q;
+}
+
+bool cnk_sql_parse(sql_tree *t) {
+    static const char one_select[] = "a query is one SELECT. To change a topic, produce to it";
+    sql_parser p = {.tree = t, .l = cnk_sql_lex(t->text)};
+    if (cnk_sql_take(&p, "SHOW TABLES") || cnk_sql_take(&p, "SHOW TOPICS"))
+        t->query = list_topics(t);
+    else if (cnk_sql_sees_one_of(&p, "SELECT VALUES WITH ("))
+        t->query = cnk_sql_parse_query(&p);
+    else if (cnk_sql_sees_one_of(&p, "DESC DESCRIBE"))
+        return cnk_sql_refuse(t, NULL, "a query is one SELECT. To see the columns, write SELECT * FROM topic LIMIT 1");
+    else if (cnk_sql_sees(&p, "EXPLAIN"))
+        return cnk_sql_refuse(t, NULL, "a query is one SELECT. For its plan, use --explain or POST /_sql/explain");
+    else
+        return cnk_sql_refuse(t, NULL, one_select);
+    if (cnk_sql_take(&p, ";") && p.l.kind != SQL_END) return cnk_sql_refuse(t, NULL, one_select);
+    if (p.l.kind != SQL_END) cnk_sql_syntax_error(&p, NULL);
+    return cnk_sql_ok(t->budget);
 }

@@ -108,38 +108,3 @@ void cnk_sql_parse_names(sql_parser *p, sql_exprs *to) {
     } while (cnk_sql_take(p, ","));
     cnk_sql_expect(p, ")");
 }
-
-/* SELECT column1 AS name FROM (VALUES (NULL), ('a'), …) WHERE column1 IS NOT NULL ORDER BY 1 */
-static sql_query *list_topics(sql_tree *t) {
-    const char *at = t->text.p, *topic;
-    sql_expr *none = cnk_sql_expr(t, EXPR_NULL, at, ""), *name = cnk_sql_expr(t, EXPR_NAME, at, "column1");
-    sql_from *rows = cnk_sql_from(t, FROM_VALUES, at);
-    cnk_sql_exprs_add(t, &rows->args, cnk_sql_expr_of(t, EXPR_ROW, "", none, NULL));
-    for (size_t i = 0; cnk_sql_tree_goes_on(t) && (topic = t->budget->host->topic(t->budget->arg, i)) != NULL; i++) {
-        sql_expr *text = cnk_sql_expr(t, EXPR_STRING, at, cnk_sql_tree_text(t, cnk_text_of(topic)));
-        cnk_sql_exprs_add(t, &rows->args, cnk_sql_expr_of(t, EXPR_ROW, "", text, NULL));
-    }
-    sql_query *q = cnk_sql_query_over(t, rows);
-    q->first->where = cnk_sql_expr_of(t, EXPR_INFIX, "IS NOT", name, none);
-    cnk_sql_exprs_add(t, &q->column_names, cnk_sql_expr(t, EXPR_NAME, at, "name"));
-    cnk_sql_exprs_add(t, &q->order, cnk_sql_expr_of(t, EXPR_ORDER, "", cnk_sql_expr(t, EXPR_NUMBER, at, "1"), NULL));
-    return q;
-}
-
-bool cnk_sql_parse(sql_tree *t) {
-    static const char one_select[] = "a query is one SELECT. To change a topic, produce to it";
-    sql_parser p = {.tree = t, .l = cnk_sql_lex(t->text)};
-    if (cnk_sql_take(&p, "SHOW TABLES") || cnk_sql_take(&p, "SHOW TOPICS"))
-        t->query = list_topics(t);
-    else if (cnk_sql_sees_one_of(&p, "SELECT VALUES WITH ("))
-        t->query = cnk_sql_parse_query(&p);
-    else if (cnk_sql_sees_one_of(&p, "DESC DESCRIBE"))
-        return cnk_sql_refuse(t, NULL, "a query is one SELECT. To see the columns, write SELECT * FROM topic LIMIT 1");
-    else if (cnk_sql_sees(&p, "EXPLAIN"))
-        return cnk_sql_refuse(t, NULL, "a query is one SELECT. For its plan, use --explain or POST /_sql/explain");
-    else
-        return cnk_sql_refuse(t, NULL, one_select);
-    if (cnk_sql_take(&p, ";") && p.l.kind != SQL_END) return cnk_sql_refuse(t, NULL, one_select);
-    if (p.l.kind != SQL_END) cnk_sql_syntax_error(&p, NULL);
-    return cnk_sql_ok(t->budget);
-}

@@ -9,7 +9,7 @@
 /* The tree has its budget, text and dialect. */
 bool cnk_sql_parse(sql_tree *t);
 
-/* ---- shared by parser.c, parse_query.c, parse_from.c, parse_expr.c and parse_call.c ------------------------------------ */
+/* ---- shared by parser.c, parse_query.c, parse_table.c, parse_expr.c and parse_call.c ------------------------------------ */
 
 typedef struct sql_parser {
     sql_tree *tree;
@@ -34,8 +34,8 @@ void cnk_sql_parse_names(sql_parser *p, sql_exprs *to); /* with their parenthese
 sql_query *cnk_sql_parse_query(sql_parser *p);
 void cnk_sql_parse_order(sql_parser *p, sql_exprs *to);     /* behind ORDER BY */
 sql_query *cnk_sql_query_over(sql_tree *t, sql_from *from); /* SELECT * FROM it */
-sql_from *cnk_sql_parse_from(sql_parser *p);
-sql_from *cnk_sql_parse_table(sql_parser *p); /* a name or a call, without an alias */
+sql_from *cnk_sql_parse_table_call(sql_parser *p);          /* NULL: none follows */
+sql_from *cnk_sql_parse_table(sql_parser *p);               /* a name or a call, without an alias */
 
 sql_expr *cnk_sql_parse_expr(sql_parser *p);
 sql_expr *cnk_sql_parse_term(sql_parser *p); /* an expression that ends before a comparison, IN or LIKE */

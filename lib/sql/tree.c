@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "sql/calls.h"
 #include "sql/lexer.h"
 
 void cnk_sql_tree_place(sql_tree *t, const char *at, int *ret_line, int *ret_column) {
@@ -193,3 +194,24 @@ bool cnk_sql_expr_equals(sql_tree *t, const sql_expr *a, const sql_expr *b) {
         if (!cnk_sql_expr_equals(t, cnk_sql_expr_child(a, n), cnk_sql_expr_child(b, n))) return false;
     return true;
 }
+
+bool cnk_sql_is_aggregate(const sql_tree *t, const sql_expr *call) {
+    if (call->kind != EXPR_CALL || call->over) return false;
+    if (t->dialect != CNK_SQL_UNTYPED) {
+        const int flags = cnk_sql_function_flags(cnk_text_of(call->name), call->args.count + call->is_within_group);
+        return flags > 0 && flags & (SQL_AGGREGATE | SQL_COLLECTS);
+    }
+    return cnk_sql_is_among(cnk_text_of(call->name),
+                            "avg count group_concat json_group_array json_group_object percentile sum total") ||
+           (call->args.count == 1 && cnk_sql_is_among(cnk_text_of(call->name), "min max"));
+}
+
+static bool has_call(sql_tree *t, const sql_expr *e, bool with_over) {
+    const sql_expr *child;
+    for (size_t n = 0; cnk_sql_tree_goes_on(t) && (child = cnk_sql_expr_child(e, n)) != NULL; n++)
+        if (has_call(t, child, with_over)) return true;
+    return with_over ? e->over != NULL : cnk_sql_is_aggregate(t, e);
+}
+
+bool cnk_sql_has_aggregate(sql_tree *t, const sql_expr *e) { return has_call(t, e, false); }
+bool cnk_sql_has_window(sql_tree *t, const sql_expr *e) { return has_call(t, e, true); }

@@ -244,6 +244,11 @@ const char *cnk_sql_query_name(const sql_query *q, size_t column);
 const char *cnk_sql_query_label(const sql_query *q, size_t column);
 size_t cnk_sql_select_width(const sql_select *s); /* its results that are not hidden */
 
+/* Returns whether a bound expression has a call of an aggregate without OVER, or one with OVER. Subqueries do not count. */
+bool cnk_sql_has_aggregate(sql_tree *t, const sql_expr *e);
+bool cnk_sql_has_window(sql_tree *t, const sql_expr *e);
+bool cnk_sql_is_aggregate(const sql_tree *t, const sql_expr *call);
+
 /* The value behind aliases, results and terms of ORDER BY. */
 static inline sql_expr *cnk_sql_expr_value(sql_expr *e) {
     while (e->kind == EXPR_ALIAS || e->kind == EXPR_RESULT || e->kind == EXPR_ORDER) e = e->args.at[0];

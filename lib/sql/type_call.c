@@ -1,84 +1,9 @@
-/* Functions, operators, aggregates and windows. The table of calls.h says how SQLite computes each. */
+/* Functions, operators, aggregates and windows. This types their arguments and clauses. */
 #include "sql/calls.h"
 #include "sql/interval.h"
 #include "sql/lexer.h"
 #include "sql/reading.h"
 #include "sql/typer.h"
-
-/* ---- finding a row ---------------------------------------------------------------------------------------------------- */
-
-/* Not inlined, since its arrays would lie in each frame of the recursion. The match lives in the pool. */
-__attribute__((noinline)) static sql_match *find(sql_tree *t, const char *at, const char *name, const sql_exprs *args) {
-    sql_operand operands[SQL_ARGUMENTS_MAX];
-    char why[2 * sizeof t->budget->error.text];
-    if (args->count > SQL_ARGUMENTS_MAX)
-        cnk_sql_refuse(t, at, "a call has more than %d arguments" SQL_PLACE, SQL_ARGUMENTS_MAX);
-    if (!t->match) t->match = cnk_sql_pool_take(t->budget, &t->pool, sizeof *t->match);
-    if (!cnk_sql_work(t->budget, 5000) || !cnk_sql_ok(t->budget)) return NULL;
-    for (size_t i = 0; i < args->count; i++) operands[i] = cnk_sql_operand(args->at[i]);
-    if (cnk_sql_function_find(cnk_text_of(name), operands, args->count, t->match) == SQL_FOUND) return t->match;
-    cnk_sql_function_explain(cnk_text_of(name), operands, args->count, why, sizeof why);
-    (void)cnk_sql_refuse_typed(t, at, why);
-    return NULL;
-}
-
-/* (a + b) * c becomes one call, since SQLite can nest only few. */
-static sql_expr *chained(sql_tree *t, sql_expr *call, unsigned link) {
-    const sql_expr *first = call->args.count == 2 ? call->args.at[0] : NULL;
-    call->links = link && first ? cnk_sql_tree_print(t, "%u", link) : NULL;
-    if (!call->links || !first->links || first->args.count + 2 >= SQL_ARGUMENTS_MAX) return call;
-    sql_expr *second = call->args.at[1];
-    call->links = cnk_sql_tree_print(t, "%s,%s", first->links, call->links);
-    call->name = cnk_sql_tree_print(t, "f('%s', $1+)", call->links);
-    call->args = (sql_exprs){0};
-    call->height = 1;
-    for (size_t i = 0; i < first->args.count; i++) cnk_sql_expr_add(t, call, first->args.at[i]);
-    cnk_sql_expr_add(t, call, second);
-    return call;
-}
-
-/* The digits behind the point show when a decimal becomes text. */
-static void note_scale(sql_expr *call, const char *name, const sql_exprs *args) {
-    const sql_expr *a = args->count ? args->at[0] : NULL, *b = args->count > 1 ? args->at[1] : NULL;
-    if (call->type != SQL_TYPE_DECIMAL || !a) return;
-    if (cnk_sql_is_among(cnk_text_of(name), "round trunc") && b && b->kind == EXPR_VALUE &&
-        b->type == SQL_TYPE_INTEGER) {
-        call->has_scale = b->value.integer <= 38;
-        call->scale = (int16_t)(call->has_scale && b->value.integer > 0 ? b->value.integer : 0);
-    } else if (cnk_sql_is_among(cnk_text_of(name), "+ - * % abs sum min max")) {
-        const int other = b ? b->scale : 0, scale = name[0] == '*'     ? a->scale + other
-                                                    : a->scale > other ? a->scale
-                                                                       : other;
-        call->has_scale = (a->has_scale || a->type == SQL_TYPE_INTEGER) &&
-                          (!b || b->has_scale || b->type == SQL_TYPE_INTEGER) && scale <= 38;
-        call->scale = (int16_t)(call->has_scale ? scale : 0);
-    }
-}
-
-static sql_expr *build(const sql_typing *in, const char *at, const char *name, const sql_exprs *args, bool has_over) {
-    sql_tree *t = in->tree;
-    const sql_match *m = find(t, at, name, args);
-    sql_expr *call = cnk_sql_expr(t, EXPR_TEMPLATE, at,
-                                  m ? cnk_sql_tree_text(t, cnk_text_of(has_over ? m->window_text : m->text)) : "");
-    if (!m) return call;
-    for (size_t i = 0; i < args->count; i++)
-        cnk_sql_expr_add(t, call, cnk_sql_read_by(in, args->at[i], m->arguments[i]));
-    if (!cnk_sql_ok(t->budget)) return call;
-    call->type = m->result;
-    call->function = m->function;
-    call->can_fail |= (m->function->flags & SQL_CAN_FAIL) != 0;
-    note_scale(call, name, args);
-    if (strcmp(call->name, "($1||$2)") == 0) { /* as an operator, a long row of them needs no parentheses */
-        call->kind = EXPR_INFIX;
-        call->name = "||";
-    }
-    return chained(t, call, m->link);
-}
-
-sql_expr *cnk_sql_call(const sql_typing *in, const char *at, const char *name, sql_expr *first, sql_expr *second) {
-    sql_expr *both[] = {first, second};
-    return build(in, at, name, &(sql_exprs){both, second ? 2 : 1}, false);
-}
 
 /* ---- windows ---------------------------------------------------------------------------------------------------------- */
 
@@ -106,7 +31,7 @@ static sql_expr *type_frame(const sql_typing *in, const sql_expr *frame, sql_typ
     return typed;
 }
 
-sql_expr *cnk_sql_type_window(const sql_typing *in, const sql_expr *w) {
+static sql_expr *type_window(const sql_typing *in, const sql_expr *w) {
     sql_tree *t = in->tree;
     sql_expr *typed = cnk_sql_expr(t, EXPR_WINDOW, w->at, NULL);
     sql_type key_type = SQL_TYPE_NULL;
@@ -165,7 +90,7 @@ static bool check_clauses(const sql_typing *in, const sql_expr *e, unsigned flag
 
 static void add_clauses(const sql_typing *inside, sql_expr *call, const sql_expr *e) {
     call->filter = cnk_sql_type_condition(inside, e->filter);
-    if (e->over) call->over = cnk_sql_type_window(inside, e->over);
+    if (e->over) call->over = type_window(inside, e->over);
     if (call->function->flags & SQL_COLLECTS)
         add_order(inside, call, e);
     else
@@ -220,7 +145,7 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     if (e->is_distinct && args.count == 1 && strcmp(name, "count") == 0)
         args.at[0] = cnk_sql_key(&inside, args.at[0], SQL_USE_EQUAL);
     t->has_patterns |= in->stage == SQL_STAGE_FILTER && cnk_sql_is_among(cnk_text_of(e->name), "like ilike glob");
-    sql_expr *call = build(&inside, e->at, name, &args, e->over != NULL);
+    sql_expr *call = cnk_sql_call_of(&inside, e->at, name, &args, e->over != NULL);
     if (cnk_sql_ok(t->budget)) add_clauses(&inside, call, e);
     return call;
 }

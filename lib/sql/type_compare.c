@@ -123,30 +123,21 @@ static sql_expr *with_args(sql_tree *t, sql_expr_kind kind, const char *at, cons
     return e;
 }
 
-static sql_exprs type_others(const sql_typing *in, const sql_expr *e) {
-    sql_exprs others = {0};
-    for (size_t i = 1; i < e->args.count; i++)
-        cnk_sql_exprs_add(in->tree, &others, cnk_sql_type_row(in, e->args.at[i]));
-    return others;
-}
-
-sql_expr *cnk_sql_type_between(const sql_typing *in, const sql_expr *e) {
-    sql_expr *value = cnk_sql_type_row(in, e->args.at[0]);
-    sql_exprs bounds = type_others(in, e), keys = {0};
+sql_expr *cnk_sql_type_between(const sql_typing *in, sql_expr *value, const sql_exprs *bounds) {
+    sql_exprs keys = {0};
     if (!cnk_sql_ok(in->tree->budget)) return value;
-    if (cnk_sql_comparison_keys(in, SQL_USE_ORDER, value, &bounds, &keys))
-        return with_args(in->tree, EXPR_BETWEEN, e->at, &keys);
-    sql_expr *low = cnk_sql_type_comparison(in, ">=", value, bounds.at[0]);
-    return infix(in->tree, "AND", low, cnk_sql_type_comparison(in, "<=", value, bounds.at[1]));
+    if (cnk_sql_comparison_keys(in, SQL_USE_ORDER, value, bounds, &keys))
+        return with_args(in->tree, EXPR_BETWEEN, value->at, &keys);
+    sql_expr *low = cnk_sql_type_comparison(in, ">=", value, bounds->at[0]);
+    return infix(in->tree, "AND", low, cnk_sql_type_comparison(in, "<=", value, bounds->at[1]));
 }
 
-static sql_expr *type_in_query(const sql_typing *in, const sql_expr *e, sql_expr *left) {
+sql_expr *cnk_sql_type_in_query(const sql_typing *in, sql_expr *left, sql_query *q) {
     sql_tree *t = in->tree;
-    cnk_sql_type_query(t, in, e->query);
     if (!cnk_sql_ok(t->budget)) return left;
-    const size_t width = cnk_sql_select_width(e->query->first);
+    const size_t width = cnk_sql_select_width(q->first);
     if (width != width_of(left)) return refuse_widths(t, left, width);
-    sql_query *keys = cnk_sql_type_over(t, e->query);
+    sql_query *keys = cnk_sql_type_over(t, q);
     const sql_typing inside = {.tree = t, .select = keys->first, .stage = SQL_STAGE_ROWS};
     sql_expr *row = cnk_sql_expr(t, EXPR_ROW, left->at, "");
     bool changes = false;
@@ -162,21 +153,19 @@ static sql_expr *type_in_query(const sql_typing *in, const sql_expr *e, sql_expr
     }
     if (!cnk_sql_ok(t->budget)) return left;
     sql_expr *typed = cnk_sql_typed(t, SQL_TYPE_BOOLEAN, EXPR_IN, "", width == 1 ? row->args.at[0] : row, NULL);
-    typed->query = changes || width < e->query->first->results.count ? keys : e->query;
+    typed->query = changes || width < q->first->results.count ? keys : q;
     return typed;
 }
 
-sql_expr *cnk_sql_type_in(const sql_typing *in, const sql_expr *e) {
+sql_expr *cnk_sql_type_in_list(const sql_typing *in, sql_expr *left, const sql_exprs *list) {
     sql_tree *t = in->tree;
-    sql_expr *left = cnk_sql_type_row(in, e->args.at[0]);
-    if (e->query) return type_in_query(in, e, left);
-    sql_exprs list = type_others(in, e), parts = {0};
+    sql_exprs parts = {0};
     bool is_call = false;
-    if (list.count == 0) return cnk_sql_constant(t, e->at, SQL_TYPE_BOOLEAN, cnk_sql_integer(0));
-    if (cnk_sql_comparison_keys(in, SQL_USE_EQUAL, left, &list, &parts)) return with_args(t, EXPR_IN, e->at, &parts);
-    for (size_t i = 0; i < list.count && cnk_sql_tree_goes_on(t); i++)
-        cnk_sql_exprs_add(t, &parts, compare_values(in, "=", left, list.at[i], &is_call));
+    if (list->count == 0) return cnk_sql_constant(t, left->at, SQL_TYPE_BOOLEAN, cnk_sql_integer(0));
+    if (cnk_sql_comparison_keys(in, SQL_USE_EQUAL, left, list, &parts)) return with_args(t, EXPR_IN, left->at, &parts);
+    for (size_t i = 0; i < list->count && cnk_sql_tree_goes_on(t); i++)
+        cnk_sql_exprs_add(t, &parts, compare_values(in, "=", left, list->at[i], &is_call));
     sql_expr *exact = cnk_sql_join_conditions(t, "OR", parts),
-             *weaker = is_call ? equals_a_number(in, left, &list) : NULL;
+             *weaker = is_call ? equals_a_number(in, left, list) : NULL;
     return weaker ? infix(t, "AND", weaker, exact) : exact;
 }

@@ -1,5 +1,5 @@
 /* Literals, columns, conditions, CASE, casts and subqueries. */
-#include "sql/binder.h"
+#include "sql/lexer.h"
 #include "sql/reading.h"
 #include "sql/typer.h"
 
@@ -154,6 +154,17 @@ static sql_expr *type_comparison(const sql_typing *in, const sql_expr *e) {
     return cnk_sql_type_comparison(in, e->name, asks_truth ? cnk_sql_read_as(in, left, SQL_TYPE_BOOLEAN) : left, right);
 }
 
+static sql_expr *type_between_or_in(const sql_typing *in, const sql_expr *e) {
+    sql_expr *left = cnk_sql_type_row(in, e->args.at[0]);
+    sql_exprs others = {0};
+    for (size_t i = 1; i < e->args.count; i++)
+        cnk_sql_exprs_add(in->tree, &others, cnk_sql_type_row(in, e->args.at[i]));
+    if (e->kind == EXPR_BETWEEN) return cnk_sql_type_between(in, left, &others);
+    if (!e->query) return cnk_sql_type_in_list(in, left, &others);
+    cnk_sql_type_query(in->tree, in, e->query);
+    return cnk_sql_type_in_query(in, left, e->query);
+}
+
 static sql_expr *type_operator(const sql_typing *in, const sql_expr *e) {
     const cnk_text op = cnk_text_of(e->name);
     if (cnk_text_is(op, "NOT"))
@@ -281,8 +292,8 @@ static sql_expr *type_by_kind(const sql_typing *in, const sql_expr *e) {
     case EXPR_COLUMN: return type_column(in, e);
     case EXPR_PREFIX:
     case EXPR_INFIX: return type_operator(in, e);
-    case EXPR_BETWEEN: return cnk_sql_type_between(in, e);
-    case EXPR_IN: return cnk_sql_type_in(in, e);
+    case EXPR_BETWEEN:
+    case EXPR_IN: return type_between_or_in(in, e);
     case EXPR_CASE: return type_case(in, e);
     case EXPR_CAST: return type_cast(in, e);
     case EXPR_COLLATE:

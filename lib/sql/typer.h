@@ -42,15 +42,16 @@ sql_expr *cnk_sql_type_expr(const sql_typing *in, const sql_expr *e);
 sql_expr *cnk_sql_type_row(const sql_typing *in, const sql_expr *e);
 sql_expr *cnk_sql_type_condition(const sql_typing *in, const sql_expr *e); /* NULL gives NULL */
 sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e);      /* or an operator */
-sql_expr *cnk_sql_type_in(const sql_typing *in, const sql_expr *e);
-sql_expr *cnk_sql_type_between(const sql_typing *in, const sql_expr *e);
-sql_expr *cnk_sql_type_window(const sql_typing *in, const sql_expr *w);
 
 /* These take typed expressions. */
 sql_expr *cnk_sql_type_comparison(const sql_typing *in, const char *op, sql_expr *left, sql_expr *right);
+sql_expr *cnk_sql_type_between(const sql_typing *in, sql_expr *value, const sql_exprs *bounds);
+sql_expr *cnk_sql_type_in_list(const sql_typing *in, sql_expr *left, const sql_exprs *list);
+sql_expr *cnk_sql_type_in_query(const sql_typing *in, sql_expr *left, sql_query *q);
 /* Returns whether one reading of `left` serves for all others. If so, `to` gets the readings of `left` and of each other. */
 bool cnk_sql_comparison_keys(const sql_typing *in, sql_use use, sql_expr *left, const sql_exprs *others, sql_exprs *to);
 sql_expr *cnk_sql_call(const sql_typing *in, const char *at, const char *name, sql_expr *first, sql_expr *second);
+sql_expr *cnk_sql_call_of(const sql_typing *in, const char *at, const char *name, const sql_exprs *args, bool has_over);
 sql_expr *cnk_sql_read_by(const sql_typing *in, sql_expr *e, sql_reading how);
 sql_expr *cnk_sql_read_as(const sql_typing *in, sql_expr *e, sql_type type);
 sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use); /* returns `e` if it is its own key */

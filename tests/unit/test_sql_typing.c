@@ -8,7 +8,8 @@ static void fill(void) {
     add("orders", 0, 1798140600000, "2",
         "{\"id\":2,\"at\":\"2026-12-24T19:30:00+01:00\",\"total\":0.2,\"n\":8,\"status\":\"503\",\"paid\":false,"
         "\"who\":\"ann\",\"user\":{\"vip\":false,\"id\":7}}");
-    add("orders", 1, 1798223400000, "3", "{\"id\":3,\"at\":\"2026-12-25 08:00:00\",\"total\":7,\"status\":404,\"who\":\"Bob\"}");
+    add("orders", 1, 1798223400000, "3",
+        "{\"id\":3,\"at\":\"2026-12-25 08:00:00\",\"total\":7,\"status\":404,\"who\":\"Bob\"}");
     add("mixed", 0, 0, NULL, "{\"kind\":\"a\",\"v\":5}");
     add("mixed", 2, 0, NULL, "{\"kind\":\"b\",\"v\":\"n/a\"}");
     add("mixed", 0, 0, NULL, "{\"kind\":\"a\",\"v\":9}");
@@ -17,19 +18,25 @@ static void fill(void) {
 static const char *const answers[][2] = {
     /* Casts mean their type. */
     {"SELECT CAST(at AS DATE), count(*) FROM orders GROUP BY 1 ORDER BY 1", "[\"2026-12-24\",2],[\"2026-12-25\",1]"},
-    {"SELECT CAST(who AS STRING), CAST(7 AS DECIMAL(10,2)) / 2, '12'::int + 1, 1.50::text FROM orders LIMIT 1", "[\"Ann\",3.5,13,\"1.50\"]"},
+    {"SELECT CAST(who AS STRING), CAST(7 AS DECIMAL(10,2)) / 2, '12'::int + 1, 1.50::text FROM orders LIMIT 1",
+     "[\"Ann\",3.5,13,\"1.50\"]"},
     {"SELECT sum(TRY_CAST(v AS integer)), count(TRY_CAST(v AS date)) FROM mixed", "[14,0]"},
     /* Times compare, group and sort as times, and keep their spelling. */
     {"SELECT id FROM orders WHERE at BETWEEN '2026-12-24 18:00:00' AND '2026-12-24 19:00:00'", "[1],[2]"},
     {"SELECT count(*) FROM orders WHERE at < ago('1h')", "[0]"},
     {"SELECT count(DISTINCT at), count(DISTINCT user) FROM orders", "[2,1]"},
     {"SELECT count(*) FROM orders GROUP BY at ORDER BY at DESC", "[1],[2]"},
-    {"SELECT DISTINCT at FROM orders WHERE id > 1 ORDER BY at", "[\"2026-12-24T19:30:00+01:00\"],[\"2026-12-25 08:00:00\"]"},
+    {"SELECT DISTINCT at FROM orders WHERE id > 1 ORDER BY at",
+     "[\"2026-12-24T19:30:00+01:00\"],[\"2026-12-25 08:00:00\"]"},
     {"SELECT at FROM orders WHERE id > 1 EXCEPT SELECT at FROM orders WHERE id = 1", "[\"2026-12-25 08:00:00\"]"},
-    {"SELECT count(*) FROM (SELECT at FROM orders WHERE id = 1 INTERSECT SELECT at FROM orders WHERE id = 2 UNION SELECT at FROM orders)", "[2]"},
+    {"SELECT count(*) FROM (SELECT at FROM orders WHERE id = 1 INTERSECT SELECT at FROM orders WHERE id = 2 UNION "
+     "SELECT at FROM orders)",
+     "[2]"},
     {"SELECT count(*) FROM orders a JOIN orders b USING (at)", "[5]"},
-    {"SELECT id, date(_timestamp) FROM orders WHERE _timestamp > TIMESTAMP '2026-12-25' - INTERVAL '1' HOUR", "[3,\"2026-12-25\"]"},
-    {"SELECT extract(hour FROM at AT TIME ZONE 'Europe/Berlin') = 19, _timestamp - 1 FROM orders LIMIT 1", "[1,1798136999999]"},
+    {"SELECT id, date(_timestamp) FROM orders WHERE _timestamp > TIMESTAMP '2026-12-25' - INTERVAL '1' HOUR",
+     "[3,\"2026-12-25\"]"},
+    {"SELECT extract(hour FROM at AT TIME ZONE 'Europe/Berlin') = 19, _timestamp - 1 FROM orders LIMIT 1",
+     "[1,1798136999999]"},
     {"SELECT count(*) OVER (ORDER BY at RANGE INTERVAL '14 hours' PRECEDING) FROM orders", "[2],[2],[3]"},
     /* Its use says how a field is read. */
     {"SELECT id FROM orders WHERE status >= 500", "[2]"},
@@ -42,19 +49,25 @@ static const char *const answers[][2] = {
     {"SELECT sum(total), sum(total) = 7.3, 7 / 2, 7 / 0 FROM orders", "[7.3,1,3,null]"},
     {"SELECT total / 2, (SELECT max(n) FROM orders WHERE id = 1) / 2 FROM orders WHERE id = 3", "[3.5,3]"},
     {"SELECT x / 2 FROM (SELECT total + 0 AS x, id FROM orders) WHERE id = 3", "[3.5]"},
-    {"SELECT id + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 "
-     "+ 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 FROM orders LIMIT 1", "[41]"},
+    {"SELECT id + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + "
+     "1 + 1 + 1 + 1 "
+     "+ 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 + 1 FROM orders LIMIT 1",
+     "[41]"},
     /* A condition that cannot fail protects the others, wherever it stands. */
     {"SELECT v FROM mixed WHERE v > 6 AND kind = 'a'", "[9]"},
     {"WITH m AS MATERIALIZED (SELECT * FROM mixed) SELECT v FROM m WHERE v > 6 AND kind = 'a'", "[9]"},
-    {"SELECT sum(v) FILTER (WHERE kind = 'a'), max(CASE WHEN kind = 'a' THEN v + 1 END) FROM mixed GROUP BY upper(kind)", "[14,10],[null,null]"},
+    {"SELECT sum(v) FILTER (WHERE kind = 'a'), max(CASE WHEN kind = 'a' THEN v + 1 END) FROM mixed GROUP BY "
+     "upper(kind)",
+     "[14,10],[null,null]"},
     {"SELECT v > 6 AND kind = 'a' FROM mixed", "[0],[0],[1]"},
     {"SELECT count(*) FROM mixed WHERE v = 5", "[1]"},
     /* A column outside GROUP BY has one value, or stands beside a lone min or max. */
     {"SELECT who, max(total) FROM orders", "[\"Bob\",7]"},
-    {"SELECT who, (SELECT count(*) FROM mixed m WHERE m.kind < o.who) FROM orders o GROUP BY id", "[\"Ann\",0],[\"ann\",2],[\"Bob\",0]"},
+    {"SELECT who, (SELECT count(*) FROM mixed m WHERE m.kind < o.who) FROM orders o GROUP BY id",
+     "[\"Ann\",0],[\"ann\",2],[\"Bob\",0]"},
     {"WITH RECURSIVE r(x) AS (SELECT 1 UNION SELECT x * 1.5 FROM r WHERE x < 2) SELECT max(x) FROM r", "[2.25]"},
-    {"SELECT string_agg(who, '' ORDER BY id DESC), percentile_cont(0.5) WITHIN GROUP (ORDER BY n) FROM orders", "[\"BobannAnn\",7.5]"},
+    {"SELECT string_agg(who, '' ORDER BY id DESC), percentile_cont(0.5) WITHIN GROUP (ORDER BY n) FROM orders",
+     "[\"BobannAnn\",7.5]"},
 };
 
 START_TEST(answers_are_right) {
@@ -95,8 +108,10 @@ END_TEST
 static const char *const by_dialect[][4] = {
     {"SELECT n FROM orders ORDER BY n", "[null],[7],[8]", "[7],[8],[null]", "[null],[7],[8]"},
     {"SELECT count(*) FROM orders WHERE who LIKE 'a%'", "[2]", "[1]", "[2]"},
-    {"SELECT paid, items, id = 1 FROM orders LIMIT 1", "[1,\"[\\\"tea\\\",2]\",1]", "[true,[\"tea\",2],1]", "[1,\"[\\\"tea\\\",2]\",1]"},
-    {"SELECT CAST(at AS DATE), total + 0.2, status > 999 FROM orders WHERE id = 2", "[\"2026-12-24\",0.4,0]", "[\"2026-12-24\",0.4,0]", "[2026,0.4,1]"},
+    {"SELECT paid, items, id = 1 FROM orders LIMIT 1", "[1,\"[\\\"tea\\\",2]\",1]", "[true,[\"tea\",2],1]",
+     "[1,\"[\\\"tea\\\",2]\",1]"},
+    {"SELECT CAST(at AS DATE), total + 0.2, status > 999 FROM orders WHERE id = 2", "[\"2026-12-24\",0.4,0]",
+     "[\"2026-12-24\",0.4,0]", "[2026,0.4,1]"},
 };
 
 START_TEST(dialects_differ_on_purpose) {
@@ -130,7 +145,8 @@ START_TEST(each_allocation_may_fail) {
         const int rc = host_run(&h, host_request(&h, answers[_i][0]));
         cnk_mem_fail_at(-1);
         made = cnk_mem_count() - before;
-        if (rc != CHRONIK_ENOMEM) ck_assert_msg(rc == 0 && strcmp((char *)h.answer.data, answers[_i][1]) == 0, "%ld: %s", n, h.error.text);
+        if (rc != CHRONIK_ENOMEM)
+            ck_assert_msg(rc == 0 && strcmp((char *)h.answer.data, answers[_i][1]) == 0, "%ld: %s", n, h.error.text);
     }
 }
 END_TEST
