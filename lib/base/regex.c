@@ -415,21 +415,14 @@ static int quantity(parser *r, int *least, int *most) {
     return rc;
 }
 
-/* Notes a repetition whose groups depend on how it is cut into rounds: a round can be empty, or can leave a group out. */
-__attribute__((noinline)) static void note_repetition(parser *r, size_t from, size_t to, int most) {
-    bool reached[STEPS_MAX + 1] = {true}, may_skip = false;
-    size_t saves = 0;
+/* Notes a repetition whose groups depend on how the text is cut into its rounds. */
+static void note_repetition(parser *r, size_t from, size_t to, int most) {
+    bool has_group = false, varies = false;
     for (size_t i = from; i < to; i++) {
-        const step *s = &r->p->steps[i];
-        saves += s->op == OP_SAVE;
-        may_skip |= s->op == OP_SPLIT;
-        if (!reached[i - from] || s->op == OP_CHAR || s->op == OP_SET) continue;
-        reached[(s->op == OP_SPLIT || s->op == OP_JUMP ? (size_t)s->a : i + 1) - from] = true;
-        if (s->op == OP_SPLIT) reached[(size_t)s->b - from] = true;
+        has_group |= r->p->steps[i].op == OP_SAVE;
+        varies |= r->p->steps[i].op == OP_SPLIT;
     }
-    const bool has_rounds = most < 0 || most > 1;
-    r->p->repeats_vaguely |=
-        saves > 0 && (reached[to - from] ? has_rounds || r->p->has_lazy : has_rounds && saves > 2 && may_skip);
+    r->p->repeats_vaguely |= has_group && varies && (most < 0 || most > 1 || r->p->has_lazy);
 }
 
 static void prefer(parser *r, bool is_short) {

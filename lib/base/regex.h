@@ -36,7 +36,7 @@ int cnk_regex_test(const cnk_regex *pattern, cnk_text text, int64_t *work);
 int cnk_regex_new_postgres(cnk_text text, bool ignores_case, bool by_lines, chronik_error *err,
                            cnk_regex **ret_pattern);
 
-/* Returns false if cnk_regex_find may fill the groups otherwise than PostgreSQL: a repeated group can be empty or has groups
+/* Returns false if cnk_regex_find may fill the groups otherwise than PostgreSQL: a repeated group has a quantifier or a |
  * inside, or a lazy quantifier meets a |. The whole match is the same in any case. */
 bool cnk_regex_has_clear_groups(const cnk_regex *pattern);
 
