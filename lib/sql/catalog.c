@@ -57,7 +57,7 @@ static void begin_run(sql_table *t) {
     for (size_t i = 0; i < SQL_FIRST_FIELD; i++)
         t->columns[i] = (sql_column){.name = i < SQL_WINDOW_START || cnk_sql_has_windows(t) ? parts[i] : NULL};
     t->watch_count = 0;
-    t->not_json = t->timeless = 0;
+    t->not_json = t->timeless = t->unreadable = 0;
     t->watches_star = t->watches_traits = t->is_refuted = false;
     t->refuter = NULL;
 }
@@ -75,6 +75,7 @@ sql_table *cnk_sql_catalog_add(sql_catalog *c, const char *topic, cnk_sql_kind k
     *t = (sql_table){.about = {.kind = kind, .topic = topic},
                      .number = (uint8_t)c->count,
                      .is_typed = c->is_typed,
+                     .nulls_unreadable = b->nulls_unreadable,
                      .window_end_min = c->window_end_min,
                      .window_end_max = c->window_end_max};
     snprintf(t->module, sizeof t->module, "x%u", t->number);

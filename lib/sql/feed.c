@@ -34,6 +34,8 @@ static bool take_piece(sql_feed *f, cnk_sql_piece *piece) {
     f->rows_left = piece->row_count;
     f->not_json += piece->not_json;
     f->timeless += piece->timeless;
+    f->unreadable += piece->unreadable;
+    if (f->unreadable > t->unreadable) t->unreadable = f->unreadable;
     if (f->not_json > t->not_json) t->not_json = f->not_json;
     if (f->timeless > t->timeless) t->timeless = f->timeless;
     for (size_t i = SQL_FIRST_FIELD; i < t->column_count; i++) {

@@ -11,7 +11,7 @@ typedef struct sql_feed {
     void *cursor;
     cnk_sql_piece *piece;
     const uint8_t *next;
-    uint64_t rows_left, not_json, timeless;
+    uint64_t rows_left, not_json, timeless, unreadable;
 } sql_feed;
 
 bool cnk_sql_feed_open(sql_feed *f); /* `budget` and `scan` are set, the rest is zero. Takes the scan's query */

@@ -2,6 +2,7 @@
 #include "sql/for_view.h"
 
 #include "sql/binder.h"
+#include "sql/guess.h"
 
 /* ---- `*` -------------------------------------------------------------------------------------------------------------- */
 
@@ -138,12 +139,22 @@ static void check_names(sql_tree *t, const sql_table *table) {
                            table->watches[i].name);
 }
 
+static void recall_traits(sql_tree *t, sql_table *table) {
+    for (size_t i = 0; i < t->request->traits_count && cnk_sql_work(t->budget, 5 * table->fact_count); i++) {
+        const cnk_sql_traits *it = &t->request->traits[i];
+        if (strcmp(it->topic, table->about.topic) == 0)
+            (void)cnk_sql_fact_add_traits(t->budget, table, it->path, it->bits);
+    }
+}
+
 bool cnk_sql_view_end(sql_tree *t) {
     t->view.shown_count = t->query->first->results.count;
+    t->view.has_types = t->request->for_view;
     if (!t->request->for_view) return true;
     for (const sql_query *q = t->queries; q && !t->passes_records; q = q->next)
         if (q->is_bound) check_overs(t, q);
     for (size_t i = 0; i < t->catalog->count && t->request->defines_view; i++) check_names(t, t->catalog->tables[i]);
+    for (size_t i = 0; i < t->catalog->count; i++) recall_traits(t, t->catalog->tables[i]);
     if (!t->passes_records || t->spanning || !cnk_sql_ok(t->budget)) return cnk_sql_ok(t->budget);
     list_records(t);
     list_merged_names(t);

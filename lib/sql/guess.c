@@ -95,12 +95,21 @@ static bool refutes(const sql_table *t, const sql_fact *fact) {
     return t->watches_star && fact->is_shown;
 }
 
+const sql_fact *cnk_sql_fact_add_traits(sql_budget *b, sql_table *t, const char *path, uint8_t traits) {
+    const sql_fact *old = cnk_sql_fact_of(t, cnk_text_of(path));
+    sql_fact *fact = old ? &t->facts[old - t->facts] : add_fact(b, t, cnk_text_of(path));
+    if (fact) fact->traits |= traits;
+    return fact;
+}
+
 static void learn_traits(sql_budget *b, sql_table *t, const sql_column *c) {
-    const sql_fact *old = cnk_sql_fact_of(t, cnk_text_of(c->path));
-    sql_fact *fact = old ? &t->facts[old - t->facts] : add_fact(b, t, cnk_text_of(c->path));
-    if (!fact) return;
-    fact->traits |= c->seen;
-    t->refuter = fact->path;
+    if (c->stays_whole && c->seen & CNK_SQL_HAS_FRACTIONS)
+        cnk_sql_fail(b, CHRONIK_EINVAL,
+                     "the field \"%.40s\" of %.40s has a fraction now, but the view divides it as a whole number. "
+                     "Cast it to decimal or integer, with CREATE OR REPLACE",
+                     c->path, t->about.topic);
+    const sql_fact *fact = cnk_sql_ok(b) ? cnk_sql_fact_add_traits(b, t, c->path, c->seen) : NULL;
+    if (fact) t->refuter = fact->path;
 }
 
 bool cnk_sql_guesses_learn(sql_budget *b, sql_table *t, const cnk_sql_piece *piece) {

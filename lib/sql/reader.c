@@ -1,5 +1,6 @@
 /* Turns records into packed rows, on any thread. A probe is a reader with a table of its own. */
 #include "sql/fields.h"
+#include "sql/grid.h"
 #include "sql/guess.h"
 #include "sql/ways.h"
 
@@ -155,6 +156,25 @@ static bool may_pass(const sql_condition *filter, const cnk_sql_value *v) {
     return filter->accepts != SQL_EQUAL && v->type == CNK_SQL_TEXT && cnk_sql_reads_as_number(v->text);
 }
 
+/* The run of one window also reads records of others. */
+static bool is_in_cut(const sql_table *t, int64_t ms) {
+    const cnk_sql_table *a = &t->about;
+    if (t->window_end_min != t->window_end_max || !cnk_sql_has_windows(t)) return true;
+    const cnk_sql_grid grid = {a->step_ms, a->offset_ms, a->zone};
+    return ms < t->window_end_max && ms >= cnk_sql_grid_move(grid, t->window_end_max, -a->size_ms / a->step_ms);
+}
+
+/* This comes before the rows are grouped or joined, since each mark differs from all others. A record counts once. */
+static void null_marks(cnk_sql_reader *r) {
+    bool has_marks = false;
+    for (const way *it = r->ways; it < r->ways + r->way_count; it++) {
+        if (!cnk_sql_is_mark(&r->row[it->column])) continue;
+        r->row[it->column] = (cnk_sql_value){0};
+        has_marks = true;
+    }
+    r->piece.unreadable += has_marks && is_in_cut(r->scan->table, r->row[SQL_MARK].integer);
+}
+
 int cnk_sql_reader_add(cnk_sql_reader *r, int32_t partition, const cnk_record *record, const cnk_record *decoded) {
     const sql_scan *scan = r->scan;
     if (record->timestamp < scan->about.timestamp_min || record->timestamp > scan->about.timestamp_max) return 0;
@@ -163,6 +183,7 @@ int cnk_sql_reader_add(cnk_sql_reader *r, int32_t partition, const cnk_record *r
     if (fill_ways(r) < 0) return CHRONIK_ENOMEM;
     for (size_t i = 0; i < scan->filter_count; i++)
         if (!may_pass(&scan->filters[i], &r->row[scan->filters[i].column])) return 0;
+    if (scan->table->nulls_unreadable) null_marks(r);
     const size_t len = r->piece.rows.len;
     if (!cnk_sql_pack(NULL, &r->piece.rows, r->row, scan->columns)) {
         r->piece.rows.len = len;

@@ -140,6 +140,13 @@ static void on_read(sqlite3_context *to, int argc, sqlite3_value **argv) {
     const cnk_sql_value given = argument_of(r->shared.budget, argv[0]);
     cnk_sql_value v = given;
     const bool may_mix = how.use == SQL_USE_ORDER && (how.to == SQL_TYPE_ANY || how.to == SQL_TYPE_AMOUNT);
+    sql_budget *b = r->shared.budget;
+    if (b->nulls_unreadable && cnk_sql_read(b, how, &v, &r->rooms[0]) == SQL_UNREADABLE) {
+        b->unreadable++;
+        sqlite3_result_null(to);
+        return;
+    }
+    v = given;
     if (cnk_sql_read_or_fail(&r->shared, how, name, &v, &r->rooms[0]) && may_mix && v.type != CNK_SQL_NULL)
         check_kind(r, to, name, given, &v);
     finish(r, to, &v);

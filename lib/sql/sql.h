@@ -133,6 +133,14 @@ typedef enum cnk_sql_dialect {
     CNK_SQL_UNTYPED /* for a stored view that names no dialect: expressions and values are SQLite's */
 } cnk_sql_dialect;
 
+/* What earlier statements have learned about the values of a field. Only CNK_SQL_HAS_FRACTIONS may be stored. */
+typedef struct cnk_sql_traits {
+    const char *topic, *path;
+    uint8_t bits;
+} cnk_sql_traits;
+
+enum { CNK_SQL_HAS_FRACTIONS = 1 << CNK_SQL_REAL };
+
 typedef struct cnk_sql_request {
     cnk_text text; /* copied, like the parameters */
     const cnk_sql_param *params;
@@ -152,7 +160,11 @@ typedef struct cnk_sql_request {
     bool rehearses;    /* a statement with guesses first runs without giving rows */
     bool for_view;     /* the rows are as cnk_sql_view describes them */
     bool defines_view; /* besides, names that the sample cannot decide are refused */
-    unsigned off;      /* CNK_SQL_NO_* */
+    /* Borrowed by a view's statement. Unless it defines the view, it fails at a fraction in any other field that it divides. */
+    const cnk_sql_traits *traits;
+    size_t traits_count;
+    bool nulls_unreadable; /* a value that cannot be read as its use demands is NULL, and no error */
+    unsigned off;          /* CNK_SQL_NO_* */
     /* The caller takes no more rows than these, so a rehearsal ends there. 0: all. */
     uint64_t rows_wanted;
 } cnk_sql_request;
@@ -183,11 +195,13 @@ const char *cnk_sql_spans_rows(const cnk_sql *sql);
 /* The rows of a statement. Only one that has `for_view` and no windows has more than `shown_count`. */
 typedef struct cnk_sql_view {
     size_t shown_count; /* of the columns that the statement has asked for */
+    bool has_types;     /* the request has `for_view`, and so a time that is no _timestamp shows as ISO 8601 */
     /* For each of these, whether it holds a record's whole value, and stands for its fields. NULL: none does. */
     const bool *has_fields;
     const char *const *merged; /* the names behind USING, and NULL */
     /* The topic's column that the result _key plainly is, or NULL. Two more columns then have its record's partition and offset. */
     const char *key;
+    uint64_t unreadable; /* the values that `nulls_unreadable` has made NULL; behind the last row */
 } cnk_sql_view;
 
 const cnk_sql_view *cnk_sql_view_of(const cnk_sql *sql); /* it lives until the next step */

@@ -63,6 +63,7 @@ int cnk_sql_prepare(const cnk_sql_request *r, chronik_error *err, cnk_sql **ret_
     s->budget = (sql_budget){.host = r->host,
                              .arg = r->arg,
                              .now_ms = r->now_ms,
+                             .nulls_unreadable = r->nulls_unreadable,
                              .bytes_max = r->memory_bytes ? (int64_t)r->memory_bytes : MEMORY_BYTES_DEFAULT};
     s->catalog.budget = &s->budget;
     s->catalog.is_typed = r->dialect != CNK_SQL_UNTYPED;
@@ -99,7 +100,7 @@ static bool restart(cnk_sql *s) {
     cnk_sql_program_free(&s->program);
     cnk_sql_catalog_restart(&s->catalog);
     s->budget.error = (chronik_error)CHRONIK_ERROR_INIT;
-    s->budget.row_ns_per_kib = 0;
+    s->budget.row_ns_per_kib = s->budget.unreadable = 0;
     s->has_begun = s->has_rows = false;
     return cnk_sql_program_make(&s->program, &s->catalog, &s->request);
 }
@@ -125,12 +126,20 @@ static int step(cnk_sql *s) {
     }
 }
 
+/* A reader and an expression often meet the same value. */
+static uint64_t count_unreadable(const cnk_sql *s) {
+    uint64_t by_readers = 0;
+    for (size_t i = 0; i < s->catalog.count; i++) by_readers += s->catalog.tables[i]->unreadable;
+    return by_readers > s->budget.unreadable ? by_readers : s->budget.unreadable;
+}
+
 int cnk_sql_step(cnk_sql *s, chronik_error *err) {
     if (s->has_ended || !cnk_sql_ok(&s->budget)) return outcome(s, err);
     sql_budget *outer = cnk_sql_system_enter(&s->budget);
     const int rc = step(s);
     cnk_sql_system_leave(outer);
     s->has_ended = rc == 0;
+    if (s->has_ended) s->program.tree.view.unreadable = count_unreadable(s);
     return rc ? rc : outcome(s, err);
 }
 

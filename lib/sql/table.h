@@ -57,6 +57,7 @@ typedef struct sql_column {
     bool was_read;
     uint8_t seen;     /* traits */
     uint8_t refuting; /* the traits that the statement assumes it lacks */
+    bool stays_whole; /* a view divides it as a whole number, so a fraction is an error */
     /* of a way; see ways.h */
     uint16_t source; /* 0: it is none */
     sql_reading how;
@@ -85,9 +86,10 @@ typedef struct sql_table {
     bool watches_star, watches_traits;
     uint16_t time, keys[SQL_SESSION_KEYS_MAX];
     size_t key_count;
-    const char *refuter;         /* the field that has refuted a guess */
-    bool is_refuted;             /* the budget's error says so */
-    uint64_t not_json, timeless; /* records, in the scan that met the most */
+    const char *refuter; /* the field that has refuted a guess */
+    bool is_refuted;     /* the budget's error says so */
+    bool nulls_unreadable;
+    uint64_t not_json, timeless, unreadable; /* records, in the scan that met the most */
 } sql_table;
 
 static inline bool cnk_sql_has_windows(const sql_table *t) { return t->about.kind >= CNK_SQL_TUMBLE; }
@@ -118,7 +120,7 @@ static inline sql_scan cnk_sql_scan_of(sql_table *t, sql_columns columns) {
 struct cnk_sql_piece {
     sql_buffer rows; /* packed */
     sql_buffer news; /* fields that the table watches for, as sql_fields has them */
-    uint64_t row_count, not_json, timeless;
+    uint64_t row_count, not_json, timeless, unreadable;
     uint8_t seen[SQL_COLUMNS_MAX], outcomes[SQL_COLUMNS_MAX];
 };
 

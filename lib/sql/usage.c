@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "base/put.h"
-#include "sql/table.h"
+#include "sql/guess.h"
 
 static void put_name(const char *name, cnk_writer *to) {
     cnk_write_u8(to, ' ');
@@ -24,11 +24,18 @@ const char *cnk_sql_table_next_field(const cnk_sql_table *table, size_t *it, boo
     const sql_table *t = (const sql_table *)table;
     while (*it < t->column_count) {
         const sql_column *c = &t->columns[(*it)++];
-        if (!c->path || !c->was_read) continue;
+        if (!c->path || !c->was_read || c->source) continue;
         *ret_seen = c->seen || c->is_known;
         return c->path;
     }
     return NULL;
+}
+
+uint8_t cnk_sql_table_traits(const cnk_sql_table *table, size_t it) {
+    const sql_table *t = (const sql_table *)table;
+    const sql_column *c = &t->columns[it - 1];
+    const sql_fact *fact = cnk_sql_fact_of(t, cnk_text_of(c->path));
+    return c->seen | (fact ? fact->traits : 0);
 }
 
 /* If the time is a field, such a record has no time, and so it is no row. */

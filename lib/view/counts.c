@@ -101,8 +101,8 @@ void cnk_view_counts_tell(const view_counts *c, const char *name, const view_rul
             ". Check the time column of its windows.",
             name, c->untimed);
     if (c->unreadable > 0)
-        say(to, "The view %s has read values that are not JSON: %" PRIu64 ". It took their fields as NULL.", name,
-            c->unreadable);
+        say(to, "The view %s has met values that it cannot read: %" PRIu64 ". It took them, or their fields, as NULL.",
+            name, c->unreadable);
     if (c->left_out > 0)
         say(to,
             "The view %s has left out windows or records: %" PRIu64

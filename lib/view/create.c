@@ -15,6 +15,7 @@
 #include "view/sources.h"
 
 enum { RETRY_MS = 20, SAMPLE_TIMEOUT_MS = 5000, SAMPLE_ROWS_MAX = 100000 };
+enum { GRACE, IDLE, START, DIALECT, UNREADABLE, OWN_OPTIONS };
 
 /* The broker's defaults must neither delete rows nor refuse them. WITH is stronger. */
 static const char *const defaults[][2] = {{"cleanup.policy", "delete"},
@@ -73,36 +74,56 @@ static int choose_dialect(view_command *c, cnk_text given, chronik_error *err) {
     return rc;
 }
 
-static int read_options(view_command *c, const cnk_meta_topic *view, chronik_error *err) {
+static int choose_unreadable(view_command *c, cnk_text given, chronik_error *err) {
+    view_definition *d = &c->definition;
+    d->nulls_unreadable = given.p ? is_word(given, "null") : c->old.nulls_unreadable;
+    if (!given.p) return 0;
+    if (!d->nulls_unreadable && !is_word(given, "pause"))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "unreadable must be 'pause' or 'null'");
+    if (d->dialect == CNK_SQL_UNTYPED)
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "a view without types reads all values. Give it the option dialect, too");
+    cnk_view_command_set(c, VIEW_UNREADABLE, cnk_text_of(d->nulls_unreadable ? "null" : "pause"));
+    return 0;
+}
+
+/* Takes the options of topics as settings, and returns the values of the view's own. */
+static int sort_options(view_command *c, cnk_text own[OWN_OPTIONS], chronik_error *err) {
+    static const char *const names[OWN_OPTIONS] = {"grace", "idle", "start", "dialect", "unreadable"};
     const cnk_sql_command *command = &c->asked->command;
-    cnk_text grace = {0}, idle = {0}, start = {0}, dialect = {0};
-    for (size_t i = 0; !view && i < sizeof defaults / sizeof defaults[0]; i++)
-        cnk_view_command_set(c, defaults[i][0], cnk_text_of(defaults[i][1]));
     for (size_t i = 0; i < command->option_count; i++) {
         const cnk_text name = command->options[i].name, value = command->options[i].value;
         const cnk_topic_option *of_topic = cnk_topic_option_find(name.p, name.len);
-        cnk_text *own = is_word(name, "grace")     ? &grace
-                        : is_word(name, "idle")    ? &idle
-                        : is_word(name, "start")   ? &start
-                        : is_word(name, "dialect") ? &dialect
-                                                   : NULL;
-        if (own)
-            *own = value;
+        size_t n = 0;
+        while (n < OWN_OPTIONS && !is_word(name, names[n])) n++;
+        if (n < OWN_OPTIONS)
+            own[n] = value;
         else if (of_topic)
             cnk_view_command_set(c, of_topic->name, value);
         else
-            return cnk_error(err, CHRONIK_EINVAL, 0,
-                             "'%.*s' is no option of a view. Use grace, idle, start, dialect, or an option of topics",
-                             (int)name.len, name.p);
+            return cnk_error(
+                err, CHRONIK_EINVAL, 0,
+                "'%.*s' is no option of a view. Use grace, idle, start, dialect, unreadable, or an option of topics",
+                (int)name.len, name.p);
     }
-    c->has_start = start.p != NULL;
-    c->from_latest = is_word(start, "latest");
-    if (c->has_start && !c->from_latest && !is_word(start, "earliest"))
+    return 0;
+}
+
+static int read_options(view_command *c, const cnk_meta_topic *view, chronik_error *err) {
+    cnk_text own[OWN_OPTIONS] = {{0}};
+    for (size_t i = 0; !view && i < sizeof defaults / sizeof defaults[0]; i++)
+        cnk_view_command_set(c, defaults[i][0], cnk_text_of(defaults[i][1]));
+    int rc = sort_options(c, own, err);
+    if (rc != 0) return rc;
+    c->has_start = own[START].p != NULL;
+    c->from_latest = is_word(own[START], "latest");
+    if (c->has_start && !c->from_latest && !is_word(own[START], "earliest"))
         return cnk_error(err, CHRONIK_EINVAL, 0, "start must be 'earliest' or 'latest'");
-    grace = settle(c, view, VIEW_GRACE, grace, "2s");
-    idle = settle(c, view, VIEW_IDLE, idle, "10s");
-    const int rc = cnk_view_rules_read_times(&c->definition.rules, grace, idle, err);
-    return rc ? rc : choose_dialect(c, dialect, err);
+    const cnk_text grace = settle(c, view, VIEW_GRACE, own[GRACE], "2s"),
+                   idle = settle(c, view, VIEW_IDLE, own[IDLE], "10s");
+    rc = cnk_view_rules_read_times(&c->definition.rules, grace, idle, err);
+    if (rc == 0) rc = choose_dialect(c, own[DIALECT], err);
+    return rc ? rc : choose_unreadable(c, own[UNREADABLE], err);
 }
 
 /* ---- storing -------------------------------------------------------------------------------------------------------- */
@@ -135,7 +156,7 @@ static void store(view_task *t) {
 
 static void set_definition(view_command *c) {
     const cnk_context *owner = &c->reader->context;
-    cnk_writer tables, number;
+    cnk_writer tables, number, decimals;
     if (has_new_query(c)) cnk_view_command_set(c, CNK_VIEW_QUERY, c->asked->command.select);
     if (has_new_query(c) || c->asked->command.verb == CNK_SQL_SET_OWNER) {
         cnk_view_command_set(c, VIEW_OWNER, owner->peer ? owner->principal : cnk_text_of(""));
@@ -148,6 +169,11 @@ static void set_definition(view_command *c) {
     cnk_writer_growing(&tables, 0);
     cnk_view_definition_put_tables(&c->definition, &tables);
     bool good = set_written(c, VIEW_TABLES, &tables);
+    if (good && c->is_extended && c->binds_anew) {
+        cnk_writer_growing(&decimals, 0);
+        cnk_view_definition_put_decimals(&c->definition, &decimals);
+        good = set_written(c, VIEW_DECIMALS, &decimals);
+    }
     if (good && c->is_extended) {
         cnk_writer_growing(&number, 0);
         cnk_putf(&number, "%lld", (long long)c->definition.lineage.number);
@@ -194,10 +220,13 @@ static int try_sample(cnk_execution *x, chronik_error *err) {
     view_command *c = command_of(x);
     cnk_sql *sql = NULL;
     const char *warning;
-    int rc = cnk_executor_prepare(x, cnk_view_request_of(&c->definition), err, &sql);
+    cnk_sql_request request = cnk_view_request_of(&c->definition);
+    request.defines_view = true;
+    int rc = cnk_executor_prepare(x, request, err, &sql);
     for (int rows = 0; rc >= 0 && rows < SAMPLE_ROWS_MAX && (rc = cnk_sql_step(sql, err)) > 0;) rows++;
     for (size_t n = 0; rc >= 0 && (warning = cnk_sql_warning(sql, n)); n++) cnk_view_command_warn(c, warning);
     for (size_t n = 0; rc >= 0 && (warning = cnk_executor_warning(x, n)); n++) cnk_view_command_warn(c, warning);
+    if (sql && cnk_view_definition_learn(&c->definition, sql) != 0) c->warnings.error = CHRONIK_ENOMEM;
     cnk_sql_free(sql);
     return rc < 0 ? rc : 0;
 }

@@ -51,6 +51,9 @@ cnk_sql_request cnk_view_request_of(const view_definition *d) {
                              .dialect = d->dialect,
                              .keeps_types = true,
                              .may_restart = true,
+                             .traits = d->traits,
+                             .traits_count = d->traits_count,
+                             .nulls_unreadable = d->nulls_unreadable,
                              .for_view = d->dialect != CNK_SQL_UNTYPED};
 }
 
@@ -152,6 +155,43 @@ void cnk_view_definition_put_tables(const view_definition *d, cnk_writer *to) {
     cnk_json_array_end(to);
 }
 
+static int add_traits(view_definition *d, const char *topic, const char *path, uint8_t bits) {
+    size_t at = 0;
+    while (at < d->traits_count && (strcmp(d->traits[at].path, path) != 0 || strcmp(d->traits[at].topic, topic) != 0))
+        at++;
+    if (at < d->traits_count) d->traits[at].bits |= bits;
+    if (at < d->traits_count || at == VIEW_TRAITS_MAX || bits == 0) return 0;
+    if (!d->traits) d->traits = cnk_arena_alloc(&d->arena, VIEW_TRAITS_MAX * sizeof *d->traits);
+    const cnk_sql_traits added = {cnk_view_definition_copy(d, cnk_text_of(topic)),
+                                  cnk_view_definition_copy(d, cnk_text_of(path)), bits};
+    if (!d->traits || !added.topic || !added.path) return CHRONIK_ENOMEM;
+    d->traits[d->traits_count++] = added;
+    return 0;
+}
+
+int cnk_view_definition_learn(view_definition *d, const cnk_sql *sql) {
+    const cnk_sql_table *table;
+    const char *path;
+    bool seen;
+    int rc = 0;
+    for (size_t n = 0; d->dialect != CNK_SQL_UNTYPED && (table = cnk_sql_table_at(sql, n)); n++)
+        for (size_t it = 0; rc == 0 && (path = cnk_sql_table_next_field(table, &it, &seen));)
+            rc = add_traits(d, table->topic, path, cnk_sql_table_traits(table, it));
+    return rc;
+}
+
+void cnk_view_definition_put_decimals(const view_definition *d, cnk_writer *to) {
+    cnk_json_array(to, NULL);
+    for (size_t i = 0; i < d->traits_count; i++) {
+        if (!(d->traits[i].bits & CNK_SQL_HAS_FRACTIONS)) continue;
+        cnk_json_object(to, NULL);
+        cnk_json_string(to, "topic", d->traits[i].topic);
+        cnk_json_string(to, "field", d->traits[i].path);
+        cnk_json_object_end(to);
+    }
+    cnk_json_array_end(to);
+}
+
 const view_table *cnk_view_definition_table(const view_definition *d, uint32_t slot) {
     for (const view_table *t = d->tables; t < d->tables + d->table_count; t++)
         if (t->followed && t->slot == slot) return t;
@@ -190,6 +230,17 @@ static int read_table(view_definition *d, const cnk_json_value *from) {
     return cnk_uuid_parse(id->text.p, &t->id);
 }
 
+static int read_decimals(view_definition *d, cnk_text text) {
+    const cnk_json_value *all = NULL;
+    int rc = text.len > 0 ? cnk_json_tree(text.p, text.len, &d->arena, NULL, &all) : 0;
+    for (const cnk_json_value *it = all && rc == 0 ? all->first : NULL; it && rc == 0; it = it->next) {
+        const cnk_json_value *topic = member(it, "topic", CNK_JSON_STRING),
+                             *field = member(it, "field", CNK_JSON_STRING);
+        rc = topic && field ? add_traits(d, topic->text.p, field->text.p, CNK_SQL_HAS_FRACTIONS) : CHRONIK_EINVAL;
+    }
+    return rc;
+}
+
 static cnk_text option(const cnk_meta_topic *topic, const char *name) {
     const char *value = cnk_meta_topic_config(topic, name);
     return cnk_text_of(value ? value : "");
@@ -215,7 +266,9 @@ int cnk_view_definition_of_topic(view_definition *d, const cnk_meta_topic *topic
     if (!d->query || !d->lineage.start) return CHRONIK_ENOMEM;
     int rc = cnk_json_tree(text.p, text.len, &d->arena, NULL, &tables);
     for (const cnk_json_value *t = rc ? NULL : tables->first; t && rc == 0; t = t->next) rc = read_table(d, t);
-    if (rc == CHRONIK_EINVAL) return REFUSE("this release cannot read the option " VIEW_TABLES);
+    if (rc == 0) rc = read_decimals(d, option(topic, VIEW_DECIMALS));
+    if (rc == CHRONIK_EINVAL) return REFUSE("this release cannot read the option " VIEW_TABLES " or " VIEW_DECIMALS);
+    d->nulls_unreadable = cnk_text_is(option(topic, VIEW_UNREADABLE), "null");
     if (rc == 0 && option(topic, VIEW_DIALECT).len > 0)
         rc = cnk_view_dialect_read(option(topic, VIEW_DIALECT), err, &d->dialect);
     return rc ? rc : cnk_view_rules_read_times(&d->rules, option(topic, VIEW_GRACE), option(topic, VIEW_IDLE), err);

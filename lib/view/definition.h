@@ -11,6 +11,9 @@
 #define VIEW_TABLES                                                                                                    \
     "view.tables" /* JSON: [{topic, id, followed, fields, slot, since, shape}], in the statement's order */
 #define VIEW_DIALECT "view.dialect" /* without it, the view runs as in the release that made it (V12) */
+#define VIEW_DECIMALS                                                                                                  \
+    "view.decimals" /* JSON: [{topic, field}], the fields that had fractions when the query was stored */
+#define VIEW_UNREADABLE "view.unreadable"
 #define VIEW_GRACE "view.grace"
 #define VIEW_IDLE "view.idle"
 #define VIEW_START "view.start" /* the first checkpoint with the present sources and windows */
@@ -18,6 +21,8 @@
 #define VIEW_OWNER_HOST "view.owner.host"
 #define VIEW_FAILED "view.failed" /* the name of the run that failed */
 #define VIEW_SKIP "view.skip"     /* the name of a run to leave out */
+
+enum { VIEW_TRAITS_MAX = 1024 };
 
 typedef struct view_table {
     const char *topic;
@@ -33,6 +38,9 @@ typedef struct view_definition {
     cnk_arena arena; /* has all texts */
     const char *query;
     cnk_sql_dialect dialect;
+    bool nulls_unreadable;
+    cnk_sql_traits *traits; /* the stored fractions, and what the runs have learned since the load */
+    size_t traits_count;
     view_lineage lineage;
     view_rules rules;
     view_table tables[CNK_SQL_TABLES_MAX];
@@ -54,6 +62,9 @@ int cnk_view_definition_check(const view_definition *definition, const cnk_meta_
                               chronik_error *err);
 
 void cnk_view_definition_put_tables(const view_definition *definition, cnk_writer *to);
+/* Notes what the statement knows of the values of its fields, so that the next one need not guess. ENOMEM. */
+int cnk_view_definition_learn(view_definition *definition, const cnk_sql *sql);
+void cnk_view_definition_put_decimals(const view_definition *definition, cnk_writer *to);
 /* Returns the followed table with this slot, or NULL. */
 const view_table *cnk_view_definition_table(const view_definition *definition, uint32_t slot);
 /* Returns the first table of this topic, or NULL. */

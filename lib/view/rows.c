@@ -2,6 +2,7 @@
 #include "view/rows.h"
 
 #include "base/json_writer.h"
+#include "search/date.h"
 #include "view/checkpoint.h"
 #include "view/members.h"
 
@@ -27,8 +28,18 @@ static void put_key(cnk_writer *w, const cnk_sql_value *key) {
     end_text(w, start);
 }
 
+/* Returns a negative number if the value cannot be a record's timestamp. */
+static int64_t stamp_of(const cnk_sql_value *v, bool reads_iso) {
+    int64_t ms = v->type == CNK_SQL_INTEGER ? v->integer : -1;
+    if (reads_iso && v->type == CNK_SQL_TEXT && cnk_date_is_meant(v->text) &&
+        !cnk_date_read(v->text, &(cnk_date_rules){0}, &ms))
+        return -1;
+    return ms;
+}
+
 int cnk_view_rows_add(view_rows *rows, const cnk_sql *sql, int64_t timestamp) {
-    const cnk_sql_value *row = cnk_sql_row(sql), *key = NULL, *stamp = NULL;
+    const cnk_sql_value *row = cnk_sql_row(sql), *key = NULL;
+    int64_t stamp = -1;
     const cnk_sql_view *view = cnk_sql_view_of(sql);
     cnk_writer *w = &rows->bytes;
     view_members members;
@@ -41,8 +52,8 @@ int cnk_view_rows_add(view_rows *rows, const cnk_sql *sql, int64_t timestamp) {
         if (is_time && strcmp(name, "window_end") == 0) timestamp = row[i].integer - 1;
         if (strcmp(name, "_key") == 0) {
             key = &row[i];
-        } else if (is_time && strcmp(name, "_timestamp") == 0) {
-            stamp = &row[i];
+        } else if (strcmp(name, "_timestamp") == 0 && (stamp = stamp_of(&row[i], view->has_types)) >= 0) {
+            continue;
         } else if (view->has_fields) {
             cnk_view_members_put(&members, i, name, &row[i]);
         } else {
@@ -54,7 +65,7 @@ int cnk_view_rows_add(view_rows *rows, const cnk_sql *sql, int64_t timestamp) {
     cnk_json_object_end(w);
     end_text(w, start);
     put_key(w, key);
-    cnk_write_le64(w, (uint64_t)(stamp ? stamp->integer : cnk_view_max(timestamp, 0)));
+    cnk_write_le64(w, (uint64_t)(stamp >= 0 ? stamp : cnk_view_max(timestamp, 0)));
     rows->count++;
     return w->error;
 }

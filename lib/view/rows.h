@@ -11,7 +11,7 @@ typedef struct view_rows {
     int64_t count;
 } view_rows;
 
-/* Adds the statement's present row. An integer column `_timestamp` or `window_end` is stronger than `timestamp`. ENOMEM. */
+/* Adds the statement's present row. A time in the column `_timestamp` or `window_end` is stronger than `timestamp`. ENOMEM. */
 int cnk_view_rows_add(view_rows *rows, const cnk_sql *sql, int64_t timestamp);
 int cnk_view_rows_add_tombstone(view_rows *rows, const cnk_sql_value *key, int64_t timestamp);   /* ENOMEM */
 int cnk_view_rows_build(const view_rows *rows, const cnk_writer *checkpoint, cnk_writer *batch); /* ENOMEM */

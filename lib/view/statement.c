@@ -250,10 +250,12 @@ static int take_rows(view_run *run, cnk_sql *sql, chronik_error *err) {
     return rc;
 }
 
-static void take_notes(const view_runner *r, const cnk_sql *sql, view_counts *counts) {
+static int take_notes(view_runner *r, const cnk_sql *sql, view_counts *counts) {
     cnk_view_counts_note_fields(counts, sql);
     for (size_t i = 0; i < r->definition.table_count; i++)
         if (r->followed[i]) counts->unreadable += cnk_sql_table_unreadable(r->followed[i]);
+    counts->unreadable += cnk_sql_view_of(sql)->unreadable;
+    return cnk_view_definition_learn(&r->definition, sql);
 }
 
 /* V14. Frees the view's own statement first, since the two would share the memory. */
@@ -288,7 +290,7 @@ static int select_rows(view_runner *r, int64_t end_ms, view_rows *rows, chronik_
     if (rc == 0) rc = prepare(r, request, err, &sql);
     if (rc == 0) rc = match_tables(r, sql, err);
     if (rc == 0) rc = take_rows(&run, sql, err);
-    if (rc == 0) take_notes(r, sql, &run.counts);
+    if (rc == 0) rc = take_notes(r, sql, &run.counts);
     if (rc == 0 && cnk_sql_view_of(sql)->key) rc = pass_deletions(r, &run, &sql, err);
     cnk_sql_free(sql);
     note_end(r);
