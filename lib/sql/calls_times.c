@@ -103,7 +103,7 @@ static void give_iso(sql_call *c, int64_t time, sql_type type) {
 static void subtract_amounts(sql_call *c) {
     char date[SQL_TIME_BYTES];
     cnk_sql_value v[2] = {c->args[0], c->args[1]};
-    int64_t a, b;
+    int64_t a = 0, b = 0;
     if (c->variant)
         v[c->variant - 1] = cnk_sql_string(cnk_sql_time_text(v[c->variant - 1].integer, SQL_TYPE_DATE, true, date));
     if (is_interval(v[0]) && is_interval(v[1]))
