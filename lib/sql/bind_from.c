@@ -99,7 +99,7 @@ static void bind_function(sql_tree *t, sql_from *f) {
     f->name = cnk_sql_lowered(t, f->name);
     const bool gives_elements =
         t->dialect != CNK_SQL_UNTYPED && cnk_sql_is_among(cnk_text_of(f->name), SQL_UNNEST_NAMES);
-    const char *element = f->column_names.count ? f->column_names.at[0]->name : f->name[0] == 'u' ? f->alias : "value";
+    const char *element = f->column_names.count ? f->column_names.at[0]->name : f->alias;
     if (gives_elements && (f->args.count != 1 || f->column_names.count > 1))
         cnk_sql_refuse(t, f->at,
                        "%s() takes one list, and gives one column" SQL_PLACE ". json_each(list) has its place as key",
@@ -118,6 +118,8 @@ static void bind_function(sql_tree *t, sql_from *f) {
         f->column_names.at[i]->name = i == SQL_EACH_VALUE ? element : " ";
         f->column_names.at[i]->is_hidden = i != SQL_EACH_VALUE || element[0] == ' ';
     }
+    if (gives_elements && cnk_sql_ok(t->budget))
+        f->column_names.at[SQL_EACH_ATOM]->name = f->column_names.at[SQL_EACH_ATOM]->label = "value";
 }
 
 static void bind_values(sql_tree *t, const sql_scope *scope, sql_from *f) {

@@ -331,13 +331,11 @@ static sql_expr *lookup_qualified(sql_tree *t, const sql_scope *scope, const sql
     return NULL;
 }
 
-/* A name leaves a subquery only if its topics lack the field. */
+/* The topics of the subqueries lack the field. */
 static void yield_to(sql_tree *t, const sql_scope *inner, const sql_scope *owner, sql_search search) {
     for (; inner != owner; inner = inner->outer) {
         search.excluded = inner->excluded;
-        if (inner->select)
-            watch_select(t, inner->select, &search, NULL,
-                         (sql_watch){.in_any_case = true, .must_decide = true, .yields = true});
+        if (inner->select) watch_select(t, inner->select, &search, NULL, (sql_watch){.yields = true});
     }
 }
 
@@ -351,12 +349,15 @@ sql_expr *cnk_sql_lookup(sql_tree *t, const sql_scope *innermost, const sql_expr
         if (!scope->select) continue;
         search.excluded = scope->excluded;
         const choice it = choose(t, scope->select, &search);
+        /* The inner topic keeps the name until a pass has shown that it lacks the field. */
+        if (best.fit == FIT_POSSIBLE) {
+            best.count += it.fit >= FIT_POSSIBLE || cnk_sql_lookup_alias(t, scope->select, name);
+            continue;
+        }
         e = alias_unless_column(t, scope, name, &search, it.fit);
         if (e || it.fit > best.fit) {
             owner = scope;
             best = it;
-        } else if (it.fit == FIT_POSSIBLE) {
-            best.count++;
         }
     }
     if (!owner) {

@@ -43,10 +43,14 @@ static sql_outcome as_number(reader *r) {
 
 static sql_outcome as_integer(reader *r) {
     if (as_number(r) != SQL_READ) return SQL_UNREADABLE;
-    if (r->value.type == CNK_SQL_REAL && is_cast(r->how) && r->source != SQL_TYPE_TEXT)
-        r->value.real = r->source == SQL_TYPE_FLOAT ? rint(r->value.real) : round(r->value.real);
+    bool is_cut = false;
+    if (r->value.type == CNK_SQL_REAL && is_cast(r->how) && (r->source != SQL_TYPE_TEXT || r->how.cuts)) {
+        const double rounded = r->source == SQL_TYPE_FLOAT ? rint(r->value.real) : round(r->value.real);
+        r->value.real = r->how.cuts ? trunc(r->value.real) : rounded;
+        is_cut = r->value.real != rounded;
+    }
     r->value = cnk_sql_value_canonical(r->value);
-    return r->value.type == CNK_SQL_INTEGER ? SQL_READ : SQL_UNREADABLE;
+    return r->value.type != CNK_SQL_INTEGER ? SQL_UNREADABLE : is_cut ? SQL_CUT : SQL_READ;
 }
 
 static sql_outcome as_float(reader *r) {

@@ -101,7 +101,7 @@ static void on_function(sqlite3_context *to, int argc, sqlite3_value **argv) {
 
 int64_t cnk_sql_reading_code(sql_reading how) {
     return how.from | how.to << 5 | how.use << 10 | how.is_brief << 13 | how.has_scale << 14 |
-           (int64_t)(uint16_t)how.scale << 15 | (int64_t)how.length << 31;
+           (int64_t)(uint16_t)how.scale << 15 | (int64_t)how.length << 31 | (int64_t)how.cuts << 47;
 }
 
 static sql_reading reading_of(uint64_t code) {
@@ -109,6 +109,7 @@ static sql_reading reading_of(uint64_t code) {
                          .to = (uint8_t)((code >> 5 & 31) % SQL_TYPE_COUNT),
                          .use = code >> 10 & 7,
                          .is_brief = code >> 13 & 1,
+                         .cuts = code >> 47 & 1,
                          .has_scale = code >> 14 & 1,
                          .scale = (int16_t)(code >> 15),
                          .length = (uint16_t)(code >> 31)};

@@ -16,7 +16,8 @@ static bool query_lacks_traits(const trace *it, sql_query *q, size_t column) {
     if (q->is_traced || !q->is_typed) return it->through_numbers;
     q->is_traced = true;
     for (const sql_select *s = q->first; s && lacks; s = s->next)
-        lacks = lacks_traits(it, cnk_sql_expr_value(s->results.at[column]));
+        lacks = !(it->through_numbers && s->results.at[column]->was_decimal) &&
+                lacks_traits(it, cnk_sql_expr_value(s->results.at[column]));
     q->is_traced = false;
     return lacks;
 }

@@ -77,7 +77,8 @@ struct sql_expr {
     /* from the typer */
     sql_type type;
     bool can_fail;
-    bool has_scale; /* it is known how many digits a decimal has behind its point */
+    bool was_decimal; /* RESULT: it has become any, beside a field */
+    bool has_scale;   /* it is known how many digits a decimal has behind its point */
     int16_t scale;
     cnk_sql_value value;
     const struct sql_function *function; /* TEMPLATE; may be NULL */
@@ -116,7 +117,7 @@ typedef enum sql_from_kind {
 
 #define SQL_UNNEST_NAMES                                                                                               \
     "unnest json_array_elements jsonb_array_elements json_array_elements_text jsonb_array_elements_text"
-enum { SQL_EACH_KEY, SQL_EACH_VALUE, SQL_EACH_TYPE }; /* the first columns of a function */
+enum { SQL_EACH_KEY, SQL_EACH_VALUE, SQL_EACH_TYPE, SQL_EACH_ATOM }; /* the first columns of a function */
 
 typedef enum sql_join_kind { JOIN_INNER, JOIN_CROSS, JOIN_LEFT, JOIN_RIGHT, JOIN_FULL } sql_join_kind;
 

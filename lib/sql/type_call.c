@@ -90,6 +90,12 @@ static bool check_clauses(const sql_typing *in, const sql_expr *e, unsigned flag
 
 static void add_clauses(const sql_typing *inside, sql_expr *call, const sql_expr *e) {
     call->filter = cnk_sql_type_condition(inside, e->filter);
+    /* In a frame that moves, SQLite's own min() and max() ignore a FILTER. */
+    if (e->over && call->filter && !call->function->run && call->args.count == 1) {
+        call->args.at[0] = cnk_sql_typed(inside->tree, call->type, EXPR_TEMPLATE, "CASE WHEN $2 THEN $1 END",
+                                         call->args.at[0], call->filter);
+        call->filter = NULL;
+    }
     if (e->over) call->over = type_window(inside, e->over);
     if (call->function->flags & SQL_COLLECTS)
         add_order(inside, call, e);

@@ -224,6 +224,7 @@ static sql_expr *type_cast(const sql_typing *in, const sql_expr *e) {
     const char *why = cnk_sql_cast_find(value->type, cnk_text_of(e->name), numbers, count, &how);
     if (why) return cnk_sql_refuse_typed(in->tree, e->at, why);
     if (e->is_trying) how.use = SQL_USE_TRY;
+    how.cuts = how.to == SQL_TYPE_INTEGER && in->tree->dialect == CNK_SQL_RELEASED && !e->is_new_form;
     sql_expr *cast = cnk_sql_read_by(in, value, how);
     if (how.to == SQL_TYPE_DECIMAL && cast != value) {
         cast->has_scale = how.has_scale || value->has_scale || value->type == SQL_TYPE_INTEGER;

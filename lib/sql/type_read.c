@@ -172,7 +172,8 @@ sql_expr *cnk_sql_read_by(const sql_typing *in, sql_expr *e, sql_reading how) {
 
 sql_expr *cnk_sql_read_as(const sql_typing *in, sql_expr *e, sql_type type) {
     if (e->type == type) return e;
-    if (cnk_sql_type_distance(cnk_sql_operand(e), type) < 0 && type != SQL_TYPE_AMOUNT)
+    if (cnk_sql_type_distance(cnk_sql_operand(e), type) < 0 && type != SQL_TYPE_AMOUNT &&
+        !(type == SQL_TYPE_MILLIS && cnk_sql_counts(e->type)))
         return cnk_sql_refuse_typed(in->tree, e->at,
                                     cnk_sql_tree_print(in->tree,
                                                        "a value of the type %s stands where %s is needed. Write a CAST",

@@ -67,6 +67,8 @@ static void warn_of_way(warnings *w, const sql_table *t, const sql_column *c) {
     if (c->outcomes & 1 << SQL_ROUNDED)
         warn(w, "The field \"%s\" of %s has numbers with more than 15 digits. They were rounded.", c->name,
              t->about.topic);
+    if (c->outcomes & 1 << SQL_CUT)
+        warn(w, "A cast of the field \"%s\" of %s " SQL_CUT_WARNING, c->name, t->about.topic);
     if (c->outcomes & 1 << SQL_EARLY)
         warn(w,
              "The field \"%s\" of %s is read as milliseconds, and has times before 1973. For seconds, write "

@@ -11,7 +11,7 @@ enum mark_part { TABLE, COLUMN, PARTITION, OFFSET, VALUE, PART_COUNT };
 static const uint16_t all_parts[PART_COUNT] = {TABLE, COLUMN, PARTITION, OFFSET, VALUE};
 
 static bool is_same(sql_reading a, sql_reading b) {
-    return a.from == b.from && a.to == b.to && a.use == b.use && a.is_brief == b.is_brief &&
+    return a.from == b.from && a.to == b.to && a.use == b.use && a.is_brief == b.is_brief && a.cuts == b.cuts &&
            a.has_scale == b.has_scale && a.scale == b.scale && a.length == b.length;
 }
 

@@ -31,6 +31,9 @@ static const char *const meanings[][2] = {
     {"SELECT count(*) FROM orders WHERE id IN (SELECT id FROM events WHERE type = 'refund')", "[3]"},
     {"SELECT count(o.user.id) FROM orders o WHERE o.\"user.id\" IN (SELECT \"user.id\" FROM events)", "[6]"},
     {"SELECT count(*) FROM orders o WHERE EXISTS (SELECT 1 FROM events WHERE ref = total / 10)", "[2]"},
+    {"SELECT id FROM orders WHERE id = (SELECT max(id) FROM events)", "[2]"},
+    {"SELECT count(*) FROM orders a JOIN orders b USING (total) WHERE 2 IN (SELECT id FROM events ORDER BY -id)",
+     "[10]"},
     /* The exact spelling beats another case. */
     {"SELECT count(\"userId\"), count(userid), sum(N) FROM clicks", "[2,3,28]"},
     {"SELECT count(userId) FROM (SELECT * FROM clicks)", "[2]"},

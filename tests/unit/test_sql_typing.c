@@ -45,6 +45,11 @@ static const char *const answers[][2] = {
     {"SELECT id FROM orders WHERE user -> 'id' > 4 AND (id, who) < (2, 'b') AND big = 18446744073709551615", "[1]"},
     {"SELECT CASE status WHEN 503 THEN 'bad' ELSE who END FROM orders", "[\"Ann\"],[\"bad\"],[\"Bob\"]"},
     {"SELECT unnest(items), items[2] FROM orders", "[\"tea\",2],[2,2]"},
+    {"SELECT i, value FROM orders, jsonb_array_elements_text(items) i", "[\"tea\",\"tea\"],[2,2]"},
+    {"SELECT who FROM orders WHERE id = 1 UNION ALL SELECT sum(n) FROM orders", "[\"Ann\"],[15]"},
+    {"SELECT x / 2 FROM (SELECT n AS x FROM orders WHERE id = 1 UNION ALL SELECT sum(n) FROM orders)", "[3.5],[7.5]"},
+    {"SELECT CASE WHEN id = 1 THEN _timestamp ELSE 0 END FROM orders", "[1798137000000],[0],[0]"},
+    {"SELECT min(_offset) FILTER (WHERE id > 2) OVER (ORDER BY id ROWS 1 PRECEDING) FROM orders", "[null],[null],[0]"},
     /* Decimals are exact, and a field with a fraction is one in all records. */
     {"SELECT sum(total), sum(total) = 7.3, 7 / 2, 7 / 0 FROM orders", "[7.3,1,3,null]"},
     {"SELECT total / 2, (SELECT max(n) FROM orders WHERE id = 1) / 2 FROM orders WHERE id = 3", "[3.5,3]"},
@@ -99,13 +104,18 @@ START_TEST(errors_name_the_value_or_the_place) {
 }
 END_TEST
 
-START_TEST(an_unequal_value_warns) {
+START_TEST(doubtful_values_warn) {
     rows_of("SELECT count(*) FROM mixed WHERE v = 5");
     contains(h.warnings, "\"v\" of mixed is compared with a value of the type number");
+    rows_of("SELECT CAST(2.7 AS integer)");
+    contains(h.warnings, "has dropped a fraction that PostgreSQL rounds up");
+    rows_of("SELECT CAST(2.2 AS integer), 2.7::integer");
+    ck_assert_str_eq(h.warnings, "");
 }
 END_TEST
 
 static const char *const by_dialect[][4] = {
+    {"SELECT CAST(2.7 AS integer), CAST(total * 3 AS integer) FROM orders WHERE id = 2", "[2,0]", "[3,1]", "[2,0]"},
     {"SELECT n FROM orders ORDER BY n", "[null],[7],[8]", "[7],[8],[null]", "[null],[7],[8]"},
     {"SELECT count(*) FROM orders WHERE who LIKE 'a%'", "[2]", "[1]", "[2]"},
     {"SELECT paid, items, id = 1 FROM orders LIMIT 1", "[1,\"[\\\"tea\\\",2]\",1]", "[true,[\"tea\",2],1]",
@@ -156,7 +166,7 @@ int main(void) {
     tcase_add_checked_fixture(t, fill, clear);
     tcase_add_loop_test(t, answers_are_right, 0, COUNT(answers));
     tcase_add_loop_test(t, errors_name_the_value_or_the_place, 0, COUNT(errors));
-    tcase_add_test(t, an_unequal_value_warns);
+    tcase_add_test(t, doubtful_values_warn);
     tcase_add_loop_test(t, dialects_differ_on_purpose, 0, COUNT(by_dialect));
     tcase_add_test(t, old_records_refute_the_sample_about_values);
     tcase_add_test(t, typed_conditions_are_pushed_down);
