@@ -91,6 +91,14 @@ static void add_column(sql_tree *t, sql_from *f, size_t place, const char *label
     f->column_names.at[place]->is_hidden = is_hidden;
 }
 
+static const char *remedy_for(const char *function) {
+    if (strstr(function, "series") || strstr(function, "range"))
+        return "Write WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < 10)";
+    if (strstr(function, "json")) return "Write json_each(x), which has the columns key and value";
+    if (strstr(function, "to_table")) return "Write unnest(string_to_array(x, ','))";
+    return "There are latest, tumble, hop, session, unnest, json_each and json_tree";
+}
+
 static void bind_function(sql_tree *t, sql_from *f) {
     static const char *const columns[] = {"key",    "value",   "type", "atom", "id",
                                           "parent", "fullkey", "path", "json", "root"};
@@ -106,11 +114,7 @@ static void bind_function(sql_tree *t, sql_from *f) {
                        f->name);
     if (gives_elements) f->name = "json_each";
     if (!cnk_sql_is_among(cnk_text_of(f->name), "json_each json_tree"))
-        cnk_sql_refuse(t, f->at,
-                       "no such table function: %.60s" SQL_PLACE
-                       ". There are latest, tumble, hop, session, unnest, json_each and json_tree. For a series, write "
-                       "WITH RECURSIVE",
-                       f->name);
+        cnk_sql_refuse(t, f->at, "no such table function: %.60s" SQL_PLACE ". %s", f->name, remedy_for(f->name));
     if (f->args.count > 2 || f->column_names.count > SHOWN)
         cnk_sql_refuse(t, f->at, "%s() has too many arguments or columns" SQL_PLACE, f->name);
     for (size_t i = 0; i < COUNT && cnk_sql_ok(t->budget); i++) add_column(t, f, i, columns[i], i >= SHOWN);

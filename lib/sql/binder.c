@@ -159,6 +159,12 @@ static void bind_groups(sql_tree *t, const sql_scope *scope) {
     }
 }
 
+/* ORDER BY count means count(*). But beside date(at), only PostgreSQL's dialect takes ORDER BY date away from a field. */
+static bool is_called(sql_tree *t, const sql_expr *result, const char *name) {
+    return t->dialect != CNK_SQL_UNTYPED && cnk_sql_names_match(cnk_sql_implied_name(result), name) &&
+           (t->dialect == CNK_SQL_POSTGRES || cnk_sql_has_aggregate(t, result) || cnk_sql_has_window(t, result));
+}
+
 /* A bare name is a result's alias first, and then the name of the only result that has it. */
 static void bind_term(sql_tree *t, const sql_scope *scope, sql_expr **term) {
     const sql_select *s = scope->select;
@@ -168,6 +174,8 @@ static void bind_term(sql_tree *t, const sql_scope *scope, sql_expr **term) {
     for (size_t i = 0; !result && e->kind == EXPR_NAME && !e->number && i < s->results.count; i++)
         if (strcmp(s->results.at[i]->name, e->name) == 0 && cnk_sql_expr_value(s->results.at[i])->kind == EXPR_COLUMN)
             result = cnk_sql_alias_of(t, e->at, s, i);
+    for (size_t i = 0; !result && e->kind == EXPR_NAME && i < s->results.count; i++)
+        if (is_called(t, s->results.at[i], e->name)) result = cnk_sql_alias_of(t, e->at, s, i);
     if (result)
         *slot = result;
     else

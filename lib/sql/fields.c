@@ -264,6 +264,27 @@ int cnk_sql_fields_read(sql_fields *f, cnk_text bytes) {
     return f->no_memory ? CHRONIK_ENOMEM : is_json;
 }
 
+bool cnk_sql_fields_may_name(cnk_text bytes, cnk_text name) {
+    const char *p = bytes.p;
+    size_t at = 0;
+    if (bytes.len < name.len + 2) return false;
+    if (memchr(p, '\\', bytes.len)) return true;
+    const size_t places = bytes.len - name.len - 1;
+#ifdef __SSE2__
+    for (const __m128i quote = _mm_set1_epi8('"'), first = _mm_set1_epi8(name.p[0]); at + 16 <= places; at += 16) {
+        const __m128i begins = _mm_cmpeq_epi8(_mm_loadu_si128((const void *)(p + at + 1)), first);
+        const __m128i ends = _mm_cmpeq_epi8(_mm_loadu_si128((const void *)(p + at + 1 + name.len)), quote);
+        for (unsigned hits = (unsigned)_mm_movemask_epi8(_mm_and_si128(begins, ends)); hits; hits &= hits - 1) {
+            const char *hit = p + at + __builtin_ctz(hits);
+            if (*hit == '"' && memcmp(hit + 1, name.p, name.len) == 0) return true;
+        }
+    }
+#endif
+    for (; at < places; at++)
+        if (p[at] == '"' && p[at + 1 + name.len] == '"' && memcmp(p + at + 1, name.p, name.len) == 0) return true;
+    return false;
+}
+
 void cnk_sql_fields_free(sql_fields *f) {
     cnk_sql_pool_free(NULL, &f->pool);
     cnk_sql_buffer_free(NULL, &f->unescaped);

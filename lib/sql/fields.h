@@ -44,6 +44,8 @@ typedef struct sql_fields { /* zeroed at first */
 sql_field *cnk_sql_fields_want(sql_fields *f, cnk_text path, cnk_sql_value *value);
 /* 1; 0: it is not JSON, and all values are NULL; ENOMEM. Texts live as long as the bytes, and until the next read. */
 int cnk_sql_fields_read(sql_fields *f, cnk_text bytes);
+/* Returns false if no member in the bytes can have this name. It is far faster than reading them. */
+bool cnk_sql_fields_may_name(cnk_text bytes, cnk_text name);
 void cnk_sql_fields_free(sql_fields *f);
 
 /* The bytes behind 0 and the number of a schema, if they begin so. */

@@ -115,6 +115,8 @@ static int place_of(sql_tree *t, const sql_from *leaf, cnk_text name) {
         if (cnk_text_equal(name, own) || (cnk_text_equal(name, label) && !all->at[i]->is_hidden)) return (int)i;
         if (near < 0 && !(passes && all->at[i]->is_starred) && cnk_sql_same_name(name, label)) near = (int)i;
     }
+    for (size_t i = 0; near < 0 && !passes && t->dialect == CNK_SQL_POSTGRES && i < all->count; i++)
+        if (cnk_sql_same_name(name, cnk_text_of(cnk_sql_implied_name(all->at[i]))) && name.len) near = (int)i;
     return near;
 }
 
@@ -339,6 +341,21 @@ static void yield_to(sql_tree *t, const sql_scope *inner, const sql_scope *owner
     }
 }
 
+/* In PostgreSQL, count(o) counts the rows of the table o. Here it is a field only if some record has it. */
+static void doubt_table(sql_tree *t, const sql_scope *scope, const sql_expr *name, choice *best) {
+    for (; scope && t->dialect != CNK_SQL_UNTYPED; scope = scope->outer)
+        for (const sql_from *leaf = scope->select ? scope->select->leaves : NULL; leaf; leaf = leaf->next_leaf) {
+            const bool is_topic = leaf->table && leaf->alias == (leaf->call ? leaf->call->topic : leaf->name);
+            if (is_topic || !cnk_sql_names_match(leaf->alias, name->name)) continue;
+            best->count++;
+            if (best->fit == FIT_ABSENT)
+                cnk_sql_refuse(t, name->at,
+                               "%.40s is a table, and no value" SQL_PLACE
+                               ". Write one of its columns, such as _offset or _value",
+                               name->name);
+        }
+}
+
 sql_expr *cnk_sql_lookup(sql_tree *t, const sql_scope *innermost, const sql_expr *name) {
     sql_expr *e = name->number ? lookup_qualified(t, innermost, name) : NULL;
     sql_search search = {.at = name->at, .name = name->name};
@@ -362,9 +379,11 @@ sql_expr *cnk_sql_lookup(sql_tree *t, const sql_scope *innermost, const sql_expr
     }
     if (!owner) {
         cnk_sql_refuse(t, name->at, "no such column: %.60s" SQL_PLACE "%s", name->name,
-                       *name->at == '"' ? ". Write a text in single quotes" : "");
+                       *name->at == '"' ? ". Write a text in single quotes"
+                                        : ". A subquery's column gets its name from AS");
         return cnk_sql_expr(t, EXPR_NULL, name->at, "");
     }
+    if (!e && best.fit < FIT_NEAR) doubt_table(t, innermost, name, &best);
     yield_to(t, innermost, owner, search);
     search.excluded = owner->excluded;
     return e ? e : take_choice(t, owner->select, &search, best);

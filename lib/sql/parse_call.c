@@ -55,15 +55,18 @@ static bool has_digit(cnk_text text) {
     return false;
 }
 
-/* To SQLite, date 'Day' is a field with an alias. So the text of a time must have a digit. */
+/* To SQLite, date 'Day' is a field with an alias. So the text of a time must have a digit, or be one of PostgreSQL's words. */
 static bool sees_typed_literal(const sql_parser *p) {
+    const char *words =
+        p->tree->dialect == CNK_SQL_UNTYPED ? "" : "epoch now today tomorrow yesterday infinity -infinity";
     sql_parser ahead = *p;
     const bool is_time = cnk_sql_sees_one_of(p, "date time timestamp timestamptz interval");
     if (!is_time && !cnk_sql_sees_one_of(p, "json jsonb numeric decimal bool boolean bytea uuid")) return false;
     cnk_sql_lex_next(&ahead.l);
     if (cnk_sql_take(&ahead, "with time zone") || cnk_sql_take(&ahead, "without time zone")) return true;
     if (cnk_sql_sees(p, "interval") && cnk_sql_lex_number(&ahead.l, &(cnk_text){0})) return true;
-    return ahead.l.kind == SQL_STRING && (is_time ? has_digit(ahead.l.text) : p->tree->dialect != CNK_SQL_UNTYPED);
+    return ahead.l.kind == SQL_STRING && (is_time ? has_digit(ahead.l.text) || cnk_sql_is_among(ahead.l.text, words)
+                                                  : p->tree->dialect != CNK_SQL_UNTYPED);
 }
 
 sql_expr *cnk_sql_parse_typed_literal(sql_parser *p) {

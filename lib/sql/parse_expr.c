@@ -237,7 +237,10 @@ static sql_expr *parse_is(sql_parser *p, const infix *op, sql_expr *left) {
     const bool is_typed = p->tree->dialect != CNK_SQL_UNTYPED;
     if (is_typed && cnk_sql_take(p, "UNKNOWN")) return parse_null_test(p, op, left);
     if (!is_typed || !cnk_sql_sees_one_of(p, "NULL TRUE FALSE")) return parse_plain(p, op, left);
-    return cnk_sql_expr_of(p->tree, EXPR_INFIX, op->name, left, parse_operand(p));
+    const bool asks_truth = !cnk_sql_sees(p, "NULL");
+    sql_expr *e = cnk_sql_expr_of(p->tree, EXPR_INFIX, op->name, left, parse_operand(p));
+    e->asks_truth = asks_truth;
+    return e;
 }
 
 static sql_expr *parse_between(sql_parser *p, const infix *op, sql_expr *left) {
@@ -355,6 +358,8 @@ static sql_expr *parse_subscripts(sql_parser *p, sql_expr *e) {
            (uint8_t)p->l.begin[-1] > ' ' && cnk_sql_parser_goes_on(p)) {
         cnk_sql_lex_move(&p->l, p->l.begin + 1);
         e = cnk_sql_expr_of(p->tree, EXPR_INFIX, "[]", e, cnk_sql_parse_expr(p));
+        if (cnk_sql_sees(p, ":"))
+            cnk_sql_syntax_error(p, "A list has no slices. Write json_each(list), and a condition on its key");
         cnk_sql_expect(p, "]");
     }
     return e;

@@ -7,7 +7,7 @@ static const char reserved[] =
     "VALUES WHEN WHERE";
 static const char joining[] = "CROSS FULL INNER LEFT NATURAL OUTER RIGHT";
 /* These begin a clause, unless they are the last word of their item. Then they are its alias. */
-static const char beginning[] = "EMIT FETCH FOR OFFSET QUALIFY TABLESAMPLE WINDOW";
+static const char beginning[] = "EMIT FETCH FOR OFFSET OVERLAPS QUALIFY TABLESAMPLE WINDOW WITH";
 static const char ending[] = ", ) ; EXCEPT FROM GROUP HAVING INTERSECT JOIN LIMIT ON ORDER UNION USING WHERE";
 
 static const struct {
@@ -20,6 +20,12 @@ static const struct {
     {"TABLESAMPLE", "Write WHERE _offset % 100 = 0"},
     {"FOR", "A query locks nothing, and reads no past state. Leave this out"},
     {"INTO", "To keep the rows, write CREATE MATERIALIZED VIEW name AS SELECT"},
+    {"WITH ORDINALITY", "Write json_each(list), whose key counts from 0"},
+    {"OVERLAPS", "Write start1 < end2 AND start2 < end1"},
+    {">", "If this is =>, write the arguments in their order, without names"},
+    {"|", "For ?|, write x ? 'a' OR x ? 'b'"},
+    {"&", "For ?& or &&, write x ? 'a' AND x ? 'b', or join with unnest(list)"},
+    {"* )", "Write a column in place of *, such as _offset"},
     {"-", "Write a name with - in quotes, or with _"},
 };
 

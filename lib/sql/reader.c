@@ -99,7 +99,16 @@ static int read_headers(cnk_sql_reader *r, const cnk_record *record) {
     return to->error;
 }
 
+/* A reader that only watches for exact top-level names need not read the records that lack them. */
+static bool may_have_news(const sql_table *t, const cnk_record *record) {
+    const cnk_text bytes = {(const char *)record->value, record->value ? (size_t)record->value_len : 0};
+    for (const sql_watch *w = t->watches; !t->watches_star && w < t->watches + t->watch_count; w++)
+        if (w->in_any_case || strchr(w->name, '.') || cnk_sql_fields_may_name(bytes, cnk_text_of(w->name))) return true;
+    return t->watches_star;
+}
+
 static int read_fields(cnk_sql_reader *r, const cnk_record *record) {
+    if (!r->has_fields && !may_have_news(r->scan->table, record)) return 0;
     const int rc = cnk_sql_fields_read(&r->fields, (cnk_text){(const char *)record->value, (size_t)record->value_len});
     r->piece.not_json += rc == 0 && record->value && r->has_fields;
     for (const sql_field *f = r->fields.first; f; f = f->next)

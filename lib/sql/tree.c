@@ -139,6 +139,14 @@ sql_query *cnk_sql_query_of(sql_tree *t, sql_select *first) {
     return q;
 }
 
+const char *cnk_sql_implied_name(const sql_expr *result) {
+    if (result->kind != EXPR_RESULT || result->is_alias) return NULL;
+    const sql_expr *e = result->args.at[0];
+    if (e->kind == EXPR_COLUMN) return NULL;
+    while (e->kind == EXPR_CAST) e = e->args.at[0];
+    return e->kind == EXPR_CALL || e->kind == EXPR_COLUMN ? e->name : NULL;
+}
+
 const char *cnk_sql_query_name(const sql_query *q, size_t column) {
     return (column < q->column_names.count ? q->column_names : q->first->results).at[column]->name;
 }
@@ -181,8 +189,8 @@ static bool has_same_head(const sql_expr *a, const sql_expr *b) {
     const bool has_name = a->kind != EXPR_COLUMN && a->kind != EXPR_PARAMETER && a->kind != EXPR_WINDOW;
     return a->kind == b->kind && a->number == b->number && a->from == b->from && a->query == b->query &&
            a->args.count == b->args.count && a->order.count == b->order.count && a->is_distinct == b->is_distinct &&
-           a->is_trying == b->is_trying && a->is_descending == b->is_descending && a->nulls == b->nulls &&
-           (!has_name || cnk_text_is(cnk_text_of(a->name), b->name));
+           a->is_trying == b->is_trying && a->asks_truth == b->asks_truth && a->is_descending == b->is_descending &&
+           a->nulls == b->nulls && (!has_name || cnk_text_is(cnk_text_of(a->name), b->name));
 }
 
 bool cnk_sql_expr_equals(sql_tree *t, const sql_expr *a, const sql_expr *b) {

@@ -59,6 +59,7 @@ struct sql_expr {
     bool is_distinct;     /* CALL */
     bool is_within_group; /* CALL: `order` has the values to aggregate */
     bool is_new_form;     /* CAST: it is written in a way that SQLite lacks */
+    bool asks_truth;      /* INFIX: IS TRUE or IS FALSE, perhaps with NOT */
     bool is_trying;       /* CAST: TRY_CAST */
     bool is_descending;   /* ORDER */
     bool is_alias;        /* RESULT: the statement gives its name */
@@ -240,6 +241,8 @@ sql_expr *cnk_sql_expr_child(const sql_expr *e, size_t n);
 bool cnk_sql_expr_is(const sql_expr *e, sql_expr_kind kind, const char *name);
 bool cnk_sql_expr_equals(sql_tree *t, const sql_expr *a, const sql_expr *b); /* they are bound, and compute the same */
 
+/* Returns the name that PostgreSQL gives to a bound result that is a call or a cast without an alias, or NULL. */
+const char *cnk_sql_implied_name(const sql_expr *result);
 /* Return the name and the label of a bound query's column. */
 const char *cnk_sql_query_name(const sql_query *q, size_t column);
 const char *cnk_sql_query_label(const sql_query *q, size_t column);

@@ -105,6 +105,7 @@ static sql_expr *type_column(const sql_typing *in, const sql_expr *e) {
         if (owner->checks->count == 0) cnk_sql_exprs_add(in->tree, owner->checks, pick_extreme(owner));
         return column;
     }
+    if (in->sorts_by_least && owner->select == in->select) return cnk_sql_call(in, e->at, "min", column, NULL);
     const char *name = cnk_sql_describe(in->tree, e);
     sql_expr *only = cnk_sql_call(in, e->at, " only", column,
                                   cnk_sql_constant(in->tree, e->at, SQL_TYPE_TEXT, cnk_sql_text(name, strlen(name))));
@@ -150,8 +151,9 @@ sql_expr *cnk_sql_type_condition(const sql_typing *in, const sql_expr *e) {
 
 static sql_expr *type_comparison(const sql_typing *in, const sql_expr *e) {
     sql_expr *left = cnk_sql_type_row(in, e->args.at[0]), *right = cnk_sql_type_row(in, e->args.at[1]);
-    const bool asks_truth = e->name[0] == 'I' && e->args.at[1]->kind == EXPR_BOOLEAN && cnk_sql_counts(left->type);
-    return cnk_sql_type_comparison(in, e->name, asks_truth ? cnk_sql_read_as(in, left, SQL_TYPE_BOOLEAN) : left, right);
+    return cnk_sql_type_comparison(
+        in, e->name, e->asks_truth && left->kind != EXPR_ROW ? cnk_sql_read_as(in, left, SQL_TYPE_BOOLEAN) : left,
+        right);
 }
 
 static sql_expr *type_between_or_in(const sql_typing *in, const sql_expr *e) {

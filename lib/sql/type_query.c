@@ -115,6 +115,7 @@ static void type_select(const sql_typing *outside, sql_query *q, sql_select *s) 
         if (value->type == SQL_TYPE_LITERAL && !q->first->next) value = cnk_sql_read_as(&in, value, SQL_TYPE_TEXT);
         cnk_sql_exprs_add(t, &typed.results, cnk_sql_typed_result(t, s->results.at[i], value));
     }
+    in.sorts_by_least = t->dialect == CNK_SQL_RELEASED;
     for (size_t i = 0; i < order.count && cnk_sql_ok(t->budget); i++) type_term(&in, &order.at[i], &typed);
     s->results = typed.results;
     s->groups = typed.groups;

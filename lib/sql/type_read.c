@@ -183,10 +183,9 @@ sql_expr *cnk_sql_read_as(const sql_typing *in, sql_expr *e, sql_type type) {
 
 /* Most fields have only numbers or only plain texts. Those are their own keys. */
 static bool is_own_key(sql_tree *t, const sql_expr *e, sql_use use) {
-    enum { NUMBERS = 1 << CNK_SQL_INTEGER | 1 << CNK_SQL_REAL, KEYED = 1 << CNK_SQL_BLOB | SQL_SEEN_TIME };
     if (use == SQL_USE_EQUAL)
-        return e->type == SQL_TYPE_NUMBER || e->type == SQL_TYPE_DECIMAL || cnk_sql_assume_without(t, e, KEYED);
-    return cnk_sql_assume_without(t, e, KEYED | 1 << CNK_SQL_TEXT) || cnk_sql_assume_without(t, e, KEYED | NUMBERS);
+        return e->type == SQL_TYPE_NUMBER || e->type == SQL_TYPE_DECIMAL || cnk_sql_assume_without(t, e, SQL_KEYED);
+    return cnk_sql_assume_without(t, e, SQL_NOT_NUMBER) || cnk_sql_assume_without(t, e, SQL_NOT_PLAIN_TEXT);
 }
 
 sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use) {

@@ -27,6 +27,7 @@ typedef struct sql_typing {
     bool is_guarded;         /* a condition may spare it, as in a branch of CASE */
     bool is_grouped;         /* it is computed once for each group */
     bool is_group_term;      /* it is a part of a term of GROUP BY */
+    bool sorts_by_least;     /* an ungrouped column stands for its least value, as in GROUP BY date(at) ORDER BY at */
     const sql_expr *extreme; /* the SELECT's only min() or max() */
     sql_exprs *checks;       /* takes aggregates that must be computed for the sake of an ungrouped column */
 } sql_typing;
@@ -57,6 +58,12 @@ sql_expr *cnk_sql_read_as(const sql_typing *in, sql_expr *e, sql_type type);
 sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use); /* returns `e` if it is its own key */
 sql_expr *cnk_sql_order_by(const sql_typing *in, const sql_expr *term, sql_expr *key); /* in the term's direction */
 sql_type cnk_sql_common_type(const sql_exprs *branches);
+
+enum {
+    SQL_KEYED = 1 << CNK_SQL_BLOB | SQL_SEEN_TIME, /* values that may differ from their keys */
+    SQL_NOT_NUMBER = SQL_KEYED | 1 << CNK_SQL_TEXT,
+    SQL_NOT_PLAIN_TEXT = SQL_KEYED | 1 << CNK_SQL_INTEGER | 1 << CNK_SQL_REAL
+};
 
 /* Returns whether the expression is a field that has none of these traits. If so, a record that has one refutes the guess. */
 bool cnk_sql_assume_without(sql_tree *t, const sql_expr *e, unsigned traits);

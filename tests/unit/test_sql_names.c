@@ -43,6 +43,9 @@ static const char *const meanings[][2] = {
     {"SELECT -id AS total FROM orders WHERE id < 2 ORDER BY total", "[-1],[0]"},
     {"SELECT id + 1 AS next FROM orders WHERE next = 3", "[3]"},
     {"SELECT sum(n) AS n FROM clicks WHERE n > 0 GROUP BY userid HAVING n > 10", "[18]"},
+    {"SELECT _offset + 0 AS ref FROM events WHERE ref = 9", "[1]"},
+    {"SELECT n, count(*) FROM clicks WHERE n > 0 GROUP BY n ORDER BY count DESC", "[6,3],[5,2]"},
+    {"SELECT max(type) FROM events type", "[\"refund\"]"},
     /* Names pass through a subquery's `*`. */
     {"WITH p AS (SELECT * FROM orders) SELECT max(\"user.id\"), max(p.user.id), count(_value) > 0 FROM p", "[4,4,1]"},
     {"SELECT count(user.id) FROM (SELECT * FROM (SELECT * FROM events) UNION ALL SELECT * FROM events)", "[6]"},
@@ -69,6 +72,7 @@ static const char *const rivals[][2] = {
     {"SELECT max(id) FROM orders, events", "ambiguous column name: id at line 1, column 12. Write its table"},
     {"SELECT max(user.id) FROM orders, events", "ambiguous column name: user.id"},
     {"SELECT USERID FROM clicks", "Write \"userId\" or \"userid\""},
+    {"SELECT count(o) FROM orders o", "o is a table"},
     {"SELECT rank() OVER () AS r FROM orders WHERE r = 1", "in QUALIFY"},
     {"SELECT count(*) AS c FROM orders WHERE c > 1", "in HAVING"},
 };
@@ -175,6 +179,10 @@ static const char *const refusals[][2] = {
     {"SELECT id FROM orders ORDER BY 2", "column 32. Write a number from 1 to 1"},
     {"SELECT 1 UNION SELECT 1, 2", "has 2 columns at line 1, column 16"},
     {"SELECT x FROM (SELECT 1)", "no such column: x at line 1, column 8"},
+    {"SELECT 1 FROM orders, unnest(user) WITH ORDINALITY", "json_each(list)"},
+    {"SELECT (1, 2) OVERLAPS (1, 2)", "start1 < end2"},
+    {"SELECT count(o.*) FROM orders o", "such as _offset"},
+    {"SELECT 1 FROM generate_series(1, 2)", "WITH RECURSIVE"},
     {"SELECT nothing(1)", "column 8"},
     {"SELECT 1 FROM orders WHERE count(*) > 1", "column 28"},
 };

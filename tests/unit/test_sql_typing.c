@@ -50,6 +50,7 @@ static const char *const answers[][2] = {
     {"SELECT x / 2 FROM (SELECT n AS x FROM orders WHERE id = 1 UNION ALL SELECT sum(n) FROM orders)", "[3.5],[7.5]"},
     {"SELECT CASE WHEN id = 1 THEN _timestamp ELSE 0 END FROM orders", "[1798137000000],[0],[0]"},
     {"SELECT min(_offset) FILTER (WHERE id > 2) OVER (ORDER BY id ROWS 1 PRECEDING) FROM orders", "[null],[null],[0]"},
+    {"SELECT id FROM orders WHERE n IS TRUE AND id < n AND who > '1'", "[1],[2]"},
     /* Decimals are exact, and a field with a fraction is one in all records. */
     {"SELECT sum(total), sum(total) = 7.3, 7 / 2, 7 / 0 FROM orders", "[7.3,1,3,null]"},
     {"SELECT total / 2, (SELECT max(n) FROM orders WHERE id = 1) / 2 FROM orders WHERE id = 3", "[3.5,3]"},
@@ -130,13 +131,24 @@ START_TEST(dialects_differ_on_purpose) {
 }
 END_TEST
 
+START_TEST(groups_sort_by_an_ungrouped_column_only_as_released) {
+    static const char text[] = "SELECT count(*) FROM orders GROUP BY id < 3 ORDER BY id DESC";
+    ck_assert_str_eq(rows_of(text), "[1],[2]");
+    h.dialect = CNK_SQL_POSTGRES;
+    ck_assert_int_eq(host_run(&h, host_request(&h, text)), CHRONIK_EINVAL);
+    ck_assert_str_eq(rows_of("SELECT count FROM (SELECT count(*) FROM orders) x"), "[3]");
+}
+END_TEST
+
 START_TEST(old_records_refute_the_sample_about_values) {
     add("old", 0, 0, NULL, "{\"n\":7,\"s\":\"2026-12-24T00:00:00Z\"}");
     for (int i = 0; i < 6; i++) add("old", 0, 0, NULL, "{\"n\":7}");
     add("old", 0, 0, NULL, "{\"n\":\"0.5\",\"s\":\"2026-12-24T01:00:00+01:00\"}");
+    add("old", 0, 0, NULL, "{\"n\":7,\"s\":5}");
     for (int i = 0; i < CNK_SQL_SAMPLE_RECORDS; i++) add("old", 0, 0, NULL, "{\"n\":7,\"s\":\"x\"}");
+    ck_assert_str_eq(rows_of("SELECT count(*) FROM old WHERE s IN ('5', '6')"), "[1]");
     ck_assert_str_eq(rows_of("SELECT DISTINCT n / 2 FROM old"), "[3.5],[0.25]");
-    ck_assert_str_eq(rows_of("SELECT count(*) FROM old WHERE s IS NOT NULL GROUP BY s"), "[2],[200]");
+    ck_assert_str_eq(rows_of("SELECT count(*) FROM old WHERE s IS NOT NULL GROUP BY s"), "[1],[2],[200]");
 }
 END_TEST
 
@@ -168,6 +180,7 @@ int main(void) {
     tcase_add_loop_test(t, errors_name_the_value_or_the_place, 0, COUNT(errors));
     tcase_add_test(t, doubtful_values_warn);
     tcase_add_loop_test(t, dialects_differ_on_purpose, 0, COUNT(by_dialect));
+    tcase_add_test(t, groups_sort_by_an_ungrouped_column_only_as_released);
     tcase_add_test(t, old_records_refute_the_sample_about_values);
     tcase_add_test(t, typed_conditions_are_pushed_down);
     tcase_add_loop_test(t, each_allocation_may_fail, 0, COUNT(answers));
