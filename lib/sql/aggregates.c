@@ -9,7 +9,8 @@
 
 typedef struct sum {
     sql_decimal exact;
-    exact_sum rest; /* of the numbers that `exact` cannot take, as doubles */
+    exact_int hundredths; /* of the numbers that have no more places; they join `exact` for a result */
+    exact_sum rest;       /* of the numbers that `exact` cannot take, as doubles */
     sql_interval span;
     int64_t count, reals, spans;
 } sum;
@@ -19,7 +20,7 @@ enum { SUM, TOTAL, AVERAGE };
 
 static void add_number(sql_call *c, sum *s, const cnk_sql_value *v, int sign) {
     sql_decimal d;
-    s->reals += v->type == CNK_SQL_REAL ? sign : 0;
+
     if (cnk_sql_decimal_of_exact(v, &d) &&
         cnk_sql_decimal_add(s->exact, sign > 0 ? d : cnk_sql_decimal_negated(d), &s->exact))
         return;
@@ -34,8 +35,14 @@ static void add_number(sql_call *c, sum *s, const cnk_sql_value *v, int sign) {
 
 static void add_amount(sql_call *c, sum *s, int sign) {
     cnk_sql_value v = c->args[0];
-    const sql_type type = cnk_sql_datum_open(&v);
+    int64_t hundredths;
     s->count += sign;
+    s->reals += v.type == CNK_SQL_REAL ? sign : 0;
+    if (s->spans == 0 && cnk_sql_hundredths_of(&v, &hundredths)) {
+        s->hundredths += sign * hundredths;
+        return;
+    }
+    const sql_type type = cnk_sql_datum_open(&v);
     s->spans += type == SQL_TYPE_INTERVAL ? sign : 0;
     if (type == SQL_TYPE_TEXT || (s->spans != 0 && s->spans != s->count))
         cnk_sql_reject(
@@ -48,20 +55,26 @@ static void add_amount(sql_call *c, sum *s, int sign) {
 
 static void give_sum(sql_call *c, const sum *s) {
     const int64_t divisor = c->variant == AVERAGE ? s->count : 1;
-    const double rest = s->rest.reals ? cnk_exact_sum_real(&s->rest) : 0;
+    const sql_decimal small = cnk_sql_decimal_shortest((sql_decimal){s->hundredths, -2});
+    double rest = s->rest.reals ? cnk_exact_sum_real(&s->rest) : 0;
+    sql_decimal exact = s->exact;
     sql_interval span;
     if (s->count == 0 && c->variant != TOTAL) return;
+    if (!cnk_sql_decimal_add(exact, small, &exact)) {
+        rest += cnk_sql_decimal_real(small);
+        if (s->reals == 0) cnk_sql_refuse_digits(c);
+    }
     if (s->spans > 0 && c->variant == SUM)
         c->result = cnk_sql_interval_value(s->span, &c->room);
     else if (s->spans > 0 && cnk_sql_interval_scale(s->span, 1, (double)divisor, &span))
         c->result = cnk_sql_interval_value(span, &c->room);
     else if (rest != 0)
-        cnk_sql_give_real(c, (cnk_sql_decimal_real(s->exact) + rest) / (double)divisor);
+        cnk_sql_give_real(c, (cnk_sql_decimal_real(exact) + rest) / (double)divisor);
     else if (c->variant == SUM && s->reals == 0)
-        cnk_sql_give_whole(c, s->exact);
+        cnk_sql_give_whole(c, exact);
     else
-        cnk_sql_give_real(c, divisor == 1 ? cnk_sql_decimal_real(s->exact)
-                                          : cnk_sql_decimal_divide(s->exact, (sql_decimal){divisor, 0}));
+        cnk_sql_give_real(c, divisor == 1 ? cnk_sql_decimal_real(exact)
+                                          : cnk_sql_decimal_divide(exact, (sql_decimal){divisor, 0}));
 }
 
 static void summing(sql_call *c) {
@@ -129,6 +142,7 @@ typedef struct candidates {
     sql_buffer packed;
     size_t first;
     uint64_t added, removed;
+    cnk_sql_value best; /* without a window: the one candidate, unpacked */
 } candidates;
 
 static cnk_sql_value candidate_at(const candidates *s, size_t at, size_t *ret_end) {
@@ -172,11 +186,16 @@ static void choosing(sql_call *c) {
         serve_candidates(c, s);
         return;
     }
+    if (!c->is_window && s->packed.len > 0 &&
+        (!c->variant || cnk_sql_order(c->shared, SQL_TYPE_ANY, false, c->args[0], s->best) != c->variant))
+        return;
+    if (!c->is_window) s->packed.len = 0;
     while (c->variant && s->first < s->packed.len &&
            cnk_sql_order(c->shared, SQL_TYPE_ANY, false, c->args[0], candidate_at(s, last_candidate(s), &end)) ==
                c->variant)
         s->packed.len = last_candidate(s);
-    if (c->is_window || s->packed.len == 0) add_candidate(c, s);
+    add_candidate(c, s);
+    if (!c->is_window && cnk_sql_ok(c->budget)) s->best = candidate_at(s, 0, &end);
     s->added++;
 }
 

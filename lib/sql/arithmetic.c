@@ -37,14 +37,14 @@ static bool of_decimals(char sign, sql_decimal a, sql_decimal b, sql_decimal *re
     return true;
 }
 
-/* Returns false if the result is no integer of 64 bits, or a quotient that has dropped a remainder. */
-static bool of_integers(char sign, int64_t a, int64_t b, int64_t *ret) {
+/* Returns false if the result is no integer of 64 bits, or if a dropped remainder needs a fraction or a warning. */
+static bool of_integers(char sign, sql_type type, int64_t a, int64_t b, int64_t *ret) {
     if (sign == '+') return !__builtin_add_overflow(a, b, ret);
     if (sign == '-') return !__builtin_sub_overflow(a, b, ret);
     if (sign == '*') return !__builtin_mul_overflow(a, b, ret);
-    if (b == -1) return false;
+    if (b == 0 || b == -1) return false;
     *ret = sign == '/' ? a / b : a % b;
-    return sign == '%' || a % b == 0;
+    return sign == '%' || type == SQL_TYPE_INTEGER || a % b == 0;
 }
 
 static void of_wholes(sql_call *c, char sign, sql_type type, cnk_sql_value x, cnk_sql_value y) {
@@ -66,16 +66,14 @@ static void of_wholes(sql_call *c, char sign, sql_type type, cnk_sql_value x, cn
             c, "an integer is out of range: it needs more than 64 bits. Write CAST(x AS decimal) for 38 digits");
 }
 
-void cnk_sql_operate(sql_call *c, char sign, sql_type type, cnk_sql_value x, cnk_sql_value y) {
+__attribute__((noinline)) static void of_any_size(sql_call *c, char sign, sql_type type, cnk_sql_value x,
+                                                  cnk_sql_value y) {
     sql_decimal a, b, d;
     c->result = (cnk_sql_value){0};
     if (x.type == CNK_SQL_NULL || y.type == CNK_SQL_NULL || ((sign == '/' || sign == '%') && cnk_sql_real_of(&y) == 0))
         return;
     if (type != SQL_TYPE_FLOAT && x.type != CNK_SQL_REAL && y.type != CNK_SQL_REAL) {
-        c->result.type = CNK_SQL_INTEGER;
-        if (x.type != CNK_SQL_INTEGER || y.type != CNK_SQL_INTEGER ||
-            !of_integers(sign, x.integer, y.integer, &c->result.integer))
-            of_wholes(c, sign, type, x, y);
+        of_wholes(c, sign, type, x, y);
         return;
     }
     /* A remainder depends on the last digit, so it takes all 17. */
@@ -88,4 +86,30 @@ void cnk_sql_operate(sql_call *c, char sign, sql_type type, cnk_sql_value x, cnk
         cnk_sql_give_real(c, cnk_sql_decimal_real(d));
     else
         cnk_sql_give_real(c, of_reals(sign, cnk_sql_real_of(&x), cnk_sql_real_of(&y)));
+}
+
+/* Each operand of the last division is exact, so its result is the nearest double. */
+static bool of_hundredths(char sign, int64_t a, int64_t b, double *ret) {
+    int64_t product;
+    if (sign == '+' || sign == '-')
+        *ret = (double)(sign == '+' ? a + b : a - b) / 100;
+    else if (sign == '*' && !__builtin_mul_overflow(a, b, &product) && product > -(INT64_C(1) << 53) &&
+             product < INT64_C(1) << 53)
+        *ret = (double)product / 10000;
+    else if (sign == '/' && b != 0)
+        *ret = (double)a / (double)b + 0.0;
+    else
+        return false;
+    return true;
+}
+
+void cnk_sql_operate(sql_call *c, char sign, sql_type type, cnk_sql_value x, cnk_sql_value y) {
+    const bool are_integers = x.type == CNK_SQL_INTEGER && y.type == CNK_SQL_INTEGER;
+    int64_t a, b;
+    c->result.type = are_integers ? CNK_SQL_INTEGER : CNK_SQL_REAL;
+    if (type != SQL_TYPE_FLOAT && (are_integers ? of_integers(sign, type, x.integer, y.integer, &c->result.integer)
+                                                : cnk_sql_hundredths_of(&x, &a) && cnk_sql_hundredths_of(&y, &b) &&
+                                                      of_hundredths(sign, a, b, &c->result.real)))
+        return;
+    of_any_size(c, sign, type, x, y);
 }

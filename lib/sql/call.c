@@ -58,15 +58,26 @@ static void read_like(sql_shared *s, cnk_sql_value *text, cnk_sql_value other, s
         *text = v;
 }
 
-int cnk_sql_compare(sql_shared *s, sql_type type, sql_use use, bool is_lenient, cnk_sql_value a, cnk_sql_value b) {
+__attribute__((noinline)) static int compare_keys(sql_shared *s, sql_type type, sql_use use, bool is_lenient,
+                                                  cnk_sql_value a, cnk_sql_value b) {
     const bool is_dynamic = type == SQL_TYPE_ANY || type == SQL_TYPE_AMOUNT || type == SQL_TYPE_JSON;
-    if (cnk_sql_is_number(&a) && cnk_sql_is_number(&b)) return cnk_sql_value_compare(&a, &b);
+
     if (is_lenient && is_dynamic && a.type == CNK_SQL_TEXT && b.type != CNK_SQL_TEXT) read_like(s, &a, b, &s->keys[0]);
     if (is_lenient && is_dynamic && b.type == CNK_SQL_TEXT && a.type != CNK_SQL_TEXT) read_like(s, &b, a, &s->keys[1]);
     if (!cnk_sql_read_or_fail(s, cnk_sql_key_of(type, use), (cnk_text){"", 0}, &a, &s->keys[0]) ||
         !cnk_sql_read_or_fail(s, cnk_sql_key_of(type, use), (cnk_text){"", 0}, &b, &s->keys[1]))
         return 0;
     return is_dynamic && cnk_sql_key_kind(&a) != cnk_sql_key_kind(&b) ? SQL_MIXED : cnk_sql_value_compare(&a, &b);
+}
+
+int cnk_sql_compare(sql_shared *s, sql_type type, sql_use use, bool is_lenient, cnk_sql_value a, cnk_sql_value b) {
+    if (a.type == CNK_SQL_INTEGER && b.type == CNK_SQL_INTEGER)
+        return (a.integer > b.integer) - (a.integer < b.integer);
+    const bool are_texts = a.type == CNK_SQL_TEXT && b.type == CNK_SQL_TEXT && type != SQL_TYPE_JSON;
+    if (are_texts ? !cnk_sql_may_be_time(a.text) && !cnk_sql_may_be_time(b.text)
+                  : cnk_sql_is_number(&a) && cnk_sql_is_number(&b))
+        return cnk_sql_value_compare(&a, &b);
+    return compare_keys(s, type, use, is_lenient, a, b);
 }
 
 void cnk_sql_refuse_mixed(sql_shared *s, cnk_text name, const char *first, const char *second) {

@@ -14,7 +14,8 @@ enum {                      /* flags of a row */
        SQL_CAN_FAIL = 8,    /* some values are an error */
        SQL_TAKES_NULL = 16, /* `run` also gets NULL. Otherwise a NULL argument makes the result NULL */
        SQL_INTERNAL = 32,   /* only the writer calls it. Its name begins with a blank, so no statement can */
-       SQL_VOLATILE = 64    /* equal arguments may give another result */
+       SQL_SHOWS_REAL = 64, /* as a result column, its integer shows as a real */
+       SQL_VOLATILE = 128   /* equal arguments may give another result */
 };
 
 typedef struct sql_call sql_call; /* see call.h */

@@ -23,17 +23,6 @@ static void absolute(sql_call *c) {
 
 static void sign(sql_call *c) { c->result = cnk_sql_integer((real_at(c, 0) > 0) - (real_at(c, 0) < 0)); }
 
-/* The released round() and mod() give a real, and answers keep that form where it loses nothing. */
-static void prefer_real(sql_call *c) {
-    if (c->result.type == CNK_SQL_INTEGER && fabs((double)c->result.integer) < 0x1p53)
-        c->result = cnk_sql_real((double)c->result.integer);
-}
-
-static void modulo(sql_call *c) {
-    cnk_sql_operate(c, '%', c->type, c->args[0], c->args[1]);
-    prefer_real(c);
-}
-
 static void quotient(sql_call *c) {
     sql_decimal a, b;
     if (real_at(c, 1) == 0) return;
@@ -60,7 +49,7 @@ static void round_to(sql_call *c) {
         cnk_sql_give_whole(c, cnk_sql_decimal_round(d, places, (sql_rounding)c->variant));
     else if (places < 0 && !is_real)
         cnk_sql_refuse_digits(c);
-    if (c->variant == SQL_NEAREST) prefer_real(c);
+    if (c->variant == SQL_NEAREST) c->result = cnk_sql_prefer_real(c->result);
 }
 
 /* A small whole exponent gives an exact decimal: 1.1 ^ 2 is 1.21. */
@@ -186,7 +175,7 @@ static const sql_function rows[] = {
     {"trunc", "numeric, integer? -> fraction", round_to, SQL_TOWARD_ZERO, FAILS, "trunc(1.99, 1)", "1.9", NULL},
     {"floor", "numeric -> fraction", round_to, SQL_DOWN, 0, "floor(-1.5)", "-2.0", NULL},
     {"ceil ceiling", "numeric -> fraction", round_to, SQL_UP, 0, "ceil(1.5)", "2.0", NULL},
-    {"mod", "numeric, numeric -> numeric", modulo, 0, FAILS, "mod(7.5, 2)", "1.5", NULL},
+    {"mod", "numeric, numeric -> numeric", operate, '%', FAILS | SQL_SHOWS_REAL, "mod(7.5, 2)", "1.5", NULL},
     {"div", "decimal, decimal -> decimal", quotient, 0, FAILS, "div(7.5, 2)", "3", NULL},
     {"gcd", "integer, integer -> number", divisor, 0, 0, "gcd(12, 18)", "6", NULL},
     {"lcm", "integer, integer -> number", divisor, 1, 0, "lcm(12, 18)", "36", NULL},

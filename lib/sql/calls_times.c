@@ -1,8 +1,7 @@
 /* Operators and functions on times and intervals. The session's zone is UTC. */
-#include <inttypes.h>
 #include <math.h>
+#include <stdlib.h>
 
-#include "base/ascii.h"
 #include "search/date.h"
 #include "sql/arithmetic.h"
 #include "sql/interval.h"
@@ -69,14 +68,21 @@ static void subtract_dates(sql_call *c) { c->result = cnk_sql_integer(span_of(c)
 static void add_intervals(sql_call *c) {
     give_interval(c, cnk_sql_interval_add(interval_at(c, 0), interval_at(c, 1), c->variant));
 }
-static void negate(sql_call *c) { give_interval(c, cnk_sql_interval_add((sql_interval){0}, interval_at(c, 0), -1)); }
+static void negate(sql_call *c) {
+    if (c->args[0].type == CNK_SQL_TEXT)
+        cnk_sql_reject(c, "a time has no sign. Write -extract(epoch FROM x), or ORDER BY x DESC");
+    else if (is_interval(c->args[0]))
+        give_interval(c, cnk_sql_interval_add((sql_interval){0}, interval_at(c, 0), -1));
+    else
+        cnk_sql_operate(c, '-', SQL_TYPE_NUMBER, cnk_sql_integer(0), c->args[0]);
+}
 
 /* The variant is * or /. Either argument may be the interval, and an amount may be a number. */
 static void scale(sql_call *c) {
     const size_t at = c->variant == '*' && is_interval(c->args[1]);
     const double by = cnk_sql_real_of(&c->args[1 - at]);
     sql_interval i = {.clock = INT64_MIN};
-    if (c->args[at].type == CNK_SQL_TEXT) {
+    if (c->args[0].type == CNK_SQL_TEXT || c->args[1].type == CNK_SQL_TEXT) {
         cnk_sql_reject(c, "a time cannot be multiplied or divided. Write extract(epoch FROM x) for its seconds");
     } else if (!is_interval(c->args[at])) {
         cnk_sql_operate(c, (char)c->variant, c->type < SQL_TYPE_NUMBER ? SQL_TYPE_NUMBER : c->type, c->args[0],
@@ -99,28 +105,47 @@ static void give_iso(sql_call *c, int64_t time, sql_type type) {
     cnk_sql_give_text(c);
 }
 
-/* Only the values tell what the difference of two fields is. The variant is the place of a date, from 1. */
-static void subtract_amounts(sql_call *c) {
-    char date[SQL_TIME_BYTES];
-    cnk_sql_value v[2] = {c->args[0], c->args[1]};
+static void refuse_amounts(sql_call *c, const cnk_sql_value *v, char sign) {
+    char first[SQL_QUOTE_BYTES], second[SQL_QUOTE_BYTES];
+    cnk_sql_reject(c, "%s %c %s has no meaning. To add seconds to a time, write x + n * INTERVAL '1 second'",
+                   cnk_sql_datum_quote(v[0], first), sign, cnk_sql_datum_quote(v[1], second));
+}
+
+/* At least one is a time or an interval. A number beside them is milliseconds, but a small one moves a date by days. */
+static void combine_times(sql_call *c, const cnk_sql_value *given, int sign) {
+    const bool swaps = sign > 0 && (is_interval(given[0]) || (given[0].type != CNK_SQL_TEXT && !is_interval(given[1])));
+    const cnk_sql_value time = given[swaps], other = given[!swaps];
+    const bool is_days = is_date(time) && other.type == CNK_SQL_INTEGER && other.integer < SQL_EARLY_MS;
     int64_t a = 0, b = 0;
-    if (c->variant)
-        v[c->variant - 1] = cnk_sql_string(cnk_sql_time_text(v[c->variant - 1].integer, SQL_TYPE_DATE, true, date));
-    if (is_interval(v[0]) && is_interval(v[1]))
-        give_interval(c, cnk_sql_interval_add(interval_at(c, 0), interval_at(c, 1), -1));
-    else if (v[0].type != CNK_SQL_TEXT && v[1].type != CNK_SQL_TEXT && !is_interval(v[0]) && !is_interval(v[1]))
-        cnk_sql_operate(c, '-', SQL_TYPE_NUMBER, v[0], v[1]);
-    else if (!read_instant(c, v[0], &a))
+    if (is_interval(time) || (sign > 0 && !is_days && !is_interval(other)))
+        refuse_amounts(c, given, sign > 0 ? '+' : '-');
+    else if (!read_instant(c, time, &a))
         return;
-    else if (is_interval(v[1]))
-        give_iso(c, cnk_sql_time_move(a, cnk_sql_interval_add((sql_interval){0}, interval_at(c, 1), -1)),
+    else if (is_interval(other))
+        give_iso(c, cnk_sql_time_move(a, cnk_sql_interval_add((sql_interval){0}, cnk_sql_interval_of(&other), sign)),
                  SQL_TYPE_TIMESTAMPTZ);
-    else if (is_date(v[0]) && v[1].type == CNK_SQL_INTEGER && v[1].integer < SQL_EARLY_MS)
-        give_iso(c, days_later(a, v[1].integer, -1), SQL_TYPE_DATE);
-    else if (read_instant(c, v[1], &b) && is_date(v[0]) && is_date(v[1]))
+    else if (is_days)
+        give_iso(c, days_later(a, other.integer, sign), SQL_TYPE_DATE);
+    else if (read_instant(c, other, &b) && is_date(time) && is_date(other))
         c->result = cnk_sql_integer((a - b) / SQL_DAY);
     else if (cnk_sql_ok(c->budget))
         give_span(c, a - b);
+}
+
+/* Only the values tell what a sum or a difference with fields is. The variant is the sign, or twice that if the first
+ * argument has the type date, or three times if the second has. */
+static void combine(sql_call *c) {
+    char date[SQL_TIME_BYTES];
+    cnk_sql_value v[2] = {c->args[0], c->args[1]};
+    const int place = abs(c->variant) - 2;
+    if (place >= 0) v[place] = cnk_sql_string(cnk_sql_time_text(v[place].integer, SQL_TYPE_DATE, true, date));
+    if ((cnk_sql_is_number(&v[0]) && cnk_sql_is_number(&v[1])) ||
+        (cnk_sql_datum_type(v[0]) == SQL_TYPE_NUMBER && cnk_sql_datum_type(v[1]) == SQL_TYPE_NUMBER))
+        cnk_sql_operate(c, c->variant > 0 ? '+' : '-', SQL_TYPE_NUMBER, v[0], v[1]);
+    else if (is_interval(v[0]) && is_interval(v[1]))
+        give_interval(c, cnk_sql_interval_add(interval_at(c, 0), interval_at(c, 1), sign_of(c)));
+    else
+        combine_times(c, v, sign_of(c));
 }
 
 /* The variant has 1 for hours that become days, and 2 for days that become months. All parts get the same sign. */
@@ -386,6 +411,11 @@ static const sql_function rows[] = {
     {"+", "interval, time -> time", move_clock, SWAPPED, 0, "INTERVAL '1 hour' + TIME '18:30'", "19:30:00", NULL},
     {"+", "interval, interval -> interval", add_intervals, 1, FAILS, "INTERVAL '1 day' + INTERVAL '2h'", "1 day 02:00:00", NULL},
     {"+", "millis, integer -> millis", move_millis, '+', FAILS, "millis('1980-01-01') + 1", "315532800001", NULL},
+    {"+", "field, amount -> amount", combine, 1, FAILS, "sent + (paid - sent)", "2026-12-25T20:30:00Z", NULL},
+    {"+", "amount, field -> amount", combine, 1, FAILS, "(x - x) + x", "4", NULL},
+    {"+", "millis, amount -> amount", combine, 1, FAILS, "_timestamp + (paid - sent)", "2026-12-25T20:30:01Z", NULL},
+    {"+", "amount, millis -> amount", combine, 1, FAILS, "(x - x) + _timestamp", "1798137001000", NULL},
+    {"+", "date, amount -> amount", combine, 2, FAILS, DATE " + (due - due)", "2026-12-24", NULL},
     {"-", "timestamptz, interval -> timestamptz", move_time, -1, FAILS, INSTANT " - INTERVAL '1 hour'", "2026-12-24T17:30:00Z", NULL},
     {"-", "timestamp, interval -> timestamp", move_time, -1, FAILS, STAMP " - INTERVAL '1 week'", "2026-12-17T18:30:00", NULL},
     {"-", "date, integer -> date", move_date, -1, FAILS, DATE " - 7", "2026-12-17", NULL},
@@ -396,17 +426,19 @@ static const sql_function rows[] = {
     {"-", "time, time -> interval", subtract_clocks, 0, 0, "TIME '18:30' - TIME '08:00'", "10:30:00", NULL},
     {"-", "interval, interval -> interval", add_intervals, -1, FAILS, "INTERVAL '1 day' - INTERVAL '2h'", "1 day -02:00:00", NULL},
     {"-", "interval -> interval", negate, 0, 0, "-INTERVAL '2 days'", "-2 days", NULL},
+    {"-", "amount -> amount", negate, 0, FAILS, "-(paid - sent)", "-1 days -02:00:00", NULL},
     {"-", "millis, integer -> millis", move_millis, '-', FAILS, "millis('1980-01-01') - 1", "315532799999", NULL},
     {"-", "millis, millis -> integer", move_millis, '-', FAILS, "ago('1s') - ago('3s')", "2000", NULL},
-    {"-", "field, field -> amount", subtract_amounts, 0, FAILS, "paid - sent", "1 day 02:00:00", NULL},
-    {"-", "millis, field -> amount", subtract_amounts, 0, FAILS, "_timestamp - sent", "00:00:01", NULL},
-    {"-", "field, millis -> amount", subtract_amounts, 0, FAILS, "paid - _timestamp", "1 day 01:59:59", NULL},
-    {"-", "date, field -> amount", subtract_amounts, 1, FAILS, DATE " - due", "-7", NULL},
-    {"-", "field, date -> amount", subtract_amounts, 2, FAILS, "due - " DATE, "7", NULL},
+    {"-", "field, field -> amount", combine, -1, FAILS, "paid - sent", "1 day 02:00:00", NULL},
+    {"-", "millis, field -> amount", combine, -1, FAILS, "_timestamp - sent", "00:00:01", NULL},
+    {"-", "field, millis -> amount", combine, -1, FAILS, "paid - _timestamp", "1 day 01:59:59", NULL},
+    {"-", "date, field -> amount", combine, -2, FAILS, DATE " - due", "-7", NULL},
+    {"-", "field, date -> amount", combine, -3, FAILS, "due - " DATE, "7", NULL},
     {"*", "interval, float -> interval", scale, '*', FAILS, "INTERVAL '1 day' * 1.5", "1 day 12:00:00", NULL},
     {"*", "float, interval -> interval", scale, '*', FAILS, "90 * INTERVAL '1 second'", "00:01:30", NULL},
-    {"/", "interval, float -> interval", scale, '/', FAILS, "INTERVAL '1 hour' / 4", "00:15:00", NULL},
     {"*", "amount, numeric -> amount", scale, '*', FAILS, "(paid - sent) * 2", "2 days 04:00:00", NULL},
+    {"*", "numeric, amount -> amount", scale, '*', FAILS, "2 * (paid - sent)", "2 days 04:00:00", NULL},
+    {"/", "interval, float -> interval", scale, '/', FAILS, "INTERVAL '1 hour' / 4", "00:15:00", NULL},
     {"/", "amount, numeric -> amount", scale, '/', FAILS, "(paid - sent) / 2", "13:00:00", NULL},
     {"now transaction_timestamp statement_timestamp", "-> timestamptz", now, SQL_TYPE_TIMESTAMPTZ, 0, "now() > ago('1s')", "1", NULL},
     {"localtimestamp", "-> timestamp", now, SQL_TYPE_TIMESTAMP, 0, "localtimestamp = now()", "1", NULL},

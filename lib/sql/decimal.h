@@ -45,6 +45,24 @@ cnk_text cnk_sql_decimal_text(sql_decimal d, int places, char room[SQL_NUMBER_BY
 cnk_text cnk_sql_real_text(double real, char room[SQL_NUMBER_BYTES]);
 
 static inline cnk_sql_value cnk_sql_real(double real) { return (cnk_sql_value){.type = CNK_SQL_REAL, .real = real}; }
+/* Turns an integer into a real where that loses nothing. SQLite's round() and mod() give reals, and answers keep that form. */
+static inline cnk_sql_value cnk_sql_prefer_real(cnk_sql_value v) {
+    return v.type == CNK_SQL_INTEGER && v.integer > -(INT64_C(1) << 53) && v.integer < INT64_C(1) << 53
+               ? cnk_sql_real((double)v.integer)
+               : v;
+}
+
+/* Most numbers are small, and have two places at most. Returns false for the others. Their hundredths stay below 10^15. */
+static inline bool cnk_sql_hundredths_of(const cnk_sql_value *v, int64_t *ret) {
+    if (v->type == CNK_SQL_INTEGER) {
+        *ret = (int64_t)((uint64_t)v->integer * 100);
+        return v->integer > -INT64_C(10000000000000) && v->integer < INT64_C(10000000000000);
+    }
+    if (v->type != CNK_SQL_REAL || !(v->real > -1e13 && v->real < 1e13)) return false;
+    *ret = (int64_t)(v->real * 100 + (v->real < 0 ? -0.5 : 0.5));
+    return (double)*ret / 100 == v->real;
+}
+
 static inline sql_decimal cnk_sql_decimal_negated(sql_decimal d) { return (sql_decimal){-d.digits, d.exponent}; }
 
 #endif

@@ -14,7 +14,7 @@
 #include "sql/interval.h"
 #include "sql/nested.h"
 
-enum { DATE_BYTES = 10 };
+enum { DATE_BYTES = 10, TIME_BYTES = 19 };
 
 bool cnk_sql_is_own_key(sql_type type) {
     return type != SQL_TYPE_ANY && type != SQL_TYPE_AMOUNT && type != SQL_TYPE_NUMBER && type != SQL_TYPE_DECIMAL &&
@@ -48,19 +48,20 @@ static sql_outcome key_of_number(sql_use use, cnk_sql_value *v, sql_room *room) 
 }
 
 /* The fraction keeps all its digits, so times that differ by nanoseconds stay apart. */
-static void key_of_text(cnk_sql_value *v, sql_room *room) {
+cnk_text cnk_sql_key_of_text(cnk_text given, sql_room *room) {
     char text[SQL_TIME_BYTES];
     sql_spelled_time t;
-    if (v->text.len <= DATE_BYTES || v->text.p[4] != '-' || v->text.p[7] != '-' || !cnk_sql_time_read(v->text, &t) ||
-        !cnk_sql_time_is_valid(t.local - t.offset))
-        return;
+    if (!cnk_sql_may_be_time(given) || !cnk_sql_time_read(given, &t) || !cnk_sql_time_is_valid(t.local - t.offset))
+        return given;
     while (t.fraction.len > 0 && t.fraction.p[t.fraction.len - 1] == '0') t.fraction.len--;
     const bool is_midnight = (t.local - t.offset) % SQL_DAY == 0 && t.fraction.len == 0;
+    if (t.is_regular && t.offset == 0)
+        return (cnk_text){given.p, is_midnight ? DATE_BYTES : TIME_BYTES + (t.fraction.len ? 1 + t.fraction.len : 0)};
     cnk_sql_room_add(
         room, cnk_sql_time_text(t.local - t.offset, is_midnight ? SQL_TYPE_DATE : SQL_TYPE_TIMESTAMP, true, text));
     if (t.fraction.len > 0) cnk_sql_room_put(room, '.');
     cnk_sql_room_add(room, t.fraction);
-    *v = cnk_sql_room_value(room, CNK_SQL_TEXT);
+    return cnk_sql_room_value(room, CNK_SQL_TEXT).text;
 }
 
 sql_outcome cnk_sql_key_make(sql_type type, sql_use use, cnk_sql_value *v, sql_room *room) {
@@ -68,7 +69,7 @@ sql_outcome cnk_sql_key_make(sql_type type, sql_use use, cnk_sql_value *v, sql_r
     if (cnk_sql_is_own_key(type)) return SQL_READ;
     switch (cnk_sql_datum_open(&opened)) {
     case SQL_TYPE_NUMBER: return key_of_number(use, v, room);
-    case SQL_TYPE_TEXT: key_of_text(v, room); break;
+    case SQL_TYPE_TEXT: v->text = cnk_sql_key_of_text(v->text, room); break;
     case SQL_TYPE_BOOLEAN: *v = opened; break;
     case SQL_TYPE_JSON:
         cnk_sql_json_add_canonical(room, opened.text);

@@ -8,6 +8,11 @@
 /* Returns whether the values of the type are their own keys. */
 bool cnk_sql_is_own_key(sql_type type);
 
+/* Returns false if a text of the type any is its own key for sure. */
+static inline bool cnk_sql_may_be_time(cnk_text text) { return text.len > 10 && text.p[4] == '-' && text.p[7] == '-'; }
+/* Returns the key of a text of the type any. It lies in the text or in the room, which is empty. */
+cnk_text cnk_sql_key_of_text(cnk_text text, sql_room *room);
+
 /* Replaces a value by its key, which may lie in the room. The room is empty. `use` is SQL_USE_EQUAL or SQL_USE_ORDER.
  * Returns SQL_READ, or SQL_ROUNDED for the order of an integer below -2^63, whose key is the nearest double. */
 sql_outcome cnk_sql_key_make(sql_type type, sql_use use, cnk_sql_value *value, sql_room *room);

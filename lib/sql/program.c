@@ -5,7 +5,9 @@
 
 #include "base/put.h"
 #include "sql/binder.h"
+#include "sql/calls.h"
 #include "sql/convert.h"
+#include "sql/decimal.h"
 #include "sql/for_view.h"
 #include "sql/parser.h"
 #include "sql/reading.h"
@@ -108,7 +110,9 @@ static bool name_columns(sql_program *p) {
         for (int n = 1; is_taken(p, name) && cnk_sql_work(t->budget, 5 * i); n++)
             name = cnk_sql_tree_print(t, "%s:%d", label, n);
         sql_expr *result = t->query->first->results.at[i];
-        p->headings[p->column_count++] = (sql_heading){name, sampled_type(result), result->type, {0}};
+        const sql_function *f = cnk_sql_expr_value(result)->function;
+        const bool shows_real = f && f->flags & SQL_SHOWS_REAL && t->dialect != CNK_SQL_POSTGRES;
+        p->headings[p->column_count++] = (sql_heading){name, sampled_type(result), result->type, {0}, shows_real};
     }
     return cnk_sql_ok(t->budget);
 }
@@ -121,6 +125,7 @@ bool cnk_sql_program_make(sql_program *p, sql_catalog *c, const cnk_sql_request 
 
 static void show(const sql_program *p, sql_heading *column, cnk_sql_value *v) {
     const sql_shape shape = cnk_sql_show(p->tree.budget, column->type, v, &column->room);
+    if (column->shows_real) *v = cnk_sql_prefer_real(*v);
     if (shape != SQL_SHAPE_PLAIN && (p->tree.request->keeps_types || p->tree.dialect == CNK_SQL_POSTGRES))
         v->form = shape == SQL_SHAPE_BOOLEAN ? CNK_SQL_AS_BOOLEAN : CNK_SQL_AS_JSON;
 }

@@ -11,6 +11,7 @@ typedef struct sql_heading {
     const char *name, *sampled_type;
     sql_type type;
     sql_buffer room; /* for its value in the row */
+    bool shows_real;
 } sql_heading;
 
 typedef struct sql_program {

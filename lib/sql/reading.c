@@ -96,6 +96,10 @@ static sql_outcome as_boolean(reader *r) {
 
 /* ---- times ---------------------------------------------------------------------------------------------------------- */
 
+static bool is_time(const cnk_sql_value *v) {
+    return v->type == CNK_SQL_TEXT && cnk_sql_time_read(v->text, &(sql_spelled_time){0});
+}
+
 static bool is_early(const cnk_sql_value *number) { return cnk_sql_real_of(number) < (double)SQL_EARLY_MS; }
 
 /* A field is an instant, so its offset always counts. PostgreSQL drops the offset of a text that becomes a local time. */
@@ -124,7 +128,8 @@ static int64_t round_to_scale(const reader *r, int64_t time, int64_t origin) {
 
 static sql_outcome as_instant(reader *r) {
     int64_t time;
-    if (!read_instant(r, &time)) return SQL_UNREADABLE;
+    if (!read_instant(r, &time) || (r->how.to == SQL_TYPE_DATE && !is_cast(r->how) && time % SQL_DAY != 0))
+        return SQL_UNREADABLE;
     return give(r, cnk_sql_integer(r->how.to == SQL_TYPE_DATE ? cnk_sql_floor(time, SQL_DAY)
                                                               : round_to_scale(r, time, 10957 * SQL_DAY)));
 }
@@ -229,9 +234,7 @@ static sql_outcome as_any(reader *r) {
 }
 
 static sql_outcome as_amount(reader *r) {
-    sql_spelled_time t;
-    if (r->source == SQL_TYPE_INTERVAL || (r->source == SQL_TYPE_TEXT && cnk_sql_time_read(r->value.text, &t)))
-        return SQL_READ;
+    if (r->source == SQL_TYPE_INTERVAL || (r->source == SQL_TYPE_TEXT && is_time(&r->value))) return SQL_READ;
     return cnk_sql_is_instant(r->source) ? spell(r, true) : as_number(r);
 }
 
@@ -293,9 +296,11 @@ static inline sql_outcome take_step(reader *r, sql_outcome (*step)(reader *r)) {
 static inline bool is_ready(sql_reading how, const cnk_sql_value *v) {
     if (v->type == CNK_SQL_NULL) return true;
     if (how.from != SQL_TYPE_ANY || is_cast(how)) return false;
-    if (v->type == CNK_SQL_TEXT) return how.to == SQL_TYPE_LITERAL || (how.to == SQL_TYPE_TEXT && !makes_key(how));
+    if (v->type == CNK_SQL_TEXT)
+        return how.to == SQL_TYPE_LITERAL || ((how.to == SQL_TYPE_TEXT || how.to == SQL_TYPE_ANY) &&
+                                              !(makes_key(how) && cnk_sql_may_be_time(v->text)));
     return (v->type == CNK_SQL_INTEGER || (v->type == CNK_SQL_REAL && fabs(v->real) < 0x1p63)) &&
-           (how.to == SQL_TYPE_NUMBER || how.to == SQL_TYPE_DECIMAL || is_dynamic(how.to));
+           ((how.to >= SQL_TYPE_NUMBER && how.to <= SQL_TYPE_FLOAT) || is_dynamic(how.to));
 }
 
 /* Returns whether the value has the form that its type promises. */
@@ -310,8 +315,8 @@ static sql_type source_of(sql_type from, const cnk_sql_value *v) {
     return from != SQL_TYPE_NULL && is_well_formed(from, v) ? from : SQL_TYPE_ANY;
 }
 
-sql_outcome cnk_sql_read(sql_budget *b, sql_reading how, cnk_sql_value *value, sql_buffer *room) {
-    if (is_ready(how, value)) return SQL_READ;
+__attribute__((noinline)) static sql_outcome read_in_steps(sql_budget *b, sql_reading how, cnk_sql_value *value,
+                                                           sql_buffer *room) {
     reader r = {how, source_of(how.from, value), *value, {b, room, false}};
     if (r.source == SQL_TYPE_JSON && how.to != SQL_TYPE_JSON && how.to != SQL_TYPE_TEXT && how.to != SQL_TYPE_BYTES)
         (void)take_step(&r, unwrap);
@@ -328,6 +333,25 @@ sql_outcome cnk_sql_read(sql_budget *b, sql_reading how, cnk_sql_value *value, s
     }
     *value = how.use == SQL_USE_TRY ? (cnk_sql_value){0} : cnk_sql_blob((cnk_text){"", 1}); /* SQL_TAG_UNEQUAL */
     return how.use == SQL_USE_TRY ? SQL_READ : SQL_UNEQUAL;
+}
+
+/* The texts of fields have two short cuts, to a time and to a key. */
+sql_outcome cnk_sql_read(sql_budget *b, sql_reading how, cnk_sql_value *value, sql_buffer *room) {
+    sql_spelled_time t;
+    if (is_ready(how, value)) return SQL_READ;
+    if (how.from != SQL_TYPE_ANY || value->type != CNK_SQL_TEXT || how.has_scale || cnk_sql_lies_in(value, room))
+        return read_in_steps(b, how, value, room);
+    if (how.to == SQL_TYPE_ANY && makes_key(how)) {
+        sql_room to = {b, room, false};
+        room->len = 0;
+        value->text = cnk_sql_key_of_text(value->text, &to);
+        return to.has_failed ? SQL_NO_MEMORY : SQL_READ;
+    }
+    if (how.to != SQL_TYPE_TIMESTAMPTZ || !cnk_sql_time_read(value->text, &t) ||
+        !cnk_sql_time_is_valid(cnk_sql_time_local(&t) - t.offset))
+        return read_in_steps(b, how, value, room);
+    *value = cnk_sql_integer(cnk_sql_time_local(&t) - t.offset);
+    return SQL_READ;
 }
 
 /* ---- what a reading does -------------------------------------------------------------------------------------------- */
@@ -372,8 +396,8 @@ static const char *noun_for(sql_type type) {
                                                       [SQL_TYPE_DATE] = "a date like '2026-12-24'",
                                                       [SQL_TYPE_TIME] = "a time of day like '18:30:00'",
                                                       [SQL_TYPE_INTERVAL] = "an interval like '1 day 2 hours'"};
-    const bool is_time = type == SQL_TYPE_MILLIS || cnk_sql_is_instant(type);
-    return nouns[type] ? nouns[type] : is_time ? "a time like '2026-12-24 18:30:00'" : "a number";
+    const bool is_moment = type == SQL_TYPE_MILLIS || cnk_sql_is_instant(type);
+    return nouns[type] ? nouns[type] : is_moment ? "a time like '2026-12-24 18:30:00'" : "a number";
 }
 
 static const char *cast_for(sql_type type) {
@@ -406,6 +430,13 @@ void cnk_sql_reading_explain(sql_reading how, const cnk_sql_value *value, char r
     else if (is_number && (how.to == SQL_TYPE_NUMBER || how.to == SQL_TYPE_DECIMAL || is_dynamic(how.to)))
         snprintf(ret_text, size,
                  "%s has more than the 15 digits that are exact here. Write CAST(x AS DOUBLE PRECISION) to round it",
+                 quoted);
+    else if (how.from != SQL_TYPE_LITERAL && (cnk_sql_counts(how.to) || how.to == SQL_TYPE_DATE) && is_time(&v))
+        snprintf(ret_text, size, "%s is a time. Write x::date + 1, x + INTERVAL '1 hour' or extract(epoch FROM x)",
+                 quoted);
+    else if (how.from != SQL_TYPE_LITERAL && cnk_sql_counts(how.to) && r.source == SQL_TYPE_INTERVAL)
+        snprintf(ret_text, size,
+                 "%s is an interval. Write extract(epoch FROM x) for its seconds, or INTERVAL '1 hour' beside it",
                  quoted);
     else if (how.from == SQL_TYPE_LITERAL)
         snprintf(ret_text, size, "%s is not %s", quoted, noun_for(how.to));

@@ -27,13 +27,25 @@ struct sql_runtime {
     aggregate aggregates[2 * AGGREGATES_MAX];
 };
 
-static cnk_sql_value argument_of(sql_budget *b, sqlite3_value *given) {
-    const cnk_sql_value v = cnk_sql_value_from(given);
-    (void)cnk_sql_work(b, CALL_NS + (v.type >= CNK_SQL_TEXT ? NS_PER_BYTE * v.text.len : 0));
-    return v;
+/* It writes the value in place, since copying it right after its parts were stored stalls the processor. */
+static inline void take_argument(sql_budget *b, sqlite3_value *given, cnk_sql_value *ret) {
+    const int type = sqlite3_value_type(given);
+    if (type == SQLITE_INTEGER) {
+        ret->type = CNK_SQL_INTEGER;
+        ret->integer = sqlite3_value_int64(given);
+    } else if (type == SQLITE_FLOAT) {
+        ret->type = CNK_SQL_REAL;
+        ret->real = sqlite3_value_double(given);
+    } else {
+        ret->type = type == SQLITE_TEXT ? CNK_SQL_TEXT : type == SQLITE_BLOB ? CNK_SQL_BLOB : CNK_SQL_NULL;
+        const void *p = type == SQLITE_TEXT ? sqlite3_value_text(given) : sqlite3_value_blob(given);
+        ret->text.p = p ? p : "";
+        ret->text.len = p ? (size_t)sqlite3_value_bytes(given) : 0;
+        (void)cnk_sql_work(b, CALL_NS + NS_PER_BYTE * ret->text.len);
+    }
 }
 
-static void finish(sql_runtime *r, sqlite3_context *to, const cnk_sql_value *result) {
+static inline void finish(sql_runtime *r, sqlite3_context *to, const cnk_sql_value *result) {
     if (cnk_sql_ok(r->shared.budget))
         cnk_sql_return(to, result);
     else
@@ -42,8 +54,8 @@ static void finish(sql_runtime *r, sqlite3_context *to, const cnk_sql_value *res
         if (r->rooms[i].size > KEPT_ROOM_BYTES) cnk_sql_buffer_free(r->shared.budget, &r->rooms[i]);
 }
 
-static sql_call call_of(sql_runtime *r, const sql_function *f, const cnk_sql_value *args, size_t count,
-                        sql_buffer *room) {
+static inline sql_call call_of(sql_runtime *r, const sql_function *f, const cnk_sql_value *args, size_t count,
+                               sql_buffer *room) {
     room->len = 0;
     return (sql_call){.budget = r->shared.budget,
                       .shared = &r->shared,
@@ -61,7 +73,8 @@ static bool has_null(const cnk_sql_value *args, size_t count) {
 
 /* ---- functions ------------------------------------------------------------------------------------------------------ */
 
-static cnk_sql_value run(sql_runtime *r, int64_t code, const cnk_sql_value *args, size_t count, sql_buffer *room) {
+static inline cnk_sql_value run(sql_runtime *r, int64_t code, const cnk_sql_value *args, size_t count,
+                                sql_buffer *room) {
     sql_type type;
     const sql_function *f = cnk_sql_function_of(code, &type);
     if (!f || !f->run || f->flags & SQL_AGGREGATE || (!(f->flags & SQL_TAKES_NULL) && has_null(args, count)))
@@ -90,7 +103,7 @@ static void on_function(sqlite3_context *to, int argc, sqlite3_value **argv) {
     sql_runtime *r = sqlite3_user_data(to);
     cnk_sql_value args[SQL_ARGUMENTS_MAX], result = {0};
     const size_t count = argc < SQL_ARGUMENTS_MAX ? (size_t)argc : SQL_ARGUMENTS_MAX;
-    for (size_t i = 0; i < count; i++) args[i] = argument_of(r->shared.budget, argv[i]);
+    for (size_t i = 0; i < count; i++) take_argument(r->shared.budget, argv[i], &args[i]);
     if (count > 0 && args[0].type == CNK_SQL_INTEGER)
         result = run(r, args[0].integer, args + 1, count - 1, &r->rooms[0]);
     if (count > 1 && args[0].type == CNK_SQL_TEXT) result = run_chain(r, args[0].text, args + 1, count - 1);
@@ -138,7 +151,8 @@ static void on_read(sqlite3_context *to, int argc, sqlite3_value **argv) {
     if (argc < 2) return;
     const sql_reading how = reading_of((uint64_t)sqlite3_value_int64(argv[1]));
     const cnk_text name = argc > 2 ? cnk_sql_bytes_from(argv[2]) : (cnk_text){"", 0};
-    const cnk_sql_value given = argument_of(r->shared.budget, argv[0]);
+    cnk_sql_value given;
+    take_argument(r->shared.budget, argv[0], &given);
     cnk_sql_value v = given;
     const bool may_mix = how.use == SQL_USE_ORDER && (how.to == SQL_TYPE_ANY || how.to == SQL_TYPE_AMOUNT);
     sql_budget *b = r->shared.budget;
@@ -160,7 +174,7 @@ static void aggregate_phase(sqlite3_context *to, sql_phase phase, int argc, sqli
     sql_runtime *r = a->runtime;
     cnk_sql_value args[SQL_ARGUMENTS_MAX];
     const size_t count = argc < SQL_ARGUMENTS_MAX ? (size_t)argc : SQL_ARGUMENTS_MAX;
-    for (size_t i = 0; i < count; i++) args[i] = argument_of(r->shared.budget, argv[i]);
+    for (size_t i = 0; i < count; i++) take_argument(r->shared.budget, argv[i], &args[i]);
     const bool has_row = phase == SQL_ADD || phase == SQL_REMOVE;
     if (has_row && (count == 0 || (!(a->function->flags & SQL_TAKES_NULL) && args[0].type == CNK_SQL_NULL))) return;
     char *state = sqlite3_aggregate_context(to, phase == SQL_FREE ? 0 : SQL_STATE_BYTES + STATE_ALIGNMENT);

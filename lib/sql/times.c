@@ -50,16 +50,19 @@ static bool take_number(cnk_text *text, size_t digits_min, size_t digits_max, in
     return len >= digits_min;
 }
 
+static cnk_text take_digits(cnk_text *text) {
+    cnk_text digits = {text->p, 0};
+    while (digits.len < text->len && isdigit(text->p[digits.len])) digits.len++;
+    *text = cnk_sql_behind(*text, digits.len);
+    return digits;
+}
+
 static bool take_clock(cnk_text *text, sql_spelled_time *t) {
     int64_t hour, minute, second = 0;
     if (!take_number(text, 1, 2, &hour) || !take(text, ':') || !take_number(text, 1, 2, &minute)) return false;
     if (take(text, ':')) {
         if (!take_number(text, 1, 2, &second)) return false;
-        if (take(text, '.') || take(text, ',')) {
-            for (t->fraction.p = text->p; t->fraction.len < text->len && isdigit(text->p[t->fraction.len]);)
-                t->fraction.len++;
-            *text = cnk_sql_behind(*text, t->fraction.len);
-        }
+        if (take(text, '.') || take(text, ',')) t->fraction = take_digits(text);
     }
     const int64_t clock = hour * SQL_HOUR + minute * SQL_MINUTE + second * SQL_SECOND;
     t->local += clock;
@@ -75,9 +78,31 @@ static bool read_offset(cnk_text text, int64_t *ret) {
     return true;
 }
 
+static int64_t pair_at(const char *p) { return (p[0] - '0') * 10 + (p[1] - '0'); }
+
+/* Reads the spelling that nearly all records have, without a branch for each digit. */
+static bool read_usual(cnk_text text, sql_spelled_time *t) {
+    static const char form[] = "0000-00-00T00:00:00";
+    const char *p = text.p;
+    unsigned wrong = 0;
+    if (text.len < sizeof form - 1) return false;
+#pragma GCC unroll 19
+    for (size_t i = 0; i < sizeof form - 1; i++) wrong |= (uint8_t)(p[i] - form[i]) > (form[i] == '0' ? 9 : 0);
+    if (wrong || pair_at(p + 11) > 23 || pair_at(p + 14) > 59 || pair_at(p + 17) > 59 ||
+        !cnk_sql_date_make(pair_at(p) * 100 + pair_at(p + 2), pair_at(p + 5), pair_at(p + 8), &t->date))
+        return false;
+    t->local = t->date + pair_at(p + 11) * SQL_HOUR + pair_at(p + 14) * SQL_MINUTE + pair_at(p + 17) * SQL_SECOND;
+    t->has_clock = t->is_regular = true;
+    text = cnk_sql_behind(text, sizeof form - 1);
+    if (take(&text, '.')) t->fraction = take_digits(&text);
+    return text.len == 0 || (text.len == 1 && text.p[0] == 'Z') || read_offset(text, &t->offset);
+}
+
 bool cnk_sql_time_read(cnk_text text, sql_spelled_time *ret) {
     sql_spelled_time t = {0};
     int64_t year, month, day;
+    *ret = t;
+    if (read_usual(text, ret)) return true;
     text = cnk_sql_trimmed(text);
     if (!take_number(&text, 4, 4, &year) || !take(&text, '-') || !take_number(&text, 1, 2, &month) ||
         !take(&text, '-') || !take_number(&text, 1, 2, &day) || !cnk_sql_date_make(year, month, day, &t.date))

@@ -19,6 +19,7 @@ typedef struct sql_spelled_time {
     int64_t offset;    /* east of Greenwich */
     cnk_text fraction; /* its digits */
     bool has_clock;
+    bool is_regular; /* it is spelled 2026-12-24T18:30:00, with a point before its fraction */
 } sql_spelled_time;
 
 /* Reads 2026-12-24, and 2026-12-24T18:30:00.25+01:00 or a part of it. A blank may stand for the T. */

@@ -41,6 +41,8 @@ static bool lacks_traits(const trace *it, const sql_expr *e) {
     if (!cnk_sql_tree_goes_on(it->tree) || (it->through_numbers && !is_open)) return true;
     if (e->kind == EXPR_COLUMN) return column_lacks_traits(it, e);
     if (e->kind == EXPR_SUBQUERY) return query_lacks_traits(it, e->query, 0);
+    if (it->traits == 1 << CNK_SQL_REAL && it->through_numbers && e->function && strcmp(e->function->name, "sum") == 0)
+        return false; /* a sum is a decimal, also where its type is amount */
     if (cnk_sql_is_only(e)) return lacks_traits(it, e->args.at[0]);
     for (size_t i = 0; it->through_numbers && i < e->args.count; i++)
         if (!lacks_traits(it, e->args.at[i])) return false;
@@ -57,6 +59,14 @@ static bool assume(trace it, const sql_expr *e) {
 bool cnk_sql_assume_without(sql_tree *t, const sql_expr *e, unsigned traits) {
     return t->request->may_restart && !(t->request->off & CNK_SQL_NO_GROUPING) && e->type == SQL_TYPE_ANY &&
            assume((trace){.tree = t, .traits = traits}, e);
+}
+
+/* No record refutes this guess: a value that is no date is then an error, as a date is without it. */
+bool cnk_sql_has_dates(sql_tree *t, const sql_expr *e) {
+    enum { NUMBERS = 1 << CNK_SQL_INTEGER | 1 << CNK_SQL_REAL };
+    return e->type == SQL_TYPE_ANY &&
+           !lacks_traits(&(trace){.tree = t, .traits = SQL_SEEN_DATE, .through_numbers = true}, e) &&
+           lacks_traits(&(trace){.tree = t, .traits = NUMBERS, .through_numbers = true}, e);
 }
 
 bool cnk_sql_has_fractions(sql_tree *t, const sql_expr *e) {

@@ -119,9 +119,17 @@ static void keep_remainders(const sql_typing *in, const sql_exprs *args) {
         if (args->at[i]->type == SQL_TYPE_DECIMAL || args->at[i]->type == SQL_TYPE_FLOAT) return;
     for (size_t i = 0; i < args->count; i++)
         if (cnk_sql_has_fractions(in->tree, args->at[i])) {
+            i += args->at[i]->type == SQL_TYPE_AMOUNT && i == 0; /* which may be an interval */
             args->at[i] = cnk_sql_read_as(in, args->at[i], SQL_TYPE_DECIMAL);
             return;
         }
+}
+
+/* An integer moves a field of dates by days. */
+static void find_dates(const sql_typing *in, const sql_exprs *args) {
+    for (size_t i = 0; i < 2; i++)
+        if (args->at[!i]->type == SQL_TYPE_INTEGER && cnk_sql_has_dates(in->tree, args->at[i]))
+            args->at[i] = cnk_sql_read_as(in, args->at[i], SQL_TYPE_DATE);
 }
 
 static sql_typing inside_of(const sql_typing *in, const sql_expr *e, unsigned flags) {
@@ -147,7 +155,8 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     if (is_named && !check_clauses(in, e, (unsigned)flags)) return cnk_sql_expr(t, EXPR_NULL, e->at, "");
     if (e->is_within_group) cnk_sql_exprs_add(t, &args, cnk_sql_type_expr(&inside, e->order.at[0]->args.at[0]));
     for (size_t i = 0; i < e->args.count; i++) cnk_sql_exprs_add(t, &args, cnk_sql_type_expr(&inside, e->args.at[i]));
-    if (strcmp(name, "/") == 0) keep_remainders(&inside, &args);
+    if (strcmp(name, "/") == 0 && args.count == 2) keep_remainders(&inside, &args);
+    if (cnk_sql_is_among(cnk_text_of(name), "+ -") && args.count == 2) find_dates(&inside, &args);
     if (e->is_distinct && args.count == 1 && strcmp(name, "count") == 0)
         args.at[0] = cnk_sql_key(&inside, args.at[0], SQL_USE_EQUAL);
     t->has_patterns |= in->stage == SQL_STAGE_FILTER && cnk_sql_is_among(cnk_text_of(e->name), "like ilike glob");

@@ -40,7 +40,9 @@ static void note_scale(sql_expr *call, const char *name, const sql_exprs *args) 
         b->type == SQL_TYPE_INTEGER) {
         call->has_scale = b->value.integer <= 38;
         call->scale = (int16_t)(call->has_scale && b->value.integer > 0 ? b->value.integer : 0);
-    } else if (cnk_sql_is_among(cnk_text_of(name), "+ - * % abs sum min max")) {
+    } else if (cnk_sql_is_among(cnk_text_of(name), "round trunc floor ceil ceiling") && !b) {
+        call->has_scale = true;
+    } else if (cnk_sql_is_among(cnk_text_of(name), "+ - * % mod abs sum min max")) {
         const int other = b ? b->scale : 0, scale = name[0] == '*'     ? a->scale + other
                                                     : a->scale > other ? a->scale
                                                                        : other;

@@ -67,6 +67,8 @@ enum {
 
 /* Returns whether the expression is a field that has none of these traits. If so, a record that has one refutes the guess. */
 bool cnk_sql_assume_without(sql_tree *t, const sql_expr *e, unsigned traits);
+/* Returns whether the fields that the value comes from have shown dates, and no numbers. */
+bool cnk_sql_has_dates(sql_tree *t, const sql_expr *e);
 /* Returns whether a field that the number comes from has a fraction. If not, a record that has one refutes the guess. */
 bool cnk_sql_has_fractions(sql_tree *t, const sql_expr *e);
 

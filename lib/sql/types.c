@@ -75,6 +75,9 @@ int cnk_sql_type_distance(sql_operand operand, sql_type to) {
     if (types[to].field_distance == NEVER) return NEVER;
     if (from == SQL_TYPE_NULL) return 1;
     if (from == SQL_TYPE_LITERAL) return distance_from_literal(operand.literal, to);
+    /* An amount is seldom a time, since most are differences. */
+    if (from == SQL_TYPE_AMOUNT && (to == SQL_TYPE_INTERVAL || is_moment(to)))
+        return to == SQL_TYPE_INTERVAL ? 11 : 9 + types[to].field_distance;
     if (is_dynamic(from) || from == SQL_TYPE_JSON) return types[to].field_distance;
     if (to == SQL_TYPE_ANY) return 7;
     if (to == SQL_TYPE_TEXT) return 30;
