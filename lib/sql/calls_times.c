@@ -443,7 +443,7 @@ static const sql_function rows[] = {
     {"now transaction_timestamp statement_timestamp", "-> timestamptz", now, SQL_TYPE_TIMESTAMPTZ, 0, "now() > ago('1s')", "1", NULL},
     {"localtimestamp", "-> timestamp", now, SQL_TYPE_TIMESTAMP, 0, "localtimestamp = now()", "1", NULL},
     {"current_date", "-> date", now, SQL_TYPE_DATE, 0, "current_date = now()::date", "1", NULL},
-    {"localtime", "-> time", now, SQL_TYPE_TIME, 0, "localtime = now()::time", "1", NULL},
+    {"localtime", "-> time", now, SQL_TYPE_TIME, 0, "localtime() = now()::time", "1", NULL},
     {"date_trunc", "text, timestamptz, text? -> timestamptz", truncate_time, 0, FAILS, "date_trunc('day', " INSTANT ", 'Europe/Berlin')", "2026-12-23T23:00:00Z", NULL},
     {"date_trunc", "text, date -> timestamptz", truncate_time, 0, FAILS, "date_trunc('week', " DATE ")", "2026-12-21T00:00:00Z", NULL},
     {"date_trunc", "text, timestamp -> timestamp", truncate_time, 0, FAILS, "date_trunc('month', " STAMP ")", "2026-12-01T00:00:00", NULL},

@@ -153,7 +153,7 @@ static bool take_clock(const char **p, amount first, sql_interval *sum) {
 static bool take_months(const char **p, amount years, sql_interval *sum) {
     amount months;
     ++*p;
-    if (!take_amount(p, &months) || months.whole > 11 || months.fraction != 0) return false;
+    if (!take_amount(p, &months) || months.whole > 11 || months.fraction != 0 || (**p && !isspace(**p))) return false;
     months.sign = years.sign;
     skip_blanks(p);
     return add_amount(sum, years, SQL_YEARS) && add_amount(sum, months, SQL_MONTHS);
