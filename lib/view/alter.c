@@ -7,6 +7,9 @@
 #include "base/error.h"
 #include "view/counts.h"
 #include "view/round.h"
+#include "view/runner.h"
+
+enum { TAKE_UP_MS = 3000, PEEK_MS = 50 };
 
 static int name_owner(view_command *c, chronik_error *err) {
     const cnk_text name = c->asked->command.owner;
@@ -120,28 +123,52 @@ static void on_loaded(view_task *t) {
     cnk_view_task_continue(t, 0, c->finish);
 }
 
+static void load_anew(view_command *c, void (*load)(view_progress *progress, view_step *next), view_step *next) {
+    cnk_view_state_free(&c->start);
+    cnk_view_state_init(&c->start, &c->definition.rules);
+    load(&c->progress, next);
+}
+
 /* The old definition writes no more windows now, so the checkpoint tells where the gap begins. */
+static void find_gap(view_command *c) {
+    if (c->begins_anew && c->definition.rules.kind != VIEW_PLAIN)
+        load_anew(c, cnk_view_progress_load, on_loaded);
+    else
+        cnk_view_task_continue(&c->task, 0, c->finish);
+}
+
+static void peek(view_task *t);
+
+static void on_peeked(view_task *t) {
+    view_command *c = cnk_view_command_of(t);
+    const bool is_taken_up = t->err.code == 0 && c->start.number >= c->definition.lineage.number;
+    if (is_taken_up || c->views->stopping || cnk_view_task_now_ms(t) >= c->until_ms)
+        find_gap(c);
+    else
+        cnk_view_task_sleep(t, PEEK_MS, peek);
+}
+
+static void peek(view_task *t) { load_anew(cnk_view_command_of(t), cnk_view_progress_peek, on_peeked); }
+
+/* The node that runs the view may learn of the change later than this one. Its next checkpoint shows that it has. */
 void cnk_view_alter_tell(view_command *c) {
     view_task *t = &c->task;
     const cnk_meta_topic *view = cnk_meta_topic_by_id(cnk_shard_image(t->shard), &c->id);
-    const bool plain = c->definition.rules.kind == VIEW_PLAIN;
-    if (view && cnk_meta_topic_config(view, CNK_VIEW_PAUSED))
-        cnk_view_command_warn(c, "The view is still paused. RESUME lets it go on.");
-    if (c->begins_anew && (c->from_latest || plain))
-        cnk_view_command_warn(
-            c, c->from_latest ? "The view ignores the records that exist now, also those that it has not read yet."
-                              : "The view keeps its rows, and reads its source from the beginning. Records that it has "
-                                "read before get rows again.");
-    if (!c->begins_anew || plain) {
-        c->finish(t);
-        return;
-    }
-    cnk_view_state_free(&c->start);
-    cnk_view_state_init(&c->start, &c->definition.rules);
+    const bool is_paused = view && cnk_meta_topic_config(view, CNK_VIEW_PAUSED);
+    if (is_paused) cnk_view_command_warn(c, "The view is still paused. RESUME lets it go on.");
+    if (c->begins_anew && c->from_latest)
+        cnk_view_command_warn(c, "The view ignores the records that exist now, also those that it has not read yet.");
+    else if (c->begins_anew && c->definition.rules.kind == VIEW_PLAIN)
+        cnk_view_command_warn(c, "The view keeps its rows, and reads its source from the beginning. Records that it "
+                                 "has read before get rows again.");
     cnk_view_progress_init(&c->progress, t, &c->id, &c->definition, &c->start);
     cnk_runtime_caller_init(&c->host, t->rt, NULL, NULL);
     c->progress.context = &c->host.context;
-    cnk_view_progress_load(&c->progress, on_loaded);
+    c->until_ms = cnk_view_task_now_ms(t) + TAKE_UP_MS;
+    if (view && !is_paused && !cnk_view_runner_find(c->views, &c->id))
+        peek(t);
+    else
+        find_gap(c);
 }
 
 bool cnk_view_has_new_source(const cnk_meta_image *image, const cnk_meta_topic *view) {

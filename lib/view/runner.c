@@ -312,15 +312,17 @@ static void on_inspected(view_task *t) {
     CNK_ASSERT(!r->loaded && r->state.input_count == 0);
     cnk_view_state_init(&r->state, &r->definition.rules);
     r->uncommitted = true;
+    r->commit_ms = -COMMIT_MS; /* a statement that has changed the view waits for this commit */
     r->span = FIRST_SPAN;
     cnk_view_progress_load(&r->progress, on_loaded);
 }
 
 static void load(view_runner *r, const cnk_meta_topic *topic) {
     view_task *t = &r->task;
+    if (is_altered(r, topic))
+        cnk_view_owner_init(&r->owner, t->rt, cnk_meta_topic_config(topic, VIEW_OWNER),
+                            cnk_meta_topic_config(topic, VIEW_OWNER_HOST));
     r->number = cnk_view_number_of(topic);
-    cnk_view_owner_init(&r->owner, t->rt, cnk_meta_topic_config(topic, VIEW_OWNER),
-                        cnk_meta_topic_config(topic, VIEW_OWNER_HOST));
     int rc = cnk_view_definition_of_topic(&r->definition, topic, &t->err);
     if (rc == 0) rc = cnk_view_definition_check(&r->definition, cnk_shard_image(t->shard), &r->owner.context, &t->err);
     if (!reload_on_error(r, rc < 0 ? rc : 0)) cnk_view_statement_inspect(r, on_inspected);
@@ -390,7 +392,7 @@ int cnk_view_runner_start(cnk_views *views, const cnk_meta_topic *topic) {
     }
     r->views = views;
     r->id = topic->id;
-    r->commit_ms = -COMMIT_MS;
+    r->number = -1;
     r->news_ms = -NEWS_MS;
     snprintf(r->name, sizeof r->name, "%s", topic->name);
     cnk_view_progress_init(&r->progress, &r->task, &r->id, &r->definition, &r->state);

@@ -34,7 +34,7 @@ typedef struct view_runner {
     view_counts counts;            /* these three are for the metrics */
     uint64_t rows;
     int64_t closed_ms;
-    int64_t number;           /* of the definition that it runs, or has tried to load */
+    int64_t number;           /* of the definition that it runs, or has tried to load; -1: none */
     view_counts shown;        /* a copy of the state's, for SHOW VIEWS */
     bool has_shown, has_news; /* has_news: the log lacks some of these counts */
     int64_t news_ms;          /* monotonic: when the log last got them */
