@@ -35,6 +35,14 @@ bool cnk_sql_view_begin(sql_tree *t) {
     return cnk_sql_ok(t->budget);
 }
 
+static bool has_star_of_topic(sql_tree *t, const sql_query *q) {
+    for (const sql_from *leaf = q->first->leaves; leaf && cnk_sql_tree_goes_on(t); leaf = leaf->next_leaf)
+        if (leaf->is_starred &&
+            (leaf->table || (leaf->query && !leaf->query->is_recursive && has_star_of_topic(t, leaf->query))))
+            return true;
+    return false;
+}
+
 static void list_records(sql_tree *t) {
     const sql_exprs *results = &t->query->first->results;
     bool *has_fields = cnk_sql_pool_take(t->budget, &t->pool, results->count * sizeof *has_fields);
@@ -151,6 +159,7 @@ bool cnk_sql_view_end(sql_tree *t) {
     t->view.shown_count = t->query->first->results.count;
     t->view.has_types = t->request->for_view;
     if (!t->request->for_view) return true;
+    t->view.fixes_star = !t->passes_records && has_star_of_topic(t, t->query);
     for (const sql_query *q = t->queries; q && !t->passes_records; q = q->next)
         if (q->is_bound) check_overs(t, q);
     for (size_t i = 0; i < t->catalog->count && t->request->defines_view; i++) check_names(t, t->catalog->tables[i]);

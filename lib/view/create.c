@@ -311,6 +311,9 @@ static int read_query(cnk_execution *x, view_definition *d, chronik_error *err) 
     request.defines_view = c->binds_anew;
     int rc = cnk_executor_prepare(x, request, err, &sql);
     if (rc == 0) rc = cnk_view_definition_of_statement(d, sql, err);
+    if (rc == 0 && c->binds_anew && cnk_sql_view_of(sql)->fixes_star)
+        cnk_view_command_warn(c, "With windows, * has only the fields that the newest records have now. To keep all "
+                                 "fields, select _decoded_value.");
     c->has_own_key = rc == 0 && c->binds_anew && request.for_view && d->rules.kind == VIEW_PLAIN && has_own_key(sql);
     cnk_sql_free(sql);
     return rc;
