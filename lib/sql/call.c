@@ -35,8 +35,10 @@ bool cnk_sql_read_or_fail(sql_shared *s, sql_reading how, cnk_text name, cnk_sql
     if (outcome == SQL_READ || outcome == SQL_NO_MEMORY) return outcome == SQL_READ;
     const uint64_t cause = cnk_sql_hash((uint64_t)how.to << 8 | outcome, name.p, name.len);
     if (outcome != SQL_UNREADABLE && !cnk_sql_would_warn(s, cause)) return true;
-    if (outcome == SQL_CUT) {
-        cnk_sql_warn_of(s, cause, "A cast of %.*s " SQL_CUT_WARNING, name_bytes(name), name.p);
+    if (outcome == SQL_CUT || outcome == SQL_AS_TEXT) {
+        cnk_sql_warn_of(s, cause,
+                        outcome == SQL_CUT ? "A cast of %.*s " SQL_CUT_WARNING : "A time in %.*s " SQL_AS_TEXT_WARNING,
+                        name_bytes(name), name.p);
         return cnk_sql_ok(s->budget);
     }
     cnk_sql_reading_explain(how, &old, why);
@@ -87,9 +89,17 @@ void cnk_sql_refuse_mixed(sql_shared *s, cnk_text name, const char *first, const
         name_bytes(name), name.p, name.len ? ": " : "", first, second);
 }
 
+void cnk_sql_doubt_numerals(sql_shared *s, int digits, int other_digits) {
+    if (digits && other_digits && (digits != other_digits || digits < 0))
+        cnk_sql_warn(s, "Texts that are numbers were ordered by their bytes, where '99' is greater than '100'. Write "
+                        "CAST(x AS decimal), or CAST(x AS text) if that is meant.");
+}
+
 int cnk_sql_order(sql_shared *s, sql_type type, bool is_lenient, cnk_sql_value a, cnk_sql_value b) {
     char first[SQL_QUOTE_BYTES], second[SQL_QUOTE_BYTES];
     const int order = cnk_sql_compare(s, type, SQL_USE_ORDER, is_lenient, a, b);
+    if (type == SQL_TYPE_ANY && a.type == CNK_SQL_TEXT && b.type == CNK_SQL_TEXT)
+        cnk_sql_doubt_numerals(s, cnk_sql_whole_digits(a.text), cnk_sql_whole_digits(b.text));
     if (order != SQL_MIXED) return order;
     cnk_sql_refuse_mixed(s, (cnk_text){"", 0}, cnk_sql_datum_quote(a, first), cnk_sql_datum_quote(b, second));
     return 0;

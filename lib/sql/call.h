@@ -99,6 +99,8 @@ enum { SQL_MIXED = 2 };
 int cnk_sql_compare(sql_shared *s, sql_type type, sql_use use, bool is_lenient, cnk_sql_value a, cnk_sql_value b);
 /* Fails the statement because two values, which are quoted, have no order. `name` may be empty. */
 void cnk_sql_refuse_mixed(sql_shared *s, cnk_text name, const char *first, const char *second);
+/* Warns if two texts are numbers whose bytes may sort otherwise. The arguments are their cnk_sql_whole_digits. */
+void cnk_sql_doubt_numerals(sql_shared *s, int digits, int other_digits);
 /* Compares two values for their order, and fails the statement if they have none. */
 int cnk_sql_order(sql_shared *s, sql_type type, bool is_lenient, cnk_sql_value a, cnk_sql_value b);
 

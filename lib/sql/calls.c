@@ -8,6 +8,9 @@
  *     plain      likewise, but only a type whose values SQLite orders rightly
  *     sortable   any type as it is, except that json and bytes become any
  *     field      only a field or an amount, which is read as an amount
+ *     document   only json, or a literal that is an object or a list
+ *     nested     likewise, or a field. It is read as any
+ *     name       only a literal, and only if no other row can read it
  *     pattern    only a text, and not a field
  *     output     any type as text, with t and f for booleans */
 #include "sql/call.h"
@@ -16,8 +19,24 @@
 #include "base/put.h"
 #include "sql/decimal.h"
 #include "sql/keys.h"
+#include "sql/nested.h"
+#include "sql/times.h"
 
-enum { SAME = SQL_TYPE_COUNT, NUMERIC, FRACTION, ALL, PLAIN, SORTABLE, FIELD, PATTERN, OUTPUT, KIND_COUNT };
+enum {
+    SAME = SQL_TYPE_COUNT,
+    NUMERIC,
+    FRACTION,
+    ALL,
+    PLAIN,
+    SORTABLE,
+    FIELD,
+    DOCUMENT,
+    NESTED,
+    NAME,
+    PATTERN,
+    OUTPUT,
+    KIND_COUNT
+};
 enum { ROW_BITS = 7, TYPE_SHIFT = 11, PARAMETERS_MAX = 8 };
 
 static const sql_section *const sections[] = {
@@ -35,8 +54,8 @@ typedef struct signature {
 } signature;
 
 static int kind_named(cnk_text word) {
-    static const char *const others[] = {"same",     "numeric", "fraction", "all",   "plain",
-                                         "sortable", "field",   "pattern",  "output"};
+    static const char *const others[] = {"same",  "numeric",  "fraction", "all",  "plain",   "sortable",
+                                         "field", "document", "nested",   "name", "pattern", "output"};
     int kind = SQL_TYPE_ANY;
     while (kind < KIND_COUNT &&
            !cnk_text_is(word, kind < SAME ? cnk_sql_type_name((sql_type)kind) : others[kind - SAME]))
@@ -119,10 +138,10 @@ static sql_type variable_of(const signature *s, const sql_operand *arguments, si
 /* Returns the distance, or -1 if the argument does not suit. */
 static int fit(int kind, sql_type variable, sql_operand argument, sql_type *ret_to) {
     const sql_type own = own_type_of(argument);
-    *ret_to = kind < SAME       ? (sql_type)kind
-              : kind == FIELD   ? SQL_TYPE_AMOUNT
-              : kind >= PATTERN ? SQL_TYPE_TEXT
-                                : variable;
+    static const sql_type fixed[KIND_COUNT] = {
+        [FIELD] = SQL_TYPE_AMOUNT, [DOCUMENT] = SQL_TYPE_JSON, [NESTED] = SQL_TYPE_ANY,
+        [NAME] = SQL_TYPE_TEXT,    [PATTERN] = SQL_TYPE_TEXT,  [OUTPUT] = SQL_TYPE_TEXT};
+    *ret_to = kind < SAME ? (sql_type)kind : kind >= FIELD ? fixed[kind] : variable;
     switch (kind) {
     case SAME:
     case ALL:
@@ -130,6 +149,12 @@ static int fit(int kind, sql_type variable, sql_operand argument, sql_type *ret_
     case OUTPUT: return 0;
     case PLAIN: return cnk_sql_is_own_key(own) ? 0 : -1;
     case FIELD: return own == SQL_TYPE_ANY || own == SQL_TYPE_AMOUNT ? 0 : -1;
+    case DOCUMENT:
+    case NESTED:
+        if (own == SQL_TYPE_JSON || (kind == NESTED && own == SQL_TYPE_ANY)) return kind == NESTED;
+        return argument.type == SQL_TYPE_LITERAL && cnk_sql_json_is_container(argument.literal) ? 2 + (kind == NESTED)
+                                                                                                : -1;
+    case NAME: return argument.type == SQL_TYPE_LITERAL && !cnk_sql_may_mean_time(argument.literal) ? 20 : -1;
     case PATTERN: return own == SQL_TYPE_TEXT ? cnk_sql_type_distance(argument, own) : -1;
     default: return cnk_sql_type_distance(argument, *ret_to);
     }
@@ -145,7 +170,7 @@ static int try_row(const sql_function *f, const sql_operand *arguments, size_t c
     for (size_t i = 0; i < count; i++) {
         sql_type to;
         const int distance = fit(parameter_at(&s, i), variable, arguments[i], &to);
-        if (distance < 0) return -1;
+        if (distance < 0 || (distance > 0 && f->flags & SQL_EXACT_TYPES)) return -1;
         sum += distance;
         m->arguments[i] = (sql_reading){
             .from = (uint8_t)arguments[i].type, .to = (uint8_t)to, .is_brief = parameter_at(&s, i) == OUTPUT};

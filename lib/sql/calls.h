@@ -7,15 +7,16 @@
 
 enum { SQL_ARGUMENTS_MAX = 100, SQL_CALL_TEXT_BYTES = 96 };
 
-enum {                      /* flags of a row */
-       SQL_AGGREGATE = 1,   /* it takes FILTER and OVER behind its text, and DISTINCT before its only argument */
-       SQL_WINDOW = 2,      /* it needs OVER */
-       SQL_COLLECTS = 4,    /* an aggregate that takes DISTINCT and ORDER BY as further arguments: see sql_match */
-       SQL_CAN_FAIL = 8,    /* some values are an error */
-       SQL_TAKES_NULL = 16, /* `run` also gets NULL. Otherwise a NULL argument makes the result NULL */
-       SQL_INTERNAL = 32,   /* only the writer calls it. Its name begins with a blank, so no statement can */
-       SQL_SHOWS_REAL = 64, /* as a result column, its integer shows as a real */
-       SQL_VOLATILE = 128   /* equal arguments may give another result */
+enum {                        /* flags of a row */
+       SQL_AGGREGATE = 1,     /* it takes FILTER and OVER behind its text, and DISTINCT before its only argument */
+       SQL_WINDOW = 2,        /* it needs OVER */
+       SQL_COLLECTS = 4,      /* an aggregate that takes DISTINCT and ORDER BY as further arguments: see sql_match */
+       SQL_CAN_FAIL = 8,      /* some values are an error */
+       SQL_TAKES_NULL = 16,   /* `run` also gets NULL. Otherwise a NULL argument makes the result NULL */
+       SQL_INTERNAL = 32,     /* only the writer calls it. Its name begins with a blank, so no statement can */
+       SQL_SHOWS_REAL = 64,   /* as a result column, its integer shows as a real */
+       SQL_EXACT_TYPES = 128, /* it takes no argument that would have to be converted */
+       SQL_VOLATILE = 256     /* equal arguments may give another result */
 };
 
 typedef struct sql_call sql_call; /* see call.h */

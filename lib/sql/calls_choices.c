@@ -1,14 +1,26 @@
 /* Functions that choose among values or compare them, whatever their type. */
 #include "sql/call.h"
+#include "sql/times.h"
+
+/* Either side may be the literal, such as '20261224', but only the other can be a time. */
+static void doubt_times(sql_call *c) {
+    const cnk_text a = cnk_sql_text_at(c, 0), b = cnk_sql_text_at(c, 1);
+    if (a.len < 8 || b.len < 8 || (a.p[4] == '-') == (b.p[4] == '-')) return;
+    if (cnk_sql_time_read(a.p[4] == '-' ? a : b, &(sql_spelled_time){0}) &&
+        cnk_sql_may_mean_time(a.p[4] == '-' ? b : a))
+        cnk_sql_warn(c->shared, "A time " SQL_AS_TEXT_WARNING);
+}
 
 /* The variant tells whether one side is a literal. */
 static void compare(sql_call *c) {
+    if (c->variant) doubt_times(c);
     c->result = cnk_sql_integer(cnk_sql_order(c->shared, SQL_TYPE_ANY, c->variant, c->args[0], c->args[1]));
 }
 
 static void equal_literal(sql_call *c) {
     char first[SQL_QUOTE_BYTES], second[SQL_QUOTE_BYTES];
     const int order = cnk_sql_compare(c->shared, SQL_TYPE_ANY, SQL_USE_EQUAL, true, c->args[0], c->args[1]);
+    doubt_times(c);
     if (order == SQL_MIXED && cnk_sql_would_warn(c->shared, SQL_MIXED))
         cnk_sql_warn_of(c->shared, SQL_MIXED, "A comparison is false: %s and %s have different types.",
                         cnk_sql_datum_quote(c->args[0], first), cnk_sql_datum_quote(c->args[1], second));

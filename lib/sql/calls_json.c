@@ -272,6 +272,73 @@ static void object(sql_call *c) {
     cnk_sql_give_text(c);
 }
 
+static void add_part(sql_call *c, const sql_members *m, cnk_text value) {
+    if (c->room.buffer->len > 1) cnk_sql_room_put(&c->room, ',');
+    if (m && m->type == CNK_JSON_OBJECT) cnk_sql_room_add(&c->room, m->name);
+    if (m && m->type == CNK_JSON_OBJECT) cnk_sql_room_put(&c->room, ':');
+    cnk_sql_json_add_compact(&c->room, value);
+}
+
+static bool has_name(sql_call *c, cnk_text object, cnk_text name) {
+    sql_members m;
+    for (cnk_sql_members_open(&m, object); next(c, &m);)
+        if (is_equal(c, m.name, name)) return true;
+    return false;
+}
+
+/* Two objects merge, and the second one's members win. Other values are joined as lists. */
+static void merge_texts(sql_call *c, cnk_text a, cnk_text b) {
+    const bool are_objects = first_of(a) == '{' && first_of(b) == '{';
+    sql_members m;
+    cnk_sql_room_put(&c->room, are_objects ? '{' : '[');
+    for (int i = 0; i < 2; i++) {
+        const cnk_text json = i ? b : a;
+        const bool has_parts = are_objects || first_of(json) == '[';
+        if (!has_parts) add_part(c, NULL, json);
+        for (cnk_sql_members_open(&m, json); has_parts && next(c, &m);)
+            if (i || !are_objects || !has_name(c, b, m.name)) add_part(c, &m, m.value);
+    }
+    cnk_sql_room_put(&c->room, are_objects ? '}' : ']');
+    cnk_sql_give_text(c);
+}
+
+static void merge(sql_call *c) { merge_texts(c, cnk_sql_text_at(c, 0), cnk_sql_text_at(c, 1)); }
+
+/* The variant is the place of the integer. */
+static void append(sql_call *c) {
+    char room[CNK_DIGITS_MAX];
+    const cnk_text number = cnk_digits(cnk_sql_integer_at(c, (size_t)c->variant), room);
+    merge_texts(c, c->variant ? cnk_sql_text_at(c, 0) : number, c->variant ? number : cnk_sql_text_at(c, 1));
+}
+
+/* Fields merge if both are objects or lists, of which one may be spelled as a text. Otherwise they are joined as texts. */
+static void join_fields(sql_call *c) {
+    const sql_reading how = {.from = SQL_TYPE_ANY, .to = SQL_TYPE_TEXT, .cuts = c->shared->is_released};
+    cnk_sql_value v[2] = {c->args[0], c->args[1]};
+    const bool has_json = cnk_sql_datum_type(v[0]) == SQL_TYPE_JSON || cnk_sql_datum_type(v[1]) == SQL_TYPE_JSON;
+    for (size_t i = 0; i < 2; i++)
+        if (!cnk_sql_read_or_fail(c->shared, how, (cnk_text){"", 0}, &v[i], &c->shared->keys[i])) return;
+    if (has_json && cnk_sql_json_is_container(v[0].text) && cnk_sql_json_is_container(v[1].text)) {
+        merge_texts(c, v[0].text, v[1].text);
+        return;
+    }
+    cnk_sql_room_add(&c->room, v[0].text);
+    cnk_sql_room_add(&c->room, v[1].text);
+    cnk_sql_give_text(c);
+}
+
+static void without(sql_call *c) {
+    const cnk_text json = cnk_sql_text_at(c, 0);
+    sql_members m;
+    if (first_of(json) != '{')
+        cnk_sql_reject(c, "only an object has a member to leave out. For a list, write json_remove(x, '$[0]')");
+    cnk_sql_room_put(&c->room, '{');
+    for (cnk_sql_members_open(&m, json); next(c, &m);)
+        if (!cnk_sql_members_at(&m, cnk_sql_text_at(c, 1), &c->room)) add_part(c, &m, m.value);
+    cnk_sql_room_put(&c->room, '}');
+    cnk_sql_give_text(c);
+}
+
 static void array_to_string(sql_call *c) {
     sql_members m;
     bool is_first = true;
@@ -308,6 +375,11 @@ static const sql_function rows[] = {
     {"@>", "json, json -> boolean", containment, 0, FAILS, ORDER " @> '{\"a\":[1]}'", "1", NULL},
     {"<@", "json, json -> boolean", containment, 1, FAILS, "'[1]' <@ '[1,2]'", "1", NULL},
     {"? jsonb_exists", "json, text -> boolean", has_key, 0, 0, "jsonb_exists(" ORDER ", 'a')", "1", NULL},
+    {"||", "document, document -> json", merge, 0, 0, "json_object('a', 1, 'b', 1) || '{\"a\":2}'", "{\"b\":1,\"a\":2}", NULL},
+    {"||", "json, integer -> json", append, 1, SQL_EXACT_TYPES, "ARRAY[7] || 8", "[7,8]", NULL},
+    {"||", "integer, json -> json", append, 0, SQL_EXACT_TYPES, "6 || ARRAY[7]", "[6,7]", NULL},
+    {"||", "nested, nested -> text", join_fields, 0, 0, "x || x", "44", NULL},
+    {"-", "json, name -> json", without, 0, FAILS, "json_object('a', 1, 'b', 2) - 'a'", "{\"b\":2}", NULL},
     {"json_extract", "json, text, text* -> any", extract, 0, FAILS, "json_extract(" ORDER ", '$.a[0]')", "1", NULL},
     {"json_extract_path jsonb_extract_path", "json, text, text* -> json", extract_path, AS_JSON, 0, "json_extract_path(" ORDER ", 'a', '1')", "\"b\"", NULL},
     {"json_extract_path_text jsonb_extract_path_text", "json, text, text* -> text", extract_path, AS_TEXT, 0, "json_extract_path_text(" ORDER ", 'a', '1')", "b", NULL},

@@ -208,7 +208,8 @@ static const sql_function rows[] = {
     {"regexp_like", "text, text, text? -> boolean", is_found, 0, FAILS, "regexp_like('Hello', '^h', 'i')", "1", NULL},
     {"regexp_count", "text, text -> integer", count_matches, 0, FAILS, "regexp_count('a1b22', '[0-9]+')", "2", NULL},
     {"regexp_substr", "text, text -> text", whole_match, 0, FAILS, "regexp_substr('a1b22', '[0-9]{2}')", "22", NULL},
-    {"substring", "text, pattern -> text", first_group, 0, FAILS, "substring('id=42' FROM '=([0-9]+)')", "42", NULL},
+    {"substring", "text, pattern -> text", first_group, 0, FAILS, "substring('id=42', '[0-9]+')", "42", NULL},
+    {" substring", "text, pattern -> text", first_group, 0, FAILS, "substring('id=42' FROM '=([0-9]+)')", "42", NULL},
     {"regexp_match", "text, text, text? -> json", all_groups, 0, FAILS, "regexp_match('a=1', '(.)=(.)')", "[\"a\",\"1\"]", NULL},
     {"regexp_replace", "text, text, text, text? -> text", replace_matches, 0, FAILS, "regexp_replace('a1b22', '[0-9]+', '#', 'g')", "a#b#", NULL},
 };

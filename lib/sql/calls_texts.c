@@ -50,15 +50,17 @@ static void length(sql_call *c) {
     c->result = cnk_sql_integer(c->variant ? c->variant * (int64_t)text.len : length_of(c, text));
 }
 
-/* In the released dialect a negative start counts from the end, and a negative length goes back from the start. */
+/* In the released dialect a negative start counts from the end, and a negative length goes back from the start.
+ * The variant is PostgreSQL's own syntax, which always has its meaning. */
 static void substring(sql_call *c) {
     cnk_text text = cnk_sql_text_at(c, 0);
     int64_t start = count_at(c, 1), count = c->count > 2 ? count_at(c, 2) : INT64_MAX / 2;
-    if (count < 0 && !c->shared->is_released) {
+    const bool is_released = c->shared->is_released && !c->variant;
+    if (count < 0 && !is_released) {
         cnk_sql_reject(c, "the length of a substring cannot be negative. Write greatest(n, 0)");
         return;
     }
-    if (start < 0 && c->shared->is_released) start += length_of(c, text) + 1;
+    if (start < 0 && is_released) start += length_of(c, text) + 1;
     const int64_t from = count < 0 ? start + count : start, to = count < 0 ? start : start + count;
     text.len = prefix_of(c, text, to - 1);
     give_part(c, cnk_sql_behind(text, prefix_of(c, text, from - 1)));
@@ -320,6 +322,8 @@ static const sql_function rows[] = {
     {"initcap", "text -> text", change_case, CAPITALS, 0, "initcap('new YORK')", "New York", NULL},
     {"substr substring", "text, integer, integer? -> text", substring, 0, FAILS, "substr('hello', 2, 3)", "ell", NULL},
     {"substr substring", "bytes, integer, integer? -> bytes", substring, 0, FAILS, "hex(substr(x'00ff', 2))", "FF", NULL},
+    {" substring", "text, integer, integer? -> text", substring, 1, FAILS, "substring('hello' FROM 2 FOR 3)", "ell", NULL},
+    {" substring", "bytes, integer, integer? -> bytes", substring, 1, FAILS, "hex(substring(x'00ff' FROM 2))", "FF", NULL},
     {"left", "text, integer -> text", side, 0, 0, "left('hello', 2)", "he", NULL},
     {"right", "text, integer -> text", side, 1, 0, "right('hello', 2)", "lo", NULL},
     {"strpos instr", "text, text -> integer", position, 0, 0, "strpos('hello', 'l')", "3", NULL},

@@ -148,6 +148,20 @@ static void combine(sql_call *c) {
         combine_times(c, v, sign_of(c));
 }
 
+/* Subtracts part by part. A month that is borrowed has the days of the earlier time's month. */
+static void age(sql_call *c) {
+    const int64_t a = c->count > 1 ? cnk_sql_integer_at(c, 0) : cnk_sql_floor(c->budget->now_ms * 1000, SQL_DAY);
+    const int64_t b = cnk_sql_integer_at(c, c->count > 1);
+    const sql_calendar to = cnk_sql_calendar_of(a < b ? b : a), from = cnk_sql_calendar_of(a < b ? a : b);
+    sql_interval i = {(to.year - from.year) * 12 + to.month - from.month, to.day - from.day, to.clock - from.clock};
+    if (i.clock < 0) i = (sql_interval){i.months, i.days - 1, i.clock + SQL_DAY};
+    if (i.days < 0) {
+        i.days += cnk_date_days(from.year, from.month + 1, 1) - cnk_date_days(from.year, from.month, 1);
+        i.months--;
+    }
+    give_interval(c, cnk_sql_interval_add((sql_interval){0}, i, a < b ? -1 : 1));
+}
+
 /* The variant has 1 for hours that become days, and 2 for days that become months. All parts get the same sign. */
 static void justify(sql_call *c) {
     sql_interval i = interval_at(c, 0);
@@ -170,14 +184,23 @@ static bool is_clear_zone(sql_call *c, cnk_text name) {
            cnk_sql_reject(c, "this zone's summer time is ambiguous. Write a name like 'Europe/Berlin'");
 }
 
-static void load_zone(sql_call *c, cnk_text name, struct sql_kept_zone *kept) {
+static bool find_zone(sql_call *c, cnk_text name, cnk_arena *arena, const time_zone **ret) {
+    char quoted[SQL_QUOTE_BYTES];
     chronik_error why = CHRONIK_ERROR_INIT;
-    const time_zone *zone;
+    const int rc = cnk_zone_load(name, arena, &why, ret);
+    if (rc != CHRONIK_EINVAL) return cnk_sql_accept(c->budget, rc, &why);
+    return cnk_sql_reject(c,
+                          "there is no zone %s. Write a name with its capitals, like 'America/Los_Angeles'. Names need "
+                          "the package tzdata on the broker",
+                          cnk_sql_datum_quote(cnk_sql_string(name), quoted));
+}
+
+static void load_zone(sql_call *c, cnk_text name, struct sql_kept_zone *kept) {
+    const time_zone *zone = NULL;
     cnk_arena arena;
     cnk_arena_init(&arena, 0, 0);
     const cnk_text known = cnk_sql_is_among(name, "utc gmt z") ? cnk_text_of("UTC") : name;
-    if (cnk_sql_work(c->budget, ZONE_LOAD_NS) &&
-        cnk_sql_accept(c->budget, cnk_zone_load(known, &arena, &why, &zone), &why)) {
+    if (cnk_sql_work(c->budget, ZONE_LOAD_NS) && find_zone(c, known, &arena, &zone)) {
         const size_t size = sizeof *zone + zone->count * sizeof *zone->periods;
         cnk_sql_release(c->budget, kept->zone);
         kept->zone = cnk_sql_resize(c->budget, NULL, size);
@@ -466,6 +489,7 @@ static const sql_function rows[] = {
     {"make_timestamp", "integer, integer, integer, integer, integer, float -> timestamp", make_time, 3, FAILS, "make_timestamp(2026, 12, 24, 18, 30, 0)", "2026-12-24T18:30:00", NULL},
     {"make_timestamptz", "integer, integer, integer, integer, integer, float, text? -> timestamptz", make_time, 3, FAILS, "make_timestamptz(2026, 12, 24, 18, 30, 0)", "2026-12-24T18:30:00Z", NULL},
     {"make_interval", "integer?, integer?, integer?, integer?, integer?, integer?, float? -> interval", make_interval, 0, FAILS, "make_interval(1, 2, 0, 3)", "1 year 2 mons 3 days", NULL},
+    {"age", "timestamptz, timestamptz? -> interval", age, 0, 0, "age(" DATE ", '2000-01-31')", "26 years 10 mons 24 days", NULL},
     {"justify_hours", "interval -> interval", justify, 1, FAILS, "justify_hours('26h')", "1 day 02:00:00", NULL},
     {"justify_days", "interval -> interval", justify, 2, FAILS, "justify_days('35 days')", "1 mon 5 days", NULL},
     {"justify_interval", "interval -> interval", justify, 3, FAILS, "justify_interval('1 mon -1h')", "29 days 23:00:00", NULL},

@@ -116,7 +116,7 @@ const char *cnk_sql_table_type(const sql_table *t, size_t column) {
     case 1 << CNK_SQL_INTEGER | 1 << CNK_SQL_REAL:
     case 1 << CNK_SQL_REAL: return "real";
     case 1 << CNK_SQL_TEXT: return "text";
-    case SQL_SEEN_JSON: return "json";
+    case 1 << CNK_SQL_BLOB: return "json";
     default: return "any";
     }
 }

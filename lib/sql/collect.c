@@ -74,6 +74,7 @@ static void remove_row(const sql_call *c, collection *s) {
 
 /* ---- sorting -------------------------------------------------------------------------------------------------------- */
 
+/* Rows without keys have the order of their arrival. */
 static int compare_rows(sql_budget *b, const collection *s, const uint8_t *left, const uint8_t *right) {
     for (size_t i = 0; i < s->key_count; i++) {
         const char letter = s->letters[i + 1];
@@ -85,7 +86,7 @@ static int compare_rows(sql_budget *b, const collection *s, const uint8_t *left,
         const bool has_null = x.type == CNK_SQL_NULL || y.type == CNK_SQL_NULL;
         if (order) return (has_null ? letter >= 'a' : (letter | 32) == 'd') ? -order : order;
     }
-    return 0;
+    return s->key_count > 0 || !cnk_sql_work(b, 5) ? 0 : left < right ? -1 : 1;
 }
 
 /* Stable, and it obeys the deadline. */
@@ -101,12 +102,23 @@ static void sort_rows(sql_budget *b, const collection *s, const uint8_t **rows, 
 
 /* ---- results -------------------------------------------------------------------------------------------------------- */
 
+/* Keeps the first of equal rows, and returns their count. SQLite's own aggregates then go back to the order of arrival. */
+static size_t keep_distinct(sql_call *c, const collection *s, const uint8_t **rows) {
+    size_t count = 0;
+    for (size_t i = 0; i < s->count && cnk_sql_ok(c->budget); i++)
+        if (i == 0 || compare_rows(c->budget, s, rows[count - 1], rows[i]) != 0) rows[count++] = rows[i];
+    if (s->key_count == 1 && (c->variant == GROUP_CONCAT || c->variant == GROUP_ARRAY))
+        sort_rows(c->budget, &(collection){0}, rows, count, rows + s->count);
+    return count;
+}
+
 static void join_rows(sql_call *c, const collection *s, const uint8_t **rows) {
+    const size_t count = s->letters[0] == 'u' ? keep_distinct(c, s, rows) : s->count;
     const bool is_text = c->variant <= GROUP_CONCAT, is_object = c->variant >= OBJECT;
     if (s->count == 0 && c->variant != GROUP_ARRAY && c->variant != GROUP_OBJECT) return;
     if (!is_text) cnk_sql_room_put(&c->room, is_object ? '{' : '[');
-    for (size_t i = 0; i < s->count && cnk_sql_ok(c->budget); i++) {
-        if (i > 0 && s->letters[0] == 'u' && compare_rows(c->budget, s, rows[i - 1], rows[i]) == 0) continue;
+    for (size_t i = 0; i < count && cnk_sql_ok(c->budget); i++) {
+
         const cnk_sql_value first = value_at(rows[i], s->key_count);
         const cnk_sql_value second = value_count(c) > 1 ? value_at(rows[i], s->key_count + 1) : cnk_sql_text(",", 1);
         if (i > 0 && is_text && second.type >= CNK_SQL_TEXT) cnk_sql_room_add(&c->room, second.text);
@@ -137,6 +149,9 @@ static size_t mode_of(sql_call *c, const collection *s, const uint8_t **rows) {
 static void pick_row(sql_call *c, const collection *s, const uint8_t **rows) {
     if (s->count == 0) return;
     const cnk_sql_value least = value_at(rows[0], 0), greatest = value_at(rows[s->count - 1], 0);
+    for (size_t i = 1; c->variant == DISCRETE && greatest.type == CNK_SQL_TEXT && i < s->count && cnk_sql_ok(c->budget);
+         i++)
+        (void)cnk_sql_order(c->shared, SQL_TYPE_ANY, false, value_at(rows[i - 1], 1), value_at(rows[i], 1));
     if (cnk_sql_key_kind(&least) != cnk_sql_key_kind(&greatest))
         (void)cnk_sql_order(c->shared, SQL_TYPE_ANY, false, value_at(rows[0], 1), value_at(rows[s->count - 1], 1));
     const size_t rank = c->variant == MODE ? mode_of(c, s, rows) + 1 : (size_t)ceil(s->fraction * (double)s->count);

@@ -125,6 +125,18 @@ INLINE cnk_text string_of(sql_fields *f, const uint8_t *begin, const uint8_t *en
     return escaped ? unescape(f, text) : text;
 }
 
+enum { DOUBLE_DIGITS = 17 };
+
+/* Zeros at either end do not count. */
+static bool is_too_long(cnk_text number) {
+    size_t digits = 0;
+    for (size_t i = 0; i < number.len && (number.p[i] | 32) != 'e'; i++) {
+        digits += number.p[i] > '0' || (number.p[i] == '0' && digits > 0);
+        if (number.p[i] > '0' && digits > DOUBLE_DIGITS) return true;
+    }
+    return false;
+}
+
 static void keep(sql_fields *f, sql_field *field, const uint8_t *begin, const uint8_t *end, bool escaped) {
     if (!field->value || field->found) return;
     field->found = true;
@@ -135,6 +147,7 @@ static void keep(sql_fields *f, sql_field *field, const uint8_t *begin, const ui
     } else if (*begin <= '9') {
         *v = cnk_sql_value_of_number(json);
         if (v->type == CNK_SQL_TEXT && f->is_typed) v->type = CNK_SQL_BLOB;
+        if (json.len > DOUBLE_DIGITS && v->type == CNK_SQL_REAL && f->is_typed) field->was_rounded |= is_too_long(json);
     } else if (*begin != 'n' && f->is_typed) {
         *v = (cnk_sql_value){.type = CNK_SQL_BLOB, .text = json};
     } else if (*begin != 'n') {

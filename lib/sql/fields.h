@@ -13,6 +13,7 @@ typedef struct sql_field {
     bool has_members;     /* that are wanted */
     bool is_known;        /* so it is no news */
     bool found;           /* in the last value, also as null */
+    bool was_rounded;     /* some number had more digits than any double needs */
     struct sql_field *next, *next_in_bucket;
 } sql_field;
 

@@ -32,7 +32,9 @@ static sql_outcome key_of_number(sql_use use, cnk_sql_value *v, sql_room *room) 
         return SQL_READ;
     const double real = cnk_sql_real_of(v);
     if (real < 0 && (use == SQL_USE_ORDER || (v->type == CNK_SQL_REAL && isinf(real)))) {
-        const bool is_rounded = v->type == CNK_SQL_BLOB;
+        const cnk_sql_value nearest = cnk_sql_real(real);
+        const bool is_rounded = v->type == CNK_SQL_BLOB && !(cnk_sql_decimal_of(&nearest, &d) &&
+                                                             cnk_text_equal(cnk_sql_decimal_text(d, 0, text), v->text));
         *v = cnk_sql_real(real < -0x1p63 ? real : nextafter(real, -INFINITY));
         return is_rounded ? SQL_ROUNDED : SQL_READ;
     }

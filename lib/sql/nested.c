@@ -18,6 +18,11 @@ bool cnk_sql_json_is_valid(cnk_text text) {
     return type == CNK_JSON_END;
 }
 
+bool cnk_sql_json_is_container(cnk_text text) {
+    text = cnk_sql_trimmed(text);
+    return text.len > 0 && (text.p[0] == '{' || text.p[0] == '[') && cnk_sql_json_is_valid(text);
+}
+
 /* ---- parts ---------------------------------------------------------------------------------------------------------- */
 
 void cnk_sql_members_open(sql_members *m, cnk_text json) {

@@ -6,6 +6,8 @@
 #include "sql/datum.h"
 
 bool cnk_sql_json_is_valid(cnk_text text);
+/* Returns whether the text is a valid object or list. */
+bool cnk_sql_json_is_container(cnk_text text);
 
 /* Walks over the members of an object or the elements of a list. Other values have none. */
 typedef struct sql_members {

@@ -165,6 +165,7 @@ static void parse_position(sql_parser *p, sql_expr *call) {
 
 static void parse_substring(sql_parser *p, sql_expr *call) {
     parse_arguments(p, call);
+    call->is_new_form = cnk_sql_sees(p, "FROM") || cnk_sql_sees(p, "FOR");
     if (cnk_sql_take(p, "FROM"))
         cnk_sql_expr_add(p->tree, call, cnk_sql_parse_expr(p));
     else if (cnk_sql_sees(p, "FOR"))

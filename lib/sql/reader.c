@@ -2,6 +2,7 @@
 #include "sql/fields.h"
 #include "sql/grid.h"
 #include "sql/guess.h"
+#include "sql/reading.h"
 #include "sql/ways.h"
 
 typedef struct way {
@@ -111,8 +112,10 @@ static int read_fields(cnk_sql_reader *r, const cnk_record *record) {
     if (!r->has_fields && !may_have_news(r->scan->table, record)) return 0;
     const int rc = cnk_sql_fields_read(&r->fields, (cnk_text){(const char *)record->value, (size_t)record->value_len});
     r->piece.not_json += rc == 0 && record->value && r->has_fields;
-    for (const sql_field *f = r->fields.first; f; f = f->next)
+    for (const sql_field *f = r->fields.first; f; f = f->next) {
         if (f->found) r->piece.seen[f->value - r->row] |= cnk_sql_traits_of(f->value);
+        if (f->was_rounded) r->piece.outcomes[f->value - r->row] |= 1 << SQL_ROUNDED;
+    }
     return rc;
 }
 

@@ -109,7 +109,7 @@ static bool read_instant(reader *r, int64_t *ret) {
         *ret = r->value.integer;
         return true;
     }
-    if (r->source == SQL_TYPE_TEXT && cnk_sql_time_read(r->value.text, &t)) {
+    if (r->source == SQL_TYPE_TEXT && cnk_sql_time_read_leniently(r->value.text, &t)) {
         const bool is_text = r->how.from == SQL_TYPE_TEXT || r->how.from == SQL_TYPE_LITERAL;
         const bool is_local = is_text && r->how.to != SQL_TYPE_TIMESTAMPTZ && r->how.to != SQL_TYPE_MILLIS;
         *ret = is_local && r->how.to == SQL_TYPE_DATE ? t.date : cnk_sql_time_local(&t) - (is_local ? 0 : t.offset);
@@ -186,7 +186,7 @@ static cnk_text number_text(const reader *r, char room[SQL_NUMBER_BYTES]) {
 
 static sql_outcome spell(reader *r, bool as_iso) {
     char room[SQL_NUMBER_BYTES];
-    if (r->source == SQL_TYPE_BOOLEAN) {
+    if (r->source == SQL_TYPE_BOOLEAN && !r->how.cuts) {
         const cnk_text word = cnk_sql_datum_boolean(r->value.integer).text;
         return give(r, cnk_sql_text(word.p, r->how.is_brief ? 1 : word.len));
     }
@@ -200,7 +200,7 @@ static sql_outcome spell(reader *r, bool as_iso) {
 }
 
 static sql_outcome as_text(reader *r) {
-    if (r->how.use == SQL_USE_ORDER && r->source != SQL_TYPE_TEXT) return SQL_UNREADABLE;
+    if (r->how.use == SQL_USE_ORDER && r->source != SQL_TYPE_TEXT && r->source != SQL_TYPE_DATE) return SQL_UNREADABLE;
     const sql_outcome outcome = spell(r, false);
     if (r->how.length > 0) r->value.text.len = cnk_sql_prefix_bytes(r->value.text, r->how.length);
     return outcome;
@@ -239,7 +239,11 @@ static sql_outcome as_amount(reader *r) {
 }
 
 /* Beside a literal that can only be text, a value must be one. */
-static sql_outcome as_literal(reader *r) { return r->source == SQL_TYPE_TEXT ? SQL_READ : SQL_UNREADABLE; }
+static sql_outcome as_literal(reader *r) {
+    return r->source != SQL_TYPE_TEXT                  ? SQL_UNREADABLE
+           : r->how.doubts_times && is_time(&r->value) ? SQL_AS_TEXT
+                                                       : SQL_READ;
+}
 
 /* ---- the steps ------------------------------------------------------------------------------------------------------ */
 
@@ -297,8 +301,9 @@ static inline bool is_ready(sql_reading how, const cnk_sql_value *v) {
     if (v->type == CNK_SQL_NULL) return true;
     if (how.from != SQL_TYPE_ANY || is_cast(how)) return false;
     if (v->type == CNK_SQL_TEXT)
-        return how.to == SQL_TYPE_LITERAL || ((how.to == SQL_TYPE_TEXT || how.to == SQL_TYPE_ANY) &&
-                                              !(makes_key(how) && cnk_sql_may_be_time(v->text)));
+        return (how.to == SQL_TYPE_LITERAL && !(how.doubts_times && v->text.len > 4 && v->text.p[4] == '-')) ||
+               ((how.to == SQL_TYPE_TEXT || how.to == SQL_TYPE_ANY) &&
+                !(makes_key(how) && cnk_sql_may_be_time(v->text)));
     return (v->type == CNK_SQL_INTEGER || (v->type == CNK_SQL_REAL && fabs(v->real) < 0x1p63)) &&
            ((how.to >= SQL_TYPE_NUMBER && how.to <= SQL_TYPE_FLOAT) || is_dynamic(how.to));
 }
@@ -323,7 +328,7 @@ __attribute__((noinline)) static sql_outcome read_in_steps(sql_budget *b, sql_re
     sql_outcome outcome = take_step(&r, convert);
     if (outcome != SQL_UNREADABLE && makes_key(how)) {
         if (how.to == SQL_TYPE_JSON) (void)take_step(&r, unwrap);
-        if (take_step(&r, make_key) == SQL_ROUNDED) outcome = SQL_ROUNDED;
+        if (take_step(&r, make_key) == SQL_ROUNDED) outcome = how.from == how.to ? SQL_UNREADABLE : SQL_ROUNDED;
     }
     if (r.room.has_failed) return SQL_NO_MEMORY;
     if (outcome == SQL_UNREADABLE && how.use != SQL_USE_TRY && how.use != SQL_USE_EQUAL) return outcome;

@@ -13,7 +13,7 @@ static const struct {
     const char *names, *remedy;
 } remedies[] = {
     {"printf format format_number", "concat(a, b), lpad(x, 5, '0') or to_char(x, 'FM990.00')"},
-    {"age datediff date_diff timestampdiff timediff", "a - b, or extract(epoch FROM a - b) for seconds"},
+    {"datediff date_diff timestampdiff timediff", "a - b, or extract(epoch FROM a - b) for seconds"},
     {"dateadd date_add date_sub timestampadd add_months", "x + INTERVAL '1 day'"},
     {"year month day dayofmonth dayofweek hour minute second week quarter datepart",
      "extract(year FROM x), with the part that you need"},
@@ -46,6 +46,9 @@ static const struct {
     {"json_patch json_set json_insert json_replace jsonb_set", "json_object('a', x, 'b', y), or json_remove(x, '$.a')"},
     {"explode flatten json_array_elements jsonb_array_elements jsonb_array_elements_text",
      "FROM t, unnest(t.items) AS item"},
+    {"jsonb_object_keys json_object_keys jsonb_each jsonb_each_text json_each_text",
+     "FROM t, json_each(t.x) e, and then e.key and e.value"},
+    {"regexp_split_to_table string_to_table", "unnest(string_to_array(x, ','))"},
     {"size", "cardinality(x)"},
     {"rand", "random()"},
 };

@@ -114,7 +114,8 @@ static void on_function(sqlite3_context *to, int argc, sqlite3_value **argv) {
 
 int64_t cnk_sql_reading_code(sql_reading how) {
     return how.from | how.to << 5 | how.use << 10 | how.is_brief << 13 | how.has_scale << 14 |
-           (int64_t)(uint16_t)how.scale << 15 | (int64_t)how.length << 31 | (int64_t)how.cuts << 47;
+           (int64_t)(uint16_t)how.scale << 15 | (int64_t)how.length << 31 | (int64_t)how.cuts << 47 |
+           (int64_t)how.doubts_times << 48;
 }
 
 static sql_reading reading_of(uint64_t code) {
@@ -123,6 +124,7 @@ static sql_reading reading_of(uint64_t code) {
                          .use = code >> 10 & 7,
                          .is_brief = code >> 13 & 1,
                          .cuts = code >> 47 & 1,
+                         .doubts_times = code >> 48 & 1,
                          .has_scale = code >> 14 & 1,
                          .scale = (int16_t)(code >> 15),
                          .length = (uint16_t)(code >> 31)};
@@ -131,6 +133,7 @@ static sql_reading reading_of(uint64_t code) {
 /* SQLite keeps the data of a constant argument for each place of a call. Here that is the first value of a sort. */
 typedef struct first_value {
     sql_type kind;
+    int digits; /* of the first text that is a number */
     char quoted[SQL_QUOTE_BYTES];
 } first_value;
 
@@ -140,8 +143,12 @@ static void check_kind(sql_runtime *r, sqlite3_context *to, cnk_text name, cnk_s
     char quoted[SQL_QUOTE_BYTES];
     if (first && first->kind != cnk_sql_key_kind(key))
         cnk_sql_refuse_mixed(&r->shared, name, first->quoted, cnk_sql_datum_quote(value, quoted));
+    const int digits = value.type == CNK_SQL_TEXT ? cnk_sql_whole_digits(value.text) : 0;
+    if (first) cnk_sql_doubt_numerals(&r->shared, first->digits, digits);
+    if (first && !first->digits) first->digits = digits;
     if (first || (first = sqlite3_malloc(sizeof *first)) == NULL) return;
     first->kind = cnk_sql_key_kind(key);
+    first->digits = digits;
     cnk_sql_datum_quote(value, first->quoted);
     sqlite3_set_auxdata(to, 1, first, sqlite3_free);
 }

@@ -12,7 +12,7 @@ static unsigned type_bit(cnk_json_type type, cnk_text text) {
     case CNK_JSON_NUMBER: return 1u << cnk_sql_value_of_number(text).type;
     case CNK_JSON_TRUE:
     case CNK_JSON_FALSE: return 1 << CNK_SQL_INTEGER;
-    default: return SQL_SEEN_JSON;
+    default: return 1 << CNK_SQL_BLOB;
     }
 }
 

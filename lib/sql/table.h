@@ -23,12 +23,19 @@ enum { /* places in a row */
 };
 
 /* The traits of a field's values are a bit for each cnk_sql_type, and these. */
-enum { SQL_SEEN_JSON = 1 << (CNK_SQL_BLOB + 1), SQL_SEEN_TIME = 2 * SQL_SEEN_JSON, SQL_SEEN_DATE = 2 * SQL_SEEN_TIME };
+enum {
+    SQL_SEEN_NUMERAL = 1 << (CNK_SQL_BLOB + 1),
+    SQL_SEEN_TIME = 2 * SQL_SEEN_NUMERAL,
+    SQL_SEEN_DATE = 2 * SQL_SEEN_TIME
+};
 
 /* Returns the traits of one value. A text that only looks like a time counts as one. */
 static inline uint8_t cnk_sql_traits_of(const cnk_sql_value *v) {
     const bool is_time = v->type == CNK_SQL_TEXT && v->text.len >= 10 && v->text.p[4] == '-' && v->text.p[7] == '-';
-    return (uint8_t)(1 << v->type | (!is_time ? 0 : v->text.len > 10 ? SQL_SEEN_TIME : SQL_SEEN_DATE));
+    const bool is_numeral = v->type == CNK_SQL_TEXT && cnk_sql_whole_digits(v->text) != 0;
+    return (uint8_t)(1 << v->type | (!is_time           ? is_numeral * SQL_SEEN_NUMERAL
+                                     : v->text.len > 10 ? SQL_SEEN_TIME
+                                                        : SQL_SEEN_DATE));
 }
 
 /* What the records have told about one name. It holds for all runs of the statement. */

@@ -2,6 +2,7 @@
 #include "sql/times.h"
 
 #include <math.h>
+#include <stdio.h>
 
 #include "base/ascii.h"
 #include "search/date.h"
@@ -10,6 +11,8 @@
 
 #define TIME_MIN (INT64_C(-719162) * SQL_DAY)
 #define TIME_END (INT64_C(2932897) * SQL_DAY)
+
+static const char usual_form[] = "0000-00-00T00:00:00";
 
 bool cnk_sql_time_is_valid(int64_t time) { return time >= TIME_MIN && time < TIME_END; }
 
@@ -82,18 +85,18 @@ static int64_t pair_at(const char *p) { return (p[0] - '0') * 10 + (p[1] - '0');
 
 /* Reads the spelling that nearly all records have, without a branch for each digit. */
 static bool read_usual(cnk_text text, sql_spelled_time *t) {
-    static const char form[] = "0000-00-00T00:00:00";
     const char *p = text.p;
     unsigned wrong = 0;
-    if (text.len < sizeof form - 1) return false;
+    if (text.len < sizeof usual_form - 1) return false;
 #pragma GCC unroll 19
-    for (size_t i = 0; i < sizeof form - 1; i++) wrong |= (uint8_t)(p[i] - form[i]) > (form[i] == '0' ? 9 : 0);
+    for (size_t i = 0; i < sizeof usual_form - 1; i++)
+        wrong |= (uint8_t)(p[i] - usual_form[i]) > (usual_form[i] == '0' ? 9 : 0);
     if (wrong || pair_at(p + 11) > 23 || pair_at(p + 14) > 59 || pair_at(p + 17) > 59 ||
         !cnk_sql_date_make(pair_at(p) * 100 + pair_at(p + 2), pair_at(p + 5), pair_at(p + 8), &t->date))
         return false;
     t->local = t->date + pair_at(p + 11) * SQL_HOUR + pair_at(p + 14) * SQL_MINUTE + pair_at(p + 17) * SQL_SECOND;
     t->has_clock = t->is_regular = true;
-    text = cnk_sql_behind(text, sizeof form - 1);
+    text = cnk_sql_behind(text, sizeof usual_form - 1);
     if (take(&text, '.')) t->fraction = take_digits(&text);
     return text.len == 0 || (text.len == 1 && text.p[0] == 'Z') || read_offset(text, &t->offset);
 }
@@ -113,6 +116,36 @@ bool cnk_sql_time_read(cnk_text text, sql_spelled_time *ret) {
         return false;
     *ret = t;
     return true;
+}
+
+/* The result has no fraction, since that would point into the copy. */
+bool cnk_sql_time_read_leniently(cnk_text text, sql_spelled_time *ret) {
+    char copy[40];
+    if (cnk_sql_time_read(text, ret)) return true;
+    text = cnk_sql_trimmed(text);
+    if (cnk_sql_is_among(text, "epoch")) return cnk_sql_time_read(cnk_text_of("1970-01-01"), ret);
+    if (text.len < 8 || text.len + 3 > sizeof copy || memchr(text.p, '.', text.len) || memchr(text.p, ',', text.len))
+        return false;
+    if (text.len == 8 && text.p[4] != '/')
+        snprintf(copy, sizeof copy, "%.4s-%.2s-%.2s", text.p, text.p + 4, text.p + 6);
+    else
+        snprintf(copy, sizeof copy, "%.*s", (int)text.len, text.p);
+    for (char *p = copy; (p = strchr(p, '/')) != NULL;) *p = '-';
+    return cnk_sql_time_read(cnk_text_of(copy), ret);
+}
+
+bool cnk_sql_begins_time(cnk_text text) {
+    for (size_t i = 0; i < text.len; i++)
+        if (i >= sizeof usual_form - 1 || (usual_form[i] == '0' ? !isdigit(text.p[i]) : text.p[i] != usual_form[i]))
+            return false;
+    return true;
+}
+
+bool cnk_sql_may_mean_time(cnk_text text) {
+    size_t digits = 0;
+    for (size_t i = 0; i < text.len; i++) digits += isdigit(text.p[i]);
+    return digits >= 4 ? !cnk_sql_begins_time(text)
+                       : cnk_sql_is_among(text, "now today yesterday tomorrow epoch infinity -infinity");
 }
 
 int64_t cnk_sql_time_local(const sql_spelled_time *t) {

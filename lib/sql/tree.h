@@ -58,7 +58,7 @@ struct sql_expr {
     uint16_t height;
     bool is_distinct;     /* CALL */
     bool is_within_group; /* CALL: `order` has the values to aggregate */
-    bool is_new_form;     /* CAST: it is written in a way that SQLite lacks */
+    bool is_new_form;     /* CAST, substring(): it is written in a way that SQLite lacks */
     bool asks_truth;      /* INFIX: IS TRUE or IS FALSE, perhaps with NOT */
     bool is_trying;       /* CAST: TRY_CAST */
     bool is_descending;   /* ORDER */

@@ -110,7 +110,7 @@ static const char *name_in_table(const sql_expr *e) {
         {"LIKE", " like"}, {"ILIKE", " ilike"}, {"SIMILAR TO", " similar"}, {"GLOB", " glob"}, {"[]", " subscript"}};
     for (size_t i = 0; e->kind == EXPR_INFIX && i < sizeof forms / sizeof *forms; i++)
         if (strcmp(e->name, forms[i][0]) == 0) return forms[i][1];
-    return e->name;
+    return e->is_new_form && cnk_sql_is_among(cnk_text_of(e->name), "substring") ? " substring" : e->name;
 }
 
 /* A field that has a fraction in any record is a decimal in all, so that 7 / 2 does not depend on how 7 is spelled. */
@@ -151,7 +151,7 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     const bool is_named = flags >= 0;
     const sql_typing inside = inside_of(in, e, is_named ? (unsigned)flags : 0);
     sql_exprs args = {0};
-    if (e->kind == EXPR_CALL && name[0] == ' ') return cnk_sql_refuse_typed(t, e->at, "no such function");
+    if (e->kind == EXPR_CALL && e->name[0] == ' ') return cnk_sql_refuse_typed(t, e->at, "no such function");
     if (is_named && !check_clauses(in, e, (unsigned)flags)) return cnk_sql_expr(t, EXPR_NULL, e->at, "");
     if (e->is_within_group) cnk_sql_exprs_add(t, &args, cnk_sql_type_expr(&inside, e->order.at[0]->args.at[0]));
     for (size_t i = 0; i < e->args.count; i++) cnk_sql_exprs_add(t, &args, cnk_sql_type_expr(&inside, e->args.at[i]));

@@ -17,16 +17,18 @@ static bool find(sql_tree *t, const sql_expr *left, const sql_expr *right, sql_u
                           cnk_sql_type_name(left->type), cnk_sql_type_name(right->type));
 }
 
-static bool is_plain_text(sql_tree *t, const sql_expr *e) {
-    if (e->type != SQL_TYPE_LITERAL) return cnk_sql_assume_without(t, e, SQL_NOT_PLAIN_TEXT);
+/* Dates, and numerals that are ordered, may need a warning. */
+static bool is_plain_text(sql_tree *t, const sql_expr *e, sql_use use) {
+    const unsigned doubtful = SQL_SEEN_DATE | (use == SQL_USE_ORDER ? SQL_SEEN_NUMERAL : 0);
+    if (e->type != SQL_TYPE_LITERAL) return cnk_sql_assume_without(t, e, SQL_NOT_PLAIN_TEXT | doubtful);
     return cnk_sql_reads_as_number(e->value.text); /* so no search can skip a record that refutes the guess */
 }
 
 /* Where only the values can tell how they compare, the records may have shown that all are plain texts, or all numbers. */
-static bool compare_plainly(sql_tree *t, const sql_expr *a, const sql_expr *b) {
+static bool compare_plainly(sql_tree *t, const sql_expr *a, const sql_expr *b, sql_use use) {
     if (a->type != SQL_TYPE_LITERAL && b->type != SQL_TYPE_LITERAL && cnk_sql_assume_without(t, a, SQL_NOT_NUMBER))
         return cnk_sql_assume_without(t, b, SQL_NOT_NUMBER);
-    return is_plain_text(t, a) && is_plain_text(t, b);
+    return is_plain_text(t, a, use) && is_plain_text(t, b, use);
 }
 
 static size_t width_of(const sql_expr *e) { return e->kind == EXPR_ROW ? e->args.count : 1; }
@@ -86,7 +88,7 @@ static sql_expr *compare_values(const sql_typing *in, const char *op, sql_expr *
     if (left->kind == EXPR_ROW || right->kind == EXPR_ROW) return compare_rows(in, op, left, right);
     if (left->type == SQL_TYPE_NULL || right->type == SQL_TYPE_NULL) return infix(t, op, left, right);
     if (!find(t, left, right, use_of(op), &how)) return left;
-    if (how.function && compare_plainly(t, left, right)) return infix(t, op, left, right);
+    if (how.function && compare_plainly(t, left, right, use_of(op))) return infix(t, op, left, right);
     left = cnk_sql_read_by(in, left, how.left);
     right = cnk_sql_read_by(in, right, how.right);
     if (!how.function) return infix(t, op, left, right);
@@ -113,7 +115,7 @@ bool cnk_sql_comparison_keys(const sql_typing *in, sql_use use, sql_expr *left, 
         const sql_expr *other = others->at[i];
         if (left->kind == EXPR_ROW || other->kind == EXPR_ROW) return false;
         if (other->type == SQL_TYPE_NULL) continue;
-        if (!find(t, left, other, use, &how) || (how.function && !compare_plainly(t, left, other))) return false;
+        if (!find(t, left, other, use, &how) || (how.function && !compare_plainly(t, left, other, use))) return false;
         const bool are_numbers = (how.left.to == SQL_TYPE_NUMBER || how.left.to == SQL_TYPE_DECIMAL) &&
                                  (of_left.to == SQL_TYPE_NUMBER || of_left.to == SQL_TYPE_DECIMAL);
         if (is_chosen && how.left.to != of_left.to && !are_numbers) return false;

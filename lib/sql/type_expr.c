@@ -223,10 +223,13 @@ static sql_expr *type_cast(const sql_typing *in, const sql_expr *e) {
     sql_reading how;
     for (; count < 3 && count + 1 < e->args.count; count++)
         (void)cnk_sql_integer_read(cnk_text_of(e->args.at[count + 1]->name), &numbers[count]);
-    const char *why = cnk_sql_cast_find(value->type, cnk_text_of(e->name), numbers, count, &how);
+    const bool is_released = in->tree->dialect == CNK_SQL_RELEASED && !e->is_new_form;
+    const bool is_char = is_released && cnk_sql_is_among(cnk_text_of(e->name), "char character nchar");
+    const char *why =
+        cnk_sql_cast_find(value->type, cnk_text_of(is_char ? "text" : e->name), numbers, is_char ? 0 : count, &how);
     if (why) return cnk_sql_refuse_typed(in->tree, e->at, why);
     if (e->is_trying) how.use = SQL_USE_TRY;
-    how.cuts = how.to == SQL_TYPE_INTEGER && in->tree->dialect == CNK_SQL_RELEASED && !e->is_new_form;
+    how.cuts = is_released && (how.to == SQL_TYPE_INTEGER || how.to == SQL_TYPE_TEXT);
     sql_expr *cast = cnk_sql_read_by(in, value, how);
     if (how.to == SQL_TYPE_DECIMAL && cast != value) {
         cast->has_scale = how.has_scale || value->has_scale || value->type == SQL_TYPE_INTEGER;

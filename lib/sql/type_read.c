@@ -162,6 +162,7 @@ sql_expr *cnk_sql_read_by(const sql_typing *in, sql_expr *e, sql_reading how) {
         how.has_scale = true;
         how.scale = e->scale;
     }
+    how.cuts |= how.to == SQL_TYPE_TEXT && how.use == SQL_USE_VALUE && !how.is_brief && t->dialect == CNK_SQL_RELEASED;
     if (!cnk_sql_reading_changes(how)) return retyped(t, e, how.to);
     if (e->kind == EXPR_VALUE && (read = read_constant(t, e, how)) != NULL) return read;
     if (e->kind == EXPR_COLUMN) read = read_column(in, e, how);
@@ -185,7 +186,8 @@ sql_expr *cnk_sql_read_as(const sql_typing *in, sql_expr *e, sql_type type) {
 static bool is_own_key(sql_tree *t, const sql_expr *e, sql_use use) {
     if (use == SQL_USE_EQUAL)
         return e->type == SQL_TYPE_NUMBER || e->type == SQL_TYPE_DECIMAL || cnk_sql_assume_without(t, e, SQL_KEYED);
-    return cnk_sql_assume_without(t, e, SQL_NOT_NUMBER) || cnk_sql_assume_without(t, e, SQL_NOT_PLAIN_TEXT);
+    return cnk_sql_assume_without(t, e, SQL_NOT_NUMBER) ||
+           cnk_sql_assume_without(t, e, SQL_NOT_PLAIN_TEXT | SQL_SEEN_NUMERAL);
 }
 
 sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use) {

@@ -170,6 +170,8 @@ sql_type cnk_sql_type_common(sql_type so_far, sql_operand next) {
 /* Returns the type in which a literal is compared with another operand, or SQL_TYPE_NULL if only the values can tell. */
 static sql_type beside_literal(cnk_text text, sql_type other) {
     if (other == SQL_TYPE_JSON) return literal_is(text, other) ? other : SQL_TYPE_ANY;
+    /* A date is also a text, so '2026-12' and '2026-02-31' are bounds for it. */
+    if (other == SQL_TYPE_DATE && !literal_is(text, other) && cnk_sql_begins_time(text)) return SQL_TYPE_TEXT;
     if (other == SQL_TYPE_INTEGER) return literal_is(text, other) ? other : SQL_TYPE_NUMBER;
     if (!is_dynamic(other)) return other == SQL_TYPE_LITERAL ? SQL_TYPE_TEXT : other;
     if (literal_is(text, SQL_TYPE_TIMESTAMPTZ)) return SQL_TYPE_TIMESTAMPTZ;
@@ -210,8 +212,11 @@ bool cnk_sql_comparison_find(sql_operand left, sql_operand right, sql_use use, s
         /* Beside a field, a text that is a time is compared as one. */
         const bool as_any = ret->function || (type == SQL_TYPE_TEXT && from == type && is_dynamic(a.type));
         const sql_type to = as_any ? SQL_TYPE_ANY : type == SQL_TYPE_LITERAL && from == type ? SQL_TYPE_TEXT : type;
-        *(i ? &ret->right : &ret->left) = (sql_reading){
-            .from = (uint8_t)from, .to = (uint8_t)to, .use = (uint8_t)(ret->function ? SQL_USE_VALUE : use)};
+        *(i ? &ret->right : &ret->left) =
+            (sql_reading){.from = (uint8_t)from,
+                          .to = (uint8_t)to,
+                          .use = (uint8_t)(ret->function ? SQL_USE_VALUE : use),
+                          .doubts_times = to == SQL_TYPE_LITERAL && cnk_sql_may_mean_time(a.literal)};
     }
     return true;
 }

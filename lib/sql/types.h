@@ -59,7 +59,8 @@ typedef struct sql_reading {
     uint8_t from, to; /* sql_type */
     uint8_t use;      /* sql_use */
     bool is_brief;    /* a boolean that becomes text is t or f */
-    bool cuts;        /* a cast to an integer drops the fraction, and does not round */
+    bool cuts; /* as in SQLite: a cast to an integer drops the fraction, and a boolean that becomes text is 1 or 0 */
+    bool doubts_times; /* the literal beside it may mean a time, in a spelling that is not read */
     bool has_scale;
     int16_t scale;   /* digits behind the point: of DECIMAL(p, s) or TIMESTAMP(s), or of a decimal that becomes text */
     uint16_t length; /* the p of DECIMAL(p, s), or the n of VARCHAR(n). 0: none */

@@ -40,6 +40,18 @@ bool cnk_sql_reads_as_number(cnk_text text);            /* true of every text th
 bool cnk_sql_integer_read(cnk_text text, int64_t *ret); /* digits, perhaps behind a minus */
 uint64_t cnk_sql_hash(uint64_t seed, const void *bytes, size_t len);
 
+/* Counts the digits before the point of a text like 99.50. Returns -1 for a negative number, and 0 for other texts. */
+static inline int cnk_sql_whole_digits(cnk_text text) {
+    const size_t minus = text.len > 0 && text.p[0] == '-';
+    size_t point = text.len;
+    for (size_t i = minus; i < text.len; i++) {
+        if (text.p[i] >= '0' && text.p[i] <= '9') continue;
+        if (text.p[i] != '.' || point < text.len || i == minus) return 0;
+        point = i;
+    }
+    return point == minus ? 0 : minus ? -1 : (int)point;
+}
+
 static inline uint8_t *cnk_sql_pack_number(uint8_t *p, uint64_t n) {
     for (; n >= 128; n >>= 7) *p++ = (uint8_t)(n | 128);
     *p = (uint8_t)n;

@@ -69,6 +69,8 @@ static void warn_of_way(warnings *w, const sql_table *t, const sql_column *c) {
              t->about.topic);
     if (c->outcomes & 1 << SQL_CUT)
         warn(w, "A cast of the field \"%s\" of %s " SQL_CUT_WARNING, c->name, t->about.topic);
+    if (c->outcomes & 1 << SQL_AS_TEXT)
+        warn(w, "A time in the field \"%s\" of %s " SQL_AS_TEXT_WARNING, c->name, t->about.topic);
     if (c->outcomes & 1 << SQL_EARLY)
         warn(w,
              "The field \"%s\" of %s is read as milliseconds, and has times before 1973. For seconds, write "
@@ -81,8 +83,10 @@ size_t cnk_sql_warning_at(const sql_catalog *c, size_t n, char ret_text[SQL_WARN
     ret_text[0] = '\0';
     for (size_t i = 0; i < c->count && w.count <= n; i++) {
         const sql_table *t = c->tables[i];
-        for (size_t k = SQL_FIRST_FIELD; k < t->column_count; k++)
-            (t->columns[k].source ? warn_of_way : warn_of_field)(&w, t, &t->columns[k]);
+        for (size_t k = SQL_FIRST_FIELD; k < t->column_count; k++) {
+            if (!t->columns[k].source) warn_of_field(&w, t, &t->columns[k]);
+            warn_of_way(&w, t, &t->columns[k]);
+        }
         for (const sql_watch *it = t->watches; it && it < t->watches + t->watch_count; it++)
             if (it->yields)
                 warn(&w,

@@ -2,6 +2,7 @@
  * and the most seconds of CPU between two checks of the deadline. */
 #include <time.h>
 
+#include "sql/calls.h"
 #include "sql/functions.h"
 #include "sql/host.h"
 

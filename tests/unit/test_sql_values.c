@@ -8,7 +8,7 @@ static void fill(void) {
         "{\"k\":1,\"v\":18446744073709551617,\"at\":\"2026-12-24T00:00:00.000Z\",\"s\":\"99.5\"}",
         "{\"k\":2,\"v\":1e19,\"at\":\"2026-12-24\",\"s\":\"100.25\",\"o\":{\"a\":1}}",
         "{\"k\":3,\"v\":-5,\"at\":\"2026-12-23T23:00:00.5-01:00\",\"s\":\"7\",\"o\":[1]}",
-        "{\"k\":4,\"v\":18446744073709551616,\"at\":\"2026-12-24 00:00:00.25\"}"};
+        "{\"k\":4,\"v\":18446744073709551616,\"at\":\"2026-12-24 00:00:00.25\",\"long\":0.1234567890123456789}"};
     char value[200];
     for (int x = 1; x <= 4; x *= 2) {
         snprintf(
@@ -33,7 +33,7 @@ static const char *last_value(const char *text, bool is_json) {
     while (strstr(row, "],[")) row = strstr(row, "],[") + 2;
     const size_t is_text = row[1] == '"' && !is_json;
     value[cnk_json_unescape((cnk_text){row + 1 + is_text, strlen(row) - 2 - 2 * is_text}, (uint8_t *)value)] = '\0';
-    return strcmp(row, "[null]") == 0 ? "NULL" : value;
+    return strcmp(row, "[null]") == 0 && !is_json ? "NULL" : value;
 }
 
 static void expect(const char *text, const char *got, const char *wanted) {
@@ -44,7 +44,9 @@ START_TEST(each_example_of_the_table_is_right) {
     const sql_section *section = cnk_sql_section_at((size_t)_i);
     for (const sql_function *f = section->rows; f < section->rows + section->count; f++) {
         ck_assert_int_eq(f->answer == NULL, (f->flags & SQL_INTERNAL) != 0);
-        if (f->answer) expect(f->example, last_value(statement("", f->example, " FROM t"), strstr(f->types, "-> json")), f->answer);
+        if (f->answer)
+            expect(f->example, last_value(statement("", f->example, " FROM t"), strstr(f->types, "-> json")),
+                   f->answer);
     }
 }
 END_TEST
@@ -116,6 +118,11 @@ static const char *const postgres[][2] = {
     {"timestamp '2026-10-25 02:30' AT TIME ZONE 'Europe/Berlin'", "2026-10-25 01:30:00+00"},
     {"timestamptz '2026-10-25 00:30Z' AT TIME ZONE 'Europe/Berlin'", "2026-10-25 02:30:00"},
     {"to_timestamp(1700000000.123456)", "2023-11-14 22:13:20.123456+00"},
+    {"'20240131'::date", "2024-01-31"},
+    {"'2024/1/31 10:00'::timestamp", "2024-01-31 10:00:00"},
+    {"timestamp 'epoch' + 1500 * interval '1 millisecond'", "1970-01-01 00:00:01.5"},
+    {"age(timestamp '2001-04-10', timestamp '1957-06-13 12:00')", "43 years 9 mons 26 days 12:00:00"},
+    {"age(date '2024-01-31', date '2024-03-01')", "-1 mons -1 days"},
     /* Intervals */
     {"interval '1.5 months'", "1 mon 15 days"},
     {"interval '1.75 years'", "1 year 9 mons"},
@@ -205,6 +212,11 @@ static const char *const over_records[][2] = {
     {"TIMESTAMP '2026-01-03' - (paid - sent), -(x - x - x), 2 * (x - x + x) FROM t LIMIT 1",
      "[\"2026-01-01T22:00:00\",1,2]"},
     {"sum(x - x - x) / 2, sum(paid - sent) / 2 FROM t", "[-3.5,\"1 day 15:00:00\"]"},
+    /* Objects and lists merge. */
+    {"o || '{\"b\":2}', o || o, o - 'a', s || '[1]', s || k FROM odd WHERE k = 2",
+     "[\"{\\\"a\\\":1,\\\"b\\\":2}\",\"{\\\"a\\\":1}\",{},\"100.25[1]\",\"100.252\"]"},
+    {"array_agg(x) || 9, ARRAY[1] || ARRAY[2], '[1]' || '[2]', '[1]' || 2, 'n' || ARRAY[1] FROM t",
+     "[[1,2,4,9],[1,2],\"[1][2]\",\"[1]2\",\"n[1]\"]"},
     /* A row that leaves a window leaves nothing behind. */
     {"sum(CASE x WHEN 1 THEN 1e20 / 3 ELSE 0.1 END) OVER (ROWS 1 PRECEDING) FROM t LIMIT 1 OFFSET 2", "[0.2]"},
     {"max(-x * 0.5) OVER w, min(x * 0.5) OVER w, var_pop(x) OVER w, median(x) OVER w FROM t WINDOW w AS (ROWS 1 "
@@ -244,6 +256,8 @@ static const char *const refusals[][2] = {
     {"sent * 2 FROM t", "'2026-12-24T18:30:00Z' is a time. Write x::date + 1"},
     {"paid - sent > 5 FROM t", "Write extract(epoch FROM x)"},
     {"max(coalesce(o, k)) FROM odd", "have different types"},
+    {"-v AS n FROM odd ORDER BY n", "Write CAST(x AS DOUBLE PRECISION)"},
+    {"now() AT TIME ZONE 'PST'", "America/Los_Angeles"},
     {"nvl(1, 2)", "Write coalesce(a, b)"},
     {"date_trnc('day', now())", "Did you mean date_trunc?"},
     {"left('a')", "but (text, integer)"},
@@ -263,6 +277,21 @@ static const char *const released[][3] = {
      "[\"2026-12-01\",\"2026-12-24 18:30:01\",7]", ""},
     {"substr('hello', -3), substr('hello', 4, -2)", "[\"llo\",\"el\"]", ""},
     {"'a\\b' LIKE 'a\\b'", "[1]", "A backslash in LIKE stands for itself"},
+    {"CAST(x > 1 AS text), (x > 1) || '', (x > 1)::text, CAST(x AS char(5)) FROM t LIMIT 1",
+     "[\"0\",\"0\",\"false\",\"1\"]", ""},
+    {"group_concat(DISTINCT 9 - x / 2.0), json_group_array(DISTINCT 9 - x % 2) FROM t", "[\"8.5,8.0,7.0\",\"[8,9]\"]",
+     ""},
+    {"substring('hello' FROM -1 FOR 3), substring('hello', -1, 3)", "[\"h\",\"o\"]", ""},
+    {"count(*) FROM t WHERE date(sent) BETWEEN '2026-12' AND '2026-12-32' AND sent > '2026' AND sent < '2026-12-24T19'",
+     "[3]", ""},
+    {"count(*) FROM t WHERE sent > 'yesterday'", "[0]", "compared as text with a literal that is no ISO time"},
+    {"count(*) FROM t WHERE due <> '12/31/2026'", "[3]", "compared as text with a literal that is no ISO time"},
+    {"count(*) FROM t WHERE due > '20261201'", "[0]", "compared as text with a literal that is no ISO time"},
+    {"count(*) FROM odd WHERE s > '100'", "[3]", "Texts that are numbers"},
+    {"max(s) FROM odd", "[\"99.5\"]", "Texts that are numbers"},
+    {"k FROM odd ORDER BY s DESC LIMIT 1", "[1]", "Texts that are numbers"},
+    {"percentile_disc(1) WITHIN GROUP (ORDER BY s) FROM odd", "[\"99.5\"]", "Texts that are numbers"},
+    {"sum(long) FROM odd", "[0.12345678901234568]", "They were rounded"},
     {"date('soon')", "[null]", "'soon' is not a time"},
     {"iso(1700000000)", "[\"1970-01-20T16:13:20.000Z\"]", "to_timestamp(x)"},
     {"percentile(x, 0.5) < 2 FROM t", "[1]", "from 0 to 100"},
