@@ -16,8 +16,7 @@ static bool query_lacks_traits(const trace *it, sql_query *q, size_t column) {
     if (q->is_traced || !q->is_typed) return it->through_numbers;
     q->is_traced = true;
     for (const sql_select *s = q->first; s && lacks; s = s->next)
-        lacks = !(it->through_numbers && s->results.at[column]->was_decimal) &&
-                lacks_traits(it, cnk_sql_expr_value(s->results.at[column]));
+        lacks = lacks_traits(it, cnk_sql_expr_value(s->results.at[column]));
     q->is_traced = false;
     return lacks;
 }
@@ -36,13 +35,18 @@ static bool column_lacks_traits(const trace *it, const sql_expr *e) {
     return !fact || !(fact->traits & it->traits);
 }
 
+/* To PostgreSQL a sum is a decimal, also where its type is amount. */
+static bool is_decimal_in_disguise(const sql_tree *t, const sql_expr *e) {
+    return e->was_decimal || (e->type == SQL_TYPE_AMOUNT && t->dialect == CNK_SQL_POSTGRES && e->function &&
+                              strcmp(e->function->name, "sum") == 0);
+}
+
 static bool lacks_traits(const trace *it, const sql_expr *e) {
     const bool is_open = e->type == SQL_TYPE_ANY || e->type == SQL_TYPE_AMOUNT || e->type == SQL_TYPE_NUMBER;
     if (!cnk_sql_tree_goes_on(it->tree) || (it->through_numbers && !is_open)) return true;
+    if (it->traits == 1 << CNK_SQL_REAL && is_decimal_in_disguise(it->tree, e)) return false;
     if (e->kind == EXPR_COLUMN) return column_lacks_traits(it, e);
     if (e->kind == EXPR_SUBQUERY) return query_lacks_traits(it, e->query, 0);
-    if (it->traits == 1 << CNK_SQL_REAL && it->through_numbers && e->function && strcmp(e->function->name, "sum") == 0)
-        return false; /* a sum is a decimal, also where its type is amount */
     if (cnk_sql_is_only(e)) return lacks_traits(it, e->args.at[0]);
     for (size_t i = 0; it->through_numbers && i < e->args.count; i++)
         if (!lacks_traits(it, e->args.at[i])) return false;

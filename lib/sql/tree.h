@@ -78,7 +78,7 @@ struct sql_expr {
     /* from the typer */
     sql_type type;
     bool can_fail;
-    bool was_decimal; /* RESULT: it has become any, beside a field */
+    bool was_decimal; /* it has become any, beside a field */
     bool has_scale;   /* it is known how many digits a decimal has behind its point */
     int16_t scale;
     cnk_sql_value value;

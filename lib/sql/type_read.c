@@ -150,6 +150,7 @@ static sql_expr *retyped(sql_tree *t, sql_expr *e, sql_type type) {
     if (e->type == type) return e;
     sql_expr *copy = cnk_sql_expr(t, EXPR_NULL, e->at, "");
     if (cnk_sql_ok(t->budget)) *copy = *e;
+    copy->was_decimal |= e->type == SQL_TYPE_DECIMAL && type == SQL_TYPE_ANY;
     copy->type = type;
     return copy;
 }

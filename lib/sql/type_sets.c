@@ -6,25 +6,16 @@
 
 static sql_typing plainly(sql_tree *t) { return (sql_typing){.tree = t, .stage = SQL_STAGE_ROWS, .is_grouped = true}; }
 
-/* A field keeps its values beside a decimal, so that a row of totals can follow texts. */
-static sql_type type_of_column(const sql_exprs *values) {
-    const sql_type type = cnk_sql_common_type(values);
-    for (size_t i = 0; type == SQL_TYPE_DECIMAL && i < values->count; i++)
-        if (values->at[i]->type == SQL_TYPE_ANY) return SQL_TYPE_ANY;
-    return type;
-}
-
 void cnk_sql_type_columns(sql_tree *t, sql_exprs *const *rows, size_t count) {
     const sql_typing in = plainly(t);
     for (size_t column = 0; column < rows[0]->count && cnk_sql_tree_goes_on(t); column++) {
         sql_exprs values = {0};
         for (size_t i = 0; i < count; i++) cnk_sql_exprs_add(t, &values, cnk_sql_expr_value(rows[i]->at[column]));
-        const sql_type type = type_of_column(&values);
+        const sql_type type = cnk_sql_common_type(&values);
         for (size_t i = 0; i < values.count; i++) {
             sql_expr **slot = &rows[i]->at[column], *value = cnk_sql_read_as(&in, values.at[i], type);
             *slot = (*slot)->kind == EXPR_RESULT ? cnk_sql_typed_result(t, *slot, value) : value;
             if ((*slot)->kind == EXPR_RESULT) (*slot)->has_scale = false;
-            (*slot)->was_decimal = values.at[i]->type == SQL_TYPE_DECIMAL;
         }
     }
 }

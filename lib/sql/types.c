@@ -163,7 +163,8 @@ sql_type cnk_sql_type_common(sql_type so_far, sql_operand next) {
     const sql_type a = so_far < next.type ? so_far : next.type, b = so_far < next.type ? next.type : so_far;
     if (wider_of(a, b) != SQL_TYPE_NULL) return wider_of(a, b);
     /* A field keeps its own type, unless the other branch has one that would be lost. */
-    if (is_dynamic(a) && (b == SQL_TYPE_DECIMAL || b == SQL_TYPE_FLOAT || b >= SQL_TYPE_DATE)) return b;
+    if (is_dynamic(a) && ((b == SQL_TYPE_DECIMAL && a == SQL_TYPE_AMOUNT) || b == SQL_TYPE_FLOAT || b >= SQL_TYPE_DATE))
+        return b;
     return a == SQL_TYPE_AMOUNT && is_numeric(b) ? a : SQL_TYPE_ANY;
 }
 

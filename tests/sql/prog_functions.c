@@ -36,7 +36,7 @@ static bool call(const char *name, const char *arguments, const char *suffix, co
            !strstr(h.error.text, "no such");
 }
 
-int main(void) {
+static void try_function(const char *name, const cnk_sql_param *params, size_t count) {
     static const char *const lists[] = {"",
                                         ":text",
                                         ":json",
@@ -46,8 +46,29 @@ int main(void) {
                                         ":text, :set",
                                         ":json, '$[#-1]'",
                                         ":text, 0.5",
+                                        ":text, :number",
                                         ":text, :part, :number",
                                         ":text, 'a', :part"};
+    int accepted = 0;
+    longest = 0;
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+        accepted += call(name, lists[i], "", params, count) || call(name, lists[i], " OVER ()", params, count);
+    printf("%s %d %f\n", name, accepted, (double)longest / CLOCKS_PER_SEC);
+}
+
+/* Tries the functions that take a text first, and that only statements with types have. */
+static void try_section(const sql_section *section, const cnk_sql_param *params, size_t count) {
+    char name[64];
+    for (const sql_function *f = section->rows; f < section->rows + section->count; f++) {
+        snprintf(name, sizeof name, "%.*s", (int)strcspn(f->name, " "), f->name);
+        if (name[0] >= 'a' && name[0] <= 'z' && !cnk_sql_function_is_offered(name) &&
+            (strncmp(f->types, "text", 4) == 0 || strncmp(f->types, "json", 4) == 0) &&
+            (f == section->rows || strcmp(f[-1].name, f->name) != 0))
+            try_function(name, params, count);
+    }
+}
+
+int main(void) {
     const cnk_sql_param params[] = {
         {"text", repeated("", "a", "", CNK_SQL_VALUE_MAX)},
         {"part", repeated("", "a", "b", CNK_SQL_VALUE_MAX / 16)},
@@ -60,13 +81,8 @@ int main(void) {
     const char *name;
     h.on_check = on_check;
     h.checks_max = 200;
-    for (size_t n = 0; (name = cnk_sql_function_at(n)) != NULL; n++) {
-        int accepted = 0;
-        longest = 0;
-        for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
-            accepted += call(name, lists[i], "", params, count) || call(name, lists[i], " OVER ()", params, count);
-        printf("%s %d %f\n", name, accepted, (double)longest / CLOCKS_PER_SEC);
-    }
+    for (size_t n = 0; (name = cnk_sql_function_at(n)) != NULL; n++) try_function(name, params, count);
+    for (size_t n = 0; cnk_sql_section_at(n); n++) try_section(cnk_sql_section_at(n), params, count);
     for (size_t i = 0; i < count - 1; i++) cnk_free((void *)params[i].value.text.p);
     host_clear(&h);
     return 0;

@@ -212,6 +212,7 @@ static const char *const over_records[][2] = {
     {"TIMESTAMP '2026-01-03' - (paid - sent), -(x - x - x), 2 * (x - x + x) FROM t LIMIT 1",
      "[\"2026-01-01T22:00:00\",1,2]"},
     {"sum(x - x - x) / 2, sum(paid - sent) / 2 FROM t", "[-3.5,\"1 day 15:00:00\"]"},
+    {"coalesce(x, 0.0) / 2, CASE x WHEN 1 THEN due ELSE 0.5 END FROM t LIMIT 2", "[0.5,\"2026-12-31\"],[1,0.5]"},
     /* Objects and lists merge. */
     {"o || '{\"b\":2}', o || o, o - 'a', s || '[1]', s || k FROM odd WHERE k = 2",
      "[\"{\\\"a\\\":1,\\\"b\\\":2}\",\"{\\\"a\\\":1}\",{},\"100.25[1]\",\"100.252\"]"},
