@@ -66,6 +66,7 @@ __attribute__((noinline)) static int compare_keys(sql_shared *s, sql_type type, 
 
     if (is_lenient && is_dynamic && a.type == CNK_SQL_TEXT && b.type != CNK_SQL_TEXT) read_like(s, &a, b, &s->keys[0]);
     if (is_lenient && is_dynamic && b.type == CNK_SQL_TEXT && a.type != CNK_SQL_TEXT) read_like(s, &b, a, &s->keys[1]);
+    if (type == SQL_TYPE_NUMBER || type == SQL_TYPE_DECIMAL) type = SQL_TYPE_ANY; /* whose keys are exact */
     if (!cnk_sql_read_or_fail(s, cnk_sql_key_of(type, use), (cnk_text){"", 0}, &a, &s->keys[0]) ||
         !cnk_sql_read_or_fail(s, cnk_sql_key_of(type, use), (cnk_text){"", 0}, &b, &s->keys[1]))
         return 0;

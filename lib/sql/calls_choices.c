@@ -2,28 +2,34 @@
 #include "sql/call.h"
 #include "sql/times.h"
 
-/* Either side may be the literal, such as '20261224', but only the other can be a time. */
-static void doubt_times(sql_call *c) {
-    const cnk_text a = cnk_sql_text_at(c, 0), b = cnk_sql_text_at(c, 1);
-    if (a.len < 8 || b.len < 8 || (a.p[4] == '-') == (b.p[4] == '-')) return;
-    if (cnk_sql_time_read(a.p[4] == '-' ? a : b, &(sql_spelled_time){0}) &&
-        cnk_sql_may_mean_time(a.p[4] == '-' ? b : a))
+/* Either side may be the literal. Beside a time, one like '20261224' or 'today' is respelled as a time. */
+static void respell_time(sql_call *c, cnk_sql_value v[2], char room[SQL_TIME_BYTES]) {
+    sql_spelled_time t;
+    if (v[0].type != CNK_SQL_TEXT || v[1].type != CNK_SQL_TEXT) return;
+    const size_t time = v[1].text.len >= 8 && v[1].text.p[4] == '-';
+    if (v[time].text.len < 8 || v[time].text.p[4] != '-' || !cnk_sql_time_read(v[time].text, &t)) return;
+    if (cnk_sql_time_read_leniently(v[!time].text, &c->budget->now_ms, &t))
+        v[!time].text = cnk_sql_time_text(cnk_sql_time_local(&t) - t.offset, SQL_TYPE_TIMESTAMP, true, room);
+    else if (cnk_sql_may_mean_time(v[!time].text))
         cnk_sql_warn(c->shared, "A time " SQL_AS_TEXT_WARNING);
 }
 
 /* The variant tells whether one side is a literal. */
 static void compare(sql_call *c) {
-    if (c->variant) doubt_times(c);
-    c->result = cnk_sql_integer(cnk_sql_order(c->shared, SQL_TYPE_ANY, c->variant, c->args[0], c->args[1]));
+    char room[SQL_TIME_BYTES];
+    cnk_sql_value v[2] = {c->args[0], c->args[1]};
+    if (c->variant) respell_time(c, v, room);
+    c->result = cnk_sql_integer(cnk_sql_order(c->shared, SQL_TYPE_ANY, c->variant, v[0], v[1]));
 }
 
 static void equal_literal(sql_call *c) {
-    char first[SQL_QUOTE_BYTES], second[SQL_QUOTE_BYTES];
-    const int order = cnk_sql_compare(c->shared, SQL_TYPE_ANY, SQL_USE_EQUAL, true, c->args[0], c->args[1]);
-    doubt_times(c);
+    char room[SQL_TIME_BYTES], first[SQL_QUOTE_BYTES], second[SQL_QUOTE_BYTES];
+    cnk_sql_value v[2] = {c->args[0], c->args[1]};
+    respell_time(c, v, room);
+    const int order = cnk_sql_compare(c->shared, SQL_TYPE_ANY, SQL_USE_EQUAL, true, v[0], v[1]);
     if (order == SQL_MIXED && cnk_sql_would_warn(c->shared, SQL_MIXED))
         cnk_sql_warn_of(c->shared, SQL_MIXED, "A comparison is false: %s and %s have different types.",
-                        cnk_sql_datum_quote(c->args[0], first), cnk_sql_datum_quote(c->args[1], second));
+                        cnk_sql_datum_quote(v[0], first), cnk_sql_datum_quote(v[1], second));
     c->result = cnk_sql_integer(order);
 }
 

@@ -320,6 +320,7 @@ static void join_fields(sql_call *c) {
         if (!cnk_sql_read_or_fail(c->shared, how, (cnk_text){"", 0}, &v[i], &c->shared->keys[i])) return;
     if (has_json && cnk_sql_json_is_container(v[0].text) && cnk_sql_json_is_container(v[1].text)) {
         merge_texts(c, v[0].text, v[1].text);
+        c->result.type = CNK_SQL_BLOB;
         return;
     }
     cnk_sql_room_add(&c->room, v[0].text);
@@ -378,7 +379,7 @@ static const sql_function rows[] = {
     {"||", "document, document -> json", merge, 0, 0, "json_object('a', 1, 'b', 1) || '{\"a\":2}'", "{\"b\":1,\"a\":2}", NULL},
     {"||", "json, integer -> json", append, 1, SQL_EXACT_TYPES, "ARRAY[7] || 8", "[7,8]", NULL},
     {"||", "integer, json -> json", append, 0, SQL_EXACT_TYPES, "6 || ARRAY[7]", "[6,7]", NULL},
-    {"||", "nested, nested -> text", join_fields, 0, 0, "x || x", "44", NULL},
+    {"||", "nested, nested -> any", join_fields, 0, 0, "x || x", "44", NULL},
     {"-", "json, name -> json", without, 0, FAILS, "json_object('a', 1, 'b', 2) - 'a'", "{\"b\":2}", NULL},
     {"json_extract", "json, text, text* -> any", extract, 0, FAILS, "json_extract(" ORDER ", '$.a[0]')", "1", NULL},
     {"json_extract_path jsonb_extract_path", "json, text, text* -> json", extract_path, AS_JSON, 0, "json_extract_path(" ORDER ", 'a', '1')", "\"b\"", NULL},

@@ -54,7 +54,7 @@ static void add_row(sql_call *c, collection *s) {
     for (size_t i = 0; i < given; i++) pack(c, s, &c->args[values + 1 + i]);
     if (has_own_key) {
         cnk_sql_value key = c->args[0];
-        const bool is_plain = c->variant <= GROUP_CONCAT || (ranks && key.type == CNK_SQL_INTEGER);
+        const bool is_plain = c->variant <= GROUP_CONCAT;
         if (!is_plain)
             (void)cnk_sql_read_or_fail(c->shared, cnk_sql_key_of(SQL_TYPE_ANY, ranks ? SQL_USE_ORDER : SQL_USE_EQUAL),
                                        (cnk_text){"", 0}, &key, &c->shared->keys[0]);

@@ -1,8 +1,9 @@
 /*     value                       key
  *     a boolean                   0 or 1
- *     a number from 2^63 on       a tag, the count of digits in 4 bytes, and the digits without the zeros at their end.
+ *     a number from 2^63 on       a tag, the count of digits in 8 bytes, and the digits without the zeros at their end.
  *                                 SQLite sorts blobs behind all numbers
  *     a number below -2^63        for equality the same, with its minus
+ *     a number of the type any    for order: a tag, its nearest double, and its distance from that. So all numbers are exact
  *     a text that is an ISO time  the time in UTC, or only its date at midnight. It sorts among other texts
  *     an object or a list         its canonical text, as a blob
  *     an interval                 its length; in the type any, behind a tag */
@@ -21,8 +22,10 @@ bool cnk_sql_is_own_key(sql_type type) {
            type != SQL_TYPE_JSON && type != SQL_TYPE_INTERVAL;
 }
 
-static void add_big_endian(sql_room *room, uint64_t n, int bytes) {
-    while (bytes-- > 0) cnk_sql_room_put(room, (char)(n >> 8 * bytes));
+static void add_tagged(sql_room *room, char tag, uint64_t n) {
+    char *to = cnk_sql_room_take(room, 1 + sizeof n);
+    if (to) to[0] = tag;
+    for (size_t i = 1; to && i <= sizeof n; i++) to[i] = (char)(n >> (64 - 8 * i));
 }
 
 static sql_outcome key_of_number(sql_use use, cnk_sql_value *v, sql_room *room) {
@@ -41,10 +44,31 @@ static sql_outcome key_of_number(sql_use use, cnk_sql_value *v, sql_room *room) 
     cnk_text digits = v->type != CNK_SQL_REAL     ? v->text
                       : cnk_sql_decimal_of(v, &d) ? cnk_sql_decimal_text(d, 0, text)
                                                   : (cnk_text){"", 0};
-    cnk_sql_room_put(room, SQL_TAG_NUMBER_KEY);
-    add_big_endian(room, digits.len ? digits.len : UINT32_MAX, 4);
+    add_tagged(room, SQL_TAG_NUMBER_KEY, digits.len ? digits.len : UINT32_MAX);
     while (digits.len > 0 && digits.p[digits.len - 1] == '0') digits.len--;
     cnk_sql_room_add(room, digits);
+    *v = cnk_sql_room_value(room, CNK_SQL_BLOB);
+    return SQL_READ;
+}
+
+/* A double beyond 64 bits stands for its shortest decimal, so the distance is counted from that. */
+static sql_outcome rank_of_number(cnk_sql_value *v, sql_room *room) {
+    const cnk_sql_value nearest = cnk_sql_real(cnk_sql_real_of(v) + 0.0);
+    sql_decimal exact = {0}, rounded = {0};
+    uint64_t bits;
+    if (v->type != CNK_SQL_REAL && fabs(nearest.real) >= 0x1p53) {
+        if (!cnk_sql_decimal_of(v, &exact) || !cnk_sql_decimal_of(&nearest, &rounded)) return SQL_ROUNDED;
+        if (fabs(nearest.real) <= 0x1p63) rounded = (sql_decimal){(exact_int)nearest.real, 0};
+        if (!cnk_sql_decimal_add(exact, cnk_sql_decimal_negated(rounded), &exact)) return SQL_ROUNDED;
+    }
+    memcpy(&bits, &nearest.real, sizeof bits);
+    add_tagged(room, SQL_TAG_NUMBER_KEY, nearest.real < 0 ? ~bits : bits | UINT64_C(1) << 63);
+    if (exact.digits == 0) {
+        cnk_sql_room_put(room, 1);
+    } else {
+        add_tagged(room, exact.digits < 0 ? 0 : 2, (uint64_t)((exact_uint)exact.digits >> 64));
+        add_tagged(room, 0, (uint64_t)exact.digits);
+    }
     *v = cnk_sql_room_value(room, CNK_SQL_BLOB);
     return SQL_READ;
 }
@@ -69,7 +93,12 @@ cnk_text cnk_sql_key_of_text(cnk_text given, sql_room *room) {
 sql_outcome cnk_sql_key_make(sql_type type, sql_use use, cnk_sql_value *v, sql_room *room) {
     cnk_sql_value opened = *v;
     if (cnk_sql_is_own_key(type)) return SQL_READ;
-    switch (cnk_sql_datum_open(&opened)) {
+    const sql_type own = cnk_sql_datum_open(&opened);
+    if (use == SQL_USE_ORDER && (type == SQL_TYPE_ANY || type == SQL_TYPE_AMOUNT) && cnk_sql_counts(own)) {
+        *v = opened;
+        return rank_of_number(v, room);
+    }
+    switch (own) {
     case SQL_TYPE_NUMBER: return key_of_number(use, v, room);
     case SQL_TYPE_TEXT: v->text = cnk_sql_key_of_text(v->text, room); break;
     case SQL_TYPE_BOOLEAN: *v = opened; break;
@@ -80,8 +109,7 @@ sql_outcome cnk_sql_key_make(sql_type type, sql_use use, cnk_sql_value *v, sql_r
     case SQL_TYPE_INTERVAL:
         *v = cnk_sql_integer(cnk_sql_interval_length(cnk_sql_interval_of(v)));
         if (type == SQL_TYPE_INTERVAL) break;
-        cnk_sql_room_put(room, SQL_TAG_INTERVAL_KEY);
-        add_big_endian(room, (uint64_t)v->integer ^ UINT64_C(1) << 63, 8);
+        add_tagged(room, SQL_TAG_INTERVAL_KEY, (uint64_t)v->integer ^ UINT64_C(1) << 63);
         *v = cnk_sql_room_value(room, CNK_SQL_BLOB);
         break;
     default: break;

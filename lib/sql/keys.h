@@ -14,7 +14,8 @@ static inline bool cnk_sql_may_be_time(cnk_text text) { return text.len > 10 && 
 cnk_text cnk_sql_key_of_text(cnk_text text, sql_room *room);
 
 /* Replaces a value by its key, which may lie in the room. The room is empty. `use` is SQL_USE_EQUAL or SQL_USE_ORDER.
- * Returns SQL_READ, or SQL_ROUNDED for the order of an integer below -2^63, which no double spells. Its key is the nearest one. */
+ * Returns SQL_READ, or SQL_ROUNDED if an integer has no exact key for its order: in the type any one of more than 38 digits,
+ * and else one below -2^63 that no double spells. */
 sql_outcome cnk_sql_key_make(sql_type type, sql_use use, cnk_sql_value *value, sql_room *room);
 
 /* Returns the kind of the key of a value of the type any: number, text, json, bytes or interval. Only keys of one kind

@@ -109,7 +109,8 @@ static bool read_instant(reader *r, int64_t *ret) {
         *ret = r->value.integer;
         return true;
     }
-    if (r->source == SQL_TYPE_TEXT && cnk_sql_time_read_leniently(r->value.text, &t)) {
+    const int64_t *now_ms = r->how.from == SQL_TYPE_LITERAL && r->room.budget ? &r->room.budget->now_ms : NULL;
+    if (r->source == SQL_TYPE_TEXT && cnk_sql_time_read_leniently(r->value.text, now_ms, &t)) {
         const bool is_text = r->how.from == SQL_TYPE_TEXT || r->how.from == SQL_TYPE_LITERAL;
         const bool is_local = is_text && r->how.to != SQL_TYPE_TIMESTAMPTZ && r->how.to != SQL_TYPE_MILLIS;
         *ret = is_local && r->how.to == SQL_TYPE_DATE ? t.date : cnk_sql_time_local(&t) - (is_local ? 0 : t.offset);
@@ -305,7 +306,8 @@ static inline bool is_ready(sql_reading how, const cnk_sql_value *v) {
                ((how.to == SQL_TYPE_TEXT || how.to == SQL_TYPE_ANY) &&
                 !(makes_key(how) && cnk_sql_may_be_time(v->text)));
     return (v->type == CNK_SQL_INTEGER || (v->type == CNK_SQL_REAL && fabs(v->real) < 0x1p63)) &&
-           ((how.to >= SQL_TYPE_NUMBER && how.to <= SQL_TYPE_FLOAT) || is_dynamic(how.to));
+           ((how.to >= SQL_TYPE_NUMBER && how.to <= SQL_TYPE_FLOAT) ||
+            (is_dynamic(how.to) && how.use != SQL_USE_ORDER));
 }
 
 /* Returns whether the value has the form that its type promises. */

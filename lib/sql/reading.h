@@ -11,8 +11,7 @@ enum { SQL_READING_TEXT_BYTES = 320 };
     "to an integer has dropped a fraction that PostgreSQL rounds up. Write trunc(x) or round(x) inside it."
 
 #define SQL_AS_TEXT_WARNING                                                                                            \
-    "is compared as text with a literal that is no ISO time. Write it like '2026-12-24 18:30:00', or write "           \
-    "current_date."
+    "is compared as text with a literal that is no ISO time. Write it like '2026-12-24 18:30:00'."
 
 typedef enum sql_outcome {
     SQL_READ,       /* the value is the result */

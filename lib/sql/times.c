@@ -67,6 +67,12 @@ static bool take_clock(cnk_text *text, sql_spelled_time *t) {
         if (!take_number(text, 1, 2, &second)) return false;
         if (take(text, '.') || take(text, ',')) t->fraction = take_digits(text);
     }
+    const cnk_text rest = cnk_sql_trimmed(*text);
+    if (rest.len >= 2 && cnk_sql_is_among((cnk_text){rest.p, 2}, "am pm")) {
+        if (hour > 12) return false;
+        hour = hour % 12 + (tolower(rest.p[0]) == 'p' ? 12 : 0);
+        *text = cnk_sql_behind(rest, 2);
+    }
     const int64_t clock = hour * SQL_HOUR + minute * SQL_MINUTE + second * SQL_SECOND;
     t->local += clock;
     t->has_clock = true;
@@ -119,10 +125,16 @@ bool cnk_sql_time_read(cnk_text text, sql_spelled_time *ret) {
 }
 
 /* The result has no fraction, since that would point into the copy. */
-bool cnk_sql_time_read_leniently(cnk_text text, sql_spelled_time *ret) {
+bool cnk_sql_time_read_leniently(cnk_text text, const int64_t *now_ms, sql_spelled_time *ret) {
     char copy[40];
     if (cnk_sql_time_read(text, ret)) return true;
     text = cnk_sql_trimmed(text);
+    if (now_ms && cnk_sql_is_among(text, "now today yesterday tomorrow")) {
+        const int64_t date = cnk_sql_floor(*now_ms * 1000, SQL_DAY) +
+                             SQL_DAY * (cnk_sql_is_among(text, "tomorrow") - cnk_sql_is_among(text, "yesterday"));
+        *ret = (sql_spelled_time){.date = date, .local = cnk_sql_is_among(text, "now") ? *now_ms * 1000 : date};
+        return true;
+    }
     if (cnk_sql_is_among(text, "epoch")) return cnk_sql_time_read(cnk_text_of("1970-01-01"), ret);
     if (text.len < 8 || text.len + 3 > sizeof copy || memchr(text.p, '.', text.len) || memchr(text.p, ',', text.len))
         return false;
@@ -144,8 +156,7 @@ bool cnk_sql_begins_time(cnk_text text) {
 bool cnk_sql_may_mean_time(cnk_text text) {
     size_t digits = 0;
     for (size_t i = 0; i < text.len; i++) digits += isdigit(text.p[i]);
-    return digits >= 4 ? !cnk_sql_begins_time(text)
-                       : cnk_sql_is_among(text, "now today yesterday tomorrow epoch infinity -infinity");
+    return digits >= 4 ? !cnk_sql_begins_time(text) : cnk_sql_is_among(text, "infinity -infinity");
 }
 
 int64_t cnk_sql_time_local(const sql_spelled_time *t) {

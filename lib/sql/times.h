@@ -24,11 +24,12 @@ typedef struct sql_spelled_time {
 
 /* Reads 2026-12-24, and 2026-12-24T18:30:00.25+01:00 or a part of it. A blank may stand for the T. */
 bool cnk_sql_time_read(cnk_text text, sql_spelled_time *ret);
-/* Also reads 20261224, 2026/12/24 and epoch, which only a text that must be a time can mean. */
-bool cnk_sql_time_read_leniently(cnk_text text, sql_spelled_time *ret);
+/* Also reads 20261224, 2026/12/24 and epoch, which count only where a text must be a time. With `now_ms`, which may be
+ * NULL, it reads now, today, yesterday and tomorrow too. */
+bool cnk_sql_time_read_leniently(cnk_text text, const int64_t *now_ms, sql_spelled_time *ret);
 /* Returns whether the text has the form of the first bytes of an ISO time, so that it sorts rightly among such times. */
 bool cnk_sql_begins_time(cnk_text text);
-/* Returns whether a text that is no ISO time may be meant as a time, such as 'today' or '12/24/2026'. */
+/* Returns whether a text that is no ISO time may be meant as a time, such as '12/24/2026'. */
 bool cnk_sql_may_mean_time(cnk_text text);
 /* Returns the time that the text's own clock shows, rounded to microseconds. */
 int64_t cnk_sql_time_local(const sql_spelled_time *t);

@@ -1,5 +1,6 @@
 /* Comparisons, BETWEEN and IN. Both sides become keys of one type, which SQLite's own operators compare. */
 #include "sql/reading.h"
+#include "sql/times.h"
 #include "sql/typer.h"
 
 static sql_expr *infix(sql_tree *t, const char *op, sql_expr *left, sql_expr *right) {
@@ -73,6 +74,8 @@ static sql_expr *equals_a_number(const sql_typing *in, sql_expr *field, const sq
     sql_exprs numbers = {0};
     for (size_t i = 0; i < literals->count; i++) {
         sql_expr *number = literals->at[i]->type == SQL_TYPE_LITERAL ? tried_as_number(in, literals->at[i]) : NULL;
+        if (number && cnk_sql_time_read_leniently(literals->at[i]->value.text, NULL, &(sql_spelled_time){0}))
+            return NULL;
         if (!number || number->kind != EXPR_VALUE || number->value.type == CNK_SQL_NULL) return NULL;
         cnk_sql_exprs_add(in->tree, &numbers, number);
     }

@@ -176,8 +176,9 @@ static sql_type beside_literal(cnk_text text, sql_type other) {
     if (other == SQL_TYPE_INTEGER) return literal_is(text, other) ? other : SQL_TYPE_NUMBER;
     if (!is_dynamic(other)) return other == SQL_TYPE_LITERAL ? SQL_TYPE_TEXT : other;
     if (literal_is(text, SQL_TYPE_TIMESTAMPTZ)) return SQL_TYPE_TIMESTAMPTZ;
-    const bool may_be_other = other == SQL_TYPE_AMOUNT || literal_is(text, SQL_TYPE_NUMBER) ||
-                              literal_is(text, SQL_TYPE_BOOLEAN) || literal_is(text, SQL_TYPE_JSON);
+    const bool may_be_other =
+        other == SQL_TYPE_AMOUNT || cnk_sql_time_read_leniently(text, &(int64_t){0}, &(sql_spelled_time){0}) ||
+        literal_is(text, SQL_TYPE_NUMBER) || literal_is(text, SQL_TYPE_BOOLEAN) || literal_is(text, SQL_TYPE_JSON);
     return may_be_other ? SQL_TYPE_NULL : SQL_TYPE_LITERAL;
 }
 

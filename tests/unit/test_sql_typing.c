@@ -93,7 +93,7 @@ static const char *const errors[][2] = {
     {"SELECT (SELECT 1 FROM mixed m WHERE m.kind = o.who) FROM orders o GROUP BY 1 + 1", "\"who\""},
     {"SELECT (SELECT id FROM orders)", "row"},
     {"SELECT CAST(1 AS money)", "there is no such type at line 1, column 8. Write INTEGER"},
-    {"SELECT 1 FROM orders WHERE _timestamp > 'yesterday'", "'yesterday' is not a time"},
+    {"SELECT 1 FROM orders WHERE _timestamp > 'last week'", "'last week' is not a time"},
     {"SELECT DATE '2026-12-24' < INTERVAL '1 day'", "cannot be compared"},
     {"SELECT sum(count(*)) FROM orders", "count() is an aggregate, which cannot stand here at line 1, column 12"},
     {"SELECT 1 IN (SELECT 1, 2)", "1 values are compared with 2"},

@@ -198,6 +198,8 @@ END_TEST
 static const char *const over_records[][2] = {
     /* Keys order large numbers and times, whatever their spelling. */
     {"k FROM odd ORDER BY v", "[3],[2],[4],[1]"},
+    {"k FROM odd ORDER BY coalesce(-v, o)", "[1],[4],[2],[3]"},
+    {"min(-v), least(min(-v), -18446744073709551616) FROM odd", "[-18446744073709551617,-18446744073709551617]"},
     {"k FROM odd WHERE v > 10000000000000000000", "[1],[4]"},
     {"k FROM odd WHERE v = 10000000000000000000", "[2]"},
     {"sum(v) FROM odd WHERE k <> 2", "[36893488147419103228]"},
@@ -215,7 +217,7 @@ static const char *const over_records[][2] = {
     {"coalesce(x, 0.0) / 2, CASE x WHEN 1 THEN due ELSE 0.5 END FROM t LIMIT 2", "[0.5,\"2026-12-31\"],[1,0.5]"},
     /* Objects and lists merge. */
     {"o || '{\"b\":2}', o || o, o - 'a', s || '[1]', s || k FROM odd WHERE k = 2",
-     "[\"{\\\"a\\\":1,\\\"b\\\":2}\",\"{\\\"a\\\":1}\",{},\"100.25[1]\",\"100.252\"]"},
+     "[{\"a\":1,\"b\":2},{\"a\":1},{},\"100.25[1]\",\"100.252\"]"},
     {"array_agg(x) || 9, ARRAY[1] || ARRAY[2], '[1]' || '[2]', '[1]' || 2, 'n' || ARRAY[1] FROM t",
      "[[1,2,4,9],[1,2],\"[1][2]\",\"[1]2\",\"n[1]\"]"},
     /* A row that leaves a window leaves nothing behind. */
@@ -285,9 +287,11 @@ static const char *const released[][3] = {
     {"substring('hello' FROM -1 FOR 3), substring('hello', -1, 3)", "[\"h\",\"o\"]", ""},
     {"count(*) FROM t WHERE date(sent) BETWEEN '2026-12' AND '2026-12-32' AND sent > '2026' AND sent < '2026-12-24T19'",
      "[3]", ""},
-    {"count(*) FROM t WHERE sent > 'yesterday'", "[0]", "compared as text with a literal that is no ISO time"},
+    {"count(*) FROM t WHERE sent > '6/1/2026'", "[0]", "compared as text with a literal that is no ISO time"},
     {"count(*) FROM t WHERE due <> '12/31/2026'", "[3]", "compared as text with a literal that is no ISO time"},
-    {"count(*) FROM t WHERE due > '20261201'", "[0]", "compared as text with a literal that is no ISO time"},
+    {"count(*) FROM t WHERE due > '20261201' AND due = '20261231' AND sent > 'today' AND sent < '2026/12/24 7:00 PM'",
+     "[3]", ""},
+    {"now() = 'now', current_date - 1 = 'yesterday'", "[1,1]", ""},
     {"count(*) FROM odd WHERE s > '100'", "[3]", "Texts that are numbers"},
     {"max(s) FROM odd", "[\"99.5\"]", "Texts that are numbers"},
     {"k FROM odd ORDER BY s DESC LIMIT 1", "[1]", "Texts that are numbers"},
