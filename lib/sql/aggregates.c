@@ -50,7 +50,7 @@ static void add_amount(sql_call *c, sum *s, int sign) {
     else if (type != SQL_TYPE_INTERVAL)
         add_number(c, s, &v, sign);
     else if (!cnk_sql_interval_is_valid(s->span = cnk_sql_interval_add(s->span, cnk_sql_interval_of(&v), sign)))
-        cnk_sql_reject(c, "a sum of intervals is beyond 95,000 years. Write sum(extract(epoch FROM x))");
+        cnk_sql_reject(c, "a sum of intervals is beyond 90,000 years. Write sum(extract(epoch FROM x))");
 }
 
 static void give_sum(sql_call *c, const sum *s) {

@@ -18,7 +18,7 @@ static void give_time(sql_call *c, int64_t time) {
 static void give_interval(sql_call *c, sql_interval i) {
     c->result = cnk_sql_interval_value(i, &c->room);
     if (!cnk_sql_interval_is_valid(i))
-        cnk_sql_reject(c, "an interval is out of range: it must stay below 95,000 years");
+        cnk_sql_reject(c, "an interval is out of range: it must stay below 90,000 years");
 }
 
 static bool is_interval(cnk_sql_value v) { return cnk_sql_datum_type(v) == SQL_TYPE_INTERVAL; }

@@ -7,7 +7,7 @@
 #include "base/put.h"
 #include "search/date.h"
 
-#define PART_MAX INT64_C(3000000000000000000) /* microseconds */
+#define PART_MAX INT64_C(2900000000000000000) /* microseconds */
 enum { MONTH_DAYS = 30, PACKED_BYTES = 17, TEXT_BYTES_MAX = 256 };
 
 static const struct {

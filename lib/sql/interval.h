@@ -40,7 +40,7 @@ cnk_text cnk_sql_interval_text(sql_interval i, char room[SQL_TIME_BYTES]);
 sql_interval cnk_sql_interval_of(const cnk_sql_value *value);
 cnk_sql_value cnk_sql_interval_value(sql_interval i, sql_room *room);
 
-/* Each part is valid up to about 95,000 years, so that the length fits 64 bits. The other functions take valid intervals. */
+/* Each part is valid up to about 90,000 years, so that a moved time fits 64 bits. The other functions take valid intervals. */
 bool cnk_sql_interval_is_valid(sql_interval i);
 /* Returns the microseconds, with 30 days for a month. Intervals compare by this length. */
 int64_t cnk_sql_interval_length(sql_interval i);

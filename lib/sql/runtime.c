@@ -30,6 +30,7 @@ struct sql_runtime {
 /* It writes the value in place, since copying it right after its parts were stored stalls the processor. */
 static inline void take_argument(sql_budget *b, sqlite3_value *given, cnk_sql_value *ret) {
     const int type = sqlite3_value_type(given);
+    ret->form = CNK_SQL_AS_TYPE;
     if (type == SQLITE_INTEGER) {
         ret->type = CNK_SQL_INTEGER;
         ret->integer = sqlite3_value_int64(given);
