@@ -183,14 +183,13 @@ static bool take_rows(http_stream *http, const char *bytes, size_t len) {
 }
 
 static int end_stream(sql_stream *s) {
-    static const char error[] = "{\"error\":\"";
     if (s->http.is_whole) put_text((const char *)s->held.data, s->held.len);
     if (fflush(stdout) || ferror(stdout)) return program_fail("cannot write the rows", NULL);
     if (s->http.is_whole) return DONE;
     cnk_write_u8(&s->held, 0);
     const char *line = s->held.error ? "" : (const char *)s->held.data;
-    const bool says_why = strncmp(line, error, strlen(error)) == 0 && strstr(line, "\",\"error_type\":\"");
-    char *why = says_why ? shown(cnk_json_view_member(line, "error"), false) : NULL;
+    const char *error = cnk_json_view_member(line, "error_type") ? cnk_json_view_member(line, "error") : NULL;
+    char *why = error ? shown(error, false) : NULL;
     program_fail("the rows are incomplete", why ? why : "the answer broke off");
     free(why);
     return FAILED;
