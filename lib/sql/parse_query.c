@@ -83,11 +83,11 @@ static sql_from *parse_item(sql_parser *p) {
 }
 
 /* As in SQLite, the words before JOIN may stand in any order. */
-static bool take_join(sql_parser *p, sql_join_kind *ret_kind, bool *ret_is_natural) {
+static bool take_join(sql_parser *p, bool takes_comma, sql_join_kind *ret_kind, bool *ret_is_natural) {
     bool is_left = false, is_right = false, is_cross = false, has_words = false;
     *ret_kind = JOIN_INNER;
     *ret_is_natural = false;
-    if (cnk_sql_take(p, ",")) return true;
+    if (takes_comma && cnk_sql_take(p, ",")) return true;
     for (; cnk_sql_sees_one_of(p, "CROSS FULL INNER LEFT NATURAL OUTER RIGHT"); cnk_sql_lex_next(&p->l)) {
         has_words = true;
         is_left |= cnk_sql_sees_one_of(p, "LEFT FULL");
@@ -102,11 +102,11 @@ static bool take_join(sql_parser *p, sql_join_kind *ret_kind, bool *ret_is_natur
     return true;
 }
 
-static sql_from *parse_from(sql_parser *p) {
+static sql_from *parse_joins(sql_parser *p, bool takes_comma) {
     (void)cnk_sql_parser_goes_on(p);
     sql_from *first = parse_item(p), *last = first;
     sql_join_kind kind;
-    for (bool is_natural; take_join(p, &kind, &is_natural);) {
+    for (bool is_natural; take_join(p, takes_comma, &kind, &is_natural);) {
         last = last->next = parse_item(p);
         last->join = kind;
         last->is_natural = is_natural;
@@ -115,6 +115,24 @@ static sql_from *parse_from(sql_parser *p) {
             last->on = cnk_sql_parse_expr(p);
         else if (cnk_sql_take(p, "USING"))
             cnk_sql_parse_names(p, &last->using_names);
+    }
+    return first;
+}
+
+static bool depends_on_its_left(const sql_from *f) {
+    while (f && f->join != JOIN_RIGHT && f->join != JOIN_FULL && !f->is_natural && !f->using_names.count) f = f->next;
+    return f != NULL;
+}
+
+/* To SQLite a comma is one more join. In PostgreSQL it binds less tightly, which matters to RIGHT, FULL and USING. */
+static sql_from *parse_from(sql_parser *p) {
+    sql_from *first = parse_joins(p, p->tree->dialect != CNK_SQL_POSTGRES), *last = first;
+    while (cnk_sql_take(p, ",") && cnk_sql_parser_goes_on(p)) {
+        while (last->next) last = last->next;
+        sql_from *joins = last->next = parse_joins(p, false);
+        if (!cnk_sql_ok(p->tree->budget) || !depends_on_its_left(joins)) continue;
+        last->next = cnk_sql_from(p->tree, FROM_GROUP, joins->at);
+        last->next->first = joins;
     }
     return first;
 }

@@ -71,18 +71,37 @@ void cnk_sql_star_of(sql_tree *t, sql_from *leaf, const char *at, sql_exprs *to)
     }
 }
 
-/* A column of USING stands once, in the place of its left side. */
+/* Appends the columns of USING whose joins begin with this leaf: those of the outermost join first. */
+static void add_merges(sql_tree *t, const sql_select *s, const sql_from *leaf, sql_exprs *to) {
+    const sql_from *last = NULL;
+    size_t begin = to->count;
+    for (const sql_merge *m = s->merges; m && cnk_sql_tree_goes_on(t); m = m->next) {
+        if (m->first != leaf || cnk_sql_merge_of(s, leaf, &(sql_search){.name = m->name}) != m) continue;
+        if (m->last != last) begin = to->count;
+        last = m->last;
+        sql_expr *result = cnk_sql_expr_result(t, m->expr, m->name);
+        result->is_starred = true;
+        cnk_sql_exprs_add(t, to, result);
+        if (!cnk_sql_ok(t->budget)) return;
+        memmove(to->at + begin + 1, to->at + begin, (to->count - begin - 1) * sizeof(sql_expr *));
+        to->at[begin] = result;
+    }
+}
+
+/* A column of USING stands once: in the place of its left side, or in PostgreSQL's dialect before the joined tables. */
 void cnk_sql_star_open(sql_tree *t, sql_select *s, const sql_expr *star, sql_exprs *to) {
+    const bool merges_lead = t->dialect == CNK_SQL_POSTGRES && !star->name;
     bool is_found = false;
     for (sql_from *leaf = s->leaves; leaf && cnk_sql_tree_goes_on(t); leaf = leaf->next_leaf) {
         sql_exprs own = {0};
         if (star->name && !cnk_sql_names_match(star->name, leaf->alias)) continue;
         is_found = leaf->is_starred = true;
+        if (merges_lead) add_merges(t, s, leaf, to);
         cnk_sql_star_of(t, leaf, star->at, &own);
         for (size_t i = 0; i < own.count && cnk_sql_ok(t->budget); i++) {
             const sql_merge *m = star->name ? NULL : cnk_sql_merge_of(s, leaf, &(sql_search){.name = own.at[i]->label});
             if (m) own.at[i]->args.at[0] = m->expr;
-            if (!m || m->shown_by == leaf) cnk_sql_exprs_add(t, to, own.at[i]);
+            if (!m || (m->shown_by == leaf && !merges_lead)) cnk_sql_exprs_add(t, to, own.at[i]);
         }
         if (to->count > SQL_RESULTS_MAX) return;
     }

@@ -71,6 +71,7 @@ void cnk_sql_vtabs_init(sql_vtabs *v, sql_catalog *c, const sql_written *written
     v->groups = !(off & CNK_SQL_NO_GROUPING) && !written->has_right_join && !written->has_patterns;
     /* SQLite offers the parts of a row's IN as if they were joins. If we take them, it checks them with the wrong affinity. */
     v->joins = !written->has_row_in;
+    v->sorts_rows = written->sorts_rows;
 }
 
 static uint8_t accepted_by(int op, uint16_t column) {
@@ -109,9 +110,10 @@ static void plan_conditions(const vtab *v, sqlite3_index_info *info, sql_loop *l
 
 /* Groups are made before SQLite filters. So they would hold long texts that a pattern is about to drop. */
 static bool should_group(const vtab *v, sqlite3_index_info *info) {
-    if (!v->all->groups || info->nOrderBy == 0 || info->nOrderBy > SQL_GROUP_KEYS_MAX ||
-        sqlite3_vtab_distinct(info) != 1)
-        return false;
+    /* To newer versions of SQLite, a GROUP BY with the same ORDER BY is only an order. */
+    const int distinct = sqlite3_vtab_distinct(info);
+    const bool is_group_by = distinct == 1 || (distinct == 0 && !v->all->sorts_rows);
+    if (!v->all->groups || info->nOrderBy == 0 || info->nOrderBy > SQL_GROUP_KEYS_MAX || !is_group_by) return false;
     for (int i = 0; i < info->nConstraint; i++)
         if (info->aConstraint[i].op >= SQLITE_INDEX_CONSTRAINT_MATCH &&
             info->aConstraint[i].op <= SQLITE_INDEX_CONSTRAINT_GLOB)

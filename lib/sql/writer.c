@@ -153,6 +153,7 @@ static const char *affinity_of(const char *type) {
 }
 
 static void write_window(const writer *w, const sql_expr *e) {
+    w->to->sorts_rows = true;
     put(w, e->args.count ? "(PARTITION BY " : "(");
     write_list(w, &e->args, 0);
     if (e->order.count) put(w, " ORDER BY ");
@@ -369,6 +370,7 @@ static void write_query(const writer *w, const sql_query *q) {
         head = ", ";
     }
     for (const sql_select *s = q->first; s && cnk_sql_tree_goes_on(w->tree); s = s->next) write_select(w, s);
+    w->to->sorts_rows |= q->order.count && (q->first->next || !q->first->groups.count);
     write_terms(w, " ORDER BY ", q->first, &q->order);
     write_clause(w, " LIMIT ", q->limit);
     write_clause(w, q->limit ? " OFFSET " : " LIMIT -1 OFFSET ", q->offset);

@@ -10,6 +10,7 @@ typedef struct sql_written {
     sql_buffer text;   /* ends with a NUL */
     sql_buffer places; /* of the calls, in both texts */
     sql_buffer values; /* the cnk_sql_value of each parameter in the text */
+    bool sorts_rows;   /* and not only groups */
     bool has_patterns, has_or, has_right_join, has_row_in;
 } sql_written;
 

@@ -204,6 +204,18 @@ START_TEST(results_have_the_names_of_their_text) {
 }
 END_TEST
 
+START_TEST(joins_follow_postgresql_in_its_dialect) {
+    static const char using[] = "SELECT * FROM (SELECT 1 a, 2 b, 3 c) x JOIN (SELECT 4 d, 3 c, 2 b) y USING (b, c) "
+                                "JOIN (SELECT 4 d) z USING (d)";
+    static const char comma[] = "SELECT count(*) FROM events, clicks c RIGHT JOIN orders o ON c.n = o.total";
+    ck_assert_str_eq(rows_of(using), "[1,2,3,4]");
+    ck_assert_str_eq(rows_of(comma), "[10]");
+    h.dialect = CNK_SQL_POSTGRES;
+    ck_assert_str_eq(rows_of(using), "[4,2,3,1]");
+    ck_assert_str_eq(rows_of(comma), "[30]");
+}
+END_TEST
+
 START_TEST(no_text_overflows_the_stack) {
     static const char *const openings[][2] = {{"", "("},     {"", "- "},       {"", "NOT "},
                                               {"", "abs("},  {"", "(SELECT "}, {"", "CASE "},
@@ -252,6 +264,7 @@ int main(void) {
     tcase_add_loop_test(t, forms_are_read, 0, COUNT(forms));
     tcase_add_loop_test(t, refusals_have_a_place_or_a_remedy, 0, COUNT(refusals));
     tcase_add_test(t, results_have_the_names_of_their_text);
+    tcase_add_test(t, joins_follow_postgresql_in_its_dialect);
     tcase_add_test(t, no_text_overflows_the_stack);
     tcase_add_loop_test(t, a_join_on_an_expression_is_not_quadratic, 0, COUNT(joins));
     return run_with_sql("sql's names", t);
