@@ -12,6 +12,7 @@
 
 sql_expr *cnk_sql_constant(sql_tree *t, const char *at, sql_type type, cnk_sql_value value) {
     sql_expr *e = cnk_sql_expr(t, EXPR_VALUE, at, "");
+    if (!cnk_sql_ok(t->budget)) return e; /* its text may be missing */
     e->type = type;
     e->value = value;
     e->has_scale = type == SQL_TYPE_INTEGER;
