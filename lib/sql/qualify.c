@@ -1,5 +1,6 @@
 /* SELECT a FROM t QUALIFY c ORDER BY b   becomes   SELECT a FROM (SELECT a, b, c FROM t) WHERE c ORDER BY b.
- * DISTINCT ON (k) is QUALIFY row_number() OVER (PARTITION BY k ORDER BY …) = 1. */
+ * DISTINCT ON (k) is QUALIFY row_number() OVER (PARTITION BY k ORDER BY …) = 1.
+ * A subquery that sorts by a column of the outer query is divided in the same way. */
 #include "sql/binder.h"
 #include "sql/rewrite.h"
 
@@ -68,15 +69,45 @@ static sql_expr *is_first_of_its_key(sql_tree *t, const sql_query *q, sql_select
     return cnk_sql_expr_of(t, EXPR_INFIX, "=", number, cnk_sql_expr(t, EXPR_NUMBER, s->at, "1"));
 }
 
+/* Returns a column of an outer query that the expression reads, or NULL. With `or_query`, a subquery counts as one. */
+static const sql_expr *outer_column(sql_tree *t, const sql_select *s, const sql_expr *e, bool or_query) {
+    const sql_expr *child, *found = NULL;
+    const sql_from *leaf = s->leaves;
+    while (leaf && leaf != e->from) leaf = leaf->next_leaf;
+    if ((e->kind == EXPR_COLUMN && !leaf) || (e->query && or_query)) return e;
+    for (size_t n = 0; !found && cnk_sql_tree_goes_on(t) && (child = cnk_sql_expr_child(e, n)) != NULL; n++)
+        found = outer_column(t, s, child, or_query);
+    return found;
+}
+
+static void refuse_outer_column(sql_tree *t, const sql_select *s, const sql_expr *e, const char *clause) {
+    const sql_expr *column = e ? outer_column(t, s, e, false) : NULL;
+    if (column)
+        cnk_sql_refuse(t, column->at,
+                       "%s of a subquery names a column of the outer query" SQL_PLACE ". Join the two, or leave it out",
+                       clause);
+}
+
+/* Older versions of SQLite show the columns of an outer query only to results and conditions. */
+static bool sorts_by_outer_column(sql_tree *t, const sql_query *q, const sql_select *s) {
+    if (q == t->query || t->dialect == CNK_SQL_UNTYPED) return false;
+    for (size_t i = 0; i < s->groups.count; i++) refuse_outer_column(t, s, s->groups.at[i], "GROUP BY");
+    refuse_outer_column(t, s, q->limit, "LIMIT");
+    refuse_outer_column(t, s, q->offset, "OFFSET");
+    for (size_t i = 0; !q->first->next && i < q->order.count; i++)
+        if (outer_column(t, s, q->order.at[i], true)) return true;
+    return false;
+}
+
 static void rewrite_select(sql_tree *t, sql_query *q, sql_select *s) {
     if (s->qualify && s->distinct_on.count)
         cnk_sql_refuse(t, s->at,
                        "a SELECT has both DISTINCT ON and QUALIFY" SQL_PLACE ". Write one of them in a subquery");
     sql_expr *condition = s->distinct_on.count ? is_first_of_its_key(t, q, s) : s->qualify;
-    if (!condition) return;
+    if (!sorts_by_outer_column(t, q, s) && !condition) return;
     s->qualify = NULL;
     cnk_sql_select_sink(t, q, s);
-    s->where = cnk_sql_select_lift(t, s, condition);
+    if (condition) s->where = cnk_sql_select_lift(t, s, condition);
 }
 
 bool cnk_sql_rewrite_qualify(sql_tree *t) {

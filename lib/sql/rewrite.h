@@ -4,7 +4,7 @@
 
 #include "sql/tree.h"
 
-/* Turns QUALIFY and DISTINCT ON into subqueries. */
+/* Turns QUALIFY, DISTINCT ON and an ORDER BY of outer columns into subqueries. */
 bool cnk_sql_rewrite_qualify(sql_tree *t);
 /* Gives keys to the tables that are joined on an expression. */
 bool cnk_sql_rewrite_joins(sql_tree *t);

@@ -163,6 +163,7 @@ static const char *const forms[][2] = {
     {"WITH r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r WHERE n < 4) SELECT sum(n) FROM r", "[10]"},
     {"SELECT sum(id) OVER (w ROWS 1 PRECEDING) FROM events WINDOW w AS (ORDER BY id)", "[0],[1],[3]"},
     {"SELECT count(e.id) FROM orders o LEFT JOIN (events e JOIN orders p USING (id)) ON o.id = e.ref", "[2]"},
+    {"SELECT (SELECT e.id FROM events e ORDER BY abs(e.ref - o.id), 1 LIMIT 1) FROM orders o WHERE id > 7", "[0],[1]"},
     {"SELECT 5 AS five FROM events GROUP BY five ORDER BY -five", "[5]"},
 };
 
@@ -183,6 +184,7 @@ static const char *const refusals[][2] = {
     {"SELECT (1, 2) OVERLAPS (1, 2)", "start1 < end2"},
     {"SELECT count(o.*) FROM orders o", "such as _offset"},
     {"SELECT 1 FROM generate_series(1, 2)", "WITH RECURSIVE"},
+    {"SELECT (SELECT 1 FROM events LIMIT o.id) FROM orders o", "LIMIT of a subquery names a column of the outer query"},
     {"SELECT nothing(1)", "column 8"},
     {"SELECT 1 FROM orders WHERE count(*) > 1", "column 28"},
 };
