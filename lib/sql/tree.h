@@ -79,6 +79,7 @@ struct sql_expr {
     sql_type type;
     bool can_fail;
     bool was_decimal; /* it has become any, beside a field */
+    bool is_bigint;   /* an integer that has this type in PostgreSQL, where the sum of such is a decimal */
     bool has_scale;   /* it is known how many digits a decimal has behind its point */
     int16_t scale;
     cnk_sql_value value;

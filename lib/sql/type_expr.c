@@ -213,6 +213,7 @@ static sql_expr *type_case(const sql_typing *outside, const sql_expr *e) {
         cnk_sql_expr_add(t, typed, cnk_sql_read_as(&in, branches.at[i], type));
     }
     typed->type = type;
+    typed->is_bigint = cnk_sql_has_bigint(&branches);
     return typed;
 }
 
@@ -231,6 +232,10 @@ static sql_expr *type_cast(const sql_typing *in, const sql_expr *e) {
     if (e->is_trying) how.use = SQL_USE_TRY;
     how.cuts = is_released && (how.to == SQL_TYPE_INTEGER || how.to == SQL_TYPE_TEXT);
     sql_expr *cast = cnk_sql_read_by(in, value, how);
+    if (how.to == SQL_TYPE_INTEGER) {
+        cast = cnk_sql_retyped(in->tree, cast, SQL_TYPE_INTEGER);
+        cast->is_bigint = cnk_sql_is_among(cnk_text_of(e->name), "bigint int8 int64 long");
+    }
     if (how.to == SQL_TYPE_DECIMAL && cast != value) {
         cast->has_scale = how.has_scale || value->has_scale || value->type == SQL_TYPE_INTEGER;
         cast->scale = (int16_t)(!how.has_scale ? value->scale : how.scale > 0 ? how.scale : 0);
@@ -256,6 +261,7 @@ static sql_expr *column_of_subquery(const sql_typing *in, const sql_expr *e, siz
     if (!cnk_sql_ok(t->budget)) return typed;
     sql_exprs *results = &typed->query->first->results;
     typed->type = results->at[column]->type;
+    typed->is_bigint = results->at[column]->is_bigint;
     typed->can_fail = true;
     if (typed->query == e->query) return typed;
     sql_expr *value = cnk_sql_expr_value(results->at[column]);

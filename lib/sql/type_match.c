@@ -52,6 +52,17 @@ static void note_scale(sql_expr *call, const char *name, const sql_exprs *args) 
     }
 }
 
+/* As in PostgreSQL, only a sum of bigints is a decimal. So 100 * sum(CASE … THEN 1 END) / count(*) drops its remainder.
+ * A field with whole numbers counts as a bigint, except in the released dialect. */
+static void note_width(const sql_tree *t, sql_expr *call, const char *name, const sql_exprs *args) {
+    call->is_bigint =
+        cnk_sql_has_bigint(args) || cnk_sql_is_among(cnk_text_of(name), "count row_number rank dense_rank unixepoch");
+    if (strcmp(name, "sum") != 0 || call->is_bigint) return;
+    const sql_type type = call->args.at[0]->type;
+    if (type == SQL_TYPE_INTEGER || (type == SQL_TYPE_NUMBER && t->dialect == CNK_SQL_RELEASED))
+        call->type = SQL_TYPE_NUMBER;
+}
+
 sql_expr *cnk_sql_call_of(const sql_typing *in, const char *at, const char *name, const sql_exprs *args,
                           bool has_over) {
     sql_tree *t = in->tree;
@@ -65,6 +76,7 @@ sql_expr *cnk_sql_call_of(const sql_typing *in, const char *at, const char *name
     call->type = m->result;
     call->function = m->function;
     call->can_fail |= (m->function->flags & SQL_CAN_FAIL) != 0;
+    note_width(t, call, name, args);
     note_scale(call, name, args);
     if (strcmp(call->name, "($1||$2)") == 0) { /* as an operator, a long row of them needs no parentheses */
         call->kind = EXPR_INFIX;

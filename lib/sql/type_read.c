@@ -16,6 +16,7 @@ sql_expr *cnk_sql_constant(sql_tree *t, const char *at, sql_type type, cnk_sql_v
     e->type = type;
     e->value = value;
     e->has_scale = type == SQL_TYPE_INTEGER;
+    e->is_bigint = type == SQL_TYPE_INTEGER && (value.integer > INT32_MAX || value.integer < INT32_MIN);
     return e;
 }
 
@@ -37,12 +38,14 @@ sql_expr *cnk_sql_typed_column(sql_tree *t, const char *at, sql_from *from, size
     if (!cnk_sql_ok(t->budget)) return e;
     if (from->table) {
         e->type = type_of_part(number);
+        e->is_bigint = number == SQL_OFFSET;
         e->name = from->table->columns[number].name;
         return e;
     }
     const sql_expr *source = (from->query ? from->query->first->results : from->column_names).at[number];
     e->type = source->type;
     e->name = source->name;
+    e->is_bigint = source->is_bigint;
     e->has_scale = source->has_scale;
     e->scale = source->scale;
     return e;
@@ -147,8 +150,7 @@ static sql_expr *read_in_sqlite(sql_tree *t, sql_expr *e, sql_reading how) {
     return call;
 }
 
-static sql_expr *retyped(sql_tree *t, sql_expr *e, sql_type type) {
-    if (e->type == type) return e;
+sql_expr *cnk_sql_retyped(sql_tree *t, const sql_expr *e, sql_type type) {
     sql_expr *copy = cnk_sql_expr(t, EXPR_NULL, e->at, "");
     if (cnk_sql_ok(t->budget)) *copy = *e;
     copy->was_decimal |= e->type == SQL_TYPE_DECIMAL && type == SQL_TYPE_ANY;
@@ -165,7 +167,7 @@ sql_expr *cnk_sql_read_by(const sql_typing *in, sql_expr *e, sql_reading how) {
         how.scale = e->scale;
     }
     how.cuts |= how.to == SQL_TYPE_TEXT && how.use == SQL_USE_VALUE && !how.is_brief && t->dialect == CNK_SQL_RELEASED;
-    if (!cnk_sql_reading_changes(how)) return retyped(t, e, how.to);
+    if (!cnk_sql_reading_changes(how)) return e->type == how.to ? e : cnk_sql_retyped(t, e, how.to);
     if (e->kind == EXPR_VALUE && (read = read_constant(t, e, how)) != NULL) return read;
     if (e->kind == EXPR_COLUMN) read = read_column(in, e, how);
     if (!read) read = read_in_sqlite(t, e, how);
@@ -213,4 +215,11 @@ sql_type cnk_sql_common_type(const sql_exprs *branches) {
             if ((branches->at[i]->type == SQL_TYPE_LITERAL) == literals)
                 type = cnk_sql_type_common(type, cnk_sql_operand(branches->at[i]));
     return type;
+}
+
+bool cnk_sql_has_bigint(const sql_exprs *values) {
+    for (size_t i = 0; i < values->count; i++)
+        if (values->at[i]->type == SQL_TYPE_INTEGER ? values->at[i]->is_bigint : values->at[i]->type == SQL_TYPE_MILLIS)
+            return true;
+    return false;
 }

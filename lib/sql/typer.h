@@ -58,6 +58,7 @@ sql_expr *cnk_sql_read_as(const sql_typing *in, sql_expr *e, sql_type type);
 sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use); /* returns `e` if it is its own key */
 sql_expr *cnk_sql_order_by(const sql_typing *in, const sql_expr *term, sql_expr *key); /* in the term's direction */
 sql_type cnk_sql_common_type(const sql_exprs *branches);
+bool cnk_sql_has_bigint(const sql_exprs *values);
 
 enum {
     SQL_KEYED = 1 << CNK_SQL_BLOB | SQL_SEEN_TIME, /* values that may differ from their keys */
@@ -77,6 +78,7 @@ bool cnk_sql_has_fractions(sql_tree *t, const sql_expr *e);
 sql_expr *cnk_sql_constant(sql_tree *t, const char *at, sql_type type, cnk_sql_value value);
 sql_expr *cnk_sql_typed(sql_tree *t, sql_type type, sql_expr_kind kind, const char *name, sql_expr *first,
                         sql_expr *second);
+sql_expr *cnk_sql_retyped(sql_tree *t, const sql_expr *e, sql_type type); /* a copy */
 sql_expr *cnk_sql_typed_column(sql_tree *t, const char *at, sql_from *from, size_t number);
 sql_expr *cnk_sql_typed_result(sql_tree *t, const sql_expr *like, sql_expr *value);
 /* Joins conditions with AND or OR, so that the tree is low. The list is not empty. */

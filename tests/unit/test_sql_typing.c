@@ -47,7 +47,6 @@ static const char *const answers[][2] = {
     {"SELECT unnest(items), items[2] FROM orders", "[\"tea\",2],[2,2]"},
     {"SELECT i, value FROM orders, jsonb_array_elements_text(items) i", "[\"tea\",\"tea\"],[2,2]"},
     {"SELECT who FROM orders WHERE id = 1 UNION ALL SELECT sum(n) FROM orders", "[\"Ann\"],[15]"},
-    {"SELECT x / 2 FROM (SELECT n AS x FROM orders WHERE id = 1 UNION ALL SELECT sum(n) FROM orders)", "[3.5],[7.5]"},
     {"SELECT CASE WHEN id = 1 THEN _timestamp ELSE 0 END FROM orders", "[1798137000000],[0],[0]"},
     {"SELECT min(_offset) FILTER (WHERE id > 2) OVER (ORDER BY id ROWS 1 PRECEDING) FROM orders", "[null],[null],[0]"},
     {"SELECT id FROM orders WHERE n IS TRUE AND id < n AND who > '1'", "[1],[2]"},
@@ -116,6 +115,9 @@ START_TEST(doubtful_values_warn) {
 END_TEST
 
 static const char *const by_dialect[][4] = {
+    {"SELECT x / 2 FROM (SELECT n AS x FROM orders WHERE id = 1 UNION ALL SELECT sum(n) FROM orders)", "[3],[7]",
+     "[3.5],[7.5]", "[3],[7]"},
+    {"SELECT 100 * sum(n > 7) / 3, sum(n) / 2 FROM orders", "[33,7]", "[33,7.5]", "[33,7]"},
     {"SELECT CAST(2.7 AS integer), CAST(total * 3 AS integer) FROM orders WHERE id = 2", "[2,0]", "[3,1]", "[2,0]"},
     {"SELECT n FROM orders ORDER BY n", "[null],[7],[8]", "[7],[8],[null]", "[null],[7],[8]"},
     {"SELECT count(*) FROM orders WHERE who LIKE 'a%'", "[2]", "[1]", "[2]"},
