@@ -297,23 +297,53 @@ static void write_keyed_leaf(const writer *w, const sql_from *f) {
     putf(w, " LIMIT -1 OFFSET 0) AS t%u", f->number);
 }
 
-static void write_items(const writer *w, const sql_from *first) {
+static bool reads(sql_tree *t, const sql_expr *e, const sql_from *f) {
+    const sql_expr *child;
+    for (size_t n = 0; cnk_sql_tree_goes_on(t) && (child = cnk_sql_expr_child(e, n)) != NULL; n++)
+        if (reads(t, child, f)) return true;
+    return e->from && (e->from == f || f->kind == FROM_GROUP);
+}
+
+/* SQLite 3.40 ends the whole SELECT if a constant part of an ON is false, though a later RIGHT JOIN has rows to give.
+ * It leaves a subquery in its place. */
+static void write_before_right_join(const writer *w, const sql_from *f, const sql_expr *e) {
+    if (cnk_sql_tree_goes_on(w->tree) && cnk_sql_expr_is(e, EXPR_INFIX, "AND")) {
+        write_before_right_join(w, f, e->args.at[0]);
+        put(w, " AND ");
+        write_before_right_join(w, f, e->args.at[1]);
+        return;
+    }
+    write_clause(w, e->kind == EXPR_INFIX && reads(w->tree, e, f) ? "(" : "(SELECT ", e);
+    put(w, ")");
+}
+
+static bool has_right_join(const sql_from *f) {
+    while (f && f->join != JOIN_RIGHT && f->join != JOIN_FULL) f = f->next;
+    return f != NULL;
+}
+
+static void write_items(const writer *w, const sql_from *first, bool precedes_right_join) {
     static const char *const joins[] = {[JOIN_INNER] = " JOIN ",
                                         [JOIN_CROSS] = " CROSS JOIN ",
                                         [JOIN_LEFT] = " LEFT JOIN ",
                                         [JOIN_RIGHT] = " RIGHT JOIN ",
                                         [JOIN_FULL] = " FULL JOIN "};
     for (const sql_from *f = first; f && cnk_sql_tree_goes_on(w->tree); f = f->next) {
-        w->to->has_right_join |= f->join == JOIN_RIGHT || f->join == JOIN_FULL;
+        const bool precedes = precedes_right_join || has_right_join(f->next);
+        w->to->has_right_join |= precedes;
         if (f != first) put(w, joins[f->join]);
         if (f->kind == FROM_GROUP) {
             put(w, "(");
-            write_items(w, f->first);
+            write_items(w, f->first, precedes);
             put(w, ")");
         } else {
             (f->keys.count ? write_keyed_leaf : write_leaf)(w, f);
         }
-        write_clause(w, " ON ", f->on);
+        if (f->on) put(w, " ON ");
+        if (f->on && precedes && w->tree->dialect != CNK_SQL_UNTYPED)
+            write_before_right_join(w, f, f->on);
+        else
+            write_clause(w, "", f->on);
     }
 }
 
@@ -355,7 +385,7 @@ static void write_select(const writer *w, const sql_select *s) {
         putf(w, " AS c%zu", i);
     }
     if (s->from) put(w, " FROM ");
-    write_items(w, s->from);
+    write_items(w, s->from, false);
     write_clause(w, " WHERE ", s->where);
     write_terms(w, " GROUP BY ", s, &s->groups);
     write_clause(w, " HAVING ", s->having);
