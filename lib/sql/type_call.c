@@ -1,5 +1,8 @@
 /* Functions, operators, aggregates and windows. This types their arguments and clauses. */
+#include <math.h>
+
 #include "sql/calls.h"
+#include "sql/decimal.h"
 #include "sql/interval.h"
 #include "sql/lexer.h"
 #include "sql/reading.h"
@@ -31,6 +34,32 @@ static sql_expr *type_frame(const sql_typing *in, const sql_expr *frame, sql_typ
     return typed;
 }
 
+/* SQLite computes the bounds of RANGE in doubles, where 1.1 - 0.2 is not 0.9. In millionths they are whole numbers. */
+static void count_in_millionths(const sql_typing *in, sql_expr *w) {
+    enum { MILLION = 1000000 };
+    sql_tree *t = in->tree;
+    sql_expr **key = &w->order.at[0]->args.at[0];
+    const sql_exprs *parts = &w->filter->args;
+    bool has_fractions = (*key)->type == SQL_TYPE_DECIMAL || cnk_sql_has_fractions(t, *key);
+    for (size_t i = 0; i < parts->count; i++) {
+        if (parts->at[i]->kind == EXPR_WORDS) continue;
+        if (parts->at[i]->kind != EXPR_VALUE || parts->at[i]->value.type == CNK_SQL_NULL) return;
+        has_fractions |= parts->at[i]->value.type == CNK_SQL_REAL;
+    }
+    if (!has_fractions) return;
+    sql_expr *product = cnk_sql_call(in, w->at, "*", cnk_sql_read_as(in, *key, SQL_TYPE_DECIMAL),
+                                     cnk_sql_constant(t, w->at, SQL_TYPE_INTEGER, cnk_sql_integer(MILLION)));
+    /* The sum makes a double of the digits of an integer beyond 64 bits. */
+    *key = cnk_sql_typed(t, SQL_TYPE_FLOAT, EXPR_TEMPLATE, "($1 + 0)", product, NULL);
+    for (size_t i = 0; i < parts->count; i++) {
+        if (parts->at[i]->kind == EXPR_WORDS) continue;
+        const double distance = cnk_sql_real_of(&parts->at[i]->value) * MILLION, whole = round(distance);
+        const bool is_whole = fabs(whole) < 0x1p62 && fabs(distance - whole) <= fabs(whole) * 1e-15;
+        parts->at[i] = cnk_sql_constant(t, w->at, SQL_TYPE_NUMBER,
+                                        is_whole ? cnk_sql_integer((int64_t)whole) : cnk_sql_real(distance));
+    }
+}
+
 static sql_expr *type_window(const sql_typing *in, const sql_expr *w) {
     sql_tree *t = in->tree;
     sql_expr *typed = cnk_sql_expr(t, EXPR_WINDOW, w->at, NULL);
@@ -46,6 +75,7 @@ static sql_expr *type_window(const sql_typing *in, const sql_expr *w) {
                                    : cnk_sql_key(in, value, SQL_USE_ORDER);
         cnk_sql_exprs_add(t, &typed->order, cnk_sql_order_by(in, w->order.at[i], key));
     }
+    if (key_type == SQL_TYPE_NUMBER && typed->order.count == 1 && cnk_sql_ok(t->budget)) count_in_millionths(in, typed);
     return typed;
 }
 
