@@ -364,6 +364,9 @@ static void write_term(const writer *w, const sql_select *s, const sql_expr *ter
         if (value != plain) putf(w, " COLLATE %s", value->name);
     } else if (is_number(plain)) {
         put(w, "NULL");
+    } else if (plain->type == SQL_TYPE_BOOLEAN && level_of(plain) != OPERAND) {
+        write_clause(w, "coalesce(", value); /* SQLite's parser may reduce a condition to the number 0 or 1 */
+        put(w, ", NULL)");
     } else {
         write_expr(w, value, ANY);
     }
