@@ -11,7 +11,7 @@ static void respell_time(sql_call *c, cnk_sql_value v[2], char room[SQL_TIME_BYT
     if (cnk_sql_time_read_leniently(v[!time].text, &c->budget->now_ms, &t))
         v[!time].text = cnk_sql_time_text(cnk_sql_time_local(&t) - t.offset, SQL_TYPE_TIMESTAMP, true, room);
     else if (cnk_sql_may_mean_time(v[!time].text))
-        cnk_sql_warn(c->shared, "A time " SQL_AS_TEXT_WARNING);
+        cnk_sql_fail(c->budget, CHRONIK_EINVAL, "a time " SQL_NO_ISO_TIME);
 }
 
 /* The variant tells whether one side is a literal. */

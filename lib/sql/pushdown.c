@@ -58,6 +58,8 @@ static bool search_for(sql_table *t, const sql_condition *c, cnk_condition *ret)
         !(column->how.to == SQL_TYPE_TEXT && is_word(column, c->value.text)))
         return false;
     const cnk_text text = c->value.text, path = cnk_text_of(t->columns[c->column].path);
+    const sql_fact *fact = column->source && column->how.doubts_times && path.p ? cnk_sql_fact_of(t, path) : NULL;
+    if (fact && fact->traits & (SQL_SEEN_TIME | SQL_SEEN_DATE)) return false; /* a search would hide the refusal */
     *ret = (cnk_condition){c->accepts == SQL_MATCH ? CNK_VALUE_MATCHES
                            : path.p                ? CNK_FIELD_IS
                                                    : CNK_KEY_IS,

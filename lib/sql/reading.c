@@ -241,9 +241,7 @@ static sql_outcome as_amount(reader *r) {
 
 /* Beside a literal that can only be text, a value must be one. */
 static sql_outcome as_literal(reader *r) {
-    return r->source != SQL_TYPE_TEXT                  ? SQL_UNREADABLE
-           : r->how.doubts_times && is_time(&r->value) ? SQL_AS_TEXT
-                                                       : SQL_READ;
+    return r->source != SQL_TYPE_TEXT || (r->how.doubts_times && is_time(&r->value)) ? SQL_UNREADABLE : SQL_READ;
 }
 
 /* ---- the steps ------------------------------------------------------------------------------------------------------ */
@@ -333,7 +331,8 @@ __attribute__((noinline)) static sql_outcome read_in_steps(sql_budget *b, sql_re
         if (take_step(&r, make_key) == SQL_ROUNDED) outcome = how.from == how.to ? SQL_UNREADABLE : SQL_ROUNDED;
     }
     if (r.room.has_failed) return SQL_NO_MEMORY;
-    if (outcome == SQL_UNREADABLE && how.use != SQL_USE_TRY && how.use != SQL_USE_EQUAL) return outcome;
+    const bool is_spared = how.use == SQL_USE_TRY || how.use == SQL_USE_EQUAL;
+    if (outcome == SQL_UNREADABLE && (!is_spared || (how.doubts_times && r.source == SQL_TYPE_TEXT))) return outcome;
     if (outcome != SQL_UNREADABLE) {
         *value = r.value;
         return outcome;
@@ -385,6 +384,7 @@ bool cnk_sql_reading_changes(sql_reading how) {
 }
 
 bool cnk_sql_reading_can_fail(sql_reading how) {
+    if (how.doubts_times) return true;
     if (!cnk_sql_reading_changes(how) || how.use == SQL_USE_TRY || how.use == SQL_USE_EQUAL) return false;
     if (how.to == SQL_TYPE_TEXT) return how.use == SQL_USE_ORDER;
     const bool stays_number =
@@ -447,6 +447,8 @@ void cnk_sql_reading_explain(sql_reading how, const cnk_sql_value *value, char r
                  quoted);
     else if (how.from == SQL_TYPE_LITERAL)
         snprintf(ret_text, size, "%s is not %s", quoted, noun_for(how.to));
+    else if (how.doubts_times && is_time(&v))
+        snprintf(ret_text, size, "%s " SQL_NO_ISO_TIME, quoted);
     else if (how.to == SQL_TYPE_LITERAL || how.to == SQL_TYPE_TEXT)
         snprintf(ret_text, size, "%s is not a text. Write CAST(x AS text) to compare it as one", quoted);
     else

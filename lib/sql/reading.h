@@ -10,8 +10,7 @@ enum { SQL_READING_TEXT_BYTES = 320 };
 #define SQL_CUT_WARNING                                                                                                \
     "to an integer has dropped a fraction that PostgreSQL rounds up. Write trunc(x) or round(x) inside it."
 
-#define SQL_AS_TEXT_WARNING                                                                                            \
-    "is compared as text with a literal that is no ISO time. Write it like '2026-12-24 18:30:00'."
+#define SQL_NO_ISO_TIME "is compared with a literal that is no ISO time. Write it like '2026-12-24 18:30:00'"
 
 typedef enum sql_outcome {
     SQL_READ,       /* the value is the result */
@@ -19,7 +18,6 @@ typedef enum sql_outcome {
     SQL_ROUNDED,    /* the result has lost digits, and the answer should warn */
     SQL_EARLY,      /* the result is a number of milliseconds before 1973, and the answer should warn */
     SQL_CUT,        /* the result is an integer that rounding would not have given, and the answer should warn */
-    SQL_AS_TEXT,    /* the result is a time that is compared as a text, and the answer should warn */
     SQL_UNREADABLE, /* the value is unchanged, and using it is an error */
     SQL_NO_MEMORY
 } sql_outcome;

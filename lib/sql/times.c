@@ -154,9 +154,13 @@ bool cnk_sql_begins_time(cnk_text text) {
 }
 
 bool cnk_sql_may_mean_time(cnk_text text) {
-    size_t digits = 0;
+    size_t digits = 0, first = 0;
     for (size_t i = 0; i < text.len; i++) digits += isdigit(text.p[i]);
-    return digits >= 4 ? !cnk_sql_begins_time(text) : cnk_sql_is_among(text, "infinity -infinity");
+    if (digits < 4) return cnk_sql_is_among(text, "infinity -infinity");
+    while (first < text.len && isdigit(text.p[first])) first++;
+    if (first > 0) return (first == text.len || !isxdigit(text.p[first])) && !cnk_sql_begins_time(text);
+    return cnk_sql_is_among((cnk_text){text.p, 3},
+                            "jan feb mar apr may jun jul aug sep oct nov dec mon tue wed thu fri sat sun");
 }
 
 int64_t cnk_sql_time_local(const sql_spelled_time *t) {

@@ -29,7 +29,7 @@ bool cnk_sql_time_read(cnk_text text, sql_spelled_time *ret);
 bool cnk_sql_time_read_leniently(cnk_text text, const int64_t *now_ms, sql_spelled_time *ret);
 /* Returns whether the text has the form of the first bytes of an ISO time, so that it sorts rightly among such times. */
 bool cnk_sql_begins_time(cnk_text text);
-/* Returns whether a text that is no ISO time may be meant as a time, such as '12/24/2026'. */
+/* Returns whether a text that is no ISO time may be meant as a time, such as '12/24/2026' or 'Dec 24 2026'. */
 bool cnk_sql_may_mean_time(cnk_text text);
 /* Returns the time that the text's own clock shows, rounded to microseconds. */
 int64_t cnk_sql_time_local(const sql_spelled_time *t);

@@ -122,6 +122,7 @@ bool cnk_sql_comparison_keys(const sql_typing *in, sql_use use, sql_expr *left, 
         const bool are_numbers = (how.left.to == SQL_TYPE_NUMBER || how.left.to == SQL_TYPE_DECIMAL) &&
                                  (of_left.to == SQL_TYPE_NUMBER || of_left.to == SQL_TYPE_DECIMAL);
         if (is_chosen && how.left.to != of_left.to && !are_numbers) return false;
+        how.left.doubts_times |= of_left.doubts_times;
         of_left = how.left;
         is_chosen = true;
     }

@@ -69,8 +69,6 @@ static void warn_of_way(warnings *w, const sql_table *t, const sql_column *c) {
              t->about.topic);
     if (c->outcomes & 1 << SQL_CUT)
         warn(w, "A cast of the field \"%s\" of %s " SQL_CUT_WARNING, c->name, t->about.topic);
-    if (c->outcomes & 1 << SQL_AS_TEXT)
-        warn(w, "A time in the field \"%s\" of %s " SQL_AS_TEXT_WARNING, c->name, t->about.topic);
     if (c->outcomes & 1 << SQL_EARLY)
         warn(w,
              "The field \"%s\" of %s is read as milliseconds, and has times before 1973. For seconds, write "

@@ -237,6 +237,9 @@ START_TEST(answers_over_records_are_right) {
 END_TEST
 
 static const char *const refusals[][2] = {
+    {"count(*) FROM t WHERE sent > '6/1/2026'", "a literal that is no ISO time. Write it like"},
+    {"count(*) FROM t WHERE due = 'Dec 31 2026'", "a literal that is no ISO time. Write it like"},
+    {"max(due) = '12/31/2026' FROM t", "a literal that is no ISO time. Write it like"},
     {"9223372036854775807 + 1", "Write CAST(x AS decimal)"},
     {"99999999999999999999999999999999999999 + 1", "more than 38 digits"},
     {"exp(1000)", "out of range"},
@@ -287,8 +290,7 @@ static const char *const released[][3] = {
     {"substring('hello' FROM -1 FOR 3), substring('hello', -1, 3)", "[\"h\",\"o\"]", ""},
     {"count(*) FROM t WHERE date(sent) BETWEEN '2026-12' AND '2026-12-32' AND sent > '2026' AND sent < '2026-12-24T19'",
      "[3]", ""},
-    {"count(*) FROM t WHERE sent > '6/1/2026'", "[0]", "compared as text with a literal that is no ISO time"},
-    {"count(*) FROM t WHERE due <> '12/31/2026'", "[3]", "compared as text with a literal that is no ISO time"},
+    {"count(*) FROM t WHERE due <> 'order-4711'", "[3]", ""},
     {"count(*) FROM t WHERE due > '20261201' AND due = '20261231' AND sent > 'today' AND sent < '2026/12/24 7:00 PM'",
      "[3]", ""},
     {"now() = 'now', current_date - 1 = 'yesterday'", "[1,1]", ""},
