@@ -17,8 +17,11 @@ def need_sql():
 
 
 class Engine:
+    def __init__(self, program=None):
+        self.program = program or PROGRAM
+
     def __enter__(self):
-        self.process = subprocess.Popen([PROGRAM], stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding='utf-8')
+        self.process = subprocess.Popen([self.program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding='utf-8')
         return self
 
     def __exit__(self, *_):
