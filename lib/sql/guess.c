@@ -95,7 +95,7 @@ static bool refutes(const sql_table *t, const sql_fact *fact) {
     return t->watches_star && fact->is_shown;
 }
 
-const sql_fact *cnk_sql_fact_add_traits(sql_budget *b, sql_table *t, const char *path, uint8_t traits) {
+const sql_fact *cnk_sql_fact_add_traits(sql_budget *b, sql_table *t, const char *path, uint16_t traits) {
     const sql_fact *old = cnk_sql_fact_of(t, cnk_text_of(path));
     sql_fact *fact = old ? &t->facts[old - t->facts] : add_fact(b, t, cnk_text_of(path));
     if (fact) fact->traits |= traits;

@@ -12,7 +12,7 @@ bool cnk_sql_has_field(const sql_table *t, const char *path);       /* in exactl
 /* Notes a top-level field for `*`. Returns NULL if `*` has no room for it, and after an error. */
 sql_fact *cnk_sql_fact_show(sql_budget *b, sql_table *t, cnk_text path);
 const sql_fact *cnk_sql_fact_add_traits(sql_budget *b, sql_table *t, const char *path,
-                                        uint8_t traits); /* NULL: an error */
+                                        uint16_t traits); /* NULL: an error */
 
 bool cnk_sql_watch_add(sql_budget *b, sql_table *t, sql_watch watch);       /* borrows the name for this run */
 bool cnk_sql_is_watched(const sql_table *t, cnk_text path, bool is_nested); /* on any thread */

@@ -16,9 +16,12 @@ static unsigned type_bit(cnk_json_type type, cnk_text text) {
     }
 }
 
-static uint8_t traits_of(cnk_json_type type, cnk_text text) {
-    if (type == CNK_JSON_STRING) return cnk_sql_traits_of(&(cnk_sql_value){.type = CNK_SQL_TEXT, .text = text});
-    return (uint8_t)(type == CNK_JSON_NUMBER || type == CNK_JSON_NULL ? type_bit(type, text) : 1 << CNK_SQL_BLOB);
+static uint16_t traits_of(cnk_json_type type, cnk_text text) {
+    cnk_sql_value v = {.type = CNK_SQL_BLOB, .text = {type == CNK_JSON_TRUE || type == CNK_JSON_FALSE ? "t" : "{", 1}};
+    if (type == CNK_JSON_STRING) v = cnk_sql_text(text.p, text.len);
+    if (type == CNK_JSON_NUMBER) v = cnk_sql_value_of_number(text);
+    if (type == CNK_JSON_NULL) v.type = CNK_SQL_NULL;
+    return cnk_sql_traits_of(&v);
 }
 
 static void show_members(sql_budget *b, sql_table *t, cnk_text valid) {

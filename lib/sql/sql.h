@@ -136,7 +136,7 @@ typedef enum cnk_sql_dialect {
 /* What earlier statements have learned about the values of a field. Only CNK_SQL_HAS_FRACTIONS may be stored. */
 typedef struct cnk_sql_traits {
     const char *topic, *path;
-    uint8_t bits;
+    uint16_t bits;
 } cnk_sql_traits;
 
 enum { CNK_SQL_HAS_FRACTIONS = 1 << CNK_SQL_REAL };

@@ -26,16 +26,35 @@ enum { /* places in a row */
 enum {
     SQL_SEEN_NUMERAL = 1 << (CNK_SQL_BLOB + 1),
     SQL_SEEN_TIME = 2 * SQL_SEEN_NUMERAL,
-    SQL_SEEN_DATE = 2 * SQL_SEEN_TIME
+    SQL_SEEN_DATE = 2 * SQL_SEEN_TIME,
+    /* A field that lacks one of these has values of only one form, whose bytes sort as the values do. */
+    SQL_SEEN_NO_BOOLEAN = 2 * SQL_SEEN_DATE,
+    SQL_SEEN_NO_SECONDS = 2 * SQL_SEEN_NO_BOOLEAN, /* 2026-12-24T18:30:00Z */
+    SQL_SEEN_NO_MILLIS = 2 * SQL_SEEN_NO_SECONDS,  /* 2026-12-24T18:30:00.000Z */
+    SQL_SEEN_NO_FORM = SQL_SEEN_NO_BOOLEAN | SQL_SEEN_NO_SECONDS | SQL_SEEN_NO_MILLIS
 };
 
+/* Returns the one of these three traits that a value does not have, or 0. */
+static inline unsigned cnk_sql_form_of(const cnk_sql_value *v, bool is_time) {
+    const char *p = v->text.p;
+    if (v->type == CNK_SQL_BLOB) return v->text.len > 0 && (p[0] == 't' || p[0] == 'f') ? SQL_SEEN_NO_BOOLEAN : 0;
+    if (!is_time || v->text.len < 20 || p[10] != 'T' || p[13] != ':' || p[16] != ':' || p[v->text.len - 1] != 'Z')
+        return 0;
+    if (memcmp(p + 11, "24", 2) >= 0 || p[17] > '5') return 0; /* these are other spellings of the next day or minute */
+    return v->text.len == 20 ? SQL_SEEN_NO_SECONDS : v->text.len == 24 && p[19] == '.' ? SQL_SEEN_NO_MILLIS : 0;
+}
+
 /* Returns the traits of one value. A text that only looks like a time counts as one. */
-static inline uint8_t cnk_sql_traits_of(const cnk_sql_value *v) {
+static inline uint16_t cnk_sql_traits_of(const cnk_sql_value *v) {
     const bool is_time = v->type == CNK_SQL_TEXT && v->text.len >= 10 && v->text.p[4] == '-' && v->text.p[7] == '-';
     const bool is_numeral = v->type == CNK_SQL_TEXT && cnk_sql_whole_digits(v->text) != 0;
-    return (uint8_t)(1 << v->type | (!is_time           ? is_numeral * SQL_SEEN_NUMERAL
-                                     : v->text.len > 10 ? SQL_SEEN_TIME
-                                                        : SQL_SEEN_DATE));
+    const unsigned of_text = !is_time           ? (is_numeral ? SQL_SEEN_NUMERAL : 0)
+                             : v->text.len > 10 ? SQL_SEEN_TIME
+                                                : SQL_SEEN_DATE;
+    const unsigned of_form = v->type == CNK_SQL_NULL  ? 0
+                             : v->type < CNK_SQL_TEXT ? SQL_SEEN_NO_FORM
+                                                      : SQL_SEEN_NO_FORM ^ cnk_sql_form_of(v, is_time);
+    return (uint16_t)(1u << v->type | of_text | of_form);
 }
 
 /* What the records have told about one name. It holds for all runs of the statement. */
@@ -44,7 +63,7 @@ typedef struct sql_fact {
     bool is_absent;  /* the whole table lacks this field. Otherwise some record has it */
     bool is_shown;   /* by `*` */
     uint8_t sampled; /* the traits of the sample, in which a boolean is an integer */
-    uint8_t traits;  /* of all values so far, as a statement with types reads them */
+    uint16_t traits; /* of all values so far, as a statement with types reads them */
 } sql_fact;
 
 /* A field that would change the meaning of a name. No record has had it so far. */
@@ -62,9 +81,9 @@ typedef struct sql_column {
     const char *label; /* its name in `*`, if that is not its path */
     bool is_known;     /* a fact says that some record has it */
     bool was_read;
-    uint8_t seen;     /* traits */
-    uint8_t refuting; /* the traits that the statement assumes it lacks */
-    bool stays_whole; /* a view divides it as a whole number, so a fraction is an error */
+    uint16_t seen;     /* traits */
+    uint16_t refuting; /* the traits that the statement assumes it lacks */
+    bool stays_whole;  /* a view divides it as a whole number, so a fraction is an error */
     /* of a way; see ways.h */
     uint16_t source; /* 0: it is none */
     sql_reading how;
@@ -128,7 +147,8 @@ struct cnk_sql_piece {
     sql_buffer rows; /* packed */
     sql_buffer news; /* fields that the table watches for, as sql_fields has them */
     uint64_t row_count, not_json, timeless, unreadable;
-    uint8_t seen[SQL_COLUMNS_MAX], outcomes[SQL_COLUMNS_MAX];
+    uint16_t seen[SQL_COLUMNS_MAX];
+    uint8_t outcomes[SQL_COLUMNS_MAX];
 };
 
 #endif

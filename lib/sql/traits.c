@@ -28,7 +28,7 @@ static bool column_lacks_traits(const trace *it, const sql_expr *e) {
     if (!column || !column->path || (column->source && !it->through_numbers)) return it->through_numbers;
     if (column->source) column = &table->columns[column->source];
     const sql_fact *fact = cnk_sql_fact_of(table, cnk_text_of(column->path));
-    if (it->watches) column->refuting |= (uint8_t)it->traits;
+    if (it->watches) column->refuting |= (uint16_t)it->traits;
     const cnk_sql_request *r = it->tree->request;
     column->stays_whole |= it->watches && it->through_numbers && r->for_view && !r->defines_view;
     table->watches_traits |= it->watches;

@@ -174,6 +174,16 @@ static sql_typing inside_of(const sql_typing *in, const sql_expr *e, unsigned fl
     return inside;
 }
 
+/* SQLite's own min() and max() are faster, and serve for a field that is its own key. */
+static sql_expr *plain_extreme(const sql_typing *in, const sql_expr *e, sql_expr *field) {
+    sql_expr *stand_in = cnk_sql_constant(in->tree, e->at, SQL_TYPE_FLOAT, cnk_sql_integer(0));
+    sql_expr *call = cnk_sql_call(in, e->at, e->name, stand_in, NULL);
+    if (!cnk_sql_ok(in->tree->budget)) return call;
+    call->args.at[0] = field;
+    call->type = field->type;
+    return call;
+}
+
 sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     sql_tree *t = in->tree;
     const char *name = name_in_table(e);
@@ -191,6 +201,9 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
         args.at[0] = cnk_sql_key(&inside, args.at[0], SQL_USE_EQUAL);
     t->has_patterns |= in->stage == SQL_STAGE_FILTER && cnk_sql_is_among(cnk_text_of(e->name), "like ilike glob");
     sql_expr *call = cnk_sql_call_of(&inside, e->at, name, &args, e->over != NULL);
+    if (cnk_sql_ok(t->budget) && args.count == 1 && cnk_sql_is_among(cnk_text_of(name), "min max") &&
+        cnk_sql_is_key(t, args.at[0], SQL_USE_ORDER))
+        call = plain_extreme(&inside, e, args.at[0]);
     if (cnk_sql_ok(t->budget)) add_clauses(&inside, call, e);
     return call;
 }

@@ -186,17 +186,23 @@ sql_expr *cnk_sql_read_as(const sql_typing *in, sql_expr *e, sql_type type) {
     return cnk_sql_read_by(in, e, (sql_reading){.from = (uint8_t)e->type, .to = (uint8_t)type});
 }
 
-/* Most fields have only numbers or only plain texts. Those are their own keys. */
-static bool is_own_key(sql_tree *t, const sql_expr *e, sql_use use) {
+static bool has_one_form(sql_tree *t, const sql_expr *e) {
+    return cnk_sql_assume_without(t, e, SQL_SEEN_NO_BOOLEAN) || cnk_sql_assume_without(t, e, SQL_SEEN_NO_SECONDS) ||
+           cnk_sql_assume_without(t, e, SQL_SEEN_NO_MILLIS);
+}
+
+/* Most fields have only numbers, only plain texts, or one form of booleans or times. */
+bool cnk_sql_is_key(sql_tree *t, const sql_expr *e, sql_use use) {
     if (use == SQL_USE_EQUAL)
-        return e->type == SQL_TYPE_NUMBER || e->type == SQL_TYPE_DECIMAL || cnk_sql_assume_without(t, e, SQL_KEYED);
+        return e->type == SQL_TYPE_NUMBER || e->type == SQL_TYPE_DECIMAL || cnk_sql_assume_without(t, e, SQL_KEYED) ||
+               has_one_form(t, e);
     return cnk_sql_assume_without(t, e, SQL_NOT_NUMBER) ||
-           cnk_sql_assume_without(t, e, SQL_NOT_PLAIN_TEXT | SQL_SEEN_NUMERAL);
+           cnk_sql_assume_without(t, e, SQL_NOT_PLAIN_TEXT | SQL_SEEN_NUMERAL) || has_one_form(t, e);
 }
 
 sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use) {
     const sql_reading how = cnk_sql_key_of(e->type, use);
-    if (e->kind == EXPR_VALUE || !cnk_sql_reading_changes(how) || is_own_key(in->tree, e, use)) return e;
+    if (e->kind == EXPR_VALUE || !cnk_sql_reading_changes(how) || cnk_sql_is_key(in->tree, e, use)) return e;
     /* Only the call sees all values that are sorted, and notices mixed types. */
     return use == SQL_USE_ORDER ? read_in_sqlite(in->tree, e, how) : cnk_sql_read_by(in, e, how);
 }

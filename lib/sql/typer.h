@@ -55,6 +55,7 @@ sql_expr *cnk_sql_call(const sql_typing *in, const char *at, const char *name, s
 sql_expr *cnk_sql_call_of(const sql_typing *in, const char *at, const char *name, const sql_exprs *args, bool has_over);
 sql_expr *cnk_sql_read_by(const sql_typing *in, sql_expr *e, sql_reading how);
 sql_expr *cnk_sql_read_as(const sql_typing *in, sql_expr *e, sql_type type);
+bool cnk_sql_is_key(sql_tree *t, const sql_expr *e, sql_use use);      /* its values compare rightly with each other */
 sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use); /* returns `e` if it is its own key */
 sql_expr *cnk_sql_order_by(const sql_typing *in, const sql_expr *term, sql_expr *key); /* in the term's direction */
 sql_type cnk_sql_common_type(const sql_exprs *branches);

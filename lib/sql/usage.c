@@ -31,7 +31,7 @@ const char *cnk_sql_table_next_field(const cnk_sql_table *table, size_t *it, boo
     return NULL;
 }
 
-uint8_t cnk_sql_table_traits(const cnk_sql_table *table, size_t it) {
+uint16_t cnk_sql_table_traits(const cnk_sql_table *table, size_t it) {
     const sql_table *t = (const sql_table *)table;
     const sql_column *c = &t->columns[it - 1];
     const sql_fact *fact = cnk_sql_fact_of(t, cnk_text_of(c->path));

@@ -10,7 +10,7 @@ void cnk_sql_table_put_shape(const cnk_sql_table *table, cnk_writer *to);
  * NULL: there are no more. */
 const char *cnk_sql_table_next_field(const cnk_sql_table *table, size_t *it, bool *ret_seen);
 /* Returns what is known of the values of such a field, as the bits of cnk_sql_traits. `it` is as the last call has left it. */
-uint8_t cnk_sql_table_traits(const cnk_sql_table *table, size_t it);
+uint16_t cnk_sql_table_traits(const cnk_sql_table *table, size_t it);
 /* Returns the number of rows whose value was not JSON. */
 uint64_t cnk_sql_table_unreadable(const cnk_sql_table *table);
 

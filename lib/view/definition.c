@@ -155,7 +155,7 @@ void cnk_view_definition_put_tables(const view_definition *d, cnk_writer *to) {
     cnk_json_array_end(to);
 }
 
-static int add_traits(view_definition *d, const char *topic, const char *path, uint8_t bits) {
+static int add_traits(view_definition *d, const char *topic, const char *path, uint16_t bits) {
     size_t at = 0;
     while (at < d->traits_count && (strcmp(d->traits[at].path, path) != 0 || strcmp(d->traits[at].topic, topic) != 0))
         at++;

@@ -154,6 +154,22 @@ START_TEST(old_records_refute_the_sample_about_values) {
 }
 END_TEST
 
+START_TEST(one_other_spelling_refutes_the_form_of_a_field) {
+    static const char *const others[] = {"2026-12-24T00:00:00.5Z", "2026-12-23T23:00:01-01:00",
+                                         "2026-12-24T00:00:00.500Z"};
+    char value[64], wanted[64];
+    for (int i = 0; i < COUNT(others); i++, clear()) {
+        snprintf(value, sizeof value, "{\"at\":\"%s\",\"ok\":1}", others[i]);
+        snprintf(wanted, sizeof wanted, "[\"%s\",1]", others[i]);
+        add("t", 0, 0, NULL, value);
+        for (int k = 0; k < CNK_SQL_SAMPLE_RECORDS; k++)
+            add("t", 0, 0, NULL, "{\"at\":\"2026-12-24T00:00:00Z\",\"ok\":true}");
+        ck_assert_str_eq(rows_of("SELECT max(at), count(DISTINCT ok) FROM t"), wanted);
+        ck_assert_str_eq(rows_of("SELECT at, 1 FROM t ORDER BY at DESC LIMIT 1"), wanted);
+    }
+}
+END_TEST
+
 START_TEST(typed_conditions_are_pushed_down) {
     rows_of("WITH o AS (SELECT * FROM orders) SELECT id FROM o WHERE who = 'Bob'");
     ck_assert_int_eq(h.given, 1);
@@ -184,6 +200,7 @@ int main(void) {
     tcase_add_loop_test(t, dialects_differ_on_purpose, 0, COUNT(by_dialect));
     tcase_add_test(t, groups_sort_by_an_ungrouped_column_only_as_released);
     tcase_add_test(t, old_records_refute_the_sample_about_values);
+    tcase_add_test(t, one_other_spelling_refutes_the_form_of_a_field);
     tcase_add_test(t, typed_conditions_are_pushed_down);
     tcase_add_loop_test(t, each_allocation_may_fail, 0, COUNT(answers));
     return run_with_sql("sql's typing", t);
