@@ -41,11 +41,9 @@ def entries(text):
             yield lines[0].split(), ' '.join(lines[1:])
 
 
-def is_corrected(sql, answer):
+def is_corrected(answer):
     """Where SQLite's answer is not ours. The dialect of stored views still gives it."""
-    if 'error' in answer:
-        return 'has several values in one group' in answer['error']
-    return '/' in sql and 'SUM' in sql  # a sum is a decimal, so dividing it keeps the remainder
+    return 'has several values in one group' in answer.get('error', '')
 
 
 def run_file(engine, text, stride):
@@ -66,7 +64,7 @@ def run_file(engine, text, stride):
         shape = list if head[2] == 'nosort' and 'ORDER BY' in sql else Counter
         answer = engine.ask(query)
         agrees = 'rows' in answer and shape(map(tuple, answer['rows'])) == shape(expected)
-        assert agrees or is_corrected(sql, answer), (sql, answer)
+        assert agrees or is_corrected(answer), (sql, answer)
         if not agrees or count % 4 == 0:
             engine.tell('dialect', 'untyped')
             assert shape(engine.rows(query)) == shape(expected), sql
