@@ -14,9 +14,10 @@ from typing import Any, NamedTuple
 from chronik import Node, _check, _declare, _Event, _Failure, lib
 
 FUNCTIONS = '''
-    sql(pspnipp)i sql_sync(pspnipp)i event_column_count(p)n event_column_name(pn)s event_warning(pn)s event_next_row(p)i
-    event_column_type(pn)i event_column_integer(pn)q event_column_real(pn)d event_column_text(pnp)s
+    sql(pspnipp)i sql_sync(pspnipp)i
     sql_cursor_new(pspnipp)i sql_cursor_next(ppp)i sql_cursor_next_sync(ppp)i sql_cursor_free(p)-
+    event_column_count(p)n event_column_name(pn)s event_warning(pn)s event_next_row(p)i
+    event_column_type(pn)i event_column_integer(pn)q event_column_real(pn)d event_column_text(pnp)s
 '''.split()
 _declare(FUNCTIONS)
 _text_address = CFUNCTYPE(c_void_p, c_void_p, c_size_t, c_void_p)(('chronik_event_column_text', lib))  # a value may contain NUL
