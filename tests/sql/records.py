@@ -24,7 +24,7 @@ def value(rng, name, kind):
     if name in ('kind', '_key'): return rng.choice(TEXTS[:6])
     if kind == 'dec' and rng.random() < 0.25: return str(rng.randrange(-10**5, 10**6) / 10**rng.randint(1, 4))
     if kind in ('tsz', 'ms', 'day') and rng.random() < 0.25:
-        time = datetime.datetime(1975, 1, 1) + datetime.timedelta(microseconds=rng.randrange(2 * 10**15))
+        time = datetime.datetime(1975, 1, 1) + datetime.timedelta(microseconds=rng.randrange(15 * 10**14))  # A broker refuses the future.
         return time.isoformat(' ', 'microseconds')[:{'tsz': 26, 'ms': 23, 'day': 10}[kind]]
     if kind == 'list': return json.dumps(rng.sample(TEXTS, rng.randrange(4)))
     if kind == 'doc':
