@@ -109,10 +109,11 @@ static void bind_results(sql_tree *t, const sql_scope *scope) {
     s->results = results;
 }
 
-/* The second a of a subquery is a:1. */
+/* The second a of a subquery is a:1. As in SQLite, a TRUE without an alias is named by its place. */
 static void number_labels(sql_tree *t, const sql_exprs *results) {
-    for (size_t i = 1; i < results->count; i++) {
+    for (size_t i = 0; i < results->count; i++) {
         sql_expr *r = results->at[i];
+        if (r->args.at[0]->kind == EXPR_BOOLEAN && !r->is_alias) r->label = cnk_sql_tree_print(t, "column%zu", i + 1);
         const char *plain = r->label;
         for (size_t k = 0, n = 0; k < i && cnk_sql_work(t->budget, 10) && cnk_sql_ok(t->budget); k++)
             if (cnk_sql_names_match(results->at[k]->label, r->label))
