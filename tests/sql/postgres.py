@@ -11,7 +11,7 @@ import subprocess
 from lib import ROOT
 from lib.waiting import until
 
-SETTINGS = ['listen_addresses=', 'fsync=off', 'timezone=UTC', 'jit=off', 'autovacuum=off', 'shared_buffers=16MB', 'extra_float_digits=1']
+SETTINGS = ['listen_addresses=', 'fsync=off', 'timezone=UTC', 'jit=off', 'autovacuum=off', 'shared_buffers=16MB', 'statement_timeout=30s']
 
 
 class Refused(Exception):

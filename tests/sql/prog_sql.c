@@ -5,6 +5,7 @@
  *     repeat COUNT                            scans give their records so many more times, and without a search
  *     query OFF MEMORY_BYTES TEXT             prints a line of JSON
  *     dialect released|postgres|untyped       of the further queries, also behind `clear`
+ *     seconds COUNT                           of the processor, after which a query fails. This too outlasts `clear`
  *     clear */
 #include <time.h>
 
@@ -13,6 +14,7 @@
 
 static host h;
 static cnk_sql_dialect dialect;
+static clock_t begin, ticks_max;
 
 static long long number(char **line) { return strtoll(strsep(line, " "), NULL, 10); }
 
@@ -30,13 +32,19 @@ static void record(char *line) {
     host_add(&h, topic, (int32_t)partition, ms, key, value);
 }
 
+static void check_time(host *it) {
+    if (it->checks % 256 == 0 && clock() - begin > ticks_max) it->checks_max = 1;
+}
+
 static void query(char *line) {
     const long long off = number(&line), memory_bytes = number(&line);
     cnk_sql_request request = host_request(&h, line);
     request.dialect = dialect;
     request.off = (unsigned)off;
     request.memory_bytes = (size_t)memory_bytes;
-    const clock_t begin = clock();
+    h.on_check = ticks_max ? check_time : NULL;
+    h.checks_max = 0;
+    begin = clock();
     if (host_run(&h, request) == 0) {
         printf("{\"rows\":[%s],\"seconds\":%f,\"memory\":%lld,\"scratch\":%lld}\n", h.answer.data,
                (double)(clock() - begin) / CLOCKS_PER_SEC, (long long)h.peak_bytes, (long long)h.scratch_bytes);
@@ -62,6 +70,7 @@ int main(void) {
         if (strcmp(verb, "record") == 0) record(rest);
         if (strcmp(verb, "query") == 0) query(rest);
         if (strcmp(verb, "clear") == 0) host_clear(&h);
+        if (strcmp(verb, "seconds") == 0) ticks_max = (clock_t)number(&rest) * CLOCKS_PER_SEC;
         if (strcmp(verb, "dialect") == 0)
             dialect = rest[0] == 'p' ? CNK_SQL_POSTGRES : rest[0] == 'u' ? CNK_SQL_UNTYPED : CNK_SQL_RELEASED;
         if (strcmp(verb, "repeat") == 0) {

@@ -96,6 +96,7 @@ class Judge:
         self.server.ask(';'.join(records.definitions(tables, dialect_of(seed))))
         for engine, rng in zip(self.engines, [None, random.Random(seed)]):
             engine.tell('clear')
+            engine.tell('seconds', 3)  # A timeout is a refusal.
             for topic, rows in tables.items():
                 engine.tell('topic', topic)
                 for key, value, ms in records.records(rng, topic, rows):
