@@ -1,6 +1,7 @@
 /* Stands in for the files that use SQLite, after `configure --without-sql`. No statement can be prepared. */
 #include "base/error.h"
 #include "sql/functions.h"
+#include "sql/runtime.h"
 
 static int refuse(chronik_error *err) {
     return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
@@ -23,3 +24,5 @@ const cnk_sql_table *cnk_sql_table_at(const cnk_sql *s, size_t n) { return (void
 const cnk_sql_view *cnk_sql_view_of(const cnk_sql *s) { return (void)s, NULL; }
 const char *cnk_sql_spans_rows(const cnk_sql *s) { return (void)s, NULL; }
 const char *cnk_sql_function_at(size_t n) { return (void)n, NULL; }
+bool cnk_sql_function_is_offered(const char *name) { return (void)name, false; }
+int64_t cnk_sql_reading_code(sql_reading how) { return (void)how, 0; }
