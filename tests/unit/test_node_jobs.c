@@ -90,9 +90,17 @@ START_TEST(each_answer_has_its_effect) {
     ck_assert_str_eq(read_jobs(orphan, 9), "");
     GIVES(ack(orphan, 3, CHRONIK_ACK_ACCEPT), CHRONIK_EINVAL);
     chronik_event_free(orphan);
-    ck_assert_str_eq(read_jobs(event, 9), "3/3 4/1 ");
+    ck_assert_str_eq(read_jobs(event, 1), "3/3 ");
     GIVES(chronik_consumer_pass_on_sync(worker, event, 3, "no name", &blank, 1, &err), CHRONIK_EINVALIDTOPIC);
-    for (int i = 3; i < 5; i++) OK(chronik_consumer_pass_on_sync(worker, event, i, "out", &blank, 1, &err));
+    OK(chronik_consumer_pass_on_sync(worker, event, 3, "out", &blank, 1, &err));
+    const char *rest = read_jobs(event, 9);
+    if (rest[0] == 0) { /* The first worker has given the two back one after the other. */
+        chronik_event_free(event);
+        event = polled();
+        rest = read_jobs(event, 9);
+    }
+    ck_assert_str_eq(rest, "4/1 ");
+    OK(chronik_consumer_pass_on_sync(worker, event, 4, "out", &blank, 1, &err));
     chronik_event_free(event);
     OK(chronik_consumer_commit_sync(worker, &err));
     OK(chronik_consumer_poll_sync(worker, CHRONIK_UNTIL_END, &err, &event));
