@@ -56,8 +56,9 @@ static void round_to(sql_call *c) {
 static void power(sql_call *c) {
     const double base = real_at(c, 0), exponent = real_at(c, 1);
     sql_decimal factor, product = {1, 0};
-    bool is_exact = c->type != SQL_TYPE_FLOAT && exponent == rint(exponent) && fabs(exponent) <= SQL_DIGITS_MAX &&
-                    base != 0 && cnk_sql_decimal_of_exact(&c->args[0], &factor);
+    bool is_exact = c->type != SQL_TYPE_FLOAT && exponent == rint(exponent) &&
+                    fabs(exponent) <= (double)SQL_DIGITS_MAX && base != 0 &&
+                    cnk_sql_decimal_of_exact(&c->args[0], &factor);
     for (int i = 0; is_exact && i < abs((int)exponent); i++)
         is_exact = cnk_sql_decimal_multiply(product, cnk_sql_decimal_shortest(factor), &product);
     if (base == 0 && exponent < 0) return;

@@ -57,7 +57,7 @@ bool cnk_sql_interval_scale(sql_interval i, double factor, double divisor, sql_i
     const double months = (double)i.months * factor / divisor, days = (double)i.days * factor / divisor;
     const double clock = (double)i.clock * factor / divisor;
     if (!(fabs(months) < 1e9 && fabs(days) < 1e9 && fabs(clock) < 4e18)) return false;
-    const double more_days = tidy((months - trunc(months)) * MONTH_DAYS);
+    const double more_days = tidy((months - trunc(months)) * (double)MONTH_DAYS);
     const double seconds = tidy((days - trunc(days) + more_days - trunc(more_days)) * 86400);
     const double carried = trunc(seconds / 86400);
     *ret = (sql_interval){(int64_t)months, (int64_t)days + (int64_t)more_days + (int64_t)carried,

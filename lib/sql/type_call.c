@@ -53,7 +53,7 @@ static void count_in_millionths(const sql_typing *in, sql_expr *w) {
     *key = cnk_sql_typed(t, SQL_TYPE_FLOAT, EXPR_TEMPLATE, "($1 + 0)", product, NULL);
     for (size_t i = 0; i < parts->count; i++) {
         if (parts->at[i]->kind == EXPR_WORDS) continue;
-        const double distance = cnk_sql_real_of(&parts->at[i]->value) * MILLION, whole = round(distance);
+        const double distance = cnk_sql_real_of(&parts->at[i]->value) * (double)MILLION, whole = round(distance);
         const bool is_whole = fabs(whole) < 0x1p62 && fabs(distance - whole) <= fabs(whole) * 1e-15;
         parts->at[i] = cnk_sql_constant(t, w->at, SQL_TYPE_NUMBER,
                                         is_whole ? cnk_sql_integer((int64_t)whole) : cnk_sql_real(distance));
