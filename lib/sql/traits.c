@@ -35,10 +35,16 @@ static bool column_lacks_traits(const trace *it, const sql_expr *e) {
     return !fact || !(fact->traits & it->traits);
 }
 
-/* To PostgreSQL a sum is a decimal, also where its type is amount. */
-static bool is_decimal_in_disguise(const sql_tree *t, const sql_expr *e) {
+static bool comes_from_dates(sql_tree *t, const sql_expr *e) {
+    enum { NUMBERS = 1 << CNK_SQL_INTEGER | 1 << CNK_SQL_REAL };
+    return !lacks_traits(&(trace){.tree = t, .traits = SQL_SEEN_DATE, .through_numbers = true}, e) &&
+           lacks_traits(&(trace){.tree = t, .traits = NUMBERS, .through_numbers = true}, e);
+}
+
+/* To PostgreSQL a sum is a decimal, also where its type is amount. A sum of the days between dates is whole. */
+static bool is_decimal_in_disguise(sql_tree *t, const sql_expr *e) {
     return e->was_decimal || (e->type == SQL_TYPE_AMOUNT && t->dialect == CNK_SQL_POSTGRES && e->function &&
-                              strcmp(e->function->name, "sum") == 0);
+                              strcmp(e->function->name, "sum") == 0 && !comes_from_dates(t, e->args.at[0]));
 }
 
 static bool lacks_traits(const trace *it, const sql_expr *e) {
@@ -66,12 +72,7 @@ bool cnk_sql_assume_without(sql_tree *t, const sql_expr *e, unsigned traits) {
 }
 
 /* No record refutes this guess: a value that is no date is then an error, as a date is without it. */
-bool cnk_sql_has_dates(sql_tree *t, const sql_expr *e) {
-    enum { NUMBERS = 1 << CNK_SQL_INTEGER | 1 << CNK_SQL_REAL };
-    return e->type == SQL_TYPE_ANY &&
-           !lacks_traits(&(trace){.tree = t, .traits = SQL_SEEN_DATE, .through_numbers = true}, e) &&
-           lacks_traits(&(trace){.tree = t, .traits = NUMBERS, .through_numbers = true}, e);
-}
+bool cnk_sql_has_dates(sql_tree *t, const sql_expr *e) { return e->type == SQL_TYPE_ANY && comes_from_dates(t, e); }
 
 bool cnk_sql_has_fractions(sql_tree *t, const sql_expr *e) {
     return !assume((trace){.tree = t, .traits = 1 << CNK_SQL_REAL, .through_numbers = true}, e);

@@ -13,6 +13,7 @@ TOPICS = {
     'prices': [{'price': 0.1}] * 1000 + [{'price': 19.99}] * 1000,
     'ids': [{'id': 2**63 + 1}, {'id': 2**63 + 2}],
     'quakes': [{'obj': {'mag': mag}, 'place': place} for mag, place in [(1.5, 'Köln'), (4.5, 'KÖLN'), (10, None)]],
+    'bills': [{'due': '2020-01-04', 'sent': '2020-01-01', 'fee': 0}],
     'changes': [{'after': {'name': 'a'}}],
     'mixed': [{'kind': 'reading', 'v': 7, 'l': [1, 2]}, {'kind': 'reading', 'v': '8', 'l': [3]}, {'kind': 'note', 'v': 'n/a', 'l': 'none'}],
 }
@@ -51,6 +52,7 @@ ANSWERS = [
     ("SELECT sum(v) FROM mixed WHERE v > 0 AND kind = 'reading'", [(15,)]),
     ('SELECT 100 * sum(CASE WHEN miles = 7 THEN 1 ELSE 0 END) / count(*), sum(hours) / 4 FROM trips', [(66, 1.5)]),
     ('SELECT count(*) OVER (ORDER BY x RANGE 0.2 PRECEDING) FROM (VALUES (0.9), (1.1)) v(x) ORDER BY x', [(1,), (2,)]),
+    ("SELECT sum(due - DATE '2020-01-01') / 2, sum(due - sent) / 2, sum(due - sent + fee) / 2 FROM bills", [(1, 1, 1.5)]),
     # Flaws of some releases of SQLite.
     ('SELECT count(*) FROM trips a JOIN trips b ON a.at = b.at AND FALSE RIGHT JOIN logs ON logs.at = b.at', [(24,)]),
     ("SELECT origin, count(*) FROM trips GROUP BY origin, 'a' IS NULL, miles > 0 AND FALSE ORDER BY 'a' IS NOT NULL DESC, 1 LIMIT 1", [('EWR', 1)]),
