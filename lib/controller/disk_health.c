@@ -16,7 +16,7 @@
 #include "shard/publish.h"
 
 #define LOOK_TICKS 4u
-#define SPACE_LOOKS 25u     /* between measurements of the free space */
+#define SPACE_LOOKS 5u      /* between measurements of the free space */
 #define HUNG_LOOKS 5u       /* without a sync, while something waits for one */
 #define ABANDONED_LOOKS 10u /* then waiting producers are sent to the new leaders */
 

@@ -1,4 +1,5 @@
-/* A node measures its free space every five seconds. So a move is charged to its target from its start until the second survey after its end.
+/* A node measures its free space every second, and its beats carry the figure.
+ * So a move is charged to its target from its start until the second survey after its end.
  * Its bytes may count twice meanwhile, which only delays the next move. */
 #include "controller/room.h"
 
