@@ -47,12 +47,15 @@ static bool can_look_up(const sql_select *s, const sql_from *leaf, const sql_exp
     return is_plain(other) && f && leaf->join == JOIN_INNER && f->join == JOIN_INNER;
 }
 
+/* One plain column spares a topic its copy. A subquery gets all its keys, since a column such as a window's start selects little. */
 static bool needs_keys(sql_tree *t, const sql_select *s, const sql_from *leaf, const sql_exprs *conditions) {
     bool needs = false;
     for (size_t i = 0; i < conditions->count; i++) {
         sql_expr *other, **own = own_side(t, conditions->at[i], leaf, &other);
-        if (own && (is_plain(cnk_sql_expr_value(*own)) || can_look_up(s, leaf, other))) return false;
-        needs |= own != NULL;
+        if (!own) continue;
+        const bool is_served = is_plain(cnk_sql_expr_value(*own)) || can_look_up(s, leaf, other);
+        if (is_served && leaf->kind == FROM_TABLE) return false;
+        needs |= !is_served;
     }
     return needs;
 }
@@ -78,7 +81,10 @@ static void rewrite_leaf(sql_tree *t, const sql_select *s, sql_from *leaf) {
     if (leaf->kind != FROM_TABLE && (leaf->kind != FROM_QUERY || leaf->query->is_recursive)) return;
     add_conjuncts(t, leaf->on, &conditions);
     if (is_inner) add_conjuncts(t, s->where, &conditions);
-    if (needs_keys(t, s, leaf, &conditions)) add_keys(t, leaf, &conditions);
+    if (!needs_keys(t, s, leaf, &conditions)) return;
+    add_keys(t, leaf, &conditions);
+    /* SQLite keeps the order of a CROSS JOIN. It might else look up the other side, by its plain columns alone. */
+    if (is_inner && leaf->kind == FROM_QUERY && leaf != s->from) leaf->join = JOIN_CROSS;
 }
 
 static void rewrite_select(sql_tree *t, const sql_select *s) {

@@ -238,6 +238,9 @@ static const char *const joins[] = {
     "SELECT count(c.name) FROM sales s, customers c WHERE (c._key ->> 'id') + 1 = s.customer + 1 AND c._offset >= 0",
     "SELECT count(*) FROM sales s WHERE EXISTS (SELECT 1 FROM customers c WHERE c._key ->> 'id' = s.customer)",
     "SELECT count(c.k) FROM sales s LEFT JOIN (SELECT _key k FROM customers) c ON c.k ->> 'id' = s.customer",
+    ("SELECT count(*) FROM (SELECT _partition p, customer FROM sales GROUP BY 1, 2) s "
+     "JOIN (SELECT _partition p, _key k FROM customers GROUP BY 1, 2) c ON s.p = c.p AND s.customer + 0 = c.k ->> "
+     "'id'"),
 };
 
 START_TEST(a_join_on_an_expression_is_not_quadratic) {
