@@ -23,7 +23,7 @@ static int name_owner(view_command *c, chronik_error *err) {
                          "write the owner as a user's name, such as 'User:bob', or as CURRENT_USER");
     const bool is_caller = caller->context.peer && strcmp(principal, caller->principal) == 0;
     if (!is_caller &&
-        !cnk_shard_may_use(&caller->context, CNK_RIGHT_ALTER, CNK_RESOURCE_CLUSTER, cnk_text_of("kafka-cluster")))
+        !cnk_shard_may_use(&caller->context, CNK_RIGHT_ALTER, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME)))
         return cnk_error(err, CHRONIK_ECLUSTERAUTH, 0,
                          "%s needs the permission ALTER on the cluster to give a view to another user",
                          caller->principal);

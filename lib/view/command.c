@@ -84,7 +84,7 @@ static int check(view_command *c, chronik_error *err) {
     const view_verb *verb = verb_of(command, view != NULL);
     const bool creates = verb == &verbs[CNK_SQL_CREATE_VIEW];
     if (!(creates &&
-          cnk_shard_may_use(&caller->context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cnk_text_of("kafka-cluster"))) &&
+          cnk_shard_may_use(&caller->context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME))) &&
         !cnk_runtime_caller_may(caller, verb->right, CNK_RESOURCE_TOPIC, c->name, why))
         return cnk_error(err, CHRONIK_ETOPICAUTH, 0, "%s", why);
     if (creates) return view ? cnk_error(err, CHRONIK_ETOPICEXISTS, 0, "the view '%s' already exists", c->name) : 0;
