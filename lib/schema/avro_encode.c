@@ -2,6 +2,7 @@
  *
  * The JSON does not name a union's branch. The encoder takes the first branch that holds the value exactly as the decoder
  * would write it. If there is none, it takes the first that holds the value after rounding, or with defaults.
+ * With `only`, it refuses a string or an object that two branches hold.
  * A value that fits no branch may name one, as {"BRANCH": value}. In Avro's own JSON encoding, which is `tagged`, all do. */
 #include "base/utf8.h"
 #include "schema/avro.h"
