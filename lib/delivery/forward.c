@@ -1,9 +1,9 @@
-/* See forward.h. A call is one try: a repeated fetch would lock records that nobody gets. */
+/* See forward.h. */
 #include "delivery/forward.h"
 
 #include "base/mem.h"
 
-enum { ANSWER_BYTES_MAX = 4 << 20, LINK_MS = 2000 };
+enum { ANSWER_BYTES_MAX = 4 << 20, LINK_MS = 2000, REFUSALS_MS = 3000 };
 
 typedef struct args {
     cnk_share_op op;
@@ -55,6 +55,7 @@ int cnk_delivery_forward(cnk_shard *shard, cnk_share_op *op) {
                             .route = &op->parts->route,
                             .question = &f->question,
                             .answer = &f->answer,
+                            .refusals_ms = op->parts->ack_count > 0 || !op->parts->fetch ? REFUSALS_MS : 0,
                             .deadline_ns = op->context->deadline_ns ? 0 : cnk_shard_now_ns(shard) + most_ms * 1000000,
                             .done = answered};
     const int rc = cnk_request_forward(shard, &f->call);

@@ -1,5 +1,8 @@
-/* Runs cnk_broker_share at another node, for one partition (E2).  A call is tried once, since a repeated fetch would
- * lock records that no worker gets. For the shard's thread. */
+/* Runs cnk_broker_share at another node, for one partition (E2). For the shard's thread.
+ *
+ * A call runs at most once, since a repeated fetch would lock records that no worker gets. But each change of the
+ * metadata may make the leader refuse calls for a moment. These have not run, so they are sent again. A mere fetch is
+ * left to its caller, which can turn to another partition meanwhile. */
 #ifndef CNK_DELIVERY_FORWARD_H
 #define CNK_DELIVERY_FORWARD_H
 

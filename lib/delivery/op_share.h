@@ -105,7 +105,7 @@ struct cnk_share_op {
 /* Applies the acknowledgements, acquires records, and waits for the commit. A fetch waits up to max_wait_ms for records,
  * and up to a second for a state that loads or a read from disk. Also returns EGROUPAUTH.
  *
- * In a cluster, an operation of one part is forwarded if its context has `anywhere`. It is tried once (E7).
+ * In a cluster, an operation of one part is forwarded if its context has `anywhere`. It runs at most once.
  * ELEADERUNAVAILABLE means: pause, then ask again. If an answer is lost, its locks expire. */
 int cnk_broker_share(cnk_shard *shard, cnk_share_op *op);
 /* Cuts the operation short; `done` still follows. A part that still answers acquired records holds their locks. */

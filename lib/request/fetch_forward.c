@@ -25,6 +25,7 @@
 enum {
     BYTES_MAX = 4 << 20,  /* asked for at a time; a larger batch comes whole */
     QUEUED_MAX_MS = 1000, /* then a fetch whose time is over is answered without records */
+    REFUSALS_MS = 1000,   /* with `one_try`, a leader has so long to catch up on the metadata */
     QUEUE_CHECK_MS = 50   /* ordinary fetches give memory back without notice */
 };
 
@@ -205,6 +206,7 @@ static void ask(cnk_forwarded_fetch *f, bool room) {
                             .route = &op->parts->route,
                             .question = &f->args,
                             .answer = &f->args,
+                            .refusals_ms = op->one_try ? REFUSALS_MS : 0,
                             .deadline_ns = f->give_up_ns,
                             .done = on_answer};
     const int rc = cnk_request_forward(f->shard, &f->call);

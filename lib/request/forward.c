@@ -104,6 +104,13 @@ static void try_later(state *s) {
     if (rc != 0) finish(s, rc);
 }
 
+/* A refused try has not run. After each change of the metadata, a healthy leader may refuse for a moment. */
+static bool may_repeat(const state *s, int cause) {
+    const uint64_t waited_ns = s->failing_ns ? cnk_shard_now_ns(s->shard) - s->failing_ns : 0;
+    const bool is_refused = cause == CHRONIK_ENOTLEADER && !s->call->answered;
+    return s->call->row->repeats || (is_refused && waited_ns < s->call->refusals_ms * NS_OF_MS);
+}
+
 static void failed(state *s, int cause) {
     cnk_forward *call = s->call;
     call->cause = cause;
@@ -114,7 +121,7 @@ static void failed(state *s, int cause) {
         return;
     }
     cnk_counter_add(&s->shard->stats.forward_retries, 1);
-    if (!call->row->repeats) {
+    if (!may_repeat(s, cause)) {
         finish(s, CHRONIK_ELEADERUNAVAILABLE);
         return;
     }

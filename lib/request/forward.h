@@ -86,6 +86,8 @@ struct cnk_forward {
     void *answer;                /* args, for row->answered; may be the question if the tables share no member */
     const struct iovec *payload; /* records, sent without a copy; they count against the link's limit (E5) */
     size_t payload_count;
+    /* For so long, a try that the leader refuses to start (E2) is sent again, even if the row does not repeat. */
+    uint32_t refusals_ms;
     uint64_t deadline_ns;            /* 0: the context's, or else CNK_FORWARD_TIMEOUT_MS from now */
     void (*done)(cnk_forward *call); /* once, never from inside a function of this header */
     /* answered */
@@ -111,7 +113,7 @@ struct cnk_forward {
  *  - ECANCELED; ESHUTDOWN: this shard stops.
  * If the row does not repeat, every failure that another try may mend is ELEADERUNAVAILABLE, at once: no leader, a lost
  * link, a retriable answer. `uncertain` and `answered` tell them apart. Such a call waits only to learn whether an
- * unknown topic exists. */
+ * unknown topic exists, and for `refusals_ms`. */
 int cnk_request_forward(cnk_shard *shard, cnk_forward *call);
 /* Ends the call with ECANCELED, and tells the leader. `done` follows at the loop's next turn. Does nothing if the call
  * has ended. */
