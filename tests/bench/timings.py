@@ -91,6 +91,19 @@ def level_ground() -> None:
         pass
 
 
+def await_calm_disk() -> None:
+    """Waits for ten seconds without a slow sync, but no longer than a minute. README.md says why."""
+    os.sync()
+    with tempfile.TemporaryFile() as f:
+        began = calm_since = time.monotonic()
+        while (now := time.monotonic()) < min(calm_since + 10, began + 60):
+            os.pwrite(f.fileno(), b'x', 0)
+            os.fdatasync(f.fileno())
+            if time.monotonic() - now > 0.02:
+                calm_since = time.monotonic()
+            time.sleep(0.005)
+
+
 def settle(pids: list[int]) -> None:
     """Waits until the servers take under a tenth of a core, so that a turn does not pay for the one before."""
     def rests() -> bool:
