@@ -45,7 +45,7 @@ typedef struct cnk_forward_row {
     size_t args_size;                  /* to allocate at the leader; it may include the leader's state */
     bool coordinator;                  /* it may use the calls that the link reserves for coordinators (E5) */
     /* True: retriable errors are tried again (E6), and a try is abandoned when another leader is announced.
-     * False: a call is one try, and its caller decides about the next. */
+     * False: a call is one try, and its caller decides about the next. `refusals_ms` is the exception. */
     bool repeats;
     /* Rights, checked at both ends before each try (E8). */
     cnk_right right; /* on the partition's topic; 0: none */

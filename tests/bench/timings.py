@@ -20,6 +20,7 @@ from loads import Figures
 from sides import Build, Nodes, ask_nats, nats_command, started
 
 WARM_BYTES = 1 << 30
+SLOW_SYNC_S, CALM_S, CALM_WAIT_MAX_S = 0.02, 10, 60
 WARM_UP_RECORDS_S = 100000  # A reader at the tail keeps up with this rate.
 
 
@@ -92,14 +93,14 @@ def level_ground() -> None:
 
 
 def await_calm_disk() -> None:
-    """Waits for ten seconds without a slow sync, but no longer than a minute. README.md says why."""
+    """Waits for CALM_S without a slow sync, but no longer than CALM_WAIT_MAX_S. README.md says why."""
     os.sync()
     with tempfile.TemporaryFile() as f:
         began = calm_since = time.monotonic()
-        while (now := time.monotonic()) < min(calm_since + 10, began + 60):
+        while (now := time.monotonic()) < min(calm_since + CALM_S, began + CALM_WAIT_MAX_S):
             os.pwrite(f.fileno(), b'x', 0)
             os.fdatasync(f.fileno())
-            if time.monotonic() - now > 0.02:
+            if time.monotonic() - now > SLOW_SYNC_S:
                 calm_since = time.monotonic()
             time.sleep(0.005)
 
