@@ -47,9 +47,11 @@ help:
 deps:
 	@tools/deps install build check
 
+# A dry run counts the files to compile.
+RUN_GOAL := --no-print-directory VARIANT=release build/release/bin/chronikd
 run:
 	@tools/deps install build
-	@$(MAKE) --no-print-directory VARIANT=release programs
+	@$(MAKE) -s $(RUN_GOAL) FILE_COUNT=$$($(MAKE) -n $(RUN_GOAL) | grep -c ' -c -o ')
 	@exec build/release/bin/chronikd $(ARGS)
 
 # tests/run calls make for the programs that it runs; the + hands this make's jobs on.
@@ -151,8 +153,9 @@ zshdir     ?= $(prefix)/share/zsh/site-functions
 fishdir    ?= $(prefix)/share/fish/vendor_completions.d
 DESTDIR    ?=
 
-# V=1 shows the commands as they are.
-say = $(if $(V),,@printf '  %-5s %s\n' $(1) '$@';)
+# V=1 shows the commands as they are. With FILE_COUNT, each compiled file shows its number.
+progress = $(and $(FILE_COUNT),$(filter CC,$(1)),$(eval BEGUN += .)[$(words $(BEGUN))/$(FILE_COUNT)] )
+say = $(if $(V),,@printf '  %-5s %s\n' $(1) '$(progress)$@';)
 
 # Before 1.0 the soname carries the minor version. Additions raise only the patch number, so the soname stays.
 VERSION_MAJOR := $(word 1,$(subst ., ,$(VERSION)))
@@ -189,9 +192,9 @@ endif
 
 WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion $(if $(WERROR),-Werror)
 
-FLAGS_release := -O2 -g -fstack-protector-strong -D_FORTIFY_SOURCE=2
+# -g1 gives backtraces, and builds a fifth faster than -g. For variables in a debugger: TEST_DEBUG=-g, or ./configure CFLAGS=-g.
+FLAGS_release := -O2 -g1 -fstack-protector-strong -D_FORTIFY_SOURCE=2
 FLAGS_debug   := -O0 -g3
-# -g1 gives backtraces, and builds a fifth faster than -g. For variables in a debugger: TEST_DEBUG=-g.
 TEST_DEBUG    ?= -g1
 FLAGS_test    := -O1 $(TEST_DEBUG) -DCNK_TEST_HOOKS
 FLAGS_asan    := -O1 $(TEST_DEBUG) -DCNK_TEST_HOOKS -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=undefined
@@ -206,7 +209,7 @@ ifeq ($(VARIANT)$(FLAGS_$(VARIANT)),$(VARIANT))
 $(error VARIANT=$(VARIANT) is unknown; it is one of release, debug, test, asan, tsan, fuzz, coverage)
 endif
 
-CFLAGS  := $(FLAGS_$(VARIANT)) $(CONFIG_CFLAGS)
+CFLAGS   = $(strip $(FLAGS_$(VARIANT)) $(OWN_LEVEL) $(CONFIG_CFLAGS))
 LDFLAGS := $(filter -fsanitize=% --coverage,$(FLAGS_$(VARIANT))) $(CONFIG_LDFLAGS) $(AS_NEEDED)
 CCACHE  := $(shell command -v ccache)
 export CCACHE_DEPEND ?= 1
@@ -266,6 +269,28 @@ FUZZ_NAMES      := $(patsubst tests/fuzz/%.c,%,$(sort $(wildcard tests/fuzz/fuzz
 TEST_PROGRAMS   := $(patsubst tests/%.c,$(B)/%,$(sort $(wildcard tests/*/prog_*.c)))
 BENCH_PROGRAMS  := $(patsubst tests/%.c,$(B)/%,$(sort $(wildcard tests/bench/bench_*.c)))
 
+# Cold code runs once for a start, an administrative request, a schema or a statement, and never for each record or row.
+# -Og compiles it in 60 % of the time of -O2. A level in configure's CFLAGS holds for all files.
+COLD := admin/* backup/* conf/* console/* controller/* datadir/* erase/* meta/* node/* registry/* telemetry/* \
+        client/call_acls client/call_cluster client/call_groups client/call_topics client/description client/group_list \
+        client/letter_warnings client/queue_survey cluster/found cluster/greet \
+        coord/classic* coord/expressions coord/group_admin coord/migrate coord/mixed coord/streams* coord/topology* \
+        kafka/handle_* kafka/assignments kafka/instances kafka/internal_topic kafka/login_* kafka/print kafka/quota_names \
+        link/discover* link/duty link/follow_check link/forward_failure link/forward_topics link/links link/marking link/metrics \
+        link/promote link/report link/resources link/settings link/status* link/sync_* \
+        query/mapping query/metrics query/no_effect request/delete_records request/describe request/measure request/share_offsets \
+        rest/admin* rest/host_calls rest/host_request rest/missing rest/registry rest/routes rest/session* \
+        schema/*_check schema/*_parse schema/*_print schema/check schema/json_check_members schema/json_compare schema/json_facts \
+        schema/proto_built_in schema/proto_descriptor schema/proto_link schema/proto_load schema/proto_options schema/proto_scope \
+        sql/bind* sql/catalog sql/command sql/for_view sql/parse* sql/pg_bind sql/pg_catalog sql/pg_forms sql/pushdown sql/qualify \
+        sql/remedies sql/shown_types sql/star sql/type_* sql/usage sql/writer store/* tls/pbe tls/pem tls/store \
+        view/alter view/command view/crash_note view/create view/definition view/metrics view/show view/statement view/succession
+HOT  := controller/controller meta/acls meta/image meta/quotas node/http_routes \
+        $(addprefix kafka/handle_,produce fetch metadata offset_commit share_fetch share_acknowledge add_* end_txn txn_offset_commit)
+ifneq ($(filter release test asan,$(VARIANT)),)
+$(patsubst %.c,$(B)/obj/%.o,$(filter-out $(call lib_files,$(HOT)),$(call lib_files,$(COLD)))) $(DAEMON_OBJECTS): private OWN_LEVEL := -Og
+endif
+
 # Public headers; those of lib/ that are not for installation stay where they are.
 HEADERS := $(sort $(wildcard include/chronik/*.h))
 
@@ -320,8 +345,8 @@ $(B)/obj/gen/%.o: $(B)/gen/%.c $(B)/flags | $(GEN_HEADERS)
 $(B)/obj/tests/%.o: tests/%.c $(B)/flags | $(GEN_HEADERS)
 	@mkdir -p $(@D)
 	$(call say,CC)$(CCACHE) $(COMPILE) $(OWN_FLAGS) -Itests -MMD -MP -c -o $@ $<
-# Optimizing a unit test's own code takes longer than running it.
-build/test/obj/tests/unit/%.o: OWN_FLAGS = -O0
+# Optimizing this code takes longer than running it.
+$(foreach folder,tests/unit tests/fuzz server/ctl server/fronts,build/test/obj/$(folder)/%.o build/asan/obj/$(folder)/%.o): private OWN_LEVEL := -O0
 $(B)/obj/server/%.o: server/%.c $(B)/flags | $(GEN_HEADERS)
 	@mkdir -p $(@D)
 	$(call say,CC)$(CCACHE) $(CC) -std=c11 -D_GNU_SOURCE -Iinclude -Ilib -Iserver -I$(B)/gen -DCNK_VERSION='"$(VERSION)"' $(WARNINGS) $(CFLAGS) -MMD -MP -c -o $@ $<
