@@ -7,6 +7,7 @@
 #   make quick            the linters for the changed files, and the tests in C that link one of them
 #   make coverage         runs the tests, and prints the functions of lib/ that none executes
 #   make hunt             simulations with new seeds, at the lowest priority, until Ctrl-C or for MINUTES=
+#   make check-release    all tests that .ci/run leaves out; it resumes where it stopped, and takes ONLY=
 #   make check-slow, check-asan, check-tsan, sim, fuzz, bench, check-long, lint
 #   make update-manual    rewrites the parts of man/ that come from headers and from tables in the code
 #   make install, uninstall, dist, clean      with prefix= and DESTDIR=
@@ -37,7 +38,7 @@ all:
 
 # ---- goals that come before the configuration -----------------------------------------------------------------------
 
-WRAPPERS := deps run check check-slow quick coverage check-asan check-tsan check-long sim hunt fuzz bench package ci clean distclean help dist
+WRAPPERS := deps run check check-slow quick coverage check-asan check-tsan check-release check-long sim hunt fuzz bench package clean distclean help dist
 GOALS    := $(or $(MAKECMDGOALS),all)
 .PHONY: $(WRAPPERS)
 
@@ -86,6 +87,15 @@ hunt:
 	@tools/deps install build check
 	@nice -n 19 $(MAKE) --no-print-directory VARIANT=test simulations
 	@exec tests/sim/hunt $(if $(MINUTES),--minutes $(MINUTES)) $(SIM)
+
+# A new round begins with: rm -r build/round
+check-release: export APT_CONFIG ?= $(CURDIR)/.ci/apt.conf
+check-release: export CNK_TEST_SLOWNESS ?= 2
+check-release:
+	@tools/deps install build check clang ci postgresql
+	@$(MAKE) -s VARIANT=release all test-programs
+	@$(MAKE) -s VARIANT=test tests
+	+@tests/run --make --suite release --resume build/round --only '$(ONLY)'
 
 check-long:
 	@tools/deps install build check
@@ -427,14 +437,14 @@ $(TEST_PROGRAMS) $(BENCH_PROGRAMS): $(B)/%: $(B)/obj/tests/%.o $(B)/libsim.a $(B
 lint:
 	@$(MAKE) --no-print-directory VARIANT=release all
 	@tests/run --build build --variant release --suite lint
-	@tests/run --suite ci --only lint/ci_tidy
+	@tests/lint/ci_tidy
 
 # ---- manual ---------------------------------------------------------------------------------------------------------
 
 MANUAL := $(patsubst man/%.md,$(B)/man/%,$(filter-out $(if $(BENCH),,man/chronik-bench.%) $(if $(CTL),,man/chronik-ctl.% man/chronik-kafka-tools.%),$(wildcard man/*.[1-8].md)))
 # Each public header is a page, and each of its functions a link to that page.
 HEADER_PAGES := $(filter %.h.3,$(MANUAL))
-# These programs print the tables of options and of SQL's functions. tests/lint/check_manual compares the pages with them.
+# These programs print the tables of options and of SQL's functions. tests/lint/check_manual.py compares the pages with them.
 ROWS := $(addprefix $(B)/rows/,$(filter-out $(WITHOUT),conf sql))
 manual: $(MANUAL) $(ROWS)
 $(MANUAL): $(B)/man/%: man/%.md tools/manual/roff.awk $(B)/flags

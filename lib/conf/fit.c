@@ -1,5 +1,5 @@
 /* See fit.h. A value is replaced only where that admits no further client and deletes no further record. All others stay as they
- * are, and are refused. tests/diff/ci_starts compares this with Kafka's own check. Pure. */
+ * are, and are refused. tests/diff/test_starts.py compares this with Kafka's own check. Pure. */
 #include "conf/fit.h"
 
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 /* The files that clients import without uploading them: only their names, types and numbers. Only descriptor.proto
- * has options, which it declares itself. tests/schema/ci_protobuf compares Google's files with the originals. */
+ * has options, which it declares itself. tests/schema/test_protobuf.py compares Google's files with the originals. */
 #include "schema/proto.h"
 
 #define PACKAGE(name) "syntax='proto3'; package " name ";"

@@ -1,4 +1,4 @@
-"""The library, compiled with ASan. The step `asan` of CI has left its objects."""
+"""The library, compiled with ASan."""
 import fcntl
 import os
 

@@ -6,13 +6,14 @@ import json
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import threading
 import urllib.error
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
+import pytest
+from lib import namespaces
 from lib.leaders import read_all
 from lib import CHRONIKD, OPTIONS, PATIENCE_S, Cluster, clean_env, raw, until
 from lib.members import KEY
@@ -21,17 +22,12 @@ SECRET = ['--cluster-secret', 'known-to-all-the-pods']
 PATTERN = ['--cluster-peers-pattern', 'pod-{n}']
 AUTO = ['--cluster-admit', 'auto']
 PARTITIONS = 4
-UNSHARE = ['unshare', '--map-root-user', '--net', '--mount']
+ISOLATED = pytest.mark.isolated(flags=['--map-root-user', '--net'])
 
 
-def isolate():
-    """Runs the script again in its own namespaces, or skips it."""
-    own = os.readlink('/proc/self/ns/mnt')
-    if os.environ.setdefault('CNK_OUTER_NAMESPACE', own) == own:
-        if not all(map(shutil.which, ('unshare', 'ip', 'hostname'))) or subprocess.run([*UNSHARE, 'true'], capture_output=True).returncode:
-            print('skip: it needs namespaces, ip and hostname\n0 passed, 0 failed, 1 skipped')
-            sys.exit(0)
-        os.execvp('unshare', [*UNSHARE, sys.executable, *sys.argv])
+def name_hosts():
+    """For a file that has the mark ISOLATED."""
+    assert namespaces.INSIDE
     subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
     with tempfile.NamedTemporaryFile('w') as hosts:
         hosts.write('127.0.0.1 localhost\n' + ''.join(f'127.0.0.{11 + n} pod-{n}\n' for n in range(128)))

@@ -1,4 +1,4 @@
-/* examples/archive.c on the lossy disk, with a store that loses requests and answers; for ci_logs.
+/* examples/archive.c on the lossy disk, with a store that loses requests and answers; for test_logs.py.
  *
  * A step is the start or the end of a store's call, or of a sync, within chronik_log_archive. The process prints step number
  * $CNK_TEST_KILL_AT, and kills itself there. $CNK_TEST_LOSSES is the seed of the store's losses. */

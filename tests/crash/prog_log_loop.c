@@ -1,4 +1,4 @@
-/* examples/log_loop.c on the lossy disk, for ci_logs. */
+/* examples/log_loop.c on the lossy disk, for test_logs.py. */
 #include "wal/public.h"
 
 #define chronik_wal_open cnk_wal_open_lossy

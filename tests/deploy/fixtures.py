@@ -32,7 +32,7 @@ def issue(ns, d, secret, names):
 
 
 def s3_server():
-    """Installs the server of bucket(). Call it before kube.isolate()."""
+    """Installs the server of bucket(). Give it to kube.isolated()."""
     return stores.go_program('github.com/versity/versitygw/cmd/versitygw', '1.8.0')
 
 

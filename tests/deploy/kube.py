@@ -16,11 +16,13 @@ import sys
 import tempfile
 import time
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
 import network
 from api import Api, path_of
 from container import Image
 from kubelet import Kubelet
+import pytest
+from lib import namespaces
+from lib.runner import skip
 from lib import CACHE, CHRONIKD, PATIENCE_S, ROOT, Failed, until
 from lib.bare import need
 from lib.image import root as dockerfile_root
@@ -33,13 +35,8 @@ CLIENT_FOLDER = f'{CACHE}/{CLIENT}-{sys.implementation.cache_tag}'
 CONTROLLERS = ('statefulset,deployment,replicaset,job,disruption,endpointslice,garbagecollector,namespace,serviceaccount,'
                'persistentvolume-binder,pvc-protection,pv-protection')
 UNSHARE = 'unshare --net --pid --mount --fork --kill-child --mount-proc'.split()
-ISOLATED = os.getpid() == 1 and 'CNK_TEST_ISOLATED' in os.environ
+ISOLATED = namespaces.INSIDE
 SERVER = f'{network.GATEWAY}:6443'  # ports are fixed, since the network namespace is the test's own
-
-
-def skip(reason):
-    print(reason)
-    sys.exit(77)
 
 
 def install(folder, *command):
@@ -66,17 +63,22 @@ def need_namespaces():
         skip('this takes root, and a kernel with namespaces, bridges, nftables and overlayfs')
 
 
-def isolate():
-    """Installs the programs, and runs the script again in namespaces without a network. All its processes end with it."""
-    if ISOLATED:
-        return
+def isolated(*steps):
+    """The mark for a file whose tests run without a network. All their processes end with them.
+
+    steps: functions that need the network, and run before."""
+    return pytest.mark.isolated(flags=UNSHARE[1:], outside=lambda: installed(steps))
+
+
+@contextlib.contextmanager
+def installed(steps):
+    for step in steps:
+        step()
     need_namespaces()
     need(busybox='busybox-static', bash_static='bash-static', update_ca_certificates='ca-certificates')  # for image_root()
     install_programs()
     install(CLIENT_FOLDER, sys.executable, '-m', 'pip', '-q', '--disable-pip-version-check', 'install', '--target', CLIENT_FOLDER, CLIENT)
-    env = {name: value for name, value in os.environ.items() if not re.match('(?i)KUBE|HELM_|.*_PROXY$', name)}
-    sys.stdout.flush()
-    os.execvpe(UNSHARE[0], [*UNSHARE, sys.executable, '-uB', *sys.argv], {**env, 'CNK_TEST_ISOLATED': '1'})
+    yield {name: value for name, value in os.environ.items() if not re.match('(?i)KUBE|HELM_|.*_PROXY$', name)}
 
 
 def wait(condition, what, patience_s=2 * PATIENCE_S):
@@ -88,7 +90,7 @@ def wait(condition, what, patience_s=2 * PATIENCE_S):
 
 
 def image_root():
-    """The root folder of the image with buckets. Call it after isolate(). If CHRONIKD is set, it is that program's quick_root()."""
+    """The root folder of the image with buckets. It needs the mark isolated(). If CHRONIKD is set, it is that program's quick_root()."""
     return quick_root() if 'CHRONIKD' in os.environ else dockerfile_root()
 
 
@@ -106,7 +108,7 @@ class Kubernetes(contextlib.ExitStack):
     """images: an Image, or the root folder of Chronik's, for each name."""
 
     def __init__(self, images, dns_ttl_s=2):
-        assert ISOLATED, 'call isolate() first'
+        assert ISOLATED, 'the file needs the mark isolated()'
         super().__init__()
         self.images = {name: image if isinstance(image, Image) else Image(image) for name, image in images.items()}
         self.dns_ttl_s, self.programs = dns_ttl_s, {}

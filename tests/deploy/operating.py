@@ -6,14 +6,12 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import threading
 
 import kube
 from lib import ROOT, Failed
 
 SOURCE, MANIFESTS = f'{ROOT}/tools/operator', f'{ROOT}/tools/deploy/k8s'
-IMAGE_ROOT = f'{ROOT}/build/roots/{os.path.basename(sys.argv[0])}'
 FAULT = 'panic|forbidden: User'  # in the operator's log
 # One set of flags for all commands, so that Kubernetes' libraries are compiled once, and without optimization.
 GO_ENV = {'CGO_ENABLED': '0', 'GOGC': '400', 'GOFLAGS': "-buildvcs=false '-gcflags=all=-N -l -dwarf=false' '-ldflags=-s -w'"}
@@ -30,6 +28,11 @@ def download():
         kube.skip("Go 1.26 or the operator's modules are missing")
 
 
+def image_root():
+    """Each file of tests has its own, since they run side by side."""
+    return f'{ROOT}/build/roots/{pathlib.Path(os.environ["PYTEST_CURRENT_TEST"].split("::")[0]).stem}'
+
+
 def image():
     """Has the files and the entry point of the Dockerfile's last stage."""
     stage = pathlib.Path(SOURCE, 'Dockerfile').read_text().split('FROM scratch')[1]
@@ -37,11 +40,11 @@ def image():
         download()
         for built, source, target in re.findall(r'(?m)^COPY (--from=build )?(\S+) (\S+)$', stage):
             if built:
-                run('go', 'build', '-o', IMAGE_ROOT + target, '.')
+                run('go', 'build', '-o', image_root() + target, '.')
             else:
-                shutil.rmtree(IMAGE_ROOT + target, ignore_errors=True)
-                shutil.copytree(f'{ROOT}/{source}', IMAGE_ROOT + target)
-    return kube.Image(IMAGE_ROOT, json.loads(re.search('ENTRYPOINT (.*)', stage)[1]), (), {})
+                shutil.rmtree(image_root() + target, ignore_errors=True)
+                shutil.copytree(f'{ROOT}/{source}', image_root() + target)
+    return kube.Image(image_root(), json.loads(re.search('ENTRYPOINT (.*)', stage)[1]), (), {})
 
 
 def install(k, manifests):
@@ -59,7 +62,7 @@ class Operator:
     def __enter__(self):
         documents = run(f'{MANIFESTS}/for-namespace', self.ns.name).split('\n---\n')
         install(self.ns.kubernetes, '\n---\n'.join(text for text in documents if 'kind: Deployment' not in text))
-        self.argv = [f'{IMAGE_ROOT}/usr/bin/chronik-operator', re.search(r'--namespace=\w+', documents[-1])[0], '--resync=3s',
+        self.argv = [f'{image_root()}/usr/bin/chronik-operator', re.search(r'--namespace=\w+', documents[-1])[0], '--resync=3s',
                      '--kubeconfig', self.ns.kubernetes.kubeconfig_of(self.ns.name, 'chronik-operator')]
         self.thread = threading.Thread(target=self.supervise, daemon=True)
         self.thread.start()

@@ -1,6 +1,7 @@
 """For tests and benchmarks of SQL in a broker: statements over HTTP, records with keys and times, and DuckDB."""
 import gzip, importlib, json, os, struct, subprocess, sys, tempfile, time
 
+from .runner import skip
 from . import BUILD, CACHE, Daemon, clean_env, raw
 from .secured import ask
 
@@ -21,8 +22,7 @@ def rows(broker, query, headers=None, **more):
 def need_sql():
     with tempfile.TemporaryDirectory() as d, Daemon(f'{d}/data') as b:
         if 'has no SQL' not in sql(b, 'SELECT 1').body.get('error', ''): return
-    print('this build has no SQL')
-    sys.exit(77)
+    skip('this build has no SQL')
 
 
 def command(broker, *words, program='chronikd', stdin=''):

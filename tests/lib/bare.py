@@ -1,6 +1,7 @@
 """Small Debian systems in directories of their own, for tests of packages."""
 import contextlib, fcntl, hashlib, os, re, shutil, signal, subprocess, sys, time
 
+from . import runner
 from .programs import CACHE, ROOT
 
 ENV = {'HOME': '/root', 'PATH': '/usr/sbin:/usr/bin:/sbin:/bin', 'TERM': 'dumb', 'LC_ALL': 'C.UTF-8', 'DEBIAN_FRONTEND': 'noninteractive'}
@@ -38,8 +39,7 @@ def readme_program(path, data='/tmp/chronik-readme'):
 def need(**packages):
     """Programs, and the packages that have them; _ stands for - in a name. Without one of them the test is skipped."""
     if os.geteuid() != 0:
-        print('only root can make a system')
-        sys.exit(77)
+        runner.skip('only root can make a system')
     wanted = {program.replace('_', '-'): package for program, package in packages.items()}
     missing = [package for program, package in wanted.items() if not shutil.which(program)]
     install = ('apt-get', 'install', '-y', '-q', '--no-install-recommends', *missing)
@@ -48,8 +48,7 @@ def need(**packages):
         subprocess.run(install, capture_output=True)
     for program in wanted:
         if not shutil.which(program):
-            print(f'{program} is missing, and could not be installed')
-            sys.exit(77)
+            runner.skip(f'{program} is missing, and could not be installed')
 
 
 def run(*argv, **more):
@@ -87,8 +86,7 @@ def installed(name, command):
             try:
                 run(*command(f'{folder}.new'))
             except (OSError, RuntimeError) as e:
-                print(f'{e}\n{name} could not be installed')
-                sys.exit(77)
+                runner.skip(f'{e}\n{name} could not be installed')
             os.rename(f'{folder}.new', folder)
     return folder
 
@@ -124,8 +122,7 @@ def system(*packages):
                 run('mmdebstrap', '--variant=essential', f'--include={",".join(packages)}', release, f'{path}.new.tar', *filter(None, [mirror]))
             except RuntimeError as e:
                 print(e)
-                print('mmdebstrap could not make a system; it needs a mirror of Debian')
-                sys.exit(77)
+                runner.skip('mmdebstrap could not make a system; it needs a mirror of Debian')
             os.rename(f'{path}.new.tar', path)
     return path
 

@@ -1,11 +1,11 @@
 """Chromium without a window, driven over its debugging pipe: messages are JSON, with a NUL behind each."""
+from .runner import skip
 import base64
 import json
 import os
 import select
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
 
@@ -26,8 +26,7 @@ def need_chromium():
         install = ['apt-get', 'install', '-y', '-q', '--no-install-recommends', 'chromium']
         if subprocess.run(install, **quiet).returncode: subprocess.run(['apt-get', 'update', '-q'], **quiet) and subprocess.run(install, **quiet)
     if not find_chromium() or not shutil.which('kcat'):
-        print('chromium or kcat is missing')
-        sys.exit(77)
+        skip('chromium or kcat is missing')
 
 
 class Browser:

@@ -1,8 +1,10 @@
-"""Starts a script again with the Python that has confluent-kafka, where this one has not; ends it with 77 where that is missing."""
-import importlib.util
+"""confluent-kafka, for a test and the processes that it starts."""
 import os
-import subprocess
+import pathlib
 import sys
+
+from .bare import pypi
+from .programs import ROOT
 
 
 def common(address):
@@ -10,13 +12,8 @@ def common(address):
             'socket.timeout.ms': 10000, 'topic.metadata.refresh.interval.ms': 5000}
 
 
-def need(install=False):
-    if importlib.util.find_spec('confluent_kafka'):
-        return
-    clients = os.path.join(os.path.dirname(os.path.abspath(__file__)), '../clients/run')
-    r = subprocess.run([clients, '--set-up', *['--install'] * (install or '--install' in sys.argv), 'confluent-python'], stdout=subprocess.PIPE, text=True)
-    last = (r.stdout.strip().splitlines() or [''])[-1]
-    if r.returncode != 0:
-        print(f'confluent-kafka: {last}')
-        sys.exit(r.returncode)
-    os.execv(f'{last}/bin/python', [f'{last}/bin/python', *sys.argv])
+def need():
+    folder = pypi(*pathlib.Path(ROOT, 'tests/clients/confluent-python/requirements.txt').read_text().split())
+    if folder not in sys.path:
+        sys.path.insert(0, folder)
+        os.environ['PYTHONPATH'] = os.pathsep.join(filter(None, [folder, os.environ.get('PYTHONPATH')]))

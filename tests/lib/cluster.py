@@ -7,7 +7,7 @@ import shutil
 import signal
 import subprocess
 
-from .programs import CHRONIKD, RUN_KAFKA, broker_env, clean_env
+from .programs import CHRONIKD, RUN_KAFKA, clean_env
 from .relay import Relay, reserve
 from .waiting import PATIENCE_S, Failed, until
 
@@ -81,7 +81,7 @@ class Cluster:
     def start(self, node, alone=False, without=(), http_port=0):
         argv, env = self.command(node, alone, without, http_port)
         with open(self.path(node, 'ready'), 'wb') as out, open(self.path(node, 'log'), 'ab') as log:
-            self.processes[node] = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=out, stderr=log, env=broker_env(argv[0], env))
+            self.processes[node] = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=out, stderr=log, env=env)
         if self.relay:
             self.relay.alive(node, True)
 

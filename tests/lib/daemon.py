@@ -8,7 +8,7 @@ import tempfile
 import time
 
 from . import setups
-from .programs import CHRONIKD, RUN_KAFKA, broker_env, clean_env
+from .programs import CHRONIKD, RUN_KAFKA, clean_env
 from .relay import reserve
 from .waiting import SLOWNESS, Failed
 
@@ -49,7 +49,7 @@ class Daemon:
         argv = [*self.command, *self.setup.prepare(self)]
         began, self.sent = time.monotonic(), set()
         self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=self.log, text=True,
-                                        env=broker_env(argv[0], self.env), preexec_fn=self.before)
+                                        env=self.env, preexec_fn=self.before)
         ready, _, _ = select.select([self.process.stdout], [], [], self.wait)
         self.line = self.process.stdout.readline().strip() if ready else ''
         self.start_seconds = time.monotonic() - began

@@ -19,9 +19,12 @@ def entries():
 
 
 def of(script, setup):
-    """The lines for `cluster` hold for `bystander`, too. Those for `shards` hold wherever a broker has several."""
+    """The lines for `cluster` hold for `bystander`, too. Those for `shards` hold wherever a broker has several,
+    and those for `asan` where CHRONIKD names that build."""
     several = os.environ.get('CNK_TEST_SHARDS')
     names = {setup, 'cluster' if setup == 'bystander' else setup, 'shards' if several else setup}
+    if '/asan/' in os.environ.get('CHRONIKD', ''):
+        names.add('asan')
     return [e for e in entries() if e.script == script and names & set(e.setups)]
 
 

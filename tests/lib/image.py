@@ -1,6 +1,7 @@
 """The image's root folder, made by the Dockerfile's steps in folders, without an engine."""
-import atexit, os, re, shutil, sys, tempfile
+import atexit, os, re, shutil, tempfile
 
+from .runner import skip
 from .bare import need, run
 from .programs import BUILD, ROOT
 
@@ -59,8 +60,7 @@ def root(store=True, target='chronik', make=False):
     """A new root folder with the chronikd under test; it is deleted at exit. store: with buckets. make: the step that compiles runs too."""
     need(busybox='busybox-static', bash_static='bash-static', update_ca_certificates='ca-certificates')
     if not os.path.exists('/usr/share/doc/busybox-static'):
-        print('busybox is not of the package busybox-static, which the image needs')
-        sys.exit(77)
+        skip('busybox is not of the package busybox-static, which the image needs')
     folder = tempfile.mkdtemp(prefix='chronik-image-', dir='/var/tmp')
     atexit.register(shutil.rmtree, folder)
     first_stage(folder, store, make)

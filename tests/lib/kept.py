@@ -1,5 +1,5 @@
 """Numbered records in the topic `kept`: written to each partition's leader, and read back."""
-from . import Failed, raw
+from . import Failed, check_code, raw
 from .leaders import at_leader, read_all
 
 PARTITIONS = 2
@@ -12,8 +12,7 @@ def value(partition, n):
 def produced(connection, partition, n):
     """As an idempotent producer: a leader that leaves the partition, or whose disk is slow, refuses batches that are committed all the same."""
     error, offset = connection.produce('kept', raw.batch([value(partition, n)], producer=(7, 0, n)), partition)
-    if error:
-        raise AssertionError(f'Produce: error {error}')
+    check_code(error, 'Produce')
     return offset
 
 

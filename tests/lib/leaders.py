@@ -2,7 +2,7 @@
 import contextlib
 import struct
 
-from . import raw, until
+from . import check_code, raw, until
 
 INIT_PRODUCER_ID = 22
 TOPIC_EXISTS = 36
@@ -23,7 +23,8 @@ def create(cluster, topic, count, replication, configs=()):
     def attempt():
         with contextlib.closing(raw.Connection(f'127.0.0.1:{cluster.ports[1][0]}')) as c:
             error = c.create_topic(topic, count, replication, configs)
-        assert error in (0, TOPIC_EXISTS), f'CreateTopics: error {error}'
+        if error != TOPIC_EXISTS:
+            check_code(error, 'CreateTopics')
         return True
     until(attempt, f'topic {topic} is not made')
 
@@ -39,14 +40,14 @@ def create_on(cluster, topic, nodes, timeout_ms):
 def new_producer(cluster, node):
     with contextlib.closing(raw.Connection(cluster.address_of(node))) as c:
         _, error, producer, _ = raw.Reader(c.request(INIT_PRODUCER_ID, 0, struct.pack('>hi', -1, 0))).numbers('ihqh')
-    assert error == 0, f'node {node} refuses a new producer with error {error}'
+    check_code(error, f'node {node} refuses a new producer')
     return producer
 
 
 def read_all(c, topic, partition):
     """A leader that was elected a moment ago serves fetches before it knows all that is committed. It names no end until then."""
     error, _ = c.end_offset(topic, partition)
-    assert error == 0, f'ListOffsets: error {error}'
+    check_code(error, 'ListOffsets')
     return c.read_all(topic, partition)
 
 

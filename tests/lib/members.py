@@ -4,7 +4,7 @@ import re
 import subprocess
 import urllib.request
 
-from . import CHRONIKD, clean_env, until, web
+from . import CHRONIKD, NotYet, clean_env, until, web
 
 KEY = ['--admin-api-key', 'let-me-in']
 
@@ -35,7 +35,8 @@ def change(cluster, node, what, *whom):
 
     def attempt(words):
         done = command(cluster, node, what, *words, *options)
-        assert done.returncode == 0 or 'has a node with this id already' in done.stderr, done.stderr
+        if done.returncode and 'has a node with this id already' not in done.stderr:
+            raise NotYet(done.stderr)
         return True
     if command(cluster, node, what, *whom, *options).returncode:
         for words in [[one] for one in whom] or [[]]:

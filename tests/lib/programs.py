@@ -1,12 +1,10 @@
 """Where the programs under test are, and an environment that sets none of their options."""
-import functools
-import mmap
 import os
 import subprocess
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.abspath(os.environ.get('CNK_BUILD', os.path.join(ROOT, 'build/release')))
-CHRONIKD = os.environ.get('CHRONIKD', os.path.join(BUILD, 'bin/chronikd'))
+CHRONIKD = os.path.abspath(os.environ.get('CHRONIKD', os.path.join(BUILD, 'bin/chronikd')))
 BENCH = os.path.join(BUILD, 'bin/chronik-bench')
 RUN_KAFKA = os.path.join(ROOT, 'tests/bench/kafka/run-kafka')
 CACHE = os.environ.get('CNK_TEST_CACHE') or os.path.join(os.environ.get('XDG_CACHE_HOME') or os.path.expanduser('~/.cache'), 'chronik-tests')
@@ -16,21 +14,6 @@ def clean_env(**more):
     """On a large machine, shards=auto would change what the tests see."""
     one_shard = {'CHRONIK_SHARDS': '1'} if os.cpu_count() >= 8 else {}
     return {**{k: v for k, v in os.environ.items() if not k.startswith(('CHRONIK_', 'RUST_LOG', 'OTEL_'))}, **one_shard, **more}
-
-
-@functools.cache
-def knows_undo(program: str) -> bool:
-    """Earlier releases refuse the variable of an option that they lack."""
-    if not os.path.isfile(program) or not os.path.getsize(program):
-        return False
-    with open(program, 'rb') as f, mmap.mmap(f.fileno(), 0, access=mmap.ACCESS_READ) as content:
-        return content.find(b'undo.founding.ms') >= 0
-
-
-def broker_env(program: str, env: dict[str, str]) -> dict[str, str]:
-    """A test's broker deletes topics at once, unless it gets undo.ms, or CNK_TEST_UNDO leaves it chronikd's own default."""
-    final = not os.environ.get('CNK_TEST_UNDO') and knows_undo(str(program))
-    return {'CHRONIK_UNDO_FOUNDING_MS': '0', **env} if final else env
 
 
 def run(*argv, env=None, timeout=20, cwd=None):

@@ -7,6 +7,8 @@ import struct
 import subprocess
 import time
 
+from .waiting import RETRIABLE_CODES, check_code
+
 PRODUCE, FETCH, LIST_OFFSETS, METADATA, API_VERSIONS, CREATE_TOPICS, DELETE_TOPICS, INIT_PRODUCER_ID = \
     0, 1, 2, 3, 18, 19, 20, 22
 OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR = 8, 9, 10
@@ -223,7 +225,7 @@ class Connection:
             offset, metadata = struct.unpack_from('>qh', a, at)
             error, = struct.unpack_from('>h', a, at + 10 + max(metadata, 0))
         if error:
-            raise OSError(f'OffsetFetch: error {error}')
+            raise (ConnectionError if error in RETRIABLE_CODES else OSError)(f'OffsetFetch: error {error}')
         return offset
 
     def commit(self, group, topic, offset, partition=0):
@@ -233,15 +235,14 @@ class Connection:
         body = string(group) + struct.pack('>i', -1) + string('') + struct.pack('>qi', -1, 1) + string(topic) + struct.pack('>iiq', 1, partition, offset) + string('')
         error, = struct.unpack_from('>h', self.request(OFFSET_COMMIT, 2, body), 4 + 2 + len(topic) + 4 + 4)
         if error:
-            raise OSError(f'OffsetCommit: error {error}')
+            raise (ConnectionError if error in RETRIABLE_CODES else OSError)(f'OffsetCommit: error {error}')
 
     def read_all(self, topic, partition=0):
         """Values of all records from 0 to the end; raises where anything is amiss."""
         values, offset = [], 0
         while True:
             error, high, records = self.fetch(topic, offset, partition)
-            if error:
-                raise AssertionError(f'Fetch at {offset}: error {error}')
+            check_code(error, f'Fetch at {offset}')
             at = 0
             while at + 61 <= len(records):
                 base, length = struct.unpack_from('>qi', records, at)

@@ -1,69 +1,32 @@
-"""Runs a script's tests: the functions named test_…, in their order. Each gets a directory of its own.
+"""What tests need from pytest without importing it: benchmarks and the clients' workers use this package, too."""
 
-A test that returns a text is skipped, for that reason. Names on the command line choose tests, also those that exceptions.txt lists."""
+import importlib.util
 import os
-import shutil
-import signal
+import pathlib
 import sys
-import tempfile
-import traceback
 
-from . import exceptions, setups
-from .programs import ROOT
+from .totals import SKIPPED
 
 SEED = int(os.environ.get('CNK_TEST_SEED', '1'))  # of all that a script draws
+PYTEST = [sys.executable, '-m', 'pytest', '-q'] if importlib.util.find_spec('pytest') else ['pytest', '-q']
 
 
-class Stopped(BaseException):
-    """A signal ends the script. Its brokers are stopped on the way out, and a crash among them is still reported."""
+def skip(reason):
+    """Skips the test under pytest, and otherwise the whole program."""
+    if pytest := sys.modules.get('pytest'):
+        pytest.skip(reason, allow_module_level=True)
+    print(reason)
+    sys.exit(SKIPPED)
 
 
-def stop(number, _):
-    stopped.append(number)
-    raise Stopped
-
-
-stopped = []
-
-
-def outcome(name, test):
-    """'passed', 'failed' or 'skipped'."""
-    directory = tempfile.mkdtemp(prefix='chronik-test-')
-    try:
-        reason = test(directory)
-    except Stopped:
-        traceback.print_exc()
-        print(f'FAIL {name}: STUCK here when the script was stopped', flush=True)
-        return 'failed'
-    except Exception as e:
-        traceback.print_exc()
-        print(f'FAIL {name}: {e}', flush=True)
-        return 'failed'
-    finally:
-        setups.close()
-        shutil.rmtree(directory, ignore_errors=True)
-    if isinstance(reason, str):
-        print(f'skip {name}: {reason}')
-        return 'skipped'
-    return 'passed'
+def has_functions(path):
+    """Whether pytest finds test functions in the script. Other scripts are programs that count for themselves."""
+    return str(path).endswith('.py') or 'main(globals())' in pathlib.Path(path).read_text()
 
 
 def main(scope):
-    """scope: the script's globals(). Returns its exit code."""
-    tests = {name: test for name, test in scope.items() if name.startswith('test_') and callable(test)}
-    named = [word for word in sys.argv[1:] if word.startswith('test_')]
-    if unknown := [name for name in named if name not in tests]:
-        sys.exit(f'there is no {unknown[0]}; the tests are: {" ".join(tests)}')
-    script = os.path.relpath(os.path.abspath(scope['__file__']), f'{ROOT}/tests')
-    outcomes = []
-    for number in (signal.SIGTERM, signal.SIGHUP):
-        if signal.getsignal(number) == signal.SIG_DFL:
-            signal.signal(number, stop)
-    for name in named or tests:
-        if stopped:
-            break
-        reason = None if named else exceptions.reason(script, name, setups.NAME)
-        outcomes.append(outcome(name, (lambda _: reason) if reason else tests[name]))
-    passed, failed, skipped = map(outcomes.count, ('passed', 'failed', 'skipped'))
-    print(f'{passed} passed, {failed} failed' + (f', {skipped} skipped' if skipped else ''))
-    return 1 if failed or stopped else 0
+    """Runs an executable script's tests, or those that its command line names. scope: its globals()."""
+    import pytest
+
+    named = [f'{scope["__file__"]}::{word}' for word in sys.argv[1:] if word.startswith('test_')]
+    return pytest.main(['-q', '-Wignore::pytest.PytestAssertRewriteWarning', *(named or [scope['__file__']])])

@@ -18,6 +18,7 @@ import subprocess
 import sys
 
 import lib
+from .runner import skip
 from . import CACHE, clean_env
 
 FITS = 'Chronik can use this store.\n'
@@ -35,11 +36,9 @@ def install(folder, *command):
             r = subprocess.run(command, env={**os.environ, 'GOBIN': folder, 'PATH': f'{os.environ["PATH"]}:/usr/local/go/bin'},
                                capture_output=True, text=True)
         except FileNotFoundError:
-            print(f'{command[0]} is missing')
-            sys.exit(77)
+            skip(f'{command[0]} is missing')
         if r.returncode and re.search('requires go|toolchain', r.stderr):
-            print(f'go is too old: {r.stderr.splitlines()[-1]}')
-            sys.exit(77)
+            skip(f'go is too old: {r.stderr.splitlines()[-1]}')
         if r.returncode:
             sys.exit(r.stderr)
         mark.write('yes\n')

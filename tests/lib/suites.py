@@ -4,13 +4,15 @@ import contextlib
 import glob
 import os
 import re
+import shlex
 import subprocess
 
 from . import setups
 from .programs import ROOT
+from .runner import PYTEST, has_functions
 
-# target: what make builds for it in the chosen variant. None: it is a script.
-Program = collections.namedtuple('Program', 'name argv target')
+# target: what make builds for it in the chosen variant. None: it is a script. alone: nothing runs beside it.
+Program = collections.namedtuple('Program', 'name argv target alone', defaults=(None, False))
 SEEDS = f'{ROOT}/tests/sim/seeds'
 SEEDS_AT_ONCE = 125  # a longer range is cut up, so that all processors have work until the end
 with open(f'{ROOT}/tests/lib/seconds.txt') as table:
@@ -28,7 +30,9 @@ def compiled(built, folder, name, *words):
 
 
 def units(built):
-    return [*(compiled(built, 'unit', name) for name in stems('unit/test_*')),
+    """test_kafka_schema reads tables that are not part of the repository."""
+    names = [name for name in stems('unit/test_*') if name != 'test_kafka_schema' or 'CHRONIK_PROTOCOL_TABLES' in os.environ]
+    return [*(compiled(built, 'unit', name) for name in names),
             *(compiled(built, 'fuzz', f'replay_{name}', f'{ROOT}/tests/fuzz/corpus/{name[len("fuzz_"):]}') for name in stems('fuzz/fuzz_*'))]
 
 
@@ -43,20 +47,46 @@ def seeds():
     return [(name, int(span.split('-')[0]), int(span.split('-')[-1])) for name, span in rows]
 
 
-def seeded(built):
-    return [compiled(built, 'sim', name, '--from', str(start), '--seeds', str(min(SEEDS_AT_ONCE, last - start + 1)))._replace(name=f'{name} {start}')
-            for name, first, last in seeds() for start in range(first, last + 1, SEEDS_AT_ONCE)]
+def seeded(built, short=False):
+    ranges = [(name, first, (first + last) // 2 if short else last) for name, first, last in seeds()]
+    return [compiled(built, 'sim', name, '--from', str(start), '--seeds', str(min(SEEDS_AT_ONCE, last - start + 1)))._replace(name=f'{name} {start}-{min(start + SEEDS_AT_ONCE - 1, last)}')
+            for name, first, last in ranges for start in range(first, last + 1, SEEDS_AT_ONCE)]
+
+
+def script(path, words=()):
+    runner = PYTEST if has_functions(path) else []
+    return Program(os.path.relpath(path, f'{ROOT}/tests'), [*runner, path, *words])
 
 
 def scripts(pattern, words=()):
-    paths = sorted(path for path in glob.glob(f'{ROOT}/tests/{pattern}') if os.path.isfile(path) and os.access(path, os.X_OK))
-    return [Program(os.path.relpath(path, f'{ROOT}/tests'), [path, *words], None) for path in paths]
+    return [script(path, words) for path in sorted(glob.glob(f'{ROOT}/tests/{pattern}')) if not path.endswith('~')]
 
 
-def starts_a_daemon(script):
-    with open(script.argv[0]) as f:
-        text = f.read()
-    return not script.name.startswith('lint/') and 'Daemon(' in text and 'main(globals())' in text
+def commands(line):
+    """The programs of one line; release.txt describes the form."""
+    if braces := re.search(r'\{(.*?)\}', line):
+        return [p for word in braces[1].split(',') for p in commands(line.replace(braces[0], word, 1))]
+
+    alone, variables, name, rest = re.fullmatch(r'(alone: )?((?:\w+=\S* )*)(\S+)(.*)', line).groups()
+    found = scripts(name.removeprefix('tests/')) if name.startswith('tests/') else [Program(name, [name])]
+    assert found, f'{name} does not exist'
+    return [Program(variables + p.name + rest, ['env', *variables.split(), *p.argv, *shlex.split(rest)], alone=bool(alone)) for p in found]
+
+
+def listed(name):
+    with open(f'{ROOT}/tests/{name}.txt') as f:
+        return [p for line in map(str.strip, f) if line and not line.startswith('#') for p in commands(line)]
+
+
+def release():
+    """A new script needs no line in a list."""
+    taken = {p.name for p in listed('features') + listed('release')}
+    return [p for p in scripts('*/test_*.py') + scripts('*/ci_*') if p.name not in taken] + listed('release')
+
+
+def starts_a_daemon(program):
+    with open(path := program.argv[-1]) as f:
+        return not program.name.startswith('lint/') and has_functions(path) and 'Daemon(' in f.read()
 
 
 def embedded(built):
@@ -89,19 +119,24 @@ def quick(built):
     return units(built) + simulations(built) + scripts('lint/check_layers') + (scripts('lint/check_linters', files) if files else [])
 
 
-def programs(suite, built, words):
-    """The longest come first, but last in `quick`. words: arguments for each simulation and script."""
+def programs(suite, built, words=(), short=False):
+    """The longest come first, but last in `quick`. words: arguments for each simulation."""
+    def in_c():
+        """A simulation has one thread, so TSan finds nothing there."""
+        return units(built) + ([] if built.endswith('/tsan') else simulations(built, words))
+
     def checks():
-        return units(built) + simulations(built, words) + scripts('*/check_*', words)
+        return in_c() + scripts('*/check_*')
     found = {
         'check': lambda: [p for p in checks() if p.name not in SLOW],
         'slow': lambda: [p for p in checks() if p.name in SLOW],
-        'unit': lambda: units(built) + simulations(built, words),
+        'unit': lambda: [p for p in in_c() if not (short and p.name in SLOW)],
         'quick': lambda: quick(built),
-        'setup': lambda: [s for s in scripts('*/check_*', words) if starts_a_daemon(s)] + embedded(built) * setups.IS_CLUSTER,
-        'sim': lambda: simulations(built, words) if words else seeded(built),
-        'lint': lambda: scripts('lint/check_*', words),
-        'ci': lambda: scripts('*/ci_*', words),
-        'long': lambda: scripts('*/long_*', words),
+        'setup': lambda: [s for s in scripts('*/check_*') if starts_a_daemon(s)] + embedded(built) * setups.IS_CLUSTER,
+        'sim': lambda: simulations(built, words) if words else seeded(built, short),
+        'lint': lambda: scripts('lint/check_*'),
+        'features': lambda: listed('features'),
+        'release': release,
+        'long': lambda: [p._replace(alone=True) for p in scripts('*/long_*')],
     }[suite]()
     return sorted(found, key=lambda p: SECONDS.get(p.name.split()[0], 0), reverse=suite != 'quick')

@@ -1,4 +1,4 @@
-/* Tries each call of the C API that needs a part which `configure` can leave out. For ci_smallest.
+/* Tries each call of the C API that needs a part which `configure` can leave out. For test_smallest.py.
  *
  *     prog_parts DIRECTORY     prints a line for each call: its name, its result, and the error's sentence */
 #include <stdio.h>

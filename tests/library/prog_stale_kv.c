@@ -1,4 +1,4 @@
-/* examples/kv.c with a mistake put back, which ci_machine_cluster must find: reads ask the local replica, and not the leader. */
+/* examples/kv.c with a mistake put back, which test_machine_cluster.py must find: reads ask the local replica, and not the leader. */
 #include "../../examples/kv.c" /* NOLINT(bugprone-suspicious-include): the same program */
 
 #include "shard/bugs.h"

@@ -14,9 +14,9 @@ import contextlib
 import hashlib
 import os
 import subprocess
-import sys
 import time
 
+from lib.runner import skip
 from lib import PATIENCE_S, RUN_KAFKA, Daemon, clean_env, raw, reserve, security, tokens, until
 from lib.messages import call
 
@@ -37,8 +37,10 @@ TOPIC_ALREADY_EXISTS = 36
 def need(*versions):
     """Fetches the jars of these versions, or of all. Without Java or Maven it ends the script as skipped."""
     for version in versions or VERSIONS:
-        if code := subprocess.run([RUN_KAFKA, '--fetch-only'], env=clean_env(KAFKA_VERSION=VERSIONS[version])).returncode:
-            sys.exit(code)
+        code = subprocess.run([RUN_KAFKA, '--fetch-only'], env=clean_env(KAFKA_VERSION=VERSIONS[version])).returncode
+        if code == 77:
+            skip(f'Java, Maven or the jars of Apache Kafka {version} are missing')
+        assert code == 0
 
 
 class Kafka:

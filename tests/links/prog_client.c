@@ -1,4 +1,4 @@
-/* lib/kclient with a file of properties, for ci_client. Each line of the input is a lane. The program asks for the metadata there, and
+/* lib/kclient with a file of properties, for test_client.py. Each line of the input is a lane. The program asks for the metadata there, and
  * prints "ok" and the connection's number, or the reason. */
 #include <stdio.h>
 #include <stdlib.h>

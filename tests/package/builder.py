@@ -1,6 +1,7 @@
 """Builds the Dockerfile with buildah, which needs no engine. Its base image is made from Debian's packages, so no registry is asked."""
-import ctypes, glob, os, sys
+import ctypes, glob, os
 
+from lib.runner import skip
 from lib.bare import ROOT, need, run, system
 from lib.image import copy_objects
 
@@ -10,8 +11,7 @@ CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 def unshare_mounts(network=False):
     """Gives this process a mount namespace of its own; with `network` also a network without interfaces."""
     if ctypes.CDLL(None).unshare(CLONE_NEWNS | (CLONE_NEWNET if network else 0)):
-        print('no namespaces can be made here')
-        sys.exit(77)
+        skip('no namespaces can be made here')
     run('mount', '--make-rprivate', '/')
 
 

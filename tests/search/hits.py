@@ -1,6 +1,7 @@
 """For the tests of Elasticsearch's clients: records with keys and times, and a test that runs in each set-up."""
-import json, os, struct, subprocess, sys
+import json, os, struct, subprocess
 
+from lib.runner import PYTEST
 from lib import raw
 from lib.secured import ask
 
@@ -27,7 +28,7 @@ def get(broker, path, body=None):
     return answer.body
 
 
-def in_other_setups(*tests):
+def in_other_setups(file, *tests):
     for setup in () if 'CNK_TEST_SETUP' in os.environ else ('bystander', 'secure', 'store', 'shards'):
-        r = subprocess.run([sys.executable, sys.argv[0], *tests], env={**os.environ, 'CNK_TEST_SETUP': setup}, capture_output=True, text=True)
+        r = subprocess.run([*PYTEST, *(f'{file}::{test}' for test in tests)], env={**os.environ, 'CNK_TEST_SETUP': setup}, capture_output=True, text=True)
         assert r.returncode == 0, setup + r.stdout + r.stderr

@@ -1,7 +1,7 @@
 /* State machines on a node that crashes. Three hosts propose, read, snapshot, fall behind, and lose their states.
  *
  * The model is the list of commands by offset. Each APPLY, RESTORE and DONE must agree with it, across all crashes.
- * Elections and lost messages are left to sim_cluster, and to tests/library/ci_machine_cluster. */
+ * Elections and lost messages are left to sim_cluster, and to tests/library/test_machine_cluster.py. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -2,8 +2,8 @@
 import base64
 import json
 import subprocess
-import sys
 
+from lib.runner import skip
 from lib import BUILD
 
 PROGRAM = f'{BUILD}/sql/prog_sql'
@@ -12,8 +12,7 @@ NO_PUSHDOWN, NO_GROUPING = 1, 2
 
 def need_sql():
     if subprocess.run([PROGRAM], stdin=subprocess.DEVNULL).returncode == 77:
-        print('this build has no SQL')
-        sys.exit(77)
+        skip('this build has no SQL')
 
 
 class Engine:

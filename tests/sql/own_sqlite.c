@@ -1,4 +1,4 @@
-/* A host with a SQLite of its own. Neither copy may see the other's settings. ci_engine links it in several ways. */
+/* A host with a SQLite of its own. Neither copy may see the other's settings. test_engine.py links it in several ways. */
 #include <sqlite3.h>
 
 #include "sql/host.h"

@@ -1,4 +1,4 @@
-/* Kafka's producer, or Spring's KafkaTemplate, for ci_tokens. It produces numbers to the topic NAME until a line comes on standard input, and
+/* Kafka's producer, or Spring's KafkaTemplate, for test_tokens.py. It produces numbers to the topic NAME until a line comes on standard input, and
  * prints how many.
  *
  *   Bearer NAME BROKERS TOKEN_URL     with OAUTHBEARER; the name spring chooses Spring

@@ -1,4 +1,4 @@
-// Kafka's client and Spring, each as a member of a consumer group and of a share group. ci_groups describes the arguments and the output.
+// Kafka's client and Spring, each as a member of a consumer group and of a share group. test_groups.py describes the arguments and the output.
 import java.time.Duration;
 import java.util.*;
 import org.apache.kafka.clients.consumer.*;

@@ -1,4 +1,4 @@
-"""confluent-kafka (librdkafka) for ci_tokens: NAME BROKERS TOKEN_URL. Produces numbers until a line comes on standard input, and prints how many."""
+"""confluent-kafka (librdkafka) for test_tokens.py: NAME BROKERS TOKEN_URL. Produces numbers until a line comes on standard input, and prints how many."""
 import select, sys
 
 from confluent_kafka import KafkaError, Producer

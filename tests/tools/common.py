@@ -3,6 +3,7 @@ import contextlib, fcntl, os, re, shutil, signal, subprocess, sys, tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.dirname(HERE))
+from lib.runner import skip
 from lib import CACHE, RUN_KAFKA, Daemon
 
 
@@ -22,13 +23,11 @@ def jars(what='tools'):
 def fetch(pom, folder, stamp):
     if not os.path.exists(stamp) or open(stamp).read() != open(pom).read():
         if not shutil.which('javac') or not shutil.which('mvn'):
-            print('Java or Maven is missing')
-            sys.exit(77)
+            skip('Java or Maven is missing')
         shutil.rmtree(folder, ignore_errors=True)
         if subprocess.run(['mvn', '-q', '-B', '-f', pom, 'dependency:copy-dependencies', f'-DoutputDirectory={folder}', '-DincludeScope=runtime'],
                           stdout=subprocess.DEVNULL).returncode:
-            print('the jars of Apache Kafka cannot be had')
-            sys.exit(77)
+            skip('the jars of Apache Kafka cannot be had')
         with open(stamp, 'w') as f: f.write(open(pom).read())
 
 
@@ -58,8 +57,7 @@ def flags(options):
 def broker(kind, options=()):
     """A Daemon that is Apache Kafka or chronikd. options: NAME=VALUE. Its `data` is a folder for the test's files, too."""
     if kind == 'kafka' and subprocess.run([RUN_KAFKA, '--fetch-only'], stdout=subprocess.DEVNULL).returncode:
-        print('the jars of Apache Kafka cannot be had')
-        sys.exit(77)
+        skip('the jars of Apache Kafka cannot be had')
     with tempfile.TemporaryDirectory(prefix='chronik-tools.') as folder:
         data = os.path.realpath(folder)
         with Daemon.apache_kafka(f'{data}/broker', *options, port='kept') if kind == 'kafka' else Daemon(f'{data}/broker', *flags(options), port='kept') as made:

@@ -1,4 +1,4 @@
-"""confluent-kafka as a member of a consumer group and of a share group. ci_groups describes its arguments and its output."""
+"""confluent-kafka as a member of a consumer group and of a share group. test_groups.py describes its arguments and its output."""
 import os, select, sys
 
 from confluent_kafka import AcknowledgeType, Consumer, ShareConsumer

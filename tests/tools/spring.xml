@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Spring for Apache Kafka, for ci_tokens and ci_groups. The client comes from pom.xml. -->
+<!-- Spring for Apache Kafka, for test_tokens.py and test_groups.py. The client comes from pom.xml. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>org.chronik.tests</groupId>

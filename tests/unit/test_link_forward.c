@@ -1,4 +1,4 @@
-/* Forwarding: its pure parts, and an edge with its target in one process. tests/links/ci_forward has the faults. */
+/* Forwarding: its pure parts, and an edge with its target in one process. tests/links/test_forward.py has the faults. */
 #include <chronik/link.h>
 
 #include "codec/codec.h"

@@ -1,5 +1,5 @@
 /* chronik/admin.h on a node without ports: exact hits, invalid arguments, frees in any order, and failing allocations.
- * tests/admin/ci_admin_calls has logins and clusters; check_misuse has NULL, wrong states and fork. */
+ * tests/admin/test_admin_calls.py has logins and clusters; check_misuse has NULL, wrong states and fork. */
 #include <chronik/admin.h>
 
 #include "base/mem.h"

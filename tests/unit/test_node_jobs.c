@@ -1,4 +1,4 @@
-/* chronik/jobs.h: acknowledgements and their misuse. tests/library/ci_jobs has the cases that take seconds. */
+/* chronik/jobs.h: acknowledgements and their misuse. tests/library/test_workers.py has the cases that take seconds. */
 #include <chronik/jobs.h>
 #include <chronik/producer.h>
 

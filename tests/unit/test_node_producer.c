@@ -1,4 +1,4 @@
-/* chronik/producer.h: transactions and their misuse. tests/library/ci_producer has the cases that take seconds. */
+/* chronik/producer.h: transactions and their misuse. tests/library/test_producer.py has the cases that take seconds. */
 #include <chronik/producer.h>
 
 #include "base/mem.h"

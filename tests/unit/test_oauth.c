@@ -1,4 +1,4 @@
-/* Keys, JWTs and OAUTHBEARER's message. tests/security/ci_oauth has the provider, and tests/diff/Tokens.java all nine algorithms. */
+/* Keys, JWTs and OAUTHBEARER's message. tests/security/test_oauth.py has the provider, and tests/diff/Tokens.java all nine algorithms. */
 #include <check.h>
 #include <stdio.h>
 

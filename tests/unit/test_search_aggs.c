@@ -317,7 +317,7 @@ START_TEST(pruned_terms_tell_their_error) {
 }
 END_TEST
 
-/* ---- time zones; search/ci_time_zones compares the system's with Python's -------------------------------------------------- */
+/* ---- time zones; search/test_time_zones.py compares the system's with Python's -------------------------------------------------- */
 
 START_TEST(date_math_follows_the_local_calendar) {
     static const char *const times[][2] = {

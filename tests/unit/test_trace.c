@@ -1,4 +1,4 @@
-/* lib/trace: parents, sampling, and the limits. A collector judges the encoding (tests/admin/ci_tracing). */
+/* lib/trace: parents, sampling, and the limits. A collector judges the encoding (tests/admin/test_tracing.py). */
 #include <check.h>
 #include <pthread.h>
 #include <stdio.h>

@@ -99,7 +99,7 @@ def test_the_events_of_a_node():
     assert [e.kind for e in events if e.kind not in ('log', 'progress')] == ['ready', 'fenced', 'stopped'] and any(e.kind == 'log' for e in events)
 
 
-@pytest.mark.skipif('DISK_FAULTS_LIBRARY' not in os.environ, reason='tests/bindings/ci_python builds the faulty disk')
+@pytest.mark.skipif('DISK_FAULTS_LIBRARY' not in os.environ, reason='tests/bindings/test_python.py builds the faulty disk')
 def test_a_full_disk_is_named():
     said = run("""import chronik, contextlib
 with contextlib.suppress(chronik.Error), chronik.Node('data', wal_rotation_size='2MB', shutdown_timeout_ms=100) as node:

@@ -1,4 +1,4 @@
-// InRack ADDRESS TOPIC RACK prints each record's partition and offset, for tests/cluster/ci_rack_reads.
+// InRack ADDRESS TOPIC RACK prints each record's partition and offset, for tests/cluster/test_rack_reads.py.
 import java.time.Duration;
 import java.util.Map;
 import org.apache.kafka.clients.consumer.KafkaConsumer;

@@ -1,4 +1,4 @@
-"""confluent.py ADDRESS TOPIC RACK prints each record's partition and offset, for tests/cluster/ci_rack_reads."""
+"""confluent.py ADDRESS TOPIC RACK prints each record's partition and offset, for tests/cluster/test_rack_reads.py."""
 import sys
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition

@@ -1,4 +1,4 @@
-// The two JavaScript clients of ci_serializers. Each line of input is a job, and gets a line of output.
+// The two JavaScript clients of test_serializers.py. Each line of input is a job, and gets a line of output.
 const readline = require('readline');
 const buf = require('@bufbuild/protobuf');
 const { FileDescriptorSetSchema } = require('@bufbuild/protobuf/wkt');

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- PostgreSQL's JDBC driver, for ../ci_port_clients. -->
+<!-- PostgreSQL's JDBC driver, for ../test_port_clients.py. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>org.chronik.tests</groupId>

@@ -1,4 +1,4 @@
-// in_rack ADDRESS TOPIC RACK prints each record's partition and offset, for tests/cluster/ci_rack_reads.
+// in_rack ADDRESS TOPIC RACK prints each record's partition and offset, for tests/cluster/test_rack_reads.py.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// franz-go as a member of a consumer group and of a share group. ../../ci_groups describes its arguments and its output.
+// franz-go as a member of a consumer group and of a share group. ../../test_groups.py describes its arguments and its output.
 package main
 
 import (

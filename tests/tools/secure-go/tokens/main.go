@@ -1,4 +1,4 @@
-// franz-go for ci_tokens. With a provider's URL it logs in with OAUTHBEARER, and with an id and a password with a delegation token. It produces
+// franz-go for test_tokens.py. With a provider's URL it logs in with OAUTHBEARER, and with an id and a password with a delegation token. It produces
 // numbers to the topic of its name until its standard input ends, and prints how many.
 package main
 

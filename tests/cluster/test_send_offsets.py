@@ -1,0 +1,19 @@
+"""Metadata lists a killed node until producers of librdkafka have found their groups' new coordinators. README.md says why."""
+import contextlib
+
+from lib import client_python  # noqa: E402
+
+client_python.need()
+from lib import Cluster
+from committers import count_hangs  # noqa: E402
+
+LISTED_S = 9  # from the node's last heartbeat
+SILENCE_S = 2  # the greatest age of that heartbeat at the kill
+
+
+def test_no_producer_hangs_after_a_kill(folder):
+    with contextlib.closing(Cluster(folder, relayed=False)) as cluster:
+        cluster.start_all()
+        hung, listed_s = count_hangs(cluster, 2, [f'group-{n}' for n in range(30)])
+    assert listed_s > LISTED_S - SILENCE_S, f'the node left Metadata after {listed_s:.1f} s, and {hung} producers hang'
+    assert hung == 0, f'STUCK {hung} producers in send_offsets_to_transaction'

@@ -1,0 +1,90 @@
+"""Gives each test a directory, applies lib/exceptions.txt, and ends the output with the totals that tests/run reads."""
+
+import pathlib
+import shutil
+import signal
+import tempfile
+
+import pytest
+
+TESTS = pathlib.Path(__file__).parent
+
+# Assertions in helpers show their values, too. This must come before the helpers are imported.
+pytest.register_assert_rewrite('lib', *(path.stem for path in TESTS.glob('*/*.py') if path.parent.name != 'lib'))
+
+from lib import exceptions, scripts, setups, totals
+
+counted = totals.Totals()
+
+
+@pytest.fixture
+def d():
+    """An empty directory, with a path that is short enough for a socket. It is deleted after the test."""
+    path = tempfile.mkdtemp(prefix='chronik-test-')
+    yield path
+    setups.close()
+    shutil.rmtree(path, ignore_errors=True)
+
+
+@pytest.fixture
+def directory(d):
+    return d
+
+
+@pytest.fixture
+def folder(d):
+    return d
+
+
+@pytest.fixture
+def _(d):
+    return d
+
+
+def pytest_addoption(parser):
+    parser.addoption('--embedded', action='store_true', help='tests of routes call chronik_request instead of HTTP')
+    parser.addoption('--shots', metavar='FOLDER', help="the console's tests save screenshots there")
+
+
+def pytest_configure(config):
+    config.pluginmanager.register(scripts)
+
+
+def pytest_sessionstart(session):
+    def stop(*_):
+        """The test stops its brokers on the way out, and still reports a crash among them."""
+        session.shouldstop = 'stopped by a signal'
+        pytest.fail('STUCK here when the run was stopped')
+
+    # Brokers would inherit an ignored signal, as under nohup. They do not inherit a handler.
+    for number in signal.SIGINT, signal.SIGHUP, signal.SIGTERM:
+        if signal.getsignal(number) == signal.SIG_IGN:
+            signal.signal(number, lambda *_: None)
+        elif number != signal.SIGINT:
+            signal.signal(number, stop)
+
+
+def pytest_collection_modifyitems(items):
+    for item in items:
+        if reason := exceptions.reason(f'{item.path.parent.name}/{item.path.name}', item.name, setups.NAME):
+            item.add_marker(pytest.mark.skip(reason=reason))
+
+
+def count(report):
+    if report.when == 'call' and (own := dict(report.user_properties).get('output')):
+        counted.add(totals.read(*own))
+    elif report.failed:
+        counted.failed += 1
+    elif report.skipped:
+        reason = getattr(report, 'wasxfail', None) or report.longrepr[2].removeprefix('Skipped: ')
+        counted.skips.append(f'{report.nodeid.split("::")[-1]}: {reason.splitlines()[-1]}')
+    elif report.when == 'call':
+        counted.passed += 1
+
+
+pytest_collectreport = pytest_runtest_logreport = count
+
+
+def pytest_unconfigure():
+    if counted != totals.Totals():
+        print(*(f'skip {line}' for line in counted.skips), counted, sep='\n')

@@ -1,0 +1,153 @@
+"""tests/run, the hunt and the lists of tests/lib, with made-up programs: what fails, what is built, and which seeds are kept."""
+import pytest
+import os
+import re
+import subprocess
+import unittest.mock
+
+import pathlib
+from urllib.error import HTTPError, URLError
+from lib import NotYet, until
+from lib import ROOT, exceptions, linked, setups, suites
+
+
+def program(path, text):
+    with open(path, 'w') as f:
+        f.write(f'#!/bin/sh\n{text}\n')
+    os.chmod(path, 0o755)
+    return path
+
+
+def ran(*argv):
+    r = subprocess.run(argv, capture_output=True, text=True, timeout=120, env={**os.environ, 'CNK_TEST_STRICT': ''})
+    return r.returncode, r.stdout + r.stderr
+
+
+def pytest_on(d, text):
+    """Runs a file of tests as if it stood in a folder of tests/."""
+    pathlib.Path(d, 'test_it.py').write_text(f'import os, signal, pytest\nfrom lib import *\n{text}')
+    options = f'PYTEST_ADDOPTS=-p conftest -c {ROOT}/tests/pytest.ini -p no:cacheprovider'
+    return ran('env', f'PYTHONPATH={ROOT}/tests', options, f'{ROOT}/tests/run', '--script', f'{d}/test_it.py')
+
+
+def test_a_round_resumes_and_retries_nothing(d):
+    good = program(f'{d}/good', f'echo good >>{d}/runs; echo 3 passed, 0 failed')
+    bad = program(f'{d}/bad', f'echo bad >>{d}/runs; echo 1 passed, 0 failed; exit 1')
+    for _ in range(2):
+        code, text = ran(f'{ROOT}/tests/run', '--jobs=1', '--resume', f'{d}/round', '--script', bad, '--script', good)
+        assert code == 1 and text.endswith('\n4 passed, 1 failed\n'), text
+    assert pathlib.Path(d, 'runs').read_text().split() == ['bad', 'good', 'bad']
+
+
+def test_a_failure_shows_its_values(d):
+    code, text = pytest_on(d, 'def test_a(): assert len("abc") == 4\ndef test_b(): return "text"\ndef test_c(d): pass')
+    assert code == 1 and 'assert 3 == 4' in text and text.endswith('\n1 passed, 2 failed\n'), text
+
+
+@pytest.mark.parametrize('error', [AssertionError(), KeyError(), OSError(), HTTPError('', 500, '', {}, None)])
+def test_a_wrong_result_ends_a_wait(error):
+    with pytest.raises(type(error)):
+        until(unittest.mock.Mock(side_effect=[error, True]))
+
+
+def test_a_wait_outlasts_retriable_errors():
+    errors = ConnectionResetError(), URLError(ConnectionRefusedError()), HTTPError('', 503, '', {}, None), NotYet()
+    assert until(unittest.mock.Mock(side_effect=[*errors, KeyError(), None, 7]), transient=KeyError) == 7
+
+
+def test_colour_codes_do_not_hide_the_totals(d):
+    code, text = ran(f'{ROOT}/tests/run', '--script', program(f'{d}/maven', r"printf '\033[0m\033[0m93 passed, 0 failed\n'"))
+    assert code == 0 and text.endswith('\n93 passed, 0 failed\n'), text
+
+
+def test_a_crash_before_a_hang_is_reported(d):
+    test = """def test_it(d):
+    with Daemon(d, command=['sh', '-c', 'echo ready kafka=x; exec sleep 1000']) as b:
+        b.process.send_signal(signal.SIGSEGV)
+        b.process.wait()
+        signal.raise_signal(signal.SIGTERM)  # as tests/run does when the time is over
+        signal.pause()"""
+    code, text = pytest_on(d, test)
+    assert code == 1 and 'CRASHED by SIGSEGV' in text and 'STUCK here' in text, text
+
+
+def test_a_change_takes_the_programs_that_link_it(d):
+    """Two modules have a fetch.c, as in the library."""
+    sources = {'lib/low/fetch.c': 'int low(void) { return 0; }', 'lib/low/low.h': 'int low(void);', 'lib/low/idle.c': 'int idle;',
+               'lib/high/fetch.c': '#include "../low/low.h"\nint high(void) { return low(); }', 'tests/unit/mark_point.c': 'int mark;',
+               'tests/unit/test_low.c': 'int low(void); int main(void) { return low(); }',
+               'tests/unit/test_high.c': 'int high(void); int main(void) { return high(); }'}
+    programs = [suites.compiled('b', 'unit', name) for name in ('test_low', 'test_high')]
+
+    def chosen(path):
+        return ' '.join(p.name for p in linked.chosen('b', programs, [path]))
+
+    with unittest.mock.patch.object(linked, 'ROOT', d):
+        assert chosen('NEWS') == 'test_low test_high', 'without a build, a program is left out'
+        for path, text in sources.items():
+            for top in d, f'{d}/b/obj':
+                os.makedirs(os.path.dirname(f'{top}/{path}'), exist_ok=True)
+            with open(f'{d}/{path}', 'w') as f:
+                f.write(text)
+            if path.endswith('.c'):
+                subprocess.run(['cc', '-MMD', '-MP', '-c', '-o', f'b/obj/{path[:-1]}o', path], cwd=d, check=True)
+        for path in 'lib/low/fetch.c', 'lib/low/deleted.c', 'tests/unit/data/x', 'Makefile':
+            assert chosen(path) == 'test_low test_high', path
+        for path in 'lib/high/fetch.c', 'lib/low/low.h', 'lib/high/web/page.js', 'tests/unit/test_high.c':
+            assert chosen(path) == 'test_high', path
+        for path in 'lib/low/idle.c', 'lib/low/README.md', 'NEWS', 'server/ctl/main.c':
+            assert not chosen(path), path
+        assert linked.untested('b', programs, list(sources)) == ['lib/low/idle.c']
+
+
+def test_each_skip_is_named(d):
+    says = 'echo skip test_a: no Java; echo 1 passed, 0 failed, 2 skipped'
+    code, text = ran(f'{ROOT}/tests/run', '--script', program(f'{d}/some', says))
+    assert code == 0 and re.findall(r'(?m)^SKIPPED \S*some: (.*)', text) == ['no reason given', 'test_a: no Java'], text
+    code, text = ran(f'{ROOT}/tests/run', '--script', program(f'{d}/whole', 'echo no Go; exit 77'))
+    assert code == 0 and re.search(r'\nSKIPPED \S*whole: no Go\n0 passed, 0 failed, 1 skipped\n$', text), text
+    for name in 'some', 'whole':
+        code, text = ran('env', 'CNK_TEST_STRICT=1', f'{ROOT}/tests/run', '--script', f'{d}/{name}')
+        assert code == 1 and 'no test may be skipped' in text, text
+    code, text = ran('env', 'CNK_TEST_STRICT=1', 'CNK_TEST_SETUP=cluster', f'{ROOT}/tests/run', '--script', f'{ROOT}/tests/storage/check_cache.py')
+    assert code == 0 and 'SKIPPED' not in text and text.endswith(' 0 failed, 1 skipped\n'), text
+
+
+def test_each_file_of_tests_is_in_a_suite():
+    run = {p.name for suite in ('check', 'slow', 'features', 'release', 'long') for p in suites.programs(suite, '')}
+    files = [path for path in pathlib.Path(ROOT, 'tests').glob('*/*.py') if path.parent.name != 'lib']
+    assert {f'{path.parent.name}/{path.name}' for path in files if '\ndef test_' in path.read_text()} <= run
+    assert len({path.name for path in files}) == len(files), 'one pytest cannot import two modules of one name'
+
+
+def test_each_measured_time_names_a_program(_):
+    assert not set(suites.SECONDS) - {p.name for suite in ('check', 'slow') for p in suites.programs(suite, '', ())}
+
+
+def test_each_simulation_has_a_range_and_all_of_it_runs(_):
+    assert {name for name, first, last in suites.seeds() if last > first} == {name for name, _, _ in suites.seeds()} == set(suites.stems('sim/sim_*'))
+    run = [(p.name.split()[0], seed) for p in suites.seeded('build/test') for seed in range(int(p.argv[2]), int(p.argv[2]) + int(p.argv[4]))]
+    assert run == [(name, seed) for name, first, last in suites.seeds() for seed in range(first, last + 1)]
+
+
+def test_the_hunt_keeps_its_finds(d):
+    """One of them names the seed, and one aborts."""
+    reaches = '[ $2 -le 112 ] && [ $(($2 + $4)) -gt 112 ] || exit 0'
+    program(f'{d}/sim_says', f'{reaches}; echo "seed 112: a record is gone"; exit 1')
+    program(f'{d}/sim_aborts', f'{reaches}; echo "f: invariant does not hold: x"; kill -ABRT $$')
+    code, text = ran(f'{ROOT}/tests/sim/hunt', '--from', '100', '--programs', d, '--keep-in', f'{d}/seeds', 'sim_says', 'sim_aborts')
+    assert code == 1 and 'make sim SIM=sim_says SEED=112' in text and re.search(r'\n\d+ passed, 2 failed\n$', text), text
+    with open(f'{d}/seeds') as f:
+        assert sorted(f) == ['sim_aborts 112 f: invariant does not hold: x\n', 'sim_says 112 a record is gone\n']
+
+
+def test_each_exception_names_a_test_and_set_ups(_):
+    units = [f'unit/{p.name}' for p in suites.embedded('')]
+    for e in exceptions.entries():
+        if e.script in units:
+            with open(f'{suites.ROOT}/tests/{e.script}.c') as f:
+                assert re.search(rf'tcase_add_test\(\w+, {re.escape(e.test)}\)', f.read()), e
+        else:
+            with open(f'{ROOT}/tests/{e.script}') as f:
+                assert e.test == '*' or f'\ndef {e.test}(' in f.read(), e
+        assert set(e.setups) <= {*setups.KINDS, 'asan'} - {'single'}, e

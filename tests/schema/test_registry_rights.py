@@ -1,0 +1,111 @@
+"""The schema registry's ports, rights and limits; chronik_request; the manual's import."""
+import pytest
+import json, re, shutil, subprocess
+
+from lib import Daemon, manual
+from lib.security import allow, certificate
+from lib.ctl import ctl, environment
+from lib.embedded import Embedded
+from lib.registry import KEY, WITH_KEY, Registry, body
+from lib.secured import RIGHTS, ask, basic, connect
+
+PORT, ADD = ['--schema-registry-port', '0'], ('POST /subjects/t-value/versions', body('"int"'))
+LOGIN = [word for p in ('security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN', 'sasl.username=alice', 'sasl.password=secret') for word in ('-X', p)]
+
+
+def own(b, headers=None):
+    return Registry(b.addresses['registry'], '', headers or {})
+
+
+def test_the_own_port_is_as_open_as_kafkas(d):
+    with Daemon(f'{d}/open', *PORT) as b:
+        far = {'Host': 'registry.example'}
+        Registry(b.addresses['http'], headers={}).refuses(401, *ADD, 'schema.registry.port')
+        Registry(b.addresses['http'], headers=far).refuses(403, 'GET /subjects')
+        own(b, {**far, 'Origin': 'http://registry.example'}).refuses(403, *ADD)
+        assert own(b, far)(*ADD)['id'] == 1 and own(b)('GET /') == {}
+        assert Registry(b.addresses['http'], headers={})('POST /subjects/t-value', ADD[1])['id'] == 1
+        for path in '/metrics', '/admin/topics', '/_search':
+            own(b).refuses(404, f'GET {path}')
+    tls = certificate(d)[0]
+    with Daemon(f'{d}/certificates', *PORT, *WITH_KEY, *tls, '--ssl-client-auth', 'required', '--ssl-truststore-location', tls[1]) as b:
+        own(b).refuses(401, *ADD)
+        assert own(b, KEY)(*ADD)['id'] == 1
+    with Daemon(f'{d}/off', *PORT, '--schema-registry', 'off') as b:
+        own(b).refuses(404, *ADD, 'schema.registry=off')
+        with Daemon(f'{d}/outside', *PORT, '--schema-registry-url', f'http://{b.addresses["registry"]}') as other:
+            own(other).refuses(42205, *ADD, 'schema.registry.url')
+
+
+def test_a_subject_has_its_topics_acls(d):
+    with Daemon(d, *PORT, *RIGHTS) as b:
+        alice, bob, c = own(b, basic('alice')), own(b, basic('bob')), connect(b, 'alice')
+        for stranger in own(b), own(b, basic('bob', 'wrong')):
+            stranger.refuses(401, 'GET /schemas/ids/1')
+        assert alice.add('secret', '"int"') == 1 and bob.schema(1) == 'int'
+        bob.refuses(40301, *ADD, "WRITE on the topic 't'")
+        allow(c, 'bob', 'WRITE', 'topic', 't')
+        assert bob(*ADD)['id'] == 1 and bob.add('t-key', '"long"') == 2
+        assert bob('GET /subjects') == [s['subject'] for s in bob('GET /schemas')] == ['t-key', 't-value']
+        assert bob('GET /schemas/ids/1/subjects') == [s['subject'] for s in bob('GET /schemas/ids/1/versions')] == ['t-value']
+        for request in 'GET /subjects/secret/versions/1', 'POST /subjects/secret', 'DELETE /subjects/t-key', 'PUT /config/t-key':
+            bob.refuses(40301, request)
+        allow(c, 'bob', 'ALTER', 'topic', 't')
+        assert bob('DELETE /subjects/t-key') == [1]
+        bob.refuses(40301, 'PUT /config', {'compatibility': 'NONE'})
+        bob.refuses(40301, 'PUT /mode/t-key', {'mode': 'IMPORT'})
+
+
+def test_references_and_aliases(d):
+    with Daemon(d, *PORT, *RIGHTS, '--schema-registry', 'on') as b:
+        alice, bob, c = own(b, basic('alice')), own(b, basic('bob')), connect(b, 'alice')
+        first, second = ({'type': 'fixed', 'name': 'f', 'size': 1, 'doc': doc} for doc in 'ab')
+        assert [alice.add('common', first), alice.add('common', second)] == [1, 2]
+        bob.refuses(40301, 'GET /subjects/common/versions/1')
+        alice.add('t-value', ['f'], references=[{'name': 'f', 'subject': 'common', 'version': 1}])
+        assert bob('GET /subjects/common/versions/1')['id'] == bob('POST /subjects/common', body(first))['id'] == bob.add('common', first) == 1
+        for version in '2', '3', 'latest', '2/schema':
+            bob.refuses(40301, f'GET /subjects/common/versions/{version}', words="DESCRIBE on the topic 'common'")
+        for schema in second, {**first, 'doc': 'c'}:
+            bob.refuses(40301, 'POST /subjects/common/versions', body(schema), 'WRITE')
+        assert bob('GET /subjects') == [] and alice('GET /subjects/common/versions') == [1, 2]
+
+        alias = {'key': json.dumps({'keytype': 'CONFIG', 'subject': 'eu-value'}), 'value': json.dumps({'alias': 'common'})}
+        ctl(b.kafka, 'produce', '_schemas', '--json', *LOGIN, given=json.dumps(alias).encode())
+        allow(c, 'bob', 'WRITE', 'topic', 'eu')
+        assert bob.add('eu-value', second) == 2 and bob.add(':.staging:eu-value', '"int"') == 4
+        bob.refuses(40301, 'POST /subjects/eu-value/versions', body({**first, 'doc': 'c'}), 'alias')
+        allow(c, 'bob', 'WRITE', 'topic', 'common')
+        assert bob.add('eu-value', {**first, 'doc': 'c'}) == 5
+        assert ctl(b.kafka, 'schema', 'check-move', *LOGIN) == ''
+
+
+def test_chronik_request(d):
+    with Embedded(d, *RIGHTS) as node:
+        request = 'POST /registry/subjects/t-value/versions'
+        assert ask(node, request, basic('bob'), ADD[1]).status == 403
+        assert ask(node, request, KEY, ADD[1]).body['id'] == 1
+        assert [ask(node, 'GET /registry/subjects', user).body for user in (basic('alice'), basic('bob'))] == [['t-value'], []]
+
+
+def test_the_manuals_import(d):
+    if not shutil.which('jq'):
+        pytest.skip('jq is missing')
+    script = re.search(r'^chronik\S+ schema mode.*?readwrite$', ''.join(manual.examples('chronik-schemas.7')), re.M | re.S)[0]
+    with Daemon(f'{d}/old', *PORT) as old, Daemon(f'{d}/new', *PORT, *WITH_KEY) as new:
+        own(old).add('z%2Fz', {'type': 'fixed', 'name': 'f', 'size': 1})
+        own(old).add('a', ['f'], references=[{'name': 'f', 'subject': 'z/z', 'version': 1}])
+        subprocess.run(['sh', '-ec', script.replace('localhost:8081', new.addresses['registry'])], check=True, capture_output=True,
+                       env=environment(new.kafka, OLD=old.addresses['registry'], CHRONIK_ADMIN_API_KEY=WITH_KEY[1]))
+        assert own(new)('GET /schemas') == own(old)('GET /schemas') and own(new)(*ADD)['id'] == 3
+
+
+def test_a_full_registry(d):
+    with Daemon(d, *PORT, '--schema-registry', 'on') as b:
+        r = own(b)
+        r(*ADD)
+        lines = ({'key': json.dumps({'keytype': 'SCHEMA', 'subject': 'z', 'version': n}), 'value': json.dumps(body('"long"', id=2))} for n in range(1, 100000))
+        ctl(b.kafka, 'produce', '_schemas', '--json', given='\n'.join(map(json.dumps, lines)).encode())
+        r.refuses(42205, 'POST /subjects/more/versions', body('"bytes"'), '100000 versions')
+        assert r(*ADD)['id'] == 1 and r('DELETE /subjects/t-value') == r('DELETE /subjects/t-value?permanent=true')
+        assert r.add('more', '"bytes"') == 3

@@ -1,0 +1,112 @@
+"""Credentials that an option only hides, and options that guard but differ between nodes or between starts."""
+import contextlib, pathlib, types
+
+from lib import NODES, Daemon, security
+from lib.messages import call
+from lib.properties import Configured
+from lib.secured import RIGHTS, USERS, ask, basic, connect, metric, until
+
+ALICE, BOB = basic('alice'), basic('bob')
+TOPIC_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED, UNACCEPTABLE_CREDENTIAL = 29, 31, 93
+GUARDS = {'sasl.users': 'alice:secret,bob:secret', 'super.users': 'User:alice', 'authorizer.class.name': security.AUTHORIZER}
+
+
+def warnings(node):
+    return ' '.join(ask(node, 'GET /admin/status', ALICE).body['security_warnings'])
+
+
+def set_password(node, who, user, password='secret'):
+    return ask(node, 'POST /admin/users', who, {'user': user, 'password': password})
+
+
+def delete_by_kafka(node, asker, user):
+    return call(connect(node, asker), 'AlterUserScramCredentials', 0, Deletions=[{'Name': user.encode(), 'Mechanism': 2}], Upsertions=[])['Results'][0]
+
+
+@contextlib.contextmanager
+def three(d):
+    """Gives the nodes, and a function that restarts the third with other options."""
+    with contextlib.closing(Configured(d, options=['--shards', '2', '--metrics-open'])) as cluster:
+        def restart(changes):
+            cluster.kill(3)
+            cluster.lines[3] = [f'{name}={value}' for name, value in {**GUARDS, **changes}.items()]
+            cluster.start_all()
+            until(lambda: [n['up'] for n in ask(nodes[2], 'GET /admin/status', ALICE).body['nodes']] == [True] * 3)
+        for n in NODES:
+            cluster.lines[n] = [f'{name}={value}' for name, value in GUARDS.items()]
+        cluster.start_all()
+        nodes = [types.SimpleNamespace(kafka=cluster.address_of(n), addresses={'http': cluster.at(n, 'http')}, log=lambda n=n: cluster.log(n)) for n in NODES]
+        yield nodes, restart
+        cluster.look()
+
+
+def test_a_hidden_password_is_told_and_deleted(d):
+    with Daemon(d, *USERS) as b:
+        assert [set_password(b, ALICE, user, 'leaked').status for user in ('carol', 'dave', 'bob')] == [201, 201, 409]
+    with Daemon(d, '--sasl-users', 'alice:secret,carol:secret,dave:secret') as b:
+        until(lambda: b.says("hides a stored password of the user 'carol'"))
+        assert "'dave'" in warnings(b) and metric(b, 'chronik_passwords_hidden', ALICE) == 2
+        by_kafka, by_http = delete_by_kafka(b, 'alice', 'carol'), ask(b, 'DELETE /admin/users/dave', ALICE)
+        assert by_kafka['ErrorCode'] == UNACCEPTABLE_CREDENTIAL and b'is deleted' in by_kafka['ErrorMessage'], by_kafka
+        assert by_http.status == 409 and 'is deleted' in by_http.body['error'], by_http
+        assert b'deleted' not in delete_by_kafka(b, 'alice', 'carol')['ErrorMessage'] and warnings(b) == ''
+    with Daemon(d, *USERS) as b:
+        assert [ask(b, 'GET /admin/topics', basic(user, 'leaked')).status for user in ('carol', 'dave')] == [401, 401]
+
+
+def test_a_replaced_admin_key_stays_invalid(d):
+    with Daemon(d, *USERS):
+        old = pathlib.Path(d, 'admin.key').read_text().strip()
+    for option, status in (old, 200), ('', 200), ('k' * 32, 401), ('', 401):
+        with Daemon(d, *USERS, '--admin-api-key', option) as b:
+            assert ask(b, 'GET /admin/topics', {'X-API-Key': old}).status == status, option
+
+
+def test_a_dropped_authorizer_is_told(d):
+    with Daemon(d, *RIGHTS) as b:
+        security.allow(connect(b, 'alice'), 'bob', 'READ', 'topic', 't')
+        assert warnings(b) == ''
+    with Daemon(d, *USERS) as b:
+        until(lambda: b.says('there are ACLs, but this node does not check them'))
+        assert b'Security: there are ACLs' in ask(b, 'GET /admin/status', {**ALICE, 'Accept': 'text/plain'}).body
+        assert metric(b, 'chronik_acls_ignored', ALICE) == 1 and set_password(b, BOB, 'carol').status == 201
+
+
+def test_passwords_that_only_http_accepts_are_told(d):
+    for option, status in ('--listener.name.sasl_plaintext.sasl.enabled.mechanisms', 200), ('--sasl-enabled-mechanisms', 401):
+        with Daemon(f'{d}/{status}', *USERS, f'{option}=SCRAM-SHA-512') as b:
+            assert ask(b, 'GET /admin/topics', ALICE).status == status
+            assert status == 401 or b.says('the HTTP port still accepts passwords')
+
+
+def test_a_weaker_node_changes_nothing_for_the_cluster(d):
+    with three(d) as ((first, _, weak), restart):
+        security.allow(connect(first, 'alice'), 'bob', 'CREATE', 'topic', 'own0', 'own1', 'own2')
+        assert ask(first, 'POST /admin/topics', ALICE, {'topic': 't'}).status == 201 and warnings(first) == ''
+        for i, (option, value) in enumerate((('authorizer.class.name', ''), ('super.users', 'User:bob; User:alice'), ('allow.everyone.if.no.acl.found', 'true'))):
+            restart({option: value})
+            until(lambda: f'node 3 differs from this node in {option}' in warnings(first))
+            assert f'node 3 differs from this node in {option}' in first.log() and f'node 1 differs from this node in {option}' in weak.log()
+            assert metric(weak, 'chronik_nodes_guarded_differently') == 2
+            assert set_password(weak, BOB, 'ops').status == ask(weak, 'DELETE /admin/topics/t', BOB).status == 403
+            for _ in range(4):  # so that each shard gets a connection
+                assert delete_by_kafka(weak, 'bob', 'ops')['ErrorCode'] == CLUSTER_AUTHORIZATION_FAILED
+                deleted = call(connect(weak, 'bob'), 'DeleteTopics', 1, TopicNames=[b't'], TimeoutMs=30000)
+                assert deleted['Responses'][0]['ErrorCode'] == TOPIC_AUTHORIZATION_FAILED
+            until(lambda: set_password(weak, ALICE, 'ops').status == 201)
+            until(lambda: ask(weak, 'POST /admin/topics', BOB, {'topic': f'own{i}'}).status in (201, 409))
+        restart({'super.users': ' User:alice;'})
+        until(lambda: warnings(first) == warnings(weak) == '')
+
+
+def test_a_user_of_one_node_is_not_changed_through_another(d):
+    with three(d) as ((first, _, third), restart):
+        assert set_password(first, ALICE, 'svc', 'leaked').status == 201
+        restart({'sasl.users': GUARDS['sasl.users'] + ',svc:secret', 'delegation.token.secret.key': 'hush'})
+        until(lambda: 'the names in sasl.users, delegation.token.secret.key' in warnings(first))
+        assert "hides a stored password of the user 'svc'" in third.log()
+        until(lambda: 'is deleted' in ask(first, 'DELETE /admin/users/svc', ALICE).body['error'] or ask(first, 'GET /admin/users', ALICE).body == {'users': []})
+        for answer in set_password(first, ALICE, 'svc'), ask(first, 'DELETE /admin/users/svc', ALICE):
+            assert answer.status == 409 and 'sasl.users of node 3' in answer.body['error'], answer
+        assert delete_by_kafka(first, 'alice', 'svc')['ErrorCode'] == UNACCEPTABLE_CREDENTIAL
+        assert ask(first, 'GET /admin/topics', basic('svc', 'leaked')).status == 401
