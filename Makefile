@@ -164,8 +164,8 @@ fishdir    ?= $(prefix)/share/fish/vendor_completions.d
 DESTDIR    ?=
 
 # V=1 shows the commands as they are. With FILE_COUNT, each compiled file shows its number.
-progress = $(and $(FILE_COUNT),$(filter CC,$(1)),$(eval BEGUN += .)[$(words $(BEGUN))/$(FILE_COUNT)] )
-say = $(if $(V),,@printf '  %-5s %s\n' $(1) '$(progress)$@';)
+progress = $(and $(FILE_COUNT),$(filter CC,$(1)),$(eval BEGUN += .)[$(words $(BEGUN))/$(FILE_COUNT)])
+say = $(if $(V),,@printf '  %-5s %s\n' $(1) '$(strip $(progress) $@)';)
 
 # Before 1.0 the soname carries the minor version. Additions raise only the patch number, so the soname stays.
 VERSION_MAJOR := $(word 1,$(subst ., ,$(VERSION)))
