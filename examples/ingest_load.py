@@ -4,6 +4,7 @@ counted: nothing may be missing, and nothing may be there twice.
 
     ingest_load.py HTTP-HOST:PORT KAFKA-HOST:PORT [CLIENTS] [BATCHES] [RECORDS]
 """
+
 from __future__ import annotations
 
 import http.client
@@ -14,7 +15,9 @@ import threading
 import time
 
 
-def send(address: str, topic: str, client: int, batches: int, records: int, stored: set[str], slow: list[float]) -> None:
+def send(
+    address: str, topic: str, client: int, batches: int, records: int, stored: set[str], slow: list[float]
+) -> None:
     connection = http.client.HTTPConnection(address)
     for batch in range(batches):
         ids = [f'{client}-{batch}-{n}' for n in range(records)]
@@ -29,15 +32,22 @@ def send(address: str, topic: str, client: int, batches: int, records: int, stor
 
 def main(http_address: str, kafka_address: str, clients: int = 16, batches: int = 100, records: int = 100) -> int:
     topic, stored, slow = f'clicks-{time.time_ns()}', set[str](), list[float]()
-    threads = [threading.Thread(target=send, args=(http_address, topic, c, batches, records, stored, slow)) for c in range(clients)]
+    threads = [
+        threading.Thread(target=send, args=(http_address, topic, c, batches, records, stored, slow))
+        for c in range(clients)
+    ]
     began = time.monotonic()
     for t in threads:
         t.start()
     for t in threads:
         t.join()
     seconds = time.monotonic() - began
-    print(f'{len(stored)} records in {seconds:.2f} s: {len(stored) / seconds:.0f}/s, 99 % of the answers within {sorted(slow)[len(slow) * 99 // 100] * 1000:.1f} ms')
-    lines = subprocess.run(['kcat', '-b', kafka_address, '-C', '-t', topic, '-e', '-q'], capture_output=True, check=True).stdout.splitlines()
+    print(
+        f'{len(stored)} records in {seconds:.2f} s: {len(stored) / seconds:.0f}/s, 99 % of the answers within {sorted(slow)[len(slow) * 99 // 100] * 1000:.1f} ms'
+    )
+    lines = subprocess.run(
+        ['kcat', '-b', kafka_address, '-C', '-t', topic, '-e', '-q'], capture_output=True, check=True
+    ).stdout.splitlines()
     found = [json.loads(line)['id'] for line in lines]
     print(f'{len(found)} read back, {len(stored - set(found))} missing, {len(found) - len(set(found))} twice')
     return int(not stored or stored != set(found) or len(found) != len(set(found)))

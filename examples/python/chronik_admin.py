@@ -1,2 +1,3 @@
 """Another name of chronik.admin."""
+
 from chronik.admin import *  # noqa: F403

@@ -1,2 +1,3 @@
 """Another name of chronik.log."""
+
 from chronik.log import *  # noqa: F403

@@ -1,2 +1,3 @@
 """Another name of chronik.machine."""
+
 from chronik.machine import *  # noqa: F403

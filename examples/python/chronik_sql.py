@@ -1,2 +1,3 @@
 """Another name of chronik.sql."""
+
 from chronik.sql import *  # noqa: F403

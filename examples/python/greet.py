@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """A broker in a Python program, which serves Kafka's clients, too.
 
-    python3 greet.py DIRECTORY
+python3 greet.py DIRECTORY
 """
+
 import sys
 
 import chronik

@@ -1,5 +1,7 @@
 """A broker's options changed while it runs, as kafka-configs.sh does it, over the wire and over a kill."""
-import socket, struct
+
+import socket
+import struct
 
 from lib import Daemon
 
@@ -16,15 +18,16 @@ class Answer:
         self.data, self.at = data, 0
 
     def number(self, kind):
-        value, = struct.unpack_from('>' + kind, self.data, self.at)
+        (value,) = struct.unpack_from('>' + kind, self.data, self.at)
         self.at += struct.calcsize(kind)
         return value
 
     def text(self):
         n = self.number('h')
-        if n < 0: return None
+        if n < 0:
+            return None
         self.at += n
-        return self.data[self.at - n:self.at].decode()
+        return self.data[self.at - n : self.at].decode()
 
     def array(self, item):
         return [item() for _ in range(self.number('i'))]
@@ -53,7 +56,9 @@ class Client:
     def alter(self, who, *changes):
         """(name, operation, value), …: the error and its text."""
         configs = b''.join(text(name) + struct.pack('b', what) + text(value) for name, what, value in changes)
-        a = self.ask(44, 0, struct.pack('>ib', 1, BROKER) + text(who) + struct.pack('>i', len(changes)) + configs + b'\0')
+        a = self.ask(
+            44, 0, struct.pack('>ib', 1, BROKER) + text(who) + struct.pack('>i', len(changes)) + configs + b'\0'
+        )
         assert a.number('i') == 1
         return a.number('h'), a.text()
 
@@ -63,10 +68,12 @@ class Client:
         assert a.number('i') == 1 and a.number('h') == 0
         a.text(), a.number('b'), a.text()
         rows = {}
+
         def row():
             name, value, read_only, source, _ = a.text(), a.text(), a.number('?'), a.number('b'), a.number('b')
             assert name not in rows, f'{name} is there twice'
             rows[name] = value, read_only, source, a.array(lambda: (a.text(), a.text(), a.number('b')))
+
         a.array(row)
         return rows
 
@@ -84,10 +91,17 @@ def test_changed_and_kept(d):
         b.kill()
     with Daemon(d) as b:
         c = Client(b.kafka)
-        assert c.describe('1')['log.retention.ms'] == ('6000', False, 2, [
-            ('log.retention.ms', '6000', 2), ('log.retention.ms', '5000', 3), ('log.retention.hours', '168', 5)])
+        assert c.describe('1')['log.retention.ms'] == (
+            '6000',
+            False,
+            2,
+            [('log.retention.ms', '6000', 2), ('log.retention.ms', '5000', 3), ('log.retention.hours', '168', 5)],
+        )
         assert {name: row[0] for name, row in c.describe('').items()} == {
-            'log.cleaner.threads': '2', 'log.retention.ms': '5000', 'min.insync.replicas': '1'}
+            'log.cleaner.threads': '2',
+            'log.retention.ms': '5000',
+            'min.insync.replicas': '1',
+        }
         assert c.alter('1', ('log.retention.ms', DELETE, None)) == (0, None)
         assert c.describe('1')['log.retention.ms'][0] == '5000'
 
@@ -114,5 +128,9 @@ def test_kafkas_names(d):
         assert rows['advertised.listeners'][0] == f'PLAINTEXT://{b.kafka}', rows['advertised.listeners']
         assert rows['listeners'][0] == f'PLAINTEXT://{b.kafka}' and rows['broker.rack'][0] is None
         assert list(rows) == sorted(rows)
-        assert {name for name, row in rows.items() if not row[1]} >= {'message.max.bytes', 'max.connections', 'num.io.threads'}
+        assert {name for name, row in rows.items() if not row[1]} >= {
+            'message.max.bytes',
+            'max.connections',
+            'num.io.threads',
+        }
         assert all(rows[name][1] for name in ('broker.id', 'num.partitions', 'log.retention.hours', 'listeners'))

@@ -1,14 +1,17 @@
 """chronik-ctl with three nodes: partitions and groups are wherever they are, any node is asked first, and one of them may be down."""
-import pytest
+
 import contextlib
 import os
 
-from lib.ctl import CTL, ctl, listed  # noqa: E402
+import pytest
+
 from lib import Cluster, Failed, until
+from lib.ctl import CTL, ctl, listed
 
 
 def shown(address, words, holds):
     """Waits for the listing: while the lead of a partition changes nobody lists its groups, and after an election it takes rounds to go home."""
+
     def look():
         try:
             found = listed(address, *words)
@@ -16,6 +19,7 @@ def shown(address, words, holds):
             raise Failed(e) from None
         assert holds(found), found
         return found
+
     return until(look, ' '.join(words))
 
 
@@ -26,10 +30,17 @@ def trial(cluster):
     groups = [f'g{i}' for i in range(6)]
     for node in cluster.ports:
         address = f'127.0.0.1:{cluster.ports[node][0]}'
-        (topic,) = shown(address, ('topic', 'describe', 't'), lambda found: {p['leader'] for p in found[0]['partitions']} == {1, 2, 3})
+        (topic,) = shown(
+            address,
+            ('topic', 'describe', 't'),
+            lambda found: {p['leader'] for p in found[0]['partitions']} == {1, 2, 3},
+        )
         assert sum(p['end'] for p in topic['partitions']) == 100, topic
-        for g in groups: ctl(address, 'group', 'reset', g, '--topic', 't', '--to', 'start', '-y')
-        assert [(g['group'], g['lag']) for g in shown(address, ('group', 'list'), lambda found: len(found) == len(groups))] == [(g, 100) for g in groups]
+        for g in groups:
+            ctl(address, 'group', 'reset', g, '--topic', 't', '--to', 'start', '-y')
+        assert [
+            (g['group'], g['lag']) for g in shown(address, ('group', 'list'), lambda found: len(found) == len(groups))
+        ] == [(g, 100) for g in groups]
         ctl(address, 'group', 'delete', *groups, '-y')
     cluster.kill(1)
     assert sorted(map(int, ctl(cluster.address, 'consume', 't', '-g', 'late').split())) == list(range(100))

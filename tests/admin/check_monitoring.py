@@ -1,5 +1,9 @@
 """examples/monitoring speaks of metrics that exist, with their labels, and its panels have room for each other. test_monitoring.py asks Prometheus."""
-import glob, json, os, re
+
+import glob
+import json
+import os
+import re
 
 from lib import ROOT, manual
 
@@ -8,17 +12,26 @@ OF_PROMETHEUS = {'job', 'instance', 'le'}
 
 
 def dashboard():
-    with open(f'{FOLDER}/dashboard.json') as f: return json.load(f)
+    with open(f'{FOLDER}/dashboard.json') as f:
+        return json.load(f)
 
 
 def test_metrics_exist(_):
-    metrics = {name: set(labels.split(',')) for name, labels, _ in manual.metrics()}  # lint/check_docs compares them with /metrics
-    with open(f'{FOLDER}/alerts.yml') as f: asked = re.findall(r'^ +expr: (.*)$', f.read(), re.M)
+    metrics = {
+        name: set(labels.split(',')) for name, labels, _ in manual.metrics()
+    }  # lint/check_docs compares them with /metrics
+    with open(f'{FOLDER}/alerts.yml') as f:
+        asked = re.findall(r'^ +expr: (.*)$', f.read(), re.MULTILINE)
     asked += [t['expr'] for p in dashboard()['panels'] for t in p.get('targets', [])]
     assert len(asked) > 30 and len(metrics) > 70
     for expression in asked:
-        used = [re.sub('_(bucket|sum|count)$', '', name) for name in re.findall(r'\b(?:chronik|process)_\w+|\bup\b', expression)]
-        labels = {label for group in re.findall(r'by \(([^)]*)\)', expression) for label in group.split(', ')} | set(re.findall(r'(\w+)=~?"', expression))
+        used = [
+            re.sub('_(bucket|sum|count)$', '', name)
+            for name in re.findall(r'\b(?:chronik|process)_\w+|\bup\b', expression)
+        ]
+        labels = {label for group in re.findall(r'by \(([^)]*)\)', expression) for label in group.split(', ')} | set(
+            re.findall(r'(\w+)=~?"', expression)
+        )
         assert used and set(used) <= {*metrics, 'up'}, expression
         assert labels <= OF_PROMETHEUS.union(*(metrics.get(name, ()) for name in used)), expression
 
@@ -35,5 +48,7 @@ def test_panels_have_room(_):
 
 
 def test_the_readme_has_each_file(_):
-    with open(f'{FOLDER}/README.md') as f: text = f.read()
-    for path in glob.glob(f'{FOLDER}/*'): assert path.endswith('README.md') or f'`{os.path.basename(path)}`' in text, path
+    with open(f'{FOLDER}/README.md') as f:
+        text = f.read()
+    for path in glob.glob(f'{FOLDER}/*'):
+        assert path.endswith('README.md') or f'`{os.path.basename(path)}`' in text, path

@@ -1,4 +1,5 @@
 """Drives the page as a person does, by the words on its controls. With --shots FOLDER, looks_right leaves pictures."""
+
 import base64
 import json
 import shutil
@@ -6,6 +7,7 @@ import subprocess
 import sys
 
 from legible import CONTRAST, NAMELESS, SMALL, WIDE
+
 from lib.ctl import environment
 from lib.secured import ask
 from lib.typed import client
@@ -24,7 +26,8 @@ class Console:
         self.broker, self.by_command, self.call = broker, by_command, client(broker, KEY)
         self.page, self.home = browser.page(), f'http://{broker.addresses["http"]}/'
         self.page.open(self.home + '#keys')
-        if login: self.log_in(login)
+        if login:
+            self.log_in(login)
 
     def log_in(self, login):
         self.page.log_in(*login.rpartition(':')[::2])
@@ -35,11 +38,15 @@ class Console:
     def __exit__(self, failure, *_):
         if not failure:
             assert all('Failed to load resource' in e for e in self.page.errors), self.page.errors
-            assert all(r.startswith((self.home, 'blob:', 'data:')) for r in self.page.requests) and not self.page.run('window.bad')
+            assert all(r.startswith((self.home, 'blob:', 'data:')) for r in self.page.requests) and not self.page.run(
+                'window.bad'
+            )
         self.page.close()
 
     def go(self, address, *texts):
-        self.page.run(f'import("./_page/router.js").then(m => new Promise(done => {{ m.navigate({json.dumps(address)}); setTimeout(done, 20); }}))')
+        self.page.run(
+            f'import("./_page/router.js").then(m => new Promise(done => {{ m.navigate({json.dumps(address)}); setTimeout(done, 20); }}))'
+        )
         self.sees(*texts)
 
     def sees(self, *texts):
@@ -47,14 +54,16 @@ class Console:
 
     def press(self, label, *texts):
         """With the keyboard; the first visible control that has this text. A view that redraws itself meanwhile keeps the focus."""
-        self.page.until(f'''(e => (e.focus(), e === document.activeElement))([...{FRONT}.querySelectorAll("a, button, [role=button]")]
-            .find(e => e.checkVisibility() && (e.ariaLabel || e.innerText.split("\\n")[0]) === {json.dumps(label)}))''')
+        self.page.until(f"""(e => (e.focus(), e === document.activeElement))([...{FRONT}.querySelectorAll("a, button, [role=button]")]
+            .find(e => e.checkVisibility() && (e.ariaLabel || e.innerText.split("\\n")[0]) === {json.dumps(label)}))""")
         self.page.key('Enter')
         self.sees(*texts)
 
     def fill(self, **values):
         for name, text in values.items():
-            self.page.until(f'''(e => (e.value = {json.dumps(str(text))}, e.dispatchEvent(new Event("input", {{bubbles: true}}))))({FRONT}.querySelector("[name={name}]"))''')
+            self.page.until(
+                f"""(e => (e.value = {json.dumps(str(text))}, e.dispatchEvent(new Event("input", {{bubbles: true}}))))({FRONT}.querySelector("[name={name}]"))"""
+            )
 
     def find(self, text, *texts):
         self.page.run('document.querySelector("#q").select()')
@@ -73,7 +82,15 @@ class Console:
             self.press(verb)
             return self.page.until('!document.querySelector("dialog")')
         env = environment('', CHRONIK_ADMIN_API_KEY='key')
-        r = subprocess.run(['bash', '-eo', 'pipefail', '-c', command + ' -y'], input=given, text=True, capture_output=True, timeout=60, env=env)
+        r = subprocess.run(
+            ['bash', '-eo', 'pipefail', '-c', command + ' -y'],
+            input=given,
+            text=True,
+            capture_output=True,
+            timeout=60,
+            env=env,
+            check=False,
+        )
         assert r.returncode == 0, (command, r.stderr)
         self.press('Cancel')
         return self.page.run('import("./_page/router.js").then(m => m.route(true))')
@@ -85,13 +102,17 @@ class Console:
         for width, dark in () if self.by_command else ((390, True), (1280, False)):
             self.page.size(width)
             self.page.theme(dark)
-            if SHOTS: self.page.shot(f'{SHOTS}/{name}-{width}.png')
+            if SHOTS:
+                self.page.shot(f'{SHOTS}/{name}-{width}.png')
             problems = self.page.run(f'[...{CONTRAST}, ...{NAMELESS}, ...{SMALL if dark else []}]')
             assert not problems and not self.page.run(WIDE), (name, width, problems)
 
     def send(self, topic, *values, partitions=1, **more):
         ask(self.broker, 'POST /admin/topics', KEY, {'topic': topic, 'partitions': partitions})
-        records = [{'value_base64': base64.b64encode(v if isinstance(v, bytes) else json.dumps(v).encode()).decode(), **more} for v in values]
+        records = [
+            {'value_base64': base64.b64encode(v if isinstance(v, bytes) else json.dumps(v).encode()).decode(), **more}
+            for v in values
+        ]
         self.call(f'POST topics/{topic}/records', {'records': records, 'partition': 0})
 
     def records(self, topic):

@@ -1,5 +1,5 @@
 """Every node describes the whole cluster, or says what is missing: /admin, the page's data, chronik-ctl and the library."""
-import pytest
+
 import concurrent.futures
 import contextlib
 import json
@@ -9,26 +9,57 @@ import sys
 import urllib.error
 import urllib.request
 
+import pytest
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.join(HERE, '../../examples/python'))
-from lib.ctl import CTL, ctl, listed
 from lib import BUILD, NODES, ROOT, Cluster, run, until
+from lib.ctl import CTL, ctl, listed
 
 KEY = 'the-key'
 GROUPS = ['billing', 'mail', 'stock']
 # Each GET is in one of these tables. Data of the cluster, with the members that depend on the node or the moment:
 CHECK = '?principal=User:bob&operation=READ&resource=topic&name=orders'
-SHARED = {'/admin/topics/{topic}/partitions': [], '/admin/topics/{topic}/options': [], '/admin/acls': [], '/admin/acls/check': [], '/admin/quotas': [],
-          '/admin/topics/{topic}/deletion': [], '/admin/topics/{topic}/expiry': [], '/admin/deleted-topics': [], '/admin/links': [],
-          '/admin/status': ['node_id', 'is_leader'], '/admin/topics': [], '/admin/topics/{topic}': [], '/admin/groups': [],
-          '/admin/groups/{group}': [], '/admin/users': [], '/_page/rights': [], '/_page/topics': ['now'], '/_page/groups': ['now'], '/_page/groups/{group}': ['now']}
+SHARED = {
+    '/admin/topics/{topic}/partitions': [],
+    '/admin/topics/{topic}/options': [],
+    '/admin/acls': [],
+    '/admin/acls/check': [],
+    '/admin/quotas': [],
+    '/admin/topics/{topic}/deletion': [],
+    '/admin/topics/{topic}/expiry': [],
+    '/admin/deleted-topics': [],
+    '/admin/links': [],
+    '/admin/status': ['node_id', 'is_leader'],
+    '/admin/topics': [],
+    '/admin/topics/{topic}': [],
+    '/admin/groups': [],
+    '/admin/groups/{group}': [],
+    '/admin/users': [],
+    '/_page/rights': [],
+    '/_page/topics': ['now'],
+    '/_page/groups': ['now'],
+    '/_page/groups/{group}': ['now'],
+}
 # Data of one node, with the member that names it; None: a header does.
-OWN = {'/admin/health': 'node_id', '/admin/backup': 'node_id', '/admin/compaction': 'node_id', '/admin/erase': 'node_id', '/_page/node': 'node', '/_page/history': 'node',
-       '/admin/may-stop': 'node_id', '/admin/clients': 'node_id', '/admin/options': None, '/metrics': None}
+OWN = {
+    '/admin/health': 'node_id',
+    '/admin/backup': 'node_id',
+    '/admin/compaction': 'node_id',
+    '/admin/erase': 'node_id',
+    '/_page/node': 'node',
+    '/_page/history': 'node',
+    '/admin/may-stop': 'node_id',
+    '/admin/clients': 'node_id',
+    '/admin/options': None,
+    '/metrics': None,
+}
 
 
 def new_cluster(d):
-    return contextlib.closing(Cluster(d, relayed=False, options=['--admin-api-key', KEY, '--offsets-topic-num-partitions', '6']))
+    return contextlib.closing(
+        Cluster(d, relayed=False, options=['--admin-api-key', KEY, '--offsets-topic-num-partitions', '6'])
+    )
 
 
 def http_port(cluster, node):
@@ -38,7 +69,11 @@ def http_port(cluster, node):
 
 def ask(cluster, node, path):
     """Status, body and headers."""
-    url = f'http://127.0.0.1:{http_port(cluster, node)}' + path.format(topic='single', group='billing') + CHECK * path.endswith('/check')
+    url = (
+        f'http://127.0.0.1:{http_port(cluster, node)}'
+        + path.format(topic='single', group='billing')
+        + CHECK * path.endswith('/check')
+    )
     try:
         answer = urllib.request.urlopen(urllib.request.Request(url, headers={'X-API-Key': KEY}), timeout=60)
     except urllib.error.HTTPError as e:
@@ -60,16 +95,37 @@ def fill(cluster):
         for partition in '012':
             ctl(cluster.address, 'produce', topic, '-p', partition, given=b'x\n' * 10)
     for group in GROUPS:
-        until(lambda group=group: ctl(cluster.address, 'group', 'reset', group, '--topic', 'orders', '--topic', 'single', '--to', 'start', '-y'))
+        until(
+            lambda group=group: ctl(
+                cluster.address,
+                'group',
+                'reset',
+                group,
+                '--topic',
+                'orders',
+                '--topic',
+                'single',
+                '--to',
+                'start',
+                '-y',
+            )
+        )
     (lost,) = (p['partition'] for p in ask(cluster, 2, '/admin/status')[1]['partitions'] if p['replicas'] == [3])
     return lost
 
 
 def knows_every_route(cluster):
-    routes = {path for path, methods in ask(cluster, 1, '/openapi.json')[1]['paths'].items() if 'get' in methods and path.startswith('/admin/')}
+    routes = {
+        path
+        for path, methods in ask(cluster, 1, '/openapi.json')[1]['paths'].items()
+        if 'get' in methods and path.startswith('/admin/')
+    }
     with open(f'{ROOT}/lib/console/console.c') as f:
         routes |= {re.sub('/$', '/{group}', path) for path in re.findall(r'"(/_page/[\w/-]+)"', f.read())}
-    routes -= {'/_page/login', '/_page/logout'}  # They take only POST; security/test_sessions.py tries them on each node.
+    routes -= {
+        '/_page/login',
+        '/_page/logout',
+    }  # They take only POST; security/test_sessions.py tries them on each node.
     routes -= {'/admin/links/{link}'}  # It needs a link; links/test_operation.py asks each node.
     unknown = (routes | {'/metrics'}) ^ {*SHARED, *OWN}
     assert not unknown, f'SHARED and OWN must list exactly the routes: {unknown}'
@@ -87,7 +143,9 @@ def all_agree(cluster):
         for path, member in OWN.items():
             _, body, headers = ask(cluster, node, path)
             assert (body[member] if member else int(headers['Chronik-Node-Id'])) == node, path
-    assert told['/admin/topics'] == {'topics': [{'topic': t, 'partitions': 3, 'messages': 30} for t in ('orders', 'single')]}, told
+    assert told['/admin/topics'] == {
+        'topics': [{'topic': t, 'partitions': 3, 'messages': 30} for t in ('orders', 'single')]
+    }, told
     assert sorted(g['group'] for g in told['/admin/groups']['groups']) == GROUPS, told
     assert told['/admin/groups/{group}']['lag'] == told['/_page/groups/{group}']['lag'] == 60, told
 
@@ -105,17 +163,27 @@ def incomplete(cluster, path):
 def http_lacks(cluster, lost):
     figures = {
         '/admin/topics': lambda a: [t['messages'] for t in a['topics']] == [30, None],
-        '/admin/topics/single': lambda a: [p['end'] for p in a['partitions']] == [None if p == lost else 10 for p in range(3)],
-        '/admin/topics/single/partitions': lambda a: [p['bytes'] is None for p in a['partitions']] == [p == lost for p in range(3)],
+        '/admin/topics/single': lambda a: (
+            [p['end'] for p in a['partitions']] == [None if p == lost else 10 for p in range(3)]
+        ),
+        '/admin/topics/single/partitions': lambda a: (
+            [p['bytes'] is None for p in a['partitions']] == [p == lost for p in range(3)]
+        ),
         '/admin/groups/billing': lambda a: a['lag'] is None and [p['lag'] for p in a['partitions']].count(10) == 5,
         '/_page/topics': lambda a: [t['end'] for t in a['topics']] == [30, None],
         '/_page/groups': lambda a: [g['lag'] for g in a['groups']] == [None] * 3,
-        '/_page/groups/billing': lambda a: a['lag'] is None and a['says'] == 'Its lag is not known.'}
+        '/_page/groups/billing': lambda a: a['lag'] is None and a['says'] == 'Its lag is not known.',
+    }
     with concurrent.futures.ThreadPoolExecutor(len(figures)) as pool:
         for path, (body, missing) in zip(figures, pool.map(lambda path: incomplete(cluster, path), figures)):
-            assert figures[path](body) and {(m['topic'], m['partition'], m['node']) for m in missing} == {('single', lost, 3)}, (path, body)
+            assert figures[path](body) and {(m['topic'], m['partition'], m['node']) for m in missing} == {
+                ('single', lost, 3)
+            }, (path, body)
     assert [ask(cluster, 1, path)[0] for path in ('/admin/topics/orders', '/admin/groups')] == [200, 200]
-    assert {row['index']: row['health'] for row in ask(cluster, 1, '/_cat/indices?format=json')[1]} == {'orders': 'green', 'single': 'red'}
+    assert {row['index']: row['health'] for row in ask(cluster, 1, '/_cat/indices?format=json')[1]} == {
+        'orders': 'green',
+        'single': 'red',
+    }
 
 
 def ctl_lacks(address, lost):
@@ -163,10 +231,13 @@ def test_http_and_commands(d):
 def test_the_library(d):
     os.environ['LIBCHRONIK'] = os.path.realpath(f'{BUILD}/libchronik.so')
     import chronik
+
     with new_cluster(d) as cluster:
         cluster.start(2)
         cluster.start(3)
-        with chronik.Node(cluster.path(1, 'data'), node_id=1, cluster_peers=cluster.peers(1), bind_addr='127.0.0.1', kafka_enable=True) as node:
+        with chronik.Node(
+            cluster.path(1, 'data'), node_id=1, cluster_peers=cluster.peers(1), bind_addr='127.0.0.1', kafka_enable=True
+        ) as node:
             until(lambda: cluster.ready(2) and cluster.ready(3))
             lost = fill(cluster)
             assert [p.end for p in node.partitions()] == [10] * 6
@@ -174,7 +245,10 @@ def test_the_library(d):
             assert all([p.end - p.offset for p in node.group(group)] == [10] * 6 for group in GROUPS)
             cluster.kill(2, 3)
             with concurrent.futures.ThreadPoolExecutor() as pool:  # each waits 30 s
-                topic, groups = pool.submit(node.partitions, 'single'), pool.submit(until, lambda: not node.groups(), transient=())
+                topic, groups = (
+                    pool.submit(node.partitions, 'single'),
+                    pool.submit(until, lambda: not node.groups(), transient=()),
+                )
                 assert node.partitions('single', partial=True)[lost].end == -1
             assert re.match(r'single/\d is missing: ', str(topic.exception())), topic.exception()
             assert re.match(r'__consumer_offsets/\d+ is missing: ', str(groups.exception())), groups.exception()

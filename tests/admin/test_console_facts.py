@@ -1,6 +1,6 @@
 """The page says what is so, and sends what the user meant: whole lag, missing rights, encoded keys, edits that change nothing else,
 the table of topics, ranges and references. In Chromium. With --shots FOLDER it leaves pictures."""
-import pytest
+
 import base64
 import contextlib
 import json
@@ -10,7 +10,9 @@ import subprocess
 import time
 import types
 
+import pytest
 from console import KEY, MARKUP, OPTIONS, Console
+
 from lib import Cluster, Daemon, raw, security, until
 from lib.browser import Browser, need_chromium
 from lib.ctl import ctl
@@ -27,20 +29,30 @@ def fill_topic(c, topic, counts, **more):
     c.call('POST topics', {'topic': topic, 'partitions': len(counts)}, 201)
     for partition, count in enumerate(counts):
         records = [{'value': f'{topic} {partition} {n}', **more} for n in range(count)]
-        if records: until(lambda: c.call(f'POST topics/{topic}/records', {'records': records, 'partition': partition}))
+        if records:
+            until(lambda: c.call(f'POST topics/{topic}/records', {'records': records, 'partition': partition}))
 
 
 def commit(c, group, topic, offsets):
     for partition, offset in offsets.items():
-        until(lambda p=partition, o=offset: ctl(c.broker.kafka, 'group', 'reset', group, '-t', topic, '-p', str(p), '--to', str(o), '-y'))
+        until(
+            lambda p=partition, o=offset: ctl(
+                c.broker.kafka, 'group', 'reset', group, '-t', topic, '-p', str(p), '--to', str(o), '-y'
+            )
+        )
 
 
 def stored(c, topic):
     """The partition, key and value of each message, as bytes, in the order of their times."""
+
     def part(source, name):
-        if name + '_base64' in source: return base64.b64decode(source[name + '_base64'])
+        if name + '_base64' in source:
+            return base64.b64decode(source[name + '_base64'])
         return source[name] and source[name].encode()
-    hits = ask(c.broker, f'POST /{topic}/_search', KEY, {'size': 999, 'sort': [{'timestamp': 'asc'}]}).body['hits']['hits']
+
+    hits = ask(c.broker, f'POST /{topic}/_search', KEY, {'size': 999, 'sort': [{'timestamp': 'asc'}]}).body['hits'][
+        'hits'
+    ]
     return [(h['_source']['partition'], part(h['_source'], 'key'), part(h['_source'], 'value')) for h in hits]
 
 
@@ -54,7 +66,9 @@ def field(c, name):
 
 
 def buttons(c):
-    return c.page.run('[...document.querySelectorAll("button.act")].filter(e => e.checkVisibility()).map(e => e.innerText)')
+    return c.page.run(
+        '[...document.querySelectorAll("button.act")].filter(e => e.checkVisibility()).map(e => e.innerText)'
+    )
 
 
 def register(c, subject, schema, kind='AVRO', **more):
@@ -83,10 +97,19 @@ def lag_is_whole(c):
     kafka = c.broker.kafka
     fill_topic(c, 'orders', [10, 10, 10, 12, 8, 0])
     commit(c, 'billing', 'orders', {0: 10, 1: 4, 2: 10})
-    c.go('#group/billing', '6 messages wait behind its commits', 'does not count 20 messages in 2 partitions without a commit', 'orders/1/4 is the next',
-         *(f'orders/{p}\t' for p in range(6)), 'up to 12')
+    c.go(
+        '#group/billing',
+        '6 messages wait behind its commits',
+        'does not count 20 messages in 2 partitions without a commit',
+        'orders/1/4 is the next',
+        *(f'orders/{p}\t' for p in range(6)),
+        'up to 12',
+    )
     c.looks_right('group-lag')
-    c.go('#topic/orders', 'is behind. It has 6 messages to read here behind its commits. It has no commit in 2 partitions with 20 messages.')
+    c.go(
+        '#topic/orders',
+        'is behind. It has 6 messages to read here behind its commits. It has no commit in 2 partitions with 20 messages.',
+    )
     commit(c, 'billing', 'orders', {1: 10})
     c.go('#topic/orders', 'The group billing may be behind.')
     assert 'All is well' not in text(c)
@@ -103,17 +126,24 @@ def lag_is_whole(c):
 
 
 def test_lag_is_whole(d):
-    with Daemon(d, *OPTIONS, '--group-initial-rebalance-delay-ms', '0') as b, Console(BROWSER, b) as c: lag_is_whole(c)
+    with Daemon(d, *OPTIONS, '--group-initial-rebalance-delay-ms', '0') as b, Console(BROWSER, b) as c:
+        lag_is_whole(c)
 
 
 def test_missing_rights(d):
     def grant(operation, resource, name, **more):
-        c.call('PATCH acls', {'add': [{'principal': 'User:bob', 'operation': operation, 'resource': resource, 'name': name, **more}]})
+        c.call(
+            'PATCH acls',
+            {'add': [{'principal': 'User:bob', 'operation': operation, 'resource': resource, 'name': name, **more}]},
+        )
 
     def limits():
         return {name for name, holds in ask(b, 'GET /_page/node', basic('bob')).body['limits'].items() if holds}
 
-    with Daemon(d, *OPTIONS, '--authorizer-class-name', security.AUTHORIZER, '--super-users', 'User:ANONYMOUS') as b, Console(BROWSER, b, None) as c:
+    with (
+        Daemon(d, *OPTIONS, '--authorizer-class-name', security.AUTHORIZER, '--super-users', 'User:ANONYMOUS') as b,
+        Console(BROWSER, b, None) as c,
+    ):
         c.call('POST users', {'user': 'bob', 'password': 'secret'}, 201)
         c.log_in('bob:secret')
         for topic in 'orders', 'wages':
@@ -122,7 +152,11 @@ def test_missing_rights(d):
             register(c, f'{topic}-value', record('R', a='int'))
         c.go('#', 'There is no topic that you may see.')
         grant('READ', 'topic', 'orders')
-        c.go('#topic/orders', 'ACLs may hide groups that are behind.', 'you lack these permissions here: WRITE, ALTER, ALTER_CONFIGS, DELETE')
+        c.go(
+            '#topic/orders',
+            'ACLs may hide groups that are behind.',
+            'you lack these permissions here: WRITE, ALTER, ALTER_CONFIGS, DELETE',
+        )
         assert buttons(c) == [] and not re.search('(?i)all (is )?well|No group has|none yet|wages', text(c)), text(c)
         c.looks_right('rights-topic')
         c.go('#groups', 'There is no group that you may see.', 'Groups\nnot shown')
@@ -139,10 +173,20 @@ def test_missing_rights(d):
 
         grant('DESCRIBE', 'group', '*')
         grant('WRITE', 'topic', 'orders')
-        c.go('#group/billing', '4 messages wait. Only the topics that you may describe are counted.', 'here: READ, DELETE')
+        c.go(
+            '#group/billing',
+            '4 messages wait. Only the topics that you may describe are counted.',
+            'here: READ, DELETE',
+        )
         assert buttons(c) == []
         grant('READ', 'group', 'billing')
-        c.go('#/orders/0/1?in=orders', 'Edit and send again', 'Skip this message', 'Send a message', 'Send these to a topic')
+        c.go(
+            '#/orders/0/1?in=orders',
+            'Edit and send again',
+            'Skip this message',
+            'Send a message',
+            'Send these to a topic',
+        )
         c.go('#topic/orders', 'The group billing is behind.')
         assert buttons(c) == ['Send a message']
 
@@ -159,7 +203,11 @@ def keys_are_encoded(c):
     c.call('POST topics', {'topic': 'users', 'partitions': 7}, 201)
     key = register(c, 'users-key', record('Key', id='int')) + b'\x5a'
     value = register(c, 'users-value', record('User', name='string'))
-    until(lambda: c.call('POST topics/users/records', {'records': [{'key_base64': b64(key), 'value_base64': b64(value + b'\6Ann')}]}))
+    until(
+        lambda: c.call(
+            'POST topics/users/records', {'records': [{'key_base64': b64(key), 'value_base64': b64(value + b'\6Ann')}]}
+        )
+    )
     register(c, 'users-key', {**record('Key', id='long'), 'doc': 'Its id differs from that of the stored keys.'})
     [(partition, _, _)] = stored(c, 'users')
     c.go('#?in=users', '{"id":45}')
@@ -215,32 +263,55 @@ def test_an_edit_changes_nothing_else(d):
             c.sees('Encoding would change more of the value than your edit')
             assert not c.ready()
             c.fill(**more)
-        if topic == 'avro' and not more: c.looks_right('edit')
+        if topic == 'avro' and not more:
+            c.looks_right('edit')
         c.confirm('Send')
         _, key, sent = stored(c, topic)[offset + 1]
         assert key == b'k\r\n\xff'
         return sent
 
     with Daemon(d, *OPTIONS) as b, Console(BROWSER, b) as c:
-        odd = '{"n":12345678901234567890.10,"n":1E+2, "s" : "\\u00e9, [\\n]","m":%s,"to":"Bonn","l":[1, 2,{}]}\n' % json.dumps(MARKUP)
+        odd = (
+            '{"n":12345678901234567890.10,"n":1E+2, "s" : "\\u00e9, [\\n]","m":%s,"to":"Bonn","l":[1, 2,{}]}\n'
+            % json.dumps(MARKUP)
+        )
         for value in odd, '{"a": 1, "to": "Bonn"}', '{\n\t"to": "Bonn"\n}', '\ufeffDear\r\nBonn \r\n':
             assert edit('text', value.encode(), 'Bonn', 'Köln') == value.replace('Bonn', 'Köln').encode()
-        assert edit('text', b'{"a": 1, "z" :2.0}', '"a": 1,\n', '"a": 1,\n  "b": [3,4],\n') == b'{"a": 1, "b": [3, 4], "z" :2.0}'
+        assert (
+            edit('text', b'{"a": 1, "z" :2.0}', '"a": 1,\n', '"a": 1,\n  "b": [3,4],\n')
+            == b'{"a": 1, "b": [3, 4], "z" :2.0}'
+        )
         assert edit('text', b'a\rb\n', b64(b'a\rb\n'), b64(b'c\rb\n')) == b'c\rb\n'
 
-        frame = register(c, 'avro-value', record('Order', to='string', id='long', tags={'type': 'array', 'items': 'int'}))
+        frame = register(
+            c, 'avro-value', record('Order', to='string', id='long', tags={'type': 'array', 'items': 'int'})
+        )
         rest = b'\x82\x80\x80\x80\x80\x80\x80\x20'
-        assert edit('avro', frame + b'\x08Bonn' + rest + b'\4\2\4\0', 'Bonn', 'Lyon') == frame + b'\x08Lyon' + rest + b'\4\2\4\0'
+        assert (
+            edit('avro', frame + b'\x08Bonn' + rest + b'\4\2\4\0', 'Bonn', 'Lyon')
+            == frame + b'\x08Lyon' + rest + b'\4\2\4\0'
+        )
         two_blocks = frame + b'\x08Bonn\2' + b'\2\2\2\4\0'
         assert edit('avro', two_blocks, 'Bonn', 'Lyon', value_format='anew') == frame + b'\x08Lyon\2\4\2\4\0'
-        frame = register(c, 'union-value', record('Decision', to='string', event=[record('Approved', by='string'), record('Rejected', by='string')], n=['int', 'long']))
+        frame = register(
+            c,
+            'union-value',
+            record(
+                'Decision',
+                to='string',
+                event=[record('Approved', by='string'), record('Rejected', by='string')],
+                n=['int', 'long'],
+            ),
+        )
         rejected = b'\2\x08risk' + b'\2\x0a'
         assert edit('union', frame + b'\x08Bonn' + rejected, 'Bonn', 'Lyon') == frame + b'\x08Lyon' + rejected
         frame = register(c, 'proto-value', 'syntax = "proto3"; message M { string to = 1; }', 'PROTOBUF')
         unknown = b'\x48\7'
         assert edit('proto', frame + b'\0\n\4Bonn' + unknown, 'Bonn', 'Lyon') == frame + b'\0\n\4Lyon' + unknown
         frame = register(c, 'json-value', {'type': 'object'}, 'JSON')
-        assert edit('json', frame + b'{"to": "Bonn", "n": 1.50}', 'Bonn', 'Lyon') == frame + b'{"to": "Lyon", "n": 1.50}'
+        assert (
+            edit('json', frame + b'{"to": "Bonn", "n": 1.50}', 'Bonn', 'Lyon') == frame + b'{"to": "Lyon", "n": 1.50}'
+        )
 
         c.go('#topic/text')
         c.press('Send a message')
@@ -251,7 +322,9 @@ def test_an_edit_changes_nothing_else(d):
 
 def test_the_table_of_topics_and_the_side_bar(d):
     def table_is(*names):
-        c.page.until(f'[...document.querySelector(".topic-table").querySelectorAll("td a")].map(a => a.innerText).join() === "{",".join(names)}"')
+        c.page.until(
+            f'[...document.querySelector(".topic-table").querySelectorAll("td a")].map(a => a.innerText).join() === "{",".join(names)}"'
+        )
 
     def side_bar():
         return c.page.run('[...document.querySelectorAll("#topics a, #topics h3")].map(e => e.title || e.textContent)')
@@ -272,7 +345,12 @@ def test_the_table_of_topics_and_the_side_bar(d):
         table_is('photos', 'clicks', 'audit')
         c.press('Sort by rate')
         producer = raw.Connection(b.kafka)
-        until(lambda: producer.produce('clicks', raw.batch([b'x'] * 50)) and c.page.run('document.querySelector(".topic-table td").innerText') == 'clicks')
+        until(
+            lambda: (
+                producer.produce('clicks', raw.batch([b'x'] * 50))
+                and c.page.run('document.querySelector(".topic-table td").innerText') == 'clicks'
+            )
+        )
         c.looks_right('topics')
         c.page.call('Page.reload')
         until(lambda: side_bar() == expected, transient=(RuntimeError,))
@@ -282,7 +360,10 @@ def test_a_range(d):
     with Daemon(d, *OPTIONS) as b, Console(BROWSER, b) as c:
         c.page.call('Emulation.setTimezoneOverride', timezoneId='Asia/Kolkata')
         fill_topic(c, 'logs', [10, 10], timestamp=1700000000000)  # 15 Nov 2023, 03:43:20 there
-        c.call('POST topics/logs/records', {'records': [{'value': 'fresh', 'timestamp': int(time.time() - 1800) * 1000}], 'partition': 1})
+        c.call(
+            'POST topics/logs/records',
+            {'records': [{'value': 'fresh', 'timestamp': int(time.time() - 1800) * 1000}], 'partition': 1},
+        )
         c.go('#?in=logs', '21 messages')
         c.press('Range', 'logs has the partitions 0 to 1')
         c.fill(partition=1, first=7, last=3)
@@ -316,7 +397,11 @@ def test_references(d):
                 c.go(f'#schema/{address}', 'No schema refers to this version.')
                 c.go('#schemas')
                 c.press('Add a schema')
-                c.fill(subject=parcels, schema=json.dumps(record('Parcel', to=f'Address{by_command}', grams='long')), references=f'{MARKUP}=nothing:1')
+                c.fill(
+                    subject=parcels,
+                    schema=json.dumps(record('Parcel', to=f'Address{by_command}', grams='long')),
+                    references=f'{MARKUP}=nothing:1',
+                )
                 c.sees('names no version that exists', '<img')
                 c.fill(references=f'Address{by_command}={address}')
                 c.press('Format the schema', 'It becomes the first version')
@@ -331,11 +416,18 @@ def test_references(d):
 
 
 def test_on_three_nodes(d):
-    with contextlib.closing(Cluster(d, relayed=False, options=[*OPTIONS, '--group-initial-rebalance-delay-ms', '0'])) as cluster:
+    with contextlib.closing(
+        Cluster(d, relayed=False, options=[*OPTIONS, '--group-initial-rebalance-delay-ms', '0'])
+    ) as cluster:
         cluster.start_all()
         nodes = []
         for n in 1, 2, 3:
-            with open(cluster.path(n, 'ready')) as f: nodes.append(types.SimpleNamespace(kafka=cluster.address, addresses={'http': re.search(r'http=(\S+)', f.read())[1]}))
+            with open(cluster.path(n, 'ready')) as f:
+                nodes.append(
+                    types.SimpleNamespace(
+                        kafka=cluster.address, addresses={'http': re.search(r'http=(\S+)', f.read())[1]}
+                    )
+                )
         with Console(BROWSER, nodes[1]) as c:
             until(lambda: all(n['up'] for n in c.call('GET status')['nodes']))
             lag_is_whole(c)
@@ -344,8 +436,15 @@ def test_on_three_nodes(d):
             commit(c, 'audit', 'orders', {0: 1})
             with member(cluster.address, 'mail', 'orders'):
                 for node in nodes:  # Two of them do not coordinate the groups.
-                    until(lambda node=node: {g['group']: (g['members'], g['lag'], g['uncommitted_messages']) for g in ask(node, 'GET /_page/groups?members=true', KEY).body['groups']} ==
-                          {'audit': (0, 9, 40), 'billing': (0, 0, 0), 'mail': (1, 0, 0)})
+                    until(
+                        lambda node=node: (
+                            {
+                                g['group']: (g['members'], g['lag'], g['uncommitted_messages'])
+                                for g in ask(node, 'GET /_page/groups?members=true', KEY).body['groups']
+                            }
+                            == {'audit': (0, 9, 40), 'billing': (0, 0, 0), 'mail': (1, 0, 0)}
+                        )
+                    )
 
 
 @pytest.fixture(scope='module', autouse=True)

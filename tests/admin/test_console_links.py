@@ -1,7 +1,8 @@
 """The console's view of links, in Chromium. With --shots FOLDER it leaves pictures."""
-import pytest
 
+import pytest
 from console import MARKUP, OPTIONS, Console
+
 from lib import Daemon, links, raw, secured, security
 from lib.browser import Browser, need_chromium
 from lib.ctl import ctl
@@ -19,10 +20,23 @@ def test_states_and_reasons(d: str) -> None:
         links.fill(other, 'orders', 3, partitions=2)
         raw.Connection(other.kafka).commit(MARKUP, 'orders', 1)
         options = [f'--link-{name}-bootstrap-servers={other.kafka}' for name in ('old', 'hq')]
-        options += ['--link-old-follow=orders', '--link-old-sync=groups', '--link-hq-forward=readings', '--link-hq-paused=yes']
+        options += [
+            '--link-old-follow=orders',
+            '--link-old-sync=groups',
+            '--link-hq-forward=readings',
+            '--link-hq-paused=yes',
+        ]
         with Daemon(f'{d}/node', *OPTIONS, *options) as b, Console(BROWSER, b) as c:
             c.send('readings', 1, 2)
-            c.go('#links', '2 links', 'old: following', '2 partitions; the lag is 0', 'hq: paused', 'the lag is 2', MARKUP)
+            c.go(
+                '#links',
+                '2 links',
+                'old: following',
+                '2 partitions; the lag is 0',
+                'hq: paused',
+                'the lag is 2',
+                MARKUP,
+            )
             c.call('GET links')
             ctl(other.kafka, 'topic', 'delete', 'orders', '-y')
             c.sees('old: stopped', 'gone', 'orders/0 and 1 more')
@@ -38,9 +52,13 @@ def test_states_and_reasons(d: str) -> None:
 
 
 def test_permissions(d: str) -> None:
-    with links.other_side(f'{d}/other') as other, \
-            Daemon(f'{d}/node', *OPTIONS, *secured.RIGHTS, f'--link-hq-bootstrap-servers={other.kafka}', '--link-hq-forward=t') as b, \
-            Console(BROWSER, b, login='bob:secret') as c:
+    with (
+        links.other_side(f'{d}/other') as other,
+        Daemon(
+            f'{d}/node', *OPTIONS, *secured.RIGHTS, f'--link-hq-bootstrap-servers={other.kafka}', '--link-hq-forward=t'
+        ) as b,
+        Console(BROWSER, b, login='bob:secret') as c,
+    ):
         c.go('#links', 'DESCRIBE')
         security.allow(secured.connect(b, 'alice'), 'bob', 'DESCRIBE', 'cluster')
         c.go('#keys')

@@ -1,8 +1,10 @@
 """Deleting, restoring and purging topics in the page, in Chromium. With --shots FOLDER it leaves pictures."""
-import pytest
+
 import time
 
+import pytest
 from console import KEY, MARKUP, OPTIONS, Console
+
 from lib import Daemon, consumer_groups, raw, security
 from lib.browser import Browser, need_chromium
 from lib.ctl import ctl
@@ -26,7 +28,9 @@ def delete(c: Console, topic: str, *preview: str, **values: str) -> None:
 
 
 def buttons(c: Console) -> list[str]:
-    return c.page.run('[...document.querySelectorAll("#list button")].filter(e => e.checkVisibility()).map(e => e.ariaLabel.split(" ", 2).join(" "))')
+    return c.page.run(
+        '[...document.querySelectorAll("#list button")].filter(e => e.checkVisibility()).map(e => e.ariaLabel.split(" ", 2).join(" "))'
+    )
 
 
 def replace_and_purge(c: Console) -> None:
@@ -35,21 +39,28 @@ def replace_and_purge(c: Console) -> None:
     records = c.records('orders')
     raw.Connection(c.broker.kafka).commit(MARKUP, 'orders', 1)
     delete(c, 'orders', 'It can be restored until')
-    first, = deleted(c)
-    ctl(c.broker.kafka, 'config', 'set', '--broker', 'all', 'log.retention.ms=7d', '--yes')  # Only now, or the live topic could lose its old record.
+    (first,) = deleted(c)
+    ctl(
+        c.broker.kafka, 'config', 'set', '--broker', 'all', 'log.retention.ms=7d', '--yes'
+    )  # Only now, or the live topic could lose its old record.
     c.send('orders', 'newer')
     raw.Connection(c.broker.kafka).commit(MARKUP, 'orders', 1)
     c.go('#overview')
     c.press('Deleted topics', '1 deleted topic', first, 'by ANONYMOUS' if c.by_command else 'by the admin key')
-    c.press(f'Restore orders {first}', 'taken by a newer topic with 1 message', 'about 1 of 2 restored messages', f'after the restore: {MARKUP}',
-            'restart the readers that began since the deletion')
+    c.press(
+        f'Restore orders {first}',
+        'taken by a newer topic with 1 message',
+        'about 1 of 2 restored messages',
+        f'after the restore: {MARKUP}',
+        'restart the readers that began since the deletion',
+    )
     assert not c.ready()
     c.looks_right('replace')
     c.fill(retention='30d', confirm='orders')
     c.confirm('Replace', '2 messages', 'retention.ms=2592000000')
     assert c.records('orders') == records and c.call('GET topics/orders')['config']['retention.ms'] == '2592000000'
 
-    second, = deleted(c)
+    (second,) = deleted(c)
     c.call('DELETE topics/orders')
     c.go('#deleted', '2 deleted topics')
     c.press(f'Purge orders {second}', '1 message, for good')
@@ -67,7 +78,10 @@ def replace_and_purge(c: Console) -> None:
 
 def test_by_buttons_and_by_commands(d: str) -> None:
     for by_command in False, True:
-        with Daemon(f'{d}/{by_command}', *UNDO, '--log-retention-ms', '-1') as b, Console(BROWSER, b, by_command=by_command) as c:
+        with (
+            Daemon(f'{d}/{by_command}', *UNDO, '--log-retention-ms', '-1') as b,
+            Console(BROWSER, b, by_command=by_command) as c,
+        ):
             replace_and_purge(c)
 
 
@@ -145,10 +159,17 @@ def test_a_final_deletion_says_why(d: str) -> None:
 
 def test_rights(d: str) -> None:
     def grant(operation: str, name: str, resource: str = 'topic', user: str = 'bob') -> None:
-        c.call('PATCH acls', {'add': [{'principal': f'User:{user}', 'operation': operation, 'resource': resource, 'name': name}]})
+        c.call(
+            'PATCH acls',
+            {'add': [{'principal': f'User:{user}', 'operation': operation, 'resource': resource, 'name': name}]},
+        )
 
-    with Daemon(d, *UNDO, '--authorizer-class-name', security.AUTHORIZER, '--super-users', 'User:ANONYMOUS') as b, Console(BROWSER, b, None) as c:
-        for user in 'bob', '<img src=x>': c.call('POST users', {'user': user, 'password': 'secret'}, 201)
+    with (
+        Daemon(d, *UNDO, '--authorizer-class-name', security.AUTHORIZER, '--super-users', 'User:ANONYMOUS') as b,
+        Console(BROWSER, b, None) as c,
+    ):
+        for user in 'bob', '<img src=x>':
+            c.call('POST users', {'user': user, 'password': 'secret'}, 201)
         c.log_in('bob:secret')
         grant('DELETE', '*', user='<img src=x>')
         grant('DELETE', 'mine')

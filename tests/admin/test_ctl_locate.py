@@ -1,5 +1,5 @@
 """chronik-ctl finds the HTTP port of the broker that -b names, and sends no key to another cluster's."""
-import pytest
+
 import contextlib
 import http.server
 import os
@@ -7,8 +7,10 @@ import shutil
 import threading
 import urllib.request
 
-from lib.ctl import CTL, ctl
+import pytest
+
 from lib import NODES, Cluster, Daemon, messages, raw, reserve, run, until
+from lib.ctl import CTL, ctl
 from lib.security import certificate
 
 KEY = ('--admin-api-key', 'the-key')
@@ -22,7 +24,7 @@ def http_port(broker):
 def describe(address, version, tags):
     """The response to DescribeCluster. The first byte ends the request's header."""
     with contextlib.closing(raw.Connection(address)) as c:
-        return c.request(60, version, b'\0' + b'\0\1\0'[:version + 1] + tags)
+        return c.request(60, version, b'\0' + b'\0\1\0'[: version + 1] + tags)
 
 
 def tagged(url):
@@ -38,6 +40,7 @@ def stranger(headers, body=''):
         def do_GET(self):
             seen.append((self.path, list(self.headers)))
             self.wfile.write(f'HTTP/1.1 200 OK\r\n{headers}\r\n{body}'.encode())
+
         do_POST = do_GET
 
     with http.server.HTTPServer(('127.0.0.1', 0), Handler) as server:
@@ -54,7 +57,10 @@ def test_only_a_request_with_the_tag_gets_it(d):
             assert plain.endswith(b'\x80\0\0\0\0') and describe(b.kafka, version, b'\1\7\2' + TAG) == plain
             assert describe(b.kafka, version, b'\2\7\1x' + TAG + b'\0') == plain[:-1] + tagged(url)
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f'{url}/health') as health:
-            assert health.headers['Chronik-Cluster-Id'].encode() == messages.call(raw.Connection(b.kafka), 'DescribeCluster', 0)['ClusterId']
+            assert (
+                health.headers['Chronik-Cluster-Id'].encode()
+                == messages.call(raw.Connection(b.kafka), 'DescribeCluster', 0)['ClusterId']
+            )
 
 
 def test_two_brokers_on_one_machine(d):
@@ -63,7 +69,14 @@ def test_two_brokers_on_one_machine(d):
             ctl(broker.kafka, 'produce', 't', f'card {broker.kafka}')
             ctl(broker.kafka, 'cluster', 'status', words=[broker.kafka])
             assert ctl(broker.kafka, 'search', 'card', '--value') == f'card {broker.kafka}\n'
-        ctl(a.kafka, 'cluster', 'status', code=1, words=['(CHRONIK_HTTP_PORT) belongs to another cluster'], CHRONIK_HTTP_PORT=http_port(b))
+        ctl(
+            a.kafka,
+            'cluster',
+            'status',
+            code=1,
+            words=['(CHRONIK_HTTP_PORT) belongs to another cluster'],
+            CHRONIK_HTTP_PORT=http_port(b),
+        )
         with reserve() as held:
             nobody = f'127.0.0.1:{held.getsockname()[1]}'
             ctl(nobody, 'cluster', 'status', code=1, words=['no broker answers', '--http-port'])
@@ -80,10 +93,18 @@ def test_no_key_goes_to_a_stranger(d):
 
 def test_a_node_of_an_earlier_release_is_not_asked_to_upgrade(d):
     for version, code in (',"version":"0.1.2"', 1), ('', 1), (',"version":"99.0.0"', 0):
-        with stranger('', '{"node_id":2,"nodes":[{"node_id":1,"version":"99.0.0"},{"node_id":2%s}]}' % version) as (port, seen):
-            upgrade, status = (run('cluster', word, '--data-dir', d, '--http-port', port, *KEY) for word in ('upgrade', 'status'))
+        with stranger('', '{"node_id":2,"nodes":[{"node_id":1,"version":"99.0.0"},{"node_id":2%s}]}' % version) as (
+            port,
+            seen,
+        ):
+            upgrade, status = (
+                run('cluster', word, '--data-dir', d, '--http-port', port, *KEY) for word in ('upgrade', 'status')
+            )
             assert (upgrade.returncode, status.returncode) == (code, 0), (upgrade, status)
-            assert ('node 2 runs' in upgrade.stderr) == ('node 2 runs' in status.stderr) == bool(code), (upgrade, status)
+            assert ('node 2 runs' in upgrade.stderr) == ('node 2 runs' in status.stderr) == bool(code), (
+                upgrade,
+                status,
+            )
             assert any('upgrade' in path for path, _ in seen) != bool(code), seen
 
 
@@ -93,14 +114,21 @@ def test_the_advertised_host(d):
         ctl(b.kafka, 'cluster', 'status')  # on the node's own machine, the host of -b comes first
     for url in 'host:1', 'ftp://host', 'http://', 'http://host:0', 'http://host/path', 'http://me:secret@host':
         r = run('config', '--advertised-http', url)
-        assert r.returncode == 2 and '--advertised-http' in r.stderr and 'me:secret' not in r.stderr + r.stdout, (url, r.stderr)
+        assert r.returncode == 2 and '--advertised-http' in r.stderr and 'me:secret' not in r.stderr + r.stdout, (
+            url,
+            r.stderr,
+        )
 
 
 def test_each_listener_has_its_own_address(d):
     with reserve() as inside, reserve() as outside:
         a, b = (f'127.0.0.1:{s.getsockname()[1]}' for s in (inside, outside))
-        with Daemon(d, f'--listeners=IN://{a},OUT://{b}', '--listener-security-protocol-map=IN:PLAINTEXT,OUT:PLAINTEXT',
-                    '--listener-name-out-advertised-http=https://[::1]:7') as broker:
+        with Daemon(
+            d,
+            f'--listeners=IN://{a},OUT://{b}',
+            '--listener-security-protocol-map=IN:PLAINTEXT,OUT:PLAINTEXT',
+            '--listener-name-out-advertised-http=https://[::1]:7',
+        ) as broker:
             assert describe(a, 0, b'\1' + TAG + b'\0').endswith(tagged(f'http://{broker.addresses["http"]}'))
             assert describe(b, 0, b'\1' + TAG + b'\0').endswith(tagged('https://[::1]:7'))
     assert 'give http://' in run('config', '--listener-name-plaintext-advertised-http=host').stderr
@@ -116,7 +144,17 @@ def test_logins_and_tls(d):
         pytest.skip('openssl is missing')
     trust = ('-X', f'ssl.ca.location={d}/cert.pem')
     with Daemon(f'{d}/data', *certificate(d)[0], '--sasl-users', 'alice:secret', *KEY) as b:
-        ctl(b.kafka, 'cluster', 'status', *trust, '-X', 'sasl.username=alice', '-X', 'sasl.password=secret', words=[b.kafka])
+        ctl(
+            b.kafka,
+            'cluster',
+            'status',
+            *trust,
+            '-X',
+            'sasl.username=alice',
+            '-X',
+            'sasl.password=secret',
+            words=[b.kafka],
+        )
         ctl(b.kafka, 'cluster', 'status', *trust, *KEY, '--http-port', http_port(b), words=[b.kafka])  # the key alone
 
 
@@ -128,7 +166,23 @@ def test_each_node_of_three(d):
         cluster.kill(*NODES)
         port = str(held.getsockname()[1])
         cluster.start(1, http_port=port)  # without a majority, its Kafka port is silent
-        until(lambda: ctl(cluster.address_of(1), 'cluster', 'status', '--timeout', '1', '--http-port', port, *KEY, code=1, words=['cluster recover']) == '')
+        until(
+            lambda: (
+                ctl(
+                    cluster.address_of(1),
+                    'cluster',
+                    'status',
+                    '--timeout',
+                    '1',
+                    '--http-port',
+                    port,
+                    *KEY,
+                    code=1,
+                    words=['cluster recover'],
+                )
+                == ''
+            )
+        )
 
 
 @pytest.fixture(scope='module', autouse=True)

@@ -1,4 +1,5 @@
 """A deleted topic is gone for every client, and whole for every node: on one node and on three, with logins, and after a recovery."""
+
 import concurrent.futures
 import contextlib
 import json
@@ -34,17 +35,21 @@ def restore(where: Any, topic: str = 't', status: int = 200, **body: Any) -> Any
 
 
 def delete(c: raw.Connection, name: str | None = None, topic_id: bytes = bytes(16)) -> int:
-    return call(c, 'DeleteTopics', 6, Topics=[{'Name': name, 'TopicId': topic_id}], TimeoutMs=30000)['Responses'][0]['ErrorCode']
+    return call(c, 'DeleteTopics', 6, Topics=[{'Name': name, 'TopicId': topic_id}], TimeoutMs=30000)['Responses'][0][
+        'ErrorCode'
+    ]
 
 
 def described(c: raw.Connection, name: str | None = 't', topic_id: bytes = bytes(16)) -> Any:
-    return call(c, 'Metadata', 12, Topics=[{'Name': name, 'TopicId': topic_id}], AllowAutoTopicCreation=False)['Topics'][0]
+    return call(c, 'Metadata', 12, Topics=[{'Name': name, 'TopicId': topic_id}], AllowAutoTopicCreation=False)[
+        'Topics'
+    ][0]
 
 
 def undo_ms(c: raw.Connection, kind: int, name: str) -> tuple[int, int]:
     """Returns the value and its source."""
     resource = {'ResourceType': kind, 'ResourceName': name, 'ConfigurationKeys': ['undo.ms']}
-    config, = call(c, 'DescribeConfigs', 4, Resources=[resource])['Results'][0]['Configs']
+    (config,) = call(c, 'DescribeConfigs', 4, Resources=[resource])['Results'][0]['Configs']
     return int(config['Value']), config['ConfigSource']
 
 
@@ -56,7 +61,9 @@ def test_a_new_directory_keeps_deleted_topics_for_a_day(d: str) -> None:
     with Daemon(d, *NO_AUTO) as broker:
         c = raw.Connection(broker.kafka)
         fill(c, b'x')
-        assert undo_ms(c, TOPIC, 't') == undo_ms(c, BROKER, '1') == (DAY_MS, 5)  # a default, which Kafka's tools do not list
+        assert (
+            undo_ms(c, TOPIC, 't') == undo_ms(c, BROKER, '1') == (DAY_MS, 5)
+        )  # a default, which Kafka's tools do not list
         assert ask(broker, 'GET /admin/topics/t/deletion')['restorable_for_ms'] == DAY_MS
         broker.stop()
         broker.options += ('--undo-ms', '0')
@@ -79,12 +86,21 @@ def test_no_client_sees_a_deleted_topic(d: str) -> None:
     def seen() -> dict[str, Any]:
         configs = call(c, 'DescribeConfigs', 4, Resources=[{'ResourceType': TOPIC, 'ResourceName': 't'}])['Results'][0]
         dirs = call(c, 'DescribeLogDirs', 4, Topics=None)['Results'][0]['Topics']
-        fetched = call(c, 'Fetch', 13, MaxBytes=1000, Topics=[{'TopicId': topic_id, 'Partitions': [{'PartitionMaxBytes': 1000}]}])
-        return {'all': 't' in c.metadata()[1], 'name': described(c)['ErrorCode'], 'id': described(c, None, topic_id)['ErrorCode'],
-                'configs': configs['ErrorCode'], 'dirs': b't' in [t['Name'] for t in dirs], 'end': c.end_offset('t')[0],
-                'fetch': fetched['Responses'][0]['Partitions'][0]['ErrorCode'],
-                'http': web.ask(broker, 'GET /admin/topics/t', ADMIN)[0], 'search': web.ask(broker, 'POST /t/_search', ADMIN, {})[0],
-                'sql': web.ask(broker, 'POST /_sql', ADMIN, {'query': 'SELECT count(*) FROM t'})[0]}
+        fetched = call(
+            c, 'Fetch', 13, MaxBytes=1000, Topics=[{'TopicId': topic_id, 'Partitions': [{'PartitionMaxBytes': 1000}]}]
+        )
+        return {
+            'all': 't' in c.metadata()[1],
+            'name': described(c)['ErrorCode'],
+            'id': described(c, None, topic_id)['ErrorCode'],
+            'configs': configs['ErrorCode'],
+            'dirs': b't' in [t['Name'] for t in dirs],
+            'end': c.end_offset('t')[0],
+            'fetch': fetched['Responses'][0]['Partitions'][0]['ErrorCode'],
+            'http': web.ask(broker, 'GET /admin/topics/t', ADMIN)[0],
+            'search': web.ask(broker, 'POST /t/_search', ADMIN, {})[0],
+            'sql': web.ask(broker, 'POST /_sql', ADMIN, {'query': 'SELECT count(*) FROM t'})[0],
+        }
 
     with Daemon(d, *NO_AUTO, '--shards', '2') as broker, concurrent.futures.ThreadPoolExecutor() as pool:
         c = raw.Connection(broker.kafka)
@@ -94,14 +110,20 @@ def test_no_client_sees_a_deleted_topic(d: str) -> None:
         waiting = pool.submit(raw.Connection(broker.kafka).fetch, 't', 1, wait_ms=600000)
         assert delete(c, None, topic_id) == 0 and waiting.result()[0] == UNKNOWN_TOPIC
         hidden = seen()
-        assert c.produce('t', raw.batch([b'late']))[0] == delete(c, 't') == UNKNOWN_TOPIC and delete(c, None, topic_id) == UNKNOWN_TOPIC_ID
+        assert (
+            c.produce('t', raw.batch([b'late']))[0] == delete(c, 't') == UNKNOWN_TOPIC
+            and delete(c, None, topic_id) == UNKNOWN_TOPIC_ID
+        )
         broker.kill()
         broker.start()
         c = raw.Connection(broker.kafka)
         assert seen() == hidden
         restore(broker)
         assert seen() == visible and described(c)['TopicId'] == topic_id
-        until(lambda: len(ask(broker, 'POST /t/_search', {'query': {'match': {'word': 'one'}}})['hits']['hits']) == 1, 'search misses the record')
+        until(
+            lambda: len(ask(broker, 'POST /t/_search', {'query': {'match': {'word': 'one'}}})['hits']['hits']) == 1,
+            'search misses the record',
+        )
         assert 'final' in ask(broker, 'DELETE /admin/topics/t?purge=true')
         assert seen() == hidden and all(hidden[what] != visible[what] for what in visible), (hidden, visible)
 
@@ -112,14 +134,19 @@ def test_the_registry_follows_its_topic(d: str) -> None:
         assert delete(raw.Connection(broker.kafka), '_schemas') == 0
         until(lambda: ask(broker, 'GET /registry/subjects') == [], 'the subject stays')
         if not setups.IS_CLUSTER:  # Only the controller logs it.
-            assert broker.says("restore _schemas' brings all schemas back") and 'all schemas are lost' not in broker.logged(), broker.logged()
+            assert (
+                broker.says("restore _schemas' brings all schemas back")
+                and 'all schemas are lost' not in broker.logged()
+            ), broker.logged()
         restore(broker, '_schemas', replace=True)
         until(lambda: ask(broker, 'GET /registry/subjects') == ['s'], 'the subject does not come back')
 
 
 @contextlib.contextmanager
 def three(d: str, *options: str) -> Iterator[Cluster]:
-    with contextlib.closing(Cluster(d, relayed=False, options=[*NO_AUTO, '--shards', '2', '--debug-lossy-disk', *options])) as cluster:
+    with contextlib.closing(
+        Cluster(d, relayed=False, options=[*NO_AUTO, '--shards', '2', '--debug-lossy-disk', *options])
+    ) as cluster:
         cluster.start_all()
         yield cluster
 
@@ -131,6 +158,7 @@ def http(cluster: Cluster, node: int) -> str:
 def put(cluster: Cluster, value: bytes) -> None:
     def produce(c: raw.Connection) -> None:
         assert c.produce('t', raw.batch([value]))[0] == 0
+
     at_leader(cluster, 't', 0, produce)
 
 
@@ -154,7 +182,10 @@ def test_schema_ids_wait_for_a_deleted_registry(d: str) -> None:
     def hide() -> None:
         assert 'restorable_until_ms' in ask(nodes[0], 'DELETE /admin/topics/_schemas')
         for node in nodes:
-            until(lambda node=node: ask(node, 'GET /admin/deleted-topics?partial=true')['topics'], 'a node misses the deletion')
+            until(
+                lambda node=node: ask(node, 'GET /admin/deleted-topics?partial=true')['topics'],
+                'a node misses the deletion',
+            )
 
     def decoded(node: str) -> Any:
         return web.ask(node, 'POST /_sql', ADMIN, {'query': 'SELECT DISTINCT a FROM t'})[1].get('rows')
@@ -175,7 +206,13 @@ def test_schema_ids_wait_for_a_deleted_registry(d: str) -> None:
         create(cluster, '_schemas', 1, 3, [('cleanup.policy', 'compact')])
         refuse_all()
         ask(nodes[0], 'DELETE /admin/deleted-topics/_schemas')
-        assert until(lambda: registries[0].send('POST /subjects/u-value/versions', body(new))[1].get('id'), 'the purge changes nothing') == 1
+        assert (
+            until(
+                lambda: registries[0].send('POST /subjects/u-value/versions', body(new))[1].get('id'),
+                'the purge changes nothing',
+            )
+            == 1
+        )
 
 
 def test_any_node_deletes_and_restores(d: str) -> None:
@@ -184,7 +221,10 @@ def test_any_node_deletes_and_restores(d: str) -> None:
         for node in 1, 2, 3:
             put(cluster, b'%d' % node)
             answer = ask(http(cluster, node), 'DELETE /admin/topics/t')
-            listed, = until(lambda node=node: ask(http(cluster, node % 3 + 1), 'GET /admin/deleted-topics')['topics'], 'another node lists nothing')
+            (listed,) = until(
+                lambda node=node: ask(http(cluster, node % 3 + 1), 'GET /admin/deleted-topics')['topics'],
+                'another node lists nothing',
+            )
             assert answer['restorable_until_ms'] == listed['until_ms'] == listed['deleted_ms'] + DAY_MS
             assert restore(http(cluster, node))['id'] == answer['id']
         assert values(cluster) == {b'1', b'2', b'3'}
@@ -224,7 +264,10 @@ def test_a_rebuilt_cluster_keeps_the_deletion(d: str) -> None:
         create(cluster, 't', 1, 3)
         put(cluster, b'kept')
         until_ms, now = ask(http(cluster, 1), 'DELETE /admin/topics/t')['restorable_until_ms'], time.time()
-        until(lambda: all(web.metric(http(cluster, n), 'chronik_backup_timestamp_seconds') > now for n in (1, 2, 3)), 'no backup is made')
+        until(
+            lambda: all(web.metric(http(cluster, n), 'chronik_backup_timestamp_seconds') > now for n in (1, 2, 3)),
+            'no backup is made',
+        )
     with Daemon(f'{d}/new', *NO_AUTO, '--recover-from', f'file://{d}/store') as broker:
         c = raw.Connection(broker.kafka)
         assert 't' not in c.metadata()[1]
@@ -235,7 +278,14 @@ def test_a_rebuilt_cluster_keeps_the_deletion(d: str) -> None:
 
 def test_only_the_deleter_or_an_administrator_restores(d: str) -> None:
     """On each node of three, so that two of them forward."""
-    users = ['--sasl-users', 'admin:secret,alice:secret,bob:secret', '--super-users', 'User:admin', '--authorizer-class-name', security.AUTHORIZER]
+    users = [
+        '--sasl-users',
+        'admin:secret,alice:secret,bob:secret',
+        '--super-users',
+        'User:admin',
+        '--authorizer-class-name',
+        security.AUTHORIZER,
+    ]
     with contextlib.closing(Cluster(d, relayed=False)) as cluster:
         for node in 1, 2, 3:
             cluster.options = [*NO_AUTO, *users, '--audit-log', cluster.path(node, 'audit')]
@@ -244,6 +294,7 @@ def test_only_the_deleter_or_an_administrator_restores(d: str) -> None:
 
         def status(user: str, request: str, body: Any = None) -> int:
             return web.ask(http(cluster, node), request, secured.basic(user), body)[0]
+
         admin = security.connect(cluster.address_of(1), 'admin')
         for user, right in ('alice', 'CREATE'), ('alice', 'DELETE'), ('bob', 'CREATE'):
             security.allow(admin, user, right, 'topic', 't')
@@ -260,7 +311,15 @@ def test_only_the_deleter_or_an_administrator_restores(d: str) -> None:
         assert delete(admin, 't') == 0 and status('alice', 'DELETE /admin/deleted-topics/t') == 200
 
         def changes() -> set[tuple[str, str]]:
-            lines = [line for n in (1, 2, 3) for line in pathlib.Path(cluster.path(n, 'audit')).read_text().splitlines()]
+            lines = [
+                line for n in (1, 2, 3) for line in pathlib.Path(cluster.path(n, 'audit')).read_text().splitlines()
+            ]
             return {(e['principal'], e['action']) for e in map(json.loads, lines) if e['event'] == 'changed'}
-        wanted = {('User:alice', 'DeleteTopics'), ('User:alice', 'RestoreTopic'), ('User:bob', 'RestoreTopic'), ('User:alice', 'PurgeTopic')}
+
+        wanted = {
+            ('User:alice', 'DeleteTopics'),
+            ('User:alice', 'RestoreTopic'),
+            ('User:bob', 'RestoreTopic'),
+            ('User:alice', 'PurgeTopic'),
+        }
         until(lambda: wanted <= changes(), lambda: f'the audit log has only {changes()}')

@@ -1,12 +1,19 @@
 """chronik-ctl, /admin, the page's data and the metrics show every type of group."""
-import pytest
-import json, os, resource, signal, socket, subprocess
 
-from lib.ctl import CTL, ctl, environment, listed, typed
+import json
+import os
+import resource
+import signal
+import socket
+import subprocess
+
+import pytest
 from groups import busy_queue, rebalancing
+
 from lib import Daemon, consumer_groups, queues, setups, until
-from lib.security import AUTHORIZER, allow
+from lib.ctl import CTL, ctl, environment, listed, typed
 from lib.secured import ask, basic, metric
+from lib.security import AUTHORIZER, allow
 
 KEY = {'X-API-Key': 'let-me-in'}
 OPTIONS = [*queues.OPTIONS, '--admin-api-key', 'let-me-in']
@@ -33,14 +40,17 @@ def is_listed(b, group, kind, lag):
     has(*listed(b.kafka, 'group', 'list'), group=group, type=kind, lag=lag)
     has(*get(b, '/_page/groups')['groups'], group=group, type=kind, lag=lag)
     has(*get(b, '/admin/groups')['groups'], group=group, type=kind)
-    assert not LEADS or metric(b, f'chronik_groups_by_type{{type="{kind}"}}', KEY) == metric(b, 'chronik_groups_by_type', KEY) == 1
+    assert (
+        not LEADS
+        or metric(b, f'chronik_groups_by_type{{type="{kind}"}}', KEY) == metric(b, 'chronik_groups_by_type', KEY) == 1
+    )
 
 
 def test_a_queue_is_counted_reset_and_deleted(d):
     with Daemon(f'{d}/data', *OPTIONS) as b:
         q, _member = busy_queue(b.kafka)
         has(*says(b, 'jobs', 'Dead letters cannot be written.')['rows'], next=1, lag=8, **COUNTS)
-        row, = has(get(b, '/admin/groups/jobs'), type='share', lag=8, **COUNTS)['partitions']
+        (row,) = has(get(b, '/admin/groups/jobs'), type='share', lag=8, **COUNTS)['partitions']
         assert 'dlq.jobs' in has(row, offset=1, end=10, **COUNTS)['dead_letter_error']
         assert not LEADS or {name: metric(b, f'chronik_queue_{name}_records', KEY) for name in COUNTS} == COUNTS
         is_listed(b, 'jobs', 'share', 8)
@@ -72,44 +82,78 @@ def test_the_page_explains_a_stuck_queue(d):
 def test_a_member_keeps_a_partition(d):
     with Daemon(f'{d}/data', *OPTIONS) as b:
         first = rebalancing(b.kafka)
-        group, = listed(b.kafka, 'group', 'describe', 'billing')
+        (group,) = listed(b.kafka, 'group', 'describe', 'billing')
         old, new = group['assignments']
         assert old['epoch'] < new['epoch'] == group['target_epoch'], group
         has(get(b, '/admin/groups/billing'), type='consumer', members=2, epoch=group['epoch'])
-        kept, = first.partitions()
+        (kept,) = first.partitions()
         assert old['gives_up'] == new['waits_for'] == f'orders/{1 - kept}', group
-        assert [r['partition'] for r in says(b, 'billing', 'A member has not given up a partition.')['rows'] if r.get('revoking')] == [1 - kept]
+        assert [
+            r['partition']
+            for r in says(b, 'billing', 'A member has not given up a partition.')['rows']
+            if r.get('revoking')
+        ] == [1 - kept]
         is_listed(b, 'billing', 'consumer', 0)
 
 
 def test_a_streams_group_lacks_a_topic(d):
     def join():
-        topology = {'SubtopologyId': '0', 'SourceTopics': ['t'], 'StateChangelogTopics': [{'Name': 'log', 'TopicConfigs': [{'Key': 'retention.ms', 'Value': '-1'}]}]}
-        return consumer_groups.ask(b.kafka, 'app', 'StreamsGroupHeartbeat', 1, GroupId='app', MemberId='a', ProcessId='p', RebalanceTimeoutMs=300000,
-                                   ActiveTasks=[], StandbyTasks=[], WarmupTasks=[], UserEndpoint={'Host': 'a', 'Port': 1}, Topology={'Subtopologies': [topology]})
+        topology = {
+            'SubtopologyId': '0',
+            'SourceTopics': ['t'],
+            'StateChangelogTopics': [{'Name': 'log', 'TopicConfigs': [{'Key': 'retention.ms', 'Value': '-1'}]}],
+        }
+        return consumer_groups.ask(
+            b.kafka,
+            'app',
+            'StreamsGroupHeartbeat',
+            1,
+            GroupId='app',
+            MemberId='a',
+            ProcessId='p',
+            RebalanceTimeoutMs=300000,
+            ActiveTasks=[],
+            StandbyTasks=[],
+            WarmupTasks=[],
+            UserEndpoint={'Host': 'a', 'Port': 1},
+            Topology={'Subtopologies': [topology]},
+        )
+
     with Daemon(f'{d}/data', *OPTIONS, '--group-streams-initial-rebalance-delay-ms=0') as b:
         has(join(), ErrorCode=0)
         says(b, 'app', 'A topic of the application is missing.')
         ctl(b.kafka, 'group', 'describe', 'app', words=['NotReady', 'a streams group', 'waits for topic t,'])
         ctl(b.kafka, 'topic', 'create', 't', '-p', '2')
         until(lambda: join()['ActiveTasks'])
-        group, = listed(b.kafka, 'group', 'describe', 'app')
+        (group,) = listed(b.kafka, 'group', 'describe', 'app')
         assert [(p['topic'], p['partition']) for p in group['partitions']] == [('t', 0), ('t', 1)], group
         is_listed(b, 'app', 'streams', 0)
 
 
 def test_a_streams_member_keeps_a_task(d):
     def heartbeat(name, **fields):
-        return has(consumer_groups.ask(b.kafka, 'app', 'StreamsGroupHeartbeat', 1, GroupId='app', MemberId=name, **fields), ErrorCode=0)
+        return has(
+            consumer_groups.ask(b.kafka, 'app', 'StreamsGroupHeartbeat', 1, GroupId='app', MemberId=name, **fields),
+            ErrorCode=0,
+        )
 
     def join(name):
-        return heartbeat(name, ProcessId=name, RebalanceTimeoutMs=300000, ActiveTasks=[], StandbyTasks=[], WarmupTasks=[],
-                         Topology={'Subtopologies': [{'SubtopologyId': '0', 'SourceTopics': ['narrow', 'wide']}]})
+        return heartbeat(
+            name,
+            ProcessId=name,
+            RebalanceTimeoutMs=300000,
+            ActiveTasks=[],
+            StandbyTasks=[],
+            WarmupTasks=[],
+            Topology={'Subtopologies': [{'SubtopologyId': '0', 'SourceTopics': ['narrow', 'wide']}]},
+        )
 
     def moves():
         return [(m['gives_up'], m['waits_for']) for m in listed(b.kafka, 'group', 'describe', 'app')[0]['assignments']]
+
     with Daemon(f'{d}/data', *OPTIONS, '--group-streams-initial-rebalance-delay-ms=0') as b:
-        for topic, count in ('narrow', '1'), ('wide', '2'): ctl(b.kafka, 'topic', 'create', topic, '-p', count)
+        for topic, count in ('narrow', '1'), ('wide', '2'):
+            ctl(b.kafka, 'topic', 'create', topic, '-p', count)
         epoch = until(lambda: (answer := join('a'))['ActiveTasks'] and answer['MemberEpoch'])
         until(lambda: join('b')['MemberEpoch'] > epoch)
         before = moves()
@@ -126,7 +170,8 @@ def test_consume_accepts_only_printed_records(d):
     with Daemon(f'{d}/data', *OPTIONS) as b:
         values, consume = [str(i) for i in range(1200)], ['consume', 't', '--share', '-g', 'q']
         ctl(b.kafka, 'topic', 'create', 't', '-p', '2')
-        for p in 0, 1: ctl(b.kafka, 'produce', 't', '-p', str(p), '-z', 'gzip', *values[p::2])
+        for p in 0, 1:
+            ctl(b.kafka, 'produce', 't', '-p', str(p), '-z', 'gzip', *values[p::2])
         ctl(b.kafka, *consume, '--from', 'start', code=2, words=['group reset q --share --topic t --to start'])
         ctl(b.kafka, 'group', 'reset', 'q', '--share', '--topic', 't', '--to', 'start', '-y')
         assert typed(b.kafka, f'chronik-ctl {" ".join(consume)} >/dev/full')[1] == 1
@@ -138,14 +183,23 @@ def test_consume_accepts_only_printed_records(d):
 
 def test_a_broken_output_uses_few_attempts(d):
     def consume(output, **more):
-        r = subprocess.run([CTL, 'consume', 'jobs', '--share', '-g', 'jobs'], stdout=output, stderr=subprocess.PIPE, text=True,
-                           env=environment(b.kafka), timeout=60, check=False, **more)
+        r = subprocess.run(
+            [CTL, 'consume', 'jobs', '--share', '-g', 'jobs'],
+            stdout=output,
+            stderr=subprocess.PIPE,
+            text=True,
+            env=environment(b.kafka),
+            timeout=60,
+            check=False,
+            **more,
+        )
         assert r.returncode == 1, r
         return r.stderr
 
     def fill_the_disk():
         signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
         resource.setrlimit(resource.RLIMIT_FSIZE, (0, 0))
+
     with Daemon(f'{d}/data', *OPTIONS) as b:
         q = queues.Queue(b.kafka)
         q.add(3)
@@ -160,6 +214,7 @@ def test_a_broken_output_uses_few_attempts(d):
 def test_questions_count_the_waiting_letters(d):
     def asks(words, *command, **env):
         until(lambda: ctl(b.kafka, 'group', *command, code=2, words=[words], **env) is not None)
+
     with Daemon(f'{d}/data', *OPTIONS) as b:
         q = queues.Queue(b.kafka, partitions=2, errors_deadletterqueue_topic_name='dlq.jobs')
         q.add(5)
@@ -180,7 +235,12 @@ def test_dead_letters_are_retried_once(d):
         ctl(b.kafka, 'group', 'retry', 'jobs', code=1, words=[option])
         ctl(b.kafka, 'topic', 'create', 'dlq.jobs', '-p', '1', '-c', 'errors.deadletterqueue.group.enable=true')
         ctl(b.kafka, 'config', 'set', '-g', 'jobs', f'{option}=dlq.jobs')
-        until(lambda: {'option': option, 'value': 'dlq.jobs', 'set_by': 'group'} in listed(b.kafka, 'config', 'get', '-g', 'jobs'))
+        until(
+            lambda: (
+                {'option': option, 'value': 'dlq.jobs', 'set_by': 'group'}
+                in listed(b.kafka, 'config', 'get', '-g', 'jobs')
+            )
+        )
         ctl(b.kafka, 'produce', 'jobs', '-k', 'key', '-H', 'h=v', 'bare', 'copied')
         member = queues.Member(q)
         member.take(2)
@@ -192,10 +252,18 @@ def test_dead_letters_are_retried_once(d):
         assert listed(b.kafka, 'group', 'retry', 'jobs', '-y') == [{'topic': 'jobs', 'partition': 0, 'letters': 2}]
         assert listed(b.kafka, 'group', 'retry', 'jobs', '-y') == []
         for group, topic in ('others', 'jobs'), ('jobs', 'elsewhere'):
-            ctl(b.kafka, 'produce', 'dlq.jobs', 'x', *(f'--header=__dlq.errors.{h}' for h in (f'group={group}', f'topic={topic}', 'partition=0')))
+            ctl(
+                b.kafka,
+                'produce',
+                'dlq.jobs',
+                'x',
+                *(f'--header=__dlq.errors.{h}' for h in (f'group={group}', f'topic={topic}', 'partition=0')),
+            )
         ctl(b.kafka, 'group', 'retry', 'jobs', '-y', code=1, words=['dlq.jobs/0/3 is skipped'])
         again = map(json.loads, ctl(b.kafka, 'consume', 'jobs', '--from', '2', '--json').splitlines())
-        assert [(r['key'], r['value'], r['headers']) for r in again] == [('key', value, [['h', 'v']]) for value in ('bare', 'copied')]
+        assert [(r['key'], r['value'], r['headers']) for r in again] == [
+            ('key', value, [['h', 'v']]) for value in ('bare', 'copied')
+        ]
 
 
 def test_a_user_needs_describe_on_group_and_topic(d):

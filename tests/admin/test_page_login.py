@@ -1,15 +1,17 @@
 """The console's login in Chromium: the form, the user's name, a second tab, the logout, HTTPS, and a page on another port.
 security/test_sessions.py has the cookie's guards. With --shots FOLDER it leaves pictures."""
-import pytest
+
 import contextlib
 import http.server
 import json
 import sys
 import threading
 
-from lib.browser import Browser, need_chromium  # noqa: E402
+import pytest
 from legible import CONTRAST, NAMELESS, SMALL, WIDE
+
 from lib import Daemon, security
+from lib.browser import Browser, need_chromium
 from lib.properties import Configured
 from lib.secured import USERS, ask, basic
 
@@ -28,7 +30,8 @@ def looks_right(page, name):
     for width, dark in (390, True), (1280, False):
         page.size(width)
         page.theme(dark)
-        if SHOTS: page.shot(f'{SHOTS}/{name}-{width}.png')
+        if SHOTS:
+            page.shot(f'{SHOTS}/{name}-{width}.png')
         problems = page.run(f'[...{CONTRAST}, ...{NAMELESS}, ...{SMALL if dark else []}]')
         assert not problems and not page.run(WIDE), (name, width, problems)
 
@@ -39,7 +42,12 @@ def cookies(page):
 
 def write_letter(b):
     assert ask(b, 'POST /admin/topics', ALICE, {'topic': 'letters'}).status == 201
-    assert ask(b, 'POST /admin/topics/letters/records', ALICE, {'records': [{'value': 'dear reader'}], 'partition': 0}).status == 200
+    assert (
+        ask(
+            b, 'POST /admin/topics/letters/records', ALICE, {'records': [{'value': 'dear reader'}], 'partition': 0}
+        ).status
+        == 200
+    )
 
 
 def test_a_login_holds_for_a_link_until_the_logout(d):
@@ -58,7 +66,12 @@ def test_a_login_holds_for_a_link_until_the_logout(d):
         page.key('Enter')
         sees(page, 'dear reader', 'zoë', 'Log out')
         looks_right(page, 'logged-in')
-        assert page.run('document.cookie + JSON.stringify([localStorage, sessionStorage]) + document.querySelector("#login").innerHTML') == '[{},{}]'
+        assert (
+            page.run(
+                'document.cookie + JSON.stringify([localStorage, sessionStorage]) + document.querySelector("#login").innerHTML'
+            )
+            == '[{},{}]'
+        )
         sees(waiting, 'dear reader', 'zoë')
         pasted = BROWSER.page(context=page.context)
         pasted.open(link)
@@ -89,7 +102,10 @@ class OtherPage(http.server.BaseHTTPRequestHandler):
 
 def test_https_and_a_page_on_another_port(d):
     options, _ = security.certificate(d)
-    with Daemon(f'{d}/data', *USERS, *options) as b, http.server.ThreadingHTTPServer(('127.0.0.1', 0), OtherPage) as other:
+    with (
+        Daemon(f'{d}/data', *USERS, *options) as b,
+        http.server.ThreadingHTTPServer(('127.0.0.1', 0), OtherPage) as other,
+    ):
         write_letter(b)
         threading.Thread(target=other.serve_forever, args=(0.1,), daemon=True).start()
         for scheme in 'https', 'http':
@@ -98,7 +114,9 @@ def test_https_and_a_page_on_another_port(d):
             page.open(home)
             page.log_in('alice', 'secret')
             sees(page, 'dear reader', 'alice')
-            assert [(c['secure'], c['httpOnly'], c['sameSite']) for c in cookies(page)] == [(scheme == 'https', True, 'Strict')]
+            assert [(c['secure'], c['httpOnly'], c['sameSite']) for c in cookies(page)] == [
+                (scheme == 'https', True, 'Strict')
+            ]
             page.open(f'http://127.0.0.1:{other.server_port}/')
             page.until(f'location.port === "{other.server_port}"')
             for path in 'admin/topics', '_page/logout':

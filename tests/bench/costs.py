@@ -1,4 +1,5 @@
 """What brokers spend in each phase of a client's run: CPU by thread, bytes written and read, syncs and system calls."""
+
 import collections
 import contextlib
 import glob
@@ -21,7 +22,7 @@ def text_of(path):
 
 def status(pid: int, field: str) -> int:
     """A number of /proc/PID/status. Sizes are in KiB."""
-    return int(re.search(rf'^{field}:\s*(\d+)', text_of(f'/proc/{pid}/status'), re.M)[1])
+    return int(re.search(rf'^{field}:\s*(\d+)', text_of(f'/proc/{pid}/status'), re.MULTILINE)[1])
 
 
 def cpu_ms(pid: int) -> float:
@@ -40,7 +41,11 @@ class Meter:
         self.pids, self.https, self.tracer = pids, https, None
         if traced:
             self.summary = tempfile.NamedTemporaryFile('r')
-            self.tracer = subprocess.Popen(['strace', '-fc', '-o', self.summary.name, *(f'-p{pid}' for pid in pids)], stderr=subprocess.PIPE, text=True)
+            self.tracer = subprocess.Popen(
+                ['strace', '-fc', '-o', self.summary.name, *(f'-p{pid}' for pid in pids)],
+                stderr=subprocess.PIPE,
+                text=True,
+            )
             for _ in pids:
                 if 'attached' not in (line := self.tracer.stderr.readline()):
                     self.tracer.terminate()
@@ -55,10 +60,12 @@ class Meter:
                 with contextlib.suppress(OSError):  # it has ended
                     name, fields = text_of(f'{task}/stat').split('(', 1)[1].rsplit(')', 1)
                     found['cpu', name] += sum(map(int, fields.split()[11:13])) / os.sysconf('SC_CLK_TCK')
-                    found['written', name] += int(re.search(r'^write_bytes: (\d+)', text_of(f'{task}/io'), re.M)[1])
+                    found['written', name] += int(
+                        re.search(r'^write_bytes: (\d+)', text_of(f'{task}/io'), re.MULTILINE)[1]
+                    )
         for address in self.https:
             with urllib.request.urlopen(f'http://{address}/metrics', timeout=30) as answer:
-                found['syncs'] += int(re.search(rb'^chronik_wal_syncs_total (\d+)', answer.read(), re.M)[1])
+                found['syncs'] += int(re.search(rb'^chronik_wal_syncs_total (\d+)', answer.read(), re.MULTILINE)[1])
         return found
 
     def end(self):
@@ -67,14 +74,20 @@ class Meter:
             self.tracer.send_signal(signal.SIGINT)
             self.tracer.communicate()
             with self.summary:
-                calls = {row[-1]: int(row[3]) for row in map(str.split, self.summary) if len(row) > 4 and row[3].isdigit()}
+                calls = {
+                    row[-1]: int(row[3]) for row in map(str.split, self.summary) if len(row) > 4 and row[3].isdigit()
+                }
             self.spent['calls'] = calls.pop('total', 0)
             self.spent.update({('call', name): n for name, n in calls.items()})
             self.spent['syncs'] = sum(calls.get(name, 0) for name in ('fsync', 'fdatasync', 'msync'))
         return self
 
     def by_thread(self, what, unit):
-        rows = [f'{key[1].removeprefix("chronik-")} {n / unit:.2f}' for key, n in self.spent.most_common() if key[0] == what and n >= unit / 200]
+        rows = [
+            f'{key[1].removeprefix("chronik-")} {n / unit:.2f}'
+            for key, n in self.spent.most_common()
+            if key[0] == what and n >= unit / 200
+        ]
         return ', '.join(rows[:THREADS_SHOWN]) or 'none'
 
     def text(self, payload):
@@ -82,15 +95,23 @@ class Meter:
         s = self.spent
         calls = f'{s["calls"]} system calls' if self.tracer else f'{s["syscr"] + s["syscw"]} calls of read and write'
         syncs = f'{s["syncs"]} syncs; ' if self.tracer or self.https else ''
-        return (f'for one byte, {s["write_bytes"] / payload:.2f} written ({self.by_thread("written", payload)}) and {s["read_bytes"] / payload:.2f} read; '
-                f'{syncs}{calls}; CPU s: {self.by_thread("cpu", 1)}')
+        return (
+            f'for one byte, {s["write_bytes"] / payload:.2f} written ({self.by_thread("written", payload)}) and {s["read_bytes"] / payload:.2f} read; '
+            f'{syncs}{calls}; CPU s: {self.by_thread("cpu", 1)}'
+        )
 
 
 def run(argv, new_meter):
     """Runs a client of clock.h. Returns its exit code, its output, and phase → Meter."""
     phases, meter, output = {}, None, ''
-    with subprocess.Popen(list(map(str, argv)), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          env={**os.environ, 'BENCH_PHASES': '1'}) as client:
+    with subprocess.Popen(
+        list(map(str, argv)),
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        env={**os.environ, 'BENCH_PHASES': '1'},
+    ) as client:
         watchdog = threading.Timer(PATIENCE_S, client.kill)
         watchdog.start()
         try:

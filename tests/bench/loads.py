@@ -1,4 +1,5 @@
 """Compiles this folder's clients when they are first needed, and runs them. A client that cannot read its records back raises Failed."""
+
 import contextlib
 import functools
 import glob
@@ -11,15 +12,27 @@ import tempfile
 from collections.abc import Iterator, Sequence
 
 import costs
-from lib import ROOT, Failed
 from sides import Build, Nodes
+
+from lib import ROOT, Failed
 
 Figures = dict[str, float]
 CRC = glob.glob(f'{ROOT}/lib/base/crc32c*.c')
-LINKED = {'load': ['-lrdkafka', '-lpthread'], 'small': CRC, 'crowd': CRC, 'firstack': CRC, 'rawdisk': [], 'sqlite_jobs': ['-lsqlite3']}
+LINKED = {
+    'load': ['-lrdkafka', '-lpthread'],
+    'small': CRC,
+    'crowd': CRC,
+    'firstack': CRC,
+    'rawdisk': [],
+    'sqlite_jobs': ['-lsqlite3'],
+}
 LIGHT_RECORDS_S = 1000
-JOB_FIGURES = {'single_records_s': 'records/s, one at a time', 'batched_records_s': 'records/s, in batches of 100',
-               'single_jobs_s': 'jobs/s, one at a time', 'batched_jobs_s': 'jobs/s, 100 at a time'}
+JOB_FIGURES = {
+    'single_records_s': 'records/s, one at a time',
+    'batched_records_s': 'records/s, in batches of 100',
+    'single_jobs_s': 'jobs/s, one at a time',
+    'batched_jobs_s': 'jobs/s, 100 at a time',
+}
 
 
 @contextlib.contextmanager
@@ -34,10 +47,31 @@ def scratch(parent: str) -> Iterator[None]:
 def compiled(name: str, build: Build | None = None) -> str:
     """With a build, the program is linked with its library."""
     program = f'{tempfile.mkdtemp()}/{name}'
-    linked = LINKED[name] if build is None else [f'{build.folder}/libchronik.a', '-lpthread',
-                                                 *re.findall(r'^LIBS_NEEDED *:=(.*)', costs.text_of(f'{build.folder}/../config.mk'), re.M)[0].split()]
-    subprocess.run([os.environ.get('CC', 'cc'), '-std=c11', '-D_GNU_SOURCE', '-O2', *(f'-I{ROOT}/{folder}' for folder in ('lib', 'include', 'tests')),
-                    '-o', program, f'{ROOT}/tests/bench/{name}.c', *linked], check=True)
+    linked = (
+        LINKED[name]
+        if build is None
+        else [
+            f'{build.folder}/libchronik.a',
+            '-lpthread',
+            *re.findall(r'^LIBS_NEEDED *:=(.*)', costs.text_of(f'{build.folder}/../config.mk'), re.MULTILINE)[
+                0
+            ].split(),
+        ]
+    )
+    subprocess.run(
+        [
+            os.environ.get('CC', 'cc'),
+            '-std=c11',
+            '-D_GNU_SOURCE',
+            '-O2',
+            *(f'-I{ROOT}/{folder}' for folder in ('lib', 'include', 'tests')),
+            '-o',
+            program,
+            f'{ROOT}/tests/bench/{name}.c',
+            *linked,
+        ],
+        check=True,
+    )
     return program
 
 
@@ -52,13 +86,23 @@ def verified(output: str) -> Figures:
 
 
 def run(argv: Sequence[object]) -> Figures:
-    return verified(subprocess.run(list(map(str, argv)), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True).stdout)
+    return verified(
+        subprocess.run(
+            list(map(str, argv)), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
+        ).stdout
+    )
 
 
 @contextlib.contextmanager
 def stepped(*argv: object) -> Iterator['subprocess.Popen[str]']:
     """A client of clock.h that waits at its first phase. `step` lets it go on."""
-    with subprocess.Popen(list(map(str, argv)), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env={**os.environ, 'BENCH_PHASES': '1'}) as client:
+    with subprocess.Popen(
+        list(map(str, argv)),
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
+        env={**os.environ, 'BENCH_PHASES': '1'},
+    ) as client:
         try:
             output_of_phase(client)
             yield client
@@ -80,15 +124,50 @@ def step(client: 'subprocess.Popen[str]') -> Figures:
 
 def load(nodes: Nodes, mode: str, partitions: int, *more: object) -> list[object]:
     """The command line of load.c, for a new topic."""
-    return [compiled('load'), mode, '--broker', nodes.address, '--topic', nodes.new_topic(partitions), '--no-create', '--partitions', partitions,
-            '--pid', ','.join(map(str, nodes.pids)), *more]
+    return [
+        compiled('load'),
+        mode,
+        '--broker',
+        nodes.address,
+        '--topic',
+        nodes.new_topic(partitions),
+        '--no-create',
+        '--partitions',
+        partitions,
+        '--pid',
+        ','.join(map(str, nodes.pids)),
+        *more,
+    ]
 
 
 def light(nodes: Nodes, seconds: int, mode: str = 'latency', warm_up_s: int = 0) -> list[object]:
     """Records of 256 bytes, each sent when it is due, into one partition for each node."""
-    return load(nodes, mode, len(nodes.founders), '--rate', LIGHT_RECORDS_S, '--seconds', seconds, '--warmup', warm_up_s, '--linger', 0)
+    return load(
+        nodes,
+        mode,
+        len(nodes.founders),
+        '--rate',
+        LIGHT_RECORDS_S,
+        '--seconds',
+        seconds,
+        '--warmup',
+        warm_up_s,
+        '--linger',
+        0,
+    )
 
 
 def full(nodes: Nodes, mb: int, *more: object, mode: str = 'cycle') -> list[object]:
     """Records of 1 KiB into 12 partitions, as fast as possible. In a cluster, retries would change their order without idempotence."""
-    return load(nodes, mode, 12, '--size', 1024, '--mb', mb, '--set', f'enable.idempotence={str(len(nodes.founders) > 1).lower()}', *more)
+    return load(
+        nodes,
+        mode,
+        12,
+        '--size',
+        1024,
+        '--mb',
+        mb,
+        '--set',
+        f'enable.idempotence={str(len(nodes.founders) > 1).lower()}',
+        *more,
+    )

@@ -1,4 +1,5 @@
 """The records and queries of tests/bench/search, and Chronik's side of it."""
+
 import contextlib
 import json
 import socket
@@ -6,8 +7,7 @@ import subprocess
 import time
 from typing import Any, NamedTuple
 
-from lib import logs
-from lib import BUILD, Daemon, raw, until
+from lib import BUILD, Daemon, logs, raw, until
 from lib.web import metric
 
 GENERATOR = f'{BUILD}/bench/bench_logs'
@@ -28,9 +28,13 @@ class Query(NamedTuple):
             'phrase': {'query': {'match_phrase': {field: words}}, **count},
             'best': {'query': match, 'sort': '_score'},
             'range': {'query': {'range': {field: {'gte': words}}}, **count},
-            'histogram': {'size': 0, 'aggs': {'a': {'date_histogram': {'field': field, 'fixed_interval': f'{words}ms'}}}},
+            'histogram': {
+                'size': 0,
+                'aggs': {'a': {'date_histogram': {'field': field, 'fixed_interval': f'{words}ms'}}},
+            },
             'mean': {'size': 0, 'aggs': {'a': {'terms': {'field': field}, 'aggs': {'m': {'avg': {'field': words}}}}}},
-            'top': {'sort': {field: 'desc'}}}
+            'top': {'sort': {field: 'desc'}},
+        }
         return {'_source': False, 'timeout': '60s', **bodies[self.kind]}
 
     def checksum(self, answer: Any) -> int:
@@ -52,18 +56,20 @@ def id_query(number: int) -> Query:
 
 def queries(count: int) -> dict[str, Query]:
     common, second, middle = (logs.WORDS[n] for n in (9, 10, 299))
-    return {'an id': id_query(count // 3),
-            'count of a word': Query('count', '*', common),
-            'count of field:word': Query('count', 'message', common),
-            'count of two words': Query('both', 'message', f'{middle} {common}'),
-            'count of a phrase': Query('phrase', 'message', f'{common} {second}'),
-            'an address that is nowhere': Query('phrase', 'host', '10 0 9 3'),
-            'newest ten': Query('newest', 'message', common),
-            'best ten': Query('best', 'message', common),
-            'count in a range': Query('range', 'duration_ms', '900'),
-            'histogram over time': Query('histogram', 'timestamp', str(count // 100)),
-            'mean for each level': Query('mean', 'level', 'duration_ms'),
-            'top ten by a number': Query('top', 'user', '-')}
+    return {
+        'an id': id_query(count // 3),
+        'count of a word': Query('count', '*', common),
+        'count of field:word': Query('count', 'message', common),
+        'count of two words': Query('both', 'message', f'{middle} {common}'),
+        'count of a phrase': Query('phrase', 'message', f'{common} {second}'),
+        'an address that is nowhere': Query('phrase', 'host', '10 0 9 3'),
+        'newest ten': Query('newest', 'message', common),
+        'best ten': Query('best', 'message', common),
+        'count in a range': Query('range', 'duration_ms', '900'),
+        'histogram over time': Query('histogram', 'timestamp', str(count // 100)),
+        'mean for each level': Query('mean', 'level', 'duration_ms'),
+        'top ten by a number': Query('top', 'user', '-'),
+    }
 
 
 def cpu_seconds(broker: Daemon) -> float:
@@ -95,11 +101,18 @@ def load(broker: Daemon, count: int, partitions: int, blanks: int = 0, generator
 
 def wait_for_index(broker: Daemon) -> None:
     """Until all is indexed, and the broker is idle."""
+
     def busy() -> bool:
         before = cpu_seconds(broker)
         time.sleep(3)
         return cpu_seconds(broker) - before > 0.05
 
-    while busy() or metric(broker, 'chronik_search_unindexed_records') or busy() or \
-            'unindexed_records' in logs.search(broker.addresses['http'], 'logs', {'size': 1})['_chronik']:
-        assert metric(broker, 'chronik_search_index_bytes') <= metric(broker, 'chronik_search_index_budget_bytes') * 0.89, 'the disk is too small'
+    while (
+        busy()
+        or metric(broker, 'chronik_search_unindexed_records')
+        or busy()
+        or 'unindexed_records' in logs.search(broker.addresses['http'], 'logs', {'size': 1})['_chronik']
+    ):
+        assert (
+            metric(broker, 'chronik_search_index_bytes') <= metric(broker, 'chronik_search_index_budget_bytes') * 0.89
+        ), 'the disk is too small'

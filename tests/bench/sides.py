@@ -1,4 +1,5 @@
 """The sides that benchmarks compare: nodes of any build of Chronik, and NATS JetStream."""
+
 import contextlib
 import dataclasses
 import json
@@ -11,6 +12,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import costs
+
 from lib import BUILD, NODES, ROOT, Cluster, bare, leaders, reserve, until
 
 NATS_VERSION = '2.15.0'
@@ -20,18 +22,32 @@ RELEASE = 'd4f61e93f43af93552e71bda00514f932b06f90c'
 @dataclasses.dataclass(frozen=True)
 class Build:
     """A folder with bin/chronikd and libchronik.a, and the options that all its nodes get."""
+
     folder: str = BUILD
     options: tuple[str, ...] = ()
 
     def alone(self, data: str) -> list[str]:
         """A node's command line, without Kafka's port."""
-        return [f'{self.folder}/bin/chronikd', 'start', '--data-dir', data, '--bind', '127.0.0.1', '--http-port', '0', *self.options]
+        return [
+            f'{self.folder}/bin/chronikd',
+            'start',
+            '--data-dir',
+            data,
+            '--bind',
+            '127.0.0.1',
+            '--http-port',
+            '0',
+            *self.options,
+        ]
 
 
 def released(folder: str | None) -> Build:
     """The release before, with a fixed cache. Without a folder it is built from the history, once."""
     make = f'mkdir "$0" && git -C "$1" archive {RELEASE} | tar -x -C "$0" && make -s -C "$0" -j{os.cpu_count()} VARIANT=release WERROR= programs'
-    folder = folder or bare.installed(f'release-build-{RELEASE[:8]}', lambda to: ('sh', '-c', make, to, ROOT)) + '/build/release'
+    folder = (
+        folder
+        or bare.installed(f'release-build-{RELEASE[:8]}', lambda to: ('sh', '-c', make, to, ROOT)) + '/build/release'
+    )
     return Build(os.path.abspath(folder), ('--wal-cache-bytes', '64MiB'))
 
 
@@ -57,7 +73,10 @@ class Nodes(Cluster):
 
         def settled(node: int) -> bool:
             found = leaders.partitions(self, node, topic).values()
-            return len(found) == partitions and all(leader == replicas[0] and len(in_sync) == len(replicas) for leader, replicas, in_sync in found)
+            return len(found) == partitions and all(
+                leader == replicas[0] and len(in_sync) == len(replicas) for leader, replicas, in_sync in found
+            )
+
         leaders.create(self, topic, partitions, len(self.founders))
         until(lambda: all(map(settled, self.founders)), f'{topic} has no leaders')
         return topic
@@ -68,7 +87,10 @@ class Nodes(Cluster):
 
 @contextlib.contextmanager
 def started(build: Build, count: int, *options: str, under: str | None = None) -> Iterator[Nodes]:
-    with tempfile.TemporaryDirectory(dir=under) as folder, contextlib.closing(Nodes(folder, build, count, options)) as nodes:
+    with (
+        tempfile.TemporaryDirectory(dir=under) as folder,
+        contextlib.closing(Nodes(folder, build, count, options)) as nodes,
+    ):
         nodes.start_all()
         yield nodes
         nodes.look()
@@ -76,9 +98,13 @@ def started(build: Build, count: int, *options: str, under: str | None = None) -
 
 def nats_command(folder: str, port: int = -1, syncs: bool = True) -> list[str]:
     """With `syncs`, the server syncs each write. It is built with Go, once. With port -1 the kernel picks one."""
-    installed = bare.installed(f'nats-server-{NATS_VERSION}',
-                               lambda to: ('env', f'GOBIN={to}', 'go', 'install', f'github.com/nats-io/nats-server/v2@v{NATS_VERSION}'))
-    pathlib.Path(folder, 'nats.conf').write_text(f'listen: "127.0.0.1:{port}"\njetstream {{ store_dir: "{folder}/nats"{", sync_interval: always" * syncs} }}\n')
+    installed = bare.installed(
+        f'nats-server-{NATS_VERSION}',
+        lambda to: ('env', f'GOBIN={to}', 'go', 'install', f'github.com/nats-io/nats-server/v2@v{NATS_VERSION}'),
+    )
+    pathlib.Path(folder, 'nats.conf').write_text(
+        f'listen: "127.0.0.1:{port}"\njetstream {{ store_dir: "{folder}/nats"{", sync_interval: always" * syncs} }}\n'
+    )
     return [f'{installed}/nats-server', '-c', f'{folder}/nats.conf']
 
 
@@ -98,7 +124,9 @@ def nats(folder: str, syncs: bool = True) -> Iterator[tuple[int, int]]:
 def ask_nats(port: int, subject: str, body: dict) -> dict:
     text = json.dumps(body)
     with socket.create_connection(('127.0.0.1', port), 30) as s, s.makefile('rb') as lines:
-        s.sendall(f'CONNECT {{"verbose":false}}\r\nSUB answer 1\r\nPUB $JS.API.{subject} answer {len(text)}\r\n{text}\r\n'.encode())
+        s.sendall(
+            f'CONNECT {{"verbose":false}}\r\nSUB answer 1\r\nPUB $JS.API.{subject} answer {len(text)}\r\n{text}\r\n'.encode()
+        )
         answer = json.loads(next(line for line in lines if line.startswith(b'{')))
     assert 'error' not in answer, answer
     return answer

@@ -1,4 +1,5 @@
 """One turn of each measurement by the clock. `light` alternates between the sides."""
+
 import base64
 import contextlib
 import mmap
@@ -15,9 +16,10 @@ from collections.abc import Iterator
 
 import costs
 import loads
-from lib import NODES, raw, until
 from loads import Figures
 from sides import Build, Nodes, ask_nats, nats_command, started
+
+from lib import NODES, raw, until
 
 WARM_BYTES = 1 << 30
 SLOW_SYNC_S, CALM_S, CALM_WAIT_MAX_S = 0.02, 10, 60
@@ -26,12 +28,15 @@ WARM_UP_RECORDS_S = 100000  # A reader at the tail keeps up with this rate.
 
 # ---- a light load ----
 
+
 @contextlib.contextmanager
 def awake() -> Iterator[None]:
     """Keeps the processors from halting, with loops that yield to any other thread. A halted virtual processor can take milliseconds to wake."""
     with contextlib.ExitStack() as stack:
         for processor in os.sched_getaffinity(0):
-            loop = stack.enter_context(subprocess.Popen([sys.executable, '-c', f'import os\nwhile os.getppid() == {os.getpid()}: pass']))
+            loop = stack.enter_context(
+                subprocess.Popen([sys.executable, '-c', f'import os\nwhile os.getppid() == {os.getpid()}: pass'])
+            )
             stack.callback(loop.kill)
             os.sched_setaffinity(loop.pid, {processor})
             os.sched_setscheduler(loop.pid, os.SCHED_IDLE, os.sched_param(0))
@@ -48,8 +53,26 @@ def latency(build: Build, seconds: int) -> Figures:
 def latency_floor(seconds: int) -> Figures:
     """One program for each node, which only writes and syncs the records that are due."""
     with tempfile.TemporaryDirectory() as d:
-        writers = [subprocess.Popen([loads.compiled('rawdisk'), '--file', f'{d}/{n}', '--kb', '4', '--file-mb', '16', '--seconds', str(seconds),
-                                     '--rate', str(loads.LIGHT_RECORDS_S)], stdout=subprocess.PIPE, text=True) for n in NODES]
+        writers = [
+            subprocess.Popen(
+                [
+                    loads.compiled('rawdisk'),
+                    '--file',
+                    f'{d}/{n}',
+                    '--kb',
+                    '4',
+                    '--file-mb',
+                    '16',
+                    '--seconds',
+                    str(seconds),
+                    '--rate',
+                    str(loads.LIGHT_RECORDS_S),
+                ],
+                stdout=subprocess.PIPE,
+                text=True,
+            )
+            for n in NODES
+        ]
         found = [loads.figures(writer.communicate()[0]) for writer in writers]
     return {f'{p} ms': statistics.median(f[f'{p}_us'] for f in found) / 1000 for p in ('p50', 'p99')}
 
@@ -65,7 +88,9 @@ def first_acknowledgement(build: Build | None) -> Figures:
     with tempfile.TemporaryDirectory() as d, open(f'{d}/log', 'w') as log:
         argv = ['t', *build.alone(f'{d}/data'), '--kafka-port', '0'] if build else ['--nats', 't', *nats_command(d)]
         os.sync()
-        done = subprocess.run([loads.compiled('firstack'), *argv], stdout=subprocess.PIPE, stderr=log, text=True, timeout=60)
+        done = subprocess.run(
+            [loads.compiled('firstack'), *argv], stdout=subprocess.PIPE, stderr=log, text=True, timeout=60, check=False
+        )
         assert done.returncode == 0, costs.text_of(log.name)
         found = dict(re.findall(r'(\w+)=(\S+)', done.stdout))
         server = os.pidfd_open(int(found['pid']))
@@ -84,6 +109,7 @@ def first_acknowledgement(build: Build | None) -> Figures:
 
 
 # ---- full load ----
+
 
 def level_ground() -> None:
     """Writes the page cache out, and touches a gigabyte. README.md says why."""
@@ -107,10 +133,12 @@ def await_calm_disk() -> None:
 
 def settle(pids: list[int]) -> None:
     """Waits until the servers take under a tenth of a core, so that a turn does not pay for the one before."""
+
     def rests() -> bool:
         before = sum(map(costs.cpu_ms, pids))
         time.sleep(0.3)
         return sum(map(costs.cpu_ms, pids)) - before < 30
+
     until(rests, 'the servers do not come to rest')
 
 
@@ -130,8 +158,13 @@ def cycle(nodes: Nodes, mb: int, producing: str = 'produce') -> Figures:
     level_ground()
     _, output, phases = costs.run(argv, lambda: Memory(nodes.pids))
     found = loads.verified(output)
-    return {f'{producing}, MB/s': found['produce_mb_s'], f'{producing}, CPU s/GB': found['produce_cpu_s_gb'], f'{producing}, memory MB': phases['produce'].mb,
-            'read from the start, MB/s': found['consume_mb_s'], 'read from the start, CPU s/GB': found['consume_cpu_s_gb']}
+    return {
+        f'{producing}, MB/s': found['produce_mb_s'],
+        f'{producing}, CPU s/GB': found['produce_cpu_s_gb'],
+        f'{producing}, memory MB': phases['produce'].mb,
+        'read from the start, MB/s': found['consume_mb_s'],
+        'read from the start, CPU s/GB': found['consume_cpu_s_gb'],
+    }
 
 
 def behind(build: Build, mb: int) -> Figures:
@@ -156,6 +189,18 @@ class Bursts:
 
 def single_requests(nodes: Nodes, seconds: int) -> Figures:
     """128 producers on one node, each with one record under way."""
-    found = loads.run([loads.compiled('small'), '--broker', nodes.address, '--topic', nodes.new_topic(12), '--no-create', '--seconds', seconds,
-                       '--pid', nodes.pids[0]])
+    found = loads.run(
+        [
+            loads.compiled('small'),
+            '--broker',
+            nodes.address,
+            '--topic',
+            nodes.new_topic(12),
+            '--no-create',
+            '--seconds',
+            seconds,
+            '--pid',
+            nodes.pids[0],
+        ]
+    )
     return {'requests/s': found['requests_s'], 'CPU µs each': found['cpu_us'], 'p99 ms': found['p99_us'] / 1000}

@@ -1,4 +1,5 @@
 """The library, compiled with ASan."""
+
 import fcntl
 import os
 
@@ -12,5 +13,14 @@ def asan_library(name):
         return library
     with open(f'{ROOT}/build/asan.lock', 'w') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        run('make', '-s', '-j2', 'WERROR=', 'VARIANT=asan', 'build/asan/libchronik.so', 'build/asan/libchronik.a', cwd=ROOT)
+        run(
+            'make',
+            '-s',
+            '-j2',
+            'WERROR=',
+            'VARIANT=asan',
+            'build/asan/libchronik.so',
+            'build/asan/libchronik.a',
+            cwd=ROOT,
+        )
     return f'{ROOT}/build/asan/{name}'

@@ -2,6 +2,7 @@
 
 `PROGRAM DIRECTORY COUNT` prints `read OFFSET …` for each job that is new to its group, and commits it. Then it appends jobs, and
 prints `produced OFFSET` for each."""
+
 import subprocess
 
 RUNS = 6
@@ -12,7 +13,9 @@ def check_kills(program, data, env):
     """Each job that was called produced is read by the next run, once, and in order."""
     read = produced = -1
     for _ in range(RUNS):
-        with subprocess.Popen([program, data, '1000000'], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=env) as p:
+        with subprocess.Popen(
+            [program, data, '1000000'], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=env
+        ) as p:
             try:
                 read, produced = follow(p, read, produced)
             finally:

@@ -2,7 +2,7 @@
 
 Everything runs in a copy, because Go's cache would otherwise keep the paths of an earlier run's library.
 CNK_PREFIX names an installed library, and CNK_ASAN_LIBRARY a built one with ASan. Without them, the script runs make."""
-import pytest
+
 import os
 import re
 import shutil
@@ -10,8 +10,10 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+import pytest
 from asan import asan_library
 from kills import check_kills
+
 from lib import CACHE, ROOT, SEED, clean_env
 
 STATICCHECK, RELEASE = 'v0.7.0', 'd4f61e93'
@@ -19,11 +21,24 @@ MODULE = Path(ROOT, 'bindings/go/go.mod').read_text().split()[1]
 REPOSITORY = MODULE.removesuffix('/bindings/go')
 LINKS = 'internal/copy-this-folder-with-cp-RL'
 PROGRAMS = os.pathsep.join([os.environ['PATH'], '/usr/local/go/bin'])
-ONLINE = {k: v for k, v in clean_env(PATH=PROGRAMS, GOFLAGS='-buildvcs=false -modcacherw', GOWORK='off').items() if not k.startswith(('MAKE', 'GIT_'))}
+ONLINE = {
+    k: v
+    for k, v in clean_env(PATH=PROGRAMS, GOFLAGS='-buildvcs=false -modcacherw', GOWORK='off').items()
+    if not k.startswith(('MAKE', 'GIT_'))
+}
 
 
 def attempt(*argv, cwd, **more):
-    r = subprocess.run(argv, cwd=cwd, env={**ENV, **more}, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    r = subprocess.run(
+        argv,
+        cwd=cwd,
+        env={**ENV, **more},
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        check=False,
+    )
     return r.returncode, r.stdout
 
 
@@ -38,14 +53,24 @@ def make_clone(clone):
     naming = attempt('git', 'grep', '-lF', '--untracked', REPOSITORY, cwd=ROOT)
     for folder in 'bindings/go', 'examples/go':
         shutil.copytree(f'{ROOT}/{folder}', f'{clone}/{folder}', symlinks=True)
-    for name in 'LICENSE', 'include/chronik/node.h', 'include/chronik/error.h', *(naming[1].split() if naming[0] == 0 else []):
+    for name in (
+        'LICENSE',
+        'include/chronik/node.h',
+        'include/chronik/error.h',
+        *(naming[1].split() if naming[0] == 0 else []),
+    ):
         os.makedirs(os.path.dirname(f'{clone}/{name}'), exist_ok=True)
         shutil.copy(f'{ROOT}/{name}', f'{clone}/{name}')
-    run('sh', '-ec', 'git init -q; git add .; git -c user.name=test -c user.email=test@test.invalid commit -qm all', cwd=clone)
+    run(
+        'sh',
+        '-ec',
+        'git init -q; git add .; git -c user.name=test -c user.email=test@test.invalid commit -qm all',
+        cwd=clone,
+    )
 
 
 def readme(language):
-    return re.findall(rf'```{language}\n(.*?)```', Path(SOURCE, 'README.md').read_text(), re.S)
+    return re.findall(rf'```{language}\n(.*?)```', Path(SOURCE, 'README.md').read_text(), re.DOTALL)
 
 
 def install(d, commands):
@@ -69,7 +94,9 @@ def released(name):
 
 
 def write_released_program(d):
-    Path(d, 'go.mod').write_text(f'module app\n\ngo 1.20\n\nrequire chronik v0.0.0\n\nreplace chronik => {CLONE}/examples/go\n')
+    Path(d, 'go.mod').write_text(
+        f'module app\n\ngo 1.20\n\nrequire chronik v0.0.0\n\nreplace chronik => {CLONE}/examples/go\n'
+    )
     Path(d, 'main.go').write_text(released('jobs/main.go'))
 
 
@@ -89,19 +116,36 @@ def test_vet(_):
 def test_staticcheck(_):
     folder = f'{CACHE}/staticcheck-{STATICCHECK}-{run("go", "env", "GOVERSION", cwd=SOURCE).split()[0]}'
     if not os.path.exists(f'{folder}/staticcheck'):
-        subprocess.run(['go', 'install', f'honnef.co/go/tools/cmd/staticcheck@{STATICCHECK}'], env={**ONLINE, 'GOBIN': folder}, check=True)
+        subprocess.run(
+            ['go', 'install', f'honnef.co/go/tools/cmd/staticcheck@{STATICCHECK}'],
+            env={**ONLINE, 'GOBIN': folder},
+            check=True,
+        )
     run(f'{folder}/staticcheck', './...', cwd=SOURCE)
 
 
 def test_units_for_races_and_pointers(_):
-    output = run('go', 'test', '-v', '-vet=off', '-race', '-timeout=5m', '.', f'-seed={SEED}', cwd=SOURCE, GOEXPERIMENT='cgocheck2')
+    output = run(
+        'go',
+        'test',
+        '-v',
+        '-vet=off',
+        '-race',
+        '-timeout=5m',
+        '.',
+        f'-seed={SEED}',
+        cwd=SOURCE,
+        GOEXPERIMENT='cgocheck2',
+    )
     assert '--- SKIP' not in output and '--- PASS: TestStress' in output, output
 
 
 def test_units_under_asan(d):
     library = asan_library('libchronik.so')
     folder = os.path.dirname(os.path.abspath(library))
-    Path(d, 'chronik.pc').write_text(f'Name: chronik\nDescription: ASan\nVersion: 0\nLibs: -L{folder} -lchronik -Wl,-rpath,{folder}\nCflags: -I{ROOT}/include\n')
+    Path(d, 'chronik.pc').write_text(
+        f'Name: chronik\nDescription: ASan\nVersion: 0\nLibs: -L{folder} -lchronik -Wl,-rpath,{folder}\nCflags: -I{ROOT}/include\n'
+    )
     run('go', 'test', '-vet=off', '-asan', '-timeout=5m', '.', f'-seed={SEED + 3}', cwd=SOURCE, PKG_CONFIG_PATH=d)
 
 
@@ -119,7 +163,10 @@ def test_another_module_path(d):
     run('bindings/go/set-module-path', 'code.test/Owner/name/bindings/go', cwd=clone)
     assert attempt('git', 'grep', '-F', REPOSITORY.removesuffix('.git'), cwd=clone) == (1, '')
     assert 'https://code.test/Owner/name\n' in Path(clone, 'bindings/go/README.md').read_text()
-    assert 'code.test/Owner/name/bindings/go/chroniktest' in run('go', 'list', '-deps', '-test', './...', cwd=f'{clone}/bindings/go').split()
+    assert (
+        'code.test/Owner/name/bindings/go/chroniktest'
+        in run('go', 'list', '-deps', '-test', './...', cwd=f'{clone}/bindings/go').split()
+    )
     run('bindings/go/set-module-path', MODULE, cwd=clone)
     run('git', 'diff', '--exit-code', cwd=clone)
 

@@ -1,9 +1,15 @@
 """The Python package: its own tests, its stress test with and without ASan, and copies of the folder examples/python.
 
 tests/package/ci_wheel tests the installs, and tests/lint/check_linters runs ruff and mypy. CNK_ASAN_LIBRARY names a built library."""
-import filecmp, os, shutil, subprocess, sys
+
+import filecmp
+import os
+import shutil
+import subprocess
+import sys
 
 from asan import asan_library
+
 from lib import BUILD, ROOT, SEED, clean_env
 from lib.bare import pypi, run
 
@@ -11,15 +17,34 @@ PACKAGE = f'{ROOT}/bindings/python'
 
 
 def env(d, *more_paths, **variables):
-    return clean_env(**{'PYTHONPATH': os.pathsep.join((f'{PACKAGE}/src', *more_paths)), 'LIBCHRONIK': os.path.realpath(f'{BUILD}/libchronik.so'),
-                        'PYTHONDONTWRITEBYTECODE': '1', 'TMPDIR': d, **variables})
+    return clean_env(
+        **{
+            'PYTHONPATH': os.pathsep.join((f'{PACKAGE}/src', *more_paths)),
+            'LIBCHRONIK': os.path.realpath(f'{BUILD}/libchronik.so'),
+            'PYTHONDONTWRITEBYTECODE': '1',
+            'TMPDIR': d,
+            **variables,
+        }
+    )
 
 
 def test_package(d):
     run('cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', f'{d}/faults.so', f'{ROOT}/tests/lib/disk_faults.c')
-    said = run(sys.executable, '-m', 'pytest', '-q', '-p', 'no:cacheprovider', '-W', 'error::pytest.PytestUnraisableExceptionWarning',
-               '-W', 'error::pytest.PytestUnhandledThreadExceptionWarning', f'{PACKAGE}/tests', cwd=d,
-               env=env(d, pypi('pytest==8.4.2'), DISK_FAULTS_LIBRARY=f'{d}/faults.so'))
+    said = run(
+        sys.executable,
+        '-m',
+        'pytest',
+        '-q',
+        '-p',
+        'no:cacheprovider',
+        '-W',
+        'error::pytest.PytestUnraisableExceptionWarning',
+        '-W',
+        'error::pytest.PytestUnhandledThreadExceptionWarning',
+        f'{PACKAGE}/tests',
+        cwd=d,
+        env=env(d, pypi('pytest==8.4.2'), DISK_FAULTS_LIBRARY=f'{d}/faults.so'),
+    )
     assert 'skipped' not in said, said
 
 
@@ -31,8 +56,20 @@ def test_stress_under_asan(d):
     """It does not fork, since a child may inherit a taken lock of ASan's allocator."""
     library = asan_library('libchronik.so')
     runtime = run('gcc', '-print-file-name=libasan.so').strip()
-    run(sys.executable, f'{PACKAGE}/tests/stress.py', '--no-fork', str(SEED), '6',
-        env=env(d, LIBCHRONIK=os.path.realpath(library), LD_PRELOAD=runtime, ASAN_OPTIONS='detect_leaks=0', PYTHONMALLOC='malloc'))
+    run(
+        sys.executable,
+        f'{PACKAGE}/tests/stress.py',
+        '--no-fork',
+        str(SEED),
+        '6',
+        env=env(
+            d,
+            LIBCHRONIK=os.path.realpath(library),
+            LD_PRELOAD=runtime,
+            ASAN_OPTIONS='detect_leaks=0',
+            PYTHONMALLOC='malloc',
+        ),
+    )
 
 
 def test_a_copy_of_the_examples_folder(d):
@@ -40,7 +77,10 @@ def test_a_copy_of_the_examples_folder(d):
     shutil.copytree(f'{ROOT}/examples/python', f'{d}/copy')
     greet = sys.executable, '-S', f'{d}/copy/greet.py', f'{d}/data'
     assert run(*greet, env=env(d)).endswith("greetings/0 1: b'good day'\ndone\n")
-    assert 'needs the package chronik' in subprocess.run(greet, env=env(d, PYTHONPATH=''), capture_output=True, text=True).stderr
+    assert (
+        'needs the package chronik'
+        in subprocess.run(greet, env=env(d, PYTHONPATH=''), capture_output=True, text=True, check=False).stderr
+    )
 
 
 def test_the_fixtures_have_the_same_supervisor_as_junit(d):

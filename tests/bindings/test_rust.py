@@ -2,7 +2,7 @@
 
 CNK_PREFIX names an installed library, and CNK_ASAN_LIBRARY a built one with ASan, beside its archive.
 Without them, the script runs make. CARGO_TARGET_DIR keeps cargo's results between runs."""
-import pytest
+
 import os
 import re
 import shutil
@@ -10,21 +10,33 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+import pytest
 from asan import asan_library
 from kills import check_kills
+
 from lib import ROOT, SEED, clean_env
 
 CRATES, RELEASE = f'{ROOT}/bindings/rust', 'd4f61e93'
 RELEASED_TESTS = 'node', 'producer', 'search', 'sql', 'worker'
 PROGRAMS = os.pathsep.join([os.environ['PATH'], os.path.expanduser('~/.cargo/bin')])
 README = Path(CRATES, 'README.md').read_text()
-FIRST_PROGRAM = re.search(r'```rust,no_run\n(.*?)```', README, re.S)[1]
-INSTALL_FROM_GIT, _, INSTALL_FROM_FILES = re.findall(r'```sh\n(.*?)```', README, re.S)
+FIRST_PROGRAM = re.search(r'```rust,no_run\n(.*?)```', README, re.DOTALL)[1]
+INSTALL_FROM_GIT, _, INSTALL_FROM_FILES = re.findall(r'```sh\n(.*?)```', README, re.DOTALL)
 
 
 def attempt(*argv, cwd, **more):
     env = {name: value for name, value in {**ENV, **more}.items() if value is not None}
-    r = subprocess.run(argv, cwd=cwd, env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=1200)
+    r = subprocess.run(
+        argv,
+        cwd=cwd,
+        env=env,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=1200,
+        check=False,
+    )
     return r.returncode, r.stdout
 
 
@@ -38,15 +50,28 @@ def clone():
     """A repository with the files of the working tree."""
     if not os.path.exists(folder := f'{WORK}/clone'):
         os.mkdir(folder)
-        run('sh', '-ec', 'git ls-files -z -co --exclude-standard | tar --null --ignore-failed-read -T - -cf - | tar -xf - -C "$0"', folder, cwd=ROOT)
-        run('sh', '-ec', 'git init -q; git -c core.compression=0 add -f .; git -c user.name=test -c user.email=test@test.invalid commit -qm all', cwd=folder)
+        run(
+            'sh',
+            '-ec',
+            'git ls-files -z -co --exclude-standard | tar --null --ignore-failed-read -T - -cf - | tar -xf - -C "$0"',
+            folder,
+            cwd=ROOT,
+        )
+        run(
+            'sh',
+            '-ec',
+            'git init -q; git -c core.compression=0 add -f .; git -c user.name=test -c user.email=test@test.invalid commit -qm all',
+            cwd=folder,
+        )
     return folder
 
 
 def project(d, main_rs, dependency=''):
     """A program outside the checkout."""
     Path(d, 'app/src').mkdir(parents=True)
-    Path(d, 'app/Cargo.toml').write_text(f'[package]\nname = "app"\nversion = "0.0.0"\nedition = "2021"\n\n[dependencies]\n{dependency}\n')
+    Path(d, 'app/Cargo.toml').write_text(
+        f'[package]\nname = "app"\nversion = "0.0.0"\nedition = "2021"\n\n[dependencies]\n{dependency}\n'
+    )
     Path(d, 'app/src/main.rs').write_text(main_rs)
     return f'{d}/app'
 
@@ -62,7 +87,9 @@ def check_released_programs(d, dependency, **more):
     modules = {f'released_{name}': released(f'tests/{name}.rs') for name in RELEASED_TESTS}
     modules |= {name: Path(ROOT, f'examples/rust/tests/{name}.rs').read_text() for name in RELEASED_TESTS}
     modules['uses'] = Path(ROOT, 'tests/bindings/released.rs').read_text()
-    app = project(d, released('examples/jobs.rs') + ''.join(f'#[cfg(test)]\npub mod {name};\n' for name in modules), dependency)
+    app = project(
+        d, released('examples/jobs.rs') + ''.join(f'#[cfg(test)]\npub mod {name};\n' for name in modules), dependency
+    )
     for name, text in modules.items():
         Path(app, f'src/{name}.rs').write_text(text)
     output = run('cargo', 'test', '--', '--test-threads=1', cwd=app, TMPDIR=d, **more)
@@ -74,7 +101,12 @@ def check_released_programs(d, dependency, **more):
 
 def test_format(_):
     run('cargo', 'fmt', '--check', cwd=CRATES)
-    run('sh', '-ec', 'rustfmt --check --edition 2021 build.rs src/lib.rs ../../tests/bindings/released.rs --config-path .', cwd=f'{ROOT}/examples/rust')
+    run(
+        'sh',
+        '-ec',
+        'rustfmt --check --edition 2021 build.rs src/lib.rs ../../tests/bindings/released.rs --config-path .',
+        cwd=f'{ROOT}/examples/rust',
+    )
 
 
 def test_clippy(_):
@@ -95,10 +127,24 @@ def test_stress_under_asan(d):
     library = asan_library('libchronik.a')
     others = run('pkg-config', '--libs', '--static', 'chronik', cwd=d).split('-lchronik')[1]
     version, folder = run('pkg-config', '--modversion', 'chronik', cwd=d), os.path.dirname(os.path.abspath(library))
-    Path(d, 'chronik.pc').write_text(f'libdir={folder}\nName: chronik\nDescription: ASan\nVersion: {version}\nLibs: -lchronik -Wl,-rpath,{folder} {others}')
+    Path(d, 'chronik.pc').write_text(
+        f'libdir={folder}\nName: chronik\nDescription: ASan\nVersion: {version}\nLibs: -lchronik -Wl,-rpath,{folder} {others}'
+    )
     host = run('rustc', '--print', 'host-tuple', cwd=d).strip()
-    run('cargo', 'test', '--locked', '--target', host, '--test', 'stress', cwd=CRATES,
-        PKG_CONFIG_PATH=d, RUSTC_BOOTSTRAP='1', RUSTFLAGS='-Zsanitizer=address', CNK_TEST_SEED=str(SEED + 3))
+    run(
+        'cargo',
+        'test',
+        '--locked',
+        '--target',
+        host,
+        '--test',
+        'stress',
+        cwd=CRATES,
+        PKG_CONFIG_PATH=d,
+        RUSTC_BOOTSTRAP='1',
+        RUSTFLAGS='-Zsanitizer=address',
+        CNK_TEST_SEED=str(SEED + 3),
+    )
 
 
 def test_install_from_git(d):
@@ -111,9 +157,18 @@ def test_install_from_git(d):
 
 def test_install_from_files_builds_a_smaller_library(d):
     """pkg-config finds no library here, and the crates have their own sources."""
-    own = {'CARGO_HOME': f'{WORK}/home', 'CARGO_NET_OFFLINE': 'true', 'LIBCHRONIK_SYS': None, 'PKG_CONFIG_PATH': None, 'PKG_CONFIG_LIBDIR': d}
+    own = {
+        'CARGO_HOME': f'{WORK}/home',
+        'CARGO_NET_OFFLINE': 'true',
+        'LIBCHRONIK_SYS': None,
+        'PKG_CONFIG_PATH': None,
+        'PKG_CONFIG_LIBDIR': d,
+    }
     calls = 'node.sql("SELECT 1", &[])', 'node.search("*", "x")', 'node.request(None, "GET", "/ready", None)'
-    ending = ''.join(f'println!("{{:?}}", {call}.unwrap_err().kind());' for call in calls) + 'chronik::testing::Broker::start().map(drop)'
+    ending = (
+        ''.join(f'println!("{{:?}}", {call}.unwrap_err().kind());' for call in calls)
+        + 'chronik::testing::Broker::start().map(drop)'
+    )
     app, (package, add) = project(d, FIRST_PROGRAM.replace('Ok(())', ending)), INSTALL_FROM_FILES.splitlines()
     run('sh', '-ec', package, cwd=clone(), CARGO_TARGET_DIR=None, CARGO_NET_OFFLINE='true')
     shutil.move(f'{clone()}/bindings/rust/target/package', f'{d}/package')
@@ -153,8 +208,14 @@ def prepared():
         pytest.skip('cargo is not installed')
     with tempfile.TemporaryDirectory(prefix='chronik-test-') as WORK:
         prefix, TARGET = os.environ.get('CNK_PREFIX', WORK), os.environ.get('CARGO_TARGET_DIR', f'{WORK}/target')
-        ENV = clean_env(PATH=PROGRAMS, PKG_CONFIG_PATH=f'{prefix}/lib/pkgconfig', LIBCHRONIK_SYS='pkg-config', CARGO_TARGET_DIR=TARGET,
-                        CARGO_PROFILE_DEV_DEBUG='line-tables-only', CARGO_INCREMENTAL='0')
+        ENV = clean_env(
+            PATH=PROGRAMS,
+            PKG_CONFIG_PATH=f'{prefix}/lib/pkgconfig',
+            LIBCHRONIK_SYS='pkg-config',
+            CARGO_TARGET_DIR=TARGET,
+            CARGO_PROFILE_DEV_DEBUG='line-tables-only',
+            CARGO_INCREMENTAL='0',
+        )
         ENV = {name: value for name, value in ENV.items() if not name.startswith(('MAKE', 'GIT_', 'LD_LIBRARY_PATH'))}
         if prefix == WORK:
             run('make', 'install', f'prefix={WORK}', cwd=ROOT)

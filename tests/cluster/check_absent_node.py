@@ -1,13 +1,13 @@
 """A node comes back after records that it lacks were deleted, and another one is gone for good. It gets a copy, at the rate that the throttle allows,
 and the partition is served again. A node that is to stop meanwhile waits for the copy."""
+
 import contextlib
 import signal
 import struct
 import time
 
-from lib import copies
-from lib import OPTIONS, Cluster, Failed, raw, until
-from lib.leaders import at_leader, partitions  # noqa: E402
+from lib import OPTIONS, Cluster, Failed, copies, raw, until
+from lib.leaders import at_leader, partitions
 
 TOPIC, RECORDS, DELETED, RECORD_BYTES = 'orders', 200, 100, 50000
 RATE = 1500000  # bytes a second
@@ -27,7 +27,7 @@ def sure(answer):
 def append(cluster, numbers):
     for n in numbers:
         batch = raw.batch([value(n)], producer=(7, 0, n))
-        offset, = at_leader(cluster, TOPIC, 0, lambda c, batch=batch: sure(c.produce(TOPIC, batch)))
+        (offset,) = at_leader(cluster, TOPIC, 0, lambda c, batch=batch: sure(c.produce(TOPIC, batch)))
         if offset != n:
             raise Failed(f'record {n} is at offset {offset}')
 
@@ -47,7 +47,10 @@ def check(cluster, end):
 def fall_behind(cluster):
     """Node 3 is down, and needs a copy. Returns the leader."""
     cluster.start_all()
-    until(lambda: raw.Connection(f'127.0.0.1:{cluster.ports[1][0]}').create_topic(TOPIC, 1, 3) in (0, 36), 'the topic is not made')
+    until(
+        lambda: raw.Connection(f'127.0.0.1:{cluster.ports[1][0]}').create_topic(TOPIC, 1, 3) in (0, 36),
+        'the topic is not made',
+    )
     append(cluster, range(10))
     with copies.connection(cluster, 1) as c:
         copies.throttle(c, RATE)
@@ -73,7 +76,9 @@ def test_it_gets_a_copy(folder):
 
 
 def test_a_stop_waits_for_the_copy(folder):
-    with contextlib.closing(Cluster(folder, relayed=False, options=[*OPTIONS, '--shutdown-timeout-ms', '60000'])) as cluster:
+    with contextlib.closing(
+        Cluster(folder, relayed=False, options=[*OPTIONS, '--shutdown-timeout-ms', '60000'])
+    ) as cluster:
         leader = fall_behind(cluster)
         ups, began = cluster.log(leader).count('node 3 is up'), time.monotonic()
         cluster.start(3)

@@ -1,10 +1,11 @@
 """A node that reaches no other one tells clients where the others are, and sends them there: it cannot serve them."""
+
 import contextlib
 import struct
 
 from lib import NODES, Cluster, raw, until
-from lib.leaders import create, create_on, partitions  # noqa: E402
-from lib.members import metric  # noqa: E402
+from lib.leaders import create, create_on, partitions
+from lib.members import metric
 
 FIND_COORDINATOR = 10
 
@@ -24,7 +25,7 @@ def brokers(cluster, node):
     at, found = 4, {}
     for _ in range(struct.unpack_from('>i', a)[0]):
         number, length = struct.unpack_from('>ih', a, at)
-        found[number], = struct.unpack_from('>i', a, at + 6 + length)
+        (found[number],) = struct.unpack_from('>i', a, at + 6 + length)
         at += 10 + length
     return found
 
@@ -64,7 +65,10 @@ def test_clients_are_sent_on(folder):
         assert brokers(cluster, 1) == everybody
         assert not goes_on(cluster, metadata('shared'))
         assert goes_on(cluster, metadata('own'))
-        until(lambda: not goes_on(cluster, (FIND_COORDINATOR, 0, raw.string('group'))), 'a client without a coordinator stays')
+        until(
+            lambda: not goes_on(cluster, (FIND_COORDINATOR, 0, raw.string('group'))),
+            'a client without a coordinator stays',
+        )
         assert metric(cluster, 1, 'chronik_closed_connections_total{reason="cut_off"}') >= 2
         cluster.relay.heal()
         until(lambda: all(brokers(cluster, n) == everybody for n in NODES), 'the nodes do not name each other again')
@@ -75,4 +79,7 @@ def test_clients_stay_when_the_others_have_ended(folder):
     with contextlib.closing(Cluster(folder, relayed=False)) as cluster:
         begin(cluster)
         cluster.kill(2, 3)
-        until(lambda: is_alone(cluster) and goes_on(cluster, metadata('shared')), 'clients are sent to nodes that have ended')
+        until(
+            lambda: is_alone(cluster) and goes_on(cluster, metadata('shared')),
+            'clients are sent to nodes that have ended',
+        )

@@ -13,6 +13,7 @@ directory-13.txt: the same, and nodes 2 and 3 were lost, and replaced after a re
 directory-15.txt: the same, with level 4, so that the nodes have registered their listeners.
 directory-16.txt: the same, with level 5, and with the state machine of examples/kv.c, which tests/library/test_machine.py reads.
 directory-20.txt: the same, with level 6, and with a consumer group in the middle of a hand-over."""
+
 import contextlib
 import functools
 import glob
@@ -23,16 +24,17 @@ import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.join(HERE, '..'))
+from damage import MARK, damage, mark_metadata
+
 from lib import NODES, Cluster, main, raw, until
 from lib.consumer_groups import Member, describe
+from lib.kept import PARTITIONS, append, check
+from lib.kv import KvCluster
+from lib.leaders import at_leader, partitions
+from lib.losses import LEAP
+from lib.members import change, command, status, whole
 from lib.routing import Routed
-from damage import MARK, damage, mark_metadata  # noqa: E402
-from lib.kept import PARTITIONS, append, check  # noqa: E402
-from lib.kv import KvCluster  # noqa: E402
-from lib.leaders import at_leader, partitions  # noqa: E402
-from lib.losses import LEAP  # noqa: E402
-from lib.members import change, command, status, whole  # noqa: E402
-from lib.unpacked import FORMATS, RECORDS, SMALL, unpack  # noqa: E402
+from lib.unpacked import FORMATS, RECORDS, SMALL, unpack
 
 DELETE_RECORDS, ALTER_QUOTAS, OUT_OF_RANGE, UNSUPPORTED_VERSION = 21, 49, 1, 35
 
@@ -45,7 +47,10 @@ def recover(cluster):
         shutil.rmtree(cluster.path(n, 'data'))
         cluster.start(n)
         change(cluster, 1, 'replace-node', str(n))
-    until(lambda: cluster.ready(2) and cluster.ready(3) and whole(cluster, 1, [1, 2, 3]), 'the new nodes do not get everything')
+    until(
+        lambda: cluster.ready(2) and cluster.ready(3) and whole(cluster, 1, [1, 2, 3]),
+        'the new nodes do not get everything',
+    )
 
 
 def add_machine(folder):
@@ -58,7 +63,10 @@ def add_machine(folder):
         for n in range(10):
             cluster.insist(1, 'put', 'late', n)
         for n in NODES:
-            until(lambda n=n: cluster.kill(n) or cluster.start_all() or 'restored' in cluster.log(n), 'no snapshot is restored')
+            until(
+                lambda n=n: cluster.kill(n) or cluster.start_all() or 'restored' in cluster.log(n),
+                'no snapshot is restored',
+            )
     finally:
         cluster.close()
 
@@ -74,8 +82,15 @@ def add_consumer_group(cluster):
 def check_consumer_group(cluster):
     address = Routed(cluster.address_of(1))
     a, b = sorted(describe(address, 'modern')['Members'], key=lambda m: m['MemberId'])
-    assert (a['InstanceId'], a['SubscribedTopicRegex'], a['Assignment']['TopicPartitions'][0]['Partitions']) == (b'i', b'k.pt', [0, 1]), a
-    a, b = (Member(address, 'modern', m['MemberId'], *m['SubscribedTopicNames'], MemberEpoch=m['MemberEpoch']) for m in (a, b))
+    assert (a['InstanceId'], a['SubscribedTopicRegex'], a['Assignment']['TopicPartitions'][0]['Partitions']) == (
+        b'i',
+        b'k.pt',
+        [0, 1],
+    ), a
+    a, b = (
+        Member(address, 'modern', m['MemberId'], *m['SubscribedTopicNames'], MemberEpoch=m['MemberEpoch'])
+        for m in (a, b)
+    )
     assert [b.partitions(), a.partitions(), b.partitions()] == [[], [0], [1]]
     assert until(lambda: raw.Connection(address).committed('modern', 'kept')) == 7
 
@@ -120,29 +135,45 @@ def make(folder):
 def quota_error(cluster):
     entity = struct.pack('>i', 1) + raw.string('user') + raw.string('bob')
     rate = struct.pack('>i', 1) + raw.string('producer_byte_rate') + struct.pack('>db', 1e6, 0)
-    answer = raw.Connection(f'127.0.0.1:{cluster.ports[1][0]}').request(ALTER_QUOTAS, 0, struct.pack('>i', 1) + entity + rate + b'\0')
+    answer = raw.Connection(f'127.0.0.1:{cluster.ports[1][0]}').request(
+        ALTER_QUOTAS, 0, struct.pack('>i', 1) + entity + rate + b'\0'
+    )
     return struct.unpack_from('>h', answer, 8)[0]
 
 
 def upgrade(cluster):
-    until(lambda: quota_error(cluster) == UNSUPPORTED_VERSION, 'a quota is taken, which an earlier release would not know')
+    until(
+        lambda: quota_error(cluster) == UNSUPPORTED_VERSION, 'a quota is taken, which an earlier release would not know'
+    )
     cluster.kill(3)
     until(lambda: not status(cluster, 1)['nodes'][2]['up'], 'node 3 is not missed')
-    until(lambda: 'node 3 is down' in command(cluster, 1, 'upgrade').stderr, 'the upgrade is not refused without node 3')
+    until(
+        lambda: 'node 3 is down' in command(cluster, 1, 'upgrade').stderr, 'the upgrade is not refused without node 3'
+    )
     assert 'wait for node 3, which is down\n' in command(cluster, 1, 'status').stdout
     cluster.start_all()
-    until(lambda: 'chronikd cluster upgrade' in command(cluster, 2, 'status').stdout, 'the status does not name the command')
+    until(
+        lambda: 'chronikd cluster upgrade' in command(cluster, 2, 'status').stdout,
+        'the status does not name the command',
+    )
     change(cluster, 2, 'upgrade')
 
 
 def delete_records(cluster):
     """They stay deleted under the next leader, though nothing has ever expired in this cluster."""
+
     def delete(c):
-        answer = c.request(DELETE_RECORDS, 0, struct.pack('>i', 1) + raw.string('kept') + struct.pack('>iiqi', 1, 0, 7, 30000))
+        answer = c.request(
+            DELETE_RECORDS, 0, struct.pack('>i', 1) + raw.string('kept') + struct.pack('>iiqi', 1, 0, 7, 30000)
+        )
         assert struct.unpack('>qh', answer[-10:]) == (7, 0)
+
     at_leader(cluster, 'kept', 0, delete)
     cluster.kill(until(lambda: max(0, partitions(cluster, 1, 'kept')[0][0]), 'nobody leads'))
-    until(lambda: at_leader(cluster, 'kept', 0, lambda c: c.fetch('kept', 6)[0]) == OUT_OF_RANGE, 'deleted records are back')
+    until(
+        lambda: at_leader(cluster, 'kept', 0, lambda c: c.fetch('kept', 6)[0]) == OUT_OF_RANGE,
+        'deleted records are back',
+    )
 
 
 def trial(text, folder):
@@ -157,7 +188,10 @@ def trial(text, folder):
         if text.endswith(('-4.txt', '-6.txt')):
             upgrade(cluster)
         elif text.endswith(('-10.txt', '-11.txt', '-12.txt', '-13.txt', '-15.txt', '-16.txt', '-20.txt')):
-            until(lambda: quota_error(cluster) == 0 and status(cluster, 1)['upgrade_due'], 'a level from 2 on takes no quota')
+            until(
+                lambda: quota_error(cluster) == 0 and status(cluster, 1)['upgrade_due'],
+                'a level from 2 on takes no quota',
+            )
             change(cluster, 2, 'upgrade')
         until(lambda: quota_error(cluster) == 0 and not status(cluster, 1)['upgrade_due'], 'no quota is taken')
         cluster.kill(*NODES)

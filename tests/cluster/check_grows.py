@@ -1,11 +1,12 @@
 """A single node becomes the first of three, with a restart or while it serves: what it has is on all of them, and outlives it."""
+
 import contextlib
 import signal
 import struct
 
 from lib import OPTIONS, Cluster, raw, until
-from lib.kept import PARTITIONS, append, check  # noqa: E402
-from lib.members import KEY, change, command, status  # noqa: E402
+from lib.kept import PARTITIONS, append, check
+from lib.members import KEY, change, command, status
 
 
 def connect(cluster):
@@ -15,12 +16,17 @@ def connect(cluster):
 @contextlib.contextmanager
 def single(folder):
     """A node with 30 records in each partition."""
-    with contextlib.closing(Cluster(folder, relayed=False, options=[*OPTIONS, *KEY, '--offsets-topic-num-partitions', '3'])) as cluster:
+    with contextlib.closing(
+        Cluster(folder, relayed=False, options=[*OPTIONS, *KEY, '--offsets-topic-num-partitions', '3'])
+    ) as cluster:
         cluster.start(1, alone=True)
         until(lambda: cluster.ready(1), 'the single node does not get ready')
         with contextlib.closing(connect(cluster)) as c:
             c.create_topic('kept', PARTITIONS, replication=1)
-            until(lambda: struct.unpack_from('>h', c.request(10, 0, raw.string('readers')))[0] == 0, 'there is no coordinator')  # FindCoordinator
+            until(
+                lambda: struct.unpack_from('>h', c.request(10, 0, raw.string('readers')))[0] == 0,
+                'there is no coordinator',
+            )  # FindCoordinator
         append(cluster, 0, 30)
         yield cluster
 
@@ -28,6 +34,7 @@ def single(folder):
 def outlives_it(cluster, count, alone):
     def replicated():
         return all(len(p['isr']) == 3 for p in status(cluster, 1)['partitions'])
+
     append(cluster, count, 20)
     until(replicated, 'not all partitions get three replicas')
     cluster.kill(1)
@@ -64,7 +71,10 @@ def test_while_it_serves(folder):
         for n in (2, 3):
             cluster.start(n)
         change(cluster, 1, 'add-node', second)
-        until(lambda: client.create_topic('meanwhile', 1, replication=-1) in (0, 36), 'no topic is made while there are two nodes')
+        until(
+            lambda: client.create_topic('meanwhile', 1, replication=-1) in (0, 36),
+            'no topic is made while there are two nodes',
+        )
         change(cluster, 1, 'add-node', third)
         until(lambda: client.create_topic('later', 1, replication=-1) in (0, 36), 'no topic is made with three nodes')
         outlives_it(cluster, 30, alone=True)  # its command line stays as it was
@@ -77,7 +87,13 @@ def test_it_names_the_address_at_which_it_listens(folder):
         cluster.start(1, alone=True)
         until(lambda: cluster.ready(1), 'the single node does not get ready')
         cluster.start(2)
-        until(lambda: command(cluster, 1, 'add-node', cluster.peers(1).split(',')[1], '--bind-addr', '127.0.0.2').returncode == 0 or cluster.ready(2),
-              'node 2 is not let in')
+        until(
+            lambda: (
+                command(cluster, 1, 'add-node', cluster.peers(1).split(',')[1], '--bind-addr', '127.0.0.2').returncode
+                == 0
+                or cluster.ready(2)
+            ),
+            'node 2 is not let in',
+        )
         cluster.said(1, 'this is node 1, at 127.0.0.2:')
         until(lambda: cluster.ready(2), 'node 2 does not get ready')

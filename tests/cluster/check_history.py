@@ -1,4 +1,5 @@
 """The judge of histories (history.py) finds each fault in a made-up history, and none in a good one."""
+
 import copy
 import re
 
@@ -26,6 +27,7 @@ def each_copy(change):
         for _, partition, log in h.logs:
             if partition == 0:
                 change(log)
+
     return change_all
 
 
@@ -69,7 +71,10 @@ FAULTS = {
 }
 ALLOWED = {
     'as it should be': lambda h: None,
-    'sent, without an answer, and there': lambda h: (h.sent.add((1, 99)), [log.append((6, (1, 99))) for _, p, log in h.logs if p == 0]),
+    'sent, without an answer, and there': lambda h: (
+        h.sent.add((1, 99)),
+        [log.append((6, (1, 99))) for _, p, log in h.logs if p == 0],
+    ),
     'sent, without an answer, and not there': lambda h: h.sent.add((1, 99)),
     'acknowledged without an offset': lambda h: h.acked.append((0, -1, (0, 0), 9.0)),
     'a commit without an answer comes late': lambda h: (h.doubtful.add((1, 3)), h.looks.append((1, 3, 5.0, 5.1))),
@@ -82,6 +87,7 @@ def finds(change, kind):
         change(h)
         kinds = {line.split()[0] for line in judge(h)}
         assert (kind in kinds) if kind else not kinds, f'{judge(h) or "nothing"} was found, not {kind or "nothing"}'
+
     return test
 
 

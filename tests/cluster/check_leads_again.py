@@ -1,12 +1,20 @@
 """A leader proposes to delete records and to forget a producer, and the next leader cuts that off. When the first one leads again, it does not wait
 for those entries."""
+
 import contextlib
 
 from lib import OPTIONS, Cluster, raw, until
-from lib.leaders import create, partitions  # noqa: E402
-from lib.members import metric  # noqa: E402
+from lib.leaders import create, partitions
+from lib.members import metric
 
-OFTEN = ['--log-retention-check-interval-ms', '20', '--producer-id-expiration-ms', '1', '--producer-id-expiration-check-interval-ms', '100']
+OFTEN = [
+    '--log-retention-check-interval-ms',
+    '20',
+    '--producer-id-expiration-ms',
+    '1',
+    '--producer-id-expiration-check-interval-ms',
+    '100',
+]
 KEPT_BYTES = 1000
 LOST = 30  # batches, so that the log is shorter afterwards
 
@@ -26,10 +34,15 @@ def write_alone(cluster, node):
     frames = b''.join(raw.frame(raw.PRODUCE, 4, raw.produce_body('short', b, acks=0)) for b in batches)
     others = [pair for pair in cluster.relay.links if node in pair]
     with connect(cluster, node) as c:
-        until(lambda: c.produce('short', raw.batch([b'first'], producer=(7, 0, 0)))[0] == 0, 'the first record is refused')
+        until(
+            lambda: c.produce('short', raw.batch([b'first'], producer=(7, 0, 0)))[0] == 0, 'the first record is refused'
+        )
         cluster.relay.set(others, shut=True)
         c.socket.sendall(frames)
-        until(lambda: leader_of(cluster, node) != node and leader_of(cluster, node % 3 + 1) not in (node, -1), 'no other node takes over')
+        until(
+            lambda: leader_of(cluster, node) != node and leader_of(cluster, node % 3 + 1) not in (node, -1),
+            'no other node takes over',
+        )
     cluster.relay.set(others, cut=True)
 
 

@@ -1,4 +1,5 @@
 """A node that starts while the others are down cannot get ready. Probes and commands get an answer all the same."""
+
 import contextlib
 import json
 import signal
@@ -7,8 +8,8 @@ import urllib.error
 import urllib.request
 
 from lib import CHRONIKD, PATIENCE_S, Cluster, clean_env, reserve, until
-from lib.kept import PARTITIONS, append, check  # noqa: E402
-from lib.leaders import create  # noqa: E402
+from lib.kept import PARTITIONS, append, check
+from lib.leaders import create
 
 
 def get(port, path):
@@ -39,11 +40,16 @@ def test_it_says_why_it_waits(folder):
         for path in '/', '/admin/status', '/kept/_search':
             status, text = get(port, path)
             assert status == 503 and 'needs a majority' in text, (path, status, text)
-        done = subprocess.run([CHRONIKD, 'cluster', 'status', '--data-dir', cluster.path(1, 'data'), '--http-port', str(port)],
-                              capture_output=True, text=True, env=clean_env())
+        done = subprocess.run(
+            [CHRONIKD, 'cluster', 'status', '--data-dir', cluster.path(1, 'data'), '--http-port', str(port)],
+            capture_output=True,
+            text=True,
+            env=clean_env(),
+            check=False,
+        )
         assert done.returncode != 0 and 'needs a majority' in done.stderr, done
         assert done.stderr.startswith('chronikd: ') and '{' not in done.stderr, done
-        as_json = subprocess.run([*done.args, '--json'], capture_output=True, text=True, env=clean_env())
+        as_json = subprocess.run([*done.args, '--json'], capture_output=True, text=True, env=clean_env(), check=False)
         assert as_json.returncode == 1 and 'needs a majority' in json.loads(as_json.stderr)['error'], as_json
         cluster.said(1, 'it waits for a majority to elect a leader; nodes that are down: 2, 3')
 

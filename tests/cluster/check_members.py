@@ -1,13 +1,14 @@
 """A node loses its disk, another one comes, and one leaves, by the commands of the manual page; all stays readable, also after a restart."""
+
 import contextlib
 import shutil
 import signal
 import struct
 
 from lib import OPTIONS, Cluster, raw, until
-from lib.kept import PARTITIONS, append, check  # noqa: E402
-from lib.leaders import create  # noqa: E402
-from lib.members import KEY, change, status, whole  # noqa: E402
+from lib.kept import PARTITIONS, append, check
+from lib.leaders import create
+from lib.members import KEY, change, status, whole
 
 
 def trial(cluster):
@@ -22,14 +23,19 @@ def trial(cluster):
     cluster.start(2)
     change(cluster, 1, 'replace-node', '2', '--accept-loss')
     until(lambda: cluster.ready(2) and whole(cluster, 1, [1, 2, 3]), 'node 2 does not get what it had')
-    until(lambda: all((p['leader'] < 0) == (p['replicas'] == [2]) for p in status(cluster, 1)['partitions']), 'what is lost does not show')
+    until(
+        lambda: all((p['leader'] < 0) == (p['replicas'] == [2]) for p in status(cluster, 1)['partitions']),
+        'what is lost does not show',
+    )
     cluster.kill(3)  # from now on nothing is committed without node 2
     append(cluster, 40, 10)
     check(cluster, 50)
     cluster.start_all()
     c = raw.Connection(f'127.0.0.1:{cluster.ports[1][0]}')
     delete = struct.pack('>i', 1) + raw.string('single') + struct.pack('>i', 30000)
-    until(lambda: c.request(raw.DELETE_TOPICS, 1, delete)[-2:] in (b'\0\0', b'\0\3'), 'it cannot be deleted')  # 3: by a try that has failed
+    until(
+        lambda: c.request(raw.DELETE_TOPICS, 1, delete)[-2:] in (b'\0\0', b'\0\3'), 'it cannot be deleted'
+    )  # 3: by a try that has failed
     until(lambda: all(p['topic'] != 'single' for p in status(cluster, 1)['partitions']), 'it stays')
     c.close()
 
@@ -54,5 +60,7 @@ def trial(cluster):
 
 
 def test_nodes_are_replaced_added_and_removed(d):
-    with contextlib.closing(Cluster(d, relayed=False, options=[*OPTIONS, *KEY, '--offsets-topic-num-partitions', '3'], more=(4,))) as cluster:
+    with contextlib.closing(
+        Cluster(d, relayed=False, options=[*OPTIONS, *KEY, '--offsets-topic-num-partitions', '3'], more=(4,))
+    ) as cluster:
         trial(cluster)

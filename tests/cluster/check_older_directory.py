@@ -1,12 +1,13 @@
 """A node is started on an older copy of its data directory: the others say so, and it catches up."""
+
 import os
 import shutil
 import signal
 
 from lib import OPTIONS, Cluster, until
-from lib.kept import PARTITIONS, append, check  # noqa: E402
-from lib.leaders import create  # noqa: E402
-from lib.members import KEY, command, whole  # noqa: E402
+from lib.kept import PARTITIONS, append, check
+from lib.leaders import create
+from lib.members import KEY, command, whole
 
 
 def is_told(cluster):
@@ -39,11 +40,17 @@ def test_it_catches_up(folder):
             shutil.copytree(older, data)
             cluster.start_all()
             return is_told(cluster)
+
         until(restored, 'nobody says that node 3 has lost entries')
         cluster.said(3, 'reports that this node has lost synced data')
         cluster.said(3, 'partitions whose only replica is here are halted')
-        until(lambda: all('Node 3 has lost synced data' in command(cluster, n, 'status').stdout for n in (1, 3)), 'the status is silent')
-        until(lambda: whole(cluster, 1, [1, 2, 3]) and not os.path.exists(f'{data}/wal/torn'), 'node 3 does not catch up')
+        until(
+            lambda: all('Node 3 has lost synced data' in command(cluster, n, 'status').stdout for n in (1, 3)),
+            'the status is silent',
+        )
+        until(
+            lambda: whole(cluster, 1, [1, 2, 3]) and not os.path.exists(f'{data}/wal/torn'), 'node 3 does not catch up'
+        )
         cluster.kill(1)
         append(cluster, count, 3)
         check(cluster, count + 3)

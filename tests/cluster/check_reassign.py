@@ -1,9 +1,10 @@
 """Partitions move to another node of four, as Kafka's clients ask for it; that node is down at first, and others are later. Every record stays."""
+
 import contextlib
 import struct
 
 from lib import Cluster, Failed, raw, until
-from lib.leaders import at_leader, create, partitions, read_all  # noqa: E402
+from lib.leaders import at_leader, create, partitions, read_all
 
 NODES = (1, 2, 3, 4)
 TOPIC, PARTITIONS, BATCH = 'moving', 2, 100
@@ -19,7 +20,7 @@ class Answer:
         self.tags()
 
     def number(self, kind):
-        found, = struct.unpack_from('>' + kind, self.data, self.at)
+        (found,) = struct.unpack_from('>' + kind, self.data, self.at)
         self.at += struct.calcsize(kind)
         return found
 
@@ -35,7 +36,7 @@ class Answer:
     def text(self):
         length = max(0, self.length() - 1)
         self.at += length
-        return self.data[self.at - length:self.at].decode()
+        return self.data[self.at - length : self.at].decode()
 
     def tags(self):
         if self.length():
@@ -74,8 +75,12 @@ def ask(cluster, node, key, body):
 def reassign(cluster, node, topic, wanted):
     """partition → error; wanted: partition → its nodes, or None, which ends a move"""
     rows = [struct.pack('>i', p) + array(to and [struct.pack('>i', n) for n in to]) + b'\0' for p, to in wanted.items()]
-    a = ask(cluster, node, ALTER_REASSIGNMENTS, array([raw.uvarint(len(topic) + 1) + topic.encode() + array(rows) + b'\0']))
-    (_, found), = a.array(lambda: a.row(a.text, lambda: a.array(lambda: a.row(lambda: a.number('i'), lambda: a.number('h'), a.text))))
+    a = ask(
+        cluster, node, ALTER_REASSIGNMENTS, array([raw.uvarint(len(topic) + 1) + topic.encode() + array(rows) + b'\0'])
+    )
+    ((_, found),) = a.array(
+        lambda: a.row(a.text, lambda: a.array(lambda: a.row(lambda: a.number('i'), lambda: a.number('h'), a.text)))
+    )
     return {p: error for p, error, _ in found}
 
 
@@ -85,7 +90,10 @@ def moves(cluster, node):
 
     def its_nodes():
         return a.array(lambda: a.number('i'))
-    found = a.array(lambda: a.row(a.text, lambda: a.array(lambda: a.row(lambda: a.number('i'), its_nodes, its_nodes, its_nodes))))
+
+    found = a.array(
+        lambda: a.row(a.text, lambda: a.array(lambda: a.row(lambda: a.number('i'), its_nodes, its_nodes, its_nodes)))
+    )
     return {p: its for topic, rows in found if topic == TOPIC for p, *its in rows}
 
 
@@ -111,40 +119,51 @@ class Records:
                     if error:  # it may be there all the same, besides
                         raise AssertionError(f'Produce: error {error}')
                     return offset
+
                 self.acked[p].append((at_leader(self.cluster, TOPIC, p, produce), values))
 
     def check(self, when):
         for p, batches in self.acked.items():
             found = at_leader(self.cluster, TOPIC, p, lambda c, p=p: read_all(c, TOPIC, p))
             for offset, values in batches:
-                if found[offset:offset + BATCH] != values:
+                if found[offset : offset + BATCH] != values:
                     raise Failed(f'LOST records of partition {p} from {offset} on, {when}')
 
 
 def settled(cluster, wanted):
     """No node knows of a move any more, and the partitions are where they are to be."""
+
     def done():
         for n in cluster.processes:
             found = partitions(cluster, n, TOPIC)
-            if moves(cluster, n) or any(found[p][1:] != (its, [n for n in its if n in cluster.processes]) for p, its in wanted.items()):
+            if moves(cluster, n) or any(
+                found[p][1:] != (its, [n for n in its if n in cluster.processes]) for p, its in wanted.items()
+            ):
                 return False
         return True
+
     until(done, f'the partitions do not come to {wanted}')
 
 
 def trial(cluster):
     cluster.start_all()
     create(cluster, TOPIC, PARTITIONS, -1)
-    began = {p: replicas for p, (_, replicas, _) in until(lambda: partitions(cluster, 1, TOPIC), 'there is no topic').items()}
+    began = {
+        p: replicas for p, (_, replicas, _) in until(lambda: partitions(cluster, 1, TOPIC), 'there is no topic').items()
+    }
     expect([len(replicas) for replicas in began.values()], [3] * PARTITIONS, 'replicas of four nodes')
     records = Records(cluster)
     records.append(20)
 
     # What cannot be
-    expect(reassign(cluster, 2, TOPIC, {0: [1, 9], 1: None, 7: [1]}), {0: REFUSED, 1: NOTHING_MOVES, 7: UNKNOWN}, 'wrong requests')
+    expect(
+        reassign(cluster, 2, TOPIC, {0: [1, 9], 1: None, 7: [1]}),
+        {0: REFUSED, 1: NOTHING_MOVES, 7: UNKNOWN},
+        'wrong requests',
+    )
 
     # The node that is to come is down: the partition is on its way, and goes back
-    new, = set(NODES) - set(began[0])
+    (new,) = set(NODES) - set(began[0])
     others = began[0][1:]
     asked = others[0]
     cluster.kill(new)

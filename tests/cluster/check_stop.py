@@ -1,4 +1,5 @@
 """A node that stops refuses new clients before it ends connections. franz-go gives up if one ends before its first answer."""
+
 import contextlib
 import signal
 import socket

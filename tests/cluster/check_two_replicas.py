@@ -1,11 +1,12 @@
 """Partitions with two replicas go on when one of the two is replaced or removed."""
+
 import contextlib
 import shutil
 
 from lib import NODES, OPTIONS, Cluster, until
-from lib.kept import PARTITIONS, append, check  # noqa: E402
-from lib.leaders import create, partitions  # noqa: E402
-from lib.members import KEY, change, whole  # noqa: E402
+from lib.kept import PARTITIONS, append, check
+from lib.leaders import create, partitions
+from lib.members import KEY, change, whole
 
 
 def lose_a_disk(cluster):
@@ -26,7 +27,10 @@ def test_replaced(folder):
         cluster.start(lost)
         change(cluster, other, 'replace-node', str(lost))
         append(cluster, 20, 5)
-        until(lambda: cluster.ready(lost) and whole(cluster, other, list(NODES)), 'the new disk does not get what the old one had')
+        until(
+            lambda: cluster.ready(lost) and whole(cluster, other, list(NODES)),
+            'the new disk does not get what the old one had',
+        )
         cluster.kill(*NODES)
         cluster.start_all()
         check(cluster, 25)

@@ -1,4 +1,5 @@
 """Clients of a cluster, each on a thread of its own; what they see goes into a History."""
+
 import json
 import random
 import threading
@@ -7,6 +8,7 @@ import time
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from history import History
+
 from lib import PATIENCE_S, Failed, until
 from lib.client_python import common
 
@@ -14,7 +16,12 @@ TOPIC, PARTITIONS = 'history', 6
 GROUP = 'members'
 CODECS = ['none', 'lz4', 'zstd']
 AHEAD = 500  # records that a producer sends before their acknowledgements
-OLD = (KafkaError.ILLEGAL_GENERATION, KafkaError.UNKNOWN_MEMBER_ID, KafkaError.REBALANCE_IN_PROGRESS, KafkaError._NO_OFFSET)
+OLD = (
+    KafkaError.ILLEGAL_GENERATION,
+    KafkaError.UNKNOWN_MEMBER_ID,
+    KafkaError.REBALANCE_IN_PROGRESS,
+    KafkaError._NO_OFFSET,
+)
 
 
 def value(producer, number):
@@ -64,20 +71,33 @@ class Producing(Client):
             if error:
                 self.error = f'REFUSED record {record[1]} of producer {record[0]}: {error}'
                 return
-            self.history.acked.append((message.partition(), -1 if message.offset() is None else message.offset(), record, time.monotonic()))
+            self.history.acked.append(
+                (message.partition(), -1 if message.offset() is None else message.offset(), record, time.monotonic())
+            )
             self.acked[message.partition()] += 1
+
         return tell
 
     def work(self):
         # It never gives up a record, so each one has to be there once.
-        p = Producer({**common(self.address), 'enable.idempotence': True, 'acks': 'all', 'linger.ms': 2, 'delivery.timeout.ms': 2000000000,
-                      'compression.type': CODECS[self.number % len(CODECS)]})
+        p = Producer(
+            {
+                **common(self.address),
+                'enable.idempotence': True,
+                'acks': 'all',
+                'linger.ms': 2,
+                'delivery.timeout.ms': 2000000000,
+                'compression.type': CODECS[self.number % len(CODECS)],
+            }
+        )
         number = 0
         while self.going and not self.error:
             for _ in range(self.rng.randrange(1, 10)):
                 record = self.number, number
                 self.history.sent.add(record)
-                p.produce(TOPIC, value(*record), partition=self.rng.randrange(PARTITIONS), on_delivery=self.told(record))
+                p.produce(
+                    TOPIC, value(*record), partition=self.rng.randrange(PARTITIONS), on_delivery=self.told(record)
+                )
                 self.waiting, number = self.waiting + 1, number + 1
             p.poll(0.01)
             while self.waiting > AHEAD and self.going and not self.error:
@@ -88,18 +108,32 @@ class Producing(Client):
 
 class Consuming(Client):
     """Keeps what librdkafka says of itself, so that a stall can be told from the cluster's."""
+
     statistics = '{}'
 
     def consumer(self, settings):
         def note(text):
             self.statistics = text
-        return Consumer({**common(self.address), 'enable.auto.commit': False, 'fetch.wait.max.ms': 100, 'statistics.interval.ms': 5000, 'stats_cb': note,
-                         **settings})
+
+        return Consumer(
+            {
+                **common(self.address),
+                'enable.auto.commit': False,
+                'fetch.wait.max.ms': 100,
+                'statistics.interval.ms': 5000,
+                'stats_cb': note,
+                **settings,
+            }
+        )
 
     def state(self):
         said = json.loads(self.statistics)
         names = 'broker', 'fetch_state', 'next_offset', 'app_offset', 'hi_offset', 'fetchq_cnt'
-        partitions = {p: [its[n] for n in names] for p, its in said.get('topics', {}).get(TOPIC, {}).get('partitions', {}).items() if its['desired']}
+        partitions = {
+            p: [its[n] for n in names]
+            for p, its in said.get('topics', {}).get(TOPIC, {}).get('partitions', {}).items()
+            if its['desired']
+        }
         return f'{time.time() - said.get("time", 0):.0f} s ago it had {said.get("cgrp")}, and as {names}: {partitions}'
 
 
@@ -111,7 +145,9 @@ class Reading(Consuming):
         super().__init__(*args)
 
     def is_at(self, ends):
-        assert all(a >= b for a, b in zip(self.at, ends)), f'it is at {self.at} of {ends}; its last error: {self.told}; {self.state()}'
+        assert all(a >= b for a, b in zip(self.at, ends)), (
+            f'it is at {self.at} of {ends}; its last error: {self.told}; {self.state()}'
+        )
         return True
 
     def work(self):
@@ -136,7 +172,14 @@ class Member(Consuming):
         super().__init__(*args)
 
     def work(self):
-        c = self.consumer({'group.id': GROUP, 'auto.offset.reset': 'earliest', 'session.timeout.ms': 6000, 'heartbeat.interval.ms': 500})
+        c = self.consumer(
+            {
+                'group.id': GROUP,
+                'auto.offset.reset': 'earliest',
+                'session.timeout.ms': 6000,
+                'heartbeat.interval.ms': 500,
+            }
+        )
         c.subscribe([TOPIC])
         seen = self.history.seen[f'member {self.number}']
         while self.going:
@@ -217,8 +260,9 @@ class Churning(Client):
 
     def judge(self):
         now = set(AdminClient(common(self.address)).list_topics(timeout=10).topics)
-        return ([f'LOST topic {name}, which was made' for name in sorted(self.there - now)] +
-                [f'BACK topic {name}, which was deleted' for name in sorted(self.gone & now)])
+        return [f'LOST topic {name}, which was made' for name in sorted(self.there - now)] + [
+            f'BACK topic {name}, which was deleted' for name in sorted(self.gone & now)
+        ]
 
 
 def leaders(admin, topic):
@@ -228,8 +272,17 @@ def leaders(admin, topic):
 
 def read_all(address, topic, partitions, level='read_uncommitted'):
     """partition → its messages, up to the end that it has now."""
-    c = Consumer({**common(address), 'group.id': 'all', 'enable.auto.commit': False, 'auto.offset.reset': 'error', 'isolation.level': level,
-                  'enable.partition.eof': True, 'fetch.wait.max.ms': 50})
+    c = Consumer(
+        {
+            **common(address),
+            'group.id': 'all',
+            'enable.auto.commit': False,
+            'auto.offset.reset': 'error',
+            'isolation.level': level,
+            'enable.partition.eof': True,
+            'fetch.wait.max.ms': 50,
+        }
+    )
     c.assign([TopicPartition(topic, p, OFFSET_BEGINNING) for p in range(partitions)])
     found, ended = {p: [] for p in range(partitions)}, set()
 
@@ -242,6 +295,7 @@ def read_all(address, topic, partitions, level='read_uncommitted'):
             elif m.error().code() == KafkaError._AUTO_OFFSET_RESET:
                 raise Failed(f'BACK a reader of all of {topic}: {m.error()}')
         return len(ended) == partitions
+
     until(read, f'a reader does not come to the end of {topic}')
     c.close()
     return found
@@ -274,7 +328,9 @@ class Clients:
         return found
 
     def has_committed(self, ends):
-        assert self.committed() == ends, f'it is at {self.committed()} of {ends}; ' + '; '.join(m.state() for m in self.members)
+        assert self.committed() == ends, f'it is at {self.committed()} of {ends}; ' + '; '.join(
+            m.state() for m in self.members
+        )
         return True
 
     def goes_on(self):
@@ -284,6 +340,7 @@ class Clients:
         def more():
             self.look()
             return all(a > b for a, b in zip(self.acked(), began))
+
         until(more, 'no new record is acknowledged in some partition, though all nodes are there')
 
     def stop(self):

@@ -1,11 +1,13 @@
 """Producers of librdkafka that commit offsets in transactions, each for a group of its own."""
+
 import contextlib
 import threading
 import time
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
-from lib.leaders import create
+
 from lib import Failed, raw, until
+from lib.leaders import create
 
 TOPIC, PARTITIONS = 'out', 3
 TIMEOUT_S = 10  # of each call
@@ -29,7 +31,9 @@ class Committer(threading.Thread):
             try:
                 self.transact()
             except KafkaException as e:
-                if self.stopping.is_set():  # a producer that hung wakes when the node is back, and its transaction has expired
+                if (
+                    self.stopping.is_set()
+                ):  # a producer that hung wakes when the node is back, and its transaction has expired
                     break
                 if not e.args[0].txn_requires_abort():
                     raise
@@ -73,16 +77,21 @@ def metadata(cluster, node):
 
 def is_settled(cluster):
     """Every replica is in sync, and each partition has its preferred leader."""
-    return all(leader == replicas[0] and len(in_sync) == len(replicas)
-               for topic in metadata(cluster, 1)[1].values() for leader, replicas, in_sync in topic.values())
+    return all(
+        leader == replicas[0] and len(in_sync) == len(replicas)
+        for topic in metadata(cluster, 1)[1].values()
+        for leader, replicas, in_sync in topic.values()
+    )
 
 
 def go_on(committers):
     """Waits until each producer has committed twice more, or hangs. Returns the number that hang."""
+
     def done():
         if not all(c.is_alive() for c in committers):
             raise Failed('a producer has ended with an error')
         return all(c.commits >= goals[c] or c.hangs() for c in committers)
+
     goals = {c: c.commits + 2 for c in committers}
     until(done, 'a producer neither commits nor hangs in send_offsets_to_transaction')
     return sum(c.hangs() for c in committers)
@@ -98,7 +107,10 @@ def count_hangs(cluster, node, names):
         assert go_on(committers) == 0, 'a producer hangs before the kill'
         killed = time.monotonic()
         cluster.kill(node)
-        until(lambda: any(node not in metadata(cluster, n)[0] for n in cluster.processes) or time.sleep(0.1), f'node {node} stays in Metadata')
+        until(
+            lambda: any(node not in metadata(cluster, n)[0] for n in cluster.processes) or time.sleep(0.1),
+            f'node {node} stays in Metadata',
+        )
         listed_s = time.monotonic() - killed
         return go_on(committers), listed_s
     finally:

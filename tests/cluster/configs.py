@@ -1,4 +1,5 @@
 """Options as DescribeConfigs shows them."""
+
 import contextlib
 import struct
 

@@ -1,5 +1,6 @@
 """Exactly once: workers copy `src` to `dst` in transactions, and commit their offsets with these.
 Two use librdkafka. Each node has another one inside, in C: copying_worker.h."""
+
 import collections
 import os
 import pathlib
@@ -10,6 +11,7 @@ import time
 from clients import Client, common, read_all
 from confluent_kafka import Consumer, IsolationLevel, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, OffsetSpec
+
 from lib import until
 
 PARTITIONS = 5  # one for each worker
@@ -22,7 +24,9 @@ class Feeding(Client):
 
     def work(self):
         self.count = 0
-        p = Producer({**common(self.address), 'enable.idempotence': True, 'linger.ms': 1, 'delivery.timeout.ms': 2000000000})
+        p = Producer(
+            {**common(self.address), 'enable.idempotence': True, 'linger.ms': 1, 'delivery.timeout.ms': 2000000000}
+        )
         while self.going:
             p.produce('src', b'%d' % self.count, partition=self.count % PARTITIONS)
             self.count += 1
@@ -44,7 +48,9 @@ class Copying:
     def start(self, name):
         self.starts[name] += 1
         with open(f'{self.folder}/worker-{name}{self.starts[name]}.log', 'wb') as log:
-            return subprocess.Popen([sys.executable, WORKER, self.address, name], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            return subprocess.Popen(
+                [sys.executable, WORKER, self.address, name], stdin=subprocess.DEVNULL, stdout=log, stderr=log
+            )
 
     def look(self):
         """A worker ends after errors that cost it more than a transaction."""
@@ -72,6 +78,7 @@ class Copying:
             if seen != ends:
                 raise RuntimeError(f'{seen} of {ends}')
             return True
+
         until(committed, "the workers' offsets do not come to the end of src")
         c.close()
         until(self.whole, 'a transaction stays open')
@@ -81,8 +88,13 @@ class Copying:
         admin = AdminClient(common(self.address))
 
         def ends(level):
-            found = admin.list_offsets({TopicPartition('dst', p): OffsetSpec.latest() for p in range(PARTITIONS)}, isolation_level=level, request_timeout=5)
+            found = admin.list_offsets(
+                {TopicPartition('dst', p): OffsetSpec.latest() for p in range(PARTITIONS)},
+                isolation_level=level,
+                request_timeout=5,
+            )
             return [found[tp].result().offset for tp in sorted(found)]
+
         stable, high = ends(IsolationLevel.READ_COMMITTED), ends(IsolationLevel.READ_UNCOMMITTED)
         if stable != high:
             raise RuntimeError(f'{stable} of {high} are stable')
@@ -93,12 +105,12 @@ class Copying:
         for messages in read_all(self.address, 'dst', PARTITIONS, 'read_committed').values():
             found.update((m.key(), m.value()) for m in messages)
         wanted = collections.Counter((b'%d' % n, b'%d' % (2 * n)) for n in range(self.feeding.count))
-        return ([f'LOST output {value.decode()} of input {key.decode()}' for key, value in wanted - found] +
-                [f'DOUBLED output {value.decode()} of input {key.decode()}' for key, value in found - wanted])
+        return [f'LOST output {value.decode()} of input {key.decode()}' for key, value in wanted - found] + [
+            f'DOUBLED output {value.decode()} of input {key.decode()}' for key, value in found - wanted
+        ]
 
     def close(self):
         self.gate.unlink(missing_ok=True)
         for worker in self.workers.values():
             worker.kill()
             worker.wait()
-

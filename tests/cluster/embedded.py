@@ -1,4 +1,5 @@
 """A cluster whose nodes produce through the C API and never retry: prog_producing_chronikd.c."""
+
 import os
 import pathlib
 import subprocess
@@ -9,6 +10,7 @@ from typing import Any
 import clients
 import copying
 from history import History, judge, name
+
 from lib import Cluster, until
 from lib.programs import BUILD, ROOT
 
@@ -29,7 +31,9 @@ class ProducingCluster(Cluster):
 
     def __init__(self, folder: str, **options: Any) -> None:
         if not os.path.exists(PROGRAM):
-            subprocess.run(['make', '-C', ROOT, f'VARIANT={os.path.basename(BUILD)}', os.path.relpath(PROGRAM, ROOT)], check=True)
+            subprocess.run(
+                ['make', '-C', ROOT, f'VARIANT={os.path.basename(BUILD)}', os.path.relpath(PROGRAM, ROOT)], check=True
+            )
         super().__init__(folder, **options)
         self.gate = pathlib.Path(folder, 'producing')
         self.starts = 0
@@ -40,9 +44,14 @@ class ProducingCluster(Cluster):
         argv, env = super().command(node, *args)
         self.last_start[node] = self.starts = self.starts + 1
         self.notes(self.starts).touch()
-        return [PROGRAM, *argv[1:]], {**env, 'CNK_TEST_PRODUCER': str(self.starts), 'CNK_TEST_PRODUCE_WHILE': str(self.gate),
-                                      'CNK_TEST_PRODUCE_LOG': str(self.notes(self.starts)), 'CNK_TEST_WORKER': f'node{node}',
-                                      'CNK_TEST_COPY_WHILE': f'{self.folder}/{copying.GATE}'}
+        return [PROGRAM, *argv[1:]], {
+            **env,
+            'CNK_TEST_PRODUCER': str(self.starts),
+            'CNK_TEST_PRODUCE_WHILE': str(self.gate),
+            'CNK_TEST_PRODUCE_LOG': str(self.notes(self.starts)),
+            'CNK_TEST_WORKER': f'node{node}',
+            'CNK_TEST_COPY_WHILE': f'{self.folder}/{copying.GATE}',
+        }
 
     def notes(self, start: int) -> pathlib.Path:
         return pathlib.Path(self.folder, f'produced.{start}')
@@ -59,17 +68,26 @@ class ProducingCluster(Cluster):
         """First, every node gets a new record into every partition."""
         old = {start: len(self.outcomes(start)) for start in self.last_start.values()}
         for node, start in self.last_start.items():
-            until(lambda: len({o[1] for n, o in self.outcomes(start).items() if n >= old[start] and o[:1] == ['OK']}) == PARTITIONS,
-                  f'node {node} cannot produce to all partitions, though all nodes are there')
+            until(
+                lambda: (
+                    len({o[1] for n, o in self.outcomes(start).items() if n >= old[start] and o[:1] == ['OK']})
+                    == PARTITIONS
+                ),
+                f'node {node} cannot produce to all partitions, though all nodes are there',
+            )
         self.gate.unlink()
         for node, start in self.last_start.items():
-            until(lambda: all(self.outcomes(start).values()), f'node {node} does not answer all of its producer\'s calls')
+            until(
+                lambda: all(self.outcomes(start).values()), f"node {node} does not answer all of its producer's calls"
+            )
 
     def judge_produced(self) -> Iterator[str]:
         h = self.history
         outcomes = {start: self.outcomes(start) for start in range(1, self.starts + 1)}
         for p, messages in clients.read_all(self.address, TOPIC, PARTITIONS).items():
-            h.logs.append(('its leader', p, [(m.offset(), record_of(*map(int, m.value().split(b':')))) for m in messages]))
+            h.logs.append(
+                ('its leader', p, [(m.offset(), record_of(*map(int, m.value().split(b':')))) for m in messages])
+            )
         stored = {record for _, _, log in h.logs for _, record in log}
         for start, its in outcomes.items():
             for number, outcome in its.items():

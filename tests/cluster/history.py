@@ -10,6 +10,7 @@ A record is (producer, number); each producer counts its own. Times are those of
   doubtful (partition, offset): a commit without an answer. It counts at some time, or never
   looks    (partition, offset, asked, answered): the group's offset, as a client was told
   logs     (node, partition, [(offset, record)]): the whole partition in the end, read while that node led it"""
+
 import collections
 import dataclasses
 
@@ -39,7 +40,9 @@ def copies(history):
         if log == mine:
             continue
         at = min(o for o in {*log, *mine} if log.get(o) != mine.get(o))
-        found.append(f'DIFFERENT partition {partition} offset {at}: {name(mine.get(at))} on node {its}, {name(log.get(at))} on node {node}')
+        found.append(
+            f'DIFFERENT partition {partition} offset {at}: {name(mine.get(at))} on node {its}, {name(log.get(at))} on node {node}'
+        )
     return {partition: log for partition, (_, log) in first.items()}, found
 
 
@@ -95,6 +98,7 @@ def floors(events):
 
 def before(floor, when):
     import bisect
+
     times, highest = floor
     n = bisect.bisect_left(times, when)
     return highest[n - 1] if n else -1
@@ -109,7 +113,9 @@ def stale(history):
 
 
 def committed(history):
-    done = floors([*history.commits, *((partition, offset, answered) for partition, offset, _, answered in history.looks)])
+    done = floors(
+        [*history.commits, *((partition, offset, answered) for partition, offset, _, answered in history.looks)]
+    )
     for partition, offset, asked, _ in history.looks:
         floor = before(done[partition], asked)
         if offset < floor and (partition, offset) not in history.doubtful:

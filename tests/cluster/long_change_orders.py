@@ -1,9 +1,10 @@
 """Every order of four changes: a node is added, removed or replaced, or a removed id returns. No record is lost, and the cluster starts again."""
+
 import itertools
 import random
 
+from lib.changing import changing
 from lib.runner import SEED
-from lib.changing import changing  # noqa: E402
 
 CHANGES = ('add', 'remove', 'replace', 'return')
 

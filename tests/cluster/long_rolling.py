@@ -3,17 +3,19 @@
     ROUNDS=50 pytest tests/cluster/long_rolling.py
 
 A round restarts all three nodes, each as soon as the one before is ready. No client tries anything again by itself."""
+
 import contextlib
 import os
 import signal
 
-from lib import client_python  # noqa: E402
+from lib import client_python
 
 client_python.need()
+from clients import Client
+from confluent_kafka import Consumer, KafkaException, Producer
+
 from lib import NODES, PATIENCE_S, Cluster, Failed, until
-from clients import Client  # noqa: E402
-from confluent_kafka import Consumer, KafkaException, Producer  # noqa: E402
-from lib.leaders import create  # noqa: E402
+from lib.leaders import create
 
 ROUNDS = int(os.environ.get('ROUNDS', '50'))
 PARTITIONS = 6
@@ -21,6 +23,7 @@ PARTITIONS = 6
 
 class Writing(Client):
     """`count` records, numbered from 0, are acknowledged in each partition of its topic."""
+
     count = 0
 
     def __init__(self, address, topic, transactional):
@@ -32,8 +35,14 @@ class Writing(Client):
             self.error = f'REFUSED a record of {self.topic}: {error}'
 
     def work(self):
-        p = Producer({'bootstrap.servers': self.address, 'log_level': 0, 'enable.idempotence': True,
-                      **({'transactional.id': self.topic} if self.transactional else {})})
+        p = Producer(
+            {
+                'bootstrap.servers': self.address,
+                'log_level': 0,
+                'enable.idempotence': True,
+                **({'transactional.id': self.topic} if self.transactional else {}),
+            }
+        )
         if self.transactional:
             p.init_transactions()
         while self.going and not self.error:
@@ -58,8 +67,15 @@ class Member(Client):
         super().__init__(address, None)
 
     def work(self):
-        c = Consumer({'bootstrap.servers': self.address, 'log_level': 0, 'group.id': self.topic, 'auto.offset.reset': 'earliest',
-                      'enable.auto.commit': False})
+        c = Consumer(
+            {
+                'bootstrap.servers': self.address,
+                'log_level': 0,
+                'group.id': self.topic,
+                'auto.offset.reset': 'earliest',
+                'enable.auto.commit': False,
+            }
+        )
         c.subscribe([self.topic])
         while self.going:
             messages = c.consume(1000, 0.1)
@@ -67,7 +83,9 @@ class Member(Client):
                 if m.error():
                     raise KafkaException(m.error())
                 if int(m.value()) != self.counts[m.partition()]:
-                    raise Failed(f'ORDER {self.topic}-{m.partition()}: record {int(m.value())} instead of {self.counts[m.partition()]}')
+                    raise Failed(
+                        f'ORDER {self.topic}-{m.partition()}: record {int(m.value())} instead of {self.counts[m.partition()]}'
+                    )
                 self.counts[m.partition()] += 1
             for committed in c.commit(asynchronous=False) if messages else ():
                 if committed.error:

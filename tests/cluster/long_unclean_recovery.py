@@ -1,15 +1,17 @@
 """`cluster recover` with 10,000 partitions: clients go on within 30 seconds."""
+
 import time
 
 from lib import Cluster, until
-from lib.leaders import at_leader, create, topics  # noqa: E402
-from lib.losses import LEAP, produced  # noqa: E402
-from lib.members import KEY, command  # noqa: E402
+from lib.leaders import at_leader, create, topics
+from lib.losses import LEAP, produced
+from lib.members import KEY, command
 
 
 def test_ten_thousand_partitions(folder):
     def partitions():
         return [p for topic in topics(cluster, 1).values() for p in topic.values()]
+
     cluster = Cluster(folder, relayed=False, options=[*KEY, '--wal-rotation-size', '32MB'])
     try:
         cluster.start_all()

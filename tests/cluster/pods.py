@@ -1,6 +1,7 @@
 """Nodes that are started like the pods of a StatefulSet: all with the same options, and told apart by their host names.
 
 Node N is the host pod-(N-1) at 127.0.0.(10+N). The script gets a network and a hosts file of its own, so the default ports are free."""
+
 import contextlib
 import json
 import os
@@ -13,9 +14,9 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from lib import namespaces
+
+from lib import CHRONIKD, OPTIONS, PATIENCE_S, Cluster, clean_env, namespaces, raw, until
 from lib.leaders import read_all
-from lib import CHRONIKD, OPTIONS, PATIENCE_S, Cluster, clean_env, raw, until
 from lib.members import KEY
 
 SECRET = ['--cluster-secret', 'known-to-all-the-pods']
@@ -44,12 +45,33 @@ class Pods(Cluster):
         return self.binds.get(node, f'127.0.0.{10 + node}')
 
     def command(self, node, *_):
-        return (['unshare', '--uts', 'sh', '-ec', f'hostname pod-{node - 1}; exec "$@"', 'sh', CHRONIKD, '--data-dir', self.path(node, 'data'),
-                 '--bind-addr', self.ip(node), *self.place, *self.options], clean_env(**self.preload, DISK_FAULTS=self.path(node, 'disk')))
+        return (
+            [
+                'unshare',
+                '--uts',
+                'sh',
+                '-ec',
+                f'hostname pod-{node - 1}; exec "$@"',
+                'sh',
+                CHRONIKD,
+                '--data-dir',
+                self.path(node, 'data'),
+                '--bind-addr',
+                self.ip(node),
+                *self.place,
+                *self.options,
+            ],
+            clean_env(**self.preload, DISK_FAULTS=self.path(node, 'disk')),
+        )
 
     def http(self, node, path, method='GET', key=KEY[1], body=None):
         """(status, JSON)"""
-        request = urllib.request.Request(f'http://{self.ip(node)}:6092{path}', body and json.dumps(body).encode(), method=method, headers={'X-API-Key': key} if key else {})
+        request = urllib.request.Request(
+            f'http://{self.ip(node)}:6092{path}',
+            body and json.dumps(body).encode(),
+            method=method,
+            headers={'X-API-Key': key} if key else {},
+        )
         try:
             answer = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30)
         except urllib.error.HTTPError as e:
@@ -61,8 +83,12 @@ class Pods(Cluster):
         return self.http(node, '/admin/status')[1]
 
     def metric(self, node, name):
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f'http://{self.ip(node)}:6092/metrics', timeout=30) as answer:
-            return next(float(line.split()[1]) for line in answer.read().decode().splitlines() if line.startswith(f'{name} '))
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+            f'http://{self.ip(node)}:6092/metrics', timeout=30
+        ) as answer:
+            return next(
+                float(line.split()[1]) for line in answer.read().decode().splitlines() if line.startswith(f'{name} ')
+            )
 
     def probe(self, node):
         code, body = self.http(node, '/ready/caught-up', key=None)
@@ -73,12 +99,24 @@ class Pods(Cluster):
         until(lambda: text in self.http(node, '/ready')[1]['reason'], f'node {node} does not wait with: {text}')
 
     def run(self, node, *words):
-        return subprocess.run([CHRONIKD, 'cluster', *words, '--bind-addr', self.ip(node), *KEY], capture_output=True, text=True, env=clean_env(), timeout=PATIENCE_S)
+        return subprocess.run(
+            [CHRONIKD, 'cluster', *words, '--bind-addr', self.ip(node), *KEY],
+            capture_output=True,
+            text=True,
+            env=clean_env(),
+            timeout=PATIENCE_S,
+            check=False,
+        )
 
     def settled(self, *nodes):
         def agrees(n):
             s = self.ready(n) and self.probe(n) == 'ready' and self.status(n)
-            return s and s['unwell_count'] == 0 and sorted((m['node_id'], m['up']) for m in s['nodes']) == [(m, True) for m in nodes]
+            return (
+                s
+                and s['unwell_count'] == 0
+                and sorted((m['node_id'], m['up']) for m in s['nodes']) == [(m, True) for m in nodes]
+            )
+
         until(lambda: all(map(agrees, nodes)), f'the nodes {nodes} do not settle')
 
     def unmount(self, *nodes):
@@ -101,10 +139,13 @@ class Pods(Cluster):
 
     def at_leader(self, topic, partition, action):
         def attempt():
-            leader = next(p['leader'] for p in self.status()['partitions'] if (p['topic'], p['partition']) == (topic, partition))
+            leader = next(
+                p['leader'] for p in self.status()['partitions'] if (p['topic'], p['partition']) == (topic, partition)
+            )
             assert leader > 0
             with self.connect(leader) as c:
                 return [action(c)]
+
         return until(attempt, f'{topic}-{partition} is not served')[0]
 
     def create(self, topic, replicas, partitions=PARTITIONS):
@@ -112,18 +153,21 @@ class Pods(Cluster):
             with self.connect(1) as c:
                 c.create_topic(topic, partitions, replicas)
             return any(p['topic'] == topic for p in self.status()['partitions'])
+
         until(attempt, f'{topic} is not made')
         self.acknowledged.update({(topic, p): [] for p in range(partitions)})
         self.write()
 
     def write(self, size=0):
         """One record for each partition."""
+
         def produce(c, topic, partition):
             self.sent += 1
             value = str(self.sent).encode().ljust(size)
             error, _ = c.produce(topic, raw.batch([value]), partition, timeout_ms=3000)
             assert error == 0, error
             self.acknowledged[topic, partition].append(value)
+
         for place in self.acknowledged:
             self.at_leader(*place, lambda c, place=place: produce(c, *place))
 
@@ -132,6 +176,7 @@ class Pods(Cluster):
         def go_on():
             while not over.wait(0.1):
                 self.write()
+
         over = threading.Event()
         with ThreadPoolExecutor() as pool:
             writer = pool.submit(go_on)

@@ -1,8 +1,9 @@
 """A topic with partitions on every shard."""
+
 import signal
 
-from lib.leaders import at_leader, create, read_all
 from lib import raw, until
+from lib.leaders import at_leader, create, read_all
 from lib.members import whole
 
 
@@ -19,9 +20,14 @@ class Spread:
 
     def append(self):
         """One more record to each partition, which must have all earlier ones."""
+
         def attempt(c, p):
-            assert c.produce(self.NAME, raw.batch(self.values(p)[-1:], producer=(7, 0, self.count - 1)), p) == (0, self.count - 1)
+            assert c.produce(self.NAME, raw.batch(self.values(p)[-1:], producer=(7, 0, self.count - 1)), p) == (
+                0,
+                self.count - 1,
+            )
             return read_all(c, self.NAME, p)
+
         self.count += 1
         for p in self.PARTITIONS:
             assert at_leader(self.cluster, self.NAME, p, lambda c, p=p: attempt(c, p)) == self.values(p)

@@ -1,9 +1,11 @@
 """cluster.admit=auto: the nodes that it replaces, and those that it leaves to an operator."""
-import pytest
+
 import time
 
+import pytest
+from pods import AUTO, ISOLATED, PATTERN, name_hosts, pods
+
 from lib import until
-from pods import AUTO, PATTERN, ISOLATED, name_hosts, pods
 
 LONGER_THAN_AN_ADMISSION_S = 6
 
@@ -12,6 +14,7 @@ def refused(c, reasons):
     def listed():
         waiting = {w['node_id']: w.get('reason', '') for w in c.status()['waiting']}
         return all(text in waiting[n] for n, text in reasons.items())
+
     until(listed, lambda: f'not refused for {reasons}: {c.status()["waiting"]}')
     time.sleep(LONGER_THAN_AN_ADMISSION_S)
     until(listed, 'the refusal does not last')

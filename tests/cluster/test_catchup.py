@@ -1,6 +1,7 @@
 """A follower that was away gets many small entries from the leader's log or from its packs. Then it serves them itself.
 
 The bytes that are read depend on how full the log's blocks are, so tests/unit/test_cluster_backlog.c checks those."""
+
 import contextlib
 import struct
 
@@ -22,7 +23,11 @@ def send_round(cluster, count, numbers, acked):
     """Returns True when all of these records are acknowledged."""
     numbers = [n for n in numbers if n not in acked]
     with contextlib.closing(raw.Connection(cluster.address_of(LEADER))) as c:
-        c.socket.sendall(b''.join(raw.frame(raw.PRODUCE, 4, raw.produce_body(TOPIC, raw.batch([value(n)]), n % count)) for n in numbers))
+        c.socket.sendall(
+            b''.join(
+                raw.frame(raw.PRODUCE, 4, raw.produce_body(TOPIC, raw.batch([value(n)]), n % count)) for n in numbers
+            )
+        )
         for n in numbers:
             error, offset = struct.unpack_from('>hq', c.answer(), 4 + 2 + len(TOPIC) + 8)
             if error == 0:
@@ -33,7 +38,9 @@ def send_round(cluster, count, numbers, acked):
 @contextlib.contextmanager
 def started(folder, count, file_size, **how):
     raw.use_crc32c(raw.build_crc32c(folder))
-    with contextlib.closing(Cluster(folder, options=['--wal-rotation-size', file_size, '--wal-cache-bytes', '1MiB'], **how)) as cluster:
+    with contextlib.closing(
+        Cluster(folder, options=['--wal-rotation-size', file_size, '--wal-cache-bytes', '1MiB'], **how)
+    ) as cluster:
         cluster.start_all()
         create(cluster, TOPIC, count)
         yield cluster
@@ -43,7 +50,10 @@ def append(cluster, count, records):
     """Returns the offset of each record."""
     acked = {}
     for first in range(0, records, UNDER_WAY):
-        until(lambda: send_round(cluster, count, range(first, min(records, first + UNDER_WAY)), acked), 'records are refused')
+        until(
+            lambda: send_round(cluster, count, range(first, min(records, first + UNDER_WAY)), acked),
+            'records are refused',
+        )
     return acked
 
 
@@ -52,7 +62,10 @@ def wait_for_follower(cluster, count):
     until(lambda: in_sync(cluster, TOPIC) == count, 'the follower does not get in sync')
     cluster.kill(2)
     for p in range(count):
-        until(lambda: at_leader(cluster, TOPIC, p, lambda c: c.produce(TOPIC, raw.batch([b'last']), p))[0] == 0, 'the follower does not catch up')
+        until(
+            lambda: at_leader(cluster, TOPIC, p, lambda c: c.produce(TOPIC, raw.batch([b'last']), p))[0] == 0,
+            'the follower does not catch up',
+        )
 
 
 def check_follower(cluster, count, acked):
@@ -60,7 +73,7 @@ def check_follower(cluster, count, acked):
     cluster.start(2)  # its log is shorter, so the follower leads
     found = [at_leader(cluster, TOPIC, p, lambda c, p=p: read_all(c, TOPIC, p)) for p in range(count)]
     for n, offset in acked.items():
-        if found[n % count][offset:offset + 1] != [value(n)]:
+        if found[n % count][offset : offset + 1] != [value(n)]:
             raise Failed(f'LOST record {n} is not at offset {offset}')
 
 
@@ -83,8 +96,10 @@ def test_few_reads_of_the_log(folder):
 
 def test_a_window_from_packs(folder):
     """The follower's disk hangs at first, so it acknowledges no entry."""
+
     def refilled():
         return metric(cluster, LEADER, 'chronik_replicas_refilled_bytes_total')
+
     links = [(LEADER, FOLLOWER), (2, FOLLOWER)]
     with started(folder, 1, '2MB', relayed=True, disk_faults=True) as cluster:
         cluster.pause(2)

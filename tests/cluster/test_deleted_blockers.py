@@ -14,7 +14,13 @@ def make_on(cluster: Changing, topic: str, *nodes: int) -> None:
     until(lambda: leaders.create_on(cluster, topic, nodes, 30000) in (0, leaders.TOPIC_EXISTS))
     until(lambda: leaders.at_leader(cluster, topic, 0, lambda c: c.produce(topic, raw.batch([b'x']))[0]) == 0)
     c = raw.Connection(cluster.address_of(1))
-    undo = [{'ResourceType': 2, 'ResourceName': topic, 'Configs': [{'Name': 'undo.ms', 'ConfigOperation': 0, 'Value': '86400000'}]}]
+    undo = [
+        {
+            'ResourceType': 2,
+            'ResourceName': topic,
+            'Configs': [{'Name': 'undo.ms', 'ConfigOperation': 0, 'Value': '86400000'}],
+        }
+    ]
     until(lambda: call(c, 'IncrementalAlterConfigs', 0, Resources=undo)['Responses'][0]['ErrorCode'] == 0)
 
 
@@ -28,16 +34,33 @@ def all_purges(cluster: Changing, reason: str) -> float:
 
 def begin_transaction(cluster: Changing, topics: list[str]) -> tuple[raw.Connection, dict]:
     """Its coordinator is node 1 or node 2."""
+
     def coordinator(name: str) -> int:
         found = call(raw.Connection(cluster.address_of(1)), 'FindCoordinator', 1, Key=name, KeyType=1)
         assert found['ErrorCode'] == 0
         return found['NodeId']
-    name, node = next((name, node) for name in map(str, range(100)) if (node := until(lambda name=name: coordinator(name))) in (1, 2))
+
+    name, node = next(
+        (name, node) for name in map(str, range(100)) if (node := until(lambda name=name: coordinator(name))) in (1, 2)
+    )
     c = raw.Connection(cluster.address_of(node))
-    ids = until(lambda: (a := call(c, 'InitProducerId', 1, TransactionalId=name, TransactionTimeoutMs=600000))['ErrorCode'] == 0 and a)
+    ids = until(
+        lambda: (
+            (a := call(c, 'InitProducerId', 1, TransactionalId=name, TransactionTimeoutMs=600000))['ErrorCode'] == 0
+            and a
+        )
+    )
     who = {'TransactionalId': name, 'ProducerId': ids['ProducerId'], 'ProducerEpoch': ids['ProducerEpoch']}
-    joins = {**{f'V3AndBelow{k}': v for k, v in who.items()}, 'V3AndBelowTopics': [{'Name': t, 'Partitions': [0]} for t in topics]}
-    until(lambda: all(t['ResultsByPartition'][0]['PartitionErrorCode'] == 0 for t in call(c, 'AddPartitionsToTxn', 0, **joins)['ResultsByTopicV3AndBelow']))
+    joins = {
+        **{f'V3AndBelow{k}': v for k, v in who.items()},
+        'V3AndBelowTopics': [{'Name': t, 'Partitions': [0]} for t in topics],
+    }
+    until(
+        lambda: all(
+            t['ResultsByPartition'][0]['PartitionErrorCode'] == 0
+            for t in call(c, 'AddPartitionsToTxn', 0, **joins)['ResultsByTopicV3AndBelow']
+        )
+    )
     return c, who
 
 
@@ -70,7 +93,12 @@ def test_a_transaction_and_a_removal_wait_for_a_minute(d: str) -> None:
             hide(cluster, topic)
         members.change(cluster, 1, 'remove-node', '4')
         until(lambda: all(4 not in p['replicas'] for p in members.status(cluster, 1)['partitions']))
-        until(lambda: members.metric(cluster, 4, 'chronik_deleted_partitions') == 3 and members.whole(cluster, 1, [1, 2, 3, 4]))
+        until(
+            lambda: (
+                members.metric(cluster, 4, 'chronik_deleted_partitions') == 3
+                and members.whole(cluster, 1, [1, 2, 3, 4])
+            )
+        )
         cluster.kill(3)
         until(lambda: call(c, 'EndTxn', 1, **who, Committed=True)['ErrorCode'] == 0)
         until(lambda: 'marked' not in deleted(where(cluster, 1)), 'the transaction waits')
@@ -79,6 +107,16 @@ def test_a_transaction_and_a_removal_wait_for_a_minute(d: str) -> None:
         cluster.members = [1, 2, 3]
         cluster.settled()
         logs = ''.join(cluster.log(n) for n in (1, 2, 3, 4))
-        assert 'topic marked is purged: a transaction has waited' in logs and 'topic wide is purged: the removal of a node' in logs
+        assert (
+            'topic marked is purged: a transaction has waited' in logs
+            and 'topic wide is purged: the removal of a node' in logs
+        )
         assert all_purges(cluster, 'transaction') == 1
-        until(lambda: call(c, 'InitProducerId', 1, TransactionalId=who['TransactionalId'], TransactionTimeoutMs=1000)['ErrorCode'] == 0)
+        until(
+            lambda: (
+                call(c, 'InitProducerId', 1, TransactionalId=who['TransactionalId'], TransactionTimeoutMs=1000)[
+                    'ErrorCode'
+                ]
+                == 0
+            )
+        )

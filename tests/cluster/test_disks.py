@@ -1,4 +1,5 @@
 """A node's disk hangs, is full, or gives back other bytes than it got: the others serve its clients, and repair it."""
+
 import contextlib
 import os
 import shutil
@@ -6,10 +7,11 @@ import signal
 import struct
 import subprocess
 
+from damage import MARK, damage, files, mark_metadata
+
 from lib import CHRONIKD, NODES, Cluster, Failed, raw, until
-from damage import MARK, damage, files, mark_metadata  # noqa: E402
-from lib.leaders import at_leader, create, partitions, read_all  # noqa: E402
-from lib.members import KEY, change, status, whole  # noqa: E402
+from lib.leaders import at_leader, create, partitions, read_all
+from lib.members import KEY, change, status, whole
 
 RECORDS = 300  # most of them are in packs then
 OPTIONS = ['--wal-rotation-size', '150000', '--wal-budget-bytes', '1MB', '--wal-cache-bytes', '1MiB', *KEY]
@@ -21,10 +23,12 @@ def value(n):
 
 def append(cluster, numbers):
     """As an idempotent producer, so a batch may be sent again."""
+
     def produced(c, n):
         error, offset = c.produce('t', raw.batch([value(n)], producer=(7, 0, n)))
         assert error == 0, f'Produce: error {error}'
         return offset
+
     for n in numbers:
         assert at_leader(cluster, 't', 0, lambda c, n=n: produced(c, n)) == n
 
@@ -37,11 +41,15 @@ def check(cluster, count):
             if str(e).endswith('error 2'):
                 raise Failed('a consumer is told of damage that other replicas do not have') from e
             raise
+
     assert at_leader(cluster, 't', 0, read) == [value(n) for n in range(count)]
 
 
 def leads(cluster, node):
-    until(lambda: all(partitions(cluster, n, 't')[0][0] == node and whole(cluster, n, [*NODES]) for n in NODES), f'node {node} does not lead')
+    until(
+        lambda: all(partitions(cluster, n, 't')[0][0] == node and whole(cluster, n, [*NODES]) for n in NODES),
+        f'node {node} does not lead',
+    )
 
 
 @contextlib.contextmanager
@@ -55,7 +63,10 @@ def filled(folder, count=RECORDS, options=OPTIONS):
         replicas = partitions(cluster, 1, 't')[0][1]
         leads(cluster, replicas[0])
         for n in NODES if count == RECORDS else ():
-            until(lambda n=n: any(value(100) in bytes_ for _, bytes_ in files(cluster, n, 'packs')), f'node {n} has no packs')
+            until(
+                lambda n=n: any(value(100) in bytes_ for _, bytes_ in files(cluster, n, 'packs')),
+                f'node {n} has no packs',
+            )
         yield cluster, replicas
     finally:
         cluster.close()
@@ -63,7 +74,9 @@ def filled(folder, count=RECORDS, options=OPTIONS):
 
 def repaired(cluster, node, count):
     """Its own replica is read in the end: it leads again."""
-    until(lambda: check(cluster, count) or 'of topic t is repaired' in cluster.log(node), f'node {node} is not repaired')
+    until(
+        lambda: check(cluster, count) or 'of topic t is repaired' in cluster.log(node), f'node {node} is not repaired'
+    )
     leads(cluster, node)
     check(cluster, count)
     assert 'cannot be read' not in cluster.log(node).rpartition('of topic t is repaired')[2], cluster.log(node)
@@ -75,8 +88,16 @@ def goes_on_without(folder, fault):
             append(cluster, range(10, 50))
             check(cluster, 50)
             for n in NODES:
-                until(lambda n=n: {'node_id': first, 'state': fault}.items() <= status(cluster, n)['nodes'][first - 1].items(), f'node {n} does not say {fault}')
-                until(lambda n=n: sorted(partitions(cluster, n, 't')[0][2]) == sorted(others), f'node {n} counts it as in sync')
+                until(
+                    lambda n=n: (
+                        {'node_id': first, 'state': fault}.items() <= status(cluster, n)['nodes'][first - 1].items()
+                    ),
+                    f'node {n} does not say {fault}',
+                )
+                until(
+                    lambda n=n: sorted(partitions(cluster, n, 't')[0][2]) == sorted(others),
+                    f'node {n} counts it as in sync',
+                )
         leads(cluster, first)
         check(cluster, 50)
 
@@ -94,13 +115,21 @@ def test_records_are_deleted_while_two_disks_are_full(folder):
         return c.produce('t', raw.batch([bytes(500000)]), timeout_ms=1000)[0] == 56  # KAFKA_STORAGE_ERROR
 
     def deleted(c):
-        answer = c.request(21, 0, struct.pack('>i', 1) + raw.string('t') + struct.pack('>iiqi', 1, 0, 5, 5000))  # DeleteRecords
+        answer = c.request(
+            21, 0, struct.pack('>i', 1) + raw.string('t') + struct.pack('>iiqi', 1, 0, 5, 5000)
+        )  # DeleteRecords
         start, error = struct.unpack_from('>qh', answer, len(answer) - 10)
         assert error == 0, f'DeleteRecords: error {error}'
         return start
 
     def expired(c):
-        option = struct.pack('>ib', 1, 2) + raw.string('t') + struct.pack('>i', 1) + raw.string('retention.ms') + raw.string('1')
+        option = (
+            struct.pack('>ib', 1, 2)
+            + raw.string('t')
+            + struct.pack('>i', 1)
+            + raw.string('retention.ms')
+            + raw.string('1')
+        )
         c.request(33, 0, option + b'\0')  # AlterConfigs
         return c.fetch('t', 9)[0] == 1  # OFFSET_OUT_OF_RANGE
 
@@ -110,7 +139,10 @@ def test_records_are_deleted_while_two_disks_are_full(folder):
             assert at_leader(cluster, 't', 0, deleted) == 5
             until(lambda: at_leader(cluster, 't', 0, lambda c: [expired(c)])[0], 'a shorter retention deletes nothing')
         leads(cluster, first)
-        until(lambda: at_leader(cluster, 't', 0, lambda c: c.produce('t', raw.batch([b'more'])))[0] == 0, 'producers are not served again')
+        until(
+            lambda: at_leader(cluster, 't', 0, lambda c: c.produce('t', raw.batch([b'more'])))[0] == 0,
+            'producers are not served again',
+        )
 
 
 def test_a_damaged_pack(folder):
@@ -161,7 +193,10 @@ def test_a_new_disk_gets_the_metadata_though_its_history_is_damaged(folder):
         mark_metadata(cluster)
         append(cluster, range(RECORDS, 2 * RECORDS))
         for n in 1, 2:
-            until(lambda n=n: any(value(RECORDS + 50) in bytes_ for _, bytes_ in files(cluster, n, 'packs')), f'node {n} has no packs')
+            until(
+                lambda n=n: any(value(RECORDS + 50) in bytes_ for _, bytes_ in files(cluster, n, 'packs')),
+                f'node {n} has no packs',
+            )
         for n in NODES:
             cluster.end(n, signal.SIGTERM)
         for n in 1, 2:
@@ -184,7 +219,10 @@ def test_a_follower_finds_damage_that_nobody_reads(folder):
         cluster.options = [*OPTIONS, '--log-scrub-interval-ms', '500']
         cluster.start_all()
         until(lambda: 'is repaired' in cluster.log(second), f'node {second} is not repaired')
-        until(lambda: any(value(5) in bytes_ for _, bytes_ in files(cluster, second, 'packs')), 'its packs lack the record')  # they come and go
+        until(
+            lambda: any(value(5) in bytes_ for _, bytes_ in files(cluster, second, 'packs')),
+            'its packs lack the record',
+        )  # they come and go
         assert not any('is repaired' in cluster.log(n) for n in NODES if n != second)
 
 
@@ -195,7 +233,10 @@ def test_a_log_that_is_older_than_its_packs(folder):
         shutil.copytree(wal, older)
         cluster.start(first)
         append(cluster, range(RECORDS, 2 * RECORDS))
-        until(lambda: any(value(RECORDS + 100) in bytes_ for _, bytes_ in files(cluster, first, 'packs')), 'it makes no packs')
+        until(
+            lambda: any(value(RECORDS + 100) in bytes_ for _, bytes_ in files(cluster, first, 'packs')),
+            'it makes no packs',
+        )
         cluster.kill(first)
         shutil.rmtree(wal)
         os.rename(older, wal)
@@ -212,11 +253,11 @@ def test_what_fsck_has_given_up_comes_back(folder):
         cluster.kill(*NODES)
         damage(cluster, first, value(5))
         fsck = [CHRONIKD, 'fsck', '--data-dir', cluster.path(first, 'data')]
-        refused = subprocess.run([*fsck, 'quarantine'], capture_output=True, text=True)
+        refused = subprocess.run([*fsck, 'quarantine'], capture_output=True, text=True, check=False)
         assert refused.returncode == 1 and 'belongs to a cluster' in refused.stderr
         for how in 'cut', 'quarantine':
-            subprocess.run([*fsck, how, 'anyway'], capture_output=True)
-        assert subprocess.run(fsck, capture_output=True).returncode == 0
+            subprocess.run([*fsck, how, 'anyway'], capture_output=True, check=False)
+        assert subprocess.run(fsck, capture_output=True, check=False).returncode == 0
         cluster.options = [*OPTIONS, '--log-scrub-interval-ms', '500']
         cluster.start_all()
 
@@ -229,6 +270,7 @@ def test_what_fsck_has_given_up_comes_back(folder):
             cluster.start_all()
             until(lambda: cluster.log(second).count('is repaired') > repairs, f'node {second} is not repaired')
             return status(cluster, first)['damaged_replicas'] or 'is repaired' in cluster.log(first)
+
         until(gap_is_found, f'node {first} does not find its gap')
         until(lambda: 'is repaired' in cluster.log(first), f'node {first} is not repaired')
         leads(cluster, first)
@@ -246,6 +288,7 @@ def test_no_replica_goes_while_none_is_whole(folder):
             for n in NODES:
                 at_leader(cluster, 't', 0, lambda c, n=n: c.fetch('t', 10 * n))
             return all(status(cluster, n)['damaged_replicas'] == 1 for n in NODES)
+
         until(all_know, 'not all nodes find their damage')
         append(cluster, range(RECORDS, RECORDS + 10))
         cluster.kill(*NODES)

@@ -1,12 +1,13 @@
 """Nodes 1 and 3 acknowledge records. Node 3 is put back to an older copy, and takes other records with node 2. Then node 1 returns."""
+
 import contextlib
 import glob
 import os
 import shutil
 
 from lib import OPTIONS, Cluster, raw, until
-from lib.leaders import TOPIC_EXISTS, at_leader, create_on, new_producer, partitions, read_all  # noqa: E402
-from lib.members import KEY, change, metric, whole  # noqa: E402
+from lib.leaders import TOPIC_EXISTS, at_leader, create_on, new_producer, partitions, read_all
+from lib.members import KEY, change, metric, whole
 
 COMMON = [b'common %d' % n for n in range(3)]
 LOST = [b'lost %d' % n for n in range(8)]
@@ -16,6 +17,7 @@ KEPT = [b'kept %d' % n for n in range(4)]
 def write(cluster, first, values):
     def produce(c, n, value):
         assert c.produce('t', raw.batch([value], producer=(7, 0, n)), 0) == (0, n)
+
     for n, value in enumerate(values, first):
         at_leader(cluster, 't', 0, lambda c, n=n, value=value: produce(c, n, value))
 
@@ -58,8 +60,10 @@ def go_on_from_the_copy(cluster):
 
 def write_until_checkpointed(cluster):
     """Node 1 cannot truncate entries that its checkpoint has as committed."""
+
     def checkpoints():
         return set(glob.glob(cluster.path(1, 'data/wal/*.checkpoint')))
+
     write(cluster, len(COMMON), LOST)
     before, count = checkpoints(), len(COMMON + LOST)
     while len(checkpoints() - before) < 2:  # the first may have begun earlier
@@ -131,11 +135,21 @@ def test_a_node_with_more_metadata_does_not_get_ready(folder):
 
 def store_in(folder):
     os.mkdir(f'{folder}/store')
-    return ['--object-store-url', f'file://{folder}/store', '--object-store-local-bytes', '1', '--wal-rotation-ms', '1000']
+    return [
+        '--object-store-url',
+        f'file://{folder}/store',
+        '--object-store-local-bytes',
+        '1',
+        '--wal-rotation-ms',
+        '1000',
+    ]
 
 
 def until_evicted(cluster, node):
-    until(lambda: metric(cluster, node, 'chronik_store_evicted_bytes_total') > 0, f'no records leave the disk of node {node}')
+    until(
+        lambda: metric(cluster, node, 'chronik_store_evicted_bytes_total') > 0,
+        f'no records leave the disk of node {node}',
+    )
 
 
 def check_copied_anew(folder, stored):
@@ -149,7 +163,9 @@ def check_copied_anew(folder, stored):
             start(cluster, 1, 3)
             read(cluster)
             for node in (1, 3):
-                new_producer(cluster, node)  # A node takes a block of producer ids after its start, which changes the metadata.
+                new_producer(
+                    cluster, node
+                )  # A node takes a block of producer ids after its start, which changes the metadata.
             copy_node_3(cluster)
             write_until_checkpointed(cluster)
             if stored:

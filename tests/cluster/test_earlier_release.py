@@ -3,7 +3,7 @@ two forward to each other, and each answer that needs node 3 names it and the re
 replaces the objects of that release only after `cluster upgrade`.
 
 Further tests begin with d4f61e93 and with 6cf6dbc2."""
-import pytest
+
 import contextlib
 import glob
 import os
@@ -12,14 +12,15 @@ import signal
 import subprocess
 import types
 
-from lib import kept, releases
-from lib.leaders import TOPIC_EXISTS, at_leader, create, create_on, partitions, read_all
-from lib import NODES, Cluster, Daemon, links, messages, raw, secured, until, web
+import pytest
+from spread import Spread, restart
+
+from lib import NODES, Cluster, Daemon, kept, links, messages, raw, releases, secured, until, web
 from lib.consumer_groups import Member
 from lib.ctl import ctl
-from lib.routing import Routed
+from lib.leaders import TOPIC_EXISTS, at_leader, create, create_on, partitions, read_all
 from lib.members import KEY, change, command, http_port, metric, status, voters, whole
-from spread import Spread, restart
+from lib.routing import Routed
 
 EARLIER, RELEASED, LAST = 'b7b3d20', 'd4f61e93', '6cf6dbc2'
 GROUPS = ['a', 'b', 'c']  # one in each partition of __consumer_offsets
@@ -44,7 +45,13 @@ class Mixed(Cluster):
 
 
 def ask(cluster, node, request, body=None):
-    return web.ask(f'127.0.0.1:{http_port(cluster, node)}', request, {'X-API-Key': KEY[1], 'Content-Type': 'application/json'}, body, 60)
+    return web.ask(
+        f'127.0.0.1:{http_port(cluster, node)}',
+        request,
+        {'X-API-Key': KEY[1], 'Content-Type': 'application/json'},
+        body,
+        60,
+    )
 
 
 def holds(check, *args):
@@ -121,7 +128,11 @@ def append_batch(c, values, number):
 
 def counts_by_the_new_meaning(cluster, node, records):
     """Splits of version 3 have the word 5 for each record, and lack "warning"."""
-    assert [ask(cluster, node, f'GET /logs/_count{q}')[1]['count'] for q in ('', '?q=warning', '?q=n:5')] == [records, records, 0]
+    assert [ask(cluster, node, f'GET /logs/_count{q}')[1]['count'] for q in ('', '?q=warning', '?q=n:5')] == [
+        records,
+        records,
+        0,
+    ]
 
 
 def test_observers_and_roles_wait_for_the_upgrade(d):
@@ -133,13 +144,25 @@ def test_observers_and_roles_wait_for_the_upgrade(d):
         c.earlier.clear()
         for n in *seven[:6], 8:  # they have not heard which release node 7 runs
             c.start(n)
-        until(lambda: c.ready(1) and 'node 7 is down, or runs an earlier release' in command(c, 1, 'add-node', '8').stderr, 'an eighth node is not refused')
+        until(
+            lambda: (
+                c.ready(1) and 'node 7 is down, or runs an earlier release' in command(c, 1, 'add-node', '8').stderr
+            ),
+            'an eighth node is not refused',
+        )
         c.options.append('--node-role=controller')
         c.start(7)
         c.said(7, "the role controller has no effect until 'chronikd cluster upgrade'")
         assert voters(c, 1) == seven and {n['role'] for n in status(c, 1)['nodes']} == {'all'}
         change(c, 1, 'upgrade')
-        until(lambda: len(voters(c, 1)) == 5 and 7 in voters(c, 1) and 'Role controller: 7\n' in command(c, 1, 'status').stdout, 'the upgrade has no effect')
+        until(
+            lambda: (
+                len(voters(c, 1)) == 5
+                and 7 in voters(c, 1)
+                and 'Role controller: 7\n' in command(c, 1, 'status').stdout
+            ),
+            'the upgrade has no effect',
+        )
 
 
 def test_splits_of_version_3_are_replaced(folder):
@@ -147,8 +170,17 @@ def test_splits_of_version_3_are_replaced(folder):
     batches = 100  # only large splits are uploaded
     files, objects = f'{folder}/**/index/*.split', f'{folder}/store/segments/logs/0/index/*.index'
     os.makedirs(f'{folder}/store')
-    with contextlib.closing(Mixed(folder, '--object-store-url', f'file://{folder}/store', '--default-searchable', 'true',
-                                  '--wal-rotation-ms', '1000')) as cluster:
+    with contextlib.closing(
+        Mixed(
+            folder,
+            '--object-store-url',
+            f'file://{folder}/store',
+            '--default-searchable',
+            'true',
+            '--wal-rotation-ms',
+            '1000',
+        )
+    ) as cluster:
         cluster.start_all()
         until(lambda: create_on(cluster, 'logs', [1], 30000) in (0, TOPIC_EXISTS), 'the topic is not made')
         for n in range(batches):
@@ -157,7 +189,11 @@ def test_splits_of_version_3_are_replaced(folder):
         for n in NODES:
             cluster.upgrade(n)
             holds(counts_by_the_new_meaning, cluster, 1, batches * len(batch))
-        until(lambda: split_versions(files) == {4} and metric(cluster, 1, 'chronik_search_index_merges_total') > 0, 'files of version 3 stay', 300)
+        until(
+            lambda: split_versions(files) == {4} and metric(cluster, 1, 'chronik_search_index_merges_total') > 0,
+            'files of version 3 stay',
+            300,
+        )
         holds(counts_by_the_new_meaning, cluster, 2, batches * len(batch))
         assert split_versions(objects) == {3}, 'a node may still go back to the earlier release'
         change(cluster, 1, 'upgrade')
@@ -179,8 +215,12 @@ def test_offsets_outlive_the_consumer_protocol(folder):
             holds(lambda g: raw.Connection(Routed(cluster.address_of(1))).commit(g, 't', 7), group)
         for n in NODES:
             cluster.upgrade(n)
-            refusal = messages.call(raw.Connection(cluster.address_of(n)), 'ConsumerGroupHeartbeat', 1, **Member('', 'a', 'm', 't').fields)
-            assert refusal['ErrorCode'] == UNSUPPORTED_VERSION and b'chronikd cluster upgrade' in refusal['ErrorMessage'], refusal
+            refusal = messages.call(
+                raw.Connection(cluster.address_of(n)), 'ConsumerGroupHeartbeat', 1, **Member('', 'a', 'm', 't').fields
+            )
+            assert (
+                refusal['ErrorCode'] == UNSUPPORTED_VERSION and b'chronikd cluster upgrade' in refusal['ErrorMessage']
+            ), refusal
             holds(has_offsets, cluster)
         change(cluster, 1, 'upgrade')
         for group in GROUPS:
@@ -191,14 +231,25 @@ def test_offsets_outlive_the_consumer_protocol(folder):
 
 
 def test_a_single_node_keeps_its_offsets(folder):
-    earlier = [releases.built(EARLIER), 'start', '--data-dir', f'{folder}/data', '--bind', '127.0.0.1', '--http-port', '0']
+    earlier = [
+        releases.built(EARLIER),
+        'start',
+        '--data-dir',
+        f'{folder}/data',
+        '--bind',
+        '127.0.0.1',
+        '--http-port',
+        '0',
+    ]
     with Daemon(f'{folder}/data', command=earlier) as broker:
         assert raw.Connection(broker.kafka).create_topic('t') == 0
         holds(raw.Connection(broker.kafka).commit, 'g', 't', 7)
     with Daemon(f'{folder}/data') as broker:
         assert Member(broker.kafka, 'g', 'm', 't').partitions() == [0]
         broker.kill()
-        refusal = subprocess.run([*earlier, '--kafka-port', '0'], capture_output=True, text=True, timeout=60)
+        refusal = subprocess.run(
+            [*earlier, '--kafka-port', '0'], capture_output=True, text=True, timeout=60, check=False
+        )
         assert refusal.returncode and 'consumer-groups' in refusal.stderr, refusal
         broker.start()
         assert until(lambda: raw.Connection(broker.kafka).committed('g', 't')) == 7
@@ -232,7 +283,10 @@ def test_a_rolling_upgrade(folder):
         for n in NODES:
             holds(lacks_nothing, cluster, n)
         assert refused_documents(cluster) == []
-        until(lambda: 'chronikd cluster upgrade' in command(cluster, 1, 'status').stdout, 'the status does not name the command')
+        until(
+            lambda: 'chronikd cluster upgrade' in command(cluster, 1, 'status').stdout,
+            'the status does not name the command',
+        )
         change(cluster, 1, 'upgrade')
         until(lambda: not any(status(cluster, n)['upgrade_due'] for n in NODES), 'the upgrade stays due')
         serves_clients(cluster, 4)
@@ -276,7 +330,9 @@ def test_searches_never_mix_the_rules_of_two_releases(d):
         c.upgrade(1)
         word, network = {'match': {'ip': '10.0.0.5'}}, {'term': {'ip': '10.0.0.0/8'}}
         until(lambda: count(1, 'far', word) == count(1, 'far', network) == (1, 0), 'a record is not found')
-        assert ask(c, 1, 'POST /far/_search', {'aggs': {'n': {'sum': {'field': 'n'}}}})[1]['aggregations'] == {'n': {'value': 2}}
+        assert ask(c, 1, 'POST /far/_search', {'aggs': {'n': {'sum': {'field': 'n'}}}})[1]['aggregations'] == {
+            'n': {'value': 2}
+        }
         c.upgrade(3)
         until(lambda: count(1, 'far', network) == count(2, 'far', word) == (1, 0), 'a record is not found')
         assert count(2, 'far', network) == (0, 0), 'the earlier release knows no networks'
@@ -299,7 +355,14 @@ def test_idempotency_keys_wait_for_the_upgrade(d):
         assert at_leader(c, 't', 0, lambda k: read_all(k, 't', 0)) == [b'x']
     with Daemon(f'{d}/single', *KEY) as broker:
         assert post(broker)[0] == 200
-    refusal = subprocess.run([releases.built(RELEASED), *broker.command[1:], '--kafka-port', '0'], env=broker.env, capture_output=True, text=True, timeout=60)
+    refusal = subprocess.run(
+        [releases.built(RELEASED), *broker.command[1:], '--kafka-port', '0'],
+        env=broker.env,
+        capture_output=True,
+        text=True,
+        timeout=60,
+        check=False,
+    )
     assert refusal.returncode and 'idempotency-keys' in refusal.stderr and 'damaged' not in refusal.stderr, refusal
 
 
@@ -318,6 +381,7 @@ def test_links_wait_for_the_upgrade(d):
 
 def test_documents_are_counted_beside_d4f61e93(d):
     """Its leaders stop counting with the page, so the new node reads their records itself."""
+
     def total(c, n, query):
         answer = ask(c, n, f'GET /_documents/t/_search?{query}')[1]
         return answer['hits']['total'] == {'value': 9000, 'relation': 'eq'}
@@ -332,18 +396,37 @@ def test_documents_are_counted_beside_d4f61e93(d):
             c.upgrade(n)
             for query in '', 'q=word', 'q=word&sort=_score&typed_keys=true':
                 until(lambda n=n, query=query: total(c, n, query), f'node {n} miscounts {query}')
-            until(lambda: ask(c, 3, 'GET /_documents/t/_search?track_total_hits=true')[1]['hits']['total']['value'] == 9000, 'node 3 miscounts')
+            until(
+                lambda: (
+                    ask(c, 3, 'GET /_documents/t/_search?track_total_hits=true')[1]['hits']['total']['value'] == 9000
+                ),
+                'node 3 miscounts',
+            )
 
 
 def test_d4f61e93_is_upgraded_with_its_store(folder):
     """It opens its directories until `cluster upgrade`, and refuses them from then on."""
     os.makedirs(f'{folder}/store')
-    with contextlib.closing(Mixed(folder, '--object-store-url', f'file://{folder}/store', '--object-store-local-bytes', '1',
-                                  '--wal-rotation-ms', '1000', release=RELEASED)) as cluster:
+    with contextlib.closing(
+        Mixed(
+            folder,
+            '--object-store-url',
+            f'file://{folder}/store',
+            '--object-store-local-bytes',
+            '1',
+            '--wal-rotation-ms',
+            '1000',
+            release=RELEASED,
+        )
+    ) as cluster:
+
         def append():
             before = len(glob.glob(f'{folder}/store/segments/**/*.segment', recursive=True))
             topic.append()
-            until(lambda: len(glob.glob(f'{folder}/store/segments/**/*.segment', recursive=True)) > before, 'nothing is uploaded')
+            until(
+                lambda: len(glob.glob(f'{folder}/store/segments/**/*.segment', recursive=True)) > before,
+                'nothing is uploaded',
+            )
 
         cluster.shards = [1, 2, 3]
         cluster.start_all()
@@ -366,8 +449,12 @@ def test_d4f61e93_is_upgraded_with_its_store(folder):
             restart(cluster, n)
             cluster.end(n, signal.SIGTERM)
             argv, env = cluster.command(n, False, (), 0)
-            refusal = subprocess.run([releases.built(RELEASED), *argv[1:]], env=env, capture_output=True, text=True, timeout=60)
-            assert refusal.returncode and 'made by a later version' in refusal.stderr and 'damaged' not in refusal.stderr, refusal
+            refusal = subprocess.run(
+                [releases.built(RELEASED), *argv[1:]], env=env, capture_output=True, text=True, timeout=60, check=False
+            )
+            assert (
+                refusal.returncode and 'made by a later version' in refusal.stderr and 'damaged' not in refusal.stderr
+            ), refusal
             cluster.start_all()
         append()
         assert all(metric(cluster, n, 'chronik_store_lacking') == 0 for n in NODES)
@@ -375,8 +462,13 @@ def test_d4f61e93_is_upgraded_with_its_store(folder):
 
 def test_the_consoles_login_beside_d4f61e93(folder):
     """That release ignores the cookie, and a logout is recorded only after `cluster upgrade`."""
+
     def post(node, path, headers):
-        return secured.ask(types.SimpleNamespace(addresses={'http': f'127.0.0.1:{http_port(cluster, node)}'}), f'POST /_page/{path}', headers)
+        return secured.ask(
+            types.SimpleNamespace(addresses={'http': f'127.0.0.1:{http_port(cluster, node)}'}),
+            f'POST /_page/{path}',
+            headers,
+        )
 
     def log_in():
         answer = post(1, 'login', {'X-Chronik-Page': '/', 'X-API-Key': KEY[1]})
@@ -392,7 +484,11 @@ def test_the_consoles_login_beside_d4f61e93(folder):
         session = log_in()
         assert statuses(session) == [200, 200, 401]
         answer = post(2, 'logout', session)
-        assert answer.status == 409 and 'cluster upgrade' in answer.body['error'] and 'Max-Age=0' in answer.headers['Set-Cookie'], answer
+        assert (
+            answer.status == 409
+            and 'cluster upgrade' in answer.body['error']
+            and 'Max-Age=0' in answer.headers['Set-Cookie']
+        ), answer
         cluster.upgrade(3)
         assert statuses(session) == [200] * 3
         change(cluster, 1, 'upgrade')
@@ -404,12 +500,24 @@ def test_the_tools_are_not_fooled_by_d4f61e93(folder):
     with contextlib.closing(Mixed(folder, release=RELEASED)) as cluster:
         cluster.start_all()
         create(cluster, 't', 1, -1)
-        until(lambda: all(whole(cluster, n, list(NODES)) and partitions(cluster, n, 't') for n in NODES), 'a node lacks the topic')
+        until(
+            lambda: all(whole(cluster, n, list(NODES)) and partitions(cluster, n, 't') for n in NODES),
+            'a node lacks the topic',
+        )
         for words in ('topic', 'create', 'u', '--config'), ('config', 'set', 't'):
-            ctl(cluster.address_of(1), *words, 'confluent.value.schema.validation=true', code=1, words=['cluster upgrade'])
+            ctl(
+                cluster.address_of(1),
+                *words,
+                'confluent.value.schema.validation=true',
+                code=1,
+                words=['cluster upgrade'],
+            )
         assert 'node 2 runs 0.1.2' in command(cluster, 2, 'upgrade').stderr
         cluster.upgrade(1)
-        until(lambda: command(cluster, 1, 'status').stdout.count('which runs 0.1.2') == 2, 'the status hides an earlier release')
+        until(
+            lambda: command(cluster, 1, 'status').stdout.count('which runs 0.1.2') == 2,
+            'the status hides an earlier release',
+        )
 
 
 def test_d4f61e93_is_kept_out_if_its_directory_has_missed_the_upgrade(folder):
@@ -432,7 +540,10 @@ def test_d4f61e93_is_kept_out_if_its_directory_has_missed_the_upgrade(folder):
         cluster.start(3)
         for n in 1, 2:
             cluster.said(n, 'node 3 runs an earlier release than the cluster needs')
-            until(lambda n=n: 'Node 3 runs an earlier release' in command(cluster, n, 'status').stdout, 'the status does not say why')
+            until(
+                lambda n=n: 'Node 3 runs an earlier release' in command(cluster, n, 'status').stdout,
+                'the status does not say why',
+            )
             assert not status(cluster, n)['nodes'][2]['up']
         until(lambda: status(cluster, 1)['leaderless_count'] == 0, 'the others do not lead all partitions')
         cluster.upgrade(3)
@@ -441,9 +552,12 @@ def test_d4f61e93_is_kept_out_if_its_directory_has_missed_the_upgrade(folder):
 
 def test_6cf6dbc2_is_upgraded_node_by_node(d):
     """Records, offsets, an idempotency key and a deleted topic outlast each step, and a step back."""
+
     def post_once(node):
         headers = {'X-API-Key': KEY[1], 'Idempotency-Key': 'k'}
-        until(lambda: web.ask(f'127.0.0.1:{http_port(c, node)}', 'POST /_topics/keyed/records', headers, b'x')[0] == 200)
+        until(
+            lambda: web.ask(f'127.0.0.1:{http_port(c, node)}', 'POST /_topics/keyed/records', headers, b'x')[0] == 200
+        )
         assert at_leader(c, 'keyed', 0, lambda k: read_all(k, 'keyed', 0)) == [b'x']
 
     os.makedirs(f'{d}/store')

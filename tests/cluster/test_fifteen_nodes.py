@@ -1,10 +1,11 @@
 """The most founders, and the most replicas: such a cluster bears the loss of seven nodes, two voters among them."""
+
 import contextlib
 
 from lib import OPTIONS, Cluster, until
-from lib.kept import PARTITIONS, append, check  # noqa: E402
-from lib.leaders import create, partitions  # noqa: E402
-from lib.members import KEY, change, status, voters, whole  # noqa: E402
+from lib.kept import PARTITIONS, append, check
+from lib.leaders import create, partitions
+from lib.members import KEY, change, status, voters, whole
 
 ALL = list(range(1, 16))
 SMALL = [*OPTIONS, *KEY, '--offsets-topic-num-partitions', '3']
@@ -15,7 +16,11 @@ def replicas(cluster, node):
 
 
 def test_founded(folder):
-    with contextlib.closing(Cluster(folder, relayed=False, options=[*SMALL, '--cluster-secret', 'what-all-fifteen-nodes-know'], founders=ALL)) as cluster:
+    with contextlib.closing(
+        Cluster(
+            folder, relayed=False, options=[*SMALL, '--cluster-secret', 'what-all-fifteen-nodes-know'], founders=ALL
+        )
+    ) as cluster:
         cluster.start_all()
         create(cluster, 'wide', 30, 3)
         create(cluster, 'kept', PARTITIONS, len(ALL))

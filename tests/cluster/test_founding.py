@@ -1,13 +1,15 @@
 """Nodes that wait for their cluster: their answers over HTTP, cluster.peers.pattern and cluster.expect.id."""
-import pytest
+
 import http.client
 import os
 import shutil
 import signal
 import subprocess
 
+import pytest
+from pods import AUTO, ISOLATED, PATTERN, name_hosts, pods
+
 from lib import CHRONIKD, PATIENCE_S, clean_env, security
-from pods import AUTO, PATTERN, ISOLATED, name_hosts, pods
 
 LIST = ['--cluster-peers', 'pod-0,pod-1,pod-2']
 OTHER_ID = 'anotherClusterAAAAAAAA'
@@ -20,9 +22,22 @@ def refuses_to_start(c, node, text):
 
 
 def test_wrong_options(folder):
-    for options, text in ((AUTO, 'set cluster.secret'), (['--cluster-expect-id', 'x'], '22 characters'), (PATTERN + LIST, 'only one'),
-                          ([PATTERN[0], 'pod'], 'with {n}'), ([PATTERN[0], 'pod-{n'], '{30092+n}'), ([PATTERN[0], 'pod-{n}:{65530+n}'], 'no port')):
-        done = subprocess.run([CHRONIKD, '--data-dir', folder, '--node-id', '1', *options], capture_output=True, text=True, env=clean_env(), timeout=PATIENCE_S)
+    for options, text in (
+        (AUTO, 'set cluster.secret'),
+        (['--cluster-expect-id', 'x'], '22 characters'),
+        (PATTERN + LIST, 'only one'),
+        ([PATTERN[0], 'pod'], 'with {n}'),
+        ([PATTERN[0], 'pod-{n'], '{30092+n}'),
+        ([PATTERN[0], 'pod-{n}:{65530+n}'], 'no port'),
+    ):
+        done = subprocess.run(
+            [CHRONIKD, '--data-dir', folder, '--node-id', '1', *options],
+            capture_output=True,
+            text=True,
+            env=clean_env(),
+            timeout=PATIENCE_S,
+            check=False,
+        )
         assert done.returncode != 0 and text in done.stderr, done
     with pods(folder) as c:
         refuses_to_start(c, 129, "'pod-128' does not end in a number from 0 to 127")
@@ -46,7 +61,10 @@ def test_a_waiting_node_answers(folder):
         assert c.probe(1) == 'waiting'
         code, body = c.http(1, '/_page/node')
         assert code == 503 and 'waiting for pod-1' in body['error']
-        for web in http.client.HTTPConnection(c.ip(1), 6092), http.client.HTTPSConnection(c.ip(1), 6092, context=context):
+        for web in (
+            http.client.HTTPConnection(c.ip(1), 6092),
+            http.client.HTTPSConnection(c.ip(1), 6092, context=context),
+        ):
             for path, text in ('/health', b'"ok"'), ('/', b'app.js'):
                 web.request('GET', path, headers={'Accept': 'text/html'})
                 answer = web.getresponse()

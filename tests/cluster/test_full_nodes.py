@@ -1,9 +1,10 @@
 """Replicas avoid and leave a node whose disk is nearly full, unless all are, or a client has put them there."""
+
 import contextlib
 
+from lib import OPTIONS, Cluster, raw, until
 from lib.kept import PARTITIONS, append, check
 from lib.leaders import TOPIC_EXISTS, at_leader, create, create_on
-from lib import OPTIONS, Cluster, raw, until
 from lib.members import status, whole
 
 NODES = [1, 2, 3, 4]
@@ -16,7 +17,10 @@ def fill(c, *percents):
             f.truncate(percent)
     c.start_all()
     for n in NODES:
-        until(lambda n=n: [other['free_bytes'] for other in status(c, n)['nodes']] == [(100 - p) << 30 for p in percents], 'the disks are not measured')
+        until(
+            lambda n=n: [other['free_bytes'] for other in status(c, n)['nodes']] == [(100 - p) << 30 for p in percents],
+            'the disks are not measured',
+        )
 
 
 def replicas(c, topic):
@@ -37,6 +41,8 @@ def test_a_full_disk(d):
         fill(c, 93, 40, 40, 40)
         until(lambda: 1 not in replicas(c, 'kept') and whole(c, 1, NODES), 'the full node keeps its replicas')
         create(c, 'later', 4, 2)
-        assert 1 not in until(lambda: replicas(c, 'later'), 'node 1 does not know the topic') and replicas(c, 'by-hand') == [1, 2, 3]
+        assert 1 not in until(lambda: replicas(c, 'later'), 'node 1 does not know the topic') and replicas(
+            c, 'by-hand'
+        ) == [1, 2, 3]
         assert any('replicas that leave node 1, since its disk is 93 % full' in c.log(n) for n in NODES)
         check(c, 5)

@@ -1,4 +1,5 @@
 """Node 3 is started on an older copy of its data directory. The partitions whose only replica is there halt until the operator decides."""
+
 import contextlib
 import itertools
 import os
@@ -12,11 +13,11 @@ import time
 import types
 
 from lib import CHRONIKD, OPTIONS, Cluster, Failed, clean_env, raw, secured, security, until, web
-from lib.embedded import Admin, chronik  # noqa: E402
-from lib.kept import PARTITIONS, append, check  # noqa: E402
-from lib.leaders import at_leader, create, create_on, partitions, read_all  # noqa: E402
-from lib.losses import commits_anew, is_fenced, open_transaction, stable_and_end  # noqa: E402
-from lib.members import KEY, command, http_port, metric, whole  # noqa: E402
+from lib.embedded import Admin, chronik
+from lib.kept import PARTITIONS, append, check
+from lib.leaders import at_leader, create, create_on, partitions, read_all
+from lib.losses import commits_anew, is_fenced, open_transaction, stable_and_end
+from lib.members import KEY, command, http_port, metric, whole
 
 NOT_LEADER, TOPIC_AUTHORIZATION_FAILED, POLICY_VIOLATION, STORAGE_ERROR, ALTER_REASSIGNMENTS = 6, 29, 44, 56, 45
 LEAP = 1 << 30
@@ -33,6 +34,7 @@ def write(cluster, topic, value):
         error, offset = c.produce(topic, raw.batch([value]))
         assert error == 0, f'Produce: error {error}'
         return offset
+
     return at_leader(cluster, topic, 0, produce)
 
 
@@ -45,14 +47,20 @@ def place(cluster, topic, node=3):
 
 
 def move(cluster, topic, nodes):
-    body = (b'\0' + struct.pack('>ibb', 10000, 2, len(topic) + 1) + topic.encode()
-            + struct.pack(f'>bib{len(nodes)}i', 2, 0, len(nodes) + 1, *nodes) + b'\0\0\0')
+    body = (
+        b'\0'
+        + struct.pack('>ibb', 10000, 2, len(topic) + 1)
+        + topic.encode()
+        + struct.pack(f'>bib{len(nodes)}i', 2, 0, len(nodes) + 1, *nodes)
+        + b'\0\0\0'
+    )
 
     def moved():
         with at_node_3(cluster) as c:
             c.request(ALTER_REASSIGNMENTS, 0, body)
         leader, replicas, in_sync = partitions(cluster, 1, topic)[0]
         return leader == nodes[0] and sorted(replicas) == sorted(in_sync) == sorted(nodes)
+
     until(moved, f'topic {topic} does not move')
 
 
@@ -110,8 +118,14 @@ def are_halted(cluster):
             assert b'has lost synced data' in answer and b'right data directory' in answer, answer
             assert c.fetch(topic, len(OLD + LOST))[0] == NOT_LEADER  # this version has no storage error
             assert c.end_offset(topic)[0] == STORAGE_ERROR
-    until(lambda: all(partitions(cluster, n, t)[0][0] == 3 for n in (1, 2, 3) for t in TOPICS), 'clients are not sent to node 3')
-    until(lambda: all('cluster recover --accept-loss' in command(cluster, n, 'status').stdout for n in (1, 3)), 'the status is silent')
+    until(
+        lambda: all(partitions(cluster, n, t)[0][0] == 3 for n in (1, 2, 3) for t in TOPICS),
+        'clients are not sent to node 3',
+    )
+    until(
+        lambda: all('cluster recover --accept-loss' in command(cluster, n, 'status').stdout for n in (1, 3)),
+        'the status is silent',
+    )
 
 
 def right_directory(folder, *options):
@@ -166,7 +180,10 @@ def accepted(folder, *options):
             with at_node_3(cluster) as c:
                 error, _, records = c.fetch(topic, len(OLD + LOST))
             assert error == 0 and b'new' in records, (error, records)
-        until(lambda: not is_marked(cluster, 'halted') and 'has lost' not in command(cluster, 1, 'status').stdout, 'the halt does not end')
+        until(
+            lambda: not is_marked(cluster, 'halted') and 'has lost' not in command(cluster, 1, 'status').stdout,
+            'the halt does not end',
+        )
         assert write(cluster, 'later', b'new') == LEAP
         assert 'moved' in command(cluster, 3, 'recover').stdout
         assert command(cluster, 3, 'recover', '--empty', '--yes').returncode == 0
@@ -189,17 +206,26 @@ def test_the_loss_is_accepted_on_several_shards(folder):
 
 def test_a_transaction_that_has_lost_a_record_is_not_committed(folder):
     producers = []
-    with outdated(folder, '--transaction-state-log-num-partitions', '1', topics=('open',),
-                  meanwhile=lambda cluster: producers.append(open_transaction(cluster))) as cluster:
+    with outdated(
+        folder,
+        '--transaction-state-log-num-partitions',
+        '1',
+        topics=('open',),
+        meanwhile=lambda cluster: producers.append(open_transaction(cluster)),
+    ) as cluster:
         cluster.start_all()
         until(lambda: command(cluster, 3, 'recover', '--accept-loss').returncode == 0, 'the loss is not accepted')
-        until(lambda: at_leader(cluster, 'open', 0, stable_and_end) == (len(OLD) + LEAP + 1,) * 2, 'the transaction is not aborted')
+        until(
+            lambda: at_leader(cluster, 'open', 0, stable_and_end) == (len(OLD) + LEAP + 1,) * 2,
+            'the transaction is not aborted',
+        )
         is_fenced(cluster, *producers)
         commits_anew(cluster, *producers)
 
 
 def test_a_recovery_goes_on_from_the_source_of_a_move(folder):
     """Node 1 has mostly had no time to delete its replica of `moved`. It is one of the two voters of `pair`."""
+
     def moves(cluster):
         for topic, nodes in ('pair', [1, 3]), ('moved', [3]):
             place(cluster, topic, 1)
@@ -219,7 +245,10 @@ def test_a_recovery_goes_on_from_the_source_of_a_move(folder):
         assert command(cluster, 2, 'recover', '--empty', '--yes').returncode == 0
         left = [b'copied'] * ('topic moved goes on from this node' in cluster.log(1))
         assert write(cluster, 'moved', b'new') >= LEAP and read(cluster, 'moved') == [*left, b'new']
-        until(lambda: whole(cluster, 1, [1, 2, 3]) and partitions(cluster, 1, 'moved')[0][0] == 3, 'node 3 does not get the partitions again')
+        until(
+            lambda: whole(cluster, 1, [1, 2, 3]) and partitions(cluster, 1, 'moved')[0][0] == 3,
+            'node 3 does not get the partitions again',
+        )
         assert read(cluster, 'moved') == [*left, b'new']
 
 
@@ -242,8 +271,15 @@ def test_only_an_administrator_accepts_the_loss(folder):
             until(lambda: security.allow(alice, 'bob', 'ALL', 'topic', '*') is None, 'bob gets no ACL')
             for operation in 'DESCRIBE', 'ALTER_CONFIGS':
                 security.allow(alice, 'bob', operation, 'cluster')
-            assert [accept(headers) for headers in ({}, secured.basic('bob', 'wrong'), secured.basic('bob'))] == [401, 401, 403]
-            assert bob.produce('one', raw.batch([b'refused']))[0] == POLICY_VIOLATION and bob.end_offset('one')[0] == STORAGE_ERROR
+            assert [accept(headers) for headers in ({}, secured.basic('bob', 'wrong'), secured.basic('bob'))] == [
+                401,
+                401,
+                403,
+            ]
+            assert (
+                bob.produce('one', raw.batch([b'refused']))[0] == POLICY_VIOLATION
+                and bob.end_offset('one')[0] == STORAGE_ERROR
+            )
             security.allow(alice, 'bob', 'ALTER', 'cluster')
             assert accept(secured.basic('bob')) == 202
             until(lambda: bob.produce('one', raw.batch([b'new']))[0] == 0, 'the partition stays halted')
@@ -252,8 +288,14 @@ def test_only_an_administrator_accepts_the_loss(folder):
 
 def test_a_host_is_told_the_cause_and_ends_the_halt(folder):
     def host(node):
-        return chronik.Node(cluster.path(node, 'data'), node_id=node, cluster_peers=cluster.peers(node), bind_addr='127.0.0.1', shards=3,
-                            authorizer_class_name=security.AUTHORIZER)
+        return chronik.Node(
+            cluster.path(node, 'data'),
+            node_id=node,
+            cluster_peers=cluster.peers(node),
+            bind_addr='127.0.0.1',
+            shards=3,
+            authorizer_class_name=security.AUTHORIZER,
+        )
 
     def values(node, topic):
         with node.consumer(topic) as consumer:
@@ -265,47 +307,95 @@ def test_a_host_is_told_the_cause_and_ends_the_halt(folder):
             next(consumer.records(10000))
 
     def are_refused(node):
-        calls = (lambda node, topic: node.produce(topic, b'refused', partition=0), lambda node, topic: node.produce(topic, b'refused'),
-                 lambda node, topic: node.offset(topic, 0), values, poll)
+        calls = (
+            lambda node, topic: node.produce(topic, b'refused', partition=0),
+            lambda node, topic: node.produce(topic, b'refused'),
+            lambda node, topic: node.offset(topic, 0),
+            values,
+            poll,
+        )
         for topic, call in itertools.product(TOPICS, calls):
             try:
                 raise Failed(f'a call for {topic} gives {call(node, topic)}')
             except chronik.Error as e:
-                assert e.name == 'ESTORAGE' and 'has lost synced data' in str(e) and 'cluster status' in str(e), (calls.index(call), e.name, e)
+                assert e.name == 'ESTORAGE' and 'has lost synced data' in str(e) and 'cluster status' in str(e), (
+                    calls.index(call),
+                    e.name,
+                    e,
+                )
 
     with outdated(folder) as cluster, host(3) as halted:
         are_refused(halted)
         cluster.end(1, signal.SIGTERM)
         with host(1) as other:
             for node in halted, other:
-                until(lambda node=node: [n['node_id'] for n in Admin(node).request('GET', '/admin/status').json()['nodes'] if n.get('halted')] == [3],
-                      'the status is silent')
+                until(
+                    lambda node=node: (
+                        [
+                            n['node_id']
+                            for n in Admin(node).request('GET', '/admin/status').json()['nodes']
+                            if n.get('halted')
+                        ]
+                        == [3]
+                    ),
+                    'the status is silent',
+                )
             are_refused(other)
             path = '/admin/recover?accept-loss'
-            assert Admin(halted).request('POST', path, principal='User:bob').status == 403 and Admin(other).request('POST', path).status == 409
+            assert (
+                Admin(halted).request('POST', path, principal='User:bob').status == 403
+                and Admin(other).request('POST', path).status == 409
+            )
             assert Admin(halted).request('POST', path).status == 202
             for topic in TOPICS:
-                assert until(lambda topic=topic: other.produce(topic, b'new', partition=0), transient=(chronik.Error,)) == len(OLD) + LEAP
+                assert (
+                    until(lambda topic=topic: other.produce(topic, b'new', partition=0), transient=(chronik.Error,))
+                    == len(OLD) + LEAP
+                )
                 assert values(halted, topic) == [*OLD, b'new']
 
 
 def stored(folder, accepts):
     """The store has the lost records in segments, and in node 3's backup."""
+
     def backups():
         return set(store.glob(f'backup/{directory}/lists/*'))
 
     def upload(cluster, value=LOST[-1]):
         def segments():
-            return [path for path in store.rglob('*') if path.is_file() and not path.is_relative_to(store / 'backup') and value in path.read_bytes()]
-        until(lambda: len(segments()) >= len(TOPICS) and metric(cluster, 3, 'chronik_store_evicted_bytes_total') > 0, 'records stay on the disk')
+            return [
+                path
+                for path in store.rglob('*')
+                if path.is_file() and not path.is_relative_to(store / 'backup') and value in path.read_bytes()
+            ]
+
+        until(
+            lambda: len(segments()) >= len(TOPICS) and metric(cluster, 3, 'chronik_store_evicted_bytes_total') > 0,
+            'records stay on the disk',
+        )
         assert chronikd(cluster, 'backup', 'now').returncode == 0
 
     def chronikd(cluster, *words):
-        return subprocess.run([CHRONIKD, *words, '--http-port', http_port(cluster, 3), *KEY], capture_output=True, text=True, env=clean_env())
+        return subprocess.run(
+            [CHRONIKD, *words, '--http-port', http_port(cluster, 3), *KEY],
+            capture_output=True,
+            text=True,
+            env=clean_env(),
+            check=False,
+        )
 
     store = pathlib.Path(folder, 'store')
     store.mkdir()
-    with outdated(folder, '--object-store-url', f'file://{store}', '--object-store-local-bytes', '1', '--wal-rotation-ms', '1000', meanwhile=upload) as cluster:
+    with outdated(
+        folder,
+        '--object-store-url',
+        f'file://{store}',
+        '--object-store-local-bytes',
+        '1',
+        '--wal-rotation-ms',
+        '1000',
+        meanwhile=upload,
+    ) as cluster:
         with open(cluster.path(3, 'data/identity')) as f:
             directory = re.search(r'directory.id\W+([\w-]+)', f.read())[1]
         before = backups()
@@ -353,15 +443,29 @@ def test_only_one_node_knows_and_it_comes_late(folder):
 
 def test_clients_over_http_are_told_of_the_halt(folder):
     def tells(node, request, body):
-        answer = str(web.ask(f'127.0.0.1:{http_port(cluster, node)}', request, {'X-API-Key': KEY[1], 'Content-Type': 'application/json'}, body))
+        answer = str(
+            web.ask(
+                f'127.0.0.1:{http_port(cluster, node)}',
+                request,
+                {'X-API-Key': KEY[1], 'Content-Type': 'application/json'},
+                body,
+            )
+        )
         assert 'chronikd cluster status' in answer, (node, request, answer)
         return True
 
     with outdated(folder, topics=['one']) as cluster:
         cluster.start_all()
-        for node, (request, body) in itertools.product((1, 3), [('GET /_topics/one/records?from=start', None), ('GET /_topics/one/records?from=0:0', None),
-                                                                ('POST /_sql', {'query': 'SELECT count(*) FROM one'}), ('GET /one/_search', None),
-                                                                ('POST /_topics/one/records', {'n': 1})]):
+        for node, (request, body) in itertools.product(
+            (1, 3),
+            [
+                ('GET /_topics/one/records?from=start', None),
+                ('GET /_topics/one/records?from=0:0', None),
+                ('POST /_sql', {'query': 'SELECT count(*) FROM one'}),
+                ('GET /one/_search', None),
+                ('POST /_topics/one/records', {'n': 1}),
+            ],
+        ):
             until(lambda node=node, request=request, body=body: tells(node, request, body), transient=(AssertionError,))
 
 
@@ -380,6 +484,7 @@ def test_groups_and_new_topics_wait_too(folder):
             with contextlib.suppress(OSError), contextlib.closing(raw.Connection(cluster.address_of(node))) as c:
                 return [what(c)]
             return None
+
         return until(lambda: attempt(1) or attempt(2) or attempt(3), 'no node coordinates the group')[0]
 
     def commit(cluster):

@@ -1,13 +1,14 @@
 """Nodes 1 and 3 have acknowledged a record and die. Then node 3 loses the end of its log, and starts with node 2."""
+
 import glob
 import os
 import shutil
 import struct
 
 from lib import Cluster, reserve, until
-from lib.kept import PARTITIONS, append, check, value  # noqa: E402
-from lib.leaders import create  # noqa: E402
-from lib.members import metric  # noqa: E402
+from lib.kept import PARTITIONS, append, check, value
+from lib.leaders import create
+from lib.members import metric
 
 PAGE = 4096
 BLOCKS_OF_A_FILE = (2 << 20) // PAGE
@@ -48,7 +49,10 @@ def write_without_node_2(cluster):
     cluster.kill(2)
     for number in (2, 3):
         append(cluster, number, 1)
-        until(lambda: all(noted_lsn(cluster, n) >= block_of(cluster, n, number)[2] for n in (1, 3)), 'the syncs are not noted')
+        until(
+            lambda: all(noted_lsn(cluster, n) >= block_of(cluster, n, number)[2] for n in (1, 3)),
+            'the syncs are not noted',
+        )
     cluster.kill(1, 3)
     return 4
 
@@ -98,7 +102,10 @@ def test_an_earlier_file_that_was_cut_short_loses_nothing(folder):
             first.truncate(pos)
         cluster.start(2)
         cluster.start(3)
-        until(lambda: cluster.processes[3].poll() is not None or read(cluster.path(3, 'ready')), 'node 3 neither starts nor ends')
+        until(
+            lambda: cluster.processes[3].poll() is not None or read(cluster.path(3, 'ready')),
+            'node 3 neither starts nor ends',
+        )
         if cluster.processes[3].poll() is not None:
             assert cluster.processes.pop(3).returncode > 0 and 'cannot start' in cluster.log(3), cluster.log(3)
             cluster.start(1)

@@ -1,10 +1,11 @@
 """Over its life, a cluster has more node ids than it can have founders."""
+
 import contextlib
 
 from lib import until
-from lib.changing import Changing  # noqa: E402
-from lib.leaders import create  # noqa: E402
-from lib.members import status, voters  # noqa: E402
+from lib.changing import Changing
+from lib.leaders import create
+from lib.members import status, voters
 
 
 def test_more_ids_than_places(folder):

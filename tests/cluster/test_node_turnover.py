@@ -1,9 +1,10 @@
 """Nodes are added after others were removed, also at their addresses. A majority of the nodes is removed at once."""
+
 import contextlib
 
-from lib.changing import Changing, changing  # noqa: E402
-from lib.leaders import create  # noqa: E402
-from lib.members import change, command  # noqa: E402
+from lib.changing import Changing, changing
+from lib.leaders import create
+from lib.members import change, command
 
 
 def test_added_after_a_removal(folder):

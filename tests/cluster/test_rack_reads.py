@@ -1,4 +1,5 @@
 """Consumers read from the replica in their rack (KIP-392), and go on when its node is cut off or dies."""
+
 import contextlib
 import os
 import shutil
@@ -7,8 +8,8 @@ import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 from lib import OPTIONS, Cluster, messages, raw, until
-from lib.leaders import TOPIC_EXISTS, at_leader, create_on, partitions  # noqa: E402
-from lib.members import metric  # noqa: E402
+from lib.leaders import TOPIC_EXISTS, at_leader, create_on, partitions
+from lib.members import metric
 
 CLIENTS = os.path.join(HERE, '../clients')
 RACKS = {1: 'east', 2: 'north', 3: 'west'}
@@ -35,10 +36,12 @@ def in_racks(folder, selector):
 
 def produce(cluster):
     """Returns the log's end."""
+
     def attempt(c):
         error, offset = c.produce('t', BATCH)
         assert error == 0
         return offset + 10
+
     return at_leader(cluster, 't', 0, attempt)
 
 
@@ -49,11 +52,27 @@ class Session:
     def fetch(self, offset=None, wait_ms=0, leader_epoch=-1):
         """(error, the node that is named, whether there are records); None if there is no news."""
         asked = {'FetchOffset': offset, 'PartitionMaxBytes': 1 << 20, 'CurrentLeaderEpoch': leader_epoch}
-        answer = messages.call(self.connection, 'Fetch', 12, MaxWaitMs=wait_ms, MinBytes=1, RackId=self.rack, SessionId=self.id, SessionEpoch=self.epoch,
-                               Topics=[] if offset is None else [{'Topic': 't', 'Partitions': [asked]}])
+        answer = messages.call(
+            self.connection,
+            'Fetch',
+            12,
+            MaxWaitMs=wait_ms,
+            MinBytes=1,
+            RackId=self.rack,
+            SessionId=self.id,
+            SessionEpoch=self.epoch,
+            Topics=[] if offset is None else [{'Topic': 't', 'Partitions': [asked]}],
+        )
         assert answer['ErrorCode'] == 0
         self.id, self.epoch = answer['SessionId'], self.epoch + 1
-        return next(((p['ErrorCode'], p['PreferredReadReplica'], bool(p['Records'])) for t in answer['Responses'] for p in t['Partitions']), None)
+        return next(
+            (
+                (p['ErrorCode'], p['PreferredReadReplica'], bool(p['Records']))
+                for t in answer['Responses']
+                for p in t['Partitions']
+            ),
+            None,
+        )
 
 
 def test_the_protocol(folder):
@@ -66,12 +85,21 @@ def test_the_protocol(folder):
             assert Session(cluster, 1, rack).fetch(0) == (0, -1, True)
             assert Session(cluster, 3, rack).fetch(0)[0] == NOT_LEADER
         until(lambda: follower.fetch(0) == (0, -1, True), 'the follower does not serve')
-        assert follower.fetch(0, leader_epoch=0)[0] == FENCED_EPOCH and follower.fetch(0, leader_epoch=1000)[0] == UNKNOWN_EPOCH
+        assert (
+            follower.fetch(0, leader_epoch=0)[0] == FENCED_EPOCH
+            and follower.fetch(0, leader_epoch=1000)[0] == UNKNOWN_EPOCH
+        )
         assert follower.fetch(end + 100)[0] == NOT_LEADER and leader.fetch(end + 100, wait_ms=20000)[0] == OUT_OF_RANGE
         assert follower.fetch(end) == (0, -1, False)
         cluster.relay.set(WITH_NODE_3, shut=True)
-        assert until(lambda: follower.fetch(wait_ms=1000), 'a quiet session is not told that its node is cut off')[0] == NOT_LEADER
-        until(lambda: any(Session(cluster, n, 'west').fetch(0) == (0, -1, True) for n in (1, 2)), 'the leader goes on naming that node')
+        assert (
+            until(lambda: follower.fetch(wait_ms=1000), 'a quiet session is not told that its node is cut off')[0]
+            == NOT_LEADER
+        )
+        until(
+            lambda: any(Session(cluster, n, 'west').fetch(0) == (0, -1, True) for n in (1, 2)),
+            'the leader goes on naming that node',
+        )
 
 
 def test_without_the_option_the_leader_serves(folder):
@@ -83,12 +111,23 @@ def test_without_the_option_the_leader_serves(folder):
 def commands(folder):
     def set_up(client):
         return subprocess.check_output([f'{CLIENTS}/run', '--set-up', '--install', client], text=True).split('\n')[-2]
+
     set_up('franz-go')
     go = shutil.which('go', path=os.environ['PATH'] + ':/usr/local/go/bin')
     subprocess.run([go, 'build', '-o', f'{folder}/in_rack', './in_rack'], cwd=f'{CLIENTS}/franz-go', check=True)
-    return {'java': ['java', '-Xmx256m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', set_up('java') + '/*', f'{CLIENTS}/in_rack/InRack.java'],
-            'librdkafka': [set_up('confluent-python') + '/bin/python', f'{CLIENTS}/in_rack/confluent.py'],
-            'franz-go': [f'{folder}/in_rack']}
+    return {
+        'java': [
+            'java',
+            '-Xmx256m',
+            '-XX:TieredStopAtLevel=1',
+            '-XX:+UseSerialGC',
+            '-cp',
+            set_up('java') + '/*',
+            f'{CLIENTS}/in_rack/InRack.java',
+        ],
+        'librdkafka': [set_up('confluent-python') + '/bin/python', f'{CLIENTS}/in_rack/confluent.py'],
+        'franz-go': [f'{folder}/in_rack'],
+    }
 
 
 def wait_for_readers(folder, names, end):
@@ -103,22 +142,30 @@ def wait_for_readers(folder, names, end):
             if len(lines) >= end:
                 took[name] = round(time.monotonic() - began, 1)
         return len(took) == len(names)
+
     until(have_all, lambda: f'only these readers get all records: {took}', transient=())
     return took
 
 
 def read_and_lose_the_node(folder, fault):
     clients = commands(folder)
-    with in_racks(folder, 'org.apache.kafka.common.replica.RackAwareReplicaSelector') as cluster, contextlib.ExitStack() as stack:
+    with (
+        in_racks(folder, 'org.apache.kafka.common.replica.RackAwareReplicaSelector') as cluster,
+        contextlib.ExitStack() as stack,
+    ):
         end = produce(cluster)
         until(lambda: Session(cluster, 1, 'west').fetch(end)[1] == 3, 'the leader names no follower')
         for name, command in clients.items():
             with open(f'{folder}/{name}.out', 'w') as out, open(f'{folder}/{name}.log', 'w') as log:
-                process = stack.enter_context(subprocess.Popen([*command, cluster.address_of(1), 't', 'west'], stdout=out, stderr=log))
+                process = stack.enter_context(
+                    subprocess.Popen([*command, cluster.address_of(1), 't', 'west'], stdout=out, stderr=log)
+                )
             stack.callback(process.kill)
         wait_for_readers(folder, clients, end)
         wait_for_readers(folder, clients, max(produce(cluster) for _ in range(200)))
-        share = metric(cluster, 3, 'chronik_fetched_follower_bytes_total') / sum(metric(cluster, n, 'chronik_fetched_bytes_total') for n in RACKS)
+        share = metric(cluster, 3, 'chronik_fetched_follower_bytes_total') / sum(
+            metric(cluster, n, 'chronik_fetched_bytes_total') for n in RACKS
+        )
         assert share >= 0.99, share
 
         fault(cluster)

@@ -1,13 +1,15 @@
 """What a cluster says about its replicas is true: their default number, min.insync.replicas, leaders, and full disks."""
+
 import contextlib
 import http.client
 import json
 import subprocess
 
+from configs import BROKER, TOPIC, described
+
 from lib import CHRONIKD, NODES, OPTIONS, Cluster, clean_env, raw, until
-from configs import BROKER, TOPIC, described  # noqa: E402
-from lib.leaders import at_leader, create, create_on, partitions, read_all  # noqa: E402
-from lib.members import KEY, http_port, status  # noqa: E402
+from lib.leaders import at_leader, create, create_on, partitions, read_all
+from lib.members import KEY, http_port, status
 
 TIMED_OUT, NOT_ENOUGH_REPLICAS = 7, 19
 
@@ -29,7 +31,9 @@ def test_defaults_are_shown(folder):
             assert until(lambda topic=topic: described(cluster, 1, TOPIC, topic, 'min.insync.replicas')) == shown
         peers = ['--cluster-peers', cluster.peers(1)]
         for words, shown in (peers, 3), ([*peers, '--default-replication-factor', '1'], 1), ([], 1):
-            out = subprocess.run([CHRONIKD, 'config', *words], capture_output=True, text=True, env=clean_env(), cwd=folder).stdout
+            out = subprocess.run(
+                [CHRONIKD, 'config', *words], capture_output=True, text=True, env=clean_env(), cwd=folder, check=False
+            ).stdout
             assert f'\ndefault.replication.factor\t{shown}\t' in out, out
 
 
@@ -42,7 +46,9 @@ def test_a_minimum_above_the_majority(folder):
         create(cluster, 't', 1, 3, [('min.insync.replicas', '3')])
         until(lambda: produce(b'all', 0) == (0, 0), 'three replicas take no record')
         leader, _, third = partitions(cluster, 1, 't')[0][1]
-        until(lambda: all(partitions(cluster, n, 't')[0][0] == leader for n in NODES), 'the first replica does not lead')
+        until(
+            lambda: all(partitions(cluster, n, 't')[0][0] == leader for n in NODES), 'the first replica does not lead'
+        )
 
         cluster.pause(third)  # it counts as in sync for two more seconds
         error, _ = produce(b'two', 1)
@@ -63,7 +69,9 @@ def test_a_minimum_above_the_majority(folder):
 
 def test_no_leader_without_a_majority(folder):
     def leaders(*nodes):
-        return {partitions(cluster, n, 't')[0][0] for n in nodes} | {status(cluster, n)['partitions'][0]['leader'] for n in nodes}
+        return {partitions(cluster, n, 't')[0][0] for n in nodes} | {
+            status(cluster, n)['partitions'][0]['leader'] for n in nodes
+        }
 
     with started(folder) as cluster:
         until(lambda: create_on(cluster, 't', [1, 2], 30000) in (0, 36), 'the topic is not made')
@@ -74,7 +82,10 @@ def test_no_leader_without_a_majority(folder):
         until(lambda: leaders(*NODES) == {1}, 'node 1 does not lead again')
         cluster.kill(1, 2)
         cluster.start(1)  # it has forgotten that it led
-        until(lambda: cluster.ready(1) and status(cluster, 3)['nodes'][0]['up'] and leaders(1, 3) == {-1}, 'a leader is named after its restart')
+        until(
+            lambda: cluster.ready(1) and status(cluster, 3)['nodes'][0]['up'] and leaders(1, 3) == {-1},
+            'a leader is named after its restart',
+        )
 
 
 def test_a_full_disk_is_logged(folder):

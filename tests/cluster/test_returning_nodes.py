@@ -1,7 +1,7 @@
 """A node's id comes back at another address, while the lists of the other nodes still name the old one."""
 
 from lib import until
-from lib.changing import changing  # noqa: E402
+from lib.changing import changing
 
 
 def test_removed_and_added(folder):

@@ -1,12 +1,13 @@
 """Controllers and ingest nodes: what clients and operators see of them, a change of role, and the loss of all controllers."""
+
 import contextlib
 import json
 import subprocess
 import urllib.request
 
+from lib import CHRONIKD, Daemon, clean_env, raw, until
 from lib.kept import append, check
 from lib.leaders import create, create_on, new_producer
-from lib import CHRONIKD, Daemon, clean_env, raw, until
 from lib.members import command, http_port, metric, status, voters
 from lib.roles import Roles
 from lib.unpacked import SMALL, unpack
@@ -21,11 +22,27 @@ def probe(cluster, node):
 
 def test_the_names_of_the_option(d):
     def role(*flags, **variables):
-        done = subprocess.run([CHRONIKD, 'config', '-d', d, '--cluster-peers=a,b,c', *flags], env=clean_env(**variables), capture_output=True, text=True, check=True)
+        done = subprocess.run(
+            [CHRONIKD, 'config', '-d', d, '--cluster-peers=a,b,c', *flags],
+            env=clean_env(**variables),
+            capture_output=True,
+            text=True,
+            check=True,
+        )
         return dict(line.split('\t')[:2] for line in done.stdout.splitlines())['node.role']
+
     assert [role(CHRONIK_ROLE=value) for value in ('query', '', 'janitor')] == ['query', 'all', 'all']
-    assert role(CHRONIK_ROLE='query', CHRONIK_NODE_ROLE='ingest') == role('--node-role=ingest', CHRONIK_ROLE='query') == 'ingest'
-    for kafkas, ours in ('broker', 'ingest'), ('controller', 'controller'), ('controller, broker', 'all'), ('janitor', 'all'):
+    assert (
+        role(CHRONIK_ROLE='query', CHRONIK_NODE_ROLE='ingest')
+        == role('--node-role=ingest', CHRONIK_ROLE='query')
+        == 'ingest'
+    )
+    for kafkas, ours in (
+        ('broker', 'ingest'),
+        ('controller', 'controller'),
+        ('controller, broker', 'all'),
+        ('janitor', 'all'),
+    ):
         with open(f'{d}/server.properties', 'w') as f:
             f.write(f'process.roles={kafkas}\n')
         assert role('-c', f.name) == role('--kafka-environment', KAFKA_PROCESS_ROLES=kafkas) == ours
@@ -33,7 +50,11 @@ def test_the_names_of_the_option(d):
 
 def test_a_single_node_does_all_jobs(d):
     with Daemon(f'{d}/data', '--node-role=controller') as b, contextlib.closing(raw.Connection(b.kafka)) as c:
-        assert 'a single node does all jobs' in b.logged() and c.create_topic('t', 1, 1) == 0 and list(c.metadata()[0]) == [1]
+        assert (
+            'a single node does all jobs' in b.logged()
+            and c.create_topic('t', 1, 1) == 0
+            and list(c.metadata()[0]) == [1]
+        )
 
 
 def test_stored_roles(d):
@@ -44,7 +65,10 @@ def test_stored_roles(d):
         for n in 1, 2, 3:
             c.start(n)
         until(lambda: c.ready(1), 'three of four voters do not get ready')
-        assert 'metadata: 1 2 3 4; the other nodes observe it\nRole controller: 4\nRole ingest: 2 3\nRole query: 5\n' in command(c, 1, 'status').stdout
+        assert (
+            'metadata: 1 2 3 4; the other nodes observe it\nRole controller: 4\nRole ingest: 2 3\nRole query: 5\n'
+            in command(c, 1, 'status').stdout
+        )
         c.start_all()
         c.settled()
 
@@ -74,7 +98,10 @@ def test_roles_change_and_controllers_are_lost(d):
         c.begin()
         c.becomes([5, 6, 7], [1, 2, 3, 4])
         assert c.quorum(1) == c.quorum(5) == ([5, 6, 7], [1, 2, 3, 4])
-        assert 'Voters of the metadata: 5 6 7; the other nodes observe it\nRole controller: 5 6 7\nRole ingest: 1 2 3 4\n' in command(c, 1, 'status').stdout
+        assert (
+            'Voters of the metadata: 5 6 7; the other nodes observe it\nRole controller: 5 6 7\nRole ingest: 1 2 3 4\n'
+            in command(c, 1, 'status').stdout
+        )
         assert create_on(c, 'on-a-controller', [1, 5], 30000) == INVALID_REPLICA_ASSIGNMENT
         with c.connect(1) as connection:
             assert connection.create_topic('five', 1, 5) == INVALID_REPLICATION_FACTOR
@@ -84,8 +111,14 @@ def test_roles_change_and_controllers_are_lost(d):
         until(lambda: any(5 in p['isr'] for p in status(c, 1)['partitions']), 'the new ingest node gets nothing')
         c.settled()
         c.kill(7)
-        until(lambda: [metric(c, 1, f'chronik_metadata_voters{end}') for end in ('', '_up')] == [3, 2], 'the metrics miss no voter')
-        until(lambda: [command(c, n, 'may-stop').returncode for n in (1, 6)] == [0, 1], 'may-stop does not tell voters from observers')
+        until(
+            lambda: [metric(c, 1, f'chronik_metadata_voters{end}') for end in ('', '_up')] == [3, 2],
+            'the metrics miss no voter',
+        )
+        until(
+            lambda: [command(c, n, 'may-stop').returncode for n in (1, 6)] == [0, 1],
+            'may-stop does not tell voters from observers',
+        )
         c.kill(2, 6)
         until(lambda: 'This node reaches no majority' in command(c, 1, 'status').stdout, 'the status gives no advice')
         append(c, c.records, 1)  # partitions need no controller

@@ -1,11 +1,13 @@
 """Metadata lists a killed node until producers of librdkafka have found their groups' new coordinators. README.md says why."""
+
 import contextlib
 
-from lib import client_python  # noqa: E402
+from lib import client_python
 
 client_python.need()
+from committers import count_hangs
+
 from lib import Cluster
-from committers import count_hangs  # noqa: E402
 
 LISTED_S = 9  # from the node's last heartbeat
 SILENCE_S = 2  # the greatest age of that heartbeat at the kill

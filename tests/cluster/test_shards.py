@@ -1,12 +1,14 @@
 """Nodes with several shards: counts that differ and change, TLS, growing, recovery, and a cluster of an earlier release."""
+
 import contextlib
 import shutil
 import signal
 
-from lib.leaders import at_leader, read_all
-from lib import NODES, OPTIONS, Cluster, security, until
-from lib.members import KEY, change, command, status
 from spread import Spread, in_sync, restart
+
+from lib import NODES, OPTIONS, Cluster, security, until
+from lib.leaders import at_leader, read_all
+from lib.members import KEY, change, command, status
 from lib.unpacked import SMALL, unpack
 
 
@@ -40,8 +42,18 @@ def test_counts_differ_and_change(folder):
 
 
 def test_tls_and_a_secret(folder):
-    options = [*SMALL, *security.certificate(folder)[0], '--ssl-truststore-location', f'{folder}/cert.pem', '--kafka-protocol', 'PLAINTEXT',
-               '--security-inter-broker-protocol', 'SSL', '--cluster-secret', 'known to all three nodes']
+    options = [
+        *SMALL,
+        *security.certificate(folder)[0],
+        '--ssl-truststore-location',
+        f'{folder}/cert.pem',
+        '--kafka-protocol',
+        'PLAINTEXT',
+        '--security-inter-broker-protocol',
+        'SSL',
+        '--cluster-secret',
+        'known to all three nodes',
+    ]
     with sharded(folder, [4, 2, 3], options) as cluster:
         cluster.start_all()
         topic = Spread(cluster)
@@ -59,7 +71,10 @@ def test_a_running_single_node_grows(folder):
             cluster.start(node)
             change(cluster, 1, 'add-node', cluster.peers(1).split(',')[node - 1])
             topic.append()
-        until(lambda: all(len(p['isr']) == 3 for p in status(cluster, 1)['partitions']), 'not all partitions get three replicas')
+        until(
+            lambda: all(len(p['isr']) == 3 for p in status(cluster, 1)['partitions']),
+            'not all partitions get three replicas',
+        )
         cluster.kill(1)
         topic.append()
         cluster.start(1, alone=True)
@@ -75,7 +90,9 @@ def test_two_disks_are_lost(folder):
         cluster.kill(3)
         topic.append()  # so node 1 has it all
         cluster.kill(2)
-        until(lambda: command(cluster, 1, 'recover', '--lost', '2,3', '--yes').returncode == 0, 'the recovery is refused')
+        until(
+            lambda: command(cluster, 1, 'recover', '--lost', '2,3', '--yes').returncode == 0, 'the recovery is refused'
+        )
         for node in 2, 3:
             shutil.rmtree(cluster.path(node, 'data'))
             cluster.start(node)

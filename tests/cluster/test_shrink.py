@@ -1,10 +1,12 @@
 """Three nodes become five, three and four, under a producer."""
-import pytest
+
 import shutil
 
-from lib.leaders import TOPIC_EXISTS
-from lib import until
+import pytest
 from pods import AUTO, ISOLATED, name_hosts, pods
+
+from lib import until
+from lib.leaders import TOPIC_EXISTS
 
 
 def test_grow_and_shrink(folder):
@@ -19,7 +21,9 @@ def test_grow_and_shrink(folder):
             c.start(4)
             c.start(5)
             c.settled(1, 2, 3, 4, 5)
-            until(lambda: {4, 5} <= {n for p in c.status()['partitions'] for n in p['isr']}, 'the new nodes get nothing')
+            until(
+                lambda: {4, 5} <= {n for p in c.status()['partitions'] for n in p['isr']}, 'the new nodes get nothing'
+            )
             with c.connect(1) as kafka:
                 until(lambda: kafka.create_topic('wide', 1, 4) in (0, TOPIC_EXISTS), 'the topic is not made')
             assert 'wide has 4 replicas' in c.run(2, 'shrink', '3', '--wait').stderr

@@ -1,6 +1,7 @@
 """Replicas catch up, partitions move and leaders are elected while clients go on writing and deleting, also on slow and long lines.
 
 tests/sim/cluster_distance.c has the same scenes with bounds on their time."""
+
 import contextlib
 import os
 import threading
@@ -31,9 +32,15 @@ def move(cluster, count, nodes):
 
     def has_ended():
         moving = messages.call(c, 'ListPartitionReassignments', 0, Topics=None)['Topics']
-        return not moving and all(set(p[1]) == set(p[2]) == set(nodes) for p in partitions(cluster, LEADER, TOPIC).values())
+        return not moving and all(
+            set(p[1]) == set(p[2]) == set(nodes) for p in partitions(cluster, LEADER, TOPIC).values()
+        )
+
     with connection(cluster) as c:
-        until(lambda: messages.call(c, 'AlterPartitionReassignments', 0, Topics=wanted)['ErrorCode'] == 0, 'the move is refused')
+        until(
+            lambda: messages.call(c, 'AlterPartitionReassignments', 0, Topics=wanted)['ErrorCode'] == 0,
+            'the move is refused',
+        )
         until(has_ended, 'the move does not end')
 
 
@@ -47,6 +54,7 @@ def repeated(cluster, pause_s, work):
             with contextlib.suppress(OSError), connection(cluster) as c:
                 while not done.wait(pause_s):
                     results.append(work(c))
+
     thread = threading.Thread(target=run)
     thread.start()
     try:
@@ -63,13 +71,21 @@ def producing(cluster, pause_s, size, together=1):
     def produce(c):
         c.socket.sendall(request * together)
         return [c.answer() for _ in range(together)]
+
     return repeated(cluster, pause_s, produce)
 
 
 def deleting(cluster):
     def delete(c):
-        answer = messages.call(c, 'DeleteRecords', 0, Topics=[{'Name': TOPIC, 'Partitions': [{'PartitionIndex': 0, 'Offset': -1}]}], TimeoutMs=5000)
+        answer = messages.call(
+            c,
+            'DeleteRecords',
+            0,
+            Topics=[{'Name': TOPIC, 'Partitions': [{'PartitionIndex': 0, 'Offset': -1}]}],
+            TimeoutMs=5000,
+        )
         return max(0, answer['Topics'][0]['Partitions'][0]['LowWatermark'])
+
     return repeated(cluster, 0.1, delete)
 
 
@@ -108,10 +124,17 @@ def test_a_busy_partition_moves_to_a_distant_node(d):
 def test_an_election_over_long_lines(d):
     """A vote takes longer than the longest of the usual timeouts."""
     with started(d, 1, NODES) as cluster:
-        until(lambda: at_leader(cluster, TOPIC, 0, lambda c: c.produce(TOPIC, raw.batch([b'before'])))[0] == 0, 'a record is refused')
+        until(
+            lambda: at_leader(cluster, TOPIC, 0, lambda c: c.produce(TOPIC, raw.batch([b'before'])))[0] == 0,
+            'a record is refused',
+        )
         cluster.relay.lengthen(NODES, 0.55)
         cluster.kill(LEADER)
-        until(lambda: at_leader(cluster, TOPIC, 0, lambda c: c.produce(TOPIC, raw.batch([b'after'])))[0] == 0, 'no leader stays', 180)
+        until(
+            lambda: at_leader(cluster, TOPIC, 0, lambda c: c.produce(TOPIC, raw.batch([b'after'])))[0] == 0,
+            'no leader stays',
+            180,
+        )
         found = at_leader(cluster, TOPIC, 0, lambda c: read_all(c, TOPIC, 0))
         assert (found[0], found[-1]) == (b'before', b'after'), f'LOST records: {found}'
         assert 'other nodes answer late' in cluster.log(2) + cluster.log(3)

@@ -1,10 +1,11 @@
 """More nodes than a Raft group has members: from one list, from short lists, and from a pattern."""
+
 import contextlib
 
+from lib import Cluster, raw, until
 from lib.changing import changing
 from lib.kept import PARTITIONS, append, check
 from lib.leaders import create, create_on
-from lib import Cluster, raw, until
 from lib.members import KEY, change, command, status, voters, whole
 
 ALL = list(range(1, 31))
@@ -23,15 +24,24 @@ def test_thirty_nodes_lose_a_rack(d):
         for n in ALL:
             c.start(n)
         c.start_all()
-        until(lambda: sorted(sum(n // 11 == zone for n in voters(c, 30)) for zone in range(3)) == [1, 2, 2], 'the voters are not spread')
+        until(
+            lambda: sorted(sum(n // 11 == zone for n in voters(c, 30)) for zone in range(3)) == [1, 2, 2],
+            'the voters are not spread',
+        )
         create(c, 'wide', 40, 3)
         create(c, 'kept', PARTITIONS, 3)
         append(c, 0, 5)
         until(lambda: len({r for p in status(c, 30)['partitions'] for r in p['isr']}) > 15, 'few nodes have partitions')
         with contextlib.closing(raw.Connection(c.address_of(30))) as connection:
             until(lambda: list(connection.metadata()[0]) == ALL, 'clients are not told of all nodes')
-            until(lambda: connection.create_topic('sixteen', 1, 16) == INVALID_REPLICATION_FACTOR, '16 replicas are not refused')
-        until(lambda: create_on(c, 'sixteen', ALL[:16], 30000) == INVALID_REPLICA_ASSIGNMENT, '16 chosen replicas are not refused')
+            until(
+                lambda: connection.create_topic('sixteen', 1, 16) == INVALID_REPLICATION_FACTOR,
+                '16 replicas are not refused',
+            )
+        until(
+            lambda: create_on(c, 'sixteen', ALL[:16], 30000) == INVALID_REPLICA_ASSIGNMENT,
+            '16 chosen replicas are not refused',
+        )
         until(lambda: whole(c, 1, ALL), 'the cluster does not settle')
         rack = ALL[10:21]
         c.kill(*rack)

@@ -1,12 +1,13 @@
 """A node's last synced block is damaged, which looks like a write that a power cut has torn."""
+
 import glob
 import os
 import struct
 
 from lib import Cluster, reserve, until
-from lib.kept import PARTITIONS, append, check, value  # noqa: E402
-from lib.leaders import create  # noqa: E402
-from lib.members import metric  # noqa: E402
+from lib.kept import PARTITIONS, append, check, value
+from lib.leaders import create
+from lib.members import metric
 
 PAGE = 4096
 LAST = value(PARTITIONS - 1, 12)
@@ -60,7 +61,9 @@ def test_the_others_wait_for_the_node_that_has_it(folder):
         with reserve() as held:
             port = held.getsockname()[1]
             cluster.start(1, http_port=port)
-            until(lambda: cluster.log(1).count('the last write to the log is incomplete') == 2, 'node 1 has forgotten it')
+            until(
+                lambda: cluster.log(1).count('the last write to the log is incomplete') == 2, 'node 1 has forgotten it'
+            )
             until(lambda: metric(cluster, 1, 'chronik_replicas_unsure', port) > 0, 'no metric shows it')
         cluster.start_all()
         check(cluster, 13)

@@ -1,4 +1,5 @@
 """`cluster recover`: a majority is lost for good, and the survivors go on."""
+
 import json
 import os
 import shutil
@@ -8,9 +9,19 @@ import urllib.error
 import urllib.request
 
 from lib import OPTIONS, Cluster, raw, reserve, until
-from lib.leaders import at_leader, create, create_on, partitions, read_all, topics  # noqa: E402
-from lib.losses import LEAP, TOPICS, Model, at_some_node, commits_anew, is_fenced, open_transaction, produced, stable_and_end  # noqa: E402
-from lib.members import KEY, change, command, whole  # noqa: E402
+from lib.leaders import at_leader, create, create_on, partitions, read_all, topics
+from lib.losses import (
+    LEAP,
+    TOPICS,
+    Model,
+    at_some_node,
+    commits_anew,
+    is_fenced,
+    open_transaction,
+    produced,
+    stable_and_end,
+)
+from lib.members import KEY, change, command, whole
 
 SMALL = [*OPTIONS, *KEY, '--offsets-topic-num-partitions', '2', '--transaction-state-log-num-partitions', '2']
 CREATE_PARTITIONS = 37
@@ -18,19 +29,27 @@ CREATE_PARTITIONS = 37
 
 def recovered(cluster, node, *words, port=None):
     """The report. The node may take a moment to miss the lost ones."""
+
     def attempt():
         done = command(cluster, node, 'recover', *words, port=port)
         assert done.returncode == 0, done.stderr
         return done.stdout
+
     return until(attempt, 'the recovery fails')
 
 
 def refused(cluster, node, why, *words, port=None):
-    until(lambda: why in command(cluster, node, 'recover', *words, port=port).stderr, f'recover {words} does not say: {why}')
+    until(
+        lambda: why in command(cluster, node, 'recover', *words, port=port).stderr,
+        f'recover {words} does not say: {why}',
+    )
 
 
 def on_disk(cluster, node, value):
-    until(lambda: subprocess.run(['grep', '-rqF', value[:40], cluster.path(node, 'data')]).returncode == 0, f'node {node} lacks {value[:40]}')
+    until(
+        lambda: subprocess.run(['grep', '-rqF', value[:40], cluster.path(node, 'data')], check=False).returncode == 0,
+        f'node {node} lacks {value[:40]}',
+    )
 
 
 def replace(cluster, *nodes, options=()):
@@ -49,7 +68,9 @@ def ends(cluster, node, why):
 
 def status_of_post(port, query, **headers):
     try:
-        return urllib.request.urlopen(urllib.request.Request(f'http://127.0.0.1:{port}/admin/recover?{query}', b'', headers)).status
+        return urllib.request.urlopen(
+            urllib.request.Request(f'http://127.0.0.1:{port}/admin/recover?{query}', b'', headers)
+        ).status
     except urllib.error.HTTPError as e:
         return e.code
 
@@ -87,23 +108,34 @@ def test_a_survivor_that_was_behind_goes_on(folder):
         with reserve() as held:
             port = held.getsockname()[1]
             cluster.start(1, http_port=port)
-            until(lambda: 'cluster recover' in command(cluster, 1, 'replace-node', '3', port=port).stderr, 'the refusal names no way on')
+            until(
+                lambda: 'cluster recover' in command(cluster, 1, 'replace-node', '3', port=port).stderr,
+                'the refusal names no way on',
+            )
             refused(cluster, 1, 'node 3 is down', '--lost', '2', '--yes', port=port)
             refused(cluster, 1, 'node 7 is not in the cluster', '--lost=2,3,7', '--yes', port=port)
             refused(cluster, 1, 'with commas', '--lost', '2', '3', '--yes', port=port)
             assert status_of_post(port, 'lost=2,3&yes') == 401
-            assert [status_of_post(port, f'lost=2,3&yes={v}', **{'X-API-Key': KEY[1]}) for v in ('false', 'no')] == [200, 400]
+            assert [status_of_post(port, f'lost=2,3&yes={v}', **{'X-API-Key': KEY[1]}) for v in ('false', 'no')] == [
+                200,
+                400,
+            ]
             plan = json.loads(recovered(cluster, 1, '--lost', '2,3', '--json', port=port))
             rows = {(r['topic'], r['partition']): (r['state'], r['node'], r['end_offset']) for r in plan['partitions']}
-            assert rows == {**dict.fromkeys((('kept', 0), ('kept', 1), ('here', 0)), ('survives', 1, 3)), ('open', 0): ('survives', 1, 0),
-                            **{('single', p): ('offline', None, None) for p in homes if homes[p] != 1}}, rows
+            assert rows == {
+                **dict.fromkeys((('kept', 0), ('kept', 1), ('here', 0)), ('survives', 1, 3)),
+                ('open', 0): ('survives', 1, 0),
+                **{('single', p): ('offline', None, None) for p in homes if homes[p] != 1},
+            }, rows
             assert plan['metadata_node'] == 1 and not plan['changed'] and not cluster.ready(1)
             assert 'replace-node 3' in recovered(cluster, 1, '--lost', '2,3', '--yes', port=port)
         until(lambda: cluster.ready(1), 'the survivor does not get ready')
         cluster.kill(3)  # it answers no client
         model.append(1, ('kept', 'here'))
         assert model.last['kept', 0] == 3 + LEAP
-        assert [p for p, (leader, _, _) in partitions(cluster, 1, 'single').items() if leader > 0] == [p for p in homes if homes[p] == 1]
+        assert [p for p, (leader, _, _) in partitions(cluster, 1, 'single').items() if leader > 0] == [
+            p for p in homes if homes[p] == 1
+        ]
 
         assert recovered(cluster, 1, '--lost', '2,3', '--empty', '--yes').count('begins empty') == 2
         cluster.kill(1)
@@ -111,7 +143,10 @@ def test_a_survivor_that_was_behind_goes_on(folder):
         model.append(1)
         assert model.last['kept', 0] == 4 + LEAP
         for p in (p for p in homes if homes[p] != 1):
-            assert at_leader(cluster, 'single', p, lambda c, p=p: c.end_offset('single', p, -2)) == (0, model.last['single', p])
+            assert at_leader(cluster, 'single', p, lambda c, p=p: c.end_offset('single', p, -2)) == (
+                0,
+                model.last['single', p],
+            )
             del model.values['single', p]
         model.check()
 
@@ -120,7 +155,10 @@ def test_a_survivor_that_was_behind_goes_on(folder):
         create(cluster, 'meanwhile', 2, 3)
         at_some_node(cluster, lambda c: c.commit('the first group', 'kept', 2))
         add_partitions(cluster, 'open', 3)
-        until(lambda: len(partitions(cluster, 1, 'open')) == 3 and len(partitions(cluster, 1, 'meanwhile')) == 2, 'new partitions wait for lost nodes')
+        until(
+            lambda: len(partitions(cluster, 1, 'open')) == 3 and len(partitions(cluster, 1, 'meanwhile')) == 2,
+            'new partitions wait for lost nodes',
+        )
 
         ends(cluster, 2, 'recovered without this data directory')
         cluster.start(3)
@@ -153,7 +191,9 @@ def test_a_running_survivor_keeps_commits_and_aborts_transactions(folder):
         model.check()
         assert at_some_node(cluster, lambda c: c.committed('readers', 'kept')) == 2
         is_fenced(cluster, producer)
-        until(lambda: at_leader(cluster, 'open', 0, stable_and_end) == (2 + LEAP, 2 + LEAP), 'the transaction stays open')
+        until(
+            lambda: at_leader(cluster, 'open', 0, stable_and_end) == (2 + LEAP, 2 + LEAP), 'the transaction stays open'
+        )
         commits_anew(cluster, producer)
         cluster.kill(1)
         ends(cluster, 2, 'has been recovered')
@@ -166,16 +206,28 @@ def lose_two_of_five(folder, then):
     try:
         cluster.start_all()
         for name, nodes in (('stranded', [4, 5, 2]), ('whole', [4, 1, 2])):
-            until(lambda name=name, nodes=nodes: create_on(cluster, name, nodes, 30000) in (0, 36), f'{name} is not made')
-            at_leader(cluster, name, 0, lambda c, name=name: produced(c, name, 0, f'first of {name}'.encode(), (7, 0, 0)))
+            until(
+                lambda name=name, nodes=nodes: create_on(cluster, name, nodes, 30000) in (0, 36), f'{name} is not made'
+            )
+            at_leader(
+                cluster, name, 0, lambda c, name=name: produced(c, name, 0, f'first of {name}'.encode(), (7, 0, 0))
+            )
         on_disk(cluster, 2, b'first of stranded')
         cluster.kill(4, 5)
         nodes = then(cluster)
-        until(lambda: whole(cluster, 1, nodes) and all(len(t[0][2]) == 3 for t in topics(cluster, 1).values()), 'replicas stay missing')
+        until(
+            lambda: whole(cluster, 1, nodes) and all(len(t[0][2]) == 3 for t in topics(cluster, 1).values()),
+            'replicas stay missing',
+        )
         cluster.kill(2)
         for name, offset in (('stranded', 1 + LEAP), ('whole', 1)):
-            assert at_leader(cluster, name, 0, lambda c, name=name: produced(c, name, 0, b'second', (7, 0, 1))) == offset
-            assert at_leader(cluster, name, 0, lambda c, name=name: read_all(c, name, 0)) == [f'first of {name}'.encode(), b'second']
+            assert (
+                at_leader(cluster, name, 0, lambda c, name=name: produced(c, name, 0, b'second', (7, 0, 1))) == offset
+            )
+            assert at_leader(cluster, name, 0, lambda c, name=name: read_all(c, name, 0)) == [
+                f'first of {name}'.encode(),
+                b'second',
+            ]
     finally:
         cluster.close()
 
@@ -186,9 +238,13 @@ def test_two_of_five_were_replaced_first(folder):
         replace(cluster, 4, 5, options=['--accept-loss'])
         cluster.said(2, 'cluster recover')
         report = json.loads(recovered(cluster, 3, '--lost', '4,5', '--yes', '--json'))
-        assert report['metadata_node'] is None and [(r['topic'], r['node']) for r in report['partitions']] == [('stranded', 2), ('unmade', None)], report
+        assert report['metadata_node'] is None and [(r['topic'], r['node']) for r in report['partitions']] == [
+            ('stranded', 2),
+            ('unmade', None),
+        ], report
         until(lambda: 'unmade' in topics(cluster, 1), 'the topic that was being made stays so')
         return [1, 2, 3, 4, 5]
+
     lose_two_of_five(folder, then)
 
 
@@ -198,6 +254,7 @@ def test_two_of_five_are_removed_afterwards(folder):
         change(cluster, 1, 'remove-node', '4')
         change(cluster, 1, 'remove-node', '5')
         return [1, 2, 3]
+
     lose_two_of_five(folder, then)
 
 

@@ -1,12 +1,13 @@
 """The list of nodes that wait to be let in, and a node of a cluster that is given several shards."""
+
 import contextlib
 import os
 import re
 import signal
 
 from lib import OPTIONS, Cluster, raw, security, until
-from lib.changing import Changing  # noqa: E402
-from lib.members import KEY, command, status  # noqa: E402
+from lib.changing import Changing
+from lib.members import KEY, command, status
 
 
 @contextlib.contextmanager
@@ -29,7 +30,10 @@ def test_a_single_node_lists_them(folder):
         assert status(cluster, 1)['waiting'] == []
         cluster.options += ['--shards', '4']
         cluster.start(2)
-        until(lambda: status(cluster, 1)['waiting'] == [{'node_id': 2, 'address': cluster.address_of(2)}], 'node 2 is not listed')
+        until(
+            lambda: status(cluster, 1)['waiting'] == [{'node_id': 2, 'address': cluster.address_of(2)}],
+            'node 2 is not listed',
+        )
         advice = re.search('waits to be let in: chronikd cluster (.*)', command(cluster, 1, 'status').stdout)[1]
         until(lambda: command(cluster, 1, *advice.split()).returncode == 0 or cluster.ready(2), f'{advice} is refused')
         until(lambda: cluster.ready(2) and status(cluster, 1)['waiting'] == [], 'node 2 is not let in')
@@ -63,10 +67,12 @@ def test_a_node_that_was_let_in_waits_no_more(folder):
 
 def test_a_node_that_stops_calls_no_other_one_down(folder):
     """On a slow machine, a node may really be missed. So one quiet stop is enough."""
+
     def stops_quietly():
         cluster.start_all()
         before = len(cluster.log(3))
         cluster.end(3, signal.SIGTERM)
         return ' is down' not in cluster.log(3)[before:]
+
     with contextlib.closing(Cluster(folder, relayed=False)) as cluster:
         assert any(stops_quietly() for _ in range(5)), cluster.log(3)

@@ -1,5 +1,6 @@
 """tests/clients/exactly_once/confluent_worker.py, which ends where librdkafka 2.16 would wait for ever: for a group's coordinator
 that has gone from the metadata (confluentinc/librdkafka, "hangs when the group coordinator is decommissioned")."""
+
 import os
 import runpy
 import threading
@@ -20,4 +21,7 @@ class Producer(confluent_kafka.Producer):
 
 
 confluent_kafka.Producer = Producer
-runpy.run_path(os.path.join(os.path.dirname(os.path.abspath(__file__)), '../clients/exactly_once/confluent_worker.py'), run_name='__main__')
+runpy.run_path(
+    os.path.join(os.path.dirname(os.path.abspath(__file__)), '../clients/exactly_once/confluent_worker.py'),
+    run_name='__main__',
+)

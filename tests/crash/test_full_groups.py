@@ -1,6 +1,9 @@
 """Consumer groups, streams groups and delegation tokens on a full disk. They go on while producers are refused. While nothing can be
 written, no change is acknowledged. Every acknowledged change outlives kill -9."""
-import concurrent.futures, os, pathlib
+
+import concurrent.futures
+import os
+import pathlib
 
 from lib import Daemon, raw, until
 from lib.consumer_groups import Member, ask
@@ -9,7 +12,12 @@ from lib.programs import faulty_disk
 from lib.secured import USERS, connect
 from lib.tokens import accepted, delegate
 
-OPTIONS = ['--wal-rotation-size=1MB', '--wal-budget-bytes=64MB', '--offsets-topic-num-partitions=1', '--group-streams-initial-rebalance-delay-ms=0']
+OPTIONS = [
+    '--wal-rotation-size=1MB',
+    '--wal-budget-bytes=64MB',
+    '--offsets-topic-num-partitions=1',
+    '--group-streams-initial-rebalance-delay-ms=0',
+]
 FILLER = raw.batch([b'x' * 100000])
 
 
@@ -45,8 +53,21 @@ def test_a_consumer_group(d):
 
 def test_a_streams_group(d):
     def join(name):
-        return ask(b.kafka, 'g', 'StreamsGroupHeartbeat', 1, GroupId='g', MemberId=name, ProcessId=name, RebalanceTimeoutMs=300000, ActiveTasks=[],
-                   StandbyTasks=[], WarmupTasks=[], Topology={'Subtopologies': [{'SubtopologyId': '0', 'SourceTopics': ['t']}]})
+        return ask(
+            b.kafka,
+            'g',
+            'StreamsGroupHeartbeat',
+            1,
+            GroupId='g',
+            MemberId=name,
+            ProcessId=name,
+            RebalanceTimeoutMs=300000,
+            ActiveTasks=[],
+            StandbyTasks=[],
+            WarmupTasks=[],
+            Topology={'Subtopologies': [{'SubtopologyId': '0', 'SourceTopics': ['t']}]},
+        )
+
     with Daemon(f'{d}/data', *OPTIONS, env=faulty_disk(d)) as b:
         changes(d, b, raw.Connection(b.kafka), join)
         assert members(b, 'StreamsGroupDescribe') == [b'a', b'b', b'c'], 'LOST'

@@ -1,11 +1,18 @@
 """examples/archive.c and examples/log_loop.c are killed on the lossy disk. Each start reads and compares every record."""
-import os, random, re, signal, subprocess, sys
+
+import itertools
+import os
+import random
+import re
+import signal
+import subprocess
+import sys
 
 from lib import BUILD, PATIENCE_S, ROOT, clean_env
 
 LOCAL, KEPT = 20, 160  # records on the disk, and in the log
 STEPS = {'after-get', *(f'{side}-{call}' for side in ('before', 'after') for call in ('sync', 'put', 'remove'))}
-ON_A_FULL_DISK = '''import os
+ON_A_FULL_DISK = """import os
 from chronik_log import *
 class Memory(dict):
     def put(self, key, data, only_new): self[key] = data
@@ -24,7 +31,7 @@ with Wal('wal', 10**6) as wal, Log(wal, 1, store) as log:
 os.remove('disk.filled')
 with Wal('wal', 10**6) as wal:
     assert [int(r.value) for r in Log(wal, 1, store).records()] == list(range(count)), 'LOST'
-'''
+"""
 
 
 def check_life(output, synced, kept):
@@ -37,17 +44,25 @@ def check_life(output, synced, kept):
 
 
 def archive(d, count, kill_at=0, losses=0):
-    r = subprocess.run([f'{BUILD}/crash/prog_archive', f'{d}/log', str(count), str(LOCAL)], capture_output=True, text=True,
-                       env=clean_env(CNK_TEST_KILL_AT=str(kill_at), CNK_TEST_LOSSES=str(losses)), timeout=PATIENCE_S)
+    r = subprocess.run(
+        [f'{BUILD}/crash/prog_archive', f'{d}/log', str(count), str(LOCAL)],
+        capture_output=True,
+        text=True,
+        env=clean_env(CNK_TEST_KILL_AT=str(kill_at), CNK_TEST_LOSSES=str(losses)),
+        timeout=PATIENCE_S,
+        check=False,
+    )
     assert r.returncode == (-signal.SIGKILL if kill_at else 0) and not r.stderr, f'LOST? {r}'
     return r.stdout
 
 
 def check_objects(d, end):
     """The store has each archived record once, and nothing else."""
-    ranges = [[int(n) for n in name.split('.')[0].split('-')] for name in sorted(os.listdir(f'{d}/log.store/journal/1'))]
+    ranges = [
+        [int(n) for n in name.split('.')[0].split('-')] for name in sorted(os.listdir(f'{d}/log.store/journal/1'))
+    ]
     assert ranges[0][0] <= end - KEPT <= ranges[0][1] and ranges[-1][1] == end - LOCAL - 1, f'LOST or DOUBLED: {ranges}'
-    assert all(a[1] + 1 == b[0] for a, b in zip(ranges, ranges[1:])), f'LOST or DOUBLED: {ranges}'
+    assert all(a[1] + 1 == b[0] for a, b in itertools.pairwise(ranges)), f'LOST or DOUBLED: {ranges}'
 
 
 def test_archive_is_killed_at_each_step(d):
@@ -63,17 +78,31 @@ def test_archive_is_killed_at_each_step(d):
 
 
 def test_archiving_on_a_full_disk(d):
-    subprocess.run(['cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', f'{d}/faults.so', f'{ROOT}/tests/lib/disk_faults.c'], check=True)
-    subprocess.run([sys.executable, '-Bc', ON_A_FULL_DISK], cwd=d, check=True, timeout=PATIENCE_S,
-                   env=clean_env(LD_PRELOAD=f'{d}/faults.so', DISK_FAULTS=f'{d}/disk', PYTHONPATH=f'{ROOT}/examples/python',
-                                 LIBCHRONIK=os.path.realpath(f'{BUILD}/libchronik.so')))
+    subprocess.run(
+        ['cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', f'{d}/faults.so', f'{ROOT}/tests/lib/disk_faults.c'],
+        check=True,
+    )
+    subprocess.run(
+        [sys.executable, '-Bc', ON_A_FULL_DISK],
+        cwd=d,
+        check=True,
+        timeout=PATIENCE_S,
+        env=clean_env(
+            LD_PRELOAD=f'{d}/faults.so',
+            DISK_FAULTS=f'{d}/disk',
+            PYTHONPATH=f'{ROOT}/examples/python',
+            LIBCHRONIK=os.path.realpath(f'{BUILD}/libchronik.so'),
+        ),
+    )
 
 
 def test_log_loop_is_killed(d):
     rng, synced = random.Random(5), 0
     command = [f'{BUILD}/crash/prog_log_loop', f'{d}/log']
     for _ in range(25):
-        with subprocess.Popen([*command, str(10**9)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=clean_env()) as p:
+        with subprocess.Popen(
+            [*command, str(10**9)], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=clean_env()
+        ) as p:
             try:
                 output = ''.join(p.stdout.readline() for _ in range(rng.randrange(2, 40)))
             finally:

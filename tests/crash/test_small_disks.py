@@ -1,12 +1,14 @@
 """Small disks fill up, with the log's default options. Groups go on, and deleting the topic gives the room back.
 
 Each disk is a tmpfs in a mount namespace of the script's own. Without the right to make one, the tests are skipped."""
-import pytest
+
 import contextlib
 import os
 import shutil
 import struct
 import subprocess
+
+import pytest
 
 from lib import NODES, Cluster, Daemon, raw, until
 from lib.routing import Routed
@@ -31,11 +33,24 @@ def small_disk(path):
 def rebalances(c):
     """A member joins, gets its assignment, and leaves."""
     group = raw.string('members')
-    r = raw.Reader(c.request(JOIN_GROUP, 0, group + struct.pack('>i', 10000) + raw.string('') + raw.string('test') + struct.pack('>i', 1)
-                             + raw.string('range') + struct.pack('>i', 0)))
+    r = raw.Reader(
+        c.request(
+            JOIN_GROUP,
+            0,
+            group
+            + struct.pack('>i', 10000)
+            + raw.string('')
+            + raw.string('test')
+            + struct.pack('>i', 1)
+            + raw.string('range')
+            + struct.pack('>i', 0),
+        )
+    )
     (error, generation), _, _, member = r.numbers('hi'), r.string(), r.string(), raw.string(r.string())
     assert error == 0, f'JoinGroup: error {error}'
-    answer = c.request(SYNC_GROUP, 0, group + struct.pack('>i', generation) + member + struct.pack('>i', 1) + member + b'\0\0\0\4mine')
+    answer = c.request(
+        SYNC_GROUP, 0, group + struct.pack('>i', generation) + member + struct.pack('>i', 1) + member + b'\0\0\0\4mine'
+    )
     return answer == b'\0\0\0\0\0\4mine' and c.request(LEAVE_GROUP, 0, group + member) == b'\0\0'
 
 
@@ -58,6 +73,7 @@ def fill(c, topic, disks):
             while (error := c.produce(topic, batch, timeout_ms=1000)[0]) == 0:
                 accepted += size
             return error == STORAGE_ERROR
+
         until(is_refused, lambda: f'the disks do not fill: {used(disks)}')
     return accepted
 
@@ -130,6 +146,7 @@ def frees_a_disk_that_another_filled(d: str, records: int) -> None:
                 if c.produce('big', large, timeout_ms=1000)[0] == 0:
                     take_all_space(disk)
             return error == STORAGE_ERROR and take_all_space(disk)
+
         until(is_stuck, 'the disk does not fill')
 
         until(lambda: deletes(c, 'big'), 'the topic cannot be deleted')
@@ -158,10 +175,13 @@ def frees_shared_files(d: str, topics: list[str], size: int) -> None:
             while (error := c.produce(topic := min(counts, key=counts.__getitem__), batch, timeout_ms=1000)[0]) == 0:
                 counts[topic] += 1
             return error == STORAGE_ERROR
+
         until(lambda: is_refused() and take_all_space(disk), lambda: f'the disk does not fill: {broker.logged()}')
         until(lambda: deletes(c, topics[0]), 'the topic cannot be deleted')
         wanted = counts.pop(topics[0]) // 3 + sum(counts.values())
-        until(lambda: is_refused() and sum(counts.values()) >= wanted, lambda: f'{counts} of {wanted}: {broker.logged()}')
+        until(
+            lambda: is_refused() and sum(counts.values()) >= wanted, lambda: f'{counts} of {wanted}: {broker.logged()}'
+        )
         for topic, count in counts.items():
             assert len(c.read_all(topic)) >= count, 'LOST records'
 

@@ -2,10 +2,12 @@
 scope. In a network namespace of its own, for which it must be root; otherwise skipped.
 
 Ends with `N passed, M failed`."""
-import pytest
+
 import os
 import struct
 import subprocess
+
+import pytest
 
 from lib import Daemon, raw
 
@@ -15,7 +17,7 @@ pytestmark = pytest.mark.isolated(flags=['--net'])
 
 
 def ip(*words):
-    return subprocess.run(['ip', *words], capture_output=True).returncode == 0
+    return subprocess.run(['ip', *words], capture_output=True, check=False).returncode == 0
 
 
 def test_a_scope_is_kept(directory):
@@ -27,7 +29,7 @@ def test_a_scope_is_kept(directory):
             if bound == ADDRESS:
                 assert broker.kafka == f'[{ADDRESS}]:{port}', broker.kafka
             answer = raw.Connection(f'{ADDRESS}:{port}').request(raw.METADATA, 1, struct.pack('>i', 0))
-            length, = struct.unpack_from('>h', answer, 8)
-            host = answer[10:10 + length].decode()
+            (length,) = struct.unpack_from('>h', answer, 8)
+            host = answer[10 : 10 + length].decode()
             assert (host, struct.unpack_from('>i', answer, 10 + length)[0]) == (ADDRESS, port), host
             assert broker.stop() == 0, broker.logged()[-500:]

@@ -1,4 +1,5 @@
 """Connections that are closed for a request that is not offered: the log names the first, and at most one a minute."""
+
 import time
 
 from lib import Daemon, raw

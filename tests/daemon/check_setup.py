@@ -1,4 +1,5 @@
 """The set-up of CNK_TEST_SETUP is what tests/lib/README.md says. In each, records and a group's offset outlive kill -9."""
+
 import os
 import re
 import signal
@@ -11,7 +12,7 @@ VALUES = [b'record %d' % n for n in range(20)]
 
 def metric(b, name):
     with urllib.request.urlopen(f'http://{b.addresses["http"]}/metrics') as answer:
-        return sum(map(float, re.findall(rf'^{name}(?:\{{.*\}})? (\S+)$', answer.read().decode(), re.M)))
+        return sum(map(float, re.findall(rf'^{name}(?:\{{.*\}})? (\S+)$', answer.read().decode(), re.MULTILINE)))
 
 
 def is_single(b):
@@ -20,13 +21,19 @@ def is_single(b):
 
 def is_cluster(b):
     nodes, topics = raw.Connection(b.kafka).metadata()
-    assert len(nodes) == 3 and nodes[1] == b.kafka and {leader for topic in topics.values() for leader, _, _ in topic.values()} == {2, 3}, topics
+    assert (
+        len(nodes) == 3
+        and nodes[1] == b.kafka
+        and {leader for topic in topics.values() for leader, _, _ in topic.values()} == {2, 3}
+    ), topics
 
 
 def is_bystander(b):
     nodes, topics = raw.Connection(b.kafka).metadata()
     assert len(nodes) == 4 and nodes[1] == b.kafka, nodes
-    assert {tuple(sorted(replicas)) for topic in topics.values() for _, replicas, _ in topic.values()} == {(2, 3, 4)}, topics
+    assert {tuple(sorted(replicas)) for topic in topics.values() for _, replicas, _ in topic.values()} == {(2, 3, 4)}, (
+        topics
+    )
 
 
 def is_secure(b):
@@ -46,7 +53,9 @@ def is_store(b):
 
 def is_shards(b):
     tasks = f'/proc/{b.process.pid}/task'
-    assert sum(bool(re.fullmatch(r'chronik-\d\n', open(f'{tasks}/{task}/comm').read())) for task in os.listdir(tasks)) >= 3
+    assert (
+        sum(bool(re.fullmatch(r'chronik-\d\n', open(f'{tasks}/{task}/comm').read())) for task in os.listdir(tasks)) >= 3
+    )
 
 
 def test_records_and_offsets_outlive_a_kill(d):

@@ -1,12 +1,29 @@
 """Strings, epochs, offsets, times and options at the ends of their ranges. long_extremes tries all fields; these cases have exact answers."""
-import gzip, json, struct, time, urllib.request
+
+import gzip
+import json
+import struct
+import time
+import urllib.request
 
 from lib import NODES, Cluster, Daemon, raw, until
 from lib.messages import call
 
 LONG_MAX = 2**63 - 1
-QUICK = ('--group-initial-rebalance-delay-ms', '0', '--offsets-topic-num-partitions', '1', '--transaction-state-log-num-partitions', '1')
-JOIN = {'SessionTimeoutMs': 60000, 'RebalanceTimeoutMs': 60000, 'ProtocolType': 'consumer', 'Protocols': [{'Name': 'range'}]}
+QUICK = (
+    '--group-initial-rebalance-delay-ms',
+    '0',
+    '--offsets-topic-num-partitions',
+    '1',
+    '--transaction-state-log-num-partitions',
+    '1',
+)
+JOIN = {
+    'SessionTimeoutMs': 60000,
+    'RebalanceTimeoutMs': 60000,
+    'ProtocolType': 'consumer',
+    'Protocols': [{'Name': 'range'}],
+}
 
 
 def with_topic(b, **configs):
@@ -27,7 +44,9 @@ def restarted(b):
 
 
 def http(b, path, body=None):
-    request = urllib.request.Request(f'http://{b.addresses["http"]}{path}', body and json.dumps(body).encode(), {'Content-Type': 'application/json'})
+    request = urllib.request.Request(
+        f'http://{b.addresses["http"]}{path}', body and json.dumps(body).encode(), {'Content-Type': 'application/json'}
+    )
     with urllib.request.urlopen(request) as answer:
         return json.load(answer)
 
@@ -44,8 +63,11 @@ def test_a_string_ends_at_32767_bytes(d):
         c = with_topic(b)
         until(lambda: c.commit('g' * 32767, 't', 5) is None)
         offsets = [{'Name': 't', 'Partitions': [{}]}]
-        for api, version, request in (('OffsetCommit', 8, {'GroupId': 'g' * 32768, 'Topics': offsets}), ('JoinGroup', 6, {'GroupId': 'g' * 32768, **JOIN}),
-                                      ('InitProducerId', 2, {'TransactionalId': 'x' * 32768, 'TransactionTimeoutMs': 1000})):
+        for api, version, request in (
+            ('OffsetCommit', 8, {'GroupId': 'g' * 32768, 'Topics': offsets}),
+            ('JoinGroup', 6, {'GroupId': 'g' * 32768, **JOIN}),
+            ('InitProducerId', 2, {'TransactionalId': 'x' * 32768, 'TransactionTimeoutMs': 1000}),
+        ):
             try:
                 answer = call(raw.Connection(str(c.address)), api, version, **request)
             except ConnectionError:
@@ -108,8 +130,17 @@ def test_an_offset_that_is_kept_for_ever(d):
     with Daemon(d, *QUICK) as b:
         c = with_topic(b)
         until(lambda: c.commit('g', 't', 5) is None)
-        call(c, 'OffsetCommit', 2, GroupId='g', RetentionTimeMs=LONG_MAX, Topics=[{'Name': 't', 'Partitions': [{'CommittedOffset': 6}]}])
-        assert c.fetch('__consumer_offsets', 0)[2].endswith(struct.pack('>qb', LONG_MAX, 0))  # the expiry ends the record's value
+        call(
+            c,
+            'OffsetCommit',
+            2,
+            GroupId='g',
+            RetentionTimeMs=LONG_MAX,
+            Topics=[{'Name': 't', 'Partitions': [{'CommittedOffset': 6}]}],
+        )
+        assert c.fetch('__consumer_offsets', 0)[2].endswith(
+            struct.pack('>qb', LONG_MAX, 0)
+        )  # the expiry ends the record's value
 
 
 def test_offsets_beyond_32_bits(d):
@@ -124,25 +155,48 @@ def test_offsets_beyond_32_bits(d):
         c = restarted(b)
         assert [struct.unpack_from('>q', c.fetch('t', base)[2])[0] for base in bases] == bases
         assert c.end_offset('t') == (0, 2**32 + 2) and until(lambda: c.committed('g', 't')) == 2**32
-        call(leader(c), 'DeleteRecords', 0, Topics=[{'Name': 't', 'Partitions': [{'Offset': 2**32 - 1}]}], TimeoutMs=30000)
+        call(
+            leader(c),
+            'DeleteRecords',
+            0,
+            Topics=[{'Name': 't', 'Partitions': [{'Offset': 2**32 - 1}]}],
+            TimeoutMs=30000,
+        )
         assert c.end_offset('t', at=-2) == (0, 2**32 - 1)
         assert sorted(hit['_source']['offset'] for hit in http(b, '/t/_search?q=word')['hits']['hits']) == bases[4:]
 
 
 def test_times_and_positions_at_their_ends(d):
     with Daemon(d, *QUICK) as b:
-        c = with_topic(b, message_timestamp_after_max_ms=LONG_MAX, retention_ms=LONG_MAX, retention_bytes=LONG_MAX, searchable='true')
+        c = with_topic(
+            b,
+            message_timestamp_after_max_ms=LONG_MAX,
+            retention_ms=LONG_MAX,
+            retention_bytes=LONG_MAX,
+            searchable='true',
+        )
         times = [-LONG_MAX + 2**42, -1, 0, LONG_MAX - 1, LONG_MAX]
         assert [c.produce('t', batch(timestamp=ms)) for ms in times] == [(0, n) for n in range(5)]
         c = restarted(b)
         assert c.end_offset('t', at=LONG_MAX) == (0, 4) and c.end_offset('t', at=-2) == (0, 0)
-        found = http(b, '/t/_search', {'sort': [{'timestamp': 'asc'}],
-                                       'aggs': {'h': {'date_histogram': {'field': 'timestamp', 'calendar_interval': 'month', 'min_doc_count': 1}}}})
+        found = http(
+            b,
+            '/t/_search',
+            {
+                'sort': [{'timestamp': 'asc'}],
+                'aggs': {
+                    'h': {'date_histogram': {'field': 'timestamp', 'calendar_interval': 'month', 'min_doc_count': 1}}
+                },
+            },
+        )
         assert [hit['_source']['offset'] for hit in found['hits']['hits']] == [0, 1, 2, 3, 4], found
-        for offset in -2**63, 0, 4, LONG_MAX:
+        for offset in -(2**63), 0, 4, LONG_MAX:
             until(lambda: c.commit('g', 't', offset) is None)
             assert c.committed('g', 't') == offset
-            assert all(http(b, path) for path in ('/admin/groups/g', '/_page/groups/g', '/_page/groups?topic=t', '/_page/topics'))
+            assert all(
+                http(b, path)
+                for path in ('/admin/groups/g', '/_page/groups/g', '/_page/groups?topic=t', '/_page/topics')
+            )
         assert 'runtime error' not in b.logged(), b.logged()
 
 
@@ -155,7 +209,15 @@ def test_fetch_max_bytes(d):
 
 
 def test_a_choice_counts_in_any_case(d):
-    with Daemon(d, '--compression-type', 'GZIP', '--log-message-timestamp-type', 'logappendtime', '--log-cleanup-policy', 'Compact') as b:
+    with Daemon(
+        d,
+        '--compression-type',
+        'GZIP',
+        '--log-message-timestamp-type',
+        'logappendtime',
+        '--log-cleanup-policy',
+        'Compact',
+    ) as b:
         c = with_topic(b, cleanup_policy='delete')
         assert c.produce('t', raw.batch([b'x'])) == (0, 0)
         assert c.fetch('t', 0)[2][22] == 1 | 8  # the attributes: gzip, and the broker's time
@@ -164,6 +226,7 @@ def test_a_choice_counts_in_any_case(d):
 
 def test_the_longest_pause_of_compaction(d):
     """A deadline that wraps lies in the past, and the shard does nothing else."""
+
     def ticks():
         with open(f'/proc/{b.process.pid}/stat') as f:
             return sum(map(int, f.read().split()[13:15]))

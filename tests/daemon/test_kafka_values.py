@@ -1,4 +1,5 @@
 """What the broker does with odd values of Kafka's variables, and with the variables of older images. tests/diff/test_starts.py has their range."""
+
 import contextlib
 import struct
 
@@ -8,7 +9,11 @@ NOT_ENOUGH_REPLICAS, INVALID_REPLICATION_FACTOR, CORRUPT_MESSAGE, INVALID_RECORD
 
 
 def image(**variables):
-    return {**{k: v for k, v in clean_env().items() if not k.startswith('KAFKA_')}, 'CHRONIK_KAFKA_ENVIRONMENT': 'true', **variables}
+    return {
+        **{k: v for k, v in clean_env().items() if not k.startswith('KAFKA_')},
+        'CHRONIK_KAFKA_ENVIRONMENT': 'true',
+        **variables,
+    }
 
 
 @contextlib.contextmanager
@@ -24,7 +29,11 @@ def shown(d, *flags, **variables):
 
 
 def serves(c, topic='t', **layout):
-    assert c.create_topic(topic, **layout) == 0 and c.produce(topic, raw.batch([b'x'])) == (0, 0) and c.read_all(topic) == [b'x']
+    assert (
+        c.create_topic(topic, **layout) == 0
+        and c.produce(topic, raw.batch([b'x'])) == (0, 0)
+        and c.read_all(topic) == [b'x']
+    )
     c.commit('g', topic, 1)
 
 
@@ -52,9 +61,16 @@ def test_messages_larger_than_requests(d):
 
 def test_values_outside_our_ranges(d):
     most = str(2**63 - 1)
-    given = {'CONNECTIONS_MAX_IDLE_MS': ('-1', '0'), 'LOG_RETENTION_MS': ('-2', '-1'), 'OFFSET_METADATA_MAX_BYTES': ('1048576', '32767'),
-             'LOG_CLEANER_BACKOFF_MS': (most, most[:-6]), 'LOG_RETENTION_CHECK_INTERVAL_MS': (most, most[:-6]),
-             'OFFSETS_TOPIC_SEGMENT_BYTES': ('1', '14'), 'DEFAULT_REPLICATION_FACTOR': ('-1', '1'), 'REPLICA_SELECTOR_CLASS': ('a.B', 'none')}
+    given = {
+        'CONNECTIONS_MAX_IDLE_MS': ('-1', '0'),
+        'LOG_RETENTION_MS': ('-2', '-1'),
+        'OFFSET_METADATA_MAX_BYTES': ('1048576', '32767'),
+        'LOG_CLEANER_BACKOFF_MS': (most, most[:-6]),
+        'LOG_RETENTION_CHECK_INTERVAL_MS': (most, most[:-6]),
+        'OFFSETS_TOPIC_SEGMENT_BYTES': ('1', '14'),
+        'DEFAULT_REPLICATION_FACTOR': ('-1', '1'),
+        'REPLICA_SELECTOR_CLASS': ('a.B', 'none'),
+    }
     variables = {f'KAFKA_{name}': value for name, (value, _) in given.items()}
     got = shown(d, **variables)
     assert all(got[name.lower().replace('_', '.')] == fitted for name, (_, fitted) in given.items()), got
@@ -62,15 +78,24 @@ def test_values_outside_our_ranges(d):
         assert all(b.says(f"{name}: '{value}' counts as") for name, value in variables.items()), b.logged()
         assert b.says('unclean.leader.election.enable has no effect')
         serves(c, replication=-1)
-    for refused in {'CHRONIK_LOG_RETENTION_MS': '-2'}, {'KAFKA_LOG_CLEANER_DELETE_RETENTION_MS': '-1'}, {'KAFKA_LOG_CLEANUP_POLICY': 'compact, keep'}:
+    for refused in (
+        {'CHRONIK_LOG_RETENTION_MS': '-2'},
+        {'KAFKA_LOG_CLEANER_DELETE_RETENTION_MS': '-1'},
+        {'KAFKA_LOG_CLEANUP_POLICY': 'compact, keep'},
+    ):
         assert run('config', '-d', d, env=image(**refused)).returncode == 2, refused
 
 
 def test_a_list_of_policies(d):
     assert shown(d, KAFKA_LOG_CLEANUP_POLICY='delete, compact')['log.cleanup.policy'] == 'compact,delete'
-    with broker(d, '--log-cleanup-policy=', KAFKA_LOG_RETENTION_MS='1', KAFKA_LOG_RETENTION_CHECK_INTERVAL_MS='10') as (_, c):
+    with broker(d, '--log-cleanup-policy=', KAFKA_LOG_RETENTION_MS='1', KAFKA_LOG_RETENTION_CHECK_INTERVAL_MS='10') as (
+        _,
+        c,
+    ):
         serves(c, 'kept')
-        assert c.create_topic('gone', configs=[('cleanup.policy', 'delete')]) == 0 and c.produce('gone', raw.batch([b'x'])) == (0, 0)
+        assert c.create_topic('gone', configs=[('cleanup.policy', 'delete')]) == 0 and c.produce(
+            'gone', raw.batch([b'x'])
+        ) == (0, 0)
         until(lambda: c.end_offset('gone', at=-2) == c.end_offset('gone'), 'nothing expires')
         assert c.read_all('kept') == [b'x']
 
@@ -81,21 +106,43 @@ def test_kafka_2s_authorizer_is_enforced(d):
 
 
 def test_topics_are_made_before_the_node_is_ready(d):
-    for topics, separator in ('a:3:1, b:1:1:compact,delete,wide:1:3,bad:x:1,c', ''), ('a:5:1;b:1:1;wide:1:3;bad:x:1', ';'):
-        with broker(d, '--auto-create-topics-enable=false', KAFKA_CREATE_TOPICS=topics, KAFKA_CREATE_TOPICS_SEPARATOR=separator) as (b, c):
+    for topics, separator in (
+        ('a:3:1, b:1:1:compact,delete,wide:1:3,bad:x:1,c', ''),
+        ('a:5:1;b:1:1;wide:1:3;bad:x:1', ';'),
+    ):
+        with broker(
+            d, '--auto-create-topics-enable=false', KAFKA_CREATE_TOPICS=topics, KAFKA_CREATE_TOPICS_SEPARATOR=separator
+        ) as (b, c):
             assert [c.produce('a', raw.batch([b'x']), partition=n)[0] for n in (2, 3)] == [0, 3]
-            assert c.produce('b', raw.batch([b'without a key']))[0] in (CORRUPT_MESSAGE, INVALID_RECORD) and c.produce('c', raw.batch([b'x']))[0] == 0
-            assert "'wide:1:3' is not made" in b.logged() and "'bad:x:1' is not made" in b.logged() and b.logged().count('is not made') == 2
+            assert (
+                c.produce('b', raw.batch([b'without a key']))[0] in (CORRUPT_MESSAGE, INVALID_RECORD)
+                and c.produce('c', raw.batch([b'x']))[0] == 0
+            )
+            assert (
+                "'wide:1:3' is not made" in b.logged()
+                and "'bad:x:1' is not made" in b.logged()
+                and b.logged().count('is not made') == 2
+            )
 
 
 def test_each_node_of_a_cluster_may_name_the_topics(d):
-    options = '--create-topics=wide:3:3,one:1:1', '--default-replication-factor=1', '--min-insync-replicas=2', '--auto-create-topics-enable=false'
+    options = (
+        '--create-topics=wide:3:3,one:1:1',
+        '--default-replication-factor=1',
+        '--min-insync-replicas=2',
+        '--auto-create-topics-enable=false',
+    )
     with contextlib.closing(Cluster(d, options=options, relayed=False)) as cluster:
         cluster.start_all()
         with contextlib.ExitStack() as stack:
-            nodes = [stack.enter_context(contextlib.closing(raw.Connection(cluster.address_of(n)))) for n in cluster.founders]
+            nodes = [
+                stack.enter_context(contextlib.closing(raw.Connection(cluster.address_of(n)))) for n in cluster.founders
+            ]
             for topic, partition in ('wide', 2), ('one', 0):
-                until(lambda: any(c.produce(topic, raw.batch([b'x']), partition)[0] == 0 for c in nodes), f'{topic} takes no record')
+                until(
+                    lambda: any(c.produce(topic, raw.batch([b'x']), partition)[0] == 0 for c in nodes),
+                    f'{topic} takes no record',
+                )
         assert not any('is not made' in cluster.log(n) for n in cluster.founders), cluster.log(1)
 
 
@@ -104,7 +151,10 @@ def test_the_advertised_host_of_older_images(d):
         assert properties.brokers(b.kafka) == {1: 'kafka:19092'} and 'left out' not in b.logged()
     with broker(d, KAFKA_ADVERTISED_HOST_NAME='kafka') as (b, _):
         assert properties.brokers(b.kafka) == {1: b.kafka.replace('127.0.0.1', 'kafka')}
-    assert shown(d, KAFKA_ADVERTISED_HOST_NAME='a', KAFKA_ADVERTISED_LISTENERS='PLAINTEXT://b:1')['advertised.addr'] == 'b:1'
+    assert (
+        shown(d, KAFKA_ADVERTISED_HOST_NAME='a', KAFKA_ADVERTISED_LISTENERS='PLAINTEXT://b:1')['advertised.addr']
+        == 'b:1'
+    )
     assert shown(d, KAFKA_ADVERTISED_LISTENERS='PLAINTEXT://b:0')['advertised.addr'] == 'b'
     assert shown(d, KAFKA_ADVERTISED_HOST_NAME='0.0.0.0')['advertised.addr'] == ''
 
@@ -116,14 +166,23 @@ def test_listeners_are_stronger_than_the_port(d):
 
 
 def test_a_deployment_of_chronik_stream(d):
-    replaced = {'SEARCH_PORT': 'http.port', 'INDEX_PATH': 'data.dir', 'MAX_INDEX_SIZE': 'search.index.bytes', 'CONTROLLER_ADDR': 'cluster.peers',
-                'CONTROLLER_PORT': 'raft.port', 'METADATA_STORE': 'data.dir', 'TIKV_PD_ENDPOINTS': 'cluster.peers'}
+    replaced = {
+        'SEARCH_PORT': 'http.port',
+        'INDEX_PATH': 'data.dir',
+        'MAX_INDEX_SIZE': 'search.index.bytes',
+        'CONTROLLER_ADDR': 'cluster.peers',
+        'CONTROLLER_PORT': 'raft.port',
+        'METADATA_STORE': 'data.dir',
+        'TIKV_PD_ENDPOINTS': 'cluster.peers',
+    }
     variables = {'STORAGE_BACKEND': 'embedded', **dict.fromkeys(replaced, '4321')}
     assert shown(d, **variables) == shown(d)
     for wanted in 'true', 'false':
         with broker(d, CHRONIK_KAFKA_ENVIRONMENT=wanted, **variables) as (b, c):
             for name, option in replaced.items():
-                assert any(f'{name} has no effect' in line and option in line for line in b.logged().splitlines()), b.logged()
+                assert any(f'{name} has no effect' in line and option in line for line in b.logged().splitlines()), (
+                    b.logged()
+                )
             assert 'STORAGE_BACKEND' not in b.logged()
             serves(c, wanted, configs=[('columnar.enabled', 'true')])
             assert b.says(f'topic {wanted}: columnar.enabled has no effect: SQL reads')

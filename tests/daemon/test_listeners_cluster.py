@@ -1,5 +1,5 @@
 """Several listeners on each node: the addresses that clients are told, and restarts that add a listener or move an address under load."""
-import pytest
+
 import contextlib
 import json
 import shutil
@@ -8,9 +8,11 @@ import struct
 import subprocess
 import threading
 
+import pytest
+
 from lib import NODES, raw, until
-from lib.properties import Configured, brokers
 from lib.members import change, whole
+from lib.properties import Configured, brokers
 from lib.unpacked import SMALL, unpack
 
 if not shutil.which('kcat'):
@@ -21,7 +23,9 @@ INNER = 'inter.broker.listener.name=IN'
 
 
 def kcat(address, *words):
-    return subprocess.run(['kcat', '-b', address, *words], capture_output=True, text=True, check=True, timeout=120).stdout
+    return subprocess.run(
+        ['kcat', '-b', address, *words], capture_output=True, text=True, check=True, timeout=120
+    ).stdout
 
 
 def told(cluster, node, name):
@@ -49,14 +53,29 @@ def ask(address, key, version, body):
 @contextlib.contextmanager
 def load(cluster, name):
     """kcat writes numbers meanwhile. Afterwards a group reads each of them once, by the listener IN."""
-    argv = ['kcat', '-b', ','.join(cluster.at(n, name) for n in NODES), '-P', '-E', '-t', 'load', '-X', 'enable.idempotence=true',
-            '-X', 'reconnect.backoff.max.ms=200', '-X', 'sticky.partitioning.linger.ms=0']
+    argv = [
+        'kcat',
+        '-b',
+        ','.join(cluster.at(n, name) for n in NODES),
+        '-P',
+        '-E',
+        '-t',
+        'load',
+        '-X',
+        'enable.idempotence=true',
+        '-X',
+        'reconnect.backoff.max.ms=200',
+        '-X',
+        'sticky.partitioning.linger.ms=0',
+    ]
     sent, over = [], threading.Event()
     with subprocess.Popen(argv, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as producer:
+
         def write():
             while not over.wait(0.005):
                 sent.append(f'{len(sent):0200}')
                 print(sent[-1], file=producer.stdin, flush=True)
+
         writer = threading.Thread(target=write)
         writer.start()
         try:
@@ -79,13 +98,20 @@ def create(address, topic, replicas):
 
 def check_missing_listeners(cluster):
     """Node 1 alone has IN. Each node has one partition of the topic `single`."""
+
     def leaders():
-        return sorted(p['leader'] for p in json.loads(kcat(cluster.at(1, 'IN'), '-LJ', '-t', 'single'))['topics'][0]['partitions'])
+        return sorted(
+            p['leader'] for p in json.loads(kcat(cluster.at(1, 'IN'), '-LJ', '-t', 'single'))['topics'][0]['partitions']
+        )
 
     def errors():
         answer = ask(cluster.at(1, 'IN'), raw.METADATA, 6, struct.pack('>i', 1) + raw.string('single') + b'\0')
         return sum(struct.pack('>hii', LISTENER_NOT_FOUND, p, -1) in answer for p in range(3))
-    until(lambda: leaders() == [-1, -1, 1] and errors() == 2, 'partitions on nodes without the listener do not get LISTENER_NOT_FOUND')
+
+    until(
+        lambda: leaders() == [-1, -1, 1] and errors() == 2,
+        'partitions on nodes without the listener do not get LISTENER_NOT_FOUND',
+    )
 
 
 def test_restarts_add_a_listener_and_move_addresses(d):
@@ -117,8 +143,14 @@ def test_restarts_add_a_listener_and_move_addresses(d):
                 agree(cluster, name)
             until(lambda: whole(cluster, 1, list(NODES)), 'the node that has moved does not catch up')
         for name in BOTH:
-            right = [struct.pack('>hi', 0, n) + raw.string('127.0.0.1') + struct.pack('>i', cluster.port(n, name)) for n in NODES]
-            until(lambda: ask(cluster.at(2, name), FIND_COORDINATOR, 0, raw.string('readers')) in right, f'no coordinator at {name}')
+            right = [
+                struct.pack('>hi', 0, n) + raw.string('127.0.0.1') + struct.pack('>i', cluster.port(n, name))
+                for n in NODES
+            ]
+            until(
+                lambda: ask(cluster.at(2, name), FIND_COORDINATOR, 0, raw.string('readers')) in right,
+                f'no coordinator at {name}',
+            )
 
 
 def test_nodes_that_advertise_one_address_warn(d):

@@ -1,16 +1,26 @@
 """Each command under "Features" in README.md works as printed, but for its addresses, its bucket and the length of its load test.
 
 lint/check_docs builds the README's C program, and long_bare runs its make targets."""
-import pytest
-import contextlib, os, re, shlex, shutil, subprocess
+
+import contextlib
+import os
+import re
+import shlex
+import shutil
+import subprocess
 from pathlib import Path
+
+import pytest
 
 from lib import BUILD, PATIENCE_S, ROOT, Daemon, clean_env, reserve, until
 from lib.ctl import environment
 
 FEATURES = Path(ROOT, 'README.md').read_text('utf-8').split('\n## Features\n')[1].split('\n## ')[0]
 # The commands of each paragraph, by its bold title.
-LINES = {title: re.findall(r'(?m)^    (.*)', text) for title, text in re.findall(r'(?s)\n\*\*(.*?)\.?\*\*(.*?)(?=\n\*\*|$)', FEATURES)}
+LINES = {
+    title: re.findall(r'(?m)^    (.*)', text)
+    for title, text in re.findall(r'(?s)\n\*\*(.*?)\.?\*\*(.*?)(?=\n\*\*|$)', FEATURES)
+}
 # Text that each command prints on a broker without options.
 ANSWERS = {
     'Kafka clients': ['', 'hello\n'],
@@ -25,9 +35,21 @@ def typed(line, folder, broker=None):
     env = environment(broker.kafka if broker else '')
     if broker:
         line = line.replace('localhost:9092', broker.kafka).replace('localhost:6092', broker.addresses['http'])
-        env |= {'CHRONIK_BIND_ADDR': '127.0.0.1', 'CHRONIK_HTTP_PORT': broker.addresses['http'].split(':')[1]} if line.startswith('chronikd') else {}
-    r = subprocess.run(['bash', '-o', 'pipefail', '-c', line], cwd=folder, env=env, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                       timeout=4 * PATIENCE_S)
+        env |= (
+            {'CHRONIK_BIND_ADDR': '127.0.0.1', 'CHRONIK_HTTP_PORT': broker.addresses['http'].split(':')[1]}
+            if line.startswith('chronikd')
+            else {}
+        )
+    r = subprocess.run(
+        ['bash', '-o', 'pipefail', '-c', line],
+        cwd=folder,
+        env=env,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        timeout=4 * PATIENCE_S,
+        check=False,
+    )
     assert r.returncode == 0, f'{line}: {r.stdout}{r.stderr}'
     return r.stdout
 
@@ -36,11 +58,20 @@ def started(line, folder):
     """The broker of a line with `chronikd start`."""
     variables, options = map(shlex.split, line.split('chronikd start'))
     os.makedirs(folder, exist_ok=True)
-    return Daemon(f'{folder}/data', *options, env=clean_env(**dict(v.split('=', 1) for v in variables)), before=lambda: os.chdir(folder))
+    return Daemon(
+        f'{folder}/data',
+        *options,
+        env=clean_env(**dict(v.split('=', 1) for v in variables)),
+        before=lambda: os.chdir(folder),
+    )
 
 
 def test_each_paragraph_has_a_test(_):
-    untested = [title for title, lines in LINES.items() if lines and title not in ANSWERS and f'test_{title.lower().replace(" ", "_")}' not in globals()]
+    untested = [
+        title
+        for title, lines in LINES.items()
+        if lines and title not in ANSWERS and f'test_{title.lower().replace(" ", "_")}' not in globals()
+    ]
     assert not untested and sum(map(len, LINES.values())) == FEATURES.count('\n    '), untested
 
 
@@ -57,19 +88,30 @@ def test_links(d):
     with Daemon(f'{d}/old') as old, started(start.replace('kafka:9092', old.kafka), d) as new:
         typed('echo paid | chronik-ctl produce orders', d, old)
         typed(follow, d, new)
-        until(lambda: 'orders' in typed('chronik-ctl topic list', d, new) and typed('chronik-ctl consume orders', d, new) == 'paid\n', 'no copy comes')
+        until(
+            lambda: (
+                'orders' in typed('chronik-ctl topic list', d, new)
+                and typed('chronik-ctl consume orders', d, new) == 'paid\n'
+            ),
+            'no copy comes',
+        )
 
 
 def test_clusters(d):
-    line, = LINES['Clusters']
+    (line,) = LINES['Clusters']
     with contextlib.ExitStack() as stack:
         ports = {n: [str(stack.enter_context(reserve()).getsockname()[1]) for _ in range(3)] for n in (1, 2, 3)}
         line = re.sub(r'node(\d)', lambda m: ':'.join(['127.0.0.1', *ports[int(m[1])]]), line)
         for n, (kafka, wal, raft) in ports.items():
             own = f'--data-dir {n} --bind 127.0.0.1 --http-port 0 --kafka-port {kafka} --wal-port {wal} --raft-port {raft}'
-            node = stack.enter_context(subprocess.Popen(f'exec {BUILD}/bin/{line} {own} >{n}.out 2>&1', shell=True, cwd=d, env=clean_env()))
+            node = stack.enter_context(
+                subprocess.Popen(f'exec {BUILD}/bin/{line} {own} >{n}.out 2>&1', shell=True, cwd=d, env=clean_env())
+            )
             stack.callback(node.kill)
-        until(lambda: sum('ready kafka=' in out.read_text() for out in Path(d).glob('*.out')) == 3, 'the nodes do not get ready')
+        until(
+            lambda: sum('ready kafka=' in out.read_text() for out in Path(d).glob('*.out')) == 3,
+            'the nodes do not get ready',
+        )
         until(lambda: '3 brokers' in typed(f'kcat -b 127.0.0.1:{ports[1][0]} -L', d), 'the nodes are no cluster')
 
 
@@ -78,7 +120,9 @@ def test_security(d):
     typed(certificate, d)
     with started(start, d) as broker:
         login = '-X security.protocol=SASL_SSL -X ssl.ca.location=cert.pem -X sasl.mechanism=PLAIN -X sasl.username=alice -X sasl.password=change-me'
-        assert '1 brokers' in typed(f'kcat -b {broker.kafka.replace("127.0.0.1", "localhost")} -X broker.address.family=v4 {login} -L -m 60', d)
+        assert '1 brokers' in typed(
+            f'kcat -b {broker.kafka.replace("127.0.0.1", "localhost")} -X broker.address.family=v4 {login} -L -m 60', d
+        )
 
 
 def test_object_stores(d):

@@ -1,4 +1,5 @@
 """A client of Kubernetes' API server. Watches keep a copy of the objects, so waiting for a condition costs no request."""
+
 import contextlib
 import http.client
 import json
@@ -6,8 +7,12 @@ import ssl
 import threading
 import time
 
-CORE = 'pods services secrets configmaps persistentvolumeclaims persistentvolumes'.split()
-WATCHED = {**dict.fromkeys(CORE, '/api/v1'), 'statefulsets': '/apis/apps/v1', 'endpointslices': '/apis/discovery.k8s.io/v1'}
+CORE = ['pods', 'services', 'secrets', 'configmaps', 'persistentvolumeclaims', 'persistentvolumes']
+WATCHED = {
+    **dict.fromkeys(CORE, '/api/v1'),
+    'statefulsets': '/apis/apps/v1',
+    'endpointslices': '/apis/discovery.k8s.io/v1',
+}
 
 
 class Refused(Exception):
@@ -18,7 +23,9 @@ class Refused(Exception):
 
 def path_of(kind, item):
     meta = item['metadata']
-    return WATCHED[kind] + (f'/namespaces/{meta["namespace"]}' if 'namespace' in meta else '') + f'/{kind}/{meta["name"]}'
+    return (
+        WATCHED[kind] + (f'/namespaces/{meta["namespace"]}' if 'namespace' in meta else '') + f'/{kind}/{meta["name"]}'
+    )
 
 
 class Api:
@@ -32,7 +39,9 @@ class Api:
     def request(self, method, path, body=None, timeout=120):
         kind = 'application/merge-patch+json' if method == 'PATCH' else 'application/json'
         with contextlib.closing(http.client.HTTPSConnection(self.address, context=self.tls, timeout=timeout)) as c:
-            c.request(method, path, body and json.dumps(body), {'Authorization': f'Bearer {self.token}', 'Content-Type': kind})
+            c.request(
+                method, path, body and json.dumps(body), {'Authorization': f'Bearer {self.token}', 'Content-Type': kind}
+            )
             answer = c.getresponse()
             if answer.status >= 300:
                 raise Refused(answer.status, answer.read().decode())
@@ -63,13 +72,16 @@ class Api:
     def follow(self, kind):
         def key(item):
             return item['metadata'].get('namespace'), item['metadata']['name']
+
         path = f'{WATCHED[kind]}/{kind}'
         while not self.closed:
             with contextlib.suppress(OSError, ValueError, http.client.HTTPException, Refused):
                 listed = self.call('GET', path)
                 self.objects[kind] = {key(item): item for item in listed['items']}
                 self.changed.set()
-                with self.request('GET', f'{path}?watch=1&resourceVersion={listed["metadata"]["resourceVersion"]}', timeout=None) as events:
+                with self.request(
+                    'GET', f'{path}?watch=1&resourceVersion={listed["metadata"]["resourceVersion"]}', timeout=None
+                ) as events:
                     for event in map(json.loads, events):
                         if event['type'] == 'DELETED':
                             self.objects[kind].pop(key(event['object']), None)

@@ -1,4 +1,5 @@
 """Secrets, certificates and a bucket for tests on Kubernetes."""
+
 import json
 import os
 import pathlib
@@ -18,14 +19,19 @@ def refusal(function, *arguments, **more):
 
 
 def put_secret(ns, name, data):
-    ns.kubectl('apply', '--server-side', '-f-', input=json.dumps({'apiVersion': 'v1', 'kind': 'Secret', 'metadata': {'name': name}, 'stringData': data}))
+    ns.kubectl(
+        'apply',
+        '--server-side',
+        '-f-',
+        input=json.dumps({'apiVersion': 'v1', 'kind': 'Secret', 'metadata': {'name': name}, 'stringData': data}),
+    )
 
 
 def issue(ns, d, secret, names):
     """Writes a Secret as cert-manager does. Returns the certificate."""
     new = 'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90'
-    network.sh(f'''cd {d}; exec 2>openssl.log; [ -e ca.crt ] || {new} -subj /CN=authority -keyout ca.key -out ca.crt
-        {new} -subj /CN=chronik -CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE -addext 'subjectAltName={names}' -keyout tls.key -out tls.crt''')
+    network.sh(f"""cd {d}; exec 2>openssl.log; [ -e ca.crt ] || {new} -subj /CN=authority -keyout ca.key -out ca.crt
+        {new} -subj /CN=chronik -CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE -addext 'subjectAltName={names}' -keyout tls.key -out tls.crt""")
     files = {name: pathlib.Path(d, name).read_text() for name in ('ca.crt', 'tls.crt', 'tls.key')}
     put_secret(ns, secret, files)
     return files['tls.crt']
@@ -39,6 +45,19 @@ def s3_server():
 def bucket(ns, d):
     """Returns the endpoint of the bucket `events`. Tests reach stores on loopback alone, so each pod gets its own server for the same folder."""
     os.makedirs(f'{d}/s3/events')
-    server = s3_server(), '--access', 'AKIATEST', '--secret', 'secret', '--port', '127.0.0.1:7070', '--quiet', 'posix', f'{d}/s3'
-    ns.kubernetes.kubelet.sidecars[ns.name] = lambda sandbox: stores.serving(ns.kubernetes.directory, *sandbox.enter, *server)
+    server = (
+        s3_server(),
+        '--access',
+        'AKIATEST',
+        '--secret',
+        'secret',
+        '--port',
+        '127.0.0.1:7070',
+        '--quiet',
+        'posix',
+        f'{d}/s3',
+    )
+    ns.kubernetes.kubelet.sidecars[ns.name] = lambda sandbox: stores.serving(
+        ns.kubernetes.directory, *sandbox.enter, *server
+    )
     return 'http://127.0.0.1:7070'

@@ -1,4 +1,5 @@
 """A Kubernetes for tests: the real API server, etcd, controllers, scheduler and CoreDNS, and a stand-in kubelet. README.md shows its use."""
+
 import base64
 import contextlib
 import fcntl
@@ -17,24 +18,26 @@ import tempfile
 import time
 
 import network
+import pytest
 from api import Api, path_of
 from container import Image
 from kubelet import Kubelet
-import pytest
-from lib import namespaces
-from lib.runner import skip
-from lib import CACHE, CHRONIKD, PATIENCE_S, ROOT, Failed, until
+
+from lib import CACHE, CHRONIKD, PATIENCE_S, ROOT, Failed, namespaces, until
 from lib.bare import need
 from lib.image import root as dockerfile_root
+from lib.runner import skip
 
 CHART = f'{ROOT}/tools/deploy/chart'
-PACKAGES = 'kubernetes-server=1.34 kubernetes-client=1.34 etcd coredns kubernetes-helm=4'.split()
+PACKAGES = ['kubernetes-server=1.34', 'kubernetes-client=1.34', 'etcd', 'coredns', 'kubernetes-helm=4']
 PREFIX = f'{CACHE}/kubernetes-1.34'
 CLIENT = 'confluent-kafka==2.16.1'
 CLIENT_FOLDER = f'{CACHE}/{CLIENT}-{sys.implementation.cache_tag}'
-CONTROLLERS = ('statefulset,deployment,replicaset,job,disruption,endpointslice,garbagecollector,namespace,serviceaccount,'
-               'persistentvolume-binder,pvc-protection,pv-protection')
-UNSHARE = 'unshare --net --pid --mount --fork --kill-child --mount-proc'.split()
+CONTROLLERS = (
+    'statefulset,deployment,replicaset,job,disruption,endpointslice,garbagecollector,namespace,serviceaccount,'
+    'persistentvolume-binder,pvc-protection,pv-protection'
+)
+UNSHARE = ['unshare', '--net', '--pid', '--mount', '--fork', '--kill-child', '--mount-proc']
 ISOLATED = namespaces.INSIDE
 SERVER = f'{network.GATEWAY}:6443'  # ports are fixed, since the network namespace is the test's own
 
@@ -45,21 +48,30 @@ def install(folder, *command):
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.exists(f'{folder}/.complete'):
             shutil.rmtree(folder, ignore_errors=True)
-            if not shutil.which(command[0]) or subprocess.run(command, stdout=subprocess.DEVNULL).returncode:
+            if (
+                not shutil.which(command[0])
+                or subprocess.run(command, stdout=subprocess.DEVNULL, check=False).returncode
+            ):
                 skip(f'{os.path.basename(folder)} cannot be installed with {command[0]}')
             pathlib.Path(folder, '.complete').touch()
 
 
 def install_programs():
-    install(PREFIX, 'micromamba', 'create', '-q', '-y', '-p', PREFIX, '--override-channels', '-c', 'conda-forge', *PACKAGES)
+    install(
+        PREFIX, 'micromamba', 'create', '-q', '-y', '-p', PREFIX, '--override-channels', '-c', 'conda-forge', *PACKAGES
+    )
     os.environ['PATH'] = f'{PREFIX}/bin:' + os.environ['PATH']
 
 
 def need_namespaces():
-    if missing := [name for name in ('ip', 'nft', 'nsenter', 'unshare', 'openssl', 'hostname') if not shutil.which(name)]:
+    if missing := [
+        name for name in ('ip', 'nft', 'nsenter', 'unshare', 'openssl', 'hostname') if not shutil.which(name)
+    ]:
         skip(f'{missing[0]} is missing')
-    trial = 'ip link add one type bridge; ip link add two type veth; nft add table ip trial; grep overlay /proc/filesystems'
-    if subprocess.run([*UNSHARE, 'sh', '-ec', trial], capture_output=True).returncode:
+    trial = (
+        'ip link add one type bridge; ip link add two type veth; nft add table ip trial; grep overlay /proc/filesystems'
+    )
+    if subprocess.run([*UNSHARE, 'sh', '-ec', trial], capture_output=True, check=False).returncode:
         skip('this takes root, and a kernel with namespaces, bridges, nftables and overlayfs')
 
 
@@ -75,17 +87,32 @@ def installed(steps):
     for step in steps:
         step()
     need_namespaces()
-    need(busybox='busybox-static', bash_static='bash-static', update_ca_certificates='ca-certificates')  # for image_root()
+    need(
+        busybox='busybox-static', bash_static='bash-static', update_ca_certificates='ca-certificates'
+    )  # for image_root()
     install_programs()
-    install(CLIENT_FOLDER, sys.executable, '-m', 'pip', '-q', '--disable-pip-version-check', 'install', '--target', CLIENT_FOLDER, CLIENT)
+    install(
+        CLIENT_FOLDER,
+        sys.executable,
+        '-m',
+        'pip',
+        '-q',
+        '--disable-pip-version-check',
+        'install',
+        '--target',
+        CLIENT_FOLDER,
+        CLIENT,
+    )
     yield {name: value for name, value in os.environ.items() if not re.match('(?i)KUBE|HELM_|.*_PROXY$', name)}
 
 
 def wait(condition, what, patience_s=2 * PATIENCE_S):
     """`until`, at a pace that suits Kubernetes."""
+
     def paced():
         time.sleep(0.2)
         return condition()
+
     return until(paced, what, patience_s)
 
 
@@ -97,10 +124,10 @@ def image_root():
 def quick_root(chronikd=CHRONIKD):
     """For a quick turn without the image: a root folder with this chronikd, its libraries and busybox."""
     root = f'{ROOT}/build/roots/{chronikd.replace("/", "_")}'
-    network.sh(f'''rm -rf {root}; mkdir -p {root}/usr/bin {root}/bin; cp {chronikd} {root}/usr/bin/chronikd; cp /bin/busybox {root}/bin
+    network.sh(f"""rm -rf {root}; mkdir -p {root}/usr/bin {root}/bin; cp {chronikd} {root}/usr/bin/chronikd; cp /bin/busybox {root}/bin
         opened=$(ldconfig -p | grep -oE '/.*/lib(ssl.so.3|curl.so.4|xml2.so.2)$')
         cp -L --parents $(ldd {chronikd} $opened | grep -o '/[^ ]*[.]so[.0-9]*' | sort -u) {root}
-        for name in sh sed cat grep kill sleep timeout wget; do ln -s busybox {root}/bin/$name; done''')
+        for name in sh sed cat grep kill sleep timeout wget; do ln -s busybox {root}/bin/$name; done""")
     return root
 
 
@@ -120,8 +147,12 @@ class Kubernetes(contextlib.ExitStack):
             self.callback(network.destroy)
             self.start_api_server()
             common = ('--kubeconfig', self.kubeconfig, '--leader-elect=false', '--secure-port=0')
-            self.start('kube-controller-manager', *common, f'--controllers={CONTROLLERS}', '--pvclaimbinder-sync-period=2s')
-            self.start('kube-scheduler', *common, '--pod-max-in-unschedulable-pods-duration=1s')  # it may miss a claim's event
+            self.start(
+                'kube-controller-manager', *common, f'--controllers={CONTROLLERS}', '--pvclaimbinder-sync-period=2s'
+            )
+            self.start(
+                'kube-scheduler', *common, '--pod-max-in-unschedulable-pods-duration=1s'
+            )  # it may miss a claim's event
             self.api.watch()
             self.kubelet = self.enter_context(contextlib.closing(Kubelet(self.api, self.directory, self.images)))
             self.start_dns(self.dns_ttl_s)
@@ -133,8 +164,14 @@ class Kubernetes(contextlib.ExitStack):
 
     def start(self, name, *argv):
         with open(f'{self.directory}/{name}.log', 'a') as log:
-            self.programs[name] = subprocess.Popen([f'{PREFIX}/bin/{name}', *argv], cwd=self.directory, env={'GOGC': '400'},
-                                                   stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.programs[name] = subprocess.Popen(
+                [f'{PREFIX}/bin/{name}', *argv],
+                cwd=self.directory,
+                env={'GOGC': '400'},
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+            )
         self.callback(self.stop, name)
 
     def stop(self, name):
@@ -144,16 +181,27 @@ class Kubernetes(contextlib.ExitStack):
 
     def start_api_server(self):
         token = secrets.token_hex(16)
-        network.sh(f'''cd {self.directory}; echo {token},admin,admin,system:masters >tokens.csv
+        network.sh(f"""cd {self.directory}; echo {token},admin,admin,system:masters >tokens.csv
             openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=api -addext subjectAltName=IP:{network.GATEWAY} \
                 -keyout api.key -out api.crt 2>openssl.log
-            mkdir etcd; mount -t tmpfs -o mode=700 etcd etcd''')
+            mkdir etcd; mount -t tmpfs -o mode=700 etcd etcd""")
         self.callback(network.sh, f'umount {self.directory}/etcd')
         self.start('etcd', '--data-dir=etcd')
-        self.start('kube-apiserver', '--etcd-servers=http://127.0.0.1:2379', f'--bind-address={network.GATEWAY}', f'--advertise-address={network.GATEWAY}',
-                   '--tls-cert-file=api.crt', '--tls-private-key-file=api.key', '--token-auth-file=tokens.csv', '--authorization-mode=RBAC',
-                   f'--service-cluster-ip-range={network.SERVICES}', '--service-account-key-file=api.crt', '--service-account-signing-key-file=api.key',
-                   f'--service-account-issuer=https://{SERVER}', '--enable-priority-and-fairness=false')
+        self.start(
+            'kube-apiserver',
+            '--etcd-servers=http://127.0.0.1:2379',
+            f'--bind-address={network.GATEWAY}',
+            f'--advertise-address={network.GATEWAY}',
+            '--tls-cert-file=api.crt',
+            '--tls-private-key-file=api.key',
+            '--token-auth-file=tokens.csv',
+            '--authorization-mode=RBAC',
+            f'--service-cluster-ip-range={network.SERVICES}',
+            '--service-account-key-file=api.crt',
+            '--service-account-signing-key-file=api.key',
+            f'--service-account-issuer=https://{SERVER}',
+            '--enable-priority-and-fairness=false',
+        )
         self.api = Api(SERVER, f'{self.directory}/api.crt', token)
         self.kubeconfig = self.write_kubeconfig('admin', token)
         wait(lambda: self.api.call('GET', '/readyz'), 'the API server does not start')
@@ -161,24 +209,37 @@ class Kubernetes(contextlib.ExitStack):
     def start_dns(self, ttl_s):
         """Starts CoreDNS anew. Its cache keeps answers for ttl_s, "no such name" too. kubeadm's clusters have 30."""
         self.stop('coredns')
-        pathlib.Path(self.directory, 'Corefile').write_text(f'''. {{
+        pathlib.Path(self.directory, 'Corefile').write_text(f""". {{
             bind {network.GATEWAY}
             kubernetes cluster.local {{
                 kubeconfig {self.kubeconfig} test
                 ttl {ttl_s}
             }}
             cache {ttl_s}
-        }}\n''')
+        }}\n""")
         self.start('coredns')
         wait(lambda: socket.gethostbyname('kubernetes.default.svc.cluster.local.'), 'CoreDNS does not answer')
 
     def write_kubeconfig(self, name, token):
         path = pathlib.Path(self.directory, f'{name}.kubeconfig')
         path.touch(0o600)
-        path.write_text(json.dumps({
-            'apiVersion': 'v1', 'kind': 'Config', 'current-context': 'test', 'users': [{'name': 'test', 'user': {'token': token}}],
-            'clusters': [{'name': 'test', 'cluster': {'server': f'https://{SERVER}', 'certificate-authority': self.api.authority}}],
-            'contexts': [{'name': 'test', 'context': {'cluster': 'test', 'user': 'test'}}]}))
+        path.write_text(
+            json.dumps(
+                {
+                    'apiVersion': 'v1',
+                    'kind': 'Config',
+                    'current-context': 'test',
+                    'users': [{'name': 'test', 'user': {'token': token}}],
+                    'clusters': [
+                        {
+                            'name': 'test',
+                            'cluster': {'server': f'https://{SERVER}', 'certificate-authority': self.api.authority},
+                        }
+                    ],
+                    'contexts': [{'name': 'test', 'context': {'cluster': 'test', 'user': 'test'}}],
+                }
+            )
+        )
         return str(path)
 
     def kubeconfig_of(self, namespace, account):
@@ -187,8 +248,14 @@ class Kubernetes(contextlib.ExitStack):
 
     def run(self, program, *argv, input=''):
         """The output of kubectl or helm. Raises RuntimeError with its message if it fails."""
-        r = subprocess.run([f'{PREFIX}/bin/{program}', *argv], input=input, capture_output=True, text=True,
-                           env={'KUBECONFIG': self.kubeconfig, 'HOME': self.directory, 'GOGC': '400'})
+        r = subprocess.run(
+            [f'{PREFIX}/bin/{program}', *argv],
+            input=input,
+            capture_output=True,
+            text=True,
+            env={'KUBECONFIG': self.kubeconfig, 'HOME': self.directory, 'GOGC': '400'},
+            check=False,
+        )
         if r.returncode:
             raise RuntimeError(f'{program} {" ".join(argv)}: {r.stderr}')
         return r.stdout
@@ -199,8 +266,15 @@ class Kubernetes(contextlib.ExitStack):
     @contextlib.contextmanager
     def namespace(self, name):
         """It enforces the Pod Security level `restricted`. A failure prints the logs of its pods."""
-        self.api.call('POST', '/api/v1/namespaces', {'metadata': {'name': name, 'labels': {'pod-security.kubernetes.io/enforce': 'restricted'}}})
-        wait(lambda: self.api.call('GET', f'/api/v1/namespaces/{name}/serviceaccounts/default'), 'the controllers do not start')
+        self.api.call(
+            'POST',
+            '/api/v1/namespaces',
+            {'metadata': {'name': name, 'labels': {'pod-security.kubernetes.io/enforce': 'restricted'}}},
+        )
+        wait(
+            lambda: self.api.call('GET', f'/api/v1/namespaces/{name}/serviceaccounts/default'),
+            'the controllers do not start',
+        )
         namespace, began = Namespace(self, name), time.monotonic()
         try:
             yield namespace
@@ -230,15 +304,26 @@ class Namespace:
 
     def get(self, kind, name=None):
         """One object or None; without a name, all. The kinds are those of api.WATCHED."""
-        return self.api.get(kind, self.name, name) if name else [item for item in self.api.all(kind) if item['metadata']['namespace'] == self.name]
+        return (
+            self.api.get(kind, self.name, name)
+            if name
+            else [item for item in self.api.all(kind) if item['metadata']['namespace'] == self.name]
+        )
 
     def secret(self, name):
-        return {key: base64.b64decode(value).decode() for key, value in self.api.call('GET', f'/api/v1/namespaces/{self.name}/secrets/{name}')['data'].items()}
+        return {
+            key: base64.b64decode(value).decode()
+            for key, value in self.api.call('GET', f'/api/v1/namespaces/{self.name}/secrets/{name}')['data'].items()
+        }
 
     def ready(self):
         """The names of the pods that are ready, and not being deleted."""
-        return sorted(pod['metadata']['name'] for pod in self.get('pods')
-                      if 'deletionTimestamp' not in pod['metadata'] and any(c['ready'] for c in pod['status'].get('containerStatuses', [])))
+        return sorted(
+            pod['metadata']['name']
+            for pod in self.get('pods')
+            if 'deletionTimestamp' not in pod['metadata']
+            and any(c['ready'] for c in pod['status'].get('containerStatuses', []))
+        )
 
     def wait_ready(self, count):
         wait(lambda: len(self.ready()) == count, lambda: f'{count} pods should be ready, and these are: {self.ready()}')
@@ -280,8 +365,15 @@ class Namespace:
 
     def http(self, host, path, key=None, method='GET', body=None, port=6092):
         """(status, text). host: a pod or a Service of this namespace, or a full name."""
-        address = self.pod(host).sandbox.ip if self.get('pods', host) else host if '.' in host else f'{host}.{self.name}.svc'
+        address = (
+            self.pod(host).sandbox.ip if self.get('pods', host) else host if '.' in host else f'{host}.{self.name}.svc'
+        )
         with contextlib.closing(http.client.HTTPConnection(address, port, timeout=30)) as c:
-            c.request(method, path, body and json.dumps(body), {'Content-Type': 'application/json', **({'X-API-Key': key} if key else {})})
+            c.request(
+                method,
+                path,
+                body and json.dumps(body),
+                {'Content-Type': 'application/json', **({'X-API-Key': key} if key else {})},
+            )
             answer = c.getresponse()
             return answer.status, answer.read().decode()

@@ -1,4 +1,5 @@
 """Stands in for the kubelets of all machines. Each pod has one container, and a thread that starts, probes, restarts and stops it."""
+
 import base64
 import contextlib
 import functools
@@ -37,7 +38,11 @@ class Probe:
     """`result` is None until the probe has succeeded once, or has failed often enough. An absent probe has succeeded."""
 
     def __init__(self, container, name, ip):
-        self.spec, self.ip, self.ports = container.get(name), ip, {p.get('name'): p['containerPort'] for p in container.get('ports', [])}
+        self.spec, self.ip, self.ports = (
+            container.get(name),
+            ip,
+            {p.get('name'): p['containerPort'] for p in container.get('ports', [])},
+        )
         self.result, self.failures = None if self.spec else True, 0
         self.due = time.monotonic() + (self.spec or {}).get('initialDelaySeconds', 0)
 
@@ -51,7 +56,9 @@ class Probe:
 
     def succeeds(self):
         get = self.spec['httpGet']
-        c = http.client.HTTPConnection(self.ip, self.ports.get(get['port'], get['port']), timeout=self.spec['timeoutSeconds'])
+        c = http.client.HTTPConnection(
+            self.ip, self.ports.get(get['port'], get['port']), timeout=self.spec['timeoutSeconds']
+        )
         with contextlib.suppress(OSError, http.client.HTTPException), contextlib.closing(c):
             c.request('GET', get['path'])
             return c.getresponse().status < 400
@@ -61,7 +68,7 @@ class Pod:
     def __init__(self, kubelet, pod):
         self.kubelet, self.api, self.pod, self.spec = kubelet, kubelet.api, pod, pod['spec']
         self.namespace, self.name, self.uid = (pod['metadata'][k] for k in ('namespace', 'name', 'uid'))
-        self.wanted, = self.spec['containers']
+        (self.wanted,) = self.spec['containers']
         self.security = {**self.spec['securityContext'], **self.wanted.get('securityContext', {})}
         self.folder = pathlib.Path(kubelet.directory, 'pods', self.uid)
         (self.folder / 'etc').mkdir(parents=True)
@@ -72,21 +79,31 @@ class Pod:
     def grace_s(self):
         """None until the pod is deleted."""
         pod = self.api.get('pods', self.namespace, self.name)
-        return pod['metadata'].get('deletionGracePeriodSeconds') if pod and pod['metadata']['uid'] == self.uid and not self.api.closed else 0
+        return (
+            pod['metadata'].get('deletionGracePeriodSeconds')
+            if pod and pod['metadata']['uid'] == self.uid and not self.api.closed
+            else 0
+        )
 
     def run(self):
         hostname = self.spec.get('hostname', self.name)
         sidecar = self.kubelet.sidecars.get(self.namespace, contextlib.nullcontext)
         with contextlib.closing(network.Sandbox(hostname)) as self.sandbox, sidecar(self.sandbox):
             self.addresses = {'podIP': self.sandbox.ip, 'hostIP': network.MACHINES[self.spec['nodeName']]}
-            full = f'{hostname}.{self.spec["subdomain"]}.{self.namespace}.svc.cluster.local' if 'subdomain' in self.spec else ''
+            full = (
+                f'{hostname}.{self.spec["subdomain"]}.{self.namespace}.svc.cluster.local'
+                if 'subdomain' in self.spec
+                else ''
+            )
             (self.folder / 'etc/hosts').write_text(f'127.0.0.1 localhost\n{self.sandbox.ip} {full} {hostname}\n')
             (self.folder / 'etc/resolv.conf').write_text(network.resolv_conf(self.namespace))
             while self.grace_s() is None and not self.attempt():
                 time.sleep(RESTART_S)
         while self.grace_s() is None:
             time.sleep(TURN_S)
-        self.api.write('DELETE', path_of('pods', self.pod), {'gracePeriodSeconds': 0, 'preconditions': {'uid': self.uid}})
+        self.api.write(
+            'DELETE', path_of('pods', self.pod), {'gracePeriodSeconds': 0, 'preconditions': {'uid': self.uid}}
+        )
 
     def attempt(self):
         """Runs the container once. True: the pod has ended."""
@@ -98,8 +115,15 @@ class Pod:
         code = self.supervise()
         if code in CRASHES:
             self.kubelet.faults.append(f'{self.name} has CRASHED with signal {-code}')
-        ended = self.grace_s() is not None or self.spec['restartPolicy'] == 'Never' or (self.spec['restartPolicy'] == 'OnFailure' and not code)
-        self.report('Running' if not ended else 'Failed' if code else 'Succeeded', {'terminated': {'exitCode': code, 'finishedAt': now()}})
+        ended = (
+            self.grace_s() is not None
+            or self.spec['restartPolicy'] == 'Never'
+            or (self.spec['restartPolicy'] == 'OnFailure' and not code)
+        )
+        self.report(
+            'Running' if not ended else 'Failed' if code else 'Succeeded',
+            {'terminated': {'exitCode': code, 'finishedAt': now()}},
+        )
         self.restarts += not ended
         return ended
 
@@ -108,15 +132,35 @@ class Pod:
         if not image:
             raise Waiting('ImagePullBackOff', f'there is no image {self.wanted["image"]}')
         env, volumes = self.environment(), self.volumes()
-        argv = [*self.wanted.get('command', image.entrypoint), *self.wanted.get('args', () if 'command' in self.wanted else image.cmd)]
+        argv = [
+            *self.wanted.get('command', image.entrypoint),
+            *self.wanted.get('args', () if 'command' in self.wanted else image.cmd),
+        ]
         host, port = self.api.address.split(':')
-        given = {'PATH': '/usr/sbin:/usr/bin:/sbin:/bin', 'HOSTNAME': self.name, 'KUBERNETES_SERVICE_HOST': host, 'KUBERNETES_SERVICE_PORT': port}
-        mounts = [(volumes[m['name']], m['mountPath'], m.get('readOnly', False)) for m in self.wanted.get('volumeMounts', [])]
-        self.container = Container(self.folder, self.sandbox, image, [expand(word, env) for word in argv], {**given, **image.env, **env}, self.security, mounts)
+        given = {
+            'PATH': '/usr/sbin:/usr/bin:/sbin:/bin',
+            'HOSTNAME': self.name,
+            'KUBERNETES_SERVICE_HOST': host,
+            'KUBERNETES_SERVICE_PORT': port,
+        }
+        mounts = [
+            (volumes[m['name']], m['mountPath'], m.get('readOnly', False)) for m in self.wanted.get('volumeMounts', [])
+        ]
+        self.container = Container(
+            self.folder,
+            self.sandbox,
+            image,
+            [expand(word, env) for word in argv],
+            {**given, **image.env, **env},
+            self.security,
+            mounts,
+        )
 
     def supervise(self):
         """Returns the container's exit code."""
-        startup, liveness, readiness = (Probe(self.wanted, f'{name}Probe', self.sandbox.ip) for name in ('startup', 'liveness', 'readiness'))
+        startup, liveness, readiness = (
+            Probe(self.wanted, f'{name}Probe', self.sandbox.ip) for name in ('startup', 'liveness', 'readiness')
+        )
         state, stopped_at, hook, signalled = {'running': {'startedAt': now()}}, None, None, False
         while self.container.process.poll() is None:
             self.report('Running', state, bool((startup.result or startup.poll()) and readiness.poll()))
@@ -125,7 +169,9 @@ class Pod:
                 grace_s = liveness.spec.get('terminationGracePeriodSeconds', self.spec['terminationGracePeriodSeconds'])
             if grace_s is not None:
                 hook = hook or self.kubelet.spawn(self.before_stop)
-                if not hook.is_alive() and not (signalled and startup.result):  # process 1 loses a signal that comes before its handler
+                if not hook.is_alive() and not (
+                    signalled and startup.result
+                ):  # process 1 loses a signal that comes before its handler
                     self.container.signal(signal.SIGTERM)
                     signalled = True
                 stopped_at = stopped_at or time.monotonic()
@@ -146,10 +192,30 @@ class Pod:
             return
         self.reported = phase, state, ready
         conditions = {'PodScheduled': True, 'Initialized': True, 'ContainersReady': ready, 'Ready': ready}
-        self.api.write('PATCH', path_of('pods', self.pod) + '/status', {'metadata': {'uid': self.uid}, 'status': {
-            'phase': phase, **self.addresses,
-            'conditions': [{'type': name, 'status': str(holds), 'lastTransitionTime': now()} for name, holds in conditions.items()],
-            'containerStatuses': [{'name': self.wanted['name'], 'image': self.wanted['image'], 'ready': ready, 'restartCount': self.restarts, 'state': state}]}})
+        self.api.write(
+            'PATCH',
+            path_of('pods', self.pod) + '/status',
+            {
+                'metadata': {'uid': self.uid},
+                'status': {
+                    'phase': phase,
+                    **self.addresses,
+                    'conditions': [
+                        {'type': name, 'status': str(holds), 'lastTransitionTime': now()}
+                        for name, holds in conditions.items()
+                    ],
+                    'containerStatuses': [
+                        {
+                            'name': self.wanted['name'],
+                            'image': self.wanted['image'],
+                            'ready': ready,
+                            'restartCount': self.restarts,
+                            'state': state,
+                        }
+                    ],
+                },
+            },
+        )
 
     def data(self, kind, reference):
         """The keys of a Secret or a ConfigMap."""
@@ -163,14 +229,20 @@ class Pod:
     def environment(self):
         env = {}
         for source in self.wanted.get('envFrom', []):
-            (kind, reference), = source.items()
+            ((kind, reference),) = source.items()
             env.update(self.data(kind.removesuffix('Ref'), reference))
         for variable in self.wanted.get('env', []):
-            (kind, reference), = variable.get('valueFrom', {None: None}).items()
+            ((kind, reference),) = variable.get('valueFrom', {None: None}).items()
             if kind == 'fieldRef':
-                value = functools.reduce(dict.get, reference['fieldPath'].split('.'), {**self.pod, 'status': self.addresses})
+                value = functools.reduce(
+                    dict.get, reference['fieldPath'].split('.'), {**self.pod, 'status': self.addresses}
+                )
             else:
-                value = self.data(kind.removesuffix('KeyRef'), reference).get(reference['key']) if kind else expand(variable.get('value', ''), env)
+                value = (
+                    self.data(kind.removesuffix('KeyRef'), reference).get(reference['key'])
+                    if kind
+                    else expand(variable.get('value', ''), env)
+                )
             if value is not None:
                 env[variable['name']] = value
         return env
@@ -178,14 +250,17 @@ class Pod:
     @functools.cached_property
     def account(self):
         path = f'/api/v1/namespaces/{self.namespace}/serviceaccounts/{self.spec["serviceAccountName"]}/token'
-        return {'token': self.api.call('POST', path, {'spec': {}})['status']['token'], 'namespace': self.namespace,
-                'ca.crt': pathlib.Path(self.api.authority).read_text()}
+        return {
+            'token': self.api.call('POST', path, {'spec': {}})['status']['token'],
+            'namespace': self.namespace,
+            'ca.crt': pathlib.Path(self.api.authority).read_text(),
+        }
 
     def volumes(self):
         """Brings the volumes up to date, and returns their folders by name."""
         folders = {}
         for volume in self.spec.get('volumes', []):
-            kind, = volume.keys() - {'name'}
+            (kind,) = volume.keys() - {'name'}
             folder = self.folder / 'volumes' / volume['name']
             if kind == 'persistentVolumeClaim':
                 folder = self.claim(volume[kind]['claimName'])
@@ -193,7 +268,11 @@ class Pod:
                 folder.mkdir(parents=True, exist_ok=True)
                 folder.chmod(0o777)
             else:
-                self.project(folder, self.account if kind == 'projected' else self.data(kind, volume[kind]), volume[kind]['defaultMode'])
+                self.project(
+                    folder,
+                    self.account if kind == 'projected' else self.data(kind, volume[kind]),
+                    volume[kind]['defaultMode'],
+                )
             folders[volume['name']] = folder
         return folders
 
@@ -234,9 +313,18 @@ class Kubelet:
         self.sidecars = {}  # namespace → a context that gets each pod's sandbox, and lasts as long as the pod
         self.volumes, self.proxy = Volumes(api, f'{directory}/volumes'), network.Proxy(api)
         for name, ip in network.MACHINES.items():
-            api.call('POST', '/api/v1/nodes', {'metadata': {'name': name, 'labels': {'kubernetes.io/hostname': name}}, 'status': {
-                'capacity': {'cpu': '64', 'memory': '256Gi', 'pods': '110'}, 'addresses': [{'type': 'InternalIP', 'address': ip}],
-                'conditions': [{'type': 'Ready', 'status': 'True'}]}})
+            api.call(
+                'POST',
+                '/api/v1/nodes',
+                {
+                    'metadata': {'name': name, 'labels': {'kubernetes.io/hostname': name}},
+                    'status': {
+                        'capacity': {'cpu': '64', 'memory': '256Gi', 'pods': '110'},
+                        'addresses': [{'type': 'InternalIP', 'address': ip}],
+                        'conditions': [{'type': 'Ready', 'status': 'True'}],
+                    },
+                },
+            )
             api.call('PATCH', f'/api/v1/nodes/{name}', {'spec': {'taints': None}})
         self.spawn(self.run)
 
@@ -247,6 +335,7 @@ class Kubelet:
             except Exception as e:
                 traceback.print_exc()
                 self.faults.append(repr(e))
+
         thread = threading.Thread(target=guarded, daemon=True)
         thread.start()
         self.threads.append(thread)

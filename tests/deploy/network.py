@@ -1,4 +1,5 @@
 """Stands in for a network plugin and kube-proxy, inside the test's network namespace. No route leads out of it."""
+
 import itertools
 import subprocess
 
@@ -12,19 +13,21 @@ def sh(script, *before):
 
 
 def resolv_conf(namespace):
-    return f'nameserver {GATEWAY}\nsearch {namespace}.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n'
+    return (
+        f'nameserver {GATEWAY}\nsearch {namespace}.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n'
+    )
 
 
 def create(directory):
     """The bridge. From here on the test resolves names as a pod does."""
     with open(f'{directory}/resolv.conf', 'w') as f:
         f.write(resolv_conf('default'))
-    sh(f'''ip link set lo up
+    sh(f"""ip link set lo up
         ip link add pods address 02:00:00:00:00:01 up type bridge
         for ip in {GATEWAY} {' '.join(MACHINES.values())}; do ip address add $ip/24 dev pods; done
         ip route add {SERVICES} dev pods
         echo 1 >/proc/sys/net/ipv4/ip_forward
-        mount --bind {directory}/resolv.conf /etc/resolv.conf''')
+        mount --bind {directory}/resolv.conf /etc/resolv.conf""")
 
 
 def destroy():
@@ -37,13 +40,19 @@ class Sandbox:
     def __init__(self, hostname):
         number = next(HOST_NUMBERS)
         self.ip, self.link = f'192.0.2.{number}', f'pod{number}'
-        self.holder = subprocess.Popen(['unshare', '--net', '--uts', 'sh', '-ec', f'hostname {hostname}; echo; exec sleep infinity'], stdout=subprocess.PIPE)
+        self.holder = subprocess.Popen(
+            ['unshare', '--net', '--uts', 'sh', '-ec', f'hostname {hostname}; echo; exec sleep infinity'],
+            stdout=subprocess.PIPE,
+        )
         with self.holder.stdout:
             assert self.holder.stdout.readline()
         self.enter = ['nsenter', '--target', str(self.holder.pid), '--net', '--uts']
-        sh(f'''ip link add {self.link} up master pods type veth peer name eth0 netns {self.holder.pid}
-            ip link set {self.link} type bridge_slave hairpin on''')
-        sh(f'ip link set lo up; ip link set eth0 up; ip address add {self.ip}/24 dev eth0; ip route add {SERVICES} via {GATEWAY}', *self.enter)
+        sh(f"""ip link add {self.link} up master pods type veth peer name eth0 netns {self.holder.pid}
+            ip link set {self.link} type bridge_slave hairpin on""")
+        sh(
+            f'ip link set lo up; ip link set eth0 up; ip address add {self.ip}/24 dev eth0; ip route add {SERVICES} via {GATEWAY}',
+            *self.enter,
+        )
 
     def close(self):
         sh(f'ip link delete {self.link}')
@@ -59,7 +68,9 @@ class Proxy:
 
     def routes(self):
         for piece in self.api.all('endpointslices'):
-            service = self.api.get('services', piece['metadata']['namespace'], piece['metadata']['labels']['kubernetes.io/service-name'])
+            service = self.api.get(
+                'services', piece['metadata']['namespace'], piece['metadata']['labels']['kubernetes.io/service-name']
+            )
             ready = [e['addresses'][0] for e in piece['endpoints'] or [] if e['conditions']['ready']]
             if not ready or not service or service['spec']['clusterIP'] == 'None':
                 continue
@@ -75,7 +86,11 @@ class Proxy:
         rules = '\n'.join(sorted(self.routes()))
         if rules != self.rules:
             self.rules = rules
-            subprocess.run(['nft', '-f', '-'], check=True, text=True, input=f'''table ip services
+            subprocess.run(
+                ['nft', '-f', '-'],
+                check=True,
+                text=True,
+                input=f"""table ip services
                 delete table ip services
                 table ip services {{
                     chain routes {{
@@ -84,4 +99,5 @@ class Proxy:
                     chain from_pods {{ type nat hook prerouting priority -100; jump routes; }}
                     chain from_test {{ type nat hook output priority -100; jump routes; }}
                     chain back {{ type nat hook postrouting priority 100; ct status dnat masquerade; }}
-                }}\n''')
+                }}\n""",
+            )

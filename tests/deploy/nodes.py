@@ -1,7 +1,9 @@
 """Questions about the StatefulSet `chronik` and its nodes."""
+
 import json
 
 from kube import wait
+
 from lib import Failed
 
 PODS = 'chronik-0', 'chronik-1', 'chronik-2'
@@ -25,19 +27,24 @@ def starts(ns):
 
 def wait_whole(ns, count):
     """Until the cluster has exactly these nodes, each has replicas, and all replicas are in sync."""
+
     def whole():
         now, ids = status(ns), set(range(1, count + 1))
-        return ({node['node_id'] for node in now['nodes']} == ids == {n for p in now['partitions'] for n in p['replicas']} and
-                all(len(p['isr']) == len(p['replicas']) == 3 for p in now['partitions']))
+        return {node['node_id'] for node in now['nodes']} == ids == {
+            n for p in now['partitions'] for n in p['replicas']
+        } and all(len(p['isr']) == len(p['replicas']) == 3 for p in now['partitions'])
+
     ns.wait_ready(count)
     wait(whole, lambda: f'the cluster is not whole: {status(ns)}')
 
 
 def wait_updated(ns, image, count=3):
     """Until all pods run the image. Two of them must never be out at once."""
+
     def updated():
         ready = ns.ready()
         if len(ready) < count - 1:
             raise Failed(f'during the update only {ready} are ready')
         return [ns.pod(name).wanted['image'] for name in ready] == [image] * count
+
     wait(updated, f'the update to {image} does not end')

@@ -1,4 +1,5 @@
 """Builds and runs tools/operator, and reads and writes its resources."""
+
 import contextlib
 import json
 import os
@@ -9,22 +10,27 @@ import subprocess
 import threading
 
 import kube
+
 from lib import ROOT, Failed
 
 SOURCE, MANIFESTS = f'{ROOT}/tools/operator', f'{ROOT}/tools/deploy/k8s'
 FAULT = 'panic|forbidden: User'  # in the operator's log
 # One set of flags for all commands, so that Kubernetes' libraries are compiled once, and without optimization.
-GO_ENV = {'CGO_ENABLED': '0', 'GOGC': '400', 'GOFLAGS': "-buildvcs=false '-gcflags=all=-N -l -dwarf=false' '-ldflags=-s -w'"}
+GO_ENV = {
+    'CGO_ENABLED': '0',
+    'GOGC': '400',
+    'GOFLAGS': "-buildvcs=false '-gcflags=all=-N -l -dwarf=false' '-ldflags=-s -w'",
+}
 
 
 def run(*argv):
-    r = subprocess.run(argv, cwd=SOURCE, env={**os.environ, **GO_ENV}, capture_output=True, text=True)
+    r = subprocess.run(argv, cwd=SOURCE, env={**os.environ, **GO_ENV}, capture_output=True, text=True, check=False)
     assert r.returncode == 0, r.stdout + r.stderr
     return r.stdout
 
 
 def download():
-    if not shutil.which('go') or subprocess.run(['go', 'mod', 'download'], cwd=SOURCE).returncode:
+    if not shutil.which('go') or subprocess.run(['go', 'mod', 'download'], cwd=SOURCE, check=False).returncode:
         kube.skip("Go 1.26 or the operator's modules are missing")
 
 
@@ -50,7 +56,10 @@ def image():
 def install(k, manifests):
     k.kubectl('apply', '-f', f'{MANIFESTS}/crds.yaml', '-f-', input=manifests)
     kube.wait(lambda: k.kubectl('wait', 'crd', '--all', '--for=condition=Established'), 'the kinds are not served')
-    kube.wait(lambda: k.kubectl('api-resources', '--api-group=chronik.io', '-oname').count('.chronik.io') == 5, 'the kinds are not listed')
+    kube.wait(
+        lambda: k.kubectl('api-resources', '--api-group=chronik.io', '-oname').count('.chronik.io') == 5,
+        'the kinds are not listed',
+    )
 
 
 class Operator:
@@ -62,8 +71,13 @@ class Operator:
     def __enter__(self):
         documents = run(f'{MANIFESTS}/for-namespace', self.ns.name).split('\n---\n')
         install(self.ns.kubernetes, '\n---\n'.join(text for text in documents if 'kind: Deployment' not in text))
-        self.argv = [f'{image_root()}/usr/bin/chronik-operator', re.search(r'--namespace=\w+', documents[-1])[0], '--resync=3s',
-                     '--kubeconfig', self.ns.kubernetes.kubeconfig_of(self.ns.name, 'chronik-operator')]
+        self.argv = [
+            f'{image_root()}/usr/bin/chronik-operator',
+            re.search(r'--namespace=\w+', documents[-1])[0],
+            '--resync=3s',
+            '--kubeconfig',
+            self.ns.kubernetes.kubeconfig_of(self.ns.name, 'chronik-operator'),
+        ]
         self.thread = threading.Thread(target=self.supervise, daemon=True)
         self.thread.start()
         return self
@@ -79,13 +93,17 @@ class Operator:
 
     def supervise(self):
         while not self.stopped:
-            with subprocess.Popen([*self.argv, '--chart', self.chart], env={}, stderr=subprocess.PIPE, text=True) as self.process:
+            with subprocess.Popen(
+                [*self.argv, '--chart', self.chart], env={}, stderr=subprocess.PIPE, text=True
+            ) as self.process:
                 for line in self.process.stderr:
                     self.log.append(line.rstrip())
                     if step := re.search(r'"step":"(\w+)","n":(\d+)', line):
                         if new := self.steps[-1:] != [name := ' '.join(step.groups())]:
                             self.steps.append(name)
-                    elif '"refusal":null' in line or ('"refusal"' in line and new):  # it survives a repeated refusal, and reports it
+                    elif '"refusal":null' in line or (
+                        '"refusal"' in line and new
+                    ):  # it survives a repeated refusal, and reports it
                         self.process.kill()
             self.stopped |= self.process.returncode > 0
 
@@ -100,7 +118,11 @@ class Resource:
         self.path = f'/apis/chronik.io/v1alpha1/namespaces/{ns.name}/{self.kind.lower()}s'
 
     def create(self, **spec):
-        self.api.call('POST', f'{self.path}?fieldValidation=Strict', {'apiVersion': 'chronik.io/v1alpha1', 'kind': self.kind, 'metadata': {'name': self.name}, 'spec': spec})
+        self.api.call(
+            'POST',
+            f'{self.path}?fieldValidation=Strict',
+            {'apiVersion': 'chronik.io/v1alpha1', 'kind': self.kind, 'metadata': {'name': self.name}, 'spec': spec},
+        )
         return self
 
     def change(self, **spec):
@@ -112,14 +134,23 @@ class Resource:
 
     def delete(self):
         self.api.call('DELETE', f'{self.path}/{self.name}')
-        kube.wait(lambda: all(item['metadata']['name'] != self.name for item in self.api.call('GET', self.path)['items']), lambda: f'{self.get()} stays')
+        kube.wait(
+            lambda: all(item['metadata']['name'] != self.name for item in self.api.call('GET', self.path)['items']),
+            lambda: f'{self.get()} stays',
+        )
 
     def wait(self, phase, text=''):
         """Returns the status for the newest spec, once it has this phase, and this text in a condition."""
+
         def reached():
             item = self.get()
             status = item['status']
-            return (status['observedGeneration'], status['phase']) == (item['metadata']['generation'], phase) and text in str(status['conditions']) and status
+            return (
+                (status['observedGeneration'], status['phase']) == (item['metadata']['generation'], phase)
+                and text in str(status['conditions'])
+                and status
+            )
+
         return kube.wait(reached, lambda: f'{self.name} is not {phase} with "{text}": {self.get().get("status")}')
 
 
@@ -129,6 +160,7 @@ def one_out_at_most(ns, pods):
         while not ended.wait(0.05):
             if len(out := set(pods) - set(ns.ready())) > 1:
                 seen.append(out)
+
     ended, seen = threading.Event(), []
     threading.Thread(target=watch, daemon=True).start()
     try:

@@ -1,13 +1,25 @@
 """The chart's output, without Kubernetes."""
-import pytest
-import json, os, pathlib, re, subprocess
+
+import json
+import os
+import pathlib
+import re
+import subprocess
 
 import kube
+import pytest
+
 from lib import ROOT
 
 
 def helm(action, values, *more):
-    return subprocess.run(['helm', action, kube.CHART, '-f-', *more], input=values if isinstance(values, str) else json.dumps(values), capture_output=True, text=True)
+    return subprocess.run(
+        ['helm', action, kube.CHART, '-f-', *more],
+        input=values if isinstance(values, str) else json.dumps(values),
+        capture_output=True,
+        text=True,
+        check=False,
+    )
 
 
 def render(template, **values):
@@ -40,8 +52,17 @@ def test_the_examples_come_from_the_chart(_):
 
 
 def test_config_takes_any_spelling_and_large_numbers(_):
-    found = options(config={'shutdown_timeout_ms': 0, 'log.retention.bytes': 10**12, 'auto-create-topics-enable': False})
-    assert found.items() >= {'SHUTDOWN_TIMEOUT_MS': '0', 'LOG_RETENTION_BYTES': str(10**12), 'AUTO_CREATE_TOPICS_ENABLE': 'false'}.items(), found
+    found = options(
+        config={'shutdown_timeout_ms': 0, 'log.retention.bytes': 10**12, 'auto-create-topics-enable': False}
+    )
+    assert (
+        found.items()
+        >= {
+            'SHUTDOWN_TIMEOUT_MS': '0',
+            'LOG_RETENTION_BYTES': str(10**12),
+            'AUTO_CREATE_TOPICS_ENABLE': 'false',
+        }.items()
+    ), found
 
 
 def test_a_number_is_never_rounded(_):
@@ -75,20 +96,34 @@ def test_pods_get_labels_and_their_token(_):
 def test_openshift_may_choose_the_user(_):
     text = helm('template', recipe('OpenShift')).stdout
     assert text.count('runAsNonRoot: true') == 2, 'the nodes and the Job have it'
-    assert not re.search('(runAsUser|runAsGroup|fsGroup):', text + pathlib.Path(ROOT, 'tools/deploy/k8s/operator.yaml').read_text())
+    assert not re.search(
+        '(runAsUser|runAsGroup|fsGroup):', text + pathlib.Path(ROOT, 'tools/deploy/k8s/operator.yaml').read_text()
+    )
 
 
 def test_mistakes_are_refused(_):
     def listener(**fields):
         return {'listeners': [{'name': 'out', 'port': 9094, **fields}]}
-    for values, words in (({'replicas': 2}, 'replicas'), ({'replicas': 129}, 'replicas'), ({'user': ['shop']}, "'user' not allowed"), ({'users': ['a:b']}, 'users'),
-                          ({'config': {'cluster.secret': 'x'}}, 'existingSecret'), (listener(port=6092), 'in use'), (listener(name='http'), 'in use'),
-                          (listener(tls=True), 'no certificate'), (listener(type='nodeport', nodePortBase=30092), 'insecure: true'),
-                          ({**listener(type='nodeport', nodePortBase=30092, sasl=False), 'users': ['shop']}, 'insecure: true'),
-                          (listener(type='nodeport', insecure=True), 'nodePortBase'), (listener(type='loadbalancer', insecure=True, host='one'), 'host for each pod')):
+
+    for values, words in (
+        ({'replicas': 2}, 'replicas'),
+        ({'replicas': 129}, 'replicas'),
+        ({'user': ['shop']}, "'user' not allowed"),
+        ({'users': ['a:b']}, 'users'),
+        ({'config': {'cluster.secret': 'x'}}, 'existingSecret'),
+        (listener(port=6092), 'in use'),
+        (listener(name='http'), 'in use'),
+        (listener(tls=True), 'no certificate'),
+        (listener(type='nodeport', nodePortBase=30092), 'insecure: true'),
+        ({**listener(type='nodeport', nodePortBase=30092, sasl=False), 'users': ['shop']}, 'insecure: true'),
+        (listener(type='nodeport', insecure=True), 'nodePortBase'),
+        (listener(type='loadbalancer', insecure=True, host='one'), 'host for each pod'),
+    ):
         r = helm('template', values)
         assert r.returncode and words in r.stderr, (values, r.stderr)
-    assert render('services', **listener(type='nodeport', nodePortBase=30092, insecure=True)).count('type: NodePort') == 3
+    assert (
+        render('services', **listener(type='nodeport', nodePortBase=30092, insecure=True)).count('type: NodePort') == 3
+    )
 
 
 @pytest.fixture(scope='module', autouse=True)

@@ -1,23 +1,36 @@
 """deploy-aws.sh and deploy-hetzner.sh against emulated clouds, whose machines really install and run the packages."""
-import pytest
-import json, os, pathlib, socket
 
+import json
+import os
+import pathlib
+import socket
+
+import pytest
 from clouds import setup
 
 setup.need_modules()
+import jsonschema
 import kube
-import jsonschema, yaml
+import yaml
 from clouds.aws import Aws
 from clouds.hetzner import Hetzner
 from clouds.machine import S3_SECRET
+from network import GATEWAY as ME
+from network import sh
+
 from lib import until
-from network import GATEWAY as ME, sh
 
 pytestmark = pytest.mark.isolated(flags=kube.UNSHARE[1:], outside=setup.installed)
 
 STRANGER = '192.0.2.2'
 CLIENT_PORTS = {22, 6092, 9092}
-BUCKET = {'OBJECT_STORE_BACKEND': 's3', 'S3_BUCKET': 'events', 'S3_ENDPOINT': 'http://127.0.0.1:7070', 'S3_ACCESS_KEY': 'AKIATEST', 'S3_SECRET_KEY': S3_SECRET}
+BUCKET = {
+    'OBJECT_STORE_BACKEND': 's3',
+    'S3_BUCKET': 'events',
+    'S3_ENDPOINT': 'http://127.0.0.1:7070',
+    'S3_ACCESS_KEY': 'AKIATEST',
+    'S3_SECRET_KEY': S3_SECRET,
+}
 
 
 def open_ports(machine, source):
@@ -26,6 +39,7 @@ def open_ports(machine, source):
             s.bind((source, 0))
             s.settimeout(0.3)
             return s.connect_ex((machine.public, port)) == 0
+
     return set(filter(is_open, (*CLIENT_PORTS, 5001, 9291)))
 
 
@@ -47,15 +61,19 @@ def check_records(cloud):
 
 
 def check_secrets(cloud, said):
-    data, = cloud.user_data
+    (data,) = cloud.user_data
     assert data.startswith('#cloud-config\n')
-    jsonschema.Draft4Validator(json.loads(next(pathlib.Path(setup.TOOLS).rglob('schema-cloud-config-v1.json')).read_text())).validate(yaml.safe_load(data))
+    jsonschema.Draft4Validator(
+        json.loads(next(pathlib.Path(setup.TOOLS).rglob('schema-cloud-config-v1.json')).read_text())
+    ).validate(yaml.safe_load(data))
     state = pathlib.Path(cloud.env['CHRONIK_COMMAND_CONFIG']).parent
     assert not state.stat().st_mode & 0o77
     for name in ('password', 'admin.key', 'cluster.secret'):
         assert (state / name).read_text().strip() not in ''.join([said, data, *cloud.changes])
     for machine in cloud.machines.values():
-        assert not machine('find /etc/chronik/environment /etc/chronik/node.pem -perm /7; grep -r deployers-secret /etc/chronik || true')
+        assert not machine(
+            'find /etc/chronik/environment /etc/chronik/node.pem -perm /7; grep -r deployers-secret /etc/chronik || true'
+        )
 
 
 def one_node(cloud):
@@ -144,8 +162,8 @@ def test_an_update_waits_for_a_node_with_a_lost_volume(d):
         for kind in ('servers', 'volumes'):
             cloud.delete(kind, *cloud.find(kind, 'chronik-3'))
         events(cloud)
-        sh(f'''cd {d}; mkdir new; cp "$CNK_TEST_PACKAGES"/chronik_* new; dpkg-deb -R "$CNK_TEST_PACKAGES"/chronik-store_* parts
-            touch parts/usr/share/updated; dpkg-deb -b parts new >/dev/null''')
+        sh(f"""cd {d}; mkdir new; cp "$CNK_TEST_PACKAGES"/chronik_* new; dpkg-deb -R "$CNK_TEST_PACKAGES"/chronik-store_* parts
+            touch parts/usr/share/updated; dpkg-deb -b parts new >/dev/null""")
         cloud.run('--packages new', 'down or behind', WAIT_SECONDS='5')
         assert events(cloud) == ['start chronik-3']
         until(lambda: not cloud.ctl('cluster replace-node 3 --yes').returncode, 'node 3 is not replaced')
@@ -161,7 +179,7 @@ def test_mistakes_leave_a_node_alone(d):
     pathlib.Path(d, 'wrong.toml').write_text('num_partitions = "many"\n')
     with Hetzner(d) as cloud:
         cloud.run(f'--allow {ME}')
-        machine, = cloud.machines.values()
+        (machine,) = cloud.machines.values()
         assert not machine('systemd-analyze --man=no verify chronik.service')
         for wrong in ('sasl.password=wrong', 'security.protocol=SSL', 'security.protocol=SASL_PLAINTEXT'):
             assert cloud.ctl(f'topic list --timeout 2 -X {wrong}').returncode
@@ -171,7 +189,10 @@ def test_mistakes_leave_a_node_alone(d):
         cloud.run(f'--allow {ME}', 'credentials are not in', XDG_STATE_HOME=f'{d}/elsewhere')
         cloud.run('--config wrong.toml', 'refuses the new options')
         cloud.run('--config more.toml', 'bucket does not work', **{**BUCKET, 'S3_SECRET_KEY': 'wrong'})
-        for harm, refusal in (('e2label $file photos', 'holds other data'), ('wipefs -qa $file', 'shows no file system')):
+        for harm, refusal in (
+            ('e2label $file photos', 'holds other data'),
+            ('wipefs -qa $file', 'shows no file system'),
+        ):
             machine(f'file=/volumes/{machine.volume.name}; {harm}')
             before = machine.volume.read_bytes()
             cloud.run('', refusal)
@@ -182,9 +203,16 @@ def test_mistakes_leave_a_node_alone(d):
 def test_wrong_words_change_nothing(d):
     with Hetzner(d) as cloud:
         assert 'never against the cloud' in cloud.run('--help')
-        for words, refusal in (('', '--allow'), ('--allow', 'needs a value'), ('--allow 192.0.2.256', 'IPv4 range'), ('--allow 192.0.2.1/3', 'start of its range'),
-                               ('with-storage 1T', 'number of GB'), ('cluster destroy', 'either'), ('clutser', 'unknown'),
-                               (f'--allow {ME} --packages .', 'make package')):
+        for words, refusal in (
+            ('', '--allow'),
+            ('--allow', 'needs a value'),
+            ('--allow 192.0.2.256', 'IPv4 range'),
+            ('--allow 192.0.2.1/3', 'start of its range'),
+            ('with-storage 1T', 'number of GB'),
+            ('cluster destroy', 'either'),
+            ('clutser', 'unknown'),
+            (f'--allow {ME} --packages .', 'make package'),
+        ):
             cloud.run(words, refusal)
         cloud.run('destroy --yes', 'PROJECT_NAME', PROJECT_NAME='*')
         cloud.run(f'--allow {ME}', 'S3_BUCKET', OBJECT_STORE_BACKEND='s3')

@@ -1,8 +1,13 @@
 """The chart does what its README says, under a producer."""
-import pytest
-import json, re, ssl
 
-import kube, network, nodes
+import json
+import re
+import ssl
+
+import kube
+import network
+import nodes
+import pytest
 from fixtures import bucket, issue, put_secret, refusal, s3_server
 from kube import wait
 from nodes import PODS
@@ -68,21 +73,42 @@ def test_records_outlive_images_pods_and_the_release(_):
 
 def test_logins_listeners_and_a_renewed_certificate(d):
     def login(user):
-        return {'security.protocol': 'SASL_SSL', 'ssl.ca.location': f'{d}/ca.crt', 'sasl.mechanism': 'SCRAM-SHA-512', 'sasl.username': user,
-                'sasl.password': ns.secret('chronik')[f'password-{user}']}
+        return {
+            'security.protocol': 'SASL_SSL',
+            'ssl.ca.location': f'{d}/ca.crt',
+            'sasl.mechanism': 'SCRAM-SHA-512',
+            'sasl.username': user,
+            'sasl.password': ns.secret('chronik')[f'password-{user}'],
+        }
+
     names, machine = 'DNS:chronik.safe.svc,DNS:*.chronik-nodes.safe.svc', network.MACHINES['machine-0']
     with k.namespace('safe') as ns:
         issue(ns, d, 'inner', names)
         issue(ns, d, 'outer', ','.join(f'IP:{ip}' for ip in network.MACHINES.values()))
-        helm(ns, 'install', replicas=4, users=['admin', 'shop'], superUsers=['admin'], tls={'secret': 'inner'}, config={'tls.reload.ms': 500},
-             ports={'wal': 7001, 'raft': 7002}, listeners=[
-                 {'name': 'kafka', 'port': 9093},
-                 {'name': 'outside', 'port': 9094, 'type': 'nodeport', 'nodePortBase': 30010, 'tlsSecret': 'outer'},
-                 {'name': 'far', 'port': 9095, 'type': 'loadbalancer', 'tls': False, 'host': 'chronik-far-{n}.safe.svc'}])
+        helm(
+            ns,
+            'install',
+            replicas=4,
+            users=['admin', 'shop'],
+            superUsers=['admin'],
+            tls={'secret': 'inner'},
+            config={'tls.reload.ms': 500},
+            ports={'wal': 7001, 'raft': 7002},
+            listeners=[
+                {'name': 'kafka', 'port': 9093},
+                {'name': 'outside', 'port': 9094, 'type': 'nodeport', 'nodePortBase': 30010, 'tlsSecret': 'outer'},
+                {'name': 'far', 'port': 9095, 'type': 'loadbalancer', 'tls': False, 'host': 'chronik-far-{n}.safe.svc'},
+            ],
+        )
         ns.wait_ready(4)
-        with (Traffic('chronik.safe.svc:9093', login('admin')) as t, Traffic(f'{machine}:30010', login('admin'), 'outside') as outside,
-              Traffic('chronik-far-0.safe.svc:9095', {**login('admin'), 'security.protocol': 'SASL_PLAINTEXT'}, 'far')):
-            told = {node.id: (node.host, node.port) for node in outside.producer.list_topics(timeout=60).brokers.values()}
+        with (
+            Traffic('chronik.safe.svc:9093', login('admin')) as t,
+            Traffic(f'{machine}:30010', login('admin'), 'outside') as outside,
+            Traffic('chronik-far-0.safe.svc:9095', {**login('admin'), 'security.protocol': 'SASL_PLAINTEXT'}, 'far'),
+        ):
+            told = {
+                node.id: (node.host, node.port) for node in outside.producer.list_topics(timeout=60).brokers.values()
+            }
             assert told == {n + 1: (ns.pod(f'chronik-{n}').addresses['hostIP'], 30010 + n) for n in range(4)}, told
 
             shop = kafka('.admin').AdminClient({**t.options, **login('shop')})
@@ -92,7 +118,10 @@ def test_logins_listeners_and_a_renewed_certificate(d):
             wait(lambda: stranger.poll(0) and '_AUTHENTICATION' in str(errors), 'a wrong password is not refused')
 
             before, renewed = nodes.starts(ns), issue(ns, d, 'inner', names)
-            wait(lambda: all(ssl.get_server_certificate((ns.pod(pod).sandbox.ip, 9093)) == renewed for pod in PODS), 'the old certificate stays')
+            wait(
+                lambda: all(ssl.get_server_certificate((ns.pod(pod).sandbox.ip, 9093)) == renewed for pod in PODS),
+                'the old certificate stays',
+            )
             helm(ns, 'upgrade', replicas=3)
             nodes.wait_whole(ns, 3)
             assert nodes.starts(ns) == before
@@ -104,9 +133,21 @@ def test_logins_listeners_and_a_renewed_certificate(d):
 def test_one_node_behind_a_node_port(_):
     with k.namespace('single') as ns:
         put_secret(ns, 'mine', {'admin-key': 'the-key-of-the-administrators', 'password-shop': r'a\,b\:c'})
-        helm(ns, 'install', replicas=1, existingSecret='mine', users=['shop'], listeners=[{'name': 'out', 'port': 9094, 'type': 'nodeport', 'nodePortBase': 30030}])
+        helm(
+            ns,
+            'install',
+            replicas=1,
+            existingSecret='mine',
+            users=['shop'],
+            listeners=[{'name': 'out', 'port': 9094, 'type': 'nodeport', 'nodePortBase': 30030}],
+        )
         ns.wait_ready(1)
-        login = {'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'PLAIN', 'sasl.username': 'shop', 'sasl.password': 'a,b:c'}
+        login = {
+            'security.protocol': 'SASL_PLAINTEXT',
+            'sasl.mechanism': 'PLAIN',
+            'sasl.username': 'shop',
+            'sasl.password': 'a,b:c',
+        }
         with Traffic(f'{network.MACHINES["machine-0"]}:30030', login):
             ns.delete('chronik-0')
 
@@ -114,8 +155,14 @@ def test_one_node_behind_a_node_port(_):
 def test_an_installation_gives_each_kept_volume_a_pod(_):
     with k.namespace('kept') as ns:
         for name in 'data-chronik-0', 'data-chronik-4', 'data-chronik-other-9':
-            k.api.call('POST', '/api/v1/namespaces/kept/persistentvolumeclaims', {
-                'metadata': {'name': name}, 'spec': {'accessModes': ['ReadWriteOnce'], 'resources': {'requests': {'storage': '1Gi'}}}})
+            k.api.call(
+                'POST',
+                '/api/v1/namespaces/kept/persistentvolumeclaims',
+                {
+                    'metadata': {'name': name},
+                    'spec': {'accessModes': ['ReadWriteOnce'], 'resources': {'requests': {'storage': '1Gi'}}},
+                },
+            )
         install = 'install', 'chronik', kube.CHART, '--dry-run=server', '--set'
         for replicas in 1, 3, 4:
             assert 'Install with replicas=5' in refusal(ns.helm, *install, f'replicas={replicas}')
@@ -125,19 +172,35 @@ def test_an_installation_gives_each_kept_volume_a_pod(_):
 def test_a_password_with_a_newline_is_refused(_):
     with k.namespace('newline') as ns:
         put_secret(ns, 'mine', {'password-shop': 'from a file\n'})
-        assert 'ends with a newline' in refusal(ns.helm, 'install', 'chronik', kube.CHART, '--set', 'existingSecret=mine,users={shop}')
+        assert 'ends with a newline' in refusal(
+            ns.helm, 'install', 'chronik', kube.CHART, '--set', 'existingSecret=mine,users={shop}'
+        )
 
 
 def test_a_bucket_outlives_all_volumes(d):
     with k.namespace('store') as ns:
         put_secret(ns, 'bucket', {'AWS_ACCESS_KEY_ID': 'AKIATEST', 'AWS_SECRET_ACCESS_KEY': 'secret'})
-        store = {'objectStore': {'url': 's3://events/chronik', 'credentialsSecret': 'bucket'}, 'env': [{'name': 'AWS_EC2_METADATA_DISABLED', 'value': 'true'}]}
-        config = {'s3.endpoint': bucket(ns, d), 'object.store.local.bytes': 1, 'wal.rotation.ms': 2000, 'wal.rotation.size': 8_000_000}
+        store = {
+            'objectStore': {'url': 's3://events/chronik', 'credentialsSecret': 'bucket'},
+            'env': [{'name': 'AWS_EC2_METADATA_DISABLED', 'value': 'true'}],
+        }
+        config = {
+            's3.endpoint': bucket(ns, d),
+            'object.store.local.bytes': 1,
+            'wal.rotation.ms': 2000,
+            'wal.rotation.size': 8_000_000,
+        }
         helm(ns, 'install', **store, config=config)
         ns.wait_ready(3)
         ns.kubectl('create', 'configmap', 'chronik-id', f'--from-literal=id={nodes.identity(ns, "cluster.id")}')
         with Traffic('chronik.store.svc:9092') as t:
-            wait(lambda: all(re.search('(?m)^chronik_store_evicted_bytes_total [1-9]', ns.http(pod, '/metrics')[1]) for pod in PODS), 'no records leave the disks')
+            wait(
+                lambda: all(
+                    re.search('(?m)^chronik_store_evicted_bytes_total [1-9]', ns.http(pod, '/metrics')[1])
+                    for pod in PODS
+                ),
+                'no records leave the disks',
+            )
             ns.lose_volume('chronik-1')
             nodes.wait_whole(ns, 3)
         for pod in PODS:

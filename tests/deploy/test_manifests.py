@@ -1,26 +1,43 @@
 """examples/kubernetes does what its README says, under a producer."""
-import pytest
-import contextlib, pathlib, socket, time
 
-import kube, nodes
+import contextlib
+import pathlib
+import socket
+import time
+
+import kube
+import nodes
+import pytest
 from api import Refused
 from kube import wait
-from lib import releases
-from lib import ROOT, raw
 from nodes import PODS
 from traffic import Traffic, kafka
+
+from lib import ROOT, raw, releases
 
 KEY = 'the-key-of-the-administrators'
 
 
 def make_secret(ns, secret='the-secret-of-the-cluster'):
-    ns.kubectl('create', 'secret', 'generic', 'chronik', f'--from-literal=admin-key={KEY}', f'--from-literal=cluster-secret={secret}')
+    ns.kubectl(
+        'create',
+        'secret',
+        'generic',
+        'chronik',
+        f'--from-literal=admin-key={KEY}',
+        f'--from-literal=cluster-secret={secret}',
+    )
 
 
 def apply(ns, name, folder='examples/kubernetes', image='chronik', size='20Gi'):
     """Without the pause between restarts, so only the probe guards an update."""
     text = pathlib.Path(ROOT, folder, f'{name}.yaml').read_text().replace('minReadySeconds: 30', 'minReadySeconds: 0')
-    ns.kubectl('apply', '--validate=false', '-f-', input=text.replace('image: chronik', f'image: {image}').replace('20Gi', size))
+    ns.kubectl(
+        'apply',
+        '--validate=false',
+        '-f-',
+        input=text.replace('image: chronik', f'image: {image}').replace('20Gi', size),
+    )
 
 
 @contextlib.contextmanager
@@ -38,7 +55,9 @@ def traffic(ns):
 
 def may_evict(ns, pod):
     try:
-        return k.api.call('POST', f'/api/v1/namespaces/{ns.name}/pods/{pod}/eviction?dryRun=All', {'metadata': {'name': pod}})
+        return k.api.call(
+            'POST', f'/api/v1/namespaces/{ns.name}/pods/{pod}/eviction?dryRun=All', {'metadata': {'name': pod}}
+        )
     except Refused as e:
         assert e.status == 429, e
         return False
@@ -47,7 +66,9 @@ def may_evict(ns, pod):
 def throttle(t, rate):
     admin = kafka('.admin')
     client = admin.AdminClient(t.options)
-    entry = admin.ConfigEntry('leader.replication.throttled.rate', str(rate), incremental_operation=admin.AlterConfigOpType.SET)
+    entry = admin.ConfigEntry(
+        'leader.replication.throttled.rate', str(rate), incremental_operation=admin.AlterConfigOpType.SET
+    )
     for node in '123':
         resource = admin.ConfigResource('broker', node, incremental_configs=[entry])
         client.incremental_alter_configs([resource])[resource].result()
@@ -148,7 +169,13 @@ def test_one_node_with_a_full_disk_stays_reachable(_):
         with traffic(ns) as t, contextlib.closing(raw.Connection('chronik.full.svc:9092')) as c:
             assert c.create_topic('large') == 0
             batch = raw.batch([bytes(500_000)])
-            wait(lambda: any(c.produce('large', batch, timeout_ms=1000)[0] for _ in range(100)) and ns.http('chronik', '/ready')[0] == 503, 'the disk has room')
+            wait(
+                lambda: (
+                    any(c.produce('large', batch, timeout_ms=1000)[0] for _ in range(100))
+                    and ns.http('chronik', '/ready')[0] == 503
+                ),
+                'the disk has room',
+            )
             assert ns.http('chronik', '/ready/caught-up')[0] == ns.http('chronik', '/health')[0] == 200
             t.read_back()
             admin = kafka('.admin').AdminClient(t.options)
@@ -169,7 +196,10 @@ def test_an_update_from_the_released_three(_):
         with traffic(ns) as t:
             make_secret(ns, 'a-secret-that-the-cluster-lacks')
             apply(ns, 'three')
-            wait(lambda: ns.pod('chronik-2').wanted['image'] == 'chronik' and 'secret' in ns.log('chronik-2'), 'the log does not name the secret')
+            wait(
+                lambda: ns.pod('chronik-2').wanted['image'] == 'chronik' and 'secret' in ns.log('chronik-2'),
+                'the log does not name the secret',
+            )
             t.flows()
             assert ns.ready() == ['chronik-0', 'chronik-1']
             ns.kubectl('delete', 'secret', 'chronik')

@@ -1,15 +1,19 @@
 """The operator keeps clusters whole under a producer, although it is killed after each step."""
-import pytest
-import pathlib, shutil
 
-import kube, nodes, operating
+import pathlib
+import shutil
+
+import kube
+import nodes
+import operating
+import pytest
 from fixtures import put_secret
 from kube import wait
-from lib import releases
-from lib import ROOT
 from nodes import PODS
 from operating import Operator, Resource, one_out_at_most
 from traffic import Traffic
+
+from lib import ROOT, releases
 
 QUICK = {'updateStrategy': {'restartDelaySecs': 0}}
 
@@ -24,17 +28,26 @@ def removal(n):
 
 def test_it_grows_and_shrinks(_):
     with k.namespace('size') as ns, Operator(ns) as operator:
-        listeners = [{'name': 'kafka', 'port': 9092}, {'name': 'out', 'port': 9094, 'type': 'nodeport', 'nodePortBase': 30010}]
+        listeners = [
+            {'name': 'kafka', 'port': 9092},
+            {'name': 'out', 'port': 9094, 'type': 'nodeport', 'nodePortBase': 30010},
+        ]
         cluster = Resource(ns, 'Cluster').create(listeners=listeners, insecure=True)
         status = cluster.wait('Running')
-        assert status['clusterId'] == wait(lambda: ns.get('configmaps', 'chronik-id'), 'no id is stored')['data']['id'] == nodes.status(ns)['cluster_id']
+        assert (
+            status['clusterId']
+            == wait(lambda: ns.get('configmaps', 'chronik-id'), 'no id is stored')['data']['id']
+            == nodes.status(ns)['cluster_id']
+        )
         with Traffic(status['listeners'][0]['bootstrapServers']) as t, one_out_at_most(ns, PODS):
             before = nodes.starts(ns), claims(ns)
             ns.kubectl('scale', 'ccl/chronik', '--replicas=5')
             nodes.wait_whole(ns, 5)
             assert ns.get('services', 'chronik-out-4') and operator.take_steps() == ['Scale 5']
 
-            wide = Resource(ns, 'Topic', 'wide').create(clusterRef={'name': 'chronik'}, replicationFactor=5, deletionPolicy='delete')
+            wide = Resource(ns, 'Topic', 'wide').create(
+                clusterRef={'name': 'chronik'}, replicationFactor=5, deletionPolicy='delete'
+            )
             wide.wait('Ready')
             cluster.change(replicas=3).wait('Error', 'wide')
             cluster.change(replicas=5).wait('Running')
@@ -90,16 +103,28 @@ def update(ns, operator, cluster):
     cluster.change(paused=True, image='chronik:2', adminApiKeySecret={'name': 'mine', 'key': 'key'}).wait('Paused')
     assert nodes.starts(ns) == before and 'chronik:2' not in str(ns.get('statefulsets'))
     cluster.change(paused=False).wait('Running')
-    assert sorted(set(steps := operator.take_steps())) == ['Restart 0', 'Restart 1', 'Restart 2'] and len(ns.history()) == 6, steps
-    assert all(ns.pod(pod).wanted['image'] == 'chronik:2' and ns.http(pod, '/admin/status', ns.secret('mine')['key'])[0] == 200 for pod in PODS)
+    assert (
+        sorted(set(steps := operator.take_steps())) == ['Restart 0', 'Restart 1', 'Restart 2']
+        and len(ns.history()) == 6
+    ), steps
+    assert all(
+        ns.pod(pod).wanted['image'] == 'chronik:2' and ns.http(pod, '/admin/status', ns.secret('mine')['key'])[0] == 200
+        for pod in PODS
+    )
 
 
 def mend_a_bad_image(ns, operator, cluster):
     """Claims grow while the update is stuck."""
     cluster.change(image='missing')
-    stuck, = wait(lambda: [n for n, pod in enumerate(PODS) if ns.pod(pod).wanted['image'] == 'missing'], 'the update does not begin')
+    (stuck,) = wait(
+        lambda: [n for n, pod in enumerate(PODS) if ns.pod(pod).wanted['image'] == 'missing'],
+        'the update does not begin',
+    )
     cluster.change(storage={'size': '60Gi'}).wait('Degraded', f'waits for pod {stuck}')
-    wait(lambda: [c['status']['capacity']['storage'] for c in ns.get('persistentvolumeclaims')] == ['60Gi'] * 3, 'the claims do not grow')
+    wait(
+        lambda: [c['status']['capacity']['storage'] for c in ns.get('persistentvolumeclaims')] == ['60Gi'] * 3,
+        'the claims do not grow',
+    )
     cluster.change(image='chronik:2', adminApiKeySecret=None).wait('Running')
     assert f'DeletePod {stuck}' in operator.take_steps()
 
@@ -122,7 +147,11 @@ def lose_volumes(ns, operator, cluster):
     nodes.wait_whole(ns, 3)
     volume = claims(ns)['data-chronik-1']
     machine = {'matchExpressions': [{'key': 'kubernetes.io/hostname', 'operator': 'In', 'values': ['gone']}]}
-    ns.api.call('PATCH', f'/api/v1/persistentvolumes/{volume}', {'spec': {'nodeAffinity': {'required': {'nodeSelectorTerms': [machine]}}}})
+    ns.api.call(
+        'PATCH',
+        f'/api/v1/persistentvolumes/{volume}',
+        {'spec': {'nodeAffinity': {'required': {'nodeSelectorTerms': [machine]}}}},
+    )
     ns.kubectl('delete', 'pod', 'chronik-1')
     wait(lambda: 'Unschedulable' in str(ns.get('pods', 'chronik-1')), 'the pod finds a machine')
     cluster.wait('Degraded', 'chronik-1 is not ready')
@@ -136,7 +165,9 @@ def test_a_restart_waits_for_the_nodes_consent(_):
     """Both replicas of the topic are needed for its majority."""
     with k.namespace('consent') as ns, Operator(ns):
         cluster = Resource(ns, 'Cluster').create(**QUICK)
-        pair = Resource(ns, 'Topic', 'pair').create(clusterRef={'name': 'chronik'}, partitions=3, replicationFactor=2, deletionPolicy='delete')
+        pair = Resource(ns, 'Topic', 'pair').create(
+            clusterRef={'name': 'chronik'}, partitions=3, replicationFactor=2, deletionPolicy='delete'
+        )
         pair.wait('Ready')
         cluster.wait('Running')
         before = nodes.starts(ns)
@@ -148,11 +179,23 @@ def test_a_restart_waits_for_the_nodes_consent(_):
 
 def test_a_backup_outlives_all_volumes(_):
     with k.namespace('store') as ns, Operator(ns):
-        ns.api.call('POST', '/api/v1/namespaces/store/persistentvolumeclaims', {
-            'metadata': {'name': 'shared'}, 'spec': {'accessModes': ['ReadWriteMany'], 'resources': {'requests': {'storage': '500Mi'}}}})
-        spec = {'objectStore': {'backend': 'local', 'bucket': '/store'}, 'podTemplate': {'spec': {
-            'volumes': [{'name': 'shared', 'persistentVolumeClaim': {'claimName': 'shared'}}],
-            'containers': [{'name': 'chronik', 'volumeMounts': [{'name': 'shared', 'mountPath': '/store'}]}]}}}
+        ns.api.call(
+            'POST',
+            '/api/v1/namespaces/store/persistentvolumeclaims',
+            {
+                'metadata': {'name': 'shared'},
+                'spec': {'accessModes': ['ReadWriteMany'], 'resources': {'requests': {'storage': '500Mi'}}},
+            },
+        )
+        spec = {
+            'objectStore': {'backend': 'local', 'bucket': '/store'},
+            'podTemplate': {
+                'spec': {
+                    'volumes': [{'name': 'shared', 'persistentVolumeClaim': {'claimName': 'shared'}}],
+                    'containers': [{'name': 'chronik', 'volumeMounts': [{'name': 'shared', 'mountPath': '/store'}]}],
+                }
+            },
+        }
         cluster = Resource(ns, 'Cluster').create(**spec)
         cluster.wait('Running')
         with Traffic('chronik.store.svc:9092') as t:
@@ -160,7 +203,10 @@ def test_a_backup_outlives_all_volumes(_):
         for pod in PODS:
             ns.exec(pod, 'chronikd', 'backup', 'now')
         ns.lose_volume(*PODS)
-        wait(lambda: all('--recover-from' in ns.log(pod) for pod in PODS), 'the empty nodes do not wait for their cluster')
+        wait(
+            lambda: all('--recover-from' in ns.log(pod) for pod in PODS),
+            'the empty nodes do not wait for their cluster',
+        )
         cluster.wait('Degraded', 'no leader')
         cluster.delete()
         ns.kubectl('delete', 'pvc', '-l', 'app=chronik', '--timeout=200s')
@@ -171,7 +217,11 @@ def test_a_backup_outlives_all_volumes(_):
 
 def test_the_data_format_changes_only_on_request(_):
     with k.namespace('format') as ns, Operator(ns) as operator:
-        manifest = pathlib.Path(ROOT, 'tests/deploy/released/three.yaml').read_text().replace('image: chronik', 'image: released')
+        manifest = (
+            pathlib.Path(ROOT, 'tests/deploy/released/three.yaml')
+            .read_text()
+            .replace('image: chronik', 'image: released')
+        )
         ns.kubectl('label', 'namespace', ns.name, 'pod-security.kubernetes.io/enforce-')
         ns.kubectl('apply', '-f-', input=manifest)
         ns.wait_ready(3)

@@ -1,7 +1,7 @@
 """The operator's unit tests, linters and generated files."""
-import pytest
 
 import kube
+import pytest
 from operating import download, run
 
 

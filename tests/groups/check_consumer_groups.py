@@ -22,7 +22,9 @@ def test_a_hand_over_outlives_a_kill(d):
         broker.start()
         a.address = b.address = broker.kafka
         assert b.partitions() == [] and describe(broker.kafka, 'g')['GroupState'] == b'Reconciling'
-        assert a.partitions() == [0] and b.partitions() == [1] and describe(broker.kafka, 'g')['GroupState'] == b'Stable'
+        assert (
+            a.partitions() == [0] and b.partitions() == [1] and describe(broker.kafka, 'g')['GroupState'] == b'Stable'
+        )
 
 
 def test_a_member_keeps_its_lowest_partitions(d):
@@ -40,12 +42,31 @@ def test_a_former_owner_commits_nothing_in_a_transaction(d):
         epoch = a.fields['MemberEpoch']
         assert Member(broker.kafka, 'g', 'b', 't').partitions() == [] and a.partitions() == a.partitions() == [0]
         until(lambda: messages.call(c, 'FindCoordinator', 1, Key='x', KeyType=1)['ErrorCode'] == 0)
-        producer = until(lambda: (p := messages.call(c, 'InitProducerId', 1, TransactionalId='x', TransactionTimeoutMs=600000))['ErrorCode'] == 0 and p)
+        producer = until(
+            lambda: (
+                (p := messages.call(c, 'InitProducerId', 1, TransactionalId='x', TransactionTimeoutMs=600000))[
+                    'ErrorCode'
+                ]
+                == 0
+                and p
+            )
+        )
 
         def commit(partition):
-            answer = ask(broker.kafka, 'g', 'TxnOffsetCommit', 5, **producer, TransactionalId='x', GroupId='g', MemberId='a', GenerationIdOrMemberEpoch=epoch,
-                         Topics=[{'Name': 't', 'Partitions': [{'PartitionIndex': partition}]}])
+            answer = ask(
+                broker.kafka,
+                'g',
+                'TxnOffsetCommit',
+                5,
+                **producer,
+                TransactionalId='x',
+                GroupId='g',
+                MemberId='a',
+                GenerationIdOrMemberEpoch=epoch,
+                Topics=[{'Name': 't', 'Partitions': [{'PartitionIndex': partition}]}],
+            )
             return answer['Topics'][0]['Partitions'][0]['ErrorCode']
+
         until(lambda: commit(0) == 0)
         assert commit(1) == ILLEGAL_GENERATION
 
@@ -53,7 +74,10 @@ def test_a_former_owner_commits_nothing_in_a_transaction(d):
 def test_expressions_and_limits(d):
     with Daemon(d, ONE) as broker:
         a, c = Member(broker.kafka, 'g', 'a', SubscribedTopicRegex='log-.*'), raw.Connection(broker.kafka)
-        assert a.partitions() == [] and c.create_topic('catalog-1', 2, replication=-1) == c.create_topic('log-1', replication=-1) == 0
+        assert (
+            a.partitions() == []
+            and c.create_topic('catalog-1', 2, replication=-1) == c.create_topic('log-1', replication=-1) == 0
+        )
         until(lambda: a.partitions() == [0])
         assert a.heartbeat(SubscribedTopicRegex='x' * 1025)['ErrorCode'] == INVALID_REGULAR_EXPRESSION
         assert a.heartbeat(SubscribedTopicNames=[f'topic-{n}' for n in range(10001)])['ErrorCode'] == INVALID_REQUEST
@@ -70,14 +94,27 @@ def test_users_with_different_rights_share_an_expression(d):
 
     def settled():
         assert topics(b) <= 1, 'a member gets a topic that it may not describe'
-        return (topics(a), topics(b), ask(broker.kafka, 'g', 'ConsumerGroupDescribe', 1, 'alice', GroupIds=['g'])['GroupState']) == (1, 1, b'Stable')
+        return (
+            topics(a),
+            topics(b),
+            ask(broker.kafka, 'g', 'ConsumerGroupDescribe', 1, 'alice', GroupIds=['g'])['GroupState'],
+        ) == (1, 1, b'Stable')
 
-    with Daemon(d, ONE, '--sasl-users=alice:secret,bob:secret', '--super-users=User:alice', f'--authorizer-class-name={security.AUTHORIZER}') as broker:
+    with Daemon(
+        d,
+        ONE,
+        '--sasl-users=alice:secret,bob:secret',
+        '--super-users=User:alice',
+        f'--authorizer-class-name={security.AUTHORIZER}',
+    ) as broker:
         c = security.connect(broker.kafka, 'alice')
         assert c.create_topic('log-open', 2, replication=-1) == c.create_topic('log-secret', 2, replication=-1) == 0
         security.allow(c, 'bob', 'READ', 'group', 'g')
         security.allow(c, 'bob', 'READ', 'topic', 'log-open')
-        a, b = (Member(broker.kafka, 'g', user, user=user, SubscribedTopicRegex='log-.*', ServerAssignor='range') for user in ('alice', 'bob'))
+        a, b = (
+            Member(broker.kafka, 'g', user, user=user, SubscribedTopicRegex='log-.*', ServerAssignor='range')
+            for user in ('alice', 'bob')
+        )
         until(lambda: topics(a) == 2)
         until(lambda: b.heartbeat()['ErrorCode'] == 0, 'the coordinator does not learn of the ACL')
         until(settled, transient=())

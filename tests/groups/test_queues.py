@@ -1,11 +1,13 @@
 """Queues over the wire: sessions, locks, counts, delays and dead letters, with kill -9 and a full disk. For each set-up."""
-import pytest
+
 import base64
 import concurrent.futures
 import glob
 import gzip
 import os
 import time
+
+import pytest
 
 from lib import Daemon, clean_env, raw, security, until
 from lib.messages import call
@@ -40,12 +42,22 @@ def test_locks_and_acknowledgements(d):
         q = Queue(b.kafka)
         q.add(4, 4, 4)
         one, two = Member(q), Member(q)
-        assert one.take(2) == once(0, 2) and sorted(one.values) == [0, 1, 2, 3], 'only batches with acquired records are sent'
+        assert one.take(2) == once(0, 2) and sorted(one.values) == [0, 1, 2, 3], (
+            'only batches with acquired records are sent'
+        )
         assert until(lambda: two.fetch(1, version=1)) == once(2, 4), 'the count is rounded up to the end of a batch'
         assert two.fetch(100, MaxBytes=0, MaxWaitMs=50) == {}, 'a fetch without room locks records'
         assert until(lambda: two.fetch(100, MaxBytes=1)) == once(4, 8) and two.values[7] == b'7'
         assert one.ack((0, 2, ACCEPT)) == RECORD_STATE, 'all or none'
-        for acks in ([(1, 0, ACCEPT)], [(0, 1)], [(0, 0, 1, 1)], [(0, 0, 5)], [(0, 0, RENEW)], [(1, 1, 1), (0, 0, 1)], [(-1 << 63, (1 << 63) - 1, 1, 1)]):
+        for acks in (
+            [(1, 0, ACCEPT)],
+            [(0, 1)],
+            [(0, 0, 1, 1)],
+            [(0, 0, 5)],
+            [(0, 0, RENEW)],
+            [(1, 1, 1), (0, 0, 1)],
+            [(-1 << 63, (1 << 63) - 1, 1, 1)],
+        ):
             assert one.ack(*acks) == INVALID_REQUEST, acks
         assert one.ack((0, 1, ACCEPT, RELEASE), version=1) == 0 and one.ack((0, 0, ACCEPT)) == 0
         assert two.fetch(0, [(2, 5, ACCEPT), (6, 6, REJECT)]) == {} and two.ack((2, 2, ACCEPT)) == RECORD_STATE
@@ -54,13 +66,21 @@ def test_locks_and_acknowledgements(d):
         last = Member(q)
         assert last.take(6) == {1: 2, **once(7, 12)}, 'DOUBLED or LOST after a kill'
         assert last.ack((1, 1, ACCEPT), (7, 11, ACCEPT)) == 0 and q.progress() == (12, 0)
-        a = q.at_coordinator('AlterShareGroupOffsets', 0, GroupId='jobs', Topics=[{'TopicName': 'jobs', 'Partitions': [{'StartOffset': 10}]}])
+        a = q.at_coordinator(
+            'AlterShareGroupOffsets',
+            0,
+            GroupId='jobs',
+            Topics=[{'TopicName': 'jobs', 'Partitions': [{'StartOffset': 10}]}],
+        )
         assert a['ErrorCode'] == 0 and Member(q).take(2) == once(10, 12), 'the leader misses a reset'
         assert b.stop() == 0
 
 
 def test_sessions(d):
-    with Daemon(d, *OPTIONS, '--group-share-max-share-sessions', '2') as b, concurrent.futures.ThreadPoolExecutor() as pool:
+    with (
+        Daemon(d, *OPTIONS, '--group-share-max-share-sessions', '2') as b,
+        concurrent.futures.ThreadPoolExecutor() as pool,
+    ):
         q = Queue(b.kafka)
         q.add(2)
         old, new = Member(q, 'same'), Member(q, 'same')
@@ -94,11 +114,19 @@ def test_partitions_take_turns(d):
         leaders = {number: leader for number, (leader, _, _) in q.c.metadata('jobs')[1]['jobs'].items()}
         m, served = Member(q), set()
         for _ in range(40):
-            a = m.request('ShareFetch', MaxRecords=1, ShareAcquireMode=1, Topics=[{'TopicId': q.id, 'Partitions': [{'PartitionIndex': n} for n in leaders]}])
+            a = m.request(
+                'ShareFetch',
+                MaxRecords=1,
+                ShareAcquireMode=1,
+                Topics=[{'TopicId': q.id, 'Partitions': [{'PartitionIndex': n} for n in leaders]}],
+            )
             for p in (p for topic in a['Responses'] for p in topic['Partitions']):
                 served |= {p['PartitionIndex']} if p['AcquiredRecords'] else set()
                 if p['ErrorCode']:
-                    assert p['ErrorCode'] == NOT_LEADER and p['CurrentLeader']['LeaderId'] in [-1, *(node['NodeId'] for node in a['NodeEndpoints'])]
+                    assert p['ErrorCode'] == NOT_LEADER and p['CurrentLeader']['LeaderId'] in [
+                        -1,
+                        *(node['NodeId'] for node in a['NodeEndpoints']),
+                    ]
         assert served == {number for number in range(4, 12) if leaders[number] == leaders[0]}
 
 
@@ -114,7 +142,9 @@ def test_expiry_renewal_and_backoff(d):
         assert one.ack((0, 0, RENEW), IsRenewAck=True) == RECORD_STATE
         q.configure(share_renew_acknowledge_enable='true', share_record_lock_duration_ms=300)
         began = time.monotonic()
-        assert one.fetch(0, [(0, 0, RENEW)], IsRenewAck=True, MaxBytes=0) == {}  # the lock begins anew, with the shorter time
+        assert (
+            one.fetch(0, [(0, 0, RENEW)], IsRenewAck=True, MaxBytes=0) == {}
+        )  # the lock begins anew, with the shorter time
         q.configure(share_record_lock_duration_ms=30000)
         assert two.take(1) == {0: 3} and 0.29 + 0.4 <= time.monotonic() - began < 25
         assert one.ack((0, 0, ACCEPT)) == RECORD_STATE
@@ -175,7 +205,9 @@ def test_a_held_record_stops_no_other(d):
 def test_dead_letters_wait_for_their_topic(d):
     """Kafka 4.4 drops them."""
     with Daemon(d, *OPTIONS) as b:
-        q = Queue(b.kafka, errors_deadletterqueue_topic_name='dlq.jobs', errors_deadletterqueue_copy_record_enable='true')
+        q = Queue(
+            b.kafka, errors_deadletterqueue_topic_name='dlq.jobs', errors_deadletterqueue_copy_record_enable='true'
+        )
         q.add(1)
         for batch in (batch_of(b'key', b'value', (b'trace', b'7'), gzip.compress), raw.batch([b'x' * 3000])):
             assert q.c.produce('jobs', batch)[0] == 0
@@ -188,9 +220,20 @@ def test_dead_letters_wait_for_their_topic(d):
         call(m.c, 'DeleteRecords', 2, Topics=[{'Name': 'jobs', 'Partitions': [{'Offset': 1}]}], TimeoutMs=30000)
         assert q.c.create_topic('dlq.jobs', replication=-1, configs=[ENABLED, ('max.message.bytes', '2000')]) == 0
         deleted, whole, large = q.letters(3)
-        own = {'topic': b'jobs', 'partition': b'0', 'offset': b'1', 'group': b'jobs', 'delivery.count': b'1', 'message': b'Offset rejected by client.',
-               'topic.id': base64.urlsafe_b64encode(q.id).rstrip(b'=')}
-        assert whole == (b'key', b'value', {'trace': b'7', **{f'__dlq.errors.{name}': value for name, value in own.items()}})
+        own = {
+            'topic': b'jobs',
+            'partition': b'0',
+            'offset': b'1',
+            'group': b'jobs',
+            'delivery.count': b'1',
+            'message': b'Offset rejected by client.',
+            'topic.id': base64.urlsafe_b64encode(q.id).rstrip(b'='),
+        }
+        assert whole == (
+            b'key',
+            b'value',
+            {'trace': b'7', **{f'__dlq.errors.{name}': value for name, value in own.items()}},
+        )
         for (_, value, headers), reason in ((deleted, b'deleted'), (large, b'max.message.bytes')):
             assert value is None and reason in headers['__dlq.errors.copy.failure']
         until(lambda: q.progress() == (3, 0))
@@ -214,8 +257,10 @@ def test_a_poison_record_takes_no_neighbour_along(d):
             attempts += 7 in got
             accepted |= set() if 7 in got else set(got)
         until(lambda: q.progress() == (20, 0))
-        (_, value, headers), = q.letters(1)
-        assert value is None and headers['__dlq.errors.offset'] == b'7' and headers['__dlq.errors.delivery.count'] == b'5'
+        ((_, value, headers),) = q.letters(1)
+        assert (
+            value is None and headers['__dlq.errors.offset'] == b'7' and headers['__dlq.errors.delivery.count'] == b'5'
+        )
 
 
 def test_transactions_and_deleted_records(d):
@@ -228,12 +273,33 @@ def test_transactions_and_deleted_records(d):
         assert q.progress()[1] == 1, 'deleted records count as lag'
         assert m.take(1) == {2: 1} and (q.leader() != b.kafka or b.says('2 offsets below 2 were deleted'))
         c = q.c.aside(q.address.coordinator(q.c, TRANSACTION, 'x'))
-        a = until(lambda: (a := call(c, 'InitProducerId', 1, TransactionalId='x', TransactionTimeoutMs=600000))['ErrorCode'] == 0 and a)
+        a = until(
+            lambda: (
+                (a := call(c, 'InitProducerId', 1, TransactionalId='x', TransactionTimeoutMs=600000))['ErrorCode'] == 0
+                and a
+            )
+        )
         who = {'TransactionalId': 'x', 'ProducerId': a['ProducerId'], 'ProducerEpoch': a['ProducerEpoch']}
-        add = {f'V3AndBelow{name}': value for name, value in {**who, 'Topics': [{'Name': 'jobs', 'Partitions': [0]}]}.items()}
+        add = {
+            f'V3AndBelow{name}': value
+            for name, value in {**who, 'Topics': [{'Name': 'jobs', 'Partitions': [0]}]}.items()
+        }
         for sequence, commits in enumerate((False, True)):
-            until(lambda: call(c, 'AddPartitionsToTxn', 1, **add)['ResultsByTopicV3AndBelow'][0]['ResultsByPartition'][0]['PartitionErrorCode'] == 0)
-            q.c.request(raw.PRODUCE, 3, raw.produce_body('jobs', raw.batch([b'x'], 16, (a['ProducerId'], a['ProducerEpoch'], sequence)), transaction='x'))
+            until(
+                lambda: (
+                    call(c, 'AddPartitionsToTxn', 1, **add)['ResultsByTopicV3AndBelow'][0]['ResultsByPartition'][0][
+                        'PartitionErrorCode'
+                    ]
+                    == 0
+                )
+            )
+            q.c.request(
+                raw.PRODUCE,
+                3,
+                raw.produce_body(
+                    'jobs', raw.batch([b'x'], 16, (a['ProducerId'], a['ProducerEpoch'], sequence)), transaction='x'
+                ),
+            )
             assert m.fetch() == {}, 'an open or aborted transaction is delivered'
             assert call(c, 'EndTxn', 1, **who, Committed=commits)['ErrorCode'] == 0
         assert m.take(1) == {5: 1} and m.ack((2, 2, ACCEPT), (5, 5, ACCEPT)) == 0
@@ -264,7 +330,10 @@ def test_a_disk_that_fills_under_the_first_file(d):
         q.add(30)
         m = Member(q)
         open(f'{d}/disk.filled', 'w').close()
-        until(lambda: q.c.produce('jobs', raw.batch([b'x' * 200000]), timeout_ms=1000)[0] != 0, 'the disk takes everything')
+        until(
+            lambda: q.c.produce('jobs', raw.batch([b'x' * 200000]), timeout_ms=1000)[0] != 0,
+            'the disk takes everything',
+        )
         for first in (0, 10, 20):
             assert m.take(10) == once(first, first + 10)
             assert m.ack((first, first + 9, ACCEPT)) == 0
@@ -289,19 +358,36 @@ def test_later_records_pass_a_damaged_one(d):
 
 
 def deny(c, resource):
-    acl = {'ResourceType': security.RESOURCES[resource], 'ResourceName': 'jobs', 'Principal': 'User:*', 'Host': '*',
-           'Operation': security.OPERATIONS['READ'], 'PermissionType': 2}
+    acl = {
+        'ResourceType': security.RESOURCES[resource],
+        'ResourceName': 'jobs',
+        'Principal': 'User:*',
+        'Host': '*',
+        'Operation': security.OPERATIONS['READ'],
+        'PermissionType': 2,
+    }
     assert call(c, 'CreateAcls', 3, Creations=[acl])['Results'][0]['ErrorCode'] == 0
 
 
 def test_rights_and_quotas(d):
-    with Daemon(d, *OPTIONS, '--authorizer-class-name', security.AUTHORIZER, '--allow-everyone-if-no-acl-found', 'true') as b:
+    with Daemon(
+        d, *OPTIONS, '--authorizer-class-name', security.AUTHORIZER, '--allow-everyone-if-no-acl-found', 'true'
+    ) as b:
         q = Queue(b.kafka)
         q.add(1, 2000)
         m, c = Member(q), q.c.aside(q.leader())
         assert m.take(1) == {0: 1}
-        call(c, 'AlterClientQuotas', 1, Entries=[{'Entity': [{'EntityType': 'client-id', 'EntityName': 'slow'}],
-                                                  'Ops': [{'Key': 'consumer_byte_rate', 'Value': 1000}]}])
+        call(
+            c,
+            'AlterClientQuotas',
+            1,
+            Entries=[
+                {
+                    'Entity': [{'EntityType': 'client-id', 'EntityName': 'slow'}],
+                    'Ops': [{'Key': 'consumer_byte_rate', 'Value': 1000}],
+                }
+            ],
+        )
         slow = Member(q, connection=raw.Connection(q.leader(), client_id='slow'))
         assert slow.request('ShareFetch', MaxRecords=1, MaxWaitMs=25000)['ThrottleTimeMs'] > 0
         deny(c, 'topic')

@@ -1,10 +1,11 @@
 """A queue on three nodes: each node is killed in turn, all disks fill, and its partition is lost."""
+
 import contextlib
 
 from lib import NODES, OPTIONS, Cluster, Failed, queues, raw, until
-from lib.queues import ACCEPT, Member, Queue
 from lib.leaders import create_on
 from lib.members import KEY, command
+from lib.queues import ACCEPT, Member, Queue
 
 EXISTS = 36
 
@@ -63,7 +64,10 @@ def test_a_recovery_deletes_no_offsets(d):
         q.add(10)
         until(lambda: accept_some(q, set()))
         cluster.kill(3)
-        until(lambda: 'begins empty' in command(cluster, 1, 'recover', '--lost', '3', '--empty', '--yes').stdout, 'the recovery fails')
+        until(
+            lambda: 'begins empty' in command(cluster, 1, 'recover', '--lost', '3', '--empty', '--yes').stdout,
+            'the recovery fails',
+        )
         q.connect(cluster.address_of(1))
         until(lambda: q.c.produce('jobs', raw.batch([b'new'])) == (0, 1 << 40))
         assert list(until(lambda: Member(q).take(1))) == [1 << 40]

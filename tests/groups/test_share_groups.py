@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
 """Share groups and their options on three nodes that die, and in a stored directory.
 
-    tests/groups/test_share_groups.py make DIR   fills the data directory of share-groups.txt; tests/unit/dump_directory DIR writes it as text"""
-import contextlib, itertools, os, sys
+tests/groups/test_share_groups.py make DIR   fills the data directory of share-groups.txt; tests/unit/dump_directory DIR writes it as text"""
+
+import contextlib
+import itertools
+import os
+import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(f'{HERE}/..')
-from lib import NODES, OPTIONS, Cluster, Daemon, main, messages, raw, until
-from lib import leaders
+from lib import NODES, OPTIONS, Cluster, Daemon, leaders, main, messages, raw, until
 from lib.members import change
 from lib.unpacked import SMALL, unpack
 
@@ -38,34 +41,57 @@ def limit(address, group):
 
 
 def beat(address, epoch, topic='t'):
-    return ask_coordinator(address, 'ShareGroupHeartbeat', 1, GroupId='queue', MemberId='m', MemberEpoch=epoch, SubscribedTopicNames=[topic])
+    return ask_coordinator(
+        address,
+        'ShareGroupHeartbeat',
+        1,
+        GroupId='queue',
+        MemberId='m',
+        MemberEpoch=epoch,
+        SubscribedTopicNames=[topic],
+    )
 
 
 def join(address, partitions, topic='t'):
     """Returns the member's epoch."""
+
     def assigned():
         answer = beat(address, 0, topic)
         assert answer['ErrorCode'] == 0, answer
-        return sum(len(t['Partitions']) for t in answer['Assignment']['TopicPartitions']) >= partitions and answer['MemberEpoch']
+        return (
+            sum(len(t['Partitions']) for t in answer['Assignment']['TopicPartitions']) >= partitions
+            and answer['MemberEpoch']
+        )
+
     return until(assigned)
 
 
 def reset(address, starts):
-    topics = [{'TopicName': 't', 'Partitions': [{'PartitionIndex': p, 'StartOffset': start} for p, start in enumerate(starts)]}]
+    topics = [
+        {
+            'TopicName': 't',
+            'Partitions': [{'PartitionIndex': p, 'StartOffset': start} for p, start in enumerate(starts)],
+        }
+    ]
 
     def done():
         answer = ask_coordinator(address, 'AlterShareGroupOffsets', 0, GroupId='queue', Topics=topics)
         return answer['ErrorCode'] == 0 and not any(p['ErrorCode'] for p in answer['Responses'][0]['Partitions'])
+
     until(done)
 
 
 def offsets(address):
     """Each partition's start and lag, from the first answer without an error."""
+
     def described():
-        group, = ask_coordinator(address, 'DescribeShareGroupOffsets', 1, Groups=[{'GroupId': 'queue', 'Topics': None}])['Groups']
+        (group,) = ask_coordinator(
+            address, 'DescribeShareGroupOffsets', 1, Groups=[{'GroupId': 'queue', 'Topics': None}]
+        )['Groups']
         partitions = [p for t in group['Topics'] for p in t['Partitions']]
         assert not any(x['ErrorCode'] for x in [group, *partitions]), group
         return [[(p['StartOffset'], p['Lag']) for p in partitions]]
+
     return until(described)[0]
 
 
@@ -82,10 +108,19 @@ def test_a_group_outlives_each_node(d):
             epoch = join(here, 20)
             cluster.kill(n)
             assert offsets(other) == [(n, end - n)] + [(n, 0)] * 19
-            until(lambda other=other, epoch=epoch, n=n: beat(other, epoch)['MemberEpoch'] == epoch and limit(other, 'queue') == n + 1)
+            until(
+                lambda other=other, epoch=epoch, n=n: (
+                    beat(other, epoch)['MemberEpoch'] == epoch and limit(other, 'queue') == n + 1
+                )
+            )
             until(lambda other=other: beat(other, -1)['ErrorCode'] in (0, UNKNOWN_MEMBER_ID))
             cluster.start(n)
-        until(lambda: ask_coordinator(other, 'DeleteGroups', 2, GroupsNames=['queue'])['Results'][0]['ErrorCode'] in (0, GROUP_ID_NOT_FOUND))
+        until(
+            lambda: (
+                ask_coordinator(other, 'DeleteGroups', 2, GroupsNames=['queue'])['Results'][0]['ErrorCode']
+                in (0, GROUP_ID_NOT_FOUND)
+            )
+        )
         assert offsets(other) == [] and limit(other, 'queue') == 4
         join(other, 20)
         assert offsets(other) == [(-1, -1)] * 20
@@ -99,7 +134,12 @@ def test_a_cluster_needs_its_upgrade(d):
         assert b'cluster upgrade' in set_limit(address, 'kept', '3')['ErrorMessage']
         answer = until(lambda: beat(address, 0, 'kept'))
         assert answer['ErrorCode'] == UNSUPPORTED_VERSION and b'cluster upgrade' in answer['ErrorMessage'], answer
-        assert until(lambda: ask_coordinator(address, 'AlterShareGroupOffsets', 0, GroupId='queue', Topics=[]))['ErrorCode'] == UNSUPPORTED_VERSION
+        assert (
+            until(lambda: ask_coordinator(address, 'AlterShareGroupOffsets', 0, GroupId='queue', Topics=[]))[
+                'ErrorCode'
+            ]
+            == UNSUPPORTED_VERSION
+        )
         change(cluster, 2, 'upgrade')
         until(lambda: set_limit(address, 'kept', '3')['ErrorCode'] == 0)
         join(address, 1, 'kept')
@@ -114,10 +154,23 @@ def test_more_partitions_than_one_round_of_orders(d):
 
 def take(c, topic_id, epochs):
     """Returns the first and last offset, and the delivery count, of each range that a fetch of partition 0 acquires."""
+
     def fetch():
-        answer = messages.call(c, 'ShareFetch', 1, GroupId='queue', MemberId='m', ShareSessionEpoch=next(epochs), MaxWaitMs=500, MaxBytes=1 << 20,
-                               MaxRecords=100, BatchSize=100, Topics=[{'TopicId': topic_id, 'Partitions': [{'PartitionIndex': 0}]}])
+        answer = messages.call(
+            c,
+            'ShareFetch',
+            1,
+            GroupId='queue',
+            MemberId='m',
+            ShareSessionEpoch=next(epochs),
+            MaxWaitMs=500,
+            MaxBytes=1 << 20,
+            MaxRecords=100,
+            BatchSize=100,
+            Topics=[{'TopicId': topic_id, 'Partitions': [{'PartitionIndex': 0}]}],
+        )
         return [tuple(r.values()) for t in answer['Responses'] for r in t['Partitions'][0]['AcquiredRecords']]
+
     return until(fetch)
 
 
@@ -125,22 +178,34 @@ def make(d):
     """Offsets 3, 6 and 7 are released; the others from 2 on are accepted or rejected."""
     with Daemon(d, *SMALL, *FEW) as b:
         c = raw.Connection(b.kafka)
-        assert c.create_topic('t', 2, configs=[('retention.ms', '-1')]) == 0 and c.produce('t', raw.batch([b'x'] * 10)) == (0, 0)
+        assert c.create_topic('t', 2, configs=[('retention.ms', '-1')]) == 0 and c.produce(
+            't', raw.batch([b'x'] * 10)
+        ) == (0, 0)
         assert set_limit(b.kafka, 'queue', '7')['ErrorCode'] == 0
         reset(b.kafka, [2])
-        topic_id, epochs = beat(b.kafka, join(b.kafka, 2))['Assignment']['TopicPartitions'][0]['TopicId'], itertools.count()
+        topic_id, epochs = (
+            beat(b.kafka, join(b.kafka, 2))['Assignment']['TopicPartitions'][0]['TopicId'],
+            itertools.count(),
+        )
         assert take(c, topic_id, epochs) == [(2, 9, 1)]
         batches = [{'FirstOffset': 2, 'LastOffset': 9, 'AcknowledgeTypes': [1, 2, 1, 3, 2, 2, 1, 1]}]
-        messages.call(c, 'ShareAcknowledge', 1, GroupId='queue', MemberId='m', ShareSessionEpoch=-1,
-                      Topics=[{'TopicId': topic_id, 'Partitions': [{'PartitionIndex': 0, 'AcknowledgementBatches': batches}]}])
+        messages.call(
+            c,
+            'ShareAcknowledge',
+            1,
+            GroupId='queue',
+            MemberId='m',
+            ShareSessionEpoch=-1,
+            Topics=[{'TopicId': topic_id, 'Partitions': [{'PartitionIndex': 0, 'AcknowledgementBatches': batches}]}],
+        )
 
 
 def test_a_stored_group_goes_on(d):
     unpack('share-groups.txt', d)
     with Daemon(d, *SMALL) as b:
         assert limit(b.kafka, 'queue') == 7 and offsets(b.kafka) == [(3, 3), (-1, -1)]
-        member, = ask(b.kafka, 'ShareGroupDescribe', 1, GroupIds=['queue'])['Groups'][0]['Members']
-        topic, = beat(b.kafka, member['MemberEpoch'])['Assignment']['TopicPartitions']
+        (member,) = ask(b.kafka, 'ShareGroupDescribe', 1, GroupIds=['queue'])['Groups'][0]['Members']
+        (topic,) = beat(b.kafka, member['MemberEpoch'])['Assignment']['TopicPartitions']
         assert topic['Partitions'] == [0, 1]
         assert take(raw.Connection(b.kafka), topic['TopicId'], itertools.count()) == [(3, 3, 2), (6, 7, 2)]
         assert beat(b.kafka, -1)['ErrorCode'] == 0

@@ -1,6 +1,7 @@
 """Forwarded transactions, and batches with their own producer id. Node 4 runs in this process and has no replicas.
 
 Each call takes effect at its leader or coordinator, and the answer gets lost. Then a fault hits that node, and the call must still succeed, once."""
+
 import asyncio
 import contextlib
 import os
@@ -10,8 +11,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.join(HERE, '../../examples/python'))
-from lib.leaders import at_leader, partitions
 from lib import BUILD, NODES, PATIENCE_S, Cluster, Failed, messages, raw, until
+from lib.leaders import at_leader, partitions
 
 os.environ['LIBCHRONIK'] = os.path.realpath(f'{BUILD}/libchronik.so')
 import chronik
@@ -28,6 +29,7 @@ class Losing(Cluster):
             error, end = c.end_offset(topic)
             assert error == 0
             return end
+
         return at_leader(self, topic, 0, ask)
 
     def leader(self, topic):
@@ -39,6 +41,7 @@ class Losing(Cluster):
 
     def unanswered(self, topic, call):
         """Starts the call, and returns its future once the topic has grown. No answer reaches the embedded node."""
+
         def stored():
             self.relay.set(LINKS, cut=bool(futures))  # a leader has changed before the call came, and its link is stuck
             self.node.offset(topic, 0)  # opens the link
@@ -46,6 +49,7 @@ class Losing(Cluster):
             futures[:] = futures or [self.threads.submit(call)]
             with contextlib.suppress(Failed):
                 return until(lambda: self.end_of(topic) > before, patience_s=5)
+
         before, futures = self.end_of(topic), []
         until(stored, 'the call takes no effect')
         return futures[0]
@@ -68,15 +72,27 @@ class Losing(Cluster):
 def embedded(d, **settings):
     settings |= SETTINGS
     options = ['--debug-lossy-disk', *(f'--{name.replace("_", "-")}={value}' for name, value in settings.items())]
-    with contextlib.closing(Losing(d, True, options, founders=(*NODES, EMBEDDED))) as c, ThreadPoolExecutor(2) as c.threads:
+    with (
+        contextlib.closing(Losing(d, True, options, founders=(*NODES, EMBEDDED))) as c,
+        ThreadPoolExecutor(2) as c.threads,
+    ):
         for n in NODES:
             c.start(n)
         c.relay.alive(EMBEDDED, True)
-        with chronik.Node(c.path(EMBEDDED, 'data'), node_id=EMBEDDED, cluster_peers=c.peers(EMBEDDED), bind_addr='127.0.0.1', **settings) as c.node:
+        with chronik.Node(
+            c.path(EMBEDDED, 'data'),
+            node_id=EMBEDDED,
+            cluster_peers=c.peers(EMBEDDED),
+            bind_addr='127.0.0.1',
+            **settings,
+        ) as c.node:
             c.recover()
             for topic in 'in', 'out':
                 until(lambda: error_of(c.node.create_topic, topic, 1) in (None, 'ETOPICEXISTS'), f'{topic} is not made')
-            with c.node.consumer(group='g') as c.consumer, Producer(c.node, 'id', c.consumer, transaction_timeout_ms=900000) as p:
+            with (
+                c.node.consumer(group='g') as c.consumer,
+                Producer(c.node, 'id', c.consumer, transaction_timeout_ms=900000) as p,
+            ):
                 c.consumer.subscribe('in', 0)
                 assert p.start() == NO_POSITION
                 yield c, p
@@ -116,7 +132,14 @@ def each_answer_is_lost(c, p, fault):
     with p.transaction():
         p.send('out', b'last')
     assert c.values('out') == [b'first', b'second', b'third', b'last'], 'LOST or DOUBLED'
-    assert c.values('out', isolation_level='read_uncommitted') == [b'first', b'second', b'third', b'aborted', b'fenced', b'last'], 'DOUBLED'
+    assert c.values('out', isolation_level='read_uncommitted') == [
+        b'first',
+        b'second',
+        b'third',
+        b'aborted',
+        b'fenced',
+        b'last',
+    ], 'DOUBLED'
 
 
 def test_links_break(d):
@@ -144,14 +167,23 @@ def test_leaders_stand_still(d):
                 p.send('out', b'%d' % position)
             c.resume(node)
         assert c.values('out') == [b'0', b'1', b'2'] and c.node.offset('out', 0) == c.end_of('out'), 'LOST or DOUBLED'
-        assert at_leader(c, TXNS, 0, lambda k: messages.call(k, 'ListTransactions', 0)['TransactionStates'][0])['TransactionState'] == b'CompleteCommit'
+        assert (
+            at_leader(c, TXNS, 0, lambda k: messages.call(k, 'ListTransactions', 0)['TransactionStates'][0])[
+                'TransactionState'
+            ]
+            == b'CompleteCommit'
+        )
 
 
 def test_with_an_authorizer_and_a_store(d):
     """No ACL allows anything, and the host needs none."""
     os.mkdir(f'{d}/store')
-    with embedded(d, authorizer_class_name='org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-                  object_store_url=f'file://{d}/store', cluster_secret='s' * 32) as (c, p):
+    with embedded(
+        d,
+        authorizer_class_name='org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+        object_store_url=f'file://{d}/store',
+        cluster_secret='s' * 32,
+    ) as (c, p):
         c.node.produce('in', b'a')
         with p.transaction(1):
             p.send('out', *c.consumer.records(chronik.UNTIL_END))

@@ -1,4 +1,5 @@
 """A worker over HTTP, and the loop of chronik-http(7)."""
+
 import contextlib
 import os
 import pathlib
@@ -7,6 +8,7 @@ import socket
 import subprocess
 
 from curl import curl
+
 from lib import manual, until
 
 
@@ -27,12 +29,17 @@ class Worker:
     def gather(self, count, query=''):
         """Takes until it has so many jobs."""
         jobs = []
-        until(lambda: jobs.extend(self.take(f'wait=1s&limit={count - len(jobs)}&{query}')) or len(jobs) == count,
-              lambda: f'LOST: {len(jobs)} of {count} jobs come', transient=())
+        until(
+            lambda: jobs.extend(self.take(f'wait=1s&limit={count - len(jobs)}&{query}')) or len(jobs) == count,
+            lambda: f'LOST: {len(jobs)} of {count} jobs come',
+            transient=(),
+        )
         return jobs
 
     def ack(self, jobs, query=''):
-        return curl(self.where, f'/_queues/{self.group}/ack?{query}', *self.options, data=[job['receipt'] for job in jobs])
+        return curl(
+            self.where, f'/_queues/{self.group}/ack?{query}', *self.options, data=[job['receipt'] for job in jobs]
+        )
 
 
 def send_take(address, query):
@@ -41,7 +48,9 @@ def send_take(address, query):
     s = socket.socket()
     s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
     s.connect((host, int(port)))
-    s.sendall(f'POST /_queues/jobs/take?topic=jobs&{query} HTTP/1.1\r\nHost: {host}\r\nUser-Agent: test\r\n\r\n'.encode())
+    s.sendall(
+        f'POST /_queues/jobs/take?topic=jobs&{query} HTTP/1.1\r\nHost: {host}\r\nUser-Agent: test\r\n\r\n'.encode()
+    )
     return s
 
 
@@ -60,8 +69,15 @@ def manual_loop(folder, address, work):
     script.write_text('#!/bin/sh\n' + work)
     script.chmod(0o755)
     with open(f'{folder}/loop.out', 'wb') as out:
-        process = subprocess.Popen(['sh', '-c', loop], cwd=folder, stdin=subprocess.DEVNULL, stdout=out, stderr=out, start_new_session=True,
-                                   env={**os.environ, 'no_proxy': '*'})
+        process = subprocess.Popen(
+            ['sh', '-c', loop],
+            cwd=folder,
+            stdin=subprocess.DEVNULL,
+            stdout=out,
+            stderr=out,
+            start_new_session=True,
+            env={**os.environ, 'no_proxy': '*'},
+        )
     try:
         yield
     finally:

@@ -1,7 +1,9 @@
 """Three nodes with the admin key, whose HTTP ports stay the same."""
+
+from stored import stored
+
 from lib import NODES, OPTIONS, Cluster, leaders, reserve
 from lib.registry import WITH_KEY
-from stored import stored
 
 KEY = '-H', 'X-API-Key: the-key'
 

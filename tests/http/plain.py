@@ -1,4 +1,5 @@
 """HTTP by hand, for tests that choose each byte and each connection."""
+
 import collections
 import json
 import resource
@@ -15,7 +16,9 @@ def request(line, body=None, **headers):
         body = json.dumps(body).encode()
     if body is not None and 'Transfer_Encoding' not in headers:
         headers['Content_Length'] = len(body)
-    lines = ''.join(f'{name.replace("_", "-")}: {value}\r\n' for name, value in {'Host': '127.0.0.1', **headers}.items())
+    lines = ''.join(
+        f'{name.replace("_", "-")}: {value}\r\n' for name, value in {'Host': '127.0.0.1', **headers}.items()
+    )
     return f'{line} HTTP/1.1\r\n{lines}\r\n'.encode() + (body or b'')
 
 

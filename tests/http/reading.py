@@ -1,4 +1,5 @@
 """Reads a topic over HTTP: polls and streams of curl, and Node's EventSource."""
+
 import collections
 import json
 import os
@@ -8,6 +9,7 @@ import threading
 import urllib.parse
 
 from curl import curl
+
 from lib import raw
 from lib.waiting import PATIENCE_S, Failed
 from lib.web import url
@@ -19,7 +21,9 @@ Event = collections.namedtuple('Event', 'type data id')
 
 
 def path_of(topic, start=None, **parameters):
-    return f'/_topics/{topic}/records?' + urllib.parse.urlencode({**({} if start is None else {'from': start}), **parameters})
+    return f'/_topics/{topic}/records?' + urllib.parse.urlencode(
+        {**({} if start is None else {'from': start}), **parameters}
+    )
 
 
 def poll(broker, topic, start=None, status=200, options=SHOW_KEY, **parameters):
@@ -40,7 +44,12 @@ def drain(broker, topic, start=None, **parameters):
 
 
 def put(c, topic, *values, partition=0, **more):
-    assert c.produce(topic, raw.batch([v if isinstance(v, bytes) else str(v).encode() for v in values], **more), partition)[0] == 0
+    assert (
+        c.produce(
+            topic, raw.batch([v if isinstance(v, bytes) else str(v).encode() for v in values], **more), partition
+        )[0]
+        == 0
+    )
 
 
 def values(records):
@@ -93,8 +102,21 @@ class Stream(Listener):
     """One connection of curl. While it is paused, nobody reads curl's output."""
 
     def __init__(self, broker, topic, start=None, options=SHOW_KEY, paused=False, **parameters):
-        super().__init__(['curl', '-q', '--silent', '--no-buffer', '--fail', '--noproxy', '*', *ACCEPT, *options,
-                          url(broker, path_of(topic, start, **parameters))], paused)
+        super().__init__(
+            [
+                'curl',
+                '-q',
+                '--silent',
+                '--no-buffer',
+                '--fail',
+                '--noproxy',
+                '*',
+                *ACCEPT,
+                *options,
+                url(broker, path_of(topic, start, **parameters)),
+            ],
+            paused,
+        )
 
     def parse(self):
         fields = {}
@@ -103,7 +125,11 @@ class Stream(Listener):
             if name:
                 fields[name] = value
                 continue
-            yield Event(':', None, None) if ':' in fields else Event(fields.get('event', 'message'), json.loads(fields['data']), fields.get('id'))
+            yield (
+                Event(':', None, None)
+                if ':' in fields
+                else Event(fields.get('event', 'message'), json.loads(fields['data']), fields.get('id'))
+            )
             fields = {}
 
     def ends_with(self, status):
@@ -115,7 +141,8 @@ class Stream(Listener):
 
 class EventSource(Listener):
     """Node's own client, which reconnects by itself."""
-    COMMAND = ['node', '--experimental-eventsource', '--no-warnings']
+
+    COMMAND = ['node', '--experimental-eventsource', '--no-warnings']  # noqa: RUF012
 
     @classmethod
     def is_there(cls):
@@ -125,7 +152,13 @@ class EventSource(Listener):
             return False
 
     def __init__(self, broker, topic, start):
-        super().__init__([*self.COMMAND, os.path.join(os.path.dirname(os.path.abspath(__file__)), 'listen.js'), url(broker, path_of(topic, start))])
+        super().__init__(
+            [
+                *self.COMMAND,
+                os.path.join(os.path.dirname(os.path.abspath(__file__)), 'listen.js'),
+                url(broker, path_of(topic, start)),
+            ]
+        )
 
     def parse(self):
         return (Event(*json.loads(line)) for line in self.process.stdout)

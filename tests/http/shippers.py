@@ -1,4 +1,5 @@
 """Runs log shippers. rsyslog is unpacked into the tests' cache, and not installed, so no service starts."""
+
 import contextlib
 import glob
 import os
@@ -25,5 +26,10 @@ def rsyslog(folder):
     root = bare.installed('rsyslog', lambda to: ('sh', '-c', UNPACK, to))
     [modules] = glob.glob(f'{root}/usr/lib/*/rsyslog')
     argv = [f'{root}/usr/sbin/rsyslogd', '-n', '-f', folder / 'conf', '-i', folder / 'pid', '-M', modules]
-    with open(folder / 'log', 'w') as log, running(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={'LD_LIBRARY_PATH': os.path.dirname(modules)}):
+    with (
+        open(folder / 'log', 'w') as log,
+        running(
+            argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={'LD_LIBRARY_PATH': os.path.dirname(modules)}
+        ),
+    ):
         yield

@@ -1,4 +1,5 @@
 """Reads whole records back over Kafka's protocol."""
+
 import collections
 import struct
 
@@ -22,14 +23,16 @@ class Cursor:
     def slice(self):
         size = self.number()
         self.at += max(size, 0)
-        return None if size < 0 else self.data[self.at - size:self.at]
+        return None if size < 0 else self.data[self.at - size : self.at]
 
 
 def records_of(data):
     """Of the uncompressed batches in a fetch's answer."""
     at = 0
     while at + 61 <= len(data) and (end := at + 12 + struct.unpack_from('>i', data, at + 8)[0]) <= len(data):
-        (base,), (first_ms,), (count,) = (struct.unpack_from(kind, data, at + place) for kind, place in (('>q', 0), ('>q', 27), ('>i', 57)))
+        (base,), (first_ms,), (count,) = (
+            struct.unpack_from(kind, data, at + place) for kind, place in (('>q', 0), ('>q', 27), ('>i', 57))
+        )
         c = Cursor(data, at + 61)
         for _ in range(count):
             c.number()

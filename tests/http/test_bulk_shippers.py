@@ -1,4 +1,5 @@
 """Debian's rsyslog and Elasticsearch's Python helper store every line through _bulk, while leaders are killed."""
+
 import contextlib
 import json
 import os
@@ -7,16 +8,17 @@ import subprocess
 import sys
 
 from curl import curl
+from shippers import rsyslog, running
+
 from lib import NODES, Cluster, bare, until
 from lib.cluster import OPTIONS
 from lib.leaders import at_leader, create, partitions, read_all
 from lib.members import KEY
 from lib.relay import reserve
 from lib.waiting import PATIENCE_S
-from shippers import rsyslog, running
 
 PARTITIONS = 3
-RSYSLOG = '''
+RSYSLOG = """
 global(workDirectory="{folder}")
 module(load="imfile")
 module(load="omelasticsearch")
@@ -25,15 +27,15 @@ ruleset(name="ship") {{
     action(type="omelasticsearch" server={servers} uid="any" pwd="{key}" searchIndex="logs" bulkmode="on" errorFile="{folder}/refused"
            queue.type="LinkedList" queue.filename="chronik" action.resumeRetryCount="-1" action.resumeInterval="1" action.resumeIntervalMax="1")
 }}
-'''
-HELPER = '''
+"""
+HELPER = """
 import sys
 from elasticsearch import Elasticsearch, helpers
 key, *nodes = sys.argv[1:]
 client = Elasticsearch(nodes, timeout=300, max_retries=10, http_auth=('any', key))
 stored, errors = helpers.bulk(client, ({'_index': 'logs', 'message': line.strip()} for line in sys.stdin), chunk_size=50)
 print(stored, errors)
-'''
+"""
 
 
 class Logs(Cluster):
@@ -66,7 +68,9 @@ class Logs(Cluster):
         return node
 
     def missing(self):
-        values = [v for p in range(PARTITIONS) for v in at_leader(self, 'logs', p, lambda c, p=p: read_all(c, 'logs', p))]
+        values = [
+            v for p in range(PARTITIONS) for v in at_leader(self, 'logs', p, lambda c, p=p: read_all(c, 'logs', p))
+        ]
         return set(self.sent) - {json.loads(v)['message'] for v in values}
 
     def await_lines(self):
@@ -74,7 +78,10 @@ class Logs(Cluster):
 
     def await_search(self):
         path = f'/_documents/logs/_search?q=message:{len(self.sent) - 1}'
-        until(lambda: curl(self.http[min(self.processes)], path, '-u', f'any:{KEY[1]}').body['hits']['hits'], 'a search lacks the last line')
+        until(
+            lambda: curl(self.http[min(self.processes)], path, '-u', f'any:{KEY[1]}').body['hits']['hits'],
+            'a search lacks the last line',
+        )
 
 
 def test_rsyslog(d):
@@ -82,7 +89,9 @@ def test_rsyslog(d):
     folder.mkdir()
     with contextlib.closing(Logs(d)) as c, open(folder / 'lines', 'w') as lines:
         c.begin()
-        (folder / 'conf').write_text(RSYSLOG.format(folder=folder, servers=json.dumps(list(c.http.values())), key=KEY[1]))
+        (folder / 'conf').write_text(
+            RSYSLOG.format(folder=folder, servers=json.dumps(list(c.http.values())), key=KEY[1])
+        )
         with rsyslog(folder):
             c.write(lines, 500)
             c.await_lines()
@@ -94,7 +103,10 @@ def test_rsyslog(d):
             c.kill(*c.processes)  # the first node that returns has no majority, so it refuses each request
             c.start(killed)
             c.write(lines, 500)
-            until(lambda: b'status="503"' in curl(c.http[killed], '/metrics').text, 'rsyslog does not ask the node that is not ready')
+            until(
+                lambda: b'status="503"' in curl(c.http[killed], '/metrics').text,
+                'rsyslog does not ask the node that is not ready',
+            )
             c.start_all()
             c.await_lines()
             c.await_search()
@@ -105,7 +117,15 @@ def ship_by_helper(d, package):
     env = {**os.environ, 'PYTHONPATH': bare.pypi(package)}
     with contextlib.closing(Logs(d)) as c:
         c.begin()
-        argv = [sys.executable, '-W', 'ignore', '-c', HELPER, KEY[1], *(f'http://{address}' for address in c.http.values())]
+        argv = [
+            sys.executable,
+            '-W',
+            'ignore',
+            '-c',
+            HELPER,
+            KEY[1],
+            *(f'http://{address}' for address in c.http.values()),
+        ]
         with running(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=env) as helper:
             c.write(helper.stdin, 501)  # the helper sends a chunk when the line behind it comes
             until(lambda: len(c.missing()) <= 1, 'the helper stores nothing')

@@ -1,15 +1,17 @@
 """Server-sent events of GET /_topics/TOPIC/records (N17), and the rights of readers, with curl. It runs in each set-up."""
-import pytest
+
 import concurrent.futures
 import contextlib
 import time
 
+import pytest
 from curl import curl
+from reading import ACCEPT, KEY, SHOW_KEY, WITH_KEY, Stream, drain, path_of, places, poll, put, values
+
 from lib import Daemon, raw, security, setups, until
 from lib.secured import RIGHTS, ask
 from lib.tokens import Provider
 from lib.web import metric
-from reading import ACCEPT, KEY, SHOW_KEY, WITH_KEY, Stream, drain, path_of, places, poll, put, values
 
 OPEN = [*WITH_KEY, '--metrics-open']
 OWN_USERS = 'the test has its own users'
@@ -42,7 +44,7 @@ def test_each_id_resumes_behind_its_event(d):
             streams(b, 1)
         streams(b, 0)
         for i, event in enumerate(events):
-            later = sorted(places(e.data for e in events[i + 1:]))
+            later = sorted(places(e.data for e in events[i + 1 :]))
             assert sorted(places(drain(b, 't', event.id)[0])) == later
             with Stream(b, 't', 'start', (*SHOW_KEY, '-H', f'Last-Event-ID: {event.id}')) as s:
                 again = [s.next() for _ in range(len(later) + 1)]
@@ -76,7 +78,12 @@ def test_refusals_and_ends(d):
     with Daemon(d, *OPEN) as b:
         c = raw.Connection(b.kafka)
         assert c.create_topic('t', 1, -1) == 0 and c.create_topic('u', 1, -1) == 0
-        for status, path in (404, path_of('missing')), (416, path_of('t', '0:1')), (400, path_of('t', wait='1s')), (400, path_of('t', 'cursor')):
+        for status, path in (
+            (404, path_of('missing')),
+            (416, path_of('t', '0:1')),
+            (400, path_of('t', wait='1s')),
+            (400, path_of('t', 'cursor')),
+        ):
             assert curl(b, path, *SHOW_KEY, *ACCEPT).status == status, path
         with Stream(b, 't') as deleted, Stream(b, 'u') as stopped:
             cursor = deleted.expect('position').id
@@ -97,7 +104,9 @@ def test_a_slow_reader_holds_the_stream_back(d):
         with Stream(b, 't', paused=True) as s:
             until(lambda: metric(b, 'chronik_http_read_records_total') > 0)
             time.sleep(1)
-            assert metric(b, 'chronik_http_read_records_total') < count / 2, 'the node reads on, though its client does not'
+            assert metric(b, 'chronik_http_read_records_total') < count / 2, (
+                'the node reads on, though its client does not'
+            )
             admin(b, 'POST /admin/topics/t/trim', {'offsets': [{'partition': 0, 'offset': count - 100}]})
             s.thread.start()
             offset, skips = 0, 0
@@ -146,9 +155,15 @@ def test_rights_and_logins_end(d):
 def test_a_token_expires_in_an_idle_stream(d):
     if setups.NAME != 'single':
         pytest.skip('it takes 15 seconds, and no set-up changes it')
-    with Provider(d) as p, Daemon(f'{d}/data', *WITH_KEY, *p.options, '--sasl-oauthbearer-clock-skew-seconds', '0') as b:
+    with (
+        Provider(d) as p,
+        Daemon(f'{d}/data', *WITH_KEY, *p.options, '--sasl-oauthbearer-clock-skew-seconds', '0') as b,
+    ):
         admin(b, 'POST /admin/topics', {'topic': 't'})
-        with Stream(b, 't', options=('-H', f'Authorization: Bearer {p.token(seconds=12)}')) as expiring, Stream(b, 't') as lasting:
+        with (
+            Stream(b, 't', options=('-H', f'Authorization: Bearer {p.token(seconds=12)}')) as expiring,
+            Stream(b, 't') as lasting,
+        ):
             expiring.expect('position')
             lasting.expect('position')
             assert 'expired' in expiring.ends_with(401) and lasting.next(skip=None).type == ':'

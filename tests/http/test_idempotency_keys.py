@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """A partition keeps its idempotency keys when its records leave the WAL, the disk or the node.
 
-    tests/http/test_idempotency_keys.py make DIR   fills a directory; tests/unit/dump_directory DIR writes keys-27.txt"""
+tests/http/test_idempotency_keys.py make DIR   fills a directory; tests/unit/dump_directory DIR writes keys-27.txt"""
+
 import contextlib
 import json
 import os
@@ -13,12 +14,13 @@ import time
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
 from curl import curl
+from stored import stored
+
 from lib import Cluster, Daemon, copies, main, messages, raw, until
 from lib.leaders import TOPIC_EXISTS, at_leader, create_on, partitions
 from lib.members import KEY, http_port
 from lib.unpacked import unpack
 from lib.web import metric
-from stored import stored
 
 ADMIN = ('-H', f'X-API-Key: {KEY[1]}')
 SMALL = ['--wal-rotation-size', '150000', '--wal-rotation-ms', '1000', *KEY]
@@ -29,7 +31,17 @@ FOR_EVER = [('retention.ms', '-1')]
 def post(where, name, size=1):
     """Whether it was a duplicate, and its offset. All records have one key, and a timestamp that is years old."""
     line = json.dumps({'key': 'same', 'value': name + ' ' * size, 'timestamp': 1000000000000})
-    a = until(lambda: (a := curl(where, '/_topics/t/records?envelope=true', *ADMIN, '-H', f'Idempotency-Key: {name}', data=line)).status < 500 and a)
+    a = until(
+        lambda: (
+            (
+                a := curl(
+                    where, '/_topics/t/records?envelope=true', *ADMIN, '-H', f'Idempotency-Key: {name}', data=line
+                )
+            ).status
+            < 500
+            and a
+        )
+    )
     assert a.status == 200, a
     return a.body.get('duplicate', False), a.body['partitions'][0]['offset']
 
@@ -52,7 +64,9 @@ def test_kafka_sees_plain_batches(d):
         assert described['Topics'][0]['Partitions'][0]['ActiveProducers'] == []
         assert c.produce('t', batch) == (0, 1)  # as a mirroring tool copies it
         assert post(broker, 'a') == (True, 0)
-        assert [metric(broker, f'chronik_idempotency_{name}') for name in ('keys', 'duplicates_total', 'keys_evicted_total')] == [1, 1, 0]
+        assert [
+            metric(broker, f'chronik_idempotency_{name}') for name in ('keys', 'duplicates_total', 'keys_evicted_total')
+        ] == [1, 1, 0]
 
 
 def test_keys_outlive_compaction_and_restarts(d):
@@ -64,7 +78,10 @@ def test_keys_outlive_compaction_and_restarts(d):
         broker.start()
         assert_known(broker)
         c = raw.Connection(broker.kafka)
-        until(lambda: curl(broker, '/admin/compaction', '-X', 'POST', *ADMIN) and b'delivery-0' not in c.fetch('t', 0)[2], 'nothing is compacted')
+        until(
+            lambda: curl(broker, '/admin/compaction', '-X', 'POST', *ADMIN) and b'delivery-0' not in c.fetch('t', 0)[2],
+            'nothing is compacted',
+        )
         for sig in signal.SIGKILL, signal.SIGTERM:
             assert_known(broker)
             broker.stop(sig)

@@ -1,5 +1,5 @@
 """Jobs over HTTP, with curl: outcomes, lost locks, clients that go, rights, and other members of the group. For each set-up."""
-import pytest
+
 import concurrent.futures
 import gzip
 import json
@@ -8,8 +8,10 @@ import shutil
 import socket
 import struct
 
+import pytest
 from curl import curl
 from jobs import Worker, deliveries, manual_loop, send_take
+
 from lib import Daemon, raw, registry, secured, security, setups, typed, until
 from lib.messages import call
 from lib.queues import ACCEPT, OPTIONS, Member, Queue, batch_of, records
@@ -29,12 +31,15 @@ def test_the_manuals_loop(d):
     """The jobs are older than the group. One fails once, and one always."""
     if not shutil.which('jq'):
         pytest.skip('jq is missing')
-    work = '''job=$(cat); value=$(printf %s "$job" | jq -r .value); echo "$value" >>tried
-              case $value in bad) exit 1;; flaky) [ "$(printf %s "$job" | jq .deliveries)" = 2 ] || exit 1;; esac; echo "$value" >>done'''
+    work = """job=$(cat); value=$(printf %s "$job" | jq -r .value); echo "$value" >>tried
+              case $value in bad) exit 1;; flaky) [ "$(printf %s "$job" | jq .deliveries)" = 2 ] || exit 1;; esac; echo "$value" >>done"""
     values = ['a "b" \\n $c', 'flaky', 'bad', 'last']
     with Daemon(f'{d}/data', *OPTIONS) as b:
         c = raw.Connection(b.kafka)
-        assert c.create_topic('mail', replication=-1) == 0 and c.produce('mail', raw.batch([v.encode() for v in values]))[0] == 0
+        assert (
+            c.create_topic('mail', replication=-1) == 0
+            and c.produce('mail', raw.batch([v.encode() for v in values]))[0] == 0
+        )
         with manual_loop(d, b.addresses['http'], work.replace('echo', "printf '%s\\n'")):
             until(lambda: c.read_all('dlq.mail') == [b'bad'], lambda: pathlib.Path(d, 'loop.out').read_text())
             until(lambda: pathlib.Path(d, 'loop.out').read_text() == '{"acknowledged":1}\n' * 9)
@@ -50,7 +55,12 @@ def test_outcomes(d):
         assert q.c.produce('jobs', batch_of(b'k', b'\xff', (b'h', b'v'), gzip.compress))[0] == 0
         answer = w.ask().body
         (first,) = answer['jobs']
-        assert answer['lock_ms'] == 30000 and [first[n] for n in ('key', 'value_base64', 'headers', 'deliveries')] == ['k', '/w==', [['h', 'v']], 1]
+        assert answer['lock_ms'] == 30000 and [first[n] for n in ('key', 'value_base64', 'headers', 'deliveries')] == [
+            'k',
+            '/w==',
+            [['h', 'v']],
+            1,
+        ]
         api = curl(b, '/openapi.json').body
         typed.conforms(api, api['components']['schemas']['Jobs'], answer)
         q.add(3, 3)
@@ -61,16 +71,25 @@ def test_outcomes(d):
         for outcome in ('accept', 'renew', 'release'):
             assert w.ack(jobs[:1], f'outcome={outcome}').status == 409, 'the job is finished, and below the start'
         partly = w.ack(jobs[2:4])
-        assert partly.status == 409 and partly.body['acknowledged'] == 1 and partly.body['failed'] == [{'receipt': jobs[2]['receipt'], 'status': 409}]
+        assert (
+            partly.status == 409
+            and partly.body['acknowledged'] == 1
+            and partly.body['failed'] == [{'receipt': jobs[2]['receipt'], 'status': 409}]
+        )
         typed.conforms(api, api['components']['schemas']['Acknowledged'], partly.body)
         assert w.ack([jobs[1]], 'outcome=release&delay=1h').status == w.ack([jobs[4]], 'outcome=reject').status == 200
-        assert curl(b, '/_queues/jobs/ack?outcome=release', data=f'{jobs[5]["receipt"]}\r\n{jobs[6]["receipt"]}\n').status == 200
+        assert (
+            curl(b, '/_queues/jobs/ack?outcome=release', data=f'{jobs[5]["receipt"]}\r\n{jobs[6]["receipt"]}\n').status
+            == 200
+        )
         again = w.gather(2)
         assert deliveries(again) == {5: 2, 6: 2} and w.ack(jobs[5:]).status == 409, 'an old receipt hits the new lock'
         assert w.ack(again[:1]).status == 200 and [value for _, value, _ in q.letters(1)] == [b'4']
         b.kill()
         b.start()
-        assert deliveries(until(lambda: w.take('wait=1s&limit=9'))) == {6: 3} and w.take() == [], 'DOUBLED or LOST after a kill'
+        assert deliveries(until(lambda: w.take('wait=1s&limit=9'))) == {6: 3} and w.take() == [], (
+            'DOUBLED or LOST after a kill'
+        )
 
 
 def test_mistakes(d):
@@ -81,14 +100,24 @@ def test_mistakes(d):
         receipt = job['receipt']
         until(lambda: q.c.commit('readers', 'jobs', 0) is None)
         for path, data, status, words in (
-                ('jobs/take', '', 400, '?topic='), ('jobs/take', {'topic': 'jobs'}, 400, 'no body'), ('jobs/take?topic=a%00b', '', 400, 'name'),
-                ('jobs/take?topic=jobs&limit=1001', '', 400, 'limit'), ('jobs/take?topic=jobs&from=now', '', 400, 'from'),
-                ('jobs/take?topic=jobs&max=1', '', 400, 'max'), ('jobs/take?topic=typo', '', 404, 'typo'),
-                ('jobs/take?topic=jobs&dead.letters=letters', '', 400, 'dlq.'), ('readers/take?topic=jobs', '', 409, 'readers'),
-                ('jobs/ack', '', 400, 'receipts'), ('jobs/ack', [receipt] * 1001, 400, '1000'), ('jobs/ack', receipt[:-1], 400, 'no receipt'),
-                ('jobs/ack', {'receipt': receipt, 'outcome': 'release'}, 400, '?outcome='), ('jobs/ack?outcome=done', receipt, 400, 'accept'),
-                ('jobs/ack?delay=1s', receipt, 400, 'release'), ('jobs/ack?outcome=renew', receipt, 400, 'share.renew'),
-                ('other/ack', receipt, 403, 'group')):
+            ('jobs/take', '', 400, '?topic='),
+            ('jobs/take', {'topic': 'jobs'}, 400, 'no body'),
+            ('jobs/take?topic=a%00b', '', 400, 'name'),
+            ('jobs/take?topic=jobs&limit=1001', '', 400, 'limit'),
+            ('jobs/take?topic=jobs&from=now', '', 400, 'from'),
+            ('jobs/take?topic=jobs&max=1', '', 400, 'max'),
+            ('jobs/take?topic=typo', '', 404, 'typo'),
+            ('jobs/take?topic=jobs&dead.letters=letters', '', 400, 'dlq.'),
+            ('readers/take?topic=jobs', '', 409, 'readers'),
+            ('jobs/ack', '', 400, 'receipts'),
+            ('jobs/ack', [receipt] * 1001, 400, '1000'),
+            ('jobs/ack', receipt[:-1], 400, 'no receipt'),
+            ('jobs/ack', {'receipt': receipt, 'outcome': 'release'}, 400, '?outcome='),
+            ('jobs/ack?outcome=done', receipt, 400, 'accept'),
+            ('jobs/ack?delay=1s', receipt, 400, 'release'),
+            ('jobs/ack?outcome=renew', receipt, 400, 'share.renew'),
+            ('other/ack', receipt, 403, 'group'),
+        ):
             answer = curl(b, f'/_queues/{path}', data=data)
             assert answer.status == status and words in answer.body['error'], (path, answer)
         assert w.ack([job]).status == 200 and q.progress() == (1, 0)
@@ -114,7 +143,13 @@ def test_a_refused_take_stores_nothing(d):
         until(lambda: q.c.commit('readers', 'jobs', 0) is None)
 
         def options():
-            return call(q.c, 'DescribeConfigs', 1, Resources=[{'ResourceType': 32, 'ResourceName': 'readers', 'ConfigurationKeys': None}])['Results']
+            return call(
+                q.c,
+                'DescribeConfigs',
+                1,
+                Resources=[{'ResourceType': 32, 'ResourceName': 'readers', 'ConfigurationKeys': None}],
+            )['Results']
+
         before = options()
         assert before[0]['Configs'] and Worker(b, 'readers').ask('dead.letters=dlq.readers').status == 409
         assert Worker(b, 'readers', 'typo').ask('dead.letters=dlq.readers').status == 404
@@ -127,7 +162,12 @@ def test_a_made_dead_letter_topic_holds_the_largest_job(d):
         c, w, batch = raw.Connection(b.kafka), Worker(b), raw.batch([b'x' * 3000000])
         assert c.create_topic('jobs', replication=-1, configs=[('max.message.bytes', str(len(batch)))]) == 0
         until(lambda: c.produce('jobs', batch)[0] == 0)
-        Queue(b.kafka, exists=True, errors_deadletterqueue_topic_name='dlq.jobs', errors_deadletterqueue_copy_record_enable='true')
+        Queue(
+            b.kafka,
+            exists=True,
+            errors_deadletterqueue_topic_name='dlq.jobs',
+            errors_deadletterqueue_copy_record_enable='true',
+        )
         for worker, query, letters in (w, '', 'dlq.jobs'), (Worker(b, 'other'), 'dead.letters=dlq.other', 'dlq.other'):
             assert worker.ack(worker.gather(1, query), 'outcome=reject').status == 200
             reader = Worker(b, letters, letters)
@@ -202,12 +242,33 @@ def test_beside_kafkas_consumer(d):
         assert w.ack(mine[:1]).status == w.ack(mine[1:], 'outcome=release').status == 200
         assert m.take(1) == {1: 2} and m.ack((1, 1, ACCEPT)) == 0
         c = q.c.aside(q.address.coordinator(q.c, TRANSACTION, 'x'))
-        a = until(lambda: (a := call(c, 'InitProducerId', 1, TransactionalId='x', TransactionTimeoutMs=600000))['ErrorCode'] == 0 and a)
+        a = until(
+            lambda: (
+                (a := call(c, 'InitProducerId', 1, TransactionalId='x', TransactionTimeoutMs=600000))['ErrorCode'] == 0
+                and a
+            )
+        )
         who = {'TransactionalId': 'x', 'ProducerId': a['ProducerId'], 'ProducerEpoch': a['ProducerEpoch']}
-        add = {f'V3AndBelow{name}': value for name, value in {**who, 'Topics': [{'Name': 'jobs', 'Partitions': [0]}]}.items()}
+        add = {
+            f'V3AndBelow{name}': value
+            for name, value in {**who, 'Topics': [{'Name': 'jobs', 'Partitions': [0]}]}.items()
+        }
         for sequence, commits in enumerate((False, True)):
-            until(lambda: call(c, 'AddPartitionsToTxn', 1, **add)['ResultsByTopicV3AndBelow'][0]['ResultsByPartition'][0]['PartitionErrorCode'] == 0)
-            q.c.request(raw.PRODUCE, 3, raw.produce_body('jobs', raw.batch([b'x'], 16, (a['ProducerId'], a['ProducerEpoch'], sequence)), transaction='x'))
+            until(
+                lambda: (
+                    call(c, 'AddPartitionsToTxn', 1, **add)['ResultsByTopicV3AndBelow'][0]['ResultsByPartition'][0][
+                        'PartitionErrorCode'
+                    ]
+                    == 0
+                )
+            )
+            q.c.request(
+                raw.PRODUCE,
+                3,
+                raw.produce_body(
+                    'jobs', raw.batch([b'x'], 16, (a['ProducerId'], a['ProducerEpoch'], sequence)), transaction='x'
+                ),
+            )
             assert w.take() == [], 'an open or aborted transaction is delivered'
             assert call(c, 'EndTxn', 1, **who, Committed=commits)['ErrorCode'] == 0
         jobs = w.gather(1)
@@ -218,7 +279,9 @@ def test_beside_kafkas_consumer(d):
 def test_beside_a_worker_of_the_library(d):
     """The program also takes a job through chronik_request."""
     from lib.embedded import Admin, chronik
+
     import chronik_jobs
+
     with chronik.Node(d, kafka_enable=True, kafka_port=0, http_enable=True, http_port=0, bind_addr='127.0.0.1') as node:
         node.produce('jobs', b'0', b'1', b'2')
         w = Worker(node.address('http'))
@@ -233,7 +296,11 @@ def test_beside_a_worker_of_the_library(d):
             theirs.commit()
         status, text = Admin(node).request('POST', '/_queues/jobs/take?topic=jobs&limit=9&wait=20s', None, None)
         (last,) = json.loads(text)['jobs']
-        assert status == 200 and last['value'] == '2' and Admin(node).request('POST', '/_queues/jobs/ack', [last['receipt']], None)[0] == 200
+        assert (
+            status == 200
+            and last['value'] == '2'
+            and Admin(node).request('POST', '/_queues/jobs/ack', [last['receipt']], None)[0] == 200
+        )
         assert w.take() == []
 
 
@@ -244,7 +311,12 @@ def test_gaps_of_compaction(d):
         assert c.create_topic('jobs', replication=-1, configs=[('cleanup.policy', 'compact')]) == 0
         for name in (b'a', b'b'):
             assert c.produce('jobs', raw.batch([name] * 3, key=name))[0] == 0
-        until(lambda: curl(b, '/admin/compaction?nodes=all', *key, data='').status < 300 and list(records(c.fetch('jobs', 0)[2])) == [2, 5])
+        until(
+            lambda: (
+                curl(b, '/admin/compaction?nodes=all', *key, data='').status < 300
+                and list(records(c.fetch('jobs', 0)[2])) == [2, 5]
+            )
+        )
         q, w = Queue(b.kafka, exists=True), Worker(b, options=key)
         jobs = [*w.take('wait=20s'), *w.take('wait=20s&limit=9')]
         assert deliveries(jobs) == {2: 1, 5: 1}, jobs
@@ -256,26 +328,48 @@ def test_schemas(d):
     with Daemon(d, *OPTIONS, *([] if setups.NAME == 'secure' else registry.WITH_KEY)) as b:
         key = () if setups.NAME == 'secure' else ('-H', 'X-API-Key: the-key')
         q, w = Queue(b.kafka), Worker(b, options=key)
-        schema = curl(b, '/registry/subjects/jobs-value/versions', *key, '-H', 'Content-Type: application/json',
-                      data=registry.body(registry.record(('id', 'int')))).body['id']
+        schema = curl(
+            b,
+            '/registry/subjects/jobs-value/versions',
+            *key,
+            '-H',
+            'Content-Type: application/json',
+            data=registry.body(registry.record(('id', 'int'))),
+        ).body['id']
         assert q.c.produce('jobs', raw.batch([struct.pack('>bib', 0, schema, 14)] * 2))[0] == 0
         (decoded,), (plain,) = w.gather(1), w.gather(1, 'raw=true')
-        assert json.loads(decoded['value']) == {'id': 7} and decoded['value_schema']['id'] == schema and 'value_schema' not in plain
+        assert (
+            json.loads(decoded['value']) == {'id': 7}
+            and decoded['value_schema']['id'] == schema
+            and 'value_schema' not in plain
+        )
 
 
 def test_a_waiting_take_ends_with_its_login(d):
     with Daemon(d, *OPTIONS, *secured.RIGHTS) as b, concurrent.futures.ThreadPoolExecutor() as pool:
-        c, alice, carol = secured.connect(b, 'alice'), Worker(b, options=('-u', 'alice:secret')), Worker(b, options=('-u', 'carol:first'))
+        c, alice, carol = (
+            secured.connect(b, 'alice'),
+            Worker(b, options=('-u', 'alice:secret')),
+            Worker(b, options=('-u', 'carol:first')),
+        )
 
         def set_password(password):
-            assert curl(b, '/admin/users', *alice.options, data={'user': 'carol', 'password': password}).status in (200, 201)
+            assert curl(b, '/admin/users', *alice.options, data={'user': 'carol', 'password': password}).status in (
+                200,
+                201,
+            )
+
         set_password('first')
         for resource in 'group', 'topic':
             security.allow(c, 'carol', 'READ', resource, '*')
         assert c.create_topic('jobs', replication=-1) == 0
         until(lambda: alice.take() == [] and carol.take() == [])
         waiting = pool.submit(carol.ask, 'wait=60s')
-        until(lambda: int(curl(b, '/metrics', *alice.options).text.split(b'\nchronik_http_connections ')[1].split()[0]) > 1)
+        until(
+            lambda: (
+                int(curl(b, '/metrics', *alice.options).text.split(b'\nchronik_http_connections ')[1].split()[0]) > 1
+            )
+        )
         set_password('second')
         until(lambda: c.produce('jobs', raw.batch([b'secret']))[0] == 0)
         assert waiting.result().status == 401 and deliveries(alice.gather(1)) == {0: 1}
@@ -292,7 +386,12 @@ def test_a_waiting_take_ends_with_its_rights(d):
                 security.allow(c, 'bob', 'READ', resource, '*')
             until(lambda bob=bob: bob.take() == [])
             waiting = pool.submit(bob.ask, 'wait=5m')
-            until(lambda: int(curl(b, '/metrics', *alice.options).text.split(b'\nchronik_http_connections ')[1].split()[0]) > 1)
+            until(
+                lambda: (
+                    int(curl(b, '/metrics', *alice.options).text.split(b'\nchronik_http_connections ')[1].split()[0])
+                    > 1
+                )
+            )
             acl = {'principal': 'User:bob', 'operation': 'READ', 'resource': lost, 'name': '*'}
             assert curl(b, '/admin/acls', *alice.options, '-X', 'PATCH', data={'remove': [acl]}).status == 200
             answer = waiting.result()
@@ -309,7 +408,9 @@ def test_rights_and_quotas(d):
             security.allow(c, 'bob', operation, resource, name)
 
         def lacks(worker, right, query=''):
-            until(lambda: (a := worker.ask(query)).status == 403 and right in a.body['error'], lambda: worker.ask(query))
+            until(
+                lambda: (a := worker.ask(query)).status == 403 and right in a.body['error'], lambda: worker.ask(query)
+            )
 
         assert c.create_topic('jobs', replication=-1) == 0
         until(lambda: alice.take() == [])
@@ -326,7 +427,12 @@ def test_rights_and_quotas(d):
         assert deliveries(Worker(b, 'fresh', options=bob.options).gather(1)) == {0: 1}, 'READ suffices for the defaults'
         hers = alice.gather(1, 'dead.letters=dlq.jobs')
         assert bob.ack(hers).status == 403 and alice.ack(hers).status == 200
-        assert curl(b, '/admin/quotas', '-X', 'PATCH', *alice.options, data={'user': 'bob', 'consumer_byte_rate': 1}).status == 200
+        assert (
+            curl(
+                b, '/admin/quotas', '-X', 'PATCH', *alice.options, data={'user': 'bob', 'consumer_byte_rate': 1}
+            ).status
+            == 200
+        )
         his = bob.gather(1, 'dead.letters=dlq.jobs')
         refused = bob.ask()
         assert refused.status == 429 and int(refused.headers['retry-after']) > 0

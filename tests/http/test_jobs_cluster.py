@@ -1,4 +1,5 @@
 """Jobs over HTTP on three nodes with several shards: workers take on one node and acknowledge on another, while nodes are killed."""
+
 import collections
 import concurrent.futures
 import contextlib
@@ -10,6 +11,7 @@ import threading
 import time
 
 from jobs import Worker, deliveries, send_take
+
 from lib import NODES, OPTIONS, Cluster, queues, raw, until, web
 from lib.leaders import partitions
 from lib.members import http_port
@@ -40,12 +42,19 @@ class Crew:
 
     def __init__(self, cluster):
         self.addresses = {node: address(cluster, node) for node in NODES}
-        self.accepted, self.unsure, self.doubled, self.statuses = collections.Counter(), set(), [], collections.Counter()
+        self.accepted, self.unsure, self.doubled, self.statuses = (
+            collections.Counter(),
+            set(),
+            [],
+            collections.Counter(),
+        )
         self.allowed, self.ended, self.lock = 0, False, threading.Lock()
 
     def post(self, draw, path, body=b''):
         try:
-            status, answer = web.ask(draw.choice(list(self.addresses.values())), f'POST /_queues/jobs/{path}', body=body)
+            status, answer = web.ask(
+                draw.choice(list(self.addresses.values())), f'POST /_queues/jobs/{path}', body=body
+            )
         except (OSError, ValueError, http.client.HTTPException):
             status, answer = 0, {}
         with self.lock:
@@ -62,7 +71,11 @@ class Crew:
         """values: by receipt. Sends a receipt again while its outcome is unknown."""
         while values and not self.ended:
             status, answer = self.post(draw, 'ack', list(values))
-            failed = {f['receipt']: f['status'] for f in answer.get('failed', [])} if 'acknowledged' in answer else dict.fromkeys(values, status)
+            failed = (
+                {f['receipt']: f['status'] for f in answer.get('failed', [])}
+                if 'acknowledged' in answer
+                else dict.fromkeys(values, status)
+            )
             with self.lock:
                 self.accepted.update(value for receipt, value in values.items() if receipt not in failed)
                 values = {receipt: values[receipt] for receipt, status in failed.items() if status != 409}
@@ -83,7 +96,12 @@ class Crew:
 
 def test_no_job_is_lost_or_comes_after_its_200(d):
     with running(d) as cluster, concurrent.futures.ThreadPoolExecutor(6) as pool:
-        q = Queue(cluster.address_of(1), partitions=PARTITIONS, share_record_lock_duration_ms=3000, share_delivery_count_limit=10)
+        q = Queue(
+            cluster.address_of(1),
+            partitions=PARTITIONS,
+            share_record_lock_duration_ms=3000,
+            share_delivery_count_limit=10,
+        )
         for p in range(PARTITIONS):
             assert q.c.produce('jobs', raw.batch([b'%d' % n for n in range(p, JOBS, PARTITIONS)]), p)[0] == 0
         crew = Crew(cluster)
@@ -91,22 +109,36 @@ def test_no_job_is_lost_or_comes_after_its_200(d):
         try:
             for node in NODES:
                 crew.allowed += JOBS // 4
-                until(lambda: crew.done() >= crew.allowed - JOBS // 6, lambda: f'the queue stands still: {crew.statuses}')
+                until(
+                    lambda: crew.done() >= crew.allowed - JOBS // 6, lambda: f'the queue stands still: {crew.statuses}'
+                )
                 cluster.kill(node)
-                until(lambda: crew.done() >= crew.allowed, lambda node=node: f'the queue stands still without node {node}: {crew.statuses}')
+                until(
+                    lambda: crew.done() >= crew.allowed,
+                    lambda node=node: f'the queue stands still without node {node}: {crew.statuses}',
+                )
                 restart(cluster, node)
                 crew.addresses[node] = address(cluster, node)
             crew.allowed = JOBS + 1
             until(lambda: crew.done() == JOBS, lambda: f'LOST: {crew.done()} of {JOBS} jobs are done')
-            until(lambda: web.ask(address(cluster, 1), 'GET /admin/groups/jobs')[1]['lag'] == 0, 'unfinished jobs do not come again')
+            until(
+                lambda: web.ask(address(cluster, 1), 'GET /admin/groups/jobs')[1]['lag'] == 0,
+                'unfinished jobs do not come again',
+            )
         finally:
             crew.ended = True
         for worker in workers:
             worker.result()
-        assert not crew.doubled and set(crew.accepted.values()) == {1}, f'DOUBLED: {crew.doubled} {crew.accepted.most_common(3)}'
-        assert set(crew.statuses) <= {0, 200, 409, 503, 504} and len(crew.unsure - set(crew.accepted)) < JOBS // 4, crew.statuses
+        assert not crew.doubled and set(crew.accepted.values()) == {1}, (
+            f'DOUBLED: {crew.doubled} {crew.accepted.most_common(3)}'
+        )
+        assert set(crew.statuses) <= {0, 200, 409, 503, 504} and len(crew.unsure - set(crew.accepted)) < JOBS // 4, (
+            crew.statuses
+        )
         assert not any('given up' in cluster.log(node) for node in NODES)
-        print(f'{len(crew.accepted)} jobs got a 200, and {JOBS - len(crew.accepted)} an unknown outcome; statuses: {dict(crew.statuses)}')
+        print(
+            f'{len(crew.accepted)} jobs got a 200, and {JOBS - len(crew.accepted)} an unknown outcome; statuses: {dict(crew.statuses)}'
+        )
 
 
 def test_the_end_of_a_node_costs_no_attempt(d):
@@ -171,12 +203,19 @@ def test_a_change_of_the_metadata_fails_no_acknowledgement_and_no_read(d):
         jobs = Worker(addresses[0]).gather(100 * PARTITIONS)
         changes = pool.submit(change)
         try:
-            statuses = collections.Counter(web.ask(where, 'POST /_queues/jobs/ack', body=[job['receipt']])[0]
-                                           for job, where in zip(jobs, itertools.cycle(addresses)))
+            statuses = collections.Counter(
+                web.ask(where, 'POST /_queues/jobs/ack', body=[job['receipt']])[0]
+                for job, where in zip(jobs, itertools.cycle(addresses))
+            )
             pages = [web.ask(where, 'GET /_topics/jobs/records?from=start&limit=1000')[1] for where in addresses * 50]
         finally:
             ended.set()
         changes.result()
         assert statuses == {200: 100 * PARTITIONS}, statuses
-        assert {len(page['records']) for page in pages} == {100 * PARTITIONS}, [page['stalled'] for page in pages if 'stalled' in page]
-        until(lambda: web.ask(address(cluster, 1), 'GET /admin/groups/jobs')[1]['lag'] == 0, 'acknowledged jobs are not finished')
+        assert {len(page['records']) for page in pages} == {100 * PARTITIONS}, [
+            page['stalled'] for page in pages if 'stalled' in page
+        ]
+        until(
+            lambda: web.ask(address(cluster, 1), 'GET /admin/groups/jobs')[1]['lag'] == 0,
+            'acknowledged jobs are not finished',
+        )

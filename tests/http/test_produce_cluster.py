@@ -1,8 +1,14 @@
 """Producing over HTTP on any node of three, while nodes die."""
-import concurrent.futures, contextlib, random, socket, threading
+
+import concurrent.futures
+import contextlib
+import random
+import socket
+import threading
 
 from curl import curl
 from keyed_nodes import KEY, Nodes, http, records
+
 from lib import NODES, PATIENCE_S, SEED, leaders, orders, until
 from lib.registry import Registry, record
 
@@ -16,7 +22,14 @@ def test_retried_webhooks_are_stored_once(d):
         delivered, done = {}, threading.Event()
 
         def deliver(name, rng):
-            answer = curl(http(cluster, rng.choice(NODES)), '/_topics/hooks/records?idempotency.header=X-Delivery', *KEY, '-H', f'X-Delivery: {name}', data=name)
+            answer = curl(
+                http(cluster, rng.choice(NODES)),
+                '/_topics/hooks/records?idempotency.header=X-Delivery',
+                *KEY,
+                '-H',
+                f'X-Delivery: {name}',
+                data=name,
+            )
             assert answer.status in (0, 200, 503, 504), answer
             return answer.status == 200 and answer.body
 
@@ -25,8 +38,12 @@ def test_retried_webhooks_are_stored_once(d):
             rng, count = random.Random(SEED + sender), 0
             while not done.is_set():
                 name, count = f'{sender}-{count}', count + 1
-                first, second = (until(lambda name=name: deliver(name, rng), f'{name} is not taken', transient=()) for _ in range(2))
-                place, again = ((a['partitions'][0]['partition'], a['partitions'][0]['offset']) for a in (first, second))
+                first, second = (
+                    until(lambda name=name: deliver(name, rng), f'{name} is not taken', transient=()) for _ in range(2)
+                )
+                place, again = (
+                    (a['partitions'][0]['partition'], a['partitions'][0]['offset']) for a in (first, second)
+                )
                 assert second['duplicate'] and place == again, (first, second)
                 delivered[name.encode()] = place
 
@@ -39,7 +56,10 @@ def test_retried_webhooks_are_stored_once(d):
             try:
                 for partition in 0, 1:
                     progress()
-                    victim = until(lambda partition=partition: max(leaders.partitions(cluster, 1, 'hooks')[partition][0], 0), 'no leader')
+                    victim = until(
+                        lambda partition=partition: max(leaders.partitions(cluster, 1, 'hooks')[partition][0], 0),
+                        'no leader',
+                    )
                     cluster.kill(victim)
                     progress()
                     cluster.start_all()
@@ -75,7 +95,9 @@ def test_a_node_that_is_behind_finds_a_new_topic(d):
         cluster.pause(3)
         leaders.create(cluster, 't', 1, 2)
         with socket.create_connection(cluster.http[3].getsockname(), 2 * PATIENCE_S) as s, s.makefile('rb') as answer:
-            s.sendall(b'POST /_topics/t/records?raw=true HTTP/1.1\r\nHost: a\r\nX-API-Key: the-key\r\nContent-Length: 1\r\n\r\nx')
+            s.sendall(
+                b'POST /_topics/t/records?raw=true HTTP/1.1\r\nHost: a\r\nX-API-Key: the-key\r\nContent-Length: 1\r\n\r\nx'
+            )
             cluster.resume(3)
             assert answer.readline().split()[1] == b'200'
         assert [r.value for r in records(cluster, 't', 0)] == [b'x']

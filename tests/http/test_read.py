@@ -1,5 +1,5 @@
 """Polls of GET /_topics/TOPIC/records (N16), with curl. It runs in each set-up."""
-import pytest
+
 import base64
 import concurrent.futures
 import glob
@@ -9,11 +9,13 @@ import pathlib
 import shutil
 import time
 
+import pytest
 from curl import curl
+from reading import KEY, SHOW_KEY, WITH_KEY, drain, path_of, places, poll, put, values
+
 from lib import Daemon, messages, orders, raw, setups, typed, until
 from lib.relay import reserve
 from lib.secured import ask
-from reading import KEY, SHOW_KEY, WITH_KEY, drain, path_of, places, poll, put, values
 
 OPEN = [*WITH_KEY, '--metrics-open']
 
@@ -37,23 +39,50 @@ def test_the_form_of_records(d):
         admin(b, 'POST /admin/topics/t/records', {'records': [{'value': None, 'timestamp': 1700000000000}]})
         answer = poll(b, 't')
         api = ask(b, 'GET /openapi.json', KEY).body
-        typed.conforms(api, api['paths']['/_topics/{topic}/records']['get']['responses']['200']['content']['application/json']['schema'], answer)
+        typed.conforms(
+            api,
+            api['paths']['/_topics/{topic}/records']['get']['responses']['200']['content']['application/json'][
+                'schema'
+            ],
+            answer,
+        )
         records, _ = drain(b, 't')
         assert [r.pop('timestamp') for r in records][3] == 1700000000000
         assert records == [
-            {'partition': 0, 'offset': 0, 'key': 'k', 'value': 'a "b"\nü', 'headers': [['text', 'v'], ['bytes', {'base64': '/w=='}]]},
+            {
+                'partition': 0,
+                'offset': 0,
+                'key': 'k',
+                'value': 'a "b"\nü',
+                'headers': [['text', 'v'], ['bytes', {'base64': '/w=='}]],
+            },
             {'partition': 0, 'offset': 1, 'key_base64': '/g==', 'value_base64': '/wA=', 'headers': []},
             {'partition': 0, 'offset': 2, 'key_base64': '/g==', 'value': '', 'headers': []},
-            {'partition': 0, 'offset': 3, 'key': None, 'value': None, 'headers': []}], records
+            {'partition': 0, 'offset': 3, 'key': None, 'value': None, 'headers': []},
+        ], records
 
 
 def test_where_reading_begins(d):
     with Daemon(d, *WITH_KEY) as b:
         c = connect(b, 't', 3, ('retention.ms', '-1'))
         for partition, seconds in (0, (10, 20, 30)), (1, (15, 16)):
-            admin(b, 'POST /admin/topics/t/records', {'partition': partition, 'records': [{'value': str(s), 'timestamp': 1700000000000 + s * 1000} for s in seconds]})
-        for start, wanted in (('start', '10 15 16 20 30'), ('end', ''), ('1700000020000', '20 30'), ('2023-11-14T22:13:36Z', '16 20 30'), ('now-1h', ''),
-                              ('0:2', '30'), ('1:1,0:3', '16')):
+            admin(
+                b,
+                'POST /admin/topics/t/records',
+                {
+                    'partition': partition,
+                    'records': [{'value': str(s), 'timestamp': 1700000000000 + s * 1000} for s in seconds],
+                },
+            )
+        for start, wanted in (
+            ('start', '10 15 16 20 30'),
+            ('end', ''),
+            ('1700000020000', '20 30'),
+            ('2023-11-14T22:13:36Z', '16 20 30'),
+            ('now-1h', ''),
+            ('0:2', '30'),
+            ('1:1,0:3', '16'),
+        ):
             assert sorted(values(drain(b, 't', start)[0])) == wanted.split(), start
         assert values(drain(b, 't', partition='1-2')[0]) == ['15', '16']
         ends = [drain(b, 't', start)[1] for start in ('start', 'end', 'now-1h')]
@@ -66,11 +95,21 @@ def test_where_reading_begins(d):
         assert c.create_topic('other', 3, -1) == 0 and 'another topic' in poll(b, 'other', cursor, 410)['error']
         assert 'no topic' in poll(b, 'missing', status=404)['error'] and 'missing' not in c.metadata(create=False)[1]
         for status, words, start, more in (
-                (400, 'cut or changed', cursor[:-1], {}), (400, 'cut or changed', cursor[:9] + 'AB'[cursor[9] == 'A'] + cursor[10:], {}),
-                (400, "'from' takes", '', {}), (400, "'from' takes", '17', {}), (400, "'from' takes", 'earliest', {}), (400, 'PARTITION:OFFSET', '0:-1', {}),
-                (400, 'twice', '0:1,0:2', {}), (400, 'no offset for partition 1', chosen, {'partition': '1'}), (400, 'ranges', 'start', {'partition': '2-1'}),
-                (400, 'offset', 'start', {'offset': '1'}), (400, 'limit', 'start', {'limit': '0'}), (400, 'wait', 'start', {'wait': '1h'}),
-                (404, 'no partition 3', '3:0', {}), (416, 'partition 0 ends at offset 3, before offset 4', '0:4', {})):
+            (400, 'cut or changed', cursor[:-1], {}),
+            (400, 'cut or changed', cursor[:9] + 'AB'[cursor[9] == 'A'] + cursor[10:], {}),
+            (400, "'from' takes", '', {}),
+            (400, "'from' takes", '17', {}),
+            (400, "'from' takes", 'earliest', {}),
+            (400, 'PARTITION:OFFSET', '0:-1', {}),
+            (400, 'twice', '0:1,0:2', {}),
+            (400, 'no offset for partition 1', chosen, {'partition': '1'}),
+            (400, 'ranges', 'start', {'partition': '2-1'}),
+            (400, 'offset', 'start', {'offset': '1'}),
+            (400, 'limit', 'start', {'limit': '0'}),
+            (400, 'wait', 'start', {'wait': '1h'}),
+            (404, 'no partition 3', '3:0', {}),
+            (416, 'partition 0 ends at offset 3, before offset 4', '0:4', {}),
+        ):
             assert words in (error := poll(b, 't', start, status, **more)['error']), (start, more, error)
 
 
@@ -96,7 +135,10 @@ def test_partitions_take_turns_and_may_be_added(d):
             until(lambda: put(c, 't', 'later', partition=partition) is None)
         for start in 'start', cursor:
             assert 'partition=0-127' in poll(b, 't', start, 400)['error']
-        assert [places(drain(b, 't', cursor, partition=part)[0]) for part in ('0-127', '128-129')] == [[(3, 5)], [(129, 0)]]
+        assert [places(drain(b, 't', cursor, partition=part)[0]) for part in ('0-127', '128-129')] == [
+            [(3, 5)],
+            [(129, 0)],
+        ]
 
 
 def test_a_long_poll(d):
@@ -129,7 +171,11 @@ def test_deleted_offsets_are_reported(d):
         cursor = poll(b, 't', limit=2)['next']
         admin(b, 'POST /admin/topics/t/trim', {'offsets': [{'partition': 0, 'offset': 7}]})
         answer = poll(b, 't', cursor)
-        assert answer['skipped'] == [{'partition': 0, 'from': 2, 'to': 7}] and values(answer['records']) == ['7', '8', '9']
+        assert answer['skipped'] == [{'partition': 0, 'from': 2, 'to': 7}] and values(answer['records']) == [
+            '7',
+            '8',
+            '9',
+        ]
         assert values(drain(b, 't', 'start')[0]) == ['7', '8', '9']
         admin(b, 'POST /admin/topics/t/trim', {'offsets': [{'partition': 0, 'offset': 10}]})
         answer = poll(b, 't', cursor, wait='5m')
@@ -141,24 +187,52 @@ def test_only_committed_records_are_given(d):
     with Daemon(d, *WITH_KEY) as b:
         c = connect(b)
         until(lambda: messages.call(c, 'FindCoordinator', 1, Key='x', KeyType=1)['ErrorCode'] == 0)
-        producer = until(lambda: (a := messages.call(c, 'InitProducerId', 1, TransactionalId='x', TransactionTimeoutMs=600000))['ErrorCode'] == 0 and a)
+        producer = until(
+            lambda: (
+                (a := messages.call(c, 'InitProducerId', 1, TransactionalId='x', TransactionTimeoutMs=600000))[
+                    'ErrorCode'
+                ]
+                == 0
+                and a
+            )
+        )
         own = {name: producer[name] for name in ('ProducerId', 'ProducerEpoch')}
         cursor = 'start'
         for number, commits in enumerate((False, True)):
-            until(lambda: messages.call(c, 'AddPartitionsToTxn', 1, V3AndBelowTransactionalId='x', V3AndBelowProducerId=own['ProducerId'],
-                                        V3AndBelowProducerEpoch=own['ProducerEpoch'], V3AndBelowTopics=[{'Name': 't', 'Partitions': [0]}])
-                  ['ResultsByTopicV3AndBelow'][0]['ResultsByPartition'][0]['PartitionErrorCode'] == 0)
-            c.request(raw.PRODUCE, 3, raw.produce_body('t', raw.batch([b'one', b'two'], 16, (*own.values(), 2 * number)), transaction='x'))
+            until(
+                lambda: (
+                    messages.call(
+                        c,
+                        'AddPartitionsToTxn',
+                        1,
+                        V3AndBelowTransactionalId='x',
+                        V3AndBelowProducerId=own['ProducerId'],
+                        V3AndBelowProducerEpoch=own['ProducerEpoch'],
+                        V3AndBelowTopics=[{'Name': 't', 'Partitions': [0]}],
+                    )['ResultsByTopicV3AndBelow'][0]['ResultsByPartition'][0]['PartitionErrorCode']
+                    == 0
+                )
+            )
+            c.request(
+                raw.PRODUCE,
+                3,
+                raw.produce_body('t', raw.batch([b'one', b'two'], 16, (*own.values(), 2 * number)), transaction='x'),
+            )
             put(c, 't', 'plain')
             records, cursor = drain(b, 't', cursor)
             end = poll(b, 't', 'end')['next']
-            assert records == [] and messages.call(c, 'EndTxn', 1, TransactionalId='x', **own, Committed=commits)['ErrorCode'] == 0
+            assert (
+                records == []
+                and messages.call(c, 'EndTxn', 1, TransactionalId='x', **own, Committed=commits)['ErrorCode'] == 0
+            )
             wanted = ['one', 'two'] * commits + ['plain']
             assert values(poll(b, 't', cursor, wait='5m', limit=1)['records']) == wanted[:1]
             assert values(drain(b, 't', end)[0]) == wanted
             records, cursor = drain(b, 't', cursor, limit=1)
             assert values(records) == wanted
-        assert [o for _, o in places(drain(b, 't')[0])] == [2, 4, 5, 6] and values(drain(b, 't', '0:1')[0])[0] == 'plain'
+        assert [o for _, o in places(drain(b, 't')[0])] == [2, 4, 5, 6] and values(drain(b, 't', '0:1')[0])[
+            0
+        ] == 'plain'
 
 
 def test_compacted_gaps(d):
@@ -171,6 +245,7 @@ def test_compacted_gaps(d):
         def compacted():
             admin(b, 'POST /admin/compaction')
             return [o for _, o in places(drain(b, 't')[0])] == [0, 4, 5, 6]
+
         until(compacted, 'the topic is not compacted')
         assert places(drain(b, 't', cursor, limit=1)[0]) == [(0, 4), (0, 5), (0, 6)]
 
@@ -194,17 +269,31 @@ def test_records_are_decoded(d):
         (record,), cursor = drain(b, 't')
         assert json.loads(record['value']) == some[0] and record['value_schema'] == {'format': 'AVRO', 'id': avro}
         proto = orders.register(b, 'later', orders.PROTO, 'PROTOBUF')
-        stored = [orders.framed(proto, b'\2\2' + orders.as_protobuf(some[1])), orders.framed(999, b'abcdef'), orders.framed(avro, b'\x7f')]
+        stored = [
+            orders.framed(proto, b'\2\2' + orders.as_protobuf(some[1])),
+            orders.framed(999, b'abcdef'),
+            orders.framed(avro, b'\x7f'),
+        ]
         put(c, 't', *stored)
         good, unknown, misfit = drain(b, 't', cursor)[0]
-        assert json.loads(good['value'])['id'] == 'order-1' and good['value_schema'] == {'format': 'PROTOBUF', 'id': proto, 'message': 'shop.Order'}
+        assert json.loads(good['value'])['id'] == 'order-1' and good['value_schema'] == {
+            'format': 'PROTOBUF',
+            'id': proto,
+            'message': 'shop.Order',
+        }
         assert [base64.b64decode(r['value_base64']) for r in (unknown, misfit)] == stored[1:]
         assert 'no such schema' in unknown['value_schema']['error'] and 'do not fit' in misfit['value_schema']['error']
-        assert [r['value'].encode() if 'value' in r else base64.b64decode(r['value_base64']) for r in drain(b, 't', cursor, raw='true')[0]] == stored
+        assert [
+            r['value'].encode() if 'value' in r else base64.b64decode(r['value_base64'])
+            for r in drain(b, 't', cursor, raw='true')[0]
+        ] == stored
 
 
 def test_an_unavailable_registry_stalls(d):
-    with reserve() as nobody, Daemon(d, *WITH_KEY, '--schema-registry-url', f'http://127.0.0.1:{nobody.getsockname()[1]}') as b:
+    with (
+        reserve() as nobody,
+        Daemon(d, *WITH_KEY, '--schema-registry-url', f'http://127.0.0.1:{nobody.getsockname()[1]}') as b,
+    ):
         put(connect(b), 't', 'plain', orders.framed(1, b'abcdef'))
         answer = poll(b, 't')
         assert values(answer['records']) == ['plain'] and answer['stalled'][0]['offset'] == 1 and answer['more']
@@ -230,21 +319,36 @@ def test_damage_stalls_its_partition(d):
         first = poll(b, 't')
         put(raw.Connection(b.kafka), 't', 'elsewhere', partition=1)
         second = poll(b, 't', first['next'])
-        assert values(first['records'] + second['records']) == ['before', 'elsewhere'] and first['more'], (first, second)
+        assert values(first['records'] + second['records']) == ['before', 'elsewhere'] and first['more'], (
+            first,
+            second,
+        )
         assert places(second['stalled']) == [(0, 1)]
         assert 'add ,0:2 to the cursor' in poll(b, 't', second['next'], 503)['error']
         assert values(drain(b, 't', second['next'] + ',0:2')[0]) == ['after']
 
 
 def has(folder, text):
-    return any(path.is_file() and 'backup' not in path.parts and text in path.read_bytes() for path in pathlib.Path(folder).rglob('*'))
+    return any(
+        path.is_file() and 'backup' not in path.parts and text in path.read_bytes()
+        for path in pathlib.Path(folder).rglob('*')
+    )
 
 
 def test_records_in_an_object_store(d):
     if setups.IS_CLUSTER:
         pytest.skip('the test looks at the files of one node')
     os.mkdir(f'{d}/store')
-    with Daemon(f'{d}/data', *WITH_KEY, '--object-store-url', f'file://{d}/store', '--object-store-local-bytes', '1', '--wal-rotation-ms', '1000') as b:
+    with Daemon(
+        f'{d}/data',
+        *WITH_KEY,
+        '--object-store-url',
+        f'file://{d}/store',
+        '--object-store-local-bytes',
+        '1',
+        '--wal-rotation-ms',
+        '1000',
+    ) as b:
         c = connect(b, 't', 2)
         for i in range(20):
             put(c, 't', *(f'{i * 100 + n:0300}' for n in range(100)), partition=i % 2)

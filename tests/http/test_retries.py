@@ -1,31 +1,56 @@
 """An unchanged retry with an idempotency key stores each record once, whatever has become of schemas and options. For each set-up."""
+
 import json
 
 from curl import curl
+from stored import values
+
 from lib import Daemon, raw, until
 from lib.registry import WITH_KEY, Registry, record
-from stored import values
 
 KEY = '-H', 'X-API-Key: the-key'
 
 
 def post(b, key, lines, query=''):
-    return curl(b, f'/_topics/t/records?{query}', *KEY, '-H', 'Content-Type: application/x-ndjson', '-H', f'Idempotency-Key: {key}',
-                data='\n'.join(map(json.dumps, lines)))
+    return curl(
+        b,
+        f'/_topics/t/records?{query}',
+        *KEY,
+        '-H',
+        'Content-Type: application/x-ndjson',
+        '-H',
+        f'Idempotency-Key: {key}',
+        data='\n'.join(map(json.dumps, lines)),
+    )
 
 
 def make_topic(b, partitions, limit):
-    assert curl(b, '/admin/topics', *KEY, data={'topic': 't', 'partitions': partitions, 'config': {'max.message.bytes': str(limit)}}).status == 201
+    assert (
+        curl(
+            b,
+            '/admin/topics',
+            *KEY,
+            data={'topic': 't', 'partitions': partitions, 'config': {'max.message.bytes': str(limit)}},
+        ).status
+        == 201
+    )
 
 
 def set_limit(b, limit):
-    assert curl(b, '/admin/topics/t', *KEY, '-X', 'PATCH', data={'config': {'max.message.bytes': str(limit)}}).status == 200
+    assert (
+        curl(b, '/admin/topics/t', *KEY, '-X', 'PATCH', data={'config': {'max.message.bytes': str(limit)}}).status
+        == 200
+    )
     until(lambda: curl(b, '/admin/topics/t', *KEY).body['config']['max.message.bytes'] == str(limit))
 
 
 def repeats(again, first):
     assert (first.status, again.status) == (200, 200) and 'duplicate' not in first.body, (first, again)
-    assert again.body == {'topic': 't', 'duplicate': True, 'partitions': [{**p, 'duplicate': True} for p in first.body['partitions']]}, (first, again)
+    assert again.body == {
+        'topic': 't',
+        'duplicate': True,
+        'partitions': [{**p, 'duplicate': True} for p in first.body['partitions']],
+    }, (first, again)
 
 
 def count(b, partitions):
@@ -38,7 +63,17 @@ def test_another_size_of_batches(d):
         lines = [{'key': str(i), 'value': 'x' * (50 + i % 90)} for i in range(120)]
 
         def proxied():
-            return curl(b, '/_rest/topics/t', *KEY, '-H', 'Content-Type: application/vnd.kafka.json.v2+json', '-H', 'Idempotency-Key: p', data={'records': lines})
+            return curl(
+                b,
+                '/_rest/topics/t',
+                *KEY,
+                '-H',
+                'Content-Type: application/vnd.kafka.json.v2+json',
+                '-H',
+                'Idempotency-Key: p',
+                data={'records': lines},
+            )
+
         first, first_proxied = post(b, 1, lines, 'envelope=true'), proxied()
         assert len(first.body['partitions']) > 9 and first_proxied.status == 200
         for limit in 300, 700, 1700, 1000000, 100:

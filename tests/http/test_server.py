@@ -1,16 +1,24 @@
 """The HTTP server under crowds, at its limits, and with the bodies of real clients. Its deadlines are in unit/test_http_server.c."""
-import pytest
-import gzip, json, select, shutil, signal, subprocess, time
 
+import gzip
+import json
+import select
+import shutil
+import signal
+import subprocess
+import time
+
+import pytest
 from curl import curl
+from plain import Client, allow_descriptors, request
+
 from lib import Daemon, raw, until
 from lib.secured import USERS, basic, metric
 from lib.security import certificate
-from plain import Client, allow_descriptors, request
 
 OPTIONS = ('--admin-api-key', 'secret', '--shards', '3', '--schema-registry-port', '0')
 KEY = {'X_API_Key': 'secret'}
-NODE_CLIENT = '''
+NODE_CLIENT = """
 const http = require('http'), agent = new http.Agent({keepAlive: true});
 const post = n => new Promise((done, fail) => {
   const req = http.request(`${process.argv[1]}/subjects/s${n}/versions`, {method: 'POST', agent}, res => res.resume().on('end', () => done(res.statusCode)));
@@ -18,7 +26,7 @@ const post = n => new Promise((done, fail) => {
   req.end('"\\\\"long\\\\""}');
 });
 Promise.all(Array.from({length: 200}, (_, n) => post(n))).then(all => { console.log(JSON.stringify(all)); agent.destroy(); });
-'''
+"""
 
 
 def schema(n):
@@ -55,7 +63,13 @@ def test_node_writes_its_bodies_in_chunks(d):
     if not shutil.which('node'):
         pytest.skip('node is missing')
     with Daemon(d, *OPTIONS) as b:
-        told = subprocess.run(['node', '-e', NODE_CLIENT, f'http://{b.addresses["registry"]}'], capture_output=True, text=True, timeout=120)
+        told = subprocess.run(
+            ['node', '-e', NODE_CLIENT, f'http://{b.addresses["registry"]}'],
+            capture_output=True,
+            text=True,
+            timeout=120,
+            check=False,
+        )
         assert told.returncode == 0 and json.loads(told.stdout) == [200] * 200, told
         assert len(curl(b.addresses['registry'], '/subjects').body) == 200
 
@@ -64,12 +78,23 @@ def test_bodies_and_reasons(d):
     with Daemon(d, *OPTIONS) as b:
         at, text = b.addresses['registry'], json.dumps(schema(1)).encode()
         chunked, zipped = ('-H', 'Transfer-Encoding: chunked'), ('-H', 'Content-Encoding: gzip')
-        for options, data in (chunked, text), (zipped, gzip.compress(text)), (chunked + zipped, gzip.compress(text)), (('-H', 'Expect: 100-continue'), text):
+        for options, data in (
+            (chunked, text),
+            (zipped, gzip.compress(text)),
+            (chunked + zipped, gzip.compress(text)),
+            (('-H', 'Expect: 100-continue'), text),
+        ):
             assert curl(at, '/subjects/s/versions', *options, data=data).body['id'] == 1
         large = text + b' ' * (1 << 20)
-        for status, reason, options, data in ((413, '1 MiB', (), large), (413, '1 MiB', ('-H', 'Expect:'), large), (413, '1 MiB', chunked, large),
-                                              (413, '1 MiB', zipped, gzip.compress(large)), (400, 'gzip', zipped, text),
-                                              (415, 'gzip', ('-H', 'Content-Encoding: br'), text), (431, '24 KiB', ('-H', 'Cookie: ' + 'c' * 30000), text)):
+        for status, reason, options, data in (
+            (413, '1 MiB', (), large),
+            (413, '1 MiB', ('-H', 'Expect:'), large),
+            (413, '1 MiB', chunked, large),
+            (413, '1 MiB', zipped, gzip.compress(large)),
+            (400, 'gzip', zipped, text),
+            (415, 'gzip', ('-H', 'Content-Encoding: br'), text),
+            (431, '24 KiB', ('-H', 'Cookie: ' + 'c' * 30000), text),
+        ):
             answer = curl(at, '/subjects/s/versions', *options, data=data)
             assert answer.status == status and reason in answer.body['message'], (options, answer)
         with Client(at) as c:  # it reads only after it has sent all
@@ -101,7 +126,9 @@ def test_searches_wait_and_end_nothing(d):
             poll.register(c.socket, select.POLLIN)
         answered = {fd for fd, _ in poll.poll(0)}
         answers = [c.answer() for c in clients if c.socket.fileno() in answered]
-        assert {a.status for a in answers} <= {200, 429} and all(a.headers['retry-after'] == '1' for a in answers if a.status == 429)
+        assert {a.status for a in answers} <= {200, 429} and all(
+            a.headers['retry-after'] == '1' for a in answers if a.status == 429
+        )
         assert 0 < sum(a.status == 429 for a in answers) <= 1300 - 1024
         assert b.stop() == 0
         assert {c.answer().status for c in clients if c.socket.fileno() not in answered} <= {200, 429, 503}
@@ -114,7 +141,12 @@ def test_probes_pass_slow_readers(d):
         at = b.addresses['http']
         fill(b, 20, 500000)
         readers = [Client(at, 4096).send(request('GET /t/_search?size=20', **KEY)) for _ in range(8)]
-        until(lambda: metric(b, 'chronik_http_memory_bytes') >= 16 << 20 or metric(b, 'chronik_http_refusals_total{reason="slow_client"}'))
+        until(
+            lambda: (
+                metric(b, 'chronik_http_memory_bytes') >= 16 << 20
+                or metric(b, 'chronik_http_refusals_total{reason="slow_client"}')
+            )
+        )
         assert [curl(b, path).status for path in ('/health', '/ready', '/ready/caught-up', '/metrics')] == [200] * 4
         until(lambda: metric(b, 'chronik_http_refusals_total{reason="slow_client"}') > 0)
         close(readers)
@@ -129,7 +161,11 @@ def test_a_full_port(d):
         busy = [Client(at).send(request('POST /_count', b'{}', Expect='100-continue', **KEY)[:-2]) for _ in range(20)]
         assert all(c.answer().status == 100 for c in busy)
         refused = curl(b, '/_count', '-H', 'X-API-Key: secret')
-        assert refused.status == 503 and 'http.max.connections' in refused.body['error']['reason'] and refused.headers['retry-after'] == '1'
+        assert (
+            refused.status == 503
+            and 'http.max.connections' in refused.body['error']['reason']
+            and refused.headers['retry-after'] == '1'
+        )
         silent = [Client(at) for _ in range(100)]
         until(lambda: curl(b, '/health').status == 200)  # on an overloaded machine, curl may be silent for a second too
         assert all(c.answer().status == 503 for c in silent) and b.says('too many connections')
@@ -154,15 +190,35 @@ def test_a_login_belongs_to_its_request(d):
     options, tls = certificate(d) if shutil.which('openssl') else ([], None)
     bob, wrong = basic('bob'), basic('bob', 'wrong')
     for provider in 'auto', 'mbedtls':
-        with Daemon(f'{d}/{provider}', *OPTIONS, *USERS, *options, '--tls-provider', provider, '--audit-log', f'{d}/{provider}.audit') as b:
+        with Daemon(
+            f'{d}/{provider}',
+            *OPTIONS,
+            *USERS,
+            *options,
+            '--tls-provider',
+            provider,
+            '--audit-log',
+            f'{d}/{provider}.audit',
+        ) as b:
             clients = [Client(b.addresses['http'], tls=tls) for _ in range(40)]
-            asked = [('/_count', bob), ('/health', {}), ('/_count', {}), ('/health', wrong), ('/_count', wrong), ('/health', {}), ('/_count', bob)]
+            asked = [
+                ('/_count', bob),
+                ('/health', {}),
+                ('/_count', {}),
+                ('/health', wrong),
+                ('/_count', wrong),
+                ('/health', {}),
+                ('/_count', bob),
+            ]
             for c in clients:
                 c.send(b''.join(request(f'GET {path}', **headers) for path, headers in asked))
             for c in clients:
                 assert [c.answer().status for _ in asked] == [200, 200, 401, 200, 401, 200, 200]
             for c, headers, status in (clients[0], bob, 100), (clients[1], wrong, 401):
-                assert c.send(request('POST /_count', b'{}', Expect='100-continue', **headers)[:-2]).answer().status == status
+                assert (
+                    c.send(request('POST /_count', b'{}', Expect='100-continue', **headers)[:-2]).answer().status
+                    == status
+                )
             assert b.stop() == 0 and clients[0].answer().status == 503
             close(clients)
         with open(f'{d}/{provider}.audit') as f:
@@ -173,8 +229,11 @@ def test_clients_that_read_until_the_end(d):
     def reads_all(b, head):
         with Client(b.addresses['http']) as c:
             return c.send(head).file.read().endswith(b'{"status":"ok"}\n')
+
     with Daemon(f'{d}/a') as b:
-        assert reads_all(b, b'GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n') and reads_all(b, b'GET /health HTTP/1.0\r\n\r\n')
+        assert reads_all(b, b'GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n') and reads_all(
+            b, b'GET /health HTTP/1.0\r\n\r\n'
+        )
     with Daemon(f'{d}/b', '--http-keep-alive', 'false') as b:
         assert reads_all(b, request('GET /health'))
     with Daemon(f'{d}/c', '--connections-max-idle-ms', '500') as b:

@@ -1,4 +1,5 @@
 """The package that test scripts share; README.md describes it."""
+
 from . import raw
 from .cluster import NODES, OPTIONS, Cluster
 from .daemon import Daemon
@@ -7,5 +8,26 @@ from .relay import reserve
 from .runner import SEED, main
 from .waiting import PATIENCE_S, Failed, NotYet, check_code, until
 
-__all__ = ['BENCH', 'BUILD', 'CACHE', 'CHRONIKD', 'NODES', 'OPTIONS', 'PATIENCE_S', 'ROOT', 'RUN_KAFKA', 'SEED', 'Cluster', 'Daemon', 'Failed', 'NotYet', 'check_code',
-           'clean_env', 'main', 'raw', 'reserve', 'run', 'until']
+__all__ = [
+    'BENCH',
+    'BUILD',
+    'CACHE',
+    'CHRONIKD',
+    'NODES',
+    'OPTIONS',
+    'PATIENCE_S',
+    'ROOT',
+    'RUN_KAFKA',
+    'SEED',
+    'Cluster',
+    'Daemon',
+    'Failed',
+    'NotYet',
+    'check_code',
+    'clean_env',
+    'main',
+    'raw',
+    'reserve',
+    'run',
+    'until',
+]

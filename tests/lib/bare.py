@@ -1,13 +1,47 @@
 """Small Debian systems in directories of their own, for tests of packages."""
-import contextlib, fcntl, hashlib, os, re, shutil, signal, subprocess, sys, time
+
+import contextlib
+import fcntl
+import hashlib
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import time
 
 from . import runner
 from .programs import CACHE, ROOT
 
-ENV = {'HOME': '/root', 'PATH': '/usr/sbin:/usr/bin:/sbin:/bin', 'TERM': 'dumb', 'LC_ALL': 'C.UTF-8', 'DEBIAN_FRONTEND': 'noninteractive'}
+ENV = {
+    'HOME': '/root',
+    'PATH': '/usr/sbin:/usr/bin:/sbin:/bin',
+    'TERM': 'dumb',
+    'LC_ALL': 'C.UTF-8',
+    'DEBIAN_FRONTEND': 'noninteractive',
+}
 # What the packages depend on, and what it takes to compile a program and to talk to the broker.
-PACKAGES = ('systemd', 'procps', 'adduser', 'kcat', 'librdkafka1', 'libevent-dev', 'liblz4-dev', 'libmbedtls-dev', 'libsnappy-dev', 'libzstd-dev', 'zlib1g-dev',
-            'ca-certificates', 'libcurl4', 'libxml2', 'gcc', 'g++', 'libc6-dev', 'pkg-config')
+PACKAGES = (
+    'systemd',
+    'procps',
+    'adduser',
+    'kcat',
+    'librdkafka1',
+    'libevent-dev',
+    'liblz4-dev',
+    'libmbedtls-dev',
+    'libsnappy-dev',
+    'libzstd-dev',
+    'zlib1g-dev',
+    'ca-certificates',
+    'libcurl4',
+    'libxml2',
+    'gcc',
+    'g++',
+    'libc6-dev',
+    'pkg-config',
+)
 passed, failures, skips = 0, [], []
 
 
@@ -33,7 +67,7 @@ def end():
 def readme_program(path, data='/tmp/chronik-readme'):
     """Writes the README's C program there; it keeps its records in `data`."""
     with open(f'{ROOT}/README.md') as readme, open(path, 'w') as program:
-        program.write(re.search(r'```c\n(.*?)```', readme.read(), re.S)[1].replace('/tmp/chronik-readme', data))
+        program.write(re.search(r'```c\n(.*?)```', readme.read(), re.DOTALL)[1].replace('/tmp/chronik-readme', data))
 
 
 def need(**packages):
@@ -43,9 +77,9 @@ def need(**packages):
     wanted = {program.replace('_', '-'): package for program, package in packages.items()}
     missing = [package for program, package in wanted.items() if not shutil.which(program)]
     install = ('apt-get', 'install', '-y', '-q', '--no-install-recommends', *missing)
-    if missing and shutil.which('apt-get') and subprocess.run(install, capture_output=True).returncode:
-        subprocess.run(('apt-get', 'update', '-q'), capture_output=True)
-        subprocess.run(install, capture_output=True)
+    if missing and shutil.which('apt-get') and subprocess.run(install, capture_output=True, check=False).returncode:
+        subprocess.run(('apt-get', 'update', '-q'), capture_output=True, check=False)
+        subprocess.run(install, capture_output=True, check=False)
     for program in wanted:
         if not shutil.which(program):
             runner.skip(f'{program} is missing, and could not be installed')
@@ -53,7 +87,9 @@ def need(**packages):
 
 def run(*argv, **more):
     """Its output and errors; a failure ends the test."""
-    r = subprocess.run(argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **more)
+    r = subprocess.run(
+        argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, **more
+    )
     if r.returncode:
         raise RuntimeError(f'`{" ".join(argv)}`: exit code {r.returncode}\n{r.stdout[-6000:]}')
     return r.stdout
@@ -61,7 +97,7 @@ def run(*argv, **more):
 
 def wait(condition, seconds=60):
     """What condition() says, as soon as that is true."""
-    deadline = time.monotonic() + seconds * float(os.environ.get('CNK_TEST_SLOWNESS', 1))
+    deadline = time.monotonic() + seconds * float(os.environ.get('CNK_TEST_SLOWNESS', '1'))
     while not (found := condition()):
         if time.monotonic() > deadline:
             raise RuntimeError(f'still not so after {seconds} s: {condition.__doc__ or condition}')
@@ -93,17 +129,30 @@ def installed(name, command):
 
 def pypi(*packages):
     """A folder for PYTHONPATH."""
-    return installed('-'.join((*packages, sys.implementation.cache_tag)), lambda to: ('pip3', 'install', '--target', to, *packages))
+    return installed(
+        '-'.join((*packages, sys.implementation.cache_tag)), lambda to: ('pip3', 'install', '--target', to, *packages)
+    )
 
 
 def conda(program):
-    return installed(program, lambda to: ('micromamba', 'create', '-y', '-p', to, '--override-channels', '-c', 'conda-forge', program)) + f'/bin/{program}'
+    return (
+        installed(
+            program,
+            lambda to: ('micromamba', 'create', '-y', '-p', to, '--override-channels', '-c', 'conda-forge', program),
+        )
+        + f'/bin/{program}'
+    )
 
 
 def jars(pom):
     """The class path of a pom's dependencies."""
     name = 'jars-' + hashlib.sha256(run('cat', pom).encode()).hexdigest()[:12]
-    return installed(name, lambda to: ('mvn', '-B', '-q', '-f', pom, 'dependency:copy-dependencies', f'-DoutputDirectory={to}')) + '/*'
+    return (
+        installed(
+            name, lambda to: ('mvn', '-B', '-q', '-f', pom, 'dependency:copy-dependencies', f'-DoutputDirectory={to}')
+        )
+        + '/*'
+    )
 
 
 def system(*packages):
@@ -111,7 +160,10 @@ def system(*packages):
     Where it cannot be made, the test is skipped."""
     with open('/etc/os-release') as f:
         release = re.search(r'(?m)^VERSION_CODENAME="?(\w+)', f.read())[1]
-    mirror = os.environ.get('CHRONIK_MIRROR') or run('apt-get', 'indextargets', '--format', '$(REPO_URI)', f'Release: {release}').split('\n')[0]
+    mirror = (
+        os.environ.get('CHRONIK_MIRROR')
+        or run('apt-get', 'indextargets', '--format', '$(REPO_URI)', f'Release: {release}').split('\n')[0]
+    )
     name = hashlib.sha256(' '.join(packages).encode()).hexdigest()[:12]
     path = f'{CACHE}/systems/{release}-{name}.tar'
     os.makedirs(os.path.dirname(path), exist_ok=True)
@@ -119,7 +171,14 @@ def system(*packages):
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.exists(path):
             try:
-                run('mmdebstrap', '--variant=essential', f'--include={",".join(packages)}', release, f'{path}.new.tar', *filter(None, [mirror]))
+                run(
+                    'mmdebstrap',
+                    '--variant=essential',
+                    f'--include={",".join(packages)}',
+                    release,
+                    f'{path}.new.tar',
+                    *filter(None, [mirror]),
+                )
             except RuntimeError as e:
                 print(e)
                 runner.skip('mmdebstrap could not make a system; it needs a mirror of Debian')
@@ -160,12 +219,29 @@ class Machine(System):
     def __init__(self, root):
         super().__init__(root)
         self.said = open(f'{root}.log', 'w+')
-        self.lock = open(f'{CACHE}/systems/booted', 'w')  # systemd-nspawn gives all that start here the same control group
+        self.lock = open(
+            f'{CACHE}/systems/booted', 'w'
+        )  # systemd-nspawn gives all that start here the same control group
         fcntl.flock(self.lock, fcntl.LOCK_EX)
         self.nspawn = subprocess.Popen(
-            ('systemd-nspawn', '--quiet', '--register=no', '--keep-unit', '--private-network', '--link-journal=no', '--console=pipe',
-             '--resolv-conf=off', '--timezone=off', '-D', root, '--boot'),
-            stdin=subprocess.DEVNULL, stdout=self.said, stderr=self.said)
+            (
+                'systemd-nspawn',
+                '--quiet',
+                '--register=no',
+                '--keep-unit',
+                '--private-network',
+                '--link-journal=no',
+                '--console=pipe',
+                '--resolv-conf=off',
+                '--timezone=off',
+                '-D',
+                root,
+                '--boot',
+            ),
+            stdin=subprocess.DEVNULL,
+            stdout=self.said,
+            stderr=self.said,
+        )
         try:
             self.pid = wait(self.init)
             wait(self.booted)
@@ -183,7 +259,9 @@ class Machine(System):
         if self.nspawn.poll() is not None:
             raise RuntimeError('systemd-nspawn has ended')
         for pid in (child(self.nspawn) or '').split():
-            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # a first child prepares the system, and ends
+            with contextlib.suppress(
+                FileNotFoundError, ProcessLookupError
+            ):  # a first child prepares the system, and ends
                 if os.path.basename(os.readlink(f'/proc/{pid}/exe')) == 'systemd':
                     return pid
         return None

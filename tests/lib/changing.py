@@ -1,10 +1,11 @@
 """A cluster whose nodes come and go at any address. Each node keeps the list of peers that it was first started with."""
+
 import contextlib
 import shutil
 
+from . import NODES, OPTIONS, Cluster, reserve, until
 from .kept import PARTITIONS, append, check
 from .leaders import create
-from . import NODES, OPTIONS, Cluster, reserve, until
 from .members import KEY, change, status, whole
 
 
@@ -30,10 +31,18 @@ class Changing(Cluster):
 
     def settled(self):
         """All members know each other, and take a record."""
+
         def agrees(n):
-            return self.ready(n) and whole(self, n, self.members) and all(other['up'] for other in status(self, n)['nodes'])
+            return (
+                self.ready(n)
+                and whole(self, n, self.members)
+                and all(other['up'] for other in status(self, n)['nodes'])
+            )
+
         for n in self.members:
-            until(lambda n=n: agrees(n), lambda n=n: f'node {n} does not see just {self.members}: {self.log(n)[-2000:]}')
+            until(
+                lambda n=n: agrees(n), lambda n=n: f'node {n} does not see just {self.members}: {self.log(n)[-2000:]}'
+            )
         if self.records:
             append(self, self.records, 1)
             self.records += 1

@@ -1,4 +1,5 @@
 """confluent-kafka, for a test and the processes that it starts."""
+
 import os
 import pathlib
 import sys
@@ -8,8 +9,14 @@ from .programs import ROOT
 
 
 def common(address):
-    return {'bootstrap.servers': address, 'broker.address.family': 'v4', 'log_level': 0, 'reconnect.backoff.max.ms': 500,
-            'socket.timeout.ms': 10000, 'topic.metadata.refresh.interval.ms': 5000}
+    return {
+        'bootstrap.servers': address,
+        'broker.address.family': 'v4',
+        'log_level': 0,
+        'reconnect.backoff.max.ms': 500,
+        'socket.timeout.ms': 10000,
+        'topic.metadata.refresh.interval.ms': 5000,
+    }
 
 
 def need():

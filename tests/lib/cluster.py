@@ -1,4 +1,5 @@
 """Some chronikd as a cluster, three mostly, on ports that the kernel picks and that stay theirs while they are down."""
+
 import contextlib
 import os
 import pathlib
@@ -15,13 +16,28 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 NODES = (1, 2, 3)
 SHARDS = os.environ.get('CNK_TEST_SHARDS', '').replace(',', ' ').split()
 # kill -9 takes what was not synced; files of the write-ahead log are many, and a node that was away gets its entries from them.
-OPTIONS = ['--debug-lossy-disk', '--wal-rotation-size', '2MB', '--wal-cache-bytes', '1MiB', '--wal-unsynced-bytes', '4MiB',
-           '--group-initial-rebalance-delay-ms', '100', '--group-min-session-timeout-ms', '1000']
+OPTIONS = [
+    '--debug-lossy-disk',
+    '--wal-rotation-size',
+    '2MB',
+    '--wal-cache-bytes',
+    '1MiB',
+    '--wal-unsynced-bytes',
+    '4MiB',
+    '--group-initial-rebalance-delay-ms',
+    '100',
+    '--group-min-session-timeout-ms',
+    '1000',
+]
 
 
 def shard_options(node, given, counts=SHARDS):
     """The nodes take the counts in turn, unless the test has given one."""
-    return ['--shards', str(counts[(node - 1) % len(counts)])] if counts and not any(str(o).startswith('--shards') for o in given) else []
+    return (
+        ['--shards', str(counts[(node - 1) % len(counts)])]
+        if counts and not any(str(o).startswith('--shards') for o in given)
+        else []
+    )
 
 
 class Cluster:
@@ -36,13 +52,20 @@ class Cluster:
         self.processes, self.binds = {}, {}  # binds: node → another loopback address than 127.0.0.1
         self.preload = {'LD_PRELOAD': f'{folder}/disk_faults.so'} if disk_faults else {}
         if disk_faults:
-            subprocess.run(['cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', self.preload['LD_PRELOAD'], f'{HERE}/disk_faults.c'], check=True)
+            subprocess.run(
+                ['cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', self.preload['LD_PRELOAD'], f'{HERE}/disk_faults.c'],
+                check=True,
+            )
 
     def peers(self, node):
         def ports(n):
             kafka, *its = self.ports[n]
             return [kafka, *(self.relay.ports(node, n) if self.relay and n != node else its)]
-        return ','.join(':'.join(map(str, [self.binds.get(n, self.host), *ports(n)])) for n in (self.founders if node in self.founders else self.ports))
+
+        return ','.join(
+            ':'.join(map(str, [self.binds.get(n, self.host), *ports(n)]))
+            for n in (self.founders if node in self.founders else self.ports)
+        )
 
     def address_of(self, node):
         return f'127.0.0.1:{self.ports[node][0]}'
@@ -64,19 +87,45 @@ class Cluster:
 
     def command(self, node, alone, without, http_port):
         """The node's command line and environment."""
-        place = [f'--{name}-port={port}' for name, port in zip(('kafka', 'wal', 'raft'), self.ports[node])] if alone else ['--cluster-peers', self.peers(node)]
-        return ([CHRONIKD, '--data-dir', self.path(node, 'data'), '--node-id', str(node), '--bind-addr', self.binds.get(node, '127.0.0.1'), *place,
-                 '--http-port', str(http_port), *(o for o in self.options if o not in without), *shard_options(node, self.options, self.shards)],
-                {**(self.env or clean_env()), **self.preload, 'DISK_FAULTS': self.path(node, 'disk')})
+        place = (
+            [f'--{name}-port={port}' for name, port in zip(('kafka', 'wal', 'raft'), self.ports[node])]
+            if alone
+            else ['--cluster-peers', self.peers(node)]
+        )
+        return (
+            [
+                CHRONIKD,
+                '--data-dir',
+                self.path(node, 'data'),
+                '--node-id',
+                str(node),
+                '--bind-addr',
+                self.binds.get(node, '127.0.0.1'),
+                *place,
+                '--http-port',
+                str(http_port),
+                *(o for o in self.options if o not in without),
+                *shard_options(node, self.options, self.shards),
+            ],
+            {**(self.env or clean_env()), **self.preload, 'DISK_FAULTS': self.path(node, 'disk')},
+        )
 
     def kafka_command(self, node):
         """The same for a node of Apache Kafka. A subclass returns it from command()."""
         kafka, controller, _ = self.ports[node]
-        config = [f'node.id={node}', 'controller.quorum.voters=' + ','.join(f'{n}@127.0.0.1:{self.ports[n][1]}' for n in self.founders),
-                  f'listeners=PLAINTEXT://127.0.0.1:{kafka},CONTROLLER://127.0.0.1:{controller}', 'min.insync.replicas=2',
-                  'offsets.topic.replication.factor=3', 'transaction.state.log.replication.factor=3', 'transaction.state.log.min.isr=2']
-        return ([RUN_KAFKA, '--data-dir', self.path(node, 'data'), '--kafka-port', str(kafka)],
-                clean_env(KAFKA_CLUSTER_ID='chronikBenchClusterAAA', KAFKA_CONFIG='\n'.join(config)))
+        config = [
+            f'node.id={node}',
+            'controller.quorum.voters=' + ','.join(f'{n}@127.0.0.1:{self.ports[n][1]}' for n in self.founders),
+            f'listeners=PLAINTEXT://127.0.0.1:{kafka},CONTROLLER://127.0.0.1:{controller}',
+            'min.insync.replicas=2',
+            'offsets.topic.replication.factor=3',
+            'transaction.state.log.replication.factor=3',
+            'transaction.state.log.min.isr=2',
+        ]
+        return (
+            [RUN_KAFKA, '--data-dir', self.path(node, 'data'), '--kafka-port', str(kafka)],
+            clean_env(KAFKA_CLUSTER_ID='chronikBenchClusterAAA', KAFKA_CONFIG='\n'.join(config)),
+        )
 
     def start(self, node, alone=False, without=(), http_port=0):
         argv, env = self.command(node, alone, without, http_port)
@@ -149,7 +198,13 @@ class Cluster:
         for n, process in self.processes.items():
             if shutil.which('gdb') and process.poll() is None:
                 with open(self.path(n, 'stacks.log'), 'wb') as f:
-                    subprocess.run(['gdb', '-p', str(process.pid), '-batch', '-ex', 'thread apply all backtrace 20'], stdin=subprocess.DEVNULL, stdout=f, stderr=f)
+                    subprocess.run(
+                        ['gdb', '-p', str(process.pid), '-batch', '-ex', 'thread apply all backtrace 20'],
+                        stdin=subprocess.DEVNULL,
+                        stdout=f,
+                        stderr=f,
+                        check=False,
+                    )
 
     def close(self):
         for process in self.processes.values():

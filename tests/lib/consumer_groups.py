@@ -1,4 +1,5 @@
 """A member of a consumer group (KIP-848), by hand."""
+
 import contextlib
 
 from . import messages, security
@@ -8,11 +9,13 @@ from .waiting import until
 
 def ask(address, group, api, version, user=None, **request):
     """The answer of the group's coordinator, once it serves."""
+
     def answered():
         with contextlib.closing(security.connect(str(address), user)) as c:
             answer = messages.call(c.aside(Routed(address).coordinator(c, GROUP, group)), api, version, **request)
         answer = answer['Groups'][0] if 'Groups' in answer else answer
         return answer.get('ErrorCode') not in NOT_YET and answer
+
     return until(answered, f'no coordinator answers {api}', transient=OSError)
 
 
@@ -25,8 +28,15 @@ class Member:
 
     def __init__(self, address, group, name, *topics, **fields):
         self.address, self.group = address, group
-        self.fields = {'GroupId': group, 'MemberId': name, 'MemberEpoch': 0, 'RebalanceTimeoutMs': 300000, 'SubscribedTopicNames': topics,
-                       'TopicPartitions': [], **fields}
+        self.fields = {
+            'GroupId': group,
+            'MemberId': name,
+            'MemberEpoch': 0,
+            'RebalanceTimeoutMs': 300000,
+            'SubscribedTopicNames': topics,
+            'TopicPartitions': [],
+            **fields,
+        }
 
     def heartbeat(self, **fields):
         answer = ask(self.address, self.group, 'ConsumerGroupHeartbeat', 1, **{**self.fields, **fields})

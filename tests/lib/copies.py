@@ -1,4 +1,5 @@
 """Partitions with one replica that move from node to node, and the throttle for such copies."""
+
 import contextlib
 import os
 import struct
@@ -21,12 +22,21 @@ def replicas(c):
 
 def reassign(c, node, topic=TOPIC, partitions=1):
     wanted = [{'Name': topic, 'Partitions': [{'PartitionIndex': p, 'Replicas': [node]} for p in range(partitions)]}]
-    until(lambda: messages.call(c, 'AlterPartitionReassignments', 0, Topics=wanted)['ErrorCode'] == 0, 'the move is refused')
+    until(
+        lambda: messages.call(c, 'AlterPartitionReassignments', 0, Topics=wanted)['ErrorCode'] == 0,
+        'the move is refused',
+    )
 
 
 def throttle(c, rate):
     """For all nodes, in bytes a second."""
-    body = struct.pack('>ibhi', 1, BROKER, 0, 1) + raw.string('leader.replication.throttled.rate') + b'\0' + raw.string(str(rate)) + b'\0'
+    body = (
+        struct.pack('>ibhi', 1, BROKER, 0, 1)
+        + raw.string('leader.replication.throttled.rate')
+        + b'\0'
+        + raw.string(str(rate))
+        + b'\0'
+    )
     until(lambda: c.request(INCREMENTAL_ALTER_CONFIGS, 0, body)[8:10] == b'\0\0', 'the throttle is refused')
 
 
@@ -55,6 +65,7 @@ def move(cluster, node):
                 seen.update(new)
                 changes.append(time.monotonic())
             return replicas(c) == (node, [node]) and c.end_offset(TOPIC)[0] == 0
+
         until(is_there, 'the partition does not move', 600)
     return changes[-1] - changes[0] if changes else 0
 
@@ -64,5 +75,7 @@ def read_back(cluster, node, value, count):
     with connection(cluster, node) as c:
         while offset < count:
             error, end, records = c.fetch(TOPIC, offset)
-            assert (error, end) == (0, count) and (not records or value in records), f'LOST at {offset}: error {error}, end {end}'
+            assert (error, end) == (0, count) and (not records or value in records), (
+                f'LOST at {offset}: error {error}, end {end}'
+            )
             offset += records.count(value)

@@ -1,4 +1,5 @@
 """Runs chronik-ctl, as scripts do and as people do at a terminal; and the tasks of its manual, one after the other."""
+
 import fcntl
 import json
 import os
@@ -15,7 +16,10 @@ from .manual import examples
 PATIENCE_S = 30 * float(os.environ.get('CNK_TEST_SLOWNESS', '1'))
 CTL = os.path.join(BUILD, 'bin/chronik-ctl')
 # So that each task can be done: whoever comes without a login may give rights.
-OPTIONS = {'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users': 'User:ANONYMOUS'}
+OPTIONS = {
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:ANONYMOUS',
+}
 
 
 def environment(address, **more):
@@ -25,8 +29,15 @@ def environment(address, **more):
 
 def ctl(address, *argv, code=0, given=None, words=(), patience_s=60, **env):
     """Its output, without a terminal. Binary where the input is."""
-    r = subprocess.run([CTL, *argv], input=given, stdin=subprocess.DEVNULL if given is None else None, capture_output=True, timeout=patience_s,
-                       env=environment(address, **env))
+    r = subprocess.run(
+        [CTL, *argv],
+        input=given,
+        stdin=subprocess.DEVNULL if given is None else None,
+        capture_output=True,
+        timeout=patience_s,
+        env=environment(address, **env),
+        check=False,
+    )
     said = r.stdout if isinstance(given, bytes) else r.stdout.decode()
     text = r.stdout.decode('utf-8', 'replace') + r.stderr.decode()
     assert r.returncode == code, f'{argv}: exit code {r.returncode}, not {code}: {text[-2000:]}'
@@ -43,8 +54,14 @@ def typed(address, command, answer='', columns=120):
     """What a person sees who types the command, and then the answer; and the exit code."""
     ours, theirs = pty.openpty()
     fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack('HHHH', 40, columns, 0, 0))
-    process = subprocess.Popen(['bash', '-c', f'set -o pipefail; {command}'], stdin=theirs, stdout=theirs, stderr=theirs, env=environment(address),
-                               start_new_session=True)
+    process = subprocess.Popen(
+        ['bash', '-c', f'set -o pipefail; {command}'],
+        stdin=theirs,
+        stdout=theirs,
+        stderr=theirs,
+        env=environment(address),
+        start_new_session=True,
+    )
     os.close(theirs)
     seen = b''
     for line in answer.splitlines(True):  # each after its question: what is typed before it may be dropped
@@ -53,7 +70,8 @@ def typed(address, command, answer='', columns=120):
         os.write(ours, line.encode())
         seen += b'\n'
     try:
-        while piece := os.read(ours, 65536): seen += piece
+        while piece := os.read(ours, 65536):
+            seen += piece
     except OSError:  # all of them have closed it
         pass
     os.close(ours)
@@ -62,11 +80,17 @@ def typed(address, command, answer='', columns=120):
 
 def manual(section):
     """The commands in a section of the manual."""
-    return [line for block in examples('chronik-ctl.1', section) for line in block.splitlines() if re.match(r'(echo .* \| )?chronik-ctl ', line)]
+    return [
+        line
+        for block in examples('chronik-ctl.1', section)
+        for line in block.splitlines()
+        if re.match(r'(echo .* \| )?chronik-ctl ', line)
+    ]
 
 
 def do_tasks(address):
     """Each of the manual's tasks, on a fresh broker, and what follows from it."""
+
     def topics():
         return {t['topic']: t['partitions'] for t in listed(address, 'topic', 'list')}
 
@@ -75,16 +99,32 @@ def do_tasks(address):
 
     effects = {
         'topic create events': ('', lambda seen: topics() == {'events': 6}),
-        'produce events --key-separator': ('', lambda seen: [(r['key'], r['value']) for r in map(json.loads, ctl(
-            address, 'consume', 'events', '--json').splitlines())] == [('order-7', 'paid')]),
+        'produce events --key-separator': (
+            '',
+            lambda seen: (
+                [
+                    (r['key'], r['value'])
+                    for r in map(json.loads, ctl(address, 'consume', 'events', '--json').splitlines())
+                ]
+                == [('order-7', 'paid')]
+            ),
+        ),
         'consume events --from': ('', lambda seen: re.fullmatch(r'20\S+Z events/\d/0 order-7  paid\n', seen)),
         'consume events --group': ('', lambda seen: seen == 'paid\n' and lag() == {'readers': 0}),
-        'group list': ('', lambda seen: re.search(r'^readers +\w+ +\d +0$', seen, re.M)),
+        'group list': ('', lambda seen: re.search(r'^readers +\w+ +\d +0$', seen, re.MULTILINE)),
         'group reset': ('y\n', lambda seen: 'PARTITION  FROM  TO  END' in seen and lag() == {'readers': 1}),
         'config set': ('', lambda seen: ctl(address, 'config', 'get', 'events', 'retention.ms') == '604800000\n'),
-        'produce copy --json': ('', lambda seen: re.search(' order-7  paid$', ctl(address, 'consume', 'copy', '--long'), re.M)),
-        'acl add': ('', lambda seen: {(a['operation'], a['resource'], a['name']) for a in listed(address, 'acl', 'list', 'bob')} == {
-            ('read', 'topic', 'events'), ('describe', 'topic', 'events'), ('read', 'group', 'readers')}),
+        'produce copy --json': (
+            '',
+            lambda seen: re.search(' order-7  paid$', ctl(address, 'consume', 'copy', '--long'), re.MULTILINE),
+        ),
+        'acl add': (
+            '',
+            lambda seen: (
+                {(a['operation'], a['resource'], a['name']) for a in listed(address, 'acl', 'list', 'bob')}
+                == {('read', 'topic', 'events'), ('describe', 'topic', 'events'), ('read', 'group', 'readers')}
+            ),
+        ),
         'topic delete': ('y\n', lambda seen: topics() == {'events': 6}),
     }
     tasks = manual('Tasks')
@@ -93,6 +133,7 @@ def do_tasks(address):
         assert what in task, f'{task}: the test has {what!r} here'
         seen, code = typed(address, task, answer)
         end = time.monotonic() + PATIENCE_S
-        while code == 0 and not holds(seen) and time.monotonic() < end: time.sleep(0.1)  # Kafka's nodes learn of changes a little later
+        while code == 0 and not holds(seen) and time.monotonic() < end:
+            time.sleep(0.1)  # Kafka's nodes learn of changes a little later
         assert code == 0 and holds(seen), f'{task}: exit code {code}: {seen}'
     return len(tasks)

@@ -1,4 +1,5 @@
 """Deletes and restores topics over HTTP. `where` is a Daemon or 'host:port', as in web.py."""
+
 from . import until, web
 
 KEY = {'X-API-Key': 'let-me-in'}

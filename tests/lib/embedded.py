@@ -1,5 +1,9 @@
 """A node in the test's process, in the place of a Daemon. It has no HTTP port, so requests go through chronik_request."""
-import base64, json, os, sys
+
+import base64
+import json
+import os
+import sys
 
 from . import BUILD, ROOT
 
@@ -19,7 +23,11 @@ class Embedded(chronik.Node):
 
     def ask(self, method, path, headers, body):
         """The status and the body. A login names the principal, and the key stands for the host."""
-        user = None if 'X-API-Key' in headers else 'User:' + base64.b64decode(headers['Authorization'][6:]).decode().split(':')[0]
+        user = (
+            None
+            if 'X-API-Key' in headers
+            else 'User:' + base64.b64decode(headers['Authorization'][6:]).decode().split(':')[0]
+        )
         status, data = Admin(self).request(method, path, body, user)
         return status, json.loads(data) if data.startswith((b'{', b'[')) else data
 

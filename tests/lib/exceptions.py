@@ -1,4 +1,5 @@
 """Reads exceptions.txt: the tests that cannot run in a set-up."""
+
 import collections
 import os
 import re

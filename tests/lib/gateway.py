@@ -2,6 +2,7 @@
 
 Each connection to the gateway becomes one TLS connection to the broker. On Kafka's port the gateway logs in first. On the HTTP port it
 adds the login to each request that has no credentials of its own. All other bytes pass unchanged."""
+
 import asyncio
 import base64
 import contextlib
@@ -33,7 +34,10 @@ class Gateway:
 
     def __init__(self, kafka_port, tls, user, password):
         self.tls, self.user, self.password = tls, user, password
-        self.listeners = {'kafka': socket.create_server(('127.0.0.1', kafka_port), backlog=4096), 'http': socket.create_server(('127.0.0.1', 0))}
+        self.listeners = {
+            'kafka': socket.create_server(('127.0.0.1', kafka_port), backlog=4096),
+            'http': socket.create_server(('127.0.0.1', 0)),
+        }
         self.kafka = self.address('kafka')
         self.loop, self.servers = asyncio.new_event_loop(), []
         self.tasks = set()  # The loop holds only weak references to them.
@@ -50,8 +54,10 @@ class Gateway:
         """targets: the broker's addresses by name. Returns the gateway's."""
         names = self.listeners.keys() & targets.keys()
         for name in names:
+
             def accepted(reader, writer, name=name):
                 return self.serve(name, targets[name], reader, writer)
+
             self.servers.append(self.run(asyncio.start_server(accepted, sock=self.listeners[name], backlog=4096)))
         return {name: self.address(name) for name in names}
 
@@ -59,14 +65,18 @@ class Gateway:
         writers, copies = [writer], []
         self.tasks.add(asyncio.current_task())
         asyncio.current_task().add_done_callback(self.tasks.discard)
-        with contextlib.suppress(OSError, EOFError, asyncio.CancelledError):  # cancelled at the end; asyncio would print it
+        with contextlib.suppress(
+            OSError, EOFError, asyncio.CancelledError
+        ):  # cancelled at the end; asyncio would print it
             host, port = target.rsplit(':', 1)
             up_reader, up_writer = await asyncio.open_connection(host, int(port), ssl=self.tls)
             writers.append(up_writer)
             if name == 'kafka':
                 await self.log_in(up_reader, up_writer)
-            copies = [asyncio.create_task((copy if name == 'kafka' else self.copy_requests)(reader, up_writer)),
-                      asyncio.create_task(copy(up_reader, writer))]
+            copies = [
+                asyncio.create_task((copy if name == 'kafka' else self.copy_requests)(reader, up_writer)),
+                asyncio.create_task(copy(up_reader, writer)),
+            ]
             await asyncio.wait(copies, return_when=asyncio.FIRST_COMPLETED)
         for task in copies:
             task.cancel()
@@ -102,6 +112,7 @@ class Gateway:
             for task in rest:
                 task.cancel()
             await asyncio.gather(*rest, return_exceptions=True)
+
         self.run(end())
         self.loop.call_soon_threadsafe(self.loop.stop)
         self.thread.join()

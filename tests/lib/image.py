@@ -1,9 +1,14 @@
 """The image's root folder, made by the Dockerfile's steps in folders, without an engine."""
-import atexit, os, re, shutil, tempfile
 
-from .runner import skip
+import atexit
+import os
+import re
+import shutil
+import tempfile
+
 from .bare import need, run
 from .programs import BUILD, ROOT
+from .runner import skip
 
 
 def stages():
@@ -39,7 +44,12 @@ def copy_objects(to):
     """Fills a build directory, so that make finds little to compile."""
     os.makedirs(f'{to}/release')
     run('cp', '-a', f'{ROOT}/build/config.mk', f'{ROOT}/build/headers', to)
-    run('cp', '-a', *(f'{BUILD}/{name}' for name in ('bin', 'flags', 'gen', 'host', 'libchronik.a', 'obj')), f'{to}/release')
+    run(
+        'cp',
+        '-a',
+        *(f'{BUILD}/{name}' for name in ('bin', 'flags', 'gen', 'host', 'libchronik.a', 'obj')),
+        f'{to}/release',
+    )
 
 
 def first_stage(folder, store, make):
@@ -49,7 +59,8 @@ def first_stage(folder, store, make):
     for word, rest in stages()['build']:
         if word == 'COPY':
             *names, to = rest.split()
-            for name in names: copy(f'{ROOT}/{name}', f'{src}/{to}')
+            for name in names:
+                copy(f'{ROOT}/{name}', f'{src}/{to}')
         elif word == 'RUN' and 'apt-get' not in rest and (make or 'package/compile' not in rest):
             command = re.sub(r'(?<![\w/])/(image|empty)\b', rf'{folder}/\1', rest)
             run('sh', '-ec', command, cwd=src, env={**os.environ, 'STORE': 'yes' if store else 'no'})
@@ -67,6 +78,7 @@ def root(store=True, target='chronik', make=False):
     for word, rest in stages()[target]:
         if word == 'COPY':
             source, to = rest.split()[-2:]
-            for owner in re.findall(r'--chown=(\S+)', rest): run('chown', '-hR', owner, folder + source)
+            for owner in re.findall(r'--chown=(\S+)', rest):
+                run('chown', '-hR', owner, folder + source)
             copy(folder + source, f'{folder}/root{to}')
     return f'{folder}/root'

@@ -1,4 +1,5 @@
 """Numbered records in the topic `kept`: written to each partition's leader, and read back."""
+
 from . import Failed, check_code, raw
 from .leaders import at_leader, read_all
 

@@ -1,4 +1,5 @@
 """A cluster of examples/kv.c, and the history of its requests."""
+
 import contextlib
 import dataclasses
 import json
@@ -84,11 +85,23 @@ class KvCluster(Cluster):
             if r.outcome not in {'OK'} | OPEN | REFUSED:
                 raise Failed(f'{r.words} has ended with {r.outcome}')
             if r.outcome == 'OK' or (verb == 'put' and r.outcome in OPEN and value in seen):
-                yield {'verb': verb, 'key': key, 'value': value, 'began': r.began, 'ended': r.ended if r.outcome == 'OK' else NEVER}
+                yield {
+                    'verb': verb,
+                    'key': key,
+                    'value': value,
+                    'began': r.began,
+                    'ended': r.ended if r.outcome == 'OK' else NEVER,
+                }
 
 
 def porcupine(history):
     """'Ok', 'Illegal' or 'Unknown'."""
     go = shutil.which('go') or '/usr/local/go/bin/go'
-    return subprocess.run([go, 'run', '.'], cwd=f'{ROOT}/tests/library/porcupine', input=json.dumps(history), stdout=subprocess.PIPE, text=True,
-                          check=True).stdout.strip()
+    return subprocess.run(
+        [go, 'run', '.'],
+        cwd=f'{ROOT}/tests/library/porcupine',
+        input=json.dumps(history),
+        stdout=subprocess.PIPE,
+        text=True,
+        check=True,
+    ).stdout.strip()

@@ -1,4 +1,5 @@
 """Makes topics; who leads a partition, and a question to that node."""
+
 import contextlib
 import struct
 
@@ -20,19 +21,27 @@ def partitions(cluster, node, topic):
 
 def create(cluster, topic, count, replication, configs=()):
     """The metadata's leader may change meanwhile. Then the answer is an error, whether the topic was made or not."""
+
     def attempt():
         with contextlib.closing(raw.Connection(f'127.0.0.1:{cluster.ports[1][0]}')) as c:
             error = c.create_topic(topic, count, replication, configs)
         if error != TOPIC_EXISTS:
             check_code(error, 'CreateTopics')
         return True
+
     until(attempt, f'topic {topic} is not made')
 
 
 def create_on(cluster, topic, nodes, timeout_ms):
     """One partition on these nodes, asked once. Returns the error."""
     assignment = struct.pack(f'>iii{len(nodes)}i', 1, 0, len(nodes), *nodes)
-    body = struct.pack('>i', 1) + raw.string(topic) + struct.pack('>ih', -1, -1) + assignment + struct.pack('>ii', 0, timeout_ms)
+    body = (
+        struct.pack('>i', 1)
+        + raw.string(topic)
+        + struct.pack('>ih', -1, -1)
+        + assignment
+        + struct.pack('>ii', 0, timeout_ms)
+    )
     with contextlib.closing(raw.Connection(f'127.0.0.1:{cluster.ports[1][0]}')) as c:
         return struct.unpack('>h', c.request(raw.CREATE_TOPICS, 0, body)[-2:])[0]
 
@@ -62,4 +71,5 @@ def at_leader(cluster, topic, partition, what):
                 finally:
                     c.close()
         return None
+
     return until(attempt, f'partition {partition} of {topic} is not served')[0]

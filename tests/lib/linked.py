@@ -1,5 +1,6 @@
 """Which programs in C a changed file can affect. The programs link libchronik.a and libsim.a statically. So the symbols of the objects
 tell which objects each program has, and the compiler's *.d files tell their sources and headers."""
+
 import collections
 import functools
 import glob
@@ -29,7 +30,9 @@ def files_of_programs(built, programs):
     if not archived or not all(os.path.exists(f'{folder}/{name[:-1]}{ending}') for name in objects for ending in 'od'):
         return None
     homes, needs, in_archive = collections.defaultdict(set), collections.defaultdict(set), set(archived)
-    for line in subprocess.run(['nm', '-A', '-P', '-g', *objects], cwd=folder, capture_output=True, text=True, check=True).stdout.splitlines():
+    for line in subprocess.run(
+        ['nm', '-A', '-P', '-g', *objects], cwd=folder, capture_output=True, text=True, check=True
+    ).stdout.splitlines():
         name, symbol, kind = line.split()[:3]
         if kind in 'Uwv':
             needs[name[:-1]].add(symbol)
@@ -62,9 +65,17 @@ def affected(made_from, path):
     if direct := {name for name, files in made_from.items() if path in files}:
         return direct
     parts = path.split('/')
-    if len(parts) < 3 or path.endswith('.md') or path.endswith('.c') and parts[2] != 'gen' and os.path.exists(f'{ROOT}/{path}'):
+    if (
+        len(parts) < 3
+        or path.endswith('.md')
+        or path.endswith('.c')
+        and parts[2] != 'gen'
+        and os.path.exists(f'{ROOT}/{path}')
+    ):
         return set()
-    return {name for name, files in made_from.items() if any(file.startswith(f'{parts[0]}/{parts[1]}/') for file in files)}
+    return {
+        name for name, files in made_from.items() if any(file.startswith(f'{parts[0]}/{parts[1]}/') for file in files)
+    }
 
 
 def chosen(built, programs, changed):
@@ -78,8 +89,18 @@ def chosen(built, programs, changed):
 
 def untested(built, programs, changed):
     """The changed sources of the library that no program links. Those without code in this build, such as another processor's, do not count."""
+
     def has_code(path):
-        return subprocess.run(['nm', '-g', '--defined-only', os.path.join(ROOT, built, 'obj', f'{path[:-1]}o')], capture_output=True).stdout
+        return subprocess.run(
+            ['nm', '-g', '--defined-only', os.path.join(ROOT, built, 'obj', f'{path[:-1]}o')],
+            capture_output=True,
+            check=False,
+        ).stdout
+
     made_from = files_of_programs(built, programs)
-    sources = [path for path in changed if path.startswith('lib/') and path.count('/') == 2 and path.endswith('.c') and os.path.exists(f'{ROOT}/{path}')]
+    sources = [
+        path
+        for path in changed
+        if path.startswith('lib/') and path.count('/') == 2 and path.endswith('.c') and os.path.exists(f'{ROOT}/{path}')
+    ]
     return [path for path in sources if made_from is not None and not affected(made_from, path) and has_code(path)]

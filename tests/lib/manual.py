@@ -1,4 +1,5 @@
 """Reads the pages in man/, so that tests can type what they print. A page is named like chronik-sql.7."""
+
 import re
 import textwrap
 from pathlib import Path
@@ -11,10 +12,11 @@ FENCED = r'(?ms)^ *```\w*\n(.*?)^ *```$'
 def text(page, heading=None):
     """A page, or its first section whose heading matches a pattern, with the subsections."""
     whole = Path(ROOT, f'man/{page}.md').read_text('utf-8')
-    if heading is None: return whole
+    if heading is None:
+        return whole
     start = re.search(rf'(?m)^(##+) {heading}\n', whole)
     assert start, f'{page} has no section {heading}'
-    return re.split(rf'(?m)^#{{2,{len(start[1])}}} ', whole[start.end():])[0]
+    return re.split(rf'(?m)^#{{2,{len(start[1])}}} ', whole[start.end() :])[0]
 
 
 def examples(page, heading=None):

@@ -1,4 +1,5 @@
 """The commands that change which nodes a cluster has, and what it says of itself meanwhile."""
+
 import json
 import re
 import subprocess
@@ -25,8 +26,22 @@ def status(cluster, node):
 
 
 def command(cluster, node, *words, port=None):
-    return subprocess.run([CHRONIKD, 'cluster', *words, '--data-dir', cluster.path(node, 'data'), '--http-port', str(port or http_port(cluster, node)), *KEY],
-                          capture_output=True, text=True, env=clean_env())
+    return subprocess.run(
+        [
+            CHRONIKD,
+            'cluster',
+            *words,
+            '--data-dir',
+            cluster.path(node, 'data'),
+            '--http-port',
+            str(port or http_port(cluster, node)),
+            *KEY,
+        ],
+        capture_output=True,
+        text=True,
+        env=clean_env(),
+        check=False,
+    )
 
 
 def change(cluster, node, what, *whom):
@@ -38,6 +53,7 @@ def change(cluster, node, what, *whom):
         if done.returncode and 'has a node with this id already' not in done.stderr:
             raise NotYet(done.stderr)
         return True
+
     if command(cluster, node, what, *whom, *options).returncode:
         for words in [[one] for one in whom] or [[]]:
             until(lambda words=words: attempt(words), f'{what} {words} is refused')
@@ -46,7 +62,9 @@ def change(cluster, node, what, *whom):
 def whole(cluster, node, nodes):
     """Just these nodes are there, and none of them misses anything."""
     s = status(cluster, node)
-    return sorted(n['node_id'] for n in s['nodes']) == nodes and all(sorted(p['isr']) == sorted(p['replicas']) for p in s['partitions'])
+    return sorted(n['node_id'] for n in s['nodes']) == nodes and all(
+        sorted(p['isr']) == sorted(p['replicas']) for p in s['partitions']
+    )
 
 
 def voters(cluster, node):

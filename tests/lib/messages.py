@@ -1,4 +1,5 @@
 """Any request and its response as dictionaries, by the schemas in lib/protocol/schema. Tagged fields are left out."""
+
 import functools
 import glob
 import os
@@ -9,7 +10,17 @@ import typing
 from .raw import Reader, uvarint
 
 SCHEMAS = os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../lib/protocol/schema')
-FORMATS = {'bool': '?', 'int8': 'b', 'int16': 'h', 'uint16': 'H', 'int32': 'i', 'uint32': 'I', 'int64': 'q', 'float64': 'd', 'uuid': '16s'}
+FORMATS = {
+    'bool': '?',
+    'int8': 'b',
+    'int16': 'h',
+    'uint16': 'H',
+    'int32': 'i',
+    'uint32': 'I',
+    'int64': 'q',
+    'float64': 'd',
+    'uuid': '16s',
+}
 
 
 class Field(typing.NamedTuple):
@@ -61,8 +72,11 @@ def encode(field, value, version, flexible):
     def length(kind):
         n = -1 if value is None else len(value)
         return uvarint(n + 1) if flexible else struct.pack(kind, n)
+
     if field.array:
-        return length('>i') + b''.join(encode(field._replace(array=False, default=b''), item, version, flexible) for item in value or ())
+        return length('>i') + b''.join(
+            encode(field._replace(array=False, default=b''), item, version, flexible) for item in value or ()
+        )
     if field.members and value is None:
         return b'\xff'
     if field.members:
@@ -75,13 +89,14 @@ def encode(field, value, version, flexible):
 
 
 def read_uvarint(r):
-    byte, = r.numbers('B')
+    (byte,) = r.numbers('B')
     return byte if byte < 128 else byte - 128 | read_uvarint(r) << 7
 
 
 def decode(field, r, version, flexible):
     def length(kind):
         return read_uvarint(r) - 1 if flexible else r.numbers(kind)[0]
+
     if field.array:
         return [decode(field._replace(array=False, default=b''), r, version, flexible) for _ in range(length('i'))]
     if field.members:
@@ -103,4 +118,6 @@ def call(connection, api, version, **request):
     key, flexibles, root = schemas()[api + 'Request']
     flexible = version in flexibles
     answer = connection.request(key, version, b'\0' * flexible + encode(root, request, version, flexible))
-    return decode(schemas()[api + 'Response'][2], Reader(answer[flexible and api != 'ApiVersions':]), version, flexible)
+    return decode(
+        schemas()[api + 'Response'][2], Reader(answer[flexible and api != 'ApiVersions' :]), version, flexible
+    )

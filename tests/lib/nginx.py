@@ -1,4 +1,5 @@
 """Debian's nginx. Its package is unpacked into the tests' cache and not installed, so no service starts."""
+
 import contextlib
 import os
 import shutil
@@ -10,14 +11,14 @@ from .relay import reserve
 from .waiting import until
 
 UNPACK = 'mkdir "$0" && cd "$0" && { apt-get download nginx || { apt-get update && apt-get download nginx; }; } && dpkg-deb -x nginx_*.deb .'
-CONFIG = '''daemon off; master_process off; pid nginx.pid; error_log stderr;
+CONFIG = """daemon off; master_process off; pid nginx.pid; error_log stderr;
 events {{ worker_connections {connections}; }}
 http {{
     access_log off; keepalive_requests 1000000; keepalive_timeout 600s;
     client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t; uwsgi_temp_path t; scgi_temp_path t;
     {http}
     server {{ listen {address} backlog=4096; {server} }}
-}}'''
+}}"""
 
 
 def program():
@@ -32,7 +33,9 @@ def serving(folder, server, http='', connections=512):
         at = held.getsockname()
         with open(f'{folder}/nginx.conf', 'w') as f:
             f.write(CONFIG.format(address=f'127.0.0.1:{at[1]}', server=server, http=http, connections=connections))
-        with subprocess.Popen([program(), '-p', folder, '-e', 'stderr', '-c', 'nginx.conf'], stdin=subprocess.DEVNULL) as process:
+        with subprocess.Popen(
+            [program(), '-p', folder, '-e', 'stderr', '-c', 'nginx.conf'], stdin=subprocess.DEVNULL
+        ) as process:
             try:
                 until(lambda: socket.create_connection(('127.0.0.1', at[1])).close() is None, 'nginx does not listen')
                 yield f'127.0.0.1:{at[1]}', process

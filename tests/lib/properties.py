@@ -1,4 +1,5 @@
 """Nodes that take their listeners from Kafka's server.properties, and the addresses that clients are told."""
+
 import struct
 
 from . import raw
@@ -26,15 +27,32 @@ class Configured(Cluster):
 
     def listen(self, node, *lines, **protocols):
         """For the node's next start. Each keyword is a listener's name."""
-        self.lines[node] = ['listeners=' + ','.join(f'{name}://{self.at(node, name)}' for name in protocols),
-                            'listener.security.protocol.map=' + ','.join(map(':'.join, protocols.items())), *lines]
+        self.lines[node] = [
+            'listeners=' + ','.join(f'{name}://{self.at(node, name)}' for name in protocols),
+            'listener.security.protocol.map=' + ','.join(map(':'.join, protocols.items())),
+            *lines,
+        ]
 
     def command(self, node, alone=False, without=(), http_port=0):
         with open(self.path(node, 'properties'), 'w') as f:
             f.write('\n'.join(self.lines[node]))
         peers = ['--cluster-peers', self.peers(node)] if len(self.founders) > 1 else []
-        return [CHRONIKD, 'start', '--config', self.path(node, 'properties'), '--data-dir', self.path(node, 'data'), '--node-id', str(node),
-                '--bind-addr', '127.0.0.1', '--http-port', str(self.port(node, 'http')), *peers, *self.options], clean_env()
+        return [
+            CHRONIKD,
+            'start',
+            '--config',
+            self.path(node, 'properties'),
+            '--data-dir',
+            self.path(node, 'data'),
+            '--node-id',
+            str(node),
+            '--bind-addr',
+            '127.0.0.1',
+            '--http-port',
+            str(self.port(node, 'http')),
+            *peers,
+            *self.options,
+        ], clean_env()
 
 
 def brokers(address):

@@ -1,4 +1,5 @@
 """A share group and its members over the wire. They use partition 0, unless a member names another."""
+
 import struct
 import uuid
 
@@ -8,8 +9,14 @@ from .routing import GROUP, Routed
 from .waiting import until
 
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
-OPTIONS = ['--offsets-topic-num-partitions', '2', '--share-coordinator-state-topic-num-partitions', '2',
-           '--group-share-min-record-lock-duration-ms', '100']
+OPTIONS = [
+    '--offsets-topic-num-partitions',
+    '2',
+    '--share-coordinator-state-topic-num-partitions',
+    '2',
+    '--group-share-min-record-lock-duration-ms',
+    '100',
+]
 
 
 def varint(r):
@@ -38,8 +45,10 @@ def records(data):
 
 def batch_of(key, value, header, compress=None):
     """One record with one header. compress: gzip's function."""
+
     def sized(*texts):
         return b''.join(raw.varint(len(text)) + text for text in texts)
+
     record = sized(b'\0\0\0' + sized(key, value) + raw.varint(1) + sized(*header))
     tail = raw.batch([b''], attributes=bool(compress))[21:61] + (compress or bytes)(record)
     return struct.pack('>qiibI', 0, len(tail) + 9, -1, 2, raw.crc32c(tail)) + tail
@@ -71,7 +80,14 @@ class Queue:
         return call(self.c.aside(self.address.coordinator(self.c, GROUP, self.name)), api, version, **request)
 
     def heartbeat(self):
-        a = self.at_coordinator('ShareGroupHeartbeat', 1, GroupId=self.name, MemberId='m', MemberEpoch=self.epoch, SubscribedTopicNames=[self.name])
+        a = self.at_coordinator(
+            'ShareGroupHeartbeat',
+            1,
+            GroupId=self.name,
+            MemberId='m',
+            MemberEpoch=self.epoch,
+            SubscribedTopicNames=[self.name],
+        )
         assert a['ErrorCode'] == 0, a
         self.epoch = a['MemberEpoch']
         return a['Assignment'] and sum(len(topic['Partitions']) for topic in a['Assignment']['TopicPartitions'])
@@ -79,7 +95,12 @@ class Queue:
     def configure(self, **options):
         """At the leader, which then goes by them."""
         configs = [{'Name': name.replace('_', '.'), 'Value': str(value)} for name, value in options.items()]
-        a = call(self.c.aside(self.leader()), 'IncrementalAlterConfigs', 1, Resources=[{'ResourceType': 32, 'ResourceName': self.name, 'Configs': configs}])
+        a = call(
+            self.c.aside(self.leader()),
+            'IncrementalAlterConfigs',
+            1,
+            Resources=[{'ResourceType': 32, 'ResourceName': self.name, 'Configs': configs}],
+        )
         assert a['Responses'][0]['ErrorCode'] == 0, a
 
     def add(self, *sizes):
@@ -91,10 +112,12 @@ class Queue:
 
     def progress(self):
         """(start, lag)"""
+
         def answer():
             a = self.at_coordinator('DescribeShareGroupOffsets', 1, Groups=[{'GroupId': self.name, 'Topics': None}])
             partition = a['Groups'][0]['Topics'][0]['Partitions'][0]
             return partition['ErrorCode'] == 0 and (partition['StartOffset'], partition['Lag'])
+
         return until(answer, 'the group has no offsets')
 
     def letters(self, count):
@@ -104,6 +127,7 @@ class Queue:
         def complete():
             found.update(records(self.c.fetch(f'dlq.{self.name}', len(found))[2]))
             return len(found) >= count
+
         until(complete, lambda: f'LOST: {len(found)} of {count} dead letters')
         return list(found.values())
 
@@ -112,13 +136,37 @@ class Member:
     """A share session at the queue's leader. An acknowledgement is (first, last, type…)."""
 
     def __init__(self, queue, name=None, connection=None, partition=0):
-        self.queue, self.name, self.epoch, self.values, self.partition = queue, name or str(uuid.uuid4()), 0, {}, partition
+        self.queue, self.name, self.epoch, self.values, self.partition = (
+            queue,
+            name or str(uuid.uuid4()),
+            0,
+            {},
+            partition,
+        )
         self.c = connection or raw.Connection(queue.leader())
 
     def request(self, api, acks=(), version=2, **more):
-        batches = [{'FirstOffset': first, 'LastOffset': last, 'AcknowledgeTypes': types} for first, last, *types in acks]
-        topics = [{'TopicId': self.queue.id, 'Partitions': [{'PartitionIndex': self.partition, 'AcknowledgementBatches': batches}]}]
-        a = call(self.c, api, version, **{'GroupId': self.queue.name, 'MemberId': self.name, 'ShareSessionEpoch': self.epoch, 'Topics': topics, **more})
+        batches = [
+            {'FirstOffset': first, 'LastOffset': last, 'AcknowledgeTypes': types} for first, last, *types in acks
+        ]
+        topics = [
+            {
+                'TopicId': self.queue.id,
+                'Partitions': [{'PartitionIndex': self.partition, 'AcknowledgementBatches': batches}],
+            }
+        ]
+        a = call(
+            self.c,
+            api,
+            version,
+            **{
+                'GroupId': self.queue.name,
+                'MemberId': self.name,
+                'ShareSessionEpoch': self.epoch,
+                'Topics': topics,
+                **more,
+            },
+        )
         self.epoch += a['ErrorCode'] == 0
         return a
 
@@ -129,7 +177,11 @@ class Member:
         got = {}
         for p in (p for topic in a['Responses'] for p in topic['Partitions']):
             assert p['ErrorCode'] == p['AcknowledgeErrorCode'] == 0, p
-            got |= {offset: r['DeliveryCount'] for r in p['AcquiredRecords'] for offset in range(r['FirstOffset'], r['LastOffset'] + 1)}
+            got |= {
+                offset: r['DeliveryCount']
+                for r in p['AcquiredRecords']
+                for offset in range(r['FirstOffset'], r['LastOffset'] + 1)
+            }
             self.values |= {offset: value for offset, (_, value, _) in records(p['Records']).items()}
         return got
 
@@ -140,6 +192,7 @@ class Member:
         def complete():
             got.update(self.fetch(count - len(got), MaxWaitMs=500))
             return len(got) == count
+
         until(complete, lambda: f'LOST: {len(got)} of {count} records come', transient=())
         return got
 

@@ -1,5 +1,7 @@
 """A client of the schema registry, for tests."""
-import http.client, json
+
+import http.client
+import json
 
 from . import PATIENCE_S
 
@@ -8,7 +10,12 @@ KEY, WITH_KEY = {'X-API-Key': 'the-key'}, ['--admin-api-key', 'the-key']
 
 def record(*fields, name='Order', **more):
     """Avro. A field is (name, type) or (name, type, default)."""
-    return {'type': 'record', 'name': name, **more, 'fields': [dict(zip(('name', 'type', 'default'), f)) for f in fields]}
+    return {
+        'type': 'record',
+        'name': name,
+        **more,
+        'fields': [dict(zip(('name', 'type', 'default'), f)) for f in fields],
+    }
 
 
 def body(schema, **more):
@@ -24,7 +31,9 @@ class Registry:
         method, path = request.split()
         c = http.client.HTTPConnection(self.address, timeout=PATIENCE_S)
         try:
-            c.request(method, self.prefix + path, json.dumps(content) if isinstance(content, dict) else content, self.headers)
+            c.request(
+                method, self.prefix + path, json.dumps(content) if isinstance(content, dict) else content, self.headers
+            )
             response = c.getresponse()
             data = response.read()
         finally:

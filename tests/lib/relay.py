@@ -2,6 +2,7 @@
 
 Each node opens connections to each other one and sends on these alone. So there is a link for each ordered pair, and one that is
 shut makes a failure in one direction. What a link holds back comes when it opens again, as after a lost packet."""
+
 import asyncio
 import contextlib
 import random
@@ -25,7 +26,9 @@ class Line:
 
     async def carry(self, size):
         now = asyncio.get_running_loop().time()
-        self.free_at = max(self.free_at, now - 0.1) + size / self.bytes_per_s  # it makes up for a sleep that was too long
+        self.free_at = (
+            max(self.free_at, now - 0.1) + size / self.bytes_per_s
+        )  # it makes up for a sleep that was too long
         self.carried += size
         await asyncio.sleep(self.free_at - now)
 
@@ -48,7 +51,9 @@ class Link:
             s.close()
         self.servers = []
         for port, target in zip(self.ports, self.targets) if on else ():
-            self.servers.append(await asyncio.start_server(lambda r, w, target=target: self.serve(r, w, target), '127.0.0.1', port))
+            self.servers.append(
+                await asyncio.start_server(lambda r, w, target=target: self.serve(r, w, target), '127.0.0.1', port)
+            )
 
     async def serve(self, reader, writer, target):
         both = {writer}
@@ -72,7 +77,9 @@ class Link:
                 if answers and self.unanswered:
                     continue
                 if self.latency_s:
-                    asyncio.get_running_loop().call_later(self.latency_s, lambda data=data: writer.is_closing() or writer.write(data))
+                    asyncio.get_running_loop().call_later(
+                        self.latency_s, lambda data=data: writer.is_closing() or writer.write(data)
+                    )
                 else:
                     writer.write(data)
                 await writer.drain()
@@ -96,6 +103,7 @@ class Relay:
                 for b in targets:
                     if a != b:
                         self.links[a, b] = Link(targets[b])
+
         self.run(make())
 
     def run(self, coroutine):
@@ -109,6 +117,7 @@ class Relay:
             for (_, b), link in self.links.items():
                 if b == node:
                     await link.listen(on)
+
         self.run(change())
 
     def set(self, pairs, delay_s=0.0, shut=False, cut=False, unanswered=False):
@@ -119,6 +128,7 @@ class Relay:
                 (link.open.clear if shut else link.open.set)()
                 if cut:
                     link.cut()
+
         self.run(change())
 
     def limit(self, node, bytes_per_s):
@@ -151,5 +161,6 @@ class Relay:
             for task in rest:
                 task.cancel()
             await asyncio.gather(*rest, return_exceptions=True)
+
         self.run(end())
         self.loop.call_soon_threadsafe(self.loop.stop)

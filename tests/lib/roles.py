@@ -1,11 +1,12 @@
 """A cluster whose nodes have roles."""
+
 import contextlib
 import struct
 
+from . import raw, until
 from .changing import Changing
 from .kept import PARTITIONS, append
 from .leaders import create
-from . import raw, until
 from .members import status, voters
 
 DESCRIBE_QUORUM = 55
@@ -47,6 +48,10 @@ class Roles(Changing):
     def becomes(self, voting, brokers):
         def seen(n):
             return self.ready(n) and (voters(self, n), self.brokers(n))
+
         for n in self.processes:
-            until(lambda n=n: seen(n) == (voting, brokers), lambda n=n: f'node {n} has these voters and brokers: {seen(n)}')
+            until(
+                lambda n=n: seen(n) == (voting, brokers),
+                lambda n=n: f'node {n} has these voters and brokers: {seen(n)}',
+            )
         assert {r for p in status(self, brokers[0])['partitions'] for r in p['replicas']} <= set(brokers)

@@ -1,6 +1,7 @@
 """Takes a wire client's requests to the leader or the coordinator, as a real client does.
 
 Only connections to a Routed address do that. Tests of the cluster use plain addresses, because they ask one node on purpose."""
+
 import contextlib
 import struct
 
@@ -8,7 +9,18 @@ from . import raw
 from .waiting import until
 
 GROUP, TRANSACTION = 0, 1
-COORDINATED = {8: GROUP, 9: GROUP, 11: GROUP, 12: GROUP, 13: GROUP, 14: GROUP, 22: TRANSACTION, 24: TRANSACTION, 25: TRANSACTION, 26: TRANSACTION}
+COORDINATED = {
+    8: GROUP,
+    9: GROUP,
+    11: GROUP,
+    12: GROUP,
+    13: GROUP,
+    14: GROUP,
+    22: TRANSACTION,
+    24: TRANSACTION,
+    25: TRANSACTION,
+    26: TRANSACTION,
+}
 NOT_YET = (3, 5, 6, 14, 15, 16, 78)  # errors of a node that does not know the topic yet, has no leader, or is loading
 
 
@@ -50,6 +62,7 @@ class Routed(str):
                 return self  # any node refuses that
             leader = nodes.get(topics[topic][partition][0])
             return leader and c.aside(leader).end_offset(topic, partition)[0] not in NOT_YET and leader
+
         return until(serving, f'partition {partition} of {topic} has no leader', transient=())
 
     def coordinator(self, c, kind, name):
@@ -63,12 +76,17 @@ class Routed(str):
                 return address  # its clients expect to wait for a coordinator that loads
             offsets = c.aside(address).request(raw.OFFSET_FETCH, 2, raw.string(name) + struct.pack('>i', 0))
             return struct.unpack('>h', offsets[-2:])[0] not in NOT_YET and address
+
         return until(serving, f'{name} has no coordinator', transient=())
 
     def wait_for_leaders(self, nodes):
         """Until so many nodes are up, and each partition has a leader."""
+
         def whole():
             with contextlib.closing(raw.Connection(str(self))) as c:
                 up, topics = c.metadata(create=False)
-            return len(up) == nodes and all(leader in up for topic in topics.values() for leader, _, _ in topic.values())
+            return len(up) == nodes and all(
+                leader in up for topic in topics.values() for leader, _, _ in topic.values()
+            )
+
         until(whole, 'the cluster is not whole', transient=())

@@ -1,7 +1,15 @@
 """What the tests and benchmarks of a secured chronikd share: users, and requests over HTTP. lib/security.py has logins and ACLs."""
-import base64, collections, ctypes, functools, http.client, json, time
+
+import base64
+import collections
+import ctypes
+import functools
+import http.client
+import json
+import time
 
 import lib
+
 from . import PATIENCE_S, security
 
 USERS = ['--sasl-users', 'alice:secret,bob:secret', '--connection-failed-authentication-delay-ms', '1']
@@ -23,12 +31,18 @@ def ask(broker, request, headers=None, body=None, tls=None, source=None, patienc
     if hasattr(broker, 'ask'):  # embedded.py
         return Answer(*broker.ask(*request.split(), headers, body), {})
     how = {'timeout': patience_s, 'source_address': source and (source, 0)}
-    c = http.client.HTTPSConnection(broker.addresses['http'], context=tls, **how) if tls else http.client.HTTPConnection(broker.addresses['http'], **how)
+    c = (
+        http.client.HTTPSConnection(broker.addresses['http'], context=tls, **how)
+        if tls
+        else http.client.HTTPConnection(broker.addresses['http'], **how)
+    )
     try:
         c.request(*request.split(), json.dumps(body) if isinstance(body, dict) else body, headers or {})
         r = c.getresponse()
         data = r.read()
-        return Answer(r.status, json.loads(data) if r.headers['Content-Type'] == 'application/json' else data, r.headers)
+        return Answer(
+            r.status, json.loads(data) if r.headers['Content-Type'] == 'application/json' else data, r.headers
+        )
     finally:
         c.close()
 

@@ -1,4 +1,5 @@
 """A certificate, logins and ACLs for a secured broker."""
+
 import ssl
 import struct
 import subprocess
@@ -10,14 +11,46 @@ AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
 PASSWORD = 'secret'
 SASL_HANDSHAKE, CREATE_ACLS, SASL_AUTHENTICATE = 17, 30, 36
 RESOURCES = {'topic': 2, 'group': 3, 'cluster': 4, 'transactional-id': 5}
-OPERATIONS = {'ALL': 2, 'READ': 3, 'WRITE': 4, 'CREATE': 5, 'DELETE': 6, 'ALTER': 7, 'DESCRIBE': 8, 'DESCRIBE_CONFIGS': 10, 'ALTER_CONFIGS': 11}
+OPERATIONS = {
+    'ALL': 2,
+    'READ': 3,
+    'WRITE': 4,
+    'CREATE': 5,
+    'DELETE': 6,
+    'ALTER': 7,
+    'DESCRIBE': 8,
+    'DESCRIBE_CONFIGS': 10,
+    'ALTER_CONFIGS': 11,
+}
 
 
 def certificate(directory):
     """chronikd's options, and a client's context."""
     key, cert = f'{directory}/key.pem', f'{directory}/cert.pem'
-    subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-days', '90', '-subj', '/CN=localhost',
-                    '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', key, '-out', cert], check=True, capture_output=True)
+    subprocess.run(
+        [
+            'openssl',
+            'req',
+            '-x509',
+            '-newkey',
+            'ec',
+            '-pkeyopt',
+            'ec_paramgen_curve:P-256',
+            '-nodes',
+            '-days',
+            '90',
+            '-subj',
+            '/CN=localhost',
+            '-addext',
+            'subjectAltName=IP:127.0.0.1',
+            '-keyout',
+            key,
+            '-out',
+            cert,
+        ],
+        check=True,
+        capture_output=True,
+    )
     return ['--tls-cert', cert, '--tls-key', key], ssl.create_default_context(cafile=cert)
 
 
@@ -40,6 +73,7 @@ def connect(address, user=None, tls=None):
             c.socket = tls.wrap_socket(c.socket, server_hostname='127.0.0.1')
         if user:
             assert log_in(c, user) == 0
+
     return raw.Connection(address, PATIENCE_S, greet=greet)
 
 

@@ -2,6 +2,7 @@
 
 A set-up belongs to a data directory, and lasts until the test ends. So a broker that starts again on the directory finds the same
 other nodes, users and object store."""
+
 import atexit
 import contextlib
 import os
@@ -63,8 +64,15 @@ class Store(WithFolder):
     """Records go to the object store after a second, and leave the disk at once."""
 
     def prepare(self, daemon):
-        return [*super().prepare(daemon),
-                *defaults(daemon.options, object_store_url=f'file://{self.folder}', object_store_local_bytes='1', wal_rotation_ms='1000')]
+        return [
+            *super().prepare(daemon),
+            *defaults(
+                daemon.options,
+                object_store_url=f'file://{self.folder}',
+                object_store_local_bytes='1',
+                wal_rotation_ms='1000',
+            ),
+        ]
 
 
 class Secure(WithFolder):
@@ -77,9 +85,19 @@ class Secure(WithFolder):
 
     def prepare(self, daemon):
         self.gateway = Gateway(daemon.port, self.tls, 'tester', security.PASSWORD)
-        return ['--kafka-port', '0', *daemon.options, *self.tls_options,
-                *defaults(daemon.options, advertised_addr=self.gateway.kafka, sasl_users=f'admin:{security.PASSWORD},tester:{security.PASSWORD}',
-                          super_users='User:admin', authorizer_class_name=security.AUTHORIZER)]
+        return [
+            '--kafka-port',
+            '0',
+            *daemon.options,
+            *self.tls_options,
+            *defaults(
+                daemon.options,
+                advertised_addr=self.gateway.kafka,
+                sasl_users=f'admin:{security.PASSWORD},tester:{security.PASSWORD}',
+                super_users='User:admin',
+                authorizer_class_name=security.AUTHORIZER,
+            ),
+        ]
 
     def started(self, addresses):
         if not self.has_acls:
@@ -97,6 +115,7 @@ class Secure(WithFolder):
 
 class Three(WithFolder):
     """The test's broker is node 1 of three. New partitions get their leaders on the other two."""
+
     OTHERS = (2, 3)
 
     def __init__(self):
@@ -111,13 +130,22 @@ class Three(WithFolder):
 
     def prepare(self, daemon):
         self.start_others(daemon.options, daemon.env)
-        return ['--node-id', '1', '--cluster-peers', self.cluster.peers(1), *self.cluster.options, *shard_options(1, daemon.options)]
+        return [
+            '--node-id',
+            '1',
+            '--cluster-peers',
+            self.cluster.peers(1),
+            *self.cluster.options,
+            *shard_options(1, daemon.options),
+        ]
 
     def started(self, addresses):
         for node in self.OTHERS:
             until(lambda: self.cluster.ready(node), f'node {node} does not get ready')
         kafka = Routed(addresses['kafka'])
-        if not re.search(r'(?i)sasl.users|tls.cert|listeners', str([self.cluster.options, self.cluster.env])):  # a stranger would be logged
+        if not re.search(
+            r'(?i)sasl.users|tls.cert|listeners', str([self.cluster.options, self.cluster.env])
+        ):  # a stranger would be logged
             kafka.wait_for_leaders(nodes=len(self.cluster.founders))
         return {**addresses, 'kafka': kafka}
 
@@ -139,6 +167,7 @@ class Three(WithFolder):
 
 class Four(Three):
     """The test's broker is node 1 of four. The other three have all replicas."""
+
     OTHERS = (2, 3, 4)
 
 

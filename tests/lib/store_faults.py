@@ -1,4 +1,5 @@
 """A proxy between a broker and its object store that spoils requests, and a trial that kills the broker again and again behind it."""
+
 import collections
 import concurrent.futures
 import contextlib
@@ -35,7 +36,9 @@ class Relay(http.server.BaseHTTPRequestHandler):
 
     def forward(self, body, whole=True):
         with contextlib.closing(http.client.HTTPConnection(self.server.target, timeout=60)) as c:
-            c.request(self.command, self.path, body or None, {k: v for k, v in self.headers.items() if k.lower() != 'expect'})
+            c.request(
+                self.command, self.path, body or None, {k: v for k, v in self.headers.items() if k.lower() != 'expect'}
+            )
             if not whole:
                 return None
             answer = c.getresponse()
@@ -49,7 +52,7 @@ class Relay(http.server.BaseHTTPRequestHandler):
         length = int(self.headers.get('content-length', 0))
         body = self.rfile.read(length)
         if fault == 'cut request' or len(body) < length:
-            self.forward(body[:length // 2], whole=False)
+            self.forward(body[: length // 2], whole=False)
             return
         if fault == 'delay':
             time.sleep(random.uniform(0.02, 0.3))
@@ -67,7 +70,7 @@ class Relay(http.server.BaseHTTPRequestHandler):
                 self.send_header(name, text)
         self.send_header('content-length', str(len(content)))
         self.end_headers()
-        self.wfile.write(content[:len(content) // 2] if fault == 'cut answer' else content)
+        self.wfile.write(content[: len(content) // 2] if fault == 'cut answer' else content)
         self.close_connection = fault == 'cut answer'
 
     do_GET = do_PUT = do_POST = do_DELETE = relay
@@ -76,6 +79,7 @@ class Relay(http.server.BaseHTTPRequestHandler):
 @contextlib.contextmanager
 def proxy(env, variable, choose):
     """Gives the environment that leads through it. choose(request) returns one of FAULTS, an answer (status, headers, body) or None, and may change the request."""
+
     class Server(http.server.ThreadingHTTPServer):
         request_queue_size = 128
 
@@ -102,7 +106,11 @@ def read(c, partition, offset):
         at += 12 + length
         if length == 49:  # no records: a recovery leaves out offsets
             break
-        assert base == offset and records[at - 1 - RECORD_BYTES:at - 1] == value(partition, offset), (partition, offset, base)
+        assert base == offset and records[at - 1 - RECORD_BYTES : at - 1] == value(partition, offset), (
+            partition,
+            offset,
+            base,
+        )
         offset += 1
     return offset
 
@@ -110,7 +118,7 @@ def read(c, partition, offset):
 def recoveries(data):
     """A recovery counts twice if the store gets its first request twice."""
     with open(f'{data}/identity') as identity:
-        return int(re.search(r'^recovered=(\d+)$', identity.read(), re.M)[1])
+        return int(re.search(r'^recovered=(\d+)$', identity.read(), re.MULTILINE)[1])
 
 
 class Trial:
@@ -184,15 +192,34 @@ class Trial:
     def run(self, directory, backend):
         emulator, url, variable = BACKENDS[backend]
         data = f'{directory}/data'
-        options = ('--wal-rotation-size', str(max(400000, self.budget // 8)), '--object-store-local-bytes', str(self.budget),
-                   '--object-store-backup-ms', '1000', '--object-store-url', url)
+        options = (
+            '--wal-rotation-size',
+            str(max(400000, self.budget // 8)),
+            '--object-store-local-bytes',
+            str(self.budget),
+            '--object-store-backup-ms',
+            '1000',
+            '--object-store-url',
+            url,
+        )
         raw.use_crc32c(raw.build_crc32c(directory))
-        with emulator(directory) as direct, proxy(direct, variable, self.choose) as env, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        with (
+            emulator(directory) as direct,
+            proxy(direct, variable, self.choose) as env,
+            concurrent.futures.ThreadPoolExecutor(1) as pool,
+        ):
             for life in range(self.lives):
                 with Daemon(data, *options, env=env, wait=120) as broker:
                     self.live(broker, life, pool)
             with Daemon(data, *options, env=env, wait=120) as broker:
-                until(lambda: metric(broker, 'chronik_packs_live_bytes') <= 2 * self.budget and metric(broker, 'chronik_store_segments'), broker.logged, 300)
+                until(
+                    lambda: (
+                        metric(broker, 'chronik_packs_live_bytes') <= 2 * self.budget
+                        and metric(broker, 'chronik_store_segments')
+                    ),
+                    broker.logged,
+                    300,
+                )
                 self.read_all(broker)
                 now = time.time()
                 until(lambda: metric(broker, 'chronik_backup_timestamp_seconds') > now, broker.logged, 300)
@@ -203,5 +230,8 @@ class Trial:
             with Daemon(data, *options, '--recover-from', url, env=env, wait=300) as broker:
                 self.read_all(broker, left_out=recoveries(data) << 30)
         assert all(self.faults[fault] for fault in FAULTS), self.faults
-        print(f'{backend}: {sum(self.ends) * RECORD_BYTES / 1e6:.0f} MB read back, also after a recovery; {local / 1e6:.1f} MB in packs, {segments:.0f} '
-              f'segments, {self.lives} kills, {sum(self.faults.values())} faults in {self.requests} requests', flush=True)
+        print(
+            f'{backend}: {sum(self.ends) * RECORD_BYTES / 1e6:.0f} MB read back, also after a recovery; {local / 1e6:.1f} MB in packs, {segments:.0f} '
+            f'segments, {self.lives} kills, {sum(self.faults.values())} faults in {self.requests} requests',
+            flush=True,
+        )

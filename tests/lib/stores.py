@@ -6,6 +6,7 @@
 
 Each is a context that has a bucket named `events`, and gives the environment for its clients. That environment switches the clouds' metadata
 services off. A missing or old Go or npm ends the script as skipped."""
+
 import base64
 import contextlib
 import email.utils
@@ -18,12 +19,16 @@ import subprocess
 import sys
 
 import lib
-from .runner import skip
+
 from . import CACHE, clean_env
+from .runner import skip
 
 FITS = 'Chronik can use this store.\n'
 # Azurite's documented defaults
-AZURE_ACCOUNT, AZURE_KEY = 'devstoreaccount1', 'Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw=='
+AZURE_ACCOUNT, AZURE_KEY = (
+    'devstoreaccount1',
+    'Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==',
+)
 
 
 def install(folder, *command):
@@ -33,8 +38,13 @@ def install(folder, *command):
         if os.fstat(mark.fileno()).st_size:
             return
         try:
-            r = subprocess.run(command, env={**os.environ, 'GOBIN': folder, 'PATH': f'{os.environ["PATH"]}:/usr/local/go/bin'},
-                               capture_output=True, text=True)
+            r = subprocess.run(
+                command,
+                env={**os.environ, 'GOBIN': folder, 'PATH': f'{os.environ["PATH"]}:/usr/local/go/bin'},
+                capture_output=True,
+                text=True,
+                check=False,
+            )
         except FileNotFoundError:
             skip(f'{command[0]} is missing')
         if r.returncode and re.search('requires go|toolchain', r.stderr):
@@ -70,15 +80,32 @@ def port_of(process):
 
 def environment(**more):
     """Without any variable that leads to another machine."""
-    env = {k: v for k, v in clean_env().items()
-           if not re.match('(?i)(AWS|S3|GCS|GCE|GOOGLE|AZURE|AZURITE|OBJECT_STORE|FAKE_GCS)_|STORAGE_EMULATOR|SSL_CERT|.*_PROXY$', k)}
-    return {**env, 'AWS_EC2_METADATA_DISABLED': 'true', 'CHRONIK_GCS_METADATA_DISABLED': 'true', 'CHRONIK_AZURE_METADATA_DISABLED': 'true', **more}
+    env = {
+        k: v
+        for k, v in clean_env().items()
+        if not re.match(
+            '(?i)(AWS|S3|GCS|GCE|GOOGLE|AZURE|AZURITE|OBJECT_STORE|FAKE_GCS)_|STORAGE_EMULATOR|SSL_CERT|.*_PROXY$', k
+        )
+    }
+    return {
+        **env,
+        'AWS_EC2_METADATA_DISABLED': 'true',
+        'CHRONIK_GCS_METADATA_DISABLED': 'true',
+        'CHRONIK_AZURE_METADATA_DISABLED': 'true',
+        **more,
+    }
 
 
 @contextlib.contextmanager
 def serving(directory, *command):
-    with subprocess.Popen(command, cwd=directory, env=environment(TZ='UTC'), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                          stderr=subprocess.DEVNULL) as process:
+    with subprocess.Popen(
+        command,
+        cwd=directory,
+        env=environment(TZ='UTC'),
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+    ) as process:
         try:
             yield f'127.0.0.1:{until(lambda: port_of(process), "the emulator does not listen")}'
         finally:
@@ -96,16 +123,46 @@ def make_bucket(address, *request):
 def s3(directory, *options):
     """Its objects are files in DIRECTORY/s3/events."""
     os.makedirs(f'{directory}/s3/events', exist_ok=True)
-    with serving(directory, go_program('github.com/versity/versitygw/cmd/versitygw', '1.8.0'), '--access', 'AKIATEST', '--secret', 'secret',
-                 '--port', '127.0.0.1:0', '--region', 'eu-west-3', '--quiet', *options, 'posix', f'{directory}/s3') as address:
-        yield environment(S3_ENDPOINT=f'{"https" if "--cert" in options else "http"}://{address}', S3_REGION='eu-west-3', S3_ACCESS_KEY='AKIATEST',
-                          S3_SECRET_KEY='secret')
+    with serving(
+        directory,
+        go_program('github.com/versity/versitygw/cmd/versitygw', '1.8.0'),
+        '--access',
+        'AKIATEST',
+        '--secret',
+        'secret',
+        '--port',
+        '127.0.0.1:0',
+        '--region',
+        'eu-west-3',
+        '--quiet',
+        *options,
+        'posix',
+        f'{directory}/s3',
+    ) as address:
+        yield environment(
+            S3_ENDPOINT=f'{"https" if "--cert" in options else "http"}://{address}',
+            S3_REGION='eu-west-3',
+            S3_ACCESS_KEY='AKIATEST',
+            S3_SECRET_KEY='secret',
+        )
 
 
 @contextlib.contextmanager
 def gcs(directory):
-    with serving(directory, go_program('github.com/fsouza/fake-gcs-server', '1.56.1'), '-scheme', 'http', '-host', '127.0.0.1', '-port', '0',
-                 '-backend', 'memory', '-log-level', 'error') as address:
+    with serving(
+        directory,
+        go_program('github.com/fsouza/fake-gcs-server', '1.56.1'),
+        '-scheme',
+        'http',
+        '-host',
+        '127.0.0.1',
+        '-port',
+        '0',
+        '-backend',
+        'memory',
+        '-log-level',
+        'error',
+    ) as address:
         make_bucket(address, 'POST', '/storage/v1/b', '{"name": "events"}', {'content-type': 'application/json'})
         yield environment(GCS_ENDPOINT=f'http://{address}')
 
@@ -117,15 +174,44 @@ def azure_signature(text):
 @contextlib.contextmanager
 def azure(directory):
     folder = f'{CACHE}/azurite-3.35.0'
-    install(folder, 'npm', 'install', '--prefix', folder, '--ignore-scripts', '--no-audit', '--no-fund', 'azurite@3.35.0')
-    with serving(directory, f'{folder}/node_modules/.bin/azurite-blob', '--blobHost', '127.0.0.1', '--blobPort', '0', '--inMemoryPersistence', '--silent',
-                 '--disableTelemetry') as address:
+    install(
+        folder, 'npm', 'install', '--prefix', folder, '--ignore-scripts', '--no-audit', '--no-fund', 'azurite@3.35.0'
+    )
+    with serving(
+        directory,
+        f'{folder}/node_modules/.bin/azurite-blob',
+        '--blobHost',
+        '127.0.0.1',
+        '--blobPort',
+        '0',
+        '--inMemoryPersistence',
+        '--silent',
+        '--disableTelemetry',
+    ) as address:
         headers = {'x-ms-date': email.utils.formatdate(usegmt=True), 'x-ms-version': '2021-08-06'}
-        signed = 'PUT' + '\n' * 12 + ''.join(f'{k}:{v}\n' for k, v in headers.items()) + f'/{AZURE_ACCOUNT}/{AZURE_ACCOUNT}/events\nrestype:container'
-        make_bucket(address, 'PUT', f'/{AZURE_ACCOUNT}/events?restype=container', None,
-                    {**headers, 'authorization': f'SharedKey {AZURE_ACCOUNT}:{azure_signature(signed)}'})
-        yield environment(AZURE_ENDPOINT=f'http://{address}/{AZURE_ACCOUNT}', AZURE_STORAGE_ACCOUNT=AZURE_ACCOUNT, AZURE_STORAGE_KEY=AZURE_KEY)
+        signed = (
+            'PUT'
+            + '\n' * 12
+            + ''.join(f'{k}:{v}\n' for k, v in headers.items())
+            + f'/{AZURE_ACCOUNT}/{AZURE_ACCOUNT}/events\nrestype:container'
+        )
+        make_bucket(
+            address,
+            'PUT',
+            f'/{AZURE_ACCOUNT}/events?restype=container',
+            None,
+            {**headers, 'authorization': f'SharedKey {AZURE_ACCOUNT}:{azure_signature(signed)}'},
+        )
+        yield environment(
+            AZURE_ENDPOINT=f'http://{address}/{AZURE_ACCOUNT}',
+            AZURE_STORAGE_ACCOUNT=AZURE_ACCOUNT,
+            AZURE_STORAGE_KEY=AZURE_KEY,
+        )
 
 
 # By backend: the emulator, the bucket's URL, the variable with the endpoint.
-BACKENDS = {'s3': (s3, 's3://events', 'S3_ENDPOINT'), 'gcs': (gcs, 'gs://events', 'GCS_ENDPOINT'), 'azure': (azure, 'az://events', 'AZURE_ENDPOINT')}
+BACKENDS = {
+    's3': (s3, 's3://events', 'S3_ENDPOINT'),
+    'gcs': (gcs, 'gs://events', 'GCS_ENDPOINT'),
+    'azure': (azure, 'az://events', 'AZURE_ENDPOINT'),
+}

@@ -1,4 +1,5 @@
 """The programs of each suite of tests/run. They are found by their sources, so that a run can build just what it needs."""
+
 import collections
 import contextlib
 import glob
@@ -22,7 +23,7 @@ SLOW = {row[1] for row in MEASURED if 'slow' in row}
 
 
 def stems(pattern):
-    return sorted(os.path.basename(path)[:-len('.c')] for path in glob.glob(f'{ROOT}/tests/{pattern}.c'))
+    return sorted(os.path.basename(path)[: -len('.c')] for path in glob.glob(f'{ROOT}/tests/{pattern}.c'))
 
 
 def compiled(built, folder, name, *words):
@@ -31,9 +32,16 @@ def compiled(built, folder, name, *words):
 
 def units(built):
     """test_kafka_schema reads tables that are not part of the repository."""
-    names = [name for name in stems('unit/test_*') if name != 'test_kafka_schema' or 'CHRONIK_PROTOCOL_TABLES' in os.environ]
-    return [*(compiled(built, 'unit', name) for name in names),
-            *(compiled(built, 'fuzz', f'replay_{name}', f'{ROOT}/tests/fuzz/corpus/{name[len("fuzz_"):]}') for name in stems('fuzz/fuzz_*'))]
+    names = [
+        name for name in stems('unit/test_*') if name != 'test_kafka_schema' or 'CHRONIK_PROTOCOL_TABLES' in os.environ
+    ]
+    return [
+        *(compiled(built, 'unit', name) for name in names),
+        *(
+            compiled(built, 'fuzz', f'replay_{name}', f'{ROOT}/tests/fuzz/corpus/{name[len("fuzz_") :]}')
+            for name in stems('fuzz/fuzz_*')
+        ),
+    ]
 
 
 def simulations(built, words=()):
@@ -49,8 +57,13 @@ def seeds():
 
 def seeded(built, short=False):
     ranges = [(name, first, (first + last) // 2 if short else last) for name, first, last in seeds()]
-    return [compiled(built, 'sim', name, '--from', str(start), '--seeds', str(min(SEEDS_AT_ONCE, last - start + 1)))._replace(name=f'{name} {start}-{min(start + SEEDS_AT_ONCE - 1, last)}')
-            for name, first, last in ranges for start in range(first, last + 1, SEEDS_AT_ONCE)]
+    return [
+        compiled(
+            built, 'sim', name, '--from', str(start), '--seeds', str(min(SEEDS_AT_ONCE, last - start + 1))
+        )._replace(name=f'{name} {start}-{min(start + SEEDS_AT_ONCE - 1, last)}')
+        for name, first, last in ranges
+        for start in range(first, last + 1, SEEDS_AT_ONCE)
+    ]
 
 
 def script(path, words=()):
@@ -70,7 +83,10 @@ def commands(line):
     alone, variables, name, rest = re.fullmatch(r'(alone: )?((?:\w+=\S* )*)(\S+)(.*)', line).groups()
     found = scripts(name.removeprefix('tests/')) if name.startswith('tests/') else [Program(name, [name])]
     assert found, f'{name} does not exist'
-    return [Program(variables + p.name + rest, ['env', *variables.split(), *p.argv, *shlex.split(rest)], alone=bool(alone)) for p in found]
+    return [
+        Program(variables + p.name + rest, ['env', *variables.split(), *p.argv, *shlex.split(rest)], alone=bool(alone))
+        for p in found
+    ]
 
 
 def listed(name):
@@ -91,14 +107,18 @@ def starts_a_daemon(program):
 
 def embedded(built):
     """The unit tests whose node follows the set-up (tests/unit/node_host.h)."""
+
     def follows(name):
         with open(f'{ROOT}/tests/unit/{name}.c') as f:
             return re.search(r'(?s)node_host\.h.*\bhost_(open|started)\(', f.read())
+
     return [compiled(built, 'unit', name) for name in stems('unit/test_*') if follows(name)]
 
 
 def git(*words):
-    return subprocess.run(['git', *words, '-z'], cwd=ROOT, capture_output=True, errors='surrogateescape', check=True).stdout.split('\0')[:-1]
+    return subprocess.run(
+        ['git', *words, '-z'], cwd=ROOT, capture_output=True, errors='surrogateescape', check=True
+    ).stdout.split('\0')[:-1]
 
 
 def changed_since(commit):
@@ -116,17 +136,24 @@ def changed_files():
 def quick(built):
     """The layers, the linters for the changed files, and all programs in C. tests/run keeps those that link a changed file."""
     files = [path for path in changed_files() if os.path.isfile(f'{ROOT}/{path}')]
-    return units(built) + simulations(built) + scripts('lint/check_layers') + (scripts('lint/check_linters', files) if files else [])
+    return (
+        units(built)
+        + simulations(built)
+        + scripts('lint/check_layers')
+        + (scripts('lint/check_linters', files) if files else [])
+    )
 
 
 def programs(suite, built, words=(), short=False):
     """The longest come first, but last in `quick`. words: arguments for each simulation."""
+
     def in_c():
         """A simulation has one thread, so TSan finds nothing there."""
         return units(built) + ([] if built.endswith('/tsan') else simulations(built, words))
 
     def checks():
         return in_c() + scripts('*/check_*')
+
     found = {
         'check': lambda: [p for p in checks() if p.name not in SLOW],
         'slow': lambda: [p for p in checks() if p.name in SLOW],

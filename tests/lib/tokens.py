@@ -1,5 +1,15 @@
 """For the tests of tokens: keys that openssl signs with, an OIDC provider on loopback, logins by hand, and subscriptions."""
-import base64, contextlib, functools, hashlib, hmac, http.server, json, subprocess, threading, time
+
+import base64
+import contextlib
+import functools
+import hashlib
+import hmac
+import http.server
+import json
+import subprocess
+import threading
+import time
 
 from . import raw
 from .messages import call
@@ -49,7 +59,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         """The grant client_credentials: the client's id becomes the subject."""
         self.rfile.read(int(self.headers['Content-Length']))
         user = base64.b64decode(self.headers['Authorization'].split()[1]).decode().split(':')[0]
-        self.answer(200, {'access_token': self.server.token(user), 'token_type': 'Bearer', 'expires_in': self.server.lifetime_s})
+        self.answer(
+            200, {'access_token': self.server.token(user), 'token_type': 'Bearer', 'expires_in': self.server.lifetime_s}
+        )
 
     def log_message(self, *_):
         pass
@@ -57,16 +69,34 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 class Provider(http.server.ThreadingHTTPServer):
     """keys: those that it publishes. instead: path → (status, body). It hangs while `awake` is clear. A GET must have the header `authorization`."""
+
     request_queue_size, authorization = 64, None
 
     def __init__(self, folder, tls=None, lifetime_s=600):
         super().__init__(('127.0.0.1', 0), Handler)
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
-        self.folder, self.lifetime_s, self.url = folder, lifetime_s, f'http{"s" * bool(tls)}://127.0.0.1:{self.server_port}'
-        self.keys, self.asked, self.instead, self.awake, self.lock = [jwk('one')], [], {}, threading.Event(), threading.Lock()
-        self.options = ['--sasl-oauthbearer-expected-issuer', self.url, '--sasl-oauthbearer-expected-audience', AUDIENCE,
-                        '--connection-failed-authentication-delay-ms', '1', '--metrics-open']
+        self.folder, self.lifetime_s, self.url = (
+            folder,
+            lifetime_s,
+            f'http{"s" * bool(tls)}://127.0.0.1:{self.server_port}',
+        )
+        self.keys, self.asked, self.instead, self.awake, self.lock = (
+            [jwk('one')],
+            [],
+            {},
+            threading.Event(),
+            threading.Lock(),
+        )
+        self.options = [
+            '--sasl-oauthbearer-expected-issuer',
+            self.url,
+            '--sasl-oauthbearer-expected-audience',
+            AUDIENCE,
+            '--connection-failed-authentication-delay-ms',
+            '1',
+            '--metrics-open',
+        ]
         self.awake.set()
         threading.Thread(target=self.serve_forever, args=(0.1,), daemon=True).start()
 
@@ -77,8 +107,20 @@ class Provider(http.server.ThreadingHTTPServer):
 
     def token(self, user='alice', key='one', header=(), seconds=None, **claims):
         now, seconds = int(time.time()), self.lifetime_s if seconds is None else seconds
-        data = b64({'alg': 'RS256', 'kid': key, **dict(header)}) + '.' + b64(
-            {'iss': self.url, 'aud': AUDIENCE, 'sub': user, 'iat': now + min(seconds, 0), 'exp': now + seconds, **claims})
+        data = (
+            b64({'alg': 'RS256', 'kid': key, **dict(header)})
+            + '.'
+            + b64(
+                {
+                    'iss': self.url,
+                    'aud': AUDIENCE,
+                    'sub': user,
+                    'iat': now + min(seconds, 0),
+                    'exp': now + seconds,
+                    **claims,
+                }
+            )
+        )
         with self.lock, open(f'{self.folder}/signer.pem', 'wb', buffering=0) as f:
             f.write(rsa(key)[0])
             return data + '.' + b64(openssl('dgst', '-sha256', '-sign', f.name, data=data.encode()))
@@ -94,6 +136,7 @@ def authenticate(c, message):
 
 def outcome(exchange):
     """A login returns its session's milliseconds, the reason for its refusal, or 'closed'. It takes a connection or an address."""
+
     def login(c, *arguments):
         try:
             answer = exchange(raw.Connection(c) if isinstance(c, str) else c, *arguments)
@@ -101,6 +144,7 @@ def outcome(exchange):
             return 'closed'
         assert answer['ErrorCode'] in (0, AUTHENTICATION_FAILED), answer
         return answer['ErrorMessage'].decode() if answer['ErrorCode'] else answer['SessionLifetimeMs']
+
     return login
 
 
@@ -118,7 +162,11 @@ def delegate(c, token, bits=256):
     sha, first = f'sha{bits}', f'n={token["TokenId"].decode()},r=nonce,tokenauth=true'
     said = authenticate(c, 'n,,' + first)['AuthBytes'].decode()
     nonce, salt, rounds = (part[2:] for part in said.split(','))
-    key = hmac.digest(hashlib.pbkdf2_hmac(sha, base64.b64encode(token['Hmac']), base64.b64decode(salt), int(rounds)), b'Client Key', sha)
+    key = hmac.digest(
+        hashlib.pbkdf2_hmac(sha, base64.b64encode(token['Hmac']), base64.b64decode(salt), int(rounds)),
+        b'Client Key',
+        sha,
+    )
     mask = hmac.digest(hashlib.new(sha, key).digest(), f'{first},{said},c=biws,r={nonce}'.encode(), sha)
     return authenticate(c, f'c=biws,r={nonce},p={base64.b64encode(bytes(a ^ b for a, b in zip(key, mask))).decode()}')
 
@@ -137,6 +185,9 @@ def is_closed(c):
 
 def configure(c, kind, name, **options):
     """Kafka's error code. An underscore stands for a dot; None deletes."""
-    configs = [{'Name': k.replace('_', '.').encode(), 'ConfigOperation': int(v is None), 'Value': str(v).encode()} for k, v in options.items()]
+    configs = [
+        {'Name': k.replace('_', '.').encode(), 'ConfigOperation': int(v is None), 'Value': str(v).encode()}
+        for k, v in options.items()
+    ]
     resource = {'ResourceType': kind, 'ResourceName': name.encode(), 'Configs': configs}
     return call(c, 'IncrementalAlterConfigs', 1, Resources=[resource])['Responses'][0]['ErrorCode']

@@ -1,9 +1,17 @@
 """Checks answers against their types in /openapi.json."""
+
 import re
 
 from .secured import ask
 
-KINDS = {'string': [str], 'boolean': [bool], 'integer': [int], 'number': [int, float], 'array': [list], 'object': [dict]}
+KINDS = {
+    'string': [str],
+    'boolean': [bool],
+    'integer': [int],
+    'number': [int, float],
+    'array': [list],
+    'object': [dict],
+}
 
 
 def conforms(api, schema, value):
@@ -14,11 +22,15 @@ def conforms(api, schema, value):
         return
     assert type(value) in KINDS[schema['type']], (schema, value)
     if isinstance(value, list):
-        for item in value: conforms(api, schema['items'], item)
+        for item in value:
+            conforms(api, schema['items'], item)
     elif isinstance(value, dict):
         members = schema.get('properties', dict.fromkeys(value, schema.get('additionalProperties')))
-        assert set(schema.get('required', [])) <= set(value) <= set(members), f'lib/rest/types.c has {list(members)} for {value}'
-        for name in value: conforms(api, members[name], value[name])
+        assert set(schema.get('required', [])) <= set(value) <= set(members), (
+            f'lib/rest/types.c has {list(members)} for {value}'
+        )
+        for name in value:
+            conforms(api, members[name], value[name])
 
 
 def client(broker, headers):
@@ -29,7 +41,13 @@ def client(broker, headers):
         method, path = request.split()
         answer = ask(broker, f'{method} /admin/{path}', headers, body)
         assert answer.status == status, (request, answer)
-        (route,) = (r[method.lower()] for p, r in api['paths'].items() if re.fullmatch(re.sub('{.*}', '[^/]+', p), '/admin/' + path.split('?')[0]))
-        if status < 300: conforms(api, route['responses'][str(status)]['content']['application/json']['schema'], answer.body)
+        (route,) = (
+            r[method.lower()]
+            for p, r in api['paths'].items()
+            if re.fullmatch(re.sub('{.*}', '[^/]+', p), '/admin/' + path.split('?')[0])
+        )
+        if status < 300:
+            conforms(api, route['responses'][str(status)]['content']['application/json']['schema'], answer.body)
         return answer.body
+
     return call

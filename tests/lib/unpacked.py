@@ -1,4 +1,5 @@
 """The data directories in tests/formats, which tests/unit/dump_directory has written as text."""
+
 import os
 
 from .members import KEY

@@ -1,4 +1,5 @@
 """Shared by the tests of materialized views."""
+
 import json
 import time
 

@@ -1,4 +1,5 @@
 """Tests wait for conditions, not for times."""
+
 import http.client
 import os
 import time

@@ -1,4 +1,5 @@
 """A broker's HTTP port, asked as curl asks it. secured.py has requests with TLS, from another address, and to an embedded node."""
+
 import json
 import re
 import urllib.error
@@ -17,7 +18,9 @@ def ask(where, request, headers=None, body=None, patience_s=PATIENCE_S):
     method, path = request.split(' ', 1)
     data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
     try:
-        answer = urllib.request.urlopen(urllib.request.Request(url(where, path), data, headers or {}, method=method), timeout=patience_s)
+        answer = urllib.request.urlopen(
+            urllib.request.Request(url(where, path), data, headers or {}, method=method), timeout=patience_s
+        )
     except urllib.error.HTTPError as e:
         answer = e
     with answer:
@@ -27,4 +30,4 @@ def ask(where, request, headers=None, body=None, patience_s=PATIENCE_S):
 def metric(where, name, patience_s=PATIENCE_S):
     """name: with all its labels. It is an error if there is no such sample."""
     with urllib.request.urlopen(url(where, '/metrics'), timeout=patience_s) as answer:
-        return float(re.search(rf'^{re.escape(name)} (\S+)$', answer.read().decode(), re.M)[1])
+        return float(re.search(rf'^{re.escape(name)} (\S+)$', answer.read().decode(), re.MULTILINE)[1])

@@ -1,6 +1,11 @@
 """The library in a program that forks, as Python's multiprocessing does: children leave their parent's node alone, and may have their own;
 a parent that ends in order releases directory and port, whoever lives on; one that is killed does so when its children have ended."""
-import multiprocessing, os, signal, socket, sys
+
+import multiprocessing
+import os
+import signal
+import socket
+import sys
 
 from lib import BUILD, ROOT
 

@@ -1,7 +1,18 @@
 """What a host program or its operator may do to an open node, log or store: change the working directory, move or delete the data
 directory, close the standard descriptors, set a locale. The handle keeps its directory, or stops taking writes and says why."""
+
+import contextlib
+import ctypes
+import locale
+import multiprocessing
+import os
+import resource
+import shutil
+import socket
+import subprocess
+import sys
+
 import pytest
-import contextlib, ctypes, locale, multiprocessing, os, resource, shutil, socket, subprocess, sys
 
 from lib import BUILD, ROOT, Daemon, raw, until
 
@@ -147,7 +158,11 @@ def test_a_deleted_directory_takes_no_record(d):
         log.append(b'1')
         wal.sync()
         shutil.rmtree(f'{d}/log')
-        for e in error(lambda: (log.append(b'2'), wal.sync())), error(lambda: log.append(b'3')), error(lambda: wal.create_stream(8)):
+        for e in (
+            error(lambda: (log.append(b'2'), wal.sync())),
+            error(lambda: log.append(b'3')),
+            error(lambda: wal.create_stream(8)),
+        ):
             assert e.name == 'EFENCED' and 'was deleted' in str(e), e
 
 
@@ -175,6 +190,7 @@ def with_limited_files(d: str) -> None:
             with contextlib.suppress(chronik.Error):
                 return all(wal.append(1, value) for value in VALUES * 3)
             return False
+
         until(goes_on)
 
 
@@ -215,6 +231,7 @@ def without_descriptors(d):
         def goes_on():
             with contextlib.suppress(chronik.Error):
                 return wal.append(1, VALUES[0])
+
         until(goes_on)
 
 
@@ -236,9 +253,19 @@ def with_closed_descriptors(d):
         return result
 
     client = socket.socket()
-    with close_and(lambda: Store(f'{d}/store')), close_and(lambda: Wal(f'{d}/log')), close_and(lambda: Node(f'{d}/data', **SMALL, **SERVING)) as node:
+    with (
+        close_and(lambda: Store(f'{d}/store')),
+        close_and(lambda: Wal(f'{d}/log')),
+        close_and(lambda: Node(f'{d}/data', **SMALL, **SERVING)) as node,
+    ):
         host, port = node.address().rsplit(':', 1)
-        close_and(lambda: (client.connect((host, int(port))), client.sendall(b'\0\0\0\x0a\0\x12\0\0\0\0\0\1\0\0'), client.recv(4)))
+        close_and(
+            lambda: (
+                client.connect((host, int(port))),
+                client.sendall(b'\0\0\0\x0a\0\x12\0\0\0\0\0\1\0\0'),
+                client.recv(4),
+            )
+        )
         close_and(lambda: [node.produce('t', value) for value in VALUES])
 
 
@@ -257,7 +284,9 @@ def in_a_locale(d):
         assert error(lambda: node.create_topic('u', min_cleanable_dirty_ratio='0,25')).name == 'EINVALIDCONFIG'
         node.produce('t', b'{"n": 1.5}')
         assert not [(name, value) for name, value in node.stats().items() if ',' in value or 'le="0,' in name]
-        status, answer = Admin(node).request('POST', '/_sql', {'query': """SELECT json_extract('{"n": 1.5}', '$.n') + 1 AS n"""})
+        status, answer = Admin(node).request(
+            'POST', '/_sql', {'query': """SELECT json_extract('{"n": 1.5}', '$.n') + 1 AS n"""}
+        )
         assert status == 501 or b'2.5' in answer, (status, answer)  # 501: a build without SQL
 
 
@@ -267,10 +296,12 @@ def test_the_locale_changes_nothing(d):
         pytest.skip('localedef is missing')
     letters = [(f'<U{n:04X}>', f'<U{n + 32:04X}>') for n in range(ord('A'), ord('Z') + 1) if n != ord('I')]
     with open(f'{d}/definition', 'w') as f:
-        f.write('LC_NUMERIC\ndecimal_point ","\nthousands_sep ""\ngrouping -1\nEND LC_NUMERIC\nLC_CTYPE\n'
-                f'toupper {";".join(f"({small},{capital})" for capital, small in letters)}\n'
-                f'tolower {";".join(f"({capital},{small})" for capital, small in letters)}\nEND LC_CTYPE\n')
-    subprocess.run(['localedef', '-c', '-i', f'{d}/definition', f'{d}/odd'], capture_output=True)
+        f.write(
+            'LC_NUMERIC\ndecimal_point ","\nthousands_sep ""\ngrouping -1\nEND LC_NUMERIC\nLC_CTYPE\n'
+            f'toupper {";".join(f"({small},{capital})" for capital, small in letters)}\n'
+            f'tolower {";".join(f"({capital},{small})" for capital, small in letters)}\nEND LC_CTYPE\n'
+        )
+    subprocess.run(['localedef', '-c', '-i', f'{d}/definition', f'{d}/odd'], capture_output=True, check=False)
     if not os.path.exists(f'{d}/odd/LC_CTYPE'):
         pytest.skip('localedef has no character maps')
     in_a_child(in_a_locale, d)

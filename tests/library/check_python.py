@@ -1,7 +1,18 @@
 """The library from Python, through examples/python, which stands for bindings/python: it has every function of chronik/node.h; topics, records, groups, asyncio;
 what was produced is there after a kill; frees in any order."""
+
+import asyncio
+import gc
+import glob
+import importlib
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+
 import pytest
-import asyncio, gc, glob, importlib, os, re, shutil, signal, subprocess, sys
 
 from lib import BUILD, ROOT, clean_env, reserve, until
 
@@ -10,8 +21,20 @@ sys.path.insert(0, f'{ROOT}/examples/python')
 import chronik
 from chronik import START, UNTIL_END, Node, Record, since
 
-DECLARATION = re.compile(r'^CHRONIK_API\s+([^;{]*?)\bchronik_(\w+)\(([^;]*)\)(?:\s+CHRONIK_\w+\([^)]*\))?;', re.M)
-NUMBERS = {'double': 'd', 'void': '-', 'int': 'i', 'int32_t': 'i', 'unsigned': 'u', 'uint32_t': 'u', 'int64_t': 'q', 'uint64_t': 'Q', 'size_t': 'n'}
+DECLARATION = re.compile(
+    r'^CHRONIK_API\s+([^;{]*?)\bchronik_(\w+)\(([^;]*)\)(?:\s+CHRONIK_\w+\([^)]*\))?;', re.MULTILINE
+)
+NUMBERS = {
+    'double': 'd',
+    'void': '-',
+    'int': 'i',
+    'int32_t': 'i',
+    'unsigned': 'u',
+    'uint32_t': 'u',
+    'int64_t': 'q',
+    'uint64_t': 'Q',
+    'size_t': 'n',
+}
 
 
 def letter(declared):
@@ -25,7 +48,9 @@ def functions_of(*headers):
     declared = []
     for header in headers:
         with open(f'{ROOT}/include/chronik/{header}.h') as f:
-            text = ' '.join(re.sub(r'/\*.*?\*/', '', f.read(), flags=re.S).split()).replace('CHRONIK_API', '\nCHRONIK_API')
+            text = ' '.join(re.sub(r'/\*.*?\*/', '', f.read(), flags=re.DOTALL).split()).replace(
+                'CHRONIK_API', '\nCHRONIK_API'
+            )
         for result, name, parameters in DECLARATION.findall(text):
             parameters = re.sub(r'\([^()]*\)\([^()]*\)', '*', parameters)  # a function's address
             letters = '' if parameters == 'void' else ''.join(letter(p.strip()) for p in parameters.split(','))
@@ -59,8 +84,11 @@ def test_records(d):
         assert len(node.partitions()) == 4 and node.settings('t')['retention.ms'] != '1000000000'
         assert node.stats()['chronik_partitions'] == '4' and node.address() is None
         node.delete_topic('t')
-        for call, name, word in ((lambda: node.delete_topic('t'), 'EUNKNOWNTOPIC', 't'), (lambda: node.create_topic('a b'), 'EINVALIDTOPIC', 'a b'),
-                                 (lambda: node.produce('t', b'', partition=9), 'EUNKNOWNTOPIC', 'partition 9 of topic t')):
+        for call, name, word in (
+            (lambda: node.delete_topic('t'), 'EUNKNOWNTOPIC', 't'),
+            (lambda: node.create_topic('a b'), 'EINVALIDTOPIC', 'a b'),
+            (lambda: node.produce('t', b'', partition=9), 'EUNKNOWNTOPIC', 'partition 9 of topic t'),
+        ):
             try:
                 call()
                 raise AssertionError(f'no {name}')
@@ -123,7 +151,10 @@ def test_a_loop_that_is_left_skips_nothing(d):
         got.append(next(consumer.records(UNTIL_END)).offset)
         got.append((await anext(kept)).offset)
 
-    with Node(f'{d}/data', offsets_topic_num_partitions=1) as node, node.consumer(group='g', max_poll_records=3) as consumer:
+    with (
+        Node(f'{d}/data', offsets_topic_num_partitions=1) as node,
+        node.consumer(group='g', max_poll_records=3) as consumer,
+    ):
         node.produce('t', *[b''] * 20)
         consumer.subscribe('t', 0)
         got = []
@@ -171,22 +202,36 @@ def test_any_order(d):
     del node, records
     gc.collect()
     code = 'import chronik, sys\nnode = chronik.Node(sys.argv[1])\nrecords = iter(node.consumer("t"))\nprint(next(records).value)'
-    r = subprocess.run([sys.executable, '-c', code, f'{d}/data'], capture_output=True, text=True, timeout=60,
-                       env=clean_env(PYTHONPATH=f'{ROOT}/examples/python', LIBCHRONIK=os.environ['LIBCHRONIK'], PYTHONDONTWRITEBYTECODE='1'))
+    r = subprocess.run(
+        [sys.executable, '-c', code, f'{d}/data'],
+        capture_output=True,
+        text=True,
+        timeout=60,
+        env=clean_env(
+            PYTHONPATH=f'{ROOT}/examples/python', LIBCHRONIK=os.environ['LIBCHRONIK'], PYTHONDONTWRITEBYTECODE='1'
+        ),
+        check=False,
+    )
     assert (r.returncode, r.stdout, r.stderr) == (0, "b'1'\n", ''), r
 
 
 def test_killed(d):
     """Each record that a program had called produced is there at the next start."""
-    code = '''import chronik, sys
+    code = """import chronik, sys
 node = chronik.Node(sys.argv[1])
 for i in range(int(sys.argv[2]), 1 << 30):
     node.produce('t', b'%d' % i)
-    print(i, flush=True)'''
+    print(i, flush=True)"""
     produced = -1
     for _ in range(5):
-        p = subprocess.Popen([sys.executable, '-c', code, f'{d}/data', str(produced + 1)], stdout=subprocess.PIPE, text=True,
-                             env=clean_env(PYTHONPATH=f'{ROOT}/examples/python', LIBCHRONIK=os.environ['LIBCHRONIK'], PYTHONDONTWRITEBYTECODE='1'))
+        p = subprocess.Popen(
+            [sys.executable, '-c', code, f'{d}/data', str(produced + 1)],
+            stdout=subprocess.PIPE,
+            text=True,
+            env=clean_env(
+                PYTHONPATH=f'{ROOT}/examples/python', LIBCHRONIK=os.environ['LIBCHRONIK'], PYTHONDONTWRITEBYTECODE='1'
+            ),
+        )
         with p:
             for _ in range(50):
                 produced = int(p.stdout.readline())
@@ -200,7 +245,15 @@ for i in range(int(sys.argv[2]), 1 << 30):
 
 def test_records_are_bytes(d):
     with Node(f'{d}/data') as node:
-        for record in 'text', [b'a'], None, Record('text'), Record(0), Record(b'a', key=7), Record(b'a', headers=[('h', 'text')]):
+        for record in (
+            'text',
+            [b'a'],
+            None,
+            Record('text'),
+            Record(0),
+            Record(b'a', key=7),
+            Record(b'a', headers=[('h', 'text')]),
+        ):
             try:
                 node.produce('t', record)
             except TypeError as e:
@@ -214,30 +267,41 @@ def test_pkg_config_finds_the_library(d):
     env.pop('LIBCHRONIK', None)
 
     def load():
-        return subprocess.run([sys.executable, '-c', 'import chronik'], env=env, capture_output=True, text=True)
+        return subprocess.run(
+            [sys.executable, '-c', 'import chronik'], env=env, capture_output=True, text=True, check=False
+        )
+
     missing = load()
-    if missing.returncode == 0: pytest.skip('the library is installed on this machine')
+    if missing.returncode == 0:
+        pytest.skip('the library is installed on this machine')
     assert 'Set LIBCHRONIK' in missing.stderr, missing.stderr
-    if not shutil.which('pkg-config'): pytest.skip('pkg-config is missing')
+    if not shutil.which('pkg-config'):
+        pytest.skip('pkg-config is missing')
     os.symlink(os.environ['LIBCHRONIK'], f'{d}/{chronik._lib.SONAME}')
-    with open(f'{d}/chronik.pc', 'w') as f: f.write(f'libdir={d}\nName: chronik\nDescription: test\nVersion: 1\n')
+    with open(f'{d}/chronik.pc', 'w') as f:
+        f.write(f'libdir={d}\nName: chronik\nDescription: test\nVersion: 1\n')
     found = load()
     assert found.returncode == 0, found.stderr
 
 
 def test_ctrl_c_ends_the_wait_for_peers(d):
     held = [reserve() for _ in range(9)]
-    peers = ','.join('127.0.0.1:' + ':'.join(str(s.getsockname()[1]) for s in held[i:i + 3]) for i in (0, 3, 6))
+    peers = ','.join('127.0.0.1:' + ':'.join(str(s.getsockname()[1]) for s in held[i : i + 3]) for i in (0, 3, 6))
     code = """import signal, sys, chronik
 signal.signal(signal.SIGINT, signal.default_int_handler)
 chronik.Node(sys.argv[1], node_id=1, cluster_peers=sys.argv[2], bind_addr='127.0.0.1', kafka_enable=True)"""
-    env = clean_env(PYTHONPATH=f'{ROOT}/examples/python', LIBCHRONIK=os.environ['LIBCHRONIK'], PYTHONDONTWRITEBYTECODE='1')
-    with subprocess.Popen([sys.executable, '-c', code, f'{d}/data', peers], stderr=subprocess.PIPE, text=True, env=env) as p:
+    env = clean_env(
+        PYTHONPATH=f'{ROOT}/examples/python', LIBCHRONIK=os.environ['LIBCHRONIK'], PYTHONDONTWRITEBYTECODE='1'
+    )
+    with subprocess.Popen(
+        [sys.executable, '-c', code, f'{d}/data', peers], stderr=subprocess.PIPE, text=True, env=env
+    ) as p:
         try:
             until(lambda: p.poll() is not None or os.path.exists(f'{d}/data/identity'), 'the node does not start')
             p.send_signal(signal.SIGINT)
             said = p.communicate(timeout=30)[1]
         finally:
             p.kill()
-            for s in held: s.close()
+            for s in held:
+                s.close()
     assert said.endswith('KeyboardInterrupt\n'), said

@@ -1,4 +1,5 @@
 """State machines through the Python binding: beside clients and routes, with ACLs, shards and a store, and after recoveries and upgrades."""
+
 import contextlib
 import os
 import shutil
@@ -10,9 +11,9 @@ import urllib.request
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(f'{HERE}/../../examples/python')
 from lib import BUILD, Cluster, clean_env, raw, until
-from lib.messages import call
 from lib.kv import KvCluster
 from lib.members import change, command
+from lib.messages import call
 from lib.unpacked import SMALL, unpack
 
 os.environ['LIBCHRONIK'] = os.path.realpath(f'{BUILD}/libchronik.so')
@@ -27,7 +28,9 @@ class Text(Machine):
 
     def __init__(self, node, state=b'', next_offset=0, **settings):
         self.state = bytearray(state)
-        super().__init__(node, 'text', self.state.extend, lambda s: self.state.__setitem__(slice(None), s), next_offset, **settings)
+        super().__init__(
+            node, 'text', self.state.extend, lambda s: self.state.__setitem__(slice(None), s), next_offset, **settings
+        )
 
     def now(self):
         self.read().result()
@@ -60,14 +63,30 @@ def others(d, options):
 
 def test_example_alone(d):
     def kv(lines):
-        return subprocess.run([f'{BUILD}/examples/kv', '--data-dir', d], input=lines, capture_output=True, text=True, env=clean_env(), check=True).stdout
+        return subprocess.run(
+            [f'{BUILD}/examples/kv', '--data-dir', d],
+            input=lines,
+            capture_output=True,
+            text=True,
+            env=clean_env(),
+            check=True,
+        ).stdout
+
     until(lambda: kv(''.join(f'put k {n}\n' for n in range(250))).count('OK') == 250, 'the puts time out', transient=())
-    assert until(lambda: '2 OK' in (said := kv(f'put {"k" * 40} v\nget k\n')) and said, transient=()) == '1 EINVAL \n2 OK 249\n'
+    assert (
+        until(lambda: '2 OK' in (said := kv(f'put {"k" * 40} v\nget k\n')) and said, transient=())
+        == '1 EINVAL \n2 OK 249\n'
+    )
 
 
 def test_large_snapshots_at_once_with_shards_and_a_store(d):
     os.mkdir(f'{d}/store')
-    options = {'shards': 4, 'object_store_url': f'file://{d}/store', 'log_retention_ms': 1, 'log_retention_check_interval_ms': 10}
+    options = {
+        'shards': 4,
+        'object_store_url': f'file://{d}/store',
+        'log_retention_ms': 1,
+        'log_retention_check_interval_ms': 10,
+    }
     commands = [bytes([n]) * 700000 for n in range(12)]
     with Node(f'{d}/data', **options) as node:
         hosts = [Text(node) for _ in range(3)]
@@ -97,39 +116,67 @@ def test_a_host_that_fails_or_stalls(d):
 def error_codes(answer):
     if isinstance(answer, list):
         return {code for item in answer for code in error_codes(item)}
-    return {answer.get('ErrorCode', 0)} - {0} | error_codes(list(answer.values())) if isinstance(answer, dict) else set()
+    return (
+        {answer.get('ErrorCode', 0)} - {0} | error_codes(list(answer.values())) if isinstance(answer, dict) else set()
+    )
 
 
 def test_clients_and_routes_only_read(d):
-    with Node(d, kafka_enable=True, http_enable=True, bind_addr='127.0.0.1', kafka_port=0, http_port=0, admin_api_key='key') as node:
+    with Node(
+        d, kafka_enable=True, http_enable=True, bind_addr='127.0.0.1', kafka_port=0, http_port=0, admin_api_key='key'
+    ) as node:
         text, c = Text(node), raw.Connection(node.address())
         text.propose(b'a').result()
         settings = node.settings(TOPIC)
         assert c.produce(TOPIC, raw.batch([b'x']))[0] == c.create_topic('__raft.other') == INVALID_TOPIC
         c.metadata('__raft.other')
         resources = [{'ResourceType': 2, 'ResourceName': TOPIC, 'Configs': [{'Name': 'retention.ms', 'Value': '1'}]}]
-        for api, request in {'DeleteRecords': {'Topics': [{'Name': TOPIC, 'Partitions': [{'Offset': 1}]}]},
-                             'DeleteTopics': {'TopicNames': [TOPIC]},
-                             'CreatePartitions': {'Topics': [{'Name': TOPIC, 'Count': 3}]},
-                             'AlterConfigs': {'Resources': resources},
-                             'IncrementalAlterConfigs': {'Resources': resources}}.items():
+        for api, request in {
+            'DeleteRecords': {'Topics': [{'Name': TOPIC, 'Partitions': [{'Offset': 1}]}]},
+            'DeleteTopics': {'TopicNames': [TOPIC]},
+            'CreatePartitions': {'Topics': [{'Name': TOPIC, 'Count': 3}]},
+            'AlterConfigs': {'Resources': resources},
+            'IncrementalAlterConfigs': {'Resources': resources},
+        }.items():
             answer = call(c, api, int(api == 'DeleteTopics'), TimeoutMs=30000, **request)
             assert error_codes(answer) == {INVALID_TOPIC}, (api, answer)
 
         def passes(api, **request):
-            return until(lambda: not error_codes(answer := call(c, api, 1, TransactionalId='t', **request)) and answer, api)
+            return until(
+                lambda: not error_codes(answer := call(c, api, 1, TransactionalId='t', **request)) and answer, api
+            )
+
         passes('FindCoordinator', Key='t', KeyType=1)
-        producer = {k: v for k, v in passes('InitProducerId', TransactionTimeoutMs=60000).items() if k.startswith('Producer')}
-        passes('AddPartitionsToTxn', V3AndBelowTransactionalId='t', V3AndBelowTopics=[{'Name': TOPIC, 'Partitions': [0, 1]}],
-               **{f'V3AndBelow{k}': v for k, v in producer.items()})
+        producer = {
+            k: v for k, v in passes('InitProducerId', TransactionTimeoutMs=60000).items() if k.startswith('Producer')
+        }
+        passes(
+            'AddPartitionsToTxn',
+            V3AndBelowTransactionalId='t',
+            V3AndBelowTopics=[{'Name': TOPIC, 'Partitions': [0, 1]}],
+            **{f'V3AndBelow{k}': v for k, v in producer.items()},
+        )
         passes('EndTxn', Committed=1, **producer)
         passes('InitProducerId', TransactionTimeoutMs=60000)  # waits for the markers
-        assert error_codes(call(c, 'WriteTxnMarkers', 1, Markers=[{**producer, 'Topics': [{'Name': TOPIC, 'PartitionIndexes': [0]}]}]))
+        assert error_codes(
+            call(c, 'WriteTxnMarkers', 1, Markers=[{**producer, 'Topics': [{'Name': TOPIC, 'PartitionIndexes': [0]}]}])
+        )
 
-        for method, path in ('DELETE', f'/admin/topics/{TOPIC}'), ('DELETE', f'/{TOPIC}'), ('POST', f'/{TOPIC}/_doc'), ('PUT', '/__raft.other'):
+        for method, path in (
+            ('DELETE', f'/admin/topics/{TOPIC}'),
+            ('DELETE', f'/{TOPIC}'),
+            ('POST', f'/{TOPIC}/_doc'),
+            ('PUT', '/__raft.other'),
+        ):
             try:
-                urllib.request.urlopen(urllib.request.Request(f'http://{node.address("http")}{path}', None if method == 'DELETE' else b'{}',
-                                                              {'X-API-Key': 'key', 'Content-Type': 'application/json'}, method=method))
+                urllib.request.urlopen(
+                    urllib.request.Request(
+                        f'http://{node.address("http")}{path}',
+                        None if method == 'DELETE' else b'{}',
+                        {'X-API-Key': 'key', 'Content-Type': 'application/json'},
+                        method=method,
+                    )
+                )
                 raise AssertionError(f'{method} {path} is allowed')
             except urllib.error.HTTPError as e:
                 assert e.code in (400, 403, 404, 405), (path, e.code, e.read())
@@ -140,12 +187,15 @@ def test_clients_and_routes_only_read(d):
 
 def test_acls_do_not_bind_a_host_without_a_replica(d):
     authorizer = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
-    with others(d, ['--authorizer-class-name', authorizer, '--cluster-secret', 's' * 32]) as cluster:
+    with others(d, ['--authorizer-class-name', authorizer, '--cluster-secret', 's' * 32]) as cluster:  # noqa: SIM117
         with embedded(cluster, authorizer_class_name=authorizer, cluster_secret='s' * 32) as node:
             text = Text(node)
             text.members([2, 3]).result()
             assert text.propose(b'a').result() == 0 and text.save().result() == 1
-            until(lambda: outcome(text.save) == 'EEXIST' and node.offset(TOPIC, 0, START) == 1, 'the command is not trimmed')
+            until(
+                lambda: outcome(text.save) == 'EEXIST' and node.offset(TOPIC, 0, START) == 1,
+                'the command is not trimmed',
+            )
             assert Text(node).now() == b'a'
             until(lambda: node.stats()['chronik_partitions'] == '0', 'node 1 keeps a replica')
 
@@ -163,15 +213,30 @@ def test_a_stored_machine_is_read(d):
     unpack('directory-16.txt', d)
     with contextlib.closing(KvCluster(d, relayed=False, options=SMALL)) as cluster:
         cluster.start_all()
-        assert [cluster.insist(2, 'get', key) for key in ('early', 'late')] == ['99', '9'] and 'restored' in cluster.log(2)
+        assert [cluster.insist(2, 'get', key) for key in ('early', 'late')] == [
+            '99',
+            '9',
+        ] and 'restored' in cluster.log(2)
 
 
 def test_clients_move_no_replica(d):
     with others(d, []) as cluster, embedded(cluster) as node:
         Text(node).now()
         for n in (2, 3):
-            until(lambda n=n: error_codes(call(raw.Connection(cluster.address_of(n)), 'AlterPartitionReassignments', 0, TimeoutMs=30000,
-                                               Topics=[{'Name': TOPIC, 'Partitions': [{'Replicas': [2]}]}])) == {INVALID_TOPIC})
+            until(
+                lambda n=n: (
+                    error_codes(
+                        call(
+                            raw.Connection(cluster.address_of(n)),
+                            'AlterPartitionReassignments',
+                            0,
+                            TimeoutMs=30000,
+                            Topics=[{'Name': TOPIC, 'Partitions': [{'Replicas': [2]}]}],
+                        )
+                    )
+                    == {INVALID_TOPIC}
+                )
+            )
 
 
 def test_a_state_with_lost_commands_is_refused(d):
@@ -187,7 +252,10 @@ def test_a_state_with_lost_commands_is_refused(d):
         cluster.kill(3)
         port = cluster.ports[3][0]
         cluster.start(2, http_port=port)
-        until(lambda: command(cluster, 2, 'recover', '--lost', '1,3', '--yes', port=port).returncode == 0, 'the recovery is refused')
+        until(
+            lambda: command(cluster, 2, 'recover', '--lost', '1,3', '--yes', port=port).returncode == 0,
+            'the recovery is refused',
+        )
         until(lambda: cluster.ready(2))
         shutil.rmtree(cluster.path(1, 'data'))
         cluster.start(1)

@@ -1,6 +1,7 @@
 """examples/kv.c is linearizable under faults, says Porcupine. Four nodes take requests; three of them have a replica.
 
 Each round has every fault once, in an order that CNK_TEST_SEED decides. ROUNDS=N in the environment runs more than one."""
+
 import contextlib
 import itertools
 import os
@@ -11,8 +12,8 @@ import threading
 import time
 
 from lib import ROOT, until
-from lib.runner import SEED
 from lib.kv import KV, KvCluster, porcupine
+from lib.runner import SEED
 
 NODES, CLIENTS, KEYS = (1, 2, 3, 4), 3, 12
 PROGRESS = 150  # puts during a fault: more than lie between two snapshots
@@ -87,7 +88,10 @@ class Run:
 def verdict(d, program, faults):
     with contextlib.closing(KvCluster(d, program, relayed=True, disk_faults=True, founders=NODES)) as cluster:
         run = Run(cluster)
-        clients = [threading.Thread(target=run.client, args=(node, run.random.random()), daemon=True) for node in NODES * CLIENTS]
+        clients = [
+            threading.Thread(target=run.client, args=(node, run.random.random()), daemon=True)
+            for node in NODES * CLIENTS
+        ]
         try:
             for node in NODES:
                 cluster.start(node)
@@ -116,8 +120,10 @@ def verdict(d, program, faults):
 
 
 def test_linearizable(d):
-    faults = [*itertools.product((Run.kill, Run.pause, Run.cut_off, Run.move_from), (Run.leader, Run.follower)),
-              *itertools.product((Run.kill_all, Run.break_links, Run.fill_disk, Run.kill_in_a_move), (Run.leader,))]
+    faults = [
+        *itertools.product((Run.kill, Run.pause, Run.cut_off, Run.move_from), (Run.leader, Run.follower)),
+        *itertools.product((Run.kill_all, Run.break_links, Run.fill_disk, Run.kill_in_a_move), (Run.leader,)),
+    ]
     said, restores = verdict(d, KV, faults * int(os.environ.get('ROUNDS', '1')))
     assert said == 'Ok', f'LOST, DOUBLED or stale: Porcupine says {said}'
     assert restores >= len(NODES)

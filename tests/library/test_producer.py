@@ -1,4 +1,5 @@
 """Transactions in the process, through the Python binding: kills, timeouts, rebalances, the position's group, a consumer's settings."""
+
 import asyncio
 import concurrent.futures
 import contextlib
@@ -22,8 +23,17 @@ PATIENCE_MS = int(PATIENCE_S * 1000)
 
 
 def opened(d, **options):
-    return Node(f'{d}/data', kafka_enable=True, kafka_port=0, bind_addr='127.0.0.1', group_initial_rebalance_delay_ms=0,
-                offsets_topic_num_partitions=2, transaction_state_log_num_partitions=2, shards=3, **options)
+    return Node(
+        f'{d}/data',
+        kafka_enable=True,
+        kafka_port=0,
+        bind_addr='127.0.0.1',
+        group_initial_rebalance_delay_ms=0,
+        offsets_topic_num_partitions=2,
+        transaction_state_log_num_partitions=2,
+        shards=3,
+        **options,
+    )
 
 
 def values(node, topic, **settings):
@@ -40,7 +50,9 @@ def error_of(function, *arguments, **more):
 
 
 def with_disk_faults(d, **variables):
-    subprocess.run(['cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', f'{d}/faults.so', f'{HERE}/../lib/disk_faults.c'], check=True)
+    subprocess.run(
+        ['cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', f'{d}/faults.so', f'{HERE}/../lib/disk_faults.c'], check=True
+    )
     return clean_env(LD_PRELOAD=f'{d}/faults.so', DISK_FAULTS=f'{d}/disk', **variables)
 
 
@@ -49,7 +61,16 @@ def test_outbox_after_50_kills(d):
     rng, lines, acknowledged = random.Random(SEED), [b'%09d' % i for i in range(500_000)], 0
     with open(f'{d}/outbox', 'wb') as f:
         f.write(b'\n'.join(lines))
-    argv = [f'{BUILD}/examples/outbox', f'{d}/data', f'{d}/outbox', 'out', 'num.partitions', '3', 'debug.lossy.disk', 'true']
+    argv = [
+        f'{BUILD}/examples/outbox',
+        f'{d}/data',
+        f'{d}/outbox',
+        'out',
+        'num.partitions',
+        '3',
+        'debug.lossy.disk',
+        'true',
+    ]
     for kill in range(50):
         with subprocess.Popen(argv, stdout=subprocess.PIPE, text=True, env=clean_env()) as p:
             said = p.stdout.readline() if kill % 5 else ''
@@ -64,7 +85,9 @@ def test_outbox_after_50_kills(d):
     subprocess.run(argv, stdout=subprocess.DEVNULL, env=clean_env(), check=True, timeout=PATIENCE_S)
     with Node(f'{d}/data') as node:
         assert sorted(values(node, 'out')) == lines[:count], 'LOST or DOUBLED lines'
-        assert len(values(node, 'out', isolation_level='read_uncommitted')) > count, 'no kill has hit an open transaction'
+        assert len(values(node, 'out', isolation_level='read_uncommitted')) > count, (
+            'no kill has hit an open transaction'
+        )
 
 
 def test_outbox_on_a_full_disk(d):
@@ -98,7 +121,9 @@ async def work():
     await commit
 asyncio.run(work())"""
     env = with_disk_faults(d, PYTHONPATH=f'{HERE}/../../examples/python', LIBCHRONIK=os.environ['LIBCHRONIK'])
-    said = subprocess.run([sys.executable, '-Bc', code], cwd=d, env=env, capture_output=True, text=True, timeout=PATIENCE_S).stderr
+    said = subprocess.run(
+        [sys.executable, '-Bc', code], cwd=d, env=env, capture_output=True, text=True, timeout=PATIENCE_S, check=False
+    ).stderr
     assert said.endswith('chronik.Error: shutting down\n'), said
 
 
@@ -110,21 +135,31 @@ from chronik import *
 from chronik.sql import sql
 node = Node('data', shards=3, group_initial_rebalance_delay_ms=0)
 """
-    return subprocess.Popen([sys.executable, '-Buc', head + code], cwd=d, env=env, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                            stderr=subprocess.STDOUT)
+    return subprocess.Popen(
+        [sys.executable, '-Buc', head + code],
+        cwd=d,
+        env=env,
+        text=True,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+    )
 
 
 def test_a_start_ends_what_a_kill_has_left(d):
     """The first kill hits an open transaction, and the others any moment of a commit."""
     rng, wanted = random.Random(SEED), []
     for kill in range(12):
-        with program(d, f"""p = Producer(node, 'id{kill}', transaction_timeout_ms=900000)
+        with program(
+            d,
+            f"""p = Producer(node, 'id{kill}', transaction_timeout_ms=900000)
 p.start()
 for i in itertools.count():
     with p.transaction(position=i):
         p.send('t', b'x')
         print('sent')
-        {'pass' if kill else 'input()'}""") as p:
+        {'pass' if kill else 'input()'}""",
+        ) as p:
             for _ in iter(p.stdout.readline, 'sent\n'):
                 assert p.poll() is None
             time.sleep(rng.random() / 50)
@@ -140,9 +175,16 @@ for i in itertools.count():
 
 
 def test_the_log_says_why_readers_get_nothing(d):
-    unseen = ["a consumer has made the topic 'typo'", "a worker has made the topic 'jobs'", "hides the newest records of 't'",
-              "the group 'g' waits for its member idle-", "the open transaction of 'slow' hides"]
-    with program(d, f"""list(node.consumer('typo').records(UNTIL_END))
+    unseen = [
+        "a consumer has made the topic 'typo'",
+        "a worker has made the topic 'jobs'",
+        "hides the newest records of 't'",
+        "the group 'g' waits for its member idle-",
+        "the open transaction of 'slow' hides",
+    ]
+    with program(
+        d,
+        f"""list(node.consumer('typo').records(UNTIL_END))
 list(Worker(node, 'w', 'jobs').jobs(UNTIL_END))
 p = Producer(node, 'slow', transaction_timeout_ms=900000)
 p.start()
@@ -152,7 +194,8 @@ p.send('t', b'open')
 print(*sql(node, 'SELECT count(*) FROM t').warnings)
 idle = node.consumer('t', group='g', client_id='idle')
 list(idle.records(UNTIL_END))
-list(node.consumer('t', group='g').records({PATIENCE_MS} + 10000))""") as p:
+list(node.consumer('t', group='g').records({PATIENCE_MS} + 10000))""",
+    ) as p:
         said = ''
         while unseen and (line := p.stdout.readline()):
             said += line
@@ -185,7 +228,10 @@ def test_binding(d):
             raise KeyError
         asyncio.run(work(p))
         node.produce('plain', *keyed)
-        placed = [sorted(r._replace(topic='') for r in node.consumer(topic).records(UNTIL_END)) for topic in ('keyed', 'plain')]
+        placed = [
+            sorted(r._replace(topic='') for r in node.consumer(topic).records(UNTIL_END))
+            for topic in ('keyed', 'plain')
+        ]
         assert placed[0] == placed[1] and p.start() == 4
         p.send('t', b'aborted by close')
     assert error_of(p.commit) == 'ESHUTDOWN'
@@ -213,12 +259,23 @@ def test_clients_cannot_change_a_position(d):
         p.commit(7)
         topics = [{'Name': '__consumer_offsets', 'Partitions': [{'PartitionIndex': 0}]}]
         for group in '__producer.id', '__view.id':
-            codes = [messages.call(c, 'OffsetCommit', 7, GroupId=group, Topics=topics)['Topics'][0]['Partitions'][0],
-                     messages.call(c, 'TxnOffsetCommit', 2, GroupId=group, TransactionalId='id', Topics=topics)['Topics'][0]['Partitions'][0],
-                     messages.call(c, 'OffsetDelete', 0, GroupId=group, Topics=topics),
-                     messages.call(c, 'DeleteGroups', 1, GroupsNames=[group])['Results'][0],
-                     messages.call(c, 'JoinGroup', 3, GroupId=group, SessionTimeoutMs=10000, ProtocolType='consumer',
-                                   Protocols=[{'Name': 'range', 'Metadata': b''}])]
+            codes = [
+                messages.call(c, 'OffsetCommit', 7, GroupId=group, Topics=topics)['Topics'][0]['Partitions'][0],
+                messages.call(c, 'TxnOffsetCommit', 2, GroupId=group, TransactionalId='id', Topics=topics)['Topics'][0][
+                    'Partitions'
+                ][0],
+                messages.call(c, 'OffsetDelete', 0, GroupId=group, Topics=topics),
+                messages.call(c, 'DeleteGroups', 1, GroupsNames=[group])['Results'][0],
+                messages.call(
+                    c,
+                    'JoinGroup',
+                    3,
+                    GroupId=group,
+                    SessionTimeoutMs=10000,
+                    ProtocolType='consumer',
+                    Protocols=[{'Name': 'range', 'Metadata': b''}],
+                ),
+            ]
             assert {code['ErrorCode'] for code in codes} == {GROUP_AUTHORIZATION_FAILED}, codes
             assert error_of(node.consumer, group=group) == 'EINVALIDGROUP'
         assert p.start() == 7 and node.group('__producer.id')[0].offset == 7 and node.groups() == {}
@@ -229,13 +286,17 @@ def test_a_position_outlives_its_id_and_other_offsets(d):
         p.start()
         p.commit(7)
         stored = values(node, '__consumer_offsets')[-1]
-        assert stored[:2] == b'\0\1' and stored[-8:] == (2**63 - 1).to_bytes(8, 'big'), 'the record has a time of expiry'
+        assert stored[:2] == b'\0\1' and stored[-8:] == (2**63 - 1).to_bytes(8, 'big'), (
+            'the record has a time of expiry'
+        )
         node.delete_topic('__transaction_state')  # as if the id had expired
         Producer(node, 'makes the topic').start()
         assert (error_of(p.commit, 8), error_of(p.abort)) == ('ETXNABORTABLE', 'EPRODUCERMAPPING')
         assert p.start() == 7
         p.commit(DELETE_POSITION)
-        until(lambda: error_of(node.group, '__producer.id') == 'EGROUPNOTFOUND', 'the group of a deleted position stays')
+        until(
+            lambda: error_of(node.group, '__producer.id') == 'EGROUPNOTFOUND', 'the group of a deleted position stays'
+        )
 
 
 def test_a_rebalance_fails_the_transaction(d):
@@ -253,7 +314,11 @@ def test_a_rebalance_fails_the_transaction(d):
 
 
 def test_an_expelled_member_commits_nothing(d):
-    with opened(d) as node, node.consumer('in', group='g', max_poll_interval_ms=1000) as c, Producer(node, 'id', c) as p:
+    with (
+        opened(d) as node,
+        node.consumer('in', group='g', max_poll_interval_ms=1000) as c,
+        Producer(node, 'id', c) as p,
+    ):
         node.produce('in', b'a')
         p.start()
         p.send('out', next(c.records(PATIENCE_MS)))
@@ -262,13 +327,24 @@ def test_an_expelled_member_commits_nothing(d):
 
 
 def test_a_consumer_waits_for_undecided_offsets(d):
-    with opened(d) as node, contextlib.closing(raw.Connection(node.address())) as c, node.consumer(group='g') as consumer:
+    with (
+        opened(d) as node,
+        contextlib.closing(raw.Connection(node.address())) as c,
+        node.consumer(group='g') as consumer,
+    ):
         node.produce('t', b'a', b'b')
         Producer(node, 'makes the topics').start()
         given = messages.call(c, 'InitProducerId', 1, TransactionalId='id', TransactionTimeoutMs=600000)
         txn = {'TransactionalId': 'id', 'ProducerId': given['ProducerId'], 'ProducerEpoch': given['ProducerEpoch']}
         assert messages.call(c, 'AddOffsetsToTxn', 1, GroupId='g', **txn)['ErrorCode'] == 0
-        messages.call(c, 'TxnOffsetCommit', 2, GroupId='g', Topics=[{'Name': 't', 'Partitions': [{'PartitionIndex': 0, 'CommittedOffset': 1}]}], **txn)
+        messages.call(
+            c,
+            'TxnOffsetCommit',
+            2,
+            GroupId='g',
+            Topics=[{'Name': 't', 'Partitions': [{'PartitionIndex': 0, 'CommittedOffset': 1}]}],
+            **txn,
+        )
         consumer.subscribe('t', 0)
         assert list(consumer.records(300)) == []
         assert messages.call(c, 'EndTxn', 1, Committed=True, **txn)['ErrorCode'] == 0
@@ -367,9 +443,17 @@ def test_each_loop_finds_the_end_anew(d):
 def test_settings_of_consumers(d):
     with opened(d) as node, contextlib.closing(raw.Connection(node.address())) as c:
         node.produce('t', b'deleted', b'a')
-        messages.call(c, 'DeleteRecords', 1, Topics=[{'Name': 't', 'Partitions': [{'PartitionIndex': 0, 'Offset': 1}]}], TimeoutMs=PATIENCE_MS)
+        messages.call(
+            c,
+            'DeleteRecords',
+            1,
+            Topics=[{'Name': 't', 'Partitions': [{'PartitionIndex': 0, 'Offset': 1}]}],
+            TimeoutMs=PATIENCE_MS,
+        )
         for offset in START, END, 0, 9:
-            assert next(node.consumer('t', offset=offset, auto_offset_reset='earliest').records(PATIENCE_MS)).value == b'a'
+            assert (
+                next(node.consumer('t', offset=offset, auto_offset_reset='earliest').records(PATIENCE_MS)).value == b'a'
+            )
             assert values(node, 't', offset=offset, auto_offset_reset='latest') == []
         assert error_of(values, node, 't', offset=0, auto_offset_reset='none') == 'EOFFSETRANGE'
         for wrong in {'auto_offset_reset': 'first'}, {'isolation_level': 'all'}, {'client_id': 'c' * 256}:

@@ -1,4 +1,5 @@
 """A program that embeds one node of a cluster reads all partitions (E14, E15). The other nodes are processes."""
+
 import contextlib
 import ctypes
 import itertools
@@ -12,6 +13,7 @@ from lib import client_python
 
 client_python.need()
 from confluent_kafka import Producer
+
 from lib import BUILD, NODES, PATIENCE_S, ROOT, Cluster, messages, raw, until
 
 os.environ['LIBCHRONIK'] = os.path.realpath(f'{BUILD}/libchronik.so')
@@ -26,7 +28,12 @@ PATIENCE_MS = int(PATIENCE_S * 1000)
 
 
 class FetchOptions(ctypes.Structure):
-    _fields_ = [('size', ctypes.c_size_t), ('max_wait_ms', ctypes.c_int32), ('min_bytes', ctypes.c_uint32), ('max_bytes', ctypes.c_uint32)]
+    _fields_ = [
+        ('size', ctypes.c_size_t),
+        ('max_wait_ms', ctypes.c_int32),
+        ('min_bytes', ctypes.c_uint32),
+        ('max_bytes', ctypes.c_uint32),
+    ]
 
 
 class Embedded(Cluster):
@@ -35,12 +42,26 @@ class Embedded(Cluster):
     def open(self, replicas):
         for n in NODES:
             self.start(n)
-        self.node = chronik.Node(self.path(HERE, 'data'), node_id=HERE, bind_addr='127.0.0.1', kafka_enable=True, cluster_peers=self.peers(HERE),
-                                 group_initial_rebalance_delay_ms=0, offsets_topic_num_partitions=3)
+        self.node = chronik.Node(
+            self.path(HERE, 'data'),
+            node_id=HERE,
+            bind_addr='127.0.0.1',
+            kafka_enable=True,
+            cluster_peers=self.peers(HERE),
+            group_initial_rebalance_delay_ms=0,
+            offsets_topic_num_partitions=3,
+        )
         self.written = [[] for _ in replicas]
-        topic = {'Name': 't', 'NumPartitions': -1, 'ReplicationFactor': -1,
-                 'Assignments': [{'PartitionIndex': p, 'BrokerIds': ids} for p, ids in enumerate(replicas)]}
-        until(lambda: self.call(HERE, 'CreateTopics', 2, Topics=[topic])['Topics'][0]['ErrorCode'] in (0, 36), 'no topic is made')
+        topic = {
+            'Name': 't',
+            'NumPartitions': -1,
+            'ReplicationFactor': -1,
+            'Assignments': [{'PartitionIndex': p, 'BrokerIds': ids} for p, ids in enumerate(replicas)],
+        }
+        until(
+            lambda: self.call(HERE, 'CreateTopics', 2, Topics=[topic])['Topics'][0]['ErrorCode'] in (0, 36),
+            'no topic is made',
+        )
 
     def connect(self, node):
         return contextlib.closing(raw.Connection(self.address_of(node), timeout=5))
@@ -61,6 +82,7 @@ class Embedded(Cluster):
         def taken():
             with self.connect(self.leader(partition)) as c:
                 return c.produce('t', raw.batch(values, producer=(1 << 40, 0, first)), partition)[0] == 0
+
         until(taken, f'partition {partition} takes no records')
         self.written[partition] += values
 
@@ -71,7 +93,9 @@ class Embedded(Cluster):
 
     def fetch_event(self, partition, offset, wait_ms=0, min_bytes=1, topic=b't'):
         options = FetchOptions(ctypes.sizeof(FetchOptions), wait_ms, min_bytes, 1 << 20)
-        return chronik._calls.ask(self.node._node, lib.chronik_fetch_sync, topic, partition, offset, ctypes.byref(options))
+        return chronik._calls.ask(
+            self.node._node, lib.chronik_fetch_sync, topic, partition, offset, ctypes.byref(options)
+        )
 
     def fetch(self, *arguments, **more):
         with self.fetch_event(*arguments, **more) as event:
@@ -85,7 +109,10 @@ class Embedded(Cluster):
 @contextlib.contextmanager
 def embedded(d, replicas):
     options = ['--group-initial-rebalance-delay-ms=0', '--offsets-topic-num-partitions=3']
-    with contextlib.closing(Embedded(d, False, options, founders=(*NODES, HERE))) as c, ThreadPoolExecutor(200) as c.threads:
+    with (
+        contextlib.closing(Embedded(d, False, options, founders=(*NODES, HERE))) as c,
+        ThreadPoolExecutor(200) as c.threads,
+    ):
         c.open(replicas)
         with c.node:
             yield c
@@ -127,7 +154,9 @@ def test_fetches_and_offsets(d):
 def test_idle_long_polls_leave_memory_for_others(d):
     with embedded(d, ELSEWHERE) as c:
         c.write_all(1)
-        polls = [c.threads.submit(c.fetch, i % 2, 1, 10 * PATIENCE_MS) for i in range(160)]  # twice the budget of cold reads
+        polls = [
+            c.threads.submit(c.fetch, i % 2, 1, 10 * PATIENCE_MS) for i in range(160)
+        ]  # twice the budget of cold reads
         assert c.fetch(2, 0, PATIENCE_MS) == c.written[2]
         c.write(0)
         assert all(poll.result(PATIENCE_S) == c.written[0][1:] for poll in polls[::2])
@@ -140,9 +169,11 @@ def test_idle_consumers_give_their_answers_back(d):
         batch = raw.batch([bytes(900000)])
         c.write_all(1)
         for p in range(6):
+
             def taken(p=p):
                 with c.connect(c.leader(p)) as leader:
                     return leader.produce('t', batch, p)[0] == 0
+
             until(taken)
         consumers = [c.node.consumer('t', offset=1) for _ in range(25)]
         for consumer in consumers:
@@ -169,7 +200,11 @@ def test_seeks_pauses_and_turns(d):
             consumer.seek(1000, 't', 0)
             assert not list(consumer.records(100))
         consumer, records = c.node.consumer('t'), []
-        until(lambda: records.extend(consumer.records(0)) or len(records) >= count, 'polls that do not wait get nothing', transient=())
+        until(
+            lambda: records.extend(consumer.records(0)) or len(records) >= count,
+            'polls that do not wait get nothing',
+            transient=(),
+        )
         assert c.sorted(records) == c.written
 
 
@@ -256,7 +291,9 @@ def test_a_long_outage_is_reported(d):
         c.kill(2, 3)
         others = [c.threads.submit(take, other, 1) for other in (fresh, member)]
         error = failure(take, consumer, 1)
-        assert error.name == 'ELEADERUNAVAILABLE' and 'of topic t' in str(error) and time.monotonic() - began >= 29, error
+        assert error.name == 'ELEADERUNAVAILABLE' and 'of topic t' in str(error) and time.monotonic() - began >= 29, (
+            error
+        )
         assert {failure(f.result).name for f in (fetch, others[0])} <= {'ELEADERUNAVAILABLE', 'ETIMEDOUT'}
         assert failure(others[1].result).name == 'ECOORDINATORUNAVAILABLE'
         for n in NODES:

@@ -1,31 +1,60 @@
 """Builds without parts (lib/absent/README.md): each links, refuses by name, and keeps what a full build has stored."""
-import pytest
-import contextlib, glob, hashlib, itertools, os, re, subprocess
 
+import contextlib
+import glob
+import hashlib
+import itertools
+import os
+import re
+import subprocess
+
+import pytest
 import small_tree
-from lib.runner import PYTEST
-from lib.totals import PYTEST_RAN_NOTHING
+from small_tree import PARTS
+
 from lib import ROOT, Cluster, Daemon, messages, raw, views
 from lib.leaders import create, partitions
 from lib.orders import framed
 from lib.programs import clean_env
 from lib.registry import Registry
 from lib.relay import reserve
+from lib.runner import PYTEST
 from lib.secured import ask, metric, until
+from lib.totals import PYTEST_RAN_NOTHING
 from lib.views import KEY, WITH_KEY
-from small_tree import PARTS
 
 EUNSUPPORTED = -15
 UNSUPPORTED_VERSION, NOT_ENOUGH_REPLICAS, INVALID_RECORD = 35, 19, 87
 VALIDATION = 'confluent.value.schema.validation'
 BROKER_BYTES, LOG_BYTES = 3_200_000, 400_000  # with the usual flags; long_smallest has those for size
-NEEDS = {'search': 'search', 'sql': 'sql', 'sql_sync': 'sql', 'cursor': 'sql', 'request': 'http', 'check_move': 'registry',
-         'searchable': 'search', 'value.payload.validation': 'registry', 'value.schema': 'registry',
-         'metrics.port': 'http', 'sql.port': 'sql', 'default.searchable': 'search', 'schema.registry': 'registry',
-         'link.hq.bootstrap.servers': 'links'}
-ROUTES = {'GET /t/_search': 'search', 'POST /t/_bulk': 'search', 'GET /_sql?query=SELECT+1': 'sql', 'GET /registry/subjects': 'registry',
-          'GET /_topics/t/records': 'registry', 'GET /_page/topics': 'console', 'GET /admin/topics': None, 'GET /metrics': None,
-          'GET /openapi.json': None, 'GET /admin/links': 'links'}
+NEEDS = {
+    'search': 'search',
+    'sql': 'sql',
+    'sql_sync': 'sql',
+    'cursor': 'sql',
+    'request': 'http',
+    'check_move': 'registry',
+    'searchable': 'search',
+    'value.payload.validation': 'registry',
+    'value.schema': 'registry',
+    'metrics.port': 'http',
+    'sql.port': 'sql',
+    'default.searchable': 'search',
+    'schema.registry': 'registry',
+    'link.hq.bootstrap.servers': 'links',
+}
+ROUTES = {
+    'GET /t/_search': 'search',
+    'POST /t/_bulk': 'search',
+    'GET /_sql?query=SELECT+1': 'sql',
+    'GET /registry/subjects': 'registry',
+    'GET /_topics/t/records': 'registry',
+    'GET /_page/topics': 'console',
+    'GET /admin/topics': None,
+    'GET /metrics': None,
+    'GET /openapi.json': None,
+    'GET /admin/links': 'links',
+}
 USES_PARTS = re.compile(r'(?i)http|search|sql|schema|metric|chronik_request|\bask\(|ctl')
 
 
@@ -40,14 +69,22 @@ def started(program, directory, *options):
 
 
 def check_calls(d, left_out):
-    program, = tree.make('test', 'library/prog_parts')
-    found = {name: (int(code), text) for name, code, text in (line.split(' ', 2) for line in tree.must(program, d).splitlines())}
+    (program,) = tree.make('test', 'library/prog_parts')
+    found = {
+        name: (int(code), text)
+        for name, code, text in (line.split(' ', 2) for line in tree.must(program, d).splitlines())
+    }
     assert set(NEEDS) < set(found), found
     for name in ('change', 'recover'):  # their routes answer that a single node has no cluster
         assert re.search('cluster|single node', found.pop(name)[1]), name
     for name, (code, text) in found.items():
         lacks = NEEDS.get(name) in left_out
-        assert code == (EUNSUPPORTED if lacks else 0) and (not lacks or f'--without-{NEEDS[name]}' in text), (left_out, name, code, text)
+        assert code == (EUNSUPPORTED if lacks else 0) and (not lacks or f'--without-{NEEDS[name]}' in text), (
+            left_out,
+            name,
+            code,
+            text,
+        )
 
 
 def check_routes(d, left_out):
@@ -57,7 +94,9 @@ def check_routes(d, left_out):
         for request, part in ROUTES.items():
             answer = ask(b, request, KEY, '{"index":{}}\n{}\n' if request.startswith('POST') else None)
             lacks = part in left_out
-            assert answer.status == (501 if lacks else 200) and (not lacks or f'--without-{part}' in str(answer.body)), (left_out, request, answer)
+            assert answer.status == (501 if lacks else 200) and (
+                not lacks or f'--without-{part}' in str(answer.body)
+            ), (left_out, request, answer)
         assert ask(b, 'GET /', {'Accept': 'text/html'}).status == (501 if 'console' in left_out else 200)
         assert 'sql' in left_out or views.sql(b, "SELECT _offset FROM t WHERE a = 'blue'") == [{'_offset': 1}]
         assert b.stop() == 0, b.logged()
@@ -76,9 +115,13 @@ def test_each_flag(d):
 def test_all_combinations_link_and_export_the_same(_):
     def exported(library):
         return tree.must('nm', '-D', '--defined-only', '--format=just-symbols', library)
+
     tree.configure(())
     full = exported(f'{ROOT}/build/test/libchronik.so')
-    for data, doors in itertools.product(('', 'sql', 'search', 'search sql', 'registry search sql'), ('', 'console', 'console http', 'console http links')):
+    for data, doors in itertools.product(
+        ('', 'sql', 'search', 'search sql', 'registry search sql'),
+        ('', 'console', 'console http', 'console http links'),
+    ):
         tree.must('sed', '-i', f's/^WITHOUT .*/WITHOUT := {data} {doors}/', 'build/config.mk')
         assert exported(*tree.make('test', 'libchronik.so')) == full, (data, doors)
 
@@ -89,7 +132,9 @@ def test_configure(_):
     tree.configure(PARTS, '--prefix=/opt/some where')
     tree.must('touch', '-d', '1 hour ago', 'build/config.mk')
     tree.must('make', '-s', 'VARIANT=debug', 'build/config.mk')  # other flags would outdate the copied objects
-    assert tree.left_out() == set(PARTS) and '/opt/some where' in tree.must('grep', '^prefix', 'build/config.mk'), 'make forgets the arguments'
+    assert tree.left_out() == set(PARTS) and '/opt/some where' in tree.must('grep', '^prefix', 'build/config.mk'), (
+        'make forgets the arguments'
+    )
     tree.configure(PARTS)
 
 
@@ -103,14 +148,27 @@ def test_size(_):
 
 def test_commands(d):
     def refused(part, *words):
-        done = subprocess.run([program, *words, '--data-dir', d, '--bind', '127.0.0.1'], capture_output=True, text=True, env=clean_env(), timeout=60)
+        done = subprocess.run(
+            [program, *words, '--data-dir', d, '--bind', '127.0.0.1'],
+            capture_output=True,
+            text=True,
+            env=clean_env(),
+            timeout=60,
+            check=False,
+        )
         assert done.returncode != 0 and f'--without-{part}' in done.stderr, (words, done.stderr)
 
     program = smallest()
     with reserve() as closed:
         port = closed.getsockname()[1]
-        for option, part in (('--http-port=0', 'http'), ('--http-enable=true', 'http'), ('--rest-proxy-port=0', 'http'), ('--node-role=query', 'search'),
-                             ('--sql-port=0', 'sql'), (f'--schema-registry-url=http://127.0.0.1:{port}', 'registry')):
+        for option, part in (
+            ('--http-port=0', 'http'),
+            ('--http-enable=true', 'http'),
+            ('--rest-proxy-port=0', 'http'),
+            ('--node-role=query', 'search'),
+            ('--sql-port=0', 'sql'),
+            (f'--schema-registry-url=http://127.0.0.1:{port}', 'registry'),
+        ):
             refused(part, '--kafka-port=0', option)
         for command in (('cluster', 'status'), ('search', 'word'), ('sql', 'SELECT 1')):
             refused('http', *command, f'--http-port={port}')
@@ -119,14 +177,20 @@ def test_commands(d):
 
 
 def alter(c, api, kind, name, **configs):
-    resource = {'ResourceType': kind, 'ResourceName': name, 'Configs': [{'Name': k, 'Value': v} for k, v in configs.items()]}
+    resource = {
+        'ResourceType': kind,
+        'ResourceName': name,
+        'Configs': [{'Name': k, 'Value': v} for k, v in configs.items()],
+    }
     answer = messages.call(c, api, 0, Resources=[resource])['Responses'][0]
     return answer['ErrorCode'], (answer['ErrorMessage'] or b'').decode()
 
 
 def produce(c, topic, value):
     data = [{'Name': topic, 'PartitionData': [{'Records': raw.batch([value])}]}]
-    part = messages.call(c, 'Produce', 8, TransactionalId=None, Acks=-1, TimeoutMs=30000, TopicData=data)['Responses'][0]['PartitionResponses'][0]
+    part = messages.call(c, 'Produce', 8, TransactionalId=None, Acks=-1, TimeoutMs=30000, TopicData=data)['Responses'][
+        0
+    ]['PartitionResponses'][0]
     return part['ErrorCode'], (part['ErrorMessage'] or b'').decode()
 
 
@@ -140,6 +204,7 @@ def digests(folder):
     def digest(path):
         with open(path, 'rb') as f:
             return hashlib.sha256(f.read()).digest()
+
     return {path: digest(path) for path in glob.glob(f'{folder}/**', recursive=True) if os.path.isfile(path)}
 
 
@@ -168,7 +233,11 @@ def test_a_full_directory_stays_whole(d):
             assert code == UNSUPPORTED_VERSION and '--without-registry' in text, (code, text)
         assert produce(c, 'copy', b'{}')[0] != 0 and produce(c, 'words', b'{"text":"red blue"}')[0] == 0
         views.send(c, 'source', {'n': 2})
-        for kind, name, option in ((2, 'source', 'searchable'), (2, 'source', VALIDATION), (4, '', 'default.searchable')):
+        for kind, name, option in (
+            (2, 'source', 'searchable'),
+            (2, 'source', VALIDATION),
+            (4, '', 'default.searchable'),
+        ):
             code, text = alter(c, 'IncrementalAlterConfigs', kind, name, **{option: 'TRUE'})
             assert code == UNSUPPORTED_VERSION and '--without-' in text, (code, text)
         assert alter(c, 'AlterConfigs', 2, 'checked', **{VALIDATION: 'true', 'retention.ms': '-1'})[0] == 0
@@ -196,7 +265,10 @@ class Mixed(Cluster):
 
 def test_a_small_node_in_a_full_cluster(d):
     def led_by(node, topic):
-        return until(lambda: [p for p, (leader, *_) in partitions(cluster, 1, topic).items() if leader == node], f'node {node} leads nothing')[0]
+        return until(
+            lambda: [p for p, (leader, *_) in partitions(cluster, 1, topic).items() if leader == node],
+            f'node {node} leads nothing',
+        )[0]
 
     def send(node, topic, value):
         with contextlib.closing(raw.Connection(cluster.address_of(node))) as c:
@@ -209,7 +281,10 @@ def test_a_small_node_in_a_full_cluster(d):
         create(cluster, 'lonely', 3, 1)
         good = framed(Registry(cluster.addresses['http'], headers=KEY).add('checked-value', '"long"'), b'\2')
         cluster.said(3, 'the topic checked validates its records')
-        assert raw.Connection(cluster.address_of(3)).create_topic('more', 1, 3, [('searchable', 'true')]) == UNSUPPORTED_VERSION
+        assert (
+            raw.Connection(cluster.address_of(3)).create_topic('more', 1, 3, [('searchable', 'true')])
+            == UNSUPPORTED_VERSION
+        )
         until(lambda: send(3, 'checked', b'no schema') == NOT_ENOUGH_REPLICAS, 'the small node does not refuse')
         until(lambda: send(1, 'checked', good) == 0, 'a full node takes no record')
         for topic in ('words', 'lonely'):
@@ -217,7 +292,9 @@ def test_a_small_node_in_a_full_cluster(d):
         until(lambda: hits(cluster, 'words', 'red') >= 1, 'a full node does not search its own replica')
         found = ask(cluster, 'GET /lonely/_count?q=red', KEY).body
         assert found['count'] >= 1 or found['_shards']['failed'] == 1, found
-        assert until(lambda: views.sql(cluster, 'SELECT _value FROM lonely'), 'SQL finds nothing')[0] == {'_value': 'red'}
+        assert until(lambda: views.sql(cluster, 'SELECT _value FROM lonely'), 'SQL finds nothing')[0] == {
+            '_value': 'red'
+        }
         cluster.look()
 
 

@@ -1,5 +1,6 @@
 """The job queue in the process, through examples/jobs.c and the Python binding: kills, lost locks, threads, a cluster.
 And the attempts of a member on the network, whose broker stops or throttles it."""
+
 import asyncio
 import collections
 import concurrent.futures
@@ -56,19 +57,41 @@ def fails(name, function, *arguments):
 
 def example(d, *options):
     """A kill takes all that was not synced."""
-    return [f'{BUILD}/examples/jobs', f'{d}/data', *itertools.chain(*SMALL.items()), 'debug.lossy.disk', 'true', *options]
+    return [
+        f'{BUILD}/examples/jobs',
+        f'{d}/data',
+        *itertools.chain(*SMALL.items()),
+        'debug.lossy.disk',
+        'true',
+        *options,
+    ]
 
 
 def python(d, code, *arguments, **variables):
     env = clean_env(PYTHONPATH=f'{HERE}/../../examples/python', LIBCHRONIK=os.environ['LIBCHRONIK'], **variables)
-    return subprocess.run([sys.executable, '-Bc', code, *arguments], cwd=d, env=env, capture_output=True, text=True, timeout=PATIENCE_S)
+    return subprocess.run(
+        [sys.executable, '-Bc', code, *arguments],
+        cwd=d,
+        env=env,
+        capture_output=True,
+        text=True,
+        timeout=PATIENCE_S,
+        check=False,
+    )
 
 
 def test_a_job_that_kills_its_worker(d):
     good = [b'flaky', *(r.value for r in numbers(30))]
     jobs, said = b'\n'.join([*good[:9], b'crash', b'invalid', *good[9:]]), b''
     for run in range(6):
-        r = subprocess.run(example(d, 'num.partitions', '2'), input=b'' if run else jobs, capture_output=True, env=clean_env(), timeout=PATIENCE_S)
+        r = subprocess.run(
+            example(d, 'num.partitions', '2'),
+            input=b'' if run else jobs,
+            capture_output=True,
+            env=clean_env(),
+            timeout=PATIENCE_S,
+            check=False,
+        )
         assert r.returncode == (-9 if run < 5 else 0), (run, r)
         said += r.stdout
     assert [int(line[-1:]) for line in said.splitlines() if line.startswith(b'crash')] == [1, 2, 3, 4, 5], said
@@ -111,9 +134,13 @@ def test_a_job_that_hangs_holds_no_other(d):
     with opened(d) as node:
         node.produce('t', *numbers(5))
         for renews in True, False:
-            with (Worker(node, f'{renews}', 't', share_record_lock_duration_ms=3000, share_renew_acknowledge_enable=renews) as worker,
-                  Worker(node, f'{renews}', 't') as other):
-                hanging, = take(worker, 1)
+            with (
+                Worker(
+                    node, f'{renews}', 't', share_record_lock_duration_ms=3000, share_renew_acknowledge_enable=renews
+                ) as worker,
+                Worker(node, f'{renews}', 't') as other,
+            ):
+                (hanging,) = take(worker, 1)
                 got = {}
                 for job in itertools.islice(other.jobs(PATIENCE_MS), 5):
                     got[job.record.offset] = job.deliveries
@@ -157,7 +184,7 @@ def test_a_refused_output_accepts_nothing(d):
     with opened(d, shards=1) as node, Worker(node, 'g', 't') as worker:
         node.create_topic('small', 4, max_message_bytes=1000)
         node.produce('t', b'a')
-        job, = take(worker, 1)
+        (job,) = take(worker, 1)
         assert fails('EMESSAGETOOLARGE', job.pass_on, 'small', *numbers(9), b'x' * 2000)
         begin = time.monotonic()
         job.release(300)
@@ -165,7 +192,11 @@ def test_a_refused_output_accepts_nothing(d):
 
 
 def test_a_lost_lock_fails_only_its_own_job(d):
-    with opened(d) as node, Worker(node, 'g', 't', share_record_lock_duration_ms=3000) as worker, Worker(node, 'g', 't') as other:
+    with (
+        opened(d) as node,
+        Worker(node, 'g', 't', share_record_lock_duration_ms=3000) as worker,
+        Worker(node, 'g', 't') as other,
+    ):
         node.produce('t', *numbers(3))
         late, renewed, stale = take(worker, 3)
         until(lambda: renewed.renew() or list(other.jobs(100)), 'no lock expires')
@@ -193,14 +224,21 @@ def test_gaps_and_unreadable_jobs(d):
             done.append(job.record.value)
             job.accept()
 
-    with opened(d, log_cleaner_backoff_ms=20) as node, Worker(node, 'g', 't', errors_deadletterqueue_topic_name='dlq.t') as worker:
-        node.create_topic('t', 1, cleanup_policy='compact', segment_ms=50, max_compaction_lag_ms=50, min_cleanable_dirty_ratio=0)
+    with (
+        opened(d, log_cleaner_backoff_ms=20) as node,
+        Worker(node, 'g', 't', errors_deadletterqueue_topic_name='dlq.t') as worker,
+    ):
+        node.create_topic(
+            't', 1, cleanup_policy='compact', segment_ms=50, max_compaction_lag_ms=50, min_cleanable_dirty_ratio=0
+        )
         node.produce('t', *numbers(3))
         until(is_compacted)
         unreadable, done = node.produce('t', Record(b'', b'bad', [('h', b'')] * 2000), Record(b'after', b'after')), []
         assert [fails('ETOOLARGE', read_all) for _ in range(6)] == [True] * 5 + [False]
         assert [value for value in done if value != b'last'] == [b'0', b'2', b'after']
-        assert dict(next(node.consumer('dlq.t').records(PATIENCE_MS)).headers)['__dlq.errors.offset'] == b'%d' % unreadable
+        assert (
+            dict(next(node.consumer('dlq.t').records(PATIENCE_MS)).headers)['__dlq.errors.offset'] == b'%d' % unreadable
+        )
 
 
 def test_a_full_disk_fails_the_commit_and_allows_a_stop(d):
@@ -211,7 +249,9 @@ with chronik.Node('data', shutdown_timeout_ms=100) as node, chronik_jobs.Worker(
     open('disk.full', 'w').close()
     job.accept()
     worker.commit()"""
-    subprocess.run(['cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', f'{d}/faults.so', f'{HERE}/../lib/disk_faults.c'], check=True)
+    subprocess.run(
+        ['cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', f'{d}/faults.so', f'{HERE}/../lib/disk_faults.c'], check=True
+    )
     r = python(d, code, LD_PRELOAD=f'{d}/faults.so', DISK_FAULTS=f'{d}/disk')
     assert r.returncode == 1 and 'The job may come again: offset 0' in r.stderr, r
     with Node(f'{d}/data') as node, Worker(node, 'g', 't') as worker:
@@ -259,7 +299,7 @@ def test_a_topic_that_is_made_again_has_only_new_jobs(d):
     with opened(d) as node, Worker(node, 'g', 't', offset=END) as worker:
         assert not list(worker.jobs(UNTIL_END))
         node.produce('t', b'old')
-        held, = take(worker, 1)
+        (held,) = take(worker, 1)
         node.delete_topic('t')
         node.produce('t', *numbers(3))
         held.accept()
@@ -270,8 +310,14 @@ def test_a_topic_that_is_made_again_has_only_new_jobs(d):
 def test_only_a_failure_of_the_program_uses_an_attempt(d):
     head = 'import sys, chronik, chronik_jobs\nnode = chronik.Node("data", **eval(sys.argv[1]))\nworker = chronik_jobs.Worker(node, "g", "t")\n'
     head += 'job = next(iter(worker))\nprint(job.deliveries)\n'
-    orderly = ['node.close()', 'del job; node.close()', 'with node, worker: raise KeyboardInterrupt', 'with node: sys.exit(3)',
-               'with node, worker: pass', 'raise KeyboardInterrupt']
+    orderly = [
+        'node.close()',
+        'del job; node.close()',
+        'with node, worker: raise KeyboardInterrupt',
+        'with node: sys.exit(3)',
+        'with node, worker: pass',
+        'raise KeyboardInterrupt',
+    ]
     failures = ['with node, worker: 1 / 0', 'with node: 1 / 0', 'try: 1 / 0\nfinally: node.close()', '1 / 0']
     with opened(d) as node:
         node.produce('t', b'a')
@@ -290,7 +336,9 @@ def test_a_clean_end_costs_no_job(d):
         with opened(d) as node, Worker(node, 'g', 't') as worker:
             if run == 0:
                 node.produce('t', b'a')
-            assert [job.deliveries for job in itertools.islice(worker.jobs(UNTIL_END), 1)] == [run + 1], 'LOST: a job that never failed'
+            assert [job.deliveries for job in itertools.islice(worker.jobs(UNTIL_END), 1)] == [run + 1], (
+                'LOST: a job that never failed'
+            )
 
 
 def test_a_free_without_a_stop_costs_no_job(d):
@@ -315,18 +363,29 @@ def test_a_clean_end_costs_no_job_of_another_leader(d):
         cluster.start(2)
         cluster.start(3)
         for run in range(3):
-            node = opened(d, node_id=1, debug_follower=1, bind_addr='127.0.0.1', cluster_peers=cluster.peers(1), group_share_min_delivery_count_limit=1)
+            node = opened(
+                d,
+                node_id=1,
+                debug_follower=1,
+                bind_addr='127.0.0.1',
+                cluster_peers=cluster.peers(1),
+                group_share_min_delivery_count_limit=1,
+            )
             worker = Worker(node, 'g', 't', share_delivery_count_limit=1, share_record_lock_duration_ms=60000)
             if run == 0:
                 node.produce('t', *numbers(2))
             got = [(job.record.offset, job.deliveries) for job in take(worker, 2 if run == 2 else 1)]
             worker.close()
             free_at_once(node)
-            assert got == [(0, run + 1), (1, 1)][:len(got)], got
+            assert got == [(0, run + 1), (1, 1)][: len(got)], got
 
 
 def test_a_dropped_job_comes_again_without_a_poll(d):
-    with opened(d) as node, Worker(node, 'g', 't', share_record_lock_duration_ms=12000) as worker, Worker(node, 'g', 't') as other:
+    with (
+        opened(d) as node,
+        Worker(node, 'g', 't', share_record_lock_duration_ms=12000) as worker,
+        Worker(node, 'g', 't') as other,
+    ):
         node.produce('t', b'a')
         take(worker, 1)
         worker._member._give_back()  # frees the event
@@ -349,11 +408,16 @@ def test_dead_letters_last_as_long_as_their_jobs(d):
         for topic, jobs_ms, letters_ms in ('ever', -1, -1), ('long', 10**10, 10**10), ('short', 10**6, 604800000):
             node.create_topic(topic, retention_ms=jobs_ms)
             with Worker(node, topic, topic, errors_deadletterqueue_topic_name=f'dlq.{topic}') as worker:
-                assert not list(worker.jobs(UNTIL_END)) and node.settings(f'dlq.{topic}')['retention.ms'] == str(letters_ms)
+                assert not list(worker.jobs(UNTIL_END)) and node.settings(f'dlq.{topic}')['retention.ms'] == str(
+                    letters_ms
+                )
 
 
 def test_a_workers_dead_letters_are_never_compacted(d):
-    with opened(d, log_cleanup_policy='compact') as node, Worker(node, 'g', 't', errors_deadletterqueue_topic_name='dlq.t') as worker:
+    with (
+        opened(d, log_cleanup_policy='compact') as node,
+        Worker(node, 'g', 't', errors_deadletterqueue_topic_name='dlq.t') as worker,
+    ):
         node.produce('t', *numbers(1))
         take(worker, 1)[0].reject()
         worker.commit()
@@ -374,9 +438,15 @@ def test_threads_and_tasks_share_one_worker(d):
     async def together():
         await asyncio.wait_for(asyncio.gather(work(), work(), work()), PATIENCE_S)
 
-    with opened(d) as node, Worker(node, 'g', 't', max_poll_records=3) as worker, concurrent.futures.ThreadPoolExecutor(4) as pool:
+    with (
+        opened(d) as node,
+        Worker(node, 'g', 't', max_poll_records=3) as worker,
+        concurrent.futures.ThreadPoolExecutor(4) as pool,
+    ):
         node.produce('t', *numbers(20))
-        parts = pool.map(lambda _: [job.accept() or (job.record.offset, job.deliveries) for job in worker.jobs(UNTIL_END)], range(4))
+        parts = pool.map(
+            lambda _: [job.accept() or (job.record.offset, job.deliveries) for job in worker.jobs(UNTIL_END)], range(4)
+        )
         done = list(itertools.chain(*parts))
         node.produce('t', *numbers(20))
         asyncio.run(together())
@@ -387,7 +457,7 @@ def test_commits_name_the_fence(d):
     with opened(d) as node, Worker(node, 'g', 't') as worker, node.consumer('t', group='readers') as consumer:
         node.produce('t', b'a')
         next(consumer.records(PATIENCE_MS))
-        job, = take(worker, 1)
+        (job,) = take(worker, 1)
         shutil.rmtree(f'{d}/data')
         job.accept()
         for commit in worker.commit, consumer.commit:
@@ -398,7 +468,10 @@ def test_commits_name_the_fence(d):
 
 
 def test_beside_a_member_on_the_network(d):
-    with opened(d, kafka_enable=True, kafka_port=0, bind_addr='127.0.0.1') as node, Worker(node, 'jobs', 'jobs') as worker:
+    with (
+        opened(d, kafka_enable=True, kafka_port=0, bind_addr='127.0.0.1') as node,
+        Worker(node, 'jobs', 'jobs') as worker,
+    ):
         q = queues.Queue(node.address())
         q.add(4)
         member = queues.Member(q)
@@ -432,30 +505,54 @@ def test_a_quota_costs_no_attempt(d):
         for size in 300000, 30000, 1:
             assert q.c.produce('jobs', raw.batch([b'x' * size]))[0] == 0
         for name, rate in ('slow', 1000), ('brisk', 2500):
-            call(q.c.aside(q.leader()), 'AlterClientQuotas', 1, Entries=[{'Entity': [{'EntityType': 'client-id', 'EntityName': name}],
-                                                                          'Ops': [{'Key': 'consumer_byte_rate', 'Value': rate}]}])
-        slow, brisk = (queues.Member(q, connection=raw.Connection(q.leader(), client_id=name)) for name in ('slow', 'brisk'))
+            call(
+                q.c.aside(q.leader()),
+                'AlterClientQuotas',
+                1,
+                Entries=[
+                    {
+                        'Entity': [{'EntityType': 'client-id', 'EntityName': name}],
+                        'Ops': [{'Key': 'consumer_byte_rate', 'Value': rate}],
+                    }
+                ],
+            )
+        slow, brisk = (
+            queues.Member(q, connection=raw.Connection(q.leader(), client_id=name)) for name in ('slow', 'brisk')
+        )
         assert slow.take(1) == {0: 1}
         assert slow.fetch() == {}, 'the quota does not hold'
         assert slow.ack((0, 0, queues.ACCEPT)) == 0
         began = time.monotonic()
-        assert brisk.take(1) == {1: 1} and brisk.take(1) == {2: 1} and time.monotonic() - began >= 2, 'the debt is not paid'
+        assert brisk.take(1) == {1: 1} and brisk.take(1) == {2: 1} and time.monotonic() - began >= 2, (
+            'the debt is not paid'
+        )
 
 
 def test_a_rolling_restart_uses_no_attempt(d):
     """The jobs have one attempt. Another node leads the first, and the worker's own node the second."""
+
     def join():
-        node = opened(d, node_id=1, bind_addr='127.0.0.1', cluster_peers=cluster.peers(1), group_share_min_delivery_count_limit=1)
+        node = opened(
+            d, node_id=1, bind_addr='127.0.0.1', cluster_peers=cluster.peers(1), group_share_min_delivery_count_limit=1
+        )
         return node, Worker(node, 'g', 't', share_delivery_count_limit=1, share_record_lock_duration_ms=60000)
 
-    with contextlib.closing(Cluster(d, False, [*OPTIONS, *queues.OPTIONS, '--group-share-min-delivery-count-limit', '1'])) as cluster:
+    with contextlib.closing(
+        Cluster(d, False, [*OPTIONS, *queues.OPTIONS, '--group-share-min-delivery-count-limit', '1'])
+    ) as cluster:
         cluster.start(2)
         cluster.start(3)
         node, worker = join()
         with node:
             node.create_topic('t', 3)
             c = until(lambda: raw.Connection(cluster.address_of(3)))
-            led_by = until(lambda: len(found := {p[0]: number for number, p in c.metadata('t')[1]['t'].items() if p[0] == p[1][0]}) == 3 and found)
+            led_by = until(
+                lambda: (
+                    len(found := {p[0]: number for number, p in c.metadata('t')[1]['t'].items() if p[0] == p[1][0]})
+                    == 3
+                    and found
+                )
+            )
             node.produce('t', b'far', partition=led_by[2])
             held = take(worker, 1)
             cluster.end(2, signal.SIGTERM)
@@ -470,7 +567,12 @@ def test_a_rolling_restart_uses_no_attempt(d):
         node, worker = join()
         with node:
             held += take(worker, 1)
-        assert [(job.record.value, job.deliveries) for job in held] == [(b'far', 1), (b'far', 2), (b'near', 1), (b'near', 1)]
+        assert [(job.record.value, job.deliveries) for job in held] == [
+            (b'far', 1),
+            (b'far', 2),
+            (b'near', 1),
+            (b'near', 1),
+        ]
 
 
 def test_the_leaders_are_killed(d):
@@ -486,14 +588,22 @@ def test_the_leaders_are_killed(d):
     with contextlib.closing(Cluster(d, False, [*OPTIONS, *queues.OPTIONS])) as cluster:
         cluster.start(2)
         cluster.start(3)
-        with (opened(d, node_id=1, debug_follower=1, bind_addr='127.0.0.1', cluster_peers=cluster.peers(1)) as node,
-              Worker(node, 'g', 't', max_poll_records=3, share_record_lock_duration_ms=5000, share_delivery_count_limit=10) as worker):
+        with (
+            opened(d, node_id=1, debug_follower=1, bind_addr='127.0.0.1', cluster_peers=cluster.peers(1)) as node,
+            Worker(
+                node, 'g', 't', max_poll_records=3, share_record_lock_duration_ms=5000, share_delivery_count_limit=10
+            ) as worker,
+        ):
             node.create_topic('t', 4)
             node.produce('t', *numbers(40))
             for victim, goal in (2, 5), (3, 20):
                 until(lambda goal=goal: accept_one() or len(committed) >= goal, transient=())
                 cluster.kill(victim)
-                until(lambda goal=goal: accept_one() or len(committed) >= goal + 8, f'no jobs without node {victim}', transient=())
+                until(
+                    lambda goal=goal: accept_one() or len(committed) >= goal + 8,
+                    f'no jobs without node {victim}',
+                    transient=(),
+                )
                 cluster.start(victim)
                 until(lambda victim=victim: cluster.ready(victim))
             until(lambda: accept_one() or len(values(node, 'done')) == 40, 'LOST jobs', transient=())

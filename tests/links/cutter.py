@@ -1,4 +1,5 @@
 """A proxy before Kafka's brokers, which cuts a connection at a chosen request. It puts its own ports into their responses."""
+
 import collections
 import contextlib
 import socket
@@ -7,9 +8,21 @@ import threading
 
 from lib import until
 
-APIS = {0: 'Produce', 1: 'Fetch', 3: 'Metadata', 10: 'FindCoordinator', 19: 'CreateTopics', 22: 'InitProducerId', 24: 'AddPartitionsToTxn',
-        26: 'EndTxn'}
-WAYS = ('request', 'response', 'late')  # the request is lost; its response is lost; it reaches the broker during a later transaction
+APIS = {
+    0: 'Produce',
+    1: 'Fetch',
+    3: 'Metadata',
+    10: 'FindCoordinator',
+    19: 'CreateTopics',
+    22: 'InitProducerId',
+    24: 'AddPartitionsToTxn',
+    26: 'EndTxn',
+}
+WAYS = (
+    'request',
+    'response',
+    'late',
+)  # the request is lost; its response is lost; it reaches the broker during a later transaction
 HOST = '127.0.0.1'
 
 
@@ -29,7 +42,9 @@ class Cutter:
     """address: for the link. seen: the requests by API. largest: the bytes of the largest one."""
 
     def __init__(self, brokers):
-        self.listeners = {int(address.split(':')[1]): socket.create_server((HOST, 0), backlog=512) for address in brokers.split(',')}
+        self.listeners = {
+            int(address.split(':')[1]): socket.create_server((HOST, 0), backlog=512) for address in brokers.split(',')
+        }
         self.ports = {port: s.getsockname()[1] for port, s in self.listeners.items()}
         self.address = ','.join(f'{HOST}:{port}' for port in self.ports.values())
         self.lock, self.clients, self.planned, self.held = threading.Lock(), set(), [], []
@@ -83,7 +98,9 @@ class Cutter:
             with self.lock:
                 self.seen[api] += 1
                 self.largest = max(self.largest, len(frame))
-                _, way, then_down = self.planned.pop(0) if self.planned and self.planned[0][0] == api else (None, None, False)
+                _, way, then_down = (
+                    self.planned.pop(0) if self.planned and self.planned[0][0] == api else (None, None, False)
+                )
             if api == 'Produce' and not way:
                 self._release()
             asked.append((api, way))
@@ -115,7 +132,9 @@ class Cutter:
                 if way:
                     return
                 for old, new in self.ports.items() if api in ('Metadata', 'FindCoordinator') else ():
-                    frame = frame.replace(HOST.encode() + struct.pack('>i', old), HOST.encode() + struct.pack('>i', new))
+                    frame = frame.replace(
+                        HOST.encode() + struct.pack('>i', old), HOST.encode() + struct.pack('>i', new)
+                    )
                 with contextlib.suppress(OSError):
                     client.sendall(frame)
         shut(client)

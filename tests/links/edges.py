@@ -1,6 +1,7 @@
 """Edges that forward a topic, a reader of their target, and the scenarios that hold for any target.
 
 A target has `address`, `call` and `create`, as kafkas.Kafka has them."""
+
 import collections
 import contextlib
 import os
@@ -23,11 +24,20 @@ class Edge(Daemon):
     def __init__(self, d, servers, topic='t', partitions=1, name='edge', options=(), env=None, configs=(), **link):
         flags = links.flags('hq', servers, forward=topic, edge=name, **link)
         self.link = links.Link(self, 'hq')
-        self.directory, self.topic, self.partitions, self.name, self.written = f'{d}/{topic}-{name}', topic, partitions, name, {}
+        self.directory, self.topic, self.partitions, self.name, self.written = (
+            f'{d}/{topic}-{name}',
+            topic,
+            partitions,
+            name,
+            {},
+        )
         super().__init__(self.directory, *flags, *options, env=env, wait=90)
         with contextlib.ExitStack() as failing:
             failing.push(self)
-            until(lambda: self.ask(raw.Connection.create_topic, topic, partitions, -1, configs) in (0, 36), 'the topic is not created')
+            until(
+                lambda: self.ask(raw.Connection.create_topic, topic, partitions, -1, configs) in (0, 36),
+                'the topic is not created',
+            )
             failing.pop_all()
 
     def ask(self, function, *arguments, **named):
@@ -41,7 +51,11 @@ class Edge(Daemon):
         return code
 
     def put(self, values, key=None, partition=0):
-        (code,) = until(lambda: (code := self.offer(values, key, partition)) not in NOT_APPENDED and [code], 'no leader', transient=())
+        (code,) = until(
+            lambda: (code := self.offer(values, key, partition)) not in NOT_APPENDED and [code],
+            'no leader',
+            transient=(),
+        )
         assert code == 0, f'error {code}'
 
     def write(self, count=5, size=20):
@@ -57,11 +71,16 @@ class Edge(Daemon):
         return sum(row[count] for row in self.rows())
 
     def drain(self):
-        until(lambda: [(row['state'], row['lag']) for row in self.rows()] == [('forwarding', 0)] * self.partitions,
-              lambda: f'{self.rows()}\n{self.logged()[-2000:]}')
+        until(
+            lambda: [(row['state'], row['lag']) for row in self.rows()] == [('forwarding', 0)] * self.partitions,
+            lambda: f'{self.rows()}\n{self.logged()[-2000:]}',
+        )
 
     def reaches(self, state, reason=''):
-        until(lambda: any(row['state'] == state and reason in (row['reason'] or '') for row in self.rows()), lambda: f'not {state}, {reason}: {self.rows()}')
+        until(
+            lambda: any(row['state'] == state and reason in (row['reason'] or '') for row in self.rows()),
+            lambda: f'not {state}, {reason}: {self.rows()}',
+        )
 
     def crash(self):
         self.kill()
@@ -80,6 +99,7 @@ def writing(*edges):
                     edge.write()
         except Exception as e:
             failures.append(e)
+
     (thread := threading.Thread(target=write)).start()
     try:
         yield
@@ -91,7 +111,13 @@ def writing(*edges):
 
 def read(address, topic, isolation='read_committed'):
     """All messages, by librdkafka."""
-    settings = {'group.id': 'reader', 'enable.auto.commit': False, 'enable.partition.eof': True, 'fetch.wait.max.ms': 10, 'check.crcs': True}
+    settings = {
+        'group.id': 'reader',
+        'enable.auto.commit': False,
+        'enable.partition.eof': True,
+        'fetch.wait.max.ms': 10,
+        'check.crcs': True,
+    }
     with contextlib.closing(Consumer({**client_python.common(address), **settings, 'isolation.level': isolation})) as c:
         left, found = set(until(lambda: c.list_topics(topic, 10).topics[topic].partitions, f'{topic} is missing')), []
         c.assign([TopicPartition(topic, p, OFFSET_BEGINNING) for p in left])
@@ -103,6 +129,7 @@ def read(address, topic, isolation='read_committed'):
                 elif m.error().code() == KafkaError._PARTITION_EOF:
                     left.discard(m.partition())
             return not left
+
         until(ended, f'{topic} has no end', transient=())
     return found
 
@@ -114,7 +141,9 @@ def is_stable(address, topic):
     for partition, (leader, *_) in topics[topic].items():
         with contextlib.closing(raw.Connection(nodes[leader])) as c:
             asked = [{'Name': topic, 'Partitions': [{'PartitionIndex': partition, 'Timestamp': -1}]}]
-            stable = call(c, 'ListOffsets', 2, ReplicaId=-1, IsolationLevel=1, Topics=asked)['Topics'][0]['Partitions'][0]['Offset']
+            stable = call(c, 'ListOffsets', 2, ReplicaId=-1, IsolationLevel=1, Topics=asked)['Topics'][0]['Partitions'][
+                0
+            ]['Offset']
             if c.end_offset(topic, partition) != (0, stable):
                 return False
     return True
@@ -139,11 +168,14 @@ def check(hq, *edges, topic=None, doubles=0):
     messages, found, last = read_stable(hq.address, topic or edges[0].topic), {}, collections.defaultdict(lambda: -1)
     for m in messages:
         if (place := origin(m)) not in found:
-            assert place[2] > last[lane := (*place[:2], m.partition())], f'LOST order at {place}'
+            lane = (*place[:2], m.partition())
+            assert place[2] > last[lane], f'LOST order at {place}'
             found[place], last[lane] = (m.key(), m.value()), place[2]
     assert len({m.headers()[-1] for m in messages}) == len(found), 'DOUBLED: a record has two origins'
     wanted = {(edge.name, *place): record for edge in edges for place, record in edge.written.items()}
-    assert found == wanted, f'LOST {sorted(wanted.keys() - found.keys())[:9]}, or has too many: {sorted(found.keys() - wanted.keys())[:9]}'
+    assert found == wanted, (
+        f'LOST {sorted(wanted.keys() - found.keys())[:9]}, or has too many: {sorted(found.keys() - wanted.keys())[:9]}'
+    )
     assert doubles in (None, len(messages) - len(found)), f'DOUBLED {len(messages) - len(found)} records'
     return messages
 
@@ -160,7 +192,15 @@ def cut_each_request(d, hq):
     hq.create('cuts', 3)
     with Cutter(hq.address) as line, Edge(d, line.address, 'cuts') as edge:
         for way in WAYS:
-            for api in ('AddPartitionsToTxn', 'Produce', 'EndTxn', 'Metadata', 'FindCoordinator', 'InitProducerId', 'Fetch'):
+            for api in (
+                'AddPartitionsToTxn',
+                'Produce',
+                'EndTxn',
+                'Metadata',
+                'FindCoordinator',
+                'InitProducerId',
+                'Fetch',
+            ):
                 edge.drain()
                 if api in ('Metadata', 'FindCoordinator', 'InitProducerId', 'Fetch'):  # these settle a range in doubt
                     line.plan('EndTxn', way)
@@ -227,10 +267,17 @@ def refuse_records(d, hq):
 def fit_the_topic(d, hq):
     """A new topic at the target suits the local one. Where it may delete a record from 1970, the link warns."""
     for topic, local, link, wanted, warns in (
-            ('table', {'cleanup.policy': 'compact', 'max.message.bytes': '5000000'}, {}, {'cleanup.policy': 'compact', 'max.message.bytes': '5001024'}, False),
-            ('kept', {'retention.ms': '-1'}, {}, {'retention.ms': '-1'}, False),
-            ('chosen', {'retention.ms': '-1'}, {'topic_retention_ms': 86400000}, {'retention.ms': '86400000'}, True),
-            ('brief', {'retention.ms': '1000', 'cleanup.policy': 'compact'}, {'to': 'brief'}, {}, True)):
+        (
+            'table',
+            {'cleanup.policy': 'compact', 'max.message.bytes': '5000000'},
+            {},
+            {'cleanup.policy': 'compact', 'max.message.bytes': '5001024'},
+            False,
+        ),
+        ('kept', {'retention.ms': '-1'}, {}, {'retention.ms': '-1'}, False),
+        ('chosen', {'retention.ms': '-1'}, {'topic_retention_ms': 86400000}, {'retention.ms': '86400000'}, True),
+        ('brief', {'retention.ms': '1000', 'cleanup.policy': 'compact'}, {'to': 'brief'}, {}, True),
+    ):
         with Edge(d, hq.address, topic, configs=list(local.items()), **link) as edge:
             edge.drain()
             p = Producer(client_python.common(edge.kafka))
@@ -238,8 +285,12 @@ def fit_the_topic(d, hq):
             p.flush(PATIENCE_S)
             edge.link.caught_up(topic, {0: 1})
             edge.drain()
-            configs = hq.call('DescribeConfigs', 1, Resources=[{'ResourceType': 2, 'ResourceName': topic, 'ConfigurationKeys': None}])['Results'][0]['Configs']
-            assert (own := {c['Name'].decode(): c['Value'].decode() for c in configs if c['ConfigSource'] == 1}) == wanted, (topic, own)
+            configs = hq.call(
+                'DescribeConfigs', 1, Resources=[{'ResourceType': 2, 'ResourceName': topic, 'ConfigurationKeys': None}]
+            )['Results'][0]['Configs']
+            assert (
+                own := {c['Name'].decode(): c['Value'].decode() for c in configs if c['ConfigSource'] == 1}
+            ) == wanted, (topic, own)
             warning = f"older than the target's retention.ms of {wanted.get('retention.ms', 604800000)}, so"
             assert bool(reason := edge.rows()[0]['reason']) == warns, reason
             assert not warns or (warning in reason and edge.says(warning)), reason
@@ -251,7 +302,9 @@ def lose_the_receipts(d, hq):
             leave_in_doubt(edge, line, committed=True)
             until(lambda: is_stable(hq.address, RECEIPTS), 'the receipt is not committed')
             with contextlib.closing(raw.Connection(hq.address, PATIENCE_S)) as c:
-                assert call(c, 'DeleteTopics', 1, TopicNames=[RECEIPTS], TimeoutMs=60000)['Responses'][0]['ErrorCode'] == 0
+                assert (
+                    call(c, 'DeleteTopics', 1, TopicNames=[RECEIPTS], TimeoutMs=60000)['Responses'][0]['ErrorCode'] == 0
+                )
                 until(lambda: RECEIPTS not in c.metadata(create=False)[1], 'the receipts stay')
             line.up = True
             check(hq, edge, doubles=5 * times)
@@ -267,16 +320,20 @@ def clone(d, hq):
         line.up = True
         first.start()
         with Edge(f'{d}/copy', line.address, 'clones') as second:
+
             def take_turns():
                 for edge in (first, second) * 2:
                     edge.write()
                     edge.drain()
                 return 'perhaps a copy of this node' in first.logged() + second.logged()
+
             until(take_turns, 'no clone draws a new id', transient=())
             messages = read_stable(hq.address, 'clones')
             values = [m.value() for m in messages]
             assert len({m.headers()[-1] for m in messages}) == len(values), 'LOST: different records have one origin'
-            assert sorted(values) == sorted(value for edge in (first, second) for _, value in edge.written.values()), 'LOST or DOUBLED'
+            assert sorted(values) == sorted(value for edge in (first, second) for _, value in edge.written.values()), (
+                'LOST or DOUBLED'
+            )
 
 
 def grant_one_by_one(d, hq, login):
@@ -290,10 +347,18 @@ def grant_one_by_one(d, hq, login):
         hq.create('guarded', 2)
         edge.drain()
         edge.link.set(delivery='exactly-once')
-        for reason, *acl in ((f"WRITE on the target's topic {RECEIPTS}", 'WRITE', 'topic', RECEIPTS),
-                             (f"CREATE on the target's topic {RECEIPTS}", 'CREATE', 'topic', RECEIPTS),
-                             ('WRITE on the transactional ids with the prefix chronik.edge.', 'WRITE', 'transactional-id', 'chronik.edge.', True),
-                             (f"READ and WRITE on the target's topic {RECEIPTS}", 'READ', 'topic', RECEIPTS)):
+        for reason, *acl in (
+            (f"WRITE on the target's topic {RECEIPTS}", 'WRITE', 'topic', RECEIPTS),
+            (f"CREATE on the target's topic {RECEIPTS}", 'CREATE', 'topic', RECEIPTS),
+            (
+                'WRITE on the transactional ids with the prefix chronik.edge.',
+                'WRITE',
+                'transactional-id',
+                'chronik.edge.',
+                True,
+            ),
+            (f"READ and WRITE on the target's topic {RECEIPTS}", 'READ', 'topic', RECEIPTS),
+        ):
             edge.reaches('denied', reason)
             edge.write()
             hq.allow('link', *acl)

@@ -1,4 +1,5 @@
 """Shared by the tests of following: a follower, a real client, and the comparison of a copy with its source."""
+
 import contextlib
 import time
 
@@ -12,14 +13,20 @@ from lib.views import KEY, WITH_KEY
 
 
 def flags(options, link='old'):
-    return [word for name, value in options.items() for word in (f'--link-{link}-' + name.replace('.', '-').replace('_', '-'), str(value))]
+    return [
+        word
+        for name, value in options.items()
+        for word in (f'--link-{link}-' + name.replace('.', '-').replace('_', '-'), str(value))
+    ]
 
 
 class Follower(Daemon):
     """A broker with the link `old`. An underscore in an option's name stands for a dot."""
 
     def __init__(self, folder, source, *more, env=None, **options):
-        super().__init__(f'{folder}/copy', *WITH_KEY, *more, *flags({'bootstrap.servers': source, **options}), env=env, wait=90)
+        super().__init__(
+            f'{folder}/copy', *WITH_KEY, *more, *flags({'bootstrap.servers': source, **options}), env=env, wait=90
+        )
 
     def request(self, request, body=None):
         answer = ask(self, request, KEY, body)
@@ -37,9 +44,11 @@ class Follower(Daemon):
 
     def reaches(self, topic, state, words='', link='old'):
         """Waits until all partitions have the state, and the words in their reason. Returns the first one."""
+
         def reached():
             rows = self.rows(topic, link)
             return rows and all(row['state'] == state and words in (row['reason'] or '') for row in rows) and rows[0]
+
         return until(reached, lambda: f'{topic} is not {state} with "{words}": {str(self.status(link))[:2000]}')
 
     def notes(self, words, link='old'):
@@ -75,7 +84,15 @@ def send(to, topic, values, partitions=1, keys=None, **more):
     to, errors = producer(to) if isinstance(to, str) else to, []
     to.list_topics(topic, PATIENCE_S)
     for i, value in enumerate(values):
-        to.produce(topic, value, keys[i] if keys else f'k{i}', i % partitions, on_delivery=lambda error, _: errors.append(error), headers={'n': str(i)}, **more)
+        to.produce(
+            topic,
+            value,
+            keys[i] if keys else f'k{i}',
+            i % partitions,
+            on_delivery=lambda error, _: errors.append(error),
+            headers={'n': str(i)},
+            **more,
+        )
     assert to.flush(PATIENCE_S) == 0 and not any(errors), errors
 
 
@@ -92,15 +109,25 @@ def numbered(count, prefix='v'):
 def read(address, topic, isolation='read_committed'):
     """Returns the ends of the partitions, and their records as (partition, offset, key, value, time, headers)."""
     time.sleep(0.1)  # callers poll, and each consumer starts threads
-    options = client(address, group_id='reader', enable_auto_commit=False, enable_partition_eof=True, check_crcs=True, isolation_level=isolation,
-                     fetch_wait_max_ms=20, auto_offset_reset='earliest')
+    options = client(
+        address,
+        group_id='reader',
+        enable_auto_commit=False,
+        enable_partition_eof=True,
+        check_crcs=True,
+        isolation_level=isolation,
+        fetch_wait_max_ms=20,
+        auto_offset_reset='earliest',
+    )
     with contextlib.closing(Consumer(options)) as c:
         partitions, ends, records = c.list_topics(topic, PATIENCE_S).topics[topic].partitions, {}, []
         assert partitions, f'{address} has no topic {topic}'
         c.assign([TopicPartition(topic, p, OFFSET_BEGINNING) for p in partitions])
         while len(ends) < len(partitions):
             m = c.poll(PATIENCE_S / 3)
-            assert m is not None and (not m.error() or m.error().code() == KafkaError._PARTITION_EOF), m is not None and m.error()
+            assert m is not None and (not m.error() or m.error().code() == KafkaError._PARTITION_EOF), (
+                m is not None and m.error()
+            )
             if m.error():
                 ends[m.partition()] = m.offset()
             else:
@@ -113,17 +140,22 @@ def values(address, topic, isolation='read_committed'):
 
 
 def has(copy, topic, wanted):
-    until(lambda: values(copy.kafka, topic) == wanted, lambda: f'{topic} has {str(values(copy.kafka, topic))[:500]}: {copy.rows(topic)[:3]}')
+    until(
+        lambda: values(copy.kafka, topic) == wanted,
+        lambda: f'{topic} has {str(values(copy.kafka, topic))[:500]}: {copy.rows(topic)[:3]}',
+    )
 
 
 def alike(source, copy, topic):
     """Waits until a consumer gets the same from both, in both isolation levels."""
+
     def same():
         for isolation in ('read_uncommitted', 'read_committed'):
             (there, wanted), (here, found) = read(source, topic, isolation), read(copy.kafka, topic, isolation)
             assert here == there, f'the ends are {str(here)[:200]}, not {str(there)[:200]}'
             assert found == wanted, f'LOST or DOUBLED with {isolation}: {len(found)} records for {len(wanted)}'
         return True
+
     until(same, lambda: f'{topic} differs: {str(copy.request(f"GET /admin/links?topics={topic}"))[:2000]}')
 
 
@@ -135,19 +167,24 @@ class Admin:
         return set(self.client.list_topics(timeout=PATIENCE_S).topics)
 
     def options(self, topic):
-        future, = self.client.describe_configs([ConfigResource('topic', topic)]).values()
+        (future,) = self.client.describe_configs([ConfigResource('topic', topic)]).values()
         return {name: entry.value for name, entry in future.result().items()}
 
     def set(self, topic, options):
-        entries = [ConfigEntry(name, str(value), incremental_operation=AlterConfigOpType.SET) for name, value in options.items()]
-        future, = self.client.incremental_alter_configs([ConfigResource('topic', topic, incremental_configs=entries)]).values()
+        entries = [
+            ConfigEntry(name, str(value), incremental_operation=AlterConfigOpType.SET)
+            for name, value in options.items()
+        ]
+        (future,) = self.client.incremental_alter_configs(
+            [ConfigResource('topic', topic, incremental_configs=entries)]
+        ).values()
         future.result()
 
     def grow(self, topic, count):
         self.client.create_partitions([NewPartitions(topic, count)])[topic].result()
 
     def trim(self, topic, offset):
-        future, = self.client.delete_records([TopicPartition(topic, 0, offset)]).values()
+        (future,) = self.client.delete_records([TopicPartition(topic, 0, offset)]).values()
         future.result()
 
     def delete(self, topic):

@@ -1,4 +1,5 @@
 """The applications that move from one cluster to another, and the commands of chronik-moving(7)."""
+
 import contextlib
 import os
 import re
@@ -40,11 +41,24 @@ class Side:
 
     def coordinator(self, group, api, version, **request):
         with self.wire() as c:
-            return call(c.aside(self.address.coordinator(c, GROUP, group)), api, version, GroupId=group, **request)['Topics'][0]['Partitions'][0]
+            return call(c.aside(self.address.coordinator(c, GROUP, group)), api, version, GroupId=group, **request)[
+                'Topics'
+            ][0]['Partitions'][0]
 
     def commit(self, group, topic, offset):
-        topics = [{'Name': topic, 'Partitions': [{'CommittedOffset': offset, 'CommittedLeaderEpoch': 77, 'CommittedMetadata': 'note'}]}]
-        until(lambda: self.coordinator(group, 'OffsetCommit', 7, GenerationIdOrMemberEpoch=-1, Topics=topics)['ErrorCode'] == 0, 'no commit')
+        topics = [
+            {
+                'Name': topic,
+                'Partitions': [{'CommittedOffset': offset, 'CommittedLeaderEpoch': 77, 'CommittedMetadata': 'note'}],
+            }
+        ]
+        until(
+            lambda: (
+                self.coordinator(group, 'OffsetCommit', 7, GenerationIdOrMemberEpoch=-1, Topics=topics)['ErrorCode']
+                == 0
+            ),
+            'no commit',
+        )
 
     def committed(self, group, topic):
         """The offset, the leader epoch and the metadata."""
@@ -52,7 +66,9 @@ class Side:
         return p['CommittedOffset'], p['CommittedLeaderEpoch'], p['Metadata'].decode()
 
     def member(self, group, topic, **more):
-        consumer = Consumer({**self.config, 'group.id': group, 'auto.offset.reset': 'earliest', 'enable.auto.commit': False, **more})
+        consumer = Consumer(
+            {**self.config, 'group.id': group, 'auto.offset.reset': 'earliest', 'enable.auto.commit': False, **more}
+        )
         consumer.subscribe([topic])
         return contextlib.closing(consumer)
 
@@ -72,6 +88,7 @@ def take(consumer, count):
     def has_all():
         values.extend(m.value() for m in consumer.consume(count - len(values), 0.2) if not m.error())
         return len(values) == count
+
     until(has_all, lambda: f'only {values} of {count} records come', transient=())
     return values
 
@@ -91,12 +108,17 @@ def run_job(side, count):
             values = take(consumer, 5)
             for end in (producer.abort_transaction, producer.commit_transaction):
                 begin(producer, 'bills', *values)
-                producer.send_offsets_to_transaction(consumer.position(consumer.assignment()), consumer.consumer_group_metadata(), PATIENCE_S)
+                producer.send_offsets_to_transaction(
+                    consumer.position(consumer.assignment()), consumer.consumer_group_metadata(), PATIENCE_S
+                )
                 end(PATIENCE_S)
 
 
 def group_is(link, group, state):
-    return link.wait(lambda s: [g['reason'] for g in s['groups'] if (g['group'], g['state']) == (group, state)], f'{group} is never {state}')[0]
+    return link.wait(
+        lambda s: [g['reason'] for g in s['groups'] if (g['group'], g['state']) == (group, state)],
+        f'{group} is never {state}',
+    )[0]
 
 
 def promote(link, topics, words, member='report', **more):
@@ -104,17 +126,23 @@ def promote(link, topics, words, member='report', **more):
     answers = [None]
 
     def has_words():
-        status, answers[0] = ask(link.where, f'POST /admin/links/{link.name}/promote', link.headers, {'topics': topics, **more})
+        status, answers[0] = ask(
+            link.where, f'POST /admin/links/{link.name}/promote', link.headers, {'topics': topics, **more}
+        )
         if words in (text := str(answers[0].get(member, ''))):
             return text
         assert status == 503 or status == 200 and not answers[0]['done'], answers
         time.sleep(0.3)
+
     return until(has_words, lambda: f'promote never says {words!r}: {answers}', transient=())
 
 
 def printed(heading, **brokers):
     """A section's examples, with the brokers' addresses for their names."""
-    return [re.sub(r'(\w+):9092', lambda m: brokers.get(m[1], m[0]), block) for block in manual.examples('chronik-moving.7', heading)]
+    return [
+        re.sub(r'(\w+):9092', lambda m: brokers.get(m[1], m[0]), block)
+        for block in manual.examples('chronik-moving.7', heading)
+    ]
 
 
 def started(d, command):
@@ -124,9 +152,18 @@ def started(d, command):
 
 
 def shell(broker, commands):
-    env = ctl.environment(broker.kafka, CHRONIK_ADMIN_API_KEY=links.KEY, CHRONIK_HTTP_PORT=broker.addresses['http'].split(':')[1])
-    with subprocess.Popen(['sh', '-ec', commands], env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-                          start_new_session=True) as process:
+    env = ctl.environment(
+        broker.kafka, CHRONIK_ADMIN_API_KEY=links.KEY, CHRONIK_HTTP_PORT=broker.addresses['http'].split(':')[1]
+    )
+    with subprocess.Popen(
+        ['sh', '-ec', commands],
+        env=env,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        start_new_session=True,
+    ) as process:
         try:
             out, err = process.communicate(timeout=PATIENCE_S)
         except subprocess.TimeoutExpired:
@@ -176,7 +213,10 @@ def move_all(d, address, modern=True):
         with new.member('readers', 'orders', **protocol) as reader:
             assert sorted(read + take(reader, 18), key=int) == orders
         run_job(new, 15)
-        until(lambda: sorted(map(int, new.values('bills'))) == list(range(30)), lambda: f'the job has written {new.values("bills")}')
+        until(
+            lambda: sorted(map(int, new.values('bills'))) == list(range(30)),
+            lambda: f'the job has written {new.values("bills")}',
+        )
         if modern:
             assert queues.Member(queues.Queue(new.address, exists=True)).take(2) == {4: 1, 5: 1}
         assert metric(broker, 'chronik_link_late_records{link="old"}') == 0

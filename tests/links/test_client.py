@@ -1,8 +1,18 @@
 """The client of links on real sockets: TLS with both libraries, each login, renewals, and the reason for each mistake."""
-import pytest
-import base64, contextlib, pathlib, shutil, socket, ssl, subprocess, threading, time
+
+import base64
+import contextlib
+import pathlib
+import shutil
+import socket
+import ssl
+import subprocess
+import threading
+import time
 
 import kafkas
+import pytest
+
 from lib import BUILD, Daemon, clean_env, security, tokens, until
 from lib.messages import call
 
@@ -17,7 +27,9 @@ def command(d, properties, more):
 
 
 def says(words, d, properties, env=None, **more):
-    said = subprocess.run(command(d, properties, more), input='0\n', stdout=subprocess.PIPE, text=True, check=True, env=env).stdout
+    said = subprocess.run(
+        command(d, properties, more), input='0\n', stdout=subprocess.PIPE, text=True, check=True, env=env
+    ).stdout
     assert words in said, (said, properties, more)
 
 
@@ -25,17 +37,34 @@ def says(words, d, properties, env=None, **more):
 def client(d, properties, **more):
     """Gives a function that sends a request on a lane."""
     with subprocess.Popen(command(d, properties, more), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as p:
+
         def ask(lane=0):
             print(lane, file=p.stdin, flush=True)
             return p.stdout.readline().strip()
+
         yield ask
     assert p.returncode == 0
 
 
 def certificate(d, name):
     """A certificate for this host, with its key, in one file."""
-    pem = tokens.openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-days', '90', '-subj', f'/CN={name}',
-                         '-addext', f'subjectAltName=DNS:{name}', '-keyout', '-')
+    pem = tokens.openssl(
+        'req',
+        '-x509',
+        '-newkey',
+        'ec',
+        '-pkeyopt',
+        'ec_paramgen_curve:P-256',
+        '-nodes',
+        '-days',
+        '90',
+        '-subj',
+        f'/CN={name}',
+        '-addext',
+        f'subjectAltName=DNS:{name}',
+        '-keyout',
+        '-',
+    )
     pathlib.Path(f'{d}/{name}.pem').write_bytes(pem)
     return f'{d}/{name}.pem'
 
@@ -52,7 +81,9 @@ def test_the_certificate_of_the_broker_is_checked(d):
             says('not trusted', d, tls, clean_env(SSL_CERT_FILE=other))
             says('not trusted', d, tls, clean_env(SSL_CERT_FILE=own), ssl_ca_location=other)
             says('not trusted', d, tls, ssl_ca_location=own, bootstrap_servers=b.kafka)
-            says('ok 1', d, tls, ssl_ca_location=own, bootstrap_servers=b.kafka, ssl_endpoint_identification_algorithm='')
+            says(
+                'ok 1', d, tls, ssl_ca_location=own, bootstrap_servers=b.kafka, ssl_endpoint_identification_algorithm=''
+            )
             says('not trusted', d, tls, ssl_ca_location=other, ssl_endpoint_identification_algorithm='')
             says('ok 1', d, tls, ssl_ca_location=other, enable_ssl_certificate_verification='false')
         says('client.properties:4: the client property ssl.crl.location', d, tls, ssl_crl_location=own)
@@ -67,21 +98,36 @@ def test_the_host_is_sent_and_must_be_in_the_certificate(d):
     def serve():
         with contextlib.suppress(OSError):
             context.wrap_socket(server.accept()[0], server_side=True).close()
+
     with socket.create_server(('127.0.0.1', 0)) as server:
         for library in 'openssl', 'mbedtls':
             threading.Thread(target=serve, daemon=True).start()
-            says('not trusted', d, {'bootstrap.servers': f'localhost:{server.getsockname()[1]}'}, ssl_provider=library, ssl_ca_location=other)
+            says(
+                'not trusted',
+                d,
+                {'bootstrap.servers': f'localhost:{server.getsockname()[1]}'},
+                ssl_provider=library,
+                ssl_ca_location=other,
+            )
     assert names == ['localhost'] * 2, names
 
 
 def test_a_renewed_certificate_of_the_client_counts(d):
     own, good, bad = (certificate(d, name) for name in ('localhost', 'good', 'bad'))
     tokens.openssl('pkcs12', '-export', '-in', good, '-out', f'{d}/good.p12', '-passout', 'pass:pw')
-    with Daemon(f'{d}/data', '--tls-cert', own, '--ssl-truststore-location', good, '--ssl-client-auth', 'required') as b:
+    with Daemon(
+        f'{d}/data', '--tls-cert', own, '--ssl-truststore-location', good, '--ssl-client-auth', 'required'
+    ) as b:
         for library in 'openssl', 'mbedtls':
-            tls = {'bootstrap.servers': b.kafka.replace('127.0.0.1', 'localhost'), 'ssl.provider': library, 'ssl.ca.location': own}
+            tls = {
+                'bootstrap.servers': b.kafka.replace('127.0.0.1', 'localhost'),
+                'ssl.provider': library,
+                'ssl.ca.location': own,
+            }
             says('certificate', d, tls)
-            with client(d, tls, ssl_keystore_location=shutil.copy(bad, f'{d}/store'), ssl_keystore_password='pw') as ask:
+            with client(
+                d, tls, ssl_keystore_location=shutil.copy(bad, f'{d}/store'), ssl_keystore_password='pw'
+            ) as ask:
                 assert 'certificate' in ask()
                 shutil.copy(f'{d}/good.p12', f'{d}/store')
                 assert ask() == 'ok 1'
@@ -90,19 +136,35 @@ def test_a_renewed_certificate_of_the_client_counts(d):
 class Counting(tokens.Handler):
     def do_POST(self):
         p = self.server
-        p.posts.append((base64.b64decode(self.headers['Authorization'].split()[1]), self.rfile.read(int(self.headers['Content-Length']))))
+        p.posts.append(
+            (
+                base64.b64decode(self.headers['Authorization'].split()[1]),
+                self.rfile.read(int(self.headers['Content-Length'])),
+            )
+        )
         self.answer(*p.instead.get(self.path) or (200, {'access_token': p.token(), 'expires_in': 3600}))
 
 
 def test_tokens_of_a_provider_are_shared_until_one_is_refused(d):
     with tokens.Provider(d) as p, Daemon(f'{d}/data', *p.options) as b:
         p.RequestHandlerClass, p.posts = Counting, []
-        oauth = {'bootstrap.servers': b.kafka, 'security.protocol': 'SASL_PLAINTEXT', 'sasl.oauthbearer.token.endpoint.url': f'{p.url}/token',
-                 'sasl.jaas.config': JAAS + 'oauthbearer.OAuthBearerLoginModule required clientId="id" clientSecret="a+b" scope="x y" extension_z="1";'}
+        oauth = {
+            'bootstrap.servers': b.kafka,
+            'security.protocol': 'SASL_PLAINTEXT',
+            'sasl.oauthbearer.token.endpoint.url': f'{p.url}/token',
+            'sasl.jaas.config': JAAS
+            + 'oauthbearer.OAuthBearerLoginModule required clientId="id" clientSecret="a+b" scope="x y" extension_z="1";',
+        }
         with client(d, oauth) as ask:
-            assert [ask(0), ask(1)] == ['ok 1', 'ok 2'] and p.posts == [(b'id:a+b', b'grant_type=client_credentials&scope=x%20y')], p.posts
-        for p.instead['/token'], words in (((401, {'error': 'invalid_client'}), '401 invalid_client'), ((200, b'<html>'), 'no access_token'),
-                                           ((200, b''), 'no access_token'), ((200, {'access_token': 'a\1b'}), 'no access_token')):
+            assert [ask(0), ask(1)] == ['ok 1', 'ok 2'] and p.posts == [
+                (b'id:a+b', b'grant_type=client_credentials&scope=x%20y')
+            ], p.posts
+        for p.instead['/token'], words in (
+            ((401, {'error': 'invalid_client'}), '401 invalid_client'),
+            ((200, b'<html>'), 'no access_token'),
+            ((200, b''), 'no access_token'),
+            ((200, {'access_token': 'a\1b'}), 'no access_token'),
+        ):
             says(words, d, oauth)
         p.instead['/token'] = 200, {'access_token': p.token(seconds=-100), 'expires_in': 3600}
         with client(d, oauth) as ask:
@@ -113,7 +175,10 @@ def test_tokens_of_a_provider_are_shared_until_one_is_refused(d):
 
 def test_each_login_with_kafka_and_its_renewal(d):
     session_s = 6
-    options = {'listener.name.sasl_plaintext.scram-sha-256.connections.max.reauth.ms': session_s * 1000, 'delegation.token.secret.key': 'key'}
+    options = {
+        'listener.name.sasl_plaintext.scram-sha-256.connections.max.reauth.ms': session_s * 1000,
+        'delegation.token.secret.key': 'key',
+    }
     with kafkas.Kafka(d, secure=True, properties=options) as kafka:
         for kind in kafkas.LOGINS:
             with client(d, kafka.login(kind)) as ask:
@@ -123,15 +188,27 @@ def test_each_login_with_kafka_and_its_renewal(d):
         says('wants no login', d, kafka.login(tls=False), bootstrap_servers=kafka.address)
         says('check security.protocol', d, kafka.login(), security_protocol='SSL')
         says('check security.protocol', d, kafka.login(), bootstrap_servers=kafka.address)
-        token = call(security.connect(kafka.bootstrap('SASL_PLAINTEXT'), 'link'), 'CreateDelegationToken', 1, Renewers=[], MaxLifetimeMs=-1)
-        with client(d, kafka.login('SCRAM-SHA-512', token['TokenId'].decode()), sasl_password=base64.b64encode(token['Hmac']).decode(),
-                    sasl_jaas_config=JAAS + 'scram.ScramLoginModule required tokenauth=true;') as ask:
+        token = call(
+            security.connect(kafka.bootstrap('SASL_PLAINTEXT'), 'link'),
+            'CreateDelegationToken',
+            1,
+            Renewers=[],
+            MaxLifetimeMs=-1,
+        )
+        with client(
+            d,
+            kafka.login('SCRAM-SHA-512', token['TokenId'].decode()),
+            sasl_password=base64.b64encode(token['Hmac']).decode(),
+            sasl_jaas_config=JAAS + 'scram.ScramLoginModule required tokenauth=true;',
+        ) as ask:
             until(lambda: ask() == 'ok 1', ask)
         with client(d, kafka.login('SCRAM-SHA-256', tls=False)) as ask:
+
             def outlives_its_session():
                 first = ask()
                 time.sleep(session_s + 0.5)
                 return first.startswith('ok ') and ask() == first
+
             until(outlives_its_session, ask)
 
 

@@ -1,4 +1,5 @@
 """The dynamic options, commands and status of links, in any set-up. The other side is a single chronikd."""
+
 import json
 import signal
 import socket
@@ -13,7 +14,14 @@ BROKER, INVALID_REQUEST = 4, 42
 
 
 def link(broker, *words, **more):
-    return ctl(broker.kafka, 'link', *words, CHRONIK_ADMIN_API_KEY=links.KEY, CHRONIK_HTTP_PORT=broker.addresses['http'].split(':')[1], **more)
+    return ctl(
+        broker.kafka,
+        'link',
+        *words,
+        CHRONIK_ADMIN_API_KEY=links.KEY,
+        CHRONIK_HTTP_PORT=broker.addresses['http'].split(':')[1],
+        **more,
+    )
 
 
 def test_following(d):
@@ -25,8 +33,18 @@ def test_following(d):
         link(b, 'set', 'old', 'follow=orders*,!*-test,typo', 'topic.retention.ms=30d')
         old.caught_up('orders', dict.fromkeys(range(6), 5))
         old.notes('typo', 'no such topic')
-        until(lambda: link(b, 'status', 'old', 'orders', words=['link old: following, lag 0', 'topic.retention.ms=2592000000', 'typo: ']))
-        assert [(r['topic'], r['partition']) for r in admin('GET links')['links'][0]['partitions']] == [('orders', p) for p in range(6)]
+        until(
+            lambda: link(
+                b,
+                'status',
+                'old',
+                'orders',
+                words=['link old: following, lag 0', 'topic.retention.ms=2592000000', 'typo: '],
+            )
+        )
+        assert [(r['topic'], r['partition']) for r in admin('GET links')['links'][0]['partitions']] == [
+            ('orders', p) for p in range(6)
+        ]
         assert json.loads(link(b, 'status', 'old', 'other', '--json'))['links'][0]['partitions'] == []
         link(b, 'set', 'old', 'topic.retention.ms=1h', code=2, words=['may delete copied records'])
         until(lambda: link(b, 'skip', 'old', 'orders', '-y', code=1, words=['nothing was changed']) == '')
@@ -37,7 +55,9 @@ def test_following(d):
         links.fill(source, 'orders', 5)
         ctl(source.kafka, 'topic', 'trim', 'orders', '-p', '0', '--to', '8', '-y')
         link(b, 'set', 'old', 'paused=')
-        until(lambda: link(b, 'status', code=3, words=['link old: stopped', 'overtaken', 'orders/0: ', 'offsets 5 to 7']))
+        until(
+            lambda: link(b, 'status', code=3, words=['link old: stopped', 'overtaken', 'orders/0: ', 'offsets 5 to 7'])
+        )
         link(b, 'skip', 'old', 'orders', code=2, words=['--yes'])
         link(b, 'skip', 'old', 'orders', '-p', '9', '-y', code=1, words=['no such partition'])
         until(lambda: link(b, 'skip', 'old', 'orders', '-p', '0', '-y', words=['orders/0: ', '5 to 7']))
@@ -77,13 +97,22 @@ def test_forwarding(d):
         link(b, 'remove', 'hq', 'after', '-y', code=1, words=['still matches'])
         link(b, 'set', 'hq', 'forward=before')
         hq.notes('after', 'link remove hq after')
-        assert until(lambda: admin('DELETE links/hq?topics=after')) == {'released': ['after'], 'unsent': 0, 'read_only': []}
-        hq.wait(lambda s: not s['notes'] and [(r['topic'], r['lag']) for r in s['partitions']] == [('before', 0)], 'the topic stays')
+        assert until(lambda: admin('DELETE links/hq?topics=after')) == {
+            'released': ['after'],
+            'unsent': 0,
+            'read_only': [],
+        }
+        hq.wait(
+            lambda s: not s['notes'] and [(r['topic'], r['lag']) for r in s['partitions']] == [('before', 0)],
+            'the topic stays',
+        )
 
         target.kill()
         links.fill(b, 'before', 4)
         row = hq.reaches('waiting', 'before')
-        assert row['lag'] == 4 and row['backlog_bytes'] > 0 and admin('GET links/hq')['links'][0]['direction'] == 'forward', row
+        assert (
+            row['lag'] == 4 and row['backlog_bytes'] > 0 and admin('GET links/hq')['links'][0]['direction'] == 'forward'
+        ), row
         for misspelt in '?topic=after&force=true', '?topics=&force=true':
             hq.remove(misspelt, status=400)
         ctl(b.kafka, 'topic', 'delete', 'before', '-y', code=1, words=['link remove'])
@@ -98,7 +127,14 @@ def test_a_topic_without_its_options_stops(d):
         with Daemon(f'{d}/edge', *links.flags('hq', target.kafka, forward='t', paused='true')) as b:
             links.fill(b, 't', 3)
         with Daemon(f'{d}/edge', '--admin-api-key', links.KEY) as b:
-            until(lambda: link(b, 'status', code=3, words=['unconfigured', 'lag 3', 'lacks the option link.hq.bootstrap.servers. Restart']))
+            until(
+                lambda: link(
+                    b,
+                    'status',
+                    code=3,
+                    words=['unconfigured', 'lag 3', 'lacks the option link.hq.bootstrap.servers. Restart'],
+                )
+            )
             ctl(b.kafka, 'topic', 'trim', 't', '--to', 'end', '-y', code=1)
             link(b, 'reset', 'hq', 't', '--to', 'end', '-y', code=1, words=['lacks the option'])
         with Daemon(f'{d}/edge', *links.flags('hq', target.kafka, forward='t')) as b:
@@ -111,13 +147,29 @@ def test_a_topic_without_its_options_stops(d):
 
 
 def test_mistakes_are_named(d):
-    with links.other_side(f'{d}/source') as source, Daemon(f'{d}/copy', *links.flags('old', source.kafka, follow='t')) as b:
-        for option, words in {'folow=x': 'did you mean follow', 'folow=': 'did you mean follow', 'follow=a|b': 'topic names with commas',
-                              'start=7': 'such as 7d', 'start=2026-02-30': 'such as 7d', 'sync=users': 'groups, acls', 'errors=ignore': 'stop|skip',
-                              'retention.ms=-1': 'topic.retention.ms', 'topic.colour=red': "no option 'colour'", 'topic.link.forward=x': 'no option',
-                              'topic.cleanup.policy=none': 'cleanup.policy', 'to={edge}': '{topic}', 'backlog.bytes=0': '10GB',
-                              'forward=x': 'both follow and forward', f'bootstrap.servers={source.kafka}': 'restart',
-                              f'config={d}/file': 'restart', 'sasl.password=x': 'restart'}.items():
+    with (
+        links.other_side(f'{d}/source') as source,
+        Daemon(f'{d}/copy', *links.flags('old', source.kafka, follow='t')) as b,
+    ):
+        for option, words in {
+            'folow=x': 'did you mean follow',
+            'folow=': 'did you mean follow',
+            'follow=a|b': 'topic names with commas',
+            'start=7': 'such as 7d',
+            'start=2026-02-30': 'such as 7d',
+            'sync=users': 'groups, acls',
+            'errors=ignore': 'stop|skip',
+            'retention.ms=-1': 'topic.retention.ms',
+            'topic.colour=red': "no option 'colour'",
+            'topic.link.forward=x': 'no option',
+            'topic.cleanup.policy=none': 'cleanup.policy',
+            'to={edge}': '{topic}',
+            'backlog.bytes=0': '10GB',
+            'forward=x': 'both follow and forward',
+            f'bootstrap.servers={source.kafka}': 'restart',
+            f'config={d}/file': 'restart',
+            'sasl.password=x': 'restart',
+        }.items():
             link(b, 'set', 'old', 'paused=true', option, code=1, words=[words])
         assert links.Link(b, 'old').status()['options'] == {'follow': 't'}
         link(b, 'set', 'new', 'follow=t', code=1, words=['--link-new-bootstrap-servers'])
@@ -133,13 +185,23 @@ def test_by_kafkas_requests(d):
         c, old = raw.Connection(b.kafka), links.Link(b, 'old')
         assert links.alter(c, {'link.old.follow': 't'}) == 0
         assert links.alter(c, {'link.old.paused': 'true'}, broker='1') == INVALID_REQUEST
-        for refused in {'link.old.bootstrap.servers': source.kafka}, {'link.old.forward': 'u'}, {f'link.n{i}.paused': 'true' for i in range(16)}:
+        for refused in (
+            {'link.old.bootstrap.servers': source.kafka},
+            {'link.old.forward': 'u'},
+            {f'link.n{i}.paused': 'true' for i in range(16)},
+        ):
             assert links.alter(c, refused) == INVALID_REQUEST, refused
-        assert links.alter(c, {'log.retention.ms': '86400000'}, api='AlterConfigs') == 0  # It replaces all other options.
+        assert (
+            links.alter(c, {'log.retention.ms': '86400000'}, api='AlterConfigs') == 0
+        )  # It replaces all other options.
         assert old.status()['options'] == {'follow': 't'}
         for name in '', '1':
-            configs = call(c, 'DescribeConfigs', 4, Resources=[{'ResourceType': BROKER, 'ResourceName': name}])['Results'][0]['Configs']
-            assert {o['Name'] for o in configs if o['Name'].startswith(b'link.')} - {b'link.old.discovered'} == {b'link.old.follow'}
+            configs = call(c, 'DescribeConfigs', 4, Resources=[{'ResourceType': BROKER, 'ResourceName': name}])[
+                'Results'
+            ][0]['Configs']
+            assert {o['Name'] for o in configs if o['Name'].startswith(b'link.')} - {b'link.old.discovered'} == {
+                b'link.old.follow'
+            }
         assert links.alter(c, {'link.typo.follow': 't'}) == 0
         link(b, 'status', 'typo', words=['node 1 lacks the option link.typo.bootstrap.servers'])
         link(b, 'remove', 'typo', '-y')
@@ -150,7 +212,10 @@ def test_a_stop_does_not_wait_for_the_other_side(d):
     """One side never answers, and the other never accepts. Each would hold a request for 30 s."""
     with links.other_side(f'{d}/source') as source, socket.create_server(('127.0.0.1', 0), backlog=0) as full:
         host, port = full.getsockname()
-        options = [*links.flags('old', source.kafka, follow='in', sync='groups'), *links.flags('hq', f'{host}:{port}', forward='out')]
+        options = [
+            *links.flags('old', source.kafka, follow='in', sync='groups'),
+            *links.flags('hq', f'{host}:{port}', forward='out'),
+        ]
         with socket.create_connection((host, port)), Daemon(f'{d}/node', *options) as b:
             links.fill(source, 'in', 1)
             links.Link(b, 'old').caught_up('in', {0: 1})

@@ -1,5 +1,17 @@
 """A link follows another Chronik. CNK_TEST_SETUP chooses the kind of the follower; the source is one node."""
-import contextlib, json, os, select, shutil, signal, socket, socketserver, struct, subprocess, threading, time
+
+import contextlib
+import json
+import os
+import select
+import shutil
+import signal
+import socket
+import socketserver
+import struct
+import subprocess
+import threading
+import time
 from pathlib import Path
 
 from lib import CHRONIKD, PATIENCE_S, Daemon, asking, client_python, orders, raw, setups, until, views
@@ -26,7 +38,10 @@ class Source(Daemon):
 
     def create(self, topic, partitions=1, **configs):
         with self.connect() as c:
-            assert c.create_topic(topic, partitions, configs=[(k.replace('_', '.'), str(v)) for k, v in configs.items()]) == 0
+            assert (
+                c.create_topic(topic, partitions, configs=[(k.replace('_', '.'), str(v)) for k, v in configs.items()])
+                == 0
+            )
 
     def append(self, topic, *batches, partition=0):
         with self.connect() as c:
@@ -36,15 +51,25 @@ class Source(Daemon):
 
 class Line(socketserver.ThreadingTCPServer):
     """Stands before a source. It notes the requests' keys, and changes the bytes `spoiled` in so many responses."""
+
     daemon_threads, request_queue_size = True, 64
 
     def __init__(self):
         super().__init__(('127.0.0.1', 0), None)
-        self.address, self.target, self.keys, self.spoiled, self.times = f'127.0.0.1:{self.server_address[1]}', None, set(), b'', 0
+        self.address, self.target, self.keys, self.spoiled, self.times = (
+            f'127.0.0.1:{self.server_address[1]}',
+            None,
+            set(),
+            b'',
+            0,
+        )
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def finish_request(self, near, _):
-        with contextlib.suppress(OSError, struct.error), socket.create_connection(('127.0.0.1', self.target.port)) as far:
+        with (
+            contextlib.suppress(OSError, struct.error),
+            socket.create_connection(('127.0.0.1', self.target.port)) as far,
+        ):
             while True:
                 side = select.select([near, far], [], [])[0][0]
                 head = side.recv(4, socket.MSG_WAITALL)
@@ -93,7 +118,10 @@ def test_records_options_and_partitions_follow(d):
             until(lambda: here.options('orders')['retention.ms'] == str(9 * DAY_MS), 'the option does not follow')
             assert here.options('orders')['max.message.bytes'] == '5000000' and 'other' not in here.topics()
             until(lambda: [row['lag'] for row in copy.rows('orders')] == [0] * 5, 'a lag stays')
-            until(lambda: raw.Connection(copy.kafka).produce('orders', raw.batch([b'x']))[0] == POLICY_VIOLATION, 'a produce is not refused')
+            until(
+                lambda: raw.Connection(copy.kafka).produce('orders', raw.batch([b'x']))[0] == POLICY_VIOLATION,
+                'a produce is not refused',
+            )
             assert b'x' not in values(copy.kafka, 'orders')
             copy.set(follow='orders')
             copy.reaches('orders2', 'unconfigured', 'does not match')
@@ -112,15 +140,27 @@ def test_the_source_is_only_read_and_no_topic_is_taken_over(d):
         copy.notes('no such topic')
         send(copy.kafka, 'mine', [b'ours'])
         has(copy, 'mine', [b'ours'])
-        assert line.keys <= {raw.API_VERSIONS, raw.METADATA, raw.DESCRIBE_CONFIGS, raw.LIST_OFFSETS, raw.FETCH, OFFSET_FOR_LEADER_EPOCH}, line.keys
+        assert line.keys <= {
+            raw.API_VERSIONS,
+            raw.METADATA,
+            raw.DESCRIBE_CONFIGS,
+            raw.LIST_OFFSETS,
+            raw.FETCH,
+            OFFSET_FOR_LEADER_EPOCH,
+        }, line.keys
         assert Admin(line.address).topics() == {'mine', 't'}
 
 
 def test_start_holds_only_for_what_was_there(d):
     def fill(topic, partition=0):
         now = views.now_ms()
-        source.append(topic, asking.batch([('a', b'older', now - 4 * DAY_MS)]),
-                      asking.batch([('b', b'old', now - 3 * DAY_MS), ('c', b'new', now - DAY_MS)]), partition=partition)
+        source.append(
+            topic,
+            asking.batch([('a', b'older', now - 4 * DAY_MS)]),
+            asking.batch([('b', b'old', now - 3 * DAY_MS), ('c', b'new', now - DAY_MS)]),
+            partition=partition,
+        )
+
     whole = [b'older', b'old', b'new']
     with Source(d) as source:
         for topic, policy in (('t', 'delete'), ('table', 'compact'), ('u', 'delete')):
@@ -161,7 +201,9 @@ def test_by_default_a_copy_keeps_what_the_source_deletes(d):
             copy.start()
             here = Admin(copy.kafka)
             until(lambda: here.options('t')['max.message.bytes'] == '77777', 'the option does not follow')
-            assert {'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1'}.items() <= here.options('t').items()
+            assert {'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1'}.items() <= here.options(
+                't'
+            ).items()
             for count in (1, 2):
                 send(source.kafka, 't', [b'more'])
                 has(copy, 't', numbered(10) + [b'more'] * count)
@@ -229,7 +271,9 @@ def test_a_source_that_loses_its_tail_has_diverged(d):
                 with source.connect() as c:
                     c.commit('g', 't', 1)
             copy.reaches('t', 'diverged', 'offset 1')
-            copy.link().wait(lambda s: 'partition 0 is diverged' in str(s['groups']), 'the group may move to a stopped copy')
+            copy.link().wait(
+                lambda s: 'partition 0 is diverged' in str(s['groups']), 'the group may move to a stopped copy'
+            )
             until(lambda: 'does not continue' in copy.skip('t'), 'the skip is not refused')
             has(copy, 't', [b'a', b'b'])
             Admin(copy.kafka).delete('t')
@@ -257,6 +301,7 @@ def test_the_copy_stays_when_its_source_is_gone(d):
 def test_kills_of_both_sides_while_the_throttle_holds(d):
     def copied():
         return sum(max(row['position'] or 0, 0) for row in copy.rows('t'))
+
     with Source(d) as source:
         source.create('t', 4)
         p = producer(source.kafka, transactional_id='x', batch_size=8000)
@@ -276,7 +321,10 @@ def test_kills_of_both_sides_while_the_throttle_holds(d):
 
 
 def test_a_full_disk_only_delays(d):
-    with Source(d) as source, Follower(d, source.kafka, '--wal-rotation-size', '1MB', env=faulty_disk(d), follow='t') as copy:
+    with (
+        Source(d) as source,
+        Follower(d, source.kafka, '--wal-rotation-size', '1MB', env=faulty_disk(d), follow='t') as copy,
+    ):
         source.create('t')
         source.append('t', [b'first'])
         has(copy, 't', [b'first'])
@@ -295,6 +343,7 @@ def test_many_partitions_share_a_few_connections(d):
     def found():
         time.sleep(0.3)
         return {(r['topic'], r['partition'], r['state'], r['position']) for r in copy.status()['partitions']}
+
     topics, partitions = (150, 20) if setups.NAME in ('single', 'shards') else (10, 10)
     with source_behind_a_line(d) as (source, line):
         for t in range(topics):
@@ -303,36 +352,68 @@ def test_many_partitions_share_a_few_connections(d):
             for turn in (1, 2):
                 for t in range(topics):
                     source.append(f't{t}', [b'x'], partition=t % partitions)
-                wanted = {(f't{t}', p, 'following', turn * (p == t % partitions)) for t in range(topics) for p in range(partitions)}
-                until(lambda: found() == wanted, lambda: f'{len(wanted - found())} partitions lag: {list(found() - wanted)[:5]} {copy.logged()[-600:]}')
+                wanted = {
+                    (f't{t}', p, 'following', turn * (p == t % partitions))
+                    for t in range(topics)
+                    for p in range(partitions)
+                }
+                until(
+                    lambda: found() == wanted,
+                    lambda: (
+                        f'{len(wanted - found())} partitions lag: {list(found() - wanted)[:5]} {copy.logged()[-600:]}'
+                    ),
+                )
             until(lambda: threading.active_count() <= 16, 'the connections are many')
 
 
 def test_search_sql_and_a_view_wait_for_schemas_and_for_the_link(d):
     def append(schema, some):
         source.append('orders', [orders.framed(schema, orders.as_avro(o)) for o in some])
+
     sold, total = list(orders.orders(200)), 'SELECT sum(cents) FROM orders'
     with source_behind_a_line(d) as (source, line):
         source.create('orders')
         append(orders.register(source, 'orders-value', orders.avro_schema()), sold[:100])
         with Follower(d, line.address, follow='orders', topic_searchable='true') as copy:
             registry = Registry(copy.addresses['http'], headers=views.KEY)
-            until(lambda: asking.rows(copy, total, views.KEY) == [(sum(o['cents'] for o in sold[:100]),)], 'SQL does not see the fields')
-            until(lambda: copy.request('POST /orders/_search', {'query': {'match': {'state': 'DECLINED'}}})['hits']['total']['value'] == 2, 'no hits')
+            until(
+                lambda: asking.rows(copy, total, views.KEY) == [(sum(o['cents'] for o in sold[:100]),)],
+                'SQL does not see the fields',
+            )
+            until(
+                lambda: (
+                    copy.request('POST /orders/_search', {'query': {'match': {'state': 'DECLINED'}}})['hits']['total'][
+                        'value'
+                    ]
+                    == 2
+                ),
+                'no hits',
+            )
             views.create(copy, 'declined', "SELECT id FROM orders WHERE state = 'DECLINED'", "start='earliest'")
-            until(lambda: 'A link copies' in str(registry.send('POST /subjects/mine/versions', body('"int"'))), 'the registry takes a schema')
+            until(
+                lambda: 'A link copies' in str(registry.send('POST /subjects/mine/versions', body('"int"'))),
+                'the registry takes a schema',
+            )
             until(lambda: registry.send('GET /schemas/ids/99')[0] == 40403, 'a missing schema is not told')
 
             line.spoiled, line.times = b'fragile', 1000
-            later = orders.register(source, 'orders-value', json.dumps({**json.loads(orders.avro_schema()), 'doc': 'fragile'}))
+            later = orders.register(
+                source, 'orders-value', json.dumps({**json.loads(orders.avro_schema()), 'doc': 'fragile'})
+            )
             append(later, sold[100:])
             copy.reaches('_schemas', 'damaged')
-            until(lambda: 'lags behind its source' in str(asking.sql(copy, total, views.KEY).body), 'the schema passes for missing')
+            until(
+                lambda: 'lags behind its source' in str(asking.sql(copy, total, views.KEY).body),
+                'the schema passes for missing',
+            )
             assert registry.send(f'GET /schemas/ids/{later}')[0] // 100 == 500
             with copy.paused('_schemas'):
                 line.times = 0
             views.expect(copy, 'declined', [{'id': o['id']} for o in sold if o['state'] == 'DECLINED'])
-            until(lambda: asking.rows(copy, total, views.KEY) == [(sum(o['cents'] for o in sold),)], 'SQL does not see the later fields')
+            until(
+                lambda: asking.rows(copy, total, views.KEY) == [(sum(o['cents'] for o in sold),)],
+                'SQL does not see the later fields',
+            )
             assert 'decoded wrongly' not in str(asking.sql(copy, total, views.KEY).body)
 
 
@@ -340,6 +421,7 @@ def test_sql_and_search_warn_of_schemas_that_are_not_the_sources(d):
     def warn():
         answers = asking.sql(copy, 'SELECT sum(cents) FROM orders', views.KEY).body, copy.request('GET /orders/_search')
         return all('orders may be decoded wrongly' in str(answer) for answer in answers)
+
     with Source(d) as source, Follower(d, source.kafka, follow='orders,!_schemas') as copy:
         own = Registry(copy.addresses['http'], headers=views.KEY).add('refunds-value', orders.avro_schema())
         source.create('orders')
@@ -350,16 +432,29 @@ def test_sql_and_search_warn_of_schemas_that_are_not_the_sources(d):
 
 def test_sql_and_search_warn_of_a_copy_that_lags(d):
     def warns():
-        answers = asking.sql(copy, 'SELECT count(*) FROM t', views.KEY).body, copy.request('GET /t/_search'), copy.request('GET /t/_count')
+        answers = (
+            asking.sql(copy, 'SELECT count(*) FROM t', views.KEY).body,
+            copy.request('GET /t/_search'),
+            copy.request('GET /t/_count'),
+        )
         return {str(answer).count("'t' is a copy that may lack records") for answer in answers}
+
     with Source(d) as source, Follower(d, source.kafka, follow='t') as copy:
         source.create('t', 3)
         source.append('t', [b'{}'])
         has(copy, 't', [b'{}'])
         with copy.paused('t'):
             until(lambda: warns() == {1}, 'the answer passes for complete')
-            ctl(copy.kafka, 'search', '-t', 't', '--count', words=["'t' is a copy"], CHRONIK_ADMIN_API_KEY=views.WITH_KEY[1],
-                CHRONIK_HTTP_PORT=copy.addresses['http'].split(':')[1])
+            ctl(
+                copy.kafka,
+                'search',
+                '-t',
+                't',
+                '--count',
+                words=["'t' is a copy"],
+                CHRONIK_ADMIN_API_KEY=views.WITH_KEY[1],
+                CHRONIK_HTTP_PORT=copy.addresses['http'].split(':')[1],
+            )
         until(lambda: warns() == {0}, 'the warning stays')
         assert asking.rows(copy, 'SELECT count(*) FROM t', views.KEY) == [(1,)]
 

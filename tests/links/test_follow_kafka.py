@@ -1,6 +1,8 @@
 """A link follows Apache Kafka 3.9 and 4.4: one broker with logins and ACLs, and three that fail over."""
-import pytest
+
 import os
+
+import pytest
 
 from lib import client_python, until
 
@@ -8,7 +10,12 @@ client_python.need()
 import kafkas
 from following import Admin, Follower, alike, flags, has, numbered, producer, read, send, transact, values
 
-CLEANS_AT_ONCE = {'cleanup.policy': 'compact', 'segment.ms': 100, 'min.cleanable.dirty.ratio': 0, 'delete.retention.ms': 100}
+CLEANS_AT_ONCE = {
+    'cleanup.policy': 'compact',
+    'segment.ms': 100,
+    'min.cleanable.dirty.ratio': 0,
+    'delete.retention.ms': 100,
+}
 CODECS = ('none', 'gzip', 'snappy', 'lz4', 'zstd')
 
 
@@ -19,13 +26,21 @@ def clean(kafka, topic, *unwanted):
     def cleaned():
         send(p, topic, [b'roll'], keys=[os.urandom(8)])
         return not set(unwanted) & set(values(kafka.address, topic, 'read_uncommitted'))
+
     until(cleaned, f'Kafka does not clean {topic}')
 
 
 def check_kinds_of_topics(kafka, copy):
     there, p = Admin(kafka.address), producer(kafka.address, transactional_id='x')
-    topics = {'k-packed': {}, 'k-aborted': {}, 'k-stamped': {'message.timestamp.type': 'LogAppendTime'}, 'k-trimmed': {}, 'k-emptied': {},
-              'k-compacted': CLEANS_AT_ONCE, 'k-horizon': {**CLEANS_AT_ONCE, 'delete.retention.ms': 86400000}}
+    topics = {
+        'k-packed': {},
+        'k-aborted': {},
+        'k-stamped': {'message.timestamp.type': 'LogAppendTime'},
+        'k-trimmed': {},
+        'k-emptied': {},
+        'k-compacted': CLEANS_AT_ONCE,
+        'k-horizon': {**CLEANS_AT_ONCE, 'delete.retention.ms': 86400000},
+    }
     for topic, options in topics.items():
         kafka.create(topic, 1, options)
         send(kafka.address, topic, numbered(50))
@@ -48,7 +63,9 @@ def check_kinds_of_topics(kafka, copy):
     copy.set(follow='k-*')
     for topic in topics:
         alike(kafka.address, copy, topic)
-    assert len(values(copy.kafka, 'k-aborted')) == 70 and len(values(copy.kafka, 'k-aborted', 'read_uncommitted')) == 100
+    assert (
+        len(values(copy.kafka, 'k-aborted')) == 70 and len(values(copy.kafka, 'k-aborted', 'read_uncommitted')) == 100
+    )
     assert Admin(copy.kafka).options('k-stamped')['message.timestamp.type'] == 'LogAppendTime'
     assert not copy.status()['notes'], copy.status()['notes']
     kafka.kill()
@@ -111,7 +128,9 @@ def check_logins(kafka, copy, logins):
 def check_one_broker(d, version):
     with kafkas.Kafka(d, version, secure=True) as kafka:
         logins = {kind.lower().replace('-', ''): kafka.login(kind) for kind in kafkas.LOGINS}
-        logins.update(clear=kafka.login('SCRAM-SHA-256', tls=False), wrong={**kafka.login(), 'sasl.password': 'mistyped'})
+        logins.update(
+            clear=kafka.login('SCRAM-SHA-256', tls=False), wrong={**kafka.login(), 'sasl.password': 'mistyped'}
+        )
         more = [word for link, login in logins.items() for word in flags({**login, 'follow': f'login-{link}'}, link)]
         with Follower(d, kafka.address, *more) as copy:
             check_logins(kafka, copy, logins)

@@ -1,4 +1,5 @@
 """Edges forward to a Chronik. CNK_TEST_SETUP chooses the kind of the edge; the target is always one node."""
+
 import contextlib
 import os
 import random
@@ -7,7 +8,23 @@ import shutil
 import subprocess
 import time
 
-from lib import BUILD, CHRONIKD, PATIENCE_S, ROOT, SEED, Cluster, Daemon, clean_env, client_python, links, raw, reserve, security, setups, until
+from lib import (
+    BUILD,
+    CHRONIKD,
+    PATIENCE_S,
+    ROOT,
+    SEED,
+    Cluster,
+    Daemon,
+    clean_env,
+    client_python,
+    links,
+    raw,
+    reserve,
+    security,
+    setups,
+    until,
+)
 from lib.messages import call
 
 client_python.need()
@@ -22,7 +39,13 @@ STORAGE_ERROR = 56
 
 class Target(Daemon):
     def __init__(self, d, *options):
-        super().__init__(d, *options, port='kept', wait=90, command=[CHRONIKD, 'start', '--data-dir', f'{d}/hq', '--bind', '127.0.0.1', '--http-port', '0'])
+        super().__init__(
+            d,
+            *options,
+            port='kept',
+            wait=90,
+            command=[CHRONIKD, 'start', '--data-dir', f'{d}/hq', '--bind', '127.0.0.1', '--http-port', '0'],
+        )
         self.address = self.kafka
 
     def call(self, api, version, **request):
@@ -31,11 +54,21 @@ class Target(Daemon):
 
     def create(self, topic, partitions=1, configs=None):
         with contextlib.closing(raw.Connection(self.address, PATIENCE_S)) as c:
-            assert c.create_topic(topic, partitions, 1, [(name, str(value)) for name, value in (configs or {}).items()]) == 0
+            assert (
+                c.create_topic(topic, partitions, 1, [(name, str(value)) for name, value in (configs or {}).items()])
+                == 0
+            )
 
     def allow(self, user, operation, resource, name, prefixed=False):
-        acl = {'ResourceType': security.RESOURCES[resource], 'ResourceName': name, 'ResourcePatternType': 3 + prefixed,
-               'Principal': f'User:{user}', 'Host': '*', 'Operation': security.OPERATIONS[operation], 'PermissionType': 3}
+        acl = {
+            'ResourceType': security.RESOURCES[resource],
+            'ResourceName': name,
+            'ResourcePatternType': 3 + prefixed,
+            'Principal': f'User:{user}',
+            'Host': '*',
+            'Operation': security.OPERATIONS[operation],
+            'PermissionType': 3,
+        }
         assert self.call('CreateAcls', 1, Creations=[acl])['Results'][0]['ErrorCode'] == 0
 
 
@@ -46,20 +79,34 @@ def test_committed_records_arrive_as_they_are(d):
         with Edge(d, hq.address, partitions=5, to='all.{topic}') as edge:
             now = int(time.time() * 1000)
             for codec in ('none', 'gzip', 'zstd'):
-                p = Producer({**client_python.common(edge.kafka), 'transactional.id': 'p', 'partitioner': 'murmur2', 'compression.type': codec})
+                p = Producer(
+                    {
+                        **client_python.common(edge.kafka),
+                        'transactional.id': 'p',
+                        'partitioner': 'murmur2',
+                        'compression.type': codec,
+                    }
+                )
                 p.list_topics('t', PATIENCE_S)
                 p.init_transactions(PATIENCE_S)
                 for end in (p.commit_transaction, p.abort_transaction):
                     p.begin_transaction()
                     for i in range(300):
-                        p.produce('t', [None, b'', b'v' * i][i % 3], b'k' * (i % 40), timestamp=now - i * 977 % 5000, headers=[('h', None), ('h', b'%d' % i)][:i % 3])
+                        p.produce(
+                            't',
+                            [None, b'', b'v' * i][i % 3],
+                            b'k' * (i % 40),
+                            timestamp=now - i * 977 % 5000,
+                            headers=[('h', None), ('h', b'%d' % i)][: i % 3],
+                        )
                     p.flush(PATIENCE_S)
                     edge.reaches('forwarding', 'a transaction that is open here')
                     end(PATIENCE_S)
             here = until(lambda: len(found := read(edge.kafka, 't')) == 900 and found, 'the transactions stay open')
             edge.written = {(m.partition(), m.offset()): (m.key(), m.value()) for m in here}
-            assert ({(m.partition(), origin(m)[2]): (m.timestamp(), m.headers()[:-1]) for m in check(hq, edge, topic='all.t')} ==
-                    {(m.partition(), m.offset()): (m.timestamp(), m.headers() or []) for m in here})
+            assert {
+                (m.partition(), origin(m)[2]): (m.timestamp(), m.headers()[:-1]) for m in check(hq, edge, topic='all.t')
+            } == {(m.partition(), m.offset()): (m.timestamp(), m.headers() or []) for m in here}
 
 
 def test_a_backlog_outlasts_retention_and_a_kill(d):
@@ -67,11 +114,23 @@ def test_a_backlog_outlasts_retention_and_a_kill(d):
     with Target(d) as hq, Cutter(hq.address) as line:
         hq.create('t', 4)
         line.down()
-        with Edge(d, line.address, partitions=2, partitioner='edge', options=options, configs=[('retention.ms', '1')]) as edge:
+        with Edge(
+            d, line.address, partitions=2, partitioner='edge', options=options, configs=[('retention.ms', '1')]
+        ) as edge:
             edge.write(700, 1000)
             edge.reaches('waiting', line.address)
             if setups.NAME == 'store':
-                until(lambda: sum(os.path.getsize(f'{at}/{name}') for at, _, names in os.walk(edge.setup.folder) for name in names) > 5e6, 'no upload')
+                until(
+                    lambda: (
+                        sum(
+                            os.path.getsize(f'{at}/{name}')
+                            for at, _, names in os.walk(edge.setup.folder)
+                            for name in names
+                        )
+                        > 5e6
+                    ),
+                    'no upload',
+                )
             edge.crash()
             line.up = True
             places = {(origin(m)[1], m.partition()) for m in check(hq, edge)}
@@ -81,7 +140,9 @@ def test_a_backlog_outlasts_retention_and_a_kill(d):
 def test_a_cut_at_each_request(d):
     with Target(d) as hq:
         edges.cut_each_request(d, hq)
-        assert sum(map(bool, {m.key(): m.value() for m in read_stable(hq.address, RECEIPTS)}.values())) == 1, 'old receipts are not deleted'
+        assert sum(map(bool, {m.key(): m.value() for m in read_stable(hq.address, RECEIPTS)}.values())) == 1, (
+            'old receipts are not deleted'
+        )
 
 
 def test_at_least_once(d):
@@ -143,7 +204,10 @@ def test_a_link_to_its_own_node(d):
             links.fill(node, 't', 1)
             for to in ('t', 'x.t'):
                 link.set(to=to)
-                link.wait(lambda s, to=to: f'topic {to} too, so records would go in a circle' in str(s['partitions']), 'the link is not refused')
+                link.wait(
+                    lambda s, to=to: f'topic {to} too, so records would go in a circle' in str(s['partitions']),
+                    'the link is not refused',
+                )
             link.set(forward='t')
             link.caught_up('t', {0: 1})
             assert len(read(address, 't')) == len(read_stable(address, 'x.t')) == 1
@@ -152,8 +216,10 @@ def test_a_link_to_its_own_node(d):
 def test_records_that_come_back_stop_their_partition(d):
     with reserve() as own:
         address = f'127.0.0.1:{own.getsockname()[1]}'
-        with (Target(f'{d}/b', *links.flags('back', address, forward='t')) as b,
-              Target(f'{d}/a', '--listeners', f'PLAINTEXT://{address}', *links.flags('hq', b.address, forward='t')) as a):
+        with (
+            Target(f'{d}/b', *links.flags('back', address, forward='t')) as b,
+            Target(f'{d}/a', '--listeners', f'PLAINTEXT://{address}', *links.flags('hq', b.address, forward='t')) as a,
+        ):
             link = links.Link(a, 'hq')
             links.fill(a, 't', 3)
             assert 'have come back in a circle' in link.reaches('refused', 't')['reason']
@@ -185,6 +251,7 @@ def test_another_cluster_stops_the_partition(d):
         hq.kill()
         shutil.rmtree(f'{d}/hq')
         hq.start()
+
     for delivery in ('exactly-once', 'at-least-once'):
         with Target(d) as hq, Edge(d, hq.address, topic=delivery, delivery=delivery) as edge:
             edge.drain()
@@ -234,13 +301,20 @@ def test_a_full_backlog(d):
     with Target(d) as hq, Cutter(hq.address) as line, Edge(d, line.address, backlog_bytes=1 << 20) as edge:
         edge.drain()
         line.down()
-        assert until(lambda: edge.offer([os.urandom(100000)]), 'no record is refused') == STORAGE_ERROR and len(edge.written) < 14
+        assert (
+            until(lambda: edge.offer([os.urandom(100000)]), 'no record is refused') == STORAGE_ERROR
+            and len(edge.written) < 14
+        )
         line.up = True
         check(hq, edge)
         edge.link.set(backlog_full='drop', paused='true')
         edge.reaches('paused')
         first = len(edge.written)
-        until(lambda: edge.put([os.urandom(100000)]) or time.sleep(0.1) or edge.total('lost'), 'no record is dropped', transient=())
+        until(
+            lambda: edge.put([os.urandom(100000)]) or time.sleep(0.1) or edge.total('lost'),
+            'no record is dropped',
+            transient=(),
+        )
         edge.link.set(paused='false')
         edge.drain()
         edge.crash()
@@ -252,9 +326,16 @@ def test_a_full_backlog(d):
 
 
 def test_a_full_disk_still_sends(d):
-    subprocess.run(['cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', f'{d}/faults.so', f'{ROOT}/tests/lib/disk_faults.c'], check=True)
+    subprocess.run(
+        ['cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', f'{d}/faults.so', f'{ROOT}/tests/lib/disk_faults.c'],
+        check=True,
+    )
     env = clean_env(LD_PRELOAD=f'{d}/faults.so', DISK_FAULTS=f'{d}/disk')
-    with Target(d) as hq, Cutter(hq.address) as line, Edge(d, line.address, env=env, options=['--wal-rotation-size', '2MB']) as edge:
+    with (
+        Target(d) as hq,
+        Cutter(hq.address) as line,
+        Edge(d, line.address, env=env, options=['--wal-rotation-size', '2MB']) as edge,
+    ):
         edge.drain()
         line.down()
         disks = [f'{d}/disk', *(edge.setup.cluster.path(node, 'disk') for node in getattr(edge.setup, 'OTHERS', ()))]
@@ -292,7 +373,13 @@ def test_a_recovered_backlog_counts_as_resent(d):
                 lost.start()
                 lost.drain()
             line.down()
-            with Edge(f'{d}/new', line.address, delivery, options=['--object-store-url', older, '--recover-from', older], delivery=delivery) as edge:
+            with Edge(
+                f'{d}/new',
+                line.address,
+                delivery,
+                options=['--object-store-url', older, '--recover-from', older],
+                delivery=delivery,
+            ) as edge:
                 edge.written = lost.written
                 for _ in range(2):
                     edge.write()
@@ -307,10 +394,28 @@ def test_a_recovered_backlog_counts_as_resent(d):
 def test_each_missing_permission_is_named(d):
     with reserve() as own, reserve() as secured:
         plain, sasl = (f'127.0.0.1:{s.getsockname()[1]}' for s in (own, secured))
-        with Target(d, '--listeners', f'PLAINTEXT://{plain},SASL_PLAINTEXT://{sasl}', '--sasl-users', f'link:{security.PASSWORD}',
-                    '--authorizer-class-name', security.AUTHORIZER, '--super-users', 'User:ANONYMOUS') as hq:
-            edges.grant_one_by_one(d, hq, {'bootstrap.servers': sasl, 'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'SCRAM-SHA-256',
-                                           'sasl.username': 'link', 'sasl.password': security.PASSWORD})
+        with Target(
+            d,
+            '--listeners',
+            f'PLAINTEXT://{plain},SASL_PLAINTEXT://{sasl}',
+            '--sasl-users',
+            f'link:{security.PASSWORD}',
+            '--authorizer-class-name',
+            security.AUTHORIZER,
+            '--super-users',
+            'User:ANONYMOUS',
+        ) as hq:
+            edges.grant_one_by_one(
+                d,
+                hq,
+                {
+                    'bootstrap.servers': sasl,
+                    'security.protocol': 'SASL_PLAINTEXT',
+                    'sasl.mechanism': 'SCRAM-SHA-256',
+                    'sasl.username': 'link',
+                    'sasl.password': security.PASSWORD,
+                },
+            )
 
 
 def test_many_edges_with_kills_on_both_sides(d):
@@ -334,8 +439,15 @@ def test_many_edges_with_kills_on_both_sides(d):
 
 def test_the_example(d):
     with Target(d) as hq, Cutter(hq.address) as line:
+
         def run(lines, wait_ms):
-            return subprocess.run([f'{BUILD}/examples/edge', f'{d}/edge', line.address, str(wait_ms)], input=lines, stdout=subprocess.PIPE, check=True).stdout
+            return subprocess.run(
+                [f'{BUILD}/examples/edge', f'{d}/edge', line.address, str(wait_ms)],
+                input=lines,
+                stdout=subprocess.PIPE,
+                check=True,
+            ).stdout
+
         line.down()
         assert run(b'1\n2\n', 100).startswith(b'kept for the next run: readings/0 has unconfirmed records')
         line.up = True
@@ -345,6 +457,7 @@ def test_the_example(d):
 
 def flush_error(node, link, timeout_ms=0):
     from lib.embedded import chronik
+
     try:
         node.flush(link, timeout_ms)
     except chronik.Error as e:
@@ -354,17 +467,29 @@ def flush_error(node, link, timeout_ms=0):
 
 def test_a_flush_fails_for_a_mistyped_pattern_or_a_renamed_link(d):
     from lib.embedded import chronik
+
     with Target(d) as hq:
-        for link, pattern, wanted in (('hq', 'tt', 'EINVAL no topic matches'), ('hq', 't', '$'), ('new', 't', 'EINVAL topic t belongs to link hq')):
-            with chronik.Node(f'{d}/own', **{f'link_{link}_bootstrap_servers': hq.address, f'link_{link}_forward': pattern}) as node:
+        for link, pattern, wanted in (
+            ('hq', 'tt', 'EINVAL no topic matches'),
+            ('hq', 't', '$'),
+            ('new', 't', 'EINVAL topic t belongs to link hq'),
+        ):
+            with chronik.Node(
+                f'{d}/own', **{f'link_{link}_bootstrap_servers': hq.address, f'link_{link}_forward': pattern}
+            ) as node:
                 node.produce('t', b'x')
                 assert re.match(wanted, error := flush_error(node, link, int(PATIENCE_S * 1000))), error
 
 
 def test_a_pattern_without_a_topic_is_named(d):
     with Target(d) as hq, Edge(d, hq.address) as edge:
+
         def names(*patterns):
-            edge.link.wait(lambda status: {note['subject'] for note in status['notes']} == set(patterns), f'the notes are not on {patterns}')
+            edge.link.wait(
+                lambda status: {note['subject'] for note in status['notes']} == set(patterns),
+                f'the notes are not on {patterns}',
+            )
+
         edge.link.set(forward='t*, alrams,late*,!test')
         names('alrams', 'late*')
         if setups.NAME == 'single':  # in a cluster, another node may lead
@@ -378,8 +503,26 @@ def test_a_pattern_without_a_topic_is_named(d):
 def test_options_without_an_effect_are_refused(d):
     with Target(d) as hq, Edge(d, hq.address) as edge:
         for options in ({'forward': 't', 'start': 'latest'}, {'follow': 't', 'backlog_full': 'drop'}):
-            command = [CHRONIKD, 'start', '--data-dir', f'{d}/own', '--bind', '127.0.0.1', '--kafka-port', '0', '--http-port', '0']
-            done = subprocess.run([*command, *links.flags('hq', hq.address, **options)], capture_output=True, text=True, env=clean_env(), timeout=PATIENCE_S)
+            command = [
+                CHRONIKD,
+                'start',
+                '--data-dir',
+                f'{d}/own',
+                '--bind',
+                '127.0.0.1',
+                '--kafka-port',
+                '0',
+                '--http-port',
+                '0',
+            ]
+            done = subprocess.run(
+                [*command, *links.flags('hq', hq.address, **options)],
+                capture_output=True,
+                text=True,
+                env=clean_env(),
+                timeout=PATIENCE_S,
+                check=False,
+            )
             assert done.returncode and 'has no effect on a link that' in done.stderr, done
         assert 'has no effect' in str(edge.link.set(400, sync='groups'))
         edge.link.set(400, bytes_per_second=0)
@@ -390,8 +533,13 @@ def test_options_without_an_effect_are_refused(d):
 
 def test_dropped_records_share_their_lines_in_the_log(d):
     with Target(d) as hq, Edge(d, hq.address, paused='true', backlog_bytes=1 << 20, backlog_full='drop') as edge:
+
         def ranges():
-            return [range(int(a), int(b) + 1) for a, b in re.findall(r'offsets (\d+) to (\d+) are not forwarded', edge.logged())]
+            return [
+                range(int(a), int(b) + 1)
+                for a, b in re.findall(r'offsets (\d+) to (\d+) are not forwarded', edge.logged())
+            ]
+
         for _ in range(60):
             edge.put([os.urandom(100000)])
         until(lambda: edge.total('lost'), 'no record is dropped')
@@ -403,12 +551,21 @@ def test_dropped_records_share_their_lines_in_the_log(d):
 
 def test_a_flush_on_one_of_three_nodes_while_leaders_die(d):
     from lib.embedded import chronik
+
     with Target(d) as hq, contextlib.closing(Cluster(d, relayed=False)) as three:
         three.options = [*LOSSY, '--link-hq-bootstrap-servers', hq.address, '--link-hq-forward', 't', '--shards', '2']
         three.start(2)
         three.start(3)
-        with chronik.Node(f'{d}/own', node_id=1, cluster_peers=three.peers(1), bind='127.0.0.1', kafka_enable=True, shards=3,
-                          link_hq_bootstrap_servers=hq.address, link_hq_forward='t') as node:
+        with chronik.Node(
+            f'{d}/own',
+            node_id=1,
+            cluster_peers=three.peers(1),
+            bind='127.0.0.1',
+            kafka_enable=True,
+            shards=3,
+            link_hq_bootstrap_servers=hq.address,
+            link_hq_forward='t',
+        ) as node:
             until(lambda: three.ready(2) and three.ready(3), 'the nodes do not get ready')
             node.create_topic('t', 6)
             for turn, victim in enumerate((2, 3), 1):
@@ -417,6 +574,8 @@ def test_a_flush_on_one_of_three_nodes_while_leaders_die(d):
                 three.kill(victim)
                 node.flush('hq', int(PATIENCE_S * 1000))
                 places = sorted(origin(m)[1:] for m in read_stable(hq.address, 't'))
-                assert places == [(partition, offset) for partition in range(6) for offset in range(100 * turn)], 'LOST or DOUBLED'
+                assert places == [(partition, offset) for partition in range(6) for offset in range(100 * turn)], (
+                    'LOST or DOUBLED'
+                )
                 three.start(victim)
                 until(lambda victim=victim: three.ready(victim), 'the node does not come back')

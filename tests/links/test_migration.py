@@ -1,4 +1,5 @@
 """Applications move from one Chronik to another: commits, ACLs, and the planned promotion. Both sides have the set-up."""
+
 import contextlib
 import itertools
 import time
@@ -37,7 +38,10 @@ def test_a_commit_waits_for_the_output_and_yields_to_a_local_one(d):
         producer = old.transactional('job')
         begin(producer, 'u', b'output')
         old.commit('g', 't', 2)
-        until(lambda: 'partition 0 of u: it has an open transaction' in group_is(link, 'g', 'waiting'), 'the cause is not named')
+        until(
+            lambda: 'partition 0 of u: it has an open transaction' in group_is(link, 'g', 'waiting'),
+            'the cause is not named',
+        )
         until(lambda: new.committed('g', 't')[0] == 0, "the group is not at the copy's start")
         producer.commit_transaction()
         group_is(link, 'g', 'ready')
@@ -53,7 +57,13 @@ def test_a_commit_waits_for_the_output_and_yields_to_a_local_one(d):
 def test_a_rewind_is_copied_until_a_member_fetches_here(d):
     def rewind(offset):
         topics = [{'TopicName': 'jobs', 'Partitions': [{'PartitionIndex': 0, 'StartOffset': offset}]}]
-        until(lambda: there.at_coordinator('AlterShareGroupOffsets', 0, GroupId='jobs', Topics=topics) and there.progress()[0] == offset)
+        until(
+            lambda: (
+                there.at_coordinator('AlterShareGroupOffsets', 0, GroupId='jobs', Topics=topics)
+                and there.progress()[0] == offset
+            )
+        )
+
     with linked(d, sync='groups') as (old, new, link):
         there = finish_four_jobs(old)
         link.caught_up('jobs', {0: 6})
@@ -69,7 +79,9 @@ def test_a_rewind_is_copied_until_a_member_fetches_here(d):
         member = queues.Member(here)
         assert member.take(2) == {1: 1, 2: 1} and member.ack((1, 2, queues.ACCEPT)) == 0
         producer.commit_transaction()
-        until(lambda: 'at 3 here, and at 1 at the source' in group_is(link, 'jobs', 'moved'), 'the difference is not told')
+        until(
+            lambda: 'at 3 here, and at 1 at the source' in group_is(link, 'jobs', 'moved'), 'the difference is not told'
+        )
         assert here.progress()[0] == 3
 
 
@@ -78,6 +90,7 @@ def test_new_topics_do_not_hold_the_commits_back(d):
         old.create(f'new{next(numbers)}')
         time.sleep(0.2)
         return new.committed('g', 't')[0] == 2
+
     numbers = itertools.count()
     with linked(d, sync='groups') as (old, new, _):
         old.commit('g', 't', 2)
@@ -85,7 +98,7 @@ def test_new_topics_do_not_hold_the_commits_back(d):
 
 
 def test_a_local_transaction_leaves_no_marker_in_a_copy(d):
-    with linked(d) as (old, new, link):
+    with linked(d) as (_old, new, _link):
         producer = new.transactional('early')
         new.create('own')
         begin(producer, 't', b'refused')
@@ -94,7 +107,9 @@ def test_a_local_transaction_leaves_no_marker_in_a_copy(d):
         producer.commit_transaction()
         with new.wire() as c:
             assert c.end_offset('t') == (0, 3)
-            grown = call(c, 'CreatePartitions', 1, Topics=[{'Name': 't', 'Count': 2, 'Assignments': None}], TimeoutMs=60000)
+            grown = call(
+                c, 'CreatePartitions', 1, Topics=[{'Name': 't', 'Count': 2, 'Assignments': None}], TimeoutMs=60000
+            )
             assert grown['Results'][0]['ErrorCode'] == POLICY_VIOLATION
 
 
@@ -135,7 +150,10 @@ def test_a_promotion_waits_or_refuses(d):
 
 
 def test_the_schemas_follow_until_the_last_wave(d):
-    with links.other_side(f'{d}/old', *views.WITH_KEY) as source, Daemon(f'{d}/new', *SMALL, *links.flags('old', source.kafka, follow='first')) as broker:
+    with (
+        links.other_side(f'{d}/old', *views.WITH_KEY) as source,
+        Daemon(f'{d}/new', *SMALL, *links.flags('old', source.kafka, follow='first')) as broker,
+    ):
         link = links.Link(broker, 'old')
         orders.register(source, 'first-value', orders.avro_schema())
         for topic in ('first', 'second'):
@@ -182,24 +200,57 @@ def test_a_promotion_outlives_the_leader_of_the_metadata(d):
             cluster.start_all()
             new = Side(cluster.address_of(leader))
             for p in range(3):
-                until(lambda: new.produce('t', b'new', partition=p, producer=(0, 0, 0)) == (0, 1), 'the batch passes for a duplicate')
+                until(
+                    lambda: new.produce('t', b'new', partition=p, producer=(0, 0, 0)) == (0, 1),
+                    'the batch passes for a duplicate',
+                )
             until(lambda: new.committed('g', 't')[0] == 1, 'the commit is lost')
             with contextlib.closing(security.connect(cluster.address_of(leader))) as c:
-                until(lambda: call(c, 'InitProducerId', 0, TransactionalId=None)['ProducerId'] >= 1 << 20, 'producer ids do not leap')
+                until(
+                    lambda: call(c, 'InitProducerId', 0, TransactionalId=None)['ProducerId'] >= 1 << 20,
+                    'producer ids do not leap',
+                )
 
 
 def test_acls_are_copied_until_the_promotion(d):
-    secured = [*SMALL, '--sasl-users', f'admin:{security.PASSWORD},link:{security.PASSWORD}', '--super-users', 'User:admin',
-               '--authorizer-class-name', security.AUTHORIZER]
-    login = {'security_protocol': 'SASL_PLAINTEXT', 'sasl_mechanism': 'PLAIN', 'sasl_username': 'link', 'sasl_password': security.PASSWORD}
-    every = {'ResourceTypeFilter': 1, 'ResourceNameFilter': None, 'PatternTypeFilter': 1, 'HostFilter': None, 'Operation': 1, 'PermissionType': 1}
+    secured = [
+        *SMALL,
+        '--sasl-users',
+        f'admin:{security.PASSWORD},link:{security.PASSWORD}',
+        '--super-users',
+        'User:admin',
+        '--authorizer-class-name',
+        security.AUTHORIZER,
+    ]
+    login = {
+        'security_protocol': 'SASL_PLAINTEXT',
+        'sasl_mechanism': 'PLAIN',
+        'sasl_username': 'link',
+        'sasl_password': security.PASSWORD,
+    }
+    every = {
+        'ResourceTypeFilter': 1,
+        'ResourceNameFilter': None,
+        'PatternTypeFilter': 1,
+        'HostFilter': None,
+        'Operation': 1,
+        'PermissionType': 1,
+    }
 
     def users():
         with contextlib.closing(security.connect(broker.kafka, 'admin')) as c:
-            return {a['Principal'][5:].decode() for r in call(c, 'DescribeAcls', 1, PrincipalFilter=None, **every)['Resources'] for a in r['Acls']}
+            return {
+                a['Principal'][5:].decode()
+                for r in call(c, 'DescribeAcls', 1, PrincipalFilter=None, **every)['Resources']
+                for a in r['Acls']
+            }
 
-    with Daemon(f'{d}/old', *secured) as source, \
-            Daemon(f'{d}/new', *secured, *links.flags('old', source.kafka, follow='t', sync='groups,acls', **login)) as broker:
+    with (
+        Daemon(f'{d}/old', *secured) as source,
+        Daemon(
+            f'{d}/new', *secured, *links.flags('old', source.kafka, follow='t', sync='groups,acls', **login)
+        ) as broker,
+    ):
         old, link = security.connect(source.kafka, 'admin'), links.Link(broker, 'old')
         assert old.create_topic('t') == 0
         old.commit('g', 't', 0)
@@ -218,7 +269,12 @@ def test_acls_are_copied_until_the_promotion(d):
         security.allow(old, 'link', 'DESCRIBE', 'cluster')
         until(lambda: users() == {'link', 'revoked', 'local'}, users)
         broker.kill()
-        call(old, 'DeleteAcls', 1, Filters=[{**every, 'PrincipalFilter': f'User:{user}'} for user in ('revoked', 'local')])
+        call(
+            old,
+            'DeleteAcls',
+            1,
+            Filters=[{**every, 'PrincipalFilter': f'User:{user}'} for user in ('revoked', 'local')],
+        )
         broker.start()
         until(lambda: users() == {'link', 'local'}, users)
         promote(link, 't', 'needs Describe on this group', 'waiting')

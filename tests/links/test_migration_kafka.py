@@ -1,4 +1,5 @@
 """Applications and ACLs move from Apache Kafka to Chronik."""
+
 import pytest
 
 from lib import Daemon, client_python, ctl, links, security, until
@@ -25,8 +26,15 @@ def test_missing_permissions_are_named(d):
         for operation in ('READ', 'DESCRIBE_CONFIGS'):
             kafka.allow('link', operation, 'topic', 't', prefixed=True)
         login = {name.replace('.', '_'): value for name, value in kafka.login('SCRAM-SHA-256').items()}
-        with Daemon(f'{d}/new', *SMALL, '--authorizer-class-name', security.AUTHORIZER, '--super-users', 'User:ANONYMOUS',
-                    *links.flags('old', login.pop('bootstrap_servers'), follow='t', **login)) as broker:
+        with Daemon(
+            f'{d}/new',
+            *SMALL,
+            '--authorizer-class-name',
+            security.AUTHORIZER,
+            '--super-users',
+            'User:ANONYMOUS',
+            *links.flags('old', login.pop('bootstrap_servers'), follow='t', **login),
+        ) as broker:
             link = links.Link(broker, 'old')
             link.reaches('following', 't')
             link.set(sync='acls')
@@ -38,6 +46,7 @@ def test_missing_permissions_are_named(d):
             def has_acls():
                 link.set(promoting=None)  # the promotion's last round may set it again
                 return ctl.listed(broker.kafka, 'acl', 'list') == theirs
+
             theirs = until(lambda: len(acls := ctl.listed(kafka.address, 'acl', 'list')) == 4 and acls)
             until(has_acls, 'the ACLs differ')
             promote(link, 't', 'commits are copied: 1')

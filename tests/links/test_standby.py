@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """A standby is promoted by force: in the drill of chronik-moving(7), after the loss of its source, and from a stored directory.
 
-    tests/links/test_standby.py make DIR   fills a directory; tests/unit/dump_directory DIR writes links-31.txt"""
+tests/links/test_standby.py make DIR   fills a directory; tests/unit/dump_directory DIR writes links-31.txt"""
+
 import os
 import shutil
 import sys
@@ -56,7 +57,10 @@ def test_the_source_is_lost(d):
         standby.start()
         promote(link, '*', 'The source cannot be asked', 'waiting')
         report = promote(link, '*', 'Topic _schemas is promoted by force', force=True)
-        assert "of t loses any records of the source from offset 3 on. The source's end is unknown" in report and 'began at offset 2' in report, report
+        assert (
+            "of t loses any records of the source from offset 3 on. The source's end is unknown" in report
+            and 'began at offset 2' in report
+        ), report
         assert 'cannot name them' in report, report
         assert register(standby, 'first') == 100002
         standby.kill()
@@ -89,7 +93,13 @@ def test_the_report_names_topics_without_a_copy_and_moved_groups(d):
         report = promote(link, 'early', 'promoted by force', force=True)
         assert 'clash' not in report and 'Group g' not in report, report
         report = promote(link, '*', 'promoted by force', force=True)
-        for words in ('topic clash has no copy', 'such as _app', 'early was promoted before', 'Group g keeps', 'at 2 here, and at 1 at the source'):
+        for words in (
+            'topic clash has no copy',
+            'such as _app',
+            'early was promoted before',
+            'Group g keeps',
+            'at 2 here, and at 1 at the source',
+        ):
             assert words in report, (words, report)
 
 
@@ -100,7 +110,9 @@ def test_a_restored_standby_fetches_again(d):
         old.create('t')
         producer = old.transactional('job')
         begin(producer, 't', b'a')
-        with Daemon(f'{d}/standby', '--object-store-url', f'file://{d}/store', *links.flags('main', source.kafka, follow='t')) as standby:
+        with Daemon(
+            f'{d}/standby', '--object-store-url', f'file://{d}/store', *links.flags('main', source.kafka, follow='t')
+        ) as standby:
             link = links.Link(standby, 'main')
             link.caught_up('t', {0: 1})
             assert standby.stop() == 0
@@ -117,12 +129,19 @@ def test_a_restored_standby_fetches_again(d):
 
 
 def both_links(address):
-    return [*links.flags('main', address, follow='copy,promoted', sync='groups'), *links.flags('hq', address, forward='sent')[2:]]
+    return [
+        *links.flags('main', address, follow='copy,promoted', sync='groups'),
+        *links.flags('hq', address, forward='sent')[2:],
+    ]
 
 
 def make(d):
     """A checkpoint has the first states, and the log has the later ones."""
-    with tempfile.TemporaryDirectory() as other, Daemon(other, *STORED) as source, Daemon(d, *STORED, *both_links(source.kafka)) as broker:
+    with (
+        tempfile.TemporaryDirectory() as other,
+        Daemon(other, *STORED) as source,
+        Daemon(d, *STORED, *both_links(source.kafka)) as broker,
+    ):
         old, link = Side(source.kafka), links.Link(broker, 'main')
         for topic in ('copy', 'promoted'):
             old.create(topic)

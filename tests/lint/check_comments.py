@@ -1,6 +1,7 @@
 """Each interface header begins with a comment, and each of its functions has a sentence directly above it.
 
 The sentence begins with its verb, as in "Returns the next record." The interface headers are those of lib/layers and include/chronik."""
+
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -29,10 +30,12 @@ EXEMPT = {
     'lib/tier': 'tier',
     'lib/wal': 'wal',
 }
-NO_CODE = re.compile(r'/\*.*?\*/|"(?:\\.|[^"\\\n])*"' + r"|'(?:\\.|[^'\\\n])*'", re.S)
+NO_CODE = re.compile(r'/\*.*?\*/|"(?:\\.|[^"\\\n])*"' + r"|'(?:\\.|[^'\\\n])*'", re.DOTALL)
 # clang-format starts a declaration in the first column, and indents members, statements and the bodies of macros.
-FUNCTION = re.compile(r'^(?!typedef\b)(?:[A-Z_]+\(.*\)\s+)?[A-Za-z][\w *\n]*?[ *\n](?P<name>[a-z]\w*)\((?!\*)', re.M)
-SENTENCE = re.compile(r'/\*+ (?!(?:As|Is|Its|This)\b)[A-Z][a-z]+s,? .*\.\s', re.S)
+FUNCTION = re.compile(
+    r'^(?!typedef\b)(?:[A-Z_]+\(.*\)\s+)?[A-Za-z][\w *\n]*?[ *\n](?P<name>[a-z]\w*)\((?!\*)', re.MULTILINE
+)
+SENTENCE = re.compile(r'/\*+ (?!(?:As|Is|Its|This)\b)[A-Z][a-z]+s,? .*\.\s', re.DOTALL)
 
 
 def interface_headers(root: Path) -> set[str]:
@@ -57,8 +60,14 @@ def test_interface_functions_have_a_sentence(_: str) -> None:
     headers = interface_headers(Path(ROOT))
     exempt = {f'{folder}/{name}.h' for folder, names in EXEMPT.items() for name in names.split()}
     assert exempt <= headers, f'EXEMPT names files that are no interface headers: {sorted(exempt - headers)}'
-    found = [f'{path}:{line}: {name}' for path in sorted(headers - exempt) for line, name in faults(Path(ROOT, path).read_text('utf-8'))]
-    assert not found, '\n'.join(['write a sentence above each of these, with its verb first: /* Returns the next record. */', *found])
+    found = [
+        f'{path}:{line}: {name}'
+        for path in sorted(headers - exempt)
+        for line, name in faults(Path(ROOT, path).read_text('utf-8'))
+    ]
+    assert not found, '\n'.join(
+        ['write a sentence above each of these, with its verb first: /* Returns the next record. */', *found]
+    )
 
 
 def test_faults_are_found(_: str) -> None:
@@ -83,4 +92,12 @@ static inline bool without_verb(void) {
 int without_stop(void);
 """
     found = list(faults(text))
-    assert found == [(1, 'the file'), (8, 'bare'), (9, 'trailing'), (10, 'behind_trailing'), (12, 'fragment'), (15, 'without_verb'), (19, 'without_stop')], found
+    assert found == [
+        (1, 'the file'),
+        (8, 'bare'),
+        (9, 'trailing'),
+        (10, 'behind_trailing'),
+        (12, 'fragment'),
+        (15, 'without_verb'),
+        (19, 'without_stop'),
+    ], found

@@ -1,6 +1,11 @@
 """The build looks again for what the machine has once a header that it looks for has come or gone, and not otherwise."""
+
+import os
+import re
+import shutil
+import subprocess
+
 import pytest
-import os, re, shutil, subprocess
 
 from lib import ROOT
 
@@ -14,11 +19,15 @@ def test_configure_runs_when_a_header_comes_or_goes(d):
     for name in ('Makefile', 'config.mk.in', 'lib/layers'):
         shutil.copy(f'{ROOT}/{name}', f'{d}/tree/{name}')
     text = open(f'{ROOT}/configure.ac').read()
-    text = re.sub(r'(?m)^(CNK_NEED|CNK_OPTIONAL)\(.*\n', '', text).replace('AC_SUBST([LIBS_NEEDED])', '''AC_SUBST([LIBS_NEEDED])
+    text = re.sub(r'(?m)^(CNK_NEED|CNK_OPTIONAL)\(.*\n', '', text).replace(
+        'AC_SUBST([LIBS_NEEDED])',
+        """AC_SUBST([LIBS_NEEDED])
 AC_DEFUN([CNK_TRY], [AC_CHECK_HEADER([$1], [HAVE_CHECK=yes], [HAVE_CHECK=no])])
 CNK_TRY([chronik-comes-and-goes.h])
-AC_SUBST([HAVE_CHECK])''')
-    with open(f'{d}/tree/configure.ac', 'w') as f: f.write(text)
+AC_SUBST([HAVE_CHECK])""",
+    )
+    with open(f'{d}/tree/configure.ac', 'w') as f:
+        f.write(text)
     header = f'{d}/include/chronik-comes-and-goes.h'
     os.mkdir(f'{d}/include')
 
@@ -27,9 +36,17 @@ AC_SUBST([HAVE_CHECK])''')
         path = f'{d}/tree/build/config.mk'
         before = os.stat(path).st_mtime_ns if os.path.exists(path) else 0
         env = {k: v for k, v in os.environ.items() if not k.startswith('MAKE')}
-        r = subprocess.run(['make', '-s', 'build/config.mk'], cwd=f'{d}/tree', capture_output=True, text=True, timeout=120,
-                           env={**env, 'CPATH': f'{d}/include'})
-        if r.returncode: return r.stdout + r.stderr
+        r = subprocess.run(
+            ['make', '-s', 'build/config.mk'],
+            cwd=f'{d}/tree',
+            capture_output=True,
+            text=True,
+            timeout=120,
+            env={**env, 'CPATH': f'{d}/include'},
+            check=False,
+        )
+        if r.returncode:
+            return r.stdout + r.stderr
         return re.search(r'HAVE_CHECK +:= (\w*)', open(path).read())[1], os.stat(path).st_mtime_ns != before
 
     first = found()

@@ -1,7 +1,13 @@
 """The manual's generated parts are current, all links in Markdown lead somewhere, and the pages become roff without a loss or a warning."""
-import pytest
-import collections, os, re, shutil, subprocess
+
+import collections
+import os
+import re
+import shutil
+import subprocess
 from pathlib import Path
+
+import pytest
 
 from lib import BUILD, ROOT, manual
 
@@ -24,25 +30,38 @@ def dead_links(path):
     for _, target in re.findall(LINK, without_code(path.read_text('utf-8'))):
         name, _, anchor = target.partition('#')
         goal = path.parent / name if name else path
-        if '://' not in target and (not goal.exists() or anchor and anchor not in anchors(goal)): yield target
+        if '://' not in target and (not goal.exists() or anchor and anchor not in anchors(goal)):
+            yield target
 
 
 def roff(text):
-    return subprocess.run(['awk', '-v', 'version=1', '-f', f'{ROOT}/tools/manual/roff.awk'], input=text, capture_output=True, encoding='utf-8',
-                          env={**os.environ, 'LC_ALL': 'C'})
+    return subprocess.run(
+        ['awk', '-v', 'version=1', '-f', f'{ROOT}/tools/manual/roff.awk'],
+        input=text,
+        capture_output=True,
+        encoding='utf-8',
+        env={**os.environ, 'LC_ALL': 'C'},
+        check=False,
+    )
 
 
 def shown(text):
     """On a terminal of lintian's width."""
     made = roff(text)
-    r = subprocess.run(['man', '--warnings', '-l', '-'], input=made.stdout, capture_output=True, encoding='utf-8',
-                       env={'PATH': os.environ['PATH'], 'LC_ALL': 'C.UTF-8', 'MANWIDTH': '80', 'MANROFFSEQ': ''})
+    r = subprocess.run(
+        ['man', '--warnings', '-l', '-'],
+        input=made.stdout,
+        capture_output=True,
+        encoding='utf-8',
+        env={'PATH': os.environ['PATH'], 'LC_ALL': 'C.UTF-8', 'MANWIDTH': '80', 'MANROFFSEQ': ''},
+        check=False,
+    )
     assert not (made.returncode or r.returncode or r.stderr), f'{text.splitlines()[0]}: {made.stderr}{r.stderr}'
     return r.stdout
 
 
 def test_generated_parts_are_current(_):
-    r = subprocess.run([f'{ROOT}/tools/manual/update', '--check', BUILD], capture_output=True, text=True)
+    r = subprocess.run([f'{ROOT}/tools/manual/update', '--check', BUILD], capture_output=True, text=True, check=False)
     assert r.returncode == 0, r.stderr
     if r.stdout.strip():
         pytest.skip(r.stdout.strip())
@@ -55,16 +74,22 @@ def test_a_headers_page_has_its_functions_and_words(_):
         text = manual.text(page)
         linked = re.findall(r'(\w+)\(\)', ' '.join(re.findall(r'(?m)^### .*', text)))
         assert linked == re.findall(r'(?m)^CHRONIK_API [^(]*?(\w+)\(', header), page
-        said = re.sub(r'(?ms)^#if[ d].*?^#endif|^#(?!define \w+[ (]).*?$|/\* (clang-format|NOLINT).*?\*/|CHRONIK_API', '', header)
+        said = re.sub(
+            r'(?ms)^#if[ d].*?^#endif|^#(?!define \w+[ (]).*?$|/\* (clang-format|NOLINT).*?\*/|CHRONIK_API', '', header
+        )
         lost = set(re.findall(r'[a-z0-9]+', said.lower())) - set(re.findall(r'[a-z0-9]+', text.lower()))
         assert not lost, f'{page} lacks the words {lost}'
         assert f']({page}.md)' in manual.text('libchronik.3'), f'libchronik(3) does not list {page}'
 
 
 def test_links_lead_somewhere(d):
-    Path(d, 'a.md').write_text("## It's `a.b`\n[1](#its-ab) [2](a.md#no) ![3](b.png) `[4](c)` [5](https://example.org)\n```\n# no\n```\n")
+    Path(d, 'a.md').write_text(
+        "## It's `a.b`\n[1](#its-ab) [2](a.md#no) ![3](b.png) `[4](c)` [5](https://example.org)\n```\n# no\n```\n"
+    )
     assert list(dead_links(Path(d, 'a.md'))) == ['a.md#no', 'b.png']
-    tracked = subprocess.run(['git', 'ls-files', '*.md'], cwd=ROOT, capture_output=True, text=True).stdout.split()
+    tracked = subprocess.run(
+        ['git', 'ls-files', '*.md'], cwd=ROOT, capture_output=True, text=True, check=False
+    ).stdout.split()
     paths = {Path(ROOT, name) for name in tracked} | set(Path(ROOT).glob('man/*.md'))
     dead = [f'{path}: {target}' for path in sorted(paths) if path.exists() for target in dead_links(path)]
     assert not dead, '\n'.join(dead)
@@ -81,12 +106,17 @@ def test_names_of_pages_are_links(_):
 def test_the_indexes_list_every_page(_):
     for index in 'README.md', 'man/README.md', 'man/chronik.7.md':
         text = Path(ROOT, index).read_text('utf-8')
-        missing = [page for page in PAGES if not page.endswith('.h.3') and not re.search(rf'[(/]{page}\.md\)', text) and page not in index]
+        missing = [
+            page
+            for page in PAGES
+            if not page.endswith('.h.3') and not re.search(rf'[(/]{page}\.md\)', text) and page not in index
+        ]
         assert not missing, f'{index} lacks {missing}'
 
 
 def test_roff_keeps_every_letter(_):
-    if not shutil.which('man'): pytest.skip('man is missing')
+    if not shutil.which('man'):
+        pytest.skip('man is missing')
     for page in PAGES:
         text = manual.text(page)
         # A table that is shown as a list has no head.
@@ -96,19 +126,38 @@ def test_roff_keeps_every_letter(_):
 
 
 def test_each_kind_of_block(d):
-    if not shutil.which('man'): pytest.skip('man is missing')
-    text = ('# a-b(7)\n\nA summary\n\n## First\n\n.A \\*b\\* [c(1)](c.1.md)\n[d]\\\n`` `e` ``\n\n- `--flag` *n*\\\n  Text.\n\n'
-            "  ```sh\n  'a' \\\n  .b *\n  ```\n\n  1. Inner\n\n  More.\n- Item\n\n| a | b |\n|---|---|\n| `x\\|y` | µ |\n")
+    if not shutil.which('man'):
+        pytest.skip('man is missing')
+    text = (
+        '# a-b(7)\n\nA summary\n\n## First\n\n.A \\*b\\* [c(1)](c.1.md)\n[d]\\\n`` `e` ``\n\n- `--flag` *n*\\\n  Text.\n\n'
+        "  ```sh\n  'a' \\\n  .b *\n  ```\n\n  1. Inner\n\n  More.\n- Item\n\n| a | b |\n|---|---|\n| `x\\|y` | µ |\n"
+    )
     assert [line.rstrip() for line in shown(text).splitlines() if line.strip(' ─')][1:-1] == [
-        'NAME', '       a-b - A summary', 'FIRST', '       .A *b* c(1) [d]', '       `e`', '       --flag n', '              Text.',
-        "                  'a' \\", '                  .b *', '              1.  Inner', '              More.', '       • Item',
-        '       a     b', '       x|y   µ'], shown(text)
+        'NAME',
+        '       a-b - A summary',
+        'FIRST',
+        '       .A *b* c(1) [d]',
+        '       `e`',
+        '       --flag n',
+        '              Text.',
+        "                  'a' \\",
+        '                  .b *',
+        '              1.  Inner',
+        '              More.',
+        '       • Item',
+        '       a     b',
+        '       x|y   µ',
+    ], shown(text)
     Path(d, 'page').write_text(roff(text).stdout, 'utf-8')
     assert subprocess.check_output(['lexgrog', 'page'], cwd=d, text=True) == 'page: "a-b - A summary"\n'
 
 
 def test_mistakes_are_refused(_):
-    for text, why in (('a\n', 'a page begins'), ('# a(1)\n\n`b\n', '` is not closed'), ('# a(1)\n\n```\n', 'code is not closed'),
-                      ('# a(1)\n\n| a |\n|---|\n| b | c |\n', '5: this row has 2 cells')):
+    for text, why in (
+        ('a\n', 'a page begins'),
+        ('# a(1)\n\n`b\n', '` is not closed'),
+        ('# a(1)\n\n```\n', 'code is not closed'),
+        ('# a(1)\n\n| a |\n|---|\n| b | c |\n', '5: this row has 2 cells'),
+    ):
         r = roff(text)
         assert r.returncode == 1 and why in r.stderr, (text, r.stderr)

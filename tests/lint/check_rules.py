@@ -2,6 +2,7 @@
 
 A definition is a row `| T8 | … |` under "## Rules" in a README below lib/. The letters stand for the C API (A), forwarding (E),
 the host of Raft (H), Kafka (K), replication (R), storage (S) and threads (T)."""
+
 import re
 from collections import defaultdict
 from collections.abc import Iterator
@@ -15,8 +16,8 @@ RULE = r'[AEHKRST][1-9][0-9]?'
 CITATION = re.compile(rf'\b(?!T61\b|S3\b){RULE}\b|(?<=\()S3(?=\))')
 # String literals are matched too, so that a comment sign within one begins no comment.
 STRING = r'"(?:\\.|[^"\\\n])*"' + r"|'(?:\\.|[^'\\\n])*'"
-C = re.compile(rf'(?P<prose>/\*.*?\*/|//[^\n]*)|{STRING}', re.S)
-SCRIPT = re.compile(rf'(?P<prose>""".*?"""|#[^\n]*)|{STRING}', re.S)
+C = re.compile(rf'(?P<prose>/\*.*?\*/|//[^\n]*)|{STRING}', re.DOTALL)
+SCRIPT = re.compile(rf'(?P<prose>""".*?"""|#[^\n]*)|{STRING}', re.DOTALL)
 SYNTAX = {'.c': C, '.h': C, '.java': C, '.py': SCRIPT, '.sh': SCRIPT, '': SCRIPT, '.md': re.compile(r'(?P<prose>.+)')}
 
 
@@ -36,8 +37,8 @@ def definitions(root: Path) -> dict[str, list[str]]:
     """The READMEs that define each rule."""
     homes = defaultdict(list)
     for path in sorted(root.glob('lib/**/README.md')):
-        for section in re.findall(r'^## Rules\n(.*?)(?=^## |\Z)', path.read_text('utf-8'), re.M | re.S):
-            for rule in re.findall(rf'^\| ({RULE}) \| [^|\s]', section, re.M):
+        for section in re.findall(r'^## Rules\n(.*?)(?=^## |\Z)', path.read_text('utf-8'), re.MULTILINE | re.DOTALL):
+            for rule in re.findall(rf'^\| ({RULE}) \| [^|\s]', section, re.MULTILINE):
                 homes[rule].append(str(path.relative_to(root)))
     return homes
 
@@ -47,7 +48,11 @@ def faults(root: Path) -> list[str]:
     found = [f'{rule} is defined more than once: {", ".join(paths)}' for rule, paths in homes.items() if len(paths) > 1]
     for folder in FOLDERS:
         for path in sorted(root.glob(f'{folder}/**/*')):
-            found += [f'{path.relative_to(root)}:{line}: no README defines {rule}' for rule, line in citations(path) if rule not in homes]
+            found += [
+                f'{path.relative_to(root)}:{line}: no README defines {rule}'
+                for rule, line in citations(path)
+                if rule not in homes
+            ]
     return found
 
 

@@ -1,14 +1,15 @@
 """tests/run, the hunt and the lists of tests/lib, with made-up programs: what fails, what is built, and which seeds are kept."""
-import pytest
+
 import os
+import pathlib
 import re
 import subprocess
 import unittest.mock
-
-import pathlib
 from urllib.error import HTTPError, URLError
-from lib import NotYet, until
-from lib import ROOT, exceptions, linked, setups, suites
+
+import pytest
+
+from lib import ROOT, NotYet, exceptions, linked, setups, suites, until
 
 
 def program(path, text):
@@ -19,7 +20,9 @@ def program(path, text):
 
 
 def ran(*argv):
-    r = subprocess.run(argv, capture_output=True, text=True, timeout=120, env={**os.environ, 'CNK_TEST_STRICT': ''})
+    r = subprocess.run(
+        argv, capture_output=True, text=True, timeout=120, env={**os.environ, 'CNK_TEST_STRICT': ''}, check=False
+    )
     return r.returncode, r.stdout + r.stderr
 
 
@@ -56,7 +59,9 @@ def test_a_wait_outlasts_retriable_errors():
 
 
 def test_colour_codes_do_not_hide_the_totals(d):
-    code, text = ran(f'{ROOT}/tests/run', '--script', program(f'{d}/maven', r"printf '\033[0m\033[0m93 passed, 0 failed\n'"))
+    code, text = ran(
+        f'{ROOT}/tests/run', '--script', program(f'{d}/maven', r"printf '\033[0m\033[0m93 passed, 0 failed\n'")
+    )
     assert code == 0 and text.endswith('\n93 passed, 0 failed\n'), text
 
 
@@ -73,10 +78,15 @@ def test_a_crash_before_a_hang_is_reported(d):
 
 def test_a_change_takes_the_programs_that_link_it(d):
     """Two modules have a fetch.c, as in the library."""
-    sources = {'lib/low/fetch.c': 'int low(void) { return 0; }', 'lib/low/low.h': 'int low(void);', 'lib/low/idle.c': 'int idle;',
-               'lib/high/fetch.c': '#include "../low/low.h"\nint high(void) { return low(); }', 'tests/unit/mark_point.c': 'int mark;',
-               'tests/unit/test_low.c': 'int low(void); int main(void) { return low(); }',
-               'tests/unit/test_high.c': 'int high(void); int main(void) { return high(); }'}
+    sources = {
+        'lib/low/fetch.c': 'int low(void) { return 0; }',
+        'lib/low/low.h': 'int low(void);',
+        'lib/low/idle.c': 'int idle;',
+        'lib/high/fetch.c': '#include "../low/low.h"\nint high(void) { return low(); }',
+        'tests/unit/mark_point.c': 'int mark;',
+        'tests/unit/test_low.c': 'int low(void); int main(void) { return low(); }',
+        'tests/unit/test_high.c': 'int high(void); int main(void) { return high(); }',
+    }
     programs = [suites.compiled('b', 'unit', name) for name in ('test_low', 'test_high')]
 
     def chosen(path):
@@ -109,7 +119,14 @@ def test_each_skip_is_named(d):
     for name in 'some', 'whole':
         code, text = ran('env', 'CNK_TEST_STRICT=1', f'{ROOT}/tests/run', '--script', f'{d}/{name}')
         assert code == 1 and 'no test may be skipped' in text, text
-    code, text = ran('env', 'CNK_TEST_STRICT=1', 'CNK_TEST_SETUP=cluster', f'{ROOT}/tests/run', '--script', f'{ROOT}/tests/storage/check_cache.py')
+    code, text = ran(
+        'env',
+        'CNK_TEST_STRICT=1',
+        'CNK_TEST_SETUP=cluster',
+        f'{ROOT}/tests/run',
+        '--script',
+        f'{ROOT}/tests/storage/check_cache.py',
+    )
     assert code == 0 and 'SKIPPED' not in text and text.endswith(' 0 failed, 1 skipped\n'), text
 
 
@@ -125,8 +142,16 @@ def test_each_measured_time_names_a_program(_):
 
 
 def test_each_simulation_has_a_range_and_all_of_it_runs(_):
-    assert {name for name, first, last in suites.seeds() if last > first} == {name for name, _, _ in suites.seeds()} == set(suites.stems('sim/sim_*'))
-    run = [(p.name.split()[0], seed) for p in suites.seeded('build/test') for seed in range(int(p.argv[2]), int(p.argv[2]) + int(p.argv[4]))]
+    assert (
+        {name for name, first, last in suites.seeds() if last > first}
+        == {name for name, _, _ in suites.seeds()}
+        == set(suites.stems('sim/sim_*'))
+    )
+    run = [
+        (p.name.split()[0], seed)
+        for p in suites.seeded('build/test')
+        for seed in range(int(p.argv[2]), int(p.argv[2]) + int(p.argv[4]))
+    ]
     assert run == [(name, seed) for name, first, last in suites.seeds() for seed in range(first, last + 1)]
 
 
@@ -135,8 +160,12 @@ def test_the_hunt_keeps_its_finds(d):
     reaches = '[ $2 -le 112 ] && [ $(($2 + $4)) -gt 112 ] || exit 0'
     program(f'{d}/sim_says', f'{reaches}; echo "seed 112: a record is gone"; exit 1')
     program(f'{d}/sim_aborts', f'{reaches}; echo "f: invariant does not hold: x"; kill -ABRT $$')
-    code, text = ran(f'{ROOT}/tests/sim/hunt', '--from', '100', '--programs', d, '--keep-in', f'{d}/seeds', 'sim_says', 'sim_aborts')
-    assert code == 1 and 'make sim SIM=sim_says SEED=112' in text and re.search(r'\n\d+ passed, 2 failed\n$', text), text
+    code, text = ran(
+        f'{ROOT}/tests/sim/hunt', '--from', '100', '--programs', d, '--keep-in', f'{d}/seeds', 'sim_says', 'sim_aborts'
+    )
+    assert code == 1 and 'make sim SIM=sim_says SEED=112' in text and re.search(r'\n\d+ passed, 2 failed\n$', text), (
+        text
+    )
     with open(f'{d}/seeds') as f:
         assert sorted(f) == ['sim_aborts 112 f: invariant does not hold: x\n', 'sim_says 112 a record is gone\n']
 

@@ -1,19 +1,29 @@
 """What an engine does with the image's root folder: namespaces, mounts, its user, variables and command. It starts no engine."""
-import json, os, pathlib, re, secrets, shlex, subprocess
 
-from lib.runner import skip
+import json
+import os
+import pathlib
+import re
+import secrets
+import shlex
+import subprocess
+
 from lib import PATIENCE_S, image, until
 from lib.bare import child, need, run
+from lib.runner import skip
 
 STEPS = dict(image.stages()['chronik'])
-ENV = {'PATH': '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', **dict(word.split('=') for word in STEPS['ENV'].split())}
+ENV = {
+    'PATH': '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
+    **dict(word.split('=') for word in STEPS['ENV'].split()),
+}
 HOSTS = '127.0.0.1 localhost\n127.0.0.2 kafka kafka0 kafka1 broker\n'
 
 
 def image_root():
     """Ends the script as skipped where no container can be made."""
     need(unshare='util-linux')
-    if subprocess.run(['unshare', '--mount', '--pid', '--fork', 'true'], capture_output=True).returncode:
+    if subprocess.run(['unshare', '--mount', '--pid', '--fork', 'true'], capture_output=True, check=False).returncode:
         skip('no namespaces can be made here')
     return image.root(store=False)
 
@@ -22,9 +32,12 @@ class Container:
     """A new container, in the caller's network. volumes: a folder for each path. files: a text for each path.
 
     As with an engine, /data is an anonymous volume by default, and the image fills an empty one. A script sets `image` once."""
+
     image, defaults = None, {}
 
-    def __init__(self, d, volumes, *command, entrypoint=None, files=(), user=STEPS['USER'], read_only=False, **variables):
+    def __init__(
+        self, d, volumes, *command, entrypoint=None, files=(), user=STEPS['USER'], read_only=False, **variables
+    ):
         own = pathlib.Path(d, secrets.token_hex(32))
         self.root, self.output, self.env = f'{own}/root', own / 'log', {**ENV, **self.defaults, **variables}
         self.volumes = {'/data': f'{own}/_data', **volumes}
@@ -36,16 +49,34 @@ class Container:
             if os.path.isdir(self.image + path) and not os.listdir(folder):
                 run('cp', '-a', f'{self.image}{path}/.', folder)
             os.makedirs(self.root + path, exist_ok=True)
-            script += f'; mount --bind {"-o ro" * (read_only and path != "/data")} {shlex.join([folder, self.root + path])}'
+            script += (
+                f'; mount --bind {"-o ro" * (read_only and path != "/data")} {shlex.join([folder, self.root + path])}'
+            )
         for path, text in {'/etc/hosts': HOSTS, **dict(files)}.items():
             top = next((top for top in self.volumes if path.startswith(f'{top}/')), None)
-            file = pathlib.Path(self.volumes[top] + path[len(top):] if top else self.root + path)
+            file = pathlib.Path(self.volumes[top] + path[len(top) :] if top else self.root + path)
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_text(text)
             file.chmod(0o755)
         self.inside = image.chroot(self.root, user)
-        argv = (*entrypoint, *command) if entrypoint else (*json.loads(STEPS['ENTRYPOINT']), *(command or json.loads(STEPS['CMD'])))
-        self.argv = ['unshare', '--mount', '--pid', '--fork', '--kill-child', 'sh', '-ec', f'{script}; exec "$@"', 'sh', *self.inside, *argv]
+        argv = (
+            (*entrypoint, *command)
+            if entrypoint
+            else (*json.loads(STEPS['ENTRYPOINT']), *(command or json.loads(STEPS['CMD'])))
+        )
+        self.argv = [
+            'unshare',
+            '--mount',
+            '--pid',
+            '--fork',
+            '--kill-child',
+            'sh',
+            '-ec',
+            f'{script}; exec "$@"',
+            'sh',
+            *self.inside,
+            *argv,
+        ]
         self.start()
 
     def start(self):
@@ -85,8 +116,15 @@ class Container:
     def execute(self, command, given=''):
         """As `docker exec`. A text is for the shell."""
         words = ('/bin/sh', '-c', command) if isinstance(command, str) else command
-        return subprocess.run(('nsenter', '--target', child(self.process), '--mount', '--pid', *self.inside, *words), env=self.env, input=given,
-                              capture_output=True, text=True, timeout=PATIENCE_S)
+        return subprocess.run(
+            ('nsenter', '--target', child(self.process), '--mount', '--pid', *self.inside, *words),
+            env=self.env,
+            input=given,
+            capture_output=True,
+            text=True,
+            timeout=PATIENCE_S,
+            check=False,
+        )
 
     def output_of(self, command, given=''):
         done = self.execute(command, given)

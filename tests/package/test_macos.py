@@ -1,5 +1,5 @@
 """Chronik compiles without a warning for macOS, and links, for both processors. Nothing that is built here runs."""
-import pytest
+
 import glob
 import os
 import platform
@@ -7,11 +7,13 @@ import struct
 import subprocess
 import tarfile
 
+import pytest
+
 from lib import CACHE, ROOT
 
-CPU_TYPES = {'amd64': 0x01000007, 'arm64': 0x0100000c}
-MH_MAGIC_64, MH_EXECUTE, MH_DYLIB, MH_NOUNDEFS = 0xfeedfacf, 2, 6, 1
-LC_SYMTAB, LC_LOAD_DYLIB, LC_ID_DYLIB, LC_CODE_SIGNATURE, LC_BUILD_VERSION = 0x2, 0xc, 0xd, 0x1d, 0x32
+CPU_TYPES = {'amd64': 0x01000007, 'arm64': 0x0100000C}
+MH_MAGIC_64, MH_EXECUTE, MH_DYLIB, MH_NOUNDEFS = 0xFEEDFACF, 2, 6, 1
+LC_SYMTAB, LC_LOAD_DYLIB, LC_ID_DYLIB, LC_CODE_SIGNATURE, LC_BUILD_VERSION = 0x2, 0xC, 0xD, 0x1D, 0x32
 UNDEFINED = 1  # N_UNDF | N_EXT
 
 
@@ -26,7 +28,7 @@ class MachO:
             at += size
 
     def text(self, at):
-        return self.data[at:self.data.index(0, at)].decode()
+        return self.data[at : self.data.index(0, at)].decode()
 
     def fields(self, command, count):
         return struct.unpack_from(f'<{count}I', self.data, self.commands[command][0] + 8)
@@ -37,8 +39,12 @@ class MachO:
     def imports(self):
         """Each symbol, with the number of the library in which the linker found it."""
         at, count, strings = self.fields(LC_SYMTAB, 3)
-        symbols = struct.iter_unpack('<IBBHQ', self.data[at:at + 16 * count])
-        return {self.text(strings + name): description >> 8 for name, kind, _, description, _ in symbols if kind == UNDEFINED}
+        symbols = struct.iter_unpack('<IBBHQ', self.data[at : at + 16 * count])
+        return {
+            self.text(strings + name): description >> 8
+            for name, kind, _, description, _ in symbols
+            if kind == UNDEFINED
+        }
 
 
 def needs_only_macos_12(file, arch, kind):
@@ -51,8 +57,11 @@ def needs_only_macos_12(file, arch, kind):
 
 
 def package(arch, d, *goals, **env):
-    subprocess.run(['tools/package/macos', arch, d, 'WERROR=1', *goals], check=True,
-                   env=dict(os.environ, MACOS_CACHE=f'{CACHE}/macos', MACOS_SUITES='bookworm', MACOS_OPTIMIZE='-O0', **env))
+    subprocess.run(
+        ['tools/package/macos', arch, d, 'WERROR=1', *goals],
+        check=True,
+        env=dict(os.environ, MACOS_CACHE=f'{CACHE}/macos', MACOS_SUITES='bookworm', MACOS_OPTIMIZE='-O0', **env),
+    )
     with tarfile.open(f'{d}/chronik-server-darwin-{arch}.tar.gz') as tar:
         assert tar.getmember('./chronik-server').mode & 0o100
         assert {'./licenses/chronik', './licenses/mbedtls', './README.macos'} <= set(tar.getnames())
@@ -67,7 +76,14 @@ def test_arm64_with_the_library_and_its_users(d):
         os.makedirs(os.path.dirname(link), exist_ok=True)
         if not os.path.exists(link):
             os.symlink(header, link)
-    package('arm64', d, 'lib', 'examples', *(f'build/darwin-arm64/obj/{source[:-2]}.o' for source in glob.glob('server/ctl/*.c')), C_INCLUDE_PATH=d)
+    package(
+        'arm64',
+        d,
+        'lib',
+        'examples',
+        *(f'build/darwin-arm64/obj/{source[:-2]}.o' for source in glob.glob('server/ctl/*.c')),
+        C_INCLUDE_PATH=d,
+    )
     path = os.path.realpath('build/darwin-arm64/libchronik.dylib')
     with open(path, 'rb') as f:
         library = MachO(f.read())
@@ -80,12 +96,14 @@ def test_amd64(d):
 
 
 def test_the_formula_is_ruby(_):
-    said = subprocess.run(['ruby', '-wc', 'tools/package/chronik.rb'], capture_output=True, text=True)
+    said = subprocess.run(['ruby', '-wc', 'tools/package/chronik.rb'], capture_output=True, text=True, check=False)
     assert (said.returncode, said.stderr) == (0, ''), said.stderr
 
 
 @pytest.fixture(scope='module', autouse=True)
 def prepared():
     os.chdir(ROOT)
-    if platform.freedesktop_os_release().get('VERSION_CODENAME') != 'bookworm' or subprocess.call(['tools/deps', 'install', 'check', 'macos', 'ruby']):
+    if platform.freedesktop_os_release().get('VERSION_CODENAME') != 'bookworm' or subprocess.call(
+        ['tools/deps', 'install', 'check', 'macos', 'ruby']
+    ):
         pytest.skip('needs Debian 12, and the packages of: tools/deps install check macos ruby')

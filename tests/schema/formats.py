@@ -1,5 +1,10 @@
 """lib/schema for scripts, through prog_schema; and the libraries that it is compared with, which this module installs."""
-import atexit, base64, os, subprocess, sys
+
+import atexit
+import base64
+import os
+import subprocess
+import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.dirname(HERE))
@@ -7,7 +12,10 @@ from lib import BUILD
 from lib.bare import installed
 
 PACKAGES = ('fastavro==1.14.0', 'protobuf==7.37.1', 'grpcio-tools==1.86.0', 'googleapis-common-protos==1.76.0')
-MODULES = installed('-'.join((*PACKAGES, sys.implementation.cache_tag)), lambda to: ('pip3', 'install', '--no-deps', '--target', to, *PACKAGES))
+MODULES = installed(
+    '-'.join((*PACKAGES, sys.implementation.cache_tag)),
+    lambda to: ('pip3', 'install', '--no-deps', '--target', to, *PACKAGES),
+)
 sys.path.insert(0, MODULES)
 CANONICAL, NORMALIZED, SERIALIZED = range(3)
 ANNOTATED, ALL_TYPES, PLAIN = range(3)
@@ -20,7 +28,9 @@ class Refused(Exception):
 
 
 def ask(*words: object) -> tuple[int, bytes]:
-    program.stdin.write(b''.join(base64.b64encode(w if isinstance(w, bytes) else str(w).encode()) + b',' for w in words) + b'\n')
+    program.stdin.write(
+        b''.join(base64.b64encode(w if isinstance(w, bytes) else str(w).encode()) + b',' for w in words) + b'\n'
+    )
     program.stdin.flush()
     code, output = program.stdout.readline().split(b',')
     if int(code) < 0:
@@ -30,7 +40,9 @@ def ask(*words: object) -> tuple[int, bytes]:
 
 class Schema:
     def __init__(self, kind: str, text: str | bytes, references: dict[str, 'Schema'] | None = None) -> None:
-        self.number = ask('parse', kind, text, *(word for name, s in (references or {}).items() for word in (name, s.number)))[0]
+        self.number = ask(
+            'parse', kind, text, *(word for name, s in (references or {}).items() for word in (name, s.number))
+        )[0]
 
     def text(self, form: int = CANONICAL) -> str:
         return ask('print', self.number, form)[1].decode()

@@ -1,4 +1,5 @@
 """Runs protoc in this process."""
+
 from pathlib import Path
 
 from formats import MODULES
@@ -10,7 +11,17 @@ def compiled(directory: str, files: dict[str, str]) -> dict[str, descriptor_pb2.
     """The descriptors of the files and their imports, imports first. Empty if protoc refuses one."""
     for name, text in files.items():
         Path(directory, name).write_text(text, 'utf-8')
-    if protoc.main(['protoc', f'-I{directory}', f'-I{MODULES}/grpc_tools/_proto', f'-I{MODULES}', '--include_imports', f'-o{directory}/set', *files]):
+    if protoc.main(
+        [
+            'protoc',
+            f'-I{directory}',
+            f'-I{MODULES}/grpc_tools/_proto',
+            f'-I{MODULES}',
+            '--include_imports',
+            f'-o{directory}/set',
+            *files,
+        ]
+    ):
         return {}
     return {f.name: f for f in descriptor_pb2.FileDescriptorSet.FromString(Path(directory, 'set').read_bytes()).file}
 

@@ -1,18 +1,43 @@
 """Random JSON Schemas: if a reader counts as compatible, a validator must find no value that only the writer accepts."""
-import copy, json, os, sys
+
+import copy
+import json
+import os
+import sys
 
 from formats import Schema
-from lib.bare import pypi
 from values import rng
+
+from lib.bare import pypi
 
 sys.path.insert(0, pypi('jsonschema==4.25.1'))
 from jsonschema import Draft7Validator, Draft202012Validator
 
-ROUNDS = int(os.environ.get('CNK_TEST_ROUNDS', 600))
+ROUNDS = int(os.environ.get('CNK_TEST_ROUNDS', '600'))
 SCALARS = [None, -1, 0, 1, 2, 3, 1.5, '', 'a', 'bb', 'abc']
-VALUES = [*SCALARS, [], {}, *(form for v in (*SCALARS, {}, {'a': 1}, [1]) for form in ([v], [1, v], [v, v, 'a'], {'a': v}, {'b': v}, {'c': v}, {'a': 1, 'b': v}))]
+VALUES = [
+    *SCALARS,
+    [],
+    {},
+    *(
+        form
+        for v in (*SCALARS, {}, {'a': 1}, [1])
+        for form in ([v], [1, v], [v, v, 'a'], {'a': v}, {'b': v}, {'c': v}, {'a': 1, 'b': v})
+    ),
+]
 TYPES = ['null', 'integer', 'number', 'string', 'array', 'object']
-BOUNDS = 'minimum maximum exclusiveMinimum exclusiveMaximum minLength maxLength minItems maxItems minProperties maxProperties'.split()
+BOUNDS = [
+    'minimum',
+    'maximum',
+    'exclusiveMinimum',
+    'exclusiveMaximum',
+    'minLength',
+    'maxLength',
+    'minItems',
+    'maxItems',
+    'minProperties',
+    'maxProperties',
+]
 LISTS = ['anyOf', 'oneOf', 'allOf']
 
 
@@ -23,27 +48,47 @@ class Maker:
         self.validator, self.is_new, self.made = validator, validator is Draft202012Validator, []
 
     def plain(self):
-        choices = [{'type': rng.sample(TYPES, rng.randint(1, 3))}, {'type': rng.choice(TYPES)}, {rng.choice(BOUNDS): rng.randint(1, 3)},
-                   {'enum': rng.sample(SCALARS, rng.choice([2, 9]))}, {'const': rng.choice(SCALARS)}, {'required': rng.sample('ab', rng.randint(1, 2))},
-                   {'additionalProperties': False}, {'pattern': rng.choice('ab')}, {'multipleOf': rng.choice([0.5, 1, 1.5, 2])},
-                   {'uniqueItems': rng.random() < 0.5}]
+        choices = [
+            {'type': rng.sample(TYPES, rng.randint(1, 3))},
+            {'type': rng.choice(TYPES)},
+            {rng.choice(BOUNDS): rng.randint(1, 3)},
+            {'enum': rng.sample(SCALARS, rng.choice([2, 9]))},
+            {'const': rng.choice(SCALARS)},
+            {'required': rng.sample('ab', rng.randint(1, 2))},
+            {'additionalProperties': False},
+            {'pattern': rng.choice('ab')},
+            {'multipleOf': rng.choice([0.5, 1, 1.5, 2])},
+            {'uniqueItems': rng.random() < 0.5},
+        ]
         if self.is_new:
-            choices += [{rng.choice(['unevaluatedProperties', 'unevaluatedItems']): False}, {rng.choice(['minContains', 'maxContains']): rng.randint(0, 2)},
-                        {'dependentRequired': {'b': rng.sample('ac', 1)}}]
+            choices += [
+                {rng.choice(['unevaluatedProperties', 'unevaluatedItems']): False},
+                {rng.choice(['minContains', 'maxContains']): rng.randint(0, 2)},
+                {'dependentRequired': {'b': rng.sample('ac', 1)}},
+            ]
         return rng.choice(choices)
 
     def keyword(self, depth):
-        def inner(): return self.make(depth - 1)
-        def member(): return {'$ref': '#'} if rng.random() < 0.1 else inner()
-        def several(make): return [make() for _ in range(rng.randint(1, 3))]
+        def inner():
+            return self.make(depth - 1)
+
+        def member():
+            return {'$ref': '#'} if rng.random() < 0.1 else inner()
+
+        def several(make):
+            return [make() for _ in range(rng.randint(1, 3))]
+
         others = ['unevaluatedProperties', 'unevaluatedItems'] if self.is_new else ['additionalItems']
-        nested = [lambda: {'properties': {name: member() for name in rng.sample('ab', rng.randint(1, 2))}},
-                  lambda: {'patternProperties': {rng.choice(['a', '^[bc]']): member()}},
-                  lambda: {rng.choice(['items', 'additionalProperties', 'contains', 'propertyNames', *others]): member()},
-                  lambda: {'prefixItems' if self.is_new else 'items': several(member)}, lambda: {'not': inner()},
-                  lambda: {'if': inner(), rng.choice(['then', 'else']): inner()},
-                  lambda: {'dependentSchemas' if self.is_new else 'dependencies': {rng.choice('ab'): inner()}},
-                  *[lambda: {rng.choice(LISTS): several(inner)}] * 4]
+        nested = [
+            lambda: {'properties': {name: member() for name in rng.sample('ab', rng.randint(1, 2))}},
+            lambda: {'patternProperties': {rng.choice(['a', '^[bc]']): member()}},
+            lambda: {rng.choice(['items', 'additionalProperties', 'contains', 'propertyNames', *others]): member()},
+            lambda: {'prefixItems' if self.is_new else 'items': several(member)},
+            lambda: {'not': inner()},
+            lambda: {'if': inner(), rng.choice(['then', 'else']): inner()},
+            lambda: {'dependentSchemas' if self.is_new else 'dependencies': {rng.choice('ab'): inner()}},
+            *[lambda: {rng.choice(LISTS): several(inner)}] * 4,
+        ]
         return rng.choice(nested)() if depth and rng.random() < 0.8 else self.plain()
 
     def make(self, depth):
@@ -78,7 +123,11 @@ def test_a_compatible_reader_accepts_all_values(_):
             if not reasons(reader, writer):
                 compatible += 1
                 reads, writes = (maker.validator(schema).is_valid for schema in (reader, writer))
-                assert not (lost := [value for value in VALUES if writes(value) and not reads(value)]), (reader, writer, lost)
+                assert not (lost := [value for value in VALUES if writes(value) and not reads(value)]), (
+                    reader,
+                    writer,
+                    lost,
+                )
     assert ROUNDS // 2 < compatible < ROUNDS * 3 // 2, compatible
 
 
@@ -87,5 +136,8 @@ def test_branches_match_wherever_they_stand(_):
         maker, name = Maker([Draft7Validator, Draft202012Validator][n % 2]), LISTS[n % 3]
         few = [json.loads(json.dumps(maker.make(rng.randrange(2))).replace('"$ref": "#"', '')) for _ in range(3)]
         more = few + [maker.plain()] * (name != 'oneOf')
-        reader, writer = ({name: rng.sample(branches, len(branches))} for branches in ((few, more) if name == 'allOf' else (more, few)))
+        reader, writer = (
+            {name: rng.sample(branches, len(branches))}
+            for branches in ((few, more) if name == 'allOf' else (more, few))
+        )
         assert not (why := reasons(reader, writer)), (reader, writer, why)

@@ -1,6 +1,15 @@
 """A registry at schema.registry.url that is away, busy, or refuses an id; its contexts, addresses and logins."""
+
+import base64
+import contextlib
+import http.server
+import json
+import ssl
+import threading
+import time
+import urllib.parse
+
 import pytest
-import base64, contextlib, http.server, json, ssl, threading, time, urllib.parse
 
 from lib import Daemon, raw, run
 from lib.asking import need_sql
@@ -14,12 +23,16 @@ MISSING = 404, {'error_code': 40403}
 
 
 def schema(*names, **more):
-    return 200, {'schema': json.dumps({'type': 'record', 'name': 'R', 'fields': [{'name': n, 'type': 'int'} for n in names]}), **more}
+    return 200, {
+        'schema': json.dumps({'type': 'record', 'name': 'R', 'fields': [{'name': n, 'type': 'int'} for n in names]}),
+        **more,
+    }
 
 
 @contextlib.contextmanager
 def registry(answer, tls=None, health=lambda: (404, {})):
     """`answer` gets the path, the subject and the headers. It returns a status, a body, and perhaps Retry-After."""
+
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             url = urllib.parse.urlsplit(self.path)
@@ -58,11 +71,16 @@ def test_a_view_waits_while_a_proxy_answers(d):
     with registry(lambda *_: outage or schema('cents')) as url, broker(d, url) as b:
         send(b, 't', framed(1, b'\2'))
         create(b, 'v', 'SELECT cents FROM t')
-        for number, answer in enumerate([(404, b'404 page not found'), (403, b'<html>'), (404, {'error_code': 404})], 2):
+        for number, answer in enumerate(
+            [(404, b'404 page not found'), (403, b'<html>'), (404, {'error_code': 404})], 2
+        ):
             expect(b, 'v', [{'cents': n} for n in range(1, number)])
             outage, failures = answer, metric(b, 'chronik_schema_download_failures_total', KEY)
             send(b, 't', framed(number, raw.varint(number)))
-            until(lambda: metric(b, 'chronik_schema_download_failures_total', KEY) > failures, 'the answer passes for a verdict')
+            until(
+                lambda: metric(b, 'chronik_schema_download_failures_total', KEY) > failures,
+                'the answer passes for a verdict',
+            )
             assert len(rows(b, 'v')) == number - 1
             outage = None
         expect(b, 'v', [{'cents': n} for n in range(1, 5)])
@@ -71,7 +89,10 @@ def test_a_view_waits_while_a_proxy_answers(d):
 def test_a_registry_that_still_loads_gives_no_verdict(d):
     """It answers as Karapace does. At last it becomes ready between a miss and the question for its health."""
     loaded, is_ending = set(), False
-    known = {'/schemas/ids/1': schema('cents'), '/schemas/ids/1/versions': (200, [{'subject': 'checked-value', 'version': 1}])}
+    known = {
+        '/schemas/ids/1': schema('cents'),
+        '/schemas/ids/1/versions': (200, [{'subject': 'checked-value', 'version': 1}]),
+    }
 
     def answer(path, *_):
         return known[path] if path in loaded else (200, []) if path.endswith('/versions') else MISSING
@@ -92,7 +113,10 @@ def test_a_registry_that_still_loads_gives_no_verdict(d):
         assert produce(1) == NOT_ENOUGH_REPLICAS
         failures = metric(b, 'chronik_schema_download_failures_total', KEY)
         send(b, 't', framed(1, b'\2'))
-        until(lambda: metric(b, 'chronik_schema_download_failures_total', KEY) > failures, 'the view takes the miss for a verdict')
+        until(
+            lambda: metric(b, 'chronik_schema_download_failures_total', KEY) > failures,
+            'the view takes the miss for a verdict',
+        )
         assert 'still loading' in ask(b, 'POST /_sql', KEY, {'query': 'SELECT cents FROM t'}).body['error']
         is_ending = True
         expect(b, 'v', [{'cents': 0}, {'cents': 1}])
@@ -101,14 +125,21 @@ def test_a_registry_that_still_loads_gives_no_verdict(d):
 
 def test_a_refused_id_stops_nothing_else(d):
     """More ids are refused than a query asks for. A view still gets the schema behind them."""
+
     def answer(path, *_):
-        return schema('cents') if path in ('/schemas/ids/1', '/schemas/ids/2', '/schemas/ids/3') else (403, {'error_code': 403})
+        return (
+            schema('cents')
+            if path in ('/schemas/ids/1', '/schemas/ids/2', '/schemas/ids/3')
+            else (403, {'error_code': 403})
+        )
 
     with registry(answer) as url, broker(d, url) as b:
         send(b, 't', framed(1, b'\2'), framed(99, b' stray'), framed(1, b'\4'))
         send(b, 'other', framed(2, b'\6'))
         result = ask(b, 'POST /_sql', KEY, {'query': 'SELECT sum(cents) AS s FROM t'}).body
-        assert result['rows'] == [{'s': 3}] and 'schema 99 are not decoded: the registry refuses' in result['warnings'][0], result
+        assert (
+            result['rows'] == [{'s': 3}] and 'schema 99 are not decoded: the registry refuses' in result['warnings'][0]
+        ), result
         assert sql(b, 'SELECT cents FROM other') == [{'cents': 3}]
         create(b, 'v', 'SELECT cents FROM t WHERE cents > 0')
         send(b, 't', *(framed(1000 + i, b' stray') for i in range(270)), framed(3, b'\x08'))
@@ -133,8 +164,13 @@ def test_a_busy_registry_is_asked_again(d):
 
 
 def test_ids_are_those_of_the_subjects_context(d):
-    known = {('/schemas/ids/1', 'orders-value'): schema('cents'), ('/schemas/ids/1', 'orders-key'): schema('order'), ('/schemas/ids/1', None): schema('age'),
-             ('/subjects/orders-key/versions/latest', None): schema('order', id=1), ('/subjects/orders-value/versions/latest', None): schema('cents', id=77)}
+    known = {
+        ('/schemas/ids/1', 'orders-value'): schema('cents'),
+        ('/schemas/ids/1', 'orders-key'): schema('order'),
+        ('/schemas/ids/1', None): schema('age'),
+        ('/subjects/orders-key/versions/latest', None): schema('order', id=1),
+        ('/subjects/orders-value/versions/latest', None): schema('cents', id=77),
+    }
     with registry(lambda path, subject, _: known.get((path, subject), MISSING)) as url, broker(d, url) as b:
         send(b, 'users', framed(1, b'\2'))
         send(b, 'orders', framed(1, b'\4'), key=framed(1, b'\6'))
@@ -153,12 +189,37 @@ def test_addresses_tokens_and_certificates(d):
     tls.verify_mode = ssl.CERT_REQUIRED
     away = []
     for url in 'http://user:12/34@127.0.0.1:1', 'http://127.0.0.1:1,', 'http://user:12,34@127.0.0.1:1':
-        said = run('start', '--data-dir', f'{d}/none', '--kafka-port', '0', '--http-port', '0', '--bind', '127.0.0.1', '--schema-registry-url', url).stderr
+        said = run(
+            'start',
+            '--data-dir',
+            f'{d}/none',
+            '--kafka-port',
+            '0',
+            '--http-port',
+            '0',
+            '--bind',
+            '127.0.0.1',
+            '--schema-registry-url',
+            url,
+        ).stderr
         assert 'Percent-encode' in said and 'user:12' not in said, said
-    with (registry(lambda *_: away.append(1) or (502, b'')) as first,
-          registry(lambda path, subject, headers: schema('cents') if headers['Authorization'] == 'Bearer hush' else (401, {}), tls) as second,
-          broker(d, f'{first}, {second}/', '--schema-registry-bearer-auth-token=hush', '--schema-registry-ssl-certificate-location', cert,
-                 '--schema-registry-ssl-key-location', key, env={'SSL_CERT_FILE': cert}) as b):
+    with (
+        registry(lambda *_: away.append(1) or (502, b'')) as first,
+        registry(
+            lambda path, subject, headers: schema('cents') if headers['Authorization'] == 'Bearer hush' else (401, {}),
+            tls,
+        ) as second,
+        broker(
+            d,
+            f'{first}, {second}/',
+            '--schema-registry-bearer-auth-token=hush',
+            '--schema-registry-ssl-certificate-location',
+            cert,
+            '--schema-registry-ssl-key-location',
+            key,
+            env={'SSL_CERT_FILE': cert},
+        ) as b,
+    ):
         send(b, 't', framed(1, b'\2'), framed(2, b'\4'))
         assert sql(b, 'SELECT sum(cents) AS s FROM t') == [{'s': 3}] and len(away) == 1 and 'hush' not in b.logged()
 

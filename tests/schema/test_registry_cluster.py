@@ -1,12 +1,26 @@
 """The schema registry under faults: no id means two schemas, and no answered registration is lost. KILLS sets the number of deaths."""
-import collections, concurrent.futures, contextlib, http.client, json, os, random, signal, threading
 
-from lib import NODES, OPTIONS, SEED, Cluster, reserve, until
-from lib import leaders
+import collections
+import concurrent.futures
+import contextlib
+import http.client
+import json
+import os
+import random
+import signal
+import threading
+
+from lib import NODES, OPTIONS, SEED, Cluster, leaders, reserve, until
 from lib.registry import WITH_KEY, Registry, body, record
 
 KILLS, CLIENTS = int(os.environ.get('KILLS', '6')), 8
-PASSING = 503, 504, 50001, 50002, 50004  # the node starts or stops; the topic cannot be written, in time, or has no leader
+PASSING = (
+    503,
+    504,
+    50001,
+    50002,
+    50004,
+)  # the node starts or stops; the topic cannot be written, in time, or has no leader
 
 
 class Nodes(Cluster):
@@ -60,7 +74,13 @@ def test_eight_clients_while_leaders_die(d):
 
         def every_node_writes():
             before = len(answers)
-            until(lambda: any(c.done() for c in clients) or all([home for home, _ in answers[before:]].count(n) >= 8 for n in cluster.processes))
+            until(
+                lambda: (
+                    any(c.done() for c in clients)
+                    or all([home for home, _ in answers[before:]].count(n) >= 8 for n in cluster.processes)
+                )
+            )
+
         try:
             for kill in range(KILLS):
                 every_node_writes()
@@ -93,8 +113,14 @@ def test_without_a_majority_known_ids_are_served(d):
         last = cluster.leader()  # its replica has the schema, and its image does not
         r = cluster.at[last]
         cluster.kill(*(n for n in NODES if n != last))
-        unknown = [pool.submit(r.send, *request) for request in (['GET /schemas/ids/2'], ['GET /subjects/a/versions/latest'],
-                                                                ['POST /subjects/b/versions', body('"long"')])]
+        unknown = [
+            pool.submit(r.send, *request)
+            for request in (
+                ['GET /schemas/ids/2'],
+                ['GET /subjects/a/versions/latest'],
+                ['POST /subjects/b/versions', body('"long"')],
+            )
+        ]
         assert r.schema(1) == 'int'
         for code, answer in (future.result() for future in unknown):
             assert code > 50000 and 'majority' in answer['message'], answer

@@ -1,16 +1,25 @@
 """The schema registry's ports, rights and limits; chronik_request; the manual's import."""
+
+import json
+import re
+import shutil
+import subprocess
+
 import pytest
-import json, re, shutil, subprocess
 
 from lib import Daemon, manual
-from lib.security import allow, certificate
 from lib.ctl import ctl, environment
 from lib.embedded import Embedded
 from lib.registry import KEY, WITH_KEY, Registry, body
 from lib.secured import RIGHTS, ask, basic, connect
+from lib.security import allow, certificate
 
 PORT, ADD = ['--schema-registry-port', '0'], ('POST /subjects/t-value/versions', body('"int"'))
-LOGIN = [word for p in ('security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN', 'sasl.username=alice', 'sasl.password=secret') for word in ('-X', p)]
+LOGIN = [
+    word
+    for p in ('security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN', 'sasl.username=alice', 'sasl.password=secret')
+    for word in ('-X', p)
+]
 
 
 def own(b, headers=None):
@@ -28,7 +37,16 @@ def test_the_own_port_is_as_open_as_kafkas(d):
         for path in '/metrics', '/admin/topics', '/_search':
             own(b).refuses(404, f'GET {path}')
     tls = certificate(d)[0]
-    with Daemon(f'{d}/certificates', *PORT, *WITH_KEY, *tls, '--ssl-client-auth', 'required', '--ssl-truststore-location', tls[1]) as b:
+    with Daemon(
+        f'{d}/certificates',
+        *PORT,
+        *WITH_KEY,
+        *tls,
+        '--ssl-client-auth',
+        'required',
+        '--ssl-truststore-location',
+        tls[1],
+    ) as b:
         own(b).refuses(401, *ADD)
         assert own(b, KEY)(*ADD)['id'] == 1
     with Daemon(f'{d}/off', *PORT, '--schema-registry', 'off') as b:
@@ -47,8 +65,17 @@ def test_a_subject_has_its_topics_acls(d):
         allow(c, 'bob', 'WRITE', 'topic', 't')
         assert bob(*ADD)['id'] == 1 and bob.add('t-key', '"long"') == 2
         assert bob('GET /subjects') == [s['subject'] for s in bob('GET /schemas')] == ['t-key', 't-value']
-        assert bob('GET /schemas/ids/1/subjects') == [s['subject'] for s in bob('GET /schemas/ids/1/versions')] == ['t-value']
-        for request in 'GET /subjects/secret/versions/1', 'POST /subjects/secret', 'DELETE /subjects/t-key', 'PUT /config/t-key':
+        assert (
+            bob('GET /schemas/ids/1/subjects')
+            == [s['subject'] for s in bob('GET /schemas/ids/1/versions')]
+            == ['t-value']
+        )
+        for request in (
+            'GET /subjects/secret/versions/1',
+            'POST /subjects/secret',
+            'DELETE /subjects/t-key',
+            'PUT /config/t-key',
+        ):
             bob.refuses(40301, request)
         allow(c, 'bob', 'ALTER', 'topic', 't')
         assert bob('DELETE /subjects/t-key') == [1]
@@ -63,14 +90,22 @@ def test_references_and_aliases(d):
         assert [alice.add('common', first), alice.add('common', second)] == [1, 2]
         bob.refuses(40301, 'GET /subjects/common/versions/1')
         alice.add('t-value', ['f'], references=[{'name': 'f', 'subject': 'common', 'version': 1}])
-        assert bob('GET /subjects/common/versions/1')['id'] == bob('POST /subjects/common', body(first))['id'] == bob.add('common', first) == 1
+        assert (
+            bob('GET /subjects/common/versions/1')['id']
+            == bob('POST /subjects/common', body(first))['id']
+            == bob.add('common', first)
+            == 1
+        )
         for version in '2', '3', 'latest', '2/schema':
             bob.refuses(40301, f'GET /subjects/common/versions/{version}', words="DESCRIBE on the topic 'common'")
         for schema in second, {**first, 'doc': 'c'}:
             bob.refuses(40301, 'POST /subjects/common/versions', body(schema), 'WRITE')
         assert bob('GET /subjects') == [] and alice('GET /subjects/common/versions') == [1, 2]
 
-        alias = {'key': json.dumps({'keytype': 'CONFIG', 'subject': 'eu-value'}), 'value': json.dumps({'alias': 'common'})}
+        alias = {
+            'key': json.dumps({'keytype': 'CONFIG', 'subject': 'eu-value'}),
+            'value': json.dumps({'alias': 'common'}),
+        }
         ctl(b.kafka, 'produce', '_schemas', '--json', *LOGIN, given=json.dumps(alias).encode())
         allow(c, 'bob', 'WRITE', 'topic', 'eu')
         assert bob.add('eu-value', second) == 2 and bob.add(':.staging:eu-value', '"int"') == 4
@@ -85,18 +120,27 @@ def test_chronik_request(d):
         request = 'POST /registry/subjects/t-value/versions'
         assert ask(node, request, basic('bob'), ADD[1]).status == 403
         assert ask(node, request, KEY, ADD[1]).body['id'] == 1
-        assert [ask(node, 'GET /registry/subjects', user).body for user in (basic('alice'), basic('bob'))] == [['t-value'], []]
+        assert [ask(node, 'GET /registry/subjects', user).body for user in (basic('alice'), basic('bob'))] == [
+            ['t-value'],
+            [],
+        ]
 
 
 def test_the_manuals_import(d):
     if not shutil.which('jq'):
         pytest.skip('jq is missing')
-    script = re.search(r'^chronik\S+ schema mode.*?readwrite$', ''.join(manual.examples('chronik-schemas.7')), re.M | re.S)[0]
+    script = re.search(
+        r'^chronik\S+ schema mode.*?readwrite$', ''.join(manual.examples('chronik-schemas.7')), re.MULTILINE | re.DOTALL
+    )[0]
     with Daemon(f'{d}/old', *PORT) as old, Daemon(f'{d}/new', *PORT, *WITH_KEY) as new:
         own(old).add('z%2Fz', {'type': 'fixed', 'name': 'f', 'size': 1})
         own(old).add('a', ['f'], references=[{'name': 'f', 'subject': 'z/z', 'version': 1}])
-        subprocess.run(['sh', '-ec', script.replace('localhost:8081', new.addresses['registry'])], check=True, capture_output=True,
-                       env=environment(new.kafka, OLD=old.addresses['registry'], CHRONIK_ADMIN_API_KEY=WITH_KEY[1]))
+        subprocess.run(
+            ['sh', '-ec', script.replace('localhost:8081', new.addresses['registry'])],
+            check=True,
+            capture_output=True,
+            env=environment(new.kafka, OLD=old.addresses['registry'], CHRONIK_ADMIN_API_KEY=WITH_KEY[1]),
+        )
         assert own(new)('GET /schemas') == own(old)('GET /schemas') and own(new)(*ADD)['id'] == 3
 
 
@@ -104,7 +148,13 @@ def test_a_full_registry(d):
     with Daemon(d, *PORT, '--schema-registry', 'on') as b:
         r = own(b)
         r(*ADD)
-        lines = ({'key': json.dumps({'keytype': 'SCHEMA', 'subject': 'z', 'version': n}), 'value': json.dumps(body('"long"', id=2))} for n in range(1, 100000))
+        lines = (
+            {
+                'key': json.dumps({'keytype': 'SCHEMA', 'subject': 'z', 'version': n}),
+                'value': json.dumps(body('"long"', id=2)),
+            }
+            for n in range(1, 100000)
+        )
         ctl(b.kafka, 'produce', '_schemas', '--json', given='\n'.join(map(json.dumps, lines)).encode())
         r.refuses(42205, 'POST /subjects/more/versions', body('"bytes"'), '100000 versions')
         assert r(*ADD)['id'] == 1 and r('DELETE /subjects/t-value') == r('DELETE /subjects/t-value?permanent=true')

@@ -1,8 +1,17 @@
 """Topics refuse records that break their schema, at every door. It runs in every set-up."""
-import contextlib, gzip, http.server, json, os, struct, threading, uuid, zlib
 
-from lib.embedded import Embedded, chronik
+import contextlib
+import gzip
+import http.server
+import json
+import os
+import struct
+import threading
+import uuid
+import zlib
+
 from lib import Cluster, Daemon, messages, raw
+from lib.embedded import Embedded, chronik
 from lib.members import change
 from lib.orders import framed, string
 from lib.registry import KEY, WITH_KEY, Registry, record
@@ -10,7 +19,10 @@ from lib.secured import ask, metric, until
 from lib.unpacked import SMALL, unpack
 
 INVALID_RECORD, INVALID_CONFIG, RETRIABLE = 87, 40, 19
-IDS, KEY_IDS, PAYLOAD = ((name, 'true') for name in ('confluent.value.schema.validation', 'confluent.key.schema.validation', 'value.payload.validation'))
+IDS, KEY_IDS, PAYLOAD = (
+    (name, 'true')
+    for name in ('confluent.value.schema.validation', 'confluent.key.schema.validation', 'value.payload.validation')
+)
 ORDER, GOOD = record(('id', 'long'), ('note', 'string'), namespace='shop'), b'\2' + string('fine')
 JSON = {'title': 'Order', 'properties': {'user': {'properties': {'age': {'minimum': 0}}}}}
 YOUNG, UNBORN = {'user': {'age': 1}}, {'user': {'age': -1}}
@@ -33,7 +45,14 @@ def strategy(name):
 
 
 def sealed(head, records):
-    return head[:8] + struct.pack('>i', len(records) + 49) + head[12:17] + struct.pack('>I', raw.crc32c(head[21:61] + records)) + head[21:61] + records
+    return (
+        head[:8]
+        + struct.pack('>i', len(records) + 49)
+        + head[12:17]
+        + struct.pack('>I', raw.crc32c(head[21:61] + records))
+        + head[21:61]
+        + records
+    )
 
 
 def zipped(values, attributes=0, **more):
@@ -44,7 +63,15 @@ def zipped(values, attributes=0, **more):
 def faults(c, topic, data, **more):
     """The index of each refused record → its sentence."""
     data = raw.batch(data, **more) if isinstance(data, list) else data
-    answer = messages.call(c, 'Produce', 8, TransactionalId=None, Acks=-1, TimeoutMs=30000, TopicData=[{'Name': topic, 'PartitionData': [{'Records': data}]}])
+    answer = messages.call(
+        c,
+        'Produce',
+        8,
+        TransactionalId=None,
+        Acks=-1,
+        TimeoutMs=30000,
+        TopicData=[{'Name': topic, 'PartitionData': [{'Records': data}]}],
+    )
     part = answer['Responses'][0]['PartitionResponses'][0]
     found = {e['BatchIndex']: e['BatchIndexErrorMessage'].decode() for e in part['RecordErrors']}
     assert part['ErrorCode'] == (INVALID_RECORD if found else 0), part
@@ -64,9 +91,15 @@ def test_ids(d):
         good, stored = framed(own, b'any payload'), 0
         guid = b'\1' + uuid.UUID(registry('GET /subjects/t-value/versions/1')['guid']).bytes
         for pack in raw.batch, zipped, raw.batch:  # from the second on, the id is known
-            found = faults(c, 't', pack([good, b'plain text', good, framed(other, b''), framed(99, b''), b'', good[:4]]))
-            assert list(found) == [1, 3, 4, 5, 6] and 'no schema id' in found[1] and 'subject t-value' in found[3], found
-            assert not faults(c, 't', pack([good, good])) and not faults(c, 't', pack([GOOD], headers={b'__value_schema_id': guid}))
+            found = faults(
+                c, 't', pack([good, b'plain text', good, framed(other, b''), framed(99, b''), b'', good[:4]])
+            )
+            assert list(found) == [1, 3, 4, 5, 6] and 'no schema id' in found[1] and 'subject t-value' in found[3], (
+                found
+            )
+            assert not faults(c, 't', pack([good, good])) and not faults(
+                c, 't', pack([GOOD], headers={b'__value_schema_id': guid})
+            )
             assert faults(c, 't', pack([good], headers={b'__value_schema_id': framed(other, b'')}))
             assert list(faults(c, 't', pack([good, framed(other, b'')]))) == [1]
             stored += 3
@@ -75,13 +108,17 @@ def test_ids(d):
         assert c.end_offset('t') == (0, stored + 1)
         for value, code in (good, 0), (b'text', INVALID_RECORD):
             old = struct.pack('>bbii', 0, 0, -1, len(value)) + value  # a message set of format 0
-            answer = c.request(raw.PRODUCE, 2, raw.produce_body('t', struct.pack('>qiI', 0, len(old) + 4, zlib.crc32(old)) + old)[2:])
+            answer = c.request(
+                raw.PRODUCE, 2, raw.produce_body('t', struct.pack('>qiI', 0, len(old) + 4, zlib.crc32(old)) + old)[2:]
+            )
             assert struct.unpack_from('>h', answer, 15)[0] == code
         if 'CNK_TEST_SETUP' not in os.environ:
             assert metric(b, 'chronik_schema_refused_records_total') == 24
 
         assert alter(c, 't', *KEY_IDS) == 0 and faults(c, 't', [good], key=good)[0].startswith('the key has schema')
-        assert not faults(c, 't', [good]) and not faults(c, 't', [good], key=framed(registry.add('t-key', '"long"'), b'\2'))
+        assert not faults(c, 't', [good]) and not faults(
+            c, 't', [good], key=framed(registry.add('t-key', '"long"'), b'\2')
+        )
         assert alter(c, 't', IDS[0], 'false') == 0 and not faults(c, 't', [b'text'])
 
 
@@ -99,7 +136,9 @@ def test_a_header_must_name_the_schema(d):
     with broker(d) as (_, c, registry):
         make(c, 't', IDS)
         good = framed(registry.add('t-value', ORDER), GOOD)
-        assert not faults(c, 't', [good], headers={b'__key_schema_id': b'12'}) and not faults(c, 't', [GOOD], headers={b'__value_schema_id': good[:5]})
+        assert not faults(c, 't', [good], headers={b'__key_schema_id': b'12'}) and not faults(
+            c, 't', [GOOD], headers={b'__value_schema_id': good[:5]}
+        )
         for value in b'12', b'', b'\1short':
             assert 'malformed' in faults(c, 't', [good], headers={b'__value_schema_id': value})[0]
 
@@ -108,7 +147,11 @@ def test_strategies(d):
     with broker(d) as (_, c, registry):
         make(c, 'r', IDS, strategy('Record'))
         make(c, 'tr', IDS, strategy('TopicRecord'), ('compression.type', 'lz4'))
-        for name, schema, kind in ('shop.Order', ORDER, 'AVRO'), ('Order', JSON, 'JSON'), ('shop.First', PROTO, 'PROTOBUF'):
+        for name, schema, kind in (
+            ('shop.Order', ORDER, 'AVRO'),
+            ('Order', JSON, 'JSON'),
+            ('shop.First', PROTO, 'PROTOBUF'),
+        ):
             value = framed(registry.add(f'r-value{kind}', schema, schemaType=kind), b'')
             for topic, subject in ('r', name), ('tr', f'tr-{name}'):
                 assert faults(c, topic, [value])
@@ -118,9 +161,11 @@ def test_strategies(d):
 
 def test_payloads(d):
     with broker(d) as (_, c, registry):
-        for kind, schema, good, bad, words in (('AVRO', ORDER, GOOD, b'\2\2\xff', 'note: the string is not UTF-8'),
-                                               ('PROTOBUF', PROTO, b'\2\2\x08\1', b'\2\2\x10\1', 'note: the data has the wire type 0'),
-                                               ('JSON', JSON, b'{}', json.dumps(UNBORN).encode(), 'user.age: the value breaks "minimum": 0')):
+        for kind, schema, good, bad, words in (
+            ('AVRO', ORDER, GOOD, b'\2\2\xff', 'note: the string is not UTF-8'),
+            ('PROTOBUF', PROTO, b'\2\2\x08\1', b'\2\2\x10\1', 'note: the data has the wire type 0'),
+            ('JSON', JSON, b'{}', json.dumps(UNBORN).encode(), 'user.age: the value breaks "minimum": 0'),
+        ):
             make(c, kind, PAYLOAD)
             number = registry.add(f'{kind}-value', schema, schemaType=kind)
             good, bad = framed(number, good), framed(number, bad)
@@ -135,12 +180,30 @@ def test_http(d):
         make(c, 'docs', PAYLOAD, ('value.schema', 'doc'))
         registry.add('doc', JSON, schemaType='JSON')
         lines = {**KEY, 'Content-Type': 'application/x-ndjson'}
-        answer = ask(b, 'POST /docs/_bulk', lines, ''.join('{"index":{}}\n' + json.dumps(doc) + '\n' for doc in (UNBORN, YOUNG, UNBORN, YOUNG))).body
+        answer = ask(
+            b,
+            'POST /docs/_bulk',
+            lines,
+            ''.join('{"index":{}}\n' + json.dumps(doc) + '\n' for doc in (UNBORN, YOUNG, UNBORN, YOUNG)),
+        ).body
         items = [item['index'] for item in answer['items']]
-        assert [i['status'] for i in items] == [400, 201, 400, 201] and 'user.age' in items[2]['error']['reason'], answer
-        assert ask(b, 'POST /docs/_bulk', lines, '{"index":{}}\n' + json.dumps(UNBORN) + '\n').body['items'][0]['index']['status'] == 400
-        for path, headers, body in (('/_topics/docs/records', lines, f'{json.dumps(YOUNG)}\n{json.dumps(UNBORN)}\n'),
-                                    ('/_rest/topics/docs', {**KEY, 'Content-Type': 'application/vnd.kafka.json.v2+json'}, {'records': [{'value': YOUNG}, {'value': UNBORN}]})):
+        assert [i['status'] for i in items] == [400, 201, 400, 201] and 'user.age' in items[2]['error']['reason'], (
+            answer
+        )
+        assert (
+            ask(b, 'POST /docs/_bulk', lines, '{"index":{}}\n' + json.dumps(UNBORN) + '\n').body['items'][0]['index'][
+                'status'
+            ]
+            == 400
+        )
+        for path, headers, body in (
+            ('/_topics/docs/records', lines, f'{json.dumps(YOUNG)}\n{json.dumps(UNBORN)}\n'),
+            (
+                '/_rest/topics/docs',
+                {**KEY, 'Content-Type': 'application/vnd.kafka.json.v2+json'},
+                {'records': [{'value': YOUNG}, {'value': UNBORN}]},
+            ),
+        ):
             answer = ask(b, f'POST {path}', headers, body)
             assert answer.status == 400 and 'record 1,' in str(answer.body) and 'user.age' in str(answer.body), answer
         assert list(map(json.loads, c.read_all('docs'))) == [YOUNG, YOUNG]
@@ -152,7 +215,12 @@ def test_http(d):
 def test_the_c_api(d):
     node = Embedded(f'{d}/data')
     try:
-        assert node.ask('POST', '/registry/subjects/doc/versions', KEY, {'schema': json.dumps(JSON), 'schemaType': 'JSON'})[0] == 200
+        assert (
+            node.ask(
+                'POST', '/registry/subjects/doc/versions', KEY, {'schema': json.dumps(JSON), 'schemaType': 'JSON'}
+            )[0]
+            == 200
+        )
         node.create_topic('docs', 1, value_payload_validation='true', value_schema='doc')
         for partition in -1, 0:
             try:
@@ -179,8 +247,12 @@ def test_a_cluster_needs_its_upgrade(d):
 def test_options(d):
     with broker(d) as (_, c, _):
         make(c, 't', IDS, ('confluent.placement.constraints', ''), ('confluent.tier.enable', 'true'))
-        for option in (('confluent.placement.constraints', '{"version":1}'), ('confluent.schema.validation.context.name', '.other'),
-                       strategy('Own'), ('errors.deadletterqueue.group.enable', 'true')):
+        for option in (
+            ('confluent.placement.constraints', '{"version":1}'),
+            ('confluent.schema.validation.context.name', '.other'),
+            strategy('Own'),
+            ('errors.deadletterqueue.group.enable', 'true'),
+        ):
             assert c.create_topic('u', 1, -1, [IDS, option]) == alter(c, 't', *option) == INVALID_CONFIG, option
 
 
@@ -194,6 +266,7 @@ def producer(c, transaction=None):
     def init():
         a = messages.call(c, 'InitProducerId', 1, TransactionalId=transaction, TransactionTimeoutMs=60000)
         return a['ErrorCode'] == 0 and (a['ProducerId'], a['ProducerEpoch'])
+
     if transaction:
         messages.call(c, 'FindCoordinator', 1, Key=transaction, KeyType=1)
     return until(init, 'no producer id')
@@ -207,10 +280,24 @@ def test_transactions_keep_their_order(d):
         values = [value + json.dumps(['a' * 50] * n).encode() for n in (0, 4000, 1, 2000, 2)]
         who = producer(c, 'x')
         named = {'TransactionalId': 'x', 'ProducerId': who[0], 'ProducerEpoch': who[1]}
-        add = {**{f'V3AndBelow{name}': v for name, v in named.items()}, 'V3AndBelowTopics': [{'Name': 't', 'Partitions': [0]}]}
+        add = {
+            **{f'V3AndBelow{name}': v for name, v in named.items()},
+            'V3AndBelowTopics': [{'Name': 't', 'Partitions': [0]}],
+        }
         for turn in range(3):
-            until(lambda: messages.call(c, 'AddPartitionsToTxn', 1, **add)['ResultsByTopicV3AndBelow'][0]['ResultsByPartition'][0]['PartitionErrorCode'] == 0, 'not added')
-            assert pipeline(c, 't', [zipped([v], 16, producer=(*who, 5 * turn + i)) for i, v in enumerate(values)], 'x') == [0] * 5
+            until(
+                lambda: (
+                    messages.call(c, 'AddPartitionsToTxn', 1, **add)['ResultsByTopicV3AndBelow'][0][
+                        'ResultsByPartition'
+                    ][0]['PartitionErrorCode']
+                    == 0
+                ),
+                'not added',
+            )
+            assert (
+                pipeline(c, 't', [zipped([v], 16, producer=(*who, 5 * turn + i)) for i, v in enumerate(values)], 'x')
+                == [0] * 5
+            )
             assert messages.call(c, 'EndTxn', 1, **named, Committed=True)['ErrorCode'] == 0
 
 

@@ -1,5 +1,8 @@
 """Random values, with a liking for the ends of their ranges."""
-import math, random, struct
+
+import math
+import random
+import struct
 
 from lib import SEED
 
@@ -16,8 +19,15 @@ def narrow(x: float) -> float:
 
 
 def real(single: bool) -> float:
-    x = rng.choice([rng.choice([0.0, -0.0, math.inf, -math.inf, math.nan]), round(rng.uniform(-999, 999), 2), 2.0 ** rng.randint(-30, 60),
-                    rng.random() * 10 ** rng.randint(-8, 18), struct.unpack('f' if single else 'd', rng.randbytes(4 if single else 8))[0]])
+    x = rng.choice(
+        [
+            rng.choice([0.0, -0.0, math.inf, -math.inf, math.nan]),
+            round(rng.uniform(-999, 999), 2),
+            2.0 ** rng.randint(-30, 60),
+            rng.random() * 10 ** rng.randint(-8, 18),
+            struct.unpack('f' if single else 'd', rng.randbytes(4 if single else 8))[0],
+        ]
+    )
     return math.nan if math.isnan(x) else narrow(x) if single else x
 
 

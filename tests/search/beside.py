@@ -1,8 +1,13 @@
 """Gives Elasticsearch and a broker the same documents, and compares their answers."""
-import collections, json, math
 
-import corpus, differences
+import collections
+import json
+import math
+
+import corpus
+import differences
 from hits import produce
+
 from lib import raw, until
 
 FIRST_MS = 1_700_000_000_000
@@ -14,12 +19,24 @@ def texts_of(types):
 
 def mapping(types):
     """As Elasticsearch would choose it, but for addresses and doubles, and for keywords of any length."""
-    fields = {field: {'type': kind, **({'fields': {'keyword': {'type': 'keyword'}}} if kind == 'text' else {})} for field, kind in types.items()}
-    return {'_source': {'excludes': [differences.SPLIT + '*']}, 'properties': {**fields, **{differences.SPLIT + f: {'type': 'text'} for f in texts_of(types)}}}
+    fields = {
+        field: {'type': kind, **({'fields': {'keyword': {'type': 'keyword'}}} if kind == 'text' else {})}
+        for field, kind in types.items()
+    }
+    return {
+        '_source': {'excludes': [differences.SPLIT + '*']},
+        'properties': {**fields, **{differences.SPLIT + f: {'type': 'text'} for f in texts_of(types)}},
+    }
 
 
 def with_words(document, types):
-    return {**document, **{differences.SPLIT + field: list(map(differences.split, corpus.values(document, field))) for field in texts_of(types)}}
+    return {
+        **document,
+        **{
+            differences.SPLIT + field: list(map(differences.split, corpus.values(document, field)))
+            for field in texts_of(types)
+        },
+    }
 
 
 def fill_index(es, name, documents, types):
@@ -33,17 +50,30 @@ def fill_topic(broker, name, documents, options=()):
     c = raw.Connection(broker.kafka)
     assert c.create_topic(name, 3, -1, [('retention.ms', '-1'), *options]) == 0
     for at in range(0, len(documents), 100):
-        produce(c, name, [(FIRST_MS + d['n'], None, json.dumps(d, ensure_ascii=False).encode()) for d in documents[at:at + 100]], at // 100 % 3)
+        produce(
+            c,
+            name,
+            [(FIRST_MS + d['n'], None, json.dumps(d, ensure_ascii=False).encode()) for d in documents[at : at + 100]],
+            at // 100 % 3,
+        )
 
 
 def wait_for_index(port, name):
-    until(lambda: 'unindexed_records' not in port.ask(f'GET /{name}/_count?q=n:1')[1]['_chronik'], f'{name} gets no index', 300)
+    until(
+        lambda: 'unindexed_records' not in port.ask(f'GET /{name}/_count?q=n:1')[1]['_chronik'],
+        f'{name} gets no index',
+        300,
+    )
 
 
 def essence(body, answer):
     """The total, the documents and the buckets."""
     numbers = [hit['_source']['n'] for hit in answer['hits']['hits']]
-    return {'total': answer['hits'].get('total'), 'hits': numbers if 'sort' in body else sorted(numbers), 'aggregations': answer.get('aggregations')}
+    return {
+        'total': answer['hits'].get('total'),
+        'hits': numbers if 'sort' in body else sorted(numbers),
+        'aggregations': answer.get('aggregations'),
+    }
 
 
 def difference(theirs, ours, path=''):
@@ -52,7 +82,12 @@ def difference(theirs, ours, path=''):
         pairs = [(name, theirs.get(name, 'nothing'), ours.get(name, 'nothing')) for name in {**theirs, **ours}]
     elif isinstance(theirs, list) and isinstance(ours, list):
         pairs = [*zip(range(len(theirs)), theirs, ours), ('length', len(theirs), len(ours))]
-    elif theirs == ours or float in (type(theirs), type(ours)) and {type(theirs), type(ours)} <= {int, float} and math.isclose(theirs, ours, abs_tol=1e-6):
+    elif (
+        theirs == ours
+        or float in (type(theirs), type(ours))
+        and {type(theirs), type(ours)} <= {int, float}
+        and math.isclose(theirs, ours, abs_tol=1e-6)
+    ):
         return None
     else:
         return f'{path}: Elasticsearch has {theirs!r:.100}, Chronik {ours!r:.100}'
@@ -74,11 +109,14 @@ class Judge:
         return self.known[key]
 
     def outcome(self, port, topic, index, body):
-        if not self.theirs(index, body): return 'refused by Elasticsearch', None
+        if not self.theirs(index, body):
+            return 'refused by Elasticsearch', None
         status, answer = port.ask(f'POST /{topic}/_search?timeout=2m', body)
-        if status != 200: return 'wrong', f'refused: {answer["error"]["reason"]}'
+        if status != 200:
+            return 'wrong', f'refused: {answer["error"]["reason"]}'
         ours = essence(body, answer)
-        if not difference(self.theirs(index, body), ours): return 'same', None
+        if not difference(self.theirs(index, body), ours):
+            return 'same', None
         for rewrite in differences.REWRITES.values():
             body = rewrite(body, texts_of(corpus.TYPES[index]))
         place = difference(differences.as_chronik_writes(self.theirs(index, body)), ours)
@@ -87,4 +125,5 @@ class Judge:
     def compare(self, port, topic, index, body):
         outcome, place = self.outcome(port, topic, index, body)
         self.outcomes[outcome] += 1
-        if place: self.wrong.append(f'{topic} {json.dumps(body, ensure_ascii=False)}\n    {place}')
+        if place:
+            self.wrong.append(f'{topic} {json.dumps(body, ensure_ascii=False)}\n    {place}')

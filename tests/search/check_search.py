@@ -1,21 +1,55 @@
 """Searches of a real chronikd, with curl and on the command line, of what kcat has produced."""
+
+import json
+import random
+import re
+import shutil
+import signal
+import subprocess
+import time
+import urllib.request
+
 import pytest
-import json, random, re, shutil, signal, subprocess, time, urllib.request
 
 from lib import CHRONIKD, Daemon, clean_env
 
-WORDS = 'card order payment declined accepted refund issuer timeout retry checkout basket café Ω naïve 10.0.3.17 api/v1/carts'.split()
+WORDS = [
+    'card',
+    'order',
+    'payment',
+    'declined',
+    'accepted',
+    'refund',
+    'issuer',
+    'timeout',
+    'retry',
+    'checkout',
+    'basket',
+    'café',
+    'Ω',
+    'naïve',
+    '10.0.3.17',
+    'api/v1/carts',
+]
 
 
 def kcat(b, topic, lines, *options):
-    subprocess.run(['kcat', '-b', b.kafka, '-P', '-t', topic, *options], input='\n'.join(lines), text=True, check=True, timeout=100)
+    subprocess.run(
+        ['kcat', '-b', b.kafka, '-P', '-t', topic, *options], input='\n'.join(lines), text=True, check=True, timeout=100
+    )
 
 
 def curl(b, path, body=None, *options):
     """What curl says: JSON."""
     data = ['--data-binary', '@-'] if body is not None else []
-    r = subprocess.run(['curl', '-sS', '-m', '60', *data, *options, f'http://{b.addresses["http"]}{path}'], input=json.dumps(body),
-                       capture_output=True, text=True, timeout=90)
+    r = subprocess.run(
+        ['curl', '-sS', '-m', '60', *data, *options, f'http://{b.addresses["http"]}{path}'],
+        input=json.dumps(body),
+        capture_output=True,
+        text=True,
+        timeout=90,
+        check=False,
+    )
     assert r.returncode == 0, r.stderr
     return json.loads(r.stdout)
 
@@ -26,13 +60,22 @@ def command(d, b, *words):
 
 
 def search(d, b, *words):
-    r = subprocess.run([CHRONIKD, *command(d, b, *words)], stdin=subprocess.DEVNULL, capture_output=True, timeout=60, env=clean_env())
+    r = subprocess.run(
+        [CHRONIKD, *command(d, b, *words)],
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        timeout=60,
+        env=clean_env(),
+        check=False,
+    )
     return r.returncode, r.stdout.decode('utf-8', 'surrogateescape').splitlines(), r.stderr.decode()
 
 
 def searches(b):
     with urllib.request.urlopen(f'http://{b.addresses["http"]}/metrics', timeout=20) as answer:
-        return int(re.search(r'^chronik_searches_total{outcome="whole"} (\d+)', answer.read().decode(), re.M)[1])
+        return int(
+            re.search(r'^chronik_searches_total{outcome="whole"} (\d+)', answer.read().decode(), re.MULTILINE)[1]
+        )
 
 
 def words_of(text):
@@ -48,20 +91,34 @@ def test_records_are_found_wherever_they_are(d):
     records = {}
     with Daemon(f'{d}/data', '--wal-rotation-size', '1MB', '--wal-budget-bytes', '4MB', '--num-partitions', '2') as b:
         for topic, codec in (('plain', 'none'), ('packed', 'zstd')):
-            records[topic] = [{'message': ' '.join(dice.choices(WORDS, k=6)), 'number': i, 'pad': 'x' * dice.randrange(200)}
-                              for i in range(30000)]
+            records[topic] = [
+                {'message': ' '.join(dice.choices(WORDS, k=6)), 'number': i, 'pad': 'x' * dice.randrange(200)}
+                for i in range(30000)
+            ]
             kcat(b, topic, (json.dumps(r, ensure_ascii=i % 2 == 0) for i, r in enumerate(records[topic])), '-z', codec)
         for topic, all_of in records.items():
             texts = [words_of(r['message']) for r in all_of]
             for _ in range(12):
                 wanted, without = dice.choices(WORDS, k=2), dice.choice(WORDS)
                 low = dice.randrange(len(all_of))
-                query = {'bool': {'must': [{'match_phrase': {'message': w}} for w in wanted],
-                                  'must_not': {'match_phrase': {'message': without}}, 'filter': {'range': {'number': {'gte': low}}}}}
-                expected = {i for i, text in enumerate(texts)
-                            if i >= low and all(words_of(w) in text for w in wanted) and words_of(without) not in text}
+                query = {
+                    'bool': {
+                        'must': [{'match_phrase': {'message': w}} for w in wanted],
+                        'must_not': {'match_phrase': {'message': without}},
+                        'filter': {'range': {'number': {'gte': low}}},
+                    }
+                }
+                expected = {
+                    i
+                    for i, text in enumerate(texts)
+                    if i >= low and all(words_of(w) in text for w in wanted) and words_of(without) not in text
+                }
                 got = curl(b, f'/{topic}/_search', {'query': query, 'size': 10000, 'track_total_hits': True})
-                assert got['hits']['total'] == {'value': len(expected), 'relation': 'eq'}, (query, len(expected), got['hits']['total'])
+                assert got['hits']['total'] == {'value': len(expected), 'relation': 'eq'}, (
+                    query,
+                    len(expected),
+                    got['hits']['total'],
+                )
                 assert {json.loads(h['_source']['value'])['number'] for h in got['hits']['hits']} == expected, query
                 times = [h['_source']['timestamp'] for h in got['hits']['hits']]
                 assert times == sorted(times, reverse=True)
@@ -73,13 +130,25 @@ def test_curl_asks_as_it_would_elsewhere(d):
     if not shutil.which('kcat') or not shutil.which('curl'):
         pytest.skip('kcat or curl is missing')
     with Daemon(f'{d}/data') as b:
-        kcat(b, 'payments', ['k1|{"message":"Card declined","amount":12.5}', 'k2|{"message":"Card accepted"}'], '-K', '|', '-H', 'trace=abc')
+        kcat(
+            b,
+            'payments',
+            ['k1|{"message":"Card declined","amount":12.5}', 'k2|{"message":"Card accepted"}'],
+            '-K',
+            '|',
+            '-H',
+            'trace=abc',
+        )
         found = curl(b, '/payments/_search?q=message:declined')
         assert found['hits']['total']['value'] == 1 and not found['timed_out'], found
         hit = found['hits']['hits'][0]
         assert hit['_id'] == '0-0' and hit['_index'] == 'payments', hit
         source = hit['_source']
-        assert source['key'] == 'k1' and source['headers'] == {'trace': 'abc'} and json.loads(source['value'])['amount'] == 12.5, source
+        assert (
+            source['key'] == 'k1'
+            and source['headers'] == {'trace': 'abc'}
+            and json.loads(source['value'])['amount'] == 12.5
+        ), source
         assert curl(b, f'/payments/_doc/{hit["_id"]}')['_source'] == source
         assert curl(b, '/payments/_doc/k2')['_id'] == '0-1'
         long = {'query': {'terms': {'key': [f'k{i}' for i in range(1, 20000)]}}}
@@ -94,7 +163,13 @@ def test_the_command_line(d):
     if not shutil.which('kcat'):
         pytest.skip('kcat is missing')
     with Daemon(f'{d}/data') as b:
-        kcat(b, 'payments', [f'k{i}|Card {"declined" if i % 10 == 0 else "accepted"} {i}' for i in range(1000)], '-K', '|')
+        kcat(
+            b,
+            'payments',
+            [f'k{i}|Card {"declined" if i % 10 == 0 else "accepted"} {i}' for i in range(1000)],
+            '-K',
+            '|',
+        )
         kcat(b, 'evil', ['\x1b[31mred \x9b \u202e declined'])
         code, lines, _ = search(d, b, 'declined', 'card', '--topic', 'payments', '--since', '2h')
         assert code == 0 and len(lines) == 100, (code, len(lines))
@@ -108,7 +183,9 @@ def test_the_command_line(d):
         code, _, why = search(d, b, 'card', '--topic', 'none')
         assert code == 2 and "'none'" in why, why
         before = searches(b)
-        follower = subprocess.Popen([CHRONIKD, *command(d, b, '--follow', 'fresh')], stdout=subprocess.PIPE, text=True, env=clean_env())
+        follower = subprocess.Popen(
+            [CHRONIKD, *command(d, b, '--follow', 'fresh')], stdout=subprocess.PIPE, text=True, env=clean_env()
+        )
         try:
             while searches(b) == before:  # it knows where the ends are after the first one
                 assert follower.poll() is None

@@ -1,11 +1,12 @@
 """A new leader copies the index from the old one, though one piece of it takes 13 seconds."""
+
 import contextlib
 import random
 
 from lib import Cluster, messages, raw, until
-from lib.relay import Line
 from lib.leaders import at_leader, create, partitions
 from lib.members import metric
+from lib.relay import Line
 
 PIECE_BYTES, PIECE_S, FAST = 256 << 10, 13, 1e9
 
@@ -15,7 +16,9 @@ def test_a_copy_waits_while_bytes_arrive(d):
         wanted = [{'Name': 't', 'Partitions': [{'PartitionIndex': 0, 'Replicas': order}]}]
         with contextlib.closing(raw.Connection(c.address_of(order[1]))) as broker:
             messages.call(broker, 'AlterPartitionReassignments', 0, Topics=wanted)
-            messages.call(broker, 'ElectLeaders', 1, TopicPartitions=[{'Topic': 't', 'Partitions': [0]}], TimeoutMs=1000)
+            messages.call(
+                broker, 'ElectLeaders', 1, TopicPartitions=[{'Topic': 't', 'Partitions': [0]}], TimeoutMs=1000
+            )
         return partitions(c, order[1], 't')[0][0] == order[0]
 
     raw.use_crc32c(raw.build_crc32c(d))
@@ -26,7 +29,10 @@ def test_a_copy_waits_while_bytes_arrive(d):
         until(lambda: lead([1, 2, 3]), 'node 1 does not lead')
         for _ in range(10):  # more text than a leader leaves without an index
             batch = raw.batch([random.randbytes(8000).hex(' ', 8).encode() for _ in range(30)])
-            until(lambda batch=batch: at_leader(c, 't', 0, lambda broker: broker.produce('t', batch))[0] == 0, 'a record is refused')
+            until(
+                lambda batch=batch: at_leader(c, 't', 0, lambda broker: broker.produce('t', batch))[0] == 0,
+                'a record is refused',
+            )
         until(lambda: metric(c, 1, 'chronik_search_index_bytes') > PIECE_BYTES, 'node 1 builds no index')
         until(lambda: len(partitions(c, 1, 't')[0][2]) == 3, 'a replica is behind')
         line.bytes_per_s, line.carried = PIECE_BYTES / PIECE_S, 0

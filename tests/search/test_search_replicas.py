@@ -1,4 +1,5 @@
 """A search gives the same answer on every node, and a replica that is behind never calls its answer complete (E16)."""
+
 import contextlib
 import json
 import urllib.request
@@ -18,6 +19,7 @@ def cluster(d, partitions=1, replicas=3):
 
 def write(c, batch, partition=0, nodes=NODES):
     """Returns the leader, and the batch's offset."""
+
     def taken():
         for n in nodes:
             with contextlib.closing(raw.Connection(c.address_of(n))) as broker:
@@ -25,6 +27,7 @@ def write(c, batch, partition=0, nodes=NODES):
             if error == 0:
                 return n, offset
         return None
+
     return until(taken, 'no node takes records')
 
 
@@ -38,9 +41,11 @@ def search(c, node, **body):
 
 def complete(c, node, **body):
     """The hits of the first answer that calls itself complete."""
+
     def attempt():
         answer = search(c, node, **body)
         return not answer['_shards']['failed'] and not answer['timed_out'] and answer['hits']
+
     return until(attempt, f'node {node} has no complete answer')
 
 
@@ -57,7 +62,10 @@ def test_unreadable_records_of_all_nodes_are_counted(d):
         for partition in range(3):
             write(c, raw.batch([b'\0\0\0\0\1\2', b'text']), partition)
         for node in NODES:
-            until(lambda: search(c, node, query={'plain': 'absent'})['_chronik'].get('unreadable_records') == 3, f'node {node} does not count 3')
+            until(
+                lambda: search(c, node, query={'plain': 'absent'})['_chronik'].get('unreadable_records') == 3,
+                f'node {node} does not count 3',
+            )
 
 
 def test_a_replica_that_is_behind(d):
@@ -71,7 +79,10 @@ def test_a_replica_that_is_behind(d):
             for _ in range(50):
                 _, offset = write(c, batch, nodes=others)
             answer = search(c, behind)
-            assert answer['_shards']['failed'] == 1 and 'leader does not answer' in answer['_shards']['failures'][0]['reason']['reason'], answer
+            assert (
+                answer['_shards']['failed'] == 1
+                and 'leader does not answer' in answer['_shards']['failures'][0]['reason']['reason']
+            ), answer
             assert answer['hits']['total']['relation'] == 'gte' and answer['hits']['total']['value'] <= known, answer
             c.relay.heal()
             assert complete(c, behind)['total'] == {'value': offset + 1, 'relation': 'eq'}
@@ -85,4 +96,5 @@ def test_scores_do_not_depend_on_the_node(d):
         def alike():  # leaders may move in between
             first, *rest = (complete(c, n, query={'match': {'_all': 'word'}}, sort='_score', size=9) for n in NODES)
             return len(first['hits']) == 9 and rest == [first, first]
+
         until(alike, 'the nodes give different scores')

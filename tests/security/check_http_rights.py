@@ -1,12 +1,20 @@
 #!/usr/bin/env python3
 """The HTTP port has the users, the ACLs and the certificate of Kafka's clients."""
+
+import json
+import os
+import shutil
+import socket
+import subprocess
+import sys
+import time
+
 import pytest
-import json, os, shutil, socket, subprocess, sys, time
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
 from lib import Daemon, main, raw
-from lib.security import allow, certificate
 from lib.secured import PATIENCE_S, RIGHTS, USERS, ask, basic, connect, until
+from lib.security import allow, certificate
 
 OVER_HTTP = '--embedded' not in sys.argv  # else through chronik_request, which has no headers and no address
 if not OVER_HTTP:
@@ -14,7 +22,15 @@ if not OVER_HTTP:
 
 KEY, WITH_KEY = {'X-API-Key': 'the:key'}, ['--admin-api-key', 'the:key']
 ALICE, BOB = basic('alice'), basic('bob')
-GUARDED = ['GET /metrics', 'GET /openapi.json', 'GET /admin/status', 'GET /admin/topics', 'GET /_search', 'GET /_page/topics', 'GET /_page/node']
+GUARDED = [
+    'GET /metrics',
+    'GET /openapi.json',
+    'GET /admin/status',
+    'GET /admin/topics',
+    'GET /_search',
+    'GET /_page/topics',
+    'GET /_page/node',
+]
 
 
 def dial(b):
@@ -23,30 +39,46 @@ def dial(b):
 
 def test_the_first_user_closes_the_port(d):
     with Daemon(f'{d}/data', '--http-open', *USERS[2:]) as b:
-        with open(f'{d}/data/admin.key') as f: key = {'X-API-Key': f.read().strip()}
-        for request in GUARDED: assert ask(b, request, basic('of-a-proxy')).status == 200, request
+        with open(f'{d}/data/admin.key') as f:
+            key = {'X-API-Key': f.read().strip()}
+        for request in GUARDED:
+            assert ask(b, request, basic('of-a-proxy')).status == 200, request
         assert ask(b, 'POST /admin/users', key, {'user': 'zoë', 'password': 'a:€'}).status == 201
         right = basic('zoë', 'a:€')
         for request in GUARDED:
-            for headers in right, key, {**key, **basic('of-a-proxy')}, {'X-API-Key': 'zoë:a:€'.encode(), **basic('of-a-proxy')}:
+            for headers in (
+                right,
+                key,
+                {**key, **basic('of-a-proxy')},
+                {'X-API-Key': 'zoë:a:€'.encode(), **basic('of-a-proxy')},
+            ):
                 assert ask(b, request, headers).status == 200, (request, headers)
             answer = ask(b, request)
             assert answer.status == 401 and answer.headers['WWW-Authenticate'].startswith('Basic '), request
             assert ask(b, request, {**right, 'Origin': 'http://elsewhere.example'}).status == 403
         assert 'WWW-Authenticate' not in ask(b, 'GET /_search', {'X-API-Key': ''}).headers
-        for request in 'GET /health', 'GET /ready', 'GET /_page/app.js': assert ask(b, request).status == 200
-        for wrong in basic('zoë', 'a'), basic('zoë', ''), basic('zoe', 'a:€'), basic('', ''), basic('z' * 2000), {'Authorization': 'Basic ===='}:
+        for request in 'GET /health', 'GET /ready', 'GET /_page/app.js':
+            assert ask(b, request).status == 200
+        for wrong in (
+            basic('zoë', 'a'),
+            basic('zoë', ''),
+            basic('zoe', 'a:€'),
+            basic('', ''),
+            basic('z' * 2000),
+            {'Authorization': 'Basic ===='},
+        ):
             assert ask(b, 'GET /metrics', wrong)[:2] == (401, {'error': 'the name or the password is wrong'}), wrong
         assert ask(b, 'POST /admin/nodes?rebalance', right).status == 403
         # A remembered login ends with its password, and with its user.
-        for user in 'other', 'zoë': assert ask(b, 'POST /admin/users', right, {'user': user, 'password': 'secret'}).status == 201
+        for user in 'other', 'zoë':
+            assert ask(b, 'POST /admin/users', right, {'user': user, 'password': 'secret'}).status == 201
         assert [ask(b, 'GET /metrics', h).status for h in (right, basic('zoë'))] == [401, 200]
         assert ask(b, 'DELETE /admin/users/zo%C3%AB', key).status == 200
         assert ask(b, 'GET /metrics', basic('zoë')).status == 401
         assert b.stop() == 0
     with Daemon(f'{d}/data', '--metrics-open') as b:
         assert [ask(b, request).status for request in GUARDED] == [200] + [401] * 6
-    with Daemon(f'{d}/without-users', *RIGHTS[len(USERS):]) as b:
+    with Daemon(f'{d}/without-users', *RIGHTS[len(USERS) :]) as b:
         assert [ask(b, request).status for request in GUARDED] == [401] * 7
 
 
@@ -59,24 +91,48 @@ def test_a_user_sees_only_what_acls_allow(d):
                 return not c.commit(group, topic, 0)
             except OSError:  # the coordinator is still loading
                 return False
+
         for topic, value in ('hidden', b'{"hidden":1}'), ('listed', b'{"hidden":2}'), ('mine', b'{"mine":3}'):
             assert c.create_topic(topic) == 0 and c.produce(topic, raw.batch([value]))[0] == 0
-            for group in 'hidden', 'mine': until(lambda: commit(group, topic))
+            for group in 'hidden', 'mine':
+                until(lambda: commit(group, topic))
         allow(c, 'bob', 'READ', 'topic', 'mine', host='127.0.0.1' if OVER_HTTP else '*')
         allow(c, 'bob', 'READ', 'topic', 'hidden', host='127.0.0.9')
         allow(c, 'bob', 'DESCRIBE', 'topic', 'listed')
         allow(c, 'bob', 'DESCRIBE', 'group', 'mine')
-        for path in ('_search', '*e*/_search', '*/_mapping', '_cat/indices', '_msearch', '_page/topics', '_page/groups', '_page/groups/mine',
-                     'admin/topics', 'admin/groups', 'admin/groups/mine'):
+        for path in (
+            '_search',
+            '*e*/_search',
+            '*/_mapping',
+            '_cat/indices',
+            '_msearch',
+            '_page/topics',
+            '_page/groups',
+            '_page/groups/mine',
+            'admin/topics',
+            'admin/groups',
+            'admin/groups/mine',
+        ):
             for headers in BOB, ALICE, KEY:
                 status, body, _ = ask(b, f'GET /{path}', headers, '{}\n{}\n' * 2 if path == '_msearch' else None)
-                assert status == 200 and 'mine' in str(body) and ('hidden' in str(body)) == (headers != BOB), (path, headers, body)
+                assert status == 200 and 'mine' in str(body) and ('hidden' in str(body)) == (headers != BOB), (
+                    path,
+                    headers,
+                    body,
+                )
         assert ask(b, 'GET /_count', BOB).body['count'] == 1
         node = ask(b, 'GET /_page/node', BOB).body
         assert (node['disk'], node['damaged'], node['nodes']) == (None, None, []) and node['port'], node
         assert all(ask(b, 'GET /_page/node', headers).body['disk']['total'] for headers in (ALICE, KEY))
         for name in 'hidden', 'listed', 'missing':
-            for path in '%s/_search', 'mine,%s/_count', '%s/_doc/0-0', '%s/_doc/0-0/value', '_page/groups/%s', 'admin/groups/%s':
+            for path in (
+                '%s/_search',
+                'mine,%s/_count',
+                '%s/_doc/0-0',
+                '%s/_doc/0-0/value',
+                '_page/groups/%s',
+                'admin/groups/%s',
+            ):
                 assert ask(b, f'GET /{path % name}', BOB).status == 403, path % name
         ranges = {'_chronik': {'only': [{'topic': t, 'partition': 0} for t in ('hidden', 'listed', 'mine')]}}
         assert [len(ask(b, 'POST /_search', h, ranges).body['hits']['hits']) for h in (ALICE, BOB)] == [3, 1]
@@ -92,29 +148,41 @@ def test_every_route_needs_its_right(d):
             if not path.startswith('/admin/'):  # tests/http has these
                 continue
             for method, route in methods.items():
-                body = route['requestBody']['content']['application/json']['schema']['example'] if 'requestBody' in route else None
+                body = (
+                    route['requestBody']['content']['application/json']['schema']['example']
+                    if 'requestBody' in route
+                    else None
+                )
                 is_list = method == 'get' and path in ('/admin/topics', '/admin/deleted-topics', '/admin/groups')
                 assert ask(b, f'{method.upper()} {path}', BOB, body).status == (200 if is_list else 403), (method, path)
         c = connect(b, 'alice')
-        for right, request, body in (('CREATE topic t', 'POST /admin/topics', {'topic': 't'}),
-                                     ('DESCRIBE topic t', 'GET /admin/topics/t', None),
-                                     ('ALTER topic t', 'PATCH /admin/topics/t', {'partitions': 2}),
-                                     ('ALTER_CONFIGS topic t', 'PATCH /admin/topics/t', {'partitions': 3, 'config': {'retention.ms': '1'}}),
-                                     ('DELETE topic t', 'DELETE /admin/topics/t', None),
-                                     ('CREATE cluster', 'POST /admin/topics', {'topic': 'u'}),
-                                     ('DESCRIBE cluster', 'GET /metrics', None),
-                                     ('DESCRIBE_CONFIGS cluster', 'GET /admin/options', None),
-                                     ('ALTER_CONFIGS cluster', 'POST /admin/options?log.retention.ms=5', None),
-                                     ('ALTER cluster', 'POST /admin/users', {'user': 'carol', 'password': 'secret'})):
+        for right, request, body in (
+            ('CREATE topic t', 'POST /admin/topics', {'topic': 't'}),
+            ('DESCRIBE topic t', 'GET /admin/topics/t', None),
+            ('ALTER topic t', 'PATCH /admin/topics/t', {'partitions': 2}),
+            ('ALTER_CONFIGS topic t', 'PATCH /admin/topics/t', {'partitions': 3, 'config': {'retention.ms': '1'}}),
+            ('DELETE topic t', 'DELETE /admin/topics/t', None),
+            ('CREATE cluster', 'POST /admin/topics', {'topic': 'u'}),
+            ('DESCRIBE cluster', 'GET /metrics', None),
+            ('DESCRIBE_CONFIGS cluster', 'GET /admin/options', None),
+            ('ALTER_CONFIGS cluster', 'POST /admin/options?log.retention.ms=5', None),
+            ('ALTER cluster', 'POST /admin/users', {'user': 'carol', 'password': 'secret'}),
+        ):
             status, why, _ = ask(b, request, BOB, body)
-            assert status == 403 and f'User:bob needs the permission {right.split()[0]} on' in why['error'], (right, why)
+            assert status == 403 and f'User:bob needs the permission {right.split()[0]} on' in why['error'], (
+                right,
+                why,
+            )
             allow(c, 'bob', *right.split())
             assert ask(b, request, BOB, body).status in (200, 201), right
-        if OVER_HTTP: assert ask(b, 'GET /metrics', basic('bob', 'Secret')).status == 401
+        if OVER_HTTP:
+            assert ask(b, 'GET /metrics', basic('bob', 'Secret')).status == 401
         assert b.stop() == 0
-    with open(f'{d}/audit') as f: lines = [json.loads(line) for line in f]
+    with open(f'{d}/audit') as f:
+        lines = [json.loads(line) for line in f]
     told = {(e['event'], e['principal'], e['name']) for e in lines if e.get('client') == 'HTTP'}
-    if OVER_HTTP: assert {('login', 'User:bob', 'bob'), ('login refused', 'User:ANONYMOUS', 'bob')} <= told, told
+    if OVER_HTTP:
+        assert {('login', 'User:bob', 'bob'), ('login refused', 'User:ANONYMOUS', 'bob')} <= told, told
     assert {('refused', 'User:bob', 't'), ('changed', 'User:bob', '/admin/topics/t')} <= told, told
     assert ('changed', 'User:bob', '/admin/nodes') not in told and 'ecret' not in str(lines)
 
@@ -132,16 +200,20 @@ def test_erasing_needs_alter_on_the_cluster(d):
         assert ask(b, 'POST /admin/erase', BOB).status == 202
         until(lambda: ask(b, 'GET /admin/erase', BOB).body['state'] == 'done')
         assert b.stop() == 0
-    with open(f'{d}/audit') as f: lines = [e for e in map(json.loads, f) if e.get('principal') == 'User:bob']
+    with open(f'{d}/audit') as f:
+        lines = [e for e in map(json.loads, f) if e.get('principal') == 'User:bob']
     assert [(e['action'], e['name']) for e in lines if e['event'] == 'changed'] == [('POST', '/admin/erase')], lines
     assert any(e['event'] == 'refused' for e in lines), lines
 
 
 def test_logins_under_way_are_limited(d):
     """Their clients go, and the broker stops, while they wait."""
+
     def guess():
         for n in range(40):
-            with dial(b) as s: s.sendall(b'GET /metrics HTTP/1.1\r\nX-API-Key: bob:%d\r\n\r\n' % n)
+            with dial(b) as s:
+                s.sendall(b'GET /metrics HTTP/1.1\r\nX-API-Key: bob:%d\r\n\r\n' % n)
+
     with Daemon(f'{d}/data', *USERS[:3], '300', *WITH_KEY) as b:
         began = time.monotonic()
         guess()
@@ -152,7 +224,8 @@ def test_logins_under_way_are_limited(d):
 
 
 def test_tls(d):
-    if not shutil.which('openssl'): pytest.skip('openssl is missing')
+    if not shutil.which('openssl'):
+        pytest.skip('openssl is missing')
     options, tls = certificate(d)
     value = os.urandom(150000).hex().encode()
     batch = raw.batch([value])
@@ -160,7 +233,12 @@ def test_tls(d):
         with Daemon(f'{d}/{provider}', *USERS, *options, '--tls-provider', provider) as b:
             c = connect(b, 'alice', tls)
             assert c.create_topic('t') == 0 and all(c.produce('t', batch)[0] == 0 for _ in range(20))
-            assert [ask(b, 'GET /metrics', h, tls=t).status for h in (BOB, None) for t in (tls, None)] == [200, 200, 401, 401]
+            assert [ask(b, 'GET /metrics', h, tls=t).status for h in (BOB, None) for t in (tls, None)] == [
+                200,
+                200,
+                401,
+                401,
+            ]
             assert ask(b, 'POST /_count', BOB, ' ' * 500000 + '{}', tls).body['count'] == 20
             with socket.socket() as plain:  # takes little at a time, so the answer's end waits in the broker
                 plain.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 16384)
@@ -184,16 +262,21 @@ def test_tls(d):
 def from_another_address(d):
     options, tls = certificate(d)
     with Daemon(f'{d}/data', *USERS, *options, *WITH_KEY) as b:
-        answers = [ask(b, 'GET /metrics', h, tls=t, source='192.0.2.1') for h, t in ((BOB, None), (BOB, tls), (KEY, None))]
+        answers = [
+            ask(b, 'GET /metrics', h, tls=t, source='192.0.2.1') for h, t in ((BOB, None), (BOB, tls), (KEY, None))
+        ]
         assert [a.status for a in answers] == [401, 200, 200] and 'https://' in answers[0].body['error']
 
 
 def test_other_machines_log_in_over_tls(d):
     """In a network namespace, whose loopback device has a second address."""
     inside = ['unshare', '-n', 'sh', '-c', 'ip link set lo up && ip address add 192.0.2.1 dev lo && exec "$@"', '-']
-    if not shutil.which('unshare') or subprocess.run([*inside, 'openssl', 'version'], capture_output=True).returncode:
+    if (
+        not shutil.which('unshare')
+        or subprocess.run([*inside, 'openssl', 'version'], capture_output=True, check=False).returncode
+    ):
         pytest.skip('a network namespace is not allowed, or ip or openssl is missing')
-    assert subprocess.run([*inside, sys.executable, __file__, '--inside', d]).returncode == 0
+    assert subprocess.run([*inside, sys.executable, __file__, '--inside', d], check=False).returncode == 0
 
 
 if __name__ == '__main__':

@@ -1,5 +1,6 @@
 """Quotas: whoever has had more than his is told for how long he has to wait, and his connection is not served before; others are. They outlive the
 broker's death, and go when they are taken back."""
+
 import socket
 import struct
 import time
@@ -18,6 +19,7 @@ def client(name, address):
     def request(key, version, body):
         c.sent = time.monotonic()
         return raw.Connection.request(c, key, version, body)
+
     c.request = request
     return c
 
@@ -26,7 +28,9 @@ def alter(c, entity, **values):
     """A value of 0 goes. Returns the error."""
     ops = [raw.string(k) + struct.pack('>db', v, v == 0) for k, v in values.items()]
     body = struct.pack('>ii', 1, len(entity)) + b''.join(raw.string(kind) + raw.string(name) for kind, name in entity)
-    return struct.unpack_from('>h', c.request(ALTER, 0, body + struct.pack('>i', len(ops)) + b''.join(ops) + b'\0'), 8)[0]
+    return struct.unpack_from('>h', c.request(ALTER, 0, body + struct.pack('>i', len(ops)) + b''.join(ops) + b'\0'), 8)[
+        0
+    ]
 
 
 def produce(c, size):
@@ -70,7 +74,7 @@ def test_fetch(directory):
         assert produce(one, int(RATE * (WINDOW_S + 0.5))) == 0
         assert alter(one, [('user', setups.USER)], consumer_byte_rate=RATE) == 0
         a = one.request(raw.FETCH, 4, raw.fetch_body('t', 0))
-        told, = struct.unpack_from('>i', a)
+        (told,) = struct.unpack_from('>i', a)
         assert len(a) > RATE * WINDOW_S and 100 < told < 3600, told
         waits(one, told)
 
@@ -94,9 +98,9 @@ def test_request_time(directory):
         assert alter(other, [('client-id', 'one'), ('user', setups.USER)], request_percentage=0.0001) == 0
         told = 0
         while told == 0:  # version 1: the last field
-            told, = struct.unpack('>i', one.request(raw.API_VERSIONS, 1, b'')[-4:])
+            (told,) = struct.unpack('>i', one.request(raw.API_VERSIONS, 1, b'')[-4:])
             if told == 0:
-                told, = struct.unpack_from('>i', one.request(raw.METADATA, 3, struct.pack('>i', 0)))
+                (told,) = struct.unpack_from('>i', one.request(raw.METADATA, 3, struct.pack('>i', 0)))
         assert told <= 1000, told
         waits(one, told)
 
@@ -114,10 +118,12 @@ def test_closing_saves_nothing(directory):
 
 def test_mutations(directory):
     """tests/diff/Quotas.java compares the answers with Kafka's."""
+
     def create(c, name, partitions):
         """(the time to wait, the error), by version 4, which is not refused."""
         a = c.request(raw.CREATE_TOPICS, 4, raw.create_topic_body(name, partitions))
         return struct.unpack_from('>i', a)[0], struct.unpack_from('>h', a, 10 + len(name))[0]
+
     with Daemon(directory) as broker:
         assert alter(client('one', broker.kafka), [('client-id', 'one')], controller_mutation_rate=2) == 0
         broker.kill()
@@ -137,6 +143,7 @@ def test_addresses(directory):
                 return bool(s.recv(1))
             except ConnectionError:
                 return False
+
     with Daemon(directory) as broker:
         c = client('one', broker.kafka)
         assert alter(c, [('ip', '::ffff:127.0.0.2')], connection_creation_rate=1) == 0
@@ -145,7 +152,10 @@ def test_addresses(directory):
         assert all(served('127.0.0.3') for _ in range(3 * WINDOW_S))
         assert broker.says('127.0.0.2 has reached the limit of connections that its connection_creation_rate sets')
         assert any(served('127.0.0.2') for _ in range(2))  # the refused ones were not counted
-        held = [socket.create_connection(('127.0.0.1', int(broker.kafka.split(':')[1])), 30, ('127.0.0.2', 0)) for _ in range(40)]
+        held = [
+            socket.create_connection(('127.0.0.1', int(broker.kafka.split(':')[1])), 30, ('127.0.0.2', 0))
+            for _ in range(40)
+        ]
         assert served('127.0.0.3') and broker.stop() == 0 and held
 
 
@@ -165,7 +175,10 @@ def test_documents_and_searches(d):
         assert ask(b, 'PUT /t', key).status == 200
         for user in 'alice', 'bob':
             assert ask(b, 'POST /admin/users', key, {'user': user, 'password': 'secret'}).status == 201
-        for request, body, status, quota in ('POST /t/_doc', {'text': 'x' * 9000}, 201, 'producer'), ('GET /t/_search', None, 200, 'consumer'):
+        for request, body, status, quota in (
+            ('POST /t/_doc', {'text': 'x' * 9000}, 201, 'producer'),
+            ('GET /t/_search', None, 200, 'consumer'),
+        ):
             assert ask(b, request, bob, body).status == status
             refused = ask(b, request, bob, body)
             assert refused.status == 429 and int(refused.headers['Retry-After']) > 600, refused

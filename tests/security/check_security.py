@@ -1,6 +1,6 @@
 """Listeners with TLS and logins as users start them: one port that asks for what there is, several with a protocol each, strangers who
 open connections and say nothing, and options that cannot work."""
-import pytest
+
 import contextlib
 import itertools
 import json
@@ -14,17 +14,40 @@ import subprocess
 import tempfile
 import time
 
+import pytest
+
 from lib import Daemon, clean_env, manual, raw, run
 from lib.programs import CHRONIKD
-from lib.secured import ask as ask_http, basic
+from lib.secured import ask as ask_http
+from lib.secured import basic
 
 if not shutil.which('openssl'):
     pytest.skip('openssl is missing', allow_module_level=True)
 FRESH_MAX = 512  # TRANSPORT_FRESH_MAX in lib/transport/transport.h
 keys = tempfile.TemporaryDirectory(prefix='chronik-keys-')
 KEY, CERTIFICATE = f'{keys.name}/key.pem', f'{keys.name}/cert.pem'
-subprocess.run(['openssl', 'req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-days', '2', '-subj', '/CN=localhost', '-addext',
-                'subjectAltName=IP:127.0.0.1', '-keyout', KEY, '-out', CERTIFICATE], check=True, capture_output=True)
+subprocess.run(
+    [
+        'openssl',
+        'req',
+        '-x509',
+        '-newkey',
+        'rsa:2048',
+        '-nodes',
+        '-days',
+        '2',
+        '-subj',
+        '/CN=localhost',
+        '-addext',
+        'subjectAltName=IP:127.0.0.1',
+        '-keyout',
+        KEY,
+        '-out',
+        CERTIFICATE,
+    ],
+    check=True,
+    capture_output=True,
+)
 SANE = ssl.create_default_context(cafile=CERTIFICATE)
 
 
@@ -45,9 +68,11 @@ def receive(s):
         got = b''
         while len(got) < n:
             more = s.recv(n - len(got))
-            if not more: raise ConnectionError('closed')
+            if not more:
+                raise ConnectionError('closed')
             got += more
         return got
+
     return exactly(struct.unpack('>i', exactly(4))[0])
 
 
@@ -79,18 +104,22 @@ def test_one_port_asks_for_what_there_is(d):
         assert s.version() in ('TLSv1.2', 'TLSv1.3')
         assert log_in(s) == 0
         assert b.stop() == 0
-        for secret in ('secret', 'Secret'): assert secret not in b.logged()
+        for secret in ('secret', 'Secret'):
+            assert secret not in b.logged()
 
 
 def test_the_manual_page(d):
     """Its commands work as they are printed, but for the ports."""
     commands = [line for block in manual.examples('chronik-security.7') for line in block.splitlines()]
-    openssl, start, kcat = (next(c for c in commands if word in c) for word in ('openssl req', 'CHRONIK_SASL_USERS', '| kcat'))
+    openssl, start, kcat = (
+        next(c for c in commands if word in c) for word in ('openssl req', 'CHRONIK_SASL_USERS', '| kcat')
+    )
     subprocess.run(openssl, shell=True, cwd=d, check=True, capture_output=True)
     name, value, *words = re.match(r'(\w+)=(\S+) chronikd start (.*)', start).groups()
     options = [f'{d}/{w}' if w.endswith('.pem') else w for w in words[0].split()]
     with Daemon(f'{d}/data', *options, env=clean_env(**{name: value})) as b:
-        if not shutil.which('kcat'): pytest.skip('kcat is missing')
+        if not shutil.which('kcat'):
+            pytest.skip('kcat is missing')
         # Java gives no name in the handshake, and checks the one that it is told against the certificate.
         nameless = ssl.create_default_context(cafile=f'{d}/cert.pem')
         nameless.check_hostname = False
@@ -104,45 +133,78 @@ def test_the_manual_page(d):
 
 def test_each_listener_tells_its_own_address(d):
     listeners = 'IN://127.0.0.1:0,OUT://127.0.0.1:0,SSL://127.0.0.1:0'
-    with Daemon(f'{d}/data', '--listeners', listeners, '--listener-security-protocol-map', 'IN:PLAINTEXT,OUT:PLAINTEXT',
-                '--advertised-listeners', 'OUT://broker.example:1234', '--tls-cert', CERTIFICATE, '--tls-key', KEY) as b:
+    with Daemon(
+        f'{d}/data',
+        '--listeners',
+        listeners,
+        '--listener-security-protocol-map',
+        'IN:PLAINTEXT,OUT:PLAINTEXT',
+        '--advertised-listeners',
+        'OUT://broker.example:1234',
+        '--tls-cert',
+        CERTIFICATE,
+        '--tls-key',
+        KEY,
+    ) as b:
         told = {}
         for name, context in (('kafka', None), ('OUT', None), ('SSL', SANE)):
             answer = ask(dial(b.addresses[name], context), raw.METADATA, 0, struct.pack('>i', 0))
             length = struct.unpack('>h', answer[8:10])[0]
-            told[name] = (answer[10:10 + length].decode(), struct.unpack('>i', answer[10 + length:14 + length])[0])
+            told[name] = (answer[10 : 10 + length].decode(), struct.unpack('>i', answer[10 + length : 14 + length])[0])
         assert told['OUT'] == ('broker.example', 1234), told
-        for name in ('kafka', 'SSL'): assert '%s:%d' % told[name] == b.addresses[name], (told, b.addresses)
+        for name in ('kafka', 'SSL'):
+            assert '%s:%d' % told[name] == b.addresses[name], (told, b.addresses)
 
 
 def test_large_answers_and_requests(d):
     """Through records of TLS, a byte at a time at first."""
     with Daemon(f'{d}/data', '--kafka-protocol', 'SSL', '--tls-cert', CERTIFICATE, '--tls-key', KEY) as b:
         s = dial(b.kafka, SANE)
-        for byte in raw.frame(raw.CREATE_TOPICS, 1, raw.create_topic_body('t')): s.sendall(bytes([byte]))
+        for byte in raw.frame(raw.CREATE_TOPICS, 1, raw.create_topic_body('t')):
+            s.sendall(bytes([byte]))
         receive(s)
         batch = raw.batch([bytes([i]) * 100000 for i in range(9)])
         body = struct.pack('>hhii', -1, 1, 30000, 1) + raw.string('t') + struct.pack('>iii', 1, 0, len(batch)) + batch
-        for _ in range(5): s.sendall(raw.frame(raw.PRODUCE, 3, body))
-        for _ in range(5): assert b'\0\1t\0\0\0\1\0\0\0\0\0\0' in receive(s)[4:30]
-        fetch = struct.pack('>iiiibi', -1, 1000, 1, 1 << 30, 0, 1) + raw.string('t') + struct.pack('>iiqi', 1, 0, 0, 1 << 30)
+        for _ in range(5):
+            s.sendall(raw.frame(raw.PRODUCE, 3, body))
+        for _ in range(5):
+            assert b'\0\1t\0\0\0\1\0\0\0\0\0\0' in receive(s)[4:30]
+        fetch = (
+            struct.pack('>iiiibi', -1, 1000, 1, 1 << 30, 0, 1)
+            + raw.string('t')
+            + struct.pack('>iiqi', 1, 0, 0, 1 << 30)
+        )
         answer = ask(s, raw.FETCH, 4, fetch)
         assert answer.count(bytes([7]) * 100000) == 5, len(answer)
 
 
 def test_strangers_do_not_keep_others_out(d):
-    with Daemon(f'{d}/data', '--kafka-protocol', 'SASL_SSL', '--sasl-users', 'alice:secret', '--tls-cert', CERTIFICATE, '--tls-key', KEY) as b:
+    with Daemon(
+        f'{d}/data',
+        '--kafka-protocol',
+        'SASL_SSL',
+        '--sasl-users',
+        'alice:secret',
+        '--tls-cert',
+        CERTIFICATE,
+        '--tls-key',
+        KEY,
+    ) as b:
         silent = []
         for i in range(FRESH_MAX + 50):
             s = dial(b.kafka)
-            if i % 2: s.sendall(b'\x16\x03\x01\x02\0\x01')  # the beginning of a ClientHello
+            if i % 2:
+                s.sendall(b'\x16\x03\x01\x02\0\x01')  # the beginning of a ClientHello
             silent.append(s)
         assert log_in(dial(b.kafka, SANE)) == 0
-        for s in silent[:50]: assert is_closed(s)  # the oldest made room
-        for s in silent: s.close()
+        for s in silent[:50]:
+            assert is_closed(s)  # the oldest made room
+        for s in silent:
+            s.close()
         s = dial(b.kafka)
         s.sendall(raw.frame(raw.API_VERSIONS, 0, b''))
-        while not is_closed(s): pass  # an alert comes first
+        while not is_closed(s):
+            pass  # an alert comes first
         deadline = time.monotonic() + 20
         while 'the TLS handshake with 127.0.0.1 has failed' not in b.logged():
             assert time.monotonic() < deadline, b.logged()
@@ -151,7 +213,16 @@ def test_strangers_do_not_keep_others_out(d):
 
 
 def test_certificates_of_clients(d):
-    with Daemon(f'{d}/data', '--tls-cert', CERTIFICATE, '--tls-key', KEY, '--tls-ca-cert', CERTIFICATE, '--tls-require-client-cert') as b:
+    with Daemon(
+        f'{d}/data',
+        '--tls-cert',
+        CERTIFICATE,
+        '--tls-key',
+        KEY,
+        '--tls-ca-cert',
+        CERTIFICATE,
+        '--tls-require-client-cert',
+    ) as b:
         known = ssl.create_default_context(cafile=CERTIFICATE)
         known.load_cert_chain(CERTIFICATE, KEY)
         assert ask(dial(b.kafka, known), raw.API_VERSIONS, 0, b'')
@@ -164,22 +235,54 @@ def test_certificates_of_clients(d):
 
 def test_users_by_their_certificates(d):
     """alice may do everything; bob, and whoever has no certificate, may not."""
+
     def client(name):
         key, certificate = f'{d}/{name}.key', f'{d}/{name}.pem'
-        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-days', '2', '-subj', f'/O=Example/OU=a, b/CN={name}',
-                        '-keyout', key, '-out', certificate], check=True, capture_output=True)
+        subprocess.run(
+            [
+                'openssl',
+                'req',
+                '-x509',
+                '-newkey',
+                'rsa:2048',
+                '-nodes',
+                '-days',
+                '2',
+                '-subj',
+                f'/O=Example/OU=a, b/CN={name}',
+                '-keyout',
+                key,
+                '-out',
+                certificate,
+            ],
+            check=True,
+            capture_output=True,
+        )
         context = ssl.create_default_context(cafile=CERTIFICATE)
         context.load_cert_chain(certificate, key)
         return context, open(certificate).read()
 
     def may(b, context):
-        return ask(dial(b.kafka, context), raw.CREATE_TOPICS, 1, raw.create_topic_body('t'))[7:9] in (b'\0\0', b'\0\x24')
+        return ask(dial(b.kafka, context), raw.CREATE_TOPICS, 1, raw.create_topic_body('t'))[7:9] in (
+            b'\0\0',
+            b'\0\x24',
+        )
 
     (alice, hers), (bob, his) = client('Alice'), client('bob')
     with open(f'{d}/authorities', 'w') as f:
         f.write(hers + his)
-    common = ['--tls-cert', CERTIFICATE, '--tls-key', KEY, '--tls-ca-cert', f'{d}/authorities', '--ssl-client-auth', 'requested',
-              '--authorizer-class-name', 'org.apache.kafka.metadata.authorizer.StandardAuthorizer']
+    common = [
+        '--tls-cert',
+        CERTIFICATE,
+        '--tls-key',
+        KEY,
+        '--tls-ca-cert',
+        f'{d}/authorities',
+        '--ssl-client-auth',
+        'requested',
+        '--authorizer-class-name',
+        'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    ]
     for provider in ('auto', 'mbedtls'):
         more = ['--tls-provider', provider, '--super-users', r'User:CN=Alice,OU=a\, b,O=Example']
         with Daemon(f'{d}/{provider}', *common, *more) as b:
@@ -201,8 +304,28 @@ def test_renewed_certificates(d):
         mine, made = f'{d}/{provider}.pem', []
         for n in range(2):
             made.append((f'{d}/{provider}{n}.key', f'{d}/{provider}{n}.pem'))
-            subprocess.run(['openssl', 'req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-days', '1', '-subj', '/CN=localhost', '-addext',
-                            'subjectAltName=IP:127.0.0.1', '-keyout', made[n][0], '-out', made[n][1]], check=True, capture_output=True)
+            subprocess.run(
+                [
+                    'openssl',
+                    'req',
+                    '-x509',
+                    '-newkey',
+                    'rsa:2048',
+                    '-nodes',
+                    '-days',
+                    '1',
+                    '-subj',
+                    '/CN=localhost',
+                    '-addext',
+                    'subjectAltName=IP:127.0.0.1',
+                    '-keyout',
+                    made[n][0],
+                    '-out',
+                    made[n][1],
+                ],
+                check=True,
+                capture_output=True,
+            )
 
         def show(key, certificate):
             with open(f'{mine}.new', 'w') as f:
@@ -234,13 +357,17 @@ def test_renewed_certificates(d):
                 assert ask(s, 18, 0, b'')[:2] == b'\0\0'  # who came before goes on
             assert b.says('new connections get the new ones'), b.logged()
             assert 'has expired' not in b.logged(), b.logged()  # it has a day
-            assert b.logged().count('the old ones stay') == 1 and b.logged().count('new connections get the new ones') == 1, b.logged()
+            assert (
+                b.logged().count('the old ones stay') == 1 and b.logged().count('new connections get the new ones') == 1
+            ), b.logged()
             assert b.stop() == 0
 
 
 def alone(d, *options):
     """A single node in every set-up."""
-    return Daemon(d, *options, command=[CHRONIKD, 'start', '--data-dir', f'{d}/data', '--bind', '127.0.0.1', '--http-port', '0'])
+    return Daemon(
+        d, *options, command=[CHRONIKD, 'start', '--data-dir', f'{d}/data', '--bind', '127.0.0.1', '--http-port', '0']
+    )
 
 
 def versions_of(address):
@@ -256,16 +383,38 @@ def versions_of(address):
 def test_versions_of_tls(d):
     for provider, version in itertools.product(('auto', 'mbedtls'), ('TLSv1.2', 'TLSv1.3')):
         try:
-            b = alone(d, '--tls-cert', CERTIFICATE, '--tls-key', KEY, '--tls-provider', provider, '--ssl-enabled-protocols', version)
+            b = alone(
+                d,
+                '--tls-cert',
+                CERTIFICATE,
+                '--tls-key',
+                KEY,
+                '--tls-provider',
+                provider,
+                '--ssl-enabled-protocols',
+                version,
+            )
         except RuntimeError as e:
-            assert version == 'TLSv1.3' and 'requires TLS 1.3, which mbedtls' in str(e) and 'leave tls.provider out' in str(e), e
+            assert (
+                version == 'TLSv1.3'
+                and 'requires TLS 1.3, which mbedtls' in str(e)
+                and 'leave tls.provider out' in str(e)
+            ), e
             continue
         with b:
             assert versions_of(b.kafka) == versions_of(b.addresses['http']) == [version], provider
 
 
 def test_mechanisms(d):
-    with alone(d, '--sasl-users', 'alice:secret', '--sasl-enabled-mechanisms', 'OAUTHBEARER,SCRAM-SHA-512', '--admin-api-key', 'key') as b:
+    with alone(
+        d,
+        '--sasl-users',
+        'alice:secret',
+        '--sasl-enabled-mechanisms',
+        'OAUTHBEARER,SCRAM-SHA-512',
+        '--admin-api-key',
+        'key',
+    ) as b:
         offered = struct.pack('>i', 1) + raw.string('SCRAM-SHA-512')
         assert ask(dial(b.kafka), 17, 1, raw.string('SCRAM-SHA-512')) == b'\0\0' + offered
         for version, mechanism in (1, 'PLAIN'), (0, 'PLAIN'), (1, 'SCRAM-SHA-256'):
@@ -280,19 +429,25 @@ def test_mechanisms(d):
 
 def test_what_cannot_work_is_told(d):
     locked = f'{keys.name}/locked.pem'
-    subprocess.run(['openssl', 'rsa', '-in', KEY, '-aes256', '-traditional', '-passout', 'pass:open', '-out', locked], check=True, capture_output=True)
+    subprocess.run(
+        ['openssl', 'rsa', '-in', KEY, '-aes256', '-traditional', '-passout', 'pass:open', '-out', locked],
+        check=True,
+        capture_output=True,
+    )
     common = ['start', '--data-dir', f'{d}/data', '--bind', '127.0.0.1', '--kafka-port', '0', '--http-port', '0']
-    for options, word in ((['--kafka-protocol', 'SSL'], 'ssl.keystore.location'),
-                          (['--tls-cert', f'{d}/none.pem'], 'none.pem'),
-                          (['--tls-cert', KEY], 'openssl pkcs12'),
-                          (['--tls-cert', CERTIFICATE], 'private key'),
-                          (['--tls-cert', CERTIFICATE, '--tls-key', locked], 'ssl.key.password'),
-                          (['--tls-cert', CERTIFICATE, '--tls-key', locked, '--ssl-key-password', 'shut'], 'ssl.key.password'),
-                          (['--tls-cert', CERTIFICATE, '--tls-key', KEY, '--ssl-client-auth', 'required'], 'ssl.truststore.location'),
-                          (['--tls-cert', CERTIFICATE, '--tls-key', 'shut ' + open(KEY).read()], 'tls.key holds a key'),
-                          (['--tls-cert', CERTIFICATE, '--ssl-principal-mapping-rules', 'RULE:' + 'a' * 3000 + '(/b/'], 'at character'),
-                          (['--sasl-users', 'alice'], 'name:password'),
-                          (['--listeners', 'OUT://:1'], 'listener.security.protocol.map')):
+    for options, word in (
+        (['--kafka-protocol', 'SSL'], 'ssl.keystore.location'),
+        (['--tls-cert', f'{d}/none.pem'], 'none.pem'),
+        (['--tls-cert', KEY], 'openssl pkcs12'),
+        (['--tls-cert', CERTIFICATE], 'private key'),
+        (['--tls-cert', CERTIFICATE, '--tls-key', locked], 'ssl.key.password'),
+        (['--tls-cert', CERTIFICATE, '--tls-key', locked, '--ssl-key-password', 'shut'], 'ssl.key.password'),
+        (['--tls-cert', CERTIFICATE, '--tls-key', KEY, '--ssl-client-auth', 'required'], 'ssl.truststore.location'),
+        (['--tls-cert', CERTIFICATE, '--tls-key', 'shut ' + open(KEY).read()], 'tls.key holds a key'),
+        (['--tls-cert', CERTIFICATE, '--ssl-principal-mapping-rules', 'RULE:' + 'a' * 3000 + '(/b/'], 'at character'),
+        (['--sasl-users', 'alice'], 'name:password'),
+        (['--listeners', 'OUT://:1'], 'listener.security.protocol.map'),
+    ):
         r = run(*common, *options)
         assert r.returncode != 0 and word in r.stderr, (options, r.returncode, r.stderr)
         assert 'shut' not in r.stderr
@@ -316,16 +471,27 @@ def errors_of(s, topic):
     made = ask(s, raw.CREATE_TOPICS, 1, raw.create_topic_body(topic))
     seen = ask(s, raw.METADATA, 4, struct.pack('>i', 1) + raw.string(topic) + b'\0')
     at = seen.index(raw.string(topic)) - 2
-    return struct.unpack('>h', made[6 + len(topic):8 + len(topic)])[0], struct.unpack('>h', seen[at:at + 2])[0]
+    return struct.unpack('>h', made[6 + len(topic) : 8 + len(topic)])[0], struct.unpack('>h', seen[at : at + 2])[0]
 
 
 def test_rights_and_the_audit_log(d):
-    options = ['--kafka-protocol', 'SASL_PLAINTEXT', '--sasl-users', 'alice:secret,bob:secret', '--authorizer-class-name', AUTHORIZER,
-               '--super-users', 'User:alice', '--audit-log', f'{d}/audit.json']
+    options = [
+        '--kafka-protocol',
+        'SASL_PLAINTEXT',
+        '--sasl-users',
+        'alice:secret,bob:secret',
+        '--authorizer-class-name',
+        AUTHORIZER,
+        '--super-users',
+        'User:alice',
+        '--audit-log',
+        f'{d}/audit.json',
+    ]
     with Daemon(f'{d}/data', *options) as b:
         assert errors_of(as_user(b.kafka, 'alice'), 'hers') == (0, 0)
         bob = as_user(b.kafka, 'bob')
-        for _ in range(50): assert errors_of(bob, 'hers') == (29, 29)  # which tells nobody that it is there
+        for _ in range(50):
+            assert errors_of(bob, 'hers') == (29, 29)  # which tells nobody that it is there
         assert errors_of(bob, 'nobodys') == (29, 29)
         assert log_in(dial(b.kafka), 'Secret') == 58
         assert b.stop() == 0
@@ -342,6 +508,11 @@ def test_rights_and_the_audit_log(d):
     assert 'ecret' not in text
     # Two logins, one that has failed, a topic, and 51 times both refusals: said, or counted.
     assert sum((e['event'] != 'end') + e.get('repeated', 0) + e.get('unsaid', 0) for e in lines) == 4 + 2 * 51, text
-    for wrong, word in ((['--authorizer-class-name', 'com.example.Mine'], 'StandardAuthorizer'), (['--super-users', 'alice'], 'User:alice')):
-        r = run('start', '--data-dir', f'{d}/data', '--bind', '127.0.0.1', '--kafka-port', '0', '--http-port', '0', *wrong)
+    for wrong, word in (
+        (['--authorizer-class-name', 'com.example.Mine'], 'StandardAuthorizer'),
+        (['--super-users', 'alice'], 'User:alice'),
+    ):
+        r = run(
+            'start', '--data-dir', f'{d}/data', '--bind', '127.0.0.1', '--kafka-port', '0', '--http-port', '0', *wrong
+        )
         assert r.returncode != 0 and word in r.stderr, r.stderr

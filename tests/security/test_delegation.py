@@ -2,13 +2,23 @@
 """Delegation tokens on one node and on three. tests/diff/Tokens.java compares the answers with Kafka's.
 
 `test_delegation.py --make DIR` makes the directory that tests/unit/dump_directory has written as delegation-directory.txt."""
-import base64, concurrent.futures, contextlib, hmac, os, pathlib, sys
+
+import base64
+import concurrent.futures
+import contextlib
+import hmac
+import os
+import pathlib
+import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(f'{HERE}/..')
+import functools
+import operator
+
 from lib import NODES, OPTIONS, Cluster, Daemon, main, raw, security
-from lib.messages import call
 from lib.members import change
+from lib.messages import call
 from lib.secured import RIGHTS, USERS, connect, metric, until
 from lib.tokens import SUBSCRIPTION, accepted, configure, delegate, is_closed
 from lib.unpacked import SMALL, unpack
@@ -46,7 +56,7 @@ def test_a_token_logs_in_as_its_owner_until_it_ends(d):
         assert 'Invalid' in delegate(b.kafka, {**token, 'Hmac': other['Hmac']})
         assert expire(connect(b, 'bob'), token) == 0 and all(map(is_closed, sessions))
         assert 'Invalid' in delegate(b.kafka, token) and accepted(delegate(b.kafka, other)) and b.stop() == 0
-        files = b''.join(p.read_bytes()[:1 << 20] for p in pathlib.Path(d).rglob('*') if p.is_file())
+        files = b''.join(p.read_bytes()[: 1 << 20] for p in pathlib.Path(d).rglob('*') if p.is_file())
         assert b'with the token ' + token['TokenId'] in files
         assert not any(secret in files for secret in (other['Hmac'], base64.b64encode(other['Hmac']), b'hush-hush'))
 
@@ -66,24 +76,46 @@ def test_another_secret_or_none(d):
     for secret, why in ('other', 'made with another'), ('', 'has no'):
         with Daemon(d, *USERS, SECRET[0], secret) as b:
             assert 'Invalid' in delegate(b.kafka, token) and b.says(f'{why} delegation.token.secret.key')
-            assert 'Invalid' in delegate(b.kafka, {**token, 'Hmac': hmac.digest(secret.encode(), token['TokenId'], 'sha512')})
+            assert 'Invalid' in delegate(
+                b.kafka, {**token, 'Hmac': hmac.digest(secret.encode(), token['TokenId'], 'sha512')}
+            )
             c = connect(b, 'bob')
             assert secret or [call(c, api, 1)['ErrorCode'] for api in APIS] == [DISABLED] * 4
     with Daemon(d, *USERS, SECRET[0], 'other') as b:
-        shown, = described(connect(b, 'bob'))
-        assert 'Invalid' in delegate(b.kafka, shown) and expire(connect(b, 'alice'), shown) != 0 and expire(connect(b, 'bob'), shown) == 0
+        (shown,) = described(connect(b, 'bob'))
+        assert (
+            'Invalid' in delegate(b.kafka, shown)
+            and expire(connect(b, 'alice'), shown) != 0
+            and expire(connect(b, 'bob'), shown) == 0
+        )
     with Daemon(d, *USERS, *SECRET) as b:
         assert 'Invalid' in delegate(b.kafka, token), 'the token is back with its secret'
 
 
 def test_limits_and_the_sweep(d):
-    with Daemon(d, *USERS, *SECRET, '--delegation-token-expiry-check-interval-ms', '100') as b, concurrent.futures.ThreadPoolExecutor(8) as pool:
-        made = sum(pool.map(lambda c: [create(c) for _ in range(126)], [connect(b, 'bob') for _ in range(8)]), [])
+    with (
+        Daemon(d, *USERS, *SECRET, '--delegation-token-expiry-check-interval-ms', '100') as b,
+        concurrent.futures.ThreadPoolExecutor(8) as pool,
+    ):
+        made = functools.reduce(
+            operator.iadd,
+            pool.map(lambda c: [create(c) for _ in range(126)], [connect(b, 'bob') for _ in range(8)]),
+            [],
+        )
         assert sorted(t['ErrorCode'] for t in made) == [0] * 1000 + [POLICY_VIOLATION] * 8
         alice, bob = connect(b, 'alice'), connect(b, 'bob')
         assert len(described(bob)) == 1000 and create(alice, MaxLifetimeMs=1)['ErrorCode'] == 0
-        for names, code in ([b'x' * 256], INVALID_REQUEST), ([b'a\0'], INVALID_REQUEST), ([b'x' * 255] * 4, POLICY_VIOLATION):
-            assert create(alice, Renewers=[{'PrincipalType': b'User', 'PrincipalName': name} for name in names])['ErrorCode'] == code
+        for names, code in (
+            ([b'x' * 256], INVALID_REQUEST),
+            ([b'a\0'], INVALID_REQUEST),
+            ([b'x' * 255] * 4, POLICY_VIOLATION),
+        ):
+            assert (
+                create(alice, Renewers=[{'PrincipalType': b'User', 'PrincipalName': name} for name in names])[
+                    'ErrorCode'
+                ]
+                == code
+            )
         assert expire(bob, made[0], 0) == 0 and 'Invalid' in delegate(b.kafka, made[0])
         until(lambda: metric(b, 'chronik_delegation_tokens') == 999)
         assert create(bob)['ErrorCode'] == 0
@@ -112,7 +144,10 @@ def test_any_node_serves_after_the_upgrade(d):
     unpack('directory-16.txt', d)
     with contextlib.closing(Cluster(d, False, [*SMALL, *USERS, *SECRET, '--debug-lossy-disk'])) as cluster:
         cluster.start_all()
-        assert create(at(cluster, 1))['ErrorCode'] == UNSUPPORTED_VERSION and configure(at(cluster, 2), SUBSCRIPTION, 's', metrics='*') == INVALID_REQUEST
+        assert (
+            create(at(cluster, 1))['ErrorCode'] == UNSUPPORTED_VERSION
+            and configure(at(cluster, 2), SUBSCRIPTION, 's', metrics='*') == INVALID_REQUEST
+        )
         change(cluster, 2, 'upgrade')
         tokens = {n: created(cluster, n) for n in NODES}
         cluster.kill(*NODES)
@@ -120,13 +155,26 @@ def test_any_node_serves_after_the_upgrade(d):
         for n, token in tokens.items():
             sessions = [raw.Connection(cluster.address_of(m)) for m in NODES]
             assert all(accepted(delegate(c, token)) for c in sessions)
-            until(lambda n=n, token=token: expire(at(cluster, n, 'bob'), token) == OWNER_MISMATCH and expire(at(cluster, n), token) == 0)
+            until(
+                lambda n=n, token=token: (
+                    expire(at(cluster, n, 'bob'), token) == OWNER_MISMATCH and expire(at(cluster, n), token) == 0
+                )
+            )
             until(lambda sessions=sessions: all(map(is_closed, sessions)))
 
 
 def make(d):
     """One token is in a checkpoint, and one in the log."""
-    with Daemon(d, *SMALL, *USERS, *SECRET, '--delegation-token-expiry-time-ms', '36500d', '--delegation-token-max-lifetime-ms', '36500d') as b:
+    with Daemon(
+        d,
+        *SMALL,
+        *USERS,
+        *SECRET,
+        '--delegation-token-expiry-time-ms',
+        '36500d',
+        '--delegation-token-max-lifetime-ms',
+        '36500d',
+    ) as b:
         create(connect(b, 'alice'), Renewers=[{'PrincipalType': b'User', 'PrincipalName': b'bob'}])
         configure(connect(b, 'alice'), SUBSCRIPTION, 's', metrics='a.', match='client_id=raw')
         b.stop()
@@ -139,7 +187,9 @@ def test_the_stored_format(d):
     unpack('delegation-directory.txt', d)
     with Daemon(d, *SMALL, *USERS, *SECRET) as b:
         c = connect(b, 'bob')
-        assert sorted((t['PrincipalName'], len(t['Renewers']), accepted(delegate(b.kafka, t))) for t in described(c)) == [(b'alice', 1, True), (b'bob', 0, True)]
+        assert sorted(
+            (t['PrincipalName'], len(t['Renewers']), accepted(delegate(b.kafka, t))) for t in described(c)
+        ) == [(b'alice', 1, True), (b'bob', 0, True)]
         assert call(c, 'GetTelemetrySubscriptions', 0)['RequestedMetrics'] == [b'a.']
 
 

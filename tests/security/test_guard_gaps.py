@@ -1,5 +1,8 @@
 """Credentials that an option only hides, and options that guard but differ between nodes or between starts."""
-import contextlib, pathlib, types
+
+import contextlib
+import pathlib
+import types
 
 from lib import NODES, Daemon, security
 from lib.messages import call
@@ -8,7 +11,11 @@ from lib.secured import RIGHTS, USERS, ask, basic, connect, metric, until
 
 ALICE, BOB = basic('alice'), basic('bob')
 TOPIC_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED, UNACCEPTABLE_CREDENTIAL = 29, 31, 93
-GUARDS = {'sasl.users': 'alice:secret,bob:secret', 'super.users': 'User:alice', 'authorizer.class.name': security.AUTHORIZER}
+GUARDS = {
+    'sasl.users': 'alice:secret,bob:secret',
+    'super.users': 'User:alice',
+    'authorizer.class.name': security.AUTHORIZER,
+}
 
 
 def warnings(node):
@@ -20,22 +27,35 @@ def set_password(node, who, user, password='secret'):
 
 
 def delete_by_kafka(node, asker, user):
-    return call(connect(node, asker), 'AlterUserScramCredentials', 0, Deletions=[{'Name': user.encode(), 'Mechanism': 2}], Upsertions=[])['Results'][0]
+    return call(
+        connect(node, asker),
+        'AlterUserScramCredentials',
+        0,
+        Deletions=[{'Name': user.encode(), 'Mechanism': 2}],
+        Upsertions=[],
+    )['Results'][0]
 
 
 @contextlib.contextmanager
 def three(d):
     """Gives the nodes, and a function that restarts the third with other options."""
     with contextlib.closing(Configured(d, options=['--shards', '2', '--metrics-open'])) as cluster:
+
         def restart(changes):
             cluster.kill(3)
             cluster.lines[3] = [f'{name}={value}' for name, value in {**GUARDS, **changes}.items()]
             cluster.start_all()
             until(lambda: [n['up'] for n in ask(nodes[2], 'GET /admin/status', ALICE).body['nodes']] == [True] * 3)
+
         for n in NODES:
             cluster.lines[n] = [f'{name}={value}' for name, value in GUARDS.items()]
         cluster.start_all()
-        nodes = [types.SimpleNamespace(kafka=cluster.address_of(n), addresses={'http': cluster.at(n, 'http')}, log=lambda n=n: cluster.log(n)) for n in NODES]
+        nodes = [
+            types.SimpleNamespace(
+                kafka=cluster.address_of(n), addresses={'http': cluster.at(n, 'http')}, log=lambda n=n: cluster.log(n)
+            )
+            for n in NODES
+        ]
         yield nodes, restart
         cluster.look()
 
@@ -73,7 +93,10 @@ def test_a_dropped_authorizer_is_told(d):
 
 
 def test_passwords_that_only_http_accepts_are_told(d):
-    for option, status in ('--listener.name.sasl_plaintext.sasl.enabled.mechanisms', 200), ('--sasl-enabled-mechanisms', 401):
+    for option, status in (
+        ('--listener.name.sasl_plaintext.sasl.enabled.mechanisms', 200),
+        ('--sasl-enabled-mechanisms', 401),
+    ):
         with Daemon(f'{d}/{status}', *USERS, f'{option}=SCRAM-SHA-512') as b:
             assert ask(b, 'GET /admin/topics', ALICE).status == status
             assert status == 401 or b.says('the HTTP port still accepts passwords')
@@ -83,10 +106,19 @@ def test_a_weaker_node_changes_nothing_for_the_cluster(d):
     with three(d) as ((first, _, weak), restart):
         security.allow(connect(first, 'alice'), 'bob', 'CREATE', 'topic', 'own0', 'own1', 'own2')
         assert ask(first, 'POST /admin/topics', ALICE, {'topic': 't'}).status == 201 and warnings(first) == ''
-        for i, (option, value) in enumerate((('authorizer.class.name', ''), ('super.users', 'User:bob; User:alice'), ('allow.everyone.if.no.acl.found', 'true'))):
+        for i, (option, value) in enumerate(
+            (
+                ('authorizer.class.name', ''),
+                ('super.users', 'User:bob; User:alice'),
+                ('allow.everyone.if.no.acl.found', 'true'),
+            )
+        ):
             restart({option: value})
             until(lambda: f'node 3 differs from this node in {option}' in warnings(first))
-            assert f'node 3 differs from this node in {option}' in first.log() and f'node 1 differs from this node in {option}' in weak.log()
+            assert (
+                f'node 3 differs from this node in {option}' in first.log()
+                and f'node 1 differs from this node in {option}' in weak.log()
+            )
             assert metric(weak, 'chronik_nodes_guarded_differently') == 2
             assert set_password(weak, BOB, 'ops').status == ask(weak, 'DELETE /admin/topics/t', BOB).status == 403
             for _ in range(4):  # so that each shard gets a connection
@@ -105,7 +137,12 @@ def test_a_user_of_one_node_is_not_changed_through_another(d):
         restart({'sasl.users': GUARDS['sasl.users'] + ',svc:secret', 'delegation.token.secret.key': 'hush'})
         until(lambda: 'the names in sasl.users, delegation.token.secret.key' in warnings(first))
         assert "hides a stored password of the user 'svc'" in third.log()
-        until(lambda: 'is deleted' in ask(first, 'DELETE /admin/users/svc', ALICE).body['error'] or ask(first, 'GET /admin/users', ALICE).body == {'users': []})
+        until(
+            lambda: (
+                'is deleted' in ask(first, 'DELETE /admin/users/svc', ALICE).body['error']
+                or ask(first, 'GET /admin/users', ALICE).body == {'users': []}
+            )
+        )
         for answer in set_password(first, ALICE, 'svc'), ask(first, 'DELETE /admin/users/svc', ALICE):
             assert answer.status == 409 and 'sasl.users of node 3' in answer.body['error'], answer
         assert delete_by_kafka(first, 'alice', 'svc')['ErrorCode'] == UNACCEPTABLE_CREDENTIAL

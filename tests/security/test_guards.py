@@ -1,10 +1,22 @@
 """Strangers and other users do not keep a user out, nor get at what is his. All addresses are those of loopback."""
+
+import base64
+import contextlib
+import ctypes
+import hashlib
+import hmac
+import json
+import select
+import shutil
+import socket
+import ssl
+import struct
+
 import pytest
-import base64, contextlib, ctypes, hashlib, hmac, json, select, shutil, socket, ssl, struct
 
 from lib import Daemon, raw
-from lib.security import certificate, log_in
 from lib.secured import PATIENCE_S, RIGHTS, USERS, ask, basic, connect, metric, until
+from lib.security import certificate, log_in
 
 ALICE, BOB = basic('alice'), basic('bob')
 HANDSHAKE, AUTHENTICATE = 17, 36
@@ -20,7 +32,9 @@ def token(text):
 
 def test_strangers_make_room_at_the_limit(d):
     def gets_in():
-        with contextlib.suppress(ConnectionError): return connect(b, 'bob')
+        with contextlib.suppress(ConnectionError):
+            return connect(b, 'bob')
+
     with Daemon(d, *USERS, '--shards', '2', '--max-connections', '6') as b:
         alice, strangers = connect(b, 'alice'), [connect(b) for _ in range(5)]
         users = [until(gets_in) for _ in strangers]
@@ -30,14 +44,20 @@ def test_strangers_make_room_at_the_limit(d):
 
 def test_addresses_take_turns_at_logins(d):
     """The flood's logins are counted when they are hashed. Those whose connections close are not hashed at all."""
+
     def events():
-        with open(f'{d}/audit') as f: return [json.loads(line) for line in f]
+        with open(f'{d}/audit') as f:
+            return [json.loads(line) for line in f]
+
     with Daemon(f'{d}/data', *USERS, '--shards', '1', '--audit-log', f'{d}/audit', '--metrics-open') as b:
         flood, user = [connect(b) for _ in range(400)], dial(b.kafka, '127.0.0.2')
-        for c in flood: c.request(HANDSHAKE, 1, raw.string('PLAIN'))
-        for n, c in enumerate(flood): c.socket.sendall(raw.frame(AUTHENTICATE, 1, token(b'\0guess%d\0x' % n)))
+        for c in flood:
+            c.request(HANDSHAKE, 1, raw.string('PLAIN'))
+        for n, c in enumerate(flood):
+            c.socket.sendall(raw.frame(AUTHENTICATE, 1, token(b'\0guess%d\0x' % n)))
         assert log_in(user, 'alice') == 0
-        for c in flood: c.close()
+        for c in flood:
+            c.close()
         until(lambda: metric(b, 'chronik_active_connections') == 1)
         assert b.stop() == 0
     assert len(events()) < 300, len(events())
@@ -49,18 +69,30 @@ def test_a_login_does_not_outlast_its_password(d):
         c, first = connect(b), b'n=carol,r=mine'
         c.request(HANDSHAKE, 1, raw.string('SCRAM-SHA-256'))
         a = c.request(AUTHENTICATE, 0, token(b'n,,' + first))
-        said = a[a.index(b'r=mine'):]
+        said = a[a.index(b'r=mine') :]
         nonce, salt, rounds = (part[2:] for part in said.split(b','))
-        key = hmac.digest(hashlib.pbkdf2_hmac('sha256', b'old', base64.b64decode(salt), int(rounds)), b'Client Key', 'sha256')
+        key = hmac.digest(
+            hashlib.pbkdf2_hmac('sha256', b'old', base64.b64decode(salt), int(rounds)), b'Client Key', 'sha256'
+        )
         final = b'c=biws,r=' + nonce
         sign = hmac.digest(hashlib.sha256(key).digest(), b','.join([first, said, final]), 'sha256')
         change()
-        return struct.unpack_from('>h', c.request(AUTHENTICATE, 0, token(final + b',p=' + base64.b64encode(bytes(x ^ y for x, y in zip(key, sign))))))[0]
+        return struct.unpack_from(
+            '>h',
+            c.request(
+                AUTHENTICATE, 0, token(final + b',p=' + base64.b64encode(bytes(x ^ y for x, y in zip(key, sign))))
+            ),
+        )[0]
 
     def password(text):
         assert ask(b, 'POST /admin/users', ALICE, {'user': 'carol', 'password': text}).status == 201
+
     with Daemon(d, *USERS) as b:
-        for change, code in (lambda: None, 0), (lambda: password('new'), 58), (lambda: ask(b, 'DELETE /admin/users/carol', ALICE), 58):
+        for change, code in (
+            (lambda: None, 0),
+            (lambda: password('new'), 58),
+            (lambda: ask(b, 'DELETE /admin/users/carol', ALICE), 58),
+        ):
             password('old')
             assert scram(change) == code
 
@@ -68,11 +100,20 @@ def test_a_login_does_not_outlast_its_password(d):
 def test_a_fetch_session_is_its_users(d):
     def fetch(c, session, epoch, topics=b'\0\0\0\0'):
         """(error, session)"""
-        return struct.unpack_from('>hi', c.request(raw.FETCH, 7, struct.pack('>iiiibii', -1, 0, 0, 1000, 0, session, epoch) + topics + struct.pack('>i', 0)), 4)
+        return struct.unpack_from(
+            '>hi',
+            c.request(
+                raw.FETCH, 7, struct.pack('>iiiibii', -1, 0, 0, 1000, 0, session, epoch) + topics + struct.pack('>i', 0)
+            ),
+            4,
+        )
+
     with Daemon(d, *USERS, '--shards', '1') as b:
         alice, bob = connect(b, 'alice'), connect(b, 'bob')
         assert alice.create_topic('t') == 0
-        _, session = fetch(alice, 0, 0, struct.pack('>i', 1) + raw.string('t') + struct.pack('>iiqqi', 1, 0, 0, -1, 1000))
+        _, session = fetch(
+            alice, 0, 0, struct.pack('>i', 1) + raw.string('t') + struct.pack('>iiqqi', 1, 0, 0, -1, 1000)
+        )
         assert session and fetch(bob, session, 1) == (70, 0)
         fetch(bob, session, -1)  # would end it
         assert fetch(connect(b, 'alice'), session, 1) == (0, session)
@@ -93,7 +134,8 @@ def test_one_address_does_not_take_all_logins_over_http(d):
     with Daemon(d, *USERS[:3], '10000') as b:
         assert ask(b, 'GET /metrics', BOB).status == 200
         for n in range(40):
-            with dial(b.addresses['http'], '127.0.0.2').socket as s: s.sendall(b'GET /metrics HTTP/1.1\r\nX-API-Key: bob:%d\r\n\r\n' % n)
+            with dial(b.addresses['http'], '127.0.0.2').socket as s:
+                s.sendall(b'GET /metrics HTTP/1.1\r\nX-API-Key: bob:%d\r\n\r\n' % n)
         assert ask(b, 'GET /metrics', BOB).status == 200
         with dial(b.addresses['http'], '127.0.0.2').socket as waits:
             waits.sendall(b'GET /metrics HTTP/1.1\r\nX-API-Key: bob:secret\r\n\r\n')
@@ -104,11 +146,14 @@ def test_refusals_hide_no_change(d):
     with Daemon(f'{d}/data', *RIGHTS, '--audit-log', f'{d}/audit') as b:
         alice, bob = connect(b, 'alice'), connect(b, 'bob')
         for n in range(5):
-            bob.request(raw.METADATA, 1, struct.pack('>i', 3000) + b''.join(raw.string(f'x{n}.{i}') for i in range(3000)))
+            bob.request(
+                raw.METADATA, 1, struct.pack('>i', 3000) + b''.join(raw.string(f'x{n}.{i}') for i in range(3000))
+            )
             assert alice.create_topic(f't{n}') == 0
         assert ask(b, 'POST /admin/users', ALICE, {}).status == 400
         assert b.stop() == 0
-    with open(f'{d}/audit') as f: assert [e['name'] for e in map(json.loads, f) if e['event'] == 'changed'] == [f't{n}' for n in range(5)]
+    with open(f'{d}/audit') as f:
+        assert [e['name'] for e in map(json.loads, f) if e['event'] == 'changed'] == [f't{n}' for n in range(5)]
 
 
 def sealer(key, salt):
@@ -126,7 +171,8 @@ def sealer(key, salt):
         crypto.EVP_EncryptUpdate(context, out, n, text, len(text))
         crypto.EVP_EncryptFinal_ex(context, tag, n)
         crypto.EVP_CIPHER_CTX_ctrl(context, 0x10, 16, tag)
-        return head + struct.pack('>H', len(text) + 24) + sequence + out.raw[:len(text)] + tag.raw
+        return head + struct.pack('>H', len(text) + 24) + sequence + out.raw[: len(text)] + tag.raw
+
     return seal
 
 
@@ -143,7 +189,8 @@ def shaken(b, tls, log):
         s.sendall(out.read())
         heard += (more := s.recv(65536))
         assert into.write(more)
-    with open(log) as f: mine, master = map(bytes.fromhex, f.read().split()[-2:])
+    with open(log) as f:
+        mine, master = map(bytes.fromhex, f.read().split()[-2:])
     a = seed = b'key expansion' + heard[11:43] + mine
     keys = b''.join(hmac.digest(master, (a := hmac.digest(master, a, 'sha256')) + seed, 'sha256') for _ in range(2))
     return s, sealer(keys[:16], keys[32:36])
@@ -151,7 +198,8 @@ def shaken(b, tls, log):
 
 def test_alerts_that_nobody_reads_do_not_pile_up(d):
     """Each wish for a new handshake is refused with an alert, and the connection goes on."""
-    if not shutil.which('openssl') or not ssl.OPENSSL_VERSION.startswith('OpenSSL 3'): pytest.skip('OpenSSL 3 is missing')
+    if not shutil.which('openssl') or not ssl.OPENSSL_VERSION.startswith('OpenSSL 3'):
+        pytest.skip('OpenSSL 3 is missing')
     options, tls = certificate(d)
     hello = b'\3\3' + bytes(32) + b'\0\0\2\xc0\x2b\1\0'
     hello = b'\1\0\0' + bytes([len(hello)]) + hello
@@ -162,7 +210,8 @@ def test_alerts_that_nobody_reads_do_not_pile_up(d):
             s.sendall(seal(1, 22, hello) + seal(2, 23, raw.frame(raw.API_VERSIONS, 0, b'')))
             until(lambda: metric(b, 'chronik_requests_total{api="ApiVersions"') == 1)  # so the records are good
             try:
-                for first in range(3, 1000000, 1000): s.sendall(b''.join(seal(n, 22, hello) for n in range(first, first + 1000)))
+                for first in range(3, 1000000, 1000):
+                    s.sendall(b''.join(seal(n, 22, hello) for n in range(first, first + 1000)))
             except ConnectionError:
                 assert connect(b, tls=tls).request(raw.API_VERSIONS, 0, b'') and b.stop() == 0
             else:

@@ -1,7 +1,15 @@
 """Logins and keys as people have them for Kafka: stores that keytool has made, JAAS files, and SCRAM for a user of the options."""
-import pytest
-import contextlib, hashlib, os, shutil, ssl, subprocess, tempfile
+
+import contextlib
+import hashlib
+import os
+import shutil
+import ssl
+import subprocess
+import tempfile
 from pathlib import Path
+
+import pytest
 
 from lib import Daemon, clean_env, raw, run, security
 from lib.ctl import CTL, ctl
@@ -22,7 +30,13 @@ def openssl(line):
 
 
 def keytool(line):
-    r = subprocess.run(['keytool', '-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-noprompt', *line.split()], cwd=K, capture_output=True, text=True)
+    r = subprocess.run(
+        ['keytool', '-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-noprompt', *line.split()],
+        cwd=K,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     assert r.returncode == 0, r.stdout + r.stderr
 
 
@@ -30,23 +44,31 @@ def make_stores():
     """root signs team and other; team signs broker and member."""
     for name, issuer in ('root', None), ('team', 'root'), ('other', 'root'), ('broker', 'team'), ('member', 'team'):
         kind = 'rsa:2048' if name == 'broker' else 'ec -pkeyopt ec_paramgen_curve:P-256'
-        openssl(f'req -x509 -newkey {kind} -nodes -days 90 -subj /CN={name} -keyout {name}.key -out {name}.crt '
-                f'-addext basicConstraints=critical,CA:{str(name in ("root", "team")).upper()} -addext subjectAltName=IP:127.0.0.1 '
-                + (f'-CA {issuer}.crt -CAkey {issuer}.key' if issuer else ''))
+        openssl(
+            f'req -x509 -newkey {kind} -nodes -days 90 -subj /CN={name} -keyout {name}.key -out {name}.crt '
+            f'-addext basicConstraints=critical,CA:{str(name in ("root", "team")).upper()} -addext subjectAltName=IP:127.0.0.1 '
+            + (f'-CA {issuer}.crt -CAkey {issuer}.key' if issuer else '')
+        )
         chain = [f'{name}.key', f'{name}.crt'] + ['team.crt'] * (issuer == 'team') + ['root.crt'] * bool(issuer)
         (K / f'{name}.pem').write_text(''.join((K / part).read_text() for part in chain))
         openssl(f'pkcs12 -export -in {name}.pem -name {name} -passout pass:{STORE} -out {name}.p12')
     copy = f'-importkeystore -srcstorepass {STORE} -deststorepass {STORE}'
-    keytool(f'{copy} -srckeystore broker.p12 -srcalias broker -destkeystore keys.jks -deststoretype JKS -destkeypass {KEY}')
+    keytool(
+        f'{copy} -srckeystore broker.p12 -srcalias broker -destkeystore keys.jks -deststoretype JKS -destkeypass {KEY}'
+    )
     keytool(f'{copy} -srckeystore member.p12 -destkeystore member.jks -deststoretype JKS')
     keytool(f'-importcert -alias authority -file root.crt -keystore trust.jks -storetype JKS -storepass {STORE}')
-    keytool(f'-genkeypair -keyalg DSA -keysize 1024 -alias dsa -dname CN=dsa -keystore dsa.jks -storetype JKS -storepass {STORE} -keypass {KEY}')
+    keytool(
+        f'-genkeypair -keyalg DSA -keysize 1024 -alias dsa -dname CN=dsa -keystore dsa.jks -storetype JKS -storepass {STORE} -keypass {KEY}'
+    )
     shutil.copy(K / 'keys.jks', K / 'many.jks')
     keytool(f'{copy} -srckeystore other.p12 -destkeystore many.jks')
     keytool(f'{copy} -srckeystore dsa.jks -srcalias dsa -srckeypass {KEY} -destkeystore many.jks')
     keytool(f'{copy} -srckeystore member.p12 -destkeystore new.p12 -deststoretype PKCS12')
     keytool(f'{copy} -srckeystore broker.p12 -destkeystore old.p12 -deststoretype PKCS12 -J-Dkeystore.pkcs12.legacy')
-    keytool(f'-importcert -alias authority -file team.crt -keystore trust.p12 -storetype PKCS12 -storepass {STORE} -J-Dkeystore.pkcs12.legacy')
+    keytool(
+        f'-importcert -alias authority -file team.crt -keystore trust.p12 -storetype PKCS12 -storepass {STORE} -J-Dkeystore.pkcs12.legacy'
+    )
     openssl(f'pkcs12 -export -in other.pem -keypbe camellia-128-cbc -passout pass:{STORE} -out rare.p12')
 
 
@@ -69,18 +91,43 @@ def plain(address, user, password):
 
 def scram(address, bits, user, password):
     login = [f'-Xsasl.mechanism=SCRAM-SHA-{bits}', f'-Xsasl.username={user}', f'-Xsasl.password={password}']
-    r = subprocess.run([CTL, 'topic', 'list', '-b', address, *login], capture_output=True, text=True, timeout=60, env=clean_env())
+    r = subprocess.run(
+        [CTL, 'topic', 'list', '-b', address, *login],
+        capture_output=True,
+        text=True,
+        timeout=60,
+        env=clean_env(),
+        check=False,
+    )
     assert r.returncode == 0 or 'password' in r.stderr, r.stderr
     return r.returncode == 0
 
 
 def stores(keystore, truststore=None, password=STORE, key=KEY):
-    trust = ['--ssl-client-auth=required', f'--ssl-truststore-location={K / truststore}', f'--ssl-truststore-password={STORE}'] if truststore else []
-    return [f'--ssl-keystore-location={K / keystore}', f'--ssl-keystore-password={password}', f'--ssl-key-password={key}', *trust, *QUICK]
+    trust = (
+        [
+            '--ssl-client-auth=required',
+            f'--ssl-truststore-location={K / truststore}',
+            f'--ssl-truststore-password={STORE}',
+        ]
+        if truststore
+        else []
+    )
+    return [
+        f'--ssl-keystore-location={K / keystore}',
+        f'--ssl-keystore-password={password}',
+        f'--ssl-key-password={key}',
+        *trust,
+        *QUICK,
+    ]
 
 
 def image(**variables):
-    return {**{k: v for k, v in clean_env().items() if not k.startswith('KAFKA_')}, 'CHRONIK_KAFKA_ENVIRONMENT': 'true', **variables}
+    return {
+        **{k: v for k, v in clean_env().items() if not k.startswith('KAFKA_')},
+        'CHRONIK_KAFKA_ENVIRONMENT': 'true',
+        **variables,
+    }
 
 
 def refusal(d, *options, env=None):
@@ -94,7 +141,13 @@ def test_a_keystore_is_read_by_its_content_and_renewed(d):
         shutil.copy(K / 'keys.jks', f'{d}/store')
         with Daemon(f'{d}/data', *stores(f'{d}/store'), f'--tls-provider={provider}', '--ssl-keystore-type=JKS') as b:
             assert served(b.kafka) == 'broker'
-            for store, name in ('new.p12', 'member'), ('old.p12', 'broker'), ('rare.p12', 'other'), ('member.jks', 'member'), ('other.pem', 'other'):
+            for store, name in (
+                ('new.p12', 'member'),
+                ('old.p12', 'broker'),
+                ('rare.p12', 'other'),
+                ('member.jks', 'member'),
+                ('other.pem', 'other'),
+            ):
                 os.replace(shutil.copy(K / store, f'{d}/next'), f'{d}/store')
                 until(lambda: served(b.kafka) == name)
             Path(d, 'store').write_bytes((K / 'keys.jks').read_bytes()[:-1])
@@ -111,8 +164,13 @@ def test_of_several_keys_a_usable_one_is_served(d):
 
 def test_whom_a_truststore_admits(d):
     """In JKS, a key's own certificate is trusted, but not its authorities. In PKCS #12 all count, as in earlier releases."""
-    for store, admitted in (('trust.jks', {'member', 'other', 'broker'}), ('trust.p12', {'member', 'broker'}), ('member.jks', {'member'}),
-                            ('new.p12', {'member', 'other', 'broker'}), ('member.p12', {'member', 'other', 'broker'})):
+    for store, admitted in (
+        ('trust.jks', {'member', 'other', 'broker'}),
+        ('trust.p12', {'member', 'broker'}),
+        ('member.jks', {'member'}),
+        ('new.p12', {'member', 'other', 'broker'}),
+        ('member.p12', {'member', 'other', 'broker'}),
+    ):
         with Daemon(d, *stores('keys.jks', store)) as b:
             assert {name for name in ('member', 'other', 'broker', None) if served(b.kafka, name)} == admitted, store
 
@@ -120,58 +178,100 @@ def test_whom_a_truststore_admits(d):
 def test_a_store_that_cannot_be_opened_stops_the_start(d):
     whole = (K / 'trust.jks').read_bytes()
     Path(d, 'changed.jks').write_bytes(whole.replace(b'authority', b'Authority'))
-    for options, words in ((stores('keys.jks', password='wrong'), 'ssl.keystore.password'), (stores('old.p12', password='wrong'), 'ssl.keystore.password'),
-                           (stores('keys.jks', key='wrong'), 'ssl.key.password'), (stores('keys.jks', key=''), 'ssl.key.password'),
-                           (stores('keys.jks', f'{d}/changed.jks'), 'ssl.truststore.password'), (stores('dsa.jks'), 'DSA'),
-                           (stores('trust.jks'), 'no private key')):
+    for options, words in (
+        (stores('keys.jks', password='wrong'), 'ssl.keystore.password'),
+        (stores('old.p12', password='wrong'), 'ssl.keystore.password'),
+        (stores('keys.jks', key='wrong'), 'ssl.key.password'),
+        (stores('keys.jks', key=''), 'ssl.key.password'),
+        (stores('keys.jks', f'{d}/changed.jks'), 'ssl.truststore.password'),
+        (stores('dsa.jks'), 'DSA'),
+        (stores('trust.jks'), 'no private key'),
+    ):
         assert words in refusal(d, '--kafka-port=0', *options), options
 
 
 def test_the_commands_read_the_stores(d):
     with Daemon(f'{d}/data', *stores('keys.jks', 'trust.jks')) as b:
-        for keystore, truststore, password, code in (('keys.jks', 'trust.jks', '', 0), ('old.p12', 'new.p12', STORE, 0), ('rare.p12', 'member.p12', STORE, 0),
-                                                     ('new.p12', 'trust.jks', 'wrong', 2)):
-            Path(d, 'client').write_text(f'security.protocol=SSL\nssl.keystore.type=JKS\nssl.keystore.location={K / keystore}\nssl.keystore.password={STORE}\n'
-                                         f'ssl.key.password={KEY}\nssl.truststore.type=JKS\nssl.truststore.location={K / truststore}\n'
-                                         f'ssl.truststore.password={password}\n')
-            ctl(b.kafka, 'topic', 'list', '--command-config', f'{d}/client', code=code, words=['ssl.truststore.password'] if code else [])
+        for keystore, truststore, password, code in (
+            ('keys.jks', 'trust.jks', '', 0),
+            ('old.p12', 'new.p12', STORE, 0),
+            ('rare.p12', 'member.p12', STORE, 0),
+            ('new.p12', 'trust.jks', 'wrong', 2),
+        ):
+            Path(d, 'client').write_text(
+                f'security.protocol=SSL\nssl.keystore.type=JKS\nssl.keystore.location={K / keystore}\nssl.keystore.password={STORE}\n'
+                f'ssl.key.password={KEY}\nssl.truststore.type=JKS\nssl.truststore.location={K / truststore}\n'
+                f'ssl.truststore.password={password}\n'
+            )
+            ctl(
+                b.kafka,
+                'topic',
+                'list',
+                '--command-config',
+                f'{d}/client',
+                code=code,
+                words=['ssl.truststore.password'] if code else [],
+            )
         key = Path(d, 'data', 'admin.key').read_text().strip()
     with Daemon(f'{d}/data', *stores('keys.jks')) as b:
         for password, code in (STORE, 0), ('wrong', 1):
-            r = run('cluster', 'status', '--bind=127.0.0.1', f'--http-port={b.addresses["http"].split(":")[1]}', f'--admin-api-key={key}',
-                    f'--ssl-truststore-location={K}/trust.jks', f'--ssl-truststore-password={password}')
+            r = run(
+                'cluster',
+                'status',
+                '--bind=127.0.0.1',
+                f'--http-port={b.addresses["http"].split(":")[1]}',
+                f'--admin-api-key={key}',
+                f'--ssl-truststore-location={K}/trust.jks',
+                f'--ssl-truststore-password={password}',
+            )
             assert bool(r.returncode) == bool(code) == ('ssl.truststore.password' in r.stderr), r.stderr
 
 
 def test_bitnamis_directory(d):
     Path(d, 'password').write_text(STORE + '\n')
-    for form, files in (('JKS', {'keystore.jks': 'member.jks', 'truststore.jks': 'trust.jks'}),
-                        ('PEM', {'keystore.pem': 'other.crt', 'keystore.key': 'other.key', 'truststore.pem': 'root.crt'})):
+    for form, files in (
+        ('JKS', {'keystore.jks': 'member.jks', 'truststore.jks': 'trust.jks'}),
+        ('PEM', {'keystore.pem': 'other.crt', 'keystore.key': 'other.key', 'truststore.pem': 'root.crt'}),
+    ):
         os.makedirs(f'{d}/certs', exist_ok=True)
         for name, source in files.items():
             shutil.copy(K / source, f'{d}/certs/kafka.{name}')
-        env = image(KAFKA_MOUNTED_CONF_DIR=d, KAFKA_CFG_LISTENERS='SSL://:0', KAFKA_TLS_TYPE=form, KAFKA_CERTIFICATE_PASSWORD_FILE=f'{d}/password')
+        env = image(
+            KAFKA_MOUNTED_CONF_DIR=d,
+            KAFKA_CFG_LISTENERS='SSL://:0',
+            KAFKA_TLS_TYPE=form,
+            KAFKA_CERTIFICATE_PASSWORD_FILE=f'{d}/password',
+        )
         with Daemon(f'{d}/data', '--kafka-protocol=SSL', env=env) as b:
             assert (served(b.kafka, 'member'), served(b.kafka)) == ('member' if form == 'JKS' else 'other', None)
 
 
 def upsert(c, user, password):
     salt = os.urandom(20)
-    change = {'Name': user.encode(), 'Mechanism': 1, 'Iterations': 4096, 'Salt': salt,
-              'SaltedPassword': hashlib.pbkdf2_hmac('sha256', password.encode(), salt, 4096)}
+    change = {
+        'Name': user.encode(),
+        'Mechanism': 1,
+        'Iterations': 4096,
+        'Salt': salt,
+        'SaltedPassword': hashlib.pbkdf2_hmac('sha256', password.encode(), salt, 4096),
+    }
     return call(c, 'AlterUserScramCredentials', 0, Deletions=[], Upsertions=[change])['Results'][0]['ErrorCode']
 
 
 def test_a_jaas_file_admits_its_users_alone(d):
     text = f'// users\r\nKafkaServer {{\r\n  {PLAIN}\r\n  username="admin" password="own"\r\n  user_alice="secret";\r\n}};\r\n'
-    env = image(KAFKA_LISTENERS='SASL_PLAINTEXT://:0', KAFKA_OPTS=f'-Xss1m -Djava.security.auth.login.config={d}/jaas.conf')
+    env = image(
+        KAFKA_LISTENERS='SASL_PLAINTEXT://:0', KAFKA_OPTS=f'-Xss1m -Djava.security.auth.login.config={d}/jaas.conf'
+    )
     assert 'jaas.conf' in refusal(d, env=env)
     Path(d, 'jaas.conf').write_text(text, encoding='utf-16')
     with Daemon(f'{d}/data', '--kafka-protocol=SASL_PLAINTEXT', *QUICK, env=env) as b:
         assert upsert(connect(b, 'alice'), 'bob', 'stored') == 0 and scram(b.kafka, 256, 'bob', 'stored')
         assert not any(plain(b.kafka, *login) for login in (('alice', 'other'), ('admin', 'own'), ('bob', 'stored')))
         assert not scram(b.kafka, 256, 'alice', 'secret') and ask(b, 'GET /metrics').status == 401
-    Path(d, 'jaas.conf').write_text('KafkaServer { org.apache.kafka.common.security.scram.ScramLoginModule required; };')
+    Path(d, 'jaas.conf').write_text(
+        'KafkaServer { org.apache.kafka.common.security.scram.ScramLoginModule required; };'
+    )
     with Daemon(f'{d}/data', '--kafka-protocol=SASL_PLAINTEXT', *QUICK, env=env) as b:
         assert scram(b.kafka, 256, 'bob', 'stored') and not plain(b.kafka, 'bob', 'stored')
 
@@ -187,11 +287,24 @@ def test_scram_for_a_user_of_the_options(d):
             assert plain(b.kafka, 'bob', password) == scram(b.kafka, 512, 'bob', password) == by_option
             assert (ask(b, 'GET /admin/topics', basic('bob', password)).status == 200) == by_option
             assert scram(b.kafka, 256, 'bob', password) != by_option
-        assert metric(b, 'chronik_passwords_hidden', basic('alice')) == 0 and upsert(connect(b, 'alice'), 'alice', 'third') == 0
-        deleted = call(connect(b, 'alice'), 'AlterUserScramCredentials', 0, Deletions=[{'Name': b'alice', 'Mechanism': 1}], Upsertions=[])
+        assert (
+            metric(b, 'chronik_passwords_hidden', basic('alice')) == 0
+            and upsert(connect(b, 'alice'), 'alice', 'third') == 0
+        )
+        deleted = call(
+            connect(b, 'alice'),
+            'AlterUserScramCredentials',
+            0,
+            Deletions=[{'Name': b'alice', 'Mechanism': 1}],
+            Upsertions=[],
+        )
         assert deleted['Results'][0]['ErrorCode'] == 0 and scram(b.kafka, 256, 'alice', 'secret')
     with Daemon(d, '--sasl-users=alice:secret', *QUICK) as b:
-        assert plain(b.kafka, 'bob', 'second') and scram(b.kafka, 256, 'bob', 'second') and not plain(b.kafka, 'bob', 'secret')
+        assert (
+            plain(b.kafka, 'bob', 'second')
+            and scram(b.kafka, 256, 'bob', 'second')
+            and not plain(b.kafka, 'bob', 'secret')
+        )
 
 
 @pytest.fixture(scope='module', autouse=True)

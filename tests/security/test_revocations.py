@@ -1,6 +1,15 @@
 """How soon a revocation counts, for new and for open connections, on each node of three. chronik-security(7) has the table."""
+
+import concurrent.futures
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import ssl
+import types
+
 import pytest
-import concurrent.futures, contextlib, json, os, pathlib, shutil, ssl, types
 
 from lib import NODES, PATIENCE_S, Daemon, queues, raw, security
 from lib.messages import call
@@ -15,12 +24,21 @@ OAUTH, ALICE, TOPIC_AUTHORIZATION_FAILED = '--sasl-oauthbearer-', basic('alice')
 @contextlib.contextmanager
 def three(d, *options, lines=()):
     """Each node has the attributes `kafka` and `addresses`, like a Daemon."""
-    with contextlib.closing(Configured(d, options=['--shards', '2', '--metrics-open', *queues.OPTIONS, *options])) as cluster:
+    with contextlib.closing(
+        Configured(d, options=['--shards', '2', '--metrics-open', *queues.OPTIONS, *options])
+    ) as cluster:
         for n in NODES:
             cluster.lines[n] = list(lines)
         cluster.start_all()
-        yield [types.SimpleNamespace(kafka=cluster.address_of(n), addresses={'http': cluster.at(n, 'http')}, log=lambda n=n: cluster.log(n),
-                                     data=pathlib.Path(cluster.path(n, 'data'))) for n in NODES]
+        yield [
+            types.SimpleNamespace(
+                kafka=cluster.address_of(n),
+                addresses={'http': cluster.at(n, 'http')},
+                log=lambda n=n: cluster.log(n),
+                data=pathlib.Path(cluster.path(n, 'data')),
+            )
+            for n in NODES
+        ]
         cluster.look()
 
 
@@ -83,6 +101,7 @@ def test_a_key_leaves_a_file(d):
         new.write_text(json.dumps({'keys': [jwk('one')]}).ljust(old.st_size))
         os.utime(new, ns=(old.st_atime_ns, old.st_mtime_ns))
         new.replace(path)
+
     path.write_text(json.dumps({'keys': [jwk('two'), jwk('one')]}))
     with Provider(d) as p, three(d, *p.options, OAUTH + 'jwks-endpoint-url', f'file:{path}') as nodes:
         withdraws_a_key(nodes, p, withdraw)
@@ -113,6 +132,7 @@ def test_a_password_changes_and_its_user_is_deleted(d):
         assert ask(nodes[0], 'POST /admin/users', ALICE, {'user': 'carol', 'password': text}).status == 201
         for node in nodes:
             until(lambda: status(node, basic('carol', text)) == 200)
+
     with three(d, *RIGHTS[:4]) as nodes:
         leader = make_topic(nodes, security.connect(nodes[0].kafka, 'alice'))
         password('secret')
@@ -120,7 +140,11 @@ def test_a_password_changes_and_its_user_is_deleted(d):
         park(leader, waiting := security.connect(leader.kafka, 'carol'))
         password('new')
         for node, c in zip(nodes, sessions):
-            assert status(node, basic('carol')) == 401 and security.log_in(raw.Connection(node.kafka), 'carol') == 58 and not is_closed(c)
+            assert (
+                status(node, basic('carol')) == 401
+                and security.log_in(raw.Connection(node.kafka), 'carol') == 58
+                and not is_closed(c)
+            )
         assert ask(nodes[1], 'DELETE /admin/users/carol', ALICE).status == 200
         for node, c in zip(nodes, sessions):
             until(lambda: is_closed(c), 'the session of a deleted user goes on')
@@ -132,7 +156,10 @@ def test_a_password_changes_and_its_user_is_deleted(d):
 def test_a_delegation_token_is_expired(d):
     with three(d, *RIGHTS[:4], '--delegation-token-secret-key', 'hush-hush') as nodes:
         leader = make_topic(nodes, alice := security.connect(nodes[0].kafka, 'alice'))
-        token, (*sessions, waiting) = call(alice, 'CreateDelegationToken', 3), (raw.Connection(node.kafka) for node in (*nodes, leader))
+        token, (*sessions, waiting) = (
+            call(alice, 'CreateDelegationToken', 3),
+            (raw.Connection(node.kafka) for node in (*nodes, leader)),
+        )
         assert all(accepted(delegate(c, token)) for c in (*sessions, waiting))
         park(leader, waiting)
         assert call(alice, 'ExpireDelegationToken', 2, Hmac=token['Hmac'], ExpiryTimePeriodMs=-1)['ErrorCode'] == 0
@@ -144,8 +171,16 @@ def test_a_delegation_token_is_expired(d):
 
 
 def take_away(c, resource, name):
-    filters = [{'ResourceTypeFilter': security.RESOURCES[resource], 'ResourceNameFilter': name, 'PrincipalFilter': 'User:bob', 'HostFilter': '*',
-                'Operation': security.OPERATIONS['READ'], 'PermissionType': 3}]
+    filters = [
+        {
+            'ResourceTypeFilter': security.RESOURCES[resource],
+            'ResourceNameFilter': name,
+            'PrincipalFilter': 'User:bob',
+            'HostFilter': '*',
+            'Operation': security.OPERATIONS['READ'],
+            'PermissionType': 3,
+        }
+    ]
     assert call(c, 'DeleteAcls', 0, Filters=filters)['FilterResults'][0]['MatchingAcls']
 
 
@@ -154,13 +189,26 @@ def test_an_acl_is_deleted_while_fetches_wait(d):
         return ask(node, 'POST /_sql', basic('bob'), {'query': 'SELECT count(*) FROM t'}).status == 200
 
     def fetch(session, epoch, topics=(), **more):
-        return call(of_session, 'Fetch', 7, ReplicaId=-1, SessionId=session, SessionEpoch=epoch, Topics=list(topics), MinBytes=1, **more)
+        return call(
+            of_session,
+            'Fetch',
+            7,
+            ReplicaId=-1,
+            SessionId=session,
+            SessionEpoch=epoch,
+            Topics=list(topics),
+            MinBytes=1,
+            **more,
+        )
+
     with three(d, *RIGHTS) as nodes, concurrent.futures.ThreadPoolExecutor(1) as pool:
         leader = make_topic(nodes, alice := security.connect(nodes[0].kafka, 'alice'))
         security.allow(alice, 'bob', 'READ', 'topic', 't')
         until(lambda: all(map(reads, nodes)))
         waiting, of_session = (security.connect(leader.kafka, 'bob') for _ in range(2))
-        session = fetch(0, 0, [{'Topic': 't', 'Partitions': [{'Partition': 0, 'PartitionMaxBytes': 1000}]}])['SessionId']
+        session = fetch(0, 0, [{'Topic': 't', 'Partitions': [{'Partition': 0, 'PartitionMaxBytes': 1000}]}])[
+            'SessionId'
+        ]
         park(leader, waiting)
         before = metric(leader, 'chronik_waiting_fetches')
         answer = pool.submit(fetch, session, 1, MaxWaitMs=600000)
@@ -178,6 +226,7 @@ def test_an_acl_is_deleted_while_a_worker_waits(d):
         def connect(self, address):
             self.address = Routed(address)
             self.c = security.connect(self.address, 'alice')
+
     with three(d, *RIGHTS) as nodes, concurrent.futures.ThreadPoolExecutor(1) as pool:
         for resource in 'topic', 'group':
             q = Queue(nodes[0].kafka, f'of-{resource}')
@@ -191,7 +240,9 @@ def test_an_acl_is_deleted_while_a_worker_waits(d):
             assert alice.fetch(MaxWaitMs=300, MinBytes=1) == {}
             take_away(leader, resource, q.name)
             q.add(1)
-            assert not any(p['AcquiredRecords'] for topic in answer.result()['Responses'] for p in topic['Partitions']), resource
+            assert not any(
+                p['AcquiredRecords'] for topic in answer.result()['Responses'] for p in topic['Partitions']
+            ), resource
             assert alice.take(1) == {1: 1}
 
 
@@ -210,15 +261,55 @@ def test_an_authority_leaves_the_truststore(d):
     def trust(*names):
         pathlib.Path(f'{d}/new').write_text(''.join(pathlib.Path(f'{d}/{name}.crt').read_text() for name in names))
         os.replace(f'{d}/new', f'{d}/trusted')
-    for name, issuer in ('root', None), ('team', 'root'), ('lost', None), ('node', 'root'), ('alice', 'team'), ('eve', 'lost'):
-        openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-subj', f'/CN={name}', '-keyout', f'{d}/{name}.key',
-                '-out', f'{d}/{name}.crt', '-addext', 'subjectAltName=IP:127.0.0.1', *(['-CA', f'{d}/{issuer}.crt', '-CAkey', f'{d}/{issuer}.key'] if issuer else []))
+
+    for name, issuer in (
+        ('root', None),
+        ('team', 'root'),
+        ('lost', None),
+        ('node', 'root'),
+        ('alice', 'team'),
+        ('eve', 'lost'),
+    ):
+        openssl(
+            'req',
+            '-x509',
+            '-newkey',
+            'ec',
+            '-pkeyopt',
+            'ec_paramgen_curve:P-256',
+            '-nodes',
+            '-subj',
+            f'/CN={name}',
+            '-keyout',
+            f'{d}/{name}.key',
+            '-out',
+            f'{d}/{name}.crt',
+            '-addext',
+            'subjectAltName=IP:127.0.0.1',
+            *(['-CA', f'{d}/{issuer}.crt', '-CAkey', f'{d}/{issuer}.key'] if issuer else []),
+        )
     for provider in 'auto', 'mbedtls':
         trust('lost', 'team')
         os.mkdir(f'{d}/{provider}')
-        with three(f'{d}/{provider}', '--tls-cert', f'{d}/node.crt', '--tls-key', f'{d}/node.key', '--ssl-truststore-location', f'{d}/trusted',
-                   '--ssl-client-auth', 'requested', '--tls-reload-ms', '100', '--tls-provider', provider) as nodes:
-            stay, go = [dial(node, user) for node in nodes for user in ('alice', None)], [dial(node, 'eve') for node in nodes]
+        with three(
+            f'{d}/{provider}',
+            '--tls-cert',
+            f'{d}/node.crt',
+            '--tls-key',
+            f'{d}/node.key',
+            '--ssl-truststore-location',
+            f'{d}/trusted',
+            '--ssl-client-auth',
+            'requested',
+            '--tls-reload-ms',
+            '100',
+            '--tls-provider',
+            provider,
+        ) as nodes:
+            stay, go = (
+                [dial(node, user) for node in nodes for user in ('alice', None)],
+                [dial(node, 'eve') for node in nodes],
+            )
             assert not any(map(is_closed, stay + go))
             leader = make_topic(nodes, raw.Connection(nodes[0].kafka, PATIENCE_S, greet=stay[0].greet))
             park(leader, waiting := dial(leader, 'eve'))
@@ -245,10 +336,12 @@ def test_the_admin_key_is_replaced(d):
 
 def test_the_first_request_finds_the_new_admin_key(d):
     """A loaded machine may take longer over the read than a request waits."""
+
     def counts_at_once():
         with Daemon(d, *RIGHTS) as b:
             pathlib.Path(f'{d}/admin.key').write_text(key := os.urandom(8).hex())
             return status(b, {'X-API-Key': key}) == 200 and b.stop() == 0
+
     assert any(counts_at_once() for _ in range(5))
 
 

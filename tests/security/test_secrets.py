@@ -1,14 +1,15 @@
 """Nodes prove who they are: with the secret that the founding draws, with one that is given, and in the cluster of an earlier release, which
 gets one while it runs. Whoever has another one is refused, and both sides say so."""
+
 import contextlib
 import os
 import signal
 
-from lib.kept import PARTITIONS, append, check  # noqa: E402
-from lib.leaders import create  # noqa: E402
-from lib.members import change, whole  # noqa: E402
 from lib import NODES, Cluster, Failed, until
-from lib.unpacked import RECORDS, SMALL, unpack  # noqa: E402
+from lib.kept import PARTITIONS, append, check
+from lib.leaders import create
+from lib.members import change, whole
+from lib.unpacked import RECORDS, SMALL, unpack
 
 FIRST, SECOND = 'the first secret of all', 'the second one: much better'
 
@@ -105,6 +106,7 @@ def on_a_cluster(trial, more=()):
     def test(d):
         with contextlib.closing(Cluster(d, relayed=False, options=SMALL, more=more)) as cluster:
             trial(cluster)
+
     return test
 
 

@@ -1,6 +1,6 @@
 """Nodes that speak TLS to each other: from their founding on, and after they have spoken without. Whose certificate is another host's, or by
 another authority, is not spoken to."""
-import pytest
+
 import contextlib
 import os
 import shutil
@@ -8,11 +8,13 @@ import signal
 import socket
 import subprocess
 
-from lib.kept import PARTITIONS, append, check  # noqa: E402
-from lib.leaders import create  # noqa: E402
-from lib.members import change, whole  # noqa: E402
+import pytest
+
 from lib import NODES, Cluster, Failed, until
-from lib.unpacked import SMALL  # noqa: E402
+from lib.kept import PARTITIONS, append, check
+from lib.leaders import create
+from lib.members import change, whole
+from lib.unpacked import SMALL
 
 TLS = ['--security-inter-broker-protocol', 'SSL']
 folder = provider = ''
@@ -20,8 +22,28 @@ folder = provider = ''
 
 def certificate(name, host):
     path = f'{folder}/{name}.pem'
-    subprocess.run(['openssl', 'req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-days', '2', '-subj', f'/CN={host}', '-addext',
-                    f'subjectAltName=DNS:{host}', '-keyout', f'{folder}/key', '-out', f'{folder}/cert'], check=True, capture_output=True)
+    subprocess.run(
+        [
+            'openssl',
+            'req',
+            '-x509',
+            '-newkey',
+            'rsa:2048',
+            '-nodes',
+            '-days',
+            '2',
+            '-subj',
+            f'/CN={host}',
+            '-addext',
+            f'subjectAltName=DNS:{host}',
+            '-keyout',
+            f'{folder}/key',
+            '-out',
+            f'{folder}/cert',
+        ],
+        check=True,
+        capture_output=True,
+    )
     with open(path, 'w') as out:
         for part in ('cert', 'key'):
             with open(f'{folder}/{part}') as f:
@@ -30,7 +52,18 @@ def certificate(name, host):
 
 
 def with_certificate(own, trusted, *more):
-    return [*SMALL, '--kafka-protocol', 'PLAINTEXT', '--tls-provider', provider, '--ssl-keystore-location', own, '--ssl-truststore-location', trusted, *more]
+    return [
+        *SMALL,
+        '--kafka-protocol',
+        'PLAINTEXT',
+        '--tls-provider',
+        provider,
+        '--ssl-keystore-location',
+        own,
+        '--ssl-truststore-location',
+        trusted,
+        *more,
+    ]
 
 
 def begin(cluster):
@@ -98,6 +131,7 @@ def with_provider(trial, name, more=()):
             except Failed:
                 os.system(f'tail -n 20 {d}/*.log')
                 raise
+
     return test
 
 

@@ -1,17 +1,18 @@
 """lib/sql alone, through prog_sql."""
+
 import base64
 import json
 import subprocess
 
-from lib.runner import skip
 from lib import BUILD
+from lib.runner import skip
 
 PROGRAM = f'{BUILD}/sql/prog_sql'
 NO_PUSHDOWN, NO_GROUPING = 1, 2
 
 
 def need_sql():
-    if subprocess.run([PROGRAM], stdin=subprocess.DEVNULL).returncode == 77:
+    if subprocess.run([PROGRAM], stdin=subprocess.DEVNULL, check=False).returncode == 77:
         skip('this build has no SQL')
 
 
@@ -31,7 +32,13 @@ class Engine:
         self.process.stdin.write(' '.join(map(str, words)) + '\n')
 
     def add(self, topic, value, key=None, partition=0, ms=0):
-        self.tell('record', topic, partition, ms, *('-' if text is None else base64.b64encode(text.encode()).decode() for text in (key, value)))
+        self.tell(
+            'record',
+            topic,
+            partition,
+            ms,
+            *('-' if text is None else base64.b64encode(text.encode()).decode() for text in (key, value)),
+        )
 
     def ask(self, query, off=0):
         self.tell('query', off, 0, query.replace('\n', ' '))

@@ -16,22 +16,112 @@ PostgreSQL's spelling differs only where chronik-sql(7) names a difference, wher
     big         an integer that may be beyond 64 bits
     mixed       a field with numbers, texts and booleans. PostgreSQL has its text
     doc, list   a field with an object, or with a list of texts"""
+
 import re
 
 SORTABLE = ['int', 'dec', 'text', 'bool', 'tsz', 'date', 'ts', 'iv', 'time']
-TEXTS = ['a', 'A', 'ab', 'Ab', 'abc', 'b', 'B', '', ' a ', 'a b', 'a,b,c', 'a%', 'a_c', "it's", 'Köln', 'KÖLN', 'é', '東京', '7', '007', '10', '9', '1.50',
-         'true', 'null', 'x"y', 'a\\b', '[1]', 'new york']
-TIMES = ['2020-01-01 00:00:00', '2019-12-31 23:30:00', '2020-01-31 10:00:00', '2020-02-29 12:00:00.5', '2020-02-29 12:00:00', '2020-03-08 07:30:00',
-         '2020-03-29 01:30:00', '2020-10-25 00:30:00', '2020-10-25 02:30:00', '2021-01-03 18:45:10.123456', '2021-01-03 18:45:10.123', '1999-12-31 23:59:59.999']
+TEXTS = [
+    'a',
+    'A',
+    'ab',
+    'Ab',
+    'abc',
+    'b',
+    'B',
+    '',
+    ' a ',
+    'a b',
+    'a,b,c',
+    'a%',
+    'a_c',
+    "it's",
+    'Köln',
+    'KÖLN',
+    'é',
+    '東京',
+    '7',
+    '007',
+    '10',
+    '9',
+    '1.50',
+    'true',
+    'null',
+    'x"y',
+    'a\\b',
+    '[1]',
+    'new york',
+]
+TIMES = [
+    '2020-01-01 00:00:00',
+    '2019-12-31 23:30:00',
+    '2020-01-31 10:00:00',
+    '2020-02-29 12:00:00.5',
+    '2020-02-29 12:00:00',
+    '2020-03-08 07:30:00',
+    '2020-03-29 01:30:00',
+    '2020-10-25 00:30:00',
+    '2020-10-25 02:30:00',
+    '2021-01-03 18:45:10.123456',
+    '2021-01-03 18:45:10.123',
+    '1999-12-31 23:59:59.999',
+]
 DAYS = ['2020-01-01', '2019-12-31', '2020-01-31', '2020-02-29', '2020-03-29', '2021-01-03', '1969-07-20']
-DECIMALS = ['0.1', '0.2', '0.3', '0.5', '1.5', '2.5', '-2.5', '1.005', '19.99', '-0.07', '100.25', '7.0', '2.0', '0.0', '10.0', '1234.56']
+DECIMALS = [
+    '0.1',
+    '0.2',
+    '0.3',
+    '0.5',
+    '1.5',
+    '2.5',
+    '-2.5',
+    '1.005',
+    '19.99',
+    '-0.07',
+    '100.25',
+    '7.0',
+    '2.0',
+    '0.0',
+    '10.0',
+    '1234.56',
+]
 INTEGERS = [0, 1, 1, 2, 2, 3, 4, 5, 7, 9, 10, 12, 100, 200, -1, -7]
-BIG = [1, 2**31, 2**53, 2**53 + 1, 2**63 - 1, 2**63, 2**63 + 1, -2**63, -2**63 - 1, 10**25 + 1]
+BIG = [1, 2**31, 2**53, 2**53 + 1, 2**63 - 1, 2**63, 2**63 + 1, -(2**63), -(2**63) - 1, 10**25 + 1]
 MIXED = ['7', '200', '1.5', 'n/a', 'abc', '', 'true']
-SPANS = ['1 hour', '90 minutes', '1 day', '36 hours', '1 month', '-2 days', '1 year 2 months', '1 week', '0.5 seconds', '1 day 02:03:04', '-1 month 3 days', 'PT15M']
+SPANS = [
+    '1 hour',
+    '90 minutes',
+    '1 day',
+    '36 hours',
+    '1 month',
+    '-2 days',
+    '1 year 2 months',
+    '1 week',
+    '0.5 seconds',
+    '1 day 02:03:04',
+    '-1 month 3 days',
+    'PT15M',
+]
 # What PostgreSQL must be told to give the meaning of each dialect.
-DIALECTS = {'postgres': {'<int>': 'bigint', '<cut>': '', '<true>': "'true'", '<like>': 'LIKE', '<ascii>': '', '<asc>': 'NULLS LAST', '<desc>': 'DESC NULLS LAST'},
-            'released': {'<int>': 'integer', '<cut>': 'trunc', '<true>': "'1'", '<like>': 'ILIKE', '<ascii>': 'COLLATE "C"', '<asc>': 'NULLS FIRST', '<desc>': 'DESC NULLS LAST'}}
+DIALECTS = {
+    'postgres': {
+        '<int>': 'bigint',
+        '<cut>': '',
+        '<true>': "'true'",
+        '<like>': 'LIKE',
+        '<ascii>': '',
+        '<asc>': 'NULLS LAST',
+        '<desc>': 'DESC NULLS LAST',
+    },
+    'released': {
+        '<int>': 'integer',
+        '<cut>': 'trunc',
+        '<true>': "'1'",
+        '<like>': 'ILIKE',
+        '<ascii>': 'COLLATE "C"',
+        '<asc>': 'NULLS FIRST',
+        '<desc>': 'DESC NULLS LAST',
+    },
+}
 
 
 def spelled_out(text, dialect):
@@ -47,30 +137,104 @@ def signed(numbers):
 
 
 LITERALS = {
-    'int': signed(INTEGERS), 'big': [f'CAST({n} AS decimal)' if abs(n) <= 2**63 else f'({n})' for n in BIG], 'mixed': [(t, f'{t}::text') for t in quoted(*MIXED[:-1])],
-    'dec': signed(DECIMALS), 'text': [(t, f'{t}::text') for t in quoted(*TEXTS)], 'bool': ['TRUE', 'FALSE'],
-    'tsz': [f"TIMESTAMPTZ '{t}{zone}'" for t in TIMES for zone in ('', '+02')], 'ts': [f"TIMESTAMP '{t}'" for t in TIMES],
-    'date': [f"DATE '{d}'" for d in DAYS], 'time': [f"TIME '{t[11:]}'" for t in TIMES],
-    'iv': [f"INTERVAL '{s}'" for s in SPANS] + ["INTERVAL '5' MINUTE"], 'ms': [(f"millis('{d}')", f"TIMESTAMPTZ '{d}'") for d in DAYS[:-1]],
-    'doc': ["""'{"n": 7, "s": "a", "l": [1, 2]}'::jsonb""", "'{}'::jsonb"], 'list': ["""'["a", "b"]'::jsonb""", "'[]'::jsonb"],
+    'int': signed(INTEGERS),
+    'big': [f'CAST({n} AS decimal)' if abs(n) <= 2**63 else f'({n})' for n in BIG],
+    'mixed': [(t, f'{t}::text') for t in quoted(*MIXED[:-1])],
+    'dec': signed(DECIMALS),
+    'text': [(t, f'{t}::text') for t in quoted(*TEXTS)],
+    'bool': ['TRUE', 'FALSE'],
+    'tsz': [f"TIMESTAMPTZ '{t}{zone}'" for t in TIMES for zone in ('', '+02')],
+    'ts': [f"TIMESTAMP '{t}'" for t in TIMES],
+    'date': [f"DATE '{d}'" for d in DAYS],
+    'time': [f"TIME '{t[11:]}'" for t in TIMES],
+    'iv': [f"INTERVAL '{s}'" for s in SPANS] + ["INTERVAL '5' MINUTE"],
+    'ms': [(f"millis('{d}')", f"TIMESTAMPTZ '{d}'") for d in DAYS[:-1]],
+    'doc': ["""'{"n": 7, "s": "a", "l": [1, 2]}'::jsonb""", "'{}'::jsonb"],
+    'list': ["""'["a", "b"]'::jsonb""", "'[]'::jsonb"],
 }
-LITERALS |= {'quot': LITERALS['dec'], 'real': LITERALS['dec'], 'day': LITERALS['date'], 'code': LITERALS['int'], 'json': LITERALS['doc']}
+LITERALS |= {
+    'quot': LITERALS['dec'],
+    'real': LITERALS['dec'],
+    'day': LITERALS['date'],
+    'code': LITERALS['int'],
+    'json': LITERALS['doc'],
+}
 
 WORDS = {
-    'cmp': ['=', '=', '<>', '!=', '<', '<=', '>', '>='], 'not': ['', '', 'NOT'], 'n': ['0', '1', '1', '2', '3', '5'], 'pos': ['1', '2', '3', '4'],
-    'shift': ['-2', '-1', '0', '1', '2', '3'], 'share': ['0', '0.25', '0.5', '0.9', '0.95', '1'], 'word': quoted(*TEXTS), 'sep': quoted(',', ' ', 'b', 'ö'),
-    'digits': quoted('7', '10', '200', '007', '-1'), 'fraction': quoted('0.1', '1.50', '7', '-2.5', '1e1'), 'truth': quoted('true', 'f', 'yes', '0'),
-    'when': quoted(*TIMES, *DAYS, *(t.replace(' ', 'T') + zone for t in TIMES for zone in ('Z', '+01:00'))), 'dated': quoted(*DAYS), 'span': quoted(*SPANS),
-    'pattern': quoted('a%', 'A%', '%b%', '_', '%', 'a_c', 'k%', '%ö%', 'K_ln', '__', '7', '%0%', ''), 'escaped': quoted('a!%', 'a!_c', '%!%', 'a%'),
-    'regex': quoted('a', '^a', 'b$', '[a-c]+', '^[0-9]+$', '(a|b)c', '\\d', '\\s', 'ö', '^.$', '(.)b', 'a*', '(\\w+) (\\w+)', 'K.{2}n'),
-    'similar': quoted('a%', '(a|b)%', '[0-9]+', '_b_?', '%(ö|é)%'), 'step': quoted('15 minutes', '1 hour', '1 day', '7 days'),
-    'unit': quoted('second', 'minute', 'hour', 'day', 'week', 'month', 'quarter', 'year', 'milliseconds', 'decade', 'century'),
-    'part': 'year month day hour minute second dow isodow doy week quarter isoyear milliseconds decade century'.split(),
+    'cmp': ['=', '=', '<>', '!=', '<', '<=', '>', '>='],
+    'not': ['', '', 'NOT'],
+    'n': ['0', '1', '1', '2', '3', '5'],
+    'pos': ['1', '2', '3', '4'],
+    'shift': ['-2', '-1', '0', '1', '2', '3'],
+    'share': ['0', '0.25', '0.5', '0.9', '0.95', '1'],
+    'word': quoted(*TEXTS),
+    'sep': quoted(',', ' ', 'b', 'ö'),
+    'digits': quoted('7', '10', '200', '007', '-1'),
+    'fraction': quoted('0.1', '1.50', '7', '-2.5', '1e1'),
+    'truth': quoted('true', 'f', 'yes', '0'),
+    'when': quoted(*TIMES, *DAYS, *(t.replace(' ', 'T') + zone for t in TIMES for zone in ('Z', '+01:00'))),
+    'dated': quoted(*DAYS),
+    'span': quoted(*SPANS),
+    'pattern': quoted('a%', 'A%', '%b%', '_', '%', 'a_c', 'k%', '%ö%', 'K_ln', '__', '7', '%0%', ''),
+    'escaped': quoted('a!%', 'a!_c', '%!%', 'a%'),
+    'regex': quoted(
+        'a',
+        '^a',
+        'b$',
+        '[a-c]+',
+        '^[0-9]+$',
+        '(a|b)c',
+        '\\d',
+        '\\s',
+        'ö',
+        '^.$',
+        '(.)b',
+        'a*',
+        '(\\w+) (\\w+)',
+        'K.{2}n',
+    ),
+    'similar': quoted('a%', '(a|b)%', '[0-9]+', '_b_?', '%(ö|é)%'),
+    'step': quoted('15 minutes', '1 hour', '1 day', '7 days'),
+    'unit': quoted(
+        'second', 'minute', 'hour', 'day', 'week', 'month', 'quarter', 'year', 'milliseconds', 'decade', 'century'
+    ),
+    'part': [
+        'year',
+        'month',
+        'day',
+        'hour',
+        'minute',
+        'second',
+        'dow',
+        'isodow',
+        'doy',
+        'week',
+        'quarter',
+        'isoyear',
+        'milliseconds',
+        'decade',
+        'century',
+    ],
     'zone': quoted('UTC', 'Europe/Berlin', 'America/New_York', 'Asia/Kolkata', 'Australia/Lord_Howe'),
-    'layout': quoted('YYYY-MM-DD', 'HH24:MI:SS', 'DD.MM.YY HH12:MI AM', 'Mon DD, YYYY', 'FMMonth FMDD', 'Day', 'Dy DDD', 'IYYY-IW', 'YYYY"Q"Q', 'SS.MS', 'US', 'D ID WW'),
+    'layout': quoted(
+        'YYYY-MM-DD',
+        'HH24:MI:SS',
+        'DD.MM.YY HH12:MI AM',
+        'Mon DD, YYYY',
+        'FMMonth FMDD',
+        'Day',
+        'Dy DDD',
+        'IYYY-IW',
+        'YYYY"Q"Q',
+        'SS.MS',
+        'US',
+        'D ID WW',
+    ),
     'picture': quoted('FM990.00', '9999.9', '0000', 'FM9,999,990.00', 'S999', 'FM999.99'),
-    'key': quoted('n', 's', 'l', 'o', 'none'), 'path': quoted('{o,k}', '{l,0}', '{l,-1}', '{n}', '{none,k}'),
-    'scalar': quoted('{l,0}', '{s}', '{n}', '{none}'), 'subset': quoted('{"n": 7}', '{"l": [1]}', '{}', '{"s": "a"}', '{"o": {"k": true}}'),
+    'key': quoted('n', 's', 'l', 'o', 'none'),
+    'path': quoted('{o,k}', '{l,0}', '{l,-1}', '{n}', '{none,k}'),
+    'scalar': quoted('{l,0}', '{s}', '{n}', '{none}'),
+    'subset': quoted('{"n": 7}', '{"l": [1]}', '{}', '{"s": "a"}', '{"o": {"k": true}}'),
 }
 
 SCALARS = r"""
@@ -455,5 +619,26 @@ ms: {lag,lead}($ms) $rows
 
 TABLES = [SCALARS, AGGREGATES, GROUPS, WINDOWS]
 # The records do not determine the results of the first ones, and PostgreSQL has nothing like the others. The manual's examples test them.
-LEFT_OUT = set("""random any_value now ago current_date current_time current_timestamp localtime localtimestamp
-                  typeof quote likely likelihood zeroblob match json json_valid json_type json_quote json_group_array json_group_object""".split())
+LEFT_OUT = {
+    'random',
+    'any_value',
+    'now',
+    'ago',
+    'current_date',
+    'current_time',
+    'current_timestamp',
+    'localtime',
+    'localtimestamp',
+    'typeof',
+    'quote',
+    'likely',
+    'likelihood',
+    'zeroblob',
+    'match',
+    'json',
+    'json_valid',
+    'json_type',
+    'json_quote',
+    'json_group_array',
+    'json_group_object',
+}

@@ -1,8 +1,9 @@
 """sqllogictest on topics."""
-import pytest
+
 from functools import partial
 
 import logic
+import pytest
 from engine import need_sql
 
 test_selects = partial(logic.run, pattern='select[1-5]')

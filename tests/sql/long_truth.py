@@ -2,7 +2,7 @@
 and for a tenth of them at each door of a broker and as a view.
 
 CNK_TEST_SEED chooses other statements, and CNK_STATEMENTS their number."""
-import pytest
+
 import glob
 import os
 import re
@@ -10,29 +10,56 @@ import subprocess
 from pathlib import Path
 
 import doors
+import pytest
 import truth
 from engine import need_sql
+from postgres import install, postgres
+
 from lib import BUILD, ROOT
 from lib.bare import installed
 from lib.runner import SEED
-from postgres import install, postgres
 
 STATEMENTS = int(os.environ.get('CNK_STATEMENTS', '100000'))
 
 
 def compare(folder, statements, program=None, lacked=None):
-    if not install(): pytest.skip('PostgreSQL is missing')
+    if not install():
+        pytest.skip('PostgreSQL is missing')
     with truth.judging(folder, program) as judge:
-        truth.meets_the_goals(truth.run(judge, range(SEED * 1000, SEED * 1000 + statements // truth.STATEMENTS_PER_SEED), lacked))
+        truth.meets_the_goals(
+            truth.run(judge, range(SEED * 1000, SEED * 1000 + statements // truth.STATEMENTS_PER_SEED), lacked)
+        )
 
 
 def linked_with(folder, package):
     """Returns a prog_sql with this build's objects, and conda-forge's shared library in the place of the system's SQLite."""
-    prefix = installed(package, lambda to: ('micromamba', 'create', '-y', '-p', to, '--override-channels', '-c', 'conda-forge', package))
-    callers = [f'{BUILD}/obj/lib/sql/{Path(c).stem}.o' for c in glob.glob(f'{ROOT}/lib/sql/*.c') if 'include <sqlite3.h>' in Path(c).read_text('utf-8')]
-    libraries = re.search(r'^LIBS_NEEDED *:=(.*)', Path(f'{ROOT}/build/config.mk').read_text('utf-8'), re.M)[1].split()
-    subprocess.run(['cc', '-o', f'{folder}/prog_sql', f'{BUILD}/obj/tests/sql/prog_sql.o', *callers, f'{BUILD}/libchronik.a', f'{prefix}/lib/libsqlite3.so',
-                    f'-Wl,-rpath,{prefix}/lib', *libraries, '-lstdc++'], check=True)
+    prefix = installed(
+        package,
+        lambda to: ('micromamba', 'create', '-y', '-p', to, '--override-channels', '-c', 'conda-forge', package),
+    )
+    callers = [
+        f'{BUILD}/obj/lib/sql/{Path(c).stem}.o'
+        for c in glob.glob(f'{ROOT}/lib/sql/*.c')
+        if 'include <sqlite3.h>' in Path(c).read_text('utf-8')
+    ]
+    libraries = re.search(r'^LIBS_NEEDED *:=(.*)', Path(f'{ROOT}/build/config.mk').read_text('utf-8'), re.MULTILINE)[
+        1
+    ].split()
+    subprocess.run(
+        [
+            'cc',
+            '-o',
+            f'{folder}/prog_sql',
+            f'{BUILD}/obj/tests/sql/prog_sql.o',
+            *callers,
+            f'{BUILD}/libchronik.a',
+            f'{prefix}/lib/libsqlite3.so',
+            f'-Wl,-rpath,{prefix}/lib',
+            *libraries,
+            '-lstdc++',
+        ],
+        check=True,
+    )
     print(*(Path(name).stem for name in glob.glob(f'{prefix}/conda-meta/*sqlite*')))
     return f'{folder}/prog_sql'
 
@@ -42,7 +69,8 @@ def test_sqlite_of_this_build(d):
 
 
 def test_each_door_and_a_view(d):
-    if not install(): pytest.skip('PostgreSQL is missing')
+    if not install():
+        pytest.skip('PostgreSQL is missing')
     with postgres(d) as server:
         doors.run(server, d, range(SEED * 1000, SEED * 1000 + STATEMENTS // 10 // truth.STATEMENTS_PER_SEED))
 

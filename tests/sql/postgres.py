@@ -1,4 +1,5 @@
 """Debian's PostgreSQL on a socket in the test's directory, and a client that sends simple queries."""
+
 import contextlib
 import glob
 import os
@@ -11,7 +12,15 @@ import subprocess
 from lib import ROOT
 from lib.waiting import until
 
-SETTINGS = ['listen_addresses=', 'fsync=off', 'timezone=UTC', 'jit=off', 'autovacuum=off', 'shared_buffers=16MB', 'statement_timeout=30s']
+SETTINGS = [
+    'listen_addresses=',
+    'fsync=off',
+    'timezone=UTC',
+    'jit=off',
+    'autovacuum=off',
+    'shared_buffers=16MB',
+    'statement_timeout=30s',
+]
 
 
 class Refused(Exception):
@@ -34,11 +43,16 @@ class Client:
         types, rows, error = [], [], None
         while head := self.answers.read(5):
             kind, body = head[:1], self.answers.read(int.from_bytes(head[1:], 'big') - 4)
-            if kind == b'T': types = list(types_in(body))
-            if kind == b'D': rows.append(list(values_in(body)))
-            if kind == b'E': error = {field[:1]: field[1:].decode() for field in body.split(b'\0')}
-            if kind == b'Z' and error: raise Refused(error[b'C'], error[b'M'])
-            if kind == b'Z': return types, rows
+            if kind == b'T':
+                types = list(types_in(body))
+            if kind == b'D':
+                rows.append(list(values_in(body)))
+            if kind == b'E':
+                error = {field[:1]: field[1:].decode() for field in body.split(b'\0')}
+            if kind == b'Z' and error:
+                raise Refused(error[b'C'], error[b'M'])
+            if kind == b'Z':
+                return types, rows
         raise ConnectionError(error)
 
 
@@ -46,20 +60,20 @@ def types_in(body):
     at = 2
     while at < len(body):
         at = body.index(0, at) + 19
-        yield int.from_bytes(body[at - 12:at - 8], 'big')
+        yield int.from_bytes(body[at - 12 : at - 8], 'big')
 
 
 def values_in(body):
     at = 2
     while at < len(body):
-        size, = struct.unpack_from('>i', body, at)
-        yield None if size < 0 else body[at + 4:at + 4 + size].decode()
+        (size,) = struct.unpack_from('>i', body, at)
+        yield None if size < 0 else body[at + 4 : at + 4 + size].decode()
         at += 4 + max(size, 0)
 
 
 def install():
     """Returns whether the server is there."""
-    return subprocess.run([f'{ROOT}/tools/deps', 'install', 'postgresql']).returncode == 0
+    return subprocess.run([f'{ROOT}/tools/deps', 'install', 'postgresql'], check=False).returncode == 0
 
 
 @contextlib.contextmanager
@@ -72,10 +86,38 @@ def postgres(folder):
         os.chmod(folder, 0o711)
         shutil.chown(data, user)
     how = {'user': user, 'cwd': data, 'stdout': subprocess.DEVNULL, 'env': {'LC_ALL': 'C'}}
-    subprocess.run([f'{programs}/initdb', '--no-sync', '-A', 'trust', '-U', 'tester', '-E', 'UTF8', '--locale=C', '--lc-ctype=C.UTF-8', data], check=True, **how)
-    with subprocess.Popen([f'{programs}/postgres', '-D', data, '-k', data, *(f'--{s}' for s in SETTINGS)], stderr=subprocess.DEVNULL, **how) as server:
+    subprocess.run(
+        [
+            f'{programs}/initdb',
+            '--no-sync',
+            '-A',
+            'trust',
+            '-U',
+            'tester',
+            '-E',
+            'UTF8',
+            '--locale=C',
+            '--lc-ctype=C.UTF-8',
+            data,
+        ],
+        check=True,
+        **how,
+    )
+    with subprocess.Popen(
+        [f'{programs}/postgres', '-D', data, '-k', data, *(f'--{s}' for s in SETTINGS)],
+        stderr=subprocess.DEVNULL,
+        **how,
+    ) as server:
         try:
-            until(lambda: subprocess.run([f'{programs}/pg_isready', '-h', data, '-U', 'tester', '-d', 'postgres'], **how).returncode == 0, 'PostgreSQL does not start')
+            until(
+                lambda: (
+                    subprocess.run(
+                        [f'{programs}/pg_isready', '-h', data, '-U', 'tester', '-d', 'postgres'], check=False, **how
+                    ).returncode
+                    == 0
+                ),
+                'PostgreSQL does not start',
+            )
             yield Client(f'{data}/.s.PGSQL.5432')
         finally:
             server.send_signal(signal.SIGQUIT)  # It ends its children, too.

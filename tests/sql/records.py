@@ -1,6 +1,7 @@
 """Seeded records of three topics, as typed rows for PostgreSQL and as JSON for the engine.
 
 A row maps each column to PostgreSQL's text of its value. The types are those of forms.py."""
+
 import datetime
 import json
 
@@ -8,37 +9,104 @@ from forms import BIG, DAYS, DECIMALS, INTEGERS, MIXED, TEXTS, TIMES, spelled_ou
 
 COMMON = {'id': 'int', '_key': 'text', '_timestamp': 'ms'}
 TOPICS = {
-    'orders': COMMON | {'cust': 'int', 'qty': 'int', 'price': 'dec', 'name': 'text', 'kind': 'text', 'at': 'tsz', 'paid': 'tsz', 'due': 'day', 'ok': 'bool',
-                        'status': 'code', 'doc': 'doc', 'tags': 'list', 'geo.zip': 'int', 'geo.city': 'text', 'ref': 'big', 'extra': 'mixed'},
-    'events': COMMON | {'cust': 'int', 'amount': 'dec', 'kind': 'text', 'note': 'text', 'at': 'tsz', 'seen': 'bool', 'ref': 'big', 'geo.zip': 'int'},
+    'orders': COMMON
+    | {
+        'cust': 'int',
+        'qty': 'int',
+        'price': 'dec',
+        'name': 'text',
+        'kind': 'text',
+        'at': 'tsz',
+        'paid': 'tsz',
+        'due': 'day',
+        'ok': 'bool',
+        'status': 'code',
+        'doc': 'doc',
+        'tags': 'list',
+        'geo.zip': 'int',
+        'geo.city': 'text',
+        'ref': 'big',
+        'extra': 'mixed',
+    },
+    'events': COMMON
+    | {
+        'cust': 'int',
+        'amount': 'dec',
+        'kind': 'text',
+        'note': 'text',
+        'at': 'tsz',
+        'seen': 'bool',
+        'ref': 'big',
+        'geo.zip': 'int',
+    },
     'users': COMMON | {'cust': 'int', 'name': 'text', 'score': 'dec', 'born': 'day', 'userId': 'int', 'userid': 'int'},
 }
-COLUMN_TYPES = {'int': '<int>', 'code': '<int>', 'dec': 'numeric', 'text': 'text', 'tsz': 'timestamptz', 'ms': 'timestamptz', 'day': 'date',
-                'bool': 'boolean', 'doc': 'jsonb', 'list': 'jsonb', 'big': 'numeric', 'mixed': 'text'}
+COLUMN_TYPES = {
+    'int': '<int>',
+    'code': '<int>',
+    'dec': 'numeric',
+    'text': 'text',
+    'tsz': 'timestamptz',
+    'ms': 'timestamptz',
+    'day': 'date',
+    'bool': 'boolean',
+    'doc': 'jsonb',
+    'list': 'jsonb',
+    'big': 'numeric',
+    'mixed': 'text',
+}
 HEARTBEATS = 250  # more than a sample holds
 UTC = datetime.timezone.utc
 
 
 def value(rng, name, kind):
-    if name == 'cust': return str(rng.randrange(6))
-    if name in ('kind', '_key'): return rng.choice(TEXTS[:6])
-    if kind == 'dec' and rng.random() < 0.25: return str(rng.randrange(-10**5, 10**6) / 10**rng.randint(1, 4))
+    if name == 'cust':
+        return str(rng.randrange(6))
+    if name in ('kind', '_key'):
+        return rng.choice(TEXTS[:6])
+    if kind == 'dec' and rng.random() < 0.25:
+        return str(rng.randrange(-(10**5), 10**6) / 10 ** rng.randint(1, 4))
     if kind in ('tsz', 'ms', 'day') and rng.random() < 0.25:
-        time = datetime.datetime(1975, 1, 1) + datetime.timedelta(microseconds=rng.randrange(15 * 10**14))  # A broker refuses the future.
-        return time.isoformat(' ', 'microseconds')[:{'tsz': 26, 'ms': 23, 'day': 10}[kind]]
-    if kind == 'list': return json.dumps(rng.sample(TEXTS, rng.randrange(4)))
+        time = datetime.datetime(1975, 1, 1) + datetime.timedelta(
+            microseconds=rng.randrange(15 * 10**14)
+        )  # A broker refuses the future.
+        return time.isoformat(' ', 'microseconds')[: {'tsz': 26, 'ms': 23, 'day': 10}[kind]]
+    if kind == 'list':
+        return json.dumps(rng.sample(TEXTS, rng.randrange(4)))
     if kind == 'doc':
-        members = {'n': rng.choice([7, 7, 10, 9, -1]), 's': rng.choice(TEXTS), 'l': rng.sample(range(4), rng.randrange(3)), 'o': {'k': rng.choice([True, 1.5, None])}}
+        members = {
+            'n': rng.choice([7, 7, 10, 9, -1]),
+            's': rng.choice(TEXTS),
+            'l': rng.sample(range(4), rng.randrange(3)),
+            'o': {'k': rng.choice([True, 1.5, None])},
+        }
         return json.dumps({key: member for key, member in members.items() if rng.random() < 0.8})
-    return str(rng.choice({'int': INTEGERS, 'code': [7, 10, 200, 404], 'dec': DECIMALS, 'text': TEXTS, 'tsz': TIMES, 'day': DAYS, 'bool': ['true', 'false'],
-                           'big': BIG, 'mixed': MIXED, 'ms': [t for t in TIMES if len(t) < 24]}[kind]))
+    return str(
+        rng.choice(
+            {
+                'int': INTEGERS,
+                'code': [7, 10, 200, 404],
+                'dec': DECIMALS,
+                'text': TEXTS,
+                'tsz': TIMES,
+                'day': DAYS,
+                'bool': ['true', 'false'],
+                'big': BIG,
+                'mixed': MIXED,
+                'ms': [t for t in TIMES if len(t) < 24],
+            }[kind]
+        )
+    )
 
 
 def tables(rng):
     made = {}
     for topic, columns in TOPICS.items():
-        made[topic] = [{name: value(rng, name, kind) for name, kind in columns.items() if kind == 'ms' or rng.random() < 0.85} | {'id': str(i)}
-                       for i in range(rng.randrange(6, 20))]
+        made[topic] = [
+            {name: value(rng, name, kind) for name, kind in columns.items() if kind == 'ms' or rng.random() < 0.85}
+            | {'id': str(i)}
+            for i in range(rng.randrange(6, 20))
+        ]
     if rng.random() < 0.2:
         made['events'] += [{'id': str(100 + i), 'kind': 'heartbeat', '_timestamp': TIMES[0]} for i in range(HEARTBEATS)]
     return made if is_typed(made) else tables(rng)
@@ -47,9 +115,13 @@ def tables(rng):
 def is_typed(made, text=None):
     """Returns whether the records show the types of their columns: each field occurs, and a decimal one has a fraction.
     With a statement's text, only the fields that it names count."""
-    return all(any(name in row and (kind != 'dec' or float(row[name]) % 1) for row in made[topic])
-               for topic, columns in TOPICS.items() if text is None or topic in text
-               for name, kind in columns.items() if text is None or name.split('.')[-1] in text)
+    return all(
+        any(name in row and (kind != 'dec' or float(row[name]) % 1) for row in made[topic])
+        for topic, columns in TOPICS.items()
+        if text is None or topic in text
+        for name, kind in columns.items()
+        if text is None or name.split('.')[-1] in text
+    )
 
 
 def instant(text):
@@ -58,14 +130,21 @@ def instant(text):
 
 def spelled(rng, kind, text):
     """Returns the JSON of a value, in one of the spellings that mean the same. Without `rng` it is the plainest."""
-    if kind == 'dec' and rng and text.endswith('.0'): return rng.choice([text, text[:-2]])
-    if kind == 'mixed' and text in ('n/a', 'abc', ''): return f'"{text}"'
-    if kind in ('code', 'mixed') and rng and text != 'true': return rng.choice([text, f'"{text}"'])
+    if kind == 'dec' and rng and text.endswith('.0'):
+        return rng.choice([text, text[:-2]])
+    if kind == 'mixed' and text in ('n/a', 'abc', ''):
+        return f'"{text}"'
+    if kind in ('code', 'mixed') and rng and text != 'true':
+        return rng.choice([text, f'"{text}"'])
     if kind == 'tsz' and rng and rng.random() < 0.7:
         zone = datetime.timezone(datetime.timedelta(minutes=rng.choice([0, 60, -300, 330])))
         return f'"{instant(text).astimezone(zone).isoformat(rng.choice("TT "))}"'
-    if kind == 'tsz': return f'"{text.replace(" ", "T")}Z"'
-    if kind == 'doc' and rng: return json.dumps(dict(rng.sample(list(json.loads(text).items()), len(json.loads(text)))), separators=(',', ':'))
+    if kind == 'tsz':
+        return f'"{text.replace(" ", "T")}Z"'
+    if kind == 'doc' and rng:
+        return json.dumps(
+            dict(rng.sample(list(json.loads(text).items()), len(json.loads(text)))), separators=(',', ':')
+        )
     return json.dumps(text, ensure_ascii=bool(rng)) if kind in ('text', 'day') else text
 
 
@@ -73,10 +152,15 @@ def record(rng, topic, row):
     """Returns the key, the value and the timestamp."""
     members, nested = [], []
     for name, kind in TOPICS[topic].items():
-        if name[0] == '_' or (name not in row and not (rng and 'heartbeat' not in row.values() and rng.random() < 0.5)): continue
-        (nested if '.' in name else members).append(f'"{name.split(".")[-1]}":{spelled(rng, kind, row[name]) if name in row else "null"}')
-    if nested: members.append('"geo":{' + ','.join(nested) + '}')
-    if rng: rng.shuffle(members)
+        if name[0] == '_' or (name not in row and not (rng and 'heartbeat' not in row.values() and rng.random() < 0.5)):
+            continue
+        (nested if '.' in name else members).append(
+            f'"{name.split(".")[-1]}":{spelled(rng, kind, row[name]) if name in row else "null"}'
+        )
+    if nested:
+        members.append('"geo":{' + ','.join(nested) + '}')
+    if rng:
+        rng.shuffle(members)
     return row.get('_key'), '{' + ','.join(members) + '}', round(instant(row['_timestamp']).timestamp() * 1000)
 
 
@@ -89,7 +173,15 @@ def definitions(made, dialect, types=COLUMN_TYPES):
     """Yields the statements that make a dialect's tables, and choose them."""
     yield f"CREATE SCHEMA IF NOT EXISTS {dialect}; SET search_path = '{dialect}'"
     for topic, columns in TOPICS.items():
-        yield f'CREATE TABLE IF NOT EXISTS {topic} (' + ', '.join(f'"{name}" {spelled_out(types[kind], dialect)}' for name, kind in columns.items()) + ')'
+        yield (
+            f'CREATE TABLE IF NOT EXISTS {topic} ('
+            + ', '.join(f'"{name}" {spelled_out(types[kind], dialect)}' for name, kind in columns.items())
+            + ')'
+        )
         yield f'DELETE FROM {topic}'
-        rows = [', '.join("'" + row[name].replace("'", "''") + "'" if name in row else 'NULL' for name in columns) for row in made[topic]]
-        if rows: yield f'INSERT INTO {topic} VALUES (' + '), ('.join(rows) + ')'
+        rows = [
+            ', '.join("'" + row[name].replace("'", "''") + "'" if name in row else 'NULL' for name in columns)
+            for row in made[topic]
+        ]
+        if rows:
+            yield f'INSERT INTO {topic} VALUES (' + '), ('.join(rows) + ')'

@@ -1,8 +1,9 @@
 """A sample of sqllogictest on topics. long_logic runs the whole folders."""
-import pytest
+
 from functools import partial
 
 import logic
+import pytest
 from engine import need_sql
 
 test_selects = partial(logic.run, pattern='select[1-5]', stride=13)

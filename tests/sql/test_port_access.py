@@ -1,16 +1,28 @@
 #!/usr/bin/env python3
 """The PostgreSQL port has the users, the key, the tokens, the TLS, the rights and the quotas of /_sql, on any node."""
+
+import contextlib
+import hashlib
+import os
+import re
+import shutil
+import struct
+import subprocess
+import sys
+import time
+import types
+
 import pytest
-import contextlib, hashlib, os, re, shutil, struct, subprocess, sys, time, types
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
-from lib.asking import batch, fill, need_sql, sql
+from port import PORT, Session, dial, fill_shop, message, refusal
+
 from lib import NODES, Cluster, Daemon, main, raw, until
+from lib.asking import batch, fill, need_sql, sql
 from lib.messages import call
 from lib.secured import RIGHTS, USERS, basic, connect
 from lib.security import allow, certificate
 from lib.tokens import Provider, configure
-from port import PORT, Session, dial, fill_shop, message, refusal
 
 KEY = 'the-key-of-this-node-is-long'
 SCRAM, PASSWORD = [10], [3]
@@ -19,7 +31,13 @@ ELSEWHERE = '192.0.2.1'  # only in a network namespace of the test's own
 
 def set_password(c, user, password, bits=256):
     salted = hashlib.pbkdf2_hmac(f'sha{bits}', password.encode(), b'salt' * 4, 4096)
-    upsertion = {'Name': user.encode(), 'Mechanism': bits // 256, 'Iterations': 4096, 'Salt': b'salt' * 4, 'SaltedPassword': salted}
+    upsertion = {
+        'Name': user.encode(),
+        'Mechanism': bits // 256,
+        'Iterations': 4096,
+        'Salt': b'salt' * 4,
+        'SaltedPassword': salted,
+    }
     assert call(c, 'AlterUserScramCredentials', 0, Deletions=[], Upsertions=[upsertion])['Results'][0]['ErrorCode'] == 0
 
 
@@ -32,9 +50,20 @@ def test_logins(d):
         set_password(connect(b, 'alice'), 'wide', 'secret', 512)
         assert who(Session(b, 'bob')) == (SCRAM, 'bob') and who(Session(b, 'key', KEY)) == (PASSWORD, 'key')
         assert who(Session(b, 'wide', options='-c login=password')) == (PASSWORD, 'wide')
-        reasons = [refusal(b, user, password)[1].replace(user, '', 1) for user, password in (('bob', 'wrong'), ('nobody', 'secret'), ('wide', 'secret'))]
+        reasons = [
+            refusal(b, user, password)[1].replace(user, '', 1)
+            for user, password in (('bob', 'wrong'), ('nobody', 'secret'), ('wide', 'secret'))
+        ]
         assert len(set(reasons)) == 1, reasons
-        for user, password in ('bob', 'wrong'), ('bob', KEY), ('bob', ''), ('nobody', 'secret'), ('bob:secret', ''), ('key', KEY + 'x'), ('key', f'x\r\nX-API-Key: {KEY}'):
+        for user, password in (
+            ('bob', 'wrong'),
+            ('bob', KEY),
+            ('bob', ''),
+            ('nobody', 'secret'),
+            ('bob:secret', ''),
+            ('key', KEY + 'x'),
+            ('key', f'x\r\nX-API-Key: {KEY}'),
+        ):
             assert refusal(b, user, password, options='-c login=password')[0] in ('28P01', '28000'), (user, password)
         with dial(b.addresses['sql']) as s:
             s.sendall(message('', struct.pack('>i', 3 << 16) + b'user\0bob\0\0') + message('Q', b'SELECT 1\0'))
@@ -49,6 +78,7 @@ def test_a_session_ends_with_its_login(d):
     def ends(s):
         until(lambda: s.ask('SELECT 1').error == ('28000', 'the login of this session no longer holds. Connect again'))
         assert s.file.read() == b''
+
     with Daemon(f'{d}/open', *PORT) as b:
         stranger, c = Session(b), raw.Connection(b.kafka)
         assert not stranger.asked and stranger.rows('SELECT 1')
@@ -57,16 +87,29 @@ def test_a_session_ends_with_its_login(d):
     with Daemon(f'{d}/data', *PORT, *USERS) as b:
         c = connect(b, 'alice')
         set_password(c, 'carol', 'secret')
-        with open(f'{d}/data/admin.key') as f: key = f.read().strip()
-        by_scram, by_password, by_key = Session(b, 'carol'), Session(b, 'carol', options='-c login=password'), Session(b, 'key', key)
+        with open(f'{d}/data/admin.key') as f:
+            key = f.read().strip()
+        by_scram, by_password, by_key = (
+            Session(b, 'carol'),
+            Session(b, 'carol', options='-c login=password'),
+            Session(b, 'key', key),
+        )
         assert by_scram.rows('SELECT 1') == by_password.rows('SELECT 1') == by_key.rows('SELECT 1')
         set_password(c, 'carol', 'another')
-        with open(f'{d}/data/admin.key', 'w') as f: f.write(KEY)
-        for s in by_scram, by_password, by_key: ends(s)
+        with open(f'{d}/data/admin.key', 'w') as f:
+            f.write(KEY)
+        for s in by_scram, by_password, by_key:
+            ends(s)
         assert Session(b, 'key', KEY).rows('SELECT 1')
-    with Provider(d) as provider, Daemon(f'{d}/tokens', *PORT, *provider.options, '--sasl-oauthbearer-clock-skew-seconds', '0') as b:
+    with (
+        Provider(d) as provider,
+        Daemon(f'{d}/tokens', *PORT, *provider.options, '--sasl-oauthbearer-clock-skew-seconds', '0') as b,
+    ):
         assert who(Session(b, 'token', provider.token('dave'))) == (PASSWORD, 'dave')
-        assert 'expired' in refusal(b, 'token', provider.token(seconds=-100))[1] and refusal(b, 'token', provider.token(key='two'))[0] == '28P01'
+        assert (
+            'expired' in refusal(b, 'token', provider.token(seconds=-100))[1]
+            and refusal(b, 'token', provider.token(key='two'))[0] == '28P01'
+        )
         ends(Session(b, 'token', provider.token(seconds=4)))
 
 
@@ -79,16 +122,36 @@ def test_rights_and_quotas(d):
         allow(c, 'bob', 'READ', 'topic', 'page-views')
         allow(c, 'bob', 'DESCRIBE', 'topic', 'listed')
         assert [bob.ask(f'SELECT * FROM {topic}').error[0] for topic in ('listed', 'hidden')] == ['42501', '42P01']
-        for names in 'relname FROM pg_class', 'tablename FROM pg_tables', 'table_name FROM information_schema.tables', 'DISTINCT table_name FROM information_schema.columns':
+        for names in (
+            'relname FROM pg_class',
+            'tablename FROM pg_tables',
+            'table_name FROM information_schema.tables',
+            'DISTINCT table_name FROM information_schema.columns',
+        ):
             assert bob.rows(f'SELECT {names} ORDER BY 1') == [('listed',), ('page-views',)]
         secrets = "SELECT count(*), to_regclass('hidden') IS NULL FROM pg_attribute WHERE attname = 'secret'"
-        assert bob.rows(secrets) == [('0', 't')] and Session(b, 'alice').rows(secrets) == Session(b, 'key', KEY).rows(secrets) == [('2', 'f')]
+        assert bob.rows(secrets) == [('0', 't')] and Session(b, 'alice').rows(secrets) == Session(b, 'key', KEY).rows(
+            secrets
+        ) == [('2', 'f')]
         allow(c, 'bob', 'READ', 'topic', 'listed')
         assert bob.rows('SELECT secret FROM listed') == [('1',)]
-        call(c, 'AlterClientQuotas', 0, Entries=[{'Entity': [{'EntityType': 'user', 'EntityName': 'bob'}], 'Ops': [{'Key': 'consumer_byte_rate', 'Value': 10}]}])
+        call(
+            c,
+            'AlterClientQuotas',
+            0,
+            Entries=[
+                {
+                    'Entity': [{'EntityType': 'user', 'EntityName': 'bob'}],
+                    'Ops': [{'Key': 'consumer_byte_rate', 'Value': 10}],
+                }
+            ],
+        )
         slowed = bob.ask('SET statement_timeout = 2000; SELECT pad FROM "page-views"')
         assert slowed.error[0] == '57014' and len(slowed.rows) < 1500
-        assert bob.ask('SET statement_timeout = 100; SELECT 1').error[0] == '57014' and sql(b, 'SELECT 1', basic('bob')).status == 429
+        assert (
+            bob.ask('SET statement_timeout = 100; SELECT 1').error[0] == '57014'
+            and sql(b, 'SELECT 1', basic('bob')).status == 429
+        )
 
 
 def test_tls(d):
@@ -98,7 +161,9 @@ def test_tls(d):
         s = Session(b, 'bob', tls=tls)
         assert len(s.rows('SELECT * FROM "page-views" a, orders b')) == 9000
         with dial(b.addresses['sql']) as early:  # what comes before the handshake must not count as encrypted
-            early.sendall(message('', struct.pack('>i', 80877103)) + message('', struct.pack('>i', 3 << 16) + b'user\0bob\0\0'))
+            early.sendall(
+                message('', struct.pack('>i', 80877103)) + message('', struct.pack('>i', 3 << 16) + b'user\0bob\0\0')
+            )
             assert early.makefile('rb').read() == b'S'
         with dial(b.addresses['sql']) as shaking:
             shaking.sendall(message('', struct.pack('>i', 80877103)))
@@ -108,10 +173,19 @@ def test_tls(d):
 def from_another_address(d):
     options, tls = certificate(d)
     with Daemon(f'{d}/secure', *PORT, *USERS, *options, '--admin-api-key', KEY) as b:
-        assert 'needs TLS' in refusal(b, 'bob', source=ELSEWHERE)[1] and 'needs TLS' in refusal(b, 'key', KEY, source=ELSEWHERE)[1]
-        assert Session(b, 'bob', tls=tls, source=ELSEWHERE).asked == SCRAM and Session(b, 'key', KEY, tls, ELSEWHERE).asked == PASSWORD
+        assert (
+            'needs TLS' in refusal(b, 'bob', source=ELSEWHERE)[1]
+            and 'needs TLS' in refusal(b, 'key', KEY, source=ELSEWHERE)[1]
+        )
+        assert (
+            Session(b, 'bob', tls=tls, source=ELSEWHERE).asked == SCRAM
+            and Session(b, 'key', KEY, tls, ELSEWHERE).asked == PASSWORD
+        )
     with Daemon(f'{d}/users', *PORT, *USERS, '--admin-api-key', KEY) as b:
-        assert Session(b, 'bob', source=ELSEWHERE, options='-c login=password').asked == SCRAM and refusal(b, 'key', KEY, source=ELSEWHERE)[0] == '28P01'
+        assert (
+            Session(b, 'bob', source=ELSEWHERE, options='-c login=password').asked == SCRAM
+            and refusal(b, 'key', KEY, source=ELSEWHERE)[0] == '28P01'
+        )
     with Daemon(f'{d}/plain', *PORT) as b:
         assert 'http.open' in refusal(b, source=ELSEWHERE)[1]
     with Daemon(f'{d}/plain', *PORT, '--http-open') as b:
@@ -121,9 +195,12 @@ def from_another_address(d):
 def test_other_machines(d):
     """In a network namespace, whose loopback device has a second address."""
     inside = ['unshare', '-n', 'sh', '-c', f'ip link set lo up && ip address add {ELSEWHERE} dev lo && exec "$@"', '-']
-    if not shutil.which('unshare') or subprocess.run([*inside, 'openssl', 'version'], capture_output=True).returncode:
+    if (
+        not shutil.which('unshare')
+        or subprocess.run([*inside, 'openssl', 'version'], capture_output=True, check=False).returncode
+    ):
         pytest.skip('a network namespace is not allowed, or ip or openssl is missing')
-    assert subprocess.run([*inside, sys.executable, __file__, '--inside', d]).returncode == 0
+    assert subprocess.run([*inside, sys.executable, __file__, '--inside', d], check=False).returncode == 0
 
 
 def test_any_node_of_three(d):
@@ -131,13 +208,16 @@ def test_any_node_of_three(d):
         cluster.start_all()
         nodes = {}
         for n in NODES:
-            with open(cluster.path(n, 'ready')) as f: addresses = dict(re.findall(r'(\w+)=(\S+)', f.read()))
+            with open(cluster.path(n, 'ready')) as f:
+                addresses = dict(re.findall(r'(\w+)=(\S+)', f.read()))
             nodes[n] = types.SimpleNamespace(addresses=addresses, kafka=addresses['kafka'])
         c = {n: connect(nodes[n], 'alice') for n in NODES}
         until(lambda: len(c[1].metadata()[0]) == 3)
         assert c[1].create_topic('t', 3, 1) == c[1].create_topic('hidden', 1, 1) == 0
         for p in range(3):
-            records = batch([(None, {'n': 500 * p + n, 'pad': 'x' * 200}, int(time.time() * 1000)) for n in range(500)], packed=True)
+            records = batch(
+                [(None, {'n': 500 * p + n, 'pad': 'x' * 200}, int(time.time() * 1000)) for n in range(500)], packed=True
+            )
             until(lambda: c[c[1].metadata('t')[1]['t'][p][0]].produce('t', records, p)[0] == 0)
         set_password(c[2], 'carol', 'secret')
         allow(c[2], 'carol', 'READ', 'topic', 't')
@@ -154,7 +234,10 @@ def test_any_node_of_three(d):
         s = Session(nodes[asked], 'alice')
         until(lambda: s.rows("SELECT 1 FROM pg_class WHERE relname = 'spread'"))
         cluster.kill(asked % 3 + 1)
-        for columns in "information_schema.columns WHERE table_name = 'hidden'", "pg_class c JOIN pg_attribute ON attrelid = c.oid WHERE relname LIKE 'h%'":
+        for columns in (
+            "information_schema.columns WHERE table_name = 'hidden'",
+            "pg_class c JOIN pg_attribute ON attrelid = c.oid WHERE relname LIKE 'h%'",
+        ):
             until(lambda: s.ask(f'SELECT count(*) FROM {columns}').rows == [('5',)])  # It reads no other topic.
         assert 'spread' in s.ask('SELECT count(*) FROM pg_attribute').error[1]
 

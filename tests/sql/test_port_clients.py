@@ -1,19 +1,55 @@
 """psql, psycopg 2 and 3, asyncpg, SQLAlchemy with pandas, and JDBC list the topics and query them. Each logs in with SCRAM over TLS."""
-import asyncio, contextlib, csv, datetime, decimal, io, os, subprocess, sys, threading, uuid
+
+import asyncio
+import contextlib
+import csv
+import datetime
+import decimal
+import io
+import os
+import subprocess
+import sys
+import threading
+import uuid
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-from lib.asking import ENDLESS, fill, need_sql
+from port import COLUMNS, PORT, fill_shop
+
 from lib import PATIENCE_S, ROOT, Daemon, bare, clean_env, until
+from lib.asking import ENDLESS, fill, need_sql
 from lib.secured import RIGHTS, basic, connect, metric
 from lib.security import allow, certificate
-from port import COLUMNS, PORT, fill_shop
 
 need_sql()
 subprocess.run([f'{ROOT}/tools/deps', 'install', 'postgresql'], check=True)
-sys.path.insert(0, bare.pypi('psycopg[binary]==3.3.11', 'psycopg2-binary==2.9.13', 'sqlalchemy==2.1.10', 'pandas==3.1.2', 'asyncpg==0.32.0'))
+sys.path.insert(
+    0,
+    bare.pypi(
+        'psycopg[binary]==3.3.11', 'psycopg2-binary==2.9.13', 'sqlalchemy==2.1.10', 'pandas==3.1.2', 'asyncpg==0.32.0'
+    ),
+)
 UTC, D = datetime.timezone.utc, decimal.Decimal
-VALUES = [True, -5, 70000, -2**63, 0.1, -1e300, D('-12345.6789'), D('0.00001'), D(10**30), D(0), "it's a\\b ü", '', b'\0\xff', datetime.date(1999, 12, 31),
-          datetime.time(23, 59, 0, 5), datetime.datetime(1, 1, 1), datetime.datetime(2026, 3, 4, 5, 6, 7, 80, UTC), datetime.timedelta(-3, 5, 6), None]
+VALUES = [
+    True,
+    -5,
+    70000,
+    -(2**63),
+    0.1,
+    -1e300,
+    D('-12345.6789'),
+    D('0.00001'),
+    D(10**30),
+    D(0),
+    "it's a\\b ü",
+    '',
+    b'\0\xff',
+    datetime.date(1999, 12, 31),
+    datetime.time(23, 59, 0, 5),
+    datetime.datetime(1, 1, 1),
+    datetime.datetime(2026, 3, 4, 5, 6, 7, 80, UTC),
+    datetime.timedelta(-3, 5, 6),
+    None,
+]
 
 
 @contextlib.contextmanager
@@ -30,14 +66,32 @@ def shop(d):
 
 def test_psql(d):
     with shop(d) as (_, url):
+
         def psql(*commands):
-            r = subprocess.run(['psql', '-X', '--csv', f'postgresql:{url}', *(f'-c{c}' for c in commands)], capture_output=True, text=True, env=clean_env(), timeout=PATIENCE_S)
+            r = subprocess.run(
+                ['psql', '-X', '--csv', f'postgresql:{url}', *(f'-c{c}' for c in commands)],
+                capture_output=True,
+                text=True,
+                env=clean_env(),
+                timeout=PATIENCE_S,
+                check=False,
+            )
             return list(csv.reader(io.StringIO(r.stdout))), r.stderr
-        assert psql('SELECT paid, sum(total) FROM orders GROUP BY 1 ORDER BY 1') == ([['paid', 'sum'], ['f', '7'], ['t', '19.6']], '')
-        assert 'WARNING:  No record' in psql('SELECT totl FROM orders')[1] and 'ERROR:  no such table: hidden' in psql('SELECT * FROM hidden')[1]
+
+        assert psql('SELECT paid, sum(total) FROM orders GROUP BY 1 ORDER BY 1') == (
+            [['paid', 'sum'], ['f', '7'], ['t', '19.6']],
+            '',
+        )
+        assert (
+            'WARNING:  No record' in psql('SELECT totl FROM orders')[1]
+            and 'ERROR:  no such table: hidden' in psql('SELECT * FROM hidden')[1]
+        )
         for command in r'\dt', r'\d', r'\dt public.*':
             rows, errors = psql(command)
-            assert [row[:3] for row in rows[1:]] == [['public', 'orders', 'table'], ['public', 'page-views', 'table']], (command, errors)
+            assert [row[:3] for row in rows[1:]] == [
+                ['public', 'orders', 'table'],
+                ['public', 'page-views', 'table'],
+            ], (command, errors)
         for command in r'\d orders', r'\d+ public.ord*':
             rows, errors = psql(command)
             assert [tuple(row[:2]) for row in rows[1:]] == list(COLUMNS.items()) and not errors, (command, errors)
@@ -50,25 +104,29 @@ def test_psql(d):
 
 def test_psycopg2(d):
     import psycopg2
+
     with shop(d) as (_, url), contextlib.closing(psycopg2.connect(f'postgresql:{url}')) as c:
         cursor = c.cursor()
         for value in VALUES:
             cursor.execute('SELECT %s', [value])
-            got, = cursor.fetchone()
+            (got,) = cursor.fetchone()
             assert type(value)(got) == value if isinstance(value, (float, bytes)) else got == value, (value, got)
-        cursor.execute('SELECT id, geo, tags FROM orders WHERE note = %s OR id IN %s OR id = ANY(%s)', ('a\\b', (1, 9), []))
+        cursor.execute(
+            'SELECT id, geo, tags FROM orders WHERE note = %s OR id IN %s OR id = ANY(%s)', ('a\\b', (1, 9), [])
+        )
         assert cursor.fetchall() == [(1, {'city': 'Köln', 'zip': 50667}, ['a', 'b']), (3, None, None)]
         with c.cursor('named') as named:
             named.execute('SELECT n FROM "page-views"')
-            assert [n for n, in named] == list(range(3000))
+            assert [n for (n,) in named] == list(range(3000))
 
 
 def test_psycopg3(d):
     import psycopg
+
     with shop(d) as (b, url), psycopg.connect(f'postgresql:{url}') as c:
         for value in VALUES:
             for mark, binary in ('%t', True), ('%b', False), ('%b', True):
-                got, = c.execute(f'SELECT {mark}', [value], binary=binary).fetchone()
+                (got,) = c.execute(f'SELECT {mark}', [value], binary=binary).fetchone()
                 assert got == value and (type(got) is type(value)), (value, mark, binary, got)
         name = uuid.uuid4()
         assert c.execute('SELECT %b, %b', [name, psycopg.types.json.Jsonb({'a': [1]})]).fetchone() == (name, {'a': [1]})
@@ -77,13 +135,17 @@ def test_psycopg3(d):
             assert c.execute(query, ([1, 3, None], ['a\\b', 'x", y'])).fetchall() == [(3,)]
         for binary in False, True:
             with c.cursor('named', binary=binary) as named:
-                assert [n for n, in named.execute('SELECT n FROM "page-views" WHERE n >= %s', [5])] == list(range(5, 3000))
+                assert [n for (n,) in named.execute('SELECT n FROM "page-views" WHERE n >= %s', [5])] == list(
+                    range(5, 3000)
+                )
         with c.pipeline():
             cursors = [c.execute('SELECT total FROM orders WHERE id = %s', [n], prepare=True) for n in (1, 2, 3)]
         assert [cursor.fetchone()[0] for cursor in cursors] == [D('19.5'), 7, D('0.1')]
         with contextlib.suppress(psycopg.errors.UndefinedTable), c.transaction():
             c.execute('SELECT * FROM hidden')
-        canceler = threading.Thread(target=lambda: (until(lambda: metric(b, 'chronik_sql_running', basic('alice'))), c.cancel_safe()))
+        canceler = threading.Thread(
+            target=lambda: (until(lambda: metric(b, 'chronik_sql_running', basic('alice'))), c.cancel_safe())
+        )
         canceler.start()
         with contextlib.suppress(psycopg.errors.QueryCanceled):
             c.execute(ENDLESS + 'SELECT count(*) FROM c')
@@ -95,41 +157,86 @@ def test_psycopg3(d):
 def test_asyncpg_and_its_pool(d):
     """It encodes each parameter as the type that the port describes, and asks the catalog about arrays."""
     import asyncpg
+
     async def ask(url):
         async with asyncpg.create_pool(f'postgresql:{url}', min_size=1, max_size=1) as pool:
-            for condition, *values in [('id = $1', 2), ('id = $1::int', 2), ('total = $1 AND paid = $2', D(7), False), ('id = ANY($1::int[])', [2, 9]), ('id = ANY($1)', [2]),
-                                       ('at::date = $1', datetime.date(2026, 1, 2)), ('at > $1 ORDER BY id LIMIT $2', datetime.datetime(2026, 1, 2, tzinfo=UTC), 1),
-                                       ('id / $1 = 1 AND NOT paid', 2), ('_key = ANY($1)', ['k2'])]:
-                assert [tuple(row) for row in await pool.fetch(f'SELECT id, total FROM orders WHERE {condition}', *values)] == [(2, 7)], condition
-            assert tuple(await pool.fetchrow('SELECT count(*)::int, $1::bytea, $2::interval FROM orders', b'\0\xff', datetime.timedelta(1))) == (3, b'\0\xff', datetime.timedelta(1))
+            for condition, *values in [
+                ('id = $1', 2),
+                ('id = $1::int', 2),
+                ('total = $1 AND paid = $2', D(7), False),
+                ('id = ANY($1::int[])', [2, 9]),
+                ('id = ANY($1)', [2]),
+                ('at::date = $1', datetime.date(2026, 1, 2)),
+                ('at > $1 ORDER BY id LIMIT $2', datetime.datetime(2026, 1, 2, tzinfo=UTC), 1),
+                ('id / $1 = 1 AND NOT paid', 2),
+                ('_key = ANY($1)', ['k2']),
+            ]:
+                assert [
+                    tuple(row) for row in await pool.fetch(f'SELECT id, total FROM orders WHERE {condition}', *values)
+                ] == [(2, 7)], condition
+            assert tuple(
+                await pool.fetchrow(
+                    'SELECT count(*)::int, $1::bytea, $2::interval FROM orders', b'\0\xff', datetime.timedelta(1)
+                )
+            ) == (3, b'\0\xff', datetime.timedelta(1))
             name = uuid.uuid4()
-            assert await pool.fetchval('SELECT $1::uuid WHERE $2::text::uuid = $3', name, name.hex.upper(), name) == name
+            assert (
+                await pool.fetchval('SELECT $1::uuid WHERE $2::text::uuid = $3', name, name.hex.upper(), name) == name
+            )
             async with pool.acquire() as c, c.transaction():
-                assert [n async for n, in c.cursor('SELECT n FROM "page-views" WHERE n < $1', 120)] == list(range(120))
+                assert [n async for (n,) in c.cursor('SELECT n FROM "page-views" WHERE n < $1', 120)] == list(
+                    range(120)
+                )
+
     with shop(d) as (_, url):
         asyncio.run(ask(url))
 
 
 def test_sqlalchemy_and_pandas(d):
-    import pandas, sqlalchemy
+    import pandas
+    import sqlalchemy
+
     with shop(d) as (_, url):
         for driver in 'psycopg2', 'psycopg':
             engine = sqlalchemy.create_engine(f'postgresql+{driver}:{url}')
             about = sqlalchemy.inspect(engine)
-            assert sorted(about.get_table_names()) == sorted(about.get_table_names('public')) == ['orders', 'page-views']
-            assert 'public' in about.get_schema_names() and about.get_view_names() == [] and not about.has_table('hidden')
-            assert [(c['name'], c['type'].compile(engine.dialect).lower()) for c in about.get_columns('orders')] == list(COLUMNS.items())
+            assert (
+                sorted(about.get_table_names()) == sorted(about.get_table_names('public')) == ['orders', 'page-views']
+            )
+            assert (
+                'public' in about.get_schema_names() and about.get_view_names() == [] and not about.has_table('hidden')
+            )
+            assert [
+                (c['name'], c['type'].compile(engine.dialect).lower()) for c in about.get_columns('orders')
+            ] == list(COLUMNS.items())
             frame = pandas.read_sql_table('orders', engine, schema='public')
-            assert list(frame) == list(COLUMNS) and list(frame.total) == [19.5, 7, 0.1] and frame.id.dtype == 'int64' and frame['at'].dt.day.sum() == 6
+            assert (
+                list(frame) == list(COLUMNS)
+                and list(frame.total) == [19.5, 7, 0.1]
+                and frame.id.dtype == 'int64'
+                and frame['at'].dt.day.sum() == 6
+            )
             query = sqlalchemy.text('SELECT n FROM "page-views" WHERE n < :most')
             with engine.connect().execution_options(stream_results=True) as c:
-                assert [len(part) for part in pandas.read_sql(query, c, params={'most': 2500}, chunksize=1000)] == [1000, 1000, 500]
+                assert [len(part) for part in pandas.read_sql(query, c, params={'most': 2500}, chunksize=1000)] == [
+                    1000,
+                    1000,
+                    500,
+                ]
             engine.dispose()
 
 
 def test_jdbc(d):
     with shop(d) as (_, url):
-        said = bare.run('java', '-ea', '-XX:TieredStopAtLevel=1', '-Duser.timezone=Asia/Tokyo', '-cp', bare.jars(f'{HERE}/jdbc/pom.xml'),
-                        f'{HERE}/jdbc/Topics.java', f'jdbc:postgresql:{url}')
+        said = bare.run(
+            'java',
+            '-ea',
+            '-XX:TieredStopAtLevel=1',
+            '-Duser.timezone=Asia/Tokyo',
+            '-cp',
+            bare.jars(f'{HERE}/jdbc/pom.xml'),
+            f'{HERE}/jdbc/Topics.java',
+            f'jdbc:postgresql:{url}',
+        )
         names = {'bigint': 'int8', 'timestamp with time zone': 'timestamptz', 'boolean': 'bool'}
         assert said.splitlines() == [f'{name} {names.get(kind, kind)}' for name, kind in COLUMNS.items()], said

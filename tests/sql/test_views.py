@@ -1,12 +1,17 @@
 """Materialized views: their rows, their guards, and each reason to pause. It runs in every set-up."""
+
+import contextlib
+import os
+import random
+import struct
+
 import pytest
-import contextlib, os, random, struct
 
 from lib import Daemon, raw
-from lib.messages import call
-from lib.security import allow
-from lib.secured import RIGHTS, ask, basic, connect, metric, until
 from lib.asking import need_sql
+from lib.messages import call
+from lib.secured import RIGHTS, ask, basic, connect, metric, until
+from lib.security import allow
 from lib.views import AT_ONCE, KEY, WITH_KEY, create, expect, now_ms, reason, rows, send, shown, sql
 
 SETUP = os.environ.get('CNK_TEST_SETUP', 'single')
@@ -44,13 +49,19 @@ def measures(b, name, value):
 
 def refusal(b, query, who=KEY):
     answer = ask(b, 'POST /_sql', who, {'query': query})
-    return f"{answer.status} {answer.body.get('error')}"
+    return f'{answer.status} {answer.body.get("error")}'
 
 
 def delete_records(c, topic, offset):
     nodes, topics = c.metadata(topic)
     leader = c if RUNS_HERE else c.aside(nodes[topics[topic][0][0]])
-    answer = call(leader, 'DeleteRecords', 0, Topics=[{'Name': topic, 'Partitions': [{'PartitionIndex': 0, 'Offset': offset}]}], TimeoutMs=30000)
+    answer = call(
+        leader,
+        'DeleteRecords',
+        0,
+        Topics=[{'Name': topic, 'Partitions': [{'PartitionIndex': 0, 'Offset': offset}]}],
+        TimeoutMs=30000,
+    )
     return answer['Topics'][0]['Partitions'][0]['LowWatermark']
 
 
@@ -64,13 +75,22 @@ def test_views_equal_their_queries(d):
         'hopping': "SELECT window_start, count(DISTINCT k) AS n, max(x) AS m FROM hop(t, ms, '1s', '5s') GROUP BY 1",
         'sessions': "SELECT window_start, window_end, k, count(*) AS n FROM session(t, ms, '700ms', k) GROUP BY 1, 2, 3",
         'joined': "SELECT a.ms, b.x FROM tumble(t, ms, '3s') a JOIN tumble(u, ms, '3s') b ON a.window_end = b.window_end AND a.x = b.x",
-        'plain': 'SELECT ms, x * 2 AS y FROM t WHERE k = 3'}
+        'plain': 'SELECT ms, x * 2 AS y FROM t WHERE k = 3',
+    }
     rng = random.Random(1)
     with broker(d, 3) as (b, c):
         assert c.create_topic('u', 1, -1) == 0
         for turn in range(2):
             for topic, p in ('t', 0), ('t', 1), ('t', 2), ('u', 0):
-                send(c, topic, *({'ms': turn * 60000 + rng.randrange(30000), 'k': rng.randrange(9), 'x': rng.randrange(50)} for _ in range(150)), partition=p)
+                send(
+                    c,
+                    topic,
+                    *(
+                        {'ms': turn * 60000 + rng.randrange(30000), 'k': rng.randrange(9), 'x': rng.randrange(50)}
+                        for _ in range(150)
+                    ),
+                    partition=p,
+                )
             for name, select in selects.items():
                 assert create(b, name, select) == ('unchanged' if turn else 'created')
                 sql(b, f'ALTER MATERIALIZED VIEW {name} RESUME')
@@ -88,7 +108,10 @@ def test_keys_times_and_other_tables(d):
         send(c, 't', {'ms': 5, 'k': 'a'}, {'ms': 6, 'k': 'b'}, {'ms': 1005, 'k': 'c'})
         create(b, 'top', "SELECT k AS _key, ms FROM tumble(t, ms, '1s') ORDER BY ms DESC LIMIT 1")
         expect(b, 'top', at(6, 1005))
-        assert sql(b, 'SELECT _key, _timestamp FROM top') == [{'_key': 'b', '_timestamp': 999}, {'_key': 'c', '_timestamp': 1999}]
+        assert sql(b, 'SELECT _key, _timestamp FROM top') == [
+            {'_key': 'b', '_timestamp': 999},
+            {'_key': 'c', '_timestamp': 1999},
+        ]
         create(b, 'named', 'SELECT ms, n.name FROM t JOIN latest(names) n ON n._key = t.k', "start='latest'")
         assert ask(b, 'PATCH /admin/topics/t', KEY, {'partitions': 2}).status == 200
         send(raw.Connection(b.kafka), 't', {'ms': 7, 'k': 'b'}, partition=1)
@@ -115,14 +138,24 @@ def test_when_windows_close(d):
 def test_transactions(d):
     def answered(api, **request):
         return until(lambda: [a for a in [call(c, api, 0, **request)] if a['ErrorCode'] == 0])[0]
+
     with broker(d) as (b, c):
         until(lambda: call(c, 'FindCoordinator', 1, Key='x', KeyType=1)['ErrorCode'] == 0)
         given = answered('InitProducerId', TransactionalId='x', TransactionTimeoutMs=600000)
         who = {'TransactionalId': 'x', 'ProducerId': given['ProducerId'], 'ProducerEpoch': given['ProducerEpoch']}
-        joins = {f'V3AndBelow{name}': value for name, value in {**who, 'Topics': [{'Name': 't', 'Partitions': [0]}]}.items()}
+        joins = {
+            f'V3AndBelow{name}': value for name, value in {**who, 'Topics': [{'Name': 't', 'Partitions': [0]}]}.items()
+        }
         send(c, 't', *at(1))
         for sequence, commits in enumerate((False, True)):
-            until(lambda: call(c, 'AddPartitionsToTxn', 0, **joins)['ResultsByTopicV3AndBelow'][0]['ResultsByPartition'][0]['PartitionErrorCode'] == 0)
+            until(
+                lambda: (
+                    call(c, 'AddPartitionsToTxn', 0, **joins)['ResultsByTopicV3AndBelow'][0]['ResultsByPartition'][0][
+                        'PartitionErrorCode'
+                    ]
+                    == 0
+                )
+            )
             batch = raw.batch([b'{"ms":2}'], 16, (given['ProducerId'], given['ProducerEpoch'], sequence))
             c.request(raw.PRODUCE, 3, raw.produce_body('t', batch, transaction='x'))
             if commits:
@@ -135,7 +168,12 @@ def test_transactions(d):
 
 def test_a_late_record_joins_no_sessions_after_a_restart(d):
     with broker(d) as (b, c):
-        create(b, 'v', "SELECT window_end AS e, count(*) AS n FROM session(t, ms, '1s', k) WHERE k = 0 GROUP BY 1", "grace='0s', idle='never'")
+        create(
+            b,
+            'v',
+            "SELECT window_end AS e, count(*) AS n FROM session(t, ms, '1s', k) WHERE k = 0 GROUP BY 1",
+            "grace='0s', idle='never'",
+        )
         send(c, 't', *({'ms': ms, 'k': k} for ms, k in ((1500, 0), (0, 0))))
         expect(b, 'v', counts((1000, 1)))
         send(c, 't', {'ms': 900, 'k': 0})
@@ -146,26 +184,43 @@ def test_a_late_record_joins_no_sessions_after_a_restart(d):
 
 def test_wrong_views_are_refused(d):
     with broker(d) as (b, c):
-        assert c.create_topic('brief', 1, -1, [('retention.ms', '1000')]) == c.create_topic('thin', 1, -1, [('cleanup.policy', 'compact')]) == 0
+        assert (
+            c.create_topic('brief', 1, -1, [('retention.ms', '1000')])
+            == c.create_topic('thin', 1, -1, [('cleanup.policy', 'compact')])
+            == 0
+        )
         create(b, 'v', COUNT)
         for rest, words in {
-                'v AS SELECT x FROM t': 'already exists', 'IF NOT EXISTS t AS SELECT x FROM t': 'already exists',
-                '__transaction_state AS SELECT x FROM t': 'internal', 'w AS SELECT x FROM nowhere': 'nowhere',
-                'w AS SELECT count(*) FROM t': 'needs a window', 'w AS SELECT x FROM t LIMIT 1': 'needs a window',
-                'w AS SELECT 1': 'exactly one topic', 'w AS SELECT n FROM v': 'cannot read another',
-                "w AS SELECT 1 FROM tumble(t, ms, '10ms')": '1 second', "w AS SELECT 1 FROM hop(t, ms, '1s', '61s')": 'whole steps',
-                "w AS SELECT 1 FROM tumble(t, ms, '1s') a, tumble(t, ms, '2s') b": 'same size',
-                "w AS SELECT 1 FROM tumble(brief, ms, '1m')": 'retention.ms', "w AS SELECT 1 FROM tumble(thin, ms, '1m')": 'min.compaction.lag.ms',
-                "w WITH (grace='soon') AS SELECT x FROM t": 'grace', "w WITH ('view.owner'='') AS SELECT x FROM t": 'no option'}.items():
+            'v AS SELECT x FROM t': 'already exists',
+            'IF NOT EXISTS t AS SELECT x FROM t': 'already exists',
+            '__transaction_state AS SELECT x FROM t': 'internal',
+            'w AS SELECT x FROM nowhere': 'nowhere',
+            'w AS SELECT count(*) FROM t': 'needs a window',
+            'w AS SELECT x FROM t LIMIT 1': 'needs a window',
+            'w AS SELECT 1': 'exactly one topic',
+            'w AS SELECT n FROM v': 'cannot read another',
+            "w AS SELECT 1 FROM tumble(t, ms, '10ms')": '1 second',
+            "w AS SELECT 1 FROM hop(t, ms, '1s', '61s')": 'whole steps',
+            "w AS SELECT 1 FROM tumble(t, ms, '1s') a, tumble(t, ms, '2s') b": 'same size',
+            "w AS SELECT 1 FROM tumble(brief, ms, '1m')": 'retention.ms',
+            "w AS SELECT 1 FROM tumble(thin, ms, '1m')": 'min.compaction.lag.ms',
+            "w WITH (grace='soon') AS SELECT x FROM t": 'grace',
+            "w WITH ('view.owner'='') AS SELECT x FROM t": 'no option',
+        }.items():
             said = refusal(b, f'CREATE MATERIALIZED VIEW {rest}')
             assert said.startswith('400') and words in said, (rest, said)
-        assert 'no view' in refusal(b, 'DROP MATERIALIZED VIEW t') and 'none to skip' in refusal(b, 'ALTER MATERIALIZED VIEW v SKIP WINDOW')
+        assert 'no view' in refusal(b, 'DROP MATERIALIZED VIEW t') and 'none to skip' in refusal(
+            b, 'ALTER MATERIALIZED VIEW v SKIP WINDOW'
+        )
         assert sql(b, 'DROP MATERIALIZED VIEW IF EXISTS w')[0]['outcome'] == 'unchanged'
 
 
 def test_clients_cannot_change_a_view(d):
     def alter(api, topic, *configs):
-        return call(c, api, 0, Resources=[{'ResourceType': 2, 'ResourceName': topic, 'Configs': list(configs)}])['Responses'][0]['ErrorCode']
+        return call(c, api, 0, Resources=[{'ResourceType': 2, 'ResourceName': topic, 'Configs': list(configs)}])[
+            'Responses'
+        ][0]['ErrorCode']
+
     with broker(d) as (b, c):
         send(c, 't', *at(1))
         create(b, 'v', COUNT)
@@ -173,11 +228,19 @@ def test_clients_cannot_change_a_view(d):
         assert c.create_topic('w', 1, -1, [('view.query', COUNT)]) == INVALID_CONFIG
         assert alter('AlterConfigs', 't', {'Name': 'view.query', 'Value': COUNT}) == INVALID_CONFIG
         for operation in range(4):
-            assert alter('IncrementalAlterConfigs', 'v', {'Name': 'view.owner', 'ConfigOperation': operation, 'Value': 'x'}) == INVALID_CONFIG
-        assert alter('AlterConfigs', 'v', {'Name': 'retention.ms', 'Value': '-1'}, {'Name': 'view.idle', 'Value': '0s'}) == 0
+            assert (
+                alter(
+                    'IncrementalAlterConfigs', 'v', {'Name': 'view.owner', 'ConfigOperation': operation, 'Value': 'x'}
+                )
+                == INVALID_CONFIG
+            )
+        assert (
+            alter('AlterConfigs', 'v', {'Name': 'retention.ms', 'Value': '-1'}, {'Name': 'view.idle', 'Value': '0s'})
+            == 0
+        )
         assert ask(b, 'GET /admin/topics/v', KEY).body['config']['view.query'] == COUNT
         assert ask(b, 'PATCH /admin/topics/v', KEY, {'partitions': 2}).status == 400
-        group, = until(lambda: groups(b))
+        (group,) = until(lambda: groups(b))
         assert group.startswith('__view.') and c.committed(group, 't') == 1
         sql(b, 'DROP MATERIALIZED VIEW v')
         until(lambda: not groups(b), 'the group stays')
@@ -231,7 +294,12 @@ def test_a_failing_row_pauses_until_it_is_skipped(d):
 
 def test_limits_pause(d):
     with broker(d) as (b, c):
-        create(b, 'v', "SELECT window_end AS e, count(*) AS n FROM session(t, ms, '1s', k) GROUP BY 1", "grace='0s', idle='never'")
+        create(
+            b,
+            'v',
+            "SELECT window_end AS e, count(*) AS n FROM session(t, ms, '1s', k) GROUP BY 1",
+            "grace='0s', idle='never'",
+        )
         send(c, 't', *at(0, 5000))
         expect(b, 'v', counts((1000, 1)))
         send(c, 't', *at(1, 5001) * 1100)
@@ -257,7 +325,11 @@ def test_a_long_backfill_closes_windows_on_its_way(d):
 def test_a_source_that_is_made_anew_pauses(d):
     with broker(d) as (b, c):
         create(b, 'v', COUNT)
-        assert call(c, 'DeleteTopics', 1, TopicNames=['t'], TimeoutMs=30000)['Responses'][0]['ErrorCode'] == 0 == c.create_topic('t', 1, -1)
+        assert (
+            call(c, 'DeleteTopics', 1, TopicNames=['t'], TimeoutMs=30000)['Responses'][0]['ErrorCode']
+            == 0
+            == c.create_topic('t', 1, -1)
+        )
         assert "'t' was deleted" in reason(b, 'v')
 
 
@@ -265,8 +337,13 @@ def test_three_deaths_in_one_run_pause(d):
     def begun():
         with open(f'{d}/data/view-run', 'rb') as f:
             return struct.unpack('<II', f.read().ljust(8, b'\0'))[1]
+
     with broker(d) as (b, c):
-        create(b, 'v', "SELECT (WITH RECURSIVE r(i) AS (SELECT ms UNION ALL SELECT i + 1 FROM r) SELECT count(*) FROM r) FROM tumble(t, ms, '1s')")
+        create(
+            b,
+            'v',
+            "SELECT (WITH RECURSIVE r(i) AS (SELECT ms UNION ALL SELECT i + 1 FROM r) SELECT count(*) FROM r) FROM tumble(t, ms, '1s')",
+        )
         until(lambda: groups(b))
         send(c, 't', *at(1))
         for deaths in range(3):
@@ -289,11 +366,26 @@ def test_rights(d):
         allow(c, 'bob', 'READ', 'topic', 't')
         sql(b, statement, bob)
         assert sql(b, 'SHOW VIEWS', bob) == [] and shown(b, 'v')['owner'] == 'User:bob'
-        assert 'DELETE' in refusal(b, 'DROP MATERIALIZED VIEW v', bob) and 'ALTER_CONFIGS' in refusal(b, 'ALTER MATERIALIZED VIEW v PAUSE', bob)
+        assert 'DELETE' in refusal(b, 'DROP MATERIALIZED VIEW v', bob) and 'ALTER_CONFIGS' in refusal(
+            b, 'ALTER MATERIALIZED VIEW v PAUSE', bob
+        )
         send(c, 't', *at(1))
         expect(b, 'v', counts((1000, 1)))
-        call(c, 'DeleteAcls', 0, Filters=[{'ResourceTypeFilter': 2, 'ResourceNameFilter': 't', 'PrincipalFilter': 'User:bob', 'HostFilter': '*',
-                                           'Operation': 3, 'PermissionType': 3}])
+        call(
+            c,
+            'DeleteAcls',
+            0,
+            Filters=[
+                {
+                    'ResourceTypeFilter': 2,
+                    'ResourceNameFilter': 't',
+                    'PrincipalFilter': 'User:bob',
+                    'HostFilter': '*',
+                    'Operation': 3,
+                    'PermissionType': 3,
+                }
+            ],
+        )
         assert 'User:bob needs the permission READ' in reason(b, 'v')
         send(c, 't', *at(1001))
         allow(c, 'bob', 'READ', 'topic', 't')

@@ -1,15 +1,25 @@
 """Materialized views tell what they lose, and can be changed with their rows. It runs in every set-up."""
+
+import contextlib
+import datetime
+import os
+import random
+import time
+import zoneinfo
+
 import pytest
-import contextlib, datetime, os, random, time, zoneinfo
 
 from lib import Daemon, deleted, raw
-from lib.messages import call
-from lib.security import allow
-from lib.secured import RIGHTS, ask, basic, connect, metric, until
 from lib.asking import batch, need_sql
+from lib.messages import call
+from lib.secured import RIGHTS, ask, basic, connect, metric, until
+from lib.security import allow
 from lib.views import AT_ONCE, KEY, WITH_KEY, create, expect, now_ms, reason, rows, send, shown, sql
 
-RUNS_HERE = os.environ.get('CNK_TEST_SETUP', 'single') not in ('cluster', 'bystander')  # else another node has the views' log and metrics
+RUNS_HERE = os.environ.get('CNK_TEST_SETUP', 'single') not in (
+    'cluster',
+    'bystander',
+)  # else another node has the views' log and metrics
 COUNT = "SELECT window_end AS e, count(*) AS n FROM tumble(t, ms, '1s') GROUP BY window_end"
 ALTER, REPLACE = 'ALTER MATERIALIZED VIEW', 'CREATE OR REPLACE MATERIALIZED VIEW'
 
@@ -39,7 +49,7 @@ def warnings(b, query, who=KEY):
 
 def refusal(b, query, who=KEY):
     answer = ask(b, 'POST /_sql', who, {'query': query})
-    return f"{answer.status} {answer.body.get('error')}"
+    return f'{answer.status} {answer.body.get("error")}'
 
 
 def shows(b, view, **wanted):
@@ -57,9 +67,14 @@ def make_anew(b, topic, view):
 def test_a_view_tells_what_it_lacks(d):
     with broker(d) as (b, c):
         send(c, 't', {'ms': 1, 'amount': 2}, {'ms': 5000}, {})
-        said = warnings(b, f"CREATE MATERIALIZED VIEW v WITH ({AT_ONCE}) AS SELECT sum(amout) AS s, max(later) AS l FROM tumble(t, ms, '1s')")
+        said = warnings(
+            b,
+            f"CREATE MATERIALIZED VIEW v WITH ({AT_ONCE}) AS SELECT sum(amout) AS s, max(later) AS l FROM tumble(t, ms, '1s')",
+        )
         assert '"amout". Did you mean "amount"?' in said and 'without a time in "ms": 1' in said, said
-        assert 'fails on the newest records' in warnings(b, "CREATE MATERIALIZED VIEW w AS SELECT json(ms || '{') FROM t")
+        assert 'fails on the newest records' in warnings(
+            b, "CREATE MATERIALIZED VIEW w AS SELECT json(ms || '{') FROM t"
+        )
         sql(b, 'DROP MATERIALIZED VIEW w')
         until(lambda: len(rows(b, 'v')) == 2)
         send(c, 't', *at(2, 3), {'ms': 6000, 'later': 1})
@@ -69,7 +84,9 @@ def test_a_view_tells_what_it_lacks(d):
         for _ in range(2):
             shows(b, 'v', window_end=7000, late=2, untimed=1, unreadable=0, left_out=0)
             said = warnings(b, 'SHOW VIEWS')
-            assert "VIEW v SET (grace='5s')" in said and 'no time' in said and '"amout"' in said and '"later"' not in said, said
+            assert (
+                "VIEW v SET (grace='5s')" in said and 'no time' in said and '"amout"' in said and '"later"' not in said
+            ), said
             b.kill()
             b.start()
             sql(b, f'{ALTER} v RESUME')
@@ -113,7 +130,12 @@ def test_a_file_may_fill_one_partition_after_the_other(d):
 def test_a_change_keeps_the_rows(d):
     with broker(d) as (b, c):
         assert c.create_topic('names', 1, -1) == 0 == c.produce('names', batch([('k', {'x': 5}, now_ms())]))[0]
-        assert sql(b, f"{REPLACE} v WITH (grace='0s', idle='never', 'retention.bytes'='999999999') AS {COUNT}")[0]['outcome'] == 'created'
+        assert (
+            sql(b, f"{REPLACE} v WITH (grace='0s', idle='never', 'retention.bytes'='999999999') AS {COUNT}")[0][
+                'outcome'
+            ]
+            == 'created'
+        )
         send(c, 't', *at(1, 1001))
         expect(b, 'v', counts((1000, 1)))
         joined = "SELECT window_end AS e, sum(n.x) AS n FROM latest(names) n, tumble(t, ms, '1s') GROUP BY window_end"
@@ -126,7 +148,9 @@ def test_a_change_keeps_the_rows(d):
         send(c, 't', *at(2500, 6000))
         expect(b, 'v', counts((1000, 1), (2000, 10), (3000, 10)))
         said = warnings(b, f"{REPLACE} v WITH (start='earliest') AS {longer}")
-        assert 'up to 1970-01-01T00:00:03Z' in said and 'begin at 1970-01-01T00:00:05Z' in said and 'no rows' in said, said
+        assert 'up to 1970-01-01T00:00:03Z' in said and 'begin at 1970-01-01T00:00:05Z' in said and 'no rows' in said, (
+            said
+        )
         b.kill()
         b.start()
         send(raw.Connection(b.kafka), 't', *at(7000))
@@ -135,11 +159,20 @@ def test_a_change_keeps_the_rows(d):
         sql(b, f'{ALTER} v PAUSE')
         shows(b, 'v', late=0, window_end=10000, query=longer)
         config = ask(b, 'GET /admin/topics/v', KEY).body['config']
-        assert (config['retention.bytes'], config['retention.ms'], config['view.number']) == ('999999999', '99999999999999', '3')
+        assert (config['retention.bytes'], config['retention.ms'], config['view.number']) == (
+            '999999999',
+            '99999999999999',
+            '3',
+        )
         assert 'still paused' in warnings(b, f"{ALTER} v SET (grace='1s')")
-        for wrong, words in {f"{ALTER} v SET ('retention.ms'='soon')": 'retention.ms', f"{ALTER} v SET ('view.owner'='')": 'no option',
-                             f"{ALTER} t SET (idle='1s')": 'no view', f'{REPLACE} t AS {COUNT}': 'already exists',
-                             f"{ALTER} v OWNER TO 'Group:x'": "user's name", f'{REPLACE} IF NOT EXISTS v AS {COUNT}': 'syntax'}.items():
+        for wrong, words in {
+            f"{ALTER} v SET ('retention.ms'='soon')": 'retention.ms',
+            f"{ALTER} v SET ('view.owner'='')": 'no option',
+            f"{ALTER} t SET (idle='1s')": 'no view',
+            f'{REPLACE} t AS {COUNT}': 'already exists',
+            f"{ALTER} v OWNER TO 'Group:x'": "user's name",
+            f'{REPLACE} IF NOT EXISTS v AS {COUNT}': 'syntax',
+        }.items():
             said = refusal(b, wrong)
             assert said.startswith('400') and words in said, (wrong, said)
 
@@ -230,7 +263,12 @@ def test_who_may_change_a_view(d):
         c = connect(b, 'alice')
         assert c.create_topic('t', 1, -1) == 0
         create(b, 'v', COUNT)
-        changes = f"{ALTER} v SET (grace='0s')", f'{ALTER} v OWNER TO CURRENT_USER', f'{REPLACE} v AS {COUNT}', f"{ALTER} v SET (start='earliest')"
+        changes = (
+            f"{ALTER} v SET (grace='0s')",
+            f'{ALTER} v OWNER TO CURRENT_USER',
+            f'{REPLACE} v AS {COUNT}',
+            f"{ALTER} v SET (start='earliest')",
+        )
         allow(c, 'bob', 'CREATE', 'topic', 'v')
         for change in changes:
             assert 'permission ALTER_CONFIGS' in refusal(b, change, bob)
@@ -245,11 +283,28 @@ def test_who_may_change_a_view(d):
         sql(b, changes[2], bob)
         assert shown(b, 'v')['owner'] == 'User:bob'
         said = refusal(b, f'{ALTER} v OWNER TO bob', carol)
-        assert said.startswith('403') and 'ALTER on the cluster' in said and 'permission READ' in refusal(b, f'{ALTER} v OWNER TO carol')
+        assert (
+            said.startswith('403')
+            and 'ALTER on the cluster' in said
+            and 'permission READ' in refusal(b, f'{ALTER} v OWNER TO carol')
+        )
         allow(c, 'carol', 'READ', 'topic', 't')
         sql(b, f"{ALTER} v OWNER TO 'User:carol'")
-        call(c, 'DeleteAcls', 0, Filters=[{'ResourceTypeFilter': 2, 'ResourceNameFilter': 't', 'PrincipalFilter': 'User:bob', 'HostFilter': '*',
-                                           'Operation': 3, 'PermissionType': 3}])
+        call(
+            c,
+            'DeleteAcls',
+            0,
+            Filters=[
+                {
+                    'ResourceTypeFilter': 2,
+                    'ResourceNameFilter': 't',
+                    'PrincipalFilter': 'User:bob',
+                    'HostFilter': '*',
+                    'Operation': 3,
+                    'PermissionType': 3,
+                }
+            ],
+        )
         send(c, 't', *at(1))
         expect(b, 'v', counts((1000, 1)))
         assert shown(b, 'v')['owner'] == 'User:carol'
@@ -258,11 +313,26 @@ def test_who_may_change_a_view(d):
 def test_unsorted_records_share_a_pass(d):
     """The spool needs a scratch file. Each view has the rows of its query, with the records in the order of the log."""
     rng = random.Random(1)
-    selects = {'tumbling': "SELECT window_end, count(*) AS n, group_concat(_partition || ':' || _offset) AS o FROM tumble(t, ms, '1s') GROUP BY 1",
-               'hopping': "SELECT window_end, max(length(pad)) AS n, group_concat(_key) AS o FROM hop(t, ms, '1s', '3s') WHERE ms % 5 = 0 GROUP BY 1"}
+    selects = {
+        'tumbling': "SELECT window_end, count(*) AS n, group_concat(_partition || ':' || _offset) AS o FROM tumble(t, ms, '1s') GROUP BY 1",
+        'hopping': "SELECT window_end, max(length(pad)) AS n, group_concat(_key) AS o FROM hop(t, ms, '1s', '3s') WHERE ms % 5 = 0 GROUP BY 1",
+    }
     with broker(d, 2) as (b, c):
         for n in range(20):
-            assert c.produce('t', batch([(str(rng.random()), {'ms': rng.randrange(100000), 'pad': 'x' * 1000}, now_ms()) for _ in range(500)], True), n % 2)[0] == 0
+            assert (
+                c.produce(
+                    't',
+                    batch(
+                        [
+                            (str(rng.random()), {'ms': rng.randrange(100000), 'pad': 'x' * 1000}, now_ms())
+                            for _ in range(500)
+                        ],
+                        True,
+                    ),
+                    n % 2,
+                )[0]
+                == 0
+            )
         wanted = {name: sql(b, select) for name, select in selects.items()}
         written = metric(b, 'chronik_sql_scratch_written_bytes_total', KEY)
         for name, select in selects.items():
@@ -276,7 +346,12 @@ def test_unsorted_records_share_a_pass(d):
 def test_a_pass_without_scratch_space_takes_fewer_windows(d):
     with broker(d, 1, '--sql-scratch-bytes', '0') as (b, c):
         for _ in range(20):
-            assert c.produce('t', batch([(None, {'ms': n % 100 * 1000, 'pad': 'x' * 1000}, now_ms()) for n in range(500)], True))[0] == 0
+            assert (
+                c.produce(
+                    't', batch([(None, {'ms': n % 100 * 1000, 'pad': 'x' * 1000}, now_ms()) for n in range(500)], True)
+                )[0]
+                == 0
+            )
         create(b, 'v', COUNT)
         expect(b, 'v', counts(*((end, 100) for end in range(1000, 101000, 1000))))
         assert metric(b, 'chronik_sql_records_total', KEY) < 200000, 'each window reads the whole topic'
@@ -287,12 +362,18 @@ def test_windows_with_a_zone_or_an_offset(d):
 
     def local(day, hour=0):
         return int((datetime.datetime(2021, 1, 1, hour, tzinfo=berlin) + datetime.timedelta(day)).timestamp() * 1000)
+
     days = 85, 86, 87, 302, 303, 304  # the clocks change on the second of each three, a Sunday
     columns = 'SELECT window_start AS s, window_end AS e, count(*) AS n FROM'
-    cases = {"tumble(t, ms, '1d', 'Europe/Berlin')": [(local(n), local(n + 1), 2) for n in days],
-             "tumble(t, ms, '1w', '4d', 'Europe/Berlin')": [(local(n), local(n + 7), k) for n, k in ((80, 4), (87, 2), (297, 4), (304, 2))],
-             "hop(t, ms, '1d', '2d', 'Europe/Berlin', '-18h')":
-                 [(local(n, 6), local(n + 2, 6), k) for first in (83, 300) for n, k in enumerate((1, 3, 4, 3, 1), first)]}
+    cases = {
+        "tumble(t, ms, '1d', 'Europe/Berlin')": [(local(n), local(n + 1), 2) for n in days],
+        "tumble(t, ms, '1w', '4d', 'Europe/Berlin')": [
+            (local(n), local(n + 7), k) for n, k in ((80, 4), (87, 2), (297, 4), (304, 2))
+        ],
+        "hop(t, ms, '1d', '2d', 'Europe/Berlin', '-18h')": [
+            (local(n, 6), local(n + 2, 6), k) for first in (83, 300) for n, k in enumerate((1, 3, 4, 3, 1), first)
+        ],
+    }
     with broker(d) as (b, c):
         send(c, 't', *at(*(ms for n in days for ms in (local(n), local(n + 1) - 1))))
         for i, (table, windows) in enumerate(cases.items()):

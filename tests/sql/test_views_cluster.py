@@ -1,30 +1,42 @@
 #!/usr/bin/env python3
 """Materialized views write each window once, while they are altered and nodes die under load on the lossy disk. KILLS sets the number of deaths.
 
-    tests/sql/test_views_cluster.py make DIR   fills the data directory of views-19.txt; tests/unit/dump_directory DIR writes it as text
-    tests/sql/test_views_cluster.py make-altered DIR   likewise for views-28.txt"""
+tests/sql/test_views_cluster.py make DIR   fills the data directory of views-19.txt; tests/unit/dump_directory DIR writes it as text
+tests/sql/test_views_cluster.py make-altered DIR   likewise for views-28.txt"""
+
+import base64
+import concurrent.futures
+import contextlib
+import itertools
+import json
+import os
+import random
+import sys
+import threading
+import time
+import types
+
 import pytest
-import base64, concurrent.futures, contextlib, itertools, json, os, random, sys, threading, time, types
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(f'{HERE}/..')
-from lib import NODES, OPTIONS, SEED, Cluster, Daemon, main, raw, until
-from lib import leaders
+from lib import NODES, OPTIONS, SEED, Cluster, Daemon, leaders, main, raw, until
+from lib.asking import need_sql
 from lib.members import change, command, http_port, whole
+from lib.orders import framed, register
 from lib.secured import ask
 from lib.unpacked import SMALL, unpack
-from lib.asking import need_sql
-from lib.orders import framed, register
 from lib.views import KEY, WITH_KEY, canonical, create, expect, rows, send, shown, sql
 
-KILLS, PARTITIONS, LAST_MS = int(os.environ.get('KILLS', '6')), 3, 10 ** 11
+KILLS, PARTITIONS, LAST_MS = int(os.environ.get('KILLS', '6')), 3, 10**11
 BY_RECORDS = "grace='0s', idle='never'"  # each partition's times ascend, so no record is late
 COUNT = "SELECT window_end AS e, count(*) AS n FROM tumble(t, ms, '1s') GROUP BY window_end"
 SELECTS = {
     'tumbling': f"SELECT window_end, k, count(*) AS n, sum(ms) AS s FROM tumble(t, ms, '1s') WHERE ms < {LAST_MS} GROUP BY 1, 2",
     'hopping': f"SELECT window_end, count(*) AS n FROM hop(t, ms, '1s', '4s') WHERE ms < {LAST_MS} GROUP BY 1 HAVING n % 3 > 0",
     'sessions': f"SELECT window_start, window_end, k, count(*) AS n FROM session(t, ms, '150ms', k) WHERE ms < {LAST_MS} GROUP BY 1, 2, 3",
-    'plain': 'SELECT _partition AS p, _offset AS o FROM t WHERE k = 1'}
+    'plain': 'SELECT _partition AS p, _offset AS o FROM t WHERE k = 1',
+}
 
 
 def node(cluster, n):
@@ -51,6 +63,7 @@ def consumed(cluster, view):
 def goes_on(cluster, view):
     def end():
         return until(lambda: leaders.at_leader(cluster, view, 0, lambda c: c.end_offset(view)[1] + 1))
+
     before = end()
     until(lambda: end() > before, f'{view} stands still')
 
@@ -58,7 +71,10 @@ def goes_on(cluster, view):
 @contextlib.contextmanager
 def under_load(d, founders, **more):
     options = [*OPTIONS, *WITH_KEY, '--offsets-topic-num-partitions', '1']
-    with contextlib.closing(Cluster(d, False, options, founders=founders, **more)) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+    with (
+        contextlib.closing(Cluster(d, False, options, founders=founders, **more)) as cluster,
+        concurrent.futures.ThreadPoolExecutor() as pool,
+    ):
         if len(founders) == 1:
             cluster.start(1, alone=True)
         cluster.start_all()
@@ -84,7 +100,12 @@ def kill_often(cluster):
     for view in itertools.islice(itertools.cycle(SELECTS), KILLS):
         goes_on(cluster, view)
         leader = until(lambda view=view: shown(node(cluster, 1), view)['node'])
-        alter = rng.choice((f"ALTER MATERIALIZED VIEW {view} SET (grace='0s')", f'CREATE OR REPLACE MATERIALIZED VIEW {view} AS {SELECTS[view]}'))
+        alter = rng.choice(
+            (
+                f"ALTER MATERIALIZED VIEW {view} SET (grace='0s')",
+                f'CREATE OR REPLACE MATERIALIZED VIEW {view} AS {SELECTS[view]}',
+            )
+        )
         until(lambda alter=alter: sql(node(cluster, rng.choice(cluster.founders)), alter))
         time.sleep(rng.random() * 0.2)
         cluster.kill(*(cluster.founders if rng.random() < 0.15 else [leader]))
@@ -130,11 +151,12 @@ def test_a_cluster_needs_its_upgrade(d):
 
 def test_a_cluster_of_an_earlier_release_keeps_the_first_format(d):
     def versions():
-        headers = sql(node(cluster, 1), "SELECT _headers ->> '$.\"chronik.view\"' AS h FROM v ORDER BY _offset")
+        headers = sql(node(cluster, 1), 'SELECT _headers ->> \'$."chronik.view"\' AS h FROM v ORDER BY _offset')
         return [base64.urlsafe_b64decode(r['h'][:4])[0] for r in headers if r['h']]
 
     def append(*times):
         leaders.at_leader(cluster, 't', 0, lambda c: send(c, 't', *({'ms': ms} for ms in times)))
+
     unpack('directory-20.txt', d)
     with contextlib.closing(Cluster(d, False, SMALL)) as cluster:
         cluster.start_all()
@@ -144,10 +166,25 @@ def test_a_cluster_of_an_earlier_release_keeps_the_first_format(d):
         assert until(versions) == [1]
         alter = "ALTER MATERIALIZED VIEW v SET (idle='never')"
         names = (f'quarters{n}' for n in itertools.count())
-        until(lambda: 'cluster upgrade' in str(ask(node(cluster, 1), 'POST /_sql', KEY, {
-            'query': f'CREATE MATERIALIZED VIEW {next(names)} AS SELECT ms / 4 AS q FROM t'}).body.get('warnings')), 'CREATE does not warn')
-        for query in (alter, "CREATE MATERIALIZED VIEW w AS SELECT 1 FROM tumble(t, ms, '1h', '5m')",
-                      'CREATE MATERIALIZED VIEW w AS SELECT ms::text FROM t'):
+        until(
+            lambda: (
+                'cluster upgrade'
+                in str(
+                    ask(
+                        node(cluster, 1),
+                        'POST /_sql',
+                        KEY,
+                        {'query': f'CREATE MATERIALIZED VIEW {next(names)} AS SELECT ms / 4 AS q FROM t'},
+                    ).body.get('warnings')
+                )
+            ),
+            'CREATE does not warn',
+        )
+        for query in (
+            alter,
+            "CREATE MATERIALIZED VIEW w AS SELECT 1 FROM tumble(t, ms, '1h', '5m')",
+            'CREATE MATERIALIZED VIEW w AS SELECT ms::text FROM t',
+        ):
             assert 'cluster upgrade' in ask(node(cluster, 1), 'POST /_sql', KEY, {'query': query}).body['error']
         change(cluster, 2, 'upgrade')
         until(lambda: sql(node(cluster, 1), alter))
@@ -164,9 +201,18 @@ def test_a_view_of_an_earlier_release_gets_no_annotations(d):
         leaders.create(cluster, 't', 1, -1)
         until(lambda: create(node(cluster, 1), 'earlier', select))
         change(cluster, 2, 'upgrade')
-        until(lambda: create(node(cluster, 1), 'later', select) and sql(node(cluster, 1), "ALTER MATERIALIZED VIEW later SET (dialect='released')"))
-        number = register(node(cluster, 1), 't-value', '{"type":"record","name":"R","fields":[{"name":"n","type":["int","long"]}]}')
-        assert leaders.at_leader(cluster, 't', 0, lambda c: c.produce('t', raw.batch([framed(number, b'\2\2')])))[0] == 0
+        until(
+            lambda: (
+                create(node(cluster, 1), 'later', select)
+                and sql(node(cluster, 1), "ALTER MATERIALIZED VIEW later SET (dialect='released')")
+            )
+        )
+        number = register(
+            node(cluster, 1), 't-value', '{"type":"record","name":"R","fields":[{"name":"n","type":["int","long"]}]}'
+        )
+        assert (
+            leaders.at_leader(cluster, 't', 0, lambda c: c.produce('t', raw.batch([framed(number, b'\2\2')])))[0] == 0
+        )
         assert until(lambda: rows(node(cluster, 1), 'earlier')) == [{'v': '{"n":1}'}]
         assert 'n@type' in str(until(lambda: rows(node(cluster, 1), 'later')))
 
@@ -174,18 +220,28 @@ def test_a_view_of_an_earlier_release_gets_no_annotations(d):
 def test_views_go_on_behind_the_offsets_that_a_recovery_leaves_out(d):
     def append(*times):
         leaders.at_leader(cluster, 't', 0, lambda c: send(c, 't', *({'ms': ms, 'k': 1} for ms in times)))
+
     with contextlib.closing(Cluster(d, False, SMALL)) as cluster:
         cluster.start_all()
         leaders.create(cluster, 't', 1, -1)
         append(10000, 11500, 12500)
         for name, select in SELECTS.items():
-            until(lambda name=name, select=select: create(node(cluster, 1), name, select, BY_RECORDS) and consumed(cluster, name))
+            until(
+                lambda name=name, select=select: (
+                    create(node(cluster, 1), name, select, BY_RECORDS) and consumed(cluster, name)
+                )
+            )
         until(lambda: whole(cluster, 1, [1, 2, 3]))
         cluster.kill(2, 3)
-        until(lambda: command(cluster, 1, 'recover', '--lost', '2,3', '--yes').returncode == 0, 'the recovery is refused')
+        until(
+            lambda: command(cluster, 1, 'recover', '--lost', '2,3', '--yes').returncode == 0, 'the recovery is refused'
+        )
         append(12600, LAST_MS)
         for name, select in SELECTS.items():
-            until(lambda name=name, select=select: consumed(cluster, name) == canonical(sql(node(cluster, 1), select)), f'LOST or DOUBLED rows of {name}')
+            until(
+                lambda name=name, select=select: consumed(cluster, name) == canonical(sql(node(cluster, 1), select)),
+                f'LOST or DOUBLED rows of {name}',
+            )
 
 
 def make(d):
@@ -219,6 +275,7 @@ def test_a_stored_view_can_be_replaced(d):
 def test_a_stored_view_gets_types_only_when_it_is_asked_to(d):
     def warnings():
         return [w for w in ask(b, 'POST /_sql', KEY, {'query': 'SHOW VIEWS'}).body['warnings'] if 'view plain' in w]
+
     unpack('views-19.txt', d)
     with Daemon(d, *SMALL) as b:
         c = raw.Connection(b.kafka)
@@ -239,7 +296,9 @@ def make_altered(d):
         send(c, 't', {'ms': 1}, {'ms': 1001})
         create(b, 'v', COUNT, BY_RECORDS)
         until(lambda: rows(b, 'v'))
-        sql(b, "CREATE OR REPLACE MATERIALIZED VIEW v WITH (start='earliest') AS " + COUNT.replace("'1s'", "'2s', '1s'"))
+        sql(
+            b, "CREATE OR REPLACE MATERIALIZED VIEW v WITH (start='earliest') AS " + COUNT.replace("'1s'", "'2s', '1s'")
+        )
         send(c, 't', {}, {'ms': 3001})
         until(lambda: len(rows(b, 'v')) == 2)
 

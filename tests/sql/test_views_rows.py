@@ -1,10 +1,15 @@
 """The rows of materialized views: whole records, types and deletions, and the queries that a view cannot compute. It runs in every set-up."""
+
+import contextlib
+import json
+import random
+import re
+
 import pytest
-import contextlib, json, random, re
 
 from lib import Daemon, raw
-from lib.secured import ask, until
 from lib.asking import batch, need_sql
+from lib.secured import ask, until
 from lib.views import AT_ONCE, KEY, WITH_KEY, create, expect, now_ms, reason, rows, send, shown, sql
 
 SECONDS = 1700000040
@@ -31,6 +36,7 @@ def answer(b, query):
 def stored(b, view, count):
     def found():
         return [tuple(r.values()) for r in sql(b, f'SELECT _key, _value FROM {view} ORDER BY _offset')]
+
     until(lambda: len(found()) >= count, f'{view} lacks records')
     return found()
 
@@ -40,23 +46,43 @@ def test_a_star_passes_each_record_as_it_is(d):
     members = '"level":"error","user":{"id": 7},"tags":[ "a" ],"retry":true,"none":null,"price":1.50,"big":123456789012345678901234567890,"\\u00e9":"\\n"'
     with broker(d) as (b, c):
         create(b, 'v', "SELECT * FROM t WHERE level IS NOT 'info'")
-        create(b, 'nested', "WITH e AS (SELECT * FROM t) SELECT *, upper(level) AS level FROM (SELECT * FROM e) WHERE \"user.id\" = 7")
+        create(
+            b,
+            'nested',
+            'WITH e AS (SELECT * FROM t) SELECT *, upper(level) AS level FROM (SELECT * FROM e) WHERE "user.id" = 7',
+        )
         create(b, 'joined', 'SELECT * FROM t JOIN latest(u) USING (level)')
         put(c, 'u', ('k', {'level': 'error', 'retry': 3}))
-        put(c, 't', ('a', f'{{ {members} }}\n'.encode()), ('b', {'level': 'info'}), (None, {'_offset': 'own'}), ('c', b'plain'), ('d', {}))
-        assert stored(b, 'v', 4) == [('a', f'{{"_partition":0,"_offset":0,{members}}}'), (None, '{"_partition":0,"_offset":2,"_offset:1":"own"}'),
-                                     ('c', '{"_partition":0,"_offset":3,"_value":"plain"}'), ('d', '{"_partition":0,"_offset":4}')]
+        put(
+            c,
+            't',
+            ('a', f'{{ {members} }}\n'.encode()),
+            ('b', {'level': 'info'}),
+            (None, {'_offset': 'own'}),
+            ('c', b'plain'),
+            ('d', {}),
+        )
+        assert stored(b, 'v', 4) == [
+            ('a', f'{{"_partition":0,"_offset":0,{members}}}'),
+            (None, '{"_partition":0,"_offset":2,"_offset:1":"own"}'),
+            ('c', '{"_partition":0,"_offset":3,"_value":"plain"}'),
+            ('d', '{"_partition":0,"_offset":4}'),
+        ]
         assert stored(b, 'nested', 1) == [('a', f'{{"_partition":0,"_offset":0,{members},"level:1":"ERROR"}}')]
         assert sql(b, 'SELECT "user.id" AS id FROM v LIMIT 1') == [{'id': 7}]
         joined = json.loads(stored(b, 'joined', 1)[0][1])
-        assert (joined['retry'], joined['retry:1'], joined['_key:1'], 'level:1' in joined) == (True, 3, 'k', False), joined
+        assert (joined['retry'], joined['retry:1'], joined['_key:1'], 'level:1' in joined) == (True, 3, 'k', False), (
+            joined
+        )
 
 
 def test_columns_keep_their_types(d):
-    record = {'user': {'id': 7}, 'tags': ['a'], 'retry': True, 'big': 10 ** 25, 'at': '2020-01-01T12:30:00+01:00'}
+    record = {'user': {'id': 7}, 'tags': ['a'], 'retry': True, 'big': 10**25, 'at': '2020-01-01T12:30:00+01:00'}
     with broker(d) as (b, c):
         send(c, 't', record)
-        create(b, 'v', "SELECT user, tags, retry, big, at, date_trunc('hour', at) AS _timestamp FROM tumble(t, at, '1d')")
+        create(
+            b, 'v', "SELECT user, tags, retry, big, at, date_trunc('hour', at) AS _timestamp FROM tumble(t, at, '1d')"
+        )
         expect(b, 'v', [record])
         assert sql(b, 'SELECT _timestamp FROM v') == [{'_timestamp': 1577876400000}]
 
@@ -67,7 +93,12 @@ def test_a_view_has_the_dialect_of_its_request(d):
         send(c, 't', {'name': 'Al'}, {'name': 'al'})
         create(b, 'released', select)
         create(b, 'option', select, "dialect='postgres'")
-        assert ask(b, 'POST /_sql', KEY, {'query': f'CREATE MATERIALIZED VIEW request AS {select}', 'dialect': 'postgres'}).status == 200
+        assert (
+            ask(
+                b, 'POST /_sql', KEY, {'query': f'CREATE MATERIALIZED VIEW request AS {select}', 'dialect': 'postgres'}
+            ).status
+            == 200
+        )
         expect(b, 'released', [{'name': 'Al'}, {'name': 'al'}])
         for name in 'option', 'request':
             expect(b, name, [{'name': 'al'}])
@@ -124,21 +155,43 @@ def test_reasons_and_warnings_quote_no_value(d):
     """They are stored where no erasure reaches them. A query still quotes the value."""
     with broker(d) as (b, c):
         send(c, 't', {'x': 'qz(secret', 'n': 47114711, 'j': '{}'})
-        for n, (value, dialect) in enumerate((('CAST(x AS integer)', ''), ('CAST(lower(x) AS date)', ''), ('chr(n)', ''), ("'a' ~ x", ''),
-                                              ("decode(x, 'hex')", ''), ('json_extract(j, x)', ''), ('json_extract(j, x)', ", dialect='released'"))):
+        for n, (value, dialect) in enumerate(
+            (
+                ('CAST(x AS integer)', ''),
+                ('CAST(lower(x) AS date)', ''),
+                ('chr(n)', ''),
+                ("'a' ~ x", ''),
+                ("decode(x, 'hex')", ''),
+                ('json_extract(j, x)', ''),
+                ('json_extract(j, x)', ", dialect='released'"),
+            )
+        ):
             create(b, f'v{n}', f'SELECT {value} AS y FROM t', AT_ONCE + dialect)
             said = reason(b, f'v{n}')
             assert said.startswith('offset 0 of partition 0 of t: ') and not re.search('secret|4711', said), said
         assert '"x" of t, partition 0, offset 0: <text> is not' in reason(b, 'v0')
         assert "'qz(secret' is not" in answer(b, 'SELECT CAST(x AS integer) FROM t')['error']
         create(b, 'warns', 'SELECT coalesce(x, n) = 5 AS y FROM t')
-        said = until(lambda: 'comparison is false' in (all_said := str(answer(b, 'SHOW VIEWS'))) and all_said, 'the view does not warn')
+        said = until(
+            lambda: 'comparison is false' in (all_said := str(answer(b, 'SHOW VIEWS'))) and all_said,
+            'the view does not warn',
+        )
         assert 'secret' not in said, said
 
 
 def test_tombstones_pass_whatever_the_where(d):
     with broker(d) as (b, c):
-        put(c, 't', ('a', {'n': 1}), ('b', {'n': 2}), ('a', None), (None, None), ('a', {'n': 3}), ('b', {'n': -1}), ('c', None))
+        put(
+            c,
+            't',
+            ('a', {'n': 1}),
+            ('b', {'n': 2}),
+            ('a', None),
+            (None, None),
+            ('a', {'n': 3}),
+            ('b', {'n': -1}),
+            ('c', None),
+        )
         create(b, 'v', 'SELECT _key, n FROM t WHERE n > 0')
         create(b, 'compacted', 'SELECT * FROM (SELECT _decoded_key AS _key, n FROM t) WHERE n > 0', COMPACT)
         create(b, 'keyless', 'SELECT n FROM t')
@@ -146,7 +199,10 @@ def test_tombstones_pass_whatever_the_where(d):
         assert stored(b, 'v', 5) == [*passed, ('c', None)]
         assert stored(b, 'compacted', 6) == [*passed, ('b', None), ('c', None)]
         assert [value for _, value in stored(b, 'keyless', 7)].count('{"n":null}') == 3
-        said = answer(b, f'CREATE MATERIALIZED VIEW w WITH ({COMPACT}) AS SELECT upper(_key) AS _key FROM t WHERE _key IS NOT NULL')
+        said = answer(
+            b,
+            f'CREATE MATERIALIZED VIEW w WITH ({COMPACT}) AS SELECT upper(_key) AS _key FROM t WHERE _key IS NOT NULL',
+        )
         assert 'passes no deletions' in said['warnings'][0], said
 
 
@@ -158,16 +214,31 @@ def test_the_latest_of_a_compacted_view_is_its_query_over_the_latest(d):
         create(b, 'v', select.format('t'), COMPACT)
         for turn in range(1, 4):
             for p in range(2):
-                put(c, 't', *((f'{p}-{rng.randrange(20)}', {'n': n, 'kind': rng.choice('xyz')} if rng.random() < 0.8 else None) for n in range(100)), partition=p)
+                put(
+                    c,
+                    't',
+                    *(
+                        (
+                            f'{p}-{rng.randrange(20)}',
+                            {'n': n, 'kind': rng.choice('xyz')} if rng.random() < 0.8 else None,
+                        )
+                        for n in range(100)
+                    ),
+                    partition=p,
+                )
             assert len(stored(b, 'v', turn * 200)) == turn * 200
-            assert sql(b, 'SELECT _key, n, name FROM latest(v) ORDER BY 1') == sql(b, select.format('latest(t)') + ' ORDER BY 1')
+            assert sql(b, 'SELECT _key, n, name FROM latest(v) ORDER BY 1') == sql(
+                b, select.format('latest(t)') + ' ORDER BY 1'
+            )
 
 
 def test_compaction_spares_the_checkpoint(d):
     """An ordinary topic with the same records shows when their tombstones are due."""
+
     def compacted():
         assert ask(b, 'POST /admin/compaction?nodes=all', KEY).status == 202
         return not stored(b, 'ordinary', 0)
+
     with broker(d) as (b, c):
         assert c.create_topic('ordinary', 1, -1, [('cleanup.policy', 'compact'), ('delete.retention.ms', '0')]) == 0
         records = ('a', {'n': 1}), ('b', {'n': 2}), ('a', None), ('b', None)
@@ -189,18 +260,25 @@ def test_a_view_means_its_query_or_is_refused(d):
     windows = "FROM tumble(t, ms, '1s') GROUP BY window_start"
     with broker(d) as (b, c):
         for select, words in {
-                f'SELECT sum(count(*)) OVER (ORDER BY window_start) {windows}': 'across windows at line 1, column 8',
-                f'SELECT lag(n) OVER w FROM (SELECT iso(window_start) AS s, count(*) AS n {windows}) WINDOW w AS (ORDER BY s)': 'across windows',
-                'SELECT name FROM t, latest(u)': 'which field name means',
-                "SELECT x FROM latest(u) WHERE EXISTS (SELECT 1 FROM tumble(t, ms, '1s') WHERE y = 1)": 'which field y means',
-                'SELECT * FROM t UNION ALL SELECT * FROM t': 'Name the columns', 'SELECT 1 FROM t NATURAL JOIN latest(u)': 'USING'}.items():
+            f'SELECT sum(count(*)) OVER (ORDER BY window_start) {windows}': 'across windows at line 1, column 8',
+            f'SELECT lag(n) OVER w FROM (SELECT iso(window_start) AS s, count(*) AS n {windows}) WINDOW w AS (ORDER BY s)': 'across windows',
+            'SELECT name FROM t, latest(u)': 'which field name means',
+            "SELECT x FROM latest(u) WHERE EXISTS (SELECT 1 FROM tumble(t, ms, '1s') WHERE y = 1)": 'which field y means',
+            'SELECT * FROM t UNION ALL SELECT * FROM t': 'Name the columns',
+            'SELECT 1 FROM t NATURAL JOIN latest(u)': 'USING',
+        }.items():
             said = answer(b, f'CREATE MATERIALIZED VIEW v AS {select}')
             assert words in said.get('error', ''), (select, said)
-        assert 'dialect must be' in answer(b, "CREATE MATERIALIZED VIEW v WITH (dialect='mine') AS SELECT x FROM t")['error']
+        assert (
+            'dialect must be'
+            in answer(b, "CREATE MATERIALIZED VIEW v WITH (dialect='mine') AS SELECT x FROM t")['error']
+        )
         said = answer(b, "CREATE MATERIALIZED VIEW starred AS SELECT * FROM (SELECT * FROM tumble(t, ms, '1s'))")
         assert 'only the fields that the newest records have' in said['warnings'][0], said
         create(b, 'paid', 'SELECT ms FROM t WHERE AMOUNT > 0')
-        ranked = "SELECT ms, rank() OVER (PARTITION BY window_end ORDER BY window_start, ms) AS r FROM tumble(t, ms, '1s')"
+        ranked = (
+            "SELECT ms, rank() OVER (PARTITION BY window_end ORDER BY window_start, ms) AS r FROM tumble(t, ms, '1s')"
+        )
         create(b, 'ranked', ranked, AT_ONCE)
         send(c, 't', {'ms': 1, 'amount': 7}, {'ms': 2, 'amount': 0}, {'ms': 1001})
         expect(b, 'paid', [{'ms': 1}])
@@ -217,14 +295,26 @@ def test_each_row_comes_from_a_record_or_the_view_is_refused(d):
         put(c, 'u', ('a', {'name': 'Ann'}), ('b', {'name': 'Bob'}))
         send(c, 't', {'c': 'a', 'n': 1})
         on, names = 'ON u._key = t.c', 'SELECT u.name FROM'
-        for select in (f'{names} latest(u) u LEFT JOIN t {on}', f'{names} t RIGHT JOIN latest(u) u {on}', f'{names} t FULL JOIN latest(u) u {on}',
-                       f'{names} latest(u) u LEFT JOIN t {on} WHERE t.n IS NULL', f'{names} latest(u) u WHERE u._key IN (SELECT t.c FROM t)',
-                       f'{names} latest(u) u WHERE NOT EXISTS (SELECT 1 FROM t WHERE u._key = t.c)', 'SELECT (SELECT t.n FROM t)',
-                       'WITH w AS (SELECT n FROM t UNION ALL SELECT -1) SELECT n FROM w'):
-            assert 'Begin each FROM with that topic' in answer(b, f'CREATE MATERIALIZED VIEW v AS {select}').get('error', ''), select
-        right = (f'{names} t LEFT JOIN latest(u) u {on}', f'{names} latest(u) u RIGHT JOIN (SELECT c FROM t) t {on}',
-                 f'{names} latest(u) u LEFT JOIN t {on} WHERE t.n > 0', 'SELECT n FROM t UNION ALL SELECT -n FROM t',
-                 'SELECT n FROM t WHERE t.c IN (SELECT _key FROM latest(u))')
+        for select in (
+            f'{names} latest(u) u LEFT JOIN t {on}',
+            f'{names} t RIGHT JOIN latest(u) u {on}',
+            f'{names} t FULL JOIN latest(u) u {on}',
+            f'{names} latest(u) u LEFT JOIN t {on} WHERE t.n IS NULL',
+            f'{names} latest(u) u WHERE u._key IN (SELECT t.c FROM t)',
+            f'{names} latest(u) u WHERE NOT EXISTS (SELECT 1 FROM t WHERE u._key = t.c)',
+            'SELECT (SELECT t.n FROM t)',
+            'WITH w AS (SELECT n FROM t UNION ALL SELECT -1) SELECT n FROM w',
+        ):
+            assert 'Begin each FROM with that topic' in answer(b, f'CREATE MATERIALIZED VIEW v AS {select}').get(
+                'error', ''
+            ), select
+        right = (
+            f'{names} t LEFT JOIN latest(u) u {on}',
+            f'{names} latest(u) u RIGHT JOIN (SELECT c FROM t) t {on}',
+            f'{names} latest(u) u LEFT JOIN t {on} WHERE t.n > 0',
+            'SELECT n FROM t UNION ALL SELECT -n FROM t',
+            'SELECT n FROM t WHERE t.c IN (SELECT _key FROM latest(u))',
+        )
         for i, select in enumerate(right):
             create(b, f'v{i}', select)
             expect(b, f'v{i}', sql(b, select))
@@ -238,14 +328,21 @@ def test_a_view_that_looks_across_its_runs_warns(d):
     w = "tumble(t, ms, '1s')"
     counts = f'WITH c AS (SELECT window_start s, window_end e, count(*) n FROM {w} GROUP BY 1, 2) SELECT a.n, b.n AS m FROM c a LEFT JOIN c b'
     highest = f'SELECT a.k FROM {w} a WHERE a.ms = (SELECT max(b.ms) FROM {w} b'
-    cases = {f'{counts} ON b.e = a.s': 'other windows', f'{counts} USING (s)': None,
-             f'{highest})': 'other windows', f'{highest} WHERE b.window_end = a.window_end)': None,
-             f'SELECT sum(count(*)) OVER (ORDER BY min(ms)) AS n FROM {w} GROUP BY window_start': 'PARTITION BY',
-             f'SELECT rank() OVER (PARTITION BY window_end ORDER BY ms) AS n FROM {w}': None,
-             f'SELECT k, count(*) AS n FROM {w} GROUP BY k': 'GROUP BY', f'SELECT count(*) AS n FROM {w}': 'GROUP BY',
-             f'SELECT iso(window_start) AS s, count(*) AS n FROM {w} GROUP BY ALL': None, f'SELECT DISTINCT k FROM {w}': 'DISTINCT',
-             f'SELECT k FROM {w} UNION ALL SELECT 0': 'written again', 'SELECT a.ms FROM t a JOIN t b ON a.k = b.k': 'arrive together',
-             'WITH RECURSIVE r(k) AS (SELECT k FROM t UNION ALL SELECT t.k + 1 FROM r JOIN t ON r.k = t.k) SELECT k FROM r': 'arrive together'}
+    cases = {
+        f'{counts} ON b.e = a.s': 'other windows',
+        f'{counts} USING (s)': None,
+        f'{highest})': 'other windows',
+        f'{highest} WHERE b.window_end = a.window_end)': None,
+        f'SELECT sum(count(*)) OVER (ORDER BY min(ms)) AS n FROM {w} GROUP BY window_start': 'PARTITION BY',
+        f'SELECT rank() OVER (PARTITION BY window_end ORDER BY ms) AS n FROM {w}': None,
+        f'SELECT k, count(*) AS n FROM {w} GROUP BY k': 'GROUP BY',
+        f'SELECT count(*) AS n FROM {w}': 'GROUP BY',
+        f'SELECT iso(window_start) AS s, count(*) AS n FROM {w} GROUP BY ALL': None,
+        f'SELECT DISTINCT k FROM {w}': 'DISTINCT',
+        f'SELECT k FROM {w} UNION ALL SELECT 0': 'written again',
+        'SELECT a.ms FROM t a JOIN t b ON a.k = b.k': 'arrive together',
+        'WITH RECURSIVE r(k) AS (SELECT k FROM t UNION ALL SELECT t.k + 1 FROM r JOIN t ON r.k = t.k) SELECT k FROM r': 'arrive together',
+    }
     with broker(d) as (b, c):
         send(c, 't', *({'ms': SECONDS * 1000 + ms, 'k': 1} for ms in (0, 1, 1000)))
         for i, (select, words) in enumerate(cases.items()):
@@ -266,7 +363,7 @@ def test_the_warnings_of_runs_last_as_long_as_the_query(d):
         send(c, 't', *({'ms': SECONDS * 1000 + ms, 'x': x, 'k': 'one'} for ms in (0, 1000) for x in ('10', '9')))
         until(lambda: len(rows(b, 'v')) == 2 and lasting(b, 'v'))
         assert 'other values too' in until(lambda: lasting(b, 'plain'))[0]
-        said, = lasting(b, 'v')
+        (said,) = lasting(b, 'v')
         assert f'ends at {SECONDS + 1}000: Texts that are numbers' in said, said
         until(lambda: said in b.logged())
         b.kill()
@@ -288,17 +385,24 @@ def test_a_join_of_duckdb_is_warned_of(d):
 def test_times_in_seconds(d):
     select = "SELECT window_start AS s, count(*) AS n FROM tumble(t, {}, '1m') GROUP BY 1"
     with broker(d) as (b, c):
-        send(c, 't', *({'at': SECONDS + s, 'micros': SECONDS * 10 ** 6} for s in (0, 59.9995, 100)), {'at': str(SECONDS + 60)})
+        send(
+            c,
+            't',
+            *({'at': SECONDS + s, 'micros': SECONDS * 10**6} for s in (0, 59.9995, 100)),
+            {'at': str(SECONDS + 60)},
+        )
         for table in "tumble(t, at, '1m')", "hop(t, at, '1m', '2m')", "session(t, at, '1m')", "tumble(t, micros, '1m')":
             assert 'write to_timestamp(x)' in answer(b, f'SELECT count(*) FROM {table}')['warnings'][0], table
-        assert 'The step comes first' in answer(b, "SELECT count(*) FROM hop(t, _timestamp, '1m', '10s')")['warnings'][0]
+        assert (
+            'The step comes first' in answer(b, "SELECT count(*) FROM hop(t, _timestamp, '1m', '10s')")['warnings'][0]
+        )
         assert 'a time already' in answer(b, select.format('to_timestamp(_timestamp)'))['error']
         create(b, 'early', select.format('at'))
         create(b, 'v', right := select.format('to_timestamp(at)'))
         expect(b, 'v', wanted := [{'s': SECONDS * 1000, 'n': 2}, {'s': SECONDS * 1000 + 60000, 'n': 2}])
         assert (answer(b, right)['rows'], answer(b, right)['warnings'], lasting(b, 'v')) == (wanted, [], [])
         assert 'before 1973' in until(lambda: lasting(b, 'early'))[0]
-        assert 'start' in answer(b, f"CREATE OR REPLACE MATERIALIZED VIEW early AS {right}")['error']
+        assert 'start' in answer(b, f'CREATE OR REPLACE MATERIALIZED VIEW early AS {right}')['error']
 
 
 def test_a_timestamp_is_read_as_a_time_or_warned_of(d):

@@ -1,4 +1,5 @@
 """Asks the engine and PostgreSQL the same statements. The engine must give the same answer, or refuse. A warning excuses nothing."""
+
 import collections
 import contextlib
 import datetime
@@ -11,8 +12,9 @@ import re
 import records
 import statements
 from engine import NO_GROUPING, NO_PUSHDOWN, Engine
-from lib.asking import duckdb
 from postgres import Refused, postgres
+
+from lib.asking import duckdb
 
 STATEMENTS_PER_SEED = 100
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=records.UTC)
@@ -26,7 +28,10 @@ def microseconds(text):
     """Of an interval or a time of day, as PostgreSQL writes them."""
     match = re.fullmatch(r'((?:[-+]?\d+ (?:year|mon|day)s? ?)*)(?:([-+]?)(\d+):(\d\d):([\d.]+))?', text)
     seconds = sum(int(n) * SECONDS[unit] for n, unit in re.findall(r'(\S+) (year|mon|day)', match[1]))
-    if match[3]: seconds += (int(match[3]) * 3600 + int(match[4]) * 60 + decimal.Decimal(match[5])) * (-1 if match[2] == '-' else 1)
+    if match[3]:
+        seconds += (int(match[3]) * 3600 + int(match[4]) * 60 + decimal.Decimal(match[5])) * (
+            -1 if match[2] == '-' else 1
+        )
     return int(seconds * 1000000)
 
 
@@ -41,18 +46,30 @@ def canonical(text):
 
 def same_value(kind, ours, theirs):
     """ours: a value of the engine's JSON. theirs: PostgreSQL's text."""
-    if kind == 'json' and theirs is not None: return canonical(json.dumps(ours)) == canonical(theirs)
-    if ours is None or theirs is None: return ours is theirs
-    if kind == 'json as text': return canonical(ours) == canonical(theirs)
-    if kind == 'bool': return ours == (theirs == 't')
-    if kind in ('text', 'date', 'day'): return ours == theirs
-    if kind == 'ms': return EPOCH + datetime.timedelta(milliseconds=ours) == instant(theirs)
-    if kind in ('tsz', 'ts'): return instant(ours) == instant(theirs)
-    if kind in ('iv', 'time'): return microseconds(ours) == microseconds(theirs)
-    if kind == 'big': return not isinstance(ours, float) and int(ours) == int(theirs)
-    if isinstance(ours, str): return False
-    if kind == 'real': return math.isclose(ours, float(theirs), rel_tol=1e-9, abs_tol=1e-9)
-    if kind == 'int': return ours == int(theirs)
+    if kind == 'json' and theirs is not None:
+        return canonical(json.dumps(ours)) == canonical(theirs)
+    if ours is None or theirs is None:
+        return ours is theirs
+    if kind == 'json as text':
+        return canonical(ours) == canonical(theirs)
+    if kind == 'bool':
+        return ours == (theirs == 't')
+    if kind in ('text', 'date', 'day'):
+        return ours == theirs
+    if kind == 'ms':
+        return EPOCH + datetime.timedelta(milliseconds=ours) == instant(theirs)
+    if kind in ('tsz', 'ts'):
+        return instant(ours) == instant(theirs)
+    if kind in ('iv', 'time'):
+        return microseconds(ours) == microseconds(theirs)
+    if kind == 'big':
+        return not isinstance(ours, float) and int(ours) == int(theirs)
+    if isinstance(ours, str):
+        return False
+    if kind == 'real':
+        return math.isclose(ours, float(theirs), rel_tol=1e-9, abs_tol=1e-9)
+    if kind == 'int':
+        return ours == int(theirs)
     is_exact = kind == 'dec' and len(theirs.replace('.', '').strip('-0')) <= 15
     return ours == float(theirs) if is_exact else math.isclose(ours, float(theirs), rel_tol=1e-13)
 
@@ -65,18 +82,23 @@ def same_row(kinds, ours, theirs):
 
 
 def same_rows(case, ours, theirs):
-    if len(ours) != len(theirs): return False
-    if case.dialect == 'released': case = case._replace(kinds=['json as text' if kind == 'json' else kind for kind in case.kinds])
-    if case.ordered: return all(same_row(case.kinds, *pair) for pair in zip(ours, theirs))
+    if len(ours) != len(theirs):
+        return False
+    if case.dialect == 'released':
+        case = case._replace(kinds=['json as text' if kind == 'json' else kind for kind in case.kinds])
+    if case.ordered:
+        return all(same_row(case.kinds, *pair) for pair in zip(ours, theirs))
     left = collections.Counter(map(tuple, theirs))
     for text, count in collections.Counter(map(json.dumps, ours)).items():
         row = json.loads(text)
         while count:
             match = next((other for other in left if same_row(case.kinds, row, other)), None)
-            if match is None: return False
+            if match is None:
+                return False
             taken = min(count, left[match])
             count, left[match] = count - taken, left[match] - taken
-            if not left[match]: del left[match]
+            if not left[match]:
+                del left[match]
     return True
 
 
@@ -113,9 +135,12 @@ class Judge:
         for engine, off in (plain, 0), (varied, NO_PUSHDOWN | NO_GROUPING if self.seed % 3 else 0):
             engine.tell('dialect', case.dialect)
             ours = engine.ask(case.ours, off)
-            if isinstance(theirs, Refused): return UNANSWERED, ours, theirs
-            if 'error' in ours: verdict = verdict or (REFUSED, ours, theirs)
-            elif not same_rows(case, ours['rows'], theirs): return WRONG, ours | {'varied': engine is varied, 'off': off}, theirs
+            if isinstance(theirs, Refused):
+                return UNANSWERED, ours, theirs
+            if 'error' in ours:
+                verdict = verdict or (REFUSED, ours, theirs)
+            elif not same_rows(case, ours['rows'], theirs):
+                return WRONG, ours | {'varied': engine is varied, 'off': off}, theirs
         return verdict or (RIGHT, ours, theirs)
 
     def shrink(self, tree, case):
@@ -130,28 +155,43 @@ class Judge:
         for topic in whole:
             for size in 256, 64, 16, 4, 1:
                 for at in reversed(range(0, len(tables[topic]), size)) if len(tables[topic]) < 30 * size else ():
-                    fewer = tables | {topic: tables[topic][:at] + tables[topic][at + size:]}
-                    if not records.is_typed(fewer, small.ours): continue
+                    fewer = tables | {topic: tables[topic][:at] + tables[topic][at + size :]}
+                    if not records.is_typed(fewer, small.ours):
+                        continue
                     self.load(fewer, self.seed)
-                    if self.judge(small)[0] == verdict: tables = fewer
-        bare = {topic: [{name: v for name, v in row.items() if name in records.COMMON or name.split('.')[-1] in small.ours} for row in rows]
-                for topic, rows in tables.items()}
+                    if self.judge(small)[0] == verdict:
+                        tables = fewer
+        bare = {
+            topic: [
+                {name: v for name, v in row.items() if name in records.COMMON or name.split('.')[-1] in small.ours}
+                for row in rows
+            ]
+            for topic, rows in tables.items()
+        }
         self.load(bare, self.seed)
-        if self.judge(small)[0] != verdict: self.load(tables, self.seed)
+        if self.judge(small)[0] != verdict:
+            self.load(tables, self.seed)
         return small, whole
 
     def report(self, case):
         """Returns both answers, DuckDB's opinion, and a line for kept.jsonl."""
         verdict, ours, theirs = self.judge(case)
-        return (f'{verdict}: {case.ours}\n  ours: {str(ours)[:400]}\n  PostgreSQL: {str(theirs)[:400]}\n  DuckDB: {str(self.second_opinion(case))[:400]}\n'
-                f'  to keep: {json.dumps({"case": case, "tables": self.tables, "seed": self.seed}, ensure_ascii=False)}')
+        return (
+            f'{verdict}: {case.ours}\n  ours: {str(ours)[:400]}\n  PostgreSQL: {str(theirs)[:400]}\n  DuckDB: {str(self.second_opinion(case))[:400]}\n'
+            f'  to keep: {json.dumps({"case": case, "tables": self.tables, "seed": self.seed}, ensure_ascii=False)}'
+        )
 
     def second_opinion(self, case):
         """It helps the reader to tell a quirk of PostgreSQL from a rule of SQL, and changes no verdict."""
         db = duckdb()
-        if not db: return 'it cannot be installed'
+        if not db:
+            return 'it cannot be installed'
         try:
-            tables = records.definitions(self.tables, case.dialect, records.COLUMN_TYPES | {'dec': 'decimal(18, 3)', 'doc': 'json', 'list': 'json'})
+            tables = records.definitions(
+                self.tables,
+                case.dialect,
+                records.COLUMN_TYPES | {'dec': 'decimal(18, 3)', 'doc': 'json', 'list': 'json'},
+            )
             query = f'SELECT COLUMNS(*)::text FROM ({case.theirs.replace("jsonb", "json")})'
             script = ';'.join(["SET TimeZone = 'UTC'", 'SET integer_division = true', *tables, query])
             return db.execute(script.replace('"userid"', '"userid_"')).fetchall()  # Its names ignore case.
@@ -170,7 +210,9 @@ def cases(seed):
     rng = random.Random(seed)
     tables, dialect = records.tables(rng), dialect_of(seed)
     made = [statements.Generator(rng).statement() for _ in range(STATEMENTS_PER_SEED)]
-    return tables, [(tree, Case(*statements.texts(tree, dialect), kinds, ordered, dialect)) for tree, kinds, ordered in made]
+    return tables, [
+        (tree, Case(*statements.texts(tree, dialect), kinds, ordered, dialect)) for tree, kinds, ordered in made
+    ]
 
 
 def run(judge, seeds, lacked=None, reports=5):
@@ -182,14 +224,23 @@ def run(judge, seeds, lacked=None, reports=5):
         judge.load(tables, seed)
         for tree, case in made:
             verdict, ours, _ = judge.judge(case)
-            if lacked and lacked in ours.get('error', ''): continue
+            if lacked and lacked in ours.get('error', ''):
+                continue
             counts[verdict] += 1
-            if verdict == REFUSED: refusals[re.sub(r"'[^']*'|\d+", '…', ours['error'])[:120]] += 1
+            if verdict == REFUSED:
+                refusals[re.sub(r"'[^']*'|\d+", '…', ours['error'])[:120]] += 1
             if verdict == WRONG and counts[WRONG] <= reports:
                 print(f'seed {seed}, {judge.report(judge.shrink(tree, case)[0])}', flush=True)
                 judge.load(tables, seed)
-    for message, count in refusals.most_common(5): print(f'{count:7} refused with: {message}')
-    print(f'{counts.total()} statements; ' + '; '.join(f'{verdict}: {counts[verdict]} ({counts[verdict] / counts.total():.2%})' for verdict in (WRONG, REFUSED, UNANSWERED)))
+    for message, count in refusals.most_common(5):
+        print(f'{count:7} refused with: {message}')
+    print(
+        f'{counts.total()} statements; '
+        + '; '.join(
+            f'{verdict}: {counts[verdict]} ({counts[verdict] / counts.total():.2%})'
+            for verdict in (WRONG, REFUSED, UNANSWERED)
+        )
+    )
     return counts
 
 

@@ -1,4 +1,5 @@
 """A reader that is behind costs producers no fresh memory."""
+
 import contextlib
 import ctypes
 import os
@@ -28,6 +29,7 @@ def resident(pid):
 def test_a_gigabyte_after_a_miss(d):
     batch = raw.batch([bytes(MB)])
     with Daemon(d, before=small_pages) as broker, contextlib.closing(raw.Connection(broker.kafka, 120)) as c:
+
         def produce(megabytes):
             for _ in range(megabytes):
                 assert c.produce('t', batch)[0] == 0
@@ -41,4 +43,6 @@ def test_a_gigabyte_after_a_miss(d):
             assert error == 0 and bytes(MB) in records
             end = produce(100)
         fresh, peak = touched(broker.process.pid) - before, resident(broker.process.pid)
-        assert end == 1100 and fresh < 100 * MB, f'1 GB of records touched {fresh // MB} MB of fresh memory; the node had {peak // MB} MB at most'
+        assert end == 1100 and fresh < 100 * MB, (
+            f'1 GB of records touched {fresh // MB} MB of fresh memory; the node had {peak // MB} MB at most'
+        )

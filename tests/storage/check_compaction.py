@@ -1,6 +1,11 @@
 """Compaction of a real chronikd, with kcat, and over HTTP as administrators ask for it."""
+
+import os
+import shutil
+import stat
+import subprocess
+
 import pytest
-import os, shutil, stat, subprocess
 
 from lib import Daemon, run, setups, web
 
@@ -8,8 +13,15 @@ KEYS = 500
 
 
 def kcat(b, *words, text=None):
-    return subprocess.run(['kcat', '-b', b.kafka, *words], input=text, capture_output=True, text=True, check=True, timeout=60,
-                          **({} if text else {'stdin': subprocess.DEVNULL})).stdout
+    return subprocess.run(
+        ['kcat', '-b', b.kafka, *words],
+        input=text,
+        capture_output=True,
+        text=True,
+        check=True,
+        timeout=60,
+        **({} if text else {'stdin': subprocess.DEVNULL}),
+    ).stdout
 
 
 def consume(b, topic):
@@ -19,7 +31,17 @@ def consume(b, topic):
 
 
 def compact(d, b, *words):
-    return run('compact', *words, '-d', f'{d}/data', '--bind', '127.0.0.1', '--http-port', b.addresses['http'].rsplit(':', 1)[1], timeout=60)
+    return run(
+        'compact',
+        *words,
+        '-d',
+        f'{d}/data',
+        '--bind',
+        '127.0.0.1',
+        '--http-port',
+        b.addresses['http'].rsplit(':', 1)[1],
+        timeout=60,
+    )
 
 
 def ask(b, path, method='GET', **headers):
@@ -29,11 +51,23 @@ def ask(b, path, method='GET', **headers):
 def test_the_newest_record_of_each_key_stays(d):
     if not shutil.which('kcat'):
         pytest.skip('kcat is missing')
-    with Daemon(f'{d}/data', '--log-cleanup-policy', 'compact', '--log-cleaner-delete-retention-ms', '0', '--log-cleaner-backoff-ms', '60000') as b:
+    with Daemon(
+        f'{d}/data',
+        '--log-cleanup-policy',
+        'compact',
+        '--log-cleaner-delete-retention-ms',
+        '0',
+        '--log-cleaner-backoff-ms',
+        '60000',
+    ) as b:
         kcat(b, '-P', '-t', 't', '-K', ':', text=''.join(f'k{i % KEYS}:value {i}\n' for i in range(20000)))
         kcat(b, '-P', '-t', 't', '-K', ':', '-Z', text='k0:\nk1:\n')
         out = compact(d, b, 'now')
-        assert out.returncode == 0 and out.stdout.startswith('idle') and ('t ' in out.stdout) == (setups.NAME != 'bystander'), out
+        assert (
+            out.returncode == 0
+            and out.stdout.startswith('idle')
+            and ('t ' in out.stdout) == (setups.NAME != 'bystander')
+        ), out
         got = consume(b, 't')
         assert [k for _, k, _ in got] == [f'k{i}' for i in range(2, KEYS)] + ['k0', 'k1'], got
         assert got[0][0] == 20000 - KEYS + 2 and got[-1] == (20001, 'k1', -1), got

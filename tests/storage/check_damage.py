@@ -1,7 +1,17 @@
 """Damage, and what is left of a data directory afterwards: with kcat against a real chronikd. What a repair keeps, a consumer
 must get; only the batches that were hit may be missing, and nobody waits for them."""
+
+import glob
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import time
+import urllib.request
+
 import pytest
-import glob, json, os, pathlib, re, shutil, subprocess, time, urllib.request
 
 from lib import Daemon, run, setups
 
@@ -11,8 +21,15 @@ RECORD = re.compile(rb'([a-d]) (\d+) x{64}')
 
 
 def kcat(b, *words, text=None):
-    return subprocess.run(['kcat', '-b', b.kafka, *words], input=text, capture_output=True, text=True, check=True, timeout=100,
-                          **({} if text else {'stdin': subprocess.DEVNULL})).stdout
+    return subprocess.run(
+        ['kcat', '-b', b.kafka, *words],
+        input=text,
+        capture_output=True,
+        text=True,
+        check=True,
+        timeout=100,
+        **({} if text else {'stdin': subprocess.DEVNULL}),
+    ).stdout
 
 
 def consume(b, topic):
@@ -69,7 +86,9 @@ def repair(d, width, path_of, per_batch, *options, **more):
             kcat(b, '-P', '-t', t, '-X', 'acks=all', text=lines[t][-1] + '\n')
             got = consume(b, t)
             gone = sorted(set(range(RECORDS + 1)) - {int(line.split()[1]) for line in got})
-            assert got == [line for i, line in enumerate(lines[t]) if i not in set(gone)], f'{t}: other records than there were'
+            assert got == [line for i, line in enumerate(lines[t]) if i not in set(gone)], (
+                f'{t}: other records than there were'
+            )
             if gone:
                 assert gone[-1] - gone[0] + 1 == len(gone), f'{t}: more than one place'
             missing += len(gone)
@@ -83,8 +102,19 @@ def test_only_the_batch_that_was_hit_is_lost(d):
 
 
 def test_also_where_a_file_of_the_log_stays_with_its_pack(d):
-    repair(d, 600, '*.wal', 2000, '-X', 'batch.num.messages=2000', '-X', 'batch.size=4000000', '-X', 'linger.ms=1000',
-                  rotation='8MB')  # several batches a file, so that it is worth keeping
+    repair(
+        d,
+        600,
+        '*.wal',
+        2000,
+        '-X',
+        'batch.num.messages=2000',
+        '-X',
+        'batch.size=4000000',
+        '-X',
+        'linger.ms=1000',
+        rotation='8MB',
+    )  # several batches a file, so that it is worth keeping
 
 
 def get(b, path):

@@ -1,11 +1,13 @@
 """A small load takes little disk and writes little. Small files still take large records, and leave room on a full disk."""
-import pytest
+
 import contextlib
 import os
 import pathlib
 import re
 import struct
 import time
+
+import pytest
 
 from lib import NODES, Cluster, Daemon, raw, until
 from lib.leaders import create_on, partitions
@@ -63,6 +65,7 @@ def test_a_new_cluster_writes_little_more_than_its_commits(d: str) -> None:
                 error, offset = c.produce('t', RECORD)
                 if error or offset >= records:
                     return error == 0
+
         until(produces, 'the records are not taken')
         for node in NODES:
             written, taken = bytes_written(cluster.processes[node].pid), log_bytes(cluster.path(node, 'data'))
@@ -88,7 +91,10 @@ def test_small_files_leave_room_on_a_full_disk(d: str) -> None:
         while commits(last + 1):
             last += 1
         assert last >= 5, last
-        assert c.request(raw.DELETE_TOPICS, 1, struct.pack('>i', 1) + raw.string('gone') + struct.pack('>i', 30000))[-2:] == b'\0\0'
+        assert (
+            c.request(raw.DELETE_TOPICS, 1, struct.pack('>i', 1) + raw.string('gone') + struct.pack('>i', 30000))[-2:]
+            == b'\0\0'
+        )
         broker.kill()
         os.unlink(f'{d}/disk.filled')
         broker.start()

@@ -4,7 +4,9 @@
     tests/storage/check_log_format.py make DIR   makes new ones; tests/unit/dump_directory DIR writes them as text
 
 In archived-logs-17.txt, log 1 has its segment in a checkpoint, and log 2 in a command. Log 3 has none."""
-import os, sys
+
+import os
+import sys
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path += [f'{HERE}/..', f'{HERE}/../../examples/python']

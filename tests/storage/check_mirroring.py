@@ -1,4 +1,5 @@
 """What MirrorMaker needs of topics' options, so that a copy keeps its old records."""
+
 import os
 import struct
 
@@ -7,31 +8,46 @@ from lib.programs import CHRONIKD
 
 TOPIC, INCREMENTAL_ALTER_CONFIGS, INVALID_CONFIG = 2, 44, 40
 STATIC_BROKER_CONFIG, DEFAULT_CONFIG = 4, 5
-IGNORED = [('message.format.version', '3.0'), ('message.downconversion.enable', 'false'), ('message.timestamp.difference.max.ms', '5'),
-           ('confluent.placement.constraints', '')]
+IGNORED = [
+    ('message.format.version', '3.0'),
+    ('message.downconversion.enable', 'false'),
+    ('message.timestamp.difference.max.ms', '5'),
+    ('confluent.placement.constraints', ''),
+]
 
 
 def alone(d, *options):
     """A single node in every set-up."""
-    return Daemon(d, *options, command=[CHRONIKD, 'start', '--data-dir', f'{d}/data', '--bind', '127.0.0.1', '--http-port', '0'])
+    return Daemon(
+        d, *options, command=[CHRONIKD, 'start', '--data-dir', f'{d}/data', '--bind', '127.0.0.1', '--http-port', '0']
+    )
 
 
 def copied(c, topic):
     """The options that MirrorMaker would copy."""
-    r = raw.Reader(c.request(raw.DESCRIBE_CONFIGS, 1, struct.pack('>ib', 1, TOPIC) + raw.string(topic) + struct.pack('>ib', -1, 0)))
+    r = raw.Reader(
+        c.request(raw.DESCRIBE_CONFIGS, 1, struct.pack('>ib', 1, TOPIC) + raw.string(topic) + struct.pack('>ib', -1, 0))
+    )
     assert r.numbers('iih')[1:] == (1, 0)
     r.string(), r.numbers('b'), r.string()
     rows = r.array(lambda: (r.string(), r.string(), *r.numbers('?b?i')))
-    return {name: value for name, value, read_only, source, *_ in rows
-            if not read_only and source not in (STATIC_BROKER_CONFIG, DEFAULT_CONFIG) and name != 'min.insync.replicas'}
+    return {
+        name: value
+        for name, value, read_only, source, *_ in rows
+        if not read_only and source not in (STATIC_BROKER_CONFIG, DEFAULT_CONFIG) and name != 'min.insync.replicas'
+    }
 
 
 def test_options_of_other_brokers_are_accepted(d):
     kept = {'retention.ms': '-1', 'segment.bytes': '1000', 'errors.deadletterqueue.group.enable': 'true'}
     with Daemon(d) as b:
         c = raw.Connection(b.kafka)
-        assert c.create_topic('old', configs=[*IGNORED, *kept.items()]) == 0, 'LOST: the copy would get the default retention'
-        changes = b''.join(raw.string(name) + b'\0' + raw.string(value) for name, value in [*IGNORED, ('retention.bytes', '5000000')])
+        assert c.create_topic('old', configs=[*IGNORED, *kept.items()]) == 0, (
+            'LOST: the copy would get the default retention'
+        )
+        changes = b''.join(
+            raw.string(name) + b'\0' + raw.string(value) for name, value in [*IGNORED, ('retention.bytes', '5000000')]
+        )
         body = struct.pack('>ib', 1, TOPIC) + raw.string('old') + struct.pack('>i', len(IGNORED) + 1) + changes + b'\0'
         assert c.request(INCREMENTAL_ALTER_CONFIGS, 0, body)[8:10] == b'\0\0'
         assert copied(c, 'old') == {**kept, 'retention.bytes': '5000000'}
@@ -44,7 +60,9 @@ def test_the_log_warns_of_a_topic_that_comes_after_its_refusal(d):
             assert c.create_topic(name, configs=[('no.such.option', '1')]) == INVALID_CONFIG
         assert c.create_topic('mended') == 0
         c.metadata('mended', 'other', 'refused')
-        assert b.says('topic refused gets the default options, since its creation was refused (invalid configuration)'), b.logged()
+        assert b.says(
+            'topic refused gets the default options, since its creation was refused (invalid configuration)'
+        ), b.logged()
         assert b.logged().count('gets the default options') == 1, b.logged()
 
 

@@ -1,5 +1,6 @@
 """A data directory is lost, and made anew from its copy in the object store: with what was acknowledged before the copy, and with groups' offsets. Ends with
 `N passed, M failed`."""
+
 import contextlib
 import glob
 import os
@@ -62,8 +63,22 @@ def test_a_list_may_not_name_files_outside_the_directory(directory):
     for path in glob.glob(f'{directory}/store/backup/*/lists/*'):
         with open(path, 'wb') as f:
             f.write(lines + b'end %08x\n' % raw.crc32c(lines))
-    r = run('start', '--data-dir', f'{directory}/new', '--bind', '127.0.0.1', '--kafka-port', '0', '--http-port', '0', '--recover-from', f'file://{directory}/store')
-    assert r.returncode == 1 and 'the list is damaged' in r.stderr and not os.path.exists(f'{directory}/outside'), r.stderr
+    r = run(
+        'start',
+        '--data-dir',
+        f'{directory}/new',
+        '--bind',
+        '127.0.0.1',
+        '--kafka-port',
+        '0',
+        '--http-port',
+        '0',
+        '--recover-from',
+        f'file://{directory}/store',
+    )
+    assert r.returncode == 1 and 'the list is damaged' in r.stderr and not os.path.exists(f'{directory}/outside'), (
+        r.stderr
+    )
 
 
 def test_a_lost_directory_comes_back(directory):
@@ -90,7 +105,9 @@ def test_a_lost_directory_comes_back(directory):
     with Daemon(data, *SMALL, '--recover-from', store) as broker:  # the same words do no harm
         assert broker.says('nothing is recovered'), broker.logged()
         check(broker, end + 10)
-        assert 'goes on elsewhere' in refusal(f'{directory}/old', '--object-store-url', store)  # the lost machine is found again
+        assert 'goes on elsewhere' in refusal(
+            f'{directory}/old', '--object-store-url', store
+        )  # the lost machine is found again
         wait_copied(broker)
     shutil.rmtree(data)
     with Daemon(data, *SMALL, '--recover-from', store) as broker:
@@ -100,14 +117,21 @@ def test_a_lost_directory_comes_back(directory):
 
 def test_samples_reach_across_the_gap(directory):
     """SQL's columns and search's scores come from the newest records, which lie before the offsets that are left out."""
+
     def answers(broker):
         hits = ask(broker, 'GET /t/_search?q=city:oslo&sort=_score')[1]['hits']['hits']
         return ask(broker, 'GET /_sql/describe/t'), [hit['_score'] for hit in hits]
+
     data, store = f'{directory}/data', f'file://{directory}/store'
     os.mkdir(f'{directory}/store')
-    with Daemon(data, *SMALL, '--object-store-url', store) as broker, contextlib.closing(raw.Connection(broker.kafka)) as c:
+    with (
+        Daemon(data, *SMALL, '--object-store-url', store) as broker,
+        contextlib.closing(raw.Connection(broker.kafka)) as c,
+    ):
         c.create_topic('t')
-        assert c.produce('t', raw.batch([b'{"city":"Oslo"}', *[b'{"city":"Rome","degrees":21}'] * 300, b'{"city":"Bern"}'])) == (0, 0)
+        assert c.produce(
+            't', raw.batch([b'{"city":"Oslo"}', *[b'{"city":"Rome","degrees":21}'] * 300, b'{"city":"Bern"}'])
+        ) == (0, 0)
         before = answers(broker)
         assert 'degrees' in str(before[0]) and before[1][0] > 0, before
         wait_copied(broker)
@@ -147,7 +171,9 @@ def test_a_copy_of_an_earlier_release_is_recovered_and_replaced(directory):
 def test_a_file_that_grows_slowly_has_few_parts(directory):
     store = f'{directory}/store'
     os.mkdir(store)
-    with Daemon(f'{directory}/data', '--object-store-backup-ms', '1', '--object-store-url', f'file://{store}') as broker:
+    with Daemon(
+        f'{directory}/data', '--object-store-backup-ms', '1', '--object-store-url', f'file://{store}'
+    ) as broker:
         for n in range(40):
             append(broker, n, 1)
             wait_copied(broker)
@@ -161,12 +187,16 @@ def test_uploads_keep_to_their_rate(directory):
     """A slow machine only makes it slower. A stop does not wait for the upload."""
     data, store = f'{directory}/data', f'file://{directory}/store'
     os.mkdir(f'{directory}/store')
-    with Daemon(data, '--object-store-backup-ms', '1', '--object-store-url', store, '--object-store-upload-rate', '1MB') as broker:
+    with Daemon(
+        data, '--object-store-backup-ms', '1', '--object-store-url', store, '--object-store-upload-rate', '1MB'
+    ) as broker:
         began = time.monotonic()
         append(broker, 0, 30)
         wait_copied(broker)
         assert time.monotonic() - began > 0.9 * sum(len(value(n)) for n in range(30)) / 1e6
-    with Daemon(data, '--object-store-backup-ms', '1', '--object-store-url', store, '--object-store-upload-rate', '1') as broker:
+    with Daemon(
+        data, '--object-store-backup-ms', '1', '--object-store-url', store, '--object-store-upload-rate', '1'
+    ) as broker:
         append(broker, 30, 200)
         assert broker.stop(timeout=30) == 0
     assert run('backup', 'verify', store).returncode == 0
@@ -220,11 +250,26 @@ def test_a_recovered_node_goes_on_in_a_new_store(directory):
     with Daemon(f'{directory}/first', '--object-store-url', old, '--object-store-backup-ms', '100') as broker:
         append(broker, 0, 2)
         wait_copied(broker)
-    with Daemon(f'{directory}/second', '--recover-from', old, '--object-store-url', new, '--object-store-backup-ms', '100') as broker:
+    with Daemon(
+        f'{directory}/second', '--recover-from', old, '--object-store-url', new, '--object-store-backup-ms', '100'
+    ) as broker:
         append(broker, 2, 1, leaps=1)
         wait_copied(broker)
-    r = run('start', '--data-dir', f'{directory}/second', '--bind', '127.0.0.1', '--kafka-port', '0', '--http-port', '0', '--recover-from', old,
-            '--object-store-url', third)
+    r = run(
+        'start',
+        '--data-dir',
+        f'{directory}/second',
+        '--bind',
+        '127.0.0.1',
+        '--kafka-port',
+        '0',
+        '--http-port',
+        '0',
+        '--recover-from',
+        old,
+        '--object-store-url',
+        third,
+    )
     assert r.returncode != 0 and "it is not the store with this cluster's records" in r.stderr, r.stderr
     with Daemon(f'{directory}/last', '--recover-from', new, '--object-store-url', new) as broker:
         check(broker, 3)
@@ -243,13 +288,25 @@ def test_a_copy_of_this_moment(directory):
         assert r.returncode == 1 and 'could not be copied' in r.stderr, r.stderr
         assert metric(broker, 'chronik_store_upload_failures_total') > 0
     with Daemon(f'{directory}/other') as broker:
-        r = run('backup', 'now', '--data-dir', f'{directory}/other', '--http-port', broker.addresses['http'].split(':')[1])
+        r = run(
+            'backup', 'now', '--data-dir', f'{directory}/other', '--http-port', broker.addresses['http'].split(':')[1]
+        )
         assert r.returncode == 1 and 'backups are off' in r.stderr, r.stderr
 
 
 def test_what_is_not_there_cannot_be_recovered(directory):
     os.mkdir(f'{directory}/store')
-    r = run('start', '--data-dir', f'{directory}/data', '--kafka-port', '0', '--http-port', '0', '--recover-from', f'{directory}/store')
+    r = run(
+        'start',
+        '--data-dir',
+        f'{directory}/data',
+        '--kafka-port',
+        '0',
+        '--http-port',
+        '0',
+        '--recover-from',
+        f'{directory}/store',
+    )
     assert r.returncode != 0 and 'no copy of a data directory' in r.stderr, r.stderr
     r = run('backup', 'verify', f'{directory}/store')
     assert r.returncode == 1 and 'no copy of a data directory' in r.stderr, r.stderr
@@ -264,9 +321,24 @@ def test_an_empty_node_cannot_hide_the_copy(directory):
             wait_copied(broker)
         if 'copy' in said:
             os.remove(f'{store}/chronik.json')
-        r = run('start', '--data-dir', f'{directory}/empty', '--bind', '127.0.0.1', '--kafka-port', '0', '--http-port', '0',
-                '--object-store-url', f'file://{store}')
-        assert r.returncode == 1 and said in r.stderr and all(words in r.stderr for words in ('cluster.peers', 'recover.from', 'loses newer records')), r.stderr
+        r = run(
+            'start',
+            '--data-dir',
+            f'{directory}/empty',
+            '--bind',
+            '127.0.0.1',
+            '--kafka-port',
+            '0',
+            '--http-port',
+            '0',
+            '--object-store-url',
+            f'file://{store}',
+        )
+        assert (
+            r.returncode == 1
+            and said in r.stderr
+            and all(words in r.stderr for words in ('cluster.peers', 'recover.from', 'loses newer records'))
+        ), r.stderr
     with Daemon(f'{directory}/data', '--object-store-url', f'file://{store}'):
         assert os.path.exists(f'{store}/chronik.json') and len(os.listdir(f'{store}/backup')) == 1
 
@@ -315,12 +387,23 @@ def test_missing_segments_are_noticed(directory):
     assert run('backup', 'verify', store).returncode == 0
     os.remove(min(glob.glob(f'{store}/segments/kept/0/*')))
     r = run('backup', 'verify', store)
-    assert r.returncode == 1 and re.search(r'segments/kept/0/ lacks 1 of .* from offset 0 to', r.stdout), (r.stdout, r.stderr)
+    assert r.returncode == 1 and re.search(r'segments/kept/0/ lacks 1 of .* from offset 0 to', r.stdout), (
+        r.stdout,
+        r.stderr,
+    )
 
 
 def test_the_verbs_of_chronik_backup(directory):
     def backup(*words):
-        r = subprocess.run(['chronik-backup', *words], executable=CHRONIKD, env=clean_env(), capture_output=True, text=True, timeout=60)
+        r = subprocess.run(
+            ['chronik-backup', *words],
+            executable=CHRONIKD,
+            env=clean_env(),
+            capture_output=True,
+            text=True,
+            timeout=60,
+            check=False,
+        )
         return r.returncode, r.stdout + r.stderr
 
     data, new, store = f'{directory}/data', f'{directory}/new', f'file://{directory}/store'
@@ -328,8 +411,13 @@ def test_the_verbs_of_chronik_backup(directory):
     with Daemon(data, '--object-store-url', store) as broker:
         append(broker, 0, 3)
         assert backup('now', '--data-dir', data, '--http-port', broker.addresses['http'].split(':')[1]) == (0, '')
-    for words, code, said in (((), 2, 'restore [URL]'), (('list', store), 0, 'newest backup'), (('verify', store), 0, 'intact'),
-                              (('restore', store, '--data-dir', data), 1, 'has data'), (('restore', store, '--data-dir', new), 0, 'has been recovered')):
+    for words, code, said in (
+        ((), 2, 'restore [URL]'),
+        (('list', store), 0, 'newest backup'),
+        (('verify', store), 0, 'intact'),
+        (('restore', store, '--data-dir', data), 1, 'has data'),
+        (('restore', store, '--data-dir', new), 0, 'has been recovered'),
+    ):
         result = backup(*words)
         assert result[0] == code and said in result[1], (words, result)
     with Daemon(new, '--object-store-url', store) as broker:
@@ -349,5 +437,10 @@ def test_damage_is_found(directory):
     r = run('backup', 'verify', store)
     assert r.returncode == 1 and 'is damaged' in r.stderr, (r.stdout, r.stderr)
     r = run('backup', 'restore', store, '--data-dir', f'{directory}/new')
-    assert r.returncode == 1 and 'is damaged' in r.stderr and not glob.glob(f'{store}/backup/*/recovered-1'), (r.stdout, r.stderr)
-    assert re.search('stops the old nodes.* is damaged', refusal(f'{directory}/new', '--recover-from', f'file://{store}'))
+    assert r.returncode == 1 and 'is damaged' in r.stderr and not glob.glob(f'{store}/backup/*/recovered-1'), (
+        r.stdout,
+        r.stderr,
+    )
+    assert re.search(
+        'stops the old nodes.* is damaged', refusal(f'{directory}/new', '--recover-from', f'file://{store}')
+    )

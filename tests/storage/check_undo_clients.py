@@ -1,13 +1,23 @@
 """Groups, queues, producers and idempotency keys, while their topic is deleted and restored."""
+
 import time
 import typing
 
 from lib import Daemon, consumer_groups, messages, raw, until
-from lib.queues import ACCEPT, OPTIONS as QUEUES, Member, Queue
+from lib.queues import ACCEPT, Member, Queue
+from lib.queues import OPTIONS as QUEUES
 from lib.routing import NOT_YET, TRANSACTION, Routed
 from lib.web import ask
 
-OPTIONS = [*QUEUES, '--undo-ms', '3600000', '--transaction-state-log-num-partitions', '1', '--admin-api-key', 'a-key-for-this-test']
+OPTIONS = [
+    *QUEUES,
+    '--undo-ms',
+    '3600000',
+    '--transaction-state-log-num-partitions',
+    '1',
+    '--admin-api-key',
+    'a-key-for-this-test',
+]
 KEY = {'X-API-Key': OPTIONS[-1]}
 TRANSACTIONAL = 16
 
@@ -45,14 +55,33 @@ def read(b: Daemon) -> list[bytes]:
 
 
 def offset_of(b: Daemon, group: str) -> int:
-    answer = consumer_groups.ask(b.kafka, group, 'OffsetFetch', 8, Groups=[{'GroupId': group, 'Topics': [{'Name': 't', 'PartitionIndexes': [0]}]}])
+    answer = consumer_groups.ask(
+        b.kafka,
+        group,
+        'OffsetFetch',
+        8,
+        Groups=[{'GroupId': group, 'Topics': [{'Name': 't', 'PartitionIndexes': [0]}]}],
+    )
     return answer['Topics'][0]['Partitions'][0]['CommittedOffset']
 
 
 def commit(b: Daemon, group: str, offset: int, retention_ms: int = -1) -> None:
     topics = [{'Name': 't', 'Partitions': [{'CommittedOffset': offset}]}]
-    until(lambda: consumer_groups.ask(b.kafka, group, 'OffsetCommit', 2, GroupId=group, GenerationIdOrMemberEpoch=-1, RetentionTimeMs=retention_ms,
-                                      Topics=topics)['Topics'][0]['Partitions'][0]['ErrorCode'] == 0)
+    until(
+        lambda: (
+            consumer_groups.ask(
+                b.kafka,
+                group,
+                'OffsetCommit',
+                2,
+                GroupId=group,
+                GenerationIdOrMemberEpoch=-1,
+                RetentionTimeMs=retention_ms,
+                Topics=topics,
+            )['Topics'][0]['Partitions'][0]['ErrorCode']
+            == 0
+        )
+    )
 
 
 def test_offsets_are_hidden_and_come_back(d: str) -> None:
@@ -61,13 +90,21 @@ def test_offsets_are_hidden_and_come_back(d: str) -> None:
         assert connect(b).create_topic('t', replication=-1, configs=[('undo.ms', '0')]) == 0
         commit(b, 'old', 2, retention_ms=86400000)
         resource = {'ResourceType': 2, 'ResourceName': 't', 'Configs': [{'Name': 'undo.ms', 'Value': '3600000'}]}
-        assert messages.call(connect(b), 'IncrementalAlterConfigs', 1, Resources=[resource])['Responses'][0]['ErrorCode'] == 0
+        assert (
+            messages.call(connect(b), 'IncrementalAlterConfigs', 1, Resources=[resource])['Responses'][0]['ErrorCode']
+            == 0
+        )
         commit(b, 'kept', 1, retention_ms=86400000)
         commit(b, 'moved', 3)
         first = delete(b)
         for group in 'kept', 'old', 'moved':
             until(lambda group=group: offset_of(b, group) == -1, 'an offset of a deleted topic is shown')
-        assert consumer_groups.ask(b.kafka, 'kept', 'OffsetFetch', 8, Groups=[{'GroupId': 'kept', 'Topics': None}])['Topics'] == []
+        assert (
+            consumer_groups.ask(b.kafka, 'kept', 'OffsetFetch', 8, Groups=[{'GroupId': 'kept', 'Topics': None}])[
+                'Topics'
+            ]
+            == []
+        )
         b.kill()
         b.start()
         until(lambda: connect(b).create_topic('t', replication=-1) in (0, 36))
@@ -77,16 +114,23 @@ def test_offsets_are_hidden_and_come_back(d: str) -> None:
         assert sorted(answer['groups_to_restart']) == ['kept', 'moved', 'old'], answer
         assert [offset_of(b, group) for group in ('kept', 'old', 'moved')] == [1, 2, 3], 'LOST'
         admin(b, 'DELETE /admin/deleted-topics/t')
-        assert [offset_of(b, group) for group in ('kept', 'old', 'moved')] == [1, 2, 3], 'LOST: the purge of another topic has taken them'
+        assert [offset_of(b, group) for group in ('kept', 'old', 'moved')] == [1, 2, 3], (
+            'LOST: the purge of another topic has taken them'
+        )
 
 
 def test_a_group_keeps_an_offset_for_each_topic_of_a_name(d: str) -> None:
     def listed() -> list[tuple[bytes, list[int]]]:
-        topics = consumer_groups.ask(b.kafka, 'g', 'OffsetFetch', 8, Groups=[{'GroupId': 'g', 'Topics': None}])['Topics']
+        topics = consumer_groups.ask(b.kafka, 'g', 'OffsetFetch', 8, Groups=[{'GroupId': 'g', 'Topics': None}])[
+            'Topics'
+        ]
         return [(t['Name'], [p['CommittedOffset'] for p in t['Partitions']]) for t in topics]
 
     def expect(offset: int) -> None:
-        until(lambda: offset_of(b, 'g') == offset and listed() == [(b't', [offset])] * (offset >= 0), lambda: f'{listed()}, not {offset}')
+        until(
+            lambda: offset_of(b, 'g') == offset and listed() == [(b't', [offset])] * (offset >= 0),
+            lambda: f'{listed()}, not {offset}',
+        )
 
     with Daemon(d, *OPTIONS) as b:
         ids = []
@@ -101,9 +145,12 @@ def test_a_group_keeps_an_offset_for_each_topic_of_a_name(d: str) -> None:
         for which, offset, then in (0, 1, 11), (1, 2, None), (2, 3, None), (0, 11, None), (1, 2, 12):
             restore(b, id=ids[which], replace=True)
             expect(offset)
-            if then: commit(b, 'g', then)
+            if then:
+                commit(b, 'g', then)
         for which in 1, 0:  # The first has an outdated offset that is parked, and the second has only a parked one.
-            consumer_groups.ask(b.kafka, 'g', 'OffsetDelete', 0, GroupId='g', Topics=[{'Name': 't', 'Partitions': [{}]}])
+            consumer_groups.ask(
+                b.kafka, 'g', 'OffsetDelete', 0, GroupId='g', Topics=[{'Name': 't', 'Partitions': [{}]}]
+            )
             expect(-1)
             restore(b, id=ids[which - 1], replace=True)
             expect(11 if which else 3)
@@ -111,14 +158,30 @@ def test_a_group_keeps_an_offset_for_each_topic_of_a_name(d: str) -> None:
 
 def test_a_transaction_decides_the_offset_of_a_deleted_topic(d: str) -> None:
     """Other commits on the new topic wait for it. Its own commit there keeps its offset of the old topic."""
+
     def coordinator(api: str, **fields: object) -> typing.Any:
         c = connect(b)
-        return until(lambda: (a := messages.call(c.aside(Routed(b.kafka).coordinator(c, TRANSACTION, 'id')), api, 5, TransactionalId='id',
-                                                 **fields))['ErrorCode'] == 0 and a)
+        return until(
+            lambda: (
+                (
+                    a := messages.call(
+                        c.aside(Routed(b.kafka).coordinator(c, TRANSACTION, 'id')),
+                        api,
+                        5,
+                        TransactionalId='id',
+                        **fields,
+                    )
+                )['ErrorCode']
+                == 0
+                and a
+            )
+        )
 
     def store(api: str, offset: int, **fields: object) -> int:
         topics = [{'Name': 't', 'Partitions': [{'CommittedOffset': offset}]}]
-        answer = consumer_groups.ask(b.kafka, 'g', api, 5, GroupId='g', GenerationIdOrMemberEpoch=-1, Topics=topics, **fields)
+        answer = consumer_groups.ask(
+            b.kafka, 'g', api, 5, GroupId='g', GenerationIdOrMemberEpoch=-1, Topics=topics, **fields
+        )
         return int(answer['Topics'][0]['Partitions'][0]['ErrorCode'])
 
     with Daemon(d, *OPTIONS) as b:
@@ -144,7 +207,14 @@ def test_a_queue_keeps_its_state(d: str) -> None:
         m = Member(q)
         assert sorted(m.take(3)) == [0, 1, 2] and m.ack((0, 1, ACCEPT)) == 0
         delete(b)
-        until(lambda: q.at_coordinator('DescribeShareGroupOffsets', 1, Groups=[{'GroupId': 't', 'Topics': None}])['Groups'][0]['Topics'] == [])
+        until(
+            lambda: (
+                q.at_coordinator('DescribeShareGroupOffsets', 1, Groups=[{'GroupId': 't', 'Topics': None}])['Groups'][
+                    0
+                ]['Topics']
+                == []
+            )
+        )
         b.kill()
         b.start()
         until(lambda: ask(b, 'POST /admin/deleted-topics/t/restore', KEY, {})[0] in (200, 404))
@@ -155,10 +225,14 @@ def test_a_queue_keeps_its_state(d: str) -> None:
 
 def test_jobs_and_keys_over_http(d: str) -> None:
     def post(name: str) -> tuple[int, typing.Any]:
-        return ask(b, 'POST /_topics/t/records', {**KEY, 'Idempotency-Key': name, 'Content-Type': 'text/plain'}, name.encode())
+        return ask(
+            b, 'POST /_topics/t/records', {**KEY, 'Idempotency-Key': name, 'Content-Type': 'text/plain'}, name.encode()
+        )
 
     def take() -> typing.Any:
-        return until(lambda: (answer := ask(b, 'POST /_queues/g/take?topic=t&wait=1s', KEY, b''))[0] == 200 and answer[1]['jobs'])[0]
+        return until(
+            lambda: (answer := ask(b, 'POST /_queues/g/take?topic=t&wait=1s', KEY, b''))[0] == 200 and answer[1]['jobs']
+        )[0]
 
     with Daemon(d, *OPTIONS, '--auto-create-topics-enable', 'false') as b:
         create(b)
@@ -190,28 +264,69 @@ def test_a_retry_is_a_duplicate_and_a_new_start_is_not(d: str) -> None:
         create(b)
         assert produce(b, batch(b'x', 1, 1))[0] == 0
         restore(b, id=first, replace=True)
-        until(lambda: produce(b, batch(b'f', 1, 2)) == (0, 5), 'a producer cannot come back from another topic of the name')
+        until(
+            lambda: produce(b, batch(b'f', 1, 2)) == (0, 5),
+            'a producer cannot come back from another topic of the name',
+        )
         assert read(b) == [b'a', b'b', b'c', b'd', b'e', b'f']
 
 
 def test_markers_reach_a_deleted_topic_only_where_needed(d: str) -> None:
     def coordinator(api: str, **fields: object) -> typing.Any:
         c = connect(b)
-        return until(lambda: (a := messages.call(c.aside(Routed(b.kafka).coordinator(c, TRANSACTION, 'id')), api, 5, TransactionalId='id',
-                                                 **fields))['ErrorCode'] == 0 and a)
+        return until(
+            lambda: (
+                (
+                    a := messages.call(
+                        c.aside(Routed(b.kafka).coordinator(c, TRANSACTION, 'id')),
+                        api,
+                        5,
+                        TransactionalId='id',
+                        **fields,
+                    )
+                )['ErrorCode']
+                == 0
+                and a
+            )
+        )
 
     def send(who: typing.Any) -> None:
         c = connect(b)
-        data = [{'Name': 't', 'PartitionData': [{'Records': raw.batch([b'x'], TRANSACTIONAL, (who['ProducerId'], who['ProducerEpoch'], 0))}]}]
-        until(lambda: messages.call(c.aside(Routed(b.kafka).leader(c, 't', 0)), 'Produce', 12, Acks=-1, TimeoutMs=30000, TopicData=data,
-                                    TransactionalId='id')['Responses'][0]['PartitionResponses'][0]['ErrorCode'] == 0)
+        data = [
+            {
+                'Name': 't',
+                'PartitionData': [
+                    {'Records': raw.batch([b'x'], TRANSACTIONAL, (who['ProducerId'], who['ProducerEpoch'], 0))}
+                ],
+            }
+        ]
+        until(
+            lambda: (
+                messages.call(
+                    c.aside(Routed(b.kafka).leader(c, 't', 0)),
+                    'Produce',
+                    12,
+                    Acks=-1,
+                    TimeoutMs=30000,
+                    TopicData=data,
+                    TransactionalId='id',
+                )['Responses'][0]['PartitionResponses'][0]['ErrorCode']
+                == 0
+            )
+        )
 
     def end(who: typing.Any) -> typing.Any:
         return coordinator('EndTxn', ProducerId=who['ProducerId'], ProducerEpoch=who['ProducerEpoch'], Committed=True)
 
     def ends() -> tuple[int, int] | None:
         c = connect(b)
-        a = messages.call(c.aside(Routed(b.kafka).leader(c, 't', 0)), 'Fetch', 11, IsolationLevel=1, Topics=[{'Topic': 't', 'Partitions': [{}]}])
+        a = messages.call(
+            c.aside(Routed(b.kafka).leader(c, 't', 0)),
+            'Fetch',
+            11,
+            IsolationLevel=1,
+            Topics=[{'Topic': 't', 'Partitions': [{}]}],
+        )
         p = a['Responses'][0]['Partitions'][0]
         return None if p['ErrorCode'] else (p['LastStableOffset'], p['HighWatermark'])
 

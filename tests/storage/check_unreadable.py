@@ -1,7 +1,13 @@
 """A consumer that comes to a flipped bit, in the log and in a pack: it gets all records before it, an error that it raises, and all
 records behind it; the log tells of the place once, by name and with the remedy. With kcat."""
+
+import glob
+import os
+import shutil
+import subprocess
+import time
+
 import pytest
-import glob, os, shutil, subprocess, time
 
 from lib import Daemon, raw
 
@@ -36,8 +42,30 @@ def flip(path, at):
 
 def consume(address, offset):
     """Offsets that kcat got, and what it said."""
-    done = subprocess.run(['kcat', '-b', address, '-C', '-t', 'orders', '-p', '0', '-o', str(offset), '-e', '-f', '%o\n',
-                           '-X', 'broker.address.family=v4'], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+    done = subprocess.run(
+        [
+            'kcat',
+            '-b',
+            address,
+            '-C',
+            '-t',
+            'orders',
+            '-p',
+            '0',
+            '-o',
+            str(offset),
+            '-e',
+            '-f',
+            '%o\n',
+            '-X',
+            'broker.address.family=v4',
+        ],
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        timeout=60,
+        check=False,
+    )
     return [int(n) for n in done.stdout.split()], done.stderr
 
 
@@ -54,7 +82,7 @@ def produce(address, more, size):
 
 
 def damage_and_read(b, directory):
-    (path, at), = find(directory, value(BAD))
+    ((path, at),) = find(directory, value(BAD))
     flip(path, at)
     for _ in range(2):
         got, said = consume(b.kafka, 'beginning')
@@ -66,7 +94,11 @@ def damage_and_read(b, directory):
     assert c.fetch('orders', BAD)[0] == 2, 'CORRUPT_MESSAGE'
     assert b.says('orders'), b.logged()
     # With a store, an upload may meet the damage too. It says so in a line of its own, and does not blame the store.
-    lines = [line for line in b.logged().splitlines() if 'orders' in line and 'an upload was damaged, on this disk' not in line]
+    lines = [
+        line
+        for line in b.logged().splitlines()
+        if 'orders' in line and 'an upload was damaged, on this disk' not in line
+    ]
     assert len(lines) == 1, lines
     for word in ('topic orders, partition 0', f'offsets {BAD} to {BAD}', path, 'chronikd fsck'):
         assert word in lines[0], (word, lines[0])
@@ -78,7 +110,9 @@ def test_a_flipped_bit_in_the_log(d):
         pytest.skip('kcat is missing')
     with Daemon(f'{d}/data', '--wal-cache-bytes', '1MiB') as b:
         c = raw.Connection(b.kafka)
-        assert c.create_topic('first') == 0 and c.produce('first', raw.batch([bytes(900000)]))[0] == 0  # too large for the first file
+        assert (
+            c.create_topic('first') == 0 and c.produce('first', raw.batch([bytes(900000)]))[0] == 0
+        )  # too large for the first file
         produce(b.kafka, 12, 900000)  # the file is open still, and the orders are in memory no longer
         damage_and_read(b, f'{d}/data/wal')
 

@@ -8,6 +8,7 @@ into the compacted topic `state`. Once a minute all of `events` is read again:
  - Nothing is served that has been older for longer than the broker takes to notice.
  - The disk holds no more than it did after the first minutes.
 At the end `state` has the newest value of each key."""
+
 import os
 import struct
 import threading
@@ -30,7 +31,7 @@ PATIENCE_S = 60
 def value(partition, offset):
     n = (offset * 2654435761 + partition * 40503) & 0xFFFFFFFF
     at = n >> 13
-    return POOL[at:at + SIZES[n % len(SIZES)]]
+    return POOL[at : at + SIZES[n % len(SIZES)]]
 
 
 def values_of(records):
@@ -47,9 +48,9 @@ def values_of(records):
             _, p = raw._varint(records, p)
             delta, p = raw._varint(records, p)
             n, p = raw._varint(records, p)
-            key, p = (records[p:p + n], p + n) if n >= 0 else (None, p)
+            key, p = (records[p : p + n], p + n) if n >= 0 else (None, p)
             n, p = raw._varint(records, p)
-            yield base + delta, key, records[p:p + n]
+            yield base + delta, key, records[p : p + n]
             p = following
         at = end
 
@@ -122,7 +123,10 @@ def read_again(client, writer):
     def started_rightly(start):
         if start > 0:
             age = after_ms - writer.ms_of(start - 1)
-            assert age > RETENTION_MS, f'partition {partition} begins at {start}; the record before it is {age:.0f} ms old'
+            assert age > RETENTION_MS, (
+                f'partition {partition} begins at {start}; the record before it is {age:.0f} ms old'
+            )
+
     started_rightly(at)
     age = before_ms - writer.ms_of(at)
     assert age < RETENTION_MS + NOTICED_MS, f'partition {partition} still has a record of {age:.0f} ms at {at}'
@@ -162,7 +166,10 @@ def test_the_disk_stays_flat(d):
     with Daemon(f'{d}/data', '--wal-budget-bytes', '1GB') as b:
         client = raw.Connection(b.kafka, PATIENCE_S)
         assert client.create_topic('events', PARTITIONS, configs=[('retention.ms', str(RETENTION_MS))]) == 0
-        assert client.create_topic('state', configs=[('cleanup.policy', 'compact'), ('min.cleanable.dirty.ratio', '0.2')]) == 0
+        assert (
+            client.create_topic('state', configs=[('cleanup.policy', 'compact'), ('min.cleanable.dirty.ratio', '0.2')])
+            == 0
+        )
         writers = [Writer(b.kafka, p) for p in range(PARTITIONS)]
         for w in writers:
             w.start()
@@ -182,22 +189,27 @@ def test_the_disk_stays_flat(d):
             end = writers[0].end
             client.commit('reader', 'events', end)
             assert client.committed('reader', 'events') == end
-            print(f'{now:5.0f} s: {sum(w.bytes for w in writers) / 1e9:.2f} GB written; {count} records, {size / 1e9:.2f} GB, read '
-                  f'again; {disk[-1] / 1e9:.2f} GB on disk', flush=True)
+            print(
+                f'{now:5.0f} s: {sum(w.bytes for w in writers) / 1e9:.2f} GB written; {count} records, {size / 1e9:.2f} GB, read '
+                f'again; {disk[-1] / 1e9:.2f} GB on disk',
+                flush=True,
+            )
         for w in writers:
             w.over = True
         for w in writers:
             w.join()
             assert w.error is None, w.error
         warm = len(disk) // 4
-        assert max(disk[2 * warm:]) <= 1.15 * max(disk[warm:2 * warm]), f'the disk is not flat: {disk}'
+        assert max(disk[2 * warm :]) <= 1.15 * max(disk[warm : 2 * warm]), f'the disk is not flat: {disk}'
         error, at = client.end_offset('state', at=-2)
         _, end = client.end_offset('state')
         found = {}
         while at < end:
             error, _, records = client.fetch('state', at)
             assert error == 0, error
-            found.update((key, int(got.split(maxsplit=2)[1])) for offset, key, got in values_of(records) if offset >= at)
+            found.update(
+                (key, int(got.split(maxsplit=2)[1])) for offset, key, got in values_of(records) if offset >= at
+            )
             at = behind(records, at)
         assert found == newest, f'{len(found)} keys, {len(newest)} were written'
         assert b.stop() == 0

@@ -1,4 +1,5 @@
 """A single node goes back in time, by a restore or on a snapshot. Newer backups stay, and no transaction commits in part."""
+
 import contextlib
 import glob
 import os
@@ -7,7 +8,16 @@ import shutil
 import struct
 
 from lib import Daemon, raw, run, until
-from lib.losses import ADD_PARTITIONS_TO_TXN, ASK_AGAIN, END_TXN, INIT_PRODUCER_ID, INVALID_PRODUCER_EPOCH, LEAP, produced, stable_and_end
+from lib.losses import (
+    ADD_PARTITIONS_TO_TXN,
+    ASK_AGAIN,
+    END_TXN,
+    INIT_PRODUCER_ID,
+    INVALID_PRODUCER_EPOCH,
+    LEAP,
+    produced,
+    stable_and_end,
+)
 
 
 def options(d):
@@ -23,17 +33,30 @@ def running(d, data, *more):
 
 
 def refusal(d, data):
-    done = run('start', '--data-dir', f'{d}/{data}', '--kafka-port', '0', '--http-port', '0', '--bind-addr', '127.0.0.1', *options(d))
+    done = run(
+        'start',
+        '--data-dir',
+        f'{d}/{data}',
+        '--kafka-port',
+        '0',
+        '--http-port',
+        '0',
+        '--bind-addr',
+        '127.0.0.1',
+        *options(d),
+    )
     assert done.returncode, done
     return done.stderr
 
 
 def ask(c, key, body, at=-2):
     """The error, and the whole answer."""
+
     def attempt():
         answer = c.request(key, 0, body)
-        error, = struct.unpack_from('>h', answer, at)
+        (error,) = struct.unpack_from('>h', answer, at)
         return error not in ASK_AGAIN and (error, answer)
+
     return until(attempt, 'the coordinator is not ready')
 
 
@@ -45,7 +68,11 @@ def init(c, name):
 
 
 def add(c, name, producer):
-    return ask(c, ADD_PARTITIONS_TO_TXN, raw.string(name) + struct.pack('>qhi', *producer, 1) + raw.string('open') + struct.pack('>ii', 1, 0))[0]
+    return ask(
+        c,
+        ADD_PARTITIONS_TO_TXN,
+        raw.string(name) + struct.pack('>qhi', *producer, 1) + raw.string('open') + struct.pack('>ii', 1, 0),
+    )[0]
 
 
 def begin(c, name):
@@ -92,7 +119,9 @@ def test_a_snapshot_does_not_replace_newer_backups(d):
     objects = sorted(glob.glob(f'{d}/store/**', recursive=True))
     for _ in range(5):  # as a service manager would
         said = refusal(d, 'snapshot')
-        assert all(words in said for words in ('older than its backup', '--recover-from', 'accept-loss', 'chronik-recovery(7)')), said
+        assert all(
+            words in said for words in ('older than its backup', '--recover-from', 'accept-loss', 'chronik-recovery(7)')
+        ), said
     assert sorted(glob.glob(f'{d}/store/**', recursive=True)) == objects
     for data, more in ('data', []), ('restored', ['--recover-from', f'file://{d}/store']):
         with running(d, data, *more) as c:
@@ -111,6 +140,8 @@ def test_the_loss_of_a_snapshot_is_accepted(d):
 
 def test_a_refused_first_start_leaves_the_directory_usable(d):
     snapshot(d)
-    assert 'belongs to another cluster' in refusal(d, 'empty') and not {'identity', 'wal'} & set(os.listdir(f'{d}/empty'))
+    assert 'belongs to another cluster' in refusal(d, 'empty') and not {'identity', 'wal'} & set(
+        os.listdir(f'{d}/empty')
+    )
     with running(d, 'empty', '--recover-from', f'file://{d}/store') as c:
         assert c.read_all('t') == [b'old', b'new']

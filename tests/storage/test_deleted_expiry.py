@@ -1,8 +1,10 @@
 """When the broker purges a deleted topic, and what stops until a restore: retention, compaction, the index and views."""
-import pytest
+
 import glob
 import json
 import os
+
+import pytest
 
 from lib import Daemon, clean_env, raw, until, views, web
 from lib.deleted import KEY, UNDO, delete, deleted, hide, only_stay, purges, restore
@@ -25,10 +27,14 @@ def test_topics_expire_and_count_apart(d: str) -> None:
         only_stay(b, 'stays')
         assert b.says('topic goes is purged: its undo.ms has passed'), b.logged()
         until(lambda: purges(b, 'expired') == 1 and web.metric(b, 'chronik_partitions') == 1)
-        assert [web.metric(b, f'chronik_{name}') for name in ('deleted_topics', 'deleted_partitions', 'partitions_led')] == [1, 3, 1]
+        assert [
+            web.metric(b, f'chronik_{name}') for name in ('deleted_topics', 'deleted_partitions', 'partitions_led')
+        ] == [1, 3, 1]
         until(lambda: web.metric(b, 'chronik_deleted_bytes') > 0)
         restore(b, 'stays')
-        assert [web.metric(b, f'chronik_{name}') for name in ('deleted_topics', 'deleted_bytes', 'topic_restores_total')] == [0, 0, 1]
+        assert [
+            web.metric(b, f'chronik_{name}') for name in ('deleted_topics', 'deleted_bytes', 'topic_restores_total')
+        ] == [0, 0, 1]
         hide(b, 'stays')
         assert web.ask(b, 'DELETE /admin/deleted-topics/stays', KEY)[0] == 200 and purges(b, 'asked') == 1
 
@@ -47,11 +53,17 @@ def test_a_clock_that_jumps_purges_nothing(d: str) -> None:
         with open(f'{d}/clock.new', 'w') as f:
             f.write(offset)
         os.rename(f'{d}/clock.new', f'{d}/clock')
+
     library = glob.glob('/usr/lib/*/faketime/libfaketimeMT.so.1')
     if not library:
         pytest.skip('faketime is missing')
     set_clock('+0')
-    env = clean_env(LD_PRELOAD=library[0], FAKETIME_TIMESTAMP_FILE=f'{d}/clock', FAKETIME_NO_CACHE='1', FAKETIME_DONT_FAKE_MONOTONIC='1')
+    env = clean_env(
+        LD_PRELOAD=library[0],
+        FAKETIME_TIMESTAMP_FILE=f'{d}/clock',
+        FAKETIME_NO_CACHE='1',
+        FAKETIME_DONT_FAKE_MONOTONIC='1',
+    )
     with Daemon(f'{d}/data', *UNDO, env=env) as b:
         c = raw.Connection(b.kafka)
         make(c, 't')
@@ -93,7 +105,12 @@ def test_the_topics_made_last_give_way(d: str) -> None:
 
 
 def test_retention_and_compaction_stop_until_the_restore(d: str) -> None:
-    compacts = ('cleanup.policy', 'compact'), ('min.compaction.lag.ms', '4000'), ('min.cleanable.dirty.ratio', '0'), ('segment.ms', '100')
+    compacts = (
+        ('cleanup.policy', 'compact'),
+        ('min.compaction.lag.ms', '4000'),
+        ('min.cleanable.dirty.ratio', '0'),
+        ('segment.ms', '100'),
+    )
     with Daemon(d, *UNDO, '--log-cleaner-backoff-ms', '100', '--wal-rotation-ms', '1000') as b:
         c = raw.Connection(b.kafka)
         for name in 't', 'witness':
@@ -103,7 +120,9 @@ def test_retention_and_compaction_stop_until_the_restore(d: str) -> None:
             if name == 't':
                 hide(b, 't-aged')
                 hide(b, 't-keyed')
-        until(lambda: c.end_offset('witness-aged', at=-2) == (0, 1) and b'{"n":1}' not in c.fetch('witness-keyed', 0)[2])
+        until(
+            lambda: c.end_offset('witness-aged', at=-2) == (0, 1) and b'{"n":1}' not in c.fetch('witness-keyed', 0)[2]
+        )
         restore(b, 't-aged', config={'retention.ms': '-1'})
         restore(b, 't-keyed', config={'cleanup.policy': 'delete'})
         until(lambda: c.end_offset('t-aged')[0] == 0 == c.end_offset('t-keyed')[0])
@@ -128,6 +147,7 @@ def test_the_old_retention_waits_after_a_restore(d: str) -> None:
 def test_search_finds_all_records_again(d: str) -> None:
     def hits() -> int:
         return web.ask(b, 'POST /t/_count', KEY, {'query': {'match': {'text': 'needle'}}})[1]['count']
+
     with Daemon(d, *UNDO) as b:
         c = raw.Connection(b.kafka)
         assert c.create_topic('t', 1, -1, [('searchable', 'true')]) == 0

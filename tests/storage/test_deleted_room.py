@@ -1,11 +1,13 @@
 """Deleted topics give way to the disk, but only if that makes a difference. Each disk is a tmpfs, for which the test must be
 allowed to mount."""
-import pytest
+
 import contextlib
 import os
 import re
 import subprocess
 from collections.abc import Iterator
+
+import pytest
 
 from lib import Cluster, Daemon, leaders, members, raw, until, web
 from lib.deleted import UNDO, answer, delete, deleted, hide, only_stay, purges, restore
@@ -21,7 +23,12 @@ STORAGE_ERROR = 56
 @contextlib.contextmanager
 def disk(path: str, size_mb: int) -> Iterator[bool]:
     os.mkdir(path)
-    mounted = subprocess.run(['mount', '-t', 'tmpfs', '-o', f'size={size_mb}m', 'none', path], capture_output=True).returncode == 0
+    mounted = (
+        subprocess.run(
+            ['mount', '-t', 'tmpfs', '-o', f'size={size_mb}m', 'none', path], capture_output=True, check=False
+        ).returncode
+        == 0
+    )
     try:
         yield mounted
     finally:
@@ -73,7 +80,9 @@ def test_a_disk_that_others_have_filled_keeps_small_topics(d: str) -> None:
             write(c, 'live', 25)  # A sealed file wakes the node.
             only_stay(b, 'small')
             assert b.says('topic large is purged: the disk of node 1 is '), b.logged()
-            assert re.search(r'node 1 is [89]\d % full', b.logged()), b.logged()  # The node's own files may have grown since.
+            assert re.search(r'node 1 is [89]\d % full', b.logged()), (
+                b.logged()
+            )  # The node's own files may have grown since.
             until(lambda: purges(b, 'room') == 1)
             assert 'room' in answer(b, 'GET /admin/topics/last/deletion')['final']
             assert 'room' in delete(b, 'last')['final'] and deleted(b) == ['small']
@@ -91,7 +100,12 @@ def test_deleting_on_a_full_disk_frees_it(d: str) -> None:
                 make(c, topic, count)
             hide(b, 'tiny')
             hide(b, 'old')
-            until(lambda: any(c.produce('large', BATCH, timeout_ms=1000)[0] == STORAGE_ERROR for _ in range(50)) and deleted(b) == ['tiny'])
+            until(
+                lambda: (
+                    any(c.produce('large', BATCH, timeout_ms=1000)[0] == STORAGE_ERROR for _ in range(50))
+                    and deleted(b) == ['tiny']
+                )
+            )
             assert 'room' in delete(b, 'large')['final']
             until(lambda: c.produce('next', BATCH)[0] == 0 and free_mb(f'{d}/disk') > 20)
             restore(b, 'tiny')
@@ -111,14 +125,19 @@ def test_records_in_the_store_are_evicted_and_not_purged(d: str) -> None:
             hide(b, 'local')
             leave(f'{d}/disk', 15)
             only_stay(b, 'stored')
-            until(lambda: leave(f'{d}/disk', 20) and web.metric(b, 'chronik_deleted_bytes') < MB, 'the records stay on the disk')
+            until(
+                lambda: leave(f'{d}/disk', 20) and web.metric(b, 'chronik_deleted_bytes') < MB,
+                'the records stay on the disk',
+            )
             restore(b, 'stored')
             has_all(b, 'stored', 150)
 
 
 def test_a_topic_that_holds_the_local_limit_is_purged(d: str) -> None:
     os.mkdir(f'{d}/store')
-    with Daemon(f'{d}/data', *OPTIONS, '--object-store-url', f'file://{d}/store', '--object-store-local-bytes', '5MB') as b:
+    with Daemon(
+        f'{d}/data', *OPTIONS, '--object-store-url', f'file://{d}/store', '--object-store-local-bytes', '5MB'
+    ) as b:
         c = raw.Connection(b.kafka)
         make(c, 'small', 1, ('remote.storage.enable', 'false'))
         make(c, 'local', 100, ('remote.storage.enable', 'false'))
@@ -148,8 +167,17 @@ def test_a_follower_that_is_short_of_room(d: str) -> None:
             cluster.start(3)
             until(lambda: cluster.ready(3))
             where = {n: f'127.0.0.1:{members.http_port(cluster, n)}' for n in (1, 2, 3)}
-            for topic, nodes, count in ('small', (1, 2, 3), 2), ('large', (1, 2, 3), 80), ('elsewhere', (1,), 80), ('only', (3,), 80):
-                until(lambda topic=topic, nodes=nodes: leaders.create_on(cluster, topic, nodes, 30000) in (0, leaders.TOPIC_EXISTS))
+            for topic, nodes, count in (
+                ('small', (1, 2, 3), 2),
+                ('large', (1, 2, 3), 80),
+                ('elsewhere', (1,), 80),
+                ('only', (3,), 80),
+            ):
+                until(
+                    lambda topic=topic, nodes=nodes: (
+                        leaders.create_on(cluster, topic, nodes, 30000) in (0, leaders.TOPIC_EXISTS)
+                    )
+                )
                 leaders.at_leader(cluster, topic, 0, lambda c, topic=topic, count=count: write(c, topic, count))
             for topic in 'small', 'large', 'elsewhere':
                 hide(where[1], topic)
@@ -169,7 +197,11 @@ def test_uncommitted_records_that_hold_the_budget_are_purged(d: str) -> None:
         cluster.start_all()
         where = f'127.0.0.1:{members.http_port(cluster, 1)}'
         for topic, nodes in ('pair', (1, 3)), ('idle', (1, 3)), ('live', (1,)):
-            until(lambda topic=topic, nodes=nodes: leaders.create_on(cluster, topic, nodes, 30000) in (0, leaders.TOPIC_EXISTS))
+            until(
+                lambda topic=topic, nodes=nodes: (
+                    leaders.create_on(cluster, topic, nodes, 30000) in (0, leaders.TOPIC_EXISTS)
+                )
+            )
         c = raw.Connection(cluster.address_of(1))
 
         def use_up() -> bool:
@@ -180,6 +212,7 @@ def test_uncommitted_records_that_hold_the_budget_are_purged(d: str) -> None:
             for _ in range(80):
                 flood.send(raw.PRODUCE, 4, raw.produce_body('pair', BATCH, timeout_ms=1000))
             return any(c.produce('live', BATCH, timeout_ms=2000)[0] != 0 for _ in range(50))
+
         until(use_up, 'the budget is not used up')
         until(lambda: members.status(cluster, 1)['leader_id'] in (1, 2))
         hide(where, 'idle')

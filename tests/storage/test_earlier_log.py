@@ -1,14 +1,17 @@
 """The library of an earlier release refuses archived logs, and keeps them intact while it writes another stream of their WAL."""
-import ctypes, os, subprocess, sys
 
-from lib import releases
-from lib import BUILD, ROOT, clean_env
+import ctypes
+import os
+import subprocess
+import sys
+
+from lib import BUILD, ROOT, clean_env, releases
 from lib.unpacked import unpack
 
-READ = '''from chronik_log import *
+READ = """from chronik_log import *
 with Wal('wal', 200_000) as wal:
     for stream in 1, 2:
-        assert [r.value for r in Log(wal, stream, Store('store'), 'logs').records()] == [b'archived', b'local']'''
+        assert [r.value for r in Log(wal, stream, Store('store'), 'logs').records()] == [b'archived', b'local']"""
 
 
 def test_refused_and_kept(d):
@@ -25,5 +28,9 @@ def test_refused_and_kept(d):
         assert c.chronik_wal_append(wal, u64(4), bytes(40_000), u64(40_000), None, ctypes.byref(u64())) == 0
         assert c.chronik_wal_sync(wal, None) == 0 and c.chronik_wal_trim(wal, u64(4), u64(index), None) == 0
     c.chronik_wal_close(wal)
-    subprocess.run([sys.executable, '-Bc', READ], cwd=d, check=True,
-                   env=clean_env(LIBCHRONIK=os.path.realpath(f'{BUILD}/libchronik.so'), PYTHONPATH=f'{ROOT}/examples/python'))
+    subprocess.run(
+        [sys.executable, '-Bc', READ],
+        cwd=d,
+        check=True,
+        env=clean_env(LIBCHRONIK=os.path.realpath(f'{BUILD}/libchronik.so'), PYTHONPATH=f'{ROOT}/examples/python'),
+    )

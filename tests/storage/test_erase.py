@@ -1,4 +1,5 @@
 """After a deletion and `chronik-ctl erase`, no file of a node or of the store has the deleted bytes, or the command says what remains."""
+
 import contextlib
 import datetime
 import functools
@@ -131,7 +132,9 @@ def test_a_purged_topic_is_gone(d: str) -> None:
             b.write('t', secret())
             b.write_live()
         b.ctl('topic', 'delete', 't', '--yes')
-        assert b.ctl('erase', *KEY).startswith('The deleted records are gone from all topics, indexes and backups.\nNot covered: ')
+        assert b.ctl('erase', *KEY).startswith(
+            'The deleted records are gone from all topics, indexes and backups.\nNot covered: '
+        )
         b.check_gone()
         b.erase()
         b.check_recovery(d)
@@ -139,9 +142,11 @@ def test_a_purged_topic_is_gone(d: str) -> None:
 
 def test_the_index_works_while_the_metadata_keeps_changing(d: str) -> None:
     """After a start, an erasure waits for the indexer's first look."""
+
     def changes_and_finds() -> bool:
         b.ctl('config', 'set', 'live', f'retention.bytes={time.time_ns()}', '--yes')
         return WORD in holders(*(str(path) for folder in b.folders for path in pathlib.Path(folder).glob('*/index')))
+
     with broker(d) as b:
         batches = [secret(900000)] * LONG
         b.create('t', SEARCHABLE)
@@ -160,7 +165,10 @@ def test_trimmed_records_are_gone(d: str) -> None:
         b.write('few', secret())
         if setups.NAME == 'store':  # The live records get other segments.
             store = pathlib.Path(b.daemon.setup.folder, 'segments')
-            until(lambda: list(store.glob('few/0/*.segment')) and list(store.glob(f't/0/*-{LONG - 1:020}.*.segment')), 'no segment is made')
+            until(
+                lambda: list(store.glob('few/0/*.segment')) and list(store.glob(f't/0/*-{LONG - 1:020}.*.segment')),
+                'no segment is made',
+            )
         for topic in 't', 'few':
             b.write(topic, *(raw.batch([value.encode()]) for value in kept))
         b.seal_and_compact()
@@ -201,17 +209,23 @@ def test_it_goes_on_after_a_compaction(d: str) -> None:
         b.write_live(900000)
         b.write('slow', *[raw.batch([os.urandom(100000)], key=b'%d' % n) for n in range(20)])
         b.ask('POST /admin/compaction?nodes=all')
-        until(lambda: any(re.search('/packs/|/segments/', path) for path in holders(*b.folders).get(VALUE, ())), 'the value stays in the log')
+        until(
+            lambda: any(re.search('/packs/|/segments/', path) for path in holders(*b.folders).get(VALUE, ())),
+            'the value stays in the log',
+        )
         b.ctl('topic', 'delete', 't', '--yes')
         b.ask('POST /admin/erase')
         until(lambda: b.ask('GET /admin/erase')['state'] == 'done', 'the erasure stands still', INDEX_PATIENCE_S)
-        assert {r['kind'] for r in b.ask('GET /admin/erase')['remains']} <= {'uncompacted'}  # of `slow`, if its compaction was still running
+        assert {r['kind'] for r in b.ask('GET /admin/erase')['remains']} <= {
+            'uncompacted'
+        }  # of `slow`, if its compaction was still running
         b.check_gone()
 
 
 def test_a_wal_file_that_stays_with_a_pack_is_gone(d: str) -> None:
     """No row of the pack tells of the topic, since that was deleted before."""
     with broker(d, '--wal-rotation-size', '4000000', '--wal-rotation-ms', '600000') as b:
+
         def try_for_a_source() -> bool:
             b.create('t')
             b.write('t', secret())
@@ -234,7 +248,9 @@ def test_it_lists_what_remains(d: str) -> None:
         damaged = pathlib.Path(d, 'data/packs/00000000000000ff.pack.damaged')
         damaged.write_bytes(VALUE)
         said = b.ctl('erase', *KEY, code=BYTES_REMAIN)
-        assert 'batch: Partition 0 of t starts at offset 1, inside a batch' in said and 'damaged, node 1: ' in said, said
+        assert 'batch: Partition 0 of t starts at offset 1, inside a batch' in said and 'damaged, node 1: ' in said, (
+            said
+        )
         assert b.values('t') == ['kept']
         damaged.unlink()
         b.ctl('topic', 'trim', 't', '--to', 'end', '--yes')
@@ -244,6 +260,7 @@ def test_it_lists_what_remains(d: str) -> None:
 
 def test_the_remedy_for_a_batch_spares_the_next_one(d: str) -> None:
     with broker(d) as b:
+
         def split_batches() -> list[str]:
             """With a store, both batches may also share a segment, which is a remain of another kind."""
             b.ask('POST /admin/erase')
@@ -279,9 +296,12 @@ def test_a_view_without_rows_is_listed(d: str) -> None:
         b.create('t')
         b.write('t', raw.batch([json.dumps({'n': VALUE.decode()}).encode()]))
         b.ctl('sql', 'CREATE MATERIALIZED VIEW "my-view" AS SELECT CAST(n AS int) AS n FROM t', *KEY)
-        until(lambda: 'partition 0, offset 0: <text> is not' in b.ctl('sql', 'SHOW VIEWS', '--json', *KEY), 'the view does not pause at the value')
+        until(
+            lambda: 'partition 0, offset 0: <text> is not' in b.ctl('sql', 'SHOW VIEWS', '--json', *KEY),
+            'the view does not pause at the value',
+        )
         b.ctl('topic', 'delete', 't', '--yes')
-        detail, = b.erase('view')
+        (detail,) = b.erase('view')
         b.ctl(*shlex.split(re.findall(r"chronik-ctl (sql '.*?')", detail)[0]), *KEY)
         said = b.ctl('erase', *KEY)
         assert "Not covered: the metadata's history" in said and 'fields that a view has read' in said, said
@@ -309,7 +329,7 @@ def test_dead_letters_are_listed_without_their_option(d: str) -> None:
     with broker(d) as b:
         b.create('dlq.t')
         b.write('dlq.t', secret())
-        detail, = b.erase('dead-letters')
+        (detail,) = b.erase('dead-letters')
         assert 'That is a guess' in detail, detail
         b.follow_trim(detail)
         b.create('dlq.named')
@@ -323,7 +343,9 @@ def test_dead_letters_are_listed_without_their_option(d: str) -> None:
 
 def test_restorable_topics_and_kept_backups_remain(d: str) -> None:
     os.mkdir(f'{d}/store')
-    with broker(d, '--undo-ms', '1d', '--object-store-url', f'file://{d}/store', '--object-store-backup-keep-ms', '1d') as b:
+    with broker(
+        d, '--undo-ms', '1d', '--object-store-url', f'file://{d}/store', '--object-store-backup-keep-ms', '1d'
+    ) as b:
         b.create('t')
         b.write('t', raw.batch([VALUE]))
         b.ctl('backup', 'now', *KEY)
@@ -335,6 +357,7 @@ def test_restorable_topics_and_kept_backups_remain(d: str) -> None:
 
 def test_a_full_disk_loses_nothing(d: str) -> None:
     with contextlib.closing(Cluster(d, relayed=False, options=KEY, disk_faults=True)) as cluster:
+
         def ask(method: str) -> dict:
             return web.ask(f'127.0.0.1:{http_port(cluster, 1)}', f'{method} /admin/erase', {'X-API-Key': KEY[1]})[1]
 
@@ -347,9 +370,15 @@ def test_a_full_disk_loses_nothing(d: str) -> None:
         ctl(cluster.address_of(1), 'topic', 'delete', 't', '--yes')
         with cluster.disk(1, 'filled'):
             ask('POST')
-            until(lambda: ask('GET')['nodes'][0].get('waits_for') == 'room on the disk', 'the erasure does not wait for room')
+            until(
+                lambda: ask('GET')['nodes'][0].get('waits_for') == 'room on the disk',
+                'the erasure does not wait for room',
+            )
             assert not ask('GET')['complete']
-        until(lambda: (answer := ask('GET'))['complete'] or (answer['state'] == 'done' and not ask('POST')), 'it is never complete')
+        until(
+            lambda: (answer := ask('GET'))['complete'] or (answer['state'] == 'done' and not ask('POST')),
+            'it is never complete',
+        )
         assert holders(d) == {}, holders(d)
         assert at_leader(cluster, 'live', 0, lambda c: c.read_all('live')) == [b'live']
 
@@ -376,8 +405,17 @@ def test_a_kill_in_any_step_loses_nothing(d: str) -> None:
 def test_an_absent_node_remains_and_holds_segments_back(d: str) -> None:
     store = f'{d}/store'
     os.mkdir(store)
-    options = [*KEY, '--object-store-url', f'file://{store}', '--object-store-local-bytes', '1', '--wal-rotation-ms', '1000']
+    options = [
+        *KEY,
+        '--object-store-url',
+        f'file://{store}',
+        '--object-store-local-bytes',
+        '1',
+        '--wal-rotation-ms',
+        '1000',
+    ]
     with contextlib.closing(Cluster(d, relayed=False, options=options)) as cluster:
+
         def erase(code: int) -> list[dict]:
             words = 'erase', '--json', '--http-port', http_port(cluster, 1), *KEY
             return json.loads(ctl(cluster.address_of(1), *words, code=code, patience_s=PATIENCE_S))['remains']

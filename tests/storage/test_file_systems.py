@@ -2,10 +2,12 @@
 
 The mounts are made in a mount namespace of this test's own, for which it must be root; otherwise skipped.
 Ends with `N passed, M failed`."""
-import pytest
+
 import os
 import shutil
 import subprocess
+
+import pytest
 
 from lib import Daemon, raw
 
@@ -13,12 +15,12 @@ pytestmark = pytest.mark.isolated
 
 
 def mounted(*options):
-    return subprocess.run(['mount', *options], capture_output=True).returncode == 0
+    return subprocess.run(['mount', *options], capture_output=True, check=False).returncode == 0
 
 
 def unmount(*directories):
     for directory in directories:
-        subprocess.run(['umount', '-l', directory], capture_output=True)
+        subprocess.run(['umount', '-l', directory], capture_output=True, check=False)
 
 
 def works_on(directory):
@@ -66,15 +68,18 @@ def test_direct_io_needs_more_than_4_kib(directory):
     os.mkdir(disk)
     with open(image, 'wb') as f:
         f.truncate(400 << 20)
-    made = subprocess.run(['losetup', '--sector-size', '8192', '--find', '--show', image], capture_output=True, text=True)
+    made = subprocess.run(
+        ['losetup', '--sector-size', '8192', '--find', '--show', image], capture_output=True, text=True, check=False
+    )
     if made.returncode:
         pytest.skip('no loop device has such sectors')
     device = made.stdout.strip()
     try:
-        if subprocess.run(['mkfs.xfs', '-q', '-b', 'size=8192', '-s', 'size=8192', device], capture_output=True).returncode or \
-                not mounted(device, disk):
+        if subprocess.run(
+            ['mkfs.xfs', '-q', '-b', 'size=8192', '-s', 'size=8192', device], capture_output=True, check=False
+        ).returncode or not mounted(device, disk):
             pytest.skip('xfs cannot have such blocks here')
         works_on(disk)
     finally:
         unmount(disk)
-        subprocess.run(['losetup', '--detach', device])
+        subprocess.run(['losetup', '--detach', device], check=False)

@@ -1,5 +1,16 @@
 """A store of the host's, through the Python binding: under a node, a cluster and a log. The binding's WAL and log."""
-import asyncio, concurrent.futures, contextlib, glob, json, os, subprocess, sys, threading, time, urllib.request
+
+import asyncio
+import concurrent.futures
+import contextlib
+import glob
+import json
+import os
+import subprocess
+import sys
+import threading
+import time
+import urllib.request
 
 from lib import BUILD, PATIENCE_S, ROOT, reserve, until
 
@@ -11,8 +22,13 @@ from chronik_log import Log
 from chronik_store import Store
 from chronik_wal import Wal
 
-SOON = {'object_store_local_bytes': 1, 'wal_rotation_ms': 1000, 'wal_rotation_size': '2MB', 'object_store_backup_ms': 1000,
-        'bind_addr': '127.0.0.1'}
+SOON = {
+    'object_store_local_bytes': 1,
+    'wal_rotation_ms': 1000,
+    'wal_rotation_size': '2MB',
+    'object_store_backup_ms': 1000,
+    'bind_addr': '127.0.0.1',
+}
 VALUES = [b'{"word": "w%d", "rest": "%s"}' % (n, b'x ' * 100) for n in range(2000)]
 
 
@@ -36,10 +52,14 @@ class Memory:
         if not (found := self.objects.get(key)):
             raise FileNotFoundError(key)
         self.reads.append(key)
-        return found[0][position:position + length], len(found[0])
+        return found[0][position : position + length], len(found[0])
 
     def list(self, prefix, after):
-        return [(k, len(data), ms) for k, (data, ms) in sorted(self.objects.copy().items()) if k.startswith(prefix) and k > after]
+        return [
+            (k, len(data), ms)
+            for k, (data, ms) in sorted(self.objects.copy().items())
+            if k.startswith(prefix) and k > after
+        ]
 
     def remove(self, key):
         self.objects.pop(key, None)
@@ -62,7 +82,7 @@ def has(keys, ending):
 def fill(node):
     until(lambda: node.create_topic('t', partitions=1) is None)
     for at in range(0, len(VALUES), 200):
-        node.produce('t', *VALUES[at:at + 200], partition=0)
+        node.produce('t', *VALUES[at : at + 200], partition=0)
 
 
 def is_whole(node):
@@ -122,7 +142,9 @@ def test_cluster(d):
     memory, held = Memory(lossy=True), [[reserve() for _ in range(3)] for _ in range(3)]
     peers = ','.join(':'.join(['127.0.0.1', *(str(s.getsockname()[1]) for s in ports)]) for ports in held)
     with Store(memory) as store, concurrent.futures.ThreadPoolExecutor(3) as pool:
-        nodes = list(pool.map(lambda n: Node(f'{d}/{n}', store=store, node_id=n, cluster_peers=peers, **SOON), (1, 2, 3)))
+        nodes = list(
+            pool.map(lambda n: Node(f'{d}/{n}', store=store, node_id=n, cluster_peers=peers, **SOON), (1, 2, 3))
+        )
         try:
             fill(nodes[0])
             for node in nodes:
@@ -151,11 +173,13 @@ def test_a_stop_waits_for_the_store(d):
 
 
 def test_a_program_ends_without_closing(d):
-    program = f'''from chronik_log import *; from chronik import Node
+    program = f"""from chronik_log import *; from chronik import Node
 import logging; logging.disable()  # the node warns of its store, which cannot work
 node = Node('{d}/data', store=Store(object()), wal_rotation_size='2MB')
-log = Log(Wal('{d}/log', file_bytes=10**6), 1, Store(object()))'''
-    r = subprocess.run([sys.executable, '-Bc', program], cwd=sys.path[0], capture_output=True, timeout=PATIENCE_S)
+log = Log(Wal('{d}/log', file_bytes=10**6), 1, Store(object()))"""
+    r = subprocess.run(
+        [sys.executable, '-Bc', program], cwd=sys.path[0], capture_output=True, timeout=PATIENCE_S, check=False
+    )
     assert r.returncode == 0 and not r.stderr, r
 
 
@@ -189,6 +213,7 @@ def test_log_in_asyncio(d):
             assert await first == 1 and log.read() == [record]
         with refused('ECANCELED'):
             await never
+
     asyncio.run(run())
 
 

@@ -1,5 +1,6 @@
 """Data directories whose log and packs are of different moments, as in a copy of a running node. fsck finds that, its repair works,
 and whatever a node acknowledges on such a directory stays."""
+
 import glob
 import os
 import re
@@ -102,13 +103,17 @@ def keeps_what_it_takes(data, **topics):
 
 def test_an_older_log_takes_no_records_until_it_is_repaired(d):
     """The metadata has changed too, so the node does not start. Topic c is younger than the log, and its id is used again."""
+
     def meanwhile(b):
         append(b, 'c', values('lost', 20))
         commit(b, 99)
         fill(b, 'a', 'lost')
+
     data = with_older_log(d, meanwhile)
     refused = run('-d', data, '--bind', '127.0.0.1', '--kafka-port', '0', '--http-port', '0')
-    assert refused.returncode == 1 and 'older than the packs' in refused.stderr and 'fsck quarantine' in refused.stderr, refused
+    assert (
+        refused.returncode == 1 and 'older than the packs' in refused.stderr and 'fsck quarantine' in refused.stderr
+    ), refused
     repair(data, 'offsets 400 to', 'put aside')
     keeps_what_it_takes(data, a=values('old', 400), b=[b'first'], c=[])
 
@@ -127,6 +132,7 @@ def test_only_the_partitions_with_newer_packs_are_offline(d):
             shutil.rmtree(f'{d}/older', ignore_errors=True)
             shutil.copytree(f'{data}/wal', f'{d}/older')
             return before == contents(f'{data}/wal')
+
         until(copied, 'the log does not rest')
         fill(b, 'a', 'lost')
         assert b.stop() == 0
@@ -194,6 +200,9 @@ def test_what_only_the_store_has_is_not_missing(d):
     os.mkdir(f'{d}/store')
     with Daemon(data, *OPTIONS, '--object-store-local-bytes', '1', '--object-store-url', f'file://{d}/store') as b:
         fill(b, 'a', 'old')
-        until(lambda: not any(values('old', 1)[0] in held for held in contents(f'{data}/packs').values()), 'nothing leaves the disk')
+        until(
+            lambda: not any(values('old', 1)[0] in held for held in contents(f'{data}/packs').values()),
+            'nothing leaves the disk',
+        )
         b.kill()
     assert 'lost' not in repair(data)

@@ -1,16 +1,18 @@
 """A partition that moves is written once, into one pack, which outlives a kill that loses all unsynced data. Small ones move first."""
+
 import contextlib
 import glob
 import os
 
-from lib import copies
-from lib import Cluster, raw, until
+from lib import Cluster, copies, raw, until
 
 MB = 30
 
 
 def test_a_copy_becomes_one_pack(d):
-    with contextlib.closing(Cluster(d, relayed=False, options=['--debug-lossy-disk', '--wal-rotation-size', '16MB'])) as cluster:
+    with contextlib.closing(
+        Cluster(d, relayed=False, options=['--debug-lossy-disk', '--wal-rotation-size', '16MB'])
+    ) as cluster:
         cluster.start_all()
         value, count = copies.fill(cluster, 1, MB)
         copies.move(cluster, 2)
@@ -28,12 +30,18 @@ def test_small_partitions_move_first(d):
     batches, batch = [60] * 5 + [7, 1], raw.batch([os.urandom(copies.BATCH_BYTES)])
 
     def arrived(c, node):
-        return {p for p, state in c.metadata('t')[1].get('t', {}).items() if tuple(state[:2]) == (node, [node]) and c.end_offset('t', p)[0] == 0}
+        return {
+            p
+            for p, state in c.metadata('t')[1].get('t', {}).items()
+            if tuple(state[:2]) == (node, [node]) and c.end_offset('t', p)[0] == 0
+        }
 
     with contextlib.closing(Cluster(d, relayed=False, options=['--shards', '1'])) as cluster:
         cluster.start_all()
         with copies.connection(cluster, 1) as c:
-            until(lambda: c.create_topic('t', len(batches)) in (0, 36) and c.metadata('t')[1].get('t'), 'no topic is made')
+            until(
+                lambda: c.create_topic('t', len(batches)) in (0, 36) and c.metadata('t')[1].get('t'), 'no topic is made'
+            )
             copies.reassign(c, 1, 't', len(batches))
             until(lambda: len(arrived(c, 1)) == len(batches), 'the empty partitions do not move')
             assert all(c.produce('t', batch, p)[0] == 0 for p, count in enumerate(batches) for _ in range(count))

@@ -1,6 +1,7 @@
 """Records that a short retention or DeleteRecords has deleted come back from a kept backup, through a read-only node.
 
 Each hour keeps its first backup. So the nodes get their records first, and object.store.backup.keep.ms with their next start."""
+
 import contextlib
 import datetime
 import glob
@@ -31,9 +32,25 @@ VALUES = [b'record %d ' % n + b'.' * 100000 for n in range(15)] + [b'last']
 
 def options(d: str) -> list[str]:
     os.makedirs(f'{d}/store', exist_ok=True)
-    return [*KEY, '--object-store-url', f'file://{d}/store', '--object-store-local-bytes', '1', '--wal-rotation-ms', '1000',
-            '--object-store-backup-ms', '300', '--log-retention-check-interval-ms', '100', '--offsets-topic-num-partitions', '1',
-            '--transaction-state-log-num-partitions', '1', '--group-initial-rebalance-delay-ms', '0']
+    return [
+        *KEY,
+        '--object-store-url',
+        f'file://{d}/store',
+        '--object-store-local-bytes',
+        '1',
+        '--wal-rotation-ms',
+        '1000',
+        '--object-store-backup-ms',
+        '300',
+        '--log-retention-check-interval-ms',
+        '100',
+        '--offsets-topic-num-partitions',
+        '1',
+        '--transaction-state-log-num-partitions',
+        '1',
+        '--group-initial-rebalance-delay-ms',
+        '0',
+    ]
 
 
 def at(node: Daemon, what: Callable[[raw.Connection], Any]) -> Any:
@@ -48,7 +65,9 @@ def fill(c: raw.Connection, topic: str, values: list[bytes], first: int = 0) -> 
 
 
 def trim(c: raw.Connection, topic: str) -> int:
-    answer = c.request(DELETE_RECORDS, 0, struct.pack('>i', 1) + raw.string(topic) + struct.pack('>iiqi', 1, 0, -1, 30000))
+    answer = c.request(
+        DELETE_RECORDS, 0, struct.pack('>i', 1) + raw.string(topic) + struct.pack('>iiqi', 1, 0, -1, 30000)
+    )
     return struct.unpack('>h', answer[-2:])[0]
 
 
@@ -69,7 +88,9 @@ def listing(d: str) -> dict[str, tuple[int, int]]:
 
 def kept(d: str) -> list[tuple[str, str]]:
     """The time and the directory of each kept backup, the latest first."""
-    return re.findall(r'a kept backup is as of (.* UTC), of directory (\S+)', run('backup', 'list', f'{d}/store').stdout)
+    return re.findall(
+        r'a kept backup is as of (.* UTC), of directory (\S+)', run('backup', 'list', f'{d}/store').stdout
+    )
 
 
 def moment() -> str:
@@ -103,15 +124,25 @@ def make_mistakes(address: str, ask_leader: Callable[[str, Callable[[raw.Connect
     ctl(address, 'config', 'set', 'expired', 'retention.ms=7', '--yes')
     until(lambda: ask_leader('trimmed', lambda c: trim(c, 'trimmed')) == 0, 'DeleteRecords fails')
     for topic in TOPICS:
-        until(lambda t=topic: ask_leader(t, lambda c: c.end_offset(t, at=-2)) == (0, len(VALUES)), f'{topic} keeps its records')
+        until(
+            lambda t=topic: ask_leader(t, lambda c: c.end_offset(t, at=-2)) == (0, len(VALUES)),
+            f'{topic} keeps its records',
+        )
 
 
 def check_read_only(past: Daemon) -> None:
     assert re.fullmatch(r'\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ', past.addresses['read-only']), past.line
     status = ask(past, 'GET /admin/status', ADMIN)[1]
-    assert time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(status['read_only_ms'] // 1000)) == past.addresses['read-only'], status
+    assert (
+        time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(status['read_only_ms'] // 1000)) == past.addresses['read-only']
+    ), status
     with contextlib.closing(raw.Connection(past.kafka)) as c:
-        assert c.produce('trimmed', raw.batch([b'new']))[0] == trim(c, 'trimmed') == c.create_topic('new') == POLICY_VIOLATION
+        assert (
+            c.produce('trimmed', raw.batch([b'new']))[0]
+            == trim(c, 'trimmed')
+            == c.create_topic('new')
+            == POLICY_VIOLATION
+        )
         ctl(past.kafka, 'config', 'set', 'expired', 'retention.ms=7', '--yes', code=1, words=['read-only'])
         ctl(past.kafka, 'topic', 'delete', 'expired', '--yes', code=1)
         status, answer = ask(past, 'POST /_topics/trimmed/records', ADMIN, {'value': 'new'})
@@ -134,7 +165,9 @@ def prepare_node(d: str) -> str:
             assert at(live, lambda c, t=topic: c.create_topic(t)) == 0
             at(live, lambda c, t=topic: fill(c, t, VALUES[:-1]))
         until(lambda: all(segments(d, t) for t in TOPICS), 'nothing is uploaded')
-        until(lambda: not is_in_packs(d, VALUES[0]), 'the first record stays on the disk, so a backup would have it too')
+        until(
+            lambda: not is_in_packs(d, VALUES[0]), 'the first record stays on the disk, so a backup would have it too'
+        )
         for topic in TOPICS:
             at(live, lambda c, t=topic: fill(c, t, VALUES[-1:], len(VALUES) - 1))
         assert at(live, lambda c: c.create_topic('purged', configs=[('undo.ms', '86400000')])) == 0
@@ -188,7 +221,9 @@ def test_refusals_and_a_lost_segment(d: str) -> None:
         done = restore(d, when)
         assert done.returncode == code and words in done.stderr, done
     first = min(glob.glob(f'{d}/store/backup/*/kept/*'))
-    when = datetime.datetime.fromtimestamp((int(first.rsplit('-t', 1)[1]) + 0.5) / 1000, datetime.timezone.utc).isoformat(timespec='milliseconds')
+    when = datetime.datetime.fromtimestamp(
+        (int(first.rsplit('-t', 1)[1]) + 0.5) / 1000, datetime.timezone.utc
+    ).isoformat(timespec='milliseconds')
     assert when[:19].replace('T', ' ') + ' UTC' == kept(d)[-1][0]
     assert restore(d, kept(d)[-1][0], 'printed').returncode == 0
     assert 'has data' in restore(d, when, 'live').stderr
@@ -199,8 +234,20 @@ def test_refusals_and_a_lost_segment(d: str) -> None:
     start = ['start', '--data-dir', f'{d}/printed', '--kafka-port', '0', '--http-port', '0', '--bind-addr', '127.0.0.1']
     assert 'set object.store.url' in run(*start).stderr
     with contextlib.closing(Cluster(d, relayed=False)) as cluster:  # only for its ports
-        refused = run('start', '--data-dir', f'{d}/printed', '--node-id', '1', '--cluster-peers', cluster.peers(1), '--http-port', '0',
-                      '--bind-addr', '127.0.0.1', *options(d))
+        refused = run(
+            'start',
+            '--data-dir',
+            f'{d}/printed',
+            '--node-id',
+            '1',
+            '--cluster-peers',
+            cluster.peers(1),
+            '--http-port',
+            '0',
+            '--bind-addr',
+            '127.0.0.1',
+            *options(d),
+        )
     assert 'without cluster.peers' in refused.stderr, refused
     pathlib.Path(d, 'printed/accept-loss').touch()
     assert 'cannot take the store over' in run(*start, *options(d)).stderr
@@ -231,7 +278,7 @@ def ask_chronikd(node: Daemon, *words: str) -> 'subprocess.CompletedProcess[str]
 def recipe() -> list[str]:
     """The manual's commands that copy records back."""
     text = manual.text('chronik-recovery.7', 'Getting deleted records back').split('\n### ')[0]
-    return re.findall(r'^ *(chronik-ctl .*)', text.replace('|\n', '|'), re.M)
+    return re.findall(r'^ *(chronik-ctl .*)', text.replace('|\n', '|'), re.MULTILINE)
 
 
 def test_the_manual_undoes_a_partial_trim_from_the_backup_before_the_newest(d: str) -> None:
@@ -249,9 +296,15 @@ def test_the_manual_undoes_a_partial_trim_from_the_backup_before_the_newest(d: s
         shutil.copytree(f'{d}/store', f'{d}/copy/store')
         with Daemon(f'{d}/past', *options(d)) as past:
             said = [typed(live.kafka, command.replace('localhost:19092', past.kafka)) for command in recipe()]
-            assert [code for _, code in said] == [0, 0, 0] and re.search(r' 1200 +1300$', said[1][0], re.M), said
+            assert [code for _, code in said] == [0, 0, 0] and re.search(r' 1200 +1300$', said[1][0], re.MULTILINE), (
+                said
+            )
             assert ctl(live.kafka, 'consume', 'orders').encode().split() == values[1200:] + values[:1200]
-            for words in ('topic', 'trim', 'orders', '--to', 'end', '--yes'), ('produce', 'orders', 'new'), ('topic', 'delete', 'orders', '--yes'):
+            for words in (
+                ('topic', 'trim', 'orders', '--to', 'end', '--yes'),
+                ('produce', 'orders', 'new'),
+                ('topic', 'delete', 'orders', '--yes'),
+            ):
                 ctl(past.kafka, *words, code=1, words=['read-only'])
             for verb in 'backup', 'compact':
                 done = ask_chronikd(past, verb, 'now')
@@ -271,13 +324,26 @@ def test_forms_of_time(d: str) -> None:
         assert live.stop() == 0
     first_ms = min(int(path.rsplit('-t', 1)[1]) for path in glob.glob(f'{d}/store/backup/*/lists/*'))
     earliest = time.strftime('its earliest backup is as of %Y-%m-%d %H:%M:%S UTC', time.gmtime(first_ms // 1000))
-    for n, (zone, minutes) in enumerate((('+00', 0), ('-05', -300), (' +02', 120), (' +0530', 330), (' -03:30', -210), (' UTC', 0))):
+    for n, (zone, minutes) in enumerate(
+        (('+00', 0), ('-05', -300), (' +02', 120), (' +0530', 330), (' -03:30', -210), (' UTC', 0))
+    ):
         for ms, code in (first_ms - 1, 1), (first_ms, 0):
-            when = time.strftime('%Y-%m-%d %H:%M:%S', time.gmtime(ms // 1000 + minutes * 60)) + f'.{ms % 1000:03}456{zone}'
+            when = (
+                time.strftime('%Y-%m-%d %H:%M:%S', time.gmtime(ms // 1000 + minutes * 60)) + f'.{ms % 1000:03}456{zone}'
+            )
             done = restore(d, when, f'past{n}')
-            assert done.returncode == code and (earliest in done.stdout) == bool(code) and 'future' not in done.stderr, done
-    for n, (when, code, words) in enumerate((('0s', 0, ''), ('1w', 1, 'no backup of that time'), ('2999-01-01', 0, 'in the future'),
-                                             ('2026-03-01 09:14+1', 2, 'an age such as 2h'), ('2026-03-01 09:14+01:', 2, 'such as'))):
+            assert (
+                done.returncode == code and (earliest in done.stdout) == bool(code) and 'future' not in done.stderr
+            ), done
+    for n, (when, code, words) in enumerate(
+        (
+            ('0s', 0, ''),
+            ('1w', 1, 'no backup of that time'),
+            ('2999-01-01', 0, 'in the future'),
+            ('2026-03-01 09:14+1', 2, 'an age such as 2h'),
+            ('2026-03-01 09:14+01:', 2, 'such as'),
+        )
+    ):
         done = restore(d, when, f'other{n}')
         assert done.returncode == code and words in done.stderr, done
 
@@ -334,7 +400,12 @@ def test_a_cluster_gets_its_records_back(d: str) -> None:
         assert done.returncode == 0, done
         with Daemon(f'{d}/past', *options(d)) as past:
             check_read_only(past)
-            at_leader(cluster, 'trimmed', 0, lambda c: fill(c, 'trimmed', at(past, lambda p: read_all(p, 'trimmed', 0)), len(VALUES)))
+            at_leader(
+                cluster,
+                'trimmed',
+                0,
+                lambda c: fill(c, 'trimmed', at(past, lambda p: read_all(p, 'trimmed', 0)), len(VALUES)),
+            )
         assert not glob.glob(f'{d}/store/backup/*/recovered-1') and len(os.listdir(f'{d}/store/backup')) == 3
         whole(cluster, 1, NODES)
         cluster.kill(*NODES)

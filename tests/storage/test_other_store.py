@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Nodes whose object store is not the one with the cluster's records, or that have none.
 
-    tests/storage/test_other_store.py make DIR   fills a cluster and its store; tests/unit/dump_directory DIR writes store-directory.txt"""
+tests/storage/test_other_store.py make DIR   fills a cluster and its store; tests/unit/dump_directory DIR writes store-directory.txt"""
+
 import base64
 import contextlib
 import glob
@@ -20,7 +21,17 @@ from lib.leaders import TOPIC_EXISTS, at_leader, create_on, partitions, read_all
 from lib.members import KEY, change, http_port, metric, status, whole
 from lib.unpacked import unpack
 
-SMALL = ['--wal-rotation-size', '150000', '--wal-rotation-ms', '1000', '--object-store-local-bytes', '1', '--offsets-topic-num-partitions', '1', *KEY]
+SMALL = [
+    '--wal-rotation-size',
+    '150000',
+    '--wal-rotation-ms',
+    '1000',
+    '--object-store-local-bytes',
+    '1',
+    '--offsets-topic-num-partitions',
+    '1',
+    *KEY,
+]
 VALUES = [b'record %d' % n for n in range(5)]
 
 
@@ -51,8 +62,11 @@ class Stores(Cluster):
     def lacks(self, node):
         def shown():
             return all(status(self, n)['nodes'][node - 1]['state'] == 'storeless' for n in NODES)
+
         until(shown, f'the status does not show that node {node} lacks the store')
-        assert metric(self, node, 'chronik_store_lacking') == 1 and 'without the object store' in caught_up(http_port(self, node))
+        assert metric(self, node, 'chronik_store_lacking') == 1 and 'without the object store' in caught_up(
+            http_port(self, node)
+        )
 
     def is_led_by(self, topic, *nodes):
         until(lambda: partitions(self, 2, topic)[0][0] in nodes, f'none of {nodes} leads {topic}')
@@ -75,7 +89,13 @@ def append(c, topic, n):
 
 def earliest_local(address, topic):
     with contextlib.closing(raw.Connection(address)) as c:
-        answer = messages.call(c, 'ListOffsets', 8, ReplicaId=-1, Topics=[{'Name': topic, 'Partitions': [{'CurrentLeaderEpoch': -1, 'Timestamp': -4}]}])
+        answer = messages.call(
+            c,
+            'ListOffsets',
+            8,
+            ReplicaId=-1,
+            Topics=[{'Name': topic, 'Partitions': [{'CurrentLeaderEpoch': -1, 'Timestamp': -4}]}],
+        )
     return answer['Topics'][0]['Partitions'][0]['Offset']
 
 
@@ -85,7 +105,10 @@ def push_out(address):
         for topic in 't', 'filler', 'filler':
             for _ in range(5 * (topic == 'filler')):
                 until(lambda: c.produce('filler', raw.batch([b'x' * 100000]))[0] == 0, 'a record is refused')
-            until(lambda topic=topic: earliest_local(address, topic) == c.end_offset(topic)[1], 'the records do not leave the disk')
+            until(
+                lambda topic=topic: earliest_local(address, topic) == c.end_offset(topic)[1],
+                'the records do not leave the disk',
+            )
 
 
 def caught_up(port):
@@ -139,7 +162,10 @@ def test_a_store_is_switched_on_node_by_node_and_then_needed(d):
     with contextlib.closing(Stores(d, 'right', None, None)) as c:
         c.start_all()
         c.fill('t', [1, 2, 3])
-        until(lambda: any('give all of them the same object.store.url' in c.log(n) for n in NODES), 'no log says why nothing is uploaded')
+        until(
+            lambda: any('give all of them the same object.store.url' in c.log(n) for n in NODES),
+            'no log says why nothing is uploaded',
+        )
         assert segments(d, 'right') == [] and all('"ready"' in caught_up(http_port(c, n)) for n in NODES)
         c.restart(2, 'right')
         c.restart(3, 'mistyped')
@@ -155,13 +181,20 @@ def test_a_store_is_switched_on_node_by_node_and_then_needed(d):
 
 def retention_ms(address, topic):
     with contextlib.closing(raw.Connection(address)) as c:
-        answer = messages.call(c, 'DescribeConfigs', 2, Resources=[{'ResourceType': 2, 'ResourceName': topic, 'ConfigurationKeys': ['retention.ms']}])
+        answer = messages.call(
+            c,
+            'DescribeConfigs',
+            2,
+            Resources=[{'ResourceType': 2, 'ResourceName': topic, 'ConfigurationKeys': ['retention.ms']}],
+        )
     return [config['Value'] for config in answer['Results'][0]['Configs']]
 
 
 def has_recorded_store(folder, name, data):
     """True once the node's log has the id of the store."""
-    ids = [base64.urlsafe_b64decode(os.path.basename(path) + '==') for path in glob.glob(f'{folder}/{name}/id/' + '?' * 22)]
+    ids = [
+        base64.urlsafe_b64decode(os.path.basename(path) + '==') for path in glob.glob(f'{folder}/{name}/id/' + '?' * 22)
+    ]
     with contextlib.suppress(FileNotFoundError):
         return any(id_ in path.read_bytes() for path in pathlib.Path(data, 'wal').iterdir() for id_ in ids)
 
@@ -181,7 +214,9 @@ def test_a_cluster_knows_its_store_before_the_first_segment(d):
         c.end(2, signal.SIGTERM)
         c.stores[2] = 'wrong'
         c.start(2)
-        c.said(2, 'it lacks id/')  # it refuses to start, unless it learns only from the others that the record is committed
+        c.said(
+            2, 'it lacks id/'
+        )  # it refuses to start, unless it learns only from the others that the record is committed
         assert segments(d, 'right') == []
 
 
@@ -193,7 +228,9 @@ def test_a_node_that_has_missed_the_record_writes_nothing_to_another_store(d):
         c.stores = {1: 'right', 2: 'right', 3: 'wrong'}
         for n in 1, 2:
             c.start(n)
-        until(lambda: all(has_recorded_store(d, 'right', c.path(n, 'data')) for n in (1, 2)), 'the store is not recorded')
+        until(
+            lambda: all(has_recorded_store(d, 'right', c.path(n, 'data')) for n in (1, 2)), 'the store is not recorded'
+        )
         c.kill(1, 2)
         c.start(3)
         c.said(3, 'not ready yet')
@@ -250,8 +287,26 @@ def test_stored_directories_know_their_store(d):
 
 
 def refusal(d, name):
-    done = subprocess.run([CHRONIKD, 'start', '--data-dir', f'{d}/data', '--bind', '127.0.0.1', '--kafka-port', '0', '--http-port', '0', *store(d, name)],
-                          capture_output=True, text=True, env=clean_env(), timeout=60)
+    done = subprocess.run(
+        [
+            CHRONIKD,
+            'start',
+            '--data-dir',
+            f'{d}/data',
+            '--bind',
+            '127.0.0.1',
+            '--kafka-port',
+            '0',
+            '--http-port',
+            '0',
+            *store(d, name),
+        ],
+        capture_output=True,
+        text=True,
+        env=clean_env(),
+        timeout=60,
+        check=False,
+    )
     assert done.returncode == 1, done
     return done.stderr
 

@@ -4,6 +4,7 @@
     tests/storage/test_paged_segments.py make DIR   fills directories and a store; tests/unit/dump_directory DIR writes them as paged-directory.txt
 
 That one has pages in the log and in checkpoints, an unfolded page, and dropped ones."""
+
 import contextlib
 import glob
 import json
@@ -18,9 +19,9 @@ import urllib.request
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.join(HERE, '..'))
 from lib import NODES, Cluster, main, raw, run, until
-from lib.leaders import at_leader, create, read_all  # noqa: E402
-from lib.members import KEY, change, http_port, metric, whole  # noqa: E402
-from lib.unpacked import SMALL, unpack  # noqa: E402
+from lib.leaders import at_leader, create, read_all
+from lib.members import KEY, change, http_port, metric, whole
+from lib.unpacked import SMALL, unpack
 
 DELETE_RECORDS, UNKNOWN_TOPIC = 21, 3
 KEPT_START, KEPT_END = 4, 10  # offsets in paged-directory.txt
@@ -28,9 +29,23 @@ KEPT_START, KEPT_END = 4, 10  # offsets in paged-directory.txt
 
 def paged(folder, *more):
     os.makedirs(f'{folder}/store', exist_ok=True)
-    return contextlib.closing(Cluster(folder, relayed=False, options=[
-        '--wal-rotation-ms', '1000', '--object-store-url', f'file://{folder}/store', '--object-store-local-bytes', '1',
-        '--debug-store-page-segments', '2', *more]))
+    return contextlib.closing(
+        Cluster(
+            folder,
+            relayed=False,
+            options=[
+                '--wal-rotation-ms',
+                '1000',
+                '--object-store-url',
+                f'file://{folder}/store',
+                '--object-store-local-bytes',
+                '1',
+                '--debug-store-page-segments',
+                '2',
+                *more,
+            ],
+        )
+    )
 
 
 def objects(cluster, kind):
@@ -44,6 +59,7 @@ def value(n, padding):
 def append(cluster, first, end, padding):
     def produce(c, n):
         assert c.produce('paged', raw.batch([value(n, padding)], producer=(n + 7, 0, 0))) == (0, n)
+
     for n in range(first, end):
         at_leader(cluster, 'paged', 0, lambda c, n=n: produce(c, n))
 
@@ -51,14 +67,18 @@ def append(cluster, first, end, padding):
 def check(cluster, first, end, padding):
     def fetch(c, n):
         assert value(n, padding) in c.fetch('paged', n, max_bytes=1)[2]
+
     for n in range(first, end):
         at_leader(cluster, 'paged', 0, lambda c, n=n: fetch(c, n))
 
 
 def delete_records(cluster, offset):
     def delete(c):
-        answer = c.request(DELETE_RECORDS, 0, struct.pack('>i', 1) + raw.string('paged') + struct.pack('>iiqi', 1, 0, offset, 30000))
+        answer = c.request(
+            DELETE_RECORDS, 0, struct.pack('>i', 1) + raw.string('paged') + struct.pack('>iiqi', 1, 0, offset, 30000)
+        )
         assert struct.unpack('>qh', answer[-10:]) == (offset, 0)
+
     at_leader(cluster, 'paged', 0, delete)
 
 
@@ -70,7 +90,11 @@ def is_deleted(cluster, topic):
 
 def all_have(cluster, segments, pages):
     def counts():
-        return {(metric(cluster, n, 'chronik_store_segments'), metric(cluster, n, 'chronik_store_pages')) for n in cluster.processes}
+        return {
+            (metric(cluster, n, 'chronik_store_segments'), metric(cluster, n, 'chronik_store_pages'))
+            for n in cluster.processes
+        }
+
     until(lambda: counts() == {(segments, pages)}, f'the nodes do not come to {segments} segments and {pages} pages')
 
 
@@ -126,8 +150,15 @@ def test_pages_from_the_upgrade_to_a_rebuild(folder):
 
         # The sweep takes an old orphan of an earlier term. It leaves one of a later term, a young one, and a stranger's file.
         listed = objects(cluster, 'segment')[3]
-        orphan, later, young, other = (re.sub(r'-\d+-\w+\.segment', end, listed) for end in (
-            f'-0-{2:016}.segment', f'-999999-{1:016}.segment', f'-0-{1:016}.segment', f'-0-{1:016}.segment.saved'))
+        orphan, later, young, other = (
+            re.sub(r'-\d+-\w+\.segment', end, listed)
+            for end in (
+                f'-0-{2:016}.segment',
+                f'-999999-{1:016}.segment',
+                f'-0-{1:016}.segment',
+                f'-0-{1:016}.segment.saved',
+            )
+        )
         for path in later, young, other, orphan:
             shutil.copy(listed, f'{folder}/object')
             os.utime(f'{folder}/object', (0, 1 << 32 if path == young else 0))

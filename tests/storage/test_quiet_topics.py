@@ -1,4 +1,5 @@
 """Compaction keeps its deadlines where little is written: on one node, with shards, and on every replica of three."""
+
 import contextlib
 import re
 import struct
@@ -8,12 +9,25 @@ import urllib.request
 from lib import NODES, Cluster, Daemon, raw, setups, until
 from lib.routing import Routed
 
-OPTIONS = ['--log-cleaner-backoff-ms', '100', '--log-cleanup-policy', 'compact', '--log-cleaner-delete-retention-ms', '200']
+OPTIONS = [
+    '--log-cleaner-backoff-ms',
+    '100',
+    '--log-cleanup-policy',
+    'compact',
+    '--log-cleaner-delete-retention-ms',
+    '200',
+]
 DEADLINES = [('max.compaction.lag.ms', '500'), ('segment.ms', '500'), ('segment.bytes', '100')]
 
 
 def put(c, topic, key, value):
-    body = b'\0\0\0' + raw.varint(len(key)) + key + (raw.varint(-1) if value is None else raw.varint(len(value)) + value) + b'\0'
+    body = (
+        b'\0\0\0'
+        + raw.varint(len(key))
+        + key
+        + (raw.varint(-1) if value is None else raw.varint(len(value)) + value)
+        + b'\0'
+    )
     ms = int(time.time() * 1000)
     tail = struct.pack('>hiqqqhii', 0, 0, ms, ms, -1, -1, -1, 1) + raw.varint(len(body)) + body
     assert c.produce(topic, struct.pack('>qiibI', 0, len(tail) + 9, -1, 2, raw.crc32c(tail)) + tail)[0] == 0
@@ -61,6 +75,7 @@ def test_every_replica(d):
 
 def test_a_tiny_deadline_writes_little(d):
     """A new file of the log is filled with 16 MiB of zeros. The first seal needs one, and a slow machine may need a second."""
+
     def written():
         with open(f'/proc/{broker.process.pid}/io') as f:
             return int(re.findall(r'wchar: (\d+)', f.read())[0])

@@ -1,5 +1,6 @@
 """A cluster loses all its nodes, twice. Each time one node is rebuilt from the object store, and the others join it. The nodes' copies are of
 different moments, and some partitions were on one node alone."""
+
 import contextlib
 import glob
 import os
@@ -11,14 +12,17 @@ import tempfile
 import time
 
 from lib import CHRONIKD, NODES, OPTIONS, Cluster, Failed, clean_env, until
-from lib.leaders import at_leader, create, partitions  # noqa: E402
-from lib.losses import LEAP, TOPICS, Model, at_some_node, expect, is_fenced, open_transaction, stable_and_end  # noqa: E402
-from lib.members import KEY, change, metric, whole  # noqa: E402
+from lib.leaders import at_leader, create, partitions
+from lib.losses import LEAP, TOPICS, Model, at_some_node, expect, is_fenced, open_transaction, stable_and_end
+from lib.members import KEY, change, metric, whole
 
 
 def wait_copied(cluster):
     now = time.time()
-    until(lambda: all(metric(cluster, n, 'chronik_backup_timestamp_seconds') > now for n in cluster.processes), 'a node makes no copy')
+    until(
+        lambda: all(metric(cluster, n, 'chronik_backup_timestamp_seconds') > now for n in cluster.processes),
+        'a node makes no copy',
+    )
 
 
 def lose_all(cluster):
@@ -31,28 +35,54 @@ def lose_all(cluster):
 def restore(cluster, store):
     """With the options of node 3, into a directory that is thrown away."""
     with tempfile.TemporaryDirectory(dir=cluster.folder) as data:
-        return subprocess.run([CHRONIKD, 'backup', 'restore', store, '--data-dir', data, '--node-id', '3', '--cluster-peers', cluster.peers(3)],
-                              capture_output=True, text=True, env=clean_env())
+        return subprocess.run(
+            [
+                CHRONIKD,
+                'backup',
+                'restore',
+                store,
+                '--data-dir',
+                data,
+                '--node-id',
+                '3',
+                '--cluster-peers',
+                cluster.peers(3),
+            ],
+            capture_output=True,
+            text=True,
+            env=clean_env(),
+            check=False,
+        )
 
 
 def restore_is_refused(cluster, store):
     marks = set(glob.glob(f'{store}/backup/*/recovered-*'))
     said = restore(cluster, store)
-    expect(said.returncode == 1 and 'still runs' in said.stderr and 'replace-node' in said.stderr, f'a restore beside a running node: {said}')
+    expect(
+        said.returncode == 1 and 'still runs' in said.stderr and 'replace-node' in said.stderr,
+        f'a restore beside a running node: {said}',
+    )
     expect(set(glob.glob(f'{store}/backup/*/recovered-*')) == marks, 'a refused restore has changed the store')
 
 
 def rehearse(cluster, store):
     """On a duplicate, beside an empty node that waits. A backup that gives nothing does not date the loss."""
     duplicate = shutil.copytree(store, f'{store}.duplicate')
-    unused = shutil.copytree(os.path.dirname(glob.glob(f'{duplicate}/backup/*/lists')[0]), f'{duplicate}/backup/{"A" * 21}Q')
+    unused = shutil.copytree(
+        os.path.dirname(glob.glob(f'{duplicate}/backup/*/lists')[0]), f'{duplicate}/backup/{"A" * 21}Q'
+    )
     newest = max(glob.glob(f'{unused}/lists/*'))
     os.utime(newest, (1, 1))
     os.rename(newest, newest.rsplit('-t', 1)[0] + '-t1000')
     cluster.start(2)
     cluster.said(2, 'waiting for')
     said = restore(cluster, duplicate)
-    expect(said.returncode == 0 and said.stdout.count('as of 1970') == 1 and 'as of 1970' not in said.stdout.splitlines()[-1], f'the rehearsal: {said}')
+    expect(
+        said.returncode == 0
+        and said.stdout.count('as of 1970') == 1
+        and 'as of 1970' not in said.stdout.splitlines()[-1],
+        f'the rehearsal: {said}',
+    )
     cluster.kill(2)
     shutil.rmtree(cluster.path(2, 'data'))
 
@@ -66,7 +96,10 @@ def rebuild(cluster, store):
     cluster.start(1, alone=True)
     cluster.options = options
     until(lambda: cluster.ready(1), 'the rebuilt node does not get ready')
-    expect(not glob.glob(cluster.path(1, 'data/recovering*')), f"the copies stay on the disk: {list(pathlib.Path(cluster.path(1, 'data')).glob('recovering*/**/*'))}")
+    expect(
+        not glob.glob(cluster.path(1, 'data/recovering*')),
+        f'the copies stay on the disk: {list(pathlib.Path(cluster.path(1, "data")).glob("recovering*/**/*"))}',
+    )
 
 
 def grow(cluster):
@@ -76,8 +109,13 @@ def grow(cluster):
     until(lambda: cluster.ready(1), 'node 1 does not get ready')
     for n in '23':
         change(cluster, 1, 'add-node', n)
-    until(lambda: all(len(replicas) == 3 for t in TOPICS for _, replicas, _ in partitions(cluster, 1, t).values()) and whole(cluster, 1, [1, 2, 3]),
-          'the partitions do not get three replicas')
+    until(
+        lambda: (
+            all(len(replicas) == 3 for t in TOPICS for _, replicas, _ in partitions(cluster, 1, t).values())
+            and whole(cluster, 1, [1, 2, 3])
+        ),
+        'the partitions do not get three replicas',
+    )
     cluster.start_all()
 
 
@@ -87,7 +125,10 @@ def trial(cluster, store):
         create(cluster, name, *layout)
     model = Model(cluster)
     model.append(10)
-    until(lambda: all(metric(cluster, n, 'chronik_store_evicted_bytes_total') > 0 for n in NODES), 'the records do not leave the disks')
+    until(
+        lambda: all(metric(cluster, n, 'chronik_store_evicted_bytes_total') > 0 for n in NODES),
+        'the records do not leave the disks',
+    )
     producer = open_transaction(cluster)
     wait_copied(cluster)
     cluster.kill(1)  # its copy lacks what follows, but has a partition of `single` alone
@@ -105,18 +146,28 @@ def trial(cluster, store):
     shutil.rmtree(store)
     shutil.move(f'{store}.then', store)
     secret = re.search(rb'cluster.secret=(.*)', pathlib.Path(cluster.path(1, 'old/identity')).read_bytes())[1]
-    expect(not any(secret in path.read_bytes() for path in pathlib.Path(store).rglob('*@*')), 'the secret is in the store')
-    said = subprocess.run([CHRONIKD, 'backup', 'verify', store], capture_output=True, text=True, env=clean_env())
+    expect(
+        not any(secret in path.read_bytes() for path in pathlib.Path(store).rglob('*@*')), 'the secret is in the store'
+    )
+    said = subprocess.run(
+        [CHRONIKD, 'backup', 'verify', store], capture_output=True, text=True, env=clean_env(), check=False
+    )
     expect(said.stdout.count("of a cluster's node, all of them intact") == 3, f'backup verify: {said}')
 
     rehearse(cluster, store)
     rebuild(cluster, store)
     restore_is_refused(cluster, store)
-    for line in 'backup 3 is of directory', 'recovered topic kept: 2 partitions, 30 offsets', 'open transactions are aborted: 1':
+    for line in (
+        'backup 3 is of directory',
+        'recovered topic kept: 2 partitions, 30 offsets',
+        'open transactions are aborted: 1',
+    ):
         expect(line in cluster.log(1), f'the report lacks: {line}')
     model.check()
     expect(at_some_node(cluster, lambda c: c.committed('readers', 'kept')) == 7, 'the group has lost its offset')
-    until(lambda: at_leader(cluster, 'open', 0, stable_and_end) == (LEAP + 3, LEAP + 3), 'a transaction holds up readers')  # it has two markers
+    until(
+        lambda: at_leader(cluster, 'open', 0, stable_and_end) == (LEAP + 3, LEAP + 3), 'a transaction holds up readers'
+    )  # it has two markers
     is_fenced(cluster, producer)
     model.append(2)
     grow(cluster)
@@ -132,7 +183,10 @@ def trial(cluster, store):
     rebuild(cluster, store)
     model.append(1)
     model.check()
-    expect(at_some_node(cluster, lambda c: c.committed('readers', 'kept')) == 7, 'the group has lost its offset the second time')
+    expect(
+        at_some_node(cluster, lambda c: c.committed('readers', 'kept')) == 7,
+        'the group has lost its offset the second time',
+    )
     shutil.move(cluster.path(2, 'old'), cluster.path(2, 'data'))  # a lost node is found again
     cluster.start(2)
     until(lambda: 'goes on elsewhere' in cluster.log(2), 'the old node does not notice')
@@ -141,8 +195,24 @@ def trial(cluster, store):
 
 def test_a_cluster_is_rebuilt_twice(d):
     os.mkdir(f'{d}/store')
-    options = [*OPTIONS, *KEY, '--offsets-topic-num-partitions', '3', '--transaction-state-log-num-partitions', '3', '--wal-rotation-ms', '1000',
-               '--wal-budget-bytes', '8MB', '--object-store-url', f'file://{d}/store', '--object-store-local-bytes', '1', '--object-store-backup-ms', '100']
+    options = [
+        *OPTIONS,
+        *KEY,
+        '--offsets-topic-num-partitions',
+        '3',
+        '--transaction-state-log-num-partitions',
+        '3',
+        '--wal-rotation-ms',
+        '1000',
+        '--wal-budget-bytes',
+        '8MB',
+        '--object-store-url',
+        f'file://{d}/store',
+        '--object-store-local-bytes',
+        '1',
+        '--object-store-backup-ms',
+        '100',
+    ]
     with contextlib.closing(Cluster(d, relayed=False, options=options)) as cluster:
         try:
             trial(cluster, f'{d}/store')

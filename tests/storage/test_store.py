@@ -2,7 +2,7 @@
 clocks and checksums, and keeps its objects in a directory. It is built from source on the first run, and kept in the tests' cache.
 
 Skipped where Go is missing or too old. Ends with `N passed, M failed`."""
-import pytest
+
 import glob
 import os
 import re
@@ -10,11 +10,13 @@ import shutil
 import subprocess
 import time
 
+import pytest
+
 from lib import BUILD, Daemon, raw, run
-from lib.store_faults import proxy  # noqa: E402
-from lib.stores import FITS, until  # noqa: E402
+from lib.store_faults import proxy
+from lib.stores import FITS, until
+from lib.stores import s3 as server
 from lib.web import metric
-from lib.stores import s3 as server  # noqa: E402
 
 NOT_LEADER = 6  # Fetch 4 has no KAFKA_STORAGE_ERROR
 
@@ -25,7 +27,11 @@ def objects(directory):
 
 def test_a_bucket_will_do(directory):
     with server(directory) as env:
-        for words, more in (['s3://events/a/b'], {}), (['s3://events'], {}), ([], {'OBJECT_STORE_BACKEND': 's3', 'S3_BUCKET': 'events', 'S3_PREFIX': 'x'}):
+        for words, more in (
+            (['s3://events/a/b'], {}),
+            (['s3://events'], {}),
+            ([], {'OBJECT_STORE_BACKEND': 's3', 'S3_BUCKET': 'events', 'S3_PREFIX': 'x'}),
+        ):
             r = run('store', 'check', *words, env={**env, **more}, timeout=60)
             assert r.returncode == 0 and r.stdout.endswith(FITS) and r.stdout.count('\n') == 9, (r.stdout, r.stderr)
         assert objects(directory) == [], objects(directory)
@@ -34,11 +40,12 @@ def test_a_bucket_will_do(directory):
 def test_what_is_wrong_is_said(directory):
     with server(directory) as env:
         for url, more, said in (
-                ('s3://other', {}, 'there is no such bucket'),
-                ('s3://events', {'S3_ACCESS_KEY': 'AKIAOTHER'}, 'does not know the access key'),
-                ('s3://events', {'S3_SECRET_KEY': 'other'}, 'the secret key is not that of the access key'),
-                ('s3://events', {'S3_REGION': 'us-east-1'}, 'set S3_REGION=eu-west-3'),
-                ('s3://events', {'S3_ACCESS_KEY': ''}, 'set S3_ACCESS_KEY and S3_SECRET_KEY')):
+            ('s3://other', {}, 'there is no such bucket'),
+            ('s3://events', {'S3_ACCESS_KEY': 'AKIAOTHER'}, 'does not know the access key'),
+            ('s3://events', {'S3_SECRET_KEY': 'other'}, 'the secret key is not that of the access key'),
+            ('s3://events', {'S3_REGION': 'us-east-1'}, 'set S3_REGION=eu-west-3'),
+            ('s3://events', {'S3_ACCESS_KEY': ''}, 'set S3_ACCESS_KEY and S3_SECRET_KEY'),
+        ):
             r = run('store', 'check', url, env={**env, **more}, timeout=60)
             assert r.returncode == 1 and said in r.stderr and r.stderr.count('\n') == 1, (url, more, r.stdout, r.stderr)
         r = run('store', 'check', 'ftp://events', env=env)
@@ -47,7 +54,14 @@ def test_what_is_wrong_is_said(directory):
 
 def test_as_the_broker_will_use_it(directory):
     with server(directory) as env:
-        r = subprocess.run([f'{BUILD}/storage/prog_store', 's3://events/some/prefix'], env=env, capture_output=True, text=True, timeout=300)
+        r = subprocess.run(
+            [f'{BUILD}/storage/prog_store', 's3://events/some/prefix'],
+            env=env,
+            capture_output=True,
+            text=True,
+            timeout=300,
+            check=False,
+        )
         assert r.returncode == 0, r.stderr
         assert objects(directory) == [], objects(directory)
 
@@ -83,8 +97,14 @@ def test_old_records_live_in_the_bucket(directory):
                 check(broker, 30 * turn)
                 before = metric(broker, 'chronik_store_segments')
                 append(broker, 30 * turn, 30)
-                until(lambda: metric(broker, 'chronik_store_segments') > before and metric(broker, 'chronik_store_evicted_bytes_total') > 0 and
-                      metric(broker, 'chronik_packs_live_bytes') < 600000, broker.logged())
+                until(
+                    lambda: (
+                        metric(broker, 'chronik_store_segments') > before
+                        and metric(broker, 'chronik_store_evicted_bytes_total') > 0
+                        and metric(broker, 'chronik_packs_live_bytes') < 600000
+                    ),
+                    broker.logged(),
+                )
                 check(broker, 30 * (turn + 1))
         assert len(objects(directory)) > 4, objects(directory)
     with Daemon(data, *options, env={**env, **names}) as broker:  # the server has gone
@@ -110,7 +130,16 @@ def test_a_lost_node_comes_back_from_the_bucket(directory):
             c.create_topic('kept')
             c.close()
             append(broker, 0, 40)
-            r = run('backup', 'now', '--data-dir', data, '--http-port', broker.addresses['http'].split(':')[1], env=env, timeout=60)
+            r = run(
+                'backup',
+                'now',
+                '--data-dir',
+                data,
+                '--http-port',
+                broker.addresses['http'].split(':')[1],
+                env=env,
+                timeout=60,
+            )
             assert r.returncode == 0, r.stderr
         shutil.rmtree(data)
         r = run('backup', 'verify', url, env=env, timeout=60)
@@ -134,21 +163,40 @@ def test_a_bucket_that_ignores_the_condition_is_called_unprotected(directory):
             assert r.returncode == 0 and ('unprotected' in r.stdout) == (env is careless), (r.stdout, r.stderr)
             with Daemon(f'{directory}/data', '--object-store-url', 's3://events', env=env) as broker:
                 assert ('unprotected' in broker.logged()) == (env is careless), broker.logged()
-            r = run('start', '--data-dir', f'{directory}/second', '--bind', '127.0.0.1', '--kafka-port', '0', '--http-port', '0',
-                    '--object-store-url', 's3://events', env=env)
+            r = run(
+                'start',
+                '--data-dir',
+                f'{directory}/second',
+                '--bind',
+                '127.0.0.1',
+                '--kafka-port',
+                '0',
+                '--http-port',
+                '0',
+                '--object-store-url',
+                's3://events',
+                env=env,
+            )
             assert r.returncode == 1 and 'belongs to another cluster' in r.stderr, r.stderr
 
 
 def test_a_second_node_that_starts_while_the_bucket_is_down_stores_nothing(directory):
     faults = [None]
     with server(directory) as direct, proxy(direct, 'S3_ENDPOINT', lambda _: faults[-1]) as env:
-        with Daemon(f'{directory}/first', '--object-store-url', 's3://events', '--object-store-backup-ms', '0', env=env):
+        with Daemon(
+            f'{directory}/first', '--object-store-url', 's3://events', '--object-store-backup-ms', '0', env=env
+        ):
             faults.append('503')
-        with Daemon(f'{directory}/second', '--object-store-url', 's3://events', '--object-store-backup-ms', '100', env=env) as second:
+        with Daemon(
+            f'{directory}/second', '--object-store-url', 's3://events', '--object-store-backup-ms', '100', env=env
+        ) as second:
             assert second.says('cannot be used now'), second.logged()
             faults.append(None)
             until(lambda: 'belongs to another cluster' in second.logged(), second.logged)
-        assert set(objects(directory)) == {'chronik.json', *map(os.path.basename, glob.glob(f'{directory}/s3/events/id/*'))}  # the first may have made an id
+        assert set(objects(directory)) == {
+            'chronik.json',
+            *map(os.path.basename, glob.glob(f'{directory}/s3/events/id/*')),
+        }  # the first may have made an id
 
 
 def test_a_late_request_does_not_damage_the_copy(directory):
@@ -172,7 +220,15 @@ def test_a_late_request_does_not_damage_the_copy(directory):
             c.close()
             for turn in 0, 1:
                 append(broker, turn, 1)
-                r = run('backup', 'now', '--data-dir', data, '--http-port', broker.addresses['http'].split(':')[1], timeout=60)
+                r = run(
+                    'backup',
+                    'now',
+                    '--data-dir',
+                    data,
+                    '--http-port',
+                    broker.addresses['http'].split(':')[1],
+                    timeout=60,
+                )
                 assert r.returncode == 1 - turn, r.stderr
         request, body = held[0]
         request.forward(body)
@@ -190,7 +246,13 @@ def test_a_missing_object_is_an_error_and_no_gap(directory):
                 if opened:
                     c.create_topic('kept')
                     append(broker, 0, 40)
-                    until(lambda b=broker: metric(b, 'chronik_store_evicted_bytes_total') > 1000000 and metric(b, 'chronik_packs_live_bytes') < 600000, broker.logged)
+                    until(
+                        lambda b=broker: (
+                            metric(b, 'chronik_store_evicted_bytes_total') > 1000000
+                            and metric(b, 'chronik_packs_live_bytes') < 600000
+                        ),
+                        broker.logged,
+                    )
                     os.rename(f'{directory}/s3/events/segments', f'{directory}/away')
                 error, _, found = c.fetch('kept', 0)
                 assert (error == 2 and not found) or value(0) in found, (opened, error, found[:100], broker.logged())
@@ -201,18 +263,36 @@ def test_a_refused_read_does_not_blame_the_disk(directory):
     def choose(request):
         refused = code and request.command == 'GET' and '/segments/' in request.path
         return (400, [], f'<Error><Code>{code}</Code></Error>'.encode()) if refused else None
-    options, code = ('--wal-rotation-size', '400000', '--object-store-local-bytes', '1', '--object-store-url', 's3://events'), None
+
+    options, code = (
+        ('--wal-rotation-size', '400000', '--object-store-local-bytes', '1', '--object-store-url', 's3://events'),
+        None,
+    )
     with server(directory) as direct, proxy(direct, 'S3_ENDPOINT', choose) as env:
         with Daemon(f'{directory}/data', *options, env=env) as broker:
             raw.Connection(broker.kafka).create_topic('kept')
             append(broker, 0, 40)
-            until(lambda: metric(broker, 'chronik_store_evicted_bytes_total') > 1000000 and metric(broker, 'chronik_packs_live_bytes') < 600000, broker.logged)
+            until(
+                lambda: (
+                    metric(broker, 'chronik_store_evicted_bytes_total') > 1000000
+                    and metric(broker, 'chronik_packs_live_bytes') < 600000
+                ),
+                broker.logged,
+            )
             assert broker.stop() == 0
-        for refusal, remedy in ('KMS.DisabledException', 'check its state in KMS'), ('NobodyKnowsThis', 'They are in the object store'):
+        for refusal, remedy in (
+            ('KMS.DisabledException', 'check its state in KMS'),
+            ('NobodyKnowsThis', 'They are in the object store'),
+        ):
             with Daemon(f'{directory}/data', *options, env=env) as broker:
                 code, c = refusal, raw.Connection(broker.kafka)
-                errors = {c.fetch('kept', offset)[0] for offset in range(0, 40, 4)}  # some records may still be on the disk
-                assert errors - {0} == {NOT_LEADER} and broker.says(remedy) and 'disk may be' not in broker.logged(), (errors, broker.logged())
+                errors = {
+                    c.fetch('kept', offset)[0] for offset in range(0, 40, 4)
+                }  # some records may still be on the disk
+                assert errors - {0} == {NOT_LEADER} and broker.says(remedy) and 'disk may be' not in broker.logged(), (
+                    errors,
+                    broker.logged(),
+                )
                 code = None
                 until(lambda c=c: value(0) in c.fetch('kept', 0)[2], broker.logged)
 
@@ -220,15 +300,38 @@ def test_a_refused_read_does_not_blame_the_disk(directory):
 def test_libraries_are_loaded_only_for_a_bucket(directory):
     with server(directory) as env:
         for options in (), ('--object-store-url', 's3://events'):
-            with Daemon(f'{directory}/data', *options, env=env) as broker, open(f'/proc/{broker.process.pid}/maps') as maps:
+            with (
+                Daemon(f'{directory}/data', *options, env=env) as broker,
+                open(f'/proc/{broker.process.pid}/maps') as maps,
+            ):
                 assert set(re.findall('libcurl|libxml2', maps.read())) == ({'libcurl', 'libxml2'} if options else set())
 
 
 def test_a_certificate_is_checked(directory):
     cert, key = f'{directory}/cert.pem', f'{directory}/key.pem'
     try:
-        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-days', '2', '-subj', '/CN=test', '-addext',
-                        'subjectAltName=IP:127.0.0.1', '-keyout', key, '-out', cert], check=True, capture_output=True)
+        subprocess.run(
+            [
+                'openssl',
+                'req',
+                '-x509',
+                '-newkey',
+                'rsa:2048',
+                '-nodes',
+                '-days',
+                '2',
+                '-subj',
+                '/CN=test',
+                '-addext',
+                'subjectAltName=IP:127.0.0.1',
+                '-keyout',
+                key,
+                '-out',
+                cert,
+            ],
+            check=True,
+            capture_output=True,
+        )
     except FileNotFoundError:
         pytest.skip('openssl is missing')
     with server(directory, '--cert', cert, '--key', key) as env:
@@ -242,8 +345,16 @@ def test_the_clock_may_be_wrong(directory):
     """faketime sets chronikd's back by two hours: the store's counts, and that is told."""
     with server(directory) as env:
         try:
-            r = subprocess.run(['faketime', '-f', '-2h', f'{BUILD}/bin/chronikd', 'store', 'check', 's3://events'], env=env, capture_output=True,
-                               text=True, timeout=120)
+            r = subprocess.run(
+                ['faketime', '-f', '-2h', f'{BUILD}/bin/chronikd', 'store', 'check', 's3://events'],
+                env=env,
+                capture_output=True,
+                text=True,
+                timeout=120,
+                check=False,
+            )
         except FileNotFoundError:
             pytest.skip('faketime is missing')
-        assert r.returncode == 0 and re.search("this machine's clock is 7[12].. s behind(.|\n)* are 7[12].. s apart", r.stdout), (r.stdout, r.stderr)
+        assert r.returncode == 0 and re.search(
+            "this machine's clock is 7[12].. s behind(.|\n)* are 7[12].. s apart", r.stdout
+        ), (r.stdout, r.stderr)

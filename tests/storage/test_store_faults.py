@@ -1,10 +1,11 @@
 """A broker with each kind of bucket behind a proxy that spoils requests: kill -9 in a loop, 20 times the disk's budget, all read back, and again
 after a recovery from the bucket (store_faults.py). Ends with `N passed, M failed`."""
+
 import concurrent.futures
 import os
 
-from lib.store_faults import Trial  # noqa: E402
-from lib.stores import BACKENDS  # noqa: E402
+from lib.store_faults import Trial
+from lib.stores import BACKENDS
 
 
 def trial(directory, backend):

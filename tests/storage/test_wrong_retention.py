@@ -1,5 +1,10 @@
 """A retention or a compaction that nobody meant deletes nothing: not one that is taken back, and not the default of a new node."""
-import contextlib, json, re, signal, time
+
+import contextlib
+import json
+import re
+import signal
+import time
 
 from lib import NODES, Cluster, Daemon, until
 from lib.ctl import ctl
@@ -11,7 +16,15 @@ SEALS = ('--wal-rotation-ms=1000', '--log-cleaner-backoff-ms=100')
 
 def fill(address, topic, *options, partitions=1):
     """Each partition gets records of one key that are a month old."""
-    ctl(address, 'topic', 'create', topic, '-p', str(partitions), *(word for option in options for word in ('-c', option)))
+    ctl(
+        address,
+        'topic',
+        'create',
+        topic,
+        '-p',
+        str(partitions),
+        *(word for option in options for word in ('-c', option)),
+    )
     line = json.dumps({'key': 'k', 'value': 'v', 'timestamp': int(time.time() * 1000) - MONTH_MS}).encode() + b'\n'
     for partition in range(partitions):
         ctl(address, 'produce', topic, '--json', '--partition', str(partition), given=line * COUNT)
@@ -23,10 +36,12 @@ def count(address, topic):
 
 def test_a_retention_is_taken_back_as_the_log_says(d):
     with Daemon(d) as b:
-        for topic, kept, wrong in (('unset', 'retention.ms=-1', ['unset retention.ms']),
-                                   ('both', 'cleanup.policy=compact', ['set cleanup.policy=compact,delete']),
-                                   ('reset', 'cleanup.policy=compact', ['unset cleanup.policy']),
-                                   ('policy', 'cleanup.policy=compact', ['set cleanup.policy=delete'])):
+        for topic, kept, wrong in (
+            ('unset', 'retention.ms=-1', ['unset retention.ms']),
+            ('both', 'cleanup.policy=compact', ['set cleanup.policy=compact,delete']),
+            ('reset', 'cleanup.policy=compact', ['unset cleanup.policy']),
+            ('policy', 'cleanup.policy=compact', ['set cleanup.policy=delete']),
+        ):
             fill(b.kafka, topic, kept, 'min.compaction.lag.ms=365d')
             for verb, *words in map(str.split, wrong):
                 ctl(b.kafka, 'config', verb, topic, *words, '-y')
@@ -40,10 +55,12 @@ def test_a_retention_is_taken_back_as_the_log_says(d):
 
 def test_a_retention_that_is_asked_for_applies_at_once(d):
     with Daemon(d) as b:
-        for topic, kept, changes in (('age', 'retention.ms=-1', ['set retention.ms=1d']),
-                                     ('size', 'retention.ms=-1', ['set retention.bytes=0']),
-                                     ('graced', 'retention.ms=-1', ['unset retention.ms', 'set retention.ms=1h']),
-                                     ('policy', 'cleanup.policy=compact', ['set cleanup.policy=delete retention.ms=1d'])):
+        for topic, kept, changes in (
+            ('age', 'retention.ms=-1', ['set retention.ms=1d']),
+            ('size', 'retention.ms=-1', ['set retention.bytes=0']),
+            ('graced', 'retention.ms=-1', ['unset retention.ms', 'set retention.ms=1h']),
+            ('policy', 'cleanup.policy=compact', ['set cleanup.policy=delete retention.ms=1d']),
+        ):
             fill(b.kafka, topic, kept, 'min.compaction.lag.ms=365d')
             for verb, *words in map(str.split, changes):
                 ctl(b.kafka, 'config', verb, topic, *words, '-y')
@@ -76,6 +93,7 @@ def test_new_nodes_keep_what_the_first_keeps(d):
     for_ever = '--log-retention-hours=-1'
     options = [*KEY, '--shards=2', '--log-retention-check-interval-ms=100', for_ever]
     with contextlib.closing(Cluster(d, relayed=False, options=options)) as cluster:
+
         def start(node, **how):
             cluster.start(node, **how)
             until(lambda: cluster.ready(node), f'node {node} does not get ready')
@@ -94,13 +112,22 @@ def test_new_nodes_keep_what_the_first_keeps(d):
         for address in cluster.peers(1).split(',')[1:]:
             change(cluster, 1, 'add-node', address)
         cluster.start_all()
-        until(lambda: whole(cluster, 1, list(NODES)) and all(n['leads'] for n in status(cluster, 1)['nodes']), 'the new nodes lead nothing')
+        until(
+            lambda: whole(cluster, 1, list(NODES)) and all(n['leads'] for n in status(cluster, 1)['nodes']),
+            'the new nodes lead nothing',
+        )
         assert kept_at(2, 'a') == 6 * COUNT, 'LOST to the default of a new node'
         difference = 'node 1 differs from this node in log.retention.ms (-1 there, unset here)'
         cluster.said(2, difference)
-        assert difference in status(cluster, 2)['retention_warnings'][0] and f'Retention: {difference}' in command(cluster, 2, 'status').stdout
+        assert (
+            difference in status(cluster, 2)['retention_warnings'][0]
+            and f'Retention: {difference}' in command(cluster, 2, 'status').stdout
+        )
 
-        until(lambda: all(len(p['isr']) == 3 for p in status(cluster, 1)['partitions']), 'not all partitions get three replicas')
+        until(
+            lambda: all(len(p['isr']) == 3 for p in status(cluster, 1)['partitions']),
+            'not all partitions get three replicas',
+        )
         cluster.end(1, signal.SIGTERM)
         for n in 2, 3:
             cluster.end(n, signal.SIGTERM)
@@ -119,7 +146,9 @@ def test_new_nodes_keep_what_the_first_keeps(d):
 
 def test_nodes_with_two_policies_follow_neither(d):
     compact = '--log-cleanup-policy=compact'
-    with contextlib.closing(Cluster(d, relayed=False, options=[*SEALS, '--log-retention-check-interval-ms=100', compact])) as cluster:
+    with contextlib.closing(
+        Cluster(d, relayed=False, options=[*SEALS, '--log-retention-check-interval-ms=100', compact])
+    ) as cluster:
         for n in NODES:
             cluster.start(n, without=[compact] if n == 3 else [])
         cluster.start_all()

@@ -1,5 +1,8 @@
 """Talks to a worker of Kafka Connect."""
-import json, socket, urllib.request
+
+import json
+import socket
+import urllib.request
 
 
 def free_port():
@@ -10,15 +13,23 @@ def free_port():
 
 class Connect:
     """The worker's REST interface."""
+
     def __init__(self, port):
         self.url = f'http://127.0.0.1:{port}/connectors'
 
     def ask(self, path='', method='GET', body=None):
         """None where the worker is not there, or not ready."""
-        request = urllib.request.Request(self.url + path, json.dumps(body).encode() if body else None, {'Content-Type': 'application/json'}, method=method)
+        request = urllib.request.Request(
+            self.url + path,
+            json.dumps(body).encode() if body else None,
+            {'Content-Type': 'application/json'},
+            method=method,
+        )
         try:
-            with urllib.request.urlopen(request, timeout=30) as answer: return json.load(answer)
-        except OSError: return None
+            with urllib.request.urlopen(request, timeout=30) as answer:
+                return json.load(answer)
+        except OSError:
+            return None
 
     def offset(self, name, key):
         """How far the connector has come, as committed."""

@@ -2,6 +2,7 @@
 
 One JVM runs all of Kafka's tools (Tools.java). Each side has a broker of its own, so a command that changes something finds the
 same state on both sides."""
+
 import collections
 import contextlib
 import difflib
@@ -14,6 +15,7 @@ import sys
 import tempfile
 
 import common
+
 from lib import clean_env
 from lib.ctl import CTL
 
@@ -39,21 +41,33 @@ Result = collections.namedtuple('Result', 'code out err')
 def words(line, address):
     """BROKER stands for the address. A line without it gets --bootstrap-server, unless it ends with NOWHERE."""
     tool, *args = shlex.split(line)
-    if args[-1:] == ['NOWHERE']: return tool, args[:-1]
-    if 'BROKER' not in line: args = ['--bootstrap-server', 'BROKER', *args]
+    if args[-1:] == ['NOWHERE']:
+        return tool, args[:-1]
+    if 'BROKER' not in line:
+        args = ['--bootstrap-server', 'BROKER', *args]
     return tool, [a.replace('BROKER', address) for a in args]
 
 
 def ours(line, address, given=''):
     tool, args = words(line, address)
-    r = subprocess.run([tool, *args], executable=CTL, input=given, capture_output=True, text=True, timeout=120, env=clean_env())
+    r = subprocess.run(
+        [tool, *args],
+        executable=CTL,
+        input=given,
+        capture_output=True,
+        text=True,
+        timeout=120,
+        env=clean_env(),
+        check=False,
+    )
     return Result(r.returncode, r.stdout, r.stderr)
 
 
 def shown(result, masks, sort):
     lines = [f'exit {result.code}']
     for stream, text in (('out', result.out), ('err', result.err.rstrip('\n') + '\n')):
-        for pattern, word in [*MASKS, *masks]: text = re.sub(pattern, word, text, flags=re.M)
+        for pattern, word in [*MASKS, *masks]:
+            text = re.sub(pattern, word, text, flags=re.MULTILINE)
         found = [f'{stream}: {x!r}' for x in text.splitlines(keepends=True) if stream == 'out' or x.strip()]
         lines += sorted(found) if sort else found
     return lines
@@ -84,13 +98,15 @@ class Tools:
         theirs, mine = (addresses, addresses) if isinstance(addresses, str) else addresses
         wanted, found = self.kafkas(line, theirs, given), ours(line, mine, given)
         a, b = shown(wanted, masks, sort), shown(found, masks, sort)
-        if a != b and tries > 1: return self.same(line, addresses, given, masks, sort, tries - 1)
+        if a != b and tries > 1:
+            return self.same(line, addresses, given, masks, sort, tries - 1)
         self.check(line, a == b, '\n' + '\n'.join(difflib.unified_diff(a, b, "Kafka's", 'ours', lineterm='', n=1)))
         return found
 
     def file(self, name, text):
         path = os.path.join(self.folder, name)
-        with open(path, 'w') as f: f.write(text)
+        with open(path, 'w') as f:
+            f.write(text)
         return path
 
 
@@ -100,5 +116,7 @@ def tools():
     with tempfile.TemporaryDirectory(prefix='chronik-fronts.') as folder:
         path = common.compiled('Tools', os.path.join(folder, 'classes'))
         flags = ['-Djava.security.manager=allow', '--add-opens', 'java.base/java.lang=ALL-UNNAMED']
-        with common.running(common.java(path) + flags + ['Tools'], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as jvm:
+        with common.running(
+            common.java(path) + flags + ['Tools'], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+        ) as jvm:
             yield Tools(jvm, folder)

@@ -1,12 +1,17 @@
 """Makes the calls that ksqlDB makes (KsqlCalls.java). ksqlDB itself is not run."""
+
 import contextlib
 import subprocess
 
 import common
+
 from lib import PATIENCE_S, Cluster
 
-OPTIONS = ['authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users=User:ANONYMOUS',
-           'group.initial.rebalance.delay.ms=0']
+OPTIONS = [
+    'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users=User:ANONYMOUS',
+    'group.initial.rebalance.delay.ms=0',
+]
 
 
 def make_calls(folder, address, nodes):

@@ -1,4 +1,5 @@
 """MirrorMaker 2 moves topics from Kafka 3 to Chronik, and on to Kafka 4. Its configuration and the commands come from chronik-moving(7)."""
+
 import contextlib
 import os
 import struct
@@ -7,43 +8,61 @@ import time
 
 import common
 
-from lib import client_python  # noqa: E402
+from lib import client_python
 
 client_python.need()
+from confluent_kafka import Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
+from consuming import consumer, read
+
 from lib import BUILD, PATIENCE_S, RUN_KAFKA, Cluster, Daemon, clean_env, manual, raw, until
-from confluent_kafka import Producer, TopicPartition  # noqa: E402
-from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic  # noqa: E402
-from consuming import consumer, read  # noqa: E402
 
 JARS = common.jars('mirror')
 DAY_MS = 86400000
 MONTH_AGO_MS = int(time.time() * 1000) - 30 * DAY_MS
 PARTITIONS, RECORDS = 2, 1000
 LOOK_OFTEN = 'log.retention.check.interval.ms=500'
-KEPT_OPTIONS = ['retention.ms', 'retention.bytes', 'cleanup.policy', 'delete.retention.ms', 'min.compaction.lag.ms', 'max.message.bytes']
-COMPACTED = {'cleanup.policy': 'compact', 'min.compaction.lag.ms': str(60 * DAY_MS)}  # with this lag, both sides keep equal records
+KEPT_OPTIONS = [
+    'retention.ms',
+    'retention.bytes',
+    'cleanup.policy',
+    'delete.retention.ms',
+    'min.compaction.lag.ms',
+    'max.message.bytes',
+]
+COMPACTED = {
+    'cleanup.policy': 'compact',
+    'min.compaction.lag.ms': str(60 * DAY_MS),
+}  # with this lag, both sides keep equal records
 # Kafka 4 refuses each of these.
 KAFKA_3_TOPICS = {
     'for-ever': {'retention.ms': '-1', 'message.format.version': '3.0'},
-    'compacted': {**COMPACTED, 'retention.ms': '-1', 'message.downconversion.enable': 'false', 'segment.bytes': '500000'},
+    'compacted': {
+        **COMPACTED,
+        'retention.ms': '-1',
+        'message.downconversion.enable': 'false',
+        'segment.bytes': '500000',
+    },
 }
 
 
 # ---- the manual page
+
 
 def examples(step):
     """The examples in a step of the page, as a reader sees them."""
     return [block.rstrip('\n') for block in manual.examples('chronik-moving.7', rf'\d\. {step}.*')]
 
 
-TARGET_OPTION, = examples('Prepare')
+(TARGET_OPTION,) = examples('Prepare')
 RECIPE, FOR_ONE_NODE = examples('Configure')
-START, = examples('Copy')
+(START,) = examples('Copy')
 SUMS, LIST_GROUPS = examples('Compare')
-CLEAN_UP, = examples('Switch')
+(CLEAN_UP,) = examples('Switch')
 
 
 # ---- the brokers
+
 
 class Side:
     """The clients of one cluster."""
@@ -53,7 +72,11 @@ class Side:
         self.admin = AdminClient(self.config)
 
     def topics(self):
-        return {name: topic for name, topic in self.admin.list_topics(timeout=PATIENCE_S).topics.items() if not name.startswith('__')}
+        return {
+            name: topic
+            for name, topic in self.admin.list_topics(timeout=PATIENCE_S).topics.items()
+            if not name.startswith('__')
+        }
 
     def create(self, topic, options):
         """With records that are a month old."""
@@ -68,14 +91,24 @@ class Side:
             producer.init_transactions(PATIENCE_S)
             producer.begin_transaction()
         for n, value in enumerate(values):
-            producer.produce(topic, value, f'key {n % 100}', n % PARTITIONS, timestamp=MONTH_AGO_MS + n, headers={'n': str(n)},
-                             on_delivery=lambda error, _: errors.append(error))
+            producer.produce(
+                topic,
+                value,
+                f'key {n % 100}',
+                n % PARTITIONS,
+                timestamp=MONTH_AGO_MS + n,
+                headers={'n': str(n)},
+                on_delivery=lambda error, _: errors.append(error),
+            )
         assert producer.flush(PATIENCE_S) == 0 and not any(errors), errors[:3]
         if abort:
             producer.abort_transaction(PATIENCE_S)
 
     def records(self, topic):
-        return [[(m.key(), m.value(), m.headers(), m.timestamp()[1]) for m in messages] for messages in read(self.address, topic)]
+        return [
+            [(m.key(), m.value(), m.headers(), m.timestamp()[1]) for m in messages]
+            for messages in read(self.address, topic)
+        ]
 
     def options(self, topic):
         resource = ConfigResource('topic', topic)
@@ -83,12 +116,17 @@ class Side:
         return {name: found[name].value for name in KEPT_OPTIONS}
 
     def set(self, topic, name, value):
-        resource = ConfigResource('topic', topic, incremental_configs=[ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET)])
+        resource = ConfigResource(
+            'topic', topic, incremental_configs=[ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET)]
+        )
         self.admin.incremental_alter_configs([resource])[resource].result()
 
     def commit(self, group, unread):
         """Leaves the group so many records in each partition of `orders`."""
-        offsets = [TopicPartition('orders', p, messages[-1 - unread].offset() + 1) for p, messages in enumerate(read(self.address, 'orders'))]
+        offsets = [
+            TopicPartition('orders', p, messages[-1 - unread].offset() + 1)
+            for p, messages in enumerate(read(self.address, 'orders'))
+        ]
         with consumer(self.address, group) as c:
             until(lambda: c.commit(offsets=offsets, asynchronous=False), f'group {group} cannot commit')
 
@@ -99,20 +137,35 @@ class Side:
     def unread(self, group):
         """Partition of `orders` → the records that the group has yet to read. A partition without an offset is left out."""
         messages = read(self.address, 'orders')
-        return {p: sum(m.offset() >= offset for m in messages[p]) for p, offset in enumerate(self.offsets(group)) if offset >= 0}
+        return {
+            p: sum(m.offset() >= offset for m in messages[p])
+            for p, offset in enumerate(self.offsets(group))
+            if offset >= 0
+        }
 
     def wait_for_retention(self):
         """Returns when the cluster has deleted month-old records from a topic that keeps a week."""
         self.create('expires', {'retention.ms': str(7 * DAY_MS)})
         with consumer(self.address) as c:
-            until(lambda: c.get_watermark_offsets(TopicPartition('expires', 0), PATIENCE_S)[0] > 0, 'old records do not expire')
+            until(
+                lambda: c.get_watermark_offsets(TopicPartition('expires', 0), PATIENCE_S)[0] > 0,
+                'old records do not expire',
+            )
         self.admin.delete_topics(['expires'])['expires'].result()
 
 
 @contextlib.contextmanager
 def kafka(folder, version, *properties):
-    config = [*properties, LOOK_OFTEN, 'log.initial.task.delay.ms=0', 'offsets.topic.num.partitions=3', 'transaction.state.log.num.partitions=3']
-    env = clean_env(KAFKA_VERSION=version, KAFKA_CONFIG='\n'.join(config), _JAVA_OPTIONS='-XX:TieredStopAtLevel=1 -Xms128m')
+    config = [
+        *properties,
+        LOOK_OFTEN,
+        'log.initial.task.delay.ms=0',
+        'offsets.topic.num.partitions=3',
+        'transaction.state.log.num.partitions=3',
+    ]
+    env = clean_env(
+        KAFKA_VERSION=version, KAFKA_CONFIG='\n'.join(config), _JAVA_OPTIONS='-XX:TieredStopAtLevel=1 -Xms128m'
+    )
     with Daemon(folder, command=[RUN_KAFKA, '--data-dir', f'{folder}/kafka-{version}'], env=env, wait=300) as broker:
         yield Side(broker.kafka)
 
@@ -130,6 +183,7 @@ def chronik(folder, *properties):
 
 # ---- a move
 
+
 class Move:
     def __init__(self, folder, old, new, *properties):
         self.folder, self.old, self.new, self.topics = folder, old, new, set(old.topics())
@@ -140,38 +194,63 @@ class Move:
         return text.replace('old:9092', self.old.address).replace('new:9092', self.new.address)
 
     def typed(self, commands):
-        return subprocess.run(['bash', '-eo', 'pipefail', '-c', self.addressed(commands)], stdout=subprocess.PIPE, text=True, check=True,
-                              env=clean_env(PATH=f'{BUILD}/bin:{os.environ["PATH"]}'), timeout=PATIENCE_S).stdout
+        return subprocess.run(
+            ['bash', '-eo', 'pipefail', '-c', self.addressed(commands)],
+            stdout=subprocess.PIPE,
+            text=True,
+            check=True,
+            env=clean_env(PATH=f'{BUILD}/bin:{os.environ["PATH"]}'),
+            timeout=PATIENCE_S,
+        ).stdout
 
     def mirror_maker(self):
         """Maven has no scripts of Kafka, so this starts the script's class. It ends with SIGKILL."""
         script, *arguments = START.split()
         assert script == 'connect-mirror-maker.sh'
-        return common.logged([*common.java(JARS), 'org.apache.kafka.connect.mirror.MirrorMaker', *arguments], cwd=self.folder)
+        return common.logged(
+            [*common.java(JARS), 'org.apache.kafka.connect.mirror.MirrorMaker', *arguments], cwd=self.folder
+        )
 
     def wait_for_records(self):
         for topic in self.topics:
             count = sum(map(len, self.old.records(topic)))
-            until(lambda: sum(map(len, self.new.records(topic))) >= count or time.sleep(1), f'{topic} is not copied', 3 * PATIENCE_S)
+            until(
+                lambda: sum(map(len, self.new.records(topic))) >= count or time.sleep(1),
+                f'{topic} is not copied',
+                3 * PATIENCE_S,
+            )
 
     def compare(self):
         self.new.wait_for_retention()
         for topic in self.topics:
-            assert self.new.options(topic) == self.old.options(topic), f'{topic}: {self.old.options(topic)} became {self.new.options(topic)}'
+            assert self.new.options(topic) == self.old.options(topic), (
+                f'{topic}: {self.old.options(topic)} became {self.new.options(topic)}'
+            )
             assert self.new.records(topic) == self.old.records(topic), f'LOST, DOUBLED or changed records in {topic}'
 
     def translatable(self, group):
         """MirrorMaker notes pairs of offsets, and skips some when it is busy. It translates no offset before a partition's first pair."""
-        pairs, = read(self.new.address, 'mm2-offset-syncs.old.internal')
-        return {p for p, offset in enumerate(self.old.offsets(group)) for pair in pairs
-                if pair.key() == raw.string('orders') + struct.pack('>i', p) and struct.unpack('>qq', pair.value())[0] <= offset}
+        (pairs,) = read(self.new.address, 'mm2-offset-syncs.old.internal')
+        return {
+            p
+            for p, offset in enumerate(self.old.offsets(group))
+            for pair in pairs
+            if pair.key() == raw.string('orders') + struct.pack('>i', p)
+            and struct.unpack('>qq', pair.value())[0] <= offset
+        }
 
     def compare_groups(self):
-        until(lambda: self.new.unread('done') == self.old.unread('done') or time.sleep(1), lambda: f'group done lags by {self.new.unread("done")}')
+        until(
+            lambda: self.new.unread('done') == self.old.unread('done') or time.sleep(1),
+            lambda: f'group done lags by {self.new.unread("done")}',
+        )
         assert 'done' in self.typed(LIST_GROUPS).split()
         for group in 'lags', 'idle':
             partitions = self.translatable(group)
-            until(lambda: partitions <= set(self.new.unread(group)) or time.sleep(1), f'group {group} does not arrive in {partitions}')
+            until(
+                lambda: partitions <= set(self.new.unread(group)) or time.sleep(1),
+                f'group {group} does not arrive in {partitions}',
+            )
             old, new = self.old.unread(group), self.new.unread(group)
             print(f'group {group}: a lag of {old} became {new}', flush=True)
             assert all(new[p] >= old[p] for p in new), f'LOST: group {group} skips records'
@@ -194,17 +273,26 @@ class Move:
         self.typed(CLEAN_UP)
         self.compare()
         for side in self.old, self.new:
-            until(lambda: set(side.topics()) == self.topics, lambda: f'topics are left: {set(side.topics()) - self.topics}')
+            until(
+                lambda: set(side.topics()) == self.topics,
+                lambda: f'topics are left: {set(side.topics()) - self.topics}',
+            )
 
 
 def fill(side):
-    for topic, options in {**KAFKA_3_TOPICS, 'orders': {}, 'stamped': {'message.timestamp.type': 'LogAppendTime'},
-                           'large': {'max.message.bytes': '3000000'}}.items():
+    for topic, options in {
+        **KAFKA_3_TOPICS,
+        'orders': {},
+        'stamped': {'message.timestamp.type': 'LogAppendTime'},
+        'large': {'max.message.bytes': '3000000'},
+    }.items():
         side.create(topic, options)
     side.write('large', [os.urandom(2000000)])
     side.write('orders', ['aborted'] * 10, abort=True)
     side.write('orders', ['after the abort'] * 10)
-    side.set('for-ever', 'message.timestamp.before.max.ms', str(DAY_MS))  # a copy with this option would refuse the old records
+    side.set(
+        'for-ever', 'message.timestamp.before.max.ms', str(DAY_MS)
+    )  # a copy with this option would refuse the old records
     for deleted in side.admin.delete_records([TopicPartition('orders', 0, 50)]).values():
         deleted.result()
 
@@ -219,12 +307,16 @@ def test_the_steps_lead_in_and_out(d):
         middle.create('searched', {**COMPACTED, 'searchable': 'true'})
         with kafka(d, '4.4.0', TARGET_OPTION) as last:
             Move(d, middle, last, RECIPE, FOR_ONE_NODE).take_steps()
-            assert [last.options(topic)['retention.ms'] for topic in ('orders', 'for-ever', 'stored')] == [str(90 * DAY_MS), '-1', '-1']
+            assert [last.options(topic)['retention.ms'] for topic in ('orders', 'for-ever', 'stored')] == [
+                str(90 * DAY_MS),
+                '-1',
+                '-1',
+            ]
 
 
 def test_old_records_outlive_the_default_filter_of_options(d):
     """For a user who has not read the page: only the recipe's addresses and names, and targets that create topics automatically."""
-    plain = RECIPE[:RECIPE.index('# Copy only these options')]
+    plain = RECIPE[: RECIPE.index('# Copy only these options')]
 
     def copy(move):
         with move.mirror_maker():

@@ -1,5 +1,8 @@
 """confluent-kafka as a member of a consumer group and of a share group. test_groups.py describes its arguments and its output."""
-import os, select, sys
+
+import os
+import select
+import sys
 
 from confluent_kafka import AcknowledgeType, Consumer, ShareConsumer
 
@@ -13,7 +16,15 @@ def tell(verb, value):
 
 
 config = {'bootstrap.servers': sys.argv[1], 'client.id': 'confluent', 'log_level': 2, 'reconnect.backoff.max.ms': 1000}
-reader = Consumer({**config, 'group.id': 'readers', 'group.protocol': 'consumer', 'auto.offset.reset': 'earliest', 'auto.commit.interval.ms': 500})
+reader = Consumer(
+    {
+        **config,
+        'group.id': 'readers',
+        'group.protocol': 'consumer',
+        'auto.offset.reset': 'earliest',
+        'auto.commit.interval.ms': 500,
+    }
+)
 worker = ShareConsumer({**config, 'group.id': 'workers', 'share.acknowledgement.mode': 'explicit'})
 reader.subscribe(['^even.*'])
 worker.subscribe(['events'])

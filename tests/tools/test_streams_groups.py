@@ -1,17 +1,35 @@
 """Kafka Streams with group.protocol=streams, and Kafka's tool for its groups: StreamsGroups.java."""
-import pytest
-import contextlib, subprocess
+
+import contextlib
+import subprocess
+
 import common
+import pytest
+
 from lib import NODES, Cluster, Daemon
 from lib.routing import Routed
 
-OPTIONS = ['--offsets-topic-num-partitions=1', '--transaction-state-log-num-partitions=1', '--group-streams-initial-rebalance-delay-ms=200']
+OPTIONS = [
+    '--offsets-topic-num-partitions=1',
+    '--transaction-state-log-num-partitions=1',
+    '--group-streams-initial-rebalance-delay-ms=200',
+]
 
 
 @contextlib.contextmanager
 def application(d, brokers, guarantee, kills):
-    argv = [*common.java(common.compiled('StreamsGroups', f'{d}/classes')), 'StreamsGroups', brokers, f'{d}/state', guarantee, str(kills)]
-    with open(f'{d}/java.log', 'w+') as log, common.running(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True) as java:
+    argv = [
+        *common.java(common.compiled('StreamsGroups', f'{d}/classes')),
+        'StreamsGroups',
+        brokers,
+        f'{d}/state',
+        guarantee,
+        str(kills),
+    ]
+    with (
+        open(f'{d}/java.log', 'w+') as log,
+        common.running(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True) as java,
+    ):
         yield java
         said = java.communicate(timeout=600)[0]
         log.seek(0)
@@ -28,7 +46,8 @@ def test_exactly_once_while_each_node_is_killed(d):
         cluster.start_all()
         with application(d, ','.join(map(cluster.address_of, NODES)), 'exactly_once_v2', len(NODES)) as java:
             for node in NODES:
-                if 'kill\n' not in java.stdout: break  # it has failed
+                if 'kill\n' not in java.stdout:
+                    break  # it has failed
                 cluster.kill(node)
                 cluster.start_all()
                 Routed(cluster.address_of(node)).wait_for_leaders(len(NODES))

@@ -3,6 +3,7 @@
 The first comment begins like "chronik/log.h: a summary." and is the description. A comment that begins with dashes opens a section. Any other
 belongs to the declaration on its line, or else to those that follow it without a blank line. A heading names each function as `name()`, and
 `make install` makes a link for each such name."""
+
 import dataclasses
 import re
 import textwrap
@@ -18,6 +19,7 @@ UNREAD = r'^#ifndef.*\n.*\n|^#if(?s:.*?)#endif\n|^#(?!define CHRONIK_).*\n| */\*
 @dataclasses.dataclass
 class Group:
     """Declarations that share a comment."""
+
     comment: str = ''
     declarations: list[str] = dataclasses.field(default_factory=list)
 
@@ -27,7 +29,9 @@ def explanation(comment: str) -> list[str]:
     text = re.sub(r'(?m)^ *\*(?: |$)', '', comment.strip(' ')) + '\n'
     text = re.sub(r'\.\n(?=[A-Z]\w*:)', '.\n\n', text)  # a label, as in "Threads: any."
     blocks = []
-    for item, example, paragraph in re.findall(r'(?m)^( {1,3}\S.*\n(?: {3,}[^-\s].*\n)*)|^((?: {4}.*\n)+)|^((?:\S.*\n)+)', text):
+    for item, example, paragraph in re.findall(
+        r'(?m)^( {1,3}\S.*\n(?: {3,}[^-\s].*\n)*)|^((?: {4}.*\n)+)|^((?:\S.*\n)+)', text
+    ):
         if example:
             blocks.append(f'```\n{textwrap.dedent(example)}```')
         elif item:
@@ -54,7 +58,7 @@ def groups(text: str) -> Iterator[Group]:
     while text := text.lstrip(' '):
         if above := re.match(rf'(?s){COMMENT}\n|\n', text):
             yield group
-            group, text = Group(above[1] or ''), text[above.end():]
+            group, text = Group(above[1] or ''), text[above.end() :]
             continue
         end = end_of_declaration(text)
         declaration, text = text[:end].strip(), text[end:]
@@ -63,7 +67,7 @@ def groups(text: str) -> Iterator[Group]:
                 yield group
                 group = Group()
             yield Group(f'{group.comment}\n\n{beside[1].strip()}', [declaration])
-            group, text = Group(), text[beside.end():]
+            group, text = Group(), text[beside.end() :]
         else:
             group.declarations.append(declaration)
         text = text.removeprefix('\n')
@@ -86,7 +90,10 @@ def name_of(declaration: str) -> str:
     bare = re.sub(rf'(?s){COMMENT}|\n#[^\n]*', '', declaration)
     if function := re.match(r'CHRONIK_API [^(]*?(\w+)\(', bare):
         return f'{function[1]}()'
-    named = re.match(r'(?s)#define (\w+)|typedef [^({]*\(\*(\w+)|typedef [^({]*?(\w+)\(|typedef .*?(\w+);$|(?:struct|enum) (\w+)|enum {.*?(\w+)[ ,]', bare)
+    named = re.match(
+        r'(?s)#define (\w+)|typedef [^({]*\(\*(\w+)|typedef [^({]*?(\w+)\(|typedef .*?(\w+);$|(?:struct|enum) (\w+)|enum {.*?(\w+)[ ,]',
+        bare,
+    )
     if not named:
         raise ValueError(f'this declaration has an unknown form: {declaration}')
     return named[named.lastindex or 0] + (', …' if named[6] and ',' in bare else '')
@@ -97,7 +104,9 @@ def narrowed(declaration: str) -> str:
     if declaration.startswith('#') or '{' in declaration:
         return re.sub(r' +\\\n', ' \\\\\n', declaration)
     glued = re.sub(r'(?<!,) ', '\0', ' '.join(declaration.removeprefix('CHRONIK_API ').split()).replace('( ', '('))
-    return textwrap.fill(glued, CODE_WIDTH, subsequent_indent=' ' * CODE_INDENT, break_long_words=False).replace('\0', ' ')
+    return textwrap.fill(glued, CODE_WIDTH, subsequent_indent=' ' * CODE_INDENT, break_long_words=False).replace(
+        '\0', ' '
+    )
 
 
 def entry(group: Group) -> list[str]:
@@ -106,7 +115,7 @@ def entry(group: Group) -> list[str]:
     if '()' in names and not group.comment:
         raise ValueError(f'{names} needs a comment')
     for declaration in group.declarations:
-        if (parts := re.fullmatch(r'(?s)([^#{]*{)(.*/\*.*)(}.*)', declaration)):
+        if parts := re.fullmatch(r'(?s)([^#{]*{)(.*/\*.*)(}.*)', declaration):
             declaration = f'{parts[1]} … {parts[3]}'
             listed += members(parts[2])
         shown.append(narrowed(declaration))
@@ -118,12 +127,26 @@ def page(header: str) -> str:
     if not top:
         raise ValueError('it must begin with the line "/* chronik/NAME.h: summary."')
     body: list[str] = []
-    for group in groups(re.sub(UNREAD, '', header[top.end():], flags=re.M)):
+    for group in groups(re.sub(UNREAD, '', header[top.end() :], flags=re.MULTILINE)):
         if section := re.match(r' -{4} (.*?)(?: -+)? *(?=\n|$)', group.comment):
-            body += [f'## {section[1][0].upper()}{section[1][1:]}', *explanation(group.comment[section.end():])]
+            body += [f'## {section[1][0].upper()}{section[1][1:]}', *explanation(group.comment[section.end() :])]
             group.comment = ''
         body += entry(group) if group.declarations else explanation(group.comment)
-    return '\n\n'.join([f'# chronik_{top[1]}(3)', f'<!-- `make update-manual` writes this page from include/chronik/{top[1]} -->',
-                        top[2][0].upper() + top[2][1:], '## Synopsis', f'```c\n#include <chronik/{top[1]}>\n```',
-                        '## Description', *explanation(top[3]), *([] if body[0].startswith('## ') else ['## Declarations']), *body,
-                        '## See also', prose('libchronik(3)')]) + '\n'
+    return (
+        '\n\n'.join(
+            [
+                f'# chronik_{top[1]}(3)',
+                f'<!-- `make update-manual` writes this page from include/chronik/{top[1]} -->',
+                top[2][0].upper() + top[2][1:],
+                '## Synopsis',
+                f'```c\n#include <chronik/{top[1]}>\n```',
+                '## Description',
+                *explanation(top[3]),
+                *([] if body[0].startswith('## ') else ['## Declarations']),
+                *body,
+                '## See also',
+                prose('libchronik(3)'),
+            ]
+        )
+        + '\n'
+    )

@@ -1,12 +1,15 @@
 """Makes Markdown of plain text, such as a comment or an option's help."""
+
 import re
 
 WIDTH = 150
 PAGE = r'(?P<name>\b(?:lib)?chronik[\w.-]*)\((?P<section>[1357])\)'
 # Code in backquotes, a URL, a route, a flag, a name with an underscore, and an option's name. The last four may have a value.
-CODE = (r'`[^`]+`|\b[a-z][a-z0-9]*://[^\s"]*[\w/]|'
-        r'(?<![\w/.*:-])(?:/[a-z][\w/.-]*|--[a-z][\w.-]*|\*?[\w/.-]*_[\w/.-]*|[a-z][a-z0-9]+(?:\.[a-z][a-z0-9]+)+[\w/.-]*)'
-        r'(?:=[\w.-]+)?(?<![.-])(?:\.?\*)?')
+CODE = (
+    r'`[^`]+`|\b[a-z][a-z0-9]*://[^\s"]*[\w/]|'
+    r'(?<![\w/.*:-])(?:/[a-z][\w/.-]*|--[a-z][\w.-]*|\*?[\w/.-]*_[\w/.-]*|[a-z][a-z0-9]+(?:\.[a-z][a-z0-9]+)+[\w/.-]*)'
+    r'(?:=[\w.-]+)?(?<![.-])(?:\.?\*)?'
+)
 
 
 def code(text: str) -> str:
@@ -21,7 +24,9 @@ def prose(text: str) -> str:
     """Names of pages become links, and names from programs become code."""
     out, at = '', 0
     for m in re.finditer(f'{PAGE}|{CODE}', text):
-        out += escaped(text[at:m.start()]) + (f'[{m[0]}]({m["name"]}.{m["section"]}.md)' if m['name'] else code(m[0].strip('`')))
+        out += escaped(text[at : m.start()]) + (
+            f'[{m[0]}]({m["name"]}.{m["section"]}.md)' if m['name'] else code(m[0].strip('`'))
+        )
         at = m.end()
     return out + escaped(text[at:])
 

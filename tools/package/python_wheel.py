@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Makes the wheel chronik-broker for other machines: the package of bindings/python, with the tarball's chronikd and library.
 
-    tools/package/python_wheel.py FOLDER     after `tools/package/tarball FOLDER`; writes the wheel there too"""
+tools/package/python_wheel.py FOLDER     after `tools/package/tarball FOLDER`; writes the wheel there too"""
+
 import platform
 import re
 import sys
@@ -21,7 +22,11 @@ def programs(tarball: Path) -> dict[str, bytes]:
     with tarfile.open(tarball) as tar:
         for member in tar:
             for pattern, name in NAMES.items():
-                if member.isfile() and (found := re.fullmatch(f'[^/]*/{pattern}', member.name)) and (file := tar.extractfile(member)):
+                if (
+                    member.isfile()
+                    and (found := re.fullmatch(f'[^/]*/{pattern}', member.name))
+                    and (file := tar.extractfile(member))
+                ):
                     files[found.expand(name)] = file.read()
     return files
 

@@ -4,6 +4,7 @@ The C sources are those of the repository around this folder, or those in the fo
 is for this machine. tools/package/python_wheel.py packs the wheel for other machines, with write_wheel().
 
     python3 chronik_build.py FOLDER     writes the sdist there"""
+
 import base64
 import hashlib
 import io
@@ -28,10 +29,26 @@ else:
 
 HERE = Path(__file__).resolve().parents[1]
 CORE = HERE / 'core' if (HERE / 'core').is_dir() else HERE.parents[1]
-CORE_FILES = ('LICENSE', 'Makefile', 'config.mk.in', 'configure.ac', 'include', 'lib', 'pkgconfig', 'server', 'tools/deps',
-              'tools/package/library', 'tools/package/stand_ins.c')
+CORE_FILES = (
+    'LICENSE',
+    'Makefile',
+    'config.mk.in',
+    'configure.ac',
+    'include',
+    'lib',
+    'pkgconfig',
+    'server',
+    'tools/deps',
+    'tools/package/library',
+    'tools/package/stand_ins.c',
+)
 PROJECT = tomllib.loads((HERE / 'pyproject.toml').read_text('utf-8'))['project']
-FIELDS = {'name': 'Name', 'description': 'Summary', 'license': 'License-Expression', 'requires-python': 'Requires-Python'}
+FIELDS = {
+    'name': 'Name',
+    'description': 'Summary',
+    'license': 'License-Expression',
+    'requires-python': 'Requires-Python',
+}
 LIBRARY, DAEMON = 'chronik/_native/libchronik.so', 'chronik/_native/chronikd'
 # Programs may know the daemon and the library by these paths, too. A wheel cannot hold links.
 OTHER_DAEMON, OTHER_LIBRARY = 'chronik_broker/bin/chronikd', 'chronik_broker/lib/libchronik.so.0.1'
@@ -59,8 +76,10 @@ def prepare_metadata_for_build_wheel(metadata_directory: str, config_settings: o
 
 def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
     """Writes this folder and the C sources into an archive, and returns its name."""
-    paths = {**_found(HERE, ('README.md', 'backend', 'pyproject.toml', 'src', 'tests')),
-             **{f'core/{name}': path for name, path in _found(CORE, CORE_FILES).items()}}
+    paths = {
+        **_found(HERE, ('README.md', 'backend', 'pyproject.toml', 'src', 'tests')),
+        **{f'core/{name}': path for name, path in _found(CORE, CORE_FILES).items()},
+    }
     files = {'PKG-INFO': _metadata(), **{name: path.read_bytes() for name, path in paths.items()}}
     made_s = max(int(path.stat().st_mtime) for path in paths.values())
     with tarfile.open(Path(sdist_directory, f'{_stem()}.tar.gz'), 'w:gz', compresslevel=6) as tar:
@@ -74,7 +93,12 @@ def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
 def write_wheel(folder: Path, native: Mapping[str, bytes], platform: str) -> str:
     """Packs src/ with the files in `native`, which include LIBRARY and DAEMON. Returns the wheel's name."""
     tag, info = f'py3-none-{platform}', f'{_stem()}.dist-info'
-    files = {**{name: path.read_bytes() for name, path in _found(HERE / 'src', ['.']).items()}, **native, **_other_paths(), **_dist_info()}
+    files = {
+        **{name: path.read_bytes() for name, path in _found(HERE / 'src', ['.']).items()},
+        **native,
+        **_other_paths(),
+        **_dist_info(),
+    }
     files[f'{info}/WHEEL'] = f'Wheel-Version: 1.0\nGenerator: chronik\nRoot-Is-Purelib: false\nTag: {tag}\n'.encode()
     files[f'{info}/RECORD'] = (''.join(_record_line(*file) for file in files.items()) + f'{info}/RECORD,,\n').encode()
     with zipfile.ZipFile(folder / f'{_stem()}-{tag}.whl', 'w') as wheel:
@@ -92,23 +116,36 @@ def version() -> str:
 
 def _compile() -> Files:
     if missing := _run('sh', 'tools/deps', 'print', 'build', 'pip').strip():
-        sys.exit(f'chronik is compiled from C, and this machine lacks: {missing}\n'
-                 f'On Debian or Ubuntu, run this and try again:  sudo apt-get install {missing}\n'
-                 f'Other systems have packages of similar names. {WITHOUT_A_COMPILER}')
+        sys.exit(
+            f'chronik is compiled from C, and this machine lacks: {missing}\n'
+            f'On Debian or Ubuntu, run this and try again:  sudo apt-get install {missing}\n'
+            f'Other systems have packages of similar names. {WITHOUT_A_COMPILER}'
+        )
     built = CORE / 'build/release'
     _run(shutil.which('gmake') or 'make', '-s', 'VARIANT=release', 'lib', 'build/release/bin/chronikd')
     with tempfile.TemporaryDirectory() as work:
         library, daemon = Path(work, 'library'), Path(work, 'daemon')
         _run('strip', '-S', '-o', daemon, built / 'bin/chronikd')
-        if sys.platform != 'linux' or subprocess.run([CORE / 'tools/package/library', library]).returncode:
-            print("This machine lacks static libraries that fit, so chronik uses the system's shared ones.", file=sys.stderr)
-            _run('strip', '-S', '-o', library, built / ('libchronik.dylib' if sys.platform == 'darwin' else 'libchronik.so'))
+        if sys.platform != 'linux' or subprocess.run([CORE / 'tools/package/library', library], check=False).returncode:
+            print(
+                "This machine lacks static libraries that fit, so chronik uses the system's shared ones.",
+                file=sys.stderr,
+            )
+            _run(
+                'strip',
+                '-S',
+                '-o',
+                library,
+                built / ('libchronik.dylib' if sys.platform == 'darwin' else 'libchronik.so'),
+            )
         return {LIBRARY: library.read_bytes(), DAEMON: daemon.read_bytes()}
 
 
 def _run(*argv: str | Path) -> str:
     """Returns the command's output. Its errors go to the installer, which shows them if the build fails."""
-    done = subprocess.run(argv, cwd=CORE, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, errors='replace')
+    done = subprocess.run(
+        argv, cwd=CORE, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, errors='replace', check=False
+    )
     if done.returncode:
         sys.exit(f'`{shlex.join(map(str, argv))}` has failed; the cause stands above. {WITHOUT_A_COMPILER}')
     return done.stdout
@@ -119,14 +156,30 @@ def _other_paths() -> Files:
     files = {OTHER_DAEMON: f'#!/bin/sh\nexec "$(dirname "$(readlink -f "$0")")/../../{DAEMON}" "$@"\n'.encode()}
     if sys.platform == 'linux':
         with tempfile.TemporaryDirectory() as work:
-            _run('cc', '-shared', '-nostdlib', '-s', f'-Wl,-F,$ORIGIN/../../{LIBRARY}', '-o', f'{work}/filter', '-x', 'c', os.devnull)
+            _run(
+                'cc',
+                '-shared',
+                '-nostdlib',
+                '-s',
+                f'-Wl,-F,$ORIGIN/../../{LIBRARY}',
+                '-o',
+                f'{work}/filter',
+                '-x',
+                'c',
+                os.devnull,
+            )
             files[OTHER_LIBRARY] = Path(work, 'filter').read_bytes()
     return files
 
 
 def _found(top: Path, names: Iterable[str]) -> dict[str, Path]:
     """The source files with these names, or below them, by their paths from `top`."""
-    paths = {path.relative_to(top).as_posix(): path for name in names for path in sorted([top / name, *(top / name).rglob('*')]) if path.is_file()}
+    paths = {
+        path.relative_to(top).as_posix(): path
+        for name in names
+        for path in sorted([top / name, *(top / name).rglob('*')])
+        if path.is_file()
+    }
     return {name: path for name, path in paths.items() if not re.search(r'(^|/)(\.|__pycache__/)|~$', name)}
 
 
@@ -137,14 +190,22 @@ def _stem() -> str:
 def _metadata() -> bytes:
     if unknown := PROJECT.keys() - {*FIELDS, 'dynamic', 'readme', 'classifiers', 'scripts', 'entry-points'}:
         sys.exit(f'pyproject.toml has keys that {Path(__file__).name} must learn first: {", ".join(sorted(unknown))}')
-    lines = ['Metadata-Version: 2.4', *(f'{field}: {PROJECT[key]}' for key, field in FIELDS.items()), f'Version: {version()}',
-             *(f'Classifier: {classifier}' for classifier in PROJECT['classifiers']), 'Description-Content-Type: text/markdown']
+    lines = [
+        'Metadata-Version: 2.4',
+        *(f'{field}: {PROJECT[key]}' for key, field in FIELDS.items()),
+        f'Version: {version()}',
+        *(f'Classifier: {classifier}' for classifier in PROJECT['classifiers']),
+        'Description-Content-Type: text/markdown',
+    ]
     return '\n'.join([*lines, '', (HERE / PROJECT['readme']).read_text('utf-8')]).encode()
 
 
 def _dist_info() -> Files:
     groups = {'console_scripts': PROJECT['scripts'], **PROJECT['entry-points']}
-    points = '\n'.join(f'[{group}]\n' + ''.join(f'{name} = {target}\n' for name, target in entries.items()) for group, entries in groups.items())
+    points = '\n'.join(
+        f'[{group}]\n' + ''.join(f'{name} = {target}\n' for name, target in entries.items())
+        for group, entries in groups.items()
+    )
     return {f'{_stem()}.dist-info/METADATA': _metadata(), f'{_stem()}.dist-info/entry_points.txt': points.encode()}
 
 

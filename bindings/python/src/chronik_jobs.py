@@ -1,2 +1,3 @@
 """Another name of chronik.jobs."""
+
 from chronik.jobs import *  # noqa: F403

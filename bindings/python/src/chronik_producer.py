@@ -1,2 +1,3 @@
 """Another name of chronik.producer."""
+
 from chronik.producer import *  # noqa: F403

@@ -1,2 +1,3 @@
 """Another name of chronik.store."""
+
 from chronik.store import *  # noqa: F403

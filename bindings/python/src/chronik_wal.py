@@ -1,2 +1,3 @@
 """Another name of chronik.wal."""
+
 from chronik.wal import *  # noqa: F403

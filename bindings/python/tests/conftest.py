@@ -3,11 +3,17 @@ import os
 import subprocess
 import sys
 
-import chronik
 import pytest
 
-PATIENCE_S = 60 * float(os.environ.get('CNK_TEST_SLOWNESS', 1))
-SMALL = {'wal_rotation_size': '2MB', 'group_initial_rebalance_delay_ms': 0, 'offsets_topic_num_partitions': 1, 'transaction_state_log_num_partitions': 1}
+import chronik
+
+PATIENCE_S = 60 * float(os.environ.get('CNK_TEST_SLOWNESS', '1'))
+SMALL = {
+    'wal_rotation_size': '2MB',
+    'group_initial_rebalance_delay_ms': 0,
+    'offsets_topic_num_partitions': 1,
+    'transaction_state_log_num_partitions': 1,
+}
 
 
 @pytest.fixture(autouse=True)
@@ -31,6 +37,13 @@ def raises(name):
 
 def run(program, **variables):
     """The output of a program that must end well."""
-    done = subprocess.run([sys.executable, '-c', program], env={**os.environ, **variables}, capture_output=True, text=True, timeout=PATIENCE_S)
+    done = subprocess.run(
+        [sys.executable, '-c', program],
+        env={**os.environ, **variables},
+        capture_output=True,
+        text=True,
+        timeout=PATIENCE_S,
+        check=False,
+    )
     assert done.returncode == 0, done.stderr
     return done.stdout

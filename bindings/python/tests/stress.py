@@ -4,6 +4,7 @@
 
 A seed fixes each thread's choices, but not their interleaving. A round fails on a crash, a hang, an exception that is no Error, a false
 or lost record, a commit of a record that nobody took, and a thread or descriptor that stays."""
+
 import asyncio
 import collections
 import concurrent.futures
@@ -27,10 +28,21 @@ import chronik
 from chronik import START, UNTIL_END, Admin, Error, Log, Machine, Node, Producer, Record, Store, Wal, Worker
 from chronik.sql import sql, sql_async, sql_parts
 
-PATIENCE_S = 120 * float(os.environ.get('CNK_TEST_SLOWNESS', 1))
-OPTIONS = {'wal_rotation_size': '2MB', 'group_initial_rebalance_delay_ms': 0, 'offsets_topic_num_partitions': 1, 'shutdown_timeout_ms': 500,
-           'transaction_state_log_num_partitions': 1}
-NEVER = {'EBUSY': ('Consumer', 'Worker'), 'EFORKED': ('',), 'ECORRUPT': ('',), 'ECORRUPTMESSAGE': ('',), 'EINTERNAL': ('',)}  # in these methods
+PATIENCE_S = 120 * float(os.environ.get('CNK_TEST_SLOWNESS', '1'))
+OPTIONS = {
+    'wal_rotation_size': '2MB',
+    'group_initial_rebalance_delay_ms': 0,
+    'offsets_topic_num_partitions': 1,
+    'shutdown_timeout_ms': 500,
+    'transaction_state_log_num_partitions': 1,
+}
+NEVER = {
+    'EBUSY': ('Consumer', 'Worker'),
+    'EFORKED': ('',),
+    'ECORRUPT': ('',),
+    'ECORRUPTMESSAGE': ('',),
+    'EINTERNAL': ('',),
+}  # in these methods
 counts = collections.Counter()
 
 
@@ -53,10 +65,12 @@ class Memory(dict):
     def get(self, key, position, length):
         if key not in self:
             raise FileNotFoundError(key)
-        return self[key][position:position + length], len(self[key])
+        return self[key][position : position + length], len(self[key])
 
     def list(self, prefix, after):
-        return [(key, len(data), 0) for key, data in sorted(self.copy().items()) if key.startswith(prefix) and key > after]
+        return [
+            (key, len(data), 0) for key, data in sorted(self.copy().items()) if key.startswith(prefix) and key > after
+        ]
 
     def remove(self, key):
         self.pop(key, None)
@@ -68,7 +82,10 @@ class World:
     def __init__(self, folder, rng, may_fork):
         self.folder, self.may_fork, self.numbers = folder, may_fork, itertools.count()
         self.options = {**OPTIONS, 'shards': rng.choice((1, 2)), 'calls_records_bytes': rng.choice((1, 1 << 27))}
-        self.node, self.wal = Node(f'{folder}/node', **self.options), Wal(f'{folder}/wal', file_bytes=200_000, budget_bytes=10**7, wait_for_trim=False)
+        self.node, self.wal = (
+            Node(f'{folder}/node', **self.options),
+            Wal(f'{folder}/wal', file_bytes=200_000, budget_bytes=10**7, wait_for_trim=False),
+        )
         self.store, self.pool = Store(Memory()), {}
         self.acknowledged, self.taken = {}, collections.defaultdict(set)
         self.over, self.failures = False, []
@@ -88,9 +105,13 @@ class World:
             consumer.subscribe('t', 0)
             consumer.name = name
             return consumer
-        return {'Reader': lambda: self.node.consumer('t'), 'Worker': lambda: Worker(self.node, name, 't', max_poll_records=5),
-                'Producer': lambda: Producer(self.node, name), 'Machine': lambda: Machine(self.node, name, len, len),
-                'Log': lambda: Log(self.wal, stream, self.store)}[kind]()
+        return {
+            'Reader': lambda: self.node.consumer('t'),
+            'Worker': lambda: Worker(self.node, name, 't', max_poll_records=5),
+            'Producer': lambda: Producer(self.node, name),
+            'Machine': lambda: Machine(self.node, name, len, len),
+            'Log': lambda: Log(self.wal, stream, self.store),
+        }[kind]()
 
     def batch(self, rng, count=None):
         return [made(next(self.numbers)) for _ in range(count or rng.choice((1, 3, 40)))]
@@ -157,7 +178,9 @@ class World:
 
     def propose(self, rng):
         machine = self.handle(rng, 'Machine')
-        rng.choice((lambda: machine.propose(b'x'), machine.read, lambda: machine.snapshot(lambda: bytes(1000))))().result()
+        rng.choice(
+            (lambda: machine.propose(b'x'), machine.read, lambda: machine.snapshot(lambda: bytes(1000)))
+        )().result()
 
     def use_a_log(self, rng):
         log = self.handle(rng, 'Log')
@@ -175,8 +198,16 @@ class World:
         assert self.wal.read(99, index) == entry
 
     def ask(self, rng):
-        rng.choice((self.node.stats, self.node.partitions, self.node.address, lambda: sql(self.node, 'SELECT 1'),
-                    lambda: next(sql_parts(self.node, 'SELECT * FROM t')), lambda: Admin(self.node).search('7', 't', partial=True)))()
+        rng.choice(
+            (
+                self.node.stats,
+                self.node.partitions,
+                self.node.address,
+                lambda: sql(self.node, 'SELECT 1'),
+                lambda: next(sql_parts(self.node, 'SELECT * FROM t')),
+                lambda: Admin(self.node).search('7', 't', partial=True),
+            )
+        )()
 
     def close_or_drop(self, rng):
         place = rng.choice(('Consumer', 'Reader', 'Worker', 'Producer', 'Machine', 'Log')), rng.randrange(2)
@@ -200,8 +231,17 @@ class World:
         signal.alarm(int(PATIENCE_S))
         calls = [self.node.stats, self.wal.sync, lambda: asyncio.run(self.node.produce_async('t', b''))]
         for (kind, _), h in self.pool.items():
-            calls.append({'Consumer': lambda h=h: list(h), 'Reader': lambda h=h: h.seek(0), 'Worker': lambda h=h: list(h), 'Job': lambda h=h: h.accept(),
-                          'Producer': lambda h=h: h.start(), 'Machine': lambda h=h: h.snapshot(bytes), 'Log': lambda h=h: h.read()}[kind])
+            calls.append(
+                {
+                    'Consumer': lambda h=h: list(h),
+                    'Reader': lambda h=h: h.seek(0),
+                    'Worker': lambda h=h: list(h),
+                    'Job': lambda h=h: h.accept(),
+                    'Producer': lambda h=h: h.start(),
+                    'Machine': lambda h=h: h.snapshot(bytes),
+                    'Log': lambda h=h: h.read(),
+                }[kind]
+            )
         for call in calls:
             try:
                 raise AssertionError(f'a child gets {call()}')
@@ -210,8 +250,24 @@ class World:
         for closed in *self.pool.values(), self.node, self.wal, self.store:
             getattr(closed, 'close', int)()
 
-    ON_THREADS = (produce, Consumer_read, Consumer_read_batches, Consumer_commit, Consumer_pause, read_and_seek, Worker_work, answer_a_stray_job,
-                  transact, propose, use_a_log, use_the_wal, ask, close_or_drop, close_or_drop, fork)
+    ON_THREADS = (
+        produce,
+        Consumer_read,
+        Consumer_read_batches,
+        Consumer_commit,
+        Consumer_pause,
+        read_and_seek,
+        Worker_work,
+        answer_a_stray_job,
+        transact,
+        propose,
+        use_a_log,
+        use_the_wal,
+        ask,
+        close_or_drop,
+        close_or_drop,
+        fork,
+    )
 
     # ---- on event loops
 
@@ -236,8 +292,13 @@ class World:
         await self.handle(rng, 'Log').wait()
 
     async def ask_async(self, rng):
-        await rng.choice((lambda: sql_async(self.node, 'SELECT count(*) FROM t'), self.handle(rng, 'Producer').start_async,
-                          lambda: asyncio.wrap_future(self.handle(rng, 'Machine').read())))()
+        await rng.choice(
+            (
+                lambda: sql_async(self.node, 'SELECT count(*) FROM t'),
+                self.handle(rng, 'Producer').start_async,
+                lambda: asyncio.wrap_future(self.handle(rng, 'Machine').read()),
+            )
+        )()
 
     ON_LOOPS = produce_async, Consumer_read_async, Worker_work_async, wait_for_a_log, ask_async
 
@@ -271,6 +332,7 @@ class World:
         async def loop():
             tasks = [asyncio.ensure_future(task(rng.choice(self.ON_LOOPS))) for _ in range(4)]
             await asyncio.wait(tasks, timeout=rng.choice((0.002, 0.1)))  # the loop may end under its calls
+
         while not self.over:
             asyncio.run(loop())
 
@@ -281,7 +343,9 @@ class World:
                 verify(record)
 
     def run(self, rng):
-        jobs = [(self.run_thread, random.Random(rng.random())) for _ in range(4)] + [(self.run_loops, random.Random(rng.random())) for _ in range(2)]
+        jobs = [(self.run_thread, random.Random(rng.random())) for _ in range(4)] + [
+            (self.run_loops, random.Random(rng.random())) for _ in range(2)
+        ]
         with concurrent.futures.ThreadPoolExecutor(10) as threads:
             running = [threads.submit(*job) for job in (*jobs, (self.wait_for_ever,))]
             goal = counts.copy().total() + rng.randrange(50, 1000)
@@ -306,10 +370,14 @@ class World:
     def check_records(self):
         with Node(f'{self.folder}/node', **self.options) as node:
             stored = {r.offset: r[:3] for r in node.consumer('t').records(UNTIL_END)}
-            assert all(stored.get(offset) == record[:3] for offset, record in self.acknowledged.items()), 'LOST an acknowledged record'
+            assert all(stored.get(offset) == record[:3] for offset, record in self.acknowledged.items()), (
+                'LOST an acknowledged record'
+            )
             for group in set(node.groups()) & {'Consumer0', 'Consumer1'}:
                 for partition in node.group(group):
-                    assert not (skipped := set(range(partition.offset)) - self.taken[group]), f'LOST: {group} has committed {sorted(skipped)[:9]}'
+                    assert not (skipped := set(range(partition.offset)) - self.taken[group]), (
+                        f'LOST: {group} has committed {sorted(skipped)[:9]}'
+                    )
 
 
 def leftovers():
@@ -322,7 +390,9 @@ def main(first, count, may_fork):
     warnings.simplefilter('ignore', DeprecationWarning)  # of a fork beside threads
     faulthandler.enable()
     unraisable = []
-    sys.unraisablehook = threading.excepthook = lambda what: unraisable.append(traceback.format_exception(what.exc_value))
+    sys.unraisablehook = threading.excepthook = lambda what: unraisable.append(
+        traceback.format_exception(what.exc_value)
+    )
     before = leftovers()
     for seed in range(first, first + count):
         print('seed', seed, flush=True)

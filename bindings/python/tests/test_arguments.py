@@ -1,13 +1,15 @@
 """What a Python programmer would pass is taken, or the error says what to pass."""
+
 import asyncio
 import logging
 import os
 
-import chronik
 import pytest
+from conftest import SMALL
+
+import chronik
 from chronik import UNTIL_END, Log, Machine, Node, Producer, Record, Store, Wal, Worker
 from chronik.sql import sql
-from conftest import SMALL
 
 
 async def later(*_):
@@ -17,9 +19,14 @@ async def later(*_):
 def test_an_async_callback_is_refused(node):
     backend = type('Backend', (), {'put': later})()
     with Machine(node, 'm', len, len) as machine:
-        for call in (lambda: Machine(node, 'm', later, len), lambda: Machine(node, 'm', len, later), lambda: machine.snapshot(later),
-                     lambda: Node('other', on_event=later), lambda: Store(backend),
-                     lambda: Machine(node, 'n', lambda command: later(command), len).propose(b'a').result()):
+        for call in (
+            lambda: Machine(node, 'm', later, len),
+            lambda: Machine(node, 'm', len, later),
+            lambda: machine.snapshot(later),
+            lambda: Node('other', on_event=later),
+            lambda: Store(backend),
+            lambda: Machine(node, 'n', lambda command: later(command), len).propose(b'a').result(),
+        ):
             with pytest.raises(TypeError, match='plain function'):
                 call()
 
@@ -35,8 +42,14 @@ def test_a_put_that_returns_a_coroutine_archives_nothing():
 
 
 def test_buffers_dicts_and_lists(node):
-    node.produce('t', bytearray(b'a'), memoryview(b'b-c')[::2], Record(memoryview(b'd'), bytearray(b'k'), {'h': bytearray(b'v')}))
-    assert [r[:3] for r in node.consumer('t').records(UNTIL_END)] == [(b'a', None, []), (b'bc', None, []), (b'd', b'k', [('h', b'v')])]
+    node.produce(
+        't', bytearray(b'a'), memoryview(b'b-c')[::2], Record(memoryview(b'd'), bytearray(b'k'), {'h': bytearray(b'v')})
+    )
+    assert [r[:3] for r in node.consumer('t').records(UNTIL_END)] == [
+        (b'a', None, []),
+        (b'bc', None, []),
+        (b'd', b'k', [('h', b'v')]),
+    ]
     assert sql(node, 'SELECT ?', bytearray(b'a'), timeout=None).rows == [(b'a',)]
     node.create_topic('c', cleanup_policy=['compact', 'delete'], retention_ms=86400e3)
     assert [node.settings('c')[name] for name in ('cleanup.policy', 'retention.ms')] == ['compact,delete', '86400000']
@@ -61,11 +74,17 @@ def test_no_guard_is_made_of_a_list_or_a_dict():
 
 
 def test_errors_name_the_remedy(node):
-    for call, words in ((lambda: node.produce('t'), 'at least one record'), (lambda: node.consumer('t').commit(), 'group='),
-                        (lambda: list(node.consumer().records(0)), 'no topic'), (lambda: list(Worker(node, 'g').jobs(0)), 'no topic'),
-                        (lambda: node.produce('t', Record(b'', time_ms=-5)), '-1 for now'), (lambda: sql(node, 'SELECT ?', (1,)), r'\*params'),
-                        (lambda: Node(':memory:'), 'TemporaryDirectory'), (lambda: Wal(':memory:'), 'TemporaryDirectory'),
-                        (lambda: (node.close(), node.produce('t', b'')), 'is closed')):
+    for call, words in (
+        (lambda: node.produce('t'), 'at least one record'),
+        (lambda: node.consumer('t').commit(), 'group='),
+        (lambda: list(node.consumer().records(0)), 'no topic'),
+        (lambda: list(Worker(node, 'g').jobs(0)), 'no topic'),
+        (lambda: node.produce('t', Record(b'', time_ms=-5)), '-1 for now'),
+        (lambda: sql(node, 'SELECT ?', (1,)), r'\*params'),
+        (lambda: Node(':memory:'), 'TemporaryDirectory'),
+        (lambda: Wal(':memory:'), 'TemporaryDirectory'),
+        (lambda: (node.close(), node.produce('t', b'')), 'is closed'),
+    ):
         with pytest.raises((chronik.Error, ValueError, TypeError), match=words):
             call()
     assert os.listdir() == ['data']

@@ -1,4 +1,5 @@
 """A close, a cancel or a timeout never passes for a success, nor for the end of the records."""
+
 import asyncio
 import contextlib
 import logging
@@ -6,20 +7,26 @@ import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import chronik
 import pytest
+from conftest import PATIENCE_S, raises, run
+
+import chronik
 from chronik import UNTIL_END, Log, Machine, Wal, Worker, may_have_happened
 from chronik.sql import sql_parts
-from conftest import PATIENCE_S, raises, run
 
 
 @pytest.mark.parametrize('way', ['direct', 'gather', 'shield', 'task', 'thread', 'future'])
 def test_a_cancelled_write_that_has_begun_may_have_happened(node, way):
     async def ask():
         try:
-            await {'direct': write, 'gather': lambda: asyncio.gather(write(), write()), 'shield': lambda: asyncio.shield(write()),
-                   'task': lambda: asyncio.wait([asyncio.ensure_future(write())]), 'thread': lambda: asyncio.to_thread(node.produce, 't', b''),
-                   'future': lambda: asyncio.wrap_future(machine.propose(b''))}[way]()
+            await {
+                'direct': write,
+                'gather': lambda: asyncio.gather(write(), write()),
+                'shield': lambda: asyncio.shield(write()),
+                'task': lambda: asyncio.wait([asyncio.ensure_future(write())]),
+                'thread': lambda: asyncio.to_thread(node.produce, 't', b''),
+                'future': lambda: asyncio.wrap_future(machine.propose(b'')),
+            }[way]()
             await asyncio.Event().wait()
         except asyncio.CancelledError as cancelled:
             return may_have_happened(cancelled)
@@ -40,19 +47,35 @@ def test_a_cancelled_write_that_has_begun_may_have_happened(node, way):
 
 def test_only_a_refusal_proves_that_nothing_was_written(node):
     with Machine(node, 'm', int, len) as machine:
-        for call, verdict in ((lambda: node.produce('t', 'text'), False), (lambda: node.produce('t\0', b''), False), (lambda: int('x'), True),
-                              (lambda: machine.propose(b'no number').result(), True)):
+        for call, verdict in (
+            (lambda: node.produce('t', 'text'), False),
+            (lambda: node.produce('t\0', b''), False),
+            (lambda: int('x'), True),
+            (lambda: machine.propose(b'no number').result(), True),
+        ):
             with pytest.raises((TypeError, ValueError)) as caught:
                 call()
             assert may_have_happened(caught.value) is verdict
-    assert all(map(may_have_happened, (TimeoutError(), asyncio.TimeoutError(), asyncio.CancelledError(), KeyboardInterrupt())))
+    assert all(
+        map(may_have_happened, (TimeoutError(), asyncio.TimeoutError(), asyncio.CancelledError(), KeyboardInterrupt()))
+    )
 
 
-@pytest.mark.parametrize(('ending', 'said'), [('with it: pass', 'Error'), ('it.close()', 'Error'), ('with it: sys.exit(0)', 'Error'), ('del it', ''),
-                                              ('with it: 1 / 0', 'ZeroDivisionError'), ('try: 1 / 0\n    finally: it.close()', 'ZeroDivisionError')])
+@pytest.mark.parametrize(
+    ('ending', 'said'),
+    [
+        ('with it: pass', 'Error'),
+        ('it.close()', 'Error'),
+        ('with it: sys.exit(0)', 'Error'),
+        ('del it', ''),
+        ('with it: 1 / 0', 'ZeroDivisionError'),
+        ('try: 1 / 0\n    finally: it.close()', 'ZeroDivisionError'),
+    ],
+)
 def test_a_close_reports_a_failed_sync(ending, said):
     make, write = "Wal('d', 10**6)", 'it.create_stream(1); limit(50000); it.append(1, bytes(100000))'
-    assert run(f"""import contextlib, resource, sys
+    assert (
+        run(f"""import contextlib, resource, sys
 from chronik import *
 def limit(size): resource.setrlimit(resource.RLIMIT_FSIZE, (size, resource.getrlimit(resource.RLIMIT_FSIZE)[1]))
 sys.unraisablehook = print
@@ -65,7 +88,9 @@ except Exception as error:
     assert 'is closed, but' in str(error) + str(vars(error).get('__notes__'))
     it.close()
 limit(10**9)
-{make}.close()""") == said
+{make}.close()""")
+        == said
+    )
 
 
 def test_a_close_does_not_complete_a_loop(node):
@@ -146,7 +171,7 @@ def test_a_backlog_lets_other_tasks_run(node):
                 asyncio.get_running_loop().call_soon(other.set_result, None)
             if other.done():
                 return offset
-            time.sleep(0.001)
+            time.sleep(0.001)  # noqa: ASYNC251
 
     node.produce('t', *[b'x'] * 200)
     assert asyncio.run(work(node.consumer('t'))) < 10 and asyncio.run(work(Worker(node, 'g', 't'))) < 10
@@ -159,7 +184,13 @@ def test_an_interrupted_iterator_does_not_seem_complete(node, monkeypatch):
     node.produce('t', b'x')
     with Wal('wal', file_bytes=10**6) as wal, Log(wal, 1) as log:
         jobs = Worker(node, 'g', 't').jobs(UNTIL_END)
-        loops = node.consumer('t').records(), node.consumer('t').batches(), log.records(), wal.streams(), sql_parts(node, 'SELECT 1')
+        loops = (
+            node.consumer('t').records(),
+            node.consumer('t').batches(),
+            log.records(),
+            wal.streams(),
+            sql_parts(node, 'SELECT 1'),
+        )
         with monkeypatch.context() as patch:
             patch.setattr(chronik._guard.Guard, 'check_caller', interrupt)
             for loop in jobs, *loops:
@@ -188,7 +219,10 @@ def test_a_wait_for_a_trim_warns_and_ends_at_one_ctrl_c(monkeypatch):
     said = []
     monkeypatch.setattr(chronik.wal, '_WARN_AFTER_S', 0.05)
     monkeypatch.setattr(logging.getLogger('chronik'), 'handlers', [Interrupting()])
-    before = signal.signal(signal.SIGINT, signal.default_int_handler), signal.signal(signal.SIGALRM, lambda *_: signal.raise_signal(signal.SIGINT))
+    before = (
+        signal.signal(signal.SIGINT, signal.default_int_handler),
+        signal.signal(signal.SIGALRM, lambda *_: signal.raise_signal(signal.SIGINT)),
+    )
     try:
         with pytest.raises(KeyboardInterrupt):
             asyncio.run(asyncio.wait_for(fill(), PATIENCE_S))

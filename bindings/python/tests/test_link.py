@@ -1,19 +1,25 @@
 """A node forwards its records to another."""
+
 import asyncio
 from pathlib import Path
 
-import chronik
 import pytest
+
+import chronik
 
 
 def test_flush(tmp_path: Path) -> None:
     with chronik.Node(tmp_path / 'hq', kafka_enable=True, kafka_port=0, bind='127.0.0.1') as hq:
-        with chronik.Node(tmp_path / 'edge', link_hq_bootstrap_servers=hq.address(), link_hq_forward='readings', link_hq_paused=True) as edge:
+        with chronik.Node(
+            tmp_path / 'edge', link_hq_bootstrap_servers=hq.address(), link_hq_forward='readings', link_hq_paused=True
+        ) as edge:
             edge.produce('readings', b'a')
             with pytest.raises(chronik.Error, match='paused') as raised:
                 edge.flush('hq', 10)
             assert raised.value.name == 'ETIMEDOUT'
-        with chronik.Node(tmp_path / 'edge', link_hq_bootstrap_servers=hq.address(), link_hq_forward='readings') as edge:
+        with chronik.Node(
+            tmp_path / 'edge', link_hq_bootstrap_servers=hq.address(), link_hq_forward='readings'
+        ) as edge:
             edge.flush('hq', None)
             edge.produce('readings', b'b')
             asyncio.run(edge.flush_async('hq', 60000))

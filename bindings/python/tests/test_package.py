@@ -1,12 +1,14 @@
 """The README's programs, the reference, and the names that earlier releases had."""
+
 import importlib
 import inspect
 import re
 from pathlib import Path
 
-import chronik
 import pytest
 from conftest import run
+
+import chronik
 
 README = Path(__file__).resolve().parents[1] / 'README.md'
 RELEASED = {
@@ -25,7 +27,7 @@ RELEASED = {
 
 
 def test_the_programs_of_the_readme():
-    first, with_asyncio, forwarding = re.findall(r'```python\n(.*?)```', README.read_text(), re.S)
+    first, with_asyncio, forwarding = re.findall(r'```python\n(.*?)```', README.read_text(), re.DOTALL)
     assert run(first) == run(first) == "None b'hello'\nb'anna' b'good day'\n"
     assert run(with_asyncio) == "b'to anna'\n"
     with chronik.Node('hq', kafka_enable=True, kafka_port=0, bind='127.0.0.1') as hq:
@@ -43,7 +45,11 @@ def test_the_reference_is_complete():
     def undocumented(owner):
         for name, member in vars(owner).items():
             member = member.fget if isinstance(member, property) else member
-            if name[0] != '_' and (inspect.isclass(member) or inspect.isfunction(member)) and member.__module__.startswith('chronik'):
+            if (
+                name[0] != '_'
+                and (inspect.isclass(member) or inspect.isfunction(member))
+                and member.__module__.startswith('chronik')
+            ):
                 if not member.__doc__ or member.__doc__.startswith(f'{name}('):
                     yield member.__qualname__
                 if inspect.isclass(member):

@@ -1,11 +1,13 @@
 """Records cross in batches, byte for byte, and commits stay behind the last one that the program has got."""
+
 import itertools
 import random
 
-import chronik
 import pytest
-from chronik import UNTIL_END, Log, Producer, Record, Wal
 from conftest import raises
+
+import chronik
+from chronik import UNTIL_END, Log, Producer, Record, Wal
 
 
 def committed(node):
@@ -25,16 +27,28 @@ def test_every_shape_of_record(node, compression):
     parts = [None], [b''], [b'\xff' * 9], [None, b'', b'\0', b'\xff' * 300]
     with Wal('wal', file_bytes=10**6) as wal, Log(wal, 1) as log:
         for values, keys, header_max in itertools.product(parts, parts, (0, 3)):
-            batch = [Record(rng.choice(values), rng.choice(keys), [(rng.choice(('', 'ä\0')), rng.choice(keys)) for _ in range(rng.randint(0, header_max))],
-                            1700000000000 + rng.randrange(1000)) for _ in range(300)]
+            batch = [
+                Record(
+                    rng.choice(values),
+                    rng.choice(keys),
+                    [(rng.choice(('', 'ä\0')), rng.choice(keys)) for _ in range(rng.randint(0, header_max))],
+                    1700000000000 + rng.randrange(1000),
+                )
+                for _ in range(300)
+            ]
             first = node.produce('t', *batch)
             written = [r._replace(offset=first + n) for n, r in enumerate(batch)]
             assert log.append(*batch) == first
             wal.sync()
             assert log.read(first) == written
-            assert list(node.consumer('t', offset=first).records(UNTIL_END)) == [r._replace(topic='t', partition=0) for r in written]
-            assert [Record(value, key, list(headers), time_ms, offset=offset) for b in node.consumer('t', offset=first).batches(UNTIL_END)
-                    for offset, value, key, headers, time_ms in zip(*b[2:], strict=True)] == written
+            assert list(node.consumer('t', offset=first).records(UNTIL_END)) == [
+                r._replace(topic='t', partition=0) for r in written
+            ]
+            assert [
+                Record(value, key, list(headers), time_ms, offset=offset)
+                for b in node.consumer('t', offset=first).batches(UNTIL_END)
+                for offset, value, key, headers, time_ms in zip(*b[2:], strict=True)
+            ] == written
 
 
 def test_subclasses_of_bytes_cannot_lie_about_their_length(node):
@@ -92,7 +106,12 @@ def test_a_seek_within_a_batch(node):
 def test_aborted_records_do_not_cross(node):
     with Producer(node, 'p') as producer:
         producer.start()
-        for value, end in (b'a', producer.commit), (b'no', producer.abort), (b'b', producer.commit), (b'no', producer.abort):
+        for value, end in (
+            (b'a', producer.commit),
+            (b'no', producer.abort),
+            (b'b', producer.commit),
+            (b'no', producer.abort),
+        ):
             producer.send('t', *[value] * 20)
             end()
     assert [r.value for r in node.consumer('t').records(UNTIL_END)] == [b'a'] * 20 + [b'b'] * 20

@@ -1,4 +1,5 @@
 """Threads, event loops, signal handlers and children share objects. stress.py mixes the same things at random."""
+
 import asyncio
 import gc
 import itertools
@@ -6,10 +7,11 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import chronik
 import pytest
-from chronik import UNTIL_END, Log, Machine, Node, Store, Wal, Worker, may_have_happened
 from conftest import PATIENCE_S, SMALL, raises, run
+
+import chronik
+from chronik import UNTIL_END, Log, Machine, Node, Store, Wal, Worker, may_have_happened
 
 
 def test_threads_and_loops_get_each_record_once(node):
@@ -29,7 +31,11 @@ def test_a_reader_with_a_timeout_ends_beside_one_without(node):
     for shared, loop in (node.consumer('t'), 'records'), (Worker(node, 'g', 't'), 'jobs'):
         with ThreadPoolExecutor(1) as pool, shared:
             for_ever = pool.submit(list, shared)
-            assert [list(getattr(shared, loop)(timeout)) for timeout in (0, 10, UNTIL_END)] == [[], [], []] and not for_ever.done()
+            assert [list(getattr(shared, loop)(timeout)) for timeout in (0, 10, UNTIL_END)] == [
+                [],
+                [],
+                [],
+            ] and not for_ever.done()
         assert for_ever.result() == []
 
 
@@ -67,7 +73,11 @@ def test_a_cancelled_call_says_whether_it_may_have_happened():
         asyncio.run(cancel_all())
         node.produce('t', b'last', partition=0)
         stored = {r.value for r in node.consumer('t').records(UNTIL_END)}
-    assert False in verdicts.values() and all(may == (value in stored) for value, may in verdicts.items()) and asyncio.run(time_out())
+    assert (
+        False in verdicts.values()
+        and all(may == (value in stored) for value, may in verdicts.items())
+        and asyncio.run(time_out())
+    )
 
 
 def test_a_dropped_node_releases_its_directory():
@@ -174,7 +184,8 @@ def test_a_backend_cannot_call_its_log():
 
 
 def test_a_child_of_a_program_with_an_event_loop():
-    assert run("""import asyncio, os, chronik
+    assert (
+        run("""import asyncio, os, chronik
 node = chronik.Node('data', wal_rotation_size='2MB')
 asyncio.run(node.produce_async('t', b'x'))
 if not os.fork():
@@ -184,4 +195,6 @@ if not os.fork():
         print(error.name)
     node.close()
 else:
-    print(os.wait()[1], asyncio.run(node.produce_async('t', b'x')))""") == 'EFORKED\n0 1\n'
+    print(os.wait()[1], asyncio.run(node.produce_async('t', b'x')))""")
+        == 'EFORKED\n0 1\n'
+    )

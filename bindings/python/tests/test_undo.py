@@ -1,6 +1,8 @@
 """A deleted topic is listed, restored and purged."""
-import chronik
+
 import pytest
+
+import chronik
 from chronik import Admin, Record
 
 

@@ -2,6 +2,7 @@
 
 aiokafka does not tell the broker of which generation of the group the offsets are, so a member that has lost a partition has to be
 fenced in the older way: each partition has a transactional id of its own, which its new owner takes before it reads the offset."""
+
 import asyncio
 import os
 import random
@@ -29,8 +30,9 @@ async def take(consumer, producers):
         await p.stop()
     producers.clear()
     for tp in consumer.assignment():
-        producers[tp] = AIOKafkaProducer(bootstrap_servers=address, transactional_id=f"src-{tp.partition}", linger_ms=1,
-                                         transaction_timeout_ms=10000)
+        producers[tp] = AIOKafkaProducer(
+            bootstrap_servers=address, transactional_id=f'src-{tp.partition}', linger_ms=1, transaction_timeout_ms=10000
+        )
         await producers[tp].start()
     for tp in producers:
         consumer.seek(tp, await consumer.committed(tp) or 0)
@@ -39,13 +41,13 @@ async def take(consumer, producers):
 async def copy(producer, tp, messages):
     """One transaction; false: it has been aborted."""
     await producer.begin_transaction()
-    sent = [await producer.send("dst", b"%d" % (2 * int(m.value)), m.value) for m in messages]
+    sent = [await producer.send('dst', b'%d' % (2 * int(m.value)), m.value) for m in messages]
     await asyncio.gather(*sent)
     await asyncio.sleep(random.random() / 25)
     if random.random() < 0.1:
         await producer.abort_transaction()
         return False
-    await producer.send_offsets_to_transaction({tp: messages[-1].offset + 1}, "workers")
+    await producer.send_offsets_to_transaction({tp: messages[-1].offset + 1}, 'workers')
     await producer.commit_transaction()
     return True
 
@@ -63,15 +65,23 @@ async def step(consumer, assignment, producers):
 
 async def main():
     assignment, producers = Assignment(), {}
-    consumer = AIOKafkaConsumer(bootstrap_servers=address, group_id="workers", isolation_level="read_committed", enable_auto_commit=False,
-                                auto_offset_reset="earliest", session_timeout_ms=3000, heartbeat_interval_ms=300, fetch_max_wait_ms=50)
+    consumer = AIOKafkaConsumer(
+        bootstrap_servers=address,
+        group_id='workers',
+        isolation_level='read_committed',
+        enable_auto_commit=False,
+        auto_offset_reset='earliest',
+        session_timeout_ms=3000,
+        heartbeat_interval_ms=300,
+        fetch_max_wait_ms=50,
+    )
     await consumer.start()
-    consumer.subscribe(["src"], listener=assignment)
+    consumer.subscribe(['src'], listener=assignment)
     try:
         while True:  # a fenced producer may wait for ever instead of telling
             await asyncio.wait_for(step(consumer, assignment, producers), 10)
     except (KafkaError, asyncio.TimeoutError) as e:
-        print("ended:", repr(e), file=sys.stderr, flush=True)
+        print('ended:', repr(e), file=sys.stderr, flush=True)
         await asyncio.wait_for(consumer.stop(), 2)
 
 

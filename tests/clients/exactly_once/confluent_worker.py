@@ -1,4 +1,5 @@
 """confluent-kafka's worker; what a worker does stands in run."""
+
 import random
 import sys
 import time
@@ -6,12 +7,22 @@ import time
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 address, name = sys.argv[1:]
-common = {"bootstrap.servers": address, "broker.address.family": "v4", "log_level": 3, "reconnect.backoff.max.ms": 500}
-consumer = Consumer({**common, "group.id": "workers", "isolation.level": "read_committed", "enable.auto.commit": False,
-                     "auto.offset.reset": "earliest", "session.timeout.ms": 3000, "heartbeat.interval.ms": 300, "fetch.wait.max.ms": 50})
+common = {'bootstrap.servers': address, 'broker.address.family': 'v4', 'log_level': 3, 'reconnect.backoff.max.ms': 500}
+consumer = Consumer(
+    {
+        **common,
+        'group.id': 'workers',
+        'isolation.level': 'read_committed',
+        'enable.auto.commit': False,
+        'auto.offset.reset': 'earliest',
+        'session.timeout.ms': 3000,
+        'heartbeat.interval.ms': 300,
+        'fetch.wait.max.ms': 50,
+    }
+)
 # librdkafka 2.16 forgets the only broker when that goes away, but not that it was the group's coordinator: without
 # metadata.recovery.strategy=none, send_offsets_to_transaction() then waits for ever.
-producer = Producer({**common, "metadata.recovery.strategy": "none", "transactional.id": name, "linger.ms": 1})
+producer = Producer({**common, 'metadata.recovery.strategy': 'none', 'transactional.id': name, 'linger.ms': 1})
 batch, member = [], None
 
 
@@ -39,13 +50,13 @@ def copy():
     """One transaction."""
     producer.begin_transaction()
     for m in batch:
-        producer.produce("dst", b"%d" % (2 * int(m.value())), m.value())
+        producer.produce('dst', b'%d' % (2 * int(m.value())), m.value())
     time.sleep(random.random() / 25)
     if random.random() < 0.1:
         producer.flush()
         return False
     ends = {m.partition(): m.offset() + 1 for m in batch}
-    again(producer.send_offsets_to_transaction, [TopicPartition("src", p, at) for p, at in ends.items()], member)
+    again(producer.send_offsets_to_transaction, [TopicPartition('src', p, at) for p, at in ends.items()], member)
     again(producer.commit_transaction)
     return True
 
@@ -55,13 +66,13 @@ def abort():
     firsts = {m.partition(): m.offset() for m in reversed(batch)}
     for p, at in firsts.items():
         try:
-            consumer.seek(TopicPartition("src", p, at))
+            consumer.seek(TopicPartition('src', p, at))
         except KafkaException as e:  # another member has it now
-            print("seek:", e, file=sys.stderr)
+            print('seek:', e, file=sys.stderr)
 
 
 producer.init_transactions()
-consumer.subscribe(["src"], on_assign=assigned, on_revoke=revoked, on_lost=revoked)
+consumer.subscribe(['src'], on_assign=assigned, on_revoke=revoked, on_lost=revoked)
 while True:
     batch.clear()
     message = consumer.poll(0.5)
@@ -76,7 +87,7 @@ while True:
     try:
         done = copy()
     except KafkaException as e:
-        print("aborted:", e, file=sys.stderr, flush=True)
+        print('aborted:', e, file=sys.stderr, flush=True)
         if not e.args[0].txn_requires_abort():
             raise
         done = False

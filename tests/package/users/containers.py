@@ -1,4 +1,5 @@
 """Starts the Kafka module of Testcontainers for Python in both of its modes. Prints each address, and goes on after a line of input."""
+
 import sys
 
 from testcontainers.community.kafka import KafkaContainer

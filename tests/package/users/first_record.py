@@ -1,8 +1,11 @@
 """Prints the time from the start of a broker until a consumer in a group has the first record."""
-import statistics, time
+
+import statistics
+import time
+
+from confluent_kafka import Consumer, Producer
 
 from chronik_broker import Broker
-from confluent_kafka import Consumer, Producer
 
 
 def once():
@@ -12,7 +15,9 @@ def once():
         producer = Producer({'bootstrap.servers': broker.bootstrap_servers})
         producer.produce('t', b'x')
         assert producer.flush(60) == 0
-        consumer = Consumer({'bootstrap.servers': broker.bootstrap_servers, 'group.id': 'g', 'auto.offset.reset': 'earliest'})
+        consumer = Consumer(
+            {'bootstrap.servers': broker.bootstrap_servers, 'group.id': 'g', 'auto.offset.reset': 'earliest'}
+        )
         consumer.subscribe(['t'])
         assert consumer.poll(60).value() == b'x'
         read = time.monotonic()

@@ -17,6 +17,7 @@ every object, and any of them may close it. A text with a NUL raises ValueError,
 Where an offset is asked for, START, END and since(…) stand for one. `LIBCHRONIK` names another library than the package's own. `lib` has
 the functions of the C API under their own names, and none of these guards.
 """
+
 from ._lib import FUNCTIONS, Error, lib
 from ._node_events import NodeEvent
 from ._outcome import may_have_happened
@@ -32,7 +33,33 @@ from .store import Backend, Store
 from .wal import Wal
 
 __all__ = [
-    'DELETE_POSITION', 'END', 'FUNCTIONS', 'NO_POSITION', 'START', 'UNTIL_END', 'Admin', 'Backend', 'Batch', 'ConflictError', 'Consumer', 'Error', 'Found',
-    'Job', 'Log', 'Machine', 'Node', 'NodeEvent', 'Partition', 'Producer', 'Record', 'Response', 'Store', 'Wal', 'Worker', 'lib',
-    'may_have_happened', 'produce_at', 'since',
+    'DELETE_POSITION',
+    'END',
+    'FUNCTIONS',
+    'NO_POSITION',
+    'START',
+    'UNTIL_END',
+    'Admin',
+    'Backend',
+    'Batch',
+    'ConflictError',
+    'Consumer',
+    'Error',
+    'Found',
+    'Job',
+    'Log',
+    'Machine',
+    'Node',
+    'NodeEvent',
+    'Partition',
+    'Producer',
+    'Record',
+    'Response',
+    'Store',
+    'Wal',
+    'Worker',
+    'lib',
+    'may_have_happened',
+    'produce_at',
+    'since',
 ]

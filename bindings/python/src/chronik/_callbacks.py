@@ -1,4 +1,5 @@
 """Runs the program's own code on the package's threads, which have no event loop."""
+
 from __future__ import annotations
 
 import contextlib
@@ -13,12 +14,16 @@ _logger = logging.getLogger('chronik')
 
 
 def _refusal(name: str) -> TypeError:
-    return TypeError(f'{name} must be a plain function, since nothing awaits it. To reach an event loop, use asyncio.run_coroutine_threadsafe in it')
+    return TypeError(
+        f'{name} must be a plain function, since nothing awaits it. To reach an event loop, use asyncio.run_coroutine_threadsafe in it'
+    )
 
 
 def check_plain(name: str, function: object) -> None:
     """Refuses an `async def`."""
-    if any(inspect.iscoroutinefunction(f) or inspect.isasyncgenfunction(f) for f in (function, type(function).__call__)):
+    if any(
+        inspect.iscoroutinefunction(f) or inspect.isasyncgenfunction(f) for f in (function, type(function).__call__)
+    ):
         raise _refusal(name)
 
 
@@ -35,6 +40,6 @@ def log(level: int, line: str, exc_info: bool = False) -> None:
     """Logs a line. The exception of a handler or a filter goes to standard error."""
     try:
         _logger.log(level, '%s', line, exc_info=exc_info)
-    except BaseException:
+    except BaseException:  # noqa: BLE001
         with contextlib.suppress(Exception):  # standard error may be closed
             traceback.print_exc()

@@ -1,4 +1,5 @@
 """Calls that end with an event. One thread for each node or WAL takes the events, and wakes the threads and event loops that wait."""
+
 from __future__ import annotations
 
 import asyncio
@@ -119,7 +120,9 @@ class Call:
         """Suspends the task, until the timeout at most. If the task is cancelled, the call goes on."""
         loop, woken = asyncio.get_running_loop(), asyncio.Event()
         self._wakers.append(lambda: loop.call_soon_threadsafe(woken.set))
-        timer = None if timeout_s is None else loop.call_later(timeout_s, woken.set)  # asyncio.wait_for can swallow a cancellation
+        timer = (
+            None if timeout_s is None else loop.call_later(timeout_s, woken.set)
+        )  # asyncio.wait_for can swallow a cancellation
         try:
             if not self.done:
                 await woken.wait()
@@ -157,7 +160,9 @@ class Calls:
             raise
         return call
 
-    async def run(self, guard: Guard, function: Any, *arguments: object, node: Guard | None = None, room: int = ROOM_CALLS) -> Event:
+    async def run(
+        self, guard: Guard, function: Any, *arguments: object, node: Guard | None = None, room: int = ROOM_CALLS
+    ) -> Event:
         """Makes a call, and returns its event or raises its error. With a node, it waits for room there; a loop's calls keep their order."""
         self._queue.check_caller()
         try:
@@ -168,7 +173,9 @@ class Calls:
         await call.wait_async()
         return call.result()
 
-    async def _begin_in_turn(self, guard: Guard, function: Any, arguments: tuple[object, ...], node: Guard | None, room: int) -> Call:
+    async def _begin_in_turn(
+        self, guard: Guard, function: Any, arguments: tuple[object, ...], node: Guard | None, room: int
+    ) -> Call:
         async with self._turn():
             deadline = None if room == ROOM_RECORDS else time.monotonic() + _ROOM_PATIENCE_S
             while True:

@@ -3,6 +3,7 @@
 A user enters its name, and then looks at `closed`. A closer sets `closed`, and then looks for names. So they cannot miss each
 other, and whoever leaves last frees the handle. There is no lock, because finalizers and signal handlers close handles in the middle
 of other code, and because a forked child would inherit a lock that is taken."""
+
 from __future__ import annotations
 
 import asyncio
@@ -25,7 +26,9 @@ CLOSED = 'the object is closed, or its node or WAL is'
 class Guard:
     """Owns a handle. The C function that makes the handle writes it to `pointer`."""
 
-    def __init__(self, free: Callable[[c_void_p], object], pointer: int | None = None, barred: Sequence[int] = ()) -> None:
+    def __init__(
+        self, free: Callable[[c_void_p], object], pointer: int | None = None, barred: Sequence[int] = ()
+    ) -> None:
         self.pointer, self.closed = c_void_p(pointer), False
         self.barred = barred  # the threads that are within a callback of the handle's store
         self._process = os.getpid()
@@ -77,7 +80,9 @@ class Guard:
     def close_and_wait(self) -> None:
         """Returns when the handle is freed, unless this thread is itself a user."""
         self.close()
-        while (self._free or self._users) and not (self.is_forked() or sys.is_finalizing() or get_ident() in self._users.copy().values()):
+        while (self._free or self._users) and not (
+            self.is_forked() or sys.is_finalizing() or get_ident() in self._users.copy().values()
+        ):
             time.sleep(0.001)
             self._free_if_unused()
 
@@ -139,4 +144,6 @@ class Closing:
         self.close()
 
     def __reduce__(self) -> tuple[Any, ...]:
-        raise TypeError(f'a {type(self).__name__} cannot be copied or pickled: it belongs to the process that has opened it')
+        raise TypeError(
+            f'a {type(self).__name__} cannot be copied or pickled: it belongs to the process that has opened it'
+        )

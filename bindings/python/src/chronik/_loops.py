@@ -1,4 +1,5 @@
 """Iterators that never seem complete when they are not. A generator that an exception has ended would seem so."""
+
 from __future__ import annotations
 
 import contextlib

@@ -1,4 +1,5 @@
 """A node's own events. A thread hands them to the program, and the log lines to `logging`, until the node has stopped."""
+
 from __future__ import annotations
 
 import logging
@@ -56,8 +57,15 @@ class NodeEvents:
         assert event
         with event:
             p = event.pointer
-            return NodeEvent(decode(lib.chronik_event_name(p)), decode(lib.chronik_event_text(p)), event.error(), _LEVELS[lib.chronik_event_level(p)],
-                             lib.chronik_event_time_ms(p), lib.chronik_event_a(p), lib.chronik_event_b(p))
+            return NodeEvent(
+                decode(lib.chronik_event_name(p)),
+                decode(lib.chronik_event_text(p)),
+                event.error(),
+                _LEVELS[lib.chronik_event_level(p)],
+                lib.chronik_event_time_ms(p),
+                lib.chronik_event_a(p),
+                lib.chronik_event_b(p),
+            )
 
     def _tell(self, event: NodeEvent) -> None:
         if event.kind == 'fenced':
@@ -67,5 +75,5 @@ class NodeEvents:
         try:
             if self._listener:
                 finished('on_event', self._listener(event))
-        except BaseException:  # later events must still arrive
+        except BaseException:  # later events must still arrive  # noqa: BLE001
             log(logging.ERROR, 'on_event has failed', exc_info=True)

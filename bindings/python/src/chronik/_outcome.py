@@ -1,4 +1,5 @@
 """What an exception says about a write, and how a close reports that it could not sync."""
+
 from __future__ import annotations
 
 import asyncio
@@ -12,8 +13,21 @@ from ._guard import Closing, running_task
 from ._lib import EINVAL, Error
 from ._records import Bytes, Record
 
-_OPEN_ERRORS = ('ETIMEDOUT ESTORAGE ESHUTDOWN ECANCELED EFENCED ENOTCONTROLLER EPRODUCERFENCED EPRODUCERMAPPING ERECORDSTATE '
-                'EIO ECLOSED EPROTO EINTERNAL').split()
+_OPEN_ERRORS = [
+    'ETIMEDOUT',
+    'ESTORAGE',
+    'ESHUTDOWN',
+    'ECANCELED',
+    'EFENCED',
+    'ENOTCONTROLLER',
+    'EPRODUCERFENCED',
+    'EPRODUCERMAPPING',
+    'ERECORDSTATE',
+    'EIO',
+    'ECLOSED',
+    'EPROTO',
+    'EINTERNAL',
+]
 
 
 def may_have_happened(error: BaseException) -> bool:
@@ -31,7 +45,11 @@ def may_have_happened(error: BaseException) -> bool:
     if spared := vars(error).get('_chronik_spared'):  # in another task, the exception may stand for several writes
         return not (task := running_task()) or spared() is not task
     frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
-    return not (isinstance(error, (TypeError, ValueError, OverflowError)) and frames and frames[-1].f_globals.get('__package__') == __package__)
+    return not (
+        isinstance(error, (TypeError, ValueError, OverflowError))
+        and frames
+        and frames[-1].f_globals.get('__package__') == __package__
+    )
 
 
 def _add_note(error: BaseException, note: str) -> None:

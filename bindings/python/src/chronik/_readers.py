@@ -1,4 +1,5 @@
 """One loop over a consumer's records or jobs: when it ends, and how a task waits in it."""
+
 from __future__ import annotations
 
 import asyncio
@@ -43,7 +44,9 @@ class Witnesses(threading.local):
 class Reader:
     """A loop without the waiting. Only the polls after the serial `before` can end it."""
 
-    def __init__(self, consumer: Consumer, timeout_ms: int | None, open_event: Callable[[Event], _Rest], in_columns: bool = False) -> None:
+    def __init__(
+        self, consumer: Consumer, timeout_ms: int | None, open_event: Callable[[Event], _Rest], in_columns: bool = False
+    ) -> None:
         self.consumer, self.open_event, self.in_columns = consumer, open_event, in_columns
         self.timeout_ms = None if timeout_ms is None or number(c_int64, timeout_ms) == -1 else timeout_ms
         self.before, self.deadline, self.is_new = 0, 0.0, True
@@ -60,7 +63,11 @@ class Reader:
         try:
             step = consumer._locked(consumer._step, self)
         except Error as error:
-            if error.code != ESHUTDOWN or self.timeout_ms == UNTIL_END or (not self._begun and consumer._witnesses.has_caller()):
+            if (
+                error.code != ESHUTDOWN
+                or self.timeout_ms == UNTIL_END
+                or (not self._begun and consumer._witnesses.has_caller())
+            ):
                 raise
             consumer._witnesses.add_caller()
             step = None
@@ -101,7 +108,9 @@ class AsyncLoop(AsyncIterator[T]):
                     raise StopAsyncIteration
                 else:
                     item = next(step, None)
-                    self._chunk = step if operator.length_hint(step) else _NOTHING  # an empty one may still refer to a job
+                    self._chunk = (
+                        step if operator.length_hint(step) else _NOTHING
+                    )  # an empty one may still refer to a job
         except BaseException:
             self._leave()
             raise

@@ -1,4 +1,5 @@
 """Records on their way to and from C. Batches cross in columns, so that no Python code runs for a single record."""
+
 from __future__ import annotations
 
 import ctypes
@@ -54,8 +55,17 @@ def batch_of(records: Sequence[Record]) -> Batch:
 class CRecord(ctypes.Structure):
     """chronik_record."""
 
-    _fields_ = [('size', c_size_t), ('offset', c_int64), ('time_ms', c_int64), ('key', c_void_p), ('key_len', c_size_t), ('value', c_void_p),
-                ('value_len', c_size_t), ('headers', c_void_p), ('header_count', c_size_t)]
+    _fields_ = [
+        ('size', c_size_t),
+        ('offset', c_int64),
+        ('time_ms', c_int64),
+        ('key', c_void_p),
+        ('key_len', c_size_t),
+        ('value', c_void_p),
+        ('value_len', c_size_t),
+        ('headers', c_void_p),
+        ('header_count', c_size_t),
+    ]
 
 
 class _CHeader(ctypes.Structure):
@@ -72,17 +82,23 @@ class _Table:
 
     def _fill(self, field: str, numbers: array[int]) -> None:
         word = self._words.itemsize
-        first, stride, width = getattr(self._kind, field).offset // word, sizeof(self._kind) // word, numbers.itemsize // word
+        first, stride, width = (
+            getattr(self._kind, field).offset // word,
+            sizeof(self._kind) // word,
+            numbers.itemsize // word,
+        )
         words = numbers if numbers.typecode == _WORD else array(_WORD, numbers.tobytes())
         for n in range(width):
-            self._words[first + n::stride] = words[n::width]
+            self._words[first + n :: stride] = words[n::width]
 
     def _point(self, field: str, parts: Sequence[Any], kinds: set[type] | None = None) -> None:
         """Fills a pointer and its length. ctypes would take a number for an address, so the types are checked."""
         kinds = kinds or set(map(type, parts))
         for kind in kinds:
             if not issubclass(kind, (bytes, bytearray, memoryview, _NONE)):
-                raise TypeError(f'values, keys and the values of headers are bytes or None, not {kind.__name__}: use text.encode()')
+                raise TypeError(
+                    f'values, keys and the values of headers are bytes or None, not {kind.__name__}: use text.encode()'
+                )
         if kinds <= {_NONE}:
             return
         plain = parts if kinds == {bytes} else [b'' if part is None else bytes(memoryview(part)) for part in parts]
@@ -105,11 +121,15 @@ class Given(_Table):
         kinds: set[type] = set(map(type, records))
         for kind in kinds:
             if not issubclass(kind, (bytes, bytearray, memoryview, Record)):
-                raise TypeError(f'a record is bytes or a Record, not {kind.__name__}: use text.encode(), bytes(buffer), or *records for a list')
+                raise TypeError(
+                    f'a record is bytes or a Record, not {kind.__name__}: use text.encode(), bytes(buffer), or *records for a list'
+                )
         if kinds <= {bytes}:
             self._point('value', records, kinds)
             return
-        rows: Sequence[Any] = records if kinds == {Record} else [r if isinstance(r, Record) else (r, None, (), -1) for r in records]
+        rows: Sequence[Any] = (
+            records if kinds == {Record} else [r if isinstance(r, Record) else (r, None, (), -1) for r in records]
+        )
         values, keys, headers, times = islice(zip(*rows), 4)
         if min(times) < -1:
             raise ValueError(f'the time {min(times)} is before 1970: time_ms is Unix time in ms, or -1 for now')
@@ -126,7 +146,9 @@ class Given(_Table):
         table._point('value', [value for _, value in flat])
         self._kept.append(table)
         self.length += table.length
-        self._fill('headers', array(_WORD, [table.address + sizeof(_CHeader) * n for n in accumulate(counts[:-1], initial=0)]))
+        self._fill(
+            'headers', array(_WORD, [table.address + sizeof(_CHeader) * n for n in accumulate(counts[:-1], initial=0)])
+        )
         self._fill('header_count', array(_WORD, counts))
 
 
@@ -142,9 +164,15 @@ def take(event: c_void_p) -> Record | None:
     if not check(lib.chronik_event_record(event, byref(found))):
         return None
     headers = (_CHeader * found.header_count).from_address(found.headers) if found.header_count else ()
-    return Record(_bytes(found.value, found.value_len), _bytes(found.key, found.key_len),
-                  [(decode(_bytes(h.name, h.name_len)), _bytes(h.value, h.value_len)) for h in headers],
-                  found.time_ms, decode(lib.chronik_event_topic(event)), lib.chronik_event_partition(event), found.offset)
+    return Record(
+        _bytes(found.value, found.value_len),
+        _bytes(found.key, found.key_len),
+        [(decode(_bytes(h.name, h.name_len)), _bytes(h.value, h.value_len)) for h in headers],
+        found.time_ms,
+        decode(lib.chronik_event_topic(event)),
+        lib.chronik_event_partition(event),
+        found.offset,
+    )
 
 
 class _Column(RawIOBase):
@@ -176,7 +204,9 @@ class Peeked:
     """A copy of an event's records, which the library does not count as taken. `records` and `batch` go on where either has stopped."""
 
     def __init__(self, event: c_void_p, copy: Guard) -> None:
-        offsets, times, key_lengths, value_lengths, header_counts, header_lengths, keys, values, headers = (_Column(copy, n) for n in range(9))
+        offsets, times, key_lengths, value_lengths, header_counts, header_lengths, keys, values, headers = (
+            _Column(copy, n) for n in range(9)
+        )
         self._topic, self._partition = decode(lib.chronik_event_topic(event)), lib.chronik_event_partition(event)
         self._offsets, self._times, self._at = offsets.numbers(), times.numbers(), 0
         self._values, self._keys = _split(values, value_lengths.numbers()), _split(keys, key_lengths.numbers())
@@ -187,7 +217,15 @@ class Peeked:
         """The next records."""
         part = self._advance(count)
         headers = islice(self._headers, count) if self._headers else map(list.copy, repeat([]))
-        rows = zip(islice(self._values, count), self._keys, headers, self._times[part], repeat(self._topic), repeat(self._partition), self._offsets[part])
+        rows = zip(
+            islice(self._values, count),
+            self._keys,
+            headers,
+            self._times[part],
+            repeat(self._topic),
+            repeat(self._partition),
+            self._offsets[part],
+        )
         return list(map(tuple.__new__, repeat(Record), rows))
 
     def batch(self, count: int) -> Batch | None:
@@ -196,7 +234,15 @@ class Peeked:
         if not (values := list(islice(self._values, count))):
             return None
         headers = list(islice(self._headers, count)) if self._headers else [()] * len(values)
-        return Batch(self._topic, self._partition, self._offsets[part], values, list(islice(self._keys, len(values))), headers, self._times[part])
+        return Batch(
+            self._topic,
+            self._partition,
+            self._offsets[part],
+            values,
+            list(islice(self._keys, len(values))),
+            headers,
+            self._times[part],
+        )
 
     def _advance(self, count: int) -> slice:
         self._at += count
@@ -214,7 +260,11 @@ def _split(column: _Column, lengths: array[int]) -> Iterator[bytes | None]:
     if raw == _NULL_LENGTH * len(lengths):
         return repeat(None, len(lengths))
     read = BufferedReader(column, 32768).read
-    return iter([None if length < 0 else read(length) for length in lengths]) if _NULL_LENGTH in raw else map(read, lengths)
+    return (
+        iter([None if length < 0 else read(length) for length in lengths])
+        if _NULL_LENGTH in raw
+        else map(read, lengths)
+    )
 
 
 def _headers(column: _Column, lengths: array[int], counts: _Column) -> Iterator[list[Any]] | None:

@@ -1,12 +1,13 @@
 """Search and administration for a node, without any port. chronik/admin.h has the details.
 
-    admin = chronik.Admin(node)
-    for record in admin.search('refund', 'orders').hits:
-        print(record.offset, record.value)
-    admin.set_user('alice', password)
-    admin.add_acl('alice', 'consume', topic='orders', group='billing-*')
-    print(admin.request('GET', '/admin/topics', principal='User:alice').json())
+admin = chronik.Admin(node)
+for record in admin.search('refund', 'orders').hits:
+    print(record.offset, record.value)
+admin.set_user('alice', password)
+admin.add_acl('alice', 'consume', topic='orders', group='billing-*')
+print(admin.request('GET', '/admin/topics', principal='User:alice').json())
 """
+
 from __future__ import annotations
 
 import json
@@ -19,13 +20,31 @@ from ._lib import declare, lib, number, pairs, texts
 from ._records import Record
 from .node import Node, _partitions
 
-FUNCTIONS = '''
-    search(psspp)i search_sync(psspp)i cluster_describe(ppp)i cluster_describe_sync(ppp)i cluster_change(piipp)i cluster_change_sync(piip)i
-    user_set(psspp)i user_set_sync(pssp)i acl_set(ppipp)i acl_set_sync(ppip)i request(psssspp)i request_sync(psssspp)i
-    cluster_recover(ppnupp)i cluster_recover_sync(ppnupp)i schemas_check_move(pppp)i
-    topic_preview(psppp)i topic_preview_sync(psppp)i topic_list_deleted(ppp)i topic_list_deleted_sync(ppp)i
-    topic_restore(psspupp)i topic_restore_sync(psspupp)i topic_purge(psspp)i topic_purge_sync(pssp)i
-'''.split()
+FUNCTIONS = [
+    'search(psspp)i',
+    'search_sync(psspp)i',
+    'cluster_describe(ppp)i',
+    'cluster_describe_sync(ppp)i',
+    'cluster_change(piipp)i',
+    'cluster_change_sync(piip)i',
+    'user_set(psspp)i',
+    'user_set_sync(pssp)i',
+    'acl_set(ppipp)i',
+    'acl_set_sync(ppip)i',
+    'request(psssspp)i',
+    'request_sync(psssspp)i',
+    'cluster_recover(ppnupp)i',
+    'cluster_recover_sync(ppnupp)i',
+    'schemas_check_move(pppp)i',
+    'topic_preview(psppp)i',
+    'topic_preview_sync(psppp)i',
+    'topic_list_deleted(ppp)i',
+    'topic_list_deleted_sync(ppp)i',
+    'topic_restore(psspupp)i',
+    'topic_restore_sync(psspupp)i',
+    'topic_purge(psspp)i',
+    'topic_purge_sync(pssp)i',
+]
 declare(FUNCTIONS)
 _text_address = CFUNCTYPE(c_void_p, c_void_p)(('chronik_event_text', lib))  # a body may contain NUL
 _ADD, _REMOVE, _REPLACE, _CANCEL, _FORCE, _ACCEPT_LOSS = 1, 2, 3, 4, 256, 512
@@ -61,12 +80,21 @@ def _found(event: Event, partial: bool) -> Found:
     with event:
         answer = json.loads(lib.chronik_event_text(event.pointer))
         missing = [(p.topic, p.partition) for p in _partitions(event if partial else event.whole())]
-        return Found(list(event.records()), lib.chronik_event_a(event.pointer), lib.chronik_event_b(event.pointer) == 1, answer, missing)
+        return Found(
+            list(event.records()),
+            lib.chronik_event_a(event.pointer),
+            lib.chronik_event_b(event.pointer) == 1,
+            answer,
+            missing,
+        )
 
 
 def _response(event: Event) -> Response:
     with event:
-        return Response(lib.chronik_event_a(event.pointer), string_at(_text_address(event.pointer), lib.chronik_event_b(event.pointer)))
+        return Response(
+            lib.chronik_event_a(event.pointer),
+            string_at(_text_address(event.pointer), lib.chronik_event_b(event.pointer)),
+        )
 
 
 def _report(event: Event) -> dict[str, Any]:
@@ -82,19 +110,30 @@ class Admin:
 
     def search(self, query: str | Mapping[str, Any], *topics: str, partial: bool = False) -> Found:
         """`query` is words, or the body of _search. Without topics it searches all. A missing partition is an Error, unless `partial`."""
-        return _found(ask(self._guard, lib.chronik_search_sync, ','.join(topics) if topics else None, _text(query)), partial)
+        return _found(
+            ask(self._guard, lib.chronik_search_sync, ','.join(topics) if topics else None, _text(query)), partial
+        )
 
     async def search_async(self, query: str | Mapping[str, Any], *topics: str, partial: bool = False) -> Found:
         """As `search`."""
-        return _found(await self._node._run(lib.chronik_search, ','.join(topics) if topics else None, _text(query), room=ROOM_ANSWERS), partial)
+        return _found(
+            await self._node._run(
+                lib.chronik_search, ','.join(topics) if topics else None, _text(query), room=ROOM_ANSWERS
+            ),
+            partial,
+        )
 
     def request(self, method: str, path: str, body: object = None, principal: str | None = None) -> Response:
         """Runs any route of the HTTP API. With a principal ('User:alice'), that user's ACLs hold. A refusal is a status, not an Error."""
         return _response(ask(self._guard, lib.chronik_request_sync, *map(_text, (principal, method, path, body))))
 
-    async def request_async(self, method: str, path: str, body: object = None, principal: str | None = None) -> Response:
+    async def request_async(
+        self, method: str, path: str, body: object = None, principal: str | None = None
+    ) -> Response:
         """As `request`."""
-        return _response(await self._node._run(lib.chronik_request, *map(_text, (principal, method, path, body)), room=ROOM_ANSWERS))
+        return _response(
+            await self._node._run(lib.chronik_request, *map(_text, (principal, method, path, body)), room=ROOM_ANSWERS)
+        )
 
     def preview_deletion(self, topic: str) -> dict[str, Any]:
         """How much a deletion of the topic would remove, and whether it could be undone. chronik-undo(7) explains these reports."""
@@ -108,8 +147,16 @@ class Admin:
         """The deleted topics that can be restored, the newest deletion first. The node or the topic needs the setting undo_ms."""
         return list(_report(ask(self._guard, lib.chronik_topic_list_deleted_sync))['topics'])
 
-    def restore_topic(self, topic: str, topic_id: str | None = None, *, replace: bool = False, dry_run: bool = False,
-                      accept_skips: bool = False, **settings: object) -> dict[str, Any]:
+    def restore_topic(
+        self,
+        topic: str,
+        topic_id: str | None = None,
+        *,
+        replace: bool = False,
+        dry_run: bool = False,
+        accept_skips: bool = False,
+        **settings: object,
+    ) -> dict[str, Any]:
         """Undoes a deletion, by default the newest of that name. With `replace`, a topic that has the name now is deleted.
 
         Retention applies at once, and deletes the report's 'expiring_messages'. A dry run shows that figure first.
@@ -123,7 +170,9 @@ class Admin:
 
     def set_user(self, user: str, password: str) -> None:
         """Makes a user, or changes its password."""
-        self._guard.checked(lib.chronik_user_set_sync, _text(user), _text(password or ''))  # None must not delete the user
+        self._guard.checked(
+            lib.chronik_user_set_sync, _text(user), _text(password or '')
+        )  # None must not delete the user
 
     def delete_user(self, user: str) -> None:
         """Deletes a user, and keeps its ACLs."""
@@ -158,7 +207,9 @@ class Admin:
         """Admits a node with an empty disk for a lost one. With `accept_loss` it also gives up a disk that has the last copy of records."""
         self._guard.checked(lib.chronik_cluster_change_sync, _REPLACE | (_ACCEPT_LOSS if accept_loss else 0), node_id)
 
-    def recover(self, lost: Sequence[int], *, carry_out: bool = False, empty: bool = False, accept_loss: bool = False) -> dict[str, Any]:
+    def recover(
+        self, lost: Sequence[int], *, carry_out: bool = False, empty: bool = False, accept_loss: bool = False
+    ) -> dict[str, Any]:
         """Lets a cluster go on without its lost majority, and returns the report. Without `carry_out` it only plans.
 
         This may give up acknowledged records: read chronik-recovery(7) and the plan. Open the node with `wait_ready=False`."""
@@ -169,6 +220,8 @@ class Admin:
     def _set_acl(self, present: bool, /, **fields: str | bool) -> None:
         for name, value in fields.items():
             if value is None or isinstance(value, (list, tuple, set, frozenset, dict, bytes)):
-                raise TypeError(f"an ACL's {name} is one str or bool, not {type(value).__name__}; make one call for each")
+                raise TypeError(
+                    f"an ACL's {name} is one str or bool, not {type(value).__name__}; make one call for each"
+                )
         parts = [_text(part) or '' for name, value in fields.items() for part in (name.replace('_', '-'), value)]
         self._guard.checked(lib.chronik_acl_set_sync, texts(parts), present)

@@ -2,6 +2,7 @@
 
 The library allows one poll of a consumer at a time. So all threads and tasks that read share one poll, and then the records of its
 event. A poll that its reader has left goes on, and the next reader takes its records."""
+
 from __future__ import annotations
 
 import contextlib
@@ -17,7 +18,7 @@ from ._calls import Call, Event
 from ._guard import CLOSED, Closing, Guard, Members
 from ._lib import EBUSY, ECANCELED, EINVAL, ERECORDSTATE, ESHUTDOWN, ETXNSTATE, Error, lib, pairs
 from ._loops import Loop
-from ._readers import UNTIL_END as UNTIL_END
+from ._readers import UNTIL_END as UNTIL_END  # noqa: PLC0414
 from ._readers import AsyncLoop, Reader, Witnesses
 from ._records import Batch, CRecord, Peeked, Record, batch_of, peek, take
 
@@ -37,7 +38,7 @@ def since(time_ms: int) -> int:
     """The offset of the first record of that time or later. The time is Unix time in ms."""
     if not 0 <= operator.index(time_ms) < 2**62:
         raise OverflowError(f'the time {time_ms} is not within 0 to 2**62 - 1')
-    return -2**63 + time_ms
+    return -(2**63) + time_ms
 
 
 class _Rest(Protocol):
@@ -64,7 +65,10 @@ class _Records:
         self._after: int | None = None  # the offset behind the last record that has crossed alone
         self._peeked: Peeked | None = None
         self._told = 0  # the peeked records that the library counts as taken
-        self._out: tuple[Iterator[Record], int] = iter(()), 0  # the readers' iterator, and the number of records up to its end
+        self._out: tuple[Iterator[Record], int] = (
+            iter(()),
+            0,
+        )  # the readers' iterator, and the number of records up to its end
 
     def chunk(self, in_columns: bool) -> Iterator[Record | Batch] | None:
         current, handed = self._out
@@ -162,7 +166,9 @@ class Consumer(Closing):
         self._rest: _Rest | None = None
         self._poll: _Poll | None = None
         self._serial = 0  # of the last poll that has begun
-        self._void = self._empty = self._end = 0  # the serials of the last poll that is void, without records, and at the end
+        self._void = self._empty = self._end = (
+            0  # the serials of the last poll that is void, without records, and at the end
+        )
         self._wanted_timeout: int | None = None  # for the next poll, whoever begins it
         self._has_end = False  # the library remembers the end of a loop with UNTIL_END until that is reached
         node._make(self, self._consumer, lib.chronik_consumer_new, group, pairs(settings))
@@ -249,7 +255,10 @@ class Consumer(Closing):
 
     def _settle(self) -> None:
         if self._in_transaction:
-            raise Error(ETXNSTATE, "an abort could not undo the consumer's commit. Leave it out: the transaction stores the offsets")
+            raise Error(
+                ETXNSTATE,
+                "an abort could not undo the consumer's commit. Leave it out: the transaction stores the offsets",
+            )
         if self._group is None and not self._consumer.closed and not self._consumer.is_forked():
             raise Error(EINVAL, "only a group stores offsets: make the consumer with group='name'")
         if rest := self._rest:
@@ -262,7 +271,9 @@ class Consumer(Closing):
             self._consumer.checked(function, *arguments)
         except Error as error:
             if 'not assigned' in str(error):
-                raise Error(error.code, f'{error}. To choose where a new consumer begins, use node.consumer(…, offset=)') from None
+                raise Error(
+                    error.code, f'{error}. To choose where a new consumer begins, use node.consumer(…, offset=)'
+                ) from None
             raise
 
     def _stop_peeking(self) -> None:
@@ -298,7 +309,9 @@ class Consumer(Closing):
     def _step(self, reader: Reader) -> Iterator[Any] | Call | None:
         """None is the end that the reader has asked for. A close raises ESHUTDOWN."""
         if self._depth > 1:
-            raise RuntimeError('a signal handler or a finalizer must not read from a consumer that its thread is reading')
+            raise RuntimeError(
+                'a signal handler or a finalizer must not read from a consumer that its thread is reading'
+            )
         try:
             if reader.is_new and not self._release_jobs:
                 reader.is_new = False
@@ -316,7 +329,10 @@ class Consumer(Closing):
             if error.code in (ESHUTDOWN, ECANCELED):
                 raise Error(ESHUTDOWN, f'the loop cannot reach its end: {error}') from None
             if error.code == EINVAL and not self._has_topics:
-                raise Error(EINVAL, "there is no topic to read: name one, as in node.consumer('topic') or Worker(node, 'group', 'topic')") from None
+                raise Error(
+                    EINVAL,
+                    "there is no topic to read: name one, as in node.consumer('topic') or Worker(node, 'group', 'topic')",
+                ) from None
             if error.code != EBUSY:
                 raise
         except BaseException:
@@ -327,7 +343,9 @@ class Consumer(Closing):
 
     def _next_poll(self, timeout_ms: int | None, before: int, deadline: float) -> Call | None:
         left_ms = (deadline - time.monotonic()) * 1000
-        if timeout_ms is not None and (self._end > before if timeout_ms == UNTIL_END else self._empty > before and left_ms <= 0):
+        if timeout_ms is not None and (
+            self._end > before if timeout_ms == UNTIL_END else self._empty > before and left_ms <= 0
+        ):
             return None
         if poll := self._poll:
             if timeout_ms == UNTIL_END and poll.timeout_ms != UNTIL_END and self._wanted_timeout is None:
@@ -349,9 +367,11 @@ class Consumer(Closing):
         if not (event := poll.call.take()):
             return
         error = event.error()
-        if poll.serial <= self._void or (error and error.code == ERECORDSTATE):  # a commit reports a lost lock
-            event.close()
-        elif lib.chronik_event_type(event.check().pointer) != _FETCHED:
+        if (
+            poll.serial <= self._void
+            or (error and error.code == ERECORDSTATE)
+            or lib.chronik_event_type(event.check().pointer) != _FETCHED
+        ):  # a commit reports a lost lock
             event.close()
         elif lib.chronik_event_topic(event.pointer):
             self._events.add(event)

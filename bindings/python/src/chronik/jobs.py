@@ -21,6 +21,7 @@ dropped all jobs of its poll, and goes on. If the worker is closed first, the at
 Closing the worker or its node costs the jobs in hand no attempt, also after Ctrl-C or sys.exit.
 While an Exception is under way it does cost one, so that a job which ends the program cannot do so for ever.
 """
+
 from __future__ import annotations
 
 import atexit
@@ -40,7 +41,12 @@ from ._records import Bytes, Given, Record, take
 from .consumer import START, Consumer
 from .node import Node, _is_failing
 
-FUNCTIONS = 'event_deliveries(p)i consumer_ack(ppqiqp)i consumer_pass_on(ppqspnpp)i consumer_pass_on_sync(ppqspnp)i'.split()
+FUNCTIONS = [
+    'event_deliveries(p)i',
+    'consumer_ack(ppqiqp)i',
+    'consumer_pass_on(ppqspnpp)i',
+    'consumer_pass_on_sync(ppqspnp)i',
+]
 declare(FUNCTIONS)
 _ACCEPT, _RELEASE, _REJECT, _RENEW, _RETURN = 1, 2, 3, 4, 5
 
@@ -80,7 +86,11 @@ class Job:
         """As `pass_on`."""
         arguments = self._event.pointer, self.record.offset, topic, Given(records), len(records)
         with writing(records, may_be_empty=True):
-            (await self._member._node._run(lib.chronik_consumer_pass_on, *arguments, on=self._member._consumer, room=ROOM_RECORDS)).close()
+            (
+                await self._member._node._run(
+                    lib.chronik_consumer_pass_on, *arguments, on=self._member._consumer, room=ROOM_RECORDS
+                )
+            ).close()
 
     def _ack(self, how: int, delay_ms: int = -1) -> None:
         self._call(lib.chronik_consumer_ack, how, delay_ms)

@@ -1,11 +1,12 @@
 """A log of records without a broker (chronik/log.h).
 
-    with Wal('data') as wal, Log(wal, 7, Store('old')) as log:
-        offset = log.append(b'hello')
-        wal.sync()
-        log.archive()  # moves it to the store
-        print(log.read(offset))
+with Wal('data') as wal, Log(wal, 7, Store('old')) as log:
+    offset = log.append(b'hello')
+    wal.sync()
+    log.archive()  # moves it to the store
+    print(log.read(offset))
 """
+
 from __future__ import annotations
 
 from collections.abc import Generator, Iterator
@@ -13,7 +14,7 @@ from ctypes import c_int64, c_void_p
 
 from ._calls import ask
 from ._guard import Closing, Guard
-from ._lib import Error as Error
+from ._lib import Error as Error  # noqa: PLC0414
 from ._lib import checked, declare, lib, number
 from ._loops import Loop
 from ._outcome import writing
@@ -22,10 +23,17 @@ from .consumer import END, START
 from .store import Store
 from .wal import Wal
 
-FUNCTIONS = '''
-    log_open(pQpp)i log_close(p)- log_append(ppnppp)i log_read(pqupp)i log_find(pqpp)i log_trim(pqp)i log_wait(pqipp)i
-    log_store_set(ppsp)i log_archive(pqp)i
-'''.split()
+FUNCTIONS = [
+    'log_open(pQpp)i',
+    'log_close(p)-',
+    'log_append(ppnppp)i',
+    'log_read(pqupp)i',
+    'log_find(pqpp)i',
+    'log_trim(pqp)i',
+    'log_wait(pqipp)i',
+    'log_store_set(ppsp)i',
+    'log_archive(pqp)i',
+]
 declare(FUNCTIONS)
 
 
@@ -61,8 +69,10 @@ class Log(Closing):
             source_id, sequence = source
             sender = (c_int64 * 2)(number(c_int64, source_id), number(c_int64, sequence))
         with writing(records, 0):
-            self._wal._with_room(given.length + 32 * len(records),
-                                 lambda: self._log.checked(lib.chronik_log_append, given, len(records), sender, outputs=[offset]))
+            self._wal._with_room(
+                given.length + 32 * len(records),
+                lambda: self._log.checked(lib.chronik_log_append, given, len(records), sender, outputs=[offset]),
+            )
         return offset.value
 
     def read(self, offset: int = START, bytes_max: int = 2**20) -> list[Record]:

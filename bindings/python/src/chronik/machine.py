@@ -14,6 +14,7 @@ Calls return futures; `asyncio.wrap_future` makes one awaitable. A thread of the
 meanwhile. Never wait for a future in these two, or with that lock. If one of them raises an exception, the machine ends, and all calls raise it.
 They are plain functions: an `async def` is a TypeError.
 """
+
 from __future__ import annotations
 
 import contextlib
@@ -33,10 +34,15 @@ from ._outcome import mark_open
 from ._records import Bytes, CRecord
 from .node import Node
 
-FUNCTIONS = '''
-    machine_new(psqppppp)i machine_free(p)- machine_propose(ppnqp)i machine_read(pp)i machine_snapshot(pqpnp)i machine_members(ppnp)i
-    machine_room(pp)i
-'''.split()
+FUNCTIONS = [
+    'machine_new(psqppppp)i',
+    'machine_free(p)-',
+    'machine_propose(ppnqp)i',
+    'machine_read(pp)i',
+    'machine_snapshot(pqpnp)i',
+    'machine_members(ppnp)i',
+    'machine_room(pp)i',
+]
 declare(FUNCTIONS)
 _ROOM, _DONE, _APPLY, _RESTORE, _LEADER = 7, 25, 40, 41, 42
 
@@ -81,8 +87,15 @@ class Machine(Closing):
     `next_offset` is the first command that the state lacks; within `apply`, the one after that command. `leader` is a node's id, or -1,
     and only a hint. `failure` is the exception that has ended the machine. Hold `lock` to read the state."""
 
-    def __init__(self, node: Node, name: str, apply: Callable[[bytes], object], restore: Callable[[bytes], object], next_offset: int = 0,
-                 **settings: object) -> None:
+    def __init__(
+        self,
+        node: Node,
+        name: str,
+        apply: Callable[[bytes], object],
+        restore: Callable[[bytes], object],
+        next_offset: int = 0,
+        **settings: object,
+    ) -> None:
         check_plain('apply', apply)
         check_plain('restore', restore)
         self.next_offset, self.leader, self.lock = next_offset, -1, threading.RLock()
@@ -92,7 +105,9 @@ class Machine(Closing):
         self._calls: dict[int, tuple[Future[int], object]] = {}  # with the arguments that the library borrows
         self._numbers = itertools.count(1)
         self._thread = _Thread(target=self._run, name=f'chronik machine {name}', daemon=True)
-        node._make(self, self._machine, lib.chronik_machine_new, name, next_offset, pairs(settings), self._queue.pointer, None)
+        node._make(
+            self, self._machine, lib.chronik_machine_new, name, next_offset, pairs(settings), self._queue.pointer, None
+        )
         self._thread.start()
 
     @property
@@ -147,7 +162,11 @@ class Machine(Closing):
         self._calls[call] = future, arguments
         try:
             check(self._machine.call(function, *arguments, call))
-        except (Error, TypeError, OverflowError) as error:  # after any other exception, the library may have the arguments
+        except (
+            Error,
+            TypeError,
+            OverflowError,
+        ) as error:  # after any other exception, the library may have the arguments
             del self._calls[call]
             if self.failure and isinstance(error, Error) and error.code == ESHUTDOWN:
                 raise self.failure from None
@@ -191,6 +210,9 @@ class Machine(Closing):
                     return
                 self.next_offset = end
                 if kind == _RESTORE:
-                    finished('restore', self._restore(ctypes.string_at(lib.chronik_event_data(event, 0, byref(size)), size.value)))
-            except BaseException as e:  # it reaches the callers through their futures
+                    finished(
+                        'restore',
+                        self._restore(ctypes.string_at(lib.chronik_event_data(event, 0, byref(size)), size.value)),
+                    )
+            except BaseException as e:  # it reaches the callers through their futures  # noqa: BLE001
                 self._end(e)

@@ -1,4 +1,5 @@
 """A broker in the process: topics, records and groups."""
+
 from __future__ import annotations
 
 import contextlib
@@ -38,14 +39,28 @@ class Partition(NamedTuple):
 
 
 class _TopicOptions(ctypes.Structure):
-    _fields_ = [('size', c_size_t), ('partitions', c_int32), ('replication', c_int16), ('timeout_ms', c_int32), ('settings', c_void_p)]
+    _fields_ = [
+        ('size', c_size_t),
+        ('partitions', c_int32),
+        ('replication', c_int16),
+        ('timeout_ms', c_int32),
+        ('settings', c_void_p),
+    ]
 
 
 def _partitions(event: Event) -> list[Partition]:
     rows, p = [], event.pointer
     while lib.chronik_event_next_partition(p):
-        rows.append(Partition(decode(lib.chronik_event_topic(p)), lib.chronik_event_partition(p), lib.chronik_event_offset(p),
-                              lib.chronik_event_start_offset(p), lib.chronik_event_end_offset(p), lib.chronik_event_time_ms(p)))
+        rows.append(
+            Partition(
+                decode(lib.chronik_event_topic(p)),
+                lib.chronik_event_partition(p),
+                lib.chronik_event_offset(p),
+                lib.chronik_event_start_offset(p),
+                lib.chronik_event_end_offset(p),
+                lib.chronik_event_time_ms(p),
+            )
+        )
     return rows
 
 
@@ -68,14 +83,23 @@ class Node(Closing):
 
     _guard: Guard | None = None  # for a constructor that fails early
 
-    def __init__(self, data_dir: str | os.PathLike[str], store: Store | None = None, *, on_event: Callable[[NodeEvent], object] | None = None,
-                 wait_ready: bool = True, **options: object) -> None:
+    def __init__(
+        self,
+        data_dir: str | os.PathLike[str],
+        store: Store | None = None,
+        *,
+        on_event: Callable[[NodeEvent], object] | None = None,
+        wait_ready: bool = True,
+        **options: object,
+    ) -> None:
         self._children = Members[Closing]()
         self._events = NodeEvents(on_event)
         self._calls = Calls()
         self._guard = self._node = Guard(lib.chronik_node_free)
         try:
-            self._start(store, {'data.dir': directory_name(data_dir), 'kafka.enable': False, 'http.enable': False}, options)
+            self._start(
+                store, {'data.dir': directory_name(data_dir), 'kafka.enable': False, 'http.enable': False}, options
+            )
             if wait_ready:
                 self.wait_ready()
         except BaseException:
@@ -156,12 +180,19 @@ class Node(Closing):
         1 MB. After an exception, `may_have_happened` says whether a repeat could double them."""
         offset = c_int64()
         with writing(records, partition):
-            self._node.checked(lib.chronik_produce_sync, topic, partition, Given(records), len(records), outputs=[offset])
+            self._node.checked(
+                lib.chronik_produce_sync, topic, partition, Given(records), len(records), outputs=[offset]
+            )
         return offset.value
 
     async def produce_async(self, topic: str, *records: Record | Bytes, partition: int = -1) -> int:
         """As `produce`. The calls of one event loop that name the same partition keep their order."""
-        with writing(records, partition), await self._run(lib.chronik_produce, topic, partition, Given(records), len(records), room=ROOM_RECORDS) as event:
+        with (
+            writing(records, partition),
+            await self._run(
+                lib.chronik_produce, topic, partition, Given(records), len(records), room=ROOM_RECORDS
+            ) as event,
+        ):
             return int(lib.chronik_event_offset(event.pointer))
 
     def flush(self, link: str, timeout_ms: int | None = 30000) -> None:
@@ -235,6 +266,7 @@ class Node(Closing):
 
     def _make(self, child: Closing, guard: Guard, function: Any, *arguments: object) -> None:
         """Makes a child's handle. The node knows the child before its own handle can be freed."""
+
         def make(node: c_void_p) -> None:
             checked(function, node, *arguments, outputs=[guard.pointer])
             self._children.add(child)
@@ -246,7 +278,15 @@ class Node(Closing):
         """Makes a call of the node, or of a child's handle."""
         return await self._calls.run(on or self._node, function, *arguments, node=self._node, room=room)
 
-    def _topic(self, function: Any, topic: str, partitions: int, replication: int, settings: Mapping[str, object]) -> None:
+    def _topic(
+        self, function: Any, topic: str, partitions: int, replication: int, settings: Mapping[str, object]
+    ) -> None:
         given = pairs(settings)
-        options = _TopicOptions(ctypes.sizeof(_TopicOptions), number(c_int32, partitions), number(c_int16, replication), 30000, ctypes.addressof(given))
+        options = _TopicOptions(
+            ctypes.sizeof(_TopicOptions),
+            number(c_int32, partitions),
+            number(c_int16, replication),
+            30000,
+            ctypes.addressof(given),
+        )
         self._node.checked(function, topic, byref(options))

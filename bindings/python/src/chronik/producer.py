@@ -7,6 +7,7 @@
 
 With `Producer(node, 'copier', consumer)`, each commit includes the consumer's offsets, and an abort moves the consumer back.
 """
+
 from __future__ import annotations
 
 import contextlib
@@ -24,11 +25,20 @@ from .node import Node
 
 NO_POSITION, DELETE_POSITION = -1, -2
 
-FUNCTIONS = '''
-    produce_at(psiqpnpp)i produce_at_sync(psiqpnpp)i producer_new(pspppp)i producer_free(p)- producer_start(ppp)i
-    producer_start_sync(ppp)i producer_send(psipnpp)i producer_send_sync(psipnpp)i producer_commit(pqpp)i producer_commit_sync(pqp)i
-    producer_abort(ppp)i producer_abort_sync(pp)i
-'''.split()
+FUNCTIONS = [
+    'produce_at(psiqpnpp)i',
+    'produce_at_sync(psiqpnpp)i',
+    'producer_new(pspppp)i',
+    'producer_free(p)-',
+    'producer_start(ppp)i',
+    'producer_start_sync(ppp)i',
+    'producer_send(psipnpp)i',
+    'producer_send_sync(psipnpp)i',
+    'producer_commit(pqpp)i',
+    'producer_commit_sync(pqp)i',
+    'producer_abort(ppp)i',
+    'producer_abort_sync(pp)i',
+]
 declare(FUNCTIONS)
 
 
@@ -45,7 +55,9 @@ def produce_at(node: Node, topic: str, partition: int, expected: int, *records: 
     end = c_int64()
     try:
         with writing(records, partition):
-            node._node.checked(lib.chronik_produce_at_sync, topic, partition, expected, Given(records), len(records), outputs=[end])
+            node._node.checked(
+                lib.chronik_produce_at_sync, topic, partition, expected, Given(records), len(records), outputs=[end]
+            )
     except Error as error:
         if error.code == ECONFLICT:
             raise ConflictError(str(error), end.value) from None
@@ -84,7 +96,9 @@ class Producer(Closing):
         """As Node.produce, within the transaction. The first send begins it."""
         offset = c_int64()
         with writing(records, partition):
-            self._producer.checked(lib.chronik_producer_send_sync, topic, partition, Given(records), len(records), outputs=[offset])
+            self._producer.checked(
+                lib.chronik_producer_send_sync, topic, partition, Given(records), len(records), outputs=[offset]
+            )
         return offset.value
 
     def commit(self, position: int = NO_POSITION) -> None:
@@ -107,7 +121,9 @@ class Producer(Closing):
     async def send_async(self, topic: str, *records: Record | Bytes, partition: int = -1) -> int:
         """As `send`."""
         with writing(records, partition):
-            return await self._await(lib.chronik_producer_send, topic, partition, Given(records), len(records), room=ROOM_RECORDS)
+            return await self._await(
+                lib.chronik_producer_send, topic, partition, Given(records), len(records), room=ROOM_RECORDS
+            )
 
     async def commit_async(self, position: int = NO_POSITION) -> None:
         """As `commit`. It includes the sends that this event loop has begun, also those that wait for room."""
@@ -130,7 +146,9 @@ class _Transaction(contextlib.ContextDecorator):
 
     def __enter__(self) -> None:
         if not self._producer._in_block.acquire(blocking=False):
-            raise Error(ETXNSTATE, 'a producer has one transaction at a time. Send within the open one, or use another producer')
+            raise Error(
+                ETXNSTATE, 'a producer has one transaction at a time. Send within the open one, or use another producer'
+            )
         if self._producer._consumer:
             self._producer._consumer._in_transaction = True
 

@@ -1,10 +1,11 @@
 """SQL for a node, without any port. chronik-sql(7) describes the language.
 
-    from chronik.sql import sql
+from chronik.sql import sql
 
-    for level, count in sql(node, 'SELECT level, count(*) FROM logs WHERE status >= ? GROUP BY level', 500).rows:
-        print(level, count)
+for level, count in sql(node, 'SELECT level, count(*) FROM logs WHERE status >= ? GROUP BY level', 500).rows:
+    print(level, count)
 """
+
 from __future__ import annotations
 
 from collections.abc import Generator, Sequence
@@ -20,14 +21,26 @@ from ._loops import Loop
 from ._records import Bytes
 from .node import Node
 
-FUNCTIONS = '''
-    sql(pspnipp)i sql_sync(pspnipp)i
-    sql_cursor_new(pspnipp)i sql_cursor_next(ppp)i sql_cursor_next_sync(ppp)i sql_cursor_free(p)-
-    event_column_count(p)n event_column_name(pn)s event_warning(pn)s event_next_row(p)i
-    event_column_type(pn)i event_column_integer(pn)q event_column_real(pn)d event_column_text(pnp)s
-'''.split()
+FUNCTIONS = [
+    'sql(pspnipp)i',
+    'sql_sync(pspnipp)i',
+    'sql_cursor_new(pspnipp)i',
+    'sql_cursor_next(ppp)i',
+    'sql_cursor_next_sync(ppp)i',
+    'sql_cursor_free(p)-',
+    'event_column_count(p)n',
+    'event_column_name(pn)s',
+    'event_warning(pn)s',
+    'event_next_row(p)i',
+    'event_column_type(pn)i',
+    'event_column_integer(pn)q',
+    'event_column_real(pn)d',
+    'event_column_text(pnp)s',
+]
 declare(FUNCTIONS)
-_text_address = CFUNCTYPE(c_void_p, c_void_p, c_size_t, c_void_p)(('chronik_event_column_text', lib))  # a value may contain NUL
+_text_address = CFUNCTYPE(c_void_p, c_void_p, c_size_t, c_void_p)(
+    ('chronik_event_column_text', lib)
+)  # a value may contain NUL
 _NULL, _INTEGER, _REAL, _TEXT, _BLOB = range(5)
 
 
@@ -49,12 +62,16 @@ def sql(node: Node, statement: str, *params: float | str | Bytes | None, timeout
     return _rows(ask(node._node, lib.chronik_sql_sync, *_arguments(statement, params, timeout)))
 
 
-async def sql_async(node: Node, statement: str, *params: float | str | Bytes | None, timeout: float | None = 30) -> Rows:
+async def sql_async(
+    node: Node, statement: str, *params: float | str | Bytes | None, timeout: float | None = 30
+) -> Rows:
     """As `sql`."""
     return _rows(await node._run(lib.chronik_sql, *_arguments(statement, params, timeout), room=ROOM_ANSWERS))
 
 
-def sql_parts(node: Node, statement: str, *params: float | str | Bytes | None, timeout: float | None = 600) -> Loop[Rows]:
+def sql_parts(
+    node: Node, statement: str, *params: float | str | Bytes | None, timeout: float | None = 600
+) -> Loop[Rows]:
     """Gives the rows of a SELECT in parts, without a limit. The last part has the warnings, and only it is not `truncated`.
     `timeout` is the longest time in which no rows move. Closing or dropping the iterator ends the statement."""
     return Loop(_parts(node, _arguments(statement, params, timeout)))
@@ -76,13 +93,15 @@ def _param(value: object) -> _Param:
     if value is None:
         return _Param(_NULL)
     if isinstance(value, int):
-        if not -2**63 <= value < 2**63:
+        if not -(2**63) <= value < 2**63:
             raise OverflowError('an integer parameter must fit into 64 bits')
         return _Param(_INTEGER, integer=value)
     if isinstance(value, float):
         return _Param(_REAL, real=value)
     if not isinstance(value, (str, bytes, bytearray, memoryview)):
-        raise TypeError(f'a parameter must be None, int, float, str or bytes, not {type(value).__name__}: use *params for a list')
+        raise TypeError(
+            f'a parameter must be None, int, float, str or bytes, not {type(value).__name__}: use *params for a list'
+        )
     data = value.encode() if isinstance(value, str) else bytes(memoryview(value))
     return _Param(_TEXT if isinstance(value, str) else _BLOB, data=data, len=len(data))
 
@@ -97,7 +116,9 @@ def _value(event: Event, column: int) -> object:
     if kind == _NULL:
         return None
     if kind in (_INTEGER, _REAL):
-        return (lib.chronik_event_column_integer if kind == _INTEGER else lib.chronik_event_column_real)(event.pointer, column)
+        return (lib.chronik_event_column_integer if kind == _INTEGER else lib.chronik_event_column_real)(
+            event.pointer, column
+        )
     data = string_at(_text_address(event.pointer, column, byref(size)), size.value)
     return data.decode(errors='replace') if kind == _TEXT else data
 
@@ -108,5 +129,9 @@ def _rows(event: Event) -> Rows:
         while lib.chronik_event_next_row(event.pointer):
             rows.append(tuple(_value(event, i) for i in columns))
         warnings = takewhile(bool, (lib.chronik_event_warning(event.pointer, n) for n in count()))
-        return Rows([lib.chronik_event_column_name(event.pointer, i).decode(errors='replace') for i in columns], rows,
-                    lib.chronik_event_b(event.pointer) == 1, [w.decode(errors='replace') for w in warnings])
+        return Rows(
+            [lib.chronik_event_column_name(event.pointer, i).decode(errors='replace') for i in columns],
+            rows,
+            lib.chronik_event_b(event.pointer) == 1,
+            [w.decode(errors='replace') for w in warnings],
+        )

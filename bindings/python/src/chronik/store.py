@@ -1,8 +1,9 @@
 """Object stores under a node or a log (chronik/store.h).
 
-    node = Node('data', store=Store('s3://bucket/prefix', s3_region='eu-west-1'))
-    node = Node('data', store=Store(MyBackend()), recover_from='host:')
+node = Node('data', store=Store('s3://bucket/prefix', s3_region='eu-west-1'))
+node = Node('data', store=Store(MyBackend()), recover_from='host:')
 """
+
 from __future__ import annotations
 
 import atexit
@@ -21,12 +22,26 @@ from ._lib import ECORRUPT, EIO, Error, Failure, check, checked, config, declare
 from ._records import Bytes
 from .node import Node, _with_backends
 
-FUNCTIONS = '''
-    store_open(pspp)i store_new(ppppp)i store_free(p)- store_ops_get(pp)p crc32c(upn)u node_store_set(ppp)i store_check(psppp)i
-    store_backup(psippp)i store_restore(psppp)i store_restore_at(psqppp)i
-'''.split()
+FUNCTIONS = [
+    'store_open(pspp)i',
+    'store_new(ppppp)i',
+    'store_free(p)-',
+    'store_ops_get(pp)p',
+    'crc32c(upn)u',
+    'node_store_set(ppp)i',
+    'store_check(psppp)i',
+    'store_backup(psippp)i',
+    'store_restore(psppp)i',
+    'store_restore_at(psqppp)i',
+]
 declare(FUNCTIONS)
-_CODES = {FileNotFoundError: -7, FileExistsError: -8, PermissionError: -20, TimeoutError: -10, ConnectionError: -10}  # chronik/error.h
+_CODES = {
+    FileNotFoundError: -7,
+    FileExistsError: -8,
+    PermissionError: -20,
+    TimeoutError: -10,
+    ConnectionError: -10,
+}  # chronik/error.h
 
 
 class Backend(Protocol):
@@ -49,8 +64,13 @@ class Backend(Protocol):
 
 
 class _Body(ctypes.Structure):
-    _fields_ = [('size', c_size_t), ('length', c_uint64), ('crc32c', c_uint32),
-                ('read', CFUNCTYPE(c_int, c_void_p, c_uint64, c_void_p, c_size_t)), ('arg', c_void_p)]
+    _fields_ = [
+        ('size', c_size_t),
+        ('length', c_uint64),
+        ('crc32c', c_uint32),
+        ('read', CFUNCTYPE(c_int, c_void_p, c_uint64, c_void_p, c_size_t)),
+        ('arg', c_void_p),
+    ]
 
 
 class _Object(ctypes.Structure):
@@ -71,6 +91,7 @@ def _report(error: BaseException, failure: Failure) -> int:
 
 def _callback(function: Callable[..., int], result: Any, *parameters: Any) -> Any:
     """ctypes would swallow an exception, and the library could take that for a success."""
+
     def call(self: int, key: bytes, *arguments: Any) -> int:
         rest = list(arguments)
         failure = rest.pop(parameters.index(_ERR))
@@ -80,8 +101,9 @@ def _callback(function: Callable[..., int], result: Any, *parameters: Any) -> An
                 return function(_backends[self], key.decode(), *rest)
             finally:
                 _callers[self].remove(threading.get_ident())
-        except BaseException as error:
+        except BaseException as error:  # noqa: BLE001
             return _report(error, failure.contents)
+
     return CFUNCTYPE(result, c_void_p, c_char_p, *parameters)(call)
 
 
@@ -109,7 +131,10 @@ def _get(backend: Backend, key: str, position: int, buffer: int, length: int, re
 
 def _list(backend: Backend, prefix: str, after: bytes | None, each: Callable[..., int], argument: int) -> int:
     for key, length, time_ms in finished('list', backend.list(prefix, (after or b'').decode())):
-        if code := each(argument, byref(_Object(ctypes.sizeof(_Object), text(key or ''), number(c_uint64, length), number(c_int64, time_ms)))):
+        if code := each(
+            argument,
+            byref(_Object(ctypes.sizeof(_Object), text(key or ''), number(c_uint64, length), number(c_int64, time_ms))),
+        ):
             return code
     return 0
 
@@ -125,10 +150,12 @@ def _release(self: int) -> None:
 
 
 _ERR = POINTER(Failure)
-_CALLBACKS = {'put': _callback(_put, c_int, POINTER(_Body), c_int, _ERR),
-              'get': _callback(_get, c_int64, c_uint64, c_void_p, c_size_t, _ERR, POINTER(c_uint64)),
-              'list': _callback(_list, c_int, c_char_p, CFUNCTYPE(c_int, c_void_p, c_void_p), c_void_p, _ERR),
-              'remove': _callback(_remove, c_int, _ERR)}
+_CALLBACKS = {
+    'put': _callback(_put, c_int, POINTER(_Body), c_int, _ERR),
+    'get': _callback(_get, c_int64, c_uint64, c_void_p, c_size_t, _ERR, POINTER(c_uint64)),
+    'list': _callback(_list, c_int, c_char_p, CFUNCTYPE(c_int, c_void_p, c_void_p), c_void_p, _ERR),
+    'remove': _callback(_remove, c_int, _ERR),
+}
 _RELEASE = CFUNCTYPE(None, c_void_p)(_release)
 _numbers = itertools.count(1)
 _users = Members[Closing]()  # the stores, logs and nodes that have a backend
@@ -159,7 +186,13 @@ class Store(Closing):
         for name in _CALLBACKS:
             check_plain(f"a backend's {name}", getattr(place, name, None))
         self._number = next(_numbers)
-        checked(lib.chronik_store_new, byref(_Ops(ctypes.sizeof(_Ops), **_CALLBACKS)), self._number, _RELEASE, outputs=[self._store.pointer])
+        checked(
+            lib.chronik_store_new,
+            byref(_Ops(ctypes.sizeof(_Ops), **_CALLBACKS)),
+            self._number,
+            _RELEASE,
+            outputs=[self._store.pointer],
+        )
         _backends[self._number], _callers[self._number] = place, self._callers
         _users.add(self)
 

@@ -1,11 +1,12 @@
 """The write-ahead log alone (chronik/wal.h).
 
-    with Wal('data') as wal:
-        wal.create_stream(7)
-        index = wal.append(7, b'hello')
-        wal.sync()  # in asyncio: await wal.flush()
-        print(wal.read(7, index))
+with Wal('data') as wal:
+    wal.create_stream(7)
+    index = wal.append(7, b'hello')
+    wal.sync()  # in asyncio: await wal.flush()
+    print(wal.read(7, index))
 """
+
 from __future__ import annotations
 
 import asyncio
@@ -28,22 +29,43 @@ from ._loops import Loop
 from ._outcome import Syncing
 from ._records import Bytes
 
-FUNCTIONS = '''
-    wal_open(sppp)i wal_close(p)- wal_stream_create(pQp)i wal_stream_delete(pQp)i wal_stream_range(pQppp)i wal_stream_next(pQpp)i
-    wal_append(pQpnpp)i wal_room(pnpp)i wal_sync(pp)i wal_flush(ppp)i wal_read(pQQpnpp)i wal_trim(pQQp)i wal_fsck(suppp)i
-'''.split()
+FUNCTIONS = [
+    'wal_open(sppp)i',
+    'wal_close(p)-',
+    'wal_stream_create(pQp)i',
+    'wal_stream_delete(pQp)i',
+    'wal_stream_range(pQppp)i',
+    'wal_stream_next(pQpp)i',
+    'wal_append(pQpnpp)i',
+    'wal_room(pnpp)i',
+    'wal_sync(pp)i',
+    'wal_flush(ppp)i',
+    'wal_read(pQQpnpp)i',
+    'wal_trim(pQQp)i',
+    'wal_fsck(suppp)i',
+]
 declare(FUNCTIONS)
 _NO_WAIT, _SAY_FULL = 1, 2
 _WARN_AFTER_S = 3  # of a wait for a trim
 
 
 class _Options(ctypes.Structure):
-    _fields_ = [('size', c_size_t), ('file_bytes', c_uint64), ('budget_bytes', c_uint64), ('linger_us', c_uint32), ('flags', c_uint64)]
+    _fields_ = [
+        ('size', c_size_t),
+        ('file_bytes', c_uint64),
+        ('budget_bytes', c_uint64),
+        ('linger_us', c_uint32),
+        ('flags', c_uint64),
+    ]
 
 
 def _has_other_threads() -> bool:
-    return any(thread is not threading.current_thread() and thread.is_alive() and thread.name not in ('chronik calls', 'chronik log')
-               for thread in threading.enumerate())
+    return any(
+        thread is not threading.current_thread()
+        and thread.is_alive()
+        and thread.name not in ('chronik calls', 'chronik log')
+        for thread in threading.enumerate()
+    )
 
 
 def _cancel_requests() -> int:
@@ -58,7 +80,9 @@ def _sync_and_close(unsynced: list[Error], wal: c_void_p) -> None:
             checked(lib.chronik_wal_sync, wal)
     except Error as error:
         if error.code != EFORKED:
-            unsynced.append(Error(error.code, f'the WAL is closed, but the appends since its last sync may be lost: {error}'))
+            unsynced.append(
+                Error(error.code, f'the WAL is closed, but the appends since its last sync may be lost: {error}')
+            )
             log(logging.ERROR, str(unsynced[0]))
     finally:
         lib.chronik_wal_close(wal)
@@ -73,16 +97,34 @@ class Wal(Syncing):
 
     _guard: Guard | None = None  # for a constructor that fails early
 
-    def __init__(self, directory: str | os.PathLike[str], file_bytes: int = 250_000_000, budget_bytes: int = 2**30, linger_us: int = 500,
-                 no_wait: bool = False, *, wait_for_trim: bool | None = None) -> None:
+    def __init__(
+        self,
+        directory: str | os.PathLike[str],
+        file_bytes: int = 250_000_000,
+        budget_bytes: int = 2**30,
+        linger_us: int = 500,
+        no_wait: bool = False,
+        *,
+        wait_for_trim: bool | None = None,
+    ) -> None:
         self._no_wait, self._wait_for_trim = no_wait, wait_for_trim
         self._logs, self._calls = Members[Guard](), Calls()
         self._unsynced = []
         self._guard = self._wal = Guard(functools.partial(_sync_and_close, self._unsynced))
         try:
-            options = _Options(ctypes.sizeof(_Options), number(c_uint64, file_bytes), number(c_uint64, budget_bytes), number(c_uint32, linger_us),
-                               _NO_WAIT if no_wait else _NO_WAIT | _SAY_FULL)
-            checked(lib.chronik_wal_open, os.fsencode(directory_name(directory)), byref(options), outputs=[self._wal.pointer])
+            options = _Options(
+                ctypes.sizeof(_Options),
+                number(c_uint64, file_bytes),
+                number(c_uint64, budget_bytes),
+                number(c_uint32, linger_us),
+                _NO_WAIT if no_wait else _NO_WAIT | _SAY_FULL,
+            )
+            checked(
+                lib.chronik_wal_open,
+                os.fsencode(directory_name(directory)),
+                byref(options),
+                outputs=[self._wal.pointer],
+            )
         except BaseException:
             self.close()
             raise
@@ -143,7 +185,9 @@ class Wal(Syncing):
     def append(self, stream: int, entry: Bytes) -> int:
         """Returns the entry's index, from 1. The entry is durable after the next sync or flush."""
         data, index = bytes(memoryview(entry)), c_uint64()
-        self._with_room(len(data), lambda: self._wal.checked(lib.chronik_wal_append, stream, data, len(data), outputs=[index]))
+        self._with_room(
+            len(data), lambda: self._wal.checked(lib.chronik_wal_append, stream, data, len(data), outputs=[index])
+        )
         return index.value
 
     def sync(self) -> None:
@@ -173,7 +217,7 @@ class Wal(Syncing):
             buffer = ctypes.create_string_buffer(length.value)
             self._wal.checked(lib.chronik_wal_read, stream, index, buffer, len(buffer), outputs=[length])
             if length.value <= len(buffer):
-                return buffer.raw[:length.value]
+                return buffer.raw[: length.value]
 
     def trim(self, stream: int, first_index: int) -> None:
         """Deletes the entries before the index. They must be durable."""
@@ -186,13 +230,18 @@ class Wal(Syncing):
             try:
                 return self._append_or_raise_full(length, append)
             except Error as error:
-                if error.code != EFULL or not (_has_other_threads() if self._wait_for_trim is None else self._wait_for_trim):
+                if error.code != EFULL or not (
+                    _has_other_threads() if self._wait_for_trim is None else self._wait_for_trim
+                ):
                     raise
             cancels = _cancel_requests() if cancels is None else cancels
             if time.monotonic() >= warn_at:
                 warn_at = float('inf')
-                log(logging.WARNING, 'an append waits, because the WAL has spent its budget_bytes. Only a trim by another thread makes room. '
-                                     'Trim earlier, raise budget_bytes, or open the WAL with wait_for_trim=False to get EFULL')
+                log(
+                    logging.WARNING,
+                    'an append waits, because the WAL has spent its budget_bytes. Only a trim by another thread makes room. '
+                    'Trim earlier, raise budget_bytes, or open the WAL with wait_for_trim=False to get EFULL',
+                )
             time.sleep(0.01)
             if _cancel_requests() > cancels:
                 raise asyncio.CancelledError
@@ -206,5 +255,7 @@ class Wal(Syncing):
                     raise
             room = self._calls.begin(self._wal, lib.chronik_wal_room, length)
             room.wait()
-            if (event := room.take()) and (refusal := event.error()) and refusal.code != ECANCELED:  # the next try reports a close
+            if (
+                (event := room.take()) and (refusal := event.error()) and refusal.code != ECANCELED
+            ):  # the next try reports a close
                 raise refusal

@@ -1,4 +1,5 @@
 """Another name of chronik.testing."""
+
 from chronik.testing import CHRONIKD, Broker, StartError
 
 __all__ = ['CHRONIKD', 'Broker', 'StartError']

@@ -1,2 +1,3 @@
 """Another name of chronik.testing.fixtures."""
+
 from chronik.testing.fixtures import *  # noqa: F403

@@ -4,6 +4,7 @@
         producer = Producer({'bootstrap.servers': broker.bootstrap_servers})
 
 With pytest, use the fixtures kafka_broker and kafka_cluster."""
+
 from __future__ import annotations
 
 import contextlib
@@ -46,10 +47,19 @@ class _Node:
     def launch(self, flags: list[str], env: Mapping[str, str]) -> None:
         if self.process:
             return
-        own = [f'--node-id={self.number}', f'--data-dir={self.folder}/node{self.number}', *(f'--{name}-port={port}' for name, port in self.ports.items())]
+        own = [
+            f'--node-id={self.number}',
+            f'--data-dir={self.folder}/node{self.number}',
+            *(f'--{name}-port={port}' for name, port in self.ports.items()),
+        ]
         with open(self.log, 'ab') as log:
-            self.process = subprocess.Popen(['/bin/sh', _HERE / 'supervise', self.folder, CHRONIKD, 'start', *own, *flags],
-                                            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, env=env)
+            self.process = subprocess.Popen(
+                ['/bin/sh', _HERE / 'supervise', self.folder, CHRONIKD, 'start', *own, *flags],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=log,
+                env=env,
+            )
 
     def await_ready(self, timeout_s: float) -> None:
         if self.ready:
@@ -86,14 +96,19 @@ class Broker:
         if nodes != 1 and nodes < 3:
             raise ValueError('a broker has one node, or at least three')
         self._timeout_s = timeout_s
-        self._flags = [f'--{name.replace(".", "-")}={str(value).lower() if isinstance(value, bool) else value}' for name, value in (options or {}).items()]
+        self._flags = [
+            f'--{name.replace(".", "-")}={str(value).lower() if isinstance(value, bool) else value}'
+            for name, value in (options or {}).items()
+        ]
         self.admin_key = secrets.token_hex(16)
         self._env = {**_DEFAULTS, 'CHRONIK_ADMIN_API_KEY': self.admin_key}
         with contextlib.ExitStack() as resources:
             folder = Path(resources.enter_context(tempfile.TemporaryDirectory(prefix='chronik-')))
             self._nodes = [_Node(number, folder, resources) for number in range(1, nodes + 1)]
             if nodes > 1:
-                self._env['CHRONIK_CLUSTER_PEERS'] = ','.join('127.0.0.1:{kafka}:{wal}:{raft}'.format_map(n.ports) for n in self._nodes)
+                self._env['CHRONIK_CLUSTER_PEERS'] = ','.join(
+                    '127.0.0.1:{kafka}:{wal}:{raft}'.format_map(n.ports) for n in self._nodes
+                )
             self.start()
             self._resources = resources.pop_all()
         self.bootstrap_servers = ','.join(f'127.0.0.1:{n.ports["kafka"]}' for n in self._nodes)

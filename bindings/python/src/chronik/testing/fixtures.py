@@ -1,4 +1,5 @@
 """The plug-in for pytest. Each test gets a new broker; the report of a failed test has its log."""
+
 # The linters run without pytest.
 # mypy: disable-error-code="import-not-found, untyped-decorator"
 import sys
