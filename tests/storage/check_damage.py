@@ -60,6 +60,12 @@ def spoil(d, pattern):
     for path, content in files.items():
         if record in content:
             path.write_bytes(content.replace(record, record.upper()))
+    return record
+
+
+def is_uploaded(d, record):
+    files = pathlib.Path(setups.of(f'{d}/data').folder).rglob('*.segment') if setups.NAME == 'store' else ()
+    return any(record in path.read_bytes() for path in files)
 
 
 def expect(result, code, *texts):
@@ -74,7 +80,7 @@ def repair(d, width, path_of, per_batch, *options, **more):
     if not shutil.which('kcat'):
         pytest.skip('kcat is missing')
     lines = fill(d, width, *options, **more)
-    spoil(d, path_of)
+    least = 0 if is_uploaded(d, spoil(d, path_of)) else 1
     expect(run('fsck', '-d', f'{d}/data'), 1, 'fails its checksum', 'quarantine')
     out = expect(run('fsck', 'quarantine', '-d', f'{d}/data'), 0, 'put aside')
     assert 'cannot' not in out, out
@@ -93,7 +99,6 @@ def repair(d, width, path_of, per_batch, *options, **more):
                 assert gone[-1] - gone[0] + 1 == len(gone), f'{t}: more than one place'
             missing += len(gone)
         assert b.stop() == 0
-    least = 0 if setups.NAME == 'store' else 1  # the store may have got the batch before the stop
     assert least <= missing <= 2 * per_batch, f'{missing} records are missing'
 
 
