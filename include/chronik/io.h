@@ -86,7 +86,8 @@ typedef struct chronik_disk_ops {
     /* An empty file, or the files that will be made in a directory, will be written again in place: a file system that
      * copies on write is told not to. A hint; never fails. NULL: there is nobody to tell. */
     void (*in_place)(void *disk, const char *path);
-    /* How many names an open file has. 0: it has been deleted, and will never have one again. NULL: nobody can say. */
+    /* How many names an open file has. 0: it has been deleted, and will never have one again. Return an error
+     * instead of a 0 that may be stale. NULL: nobody can say. */
     int (*names)(void *disk, chronik_file *file);
 } chronik_disk_ops;
 

@@ -8,7 +8,7 @@
 
 void cnk_cut_add(cnk_cut *cut, const chronik_io *io, chronik_file *file) {
     if (cut->count == 0) cut->due_ns = io->jobs_ops->now_ns(io->jobs);
-    if (file && cut->count < CNK_CUT_FILES_MAX && cnk_disk_nameless(io->disk_ops, io->disk, file))
+    if (file && cut->count < CNK_CUT_FILES_MAX && cnk_disk_names(io->disk_ops, io->disk, file) == 0)
         cut->files[cut->count++] = file;
     else
         io->disk_ops->close(io->disk, file);

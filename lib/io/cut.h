@@ -21,8 +21,9 @@ typedef struct cnk_cut { /* zeroed: there is nothing to free */
     uint64_t due_ns; /* when the next piece is freed */
 } cnk_cut;
 
-/* Takes a file that is open for writing, and whose last name is gone for good: no crash brings it back. Nobody reads from it any more. One
- * that has another name, or may have, is just closed, as is one too many. NULL-safe. */
+/* Takes a file that is open for writing, has no readers, and whose unlink is durable. The caller must have created the file since
+ * its start, and never linked it. The link count is only a veto, for links that a user has made: unless it is 0, the file is just
+ * closed. So is one file too many. NULL-safe. */
 void cnk_cut_add(cnk_cut *cut, const chronik_io *io, chronik_file *file);
 /* Frees the next piece, if it is time to. Returns the nanoseconds after which it wants the next step, or CHRONIK_JOB_DONE: all files are
  * closed. */

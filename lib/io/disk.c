@@ -19,8 +19,10 @@
 #include <unistd.h>
 #ifdef __linux__
 #include <linux/fs.h>
+#include <linux/magic.h>
 #include <sys/ioctl.h>
 #include <sys/syscall.h>
+#include <sys/vfs.h>
 #endif
 
 #include "base/assert.h"
@@ -555,8 +557,7 @@ static void disk_in_place(void *self, const char *path) {
 }
 
 /* The WAL asks after each commit. Linux writes a file's times more often once they have been read, so statx leaves them out. */
-static int disk_names(void *self, chronik_file *file) {
-    (void)self;
+static int cached_link_count(const chronik_file *file) {
 #if defined(CNK_LINUX) && defined(STATX_NLINK)
     struct statx links;
     if (statx(file->fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_NLINK, &links) == 0 &&
@@ -567,6 +568,31 @@ static int disk_names(void *self, chronik_file *file) {
     if (fstat(file->fd, &st) != 0) return CHRONIK_EIO;
     const uint64_t names = st.st_nlink;
     return names < INT_MAX ? (int)names : INT_MAX;
+}
+
+/* On these file systems the kernel owns the count. FUSE and network file systems only cache it: mergerfs reports 0 for a file
+ * that has lost one of its two names. */
+static bool has_exact_link_count(const chronik_file *file) {
+#ifdef __linux__
+    enum { XFS = 0x58465342, ZFS = 0x2fc12fc1 };
+    static const uint32_t exact[] = {EXT4_SUPER_MAGIC, XFS,         BTRFS_SUPER_MAGIC,    ZFS,
+                                     F2FS_SUPER_MAGIC, TMPFS_MAGIC, OVERLAYFS_SUPER_MAGIC};
+    struct statfs fs;
+    if (fstatfs(file->fd, &fs) != 0) return false;
+
+    for (size_t i = 0; i < sizeof exact / sizeof exact[0]; i++)
+        if ((uint32_t)fs.f_type == exact[i]) return true;
+#else
+    (void)file;
+#endif
+    return false;
+}
+
+static int disk_names(void *self, chronik_file *file) {
+    (void)self;
+    const int count = cached_link_count(file);
+    if (count == 0 && !has_exact_link_count(file)) return CHRONIK_EUNSUPPORTED;
+    return count;
 }
 
 const chronik_disk_ops cnk_posix_disk_ops = {
@@ -605,8 +631,26 @@ int cnk_disk_link(const chronik_disk_ops *ops, void *disk, const char *from, con
     return ops->link(disk, from, to, err);
 }
 
-bool cnk_disk_nameless(const chronik_disk_ops *ops, void *disk, chronik_file *file) {
-    return ops->size > offsetof(chronik_disk_ops, names) && ops->names && ops->names(disk, file) == 0;
+static bool counts_names(const chronik_disk_ops *ops) {
+    return ops->size > offsetof(chronik_disk_ops, names) && ops->names;
+}
+
+int cnk_disk_names(const chronik_disk_ops *ops, void *disk, chronik_file *file) {
+    return counts_names(ops) ? ops->names(disk, file) : CHRONIK_EUNSUPPORTED;
+}
+
+bool cnk_disk_is_deleted(const chronik_disk_ops *ops, void *disk, chronik_file *file, const char *path) {
+    if (!counts_names(ops) || ops->names(disk, file) > 0) return false;
+
+    chronik_file *named = NULL;
+    const int rc = ops->open(disk, path, CHRONIK_OPEN_READ, NULL, &named);
+    if (rc == CHRONIK_ENOTFOUND) return true;
+    if (rc != 0) return ops->names(disk, file) == 0; /* a failed lookup does not refute the count */
+
+    /* Two counts mean two files. The lookup may have refreshed the first count, so it is read again. */
+    const bool is_replaced = ops->names(disk, named) > 0 && ops->names(disk, file) == 0;
+    ops->close(disk, named);
+    return is_replaced;
 }
 
 void cnk_disk_in_place(const chronik_disk_ops *ops, void *disk, const char *path) {

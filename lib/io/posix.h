@@ -29,8 +29,12 @@ int cnk_disk_absolute(const chronik_disk_ops *ops, void *disk, const char *path,
 /* Any disk's `link`; EUNSUPPORTED where it has none. */
 int cnk_disk_link(const chronik_disk_ops *ops, void *disk, const char *from, const char *to, chronik_error *err);
 
-/* Has the file been deleted, for sure? */
-bool cnk_disk_nameless(const chronik_disk_ops *ops, void *disk, chronik_file *file);
+/* Returns any disk's link count of an open file, or an error if the count is unknown. */
+int cnk_disk_names(const chronik_disk_ops *ops, void *disk, chronik_file *file);
+
+/* Returns whether the open file at `path` was deleted or replaced. A lookup of the path must confirm the link count.
+ * A positive count needs no lookup. */
+bool cnk_disk_is_deleted(const chronik_disk_ops *ops, void *disk, chronik_file *file, const char *path);
 
 /* Any disk's `in_place`, where it has one. */
 void cnk_disk_in_place(const chronik_disk_ops *ops, void *disk, const char *path);

@@ -6,8 +6,9 @@
  * A file is cut only if all of this holds:
  *   - No crash can bring its name back.
  *   - Nobody reads from it.
- *   - It has no other name. The WAL keeps its own name for a file while it reads from it, and a user may have linked a
- *     copy.
+ *   - It is a pack that this tier has written since its start. A source has had a name in the WAL, and an older pack
+ *     may have been linked while the node was down. No link count overrules this.
+ *   - Its link count is 0, since a user may have linked a copy meanwhile.
  *
  * All other files are just closed. So are files that remain when the tier stops, and files deleted while the disk is
  * full, since their space is needed at once. */
@@ -15,23 +16,16 @@
 #include "io/posix.h"
 #include "tier/internal.h"
 
-/* A file that is about to be deleted; NULL: it is not to be cut. */
-static chronik_file *open_to_cut(const tier_job *j, const char *path, uint64_t bytes) {
+/* Opens a pack that is about to be deleted. NULL: it is not to be cut. */
+static chronik_file *open_to_cut(const tier_job *j, const cnk_pack *pack) {
     const chronik_io *io = j->tier->io;
     chronik_file *file = NULL;
-    if (j->cuts && bytes > CNK_CUT_BYTES) io->disk_ops->open(io->disk, path, CHRONIK_OPEN_WRITE, NULL, &file);
+    if (j->cuts && pack->seq >= j->tier->first_own_seq && pack->file_bytes > CNK_CUT_BYTES)
+        io->disk_ops->open(io->disk, pack->path, CHRONIK_OPEN_WRITE, NULL, &file);
     return file;
 }
 
 static bool sync_names(cnk_tier *t) { return TIER_BUG(CUT_EARLY) || cnk_tier_sync_dir(t, NULL) == 0; }
-
-/* The WAL deletes its own name of a file, and syncs that, in one step of the same lane: where the name is gone it is gone for good,
- * unless that sync has failed. */
-static bool wal_sound(const cnk_tier *t) {
-    chronik_error why = CHRONIK_ERROR_INIT;
-    cnk_wal_fenced_by(t->wal, &why);
-    return why.code == 0;
-}
 
 /* It is opened first, since readers may have found it before it died. A deletion that a crash undoes is done again at the
  * next start; so the WAL file that has stayed with it goes only when it is gone for good. Where that cannot be had it is
@@ -41,26 +35,22 @@ int cnk_tier_delete_step(tier_job *j) {
     const chronik_disk_ops *ops = t->io->disk_ops;
     void *disk = t->io->disk;
     cnk_pack *pack = j->old[0];
-    chronik_file *file, *source = NULL;
     int rc = cnk_tier_pack_load(t, pack, &j->error);
     if (rc) return rc;
-    file = open_to_cut(j, pack->path, pack->file_bytes);
+
+    chronik_file *file = open_to_cut(j, pack);
     rc = ops->unlink(disk, pack->path, &j->error);
+    const bool is_unlinked = rc == 0; /* a missing file may have been renamed */
     if (rc == CHRONIK_ENOTFOUND) rc = 0;
-    bool gone = rc == 0 && (file || pack->source) && (TIER_BUG(SOURCE_FIRST) || sync_names(t));
-    if (gone && pack->source) {
-        source = open_to_cut(j, pack->source_path, pack->source_bytes);
-        ops->unlink(disk, pack->source_path, NULL);
-        if (source) gone = sync_names(t);
-    }
+
+    const bool gone = rc == 0 && (file || pack->source) && (TIER_BUG(SOURCE_FIRST) || sync_names(t));
+    if (gone && pack->source) ops->unlink(disk, pack->source_path, NULL);
     if (rc == 0) cnk_tier_catalog_note(t, NULL, pack);
-    if (rc == 0 && cnk_tier_pack_close(t, pack) && gone && wal_sound(t)) {
+
+    if (rc == 0 && cnk_tier_pack_close(t, pack) && gone && is_unlinked)
         cnk_cut_add(&t->cutting.cut, t->io, file);
-        cnk_cut_add(&t->cutting.cut, t->io, source);
-    } else {
+    else
         ops->close(disk, file);
-        ops->close(disk, source);
-    }
     return rc;
 }
 

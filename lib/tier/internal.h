@@ -405,8 +405,9 @@ struct cnk_tier {
     /* home's */
     cnk_tier_port **ports;
     size_t port_count, port_capacity;
-    uint64_t next_seq; /* each attempt to write a pack takes one, whatever becomes of it */
-    uint32_t *sealed;  /* FIFO */
+    uint64_t next_seq;      /* each attempt to write a pack takes one, whatever becomes of it */
+    uint64_t first_own_seq; /* packs below it were found at the start */
+    uint32_t *sealed;       /* FIFO */
     size_t sealed_count, sealed_capacity;
     uint32_t *later; /* converted files with uncommitted entries that cannot be rewritten yet: looked at again */
     size_t later_count, later_capacity;

@@ -131,6 +131,7 @@ static int open_all(cnk_tier *t, chronik_error *err) {
     if (TIER_BUG(NAME_USED_TWICE)) seq_max = 0;
     t->next_seq =
         (n.seq_max > seq_max ? n.seq_max : seq_max) + 1; /* also above what was removed: nothing has synced that */
+    t->first_own_seq = t->next_seq;
     cnk_tier_catalog_packs_free(&told);
     cnk_tier_names_free(&n);
     return rc;

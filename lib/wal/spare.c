@@ -1,6 +1,6 @@
 /* Prepares files for later commits, recycles free files, and deletes those that cannot be used again.
  *
- * A file that was given a second name (cnk_wal_file_keep) is never recycled. Neither is a file with data from before
+ * A file that was given a second name (cnk_wal_file_keep) is never recycled or cut. Neither is a file with data from before
  * the log was opened, since it may have been kept then. While files are being kept and commits are long, new files
  * are not filled with zeros: the zeros would be half of all bytes written.
  *
@@ -485,6 +485,7 @@ void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
                  f->number >= wal->locked.retired_below && !atomic_load(&wal->fenced) && !f->kept &&
                  (!f->found || CNK_WAL_BUG(FOUND_USED_AGAIN)) && !(f->unwritten && zeros_pay(wal)) &&
                  !wal->locked.tight && wal->locked.next_number <= UINT32_MAX;
+    const bool may_be_linked = f->kept || f->found;
     uint64_t number = again ? wal->locked.next_number++ : 0;
     pthread_mutex_unlock(&wal->mutex);
     cnk_wal_file_forget_rows(f);
@@ -505,8 +506,9 @@ void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
         pthread_mutex_unlock(&wal->mutex);
         if (added) return;
     }
-    (void)ops->unlink(wal->io->disk, f->path, NULL);
-    if (cnk_wal_sync_dir(wal, NULL) == 0) {
+
+    const bool is_unlinked = ops->unlink(wal->io->disk, f->path, NULL) == 0;
+    if (cnk_wal_sync_dir(wal, NULL) == 0 && is_unlinked && !may_be_linked) {
         cnk_cut_add(&wal->background.cut, wal->io, f->handle);
         f->handle = NULL;
     }

@@ -71,7 +71,7 @@ int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
         return code;
     }
     const cnk_wal_file *last = wal->locked.files_count > 0 ? wal->locked.files[wal->locked.files_count - 1] : NULL;
-    wal->writer.counts_names = !last || !last->handle || !cnk_disk_nameless(io->disk_ops, io->disk, last->handle);
+    wal->writer.counts_names = !last || !last->handle || cnk_disk_names(io->disk_ops, io->disk, last->handle) > 0;
     wal->locked.data_bytes_max =
         wal->locked.disk_bytes; /* the file of this start is for use, whatever earlier ones have left */
     if (wal->locked.data_bytes_max < options->budget_bytes) wal->locked.data_bytes_max = options->budget_bytes;

@@ -330,7 +330,8 @@ static int64_t write_commit(cnk_wal *wal) {
 /* A deleted file takes writes and syncs, and no start would find them. */
 static int check_named(const cnk_wal *wal, chronik_error *err) {
     const cnk_wal_file *f = wal->writer.open;
-    if (!wal->writer.counts_names || !cnk_disk_nameless(wal->io->disk_ops, wal->io->disk, f->handle)) return 0;
+    if (!wal->writer.counts_names || !cnk_disk_is_deleted(wal->io->disk_ops, wal->io->disk, f->handle, f->path))
+        return 0;
     return cnk_error(err, CHRONIK_EIO, 0, "%s was deleted, or moved to another disk, while the log was open", f->path);
 }
 

@@ -217,7 +217,13 @@ START_TEST(names_come_and_go) {
     chronik_file *linked = open_ok(path[0], CHRONIK_OPEN_READ);
     ck_assert_int_eq(disk->names(io->disk, linked), 2);
     ck_assert_int_eq(disk->unlink(io->disk, path[1], &error), 0);
-    ck_assert(!cnk_disk_nameless(disk, io->disk, linked)); /* the other name stays */
+    ck_assert_int_eq(cnk_disk_names(disk, io->disk, linked), 1); /* the other name stays */
+    ck_assert(!cnk_disk_is_deleted(disk, io->disk, linked, path[0]));
+    ck_assert_int_eq(disk->unlink(io->disk, path[0], &error), 0);
+    ck_assert(cnk_disk_is_deleted(disk, io->disk, linked, path[0]));
+    disk->close(io->disk, open_ok(path[0], CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE));
+    if (disk->names(io->disk, linked) == 0) /* only an exact count shows that another file has the name */
+        ck_assert(cnk_disk_is_deleted(disk, io->disk, linked, path[0]));
     disk->close(io->disk, linked);
     chronik_disk_ops old = *disk;
     old.size = offsetof(chronik_disk_ops, link);

@@ -211,6 +211,10 @@ static int f_truncate(void *d, chronik_file *f, uint64_t len, chronik_error *err
     return rc ? rc : real->disk_ops->truncate(d, f, len, err);
 }
 
+static atomic_bool link_count_lies;
+
+static int f_names(void *d, chronik_file *f) { return link_count_lies ? 0 : real->disk_ops->names(d, f); }
+
 static uint64_t f_now(void *jobs) {
     static _Atomic uint64_t ns;
     return hasty ? atomic_fetch_add(&ns, 600000000) : real->jobs_ops->now_ns(jobs);
@@ -240,6 +244,7 @@ static void faulty_make(void) {
     faulty_ops.link = one_name ? NULL : f_link;
     faulty_ops.sync_dir = f_sync_dir;
     faulty_ops.truncate = f_truncate;
+    faulty_ops.names = f_names;
     faulty.disk_ops = &faulty_ops;
     faulty_jobs_ops = *real->jobs_ops;
     faulty_jobs_ops.now_ns = f_now;
@@ -1771,7 +1776,7 @@ static void delete_all_at_once(void) {
     wait_rest();
 }
 
-/* Each file is cut in steps, after its deletion is durable; its WAL file goes after the pack, for good as well. */
+/* A large pack is cut in steps, after its deletion is durable. Its source goes after it, and is never cut. */
 START_TEST(the_space_of_deleted_packs_is_freed_in_steps) {
     long_entries = _i == 1;
     world_at_rest();
@@ -1786,28 +1791,103 @@ START_TEST(the_space_of_deleted_packs_is_freed_in_steps) {
         if (deeds[i] == 'c') ck_assert(deeds[i - 1] == 's' || deeds[i - 1] == 'c');
     }
     ck_assert_uint_eq(deleted, packs);
-    ck_assert_uint_ge(steps, packs);
+    if (!long_entries) ck_assert_uint_ge(steps, packs);
     ends_whole();
 }
 END_TEST
 
+/* Links a copy of the files whose names match, and deletes all packs. The copy must stay whole. */
+static void delete_all_beside_links(const char *pattern) {
+    char command[400];
+    snprintf(command, sizeof command, "cd '%s' && mkdir copy && cp -al packs/%s copy && cp -a copy same", w.dir,
+             pattern);
+    ck_assert_int_eq(system(command), 0);
+
+    delete_all_at_once();
+
+    snprintf(command, sizeof command, "cd '%s' && diff -r copy same", w.dir);
+    ck_assert_int_eq(system(command), 0);
+}
+
 /* Others may have a file under a name of their own. */
 START_TEST(a_file_with_another_name_is_not_cut) {
-    char command[400];
     long_entries = _i == 1;
     world_at_rest();
-    snprintf(command, sizeof command, "cp -al '%s' '%s/copy' && cp -a '%s' '%s/same'", w.pack_dir, w.dir, w.pack_dir,
-             w.dir);
-    ck_assert_int_eq(system(command), 0);
-    delete_all_at_once();
+    delete_all_beside_links("0*");
     ck_assert(!cut_any());
-    snprintf(command, sizeof command, "diff -r '%s/copy' '%s/same' -x catalog", w.dir, w.dir);
-    ck_assert_int_eq(system(command), 0);
     world_remove();
 }
 END_TEST
 
-/* Nor is one that is being read, or whose deletion a crash may undo. */
+START_TEST(a_false_link_count_cuts_no_kept_file) {
+    long_entries = link_count_lies = true;
+    world_at_rest();
+    ck_assert_uint_gt(stats().packs_in_place, 0);
+    ends_whole();
+    link_count_lies = false;
+}
+END_TEST
+
+START_TEST(a_false_link_count_cuts_no_source) {
+    long_entries = true;
+    world_at_rest();
+
+    link_count_lies = true;
+    delete_all_beside_links("0*.wal");
+    world_remove();
+    link_count_lies = false;
+}
+END_TEST
+
+START_TEST(a_false_link_count_cuts_no_found_pack) {
+    world_at_rest();
+    link_count_lies = true;
+    world_reopen();
+
+    delete_all_beside_links("0*.pack");
+    world_remove();
+    link_count_lies = false;
+}
+END_TEST
+
+START_TEST(a_false_link_count_cuts_no_found_wal_file) {
+    char command[400];
+    world_new();
+    w.tier->started = false;
+    stream_new(1);
+    fill(1, 2500);
+    world_close();
+    snprintf(command, sizeof command, "cd '%s' && ln wal/%020d.wal copy && cp copy same", w.dir, 1);
+    ck_assert_int_eq(system(command), 0);
+
+    link_count_lies = true;
+    world_open();
+    fill(1, 2500);
+    settle();
+    wait_rest();
+
+    snprintf(command, sizeof command, "cd '%s' && test ! -e wal/%020d.wal && cmp copy same", w.dir, 1);
+    ck_assert_int_eq(system(command), 0);
+    world_remove();
+    link_count_lies = false;
+}
+END_TEST
+
+/* The count is right at the start, so the log checks it after each commit. */
+START_TEST(a_false_link_count_fences_no_log) {
+    world_new();
+    link_count_lies = true;
+    stream_new(1);
+    fill(1, 1000);
+    settle();
+
+    ck_assert(!atomic_load(&w.wal->fenced));
+    ends_whole();
+    link_count_lies = false;
+}
+END_TEST
+
+/* A file is not cut while it is being read, or if a crash may undo its deletion. */
 START_TEST(what_may_be_missed_is_not_cut) {
     cnk_pack *packs[64];
     size_t count = 0;
@@ -2661,7 +2741,16 @@ int main(void) {
     tcase_add_test(takings, what_cannot_be_taken_leaves_nothing);
     tcase_add_test(takings, what_compaction_has_left_is_read_over_its_gaps);
     tcase_add_loop_test(t, a_killed_process_loses_nothing, 0, 2);
+    TCase *links = tcase_create("links");
+    tcase_add_checked_fixture(links, entries_are_short, NULL);
+    tcase_set_timeout(links, 120); /* fill() waits forever on a fenced log */
+    tcase_add_test(links, a_false_link_count_cuts_no_kept_file);
+    tcase_add_test(links, a_false_link_count_cuts_no_source);
+    tcase_add_test(links, a_false_link_count_cuts_no_found_pack);
+    tcase_add_test(links, a_false_link_count_cuts_no_found_wal_file);
+    tcase_add_test(links, a_false_link_count_fences_no_log);
     Suite *s = suite_create("tier");
+    suite_add_tcase(s, links);
     suite_add_tcase(s, takings);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
