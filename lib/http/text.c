@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/ascii.h"
+#include "base/error.h"
 #include "base/json_writer.h"
 #include "http/server.h"
 
@@ -81,6 +82,43 @@ bool cnk_http_parameter(const char *query, const char *name, char ret_value[CNK_
             snprintf(ret_value, CNK_HTTP_TARGET_MAX, "%.*s", (int)(len - head), query + head);
     }
     return cnk_http_decode(ret_value) > 0;
+}
+
+/* `rest` follows the parameter's name: nothing, or '=' and a value. */
+static int read_flag_value(const char *rest, size_t rest_len, bool *ret_on) {
+    char value[sizeof "=%66%61%6c%73%65"];
+    if (rest_len >= sizeof value) return CHRONIK_EINVAL;
+
+    memcpy(value, rest, rest_len);
+    value[rest_len] = '\0';
+    const size_t len = cnk_http_decode(value);
+    if (len != strlen(value)) return CHRONIK_EINVAL;
+
+    const bool is_yes = len == 0 || strcasecmp(value, "=true") == 0 || strcmp(value, "=1") == 0;
+    const bool is_no = strcasecmp(value, "=false") == 0 || strcmp(value, "=0") == 0;
+    if (!is_yes && !is_no) return CHRONIK_EINVAL;
+
+    *ret_on = is_yes;
+    return 0;
+}
+
+int cnk_http_flag(const char *query, const char *name, bool *ret_on) {
+    const size_t name_len = strlen(name);
+    bool has_yes = false, has_no = false;
+
+    for (size_t len; *query; query += len + (query[len] == '&')) {
+        len = strcspn(query, "&");
+        if (strcspn(query, "=&") != name_len || strncmp(query, name, name_len) != 0) continue;
+
+        bool on;
+        if (read_flag_value(query + name_len, len - name_len, &on) != 0) return CHRONIK_EINVAL;
+        has_yes |= on;
+        has_no |= !on;
+    }
+    if (has_yes && has_no) return CHRONIK_EINVAL;
+
+    *ret_on = has_yes;
+    return 0;
 }
 
 bool cnk_http_asks_for_dry_run(const char *query) {

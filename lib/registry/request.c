@@ -79,8 +79,12 @@ const char *cnk_registry_subject_parameter(const cnk_registry_request *q, const 
     return memcpy(room, q->context, prefix_len);
 }
 
+/* As in Confluent's registry, only the word true says yes: a bare name or 1 does not. */
 bool cnk_registry_flag(const cnk_registry_request *q, const char *name) {
     char room[CNK_HTTP_TARGET_MAX];
+    bool on;
+    if (cnk_http_flag(q->query, name, &on) != 0 || !on) return false;
+
     return strcasecmp(cnk_registry_parameter(q, name, room), "true") == 0;
 }
 

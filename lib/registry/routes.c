@@ -200,6 +200,20 @@ static int check_not_narrowed(cnk_registry_request *q, const captures *found) {
     return 0;
 }
 
+static int check_flags(cnk_registry_request *q) {
+    static const char *const flags[] = {"permanent", "force"};
+    if (strcmp(q->route->method, "GET") == 0) return 0;
+
+    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
+        bool on;
+        if (cnk_http_flag(q->query, flags[i], &on) != 0)
+            return cnk_registry_refuse(q, REGISTRY_BAD_REQUEST,
+                                       "The parameter '%s' must be either true or false. Nothing was changed.",
+                                       flags[i]);
+    }
+    return 0;
+}
+
 int cnk_registry_route_find(cnk_registry_request *q, const char *method, const char *path, const char *query) {
     const cnk_text context = take_context(&path);
     bool known = false;
@@ -211,7 +225,8 @@ int cnk_registry_route_find(cnk_registry_request *q, const char *method, const c
         q->route = route;
         snprintf(q->query, sizeof q->query, "%s", query);
         snprintf(q->key, sizeof q->key, "%.*s", (int)found.key.len, found.key.p);
-        return check_not_narrowed(q, &found) ? q->code : read_subject(q, context, found.subject);
+        if (check_not_narrowed(q, &found) || check_flags(q)) return q->code;
+        return read_subject(q, context, found.subject);
     }
     return cnk_registry_refuse(q, known ? 405 : 404, "The registry has no such %s. See chronik-schemas(7).",
                                known ? "method for this path" : "path");

@@ -280,14 +280,14 @@ static void remove_options(cnk_service_task *core) {
 /* A misspelt parameter must not remove the whole link. */
 static int remove_begin(rest_task *task, cnk_http_request *r) {
     link_request *q = prepare(task);
-    char force[CNK_HTTP_TARGET_MAX];
     if (refuse_if_blocked(q)) return CNK_HTTP_LATER;
     for (const char *p = r->query; *p; p += strcspn(p, "&"), p += *p == '&')
         if (strncmp(p, "topics=", 7) != 0 && strncmp(p, "force=", 6) != 0)
             return refuse(q, 400, "the parameters are topics and force");
     if (cnk_http_parameter(r->query, "topics", q->topics) || strstr(r->query, "topics="))
         q->survey.command.topics = q->topics;
-    q->survey.command.force = cnk_http_parameter(r->query, "force", force) && strcmp(force, "true") == 0;
+    if (cnk_http_flag(r->query, "force", &q->survey.command.force) != 0)
+        return refuse(q, 400, "force must be true or false");
     return survey(q, remove_options);
 }
 

@@ -15,6 +15,7 @@
 #include "base/json_writer.h"
 #include "base/put.h"
 #include "http/server.h"
+#include "http/text.h"
 #include "rest/host_request.h"
 #include "rest/rest.h"
 #include "runtime/runtime.h"
@@ -79,26 +80,20 @@ static long id_of(const cnk_broker *broker, const char *text) {
     return -1;
 }
 
-/* Reads the parameters behind the change, each with its ampersand. False: one is unknown. */
+/* Reads the parameters behind the change, each with its ampersand. False: one is unknown or unclear. */
 static bool read_words(const char *text, unsigned *ret_words) {
-    static const struct {
-        const char *text;
-        unsigned word;
-    } all[] = {{"&force", CNK_CHANGE_FORCE},
-               {"&force=true", CNK_CHANGE_FORCE},
-               {"&force=false", 0},
-               {"&accept-loss", CNK_CHANGE_ACCEPT_LOSS},
-               {"&accept-loss=true", CNK_CHANGE_ACCEPT_LOSS},
-               {"&accept-loss=false", 0}};
-    *ret_words = 0;
-    for (size_t len; *text; text += len) {
-        size_t i = 0;
-        len = 1 + strcspn(text + 1, "&");
-        while (i < sizeof all / sizeof all[0] && (strlen(all[i].text) != len || strncmp(text, all[i].text, len) != 0))
-            i++;
-        if (i == sizeof all / sizeof all[0]) return false;
-        *ret_words |= all[i].word;
+    for (const char *at = text; *at; at += 1 + strcspn(at + 1, "&")) {
+        const cnk_text name = {at + 1, strcspn(at + 1, "=&")};
+        if (!cnk_text_is(name, "force") && !cnk_text_is(name, "accept-loss")) return false;
     }
+
+    bool forces, accepts_loss;
+    if (cnk_http_flag(text, "force", &forces) != 0) return false;
+    if (cnk_http_flag(text, "accept-loss", &accepts_loss) != 0) return false;
+
+    *ret_words = 0;
+    if (forces) *ret_words |= CNK_CHANGE_FORCE;
+    if (accepts_loss) *ret_words |= CNK_CHANGE_ACCEPT_LOSS;
     return true;
 }
 
@@ -136,12 +131,22 @@ static int change_one(const cnk_http_request *r, cnk_node_change what, const cha
     unsigned words;
     snprintf(node, sizeof node, "%.*s", (int)len, value);
     if (!read_words(value + len, &words))
-        return refuse(r, 400, CHRONIK_EINVAL, "only the parameters force and accept-loss may follow the node");
+        return refuse(r, 400, CHRONIK_EINVAL,
+                      "only the parameters force and accept-loss may follow the node, each either true or false");
     if (what == CNK_NODE_CANCEL && strcmp(node, "all") == 0) return change(r, what, -1, 0);
     const long id = id_of(cnk_rest_of(r)->rt->broker, node);
     if (id < 0)
         return refuse(r, 400, CHRONIK_EINVAL, "give the id of a node, or the host of a node that is waiting to join");
     return change(r, what, (int32_t)id, words);
+}
+
+/* The first parameter names the change. A name without '=' is a flag, which must say yes. */
+static bool asks_for(const char *query, const char *name) {
+    if (strncmp(query, name, strlen(name)) != 0) return false;
+    if (strchr(name, '=')) return true;
+
+    bool on;
+    return cnk_http_flag(query, name, &on) == 0 && on;
 }
 
 int cnk_rest_admin_nodes(cnk_http_request *r) {
@@ -152,7 +157,7 @@ int cnk_rest_admin_nodes(cnk_http_request *r) {
                {"cancel=", CNK_NODE_CANCEL}, {"rebalance", CNK_NODE_REBALANCE}, {"upgrade", CNK_NODE_UPGRADE}};
     size_t i = 0;
     if (strncmp(r->query, "begin=", 6) == 0) return begin(r, r->query + 6);
-    while (i < sizeof all / sizeof all[0] && strncmp(r->query, all[i].name, strlen(all[i].name)) != 0) i++;
+    while (i < sizeof all / sizeof all[0] && !asks_for(r->query, all[i].name)) i++;
     if (i == sizeof all / sizeof all[0])
         return refuse(r, 400, CHRONIK_EINVAL,
                       "give one of add=ID, remove=ID, replace=ID, cancel=ID, rebalance, upgrade or begin=ADDRESS");

@@ -182,12 +182,6 @@ static bool read_lost(char *text, cnk_unclean_lost *lost) {
     return true;
 }
 
-/* `yes=false` must not count as yes. */
-static bool read_flag(const char *value, bool *ret) {
-    *ret = value == NULL || strcmp(value, "true") == 0;
-    return *ret || strcmp(value, "false") == 0;
-}
-
 static bool read_query(const char *query, cnk_unclean_options *o, bool *accepts_loss) {
     char text[2000], *rest = NULL;
     bool good = strlen(query) < sizeof text;
@@ -197,10 +191,15 @@ static bool read_query(const char *query, cnk_unclean_options *o, bool *accepts_
         char *value = strchr(name, '=');
         if (value) *value++ = '\0';
         if (value) value[cnk_http_decode(value)] = '\0';
-        good = strcmp(name, "yes") == 0           ? read_flag(value, &o->carry_out)
-               : strcmp(name, "empty") == 0       ? read_flag(value, &o->empty)
-               : strcmp(name, "accept-loss") == 0 ? read_flag(value, accepts_loss)
-                                                  : strcmp(name, "lost") == 0 && value && read_lost(value, &o->lost);
+
+        if (strcmp(name, "yes") == 0)
+            good = cnk_http_flag(query, name, &o->carry_out) == 0;
+        else if (strcmp(name, "empty") == 0)
+            good = cnk_http_flag(query, name, &o->empty) == 0;
+        else if (strcmp(name, "accept-loss") == 0)
+            good = cnk_http_flag(query, name, accepts_loss) == 0;
+        else
+            good = strcmp(name, "lost") == 0 && value && read_lost(value, &o->lost);
     }
     return good;
 }
@@ -213,6 +212,11 @@ static int refuse(cnk_http_request *r, int status, int cause, const char *why) {
 static int accept_loss(cnk_http_request *r, const cnk_unclean_options *o) {
     if (o->lost.count > 0 || o->empty)
         return cnk_http_refuse(r, 400, "accept-loss goes with neither lost nor empty; ask for one after the other");
+
+    char value[CNK_HTTP_TARGET_MAX];
+    if (!o->carry_out && cnk_http_parameter(r->query, "yes", value))
+        return cnk_http_refuse(r, 400, "accept-loss has no plan to show, so it does not go with yes=false");
+
     const int rc = cnk_broker_accept_loss(cnk_rest_of(r)->rt->broker);
     if (rc == CHRONIK_EAGAIN) return refuse(r, 503, CHRONIK_EBUSY, "this node is still starting; try again");
     if (rc != 0)
@@ -229,8 +233,9 @@ int cnk_rest_admin_recover(cnk_http_request *r) {
     cnk_unclean_options options = {.done = on_done};
     bool accepts_loss = false;
     if (!read_query(r->query, &options, &accepts_loss))
-        return cnk_http_refuse(
-            r, 400, "give lost=ID,ID with the ids of up to 128 nodes; the parameters yes and empty are optional");
+        return cnk_http_refuse(r, 400,
+                               "give lost=ID,ID with the ids of up to 128 nodes; the parameters yes and empty are "
+                               "optional, each either true or false");
     if (rest->rt->peer_count == 0)
         return refuse(r, 409, CHRONIK_EUNSUPPORTED,
                       "this is a single node; chronik-recovery(7) says how to recover one");

@@ -361,10 +361,9 @@ int cnk_rest_topic_check_id(const cnk_http_request *r, const cnk_meta_topic *top
 
 int cnk_rest_topic_delete(cnk_http_request *r) {
     char value[CNK_HTTP_TARGET_MAX];
-    (void)cnk_http_parameter(r->query, "purge", value);
-    const bool purge = strcmp(value, "true") == 0 || cnk_http_query_has(r->query, "purge");
-    if (value[0] && !purge && strcmp(value, "false") != 0)
-        return cnk_http_refuse(r, 400, "purge must be true or false");
+    bool purge;
+    if (cnk_http_flag(r->query, "purge", &purge) != 0) return cnk_http_refuse(r, 400, "purge must be true or false");
+
     const cnk_meta_topic *topic =
         cnk_meta_topic_by_name(cnk_shard_image(cnk_rest_of(r)->rt->shards[0].broker), r->name, strlen(r->name));
     const int status = cnk_rest_topic_check_id(r, topic);
