@@ -95,7 +95,7 @@ static int read_flag_value(const char *rest, size_t rest_len, bool *ret_on) {
     if (len != strlen(value)) return CHRONIK_EINVAL;
 
     const bool is_yes = len == 0 || strcasecmp(value, "=true") == 0 || strcmp(value, "=1") == 0;
-    const bool is_no = strcasecmp(value, "=false") == 0 || strcmp(value, "=0") == 0;
+    const bool is_no = strcmp(value, "=") == 0 || strcasecmp(value, "=false") == 0 || strcmp(value, "=0") == 0;
     if (!is_yes && !is_no) return CHRONIK_EINVAL;
 
     *ret_on = is_yes;

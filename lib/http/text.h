@@ -15,8 +15,8 @@ size_t cnk_http_decode(char *text);
 size_t cnk_http_header(const char *head, const char *name, const char **ret_value);
 /* Decodes a parameter's value. False: it is missing or empty, and the value is "". */
 bool cnk_http_parameter(const char *query, const char *name, char ret_value[CNK_HTTP_TARGET_MAX]);
-/* Reads a yes/no parameter. Yes is the bare name, true or 1. No is false, 0, or a missing parameter. The value's case does
- * not matter. EINVAL: another value, an empty one, or both yes and no. */
+/* Reads a yes/no parameter. Yes is the bare name, true or 1. No is false, 0, an empty value or a missing parameter.
+ * The value's case does not matter. EINVAL: another value, or both yes and no. */
 int cnk_http_flag(const char *query, const char *name, bool *ret_on);
 /* Returns whether the query has `pair`, such as "partial=true", as one whole parameter. */
 bool cnk_http_query_has(const char *query, const char *pair);

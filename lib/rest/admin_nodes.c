@@ -145,6 +145,10 @@ static bool asks_for(const char *query, const char *name) {
     if (strncmp(query, name, strlen(name)) != 0) return false;
     if (strchr(name, '=')) return true;
 
+    /* Released programs may send these. Most URL encoders write a bare name as `name=`. */
+    const char *rest = query + strlen(name);
+    if (strcmp(rest, "=") == 0 || strcmp(rest, "=yes") == 0) return true;
+
     bool on;
     return cnk_http_flag(query, name, &on) == 0 && on;
 }

@@ -214,7 +214,7 @@ static int accept_loss(cnk_http_request *r, const cnk_unclean_options *o) {
         return cnk_http_refuse(r, 400, "accept-loss goes with neither lost nor empty; ask for one after the other");
 
     char value[CNK_HTTP_TARGET_MAX];
-    if (!o->carry_out && cnk_http_parameter(r->query, "yes", value))
+    if (!o->carry_out && (cnk_http_parameter(r->query, "yes", value) || cnk_http_query_has(r->query, "yes=")))
         return cnk_http_refuse(r, 400, "accept-loss has no plan to show, so it does not go with yes=false");
 
     const int rc = cnk_broker_accept_loss(cnk_rest_of(r)->rt->broker);

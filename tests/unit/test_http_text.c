@@ -8,11 +8,20 @@
 
 static const char *const yes[] = {"purge",   "purge=true",         "purge=True",    "purge=1",           "purge=%74rue",
                                   "&purge&", "id=1&purge&x=false", "purge&purge=1", "purged=false&purge"};
-static const char *const no[] = {
-    "",       "&",    "purge=false", "purge=FALSE", "purge=0",    "purge=%66%61%6c%73%65", "purge=0&purge=false",
-    "purgeX", "purg", "xpurge=true", "id=purge",    "id=%26purge"};
-static const char *const unclear[] = {"purge=",
-                                      "purge=yes",
+static const char *const no[] = {"",
+                                 "&",
+                                 "purge=false",
+                                 "purge=FALSE",
+                                 "purge=0",
+                                 "purge=%66%61%6c%73%65",
+                                 "purge=0&purge=false",
+                                 "purge=",
+                                 "purgeX",
+                                 "purg",
+                                 "xpurge=true",
+                                 "id=purge",
+                                 "id=%26purge"};
+static const char *const unclear[] = {"purge=yes",
                                       "purge=no",
                                       "purge=10",
                                       "purge=truer",

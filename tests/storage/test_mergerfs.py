@@ -1,9 +1,13 @@
-#!/usr/bin/env python3
 """A data directory on mergerfs, which reports the link count 0 for a file that has lost one of its two names."""
-import contextlib, glob, os, subprocess, sys
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
-from lib import PATIENCE_S, Daemon, bare, main, raw, until
+import contextlib
+import glob
+import os
+import subprocess
+
+import pytest
+
+from lib import PATIENCE_S, Daemon, bare, raw, until
 
 
 @contextlib.contextmanager
@@ -16,11 +20,10 @@ def mergerfs(below, above):
         try:
             until(lambda: os.path.ismount(above) or process.poll() is not None, 'mergerfs neither mounts nor ends')
             if not os.path.ismount(above):
-                print('FUSE cannot be mounted here')
-                sys.exit(77)
+                pytest.skip('FUSE cannot be mounted here')
             yield
         finally:
-            subprocess.run(['umount', '--lazy', above], capture_output=True, timeout=PATIENCE_S)
+            subprocess.run(['umount', '--lazy', above], capture_output=True, timeout=PATIENCE_S, check=False)
             process.kill()
 
 
@@ -43,12 +46,12 @@ def test_acknowledged_records_stay(d):
         for i in range(batches):
             assert c.produce('t', batch) == (0, i * len(values))
 
-        until(lambda: sum(map(has_left_the_wal, glob.glob(f'{d}/below/data/packs/*.wal'))) >= 3, 'the WAL frees no kept files')
+        until(
+            lambda: sum(map(has_left_the_wal, glob.glob(f'{d}/below/data/packs/*.wal'))) >= 3,
+            'the WAL frees no kept files',
+        )
         assert broker.stop() == 0
         broker.start()
 
         is_whole = raw.Connection(broker.kafka).read_all('t') == values * batches
         assert is_whole, broker.logged()
-
-
-sys.exit(main(globals()))

@@ -1,15 +1,20 @@
-#!/usr/bin/env python3
 """A yes/no parameter starts a change only if it clearly says yes."""
-import contextlib, os, sys
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
-from lib import Cluster, Daemon, leaders, links, main, raw, until, web
+import contextlib
+
+from lib import Cluster, Daemon, leaders, links, raw, until, web
 from lib.deleted import KEY, UNDO, answer, deleted
 from lib.members import http_port
 
 
 def unclear(name):
-    return [f'{name}=false&{name}=true', f'{name}=true&{name}=false', f'{name}=0&{name}', f'{name}=no', f'{name}=', f'{name}=true%00']
+    return [
+        f'{name}=false&{name}=true',
+        f'{name}=true&{name}=false',
+        f'{name}=0&{name}',
+        f'{name}=no',
+        f'{name}=true%00',
+    ]
 
 
 def refuses(where, start, queries):
@@ -33,20 +38,34 @@ def test_changes_of_nodes(d):
             return status == 202
 
         for topic in topics:
-            until(lambda topic=topic: leaders.create_on(cluster, topic, [1], 30000) in (0, leaders.TOPIC_EXISTS), f'{topic} is not created')
+            until(
+                lambda topic=topic: leaders.create_on(cluster, topic, [1], 30000) in (0, leaders.TOPIC_EXISTS),
+                f'{topic} is not created',
+            )
 
         for name in 'rebalance', 'upgrade':
-            refuses(node, 'POST /admin/nodes?', [f'{name}=false', f'{name}=0', f'{name}X', f'{name}X=true', *unclear(name)])
+            refuses(
+                node, 'POST /admin/nodes?', [f'{name}=false', f'{name}=0', f'{name}X', f'{name}X=true', *unclear(name)]
+            )
         for name in 'force', 'accept-loss':
             refuses(node, 'POST /admin/nodes?remove=3&', [f'{name}X', *unclear(name)])
         for name in 'yes', 'empty':
             refuses(node, 'POST /admin/recover?lost=2,3&', [f'{name}X', *unclear(name)])
-        refuses(node, 'POST /admin/recover?', ['accept-loss&yes=false', *unclear('accept-loss')])
+        refuses(node, 'POST /admin/recover?', ['accept-loss&yes=false', 'accept-loss&yes=', *unclear('accept-loss')])
 
         assert [n.get('removal') for n in answer(node, 'GET /admin/status?partial=true')['nodes']] == [None] * 3
         assert replicas() == [[1]] * 6
 
-        for query in 'upgrade', 'upgrade=true', 'upgrade=1', 'rebalance', 'rebalance=true', 'rebalance=1':
+        for query in (
+            'upgrade',
+            'upgrade=true',
+            'upgrade=1',
+            'upgrade=',
+            'upgrade=yes',
+            'rebalance',
+            'rebalance=true',
+            'rebalance=1',
+        ):
             until(lambda query=query: starts(query), f'{query} is refused')
         until(lambda: replicas() != [[1]] * 6, 'no partition moves')
 
@@ -59,7 +78,9 @@ def test_the_purge_of_a_topic(d):
         refuses(broker, 'DELETE /admin/topics/t?', ['purgeX', *unclear('purge')])
         assert c.read_all('t') == [b'x'] and deleted(broker) == []
 
-        for i, (value, is_final) in enumerate([('', True), ('=true', True), ('=1', True), ('=false', False), ('=0', False)]):
+        for i, (value, is_final) in enumerate(
+            [('', True), ('=true', True), ('=1', True), ('=false', False), ('=0', False), ('=', False)]
+        ):
             assert c.create_topic(f't{i}', replication=-1) == 0
             assert ('final' in answer(broker, f'DELETE /admin/topics/t{i}?purge{value}')) == is_final, value
 
@@ -92,6 +113,3 @@ def test_the_removal_of_a_link(d):
         link.reaches('following', 't')
 
         link.remove('?force=true')
-
-
-sys.exit(main(globals()))
