@@ -43,6 +43,19 @@ const cnk_log_cold cnk_tier_cold_ops = {sizeof(cnk_log_cold), NULL,           co
 
 /* ---- finding ---- */
 
+/* A lost page is no damage until its repair has failed. Clients retry after EAGAIN, and give up after ECORRUPT. */
+static int use_for_reader_locked(cnk_tier *t, const tier_section *x, tier_spot spot, chronik_error *err,
+                                 found *ret_found) {
+    if (!x->in->page || x->in->page->is_beyond_repair) return cnk_tier_use_locked(t, x, spot, err, ret_found);
+
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const int rc = cnk_tier_use_locked(t, x, spot, &why, ret_found);
+    if (rc == CHRONIK_ECORRUPT)
+        return cnk_error(err, CHRONIK_EAGAIN, 0, "%s; the node rebuilds it from its segments", why.text);
+
+    return rc ? cnk_error_because(err, rc, &why) : 0;
+}
+
 /* Takes into use the pack with the first section that ends after the offset and begins below `end`. ENOTFOUND:
  * there is none; ECORRUPT: the offset is known to be missing. With `enters`, a page is read, and gives its segment. */
 static int find_row(cnk_tier *t, uint64_t stream, int64_t offset, int64_t end, bool enters, chronik_error *err,
@@ -55,7 +68,7 @@ static int find_row(cnk_tier *t, uint64_t stream, int64_t offset, int64_t end, b
     if (hole) {
         rc = hole;
     } else if (x && x->s->first_offset < end && enters) {
-        rc = cnk_tier_use_locked(t, x, (tier_spot){.stream = stream, .offset = offset}, err, ret_found);
+        rc = use_for_reader_locked(t, x, (tier_spot){.stream = stream, .offset = offset}, err, ret_found);
     } else if (x && x->s->first_offset < end) {
         *ret_found = cnk_tier_row_use_locked(t, x);
         rc = 0;

@@ -32,7 +32,8 @@
 
 typedef struct tier_page {
     cnk_segment row;
-    uint64_t checked_to; /* up to this index, looks have found the segments whose entries are here too */
+    uint64_t checked_to;   /* up to this index, looks have found the segments whose entries are here too */
+    bool is_beyond_repair; /* it is lost, and could not be made from its segments */
     /* while it is cached */
     cnk_list link; /* tier->pages */
     cnk_segment *segments;

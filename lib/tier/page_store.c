@@ -160,6 +160,9 @@ int cnk_tier_page_replace(cnk_tier *t, cnk_tier_upload *u, chronik_error *err) {
     cnk_tier_lock(t);
     tier_stored *stored = cnk_map_get(&t->stored, u->group);
     if (stored && stored->lost_page == r->page.section.first_index) stored->lost_page = 0;
+
+    tier_page *page = cnk_is_page(&r->page) ? cnk_tier_page_locked(t, u->group, &r->page) : NULL;
+    if (page && rc != CHRONIK_EAGAIN && rc != CHRONIK_ENOMEM) page->is_beyond_repair = rc != 0;
     cnk_tier_unlock(t);
     cnk_free(r);
     return rc;

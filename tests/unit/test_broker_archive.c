@@ -669,13 +669,14 @@ START_TEST(a_lost_page_is_made_from_its_segments) {
     ck_assert_uint_gt(objects(), 4);
     put_orphan(listed.keys[2]);
     if (_i == 2) sim_store_lose(w.store, listed.keys[3], 0);
-    ck_assert_int_eq(fetch_error(4), CHRONIK_ECORRUPTMESSAGE);
-    ck_assert_ptr_nonnull(strstr(w.notice, "chronik-recovery(7)"));
+    ck_assert_int_eq(fetch_error(4), CHRONIK_ESTORAGE); /* clients retry */
+    ck_assert_ptr_nonnull(strstr(w.notice, "rebuilds it"));
     cut_part = (cnk_delete_records_part){.route.topic = {"t", 1}, .offset = 4};
     if (_i == 2) do_it(run_cut);
     fill(60, 90);
     fill(90, 90);
     ck_assert_int_eq(fetch_error(4), _i == 2 ? CHRONIK_ECORRUPTMESSAGE : 0);
+    if (_i == 2) ck_assert_ptr_nonnull(strstr(w.notice, "chronik-recovery(7)"));
     ck_assert_int_gt(offset_of(CNK_OFFSET_EARLIEST_LOCAL), 80);
     read_all(_i == 2 ? 15 : 0, 90);
 }
