@@ -56,7 +56,8 @@ def test_the_life_of_a_topic(directory):
         config = ask(b, 'GET', '/admin/topics/orders')[1]['config']
         assert config['retention.ms'] != '1000000' and config['max.message.bytes'] == '5000', config
         status, told = ask(b, 'DELETE', '/admin/topics/orders')
-        assert status == 200 and set(told) == {'id', 'final'} and 'undo.ms' in told['final'], told
+        assert status == 200 and set(told) == {'id', 'restorable_until_ms' if OVER_HTTP else 'final'}, told
+        assert OVER_HTTP or 'undo.ms' in told['final'], 'an embedded node has no undo by default'
         assert ask(b, 'GET', '/admin/topics/orders')[0] == 404
         assert ask(b, 'DELETE', '/admin/topics/orders')[0] == 404
 

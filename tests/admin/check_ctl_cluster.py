@@ -7,6 +7,7 @@ import pytest
 
 from lib import Cluster, Failed, until
 from lib.ctl import CTL, ctl, listed
+from lib.waiting import NotYet, check_settled
 
 
 def shown(address, words, holds):
@@ -15,9 +16,9 @@ def shown(address, words, holds):
     def look():
         try:
             found = listed(address, *words)
-        except AssertionError as e:  # the command has failed
+        except NotYet as e:  # the command must retry by itself
             raise Failed(e) from None
-        assert holds(found), found
+        check_settled(holds(found), found)
         return found
 
     return until(look, ' '.join(words))

@@ -14,7 +14,8 @@ import pytest
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.join(HERE, '../../examples/python'))
 from lib import BUILD, NODES, ROOT, Cluster, run, until
-from lib.ctl import CTL, ctl, listed
+from lib.ctl import CTL, OtherOutcome, ctl, listed
+from lib.waiting import check_status
 
 KEY = 'the-key'
 GROUPS = ['billing', 'mail', 'stock']
@@ -108,7 +109,8 @@ def fill(cluster):
                 '--to',
                 'start',
                 '-y',
-            )
+            ),
+            transient=OtherOutcome,
         )
     (lost,) = (p['partition'] for p in ask(cluster, 2, '/admin/status')[1]['partitions'] if p['replicas'] == [3])
     return lost
@@ -139,7 +141,8 @@ def all_agree(cluster):
             body = {name: value for name, value in body.items() if name not in differ}
             for member in body['nodes'] if path == '/admin/status' else ():
                 assert member.pop('free_bytes') > 0  # it changes between two requests
-            assert status == 200 and body == told.setdefault(path, body), (node, path, body, told.get(path))
+            check_status(status, 200, ((node, path, body, told.get(path))))
+            assert body == told.setdefault(path, body), (node, path, body, told.get(path))
         for path, member in OWN.items():
             _, body, headers = ask(cluster, node, path)
             assert (body[member] if member else int(headers['Chronik-Node-Id'])) == node, path

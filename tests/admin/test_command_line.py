@@ -254,7 +254,7 @@ def test_only_a_terminal_hears_of_success(d):
         'backup now': 'the backup is complete',
         'topic delete t -y': 'deleted topic t for good: undo.ms is 0. Set it for the broker or the topic to make later deletions restorable.',
     }
-    with broker(d, '--object-store-url', f'{d}/store') as b:
+    with broker(d, '--object-store-url', f'{d}/store', '--undo-ms', '0') as b:
         for words, line in lines.items():
             assert typed(
                 b.kafka, f'CHRONIK_ADMIN_API_KEY=let-me-in chronik-ctl {words} --timeout 50 >{d}/out && cat {d}/out'

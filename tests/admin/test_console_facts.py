@@ -15,7 +15,7 @@ from console import KEY, MARKUP, OPTIONS, Console
 
 from lib import Cluster, Daemon, raw, security, until
 from lib.browser import Browser, need_chromium
-from lib.ctl import ctl
+from lib.ctl import OtherOutcome, ctl
 from lib.secured import ask, basic
 
 need_chromium()
@@ -38,7 +38,8 @@ def commit(c, group, topic, offsets):
         until(
             lambda p=partition, o=offset: ctl(
                 c.broker.kafka, 'group', 'reset', group, '-t', topic, '-p', str(p), '--to', str(o), '-y'
-            )
+            ),
+            transient=OtherOutcome,
         )
 
 

@@ -146,7 +146,7 @@ def test_a_proxys_error_leaves_the_outcome_open(d: str) -> None:
 
 
 def test_a_final_deletion_says_why(d: str) -> None:
-    with Daemon(d, *OPTIONS) as b, Console(BROWSER, b) as c:
+    with Daemon(d, *OPTIONS, '--undo-ms', '0') as b, Console(BROWSER, b) as c:
         c.send('logs', 'first')
         c.go('#topic/logs')
         c.press('Delete topic', '1 message, for good.', 'undo.ms')

@@ -10,7 +10,7 @@ import urllib.request
 import pytest
 
 from lib import NODES, Cluster, Daemon, messages, raw, reserve, run, until
-from lib.ctl import CTL, ctl
+from lib.ctl import CTL, OtherOutcome, ctl
 from lib.security import certificate
 
 KEY = ('--admin-api-key', 'the-key')
@@ -181,7 +181,8 @@ def test_each_node_of_three(d):
                     words=['cluster recover'],
                 )
                 == ''
-            )
+            ),
+            transient=OtherOutcome,
         )
 
 

@@ -16,6 +16,7 @@ from lib.messages import call
 from lib.registry import Registry, body, record
 from lib.tokens import configure
 from lib.unpacked import unpack
+from lib.waiting import check_code, check_status
 
 ADMIN = {'X-API-Key': KEY[1]}
 TOPIC, BROKER = 2, 4
@@ -26,7 +27,7 @@ NO_AUTO = ['--auto-create-topics-enable=false', *KEY]
 
 def ask(where: Any, request: str, body: Any = None, status: int = 200) -> Any:
     got, answer = web.ask(where, request, ADMIN, body)
-    assert got == status, (request, got, answer)
+    check_status(got, status, ((request, got, answer)))
     return answer
 
 
@@ -157,7 +158,7 @@ def http(cluster: Cluster, node: int) -> str:
 
 def put(cluster: Cluster, value: bytes) -> None:
     def produce(c: raw.Connection) -> None:
-        assert c.produce('t', raw.batch([value]))[0] == 0
+        check_code(c.produce('t', raw.batch([value]))[0])
 
     at_leader(cluster, 't', 0, produce)
 

@@ -11,9 +11,10 @@ import pytest
 from groups import busy_queue, rebalancing
 
 from lib import Daemon, consumer_groups, queues, setups, until
-from lib.ctl import CTL, ctl, environment, listed, typed
+from lib.ctl import CTL, OtherOutcome, ctl, environment, listed, typed
 from lib.secured import ask, basic, metric
 from lib.security import AUTHORIZER, allow
+from lib.waiting import check_settled
 
 KEY = {'X-API-Key': 'let-me-in'}
 OPTIONS = [*queues.OPTIONS, '--admin-api-key', 'let-me-in']
@@ -28,7 +29,7 @@ def get(b, path, who=KEY):
 
 
 def has(found, **wanted):
-    assert wanted.items() <= found.items(), (wanted, found)
+    check_settled(wanted.items() <= found.items(), ((wanted, found)))
     return found
 
 
@@ -213,7 +214,7 @@ def test_a_broken_output_uses_few_attempts(d):
 
 def test_questions_count_the_waiting_letters(d):
     def asks(words, *command, **env):
-        until(lambda: ctl(b.kafka, 'group', *command, code=2, words=[words], **env) is not None)
+        until(lambda: ctl(b.kafka, 'group', *command, code=2, words=[words], **env) is not None, transient=OtherOutcome)
 
     with Daemon(f'{d}/data', *OPTIONS) as b:
         q = queues.Queue(b.kafka, partitions=2, errors_deadletterqueue_topic_name='dlq.jobs')

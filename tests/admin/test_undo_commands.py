@@ -25,6 +25,7 @@ from lib import (
     web,
 )
 from lib import ctl as commands
+from lib.ctl import OtherOutcome
 
 client_python.need()
 from confluent_kafka import Consumer, TopicPartition
@@ -102,7 +103,7 @@ def committed(b: Daemon, group: str, topic: str) -> int:
 
 
 def commit(b: Daemon, group: str, topic: str, offset: int) -> None:
-    until(lambda: ctl(b, 'group', 'reset', group, '-t', topic, '--to', str(offset), '-y'))
+    until(lambda: ctl(b, 'group', 'reset', group, '-t', topic, '--to', str(offset), '-y'), transient=OtherOutcome)
 
 
 def deleted(b: Daemon) -> Any:
@@ -145,7 +146,8 @@ def test_a_client_deletes_and_a_person_restores(d: str) -> None:
         until(
             lambda: ctl(b, 'topic', 'restore', 'orders', '--dry-run').startswith(
                 'would restore topic orders with 30 offsets'
-            )
+            ),
+            transient=OtherOutcome,
         )
         assert deleted(b) == [one]
         report = json.loads(
@@ -214,7 +216,8 @@ def test_a_restore_names_its_losses(d: str) -> None:
             lambda: (
                 committed(b, 'late', 't') == -1
                 and ctl(b, 'topic', 'restore', 't', '--dry-run', words=['may be in: group late\n'])
-            )
+            ),
+            transient=OtherOutcome,
         )
         until(
             lambda: (
@@ -229,14 +232,16 @@ def test_a_restore_names_its_losses(d: str) -> None:
                     words=['about 6 of the 10 offsets', 'Nothing was changed'],
                 )
                 == ''
-            )
+            ),
+            transient=OtherOutcome,
         )
         ctl(b, 'topic', 'restore', 't', '-c', 'retention.ms=soon', code=1, words=['retention.ms'])
         ctl(b, 'topic', 'create', 't')
         ctl(b, 'produce', 't', 'x', 'y')
         commit(b, 'late', 't', 1)
         until(
-            lambda: ctl(b, 'topic', 'restore', 't', code=1, words=['another topic with 2 offsets', '--replace']) == ''
+            lambda: ctl(b, 'topic', 'restore', 't', code=1, words=['another topic with 2 offsets', '--replace']) == '',
+            transient=OtherOutcome,
         )
         ctl(
             b,
@@ -373,7 +378,8 @@ def test_hints_and_guards(d: str) -> None:
             until(
                 lambda command=command: (
                     ctl(b, *command, code=1, words=['To undo that: chronik-ctl topic restore t']) == ''
-                )
+                ),
+                transient=OtherOutcome,
             )
         ctl(b, 'produce', 't', 'x', code=1, words=['nothing was written', 'chronik-ctl topic create t'])
         ctl(b, 'topic', 'undelete', 't', code=2, words=['did you mean: chronik-ctl topic restore'])

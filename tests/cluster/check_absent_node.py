@@ -8,6 +8,7 @@ import time
 
 from lib import OPTIONS, Cluster, Failed, copies, raw, until
 from lib.leaders import at_leader, partitions
+from lib.waiting import check_code
 
 TOPIC, RECORDS, DELETED, RECORD_BYTES = 'orders', 200, 100, 50000
 RATE = 1500000  # bytes a second
@@ -20,7 +21,7 @@ def value(n):
 
 
 def sure(answer):
-    assert answer[0] == 0, f'error {answer[0]}'
+    check_code(answer[0])
     return answer[1:]
 
 

@@ -35,6 +35,7 @@ from lib.losses import LEAP
 from lib.members import change, command, status, whole
 from lib.routing import Routed
 from lib.unpacked import FORMATS, RECORDS, SMALL, unpack
+from lib.waiting import check_code
 
 DELETE_RECORDS, ALTER_QUOTAS, OUT_OF_RANGE, UNSUPPORTED_VERSION = 21, 49, 1, 35
 
@@ -166,7 +167,9 @@ def delete_records(cluster):
         answer = c.request(
             DELETE_RECORDS, 0, struct.pack('>i', 1) + raw.string('kept') + struct.pack('>iiqi', 1, 0, 7, 30000)
         )
-        assert struct.unpack('>qh', answer[-10:]) == (7, 0)
+        start, error = struct.unpack('>qh', answer[-10:])
+        check_code(error, 'DeleteRecords')
+        assert start == 7
 
     at_leader(cluster, 'kept', 0, delete)
     cluster.kill(until(lambda: max(0, partitions(cluster, 1, 'kept')[0][0]), 'nobody leads'))

@@ -6,6 +6,7 @@ import struct
 from lib import OPTIONS, Cluster, raw, until
 from lib.leaders import TOPIC_EXISTS, create, create_on
 from lib.members import KEY, change, status, whole
+from lib.waiting import check_settled
 
 RACKS = {1: 'east', 2: 'north', 3: 'west', 4: 'east'}
 
@@ -18,8 +19,8 @@ def start(cluster, node):
 def has_settled(cluster, nodes, counts):
     """counts: the replicas of each node."""
     lists = [p['replicas'] for p in status(cluster, 2)['partitions']]
-    assert all(sorted(RACKS[n] for n in its) == ['east', 'north', 'west'] for its in lists), lists
-    assert collections.Counter(n for its in lists for n in its) == counts, lists
+    check_settled(all(sorted(RACKS[n] for n in its) == ['east', 'north', 'west'] for its in lists), lists)
+    check_settled(collections.Counter(n for its in lists for n in its) == counts, lists)
     return whole(cluster, 2, nodes)
 
 

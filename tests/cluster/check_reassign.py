@@ -5,6 +5,7 @@ import struct
 
 from lib import Cluster, Failed, raw, until
 from lib.leaders import at_leader, create, partitions, read_all
+from lib.waiting import check_code
 
 NODES = (1, 2, 3, 4)
 TOPIC, PARTITIONS, BATCH = 'moving', 2, 100
@@ -61,8 +62,7 @@ def attempt(cluster, node, key, body):
     a = Answer(c.request(key, 0, b'\0' + struct.pack('>i', 30000) + body + b'\0'))
     c.close()
     a.number('i')
-    if error := a.number('h'):
-        raise AssertionError(f'API {key}: error {error}')
+    check_code(a.number('h'), f'API {key}')
     a.text()
     return a
 
@@ -116,8 +116,7 @@ class Records:
 
                 def produce(c, p=p, data=data):
                     error, offset = c.produce(TOPIC, data, p)
-                    if error:  # it may be there all the same, besides
-                        raise AssertionError(f'Produce: error {error}')
+                    check_code(error, 'Produce')  # it may be there all the same, besides
                     return offset
 
                 self.acked[p].append((at_leader(self.cluster, TOPIC, p, produce), values))

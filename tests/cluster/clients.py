@@ -11,6 +11,7 @@ from history import History
 
 from lib import PATIENCE_S, Failed, until
 from lib.client_python import common
+from lib.waiting import check_settled
 
 TOPIC, PARTITIONS = 'history', 6
 GROUP = 'members'
@@ -145,8 +146,9 @@ class Reading(Consuming):
         super().__init__(*args)
 
     def is_at(self, ends):
-        assert all(a >= b for a, b in zip(self.at, ends)), (
-            f'it is at {self.at} of {ends}; its last error: {self.told}; {self.state()}'
+        check_settled(
+            all((a >= b for a, b in zip(self.at, ends))),
+            f'it is at {self.at} of {ends}; its last error: {self.told}; {self.state()}',
         )
         return True
 
@@ -328,8 +330,9 @@ class Clients:
         return found
 
     def has_committed(self, ends):
-        assert self.committed() == ends, f'it is at {self.committed()} of {ends}; ' + '; '.join(
-            m.state() for m in self.members
+        check_settled(
+            self.committed() == ends,
+            f'it is at {self.committed()} of {ends}; ' + '; '.join(m.state() for m in self.members),
         )
         return True
 

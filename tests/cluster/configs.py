@@ -4,6 +4,7 @@ import contextlib
 import struct
 
 from lib import raw
+from lib.waiting import check_code
 
 TOPIC, BROKER = 2, 4
 
@@ -13,7 +14,7 @@ def described(cluster, node, kind, name, option):
     with contextlib.closing(raw.Connection(cluster.address_of(node))) as c:
         r = raw.Reader(c.request(raw.DESCRIBE_CONFIGS, 1, body))
     _, _, error = r.numbers('iih')
-    assert error == 0, f'DescribeConfigs: error {error}'
+    check_code(error)
     r.string(), r.numbers('b'), r.string(), r.numbers('i')
     assert r.string() == option
     return r.string()

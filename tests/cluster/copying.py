@@ -13,6 +13,7 @@ from confluent_kafka import Consumer, IsolationLevel, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, OffsetSpec
 
 from lib import until
+from lib.waiting import NotYet, check_settled
 
 PARTITIONS = 5  # one for each worker
 GATE = 'copying'  # the nodes' workers run while this file exists; its size counts their commits
@@ -75,8 +76,7 @@ class Copying:
         def committed():
             self.look()
             seen[:] = [tp.offset for tp in c.committed([TopicPartition('src', p) for p in range(PARTITIONS)], 5)]
-            if seen != ends:
-                raise RuntimeError(f'{seen} of {ends}')
+            check_settled(seen == ends, f'{seen} of {ends}')
             return True
 
         until(committed, "the workers' offsets do not come to the end of src")
@@ -97,7 +97,7 @@ class Copying:
 
         stable, high = ends(IsolationLevel.READ_COMMITTED), ends(IsolationLevel.READ_UNCOMMITTED)
         if stable != high:
-            raise RuntimeError(f'{stable} of {high} are stable')
+            raise NotYet(f'{stable} of {high} are stable')
         return True
 
     def judge(self):

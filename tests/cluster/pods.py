@@ -18,6 +18,7 @@ import pytest
 from lib import CHRONIKD, OPTIONS, PATIENCE_S, Cluster, clean_env, namespaces, raw, until
 from lib.leaders import read_all
 from lib.members import KEY
+from lib.waiting import check_code, check_settled, check_status
 
 SECRET = ['--cluster-secret', 'known-to-all-the-pods']
 PATTERN = ['--cluster-peers-pattern', 'pod-{n}']
@@ -80,7 +81,9 @@ class Pods(Cluster):
             return answer.status, json.load(answer)
 
     def status(self, node=1):
-        return self.http(node, '/admin/status')[1]
+        code, body = self.http(node, '/admin/status')
+        check_status(code, 200, body)
+        return body
 
     def metric(self, node, name):
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
@@ -142,7 +145,7 @@ class Pods(Cluster):
             leader = next(
                 p['leader'] for p in self.status()['partitions'] if (p['topic'], p['partition']) == (topic, partition)
             )
-            assert leader > 0
+            check_settled(leader > 0)
             with self.connect(leader) as c:
                 return [action(c)]
 
@@ -165,7 +168,7 @@ class Pods(Cluster):
             self.sent += 1
             value = str(self.sent).encode().ljust(size)
             error, _ = c.produce(topic, raw.batch([value]), partition, timeout_ms=3000)
-            assert error == 0, error
+            check_code(error)
             self.acknowledged[topic, partition].append(value)
 
         for place in self.acknowledged:

@@ -5,6 +5,7 @@ import signal
 from lib import raw, until
 from lib.leaders import at_leader, create, read_all
 from lib.members import whole
+from lib.waiting import accepted
 
 
 class Spread:
@@ -22,9 +23,9 @@ class Spread:
         """One more record to each partition, which must have all earlier ones."""
 
         def attempt(c, p):
-            assert c.produce(self.NAME, raw.batch(self.values(p)[-1:], producer=(7, 0, self.count - 1)), p) == (
-                0,
-                self.count - 1,
+            assert (
+                accepted(c.produce(self.NAME, raw.batch(self.values(p)[-1:], producer=(7, 0, self.count - 1)), p))
+                == self.count - 1
             )
             return read_all(c, self.NAME, p)
 

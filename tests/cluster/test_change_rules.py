@@ -13,6 +13,7 @@ from pods import AUTO, ISOLATED, SECRET, name_hosts, pods
 
 from lib import Failed, raw, secured, security, until
 from lib.embedded import Admin, chronik
+from lib.waiting import check_settled
 
 CLUSTER_AUTHORIZATION_FAILED = 31
 FOUR, FIVE = (['--cluster-peers', ','.join(f'pod-{n}' for n in range(count))] for count in (4, 5))
@@ -23,7 +24,7 @@ def answers(c, node, words, code, text):
 
     def attempt():
         done = c.run(node, *words.split())
-        assert done.returncode == code and text in done.stdout + done.stderr, done
+        check_settled(done.returncode == code and text in done.stdout + done.stderr, done)
         return True
 
     until(attempt, f'{words} does not say: {text}')
@@ -312,7 +313,7 @@ def refuses(call, text):
         try:
             call()
         except chronik.Error as e:
-            assert e.name == 'EINVAL' and text in str(e), e
+            check_settled(e.name == 'EINVAL' and text in str(e), e)
             return True
         raise Failed(f'the change is not refused with: {text}')
 

@@ -4,6 +4,7 @@ from lib import leaders, members, raw, until
 from lib.changing import Changing, changing
 from lib.deleted import answer, delete, deleted, only_stay, purges, restore
 from lib.messages import call
+from lib.waiting import check_code
 
 
 def where(cluster: Changing, node: int) -> str:
@@ -37,7 +38,7 @@ def begin_transaction(cluster: Changing, topics: list[str]) -> tuple[raw.Connect
 
     def coordinator(name: str) -> int:
         found = call(raw.Connection(cluster.address_of(1)), 'FindCoordinator', 1, Key=name, KeyType=1)
-        assert found['ErrorCode'] == 0
+        check_code(found['ErrorCode'])
         return found['NodeId']
 
     name, node = next(

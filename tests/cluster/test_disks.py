@@ -9,9 +9,10 @@ import subprocess
 
 from damage import MARK, damage, files, mark_metadata
 
-from lib import CHRONIKD, NODES, Cluster, Failed, raw, until
+from lib import CHRONIKD, NODES, Cluster, raw, until
 from lib.leaders import at_leader, create, partitions, read_all
 from lib.members import KEY, change, status, whole
+from lib.waiting import check_code
 
 RECORDS = 300  # most of them are in packs then
 OPTIONS = ['--wal-rotation-size', '150000', '--wal-budget-bytes', '1MB', '--wal-cache-bytes', '1MiB', *KEY]
@@ -26,7 +27,7 @@ def append(cluster, numbers):
 
     def produced(c, n):
         error, offset = c.produce('t', raw.batch([value(n)], producer=(7, 0, n)))
-        assert error == 0, f'Produce: error {error}'
+        check_code(error)
         return offset
 
     for n in numbers:
@@ -34,15 +35,7 @@ def append(cluster, numbers):
 
 
 def check(cluster, count):
-    def read(c):
-        try:
-            return read_all(c, 't', 0)
-        except AssertionError as e:
-            if str(e).endswith('error 2'):
-                raise Failed('a consumer is told of damage that other replicas do not have') from e
-            raise
-
-    assert at_leader(cluster, 't', 0, read) == [value(n) for n in range(count)]
+    assert at_leader(cluster, 't', 0, lambda c: read_all(c, 't', 0)) == [value(n) for n in range(count)]
 
 
 def leads(cluster, node):
@@ -119,7 +112,7 @@ def test_records_are_deleted_while_two_disks_are_full(folder):
             21, 0, struct.pack('>i', 1) + raw.string('t') + struct.pack('>iiqi', 1, 0, 5, 5000)
         )  # DeleteRecords
         start, error = struct.unpack_from('>qh', answer, len(answer) - 10)
-        assert error == 0, f'DeleteRecords: error {error}'
+        check_code(error)
         return start
 
     def expired(c):

@@ -8,6 +8,7 @@ import shutil
 from lib import OPTIONS, Cluster, raw, until
 from lib.leaders import TOPIC_EXISTS, at_leader, create_on, new_producer, partitions, read_all
 from lib.members import KEY, change, metric, whole
+from lib.waiting import accepted
 
 COMMON = [b'common %d' % n for n in range(3)]
 LOST = [b'lost %d' % n for n in range(8)]
@@ -16,7 +17,7 @@ KEPT = [b'kept %d' % n for n in range(4)]
 
 def write(cluster, first, values):
     def produce(c, n, value):
-        assert c.produce('t', raw.batch([value], producer=(7, 0, n)), 0) == (0, n)
+        assert accepted(c.produce('t', raw.batch([value], producer=(7, 0, n)), 0)) == n
 
     for n, value in enumerate(values, first):
         at_leader(cluster, 't', 0, lambda c, n=n, value=value: produce(c, n, value))

@@ -21,6 +21,7 @@ from lib.ctl import ctl
 from lib.leaders import TOPIC_EXISTS, at_leader, create, create_on, partitions, read_all
 from lib.members import KEY, change, command, http_port, metric, status, voters, whole
 from lib.routing import Routed
+from lib.waiting import accepted, check_settled, check_status
 
 EARLIER, RELEASED, LAST = 'b7b3d20', 'd4f61e93', '6cf6dbc2'
 GROUPS = ['a', 'b', 'c']  # one in each partition of __consumer_offsets
@@ -64,7 +65,7 @@ def serves_clients(cluster, number):
     values = [b'%d' % n for n in range(number + 1)]
 
     def append(c, topic, partition):
-        assert c.produce(topic, raw.batch(values[-1:], producer=(7, 0, number)), partition) == (0, number)
+        assert accepted(c.produce(topic, raw.batch(values[-1:], producer=(7, 0, number)), partition)) == number
         assert c.read_all(topic, partition) == values
 
     def commit(group):
@@ -87,7 +88,8 @@ def lacks_only_node_3(cluster, node):
     code, body = ask(cluster, node, 'GET /admin/topics/on3')
     assert code == 503 and names_the_upgrade(body['error']), body
     code, body = ask(cluster, node, 'GET /admin/topics?partial=true')
-    assert code == 200 and {m['node'] for m in body['missing']} == {3}, body
+    check_status(code, 200, body)
+    assert {m['node'] for m in body['missing']} == {3}, body
 
 
 def searches_by_its_own_rules(cluster, node):
@@ -98,9 +100,10 @@ def searches_by_its_own_rules(cluster, node):
 
 
 def knows_all_groups(cluster, node):
-    assert 3 in [leader for leader, _, _ in partitions(cluster, node, '__consumer_offsets').values()]
+    check_settled(3 in [leader for leader, _, _ in partitions(cluster, node, '__consumer_offsets').values()])
     code, body = ask(cluster, node, 'GET /admin/groups')
-    assert code == 200 and sorted(g['group'] for g in body['groups']) == GROUPS, body
+    check_status(code, 200, body)
+    assert sorted(g['group'] for g in body['groups']) == GROUPS, body
 
 
 def refused_documents(cluster):
@@ -110,7 +113,8 @@ def refused_documents(cluster):
 
 def lacks_nothing(cluster, node):
     code, body = ask(cluster, node, 'GET /admin/topics')
-    assert code == 200 and [t['messages'] for t in body['topics'] if t['topic'] != 'books'] == [4, 4, 4, 12], body
+    check_status(code, 200, body)
+    assert [t['messages'] for t in body['topics'] if t['topic'] != 'books'] == [4, 4, 4, 12], body
 
 
 def split_versions(pattern):
@@ -123,7 +127,7 @@ def split_versions(pattern):
 
 def append_batch(c, values, number):
     first = number * len(values)
-    assert c.produce('logs', raw.batch(values, producer=(7, 0, first))) == (0, first)
+    assert accepted(c.produce('logs', raw.batch(values, producer=(7, 0, first)))) == first
 
 
 def counts_by_the_new_meaning(cluster, node, records):

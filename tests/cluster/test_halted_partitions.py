@@ -18,6 +18,7 @@ from lib.kept import PARTITIONS, append, check
 from lib.leaders import at_leader, create, create_on, partitions, read_all
 from lib.losses import commits_anew, is_fenced, open_transaction, stable_and_end
 from lib.members import KEY, command, http_port, metric, whole
+from lib.waiting import check_code, check_settled
 
 NOT_LEADER, TOPIC_AUTHORIZATION_FAILED, POLICY_VIOLATION, STORAGE_ERROR, ALTER_REASSIGNMENTS = 6, 29, 44, 56, 45
 LEAP = 1 << 30
@@ -32,7 +33,7 @@ def at_node_3(cluster):
 def write(cluster, topic, value):
     def produce(c):
         error, offset = c.produce(topic, raw.batch([value]))
-        assert error == 0, f'Produce: error {error}'
+        check_code(error)
         return offset
 
     return at_leader(cluster, topic, 0, produce)
@@ -451,7 +452,7 @@ def test_clients_over_http_are_told_of_the_halt(folder):
                 body,
             )
         )
-        assert 'chronikd cluster status' in answer, (node, request, answer)
+        check_settled('chronikd cluster status' in answer, ((node, request, answer)))
         return True
 
     with outdated(folder, topics=['one']) as cluster:
@@ -466,7 +467,7 @@ def test_clients_over_http_are_told_of_the_halt(folder):
                 ('POST /_topics/one/records', {'n': 1}),
             ],
         ):
-            until(lambda node=node, request=request, body=body: tells(node, request, body), transient=(AssertionError,))
+            until(lambda node=node, request=request, body=body: tells(node, request, body))
 
 
 def test_a_partition_that_has_got_more_replicas_does_not_halt(folder):

@@ -9,6 +9,7 @@ from lib import Cluster, reserve, until
 from lib.kept import PARTITIONS, append, check, value
 from lib.leaders import create
 from lib.members import metric
+from lib.waiting import NotYet
 
 PAGE = 4096
 BLOCKS_OF_A_FILE = (2 << 20) // PAGE
@@ -36,7 +37,7 @@ def block_of(cluster, node, number):
             while (end := pos + struct.unpack_from('<I', log, pos + 36)[0]) <= at:
                 pos = end
             return path, pos, struct.unpack_from('<Q', log, pos + 16)[0]
-    raise AssertionError(f'node {node} has not got record {number}')
+    raise NotYet(f'node {node} has not got record {number}')
 
 
 def noted_lsn(cluster, node):

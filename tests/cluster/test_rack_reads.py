@@ -10,6 +10,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 from lib import OPTIONS, Cluster, messages, raw, until
 from lib.leaders import TOPIC_EXISTS, at_leader, create_on, partitions
 from lib.members import metric
+from lib.waiting import check_code
 
 CLIENTS = os.path.join(HERE, '../clients')
 RACKS = {1: 'east', 2: 'north', 3: 'west'}
@@ -39,7 +40,7 @@ def produce(cluster):
 
     def attempt(c):
         error, offset = c.produce('t', BATCH)
-        assert error == 0
+        check_code(error)
         return offset + 10
 
     return at_leader(cluster, 't', 0, attempt)
@@ -63,7 +64,7 @@ class Session:
             SessionEpoch=self.epoch,
             Topics=[] if offset is None else [{'Topic': 't', 'Partitions': [asked]}],
         )
-        assert answer['ErrorCode'] == 0
+        check_code(answer['ErrorCode'])
         self.id, self.epoch = answer['SessionId'], self.epoch + 1
         return next(
             (

@@ -10,6 +10,7 @@ from lib import NODES, OPTIONS, Cluster, raw, reserve, until
 from lib.kept import PARTITIONS, append, check
 from lib.leaders import TOPIC_EXISTS, create, create_on, partitions
 from lib.members import KEY, command, status, whole
+from lib.waiting import check_code
 
 SMALL = [*OPTIONS, *KEY, '--offsets-topic-num-partitions', '1']
 
@@ -59,7 +60,7 @@ def leader_of(c, topic, nodes):
 
     def attempt():
         connection = raw.Connection(c.address_of(nodes[0]))
-        assert connection.produce(topic, raw.batch([b'before']))[0] == 0
+        check_code(connection.produce(topic, raw.batch([b'before']))[0])
         return connection
 
     until(lambda: create_on(c, topic, nodes, 30000) in (0, TOPIC_EXISTS), f'{topic} is not made')

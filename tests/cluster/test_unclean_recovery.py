@@ -22,6 +22,7 @@ from lib.losses import (
     stable_and_end,
 )
 from lib.members import KEY, change, command, whole
+from lib.waiting import check_settled
 
 SMALL = [*OPTIONS, *KEY, '--offsets-topic-num-partitions', '2', '--transaction-state-log-num-partitions', '2']
 CREATE_PARTITIONS = 37
@@ -32,7 +33,7 @@ def recovered(cluster, node, *words, port=None):
 
     def attempt():
         done = command(cluster, node, 'recover', *words, port=port)
-        assert done.returncode == 0, done.stderr
+        check_settled(done.returncode == 0, done.stderr)
         return done.stdout
 
     return until(attempt, 'the recovery fails')

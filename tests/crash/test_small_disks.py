@@ -12,6 +12,7 @@ import pytest
 
 from lib import NODES, Cluster, Daemon, raw, until
 from lib.routing import Routed
+from lib.waiting import check_code
 
 DISK_BYTES = 100 << 20
 OPTIONS = ['--offsets-topic-num-partitions', '1', '--group-initial-rebalance-delay-ms', '0']
@@ -47,7 +48,7 @@ def rebalances(c):
         )
     )
     (error, generation), _, _, member = r.numbers('hi'), r.string(), r.string(), raw.string(r.string())
-    assert error == 0, f'JoinGroup: error {error}'
+    check_code(error)
     answer = c.request(
         SYNC_GROUP, 0, group + struct.pack('>i', generation) + member + struct.pack('>i', 1) + member + b'\0\0\0\4mine'
     )

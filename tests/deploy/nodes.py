@@ -5,13 +5,14 @@ import json
 from kube import wait
 
 from lib import Failed
+from lib.waiting import check_status
 
 PODS = 'chronik-0', 'chronik-1', 'chronik-2'
 
 
 def status(ns, host='chronik-0'):
     code, text = ns.http(host, '/admin/status', ns.secret('chronik')['admin-key'])
-    assert code == 200, text
+    check_status(code, 200, text)
     return json.loads(text)
 
 

@@ -2,6 +2,7 @@
 would never ask again (confluentinc/librdkafka, "OffsetFetch request-level NOT_COORDINATOR leaves partition in .queried")."""
 
 from lib import client_python
+from lib.waiting import accepted
 
 client_python.need()
 from confluent_kafka import Consumer, TopicPartition
@@ -15,7 +16,7 @@ def test_a_consumer_begins_after_its_coordinator_has_moved(folder):
     cluster = Cluster(folder, relayed=False)
 
     def produced(c):
-        assert c.produce('t', raw.batch([b'old', b'new'], producer=(7, 0, 0))) == (0, 0)
+        assert accepted(c.produce('t', raw.batch([b'old', b'new'], producer=(7, 0, 0)))) == 0
 
     def coordinators(node):
         """Who leads the group's partition, as the node says, and who is to."""

@@ -6,6 +6,7 @@ from lib import NODES, OPTIONS, Cluster, Failed, queues, raw, until
 from lib.leaders import create_on
 from lib.members import KEY, command
 from lib.queues import ACCEPT, Member, Queue
+from lib.waiting import check_code
 
 EXISTS = 36
 
@@ -28,7 +29,7 @@ def accept_some(q, accepted):
         got = m.take(10)
         if accepted & set(got):
             raise Failed(f'DOUBLED: {got} comes after {accepted}')
-        assert m.ack(*[(offset, offset, ACCEPT) for offset in sorted(got)]) == 0
+        check_code(m.ack(*[(offset, offset, ACCEPT) for offset in sorted(got)]))
     accepted |= set(got)
     return True
 

@@ -13,6 +13,7 @@ sys.path.append(f'{HERE}/..')
 from lib import NODES, OPTIONS, Cluster, Daemon, leaders, main, messages, raw, until
 from lib.members import change
 from lib.unpacked import SMALL, unpack
+from lib.waiting import check_code
 
 GROUP_OPTIONS, LIMIT = 32, 'share.delivery.count.limit'
 UNKNOWN_MEMBER_ID, UNSUPPORTED_VERSION, GROUP_ID_NOT_FOUND = 25, 35, 69
@@ -26,7 +27,7 @@ def ask(address, api, version, **request):
 
 def ask_coordinator(address, api, version, **request):
     found = ask(address, 'FindCoordinator', 3, Key='queue')
-    assert found['ErrorCode'] == 0, found
+    check_code(found['ErrorCode'], found)
     return ask(f'127.0.0.1:{found["Port"]}', api, version, **request)
 
 
@@ -57,7 +58,7 @@ def join(address, partitions, topic='t'):
 
     def assigned():
         answer = beat(address, 0, topic)
-        assert answer['ErrorCode'] == 0, answer
+        check_code(answer['ErrorCode'], answer)
         return (
             sum(len(t['Partitions']) for t in answer['Assignment']['TopicPartitions']) >= partitions
             and answer['MemberEpoch']
@@ -89,7 +90,8 @@ def offsets(address):
             address, 'DescribeShareGroupOffsets', 1, Groups=[{'GroupId': 'queue', 'Topics': None}]
         )['Groups']
         partitions = [p for t in group['Topics'] for p in t['Partitions']]
-        assert not any(x['ErrorCode'] for x in [group, *partitions]), group
+        for x in group, *partitions:
+            check_code(x['ErrorCode'], group)
         return [[(p['StartOffset'], p['Lag']) for p in partitions]]
 
     return until(described)[0]

@@ -13,6 +13,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.join(HERE, '../../examples/python'))
 from lib import BUILD, NODES, PATIENCE_S, Cluster, Failed, messages, raw, until
 from lib.leaders import at_leader, partitions
+from lib.waiting import check_code
 
 os.environ['LIBCHRONIK'] = os.path.realpath(f'{BUILD}/libchronik.so')
 import chronik
@@ -27,7 +28,7 @@ class Losing(Cluster):
     def end_of(self, topic):
         def ask(c):
             error, end = c.end_offset(topic)
-            assert error == 0
+            check_code(error)
             return end
 
         return at_leader(self, topic, 0, ask)

@@ -10,6 +10,7 @@ import subprocess
 from curl import curl
 
 from lib import manual, until
+from lib.waiting import check_status
 
 
 class Worker:
@@ -23,7 +24,7 @@ class Worker:
 
     def take(self, query=''):
         answer = self.ask(query)
-        assert answer.status == 200, answer
+        check_status(answer.status, 200, answer)
         return answer.body['jobs']
 
     def gather(self, count, query=''):

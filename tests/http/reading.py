@@ -11,7 +11,7 @@ import urllib.parse
 from curl import curl
 
 from lib import raw
-from lib.waiting import PATIENCE_S, Failed
+from lib.waiting import PATIENCE_S, Failed, check_code, check_status
 from lib.web import url
 
 KEY, WITH_KEY = {'X-API-Key': 'let-me-in'}, ['--admin-api-key', 'let-me-in']
@@ -28,7 +28,7 @@ def path_of(topic, start=None, **parameters):
 
 def poll(broker, topic, start=None, status=200, options=SHOW_KEY, **parameters):
     answer = curl(broker, path_of(topic, start, **parameters), *options)
-    assert answer.status == status, answer
+    check_status(answer.status, status, answer)
     return answer.body
 
 
@@ -44,11 +44,10 @@ def drain(broker, topic, start=None, **parameters):
 
 
 def put(c, topic, *values, partition=0, **more):
-    assert (
+    check_code(
         c.produce(
             topic, raw.batch([v if isinstance(v, bytes) else str(v).encode() for v in values], **more), partition
         )[0]
-        == 0
     )
 
 

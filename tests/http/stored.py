@@ -4,6 +4,7 @@ import collections
 import struct
 
 from lib import until
+from lib.waiting import check_code
 
 Record = collections.namedtuple('Record', 'offset timestamp key value headers')
 
@@ -48,7 +49,7 @@ def stored(c, topic, partition=0):
     found = []
     while (offset := found[-1].offset + 1 if found else 0) < end:
         error, _, data = c.fetch(topic, offset, partition)
-        assert error == 0, f'Fetch: error {error}'
+        check_code(error)
         found += records_of(data)
     return found
 

@@ -16,6 +16,7 @@ from lib import Daemon, raw, registry, secured, security, setups, typed, until
 from lib.messages import call
 from lib.queues import ACCEPT, OPTIONS, Member, Queue, batch_of, records
 from lib.routing import TRANSACTION
+from lib.waiting import check_code
 
 OPTIONS = [*OPTIONS, '--group-share-assignment-interval-ms', '0']
 
@@ -23,7 +24,7 @@ OPTIONS = [*OPTIONS, '--group-share-assignment-interval-ms', '0']
 def members(q):
     """The client ids of the group's members."""
     group = q.at_coordinator('ShareGroupDescribe', 1, GroupIds=[q.name])['Groups'][0]
-    assert group['ErrorCode'] == 0, group
+    check_code(group['ErrorCode'], group)
     return [member['ClientId'] for member in group['Members']]
 
 
@@ -363,7 +364,7 @@ def test_a_waiting_take_ends_with_its_login(d):
         for resource in 'group', 'topic':
             security.allow(c, 'carol', 'READ', resource, '*')
         assert c.create_topic('jobs', replication=-1) == 0
-        until(lambda: alice.take() == [] and carol.take() == [])
+        until(lambda: alice.take() == [] and carol.ask().body.get('jobs') == [])
         waiting = pool.submit(carol.ask, 'wait=60s')
         until(
             lambda: (
@@ -384,7 +385,7 @@ def test_a_waiting_take_ends_with_its_rights(d):
             bob = Worker(b, f'without-{lost}', options=('-u', 'bob:secret'))
             for resource in 'group', 'topic':
                 security.allow(c, 'bob', 'READ', resource, '*')
-            until(lambda bob=bob: bob.take() == [])
+            until(lambda bob=bob: bob.ask().body.get('jobs') == [])
             waiting = pool.submit(bob.ask, 'wait=5m')
             until(
                 lambda: (

@@ -6,7 +6,7 @@ from .daemon import Daemon
 from .programs import BENCH, BUILD, CACHE, CHRONIKD, ROOT, RUN_KAFKA, clean_env, run
 from .relay import reserve
 from .runner import SEED, main
-from .waiting import PATIENCE_S, Failed, NotYet, check_code, until
+from .waiting import PATIENCE_S, Failed, until
 
 __all__ = [
     'BENCH',
@@ -22,8 +22,6 @@ __all__ = [
     'Cluster',
     'Daemon',
     'Failed',
-    'NotYet',
-    'check_code',
     'clean_env',
     'main',
     'raw',

@@ -13,6 +13,7 @@ import time
 from . import BUILD, CACHE, Daemon, clean_env, raw
 from .runner import skip
 from .secured import ask
+from .waiting import check_status
 
 DUCKDB = 'duckdb==2.0.1'
 ENDLESS = 'WITH RECURSIVE c(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM c) '
@@ -24,7 +25,8 @@ def sql(broker, query, headers=None, **more):
 
 def rows(broker, query, headers=None, **more):
     status, body, _ = sql(broker, query, headers, limit=10**9, **more)
-    assert status == 200 and not body['truncated'], (query, status, str(body)[:300])
+    check_status(status, 200, ((query, status, str(body)[:300])))
+    assert not body['truncated'], (query, status, str(body)[:300])
     return [tuple(row.values()) for row in body['rows']]
 
 

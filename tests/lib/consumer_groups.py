@@ -4,7 +4,7 @@ import contextlib
 
 from . import messages, security
 from .routing import GROUP, NOT_YET, Routed
-from .waiting import until
+from .waiting import check_code, until
 
 
 def ask(address, group, api, version, user=None, **request):
@@ -47,5 +47,5 @@ class Member:
     def partitions(self):
         """Their numbers, after a heartbeat."""
         answer = self.heartbeat()
-        assert answer['ErrorCode'] == 0, answer
+        check_code(answer['ErrorCode'], answer)
         return sorted(p for topic in self.fields['TopicPartitions'] for p in topic['Partitions'])

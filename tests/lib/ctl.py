@@ -12,7 +12,9 @@ import time
 
 from . import BUILD, clean_env
 from .manual import examples
+from .waiting import NotYet
 
+RETRIABLE = re.compile(r'(?i)there is no topic|try again|no leader')
 PATIENCE_S = 30 * float(os.environ.get('CNK_TEST_SLOWNESS', '1'))
 CTL = os.path.join(BUILD, 'bin/chronik-ctl')
 # So that each task can be done: whoever comes without a login may give rights.
@@ -25,6 +27,10 @@ OPTIONS = {
 def environment(address, **more):
     env = clean_env(CHRONIK_BOOTSTRAP_SERVERS=address, PATH=f'{BUILD}/bin:{os.environ["PATH"]}', **more)
     return {k: v for k, v in env.items() if k not in ('KAFKA_BOOTSTRAP_SERVERS', 'COLUMNS')}
+
+
+class OtherOutcome(AssertionError):
+    """The exit code or the words differ. A test that waits for these gives this to `until` as transient."""
 
 
 def ctl(address, *argv, code=0, given=None, words=(), patience_s=60, **env):
@@ -40,9 +46,14 @@ def ctl(address, *argv, code=0, given=None, words=(), patience_s=60, **env):
     )
     said = r.stdout if isinstance(given, bytes) else r.stdout.decode()
     text = r.stdout.decode('utf-8', 'replace') + r.stderr.decode()
-    assert r.returncode == code, f'{argv}: exit code {r.returncode}, not {code}: {text[-2000:]}'
+    assert r.returncode >= 0, f'{argv}: CRASHED by signal {-r.returncode}: {text[-2000:]}'
+    if r.returncode != code:
+        raise (NotYet if RETRIABLE.search(text) else OtherOutcome)(
+            f'{argv}: exit code {r.returncode}, not {code}: {text[-2000:]}'
+        )
     for w in words:
-        assert w in text, f'{argv}: {w!r} is not in: {text[-2000:]}'
+        if w not in text:
+            raise OtherOutcome(f'{argv}: {w!r} is not in: {text[-2000:]}')
     return said
 
 

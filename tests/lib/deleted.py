@@ -1,6 +1,7 @@
 """Deletes and restores topics over HTTP. `where` is a Daemon or 'host:port', as in web.py."""
 
 from . import until, web
+from .waiting import check_status
 
 KEY = {'X-API-Key': 'let-me-in'}
 UNDO = ['--admin-api-key', 'let-me-in', '--undo-ms', '86400000']
@@ -8,7 +9,7 @@ UNDO = ['--admin-api-key', 'let-me-in', '--undo-ms', '86400000']
 
 def answer(where, request: str, body: object = None) -> dict:
     status, said = web.ask(where, request, KEY, body)
-    assert status == 200, (request, status, said)
+    check_status(status, 200, ((request, status, said)))
     return said
 
 

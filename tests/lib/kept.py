@@ -1,7 +1,8 @@
 """Numbered records in the topic `kept`: written to each partition's leader, and read back."""
 
-from . import Failed, check_code, raw
+from . import Failed, raw
 from .leaders import at_leader, read_all
+from .waiting import check_code
 
 PARTITIONS = 2
 

@@ -3,7 +3,8 @@
 import contextlib
 import struct
 
-from . import check_code, raw, until
+from . import raw, until
+from .waiting import check_code
 
 INIT_PRODUCER_ID = 22
 TOPIC_EXISTS = 36

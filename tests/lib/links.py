@@ -7,7 +7,7 @@ from . import raw
 from .daemon import Daemon
 from .messages import call
 from .programs import CHRONIKD
-from .waiting import until
+from .waiting import check_status, until
 from .web import ask
 
 KEY = 'the-key-of-the-tests-of-links'
@@ -61,7 +61,7 @@ class Link:
 
     def ask(self, method, path='', body=None, status=200):
         got, answer = ask(self.where, f'{method} /admin/links/{self.name}{path}', self.headers, body)
-        assert got == status, (got, answer)
+        check_status(got, status, ((got, answer)))
         return answer
 
     def status(self):

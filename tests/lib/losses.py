@@ -6,6 +6,7 @@ import struct
 
 from . import Failed, raw, until
 from .leaders import at_leader, read_all
+from .waiting import check_code
 
 LEAP = 1 << 30
 TOPICS = {
@@ -45,8 +46,7 @@ def produced(c, topic, partition, value, producer, transaction=None):
         topic, raw.batch([value], 16 if transaction else 0, producer), partition, transaction=transaction
     )
     error, offset = struct.unpack_from('>hq', c.request(raw.PRODUCE, 3, body), 4 + 2 + len(topic) + 8)
-    if error:
-        raise AssertionError(f'Produce: error {error}')
+    check_code(error, 'Produce')
     return offset
 
 

@@ -5,7 +5,8 @@ import re
 import subprocess
 import urllib.request
 
-from . import CHRONIKD, NotYet, clean_env, until, web
+from . import CHRONIKD, clean_env, until, web
+from .waiting import NotYet
 
 KEY = ['--admin-api-key', 'let-me-in']
 

@@ -6,7 +6,7 @@ import uuid
 from . import raw
 from .messages import call
 from .routing import GROUP, Routed
-from .waiting import until
+from .waiting import check_code, until
 
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
 OPTIONS = [
@@ -88,7 +88,7 @@ class Queue:
             MemberEpoch=self.epoch,
             SubscribedTopicNames=[self.name],
         )
-        assert a['ErrorCode'] == 0, a
+        check_code(a['ErrorCode'], a)
         self.epoch = a['MemberEpoch']
         return a['Assignment'] and sum(len(topic['Partitions']) for topic in a['Assignment']['TopicPartitions'])
 
@@ -173,10 +173,10 @@ class Member:
     def fetch(self, count=500, acks=(), **more):
         """offset → delivery count"""
         a = self.request('ShareFetch', acks, **{'MaxRecords': count, 'BatchSize': count, 'ShareAcquireMode': 1, **more})
-        assert a['ErrorCode'] == 0, a
+        check_code(a['ErrorCode'], a)
         got = {}
         for p in (p for topic in a['Responses'] for p in topic['Partitions']):
-            assert p['ErrorCode'] == p['AcknowledgeErrorCode'] == 0, p
+            check_code(p['ErrorCode'] or p['AcknowledgeErrorCode'], p)
             got |= {
                 offset: r['DeliveryCount']
                 for r in p['AcquiredRecords']

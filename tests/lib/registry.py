@@ -4,6 +4,7 @@ import http.client
 import json
 
 from . import PATIENCE_S
+from .waiting import check_settled
 
 KEY, WITH_KEY = {'X-API-Key': 'the-key'}, ['--admin-api-key', 'the-key']
 
@@ -47,6 +48,7 @@ class Registry:
 
     def __call__(self, request, content=None):
         code, answer = self.send(request, content)
+        check_settled('try again' not in str(code and answer).lower(), (request, answer))
         assert code == 0, (request, answer)
         return answer
 

@@ -16,6 +16,7 @@ import urllib.parse
 
 from . import Daemon, raw, run
 from .stores import BACKENDS, until
+from .waiting import accepted
 from .web import metric
 
 FAULTS = ('delay', 'cut request', 'cut answer', 'repeat', 'refuse', '503', 'lost answer')
@@ -156,7 +157,7 @@ class Trial:
 
     def produce(self, c):
         p = random.randrange(PARTITIONS)
-        assert c.produce('kept', raw.batch([value(p, self.ends[p])]), p) == (0, self.ends[p])
+        assert accepted(c.produce('kept', raw.batch([value(p, self.ends[p])]), p)) == self.ends[p]
         self.ends[p] += 1
         time.sleep(max(0, self.began + sum(self.ends) * self.pause - time.monotonic()))
 

@@ -144,6 +144,11 @@ def quick(built):
     )
 
 
+def is_slow(program):
+    """Simulations and fuzz corpora give the same result on every machine, so a user's `make check` leaves them out."""
+    return program.name in SLOW or program.name.startswith(('sim_', 'replay_'))
+
+
 def programs(suite, built, words=(), short=False):
     """The longest come first, but last in `quick`. words: arguments for each simulation."""
 
@@ -155,8 +160,8 @@ def programs(suite, built, words=(), short=False):
         return in_c() + scripts('*/check_*')
 
     found = {
-        'check': lambda: [p for p in checks() if p.name not in SLOW],
-        'slow': lambda: [p for p in checks() if p.name in SLOW],
+        'check': lambda: [p for p in checks() if not is_slow(p)],
+        'slow': lambda: [p for p in checks() if is_slow(p)],
         'unit': lambda: [p for p in in_c() if not (short and p.name in SLOW)],
         'quick': lambda: quick(built),
         'setup': lambda: [s for s in scripts('*/check_*') if starts_a_daemon(s)] + embedded(built) * setups.IS_CLUSTER,

@@ -3,6 +3,7 @@
 import re
 
 from .secured import ask
+from .waiting import check_status
 
 KINDS = {
     'string': [str],
@@ -40,7 +41,7 @@ def client(broker, headers):
     def call(request, body=None, status=200):
         method, path = request.split()
         answer = ask(broker, f'{method} /admin/{path}', headers, body)
-        assert answer.status == status, (request, answer)
+        check_status(answer.status, status, ((request, answer)))
         (route,) = (
             r[method.lower()]
             for p, r in api['paths'].items()

@@ -5,6 +5,7 @@ import time
 
 from . import raw
 from .secured import ask, until
+from .waiting import check_status
 
 KEY, WITH_KEY = {'X-API-Key': 'let-me-in'}, ['--admin-api-key', 'let-me-in']
 AT_ONCE = "grace='0s', idle='0s'"
@@ -16,7 +17,8 @@ def now_ms():
 
 def sql(broker, query, who=KEY):
     answer = ask(broker, 'POST /_sql', who, {'query': query, 'limit': 1000000})
-    assert answer.status == 200 and not answer.body['truncated'], (query, answer.body)
+    check_status(answer.status, 200, ((query, answer.body)))
+    assert not answer.body['truncated'], (query, answer.body)
     return answer.body['rows']
 
 

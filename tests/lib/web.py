@@ -5,7 +5,7 @@ import re
 import urllib.error
 import urllib.request
 
-from .waiting import PATIENCE_S
+from .waiting import PATIENCE_S, check_settled
 
 
 def url(where, path):
@@ -30,4 +30,6 @@ def ask(where, request, headers=None, body=None, patience_s=PATIENCE_S):
 def metric(where, name, patience_s=PATIENCE_S):
     """name: with all its labels. It is an error if there is no such sample."""
     with urllib.request.urlopen(url(where, '/metrics'), timeout=patience_s) as answer:
-        return float(re.search(rf'^{re.escape(name)} (\S+)$', answer.read().decode(), re.MULTILINE)[1])
+        sample = re.search(rf'^{re.escape(name)} (\S+)$', answer.read().decode(), re.MULTILINE)
+    check_settled(sample, f'there is no sample {name}')
+    return float(sample[1])

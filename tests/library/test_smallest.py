@@ -22,6 +22,7 @@ from lib.runner import PYTEST
 from lib.secured import ask, metric, until
 from lib.totals import PYTEST_RAN_NOTHING
 from lib.views import KEY, WITH_KEY
+from lib.waiting import check_settled
 
 EUNSUPPORTED = -15
 UNSUPPORTED_VERSION, NOT_ENOUGH_REPLICAS, INVALID_RECORD = 35, 19, 87
@@ -196,7 +197,7 @@ def produce(c, topic, value):
 
 def hits(broker, topic, word):
     found = ask(broker, f'GET /{topic}/_count?q={word}', KEY).body
-    assert found['_shards']['failed'] == 0, found
+    check_settled(found['_shards']['failed'] == 0, found)
     return found['count']
 
 

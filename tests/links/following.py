@@ -10,6 +10,7 @@ from lib import PATIENCE_S, Daemon, client_python, until
 from lib.links import Link
 from lib.secured import ask
 from lib.views import KEY, WITH_KEY
+from lib.waiting import check_settled, check_status
 
 
 def flags(options, link='old'):
@@ -30,7 +31,7 @@ class Follower(Daemon):
 
     def request(self, request, body=None):
         answer = ask(self, request, KEY, body)
-        assert answer.status == 200, (request, answer.body)
+        check_status(answer.status, 200, ((request, answer.body)))
         return answer.body
 
     def link(self, name='old'):
@@ -121,7 +122,7 @@ def read(address, topic, isolation='read_committed'):
     )
     with contextlib.closing(Consumer(options)) as c:
         partitions, ends, records = c.list_topics(topic, PATIENCE_S).topics[topic].partitions, {}, []
-        assert partitions, f'{address} has no topic {topic}'
+        check_settled(partitions, f'{address} has no topic {topic}')
         c.assign([TopicPartition(topic, p, OFFSET_BEGINNING) for p in partitions])
         while len(ends) < len(partitions):
             m = c.poll(PATIENCE_S / 3)
@@ -152,7 +153,7 @@ def alike(source, copy, topic):
     def same():
         for isolation in ('read_uncommitted', 'read_committed'):
             (there, wanted), (here, found) = read(source, topic, isolation), read(copy.kafka, topic, isolation)
-            assert here == there, f'the ends are {str(here)[:200]}, not {str(there)[:200]}'
+            check_settled(here == there, f'the ends are {str(here)[:200]}, not {str(there)[:200]}')
             assert found == wanted, f'LOST or DOUBLED with {isolation}: {len(found)} records for {len(wanted)}'
         return True
 

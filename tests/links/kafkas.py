@@ -20,6 +20,7 @@ import time
 from lib import PATIENCE_S, RUN_KAFKA, Daemon, clean_env, raw, reserve, security, tokens, until
 from lib.messages import call
 from lib.runner import skip
+from lib.waiting import check_code
 
 VERSIONS = {'3.9': '3.9.1', '4.4': '4.4.0'}
 USERS = ('link', 'other')  # both have security.PASSWORD, and no rights at first
@@ -153,7 +154,8 @@ class Kafka:
                 code = c.create_topic(
                     topic, partitions, len(self.nodes), [(k, str(v)) for k, v in (configs or {}).items()]
                 )
-            assert code in (0, TOPIC_ALREADY_EXISTS), f'error {code}'
+            if code != TOPIC_ALREADY_EXISTS:
+                check_code(code, 'CreateTopics')
             return True
 
         until(created, f'Kafka does not create {topic}')

@@ -5,7 +5,7 @@ import signal
 import socket
 
 from lib import Daemon, links, raw, until
-from lib.ctl import ctl
+from lib.ctl import OtherOutcome, ctl
 from lib.messages import call
 from lib.typed import client
 
@@ -40,14 +40,18 @@ def test_following(d):
                 'old',
                 'orders',
                 words=['link old: following, lag 0', 'topic.retention.ms=2592000000', 'typo: '],
-            )
+            ),
+            transient=OtherOutcome,
         )
         assert [(r['topic'], r['partition']) for r in admin('GET links')['links'][0]['partitions']] == [
             ('orders', p) for p in range(6)
         ]
         assert json.loads(link(b, 'status', 'old', 'other', '--json'))['links'][0]['partitions'] == []
         link(b, 'set', 'old', 'topic.retention.ms=1h', code=2, words=['may delete copied records'])
-        until(lambda: link(b, 'skip', 'old', 'orders', '-y', code=1, words=['nothing was changed']) == '')
+        until(
+            lambda: link(b, 'skip', 'old', 'orders', '-y', code=1, words=['nothing was changed']) == '',
+            transient=OtherOutcome,
+        )
         link(b, 'reset', 'old', 'orders', '--to', 'start', '-y', code=1)
 
         link(b, 'set', 'old', 'paused=true')
@@ -56,11 +60,15 @@ def test_following(d):
         ctl(source.kafka, 'topic', 'trim', 'orders', '-p', '0', '--to', '8', '-y')
         link(b, 'set', 'old', 'paused=')
         until(
-            lambda: link(b, 'status', code=3, words=['link old: stopped', 'overtaken', 'orders/0: ', 'offsets 5 to 7'])
+            lambda: link(b, 'status', code=3, words=['link old: stopped', 'overtaken', 'orders/0: ', 'offsets 5 to 7']),
+            transient=OtherOutcome,
         )
         link(b, 'skip', 'old', 'orders', code=2, words=['--yes'])
         link(b, 'skip', 'old', 'orders', '-p', '9', '-y', code=1, words=['no such partition'])
-        until(lambda: link(b, 'skip', 'old', 'orders', '-p', '0', '-y', words=['orders/0: ', '5 to 7']))
+        until(
+            lambda: link(b, 'skip', 'old', 'orders', '-p', '0', '-y', words=['orders/0: ', '5 to 7']),
+            transient=OtherOutcome,
+        )
         old.caught_up('orders', {0: 10})
 
         link(b, 'remove', 'old', '-y', words=['orders stays read-only'])
@@ -133,12 +141,13 @@ def test_a_topic_without_its_options_stops(d):
                     'status',
                     code=3,
                     words=['unconfigured', 'lag 3', 'lacks the option link.hq.bootstrap.servers. Restart'],
-                )
+                ),
+                transient=OtherOutcome,
             )
             ctl(b.kafka, 'topic', 'trim', 't', '--to', 'end', '-y', code=1)
             link(b, 'reset', 'hq', 't', '--to', 'end', '-y', code=1, words=['lacks the option'])
         with Daemon(f'{d}/edge', *links.flags('hq', target.kafka, forward='t')) as b:
-            until(lambda: link(b, 'remove', 'hq', '-y'))
+            until(lambda: link(b, 'remove', 'hq', '-y'), transient=OtherOutcome)
             until(lambda: ctl(target.kafka, 'consume', 't').split() == ['0', '1', '2'])
             link(b, 'status', words=['link hq: idle', "was removed, which overrides the node's option link.hq.forward"])
             links.fill(b, 't', 1)

@@ -9,7 +9,8 @@ from urllib.error import HTTPError, URLError
 
 import pytest
 
-from lib import ROOT, NotYet, exceptions, linked, setups, suites, until
+from lib import ROOT, exceptions, linked, setups, suites, until
+from lib.waiting import NotYet
 
 
 def program(path, text):
@@ -47,7 +48,7 @@ def test_a_failure_shows_its_values(d):
     assert code == 1 and 'assert 3 == 4' in text and text.endswith('\n1 passed, 2 failed\n'), text
 
 
-@pytest.mark.parametrize('error', [AssertionError(), KeyError(), OSError(), HTTPError('', 500, '', {}, None)])
+@pytest.mark.parametrize('error', [AssertionError(), TypeError(), OSError(), HTTPError('', 500, '', {}, None)])
 def test_a_wrong_result_ends_a_wait(error):
     with pytest.raises(type(error)):
         until(unittest.mock.Mock(side_effect=[error, True]))
@@ -55,7 +56,7 @@ def test_a_wrong_result_ends_a_wait(error):
 
 def test_a_wait_outlasts_retriable_errors():
     errors = ConnectionResetError(), URLError(ConnectionRefusedError()), HTTPError('', 503, '', {}, None), NotYet()
-    assert until(unittest.mock.Mock(side_effect=[*errors, KeyError(), None, 7]), transient=KeyError) == 7
+    assert until(unittest.mock.Mock(side_effect=[*errors, TypeError(), None, 7]), transient=TypeError) == 7
 
 
 def test_colour_codes_do_not_hide_the_totals(d):

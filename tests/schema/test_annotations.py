@@ -11,6 +11,7 @@ from lib.asking import need_sql
 from lib.orders import framed, register, string
 from lib.secured import ask, until
 from lib.views import KEY, WITH_KEY, create, expect, sql
+from lib.waiting import check_status
 
 PROTO = """syntax = "proto3"; package a; import "google/protobuf/any.proto";
 message Event { google.protobuf.Any data = 1; string note = 2; } message City { string name = 1; }"""
@@ -39,7 +40,8 @@ def search(b, topic, words, **more):
         KEY,
         {'query': {'query_string': {'query': words}}, 'track_total_hits': True, 'timeout': '60s', **more},
     )
-    assert answer.status == 200 and answer.body['_shards']['failed'] == 0, answer.body
+    check_status(answer.status, 200, answer.body)
+    assert answer.body['_shards']['failed'] == 0, answer.body
     return answer.body
 
 

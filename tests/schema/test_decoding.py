@@ -23,6 +23,7 @@ from lib.orders import PROTO, USER, as_avro, as_json, as_protobuf, avro_schema, 
 from lib.secured import ask, basic, metric, until
 from lib.security import certificate
 from lib.views import KEY, WITH_KEY, create, expect, rows, sql
+from lib.waiting import check_status
 
 ORDERS = list(orders(300))
 WORDS = [
@@ -86,7 +87,7 @@ def search(b, topic, body):
     if isinstance(body, str):
         body = {'query': {'query_string': {'query': body}}, 'sort': [{'offset': 'asc'}]}
     answer = ask(b, f'POST /{topic}/_search', KEY, {'track_total_hits': True, 'timeout': '60s', **body})
-    assert answer.status == 200, answer.body
+    check_status(answer.status, 200, answer.body)
     return answer.body
 
 

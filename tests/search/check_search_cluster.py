@@ -12,6 +12,7 @@ import urllib.request
 import pytest
 
 from lib import NODES, Cluster, Failed, raw, until
+from lib.waiting import check_settled
 
 RECORDS, PARTITIONS = 300, 6
 TOPICS = 'orders', 'single', 'indexed'
@@ -36,7 +37,7 @@ def get_whole(cluster, node, path, body=None):
             answer = get(cluster, node, path, body)
         except urllib.error.HTTPError as e:
             raise e if e.code == 504 else Failed(f'{path}: {e}') from None
-        assert not answer.get('timed_out') and not answer.get('_shards', {}).get('failed'), answer
+        check_settled(not answer.get('timed_out') and (not answer.get('_shards', {}).get('failed')), answer)
         return answer
 
     return until(attempt, f'node {node} has no whole answer to {path}')

@@ -9,6 +9,7 @@ from hits import KEY, WITH_KEY, get, in_other_setups, produce
 from lib import Daemon, raw, until
 from lib.ctl import ctl
 from lib.secured import ask
+from lib.waiting import check_settled
 
 FIRST_MS = 1_700_000_000_000
 TITLES = [
@@ -33,7 +34,7 @@ def whole(b, path, body=None):
 
     def attempt():
         answer = get(b, path, body)
-        assert not answer['timed_out'] and not answer['_shards']['failed'], answer
+        check_settled(not answer['timed_out'] and (not answer['_shards']['failed']), answer)
         return answer
 
     return until(attempt, f'{path} has no whole answer')

@@ -12,6 +12,7 @@ from lib import PATIENCE_S, raw, secured, security, until
 from lib.leaders import at_leader, create
 from lib.members import KEY, command, http_port, metric, status
 from lib.roles import Roles
+from lib.waiting import check_code
 
 INGEST, BATCH, NOT_LEADER = (1, 2, 3), 100, 6
 SEARCHABLE = [('searchable', 'true')]
@@ -43,7 +44,7 @@ class Searched(Roles):
         """One more needle in each partition."""
 
         def attempt(connection, partition):
-            assert connection.produce('logs', batch, partition)[0] == 0
+            check_code(connection.produce('logs', batch, partition)[0])
 
         batch = raw.batch(
             [b'needle'] + [b'hay %d ' % i * 20 for i in range(1, BATCH)], producer=(7, 0, self.batches * BATCH)

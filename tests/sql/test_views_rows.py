@@ -247,7 +247,7 @@ def test_compaction_spares_the_checkpoint(d):
         until(lambda: c.end_offset('v')[1] == 4)
         for _ in range(2):
             put(c, 'ordinary', *records)
-            until(compacted, transient=AssertionError)
+            until(compacted)
         assert stored(b, 'v', 1)[-1] == ('b', None)
         b.kill()
         b.start()

@@ -8,6 +8,7 @@ import urllib.request
 from lib import NODES, Cluster, raw, until, web
 from lib.leaders import at_leader, partitions
 from lib.members import KEY, http_port
+from lib.waiting import check_code
 
 STEP_BYTES = 2000
 CLEANER_OFF = '--log-cleaner-enable=false'
@@ -31,7 +32,7 @@ def steps_kept(cluster):
 
 
 def write(c, steps):
-    assert c.produce('t', raw.batch([os.urandom(steps * STEP_BYTES)], key=b'k'))[0] == 0
+    check_code(c.produce('t', raw.batch([os.urandom(steps * STEP_BYTES)], key=b'k'))[0])
     return True
 
 

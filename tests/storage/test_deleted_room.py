@@ -11,6 +11,7 @@ import pytest
 
 from lib import Cluster, Daemon, leaders, members, raw, until, web
 from lib.deleted import UNDO, answer, delete, deleted, hide, only_stay, purges, restore
+from lib.waiting import check_code
 
 MB = 1 << 20
 OPTIONS = [*UNDO, '--wal-rotation-size', '2MB', '--wal-budget-bytes', '8MB']
@@ -51,7 +52,7 @@ def leave(path: str, mb: int) -> bool:
 
 def write(c: raw.Connection, topic: str, count: int) -> None:
     for _ in range(count):
-        assert c.produce(topic, BATCH)[0] == 0
+        check_code(c.produce(topic, BATCH)[0])
 
 
 def make(c: raw.Connection, topic: str, count: int, *configs: tuple[str, str]) -> None:

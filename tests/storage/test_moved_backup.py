@@ -8,6 +8,7 @@ import time
 from lib import CHRONIKD, OPTIONS, Cluster, Daemon, clean_env, raw, until, web
 from lib.leaders import at_leader, create_on
 from lib.members import KEY, http_port, metric
+from lib.waiting import check_code
 
 CTL = os.path.join(os.path.dirname(CHRONIKD), 'chronik-ctl')
 VALUES = [b'first', b'second']
@@ -23,7 +24,7 @@ def back_up(cluster, node):
 
 def test_a_partition_that_has_moved_is_in_a_backup(d):
     def produce(c):
-        assert c.produce('t', raw.batch(VALUES))[0] == 0
+        check_code(c.produce('t', raw.batch(VALUES))[0])
         return True
 
     os.mkdir(f'{d}/store')

@@ -20,6 +20,7 @@ from lib import NODES, Cluster, Daemon, manual, raw, run, until
 from lib.ctl import ctl, typed
 from lib.leaders import at_leader, create, read_all
 from lib.members import KEY, whole
+from lib.waiting import accepted
 from lib.web import ask, url
 
 DELETE_RECORDS = 21
@@ -61,7 +62,7 @@ def at(node: Daemon, what: Callable[[raw.Connection], Any]) -> Any:
 def fill(c: raw.Connection, topic: str, values: list[bytes], first: int = 0) -> None:
     """As an idempotent producer, so that it may be repeated at another leader."""
     for n, value in enumerate(values, first):
-        assert c.produce(topic, raw.batch([value], producer=(n + 7, 0, 0))) == (0, n)
+        assert accepted(c.produce(topic, raw.batch([value], producer=(n + 7, 0, 0)))) == n
 
 
 def trim(c: raw.Connection, topic: str) -> int:

@@ -20,6 +20,7 @@ from lib import CHRONIKD, NODES, Cluster, Daemon, clean_env, main, messages, raw
 from lib.leaders import TOPIC_EXISTS, at_leader, create_on, partitions, read_all
 from lib.members import KEY, change, http_port, metric, status, whole
 from lib.unpacked import unpack
+from lib.waiting import check_code
 
 SMALL = [
     '--wal-rotation-size',
@@ -84,7 +85,7 @@ def segments(folder, name):
 
 
 def append(c, topic, n):
-    assert c.produce(topic, raw.batch([VALUES[n]], producer=(7, 0, n)))[0] == 0
+    check_code(c.produce(topic, raw.batch([VALUES[n]], producer=(7, 0, n)))[0])
 
 
 def earliest_local(address, topic):

@@ -22,6 +22,7 @@ from lib import NODES, Cluster, main, raw, run, until
 from lib.leaders import at_leader, create, read_all
 from lib.members import KEY, change, http_port, metric, whole
 from lib.unpacked import SMALL, unpack
+from lib.waiting import accepted, check_code, check_settled
 
 DELETE_RECORDS, UNKNOWN_TOPIC = 21, 3
 KEPT_START, KEPT_END = 4, 10  # offsets in paged-directory.txt
@@ -58,7 +59,7 @@ def value(n, padding):
 
 def append(cluster, first, end, padding):
     def produce(c, n):
-        assert c.produce('paged', raw.batch([value(n, padding)], producer=(n + 7, 0, 0))) == (0, n)
+        assert accepted(c.produce('paged', raw.batch([value(n, padding)], producer=(n + 7, 0, 0)))) == n
 
     for n in range(first, end):
         at_leader(cluster, 'paged', 0, lambda c, n=n: produce(c, n))
@@ -66,7 +67,10 @@ def append(cluster, first, end, padding):
 
 def check(cluster, first, end, padding):
     def fetch(c, n):
-        assert value(n, padding) in c.fetch('paged', n, max_bytes=1)[2]
+        error, high, records = c.fetch('paged', n, max_bytes=1)
+        check_code(error, 'Fetch')
+        check_settled(high > n, f'a new leader has committed only {high} records')
+        assert value(n, padding) in records
 
     for n in range(first, end):
         at_leader(cluster, 'paged', 0, lambda c, n=n: fetch(c, n))
@@ -77,7 +81,9 @@ def delete_records(cluster, offset):
         answer = c.request(
             DELETE_RECORDS, 0, struct.pack('>i', 1) + raw.string('paged') + struct.pack('>iiqi', 1, 0, offset, 30000)
         )
-        assert struct.unpack('>qh', answer[-10:]) == (offset, 0)
+        start, error = struct.unpack('>qh', answer[-10:])
+        check_code(error, 'DeleteRecords')
+        assert start == offset
 
     at_leader(cluster, 'paged', 0, delete)
 
