@@ -280,7 +280,7 @@ TEST_PROGRAMS   := $(patsubst tests/%.c,$(B)/%,$(sort $(wildcard tests/*/prog_*.
 BENCH_PROGRAMS  := $(patsubst tests/%.c,$(B)/%,$(sort $(wildcard tests/bench/bench_*.c)))
 
 # Cold code runs once for a start, an administrative request, a schema or a statement, and never for each record or row.
-# -Og compiles it in 60 % of the time of -O2. A level in configure's CFLAGS holds for all files.
+# -Og compiles it in 60 % of the time of -O2. A level in configure's CFLAGS holds for all files. HOT has the exceptions.
 COLD := admin/* backup/* conf/* console/* controller/* datadir/* erase/* meta/* node/* registry/* telemetry/* \
         client/call_acls client/call_cluster client/call_groups client/call_topics client/description client/group_list \
         client/letter_warnings client/queue_survey cluster/found cluster/greet \
@@ -295,7 +295,8 @@ COLD := admin/* backup/* conf/* console/* controller/* datadir/* erase/* meta/* 
         sql/bind* sql/catalog sql/command sql/for_view sql/parse* sql/pg_bind sql/pg_catalog sql/pg_forms sql/pushdown sql/qualify \
         sql/remedies sql/shown_types sql/star sql/type_* sql/usage sql/writer store/* tls/pbe tls/pem tls/store \
         view/alter view/command view/crash_note view/create view/definition view/metrics view/show view/statement view/succession
-HOT  := controller/controller meta/acls meta/image meta/quotas node/http_routes \
+HOT  := conf/conf conf/value controller/controller node/http_routes node/option_rows \
+        $(addprefix meta/,acls addresses broker_config image nodes quotas records topic_config) \
         $(addprefix kafka/handle_,produce fetch metadata offset_commit share_fetch share_acknowledge add_* end_txn txn_offset_commit)
 ifneq ($(filter release test asan,$(VARIANT)),)
 $(patsubst %.c,$(B)/obj/%.o,$(filter-out $(call lib_files,$(HOT)),$(call lib_files,$(COLD)))) $(DAEMON_OBJECTS): private OWN_LEVEL := -Og
