@@ -8,6 +8,7 @@ import network
 from traffic import kafka
 
 from lib import stores
+from lib.waiting import NotYet
 
 
 def refusal(function, *arguments, **more):
@@ -15,7 +16,7 @@ def refusal(function, *arguments, **more):
         function(*arguments, **more)
     except (RuntimeError, kafka().KafkaException) as e:
         return str(e)
-    raise AssertionError('it is not refused')
+    raise NotYet('it is not refused')
 
 
 def put_secret(ns, name, data):

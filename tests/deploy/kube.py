@@ -19,7 +19,7 @@ import time
 
 import network
 import pytest
-from api import Api, path_of
+from api import Api, Refused, path_of
 from container import Image
 from kubelet import Kubelet
 
@@ -107,13 +107,13 @@ def installed(steps):
 
 
 def wait(condition, what, patience_s=2 * PATIENCE_S):
-    """`until`, at a pace that suits Kubernetes."""
+    """`until`, at a pace that suits Kubernetes. Its API and a command in a pod may fail meanwhile."""
 
     def paced():
         time.sleep(0.2)
         return condition()
 
-    return until(paced, what, patience_s)
+    return until(paced, what, patience_s, transient=(Refused, RuntimeError))
 
 
 def image_root():
