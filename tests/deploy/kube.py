@@ -107,13 +107,13 @@ def installed(steps):
 
 
 def wait(condition, what, patience_s=2 * PATIENCE_S):
-    """`until`, at a pace that suits Kubernetes. Its API and a command in a pod may fail meanwhile."""
+    """`until`, at a pace that suits Kubernetes. Its API, its network and a command in a pod may fail meanwhile."""
 
     def paced():
         time.sleep(0.2)
         return condition()
 
-    return until(paced, what, patience_s, transient=(Refused, RuntimeError))
+    return until(paced, what, patience_s, transient=(Refused, RuntimeError, OSError))
 
 
 def image_root():

@@ -155,7 +155,6 @@ def test_the_log_names_the_loss_of_other_state(d):
         delete(b, '__consumer_offsets', 'lose their offsets')
         ctl(b.kafka, 'topic', 'create', '_schemas', '-p', '1')
         delete(b, '_schemas', 'brings all schemas back')
-        ctl(b.kafka, 'topic', 'purge', '_schemas', '-y')
         ctl(b.kafka, 'topic', 'create', '_schemas', '-p', '1', '-c', 'undo.ms=0')
         delete(b, '_schemas', 'all schemas are lost')
 

@@ -2,6 +2,7 @@
 
 import http.client
 import os
+import ssl
 import time
 import urllib.error
 
@@ -54,7 +55,7 @@ def is_retriable(e):
         return e.code == 503
     if isinstance(e, urllib.error.URLError):
         e = e.reason
-    return isinstance(e, (NotYet, ConnectionError, TimeoutError, http.client.IncompleteRead, *ABSENT))
+    return isinstance(e, (NotYet, ConnectionError, ssl.SSLEOFError, TimeoutError, http.client.IncompleteRead, *ABSENT))
 
 
 def until(condition, what='the condition never holds', patience_s=PATIENCE_S, transient=None):
