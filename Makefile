@@ -91,6 +91,7 @@ hunt:
 # A new round begins with: rm -r build/round
 check-release: export APT_CONFIG ?= $(CURDIR)/.ci/apt.conf
 check-release: export CNK_TEST_SLOWNESS ?= 2
+check-release: export CNK_TEST_SEED ?= 1
 check-release:
 	@tools/deps install build check clang ci postgresql
 	@$(MAKE) -s VARIANT=release all test-programs

@@ -21,6 +21,7 @@ MARKS = (VALUE, RECORD_KEY, HEADER, WORD)
 OFFSET = b'qzoffset'  # a committed offset, as its record has it
 SEARCHABLE, COMPACT = [('searchable', 'true')], [('searchable', 'true'), ('cleanup.policy', 'compact')]
 BYTES_REMAIN = 3
+KEY_VARIABLE = {'CHRONIK_ADMIN_API_KEY': KEY[1]}
 LONG = 5  # records of 900 KB, which the index does not wait with
 INDEX_PATIENCE_S = 3 * PATIENCE_S  # The index is built only on idle processors, and an erasure waits for it.
 
@@ -69,7 +70,9 @@ class Broker:
 
     def ctl(self, *words: str, code: int = 0, given: bytes | None = None) -> str:
         gateway = {'CHRONIK_HTTP_PORT': self.daemon.addresses['http'].split(':')[1]} if setups.NAME == 'secure' else {}
-        return ctl(self.daemon.kafka, *words, code=code, given=given, patience_s=INDEX_PATIENCE_S, **gateway)
+        return ctl(
+            self.daemon.kafka, *words, code=code, given=given, patience_s=INDEX_PATIENCE_S, **KEY_VARIABLE, **gateway
+        )
 
     def ask(self, request: str) -> dict:
         status, answer = web.ask(self.daemon, request, {'X-API-Key': KEY[1]})
@@ -131,7 +134,7 @@ def test_a_purged_topic_is_gone(d: str) -> None:
             b.seal_and_compact()
             b.write('t', secret())
             b.write_live()
-        b.ctl('topic', 'delete', 't', '--purge', '--yes', *KEY)
+        b.ctl('topic', 'delete', 't', '--purge', '--yes')
         assert b.ctl('erase', *KEY).startswith(
             'The deleted records are gone from all topics, indexes and backups.\nNot covered: '
         )
@@ -213,7 +216,7 @@ def test_it_goes_on_after_a_compaction(d: str) -> None:
             lambda: any(re.search('/packs/|/segments/', path) for path in holders(*b.folders).get(VALUE, ())),
             'the value stays in the log',
         )
-        b.ctl('topic', 'delete', 't', '--purge', '--yes', *KEY)
+        b.ctl('topic', 'delete', 't', '--purge', '--yes')
         b.ask('POST /admin/erase')
         until(lambda: b.ask('GET /admin/erase')['state'] == 'done', 'the erasure stands still', INDEX_PATIENCE_S)
         assert {r['kind'] for r in b.ask('GET /admin/erase')['remains']} <= {
@@ -229,7 +232,7 @@ def test_a_wal_file_that_stays_with_a_pack_is_gone(d: str) -> None:
         def try_for_a_source() -> bool:
             b.create('t')
             b.write('t', secret())
-            b.ctl('topic', 'delete', 't', '--purge', '--yes', *KEY)
+            b.ctl('topic', 'delete', 't', '--purge', '--yes')
             for _ in range(8):
                 b.write_live(900000)
             return any('/packs/' in p and p.endswith('.wal') for p in holders(*b.folders).get(VALUE, ()))
@@ -300,7 +303,7 @@ def test_a_view_without_rows_is_listed(d: str) -> None:
             lambda: 'partition 0, offset 0: <text> is not' in b.ctl('sql', 'SHOW VIEWS', '--json', *KEY),
             'the view does not pause at the value',
         )
-        b.ctl('topic', 'delete', 't', '--purge', '--yes', *KEY)
+        b.ctl('topic', 'delete', 't', '--purge', '--yes')
         (detail,) = b.erase('view')
         b.ctl(*shlex.split(re.findall(r"chronik-ctl (sql '.*?')", detail)[0]), *KEY)
         said = b.ctl('erase', *KEY)
@@ -367,7 +370,7 @@ def test_a_full_disk_loses_nothing(d: str) -> None:
                 until(lambda: c.create_topic(topic, 1, 3) in (0, 36), 'the topic is not made')
             at_leader(cluster, topic, 0, lambda c: c.produce(topic, batch)[0] == 0)
         until(lambda: VALUE in holders(cluster.path(1, 'data')), 'node 1 does not get the record')
-        ctl(cluster.address_of(1), 'topic', 'delete', 't', '--purge', '--yes', *KEY)
+        ctl(cluster.address_of(1), 'topic', 'delete', 't', '--purge', '--yes', **KEY_VARIABLE)
         with cluster.disk(1, 'filled'):
             ask('POST')
             until(
@@ -390,7 +393,7 @@ def test_a_kill_in_any_step_loses_nothing(d: str) -> None:
             b.write('t', secret())
             b.write_live()
             b.seal_and_compact()
-            b.ctl('topic', 'delete', 't', '--purge', '--yes', *KEY)
+            b.ctl('topic', 'delete', 't', '--purge', '--yes')
             b.ask('POST /admin/erase')
             order = ['metadata', 'replicas', 'wal', 'packs', 'index', 'files', 'backup', 'nodes', 'store', 'done']
             while order.index(b.ask('GET /admin/erase')['nodes'][0]['step']) < order.index(step):
@@ -425,7 +428,7 @@ def test_an_absent_node_remains_and_holds_segments_back(d: str) -> None:
             until(lambda: c.create_topic('t', 1, 3) in (0, 36), 'the topic is not made')
         at_leader(cluster, 't', 0, lambda c: c.produce('t', secret())[0] == 0)
         until(lambda: VALUE in holders(f'{store}/segments'), 'no segment has the record')
-        ctl(cluster.address_of(1), 'topic', 'delete', 't', '--purge', '--yes', *KEY)
+        ctl(cluster.address_of(1), 'topic', 'delete', 't', '--purge', '--yes', **KEY_VARIABLE)
         cluster.kill(3)
         assert {(r['kind'], r.get('node_id')) for r in erase(BYTES_REMAIN)} == {('node', 3), ('segment', None)}
         assert VALUE in holders(f'{store}/segments')

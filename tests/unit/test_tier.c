@@ -1820,7 +1820,8 @@ START_TEST(a_file_with_another_name_is_not_cut) {
 END_TEST
 
 START_TEST(a_false_link_count_cuts_no_kept_file) {
-    long_entries = link_count_lies = true;
+    long_entries = true;
+    link_count_lies = true;
     world_at_rest();
     ck_assert_uint_gt(stats().packs_in_place, 0);
     ends_whole();
