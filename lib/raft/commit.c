@@ -50,8 +50,9 @@ static void commit_to(chronik_raft *g, cnk_raft_out *out, uint64_t index) {
     cnk_raft_effect(out, CHRONIK_RAFT_DO_COMMIT)->index = index;
     g->moved = true;
     g->busy_ticks = g->now_ticks;
-    /* R8: whoever has nothing else to hear is told at once; the others hear of it with the next entries. */
-    CNK_RAFT_EACH(g, cnk_raft_members(g) & ~cnk_raft_self_mask(g) & ~g->probing & ~g->snapshot, slot)
+    /* R8: whoever has nothing else to hear is told at once; the others hear of it with the next entries.
+     * That includes a probed member with all entries: its reply brings no news, and so causes no message. */
+    CNK_RAFT_EACH(g, cnk_raft_members(g) & ~cnk_raft_self_mask(g) & ~g->snapshot, slot)
     if (g->member[slot].match == out->sendable && g->member[slot].match >= index) cnk_raft_heartbeat(g, out, slot);
     /* A joint configuration may have been committed before this leader's time: it is its to leave. */
     bool joint = g->now.old != 0 && g->config_index <= index && !CNK_RAFT_BUG(JOINT_NEVER_LEFT);
