@@ -222,6 +222,5 @@ pytestmark = kube.isolated(s3_server)
 @pytest.fixture(scope='module', autouse=True)
 def prepared():
     global k
-    s3_server()
     with kube.Kubernetes(dict.fromkeys(('chronik', 'chronik:2'), kube.image_root())) as k:
         yield

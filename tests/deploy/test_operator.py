@@ -241,7 +241,6 @@ pytestmark = kube.isolated(operating.image)
 @pytest.fixture(scope='module', autouse=True)
 def prepared():
     global k
-    operating.image()
     IMAGES = dict.fromkeys(('chronik', 'chronik:2'), kube.image_root())
     IMAGES['released'] = kube.quick_root(releases.built('d4f61e93'))
     with kube.Kubernetes(IMAGES) as k:

@@ -33,7 +33,7 @@ TOOLS = {
 
 
 def programs(d):
-    """The command lines of the tools and of the clients. Ends the script with 77 if one cannot be had."""
+    """The command lines of the tools and of the clients. The test is skipped if one cannot be had."""
     venv = subprocess.run(
         [f'{HERE}/../clients/run', '--set-up', 'confluent-python'], capture_output=True, text=True, check=False
     )
