@@ -27,6 +27,7 @@ KNOWN = re.compile(
         [
             r"CAST\('1e1' AS decimal",  # 10 is 10.0
             r'mod\(.*UNION|UNION.*mod\(',  # 1.0 is 1
+            r'FROM \(SELECT mod\(',  # likewise; 6cf6dbc2 gives 1
             'more than the 15 digits',  # sorting a computed integer below -2^63 is refused
         ]
     )
