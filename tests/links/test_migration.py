@@ -113,7 +113,7 @@ def test_a_local_transaction_leaves_no_marker_in_a_copy(d):
             assert grown['Results'][0]['ErrorCode'] == POLICY_VIOLATION
 
 
-def test_a_promotion_waits_or_refuses(d):
+def test_promote_waits_or_refuses(d):
     with linked(d, start='latest', topic_undo_ms=3600000) as (old, new, link):
         promote(link, 'none', 'No topic', 'error')
         promote(link, 't,typo', 'no topic typo', 'error')
@@ -166,7 +166,7 @@ def test_the_schemas_follow_until_the_last_wave(d):
         link.notes('schemas', 'another schema')
 
 
-def test_a_promotion_refuses_when_a_partition_stops_during_its_wait(d):
+def test_promote_refuses_when_a_partition_stops_during_its_wait(d):
     with linked(d) as (old, _, link):
         producer = old.transactional('job')
         begin(producer, 't', b'open')

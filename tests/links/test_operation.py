@@ -252,7 +252,7 @@ def test_a_cluster_reports_from_any_node(d):
             cluster.kill(leader)
 
 
-def test_a_promotion_without_a_majority_says_so(d):
+def test_promote_without_a_majority_says_so(d):
     with (
         links.other_side(f'{d}/source') as source,
         contextlib.closing(Cluster(d, relayed=False, options=links.flags('old', source.kafka))) as cluster,
