@@ -14,7 +14,7 @@ from lib import Daemon, consumer_groups, queues, setups, until
 from lib.ctl import CTL, OtherOutcome, ctl, environment, listed, typed
 from lib.secured import ask, basic, metric
 from lib.security import AUTHORIZER, allow
-from lib.waiting import check_settled
+from lib.waiting import check_settled, check_status
 
 KEY = {'X-API-Key': 'let-me-in'}
 OPTIONS = [*queues.OPTIONS, '--admin-api-key', 'let-me-in']
@@ -24,7 +24,7 @@ LEADS = setups.NAME not in ('cluster', 'bystander')
 
 def get(b, path, who=KEY):
     answer = ask(b, f'GET {path}', who)
-    assert answer.status == 200, answer
+    check_status(answer.status, 200, answer)
     return answer.body
 
 

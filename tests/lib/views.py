@@ -5,7 +5,7 @@ import time
 
 from . import raw
 from .secured import ask, until
-from .waiting import check_status
+from .waiting import check_code, check_status
 
 KEY, WITH_KEY = {'X-API-Key': 'let-me-in'}, ['--admin-api-key', 'let-me-in']
 AT_ONCE = "grace='0s', idle='0s'"
@@ -28,7 +28,7 @@ def create(broker, name, select, options=AT_ONCE, who=KEY):
 
 def send(c, topic, *records, partition=0):
     error, _ = c.produce(topic, raw.batch([json.dumps(r).encode() for r in records]), partition)
-    assert error == 0, error
+    check_code(error, 'Produce')
 
 
 def rows(broker, view):

@@ -8,6 +8,7 @@ import subprocess
 from lib import raw
 from lib.runner import PYTEST
 from lib.secured import ask
+from lib.waiting import check_status
 
 KEY, WITH_KEY = {'X-API-Key': 'the key'}, ['--admin-api-key', 'the key']
 
@@ -43,7 +44,7 @@ def produce(connection, topic, records, partition=0):
 
 def get(broker, path, body=None):
     answer = ask(broker, f'{"GET" if body is None else "POST"} {path}', KEY, body)
-    assert answer.status == 200, answer
+    check_status(answer.status, 200, answer)
     return answer.body
 
 

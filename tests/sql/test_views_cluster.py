@@ -87,7 +87,7 @@ def under_load(d, founders, **more):
             yield cluster
         finally:
             stop.set()
-        producer.result()
+            producer.result()
         for name, select in SELECTS.items():
             wanted = canonical(until(lambda select=select: sql(node(cluster, 1), select)))
             until(lambda name=name, wanted=wanted: len(consumed(cluster, name)) >= len(wanted), f'LOST rows of {name}')
