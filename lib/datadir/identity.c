@@ -311,7 +311,7 @@ int cnk_directory_lock(const chronik_io *io, const char *dir, chronik_error *err
     rc = io->disk_ops->lock(io->disk, path, err, ret_lock);
     return rc != CHRONIK_EBUSY ? rc
                                : cnk_error(err, rc, 0,
-                                           "%s is in use by another node, or by a killed node's child; stop that "
+                                           "%s is in use by another node; stop that "
                                            "process, or give another data.dir",
                                            dir);
 }

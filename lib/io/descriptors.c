@@ -2,6 +2,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <unistd.h>
 
@@ -11,13 +13,44 @@
 
 enum { WORD_BITS = 64, WORDS = CNK_DESCRIPTORS_MAX / WORD_BITS };
 
+/* A child that kept its copies would hold the directory's lock and the ports after its parent was killed. */
+static pthread_once_t handlers_once = PTHREAD_ONCE_INIT;
+static bool has_handlers;
+static pthread_mutex_t sets_mutex = PTHREAD_MUTEX_INITIALIZER;
+static cnk_descriptors *sets;
+
+static void sets_lock(void) { pthread_mutex_lock(&sets_mutex); }
+static void sets_unlock(void) { pthread_mutex_unlock(&sets_mutex); }
+
+static void close_in_child(void) {
+    for (cnk_descriptors *set = sets; set; set = set->next) cnk_descriptors_close_all(set);
+    sets_unlock();
+}
+
+static void handlers_install(void) { has_handlers = pthread_atfork(sets_lock, sets_unlock, close_in_child) == 0; }
+
 int cnk_descriptors_init(cnk_descriptors *all) {
-    all->words = cnk_pages_alloc(CNK_DESCRIPTORS_MAX / 8); /* touched where descriptors are */
-    return all->words ? 0 : CHRONIK_ENOMEM;
+    pthread_once(&handlers_once, handlers_install);
+    all->words = has_handlers ? cnk_pages_alloc(CNK_DESCRIPTORS_MAX / 8) : NULL; /* touched where descriptors are */
+    if (all->words == NULL) return CHRONIK_ENOMEM;
+
+    sets_lock();
+    all->next = sets;
+    sets = all;
+    sets_unlock();
+    return 0;
 }
 
 void cnk_descriptors_free(cnk_descriptors *all) {
-    if (all->words) cnk_pages_free((void *)all->words, CNK_DESCRIPTORS_MAX / 8);
+    if (all->words == NULL) return;
+
+    sets_lock();
+    cnk_descriptors **link = &sets;
+    while (*link != all) link = &(*link)->next;
+    *link = all->next;
+    sets_unlock();
+
+    cnk_pages_free((void *)all->words, CNK_DESCRIPTORS_MAX / 8);
     all->words = NULL;
 }
 
@@ -38,9 +71,11 @@ void cnk_descriptors_close(cnk_descriptors *all, int fd) {
 }
 
 void cnk_descriptors_close_all(cnk_descriptors *all) {
-    for (int i = 0; i < WORDS; i++)
+    for (int i = 0; i < WORDS; i++) {
+        if (atomic_load_explicit(&all->words[i], memory_order_relaxed) == 0) continue; /* a write would copy the page */
         for (uint64_t word = atomic_exchange(&all->words[i], 0); word; word &= word - 1)
             close(i * WORD_BITS + __builtin_ctzll(word));
+    }
 }
 
 void cnk_descriptors_fill_standard(void) {

@@ -31,6 +31,7 @@
 #include "base/mem.h"
 #include "base/port.h"
 #include "io/file_limits.h"
+#include "io/owner.h"
 #include "io/posix.h"
 #include "io/system.h"
 
@@ -63,7 +64,10 @@ static int fail(chronik_error *err, const char *path, const char *what) {
 static int open_at(const cnk_posix_disk *disk, int directory, const char *name, int how, mode_t mode) {
     int fd;
     cnk_descriptors_fill_standard();
-    do fd = openat(directory, name, how | O_CLOEXEC, mode);
+    const bool is_held = directory != AT_FDCWD;
+    do
+        fd = is_held ? cnk_owner_open(directory, name, how | O_CLOEXEC, mode)
+                     : openat(directory, name, how | O_CLOEXEC, mode);
     while (fd < 0 && errno == EINTR);
     return cnk_descriptors_note(disk->opened, cnk_descriptors_raise(fd));
 }
@@ -378,7 +382,7 @@ static int disk_unlink(void *self, const char *path, chronik_error *err) {
 static int disk_mkdir(void *self, const char *path, chronik_error *err) {
     const cnk_posix_disk *disk = self;
     const cnk_place at = cnk_held_enter(disk->held, path);
-    const int rc = mkdirat(at.fd, at.name, DIR_MODE);
+    const int rc = at.directory ? cnk_owner_mkdir(at.fd, at.name, DIR_MODE) : mkdirat(at.fd, at.name, DIR_MODE);
     cnk_held_leave(disk->held, at);
     return rc == 0 ? 0 : fail(err, path, "make the directory");
 }
@@ -456,8 +460,7 @@ static int lock_in(const cnk_posix_disk *disk, int directory, const char *path, 
     if (e == 0) return file_new(disk, path, fd, err, ret_file);
     cnk_descriptors_close(disk->opened, fd);
     if (e == EAGAIN || e == EACCES)
-        return cnk_error(err, CHRONIK_EBUSY, e,
-                         "%s: another process uses this directory; a child of a killed one counts, too", path);
+        return cnk_error(err, CHRONIK_EBUSY, e, "%s: another process uses this directory", path);
     errno = e;
     return fail(err, path, "lock");
 }

@@ -1,6 +1,6 @@
 /* Sockets by POSIX calls. Everything is non-blocking and close-on-exec; a send never raises SIGPIPE. Any thread.
  *
- * A forked child has the same sockets until it ends or closes them. So ours are shut down before they are closed: peers see the end, and
+ * A child that has run no fork handlers has the same sockets. So ours are shut down before they are closed: peers see the end, and
  * the port of a listener may be taken again. */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -104,7 +104,7 @@ static int listen_fail(chronik_error *err, const char *host, uint16_t port) {
     const char *shown = *host ? host : "*";
     if (e == EADDRINUSE)
         return cnk_error(err, CHRONIK_EBUSY, e,
-                         "%s:%u is in use by another process, perhaps a killed node's child. Choose another port, or 0 "
+                         "%s:%u is in use by another process. Choose another port, or 0 "
                          "for any free one",
                          shown, port);
     return cnk_error(err, cnk_error_from_errno(e), e, "cannot listen on %s:%u", shown, port);

@@ -23,6 +23,7 @@
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "io/owner.h"
 #include "io/posix.h"
 #include "io/system.h"
 #include "store/internal.h"
@@ -71,7 +72,7 @@ static int check_call(const local *l, const char *key, chronik_error *err) {
 
 static int open_at(int directory, const char *path, int how) {
     cnk_descriptors_fill_standard();
-    return cnk_descriptors_raise(openat(directory, path, how | O_CLOEXEC, 0640));
+    return cnk_descriptors_raise(cnk_owner_open(directory, path, how | O_CLOEXEC, 0640));
 }
 
 static void path_of(const local *l, const char *key, char ret_path[PATH_BYTES]) {
@@ -152,7 +153,7 @@ static int make_folders(const local *l, const char *path) {
     snprintf(folder, sizeof folder, "%s", path);
     for (char *slash = folder + strlen(l->root); (slash = strchr(slash + 1, '/')); *slash = '/') {
         *slash = '\0';
-        if (mkdir(folder, 0750) && errno != EEXIST) return -1;
+        if (cnk_owner_mkdir(AT_FDCWD, folder, 0750) && errno != EEXIST) return -1;
     }
     return 0;
 }

@@ -1,5 +1,5 @@
 """The library in a program that forks, as Python's multiprocessing does: children leave their parent's node alone, and may have their own;
-a parent that ends in order releases directory and port, whoever lives on; one that is killed does so when its children have ended."""
+a parent that ends or is killed releases directory and port, whoever lives on."""
 
 import multiprocessing
 import os
@@ -79,7 +79,7 @@ def wait(ready, over):
 
 
 def test_parent_ends_first(d):
-    """In order: while a child lives, which has copies of everything."""
+    """In order: while a child lives."""
     node = Node(f'{d}/data', kafka_enable=True, kafka_port=0, bind_addr='127.0.0.1')
     address = node.address('kafka')
     node.produce('t', b'1')
@@ -116,11 +116,8 @@ def test_parent_is_killed(d):
     os.kill(pid, signal.SIGKILL)
     p.join()
     port = address.rsplit(':', 1)[1]
-    e = error(lambda: Node(f'{d}/data'))
-    assert e and e.name == 'EBUSY' and 'child' in str(e), e
-    e = error(lambda: Node(f'{d}/other', kafka_enable=True, kafka_port=port, bind_addr='127.0.0.1'))
-    assert e and e.name == 'EBUSY' and 'child' in str(e), e
-    here.send(1)
-    while e:  # until the child has ended
-        e = error(lambda: Node(f'{d}/data', kafka_enable=True, kafka_port=port, bind_addr='127.0.0.1').close())
-        assert not e or e.name == 'EBUSY', e
+    try:
+        with Node(f'{d}/data', kafka_enable=True, kafka_port=port, bind_addr='127.0.0.1') as node:
+            assert [r.value for r in node.consumer('t').records(UNTIL_END)] == [b'1']
+    finally:
+        here.send(1)
