@@ -15,6 +15,7 @@
 #include "client.h"
 #include "options.h"
 #include "print.h"
+#include "tail.h"
 #include "undo.h"
 #include "validation.h"
 
@@ -286,6 +287,27 @@ void ctl_ask_leaders(ctl_leader_request *ask, ctl_spot *spots, int count, int ro
     } while (passing && --rounds > 0 && ctl_again(passing, &began));
 }
 
+const cnk_fetch_response *ctl_spot_fetch(int32_t node, ctl_spot *s, int32_t bytes, cnk_reader *ret_batches) {
+    enum { FETCH_WAIT_MS = 5000 };
+    cnk_fetch_request q;
+    cnk_kafka_defaults(cnk_fetch_request_message.root, &q);
+    q.max_wait_ms = FETCH_WAIT_MS;
+    q.min_bytes = 1;
+    q.max_bytes = bytes;
+    CTL_PUSH(q.topics, .topic = ctl_string(s->topic));
+    CTL_PUSH(q.topics.items->partitions, .partition = s->partition, .current_leader_epoch = -1, .fetch_offset = s->at,
+             .last_fetched_epoch = -1, .log_start_offset = -1, .partition_max_bytes = bytes);
+    const cnk_fetch_response *a = CTL_ASK(fetch, node, &q);
+    s->error = a->error_code;
+    *ret_batches = cnk_reader_of(NULL, 0);
+    CTL_EACH (t, a->responses)
+        CTL_EACH (p, t->partitions) {
+            if (!s->error) s->error = p->error_code;
+            if (p->records.len > 0) *ret_batches = cnk_reader_of(p->records.data, (size_t)p->records.len);
+        }
+    return a;
+}
+
 /* `at` is the time. */
 static void list_offsets(int32_t node, const ctl_spots *own) {
     cnk_list_offsets_request q = {.replica_id = -1};
@@ -339,6 +361,7 @@ void ctl_spots_find(ctl_spot *spots, int count, const ctl_position *position) {
         if (s->at < s->start) s->at = s->start;
         if (s->at > s->end) s->at = s->end;
     }
+    if (position && position->kind == CTL_BACK) ctl_tail_find(spots, count);
 }
 
 ctl_spots ctl_spots_chosen(const ctl *c, const ctl_topics *topics, const ctl_position *position) {

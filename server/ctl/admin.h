@@ -99,6 +99,8 @@ void ctl_spots_add(ctl_spots *to, ctl_spot spot);
         CTL_PUSH(CTL_LAST(topics).partitions, .partition_index = (s)->partition, __VA_ARGS__);                         \
     }
 ctl_spot *ctl_spots_get(const ctl_spots *sorted, const char *topic, int32_t partition); /* NULL: it is not among them */
+/* Fetches about so many bytes from s->at on; the first batch comes whole. Sets s->error. The batches lie in the response. */
+const cnk_fetch_response *ctl_spot_fetch(int32_t node, ctl_spot *s, int32_t bytes, cnk_reader *ret_batches);
 
 enum { CTL_LOOKS = 3 }; /* the rounds of a command that changes nothing */
 /* Asks one node about the spots that it leads, and sets their `error` and `answer`. */

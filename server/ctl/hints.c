@@ -47,6 +47,7 @@ void ctl_hint_option(const ctl_command *command, const char *word) {
         {"--profile", CTL_CONTEXT},
         {"-o", CTL_FROM},
         {"--offset", CTL_FROM},
+        {"--from-beginning", CTL_FROM},
         {"-o", CTL_TO},
         {"--offset", CTL_TO},
         {"--num", CTL_COUNT},

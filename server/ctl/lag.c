@@ -11,28 +11,8 @@
 #include "daemon.h"
 #include "print.h"
 
-enum { FETCH_WAIT_MS = 5000, BATCHES_MAX = 100, CAUSE_TIMEOUT_S = 5 };
+enum { BATCHES_MAX = 100, CAUSE_TIMEOUT_S = 5 };
 enum { BATCH_HEADER_BYTES = 61, MAGIC = 2, CODEC = 7, APPEND_TIME = 8, CONTROL = 32 };
-
-/* Fetches the batch with the offset s->at, which comes whole despite the limits. Sets s->error. */
-static const cnk_fetch_response *fetch(int32_t node, ctl_spot *s, cnk_reader *ret_batch) {
-    cnk_fetch_request q;
-    cnk_kafka_defaults(cnk_fetch_request_message.root, &q);
-    q.max_wait_ms = FETCH_WAIT_MS;
-    q.min_bytes = q.max_bytes = 1;
-    CTL_PUSH(q.topics, .topic = ctl_string(s->topic));
-    CTL_PUSH(q.topics.items->partitions, .partition = s->partition, .current_leader_epoch = -1, .fetch_offset = s->at,
-             .last_fetched_epoch = -1, .log_start_offset = -1, .partition_max_bytes = 1);
-    const cnk_fetch_response *a = CTL_ASK(fetch, node, &q);
-    s->error = a->error_code;
-    *ret_batch = cnk_reader_of(NULL, 0);
-    CTL_EACH (t, a->responses)
-        CTL_EACH (p, t->partitions) {
-            if (!s->error) s->error = p->error_code;
-            if (p->records.len > 0) *ret_batch = cnk_reader_of(p->records.data, (size_t)p->records.len);
-        }
-    return a;
-}
 
 /* Finds the time of the first record from *offset on. A compressed batch gives the time of its first record. False: the batch has no such record, and *offset moves behind it. */
 static bool read_time(cnk_reader *r, int64_t *offset, int64_t *ret_ms) {
@@ -68,7 +48,7 @@ static void ask_ages(int32_t node, const ctl_spots *own) {
         bool done = false;
         for (int i = 0; i < BATCHES_MAX && !done && s->at < s->end; i++) {
             cnk_reader batch;
-            const cnk_fetch_response *a = fetch(node, s, &batch);
+            const cnk_fetch_response *a = ctl_spot_fetch(node, s, 1, &batch);
             done = s->error || cnk_reader_left(&batch) < BATCH_HEADER_BYTES || read_time(&batch, &s->at, &time_ms);
             ctl_response_free(a);
         }
