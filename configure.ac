@@ -8,6 +8,10 @@ user_cflags=$CFLAGS
 AC_PROG_CC
 CFLAGS=$user_cflags
 
+dnl Decimals and hashes need 128-bit integers, and files need 64-bit offsets.
+AC_COMPILE_IFELSE([AC_LANG_SOURCE([[__int128 wide; _Static_assert(sizeof(void *) == 8, "");]])], [],
+  [AC_MSG_ERROR([Chronik needs a 64-bit system, such as x86-64 or arm64. On a Raspberry Pi, install the 64-bit OS.])])
+
 dnl NEED(header, function, library, name): a library that the build cannot do without.
 AC_DEFUN([CNK_NEED], [
   cnk_missing=no
