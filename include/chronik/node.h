@@ -22,10 +22,9 @@
  * Threads: functions may be called from any thread, but one handle's `_free` from one only, when nothing else uses it. A
  * chronik_config belongs to one thread at a time.
  * Order: nodes, queues, consumers and events may be freed in any order. What an event has lent stays readable until the event is freed.
- * fork: in the child, functions that are given a parent's handle answer EFORKED. Events stay readable, and `_free` closes the child's
- * copies of the descriptors, and leaves the memory alone. It misses one that was being opened or closed in that instant, and those of an
- * object store; all are close-on-exec. A parent that ends in order gives up its directory and ports, whatever its
- * children do; after a kill they are taken until its children have ended. */
+ * fork: in the child, functions that are given a parent's handle answer EFORKED. Events stay readable, and `_free` leaves the memory
+ * alone. The fork closes the child's copies of the node's files and sockets, so a child holds neither the directory nor a port. It misses
+ * one that was being opened or closed in that instant, and those of an object store; all are close-on-exec. */
 #ifndef CHRONIK_NODE_H
 #define CHRONIK_NODE_H
 
@@ -252,7 +251,8 @@ CHRONIK_API void chronik_node_stop(chronik_node *node, int deadline_ms);
 CHRONIK_API int chronik_node_wait_stopped(chronik_node *node, int timeout_ms);
 
 /* Stops the node with deadline 0 where it runs, waits for it, and frees it. It waits for the disk, for calls of its store, and up to
- * 2 s for workers to give their jobs back. Not on a thread of the node's loops. NULL-safe. */
+ * 2 s for workers to give their jobs back. After a short run it first does overdue retention and compaction, for
+ * shutdown.timeout.ms at most, unless chronik_node_stop was called. Not on a thread of the node's loops. NULL-safe. */
 CHRONIK_API void chronik_node_free(chronik_node *node);
 
 /* Where it listens, once started: "127.0.0.1:9092" for "kafka", "http", "metrics"; NULL where it does not. Borrowed. */

@@ -18,6 +18,7 @@
 #include "meta/group_config.h"
 #include "meta/link_options.h"
 #include "meta/machine_topic.h"
+#include "meta/rules.h"
 #include "meta/subscriptions.h"
 #include "meta/validation.h"
 #include "meta/view_topic.h"
@@ -252,6 +253,24 @@ static int check_subscription_room(const cnk_meta_image *head, cnk_admin_item *i
                             CNK_SUBSCRIPTIONS_MAX);
 }
 
+/* A client that sets a topic's retention confirms it, also if the value stays. One that replaces all options may just repeat it. */
+static unsigned confirmed_limits(const cnk_admin *admin, const cnk_admin_item *item) {
+    unsigned limits = 0;
+    if (!is_topic(item) || admin->link || item->changes == NULL) return 0;
+
+    for (size_t i = 0; i < item->setting_count; i++) {
+        if (item->changes[i] != CNK_CHANGE_SET) continue;
+        if (cnk_text_is(item->settings[i].name, "retention.ms")) limits |= 1u << CNK_LIMIT_AGE;
+        if (cnk_text_is(item->settings[i].name, "retention.bytes")) limits |= 1u << CNK_LIMIT_BYTES;
+    }
+    return limits;
+}
+
+static void date_change(const cnk_admin *admin, unsigned confirmed, cnk_meta_command *command) {
+    const cnk_broker *broker = admin->home->broker;
+    if (broker->options.graces) cnk_meta_command_change(command, cnk_shard_wall_ms(&broker->shards[0]), confirmed);
+}
+
 static void propose_configs(cnk_wait *wait, int rc) {
     cnk_admin *admin = CNK_CONTAINER(wait, cnk_admin, wait);
     cnk_publisher *pub = admin->home->broker->publisher;
@@ -275,6 +294,7 @@ static void propose_configs(cnk_wait *wait, int rc) {
         if (admin->link && is_topic(item)) cnk_admin_link_marks_add(admin, configs, count, &next_producer, &command);
         if (item->group && head->features[CNK_FEATURE_GROUP_CONFIGS] == 0)
             cnk_meta_command_feature(&command, CNK_FEATURE_GROUP_CONFIGS, 1);
+        if (is_topic(item) || item->broker) date_change(admin, confirmed_limits(admin, item), &command);
         if (item->group)
             cnk_meta_command_group_configs(&command, item->name, configs, count);
         else if (item->subscription)
@@ -282,7 +302,8 @@ static void propose_configs(cnk_wait *wait, int rc) {
         else if (item->broker)
             cnk_meta_command_broker_configs(&command, node_of(item), configs, count);
         else
-            cnk_meta_command_configs(&command, &item->id, configs, count, retention_changed(item, configs, count));
+            cnk_meta_command_configs(&command, &item->id, configs, count,
+                                     retention_changed(item, configs, count) || confirmed_limits(admin, item));
         proposed++;
     }
     if (rc == 0 && proposed > 0)
@@ -295,6 +316,7 @@ int cnk_admin_add_topic_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta
     cnk_meta_config *configs = NULL;
     size_t count = 0;
     const int rc = changed_configs(admin, item, &configs, &count);
+    if (rc == 0) date_change(admin, 0, command);
     if (rc == 0) cnk_meta_command_configs(command, &item->id, configs, count, retention_changed(item, configs, count));
     return rc;
 }

@@ -35,6 +35,7 @@
 #include "delivery/forward.h"
 #include "housekeeping/archive.h"
 #include "housekeeping/backup.h"
+#include "housekeeping/clock.h"
 #include "housekeeping/compaction.h"
 #include "housekeeping/purger.h"
 #include "housekeeping/retention.h"
@@ -81,8 +82,8 @@ static const cnk_shard_hooks hooks = {.partition_events = &cnk_partition_events,
 /* The records and the groups' offsets stay as the backup has them. */
 static void stop_housekeeping(cnk_broker_options *o) {
     o->backup_ms = o->retention_check_ms = 0;
-    o->compaction = o->auto_create_topics = false;
-    o->groups.offsets_retention_ms = INT64_MAX / 2;
+    o->compaction = o->auto_create_topics = o->graces = false;
+    o->groups.offsets_retention_ms = -1;
 }
 
 int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options *options, chronik_error *err,
@@ -103,6 +104,7 @@ int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options
     broker->options = *options;
     if (cnk_backup_is_read_only(options->store)) stop_housekeeping(&broker->options);
     broker->shard_count = options->shard_count;
+    broker->opened_ns = broker->rules_recorded_ns = options->loops[0]->ops->now_ns(options->loops[0]->self);
     rc = cnk_publisher_new(broker, err);
     if (rc == 0 && (rc = cnk_shard_features_new(broker)) != 0) cnk_error(err, rc, 0, "out of memory for the broker");
     for (size_t i = 0; rc == 0 && i < broker->shard_count; i++) {
@@ -121,6 +123,7 @@ int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options
     if (rc == 0) rc = recover_partitions(broker, &starting, err);
     if (rc == 0) rc = cnk_publisher_start(broker, starting, err);
     for (size_t i = 0; rc == 0 && i < broker->shard_count; i++) {
+        cnk_housekeeping_clock_start(&broker->shards[i]);
         cnk_housekeeping_retention_start(&broker->shards[i]);
         cnk_housekeeping_compaction_start(&broker->shards[i]);
         cnk_housekeeping_archive_start(&broker->shards[i]);
@@ -191,6 +194,7 @@ void cnk_broker_free(cnk_broker *broker) {
     cnk_housekeeping_backup_free(broker);
     cnk_housekeeping_store_watch_free(broker);
     cnk_housekeeping_purger_free(broker);
+    cnk_free(broker->overdue);
     cnk_publisher_free(broker->publisher);
     cnk_shard_features_free(broker);
     cnk_shard_throttle_free(broker);

@@ -39,6 +39,7 @@
 #include "controller/op_unclean.h"
 #include "housekeeping/op_backup.h"
 #include "housekeeping/op_compaction.h"
+#include "housekeeping/op_overdue.h"
 #include "request/op_fetch.h"
 #include "request/op_forward.h"
 #include "request/op_groups.h"

@@ -21,7 +21,10 @@
 #include "delivery/queues.h"
 #include "housekeeping/archive.h"
 #include "housekeeping/backup.h"
+#include "housekeeping/clock.h"
 #include "housekeeping/compaction.h"
+#include "housekeeping/expiry_log.h"
+#include "housekeeping/grace.h"
 #include "housekeeping/producer_expiry.h"
 #include "housekeeping/purger.h"
 #include "housekeeping/retention.h"
@@ -64,8 +67,21 @@ static void shard_stopped(chronik_post *post);
 
 /* ---- open and close --------------------------------------------------------------------------------------------- */
 
+static cnk_limit_verdict judge_expiry(void *shard, cnk_limit which, int64_t limit) {
+    return cnk_housekeeping_grace_of_node(shard, which, limit);
+}
+
+static void report_expiry(void *shard, cnk_limit which, cnk_text id, const cnk_limit_verdict *held_by) {
+    if (held_by)
+        cnk_housekeeping_expiry_log_held(shard, which, NULL, 1, held_by);
+    else
+        cnk_housekeeping_expiry_log_gone(shard, which, id, 1);
+}
+
 static void close_parts(cnk_shard *shard) {
     cnk_coord_shard_free(shard->coord_shard);
+    cnk_housekeeping_clock_free(shard);
+    cnk_housekeeping_expiry_log_free(shard);
     cnk_housekeeping_retention_free(shard);
     cnk_housekeeping_compaction_free(shard);
     cnk_housekeeping_archive_free(shard);
@@ -115,6 +131,7 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
     int rc = cnk_shard_services_open(shard, on_retry);
     cnk_coord_settings groups = broker->options.groups;
     groups.share_groups = &broker->share_groups;
+    groups.expiry = (cnk_coord_expiry){judge_expiry, report_expiry, shard};
     if (rc == 0) rc = cnk_coord_shard_new(broker->io, shard->loop, &groups, &shard->coord_shard);
     const size_t keys = CNK_LOG_NODE_KEYS_MAX / broker->shard_count;
     cnk_replica_shard_options o = {.io = broker->io,
@@ -146,6 +163,8 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                    .tick_ms = broker->options.tick_ms,
                                    .sleep_ticks = broker->options.sleep_ticks,
                                    .arg = shard};
+    if (rc == 0) rc = cnk_housekeeping_clock_new(shard);
+    if (rc == 0) rc = cnk_housekeeping_expiry_log_new(shard);
     if (rc == 0) rc = cnk_housekeeping_retention_new(shard);
     if (rc == 0) rc = cnk_housekeeping_compaction_new(shard);
     if (rc == 0) rc = cnk_housekeeping_archive_new(shard);
@@ -318,6 +337,7 @@ void cnk_shard_stop(cnk_shard *shard) {
 static void run_stop(chronik_post *post) {
     cnk_shard *shard = CNK_CONTAINER(post, cnk_shard, stop.post);
     shard->stopping = true;
+    cnk_housekeeping_expiry_log_flush(shard);
     cnk_request_link_stop(shard);
     cnk_delivery_stop(shard);
     cnk_request_forward_stop(shard);

@@ -267,7 +267,19 @@ void cnk_partitions_moved(cnk_shard *shard) {
 }
 
 static bool same_retention(const cnk_topic_settings *a, const cnk_topic_settings *b) {
-    return a->delete_ == b->delete_ && a->retention_ms == b->retention_ms && a->retention_bytes == b->retention_bytes;
+    return a->delete_ == b->delete_ && a->retention_ms == b->retention_ms && a->retention_bytes == b->retention_bytes &&
+           a->frees_space == b->frees_space;
+}
+
+static void follow_limits(cnk_shard *shard, const cnk_meta_topic *old, const cnk_meta_topic *topic,
+                          bool has_new_rules) {
+    const bool has_other_holds = cnk_housekeeping_grace_differs(old, topic, CNK_LIMIT_AGE) ||
+                                 cnk_housekeeping_grace_differs(old, topic, CNK_LIMIT_BYTES);
+    const bool is_same = same_retention(&old->settings, &topic->settings) && old->expires == topic->expires;
+
+    cnk_housekeeping_grace_changed(shard, topic);
+    if (has_other_holds || !is_same) cnk_housekeeping_retention_changed(shard, topic, is_same && has_new_rules);
+    if (cnk_housekeeping_grace_differs(old, topic, CNK_LIMIT_LAG)) cnk_housekeeping_compaction_warn(shard, topic);
 }
 
 /* A shard may skip images, and so may miss a deletion and a restore together. */
@@ -275,8 +287,7 @@ static void follow_deletion(cnk_shard *shard, const cnk_meta_topic *old, const c
     if (topic->deleted && !old->deleted) topic_deleted(shard, topic);
     if (!topic->deleted && (old->deleted || old->restored_ms != topic->restored_ms)) {
         topic_restored(shard, topic);
-        cnk_housekeeping_grace_restored(shard, topic);
-        cnk_housekeeping_retention_changed(shard, topic);
+        cnk_housekeeping_retention_changed(shard, topic, false);
     }
 }
 
@@ -284,7 +295,7 @@ static void follow_link(cnk_shard *shard, const cnk_meta_topic *old, const cnk_m
     cnk_request_link_topic_changed(shard, old, topic);
     if (old->settings.link == CNK_TOPIC_FOLLOWING && topic->settings.link != CNK_TOPIC_FOLLOWING)
         cnk_producer_ids_discard(shard);
-    if (old->settings.link != topic->settings.link) cnk_housekeeping_retention_changed(shard, topic);
+    if (old->settings.link != topic->settings.link) cnk_housekeeping_retention_changed(shard, topic, false);
 }
 
 /* What changed between two images is found by walking both in the order of ids: topics are shared, so those that did
@@ -313,9 +324,7 @@ void cnk_shard_image_apply(cnk_shard *shard, cnk_meta_image *image) {
         if (c == 0 && old->by_id[i] != image->by_id[j]) follow_link(shard, old->by_id[i], image->by_id[j]);
         if (c > 0) cnk_housekeeping_retention_added(shard, image->by_id[j]);
         if (c == 0 && old->by_id[i] != image->by_id[j])
-            cnk_housekeeping_grace_changed(shard, image->by_id[j], &old->by_id[i]->settings);
-        if (c == 0 && !same_retention(&old->by_id[i]->settings, &image->by_id[j]->settings))
-            cnk_housekeeping_retention_changed(shard, image->by_id[j]);
+            follow_limits(shard, old->by_id[i], image->by_id[j], old->rules != image->rules);
         i += c <= 0;
         j += c >= 0;
     }

@@ -121,6 +121,9 @@ int cnk_conf_check(const cnk_conf *c, chronik_error *err) {
                          "%s: that is where Kafka keeps its data, which is not touched; give a directory of its own as "
                          "--data-dir",
                          cnk_conf_foreign_dir(c));
+    if (cnk_conf_int(c, CNK_CONF_OFFSETS_RETENTION) == 0)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "%s: offsets.retention.minutes must be at least 1, or -1 for no limit",
+                         cnk_conf_origin(c, CNK_CONF_OFFSETS_RETENTION));
     int rc = cnk_conf_check_parts(c, err);
     if (!rc) rc = check_ports(c, err);
     if (!rc) rc = check_addresses(c, err);

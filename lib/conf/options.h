@@ -59,6 +59,8 @@
     X(FEATURES_WAIT, NODE, "features.wait.ms", MS, "604800000", 0, CNK_INT64_MAX / 2, "", 0, "",                      \
       "After an upgrade from the first data format, you can go back for this long, unless a client uses a new "       \
       "feature. See chronik-upgrade(7).")                                                                             \
+    X(EMBEDDED, NODE, "node.embedded", BOOL, "true", 0, 0, "", HIDDEN, "",                                            \
+      "The directory remembers this program's retention, and a stop does overdue work. chronikd takes false.")        \
     X(DEBUG_LOSSY_DISK, NODE, "debug.lossy.disk", BOOL, "false", 0, 0, "", HIDDEN, "",                                \
       "For tests: writes stay in the process until they are synced, so that kill -9 loses what was not.")             \
     X(DEBUG_FOLLOWER, NODE, "debug.follower", INT, "-1", -1, CNK_INT32_MAX, "", HIDDEN, "",                           \
@@ -224,6 +226,9 @@
       "How much of a partition is kept; -1: all.")                                                                    \
     X(RETENTION_CHECK, TOPICS, "log.retention.check.interval.ms", MS, "300000", 1, CNK_INT64_MAX / 1000000, "", 0, "",\
       "How often the broker checks for expired messages.")                                                            \
+    X(EXPIRY_GRACE, TOPICS, "expiry.grace.ms", MS, "86400000", 0, CNK_INT64_MAX / 4, "", 0, "",                       \
+      "How long deletions wait after a start with stricter options, a restore, a promotion, an upgrade or a jump of " \
+      "the clock.")                                                                                                   \
     X(CLEANER_ENABLE, TOPICS, "log.cleaner.enable", BOOL, "true", 0, 0, "", 0, "",                                    \
       "Whether topics with cleanup.policy=compact are compacted.")                                                    \
     X(CLEANER_BACKOFF, TOPICS, "log.cleaner.backoff.ms", MS, "15000", 0, CNK_INT64_MAX / 1000000, "", DYNAMIC, "",    \
@@ -277,8 +282,9 @@
       "Partitions of the topic with consumer groups' offsets, when it is made.")                                      \
     X(OFFSETS_REPLICATION, CLIENTS, "offsets.topic.replication.factor", INT, "3", 1, 32767, "", NO_EFFECT, "",        \
       "Replicas of the topic with consumer groups' offsets.")                                                         \
-    X(OFFSETS_RETENTION, CLIENTS, "offsets.retention.minutes", INT, "10080", 1, CNK_INT32_MAX, "minutes", 0, "",      \
-      "How long the offsets of an idle group are kept.")                                                              \
+    X(OFFSETS_RETENTION, CLIENTS, "offsets.retention.minutes", INT, "10080", -1, CNK_INT32_MAX, "minutes", 0, "",     \
+      "How long the offsets of an idle group are kept; -1: for ever. That is the default in a directory that a "      \
+      "program other than chronikd creates.")                                                                         \
     X(OFFSETS_CHECK, CLIENTS, "offsets.retention.check.interval.ms", MS, "600000", 1, CNK_INT64_MAX / 1000000, "", 0, "",\
       "How often the broker checks for expired offsets.")                                                             \
     X(OFFSETS_METADATA, CLIENTS, "offset.metadata.max.bytes", BYTES, "4096", 0, 32767, "", 0, "",                     \

@@ -34,6 +34,7 @@
 #include "base/mem.h"
 #include "meta/addresses.h"
 #include "meta/roles.h"
+#include "shard/rules.h"
 
 typedef struct parked {   /* a stream that was recovered, and that the metadata does not know, or not yet */
     cnk_replica *replica; /* NULL: it is damaged */
@@ -144,6 +145,7 @@ static void on_beat(void *arg, int32_t node, uint64_t version) {
     cnk_nodes *n = arg;
     for (size_t i = 0; i < n->known_count; i++)
         if (n->known[i].id == node) n->known[i].version = version;
+    (void)cnk_shard_rules_record(n->broker); /* or with the next beat */
     cnk_publisher_look(n->broker->publisher);
 }
 
@@ -806,15 +808,15 @@ static void on_stand(cnk_deadline *deadline) {
     cnk_nodes *n = &CNK_CONTAINER(deadline, cnk_controller, stand)->nodes;
     if (!stand(n) || first(n)->stopping) return;
     n->controller->stand_ms = cnk_backoff(n->controller->stand_ms, 1, CNK_RETRY_MS);
-    (void)cnk_shard_deadline_set(first(n), deadline, now_ns(n) + n->controller->stand_ms * UINT64_C(1000000));
+    cnk_shard_deadline_set_reserved(first(n), deadline, now_ns(n) + n->controller->stand_ms * UINT64_C(1000000));
 }
 
 static void stand_soon(cnk_nodes *n) {
     n->controller->stand_ms = CNK_NODES_STAND_MS;
     n->controller->stand.fire = on_stand;
     if (n->controller->stand.slot != 0) cnk_shard_deadline_clear(first(n), &n->controller->stand);
-    (void)cnk_shard_deadline_set(first(n), &n->controller->stand,
-                                 now_ns(n) + n->controller->stand_ms * UINT64_C(1000000));
+    cnk_shard_deadline_set_reserved(first(n), &n->controller->stand,
+                                    now_ns(n) + n->controller->stand_ms * UINT64_C(1000000));
 }
 
 static void metadata_changed_first(cnk_nodes *n) {

@@ -516,7 +516,7 @@ static void on_due(cnk_deadline *deadline) {
     cnk_shard *shard = cnk_nodes_shard(n);
     tell_election_timeout(n);
     if (!shard->stopping && n->confirmed && !cnk_controller_rounds_walk(n, tend_partition)) {
-        (void)cnk_shard_deadline_set(shard, deadline, cnk_shard_now_ns(shard) + TURN_PAUSE_NS);
+        cnk_shard_deadline_set_reserved(shard, deadline, cnk_shard_now_ns(shard) + TURN_PAUSE_NS);
         return;
     }
     if (!cnk_nodes_shard(n)->stopping && n->confirmed) {

@@ -20,7 +20,7 @@ static void on_due(cnk_deadline *deadline);
 
 static void wait_ms(cnk_nodes *n, uint64_t ms) {
     cnk_shard *shard = cnk_nodes_shard(n);
-    (void)cnk_shard_deadline_set(shard, &n->controller->scrub.due, cnk_shard_now_ns(shard) + ms * MS);
+    cnk_shard_deadline_set_reserved(shard, &n->controller->scrub.due, cnk_shard_now_ns(shard) + ms * MS);
 }
 
 void cnk_controller_scrub_open(cnk_nodes *n) {

@@ -23,6 +23,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/uuid.h"
+#include "meta/limit.h"
 #include "replica/replica.h"
 
 /* Named limits (T8). */
@@ -82,6 +83,14 @@ typedef struct cnk_coord_timer { /* a node of a pairing heap: nothing is allocat
 
 /* ---- shards ----------------------------------------------------------------------------------------------------- */
 
+/* The broker's check before offsets and transactional ids expire. Without one, the limits apply as they are. */
+typedef struct cnk_coord_expiry {
+    cnk_limit_verdict (*judge)(void *arg, cnk_limit which, int64_t limit);
+    /* Reports one item of a group or producer that expires, or that would but for the verdict `held_by`. */
+    void (*report)(void *arg, cnk_limit which, cnk_text id, const cnk_limit_verdict *held_by);
+    void *arg;
+} cnk_coord_expiry;
+
 typedef struct cnk_coord_settings { /* broker options */
     int32_t offset_metadata_max;    /* bytes */
     int64_t offsets_retention_ms, offsets_check_ms;
@@ -94,6 +103,7 @@ typedef struct cnk_coord_settings { /* broker options */
     uint32_t snapshot_records;   /* applied since the last snapshot, before the next one is made */
     /* The share groups of each tenant, in one table for all shards. NULL: they are not counted. */
     struct cnk_tallies *share_groups;
+    cnk_coord_expiry expiry;
 } cnk_coord_settings;
 
 #define CNK_COORD_SETTINGS_INIT                                                                                        \

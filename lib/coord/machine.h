@@ -71,6 +71,19 @@ struct cnk_coord_shard {
     cnk_counter txns_open, txns_committed, txns_aborted, txns_timed_out, txns_fenced;
 };
 
+static inline cnk_limit_verdict cnk_coord_judge(const cnk_coord_shard *shard, cnk_limit which, int64_t limit,
+                                                int64_t now_ms) {
+    const cnk_coord_expiry *e = &shard->settings.expiry;
+    return e->judge ? e->judge(e->arg, which, limit)
+                    : (cnk_limit_verdict){.rule = limit, .limit = limit, .now_ms = now_ms};
+}
+
+static inline void cnk_coord_report(const cnk_coord_shard *shard, cnk_limit which, cnk_text id,
+                                    const cnk_limit_verdict *held_by) {
+    const cnk_coord_expiry *e = &shard->settings.expiry;
+    if (e->report) e->report(e->arg, which, id, held_by);
+}
+
 void cnk_coord_timer_set(cnk_coord_shard *shard, cnk_coord_timer *timer, uint64_t at_ns); /* again: moves it */
 void cnk_coord_timer_clear(cnk_coord_shard *shard, cnk_coord_timer *timer);
 void cnk_coord_timers_fire(void *shard);

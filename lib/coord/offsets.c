@@ -557,18 +557,33 @@ static int64_t copied_until_ms(const cnk_groups *m, const cnk_group_offset *o, i
 }
 
 /* ClassicGroup.offsetExpirationCondition. */
-static bool expired(const cnk_groups *m, const cnk_group *g, const cnk_group_offset *o, int64_t now_ms) {
+static bool is_beyond(const cnk_groups *m, const cnk_group *g, const cnk_group_offset *o, int64_t limit_ms,
+                      int64_t now_ms) {
+    if (limit_ms < 0) limit_ms = INT64_MAX;
     bool simple = g->protocol_type == NULL, empty = g->state == CNK_COORD_EMPTY;
     if (!simple && !empty && (g->state != CNK_COORD_STABLE || strcmp(g->protocol_type, "consumer") != 0)) return false;
     const bool copied = o->expire_ms == CNK_COORD_COPIED;
-    if (copied && now_ms - copied_until_ms(m, o, now_ms) <= m->shard->settings.offsets_retention_ms) return false;
+    if (copied && now_ms - copied_until_ms(m, o, now_ms) <= limit_ms) return false;
     if (o->expire_ms >= 0 && !copied) return now_ms >= o->expire_ms;
     int64_t from = !simple && empty && g->state_ms >= 0 ? g->state_ms : o->commit_ms;
     if (g->part && empty && g->part->epoch_ms > from) from = g->part->epoch_ms;
-    return now_ms - from >= m->shard->settings.offsets_retention_ms;
+    return now_ms - from >= limit_ms;
 }
 
-static int expire_group(cnk_groups *m, cnk_group *g, cnk_coord_out *out, size_t *looks) {
+/* An offset with an expiry of its own waits, too, while a grace period keeps all. */
+static bool expired(const cnk_groups *m, const cnk_group *g, const cnk_group_offset *o, const cnk_limit_verdict *v,
+                    int64_t now_ms) {
+    if (!is_beyond(m, g, o, v->rule, now_ms)) return false;
+
+    const bool keeps_all = v->cause != CNK_HOLD_NONE && v->limit < 0;
+    if (!keeps_all && is_beyond(m, g, o, v->limit, v->now_ms)) return true;
+
+    cnk_coord_report(m->shard, CNK_LIMIT_OFFSETS, cnk_group_id(g), v);
+    return false;
+}
+
+static int expire_group(cnk_groups *m, cnk_group *g, const cnk_limit_verdict *verdict, cnk_coord_out *out,
+                        size_t *looks) {
     const cnk_group_topic *t;
     cnk_group_offset *o;
     size_t left = 0;
@@ -577,7 +592,8 @@ static int expire_group(cnk_groups *m, cnk_group *g, cnk_coord_out *out, size_t 
     for (size_t it = 0; (t = cnk_map_next(&g->topics, &it)) != NULL;) {
         bool subscribed = cnk_group_subscribed(g, plain_name(t));
         for (size_t at = 0; (o = cnk_map_next(&t->offsets, &at)) != NULL; ++*looks) {
-            if (((spare(m, o) || subscribed || !expired(m, g, o, out->now_ms)) && !is_outdated(g, t, o)) ||
+            const bool is_expired = !spare(m, o) && !subscribed && expired(m, g, o, verdict, out->now_ms);
+            if ((!is_expired && !is_outdated(g, t, o)) ||
                 (cnk_pending_has(m, cnk_group_id(g), (cnk_text){t->name, t->name_len}, o->partition) &&
                  !CNK_COORD_BUG(EXPIRE_PENDING))) {
                 left++;
@@ -587,6 +603,7 @@ static int expire_group(cnk_groups *m, cnk_group *g, cnk_coord_out *out, size_t 
             if (rc == 0) rc = tombstone(g, t, o->partition, out);
             if (rc == CHRONIK_ETOOLARGE) return 0; /* the rest in the next round */
             if (rc != 0) return rc;
+            if (is_expired) cnk_coord_report(m->shard, CNK_LIMIT_OFFSETS, cnk_group_id(g), NULL);
         }
     }
     if (left > 0 || g->state != CNK_COORD_EMPTY || cnk_pending_of_group(m, cnk_group_id(g))) return 0;
@@ -600,12 +617,14 @@ static int step_expire(void *machine, void *arg, cnk_coord_out *out) {
     int rc = 0;
     (void)arg;
     out->clean = true;
+    const cnk_limit_verdict verdict =
+        cnk_coord_judge(m->shard, CNK_LIMIT_OFFSETS, m->shard->settings.offsets_retention_ms, out->now_ms);
     if (m->expiry_left == 0) m->expiry_left = m->groups.count;
     for (; m->expiry_left > 0 && looks < CNK_GROUPS_EXPIRE_MAX && rc == 0 && !cnk_list_empty(&m->order);
          m->expiry_left--, looks++) {
         cnk_group *g = CNK_CONTAINER(cnk_list_pop_front(&m->order), cnk_group, node);
         cnk_list_push_back(&m->order, &g->node);
-        rc = expire_group(m, g, out, &looks);
+        rc = expire_group(m, g, &verdict, out, &looks);
     }
     int64_t pause_ms = m->expiry_left > 0 ? CNK_GROUPS_PAUSE_MS : m->shard->settings.offsets_check_ms;
     cnk_coord_timer_set(m->shard, &m->expiry, out->now_ns + (uint64_t)pause_ms * UINT64_C(1000000));

@@ -351,15 +351,24 @@ static void release_held(cnk_coord_order *order) {
 
 static int step_expire(void *machine, void *arg, cnk_coord_out *out) {
     cnk_txns *m = machine;
-    const int64_t idle_ms = m->shard->settings.transaction_idle_ms;
+    const cnk_limit_verdict v =
+        cnk_coord_judge(m->shard, CNK_LIMIT_TXN_IDS, m->shard->settings.transaction_idle_ms, out->now_ms);
+    const int64_t due_ms = cnk_limit_cutoff_ms(v.rule, out->now_ms),
+                  allowed_ms = cnk_limit_cutoff_ms(v.limit, v.now_ms);
     size_t looked = 0;
     int rc = 0;
     (void)arg;
     out->clean = true;
     CNK_LIST_EACH (node, &m->order) {
         const cnk_txn *t = CNK_CONTAINER(node, cnk_txn, node);
-        if (++looked > CNK_TXN_EXPIRE_MAX || t->v.update_ms > out->now_ms - idle_ms || rc != 0) break;
+        const bool is_held = t->v.update_ms > allowed_ms;
+        looked += !is_held;
+        if (looked > CNK_TXN_EXPIRE_MAX || t->v.update_ms > due_ms || rc != 0) break;
         if (t->v.state == CNK_TXN_ONGOING || cnk_txn_ending(t)) continue;
+
+        cnk_coord_report(m->shard, CNK_LIMIT_TXN_IDS, cnk_txn_id(t), is_held ? &v : NULL);
+        if (is_held) continue;
+
         cnk_writer key;
         cnk_writer_growing(&key, 0);
         cnk_txn_key_write(&key, cnk_txn_id(t));

@@ -29,6 +29,7 @@
 #include "base/mem.h"
 #include "housekeeping/archive.h"
 #include "housekeeping/backup_keep.h"
+#include "housekeeping/grace.h"
 #include "housekeeping/op_backup.h"
 #include "housekeeping/orphans.h"
 #include "housekeeping/store_watch.h"
@@ -132,8 +133,8 @@ void cnk_housekeeping_archive_start(cnk_shard *shard) {
 static void look_again(cnk_archive *a, cnk_partition *p) {
     if (!cnk_list_linked(&p->archive.again_node)) cnk_list_push_back(&a->again, &p->archive.again_node);
     if (a->shard->stopping || a->again_due.slot != 0) return;
-    (void)cnk_shard_deadline_set(a->shard, &a->again_due,
-                                 cnk_shard_now_ns(a->shard) + AGAIN_NS); /* else in its round */
+    cnk_shard_deadline_set_reserved(a->shard, &a->again_due,
+                                    cnk_shard_now_ns(a->shard) + AGAIN_NS); /* else in its round */
 }
 
 /* ---- the store: jobs ------------------------------------------------------------------------------------------------- */
@@ -399,10 +400,11 @@ static void swept(chronik_job *job) {
 }
 
 /* Objects that were dropped by then are needed by no reader and no kept backup. */
-static int64_t deletable_until_ms(const cnk_shard *shard, size_t dropped_count) {
+static int64_t deletable_until_ms(cnk_shard *shard, size_t dropped_count) {
     const int64_t keep_ms =
         dropped_count > DROPPED_KEPT_MAX || BACKUP_BUG(KEPT_UNHEEDED) ? 0 : cnk_housekeeping_backup_keep_ms(shard);
-    return cnk_shard_wall_ms(shard) - shard->broker->options.store_delete_ms - keep_ms;
+    const cnk_limit_verdict delay = cnk_housekeeping_grace_waived(shard, shard->broker->options.store_delete_ms);
+    return delay.now_ms - delay.limit - keep_ms;
 }
 
 /* The list has no order. The search goes on behind the last find, so a topic whose objects cannot be deleted holds up no other. */
@@ -457,7 +459,8 @@ static void orphans_due(cnk_archive *a, cnk_partition *p) {
         cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER)
         p->archive.week = week;
     if (p->archive.week == week || a->seeks_orphans || cnk_replica_manifest_busy(p->manifest)) return;
-    cnk_orphans *orphans = cnk_housekeeping_orphans_new(p->manifest, cnk_replica_term(p->replica), now_ms - day_ms);
+    const int64_t old_ms = cnk_housekeeping_grace_waived(a->shard, day_ms).now_ms - day_ms;
+    cnk_orphans *orphans = cnk_housekeeping_orphans_new(p->manifest, cnk_replica_term(p->replica), old_ms);
     task *k = orphans ? task_new(a->shard, ORPHANS) : NULL;
     if (k == NULL) {
         cnk_housekeeping_orphans_free(orphans);

@@ -6,14 +6,23 @@
 
 #include "cluster/cluster.h"
 #include "cluster/guards.h"
+#include "housekeeping/expiry_log.h"
+#include "housekeeping/grace.h"
 #include "meta/keeps.h"
 #include "shard/op_peers.h"
 #include "shard/publish.h"
 
 static int64_t greater(int64_t a, int64_t b) { return a > b ? a : b; }
 
-int64_t cnk_housekeeping_backup_keep_ms(const cnk_shard *shard) {
-    return greater(shard->image->backup_keep_ms, shard->broker->options.backup_keep_ms);
+int64_t cnk_housekeeping_backup_keep_ms(cnk_shard *shard) {
+    const int64_t ms = greater(shard->image->backup_keep_ms, shard->broker->options.backup_keep_ms);
+    const int64_t wall_ms = cnk_shard_wall_ms(shard);
+    const cnk_limit_verdict v = cnk_housekeeping_grace_of_node(shard, CNK_LIMIT_BACKUPS, ms);
+    if (v.limit < 0 || v.limit >= CNK_KEEP_BACKUP_MS_MAX) return CNK_KEEP_BACKUP_MS_MAX;
+
+    if (shard->index == 0)
+        cnk_housekeeping_expiry_log_held(shard, CNK_LIMIT_BACKUPS, NULL, (uint64_t)(v.limit - v.rule) / 3600000, &v);
+    return v.limit > 0 ? v.limit + greater(wall_ms - v.now_ms, 0) : 0;
 }
 
 static int64_t wanted_ms(const cnk_shard *shard, const cnk_meta_image *head) {

@@ -5,7 +5,7 @@
 #include "shard/shard.h"
 
 /* Returns the value in force: the metadata's, or this node's if that is greater. */
-int64_t cnk_housekeeping_backup_keep_ms(const cnk_shard *shard);
+int64_t cnk_housekeeping_backup_keep_ms(cnk_shard *shard);
 /* On shard 0, now and then: the metadata's leader records the greatest value that a node has. */
 void cnk_housekeeping_backup_keep_record(const cnk_shard *shard);
 

@@ -31,6 +31,7 @@
 #include "controller/catch_up.h"
 #include "controller/snapshot_send.h"
 #include "housekeeping/compaction.h"
+#include "housekeeping/expiry_log.h"
 #include "housekeeping/grace.h"
 #include "housekeeping/limits.h"
 #include "housekeeping/op_compaction.h"
@@ -53,20 +54,22 @@ struct cnk_compactor {
     cnk_deadline deadline;
     cnk_tier_compaction round;
     cnk_log_span *aborted; /* the round's */
+    int64_t round_lag_ms;
     bool busy;
     _Atomic uint32_t asked, done; /* calls for all at once; so many are done */
     uint32_t sealed;              /* for so many of them the log has been told to seal its file */
     uint32_t round_for;           /* `sealed`, when the round began */
     atomic_bool posted;
     chronik_post post;
-    double dirtiest;       /* of the last look */
-    uint32_t due_file;     /* likewise: the WAL's newest file with records that are due; 0: none */
-    bool spared;           /* likewise: a due partition was left alone, since a member may lack its packs */
-    unsigned spared_looks; /* that the request has waited for such partitions */
-    unsigned pack_looks;   /* that the request has had at records which are not in packs */
-    int64_t looked_ms;     /* the time of that look */
-    uint64_t seal_from_ns; /* no file is sealed before */
-    uint64_t pause_ms;     /* until the next look. It is short after a seal, and doubles up to the backoff */
+    double dirtiest;             /* of the last look */
+    uint32_t due_file;           /* likewise: the WAL's newest file with records that are due; 0: none */
+    bool spared;                 /* likewise: a due partition was left alone, since a member may lack its packs */
+    unsigned spared_looks;       /* that the request has waited for such partitions */
+    unsigned pack_looks;         /* that the request has had at records which are not in packs */
+    int64_t looked_ms;           /* the time of that look */
+    uint64_t seal_from_ns;       /* no file is sealed before */
+    bool is_idle, has_compacted; /* since a catch-up began: a look has found nothing due; a round has ended */
+    uint64_t pause_ms;           /* until the next look. It is short after a seal, and doubles up to the backoff */
 };
 
 static void on_due(cnk_deadline *deadline);
@@ -95,7 +98,7 @@ static void due_in(cnk_compactor *c, uint64_t ms) {
     const uint64_t at = cnk_shard_now_ns(shard) + ms * UINT64_C(1000000);
     if (c->deadline.slot != 0 && c->deadline.at_ns <= at) return;
     if (c->deadline.slot != 0) cnk_shard_deadline_clear(shard, &c->deadline);
-    (void)cnk_shard_deadline_set(shard, &c->deadline, at); /* without memory: with the next call */
+    cnk_shard_deadline_set_reserved(shard, &c->deadline, at);
 }
 
 static uint64_t backoff_ms(const cnk_shard *shard) {
@@ -110,6 +113,19 @@ void cnk_housekeeping_compaction_start(cnk_shard *shard) {
     due_in(shard->compactor, backoff_ms(shard));
 }
 
+void cnk_housekeeping_compaction_catch_up(cnk_shard *shard) {
+    cnk_compactor *c = shard->compactor;
+
+    due_in(c, 0);
+    c->is_idle = !c->busy && c->deadline.slot == 0;
+    c->has_compacted = false;
+}
+
+bool cnk_housekeeping_compaction_is_behind(const cnk_shard *shard, bool after_first) {
+    const cnk_compactor *c = shard->compactor;
+    return !c->is_idle && (after_first || !c->has_compacted);
+}
+
 /* ---- whose turn it is ------------------------------------------------------------------------------------------- */
 
 typedef struct candidate {
@@ -118,6 +134,7 @@ typedef struct candidate {
     double ratio;
     int64_t end;
     cnk_topic_settings settings; /* that all nodes agree to */
+    cnk_limit_verdict lag, tombstones;
 } candidate;
 
 /* In the object store older records may have their keys, from before the topic was compacted. The last record of a view
@@ -179,28 +196,71 @@ static bool is_led(const cnk_partition *p) {
     return cnk_replica_leader(p->replica) >= 0 && cnk_replica_role_of(p->replica) != CNK_ROLE_ELECTED;
 }
 
+/* Logs a wait once, if it spares so many items. */
+static void warn(cnk_partition *p, const cnk_meta_topic *topic, cnk_limit which, const cnk_limit_verdict *v,
+                 int64_t count) {
+    const uint8_t bit = (uint8_t)(1u << which);
+    if (v->cause == CNK_HOLD_NONE) p->compaction.warned &= (uint8_t)~bit;
+    if (v->cause == CNK_HOLD_NONE || (p->compaction.warned & bit) || count <= 0 || topic->internal) return;
+
+    p->compaction.warned |= bit;
+    cnk_housekeeping_expiry_log_held(p->shard, which, topic, (uint64_t)count, v);
+}
+
+static void warn_of_lag(cnk_partition *p, const cnk_meta_topic *topic, const cnk_limit_verdict *lag) {
+    const cnk_log *log = cnk_replica_log(p->replica);
+    warn(p, topic, CNK_LIMIT_LAG, lag, cnk_log_end(log) - cnk_log_start(log));
+}
+
+void cnk_housekeeping_compaction_warn(cnk_shard *shard, const cnk_meta_topic *topic) {
+    const cnk_topic_settings s = cnk_housekeeping_limits_agreed(shard, topic);
+
+    for (int32_t i = 0; i < topic->partition_count && !topic->deleted; i++) {
+        cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
+        if (p == NULL || p->replica == NULL || p->gone) continue;
+
+        const cnk_limit_verdict lag = cnk_housekeeping_grace_of_partition(p, topic, &s, CNK_LIMIT_LAG);
+        p->compaction.warned = 0;
+        warn_of_lag(p, topic, &lag);
+    }
+}
+
+static cnk_limit_verdict judge(const cnk_compactor *c, const cnk_partition *p, const cnk_meta_topic *topic,
+                               const cnk_topic_settings *s, cnk_limit which) {
+    if (c->sealed == c->done) return cnk_housekeeping_grace_of_partition(p, topic, s, which);
+    return cnk_housekeeping_grace_waived(c->shard, which == CNK_LIMIT_LAG ? s->lag_min_ms : s->delete_retention_ms);
+}
+
 static void look(cnk_compactor *c, const cnk_meta_topic *topic, const cnk_topic_settings *s, cnk_partition *p,
                  int64_t now_ms, candidate *best) {
     if (!is_led(p) || !s->compact) return;
-    if (c->sealed == c->done && cnk_housekeeping_grace_of_compaction_ms(p, s) > 0) return;
+
+    const cnk_limit_verdict lag = judge(c, p, topic, s, CNK_LIMIT_LAG),
+                            dead = judge(c, p, topic, s, CNK_LIMIT_TOMBSTONES);
+    if (c->sealed == c->done) warn_of_lag(p, topic, &lag);
+    if (lag.limit < 0) return;
+
     const cnk_log *log = cnk_replica_log(p->replica);
     const int64_t stable = cleanable_end(p), cold = cnk_log_cold_end(log), end = cold < stable ? cold : stable;
     const cnk_tier_dirt dirt = cnk_replica_dirt(p->replica, end);
     look_at_wal(c, s, p, &dirt, now_ms);
     double ratio = dirt.clean_to < end ? ratio_of(dirt.dirty_bytes, dirt.clean_bytes) : 0;
-    const bool tombstones = has_old_tombstones(s, p, &dirt, now_ms);
+    const bool tombstones = dead.limit >= 0 && has_old_tombstones(s, p, &dirt, dead.now_ms);
+    warn(p, topic, CNK_LIMIT_TOMBSTONES, &dead, !tombstones && has_old_tombstones(s, p, &dirt, now_ms));
     if (ratio <= 0 && !tombstones) return;
     if (ratio > c->dirtiest) c->dirtiest = ratio;
     const bool all = c->sealed != c->done, late = ratio > 0 && is_late(s, &dirt, now_ms);
     const bool due = ratio > s->dirty_ratio || late ||
                      (tombstones && now_ms - p->compaction.round_ms >= (int64_t)backoff_ms(c->shard));
+    if (p->compaction.round_ms > now_ms)
+        p->compaction.round_ms = p->compaction.from_ms = 0; /* the clock was set back */
     if (all ? p->compaction.done_for == c->sealed : now_ms < p->compaction.from_ms || !due) return;
     if (cnk_controller_catch_up_check_need(p) && !BROKER_BUG(SPARES_NOTHING)) {
         c->spared = true;
         return;
     }
     if (late) ratio += 1;
-    if (best->p == NULL || ratio > best->ratio) *best = (candidate){p, topic, ratio, end, *s};
+    if (best->p == NULL || ratio > best->ratio) *best = (candidate){p, topic, ratio, end, *s, lag, dead};
 }
 
 /* Logs it once for each partition and start, in one line for the topic. */
@@ -221,16 +281,11 @@ static void tell_uncompacted(cnk_shard *shard, const cnk_meta_topic *topic) {
 }
 
 static void look_at_topic(cnk_compactor *c, const cnk_meta_topic *topic, int64_t now_ms, candidate *best) {
-    const cnk_topic_settings agreed = cnk_housekeeping_limits_agreed(c->shard, topic);
-    cnk_topic_settings settings = agreed;
-    cnk_partition *graced = NULL;
+    cnk_topic_settings settings = cnk_housekeeping_limits_agreed(c->shard, topic);
     if (c->sealed == c->done) cnk_housekeeping_limits_spare_untold(c->shard, topic, &settings);
-    for (int32_t i = 0; i < topic->partition_count; i++) {
-        cnk_partition *p = cnk_shard_partition(c->shard, topic->partitions[i].stream);
-        if (p && cnk_housekeeping_grace_look(p, &agreed)) graced = p;
-        look(c, topic, &settings, p, now_ms, best);
-    }
-    if (graced) cnk_housekeeping_grace_warn_of_compaction(graced, topic);
+
+    for (int32_t i = 0; i < topic->partition_count; i++)
+        look(c, topic, &settings, cnk_shard_partition(c->shard, topic->partitions[i].stream), now_ms, best);
 }
 
 static candidate choose(cnk_compactor *c, int64_t now_ms) {
@@ -283,8 +338,15 @@ static uint64_t bytes_per_s(const cnk_shard *shard) {
     return rate >= 1 && rate < 1e15 ? (uint64_t)rate : 0;
 }
 
+/* A round goes by the trusted time. Its new tombstones must stay for their whole limit if the wall clock proves right. */
+static int64_t tombstones_keep_ms(const cnk_limit_verdict *v, int64_t wall_ms) {
+    const int64_t keep_ms = v->limit >= 0 ? v->limit : v->rule, lag_ms = wall_ms > v->now_ms ? wall_ms - v->now_ms : 0;
+    return keep_ms < INT64_MAX - lag_ms ? keep_ms + lag_ms : INT64_MAX;
+}
+
 static void begin(cnk_compactor *c, const candidate *chosen, int64_t now_ms) {
     const cnk_topic_settings *s = &chosen->settings;
+    const cnk_limit_verdict *lag = &chosen->lag, *dead = &chosen->tombstones;
     size_t aborted = 0;
     if (cnk_log_spans(cnk_replica_log(chosen->p->replica), chosen->end, &c->aborted, &aborted) != 0) {
         due_in(c, backoff_ms(c->shard));
@@ -292,16 +354,17 @@ static void begin(cnk_compactor *c, const candidate *chosen, int64_t now_ms) {
     }
     c->round = (cnk_tier_compaction){.stream = chosen->p->stream,
                                      .end = chosen->end,
-                                     .young_ms = s->lag_min_ms > 0 ? now_ms - s->lag_min_ms : INT64_MAX,
-                                     .now_ms = now_ms,
-                                     .delete_retention_ms = s->delete_retention_ms,
-                                     .tombstones_end = tombstones_end(s, chosen->p),
+                                     .young_ms = lag->limit > 0 ? lag->now_ms - lag->limit : INT64_MAX,
+                                     .now_ms = dead->now_ms,
+                                     .delete_retention_ms = tombstones_keep_ms(dead, now_ms),
+                                     .tombstones_end = dead->limit >= 0 ? tombstones_end(s, chosen->p) : 0,
                                      .aborted = c->aborted,
                                      .aborted_count = aborted,
                                      .keys_bytes = keys_bytes(c->shard),
                                      .bytes_per_s = bytes_per_s(c->shard),
                                      .done = on_done};
     c->busy = true;
+    c->round_lag_ms = lag->limit;
     c->shard->compacting = CNK_STREAM_GROUP(c->round.stream);
     cnk_controller_snapshot_overtake(chosen->p);
     c->round_for = c->sealed;
@@ -379,6 +442,7 @@ static void on_due(cnk_deadline *deadline) {
         return;
     }
     c->done = c->sealed;
+    c->is_idle = true;
     look_later(c);
 }
 
@@ -388,19 +452,22 @@ static void on_done(cnk_tier_compaction *round) {
     cnk_partition *p = cnk_shard_partition(shard, CNK_STREAM_GROUP(round->stream));
     const cnk_meta_topic *topic = p ? cnk_meta_topic_by_id(shard->image, &p->topic_id) : NULL;
     c->busy = false;
+    c->has_compacted = true;
     c->shard->compacting = 0;
     cnk_free(c->aborted);
     c->aborted = NULL;
     if (p && p->replica) cnk_housekeeping_compaction_forget_aborted(p);
+    if (topic)
+        cnk_housekeeping_expiry_log_gone(shard, CNK_LIMIT_LAG, cnk_text_of(topic->internal ? "" : topic->name),
+                                         round->removed_records);
     cnk_shard_release(shard);
     if (shard->stopping || shard->fenced) return;
     if (topic && !round->more) {
-        const int64_t young_ms = topic->settings.lag_min_ms / 16;
+        const int64_t young_ms = c->round_lag_ms / 16;
         p->compaction.done_for = c->round_for;
-        p->compaction.round_ms = round->now_ms;
-        p->compaction.from_ms = round->now_ms + (round->code               ? FAILED_MS
-                                                 : young_ms > YOUNG_MS_MAX ? YOUNG_MS_MAX
-                                                                           : young_ms);
+        p->compaction.round_ms = c->looked_ms;
+        p->compaction.from_ms = c->looked_ms + (young_ms < YOUNG_MS_MAX ? young_ms : YOUNG_MS_MAX);
+        if (round->code) p->compaction.from_ms = c->looked_ms + FAILED_MS;
     }
     if (topic && round->code == CHRONIK_ECORRUPT) cnk_shard_damage_found(shard->broker, p->stream);
     if (topic && round->code && round->code != CHRONIK_ESHUTDOWN)

@@ -1,125 +1,132 @@
-/* Each replica notes when its limits begin to keep less, so a grace outlasts a change of the leader. It is in memory only.
+/* The metadata has a hold for each limit that has become stricter unasked (meta/rules.c). Until its grace period is over by
+ * the trusted time (clock.c), only the former limit deletes.
  *
- *  - A retention that somebody lowers has no grace, since programs empty topics in that way. One that begins to apply
- *    through another change waits for log.retention.check.interval.ms, which is the longest that Kafka waits.
- *  - So does the retention of a restored topic, whose records have aged while it was deleted.
- *  - Compaction waits for a day. Kafka spares the active segment, so it waits no longer than Kafka would take to roll one.
- *  - An empty partition has no grace, and none has while a disk is short of room. */
+ *  - After a start with other options, a restore, a promotion or an upgrade, the period is expiry.grace.ms.
+ *  - A retention that somebody lowers has no hold. One that begins to apply through another change waits for
+ *    log.retention.check.interval.ms, which is the longest that Kafka waits.
+ *  - Compaction that a change turns on waits no longer than Kafka would take to roll the active segment, which it spares.
+ *  - A partition that was empty has no grace, and nothing has while a disk is short of space. */
 #include "housekeeping/grace.h"
 
-#include <stdio.h>
-
+#include "base/assert.h"
+#include "housekeeping/clock.h"
 #include "housekeeping/limits.h"
-#include "meta/keeps.h"
+#include "meta/rules.h"
+#include "shard/publish.h"
 
-#define COMPACTION_MS INT64_C(86400000)
 #define SEGMENT_BYTES_DEFAULT (INT64_C(1) << 30)
 
-static cnk_grace_limits limits_of(const cnk_topic_settings *s) {
-    return (cnk_grace_limits){.retention_ms = s->delete_ ? s->retention_ms : -1,
-                              .retention_bytes = s->delete_ ? s->retention_bytes : -1,
-                              .lag_ms = s->compact ? s->lag_min_ms : -1,
-                              .set_ms = s->retention_ms,
-                              .set_bytes = s->retention_bytes,
-                              .own_ms = s->own_ms,
-                              .own_bytes = s->own_bytes,
-                              .deletes = s->delete_,
-                              .known = true};
-}
+static bool yields_to_disk(cnk_shard *shard, const cnk_hold *hold) {
+    if (!cnk_housekeeping_limits_room_is_short(shard)) return false;
 
-/* A negative limit is none. */
-static bool is_lower(int64_t limit, int64_t before) { return limit >= 0 && (before < 0 || limit < before); }
-
-/* A limit that falls because the topic has lost its own option was not asked for. */
-static bool is_asked_for(const cnk_grace_limits *now, const cnk_grace_limits *before) {
-    return (is_lower(now->set_ms, before->set_ms) && (now->own_ms || !before->own_ms)) ||
-           (is_lower(now->set_bytes, before->set_bytes) && (now->own_bytes || !before->own_bytes));
-}
-
-static int64_t now_ms(const cnk_partition *p) { return (int64_t)(cnk_shard_now_ns(p->shard) / 1000000) + 1; }
-
-static int64_t left_ms(const cnk_partition *p, int64_t since_ms, int64_t grace_ms) {
-    const int64_t ms = since_ms > 0 ? grace_ms - (now_ms(p) - since_ms) : 0;
-    return ms > 0 && !cnk_housekeeping_limits_room_is_short(p->shard) ? ms : 0;
-}
-
-int64_t cnk_housekeeping_grace_of_retention_ms(const cnk_partition *p, const cnk_topic_settings *s) {
-    const int64_t grace_ms = p->shard->broker->options.retention_check_ms;
-    if (s->retention_ms >= 0 && s->retention_ms < grace_ms) return 0; /* Nobody expects such a topic to keep much. */
-    return left_ms(p, p->grace.retention_since_ms, grace_ms);
-}
-
-int64_t cnk_housekeeping_grace_of_compaction_ms(const cnk_partition *p, const cnk_topic_settings *s) {
-    if (p->grace.compaction_since_ms == 0) return 0;
-    const int64_t roll_ms = s->segment_ms < s->lag_max_ms ? s->segment_ms : s->lag_max_ms;
-    const uint64_t bytes = cnk_log_bytes(cnk_replica_log(p->replica));
-    if (s->segment_bytes < SEGMENT_BYTES_DEFAULT && bytes > (uint64_t)s->segment_bytes) return 0;
-    return left_ms(p, p->grace.compaction_since_ms, roll_ms < COMPACTION_MS ? roll_ms : COMPACTION_MS);
-}
-
-bool cnk_housekeeping_grace_look(cnk_partition *p, const cnk_topic_settings *agreed) {
-    const cnk_grace_limits before = p->grace.seen, now = limits_of(agreed);
-    p->grace.seen = now;
-    if (!before.known || !p->shard->broker->options.graces || p->replica == NULL) return false;
-    const cnk_log *log = cnk_replica_log(p->replica);
-    if (cnk_log_start(log) >= cnk_log_end(log)) return false;
-    if (is_asked_for(&now, &before)) {
-        p->grace.retention_since_ms = 0;
-    } else if (is_lower(now.retention_ms, before.retention_ms) ||
-               is_lower(now.retention_bytes, before.retention_bytes)) {
-        const cnk_grace_limits *f = &p->grace.former;
-        const bool second = /* The way back leads past a first change that is still waiting. */
-            (is_lower(before.retention_ms, f->retention_ms) || is_lower(before.retention_bytes, f->retention_bytes)) &&
-            cnk_housekeeping_grace_of_retention_ms(p, agreed) > 0;
-        if (!second) p->grace.former = before;
-        p->grace.retention_since_ms = now_ms(p);
+    if (hold->since_ms > shard->grace.ended_ms) {
+        shard->grace.ended_ms = hold->since_ms;
+        cnk_shard_notice(shard, CHRONIK_ENOSPC,
+                         "disk space is low, so limits that have become stricter delete without a grace period");
     }
-    if (!is_lower(now.lag_ms, before.lag_ms)) return false;
-    p->grace.compaction_since_ms = now_ms(p);
-    p->grace.former_lag_ms = before.lag_ms;
     return true;
 }
 
-void cnk_housekeeping_grace_way_back(const cnk_partition *p, char *ret_text, size_t size) {
-    const cnk_grace_limits *f = &p->grace.former;
-    if (f->deletes)
-        snprintf(ret_text, size, "retention.ms=%lld retention.bytes=%lld", (long long)f->retention_ms,
-                 (long long)f->retention_bytes);
-    else
-        snprintf(ret_text, size, "cleanup.policy=%s", cnk_keeps_policy_text(false, f->lag_ms >= 0));
+static void apply_hold(cnk_shard *shard, const cnk_hold *hold, int64_t grace_ms, cnk_limit_verdict *v) {
+    if (grace_ms == 0 || !cnk_limit_is_stricter(v->limit, hold->former)) return;
+
+    cnk_clock_doubt doubt;
+    const int64_t wall_ms = cnk_housekeeping_clock_judge(shard, grace_ms, &doubt);
+    const int64_t left_ms = hold->since_ms + grace_ms - wall_ms;
+    if (left_ms + doubt.lag_ms <= 0 || yields_to_disk(shard, hold)) return;
+
+    v->limit = hold->former;
+    v->cause = hold->cause;
+    v->left_ms = left_ms > 0 ? left_ms : doubt.left_ms;
 }
 
-void cnk_housekeeping_grace_warn_of_compaction(cnk_partition *p, const cnk_meta_topic *topic) {
-    char back[64] = "cleanup.policy=delete";
-    if (p->grace.former_lag_ms >= 0)
-        snprintf(back, sizeof back, "min.compaction.lag.ms=%lld", (long long)p->grace.former_lag_ms);
-    cnk_shard_notice(p->shard, CHRONIK_EINVALIDCONFIG,
-                     "after a change of options, topic %s will be compacted in %lld seconds, or after a restart. That "
-                     "deletes all but the newest record of each key, and all records without a key. If that is a "
-                     "mistake: chronik-ctl config set %s %s",
-                     topic->name, (long long)(cnk_housekeeping_grace_of_compaction_ms(p, &topic->settings) / 1000),
-                     topic->name, back);
+static void apply_clock(cnk_shard *shard, int64_t span_ms, cnk_limit_verdict *v) {
+    cnk_clock_doubt doubt;
+    v->now_ms = cnk_housekeeping_clock_judge(shard, span_ms, &doubt);
+    v->now_ms = v->now_ms > doubt.lag_ms ? v->now_ms - doubt.lag_ms : 0;
+
+    CNK_ASSERT(!cnk_limit_is_stricter(v->limit, v->rule));
+    if (doubt.lag_ms == 0 || v->limit < 0 || v->cause != CNK_HOLD_NONE) return;
+
+    v->cause = CNK_HOLD_CLOCK;
+    v->left_ms = doubt.left_ms;
 }
 
-void cnk_housekeeping_grace_restored(cnk_shard *shard, const cnk_meta_topic *topic) {
-    for (int32_t i = 0; i < topic->partition_count && shard->broker->options.graces; i++) {
-        cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
-        if (p == NULL) continue;
-        p->grace.former = (cnk_grace_limits){.retention_ms = -1, .retention_bytes = -1, .lag_ms = -1, .deletes = true};
-        p->grace.retention_since_ms = now_ms(p);
+static int64_t partition_grace_ms(const cnk_partition *p, const cnk_topic_settings *s, cnk_limit which,
+                                  const cnk_hold *hold) {
+    const int64_t ms = cnk_rules_grace_ms(cnk_publisher_meta_options(p->shard->broker->publisher), which, hold->cause);
+    if (hold->since_ms <= p->grace.empty_ms) return 0;
+    if (hold->cause != CNK_HOLD_CHANGE) return ms;
+
+    /* Nobody expects a topic with so short a retention to keep much. */
+    if (which != CNK_LIMIT_LAG) return s->retention_ms >= 0 && s->retention_ms < ms ? 0 : ms;
+
+    const uint64_t bytes = cnk_log_bytes(cnk_replica_log(p->replica));
+    if (s->segment_bytes < SEGMENT_BYTES_DEFAULT && bytes > (uint64_t)s->segment_bytes) return 0;
+
+    const int64_t roll_ms = s->segment_ms < s->lag_max_ms ? s->segment_ms : s->lag_max_ms;
+    return roll_ms < ms ? roll_ms : ms;
+}
+
+cnk_limit_verdict cnk_housekeeping_grace_of_partition(const cnk_partition *p, const cnk_meta_topic *topic,
+                                                      const cnk_topic_settings *s, cnk_limit which) {
+    cnk_shard *shard = p->shard;
+    const cnk_broker_options *o = &shard->broker->options;
+    const int64_t limit = cnk_rules_topic_limit(topic, s, which);
+    cnk_limit_verdict v = {.rule = limit, .limit = limit};
+
+    const cnk_hold *hold = cnk_rules_hold(shard->image, topic, which);
+    if (hold) apply_hold(shard, hold, partition_grace_ms(p, s, which, hold), &v);
+
+    /* The first release stored a retention, and never applied it. */
+    const cnk_hold ignored = {.former = -1, .since_ms = o->retention_since_ms, .cause = CNK_HOLD_UPGRADE};
+    if (s->retention_old && which <= CNK_LIMIT_BYTES && ignored.since_ms > 0)
+        apply_hold(shard, &ignored, o->grace_ms, &v);
+
+    const bool needs_clock = which != CNK_LIMIT_BYTES && (which != CNK_LIMIT_LAG || v.limit > 0);
+    if (needs_clock) apply_clock(shard, v.limit, &v);
+    return v;
+}
+
+cnk_limit_verdict cnk_housekeeping_grace_of_node(cnk_shard *shard, cnk_limit which, int64_t limit) {
+    const cnk_meta_rules *rules = shard->image->rules;
+    if (rules) limit = cnk_limit_laxer(limit, cnk_rules_limit(&rules->now, which));
+
+    /* Deleted topics and backups have their limits in the metadata of earlier releases, too. */
+    const bool is_known = which == CNK_LIMIT_BACKUPS || (which == CNK_LIMIT_DELETED && rules == NULL);
+    if (!is_known && cnk_housekeeping_limits_are_unrecorded(shard)) limit = -1;
+
+    cnk_limit_verdict v = {.rule = limit, .limit = limit};
+    const cnk_hold *hold = cnk_rules_hold(shard->image, NULL, which);
+    if (hold) apply_hold(shard, hold, shard->broker->options.grace_ms, &v);
+
+    apply_clock(shard, which == CNK_LIMIT_DELETED ? INT64_MAX : v.limit, &v);
+    return v;
+}
+
+cnk_limit_verdict cnk_housekeeping_grace_waived(cnk_shard *shard, int64_t limit) {
+    cnk_limit_verdict v = {.rule = limit, .limit = limit};
+    apply_clock(shard, limit, &v);
+    return v;
+}
+
+bool cnk_housekeeping_grace_differs(const cnk_meta_topic *old, const cnk_meta_topic *topic, cnk_limit which) {
+    const cnk_hold *a = cnk_rules_hold(NULL, old, which), *b = cnk_rules_hold(NULL, topic, which);
+    return a && b ? a->since_ms != b->since_ms : a != b;
+}
+
+/* A replica that lags may be empty while its partition is not. So a start or a restore exempts only a single node's. */
+void cnk_housekeeping_grace_changed(cnk_shard *shard, const cnk_meta_topic *topic) {
+    int64_t since_ms = 0;
+    for (cnk_limit which = 0; which < CNK_TOPIC_LIMITS; which++) {
+        const cnk_hold *hold = cnk_rules_hold(NULL, topic, which);
+        if (hold && hold->cause != CNK_HOLD_CHANGE && shard->nodes) return;
+        if (hold && hold->since_ms > since_ms) since_ms = hold->since_ms;
     }
-}
 
-void cnk_housekeeping_grace_changed(cnk_shard *shard, const cnk_meta_topic *topic, const cnk_topic_settings *before) {
-    const cnk_grace_limits old = limits_of(before), now = limits_of(&topic->settings);
-    if (old.retention_ms == now.retention_ms && old.retention_bytes == now.retention_bytes && old.lag_ms == now.lag_ms)
-        return;
-    const cnk_topic_settings agreed = cnk_housekeeping_limits_agreed(shard, topic);
-    cnk_partition *compacted = NULL;
-    for (int32_t i = 0; i < topic->partition_count; i++) {
+    for (int32_t i = 0; since_ms > 0 && i < topic->partition_count; i++) {
         cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
-        if (p && !p->grace.seen.known) p->grace.seen = old;
-        if (p && cnk_housekeeping_grace_look(p, &agreed)) compacted = p;
+        const cnk_log *log = p && p->replica ? cnk_replica_log(p->replica) : NULL;
+        if (log && cnk_log_start(log) >= cnk_log_end(log)) p->grace.empty_ms = since_ms;
     }
-    if (compacted) cnk_housekeeping_grace_warn_of_compaction(compacted, topic);
 }

@@ -3,19 +3,22 @@
  *
  *  - A node that is down counts with the options that it has told last.
  *  - A node has told none if it has been down since this one started, or runs an earlier release. Its defaults may keep
- *    everything, so only options in the metadata delete or compact then, unless a disk is short of room. */
+ *    everything, so only options in the metadata delete or compact then, unless a disk is short of room.
+ *  - The recorded rules count like another node's options, until a newer record has begun the grace period (shard/rules.c). */
 #include "housekeeping/limits.h"
 
 #include <string.h>
 
 #include "cluster/cluster.h"
 #include "cluster/guards.h"
+#include "meta/rules.h"
 #include "shard/op_peers.h"
 #include "shard/publish.h"
 
 /* A disk is short of room if less than this part of it is free, and less than these bytes. */
 #define SHORT_PART 10u
 #define SHORT_BYTES (UINT64_C(10) << 30)
+#define ROOM_FRESH_NS UINT64_C(100000000) /* a round asks for each partition */
 
 static bool is_short(uint64_t total_bytes, uint64_t free_bytes) {
     return free_bytes < total_bytes / SHORT_PART && free_bytes < SHORT_BYTES;
@@ -31,7 +34,7 @@ static bool next_node(const cnk_shard *shard, size_t *it, int32_t *ret_node) {
     return false;
 }
 
-bool cnk_housekeeping_limits_room_is_short(const cnk_shard *shard) {
+static bool is_any_disk_short(const cnk_shard *shard) {
     const cnk_broker_options *o = &shard->broker->options;
     uint64_t total = 0, usable = 0;
     int32_t node;
@@ -43,6 +46,26 @@ bool cnk_housekeeping_limits_room_is_short(const cnk_shard *shard) {
     }
     if (cnk_wal_is_full(shard->broker->wal)) return true;
     return o->space && o->space(o->hook_arg, &total, &usable) == 0 && is_short(total, usable);
+}
+
+bool cnk_housekeeping_limits_room_is_short(cnk_shard *shard) {
+    const uint64_t now_ns = cnk_shard_now_ns(shard);
+
+    if (now_ns >= shard->limits.room_until_ns) {
+        shard->limits.room_is_short = is_any_disk_short(shard);
+        shard->limits.room_until_ns = now_ns + ROOM_FRESH_NS;
+    }
+    return shard->limits.room_is_short;
+}
+
+/* A leader of an earlier release never records rules, so the wait is bounded. */
+bool cnk_housekeeping_limits_are_unrecorded(cnk_shard *shard) {
+    const cnk_broker_options *o = &shard->broker->options;
+    const cnk_meta_rules *rules = shard->image->rules;
+    if (!o->graces || (rules && rules->now.recoveries >= o->recoveries)) return false;
+
+    const int64_t uptime_ms = (int64_t)((cnk_shard_now_ns(shard) - shard->broker->opened_ns) / 1000000);
+    return uptime_ms < o->grace_ms && !cnk_housekeeping_limits_room_is_short(shard);
 }
 
 /* A negative limit is none. Returns whether it has raised the limit. */
@@ -60,6 +83,7 @@ static bool keep_as(const cnk_shard *shard, int32_t node, const cnk_keeps *keeps
     bool more = (s->delete_ && !its.delete_) || (s->compact && !its.compact);
     s->delete_ &= its.delete_;
     s->compact &= its.compact;
+    s->frees_space &= its.frees_space || its.retention_ms >= 0;
     more |= s->delete_ && raise_to(&s->retention_ms, its.retention_ms);
     more |= s->delete_ && raise_to(&s->retention_bytes, its.retention_bytes);
     more |= s->compact && raise_to(&s->delete_retention_ms, its.delete_retention_ms);
@@ -91,13 +115,33 @@ cnk_topic_settings cnk_housekeeping_limits_agreed(cnk_shard *shard, const cnk_me
     return s;
 }
 
+static void spare_unrecorded(cnk_shard *shard, const cnk_meta_topic *topic, cnk_topic_settings *settings) {
+    const cnk_broker_options *o = &shard->broker->options;
+    const cnk_meta_rules *rules = shard->image->rules;
+    if (!o->graces || topic->internal) return;
+
+    cnk_keeps keeps = cnk_keeps_started_with(cnk_publisher_meta_options(shard->broker->publisher));
+    if (cnk_housekeeping_limits_are_unrecorded(shard)) {
+        const bool is_upgrading = rules == NULL && shard->nodes;
+        settings->delete_ &= is_upgrading;
+        settings->compact &= is_upgrading;
+        keeps = cnk_keeps_unknown(keeps);
+    } else if (rules && memcmp(&keeps, &rules->now.keeps, sizeof keeps) != 0) {
+        keeps = rules->now.keeps;
+    } else {
+        return;
+    }
+
+    cnk_topic_settings spared = *settings;
+    if (keep_as(shard, o->node_id, &keeps, topic, &spared) && !cnk_housekeeping_limits_room_is_short(shard))
+        *settings = spared;
+}
+
 void cnk_housekeeping_limits_spare_untold(cnk_shard *shard, const cnk_meta_topic *topic, cnk_topic_settings *settings) {
     int32_t node;
     for (size_t it = 0; next_node(shard, &it, &node);) {
         if (cnk_cluster_guards(cnk_shard_cluster(shard), node)->keeps_told) continue;
-        cnk_keeps most = own_keeps(shard);
-        most.value[CNK_KEEP_MS] = most.value[CNK_KEEP_BYTES] = -1;
-        most.value[CNK_KEEP_POLICY] &= CNK_KEEP_DELETES;
+        const cnk_keeps most = cnk_keeps_unknown(own_keeps(shard));
         cnk_topic_settings spared = *settings;
         if (!keep_as(shard, node, &most, topic, &spared) || cnk_housekeeping_limits_room_is_short(shard)) continue;
         *settings = spared;
@@ -109,4 +153,6 @@ void cnk_housekeeping_limits_spare_untold(cnk_shard *shard, const cnk_meta_topic
                              (int)node, topic->name);
         shard->limits.untold_logged = true;
     }
+
+    spare_unrecorded(shard, topic, settings);
 }

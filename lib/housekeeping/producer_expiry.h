@@ -7,6 +7,8 @@
 
 /* Schedules the next check, if the shard has producers and none is scheduled. */
 void cnk_expiry_watch(cnk_shard *shard);
+/* Begins a round at once, before a short run stops. */
+void cnk_expiry_catch_up(cnk_shard *shard);
 /* Restarts the partition's expiry at the log's end, when this node becomes its leader. */
 void cnk_expiry_led(cnk_partition *p);
 

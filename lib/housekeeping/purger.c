@@ -6,7 +6,7 @@
  * Each node judges its own disk (purge_room.c). The metadata's leader judges all else.
  *
  * A single node without a store has no tick. New metadata, a sealed WAL file and a refused producer wake it, and so does
- * retention's reading of the clock, since timers miss a clock that is set and a machine that sleeps.
+ * each stored reading of the clock, since timers miss a clock that is set and a machine that sleeps.
  *
  * Owner: shard 0's thread. A tour measures on the other shards. */
 #include "housekeeping/purger.h"
@@ -17,8 +17,10 @@
 #include "admin/own_purge.h"
 #include "backup/read_only.h"
 #include "base/mem.h"
+#include "housekeeping/clock.h"
+#include "housekeeping/expiry_log.h"
+#include "housekeeping/grace.h"
 #include "housekeeping/purge_room.h"
-#include "housekeeping/retention.h"
 #include "meta/deleted.h"
 #include "request/markers.h"
 #include "shard/messages.h"
@@ -56,7 +58,7 @@ int cnk_housekeeping_purger_new(cnk_broker *broker) {
     g->deadline.fire = on_due;
     g->purged.run = on_purged;
     state_of(broker)->purger = g;
-    cnk_housekeeping_retention_on_clock(g->shard, cnk_housekeeping_purger_wake);
+    cnk_housekeeping_clock_on_reading(g->shard, cnk_housekeeping_purger_wake);
     return 0;
 }
 
@@ -101,10 +103,20 @@ void cnk_housekeeping_purger_wake(cnk_shard *shard) {
 /* ---- the leader's rules ----------------------------------------------------------------------------------------- */
 
 static void choose_expired(cnk_purger *g, cnk_purge_choice *c) {
-    if (cnk_housekeeping_retention_doubt_ms(g->shard) > 0 && !BROKER_BUG(PURGES_ON_JUMP)) return;
+    const cnk_limit_verdict v = cnk_housekeeping_grace_of_node(g->shard, CNK_LIMIT_DELETED, 0);
     const int64_t wall_ms = cnk_shard_wall_ms(g->shard);
-    for (size_t i = 0; i < g->image->deleted_count; i++)
-        if (g->image->by_deletion[i]->deleted->until_ms <= wall_ms) c->topics[c->count++] = g->image->by_deletion[i];
+    const int64_t cutoff_ms = BROKER_BUG(PURGES_ON_JUMP) ? wall_ms : cnk_limit_cutoff_ms(v.limit, v.now_ms);
+    uint64_t held = 0;
+
+    for (size_t i = 0; i < g->image->deleted_count; i++) {
+        const cnk_meta_topic *topic = g->image->by_deletion[i];
+        if (topic->deleted->until_ms <= cutoff_ms)
+            c->topics[c->count++] = topic;
+        else
+            held += topic->deleted->until_ms <= wall_ms;
+    }
+    cnk_housekeeping_expiry_log_held(g->shard, CNK_LIMIT_DELETED, NULL, held, &v);
+
     c->reason = CNK_PURGE_EXPIRED;
     snprintf(c->text, sizeof c->text, "its undo.ms has passed");
 }
@@ -189,7 +201,8 @@ static void choose(cnk_purger *g, cnk_purge_choice *c) {
 
 static int64_t sleep_ms(const cnk_purger *g) {
     const cnk_broker *broker = g->shard->broker;
-    const int64_t wall_ms = cnk_shard_wall_ms(g->shard), doubt_ms = cnk_housekeeping_retention_doubt_ms(g->shard);
+    const int64_t wall_ms = cnk_shard_wall_ms(g->shard);
+    const int64_t doubt_ms = cnk_housekeeping_grace_of_node(g->shard, CNK_LIMIT_DELETED, 0).left_ms;
     int64_t ms = SLEEP_MAX_MS;
     if (broker->nodes || broker->options.store || cnk_housekeeping_purge_room_watches(&g->room)) return TICK_MS;
     for (size_t i = 0; i < g->image->deleted_count; i++) {

@@ -1,7 +1,7 @@
 /* Deletes old records: retention.ms and retention.bytes.
  *
- * The leader of a partition decides where the log is to begin, by its clock and the most careful options of all nodes
- * (limits.c). It proposes an entry with that start (cnk_replica_propose_trim). The committed entry moves the start on
+ * The leader of a partition decides where the log is to begin, by the most careful options of all nodes (limits.c) and the
+ * verdict of grace.c. It proposes an entry with that start (cnk_replica_propose_trim). The committed entry moves the start on
  * every replica (S27).
  *
  *   due ──► each partition of the shard in its turn ──► all in the WAL: found at once
@@ -12,103 +12,94 @@
  *  - For its size: in every round.
  *  - For its age: when its oldest batch expires, but not within a sixteenth of its retention or an hour of the last
  *    time, whichever is less. So each entry frees a worthwhile amount of space.
- *  - When its options change: at once, without the other partitions. The log warns of what will go after the
- *    grace (grace.c), and then says how much has gone.
+ *  - When its options change: at once, without the other partitions.
  *
- * A wrong clock could delete everything. So nothing expires for its age for CLOCK_DOUBT_MS after the clock has moved by more
- * than that against the monotonic clock. The same holds after a start, if the clock is that far from the broker's last reading
- * (clock_file.h). Shard 0 stores a reading at the start and every NOTE_NS. retention.bytes needs no clock, and goes on.
- * Only where no reading is stored do the records' timestamps stand in for it.
+ * While a limit waits, a search first counts the records that it would delete, for the log. Later searches delete what the
+ * verdict allows.
+ *
+ * A broker-wide retention of 0 deletes only while a disk is short of space. Each step then takes the oldest sixteenth of
+ * the time that such topics' records span.
  *
  * A forwarded partition keeps its backlog (L13), unless that is full and its link drops. A following one expires nothing
  * by itself, unless it is an archive (L5).
  *
- * Data directories of earlier releases, in which nothing expired
- *  - Topics made by such a release keep their records until a retention option is set, for the topic or for the broker.
+ * Data directories of earlier releases
+ *  - Topics of a release in which nothing expired keep their records until a retention option is set.
  *  - Before `features_from_ms`, records expire only where such an option is set: earlier releases cannot read
  *    the entry that deletes them.
- *  - If the option was set under such a release, nothing is deleted before `retention_old_from_ms`. Until then the
- *    first round only adds up the records that will go, and logs the sum.
+ *  - The round of a short run (overdue.c) deletes by age only where an option names one.
  *
  * Owner: the shard's thread. A search belongs to its job until `done`. */
-#include <stdio.h>
+#include "housekeeping/retention.h"
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "housekeeping/clock_file.h"
+#include "housekeeping/expiry_log.h"
 #include "housekeeping/grace.h"
 #include "housekeeping/limits.h"
-#include "housekeeping/retention.h"
+#include "meta/rules.h"
 #include "request/link_events.h"
 #include "shard/features.h"
+#include "shard/publish.h"
 
 #define LOOKS_MAX 1000u /* partitions in one go */
 #define PAUSE_NS UINT64_C(1000000)
-#define CLOCK_DOUBT_MS INT64_C(3600000)
-#define NOTE_NS UINT64_C(600000000000)
 #define STEP_MAX_MS INT64_C(3600000) /* the start moves at least so much, or a sixteenth of the retention */
 #define STEP_MIN_MS INT64_C(1000)
 #define STEPS 16
-#define GRACE_LOOK_MS INT64_C(5000) /* a disk that gets short of room ends a grace so soon */
-#define FIRST_MS 30000              /* after a start */
+#define DISK_LOOK_MS INT64_C(5000)          /* low disk space is noticed so soon */
+#define SPACE_STEP_NS UINT64_C(30000000000) /* the space of deleted records comes back late */
+#define FIRST_MS 30000                      /* after a start */
+
+typedef enum search_purpose { SEARCH_EXPIRE, SEARCH_COUNT, SEARCH_DROP /* of a full backlog */ } search_purpose;
+
+/* The verdicts on both limits of a partition. */
+typedef struct retention_plan {
+    cnk_limit_verdict of[CNK_LIMIT_BYTES + 1];
+    bool frees_space; /* a broker-wide 0, while a disk is short of space */
+} retention_plan;
 
 struct cnk_retention {
     cnk_shard *shard;
     cnk_deadline deadline;
     size_t it; /* in shard->partitions; a map that changes meanwhile may hide some until the next round */
     bool going, searching;
-    bool changed_only;   /* between two rounds: only partitions whose options have changed */
+    bool changed_only;   /* between two rounds: only partitions whose options have changed, or whose limits wait */
     bool again;          /* somebody has asked since this round began */
+    bool watches;        /* this round has met a limit that waits */
+    bool trimmed;        /* this round has proposed an entry */
+    bool retries;        /* this round could not propose an entry */
+    bool catches_up;     /* the node is about to stop */
     uint64_t round_ns;   /* when the next one is due */
     int64_t shortest_ms; /* retention of the partitions that this round has come to */
-    /* the clock, as of the last look */
-    int64_t wall_ms;
-    uint64_t now_ns;
-    int64_t doubt_until_ms; /* of the monotonic clock */
-    const char
-        *untold; /* why the start has paused retention, for the log in the first round; NULL: nothing is to be told */
-    /* shard 0: stores the clock's reading, which belongs to the job until `noted` */
-    cnk_deadline note_deadline;
-    chronik_job note_job;
-    cnk_clock_reading reading;
-    void (*on_clock)(cnk_shard *shard); /* called with each reading; may be NULL */
-    /* what will go of topics whose retention an earlier release had ignored */
-    uint64_t old_topics_bytes;
-    bool old_told;
-    struct { /* the records that changes of options have deleted in this round */
-        uint64_t records, partitions;
-        char first[CNK_TOPIC_NAME_MAX + 100]; /* a topic, with its limits */
-    } lost;
-    struct { /* the records that this round has newly found to expire after a grace */
-        uint64_t records, partitions;
-        int64_t left_ms;
-        bool restored; /* of the first partition, like the rest */
-        char topic[CNK_TOPIC_NAME_MAX + 1], way_back[96];
-    } graced;
+
+    /* The oldest record under a broker-wide 0: in this round, and at the last step for all shards to read. 0: none. */
+    int64_t oldest_ms;
+    _Atomic int64_t last_oldest_ms;
+    uint64_t next_step_ns;
+
     /* the search under way */
     chronik_job job;
     uint64_t stream;
     int64_t end;
     cnk_log_keeper keeper;
-    bool drops; /* for a full backlog */
+    search_purpose purpose;
+    cnk_limit counted;
 };
 
 static void on_due(cnk_deadline *deadline);
-static void clock_start(cnk_retention *r);
-static void on_note_due(cnk_deadline *deadline);
 static bool go_on(cnk_retention *r);
 static bool look(cnk_retention *r, cnk_partition *p);
 static bool search(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, cnk_log_keep keep);
 static int64_t step(chronik_job *job);
 static void done(chronik_job *job);
-static void found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k);
+static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, cnk_log_keeper k);
 
 int cnk_housekeeping_retention_new(cnk_shard *shard) {
     shard->retention = cnk_calloc(1, sizeof *shard->retention);
     if (shard->retention == NULL) return CHRONIK_ENOMEM;
     shard->retention->shard = shard;
     shard->retention->deadline.fire = on_due;
-    shard->retention->note_deadline.fire = on_note_due;
     shard->retention->shortest_ms = INT64_MAX;
     return 0;
 }
@@ -124,8 +115,7 @@ static void due_in(cnk_retention *r, uint64_t ns) {
     const uint64_t at = cnk_shard_now_ns(shard) + ns;
     if (r->deadline.slot != 0 && r->deadline.at_ns <= at) return;
     if (r->deadline.slot != 0) cnk_shard_deadline_clear(shard, &r->deadline);
-    /* Without memory for the deadline: the next change of the metadata asks again. */
-    (void)cnk_shard_deadline_set(shard, &r->deadline, at);
+    cnk_shard_deadline_set_reserved(shard, &r->deadline, at);
 }
 
 /* As the option says, and sooner for retentions that are short beside it, so that the disk does not hold many times their records. */
@@ -136,6 +126,7 @@ static void round_later(cnk_retention *r) {
     const uint64_t at = now_ns + (uint64_t)ms * UINT64_C(1000000);
     if (!r->changed_only || at < r->round_ns) r->round_ns = at;
     due_in(r, r->again || r->round_ns <= now_ns ? 0 : r->round_ns - now_ns);
+    if (r->watches) due_in(r, DISK_LOOK_MS * UINT64_C(1000000));
 }
 
 /* The next round is due in so many milliseconds at the latest. */
@@ -165,12 +156,6 @@ static void tell_of_kept(cnk_shard *shard) {
 
 void cnk_housekeeping_retention_start(cnk_shard *shard) {
     cnk_retention *r = shard->retention;
-    r->wall_ms = cnk_shard_wall_ms(shard);
-    r->now_ns = cnk_shard_now_ns(shard);
-    if (shard->index == 0)
-        clock_start(r);
-    else
-        r->doubt_until_ms = shard->broker->shards[0].retention->doubt_until_ms;
     if (shard->index == 0 && shard->broker->options.retention_new) tell_of_kept(shard);
     round_later(r);
     round_by(r, FIRST_MS);
@@ -179,13 +164,13 @@ void cnk_housekeeping_retention_start(cnk_shard *shard) {
 void cnk_housekeeping_retention_added(cnk_shard *shard, const cnk_meta_topic *topic) {
     const cnk_topic_settings *s = &topic->settings;
     if (shard->retention && s->delete_ && s->retention_ms >= 0) round_by(shard->retention, s->retention_ms);
+    if (shard->retention && s->frees_space) round_by(shard->retention, DISK_LOOK_MS);
 }
 
 /* A restore makes partitions elect again, and the new leader has to warn before their grace ends. */
 void cnk_housekeeping_retention_led(cnk_partition *p) {
     p->retention.index = 0;
-    if (p->retention.changed && p->grace.retention_since_ms != 0 && !p->grace.former.known)
-        cnk_housekeeping_retention_soon(p->shard);
+    if (p->retention.changed) cnk_housekeeping_retention_soon(p->shard);
 }
 
 void cnk_housekeeping_retention_soon(cnk_shard *shard) {
@@ -194,12 +179,13 @@ void cnk_housekeeping_retention_soon(cnk_shard *shard) {
     due_in(shard->retention, 0);
 }
 
-void cnk_housekeeping_retention_changed(cnk_shard *shard, const cnk_meta_topic *topic) {
+void cnk_housekeeping_retention_changed(cnk_shard *shard, const cnk_meta_topic *topic, bool only_warns) {
     for (int32_t i = 0; i < topic->partition_count; i++) {
         cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
         if (p == NULL) continue;
-        p->retention.changed = p->retention.untold = true;
-        p->retention.warned = false;
+        p->retention.only_warns = only_warns && (p->retention.only_warns || !p->retention.changed);
+        p->retention.changed = true;
+        p->retention.warned = 0;
     }
     cnk_housekeeping_retention_soon(shard);
 }
@@ -212,111 +198,17 @@ void cnk_housekeeping_retention_check_backlog(cnk_partition *p) {
     cnk_housekeeping_retention_soon(p->shard);
 }
 
-/* ---- the clock -------------------------------------------------------------------------------------------------- */
+void cnk_housekeeping_retention_catch_up(cnk_shard *shard) {
+    cnk_retention *r = shard->retention;
 
-/* As of the last look at the clock; 0: it is trusted. */
-static int64_t doubt_left_ms(const cnk_retention *r) {
-    const int64_t ms = r->doubt_until_ms - (int64_t)(r->now_ns / 1000000);
-    return ms > 0 ? ms : 0;
+    r->catches_up = true;
+    r->round_ns = 0;
+    cnk_housekeeping_retention_soon(shard);
 }
 
-static void clock_read(cnk_retention *r) {
-    const int64_t wall_ms = cnk_shard_wall_ms(r->shard);
-    const uint64_t now_ns = cnk_shard_now_ns(r->shard);
-    const int64_t leapt_ms = wall_ms - r->wall_ms - (int64_t)((now_ns - r->now_ns) / 1000000);
-    r->wall_ms = wall_ms;
-    r->now_ns = now_ns;
-    if (leapt_ms > CLOCK_DOUBT_MS || leapt_ms < -CLOCK_DOUBT_MS) {
-        r->doubt_until_ms = (int64_t)(now_ns / 1000000) + CLOCK_DOUBT_MS;
-        cnk_shard_notice(
-            r->shard, CHRONIK_EINVAL,
-            "the clock has jumped by %lld minutes: no record expires by age for an hour, in case the clock is wrong",
-            (long long)(leapt_ms / 60000));
-    }
-}
-
-int64_t cnk_housekeeping_retention_doubt_ms(cnk_shard *shard) {
-    clock_read(shard->retention);
-    return doubt_left_ms(shard->retention);
-}
-
-void cnk_housekeeping_retention_on_clock(cnk_shard *shard, void (*on_clock)(cnk_shard *shard)) {
-    shard->retention->on_clock = on_clock;
-}
-
-static int64_t distance_ms(int64_t a, int64_t b) { return a > b ? a - b : b - a; }
-
-/* The least distance between the time and a partition's newest record, in all shards. -1: no record has a timestamp. */
-static int64_t distance_to_records_ms(const cnk_broker *broker, int64_t wall_ms) {
-    int64_t least_ms = -1;
-    cnk_partition *p;
-    for (size_t i = 0; i < broker->shard_count; i++)
-        for (size_t it = 0; (p = cnk_map_next(&broker->shards[i].partitions, &it)) != NULL;) {
-            const int64_t ms = p->replica ? cnk_log_max_timestamp(cnk_replica_log(p->replica), &(int64_t){0}) : 0;
-            if (ms > 0 && (least_ms < 0 || distance_ms(ms, wall_ms) < least_ms)) least_ms = distance_ms(ms, wall_ms);
-        }
-    return least_ms;
-}
-
-static void note_later(cnk_retention *r) {
-    if (r->shard->stopping || r->shard->fenced) return;
-    /* Without memory for the deadline the reading grows old, which only delays retention after the next start. */
-    (void)cnk_shard_deadline_set(r->shard, &r->note_deadline, cnk_shard_now_ns(r->shard) + NOTE_NS);
-}
-
-/* Shard 0's, for all shards, before their loops run. A pause that a stop has interrupted goes on. */
-static void clock_start(cnk_retention *r) {
-    const cnk_broker *broker = r->shard->broker;
-    const char *dir = broker->options.data_dir;
-    cnk_clock_reading last = {0};
-    if (broker->options.retention_check_ms == 0) return;
-    const bool stored = dir && cnk_housekeeping_clock_read(broker->io, dir, &last);
-    const int64_t records_ms = distance_to_records_ms(broker, r->wall_ms);
-    const int64_t away_ms = stored ? distance_ms(last.wall_ms, r->wall_ms) : records_ms;
-    const int64_t doubt_ms = away_ms > CLOCK_DOUBT_MS ? CLOCK_DOUBT_MS : last.doubt_ms - away_ms;
-    if (records_ms >= 0 && doubt_ms > 0) {
-        r->doubt_until_ms = (int64_t)(r->now_ns / 1000000) + doubt_ms;
-        r->untold = away_ms <= CLOCK_DOUBT_MS ? "the clock jumped before the last stop"
-                    : stored                  ? "the clock is over an hour away from the broker's last run"
-                                              : "the clock is over an hour away from the newest records";
-    }
-    if (!dir) return;
-    cnk_housekeeping_clock_write(broker->io, dir, &(cnk_clock_reading){r->wall_ms, doubt_left_ms(r)});
-    note_later(r);
-}
-
-static void tell_of_pause(cnk_retention *r) {
-    if (r->untold && doubt_left_ms(r) > 0)
-        cnk_shard_notice(
-            r->shard, 0,
-            "%s: no record expires by age for %lld minutes, in case the clock is wrong. retention.bytes still applies",
-            r->untold, (long long)((doubt_left_ms(r) + 59999) / 60000));
-    r->untold = NULL;
-}
-
-static int64_t note(chronik_job *job) {
-    const cnk_retention *r = CNK_CONTAINER(job, cnk_retention, note_job);
-    const cnk_broker *broker = r->shard->broker;
-    cnk_housekeeping_clock_write(broker->io, broker->options.data_dir, &r->reading);
-    return CHRONIK_JOB_DONE;
-}
-
-static void noted(chronik_job *job) {
-    cnk_retention *r = CNK_CONTAINER(job, cnk_retention, note_job);
-    note_later(r);
-    cnk_shard_release(r->shard);
-}
-
-static void on_note_due(cnk_deadline *deadline) {
-    cnk_retention *r = CNK_CONTAINER(deadline, cnk_retention, note_deadline);
-    const chronik_io *io = r->shard->broker->io;
-    if (r->shard->stopping || r->shard->fenced) return;
-    clock_read(r);
-    if (r->on_clock) r->on_clock(r->shard);
-    r->reading = (cnk_clock_reading){r->wall_ms, doubt_left_ms(r)};
-    cnk_shard_hold(r->shard);
-    r->note_job = (chronik_job){.loop = r->shard->loop, .step = note, .done = noted};
-    io->jobs_ops->submit(io->jobs, CHRONIK_LANE_BACKGROUND, &r->note_job);
+bool cnk_housekeeping_retention_is_behind(const cnk_shard *shard, bool with_retries) {
+    const cnk_retention *r = shard->retention;
+    return r->going || r->again || (r->retries && with_retries);
 }
 
 /* ---- rounds ----------------------------------------------------------------------------------------------------- */
@@ -326,10 +218,8 @@ static void on_due(cnk_deadline *deadline) {
     if (r->searching || r->shard->stopping || r->shard->fenced) return;
     if (!r->going) {
         r->changed_only = cnk_shard_now_ns(r->shard) < r->round_ns;
-        r->again = false;
+        r->again = r->watches = r->retries = false;
         if (!r->changed_only) r->shortest_ms = INT64_MAX;
-        clock_read(r);
-        tell_of_pause(r);
     }
     r->going = go_on(r);
     if (r->searching) return;
@@ -340,28 +230,17 @@ static void on_due(cnk_deadline *deadline) {
 }
 
 static void round_over(cnk_retention *r) {
+    const uint64_t now_ns = cnk_shard_now_ns(r->shard);
+    if (r->changed_only && r->trimmed) cnk_housekeeping_expiry_log_flush(r->shard); /* somebody may be waiting */
+
+    if (!r->changed_only && now_ns >= r->next_step_ns) {
+        atomic_store(&r->last_oldest_ms, r->oldest_ms);
+        if (r->oldest_ms > 0) r->next_step_ns = now_ns + SPACE_STEP_NS;
+    }
+
     r->it = 0;
-    if (r->graced.partitions > 0)
-        cnk_shard_notice(r->shard, CHRONIK_EINVALIDCONFIG,
-                         "after a %s, %llu offsets of %llu partitions will be deleted in %lld seconds, "
-                         "or after a restart. To keep those of topic %s: chronik-ctl config set %s %s",
-                         r->graced.restored ? "restore" : "change of options", (unsigned long long)r->graced.records,
-                         (unsigned long long)r->graced.partitions, (long long)((r->graced.left_ms + 999) / 1000),
-                         r->graced.topic, r->graced.topic, r->graced.way_back);
-    r->graced.records = r->graced.partitions = 0;
-    if (r->lost.partitions > 0)
-        cnk_shard_notice(
-            r->shard, 0,
-            "after a change of options, retention deletes %llu offsets of %llu partitions, among them of %s",
-            (unsigned long long)r->lost.records, (unsigned long long)r->lost.partitions, r->lost.first);
-    r->lost.records = r->lost.partitions = 0;
-    if (r->old_topics_bytes == 0 || r->old_told) return;
-    r->old_told = true;
-    const int64_t hours = (r->shard->broker->options.retention_old_from_ms - r->wall_ms) / 3600000;
-    cnk_shard_notice(r->shard, 0,
-                     "topics have a retention that the previous release did not apply: %llu MB of their records will "
-                     "be deleted in %lld hours; to keep them set retention.ms=-1",
-                     (unsigned long long)(r->old_topics_bytes / 1000000), (long long)hours);
+    r->oldest_ms = 0;
+    r->trimmed = false;
 }
 
 /* True: the round is not over. */
@@ -384,55 +263,119 @@ static const cnk_meta_topic *topic_of(const cnk_partition *p) {
     return cnk_meta_topic_by_id(p->shard->image, &p->topic_id);
 }
 
-/* Returns the settings by which the partition's records may go now. */
-static cnk_topic_settings settings_of(cnk_partition *p, const cnk_meta_topic *topic) {
-    cnk_topic_settings s = cnk_housekeeping_limits_agreed(p->shard, topic);
-    if (cnk_housekeeping_grace_look(p, &s)) cnk_housekeeping_grace_warn_of_compaction(p, topic);
-    cnk_housekeeping_limits_spare_untold(p->shard, topic, &s);
-    if (s.link == CNK_TOPIC_FOLLOWING && !cnk_meta_topic_config(topic, CNK_LINK_MARK_ARCHIVE)) s.delete_ = false;
-    return s;
+static bool spares_old_records(const cnk_retention *r, const cnk_topic_settings *s) {
+    const cnk_shard *shard = r->shard;
+    if (!s->retention_asked && cnk_shard_wall_ms(shard) < shard->broker->options.features_from_ms) return true;
+    if (!r->catches_up || s->own_ms || (shard->image->rules && shard->image->rules->now.from_birth)) return false;
+
+    return !cnk_meta_broker_value(shard->image, cnk_publisher_meta_options(shard->broker->publisher),
+                                  "log.retention.ms");
 }
 
-/* Returns what is left of the partition's grace. If there is some, the partition is looked at again soon. */
-static int64_t wait_for_grace(cnk_retention *r, cnk_partition *p, const cnk_topic_settings *s) {
-    const int64_t left_ms = cnk_housekeeping_grace_of_retention_ms(p, s);
-    p->retention.warned = left_ms > 0;
-    if (left_ms == 0) return 0;
-    p->retention.changed = p->retention.untold = true;
-    if (r->shortest_ms > GRACE_LOOK_MS * STEPS) r->shortest_ms = GRACE_LOOK_MS * STEPS;
-    return left_ms;
+static retention_plan plan_of(const cnk_retention *r, const cnk_partition *p, const cnk_meta_topic *topic) {
+    cnk_topic_settings s = cnk_housekeeping_limits_agreed(r->shard, topic);
+    cnk_housekeeping_limits_spare_untold(r->shard, topic, &s);
+    if (spares_old_records(r, &s)) s.retention_ms = -1;
+
+    retention_plan plan = {.frees_space = s.frees_space && cnk_rules_topic_deletes(topic, &s) &&
+                                          cnk_housekeeping_limits_room_is_short(r->shard)};
+    for (cnk_limit which = CNK_LIMIT_AGE; which <= CNK_LIMIT_BYTES; which++)
+        plan.of[which] = cnk_housekeeping_grace_of_partition(p, topic, &s, which);
+    return plan;
+}
+
+static cnk_log_keep keep_of(int64_t retention_ms, int64_t now_ms, int64_t retention_bytes) {
+    const int64_t since_ms = cnk_limit_cutoff_ms(retention_ms, now_ms);
+    return (cnk_log_keep){.since_ms = since_ms > 0 ? since_ms : 0,
+                          .bytes = retention_bytes >= 0 ? (uint64_t)retention_bytes : UINT64_MAX};
+}
+
+/* Returns 0 until a round has found the oldest record. */
+static int64_t space_cutoff_ms(const cnk_retention *r, int64_t now_ms) {
+    const cnk_broker *broker = r->shard->broker;
+    int64_t oldest_ms = now_ms;
+
+    for (size_t i = 0; i < broker->shard_count; i++) {
+        const int64_t ms = atomic_load(&broker->shards[i].retention->last_oldest_ms);
+        if (ms > 0 && ms < oldest_ms) oldest_ms = ms;
+    }
+
+    const bool is_known = oldest_ms < now_ms && atomic_load(&r->last_oldest_ms) > 0;
+    return is_known ? oldest_ms + (now_ms - oldest_ms) / STEPS + 1 : 0;
+}
+
+static cnk_log_keep allowed_keep(const cnk_retention *r, const retention_plan *plan) {
+    const cnk_limit_verdict *age = &plan->of[CNK_LIMIT_AGE];
+    cnk_log_keep keep = keep_of(age->limit, age->now_ms, plan->of[CNK_LIMIT_BYTES].limit);
+
+    if (plan->frees_space) keep.since_ms = space_cutoff_ms(r, age->now_ms);
+    return keep;
+}
+
+/* Counts for each limit from `first` on that waits and has not warned, and then deletes. Returns true if a job searches. */
+static bool examine(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, const retention_plan *plan,
+                    cnk_limit first) {
+    for (cnk_limit which = first; which <= CNK_LIMIT_BYTES; which++) {
+        const cnk_limit_verdict *v = &plan->of[which];
+        if (v->cause == CNK_HOLD_NONE || (p->retention.warned & 1u << which)) continue;
+
+        r->purpose = SEARCH_COUNT;
+        r->counted = which;
+        if (which == CNK_LIMIT_BYTES) return search(r, p, topic, keep_of(-1, 0, v->rule));
+        return search(r, p, topic, keep_of(v->rule, cnk_shard_wall_ms(r->shard), -1));
+    }
+
+    /* A start's own holds only warn: its first round is still to come. */
+    if (p->retention.only_warns && r->changed_only) return false;
+
+    p->retention.only_warns = false;
+    r->purpose = SEARCH_EXPIRE;
+    return search(r, p, topic, allowed_keep(r, plan));
+}
+
+/* Other nodes may come to agree with this one's retention at any time, so the topic's own settings count. */
+static void note_pace(cnk_retention *r, const cnk_topic_settings *s) {
+    const int64_t ms = s->frees_space ? DISK_LOOK_MS * STEPS : s->retention_ms;
+    if (s->delete_ && ms >= 0 && ms < r->shortest_ms) r->shortest_ms = ms;
+}
+
+/* Returns whether a limit that has warned waits no longer. */
+static bool has_wait_ended(cnk_partition *p, const retention_plan *plan) {
+    const uint8_t warned = p->retention.warned;
+    for (cnk_limit which = CNK_LIMIT_AGE; which <= CNK_LIMIT_BYTES; which++)
+        if (plan->of[which].cause == CNK_HOLD_NONE) p->retention.warned &= (uint8_t) ~(1u << which);
+
+    if (warned != p->retention.warned) p->retention.only_warns = false;
+    return warned != p->retention.warned;
 }
 
 /* True: a job searches. */
 static bool look(cnk_retention *r, cnk_partition *p) {
-    const cnk_broker_options *o = &r->shard->broker->options;
-    if (p->replica == NULL || p->gone || (r->changed_only && !p->retention.changed)) return false;
+    if (p->replica == NULL || p->gone || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return false;
+    if (r->changed_only && !p->retention.changed && !p->retention.warned) return false;
     const cnk_meta_topic *topic = topic_of(p);
     if (topic == NULL) return false;
-    const cnk_topic_settings settings = settings_of(p, topic), *s = &settings; /* Followers note a grace, too. */
-    if (cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return false;
-    if (p->retention.changed) p->retention.due_ms = 0;
-    p->retention.untold &= p->retention.changed;
+
+    const retention_plan plan = plan_of(r, p, topic);
+    const bool changed = has_wait_ended(p, &plan) || p->retention.changed;
+    r->watches |= p->retention.warned != 0;
     p->retention.changed = false;
+    if (changed) p->retention.due_ms = 0;
+    if (r->changed_only && !changed) return false;
+
     const cnk_log *log = cnk_replica_log(p->replica);
+    note_pace(r, &topic->settings);
     if (p->retention.index > cnk_log_commit_index(log)) return false; /* the last one is under way */
-    r->drops = must_drop(p);
-    if (r->drops)
+
+    if (must_drop(p)) {
+        r->purpose = SEARCH_DROP;
         return search(r, p, topic, (cnk_log_keep){.bytes = p->link.backlog_max - p->link.backlog_max / STEPS});
-    /* Other nodes may come to agree with this one's retention at any time. */
-    const int64_t own_ms = topic->settings.delete_ ? topic->settings.retention_ms : -1;
-    if (own_ms >= 0 && own_ms != s->retention_ms && own_ms < r->shortest_ms) r->shortest_ms = own_ms;
-    if (!s->delete_ || (s->retention_ms < 0 && s->retention_bytes < 0)) return false;
-    if (p->retention.warned && wait_for_grace(r, p, s) > 0) return false;
-    if (!s->retention_asked && r->wall_ms < o->features_from_ms) return false;
-    if (s->retention_ms >= 0 && s->retention_ms < r->shortest_ms) r->shortest_ms = s->retention_ms;
-    const bool large = s->retention_bytes >= 0 && cnk_log_bytes(log) > (uint64_t)s->retention_bytes;
-    const bool doubted = doubt_left_ms(r) > 0, by_age = s->retention_ms >= 0 && !doubted;
-    if (doubted && s->retention_old) return false; /* only the clock says that its grace is over */
-    if (!large && (!by_age || r->wall_ms < p->retention.due_ms)) return false;
-    const cnk_log_keep keep = {.since_ms = by_age && r->wall_ms > s->retention_ms ? r->wall_ms - s->retention_ms : 0,
-                               .bytes = s->retention_bytes >= 0 ? (uint64_t)s->retention_bytes : UINT64_MAX};
-    return search(r, p, topic, keep);
+    }
+
+    const int64_t bytes = plan.of[CNK_LIMIT_BYTES].rule;
+    const bool is_large = bytes >= 0 && cnk_log_bytes(log) > (uint64_t)bytes;
+    const bool is_old = plan.of[CNK_LIMIT_AGE].rule >= 0 && cnk_shard_wall_ms(r->shard) >= p->retention.due_ms;
+    return (is_large || is_old || plan.frees_space) && examine(r, p, topic, &plan, CNK_LIMIT_AGE);
 }
 
 /* ---- the search ------------------------------------------------------------------------------------------------- */
@@ -445,11 +388,10 @@ static bool search(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *top
     if (start >= end) return false;
     cnk_log_keeper k = cnk_log_keeper_of(&keep, start, cnk_log_wal_bytes(log, start));
     if (topic->settings.view) k.kept_end = end; /* the last batch has the checkpoint */
-    if (!r->drops && cnk_request_link_held(p) < end) k.kept_end = cnk_request_link_held(p) + 1;
+    if (r->purpose != SEARCH_DROP && cnk_request_link_held(p) < end) k.kept_end = cnk_request_link_held(p) + 1;
     if (o->cold == NULL || start >= cold_end) {
         cnk_log_find_kept(log, end, &k);
-        found(r, p, topic, &k);
-        return false;
+        return found(r, p, topic, k);
     }
     r->keeper = k;
     r->stream = p->stream;
@@ -481,66 +423,63 @@ static void done(chronik_job *job) {
     if (topic && p->replica && !p->gone && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER) {
         const cnk_log *log = cnk_replica_log(p->replica);
         if (r->keeper.oldest_ms < 0) cnk_log_find_kept(log, cnk_log_high_watermark(log), &r->keeper);
-        found(r, p, topic, &r->keeper);
+        if (found(r, p, topic, r->keeper)) return;
     }
     due_in(r, 0);
 }
 
-/* Its options may have changed since the search began: then it is looked at again before anything goes. */
-static bool still_asked(const cnk_topic_settings *s, const cnk_log_keep *keep, int64_t wall_ms) {
-    const bool age = s->retention_ms >= 0 ? keep->since_ms <= wall_ms - s->retention_ms : keep->since_ms == 0;
-    const bool size = s->retention_bytes >= 0 ? keep->bytes >= (uint64_t)s->retention_bytes : keep->bytes == UINT64_MAX;
-    return s->delete_ && (age || keep->since_ms == 0) && size;
+/* A clock that is doubted may be set back, so it must not put the next look off. */
+static void schedule(cnk_partition *p, const cnk_limit_verdict *age, int64_t oldest_ms) {
+    const int64_t ms = age->rule;
+    if (ms < 0) return;
+
+    const int64_t soonest_ms = age->now_ms + (ms / STEPS < STEP_MAX_MS ? ms / STEPS : STEP_MAX_MS);
+    const int64_t expiry_ms = oldest_ms >= 0 && oldest_ms < INT64_MAX - ms ? oldest_ms + ms : 0;
+    p->retention.due_ms = soonest_ms > expiry_ms ? soonest_ms : expiry_ms;
 }
 
-static void count_lost(cnk_retention *r, const cnk_meta_topic *topic, int64_t records) {
-    r->lost.records += (uint64_t)records;
-    if (r->lost.partitions++ == 0)
-        snprintf(r->lost.first, sizeof r->lost.first, "topic %s, which has retention.ms=%lld and retention.bytes=%lld",
-                 topic->name, (long long)topic->settings.retention_ms, (long long)topic->settings.retention_bytes);
-}
-
-static void count_graced(cnk_retention *r, const cnk_partition *p, const cnk_meta_topic *topic, int64_t records,
-                         int64_t left_ms) {
-    r->graced.records += (uint64_t)records;
-    if (r->graced.partitions++ > 0) return;
-    r->graced.left_ms = left_ms;
-    r->graced.restored = !p->grace.former.known;
-    snprintf(r->graced.topic, sizeof r->graced.topic, "%s", topic->name);
-    cnk_housekeeping_grace_way_back(p, r->graced.way_back, sizeof r->graced.way_back);
-}
-
-static void found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k) {
-    const cnk_topic_settings settings = settings_of(p, topic), *s = &settings;
-    const cnk_broker_options *o = &r->shard->broker->options;
-    const bool takes_backlog = k->start > cnk_request_link_held(p);
-    if (r->drops && takes_backlog && must_drop(p))
-        (void)cnk_link_partition_trim(p, k->start); /* else after the next commit */
-    if (r->drops || takes_backlog) return;
-    if (!still_asked(s, &k->keep, r->wall_ms)) return;
-    if (s->retention_ms >= 0 && doubt_left_ms(r) == 0) {
-        const int64_t least_ms = s->retention_ms / STEPS < STEP_MAX_MS ? s->retention_ms / STEPS : STEP_MAX_MS;
-        const int64_t old_ms =
-            k->oldest_ms >= 0 && k->oldest_ms < INT64_MAX - s->retention_ms ? k->oldest_ms + s->retention_ms : 0;
-        p->retention.due_ms = r->wall_ms + least_ms > old_ms ? r->wall_ms + least_ms : old_ms;
-    }
-    const int64_t records = k->start - cnk_log_start(cnk_replica_log(p->replica));
-    if (records <= 0) return;
-    if (s->retention_old && r->wall_ms < o->retention_old_from_ms) {
-        r->old_topics_bytes += r->old_told ? 0 : k->freed;
-        return;
-    }
-    const int64_t grace_ms = wait_for_grace(r, p, s);
-    if (grace_ms > 0) {
-        count_graced(r, p, topic, records, grace_ms);
-        return;
-    }
+static void trim(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k,
+                 uint64_t records) {
     int rc = CHRONIK_EAGAIN;
     if (cnk_shard_feature_ready(r->shard, CNK_FEATURE_TRIM))
         rc = cnk_replica_propose_trim(p->replica, k->start, &p->retention.index);
-    if (rc == 0 && p->retention.untold) count_lost(r, topic, records);
-    if (rc == 0)
-        cnk_counter_add(&r->shard->stats.expired_bytes, k->freed);
-    else
-        p->retention.changed = true; /* with the next round, or when the feature is in force */
+    if (rc != 0) { /* with the next round, or when the feature is in force */
+        p->retention.changed = r->retries = true;
+        return;
+    }
+
+    r->trimmed = true;
+    cnk_counter_add(&r->shard->stats.expired_bytes, k->freed);
+    cnk_housekeeping_expiry_log_gone(r->shard, CNK_LIMIT_AGE, cnk_text_of(topic->name), records);
+}
+
+/* Returns true if a job searches again. */
+static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, cnk_log_keeper k) {
+    const bool takes_backlog = k.start > cnk_request_link_held(p);
+    if (r->purpose == SEARCH_DROP && takes_backlog && must_drop(p))
+        (void)cnk_link_partition_trim(p, k.start); /* else after the next commit */
+    if (r->purpose == SEARCH_DROP || takes_backlog) return false;
+
+    const retention_plan plan = plan_of(r, p, topic);
+    const int64_t records = k.start - cnk_log_start(cnk_replica_log(p->replica));
+
+    if (r->purpose == SEARCH_COUNT) {
+        if (records > 0) {
+            cnk_housekeeping_expiry_log_held(r->shard, r->counted, topic, (uint64_t)records, &plan.of[r->counted]);
+            p->retention.warned |= (uint8_t)(1u << r->counted);
+            r->watches = true;
+        }
+        return examine(r, p, topic, &plan, r->counted + 1);
+    }
+
+    /* The options or the clock may have changed since the search began. */
+    const cnk_log_keep allowed = allowed_keep(r, &plan);
+    if (k.keep.since_ms > allowed.since_ms || k.keep.bytes < allowed.bytes) return false;
+
+    if (plan.frees_space && k.oldest_ms > 0 && (r->oldest_ms == 0 || k.oldest_ms < r->oldest_ms))
+        r->oldest_ms = k.oldest_ms;
+
+    schedule(p, &plan.of[CNK_LIMIT_AGE], k.oldest_ms);
+    if (records > 0) trim(r, p, topic, &k, (uint64_t)records);
+    return false;
 }

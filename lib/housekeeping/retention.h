@@ -10,20 +10,20 @@ typedef struct cnk_retention cnk_retention;
 int cnk_housekeeping_retention_new(cnk_shard *shard);
 /* Frees shard->retention, if there is one. */
 void cnk_housekeeping_retention_free(cnk_shard *shard);
-/* Reads the clock, and schedules the first round. Shard 0 must start first. */
+/* Schedules the first round. */
 void cnk_housekeeping_retention_start(cnk_shard *shard);
-/* Notes that a topic's options may have changed, and schedules a round at once. */
-void cnk_housekeeping_retention_changed(cnk_shard *shard, const cnk_meta_topic *topic);
+/* Notes that a topic's options may have changed, and schedules a round at once. With `only_warns` that deletes nothing. */
+void cnk_housekeeping_retention_changed(cnk_shard *shard, const cnk_meta_topic *topic, bool only_warns);
 /* Brings the next round forward if a new topic's records expire before it. */
 void cnk_housekeeping_retention_added(cnk_shard *shard, const cnk_meta_topic *topic);
 /* Resets the partition's state of retention, when this node becomes its leader. */
 void cnk_housekeeping_retention_led(cnk_partition *p);
 /* Schedules a round at once, or after the one under way. */
 void cnk_housekeeping_retention_soon(cnk_shard *shard);
-/* Reads the clock. Returns for how long nothing may expire by it, since it has jumped; 0: it is trusted. */
-int64_t cnk_housekeeping_retention_doubt_ms(cnk_shard *shard);
-/* Sets a function that shard 0 calls when it reads the clock, every ten minutes. */
-void cnk_housekeeping_retention_on_clock(cnk_shard *shard, void (*on_clock)(cnk_shard *shard));
+/* Schedules a whole round at once, before a short run stops. */
+void cnk_housekeeping_retention_catch_up(cnk_shard *shard);
+/* Returns whether a round is due or under way; `with_retries`: or has an entry left to propose. */
+bool cnk_housekeeping_retention_is_behind(const cnk_shard *shard, bool with_retries);
 /* Drops the oldest records of a forwarded partition soon, if its backlog is full and its link says so. */
 void cnk_housekeeping_retention_check_backlog(cnk_partition *p);
 

@@ -189,7 +189,7 @@ void cnk_log_received(cnk_log *log, const cnk_wal_entry *entry);
 /* Idle producers are forgotten (producer.id.expiration.ms) by a COMMAND entry of the log's own, which the leader alone
  * proposes, by its clock (R10, S27): whose newest batch has a timestamp at or before `cutoff_ms`, and an offset below
  * `before_offset`. What the entry does follows from it and from the entries before it. */
-bool cnk_log_expirable(const cnk_log *log, int64_t cutoff_ms, int64_t before_offset);   /* would it do anything? */
+uint32_t cnk_log_expirable(const cnk_log *log, int64_t cutoff_ms, int64_t before_offset); /* how many it would forget */
 void cnk_log_expire_aux(int64_t cutoff_ms, int64_t before_offset, uint8_t ret_aux[16]); /* cutoff from 0 to 2^48 - 1 */
 /* The log's start is moved by a COMMAND entry of the log's own, too: it says where to, and when it is committed each replica
  * trims its WAL. Where the trim is lost in a crash the start is further back again, until the next one. */

@@ -183,11 +183,12 @@ void cnk_log_producer_commit(cnk_log *log, const pending_entry *e) {
     evict(log);
 }
 
-bool cnk_log_expirable(const cnk_log *log, int64_t cutoff_ms, int64_t before_offset) {
+uint32_t cnk_log_expirable(const cnk_log *log, int64_t cutoff_ms, int64_t before_offset) {
     const pending_entry e = {.seen = {.timestamp = cutoff_ms, .base_offset = before_offset}};
+    uint32_t count = 0;
     for (const cnk_list *it = log->idle.next; it != &log->idle; it = it->next)
-        if (expires(newest(CNK_CONTAINER(it, producer, lru)), &e)) return true;
-    return false;
+        count += expires(newest(CNK_CONTAINER(it, producer, lru)), &e);
+    return count;
 }
 
 void cnk_log_producers_expire_head(cnk_log *log, const pending_entry *e) {

@@ -31,6 +31,7 @@ void cnk_meta_image_unref(cnk_meta_image *image) {
     for (size_t i = 0; i < image->broker_count; i++) cnk_meta_broker_unref(image->brokers[i]);
     cnk_meta_nodes_unref(image->nodes);
     cnk_meta_users_unref(image->users);
+    cnk_meta_rules_unref(image->rules);
     cnk_meta_tokens_unref(image->tokens);
     cnk_meta_logouts_unref(image->logouts);
     cnk_meta_subscriptions_unref(image->subscriptions);
@@ -176,6 +177,7 @@ int cnk_meta_image_copy(const cnk_meta_image *from, size_t extra_topics, cnk_met
     if (image->subscriptions) atomic_fetch_add_explicit(&image->subscriptions->refs, 1, memory_order_relaxed);
     if (image->tokens) atomic_fetch_add_explicit(&image->tokens->refs, 1, memory_order_relaxed);
     if (image->logouts) atomic_fetch_add_explicit(&image->logouts->refs, 1, memory_order_relaxed);
+    if (image->rules) atomic_fetch_add_explicit(&image->rules->refs, 1, memory_order_relaxed);
     if (image->users) atomic_fetch_add_explicit(&image->users->refs, 1, memory_order_relaxed);
     if (image->remains) atomic_fetch_add_explicit(&image->remains->refs, 1, memory_order_relaxed);
     if (image->groups) atomic_fetch_add_explicit(&image->groups->refs, 1, memory_order_relaxed);
@@ -375,6 +377,10 @@ int cnk_meta_topic_clone(const cnk_meta_topic *from, int32_t added, size_t confi
         cnk_meta_topic_unref(t);
         return CHRONIK_ENOMEM;
     }
+    if (from->holds && (t->holds = cnk_memdup(from->holds, sizeof *from->holds)) == NULL) {
+        cnk_meta_topic_unref(t);
+        return CHRONIK_ENOMEM;
+    }
     if (from->founders && (t->founders = cnk_meta_founders_new(from->founders->voter, from->founders->count)) == NULL) {
         cnk_meta_topic_unref(t);
         return CHRONIK_ENOMEM;
@@ -415,6 +421,7 @@ void cnk_meta_topic_unref(cnk_meta_topic *t) {
     cnk_free((void *)(uintptr_t)t->founders);
     cnk_free(t->deleted);
     cnk_free(t->moves);
+    cnk_free(t->holds);
     cnk_free(t->configs);
     cnk_free(t->partitions);
     cnk_free((void *)(uintptr_t)t->name);

@@ -4,6 +4,7 @@
 
 #include "meta/group_config.h"
 #include "meta/meta.h"
+#include "meta/rules.h"
 
 /* The format of records.c, both ways */
 enum {
@@ -35,6 +36,9 @@ enum {
     RECORD_RATE = 0x8011,    /* quotas.c */
     RECORD_MAKER = 0x8012,
     RECORD_BACKUP_KEEP = 0x801b,
+    RECORD_RULES = 0x8030, /* these three: see rules.c */
+    RECORD_CHANGE = 0x8031,
+    RECORD_HOLDS = 0x8032,
     RECORD_SUBSCRIPTION = 0x8017
 };
 
@@ -97,6 +101,19 @@ int cnk_meta_hide_apply(cnk_meta_image *image, cnk_reader *body);
 int cnk_meta_restore_apply(cnk_meta_image *image, cnk_reader *body);
 /* The topic is about to leave by_name or the image. Later topics, and restored ones of its name, lead above the floor. ENOMEM. */
 int cnk_meta_floors_raise(cnk_meta_image *image, const cnk_meta_topic *leaving, uint32_t epoch_floor);
+
+/* rules.c */
+void cnk_meta_rules_unref(cnk_meta_rules *rules); /* NULL-safe */
+void cnk_meta_rules_write(const cnk_rules *rules, int64_t now_ms, bool holds_all, cnk_writer *out);
+void cnk_meta_holds_write(const cnk_uuid *topic_id, const cnk_holds *holds, cnk_writer *out);
+int cnk_meta_rules_apply(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body);
+int cnk_meta_change_apply(cnk_meta_image *image, cnk_reader *body);
+int cnk_meta_holds_apply(cnk_meta_image *image, cnk_reader *body);
+/* Updates the holds of a resolved topic that is about to replace `old`, after a change of options. ENOMEM. */
+int cnk_meta_holds_changed(const cnk_meta_image *old_image, const cnk_meta_topic *old, const cnk_meta_image *image,
+                           cnk_meta_topic *topic, const cnk_meta_options *options);
+/* Gives holds to a topic of the image that has just been restored. ENOMEM. */
+int cnk_meta_holds_restored(cnk_meta_image *image, const cnk_meta_topic *topic, const cnk_meta_options *options);
 
 /* dismissed.c */
 cnk_meta_dismissed cnk_meta_dismissed_with(const cnk_meta_image *head, uint64_t id, const cnk_node_set *lost);

@@ -7,9 +7,11 @@
 
 #include "base/ascii.h"
 #include "meta/internal.h"
+#include "meta/limit.h"
 
 /* An unset retention differs from its default: with an object store, it keeps records for ever. */
 #define UNSET INT64_MIN
+#define RETENTION_DEFAULT_MS INT64_C(604800000)
 
 enum { VALUE_BYTES = 24 };
 
@@ -53,6 +55,52 @@ cnk_keeps cnk_keeps_started_with(const cnk_meta_options *options) {
         keeps.value[i] = text ? number_of(i, text) : table[i].otherwise;
     }
     return keeps;
+}
+
+/* A retention stays unset, and a topic's settings then take the directory's default. */
+cnk_keeps cnk_keeps_of_node(const cnk_meta_image *image, const cnk_meta_options *options) {
+    cnk_keeps keeps = cnk_keeps_started_with(options);
+
+    for (size_t i = 0; i < CNK_KEEP_COUNT; i++) {
+        const char *text = cnk_meta_broker_config(image, CNK_META_FOUNDED, table[i].name);
+        if (text && table[i].otherwise != UNSET && !options->broker_value(options->arg, table[i].name))
+            keeps.value[i] = number_of(i, text);
+    }
+    return keeps;
+}
+
+cnk_keeps cnk_keeps_unknown(cnk_keeps own) {
+    own.value[CNK_KEEP_MS] = own.value[CNK_KEEP_BYTES] = -1;
+    own.value[CNK_KEEP_POLICY] &= CNK_KEEP_DELETES;
+    return own;
+}
+
+static int64_t limit_of(size_t keep, int64_t value, bool stores) {
+    if (keep != CNK_KEEP_MS) return value;
+    if (value == UNSET) return stores ? -1 : RETENTION_DEFAULT_MS;
+    return value == 0 ? INT64_MAX : value; /* 0 deletes only for disk space */
+}
+
+/* The order of `a` and `b` does not matter, so all leaders of a cluster come to the same result. */
+static int64_t laxer(size_t keep, int64_t a, int64_t b, bool stores) {
+    if (keep == CNK_KEEP_POLICY || keep == CNK_KEEP_CLEANER) return a & b;
+    if (cnk_limit_is_stricter(limit_of(keep, a, stores), limit_of(keep, b, stores))) return b;
+    if (cnk_limit_is_stricter(limit_of(keep, b, stores), limit_of(keep, a, stores))) return a;
+    return a < b ? a : b;
+}
+
+void cnk_keeps_raise(cnk_keeps *keeps, const cnk_keeps *other, bool stores) {
+    for (size_t i = 0; i < CNK_KEEP_COUNT; i++) keeps->value[i] = laxer(i, keeps->value[i], other->value[i], stores);
+}
+
+const char *cnk_keeps_name(cnk_keep keep) { return table[keep].name; }
+
+const char *cnk_keeps_default_for(cnk_keep keep, const char *named) {
+    const int64_t value = laxer(keep, number_of(keep, named), table[keep].otherwise, false);
+
+    if (value == table[keep].otherwise) return NULL;
+    if (keep == CNK_KEEP_POLICY) return cnk_keeps_policy_text(false, false);
+    return keep == CNK_KEEP_MS && value == 0 ? "-1" : named; /* earlier releases delete everything for 0 */
 }
 
 cnk_keeps cnk_keeps_in_force(const cnk_meta_image *image, int32_t node, cnk_keeps keeps) {

@@ -26,6 +26,16 @@ typedef struct cnk_keeps {
 
 /* Returns the values that the node was started with, or else their defaults. */
 cnk_keeps cnk_keeps_started_with(const cnk_meta_options *options);
+/* Returns the same, with the data directory's defaults before the built-in ones. */
+cnk_keeps cnk_keeps_of_node(const cnk_meta_image *image, const cnk_meta_options *options);
+/* Returns values that stand for unknown ones: they delete and compact nothing. */
+cnk_keeps cnk_keeps_unknown(cnk_keeps own);
+/* Changes each value to the other's, where that keeps more. */
+void cnk_keeps_raise(cnk_keeps *keeps, const cnk_keeps *other, bool stores);
+/* Returns the option's name. */
+const char *cnk_keeps_name(cnk_keep keep);
+/* Returns a value that keeps all that `named` and the built-in default keep, or NULL if the default does. */
+const char *cnk_keeps_default_for(cnk_keep keep, const char *named);
 /* Returns these values, overridden by those that were set at run time for the node or for all nodes. */
 cnk_keeps cnk_keeps_in_force(const cnk_meta_image *image, int32_t node, cnk_keeps started_with);
 /* Returns the settings that the topic has on a node with these options. `stores`: the node has an object store. */

@@ -70,6 +70,7 @@ typedef struct cnk_topic_settings {
     int64_t retention_ms, retention_bytes; /* negative: for ever, without limit */
     bool retention_asked;                  /* somebody has set it, for the topic or the broker */
     bool own_ms, own_bytes;                /* the topic itself has retention.ms, retention.bytes */
+    bool frees_space;   /* the broker's retention is 0: the oldest records go while a disk is short of space */
     bool retention_old; /* it was set while nothing expired, as far as is known: time to take it back is given */
     bool validates;     /* keys or values have a bit of validation.h in the next member */
     uint8_t validation[2];
@@ -114,7 +115,7 @@ int cnk_topic_option_check(const cnk_topic_option *option, const char *value, si
 /* ---- options of brokers that change while they run (broker_config.c) ----------------------------------------------- */
 
 #define CNK_META_ALL_BROKERS (-1) /* instead of a node's id: the default of all of them */
-#define CNK_META_FOUNDED (-2)     /* likewise: defaults that were fixed at the founding, and yield to all else */
+#define CNK_META_FOUNDED (-2)     /* likewise: the directory's own defaults, which yield to all else */
 #define CNK_META_LISTENER_PREFIX "listener.name."
 
 typedef struct cnk_broker_option {
@@ -276,6 +277,7 @@ typedef struct cnk_meta_topic {
     struct cnk_meta_deletion *deleted; /* NULL: it is not deleted; deleted.h */
     int64_t restored_ms; /* Unix time of its last restore, which is greater with each one; 0: there was none */
     uint32_t name_floor; /* clients may have seen such epochs of other topics that had its name while it was deleted */
+    struct cnk_holds *holds;     /* rules.h; NULL: none */
     cnk_topic_settings settings; /* resolved: topic, then broker default, then Kafka's */
 } cnk_meta_topic;
 
@@ -511,6 +513,11 @@ typedef struct cnk_meta_image {
     struct cnk_meta_tokens *tokens;               /* tokens.h; NULL: there has never been one */
     struct cnk_meta_subscriptions *subscriptions; /* subscriptions.h; likewise */
     struct cnk_meta_logouts *logouts;             /* logouts.h; likewise */
+    struct cnk_meta_rules *rules;                 /* rules.h; NULL: only earlier releases have led */
+    struct {                                      /* the CHANGE record of the command that is being applied */
+        int64_t at_ms;
+        unsigned confirmed;
+    } change;
 } cnk_meta_image;
 
 bool cnk_meta_is_dismissed(const cnk_meta_image *image, const cnk_voter *who);
@@ -588,8 +595,10 @@ typedef struct cnk_meta_options {
     /* A command has been committed; `image` is the new one, borrowed. Not called at recovery. */
     void (*published)(void *arg, cnk_meta_image *image);
     void *arg;
-    int32_t node_id; /* whose options topics go by */
-    bool stores;     /* there is an object store */
+    int32_t node_id;                   /* whose options topics go by */
+    bool stores;                       /* there is an object store */
+    int64_t (*wall_ms)(void *arg);     /* NULL: limits get no holds (rules.h) */
+    int64_t grace_ms, change_grace_ms; /* see cnk_rules_grace_ms */
 } cnk_meta_options;
 
 int cnk_meta_new(const cnk_meta_options *options, cnk_meta **ret_meta);

@@ -23,9 +23,10 @@
  *                   · u8 flags (8: the topic gets that flag), which may be missing
  *   FEATURES        features.c; in a snapshot behind COUNTERS, whose feature level stays 1
  *   BROKER_CONFIGS  may be skipped · i32 node (-1: all) · u32 configurations, each as in TOPIC: all that are set for it
- *   DEFAULTS        may be skipped · as BROKER_CONFIGS, with the node -2: the defaults that the founding has fixed
+ *   DEFAULTS        may be skipped · as BROKER_CONFIGS, with the node -2: the directory's own defaults
  *   GROUP_CONFIGS   u32 id length · the group's id · u32 configurations, each as in TOPIC: all that are set for it
  *   SUBSCRIPTION    may be skipped · as GROUP_CONFIGS, with the name of a subscription to clients' metrics
+ *   RULES, CHANGE, HOLDS   may be skipped · rules.c
  *   NODE            nodes.c
  *   TARGET          targets.c
  *   REMAINS         remains.c
@@ -39,7 +40,7 @@
  * A body may be longer than its version's fields: later fields go at the end.
  *
  * Crash rule: a command is one entry, so it is there whole or not at all. Applying is a pure function of image and
- * command (R10); the resolved settings and the leaders are not part of the state. */
+ * command (R10); the resolved settings, the holds that follow from them, and the leaders are not part of the state. */
 #include <stdio.h>
 
 #include "base/assert.h"
@@ -72,6 +73,7 @@ static int apply_counters(cnk_meta_image *image, cnk_reader *body, char *ret_new
 static int apply_topic(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body);
 static int apply_online(cnk_meta_image *image, cnk_reader *body);
 static int apply_delete(cnk_meta_image *image, cnk_reader *body);
+static int apply_restore(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body);
 static int apply_partitions(cnk_meta_image *image, cnk_reader *body);
 static int apply_configs(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body);
 static int apply_target(cnk_meta_image *image, cnk_reader *body);
@@ -83,7 +85,7 @@ static int apply_broker_configs(cnk_meta_image *image, const cnk_meta_options *o
                                 cnk_reader *body);
 static int apply_group_configs(cnk_meta_image *image, cnk_reader *body);
 static int apply_subscription(cnk_meta_image *image, cnk_reader *body);
-static int resolve_topics(cnk_meta_image *image, const cnk_meta_options *options);
+static int resolve_topics(cnk_meta_image *image, const cnk_meta_options *options, const cnk_meta_image *before);
 static int read_configs(cnk_reader *body, cnk_meta_config *configs, size_t count);
 static bool next_record(cnk_reader *r, uint16_t *ret_kind, uint16_t *ret_version, cnk_reader *ret_body);
 static size_t record_open(cnk_writer *w, uint16_t kind);
@@ -123,6 +125,29 @@ static void write_backup_keep(cnk_writer *w, int64_t keep_ms) {
 
 void cnk_meta_command_backup_keep(cnk_meta_command *command, int64_t keep_ms) {
     write_backup_keep(&command->bytes, keep_ms);
+}
+
+static void write_rules(cnk_writer *w, const cnk_rules *rules, int64_t now_ms, bool holds_all) {
+    size_t at = record_open(w, RECORD_RULES);
+    cnk_meta_rules_write(rules, now_ms, holds_all, w);
+    record_close(w, at);
+}
+
+static void write_holds(cnk_writer *w, const cnk_uuid *topic_id, const cnk_holds *holds) {
+    size_t at = record_open(w, RECORD_HOLDS);
+    cnk_meta_holds_write(topic_id, holds, w);
+    record_close(w, at);
+}
+
+void cnk_meta_command_rules(cnk_meta_command *command, const cnk_rules *rules, int64_t now_ms, bool holds_all) {
+    write_rules(&command->bytes, rules, now_ms > 0 ? now_ms : 1, holds_all);
+}
+
+void cnk_meta_command_change(cnk_meta_command *command, int64_t now_ms, unsigned confirmed) {
+    size_t at = record_open(&command->bytes, RECORD_CHANGE);
+    cnk_write_le64(&command->bytes, (uint64_t)(now_ms > 0 ? now_ms : 1));
+    cnk_write_le16(&command->bytes, (uint16_t)confirmed);
+    record_close(&command->bytes, at);
 }
 
 /* Of these nodes, each once. None where there is no cluster, or one that still grows: such partitions get more replicas later. */
@@ -439,6 +464,7 @@ static void write_whole_topic(cnk_writer *out, const cnk_meta_topic *t) {
         record_close(out, at);
     }
     write_makers(out, t);
+    if (t->holds) write_holds(out, &t->id, t->holds);
     if (t->move_count > 0) {
         size_t at = record_open(out, RECORD_TARGET);
         cnk_meta_moves_write(t, out);
@@ -477,6 +503,8 @@ void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out) {
     }
     if (!cnk_uuid_is_zero(&image->store_id)) write_store(out, &image->store_id);
     if (image->backup_keep_ms > 0) write_backup_keep(out, image->backup_keep_ms);
+    if (image->rules) write_rules(out, &image->rules->now, 0, false);
+    if (image->rules) write_holds(out, &(cnk_uuid){{0}}, &image->rules->holds);
     if (image->dismissed.recoveries > 0) write_dismissed(out, &image->dismissed);
     for (size_t i = 0; image->users && i < image->users->count; i++) {
         at = record_open(out, RECORD_SCRAM);
@@ -520,6 +548,7 @@ int cnk_meta_image_apply(cnk_meta_image *image, const cnk_meta_options *options,
         if (version == 0 || version > RECORD_VERSION) return newer(ret_newer, "records in version", version);
         int rc = apply_record(image, options, kind, &body, ret_newer);
         if (rc != 0) return rc;
+        if (kind != RECORD_CHANGE) memset(&image->change, 0, sizeof image->change);
     }
     return r.error != 0 ? CHRONIK_ECORRUPT : 0;
 }
@@ -545,7 +574,7 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
     case RECORD_CLUSTER: image->cluster_id = cnk_read_uuid(body); break;
     case RECORD_STORE: /* from now on, retention is as with a store */
         image->store_id = cnk_read_uuid(body);
-        if (!options->stores) rc = resolve_topics(image, options);
+        if (!options->stores) rc = resolve_topics(image, options, NULL);
         break;
     case RECORD_BACKUP_KEEP:
         image->backup_keep_ms = (int64_t)cnk_read_le64(body);
@@ -556,7 +585,10 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
     case RECORD_ONLINE: rc = apply_online(image, body); break;
     case RECORD_DELETE: rc = apply_delete(image, body); break;
     case RECORD_HIDE: rc = cnk_meta_hide_apply(image, body); break;
-    case RECORD_RESTORE: rc = cnk_meta_restore_apply(image, body); break;
+    case RECORD_RESTORE: rc = apply_restore(image, options, body); break;
+    case RECORD_RULES: rc = cnk_meta_rules_apply(image, options, body); break;
+    case RECORD_CHANGE: rc = cnk_meta_change_apply(image, body); break;
+    case RECORD_HOLDS: rc = cnk_meta_holds_apply(image, body); break;
     case RECORD_PARTITIONS: rc = apply_partitions(image, body); break;
     case RECORD_CONFIGS: rc = apply_configs(image, options, body); break;
     case RECORD_SUBSCRIPTION: rc = apply_subscription(image, body); break;
@@ -580,7 +612,7 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
         rc = cnk_meta_features_apply(image->features, body, ret_newer);
         if (rc == 0 && had_undo && image->features[CNK_FEATURE_UNDO] == 0) rc = CHRONIK_ECORRUPT;
         if (rc == 0 && !options->stores && !had_segments && image->features[CNK_FEATURE_SEGMENTS] > 0)
-            rc = resolve_topics(image, options);
+            rc = resolve_topics(image, options, NULL);
         break;
     }
     case RECORD_PRODUCER_BLOCK: {
@@ -696,6 +728,17 @@ static int apply_online(cnk_meta_image *image, cnk_reader *body) {
     return 0;
 }
 
+/* In a snapshot the record follows a topic that is not deleted. */
+static int apply_restore(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body) {
+    cnk_reader ahead = *body;
+    const cnk_uuid id = cnk_read_uuid(&ahead);
+    const size_t deleted_count = image->deleted_count;
+
+    const int rc = cnk_meta_restore_apply(image, body);
+    if (rc != 0 || image->deleted_count == deleted_count) return rc;
+    return cnk_meta_holds_restored(image, cnk_meta_topic_any_by_id(image, &id), options);
+}
+
 static int apply_partitions(cnk_meta_image *image, cnk_reader *body) {
     cnk_meta_topic *topic = NULL;
     cnk_uuid id = cnk_read_uuid(body);
@@ -748,6 +791,23 @@ static int apply_maker(cnk_meta_image *image, cnk_reader *body) {
     return 0;
 }
 
+/* Takes the reference to the topic. `before` is the image before a change of options, or NULL if limits get no holds. */
+static int replace_resolved(cnk_meta_image *image, const cnk_meta_options *options, const cnk_meta_image *before,
+                            cnk_meta_topic *topic) {
+    int rc = 0;
+    cnk_meta_topic_resolve(topic, image, options);
+    if (before)
+        rc = cnk_meta_holds_changed(before, cnk_meta_topic_any_by_id(before, &topic->id), image, topic, options);
+    if (rc != 0) {
+        cnk_meta_topic_unref(topic);
+        return rc;
+    }
+
+    rc = cnk_meta_image_replace(image, topic);
+    CNK_ASSERT(rc == 0);
+    return 0;
+}
+
 static int apply_configs(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body) {
     cnk_meta_topic *topic = NULL;
     cnk_uuid id = cnk_read_uuid(body);
@@ -761,10 +821,7 @@ static int apply_configs(cnk_meta_image *image, const cnk_meta_options *options,
         return rc;
     }
     topic->expires |= cnk_reader_left(body) > 0 && (cnk_read_u8(body) & TOPIC_EXPIRES);
-    cnk_meta_topic_resolve(topic, image, options);
-    rc = cnk_meta_image_replace(image, topic);
-    CNK_ASSERT(rc == 0);
-    return 0;
+    return replace_resolved(image, options, image, topic);
 }
 
 static int apply_broker_configs(cnk_meta_image *image, const cnk_meta_options *options, uint16_t kind,
@@ -776,15 +833,18 @@ static int apply_broker_configs(cnk_meta_image *image, const cnk_meta_options *o
         count > cnk_reader_left(body) / CONFIG_BYTES_MIN ||
         (image->broker_count >= CNK_META_BROKERS_MAX && cnk_meta_broker_find(image, node) == NULL))
         return CHRONIK_ECORRUPT;
+
+    cnk_meta_image *before = NULL;
     int rc = cnk_meta_broker_new(node, count, &broker);
     if (rc == 0) rc = read_configs(body, broker->configs, count);
+    if (rc == 0 && kind != RECORD_DEFAULTS && options->wall_ms) rc = cnk_meta_image_copy(image, 0, &before);
     if (rc == 0) rc = cnk_meta_image_broker_set(image, broker);
-    if (rc != 0) {
-        cnk_meta_broker_unref(broker);
-        return rc;
-    }
-    cnk_meta_group_defaults_resolve(image, options);
-    return node < 0 || node == options->node_id ? resolve_topics(image, options) : 0;
+    if (rc != 0) cnk_meta_broker_unref(broker);
+
+    if (rc == 0) cnk_meta_group_defaults_resolve(image, options);
+    if (rc == 0 && (node < 0 || node == options->node_id)) rc = resolve_topics(image, options, before);
+    cnk_meta_image_unref(before);
+    return rc;
 }
 
 static int apply_group_configs(cnk_meta_image *image, cnk_reader *body) {
@@ -811,14 +871,12 @@ static int apply_subscription(cnk_meta_image *image, cnk_reader *body) {
 }
 
 /* Options of this node have changed: what topics take from them follows. */
-static int resolve_topics(cnk_meta_image *image, const cnk_meta_options *options) {
+static int resolve_topics(cnk_meta_image *image, const cnk_meta_options *options, const cnk_meta_image *before) {
     for (size_t i = 0; i < image->held_count; i++) {
         cnk_meta_topic *topic = NULL;
         int rc = cnk_meta_topic_clone(image->by_id[i], 0, SIZE_MAX, &topic);
+        if (rc == 0) rc = replace_resolved(image, options, before, topic);
         if (rc != 0) return rc;
-        cnk_meta_topic_resolve(topic, image, options);
-        rc = cnk_meta_image_replace(image, topic);
-        CNK_ASSERT(rc == 0);
     }
     return 0;
 }

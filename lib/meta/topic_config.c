@@ -257,6 +257,8 @@ static void resolve_retention(cnk_meta_topic *topic, const sources *from) {
     s->retention_asked = s->own_ms || s->own_bytes ||
                          cnk_meta_broker_value(from->image, from->options, "log.retention.ms") ||
                          cnk_meta_broker_value(from->image, from->options, "log.retention.bytes");
+    s->frees_space = s->retention_ms == 0 && !s->own_ms; /* people write 0 for "no limit" */
+    if (s->frees_space) s->retention_ms = -1;
     s->retention_old = s->retention_asked && !topic->expires;
     const bool stores = from->options->stores || from->image->features[CNK_FEATURE_SEGMENTS] > 0 ||
                         !cnk_uuid_is_zero(&from->image->store_id);

@@ -374,6 +374,9 @@ void chronik_node_free(chronik_node *node) {
         leave(node);
         return;
     }
+    pthread_mutex_lock(&node->rt.mutex);
+    atomic_store(&node->stopper.by_free, !node->rt.stop_asked);
+    pthread_mutex_unlock(&node->rt.mutex);
     chronik_node_stop(node, 0);
     if (node->threads[0].has_thread) {
         pthread_join(node->threads[0].thread, NULL);

@@ -39,6 +39,8 @@ typedef struct node_stopper {
     chronik_node *node;
     int deadline_ms;
     bool posted;
+    atomic_bool by_free; /* the host has given no deadline */
+    uint64_t begun_ns;   /* shard 0's; 0: the node was not ready */
 } node_stopper;
 
 struct chronik_node {

@@ -54,8 +54,6 @@
 #include "wal/used.h"
 
 enum {
-    RETENTION_GRACE_MS =
-        86400000, /* from the first start after an earlier release, whose users had set a retention in vain */
     DIR_NAME_MAX = 4096,
     DESCRIPTORS_KEPT = 256, /* besides packs and files of the log: HTTP, listeners, loops, files on their way */
     WAL_FILES_OF_DISK = 32, /* by default, a file of the log takes one such part of the disk at most */
@@ -508,6 +506,8 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.producer_check_ms = cnk_conf_int(c, CNK_CONF_PRODUCER_CHECK);
     o.retention_check_ms = cnk_conf_int(c, CNK_CONF_RETENTION_CHECK);
     o.graces = true;
+    o.grace_ms = cnk_conf_int(c, CNK_CONF_EXPIRY_GRACE);
+    o.embedded = cnk_conf_bool(c, CNK_CONF_EMBEDDED);
     o.retention_new = node->expiring_new;
     o.compaction = cnk_conf_bool(c, CNK_CONF_CLEANER_ENABLE);
     o.compaction_backoff_ms = cnk_conf_int(c, CNK_CONF_CLEANER_BACKOFF);
@@ -517,7 +517,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
         share < o.compaction_keys_bytes)
         o.compaction_keys_bytes = share;
     if (node->rt.identity.expiring_since_ms > 0) {
-        o.retention_old_from_ms = node->rt.identity.expiring_since_ms + RETENTION_GRACE_MS;
+        o.retention_since_ms = node->rt.identity.expiring_since_ms;
         o.features_from_ms = node->rt.identity.expiring_since_ms + cnk_conf_int(c, CNK_CONF_FEATURES_WAIT);
     }
     o.offsets_partitions = (int32_t)cnk_conf_int(c, CNK_CONF_OFFSETS_PARTITIONS);

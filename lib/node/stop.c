@@ -1,6 +1,6 @@
 /* How a node stops. Shard 0's thread drives it, in this order: it waits for its workers; in a cluster, it waits for replicas that catch up, and then refuses new
  * clients while others take over what it leads; all listeners close; every shard stops reading and lets requests end, and at the deadline
- * closes its connections; when no shard has a connection or a call, a last copy goes to the object store; the tier ends its jobs; the broker stops, which drains the WAL's ports;
+ * closes its connections; when no shard has a connection or a call, a short run does its overdue housekeeping; a last copy goes to the object store; the tier ends its jobs; the broker stops, which drains the WAL's ports;
  * then the loops. */
 #include "client/call.h"
 #include "client/call_fetch.h"
@@ -152,6 +152,17 @@ static bool leave(chronik_node *node, uint64_t now) {
                         (ms < HAND_OVER_MS && node->hands_over && cnk_broker_leads(node->rt.broker)));
 }
 
+/* Returns true while a short run does its housekeeping. */
+static bool catch_up(chronik_node *node, uint64_t now) {
+    if (node->stopper.begun_ns == 0) return false;
+
+    bool has_time = node->stop_deadline_ns != UINT64_MAX;
+    if (atomic_load(&node->stopper.by_free))
+        has_time =
+            (now - node->stopper.begun_ns) / 1000000u < (uint64_t)cnk_conf_int(node->rt.conf, CNK_CONF_STOP_TIMEOUT);
+    return cnk_housekeeping_overdue_run(node->rt.broker, has_time);
+}
+
 /* Looks whether everything has ended; at the deadline, ends it. */
 static void stop_tick(void *arg) {
     chronik_node *node = arg;
@@ -180,7 +191,7 @@ static void stop_tick(void *arg) {
      * looked at before the calls. */
     const bool busy = !cnk_node_tokens_settle(node) || !cnk_node_settle_stop(node) ||
                       cnk_transport_peers_busy(&node->transport) || node->shards_closed < node->rt.shard_count ||
-                      atomic_load(&node->transport.connections) || cnk_http_is_busy(&node->http);
+                      atomic_load(&node->transport.connections) || cnk_http_is_busy(&node->http) || catch_up(node, now);
     if (cnk_runtime_store_await_copy(&node->rt, !busy, node->stop_deadline_ns == UINT64_MAX) || busy ||
         !cnk_telemetry_tracing_settled(&node->telemetry) || !cnk_client_lent_wait(&node->rt)) {
         loop->ops->timer_set(loop->self, node->stop_timer, now + (uint64_t)STOP_TICK_MS * 1000000u);
@@ -261,6 +272,7 @@ static void stop_message(chronik_post *post) {
         return;
     }
     node->stop_begun = true;
+    if (atomic_load(&node->rt.state) == CNK_RUNTIME_READY) node->stopper.begun_ns = loop->ops->now_ns(loop->self);
     cnk_runtime_store_stop(&node->rt, deadline_ms);
     node->stop_deadline_ns = until;
     cnk_runtime_state_set(&node->rt, CNK_RUNTIME_STOPPING);

@@ -48,10 +48,12 @@ static void tell_full(cnk_runtime *rt) {
                  "was refused its next file (wal.rotation.size), though %" PRIu64
                  " bytes are free now. If that lasts, check quotas and inodes",
                  space.usable_bytes);
-    cnk_runtime_log(rt, CHRONIK_LOG_ERROR, "the disk is full: the log in %s %s; %s", rt->wal_dir, figures,
-                    rt->peer_count > 0
-                        ? "this node takes no records until there is room. Free some space, or delete records"
-                        : "producers are refused until there is room, consumers are served");
+    cnk_runtime_log(rt, CHRONIK_LOG_ERROR,
+                    "the disk is full: the log in %s %s; %s. To free space: 'chronik-ctl topic list --long' shows "
+                    "sizes, and 'chronik-ctl topic trim TOPIC --to 1d' deletes older records",
+                    rt->wal_dir, figures,
+                    rt->peer_count > 0 ? "this node takes no records until there is room"
+                                       : "producers are refused until there is room, consumers are served");
 }
 
 static bool is_reported_full(const cnk_runtime *rt) {

@@ -3,6 +3,7 @@
 #define CNK_SHARD_OP_SHARD_H
 
 #include "coord/group_request.h"
+#include "meta/limit.h"
 #include "shard/context.h"
 
 /* Returns the loop that runs the shard. Any thread. */
@@ -64,6 +65,7 @@ typedef struct cnk_shard_stats {
     uint64_t keys, keys_evicted, key_duplicates;
     uint64_t producers_evicted;    /* over a cap: forgotten before their time */
     uint64_t expired_bytes;        /* of records that went for their age, or for the size of the log */
+    uint64_t expired[CNK_LIMITS];  /* items; those of BYTES count as AGE, and tombstones as LAG */
     uint64_t dirty_permille;       /* of the partition that needs compaction most; of several shards the greatest */
     uint64_t damaged_places;       /* found by readers since the start, each counted once */
     cnk_shard_budget pinned, cold; /* bytes: hot ones that answers hold, those read from files */

@@ -68,10 +68,12 @@ typedef struct cnk_broker_options {
     uint32_t producers_per_partition_max, producers_max; /* K6; the second for each shard */
     int64_t producer_expiration_ms, producer_check_ms;   /* idle producers are forgotten; the first 0: never */
     int64_t retention_check_ms;                          /* how often old records are looked for; 0: never */
-    bool graces;                                         /* changes that delete records wait: housekeeping/grace.c */
-    bool retention_new;                                  /* the first start after a release in which nothing expired */
-    int64_t retention_old_from_ms; /* retention that an earlier release had ignored counts from then on; wall clock */
-    int64_t features_from_ms; /* what earlier releases cannot read is written from then on, unless it is asked for */
+    bool graces;                /* rules are recorded, and limits that become stricter wait: housekeeping/grace.c */
+    int64_t grace_ms;           /* expiry.grace.ms */
+    bool embedded;              /* the host is not chronikd */
+    bool retention_new;         /* the first start after a release in which nothing expired */
+    int64_t retention_since_ms; /* the Unix time of that start; 0: there was none */
+    int64_t features_from_ms;   /* what earlier releases cannot read is written from then on, unless it is asked for */
     bool compaction; /* topics whose cleanup.policy says so are compacted; the next two change while the broker runs */
     int64_t compaction_backoff_ms, compaction_keys_bytes;
     int32_t offsets_partitions; /* of the topic that groups live in, when it is made */

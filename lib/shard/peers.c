@@ -136,7 +136,7 @@ int32_t cnk_shard_query_searcher(const cnk_shard *shard, const cnk_meta_topic *t
 void cnk_shard_peers_after(const cnk_nodes *n, cnk_deadline *deadline, uint32_t ticks) {
     cnk_shard *shard = cnk_nodes_shard(n);
     const uint64_t tick_ms = n->broker->options.tick_ms ? n->broker->options.tick_ms : CNK_REPLICA_TICK_MS;
-    (void)cnk_shard_deadline_set(shard, deadline, cnk_shard_now_ns(shard) + ticks * tick_ms * UINT64_C(1000000));
+    cnk_shard_deadline_set_reserved(shard, deadline, cnk_shard_now_ns(shard) + ticks * tick_ms * UINT64_C(1000000));
 }
 
 /* Adds those of the voters that are well and have all that is committed. False: no majority of them is well. */

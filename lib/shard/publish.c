@@ -22,6 +22,7 @@
 #include "shard/peers.h"
 #include "shard/publish.h"
 #include "shard/refused_topics.h"
+#include "shard/rules.h"
 #include "shard/undo_state.h"
 
 typedef struct target { /* a shard that gets images */
@@ -91,6 +92,8 @@ static const cnk_replica_events meta_events = {.committed = on_committed,
                                                .received = on_received,
                                                .taken_back = on_taken_back};
 
+static int64_t wall_ms(void *arg) { return cnk_shard_wall_ms(&((const cnk_publisher *)arg)->broker->shards[0]); }
+
 int cnk_publisher_new(cnk_broker *broker, chronik_error *err) {
     cnk_publisher *pub = cnk_calloc(1, sizeof *pub);
     if (pub == NULL) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory for the metadata");
@@ -102,6 +105,9 @@ int cnk_publisher_new(cnk_broker *broker, chronik_error *err) {
                                            .arg = pub,
                                            .node_id = broker->options.node_id,
                                            .stores = broker->options.store != NULL};
+    pub->meta_options.wall_ms = broker->options.graces ? wall_ms : NULL;
+    pub->meta_options.grace_ms = broker->options.grace_ms;
+    pub->meta_options.change_grace_ms = broker->options.retention_check_ms;
     convert_times(pub);
     cnk_list_init(&pub->committed_waits);
     cnk_list_init(&pub->everywhere_waits);
@@ -203,10 +209,11 @@ cnk_replica *cnk_publisher_replica(const cnk_publisher *pub) { return pub->repli
 
 bool cnk_publisher_retry(cnk_publisher *pub) {
     if (is_founding_due(pub)) propose_founding(pub);
+    const bool rules_due = cnk_shard_rules_record(pub->broker);
     pub->online_due = false;
     const cnk_meta_image *now = cnk_meta_image_now(pub->meta);
     for (size_t i = 0; i < now->held_count; i++) cnk_publisher_led(pub, now->by_id[i]);
-    return pub->online_due || is_founding_due(pub);
+    return pub->online_due || rules_due || is_founding_due(pub);
 }
 
 void cnk_publisher_grown(cnk_publisher *pub) {
@@ -563,6 +570,7 @@ static void ready_check(cnk_publisher *pub) {
         cnk_publisher_version(pub) < pub->broker->shards[0].image->version)
         return;
     pub->ready = true;
+    cnk_shard_rules_log_remembered(&pub->broker->shards[0]);
     if (pub->broker->options.ready) pub->broker->options.ready(pub->broker->options.hook_arg);
 }
 

@@ -28,10 +28,16 @@ static void heap_up(cnk_shard *shard, size_t slot);
 static void heap_down(cnk_shard *shard, size_t slot);
 static void timer_update(cnk_shard *shard);
 
+/* Makes room for one more deadline, besides the reserved ones. */
+static inline int heap_reserve(cnk_shard *shard) {
+    return cnk_array_reserve((void **)&shard->deadlines.heap, &shard->deadlines.capacity,
+                             shard->deadlines.count + 2 + CNK_DEADLINES_RESERVED, sizeof *shard->deadlines.heap);
+}
+
 int cnk_shard_services_open(cnk_shard *shard, void (*on_retry)(void *shard)) {
     const chronik_loop *loop = shard->loop;
     shard->read_pool = cnk_rope_pool_new(shard->broker->options.fetch_cold_bytes_max);
-    if (shard->read_pool == NULL) return CHRONIK_ENOMEM;
+    if (shard->read_pool == NULL || heap_reserve(shard) != 0) return CHRONIK_ENOMEM;
     const int rc = loop->ops->timer_new(loop->self, on_timer, shard, &shard->deadlines.timer);
     return rc ? rc : loop->ops->timer_new(loop->self, on_retry, shard, &shard->retry);
 }
@@ -151,6 +157,7 @@ void cnk_shard_stats_get(cnk_shard *shard, cnk_shard_stats *ret) {
     ret->waiting =
         (cnk_shard_budget){o->waiting_parts_max, ret->waiting_parts, cnk_counter_get(&shard->stats.parts_refused)};
     for (int i = 0; i < CNK_QUEUE_STATS; i++) ret->queues[i] = cnk_counter_get(&shard->delivery.stats[i]);
+    for (int i = 0; i < CNK_LIMITS; i++) ret->expired[i] = cnk_counter_get(&shard->stats.expired[i]);
     cnk_coord_stats_get(shard->coord_shard, &ret->groups);
     cnk_latency_read(&shard->stats.produce_latency, &ret->produce_latency);
     cnk_latency_read(&shard->stats.fetch_latency, &ret->fetch_latency);
@@ -232,17 +239,24 @@ void cnk_shard_memory_freed(cnk_shard *shard) {
 
 /* ---- deadlines -------------------------------------------------------------------------------------------------- */
 
-int cnk_shard_deadline_set(cnk_shard *shard, cnk_deadline *deadline, uint64_t at_ns) {
+static inline void heap_push(cnk_shard *shard, cnk_deadline *deadline, uint64_t at_ns) {
     CNK_ASSERT(deadline->slot == 0);
-    if (cnk_array_reserve((void **)&shard->deadlines.heap, &shard->deadlines.capacity, shard->deadlines.count + 2,
-                          sizeof *shard->deadlines.heap) != 0)
-        return CHRONIK_ENOMEM;
     deadline->at_ns = at_ns;
     deadline->slot = ++shard->deadlines.count;
     shard->deadlines.heap[deadline->slot] = deadline;
     heap_up(shard, deadline->slot);
     if (deadline->slot == 1) timer_update(shard);
+}
+
+int cnk_shard_deadline_set(cnk_shard *shard, cnk_deadline *deadline, uint64_t at_ns) {
+    if (heap_reserve(shard) != 0) return CHRONIK_ENOMEM;
+    heap_push(shard, deadline, at_ns);
     return 0;
+}
+
+void cnk_shard_deadline_set_reserved(cnk_shard *shard, cnk_deadline *deadline, uint64_t at_ns) {
+    CNK_ASSERT(shard->deadlines.count + 2 <= shard->deadlines.capacity);
+    heap_push(shard, deadline, at_ns);
 }
 
 /* The timer is left as it is: at worst it fires once for nothing. */

@@ -28,6 +28,7 @@
 #define CNK_PRODUCE_DECOMPRESSED_MAX (UINT64_C(256) << 20) /* bound on opening one batch */
 #define CNK_OLD_DECOMPRESSED_MAX (CNK_PRODUCE_DECOMPRESSED_MAX / 2) /* where it is held in two forms: message sets */
 #define CNK_RETRY_MS 100                                            /* between attempts at what must not be given up */
+#define CNK_DEADLINES_RESERVED 32
 #define CNK_NOTICE_TEXT 1000
 #define CNK_DAMAGED_PLACES_MAX 1000       /* told, once each; more are only counted */
 #define CNK_COLD_SMALL_BYTES (128u << 10) /* reads that take no turn: they do not keep a disk for long */
@@ -38,12 +39,6 @@
 
 typedef struct cnk_publisher cnk_publisher;     /* shard 0's; publish.c */
 typedef struct cnk_coordinator cnk_coordinator; /* request/coordinators.c */
-
-typedef struct cnk_grace_limits {                  /* housekeeping/grace.c */
-    int64_t retention_ms, retention_bytes, lag_ms; /* negative: nothing goes for that reason */
-    int64_t set_ms, set_bytes;                     /* the retention, also where the policy does not delete */
-    bool own_ms, own_bytes, deletes, known;
-} cnk_grace_limits;
 
 /* A partition on the shard that owns its stream. Each nested struct is its part's alone (tests/lint/check_layers). */
 typedef struct cnk_partition {
@@ -127,16 +122,14 @@ typedef struct cnk_partition {
         uint64_t index; /* of the entry proposed last in this term: an earlier one may have been cut off */
     } expiry;
     struct {
-        int64_t due_ms; /* not looked at for its age before */
-        uint64_t index; /* likewise, of the entry that moves the log's start */
-        bool changed;   /* its options have, or it could not be cut yet: looked at before the next round */
-        bool untold;    /* its options have changed, and the log has to say what that deletes */
-        bool warned;    /* the log has said what goes after the grace */
+        int64_t due_ms;  /* not looked at for its age before */
+        uint64_t index;  /* likewise, of the entry that moves the log's start */
+        bool changed;    /* its options have, or it could not be cut yet: looked at before the next round */
+        bool only_warns; /* that look deletes nothing */
+        uint8_t warned;  /* a bit for each cnk_limit that waits, and whose records the log has counted */
     } retention;
     struct {
-        cnk_grace_limits seen, former;                   /* at the last look; before the grace of retention */
-        int64_t former_lag_ms;                           /* before the grace of compaction */
-        int64_t retention_since_ms, compaction_since_ms; /* monotonic clock; 0: there has been no grace */
+        int64_t empty_ms; /* it was empty when the holds up to this time began */
     } grace;
     struct { /* in a cluster: does this node still lead? */
         cnk_replica_confirm question;
@@ -151,6 +144,7 @@ typedef struct cnk_partition {
         int64_t round_ms;  /* when its last round began */
         uint32_t file_seq; /* the WAL's file with its oldest record there, at the last look */
         int64_t since_ms;  /* when that record came */
+        uint8_t warned;    /* as for retention */
         bool store_told;   /* the log has said that its records in the object store stay uncompacted */
     } compaction;
     struct {
@@ -298,7 +292,14 @@ struct cnk_shard {
     struct cnk_compactor *compactor;
     struct {
         bool difference_logged, untold_logged;
+        bool room_is_short; /* as measured for the time until room_until_ns */
+        uint64_t room_until_ns;
     } limits;
+    struct {
+        int64_t ended_ms; /* the log has said that low disk space ends the holds up to this time */
+    } grace;
+    struct cnk_clock *clock;
+    struct cnk_expiry_log *expiry_log;
     uint64_t compacting; /* the stream under compaction; 0: none */
     struct cnk_archive *archive;
     struct {
@@ -343,7 +344,7 @@ struct cnk_shard {
         cnk_counter stored_records, fetch_ahead_bytes, fetch_follower_bytes, early_acks;
         cnk_counter pinned_refused, cold_refused, parts_refused, producers_evicted;
         cnk_counter keys, keys_evicted, key_duplicates;
-        cnk_counter damaged_places, expired_bytes, dirty_permille;
+        cnk_counter damaged_places, expired_bytes, expired[CNK_LIMITS], dirty_permille;
         cnk_counter forward_calls, forward_retries, forward_failures, forward_served;
         cnk_latency produce_latency, fetch_latency;
     } stats;
@@ -397,6 +398,8 @@ struct cnk_broker {
     void *stopped_arg;
     size_t shards_draining;
     bool stop_begun;
+    uint64_t opened_ns, rules_recorded_ns;
+    struct cnk_overdue *overdue;                      /* NULL until a stop begins such work */
     _Atomic uint64_t damaged[CNK_DAMAGED_PLACES_MAX]; /* damage.c's */
     cnk_tallies share_sessions, share_groups;         /* by tenant, of all shards */
 };
@@ -428,6 +431,8 @@ int cnk_op_begun(cnk_op *op);      /* the starting call is over: CNK_DONE or CNK
 void cnk_op_part_home(cnk_op *op); /* a part has its answer */
 void cnk_ops_flush(cnk_shard *shard);
 int cnk_shard_deadline_set(cnk_shard *shard, cnk_deadline *deadline, uint64_t at_ns); /* 0 or ENOMEM */
+/* Cannot fail. For periodic work: a shard has CNK_DEADLINES_RESERVED such deadlines at most. */
+void cnk_shard_deadline_set_reserved(cnk_shard *shard, cnk_deadline *deadline, uint64_t at_ns);
 void cnk_shard_deadline_clear(cnk_shard *shard, cnk_deadline *deadline);
 void cnk_shard_notice(cnk_shard *shard, int code, const char *format, ...) CHRONIK_PRINTF(3, 4);
 

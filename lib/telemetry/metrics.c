@@ -172,6 +172,12 @@ static const plain_metric plain[] = {
     GAUGE("chronik_queue_memory_bytes", broker.queues[CNK_QUEUE_BYTES], "Memory for the state of queues."),
     COUNTER("chronik_expired_bytes_total", broker.expired_bytes,
             "Bytes of records that retention has deleted, by age or by size."),
+    COUNTER("chronik_expired_records_total", broker.expired[CNK_LIMIT_AGE], "Offsets of those records."),
+    COUNTER("chronik_expired_commits_total", broker.expired[CNK_LIMIT_OFFSETS], "Committed offsets that have expired."),
+    COUNTER("chronik_expired_producers_total", broker.expired[CNK_LIMIT_PRODUCERS],
+            "Idle producer ids that have expired, counted for each partition."),
+    COUNTER("chronik_expired_transactional_ids_total", broker.expired[CNK_LIMIT_TXN_IDS],
+            "Idle transactional ids that have expired."),
     COUNTER("chronik_compactions_total", tier.compactions, "Rounds of compaction, each of one partition."),
     COUNTER("chronik_compacted_bytes_total", tier.compacted_bytes, "Bytes that compaction has read."),
     COUNTER("chronik_compacted_records_total", tier.compacted_records, "Records that compaction has removed."),
@@ -302,6 +308,7 @@ static void add_shard(cnk_shard_stats *to, const cnk_shard_stats *from) {
     for (int i = 0; i < CNK_GROUP_TYPES; i++) to->groups.types[i] += from->groups.types[i];
     for (int i = 0; i < CNK_QUEUE_STATS; i++) to->queues[i] += from->queues[i];
     to->expired_bytes += from->expired_bytes;
+    for (size_t i = 0; i < CNK_LIMITS; i++) to->expired[i] += from->expired[i];
     if (from->dirty_permille > to->dirty_permille) to->dirty_permille = from->dirty_permille;
     to->damaged_places += from->damaged_places;
     to->waiting_fetches += from->waiting_fetches;

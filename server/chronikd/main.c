@@ -40,6 +40,7 @@
 #include "help.h"
 #include "local_cluster.h"
 #include "signals.h"
+#include "start_watch.h"
 #include "topics.h"
 
 enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_STORAGE = 3 };
@@ -205,9 +206,11 @@ static void say_ready(struct one *n) {
 /* Takes the event. */
 static void on_event(daemon_state *d, int node, chronik_event *event) {
     struct one *n = &d->nodes[node];
+    start_watch_progress();
     switch (chronik_event_type(event)) {
     case CHRONIK_EVENT_LOG: on_log(d, node, event); break;
     case CHRONIK_EVENT_READY:
+        start_watch_end();
         n->ready = event;
         n->topics_awaited = topics_ask(n->node, n->queue, chronik_config_get(n->config, "create.topics"), warn);
         break;
@@ -289,7 +292,9 @@ static int make_nodes(daemon_state *d) {
         struct one *n = &d->nodes[i];
         if (chronik_config_check(n->config, &err)) return usage(err.text);
         json = strcasecmp(chronik_config_get(d->config, "log.format"), "json") == 0;
-        if (set_default(n->config, "sizing", "machine", &err) || set_default(n->config, "undo.founding.ms", "1d", &err))
+        if (set_default(n->config, "sizing", "machine", &err) ||
+            set_default(n->config, "undo.founding.ms", "1d", &err) ||
+            set_default(n->config, "node.embedded", "false", &err))
             return usage(err.text);
         if (chronik_queue_new(&err, &n->queue) || chronik_node_new(n->config, n->queue, &err, &n->node))
             return usage(err.text);
@@ -306,14 +311,17 @@ static int start(daemon_state *d) {
     raise_descriptors();
     d->signals = signals_open();
     if (d->signals < 0) return EXIT_START;
+    start_watch_begin(chronik_config_get(d->config, "data.dir"), warn);
     for (int i = 0; i < d->count; i++) {
         rc = chronik_node_start(d->nodes[i].node, &err);
         if (rc) {
+            start_watch_end();
             log_line(CHRONIK_LOG_ERROR, now_ms(), err.text);
             return rc == CHRONIK_EINVAL || rc == CHRONIK_EUNSUPPORTED ? EXIT_USAGE : EXIT_START;
         }
     }
     serve(d);
+    start_watch_end();
     return d->exit_code;
 }
 

@@ -1,12 +1,9 @@
 """When the broker purges a deleted topic, and what stops until a restore: retention, compaction, the index and views."""
 
-import glob
 import json
-import os
 
-import pytest
-
-from lib import Daemon, clean_env, raw, until, views, web
+from lib import Daemon, raw, until, views, web
+from lib.clock import Clock
 from lib.deleted import KEY, UNDO, delete, deleted, hide, only_stay, purges, restore
 from lib.leaders import TOPIC_EXISTS
 
@@ -49,29 +46,15 @@ def test_a_topic_expires_after_a_restart(d: str) -> None:
 
 
 def test_a_clock_that_jumps_purges_nothing(d: str) -> None:
-    def set_clock(offset: str) -> None:
-        with open(f'{d}/clock.new', 'w') as f:
-            f.write(offset)
-        os.rename(f'{d}/clock.new', f'{d}/clock')
-
-    library = glob.glob('/usr/lib/*/faketime/libfaketimeMT.so.1')
-    if not library:
-        pytest.skip('faketime is missing')
-    set_clock('+0')
-    env = clean_env(
-        LD_PRELOAD=library[0],
-        FAKETIME_TIMESTAMP_FILE=f'{d}/clock',
-        FAKETIME_NO_CACHE='1',
-        FAKETIME_DONT_FAKE_MONOTONIC='1',
-    )
-    with Daemon(f'{d}/data', *UNDO, env=env) as b:
+    clock = Clock(d)
+    with Daemon(f'{d}/data', *UNDO, env=clock.env) as b:
         c = raw.Connection(b.kafka)
         make(c, 't')
         make(c, 'witness')
         hide(b, 't')
         until(lambda: web.metric(b, 'chronik_deleted_bytes') > 0)
         before = web.metric(b, 'chronik_deleted_bytes')
-        set_clock('+3d')
+        clock.set(days=3)
         hide(b, 'witness')
         until(lambda: web.metric(b, 'chronik_deleted_bytes') > before)  # The node has looked at both.
         assert b.says('the clock has jumped')

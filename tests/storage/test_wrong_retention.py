@@ -45,9 +45,9 @@ def test_a_retention_is_taken_back_as_the_log_says(d):
             fill(b.kafka, topic, kept, 'min.compaction.lag.ms=365d')
             for verb, *words in map(str.split, wrong):
                 ctl(b.kafka, 'config', verb, topic, *words, '-y')
-            assert b.says(f'To keep those of topic {topic}:'), b.logged()
+            assert b.says(f'{COUNT} offsets of topic {topic} in 5 minutes'), b.logged()
             assert count(b.kafka, topic) == COUNT, f'LOST at once: {topic}'
-            back = re.findall(f'chronik-ctl (config set {topic} [^"\n]*)', b.logged())[-1]
+            back = re.findall(f'To keep them: chronik-ctl (config set {topic} .*) ;', b.logged())[-1]
             assert kept in back, back
             ctl(b.kafka, *back.split(), '-y')
             assert count(b.kafka, topic) == COUNT, f'LOST: {topic}'
@@ -140,7 +140,10 @@ def test_new_nodes_keep_what_the_first_keeps(d):
         assert count(cluster.address_of(2), 'old') == 6 * COUNT, 'LOST while the node that keeps them is down'
 
         start(1, alone=True, without=[for_ever])
-        until(lambda: count(cluster.address_of(2), 'old') == 0, 'records stay though all nodes agree')
+        cluster.said(2, 'after a start with other options, retention will delete')
+        assert kept_at(2, 'b') == 6 * COUNT, 'LOST as soon as all nodes agree'
+        ctl(cluster.address_of(3), 'config', 'set', 'old', 'retention.ms=7d', '-y')
+        until(lambda: count(cluster.address_of(2), 'old') == 0, 'records stay though the retention is confirmed')
         assert status(cluster, 2)['retention_warnings'] == []
 
 

@@ -108,7 +108,7 @@ START_TEST(test_policies) {
     ck_assert_int_eq(log_start(), 0);
     sim_world_run(w.sim, DAYS(3));
     ck_assert_int_eq(log_start(), rows[_i].start);
-    ck_assert_str_eq(w.notice, "");
+    ck_assert_str_eq(w.notice, rows[_i].start ? "retention deletes 1 offsets of topic t" : "");
 }
 END_TEST
 
@@ -139,8 +139,7 @@ START_TEST(test_changes_count_at_once) {
     alter_topic();
     sim_world_run(w.sim, HOURS(1) / 60);
     ck_assert_int_eq(log_start(), 1);
-    ck_assert_ptr_nonnull(
-        strstr(w.notice, "1 offsets of 1 partitions, among them of topic t, which has retention.ms=18000000"));
+    ck_assert_ptr_nonnull(strstr(w.notice, "retention deletes 1 offsets of topic t"));
     set("retention.ms", "-1");
     alter_topic();
     sim_world_run(w.sim, DAYS(100));
@@ -161,6 +160,7 @@ static int on_space(void *arg, uint64_t *ret_total_bytes, uint64_t *ret_usable_b
 START_TEST(test_grace) {
     usable_bytes = UINT64_C(50) << 30;
     w.options.graces = true;
+    w.options.grace_ms = DAY;
     w.options.space = on_space;
     again(1);
     set("cleanup.policy", "compact");
@@ -175,6 +175,63 @@ START_TEST(test_grace) {
     if (_i) usable_bytes = UINT64_C(5) << 30;
     sim_world_run(w.sim, (_i ? 10 : 110) * SIM_SECOND);
     ck_assert_int_eq(log_start(), 1);
+}
+END_TEST
+
+static void start_with(const char *retention_ms, unsigned shards) {
+    static cnk_broker_config_row row = {.name = "log.retention.ms", .set = true};
+
+    down(true);
+    row.value = retention_ms;
+    w.options.configs = &row;
+    w.options.config_count = 1;
+    w.options.graces = true;
+    w.options.grace_ms = DAY;
+    boot(shards);
+}
+
+/* The deadline stays where it is through stops, kills and checkpoints. */
+START_TEST(test_grace_after_a_start) {
+    start_with("-1", 1);
+    make_topic();
+    put(10 * DAY, 10);
+    start_with("86400000", 2);
+
+    for (unsigned hour = 1; hour < 24; hour++) {
+        for (int n = 0; n < 5; n++) put_to(1, 0, 10000);
+        sim_world_run(w.sim, HOURS(1));
+        ck_assert_msg(log_start() == 0, "LOST after %u hours", hour);
+
+        down(hour % 2);
+        sim_disk_crash(w.disk, SIM_CRASH_PROCESS);
+        boot(1 + hour % 3);
+    }
+
+    sim_world_run(w.sim, HOURS(2));
+    ck_assert_int_eq(log_start(), 1);
+}
+END_TEST
+
+/* A broker's retention of 0 deletes only for disk space, and the oldest records of all shards first. */
+START_TEST(test_retention_of_zero) {
+    usable_bytes = UINT64_C(50) << 30;
+    w.options.space = on_space;
+    start_with("0", 2);
+    make_topic();
+    put(30 * DAY, 10);
+    put(DAY, 10);
+    put_to(1, 10 * DAY, 10);
+
+    sim_world_run(w.sim, HOURS(1));
+    ck_assert_int_eq(log_start() + start_of(1), 0);
+
+    usable_bytes = UINT64_C(5) << 30;
+    for (int s = 0; s < 60 && log_start() == 0; s++) sim_world_run(w.sim, SIM_SECOND);
+    usable_bytes = UINT64_C(50) << 30;
+
+    sim_world_run(w.sim, HOURS(1));
+    ck_assert_int_eq(log_start(), 1);
+    ck_assert_int_eq(start_of(1), 0);
 }
 END_TEST
 
@@ -272,7 +329,7 @@ START_TEST(test_pause_after_a_start) {
     w.leap_ms = 365 * DAY;
     boot(3);
     sim_world_run(w.sim, 40 * SIM_SECOND);
-    ck_assert_ptr_nonnull(strstr(w.notice, "no record expires by age for 60 minutes"));
+    ck_assert_ptr_nonnull(strstr(w.notice, "retention will delete 1 offsets of topic t in 60 minutes"));
     for (int n = 0; n < 10; n++) put(0, 10000);
     sim_world_run(w.sim, HOURS(1) / 4);
     ck_assert_int_eq(log_start(), 8);
@@ -280,8 +337,8 @@ START_TEST(test_pause_after_a_start) {
     down(true);
     w.leap_ms = 365 * DAY;
     boot(2);
-    sim_world_run(w.sim, HOURS(1) / 2);
     ck_assert_ptr_nonnull(strstr(w.notice, "before the last stop"));
+    sim_world_run(w.sim, HOURS(1) / 2);
     ck_assert_msg(start_of(1) == 0, "LOST: a start ended the pause");
     sim_world_run(w.sim, HOURS(1) / 2);
     ck_assert_int_eq(start_of(1), 1);
@@ -297,10 +354,10 @@ START_TEST(test_start_without_a_reading) {
     down(true);
     w.options.data_dir = "packs"; /* which has no reading */
     boot(2);
-    put(8 * DAY, 10);
+    ck_assert_int_eq(strstr(w.notice, "newest records") != NULL, _i);
+    put(7 * DAY + HOUR, 10);
     sim_world_run(w.sim, HOURS(1) / 6);
     ck_assert_int_eq(log_start(), _i ? 0 : 1);
-    ck_assert_int_eq(strstr(w.notice, "newest records") != NULL, _i);
 }
 END_TEST
 
@@ -363,6 +420,8 @@ static Suite *suite(void) {
     tcase_add_loop_test(tc, test_size, 0, 2);
     tcase_add_test(tc, test_changes_count_at_once);
     tcase_add_loop_test(tc, test_grace, 0, 2);
+    tcase_add_test(tc, test_grace_after_a_start);
+    tcase_add_test(tc, test_retention_of_zero);
     tcase_add_test(tc, test_no_timestamps);
     tcase_add_test(tc, test_short);
     tcase_add_test(tc, test_first_round);
