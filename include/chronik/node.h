@@ -24,7 +24,7 @@
  * Order: nodes, queues, consumers and events may be freed in any order. What an event has lent stays readable until the event is freed.
  * fork: in the child, functions that are given a parent's handle answer EFORKED. Events stay readable, and `_free` leaves the memory
  * alone. The fork closes the child's copies of the node's files and sockets, so a child holds neither the directory nor a port. It misses
- * one that was being opened or closed in that instant, and those of an object store; all are close-on-exec. */
+ * one that was being opened or closed in that instant, and those of an object store or of the host's own io; all are close-on-exec. */
 #ifndef CHRONIK_NODE_H
 #define CHRONIK_NODE_H
 

@@ -125,6 +125,8 @@ bool cnk_admin_tell_replacement(const cnk_admin *admin, const cnk_admin_item *it
 
 /* Adds the item's changes of item->topic's options to the command, or refuses the item. */
 int cnk_admin_add_topic_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta_command *command);
+/* Adds the time of the record that follows, and the limits that the item confirms (meta/rules.h). */
+void cnk_admin_date_change(const cnk_admin *admin, const cnk_admin_item *item, cnk_meta_command *command);
 
 /* Another node has carried it out: home when this one has its version. */
 void cnk_admin_home_version(cnk_admin *admin);

@@ -266,9 +266,10 @@ static unsigned confirmed_limits(const cnk_admin *admin, const cnk_admin_item *i
     return limits;
 }
 
-static void date_change(const cnk_admin *admin, unsigned confirmed, cnk_meta_command *command) {
+void cnk_admin_date_change(const cnk_admin *admin, const cnk_admin_item *item, cnk_meta_command *command) {
     const cnk_broker *broker = admin->home->broker;
-    if (broker->options.graces) cnk_meta_command_change(command, cnk_shard_wall_ms(&broker->shards[0]), confirmed);
+    if (broker->options.graces)
+        cnk_meta_command_change(command, cnk_shard_wall_ms(&broker->shards[0]), confirmed_limits(admin, item));
 }
 
 static void propose_configs(cnk_wait *wait, int rc) {
@@ -294,7 +295,7 @@ static void propose_configs(cnk_wait *wait, int rc) {
         if (admin->link && is_topic(item)) cnk_admin_link_marks_add(admin, configs, count, &next_producer, &command);
         if (item->group && head->features[CNK_FEATURE_GROUP_CONFIGS] == 0)
             cnk_meta_command_feature(&command, CNK_FEATURE_GROUP_CONFIGS, 1);
-        if (is_topic(item) || item->broker) date_change(admin, confirmed_limits(admin, item), &command);
+        if (is_topic(item) || item->broker) cnk_admin_date_change(admin, item, &command);
         if (item->group)
             cnk_meta_command_group_configs(&command, item->name, configs, count);
         else if (item->subscription)
@@ -316,7 +317,7 @@ int cnk_admin_add_topic_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta
     cnk_meta_config *configs = NULL;
     size_t count = 0;
     const int rc = changed_configs(admin, item, &configs, &count);
-    if (rc == 0) date_change(admin, 0, command);
+    if (rc == 0) cnk_admin_date_change(admin, item, command);
     if (rc == 0) cnk_meta_command_configs(command, &item->id, configs, count, retention_changed(item, configs, count));
     return rc;
 }

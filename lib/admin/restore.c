@@ -222,6 +222,7 @@ static int add_restore(cnk_admin *admin, cnk_admin_item *item, const cnk_partiti
         return item->error;
     const int64_t now_ms = cnk_shard_wall_ms(&admin->home->broker->shards[0]), before_ms = item->topic->restored_ms;
     if (other) add_replaced(admin, item->topic, other, command);
+    cnk_admin_date_change(admin, item, command);
     cnk_meta_command_restore(command, &item->id, 0, now_ms > before_ms ? now_ms : before_ms + 1);
     return 0;
 }

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <unistd.h>
 
@@ -15,7 +14,6 @@ enum { WORD_BITS = 64, WORDS = CNK_DESCRIPTORS_MAX / WORD_BITS };
 
 /* A child that kept its copies would hold the directory's lock and the ports after its parent was killed. */
 static pthread_once_t handlers_once = PTHREAD_ONCE_INIT;
-static bool has_handlers;
 static pthread_mutex_t sets_mutex = PTHREAD_MUTEX_INITIALIZER;
 static cnk_descriptors *sets;
 
@@ -27,18 +25,20 @@ static void close_in_child(void) {
     sets_unlock();
 }
 
-static void handlers_install(void) { has_handlers = pthread_atfork(sets_lock, sets_unlock, close_in_child) == 0; }
+/* Without memory for the handlers, a child closes its copies when it frees the handle. */
+static void handlers_install(void) { (void)pthread_atfork(sets_lock, sets_unlock, close_in_child); }
 
 int cnk_descriptors_init(cnk_descriptors *all) {
     pthread_once(&handlers_once, handlers_install);
-    all->words = has_handlers ? cnk_pages_alloc(CNK_DESCRIPTORS_MAX / 8) : NULL; /* touched where descriptors are */
-    if (all->words == NULL) return CHRONIK_ENOMEM;
+    all->words = cnk_pages_alloc(CNK_DESCRIPTORS_MAX / 8); /* touched where descriptors are */
+    return all->words ? 0 : CHRONIK_ENOMEM;
+}
 
+void cnk_descriptors_close_at_fork(cnk_descriptors *all) {
     sets_lock();
     all->next = sets;
     sets = all;
     sets_unlock();
-    return 0;
 }
 
 void cnk_descriptors_free(cnk_descriptors *all) {
@@ -46,8 +46,8 @@ void cnk_descriptors_free(cnk_descriptors *all) {
 
     sets_lock();
     cnk_descriptors **link = &sets;
-    while (*link != all) link = &(*link)->next;
-    *link = all->next;
+    while (*link && *link != all) link = &(*link)->next;
+    if (*link) *link = all->next;
     sets_unlock();
 
     cnk_pages_free((void *)all->words, CNK_DESCRIPTORS_MAX / 8);

@@ -1,6 +1,6 @@
 /* Sockets by POSIX calls. Everything is non-blocking and close-on-exec; a send never raises SIGPIPE. Any thread.
  *
- * A child that has run no fork handlers has the same sockets. So ours are shut down before they are closed: peers see the end, and
+ * A forked child has the same sockets until it ends or closes them. So ours are shut down before they are closed: peers see the end, and
  * the port of a listener may be taken again. */
 #include <arpa/inet.h>
 #include <errno.h>

@@ -70,6 +70,8 @@ int chronik_io_posix_new(const chronik_io_posix_options *options, chronik_error 
     return 0;
 }
 
+void cnk_posix_close_at_fork(chronik_io *io) { cnk_descriptors_close_at_fork(&((posix_io *)(void *)io)->opened); }
+
 void chronik_io_posix_free(chronik_io *io) {
     CNK_DEFER_CANCEL();
     if (!io) return;

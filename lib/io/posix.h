@@ -89,4 +89,7 @@ void cnk_posix_jobs_free(cnk_posix_jobs *jobs); /* joins the threads; accepts a 
 /* CLOCK_MONOTONIC, the clock of jobs and loops. */
 uint64_t cnk_posix_now_ns(void);
 
+/* Makes each fork close the child's copies of the descriptors of an io that the library has made for itself. */
+void cnk_posix_close_at_fork(chronik_io *io);
+
 #endif

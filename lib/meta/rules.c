@@ -3,7 +3,7 @@
  * Bodies of the records, little-endian. A reader may skip all three.
  *   RULES   i64 Unix time; 0 in a snapshot · u8 flags (1 stores, 2 from birth, 4 holds all) · u16 remembered · u32 recoveries
  *           · i64 producers · i64 transactional ids · u8 count · i64 for each value of keeps.h
- *   CHANGE  i64 Unix time · u16 confirmed limits; for the CONFIGS or BROKER_CONFIGS that follows in its command
+ *   CHANGE  i64 Unix time · u16 confirmed limits; for the CONFIGS, BROKER_CONFIGS or RESTORE that follows in its command
  *   HOLDS   in snapshots: 16 topic id; zero: the broker's · u8 count, each: u8 limit · u8 cause · u8 policy · i64 former · i64 since
  *
  * A hold becomes durable together with its cause, since both come from one record. An earlier release writes no CHANGE, so
@@ -137,8 +137,9 @@ static int compare(const cnk_meta_image *old_image, const cnk_meta_topic *old, c
     if (topic->holds) holds = *topic->holds;
 
     for (cnk_limit which = 0; which < CNK_TOPIC_LIMITS; which++) {
-        const bool is_asked = e->cause == CNK_HOLD_CHANGE && is_asked_for(&before, &now, which);
-        if (is_asked || (image->change.confirmed & 1u << which)) holds.at[which] = (cnk_hold){0};
+        const bool is_confirmed = image->change.confirmed & 1u << which;
+        const bool is_asked = e->cause == CNK_HOLD_CHANGE ? is_asked_for(&before, &now, which) : is_confirmed;
+        if (is_asked || is_confirmed) holds.at[which] = (cnk_hold){0};
 
         int64_t former = cnk_rules_topic_limit(old, &before, which);
         const bool is_timeless = which == CNK_LIMIT_LAG && former == 0;

@@ -172,6 +172,7 @@ static int take_world(chronik_node *node, chronik_error *err) {
         options.read_threads = cnk_node_read_threads(c, cnk_processors());
         rc = chronik_io_posix_new(&options, err, &node->own_io);
         if (rc) return rc;
+        cnk_posix_close_at_fork(node->own_io);
         node->rt.io = node->own_io;
     }
     if (cnk_conf_bool(c, CNK_CONF_DEBUG_LOSSY_DISK)) {

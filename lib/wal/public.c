@@ -19,6 +19,7 @@
 #include "io/event.h"
 #include "io/file_limits.h"
 #include "io/lossy.h"
+#include "io/posix.h"
 #include "io/system.h"
 #include "io/threads.h"
 #include "wal/full.h"
@@ -564,6 +565,7 @@ static int open_wal(const char *dir, const chronik_wal_options *options, bool lo
     pthread_mutex_init(&w->mutex, NULL);
     (void)cnk_condition_init(&w->changed); /* fails on no system that we know */
     int code = chronik_io_posix_new(NULL, err, &w->io);
+    if (code == 0) cnk_posix_close_at_fork(w->io);
     if (code == 0) code = cnk_event_loop_new(NULL, err, &w->loop);
     if (code == 0) code = take_lock(w->io, dir, err, &w->lock);
     if (code == 0) cnk_wal_waits_init(&w->flushes, cnk_event_loop_get(w->loop), 0);

@@ -116,14 +116,14 @@ def test_retention_and_compaction_stop_until_the_restore(d: str) -> None:
 
 
 def test_the_old_retention_waits_after_a_restore(d: str) -> None:
-    with Daemon(d, *UNDO, '--log-retention-check-interval-ms', '4000') as b:
+    with Daemon(d, *UNDO, '--expiry-grace-ms', '4000') as b:
         c = raw.Connection(b.kafka)
         make(c, 't', ('retention.ms', '4000'))
         hide(b, 't')
         make(c, 'witness', ('retention.ms', '4000'))
         until(lambda: c.end_offset('witness', at=-2) == (0, 1))
         restore(b, 't')
-        assert b.says('after a restore, 1 offsets of 1 partitions will be deleted'), b.logged()
+        assert b.says('after a restore, retention will delete 1 offsets'), b.logged()
         until(lambda: c.end_offset('t', at=-2) == (0, 1), 'retention does not go on')
 
 

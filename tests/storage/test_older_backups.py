@@ -373,7 +373,10 @@ def test_a_damaged_list_stops_the_sweep_and_0_ends_the_keeping(d: str) -> None:
     assert 'the list is damaged' in run('backup', 'verify', f'{d}/store').stderr
     path.write_bytes(text)
     assert restore(d, before).returncode == 0
-    with Daemon(f'{d}/live', *options(d)):
+    with Daemon(f'{d}/live', *options(d)) as live:
+        assert live.says('To keep them: start with object.store.backup.keep.ms=604800000'), live.logged()
+        assert live.stop() == 0 and path.exists(), 'LOST to a forgotten option'
+    with Daemon(f'{d}/live', *options(d), '--expiry-grace-ms=0'):
         until(lambda: not glob.glob(f'{d}/store/backup/*/kept/*') and not path.exists(), 'the backup is still kept')
 
 

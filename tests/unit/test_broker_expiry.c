@@ -105,7 +105,7 @@ START_TEST(test_old_timestamps) {
 }
 END_TEST
 
-/* The clock jumps: whoever has written since the last look is kept. */
+/* The clock jumps: all producers are kept until it is trusted. */
 START_TEST(test_clock) {
     do_it(run_create);
     ck_assert_int_eq(put(1, 0, 0, 0, NULL), 0);
@@ -117,8 +117,10 @@ START_TEST(test_clock) {
     ck_assert_int_eq(put(2, 1, 0, 0, NULL), 0);
     sim_world_wall_jump(w.sim, 40 * 365 * 24 * HOUR);
     sim_world_run(w.sim, HOURS(1));
-    ck_assert_uint_eq(known(), 1);
+    ck_assert_uint_eq(known(), 2);
     ck_assert_int_eq(put(2, 3, 0, 0, NULL), CHRONIK_EOUTOFORDER);
+    sim_world_run(w.sim, HOURS(3));
+    ck_assert_uint_eq(known(), 0);
 }
 END_TEST
 
