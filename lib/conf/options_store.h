@@ -9,6 +9,9 @@
     X(STORE_URL, STORAGE, "object.store.url", TEXT, "", 0, 4000, "url", 0, "",                                        \
       "The object store for tiered storage and backups: s3://bucket/prefix, gs://bucket/prefix, "                     \
       "az://container/prefix, or file:///directory. See chronik-store(7).")                                           \
+    X(STORE_TIERING, STORAGE, "object.store.tiering", BOOL, "true", 0, 0, "", 0, "",                                  \
+      "Whether old records move to the object store, and stay for ever unless a retention is set. false: the store "  \
+      "gets only backups, and retention does not change.")                                                            \
     X(STORE_LOCAL, STORAGE, "object.store.local.bytes", BYTES, "0", 0, CNK_INT64_MAX, "", 0, "",                      \
       "Disk space for old records that are in the object store as well. 0: half of the file system.")                 \
     X(DEBUG_PAGE, STORAGE, "debug.store.page.segments", INT, "1024", 1, 1024, "", HIDDEN, "",                         \

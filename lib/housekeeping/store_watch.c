@@ -15,6 +15,8 @@
  * Owner: shard 0's thread; `look` is the job's while one is under way. */
 #include "housekeeping/store_watch.h"
 
+#include <stdio.h>
+
 #include "backup/backup.h"
 #include "backup/read_only.h"
 #include "base/error.h"
@@ -23,6 +25,7 @@
 #include "housekeeping/backup_keep.h"
 #include "housekeeping/op_backup.h"
 #include "meta/roles.h"
+#include "meta/keeps.h"
 #include "shard/peers.h"
 
 #define LOOK_NS UINT64_C(10000000000)
@@ -36,12 +39,13 @@ enum {
 struct cnk_store_watch {
     cnk_shard *shard;
     cnk_deadline deadline;
-    uint64_t look_ns;    /* of the next look */
-    uint32_t undecided;  /* ticks */
-    cnk_uuid found;      /* before an id is recorded: the one of this node's store; zero: not known */
-    bool busy, told;     /* told: that looks fail */
-    bool wanted;         /* the store is to be recorded before a segment is due */
-    bool told_none;      /* that the node has no store, though one is recorded */
+    uint64_t look_ns;   /* of the next look */
+    uint32_t undecided; /* ticks */
+    cnk_uuid found;     /* before an id is recorded: the one of this node's store; zero: not known */
+    bool busy, told;    /* told: that looks fail */
+    bool wanted;        /* the store is to be recorded before a segment is due */
+    bool told_none;     /* that the node has no store, though one is recorded */
+    bool told_retention;
     atomic_bool doubted; /* a job has missed the id; any thread */
     struct {
         chronik_job job;
@@ -263,11 +267,28 @@ static cnk_uuid id_of_most(const cnk_nodes *n) {
     return (cnk_uuid){{0}};
 }
 
-static void record(watch *w) {
-    const cnk_nodes *n = w->shard->image->nodes ? w->shard->nodes : NULL;
+static void propose(const watch *w, const cnk_uuid *id) {
     cnk_publisher *pub = w->shard->broker->publisher;
     cnk_meta_command command;
     uint64_t index;
+    cnk_meta_command_init(&command);
+    cnk_meta_command_store(&command, id, !w->shard->broker->options.backups_only);
+    (void)cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index); /* else later */
+    cnk_meta_command_free(&command);
+}
+
+/* Tiering has been switched on for a store that had only backups. The record never goes back, since that would delete. */
+static void record_tiering(const watch *w) {
+    cnk_publisher *pub = w->shard->broker->publisher;
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
+    if (!cnk_uuid_is_zero(&head->store_id) && !head->store_tiers && cnk_publisher_meta_options(pub)->stores &&
+        cnk_replica_role_of(cnk_publisher_replica(pub)) == CNK_ROLE_LEADER)
+        propose(w, &head->store_id);
+}
+
+static void record(watch *w) {
+    const cnk_nodes *n = w->shard->image->nodes ? w->shard->nodes : NULL;
+    cnk_publisher *pub = w->shard->broker->publisher;
     if (cnk_replica_role_of(cnk_publisher_replica(pub)) != CNK_ROLE_LEADER ||
         !cnk_uuid_is_zero(&cnk_meta_image_head(cnk_publisher_meta(pub))->store_id))
         return;
@@ -279,10 +300,7 @@ static void record(watch *w) {
                              "the same object.store.url");
         return;
     }
-    cnk_meta_command_init(&command);
-    cnk_meta_command_store(&command, &id);
-    (void)cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index); /* else later */
-    cnk_meta_command_free(&command);
+    propose(w, &id);
 }
 
 /* Without segments it can serve all records, so a store may be given up. */
@@ -292,8 +310,39 @@ static void judge_storeless(watch *w) {
     if (lacks || w->told_none || cnk_uuid_is_zero(&w->shard->image->store_id)) return;
     w->told_none = true;
     cnk_shard_notice(w->shard, CHRONIK_EEXIST,
-                     "this node has been started without the object store, so it makes no backups. Records still "
-                     "expire only where a retention is set. Set object.store.url as it was before");
+                     "this node has been started without the object store, so it makes no backups. %sSet "
+                     "object.store.url as it was before",
+                     w->shard->image->store_tiers ? "Records still expire only where a retention is set. " : "");
+}
+
+/* A store may change the default retention, so each start with one names it. */
+static void tell_retention(watch *w) {
+    const cnk_meta_options *o = cnk_publisher_meta_options(w->shard->broker->publisher);
+    const cnk_keeps keeps = cnk_keeps_started_with(o);
+    const cnk_topic_settings s =
+        cnk_keeps_settings(w->shard->image, o->node_id, &keeps, o->stores, &(cnk_meta_topic){.expires = true});
+    char age[48] = "for ever", size[64] = "";
+    const char *why = "that is the default, and the object store is only for backups";
+
+    if (s.delete_ && s.retention_ms >= 0 && s.retention_ms % 3600000 == 0)
+        snprintf(age, sizeof age, "for %lld h", (long long)s.retention_ms / 3600000);
+    else if (s.delete_ && s.retention_ms >= 0)
+        snprintf(age, sizeof age, "for %lld ms", (long long)s.retention_ms);
+    if (s.delete_ && s.retention_bytes >= 0)
+        snprintf(size, sizeof size, ", up to %lld bytes a partition", (long long)s.retention_bytes);
+
+    if (!s.delete_)
+        why = "log.cleanup.policy lacks delete";
+    else if (s.retention_asked)
+        why = "the options log.retention.* say so";
+    else if (o->stores)
+        why = "object.store.tiering is on. log.retention.ms sets a limit";
+    else if (s.retention_ms < 0)
+        why = "the object store has been used for tiering. log.retention.ms sets a limit";
+
+    w->told_retention = true;
+    cnk_shard_notice(w->shard, 0, "topics without a retention of their own keep their records %s%s: %s", age, size,
+                     why);
 }
 
 static void on_due(cnk_deadline *deadline) {
@@ -307,6 +356,8 @@ static void on_due(cnk_deadline *deadline) {
         look(w);
     tell_others(w);
     if (!chosen) record(w);
+    record_tiering(w);
+    if (!w->told_retention && cnk_shard_peers_confirmed(shard)) tell_retention(w);
     cnk_housekeeping_backup_keep_record(shard);
     cnk_housekeeping_backup_if_wanted(shard->broker);
     due_in(w, tick_ns(w));

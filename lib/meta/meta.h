@@ -482,6 +482,7 @@ typedef struct cnk_meta_image {
     uint64_t version; /* the index of the last entry applied */
     cnk_uuid cluster_id;
     cnk_uuid store_id; /* of the object store that has the segments; zero: none is recorded */
+    bool store_tiers;  /* that store has been used for tiering, and not for backups alone */
     size_t topic_count;
     cnk_meta_topic *
         *by_name;           /* topic_count, sorted bytewise; with those that are being created, without deleted ones */
@@ -589,7 +590,7 @@ typedef struct cnk_meta_options {
     void (*published)(void *arg, cnk_meta_image *image);
     void *arg;
     int32_t node_id; /* whose options topics go by */
-    bool stores;     /* there is an object store */
+    bool stores;     /* there is an object store, with tiering */
 } cnk_meta_options;
 
 int cnk_meta_new(const cnk_meta_options *options, cnk_meta **ret_meta);
@@ -631,7 +632,7 @@ typedef struct cnk_meta_topic_spec {
 void cnk_meta_command_init(cnk_meta_command *command);
 void cnk_meta_command_free(cnk_meta_command *command);
 void cnk_meta_command_cluster(cnk_meta_command *command, const cnk_uuid *cluster_id);
-void cnk_meta_command_store(cnk_meta_command *command, const cnk_uuid *store_id);
+void cnk_meta_command_store(cnk_meta_command *command, const cnk_uuid *store_id, bool tiers);
 /* Streams are numbered by the command itself, from the head's next_stream on, in the order of the topics. */
 void cnk_meta_command_topic(cnk_meta_command *command, const cnk_meta_image *head, uint64_t *next_stream,
                             const cnk_meta_topic_spec *spec);

@@ -5,7 +5,7 @@
  *     u16 kind; bit 15: a reader that does not know the kind may skip it · u16 version (1) · u32 length of the body ·
  * body
  *   CLUSTER         16 cluster id
- *   STORE           may be skipped · 16 id of the object store (backup/store_id.c)
+ *   STORE           may be skipped · 16 id of the object store (backup/store_id.c) · u8 1, only if it is for backups alone
  *   BACKUP_KEEP     may be skipped · i64 ms for which older backups are kept (housekeeping/backup_keep.c)
  *   COUNTERS        u64 next stream · i64 next producer id · u32 epoch floor (none goes back) · u32 feature level
  *   TOPIC           16 id · u8 flags (1 internal, 2 online, 4 grows although it has founders, 8 made since records expire, 16 refounded)
@@ -105,14 +105,15 @@ void cnk_meta_command_cluster(cnk_meta_command *command, const cnk_uuid *cluster
     record_close(&command->bytes, at);
 }
 
-static void write_store(cnk_writer *w, const cnk_uuid *store_id) {
+static void write_store(cnk_writer *w, const cnk_uuid *store_id, bool tiers) {
     size_t at = record_open(w, RECORD_STORE);
     cnk_write_uuid(w, store_id);
+    if (!tiers) cnk_write_u8(w, 1);
     record_close(w, at);
 }
 
-void cnk_meta_command_store(cnk_meta_command *command, const cnk_uuid *store_id) {
-    write_store(&command->bytes, store_id);
+void cnk_meta_command_store(cnk_meta_command *command, const cnk_uuid *store_id, bool tiers) {
+    write_store(&command->bytes, store_id, tiers);
 }
 
 static void write_backup_keep(cnk_writer *w, int64_t keep_ms) {
@@ -475,7 +476,7 @@ void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out) {
         cnk_meta_node_write(&image->nodes->at[i], out);
         record_close(out, at);
     }
-    if (!cnk_uuid_is_zero(&image->store_id)) write_store(out, &image->store_id);
+    if (!cnk_uuid_is_zero(&image->store_id)) write_store(out, &image->store_id, image->store_tiers);
     if (image->backup_keep_ms > 0) write_backup_keep(out, image->backup_keep_ms);
     if (image->dismissed.recoveries > 0) write_dismissed(out, &image->dismissed);
     for (size_t i = 0; image->users && i < image->users->count; i++) {
@@ -543,8 +544,10 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
     int rc = 0;
     switch (kind) {
     case RECORD_CLUSTER: image->cluster_id = cnk_read_uuid(body); break;
-    case RECORD_STORE: /* from now on, retention is as with a store */
+    case RECORD_STORE: /* with tiering, retention is as with a store from now on */
         image->store_id = cnk_read_uuid(body);
+        image->store_tiers =
+            !cnk_uuid_is_zero(&image->store_id) && (cnk_reader_left(body) == 0 || cnk_read_u8(body) != 1);
         if (!options->stores) rc = resolve_topics(image, options);
         break;
     case RECORD_BACKUP_KEEP:

@@ -258,8 +258,8 @@ static void resolve_retention(cnk_meta_topic *topic, const sources *from) {
                          cnk_meta_broker_value(from->image, from->options, "log.retention.ms") ||
                          cnk_meta_broker_value(from->image, from->options, "log.retention.bytes");
     s->retention_old = s->retention_asked && !topic->expires;
-    const bool stores = from->options->stores || from->image->features[CNK_FEATURE_SEGMENTS] > 0 ||
-                        !cnk_uuid_is_zero(&from->image->store_id);
+    const bool stores =
+        from->options->stores || from->image->features[CNK_FEATURE_SEGMENTS] > 0 || from->image->store_tiers;
     if (!s->retention_asked && (!topic->expires || stores)) s->retention_ms = s->retention_bytes = -1;
 }
 

@@ -101,7 +101,7 @@ int cnk_publisher_new(cnk_broker *broker, chronik_error *err) {
                                            .published = on_published,
                                            .arg = pub,
                                            .node_id = broker->options.node_id,
-                                           .stores = broker->options.store != NULL};
+                                           .stores = broker->options.store && !broker->options.backups_only};
     convert_times(pub);
     cnk_list_init(&pub->committed_waits);
     cnk_list_init(&pub->everywhere_waits);
