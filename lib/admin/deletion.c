@@ -51,25 +51,15 @@ int cnk_admin_undo_asked_by(cnk_admin *admin, const cnk_context *context) {
     return cnk_admin_text(admin, principal, &admin->undo.principal);
 }
 
-bool cnk_admin_deletion_exceeds_limit(const cnk_meta_image *image, const cnk_meta_topic *topic,
-                                      const cnk_meta_topic *restored) {
-    const size_t own = (size_t)topic->partition_total;
-    size_t kept = 0;
-    if (image->deleted_partition_count + own <= CNK_DELETED_PARTITIONS_MAX) return false;
-    for (size_t t = 0; t < image->held_count; t++) {
-        const cnk_meta_topic *older = image->by_stream[t];
-        if (older->partitions[0].stream >= topic->partitions[0].stream) break;
-        if (older->deleted && older != restored && kept + (size_t)older->partition_total <= CNK_DELETED_PARTITIONS_MAX)
-            kept += (size_t)older->partition_total;
-    }
-    return kept + own > CNK_DELETED_PARTITIONS_MAX;
+bool cnk_admin_deletion_exceeds_limit(const cnk_meta_topic *topic, size_t other_partitions) {
+    return other_partitions + (size_t)topic->partition_total > CNK_DELETED_PARTITIONS_MAX;
 }
 
 /* A cluster's level alone decides what its nodes may write. */
 static cnk_final final_by(const cnk_shard *shard, const cnk_meta_image *image, const cnk_meta_topic *topic) {
     const bool waits = !shard->broker->nodes && cnk_shard_wall_ms(shard) < shard->broker->options.features_from_ms;
     const cnk_final final = cnk_meta_deletion_final(image, topic, waits);
-    return final == CNK_FINAL_NO && cnk_admin_deletion_exceeds_limit(image, topic, NULL) ? CNK_FINAL_LIMIT : final;
+    return final == CNK_FINAL_NO && cnk_admin_deletion_exceeds_limit(topic, 0) ? CNK_FINAL_LIMIT : final;
 }
 
 cnk_final cnk_broker_deletion_final(const cnk_shard *shard, const cnk_meta_topic *topic) {
@@ -129,7 +119,8 @@ static void tell_deletion(const cnk_admin *admin, const cnk_admin_item *item) {
         cnk_shard_notice(admin->home, 0,
                          "topic %s is deleted: 'chronik-ctl topic restore %s' brings it back until undo.ms has passed",
                          item->name_found, item->name_found);
-    if (item->final == CNK_FINAL_NO_ROOM || item->final == CNK_FINAL_LIMIT)
+    if (item->final == CNK_FINAL_NO_ROOM || item->final == CNK_FINAL_LIMIT || item->final == CNK_FINAL_OLD_NODES ||
+        item->final == CNK_FINAL_WAITS)
         cnk_shard_notice(admin->home, 0, "topic %s is deleted for good. %s", item->name_found,
                          cnk_meta_final_text(item->final));
 }
@@ -144,10 +135,9 @@ static void add_remains(const cnk_meta_topic *topic, int64_t now_ms, cnk_meta_co
 }
 #endif
 
-int64_t cnk_admin_add_hide(const cnk_admin *admin, const cnk_meta_topic *topic, int64_t undo_ms,
+int64_t cnk_admin_add_hide(const cnk_admin *admin, const cnk_meta_topic *topic, int64_t now_ms, int64_t undo_ms,
                            cnk_meta_command *command) {
     const cnk_broker *broker = admin->home->broker;
-    const int64_t now_ms = cnk_shard_wall_ms(&broker->shards[0]);
     const int64_t until_ms = now_ms + (undo_ms < UNDO_MS_MAX ? undo_ms : UNDO_MS_MAX);
     if (cnk_meta_image_head(cnk_publisher_meta(broker->publisher))->features[CNK_FEATURE_UNDO] == 0)
         cnk_meta_command_feature(command, CNK_FEATURE_UNDO, 1);
@@ -173,7 +163,8 @@ static cnk_final final_of(const cnk_admin *admin, const cnk_meta_topic *topic) {
 static void propose_deletions(cnk_admin *admin, int marked, const cnk_partition_sizes *sizes) {
     cnk_broker *broker = admin->home->broker;
     cnk_meta_command command;
-    size_t count = 0;
+    const int64_t now_ms = cnk_shard_wall_ms(&broker->shards[0]); /* the purger knows one request's topics by it */
+    size_t count = 0, hidden_partitions = 0;
     int rc = marked == CHRONIK_ENOSPC ? 0 : marked;
     cnk_meta_command_init(&command);
     for (size_t i = 0; i < admin->item_count; i++) find_topic(&admin->items[i]);
@@ -183,10 +174,15 @@ static void propose_deletions(cnk_admin *admin, int marked, const cnk_partition_
         if (item->final == CNK_FINAL_NO &&
             (marked != 0 || (sizes && cnk_admin_disk_room_lacks(broker, item->topic, sizes))))
             item->final = CNK_FINAL_NO_ROOM;
-        if (item->final == CNK_FINAL_NO)
-            item->until_ms = cnk_admin_add_hide(admin, item->topic, item->topic->settings.undo_ms, &command);
-        else
+        if (item->final == CNK_FINAL_NO && cnk_admin_deletion_exceeds_limit(item->topic, hidden_partitions))
+            item->final = CNK_FINAL_LIMIT;
+
+        if (item->final == CNK_FINAL_NO) {
+            item->until_ms = cnk_admin_add_hide(admin, item->topic, now_ms, item->topic->settings.undo_ms, &command);
+            hidden_partitions += (size_t)item->topic->partition_total;
+        } else {
             cnk_admin_add_purge(broker, item->topic, &command);
+        }
         count++;
     }
     if (rc == 0 && count > 0)
@@ -307,5 +303,11 @@ static uint32_t topic_epoch(const cnk_broker *broker, const cnk_meta_topic *topi
     }
     if (broker->options.nodes.count > 0)
         greatest = greatest < INT32_MAX - UNHEARD_TERMS ? greatest + UNHEARD_TERMS : INT32_MAX;
+
+    /* Open transactions notice by the higher floor that the name has lost this topic (coord/txn_topics.c). */
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(broker->publisher));
+    if (!topic->deleted && (uint32_t)greatest <= head->epoch_floor && head->epoch_floor < INT32_MAX &&
+        cnk_meta_deleted_next(head, (cnk_text){topic->name, topic->name_len}, &(size_t){0}))
+        return head->epoch_floor + 1;
     return (uint32_t)greatest;
 }

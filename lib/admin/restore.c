@@ -177,10 +177,10 @@ static int check_other(const cnk_admin *admin, cnk_admin_item *item, const cnk_m
 static int check_kept(const cnk_admin *admin, cnk_admin_item *item, const cnk_meta_topic *other,
                       const cnk_partition_sizes *sizes) {
     if (!other->online) return 0;
-    if (cnk_admin_deletion_exceeds_limit(head_of(admin), other, item->topic))
-        return cnk_admin_refuse(item, CHRONIK_EPOLICY,
-                                "The replaced topic would be lost, since older deleted topics fill the limit of 10,000 "
-                                "partitions. Purge some of them, or first delete the present topic for good.");
+    if (cnk_admin_deletion_exceeds_limit(other, 0))
+        return cnk_admin_refuse(
+            item, CHRONIK_EPOLICY,
+            "The replaced topic would be lost, since it has more than 10,000 partitions. First delete it for good.");
     if (sizes && cnk_admin_disk_room_lacks(admin->home->broker, other, sizes))
         return cnk_admin_refuse(item, CHRONIK_EPOLICY,
                                 "The replaced topic would be lost, since a disk is short of room. Make room, or first "
@@ -207,7 +207,7 @@ static void add_replaced(const cnk_admin *admin, const cnk_meta_topic *topic, co
     const int64_t undo_ms =
         other->settings.undo_ms > 0 ? other->settings.undo_ms : topic->deleted->until_ms - topic->deleted->deleted_ms;
     if (other->online)
-        (void)cnk_admin_add_hide(admin, other, undo_ms, command);
+        (void)cnk_admin_add_hide(admin, other, cnk_shard_wall_ms(admin->home->broker->shards), undo_ms, command);
     else
         cnk_admin_add_purge(admin->home->broker, other, command);
 }

@@ -298,6 +298,10 @@ void cnk_shard_image_apply(cnk_shard *shard, cnk_meta_image *image) {
     if (links && links->metadata) links->metadata(links->arg, shard);
     const bool queries = cnk_shard_is_query_node(shard);
     while (i < old_count || j < image->held_count) {
+        if (!queries && i < old_count && j < image->held_count && old->by_id[i] == image->by_id[j]) {
+            i++, j++;
+            continue;
+        }
         int c = i == old_count           ? 1
                 : j == image->held_count ? -1
                 : old->by_id[i] == image->by_id[j]

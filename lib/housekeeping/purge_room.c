@@ -4,21 +4,28 @@
  * - A topic that goes to the store is evicted first. It counts only once that has stood still for PATIENCE_MS while the disk
  *   is short of room. On a full disk the bytes that the store lacks count at once.
  * - The oldest deletions go first. A topic is spared if the others' room is enough.
- * - The space of a purge is freed a little later. Until then it counts as free, so that no other topic goes for it. */
+ * - All but the newest deletion go earlier, to keep a margin. So producers do not outrun the purges on a small disk, and the
+ *   next deletion finds room.
+ * - The space of a purge is freed a little later. Until then it counts as free, so that no other topic goes for it.
+ *   The writes since the purge use it up. */
 #include "housekeeping/purge_room.h"
 
 #include <stdio.h>
 
 #include "admin/disk_room.h"
+#include "meta/deleted.h"
 
 #define PATIENCE_MS INT64_C(10000)
 /* object.store.local.bytes always allows this part of itself, and this part of a WAL file. */
 enum { LOCAL_PART = 10, FILE_PART = 8 };
+/* The margin is this part of the disk, or so many WAL files, up to half of it. FREE_PART of the free space may stay. */
+enum { MARGIN_PART = 4, MARGIN_FILES = 16, FREE_PART = 10 };
 
 typedef struct need {
     cnk_disk_room disk;
     uint64_t excess_bytes; /* of packs, over their limit */
     uint64_t local_bytes;  /* that limit */
+    uint64_t margin_bytes; /* that should be free; 0: only the allowance counts */
 } need;
 
 void cnk_housekeeping_purge_room_measure(const cnk_purge_room *room, cnk_shard *shard, const cnk_meta_topic *topic,
@@ -28,6 +35,9 @@ void cnk_housekeeping_purge_room_measure(const cnk_purge_room *room, cnk_shard *
         if (p == NULL || p->gone || p->replica == NULL) continue;
         const cnk_replica_bytes bytes = cnk_shard_sizes_of(p);
         const cnk_log *log = cnk_replica_log(p->replica);
+        use->replicas++;
+        use->has_records |= cnk_log_end(log) > cnk_log_start(log);
+        use->has_segments |= p->manifest != NULL;
         use->in_wal += bytes.in_wal;
         use->in_packs += bytes.in_packs;
         use->unstored += bytes.unstored;
@@ -44,6 +54,9 @@ static bool has_lasted(int64_t *since_ms, bool holds, int64_t now_ms) {
 }
 
 static bool fits_disk(const need *n, uint64_t kept, uint64_t freed) {
+    const uint64_t free_bytes = n->disk.free_bytes + freed;
+    if (free_bytes < n->margin_bytes && kept > free_bytes / FREE_PART && kept > n->disk.file_bytes / FILE_PART)
+        return false;
     return kept <= cnk_admin_disk_room_allowance(&n->disk, freed);
 }
 
@@ -87,6 +100,20 @@ static uint64_t choose_oldest(const need *n, const cnk_meta_image *image, const 
     return freed;
 }
 
+static uint64_t choose_for_margin(need *n, const cnk_meta_image *image, cnk_deleted_use *uses, cnk_purge_choice *c) {
+    const uint64_t total = n->disk.total_bytes;
+    n->margin_bytes = MARGIN_FILES * n->disk.file_bytes;
+    if (n->margin_bytes > total / 2) n->margin_bytes = total / 2;
+    if (n->margin_bytes < total / MARGIN_PART) n->margin_bytes = total / MARGIN_PART;
+
+    uint64_t older = 0;
+    for (size_t i = 0; i < image->deleted_count; i++) {
+        if (cnk_meta_deleted_last(image, image->by_deletion[i])) uses[i].counted = 0;
+        older += uses[i].counted;
+    }
+    return choose_oldest(n, image, uses, older, c);
+}
+
 static void explain(const need *n, uint64_t all, int32_t node, cnk_purge_choice *c) {
     const cnk_disk_room *d = &n->disk;
     if (fits_disk(n, all, 0))
@@ -117,13 +144,16 @@ void cnk_housekeeping_purge_room_choose(cnk_purge_room *room, const cnk_shard *s
     cnk_wal_stats wal;
     if (o->tier) cnk_tier_stats_get(o->tier, &tier);
     cnk_wal_stats_get(shard->broker->wal, &wal);
-    const bool is_over = o->store && n.local_bytes > 0 && tier.pack_bytes > n.local_bytes;
+    const bool is_over = o->store && !o->backups_only && n.local_bytes > 0 && tier.pack_bytes > n.local_bytes;
     if (has_lasted(&room->over_limit_ms, is_over, now_ms)) n.excess_bytes = tier.pack_bytes - n.local_bytes;
     room->evicts = o->store && (is_over || cnk_admin_disk_room_allowance(&n.disk, 0) != UINT64_MAX);
     const uint64_t all = count(room, image, uses, &n.disk, now_ms);
     if (now_ms - room->purged_ms >= PATIENCE_MS) room->purged_ms = 0;
-    if (room->purged_ms != 0 && n.disk.free_bytes < room->free_bytes) n.disk.free_bytes = room->free_bytes;
-    const uint64_t freed = choose_oldest(&n, image, uses, all, c);
+    const uint64_t written = wal.payload_bytes - room->written_bytes;
+    if (room->purged_ms != 0 && n.disk.free_bytes + written < room->free_bytes)
+        n.disk.free_bytes = room->free_bytes - written;
+    uint64_t freed = choose_oldest(&n, image, uses, all, c);
+    if (c->count == 0) freed = choose_for_margin(&n, image, uses, c);
     c->reason = CNK_PURGE_ROOM;
     if (c->count == 0) {
         choose_pinning(room, shard, image, uses, tier.files_kept > 0 && wal.room_bytes < wal.file_bytes, now_ms, c);
@@ -132,6 +162,7 @@ void cnk_housekeeping_purge_room_choose(cnk_purge_room *room, const cnk_shard *s
     explain(&n, all, o->node_id, c);
     room->purged_ms = now_ms;
     room->free_bytes = n.disk.free_bytes + freed;
+    room->written_bytes = wal.payload_bytes;
     room->over_limit_ms = 0;
 }
 

@@ -7,7 +7,9 @@
 
 typedef struct cnk_deleted_use { /* the bytes of one deleted topic on this node */
     uint64_t in_wal, in_packs;
-    uint64_t unstored;    /* the part of in_packs that the object store lacks */
+    uint64_t unstored; /* the part of in_packs that the object store lacks */
+    uint32_t replicas;
+    bool has_records, has_segments;
     bool has_uncommitted; /* such entries cannot leave the WAL */
     uint64_t counted;     /* while choosing: the bytes that only a purge would free */
 } cnk_deleted_use;
@@ -27,6 +29,7 @@ typedef struct cnk_purge_room { /* zeroed at first. Times are monotonic; 0: not 
     int64_t pinned_ms;          /* since then uncommitted entries hold the WAL's budget */
     int64_t purged_ms;          /* of the last purge, while its space is being freed */
     uint64_t free_bytes;        /* that the disk will have after that */
+    uint64_t written_bytes;     /* by the WAL, until then */
 } cnk_purge_room;
 
 /* On each shard, while shard 0 leaves `room` alone: adds the shard's replicas of the topic to `use`. */

@@ -14,9 +14,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "admin/disk_room.h"
 #include "admin/own_purge.h"
 #include "backup/read_only.h"
 #include "base/mem.h"
+#include "housekeeping/purge_limit.h"
 #include "housekeeping/purge_room.h"
 #include "housekeeping/retention.h"
 #include "meta/deleted.h"
@@ -27,7 +29,10 @@
 #define BLOCK_MS INT64_C(55000) /* so that the purge is done within the minute */
 #define TICK_MS INT64_C(1000)
 #define PAUSE_MS INT64_C(100) /* between two looks */
+#define LONG_PAUSE_MS INT64_C(500)
 #define SLEEP_MAX_MS INT64_C(86400000)
+
+enum { MANY_PARTITIONS = 100, FEW_BYTES = 16 << 20 };
 
 typedef struct cnk_purger {
     cnk_shard *shard;
@@ -41,6 +46,8 @@ typedef struct cnk_purger {
     cnk_meta_image *image; /* a reference, during a look */
     cnk_deleted_use *uses; /* in the order of its by_deletion */
     cnk_purge_room room;
+    cnk_purge_limit limit;
+    bool told_upgrade;
 } cnk_purger;
 
 static void on_due(cnk_deadline *deadline);
@@ -84,17 +91,48 @@ static void due_in(cnk_purger *g, int64_t ms) {
     if (cnk_shard_deadline_set(shard, &g->deadline, at_ns) != 0) cnk_shard_retry_later(shard);
 }
 
+/* A look visits each deleted partition. It is urgent only if a purge could free some disk space. */
+static int64_t pause_ms(const cnk_purger *g) {
+    const bool is_costly = g->shard->image->deleted_partition_count > MANY_PARTITIONS;
+    return is_costly && atomic_load(&state_of(g->shard->broker)->deleted_bytes) < FEW_BYTES ? LONG_PAUSE_MS : PAUSE_MS;
+}
+
+static bool leads_metadata(const cnk_purger *g) {
+    const cnk_replica *replica = cnk_publisher_replica(g->shard->broker->publisher);
+    return replica && cnk_replica_role_of(replica) == CNK_ROLE_LEADER;
+}
+
+static void note_new_topics(cnk_purger *g) {
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(g->shard->broker->publisher));
+    cnk_housekeeping_purge_limit_note(&g->limit, head, leads_metadata(g), now_ms(g));
+}
+
+static void tell_if_upgrade_needed(cnk_purger *g) {
+    const cnk_meta_image *image = g->shard->image;
+    if (cnk_meta_feature_allowed(image->features, CNK_FEATURE_UNDO, 1) || !cnk_shard_peers_confirmed(g->shard)) return;
+
+    for (size_t t = 0; t < image->topic_count && !g->told_upgrade; t++) {
+        g->told_upgrade = cnk_meta_deletion_final(image, image->by_name[t], false) == CNK_FINAL_OLD_NODES;
+        if (g->told_upgrade)
+            cnk_shard_notice(g->shard, CHRONIK_EINVALIDCONFIG, "undo.ms has no effect yet, and deletions are final. %s",
+                             cnk_meta_final_text(CNK_FINAL_OLD_NODES));
+    }
+}
+
 void cnk_housekeeping_purger_wake(cnk_shard *shard) {
     cnk_purger *g = shard->index == 0 && shard->image ? state_of(shard->broker)->purger : NULL;
     if (g == NULL) return;
+    note_new_topics(g);
+    tell_if_upgrade_needed(g);
+
     g->again = g->busy;
     if (shard->image->deleted_count == 0) {
         cnk_shard_deadline_clear(shard, &g->deadline);
         atomic_store(&state_of(shard->broker)->deleted_bytes, 0);
         g->blocked_ms = 0;
     } else if (!g->busy) {
-        const int64_t pause_ms = g->looked_ms + PAUSE_MS - now_ms(g);
-        due_in(g, pause_ms > 0 ? pause_ms : 0);
+        const int64_t left_ms = g->looked_ms + pause_ms(g) - now_ms(g);
+        due_in(g, left_ms > 0 ? left_ms : 0);
     }
 }
 
@@ -109,24 +147,11 @@ static void choose_expired(cnk_purger *g, cnk_purge_choice *c) {
     snprintf(c->text, sizeof c->text, "its undo.ms has passed");
 }
 
-/* Streams are numbered as they are made. So the topics of tests go first, and cannot push out an old one. */
 static void choose_over_limit(cnk_purger *g, cnk_purge_choice *c) {
-    const cnk_meta_image *image = g->image;
-    const size_t live = image->partition_count - image->deleted_partition_count;
-    const size_t unused = live < CNK_META_PARTITIONS_MAX ? CNK_META_PARTITIONS_MAX - live : 0;
-    const size_t limit = unused < CNK_DELETED_PARTITIONS_MAX ? unused : CNK_DELETED_PARTITIONS_MAX;
-    size_t kept = 0;
-    if (image->deleted_partition_count <= limit) return;
-    for (size_t t = 0; t < image->held_count; t++) {
-        const cnk_meta_topic *topic = image->by_stream[t];
-        if (topic->deleted && kept + (size_t)topic->partition_total > limit)
-            c->topics[c->count++] = topic;
-        else if (topic->deleted)
-            kept += (size_t)topic->partition_total;
-    }
-    c->reason = CNK_PURGE_LIMIT;
-    snprintf(c->text, sizeof c->text, "deleted topics may have %zu partitions, and those that were made last go first",
-             limit);
+    const cnk_broker *broker = g->shard->broker;
+    const uint64_t disk_bytes = cnk_admin_disk_room_of(broker, broker->options.node_id).total_bytes;
+    note_new_topics(g);
+    cnk_housekeeping_purge_limit_choose(&g->limit, g->image, g->uses, disk_bytes, c);
 }
 
 static bool has_leaving_node(const cnk_meta_image *image, const cnk_meta_list *nodes) {
@@ -179,7 +204,7 @@ static void choose_blocking_removal(cnk_purger *g, cnk_purge_choice *c) {
 /* ---- a look ----------------------------------------------------------------------------------------------------- */
 
 static void choose(cnk_purger *g, cnk_purge_choice *c) {
-    const bool leads = cnk_replica_role_of(cnk_publisher_replica(g->shard->broker->publisher)) == CNK_ROLE_LEADER;
+    const bool leads = leads_metadata(g);
     if (!leads) g->blocked_ms = 0;
     if (leads) choose_expired(g, c);
     if (c->count == 0) cnk_housekeeping_purge_room_choose(&g->room, g->shard, g->image, g->uses, c);
@@ -204,7 +229,7 @@ static void on_purged(cnk_wait *wait, int code) {
     cnk_purger *g = CNK_CONTAINER(wait, cnk_purger, purged);
     g->busy = false;
     if (code != 0) cnk_housekeeping_purge_room_failed(&g->room);
-    if (g->shard->image->deleted_count > 0) due_in(g, code == 0 ? 0 : TICK_MS);
+    if (g->shard->image->deleted_count > 0) due_in(g, code == 0 ? pause_ms(g) - PAUSE_MS : TICK_MS);
 }
 
 static void on_measured(cnk_tour *tour) {
@@ -217,7 +242,8 @@ static void on_measured(cnk_tour *tour) {
     if (shard->image->deleted_count > 0) atomic_store(&state_of(shard->broker)->deleted_bytes, bytes);
     if (c.topics && !shard->stopping && !shard->fenced) choose(g, &c);
     const cnk_own_purge purge = {c.reason, c.text, c.topics, c.count, &g->purged};
-    const int64_t ms = g->again || !is_current ? PAUSE_MS : c.topics ? sleep_ms(g) : TICK_MS;
+    int64_t ms = pause_ms(g);
+    if (!g->again && is_current) ms = c.topics ? sleep_ms(g) : TICK_MS;
     const int rc = c.count > 0 ? cnk_admin_own_purge(shard, &purge) : 0;
     cnk_free(c.topics);
     end_look(g);

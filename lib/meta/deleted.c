@@ -31,6 +31,10 @@ const cnk_meta_topic *cnk_meta_deleted_next(const cnk_meta_image *image, cnk_tex
     return NULL;
 }
 
+bool cnk_meta_deleted_last(const cnk_meta_image *image, const cnk_meta_topic *topic) {
+    return topic->deleted->deleted_ms == image->by_deletion[image->deleted_count - 1]->deleted->deleted_ms;
+}
+
 cnk_final cnk_meta_deletion_final(const cnk_meta_image *image, const cnk_meta_topic *topic, bool features_wait) {
     if (topic->internal) return CNK_FINAL_INTERNAL;
     if (topic->settings.view) return CNK_FINAL_VIEW;
@@ -46,9 +50,10 @@ const char *cnk_meta_final_text(cnk_final final) {
         [CNK_FINAL_PURGED] = "A purge was asked for.",
         [CNK_FINAL_INTERNAL] = "An internal topic cannot be restored.",
         [CNK_FINAL_VIEW] = "A view cannot be restored. Create it again from its source.",
-        [CNK_FINAL_OLD_NODES] = "A node runs an earlier release. Upgrade all nodes to make deletions restorable.",
+        [CNK_FINAL_OLD_NODES] = ("The cluster still admits an earlier release. Upgrade all nodes, and run "
+                                 "'chronikd cluster upgrade' to make deletions restorable."),
         [CNK_FINAL_NO_ROOM] = "A disk is short of room, so the topic's room is freed at once.",
-        [CNK_FINAL_LIMIT] = "Older deleted topics fill the limit of 10,000 partitions. Purge some of them first.",
+        [CNK_FINAL_LIMIT] = "The deletion has more than the 10,000 partitions that can be restored.",
         [CNK_FINAL_WAITS] = ("The data directory stays readable for the earlier release until features.wait.ms has "
                              "passed. Start with features.wait.ms=0 to make deletions restorable now.")};
     return (unsigned) final < CNK_FINAL_COUNT ? texts[final] : NULL;

@@ -11,7 +11,7 @@
 #include "meta/meta.h"
 
 #define CNK_DELETER_BYTES_MAX 1024        /* of the principal; a longer one is recorded as unknown */
-#define CNK_DELETED_PARTITIONS_MAX 10000u /* of all deleted topics; those made last are purged first */
+#define CNK_DELETED_PARTITIONS_MAX 10000u /* of all deleted topics; housekeeping/purge_limit.c */
 
 typedef struct cnk_meta_deletion { /* immutable */
     int64_t deleted_ms, until_ms;  /* Unix time */
@@ -22,6 +22,8 @@ typedef struct cnk_meta_deletion { /* immutable */
 const cnk_meta_topic *cnk_meta_deleted_by_id(const cnk_meta_image *image, const cnk_uuid *id);
 /* Returns the deleted topics of that name one by one, the newest deletion first, and then NULL. *it is 0 at first. */
 const cnk_meta_topic *cnk_meta_deleted_next(const cnk_meta_image *image, cnk_text name, size_t *it);
+/* Returns whether the newest deletion has taken this deleted topic. The topics of one request have the same time. */
+bool cnk_meta_deleted_last(const cnk_meta_image *image, const cnk_meta_topic *topic);
 
 /* Why a deletion is final. Nodes tell each other these numbers. */
 typedef enum cnk_final {

@@ -6,8 +6,8 @@ import os
 
 import pytest
 
-from lib import Daemon, clean_env, raw, until, views, web
-from lib.deleted import KEY, UNDO, delete, deleted, hide, only_stay, purges, restore
+from lib import Daemon, clean_env, messages, raw, until, views, web
+from lib.deleted import KEY, UNDO, deleted, hide, only_stay, purges, restore
 from lib.leaders import TOPIC_EXISTS
 
 
@@ -79,29 +79,56 @@ def test_a_clock_that_jumps_purges_nothing(d: str) -> None:
         assert deleted(b) == ['witness'] and purges(b, 'expired') == 0
 
 
-def test_the_topics_made_last_give_way(d: str) -> None:
-    with Daemon(d, *UNDO) as b:
-        c = raw.Connection(b.kafka)
-        for topic, partitions in ('old', 5001), ('new', 5000), ('newest', 1), ('late', 4999):
-            until(lambda t=topic, n=partitions: raw.Connection(b.kafka, 90).create_topic(t, n, -1) in (0, TOPIC_EXISTS))
-            until(lambda t=topic: c.end_offset(t)[0] == 0)
-        hide(b, 'new')
-        hide(b, 'newest')
-        hide(b, 'old')
-        only_stay(b, 'old', 'newest')
-        assert b.says('topic new is purged: deleted topics may have 10000 partitions'), b.logged()
-        until(lambda: purges(b, 'limit') == 1)
-        assert c.create_topic('twice', 1, -1) == 0
-        hide(b, 'twice')
-        assert '10,000' in delete(b, 'late')['final']
+def make_wide(b: Daemon, topic: str, partitions: int) -> None:
+    until(lambda: raw.Connection(b.kafka, 90).create_topic(topic, partitions, -1) in (0, TOPIC_EXISTS))
+    until(lambda: raw.Connection(b.kafka).end_offset(topic)[0] == 0)
 
-        until(lambda: raw.Connection(b.kafka, 90).create_topic('twice', 4999, -1) in (0, TOPIC_EXISTS))
-        until(lambda: c.end_offset('twice')[0] == 0)
-        status, said = web.ask(b, 'POST /admin/deleted-topics/twice/restore', KEY, {'replace': True})
-        assert status // 100 == 4 and '10,000 partitions. Purge' in said['error'] and 'id' not in said, (status, said)
-        assert web.ask(b, 'DELETE /admin/deleted-topics/newest', KEY)[0] == 200
-        restore(b, 'twice', replace=True)  # It fits exactly, since the restored topic counts no more.
-        assert deleted(b) == ['old', 'twice']
+
+def delete_together(b: Daemon, *topics: str) -> None:
+    response = messages.call(raw.Connection(b.kafka, 90), 'DeleteTopics', 4, TopicNames=topics, TimeoutMs=60000)
+    assert not any(topic['ErrorCode'] for topic in response['Responses'])
+
+
+def test_empty_topics_give_way_and_then_the_oldest(d: str) -> None:
+    with Daemon(d, *UNDO) as b:
+        for topic, partitions in ('oldest', 1), ('wide', 9998), ('empty', 1), ('next', 1), ('last', 1), ('extra', 3):
+            make_wide(b, topic, partitions)
+            assert topic == 'empty' or raw.Connection(b.kafka).produce(topic, raw.batch([b'x']))[0] == 0
+        b.kill()
+        b.start()  # The topics count as long-lived now.
+        for topic in 'oldest', 'wide', 'empty', 'next':
+            hide(b, topic)
+        only_stay(b, 'oldest', 'wide', 'next')
+        hide(b, 'last')
+        only_stay(b, 'wide', 'next', 'last')
+        assert b.says('topic oldest is purged: deleted topics may have 10000 partitions'), b.logged()
+        until(lambda: purges(b, 'limit') == 2)
+
+        restore(b, 'wide')
+        delete_together(b, 'wide', 'extra')
+        assert b.says('topic extra is deleted for good') and deleted(b) == ['last', 'next', 'wide']
+
+
+def test_a_test_suite_pushes_out_only_its_own_topics(d: str) -> None:
+    with Daemon(d, *UNDO) as b:
+        make(raw.Connection(b.kafka), 'long-lived')
+        b.kill()
+        b.start()
+        c = raw.Connection(b.kafka)
+        make(c, 'large')
+        for _ in range(12):
+            assert c.produce('large', raw.batch([bytes(100000)]))[0] == 0
+        hide(b, 'long-lived')
+        hide(b, 'large')
+        for n in range(6):
+            make(c, f'test-{n}', partitions=100)
+            hide(b, f'test-{n}')
+        only_stay(b, 'long-lived', 'large', *(f'test-{n}' for n in range(2, 6)))
+
+        for topic in 'ab':
+            make_wide(b, topic, 300)
+        delete_together(b, 'a', 'b')
+        only_stay(b, 'long-lived', 'large', 'a', 'b')
 
 
 def test_retention_and_compaction_stop_until_the_restore(d: str) -> None:

@@ -113,6 +113,27 @@ def test_deleting_on_a_full_disk_frees_it(d: str) -> None:
             has_all(b, 'tiny', 1)
 
 
+@pytest.mark.parametrize('short_lived', [True, False])
+def test_deleted_topics_never_fill_the_disk(d: str, short_lived: bool) -> None:
+    topics = [f't{n}' for n in range(30)]
+    with disk(f'{d}/disk', 512) as mounted:
+        if not mounted:
+            pytest.skip(NO_MOUNT)
+        with Daemon(f'{d}/disk/data', *UNDO) as b:
+            for topic in topics:
+                make(raw.Connection(b.kafka), topic, 0)
+            if not short_lived:
+                b.kill()
+                b.start()
+            c = raw.Connection(b.kafka)
+            for topic in topics:
+                write(c, topic, 300)
+                hide(b, topic)
+            if short_lived:
+                only_stay(b, topics[-1])
+            assert 'is full' not in b.logged()
+
+
 def test_records_in_the_store_are_evicted_and_not_purged(d: str) -> None:
     with disk(f'{d}/disk', 200) as mounted:
         if not mounted:
