@@ -402,12 +402,6 @@ static void claim_done(cnk_txn_call *op) {
     cnk_free(f);
 }
 
-static bool knows_partition(const cnk_meta_image *image, uint64_t stream) {
-    int32_t number;
-    const cnk_meta_topic *topic = cnk_meta_topic_any_by_stream(image, stream, &number);
-    return topic && topic->online && number < topic->partition_count;
-}
-
 static int on_claim(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     const cnk_text id = cnk_read_text(&r);
     const bool adds = cnk_read_u8(&r) != 0;
@@ -417,7 +411,6 @@ static int on_claim(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     const int32_t partition = (int32_t)cnk_read_le32(&r);
     const uint64_t stream = cnk_reader_left(&r) > 0 ? cnk_read_le64(&r) : 0;
     if (r.error != 0 || id.p == NULL || topic.p == NULL) return CHRONIK_EPROTO;
-    if (stream != 0 && !knows_partition(cnk_nodes_shard(n)->image, stream)) return CHRONIK_ECOORDINATORLOADING;
     foreign_claim *f = cnk_calloc(1, sizeof *f + id.len + topic.len);
     if (f == NULL) return CHRONIK_ENOMEM;
     memcpy(f->text, id.p, id.len);
@@ -430,6 +423,7 @@ static int on_claim(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
                                     .client_version = adds ? CNK_TXN_VERSION_2 : 0,
                                     .producer_id = producer,
                                     .producer_epoch = epoch,
+                                    .stream = stream,
                                     .partitions = &f->partition,
                                     .partition_count = 1},
                            .done = claim_done};

@@ -195,6 +195,9 @@ static void ended(chronik_producer *p) {
     } else if (error == CHRONIK_ETXNSTATE && p->state == PRODUCER_COMMITTING) { /* the coordinator has aborted it */
         cnk_client_producer_fail(p, "The commit", CHRONIK_EPRODUCEREPOCH, NULL);
         cnk_client_producer_refuse(p);
+    } else if (error == CHRONIK_ETXNABORTABLE) {
+        cnk_client_producer_fail(p, "The commit", CHRONIK_EUNKNOWNTOPIC, "a restore has replaced one of its topics");
+        cnk_client_producer_refuse(p);
     } else if (error == CHRONIK_EPRODUCERFENCED || error == CHRONIK_EPRODUCERMAPPING) {
         cnk_client_producer_move(p, PRODUCER_NEW);
         cnk_error(&p->cause, error, 0, "%s. End this producer, or start it again to take the id back: %s",

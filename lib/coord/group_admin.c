@@ -98,7 +98,7 @@ static int describe_both_ways(const cnk_part *part, cnk_group_request *call) {
 
 int cnk_groups_describe_members(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
     const cnk_part *part = cnk_part_find(m, call->head.key, call->type);
-    if (part == NULL) return cnk_members_no_group(m, call, out);
+    if (part == NULL || cnk_offsets_hide_group(part->group)) return cnk_members_no_group(m, call, out);
     out->clean = true;
     cnk_coord_out_answer(out, &call->head, 0);
     return describe_part(part, call);
@@ -106,6 +106,7 @@ int cnk_groups_describe_members(cnk_groups *m, cnk_group_request *call, cnk_coor
 
 int cnk_groups_describe(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
     const cnk_group *g = cnk_groups_find(m, call->head.key);
+    if (g && cnk_offsets_hide_group(g)) g = NULL;
     out->clean = true;
     call->member_count = 0;
     call->ret_state = CNK_COORD_DEAD;
@@ -135,7 +136,7 @@ int cnk_groups_list(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) 
         if (rc != 0) break;
         const cnk_group *g = CNK_CONTAINER(node, cnk_group, node);
         if (!cnk_coord_group_is_listed(cnk_group_id(g))) continue;
-        if (call->topic_count > 0 && !is_chosen(g, call->topics)) continue;
+        if (call->topic_count > 0 ? !is_chosen(g, call->topics) : cnk_offsets_hide_group(g)) continue;
         cnk_coord_listed *to = &call->ret_groups[call->ret_group_count++];
         to->state = g->state;
         to->type = g->part ? g->part->kind->type : CNK_GROUP_CLASSIC;

@@ -5,6 +5,7 @@
 #include "coord/parts.h"
 
 #include "base/assert.h"
+#include "coord/readers.h"
 
 #ifdef CNK_TEST_HOOKS
 int32_t cnk_coord_first_generation;
@@ -63,6 +64,7 @@ void cnk_groups_remove(cnk_groups *m, cnk_group *g) {
     cnk_list_remove(&g->node);
     cnk_classic_clear(g);
     offsets_free(g);
+    cnk_coord_readers_free(g);
     cnk_free(g);
 }
 

@@ -61,6 +61,8 @@ struct cnk_group {
     cnk_map topics;                                 /* name → cnk_group_topic */
     struct cnk_part *part, *parts[CNK_GROUP_TYPES]; /* the one that counts; all, by type */
     cnk_coord_state state, state_before;
+    cnk_map readers;    /* readers.c */
+    bool awaits_expiry; /* it stays visible until the expiry next looks, even if all its topics are deleted */
     /* The rest, up to the id, is for a classic group. */
     bool leaderless; /* its record has members and no leader: see migrate.c */
     int32_t generation;
@@ -92,6 +94,8 @@ struct cnk_groups {
     cnk_coord_timer expiry;
     size_t expiry_left;                          /* groups that this round has still to look at */
     cnk_map pending_by_key, pending_by_producer; /* pending.c */
+    size_t reader_count;                         /* readers.c: the notes of all groups */
+    uint64_t quiet_until_ns;                     /* it logs no refusal before */
 };
 
 static inline cnk_text cnk_group_id(const cnk_group *g) { return (cnk_text){g->id, g->id_len}; }
@@ -187,6 +191,8 @@ int cnk_offsets_commit(cnk_groups *m, cnk_group_request *call, cnk_coord_out *ou
 int cnk_offsets_fetch(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
 /* Whether the group has committed on another topic of the name, or has asked for an offset of this one in vain. */
 bool cnk_offsets_bypassed(const cnk_group *g, const cnk_coord_topic *topic);
+/* Whether the group exists only for deleted topics. Kafka would have dropped it, so clients do not see it. */
+bool cnk_offsets_hide_group(const cnk_group *g);
 int cnk_offsets_topic_deleted(cnk_groups *m, cnk_text name, const cnk_uuid *id, cnk_coord_out *out);
 void cnk_offsets_expiry_start(cnk_groups *m);
 

@@ -102,6 +102,8 @@ int cnk_coord_out_record(cnk_coord_out *out, const cnk_writer *key, const cnk_wr
 void cnk_coord_out_discard(cnk_coord_out *out); /* takes back the records of this step */
 /* The records of this step belong to a producer's transaction: they count once its marker says so. */
 void cnk_coord_out_transaction(cnk_coord_out *out, int64_t producer_id, int16_t producer_epoch);
+/* The same for a transaction that is open here, in its epoch. EAGAIN: its first batch is not committed yet. ENOMEM. */
+int cnk_coord_out_join(const void *instance, cnk_coord_out *out, int64_t producer_id);
 /* The call is over once the records of this step, and all before them, are committed. */
 void cnk_coord_out_answer(cnk_coord_out *out, cnk_coord_call *call, int error);
 /* Instead of an answer: the call has another step as soon as these records are applied. One call in a step at most. */

@@ -29,7 +29,8 @@ int cnk_members_refuse(cnk_group_request *call, cnk_coord_out *out, int error, c
 
 int cnk_members_no_group(const cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
     const cnk_text id = call->head.key;
-    if (cnk_groups_find(m, id) == NULL)
+    const cnk_group *g = cnk_groups_find(m, id);
+    if (g == NULL || cnk_offsets_hide_group(g))
         return cnk_members_refuse(call, out, CHRONIK_EGROUPNOTFOUND, "Group %.*s not found.", (int)id.len, id.p);
     return cnk_members_refuse(call, out, CHRONIK_EGROUPNOTFOUND, "Group %.*s is not a %s group.", (int)id.len, id.p,
                               cnk_group_type_names[call->type]);

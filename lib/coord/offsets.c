@@ -7,15 +7,17 @@
  *
  * An offset is hidden while its topic is deleted and can be restored: no call shows or deletes it, and it does not expire.
  *
- * A record's key has the topic's name, so a commit on another topic of that name would destroy a hidden offset. The same batch
- * therefore parks it: it copies the offset to the key with the topic NAME/ID. A parked offset is an ordinary record for loads,
- * snapshots and compaction. It counts unless the plain key has an offset of its topic, which is always newer.
+ * A record's key has the topic's name, so a commit on another topic of that name would destroy a hidden offset. The commit
+ * therefore parks it first: it copies the offset to the key with the topic NAME/ID. A pending offset is copied within its own
+ * transaction, so both records share their fate. A parked offset is an ordinary record for loads, snapshots and compaction.
+ * It counts unless the plain key has an offset of its topic, which is never older.
  *
  * Owner: the instance's shard. */
 #include <stdlib.h>
 
 #include "coord/copied.h"
 #include "coord/members.h"
+#include "coord/readers.h"
 #include "meta/deleted.h"
 #include "meta/promotion.h"
 
@@ -239,34 +241,101 @@ static bool keeps_id(const cnk_groups *m, const cnk_group_request *call, const c
     return (meta == NULL || meta->settings.undo_ms > 0 || meta->restored_ms != 0) && !CNK_COORD_BUG(WITHOUT_TOPIC_ID);
 }
 
-/* Parks the offset that a commit replaces, if that is another topic's. In a transaction, both records share their fate.
- * Returns EAGAIN, which clients retry, while another transaction decides that offset or the image lacks the deletion. */
-static int park(const cnk_groups *m, const cnk_group *g, const cnk_group_request *call, const cnk_coord_topic *topic,
-                int32_t partition, const cnk_writer *key, cnk_coord_out *out) {
-    const cnk_group_offset *stored = g ? offset_of(g, topic->name, partition) : NULL;
-    if (m->pending_by_key.count == 0 && !(stored && cnk_coord_other_topic(&topic->id, &stored->topic_id))) return 0;
-    cnk_pending_offset last = {.log_offset = -1};
-    if (stored) last = (cnk_pending_offset){.log_offset = stored->log_offset, .value = value_of(stored)};
-    for (cnk_pending_offset p = {.at = NULL}; cnk_pending_offset_next(m, key, &p);) {
-        if (call->transactional && p.producer_id == call->producer_id) {
-            if (p.log_offset > last.log_offset) last = p;
-        } else if (cnk_coord_other_topic(&topic->id, &p.value.topic_id) &&
-                   may_return(m, call->head.key, &p.value.topic_id)) {
-            return CHRONIK_EAGAIN;
-        }
+typedef struct parking { /* one batch of parked offsets */
+    const cnk_groups *groups;
+    const cnk_group *group; /* may be NULL */
+    cnk_coord_out *out;
+    int64_t producer_id; /* whose transaction the batch belongs to; -1: nobody's */
+    cnk_writer key, parked_key;
+} parking;
+
+/* The copy has the same fate as the offset, and is newer. */
+static bool has_copy(parking *p, cnk_coord_key to, const cnk_pending_offset *offset) {
+    if (offset->producer_id < 0) {
+        const cnk_group_offset *copy = offset_of(p->group, to.topic, to.partition);
+        return copy && copy->log_offset > offset->log_offset;
     }
-    const cnk_uuid *id = &last.value.topic_id;
-    if (!cnk_coord_other_topic(&topic->id, id) || !may_return(m, call->head.key, id)) return 0;
-    if (cnk_meta_topic_by_id(cnk_coord_image(m->instance), id)) return CHRONIK_EAGAIN;
-    char buffer[PARKED_NAME_SIZE];
-    const cnk_coord_key to = {
-        .group = call->head.key, .topic = parked_name(topic->name, id, buffer), .partition = partition};
-    return write_record(to, &last.value, out);
+
+    p->parked_key.len = 0;
+    cnk_coord_offset_key_write(&p->parked_key, to.group, to.topic, to.partition);
+    for (cnk_pending_offset copy = {.at = NULL}; cnk_pending_offset_next(p->groups, &p->parked_key, &copy);)
+        if (copy.producer_id == offset->producer_id && copy.log_offset > offset->log_offset) return true;
+    return false;
 }
 
-static int write_offset(const cnk_groups *m, const cnk_group *g, const cnk_group_request *call,
-                        const cnk_coord_topic *topic, const cnk_coord_offset *o, cnk_coord_out *out, cnk_writer *key,
-                        cnk_writer *value) {
+/* Returns 1 if the offset has to wait for a later batch. EAGAIN, which clients retry: the image lacks the deletion. */
+static int park_one(parking *p, cnk_coord_key key, const cnk_uuid *live, const cnk_pending_offset *offset) {
+    char buffer[PARKED_NAME_SIZE];
+    const cnk_uuid *id = &offset->value.topic_id;
+    if (!cnk_coord_other_topic(live, id) || !may_return(p->groups, key.group, id)) return 0;
+    if (cnk_meta_topic_by_id(cnk_coord_image(p->groups->instance), id)) return CHRONIK_EAGAIN;
+
+    key.topic = parked_name(key.topic, id, buffer);
+    if (has_copy(p, key, offset)) return 0;
+
+    if (p->out->records.count == 0) {
+        p->producer_id = offset->producer_id;
+        const int rc = p->producer_id < 0 ? 0 : cnk_coord_out_join(p->groups->instance, p->out, p->producer_id);
+        if (rc != 0) return rc;
+    }
+    return p->producer_id == offset->producer_id ? write_record(key, &offset->value, p->out) : 1;
+}
+
+/* The copies keep the order of the log, which decides between transactions. */
+static int park_key(parking *p, cnk_coord_key key, const cnk_uuid *live) {
+    const cnk_group_offset *o = p->group ? offset_of(p->group, key.topic, key.partition) : NULL;
+    int rc = 0;
+    if (o && cnk_coord_other_topic(live, &o->topic_id)) {
+        const cnk_pending_offset stored = {.producer_id = -1, .log_offset = o->log_offset, .value = value_of(o)};
+        rc = park_one(p, key, live, &stored);
+    }
+
+    p->key.len = 0;
+    if (p->groups->pending_by_key.count > 0) cnk_coord_offset_key_write(&p->key, key.group, key.topic, key.partition);
+    for (cnk_pending_offset pending = {.at = NULL}; rc == 0 && cnk_pending_offset_next(p->groups, &p->key, &pending);)
+        if (o == NULL || pending.log_offset > o->log_offset) rc = park_one(p, key, live, &pending);
+    return rc < 0 ? rc : 0;
+}
+
+/* Parks the offsets of other topics that the commit would replace, or as many as fit into one producer's batch. */
+static int park(const cnk_groups *m, const cnk_group *g, const cnk_group_request *call, cnk_coord_out *out) {
+    parking p = {.groups = m, .group = g, .out = out};
+    int rc = 0;
+    cnk_writer_growing(&p.key, 0);
+    cnk_writer_growing(&p.parked_key, 0);
+
+    for (size_t t = 0; t < call->topic_count; t++)
+        for (size_t i = 0; i < call->topics[t].offset_count && rc == 0; i++) {
+            const cnk_coord_topic *topic = &call->topics[t];
+            const cnk_coord_key key = {
+                .group = call->head.key, .topic = topic->name, .partition = topic->offsets[i].partition};
+            rc = park_key(&p, key, &topic->id);
+        }
+
+    if (p.key.error || p.parked_key.error) rc = CHRONIK_ENOMEM;
+    cnk_writer_free(&p.key);
+    cnk_writer_free(&p.parked_key);
+    return rc;
+}
+
+/* Returns whether the commit would replace a restored offset with a position that did not start from it. */
+static bool overwrites_restored(const cnk_groups *m, cnk_group *g, const cnk_group_request *call,
+                                const cnk_coord_topic *topic, int32_t partition) {
+    char buffer[PARKED_NAME_SIZE];
+    if (g == NULL || !cnk_coord_reader_is_stale(g, call, topic, partition)) return false;
+
+    const cnk_meta_topic *meta = cnk_meta_topic_by_id(cnk_coord_image(m->instance), &topic->id);
+    const cnk_group_offset *o = offset_of(g, topic->name, partition);
+    const bool has_offset = (o && cnk_uuid_equal(&o->topic_id, &topic->id)) ||
+                            offset_of(g, parked_name(topic->name, &topic->id, buffer), partition);
+    if (has_offset && (meta == NULL || meta->restored_ms != 0)) return true;
+
+    cnk_coord_reader_note(g, call, topic->name, partition, &topic->id);
+    return false;
+}
+
+static int write_offset(const cnk_groups *m, const cnk_group_request *call, const cnk_coord_topic *topic,
+                        const cnk_coord_offset *o, cnk_coord_out *out, cnk_writer *key, cnk_writer *value) {
     cnk_coord_offset_value v = {.offset = o->offset,
                                 .leader_epoch = o->leader_epoch,
                                 .metadata = o->metadata,
@@ -276,8 +345,7 @@ static int write_offset(const cnk_groups *m, const cnk_group *g, const cnk_group
     key->len = value->len = 0;
     cnk_coord_offset_key_write(key, call->head.key, topic->name, o->partition);
     cnk_coord_offset_value_write(value, &v);
-    const int rc = key->error ? key->error : park(m, g, call, topic, o->partition, key, out);
-    return rc != 0 ? rc : cnk_coord_out_record(out, key, value);
+    return cnk_coord_out_record(out, key, value);
 }
 
 /* Returns whether the group has committed an offset here, or is doing so in a transaction. */
@@ -294,8 +362,18 @@ int cnk_offsets_commit(cnk_groups *m, cnk_group_request *call, cnk_coord_out *ou
     out->clean = true;
     int rc = check_commit(g, call);
     if (rc == 0 || (g && g->part == NULL)) call->head.current = false;
-    cnk_coord_out_answer(out, &call->head, rc);
-    if (rc != 0) return 0;
+    if (rc != 0) {
+        cnk_coord_out_answer(out, &call->head, rc);
+        return 0;
+    }
+
+    rc = park(m, g, call, out);
+    if (rc != 0 || out->records.count > 0) {
+        cnk_coord_out_continue(out, &call->head);
+        return rc;
+    }
+
+    cnk_coord_out_answer(out, &call->head, 0);
     if (g == NULL && m->groups.count >= CNK_GROUPS_MAX) return CHRONIK_EAGAIN;
     if (call->transactional) cnk_coord_out_transaction(out, call->producer_id, call->producer_epoch);
     cnk_writer_growing(&key, 0);
@@ -306,7 +384,9 @@ int cnk_offsets_commit(cnk_groups *m, cnk_group_request *call, cnk_coord_out *ou
             o->error = o->metadata.len > (size_t)m->shard->settings.offset_metadata_max ? CHRONIK_EMETADATATOOLARGE : 0;
             if (call->retention_ms == CNK_COORD_COPIED && has_own(m, g, call->head.key, &call->topics[t], o->partition))
                 o->error = CHRONIK_ECONFLICT;
-            if (o->error == 0) rc = write_offset(m, g, call, &call->topics[t], o, out, &key, &value);
+            if (o->error == 0 && overwrites_restored(m, g, call, &call->topics[t], o->partition))
+                o->error = cnk_coord_reader_refuse(g, call->topics[t].name, out->now_ns);
+            if (o->error == 0) rc = write_offset(m, call, &call->topics[t], o, out, &key, &value);
         }
     cnk_writer_free(&key);
     cnk_writer_free(&value);
@@ -350,16 +430,26 @@ static const cnk_group_offset *look_up(const cnk_groups *m, const cnk_group *g, 
     return offset_of(g, parked_name(topic->name, &topic->id, buffer), partition);
 }
 
-static int fetch_asked(const cnk_groups *m, const cnk_group *g, cnk_group_request *call) {
+static bool is_unstable(const cnk_groups *m, cnk_coord_key key, const cnk_uuid *id) {
+    char buffer[PARKED_NAME_SIZE];
+    return m->pending_by_key.count > 0 &&
+           (cnk_pending_has_such(m, &key, is_shown, id) ||
+            cnk_pending_has(m, key.group, parked_name(key.topic, id, buffer), key.partition));
+}
+
+static int fetch_asked(const cnk_groups *m, cnk_group *g, cnk_group_request *call) {
     int rc = 0;
     for (size_t t = 0; t < call->topic_count && rc == 0; t++)
         for (size_t i = 0; i < call->topics[t].offset_count && rc == 0; i++) {
-            cnk_coord_offset *o = &call->topics[t].offsets[i];
-            const cnk_coord_key key = {
-                .group = call->head.key, .topic = call->topics[t].name, .partition = o->partition};
-            rc = fill(call, g ? look_up(m, g, &call->topics[t], o->partition) : NULL, o);
-            if (call->stable && cnk_pending_has_such(m, &key, is_shown, &call->topics[t].id))
-                o->error = CHRONIK_EUNSTABLEOFFSET;
+            const cnk_coord_topic *topic = &call->topics[t];
+            cnk_coord_offset *o = &topic->offsets[i];
+            const cnk_coord_key key = {.group = call->head.key, .topic = topic->name, .partition = o->partition};
+            const cnk_group_offset *found = g ? look_up(m, g, topic, o->partition) : NULL;
+            const cnk_uuid *id = found && cnk_uuid_is_zero(&topic->id) ? &found->topic_id : &topic->id;
+
+            rc = fill(call, found, o);
+            if (call->stable && is_unstable(m, key, &topic->id)) o->error = CHRONIK_EUNSTABLEOFFSET;
+            if (g && o->error == 0) cnk_coord_reader_note(g, call, topic->name, o->partition, id);
         }
     return rc;
 }
@@ -415,7 +505,7 @@ static int fetch_all(const cnk_groups *m, const cnk_group *g, cnk_group_request 
 }
 
 int cnk_offsets_fetch(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out) {
-    const cnk_group *g = cnk_groups_find(m, call->head.key);
+    cnk_group *g = cnk_groups_find(m, call->head.key);
     out->clean = true;
     int rc = g && g->part ? cnk_members_check_fetch(g->part, call) : 0;
     if (rc == 0) rc = call->all_topics ? fetch_all(m, g, call) : fetch_asked(m, g, call);
@@ -479,6 +569,18 @@ int cnk_offsets_delete(cnk_groups *m, cnk_group_request *call, cnk_coord_out *ou
     return rc;
 }
 
+bool cnk_offsets_hide_group(const cnk_group *g) {
+    const cnk_group_topic *t;
+    const cnk_group_offset *o;
+    if (g->awaits_expiry || g->state != CNK_COORD_EMPTY || g->topics.count == 0 || g->parts[CNK_GROUP_SHARE])
+        return false;
+
+    for (size_t it = 0; (t = cnk_map_next(&g->topics, &it)) != NULL;)
+        for (size_t at = 0; (o = cnk_map_next(&t->offsets, &at)) != NULL;)
+            if (!is_hidden(g->groups, &o->topic_id)) return false;
+    return !cnk_pending_of_group(g->groups, cnk_group_id(g));
+}
+
 bool cnk_offsets_bypassed(const cnk_group *g, const cnk_coord_topic *topic) {
     const cnk_group_topic *t = topic_of(g, topic->name);
     const cnk_group_offset *o;
@@ -521,11 +623,12 @@ static int hide_or_forget(cnk_groups *m, cnk_text name, const cnk_uuid *id, cnk_
     cnk_coord_key key;
     int rc = 0;
     CNK_LIST_EACH (node, &m->order) {
-        const cnk_group *g = CNK_CONTAINER(node, cnk_group, node);
+        cnk_group *g = CNK_CONTAINER(node, cnk_group, node);
         const cnk_group_topic *t = topic_of(g, name);
         cnk_group_offset *o;
         for (size_t it = 0; t && rc == 0 && (o = cnk_map_next(&t->offsets, &it)) != NULL;) {
             key = key_of(g, t, o->partition);
+            g->awaits_expiry |= hidden && !cnk_coord_other_topic(id, &o->topic_id);
             rc = hidden ? hide(m, key, o, id, out) : forget(m, key, id, out);
         }
     }
@@ -547,6 +650,12 @@ static bool spare(const cnk_groups *m, cnk_group_offset *o) {
     const bool was_hidden = o->spared;
     o->spared = is_hidden(m, &o->topic_id);
     return (was_hidden || o->spared) && !CNK_COORD_BUG(EXPIRES_HIDDEN);
+}
+
+/* A parked offset is needed as soon as a transaction replaces the plain one. */
+static bool is_undecided(const cnk_group *g, const cnk_group_topic *t, const cnk_group_offset *o) {
+    return cnk_pending_has(g->groups, cnk_group_id(g), (cnk_text){t->name, t->name_len}, o->partition) ||
+           cnk_pending_has(g->groups, cnk_group_id(g), plain_name(t), o->partition);
 }
 
 /* Returns the time from which a copied offset ages. */
@@ -578,8 +687,7 @@ static int expire_group(cnk_groups *m, cnk_group *g, cnk_coord_out *out, size_t 
         bool subscribed = cnk_group_subscribed(g, plain_name(t));
         for (size_t at = 0; (o = cnk_map_next(&t->offsets, &at)) != NULL; ++*looks) {
             if (((spare(m, o) || subscribed || !expired(m, g, o, out->now_ms)) && !is_outdated(g, t, o)) ||
-                (cnk_pending_has(m, cnk_group_id(g), (cnk_text){t->name, t->name_len}, o->partition) &&
-                 !CNK_COORD_BUG(EXPIRE_PENDING))) {
+                (is_undecided(g, t, o) && !CNK_COORD_BUG(EXPIRE_PENDING))) {
                 left++;
                 continue;
             }
@@ -605,6 +713,7 @@ static int step_expire(void *machine, void *arg, cnk_coord_out *out) {
          m->expiry_left--, looks++) {
         cnk_group *g = CNK_CONTAINER(cnk_list_pop_front(&m->order), cnk_group, node);
         cnk_list_push_back(&m->order, &g->node);
+        g->awaits_expiry = g->state != CNK_COORD_EMPTY;
         rc = expire_group(m, g, out, &looks);
     }
     int64_t pause_ms = m->expiry_left > 0 ? CNK_GROUPS_PAUSE_MS : m->shard->settings.offsets_check_ms;

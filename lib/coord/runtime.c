@@ -321,6 +321,19 @@ void cnk_coord_out_transaction(cnk_coord_out *out, int64_t producer_id, int16_t 
     out->records.attributes |= CNK_BATCH_TRANSACTIONAL;
 }
 
+int cnk_coord_out_join(const void *instance, cnk_coord_out *out, int64_t producer_id) {
+    const cnk_coord *c = instance;
+    cnk_log_producer *all = NULL;
+    size_t count = 0;
+    if (cnk_log_producers_list(cnk_replica_log(c->replica), &all, &count) != 0) return CHRONIK_ENOMEM;
+
+    size_t i = 0;
+    while (i < count && (all[i].id != producer_id || all[i].open_offset < 0)) i++;
+    if (i < count) cnk_coord_out_transaction(out, producer_id, all[i].epoch);
+    cnk_free(all);
+    return i < count ? 0 : CHRONIK_EAGAIN;
+}
+
 void cnk_coord_out_order(cnk_coord_out *out, cnk_coord_order *order) { cnk_list_push_back(&out->orders, &order->node); }
 
 void cnk_coord_out_answer(cnk_coord_out *out, cnk_coord_call *call, int error) {

@@ -19,6 +19,7 @@
 #include "base/assert.h"
 #include "coord/restored.h"
 #include "coord/runtime.h"
+#include "coord/txn_topics.h"
 #include "meta/producer_floor.h"
 
 #define MS UINT64_C(1000000)
@@ -177,6 +178,7 @@ int cnk_txn_prepare(cnk_txn *t, bool commit, cnk_txn_bump bump, int client_versi
     if (v.start_ms < 0) v.start_ms = out->now_ms;
     v.client_version = client_version;
     v.next_id = next_id;
+    v.floor_unseen = 0;
     if (bump != CNK_TXN_SAME_EPOCH) {
         v.last_epoch = bump == CNK_TXN_FENCE ? -1 : v.epoch;
         if (v.epoch < INT16_MAX) v.epoch++;
@@ -288,19 +290,6 @@ bool cnk_txn_bumps(const cnk_txn *t) {
     return t->v.client_version >= CNK_TXN_VERSION_2 && !last;
 }
 
-/* Markers go by the image, to all topics of a name. It has each topic whose claim this coordinator has granted
- * (request/txn_verify.c). For the claims of an earlier coordinator, only a current image is sure to have them. */
-static bool knows_topics(const cnk_txn *t) {
-    const cnk_meta_image *image = cnk_coord_image(t->txns->instance);
-    for (size_t i = 0; t->inherited && i < t->v.partition_count; i++) {
-        const cnk_text name = t->v.partitions[i].topic;
-        const cnk_meta_topic *topic = cnk_meta_topic_by_name(image, name.p, name.len);
-        if (image->features[CNK_FEATURE_UNDO] > 0 || (topic && topic->settings.undo_ms > 0))
-            return cnk_coord_image_current(t->txns->instance);
-    }
-    return true;
-}
-
 static void send_markers(cnk_coord_order *order) {
     cnk_txn *t = CNK_CONTAINER(order, cnk_txn, send);
     const cnk_marker marker = {.producer_id = t->v.producer_id,
@@ -309,8 +298,9 @@ static void send_markers(cnk_coord_order *order) {
                                .commit = t->v.state == CNK_TXN_PREPARE_COMMIT,
                                .bumped = cnk_txn_bumps(t)};
     int rc = CHRONIK_EAGAIN;
-    if (knows_topics(t)) {
+    if (cnk_txn_topics_known(t)) {
         t->inherited = false;
+        cnk_txn_topics_narrow(t);
         rc = cnk_coord_mark(t->txns->instance, &marker, t->v.partitions, t->v.partition_count, marked, t, &t->marks);
     }
     if (rc != 0) cnk_coord_timer_set(t->txns->shard, &t->timer, now_ns(t->txns) + CNK_TXN_RETRY_MS * MS);

@@ -25,6 +25,7 @@ typedef struct cnk_txn_value {
     cnk_txn_state state;
     int client_version;
     bool local;                  /* its producer ends with the process: txn_local.h */
+    uint32_t floor_unseen;       /* while ONGOING: the least epoch floor that is newer than its topics; 0: unknown */
     int64_t update_ms, start_ms; /* start_ms -1: none is open */
     const cnk_txn_partition *partitions;
     size_t partition_count;
@@ -44,6 +45,7 @@ typedef struct cnk_txn {
     cnk_coord_order send;    /* markers, once the decision is committed */
     cnk_coord_order release; /* those who wait, once all is */
     cnk_coord_marks *marks;  /* on their way; NULL: none are */
+    uint64_t topics_hash;    /* txn_topics.c; 0: its names may have stood for other topics */
     bool marked;             /* all are written */
     bool inherited;          /* it was open when this coordinator loaded, and its markers have not left since */
     bool orphaned;           /* its producer has ended with an earlier process */

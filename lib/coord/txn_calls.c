@@ -6,9 +6,12 @@
  * The errors are those of Kafka's TransactionCoordinator.
  *
  * Owner: the instance's shard. */
+#include <stdio.h>
+
 #include "coord/runtime.h"
 #include "coord/txn.h"
 #include "coord/txn_local.h"
+#include "coord/txn_topics.h"
 
 static int refuse(cnk_txn_request *call, int error, cnk_coord_out *out) {
     out->clean = true;
@@ -149,10 +152,16 @@ static int check_epoch(const cnk_txn *t, const cnk_txn_request *call) {
     return t->v.epoch == call->producer_epoch ? 0 : CHRONIK_EPRODUCERFENCED;
 }
 
+/* The partition's shard and this one may disagree for a moment about the topic that has the name. */
+static int check_claim(const cnk_txn *t, const cnk_txn_request *call) {
+    const int rc = check_epoch(t, call);
+    return rc == 0 && !cnk_txn_topics_admit(t, call) ? CHRONIK_ECOORDINATORLOADING : rc;
+}
+
 static int verify(cnk_txns *m, cnk_txn_request *call, cnk_coord_out *out) {
     cnk_txn *t = cnk_txns_find(m, call->head.key);
     if (t && cnk_txn_ending(t)) return hold(t, call, out);
-    const int rc = check_epoch(t, call);
+    const int rc = check_claim(t, call);
     for (size_t i = 0; i < call->partition_count && rc == 0; i++)
         call->partitions[i].error = cnk_txn_includes(&t->v, &call->partitions[i]) ? 0 : CHRONIK_ECLAIM;
     return refuse(call, rc, out);
@@ -161,7 +170,7 @@ static int verify(cnk_txns *m, cnk_txn_request *call, cnk_coord_out *out) {
 static int add(cnk_txns *m, cnk_txn_request *call, cnk_coord_out *out) {
     cnk_txn *t = cnk_txns_find(m, call->head.key);
     if (t && cnk_txn_ending(t)) return hold(t, call, out);
-    int rc = check_epoch(t, call);
+    int rc = check_claim(t, call);
     /* Earlier releases gave this epoch out. An abort cannot raise it, so the producer may not know of the abort. */
     if (rc == 0 && t->v.state == CNK_TXN_COMPLETE_ABORT && is_used_up(&t->v)) rc = CHRONIK_EPRODUCERFENCED;
     if (rc != 0) return refuse(call, rc, out);
@@ -185,6 +194,7 @@ static int add(cnk_txns *m, cnk_txn_request *call, cnk_coord_out *out) {
         v.client_version = call->client_version;
         v.partitions = all;
         v.partition_count = count;
+        if (news) cnk_txn_topics_note(t, &v);
         if (news) rc = cnk_txn_write(call->head.key, &v, out);
     }
     cnk_free(all);
@@ -251,8 +261,29 @@ static int end_bumping(cnk_txn *t, cnk_txn_request *call, cnk_coord_out *out) {
     return cnk_txn_prepare(t, call->commit, CNK_TXN_NEXT_EPOCH, CNK_TXN_VERSION_2, last ? call->spare_id : -1, out);
 }
 
+/* Readers would see only the records that the transaction has written since the restore. */
+static int check_whole(const cnk_txn *t) {
+    enum { SHOWN = 80 };
+    const cnk_coord *c = t->txns->instance;
+    char text[2 * SHOWN + 150];
+    if (!cnk_txn_topics_known(t)) return CHRONIK_ECOORDINATORLOADING;
+    const char *name = cnk_txn_topics_replaced(t);
+    if (name == NULL) return 0;
+
+    snprintf(text, sizeof text,
+             "the transaction of '%.*s' cannot commit, since a restore has replaced its topic %.*s. Its producer must "
+             "abort and repeat it",
+             t->id_len < SHOWN ? t->id_len : SHOWN, t->id, SHOWN, name);
+    c->host.notice(c->host.arg, CHRONIK_ETXNABORTABLE, text);
+    return CHRONIK_ETXNABORTABLE;
+}
+
 static int end(cnk_txns *m, cnk_txn_request *call, cnk_coord_out *out) {
     cnk_txn *t = cnk_txns_find(m, call->head.key);
+    const bool commits = call->commit && check_epoch(t, call) == 0 && t->v.state == CNK_TXN_ONGOING;
+    const int rc = commits ? check_whole(t) : 0;
+    if (rc != 0) return refuse(call, rc, out);
+
     return call->client_version >= CNK_TXN_VERSION_2 ? end_bumping(t, call, out) : end_plain(t, call, out);
 }
 

@@ -6,12 +6,14 @@
  *   0 i64 previous producer id · 1 i64 next producer id · 2 i16 version of the client's transactions · 1000 i16 the producer's epoch
  *   before this one: ours, so that an InitProducerId that is repeated after a restart is known again. Kafka's tools pass over it.
  *   1001 i16 1: ours too; the producer lives in a single node's process (txn_local.h).
+ *   1002 i64: ours too; of an open transaction, the least epoch floor that it has not seen (txn_topics.c).
  * Version 1 is written. Tags that are not known are passed over, as in Kafka. */
 #include <stdlib.h>
 
 #include "coord/txn.h"
 
-enum { TAG_PREVIOUS_ID = 0, TAG_NEXT_ID = 1, TAG_CLIENT_VERSION = 2, TAG_LAST_EPOCH = 1000, TAG_LOCAL = 1001 };
+enum { TAG_PREVIOUS_ID = 0, TAG_NEXT_ID = 1, TAG_CLIENT_VERSION = 2 };
+enum { TAG_LAST_EPOCH = 1000, TAG_LOCAL = 1001, TAG_FLOOR = 1002 };
 
 int cnk_txn_key_read(const void *p, size_t len, cnk_text *ret_id) {
     cnk_reader r = cnk_reader_of(p, len);
@@ -108,6 +110,7 @@ static void read_tags(cnk_reader *r, cnk_txn_value *v) {
         if (tag == TAG_CLIENT_VERSION && len == 2) v->client_version = cnk_load_be16(p);
         if (tag == TAG_LAST_EPOCH && len == 2) v->last_epoch = (int16_t)cnk_load_be16(p);
         if (tag == TAG_LOCAL && len == 2) v->local = cnk_load_be16(p) == 1;
+        if (tag == TAG_FLOOR && len == 8) v->floor_unseen = (uint32_t)cnk_load_be64(p);
     }
 }
 
@@ -156,10 +159,11 @@ void cnk_txn_value_write(cnk_writer *w, const cnk_txn_value *v) {
     cnk_write_be64(w, (uint64_t)v->update_ms);
     cnk_write_be64(w, (uint64_t)v->start_ms);
     const int tags = (v->previous_id >= 0) + (v->next_id >= 0) + (v->client_version > 0) + (v->last_epoch >= 0);
-    cnk_write_uvarint(w, (uint64_t)tags + v->local);
+    cnk_write_uvarint(w, (uint64_t)tags + v->local + (v->floor_unseen > 0));
     if (v->previous_id >= 0) write_tag(w, TAG_PREVIOUS_ID, 8, (uint64_t)v->previous_id);
     if (v->next_id >= 0) write_tag(w, TAG_NEXT_ID, 8, (uint64_t)v->next_id);
     if (v->client_version > 0) write_tag(w, TAG_CLIENT_VERSION, 2, (uint64_t)v->client_version);
     if (v->last_epoch >= 0) write_tag(w, TAG_LAST_EPOCH, 2, (uint64_t)v->last_epoch);
     if (v->local) write_tag(w, TAG_LOCAL, 2, 1);
+    if (v->floor_unseen > 0) write_tag(w, TAG_FLOOR, 8, v->floor_unseen);
 }

@@ -32,7 +32,8 @@ extern const char *const cnk_txn_state_names[CNK_TXN_STATES]; /* "PrepareCommit"
 typedef struct cnk_txn_partition {
     cnk_text topic;
     int32_t partition;
-    int error; /* VERIFY: ECLAIM: it is not in the transaction */
+    int error;      /* VERIFY: ECLAIM: it is not in the transaction */
+    bool only_live; /* for markers: no deleted topic of the name has records of the transaction */
 } cnk_txn_partition;
 
 typedef struct cnk_txn_listed {
@@ -52,6 +53,7 @@ typedef struct cnk_txn_request {
     bool commit;                   /* END */
     cnk_txn_partition *partitions; /* ADD, VERIFY; answered for DESCRIBE */
     size_t partition_count;
+    uint64_t stream; /* ADD, VERIFY: of the one partition, if that claims for itself; 0: the name is enough */
     /* answered */
     bool ret_needs_id;          /* nothing has happened: ask again with a spare id */
     int64_t ret_producer_id;    /* INIT, END, DESCRIBE: the id with which the producer goes on */

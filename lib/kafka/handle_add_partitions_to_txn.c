@@ -80,7 +80,8 @@ static int collect(cnk_kafka_request *r, add_state *s, size_t n) {
             const int32_t partition = in->partitions.items[i];
             const bool there = topic && partition >= 0 && partition < topic->partition_count;
             missing += !there;
-            call->partitions[call->partition_count++] = (cnk_txn_partition){name, partition, there ? 0 : why};
+            call->partitions[call->partition_count++] =
+                (cnk_txn_partition){.topic = name, .partition = partition, .error = there ? 0 : why};
         }
     }
     for (size_t i = 0; i < count && missing > 0; i++)

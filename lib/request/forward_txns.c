@@ -31,7 +31,8 @@ static void hide(const cnk_context *context, cnk_txn_request *r) {
     if (r->head.kind == CNK_TXN_DESCRIBE) {
         for (size_t i = 0; i < r->partition_count; i++)
             if (cnk_shard_may_use(context, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, r->partitions[i].topic))
-                r->partitions[kept++] = (cnk_txn_partition){r->partitions[i].topic, r->partitions[i].partition, 0};
+                r->partitions[kept++] =
+                    (cnk_txn_partition){.topic = r->partitions[i].topic, .partition = r->partitions[i].partition};
         r->partition_count = kept;
     } else if (r->head.kind == CNK_TXN_LIST) {
         for (size_t i = 0; i < r->ret_listed_count; i++)

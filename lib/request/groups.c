@@ -75,6 +75,15 @@ static void asker_fill(const cnk_asker *asker, cnk_group_heartbeat *h) {
     h->open = asker->authorizer->open;
 }
 
+static uint64_t client_hash_of(const cnk_group_call *op) {
+    const cnk_context *c = op->context;
+    if (op->call.head.kind != CNK_GROUP_OFFSET_FETCH && op->call.head.kind != CNK_GROUP_OFFSET_COMMIT) return 0;
+    if (c == NULL || op->by_owner || c->client_id.len == 0) return 0;
+
+    const uint64_t address = c->peer ? cnk_hash_bytes(c->peer->host, strlen(c->peer->host)) : 0;
+    return cnk_hash_bytes(c->client_id.p, c->client_id.len) + address;
+}
+
 int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     cnk_coord_call *head = &op->call.head;
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
@@ -86,6 +95,7 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     op->image_version = shard->image->version;
     op->node = -1;
     op->call.stamp = 0;
+    op->call.client_hash = client_hash_of(op);
     op->call.tenant = op->context ? op->context->tenant : 0;
     if (head->kind >= CNK_GROUP_SHARE_TOPICS && head->kind <= CNK_GROUP_SHARE_FORGET) op->call.type = CNK_GROUP_SHARE;
     op->forward = NULL;

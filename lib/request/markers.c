@@ -13,8 +13,9 @@
  * this node, is still there. A node that is asked by another one writes the marker or refuses it, and never keeps it for later: by then
  * a repeated one may have been written, and the producer's next transaction be open.
  *
- * A transaction names its partitions. So the marker also goes to each deleted topic of that name that can be restored, and is written there
- * if the transaction is open. A mark stays with its stream while the metadata has that, whatever becomes of the name.
+ * A transaction names its partitions. So the marker also goes to each deleted topic of that name that can be restored, unless the coordinator
+ * rules that out (coord/txn_topics.c). It is written there if the transaction is open.
+ * A mark stays with its stream while the metadata has that, whatever becomes of the name.
  *
  * Owner of the whole: the coordinator's shard. Of each marker: the partition's, until it comes home. */
 #include "base/assert.h"
@@ -85,6 +86,7 @@ static const cnk_meta_partition *find(const cnk_shard *shard, cnk_text name, int
 static const cnk_meta_partition *next_deleted(const cnk_shard *shard, const cnk_txn_partition *p, size_t *it) {
     const cnk_meta_partition *found = NULL;
     const cnk_meta_topic *topic;
+    if (p->only_live) return NULL;
     while (!found && !BROKER_BUG(MARKS_BY_NAME) && (topic = cnk_meta_deleted_next(shard->image, p->topic, it)) != NULL)
         found = partition_of(topic, p->partition);
     return found;

@@ -113,6 +113,7 @@ int cnk_request_verify_begin(cnk_partition *p, const cnk_claim *what, cnk_claima
                                     .client_version = what->add ? CNK_TXN_VERSION_2 : 0,
                                     .producer_id = what->producer_id,
                                     .producer_epoch = what->producer_epoch,
+                                    .stream = c->stream,
                                     .partitions = &c->partition,
                                     .partition_count = 1}};
     cnk_list_push_back(&p->claims.open, &c->node);

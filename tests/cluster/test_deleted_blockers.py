@@ -82,6 +82,19 @@ def test_health_and_a_replacement(d: str) -> None:
         assert leaders.at_leader(cluster, 'safe', 0, lambda c: leaders.read_all(c, 'safe', 0))[0] == b'x'
 
 
+def test_an_offline_deleted_topic_holds_up_no_transaction_on_its_name(d: str) -> None:
+    with changing(d) as cluster:
+        make_on(cluster, 't', 3)
+        hide(cluster, 't')
+        make_on(cluster, 't', 1)
+        c, who = begin_transaction(cluster, ['t'])
+        cluster.kill(3)
+        until(lambda: call(c, 'EndTxn', 1, **who, Committed=True)['ErrorCode'] == 0)
+        again = {'TransactionalId': who['TransactionalId'], 'TransactionTimeoutMs': 1000}
+        until(lambda: call(c, 'InitProducerId', 1, **again)['ErrorCode'] == 0)
+        assert deleted(where(cluster, 1)) == ['t'], 'the transaction has waited for the purge'
+
+
 def test_a_transaction_and_a_removal_wait_for_a_minute(d: str) -> None:
     """Both wait in the same minute."""
     with changing(d) as cluster:

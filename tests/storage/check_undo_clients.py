@@ -3,10 +3,13 @@
 import time
 import typing
 
+import pytest
+
 from lib import Daemon, consumer_groups, messages, raw, until
 from lib.queues import ACCEPT, Member, Queue
 from lib.queues import OPTIONS as QUEUES
-from lib.routing import NOT_YET, TRANSACTION, Routed
+from lib.routing import GROUP, NOT_YET, TRANSACTION, Routed
+from lib.waiting import RETRIABLE_CODES
 from lib.web import ask
 
 OPTIONS = [
@@ -20,6 +23,7 @@ OPTIONS = [
 ]
 KEY = {'X-API-Key': OPTIONS[-1]}
 TRANSACTIONAL = 16
+ILLEGAL_GENERATION, CONCURRENT_TRANSACTIONS, TRANSACTION_ABORTABLE = 22, 51, 120
 
 
 def admin(b: Daemon, request: str, body: object = None) -> typing.Any:
@@ -82,6 +86,56 @@ def commit(b: Daemon, group: str, offset: int, retention_ms: int = -1) -> None:
             == 0
         )
     )
+
+
+def settled(request: typing.Callable[[], int]) -> int:
+    """The first error code that clients do not retry."""
+    return until(lambda: (code := request()) not in {*RETRIABLE_CODES, CONCURRENT_TRANSACTIONS} and [code])[0]
+
+
+class Producer:
+    """A transactional producer of the topic t and the group g."""
+
+    def __init__(self, b: Daemon, name: str = 'id') -> None:
+        self.b, self.who = b, {'TransactionalId': name, 'ProducerId': -1, 'ProducerEpoch': -1}
+        assert self.call('InitProducerId', TransactionTimeoutMs=600000) == 0
+
+    def call(self, api: str, **fields: object) -> int:
+        def once() -> int:
+            c = connect(self.b)
+            c = c.aside(Routed(self.b.kafka).coordinator(c, TRANSACTION, self.who['TransactionalId']))
+            response = messages.call(c, api, 5, **self.who, **fields)
+            if response['ErrorCode'] == 0:
+                self.who.update({name: response[name] for name in ('ProducerId', 'ProducerEpoch')})
+            return response['ErrorCode']
+
+        return settled(once)
+
+    def end(self, commits: bool = True) -> int:
+        return self.call('EndTxn', Committed=commits)
+
+    def send(self) -> None:
+        batch = raw.batch([b'x'], TRANSACTIONAL, (self.who['ProducerId'], self.who['ProducerEpoch'], 0))
+        request = {'Acks': -1, 'TimeoutMs': 30000, 'TopicData': [{'Name': 't', 'PartitionData': [{'Records': batch}]}]}
+
+        def once() -> bool:
+            c = connect(self.b)
+            c = c.aside(Routed(self.b.kafka).leader(c, 't', 0))
+            response = messages.call(c, 'Produce', 12, TransactionalId=self.who['TransactionalId'], **request)
+            return response['Responses'][0]['PartitionResponses'][0]['ErrorCode'] == 0
+
+        until(once)
+
+    def store(self, offset: int) -> None:
+        request = {'GroupId': 'g', 'Topics': [{'Name': 't', 'Partitions': [{'CommittedOffset': offset}]}], **self.who}
+
+        def once() -> bool:
+            response = consumer_groups.ask(
+                self.b.kafka, 'g', 'TxnOffsetCommit', 5, GenerationIdOrMemberEpoch=-1, **request
+            )
+            return response['Topics'][0]['Partitions'][0]['ErrorCode'] == 0
+
+        until(once)
 
 
 def test_offsets_are_hidden_and_come_back(d: str) -> None:
@@ -156,48 +210,113 @@ def test_a_group_keeps_an_offset_for_each_topic_of_a_name(d: str) -> None:
             expect(11 if which else 3)
 
 
-def test_a_transaction_decides_the_offset_of_a_deleted_topic(d: str) -> None:
-    """Other commits on the new topic wait for it. Its own commit there keeps its offset of the old topic."""
-
-    def coordinator(api: str, **fields: object) -> typing.Any:
-        c = connect(b)
-        return until(
-            lambda: (
-                (
-                    a := messages.call(
-                        c.aside(Routed(b.kafka).coordinator(c, TRANSACTION, 'id')),
-                        api,
-                        5,
-                        TransactionalId='id',
-                        **fields,
-                    )
-                )['ErrorCode']
-                == 0
-                and a
-            )
-        )
-
-    def store(api: str, offset: int, **fields: object) -> int:
-        topics = [{'Name': 't', 'Partitions': [{'CommittedOffset': offset}]}]
-        answer = consumer_groups.ask(
-            b.kafka, 'g', api, 5, GroupId='g', GenerationIdOrMemberEpoch=-1, Topics=topics, **fields
-        )
-        return int(answer['Topics'][0]['Partitions'][0]['ErrorCode'])
-
+@pytest.mark.parametrize(
+    ('first_commits', 'second_commits', 'kept'), [(True, True, 3), (True, False, 2), (False, False, 1)]
+)
+def test_open_transactions_on_a_deleted_topic_block_no_commit(
+    d: str, first_commits: bool, second_commits: bool, kept: int
+) -> None:
+    """They still decide the deleted topic's offset."""
     with Daemon(d, *OPTIONS) as b:
         create(b)
         commit(b, 'g', 1)
-        answer = coordinator('InitProducerId', TransactionTimeoutMs=600000, ProducerId=-1, ProducerEpoch=-1)
-        who = {name: answer[name] for name in ('ProducerId', 'ProducerEpoch')}
-        until(lambda: store('TxnOffsetCommit', 2, TransactionalId='id', **who) == 0)
-        first = delete(b)
+        first, second = Producer(b, 'first'), Producer(b, 'second')
+        first.store(2)
+        second.store(3)
+        old = delete(b)
         create(b)
-        until(lambda: store('TxnOffsetCommit', 7, TransactionalId='id', **who) == 0)
-        assert store('OffsetCommit', 8) != 0
-        coordinator('EndTxn', Committed=True, **who)
+        first.store(7)
         commit(b, 'g', 8)
-        restore(b, id=first, replace=True)
-        until(lambda: offset_of(b, 'g') == 2, 'LOST')
+        assert offset_of(b, 'g') == 8
+
+        assert second.end(second_commits) == 0 == first.end(first_commits)
+        assert second.end(False) == 0 == first.end(False)  # These wait for the markers.
+        b.kill()
+        b.start()
+        until(lambda: offset_of(b, 'g') == 8)
+        until(
+            lambda: (
+                not ask(b, 'POST /admin/deleted-topics/t/restore', KEY, {'id': old, 'replace': True, 'dry_run': True})[
+                    1
+                ].get('missing')
+            )
+        )
+        restore(b, id=old, replace=True)
+        until(lambda: offset_of(b, 'g') == kept, 'LOST')
+
+
+@pytest.mark.parametrize('way', ['replace', 'two steps', 'restart'])
+def test_a_restore_splits_no_transaction(d: str, way: str) -> None:
+    with Daemon(d, *OPTIONS) as b:
+        create(b)
+        old = delete(b)
+        create(b)
+        for _ in range(3):  # Other deletions raise the epoch floor above this topic's epochs.
+            assert connect(b).create_topic('other', replication=-1) == 0
+            admin(b, 'DELETE /admin/topics/other')
+        producer = Producer(b)
+        producer.send()
+        if way == 'two steps':
+            admin(b, 'DELETE /admin/topics/t?purge=true')
+        restore(b, id=old, replace=True)
+        producer.send()
+        producer.store(1)
+        if way == 'restart':
+            b.kill()
+            b.start()
+        assert producer.end() == TRANSACTION_ABORTABLE and producer.end(commits=False) == 0
+
+        producer.send()
+        restore(b, id=delete(b))  # No other topic has had the name meanwhile.
+        assert producer.end() == 0
+
+
+@pytest.mark.parametrize('recreated', [False, True])
+def test_a_reader_that_began_since_the_deletion_cannot_overwrite_the_offset(d: str, recreated: bool) -> None:
+    def call(client: str, api: str, **topic: object) -> typing.Any:
+        c = raw.Connection(Routed(b.kafka).coordinator(connect(b), GROUP, 'g'), client_id=client)
+        return messages.call(c, api, 5, GroupId='g', Topics=[{'Name': 't', **topic}])['Topics'][0]['Partitions'][0]
+
+    def fetch(client: str) -> int:
+        return call(client, 'OffsetFetch', PartitionIndexes=[0])['CommittedOffset']
+
+    def store(client: str, offset: int) -> int:
+        return settled(lambda: call(client, 'OffsetCommit', Partitions=[{'CommittedOffset': offset}])['ErrorCode'])
+
+    with Daemon(d, *OPTIONS) as b:
+        create(b)
+        commit(b, 'g', 3)
+        assert fetch('early') == 3
+        old = delete(b)
+        until(lambda: fetch('late') == -1)
+        if recreated:
+            create(b)
+            assert store('late', 50) == 0
+        restore(b, id=old, replace=True)
+        until(lambda: fetch('monitor') == 3)
+        assert store('late', 99) == ILLEGAL_GENERATION and fetch('monitor') == 3
+        assert store('early', 4) == 0
+        assert fetch('late') == 4 and store('late', 5) == 0
+
+
+def test_a_group_with_only_deleted_topics_is_hidden(d: str) -> None:
+    def shown(group: str) -> tuple[bool, bytes]:
+        c = raw.Connection(Routed(b.kafka).coordinator(connect(b), GROUP, group))
+        listed = messages.call(c, 'ListGroups', 0)
+        state = messages.call(c, 'DescribeGroups', 0, Groups=[group])['Groups'][0]['GroupState']
+        return group.encode() in [g['GroupId'] for g in listed['Groups']], state
+
+    with Daemon(d, *OPTIONS, '--offsets-retention-check-interval-ms', '100') as b:
+        create(b)
+        assert connect(b).create_topic('live', replication=-1) == 0
+        commit(b, 'g', 1)
+        commit(b, 'both', 1)
+        until(lambda: connect(b).commit('both', 'live', 1) is None)
+        delete(b)
+        until(lambda: shown('g') == (False, b'Dead'))
+        assert shown('both') == (True, b'Empty')
+        restore(b)
+        until(lambda: shown('g') == (True, b'Empty') and offset_of(b, 'g') == 1)
 
 
 def test_a_queue_keeps_its_state(d: str) -> None:
@@ -272,52 +391,6 @@ def test_a_retry_is_a_duplicate_and_a_new_start_is_not(d: str) -> None:
 
 
 def test_markers_reach_a_deleted_topic_only_where_needed(d: str) -> None:
-    def coordinator(api: str, **fields: object) -> typing.Any:
-        c = connect(b)
-        return until(
-            lambda: (
-                (
-                    a := messages.call(
-                        c.aside(Routed(b.kafka).coordinator(c, TRANSACTION, 'id')),
-                        api,
-                        5,
-                        TransactionalId='id',
-                        **fields,
-                    )
-                )['ErrorCode']
-                == 0
-                and a
-            )
-        )
-
-    def send(who: typing.Any) -> None:
-        c = connect(b)
-        data = [
-            {
-                'Name': 't',
-                'PartitionData': [
-                    {'Records': raw.batch([b'x'], TRANSACTIONAL, (who['ProducerId'], who['ProducerEpoch'], 0))}
-                ],
-            }
-        ]
-        until(
-            lambda: (
-                messages.call(
-                    c.aside(Routed(b.kafka).leader(c, 't', 0)),
-                    'Produce',
-                    12,
-                    Acks=-1,
-                    TimeoutMs=30000,
-                    TopicData=data,
-                    TransactionalId='id',
-                )['Responses'][0]['PartitionResponses'][0]['ErrorCode']
-                == 0
-            )
-        )
-
-    def end(who: typing.Any) -> typing.Any:
-        return coordinator('EndTxn', ProducerId=who['ProducerId'], ProducerEpoch=who['ProducerEpoch'], Committed=True)
-
     def ends() -> tuple[int, int] | None:
         c = connect(b)
         a = messages.call(
@@ -332,14 +405,14 @@ def test_markers_reach_a_deleted_topic_only_where_needed(d: str) -> None:
 
     with Daemon(d, *OPTIONS) as b:
         create(b)
-        who = coordinator('InitProducerId', TransactionTimeoutMs=600000, ProducerId=-1, ProducerEpoch=-1)
-        send(who)
+        producer = Producer(b)
+        producer.send()
         first = delete(b)
-        who = end(who)
+        assert producer.end() == 0
         create(b)
         for _ in range(3):
-            send(who)
-            who = end(who)
-        send(who)  # it is accepted only once the last markers are written
+            producer.send()
+            assert producer.end() == 0
+        producer.send()  # it is accepted only once the last markers are written
         restore(b, id=first, replace=True)
         until(lambda: ends() == (2, 2), lambda: f'the restored topic has (last stable offset, end) {ends()}')
