@@ -138,6 +138,12 @@ static char *request_of(const chronik_config *config, const char *method, const 
     return len < 0 ? NULL : request;
 }
 
+bool http_has_credentials(const chronik_config *config) {
+    char key[1024];
+    find_key(config, key);
+    return key[0] || http_authorization;
+}
+
 const char *http_bind_address(const chronik_config *config) {
     const char *bind = chronik_config_get(config, "bind.addr");
     return strcmp(bind, "0.0.0.0") == 0 || strcmp(bind, "::") == 0 || !bind[0] ? NULL : bind;

@@ -19,7 +19,8 @@ extern bool http_wants_json; /* answers come as JSON, and not as text for people
 extern bool http_wants_csv;
 extern int http_timeout_s;
 const char *
-http_bind_address(const chronik_config *config); /* the one address at which the node listens; NULL: at all */
+http_bind_address(const chronik_config *config);         /* the one address at which the node listens; NULL: at all */
+bool http_has_credentials(const chronik_config *config); /* the admin key, or a login */
 /* 0; 1: the node could not be asked, which has been told. */
 int http_request(const chronik_config *config, const char *method, const char *target, http_response *ret_answer);
 int http_post_json(const chronik_config *config, const char *target, const char *json,

@@ -117,6 +117,8 @@ typedef struct ctl {
     } * given; /* in the order of the command line */
     int given_count;
     const char *context; /* the one in use, or NULL */
+    char **node_words;   /* chronikd's options, of a command that takes only a few of them */
+    int node_count;
 } ctl;
 
 #endif

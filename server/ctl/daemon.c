@@ -83,8 +83,10 @@ static chronik_config *load(const ctl *c, char **argv, int *argc) {
 }
 
 chronik_config *ctl_node_config(const ctl *c) {
-    char *argv[] = {ctl_text("chronik-ctl"), NULL};
-    return load(c, argv, &(int){1});
+    char **argv = ctl_alloc((size_t)c->node_count + 2, sizeof *argv);
+    argv[0] = ctl_text("chronik-ctl");
+    for (int i = 0; i < c->node_count; i++) argv[i + 1] = c->node_words[i];
+    return load(c, argv, &(int){c->node_count + 1});
 }
 
 enum { OPTIONAL_BYTES_MAX = 4 << 20 };

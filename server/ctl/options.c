@@ -16,6 +16,11 @@ bool ctl_goes_with(const ctl_command *command, int option) {
     return option <= CTL_HELP || (command && (command->options & CTL_OPTION_BIT(option)));
 }
 
+/* Such a command speaks Kafka's protocol, and uses the HTTP port for deleted topics. */
+static bool knows_deleted(const ctl_command *k) {
+    return k && !k->of_daemon && (ctl_goes_with(k, CTL_PURGE) || ctl_goes_with(k, CTL_DELETED));
+}
+
 static bool is_called(const ctl_command *k, const char *word) {
     return strcmp(k->name, strcmp(word, "ls") == 0 ? "list" : word) == 0;
 }
@@ -88,6 +93,10 @@ static void help_command(const ctl_command *command) {
     printf("chronik-ctl %s%s%s%s%s [OPTIONS]\n\n", command->group, command->name ? " " : "",
            command->name ? command->name : "", *command->words ? " " : "", command->words);
     print_filled(command->doc, 0);
+    if (knows_deleted(command))
+        print_filled(
+            "For deleted topics it uses chronikd's HTTP port, and takes --http-port, --admin-api-key and --data-dir.",
+            0);
     if (command->of_daemon)
         print_filled(
             "It uses chronikd's HTTP port, and takes chronikd's options for that port: --http-port, --admin-api-key.",
@@ -269,10 +278,26 @@ static int take_option(ctl *c, int argc, char **argv, int i) {
     return i;
 }
 
+/* Like take_option, for chronikd's options that lead to its HTTP port. */
+static int take_node_option(ctl *c, int argc, char **argv, int i) {
+    static const char *const names[] = {"--admin-api-key", "--data-dir", "--http-port"};
+    const size_t len = strcspn(argv[i], "=");
+    for (size_t n = 0; knows_deleted(c->command) && n < sizeof names / sizeof *names; n++) {
+        if (len != strlen(names[n]) || strncmp(argv[i], names[n], len) != 0) continue;
+        if (!argv[i][len] && i + 1 == argc) ctl_die(CTL_USAGE, "%s takes a value", argv[i]);
+
+        if (!argv[i][len]) c->node_words[c->node_count++] = argv[i++];
+        c->node_words[c->node_count++] = argv[i];
+        return i;
+    }
+    return -1;
+}
+
 void ctl_parse(ctl *c, int argc, char **argv) {
     const char *group = NULL;
     bool options = true;
     *c = (ctl){.words = ctl_alloc((size_t)argc + 1, sizeof *c->words),
+               .node_words = ctl_alloc((size_t)argc + 1, sizeof *c->node_words),
                .given = ctl_alloc((size_t)argc + 1, sizeof *c->given)};
     for (int i = 1; i < argc; i++) {
         const bool is_option = options && argv[i][0] == '-' && argv[i][1];
@@ -282,7 +307,8 @@ void ctl_parse(ctl *c, int argc, char **argv) {
         } else if (is_option) {
             /* Of a search, -bad is a word that must not occur. */
             const bool own = !of_daemon || (argv[i][1] == '-' ? argv[i][2] != '\0' : !argv[i][2]);
-            const int taken = own ? take_option(c, argc, argv, i) : -1;
+            int taken = own ? take_option(c, argc, argv, i) : -1;
+            if (taken < 0) taken = take_node_option(c, argc, argv, i);
             if (taken < 0 && !of_daemon) tell_unknown(c->command, argv[i]);
             if (taken < 0 && argv[i][1] == '-') ctl_hint_option(c->command, argv[i]);
             if (taken < 0) c->words[c->count++] = argv[i];

@@ -154,6 +154,7 @@ static bool get_outlooks(const void *arg, void *result) {
         int status;
         const char *body = ask(node, "GET", ctl_text("/admin/topics/%s/deletion?partial=true", name), NULL, &status);
         o->known = status == 200;
+        o->anonymous = !http_has_credentials(node);
         o->restorable_for_ms = cnk_json_view_member(body, "final") ? 0 : number_of(body, "restorable_for_ms");
         snprintf(o->id, sizeof o->id, "%s", text_of(body, "id"));
         snprintf(o->final, sizeof o->final, "%s", text_of(body, "final"));
@@ -180,8 +181,7 @@ void ctl_undo_foretell(const ctl_topics *topics, const ctl_outlook *outlooks) {
     }
 }
 
-/* The list decides, since the options may have changed after the outlook, and a full disk purges at once. A script
- * hears nothing of a deletion that was always final. */
+/* The list decides, since the options may have changed after the outlook, and a full disk purges at once. */
 static void tell_one(const char *name, const ctl_outlook *o, const char *answer) {
     const char *list = answer ? cnk_json_view_member(answer, "topics") : NULL, *found = NULL;
     while (o->known && (found = cnk_json_view_next(list, found)) && strcmp(text_of(found, "id"), o->id) != 0) {
@@ -190,21 +190,29 @@ static void tell_one(const char *name, const ctl_outlook *o, const char *answer)
         ctl_note("deleted topic %s. To undo that until %s: chronik-ctl topic restore %s --id=%s", name,
                  time_text(number_of(found, "until_ms")), name, o->id);
     else if (o->known && o->restorable_for_ms == 0)
-        ctl_done("deleted topic %s for good: %s", name, o->final);
+        ctl_note("deleted topic %s for good: %s", name, o->final);
     else if (o->known && list && !cnk_json_view_member(answer, "missing"))
-        ctl_note("deleted topic %s for good: the broker has purged it already, and its log says why", name);
+        ctl_note("deleted topic %s for good: it exceeds the room or the limit for deleted topics; the broker's log "
+                 "says which",
+                 name);
     else if (o->known)
         ctl_note("deleted topic %s. To see whether it can be restored: chronik-ctl topic list --deleted", name);
     else
-        ctl_done("deleted topic %s. The broker has not told whether that can be undone", name);
+        ctl_note("deleted topic %s. The broker has not told whether that can be undone", name);
 }
 
 void ctl_undo_tell(const ctl *c, const ctl_change *changes, const ctl_outlook *outlooks, int count) {
-    bool asks = false;
+    bool asks = false, needs_key = false;
     for (int i = 0; i < count; i++) asks |= !changes[i].error && outlooks[i].known;
     const char *answer = asks ? ctl_node_try_get(c, list_path(count == 1 ? changes->name : NULL), TRY_TIMEOUT_S) : NULL;
     for (int i = 0; i < count; i++)
         if (!changes[i].error) tell_one(changes[i].name, &outlooks[i], answer);
+
+    for (int i = 0; i < count; i++)
+        needs_key |= !changes[i].error && outlooks[i].anonymous && outlooks[i].restorable_for_ms > 0;
+    if (needs_key)
+        ctl_note("a restore needs the admin key: add --admin-api-key KEY, or --data-dir with the broker's data "
+                 "directory, which has it in admin.key");
 }
 
 /* A broker without the option undo.ms, or with 0, deletes for good in any case. */

@@ -205,6 +205,20 @@ def test_a_deletion_says_what_it_knows(d: str) -> None:
         ctl(b, 'topic', code=2, words=['topic what?'])
 
 
+def test_a_script_hears_of_a_final_deletion_and_of_the_key(d: str) -> None:
+    if setups.NAME == 'secure':
+        pytest.skip('the gateway adds a login')
+    with Daemon(d, *UNDO) as b:
+        for topic in 'abc':
+            ctl(b, 'topic', 'create', topic, *['-c', 'undo.ms=0'] * (topic == 'a'))
+        commands.ctl(b.kafka, 'topic', 'delete', 'a', '-y', words=['deleted topic a for good: undo.ms is 0'])
+        commands.ctl(b.kafka, 'topic', 'delete', 'b', '-y', words=['To undo that', 'a restore needs the admin key'])
+        commands.ctl(b.kafka, 'topic', 'delete', 'c', '-y', '--purge', '--admin-api-key=wrong', code=1)
+        commands.ctl(b.kafka, 'topic', 'delete', '--admin-api-key', 'secret', 'c', '-y', '--purge')
+        listed = commands.ctl(b.kafka, 'topic', 'list', '--deleted', '--json', '--admin-api-key=secret')
+        assert [t['topic'] for t in json.loads(listed)] == ['b']
+
+
 def test_a_restore_names_its_losses(d: str) -> None:
     with Daemon(d, *UNDO) as b:
         fill(b, 't', 1)
