@@ -41,14 +41,30 @@ static void set_timer(const cnk_registry_call *c, uint64_t at_ns) {
     loop->ops->timer_set(loop->self, c->timer, at_ns < c->context.deadline_ns ? at_ns : c->context.deadline_ns);
 }
 
-/* After a forced promotion the source may have given out ids that the copy lacks. So the first change leaps past them. */
+/* Counts the recoveries and forced promotions since the registry's last record. Each has left out offsets behind it. */
+static int64_t losses_of(const cnk_registry_call *c) {
+    const cnk_meta_topic *topic = cnk_registry_topic(c->registry);
+    if (topic == NULL || c->image == NULL) return 0;
+    int64_t losses = (c->image->end - c->image->last_offset) / CNK_BACKUP_LEAP;
+
+    if (c->image->highest_id ==
+        0) { /* The backup may be older than the topic. Epochs and producer ids count its recoveries. */
+        const int64_t by_epoch = c->registry->epoch / (1 << CNK_BACKUP_EPOCH_BITS);
+        const int64_t by_producer = cnk_shard_image(c->registry->shard)->next_producer_id >> CNK_BACKUP_PRODUCER_BITS;
+        if (losses < by_epoch) losses = by_epoch;
+        if (losses < by_producer) losses = by_producer;
+    }
+
+    if (losses > 0 || topic->settings.link != CNK_TOPIC_PROMOTED) return losses;
+    const cnk_meta_promotion promotion = cnk_meta_promotion_of(topic);
+    return promotion.forced && c->image->last_offset - CNK_BACKUP_LEAP < promotion.ends;
+}
+
+/* The lost records may have given out ids. So the next change leaps past them. */
 static int32_t id_leap_of(const cnk_registry_call *c) {
     enum { ID_LEAP = 100000 };
-    const cnk_meta_topic *topic = cnk_registry_topic(c->registry);
-    if (topic == NULL || topic->settings.link != CNK_TOPIC_PROMOTED || BROKER_BUG(LINK_NO_LEAP)) return 0;
-    const cnk_meta_promotion promotion = cnk_meta_promotion_of(topic);
-    const int64_t last = c->image ? c->image->last_offset : 0;
-    return promotion.forced && last - CNK_BACKUP_LEAP < promotion.ends ? ID_LEAP : 0;
+    const int64_t losses = BROKER_BUG(LINK_NO_LEAP) ? 0 : losses_of(c);
+    return ID_LEAP * (int32_t)(losses < CNK_BACKUP_RECOVERIES_MAX ? losses : CNK_BACKUP_RECOVERIES_MAX);
 }
 
 static void drop_image(cnk_registry_call *c) {
