@@ -145,3 +145,37 @@ int cnk_backup_find_at(const chronik_store_ops *store, void *self, int64_t at_ms
     qsort(copies->at, count, sizeof *copies->at, latest_first);
     return 0;
 }
+
+/* ---- the newest intact copies ----------------------------------------------------------------------------------------- */
+
+/* Returns the directory's copy before this one, or NULL. */
+static const cnk_backup_copy *before(const cnk_backup_copy *copy, const cnk_backup_copies *older) {
+    const cnk_backup_copy *best = NULL;
+    for (size_t i = 0; i < older->count; i++) {
+        const cnk_backup_copy *c = &older->at[i];
+        if (!cnk_uuid_equal(&c->directory_id, &copy->directory_id) || strcmp(c->key, copy->key) >= 0) continue;
+        if (best == NULL || strcmp(c->key, best->key) > 0) best = c;
+    }
+    return best;
+}
+
+int cnk_backup_fall_back(const chronik_store_ops *store, void *self, cnk_backup_copies *copies,
+                         void (*line)(void *arg, const char *text), void *arg, chronik_error *err) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_backup_copies older = {0};
+    cnk_backup_result result;
+    int rc = cnk_backup_earlier_add(store, self, copies, &older, &why);
+
+    for (size_t i = 0; !rc && i < copies->listed; i++) {
+        cnk_backup_copy *copy = &copies->at[i];
+        while ((rc = cnk_backup_look(store, self, copy, true, &why, &result)) == CHRONIK_ECORRUPT) {
+            const cnk_backup_copy *earlier = before(copy, &older);
+            if (earlier == NULL) break;
+            line(arg, why.text);
+            *copy = *earlier;
+        }
+    }
+
+    cnk_free(older.at);
+    return rc ? cnk_error_because(err, rc, &why) : 0;
+}

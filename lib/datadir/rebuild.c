@@ -258,6 +258,10 @@ static int abort_open(rebuild *b, cnk_replica *replica) {
     size_t count = 0;
     const cnk_log_link *link = cnk_log_link_newest(cnk_replica_log(replica));
     if (link && !link->forwards && !link->promoted) return 0; /* a copy gets its markers from its source */
+
+    /* With the present time, the marker would count as the partition's newest record. */
+    const int64_t newest_ms = cnk_log_max_timestamp(cnk_replica_log(replica), &(int64_t){0});
+    const int64_t marker_ms = newest_ms >= 0 && newest_ms < b->of->now_ms ? newest_ms : b->of->now_ms;
     int rc = cnk_log_producers_list(cnk_replica_log(replica), &producers, &count);
     for (size_t i = 0; !rc && i < count; i++) {
         const cnk_log_producer *p = &producers[i];
@@ -266,7 +270,7 @@ static int abort_open(rebuild *b, cnk_replica *replica) {
                                    .coordinator_epoch = p->coordinator_epoch < 0 ? 0 : p->coordinator_epoch};
         cnk_replica_place place;
         if (p->open_offset < 0) continue;
-        rc = cnk_replica_propose_marker(replica, &marker, b->of->now_ms, &place);
+        rc = cnk_replica_propose_marker(replica, &marker, marker_ms, &place);
         b->open++;
     }
     cnk_free(producers);

@@ -1,6 +1,10 @@
 /* A data directory from the object store: recover.from.
  *
- *     lock ─► `recovering` ─► wal/ and packs/ (lib/backup; of a cluster: restore_cluster.c) ─► `identity` ─► `recovering` goes
+ *     lock ─► `recovering` ─► wal/ and packs/ (lib/backup; of a cluster: restore_cluster.c)
+ *          ─► the old nodes are fenced ─► `identity` ─► `recovering` goes
+ *
+ * So a damaged backup, or a disk that is too small, stops no node. If a node finishes another backup before it is fenced, the
+ * files are downloaded again.
  *
  * Crash rule: while `recovering` is there and `identity` is not, the next try deletes what there is, and begins anew. */
 #include "datadir/restore.h"
@@ -15,6 +19,7 @@
 #include "backup/read_only.h"
 #include "base/cancel.h"
 #include "base/error.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "datadir/identity.h"
 #include "datadir/living.h"
@@ -24,10 +29,15 @@
 #include "runtime/state.h"
 #include "runtime/store.h"
 
+enum { DOWNLOADS_MAX = 5 }; /* while running nodes delete the backup that is being read */
+
 typedef struct directory {
     cnk_recovery r;
     cnk_runtime *rt; /* that starts; NULL: none does */
     bool identity, data, recovering, accepts_loss;
+    bool cluster;         /* the store has a cluster's backups */
+    bool fenced;          /* the old nodes are superseded */
+    uint64_t newest_hash; /* of the newest backups, when they were downloaded */
 } directory;
 
 static int note_name(void *arg, const char *name) {
@@ -51,11 +61,12 @@ static int sync_names(const cnk_recovery *r, chronik_error *err) {
     return rc;
 }
 
-static int begin(const cnk_recovery *r, chronik_error *err) {
+static int begin(cnk_recovery *r, chronik_error *err) {
     char path[RECOVER_PATH_BYTES + 16];
     chronik_file *file = NULL;
     snprintf(path, sizeof path, "%s/identity", r->path);
     int rc = r->unused_identity ? r->io->disk_ops->unlink(r->io->disk, path, err) : 0;
+    r->unused_identity = false;
     snprintf(path, sizeof path, "%s/" CNK_DIRECTORY_RECOVERING, r->path);
     if (!rc) rc = r->io->disk_ops->open(r->io->disk, path, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, err, &file);
     r->io->disk_ops->close(r->io->disk, file);
@@ -105,67 +116,6 @@ static int check_alone(const directory *d, chronik_error *err) {
                      "them without cluster.peers. To join the others, start without recover.from");
 }
 
-/* A damaged backup must not stop nodes that still run. Such a node may replace its backup meanwhile, which is no damage.
- * A start with recover.from skips this second download, since clients wait for it. */
-static int check_parts(const cnk_recovery *r, bool cluster, chronik_error *err) {
-    for (size_t i = 0; i < (cluster ? r->copies.listed : 1); i++) {
-        chronik_error why = CHRONIK_ERROR_INIT;
-        cnk_backup_result result;
-        const int rc = cnk_backup_look(r->store.ops, r->store.self, &r->copies.at[i], true, &why, &result);
-        if (rc && !cnk_backup_is_deleted(r->store.ops, r->store.self, &r->copies.at[i]))
-            return cnk_error_because(err, rc, &why);
-    }
-    return 0;
-}
-
-static int restore(cnk_recovery *r, bool cluster, chronik_error *err, cnk_backup_result *ret_result) {
-    const chronik_store_ops *store = r->store.ops;
-    int rc = begin(r, err);
-    if (!rc) rc = cnk_backup_supersede(store, r->store.self, r->copies.at, r->copies.count, err, &r->recoveries);
-    if (!rc) rc = cnk_backup_find(store, r->store.self, &r->copies, err);
-    if (!rc) r->moment_ms = r->copies.at->moment_ms;
-    if (!rc)
-        rc = cluster ? cnk_datadir_restore_cluster(r, err, ret_result)
-                     : cnk_backup_restore(r->io, r->path, store, r->store.self, r->copies.at, err, ret_result);
-    if (!rc) rc = cnk_directory_recovered(r->io, r->path, ret_result->identity, r->recoveries, err);
-    if (!rc) end(r);
-    return rc;
-}
-
-static int recover(directory *d, const char *url, chronik_error *err) {
-    cnk_recovery *r = &d->r;
-    chronik_error why = CHRONIK_ERROR_INIT;
-    cnk_store_options options;
-    cnk_backup_result result;
-    bool cluster = false;
-    cnk_store_options_of(r->conf, &options);
-    options.host = d->rt ? d->rt->host_store : NULL;
-    int rc = cnk_store_open(url, &options, &why, &r->store);
-    const bool opened = rc == 0;
-    if (!rc) rc = cnk_backup_find(r->store.ops, r->store.self, &r->copies, &why);
-    const bool begins_empty =
-        opened && rc == CHRONIK_ENOTFOUND && d->rt && cnk_conf_bool(r->conf, CNK_CONF_RECOVER_OPTIONAL);
-    if (!rc) rc = has_cluster(r, &why, &cluster);
-    if (!rc && cluster) rc = check_alone(d, &why);
-    const int living = !rc && !d->rt ? cnk_datadir_living_check(r, &why) : 0;
-    if (living) rc = living;
-    if (!rc && !d->rt) rc = check_parts(r, cluster, &why);
-    if (!rc && d->rt) cnk_runtime_log(d->rt, CHRONIK_LOG_INFO, "recovering the data directory from %s", url);
-    if (!rc) rc = restore(r, cluster, &why, &result);
-    if (!rc) tell(r, url, cluster, &result);
-    if (!rc && d->rt) d->rt->recovered = true;
-    cnk_store_close(&r->store);
-    cnk_free(r->copies.at);
-    if (living) return cnk_error_because(err, living, &why); /* with the URL, the remedy would be cut off */
-    if (rc && r->recoveries > 0)
-        return cnk_error(err, rc, 0, "the recovery has failed, but stops the old nodes; see chronik-recovery(7): %s",
-                         why.text);
-    if (begins_empty) cnk_runtime_log(d->rt, CHRONIK_LOG_WARN, "%s has no backup, so this node begins empty", url);
-    return rc && !begins_empty ? cnk_error(err, rc, 0, "nothing can be recovered from %s: %s", url, why.text) : 0;
-}
-
-/* ---- a read-only directory -------------------------------------------------------------------------------------------- */
-
 /* The other records are still worth having, so the directory is made all the same. A copy that is older than all used ones is no matter. */
 static int tell_of_lost_segments(const cnk_recovery *r, chronik_error *err) {
     bool lost = false;
@@ -180,6 +130,123 @@ static int tell_of_lost_segments(const cnk_recovery *r, chronik_error *err) {
     if (lost) r->line(r->arg, "consumers get CORRUPT_MESSAGE at the missing offsets, and have to be moved past them");
     return 0;
 }
+
+static uint64_t hash_of(const cnk_backup_copies *copies) {
+    uint64_t hash = 0;
+    for (size_t i = 0; i < copies->listed; i++) hash += cnk_hash_bytes(copies->at[i].key, strlen(copies->at[i].key));
+    return hash;
+}
+
+static uint32_t next_recovery(const cnk_backup_copies *copies) {
+    uint32_t last = 0;
+    for (size_t i = 0; i < copies->count; i++)
+        if (copies->at[i].superseded > last) last = copies->at[i].superseded;
+    return last + 1;
+}
+
+static bool any_deleted(const cnk_recovery *r) {
+    for (size_t i = 0; i < r->copies.listed; i++)
+        if (cnk_backup_is_deleted(r->store.ops, r->store.self, &r->copies.at[i])) return true;
+    return false;
+}
+
+/* Makes wal/ and packs/ from the backups that were found last. It changes nothing in the store. */
+static int download(directory *d, chronik_error *err, cnk_backup_result *ret_result) {
+    cnk_recovery *r = &d->r;
+    d->newest_hash = hash_of(&r->copies);
+    int rc = d->accepts_loss ? cnk_backup_fall_back(r->store.ops, r->store.self, &r->copies, r->line, r->arg, err) : 0;
+    if (!rc) rc = has_cluster(r, err, &d->cluster);
+    if (!rc && d->cluster) rc = check_alone(d, err);
+    if (!rc) rc = begin(r, err);
+    if (rc) return rc;
+
+    r->moment_ms = r->copies.at->moment_ms;
+    rc = d->cluster ? cnk_datadir_restore_cluster(r, err, ret_result)
+                    : cnk_backup_restore(r->io, r->path, r->store.ops, r->store.self, r->copies.at, err, ret_result);
+    if (!rc) rc = cnk_directory_check_copied(ret_result->identity, err);
+    return rc ? rc : tell_of_lost_segments(r, err);
+}
+
+/* A node that still runs may replace its backup meanwhile, which is no damage. */
+static int download_unfenced(directory *d, chronik_error *err, cnk_backup_result *ret_result) {
+    cnk_recovery *r = &d->r;
+    for (int i = 0; i < DOWNLOADS_MAX; i++) {
+        r->recoveries = next_recovery(&r->copies);
+        int rc = download(d, err, ret_result);
+        if (!rc || !any_deleted(r)) return rc;
+
+        rc = cnk_backup_find(r->store.ops, r->store.self, &r->copies, err);
+        if (rc) return rc;
+    }
+    return cnk_error(err, CHRONIK_EBUSY, 0,
+                     "a running node replaces its backup faster than it can be read. Stop that node");
+}
+
+/* The start must not obey the file a second time. */
+static int remove_consent(const cnk_recovery *r, chronik_error *err) {
+    char path[RECOVER_PATH_BYTES + 16];
+    snprintf(path, sizeof path, "%s/" CNK_BACKUP_ACCEPT_LOSS, r->path);
+    const int rc = r->io->disk_ops->unlink(r->io->disk, path, err);
+    return rc ? rc : r->io->disk_ops->sync_dir(r->io->disk, r->path, err);
+}
+
+static int take_over(directory *d, chronik_error *err, cnk_backup_result *result) {
+    cnk_recovery *r = &d->r;
+    const chronik_store_ops *store = r->store.ops;
+    const uint32_t expected = r->recoveries; /* a rebuilt cluster's files have this number */
+    int rc = cnk_backup_find(store, r->store.self, &r->copies, err);
+    if (!rc) rc = cnk_backup_supersede(store, r->store.self, r->copies.at, r->copies.count, err, &r->recoveries);
+    if (rc) return rc;
+    d->fenced = true;
+
+    rc = cnk_backup_find(store, r->store.self, &r->copies, err);
+    if (!rc && (hash_of(&r->copies) != d->newest_hash || (d->cluster && r->recoveries != expected))) {
+        r->line(r->arg, "the store has changed during the download, so its newest backups are read again");
+        rc = download(d, err, result);
+    }
+
+    if (!rc && d->cluster) rc = cnk_backup_announce(store, r->store.self, &r->rebuilt_id, r->recoveries, err);
+    if (!rc && d->accepts_loss) rc = remove_consent(r, err);
+    if (!rc) rc = cnk_directory_recovered(r->io, r->path, result->identity, r->recoveries, err);
+    if (!rc) end(r);
+    return rc;
+}
+
+static int recover(directory *d, const char *url, chronik_error *err) {
+    cnk_recovery *r = &d->r;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_store_options options;
+    cnk_backup_result result = {0};
+    cnk_store_options_of(r->conf, &options);
+    options.host = d->rt ? d->rt->host_store : NULL;
+    int rc = cnk_store_open(url, &options, &why, &r->store);
+    const bool opened = rc == 0;
+    if (!rc) rc = cnk_backup_find(r->store.ops, r->store.self, &r->copies, &why);
+    const bool begins_empty =
+        opened && rc == CHRONIK_ENOTFOUND && d->rt && cnk_conf_bool(r->conf, CNK_CONF_RECOVER_OPTIONAL);
+    const int living = !rc && !d->rt ? cnk_datadir_living_check(r, &why) : 0;
+    if (living) rc = living;
+    if (!rc && d->rt) cnk_runtime_log(d->rt, CHRONIK_LOG_INFO, "recovering the data directory from %s", url);
+    if (!rc) rc = download_unfenced(d, &why, &result);
+    if (!rc) rc = take_over(d, &why, &result);
+    if (!rc) tell(r, url, d->cluster, &result);
+    if (!rc && d->rt) d->rt->recovered = true;
+    cnk_store_close(&r->store);
+    cnk_free(r->copies.at);
+    if (living) return cnk_error_because(err, living, &why); /* with the URL, the remedy would be cut off */
+    if (rc && d->fenced)
+        return cnk_error(err, rc, 0, "the recovery has failed, but stops the old nodes; see chronik-recovery(7): %s",
+                         why.text);
+    if (rc == CHRONIK_ECORRUPT && !d->accepts_loss)
+        return cnk_error(err, rc, 0,
+                         "nothing is recovered: %s. To try earlier backups, create the file " CNK_BACKUP_ACCEPT_LOSS
+                         " in data.dir",
+                         why.text);
+    if (begins_empty) cnk_runtime_log(d->rt, CHRONIK_LOG_WARN, "%s has no backup, so this node begins empty", url);
+    return rc && !begins_empty ? cnk_error(err, rc, 0, "nothing can be recovered from %s: %s", url, why.text) : 0;
+}
+
+/* ---- a read-only directory -------------------------------------------------------------------------------------------- */
 
 static void tell_of_left_out(void *arg, const cnk_backup_copy *earliest) {
     const cnk_recovery *r = arg;
@@ -207,8 +274,7 @@ static int restore_read_only(cnk_recovery *r, chronik_error *err) {
     int rc = has_cluster(r, err, &cluster);
     if (!rc) rc = begin(r, err);
     if (rc) return rc;
-    for (size_t i = 0; i < r->copies.listed; i++)
-        if (r->copies.at[i].superseded >= r->recoveries) r->recoveries = r->copies.at[i].superseded + 1;
+    r->recoveries = next_recovery(&r->copies);
     r->moment_ms = r->copies.at->moment_ms;
     rc = cluster ? cnk_datadir_restore_cluster(r, err, &result)
                  : cnk_backup_restore(r->io, r->path, r->store.ops, r->store.self, r->copies.at, err, &result);

@@ -20,6 +20,7 @@ typedef struct cnk_recovery {
     int64_t at_ms;        /* not 0: the directory is to be read-only, and made from the last copies up to then */
     int64_t moment_ms;    /* once restored: what was stored after this may be lost */
     uint32_t recoveries;  /* with this one */
+    cnk_uuid rebuilt_id;  /* of the directory that was made from a cluster's backups */
     bool unused_identity; /* the directory has that file, and has never had data */
 } cnk_recovery;
 

@@ -23,7 +23,7 @@
 #define LOOK_NS UINT64_C(500000)
 
 typedef struct rebuilding {
-    const cnk_recovery *r;
+    cnk_recovery *r;
     cnk_event_loop *loop;
     chronik_timer *timer;
     char dirs[CNK_REBUILD_SOURCES_MAX][RECOVER_PATH_BYTES + 32];
@@ -135,7 +135,7 @@ static int rebuild(rebuilding *b, cnk_backup_result *result, chronik_error *err)
     if (rc) cnk_error(err, rc, 0, "out of memory");
     if (!rc) o.objects = cnk_objects_io(objects);
     if (!rc) rc = cnk_datadir_rebuild(&o, err, &cluster_id);
-    if (!rc && !r->at_ms) rc = cnk_backup_announce(r->store.ops, r->store.self, &o.self.directory, r->recoveries, err);
+    b->r->rebuilt_id = o.self.directory;
     if (!rc) write_identity(&o.self, &cluster_id, result);
     cnk_objects_free(objects);
     o.loop->ops->timer_free(o.loop->self, b->timer);

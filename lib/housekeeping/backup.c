@@ -79,7 +79,7 @@ static void due_in(cnk_backups *c, int64_t ms) {
 
 /* At the first start after a recovery. The batches that leave out offsets show it, and are not committed yet. */
 static void tell_topic(cnk_broker *broker, const cnk_meta_topic *topic) {
-    int64_t offsets = 0, newest_ms = -1, at;
+    int64_t offsets = 0, newest_ms = -1;
     char when[64] = "";
     bool leaps = false;
     struct tm utc;
@@ -90,7 +90,8 @@ static void tell_topic(cnk_broker *broker, const cnk_meta_topic *topic) {
         if (!log) continue;
         leaps |= cnk_log_end(log) - cnk_log_high_watermark(log) >= CNK_BACKUP_LEAP;
         offsets += cnk_log_high_watermark(log) - cnk_log_start(log);
-        if (cnk_log_max_timestamp(log, &at) > newest_ms) newest_ms = cnk_log_max_timestamp(log, &at);
+        const int64_t ms = leaps ? cnk_log_newest_record_ms(log) : -1;
+        if (ms > newest_ms) newest_ms = ms;
     }
     if (!leaps) return;
     const time_t seconds = (time_t)(newest_ms / 1000);

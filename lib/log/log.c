@@ -312,6 +312,20 @@ int64_t cnk_log_max_timestamp(const cnk_log *log, int64_t *ret_base_offset) {
     return log->max_timestamp;
 }
 
+int64_t cnk_log_newest_record_ms(const cnk_log *log) {
+    const int64_t start = cnk_log_start(log), at = log->max_timestamp_offset;
+    int64_t ms = at >= start && at < cnk_log_cold_end(log) ? log->max_timestamp : -1;
+    cnk_wal_place place;
+
+    uint64_t index = cnk_wal_stream_state(log->stream)->last_index;
+    for (; index > 0 && cnk_wal_find_index(log->stream, index, &place) == 0; index--) {
+        const cnk_wal_entry *e = &place.entry;
+        if (e->kind != CNK_ENTRY_DATA || (cnk_load_le16(e->aux + 10) & CNK_BATCH_CONTROL)) continue;
+        if (e->base_offset + e->count > start && e->max_timestamp > ms) ms = e->max_timestamp;
+    }
+    return ms;
+}
+
 /* Room was reserved. Rows that start at or after this one wrote nothing that stayed. A LEADER entry within its epoch stands for
  * one that a repair has given up; logs without leaders have such entries, too, and no epochs. */
 void cnk_log_epoch_add(cnk_log *log, uint32_t epoch, int64_t start_offset, uint64_t index) {

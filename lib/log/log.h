@@ -223,6 +223,8 @@ void cnk_log_epoch_end(const cnk_log *log, int32_t epoch, int32_t *ret_epoch, in
 /* The committed batch with the greatest max timestamp, the first of equals, also where it has been deleted since: its base
  * offset; -1: none. */
 int64_t cnk_log_max_timestamp(const cnk_log *log, int64_t *ret_base_offset);
+/* Returns the greatest timestamp without deleted batches and the markers in the WAL, or -1. It walks the WAL's rows. */
+int64_t cnk_log_newest_record_ms(const cnk_log *log);
 
 /* ---- describing ------------------------------------------------------------------------------------------------- */
 

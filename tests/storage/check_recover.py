@@ -441,6 +441,5 @@ def test_damage_is_found(directory):
         r.stdout,
         r.stderr,
     )
-    assert re.search(
-        'stops the old nodes.* is damaged', refusal(f'{directory}/new', '--recover-from', f'file://{store}')
-    )
+    assert 'is damaged' in refusal(f'{directory}/new', '--recover-from', f'file://{store}')
+    assert not glob.glob(f'{store}/backup/*/recovered-1')

@@ -143,6 +143,7 @@ def trial(cluster, store):
         cluster.resume(n)
     model.append(2, ('kept', 'here'), kept=False)
     lose_all(cluster)
+    lost_at = time.strftime('%Y-%m-%d %H:%M:%S', time.gmtime())
     shutil.rmtree(store)
     shutil.move(f'{store}.then', store)
     secret = re.search(rb'cluster.secret=(.*)', pathlib.Path(cluster.path(1, 'old/identity')).read_bytes())[1]
@@ -163,6 +164,8 @@ def trial(cluster, store):
         'open transactions are aborted: 1',
     ):
         expect(line in cluster.log(1), f'the report lacks: {line}')
+    newest = re.search('recovered topic open: .* the newest record of (.*) UTC', cluster.log(1))
+    expect(newest and newest[1] <= lost_at, f'the marker of the recovery counts as a record: {newest}')
     model.check()
     expect(at_some_node(cluster, lambda c: c.committed('readers', 'kept')) == 7, 'the group has lost its offset')
     until(
