@@ -260,8 +260,8 @@ static void resolve_retention(cnk_meta_topic *topic, const sources *from) {
     s->frees_space = s->retention_ms == 0 && !s->own_ms; /* people write 0 for "no limit" */
     if (s->frees_space) s->retention_ms = -1;
     s->retention_old = s->retention_asked && !topic->expires;
-    const bool stores = from->options->stores || from->image->features[CNK_FEATURE_SEGMENTS] > 0 ||
-                        !cnk_uuid_is_zero(&from->image->store_id);
+    const bool stores =
+        from->options->stores || from->image->features[CNK_FEATURE_SEGMENTS] > 0 || from->image->store_tiers;
     if (!s->retention_asked && (!topic->expires || stores)) s->retention_ms = s->retention_bytes = -1;
 }
 
