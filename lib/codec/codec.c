@@ -1,7 +1,13 @@
 /* The front of all codecs: levels, limits, and what is left of `out` after a failure. No state; any thread. */
 #include "codec/codec.h"
 
+#include "base/mem.h"
 #include "codec/format.h"
+
+struct cnk_codec_contexts {
+    void *of_codec[CNK_CODEC_COUNT];
+    cnk_writer piece;
+};
 
 static int none_decompress(const uint8_t *src, size_t len, cnk_codec_sink *sink) {
     if (len > cnk_codec_sink_left(sink)) return CHRONIK_EBOMB;
@@ -16,7 +22,7 @@ static int none_compress(int level, const uint8_t *src, size_t len, cnk_writer *
     return out->error;
 }
 
-static const cnk_codec_format none = {"none", 1, 0, 0, none_decompress, none_compress};
+static const cnk_codec_format none = {"none", 1, 0, 0, none_decompress, none_compress, NULL};
 
 static const cnk_codec_format *format_of(unsigned codec) {
     static const cnk_codec_format *const formats[CNK_CODEC_COUNT] = {
@@ -46,6 +52,10 @@ static int undo(cnk_writer *out, size_t start, int error) {
     return error;
 }
 
+static void release(const cnk_codec_format *format, void *context) {
+    if (context) format->release(context);
+}
+
 static uint64_t bounded(uint64_t bytes_max) { return bytes_max < SIZE_MAX / 4 ? bytes_max : SIZE_MAX / 4; }
 
 int cnk_codec_decompress(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_writer *out) {
@@ -54,6 +64,7 @@ int cnk_codec_decompress(unsigned codec, const void *src, size_t len, uint64_t b
     if (format == NULL) return CHRONIK_EUNSUPPORTEDCODEC;
     cnk_codec_sink sink = {.out = out, .start = out->len, .max = bounded(bytes_max)};
     int error = format->decompress(src ? src : "", len, &sink);
+    release(format, sink.context);
     return error ? undo(out, sink.start, error) : 0;
 }
 
@@ -61,6 +72,7 @@ int cnk_codec_zlib_decompress(const void *src, size_t len, uint64_t bytes_max, c
     if (out->error) return out->error;
     cnk_codec_sink sink = {.out = out, .start = out->len, .max = bounded(bytes_max)};
     const int error = cnk_codec_zlib_inflate(src ? src : "", len, &sink);
+    release(&cnk_codec_gzip, sink.context);
     return error ? undo(out, sink.start, error) : 0;
 }
 
@@ -71,8 +83,41 @@ int cnk_codec_stream(unsigned codec, const void *src, size_t len, uint64_t bytes
     cnk_writer_growing(&piece, CNK_CODEC_WHOLE_BYTES);
     cnk_codec_sink sink = {.out = &piece, .max = bounded(bytes_max), .take = take, .arg = arg};
     int error = format->decompress(src ? src : "", len, &sink);
+    release(format, sink.context);
     cnk_writer_free(&piece);
     return error;
+}
+
+cnk_codec_contexts *cnk_codec_contexts_new(void) {
+    cnk_codec_contexts *contexts = cnk_calloc(1, sizeof *contexts);
+    if (contexts) cnk_writer_growing(&contexts->piece, CNK_CODEC_WHOLE_BYTES);
+    return contexts;
+}
+
+void cnk_codec_contexts_free(cnk_codec_contexts *contexts) {
+    if (!contexts) return;
+    for (unsigned codec = 0; codec < CNK_CODEC_COUNT; codec++) release(format_of(codec), contexts->of_codec[codec]);
+    cnk_writer_free(&contexts->piece);
+    cnk_free(contexts);
+}
+
+int cnk_codec_stream_with(cnk_codec_contexts *contexts, unsigned codec, const void *src, size_t len, uint64_t bytes_max,
+                          cnk_codec_take *take, void *arg) {
+    const cnk_codec_format *format = format_of(codec);
+    if (!contexts || !format) return cnk_codec_stream(codec, src, len, bytes_max, take, arg);
+
+    cnk_codec_sink sink = {.out = &contexts->piece,
+                           .max = bounded(bytes_max),
+                           .take = take,
+                           .arg = arg,
+                           .context = contexts->of_codec[codec]};
+    const int error = format->decompress(src ? src : "", len, &sink);
+    contexts->of_codec[codec] = error ? NULL : sink.context;
+    if (!error) return 0;
+
+    /* A context that has stopped within a frame must not see another producer's data. */
+    release(format, sink.context);
+    return undo(&contexts->piece, 0, error);
 }
 
 int cnk_codec_compress(unsigned codec, int level, const void *src, size_t len, cnk_writer *out) {
@@ -90,6 +135,7 @@ int cnk_codec_lz4_old_decompress(const void *src, size_t len, uint64_t bytes_max
     if (out->error) return out->error;
     cnk_codec_sink sink = {.out = out, .start = out->len, .max = bounded(bytes_max)};
     int error = cnk_codec_lz4_decompress_unchecked(src ? src : "", len, &sink);
+    release(&cnk_codec_lz4, sink.context);
     return error ? undo(out, sink.start, error) : 0;
 }
 

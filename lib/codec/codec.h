@@ -1,7 +1,7 @@
 /* codec: Kafka's compressions, each through its own library, bounded.
  *
  * The numbers are those of a batch's attributes. Whole buffers in, appended to a writer out, or given piece by piece;
- * nothing is kept between calls, so everything here may be called from any thread.
+ * only a caller's cnk_codec_contexts is kept between calls, so everything here may be called from any thread.
  *
  * What is read: gzip members (RFC 1952), one or more; snappy raw or in xerial's frames, as Kafka's Java client
  * sends it; one lz4 frame; zstd frames, one or more. Bytes behind the end are an error. What is written:
@@ -54,6 +54,16 @@ int cnk_codec_zlib_decompress(const void *src, size_t len, uint64_t bytes_max, c
  * been given. Else as cnk_codec_decompress. NONE gives src itself. */
 typedef int cnk_codec_take(void *arg, const uint8_t *piece, size_t len);
 int cnk_codec_stream(unsigned codec, const void *src, size_t len, uint64_t bytes_max, cnk_codec_take *take, void *arg);
+
+/* The libraries' contexts and the buffer for a piece, kept from call to call. For one thread at a time. */
+typedef struct cnk_codec_contexts cnk_codec_contexts;
+/* Returns an empty set, or NULL without memory. */
+cnk_codec_contexts *cnk_codec_contexts_new(void);
+/* Frees the set. NULL-safe. */
+void cnk_codec_contexts_free(cnk_codec_contexts *contexts);
+/* Works like cnk_codec_stream, and reuses the contexts unless they are NULL. */
+int cnk_codec_stream_with(cnk_codec_contexts *contexts, unsigned codec, const void *src, size_t len, uint64_t bytes_max,
+                          cnk_codec_take *take, void *arg);
 
 #define CNK_CODEC_PIECE_BYTES 65536u
 #define CNK_CODEC_WHOLE_BYTES (1u << 20) /* at once is quicker than through a window */

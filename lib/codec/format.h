@@ -16,6 +16,7 @@ typedef struct cnk_codec_sink {
     cnk_codec_take *take; /* NULL, or: `out` holds one piece, which is handed on at once */
     void *arg;
     uint64_t given; /* bytes handed on */
+    void *context;  /* the library's; the sink's maker releases it. NULL: none yet */
 } cnk_codec_sink;
 
 /* Room for at least one byte, for `hint` bytes where the limit allows: 0 and its place and size, or EBOMB, ENOMEM,
@@ -37,6 +38,7 @@ typedef struct cnk_codec_format {
     int level_min, level_max, level_default; /* default: as the library takes it; min > max: no levels */
     int (*decompress)(const uint8_t *src, size_t len, cnk_codec_sink *sink);
     int (*compress)(int level, const uint8_t *src, size_t len, cnk_writer *out); /* level: in range, or the default */
+    void (*release)(void *context);                                              /* NULL: the codec has no context */
 } cnk_codec_format;
 
 /* The same with lz4's mistake of old. */

@@ -38,17 +38,30 @@ static int inflate_some(z_stream *z, const uint8_t *end, cnk_codec_sink *sink) {
     return rc == Z_OK ? 0 : CHRONIK_ECORRUPTMESSAGE;
 }
 
+static void gzip_release(void *z) {
+    inflateEnd(z);
+    cnk_free(z);
+}
+
+static int prepare(int window, cnk_codec_sink *sink) {
+    if (sink->context) return inflateReset(sink->context) == Z_OK ? 0 : CHRONIK_EINTERNAL;
+    z_stream *z = sink->context = cnk_malloc(sizeof *z);
+    if (z == NULL) return CHRONIK_ENOMEM;
+    *z = (z_stream){.zalloc = z_alloc, .zfree = z_release};
+    return inflateInit2(z, window) == Z_OK ? 0 : CHRONIK_ENOMEM;
+}
+
 static int inflate_all(int window, const uint8_t *src, size_t len, cnk_codec_sink *sink) {
-    z_stream z = {.zalloc = z_alloc, .zfree = z_release, .next_in = (Bytef *)(uintptr_t)src};
     const uint8_t *end = src + len;
     if (len == 0) return CHRONIK_ECORRUPTMESSAGE;
-    if (inflateInit2(&z, window) != Z_OK) return CHRONIK_ENOMEM;
-    int error;
+    int error = prepare(window, sink);
+    if (error) return error;
+    z_stream *z = sink->context;
+    z->next_in = (Bytef *)(uintptr_t)src;
     do {
-        error = inflate_some(&z, end, sink);
-        if (error == 1 && z.next_in < end) error = inflateReset(&z) == Z_OK ? 0 : CHRONIK_EINTERNAL;
+        error = inflate_some(z, end, sink);
+        if (error == 1 && z->next_in < end) error = prepare(window, sink);
     } while (error == 0);
-    inflateEnd(&z);
     return error == 1 ? 0 : error;
 }
 
@@ -81,4 +94,5 @@ static int gzip_compress(int level, const uint8_t *src, size_t len, cnk_writer *
     return error;
 }
 
-const cnk_codec_format cnk_codec_gzip = {"gzip", 1, 9, Z_DEFAULT_COMPRESSION, gzip_decompress, gzip_compress};
+const cnk_codec_format cnk_codec_gzip = {"gzip",        1,           9, Z_DEFAULT_COMPRESSION, gzip_decompress,
+                                         gzip_compress, gzip_release};

@@ -38,9 +38,10 @@ static int lz4_decompress_frame(LZ4F_dctx *ctx, const uint8_t *src, size_t len, 
 /* The head, which is a frame's header, or empty; then the rest of the frame. */
 static int lz4_decompress_after(const uint8_t *head, size_t head_len, const uint8_t *src, size_t len,
                                 cnk_codec_sink *sink) {
-    LZ4F_dctx *ctx;
+    LZ4F_dctx *ctx = sink->context;
     if (len == 0) return CHRONIK_ECORRUPTMESSAGE;
-    if (LZ4F_isError(LZ4F_createDecompressionContext(&ctx, LZ4F_VERSION))) return CHRONIK_ENOMEM;
+    if (!ctx && LZ4F_isError(LZ4F_createDecompressionContext(&ctx, LZ4F_VERSION))) return CHRONIK_ENOMEM;
+    sink->context = ctx;
     size_t took = head_len, gave = 0;
     uint8_t nothing[1];
     size_t hint = head_len ? LZ4F_decompress(ctx, nothing, &gave, head, &took, NULL) : 0;
@@ -50,9 +51,10 @@ static int lz4_decompress_after(const uint8_t *head, size_t head_len, const uint
     else if (took != head_len)
         error = CHRONIK_ECORRUPTMESSAGE;
     if (error == 0) error = lz4_decompress_frame(ctx, src, len, sink);
-    LZ4F_freeDecompressionContext(ctx);
     return error;
 }
+
+static void lz4_release(void *ctx) { LZ4F_freeDecompressionContext(ctx); }
 
 static int lz4_decompress(const uint8_t *src, size_t len, cnk_codec_sink *sink) {
     return lz4_decompress_after(NULL, 0, src, len, sink);
@@ -104,4 +106,4 @@ int cnk_codec_lz4_decompress_unchecked(const uint8_t *src, size_t len, cnk_codec
 
 void cnk_codec_lz4_mistake(uint8_t *frame) { frame[MAGIC_BYTES + 2] = header_checksum(frame, MAGIC_BYTES + 2); }
 
-const cnk_codec_format cnk_codec_lz4 = {"lz4", 1, 17, LEVEL_DEFAULT, lz4_decompress, lz4_compress};
+const cnk_codec_format cnk_codec_lz4 = {"lz4", 1, 17, LEVEL_DEFAULT, lz4_decompress, lz4_compress, lz4_release};

@@ -168,4 +168,4 @@ static int xerial_compress(int level, const uint8_t *src, size_t len, cnk_writer
     return error;
 }
 
-const cnk_codec_format cnk_codec_snappy = {"snappy", 1, 0, 0, snappy_decompress, xerial_compress};
+const cnk_codec_format cnk_codec_snappy = {"snappy", 1, 0, 0, snappy_decompress, xerial_compress, NULL};

@@ -17,7 +17,7 @@ static int failure(size_t code, int otherwise) {
 static int single_frame(const uint8_t *src, size_t len, size_t plain_len, cnk_codec_sink *sink) {
     int error = cnk_writer_reserve(sink->out, plain_len ? plain_len : 1);
     if (error) return error;
-    size_t n = ZSTD_decompress(sink->out->data + sink->out->len, plain_len, src, len);
+    size_t n = ZSTD_decompressDCtx(sink->context, sink->out->data + sink->out->len, plain_len, src, len);
     if (ZSTD_isError(n)) return failure(n, CHRONIK_ECORRUPTMESSAGE);
     return cnk_codec_sink_took(sink, n);
 }
@@ -57,19 +57,21 @@ static int zstd_decompress(const uint8_t *src, size_t len, cnk_codec_sink *sink)
     if (len == 0) return CHRONIK_ECORRUPTMESSAGE;
     unsigned long long stated = ZSTD_getFrameContentSize(src, len);
     if (stated == ZSTD_CONTENTSIZE_ERROR) return CHRONIK_ECORRUPTMESSAGE;
+    if (sink->context == NULL) sink->context = ZSTD_createDCtx();
+    ZSTD_DCtx *ctx = sink->context;
+    if (ctx == NULL) return CHRONIK_ENOMEM;
     if (stated != ZSTD_CONTENTSIZE_UNKNOWN) {
         if (stated > cnk_codec_sink_left(sink)) return CHRONIK_EBOMB;
         if (cnk_codec_sink_holds(sink, stated) && ZSTD_findFrameCompressedSize(src, len) == len)
             return single_frame(src, len, (size_t)stated, sink);
     }
-    ZSTD_DCtx *ctx = ZSTD_createDCtx();
-    if (ctx == NULL) return CHRONIK_ENOMEM;
     ZSTD_DCtx_setParameter(ctx, ZSTD_d_windowLogMax, WINDOW_LOG_MAX);
     int error = sink->take ? at_once(ctx, src, len, sink) : CHRONIK_EAGAIN;
     if (error == CHRONIK_EAGAIN) error = stream_frames(ctx, src, len, sink);
-    ZSTD_freeDCtx(ctx);
     return error;
 }
+
+static void zstd_release(void *ctx) { ZSTD_freeDCtx(ctx); }
 
 static int zstd_compress(int level, const uint8_t *src, size_t len, cnk_writer *out) {
     size_t bound = ZSTD_compressBound(len);
@@ -81,4 +83,4 @@ static int zstd_compress(int level, const uint8_t *src, size_t len, cnk_writer *
     return 0;
 }
 
-const cnk_codec_format cnk_codec_zstd = {"zstd", -131072, 22, 3, zstd_decompress, zstd_compress};
+const cnk_codec_format cnk_codec_zstd = {"zstd", -131072, 22, 3, zstd_decompress, zstd_compress, zstd_release};
