@@ -11,14 +11,16 @@
 
 enum { LINE_CHARACTERS = 64, DER_SEQUENCE = 0x30 };
 
-/* OpenSSL reads rarer forms of PKCS #12, such as BER. */
+/* OpenSSL reads rarer forms of PKCS #12, such as BER, but drops Java's marks of trust. */
 static int read_store(cnk_text file, const cnk_tls_store_options *options, chronik_error *err, char **ret_pem) {
     chronik_error why = CHRONIK_ERROR_INIT;
     const int rc = cnk_tls_store_read(file, options, &why, ret_pem);
     if (rc == 0) return 0;
     if ((rc == CHRONIK_EINVAL || rc == CHRONIK_EUNSUPPORTED) && file.p[0] == DER_SEQUENCE &&
-        cnk_tls_pem_of_pkcs12(file, options->password, NULL, ret_pem) == 0)
+        !(options->trust && options->strict) && cnk_tls_pem_of_pkcs12(file, options->password, NULL, ret_pem) == 0) {
+        if (options->trust && options->on_unmarked) options->on_unmarked(options->arg, "any unmarked CA in this file");
         return 0;
+    }
     return cnk_error(err, rc, 0, "%s", why.text);
 }
 

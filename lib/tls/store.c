@@ -1,10 +1,12 @@
 /* See store.h. jks.c and pkcs12.c list a file's entries, and this file chooses among them. */
 #include "tls/store.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include <mbedtls/base64.h>
 #include <mbedtls/platform_util.h>
+#include <mbedtls/x509_crt.h>
 
 #include "base/error.h"
 #include "base/mem.h"
@@ -15,7 +17,7 @@
 #define JCEKS_MAGIC 0xcecececeu
 #define OID_DSA "\x2a\x86\x48\xce\x38\x04\x01"
 
-enum { LINE_BYTES = 48, CHAIN_MAX = 16, ENTRY_TEXT_BYTES = 80 };
+enum { LINE_BYTES = 48, CHAIN_MAX = 16, ENTRY_TEXT_BYTES = 80, SUBJECT_BYTES = 400 };
 
 typedef int key_opener(cnk_text der, const char *password, uint8_t *to, size_t *ret_len);
 
@@ -68,6 +70,28 @@ static void put_certificates(const cnk_tls_store *s, bool as_java, cnk_writer *o
     for (const cnk_tls_entry *e = s->entries; e < s->entries + s->count; e++)
         if (e->kind == CNK_TLS_CERTIFICATE && (!as_java || e->trusted || is_own_certificate(s, e)))
             put_pem(out, "CERTIFICATE", e->der);
+}
+
+/* A CA may stand in a key's chain, and again as a trusted entry. */
+static bool java_trusts(const cnk_tls_store *s, cnk_text der) {
+    for (const cnk_tls_entry *e = s->entries; e < s->entries + s->count; e++)
+        if (cnk_text_equal(e->der, der) && (e->trusted || is_own_certificate(s, e))) return true;
+    return false;
+}
+
+static void name_unmarked(const cnk_tls_store *s, const cnk_tls_store_options *o) {
+    for (const cnk_tls_entry *e = s->entries; e < s->entries + s->count; e++) {
+        char subject[SUBJECT_BYTES];
+        mbedtls_x509_crt certificate;
+        if (e->kind != CNK_TLS_CERTIFICATE || java_trusts(s, e->der)) continue;
+
+        mbedtls_x509_crt_init(&certificate);
+        if (mbedtls_x509_crt_parse_der(&certificate, (const uint8_t *)e->der.p, e->der.len) != 0 ||
+            mbedtls_x509_dn_gets(subject, sizeof subject, &certificate.subject) <= 0)
+            snprintf(subject, sizeof subject, "entry %zu of the file", (size_t)(e - s->entries) + 1);
+        mbedtls_x509_crt_free(&certificate);
+        o->on_unmarked(o->arg, subject);
+    }
 }
 
 static const cnk_tls_entry *issuer_of(const cnk_tls_store *s, const cnk_tls_entry *certificate) {
@@ -169,8 +193,11 @@ static int convert(cnk_tls_store *s, cnk_text file, const cnk_tls_store_options 
     cnk_writer out;
     if (!pem) return explain(CHRONIK_ENOMEM, false, file, o, err);
     cnk_writer_fixed(&out, pem, size);
-    if (o->trust) /* Released clusters rely on all certificates of a PKCS #12 file. */
-        put_certificates(s, jks && !o->whole_chains, &out);
+    const bool as_java =
+        jks ? !o->whole_chains : o->strict; /* Released clusters rely on all certificates of a PKCS #12 file. */
+    if (o->trust && !as_java && o->on_unmarked) name_unmarked(s, o);
+    if (o->trust)
+        put_certificates(s, as_java, &out);
     else
         rc = put_identity(s, jks ? cnk_tls_jks_key : cnk_tls_pkcs12_key, o, &out);
     if (!rc && out.error) rc = CHRONIK_EINVAL; /* a chain runs in a circle */

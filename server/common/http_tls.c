@@ -84,8 +84,10 @@ static bool fail(char why[HTTP_WHY_BYTES], const char *what, int rc) {
 /* Returns a JKS or PKCS #12 file as PEM, for cnk_free. NULL: it is another file, or `err` says why it does not open. */
 static char *pem_of_store(const chronik_config *config, const char *path, bool trust, chronik_error *err) {
     const cnk_tls_store_options options = {
-        chronik_config_get(config, trust ? "ssl.truststore.password" : "ssl.keystore.password"),
-        chronik_config_get(config, "ssl.key.password"), trust, true};
+        .password = chronik_config_get(config, trust ? "ssl.truststore.password" : "ssl.keystore.password"),
+        .key_password = chronik_config_get(config, "ssl.key.password"),
+        .trust = trust,
+        .whole_chains = true};
     FILE *file = fopen(path, "re");
     char *bytes = file ? cnk_malloc(STORE_BYTES_MAX) : NULL, *pem = NULL;
     const cnk_text content = {bytes, bytes ? fread(bytes, 1, STORE_BYTES_MAX, file) : 0};

@@ -56,8 +56,10 @@ static const char *pem_by_openssl(cnk_text file, const char *password) {
 
 /* OpenSSL reads rarer forms of PKCS #12, such as BER. */
 static const char *pem_of_store(cnk_text file, const char *path, const char *password, bool trust) {
-    const cnk_tls_store_options options = {password ? password : "",
-                                           ctl_secure.key_password ? ctl_secure.key_password : "", trust, true};
+    const cnk_tls_store_options options = {.password = password ? password : "",
+                                           .key_password = ctl_secure.key_password ? ctl_secure.key_password : "",
+                                           .trust = trust,
+                                           .whole_chains = true};
     chronik_error err = CHRONIK_ERROR_INIT;
     char *pem = NULL;
     const int rc = cnk_tls_store_read(file, &options, &err, &pem);

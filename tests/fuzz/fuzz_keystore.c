@@ -9,8 +9,9 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static const cnk_tls_store_options ways[] = {
-        {"secret", "", false, false}, {"", "secret", false, false}, {"", "", true, false}};
+    static const cnk_tls_store_options ways[] = {{.password = "secret", .key_password = ""},
+                                                 {.password = "", .key_password = "secret"},
+                                                 {.password = "", .key_password = "", .trust = true}};
     const cnk_text file = {(const char *)data, size};
     for (size_t i = 0; cnk_tls_is_store(file) && i < sizeof ways / sizeof *ways; i++) {
         chronik_error err = CHRONIK_ERROR_INIT;
