@@ -81,6 +81,7 @@ typedef struct cnk_batch_rules {
     /* A sound batch's CRC is left to who copies it: one pass less over the data. A fault that a damaged batch can have is
      * told only where the CRC holds, as ever. */
     bool crc_later;
+    bool scan_later;    /* a compressed batch that no rule opens gets EAGAIN, and is left to cnk_batch_scan */
     cnk_batch_ids *ids; /* unless NULL, the batch is opened, and the walk over its records fills this in */
 } cnk_batch_rules;
 

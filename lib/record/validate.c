@@ -5,7 +5,7 @@
  * then the records (its LogValidator). Where this differs:
  *  - a batch that says "append time" is refused always; Kafka accepts and rewrites it where the topic has create time;
  *  - records' offset deltas are 0, 1, 2, …; Kafka stores others unseen, or renumbers them where it recompresses;
- *  - compressed batches are not opened unless the rules need it; Kafka opens all;
+ *  - compressed batches are opened here only if the rules need it; scan.c checks the others;
  *  - a producer id needs an epoch, and a transactional batch a producer id;
  *  - an unknown codec is EUNSUPPORTEDCODEC, records that do not decompress are EINVALIDRECORD; Kafka calls both
  *    an unknown server error;
@@ -224,6 +224,7 @@ static int walk_compressed(cnk_batch *b, const cnk_batch_rules *rules, cnk_batch
 /* An old maxTimestamp may be that of old records, or wrong. Records that cannot be read keep it. */
 static int look_for_latest(cnk_batch *b, const cnk_batch_rules *rules, cnk_batch_fault *ret_fault) {
     int64_t offset, latest;
+    if (rules->scan_later) return CHRONIK_EAGAIN;
     if (rules->behind_max_ms == 0 || rules->append_time || cnk_batch_append_time(b) ||
         b->max_timestamp >= rules->now_ms - rules->behind_max_ms)
         return 0;
