@@ -6,6 +6,7 @@
 
 #include "admin.h"
 #include "child.h"
+#include "client.h"
 #include "options.h"
 #include "print.h"
 #include "retention.h"
@@ -45,10 +46,40 @@ static int by_setting(const void *a, const void *b) {
     return strcmp(((const ctl_setting *)a)->name, ((const ctl_setting *)b)->name);
 }
 
+/* The response for all brokers has only the options that are set for all. One broker's file and defaults give the others. */
+static ctl_setting *with_unset(ctl_setting *set, int *count) {
+    enum { SOURCE_FILE = 4 };
+    const cnk_describe_cluster_response *cluster =
+        CTL_ASK(describe_cluster, CTL_ANY_NODE, &(cnk_describe_cluster_request){.endpoint_type = 1});
+    if (cluster->brokers.count <= 0) return set;
+
+    int known;
+    const int set_count = *count;
+    const ctl_setting *of_one =
+        ctl_settings_of(CTL_RESOURCE_BROKER, ctl_text("%d", (int)cluster->brokers.items[0].broker_id), &known);
+    ctl_setting *all = ctl_alloc((size_t)set_count + (size_t)known, sizeof *all);
+    ctl_sort(set, set_count, sizeof *set, by_setting);
+    for (int i = 0; i < set_count; i++) all[i] = set[i];
+
+    for (int i = 0; i < known; i++) {
+        ctl_setting s = of_one[i];
+        if (ctl_find(&s, set, set_count, sizeof *set, by_setting)) continue;
+        if (strcmp(s.origin, "broker") == 0) { /* that broker's alone */
+            const bool inherits = s.synonym_count > 1 && strcmp(s.synonyms[1].name, s.name) == 0;
+            s.value = inherits ? s.synonyms[1].value : NULL;
+            s.origin = inherits && s.synonyms[1].source == SOURCE_FILE ? "file" : "default";
+        }
+        all[(*count)++] = s;
+    }
+    return all;
+}
+
 int ctl_config_get(const ctl *c) {
     const subject s = subject_of(c);
     int count;
     ctl_setting *settings = ctl_settings_of(s.resource, s.name, &count);
+    if (s.resource == CTL_RESOURCE_BROKER && !*s.name && (s.count > 0 || ctl_value(c, CTL_ALL)))
+        settings = with_unset(settings, &count);
     ctl_sort(settings, count, sizeof *settings, by_setting);
     for (int i = 0; i < s.count; i++)
         if (!ctl_find(&(ctl_setting){.name = s.words[i]}, settings, count, sizeof *settings, by_setting))

@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "base/json_view.h"
 #include "base/json_writer.h"
@@ -83,8 +84,8 @@ static const char *capitals(const char *text) {
 static const char *type_of(const ctl *c) {
     const char *given = ctl_value(c, CTL_SCHEMA_TYPE), *ending = strrchr(c->words[1], '.');
     if (given) return given;
-    if (ending && strcmp(ending, ".avsc") == 0) return "avro";
-    if (ending && strcmp(ending, ".proto") == 0) return "protobuf";
+    if (ending && strcasecmp(ending, ".avsc") == 0) return "avro";
+    if (ending && strcasecmp(ending, ".proto") == 0) return "protobuf";
     ctl_die(CTL_USAGE, "name the schema's format: --type avro, --type protobuf or --type json");
 }
 

@@ -312,11 +312,11 @@ def test_chronik_ctl(d):
         def schema(*argv, **more):
             return ctl(b.kafka, 'schema', *argv, *to(b), **more)
 
-        for name, text in ('1.avsc', json.dumps(V1)), ('2.json', json.dumps(BROKEN)), ('bill.proto', BILL):
+        for name, text in ('1.AVSC', json.dumps(V1)), ('2.json', json.dumps(BROKEN)), ('bill.proto', BILL):
             pathlib.Path(d, name).write_text(text)
         assert (
-            schema('add', 'a/b', f'{d}/1.avsc') == 'a/b: version 1, id 1\n'
-            and schema('check', 'a/b', f'{d}/1.avsc') == 'compatible\n'
+            schema('add', 'a/b', f'{d}/1.AVSC') == 'a/b: version 1, id 1\n'
+            and schema('check', 'a/b', f'{d}/1.AVSC') == 'compatible\n'
         )
         schema('add', 'a/b', f'{d}/2.json', code=2, words=['--type'])
         for command in 'check', 'add':
