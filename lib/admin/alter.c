@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "admin/admin.h"
+#include "admin/config_guards.h"
 #include "admin/letter_topics.h"
 #include "admin/link_marks.h"
 #include "admin/mutation_quota.h"
@@ -18,6 +19,7 @@
 #include "meta/group_config.h"
 #include "meta/link_options.h"
 #include "meta/machine_topic.h"
+#include "meta/option_text.h"
 #include "meta/subscriptions.h"
 #include "meta/validation.h"
 #include "meta/view_topic.h"
@@ -394,6 +396,8 @@ static int changed_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta_conf
     if (is_topic(item) && cnk_admin_check_letter_topic(admin, item, configs, count) != 0) return item->error;
     if (item->broker && cnk_admin_check_letter_defaults(admin, item, node_of(item), configs, count) != 0)
         return item->error;
+    const cnk_config_change change = {admin, item, item->broker ? node_of(item) : 0, configs, count};
+    if (cnk_admin_check_config_guards(&change) != 0) return item->error;
     qsort(configs, count, sizeof *configs, compare_configs);
     *ret_configs = configs;
     *ret_count = count;
@@ -445,6 +449,21 @@ bool cnk_admin_tell_replacement(const cnk_admin *admin, const cnk_admin_item *it
     return instead != NULL;
 }
 
+/* The result may lie in `buffer`. NULL: the item has no such option. */
+static const cnk_topic_option *option_of(const cnk_admin_item *item, const char *name, cnk_broker_option *buffer) {
+    if (item->subscription) return cnk_subscription_option_find(name);
+    if (item->group) return cnk_group_option_find(name, &buffer->row) ? &buffer->row : NULL;
+    if (item->broker) return cnk_broker_option_find(name, strlen(name), buffer) ? &buffer->row : NULL;
+    return cnk_topic_option_find(name, strlen(name));
+}
+
+/* A link compares the stored text with its source's, so its values stay as they are. */
+static cnk_text normalized(cnk_admin *admin, const cnk_admin_item *item, const char *name, cnk_text value) {
+    cnk_broker_option buffer;
+    const cnk_topic_option *option = admin->link || item->subscription ? NULL : option_of(item, name, &buffer);
+    return option ? cnk_meta_option_normalize(option, value, &admin->arena) : value;
+}
+
 static int drop_foreign(const cnk_admin *admin, cnk_admin_item *item, const char *name, cnk_text value) {
     chronik_error err = CHRONIK_ERROR_INIT;
     if (cnk_meta_validation_check_dropped(name, value.p, &err) != 0)
@@ -478,8 +497,9 @@ static int change_one(cnk_admin *admin, cnk_admin_item *item, size_t which, cnk_
     if (is_topic(item) && cnk_topic_option_is_foreign(name)) return drop_foreign(admin, item, name, value);
     if (value.p == NULL)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST, "Null value not supported for : %s", name);
+    value = normalized(admin, item, name, value);
     if (change != CNK_CHANGE_SET &&
-        list_value(admin, item, name, at < *count ? configs[at].value : NULL, change, s->value, &value) != 0)
+        list_value(admin, item, name, at < *count ? configs[at].value : NULL, change, value, &value) != 0)
         return item->error;
     if (!is_mark && !(admin->view && cnk_meta_is_view_option(name)) && check_value(admin, item, name, value) != 0)
         return item->error;
@@ -504,10 +524,10 @@ static int check_value(const cnk_admin *admin, cnk_admin_item *item, const char 
         rc = cnk_meta_link_option_check(name, value, node_of(item), &err);
     } else if (item->broker) {
         const int32_t node = node_of(item);
-        if (node != CNK_META_ALL_BROKERS && strcmp(name, "min.insync.replicas") == 0) /* KIP-966 */
+        rc = cnk_broker_option_check(name, value.p, value.len, node, &err);
+        if (rc == 0 && node != CNK_META_ALL_BROKERS && strcmp(name, "min.insync.replicas") == 0) /* KIP-966 */
             return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG,
                                     "Broker-level min.insync.replicas cannot be altered: set it for all brokers.");
-        rc = cnk_broker_option_check(name, value.p, value.len, node, &err);
     } else {
         const cnk_topic_option *option = cnk_topic_option_find(name, strlen(name));
         if (option == NULL)
@@ -522,12 +542,8 @@ static int check_value(const cnk_admin *admin, cnk_admin_item *item, const char 
 static int list_value(cnk_admin *admin, cnk_admin_item *item, const char *name, const char *now, uint8_t change,
                       cnk_text words, cnk_text *ret_value) {
     cnk_publisher *pub = admin->home->broker->publisher;
-    const cnk_topic_option *option = cnk_topic_option_find(name, strlen(name));
-    cnk_broker_option of_broker;
-    cnk_topic_option of_group;
-    if (item->subscription) option = cnk_subscription_option_find(name);
-    if (item->group) option = cnk_group_option_find(name, &of_group) ? &of_group : NULL;
-    if (item->broker) option = cnk_broker_option_find(name, strlen(name), &of_broker) ? &of_broker.row : NULL;
+    cnk_broker_option buffer;
+    const cnk_topic_option *option = option_of(item, name, &buffer);
     if (option == NULL)
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "Unknown %s config name: %s",
                                 item->broker         ? "broker"
@@ -542,6 +558,7 @@ static int list_value(cnk_admin *admin, cnk_admin_item *item, const char *name, 
         now = !is_topic(item) ? option->default_value
                               : cnk_meta_option_value(cnk_meta_image_head(cnk_publisher_meta(pub)),
                                                       cnk_publisher_meta_options(pub), NULL, 0, option);
+    now = normalized(admin, item, name, cnk_text_of(now)).p;
     char *out = cnk_arena_alloc(&admin->arena, strlen(now) + words.len + 2);
     size_t len = 0;
     if (out == NULL) return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "coord/share_state_request.h"
 #include "meta/machine_topic.h"
+#include "meta/option_text.h"
 #include "meta/validation.h"
 #include "meta/view_topic.h"
 #include "shard/features.h"
@@ -328,8 +329,9 @@ static int check_settings(cnk_admin *admin, cnk_admin_item *item) {
     cnk_meta_config *configs = cnk_arena_alloc(&admin->arena, (item->setting_count + 1) * sizeof *configs);
     if (configs == NULL) return cnk_admin_refuse(item, CHRONIK_ENOMEM, "Out of memory.");
     for (size_t i = 0; i < item->setting_count; i++) {
-        const cnk_topic_setting *s = &item->settings[i];
+        cnk_topic_setting *s = &item->settings[i];
         const cnk_topic_option *option = s->name.p ? cnk_topic_option_find(s->name.p, s->name.len) : NULL;
+        if (option && s->value.p && !admin->link) s->value = cnk_meta_option_normalize(option, s->value, &admin->arena);
         if (admin->index && s->name.p && strcmp(s->name.p, CNK_TOPIC_MAPPINGS) == 0) option = &cnk_topic_mappings;
         if (admin->view && s->name.p && cnk_meta_is_view_option(s->name.p)) option = &of_view;
         if (admin->link && s->name.p && cnk_meta_is_link_option(s->name.p)) option = &of_link;

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "broker/events.h"
 #include "broker/partition.h"
+#include "codec/codec.h"
 #include "controller/catch_up.h"
 #include "controller/controller.h"
 #include "controller/observers.h"
@@ -163,6 +164,7 @@ void cnk_shard_close(cnk_shard *shard) {
     cnk_fetch_close(shard);
     cnk_cold_close(shard);
     cnk_produce_queues_free(shard);
+    cnk_codec_contexts_free(shard->produce.codecs);
     for (size_t it = 0; (p = cnk_map_next(&shard->partitions, &it)) != NULL;) cnk_partition_free(p);
     cnk_map_free(&shard->partitions);
     close_parts(shard);

@@ -1,5 +1,5 @@
 /* See fit.h. A value is replaced only where that admits no further client and deletes no further record. All others stay as they
- * are, and are refused. tests/diff/test_starts.py compares this with Kafka's own check. Pure. */
+ * are, and are refused. tests/diff/test_verdicts.py compares this with Kafka's own check. Pure. */
 #include "conf/fit.h"
 
 #include <inttypes.h>
@@ -13,7 +13,8 @@
 enum {
     RAISE = 1, /* a number below the range becomes the lowest */
     LOWER = 2, /* one above it becomes the highest */
-    DROP = 4   /* any other value that does not fit yields to the default */
+    DROP = 4,  /* any other value that does not fit yields to the default */
+    LEAVE = 8  /* so does a value that is no number */
 };
 
 static const uint8_t ways[CNK_CONF_COUNT] = {
@@ -50,6 +51,10 @@ static const uint8_t ways[CNK_CONF_COUNT] = {
     /* The leader serves consumers if the selector is unknown, and a keystore's contents decide its type. */
     [CNK_CONF_REPLICA_SELECTOR] = DROP,
     [CNK_CONF_SSL_KEYSTORE_TYPE] = DROP,
+/* Earlier releases left these out, so no value of them may stop the start. */
+#define CNK_X(id, ...) [CNK_CONF_##id] = DROP | LEAVE,
+    CNK_CONF_TOPIC_OPTIONS(CNK_X)
+#undef CNK_X
 };
 
 /* Kafka reads a list, which may have blanks and repeats. */
@@ -72,14 +77,15 @@ static bool read_number(const cnk_conf_option *o, const char *value, int64_t *re
 }
 
 const char *cnk_conf_fit(const cnk_conf_option *o, const char *value, char buf[CNK_CONF_FIT_BYTES]) {
-    const unsigned way = o->flags & CNK_CONF_NO_EFFECT ? RAISE | LOWER : ways[o->id];
+    const unsigned way = ways[o->id] | (o->flags & CNK_CONF_NO_EFFECT ? RAISE | LOWER : 0u);
     const int64_t highest = o->id == CNK_CONF_REPLICATION_FACTOR ? CHRONIK_RAFT_VOTERS_MAX : o->max;
     int64_t number;
     if (o->type == CNK_CONF_TEXT || o->type == CNK_CONF_CHOICE || o->type == CNK_CONF_BOOL) {
         if (cnk_value_parse(o, value, &number) == 0) return value;
         return o->id == CNK_CONF_CLEANUP_POLICY ? fit_policy(value) : way & DROP ? NULL : value;
     }
-    if (!read_number(o, value, &number) || (number >= o->min && number <= highest)) return value;
+    if (!read_number(o, value, &number)) return way & LEAVE ? NULL : value;
+    if (number >= o->min && number <= highest) return value;
     if (!(way & (number < o->min ? RAISE : LOWER))) return way & DROP ? NULL : value;
     snprintf(buf, CNK_CONF_FIT_BYTES, "%" PRId64, number < o->min ? o->min : highest);
     return buf;

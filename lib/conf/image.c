@@ -97,7 +97,7 @@ static int hold_back(cnk_conf *conf, cnk_conf_variable *v, const cnk_conf_direct
         return cnk_conf_note(conf, false, "%s yields to %s", v->name, stronger);
     else if (stronger)
         rc = cnk_conf_note(conf, false, "%s yields to %s", v->name, stronger);
-    else if (was_ignored && deletes_more(conf, o->id, number))
+    else if (was_ignored && fitted[0] && deletes_more(conf, o->id, number))
         rc = cnk_conf_note(conf, false,
                            "%s is not applied: it could delete records that an earlier release has kept in %s; to "
                            "apply it, set %s by a flag or a CHRONIK_ variable",
@@ -183,7 +183,7 @@ int cnk_conf_load_image(cnk_conf *conf, char *const *environment, const cnk_conf
     const bool wanted = cnk_conf_bool(conf, CNK_CONF_KAFKA_ENVIRONMENT);
     cnk_conf_variables list = {.read_file = directory->read_file};
     int rc = cnk_conf_variables_read(&list, environment);
-    for (size_t i = 0; i < list.count; i++) cnk_conf_note_retract(conf, list.items[i].name);
+    if (!rc) rc = cnk_conf_variables_note(conf, environment, wanted);
     if (!rc && wanted) rc = cnk_conf_load_foreign(conf, environment, err);
     if (!rc && wanted) rc = name_impossible(conf, environment);
     if (!rc) rc = wanted ? take(conf, &list, directory, err) : name_unread(conf, &list);

@@ -90,13 +90,21 @@ static char *put_word(char *to, cnk_text word, char end) {
     return to;
 }
 
+static bool comes_again(const char *p, cnk_text key) {
+    cnk_text later, value;
+    while (read_word(&p, &later) && read_sign(&p, '=') && read_word(&p, &value))
+        if (cnk_text_equal(key, later)) return true;
+    return false;
+}
+
+/* As in Kafka, a user's last password counts. */
 static bool read_options(const char *p, char *to) {
     const size_t prefix = strlen(USER);
     while (!read_sign(&p, ';')) {
         cnk_text key, value;
         if (!read_word(&p, &key) || !read_sign(&p, '=') || !read_word(&p, &value)) return false;
         if (cnk_text_is(key, CLOSED)) *to++ = ',';
-        if (key.len < prefix || memcmp(key.p, USER, prefix) != 0) continue;
+        if (key.len < prefix || memcmp(key.p, USER, prefix) != 0 || comes_again(p, key)) continue;
         if (key.len == prefix || value.len == 0) return false;
         to = put_word(to, (cnk_text){key.p + prefix, key.len - prefix}, ':');
         if (to) to = put_word(to, value, ',');

@@ -12,6 +12,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "base/port.h"
+#include "base/put.h"
 #include "conf/fit.h"
 #include "conf/internal.h"
 #include "conf/nodes.h"
@@ -35,6 +36,7 @@ typedef struct properties {
     const char *path;
     cnk_conf_source source;
     bool untrimmed;
+    bool for_variables; /* sasl.users keeps its escapes, which are its own in a variable */
 } properties;
 
 /* ---- reading --------------------------------------------------------------------------------------------------- */
@@ -85,7 +87,7 @@ static void unescape(const char *p, char *to) {
 }
 
 /* Splits `text` in place: a word up to a '=', ':' or blank that no backslash precedes, and the rest. */
-static void split(char *text, char **ret_key, char **ret_value) {
+static void split(const properties *f, char *text, char **ret_key, char **ret_value) {
     const char *p = text;
     char *to = text;
     while (*p == ' ' || *p == '\t' || *p == '\f') p++;
@@ -100,7 +102,10 @@ static void split(char *text, char **ret_key, char **ret_value) {
     while (*p == ' ' || *p == '\t' || *p == '\f') p++;
     *to++ = '\0';
     *ret_value = to;
-    unescape(p, to);
+    if (f->for_variables && strcmp(text, "sasl.users") == 0)
+        memmove(to, p, strlen(p) + 1);
+    else
+        unescape(p, to);
 }
 
 static property *find(const properties *f, const char *key) {
@@ -149,7 +154,7 @@ static int read_all(properties *f, const char *text, chronik_error *err) {
         if (f->count >= PROPERTIES_MAX)
             return cnk_error(err, CHRONIK_EINVAL, 0, "%s:%d: too many options", f->path, line);
         char *joined = read_line(&p, &line);
-        if (joined) split(joined, &key, &value);
+        if (joined) split(f, joined, &key, &value);
         rc = joined ? add(f, key, value, first) : CHRONIK_ENOMEM;
         cnk_free(joined);
     }
@@ -187,6 +192,37 @@ int cnk_conf_properties_each(const char *text, const char *path, cnk_conf_pair_t
     }
     properties_free(&f);
     return rc;
+}
+
+static void put_escaped(cnk_writer *out, const char *text) {
+    for (const unsigned char *p = (const unsigned char *)text; *p; p++)
+        if (*p == '\\')
+            cnk_put(out, "\\\\");
+        else if (*p < ' ')
+            cnk_putf(out, "\\u%04x", (unsigned)*p);
+        else
+            cnk_write_u8(out, *p);
+}
+
+int cnk_conf_properties_list(const char *text, const char *path, cnk_writer *out, chronik_error *err) {
+    properties f = {.path = path, .for_variables = true};
+    const int rc = read_all(&f, text, err);
+    for (size_t i = 0; !rc && i < f.count; i++) {
+        const property *p = &f.items[i];
+        if (!p->key[0]) continue;
+
+        cnk_putf(out, "%d\t", p->line);
+        put_escaped(out, p->key);
+        cnk_put(out, "\t");
+        if (strcmp(p->key, "sasl.users") == 0)
+            cnk_put(out, p->value);
+        else
+            put_escaped(out, p->value);
+        cnk_put(out, "\n");
+    }
+
+    properties_free(&f);
+    return out->error ? cnk_error(err, CHRONIK_ENOMEM, 0, "%s: out of memory", path) : rc;
 }
 
 /* ---- the file as a whole ---------------------------------------------------------------------------------------- */

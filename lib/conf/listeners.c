@@ -103,7 +103,13 @@ static int take_own(const context *c, cnk_conf_listener *l) {
     snprintf(l->name, sizeof l->name, "%s", name[0] ? name : cnk_conf_protocol_name(l->protocol));
     snprintf(l->host, sizeof l->host, "%s", anywhere ? "" : cnk_conf_text(conf, CNK_CONF_BIND_ADDR));
     l->port = (uint16_t)cnk_conf_int(conf, CNK_CONF_KAFKA_PORT);
-    return name[0] && !cnk_conf_text(conf, CNK_CONF_ADVERTISED_ADDR)[0] ? read_told(c, l) : 0;
+    if (cnk_conf_text(conf, CNK_CONF_ADVERTISED_ADDR)[0]) return 0;
+    if (name[0]) return read_told(c, l);
+
+    /* A bad address does not stop this start; kafka_rules.c warns of it. */
+    cnk_conf_listener told = *l;
+    if (!cnk_conf_text(conf, CNK_CONF_LISTENERS)[0] && read_told(&(context){conf, c->at, NULL}, &told) == 0) *l = told;
+    return 0;
 }
 
 static int check_pair(const context *c, const cnk_conf_listener *a, const cnk_conf_listener *b) {

@@ -341,6 +341,9 @@ int cnk_conf_load_args(cnk_conf *conf, int argc, char **argv, chronik_error *err
             continue;
         }
         const cnk_conf_option *o = read_flag(word, name, &value);
+        if (!o && strcmp(word, "-b") == 0)
+            return cnk_error(err, CHRONIK_EINVAL, 0,
+                             "-b: there is no such option; chronik-ctl takes it, also for search and sql");
         if (!o) return cnk_conf_unknown(word[1] == '-' ? name : word, word[1] == '-' ? name : word, err);
         if (!value && o->type == CNK_CONF_BOOL && !is_switch_word(i + 1 < argc ? argv[i + 1] : NULL))
             value = "true";

@@ -4,7 +4,7 @@
  *
  * TYPE: BOOL, INT, BYTES (suffixes KB MB GB TB, decimal, and KiB MiB GiB TiB), MS (suffixes ms s m h d, 1h30m), PORT, TEXT
  * (with the unit "path": a leading ~ is the home directory), CHOICE. min and max are inclusive; for TEXT they are lengths.
- * An INT with the unit "N|auto" also takes the word auto, as 0.
+ * An INT with the unit "N|auto" also takes the word auto, as 0. A TEXT with the unit "ratio" or "rate" is a decimal number.
  * FLAGS: 0, or NO_EFFECT, HIDDEN, SECRET, DYNAMIC, LISTENER.
  * Other names: `-x` is a short flag; a name in capitals is an environment variable, taken as it stands; all else is one
  * more dotted name, with its four spellings. conf.h explains the flags. */
@@ -15,6 +15,7 @@
 #include "conf/options_schemas.h"
 #include "conf/options_store.h"
 #include "conf/options_tokens.h"
+#include "conf/options_topics.h"
 #include "conf/options_trace.h"
 
 #define CNK_INT64_MAX INT64_C(9223372036854775807)
@@ -243,6 +244,7 @@
     X(ROLL_MS, TOPICS, "log.roll.ms", MS, "", 1, CNK_INT64_MAX, "", DYNAMIC, "", "Records of this age can be compacted.")\
     X(ROLL_HOURS, TOPICS, "log.roll.hours", INT, "168", 1, CNK_INT32_MAX, "hours", 0, "",                             \
       "Records of this age can be compacted, unless log.roll.ms is set.")                                             \
+    CNK_CONF_TOPIC_OPTIONS(X)                                                                                         \
     X(UNCLEAN_ELECTION, TOPICS, "unclean.leader.election.enable", BOOL, "false", 0, 0, "", NO_EFFECT | DYNAMIC, "",   \
       "Kafka's switch for leaders that lack acknowledged messages. The command chronikd cluster recover replaces "    \
       "it.")                                                                                                          \
@@ -271,6 +273,9 @@
       "later is a new message.")                                                                                      \
     X(PRODUCER_CHECK, CLIENTS, "producer.id.expiration.check.interval.ms", MS, "600000", 1, CNK_INT32_MAX, "", 0, "", \
       "How often the broker checks for idle idempotent producers.")                                                   \
+    X(TRUST_COMPRESSED, CLIENTS, "produce.trust.compressed", BOOL, "false", 0, 0, "", 0, "",                          \
+      "Whether compressed batches are stored without a check of their records, unless the topic needs one. That "     \
+      "saves CPU, but one unreadable batch can stop all consumers of its partition.")                                 \
     X(PRODUCE_PROFILE, CLIENTS, "produce.profile", CHOICE, "low-latency", 0, 0, "low-latency|balanced|high-throughput|extreme", NO_EFFECT, "",\
       "Kept for old configurations: every request is answered as soon as it is durable. See wal.profile.")            \
     X(OFFSETS_PARTITIONS, CLIENTS, "offsets.topic.num.partitions", INT, "50", 1, 10000, "", 0, "",                    \
@@ -352,6 +357,9 @@
       "#12.")                                                                                                         \
     X(SSL_TRUSTSTORE_PASSWORD, SECURITY, "ssl.truststore.password", TEXT, "", 0, 1023, "", SECRET | LISTENER, "",     \
       "The password of a truststore in JKS or PKCS #12.")                                                             \
+    X(SSL_TRUSTSTORE_STRICT, SECURITY, "ssl.truststore.strict", BOOL, "false", 0, 0, "", 0, "",                       \
+      "Whether PKCS #12 truststores follow Java's rule: only entries marked as trusted count, and each key's own "    \
+      "certificate. Otherwise all their certificates count.")                                                         \
     X(SSL_AUTHORITIES, SECURITY, "ssl.truststore.certificates", TEXT, "", 0, 1048575, "PEM", SECRET | LISTENER, "",   \
       "The CA certificates as text, instead of ssl.truststore.location.")                                             \
     X(SSL_CLIENT_AUTH, SECURITY, "ssl.client.auth", CHOICE, "none", 0, 0, "none|requested|required", LISTENER, "",    \

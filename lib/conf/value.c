@@ -130,12 +130,23 @@ static int parse_choice(const char *choices, const char *text, size_t len, int64
     }
 }
 
+static bool is_decimal(const cnk_conf_option *o) {
+    return strcmp(o->unit, "ratio") == 0 || strcmp(o->unit, "rate") == 0;
+}
+
+static bool fits_decimal(const cnk_conf_option *o, const char *text) {
+    char *end;
+    const double number = strtod(text, &end);
+    return !*end && number >= 0 && (number <= 1 || strcmp(o->unit, "rate") == 0);
+}
+
 int cnk_value_parse(const cnk_conf_option *o, const char *text, int64_t *ret_number) {
     int64_t v = -1;
     int rc = 0;
     size_t len = strlen(text);
     if (o->type == CNK_CONF_TEXT) {
         if ((int64_t)len < o->min || (int64_t)len > o->max) return CHRONIK_EINVAL;
+        if (is_decimal(o) && !fits_decimal(o, text)) return CHRONIK_EINVAL;
         *ret_number = -1;
         return 0;
     }
@@ -158,6 +169,10 @@ int cnk_value_parse(const cnk_conf_option *o, const char *text, int64_t *ret_num
 }
 
 void cnk_value_describe(const cnk_conf_option *o, char *buf, size_t size) {
+    if (is_decimal(o)) {
+        snprintf(buf, size, "a number %s", strcmp(o->unit, "ratio") == 0 ? "between 0 and 1" : "of at least 0");
+        return;
+    }
     switch (o->type) {
     case CNK_CONF_BOOL: snprintf(buf, size, "true or false"); break;
     case CNK_CONF_CHOICE: snprintf(buf, size, "one of %s", o->unit); break;

@@ -13,10 +13,13 @@
 #include "base/put.h"
 #include "conf/internal.h"
 #include "conf/mounted.h"
+#include "conf/scope.h"
 #include "conf/text.h"
 
 #define PREFIX "KAFKA_"
 #define BITNAMI_PREFIX "KAFKA_CFG_"
+/* The image's start script makes a variable KAFKA_NAME of each line of a file, and gives the line's place in KAFKA_LINE_OF_NAME. */
+#define LINE_PREFIX "KAFKA_LINE_OF_"
 
 enum { VALUE_BYTES_MAX = 1 << 20 };
 
@@ -90,19 +93,70 @@ static void key_of(const char *name, char *key) {
     *key = '\0';
 }
 
+typedef struct entry { /* of the environment */
+    char name[CNK_CONF_VARIABLE_BYTES], key[CNK_CONF_VARIABLE_BYTES];
+    cnk_text value;
+    const char *line; /* NULL: it comes from no file */
+} entry;
+
+static const char *line_of(char *const *environment, const char *name) {
+    char wanted[2 * CNK_CONF_VARIABLE_BYTES];
+    snprintf(wanted, sizeof wanted, LINE_PREFIX "%s=", name + strlen(PREFIX));
+    for (; *environment; environment++)
+        if (begins(*environment, wanted)) return *environment + strlen(wanted);
+    return NULL;
+}
+
+/* Returns false unless the text, NAME=VALUE, may be an option of a broker. */
+static bool read_entry(char *const *environment, const char *text, entry *ret) {
+    const size_t len = strcspn(text, "=");
+    if (!begins(text, PREFIX) || begins(text, LINE_PREFIX) || !text[len]) return false;
+
+    snprintf(ret->name, sizeof ret->name, "%.*s", (int)len, text);
+    ret->value.p = cnk_text_trim(text + len + 1, true, &ret->value.len);
+    if (is_for_others(ret->name, ret->value.p)) return false;
+
+    key_of(ret->name, ret->key);
+    ret->line = line_of(environment, ret->name);
+    return true;
+}
+
+/* For any other option, an empty value is the default, or would stop the start. */
+static bool may_be_empty(const char *key) {
+    return cnk_conf_is_among("log.cleanup.policy errors.deadletterqueue.topic.name.prefix", key);
+}
+
+static bool counts(const entry *e) { return e->value.len > 0 || (e->line && may_be_empty(e->key)); }
+
 int cnk_conf_variables_read(cnk_conf_variables *list, char *const *environment) {
-    for (; environment && *environment; environment++) {
-        char name[CNK_CONF_VARIABLE_BYTES], key[CNK_CONF_VARIABLE_BYTES];
-        size_t len = strcspn(*environment, "=");
-        list->of_bitnami |= begins(*environment, BITNAMI_PREFIX) || begins(*environment, "ALLOW_PLAINTEXT_LISTENER=");
-        if (!begins(*environment, PREFIX) || !(*environment)[len]) continue;
-        snprintf(name, sizeof name, "%.*s", (int)len, *environment);
-        const char *value = cnk_text_trim(*environment + len + 1, true, &len);
-        if (len == 0 || is_for_others(name, value)) continue;
-        key_of(name, key);
-        if (cnk_conf_variables_add(list, name, key, value, len)) return CHRONIK_ENOMEM;
+    for (char *const *text = environment; text && *text; text++) {
+        entry e;
+        list->of_bitnami |= begins(*text, BITNAMI_PREFIX) || begins(*text, "ALLOW_PLAINTEXT_LISTENER=");
+        if (!read_entry(environment, *text, &e) || !counts(&e)) continue;
+        if (cnk_conf_variables_add(list, e.line ? e.line : e.name, e.key, e.value.p, e.value.len))
+            return CHRONIK_ENOMEM;
     }
     return 0;
+}
+
+int cnk_conf_variables_note(cnk_conf *conf, char *const *environment, bool tells_empty) {
+    int rc = 0;
+    for (char *const *text = environment; !rc && text && *text; text++) {
+        entry e;
+        char scope[CNK_CONF_SCOPE_BYTES];
+        if (!read_entry(environment, *text, &e)) continue;
+        cnk_conf_note_retract(conf, e.name);
+        if (counts(&e) || !tells_empty) continue;
+
+        const cnk_conf_option *o = cnk_conf_option_find(e.key);
+        if (!o) o = cnk_conf_scope_split(e.key, scope);
+        if (may_be_empty(e.key))
+            rc = cnk_conf_note(conf, false, "%s is empty, and counts as unset; for an empty value, write %s= in a file",
+                               e.name, e.key);
+        else if (e.line && o && (o->type != CNK_CONF_TEXT || o->fallback[0] || o->min > 0))
+            rc = cnk_conf_note(conf, false, "%s is empty, and counts as unset", e.line);
+    }
+    return rc;
 }
 
 /* ---- the start scripts ------------------------------------------------------------------------------------------- */
@@ -278,7 +332,8 @@ static bool is_delicate(const char *key) {
 static bool prefers_bitnamis(const cnk_conf_variables *list) {
     int balance = 0;
     for (const cnk_conf_variable *v = list->items; v < list->items + list->count; v++)
-        if (strstr(v->name, "LISTENERS")) balance += begins(v->name, BITNAMI_PREFIX) ? 1 : -1;
+        if (strstr(v->name, "LISTENERS") || strstr(v->name, "listeners"))
+            balance += begins(v->name, BITNAMI_PREFIX) ? 1 : -1;
     return balance >= 0;
 }
 

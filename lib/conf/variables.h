@@ -10,7 +10,7 @@
 enum { CNK_CONF_VARIABLE_BYTES = 200 };
 
 typedef struct cnk_conf_variable {
-    char name[CNK_CONF_VARIABLE_BYTES];    /* KAFKA_CFG_NUM_PARTITIONS */
+    char name[CNK_CONF_VARIABLE_BYTES];    /* KAFKA_CFG_NUM_PARTITIONS, or the line of a file that it was made of */
     char key[2 * CNK_CONF_VARIABLE_BYTES]; /* num.partitions; "": it has been dealt with */
     char *value;
 } cnk_conf_variable;
@@ -26,6 +26,9 @@ typedef struct cnk_conf_variables {
 
 /* Collects those that may be options of a broker, and have a value. `list` starts as zeros, and is freed also after a failure. ENOMEM. */
 int cnk_conf_variables_read(cnk_conf_variables *list, char *const *environment);
+/* Drops the notes that call these variables unread. With `tells_empty`, it adds one for each empty value that is ignored though
+ * it could mean something. ENOMEM. */
+int cnk_conf_variables_note(cnk_conf *conf, char *const *environment, bool tells_empty);
 /* Does the work of the images' start scripts: their own variables become Kafka's options. EINVAL with the remedy, ENOMEM. */
 int cnk_conf_variables_translate(cnk_conf_variables *list, cnk_conf *conf, chronik_error *err);
 /* Copies the texts. Pointers to the list's items are void afterwards. ENOMEM. */

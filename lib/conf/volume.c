@@ -120,6 +120,21 @@ static void visit(survey *s, const char *logs, size_t len, const char *top) {
     s->mounted = p;
 }
 
+/* wurstmeister's image names its directory after the host, and a volume may be mounted right there. */
+static void visit_numbered(survey *s) {
+    static const char prefix[] = "/kafka/kafka-logs";
+    char path[PATH_BYTES];
+    for (const char *line = s->container->mounts; *line; line += strcspn(line, "\n"), line += *line == '\n') {
+        char dir[2 * PATH_BYTES];
+        copy_field(line, 4, path);
+        if (strncmp(path, prefix, strlen(prefix)) != 0 || strchr(path + strlen(prefix), '/')) continue;
+
+        snprintf(dir, sizeof dir, "%s" CNK_CONF_VOLUME_FOLDER, path);
+        const cnk_conf_sight sight = s->container->look(dir);
+        if (sight.node || sight.writable) visit(s, path, strlen(path), path);
+    }
+}
+
 static int visit_all(survey *s, char *const *environment) {
     cnk_conf_variables list = {0};
     const int rc = cnk_conf_variables_read(&list, environment);
@@ -132,6 +147,7 @@ static int visit_all(survey *s, char *const *environment) {
         visit(s, usual[i].logs, strlen(usual[i].logs), usual[i].top);
     /* wurstmeister's image has its logs below /kafka, where other images have certificates. */
     if (!named && s->container->look("/kafka").writable) visit(s, "/kafka/data", strlen("/kafka/data"), "/kafka");
+    if (!named) visit_numbered(s);
     visit(s, IMAGE_DIR, strlen(IMAGE_DIR), ""); /* Kafka's volume may have been mounted there since. */
     cnk_conf_variables_free(&list);
     return rc;

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "conf/conf.h"
 #include "meta/internal.h"
+#include "meta/option_text.h"
 
 #define ANY_LOW (-HUGE_VAL)
 #define ANY_HIGH HUGE_VAL
@@ -51,7 +52,7 @@ static const cnk_broker_option table[] = {
     {{"log.cleaner.io.max.bytes.per.second", CNK_CONFIG_DOUBLE, "1.7976931348623157E308", NULL, 0, ANY_HIGH, NULL,
       "The most that compaction reads in a second."}},
     {{"log.cleaner.threads", CNK_CONFIG_INT, "1", NULL, 0, INT32_MAX, NULL, CLEANER}},
-    {{"max.connection.creation.rate", CNK_CONFIG_INT, "2147483647", NULL, 0, INT32_MAX, NULL,
+    {{"max.connection.creation.rate", CNK_CONFIG_INT, "2147483647", NULL, 1, INT32_MAX, NULL,
       "The most new connections in a second."}},
     {{"max.connections", CNK_CONFIG_INT, "2147483647", NULL, 1, INT32_MAX, NULL,
       "Connections at one time; more are closed at once. The limit of open files counts too."}},
@@ -201,7 +202,9 @@ int cnk_broker_option_check(const char *name, const char *value, size_t len, int
             name);
     if (!is_dynamic)
         return cnk_error(err, CHRONIK_EINVALIDREQUEST, 0, "Cannot update these configs dynamically: [%s]", name);
-    if (cnk_topic_option_check(&option.row, value, len, err) != 0) return CHRONIK_EINVALIDREQUEST;
+    if (cnk_topic_option_check(&option.row, value, len, err) != 0 ||
+        cnk_meta_option_check_entries(&option.row, (cnk_text){value, len}, err) != 0)
+        return CHRONIK_EINVALIDREQUEST;
     if (strcmp(name, "log.cleaner.hours") == 0 && !are_hours(value, len))
         return cnk_error(err, CHRONIK_EINVALIDREQUEST, 0,
                          "log.cleaner.hours are two hours of the day, UTC, as in 22-6, not '%.*s'",

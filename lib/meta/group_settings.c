@@ -11,6 +11,7 @@
 #include "base/error.h"
 #include "conf/conf.h"
 #include "meta/group_config.h"
+#include "meta/option_text.h"
 
 typedef enum form { INT, LONG, BOOL, TEXT, LIST, RESET, ISOLATION, MIGRATION } form;
 
@@ -240,6 +241,7 @@ int cnk_group_option_check(const cnk_meta_image *image, const cnk_meta_options *
     if (r == NULL) return cnk_error(err, CHRONIK_EINVALIDCONFIG, 0, "Unknown group config name: %s", name);
     const cnk_topic_option o = option_of(r);
     int rc = cnk_topic_option_check(&o, value, strlen(value), err);
+    if (rc == 0) rc = cnk_meta_option_check_entries(&o, cnk_text_of(value), err);
     if (rc != 0) return rc;
     if (r->form == RESET && !parse_reset(value, &(int64_t){0}))
         return cnk_error(err, CHRONIK_EINVALIDCONFIG, 0,

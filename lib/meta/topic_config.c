@@ -75,7 +75,7 @@ static const cnk_topic_option table[] = {
      "Age of data to keep on local disk where older data is in the object store; -2: as retention.ms."},
     {"max.compaction.lag.ms", CNK_CONFIG_LONG, LONG_MAX_TEXT, "log.cleaner.max.compaction.lag.ms", 1, ANY_HIGH, NULL,
      "The longest time that a record may stay uncompacted."},
-    {"max.decompressed.message.bytes", CNK_CONFIG_INT, "2147483639", "max.decompressed.message.bytes", 0, INT32_MAX,
+    {"max.decompressed.message.bytes", CNK_CONFIG_INT, "2147483639", "max.decompressed.message.bytes", 1, 2147483639,
      NULL, "The most that a compressed record batch may hold, decompressed."},
     {"max.message.bytes", CNK_CONFIG_INT, "1048588", "message.max.bytes", 0, INT32_MAX, NULL,
      "The largest record batch that a producer may send."},
@@ -354,7 +354,7 @@ static int check_number(const cnk_topic_option *option, const char *value, size_
         number = (double)whole;
         if (option->type == CNK_CONFIG_INT && (whole < INT32_MIN || whole > INT32_MAX)) errno = ERANGE;
     }
-    if (*end != 0 || end == text || errno != 0 || isnan(number) || text[0] == ' ')
+    if (*end != 0 || end == text || errno != 0 || isnan(number) || text[0] == ' ' || strpbrk(text, "xX"))
         return refuse(option, value, len, why, err);
     if (number < option->low || (option->low < 0 && option->high == 9 && number == 0)) {
         cnk_snprintf(why, sizeof why, "Value must be at least %.15g", option->low);

@@ -12,6 +12,7 @@
 #include "http/server.h"
 #include "io/event.h"
 #include "io/gate.h"
+#include "node/in_force_file.h"
 #include "pgwire/pgwire.h"
 #include "query/query.h"
 #include "rest/rest.h"
@@ -57,6 +58,8 @@ struct chronik_node {
     struct node_sweep *sweep; /* tokens.c's; NULL: there are no delegation tokens */
     cnk_guard_gaps gaps;      /* as warnings.c saw them last */
     unsigned missing_uses;    /* a bit for each of parts.c's warnings that holds */
+    unsigned rollback_risks;  /* likewise for rollback.c */
+    cnk_in_force_file in_force;
 
     struct node_settling *settling; /* settle.c's; NULL: it waits for nothing */
     struct {                        /* no_space.c */

@@ -28,6 +28,7 @@
 #include "node/option_rows.h"
 #include "node/parts.h"
 #include "node/read_only.h"
+#include "node/rollback.h"
 #include "node/settle.h"
 #include "node/shards.h"
 #include "node/tokens.h"
@@ -195,6 +196,8 @@ static cnk_wal_options wal_options(chronik_node *node) {
     /* With a store, each file costs an object for each partition. So its files grow large, and are not recycled soon. */
     o.file_ms = node->rt.store.ops ? 0 : WAL_FILE_MS;
     o.never_fills = node->rt.peer_count > 0 && o.file_ms > 0;
+    node->in_force.wal_file_bytes = o.file_bytes;
+    node->in_force.wal_budget_bytes = o.budget_bytes;
     return o;
 }
 
@@ -316,6 +319,8 @@ static void serve(chronik_node *node) {
     cnk_links_start(node->rt.links);
     cnk_node_warn_of_gaps(node);
     cnk_node_warn_of_parts(node);
+    cnk_node_rollback_guard(node);
+    cnk_node_in_force_write(node);
     cnk_runtime_ready_set(&node->rt, 0, NULL);
     cnk_runtime_notify(&node->rt, &node->ready_event, 0, text);
 }
@@ -360,6 +365,8 @@ static void on_metadata(void *arg) {
     cnk_views_changed(&node->views);
     cnk_node_warn_of_gaps(node);
     cnk_node_warn_of_parts(node);
+    cnk_node_rollback_guard(node);
+    cnk_node_in_force_write(node);
 }
 
 static void on_met(void *arg, const cnk_meta_node *other) {
@@ -498,6 +505,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.num_partitions = (int32_t)cnk_conf_int(c, CNK_CONF_NUM_PARTITIONS);
     set_cluster(node, &o, node->addresses);
     o.lowers_min_insync = cnk_conf_lacks_replicas(c, node->rt.peer_count);
+    o.trusts_compressed = cnk_conf_bool(c, CNK_CONF_TRUST_COMPRESSED);
     o.auto_create_topics = cnk_conf_bool(c, CNK_CONF_AUTO_CREATE);
     const int64_t per_principal = cnk_conf_int(c, CNK_CONF_PARTITIONS_PER_PRINCIPAL);
     o.partitions_per_tenant = per_principal < INT32_MAX ? (int32_t)per_principal : 0;

@@ -5,10 +5,12 @@
 #include <sys/stat.h>
 
 #include "auth/auth.h"
+#include "conf/kafka_rules.h"
 #include "conf/listener_options.h"
 #include "net/certificates.h"
 #include "node/node.h"
 #include "runtime/state.h"
+#include "store/store.h"
 #include "transport/transport.h"
 
 enum { PLACE_BYTES = 32 };
@@ -148,6 +150,8 @@ static void warn_of_options(chronik_node *node) {
                         "replicas, or for 'chronikd cluster recover'");
 }
 
+static void log_warning(void *rt, const char *sentence) { cnk_runtime_log(rt, CHRONIK_LOG_WARN, "%s", sentence); }
+
 void cnk_node_warn(chronik_node *node) {
     const size_t key_len = strlen(cnk_conf_text(node->rt.conf, CNK_CONF_ADMIN_API_KEY));
     bool open = false;
@@ -174,6 +178,7 @@ void cnk_node_warn(chronik_node *node) {
                             place, KEY_BYTES_MIN);
     }
     warn_of_options(node);
+    cnk_conf_rules_warn(node->rt.conf, cnk_store_wanted(node->rt.conf), log_warning, &node->rt);
     warn_of_http_passwords(node);
     if (open && node->rt.peer_count > 0) warn_of_nodes(node);
     if (node->rt.authorizer.enforced && !node->rt.authorizer.super_users[0] && !node->rt.authorizer.open)
@@ -182,12 +187,10 @@ void cnk_node_warn(chronik_node *node) {
             "ACLs are enforced, but no user may create the first one: name a user in super.users, such as User:alice");
 }
 
-static void log_gap(void *rt, const char *sentence) { cnk_runtime_log(rt, CHRONIK_LOG_WARN, "%s", sentence); }
-
 void cnk_node_warn_of_gaps(chronik_node *node) {
     if (atomic_load(&node->rt.state) != CNK_RUNTIME_READY) return;
     const cnk_guard_gaps now = cnk_runtime_guards_own_gaps(&node->rt, node->transport.users, NULL, NULL);
     if ((now.ignored_acls > 0 && node->gaps.ignored_acls == 0) || now.hidden_passwords > node->gaps.hidden_passwords)
-        (void)cnk_runtime_guards_own_gaps(&node->rt, node->transport.users, log_gap, &node->rt);
+        (void)cnk_runtime_guards_own_gaps(&node->rt, node->transport.users, log_warning, &node->rt);
     node->gaps = now;
 }

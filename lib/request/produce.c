@@ -30,6 +30,7 @@
 #include "meta/deleted.h"
 #include "meta/validation.h"
 #include "record/message_set.h"
+#include "record/scan.h"
 #include "replica/restored.h"
 #include "request/forward.h"
 #include "request/link_events.h"
@@ -48,8 +49,11 @@
 #define ZSTD_TAKEN_VERSION 7
 #define ADDS_VERSION 12           /* from it on a batch adds its partition to the transaction (KIP-890) */
 #define TIMES_BEHIND_MAX_MS 60000 /* an older maxTimestamp of a compressed batch is not believed unseen */
-/* Such a batch is looked through on the shard's thread, a larger one by a job: gzip takes a millisecond for so much. */
+/* A compressed batch with so much data is checked on the shard's thread, a larger one by a job: gzip takes a millisecond for it. */
 #define LOOKED_HERE_MAX (128u << 10)
+/* The batches of one request share this much. Each may have the minimum, which costs less than a job. */
+#define REQUEST_LOOKED_HERE_MAX (1u << 20)
+#define LOOKED_HERE_MIN (2u << 10)
 /* Gives Kafka's clients and `anywhere` a copy each, so that the former pay nothing for the latter. */
 #define INLINED inline __attribute__((always_inline))
 
@@ -266,7 +270,8 @@ cnk_batch_rules cnk_produce_rules(const cnk_shard *shard, const cnk_topic_settin
                                                            ? s->max_decompressed_bytes
                                                            : CNK_PRODUCE_DECOMPRESSED_MAX,
                              .behind_max_ms = TIMES_BEHIND_MAX_MS,
-                             .look_bytes_max = CNK_BATCH_OPENED_MAX};
+                             .look_bytes_max = CNK_BATCH_OPENED_MAX,
+                             .scan_later = true};
 }
 
 uint32_t cnk_produce_faults_max(const cnk_produce *op) {
@@ -296,6 +301,23 @@ static __attribute__((noinline)) int validate_guarded(const cnk_meta_topic *topi
     return guard && !ids.incomplete && guard->knows(guard, shard, topic, &ids) ? 0 : CHRONIK_EAGAIN;
 }
 
+/* Goes on after a validation's EAGAIN or EBOMB. The part stays `unopened` if it needs a job. */
+static __attribute__((noinline)) int scan_or_defer(int rc, const cnk_meta_topic *topic, cnk_produce_part *part,
+                                                   cnk_batch_rules *rules, cnk_batch_fault *ret_fault) {
+    cnk_shard *shard = part->op->shard;
+    if (rc == CHRONIK_EAGAIN && !topic->settings.validates) {
+        const size_t share = LOOKED_HERE_MIN + REQUEST_LOOKED_HERE_MAX / part->op->part_count;
+        rules->look_bytes_max = share < LOOKED_HERE_MAX ? share : LOOKED_HERE_MAX;
+        if (!shard->produce.codecs) shard->produce.codecs = cnk_codec_contexts_new();
+
+        const cnk_scan_options options = {topic->settings.max_decompressed_bytes,
+                                          shard->broker->options.trusts_compressed, shard->produce.codecs};
+        rc = cnk_batch_scan(&part->batch, rules, &options, ret_fault);
+        part->unopened = rc == CHRONIK_EBOMB || rc == CHRONIK_EAGAIN;
+    }
+    return part->unopened ? cnk_batch_parse(part->data, part->len, &part->batch) : rc;
+}
+
 static INLINED int validate(const cnk_shard *shard, const cnk_produce *op, const cnk_meta_topic *topic,
                             cnk_produce_part *part) {
     cnk_batch_rules rules = cnk_produce_rules(shard, &topic->settings, op->version);
@@ -320,13 +342,12 @@ static INLINED int validate(const cnk_shard *shard, const cnk_produce *op, const
     }
     if (rules.decompressed_bytes_max > CNK_PRODUCE_OPENED_HERE_MAX)
         rules.decompressed_bytes_max = CNK_PRODUCE_OPENED_HERE_MAX;
-    rules.look_bytes_max = LOOKED_HERE_MAX;
     rules.faults_max = cnk_produce_faults_max(op);
     rules.crc_later = true; /* the log checks it while it copies the batch, and whole() where it does not get there */
     int rc = topic->settings.validates ? validate_guarded(topic, part, &rules, &fault)
                                        : cnk_batch_validate(part->data, part->len, &rules, &part->batch, &fault);
     part->unopened = rc == CHRONIK_EBOMB || rc == CHRONIK_EAGAIN;
-    if (part->unopened) rc = cnk_batch_parse(part->data, part->len, &part->batch);
+    if (part->unopened) rc = scan_or_defer(rc, topic, part, &rules, &fault);
     if (rc != 0) {
         cnk_produce_faulty(part, &fault);
         return rc;

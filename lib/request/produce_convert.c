@@ -17,6 +17,7 @@
 #include "codec/codec.h"
 #include "record/message_set.h"
 #include "record/record.h"
+#include "record/scan.h"
 #include "request/op_produce.h"
 #include "request/produce.h"
 #include "request/produce_convert.h"
@@ -30,6 +31,7 @@ typedef struct cnk_conversion {
     cnk_batch from;
     cnk_batch_rules rules; /* of a message set, or of a batch that is judged here */
     cnk_batch_fault fault; /* likewise */
+    cnk_scan_options scan;
     cnk_writer out;
     cnk_guard_check *check; /* NULL: the topic has no validation */
     bool running;
@@ -69,6 +71,8 @@ int cnk_convert_begin(cnk_shard *owner, cnk_produce_part *part) {
     c->rules.faults_max = cnk_produce_faults_max(part->op);
     if (part->old_set && c->rules.decompressed_bytes_max > CNK_OLD_DECOMPRESSED_MAX)
         c->rules.decompressed_bytes_max = CNK_OLD_DECOMPRESSED_MAX;
+    c->scan =
+        (cnk_scan_options){topic->settings.max_decompressed_bytes, owner->broker->options.trusts_compressed, NULL};
     c->fault.record = -1;
     if (topic->settings.validates && !part->op->only_looks) {
         cnk_produce_guard *guard = owner->broker->guard;
@@ -166,8 +170,9 @@ static void done(chronik_job *job) {
 }
 
 static int judge(cnk_conversion *c) {
-    const int rc = cnk_batch_validate(c->part->data, c->part->len, &c->rules, &c->from, &c->fault);
-    return rc == CHRONIK_EAGAIN ? 0 : rc; /* too much even here: its maxTimestamp is believed */
+    int rc = cnk_batch_validate(c->part->data, c->part->len, &c->rules, &c->from, &c->fault);
+    if (rc == CHRONIK_EAGAIN) rc = cnk_batch_scan(&c->from, &c->rules, &c->scan, &c->fault);
+    return rc == CHRONIK_EAGAIN ? 0 : rc; /* too much even here: the rest of it is believed */
 }
 
 static int convert_old(cnk_conversion *c) {

@@ -52,6 +52,7 @@ typedef struct cnk_broker_options {
     uint32_t release;         /* told to the other nodes, with the result of `space`; 0: neither is */
     int64_t scrub_ms;         /* in a cluster: the pause between two readings of all packs; 0: there are none */
     bool rack_reads;          /* replica.selector.class: leaders send readers to the replica in their rack */
+    bool trusts_compressed;   /* produce.trust.compressed */
     bool auto_create_topics;
     bool delete_topics;                   /* delete.topic.enable */
     int64_t undo_founding_ms;             /* the default of undo.ms, if this node founds the metadata */

@@ -248,6 +248,7 @@ struct cnk_shard {
         cnk_list open, taken, done;        /* those whose `taken` and `done` are due */
         cnk_list blocked;                  /* partitions */
         struct cnk_produce_queues *queues; /* NULL: no operation has had `anywhere` */
+        struct cnk_codec_contexts *codecs; /* NULL: no compressed batch has come */
     } produce;
     struct {
         cnk_list open;    /* those that have not been given back */

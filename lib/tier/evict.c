@@ -162,6 +162,14 @@ cnk_tier_pending cnk_tier_pending_of(cnk_tier *t, uint64_t group, uint64_t index
     return pending;
 }
 
+bool cnk_tier_group_has_segments(cnk_tier *t, uint64_t group) {
+    cnk_tier_lock(t);
+    const tier_stored *stored = cnk_tier_stored_locked(t, group);
+    const bool has = stored && stored->count > 0;
+    cnk_tier_unlock(t);
+    return has;
+}
+
 int64_t cnk_tier_local_start(cnk_tier *t, uint64_t group, int64_t start) {
     cnk_tier_lock(t);
     const tier_stream *s = cnk_tier_found_locked(t, group);

@@ -239,7 +239,9 @@ int cnk_tier_segment_replace(cnk_tier *tier, uint64_t group, const chronik_store
 /* The key of the newest segment of the n-th group that has one. False: there are fewer groups. Any thread. */
 bool cnk_tier_segment_key(cnk_tier *tier, size_t n, char ret_key[CNK_TIER_KEY_BYTES]);
 bool cnk_tier_has_segments(cnk_tier *tier); /* Any thread. */
-typedef struct cnk_tier_range {             /* a group's committed segments; or its pages */
+/* Returns whether the store has segments of the group. Any thread. */
+bool cnk_tier_group_has_segments(cnk_tier *tier, uint64_t group);
+typedef struct cnk_tier_range { /* a group's committed segments; or its pages */
     int64_t first_offset, end_offset;
     size_t count;
     const char *key;       /* of the last one; borrowed */

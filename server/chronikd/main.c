@@ -10,6 +10,7 @@
  *     chronikd backup now|list [URL] the copy of a data directory in an object store (common/store.c)
  *     chronikd search TEXT           finds messages (common/search.c, which also has its exit codes)
  *     chronikd sql STATEMENT         runs SQL (common/sql.c)
+ *     chronikd image-properties FILE  for the image's start scripts (properties.c)
  *     chronikd version               the version
  *     chronikd help [COMMAND]        commands and options (help.c)
  *
@@ -39,11 +40,12 @@
 #include "common/store.h"
 #include "help.h"
 #include "local_cluster.h"
+#include "node/in_force.h"
+#include "properties.h"
 #include "signals.h"
 #include "topics.h"
 
 enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_STORAGE = 3 };
-enum { VALUE_BYTES = 1 << 16 }; /* the longest value of an option, with its NUL */
 
 typedef struct daemon {
     chronik_config *config; /* the first node's */
@@ -283,14 +285,18 @@ static void tell_idle(const daemon_state *d) {
         if (wanted >= weight) log_line(weight, now_ms(), text);
 }
 
+static int set_server_defaults(chronik_config *config, chronik_error *err) {
+    const int rc = set_default(config, "sizing", "machine", err);
+    return rc ? rc : set_default(config, "undo.founding.ms", "1d", err);
+}
+
 static int make_nodes(daemon_state *d) {
     chronik_error err = CHRONIK_ERROR_INIT;
     for (int i = 0; i < d->count; i++) {
         struct one *n = &d->nodes[i];
         if (chronik_config_check(n->config, &err)) return usage(err.text);
         json = strcasecmp(chronik_config_get(d->config, "log.format"), "json") == 0;
-        if (set_default(n->config, "sizing", "machine", &err) || set_default(n->config, "undo.founding.ms", "1d", &err))
-            return usage(err.text);
+        if (set_server_defaults(n->config, &err)) return usage(err.text);
         if (chronik_queue_new(&err, &n->queue) || chronik_node_new(n->config, n->queue, &err, &n->node))
             return usage(err.text);
     }
@@ -318,22 +324,37 @@ static int start(daemon_state *d) {
 }
 
 /* A line for each option: name, value and origin, with tabs between them for cut(1), and in columns at a terminal. */
+static void print_option(const char *name, const char *value, const char *origin) {
+    const bool columns = isatty(STDOUT_FILENO);
+    printf(columns ? "%-42s " : "%s\t", name);
+    put_text(stdout, value, false);
+    printf(columns ? "%*s" : "\t", columns && strlen(value) < 20 ? 21 - (int)strlen(value) : 1, "");
+    put_text(stdout, origin, false);
+    putchar('\n');
+}
+
+static void print_warning(void *arg, const char *text) {
+    (void)arg;
+    warn(text);
+}
+
 static int print_config(const daemon_state *d) {
     chronik_error err = CHRONIK_ERROR_INIT;
-    bool columns = isatty(STDOUT_FILENO);
-    size_t it = 0;
-    for (const chronik_option *o; (o = chronik_option_next(&it));) {
-        const char *name = chronik_option_name(o);
-        char value[VALUE_BYTES];
-        if (chronik_config_format(d->config, name, value, sizeof value)) return EXIT_START;
-        printf(columns ? "%-42s " : "%s\t", name);
-        put_text(stdout, value, false);
-        printf(columns ? "%*s" : "\t", columns && strlen(value) < 20 ? 21 - (int)strlen(value) : 1, "");
-        put_text(stdout, chronik_config_origin(d->config, name), false);
-        putchar('\n');
-    }
+    if (set_server_defaults(d->config, &err) || cnk_node_in_force_each(d->config, print_option)) return EXIT_START;
     fflush(stdout);
-    return chronik_config_check(d->config, &err) ? usage(err.text) : EXIT_OK;
+    if (chronik_config_check(d->config, &err)) return usage(err.text);
+
+    tell_idle(d);
+    cnk_node_in_force_warn(d->config, print_warning, NULL);
+    return EXIT_OK;
+}
+
+/* chronikd asks the node of its own configuration, which may not be the broker that chronik-ctl's variable names. */
+static void tell_unread_brokers(const chronik_config *config, const char *command) {
+    const char *brokers = getenv("CHRONIK_BOOTSTRAP_SERVERS");
+    if (!brokers || !brokers[0] || strcmp(chronik_config_origin(config, "http.port"), "default") != 0) return;
+    fprintf(stderr, "chronikd: CHRONIK_BOOTSTRAP_SERVERS is not read; to ask that broker, use chronik-ctl %s\n",
+            command);
 }
 
 static void print_line(void *arg, const char *text) {
@@ -379,6 +400,7 @@ int main(int argc, char **argv) {
     if (argc > 1 && is_shell(argv[1]) && !is_chronik_backup(argv[0]))
         return usage("the first word is a shell, and chronikd runs no scripts; remove the container's command, or "
                      "make the shell its entrypoint");
+    if (argc == 3 && strcmp(argv[1], "image-properties") == 0) return properties_print(argv[2]);
     /* Help and version work whatever the environment says. */
     if (help_answer(argc, argv)) return EXIT_OK;
     for (int i = 1; i < argc; i++) {
@@ -402,6 +424,7 @@ int main(int argc, char **argv) {
         code = usage("--nodes works only with start");
         goto out;
     }
+    if (strcmp(command, "search") == 0 || strcmp(command, "sql") == 0) tell_unread_brokers(d.config, command);
     if (is_chronik_backup(argv[0]))
         code = backup(d.config, words - 1, argv + 1);
     else if (strcmp(command, "fsck") == 0 && (words <= 3 || (words == 4 && strcmp(argv[3], "anyway") == 0)))

@@ -522,6 +522,7 @@ def test_the_tools_are_not_fooled_by_d4f61e93(folder):
             lambda: command(cluster, 1, 'status').stdout.count('which runs 0.1.2') == 2,
             'the status hides an earlier release',
         )
+        until(lambda: 'no topic has schema validation' in cluster.log(1), 'the new node does not warn')
 
 
 def test_d4f61e93_is_kept_out_if_its_directory_has_missed_the_upgrade(folder):

@@ -52,7 +52,7 @@ def http(b, path, body=None):
 
 
 def batch(count=1, timestamp=None):
-    """One record. The broker believes the header of a compressed batch, so it can span many offsets, like a compacted one."""
+    """One record. With produce.trust.compressed the broker believes the header, so the batch can span many offsets, like a compacted one."""
     ms = int(time.time() * 1000) if timestamp is None else timestamp
     tail = struct.pack('>hiqqqhii', 1, count - 1, ms, ms, -1, -1, -1, count) + gzip.compress(raw.batch([b'word'])[61:])
     return struct.pack('>qiibI', 0, len(tail) + 9, -1, 2, raw.crc32c(tail)) + tail
@@ -144,7 +144,7 @@ def test_an_offset_that_is_kept_for_ever(d):
 
 
 def test_offsets_beyond_32_bits(d):
-    with Daemon(d, *QUICK, '--wal-rotation-size', '100KB') as b:
+    with Daemon(d, *QUICK, '--wal-rotation-size', '100KB', '--produce-trust-compressed=true') as b:
         c = with_topic(b, searchable='true')
         bases = [c.produce('t', batch(count))[1] for count in (2**31 - 1, 1, 1, 2**31 - 2, 1, 1, 1)]
         assert bases == [0, 2**31 - 1, 2**31, 2**31 + 1, 2**32 - 1, 2**32, 2**32 + 1]

@@ -1,4 +1,4 @@
-"""What the broker does with odd values of Kafka's variables, and with the variables of older images. tests/diff/test_starts.py has their range."""
+"""What the broker does with odd values of Kafka's variables, and with the variables of older images. tests/diff/test_verdicts.py has their range."""
 
 import contextlib
 import struct

@@ -379,7 +379,7 @@ def test_keys_that_cannot_be_read_stop_the_start(d):
             ('ssl.truststore.certificates=hunter2', 'are both set'),
             (f'ssl.key.password=${{file:{K}/secrets:none}}', "no value for 'none'"),
             (f'listener.name.b.{JAAS} user_a="${{vault:a:b}}";', '${file:PATH:KEY}'),
-            (f'listener.name.b.{JAAS} user_a="hunter2" user_a="x";', 'name each user once'),
+            (f'listener.name.b.{JAAS} user_a="hunter2" user_b="";', 'malformed'),
         ):
             n.listen(1, *STORES, line, A='PLAINTEXT', B='SASL_SSL')
             argv, env = n.command(1)

@@ -176,7 +176,7 @@ def test_refused_records(d):
 
 
 def test_a_malformed_batch_stops_the_partition(d):
-    with Target(d) as hq, Edge(d, hq.address) as edge:
+    with Target(d) as hq, Edge(d, hq.address, options=['--produce-trust-compressed=true']) as edge:
         edge.put([b'before'])
         assert edge.ask(raw.Connection.produce, 't', raw.batch([b'no', b'gzip'], attributes=1)) == (0, 1)
         edge.put([b'behind'])

@@ -168,7 +168,7 @@ def test_a_server_properties_counts(d):
             with Container(d, {LOGS: f'{d}/{number}'}, *command, files={path: text}, KAFKA_CFG_NUM_PARTITIONS='2') as c:
                 assert shown(c) == [partitions, '9095', place], c.log()
                 c.output_of(HEALTHY)
-    assert '/missing cannot be read' in Container(d, {}, 'kafka-server-start', '/missing').ended(1)
+    assert '/missing does not exist' in Container(d, {}, 'kafka-server-start', '/missing').ended(1)
 
     volumes, files = {LOGS: f'{d}/earlier'}, {'/mnt/shared/config/server.properties': 'num.partitions=3'}
     for given in {}, dict.fromkeys(files, 'num.partitions=many'):

@@ -3,6 +3,7 @@
 import contextlib
 import hashlib
 import os
+import re
 import shutil
 import ssl
 import subprocess
@@ -173,6 +174,24 @@ def test_whom_a_truststore_admits(d):
     ):
         with Daemon(d, *stores('keys.jks', store)) as b:
             assert {name for name in ('member', 'other', 'broker', None) if served(b.kafka, name)} == admitted, store
+
+
+def test_a_ca_that_java_would_not_trust_is_named_or_left_out(d):
+    for store, named, admitted in (
+        ('member.p12', ['root', 'team'], {'member'}),
+        ('new.p12', ['root', 'team'], {'member'}),
+        ('trust.p12', [], {'member', 'broker'}),
+    ):
+        with Daemon(d, *stores('keys.jks', store)) as b:
+            assert b.stop() == 0 and sorted(re.findall(r"issued by 'CN=(\w+)'", b.logged())) == named, b.logged()
+        with Daemon(d, *stores('keys.jks', store), '--ssl-truststore-strict=true') as b:
+            assert {name for name in ('member', 'other', 'broker', None) if served(b.kafka, name)} == admitted, store
+            assert 'issued by' not in b.logged()
+
+    openssl(f'pkcs12 -export -nokeys -in root.crt -passout pass:{STORE} -out unmarked.p12')
+    assert 'no certificate is marked' in refusal(
+        d, '--kafka-port=0', '--ssl-truststore-strict=true', *stores('keys.jks', 'unmarked.p12')
+    )
 
 
 def test_a_store_that_cannot_be_opened_stops_the_start(d):

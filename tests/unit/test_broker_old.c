@@ -264,6 +264,9 @@ END_TEST
 START_TEST(test_no_old_form) {
     static const int errors[] = {CHRONIK_EUNSUPPORTEDCODEC, CHRONIK_ECORRUPTMESSAGE};
     world_new(&w, 1);
+    world_close(&w);
+    w.options.trusts_compressed = true;
+    world_open(&w);
     ck_assert_int_eq(create(&w, "t", 1), 0);
     put("t", CNK_CODEC_GZIP, 2, 100);
     make_batch_codec(&many[0].set, _i ? CNK_CODEC_GZIP : CNK_CODEC_ZSTD, 1, 1700000000000, no_producer, 100);

@@ -27,7 +27,7 @@ START_TEST(every_row_is_sound) {
     for (size_t i = 0; (o = cnk_conf_option_at(i)); i++) {
         ck_assert_msg(o->name[0] && o->doc[0], "row %zu", i);
         for (const char *p = o->name; *p; p++)
-            ck_assert_msg((*p >= 'a' && *p <= 'z') || *p == '.' || *p == '3', "%s", o->name);
+            ck_assert_msg((*p >= 'a' && *p <= 'z') || *p == '.' || *p == '3' || *p == '4', "%s", o->name);
         ck_assert_ptr_eq(cnk_conf_option_find(o->name), o);
         char plain[4200];
         ck_assert_int_eq(cnk_conf_format(conf, o->id, plain, sizeof plain), 0);

@@ -210,6 +210,8 @@ START_TEST(a_volume_above_the_log_directory_counts_if_it_lasts) {
         {DRAWN("/data") DISK("/mnt/k"), "KAFKA_LOG_DIRS=/mnt//k/x", "", "/mnt/k/x" CNK_CONF_VOLUME_FOLDER},
         {DRAWN("/data") DISK("/var/lib"), "X=", "", "/var/lib/kafka/data" CNK_CONF_VOLUME_FOLDER},
         {DISK("/tmp") DISK("/kafka/data"), "KAFKA_LOG_DIRS=/tmp/a", "", "/kafka/data" CNK_CONF_VOLUME_FOLDER},
+        {DRAWN("/data") DISK("/kafka/kafka-logs-1"), "X=", "", "/kafka/kafka-logs-1" CNK_CONF_VOLUME_FOLDER},
+        {DRAWN("/data") DISK("/kafka/kafka-logs-1"), "X=", "/data", "/data"},
         {DRAWN("/data") DISK("/tmp"), "X=", "/data", "/data"},
         {DRAWN("/data") DISK("/tmp"), "KAFKA_LOG_DIRS=/elsewhere", "", "/data"},
         {DRAWN("/data") DISK("/tmp"), "KAFKA_LOG_DIRS=/tmp/closed", "", "/data"},

@@ -517,8 +517,8 @@ START_TEST(test_formats) {
         bool good;
     } cases[] = {{"errors.deadletterqueue.group.enable", "false", true},
                  {"errors.deadletterqueue.group.enable", "true", true},
-                 {"max.decompressed.message.bytes", "0", true},
-                 {"max.decompressed.message.bytes", "-1", false},
+                 {"max.decompressed.message.bytes", "1", true},
+                 {"max.decompressed.message.bytes", "0", false},
                  {"remote.copy.lag.ms", "-1", true},
                  {"remote.copy.lag.bytes", "-2", false},
                  {"leader.replication.throttled.replicas", "", true},

@@ -1,0 +1,37 @@
+"""A release that would ignore a single node's guards refuses its data directory."""
+
+import pytest
+
+from lib import Daemon, releases, security
+from lib.messages import call
+
+USERS = f'--sasl-users=alice:{security.PASSWORD}'
+
+
+def validate(c):
+    assert c.create_topic('t', configs=[('confluent.value.schema.validation', 'true')]) == 0
+
+
+def change_password(c):
+    credential = {'Name': 'alice', 'Mechanism': 1, 'Iterations': 4096, 'Salt': b'salt' * 4, 'SaltedPassword': b'p' * 32}
+    assert call(c, 'AlterUserScramCredentials', 0, Upsertions=[credential])['Results'][0]['ErrorCode'] == 0
+
+
+def run_release(commit, d):
+    with Daemon(d, USERS, command=[releases.built(commit), 'start', '-d', d, '--bind=127.0.0.1', '--http-port=0']) as b:
+        assert b.stop() == 0
+
+
+@pytest.mark.parametrize('add_guard', [validate, change_password])
+def test_a_rollback_turns_no_guard_off(d, add_guard):
+    run_release('d4f61e93', d)
+    with Daemon(d, USERS) as b:
+        assert security.connect(b.kafka, 'alice').create_topic('plain') == 0 and b.stop() == 0
+    run_release('d4f61e93', d)
+
+    with Daemon(d, USERS) as b:
+        add_guard(security.connect(b.kafka, 'alice'))
+        assert b.says('they refuse the data directory')
+    with pytest.raises(RuntimeError, match='idempotency-keys'):
+        run_release('d4f61e93', d)
+    run_release('6cf6dbc2', d)
