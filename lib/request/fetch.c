@@ -220,6 +220,7 @@ static void free_memory(cnk_fetch_state *state) {
         cnk_free(g->slabs);
         cnk_free(g->pieces);
         cnk_free(g->aborted);
+        if (g->fillers) cnk_free(g->fillers);
     }
     cnk_fetch_convert_free(state);
     cnk_free(state->subs);
@@ -478,6 +479,7 @@ static bool cold_begin(cnk_fetch_state *state) {
 static bool pass_over(cnk_fetch_want *w) {
     if (w->read.code != 0 || w->read.len > 0 || w->read.next <= w->read.offset) return false;
     w->read.offset = w->read.next;
+    w->has_passed_gap = true;
     return true;
 }
 

@@ -47,6 +47,7 @@ typedef struct cnk_fetch_want {
     uint32_t hot_bytes, first_bytes;     /* first_bytes: of the first batch */
     uint32_t cold_bytes;                 /* of the pieces, or a hint */
     bool from_tier;                      /* cold data is in the cold tier, not in WAL files */
+    bool has_passed_gap;                 /* home has moved read.offset over offsets without records */
     size_t piece_first;                  /* in the subfetch */
     size_t aborted_first, aborted_count; /* likewise */
     /* the owner's waiter */
@@ -68,6 +69,7 @@ struct cnk_subfetch {
     size_t slice_count, slice_capacity, slab_count, slab_capacity;
     cnk_file_piece *pieces;
     size_t piece_count, piece_capacity;
+    uint8_t (*fillers)[CNK_BATCH_HEADER_BYTES]; /* one for each want; NULL until one is needed */
     cnk_log_aborted *aborted;
     size_t aborted_count, aborted_capacity;
     uint64_t pinned;          /* bytes that count against the owner's cap */

@@ -6,6 +6,7 @@
  * Owner: the partition's shard. */
 #include "base/assert.h"
 #include "base/mem.h"
+#include "log/link.h"
 #include "request/fetch.h"
 #include "request/rack_reads.h"
 #include "request/read_cache.h"
@@ -188,6 +189,22 @@ static bool has_right_length(const cnk_log_piece *piece) {
     return piece->bytes >= CNK_BATCH_HEADER_BYTES && cnk_load_be32(piece->data + 8) == piece->bytes - 12;
 }
 
+/* No record is left between the reader and the end. A batch without records takes it there; else it would wait before the end. */
+static __attribute__((cold, noinline)) int add_filler(cnk_subfetch *g, cnk_fetch_want *w) {
+    cnk_batch batch;
+    if (!g->fillers) g->fillers = cnk_calloc(g->want_count, sizeof *g->fillers);
+    if (!g->fillers ||
+        cnk_array_reserve((void **)&g->slices, &g->slice_capacity, g->slice_count + 1, sizeof *g->slices) != 0)
+        return CHRONIK_ENOMEM;
+
+    uint8_t *bytes = g->fillers[w - g->wants];
+    cnk_log_filler(w->read.end - 1, 1, bytes, &batch);
+    g->slices[g->slice_count++] = (struct iovec){bytes, batch.len};
+    w->slice_count = 1;
+    w->hot_bytes = w->first_bytes = batch.len;
+    return 0;
+}
+
 /* Hot data up to the first batch that is not in memory; or, where the first one is not, what lies in files; or a hint
  * of what the cold tier has. The first batch is taken whatever its size: the caller's shard decides about it. */
 static int gather(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) {
@@ -195,7 +212,10 @@ static int gather(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) {
     for (int64_t offset = w->read.offset;;) {
         cnk_log_piece piece;
         uint32_t taken = w->hot_bytes + w->cold_bytes;
+        if (offset >= w->read.end) return w->has_passed_gap && taken == 0 ? add_filler(g, w) : 0;
+
         cnk_log_find(log, offset, w->read.end, limit, &piece);
+        if (piece.where == CNK_LOG_NOWHERE && taken == 0) return add_filler(g, w);
         if (piece.where == CNK_LOG_NOWHERE || (taken > 0 && (taken >= limit || piece.bytes > limit - taken))) {
             if (w->read.piece_count > 0) look_behind(g, w, log, offset, limit);
             return 0;

@@ -308,14 +308,15 @@ START_TEST(test_nothing_is_left_at_an_offset) {
     int64_t offset = 0;
     while (offset < BAD_OFFSET) offset = fetch(&w, "t", 1, offset).next;
     ck_assert_int_eq(offset, BAD_OFFSET);
-    call waiting, e; /* all is in packs: there is nothing behind it yet, and the reader waits for that */
+    call waiting, e; /* all is in packs: a batch without records takes the reader to the end */
     cnk_fetch_part part = {
         .route.topic = text("t"), .route.partition = 1, .leader_epoch = -1, .offset = offset, .bytes_max = 1 << 20};
     cnk_fetch op = {.max_wait_ms = 600000, .min_bytes = 1, .bytes_max = 1 << 20, .parts = &part, .part_count = 1};
     call_begin(&w, 0, &waiting, fetch_start, &op);
-    put(BATCHES);
     ck_assert_int_eq(call_wait(&waiting), 0);
-    ck_assert_int_eq(read_part(&part).first, END);
+    ck_assert_int_eq(read_part(&part).next, END);
+    ck_assert_uint_eq(part.bytes, CNK_BATCH_HEADER_BYTES);
+    put(BATCHES);
     call_begin(&w, 0, &e, fetch_end_start, &op);
     call_wait(&e);
     ck_assert_int_eq(fetch(&w, "t", 1, offset + 1).first, END);
