@@ -27,6 +27,17 @@ void cnk_log_filler(int64_t base_offset, int32_t offsets, uint8_t bytes[CNK_BATC
     CNK_ASSERT(rc == 0);
 }
 
+void cnk_log_filler_entry(const cnk_wal_state *state, int32_t offsets, uint8_t bytes[CNK_BATCH_HEADER_BYTES],
+                          cnk_wal_entry *ret_entry) {
+    cnk_batch batch;
+    cnk_log_filler(state->next_offset, offsets, bytes, &batch);
+    cnk_batch_place(bytes, state->next_offset, (int32_t)state->last_term);
+
+    cnk_log_entry_of(&batch, ret_entry);
+    ret_entry->index = state->last_index + 1;
+    ret_entry->term = state->last_term;
+}
+
 int cnk_log_leap(cnk_log *log, uint32_t term, int32_t offsets) {
     uint8_t bytes[CNK_BATCH_HEADER_BYTES];
     cnk_batch batch;

@@ -35,6 +35,11 @@ int cnk_log_link_ready(cnk_log *log, const cnk_wal_entry *entry, const void *pay
 int cnk_log_check_copy(cnk_log *log, const cnk_batch *batch, uint32_t term, int64_t now_ms, cnk_log_append *ret_append);
 /* Writes a filler: a batch without records that takes so many offsets. `ret_batch` points into `bytes`. */
 void cnk_log_filler(int64_t base_offset, int32_t offsets, uint8_t bytes[CNK_BATCH_HEADER_BYTES], cnk_batch *ret_batch);
+/* Makes the row of a stored batch again, but for its index and its idempotency key. Any thread. */
+void cnk_log_entry_of(const cnk_batch *batch, cnk_wal_entry *ret_entry);
+/* Writes a filler that follows the stream's last entry, and its row. Any thread. */
+void cnk_log_filler_entry(const cnk_wal_state *state, int32_t offsets, uint8_t bytes[CNK_BATCH_HEADER_BYTES],
+                          cnk_wal_entry *ret_entry);
 /* Counts the open transactions, with uncommitted entries. If there is one, *ret_abort aborts the oldest. */
 size_t cnk_log_open_transactions(const cnk_log *log, cnk_marker *ret_abort);
 /* Returns whether an entry that moves the log's start is uncommitted. */

@@ -15,6 +15,7 @@
 #include "log/restored.h"
 
 #define PENDING_KEPT 4096                             /* rows that an idle log keeps */
+#define EPOCHS_KEPT 1000                              /* each start adds one; older ones end where these begin */
 #define INLINED inline __attribute__((always_inline)) /* a produce pays no call for the code that copies share */
 
 #ifdef CNK_TEST_HOOKS
@@ -317,9 +318,10 @@ int64_t cnk_log_max_timestamp(const cnk_log *log, int64_t *ret_base_offset) {
 void cnk_log_epoch_add(cnk_log *log, uint32_t epoch, int64_t start_offset, uint64_t index) {
     if (epoch > INT32_MAX || (log->epoch_count > 0 && log->epochs[log->epoch_count - 1].epoch == epoch)) return;
     while (log->epoch_count > 0 && log->epochs[log->epoch_count - 1].start_offset >= start_offset) log->epoch_count--;
-    if (log->epoch_count == CNK_LOG_EPOCHS_MAX) {
-        memmove(log->epochs, log->epochs + 1, (log->epoch_count - 1) * sizeof *log->epochs);
-        log->epoch_count--;
+    if (log->epoch_count >= EPOCHS_KEPT) {
+        memmove(log->epochs, log->epochs + log->epoch_count - (EPOCHS_KEPT - 1),
+                (EPOCHS_KEPT - 1) * sizeof *log->epochs);
+        log->epoch_count = EPOCHS_KEPT - 1;
     }
     CNK_ASSERT(log->epoch_count < log->epoch_capacity);
     log->epochs[log->epoch_count++] = (epoch_row){epoch, start_offset, index};
@@ -346,6 +348,16 @@ void cnk_log_fill_verbatim(const cnk_batch *batch, uint32_t term, cnk_log_append
     cnk_batch_head(batch, batch->base_offset, (int32_t)term, out->header);
     fill_payload(batch, false, out);
     fill_row(batch, batch->base_offset, -1, out);
+}
+
+void cnk_log_entry_of(const cnk_batch *batch, cnk_wal_entry *ret_entry) {
+    cnk_log_append append;
+    cnk_marker marker;
+    fill_row(batch, batch->base_offset, -1, &append);
+    if (cnk_marker_read(batch, &marker)) cnk_log_marker_stamp(&marker, &append.entry);
+
+    *ret_entry = append.entry;
+    ret_entry->term = batch->leader_epoch < 0 ? 0 : (uint32_t)batch->leader_epoch;
 }
 
 static int fill_append(const cnk_log *log, const cnk_batch *batch, uint32_t term, int64_t append_time_ms,

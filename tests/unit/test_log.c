@@ -253,6 +253,31 @@ START_TEST(test_an_epoch_comes_back) {
 }
 END_TEST
 
+/* A reader of a forgotten epoch must not be told that its records were cut off. */
+START_TEST(test_the_state_stops_growing_with_epochs) {
+    size_t bytes[2];
+    for (int round = 0; round < 2; round++) {
+        for (int n = 0; n < (round ? 10 : 1000); n++) {
+            ck_assert_int_eq(try_append(-1, -1, -1, 1).rc, 0);
+            new_term();
+        }
+        commit_all();
+
+        cnk_writer snapshot;
+        snapshot_bytes(w.log, &snapshot);
+        bytes[round] = snapshot.len;
+        cnk_writer_free(&snapshot);
+    }
+    ck_assert_uint_eq(bytes[0], bytes[1]);
+
+    int32_t epoch;
+    int64_t end;
+    cnk_log_epoch_end(w.log, 2, &epoch, &end);
+    ck_assert_int_eq(epoch, 2);
+    ck_assert_int_ge(end, 2);
+}
+END_TEST
+
 /* A repair puts an empty LEADER entry in the place of one that was lost (wal/mend.c): its term does not begin anew there. */
 START_TEST(test_a_lost_entry_begins_no_epoch) {
     cnk_writer snapshot;
@@ -554,6 +579,7 @@ static Suite *suite(void) {
     tcase_add_test(tc, test_idle_producers_are_forgotten);
     tcase_add_test(tc, test_caps_beside_expiry);
     tcase_add_test(tc, test_epochs);
+    tcase_add_test(tc, test_the_state_stops_growing_with_epochs);
     tcase_add_test(tc, test_an_epoch_comes_back);
     tcase_add_test(tc, test_a_lost_entry_begins_no_epoch);
     tcase_add_test(tc, test_trims);
