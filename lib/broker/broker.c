@@ -40,6 +40,7 @@
 #include "housekeeping/retention.h"
 #include "housekeeping/store_watch.h"
 #include "meta/machine_topic.h"
+#include "meta/stream_names.h"
 #include "request/fetch.h"
 #include "request/link_events.h"
 #include "shard/damage.h"
@@ -252,8 +253,11 @@ static int recover_metadata(cnk_broker *broker, chronik_error *err) {
     rc = found && cnk_wal_stream_state(found)->damaged
              ? cnk_error(&why, CHRONIK_ECORRUPT, 0, "the metadata's stream is damaged; see chronikd fsck")
              : cnk_publisher_recover(broker, found, &why);
-    if (rc != 0 && (rc != CHRONIK_ECORRUPT || found == NULL || broker->nodes == NULL))
-        return cnk_error_because(err, rc, &why);
+    if (rc != 0 && (rc != CHRONIK_ECORRUPT || found == NULL || broker->nodes == NULL)) {
+        char text[CNK_META_NAMED_BYTES];
+        if (rc != CHRONIK_ECORRUPT) return cnk_error_because(err, rc, &why);
+        return cnk_error(err, rc, 0, "%s", cnk_meta_name_streams(NULL, 0, why.text, text));
+    }
     if (rc != 0) cnk_controller_meta_repair_begin(broker, found);
     cnk_meta_image *image = cnk_meta_image_now(cnk_publisher_meta(broker->publisher));
     for (size_t i = 0; i < broker->shard_count; i++) broker->shards[i].image = cnk_meta_image_ref(image);
@@ -343,10 +347,11 @@ static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *whe
              : cnk_replica_recover(shard->replicas, stream, &cnk_partition_events, p, &why, &p->replica);
     if (rc == CHRONIK_ENOMEM) return cnk_error_because(err, rc, &why);
     if (rc != 0) { /* S6: exactly this stream is offline */
+        char text[CNK_META_NAMED_BYTES];
         cnk_replica_leave(shard->replicas, stream);
         if (rc == CHRONIK_ECORRUPT) cnk_shard_damage_offline(broker, stream);
         cnk_shard_notice(shard, rc, "partition %d of topic %s is offline: %s", (int)where->number, where->topic->name,
-                         why.text[0]     ? why.text
+                         why.text[0]     ? cnk_meta_name_streams(shard->image, id, why.text, text)
                          : broker->nodes ? "synced entries are corrupt; another replica replaces it, if there is one"
                                          : "synced entries are corrupt; see chronikd fsck");
     }

@@ -9,22 +9,42 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "datadir/identity.h"
-#include "meta/meta.h"
+#include "datadir/review.h"
+#include "meta/stream_names.h"
 #include "replica/fsck.h"
 #include "runtime/runtime.h"
 #include "tier/tier.h"
-#include "wal/lock.h"
 
 enum { PATH_BYTES = 4300 };
 
+/* Lines name topics. So those about the log are held until its metadata has been read. */
 typedef struct teller {
     void (*line)(void *arg, const char *text);
     void *arg;
+    cnk_review review;
+    bool holds;
+    cnk_writer held; /* lines, each with its NUL */
 } teller;
 
 static void say(void *arg, const char *text) {
-    const teller *t = arg;
-    if (t->line) t->line(t->arg, text);
+    teller *t = arg;
+    char named[CNK_META_NAMED_BYTES];
+    if (!t->line) return;
+
+    if (t->holds) cnk_write_bytes(&t->held, text, strlen(text) + 1);
+    if (t->holds && t->held.error == 0) return;
+
+    const cnk_meta_image *image = t->review.meta ? cnk_meta_image_now(t->review.meta) : NULL;
+    t->line(t->arg, cnk_meta_name_streams(image, 0, text, named));
+}
+
+static void say_held(teller *t) {
+    const char *lines = (const char *)t->held.data;
+    if (!t->holds) return;
+
+    t->holds = false;
+    for (size_t at = 0; at < t->held.len; at += strlen(lines + at) + 1) say(t, lines + at);
+    cnk_writer_free(&t->held);
 }
 
 /* Takes over a step's result where it is worse than what there was: corruption is what was looked for, anything else kept
@@ -52,7 +72,21 @@ static bool is_file(const chronik_io *io, const char *path) {
     return rc == 0;
 }
 
-static bool is_metadata(uint64_t stream) { return CNK_STREAM_GROUP(stream) == CNK_META_STREAM; }
+static int review(void *arg, cnk_fsck *k, chronik_error *err) {
+    teller *t = arg;
+    const int rc = cnk_directory_review(&t->review, k, err);
+    say_held(t);
+    return rc;
+}
+
+/* Leaves out the offsets that the newer packs show to have been given out. The log has been checked, so its lines say nothing new. */
+static int leap(void *arg, cnk_tier *packs, const char *wal, chronik_error *err) {
+    teller *t = arg;
+    t->review.newer_packs = packs;
+    const int rc = cnk_wal_fsck_locking(t->review.io, wal, CHRONIK_WAL_FSCK_CUT, review, NULL, t, err);
+    t->review.newer_packs = NULL;
+    return rc;
+}
 
 static int check_log(const chronik_io *io, const char *dir, unsigned flags, const cnk_identity *id, teller *t,
                      chronik_error *err) {
@@ -60,10 +94,14 @@ static int check_log(const chronik_io *io, const char *dir, unsigned flags, cons
     int rc = cnk_directory_log_check(io, dir, id, err);
     snprintf(wal, sizeof wal, "%s/wal", dir);
     if (rc) say(t, err->text);
-    if (rc || !is_directory(io, wal)) return rc;                 /* a data directory that has just been made has none */
-    const bool is_alone = id->founding.stage != CNK_FOUND_BEGUN; /* else other nodes have the metadata too */
-    return cnk_wal_fsck_locking(io, wal, flags & CHRONIK_FSCK_CUT ? (unsigned)CHRONIK_WAL_FSCK_CUT : 0u,
-                                is_alone ? is_metadata : NULL, say, t, err);
+    if (rc || !is_directory(io, wal)) return rc; /* a data directory that has just been made has none */
+
+    t->holds = true;
+    cnk_writer_growing(&t->held, 0);
+    rc = cnk_wal_fsck_locking(io, wal, flags & CHRONIK_FSCK_CUT ? (unsigned)CHRONIK_WAL_FSCK_CUT : 0u, review, say, t,
+                              err);
+    say_held(t);
+    return rc;
 }
 
 static int check_both(const chronik_io *io, const char *dir, bool quarantine, teller *t, chronik_error *err) {
@@ -71,7 +109,7 @@ static int check_both(const chronik_io *io, const char *dir, bool quarantine, te
     snprintf(wal, sizeof wal, "%s/wal", dir);
     snprintf(packs, sizeof packs, "%s/packs", dir);
     if (!is_directory(io, wal)) return 0;
-    const int rc = cnk_replica_fsck(io, wal, packs, CNK_META_STREAM, quarantine, say, t, err);
+    const int rc = cnk_replica_fsck(io, wal, packs, CNK_META_STREAM, quarantine ? leap : NULL, say, t, err);
     if (rc == 0) say(t, "the packs fit the WAL");
     return rc;
 }
@@ -95,6 +133,7 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
                          dir);
     }
     say(t, rc ? err->text : "identity: sound");
+    t->review = (cnk_review){.io = io, .identity = &id, .say = say, .arg = t};
     const bool quarantine = (flags & CHRONIK_FSCK_QUARANTINE) != 0;
     const int log = check_log(io, dir, flags, &id, t, &why);
     take(&rc, err, log, &why);
@@ -102,6 +141,8 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
     if (is_directory(io, packs)) take(&rc, err, cnk_tier_check(io, packs, quarantine, say, t, &why), &why);
     /* A damaged log cannot tell what the packs should have. */
     if (log == 0) take(&rc, err, check_both(io, dir, quarantine, t, &why), &why);
+    cnk_meta_free(t->review.meta);
+    t->review = (cnk_review){0};
     io->disk_ops->close(io->disk, lock);
     return rc;
 }
@@ -109,7 +150,7 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
 int chronik_fsck(const char *data_dir, unsigned flags, void (*line)(void *arg, const char *text), void *arg,
                  chronik_error *err) {
     CNK_DEFER_CANCEL();
-    teller t = {line, arg};
+    teller t = {.line = line, .arg = arg};
     chronik_io *io;
     chronik_error own = CHRONIK_ERROR_INIT;
     if (!data_dir || (flags & ~(unsigned)(CHRONIK_FSCK_CUT | CHRONIK_FSCK_QUARANTINE | CHRONIK_FSCK_ANYWAY)))

@@ -30,6 +30,7 @@
  *       Lines are found by name. Unknown ones are ignored, and kept when the file is written anew. Released versions
  *       read its first 1,023 bytes, so it has no more.
  *
+ *     identity.copy  of a single node with a log: the same bytes, for the operator to put back. It is not synced; each start checks it
  *     recovering  a recovery has begun, and wal/ and packs/ are not whole: `identity` is written behind it, and then it goes
  *     accept-loss  made by the operator of a single node: this older copy is to go on (restore.c)
  *     wal/       lib/wal
@@ -63,6 +64,8 @@
 
 #define FORM "chronik-directory="
 #define FORM_READ_ONLY FORM "read-only\n"
+#define COPY "identity.copy"
+#define ADVICE "; restore the file"
 
 enum {
     FORM_FEATURES = 2,
@@ -122,8 +125,7 @@ static int sync_parents(const chronik_io *io, const char *path, chronik_error *e
 }
 
 static int corrupt(chronik_error *err, const char *path, const char *why) {
-    return cnk_error(err, CHRONIK_ECORRUPT, 0, "%s: %s; restore the file from a backup, or give another data.dir", path,
-                     why);
+    return cnk_error(err, CHRONIK_ECORRUPT, 0, "%s: %s" ADVICE " from a backup, or give another data.dir", path, why);
 }
 
 /* The text after "name=" on a line of its own. */
@@ -212,6 +214,52 @@ static bool has_secrets(const char *text) {
     return strstr(text, "\ncluster.secret=") || strstr(text, "\ndirectory.key=");
 }
 
+/* What the file holds, with a NUL behind it. */
+static int read_identity(const chronik_io *io, const char *path, chronik_error *err, char text[IDENTITY_BYTES_MAX]) {
+    chronik_file *file = NULL;
+    int rc = io->disk_ops->open(io->disk, path, CHRONIK_OPEN_READ, err, &file);
+    if (rc) return rc;
+    int64_t len = io->disk_ops->read(io->disk, file, text, IDENTITY_BYTES_MAX - 1, 0, err);
+    io->disk_ops->close(io->disk, file);
+    if (len < 0) return (int)len;
+    text[len] = '\0';
+    return 0;
+}
+
+/* A node of a cluster can be replaced, and its secrets stay in one file. */
+static bool wants_copy(const char *text) {
+    return strstr(text, "\nwal=made\n") && !strstr(text, "\ncluster.stage=") && !has_secrets(text);
+}
+
+/* Makes the copy say `text`, or removes it. Nothing depends on it, so a failure is left to the next start. */
+static void copy_update(const chronik_io *io, const char *dir, char *text) {
+    char path[PATH_BYTES], old[IDENTITY_BYTES_MAX];
+    chronik_file *file = NULL;
+    snprintf(path, sizeof path, "%s/" COPY, dir);
+    const int rc = read_identity(io, path, NULL, old);
+    if (rc == 0 && strcmp(old, text) == 0) return;
+
+    if (rc != CHRONIK_ENOTFOUND) (void)io->disk_ops->unlink(io->disk, path, NULL);
+    if (!wants_copy(text) || io->disk_ops->open(io->disk, path, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, NULL, &file))
+        return;
+
+    (void)io->disk_ops->write(io->disk, file, &(struct iovec){text, strlen(text)}, 1, 0, NULL);
+    io->disk_ops->close(io->disk, file);
+}
+
+/* Replaces the advice of `corrupt` if the copy is sound. */
+static void advise_copy(const chronik_io *io, const char *dir, chronik_error *err) {
+    char path[PATH_BYTES], text[IDENTITY_BYTES_MAX];
+    cnk_identity id;
+    const char *advice = err ? strstr(err->text, ADVICE) : NULL;
+    snprintf(path, sizeof path, "%s/" COPY, dir);
+    if (!advice || read_identity(io, path, NULL, text) || parse_identity(path, text, NULL, &id)) return;
+
+    const chronik_error was = *err;
+    cnk_error(err, CHRONIK_ECORRUPT, 0, "%.*s" ADVICE " with `cp " COPY " identity` in that directory",
+              (int)(advice - err->text), was.text);
+}
+
 /* `text` has room for IDENTITY_BYTES_MAX, and holds `len` bytes: all but the checksum's line, which is added. */
 static int write_identity(const chronik_io *io, const char *dir, char *text, size_t len, chronik_error *err) {
     char fresh[PATH_BYTES], path[PATH_BYTES];
@@ -233,20 +281,9 @@ static int write_identity(const chronik_io *io, const char *dir, char *text, siz
     if (!rc) rc = io->disk_ops->sync(io->disk, file, err);
     io->disk_ops->close(io->disk, file);
     if (!rc) rc = io->disk_ops->rename(io->disk, fresh, path, err);
+    if (!rc) copy_update(io, dir, text);
     if (!rc) rc = io->disk_ops->sync_dir(io->disk, dir, err);
     return rc;
-}
-
-/* What the file holds, with a NUL behind it. */
-static int read_identity(const chronik_io *io, const char *path, chronik_error *err, char text[IDENTITY_BYTES_MAX]) {
-    chronik_file *file = NULL;
-    int rc = io->disk_ops->open(io->disk, path, CHRONIK_OPEN_READ, err, &file);
-    if (rc) return rc;
-    int64_t len = io->disk_ops->read(io->disk, file, text, IDENTITY_BYTES_MAX - 1, 0, err);
-    io->disk_ops->close(io->disk, file);
-    if (len < 0) return (int)len;
-    text[len] = '\0';
-    return 0;
 }
 
 enum { HAS_DATA = 1, HAS_BEGUN = 2 };
@@ -331,6 +368,7 @@ int cnk_directory_take(const chronik_io *io, const char *dir, int32_t node_id, c
         rc = make_identity(io, dir, path, node_id < 0 ? 1 : node_id, err, &id);
     else if (!rc)
         rc = parse_identity(path, text, err, &id);
+    if (rc == CHRONIK_ECORRUPT) advise_copy(io, dir, err);
     const bool only_waited = !cnk_uuid_is_zero(&id.key) && id.founding.stage == CNK_FOUND_FRESH && !id.log_made;
     if (!rc && node_id >= 0 && id.node_id != node_id && only_waited)
         rc = make_identity(io, dir, path, node_id, err, &id);
@@ -408,7 +446,11 @@ int cnk_directory_log_note(const chronik_io *io, const char *dir, cnk_identity *
     char text[IDENTITY_BYTES_MAX + LINES_ADDED_MAX];
     size_t len;
     const bool since = identity->expiring_since_ms < 0;
-    if (identity->log_made && !since) return 0;
+    if (identity->log_made && !since) {
+        if (read_whole(io, dir, text, &len, NULL) == 0) copy_update(io, dir, text);
+        return 0;
+    }
+
     int rc = read_whole(io, dir, text, &len, err);
     if (rc) return rc;
     if (!identity->log_made) len += (size_t)snprintf(text + len, LINES_ADDED_MAX, "wal=made\n");

@@ -23,6 +23,7 @@
 #include "meta/roles.h"
 #include "net/certificates.h"
 #include "node/links.h"
+#include "node/missing_packs.h"
 #include "node/no_space.h"
 #include "node/node.h"
 #include "node/option_rows.h"
@@ -51,6 +52,7 @@
 #include "tier/ballast.h"
 #include "wal/hang.h"
 #include "wal/lock.h"
+#include "wal/twin.h"
 #include "wal/used.h"
 
 enum {
@@ -212,6 +214,11 @@ static void note_log(chronik_node *node) {
                         why.text);
 }
 
+static void keep_twin(chronik_node *node) {
+    chronik_error finding = CHRONIK_ERROR_INIT;
+    if (cnk_wal_twin_enable(node->rt.wal, &finding)) cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "%s", finding.text);
+}
+
 static void sleep_ns(const chronik_io *io, uint64_t ns) {
     (void)io;
     nanosleep(&(struct timespec){(time_t)(ns / 1000000000), (long)(ns % 1000000000)}, NULL);
@@ -248,6 +255,7 @@ static int open_storage(chronik_node *node, chronik_error *err) {
     if (!rc) cnk_wal_hang_watch(node->rt.wal, cnk_runtime_hang_log, &node->rt);
     if (!rc && !wal.marks_torn) cnk_wal_used_enable(node->rt.wal); /* a cluster's log has `synced` */
     if (!rc) rc = lock_log(node, err);
+    if (!rc) keep_twin(node);
     if (!rc) note_log(node);
     if (!rc && cnk_wal_was_torn(node->rt.wal))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
@@ -307,7 +315,6 @@ static void serve(chronik_node *node) {
         snprintf(text + n, sizeof text - n, "%s%s=%s", n ? " " : "", name, node->transport.listeners[i].text);
     }
     cnk_node_read_only_tell(node, text, sizeof text);
-    cnk_tier_start(node->rt.tier);
     cnk_runtime_state_set(&node->rt, CNK_RUNTIME_READY);
     cnk_runtime_damages_log(&node->rt);
     (void)cnk_runtime_check_full(&node->rt);
@@ -637,6 +644,7 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
         cnk_directory_forget(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), &node->rt.identity);
     if (!rc) rc = open_storage(node, err);
     if (!rc) rc = open_broker(node, err);
+    if (!rc) rc = cnk_node_check_packs(node, err);
     if (!rc) rc = cnk_runtime_store_claim(&node->rt, err);
     if (!rc && cnk_instances_new(cnk_conf_int(node->rt.conf, CNK_CONF_TELEMETRY_MAX), &node->transport.instances))
         rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");

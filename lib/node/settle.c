@@ -1,7 +1,9 @@
 /* Asks each coordinator of transactions in turn, until it has nothing left to end (coord/txn_local.h).
  *
  * So the first read sees every commit that was decided before a crash, and no producer that died with the process holds
- * readers back. The wait is bounded, since a node with a full disk must still start. */
+ * readers back. Then waits for the backlog of files, if there is one (tier/backlog.h).
+ *
+ * The wait is bounded, since a node with a full disk must still start. */
 #include "node/settle.h"
 
 #include "base/mem.h"
@@ -9,6 +11,7 @@
 #include "coord/txn_local.h"
 #include "node/node.h"
 #include "runtime/state.h"
+#include "tier/backlog.h"
 
 enum { AGAIN_MS = 2, PATIENCE_MS = 10000 };
 #define NS_OF_MS UINT64_C(1000000)
@@ -21,7 +24,7 @@ typedef struct node_settling {
     cnk_context context;
     cnk_txn_call op;
     int32_t partition;
-    bool asking;
+    bool asking, has_backlog;
 } node_settling;
 
 static void go_on(void *arg);
@@ -71,10 +74,13 @@ static void go_on(void *arg) {
     void (*done)(chronik_node * node) = s->done;
     if (node->stop_begun) return;
     const bool more = s->partition < cnk_broker_txn_partitions(node->rt.shards[0].broker);
+    const uint64_t now_ns = node->loops[0]->ops->now_ns(node->loops[0]->self);
     if (s->asking) { /* the time is over */
         cnk_broker_txn_cancel(&s->op);
-    } else if (more && node->loops[0]->ops->now_ns(node->loops[0]->self) < s->until_ns) {
+    } else if (more && now_ns < s->until_ns) {
         ask(s);
+    } else if (s->has_backlog && now_ns < s->until_ns && cnk_tier_backlog_lasts(node->rt.tier)) {
+        node->loops[0]->ops->timer_set(node->loops[0]->self, s->timer, now_ns + AGAIN_MS * NS_OF_MS);
     } else {
         if (more) give_up(node, "the disk is slow or full");
         release(node);
@@ -84,7 +90,11 @@ static void go_on(void *arg) {
 
 void cnk_node_settle(chronik_node *node, void (*done)(chronik_node *node)) {
     const chronik_loop *loop = node->loops[0];
-    if (node->stop_begun || node->rt.peer_count > 0 || cnk_broker_txn_partitions(node->rt.shards[0].broker) == 0) {
+    if (node->stop_begun || cnk_runtime_ready_known(&node->rt)) return;
+
+    const bool is_single = node->rt.peer_count == 0, has_backlog = is_single && cnk_tier_backlog_take(node->rt.tier);
+    cnk_tier_start(node->rt.tier);
+    if (!is_single || (!has_backlog && cnk_broker_txn_partitions(node->rt.shards[0].broker) == 0)) {
         done(node);
         return;
     }
@@ -97,6 +107,7 @@ void cnk_node_settle(chronik_node *node, void (*done)(chronik_node *node)) {
     }
     s->node = node;
     s->done = done;
+    s->has_backlog = has_backlog;
     s->until_ns = loop->ops->now_ns(loop->self) + PATIENCE_MS * NS_OF_MS;
     node->settling = s;
     go_on(s);

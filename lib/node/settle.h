@@ -1,4 +1,4 @@
-/* Ends, before a single node is ready, the transactions that its last run has left behind. Shard 0's thread. */
+/* Deals, before a single node is ready, with the transactions and files that earlier runs have left behind. Shard 0's thread. */
 #ifndef CNK_NODE_SETTLE_H
 #define CNK_NODE_SETTLE_H
 
@@ -6,7 +6,7 @@
 
 #include <chronik/node.h>
 
-/* `done` follows, perhaps from inside, unless the node stops first. */
+/* Starts the tier on every node. `done` follows, perhaps from inside, unless the node stops first. */
 void cnk_node_settle(chronik_node *node, void (*done)(chronik_node *node));
 bool cnk_node_settle_stop(chronik_node *node); /* the node stops; ask until it is true */
 

@@ -8,6 +8,7 @@
 
 #include "base/error.h"
 #include "base/mem.h"
+#include "replica/internal.h"
 #include "replica/manifest.h"
 
 #define ROUNDS_MAX 1000 /* of a repair: each fills one missing range of every stream */
@@ -18,6 +19,8 @@ typedef struct survey {
     size_t count, capacity;
     uint64_t metadata;
     bool quarantine;
+    const char *wal_dir;
+    cnk_replica_before_cut *before_cut;
     void (*say)(void *arg, const char *sentence);
     void *say_arg;
 } survey;
@@ -67,6 +70,12 @@ static int read_manifest(cnk_wal *wal, cnk_tier *tier, const cnk_wal_stream *str
     return rc;
 }
 
+static bool has_newer_packs(const survey *v, cnk_tier *tier) {
+    for (size_t i = 0; i < v->count; i++)
+        if (cnk_tier_stream_admit(tier, v->streams[i], NULL) != 0) return true;
+    return false;
+}
+
 static int compare(const survey *v, const chronik_io *io, const char *dir, chronik_error *err) {
     cnk_tier_options options = CNK_TIER_OPTIONS_INIT;
     cnk_tier *tier = NULL;
@@ -79,6 +88,7 @@ static int compare(const survey *v, const chronik_io *io, const char *dir, chron
     for (size_t i = 0; rc == 0 && i < v->count; i++)
         if (CNK_STREAM_GROUP(cnk_wal_stream_state(v->streams[i])->id) != v->metadata)
             rc = read_manifest(v->wal, tier, v->streams[i], err, &manifests[i]);
+    if (rc == 0 && v->quarantine && has_newer_packs(v, tier)) rc = v->before_cut(v->say_arg, tier, v->wal_dir, err);
     if (rc == 0) rc = cnk_tier_check_streams(tier, v->streams, v->count, v->quarantine, v->say, v->say_arg, err);
     for (size_t i = 0; i < v->count; i++) cnk_replica_manifest_free(manifests[i]);
     cnk_free(manifests);
@@ -87,13 +97,14 @@ static int compare(const survey *v, const chronik_io *io, const char *dir, chron
 }
 
 int cnk_replica_fsck(const chronik_io *io, const char *wal_dir, const char *packs_dir, uint64_t metadata,
-                     bool quarantine, void (*say)(void *arg, const char *sentence), void *say_arg, chronik_error *err) {
-    survey v = {.metadata = metadata, .say = say, .say_arg = say_arg};
+                     cnk_replica_before_cut *before_cut, void (*say)(void *arg, const char *sentence), void *say_arg,
+                     chronik_error *err) {
+    survey v = {.metadata = metadata, .wal_dir = wal_dir, .before_cut = before_cut, .say = say, .say_arg = say_arg};
     chronik_error why = CHRONIK_ERROR_INIT;
     int rc = cnk_wal_inspect(io, wal_dir, &why, &v.wal), round = 0;
     if (rc == 0) rc = list_streams(&v);
     if (rc == 0) do {
-            v.quarantine = quarantine && round++ < ROUNDS_MAX;
+            v.quarantine = before_cut && round++ < ROUNDS_MAX;
             why = (chronik_error)CHRONIK_ERROR_INIT;
             rc = compare(&v, io, packs_dir, &why);
         } while (rc == CHRONIK_EAGAIN && v.quarantine);
@@ -102,4 +113,8 @@ int cnk_replica_fsck(const chronik_io *io, const char *wal_dir, const char *pack
     if (rc == 0) return 0;
     return why.code == rc ? cnk_error_because(err, rc, &why)
                           : cnk_error(err, rc, 0, "%s: %s", packs_dir, chronik_strerror(rc));
+}
+
+void cnk_replica_sole_config_write(cnk_writer *w, const cnk_voter *member) {
+    cnk_replica_config_write(w, &(cnk_replica_config){.new_ = {.count = 1, .voter = {*member}}});
 }

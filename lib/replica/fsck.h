@@ -2,14 +2,20 @@
 #ifndef CNK_REPLICA_FSCK_H
 #define CNK_REPLICA_FSCK_H
 
-#include <stdbool.h>
+#include "replica/replica.h"
+#include "tier/tier.h"
 
-#include <chronik/io.h>
+/* Comes before packs that are newer than the WAL are given up. It may append to the streams on the disk. */
+typedef int cnk_replica_before_cut(void *say_arg, cnk_tier *packs, const char *wal_dir, chronik_error *err);
 
 /* Checks that the WAL and the packs fit together, while no node runs. `say` (may be NULL) gets a sentence for each
- * finding. Changes nothing without `quarantine`, and never the WAL. `metadata`: the group that is no partition. 0: they
+ * finding. Repairs the packs unless `before_cut` is NULL. `metadata`: the group that is no partition. 0: they
  * fit, or do now. ECORRUPT: they do not, or the WAL cannot be recovered. EUNSUPPORTED, EIO, ENOMEM. Blocks. */
 int cnk_replica_fsck(const chronik_io *io, const char *wal_dir, const char *packs_dir, uint64_t metadata,
-                     bool quarantine, void (*say)(void *arg, const char *sentence), void *say_arg, chronik_error *err);
+                     cnk_replica_before_cut *before_cut, void (*say)(void *arg, const char *sentence), void *say_arg,
+                     chronik_error *err);
+
+/* Writes the payload of the first entry of a stream that has one member. */
+void cnk_replica_sole_config_write(cnk_writer *w, const cnk_voter *member);
 
 #endif

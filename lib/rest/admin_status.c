@@ -31,9 +31,11 @@
 #include "http/server.h"
 #include "http/text.h"
 #include "meta/roles.h"
+#include "meta/stream_names.h"
 #include "rest/rest.h"
 #include "runtime/guards.h"
 #include "runtime/store.h"
+#include "tier/missing.h"
 #include "transport/announce.h"
 #include "transport/transport.h"
 
@@ -47,6 +49,12 @@ typedef struct status {
 static int32_t leader_of(const status *s, const cnk_meta_partition *p) {
     const int32_t id = cnk_leader_of(p->leader).id;
     return id >= 0 && cnk_broker_node_up(s->broker, id) ? id : -1;
+}
+
+/* In a cluster, such a replica is replaced, and counted meanwhile. */
+static bool lacks_packs(const status *s, const cnk_meta_partition *p, chronik_error *ret_why) {
+    return !cnk_broker_cluster(s->broker) &&
+           cnk_tier_missing_check(cnk_broker_settings(s->broker)->tier, p->stream, ret_why) != 0;
 }
 
 /* Whoever is still to get the partition is not. */
@@ -103,7 +111,25 @@ static bool is_well(const status *s, const cnk_meta_topic *topic, int32_t number
     const cnk_meta_partition *p = &topic->partitions[number];
     for (unsigned i = 0; i < p->replica_count; i++)
         if (!in_sync(s, topic, number, p->replicas[i])) return false;
-    return leader_of(s, p) >= 0;
+    return leader_of(s, p) >= 0 && !lacks_packs(s, p, NULL);
+}
+
+/* Returns how many partitions lack packs. For people, it names them. */
+static size_t put_missing_packs(const status *s) {
+    size_t count = 0;
+    for (size_t t = 0; t < s->image->topic_count; t++)
+        for (int32_t i = 0; i < s->image->by_name[t]->partition_count; i++) {
+            chronik_error why = CHRONIK_ERROR_INIT;
+            char text[CNK_META_NAMED_BYTES];
+            if (!lacks_packs(s, &s->image->by_name[t]->partitions[i], &why)) continue;
+
+            count++;
+            if (!s->r->text) continue;
+            cnk_put(s->r->body, "\nDamage: ");
+            cnk_put(s->r->body, cnk_meta_name_streams(s->image, 0, why.text, text));
+            cnk_put(s->r->body, "\n");
+        }
+    return count;
 }
 
 static void put_partitions(const status *s) {
@@ -430,6 +456,7 @@ int cnk_rest_admin_status(cnk_http_request *r) {
         if (members.damaged > 0)
             cnk_putf(r->body, "\nDamaged replicas on this node, which wait for a snapshot: %" PRIu64 "\n",
                      members.damaged);
+        (void)put_missing_packs(&s);
         put_roles(&s, &members);
         put_advice(&s, &members);
         put_lost_partitions(&s);
@@ -448,7 +475,7 @@ int cnk_rest_admin_status(cnk_http_request *r) {
     cnk_runtime_guards_keep_differences(rest->rt, put_keeps, r);
     cnk_json_array_end(r->body);
     cnk_json_string(r->body, "cluster_id", cluster);
-    cnk_json_uint(r->body, "damaged_replicas", members.damaged);
+    cnk_json_uint(r->body, "damaged_replicas", members.damaged + put_missing_packs(&s));
     put_read_only(r);
     cnk_json_bool(r->body, "upgrade_due", cnk_broker_upgrade_due(s.broker));
     cnk_json_finish(r->body);

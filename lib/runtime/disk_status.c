@@ -18,6 +18,7 @@
 
 #include "base/mem.h"
 #include "broker/undo.h"
+#include "meta/stream_names.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 #include "wal/hang.h"
@@ -134,25 +135,18 @@ typedef struct damage {
     chronik_error what;
 } damage;
 
-static const cnk_meta_topic *topic_of(const cnk_runtime *rt, uint64_t stream, int32_t *ret_partition) {
-    const cnk_meta_image *image = rt->broker ? cnk_shard_image(cnk_broker_shard(rt->broker, 0)) : NULL;
-    for (size_t t = 0; image && t < image->held_count; t++)
-        for (int32_t i = 0; i < image->by_id[t]->partition_total; i++)
-            if (image->by_id[t]->partitions[i].stream == stream) {
-                *ret_partition = i;
-                return image->by_id[t];
-            }
-    return NULL;
-}
-
 static void tell_damage(cnk_runtime *rt, uint64_t stream, const chronik_error *what) {
+    const cnk_meta_image *image = rt->broker ? cnk_shard_image(cnk_broker_shard(rt->broker, 0)) : NULL;
     int32_t partition = 0;
-    const cnk_meta_topic *topic = stream ? topic_of(rt, stream, &partition) : NULL;
+    const cnk_meta_topic *topic = image && stream ? cnk_meta_topic_any_by_stream(image, stream, &partition) : NULL;
+    char text[CNK_META_NAMED_BYTES];
+    cnk_meta_name_streams(image, topic ? stream : 0, what->text, text);
+
     if (topic)
         cnk_runtime_log(rt, CHRONIK_LOG_ERROR, "partition %" PRId32 " of topic %s is damaged: %s", partition,
-                        topic->name, what->text);
+                        topic->name, text);
     else
-        cnk_runtime_log(rt, CHRONIK_LOG_ERROR, "%s", what->text);
+        cnk_runtime_log(rt, CHRONIK_LOG_ERROR, "%s", text);
 }
 
 static damage *next_damage(cnk_runtime *rt) {

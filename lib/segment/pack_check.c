@@ -3,7 +3,7 @@
  * The same walk lists what is whole, so that a new pack can be made of it. What is lost leaves an empty entry
  * (CNK_PACK_KIND_LOST): its index stays taken, and its offsets are skipped behind it. Readers pass over it, as over any entry
  * without offsets. Of a damaged row block no row is known; an empty entry at its first index and one at its last stand for
- * all of them. */
+ * all of them, but for those that a rescuer finds. */
 #include "segment/pack.h"
 
 #include <stdarg.h>
@@ -13,6 +13,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "segment/pack_format.h"
+#include "segment/rescue.h"
 
 #define CHECK_READ_BYTES (4u << 20)
 
@@ -21,10 +22,11 @@ typedef struct check {
     void (*say)(void *arg, const char *sentence);
     void *arg;
     uint8_t *block_buf, *buf;
-    uint64_t buf_from, buf_len; /* the file's bytes that buf holds */
-    cnk_pack_list *whole;       /* NULL: nothing is listed */
-    const bool *leave_out;      /* sections that are passed over; NULL: none */
-    const uint64_t *up_to;      /* for each section, the last index that is listed; NULL: all are */
+    uint64_t buf_from, buf_len;      /* the file's bytes that buf holds */
+    cnk_pack_list *whole;            /* NULL: nothing is listed */
+    const bool *leave_out;           /* sections that are passed over; NULL: none */
+    const uint64_t *up_to;           /* for each section, the last index that is listed; NULL: all are */
+    const cnk_pack_rescuer *rescuer; /* may be NULL */
     cnk_pack_report report;
     chronik_error *err;
 } check;
@@ -65,22 +67,34 @@ int cnk_pack_salvage(cnk_pack *pack, const bool *leave_out, chronik_error *err, 
     return cnk_pack_salvage_up_to(pack, leave_out, NULL, err, ret_whole, ret_report);
 }
 
+static int list_whole(check *k, cnk_pack_report *ret_report) {
+    int rc = check_all(k);
+    if (rc == 0) rc = cnk_pack_list_end(k->whole);
+    if (rc == CHRONIK_EINVAL) rc = CHRONIK_ECORRUPT; /* its rows break the rules of order */
+    if (rc && k->err && !k->err->code)
+        cnk_error(k->err, rc, 0, "%s: what is whole of it cannot be listed", k->pack->path);
+    if (rc == 0) *ret_report = k->report;
+    return rc;
+}
+
 int cnk_pack_salvage_up_to(cnk_pack *pack, const bool *leave_out, const uint64_t *up_to, chronik_error *err,
                            cnk_pack_list *ret_whole, cnk_pack_report *ret_report) {
     check k = {.pack = pack, .whole = ret_whole, .leave_out = leave_out, .up_to = up_to, .err = err};
-    int rc = check_all(&k);
-    if (rc == 0) rc = cnk_pack_list_end(ret_whole);
-    if (rc == CHRONIK_EINVAL) rc = CHRONIK_ECORRUPT; /* its rows break the rules of order */
-    if (rc && err && !err->code) cnk_error(err, rc, 0, "%s: what is whole of it cannot be listed", pack->path);
-    if (rc == 0) *ret_report = k.report;
-    return rc;
+    return list_whole(&k, ret_report);
+}
+
+int cnk_pack_rescue(cnk_pack *pack, const bool *leave_out, const cnk_pack_rescuer *rescuer, chronik_error *err,
+                    cnk_pack_list *ret_whole, cnk_pack_report *ret_report) {
+    check k = {.pack = pack, .whole = ret_whole, .leave_out = leave_out, .rescuer = rescuer, .err = err};
+    return list_whole(&k, ret_report);
 }
 
 static int check_all(check *k) {
     k->block_buf = cnk_pages_alloc(CNK_PACK_BLOCK_BUFFER_BYTES);
     k->buf = cnk_pages_alloc(CHECK_READ_BYTES);
-    int rc = k->block_buf && k->buf ? check_header(k)
-                                    : cnk_error(k->err, CHRONIK_ENOMEM, 0, "%s: no memory to check it", k->pack->path);
+    int rc =
+        k->block_buf && k->buf ? 0 : cnk_error(k->err, CHRONIK_ENOMEM, 0, "%s: no memory to check it", k->pack->path);
+    if (rc == 0 && k->pack->blocks) rc = check_header(k);
     for (uint32_t i = 0; rc == 0 && i < k->pack->section_count; i++)
         if (!k->leave_out || !k->leave_out[i]) rc = check_section(k, &k->pack->sections[i]);
     if (k->block_buf) cnk_pages_free(k->block_buf, CNK_PACK_BLOCK_BUFFER_BYTES);
@@ -160,6 +174,15 @@ static void say_lost(check *k, const cnk_pack_section *s, const cnk_pack_row *ro
         k->pack->path, (unsigned long long)s->stream, (long long)row->base_offset, (long long)(end_offset - 1));
 }
 
+static void tell_loss(const check *k, const cnk_pack_section *s, int64_t offset, int64_t end_offset) {
+    char text[120];
+    if (!k->rescuer || !k->rescuer->say || end_offset <= offset) return;
+
+    snprintf(text, sizeof text, "lost: stream %016llx, offsets %lld to %lld", (unsigned long long)s->stream,
+             (long long)offset, (long long)(end_offset - 1));
+    k->rescuer->say(k->rescuer->say_arg, text);
+}
+
 static int check_row(check *k, const cnk_pack_section *s, const cnk_pack_row *row) {
     uint32_t crc = 0;
     int rc = crc_of(k, row->pos, row->len, &crc);
@@ -172,6 +195,7 @@ static int check_row(check *k, const cnk_pack_section *s, const cnk_pack_row *ro
         uint64_t pos = row->pos;
         const char *path = cnk_pack_where(k->pack, &pos);
         k->report.bad_entries++;
+        tell_loss(k, s, row->base_offset, row->base_offset + row->count);
         say(k, "%s: stream %016llx, offsets %lld to %lld (index %llu): the payload at %llu %s", path,
             (unsigned long long)s->stream, (long long)row->base_offset, (long long)(row->base_offset + row->count - 1),
             (unsigned long long)row->index, (unsigned long long)pos, rc ? "cannot be read" : "fails its checksum");
@@ -200,6 +224,63 @@ static int check_rows(check *k, const cnk_pack_section *s, uint32_t block, cnk_p
                : CHRONIK_ECORRUPT;
 }
 
+/* The found rows of a stretch of a section. */
+typedef struct finds {
+    const cnk_pack_row *rows;
+    size_t count;
+    bool is_all; /* of the section, so offsets without a row had no records */
+} finds;
+
+static int find_rows(check *k, const cnk_pack_section *s, const cnk_pack_section *gap, finds *f) {
+    uint64_t bytes = 0;
+    const int rc = k->rescuer ? k->rescuer->find(k->rescuer->find_arg, s, &f->rows, &f->count) : 0;
+    if (rc) return rc;
+
+    for (size_t i = 0; i < f->count; i++) bytes += f->rows[i].len;
+    f->is_all = bytes == s->data_bytes;
+
+    for (; f->count > 0 && f->rows[0].base_offset < gap->first_offset; f->count--) f->rows++;
+    while (f->count > 0 && f->rows[f->count - 1].base_offset + f->rows[f->count - 1].count > gap->end_offset)
+        f->count--;
+    return 0;
+}
+
+/* Lists a stretch without rows. Found entries get the highest indexes possible, so that no trim takes one too early. */
+static int list_gap(check *k, const cnk_pack_section *s, const cnk_pack_section *gap) {
+    finds f = {0};
+    int rc = find_rows(k, s, gap, &f);
+    if (rc) return rc;
+
+    const bool ends_early =
+        f.count == 0 || f.rows[f.count - 1].base_offset + f.rows[f.count - 1].count < gap->end_offset;
+    if (f.count == 0 || f.count + ends_early > gap->last_index - gap->first_index + 1) {
+        if (!f.is_all || f.count > 0) tell_loss(k, s, gap->first_offset, gap->end_offset);
+        return list_lost_range(k->whole, gap->first_index, gap->last_index, gap->first_term, gap->last_term,
+                               gap->first_offset, gap->end_offset);
+    }
+
+    uint64_t index = gap->last_index + 1 - ends_early - f.count;
+    int64_t offset = gap->first_offset;
+    if (index > gap->first_index)
+        rc = cnk_pack_list_lost(k->whole, gap->first_index, gap->first_term, offset,
+                                f.is_all ? offset : f.rows[0].base_offset);
+
+    for (size_t i = 0; rc == 0 && i < f.count; i++) {
+        cnk_pack_row row = f.rows[i];
+        row.index = index++;
+        if (row.term < gap->first_term) row.term = gap->first_term;
+        if (row.term > gap->last_term) row.term = gap->last_term;
+        if (!f.is_all) tell_loss(k, s, offset, row.base_offset);
+        offset = row.base_offset + row.count;
+        rc = check_row(k, s, &row);
+    }
+    if (rc || !ends_early) return rc;
+
+    if (f.is_all) offset = gap->end_offset;
+    tell_loss(k, s, offset, gap->end_offset);
+    return cnk_pack_list_lost(k->whole, index, gap->last_term, offset, gap->end_offset);
+}
+
 /* The block's rows, after those that have been listed, are lost. */
 static int list_lost_rows(check *k, const cnk_pack_section *s, uint32_t block) {
     const cnk_pack_block_row *b = &k->pack->blocks[block];
@@ -210,12 +291,24 @@ static int list_lost_rows(check *k, const cnk_pack_section *s, uint32_t block) {
     const int64_t offset = any && l->next_offset > b->base_offset ? l->next_offset : b->base_offset;
     const uint32_t term = any ? l->last.term : s->first_term;
     if (next_index > last_index) return 0;
-    return list_lost_range(k->whole, next_index, last_index, term, last ? s->last_term : term, offset, b->end_offset);
+
+    const cnk_pack_section gap = {.first_index = next_index,
+                                  .last_index = last_index,
+                                  .first_offset = offset,
+                                  .end_offset = b->end_offset,
+                                  .first_term = term,
+                                  .last_term = last ? s->last_term : term};
+    return list_gap(k, s, &gap);
 }
 
 static int check_section(check *k, const cnk_pack_section *s) {
     k->report.sections++;
     int rc = k->whole ? cnk_pack_list_section(k->whole, s->stream) : 0;
+    if (rc == 0 && !k->pack->blocks) {
+        k->report.bad_blocks += s->block_count;
+        return list_gap(k, s, s);
+    }
+
     for (uint32_t i = s->block_first; rc == 0 && i < s->block_first + s->block_count; i++) {
         cnk_pack_cursor c;
         rc = check_rows(k, s, i, &c);

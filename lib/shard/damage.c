@@ -13,6 +13,7 @@
 
 #include "base/error.h"
 #include "base/mem.h"
+#include "meta/stream_names.h"
 #include "shard/damage.h"
 #include "shard/messages.h"
 #include "shard/peers.h"
@@ -51,9 +52,11 @@ int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const c
     }
     cnk_counter_add(&shard->stats.damaged_places, 1);
     if (place == NO_ROOM) return answer;
+    char text[CNK_META_NAMED_BYTES];
     const bool groups = topic->internal && strcmp(topic->name, CNK_COORD_GROUPS_TOPIC) == 0;
     cnk_shard_notice(shard, CHRONIK_ECORRUPT, "topic %s, partition %d, offset %lld: records cannot be read: %s. %s%s",
-                     topic->name, (int)number, (long long)offset, why->text,
+                     topic->name, (int)number, (long long)offset,
+                     cnk_meta_name_streams(shard->image, stream, why->text, text),
                      groups ? "Consumer groups whose offsets are in this partition wait for it. " : "",
                      repair ? "Another node takes over, and this replica is rebuilt from it"
                             : remedy(shard->broker->options.cold, stream, offset, why->code));

@@ -192,8 +192,7 @@ size_t cnk_tier_section_from(const tier_stream *s, uint64_t first_index) {
     return low;
 }
 
-/* A section counts again, with all that compaction had removed: no roster shuts it out, and its successor begins behind a trim. So it is to be
- * compacted again. */
+/* No roster shuts out a section that compaction has replaced. The next round reads it again, and writes one. */
 static void compacted_in_vain(cnk_tier *t, const cnk_pack_section *x) {
     tier_cleaned *c = cnk_map_get(&t->cleaned, x->stream);
     if (c && c->to > x->first_offset) c->to = x->first_offset;
@@ -210,8 +209,10 @@ static void section_put(cnk_tier *t, tier_stream *s, tier_section new) {
         compacted_in_vain(t, s->sections[at - 1].s);
         return;
     }
-    for (end = at; end < s->count && s->sections[end].s->last_index <= new.s->last_index; end++)
+    for (end = at; end < s->count && s->sections[end].s->last_index <= new.s->last_index; end++) {
+        if (t->found && !cnk_map_get(&t->found->rosters, s->id)) compacted_in_vain(t, s->sections[end].s);
         section_dead(t, s, &s->sections[end]);
+    }
     if (end == at && at < s->count && wanted_from(s, s->sections[at].s) == first) return;
     memmove(s->sections + at + 1, s->sections + end, (s->count - end) * sizeof *s->sections);
     s->sections[at] = new;

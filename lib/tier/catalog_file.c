@@ -194,9 +194,9 @@ static int read_record(input *in, const tier_catalog *c, const char *dir, cnk_ma
     return rc;
 }
 
-int cnk_tier_catalog_read(const chronik_io *io, const char *dir, tier_catalog *c, cnk_map *packs, uint64_t *ret_seq_max,
-                          chronik_error *err) {
-    char *path = cnk_tier_catalog_path(dir, "");
+static int read_named(const chronik_io *io, const char *dir, const char *suffix, tier_catalog *c, cnk_map *packs,
+                      uint64_t *ret_seq_max, chronik_error *err) {
+    char *path = cnk_tier_catalog_path(dir, suffix);
     if (!path) return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: no memory to read the catalog", dir);
     input in = {.io = io, .path = path, .err = err};
     uint64_t seq_max = 0;
@@ -211,6 +211,18 @@ int cnk_tier_catalog_read(const chronik_io *io, const char *dir, tier_catalog *c
     if (in.data) cnk_pages_free(in.data, in.capacity);
     cnk_free(path);
     return rc;
+}
+
+int cnk_tier_catalog_read(const chronik_io *io, const char *dir, tier_catalog *c, cnk_map *packs, uint64_t *ret_seq_max,
+                          chronik_error *err) {
+    return read_named(io, dir, "", c, packs, ret_seq_max, err);
+}
+
+int cnk_tier_catalog_before_read(const chronik_io *io, const char *dir, cnk_map *packs) {
+    tier_catalog c = {.bytes = 0};
+    uint64_t seq_max;
+    const int rc = read_named(io, dir, TIER_BEFORE, &c, packs, &seq_max, NULL);
+    return rc == CHRONIK_ENOMEM ? rc : 0;
 }
 
 void cnk_tier_catalog_packs_free(cnk_map *packs) {
@@ -420,9 +432,17 @@ int cnk_tier_catalog_step(tier_job *j) {
     return rc ? rc : CHRONIK_EAGAIN;
 }
 
+int cnk_tier_catalog_keep(const cnk_tier *t) {
+    char *path = cnk_tier_catalog_path(t->dir, ""), *before = cnk_tier_catalog_path(t->dir, TIER_BEFORE);
+    const int rc = path && before ? t->io->disk_ops->rename(t->io->disk, path, before, NULL) : CHRONIK_ENOMEM;
+    cnk_free(path);
+    cnk_free(before);
+    return rc;
+}
+
 void cnk_tier_catalog_distrust(cnk_tier *t) {
     char *path = cnk_tier_catalog_path(t->dir, "");
     atomic_store(&t->catalog.wrong, true);
-    if (path) t->io->disk_ops->unlink(t->io->disk, path, NULL);
+    if (path && cnk_tier_catalog_keep(t) != 0) t->io->disk_ops->unlink(t->io->disk, path, NULL);
     cnk_free(path);
 }

@@ -13,7 +13,7 @@
  * fsck omits sections that another pack has as well, if it found that pack sound in the same run. So after such a
  * crash, it only puts the old pack aside. And a pack that was merged or thinned out never comes back with losses.
  *
- * If a pack cannot be opened, the catalog file may know its offsets; then all its entries become empty ones. If it does
+ * If a pack cannot be opened, the catalog file may know its sections; then rescue.c looks for their batches. If it does
  * not, fsck only puts the pack aside, and the range is missing.
  *
  * The packs are also compared with the WAL's streams. Packs that are newer than the WAL are replaced in the same way, by
@@ -26,6 +26,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "tier/internal.h"
+#include "tier/rescue.h"
 
 typedef unsigned long long ull;
 
@@ -36,7 +37,9 @@ typedef struct checker {
     void (*say)(void *arg, const char *sentence);
     void *arg;
     cnk_tier_names names;
-    cnk_map told; /* what the catalog file tells of packs, by number */
+    cnk_map told;            /* what the catalog file tells of packs, by number */
+    cnk_map before;          /* likewise, the one that a start has kept: missed.c */
+    cnk_tier_rescue *rescue; /* of the pack that is being replaced */
     uint64_t next_seq;
     uint64_t *sound; /* numbers of packs without any damage, ascending */
     size_t sound_count;
@@ -158,26 +161,41 @@ static int salvage_older(const checker *k, cnk_pack *pack, bool *leave_out, chro
     return rc;
 }
 
+/* The pack can be read until rescue_end. */
+static int rescue(checker *k, cnk_pack *pack, const bool *leave_out, chronik_error *err, cnk_pack_list *ret_list,
+                  cnk_pack_report *ret_report) {
+    const int rc = cnk_tier_rescue_begin(pack, err, &k->rescue);
+    const cnk_pack_rescuer rescuer = {cnk_tier_rescue_find, k->rescue, k->say, k->arg};
+    return rc ? rc : cnk_pack_rescue(pack, leave_out, &rescuer, err, ret_list, ret_report);
+}
+
+static void rescue_end(checker *k) {
+    cnk_tier_rescue_end(k->rescue);
+    k->rescue = NULL;
+}
+
+static cnk_pack *description_of(const checker *k, uint64_t seq) {
+    cnk_pack *pack = cnk_map_get(&k->told, seq);
+    return pack ? pack : cnk_map_get(&k->before, seq);
+}
+
 /* Lists what there is to keep of the pack; ECORRUPT: nobody knows what was in it. */
 static int salvage(checker *k, const char *path, uint64_t seq, chronik_error *err, cnk_pack_list *ret_list,
                    cnk_pack **ret_old, cnk_pack_report *ret_report) {
     chronik_error why = CHRONIK_ERROR_INIT;
-    bool *elsewhere = NULL;
     int rc = cnk_pack_open_damaged(k->io, path, &why, ret_old);
-    const cnk_pack *pack = rc == 0 ? *ret_old : rc == CHRONIK_ECORRUPT ? cnk_map_get(&k->told, seq) : NULL;
-    if (!pack) return cnk_error_because(err, rc, &why);
-    elsewhere = cnk_calloc(pack->section_count, sizeof *elsewhere);
+    if (rc && (rc != CHRONIK_ECORRUPT || !description_of(k, seq))) return cnk_error_because(err, rc, &why);
+    if (rc) *ret_old = cnk_pack_ref(description_of(k, seq));
+
+    cnk_pack *pack = *ret_old;
+    bool *elsewhere = cnk_calloc(pack->section_count, sizeof *elsewhere);
     if (!elsewhere) return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: no memory to salvage it", path);
+
     find_elsewhere(k, pack, elsewhere);
-    if (rc == 0 && k->ends.count > 0) {
-        rc = salvage_older(k, *ret_old, elsewhere, err, ret_list, ret_report);
-    } else if (rc == 0) {
-        rc = cnk_pack_salvage(*ret_old, elsewhere, err, ret_list, ret_report);
-    } else {
-        rc = cnk_pack_salvage_nothing(pack, elsewhere, ret_list);
-        for (uint32_t i = 0; i < pack->section_count; i++)
-            if (!elsewhere[i]) ret_report->bad_entries += pack->sections[i].entries;
-    }
+    if (k->ends.count > 0)
+        rc = salvage_older(k, pack, elsewhere, err, ret_list, ret_report);
+    else
+        rc = rescue(k, pack, elsewhere, err, ret_list, ret_report);
     cnk_free(elsewhere);
     return rc;
 }
@@ -200,15 +218,14 @@ static int replace(checker *k, uint64_t seq, chronik_error *err) {
         if (rc == 0 && k->ends.count > 0)
             tell(k, "%s: what is older than the WAL is in %016llx.pack now", path, (ull)new_seq);
         else if (rc == 0)
-            tell(k,
-                 "%s: all that is whole of it is in %016llx.pack now; lost: %llu entries, and what %llu row blocks "
-                 "told of",
-                 path, (ull)new_seq, (ull)report.bad_entries, (ull)report.bad_blocks);
+            tell(k, "%s: all that is whole of it is in %016llx.pack now; lost: %llu entries, and %llu row blocks", path,
+                 (ull)new_seq, (ull)report.bad_entries, (ull)report.bad_blocks);
     } else if (rc == 0) {
         tell(k, "%s: %s", path, k->ends.count > 0 ? "nothing of it is kept" : "other packs have all of it");
     } else if (unknown) {
         tell(k, "%s: nobody knows what it held; its streams miss that", path);
     }
+    rescue_end(k);
     cnk_pack_unref(old);
     if (rc == 0 || unknown) {
         int moved = put_pack_aside(k, seq, &why);
@@ -317,6 +334,13 @@ static int check_catalog(checker *k, chronik_error *err) {
     return rc;
 }
 
+static void check_rosters(const checker *k) {
+    for (size_t i = 0; i < k->names.roster_names.count; i++)
+        if (!cnk_map_get(&k->names.rosters, k->names.roster_names.seqs[i]))
+            tell(k, "%s/%016llx" TIER_ROSTER " is damaged; nothing is lost, and compaction writes it anew", k->dir,
+                 (ull)k->names.roster_names.seqs[i]);
+}
+
 int cnk_tier_check(const chronik_io *io, const char *dir, bool quarantine, void (*say)(void *arg, const char *sentence),
                    void *say_arg, chronik_error *err) {
     checker k = {
@@ -325,6 +349,8 @@ int cnk_tier_check(const chronik_io *io, const char *dir, bool quarantine, void 
     /* A repair that was killed may have put packs aside, which a power cut would bring back. */
     if (rc == 0 && quarantine) rc = io->disk_ops->sync_dir(io->disk, dir, err);
     if (rc == 0) rc = cnk_tier_rosters_read(&k.names, err);
+    if (rc == 0) check_rosters(&k);
+    if (rc == 0 && k.names.has_catalog_before) rc = cnk_tier_catalog_before_read(io, dir, &k.before);
     if (rc == 0) rc = catalog = check_catalog(&k, err);
     if (rc == 0 || rc == CHRONIK_ECORRUPT) rc = check_packs(&k, err);
     if (rc == 0) rc = catalog;
@@ -332,9 +358,10 @@ int cnk_tier_check(const chronik_io *io, const char *dir, bool quarantine, void 
         tell(&k, "%s/%016llx.tmp: of a pack that was not finished; the next start removes it", dir,
              (ull)k.names.temporary.seqs[i]);
     for (size_t i = 0; i < k.names.sources.count; i++)
-        if (cnk_tier_source_alone(&k.names, i))
+        if (cnk_tier_source_alone(&k.names, i) && !description_of(&k, k.names.sources.seqs[i]))
             tell(&k, "%s/%016llx.wal: no pack needs it; the next start removes it", dir, (ull)k.names.sources.seqs[i]);
     cnk_tier_catalog_packs_free(&k.told);
+    cnk_tier_catalog_packs_free(&k.before);
     cnk_tier_names_free(&k.names);
     return rc;
 }
@@ -399,7 +426,7 @@ static int cut_back(checker *k, cnk_tier *t, cnk_wal_stream *const *streams, siz
         const bool newer = cnk_tier_end_check(s, state, NULL) != 0;
         const int64_t end_offset = newer ? s->sections[s->count - 1].s->end_offset : 0;
         if (end_offset > state->next_offset)
-            tell(k, "lost: stream %016llx, offsets %lld to %lld; new records will get these offsets", (ull)state->id,
+            tell(k, "lost: stream %016llx, offsets %lld to %lld, which are newer than the WAL", (ull)state->id,
                  (long long)state->next_offset, (long long)(end_offset - 1));
         if (CNK_STREAM_GROUP(state->id) > k->last_group) k->last_group = CNK_STREAM_GROUP(state->id);
         ends[i] = newer ? last_index_needed(streams[i]) : UINT64_MAX;
@@ -449,6 +476,43 @@ static int fill_holes(checker *k, cnk_tier *t, cnk_wal_stream *const *streams, s
     return rc;
 }
 
+/* The source is renamed after the new pack is durable. A crash in between leaves it to the next start, which removes it. */
+static int rebuild(checker *k, cnk_tier *t, cnk_pack *missed, chronik_error *err) {
+    bool *leave_out = cnk_calloc(missed->section_count, sizeof *leave_out);
+    char *aside = cnk_tier_path(k->dir, missed->seq, ".wal" TIER_ASIDE);
+    cnk_pack_report report;
+    cnk_pack_list list;
+    cnk_pack_list_init(&list);
+    int rc = leave_out && aside ? 0 : CHRONIK_ENOMEM;
+    for (uint32_t i = 0; rc == 0 && i < missed->section_count; i++) {
+        const cnk_pack_section *x = &missed->sections[i];
+        const tier_stream *s = cnk_tier_stream_locked(t, x->stream, false);
+        leave_out[i] = !s || s->hole_count == 0 || !cnk_tier_section_is_missing(t, x) ||
+                       !cnk_tier_roster_admits(&k->names, missed, x);
+    }
+
+    if (rc == 0) rc = rescue(k, missed, leave_out, err, &list, &report);
+    if (rc == 0 && list.section_count > 0) rc = write_pack(k, missed, &list, k->next_seq, err);
+    rescue_end(k);
+
+    if (rc == 0) rc = k->io->disk_ops->rename(k->io->disk, missed->source_path, aside, err);
+    if (rc == 0) tell(k, "%s: made anew from its payloads, whose file is put aside as %s", missed->path, aside);
+    cnk_pack_list_free(&list);
+    cnk_free(leave_out);
+    cnk_free(aside);
+    return rc;
+}
+
+/* A missing pack whose source is there comes first. */
+static int mend_holes(checker *k, cnk_tier *t, cnk_wal_stream *const *streams, size_t count, chronik_error *err) {
+    for (size_t i = 0; i < k->names.sources.count; i++) {
+        cnk_pack *missed = cnk_map_get(&t->missed, k->names.sources.seqs[i]);
+        if (missed && missed->source_bytes > 0 && cnk_tier_source_alone(&k->names, i))
+            return rebuild(k, t, missed, err);
+    }
+    return fill_holes(k, t, streams, count, err);
+}
+
 /* ---- comparing ---- */
 
 typedef struct mismatches {
@@ -475,7 +539,7 @@ static int repair(checker *k, cnk_tier *t, cnk_wal_stream *const *streams, size_
     int rc = cnk_tier_dir_make(k->io, k->dir, err);
     if (rc == 0) rc = cnk_tier_names_list(&k->names, err);
     if (rc == 0) rc = cnk_tier_rosters_read(&k->names, err);
-    if (rc == 0) rc = cuts ? cut_back(k, t, streams, count, err) : fill_holes(k, t, streams, count, err);
+    if (rc == 0) rc = cuts ? cut_back(k, t, streams, count, err) : mend_holes(k, t, streams, count, err);
     cnk_tier_names_free(&k->names);
     return rc;
 }

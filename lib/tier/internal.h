@@ -370,6 +370,7 @@ struct cnk_tier {
     cnk_log_cold cold;
     const struct cnk_tier_names *found; /* while the start adds packs; else NULL */
     tier_name_list unread;              /* packs that the start could not open */
+    cnk_map missed;                     /* seq → the description of a pack that the start has missed: missed.c */
     atomic_bool has_rosters;            /* the directory may have one */
 
     pthread_mutex_t mutex;
@@ -523,6 +524,9 @@ char *cnk_tier_catalog_path(const char *dir, const char *suffix);
  * file; ECORRUPT, EUNSUPPORTED, EIO, ENOMEM: it was read up to some place), `packs` has what came before. */
 int cnk_tier_catalog_read(const chronik_io *io, const char *dir, tier_catalog *c, cnk_map *packs, uint64_t *ret_seq_max,
                           chronik_error *err);
+#define TIER_BEFORE ".before" /* behind the name of a catalog file that describes missed packs */
+int cnk_tier_catalog_before_read(const chronik_io *io, const char *dir, cnk_map *packs); /* as far as it can; ENOMEM */
+int cnk_tier_catalog_keep(const cnk_tier *t);                                            /* gives the file that name */
 void cnk_tier_catalog_packs_free(cnk_map *packs);
 void cnk_tier_catalog_note(cnk_tier *t, const cnk_pack *made,
                            const cnk_pack *gone);                  /* job: appends; either may be NULL */
@@ -659,7 +663,8 @@ typedef struct cnk_tier_names {
     tier_name_list packs, temporary, sources; /* packs: ascending */
     tier_name_list roster_names;              /* their streams */
     cnk_map rosters;                          /* stream → tier_roster, once they are read */
-    uint64_t seq_max;                         /* of all names, also of what has been put aside */
+    bool has_catalog_before;
+    uint64_t seq_max; /* of all names, also of what has been put aside */
 } cnk_tier_names;
 char *cnk_tier_path(const char *dir, uint64_t seq, const char *suffix); /* NULL: no memory */
 int cnk_tier_names_list(cnk_tier_names *n, chronik_error *err);         /* io and dir are filled, the rest is zero */
@@ -670,6 +675,12 @@ int cnk_tier_seq_order(const void *a, const void *b);
 int cnk_tier_name_remove(const cnk_tier_names *n, uint64_t seq, const char *suffix, chronik_error *err);
 /* The n-th WAL file stays with a pack that is not there: the conversion did not end, or the pack has been deleted. */
 bool cnk_tier_source_alone(const cnk_tier_names *n, size_t i);
+
+/* missed.c */
+/* Fills t->missed, once the start has added its packs. `told` has the descriptions of all others. ENOMEM. */
+int cnk_tier_missed_find(cnk_tier *t, const cnk_tier_names *n, const cnk_map *told);
+/* Returns whether no pack in use has the section's last entry. */
+bool cnk_tier_section_is_missing(cnk_tier *t, const cnk_pack_section *x);
 
 /* roster.c */
 typedef struct tier_roster {

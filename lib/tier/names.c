@@ -34,6 +34,7 @@ static bool name_parse(const char *name, const char *suffix, uint64_t *ret_seq) 
 static int name_each(void *arg, const char *name) {
     cnk_tier_names *n = arg;
     uint64_t seq;
+    n->has_catalog_before |= strcmp(name, "catalog" TIER_BEFORE) == 0;
     if (name_parse(name, TIER_ROSTER, &seq)) return cnk_tier_name_add(&n->roster_names, seq);
     tier_name_list *list = name_parse(name, ".pack", &seq)  ? &n->packs
                            : name_parse(name, ".tmp", &seq) ? &n->temporary

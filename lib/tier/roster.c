@@ -1,8 +1,8 @@
 /* A roster names the packs that hold a compacted stream.
  *
  * Sections that compaction has replaced stay on the disk while other streams need their packs. They must never count again: they have deleted keys,
- * and aborted records that the log has forgotten. Without a roster they would count if the pack that replaced them is damaged, or begins
- * behind a trim. A start does not know of trims when it reads the packs.
+ * and aborted records that the log has forgotten. Without a roster they would count if the pack that replaced them is lost too. So a start
+ * that misses a roster has the stream compacted again.
  *
  * packs/STREAM.roster. Integers are little-endian.
  *

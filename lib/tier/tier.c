@@ -56,12 +56,9 @@ static int open_pack(cnk_tier *t, uint64_t seq, chronik_error *err, cnk_pack **r
 
 static int take_one(cnk_tier *t, uint64_t seq, cnk_map *told, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
-    cnk_pack *pack = cnk_map_remove(told, seq);
+    const cnk_pack *described = cnk_map_get(told, seq);
+    cnk_pack *pack = described && length_same(t->io, described) ? cnk_map_remove(told, seq) : NULL;
     int rc = 0;
-    if (pack && !length_same(t->io, pack)) {
-        cnk_pack_unref(pack);
-        pack = NULL;
-    }
     if (!pack || !t->catalog.whole) t->catalog.due = true;
     if (!pack) rc = open_pack(t, seq, &why, &pack);
     if (rc == 0 && (rc = cnk_tier_pack_add(t, pack)) == 0) return 0;
@@ -101,6 +98,29 @@ static int read_catalog(cnk_tier *t, cnk_map *told, uint64_t *ret_seq_max, chron
     return rc;
 }
 
+/* A compacted section may begin behind a trim. It replaces the older one, which has more, only if the trim is known. */
+static int note_trims(cnk_tier *t, chronik_error *err) {
+    const cnk_wal_stream *stream;
+    for (size_t it = 0; (stream = cnk_wal_recovered_next(t->wal, &it)) != NULL;) {
+        const cnk_wal_state *state = cnk_wal_stream_state(stream);
+        if (state->first_index <= 1) continue;
+
+        tier_stream *s = cnk_tier_stream_locked(t, state->id, true);
+        if (!s) return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: no memory to open its packs", t->dir);
+        cnk_tier_sections_kill_locked(t, s, state->first_index);
+    }
+    return 0;
+}
+
+/* The directory has been synced, so no crash brings back a pack that needs them. */
+static int remove_lone_sources(cnk_tier *t, const cnk_tier_names *n, chronik_error *err) {
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < n->sources.count; i++)
+        if (cnk_tier_source_alone(n, i) && !cnk_map_get(&t->missed, n->sources.seqs[i]))
+            rc = cnk_tier_name_remove(n, n->sources.seqs[i], ".wal", err);
+    return rc;
+}
+
 static int open_all(cnk_tier *t, chronik_error *err) {
     cnk_tier_names n = {.io = t->io, .dir = t->dir};
     cnk_map told = {0};
@@ -118,8 +138,7 @@ static int open_all(cnk_tier *t, chronik_error *err) {
     /* A process that was killed may have renamed a pack and not come to sync its name: what is relied upon from here on
      * has to be durable first (S4). Its data is: a pack is renamed only after its sync. */
     if (rc == 0 && tidies && !TIER_BUG(FOUND_NOT_SYNCED)) rc = t->io->disk_ops->sync_dir(t->io->disk, t->dir, err);
-    for (size_t i = 0; rc == 0 && tidies && i < n.sources.count; i++) /* now that no pack can come back to miss it */
-        if (cnk_tier_source_alone(&n, i)) rc = cnk_tier_name_remove(&n, n.sources.seqs[i], ".wal", err);
+    if (rc == 0 && n.packs.count > 0) rc = note_trims(t, err);
     uint64_t told_ns = 0;
     t->found = &n;
     for (size_t i = 0; rc == 0 && i < n.packs.count; i++) {
@@ -131,6 +150,9 @@ static int open_all(cnk_tier *t, chronik_error *err) {
     if (TIER_BUG(NAME_USED_TWICE)) seq_max = 0;
     t->next_seq =
         (n.seq_max > seq_max ? n.seq_max : seq_max) + 1; /* also above what was removed: nothing has synced that */
+    if (rc == 0 && cnk_tier_missed_find(t, &n, &told))
+        rc = cnk_error(err, CHRONIK_ENOMEM, 0, "%s: no memory to open its packs", t->dir);
+    if (rc == 0 && tidies) rc = remove_lone_sources(t, &n, err);
     t->first_own_seq = t->next_seq;
     cnk_tier_catalog_packs_free(&told);
     cnk_tier_names_free(&n);
@@ -184,6 +206,7 @@ void cnk_tier_free(cnk_tier *t) {
     cnk_free(t->ports);
     cnk_free(t->sealed);
     cnk_free(t->later);
+    cnk_tier_catalog_packs_free(&t->missed);
     cnk_free(t->unread.seqs);
     cnk_free(t->dead_rosters.seqs);
     cnk_free(t->dir);
@@ -265,11 +288,12 @@ int cnk_tier_stream_admit(cnk_tier *t, const cnk_wal_stream *stream, chronik_err
     cnk_tier_unlock(t);
     if (rc == 0) return 0;
     if (t->events.damaged) t->events.damaged(t->events_arg, CNK_STREAM_GROUP(state->id), &why);
-    return cnk_error(err, rc, 0,
-                     "%s: the WAL is older than the packs, as in a copy of a running node. Unless another node has "
-                     "the data, restore a backup, or stop the node and run `chronikd fsck quarantine`, which gives up "
-                     "what is newer than the WAL",
-                     why.text);
+    return cnk_error(
+        err, rc, 0,
+        "stream %016llx: the WAL is older than the packs, as in a copy of a running node. Unless another node has "
+        "the data, restore a backup, or stop the node and run `chronikd fsck quarantine`, which gives up "
+        "what is newer than the WAL",
+        (unsigned long long)state->id);
 }
 
 int cnk_tier_stream_attach(cnk_tier_port *p, cnk_wal_stream *stream, chronik_error *err) {

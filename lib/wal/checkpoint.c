@@ -88,6 +88,13 @@ uint64_t cnk_wal_checkpoint_due_ns(cnk_wal *wal) {
     return any && !wal->locked.checkpoint_running && may_begin(wal) ? wal->locked.checkpoint_not_before_ns : UINT64_MAX;
 }
 
+bool cnk_wal_is_freeing(cnk_wal *wal) {
+    pthread_mutex_lock(&wal->mutex);
+    const bool is_freeing = wal->locked.checkpoint_running || cnk_wal_checkpoint_due_ns(wal) != UINT64_MAX;
+    pthread_mutex_unlock(&wal->mutex);
+    return is_freeing && !atomic_load(&wal->full) && !atomic_load(&wal->fenced);
+}
+
 void cnk_wal_checkpoint_if_due(cnk_wal *wal) {
     pthread_mutex_lock(&wal->mutex);
     if (cnk_wal_checkpoint_due_ns(wal) <= wal->io->jobs_ops->now_ns(wal->io->jobs)) {

@@ -1,11 +1,12 @@
 /* Writes the file of a checkpoint. The background job does this in steps of about 1 MiB, so that other work of the
  * lane gets its turn.
  *
- *   IDLE ─► ROWS ─► BASE ─► FINISH ─► IDLE
+ *   IDLE ─► ROWS ─► BASE ─► FINISH ─► TWIN ─► IDLE
  *
  *   ROWS     the streams that the ports wrote down
  *   BASE     all other streams of the last checkpoint, except dropped ones; left out if all streams were written down
  *   FINISH   the header and the list of files; sync, rename, sync of the directory
+ *   TWIN     its copy, if the log keeps one (twin.h); this cannot fail
  *
  * A failure in any state leads back to IDLE, and the last checkpoint stays valid.
  *
@@ -230,6 +231,7 @@ void cnk_wal_checkpoint_abandon(cnk_wal *wal) {
     const chronik_disk_ops *ops = wal->io->disk_ops;
     ops->close(wal->io->disk, wal->background.copy.file);
     ops->close(wal->io->disk, wal->background.copy.base);
+    cnk_wal_twin_close(wal);
     cnk_free(wal->background.copy.path);
     cnk_free(wal->background.copy.tmp);
     cnk_free(wal->background.copy.buf);
@@ -254,12 +256,15 @@ int cnk_wal_checkpoint_step(cnk_wal *wal, chronik_error *err) {
     case COPY_BASE: code = step_base(wal, err); break;
     case COPY_FINISH:
         code = finish(wal, err);
-        done = true;
+        done = !wal->background.twin.is_enabled;
+        wal->background.copy.state = COPY_TWIN;
         break;
+    case COPY_TWIN: done = !cnk_wal_twin_step(wal); break;
     }
     if (code == 0 && !done) return CHRONIK_EAGAIN;
     if (code && wal->background.copy.tmp)
         (void)wal->io->disk_ops->unlink(wal->io->disk, wal->background.copy.tmp, NULL);
+    if (code == CHRONIK_ENOSPC) cnk_wal_twin_remove(wal); /* without a checkpoint, no space comes back */
     cnk_wal_checkpoint_abandon(wal);
     pthread_mutex_lock(&wal->mutex);
     wal->locked.checkpoint_ok = code == 0;

@@ -67,6 +67,7 @@ static void tell_drained(cnk_wal_port *port) {
         cnk_wal_writer_wake(wal);
         busy = true;
     }
+    cnk_wal_used_advance(wal, 0);
     busy = (!stuck && (busy || wal->locked.checkpoint_running)) || wal->locked.writer_scheduled ||
            wal->locked.background_scheduled;
     int code = atomic_load(&wal->fenced) ? CHRONIK_EFENCED : stuck ? CHRONIK_ENOSPC : 0;
@@ -199,7 +200,7 @@ static void timer_set(cnk_wal_port *port, uint64_t at_ns) {
 
 static uint64_t least(uint64_t a, uint64_t b) { return a < b ? a : b; }
 
-/* The first port's timer looks after the witness, the age of the open file, files to be freed, `synced`, and a full or hung disk; it
+/* The first port's timer looks after the witness, the age of the open file, files to be freed, the marks, and a full or hung disk; it
  * is off while there is nothing to look after. */
 static void timer_arm(cnk_wal_port *port) {
     cnk_wal *wal = port->wal;
@@ -217,7 +218,8 @@ static void timer_arm(cnk_wal_port *port) {
     if (wal->writer.rows_lsn > wal->writer.witnessed_lsn) at = least(at, now + CNK_WAL_WITNESS_MS * UINT64_C(1000000));
     uint64_t free_at = cnk_wal_checkpoint_due_ns(wal);
     if (free_at != UINT64_MAX) at = least(at, free_at > now ? free_at : now + 1);
-    const uint64_t note_at = cnk_wal_synced_due_ns(port), soon = now + CNK_WAL_WITNESS_MS * UINT64_C(1000000);
+    const uint64_t note_at = least(cnk_wal_synced_due_ns(port), cnk_wal_used_due_ns(wal));
+    const uint64_t soon = now + CNK_WAL_WITNESS_MS * UINT64_C(1000000);
     if (!atomic_load(&wal->shutdown)) at = least(at, note_at > soon ? note_at : soon);
     at = least(at, cnk_wal_hang_due_ns(wal, now));
     if (atomic_load(&wal->fenced)) at = UINT64_MAX;
@@ -263,6 +265,7 @@ static void timer_fire(void *arg) {
     const bool may_be_full = wal->options.keeps_headroom && atomic_load(&wal->starved);
     if (atomic_load(&wal->full) || wal->locked.spare_retry || may_be_full) cnk_wal_background_wake(wal);
     if (atomic_load(&wal->starved)) cnk_wal_room_update(wal);
+    cnk_wal_used_advance(wal, now);
     pthread_mutex_unlock(&wal->mutex);
     cnk_wal_checkpoint_if_due(wal);
     cnk_wal_synced_note(port, now);

@@ -15,6 +15,7 @@
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "io/file_limits.h"
 #include "io/posix.h"
 #include "wal/internal.h"
 
@@ -54,6 +55,23 @@ void cnk_wal_file_destroy(cnk_wal_file *f) {
     cnk_wal_file_forget_rows(f);
     cnk_free(f->path);
     cnk_free(f);
+}
+
+int cnk_wal_file_borrow(const cnk_wal_file *f, chronik_error *err, chronik_file **ret_handle) {
+    *ret_handle = f->handle;
+    if (f->handle) return 0;
+
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const unsigned flags = CHRONIK_OPEN_READ | CHRONIK_OPEN_DIRECT | (f->wal->inspect ? 0 : CHRONIK_OPEN_WRITE);
+    const int code = f->wal->io->disk_ops->open(f->wal->io->disk, f->path, flags, &why, ret_handle);
+    if (code == 0) return 0;
+
+    const bool passes = code == CHRONIK_ENOMEM || cnk_lacks_descriptors(why.sys_errno);
+    return cnk_error_because(err, passes ? CHRONIK_ENOMEM : CHRONIK_EIO, &why); /* readers take EIO for damage */
+}
+
+void cnk_wal_file_return(const cnk_wal_file *f, chronik_file *handle) {
+    if (handle != f->handle) f->wal->io->disk_ops->close(f->wal->io->disk, handle);
 }
 
 int cnk_wal_files_add(cnk_wal *wal, cnk_wal_file *f) {
@@ -235,7 +253,16 @@ void cnk_wal_file_unpin(cnk_wal_file *file) {
 }
 
 int64_t cnk_wal_file_read_raw(cnk_wal_file *file, uint64_t pos, size_t len, void *buf, chronik_error *err) {
-    return file->wal->io->disk_ops->read(file->wal->io->disk, file->handle, buf, len, pos, err);
+    const chronik_io *io = file->wal->io;
+    chronik_file *handle = file->handle;
+    if (handle) return io->disk_ops->read(io->disk, handle, buf, len, pos, err);
+
+    const int code = cnk_wal_file_borrow(file, err, &handle);
+    if (code) return code;
+
+    const int64_t got = io->disk_ops->read(io->disk, handle, buf, len, pos, err);
+    cnk_wal_file_return(file, handle);
+    return got;
 }
 
 int cnk_wal_file_read(cnk_wal_file *file, uint64_t pos, uint32_t len, uint32_t crc, void *buf, chronik_error *err) {

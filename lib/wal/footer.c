@@ -48,7 +48,7 @@ cnk_wal_file *cnk_wal_footer_next(cnk_wal *wal) {
 }
 
 /* In pieces, so that commits get to the disk in between. `buf` has room for PIECE_BYTES. */
-static int footer_write(cnk_wal *wal, cnk_wal_file *f, uint8_t *buf) {
+static int footer_write(cnk_wal *wal, cnk_wal_file *f, chronik_file *handle, uint8_t *buf) {
     const chronik_disk_ops *ops = wal->io->disk_ops;
     size_t blocks = f->blocks_count * 4, len = blocks + f->rows_count * CNK_WAL_ROW_BYTES;
     cnk_wal_trailer t = {.uid = f->uid, .footer_pos = f->used, .footer_len = len, .blocks = f->blocks_count};
@@ -66,20 +66,22 @@ static int footer_write(cnk_wal *wal, cnk_wal_file *f, uint8_t *buf) {
         t.footer_crc = cnk_crc32c(t.footer_crc, buf, n);
         iov.iov_len = (size_t)cnk_wal_align_up(n);
         memset(buf + n, 0, iov.iov_len - n);
-        code = ops->write(wal->io->disk, f->handle, &iov, 1, f->used + at, NULL);
+        code = ops->write(wal->io->disk, handle, &iov, 1, f->used + at, NULL);
     }
     if (code) return code;
     memset(buf, 0, CNK_WAL_ALIGN);
     cnk_wal_trailer_put(buf, &t);
     iov.iov_len = CNK_WAL_ALIGN;
-    code = ops->write(wal->io->disk, f->handle, &iov, 1, f->bytes - CNK_WAL_ALIGN, NULL);
-    return code ? code : ops->sync(wal->io->disk, f->handle, NULL);
+    code = ops->write(wal->io->disk, handle, &iov, 1, f->bytes - CNK_WAL_ALIGN, NULL);
+    return code ? code : ops->sync(wal->io->disk, handle, NULL);
 }
 
 /* Failing to write a footer costs a scan at the next start, and the file after it stays until nothing here is live. */
 void cnk_wal_footer_step(cnk_wal *wal, cnk_wal_file *f) {
     uint8_t *buf = f->no_footer || f->blocks_count == 0 ? NULL : cnk_pages_alloc(PIECE_BYTES);
-    bool there = buf && footer_write(wal, f, buf) == 0;
+    chronik_file *handle = NULL;
+    bool there = buf && cnk_wal_file_borrow(f, NULL, &handle) == 0 && footer_write(wal, f, handle, buf) == 0;
+    cnk_wal_file_return(f, handle);
     cnk_pages_free(buf, PIECE_BYTES);
     cnk_wal_file_forget_rows(f);
     pthread_mutex_lock(&wal->mutex);

@@ -151,7 +151,9 @@ static int entry_write(writer *w, const cnk_fsck_entry *e) {
     cnk_wal_row row = e->row;
     row.frame = CNK_FRAME_REWRITE;
     row.pos = (uint32_t)w->used;
-    if (len) {
+    if (e->payload) {
+        memcpy(w->block + w->used, e->payload, len);
+    } else if (len) {
         const uint8_t *p;
         code = cnk_fsck_window(w->k, e->file, e->pos, len, &p);
         if (code) return code;
@@ -288,7 +290,8 @@ static int put_all_aside(cnk_fsck *k) {
     for (size_t n = 0; code == 0 && n < k->files_count; n++)
         if (k->files[n].damaged) code = put_aside(k, aside, k->files[n].number, ".wal");
     for (size_t n = 0; code == 0 && n < k->checkpoints_count; n++)
-        if (!k->checkpoints[n].valid) code = put_aside(k, aside, k->checkpoints[n].number, ".checkpoint");
+        if (!k->checkpoints[n].valid && !k->checkpoints[n].is_missing)
+            code = put_aside(k, aside, k->checkpoints[n].number, ".checkpoint");
     if (code == 0) code = io->disk_ops->sync_dir(io->disk, aside, k->err);
     if (code == 0) code = io->disk_ops->sync_dir(io->disk, k->wal->dir, k->err);
     return code;
@@ -300,7 +303,7 @@ static int sync_kept(cnk_fsck *k) {
     const chronik_io *io = k->wal->io;
     int code = 0;
     for (size_t n = 0; code == 0 && n < k->files_count; n++)
-        if (k->files[n].live && !k->files[n].damaged) code = io->disk_ops->sync(io->disk, k->files[n].handle, k->err);
+        if (k->files[n].live && !k->files[n].damaged) code = cnk_fsck_sync(k, &k->files[n]);
     return code ? code : io->disk_ops->sync_dir(io->disk, k->wal->dir, k->err);
 }
 
@@ -342,9 +345,19 @@ static void say_lost(cnk_fsck *k, bool cut) {
                          (long long)offset,
                          cut ? "later ones keep their numbers" : "unless a copy of the file is restored");
         }
-    if (k->rows_unknown)
-        cnk_fsck_say(k, "lost: an unknown number of entries besides. Any stream may lack its newest ones, and after a "
-                        "repair it gives their offsets out again");
+}
+
+static void say_unknown(cnk_fsck *k) {
+    size_t it = 0;
+    for (const cnk_fsck_stream *s; (s = cnk_map_next(&k->streams, &it));)
+        if (cnk_fsck_end_is_unknown(k, s))
+            cnk_fsck_say(k,
+                         "lost: stream %llu, an unknown number of entries, if any, from offset %lld on; after a repair "
+                         "it goes on at %lld",
+                         (ull)s->now.id, (long long)s->found_end, (long long)s->now.next_offset);
+
+    if (k->unknown_lsn > 0 && k->unknown_lsn >= k->checkpoint_lsn)
+        cnk_fsck_say(k, "lost: an unknown number of entries besides, of whatever was created in the lost blocks");
 }
 
 /* A cnk_wal that is good for recovery's reading alone. */
@@ -403,30 +416,20 @@ static int look(cnk_fsck *k, chronik_error *ret_verdict, int *ret_start) {
     return 0;
 }
 
-/* A repair would succeed, but no node could start from its result. */
-static int metadata_check(cnk_fsck *k, bool (*is_metadata)(uint64_t stream)) {
-    size_t it = 0;
-    if (!is_metadata || k->streams.count == 0) return 0;
-    for (const cnk_fsck_stream *s; (s = cnk_map_next(&k->streams, &it));)
-        if (is_metadata(s->now.id)) return 0;
-    cnk_fsck_say(k,
-                 "remedy: restore the missing files and checkpoints from a copy, or recover the node from its backup "
-                 "(chronik-recovery(7)). `chronikd fsck cut` cannot help, and changes nothing");
-    return cnk_error(k->err, CHRONIK_ECORRUPT, 0, "%s: the metadata is missing, with the names of all topics",
-                     k->wal->dir);
-}
-
-static int check(const chronik_io *io, const char *dir, unsigned flags, bool (*is_metadata)(uint64_t stream),
+static int check(const chronik_io *io, const char *dir, unsigned flags, cnk_fsck_review *review,
                  void (*line)(void *arg, const char *text), void *arg, chronik_error *err) {
     chronik_error own = CHRONIK_ERROR_INIT, verdict = CHRONIK_ERROR_INIT;
     cnk_fsck k = {.line = line, .arg = arg, .err = &own};
     bool cut = flags & CHRONIK_WAL_FSCK_CUT;
     int start = 0, code = wal_make(io, dir, &k.wal);
     if (code) return cnk_error(err, code, 0, "no memory to check %s", dir);
+    cnk_arena_init(&k.payloads, 4096, 0);
     code = look(&k, &verdict, &start);
-    if (code == 0) code = metadata_check(&k, is_metadata);
-    if (code == 0 && (start || k.findings)) {
+    k.findings += code == 0 && start && k.findings == 0;
+    if (code == 0 && review) code = review(arg, &k, &own);
+    if (code == 0 && k.findings) {
         say_lost(&k, cut);
+        say_unknown(&k);
         if (!cut) {
             cnk_fsck_say(
                 &k,
@@ -440,7 +443,7 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, bool (*i
             if (code == 0) code = would_start(io, dir, &own);
             if (code == 0)
                 cnk_fsck_say(&k, "repaired: %llu entries lost, and %llu missing here%s", (ull)k.lost, (ull)k.missing,
-                             k.rows_unknown ? "; more may be lost at the streams' ends" : "");
+                             k.unknown_lsn ? "; more may be lost, as listed above" : "");
         }
     }
     if (code && !own.code) (void)cnk_error(&own, code, 0, "%s: %s", dir, chronik_strerror(code));
@@ -456,7 +459,7 @@ int cnk_wal_fsck(const chronik_io *io, const char *dir, unsigned flags, void (*l
 }
 
 /* A check changes nothing, so it also goes on where the lock cannot be written. */
-int cnk_wal_fsck_locking(const chronik_io *io, const char *dir, unsigned flags, bool (*is_metadata)(uint64_t stream),
+int cnk_wal_fsck_locking(const chronik_io *io, const char *dir, unsigned flags, cnk_fsck_review *review,
                          void (*line)(void *arg, const char *text), void *arg, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
     chronik_file *lock = NULL;
@@ -465,7 +468,7 @@ int cnk_wal_fsck_locking(const chronik_io *io, const char *dir, unsigned flags, 
     if (code == CHRONIK_EBUSY) return cnk_error(err, code, 0, "%s: a process has this log open; stop it first", dir);
     if (code && code != CHRONIK_ENOTFOUND && (flags || code == CHRONIK_ENOMEM))
         return cnk_error_because(err, code, &why);
-    code = check(io, dir, flags, is_metadata, line, arg, err);
+    code = check(io, dir, flags, review, line, arg, err);
     io->disk_ops->close(io->disk, lock);
     return code;
 }

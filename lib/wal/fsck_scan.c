@@ -17,17 +17,27 @@ typedef unsigned long long ull;
 
 /* ---- bytes ------------------------------------------------------------------------------------------------------ */
 
+/* One file is open at a time: there may be more of them than descriptors. */
+static int open_current(cnk_fsck *k) {
+    const chronik_io *io = k->wal->io;
+    if (k->handle) return 0;
+    return io->disk_ops->open(io->disk, k->file->path, CHRONIK_OPEN_READ | CHRONIK_OPEN_DIRECT, k->err, &k->handle);
+}
+
 /* Where not all can be read, page by page. */
 static int64_t mend_read_file(void *arg, void *buf, size_t len, uint64_t pos) {
     cnk_fsck *k = arg;
     cnk_fsck_file *f = k->file;
     const chronik_io *io = k->wal->io;
-    int64_t all = io->disk_ops->read(io->disk, f->handle, buf, len, pos, NULL);
+    const int code = open_current(k);
+    if (code) return code;
+
+    int64_t all = io->disk_ops->read(io->disk, k->handle, buf, len, pos, NULL);
     if (all >= 0) return all;
     size_t done = 0;
     while (done < len && pos + done < f->bytes) {
         uint8_t *to = (uint8_t *)buf + done;
-        int64_t got = io->disk_ops->read(io->disk, f->handle, to, CNK_WAL_ALIGN, pos + done, NULL);
+        int64_t got = io->disk_ops->read(io->disk, k->handle, to, CNK_WAL_ALIGN, pos + done, NULL);
         if (got < 0) {
             cnk_fsck_finding(k, f, "the 4096 bytes at %llu cannot be read from the device", (ull)(pos + done));
             memset(to, 0, CNK_WAL_ALIGN);
@@ -40,9 +50,19 @@ static int64_t mend_read_file(void *arg, void *buf, size_t len, uint64_t pos) {
 }
 
 static void turn_to(cnk_fsck *k, cnk_fsck_file *f, uint64_t uid) {
-    if (k->file != f) cnk_wal_reader_turn(&k->reader, f->bytes, uid);
+    if (k->file != f) {
+        k->wal->io->disk_ops->close(k->wal->io->disk, k->handle);
+        k->handle = NULL;
+        cnk_wal_reader_turn(&k->reader, f->bytes, uid);
+    }
     k->file = f;
     k->reader.uid = uid;
+}
+
+int cnk_fsck_sync(cnk_fsck *k, cnk_fsck_file *f) {
+    turn_to(k, f, f->header.uid);
+    const int code = open_current(k);
+    return code ? code : k->wal->io->disk_ops->sync(k->wal->io->disk, k->handle, k->err);
 }
 
 int cnk_fsck_window(cnk_fsck *k, cnk_fsck_file *f, uint64_t pos, size_t len, const uint8_t **ret_p) {
@@ -152,7 +172,7 @@ static int skip_bad(cnk_fsck *k, cnk_fsck_file *f, scan *s) {
     s->lsn = got == 1 ? h.lsn - 1 : last;
     s->crc = got == 1 ? h.prev_crc : 0;
     s->broken = true;
-    k->rows_unknown |= !f->footer;
+    if (!f->footer) cnk_fsck_rows_gone(k, s->lsn);
     if (got != 1) s->pos = f->bytes;
     cnk_fsck_finding(k, f, "bytes %llu to %llu hold no good block, and blocks %llu to %llu were synced there: %s",
                      (ull)from, (ull)(got == 1 ? s->pos : end) - 1, (ull)lsn + 1, (ull)s->lsn,
@@ -193,6 +213,7 @@ static int mend_file_scan(cnk_fsck *k, cnk_fsck_file *f) {
     if (code == 0 && f->footer) code = mend_footer(k, f);
     f->last_lsn = s.lsn;
     cnk_fsck_saw(k, s.lsn);
+    if (f->end_known && s.lsn < f->end_lsn && !f->footer) cnk_fsck_rows_gone(k, f->end_lsn);
     if (code == 0 && f->end_known && !s.broken && (s.lsn != f->end_lsn || s.crc != f->end_crc))
         cnk_fsck_finding(k, f, "its last block is not the one that the next file names");
     return code;
@@ -221,10 +242,12 @@ static int mend_open_files(cnk_fsck *k) {
     for (size_t n = 0; n < k->files_count; n++) {
         cnk_fsck_file *f = &k->files[n];
         const uint8_t *p;
-        int code = io->disk_ops->open(io->disk, f->path, CHRONIK_OPEN_READ | CHRONIK_OPEN_DIRECT, k->err, &f->handle);
-        if (code == 0) code = io->disk_ops->size_get(io->disk, f->handle, k->err, &f->bytes);
+        turn_to(k, f, 0);
+        int code = open_current(k);
+        if (code == 0) code = io->disk_ops->size_get(io->disk, k->handle, k->err, &f->bytes);
         if (code) return code;
-        io->disk_ops->forget(io->disk, f->handle, 0, f->bytes);
+        io->disk_ops->forget(io->disk, k->handle, 0, f->bytes);
+        cnk_wal_reader_turn(&k->reader, f->bytes, 0);
         code = cnk_fsck_window(k, f, 0, CNK_WAL_ALIGN, &p);
         if (code) return code;
         f->whole_header = p && cnk_wal_file_header_get(p, &f->header) == 0 && f->header.number == f->number;
@@ -262,6 +285,12 @@ static cnk_fsck_file *file_of(cnk_fsck *k, uint64_t number) {
     return NULL;
 }
 
+static uint64_t last_lsn_possible(const cnk_fsck *k, uint64_t number) {
+    for (size_t n = 0; n < k->files_count; n++)
+        if (k->files[n].whole_header && k->files[n].number > number) return k->files[n].header.first_lsn - 1;
+    return UINT64_MAX;
+}
+
 /* A file that must be there, by its number and uid: it is, or its header is damaged, or it is missing. */
 static void file_expect(cnk_fsck *k, uint64_t number, uint64_t uid, const char *by) {
     cnk_fsck_file *f = file_of(k, number);
@@ -272,8 +301,36 @@ static void file_expect(cnk_fsck *k, uint64_t number, uint64_t uid, const char *
         cnk_fsck_finding(k, f, "its header is damaged; %s names it", by);
     } else {
         cnk_fsck_finding(k, NULL, "%020llu.wal is missing; %s names it", (ull)number, by);
-        k->rows_unknown = true;
+        cnk_fsck_rows_gone(k, last_lsn_possible(k, number));
     }
+}
+
+/* Reads the checkpoint and its twin, and gives one that is sound. */
+static int mend_checkpoint_read(cnk_fsck *k, cnk_fsck_checkpoint *c, uint8_t **ret_data,
+                                cnk_wal_checkpoint_header *ret_h) {
+    uint8_t *twin_data = NULL;
+    cnk_wal_checkpoint_header twin_header = {0};
+    int twin = CHRONIK_ENOTFOUND;
+    if (c->number == k->twin)
+        twin = cnk_wal_checkpoint_read(k->wal, c->number, CNK_WAL_TWIN_SUFFIX, NULL, &twin_data, &twin_header);
+    if (twin == CHRONIK_ENOMEM) return twin;
+
+    const int code = cnk_wal_checkpoint_read(k->wal, c->number, ".checkpoint", NULL, ret_data, ret_h);
+    c->valid = code == 0;
+    c->is_missing = code == CHRONIK_ENOTFOUND;
+    if (twin && twin != CHRONIK_ENOTFOUND)
+        cnk_fsck_say(k, "%020llu" CNK_WAL_TWIN_SUFFIX " is damaged%s", (ull)c->number,
+                     code ? "" : "; the next start writes it anew");
+    if (code == 0 || code == CHRONIK_ENOMEM) {
+        cnk_free(twin_data);
+        return code;
+    }
+
+    cnk_fsck_finding(k, NULL, "%020llu.checkpoint is %s%s", (ull)c->number, c->is_missing ? "missing" : "damaged",
+                     twin ? "" : "; its copy is used, so nothing is lost by that");
+    *ret_data = twin_data;
+    *ret_h = twin_header;
+    return twin;
 }
 
 static int mend_checkpoint_load(cnk_fsck *k) {
@@ -281,13 +338,9 @@ static int mend_checkpoint_load(cnk_fsck *k) {
         cnk_fsck_checkpoint *c = &k->checkpoints[n];
         uint8_t *data;
         cnk_wal_checkpoint_header h;
-        int code = cnk_wal_checkpoint_read(k->wal, c->number, NULL, &data, &h);
+        int code = mend_checkpoint_read(k, c, &data, &h);
         if (code == CHRONIK_ENOMEM) return code;
-        c->valid = code == 0;
-        if (code) {
-            cnk_fsck_finding(k, NULL, "checkpoint %llu is damaged", (ull)c->number);
-            continue;
-        }
+        if (code) continue;
         cnk_fsck_say(k, "checkpoint %llu: sound, %llu streams, %llu files; blocks before %llu are covered",
                      (ull)c->number, (ull)h.streams, (ull)h.files, (ull)h.lsn);
         if (k->checkpoint) {
@@ -398,12 +451,22 @@ static int scan_files(cnk_fsck *k) {
 }
 
 static void mend_used_check(cnk_fsck *k, uint64_t lsn) {
-    bool is_there = lsn < k->checkpoint_lsn;
-    for (size_t n = 0; n < k->files_count; n++) is_there |= k->files[n].live && k->files[n].last_lsn >= lsn;
-    if (is_there) return;
-    cnk_fsck_finding(k, NULL, "the newest log file, with the blocks from %llu on, is missing or damaged", (ull)lsn);
+    cnk_fsck_file *last = NULL;
+    if (lsn < k->checkpoint_lsn) return;
+    for (size_t n = 0; n < k->files_count; n++) {
+        if (k->files[n].live) last = &k->files[n];
+        if (last && last->last_lsn >= lsn) return;
+    }
+
+    if (last && !last->footer)
+        cnk_fsck_finding(k, last,
+                         "it has lost its end, or the newest log file is missing: blocks %llu to %llu were synced",
+                         (ull)last->last_lsn + 1, (ull)lsn);
+    else
+        cnk_fsck_finding(k, NULL, "the newest log file, perhaps %020llu.wal, is missing or damaged",
+                         (ull)cnk_wal_number_missed(last ? last->number : 0, k->files_count ? k->files[0].number : 0));
     cnk_fsck_saw(k, lsn);
-    k->rows_unknown = true;
+    cnk_fsck_rows_gone(k, UINT64_MAX);
 }
 
 int cnk_fsck_scan(cnk_fsck *k) {
@@ -412,6 +475,7 @@ int cnk_fsck_scan(cnk_fsck *k) {
     int code = cnk_wal_names_read(k->wal, k->err, &names);
     if (code == 0) code = names_take(k, &names);
     const uint64_t used_lsn = names.used_lsn;
+    k->twin = names.twin;
     cnk_wal_names_free(&names);
     if (code == 0) code = mend_open_files(k);
     if (code == 0) code = mend_checkpoint_load(k);
@@ -430,10 +494,11 @@ void cnk_fsck_free(cnk_fsck *k) {
     cnk_map_free(&k->dropped);
     for (size_t n = 0; n < k->files_count; n++) {
         cnk_fsck_file *f = &k->files[n];
-        k->wal->io->disk_ops->close(k->wal->io->disk, f->handle);
         cnk_free(f->path);
         cnk_free(f->footer);
     }
+    k->wal->io->disk_ops->close(k->wal->io->disk, k->handle);
+    cnk_arena_free(&k->payloads);
     cnk_free(k->files);
     cnk_free(k->checkpoints);
     cnk_free(k->checkpoint);

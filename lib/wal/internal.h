@@ -25,6 +25,7 @@ enum {
     CNK_WAL_COMMIT_BLOCKS_MAX = 512,
     CNK_WAL_FILE_ROWS_MAX = 262144,
     CNK_WAL_SPARES = 2,
+    CNK_WAL_FOUND_OPEN_MAX = 20, /* of the small files that a start finds, so many keep their descriptors */
     CNK_WAL_SPARES_RECYCLED = 3, /* with `is_emptied`, freed files are kept up to so many spares */
 #ifdef CNK_TEST_HOOKS
     CNK_WAL_LONG_COMMIT_BYTES = 8 << 10,
@@ -85,7 +86,7 @@ extern void (*cnk_wal_moved)(struct cnk_wal_stream *stream); /* a REWRITE row of
 
 struct cnk_wal_file {
     cnk_wal *wal;
-    chronik_file *handle;
+    chronik_file *handle; /* NULL: it is opened for each use; see cnk_wal_file_borrow */
     char *path;
     uint64_t number, uid, bytes;                                  /* bytes: its size on disk */
     enum { FILE_SPARE, FILE_OPEN, FILE_SEALED, FILE_FREE } state; /* [mutex] */
@@ -343,6 +344,7 @@ struct cnk_wal {
     _Atomic int headroom;          /* a cnk_headroom */
     _Atomic bool headroom_short;   /* it was too small for a leader's entries; until there is room again */
     _Atomic int64_t starved;       /* the smallest amount of data that was refused for lack of room; 0: none */
+    _Atomic uint64_t oversize; /* `full` only means that an entry needs a file of this size, which is too large; or 0 */
     _Atomic uint64_t next_lsn, durable_lsn, busy_until_ns;
     cnk_wal_pace pace;
     cnk_latency sync_latency;
@@ -385,10 +387,11 @@ struct cnk_wal {
         bool watch_sleeps;    /* hang.c has no look ahead, so the next kick sets the timer */
 
         bool background_scheduled;
-        bool scanned;        /* recovery has scanned files, which are to get their footers */
-        bool mark, mark_due; /* the mark of a torn end is to be there; that has changed */
-        bool used_due;       /* the mark of used.h is to be moved to used_lsn */
-        uint64_t used_lsn;   /* the first block of the newest file with a synced commit */
+        bool scanned;                /* recovery has scanned files, which are to get their footers */
+        bool mark, mark_due;         /* the mark of a torn end is to be there; that has changed */
+        bool used_due;               /* the mark of used.h is to be moved to used_lsn */
+        uint64_t used_lsn;           /* a synced block */
+        uint64_t used_not_before_ns; /* for its next move within a file */
         size_t mark_holds;
         cnk_writer draft;   /* of the next note: synced.c */
         size_t draft_ports; /* that it waits for */
@@ -454,7 +457,7 @@ struct cnk_wal {
         uint64_t checkpoint_lsn;
         uint32_t checkpoint_crc, checkpoint_base_crc;
         struct {
-            enum { COPY_IDLE, COPY_ROWS, COPY_BASE, COPY_FINISH } state;
+            enum { COPY_IDLE, COPY_ROWS, COPY_BASE, COPY_FINISH, COPY_TWIN } state;
             chronik_file *file, *base;
             char *path, *tmp;
             cnk_writer head; /* header and live files; written at the end */
@@ -469,6 +472,13 @@ struct cnk_wal {
             uint8_t *buf;
         } copy;
         uint64_t marked_lsn; /* the number of the mark of used.h on the disk, or 0 */
+        struct {             /* twin.c */
+            bool is_enabled;
+            bool was_needed;         /* recovery has read it in place of its checkpoint */
+            uint64_t number;         /* of the one on the disk, or 0 */
+            chronik_file *from, *to; /* while one is written */
+            uint64_t pos;
+        } twin;
     } background;
 
     struct {                      /* recovery, and after it whoever takes the streams to their ports */
@@ -476,6 +486,8 @@ struct cnk_wal {
         cnk_wal_stream **streams; /* NULL: a port has it */
         size_t count, capacity;
         cnk_wal_near near;
+        uint64_t checkpoint_number; /* of the one that was used, or 0 */
+        uint32_t checkpoint_crc;
     } recovered;
 };
 
@@ -560,6 +572,9 @@ char *cnk_wal_path(const cnk_wal *wal, uint64_t number, const char *suffix);
 int cnk_wal_sync_dir(cnk_wal *wal, chronik_error *err); /* fences on failure */
 int cnk_wal_file_new(cnk_wal *wal, uint64_t number, cnk_wal_file **ret_file);
 void cnk_wal_file_destroy(cnk_wal_file *f);
+/* Gives the file's handle, or opens one for this use alone. ENOMEM also stands for a lack of descriptors. Blocks. */
+int cnk_wal_file_borrow(const cnk_wal_file *f, chronik_error *err, chronik_file **ret_handle);
+void cnk_wal_file_return(const cnk_wal_file *f, chronik_file *handle);
 int cnk_wal_files_add(cnk_wal *wal, cnk_wal_file *f);     /* wal->mutex held */
 void cnk_wal_files_remove(cnk_wal *wal, cnk_wal_file *f); /* wal->mutex held */
 void cnk_wal_file_leave(cnk_wal_file *file,
@@ -604,8 +619,9 @@ bool cnk_wal_writer_waits(const cnk_wal *wal);    /* what has been accepted has 
 bool cnk_wal_spare_due(const cnk_wal *wal);
 void cnk_wal_spares_yield(cnk_wal *wal); /* where others are wanted, those that are there go */
 void cnk_wal_spare_step(cnk_wal *wal);
-void cnk_wal_space_step(cnk_wal *wal);     /* finds the disk full while data waits for the budget */
-int64_t cnk_wal_spare_pause(cnk_wal *wal); /* nanoseconds before the next step */
+void cnk_wal_space_step(cnk_wal *wal);      /* finds the disk full while data waits for the budget */
+void cnk_wal_oversize_forget(cnk_wal *wal); /* once the entry has been refused */
+int64_t cnk_wal_spare_pause(cnk_wal *wal);  /* nanoseconds before the next step */
 cnk_wal_file *cnk_wal_free_next(cnk_wal *wal);
 void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f);
 /* The space of files that were let go of is freed piece by piece, beside all else; where room is short, at once. Returns the
@@ -647,8 +663,16 @@ void cnk_wal_hang_look(cnk_wal *wal, uint64_t now_ns);
 
 /* used.c */
 #define CNK_WAL_USED_SUFFIX ".used"
-void cnk_wal_used_note(cnk_wal *wal, uint64_t lsn); /* [mutex] */
-void cnk_wal_used_step(cnk_wal *wal);               /* [background] */
+void cnk_wal_used_note(cnk_wal *wal, uint64_t lsn);       /* [mutex] */
+void cnk_wal_used_step(cnk_wal *wal);                     /* [background] */
+uint64_t cnk_wal_used_due_ns(const cnk_wal *wal);         /* [mutex] UINT64_MAX: the mark covers all rows */
+void cnk_wal_used_advance(cnk_wal *wal, uint64_t now_ns); /* [mutex] moves it if that is due, or the log closes */
+
+/* twin.c: [background] */
+#define CNK_WAL_TWIN_SUFFIX ".checkpoint.copy"
+bool cnk_wal_twin_step(cnk_wal *wal); /* copies a piece of the newest checkpoint; true: there is more */
+void cnk_wal_twin_remove(cnk_wal *wal);
+void cnk_wal_twin_close(cnk_wal *wal); /* also when no job runs any more */
 
 /* torn.c */
 #define CNK_WAL_TORN_NAME "torn"

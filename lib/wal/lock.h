@@ -14,9 +14,4 @@ int cnk_wal_lock(const chronik_io *io, const char *dir, bool makes, chronik_erro
  * EBUSY: it is in use. A directory that cannot be written leaves *ret_lock as it is. */
 int cnk_wal_lock_node(const chronik_io *io, const char *dir, chronik_error *err, chronik_file **ret_lock);
 
-/* Works as chronik_wal_fsck, for a caller that has locked the data directory. Unless `is_metadata` is NULL, a log that has streams
- * but none that it accepts gives ECORRUPT, and is not repaired. */
-int cnk_wal_fsck_locking(const chronik_io *io, const char *dir, unsigned flags, bool (*is_metadata)(uint64_t stream),
-                         void (*line)(void *arg, const char *text), void *arg, chronik_error *err);
-
 #endif

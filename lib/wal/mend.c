@@ -50,7 +50,7 @@ void cnk_mend_stream_free(cnk_fsck_stream *s) {
     cnk_free(s);
 }
 
-static cnk_fsck_entry *entry_at(const cnk_fsck_stream *s, uint64_t index) {
+cnk_fsck_entry *cnk_mend_entry_at(const cnk_fsck_stream *s, uint64_t index) {
     uint64_t base = s->now.released_index + 1;
     return index >= base && index - base < s->count ? &s->entries[index - base] : NULL;
 }
@@ -60,8 +60,7 @@ static void mend_cut_after(cnk_fsck_stream *s, uint64_t index) {
     if (keep < s->count) s->count = (size_t)keep;
 }
 
-/* Room for the entry, above released_index; what lies between is a hole. */
-static int entry_make(cnk_fsck *k, cnk_fsck_stream *s, uint64_t index, cnk_fsck_entry **ret_entry) {
+int cnk_mend_entry_make(cnk_fsck *k, cnk_fsck_stream *s, uint64_t index, cnk_fsck_entry **ret_entry) {
     uint64_t want = index - s->now.released_index;
     uint64_t rows = 0; /* that the files could hold */
     for (size_t n = 0; want > s->capacity && n < k->files_count; n++) rows += k->files[n].bytes / CNK_WAL_ROW_BYTES;
@@ -77,9 +76,8 @@ static int entry_make(cnk_fsck *k, cnk_fsck_stream *s, uint64_t index, cnk_fsck_
     return 0;
 }
 
-/* Nobody has the entry any more: an empty one stands in its place, and takes no offsets. */
-static int entry_lose(cnk_fsck *k, const cnk_fsck_stream *s, cnk_fsck_entry *e, uint64_t index, uint32_t term,
-                      int64_t offset) {
+int cnk_mend_entry_lose(cnk_fsck *k, const cnk_fsck_stream *s, cnk_fsck_entry *e, uint64_t index, uint32_t term,
+                        int64_t offset) {
     memset(e, 0, sizeof *e);
     e->row = (cnk_wal_row){.stream = s->now.id, .frame = CNK_FRAME_ENTRY, .flags = 0x80};
     e->row.e = (cnk_wal_entry){
@@ -93,10 +91,10 @@ static int entry_lose(cnk_fsck *k, const cnk_fsck_stream *s, cnk_fsck_entry *e, 
 static int entry_place(cnk_fsck *k, cnk_fsck_stream *s, cnk_fsck_file *f, const cnk_wal_row *row, uint64_t pos,
                        bool lost) {
     cnk_fsck_entry *e;
-    int code = entry_make(k, s, row->e.index, &e);
+    int code = cnk_mend_entry_make(k, s, row->e.index, &e);
     if (code) return code;
     if (lost && row->frame == CNK_FRAME_REWRITE && e->state == FSCK_GOOD && e->row.e.term == row->e.term) return 0;
-    if (lost) return entry_lose(k, s, e, row->e.index, row->e.term, row->e.base_offset);
+    if (lost) return cnk_mend_entry_lose(k, s, e, row->e.index, row->e.term, row->e.base_offset);
     *e = (cnk_fsck_entry){.row = *row, .file = f, .pos = pos, .state = FSCK_GOOD};
     e->row.frame = CNK_FRAME_ENTRY;
     return 0;
@@ -106,8 +104,8 @@ static int entry_place(cnk_fsck *k, cnk_fsck_stream *s, cnk_fsck_file *f, const 
 static int fill_to(cnk_fsck *k, cnk_fsck_stream *s, uint64_t index, uint32_t term) {
     cnk_fsck_entry *e;
     for (uint64_t i = s->now.last_index + 1; i <= index; i++) {
-        int code = entry_make(k, s, index, &e); /* all of them at once, so that a wild index fails early */
-        if (code == 0) code = entry_lose(k, s, entry_at(s, i), i, term, s->now.next_offset);
+        int code = cnk_mend_entry_make(k, s, index, &e); /* all of them at once, so that a wild index fails early */
+        if (code == 0) code = cnk_mend_entry_lose(k, s, cnk_mend_entry_at(s, i), i, term, s->now.next_offset);
         if (code) return code;
         s->now.last_index = i;
         s->now.last_term = term;
@@ -122,7 +120,7 @@ static int mend_settle(cnk_fsck *k, cnk_fsck_stream *s) {
     mend_cut_after(s, s->now.last_index);
     cnk_fsck_entry *e;
     int code = 0;
-    if (s->now.last_index > s->now.released_index) code = entry_make(k, s, s->now.last_index, &e);
+    if (s->now.last_index > s->now.released_index) code = cnk_mend_entry_make(k, s, s->now.last_index, &e);
     int64_t offset = s->now.released_offset;
     uint32_t term = s->now.released_term;
     for (size_t n = 0; code == 0 && n < s->count; n++) {
@@ -130,7 +128,7 @@ static int mend_settle(cnk_fsck *k, cnk_fsck_stream *s) {
         bool last = n + 1 == s->count;
         if (last && e->state == FSCK_GOOD && e->row.e.term != s->now.last_term) e->state = FSCK_HOLE;
         if (e->state == FSCK_HOLE)
-            code = entry_lose(k, s, e, s->now.released_index + 1 + n, last ? s->now.last_term : term, offset);
+            code = cnk_mend_entry_lose(k, s, e, s->now.released_index + 1 + n, last ? s->now.last_term : term, offset);
         offset = e->row.e.base_offset + e->row.e.count;
         term = e->row.e.term;
     }
@@ -144,7 +142,7 @@ static void row_dropped(cnk_fsck *k, cnk_fsck_file *f, const cnk_wal_row *row, u
 
 static void back_to(cnk_fsck_stream *s, uint64_t index) {
     mend_cut_after(s, index);
-    const cnk_fsck_entry *e = entry_at(s, index);
+    const cnk_fsck_entry *e = cnk_mend_entry_at(s, index);
     s->now.last_index = index;
     s->now.last_term = e ? e->row.e.term : s->now.released_term;
     s->now.next_offset = e ? e->row.e.base_offset + e->row.e.count : s->now.released_offset;
@@ -154,7 +152,7 @@ static int mend_entry(cnk_fsck *k, cnk_fsck_stream *s, cnk_fsck_file *f, const c
                       uint64_t lsn, bool lost) {
     uint64_t index = row->e.index;
     if (row->frame == CNK_FRAME_REWRITE && index <= s->now.last_index) {
-        const cnk_fsck_entry *e = entry_at(s, index);
+        const cnk_fsck_entry *e = cnk_mend_entry_at(s, index);
         return e && e->row.e.term == row->e.term ? entry_place(k, s, f, row, pos, lost) : 0;
     }
     if (index <= s->now.released_index) {
@@ -173,6 +171,7 @@ static int mend_entry(cnk_fsck *k, cnk_fsck_stream *s, cnk_fsck_file *f, const c
     }
     int code = fill_to(k, s, index - 1, s->now.last_term);
     if (code == 0) code = entry_place(k, s, f, row, pos, lost);
+    if (row->frame == CNK_FRAME_ENTRY) s->entry_lsn = lsn;
     cnk_wal_row applied = *row;
     applied.frame = CNK_FRAME_ENTRY;
     if (code == 0) cnk_wal_state_apply(&s->now, &applied);
@@ -198,7 +197,7 @@ static int mend_trim(cnk_fsck *k, cnk_fsck_stream *s, const cnk_wal_row *row) {
     if (s->now.next_offset < s->now.start_offset) s->now.next_offset = s->now.start_offset;
     if (until > s->blob_applied)
         until = s->blob_applied; /* as recovery: the owner's state has to be brought there first */
-    const cnk_fsck_entry *e = entry_at(s, until);
+    const cnk_fsck_entry *e = cnk_mend_entry_at(s, until);
     if (!e) return 0;
     size_t gone = (size_t)(until - s->now.released_index);
     s->now.released_term = e->row.e.term;
@@ -229,6 +228,11 @@ static int mend_settled(cnk_fsck *k, cnk_fsck_stream *s, cnk_fsck_file *f, const
     }
 }
 
+/* Then a stream that the checkpoint in use does not know may have entries in packs. */
+static bool lacks_newest_checkpoint(const cnk_fsck *k) {
+    return k->checkpoints_count > 0 && k->checkpoints[0].number != k->checkpoint_number;
+}
+
 /* A stream that the checkpoint does not know: new; or it is dropped further on; or its beginning is lost. */
 static int mend_unknown(cnk_fsck *k, const cnk_wal_row *row, uint64_t lsn, cnk_fsck_stream **ret_stream) {
     *ret_stream = NULL;
@@ -240,7 +244,7 @@ static int mend_unknown(cnk_fsck *k, const cnk_wal_row *row, uint64_t lsn, cnk_f
     s->orphan = row->frame != CNK_FRAME_INIT;
     if (!cnk_wal_row_has_payload(row) || row->e.index < 2) return 0;
     s->now.last_term = row->e.term;
-    if (k->checkpoints_count == 0) return 0; /* nothing has ever left this log: all of it was here, and is lost */
+    if (!lacks_newest_checkpoint(k)) return 0; /* all of it was here, and is lost */
     s->now.released_index = s->now.last_index = row->e.index - 1;
     s->now.released_offset = s->now.next_offset = row->e.base_offset;
     s->now.released_term = s->now.last_term = row->e.term;
@@ -301,7 +305,8 @@ int cnk_mend_end(cnk_fsck *k) {
         }
         if (code == 0) code = mend_settle(k, s);
         if (code) return code;
-        if (!s->orphan || k->checkpoints_count == 0) continue;
+        s->found_end = s->now.next_offset;
+        if (!s->orphan || !lacks_newest_checkpoint(k)) continue;
         cnk_fsck_finding(k, NULL, "stream %llu: its creation and all before entry %llu are missing here",
                          (ull)s->now.id, (ull)s->now.released_index + 1);
         if (s->now.released_index >= s->now.first_index) k->missing += s->now.released_index + 1 - s->now.first_index;
@@ -323,7 +328,7 @@ void cnk_mend_configs(cnk_fsck *k) {
         }
     it = 0;
     for (cnk_fsck_stream *s; like && (s = cnk_map_next(&k->streams, &it));) {
-        cnk_fsck_entry *e = entry_at(s, 1);
+        cnk_fsck_entry *e = cnk_mend_entry_at(s, 1);
         if (!e || e->state != FSCK_LOST) continue;
         e->row.e.kind = CNK_ENTRY_CONFIG;
         e->row.e.len = like->row.e.len;

@@ -166,6 +166,18 @@ static int payload_copy(const cnk_wal_block *b, const cnk_wal_payload *payload, 
     return len > 0 && crc != payload->crc ? CHRONIK_ECORRUPTMESSAGE : 0;
 }
 
+/* Data that was refused for lack of room wants a file in which it fits, by the account of cnk_wal_room_update: the file's
+ * end, which a block may leave unused, does not count. A smaller one would satisfy nobody, and nobody would ask again. */
+static uint64_t file_needed(const cnk_wal *wal, uint64_t bytes) {
+    const uint64_t need = cnk_wal_align_up(bytes + wal->block_bytes_max + 8 * CNK_WAL_ALIGN) + wal->reserve_bytes;
+    return wal->options.keeps_headroom ? need + need / (CNK_WAL_HEADROOM_SHARE - 1) : need;
+}
+
+static __attribute__((cold, noinline)) int refusal_of(const cnk_wal *wal, uint64_t bytes) {
+    const bool is_short = file_needed(wal, bytes) < atomic_load(&wal->oversize);
+    return !is_short && atomic_load(&wal->full) ? CHRONIK_ENOSPC : CHRONIK_EAGAIN;
+}
+
 /* Whether data of this size may come in now; moved entries and streams with priority have more room. */
 static int admit(cnk_wal_port *port, const cnk_wal_stream *stream, uint64_t bytes, bool move) {
     cnk_wal *wal = port->wal;
@@ -177,7 +189,7 @@ static int admit(cnk_wal_port *port, const cnk_wal_stream *stream, uint64_t byte
         port->locked.refused_memory += !move;
     } else if (atomic_fetch_sub_explicit(&wal->room, (int64_t)bytes, memory_order_relaxed) < (int64_t)bytes - more) {
         atomic_fetch_add_explicit(&wal->room, (int64_t)bytes, memory_order_relaxed);
-        code = atomic_load_explicit(&wal->full, memory_order_relaxed) ? CHRONIK_ENOSPC : CHRONIK_EAGAIN;
+        code = refusal_of(wal, bytes);
         port->locked.refused_room += !move;
     }
     if (code && !move) port->blocked = true;
@@ -194,12 +206,11 @@ static void want_moves(cnk_wal_port *port, uint64_t bytes) {
     pthread_mutex_unlock(&wal->mutex);
 }
 
-/* Data that was refused for lack of room wants a file in which it fits, by the account of cnk_wal_room_update: the file's
- * end, which a block may leave unused, does not count. A smaller one would satisfy nobody, and nobody would ask again. */
 static void want_room(cnk_wal_port *port, uint64_t bytes) {
     cnk_wal *wal = port->wal;
-    uint64_t need = cnk_wal_align_up(bytes + wal->block_bytes_max + 8 * CNK_WAL_ALIGN) + wal->reserve_bytes;
-    if (wal->options.keeps_headroom) need += need / (CNK_WAL_HEADROOM_SHARE - 1);
+    const uint64_t need = file_needed(wal, bytes), oversize = atomic_load(&wal->oversize);
+    if (oversize > 0 && need >= oversize) return;
+
     pthread_mutex_lock(&wal->mutex);
     int64_t starved = atomic_load(&wal->starved);
     if (starved == 0 || (int64_t)bytes < starved) atomic_store(&wal->starved, (int64_t)bytes);

@@ -26,6 +26,7 @@
 #include "wal/lock.h"
 #include "wal/refusal.h"
 #include "wal/public.h"
+#include "wal/twin.h"
 #include "wal/used.h"
 
 enum { WAIT_MS = 50, SMALL_FILES_MAX = 64, SMALL_FILES_KEPT = 16 };
@@ -572,6 +573,7 @@ static int open_wal(const char *dir, const chronik_wal_options *options, bool lo
     if (code == 0) code = cnk_wal_open(lossy ? w->lossy : w->io, &inner, NULL, NULL, err, &w->wal);
     if (code == 0 && is_of_a_node(w->wal)) code = refuse_nodes(dir, err);
     if (code == 0) cnk_wal_used_enable(w->wal);
+    if (code == 0) (void)cnk_wal_twin_enable(w->wal, NULL);
     if (code == 0) code = cnk_wal_port_open(w->wal, cnk_event_loop_get(w->loop), &events, w, &w->port);
     if (code == 0) code = attach_all(w);
     if (code == 0) code = start_thread(w);

@@ -1,6 +1,7 @@
 /* Reads the files of a log's directory; see read.h. */
 #include "wal/read.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/crc32c.h"
@@ -29,6 +30,27 @@ static int note_number(uint64_t **list, size_t *count, size_t *capacity, uint64_
     return 0;
 }
 
+static int note_stale(cnk_wal_names *names, const char *name) {
+    if (cnk_array_reserve((void **)&names->stale, &names->stale_capacity, names->stale_count + 1, sizeof *names->stale))
+        return CHRONIK_ENOMEM;
+
+    names->stale[names->stale_count] = cnk_strdup(name);
+    if (!names->stale[names->stale_count]) return CHRONIK_ENOMEM;
+    names->stale_count++;
+    return 0;
+}
+
+/* Of the names with this suffix, only the highest counts. A copy onto an older copy leaves several. */
+static int note_highest(cnk_wal_names *names, uint64_t *highest, uint64_t number, const char *suffix) {
+    char name[64];
+    const uint64_t lower = number < *highest ? number : *highest;
+    if (number > *highest) *highest = number;
+    if (lower == 0 || lower == *highest) return 0;
+
+    snprintf(name, sizeof name, "%020llu%s", (unsigned long long)lower, suffix);
+    return note_stale(names, name);
+}
+
 static int note_name(void *arg, const char *name) {
     cnk_wal_names *names = arg;
     size_t len = strlen(name);
@@ -39,15 +61,10 @@ static int note_name(void *arg, const char *name) {
         return note_number(&names->checkpoints, &names->checkpoints_count, &names->checkpoints_capacity, number);
     names->torn |= strcmp(name, CNK_WAL_TORN_NAME) == 0;
     number = name_number(name, CNK_WAL_USED_SUFFIX);
-    if (number > names->used_lsn) names->used_lsn = number;
-    if (len > 4 && strcmp(name + len - 4, ".tmp") == 0) {
-        if (cnk_array_reserve((void **)&names->stale, &names->stale_capacity, names->stale_count + 1,
-                              sizeof *names->stale))
-            return CHRONIK_ENOMEM;
-        names->stale[names->stale_count] = cnk_strdup(name);
-        if (!names->stale[names->stale_count]) return CHRONIK_ENOMEM;
-        names->stale_count++;
-    }
+    if (number) return note_highest(names, &names->used_lsn, number, CNK_WAL_USED_SUFFIX);
+    number = name_number(name, CNK_WAL_TWIN_SUFFIX);
+    if (number) return note_highest(names, &names->twin, number, CNK_WAL_TWIN_SUFFIX);
+    if (len > 4 && strcmp(name + len - 4, ".tmp") == 0) return note_stale(names, name);
     return 0; /* other names are not ours: left alone */
 }
 
@@ -58,9 +75,16 @@ static int ascending(const void *a, const void *b) {
 
 static int descending(const void *a, const void *b) { return ascending(b, a); }
 
+static int note_lone_twin(cnk_wal_names *names) {
+    for (size_t n = 0; n < names->checkpoints_count; n++)
+        if (names->checkpoints[n] >= names->twin) return 0;
+    return note_number(&names->checkpoints, &names->checkpoints_count, &names->checkpoints_capacity, names->twin);
+}
+
 int cnk_wal_names_read(cnk_wal *wal, chronik_error *err, cnk_wal_names *ret_names) {
     memset(ret_names, 0, sizeof *ret_names);
     int code = wal->io->disk_ops->list(wal->io->disk, wal->dir, note_name, ret_names, err);
+    if (code == 0 && ret_names->twin) code = note_lone_twin(ret_names);
     if (ret_names->files_count) qsort(ret_names->files, ret_names->files_count, sizeof(uint64_t), ascending);
     if (ret_names->checkpoints_count)
         qsort(ret_names->checkpoints, ret_names->checkpoints_count, sizeof(uint64_t), descending);
@@ -182,7 +206,7 @@ int cnk_wal_reader_proof(cnk_wal_reader *r, uint64_t from, uint64_t enough, uint
 
 /* ---- checkpoints ------------------------------------------------------------------------------------------------ */
 
-int cnk_wal_checkpoint_read(cnk_wal *wal, uint64_t number, chronik_error *err, uint8_t **ret_data,
+int cnk_wal_checkpoint_read(cnk_wal *wal, uint64_t number, const char *suffix, chronik_error *err, uint8_t **ret_data,
                             cnk_wal_checkpoint_header *ret_header) {
     const chronik_disk_ops *ops = wal->io->disk_ops;
     void *disk = wal->io->disk;
@@ -190,7 +214,7 @@ int cnk_wal_checkpoint_read(cnk_wal *wal, uint64_t number, chronik_error *err, u
     uint8_t *data = NULL;
     uint64_t len = 0;
     cnk_wal_checkpoint_header h = {0};
-    char *path = cnk_wal_path(wal, number, ".checkpoint");
+    char *path = cnk_wal_path(wal, number, suffix);
     int code = path ? ops->open(disk, path, CHRONIK_OPEN_READ, err, &file) : CHRONIK_ENOMEM;
     if (code == 0) code = ops->size_get(disk, file, err, &len);
     if (code == 0 && (len < CNK_WAL_CHECKPOINT_HEADER || len > CHECKPOINT_BYTES_MAX)) code = CHRONIK_ECORRUPT;

@@ -9,15 +9,21 @@ enum { CNK_WAL_WINDOW_BYTES = 4 << 20 };
 /* The names in it that are the log's. */
 typedef struct cnk_wal_names {
     uint64_t *files;       /* ascending */
-    uint64_t *checkpoints; /* newest first */
-    char **stale;          /* temporary files */
+    uint64_t *checkpoints; /* newest first; also one of which only the twin is there */
+    char **stale;          /* temporary files, and marks and twins that newer ones have replaced */
     bool torn;             /* the mark of a torn end is there */
     uint64_t used_lsn;     /* the number of the mark of used.h, or 0 */
+    uint64_t twin;         /* the number of the newest twin (twin.h), or 0 */
     size_t files_count, files_capacity, checkpoints_count, checkpoints_capacity, stale_count, stale_capacity;
 } cnk_wal_names;
 
 int cnk_wal_names_read(cnk_wal *wal, chronik_error *err, cnk_wal_names *ret_names); /* to be freed in any case */
 void cnk_wal_names_free(cnk_wal_names *names);
+
+/* Returns the likely number of a missing newest file: after the last one with blocks, else before the first spare. 0: no such one. */
+static inline uint64_t cnk_wal_number_missed(uint64_t last_used, uint64_t first_spare) {
+    return last_used == 0 && first_spare > 1 ? first_spare - 1 : last_used + 1;
+}
 
 /* Reads one file after the other, through a window. A function that returns an int gives 1: it is there, and whole; 0: not;
  * or an error. Pointers hold until the next call. */
@@ -57,8 +63,9 @@ static inline bool cnk_wal_row_has_payload(const cnk_wal_row *row) {
 }
 
 /* 0, ECORRUPT, or another error. */
-int cnk_wal_checkpoint_read(cnk_wal *wal, uint64_t number, chronik_error *err, uint8_t **ret_data,
+int cnk_wal_checkpoint_read(cnk_wal *wal, uint64_t number, const char *suffix, chronik_error *err, uint8_t **ret_data,
                             cnk_wal_checkpoint_header *ret_header);
+static inline uint32_t cnk_wal_checkpoint_crc(const uint8_t *data) { return cnk_load_le32(data + 12); }
 /* The next stream of a checkpoint: 0 or ECORRUPT. The owner's state is a part of the checkpoint; NULL: none. */
 int cnk_wal_checkpoint_next(cnk_reader *r, cnk_wal_checkpoint_row *ret_row, const uint8_t **ret_blob);
 

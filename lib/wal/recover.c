@@ -33,7 +33,7 @@ typedef struct recovery {
     uint8_t *checkpoint;
     cnk_wal_checkpoint_header checkpoint_header;
     cnk_wal_reader reader;
-    const cnk_wal_file *file;     /* that it reads */
+    cnk_wal_file *file;           /* that it reads */
     uint64_t lsn;                 /* of the last block accepted */
     uint64_t lsn_min;             /* the next LSN is at least this: checkpoints speak of lower ones */
     uint64_t rows_lsn, proof_lsn; /* the last block with rows; the last that something later proves */
@@ -59,13 +59,12 @@ static void tell_progress(recovery *rc, uint64_t pos) {
 
 static int64_t read_file(void *arg, void *buf, size_t len, uint64_t pos) {
     recovery *rc = arg;
-    const chronik_io *io = rc->wal->io;
-    int64_t got = io->disk_ops->read(io->disk, rc->file->handle, buf, len, pos, rc->err);
+    int64_t got = cnk_wal_file_read_raw(rc->file, pos, len, buf, rc->err);
     if (got >= 0) tell_progress(rc, pos + (uint64_t)got);
     return got;
 }
 
-static void turn_to(recovery *rc, const cnk_wal_file *f, uint64_t uid) {
+static void turn_to(recovery *rc, cnk_wal_file *f, uint64_t uid) {
     rc->file = f;
     cnk_wal_reader_turn(&rc->reader, f->bytes, uid);
 }
@@ -91,6 +90,13 @@ static int open_files(recovery *rc) {
         if (code) return code;
         x->valid = page && cnk_wal_file_header_get(page, &x->header) == 0 && x->header.number == x->file->number;
         rc->bytes_all += x->valid ? x->file->bytes : 0;
+
+        /* Each start leaves a small file, so the budget does not bound their number. */
+        const bool is_old = n + CNK_WAL_FOUND_OPEN_MAX < rc->names.files_count;
+        if (x->valid && is_old && x->file->bytes < rc->wal->options.file_bytes / 4) {
+            ops->close(rc->wal->io->disk, x->file->handle);
+            x->file->handle = NULL;
+        }
     }
     return 0;
 }
@@ -123,17 +129,44 @@ static int checkpoint_stream(recovery *rc, cnk_reader *r) {
     return 0;
 }
 
+static int checkpoint_read(recovery *rc, uint64_t number) {
+    cnk_wal *wal = rc->wal;
+    if (number != rc->names.twin)
+        return cnk_wal_checkpoint_read(wal, number, ".checkpoint", rc->err, &rc->checkpoint, &rc->checkpoint_header);
+
+    chronik_error why = CHRONIK_ERROR_INIT;
+    int code = cnk_wal_checkpoint_read(wal, number, ".checkpoint", &why, &rc->checkpoint, &rc->checkpoint_header);
+    if (code == CHRONIK_ENOTFOUND) code = CHRONIK_ECORRUPT;
+    if (code == CHRONIK_ECORRUPT || code == CHRONIK_EIO) {
+        const int twin =
+            cnk_wal_checkpoint_read(wal, number, CNK_WAL_TWIN_SUFFIX, &why, &rc->checkpoint, &rc->checkpoint_header);
+        wal->background.twin.was_needed = twin == 0;
+        if (twin != CHRONIK_ECORRUPT) code = twin;
+    }
+    return code && code != CHRONIK_ECORRUPT && why.code ? cnk_error_because(rc->err, code, &why) : code;
+}
+
+/* Whatever else seems to be missing has been freed under the newest checkpoint. */
+static int blame_checkpoint(recovery *rc) {
+    return cnk_error(rc->err, CHRONIK_ECORRUPT, 0,
+                     "%s/%020llu.checkpoint is damaged, and has no sound copy; restore the file, or see chronikd fsck",
+                     rc->wal->dir, (unsigned long long)rc->checkpoint_newest);
+}
+
 static int checkpoint_load(recovery *rc) {
     for (size_t n = 0; n < rc->names.checkpoints_count && !rc->checkpoint; n++) {
-        int code = cnk_wal_checkpoint_read(rc->wal, rc->names.checkpoints[n], rc->err, &rc->checkpoint,
-                                           &rc->checkpoint_header);
+        int code = checkpoint_read(rc, rc->names.checkpoints[n]);
         if (code == 0)
             rc->checkpoint_number = rc->names.checkpoints[n];
         else if (code != CHRONIK_ECORRUPT)
             return code;
     }
     if (rc->names.checkpoints_count) rc->checkpoint_newest = rc->names.checkpoints[0];
+    rc->wal->background.twin.number = rc->names.twin;
     if (!rc->checkpoint) return 0;
+
+    rc->wal->recovered.checkpoint_number = rc->checkpoint_number;
+    rc->wal->recovered.checkpoint_crc = cnk_wal_checkpoint_crc(rc->checkpoint);
     rc->replay.checkpoint_lsn = rc->lsn_min = rc->checkpoint_header.lsn;
     uint64_t streams = rc->checkpoint_header.streams, files = rc->checkpoint_header.files;
     cnk_reader r = cnk_reader_of(rc->checkpoint, (size_t)rc->checkpoint_header.len);
@@ -237,7 +270,7 @@ static int file_scan(recovery *rc, found_file *x) {
             }
             if (got == 0)
                 return cnk_error(rc->err, CHRONIK_ECORRUPT, 0,
-                                 "%s: block %llu at byte %llu was synced and is damaged, and all streams are suspect; "
+                                 "%s: block %llu at byte %llu was synced and is damaged; "
                                  "nothing was changed; restore the file, or see chronikd fsck",
                                  f->path, (unsigned long long)rc->lsn + 1, (unsigned long long)pos);
             got = block_read(rc, pos, &h, &data, &bad_row); /* the proof may have moved the window */
@@ -305,9 +338,9 @@ static int chain_check(recovery *rc) {
         } else if (h->prev_number != 0 && h->prev_last_lsn >= rc->replay.checkpoint_lsn) {
             return cnk_error(
                 rc->err, CHRONIK_ECORRUPT, 0,
-                "%s/%020llu.wal is missing or its header is damaged, and %s follows it; restore the file, or "
+                "%s/%020llu.wal is missing or its header is damaged, and file %llu follows it; restore the file, or "
                 "see chronikd fsck",
-                rc->wal->dir, (unsigned long long)h->prev_number, x->file->path);
+                rc->wal->dir, (unsigned long long)h->prev_number, (unsigned long long)x->file->number);
         }
         before = x;
     }
@@ -334,11 +367,10 @@ static int spare_check(recovery *rc, const found_file *x) {
     bool synced;
     code = proven(rc, 2 * CNK_WAL_ALIGN, lsn, &synced);
     if (code || !synced) return code;
-    return cnk_error(
-        rc->err, CHRONIK_ECORRUPT, 0,
-        "%s: the file's header was synced and is damaged, and all streams are suspect; nothing was changed; "
-        "restore the file, or see chronikd fsck",
-        x->file->path);
+    return cnk_error(rc->err, CHRONIK_ECORRUPT, 0,
+                     "%s: the file's header was synced and is damaged; nothing was changed; "
+                     "restore the file, or see chronikd fsck",
+                     x->file->path);
 }
 
 static int replay_files(recovery *rc) {
@@ -375,12 +407,24 @@ static int replay_files(recovery *rc) {
 
 /* The marked block must be there, unless a checkpoint has let its file go. */
 static int used_check(recovery *rc) {
-    const uint64_t lsn = rc->wal->background.marked_lsn = rc->names.used_lsn;
+    const uint64_t lsn = rc->wal->locked.used_lsn = rc->wal->background.marked_lsn = rc->names.used_lsn;
     if (lsn <= rc->lsn || lsn < rc->replay.checkpoint_lsn) return 0;
-    return cnk_error(rc->err, CHRONIK_ECORRUPT, 0,
-                     "%s: the newest log file, with the blocks from %llu on, is missing or damaged; restore the file, "
-                     "or see chronikd fsck",
-                     rc->wal->dir, (unsigned long long)lsn);
+
+    const cnk_wal_file *last = NULL;
+    for (size_t n = 0; n < rc->files_count; n++)
+        if (rc->files[n].valid) last = rc->files[n].file;
+
+    if (last && !last->footer_there)
+        return cnk_error(rc->err, CHRONIK_ECORRUPT, 0,
+                         "%s has lost its end, or the newest log file is missing: blocks %llu to %llu were synced; "
+                         "restore the file, or see chronikd fsck",
+                         last->path, (unsigned long long)rc->lsn + 1, (unsigned long long)lsn);
+    return cnk_error(
+        rc->err, CHRONIK_ECORRUPT, 0,
+        "%s: the newest log file, perhaps %020llu.wal, is missing or damaged; restore the file, "
+        "or see chronikd fsck",
+        rc->wal->dir,
+        (unsigned long long)cnk_wal_number_missed(last ? last->number : 0, rc->files_count ? rc->names.files[0] : 0));
 }
 
 /* A file that was scanned is to get the footer that it lacks, in the background. */
@@ -393,9 +437,21 @@ static bool wants_footer(cnk_wal_file *f) {
 
 /* Nothing is appended to it any more: what lies behind its end, but for the footer's room, is given back. Else each life of a
  * process that is killed again and again would take a whole file of the budget. Where that fails the file stays as it is. */
-static void cut(cnk_wal *wal, cnk_wal_file *f) {
+static void cut(cnk_wal *wal, cnk_wal_file *f, chronik_file *handle) {
     uint64_t bytes = f->used + cnk_wal_file_room_needed(f, 0, 0);
-    if (bytes < f->bytes && wal->io->disk_ops->truncate(wal->io->disk, f->handle, bytes, NULL) == 0) f->bytes = bytes;
+    if (bytes < f->bytes && wal->io->disk_ops->truncate(wal->io->disk, handle, bytes, NULL) == 0) f->bytes = bytes;
+}
+
+static int cut_and_sync(recovery *rc, cnk_wal_file *f) {
+    const chronik_io *io = rc->wal->io;
+    chronik_file *handle;
+    int code = cnk_wal_file_borrow(f, rc->err, &handle);
+    if (code) return code;
+
+    if (f->footer_wanted) cut(rc->wal, f, handle);
+    if (!CNK_WAL_BUG(TAIL_NOT_SYNCED)) code = io->disk_ops->sync(io->disk, handle, rc->err);
+    cnk_wal_file_return(f, handle);
+    return code;
 }
 
 /* Makes durable what was accepted, and gives each file its state. */
@@ -411,9 +467,7 @@ static int finish_files(recovery *rc) {
         bool spare = !x->valid && x->file->number > last_valid && x->file->bytes >= 16 * CNK_WAL_ALIGN;
         x->file->state = x->valid ? FILE_SEALED : spare ? FILE_SPARE : FILE_FREE;
         x->file->footer_wanted = x->valid && wants_footer(x->file);
-        if (x->file->footer_wanted) cut(wal, x->file);
-        if (x->valid && !wal->inspect && !CNK_WAL_BUG(TAIL_NOT_SYNCED))
-            code = ops->sync(wal->io->disk, x->file->handle, rc->err);
+        if (x->valid && !wal->inspect) code = cut_and_sync(rc, x->file);
         if (x->valid) {
             wal->writer.prev_uid = x->file->uid;
             wal->writer.prev_number = x->file->number;
@@ -462,6 +516,7 @@ int cnk_wal_recover(cnk_wal *wal, void (*progress)(void *, uint64_t, uint64_t), 
     if (code == 0) code = open_files(&rc);
     if (code == 0) code = checkpoint_load(&rc);
     if (code == 0) code = chain_check(&rc);
+    if (code == CHRONIK_ECORRUPT && rc.checkpoint_newest > rc.checkpoint_number) code = blame_checkpoint(&rc);
     if (code == 0) code = replay_files(&rc);
     if (code == 0) code = used_check(&rc);
     if (code == 0) code = cnk_wal_replay_end(&rc.replay);

@@ -120,8 +120,6 @@ static bool spare_wanted(const cnk_wal *wal) {
     if (cnk_wal_writer_waits(wal)) return true;
     if (atomic_load(&wal->full) && cnk_wal_files_spare_count(wal) == 0) return true; /* whether it is over */
     if (wal->locked.need_bytes && !spare_there(wal, wal->locked.need_bytes)) return true;
-    /* After a file that was too large, only a new file shows that shorter entries have room. */
-    if (wal->locked.need_bytes && wal->locked.spare_failure.sys_errno == EFBIG) return true;
     if (extra_wanted(wal) && cnk_wal_files_spare_count(wal) == 0) return true;
     if (cnk_wal_files_spare_count(wal) >= CNK_WAL_SPARES) return false;
     return filled_missing(wal) || ahead_wanted(wal);
@@ -270,6 +268,23 @@ static void fence_without_directory(cnk_wal *wal) {
     cnk_wal_fence(wal, &why);
 }
 
+/* Shorter entries must neither wait for a file that is too large, nor be refused because of it. wal->mutex held. */
+static void oversize_note(cnk_wal *wal, bool is_too_large) {
+    atomic_store(&wal->oversize, is_too_large && !cnk_wal_writer_waits(wal) ? wal->locked.need_bytes : 0);
+    if (!is_too_large) return;
+
+    wal->locked.need_bytes = 0;
+    if (atomic_load(&wal->starved)) atomic_store(&wal->starved, 1);
+}
+
+void cnk_wal_oversize_forget(cnk_wal *wal) {
+    if (atomic_load(&wal->oversize) == 0) return;
+
+    if (!wal->locked.tight) atomic_store(&wal->full, false);
+    atomic_store(&wal->oversize, 0);
+    cnk_wal_room_update(wal);
+}
+
 /* The spare is there, or it cannot be made. `why` is the disk's error, if it gave one. */
 static void prep_end(cnk_wal *wal, int code, const chronik_error *why) {
     cnk_wal_file *f = wal->background.spare.file;
@@ -285,8 +300,7 @@ static void prep_end(cnk_wal *wal, int code, const chronik_error *why) {
     }
     pthread_mutex_lock(&wal->mutex);
     wal->locked.spare_failure = explained ? *why : (chronik_error)CHRONIK_ERROR_INIT;
-    if (explained && why->sys_errno == EFBIG)
-        wal->locked.need_bytes = 0; /* shorter entries must not wait for this file */
+    oversize_note(wal, explained && why->sys_errno == EFBIG);
     if (code == 0) {
         wal->background.spare.file = NULL;
         code = cnk_wal_files_add(wal, f);
@@ -355,6 +369,22 @@ static int prep_start_reduced(cnk_wal *wal, uint64_t number, uint64_t wanted_byt
     return bytes ? prep_start(wal, number, bytes, err) : CHRONIK_ENOSPC;
 }
 
+/* The limit on the size of files may have been lowered since the start, or be the file system's. */
+static int prep_start_smaller(cnk_wal *wal, uint64_t number, uint64_t bytes, chronik_error *err) {
+    pthread_mutex_lock(&wal->mutex);
+    uint64_t floor = cnk_wal_writer_waits(wal) ? wal->locked.waiting_bytes : wal->locked.need_bytes;
+    pthread_mutex_unlock(&wal->mutex);
+    floor = cnk_wal_align_up(floor > CNK_WAL_LAST_RESORT_BYTES ? floor : CNK_WAL_LAST_RESORT_BYTES);
+
+    int code = err->code;
+    while (code && err->sys_errno == EFBIG && bytes > floor) {
+        bytes = bytes / 2 > floor ? cnk_wal_align_up(bytes / 2) : floor;
+        prep_abandon(wal);
+        code = prep_start(wal, number, bytes, err);
+    }
+    return code;
+}
+
 static int prep_begin(cnk_wal *wal, chronik_error *err) {
     pthread_mutex_lock(&wal->mutex);
     const uint64_t number = wal->locked.next_number++, bytes = spare_bytes(wal);
@@ -375,6 +405,7 @@ static int prep_begin(cnk_wal *wal, chronik_error *err) {
         prep_abandon(wal);
         code = prep_start(wal, number, bytes, err);
     }
+    if (code && err->sys_errno == EFBIG) code = prep_start_smaller(wal, number, bytes, err);
     wal->background.spare.is_reduced = code == CHRONIK_ENOSPC && wal->options.first_file_bytes;
     if (wal->background.spare.is_reduced) code = prep_start_reduced(wal, number, bytes, err);
     if (!fill && code == 0) {
@@ -500,6 +531,7 @@ void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
         bool added = cnk_wal_files_add(wal, f) == 0;
         wal->locked.spare_retry = false;
         wal->locked.spare_failure.code = 0;
+        atomic_store(&wal->oversize, 0);
         if (!wal->locked.tight) atomic_store(&wal->full, false);
         if (added && (wal->locked.waiting_for_spare || wal->locked.seal_wanted)) cnk_wal_writer_wake(wal);
         cnk_wal_room_update(wal);

@@ -372,6 +372,8 @@ bool cnk_wal_merge(cnk_wal_port *port, unsigned max, void (*done)(void *arg, int
  * it. It never holds up a commit. Nobody has to ask: as long as there is a file to free, the WAL takes them by itself. Nothing
  * happens before ports have all recovered streams. */
 void cnk_wal_checkpoint(cnk_wal_port *port);
+/* Returns true if files are about to be freed. Any thread. */
+bool cnk_wal_is_freeing(cnk_wal *wal);
 
 /* ---- looking ---------------------------------------------------------------------------------------------------- */
 

@@ -384,7 +384,7 @@ static void finish_commit(cnk_wal *wal) {
         wal->locked.ahead = true;
         cnk_wal_background_wake(wal);
     }
-    if (wal->locked.used_lsn != wal->writer.open->first_lsn) cnk_wal_used_note(wal, wal->writer.open->first_lsn);
+    if (wal->locked.used_lsn < wal->writer.open->first_lsn) cnk_wal_used_note(wal, wal->writer.open->first_lsn);
     atomic_store_explicit(&wal->durable_lsn, last, memory_order_release);
     if (wal->writer.commit_count > 0)
         atomic_store_explicit(&wal->busy_until_ns, wal->locked.last_activity_ns + CNK_WAL_BUSY_MS * UINT64_C(1000000),

@@ -185,13 +185,22 @@ def with_limited_files(d: str) -> None:
             wal.append(1, value)
         e = error(lambda: wal.append(1, bytes(5_000_000)))
         assert 'ulimit -f' in str(e), e
+        for value in VALUES * 5:
+            wal.append(1, value)
 
-        def goes_on() -> bool:
-            with contextlib.suppress(chronik.Error):
-                return all(wal.append(1, value) for value in VALUES * 3)
-            return False
 
-        until(goes_on)
+def with_a_limit_that_comes_later(d: str) -> None:
+    """The first file has 16 MiB, and the next one would have 64."""
+    with Wal(d) as wal:
+        resource.setrlimit(resource.RLIMIT_FSIZE, (20_000_000, resource.getrlimit(resource.RLIMIT_FSIZE)[1]))
+        wal.create_stream(1)
+        for value in VALUES * 25:
+            wal.append(1, value)
+        wal.sync()
+
+
+def test_files_keep_within_a_size_limit_that_comes_later(d: str) -> None:
+    in_a_child(with_a_limit_that_comes_later, d)
 
 
 def test_files_keep_within_the_size_limit(d: str) -> None:

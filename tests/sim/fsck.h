@@ -21,7 +21,7 @@ static inline int sim_fsck(sim_disk *disk, unsigned flags, const char *packs, ch
 /* The same for the comparison of a broker's log with its packs. */
 static inline int sim_fsck_both(sim_disk *disk, const char *packs, chronik_error *err) {
     sim_world *world = sim_world_new(disk, NULL);
-    const int code = cnk_replica_fsck(sim_world_io(world), "wal", packs, CNK_META_STREAM, false, NULL, NULL, err);
+    const int code = cnk_replica_fsck(sim_world_io(world), "wal", packs, CNK_META_STREAM, NULL, NULL, NULL, err);
     sim_world_free(world);
     return code == CHRONIK_ENOTFOUND ? 0 : code;
 }

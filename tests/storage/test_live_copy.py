@@ -88,6 +88,7 @@ def keeps_what_it_takes(data, **topics):
     with Daemon(data, *OPTIONS) as b:
         assert committed(b) == 7
         commit(b, 8)
+        assert raw.Connection(b.kafka).end_offset('a')[1] >= 800, 'offsets of lost records are given out again'
         for topic in topics:
             fill(b, topic, 'new')
             append(b, topic, values('more', 50))
@@ -133,7 +134,7 @@ def test_only_the_partitions_with_newer_packs_are_offline(d):
             shutil.copytree(f'{data}/wal', f'{d}/older')
             return before == contents(f'{data}/wal')
 
-        until(copied, 'the log does not rest')
+        until(copied, 'the log does not rest', transient=OSError)
         fill(b, 'a', 'lost')
         assert b.stop() == 0
     put_back(f'{d}/older', f'{data}/wal')
@@ -160,7 +161,6 @@ def test_missing_packs_are_found_and_given_up(d):
         assert b.stop() == 0
         shutil.copytree(f'{data}/packs', f'{d}/older')
         b.start()
-        commit(b, 7)
         fill(b, 'a', 'lost')
         assert b.stop() == 0
     put_back(f'{d}/older', f'{data}/packs')
@@ -170,7 +170,7 @@ def test_missing_packs_are_found_and_given_up(d):
         fill(b, 'a', 'new')
         assert b.stop() == 0
     said = repair(data)
-    first, last = map(int, re.search(r'lost: stream 0+2, offsets (\d+) to (\d+)', said).groups())
+    first, last = map(int, re.search(r'lost: partition 0 of topic a, offsets (\d+) to (\d+)', said).groups())
     assert 0 < first <= 400 and 450 < last < 800, said
     with Daemon(data, *OPTIONS) as b:
         c = raw.Connection(b.kafka)

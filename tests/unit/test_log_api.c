@@ -974,7 +974,7 @@ START_TEST(checkpoints_are_lost) {
     chronik_log_close(log);
     chronik_log_close(other);
     chronik_wal_close(wal);
-    snprintf(pattern, sizeof pattern, "%s/*.checkpoint", wal_dir);
+    snprintf(pattern, sizeof pattern, "%s/*.checkpoint*", wal_dir);
     ck_assert_int_eq(glob(pattern, 0, NULL, &files), 0);
     for (size_t i = 0; i < files.gl_pathc; i++) ck_assert_int_eq(truncate(files.gl_pathv[i], 100), 0);
     globfree(&files);

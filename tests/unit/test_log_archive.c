@@ -460,7 +460,7 @@ START_TEST(a_lost_list_is_told_and_deletes_nothing) {
     add_segments(12, 15, 4000);
     append(1, 10);
     close_log();
-    snprintf(pattern, sizeof pattern, "%s/*.checkpoint", dir);
+    snprintf(pattern, sizeof pattern, "%s/*.checkpoint*", dir);
     ck_assert_int_eq(glob(pattern, 0, NULL, &files), 0);
     for (size_t i = 0; i < files.gl_pathc; i++) ck_assert_int_eq(truncate(files.gl_pathv[i], 50), 0);
     globfree(&files);

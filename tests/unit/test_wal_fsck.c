@@ -384,14 +384,23 @@ START_TEST(test_checkpoint) {
     world w;
     world_new(&w, 60);
     save(&w);
-    flip(nth(&w, false, -1), 70);
+    flip(nth(&w, false, -1), 70); /* the twin */
+    ck_assert_int_eq(fsck(&w, 0), 0);
+    says(&w, ".checkpoint.copy is damaged");
+    restore(&w);
+
+    flip(nth(&w, false, -2), 70);
     ck_assert_int_eq(fsck(&w, 0), CHRONIK_ECORRUPT);
-    says(&w, "is damaged");
+    says(&w, ".checkpoint is damaged");
+    ck_assert_uint_eq(repair(&w, false), 0);
+    restore(&w);
+
+    for (int n = -2; n < 0; n++) flip(nth(&w, false, n), 70);
     repair(&w, false);
     restore(&w);
-    flip(nth(&w, false, -1),
-         70); /* both: what was trimmed may be thought of as missing, but nothing that is there is lost */
-    flip(nth(&w, false, -2), 70);
+
+    /* All: what was trimmed may be thought of as missing, but nothing that is there is lost. */
+    for (int n = -3; n < 0; n++) flip(nth(&w, false, n), 70);
     repair(&w, false);
     world_free(&w);
 }

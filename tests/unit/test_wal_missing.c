@@ -134,6 +134,7 @@ START_TEST(a_repair_that_cannot_give_a_start_changes_nothing) {
     while (access(file_path(1), F_OK) == 0) usleep(1000);
     chronik_node_free(node);
     move_checkpoints("checkpoint", "away");
+    move_checkpoints("checkpoint.copy", "copy-away");
     ck_assert_int_eq(chronik_fsck(root, CHRONIK_FSCK_CUT, note_line, said, &err), CHRONIK_ECORRUPT);
     ck_assert_msg(strstr(err.text, "the metadata is missing") && strstr(said, "cannot help"), "%s", said);
     move_checkpoints("away", "checkpoint");
