@@ -9,6 +9,8 @@ static struct { uint64_t fills, cuts, cuts_sealed, reliefs, crashes; } totals;
 
 bool sim_seed_has_filler(uint64_t seed) { return seed >= SIM_FILLER_SEEDS_FROM && seed < SIM_FILLER_SEEDS_END; }
 
+bool sim_seed_has_ballast(uint64_t seed) { return seed >= SIM_BALLAST_SEEDS_FROM && seed < SIM_FILLER_SEEDS_END; }
+
 void sim_filler_options(cnk_rng *rng, cnk_wal_options *wal) {
     wal->file_bytes = (600 + cnk_rng_below(rng, 600)) << 10;
     wal->budget_bytes = wal->file_bytes * (4 + cnk_rng_below(rng, 4));

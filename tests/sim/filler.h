@@ -6,7 +6,7 @@
 #include "sim/io_sim.h"
 #include "wal/wal.h"
 
-enum { SIM_FILLER_SEEDS_FROM = 8000000, SIM_FILLER_SEEDS_END = 8100000 };
+enum { SIM_FILLER_SEEDS_FROM = 8000000, SIM_BALLAST_SEEDS_FROM = 8050000, SIM_FILLER_SEEDS_END = 8100000 };
 
 /* One for each world. The caller sets the first four fields, and zeroes the others. */
 typedef struct sim_filler {
@@ -21,6 +21,7 @@ typedef struct sim_filler {
 } sim_filler;
 
 bool sim_seed_has_filler(uint64_t seed);
+bool sim_seed_has_ballast(uint64_t seed); /* some of those */
 /* Sets a node's options, with files that are large enough to be worth a relief file. */
 void sim_filler_options(cnk_rng *rng, cnk_wal_options *wal);
 

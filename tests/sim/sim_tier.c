@@ -21,7 +21,9 @@
 #include "sim/fsck.h"
 #include "sim/paced.h"
 #include "sim/program.h"
+#include "tier/ballast.h"
 #include "tier/erase.h"
+#include "tier/internal.h"
 #include "tier/tier.h"
 #include "wal/internal.h"
 #include "wal/retire.h"
@@ -47,6 +49,8 @@ typedef struct sim {
     cnk_wal *wal;
     cnk_tier *tier;
     sim_filler filler;
+    int64_t ballast_bytes; /* at the last look */
+    bool ballast_lent;
     cnk_wal_port *wal_ports[PORTS_MAX];
     cnk_tier_port *ports[PORTS_MAX];
     unsigned ports_count;
@@ -553,6 +557,7 @@ static bool start(sim *t, unsigned loops, bool may_fail) {
         t->bytes_at_open = s.bytes_on_disk;
         rc = cnk_tier_open(sim_world_io(t->world), t->wal, &t->options, &tier_events, NULL, &err, &t->tier);
         if (rc) t->tier = NULL;
+        if (rc == 0 && sim_seed_has_ballast(t->seed)) cnk_tier_ballast_enable(t->tier);
     }
     if (rc) {
         if (!sim_world_dead(t->world) && !may_fail)
@@ -587,12 +592,28 @@ static void budget_check(sim *t) {
 
 static bool is_running(const sim *t) { return !t->failed && !sim_world_dead(t->world) && !t->fenced; }
 
+static struct { uint64_t held, lent; } ballasts;
+
+/* The ballast is there for thinning out, and never takes more than its share. */
+static void ballast_look(sim *t) {
+    const int64_t bytes = sim_disk_size(t->disk, "packs/ballast");
+    const bool is_lent = atomic_load(&t->tier->ballast.is_lent);
+    if (bytes > t->ballast_bytes && t->ballast_bytes > 0 && (uint64_t)bytes > sim_disk_space(t->disk) / 8)
+        violation(t, "the ballast has grown to %lld bytes", (long long)bytes);
+
+    ballasts.held += bytes > 0 && t->ballast_bytes <= 0;
+    ballasts.lent += is_lent && !t->ballast_lent;
+    t->ballast_bytes = bytes;
+    t->ballast_lent = is_lent;
+}
+
 static void pass_time(sim *t, uint64_t ns) {
     if (sim_seed_has_filler(t->seed))
         sim_filler_run(&t->filler, ns);
     else
         sim_world_run(t->world, ns);
     if (t->filler.violation) violation(t, "%s", t->filler.violation);
+    if (sim_seed_has_ballast(t->seed)) ballast_look(t);
 }
 
 static void work(sim *t, uint64_t steps) {
@@ -626,12 +647,27 @@ static void commit_all(sim *t) {
 
 static void run_new_stream(void *arg) { do_new(arg, task.port); }
 
+static void run_seal(void *arg) { cnk_wal_seal(arg); }
+
+/* Packs are made while space is running out, but not gone. */
+static void work_until_ballast(sim *t) {
+    for (int n = 0; n < 4 && is_running(t) && t->ballast_bytes <= 0; n++) {
+        sim_disk_space_set(t->disk,
+                           sim_disk_space(t->disk) - sim_disk_space_free(t->disk) + 2 * t->wal_options.file_bytes);
+        work(t, 60);
+        commit_all(t);
+        sim_world_on(t->world, 0, run_seal, t->wal_ports[0]);
+        pass_time(t, 500 * SIM_MILLISECOND);
+    }
+}
+
 /* Another program fills the disk. Work goes on until data is refused, and then around deletions. */
 static void work_on_full_disk(sim *t) {
     for (task.port = 0; task.port < t->ports_count; task.port++) sim_world_on(t->world, task.port, run_new_stream, t);
     for (model_stream *m = t->streams; m < t->streams + STREAMS_MAX; m++)
         if (m->handle && m->id % 4 == 0) cnk_wal_stream_prioritize(m->handle);
     work(t, below(t, 40));
+    if (sim_seed_has_ballast(t->seed)) work_until_ballast(t);
     sim_filler_fill(&t->filler);
     if (chance(t, 1, 10)) sim_world_fail_next(t->world, SIM_TRUNCATE, ".wal", CHRONIK_EIO);
     for (int n = 0; n < 30 && is_running(t) && !(cnk_wal_is_full(t->wal) && t->wal->starved); n++) work(t, 10);
@@ -942,6 +978,7 @@ static bool run_seed(sim_run *run) {
     if (sim_seed_is_paced(t->seed)) t->options.window_bytes = 4096 * (uint32_t)(t->seed % 4);
     sim_sized_options(t->seed, &t->wal_options);
     if (sim_seed_has_filler(t->seed)) sim_filler_options(&t->rng, &t->wal_options);
+    if (sim_seed_has_ballast(t->seed)) t->options.pressed_bytes = 2048; /* else nobody looks at the free space */
     while (!t->failed && t->worlds < WORLDS_MAX && (t->calls < CALLS_MIN || t->crashes == 0 || t->worlds < 5))
         life(t, false);
     if (!t->failed) life(t, true);
@@ -998,6 +1035,8 @@ static void print_totals(void) {
            (unsigned long long)totals.spread, (unsigned long long)totals.repaired, (unsigned long long)totals.erasures,
            (unsigned long long)totals.entries_checked);
     sim_filler_print_totals();
+    if (ballasts.held > 0)
+        printf("; %llu ballasts, %llu lent", (unsigned long long)ballasts.held, (unsigned long long)ballasts.lent);
 }
 
 int main(int argc, char **argv) {

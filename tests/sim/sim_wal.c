@@ -27,8 +27,12 @@
 #include "sim/program.h"
 #include "sim/real_loop.h"
 #include "wal/internal.h"
+#include "wal/twin.h"
+#include "wal/used.h"
 
 enum { PORTS_MAX = 3, STREAMS_MAX = 24, OPS_MAX = 6000, PAYLOAD_MAX = 120000, CALLS_MIN = 500, WORLDS_MAX = 60 };
+
+enum { MARKED_SEEDS_FROM = 7000000, MARKED_SEEDS_END = 7100000 }; /* even ones keep `N.used`, odd ones `synced` */
 
 typedef struct op {
     uint64_t seq; /* within its port */
@@ -66,7 +70,7 @@ typedef struct sim {
     bool rewriting[PORTS_MAX];
     uint32_t sealed[512];
     size_t sealed_count;
-    bool fenced, failed, trace, drained, flipped, lied;
+    bool fenced, failed, trace, drained, flipped, lied, shortened;
     int drain_code;
     uint64_t calls, crashes, worlds;
     uint8_t *buf, *check;
@@ -79,7 +83,9 @@ typedef struct sim {
 
 static sim *the_sim; /* callbacks of ports carry their port's number */
 static sim_coverage *coverage;
-static struct { uint64_t operations, recoveries, moved, lies, lies_survived, lost, checks, repairs; } totals;
+static struct {
+    uint64_t operations, recoveries, moved, lies, lies_survived, lost, checks, repairs, shortened, twins;
+} totals;
 
 static void violation(sim *t, const char *format, ...) CHRONIK_PRINTF(2, 3);
 static void violation(sim *t, const char *format, ...) {
@@ -521,6 +527,28 @@ static void shut(sim *t) {
     t->world = NULL;
 }
 
+static bool has_marks(const sim *t) { return t->seed >= MARKED_SEEDS_FROM && t->seed < MARKED_SEEDS_END; }
+
+/* No crash leaves a mark that says more than is true. false: the log has noticed its lost end. */
+static bool marks_open(sim *t) {
+    bool is_short = false;
+    size_t it = 0;
+    totals.twins += cnk_wal_twin_enable(t->wal, NULL);
+    if (!t->options.marks_torn) cnk_wal_used_enable(t->wal);
+    if (t->shortened) return !cnk_wal_was_torn(t->wal);
+
+    (void)cnk_wal_synced_read(t->wal, cnk_wal_durable_lsn(t->wal), &is_short);
+    if (is_short) violation(t, "`synced` names a block that is not there");
+
+    for (cnk_wal_stream *s; (s = cnk_wal_recovered_next(t->wal, &it));) {
+        const model_stream *m = model_of(t, s->now.id);
+        if (m && cnk_wal_stream_committed_once(s) > m->commit &&
+            cnk_wal_stream_committed_once(s) > s->now.released_index)
+            violation(t, "`synced` says that stream %llu was committed further", (unsigned long long)m->id);
+    }
+    return true;
+}
+
 /* Opens the WAL, holds what it gives back against the model, attaches. false: it did not open, or the world died. */
 static bool start(sim *t, unsigned loops, bool may_fail) {
     chronik_error err = CHRONIK_ERROR_INIT;
@@ -534,6 +562,7 @@ static bool start(sim *t, unsigned loops, bool may_fail) {
     }
     totals.recoveries++;
     t->bytes_at_open = t->wal->locked.disk_bytes;
+    if (has_marks(t) && !marks_open(t)) return false;
     if (sim_world_dead(t->world)) return false;
     for (unsigned n = 0; n < loops; n++) {
         if (cnk_wal_port_open(t->wal, sim_world_loop(t->world, n), &events, NULL, &t->ports[n])) return false;
@@ -736,6 +765,50 @@ static void lying_life(sim *t) {
     if (!t->failed) repair(t, opens);
 }
 
+static void run_forget_torn(void *arg) { cnk_wal_torn_set(arg, false); }
+
+static void zero_from(sim *t, const char *path, uint64_t pos) {
+    static const uint8_t zeros[CNK_WAL_ALIGN];
+    while (sim_disk_poke(t->disk, path, pos, zeros, sizeof zeros)) pos += sizeof zeros;
+}
+
+/* At the end: the log rests and is killed. Then its newest checkpoint is damaged, which loses nothing; or its end is zeroed, which
+ * must be noticed. */
+static void marked_life(sim *t) {
+    char newest[64] = "", checkpoint[64];
+    uint64_t blocks = 0;
+    unsigned loops;
+    boot(t, &loops);
+    if (!start(t, loops, false)) {
+        shut(t);
+        return;
+    }
+
+    sim_world_on(t->world, 0, run_forget_torn, t->wal);
+    work(t, 40 + below(t, 160));
+    sim_world_run(t->world, 3 * CNK_WAL_NOTE_MS * SIM_MILLISECOND);
+    snprintf(checkpoint, sizeof checkpoint, "wal/%020llu.checkpoint",
+             (unsigned long long)t->wal->background.checkpoint_number);
+    if (t->wal->writer.open) {
+        snprintf(newest, sizeof newest, "%s", t->wal->writer.open->path);
+        blocks = t->wal->writer.open->used / CNK_WAL_ALIGN;
+    }
+    shut(t);
+    sim_disk_crash(t->disk, SIM_CRASH_PROCESS);
+
+    t->shortened = blocks > 0 && chance(t, 2, 3);
+    if (t->shortened)
+        zero_from(t, newest, below(t, blocks) * CNK_WAL_ALIGN);
+    else
+        (void)sim_disk_flip(t->disk, checkpoint, 12 + below(t, 40), 0);
+
+    boot(t, &loops);
+    const bool is_whole = start(t, loops, t->shortened), opens = t->wal != NULL;
+    totals.shortened += !is_whole;
+    shut(t);
+    if (!t->failed) repair(t, opens);
+}
+
 static bool run_seed(sim_run *run) {
     sim *t = calloc(1, sizeof *t);
     the_sim = t;
@@ -759,11 +832,14 @@ static bool run_seed(sim_run *run) {
     t->options.seal_after_ms = chance(t, 1, 3) ? 50 : 1800000;
     if (sim_seed_is_paced(run->seed)) sim_paced_options(&t->options, NULL);
     sim_sized_options(run->seed, &t->options);
+    t->options.marks_torn = has_marks(t) && t->seed % 2;
     while (!t->failed && t->worlds < WORLDS_MAX && (t->calls < CALLS_MIN || t->crashes == 0 || t->worlds < 4))
         life(t, false);
     if (!t->failed) life(t, true);
     if (!t->failed && t->calls < CALLS_MIN) violation(t, "only %llu calls", (unsigned long long)t->calls);
-    if (!t->failed && chance(t, 1, 2))
+    if (!t->failed && has_marks(t))
+        marked_life(t);
+    else if (!t->failed && chance(t, 1, 2))
         damaged_life(t);
     else if (!t->failed && chance(t, 1, 2))
         lying_life(t);
@@ -792,7 +868,7 @@ static const char *const bugs[] = {
     "tail-not-synced",
     "rename-not-synced",
     "cut-in-synced",
-    [CNK_WAL_BUG_END_UNNOTED] = "(sim_cluster)",
+    [CNK_WAL_BUG_END_UNNOTED] = "end-unnoted",
     [CNK_WAL_BUG_COPY_STALE] = "checkpoint-copies-stale",
     "checkpoint-copies-dropped",
     "release-early",
@@ -824,6 +900,9 @@ static void print_totals(void) {
            (unsigned long long)totals.moved, (unsigned long long)totals.lies,
            (unsigned long long)(totals.lies - totals.lies_survived), (unsigned long long)totals.lost,
            (unsigned long long)totals.checks, (unsigned long long)totals.repairs);
+    if (totals.shortened + totals.twins > 0)
+        printf("; %llu lost ends noticed, %llu twins used", (unsigned long long)totals.shortened,
+               (unsigned long long)totals.twins);
     sim_real_loop_print_totals();
 }
 
