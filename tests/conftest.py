@@ -1,5 +1,7 @@
 """Gives each test a directory, applies lib/exceptions.txt, and ends the output with the totals that tests/run reads."""
 
+import contextlib
+import os
 import pathlib
 import shutil
 import signal
@@ -12,7 +14,7 @@ TESTS = pathlib.Path(__file__).parent
 # Assertions in helpers show their values, too. This must come before the helpers are imported.
 pytest.register_assert_rewrite('lib', *(path.stem for path in TESTS.glob('*/*.py') if path.parent.name != 'lib'))
 
-from lib import exceptions, scripts, setups, totals
+from lib import exceptions, fuse, scripts, setups, totals
 
 counted = totals.Totals()
 
@@ -21,9 +23,14 @@ counted = totals.Totals()
 def d():
     """An empty directory, with a path that is short enough for a socket. It is deleted after the test."""
     path = tempfile.mkdtemp(prefix='chronik-test-')
-    yield path
-    setups.close()
-    shutil.rmtree(path, ignore_errors=True)
+    with contextlib.ExitStack() as stack:
+        stack.callback(shutil.rmtree, path, ignore_errors=True)
+        if os.environ.get('CNK_TEST_FUSE'):
+            stack.enter_context(fuse.mergerfs(f'{path}/below', f'{path}/on'))
+            path += '/on'
+
+        yield path
+        setups.close()
 
 
 @pytest.fixture

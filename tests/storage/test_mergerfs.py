@@ -1,30 +1,10 @@
 """A data directory on mergerfs, which reports the link count 0 for a file that has lost one of its two names."""
 
-import contextlib
 import glob
 import os
-import subprocess
 
-import pytest
-
-from lib import PATIENCE_S, Daemon, bare, raw, until
-
-
-@contextlib.contextmanager
-def mergerfs(below, above):
-    bare.need(mergerfs='mergerfs')
-    os.mkdir(below)
-    os.mkdir(above)
-
-    with subprocess.Popen(['mergerfs', '-f', '-o', 'minfreespace=100M', below, above]) as process:
-        try:
-            until(lambda: os.path.ismount(above) or process.poll() is not None, 'mergerfs neither mounts nor ends')
-            if not os.path.ismount(above):
-                pytest.skip('FUSE cannot be mounted here')
-            yield
-        finally:
-            subprocess.run(['umount', '--lazy', above], capture_output=True, timeout=PATIENCE_S, check=False)
-            process.kill()
+from lib import Daemon, raw, until
+from lib.fuse import mergerfs
 
 
 def has_left_the_wal(path):

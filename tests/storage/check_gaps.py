@@ -1,0 +1,123 @@
+"""A single node that has lost a pack or a roster: what it says, and what readers get."""
+
+import os
+import pathlib
+import struct
+import sys
+
+import damage_walk as walk
+import pytest
+
+from lib import BUILD, ROOT, Daemon, raw, run, until, web
+
+os.environ['LIBCHRONIK'] = os.path.realpath(f'{BUILD}/libchronik.so')
+sys.path.insert(0, f'{ROOT}/examples/python')
+from chronik import UNTIL_END, Node
+
+DELETE_RECORDS = 21
+
+
+def files_with(data, folder, text):
+    found = []
+    for path in pathlib.Path(data, folder).iterdir():
+        try:
+            found += [path] * (text in path.read_bytes())
+        except FileNotFoundError:
+            continue
+    return found
+
+
+def pack_up(b, data, text):
+    """A start seals the log's file."""
+    assert b.stop() == 0
+    b.start()
+    until(
+        lambda: not files_with(data, 'wal', text) and os.path.exists(f'{data}/packs/catalog'), 'the log is not emptied'
+    )
+
+
+def ask(b, data, request, body=None):
+    status, answer = web.ask(b.addresses['http'], request, walk.key_of(data), body)
+    assert status == 200, answer
+    return answer
+
+
+def test_missing_packs_are_listed_and_every_reader_gets_past_them(d):
+    """One gap is in the middle, and one ends the partition."""
+    with Daemon(d) as b:
+        assert raw.Connection(b.kafka).create_topic('t') == 0
+        for n in range(4):
+            walk.write(raw.Connection(b.kafka), 't', n)
+            pack_up(b, d, b'<t %d>' % n)
+        assert b.stop() == 0
+
+        lost = files_with(d, 'packs', b'<t 1>') + files_with(d, 'packs', b'<t 3>')
+        for path in lost:
+            path.unlink()
+        b.start()
+        status = ask(b, d, 'GET /admin/status?partitions=unwell')
+        assert status['damaged_replicas'] == 1 and [p['topic'] for p in status['partitions']] == ['t']
+        assert b.says('partition 0 of topic t is damaged: offsets 3 to 3') and lost[1].name in b.logged()
+        assert b.stop() == 0
+
+        assert run('fsck', 'quarantine', '-d', d).returncode == 0
+        b.start()
+        assert ask(b, d, 'GET /admin/status')['unwell_count'] == 0
+        assert list(walk.batches_of(raw.Connection(b.kafka), 't')) == [0, 2]
+        rows = ask(b, d, 'POST /_sql', {'query': 'SELECT _offset FROM t'})['rows']
+        assert [row['_offset'] for row in rows] == [0, 2]
+        page = ask(b, d, 'GET /_topics/t/records?from=start')
+        assert [record['offset'] for record in page['records']] == [0, 2]
+        page = ask(b, d, f'GET /_topics/t/records?from={page["next"]}')
+        assert not page['records'] and not page['more']
+        assert b.stop() == 0
+
+    with Node(d) as node:
+        assert [record.offset for record in node.consumer('t').records(UNTIL_END)] == [0, 2]
+
+
+def test_missing_commits_stop_a_start_until_their_pack_is_back(d):
+    with Daemon(d) as b:
+        assert raw.Connection(b.kafka).create_topic('plain') == 0
+        walk.commit(b, 'the-group', 7)
+        pack_up(b, d, b'the-group')
+        assert b.stop() == 0
+
+        (pack,) = files_with(d, 'packs', b'the-group')
+        away = pack.rename(f'{d}/away')
+        with pytest.raises(RuntimeError, match=f'__consumer_offsets: offsets 0 to .* {pack.name} is missing'):
+            b.start()
+
+        away.rename(pack)
+        b.start()
+        assert until(lambda: raw.Connection(b.kafka).committed('the-group', 'plain')) == 7
+
+
+def test_compacted_records_stay_away_without_a_roster(d):
+    """The compacted pack begins behind a trim, and another topic keeps the old one."""
+    with Daemon(d) as b:
+        c = raw.Connection(b.kafka)
+        assert c.create_topic('keys', configs=[('cleanup.policy', 'compact,delete')]) == c.create_topic('other') == 0
+        walk.write(c, 'other', 0, size=50000)
+        for n in range(10):
+            walk.write(c, 'keys', n, key=b'k')
+        assert b.stop() == 0
+
+        b.options = ('--log-cleaner-enable=false',)
+        pack_up(b, d, b'<keys')
+        c = raw.Connection(b.kafka)
+        c.request(DELETE_RECORDS, 0, struct.pack('>i', 1) + raw.string('keys') + struct.pack('>iiqi', 1, 0, 6, 30000))
+        assert b.stop() == 0
+
+        b.options = ()
+        b.start()
+        walk.compact(b, d)
+        assert list(walk.batches_of(raw.Connection(b.kafka), 'keys')) == [9]
+        assert b.stop() == 0
+
+        (roster,) = pathlib.Path(d).glob('packs/*.roster')
+        roster.unlink()
+        b.start()
+        assert list(walk.batches_of(raw.Connection(b.kafka), 'keys')) == [9]
+        walk.compact(b, d)
+        assert roster.exists()

@@ -1,0 +1,283 @@
+"""Damages the files of a single node's directory one at a time, does what the program advises, and counts what is left."""
+
+import concurrent.futures
+import dataclasses
+import pathlib
+import re
+import shutil
+import struct
+import subprocess
+import tempfile
+
+from lib import Daemon, Failed, raw, run, until, web
+
+OPTIONS = ('--wal-rotation-size', '1MB', '--offsets-topic-num-partitions', '1')
+GROUPS = '__consumer_offsets'
+PAGE, ROW = 4096, 72
+
+# Every kind of file. The test's directory must have those of the first list.
+MADE = [
+    'lock',
+    'identity',
+    r'identity\.copy',
+    r'admin\.key',
+    'wal/lock',
+    r'wal/\d+\.wal',
+    r'wal/\d+\.used',
+    r'wal/\d+\.checkpoint',
+    r'wal/\d+\.checkpoint\.copy',
+    'packs/catalog',
+    r'packs/\w+\.pack',
+    r'packs/\w+\.wal',
+    r'packs/\w+\.roster',
+]
+POSSIBLE = ['clock', 'view-run', 'packs/ballast', r'index/.+']
+
+
+def kind_of(name):
+    kinds = [kind for kind in MADE + POSSIBLE if re.fullmatch(kind, name)]
+    assert kinds, f'{name} is a kind of file that this test does not know; add it, and see that its loss is harmless'
+    return kinds[0]
+
+
+def files_of(data):
+    return sorted(str(path.relative_to(data)) for path in pathlib.Path(data).rglob('*') if path.is_file())
+
+
+# ---- what a node holds
+
+
+def batches_of(c, topic):
+    """Maps offsets to batches with records. A reader that follows them must come to the end."""
+    found, (error, offset) = {}, c.end_offset(topic, at=-2)
+    while True:
+        error, end, data = c.fetch(topic, offset)
+        assert error == 0, f'{topic}: error {error} at {offset}'
+        if offset == end:
+            return found
+
+        assert data, f'{topic}: a reader waits at {offset}, before the end {end}'
+        while data:
+            base, length, last, count = struct.unpack_from('>qi11xi30xi', data)
+            if count:
+                found[base] = data[: 12 + length]
+            offset, data = base + last + 1, data[12 + length :]
+
+
+def key_of(data):
+    return {'X-API-Key': pathlib.Path(data, 'admin.key').read_text().strip('\n\0')}
+
+
+def topics_of(b):
+    data = b.command[b.command.index('--data-dir') + 1]
+    return [p['topic'] for p in web.ask(b.addresses['http'], 'GET /admin/status', key_of(data))[1]['partitions']]
+
+
+def write(c, topic, name, size=700, key=None):
+    error, offset = c.produce(topic, raw.batch([f'<{topic} {name}>'.encode().ljust(size, b'.')], key=key))
+    assert error == 0, (topic, error)
+    return offset
+
+
+def commit(b, group, offset, topic='plain'):
+    until(lambda: raw.Connection(b.kafka).commit(group, topic, offset) or True, 'the group takes no commit')
+
+
+def compact(b, data):
+    done = run('compact', 'now', '-d', data, '--bind', '127.0.0.1', '--http-port', b.addresses['http'].split(':')[1])
+    assert done.returncode == 0, done
+
+
+@dataclasses.dataclass
+class Original:
+    data: str
+    batches: dict  # by topic and offset
+    commits: dict
+
+
+def fill_packs(b, c, data):
+    """The first pack keeps the old values of `keys`, so it needs a roster."""
+    for n in range(30):
+        write(c, 'plain', n, size=3000)
+        write(c, 'keys', n, key=b'%d' % (n % 5))
+    write(c, 'quiet', 0)
+    commit(b, 'early', 3)
+
+    for n in range(7):
+        write(c, 'long', n, size=280_000)
+    until(lambda: list(pathlib.Path(data).glob('packs/*.pack')), 'no pack is made')
+    compact(b, data)
+
+
+def fill_sealed_file(c, data):
+    """Folders take the names of the next packs, so that the file stays in the log."""
+    for number in range(1, 40):
+        pathlib.Path(data, f'packs/{number:016x}.tmp').mkdir()
+
+    for n in range(50, 54):
+        write(c, 'plain', n)
+        write(c, 'long', n, size=280_000)
+
+
+def make(data, has_packs=True):
+    with Daemon(data, *OPTIONS) as b:
+        c = raw.Connection(b.kafka)
+        assert c.create_topic('keys', configs=[('cleanup.policy', 'compact')]) == 0
+        assert c.create_topic('quiet', configs=[('searchable', 'true')]) == 0
+        assert c.create_topic('plain') == c.create_topic('long') == 0
+        if has_packs:
+            fill_packs(b, c, data)
+        fill_sealed_file(c, data)
+
+        assert c.create_topic('late') == 0
+        for n in range(100, 104):
+            write(c, 'plain', n)
+            write(c, 'late', n)
+            write(c, 'keys', n, key=b'%d' % n)
+            commit(b, f'group-{n}', n)
+
+        batches = {topic: batches_of(c, topic) for topic in topics_of(b)}
+        assert len(batches['keys']) == 4 + 5 * has_packs
+        assert b.stop() == 0
+
+    for folder in pathlib.Path(data).glob('packs/' + '?' * 16 + '.tmp'):
+        folder.rmdir()
+
+    commits = {f'group-{n}': n for n in range(100, 104)} | ({'early': 3} if has_packs else {})
+    return Original(data, batches, commits)
+
+
+# ---- damage
+
+
+def damage(path, how, at):
+    """Returns the range of bytes that it has hit."""
+    content = path.read_bytes()
+    if how == 'delete':
+        path.unlink()
+        return range(len(content))
+
+    flipped = bytes(byte ^ 4 for byte in content[at : at + 1]) + content[at + 1 :]
+    path.write_bytes(content[:at] + {'truncate': b'', 'zero': bytes(len(content) - at), 'flip': flipped}[how])
+    return range(at, at + 1 if how == 'flip' else len(content))
+
+
+def unit_of(name, content, batch):
+    """The bytes whose damage may cost the batch: its own; in the log, those of its block."""
+    at = content.find(batch)
+    if at < 0:
+        return range(0)
+    if name.startswith('wal/'):
+        return range(at // PAGE * PAGE, at + len(batch) + 8 + 2 * ROW)
+    return range(at, at + len(batch))
+
+
+def used_bytes(original, name):
+    return len(pathlib.Path(original.data, name).read_bytes().rstrip(b'\0'))
+
+
+# ---- advice
+
+
+def start_says(data):
+    try:
+        with Daemon(data, *OPTIONS) as b:
+            assert b.stop() == 0
+            return b.logged()
+    except RuntimeError as refusal:
+        assert re.search('chronikd fsck|`cp ', str(refusal)), f'a refusal without advice: {refusal}'
+        return str(refusal)
+
+
+def follow_advice(data):
+    """Starts the node, as whoever knows of no damage would. Returns all that was said."""
+    said = last = start_says(data)
+    for _ in range(4):
+        if command := re.search('`(cp [^`]*)` in that directory', last):
+            subprocess.run(command[1].split(), cwd=data, check=True)
+        elif command := re.search(r'remedy: .*`chronikd (fsck \w+)`', last):
+            said += run(*command[1].split(), '-d', data).stdout
+
+        check = run('fsck', '-d', data)
+        last = check.stdout + check.stderr
+        said += last
+        if check.returncode == 0:
+            return said
+    raise AssertionError(f'the advice does not help:\n{said}')
+
+
+def is_reported(said, topic, offset):
+    for line in re.findall(rf'^lost: partition 0 of topic {topic}, (.*)', said, re.MULTILINE):
+        exact, counted = re.match(r'offsets (\d+) to (\d+)', line), re.search(r'(\d+) offsets from (\d+)', line)
+        unknown = re.search(r'unknown .* from offset (\d+) on', line)
+        if exact and int(exact[1]) <= offset <= int(exact[2]):
+            return True
+        if counted and 0 <= offset - int(counted[2]) < int(counted[1]):
+            return True
+        if unknown and int(unknown[1]) <= offset:
+            return True
+    return False
+
+
+# ---- counting
+
+
+def count_records(original, b, name, hit, said):
+    """Returns the batches that are left. A topic whose name was in the damaged unit has another one now."""
+    c, content = raw.Connection(b.kafka), pathlib.Path(original.data, name).read_bytes()
+    now = {topic: batches_of(c, topic) for topic in topics_of(b)}
+    left = {batch for batches in now.values() for batch in batches.values()}
+    assert left <= {batch for batches in original.batches.values() for batch in batches.values()}, 'records came back'
+
+    for topic, batches in original.batches.items():
+        assert topic in now or (
+            name.startswith('wal/') and re.search('lost: (the metadata|.* whatever was created)', said)
+        ), f'{topic} is gone'
+        for offset, batch in batches.items():
+            if batch in left:
+                assert not is_reported(said, topic, offset), f'{topic} {offset} is there, and reported as lost'
+                continue
+            unit = unit_of(name, content, batch)
+            assert max(unit.start, hit.start) < min(unit.stop, hit.stop), f'{topic} {offset} was whole, and is lost'
+            assert topic not in now or is_reported(said, topic, offset), f'{topic} {offset} is lost in silence'
+            assert pathlib.Path(name).stem in said, 'the damaged file is not named'
+
+        if topic in now and topic != GROUPS:
+            assert write(c, topic, 'new', key=b'new') > max(batches, default=-1), f'{topic} gives an offset out again'
+    return now
+
+
+def count_commits(original, b, now):
+    if 'plain' not in now:
+        return
+
+    commit(b, 'new', 1)
+    for group, offset in original.commits.items():
+        is_left = any(group.encode() in batch for batch in now.get(GROUPS, {}).values())
+        assert raw.Connection(b.kafka).committed(group, 'plain') == (offset if is_left else -1), group
+
+
+def try_one(original, name, how, at):
+    """Returns what went wrong, or None."""
+    said = ''
+    with tempfile.TemporaryDirectory(dir=pathlib.Path(original.data).parent) as folder:
+        data = shutil.copytree(original.data, f'{folder}/data')
+        hit = damage(pathlib.Path(data, name), how, at)
+        try:
+            said = follow_advice(data)
+            assert not re.search(r'stream \d', said) or 'lost: the metadata' in said, 'a stream is named by number'
+            with Daemon(data, *OPTIONS) as b:
+                count_commits(original, b, count_records(original, b, name, hit, said))
+                assert b.stop() == 0
+                assert 'error' not in b.logged().lower(), b.logged()
+        except (AssertionError, OSError, RuntimeError, Failed) as failure:
+            return f'==== {how} {name} at {at}: {str(failure)[:3000]}\n{said}'
+    return None
+
+
+def walk(original, cases):
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        failures = [failure for failure in pool.map(lambda case: try_one(original, *case), cases) if failure]
+
+    print(*failures, sep='\n')
+    assert not [failure.splitlines()[0] for failure in failures]
