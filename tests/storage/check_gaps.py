@@ -93,31 +93,39 @@ def test_missing_commits_stop_a_start_until_their_pack_is_back(d):
         assert until(lambda: raw.Connection(b.kafka).committed('the-group', 'plain')) == 7
 
 
+def restart(b, *options):
+    assert b.stop() == 0
+    b.options = options
+    b.start()
+    return raw.Connection(b.kafka)
+
+
 def test_compacted_records_stay_away_without_a_roster(d):
-    """The compacted pack begins behind a trim, and another topic keeps the old one."""
-    with Daemon(d) as b:
+    """The compacted pack begins behind a trim, which takes whole blocks of rows. Another topic keeps the old pack."""
+    idle, count = '--log-cleaner-enable=false', 2500
+    large, small = raw.batch([bytes(100_000)]), raw.batch([b'<keys>'], key=b'k')
+    with Daemon(d, idle) as b:
         c = raw.Connection(b.kafka)
         assert c.create_topic('keys', configs=[('cleanup.policy', 'compact,delete')]) == c.create_topic('other') == 0
-        walk.write(c, 'other', 0, size=50000)
-        for n in range(10):
-            walk.write(c, 'keys', n, key=b'k')
-        assert b.stop() == 0
+        assert all(c.produce('other', large)[0] == 0 for _ in range(40))  # so that the next file takes all the rest
 
-        b.options = ('--log-cleaner-enable=false',)
-        pack_up(b, d, b'<keys')
-        c = raw.Connection(b.kafka)
-        c.request(DELETE_RECORDS, 0, struct.pack('>i', 1) + raw.string('keys') + struct.pack('>iiqi', 1, 0, 6, 30000))
-        assert b.stop() == 0
+        c = restart(b, idle)
+        assert all(c.produce('other', large)[0] == 0 for _ in range(5))
+        for _ in range(count):
+            c.send(raw.PRODUCE, 4, raw.produce_body('keys', small, acks=0))
+        until(lambda: raw.Connection(b.kafka).end_offset('keys') == (0, count))
+        pack_up(b, d, b'<keys>')
 
-        b.options = ()
-        b.start()
+        trim = struct.pack('>i', 1) + raw.string('keys') + struct.pack('>iiqi', 1, 0, count - 5, 30000)
+        raw.Connection(b.kafka).request(DELETE_RECORDS, 0, trim)
+        c = restart(b)
         walk.compact(b, d)
-        assert list(walk.batches_of(raw.Connection(b.kafka), 'keys')) == [9]
-        assert b.stop() == 0
+        assert list(walk.batches_of(c, 'keys')) == [count - 1]
 
         (roster,) = pathlib.Path(d).glob('packs/*.roster')
         roster.unlink()
-        b.start()
-        assert list(walk.batches_of(raw.Connection(b.kafka), 'keys')) == [9]
+        assert list(walk.batches_of(restart(b, idle), 'keys')) == [count - 1]
+
+        restart(b)
         walk.compact(b, d)
         assert roster.exists()
