@@ -31,7 +31,7 @@ MADE = [
     r'packs/\w+\.wal',
     r'packs/\w+\.roster',
 ]
-POSSIBLE = ['clock', 'view-run', 'packs/ballast', r'index/.+']
+POSSIBLE = ['clock', 'in-force', 'view-run', 'packs/ballast', r'index/.+']
 
 
 def kind_of(name):
