@@ -4,7 +4,8 @@
  *     a command of the metadata             later commands that need it are given up
  *     the command that made a partition     its records become the topic `recovered-N`; a start would drop them
  *     a partition's first entries, or all   it gets this node as its only member again
- *     perhaps a partition's last entries    offsets are left out, as after a restore: none may stand for two records */
+ *     perhaps a partition's last entries    offsets are left out, as after a restore: none may stand for two records
+ *     that, or any command of the metadata  producer ids are left out, too, which fences the open transactions */
 #include "datadir/review.h"
 
 #include <stdio.h>
@@ -13,6 +14,7 @@
 #include "base/error.h"
 #include "log/link.h"
 #include "meta/machine_topic.h"
+#include "meta/producer_floor.h"
 #include "replica/fsck.h"
 #include "tier/missing.h"
 
@@ -68,6 +70,22 @@ static int read_metadata(cnk_review *r, cnk_fsck *k, const cnk_fsck_view *v, boo
     return rc;
 }
 
+/* Appends the command to the metadata's stream, and frees it. */
+static int put_command(const cnk_review *r, cnk_fsck *k, uint64_t metadata, cnk_meta_command *command) {
+    cnk_fsck_view v;
+    (void)cnk_fsck_view_get(k, metadata, &v);
+    const cnk_wal_entry entry = {.index = v.state.last_index + 1,
+                                 .kind = CNK_ENTRY_COMMAND,
+                                 .max_timestamp = -1,
+                                 .len = (uint32_t)command->bytes.len};
+
+    int rc = command->bytes.error;
+    if (rc == 0) rc = cnk_meta_apply(r->meta, NULL, entry.index, command->bytes.data, entry.len);
+    if (rc == 0) rc = cnk_fsck_entry_put(k, metadata, &entry, command->bytes.data);
+    cnk_meta_command_free(command);
+    return rc;
+}
+
 /* ---- streams without a topic ---- */
 
 /* Its retention is lost with its name, so nothing expires. */
@@ -91,7 +109,6 @@ static void write_topic(const cnk_review *r, uint64_t stream, const char *name, 
 static int adopt(const cnk_review *r, cnk_fsck *k, uint64_t metadata, const cnk_wal_state *orphan) {
     char name[40], text[200];
     cnk_meta_command command;
-    cnk_fsck_view v;
     snprintf(name, sizeof name, "recovered-%llu", (unsigned long long)CNK_STREAM_GROUP(orphan->id));
     snprintf(text, sizeof text,
              "lost: the name of a partition with offsets %lld to %lld; after a repair it is the topic %s",
@@ -100,17 +117,7 @@ static int adopt(const cnk_review *r, cnk_fsck *k, uint64_t metadata, const cnk_
 
     cnk_meta_command_init(&command);
     write_topic(r, CNK_STREAM_GROUP(orphan->id), name, &command);
-    (void)cnk_fsck_view_get(k, metadata, &v);
-    const cnk_wal_entry entry = {.index = v.state.last_index + 1,
-                                 .kind = CNK_ENTRY_COMMAND,
-                                 .max_timestamp = -1,
-                                 .len = (uint32_t)command.bytes.len};
-
-    int rc = command.bytes.error;
-    if (rc == 0) rc = cnk_meta_apply(r->meta, NULL, entry.index, command.bytes.data, entry.len);
-    if (rc == 0) rc = cnk_fsck_entry_put(k, metadata, &entry, command.bytes.data);
-    cnk_meta_command_free(&command);
-    return rc;
+    return put_command(r, k, metadata, &command);
 }
 
 static int adopt_orphans(const cnk_review *r, cnk_fsck *k, uint64_t metadata) {
@@ -208,6 +215,20 @@ static int leap_all(const cnk_review *r, cnk_fsck *k) {
     return rc;
 }
 
+/* A second producer with a lost id would have its batches dropped as duplicates. */
+static int leap_producers(const cnk_review *r, cnk_fsck *k, uint64_t metadata, bool has_losses) {
+    cnk_fsck_view v;
+    for (size_t it = 0; !has_losses && cnk_fsck_view_next(k, &it, &v);) has_losses = v.has_unknown_end;
+    if (!has_losses) return 0;
+
+    const int64_t restored = (int64_t)r->identity->recoveries << CNK_BACKUP_PRODUCER_BITS;
+    const int64_t next = cnk_meta_producer_next(cnk_meta_image_now(r->meta)->next_producer_id, restored);
+    cnk_meta_command command;
+    cnk_meta_command_init(&command);
+    cnk_meta_command_producer_block(&command, cnk_meta_producer_leap(next));
+    return put_command(r, k, metadata, &command);
+}
+
 int cnk_directory_review(cnk_review *r, cnk_fsck *k, chronik_error *err) {
     cnk_fsck_view metadata = {0};
     bool has_losses = false;
@@ -225,5 +246,6 @@ int cnk_directory_review(cnk_review *r, cnk_fsck *k, chronik_error *err) {
     rc = restore_members(r, k, metadata.state.id);
     if (rc == 0 && has_losses) rc = adopt_orphans(r, k, metadata.state.id);
     if (rc == 0) rc = restore_all_members(r, k);
+    if (rc == 0) rc = leap_producers(r, k, metadata.state.id, has_losses || r->newer_packs);
     return rc ? rc : leap_all(r, k);
 }

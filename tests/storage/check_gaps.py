@@ -1,4 +1,4 @@
-"""A single node that has lost a pack or a roster: what it says, and what readers get."""
+"""A single node that has lost a pack, a roster or the end of its log: what it says, and what readers get."""
 
 import os
 import pathlib
@@ -8,7 +8,7 @@ import sys
 import damage_walk as walk
 import pytest
 
-from lib import BUILD, ROOT, Daemon, raw, run, until, web
+from lib import BUILD, ROOT, Daemon, messages, raw, run, until, web
 
 os.environ['LIBCHRONIK'] = os.path.realpath(f'{BUILD}/libchronik.so')
 sys.path.insert(0, f'{ROOT}/examples/python')
@@ -91,6 +91,27 @@ def test_missing_commits_stop_a_start_until_their_pack_is_back(d):
         away.rename(pack)
         b.start()
         assert until(lambda: raw.Connection(b.kafka).committed('the-group', 'plain')) == 7
+
+
+def test_a_repair_gives_out_no_producer_id_again(d):
+    def new_id():
+        response = messages.call(
+            raw.Connection(b.kafka), 'InitProducerId', 1, TransactionalId=None, TransactionTimeoutMs=-1
+        )
+        assert response['ErrorCode'] == 0
+        return response['ProducerId']
+
+    with Daemon(d) as b:
+        assert raw.Connection(b.kafka).create_topic('t') == 0
+        walk.write(raw.Connection(b.kafka), 't', 0)
+        first = new_id()
+        assert b.stop() == 0
+
+        (log,) = files_with(d, 'wal', b'<t 0>')
+        os.truncate(log, log.read_bytes().index(b'<t 0>'))
+        assert run('fsck', 'cut', '-d', d).returncode == 0
+        b.start()
+        assert new_id() > first
 
 
 def restart(b, *options):
