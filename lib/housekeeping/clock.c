@@ -173,7 +173,7 @@ void cnk_housekeeping_clock_start(cnk_shard *shard) {
 
     if (dir == NULL) return;
     c->stored = reading_to_store(c);
-    cnk_housekeeping_clock_write(broker->io, dir, &c->stored);
+    cnk_housekeeping_clock_write(broker->io, dir, &c->stored, !is_stored);
     note_later(c);
 }
 
@@ -181,7 +181,7 @@ static int64_t store_step(chronik_job *job) {
     const cnk_clock *c = CNK_CONTAINER(job, cnk_clock, job);
     const cnk_broker *broker = c->shard->broker;
 
-    cnk_housekeeping_clock_write(broker->io, broker->options.data_dir, &c->stored);
+    cnk_housekeeping_clock_write(broker->io, broker->options.data_dir, &c->stored, false);
     return CHRONIK_JOB_DONE;
 }
 

@@ -6,7 +6,7 @@
  *     20  i64  lag_ms · first_lag_ms · first_jump_ms · last_jump_ms · caught_up_ms
  *     60  u32  CRC-32C of bytes 20 to 59, continued from the first one
  *
- * It is overwritten in place and never synced. A crash leaves an older reading, or none. Earlier releases read and write
+ * The first reading is synced, and later ones overwrite it. A crash leaves an older one. Earlier releases read and write
  * only the first 20 bytes, which voids the rest. */
 #include "housekeeping/clock_file.h"
 
@@ -76,7 +76,7 @@ bool cnk_housekeeping_clock_read(const chronik_io *io, const char *dir, cnk_cloc
     return true;
 }
 
-void cnk_housekeeping_clock_write(const chronik_io *io, const char *dir, const cnk_clock_reading *reading) {
+void cnk_housekeeping_clock_write(const chronik_io *io, const char *dir, const cnk_clock_reading *reading, bool syncs) {
     uint8_t bytes[FILE_BYTES];
     chronik_file *file = open_file(io, dir, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE);
     if (!file) return;
@@ -90,5 +90,6 @@ void cnk_housekeeping_clock_write(const chronik_io *io, const char *dir, const c
     cnk_store_le32(bytes + JUMPS_CRC_AT, jumps_crc(bytes));
 
     (void)io->disk_ops->write(io->disk, file, &(struct iovec){bytes, sizeof bytes}, 1, 0, NULL);
+    if (syncs && io->disk_ops->sync(io->disk, file, NULL) == 0) (void)io->disk_ops->sync_dir(io->disk, dir, NULL);
     io->disk_ops->close(io->disk, file);
 }

@@ -19,6 +19,6 @@ typedef struct cnk_clock_reading {
 /* False: the file is missing, unreadable or damaged. */
 bool cnk_housekeeping_clock_read(const chronik_io *io, const char *dir, cnk_clock_reading *ret_reading);
 /* Ignores failures: an old reading only delays retention after the next start. */
-void cnk_housekeeping_clock_write(const chronik_io *io, const char *dir, const cnk_clock_reading *reading);
+void cnk_housekeeping_clock_write(const chronik_io *io, const char *dir, const cnk_clock_reading *reading, bool syncs);
 
 #endif

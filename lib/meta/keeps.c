@@ -98,8 +98,7 @@ const char *cnk_keeps_name(cnk_keep keep) { return table[keep].name; }
 const char *cnk_keeps_default_for(cnk_keep keep, const char *named) {
     const int64_t value = laxer(keep, number_of(keep, named), table[keep].otherwise, false);
 
-    if (value == table[keep].otherwise) return NULL;
-    if (keep == CNK_KEEP_POLICY) return cnk_keeps_policy_text(false, false);
+    if (value == table[keep].otherwise || keep == CNK_KEEP_POLICY) return NULL;
     return keep == CNK_KEEP_MS && value == 0 ? "-1" : named; /* earlier releases delete everything for 0 */
 }
 

@@ -34,7 +34,7 @@ cnk_keeps cnk_keeps_unknown(cnk_keeps own);
 void cnk_keeps_raise(cnk_keeps *keeps, const cnk_keeps *other, bool stores);
 /* Returns the option's name. */
 const char *cnk_keeps_name(cnk_keep keep);
-/* Returns a value that keeps all that `named` and the built-in default keep, or NULL if the default does. */
+/* Returns a value that keeps all that `named` and the built-in default keep, or NULL if the default does. A policy has none. */
 const char *cnk_keeps_default_for(cnk_keep keep, const char *named);
 /* Returns these values, overridden by those that were set at run time for the node or for all nodes. */
 cnk_keeps cnk_keeps_in_force(const cnk_meta_image *image, int32_t node, cnk_keeps started_with);

@@ -49,10 +49,18 @@ static const char *default_for(unsigned option, const char *named) {
     return cnk_keeps_default_for(option, named);
 }
 
+/* A policy without `delete` is remembered as an unlimited retention. The policy itself would make topics refuse records or trims. */
+static const char *named_value(const cnk_meta_options *options, unsigned option) {
+    const char *policy = options->broker_value(options->arg, name_of(CNK_KEEP_POLICY));
+    if (option == CNK_KEEP_MS && policy && !strstr(policy, "delete")) return "-1";
+
+    return options->broker_value(options->arg, name_of(option));
+}
+
 static void remember_named(const cnk_meta_image *head, const cnk_meta_options *options, cnk_rules *rules,
                            directory_defaults *d) {
     for (unsigned option = 0; option < REMEMBERED_COUNT; option++) {
-        const char *named = options->broker_value(options->arg, name_of(option));
+        const char *named = named_value(options, option);
         const char *stored = cnk_meta_broker_config(head, CNK_META_FOUNDED, name_of(option));
         const uint16_t bit = (uint16_t)(1u << option);
         if (named == NULL) continue;

@@ -68,6 +68,7 @@ def test_a_look_deletes_nothing(d, run, option):
         let_retention_run(b)
         assert "to keep what this directory's program has kept" in b.logged()
         assert raw.Connection(b.kafka).read_all('t') == [b'v']
+        ctl(b.kafka, 'topic', 'trim', 't', '--to', 'end', '--yes')
 
 
 def test_a_named_value_replaces_the_remembered_one_after_a_day(run, clock):

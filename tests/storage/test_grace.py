@@ -207,6 +207,19 @@ def test_a_clock_that_jumps_deletes_nothing(d, is_corrected):
         assert b.stop() == 0 and 'deletes 1 committed offsets of group g' in b.logged(), b.logged()
 
 
+def test_a_power_cut_during_a_jump_deletes_nothing(d):
+    """A record with the wrong time must not vouch for the clock."""
+    clock, lossy = Clock(d), '--debug-lossy-disk=true'
+    with Daemon(f'{d}/data', lossy, env=clock.env) as b:
+        fill(b, 't', days=[0])
+        clock.set(days=30)
+        fill(b, 'late', days=[-30])
+
+        restart(b, lossy, sig=signal.SIGKILL)
+        let_retention_run(b)
+        assert start_of(b, 't') == 0
+
+
 def test_a_start_with_a_shorter_retention_of_offsets_waits(d):
     clock = Clock(d)
     with Daemon(f'{d}/data', *QUICK, env=clock.env) as b:
