@@ -1,7 +1,7 @@
 /* What a single node's repair does beyond the log's own. In a cluster none of it is done, since the replicas would differ.
  *
  *     what is lost                          what is done
- *     a command of the metadata             later commands that need it are given up
+ *     a command of the metadata             later commands that need it are given up, and all expiry gets a grace period
  *     the command that made a partition     its records become the topic `recovered-N`; a start would drop them
  *     a partition's first entries, or all   it gets this node as its only member again
  *     perhaps a partition's last entries    offsets are left out, as after a restore: none may stand for two records
@@ -15,6 +15,7 @@
 #include "log/link.h"
 #include "meta/machine_topic.h"
 #include "meta/producer_floor.h"
+#include "meta/rules.h"
 #include "replica/fsck.h"
 #include "tier/missing.h"
 
@@ -84,6 +85,16 @@ static int put_command(const cnk_review *r, cnk_fsck *k, uint64_t metadata, cnk_
     if (rc == 0) rc = cnk_fsck_entry_put(k, metadata, &entry, command->bytes.data);
     cnk_meta_command_free(command);
     return rc;
+}
+
+static int void_rules(const cnk_review *r, cnk_fsck *k, uint64_t metadata) {
+    cnk_meta_command command;
+    r->say(r->arg, "changes of options, users or ACLs may be undone, so check them after a repair. Nothing expires "
+                   "during the grace period of the next start");
+
+    cnk_meta_command_init(&command);
+    cnk_meta_command_void_rules(&command, cnk_meta_image_now(r->meta));
+    return put_command(r, k, metadata, &command);
 }
 
 /* ---- streams without a topic ---- */
@@ -245,6 +256,7 @@ int cnk_directory_review(cnk_review *r, cnk_fsck *k, chronik_error *err) {
 
     rc = restore_members(r, k, metadata.state.id);
     if (rc == 0 && has_losses) rc = adopt_orphans(r, k, metadata.state.id);
+    if (rc == 0 && (has_losses || r->newer_packs)) rc = void_rules(r, k, metadata.state.id);
     if (rc == 0) rc = restore_all_members(r, k);
     if (rc == 0) rc = leap_producers(r, k, metadata.state.id, has_losses || r->newer_packs);
     return rc ? rc : leap_all(r, k);

@@ -90,18 +90,27 @@ static void log_doubt(const cnk_clock *c, int code, const char *why) {
                      why, (long long)(c->last.lag_ms / 60000), (long long)((left_ms + 59999) / 60000));
 }
 
+static void log_setback(const cnk_clock *c, int64_t step_ms) {
+    cnk_shard_notice(c->shard, CHRONIK_EINVAL,
+                     "the clock has jumped back by %lld minutes. If it is wrong now, correct it before you write: "
+                     "records with its time will expire early",
+                     (long long)(-step_ms / 60000));
+}
+
 static void read_clock(cnk_clock *c) {
     const int64_t wall_ms = cnk_shard_wall_ms(c->shard);
     const uint64_t now_ns = cnk_shard_now_ns(c->shard);
     const int64_t step_ms = wall_ms - c->last.wall_ms - (int64_t)((now_ns - c->last_ns) / 1000000);
 
     c->last_ns = now_ns;
+    if (step_ms > JUMP_MS && c->last.lag_ms > 0) { /* a jump does not use up the wait for an earlier one */
+        c->last.first_jump_ms += step_ms;
+        c->last.last_jump_ms += step_ms;
+    }
     advance(c, wall_ms, step_ms);
 
     if (step_ms > JUMP_MS) log_doubt(c, CHRONIK_EINVAL, "the clock has jumped forward");
-    if (step_ms < -JUMP_MS)
-        cnk_shard_notice(c->shard, CHRONIK_EINVAL, "the clock has jumped back by %lld minutes",
-                         (long long)(-step_ms / 60000));
+    if (step_ms < -JUMP_MS) log_setback(c, step_ms);
 }
 
 int64_t cnk_housekeeping_clock_judge(cnk_shard *shard, int64_t span_ms, cnk_clock_doubt *ret_doubt) {
@@ -109,11 +118,11 @@ int64_t cnk_housekeeping_clock_judge(cnk_shard *shard, int64_t span_ms, cnk_cloc
     read_clock(c);
 
     const int64_t since_ms = c->last.wall_ms - c->last.last_jump_ms, left_ms = wait_ms(c, span_ms) - since_ms;
-    *ret_doubt = (cnk_clock_doubt){0, 0};
+    *ret_doubt = (cnk_clock_doubt){0, 0, c->last.last_jump_ms};
     if (c->last.lag_ms == 0 || left_ms <= 0) return c->last.wall_ms;
 
     if (since_ms < JUMP_MS || !cnk_housekeeping_limits_room_is_short(shard)) {
-        *ret_doubt = (cnk_clock_doubt){c->last.lag_ms, left_ms};
+        *ret_doubt = (cnk_clock_doubt){c->last.lag_ms, left_ms, c->last.last_jump_ms};
     } else if (!c->shortened) {
         c->shortened = true;
         cnk_shard_notice(shard, CHRONIK_ENOSPC, "disk space is low, so data expires by the clock despite its jump");
@@ -169,7 +178,9 @@ void cnk_housekeeping_clock_start(cnk_shard *shard) {
     const char *why = is_stored ? "the clock is over an hour ahead of the broker's last run"
                                 : "the clock is over an hour ahead of the newest records";
     if (step_ms <= JUMP_MS) why = "the clock jumped before the last stop";
-    if (c->last.lag_ms > 0 && record_ms >= 0) log_doubt(c, 0, why);
+    if (c->last.lag_ms > 0 && record_ms >= 0)
+        log_doubt(c, c->last.lag_ms > CNK_CLOCK_USUAL_LAG_MS ? CHRONIK_EINVAL : 0, why);
+    if (is_stored && step_ms < -JUMP_MS) log_setback(c, step_ms);
 
     if (dir == NULL) return;
     c->stored = reading_to_store(c);

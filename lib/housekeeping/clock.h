@@ -4,9 +4,13 @@
 
 #include "shard/shard.h"
 
+/* A daily or weekly run always doubts the clock, which deserves no warning. */
+#define CNK_CLOCK_USUAL_LAG_MS (8 * INT64_C(86400000))
+
 typedef struct cnk_clock_doubt {
     int64_t lag_ms;  /* the trusted time is so far behind the wall clock; 0: the clock is trusted */
     int64_t left_ms; /* until the doubt ends, at the latest */
+    int64_t jump_ms; /* the clock just after its last jump in either direction; 0: there was none */
 } cnk_clock_doubt;
 
 /* Makes shard->clock. Returns 0 or ENOMEM. */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "housekeeping/clock.h"
 #include "meta/rules.h"
 
 #define GATHER_NS UINT64_C(100000000)
@@ -28,9 +29,9 @@ static const struct {
     [CNK_LIMIT_BACKUPS] = {"object.store.backup.keep.ms", "object.store.backup.keep.ms", "hours of older backups", ""}};
 
 static const char *const causes[CNK_HOLD_CAUSES] = {
-    [CNK_HOLD_CHANGE] = "a change of options", [CNK_HOLD_START] = "a start with other options",
-    [CNK_HOLD_RESTORE] = "a restore",          [CNK_HOLD_PROMOTION] = "a promotion",
-    [CNK_HOLD_UPGRADE] = "an upgrade",         [CNK_HOLD_CLOCK] = "a jump of the clock or a long stop"};
+    [CNK_HOLD_CHANGE] = "a change of options",  [CNK_HOLD_START] = "a start with other options",
+    [CNK_HOLD_RESTORE] = "a restore or repair", [CNK_HOLD_PROMOTION] = "a promotion",
+    [CNK_HOLD_UPGRADE] = "an upgrade",          [CNK_HOLD_CLOCK] = "a jump of the clock or a long stop"};
 
 typedef struct expiry_note {
     cnk_list node;
@@ -96,7 +97,8 @@ static void advise_on_topic(const expiry_note *n, char ret[ADVICE_BYTES]) {
     const char *topic = n->is_rest ? "TOPIC" : n->subject;
     char keep[96], confirm[CNK_TOPIC_NAME_MAX + 96] = "chronikd compact now";
 
-    if (n->policy & (is_retention ? CNK_KEEP_DELETES : CNK_KEEP_COMPACTS))
+    /* Only a change is taken back by the former policy. After a start, that would turn on another rule that deletes. */
+    if (n->verdict.cause != CNK_HOLD_CHANGE || (n->policy & (is_retention ? CNK_KEEP_DELETES : CNK_KEEP_COMPACTS)))
         snprintf(keep, sizeof keep, "%s=%lld", words[n->which].option, former);
     else
         snprintf(keep, sizeof keep, "cleanup.policy=%s",
@@ -115,8 +117,10 @@ static void advise_on_clock(const expiry_note *n, char ret[ADVICE_BYTES]) {
     static const char keep[] = "If the clock is wrong, correct it to keep them";
 
     if (n->which == CNK_LIMIT_AGE && !n->is_rest)
-        snprintf(ret, ADVICE_BYTES, "%s ; to delete them now: chronik-ctl topic trim %s --to %llds", keep, n->subject,
-                 (long long)(n->verdict.rule / 1000 + 1));
+        snprintf(ret, ADVICE_BYTES,
+                 "%s, or else: chronik-ctl config set %s retention.ms=-1 ; to delete them now: chronik-ctl topic trim "
+                 "%s --to %llds",
+                 keep, n->subject, n->subject, (long long)(n->verdict.rule / 1000 + 1));
     else
         snprintf(ret, ADVICE_BYTES, "%s", keep);
 }
@@ -130,8 +134,9 @@ static void log_held(cnk_shard *shard, const expiry_note *n, const char *of) {
     else
         advise_on_node(n, advice);
 
-    /* A daily run always doubts the clock. A jump during a run has a warning of its own. */
-    const int code = n->verdict.cause == CNK_HOLD_CLOCK ? 0 : CHRONIK_EINVALIDCONFIG;
+    const bool is_usual =
+        n->verdict.cause == CNK_HOLD_CLOCK && cnk_shard_wall_ms(shard) - n->verdict.now_ms <= CNK_CLOCK_USUAL_LAG_MS;
+    const int code = is_usual ? 0 : CHRONIK_EINVALIDCONFIG;
     const long long minutes = n->verdict.left_ms / 60000 + 1;
     const bool in_hours = minutes >= 120;
 

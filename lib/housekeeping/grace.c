@@ -32,7 +32,11 @@ static void apply_hold(cnk_shard *shard, const cnk_hold *hold, int64_t grace_ms,
 
     cnk_clock_doubt doubt;
     const int64_t wall_ms = cnk_housekeeping_clock_judge(shard, grace_ms, &doubt);
-    const int64_t left_ms = hold->since_ms + grace_ms - wall_ms;
+
+    /* A hold from a clock that was far ahead counts from the correction. In a cluster, that may have been another node's clock. */
+    const bool is_corrected =
+        hold->since_ms - wall_ms > shard->broker->options.grace_ms && doubt.jump_ms > 0 && shard->nodes == NULL;
+    const int64_t left_ms = (is_corrected ? doubt.jump_ms : hold->since_ms) + grace_ms - wall_ms;
     if (left_ms + doubt.lag_ms <= 0 || yields_to_disk(shard, hold)) return;
 
     v->limit = hold->former;

@@ -45,7 +45,12 @@ static bool is_any_disk_short(const cnk_shard *shard) {
             return true;
     }
     if (cnk_wal_is_full(shard->broker->wal)) return true;
-    return o->space && o->space(o->hook_arg, &total, &usable) == 0 && is_short(total, usable);
+    if (!o->space || o->space(o->hook_arg, &total, &usable) != 0 || !is_short(total, usable)) return false;
+
+    /* Where other files fill the disk, deleting a few records gains nothing. */
+    cnk_tier_stats tier = {.pack_bytes = usable};
+    if (o->tier) cnk_tier_stats_get(o->tier, &tier);
+    return tier.pack_bytes >= usable / 2;
 }
 
 bool cnk_housekeeping_limits_room_is_short(cnk_shard *shard) {
@@ -62,7 +67,7 @@ bool cnk_housekeeping_limits_room_is_short(cnk_shard *shard) {
 bool cnk_housekeeping_limits_are_unrecorded(cnk_shard *shard) {
     const cnk_broker_options *o = &shard->broker->options;
     const cnk_meta_rules *rules = shard->image->rules;
-    if (!o->graces || (rules && rules->now.recoveries >= o->recoveries)) return false;
+    if (!o->graces || (rules && !cnk_rules_are_void(rules, o->recoveries))) return false;
 
     const int64_t uptime_ms = (int64_t)((cnk_shard_now_ns(shard) - shard->broker->opened_ns) / 1000000);
     return uptime_ms < o->grace_ms && !cnk_housekeeping_limits_room_is_short(shard);

@@ -2,7 +2,7 @@
  *
  * Bodies of the records, little-endian. A reader may skip all three.
  *   RULES   i64 Unix time; 0 in a snapshot · u8 flags (1 stores, 2 from birth, 4 holds all) · u16 remembered · u32 recoveries
- *           · i64 producers · i64 transactional ids · u8 count · i64 for each value of keeps.h
+ *           · i64 producers; -1: void · i64 transactional ids · u8 count · i64 for each value of keeps.h
  *   CHANGE  i64 Unix time · u16 confirmed limits; for the CONFIGS, BROKER_CONFIGS or RESTORE that follows in its command
  *   HOLDS   in snapshots: 16 topic id; zero: the broker's · u8 count, each: u8 limit · u8 cause · u8 policy · i64 former · i64 since
  *
@@ -26,6 +26,19 @@ typedef struct rule_event {
     int64_t at_ms;
     bool holds_all; /* the data has aged while nothing expired */
 } rule_event;
+
+bool cnk_rules_are_void(const cnk_meta_rules *rules, uint32_t recoveries) {
+    if (rules == NULL) return recoveries > 0;
+    return rules->now.producers_ms < 0 || rules->now.recoveries < recoveries;
+}
+
+void cnk_meta_command_void_rules(cnk_meta_command *command, const cnk_meta_image *image) {
+    cnk_rules rules = {.keeps = cnk_keeps_started_with(&(cnk_meta_options){0})};
+    if (image->rules) rules = image->rules->now;
+
+    rules.producers_ms = -1;
+    cnk_meta_command_rules(command, &rules, 0, false);
+}
 
 int64_t cnk_rules_limit(const cnk_rules *rules, cnk_limit which) {
     const int64_t minutes = rules->keeps.value[CNK_KEEP_OFFSETS_MINUTES];

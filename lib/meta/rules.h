@@ -32,6 +32,8 @@ typedef struct cnk_meta_rules { /* immutable, like its image */
     cnk_holds holds; /* of the limits that belong to no topic */
 } cnk_meta_rules;
 
+/* Returns whether everything needs a hold, after a restore from a backup or a loss of metadata. `rules` may be NULL. */
+bool cnk_rules_are_void(const cnk_meta_rules *rules, uint32_t recoveries);
 /* Returns the value of a limit that belongs to no topic. */
 int64_t cnk_rules_limit(const cnk_rules *rules, cnk_limit which);
 /* Returns whether retention applies to the topic under these settings. */
@@ -45,6 +47,8 @@ int64_t cnk_rules_grace_ms(const cnk_meta_options *options, cnk_limit which, cnk
 
 /* Records the rules. Each limit that they make stricter gets a hold; with `holds_all`, so does every other. */
 void cnk_meta_command_rules(cnk_meta_command *command, const cnk_rules *rules, int64_t now_ms, bool holds_all);
+/* Records that a repair has lost commands, which may have changed options. The next start gives all limits a hold. */
+void cnk_meta_command_void_rules(cnk_meta_command *command, const cnk_meta_image *image);
 /* Dates the change of options that follows. `confirmed` has a bit for each cnk_limit whose hold it ends. */
 void cnk_meta_command_change(cnk_meta_command *command, int64_t now_ms, unsigned confirmed);
 

@@ -95,8 +95,6 @@ static void on_written(chronik_job *job) {
 }
 
 void cnk_node_in_force_write(chronik_node *node) {
-    /* A host program's short runs do without the file. */
-    if (cnk_conf_bool(node->rt.conf, CNK_CONF_EMBEDDED)) return;
     if (atomic_load(&node->rt.state) != CNK_RUNTIME_READY || node->in_force.is_writing) return;
     if (cnk_broker_first_hold(node->rt.shards[0].broker)) write_if_changed(node);
 }

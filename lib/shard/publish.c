@@ -570,7 +570,7 @@ static void ready_check(cnk_publisher *pub) {
         cnk_publisher_version(pub) < pub->broker->shards[0].image->version)
         return;
     pub->ready = true;
-    cnk_shard_rules_log_remembered(&pub->broker->shards[0]);
+    cnk_shard_rules_log_start(&pub->broker->shards[0]);
     if (pub->broker->options.ready) pub->broker->options.ready(pub->broker->options.hook_arg);
 }
 

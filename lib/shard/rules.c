@@ -7,6 +7,7 @@
  * directory's defaults, where they keep more than the built-in ones. chronikd uses these defaults, and changes none. */
 #include "shard/rules.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "cluster/cluster.h"
@@ -75,6 +76,17 @@ static void remember_named(const cnk_meta_image *head, const cnk_meta_options *o
     }
 }
 
+/* A script that opens chronikd's directory makes no rule stricter by leaving its option out. */
+static void keep_unnamed(const cnk_meta_image *head, const cnk_meta_options *options, cnk_rules *rules) {
+    cnk_keeps recorded = head->rules->now.keeps;
+    if (!(recorded.value[CNK_KEEP_POLICY] & CNK_KEEP_DELETES)) recorded.value[CNK_KEEP_MS] = -1;
+    cnk_keeps_raise(&recorded, &rules->keeps, rules->stores);
+
+    for (unsigned option = 0; option < CNK_KEEP_COUNT; option++)
+        if (option != CNK_KEEP_POLICY && !named_value(options, option))
+            rules->keeps.value[option] = recorded.value[option];
+}
+
 static void update_defaults(const cnk_broker *broker, const cnk_meta_image *head, cnk_rules *rules,
                             directory_defaults *d) {
     const cnk_meta_options *options = cnk_publisher_meta_options(broker->publisher);
@@ -89,7 +101,9 @@ static void update_defaults(const cnk_broker *broker, const cnk_meta_image *head
         rules->keeps.value[CNK_KEEP_OFFSETS_MINUTES] = -1;
     }
 
-    if (broker->nodes == NULL) remember_named(head, options, rules, d);
+    if (broker->nodes) return;
+    if (head->rules) keep_unnamed(head, options, rules);
+    remember_named(head, options, rules, d);
 }
 
 /* A node that has not told its options may have the recorded ones. */
@@ -141,7 +155,7 @@ bool cnk_shard_rules_record(cnk_broker *broker) {
         return false;
 
     /* The short runs of an earlier release have deleted nothing, whatever a topic's options say. */
-    const bool is_restored = rules.recoveries > (head->rules ? head->rules->now.recoveries : 0);
+    const bool is_restored = cnk_rules_are_void(head->rules, rules.recoveries);
     const bool holds_all = is_restored || (head->rules == NULL && broker->options.embedded && broker->nodes == NULL);
 
     /* The rules come first, so that they are compared with the former defaults. */
@@ -157,9 +171,32 @@ bool cnk_shard_rules_record(cnk_broker *broker) {
     return rc != 0;
 }
 
-void cnk_shard_rules_log_remembered(cnk_shard *shard) {
+static void log_surprises(cnk_shard *shard, const cnk_meta_image *head, const cnk_meta_options *options) {
+    const cnk_keeps started = cnk_keeps_started_with(options),
+                    now = cnk_keeps_in_force(head, options->node_id, started);
+
+    for (unsigned option = 0; option < CNK_KEEP_COUNT; option++) {
+        const char *name = name_of(option), *named = options->broker_value(options->arg, name);
+        char broker[16] = "all";
+        if (named == NULL || started.value[option] == now.value[option]) continue;
+
+        if (cnk_meta_broker_config(head, options->node_id, name))
+            snprintf(broker, sizeof broker, "%d", (int)options->node_id);
+        cnk_shard_notice(shard, CHRONIK_EINVALIDCONFIG,
+                         "%s=%s does not apply, since %s was set at run time. To remove that: chronik-ctl config unset "
+                         "--broker %s %s",
+                         name, named, cnk_meta_broker_value(head, options, name), broker, name);
+    }
+
+    if (now.value[CNK_KEEP_BYTES] == 0)
+        cnk_shard_notice(shard, CHRONIK_EINVALIDCONFIG, "log.retention.bytes=0 deletes all records; -1 means no limit");
+}
+
+void cnk_shard_rules_log_start(cnk_shard *shard) {
     const cnk_meta_options *options = cnk_publisher_meta_options(shard->broker->publisher);
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(shard->broker->publisher));
+
+    if (shard->broker->options.graces) log_surprises(shard, head, options);
 
     for (unsigned option = 0; head->rules && option < REMEMBERED_COUNT; option++) {
         const char *name = name_of(option), *value = cnk_meta_broker_config(head, CNK_META_FOUNDED, name);

@@ -6,7 +6,7 @@
 
 /* Proposes the rules if this node leads the metadata, and they have changed. Returns true if another try is needed. */
 bool cnk_shard_rules_record(cnk_broker *broker);
-/* Logs each remembered option that this start has left out. */
-void cnk_shard_rules_log_remembered(cnk_shard *shard);
+/* Logs each remembered option that this start has left out, and each named one that a change at run time overrides. */
+void cnk_shard_rules_log_start(cnk_shard *shard);
 
 #endif

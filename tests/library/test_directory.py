@@ -8,7 +8,7 @@ import textwrap
 
 import pytest
 
-from lib import BUILD, PATIENCE_S, ROOT, Daemon, raw, releases, until
+from lib import BUILD, PATIENCE_S, ROOT, Daemon, programs, raw, releases, until
 from lib.clock import Clock
 from lib.ctl import ctl
 
@@ -61,6 +61,7 @@ def let_retention_run(b):
 )
 def test_a_look_deletes_nothing(d, run, option):
     run("node.produce('t', old(30))", **option)
+    assert 'log.retention.hours\t168' not in programs.run('config', '-d', f'{d}/data').stdout
 
     with Daemon(f'{d}/data', '--log-retention-ms=-1') as b:  # chronikd's own value is not remembered
         assert b.stop() == 0
@@ -69,6 +70,16 @@ def test_a_look_deletes_nothing(d, run, option):
         assert "to keep what this directory's program has kept" in b.logged()
         assert raw.Connection(b.kafka).read_all('t') == [b'v']
         ctl(b.kafka, 'topic', 'trim', 't', '--to', 'end', '--yes')
+
+
+def test_a_script_keeps_what_chronikd_has_kept(d, run, clock):
+    with Daemon(f'{d}/data', '--log-retention-ms=-1') as b:
+        ctl(b.kafka, 'topic', 'create', 't')
+        ctl(b.kafka, 'produce', 't', '--json', given=b'{"value":"v","timestamp":1000000000000}')
+
+    for hours in 0.1, 25, 50, 75:
+        clock.set(hours=hours)
+        assert run("print(count(node, 't'))") == 1
 
 
 def test_a_named_value_replaces_the_remembered_one_after_a_day(run, clock):

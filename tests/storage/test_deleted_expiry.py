@@ -150,7 +150,7 @@ def test_the_old_retention_waits_after_a_restore(d: str) -> None:
         make(c, 'witness', ('retention.ms', '4000'))
         until(lambda: c.end_offset('witness', at=-2) == (0, 1))
         restore(b, 't')
-        assert b.says('after a restore, retention will delete 1 offsets'), b.logged()
+        assert b.says('after a restore or repair, retention will delete 1 offsets'), b.logged()
         until(lambda: c.end_offset('t', at=-2) == (0, 1), 'retention does not go on')
 
 

@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -9,7 +10,7 @@ import time
 
 import pytest
 
-from lib import Daemon, links, raw, releases, until, web
+from lib import Daemon, links, raw, releases, run, until, web
 from lib.clock import Clock
 from lib.ctl import ctl
 from lib.deleted import UNDO, hide, restore
@@ -50,9 +51,11 @@ def restart(b, *options, sig=signal.SIGTERM):
 
 def advice(b, cause, topic, count=3):
     """Returns the commands that keep and that delete."""
-    words = f'after {cause}, retention will delete {count} offsets of topic {topic} in 24 hours'
+    words = f'after {cause}, retention will delete {count} offsets of topic {topic} in 2'
     assert b.says(words), b.logged()
-    found = re.search(f'{words}. To keep them: chronik-ctl (.*) ; to delete them now: chronik-ctl (.*)', b.logged())
+    found = re.search(
+        f'{words}[34] hours. To keep them: chronik-ctl (.*) ; to delete them now: chronik-ctl (.*)', b.logged()
+    )
     return [command.split() for command in found.groups()]
 
 
@@ -115,6 +118,10 @@ def test_low_disk_space_ends_the_wait(d):
 
         with open(f'{d}/disk.used', 'w') as f:
             f.truncate(95)
+            for _ in range(3):  # longer than a measurement of the disk holds
+                let_retention_run(b)
+            assert start_of(b, 't') == 0, 'LOST for a few bytes'
+            f.truncate(100)
         until(lambda: start_of(b, 't') == 3, 'the grace period fills the disk')
         assert b.says('disk space is low'), b.logged()
 
@@ -128,7 +135,7 @@ def test_a_restored_topic_waits(d):
         let_retention_run(b)
         assert start_of(b, 't') == 0, 'LOST after a restore'
 
-        ctl(b.kafka, *advice(b, 'a restore', 't')[1])
+        ctl(b.kafka, *advice(b, 'a restore or repair', 't')[1])
         until(lambda: start_of(b, 't') == 3, 'the same value does not confirm')
 
 
@@ -140,7 +147,7 @@ def test_a_restored_backup_waits_and_a_trim_steps_over_its_gap(d):
         assert b.stop() == 0
         shutil.rmtree(f'{d}/data')
         restart(b, store, f'--recover-from={d}/store')
-        assert b.says('after a restore, retention will delete'), b.logged()
+        assert b.says('after a restore or repair, retention will delete'), b.logged()
         let_retention_run(b)
         assert start_of(b, 't') == 0, 'LOST after a restore'
 
@@ -148,6 +155,50 @@ def test_a_restored_backup_waits_and_a_trim_steps_over_its_gap(d):
         assert ctl(b.kafka, 'consume', 't', '--from', '-2').split() == ['v', 'new']
         ctl(b.kafka, 'topic', 'trim', 't', '--to', '-3', '--yes')
         assert ctl(b.kafka, 'consume', 't').split() == ['v', 'v', 'new']
+
+
+def test_a_repair_that_loses_an_option_waits(d):
+    with Daemon(d) as b:
+        fill(b, 't', days=[])
+        ctl(b.kafka, 'config', 'set', 't', 'retention.ms=-1')
+        ctl(b.kafka, 'produce', 't', '--json', given=b'{"value":"v","timestamp":1000000000000}')
+        assert b.stop() == 0
+
+        for path in pathlib.Path(d).glob('wal/*.wal'):
+            path.write_bytes(path.read_bytes().replace(b'retention.ms', b'Retention.ms'))
+        assert 'changes of options' in run('fsck', 'cut', '-d', d).stdout
+
+        restart(b)
+        advice(b, 'a restore or repair', 't', count=1)
+        let_retention_run(b)
+        assert start_of(b, 't') == 0, 'LOST with the option that kept it'
+
+
+def test_a_wait_under_a_wrong_clock_ends_a_day_after_the_correction(d):
+    clock = Clock(d)
+    with Daemon(f'{d}/data', FOR_EVER, env=clock.env) as b:
+        fill(b, 't')
+        clock.set(days=3000)
+        restart(b)
+
+    clock.set(days=0)
+    with Daemon(f'{d}/data', *QUICK, env=clock.env) as b:
+        assert b.says('the clock has jumped back'), b.logged()
+        advice(b, 'a start with other options', 't')
+
+
+def test_one_command_keeps_the_records_after_a_forgotten_policy(d):
+    with Daemon(d, '--log-cleanup-policy=compact') as b:
+        fill(b, 't')
+        restart(b)
+        assert advice(b, 'a start with other options', 't')[0] == ['config', 'set', 't', 'retention.ms=-1']
+
+
+def test_a_start_names_options_that_keep_less_than_it_seems(d):
+    with Daemon(d) as b:
+        ctl(b.kafka, 'config', 'set', '--broker', 'all', 'log.retention.ms=1h')
+        restart(b, FOR_EVER, '--log-retention-bytes=0')
+        assert b.says('log.retention.ms=-1 does not apply') and b.says('log.retention.bytes=0 deletes'), b.logged()
 
 
 def test_a_promoted_topic_waits(d):
@@ -201,8 +252,17 @@ def test_a_clock_that_jumps_deletes_nothing(d, is_corrected):
             return
 
         clock.set(days=32)
+        let_retention_run(b)
+        assert start_of(b, 't') == 0, 'LOST to a second jump'
+
+        assert b.stop() == 0
+        for days in 32, 34:
+            clock.set(days=days)
+            b.start()
+            assert days == 34 or b.stop() == 0
+        c = raw.Connection(b.kafka)
         until(lambda: (start_of(b, 't'), c.committed('g', 't')) == (1, -1), 'the clock is never trusted')
-        until(lambda: web.metric(b, 'chronik_expired_producers_total') == 1)
+        until(lambda: web.metric(b, 'chronik_expired_producers_total') == 3)  # with those of the two witnesses
         assert web.metric(b, 'chronik_expired_commits_total') == 1
         assert b.stop() == 0 and 'deletes 1 committed offsets of group g' in b.logged(), b.logged()
 

@@ -172,7 +172,7 @@ START_TEST(test_grace) {
     sim_world_run(w.sim, 200 * SIM_SECOND);
     ck_assert_ptr_nonnull(strstr(w.notice, "chronik-ctl config set t cleanup.policy=compact"));
     ck_assert_msg(log_start() == 0, "LOST within the grace");
-    if (_i) usable_bytes = UINT64_C(5) << 30;
+    if (_i) usable_bytes = 0;
     sim_world_run(w.sim, (_i ? 10 : 110) * SIM_SECOND);
     ck_assert_int_eq(log_start(), 1);
 }
@@ -225,7 +225,7 @@ START_TEST(test_retention_of_zero) {
     sim_world_run(w.sim, HOURS(1));
     ck_assert_int_eq(log_start() + start_of(1), 0);
 
-    usable_bytes = UINT64_C(5) << 30;
+    usable_bytes = 0;
     for (int s = 0; s < 60 && log_start() == 0; s++) sim_world_run(w.sim, SIM_SECOND);
     usable_bytes = UINT64_C(50) << 30;
 
