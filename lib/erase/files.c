@@ -58,7 +58,8 @@ static void list(cnk_eraser *e, const char *dir, const char *below, int (*note)(
     chronik_error why = CHRONIK_ERROR_INIT;
     char path[4200];
     snprintf(path, sizeof path, "%s%s", dir, below);
-    const int rc = io->disk_ops->list(io->disk, path, note, r, &why);
+    int rc = io->disk_ops->list(io->disk, path, note, r, &why);
+    if (rc == 0) rc = io->disk_ops->sync_dir(io->disk, path, &why); /* a power cut must bring no file back */
     if (rc == 0 || rc == CHRONIK_ENOTFOUND) return;
     r->code = rc;
     r->error = why;

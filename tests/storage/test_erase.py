@@ -435,3 +435,13 @@ def test_an_absent_node_remains_and_holds_segments_back(d: str) -> None:
         cluster.start(3)
         until(lambda: cluster.ready(3) and erase(0) == [], 'something remains', transient=OtherOutcome)
         assert holders(d) == {}, holders(d)
+
+
+def test_an_erased_pack_stays_deleted_after_a_power_cut(d: str) -> None:
+    with broker(d, '--debug-lossy-disk=true') as b:
+        b.create('t')
+        b.write('t', secret())
+        b.erase()
+        b.ctl('topic', 'trim', 't', '--to', 'end', '--yes')
+        b.erase()
+        b.check_gone()
