@@ -136,6 +136,9 @@ int64_t cnk_broker_copied_ms(const cnk_broker *broker) {
 bool cnk_broker_copy_now(cnk_broker *broker) {
     cnk_backups *c = broker->copier;
     if (c == NULL) return false;
+    if (atomic_load(&c->done_ms) >
+        cnk_shard_wall_ms(c->shard)) /* the clock was set back, and callers compare with it */
+        atomic_store(&c->done_ms, 0);
     c->again = c->busy;
     c->why[0] = '\0';
     c->peers_waits = 0;
@@ -192,7 +195,7 @@ static void done(chronik_job *job) {
     /* Records that this node acknowledged from now on would be lost. */
     if (c->code == CHRONIK_EFENCED && !shard->stopping) cnk_wal_fence(shard->broker->wal, &c->error);
     if (c->code == 0) {
-        atomic_store(&c->done_ms, c->begun_ms);
+        if (c->begun_ms <= cnk_shard_wall_ms(shard)) atomic_store(&c->done_ms, c->begun_ms);
         c->told = false;
     } else if (!hurry && !shard->stopping && !c->told) {
         c->told = true;

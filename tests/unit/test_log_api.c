@@ -741,7 +741,7 @@ static int in_a_child(chronik_log *log, chronik_event *event, int order) {
     }
     if (chronik_event_record(event, &r) != 1 || r.value_len != strlen("record 0")) return 10;
     chronik_event_free(event);
-    if (files_open() == 0) return 11;
+    if (files_open() != 0) return FILE_LEFT; /* the fork has closed them */
     if (order == 1) chronik_wal_close(wal);
     if (order != 1) chronik_log_close(log);
     if (files_open() != 0) return FILE_LEFT;
