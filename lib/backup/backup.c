@@ -2,7 +2,7 @@
  *
  *     read the newest list ─► take a moment ─► put what the store lacks ─► put the list ─► delete what the last two lists do not name
  *
- * Kept copies (kept.c) are spared until they expire.
+ * Kept copies (kept.c) are spared until they expire, and held ones while there is damage (damage.c).
  *
  * A step's failure ends the copy. Its requests may still arrive, at any time. So no key is used twice: see README.md. */
 #include <inttypes.h>
@@ -12,6 +12,7 @@
 #include "backup/behind.h"
 #include "backup/internal.h"
 #include "backup/kept.h"
+#include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
 
@@ -47,7 +48,18 @@ struct cnk_backup {
     bool expired;      /* a kept copy has, and its objects are still there */
     bool keeps;        /* the copy under way is the first of its period */
     backup_log opened; /* the log at the start, until it has been compared with the newest list */
+    backup_damage damage;
+    backup_kept held;
+    bool judged; /* the copy under way has its damage note, if it needs one */
 };
+
+static bool spares_list(const cnk_backup *b, const char *key) {
+    return cnk_backup_kept_has_list(&b->kept, key) || cnk_backup_kept_has_list(&b->held, key);
+}
+
+static bool spares_part(const cnk_backup *b, const char *key) {
+    return cnk_backup_kept_has_part(&b->kept, key) || cnk_backup_kept_has_part(&b->held, key);
+}
 
 static int superseded(const cnk_backup *b, chronik_error *err) {
     return cnk_backup_superseded(b->of.store, b->of.store_self, &b->of.directory_id, b->of.recoveries, err);
@@ -88,10 +100,10 @@ static int note_leftover(void *arg, const chronik_store_object *object) {
     leftovers *l = arg;
     const char *key = object->key, *rest = key + strlen(l->b->prefix);
     const bool list = strncmp(rest, "lists/", 6) == 0, part = strncmp(rest, "parts/", 6) == 0;
-    const bool mark = strncmp(rest, "kept/", 5) == 0;
+    const bool mark = strncmp(rest, "kept/", 5) == 0 || strncmp(rest, "held/", 5) == 0;
     const cnk_backup *b = l->b;
     if (strlen(key) >= sizeof l->keys[0] || !(list || part || mark)) return 0;
-    if (part ? cnk_backup_kept_has_part(&b->kept, key) : cnk_backup_kept_has_list(&b->kept, key)) return 0;
+    if (part ? spares_part(b, key) : spares_list(b, key)) return 0;
     if (part && is_part_wanted(b, rest + 6)) return 0;
     if (list && (strcmp(key, b->lists[0]) >= 0 || strcmp(key, b->lists[1]) == 0)) return 0;
     if (mark && strtoul(rest + 5, NULL, 10) > b->of.recoveries) return 0;
@@ -165,6 +177,7 @@ static int begin(cnk_backup *b, chronik_error *err) {
     int rc = superseded(b, err);
     if (!rc && !b->known) rc = look(b, err);
     if (!rc) rc = review_kept(b, err);
+    if (!rc) rc = cnk_backup_damage_survey(&b->damage, &b->of, &b->stock, b->number + 1, err);
     if (!rc) rc = cnk_backup_moment_take(&b->moment, err);
     if (!rc && b->moment.count == 0) rc = CHRONIK_EAGAIN;
     if (rc) return rc;
@@ -173,15 +186,31 @@ static int begin(cnk_backup *b, chronik_error *err) {
     b->tag = (uint64_t)b->of.recoveries << BACKUP_TAG_BITS | random >> (64 - BACKUP_TAG_BITS) | 1;
     b->number++;
     b->copies = true;
+    b->judged = false;
     b->changed = !b->lists[0][0] || b->keeps || b->expired;
     return 0;
 }
 
+static int read_part(cnk_backup *b, const backup_file *f, const backup_part *part, chronik_error *err,
+                     const uint8_t **ret_bytes) {
+    if (!b->pages) b->pages = cnk_pages_alloc(PAGES_BYTES);
+    if (!b->pages) return CHRONIK_ENOMEM;
+    return cnk_backup_file_read(&b->moment, f, part->pos, (size_t)part->len, b->pages, err, ret_bytes);
+}
+
+static bool is_intact_on_disk(cnk_backup *b, const backup_file *f, const backup_part *part) {
+    const uint8_t *bytes;
+    return read_part(b, f, part, NULL, &bytes) == 0 && cnk_crc32c(0, bytes, (size_t)part->len) == part->crc;
+}
+
 /* A file that grows slowly gets a short part with each copy. Thousands of them would make the list long, and a recovery slow. */
-static int retire_short_parts(cnk_backup *b, backup_stored *s, uint64_t len) {
+static int retire_short_parts(cnk_backup *b, backup_stored *s, const backup_file *f) {
     size_t from = s->count;
-    while (from > 0 && len - s->parts[from - 1].pos <= BACKUP_PIECE_BYTES) from--;
+    while (from > 0 && f->len - s->parts[from - 1].pos <= BACKUP_PIECE_BYTES) from--;
     if (s->count - from < SHORT_PARTS) return 0;
+    for (size_t i = from; i < s->count; i++)
+        if (!is_intact_on_disk(b, f, &s->parts[i])) return 0;
+
     if (cnk_array_reserve((void **)&b->retired, &b->retired_capacity, b->retired_count + s->count - from,
                           sizeof *b->retired))
         return CHRONIK_ENOMEM;
@@ -198,16 +227,15 @@ static int retire_short_parts(cnk_backup *b, backup_stored *s, uint64_t len) {
 static int put_part(cnk_backup *b, const backup_file *f, chronik_error *err) {
     char key[BACKUP_KEY_BYTES];
     backup_stored *s = cnk_backup_stock_find(&b->stock, f->name);
-    if (s && s->len < f->len && retire_short_parts(b, s, f->len)) return CHRONIK_ENOMEM;
+    if (s && s->len < f->len && retire_short_parts(b, s, f)) return CHRONIK_ENOMEM;
     backup_part part = {.pos = s ? s->len : 0, .tag = b->tag};
     const uint8_t *bytes;
     if (s && s->list + 1 < b->number) b->changed = true;
     if (s) s->list = b->number;
     if (part.pos >= f->len) return 0;
     part.len = f->len - part.pos < BACKUP_PIECE_BYTES ? f->len - part.pos : BACKUP_PIECE_BYTES;
-    if (!b->pages) b->pages = cnk_pages_alloc(PAGES_BYTES);
-    if (!b->pages) return CHRONIK_ENOMEM;
-    int rc = cnk_backup_file_read(&b->moment, f, part.pos, (size_t)part.len, b->pages, err, &bytes);
+    int rc = read_part(b, f, &part, err, &bytes);
+    if (rc == CHRONIK_ECORRUPT && f->damaged) return 0; /* the rest of it is gone */
     cnk_backup_part_key(b->prefix, f->name, &part, key);
     if (!rc) rc = cnk_backup_put(b->of.store, b->of.store_self, key, bytes, (size_t)part.len, 0, err, &part.crc);
     if (!rc) rc = cnk_backup_stock_add(&b->stock, f->name, &part, b->number);
@@ -215,8 +243,25 @@ static int put_part(cnk_backup *b, const backup_file *f, chronik_error *err) {
     return rc ? rc : part.pos + part.len < f->len;
 }
 
+/* Holds the last copy if this one has other damage. A copy without damage releases all held ones. */
+static int judge(cnk_backup *b, chronik_error *err) {
+    const int rc = cnk_backup_damage_note(&b->damage, &b->moment);
+    if (rc) return rc;
+    b->judged = true;
+
+    if (b->moment.count == 0) {
+        if (cnk_backup_kept_expire(&b->held, INT64_MAX)) b->expired = true;
+        return 0;
+    }
+
+    const backup_stored *note = cnk_backup_stock_find(&b->stock, b->moment.files[0].name);
+    const bool is_new = !note || note->list + 1 < b->number;
+    if (!is_new && b->swept) return 0; /* the copy that swept has read the held lists */
+    return cnk_backup_kept_hold(&b->held, &b->of, b->prefix, is_new ? b->lists[0] : "", err);
+}
+
 static int remove_part(const cnk_backup *b, const char *key, chronik_error *err) {
-    return cnk_backup_kept_has_part(&b->kept, key) ? 0 : b->of.store->remove(b->of.store_self, key, err);
+    return spares_part(b, key) ? 0 : b->of.store->remove(b->of.store_self, key, err);
 }
 
 static int remove_file(cnk_backup *b, backup_stored *f, chronik_error *err) {
@@ -233,7 +278,7 @@ static int remove_file(cnk_backup *b, backup_stored *f, chronik_error *err) {
 
 /* The old list goes first: a list names only what is there. */
 static int clean(cnk_backup *b, const char *old_list, chronik_error *err) {
-    const bool goes = old_list[0] && !cnk_backup_kept_has_list(&b->kept, old_list);
+    const bool goes = old_list[0] && !spares_list(b, old_list);
     int rc = goes ? b->of.store->remove(b->of.store_self, old_list, err) : 0;
     backup_stored *gone = NULL;
     for (size_t i = b->retired_count; !rc && i-- > 0;) {
@@ -310,8 +355,11 @@ int cnk_backup_step(cnk_backup *b, int64_t now_ms, chronik_error *err) {
         b->moment_ms = now_ms;
         rc = begin(b, err);
     } else if (b->moment.count > 0) {
-        rc = put_part(b, &b->moment.files[b->moment.count - 1], err);
+        rc = cnk_backup_damage_check(&b->damage, &b->moment, &b->stock, err);
+        if (rc == 0) rc = put_part(b, &b->moment.files[b->moment.count - 1], err);
         if (rc == 0) cnk_backup_moment_drop(&b->moment);
+    } else if (!b->judged) {
+        rc = judge(b, err);
     } else {
         rc = end(b, err);
         if (rc == 0) return 0;
@@ -320,6 +368,12 @@ int cnk_backup_step(cnk_backup *b, int64_t now_ms, chronik_error *err) {
     if (rc != CHRONIK_EAGAIN || b->copies) b->known = false;
     let_go(b);
     return rc;
+}
+
+cnk_backup_health cnk_backup_health_of(const cnk_backup *b) {
+    cnk_backup_health health = b->damage.health;
+    if (b->held.count > 0) health.held_ms = b->held.lists[0].moment_ms;
+    return health;
 }
 
 void cnk_backup_plan_set(cnk_backup *b, const cnk_backup_plan *plan) { b->plan = *plan; }
@@ -346,6 +400,8 @@ void cnk_backup_free(cnk_backup *b) {
     let_go(b);
     cnk_backup_stock_free(&b->stock);
     cnk_backup_kept_free(&b->kept);
+    cnk_backup_kept_free(&b->held);
+    cnk_writer_free(&b->damage.note);
     cnk_free(b->opened.files);
     cnk_free(b->retired);
     cnk_free(b);

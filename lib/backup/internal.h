@@ -2,6 +2,7 @@
 #define CNK_BACKUP_INTERNAL_H
 
 #include "backup/backup.h"
+#include "backup/damage.h"
 #include "base/map.h"
 
 enum { BACKUP_PIECE_BYTES = 8 << 20, BACKUP_PREFIX_BYTES = 40, BACKUP_NAME_BYTES = 80, BACKUP_KEY_BYTES = 192 };
@@ -24,6 +25,7 @@ typedef struct backup_file {
     bool borrowed;     /* the file before gives the pack back */
     uint8_t *bytes;    /* all of it; or */
     chronik_file *handle;
+    bool checked, damaged; /* of a pack: damage.c */
 } backup_file;
 
 typedef struct backup_moment {
@@ -35,6 +37,8 @@ typedef struct backup_moment {
 
 /* EAGAIN without a sentence: it was no moment for it. */
 int cnk_backup_moment_take(backup_moment *m, chronik_error *err);
+/* Adds a file with a copy of the text, unless that is empty. ENOMEM */
+int cnk_backup_moment_add(backup_moment *m, const char *name, uint64_t uid, const cnk_writer *text);
 void cnk_backup_moment_drop(backup_moment *m); /* gives back the last file */
 void cnk_backup_moment_give(backup_moment *m);
 /* `pages` has room for BACKUP_PIECE_BYTES and two pages. *ret_bytes: in there, or elsewhere. */
@@ -83,6 +87,22 @@ int cnk_backup_list_parse(const char *text, size_t len, uint32_t list, backup_st
 int cnk_backup_list_read(const chronik_store_ops *store, void *self, const char *key, uint32_t list, backup_stock *s,
                          chronik_error *err);
 
+/* ---- damage.c ---- */
+
+typedef struct backup_damage { /* of one copy */
+    cnk_backup_health health;
+    cnk_writer note;
+    uint64_t uid; /* of the note, whatever the order of its lines */
+} backup_damage;
+
+/* Begins anew with the damage that is known. Stored packs that the tier misses become files of the list `list`. */
+int cnk_backup_damage_survey(backup_damage *d, const cnk_backup_options *of, backup_stock *stock, uint32_t list,
+                             chronik_error *err);
+/* Checks the moment's last file, if it belongs to a pack that the store lacks. Damage is noted, and is no error. */
+int cnk_backup_damage_check(backup_damage *d, backup_moment *m, const backup_stock *stock, chronik_error *err);
+/* Adds the note to the moment, if there is damage. ENOMEM */
+int cnk_backup_damage_note(const backup_damage *d, backup_moment *m);
+
 /* ---- kept.c ---- */
 
 typedef struct backup_kept_list {
@@ -104,6 +124,9 @@ int cnk_backup_kept_load(backup_kept *k, const cnk_backup_options *of, const cha
 /* Puts the mark of a list that is stored, and adds the copy. The list names the stock's files of the number `list`. */
 int cnk_backup_kept_add(backup_kept *k, const cnk_backup_options *of, const char *prefix, const char *list_key,
                         int64_t moment_ms, const backup_stock *stock, uint32_t list, chronik_error *err);
+/* Marks a stored list as held, unless list_key is "". Then adds all held copies of the store. */
+int cnk_backup_kept_hold(backup_kept *held, const cnk_backup_options *of, const char *prefix, const char *list_key,
+                         chronik_error *err);
 /* Takes the key of a list or of a mark. */
 bool cnk_backup_kept_has_list(const backup_kept *k, const char *key);
 /* Returns true for every part while a kept list is damaged, since that one may name any. */

@@ -2,6 +2,8 @@
  *
  *     backup/{directory id}/lists/{name}      backup/{directory id}/kept/{name}
  *
+ * A copy that is held because of damage has the mark held/{name}.
+ *
  * The mark is put after the list, and deleted before it. So a list that arrives late has no mark, and a mark that arrives late has either
  * a whole copy or no list. Earlier releases ignore marks, and delete the lists before their parts, like all old ones. */
 #include "backup/kept.h"
@@ -25,6 +27,7 @@ static const char *name_of(const char *key) { return strrchr(key, '/') + 1; }
 typedef struct finding {
     cnk_backup_copies *copies; /* a row for each mark; made_ms is -1 until its list is seen */
     size_t capacity, next;
+    const char *kind; /* of the marks: "kept" or "held" */
 } finding;
 
 /* Keys ascend, so a directory's marks come before its lists, and both have the same order. */
@@ -32,12 +35,13 @@ static int note_object(void *arg, const chronik_store_object *object) {
     finding *f = arg;
     cnk_backup_copies *all = f->copies;
     cnk_backup_copy c = {.made_ms = -1};
-    char id[CNK_UUID_TEXT_SIZE];
+    char id[CNK_UUID_TEXT_SIZE], kind[5];
     int n = 0;
     while (f->next < all->count && strcmp(all->at[f->next].key, object->key) < 0) f->next++;
     if (f->next < all->count && strcmp(all->at[f->next].key, object->key) == 0)
         all->at[f->next].made_ms = object->time_ms;
-    if (sscanf(object->key, "backup/%22[^/]/kept/%n", id, &n) != 1 || n == 0 || cnk_uuid_parse(id, &c.directory_id))
+    if (sscanf(object->key, "backup/%22[^/]/%4[^/]/%n", id, kind, &n) != 2 || n == 0 || strcmp(kind, f->kind) != 0 ||
+        cnk_uuid_parse(id, &c.directory_id))
         return 0;
     const char *name = object->key + n, *moment = strstr(name, "-t");
     const unsigned long recoveries = strtoul(name, NULL, 10);
@@ -56,22 +60,28 @@ static int oldest_first(const void *first, const void *second) {
     return a->moment_ms != b->moment_ms ? (a->moment_ms < b->moment_ms ? -1 : 1) : strcmp(a->key, b->key);
 }
 
-static int find(const chronik_store_ops *store, void *self, const char *prefix, cnk_backup_copies *copies,
-                chronik_error *err) {
-    finding f = {.copies = copies};
-    cnk_free(copies->at);
-    *copies = (cnk_backup_copies){0};
+/* Adds the copies with a mark of this kind. */
+static int find(const chronik_store_ops *store, void *self, const char *prefix, const char *kind,
+                cnk_backup_copies *copies, chronik_error *err) {
+    finding f = {.copies = copies, .capacity = copies->count, .next = copies->count, .kind = kind};
     const int rc = store->list(self, prefix, NULL, note_object, &f, err);
     if (rc) return rc < 0 ? rc : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
-    for (size_t i = 0; i < copies->count; i++)
-        if (copies->at[i].made_ms >= 0) copies->at[copies->listed++] = copies->at[i];
-    copies->count = copies->listed;
+
     if (copies->count > 1) qsort(copies->at, copies->count, sizeof *copies->at, oldest_first);
+    copies->listed = 0;
+    for (size_t i = 0; i < copies->count; i++) {
+        const bool repeats = copies->listed > 0 && strcmp(copies->at[copies->listed - 1].key, copies->at[i].key) == 0;
+        if (copies->at[i].made_ms >= 0 && !repeats) copies->at[copies->listed++] = copies->at[i];
+    }
+    copies->count = copies->listed;
     return 0;
 }
 
 int cnk_backup_kept_find(const chronik_store_ops *store, void *self, cnk_backup_copies *copies, chronik_error *err) {
-    return find(store, self, "backup/", copies, err);
+    cnk_free(copies->at);
+    *copies = (cnk_backup_copies){0};
+    const int rc = find(store, self, "backup/", "kept", copies, err);
+    return rc ? rc : find(store, self, "backup/", "held", copies, err);
 }
 
 /* ---- a node's own ----------------------------------------------------------------------------------------------------- */
@@ -122,10 +132,10 @@ static int load_list(backup_kept *k, const cnk_backup_options *of, const char *p
     return rc ? cnk_error_because(err, rc, &why) : 0;
 }
 
-int cnk_backup_kept_load(backup_kept *k, const cnk_backup_options *of, const char *prefix, int64_t from_ms,
-                         chronik_error *err) {
+static int load(backup_kept *k, const cnk_backup_options *of, const char *prefix, const char *kind, int64_t from_ms,
+                chronik_error *err) {
     cnk_backup_copies found = {0};
-    int rc = BACKUP_BUG(SWEEPS_KEPT) ? 0 : find(of->store, of->store_self, prefix, &found, err);
+    int rc = BACKUP_BUG(SWEEPS_KEPT) ? 0 : find(of->store, of->store_self, prefix, kind, &found, err);
     for (size_t i = 0; !rc && i < found.count; i++)
         if (found.at[i].moment_ms >= from_ms && !cnk_backup_kept_has_list(k, found.at[i].key))
             rc = load_list(k, of, prefix, &found.at[i], err);
@@ -133,14 +143,30 @@ int cnk_backup_kept_load(backup_kept *k, const cnk_backup_options *of, const cha
     return rc;
 }
 
-int cnk_backup_kept_add(backup_kept *k, const cnk_backup_options *of, const char *prefix, const char *list_key,
-                        int64_t moment_ms, const backup_stock *stock, uint32_t list, chronik_error *err) {
+int cnk_backup_kept_load(backup_kept *k, const cnk_backup_options *of, const char *prefix, int64_t from_ms,
+                         chronik_error *err) {
+    return load(k, of, prefix, "kept", from_ms, err);
+}
+
+static int put_mark(const cnk_backup_options *of, const char *prefix, const char *kind, const char *list_key,
+                    chronik_error *err) {
     static const char text[] = "the list of this name is kept\n";
     char key[BACKUP_KEY_BYTES];
+    snprintf(key, sizeof key, "%s%s/%s", prefix, kind, name_of(list_key));
+    return cnk_backup_put(of->store, of->store_self, key, text, sizeof text - 1, 0, err, NULL);
+}
+
+int cnk_backup_kept_hold(backup_kept *held, const cnk_backup_options *of, const char *prefix, const char *list_key,
+                         chronik_error *err) {
+    const int rc = list_key[0] ? put_mark(of, prefix, "held", list_key, err) : 0;
+    return rc ? rc : load(held, of, prefix, "held", INT64_MIN, err);
+}
+
+int cnk_backup_kept_add(backup_kept *k, const cnk_backup_options *of, const char *prefix, const char *list_key,
+                        int64_t moment_ms, const backup_stock *stock, uint32_t list, chronik_error *err) {
     backup_kept_list row = {.moment_ms = moment_ms};
     snprintf(row.name, sizeof row.name, "%s", name_of(list_key));
-    snprintf(key, sizeof key, "%skept/%s", prefix, name_of(list_key));
-    const int rc = cnk_backup_put(of->store, of->store_self, key, text, sizeof text - 1, 0, err, NULL);
+    const int rc = put_mark(of, prefix, "kept", list_key, err);
     return rc ? rc : note_list(k, prefix, &row, stock, list);
 }
 

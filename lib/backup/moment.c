@@ -22,6 +22,18 @@ static backup_file *add(backup_moment *m, const char *kind, const char *name, ui
     return f;
 }
 
+int cnk_backup_moment_add(backup_moment *m, const char *name, uint64_t uid, const cnk_writer *text) {
+    if (text->error || text->len == 0) return text->error;
+
+    uint8_t *bytes = cnk_malloc(text->len);
+    backup_file *f = bytes ? add(m, "", name, uid, text->len) : NULL;
+    if (f)
+        f->bytes = memcpy(bytes, text->data, text->len);
+    else
+        cnk_free(bytes);
+    return f ? 0 : CHRONIK_ENOMEM;
+}
+
 void cnk_backup_moment_drop(backup_moment *m) {
     const backup_file *f = &m->files[--m->count];
     if (f->log) cnk_wal_file_unpin(f->log);
@@ -102,17 +114,8 @@ static int add_segments(backup_moment *m) {
     cnk_writer w;
     cnk_writer_growing(&w, 0);
     cnk_tier_segments_each(m->of->tier, write_range, &w);
-    int rc = w.error;
-    if (!rc && w.len > 0) {
-        uint8_t *bytes = cnk_malloc(w.len);
-        const uint64_t uid = (uint64_t)w.len << 32 | cnk_crc32c(0, w.data, w.len);
-        backup_file *f = bytes ? add(m, "", BACKUP_SEGMENTS, uid, w.len) : NULL;
-        if (f)
-            f->bytes = memcpy(bytes, w.data, w.len);
-        else
-            cnk_free(bytes);
-        rc = f ? 0 : CHRONIK_ENOMEM;
-    }
+    const uint64_t uid = w.len > 0 ? (uint64_t)w.len << 32 | cnk_crc32c(0, w.data, w.len) : 0;
+    const int rc = cnk_backup_moment_add(m, BACKUP_SEGMENTS, uid, &w);
     cnk_writer_free(&w);
     return rc;
 }

@@ -15,6 +15,7 @@
 #include <chronik/io_posix.h>
 
 #include "backup/behind.h"
+#include "backup/damage.h"
 #include "backup/kept.h"
 #include "backup/read_only.h"
 #include "base/cancel.h"
@@ -117,7 +118,7 @@ static int check_alone(const directory *d, chronik_error *err) {
 }
 
 /* The other records are still worth having, so the directory is made all the same. A copy that is older than all used ones is no matter. */
-static int tell_of_lost_segments(const cnk_recovery *r, chronik_error *err) {
+static int tell_of_losses(const cnk_recovery *r, chronik_error *err) {
     bool lost = false;
     for (size_t i = 0; i < r->copies.listed && r->copies.at[i].moment_ms >= r->moment_ms; i++) {
         chronik_error why = CHRONIK_ERROR_INIT;
@@ -126,6 +127,10 @@ static int tell_of_lost_segments(const cnk_recovery *r, chronik_error *err) {
             return cnk_error_because(err, rc, &why);
         if (rc) r->line(r->arg, why.text);
         lost |= rc != 0;
+
+        const int damaged = cnk_backup_damage_tell(r->store.ops, r->store.self, &r->copies.at[i], r->line, r->arg, err);
+        if (damaged < 0) return damaged;
+        if (damaged) r->line(r->arg, "an earlier backup may have these records. " CNK_BACKUP_SEE_DAMAGE);
     }
     if (lost) r->line(r->arg, "consumers get CORRUPT_MESSAGE at the missing offsets, and have to be moved past them");
     return 0;
@@ -164,7 +169,7 @@ static int download(directory *d, chronik_error *err, cnk_backup_result *ret_res
     rc = d->cluster ? cnk_datadir_restore_cluster(r, err, ret_result)
                     : cnk_backup_restore(r->io, r->path, r->store.ops, r->store.self, r->copies.at, err, ret_result);
     if (!rc) rc = cnk_directory_check_copied(ret_result->identity, err);
-    return rc ? rc : tell_of_lost_segments(r, err);
+    return rc ? rc : tell_of_losses(r, err);
 }
 
 /* A node that still runs may replace its backup meanwhile, which is no damage. */
@@ -278,7 +283,7 @@ static int restore_read_only(cnk_recovery *r, chronik_error *err) {
     r->moment_ms = r->copies.at->moment_ms;
     rc = cluster ? cnk_datadir_restore_cluster(r, err, &result)
                  : cnk_backup_restore(r->io, r->path, r->store.ops, r->store.self, r->copies.at, err, &result);
-    if (!rc) rc = tell_of_lost_segments(r, err);
+    if (!rc) rc = tell_of_losses(r, err);
     if (r->moment_ms < 1) r->moment_ms = 1; /* 0 would mean that it is not read-only */
     if (!rc) rc = cnk_directory_recovered_read_only(r->io, r->path, result.identity, r->recoveries, r->moment_ms, err);
     if (!rc) end(r);

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "backup/behind.h"
+#include "backup/damage.h"
 #include "backup/kept.h"
 #include "base/error.h"
 #include "base/mem.h"
@@ -28,7 +29,8 @@ struct cnk_backups {
     unsigned peers_waits; /* that are left before the first copy */
     chronik_error error;
     cnk_store_target target;
-    bool claimed; /* the store's owner has been checked for this copy */
+    cnk_backup_health health; /* of the last copy */
+    bool claimed;             /* the store's owner has been checked for this copy */
     bool busy;
     bool again;                                 /* somebody has asked for one of a later moment */
     bool told;                                  /* that it fails */
@@ -181,6 +183,25 @@ static int64_t step(chronik_job *job) {
     return c->code > 0 ? 0 : CHRONIK_JOB_DONE;
 }
 
+static void tell_health(cnk_backups *c) {
+    const cnk_backup_health now = cnk_backup_health_of(c->backup);
+    const time_t seconds = (time_t)(now.held_ms / 1000);
+    char when[32], held[100] = "";
+    struct tm utc;
+    if (now.held_ms > 0 && gmtime_r(&seconds, &utc) && strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S", &utc))
+        snprintf(held, sizeof held, "The store keeps the earlier backup as of %s.%03d UTC. ", when,
+                 (int)(now.held_ms % 1000));
+
+    if (now.has_missed_packs && !c->health.has_missed_packs)
+        cnk_shard_notice(
+            c->shard, CHRONIK_EIO,
+            "the backup keeps packs that this node has lost: put them back from there. " CNK_BACKUP_SEE_DAMAGE);
+    if (now.damage[0] && strcmp(now.damage, c->health.damage) != 0)
+        cnk_shard_notice(c->shard, CHRONIK_EIO, "new backups may lack records: %s. %s" CNK_BACKUP_SEE_DAMAGE,
+                         now.damage, held);
+    c->health = now;
+}
+
 static void done(chronik_job *job) {
     cnk_backups *c = CNK_CONTAINER(job, cnk_backups, job);
     cnk_shard *shard = c->shard;
@@ -194,6 +215,7 @@ static void done(chronik_job *job) {
     if (c->code == 0) {
         atomic_store(&c->done_ms, c->begun_ms);
         c->told = false;
+        tell_health(c);
     } else if (!hurry && !shard->stopping && !c->told) {
         c->told = true;
         cnk_shard_notice(shard, CHRONIK_EIO, "the backup of the data directory to the object store failed: %s", c->why);

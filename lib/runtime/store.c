@@ -10,6 +10,7 @@
 #include <chronik/store.h>
 
 #include "backup/behind.h"
+#include "backup/damage.h"
 #include "backup/kept.h"
 #include "backup/read_only.h"
 #include "base/cancel.h"
@@ -75,7 +76,7 @@ int chronik_store_check(const chronik_config *config, const char *url, void (*li
     return rc;
 }
 
-/* `newest`: no other directory has a later one. */
+/* `newest`: no other directory has a later one. Returns 1 if it is the copy of a damaged directory. */
 static int show_copy(const cnk_store *store, const cnk_backup_copy *copy, bool newest, bool verify,
                      void (*line)(void *arg, const char *text), void *arg, chronik_error *err) {
     cnk_backup_result result;
@@ -87,11 +88,14 @@ static int show_copy(const cnk_store *store, const cnk_backup_copy *copy, bool n
     line(arg, text);
     const int rc = cnk_backup_look(store->ops, store->self, copy, verify, err, &result);
     if (rc) return rc;
+    const int damaged = cnk_backup_damage_tell(store->ops, store->self, copy, line, arg, err);
+    if (damaged < 0) return damaged;
+
     snprintf(text, sizeof text, "it has %llu files of %llu MB%s%s", (unsigned long long)result.files,
              (unsigned long long)((result.bytes + 999999) / 1000000), result.single ? "" : " of a cluster's node",
-             verify ? ", all of them intact" : "");
+             verify && !damaged ? ", all of them intact" : "");
     line(arg, text);
-    return 0;
+    return damaged;
 }
 
 static bool is_current(const cnk_backup_copies *newest, const cnk_backup_copy *c) {
@@ -120,6 +124,8 @@ static int show_kept(const cnk_store *store, const cnk_backup_copies *newest, bo
                  i < kept.listed ? "" : "; the next backup deletes it");
         line(arg, text);
         if (verify) rc = cnk_backup_look(store->ops, store->self, c, true, err, &result);
+        if (!rc && verify) rc = cnk_backup_damage_tell(store->ops, store->self, c, line, arg, err);
+        if (rc > 0) rc = 0; /* only the newest copies count */
         if (!rc && verify && is_tended(newest, c))
             rc = cnk_backup_segments_check(store->ops, store->self, c, line, arg, err);
         if (rc && cnk_backup_is_deleted(store->ops, store->self, c)) rc = 0; /* while it was read */
@@ -135,13 +141,20 @@ int chronik_store_backup(const chronik_config *config, const char *url, int veri
     cnk_backup_copies copies = {0};
     int rc = open_to_look(config, url, line, arg, err, &store);
     if (!rc) rc = cnk_backup_find(store.ops, store.self, &copies, err);
-    for (size_t i = 0; !rc && i < copies.listed; i++)
-        rc = show_copy(&store, &copies.at[i], i == 0, verify != 0, line, arg, err);
+    bool damaged = false;
+    for (size_t i = 0; !rc && i < copies.listed; i++) {
+        const int shown = show_copy(&store, &copies.at[i], i == 0, verify != 0, line, arg, err);
+        if (shown < 0) rc = shown;
+        damaged |= shown > 0 && (i == 0 || is_current(&copies, &copies.at[i]));
+    }
     for (size_t i = 0; !rc && verify && i < copies.listed; i++) {
         const cnk_backup_copy *c = &copies.at[i];
         if (is_current(&copies, c)) rc = cnk_backup_segments_check(store.ops, store.self, c, line, arg, err);
     }
     if (!rc) rc = show_kept(&store, &copies, verify != 0, line, arg, err);
+    if (!rc && verify && damaged)
+        rc = cnk_error(err, CHRONIK_ECORRUPT, 0,
+                       "the backup was made of a damaged data directory. " CNK_BACKUP_SEE_DAMAGE);
     cnk_free(copies.at);
     cnk_store_close(&store);
     return rc;

@@ -81,7 +81,8 @@ static const char *remedy(const cnk_log_cold *cold, uint64_t stream, int64_t off
     switch (code) {
     case CHRONIK_ECORRUPT:
         return "Consumers get CORRUPT_MESSAGE there until they seek past it. Stop chronikd, and run `chronikd fsck` to "
-               "list all damage; `chronikd fsck cut` (files in wal) or `chronikd fsck quarantine` (packs) gives it up";
+               "list all damage. A backup may have the records: see chronik-recovery(7). Else `chronikd fsck cut` "
+               "(files in wal) or `chronikd fsck quarantine` (packs) gives it up";
     case CHRONIK_EUNSUPPORTED: return "A newer chronikd can read them";
     case CHRONIK_EUNSUPPORTEDFORMAT: return "Consumers that use Fetch 4 or later can read them";
     default:

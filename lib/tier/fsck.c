@@ -272,7 +272,8 @@ static int check_packs(checker *k, chronik_error *err) {
         rc = 0;
     }
     if (rc == 0 && damaged_count > 0 && !k->quarantine)
-        tell(k, "remedy: restore the damaged packs from a copy; or `chronikd fsck quarantine`: it keeps all that is "
+        tell(k, "remedy: restore the damaged packs from a copy or a backup, as in chronik-recovery(7); or `chronikd "
+                "fsck quarantine`: it keeps all that is "
                 "whole, and "
                 "puts the damaged packs aside; offsets that are lost stay empty");
     if (rc == 0 && k->quarantine && worst == CHRONIK_ECORRUPT) worst = 0;
@@ -454,6 +455,19 @@ static cnk_pack_section first_hole(const cnk_tier *t, const tier_stream *s, cons
                               .last_term = term};
 }
 
+/* A missing pack leaves nothing to put aside. An empty file tells backups of the loss instead (backup/damage.c). */
+static int mark_loss(const checker *k, chronik_error *err) {
+    const chronik_disk_ops *ops = k->io->disk_ops;
+    char *path = cnk_tier_path(k->dir, k->next_seq, ".gap" TIER_ASIDE);
+    chronik_file *file = NULL;
+    if (!path) return CHRONIK_ENOMEM;
+
+    const int rc = ops->open(k->io->disk, path, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, err, &file);
+    ops->close(k->io->disk, file);
+    cnk_free(path);
+    return rc ? rc : ops->sync_dir(k->io->disk, k->dir, err);
+}
+
 /* A pack has one section for a stream, so this fills the first hole of each. */
 static int fill_holes(checker *k, cnk_tier *t, cnk_wal_stream *const *streams, size_t count, chronik_error *err) {
     cnk_pack holes = {.sections = cnk_calloc(count, sizeof *holes.sections)};
@@ -466,6 +480,7 @@ static int fill_holes(checker *k, cnk_tier *t, cnk_wal_stream *const *streams, s
     }
     cnk_pack_list_init(&list);
     int rc = cnk_pack_salvage_nothing(&holes, NULL, &list);
+    if (rc == 0) rc = mark_loss(k, err);
     if (rc == 0) rc = write_pack(k, NULL, &list, k->next_seq, err);
     for (const cnk_pack_section *x = holes.sections; rc == 0 && x < holes.sections + holes.section_count; x++)
         if (x->end_offset > x->first_offset)
