@@ -5,6 +5,7 @@
 
 #include "base/ascii.h"
 #include "conf/kafka_rules.h"
+#include "meta/tiering.h"
 #include "shard/publish.h"
 #include "shard/view.h"
 #include "tier/tier.h"
@@ -92,7 +93,7 @@ static int check_default_policy(const cnk_config_change *c) {
 
 int cnk_admin_check_config_guards(const cnk_config_change *c) {
     if (c->item->broker) {
-        const cnk_conf_values values = {broker_value, is_changed, c, options_of(c)->stores};
+        const cnk_conf_values values = {broker_value, is_changed, c, cnk_meta_has_tiering(head_of(c), options_of(c))};
         chronik_error err = CHRONIK_ERROR_INIT;
         const int rc = cnk_conf_rules_check(&values, &err);
         return rc != 0 ? cnk_admin_refuse(c->item, rc, "%s", err.text) : check_default_policy(c);

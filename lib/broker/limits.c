@@ -3,6 +3,7 @@
 
 #include "housekeeping/limits.h"
 #include "meta/keeps.h"
+#include "meta/tiering.h"
 #include "shard/publish.h"
 
 cnk_topic_settings cnk_broker_limits_with(cnk_shard *shard, const cnk_meta_topic *topic, cnk_meta_config *configs,
@@ -12,6 +13,7 @@ cnk_topic_settings cnk_broker_limits_with(cnk_shard *shard, const cnk_meta_topic
         cnk_keeps_in_force(shard->image, options->node_id, cnk_keeps_of_node(shard->image, options));
     cnk_meta_topic changed = {
         .name = topic->name, .expires = topic->expires, .configs = configs, .config_count = config_count};
-    changed.settings = cnk_keeps_settings(shard->image, options->node_id, &keeps, options->stores, &changed);
+    changed.settings = cnk_keeps_settings(shard->image, options->node_id, &keeps,
+                                          cnk_meta_has_tiering(shard->image, options), &changed);
     return cnk_housekeeping_limits_agreed(shard, &changed);
 }

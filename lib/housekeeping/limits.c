@@ -12,6 +12,7 @@
 #include "cluster/cluster.h"
 #include "cluster/guards.h"
 #include "meta/rules.h"
+#include "meta/tiering.h"
 #include "shard/op_peers.h"
 #include "shard/publish.h"
 
@@ -78,7 +79,7 @@ static bool raise_to(int64_t *limit, int64_t other) {
 /* Returns whether the settings keep more now. */
 static bool keep_as(const cnk_shard *shard, int32_t node, const cnk_keeps *keeps, const cnk_meta_topic *topic,
                     cnk_topic_settings *s) {
-    const bool stores = cnk_publisher_meta_options(shard->broker->publisher)->stores;
+    const bool stores = cnk_meta_has_tiering(shard->image, cnk_publisher_meta_options(shard->broker->publisher));
     const cnk_topic_settings its = cnk_keeps_settings(shard->image, node, keeps, stores, topic);
     bool more = (s->delete_ && !its.delete_) || (s->compact && !its.compact);
     s->delete_ &= its.delete_;

@@ -14,6 +14,7 @@
 
 #include "admin/disk_room.h"
 #include "meta/deleted.h"
+#include "meta/tiering.h"
 
 #define PATIENCE_MS INT64_C(10000)
 /* object.store.local.bytes always allows this part of itself, and this part of a WAL file. */
@@ -144,7 +145,8 @@ void cnk_housekeeping_purge_room_choose(cnk_purge_room *room, const cnk_shard *s
     cnk_wal_stats wal;
     if (o->tier) cnk_tier_stats_get(o->tier, &tier);
     cnk_wal_stats_get(shard->broker->wal, &wal);
-    const bool is_over = o->store && !o->backups_only && n.local_bytes > 0 && tier.pack_bytes > n.local_bytes;
+    const bool tiers = cnk_meta_has_tiering(shard->image, cnk_publisher_meta_options(shard->broker->publisher));
+    const bool is_over = tiers && n.local_bytes > 0 && tier.pack_bytes > n.local_bytes;
     if (has_lasted(&room->over_limit_ms, is_over, now_ms)) n.excess_bytes = tier.pack_bytes - n.local_bytes;
     room->evicts = o->store && (is_over || cnk_admin_disk_room_allowance(&n.disk, 0) != UINT64_MAX);
     const uint64_t all = count(room, image, uses, &n.disk, now_ms);

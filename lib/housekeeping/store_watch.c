@@ -26,6 +26,7 @@
 #include "housekeeping/op_backup.h"
 #include "meta/roles.h"
 #include "meta/keeps.h"
+#include "meta/tiering.h"
 #include "shard/peers.h"
 
 #define LOOK_NS UINT64_C(10000000000)
@@ -281,7 +282,8 @@ static void propose(const watch *w, const cnk_uuid *id) {
 static void record_tiering(const watch *w) {
     cnk_publisher *pub = w->shard->broker->publisher;
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
-    if (!cnk_uuid_is_zero(&head->store_id) && !head->store_tiers && cnk_publisher_meta_options(pub)->stores &&
+    if (!cnk_uuid_is_zero(&head->store_id) && !head->store_tiers &&
+        cnk_meta_has_tiering(head, cnk_publisher_meta_options(pub)) &&
         cnk_replica_role_of(cnk_publisher_replica(pub)) == CNK_ROLE_LEADER)
         propose(w, &head->store_id);
 }
@@ -318,9 +320,10 @@ static void judge_storeless(watch *w) {
 /* A store may change the default retention, so each start with one names it. */
 static void tell_retention(watch *w) {
     const cnk_meta_options *o = cnk_publisher_meta_options(w->shard->broker->publisher);
+    const bool tiers = cnk_meta_has_tiering(w->shard->image, o);
     const cnk_keeps keeps = cnk_keeps_of_node(w->shard->image, o);
     const cnk_topic_settings s =
-        cnk_keeps_settings(w->shard->image, o->node_id, &keeps, o->stores, &(cnk_meta_topic){.expires = true});
+        cnk_keeps_settings(w->shard->image, o->node_id, &keeps, tiers, &(cnk_meta_topic){.expires = true});
     char age[48] = "for ever", size[64] = "";
     const char *why = "that is the default, and the object store is only for backups";
 
@@ -337,7 +340,7 @@ static void tell_retention(watch *w) {
         why = "log.cleanup.policy lacks delete";
     else if (s.retention_asked)
         why = "the options log.retention.* say so";
-    else if (o->stores)
+    else if (tiers)
         why = "object.store.tiering is on. log.retention.ms sets a limit";
     else if (!w->shard->image->store_tiers &&
              cnk_meta_broker_config(w->shard->image, CNK_META_FOUNDED, "log.retention.ms"))

@@ -598,6 +598,7 @@ typedef struct cnk_meta_options {
     void *arg;
     int32_t node_id;                   /* whose options topics go by */
     bool stores;                       /* there is an object store, with tiering */
+    bool tiering_unset;                /* that tiering is only the default: meta/tiering.h */
     int64_t (*wall_ms)(void *arg);     /* NULL: limits get no holds (rules.h) */
     int64_t grace_ms, change_grace_ms; /* see cnk_rules_grace_ms */
 } cnk_meta_options;

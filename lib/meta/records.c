@@ -577,7 +577,7 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
         image->store_id = cnk_read_uuid(body);
         image->store_tiers =
             !cnk_uuid_is_zero(&image->store_id) && (cnk_reader_left(body) == 0 || cnk_read_u8(body) != 1);
-        if (!options->stores) rc = resolve_topics(image, options, NULL);
+        if (!options->stores || options->tiering_unset) rc = resolve_topics(image, options, NULL);
         break;
     case RECORD_BACKUP_KEEP:
         image->backup_keep_ms = (int64_t)cnk_read_le64(body);
@@ -614,7 +614,8 @@ static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, 
         const bool had_undo = image->features[CNK_FEATURE_UNDO] > 0; /* snapshots of restored topics need it too */
         rc = cnk_meta_features_apply(image->features, body, ret_newer);
         if (rc == 0 && had_undo && image->features[CNK_FEATURE_UNDO] == 0) rc = CHRONIK_ECORRUPT;
-        if (rc == 0 && !options->stores && !had_segments && image->features[CNK_FEATURE_SEGMENTS] > 0)
+        if (rc == 0 && (!options->stores || options->tiering_unset) && !had_segments &&
+            image->features[CNK_FEATURE_SEGMENTS] > 0)
             rc = resolve_topics(image, options, NULL);
         break;
     }

@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "meta/internal.h"
 #include "meta/link_topic.h"
+#include "meta/tiering.h"
 
 enum { STORES = 1, FROM_BIRTH = 2, HOLDS_ALL = 4, MINUTE_MS = 60000 };
 
@@ -123,7 +124,7 @@ static cnk_topic_settings settings_in(const cnk_meta_image *image, const cnk_met
     if (e->cause != CNK_HOLD_UPGRADE) return topic->settings;
 
     const cnk_keeps unknown = cnk_keeps_unknown(cnk_keeps_started_with(e->options));
-    return cnk_keeps_settings(image, node, &unknown, e->options->stores, topic);
+    return cnk_keeps_settings(image, node, &unknown, cnk_meta_has_tiering(image, e->options), topic);
 }
 
 /* `topic` is not shared yet, and has the holds of `old`. */

@@ -14,6 +14,7 @@
 #include "codec/codec.h"
 #include "meta/internal.h"
 #include "meta/link_topic.h"
+#include "meta/tiering.h"
 #include "meta/validation.h"
 #include "meta/view_topic.h"
 #include "sql/pg_types.h"
@@ -225,7 +226,7 @@ int cnk_topic_options_agree(const cnk_meta_image *image, const cnk_meta_options 
                          least, most);
     const char *remote = config_of(configs, config_count, "remote.storage.enable");
     if (remote == NULL || strcasecmp(remote, "true") != 0) return 0;
-    if (!options->stores)
+    if (!cnk_meta_has_tiering(image, options))
         return cnk_error(
             err, CHRONIK_EINVALIDCONFIG, 0,
             "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote "
@@ -241,7 +242,7 @@ static void resolve_store(cnk_meta_topic *topic, const sources *from) {
     const char *remote = cnk_meta_topic_config(topic, "remote.storage.enable");
     const bool unwanted = (remote && strcasecmp(remote, "false") == 0) ||
                           strcasecmp(value_of(from, "remote.log.copy.disable"), "true") == 0;
-    s->stored = from->options->stores && s->delete_ && !s->compact && !unwanted;
+    s->stored = cnk_meta_has_tiering(from->image, from->options) && s->delete_ && !s->compact && !unwanted;
     s->local_retention_ms = strtoll(value_of(from, "local.retention.ms"), NULL, 10);
     s->local_retention_bytes = strtoll(value_of(from, "local.retention.bytes"), NULL, 10);
 }
@@ -260,8 +261,8 @@ static void resolve_retention(cnk_meta_topic *topic, const sources *from) {
     s->frees_space = s->retention_ms == 0 && !s->own_ms; /* people write 0 for "no limit" */
     if (s->frees_space) s->retention_ms = -1;
     s->retention_old = s->retention_asked && !topic->expires;
-    const bool stores =
-        from->options->stores || from->image->features[CNK_FEATURE_SEGMENTS] > 0 || from->image->store_tiers;
+    const bool stores = cnk_meta_has_tiering(from->image, from->options) ||
+                        from->image->features[CNK_FEATURE_SEGMENTS] > 0 || from->image->store_tiers;
     if (!s->retention_asked && (!topic->expires || stores)) s->retention_ms = s->retention_bytes = -1;
 }
 

@@ -42,8 +42,10 @@ static bool is_set(const sources *s, cnk_conf_id id) {
     return cnk_conf_source_of(s->conf, id) != CNK_CONF_FROM_DEFAULT || line_of(s, id, CNK_IN_FORCE_DYNAMIC).origin;
 }
 
-static bool has_tiering(const cnk_conf *conf) {
-    return cnk_store_wanted(conf) && cnk_conf_bool(conf, CNK_CONF_STORE_TIERING);
+static bool has_tiering(const sources *s) {
+    if (!is_set(s, CNK_CONF_STORE_TIERING) && line_of(s, CNK_CONF_STORE_TIERING, CNK_IN_FORCE_DEFAULT).origin)
+        return false;
+    return cnk_store_wanted(s->conf) && cnk_conf_bool(s->conf, CNK_CONF_STORE_TIERING);
 }
 
 static row default_hours(const sources *s, row stored) {
@@ -51,7 +53,7 @@ static row default_hours(const sources *s, row stored) {
     if (is_set(s, CNK_CONF_RETENTION_MINUTES)) return (row){{"", 0}, "see log.retention.minutes"};
 
     const bool has_size = is_set(s, CNK_CONF_RETENTION_BYTES);
-    if (!has_size && has_tiering(s->conf)) return (row){cnk_text_of("-1"), "default with an object store"};
+    if (!has_size && has_tiering(s)) return (row){cnk_text_of("-1"), "default with an object store"};
     if (!has_size && stored.origin) return stored;
 
     const bool is_remembered = line_of(s, CNK_CONF_RETENTION_MS, CNK_IN_FORCE_DEFAULT).origin != NULL;

@@ -8,6 +8,7 @@
 #include "base/put.h"
 #include "base/siphash.h"
 #include "broker/first_shard.h"
+#include "meta/tiering.h"
 #include "node/node.h"
 
 enum { TEXT_BYTES_MAX = 1 << 20, PATH_BYTES = 4200 };
@@ -40,6 +41,7 @@ static void put_all(const chronik_node *node, const cnk_shard *shard, cnk_writer
 
     if (image->features[CNK_FEATURE_SEGMENTS] > 0 || image->store_tiers)
         cnk_put(text, "log.retention.hours\t-1\t" CNK_IN_FORCE_DEFAULT "\n");
+    if (cnk_meta_is_backups_only(image)) cnk_put(text, "object.store.tiering\tfalse\t" CNK_IN_FORCE_DEFAULT "\n");
     put_default(text, conf, CNK_CONF_WAL_ROTATION_SIZE, (int64_t)node->in_force.wal_file_bytes);
     put_default(text, conf, CNK_CONF_WAL_BUDGET, (int64_t)node->in_force.wal_budget_bytes);
     put_default(text, conf, CNK_CONF_CLEANER_MEMORY, cnk_broker_settings(node->rt.broker)->compaction_keys_bytes);

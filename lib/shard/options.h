@@ -99,6 +99,7 @@ typedef struct cnk_broker_options {
     uint32_t store_page_segments; /* segments in a page, at most CNK_PAGE_SEGMENTS_MAX */
     /* The data directory is copied there, too. The texts are borrowed for the broker's life. */
     bool backups_only;                       /* object.store.tiering is off */
+    bool tiering_unset;                      /* it is not given */
     int64_t backup_ms;                       /* how often; 0: never */
     int64_t backup_keep_ms;                  /* object.store.backup.keep.ms */
     const char *wal_dir;                     /* the log's */

@@ -105,6 +105,7 @@ int cnk_publisher_new(cnk_broker *broker, chronik_error *err) {
                                            .arg = pub,
                                            .node_id = broker->options.node_id,
                                            .stores = broker->options.store && !broker->options.backups_only};
+    pub->meta_options.tiering_unset = broker->options.tiering_unset;
     pub->meta_options.wall_ms = broker->options.graces ? wall_ms : NULL;
     pub->meta_options.grace_ms = broker->options.grace_ms;
     pub->meta_options.change_grace_ms = broker->options.retention_check_ms;

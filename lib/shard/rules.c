@@ -12,6 +12,7 @@
 #include "cluster/cluster.h"
 #include "cluster/guards.h"
 #include "meta/rules.h"
+#include "meta/tiering.h"
 #include "shard/op_peers.h"
 #include "shard/publish.h"
 
@@ -116,7 +117,7 @@ static cnk_rules current_rules(const cnk_broker *broker, const cnk_meta_image *h
     rules.keeps = cnk_keeps_of_node(head, options);
     rules.producers_ms = broker->options.producer_expiration_ms;
     rules.txn_ids_ms = broker->options.groups.transaction_idle_ms;
-    rules.stores = options->stores;
+    rules.stores = cnk_meta_has_tiering(head, options);
     if (rules.recoveries < broker->options.recoveries) rules.recoveries = broker->options.recoveries;
 
     add_other_nodes(&broker->shards[0], head, &rules);

@@ -3,6 +3,7 @@
 import glob
 import os
 import pathlib
+import re
 import time
 from unittest import mock
 
@@ -44,10 +45,14 @@ def test_backups_alone_change_no_retention(d: str, store: str) -> None:
         assert b.stop() == 0 and not glob.glob(f'{d}/store/segments/*')
     with Daemon(f'{d}/old') as b:
         assert b.says('started without the object store') and retention(b) == WEEK_MS
-    with Daemon(f'{d}/new', '--recover-from', store, *ONLY_BACKUPS) as b:
+    with Daemon(f'{d}/new', '--recover-from', store) as b:  # The recorded mode holds.
+        assert b.says('records for 168 h: that is the default')
         assert retention(b) == WEEK_MS and raw.Connection(b.kafka).read_all('t') == [value] * 30
+        assert b.stop() == 0
+    shown = run('config', '--data-dir', f'{d}/new', '--object-store-url', store).stdout
+    assert re.search(r'object.store.tiering\W+false', shown) and re.search(r'log.retention.hours\W+168', shown), shown
 
-    with Daemon(f'{d}/new', '--object-store-url', store) as b:
+    with Daemon(f'{d}/new', '--object-store-url', store, '--object-store-tiering', 'true') as b:
         assert b.says('records for ever: object.store.tiering is on') and retention(b) == b'-1'
         assert b.stop() == 0
     with Daemon(f'{d}/new', '--object-store-url', store, *ONLY_BACKUPS) as b:
