@@ -187,7 +187,7 @@ static int begin(cnk_backup *b, chronik_error *err) {
     b->number++;
     b->copies = true;
     b->judged = false;
-    b->changed = !b->lists[0][0] || b->keeps || b->expired;
+    b->changed = !b->swept || b->keeps || b->expired; /* only a new list is followed by a sweep */
     return 0;
 }
 
