@@ -86,12 +86,12 @@ def test_the_tour(d):
 def test_links(d):
     start, follow = LINES['Links']
     with Daemon(f'{d}/old') as old, started(start.replace('kafka:9092', old.kafka), d) as new:
-        typed('echo paid | chronik-ctl produce orders', d, old)
+        typed('echo paid | chronik-ctl produce invoices', d, old)
         typed(follow, d, new)
         until(
             lambda: (
-                'orders' in typed('chronik-ctl topic list', d, new)
-                and typed('chronik-ctl consume orders', d, new) == 'paid\n'
+                'invoices' in typed('chronik-ctl topic list', d, new)
+                and typed('chronik-ctl consume invoices', d, new) == 'paid\n'
             ),
             'no copy comes',
         )
