@@ -23,6 +23,7 @@
 #include <sys/ioctl.h>
 #include <sys/syscall.h>
 #include <sys/vfs.h>
+#include <sys/xattr.h>
 #endif
 
 #include "base/assert.h"
@@ -37,6 +38,7 @@
 
 struct chronik_file {
     int fd;
+    int branch;                    /* of a lock on mergerfs: its real directory; else -1 */
     cnk_held_directory *directory; /* of a lock; else NULL */
     atomic_bool direct;            /* goes off, for good, where the file system refuses the first such call */
     char path[];                   /* as opened, for error texts */
@@ -87,6 +89,7 @@ static int file_new(const cnk_posix_disk *disk, const char *path, int fd, chroni
         return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: no memory to open it", path);
     }
     file->fd = fd;
+    file->branch = -1;
     file->directory = NULL;
     atomic_init(&file->direct, false);
     memcpy(file->path, path, len);
@@ -197,10 +200,16 @@ static bool mark_directory(int fd, const char *name) {
 #endif
 }
 
-static void directory_release(const cnk_posix_disk *disk, cnk_held_directory *directory) {
+static void unmark_directory(int fd) {
 #ifdef __linux__
-    (void)fcntl(directory->fd, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK, .l_whence = SEEK_SET});
+    (void)fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK, .l_whence = SEEK_SET});
+#else
+    (void)fd;
 #endif
+}
+
+static void directory_release(const cnk_posix_disk *disk, cnk_held_directory *directory) {
+    unmark_directory(directory->fd);
     cnk_held_remove(disk->held, directory);
 }
 
@@ -210,6 +219,10 @@ static void disk_close(void *self, chronik_file *file) {
     if (file->directory) {
         directory_release(disk, file->directory);
         unlock_fd(file->fd);
+    }
+    if (file->branch >= 0) {
+        unmark_directory(file->branch);
+        cnk_descriptors_close(disk->opened, file->branch);
     }
     cnk_descriptors_close(disk->opened, file->fd);
     cnk_free(file);
@@ -465,17 +478,52 @@ static int lock_in(const cnk_posix_disk *disk, int directory, const char *path, 
     return fail(err, path, "lock");
 }
 
+/* A pool of mergerfs shares no locks with its branches, but tells where a file really is. Returns that directory, or -1.
+ * In a container the path may name another file, or the pool itself. */
+static int open_branch(const cnk_posix_disk *disk, int fd, const char *name) {
+#ifdef __linux__
+    char path[PATH_MAX] = "";
+    struct stat pooled, real;
+    if (fgetxattr(fd, "user.mergerfs.fullpath", path, sizeof path - 1) <= 0 || path[0] != '/') return -1;
+
+    strrchr(path, '/')[1] = '\0';
+    const int branch = open_at(disk, AT_FDCWD, path, O_RDONLY | O_DIRECTORY, 0);
+    if (branch < 0) return -1;
+
+    if (fstat(fd, &pooled) == 0 && fstatat(branch, name, &real, 0) == 0 && real.st_dev != pooled.st_dev &&
+        real.st_ctim.tv_sec == pooled.st_ctim.tv_sec && real.st_ctim.tv_nsec == pooled.st_ctim.tv_nsec)
+        return branch;
+    cnk_descriptors_close(disk->opened, branch);
+#else
+    (void)disk;
+    (void)fd;
+    (void)name;
+#endif
+    return -1;
+}
+
 static int disk_lock(void *self, const char *path, chronik_error *err, chronik_file **ret_file) {
     const cnk_posix_disk *disk = self;
     const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
     cnk_held_directory *directory = directory_hold(disk, path, name);
     if (!directory) return fail(err, path, "open");
-    const int rc = lock_in(disk, directory->fd, path, name, err, ret_file);
-    if (rc == 0)
-        (*ret_file)->directory = directory;
-    else
+
+    chronik_file *file = NULL;
+    const int rc = lock_in(disk, directory->fd, path, name, err, &file);
+    if (!file) {
         directory_release(disk, directory);
-    return rc;
+        return rc;
+    }
+
+    file->directory = directory;
+    file->branch = open_branch(disk, file->fd, name);
+    if (file->branch >= 0 && !mark_directory(file->branch, name)) {
+        disk_close(self, file);
+        return cnk_error(err, CHRONIK_EBUSY, EAGAIN, "%s: another process uses this directory", path);
+    }
+
+    *ret_file = file;
+    return 0;
 }
 
 /* There is no statvfsat. A subdirectory may be on another disk, so it is opened; with no descriptor left, the held one answers. */
