@@ -262,6 +262,8 @@ static int open_storage(chronik_node *node, chronik_error *err) {
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN,
                         "the last write to the log is incomplete or missing; until this node has caught up, it helps "
                         "to elect leaders only when all nodes take part, or after a minute");
+    else if (!rc && cnk_wal_end_was_dropped(node->rt.wal))
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, CNK_WAL_DROPPED_TEXT);
     if (!rc) rc = cnk_tier_open(node->rt.io, node->rt.wal, &tier, &events, node, err, &node->rt.tier);
     if (!rc) cnk_tier_ballast_enable(node->rt.tier);
     return rc;

@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "wal/fsck.h"
 #include "wal/lock.h"
+#include "wal/used.h"
 
 enum { BLOCK_BYTES = 2 << 20, BLOCK_ROWS = 4096, FILE_BYTES = 256 << 20, NAMES_MAX = 1000 };
 
@@ -391,19 +392,21 @@ int cnk_wal_inspect(const chronik_io *io, const char *dir, chronik_error *err, c
 }
 
 /* What a start would say. */
-static int would_start(const chronik_io *io, const char *dir, chronik_error *err) {
+static int would_start(cnk_fsck *k, chronik_error *err) {
     cnk_wal *wal = NULL;
-    const int code = cnk_wal_inspect(io, dir, err, &wal);
+    const int code = cnk_wal_inspect(k->wal->io, k->wal->dir, err, &wal);
+    k->has_dropped = code == 0 && cnk_wal_end_was_dropped(wal);
     cnk_wal_free(wal);
     return code;
 }
 
 static int look(cnk_fsck *k, chronik_error *ret_verdict, int *ret_start) {
-    *ret_start = would_start(k->wal->io, k->wal->dir, ret_verdict);
+    *ret_start = would_start(k, ret_verdict);
     if (*ret_start && *ret_start != CHRONIK_ECORRUPT) {
         if (k->err) *k->err = *ret_verdict;
         return *ret_start;
     }
+    if (k->has_dropped) cnk_fsck_say(k, "warning: " CNK_WAL_DROPPED_TEXT);
     int code = cnk_fsck_scan(k);
     if (code) return code;
     if (*ret_start)
@@ -412,7 +415,7 @@ static int look(cnk_fsck *k, chronik_error *ret_verdict, int *ret_start) {
         cnk_fsck_say(k, "verdict: it can be opened; what is damaged fails when it is read, and may keep its stream "
                         "from taking more");
     else
-        cnk_fsck_say(k, "verdict: sound");
+        cnk_fsck_say(k, "verdict: sound%s", k->has_dropped ? ", apart from the warning above" : "");
     return 0;
 }
 
@@ -440,7 +443,7 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, cnk_fsck
                              verdict.text);
         } else {
             code = repair(&k);
-            if (code == 0) code = would_start(io, dir, &own);
+            if (code == 0) code = would_start(&k, &own);
             if (code == 0)
                 cnk_fsck_say(&k, "repaired: %llu entries lost, and %llu missing here%s", (ull)k.lost, (ull)k.missing,
                              k.unknown_lsn ? "; more may be lost, as listed above" : "");

@@ -38,8 +38,9 @@ typedef struct cnk_fsck_entry {
     cnk_fsck_file *file;
     uint64_t pos;
     enum { FSCK_HOLE, FSCK_GOOD, FSCK_LOST } state;
-    const uint8_t *payload; /* in place of `file`, if the review has made the entry */
-    bool again;             /* to be written anew, wherever it lies */
+    const uint8_t *payload;        /* in place of `file`, if the review has made the entry */
+    const cnk_wal_entry *original; /* of a lost entry whose row is whole; else NULL */
+    bool again;                    /* to be written anew, wherever it lies */
 } cnk_fsck_entry;
 
 typedef struct cnk_fsck_row {
@@ -80,13 +81,14 @@ struct cnk_fsck {
     cnk_map streams, dropped;
     uint64_t max_lsn; /* seen anywhere */
     uint64_t findings, lost;
+    bool has_dropped;     /* a start ignores blocks that may have been acknowledged */
     uint64_t unknown_lsn; /* the last block that may be gone with its rows; 0: none is; UINT64_MAX: the log's end is */
     uint64_t missing;     /* entries of streams that no checkpoint speaks of any more; packs may have them */
     cnk_wal_reader reader;
     cnk_fsck_file *file;  /* that it reads */
     chronik_file *handle; /* of that file, once it is open */
     uint64_t twin;        /* as in cnk_wal_names */
-    cnk_arena payloads;   /* of the review's entries */
+    cnk_arena payloads;   /* of the review's entries; also the original rows of lost ones */
 };
 
 /* mend.c */

@@ -180,6 +180,28 @@ static int skip_bad(cnk_fsck *k, cnk_fsck_file *f, scan *s) {
     return 0;
 }
 
+/* Recovery accepts every whole block. So one behind the end was written after another process had recovered the file. */
+static int check_behind_end(cnk_fsck *k, cnk_fsck_file *f, const scan *s) {
+    cnk_wal_block_header h;
+    const uint8_t *p;
+    size_t bad_row = SIZE_MAX;
+    const int got = block_at(k, f, f->header.uid, s->pos, &h, &p, &bad_row);
+    if (got < 0) return got;
+
+    /* The other process's footer may have replaced the first such block. */
+    const bool follows = got == 1 && bad_row == SIZE_MAX && h.lsn > f->end_lsn;
+    uint64_t proof = 0;
+    const int code = cnk_wal_reader_proof(&k->reader, s->pos, UINT64_MAX, &proof);
+    if (code || (!follows && proof <= f->end_lsn)) return code;
+
+    k->has_dropped = true;
+    cnk_fsck_say(k,
+                 "warning: %s goes on at byte %llu, behind the end that the next file names, as if two processes had "
+                 "written to this log. Those records are lost",
+                 f->name, (ull)s->pos);
+    return 0;
+}
+
 static int mend_file_scan(cnk_fsck *k, cnk_fsck_file *f) {
     scan s = {CNK_WAL_ALIGN, f->header.first_lsn - 1, f->header.prev_crc, f->header.number == 0};
     int code = footer_load(k, f);
@@ -210,6 +232,7 @@ static int mend_file_scan(cnk_fsck *k, cnk_fsck_file *f) {
         s.crc = h.crc;
         s.pos += h.len;
     }
+    if (code == 0 && f->end_known) code = check_behind_end(k, f, &s);
     if (code == 0 && f->footer) code = mend_footer(k, f);
     f->last_lsn = s.lsn;
     cnk_fsck_saw(k, s.lsn);

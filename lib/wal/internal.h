@@ -329,9 +329,10 @@ struct cnk_wal {
     const chronik_io *io;
     cnk_wal_options options;
     char *dir;
-    bool inspect;    /* nothing on disk is changed or synced: fsck */
-    bool torn;       /* see cnk_wal_was_torn */
-    bool marks_used; /* it keeps the mark of used.h */
+    bool inspect;     /* nothing on disk is changed or synced: fsck */
+    bool torn;        /* see cnk_wal_was_torn */
+    bool marks_used;  /* it keeps the mark of used.h */
+    bool dropped_end; /* see cnk_wal_end_was_dropped */
     uint64_t reserve_bytes, block_bytes_max, usual_bytes;
 
     /* any thread */
@@ -441,7 +442,8 @@ struct cnk_wal {
 
     struct { /* the background job; the first port reads of the checkpoint what it is to append */
         chronik_job job;
-        bool note_named; /* the name `synced` is durable */
+        bool note_named;  /* the name `synced` is durable */
+        bool mark_unsure; /* the last move of the mark of used.h failed, and may have happened all the same */
         struct {
             enum { SPARE_IDLE, SPARE_FILL } state;
             cnk_wal_file *file; /* being prepared */

@@ -42,7 +42,8 @@ typedef struct recovery {
     void *progress_arg;
     uint64_t bytes_before, bytes_told, bytes_all, told_ns; /* before: in files that are done with */
     bool replaying;
-    bool torn; /* behind the end lies what was meant to be the next block */
+    bool torn;              /* behind the end lies what was meant to be the next block */
+    bool has_partial_write; /* a part of that block is there */
 } recovery;
 
 /* ---- what is there ---------------------------------------------------------------------------------------------- */
@@ -238,8 +239,9 @@ static int note_torn(recovery *rc, uint64_t pos) {
     const uint8_t *p;
     const int code = cnk_wal_reader_get(&rc->reader, pos, CNK_WAL_BLOCK_HEADER, &p);
     if (code || !p) return code;
-    rc->torn |= cnk_load_le64(p + 8) == rc->reader.uid ||
-                (cnk_load_le64(p + 16) == rc->lsn + 1 && cnk_load_le32(p + 40) == rc->crc);
+    rc->has_partial_write = cnk_load_le64(p + 8) == rc->reader.uid ||
+                            (cnk_load_le64(p + 16) == rc->lsn + 1 && cnk_load_le32(p + 40) == rc->crc);
+    rc->torn |= rc->has_partial_write;
     return 0;
 }
 
@@ -362,7 +364,7 @@ static int spare_check(recovery *rc, const found_file *x) {
     uint64_t lsn = rc->lsn + 1 > rc->replay.checkpoint_lsn ? rc->lsn + 1 : rc->replay.checkpoint_lsn;
     if (h.lsn >= lsn) {
         lsn = h.lsn;
-        rc->torn = true; /* the file's first commit is there, but not its header */
+        rc->torn = rc->has_partial_write = true; /* the file's first commit is there, but not its header */
     }
     bool synced;
     code = proven(rc, 2 * CNK_WAL_ALIGN, lsn, &synced);
@@ -388,6 +390,7 @@ static int replay_files(recovery *rc) {
         rc->lsn = rc->proof_lsn = x->header.first_lsn - 1;
         rc->crc = x->header.prev_crc;
         any = true;
+        rc->has_partial_write = false; /* only the last file counts */
         turn_to(rc, x->file, x->header.uid);
         int got = file_footer(rc, x);
         if (got == 0) got = file_scan(rc, x);
@@ -520,6 +523,7 @@ int cnk_wal_recover(cnk_wal *wal, void (*progress)(void *, uint64_t, uint64_t), 
     if (code == 0) code = replay_files(&rc);
     if (code == 0) code = used_check(&rc);
     if (code == 0) code = cnk_wal_replay_end(&rc.replay);
+    wal->dropped_end = rc.has_partial_write;
     bool is_short = false;
     if (code == 0 && wal->options.marks_torn) code = cnk_wal_synced_read(wal, rc.lsn, &is_short);
     rc.torn |= is_short && !CNK_WAL_BUG(END_UNNOTED);

@@ -10,12 +10,12 @@ from . import PATIENCE_S, bare, until
 
 
 @contextlib.contextmanager
-def mergerfs(below, above):
+def mergerfs(below, above, *options):
     bare.need(mergerfs='mergerfs')
     os.mkdir(below)
     os.mkdir(above)
 
-    with subprocess.Popen(['mergerfs', '-f', '-o', 'minfreespace=100M', below, above]) as process:
+    with subprocess.Popen(['mergerfs', '-f', '-o', 'minfreespace=100M', *options, below, above]) as process:
         try:
             until(lambda: os.path.ismount(above) or process.poll() is not None, 'mergerfs neither mounts nor ends')
             if not os.path.ismount(above):

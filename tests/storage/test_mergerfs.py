@@ -3,7 +3,9 @@
 import glob
 import os
 
-from lib import Daemon, raw, until
+import pytest
+
+from lib import Daemon, raw, run, until
 from lib.fuse import mergerfs
 
 
@@ -35,3 +37,41 @@ def test_acknowledged_records_stay(d):
 
         is_whole = raw.Connection(broker.kafka).read_all('t') == values * batches
         assert is_whole, broker.logged()
+
+
+def test_pool_and_branch_keep_each_other_out(d):
+    with mergerfs(f'{d}/below', f'{d}/above'):
+        for first, second in ('above', 'below'), ('below', 'above'), ('above', 'below'):
+            with Daemon(f'{d}/{first}/data') as broker:
+                with pytest.raises(RuntimeError, match='in use by another node'), Daemon(f'{d}/{second}/data'):
+                    pass
+                broker.kill()
+
+
+def test_a_second_writer_is_noticed_where_the_pool_hides_its_branches(d):
+    errors = []
+
+    def is_refused():
+        try:
+            errors.append(c.produce('t', raw.batch([b'x']))[0])
+        except (OSError, EOFError):
+            return True
+        return errors[-1] != 0
+
+    with mergerfs(f'{d}/below', f'{d}/above', '-o', 'xattr=nosys'), Daemon(f'{d}/above/data') as first:
+        c = raw.Connection(first.kafka)
+        assert c.create_topic('t') == 0
+        try:
+            with Daemon(f'{d}/below/data') as second:
+                second.stop()
+        except RuntimeError as refusal:  # it has noticed first
+            assert 'another process has written to this log' in str(refusal)
+
+        until(is_refused, 'the first node goes on')
+        assert first.says('another process has written to this log')
+        first.stop()
+
+        done = run('fsck', '-d', f'{d}/below/data')
+        if 0 in errors and done.returncode == 0 and 'two processes' not in done.stdout:
+            with Daemon(f'{d}/below/data') as again:  # the first node has replaced the second one's file
+                assert len(raw.Connection(again.kafka).read_all('t')) >= errors.count(0)
