@@ -74,7 +74,8 @@ static bool is_file(const chronik_io *io, const char *path) {
 
 static int review(void *arg, cnk_fsck *k, chronik_error *err) {
     teller *t = arg;
-    const int rc = cnk_directory_review(&t->review, k, err);
+    int rc = cnk_review_markers(&t->review, k);
+    if (rc == 0) rc = cnk_directory_review(&t->review, k, err);
     say_held(t);
     return rc;
 }
@@ -138,10 +139,12 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
     const int log = check_log(io, dir, flags, &id, t, &why);
     take(&rc, err, log, &why);
     snprintf(packs, sizeof packs, "%s/packs", dir);
-    if (is_directory(io, packs)) take(&rc, err, cnk_tier_check(io, packs, quarantine, say, t, &why), &why);
+    if (is_directory(io, packs))
+        take(&rc, err, cnk_tier_check_batches(io, packs, &t->review.outcomes, quarantine, say, t, &why), &why);
     /* A damaged log cannot tell what the packs should have. */
     if (log == 0) take(&rc, err, check_both(io, dir, quarantine, t, &why), &why);
     cnk_meta_free(t->review.meta);
+    cnk_log_outcomes_free(&t->review.outcomes);
     t->review = (cnk_review){0};
     io->disk_ops->close(io->disk, lock);
     return rc;

@@ -11,10 +11,13 @@ typedef struct cnk_review {
     cnk_tier *newer_packs;        /* they are about to be given up, so no partition's end is known; or NULL */
     void (*say)(void *arg, const char *text);
     void *arg;
-    cnk_meta *meta; /* the result, for the caller to free; NULL: there is no metadata */
+    cnk_meta *meta;   /* the result, for the caller to free; NULL: there is no metadata */
+    cnk_map outcomes; /* a result, too: of transactions, for cnk_log_outcomes_free */
 } cnk_review;
 
 /* Reads the metadata, and mends a single node's streams. Returns ECORRUPT if no repair can help. */
 int cnk_directory_review(cnk_review *r, cnk_fsck *k, chronik_error *err);
+/* Rebuilds the lost markers of transactions, and names the transactions whose outcome is unknown. */
+int cnk_review_markers(cnk_review *r, cnk_fsck *k);
 
 #endif

@@ -200,5 +200,7 @@ struct chronik_log {
 /* snapshot.c */
 int cnk_log_restore(cnk_log *log, const void *blob, size_t len, uint64_t applied_index, uint64_t commit_index,
                     chronik_error *err);
+/* Reads a state up to its optional parts, which the flags name. The log needs no stream. */
+int cnk_log_state_head_read(cnk_log *log, cnk_reader *r, uint64_t applied_index, uint16_t *ret_flags);
 
 #endif

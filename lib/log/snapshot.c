@@ -191,7 +191,7 @@ static int replay(cnk_log *log, uint64_t commit_index, chronik_error *err) {
     return 0;
 }
 
-static int read_state(cnk_log *log, cnk_reader *r, uint64_t applied_index) {
+int cnk_log_state_head_read(cnk_log *log, cnk_reader *r, uint64_t applied_index, uint16_t *ret_flags) {
     uint32_t magic = cnk_read_le32(r);
     uint16_t version = cnk_read_le16(r), flags = cnk_read_le16(r);
     const unsigned known = log->segments ? TRIMMED | ARCHIVED : TRIMMED | KEYED | LINKED;
@@ -205,6 +205,13 @@ static int read_state(cnk_log *log, cnk_reader *r, uint64_t applied_index) {
     int rc = read_epochs(log, r);
     if (rc == 0) rc = read_producers(log, r, version);
     if (rc == 0) rc = read_aborted(log, r);
+    if (rc == 0) *ret_flags = flags;
+    return rc;
+}
+
+static int read_state(cnk_log *log, cnk_reader *r, uint64_t applied_index) {
+    uint16_t flags = 0;
+    int rc = cnk_log_state_head_read(log, r, applied_index, &flags);
     if (flags & TRIMMED) log->trim_to = (int64_t)cnk_read_le64(r);
     if (rc == 0 && (flags & ARCHIVED)) rc = cnk_log_segments_read(log->segments, r, cnk_read_le32(r));
     if (rc == 0 && (flags & KEYED)) rc = cnk_log_keys_read(log, r);

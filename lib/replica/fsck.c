@@ -17,6 +17,7 @@ typedef struct survey {
     cnk_wal *wal;
     cnk_wal_stream **streams; /* those that a start keeps */
     size_t count, capacity;
+    cnk_map outcomes; /* of their transactions, for a repair */
     uint64_t metadata;
     bool quarantine;
     const char *wal_dir;
@@ -36,6 +37,14 @@ static int list_streams(survey *v) {
     }
     cnk_map_free(&copies);
     return rc;
+}
+
+static int note_outcomes(survey *v, const cnk_wal_stream *stream) {
+    const uint8_t *blob;
+    size_t len;
+    uint64_t applied;
+    cnk_wal_stream_blob(stream, &blob, &len, &applied);
+    return cnk_replica_outcomes_note(&v->outcomes, cnk_wal_stream_state(stream)->id, blob, len, applied);
 }
 
 /* Commands of other machines than the manifest are passed over. */
@@ -89,7 +98,8 @@ static int compare(const survey *v, const chronik_io *io, const char *dir, chron
         if (CNK_STREAM_GROUP(cnk_wal_stream_state(v->streams[i])->id) != v->metadata)
             rc = read_manifest(v->wal, tier, v->streams[i], err, &manifests[i]);
     if (rc == 0 && v->quarantine && has_newer_packs(v, tier)) rc = v->before_cut(v->say_arg, tier, v->wal_dir, err);
-    if (rc == 0) rc = cnk_tier_check_streams(tier, v->streams, v->count, v->quarantine, v->say, v->say_arg, err);
+    if (rc == 0)
+        rc = cnk_tier_check_streams(tier, v->streams, v->count, &v->outcomes, v->quarantine, v->say, v->say_arg, err);
     for (size_t i = 0; i < v->count; i++) cnk_replica_manifest_free(manifests[i]);
     cnk_free(manifests);
     cnk_tier_free(tier);
@@ -103,11 +113,13 @@ int cnk_replica_fsck(const chronik_io *io, const char *wal_dir, const char *pack
     chronik_error why = CHRONIK_ERROR_INIT;
     int rc = cnk_wal_inspect(io, wal_dir, &why, &v.wal), round = 0;
     if (rc == 0) rc = list_streams(&v);
+    for (size_t i = 0; rc == 0 && before_cut && i < v.count; i++) rc = note_outcomes(&v, v.streams[i]);
     if (rc == 0) do {
             v.quarantine = before_cut && round++ < ROUNDS_MAX;
             why = (chronik_error)CHRONIK_ERROR_INIT;
             rc = compare(&v, io, packs_dir, &why);
         } while (rc == CHRONIK_EAGAIN && v.quarantine);
+    cnk_log_outcomes_free(&v.outcomes);
     cnk_free(v.streams);
     cnk_wal_free(v.wal);
     if (rc == 0) return 0;

@@ -2,6 +2,7 @@
 #ifndef CNK_REPLICA_FSCK_H
 #define CNK_REPLICA_FSCK_H
 
+#include "log/markers.h"
 #include "replica/replica.h"
 #include "tier/tier.h"
 
@@ -17,5 +18,9 @@ int cnk_replica_fsck(const chronik_io *io, const char *wal_dir, const char *pack
 
 /* Writes the payload of the first entry of a stream that has one member. */
 void cnk_replica_sole_config_write(cnk_writer *w, const cnk_voter *member);
+
+/* Works as cnk_log_outcomes_note, from a replica's state. A state that is empty or unreadable tells nothing. ENOMEM. */
+int cnk_replica_outcomes_note(cnk_map *by_stream, uint64_t stream, const uint8_t *state, size_t len,
+                              uint64_t applied_index);
 
 #endif

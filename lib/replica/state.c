@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "replica/fsck.h"
 #include "replica/internal.h"
 
 #define MAGIC UINT32_C(0x50455243) /* "CREP" */
@@ -152,6 +153,21 @@ int cnk_replica_restore_copy(cnk_replica *r, const uint8_t *state, size_t len, u
     if (rc == 0 && p.machine_len > 0 && r->events->restore)
         rc = r->events->restore(r->arg, p.machine, p.machine_len, index);
     return rc;
+}
+
+int cnk_replica_outcomes_note(cnk_map *by_stream, uint64_t stream, const uint8_t *state, size_t len,
+                              uint64_t applied_index) {
+    if (len == 0) return 0;
+
+    cnk_reader in = cnk_reader_of(state, len);
+    cnk_replica_config config;
+    (void)cnk_read_le64(&in);
+    int rc = cnk_replica_config_read(&in, &config);
+    const uint32_t log_len = cnk_read_le32(&in);
+    const uint8_t *log = cnk_read_bytes(&in, log_len);
+
+    if (rc == 0 && in.error == 0) rc = cnk_log_outcomes_note(by_stream, stream, log, log_len, applied_index);
+    return rc == CHRONIK_ENOMEM ? rc : 0;
 }
 
 int cnk_replica_state_machine(const uint8_t *state, size_t len, const uint8_t **ret_machine, size_t *ret_len) {

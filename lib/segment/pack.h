@@ -360,7 +360,5 @@ int cnk_pack_salvage(cnk_pack *pack, const bool *leave_out, chronik_error *err, 
 /* The same for a sound pack, with only the entries up to an index for each section. Sections that begin behind it must be left out. */
 int cnk_pack_salvage_up_to(cnk_pack *pack, const bool *leave_out, const uint64_t *up_to, chronik_error *err,
                            cnk_pack_list *ret_whole, cnk_pack_report *ret_report);
-/* The same where nothing but the pack's description is left: all of it is lost. ENOMEM, ECORRUPT. */
-int cnk_pack_salvage_nothing(const cnk_pack *described, const bool *leave_out, cnk_pack_list *ret_lost);
 
 #endif

@@ -67,12 +67,13 @@ int cnk_pack_salvage(cnk_pack *pack, const bool *leave_out, chronik_error *err, 
     return cnk_pack_salvage_up_to(pack, leave_out, NULL, err, ret_whole, ret_report);
 }
 
+static const char *name_of(const check *k) { return k->pack->path ? k->pack->path : "a missing pack"; }
+
 static int list_whole(check *k, cnk_pack_report *ret_report) {
     int rc = check_all(k);
     if (rc == 0) rc = cnk_pack_list_end(k->whole);
     if (rc == CHRONIK_EINVAL) rc = CHRONIK_ECORRUPT; /* its rows break the rules of order */
-    if (rc && k->err && !k->err->code)
-        cnk_error(k->err, rc, 0, "%s: what is whole of it cannot be listed", k->pack->path);
+    if (rc && k->err && !k->err->code) cnk_error(k->err, rc, 0, "%s: what is whole of it cannot be listed", name_of(k));
     if (rc == 0) *ret_report = k->report;
     return rc;
 }
@@ -92,8 +93,7 @@ int cnk_pack_rescue(cnk_pack *pack, const bool *leave_out, const cnk_pack_rescue
 static int check_all(check *k) {
     k->block_buf = cnk_pages_alloc(CNK_PACK_BLOCK_BUFFER_BYTES);
     k->buf = cnk_pages_alloc(CHECK_READ_BYTES);
-    int rc =
-        k->block_buf && k->buf ? 0 : cnk_error(k->err, CHRONIK_ENOMEM, 0, "%s: no memory to check it", k->pack->path);
+    int rc = k->block_buf && k->buf ? 0 : cnk_error(k->err, CHRONIK_ENOMEM, 0, "%s: no memory to check it", name_of(k));
     if (rc == 0 && k->pack->blocks) rc = check_header(k);
     for (uint32_t i = 0; rc == 0 && i < k->pack->section_count; i++)
         if (!k->leave_out || !k->leave_out[i]) rc = check_section(k, &k->pack->sections[i]);
@@ -151,20 +151,6 @@ static int list_lost_range(cnk_pack_list *list, uint64_t first_index, uint64_t l
     return rc ? rc : cnk_pack_list_lost(list, last_index, last_term, first_offset, end_offset);
 }
 
-int cnk_pack_salvage_nothing(const cnk_pack *described, const bool *leave_out, cnk_pack_list *ret_lost) {
-    int rc = 0;
-    for (uint32_t i = 0; rc == 0 && i < described->section_count; i++) {
-        const cnk_pack_section *s = &described->sections[i];
-        if (leave_out && leave_out[i]) continue;
-        rc = cnk_pack_list_section(ret_lost, s->stream);
-        if (rc == 0)
-            rc = list_lost_range(ret_lost, s->first_index, s->last_index, s->first_term, s->last_term, s->first_offset,
-                                 s->end_offset);
-    }
-    if (rc == 0) rc = cnk_pack_list_end(ret_lost);
-    return rc == CHRONIK_EINVAL ? CHRONIK_ECORRUPT : rc;
-}
-
 /* What an earlier repair has left. */
 static void say_lost(check *k, const cnk_pack_section *s, const cnk_pack_row *row) {
     const int64_t end_offset = (int64_t)cnk_load_le64(row->aux);
@@ -191,6 +177,13 @@ static int check_row(check *k, const cnk_pack_section *s, const cnk_pack_row *ro
     k->report.entries++;
     k->report.payload_bytes += row->len;
     if (row->kind == CNK_PACK_KIND_LOST) say_lost(k, s, row);
+
+    if (k->rescuer && (lost || row->len == 0)) {
+        cnk_pack_row rebuilt = *row;
+        const int made = k->rescuer->rebuild(k->rescuer->find_arg, &rebuilt);
+        if (made) return made < 0 ? made : cnk_pack_list_row(k->whole, &rebuilt, rebuilt.pos);
+    }
+
     if (lost) {
         uint64_t pos = row->pos;
         const char *path = cnk_pack_where(k->pack, &pos);

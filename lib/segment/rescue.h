@@ -5,8 +5,11 @@
 #include "segment/pack.h"
 
 typedef struct cnk_pack_rescuer {
-    /* Gives rows for the section's DATA entries, ascending in offset and term, without indexes. Borrowed until the next call. */
+    /* Gives rows for the section's DATA entries, ascending in offset and term, without indexes. Borrowed until the next call.
+     * A row without a length is for `rebuild`. */
     int (*find)(void *find_arg, const cnk_pack_section *s, const cnk_pack_row **ret_rows, size_t *ret_count);
+    /* Makes a lost payload from its row, and changes the row to it. Returns 1, or 0 if it cannot be made; ENOMEM. */
+    int (*rebuild)(void *find_arg, cnk_pack_row *row);
     void *find_arg;
     void (*say)(void *say_arg, const char *sentence); /* of each range of offsets that is lost; may be NULL */
     void *say_arg;

@@ -40,6 +40,7 @@ typedef struct checker {
     cnk_map told;            /* what the catalog file tells of packs, by number */
     cnk_map before;          /* likewise, the one that a start has kept: missed.c */
     cnk_tier_rescue *rescue; /* of the pack that is being replaced */
+    const cnk_map *outcomes; /* of transactions; may be NULL */
     uint64_t next_seq;
     uint64_t *sound; /* numbers of packs without any damage, ascending */
     size_t sound_count;
@@ -115,6 +116,7 @@ static int write_pack(checker *k, cnk_pack *old, cnk_pack_list *list, uint64_t s
     void *disk = k->io->disk;
     cnk_pack *made = NULL;
     tier_job j = {.what = JOB_REWRITE, .lists = {list}, .list_count = 1, .old = {old}, .old_count = 1};
+    if (k->rescue) j.old[j.old_count++] = cnk_tier_rescue_rebuilt(k->rescue);
     j.step_bytes = CNK_TIER_READ_BYTES;
     cnk_pack_list_init(&j.list);
     j.path = cnk_tier_path(k->dir, seq, ".pack");
@@ -161,11 +163,12 @@ static int salvage_older(const checker *k, cnk_pack *pack, bool *leave_out, chro
     return rc;
 }
 
-/* The pack can be read until rescue_end. */
+/* The pack can be read until rescue_end. One without a path stands for missing ranges, which the caller reports. */
 static int rescue(checker *k, cnk_pack *pack, const bool *leave_out, chronik_error *err, cnk_pack_list *ret_list,
                   cnk_pack_report *ret_report) {
-    const int rc = cnk_tier_rescue_begin(pack, err, &k->rescue);
-    const cnk_pack_rescuer rescuer = {cnk_tier_rescue_find, k->rescue, k->say, k->arg};
+    const int rc = cnk_tier_rescue_begin(pack, k->outcomes, err, &k->rescue);
+    const cnk_pack_rescuer rescuer = {cnk_tier_rescue_find, cnk_tier_rescue_rebuild, k->rescue,
+                                      pack->path ? k->say : NULL, k->arg};
     return rc ? rc : cnk_pack_rescue(pack, leave_out, &rescuer, err, ret_list, ret_report);
 }
 
@@ -343,8 +346,18 @@ static void check_rosters(const checker *k) {
 
 int cnk_tier_check(const chronik_io *io, const char *dir, bool quarantine, void (*say)(void *arg, const char *sentence),
                    void *say_arg, chronik_error *err) {
-    checker k = {
-        .io = io, .dir = dir, .quarantine = quarantine, .say = say, .arg = say_arg, .names = {.io = io, .dir = dir}};
+    return cnk_tier_check_batches(io, dir, NULL, quarantine, say, say_arg, err);
+}
+
+int cnk_tier_check_batches(const chronik_io *io, const char *dir, const cnk_map *outcomes, bool quarantine,
+                           void (*say)(void *arg, const char *sentence), void *say_arg, chronik_error *err) {
+    checker k = {.io = io,
+                 .dir = dir,
+                 .outcomes = outcomes,
+                 .quarantine = quarantine,
+                 .say = say,
+                 .arg = say_arg,
+                 .names = {.io = io, .dir = dir}};
     int catalog = 0, rc = cnk_tier_names_list(&k.names, err);
     /* A repair that was killed may have put packs aside, which a power cut would bring back. */
     if (rc == 0 && quarantine) rc = io->disk_ops->sync_dir(io->disk, dir, err);
@@ -450,14 +463,17 @@ static cnk_pack_section first_hole(const cnk_tier *t, const tier_stream *s, cons
                               .last_index = h->last_index,
                               .first_offset = h->first_offset < h->end_offset ? h->first_offset : h->end_offset,
                               .end_offset = h->end_offset,
+                              .data_bytes = UINT64_MAX, /* unknown */
                               .first_term = term,
                               .last_term = term};
 }
 
-/* A pack has one section for a stream, so this fills the first hole of each. */
+/* A pack has one section for a stream, so this fills the first hole of each. It is rescued like a pack in place that has lost
+ * both files. */
 static int fill_holes(checker *k, cnk_tier *t, cnk_wal_stream *const *streams, size_t count, chronik_error *err) {
-    cnk_pack holes = {.sections = cnk_calloc(count, sizeof *holes.sections)};
+    cnk_pack holes = {.io = k->io, .in_place = true, .sections = cnk_calloc(count, sizeof *holes.sections)};
     cnk_pack_list list;
+    cnk_pack_report report;
     if (!holes.sections) return CHRONIK_ENOMEM;
     for (size_t i = 0; i < count; i++) {
         const cnk_wal_state *state = cnk_wal_stream_state(streams[i]);
@@ -465,8 +481,9 @@ static int fill_holes(checker *k, cnk_tier *t, cnk_wal_stream *const *streams, s
         if (s->hole_count > 0) holes.sections[holes.section_count++] = first_hole(t, s, state);
     }
     cnk_pack_list_init(&list);
-    int rc = cnk_pack_salvage_nothing(&holes, NULL, &list);
+    int rc = rescue(k, &holes, NULL, err, &list, &report);
     if (rc == 0) rc = write_pack(k, NULL, &list, k->next_seq, err);
+    rescue_end(k);
     for (const cnk_pack_section *x = holes.sections; rc == 0 && x < holes.sections + holes.section_count; x++)
         if (x->end_offset > x->first_offset)
             tell(k, "lost: stream %016llx, offsets %lld to %lld; they are empty in %016llx.pack", (ull)x->stream,
@@ -544,11 +561,13 @@ static int repair(checker *k, cnk_tier *t, cnk_wal_stream *const *streams, size_
     return rc;
 }
 
-int cnk_tier_check_streams(cnk_tier *t, cnk_wal_stream *const *streams, size_t count, bool quarantine,
-                           void (*say)(void *arg, const char *sentence), void *say_arg, chronik_error *err) {
+int cnk_tier_check_streams(cnk_tier *t, cnk_wal_stream *const *streams, size_t count, const cnk_map *outcomes,
+                           bool quarantine, void (*say)(void *arg, const char *sentence), void *say_arg,
+                           chronik_error *err) {
     checker k = {.io = t->io, .dir = t->dir, .quarantine = quarantine, .say = say, .arg = say_arg};
     k.names = (cnk_tier_names){.io = t->io, .dir = t->dir};
     k.next_seq = t->next_seq;
+    k.outcomes = outcomes;
     mismatches found = {0};
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < count; i++) rc = compare(&k, t, cnk_wal_stream_state(streams[i]), &found);

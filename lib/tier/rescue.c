@@ -3,15 +3,19 @@
  *     the pack                    its batches
  *     has copied them             lie back to back in the section's data part
  *     was made by compaction      lie back to back in its source
- *     has kept a file of the WAL  have rows in that file's blocks */
+ *     has kept a file of the WAL  have rows in that file's blocks
+ *
+ * A transaction's marker is rebuilt from its row. An abort's row follows from the log's list of aborted transactions. */
 #include "tier/rescue.h"
 
 #include <stdlib.h>
 
+#include "base/assert.h"
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
 #include "log/link.h"
+#include "log/markers.h"
 #include "tier/internal.h"
 #include "wal/kept.h"
 
@@ -30,6 +34,10 @@ struct cnk_tier_rescue {
     uint8_t *window;
     size_t window_size, window_len;
     uint64_t window_pos;
+    const cnk_map *outcomes;
+    cnk_writer markers; /* rebuilt payloads */
+    chronik_io markers_io;
+    cnk_pack markers_pack;
 };
 
 /* ---- reading ---- */
@@ -57,20 +65,24 @@ static int open_described(cnk_pack *pack, chronik_error *err) {
     return pack->source_path ? open_if_there(pack->io, pack->source_path, err, &pack->source) : CHRONIK_ENOMEM;
 }
 
-int cnk_tier_rescue_begin(cnk_pack *pack, chronik_error *err, cnk_tier_rescue **ret_rescue) {
+int cnk_tier_rescue_begin(cnk_pack *pack, const cnk_map *outcomes, chronik_error *err, cnk_tier_rescue **ret_rescue) {
     static const chronik_disk_ops padded_ops = {.read = read_padded};
-    const int rc = pack->file ? 0 : open_described(pack, err);
+    const int rc = pack->file || !pack->path ? 0 : open_described(pack, err);
     if (rc) return rc;
 
     cnk_tier_rescue *r = cnk_calloc(1, sizeof *r);
     found *sections = r ? cnk_calloc(pack->section_count, sizeof *sections) : NULL;
     if (!sections) {
         cnk_free(r);
-        return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: no memory to salvage it", pack->path);
+        return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory to salvage a pack");
     }
 
-    *r = (cnk_tier_rescue){
-        .pack = pack, .io = pack->io, .padded = {.disk_ops = &padded_ops, .disk = r}, .sections = sections};
+    *r = (cnk_tier_rescue){.pack = pack,
+                           .io = pack->io,
+                           .padded = {.disk_ops = &padded_ops, .disk = r},
+                           .sections = sections,
+                           .outcomes = outcomes};
+    cnk_writer_growing(&r->markers, 0);
     pack->io = &r->padded;
     *ret_rescue = r;
     return 0;
@@ -83,6 +95,7 @@ void cnk_tier_rescue_end(cnk_tier_rescue *r) {
 
     for (uint32_t i = 0; i < r->pack->section_count; i++) cnk_free(r->sections[i].rows);
     cnk_free(r->sections);
+    cnk_writer_free(&r->markers);
     cnk_pages_free(r->window, r->window_size);
     cnk_free(r);
 }
@@ -165,6 +178,17 @@ static int search(cnk_tier_rescue *r, const cnk_pack_section *s) {
     return r->source == SOURCE_OTHER && pack->section_count == 1 ? walk_batches(r, s, pack->file_bytes) : 0;
 }
 
+/* These rows have no term, so the row of a marker that was found comes first. */
+static int note_aborts(cnk_tier_rescue *r, const cnk_pack_section *s) {
+    const cnk_log_outcomes *outcomes = r->outcomes ? cnk_map_get(r->outcomes, s->stream) : NULL;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && outcomes && i < outcomes->aborted_count; i++) {
+        const cnk_wal_entry entry = cnk_log_abort_row(&outcomes->aborted[i]);
+        rc = note(r, s, &entry, 0, 0);
+    }
+    return rc;
+}
+
 static int by_offset_then_newest(const void *a, const void *b) {
     const cnk_pack_row *x = a, *y = b;
     if (x->base_offset != y->base_offset) return x->base_offset < y->base_offset ? -1 : 1;
@@ -179,6 +203,7 @@ static void put_in_order(found *f) {
     qsort(f->rows, f->count, sizeof *f->rows, by_offset_then_newest);
     for (size_t i = 1; i < f->count; i++) {
         const cnk_pack_row *last = &f->rows[kept - 1];
+        if (f->rows[i].len == 0) f->rows[i].term = last->term;
         if (f->rows[i].base_offset >= last->base_offset + last->count && f->rows[i].term >= last->term)
             f->rows[kept++] = f->rows[i];
     }
@@ -189,8 +214,9 @@ int cnk_tier_rescue_find(void *rescue, const cnk_pack_section *s, const cnk_pack
     cnk_tier_rescue *r = rescue;
     found *f = &r->sections[s - r->pack->sections];
     if (!f->is_complete) {
-        const int rc = search(r, s);
-        if (rc && rc != CHRONIK_EIO) return rc; /* what lies behind a bad sector is lost */
+        int rc = search(r, s);
+        if (rc == 0 || rc == CHRONIK_EIO) rc = note_aborts(r, s); /* what lies behind a bad sector is lost */
+        if (rc) return rc;
         put_in_order(f);
         f->is_complete = true;
     }
@@ -198,4 +224,44 @@ int cnk_tier_rescue_find(void *rescue, const cnk_pack_section *s, const cnk_pack
     *ret_rows = f->rows;
     *ret_count = f->count;
     return 0;
+}
+
+/* ---- rebuilding ---- */
+
+int cnk_tier_rescue_rebuild(void *rescue, cnk_pack_row *row) {
+    cnk_tier_rescue *r = rescue;
+    uint8_t payload[CNK_MARKER_BYTES];
+    cnk_wal_entry entry = {.term = row->term,
+                           .kind = row->kind,
+                           .count = row->count,
+                           .base_offset = row->base_offset,
+                           .max_timestamp = row->max_timestamp};
+    memcpy(entry.aux, row->aux, sizeof entry.aux);
+    if (!r->outcomes || !cnk_log_marker_rebuild(&entry, payload)) return 0;
+
+    row->len = entry.len;
+    row->crc = cnk_crc32c(0, payload, entry.len);
+    row->pos = UINT64_C(1) << TIER_SOURCE_SHIFT | r->markers.len;
+    cnk_write_bytes(&r->markers, payload, entry.len);
+    return r->markers.error ? r->markers.error : 1;
+}
+
+static int64_t read_markers(void *disk, chronik_file *file, void *buf, size_t len, uint64_t pos, chronik_error *err) {
+    const cnk_writer *markers = disk;
+    const size_t left = markers->len - (size_t)pos;
+    (void)file;
+    (void)err;
+    CNK_ASSERT(pos < markers->len);
+
+    memset(buf, 0, len);
+    memcpy(buf, markers->data + pos, left < len ? left : len);
+    return (int64_t)len;
+}
+
+cnk_pack *cnk_tier_rescue_rebuilt(cnk_tier_rescue *r) {
+    static const chronik_disk_ops ops = {.read = read_markers};
+    r->markers_io = (chronik_io){.disk_ops = &ops, .disk = &r->markers};
+    r->markers_pack.io = &r->markers_io;
+    r->markers_pack.file_bytes = CNK_PACK_SPAN(UINT64_C(0), r->markers.len);
+    return &r->markers_pack;
 }

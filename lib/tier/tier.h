@@ -25,6 +25,7 @@
 #include <chronik/store.h>
 
 #include "base/list.h"
+#include "base/map.h"
 #include "log/log.h"
 #include "segment/key.h"
 #include "segment/pack.h"
@@ -353,11 +354,15 @@ void cnk_tier_stats_get(cnk_tier *tier, cnk_tier_stats *ret_stats); /* any threa
  * ….damaged. 0: all sound, or a catalog file that ends early (which does no harm); ECORRUPT, EIO. */
 int cnk_tier_check(const chronik_io *io, const char *dir, bool quarantine, void (*say)(void *arg, const char *sentence),
                    void *say_arg, chronik_error *err);
+/* The same for packs of Kafka's batches: a repair rebuilds the markers of transactions. `outcomes`: of log/markers.h, by stream. */
+int cnk_tier_check_batches(const chronik_io *io, const char *dir, const cnk_map *outcomes, bool quarantine,
+                           void (*say)(void *arg, const char *sentence), void *say_arg, chronik_error *err);
 
 /* For fsck: makes the checks of a start between a tier that `inspects` and the WAL's streams, which ascend by their ids. The tier must know
  * their segments. ECORRUPT: they disagree. `quarantine`: repairs a part of that, and returns EAGAIN; open the tier anew, and call again. */
-int cnk_tier_check_streams(cnk_tier *tier, cnk_wal_stream *const *streams, size_t count, bool quarantine,
-                           void (*say)(void *arg, const char *sentence), void *say_arg, chronik_error *err);
+int cnk_tier_check_streams(cnk_tier *tier, cnk_wal_stream *const *streams, size_t count, const cnk_map *outcomes,
+                           bool quarantine, void (*say)(void *arg, const char *sentence), void *say_arg,
+                           chronik_error *err);
 
 #ifdef CNK_TEST_HOOKS
 /* Bugs that a test can put back, to see that the simulation finds them. */

@@ -88,13 +88,23 @@ int cnk_mend_entry_lose(cnk_fsck *k, const cnk_fsck_stream *s, cnk_fsck_entry *e
                      (ull)s->now.id);
 }
 
+static int lose_payload(cnk_fsck *k, const cnk_fsck_stream *s, cnk_fsck_entry *e, const cnk_wal_entry *entry) {
+    cnk_wal_entry *original = cnk_arena_alloc(&k->payloads, sizeof *original);
+    if (!original) return CHRONIK_ENOMEM;
+
+    const int code = cnk_mend_entry_lose(k, s, e, entry->index, entry->term, entry->base_offset);
+    *original = *entry;
+    e->original = original;
+    return code;
+}
+
 static int entry_place(cnk_fsck *k, cnk_fsck_stream *s, cnk_fsck_file *f, const cnk_wal_row *row, uint64_t pos,
                        bool lost) {
     cnk_fsck_entry *e;
     int code = cnk_mend_entry_make(k, s, row->e.index, &e);
     if (code) return code;
     if (lost && row->frame == CNK_FRAME_REWRITE && e->state == FSCK_GOOD && e->row.e.term == row->e.term) return 0;
-    if (lost) return cnk_mend_entry_lose(k, s, e, row->e.index, row->e.term, row->e.base_offset);
+    if (lost) return lose_payload(k, s, e, &row->e);
     *e = (cnk_fsck_entry){.row = *row, .file = f, .pos = pos, .state = FSCK_GOOD};
     e->row.frame = CNK_FRAME_ENTRY;
     return 0;
@@ -129,7 +139,7 @@ static int mend_settle(cnk_fsck *k, cnk_fsck_stream *s) {
         if (last && e->state == FSCK_GOOD && e->row.e.term != s->now.last_term) e->state = FSCK_HOLE;
         if (e->state == FSCK_HOLE)
             code = cnk_mend_entry_lose(k, s, e, s->now.released_index + 1 + n, last ? s->now.last_term : term, offset);
-        offset = e->row.e.base_offset + e->row.e.count;
+        offset = e->row.e.base_offset + (e->original ? e->original->count : e->row.e.count);
         term = e->row.e.term;
     }
     return code;

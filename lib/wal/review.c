@@ -36,6 +36,23 @@ int cnk_fsck_entry_read(cnk_fsck *k, uint64_t stream, uint64_t index, cnk_wal_en
     return code == 0 && !*ret_payload ? CHRONIK_EIO : code;
 }
 
+cnk_fsck_remains cnk_fsck_entry_row(const cnk_fsck *k, uint64_t stream, uint64_t index, cnk_wal_entry *ret_entry) {
+    const cnk_fsck_entry *e = cnk_mend_entry_at(cnk_map_get(&k->streams, stream), index);
+    CNK_ASSERT(e != NULL);
+
+    *ret_entry = e->state == FSCK_LOST && e->original ? *e->original : e->row.e;
+    if (e->state == FSCK_GOOD) return CNK_FSCK_WHOLE;
+    return e->original ? CNK_FSCK_ROW : CNK_FSCK_NOTHING;
+}
+
+/* Offsets must not fall from one entry to the next. */
+static void move_lost_behind(const cnk_fsck_stream *s, const cnk_wal_entry *entry) {
+    const int64_t end_offset = entry->base_offset + entry->count;
+    cnk_fsck_entry *e;
+    for (uint64_t index = entry->index + 1; (e = cnk_mend_entry_at(s, index)) && e->state == FSCK_LOST; index++)
+        if (e->row.e.base_offset < end_offset) e->row.e.base_offset = end_offset;
+}
+
 int cnk_fsck_entry_give_up(cnk_fsck *k, uint64_t stream, uint64_t index) {
     const cnk_fsck_stream *s = cnk_map_get(&k->streams, stream);
     cnk_fsck_entry *e = cnk_mend_entry_at(s, index);
@@ -56,7 +73,12 @@ int cnk_fsck_entry_put(cnk_fsck *k, uint64_t stream, const cnk_wal_entry *entry,
     CNK_ASSERT(replaces || entry->index == s->now.last_index + 1);
     cnk_wal_row row = {.stream = stream, .frame = CNK_FRAME_ENTRY, .flags = 0x80, .e = *entry};
     row.e.term = replaces ? e->row.e.term : s->now.last_term;
-    row.e.base_offset = replaces ? e->row.e.base_offset : s->now.next_offset;
+    if (!replaces)
+        row.e.base_offset = s->now.next_offset;
+    else if (entry->count == 0)
+        row.e.base_offset = e->row.e.base_offset;
+    else
+        move_lost_behind(s, entry);
     row.crc = cnk_crc32c_copy(0, copy, payload, entry->len);
     *e = (cnk_fsck_entry){.row = row, .state = FSCK_GOOD, .payload = copy, .again = true};
 

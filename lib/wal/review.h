@@ -18,6 +18,8 @@ typedef struct cnk_fsck_view {
     bool has_unknown_end; /* it may have lost its newest entries without a trace */
 } cnk_fsck_view;
 
+typedef enum cnk_fsck_remains { CNK_FSCK_WHOLE, CNK_FSCK_ROW, CNK_FSCK_NOTHING } cnk_fsck_remains;
+
 /* Works as chronik_wal_fsck, for a caller that has locked the data directory. `review` may be NULL. */
 int cnk_wal_fsck_locking(const chronik_io *io, const char *dir, unsigned flags, cnk_fsck_review *review,
                          void (*line)(void *arg, const char *text), void *arg, chronik_error *err);
@@ -32,9 +34,12 @@ bool cnk_fsck_view_get(const cnk_fsck *k, uint64_t stream, cnk_fsck_view *ret_vi
 /* Reads an entry, whose payload is borrowed until the next call. ENOTFOUND: the log does not hold it. ECORRUPT: it is lost. */
 int cnk_fsck_entry_read(cnk_fsck *k, uint64_t stream, uint64_t index, cnk_wal_entry *ret_entry,
                         const uint8_t **ret_payload);
+/* Gives the row of an entry that the log holds. Of one without a row: its index, and the lowest term and offset possible. */
+cnk_fsck_remains cnk_fsck_entry_row(const cnk_fsck *k, uint64_t stream, uint64_t index, cnk_wal_entry *ret_entry);
 /* Counts an entry that could be read as lost. */
 int cnk_fsck_entry_give_up(cnk_fsck *k, uint64_t stream, uint64_t index);
-/* Appends an entry, or puts it in the place of a lost one. Its term and base offset are filled in. A missing stream is made. */
+/* Appends an entry, or puts it in the place of a lost one. Its term is filled in, and so is its base offset, unless it
+ * brings lost offsets back. A missing stream is made. */
 int cnk_fsck_entry_put(cnk_fsck *k, uint64_t stream, const cnk_wal_entry *entry, const void *payload);
 
 #endif

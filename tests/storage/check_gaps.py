@@ -1,7 +1,9 @@
 """A single node that has lost a pack, a roster or the end of its log: what it says, and what readers get."""
 
+import contextlib
 import os
 import pathlib
+import re
 import struct
 import sys
 
@@ -112,6 +114,106 @@ def test_a_repair_gives_out_no_producer_id_again(d):
         assert run('fsck', 'cut', '-d', d).returncode == 0
         b.start()
         assert new_id() > first
+
+
+@pytest.mark.parametrize('folder, repair', [('wal', 'cut'), ('packs', 'quarantine')])
+def test_damaged_markers_are_rebuilt(d, folder, repair):
+    with Daemon(d, *walk.OPTIONS) as b:
+        c = raw.Connection(b.kafka)
+        assert c.create_topic('paid') == 0
+        walk.transact(c, 'abort', 'commit', 'abort', 'commit')
+        before = c.fetch('paid', 0)
+        if folder == 'packs':
+            pack_up(b, d, b'<paid')
+        assert b.stop() == 0
+
+        (path,) = files_with(d, folder, b'<paid')
+        assert len(walk.markers_in(path)) == 4
+        for at in walk.markers_in(path):
+            walk.damage(path, 'flip', at + 69)
+        done = run('fsck', repair, '-d', d)
+        assert done.returncode == 0 and 'lost: partition' not in done.stdout, done
+
+        b.start()
+        assert walk.committed_of(raw.Connection(b.kafka), 'paid') == ([2, 6], 8)
+        assert raw.Connection(b.kafka).fetch('paid', 0) == before
+
+
+@pytest.mark.parametrize('how', ['delete', 'truncate'])
+def test_an_abort_ends_although_its_pack_is_lost(d, how):
+    """Else consumers would skip the producer's later records."""
+    with Daemon(d, *walk.OPTIONS) as b:
+        assert raw.Connection(b.kafka).create_topic('paid') == 0
+        walk.transact(raw.Connection(b.kafka), 'abort', 'abort')
+        pack_up(b, d, b'<paid')
+        walk.transact(raw.Connection(b.kafka), 'commit')
+        assert b.stop() == 0
+
+        (pack,) = files_with(d, 'packs', b'<paid abort')
+        walk.damage(pack, how, walk.markers_in(pack)[0])
+        assert run('fsck', 'quarantine', '-d', d).returncode == 0
+        assert sum(len(walk.markers_in(path)) for path in pathlib.Path(d).glob('packs/*.pack')) == 2
+
+        b.start()
+        assert walk.committed_of(raw.Connection(b.kafka), 'paid') == ([4], 6)
+
+
+def test_transactions_whose_markers_are_lost_with_their_rows_are_named(d):
+    with Daemon(d, *walk.OPTIONS) as b:
+        assert raw.Connection(b.kafka).create_topic('paid') == 0
+        walk.transact(raw.Connection(b.kafka), 'abort', 'commit', 'commit')
+        assert b.stop() == 0
+
+    (path,) = files_with(d, 'wal', b'<paid')
+    for at in walk.markers_in(path)[::2]:
+        walk.damage(path, 'flip', at // walk.PAGE * walk.PAGE + 9)
+    said = run('fsck', '-d', d).stdout
+    named = re.findall(r'topic paid, .* producer \d+ within offsets (.*); after a repair it ([a-z ]*)', said)
+    assert named == [('0 to 0', 'counts as committed'), ('4 to 4', 'is open')], said
+
+
+def test_a_damaged_last_write_is_dropped_with_a_warning(d):
+    warning = 'the last write to the log is incomplete'
+    with Daemon(d) as b:
+        assert raw.Connection(b.kafka).create_topic('t') == 0
+        walk.write(raw.Connection(b.kafka), 't', 0)
+        b.kill()
+        assert warning not in run('fsck', '-d', d).stdout
+
+        # As if the process had ended before the witness and the mark.
+        (log,) = files_with(d, 'wal', b'<t 0>')
+        walk.damage(log, 'zero', log.read_bytes().index(b'<t 0>'))
+        for mark in pathlib.Path(d).glob('wal/*.used'):
+            mark.unlink()
+        done = run('fsck', '-d', d)
+        assert done.returncode == 0 and warning in done.stdout, done
+
+        b.start()
+        assert b.says(warning)
+        assert b.stop() == 0
+        assert warning not in run('fsck', '-d', d).stdout
+
+
+def test_a_node_stops_when_another_process_has_moved_its_mark(d):
+    def is_refused():
+        try:
+            return c.produce('t', raw.batch([b'x']))[0] != 0
+        except (OSError, EOFError):
+            return True
+
+    def take_mark(change):
+        assert not is_refused()
+        with contextlib.suppress(FileNotFoundError):  # the node moves it meanwhile
+            return [change(mark) for mark in list(pathlib.Path(d).glob('wal/*.used'))]
+        return None
+
+    with Daemon(d) as b:
+        c = raw.Connection(b.kafka)
+        assert c.create_topic('t') == 0
+        until(lambda: take_mark(pathlib.Path.unlink))
+        until(lambda: take_mark(lambda mark: mark.rename(mark.with_stem(f'{int(mark.stem) + 1:020}'))), 'no new mark')
+        until(is_refused, 'the node goes on')
+        assert b.says('another process has written to this log')
 
 
 def restart(b, *options):

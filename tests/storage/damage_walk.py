@@ -9,10 +9,19 @@ import struct
 import subprocess
 import tempfile
 
-from lib import Daemon, Failed, raw, run, until, web
+from lib import Daemon, Failed, messages, raw, run, until, web
 
-OPTIONS = ('--wal-rotation-size', '1MB', '--offsets-topic-num-partitions', '1')
-GROUPS = '__consumer_offsets'
+OPTIONS = (
+    '--wal-rotation-size',
+    '1MB',
+    '--offsets-topic-num-partitions',
+    '1',
+    '--transaction-state-log-num-partitions',
+    '1',
+)
+GROUPS, TRANSACTIONS = '__consumer_offsets', '__transaction_state'
+TRANSACTIONAL, CONTROL = 16, 32
+ADD_PARTITIONS_TO_TXN = 24
 PAGE, ROW = 4096, 72
 
 # Every kind of file. The test's directory must have those of the first list.
@@ -59,8 +68,34 @@ def batches_of(c, topic):
         assert data, f'{topic}: a reader waits at {offset}, before the end {end}'
         while data:
             base, length, last, count = struct.unpack_from('>qi11xi30xi', data)
-            if count:
+            if count and not data[22] & CONTROL:
                 found[base] = data[: 12 + length]
+            offset, data = base + last + 1, data[12 + length :]
+
+
+def committed_of(c, topic):
+    """Reads as a consumer of committed records does. Returns their offsets, and where it has to wait."""
+    found, offset = [], 0
+    while True:
+        asked = [{'Topic': topic, 'Partitions': [{'FetchOffset': offset, 'PartitionMaxBytes': 1 << 20}]}]
+        (part,) = messages.call(c, 'Fetch', 4, IsolationLevel=1, Topics=asked)['Responses'][0]['Partitions']
+        assert part['ErrorCode'] == 0, part
+        if offset >= part['LastStableOffset']:
+            return found, part['LastStableOffset']
+
+        data, aborting = part['Records'], set()
+        aborted = sorted((row['FirstOffset'], row['ProducerId']) for row in part['AbortedTransactions'] or ())
+        assert data, f'{topic}: a reader of committed records waits at {offset}'
+        while data:
+            base, length, crc, attributes, last, producer, count = struct.unpack_from('>qi5xIhi16xq6xi', data)
+            assert crc == raw.crc32c(data[21 : 12 + length])
+            while aborted and aborted[0][0] <= base + last:
+                aborting.add(aborted.pop(0)[1])
+
+            if attributes & CONTROL and data[69] == 0:
+                aborting.discard(producer)
+            elif count and not attributes & CONTROL and producer not in aborting:
+                found.append(base)
             offset, data = base + last + 1, data[12 + length :]
 
 
@@ -70,13 +105,40 @@ def key_of(data):
 
 def topics_of(b):
     data = b.command[b.command.index('--data-dir') + 1]
-    return [p['topic'] for p in web.ask(b.addresses['http'], 'GET /admin/status', key_of(data))[1]['partitions']]
+    partitions = web.ask(b.addresses['http'], 'GET /admin/status', key_of(data))[1]['partitions']
+    return [p['topic'] for p in partitions if p['topic'] != TRANSACTIONS]
 
 
 def write(c, topic, name, size=700, key=None):
     error, offset = c.produce(topic, raw.batch([f'<{topic} {name}>'.encode().ljust(size, b'.')], key=key))
     assert error == 0, (topic, error)
     return offset
+
+
+def transact(c, *outcomes):
+    """One producer writes a transaction of one record to `paid` for each outcome."""
+
+    def ask(api, **fields):
+        response = messages.call(c, api, 1, TransactionalId='till', **fields)
+        return not response['ErrorCode'] and response
+
+    c.request(raw.FIND_COORDINATOR, 1, raw.string('till') + b'\1')
+    own = until(lambda: ask('InitProducerId', TransactionTimeoutMs=600_000), 'no coordinator answers')
+    producer, epoch = own['ProducerId'], own['ProducerEpoch']
+    add = raw.string('till') + struct.pack('>qhi', producer, epoch, 1) + raw.string('paid') + struct.pack('>ii', 1, 0)
+
+    for sequence, outcome in enumerate(outcomes):
+        end = c.end_offset('paid')[1] + 2
+        until(lambda: c.request(ADD_PARTITIONS_TO_TXN, 0, add)[-2:] == b'\0\0', 'no transaction begins')
+        batch = raw.batch([f'<paid {outcome}>'.encode()], TRANSACTIONAL, (producer, epoch, sequence))
+        c.request(raw.PRODUCE, 4, raw.produce_body('paid', batch, transaction='till'))
+        assert ask('EndTxn', ProducerId=producer, ProducerEpoch=epoch, Committed=outcome == 'commit')
+        until(lambda end=end: c.end_offset('paid') == (0, end), 'no marker is written')
+
+
+def markers_in(path):
+    """Where the markers of a file begin."""
+    return [found.start() - 61 for found in re.finditer(b' \0\0\0\x08\0\0\0[\0\1]\x0c', path.read_bytes())]
 
 
 def commit(b, group, offset, topic='plain'):
@@ -102,6 +164,7 @@ def fill_packs(b, c, data):
         write(c, 'keys', n, key=b'%d' % (n % 5))
     write(c, 'quiet', 0)
     commit(b, 'early', 3)
+    transact(c, 'abort', 'commit', 'abort')
 
     for n in range(7):
         write(c, 'long', n, size=280_000)
@@ -124,11 +187,12 @@ def make(data, has_packs=True):
         c = raw.Connection(b.kafka)
         assert c.create_topic('keys', configs=[('cleanup.policy', 'compact')]) == 0
         assert c.create_topic('quiet', configs=[('searchable', 'true')]) == 0
-        assert c.create_topic('plain') == c.create_topic('long') == 0
+        assert c.create_topic('plain') == c.create_topic('long') == c.create_topic('paid') == 0
         if has_packs:
             fill_packs(b, c, data)
         fill_sealed_file(c, data)
 
+        transact(c, 'commit', 'abort', 'commit')
         assert c.create_topic('late') == 0
         for n in range(100, 104):
             write(c, 'plain', n)
@@ -240,7 +304,8 @@ def count_records(original, b, name, hit, said):
             unit = unit_of(name, content, batch)
             assert max(unit.start, hit.start) < min(unit.stop, hit.stop), f'{topic} {offset} was whole, and is lost'
             assert topic not in now or is_reported(said, topic, offset), f'{topic} {offset} is lost in silence'
-            assert pathlib.Path(name).stem in said, 'the damaged file is not named'
+            as_source = rf'packs/\w+\.wal: .* payload at {content.find(batch)} '  # the start may have packed the file
+            assert pathlib.Path(name).stem in said or re.search(as_source, said), 'the damaged file is not named'
 
         if topic in now and topic != GROUPS:
             assert write(c, topic, 'new', key=b'new') > max(batches, default=-1), f'{topic} gives an offset out again'
@@ -257,6 +322,21 @@ def count_commits(original, b, now):
         assert raw.Connection(b.kafka).committed(group, 'plain') == (offset if is_left else -1), group
 
 
+def count_outcomes(b, now, said):
+    """Each transaction has its outcome and holds no consumer back, unless fsck has named it."""
+    if 'paid' not in now:
+        return
+
+    named = re.findall(r'topic paid, perhaps the outcome .* producer \d+ within offsets (\d+) to (\d+)', said)
+    doubted = {offset for first, last in named for offset in range(int(first), int(last) + 1)}
+    found, stable = committed_of(raw.Connection(b.kafka), 'paid')
+    assert stable in doubted or stable > max(now['paid'], default=-1), f'consumers wait at {stable}'
+
+    for offset, batch in now['paid'].items():
+        if offset < stable and offset not in doubted:
+            assert (offset in found) == (b'commit' in batch), f'the transaction at {offset} has another outcome'
+
+
 def try_one(original, name, how, at):
     """Returns what went wrong, or None."""
     said = ''
@@ -267,7 +347,9 @@ def try_one(original, name, how, at):
             said = follow_advice(data)
             assert not re.search(r'stream \d', said) or 'lost: the metadata' in said, 'a stream is named by number'
             with Daemon(data, *OPTIONS) as b:
-                count_commits(original, b, count_records(original, b, name, hit, said))
+                now = count_records(original, b, name, hit, said)
+                count_commits(original, b, now)
+                count_outcomes(b, now, said)
                 assert b.stop() == 0
                 assert 'error' not in b.logged().lower(), b.logged()
         except (AssertionError, OSError, RuntimeError, Failed) as failure:
