@@ -1,0 +1,101 @@
+"""The processes of one example: their programs, options, object store and clock."""
+
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+
+from lib import CHRONIKD, Cluster, clean_env, namespaces, releases, security
+from lib.clock import Clock
+
+LAST_RELEASE = '6cf6dbc2'
+KEY = 'the-key-of-the-model'
+CHECK_INTERVAL_MS = 100
+OPTIONS = {
+    'bind.addr': '127.0.0.1',
+    'http.port': 0,
+    'admin.api.key': KEY,
+    'debug.lossy.disk': 'true',
+    'undo.ms': 86400000,  # chronikd's default, for the library too
+    'wal.rotation.size': '2MB',
+    'offsets.topic.num.partitions': 2,
+    'transaction.state.log.num.partitions': 1,
+    'share.coordinator.state.topic.num.partitions': 1,
+    'group.initial.rebalance.delay.ms': 0,
+    'group.share.record.lock.duration.ms': 3600000,
+    'group.share.max.record.lock.duration.ms': 3600000,
+    'log.retention.check.interval.ms': CHECK_INTERVAL_MS,
+    'offsets.retention.check.interval.ms': CHECK_INTERVAL_MS,
+    'producer.id.expiration.check.interval.ms': CHECK_INTERVAL_MS,
+}
+USERS = {
+    'sasl.users': f'admin:{security.PASSWORD},bob:{security.PASSWORD}',
+    'super.users': 'User:admin',
+    'authorizer.class.name': security.AUTHORIZER,
+}
+
+
+class Brokers(Cluster):
+    """program: that of node 1: chronikd, library or release. users, store, clock: whether the nodes have them.
+
+    disk: the data directory gets a file system of its own, which needs a mount namespace."""
+
+    def __init__(self, folder, nodes=1, program='chronikd', users=False, store=False, clock=False, disk=False):
+        super().__init__(folder, relayed=False, options=dict(OPTIONS), founders=tuple(range(1, nodes + 1)))
+        self.own_disk = disk
+        if disk:
+            assert namespaces.INSIDE
+            os.mkdir(f'{folder}/disk')
+            subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=16g', 'tmpfs', f'{folder}/disk'], check=True)
+
+        self.program, self.users, self.single = program, users, nodes == 1
+        self.clock = clock and Clock(folder)
+        self.store = store and f'{folder}/store'
+        self.changed = {}  # options of the last restart
+        self.has_killed = False
+
+        if users:
+            self.options |= USERS
+        if store:
+            os.mkdir(self.store)
+            self.options['object.store.url'] = f'file://{self.store}'
+
+    def close(self):
+        super().close()
+        if self.own_disk:
+            subprocess.run(['umount', f'{self.folder}/disk'], check=True)
+
+    def path(self, node, what):
+        return f'{self.folder}/disk/data' if self.own_disk and what == 'data' else super().path(node, what)
+
+    def command(self, node, *_):
+        options = {**self.options, 'data.dir': self.path(node, 'data')}
+        if self.single:
+            options['kafka.port'] = self.ports[node][0]
+        else:
+            options |= {'node.id': node, 'cluster.peers': self.peers(node), 'shards': (2, 3, 1)[node - 1]}
+        options |= self.changed
+
+        env = self.clock.env if self.clock else clean_env()
+        program = self.program if node == 1 else 'chronikd'
+        if program == 'library':
+            host = pathlib.Path(__file__).with_name('host_program.py')
+            return [sys.executable, host, self.path(node, 'socket'), json.dumps(options)], env
+
+        flags = [f'--{name.replace(".", "-")}={value}' for name, value in options.items()]
+        return [releases.built(LAST_RELEASE) if program == 'release' else CHRONIKD, 'start', *flags], env
+
+    def http(self, node):
+        return pathlib.Path(self.path(node, 'ready')).read_text().split('http=')[1].split()[0]
+
+    def stop(self, how, *nodes):
+        """how: kill or stop. Without nodes, it ends all. Only the first of a cluster can hand its partitions over."""
+        first, *others = nodes or sorted(self.processes)
+        self.has_killed |= how == 'kill' or bool(others)
+        if how == 'kill':
+            self.kill(first, *others)
+        else:
+            self.end(first, signal.SIGTERM)
+            self.kill(*others)

@@ -1,0 +1,207 @@
+"""Kafka's protocol. Requests go to the leader or coordinator, and connections stay open across steps."""
+
+import uuid
+
+from reference import KEYS
+from verdicts import Refused, Unknown
+
+from lib import messages, security
+from lib.queues import ACCEPT
+from lib.waiting import NotYet, check_settled
+
+from . import batches
+
+TRANSACTIONAL_ID = 'x/../y a+b'
+GROUP, TRANSACTION = 0, 1
+TOPIC = security.RESOURCES['topic']
+GROUP_CONFIG = 32
+DENY = 2
+RETRIABLE = {5, 6, 14, 15, 16, 19, 41, 51, 56, 74, 75, 78, 88}
+TIMED_OUT = {7, 20}
+TIMEOUT_MS = 30000
+
+
+def errors(response):
+    """The error codes at all levels."""
+    for name, value in response.items():
+        if name.endswith('ErrorCode') and value:
+            yield value
+        elif isinstance(value, list):
+            yield from (code for item in value if isinstance(item, dict) for code in errors(item))
+
+
+def one(topic, partition, **fields):
+    return [{'Name': topic, 'Partitions': [{'PartitionIndex': partition, **fields}]}]
+
+
+def pairs(config):
+    return [{'Name': name, 'Value': value} for name, value in config.items()]
+
+
+class Kafka:
+    def __init__(self, brokers, node, user):
+        self.brokers, self.node, self.user = brokers, node, user if brokers.users else None
+        self.connections = {}  # by process
+
+    def call(self, api, version, node=None, **request):
+        node = node or self.node
+        process = self.brokers.processes.get(node)
+        check_settled(process, f'{api} is for node {node}, which is down')
+
+        try:
+            if process not in self.connections:
+                self.connections[process] = security.connect(self.brokers.address_of(node), self.user)
+            response = messages.call(self.connections[process], api, version, **request)
+        except OSError as e:
+            self.connections.pop(process, None)
+            raise Unknown(api, e) from None
+
+        for code in errors(response):
+            if code in RETRIABLE:
+                raise NotYet(api, response)
+            raise (Unknown if code in TIMED_OUT else Refused)(code, api, response)
+        return response
+
+    def topics(self, *names):
+        """name → (id, the leader of each partition)"""
+        asked = [{'Name': name} for name in names] or None
+        topics = self.call('Metadata', 12, Topics=asked, AllowAutoTopicCreation=False)['Topics']
+        return {t['Name'].decode(): (t['TopicId'], [p['LeaderId'] for p in t['Partitions']]) for t in topics}
+
+    def leaders(self, topic):
+        return self.topics(topic)[topic][1]
+
+    def coordinator(self, key, kind=GROUP):
+        return self.call('FindCoordinator', 2, Key=key, KeyType=kind)['NodeId']
+
+    # Topics
+
+    def create(self, topic, partitions, config):
+        new = {'Name': topic, 'NumPartitions': partitions, 'ReplicationFactor': -1, 'Configs': pairs(config)}
+        self.call('CreateTopics', 4, Topics=[new], timeoutMs=TIMEOUT_MS)
+
+    def grow(self, topic, partitions):
+        topics = [{'Name': topic, 'Count': partitions, 'Assignments': None}]
+        self.call('CreatePartitions', 3, Topics=topics, TimeoutMs=TIMEOUT_MS)
+
+    def configure(self, topic, config, kind=TOPIC):
+        resource = {'ResourceType': kind, 'ResourceName': topic, 'Configs': pairs(config)}
+        self.call('IncrementalAlterConfigs', 1, Resources=[resource])
+
+    def configs(self, topics, names):
+        """Those of the named options that each topic has set itself."""
+        resources = [{'ResourceType': TOPIC, 'ResourceName': topic, 'ConfigurationKeys': names} for topic in topics]
+        return {
+            r['ResourceName'].decode(): {
+                c['Name'].decode(): c['Value'].decode() for c in r['Configs'] if c['ConfigSource'] == 1
+            }
+            for r in self.call('DescribeConfigs', 1, Resources=resources)['Results']
+        }
+
+    def trim(self, topic, partition, offset):
+        leader = self.leaders(topic)[partition]
+        self.call('DeleteRecords', 2, leader, Topics=one(topic, partition, Offset=offset), TimeoutMs=TIMEOUT_MS)
+
+    def delete(self, topic):
+        self.call('DeleteTopics', 5, TopicNames=[topic], TimeoutMs=TIMEOUT_MS)
+
+    # Records
+
+    def new_producer(self, transactional_id=None):
+        node = transactional_id and self.coordinator(transactional_id, TRANSACTION)
+        r = self.call('InitProducerId', 4, node, TransactionalId=transactional_id, TransactionTimeoutMs=900000)
+        return r['ProducerId'], r['ProducerEpoch']
+
+    def produce(self, topic, key, values, once=(-1, -1, -1), partition=None, timestamp=None, transactional_id=None):
+        leaders = self.leaders(topic)
+        partition = partition or KEYS[key] % len(leaders)
+        batch = batches.encode(key, values, once, batches.TRANSACTIONAL if transactional_id else 0, timestamp)
+
+        data = [{'Name': topic, 'PartitionData': [{'Index': partition, 'Records': batch}]}]
+        request = {'TransactionalId': transactional_id, 'Acks': -1, 'TimeoutMs': TIMEOUT_MS, 'TopicData': data}
+        response = self.call('Produce', 11, leaders[partition % len(leaders)], **request)
+        return response['Responses'][0]['PartitionResponses'][0]['BaseOffset']
+
+    def log(self, topic, partition, leader):
+        """A partition's start, end and committed rows."""
+        listed = self.call('ListOffsets', 1, leader, ReplicaId=-1, Topics=one(topic, partition, Timestamp=-2))
+        start = listed['Topics'][0]['Partitions'][0]['Offset']
+
+        rows, position = [], start
+        while True:
+            asked = [{'Partition': partition, 'FetchOffset': position, 'PartitionMaxBytes': 1 << 20}]
+            response = self.call('Fetch', 4, leader, IsolationLevel=1, Topics=[{'Topic': topic, 'Partitions': asked}])
+            fetched = response['Responses'][0]['Partitions'][0]
+            more, reached = batches.decode(fetched, position)
+            rows += more
+            if reached >= fetched['LastStableOffset']:
+                return start, fetched['HighWatermark'], rows
+
+            check_settled(reached > position, f'a fetch of {topic} stays at {position}: {fetched}')
+            position = reached
+
+    def read(self, topic):
+        return [row for p, leader in enumerate(self.leaders(topic)) for row in self.log(topic, p, leader)[2]]
+
+    # Groups
+
+    def commit(self, group, topic, partition, offset):
+        topics = one(topic, partition, CommittedOffset=offset)
+        self.call('OffsetCommit', 7, self.coordinator(group), GroupId=group, Topics=topics)
+
+    def commits(self, group):
+        topics = self.call('OffsetFetch', 5, self.coordinator(group), GroupId=group, Topics=None)['Topics']
+        return {
+            (t['Name'].decode(), p['PartitionIndex']): p['CommittedOffset'] for t in topics for p in t['Partitions']
+        }
+
+    def delete_group(self, group):
+        self.call('DeleteGroups', 2, self.coordinator(group), GroupsNames=[group])
+
+    def work(self, queue, topic, partition):
+        """Accepts one job, in a share session of its own."""
+        topic_id, leaders = self.topics(topic)[topic]
+        asked = {'PartitionIndex': partition}
+        session = {
+            'GroupId': queue,
+            'MemberId': str(uuid.uuid4()),
+            'Topics': [{'TopicId': topic_id, 'Partitions': [asked]}],
+        }
+
+        limits = {'MaxWaitMs': 1000, 'MaxRecords': 1, 'BatchSize': 1, 'ShareAcquireMode': 1}
+        topics = self.call('ShareFetch', 2, leaders[partition], **session, **limits)['Responses']
+        fetched = [p for t in topics for p in t['Partitions'] if p['AcquiredRecords']]
+        check_settled(fetched, 'no job comes')
+
+        offset = fetched[0]['AcquiredRecords'][0]['FirstOffset']
+        asked['AcknowledgementBatches'] = [{'FirstOffset': offset, 'LastOffset': offset, 'AcknowledgeTypes': [ACCEPT]}]
+        self.call('ShareAcknowledge', 2, leaders[partition], ShareSessionEpoch=-1, **session)
+        return batches.decode(fetched[0] | {'AbortedTransactions': []}, offset)[0][0]
+
+    # Transactions
+
+    def transact(self, api, version, producer, node=None, prefix='', **request):
+        request |= {'TransactionalId': TRANSACTIONAL_ID, 'ProducerId': producer[0], 'ProducerEpoch': producer[1]}
+        node = node or self.coordinator(TRANSACTIONAL_ID, TRANSACTION)
+        self.call(api, version, node, **{prefix + name: value for name, value in request.items()})
+
+    def transaction_state(self):
+        node = self.coordinator(TRANSACTIONAL_ID, TRANSACTION)
+        states = self.call('ListTransactions', 0, node)['TransactionStates']
+        return states[0]['TransactionState'].decode() if states else 'Empty'
+
+    # ACLs
+
+    def set_denial(self, operation, topic, denied):
+        acl = {'Operation': security.OPERATIONS[operation], 'PermissionType': DENY}
+        names = {'ResourceType': TOPIC, 'ResourceName': topic, 'Principal': 'User:bob', 'Host': '*'}
+        if denied:
+            self.call('CreateAcls', 1, Creations=[acl | names])
+        else:
+            self.call('DeleteAcls', 1, Filters=[acl | {f'{name}Filter': value for name, value in names.items()}])
+
+    def denials(self):
+        anything = dict.fromkeys(('ResourceNameFilter', 'PrincipalFilter', 'HostFilter'))
+        found = self.call('DescribeAcls', 1, ResourceTypeFilter=TOPIC, Operation=1, PermissionType=DENY, **anything)
+        names = {code: name for name, code in security.OPERATIONS.items()}
+        return {(names[a['Operation']], r['ResourceName'].decode()) for r in found['Resources'] for a in r['Acls']}

@@ -1,0 +1,14 @@
+"""Each file has the operations of one subject, and the checks of its state. Checks run in the order of this list."""
+
+import importlib
+
+for name in (
+    'topics',
+    'transactions',
+    'writes',
+    'reads',
+    'offsets',
+    'takes',
+    'restarts',
+):
+    importlib.import_module(f'{__name__}.{name}')

@@ -1,0 +1,79 @@
+"""Whole reads, queries, and cursors that stay open across steps."""
+
+from reference import KEYS
+from steps import TOPICS, USERS, operation
+from verdicts import given, require, same
+
+
+def by_partition(rows):
+    """Keeps each partition's order."""
+    return sorted(rows, key=lambda row: row[0])
+
+
+def reads(s, topic, call, valid=True):
+    return s.attempt(call, valid, [('READ', topic)], repeatable=True)
+
+
+@operation(weight=3, via=('http', 'kafka', 'ctl', 'library', 'sql', 'search'), user=USERS, topic=TOPICS)
+def read(s, topic):
+    t = s.model.topics.get(topic)
+    given(t or s.via != 'library')  # its consumer waits for a missing topic
+
+    if reads(s, topic, lambda: s.api.read(topic), bool(t)):
+        same(by_partition(s.result), t.expected(s.result), 3, f'{s.via} gives other records')
+
+
+@operation('reads', via=('search',), user=USERS, topic=TOPICS, key=tuple(KEYS))
+def search(s, topic, key):
+    t = s.live(topic)
+    if reads(s, topic, lambda: s.api.read(topic, q=f'key:{key}')):
+        same(s.result, [row for row in t.expected(s.result) if row[2] == key], 9, 'a search differs from a scan')
+
+
+@operation('reads', via=('http', 'library'), user=USERS, topic=TOPICS)
+def latest(s, topic):
+    def newest(identity):
+        return sorted((r.key, r.value) for r in {identity(r): r for r in t.visible()}.values() if r.value)
+
+    t = s.live(topic)
+    if not reads(s, topic, lambda: s.api.sql(f'SELECT _key, _value FROM latest({topic})')):
+        return
+
+    rows, warnings = s.result
+    seen, expected = sorted((r['_key'], r['_value']) for r in rows), newest(lambda r: r.key)
+    if seen != expected and (any(topic in w and 'partition' in w for w in warnings) or s.excuses('latest-twice')):
+        expected = newest(lambda r: (r.partition, r.key))
+    same(seen, expected, 9, 'latest() differs from the newest record of each key')
+
+
+@operation('reads', weight=4, via=('http',), user=USERS, topic=TOPICS, limit=(1000, 2), keep=(True, False))
+def poll(s, topic, limit, keep):
+    """keep: the reader keeps a cursor that is refused."""
+    if topic in s.cursors:
+        topic_id, cursor, positions = s.cursors[topic]
+    else:
+        topic_id, cursor, positions = (
+            s.live(topic).id,
+            'start',
+            dict(enumerate(p.start for p in s.live(topic).partitions)),
+        )
+
+    t = s.model.topics.get(topic)
+    is_current = t and t.id == topic_id
+    if not reads(s, topic, lambda: s.api.poll(topic, cursor, limit), is_current or None):
+        if not keep:
+            s.cursors.pop(topic, None)
+        return
+
+    require(is_current, 6, 'a cursor passes to another topic', s.result)
+    rows, skipped, cursor = s.result
+    unread = [r for r in t.records if r.state == 'committed' and r.offset >= positions.get(r.partition, 0)]
+    expected = sorted({r.row for r in unread} & set(t.expected(rows)))
+    same(by_partition(rows), expected, 6, 'a cursor gives other records')
+
+    for r in unread:
+        told = any(gap['partition'] == r.partition and gap['from'] <= r.offset < gap['to'] for gap in skipped)
+        require(told == t.is_trimmed(r), 6, 'a cursor misreports what it skips', (r, skipped))
+        if told or r in t.visible():
+            positions[r.partition] = r.offset + 1
+    s.cursors[topic] = topic_id, cursor, positions

@@ -1,0 +1,93 @@
+"""One queue over all topics: chronik-queues(7). Workers keep their receipts across steps, and no lock expires."""
+
+from interfaces.routes import row
+from reference import DEAD_LETTERS
+from steps import TOPICS, USERS, operation
+from verdicts import given, require
+
+from lib.waiting import check_settled
+
+QUEUE = 'q/../r s'
+LAST_ATTEMPT = 5
+
+
+def waiting(t):
+    return [r for r in t.required() if r.job == 'waiting']
+
+
+def delivered(s, t, job):
+    record = next((r for r in t.visible() if r.row == job), None)
+    require(record, 7, 'a job is no committed record', job)
+    require(record.job in ('waiting', 'unsure'), 7, f'a {record.job} job comes again', job)
+
+    s.receipts = [held for held in s.receipts if (held[0], row(held[2])) != (t.id, job)]
+    return record
+
+
+@operation('queues', weight=5, via=('http',), user=USERS, topic=TOPICS, limit=(1, 3))
+def take(s, topic, limit):
+    def ask():
+        query = {'topic': topic, 'limit': limit, 'dead.letters': DEAD_LETTERS}
+        if s.user != 'admin':
+            del query['dead.letters']
+        jobs = s.api.ask('POST /_queues/{}/take', QUEUE, **query)['jobs']
+        check_settled(jobs or not waiting(t), f'these jobs do not come: {waiting(t)}')
+        return jobs
+
+    t = s.live(topic)
+    given(t.queued or s.user == 'admin')  # who sets the queue up
+    if not s.attempt(ask, needs=[('READ', topic)], repeatable=True):
+        return
+
+    t.queued = True
+    for job in s.result:
+        delivered(s, t, row(job)).job = 'locked' if s.brokers.single else 'unsure'  # leaders move by themselves
+        s.receipts.append((t.id, s.user, job))
+
+
+@operation('queues', via=('kafka', 'library'), topic=TOPICS)
+def work(s, topic):
+    """Another kind of worker takes a job and accepts it."""
+    t = s.live(topic)
+    given(t.queued and waiting(t))
+
+    s.attempt(lambda: s.api.work(QUEUE, topic, waiting(t)[0].partition))
+    delivered(s, t, s.result).job = 'finished'
+
+
+@operation('queues', weight=5, via=('http',), which=(0, -1), outcome=('accept', 'accept', 'release', 'reject'))
+def acknowledge(s, which, outcome):
+    given(s.receipts and (outcome != 'release' or s.receipts[which][2]['deliveries'] < LAST_ATTEMPT))
+    topic_id, s.user, job = s.receipts[which]
+    t = next((t for t in s.model.topics.values() if t.id == topic_id), None)
+
+    def ask():
+        s.client('http', s.api.node, s.user).ask('POST /_queues/{}/ack', QUEUE, body=job['receipt'], outcome=outcome)
+
+    if not t or not s.model.may(s.user, 'READ', t.name):
+        s.attempt(ask, False, [('READ', t.name)] if t else [])
+        s.receipts.insert(len(s.receipts) // 2, s.receipts.pop(which))
+        return
+
+    del s.receipts[which]
+    record = next(r for r in t.records if r.row == row(job))
+    exists = record in t.required()
+    done = s.attempt(ask, (record.job == 'locked' and exists) or None)
+    record.job = 'finished' if done and outcome != 'release' else 'waiting'
+
+    def has_letter():
+        check_settled(record.row[2:] in [letter[2:] for letter in s.admin('kafka').read(DEAD_LETTERS)], record)
+
+    if done and outcome == 'reject' and exists:
+        s.wait(has_letter, 'a rejected job has no dead letter')
+
+
+@operation('queues', weight=0)
+def drain(s):
+    """Ends each example: all waiting jobs come."""
+    queued = [t for t in s.model.topics.values() if t.queued]
+    given(queued)
+
+    for t in queued:
+        while waiting(t):
+            take(s, t.name, 1000)

@@ -1,0 +1,146 @@
+"""Topics are created, changed, deleted and restored: chronik-undo(7)."""
+
+import base64
+
+from reference import DEAD_LETTERS, VIEW, Partition
+from steps import ANY_TOPIC, EVERYWHERE, KILLS, TOPICS, USERS, check, operation
+from verdicts import given, same
+
+from lib.waiting import check_settled
+
+INVALID = {'searchable': 'true', 'retention.ms': 'soon'}
+CONFIGS = (
+    {'searchable': 'true'},
+    {'searchable': 'false'},
+    {'retention.ms': '172800000'},
+    {'cleanup.policy': 'compact'},
+    {'cleanup.policy': 'compact,delete'},
+    {'cleanup.policy': 'delete'},
+    INVALID,
+)
+OPTIONS = sorted({name for config in CONFIGS for name in config})
+UNDO = 'http', 'http', 'library', 'ctl'
+
+
+def id_text(topic):
+    return base64.urlsafe_b64encode(topic.id).decode().rstrip('=')
+
+
+def spares_last_release(s):
+    """It mishandles an open transaction whose topic is deleted or replaced."""
+    return not (s.brokers.program == 'release' and s.model.transaction)
+
+
+@operation(
+    weight=4, via=EVERYWHERE, user=USERS, kill_ms=KILLS, topic=ANY_TOPIC, partitions=(1, 2), config=({},) * 4 + CONFIGS
+)
+def create(s, topic, partitions, config):
+    valid = topic in TOPICS and topic not in s.model.topics and config != INVALID
+    if s.attempt(lambda: s.api.create(topic, partitions, config), valid, [('CREATE', topic)]):
+        s.model.create(topic, partitions, config)
+
+
+@operation('layout', via=EVERYWHERE, kill_ms=KILLS, topic=TOPICS, partitions=(2, 3, 4))
+def grow(s, topic, partitions):
+    t = s.live(topic)
+    added = partitions - len(t.partitions)
+    given(added)
+
+    if s.attempt(lambda: s.api.grow(topic, partitions), added > 0):
+        t.partitions += [Partition() for _ in range(added)]
+
+
+@operation('layout', via=EVERYWHERE, kill_ms=KILLS, topic=ANY_TOPIC, config=CONFIGS)
+def configure(s, topic, config):
+    if s.attempt(lambda: s.api.configure(topic, config), topic in s.model.topics and config != INVALID):
+        s.model.topics[topic].configure(config)
+
+
+@operation(
+    'layout',
+    via=('kafka', 'http', 'ctl'),
+    user=USERS,
+    kill_ms=KILLS,
+    topic=TOPICS,
+    partition=(0, 1),
+    keep=(0, 1, 3, -1),
+)
+def trim(s, topic, partition, keep):
+    t = s.live(topic)
+    given(partition < len(t.partitions))
+    offset = t.partitions[partition].end - keep
+    given(offset > t.partitions[partition].start)
+
+    valid = keep >= 0 and 'delete' in t.config.get('cleanup.policy', 'delete')
+    if s.attempt(lambda: s.api.trim(topic, partition, offset), valid, [('DELETE', topic)]):
+        t.partitions[partition].start = offset
+
+
+@operation('layout', weight=1)
+def compact(s):
+    def is_idle(api):
+        check_settled(not api.ask('GET /admin/compaction')['running'])
+
+    s.attempt(lambda: s.agreed('http', lambda api: api.ask('POST /admin/compaction')))
+    s.wait(lambda: s.agreed('http', is_idle), 'compaction does not end')
+
+
+@operation('undo', weight=3, blames=8, via=EVERYWHERE, user=USERS, kill_ms=KILLS, topic=ANY_TOPIC)
+def delete(s, topic):
+    given(spares_last_release(s))
+    if s.attempt(lambda: s.api.delete(topic), topic in s.model.topics, [('DELETE', topic)]):
+        s.model.delete(topic, final=s.brokers.changed.get('undo.ms') == 0)
+
+
+@operation(
+    'undo',
+    weight=5,
+    blames=8,
+    via=UNDO,
+    kill_ms=KILLS,
+    topic=TOPICS,
+    which=(-1, 0),
+    replace=(False, True, True),
+    dry_run=(False,) * 5 + (True,),
+)
+def restore(s, topic, which, replace, dry_run):
+    given(s.model.deletions(topic) and spares_last_release(s))
+    t = s.model.deletions(topic)[which]
+
+    valid = topic not in s.model.topics or replace
+    done = s.attempt(lambda: s.api.restore(topic, id_text(t), replace, dry_run), valid)
+    if dry_run:
+        s.blames = 2
+    elif done:
+        s.model.restore(t)
+
+
+@operation('undo', weight=1, via=UNDO, user=USERS, topic=ANY_TOPIC)
+def purge(s, topic):
+    if s.attempt(lambda: s.api.purge(topic), bool(s.model.deletions(topic)), [('DELETE', topic)]):
+        s.model.purge(topic)
+
+
+@check
+def check_topics(s):
+    listed = s.agreed('kafka', lambda api: api.topics())
+    s.leaders = {name: leaders for name, (_, leaders) in listed.items()}
+    check_settled(all(n in s.brokers.processes for leaders in s.leaders.values() for n in leaders), s.leaders)
+
+    topics = s.model.topics
+    seen = {name: len(s.leaders[name]) for name in listed if name[0] != '_' and name not in (VIEW, DEAD_LETTERS)}
+    same(seen, {name: len(t.partitions) for name, t in topics.items()}, 1, 'the topics differ')
+
+    for name, t in topics.items():
+        t.id = t.id or listed[name][0]
+        same(listed[name][0], t.id, 5, 'a topic has another id')
+
+    configs = s.agreed('kafka', lambda api: api.configs(topics, OPTIONS))
+    same(configs, {name: t.config for name, t in topics.items()}, 1, 'the options differ')
+
+    if 'undo' in s.features:
+        deleted = s.agreed('http', lambda api: api.deleted())
+        for t in [t for t in s.model.deleted if t.expendable and (t.name, id_text(t)) not in deleted]:
+            s.model.deleted.remove(t)
+            s.model.purged.append(t)
+        same(deleted, sorted((t.name, id_text(t)) for t in s.model.deleted), 1, 'the deleted topics differ')

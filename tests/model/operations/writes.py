@@ -1,0 +1,99 @@
+"""Records are produced, and sent again."""
+
+import time
+
+from reference import KEYS
+from steps import ANY_TOPIC, EVERYWHERE, KILLS, TOPICS, USERS, check, operation
+from verdicts import given, require, same
+
+FLAWS = {None: {}, 'partition': {'partition': 9}, 'timestamp': {'timestamp': 9 * 10**12}}
+
+
+def creates(s, topic):
+    """Whether a write would create this missing topic."""
+    if s.via == 'kafka' or (s.via == 'ctl' and s.model.deletions(topic)):
+        return False
+    return (
+        topic in TOPICS
+        and 'auto.create.topics.enable' not in s.brokers.changed
+        and s.model.may(s.user, 'CREATE', topic)
+    )
+
+
+def append(s, t, key, values):
+    offset = t.append(key, values)[0].offset
+    require(s.result in (None, offset), 1, 'a write reports another offset', f'{s.result}, not {offset}')
+
+
+@operation(
+    weight=9,
+    via=(*EVERYWHERE, 'rest', 'bulk'),
+    user=USERS,
+    kill_ms=KILLS,
+    topic=ANY_TOPIC,
+    key=tuple(KEYS),
+    count=(1, 1, 1, 3, 0),
+    flaw=(None,) * 8 + tuple(FLAWS),
+)
+def produce(s, topic, key, count, flaw):
+    t = s.model.topics.get(topic)
+    given(s.via != 'bulk' or (count and not flaw))
+    given(s.via != 'rest' or flaw != 'timestamp')
+    if not t:
+        # Creating and writing are two changes. chronik-ctl sends two requests for them, like any client of Kafka.
+        given(not s.kill_ms and (s.via != 'ctl' or (not flaw and s.user == 'admin')))
+
+    def create():
+        return s.model.create(topic, s.brokers.changed.get('num.partitions', 1), {})
+
+    values, is_new = s.new_values(count), not t and creates(s, topic)
+    if s.attempt(
+        lambda: s.api.produce(topic, key, values, **FLAWS[flaw]), bool(t or is_new) and not flaw, [('WRITE', topic)]
+    ):
+        append(s, t or create(), key, values)
+    elif is_new and flaw and s.model.may(s.user, 'WRITE', topic):
+        listed = s.wait(lambda: s.agreed('kafka', lambda api: api.topics()), 'the nodes differ')
+        if topic in listed and s.excuses('refused-write'):
+            create()
+
+
+@operation(via=('kafka', 'http'), kill_ms=KILLS, topic=TOPICS, key=tuple(KEYS), count=(1, 3))
+def produce_once(s, topic, key, count):
+    """As an idempotent producer, or with an Idempotency-Key."""
+    t, values = s.live(topic), s.new_values(count)
+    once = (*s.wait(s.api.new_producer, 'a producer cannot start'), 0) if s.via == 'kafka' else next(s.numbers)
+    write = {'topic': topic, 'key': key, 'values': values, 'once': once, 'timestamp': int(time.time() * 1000)}
+
+    s.attempt(lambda: s.api.produce(**write), repeatable=True)
+    append(s, t, key, values)
+    s.last_write = (s.via, t.id, len(t.partitions)), write, s.result, s.jumps
+
+
+@operation(via=('kafka', 'http'))
+def retry(s):
+    given(s.last_write)
+    circumstances, write, offset, jumps = s.last_write
+    t = s.live(write['topic'])
+    given(circumstances == (s.via, t.id, len(t.partitions)))
+
+    s.attempt(lambda: s.api.produce(**write), repeatable=True)
+    if s.result != offset:
+        require(s.via == 'http' and s.jumps > jumps and s.excuses('key-expires'), 1, 'a retry is stored again', write)
+        append(s, t, write['key'], write['values'])
+        s.last_write = None
+
+
+@check
+def check_records(s):
+    for name, t in s.model.topics.items():
+        logs = [s.admin('kafka').log(name, p, leader) for p, leader in enumerate(s.leaders[name])]
+        rows = [row for _, _, found in logs for row in found]
+        same(rows, t.expected(rows), 1, 'the records differ')
+
+        for partition, (start, end, _) in zip(t.partitions, logs):
+            same(start, partition.start, 1, 'a partition has another start')
+            require(end >= partition.end, 5, 'the end of a partition has gone back', f'{name}: {end}, {partition}')
+            partition.end = end
+
+        for p, offset, *content in rows:
+            s.means('an offset', (t.id, p, offset), content)

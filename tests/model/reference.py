@@ -1,0 +1,174 @@
+"""What a broker must hold, by the manual. It calls no broker. A deep copy of it stands for a backup."""
+
+from dataclasses import dataclass, field
+
+VIEW, DEAD_LETTERS = 'v', 'dlq.jobs'  # topics that the broker writes
+KEYS = {'k1': 1684045097, 'k2': 380483553, 'k3': 1676809936}  # with the hashes of Java's partitioner
+
+
+@dataclass
+class Record:
+    partition: int
+    offset: int
+    key: str
+    value: str | None  # unique, or a tombstone
+    state: str = 'committed'  # or open, aborted
+    job: str = 'waiting'  # or locked, unsure (the lock may be lost), finished
+
+    @property
+    def row(self):
+        return self.partition, self.offset, self.key, self.value
+
+
+@dataclass
+class Partition:
+    start: int = 0
+    end: int = 0  # read from the broker after each step, since markers and recoveries take offsets
+
+
+@dataclass(eq=False)
+class Topic:
+    name: str
+    partitions: list
+    config: dict
+    id: bytes | None = None  # read from the broker once
+    records: list = field(default_factory=list)  # in the order of writing, with the trimmed ones
+    commits: dict = field(default_factory=dict)  # (group, partition) → offset
+    compacted: bool = False  # now or earlier
+    replaced: bool = False  # a restore has deleted it
+    expendable: bool = False  # it was deleted when the disk was full
+    queued: bool = False  # the queue has asked for its jobs
+
+    def configure(self, config):
+        self.config.update(config)
+        self.compacted |= 'compact' in config.get('cleanup.policy', '')
+
+    def partition_of(self, key):
+        return KEYS[key] % len(self.partitions)
+
+    def append(self, key, values, state='committed'):
+        p = self.partition_of(key)
+        added = [Record(p, self.partitions[p].end + i, key, value, state) for i, value in enumerate(values)]
+        self.records += added
+        self.partitions[p].end += len(added)
+        return added
+
+    def is_trimmed(self, record):
+        return record.offset < self.partitions[record.partition].start
+
+    def visible(self):
+        """The records for read_committed. An open transaction hides all behind its first."""
+        found, blocked = [], set()
+        for r in self.records:
+            if r.state == 'open':
+                blocked.add(r.partition)
+            elif r.state == 'committed' and r.partition not in blocked and not self.is_trimmed(r):
+                found.append(r)
+        return found
+
+    def required(self):
+        """The visible records that compaction must keep."""
+        if not self.compacted:
+            return self.visible()
+        return list({(r.partition, r.key): r for r in self.visible()}.values())
+
+    def expected(self, seen):
+        """The sorted rows of a whole read. Those that compaction may remove count if the read has them."""
+        return sorted({r.row for r in self.required()} | {r.row for r in self.visible()} & set(seen))
+
+
+@dataclass
+class Transaction:
+    producer: tuple  # id and epoch
+    records: list = field(default_factory=list)  # (topic, record)
+    commits: dict = field(default_factory=dict)  # (topic, group, partition) → offset
+    disturbed: bool = False  # one of its topics was deleted, so the broker may refuse to go on
+
+    def topics(self):
+        return {topic for topic, *_ in (*self.records, *self.commits)}
+
+
+@dataclass
+class View:
+    source: Topic
+    owner: str
+    rows: list = field(default_factory=list)
+    allowed: set = field(default_factory=set)  # the values that it could read while its owner had the permissions
+    may_pause: bool = False
+
+
+@dataclass
+class Model:
+    topics: dict = field(default_factory=dict)  # by name
+    deleted: list = field(default_factory=list)  # restorable, the oldest first
+    purged: list = field(default_factory=list)
+    transaction: Transaction | None = None
+    view: View | None = None
+    subjects: dict = field(default_factory=dict)  # name → the id of each version
+    schemas: dict = field(default_factory=dict)  # id → schema
+    denials: set = field(default_factory=set)  # bob's: (operation, topic)
+
+    def all_topics(self):
+        return [*self.topics.values(), *self.deleted]
+
+    def deletions(self, name):
+        return [t for t in self.deleted if t.name == name]
+
+    def may(self, user, operation, name):
+        return user == 'admin' or not self.denials & {(operation, name), (operation, '*')}
+
+    def create(self, name, partitions, config):
+        self.topics[name] = Topic(name, [Partition() for _ in range(partitions)], {})
+        self.topics[name].configure(config)
+        return self.topics[name]
+
+    def delete(self, name, final=False, replaced=False):
+        topic = self.topics.pop(name)
+        topic.replaced, topic.expendable = replaced, False
+        (self.purged if final else self.deleted).append(topic)
+
+        self.doubt_locks([topic])
+        if self.transaction and topic in self.transaction.topics():
+            self.transaction.disturbed = True
+
+    def restore(self, topic):
+        if topic.name in self.topics:
+            self.delete(topic.name, replaced=True)
+
+        self.deleted.remove(topic)
+        self.topics[topic.name], topic.replaced = topic, False
+
+    def purge(self, name):
+        self.purged += self.deletions(name)
+        self.deleted = [t for t in self.deleted if t.name != name]
+
+    def pending_commits(self):
+        return self.transaction.commits if self.transaction else {}
+
+    def commits(self, group):
+        return {(t.name, p): at for t in self.topics.values() for (g, p), at in t.commits.items() if g == group}
+
+    def commit(self, topic, group, partition, offset):
+        """As in Kafka, it wins over an earlier commit of an open transaction."""
+        topic.commits[group, partition] = offset
+        self.pending_commits().pop((topic, group, partition), None)
+
+    def delete_group(self, group):
+        for commits in self.pending_commits(), *(t.commits for t in self.all_topics()):
+            for key in [key for key in commits if group in key]:
+                del commits[key]
+
+    def end_transaction(self, commit):
+        ended, self.transaction = self.transaction, None
+        for _, record in ended.records:
+            record.state = 'committed' if commit else 'aborted'
+
+        if commit:
+            for key, offset in ended.commits.items():
+                self.commit(*key, offset)
+
+    def doubt_locks(self, topics=None):
+        for topic in topics or self.all_topics():
+            for record in topic.records:
+                if record.job == 'locked':
+                    record.job = 'unsure'

@@ -1,0 +1,200 @@
+"""Runs one operation at a time on the brokers and on the model, and compares them after each."""
+
+import copy
+import functools
+import itertools
+import json
+import threading
+
+import operations  # noqa: F401 (fills the tables)
+from brokers import Brokers
+from interfaces import INTERFACES
+from interfaces.kafka import GROUP_CONFIG
+from reference import Model
+from steps import CHECKS, OPERATIONS, script
+from verdicts import Inapplicable, Refused, Unknown, Violation, eventually, given, require, same
+
+from lib import Failed, security
+from lib.waiting import NotYet, check_settled
+
+
+class Session:
+    """Each operation is a method. excused: names in known_bugs.py. The other keywords are those of Brokers."""
+
+    def __init__(self, folder, excused=(), **setup):
+        self.brokers, self.model = Brokers(folder, **setup), Model()
+        self.setup, self.excused, self.steps, self.excuses_used = setup, excused, [], set()
+        self.features = set()  # of the steps so far
+        self.client = functools.cache(lambda via, node, user='admin': INTERFACES[via](self.brokers, node, user))
+
+        # What clients and operators hold. A recovery does not take it back.
+        self.numbers, self.meanings, self.cursors, self.receipts, self.saved = itertools.count(1), {}, {}, [], {}
+        self.last_write, self.days_ahead, self.jumps = None, 0, 0
+
+    def __enter__(self):
+        try:
+            self.brokers.start_all()
+            for resource in ('topic', 'group') * self.brokers.users:
+                security.allow(security.connect(self.brokers.address_of(1), 'admin'), 'bob', 'ALL', resource, '*')
+        except BaseException as e:
+            self.__exit__(e)
+            raise
+        return self
+
+    def __exit__(self, failure, *_):
+        self.brokers.close()
+        self.client.cache_clear()
+        if failure:
+            print(
+                *(f'node {n}:\n{self.brokers.log(n)[-2000:]}' for n in self.brokers.founders), self.script(), sep='\n'
+            )
+
+    def __getattr__(self, name):
+        if name not in OPERATIONS:
+            raise AttributeError(name)
+        return lambda **arguments: self.step(name, arguments)
+
+    def script(self):
+        return script(self.setup | ({'excused': sorted(self.excuses_used)} if self.excuses_used else {}), self.steps)
+
+    def play(self, steps):
+        """Leaves out the steps that do not apply."""
+        for step in steps:
+            try:
+                self.step(*step)
+            except Inapplicable:
+                self.steps.pop()
+
+    def step(self, name, arguments):
+        self.steps.append((name, arguments))
+        operation = OPERATIONS[name]
+        self.blames, self.alternative = operation.blames, None
+
+        try:
+            operation.function(self, **self.choose_client(**operation.defaults() | arguments))
+            self.features.add(operation.feature)
+            self.compare()
+        except Failed as e:
+            raise Violation(11, 'a node ends or hangs', e) from None
+        except (Refused, Unknown) as e:
+            raise Violation(11, f'a request fails during {name}', e) from e
+
+    def choose_client(self, via='http', node=1, user='admin', kill_ms=None, **others):
+        running = self.brokers.processes
+        given(via != 'library' or (self.brokers.program == 'library' and 1 in running and user == 'admin'))
+        given(user == 'admin' or self.brokers.users)
+        given(not kill_ms or via in ('kafka', 'http'))
+
+        self.via, self.user, self.kill_ms = via, user, kill_ms
+        self.api = self.client(via, node if node in running else min(running), user)
+        return others
+
+    def compare(self):
+        """After an unknown outcome, the state before the call is right too."""
+        failures = []
+        for model in filter(None, [self.model, self.alternative]):
+            self.model = model
+            try:
+                for check in CHECKS:
+                    self.wait(lambda: check(self), f'{check.__name__} does not settle')
+                return
+            except Violation as v:
+                failures.append(v)
+
+        first, *others = failures
+        invariant = self.blames if self.blames and first.invariant in (1, 6) else first.invariant
+        raise Violation(
+            invariant, first.symptom, "\nand without the call's effect: ".join(map(str, [first.detail, *others]))
+        )
+
+    # For operations and checks
+
+    def attempt(self, call, valid=True, needs=(), repeatable=False):
+        """Returns whether the model must take the call's effect. Its result, if there is one, is in self.result.
+
+        valid: whether it must succeed or be refused; None allows both. needs: permissions, as (operation, topic).
+        repeatable: after an unknown outcome, the call is sent again."""
+        name, self.result = self.steps[-1][0], None
+        allowed = all(self.model.may(self.user, *need) for need in needs)
+
+        try:
+            self.result = self.send(call, f'{name} never succeeds', repeatable)
+        except Refused as e:
+            require(not (valid and allowed), 11, f'a valid {name} is refused', e)
+            self.blames = 2
+            return False
+        except Unknown as e:
+            require(self.kill_ms or not self.brokers.single, 11, f'{name} fails without a fault', e)
+            self.wait(self.flush_metadata, 'the metadata takes no change')
+            self.alternative = copy.deepcopy(self.model)
+            return allowed and valid is not False
+
+        require(allowed, 10, f'a denied user can {name}', needs)
+        require(valid is not False, 2, f'an invalid {name} succeeds', self.result)
+        return True
+
+    def flush_metadata(self):
+        """A change with an unknown outcome may appear late, but not after a later change."""
+        self.admin('kafka').configure(
+            '_none', {'consumer.session.timeout.ms': str(45000 + next(self.numbers))}, GROUP_CONFIG
+        )
+
+    def send(self, call, symptom, repeatable):
+        if self.kill_ms:
+            try:
+                return self.kill_during(call)
+            except (Unknown, NotYet) as e:
+                if not repeatable:
+                    raise Unknown(e) from None
+        return self.wait(call, symptom) if repeatable else eventually(call, symptom)
+
+    def kill_during(self, call):
+        killer = threading.Timer(self.kill_ms / 1000, self.brokers.stop, ['kill'])
+        killer.start()
+        try:
+            return call()
+        finally:
+            killer.join()
+            self.start_nodes()
+
+    def wait(self, call, symptom):
+        """For a call that may be repeated. Only a cluster may lose its response: it can have an election at any time."""
+
+        def once():
+            self.brokers.look()
+            try:
+                return call()
+            except Unknown as e:
+                check_settled(self.brokers.single, e)
+                raise
+
+        return eventually(once, symptom)
+
+    def start_nodes(self):
+        self.brokers.start_all()
+        self.model.doubt_locks()
+
+    def admin(self, via):
+        return self.client(via, max(self.brokers.processes))
+
+    def agreed(self, via, ask):
+        """The response of all running nodes. They learn of a change one after the other."""
+        first, *others = [ask(self.client(via, node)) for node in self.brokers.processes]
+        check_settled(all(other == first for other in others), f'the nodes differ: {first}, {others}')
+        return first
+
+    def live(self, name):
+        given(name in self.model.topics)
+        return self.model.topics[name]
+
+    def new_values(self, count):
+        """0 gives a tombstone."""
+        return [json.dumps({'id': f'record{next(self.numbers)}x'}) for _ in range(count)] or [None]
+
+    def means(self, kind, identity, meaning):
+        same(meaning, self.meanings.setdefault((kind, identity), meaning), 5, f'{kind} is used again')
+
+    def excuses(self, bug):
+        if bug in self.excused:
+            self.excuses_used.add(bug)
+        return bug in self.excused

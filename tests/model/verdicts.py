@@ -1,0 +1,69 @@
+"""The invariants, and the ways in which a call or a step can end."""
+
+from lib.waiting import SLOWNESS, Failed, NotYet, until
+
+PATIENCE_S = 40 * SLOWNESS
+INVARIANTS = {
+    1: 'acknowledged data stays',
+    2: 'a refusal changes nothing',
+    3: 'all interfaces agree',
+    4: 'transactions are atomic',
+    5: 'no id gets a second meaning',
+    6: 'readers keep their positions',
+    7: 'each job has one state',
+    8: 'undo and restarts change nothing',
+    9: 'derived data equals its source',
+    10: 'revocations and erasures hold',
+    11: 'valid work ends',
+}
+
+
+class Refused(Exception):
+    """The broker says that the call has had no effect."""
+
+
+class Unknown(Exception):
+    """The call may have had its effect."""
+
+
+class Inapplicable(Exception):
+    """The step makes no sense in this state. It has not called the broker."""
+
+
+class Violation(AssertionError):
+    """symptom: a fixed text, by which two failures count as the same."""
+
+    def __init__(self, invariant, symptom, detail=''):
+        super().__init__(f'invariant {invariant} ({INVARIANTS[invariant]}): {symptom}: {detail}')
+        self.invariant, self.symptom, self.detail = invariant, symptom, detail
+
+
+def given(condition):
+    if not condition:
+        raise Inapplicable
+
+
+def require(holds, invariant, symptom, detail=''):
+    if not holds:
+        raise Violation(invariant, symptom, detail)
+
+
+def same(seen, expected, invariant, symptom):
+    if seen != expected:
+        raise Violation(invariant, symptom, f'\n  seen     {seen}\n  expected {expected}')
+
+
+def eventually(call, symptom):
+    """Repeats the call after NotYet or a broken connection. A wrong result is never tried again."""
+    reasons = []
+
+    def once():
+        try:
+            return [call()]
+        except (NotYet, ConnectionError, TimeoutError) as e:
+            reasons.append(e)
+
+    try:
+        return until(once, patience_s=PATIENCE_S, transient=())[0]
+    except Failed as e:
+        raise Violation(11, symptom, reasons[-1] if reasons else e) from None
