@@ -23,6 +23,7 @@ DERIVED = 'schemas', 'views', 'erasure', 'access'
 # name → its set-up, the features of each example, and those of about every second one
 SLICES = {
     'node': ({}, (), CORE),
+    'derived': ({}, (), CORE + DERIVED),
 }
 
 

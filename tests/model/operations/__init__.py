@@ -10,5 +10,9 @@ for name in (
     'offsets',
     'takes',
     'restarts',
+    'access',
+    'schemas',
+    'view',
+    'erasure',
 ):
     importlib.import_module(f'{__name__}.{name}')
