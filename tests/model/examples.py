@@ -24,6 +24,8 @@ DERIVED = 'schemas', 'views', 'erasure', 'access'
 SLICES = {
     'node': ({}, (), CORE),
     'derived': ({}, (), CORE + DERIVED),
+    'store': ({'store': True}, ('backups',), CORE + DERIVED),
+    'disk': ({'disk': True}, ('disk',), CORE + DERIVED),
 }
 
 

@@ -14,5 +14,7 @@ for name in (
     'schemas',
     'view',
     'erasure',
+    'backups',
+    'full_disk',
 ):
     importlib.import_module(f'{__name__}.{name}')

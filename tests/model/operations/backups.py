@@ -1,0 +1,98 @@
+"""A single node goes back to a backup, or to a snapshot of its directory: chronik-recovery(7)."""
+
+import copy
+import os
+import pathlib
+import shutil
+import subprocess
+
+from steps import operation
+from verdicts import PATIENCE_S, given, require
+
+from lib import BUILD, Failed, clean_env
+
+
+def save(s, name, folder):
+    shutil.rmtree(s.brokers.path(1, name), ignore_errors=True)
+    shutil.copytree(folder, s.brokers.path(1, name))
+    s.saved[name] = copy.deepcopy(s.model)
+
+
+def put_back(s, name, folder):
+    shutil.rmtree(folder)
+    os.rename(s.brokers.path(1, name), folder)
+    s.model, s.saved = s.saved[name], {}
+
+    # Producers and workers restart. Readers keep their cursors.
+    s.last_write, s.receipts = None, []
+    for record in (r for t in s.model.all_topics() for r in t.records if r.job != 'finished'):
+        record.job = 'waiting'
+
+
+def recovered(s):
+    s.start_nodes()
+    if s.model.transaction:
+        s.model.end_transaction(commit=False)
+
+
+def back_up_now(s):
+    s.attempt(lambda: s.admin('ctl').run('backup', 'now'))
+
+
+@operation('backups', weight=1)
+def back_up(s):
+    """The node also makes backups by itself. So this one is kept in a duplicate of the bucket."""
+    given(s.brokers.store)
+    back_up_now(s)
+
+    s.brokers.pause(1)
+    save(s, 'backup', s.brokers.store)
+    s.brokers.resume(1)
+
+
+@operation('backups', by=('start', 'chronik-backup'))
+def recover(s, by):
+    given('backup' in s.saved)
+    data, url = s.brokers.path(1, 'data'), s.brokers.options['object.store.url']
+    s.brokers.stop('kill')
+    shutil.rmtree(data)
+    put_back(s, 'backup', s.brokers.store)
+
+    if by == 'start':
+        s.brokers.changed = s.brokers.changed | {'recover.from': url}
+    else:
+        argv = f'{BUILD}/bin/chronik-backup', 'restore', url, '--data-dir', data, '--yes'
+        r = subprocess.run(argv, env=clean_env(), capture_output=True, timeout=PATIENCE_S, check=False)
+        require(r.returncode == 0, 11, 'a backup cannot be restored', r)
+    recovered(s)
+
+
+@operation('backups', weight=1, blames=8, how=('kill', 'stop'))
+def snapshot(s, how):
+    given(s.brokers.store and 'snapshot' not in s.saved)
+    s.brokers.stop(how)
+    save(s, 'snapshot', s.brokers.path(1, 'data'))
+    s.start_nodes()
+
+
+@operation('backups', weight=1)
+def roll_back(s):
+    def values(model):
+        return {r.value for t in model.all_topics() for r in t.records}
+
+    given('snapshot' in s.saved and values(s.model) - values(s.saved['snapshot']))
+    back_up_now(s)
+    s.brokers.stop('kill')
+    put_back(s, 'snapshot', s.brokers.path(1, 'data'))
+
+    logged = len(s.brokers.log(1))
+    try:
+        s.brokers.start_all()
+    except Failed:
+        if 'older than its backup' not in s.brokers.log(1)[logged:]:
+            raise
+        del s.brokers.processes[1]
+    require(not s.brokers.processes, 5, 'a node starts on an older directory')
+
+    pathlib.Path(s.brokers.path(1, 'data'), 'accept-loss').touch()
+    recovered(s)
