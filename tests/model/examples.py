@@ -26,6 +26,8 @@ SLICES = {
     'derived': ({}, (), CORE + DERIVED),
     'store': ({'store': True}, ('backups',), CORE + DERIVED),
     'disk': ({'disk': True}, ('disk',), CORE + DERIVED),
+    'cluster': ({'nodes': 3}, ('nodes',), CORE + DERIVED),
+    'upgrade': ({'nodes': 3, 'program': 'release'}, ('nodes', 'upgrade'), CORE + DERIVED),
 }
 
 

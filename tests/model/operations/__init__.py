@@ -16,5 +16,6 @@ for name in (
     'erasure',
     'backups',
     'full_disk',
+    'failover',
 ):
     importlib.import_module(f'{__name__}.{name}')

@@ -1,0 +1,27 @@
+"""One node of three is down for some steps, or gets the new release: chronik-cluster(7), chronik-upgrade(7)."""
+
+from steps import operation
+from verdicts import given
+
+
+@operation('nodes', weight=1, blames=8, which=(1, 2, 3), how=('kill', 'stop'))
+def stop_node(s, which, how):
+    given(len(s.brokers.processes) == 3)
+    s.brokers.stop(how, which)
+
+
+@operation('nodes', blames=8)
+def start_node(s):
+    given(len(s.brokers.processes) == 2)
+    s.start_nodes()
+
+
+@operation('upgrade', weight=1, blames=8)
+def upgrade(s):
+    given(s.brokers.program == 'release' and len(s.brokers.processes) == 3)
+    s.brokers.stop('stop', 1)
+    s.brokers.program = 'chronikd'
+    s.start_nodes()
+
+    s.compare()
+    s.attempt(lambda: s.admin('ctl').run('cluster', 'upgrade'))
