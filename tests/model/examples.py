@@ -58,15 +58,16 @@ def examples(draw, setup, always, optional):
     return setup, [draw(steps[name]) for name in order] + [('drain', {})]
 
 
-def example(slice_name, seed):
+def example(slice_name, seed, features=()):
     """(set-up, steps). Further examples of one seed would often be variations of the first."""
+    setup, always, optional = SLICES[slice_name]
     found = []
 
     @hypothesis.seed(f'{slice_name} {seed}')
     @hypothesis.settings(
         max_examples=1, database=None, deadline=None, suppress_health_check=list(hypothesis.HealthCheck)
     )
-    @hypothesis.given(examples(*SLICES[slice_name]))
+    @hypothesis.given(examples(setup, (*always, *features), optional))
     def keep(drawn):
         found.append(drawn)
 

@@ -124,11 +124,10 @@ def purge(s, topic):
 @check
 def check_topics(s):
     listed = s.agreed('kafka', lambda api: api.topics())
-    s.leaders = {name: leaders for name, (_, leaders) in listed.items()}
-    check_settled(all(n in s.brokers.processes for leaders in s.leaders.values() for n in leaders), s.leaders)
+    check_settled(all(n in s.brokers.processes for _, leaders in listed.values() for n in leaders), listed)
 
     topics = s.model.topics
-    seen = {name: len(s.leaders[name]) for name in listed if name[0] != '_' and name not in (VIEW, DEAD_LETTERS)}
+    seen = {name: len(listed[name][1]) for name in listed if name[0] != '_' and name not in (VIEW, DEAD_LETTERS)}
     same(seen, {name: len(t.partitions) for name, t in topics.items()}, 1, 'the topics differ')
 
     for name, t in topics.items():

@@ -47,8 +47,11 @@ def drop_view(s):
 
 @check
 def check_view(s):
+    if 'views' not in s.features:
+        return
+
     view = s.model.view
-    same(VIEW in s.leaders, bool(view), 1, 'the views differ')
+    same(VIEW in s.admin('kafka').topics(), bool(view), 1, 'the views differ')
     if not view:
         return
 

@@ -85,8 +85,9 @@ def retry(s):
 
 @check
 def check_records(s):
+    listed = s.admin('kafka').topics()
     for name, t in s.model.topics.items():
-        logs = [s.admin('kafka').log(name, p, leader) for p, leader in enumerate(s.leaders[name])]
+        logs = [s.admin('kafka').log(name, p, leader) for p, leader in enumerate(listed[name][1])]
         rows = [row for _, _, found in logs for row in found]
         same(rows, t.expected(rows), 1, 'the records differ')
 

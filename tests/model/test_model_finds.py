@@ -1,0 +1,158 @@
+"""Shrunk sequences with which the model has found a bug."""
+
+import contextlib
+
+import pytest
+from known_bugs import KNOWN
+from session import Session
+from verdicts import Violation
+
+
+@contextlib.contextmanager
+def known(bug, symptom):
+    """A strict expected failure, of these steps and with this symptom."""
+    with pytest.raises(Violation, match=symptom):
+        yield
+    pytest.xfail(KNOWN[bug])
+
+
+def test_a_refused_write_creates_no_topic(d):
+    with Session(d) as s, known('refused-write', 'the topics differ'):
+        s.produce(via='http', flaw='partition')
+
+
+def test_a_plus_in_a_path_is_a_plus(d):
+    with Session(d) as s:
+        s.create()
+        s.commit(group='a b')
+        with known('plus-in-path', 'the commits differ'):
+            s.delete_group(via='http', group='a+b')
+
+
+def test_latest_has_a_key_once_after_partitions_are_added(d):
+    with Session(d) as s:
+        s.create()
+        s.produce()
+        s.grow()
+        s.produce()
+        with known('latest-twice', 'differs from the newest record'):
+            s.latest()
+
+
+def test_a_view_obeys_a_denied_write(d):
+    with Session(d, users=True) as s:
+        s.create()
+        s.create_view(user='bob')
+        s.deny(right='WRITE', topic='v')
+        with known('view-writes', 'a denied owner'):
+            s.produce()
+
+
+def test_commits_go_with_their_topic_despite_a_kill(d):
+    """The kill must come between two fsyncs, so it is tried at many times."""
+    with Session(d) as s:
+        s.restart(options={'undo.ms': 0})
+        with known('commits-stay', 'the commits differ'):
+            for i in range(400):
+                s.create()
+                s.commit()
+                s.delete(kill_ms=0.5 * 1.2 ** (i % 16))
+
+
+def test_a_restore_splits_no_transaction(d):
+    with Session(d) as s:
+        s.create()
+        s.delete()
+        s.create()
+        s.create(topic='t2')
+        s.produce_in_transaction()
+        s.produce_in_transaction(topic='t2')
+        s.restore(replace=True)
+        s.end_transaction()
+
+
+def test_a_recreated_topic_takes_commits(d):
+    with Session(d) as s:
+        s.create()
+        s.commit_in_transaction()
+        s.delete()
+        s.create()
+        s.commit()
+
+
+def test_a_recovery_repeats_no_schema_id(d):
+    with Session(d, store=True) as s:
+        s.back_up()
+        s.register()
+        s.recover()
+        s.register()
+
+
+def test_commits_outlive_a_clock_jump(d):
+    with Session(d, clock=True) as s:
+        s.create()
+        s.commit()
+        s.set_clock()
+
+
+def test_idempotency_keys_outlive_a_clock_jump(d):
+    with Session(d, clock=True) as s:
+        s.create()
+        s.produce_once(via='http')
+        s.set_clock()
+        with known('key-expires', 'stored again'):
+            s.retry(via='http')
+
+
+def test_deleted_topics_outlive_a_restart_during_a_clock_jump(d):
+    with Session(d, clock=True) as s:
+        s.create()
+        s.delete()
+        s.set_clock()
+        s.restart()
+        s.set_clock()
+
+
+def test_records_outlive_a_restart_during_a_clock_jump(d):
+    with Session(d, clock=True) as s:
+        s.create()
+        s.produce()
+        s.take()
+        s.set_clock()
+        s.restart(how='stop')
+        s.set_clock()
+
+
+def test_a_program_takes_its_cleanup_policy_back(d):
+    with Session(d, program='library') as s:
+        s.create()
+        s.produce()
+        s.start_by_mistake(options={'log.cleanup.policy': 'compact'})
+        s.restart(program='chronikd')
+        s.trim()
+
+
+def test_a_second_erasure_removes_a_topic_that_was_purged_since(d):
+    with Session(d) as s:
+        s.create()
+        s.create(topic='t2')
+        s.produce()
+        s.produce(topic='t2')
+        s.delete()
+        s.erase()
+        s.purge()
+        with known('second-erasure', 'a file has erased records'):
+            s.erase()
+
+
+def test_a_backup_is_awaited_after_the_clock_has_gone_back(d):
+    with Session(d, clock=True, store=True) as s:
+        s.restart(options={'object.store.upload.rate': 100000})
+        s.create()
+        s.set_clock()
+        s.back_up()
+        s.set_clock(days=0)
+        s.produce(via='http', count=15000)
+        s.back_up()
+        with known('backup-early', 'the records differ'):
+            s.recover()
