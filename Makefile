@@ -6,7 +6,7 @@
 #   make check            installs what is missing, builds, runs the tests; ONLY=NAME builds and runs one
 #   make quick            the linters for the changed files, and the tests in C that link one of them
 #   make coverage         runs the tests, and prints the functions of lib/ that none executes
-#   make hunt             simulations with new seeds, at the lowest priority, until Ctrl-C or for MINUTES=
+#   make hunt             simulations and the model with new seeds, at a low priority, until Ctrl-C or for MINUTES=
 #   make check-release    all tests that .ci/run leaves out; it resumes where it stopped, and takes ONLY=
 #   make check-slow, check-asan, check-tsan, sim, fuzz, bench, check-long, lint
 #   make update-manual    rewrites the parts of man/ that come from headers and from tables in the code
@@ -83,10 +83,18 @@ else
 	+@tests/run --make --suite sim --only '$(or $(SIM),$(ONLY))' -- $(SIM_ARGS)
 endif
 
+# The model runs copies of the programs, so a build meanwhile does not disturb it. SIM= leaves it out.
+hunt: HOW_LONG = $(if $(MINUTES),--minutes $(MINUTES))
 hunt:
-	@tools/deps install build check
-	@nice -n 19 $(MAKE) --no-print-directory VARIANT=test simulations
-	@exec tests/sim/hunt $(if $(MINUTES),--minutes $(MINUTES)) $(SIM)
+	@tools/deps install build check $(if $(SIM),,model)
+	@nice -n 19 $(MAKE) --no-print-directory VARIANT=test simulations $(if $(SIM),,all)
+ifdef SIM
+	@exec tests/sim/hunt $(HOW_LONG) $(SIM)
+else
+	@rm -rf build/hunt && mkdir build/hunt && cp -a build/test/bin build/test/libchronik.so* build/hunt
+	@CNK_BUILD=$(CURDIR)/build/hunt CNK_TEST_SLOWNESS=3 nice -n 10 tests/model/hunt $(HOW_LONG) & \
+	trap : INT; tests/sim/hunt $(HOW_LONG); code=$$?; wait $$! && exit $$code
+endif
 
 # A new round begins with: rm -r build/round
 check-release: export APT_CONFIG ?= $(CURDIR)/.ci/apt.conf
