@@ -9,6 +9,5 @@ KNOWN = {
     'view-writes': 'a view writes although its owner is denied WRITE on it',
     'key-expires': 'after the clock has jumped ahead, a retry with an Idempotency-Key is stored again',
     'commits-stay': 'after a final deletion and a kill, a group still shows its commits for the missing topic',
-    'second-erasure': 'an erasure reports no remains, but leaves records in a pack that an earlier erasure has seen',
-    'backup-early': 'after the clock has gone back, `backup now` returns before the backup is made',
+    'gap-stalls': 'readers stall at a gap that compaction has left right before an open transaction',
 }

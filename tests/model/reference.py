@@ -14,7 +14,6 @@ class Record:
     value: str | None  # unique, or a tombstone
     state: str = 'committed'  # or open, aborted
     job: str = 'waiting'  # or locked, unsure (the lock may be lost), finished
-    outlived_erasure: bool = False
 
     @property
     def row(self):

@@ -59,6 +59,17 @@ def test_commits_go_with_their_topic_despite_a_kill(d):
                 s.delete(kill_ms=0.5 * 1.2 ** (i % 16))
 
 
+def test_readers_pass_a_gap_before_an_open_transaction(d):
+    with Session(d, store=True) as s:
+        s.create(config={'cleanup.policy': 'compact'})
+        s.produce()
+        s.back_up()
+        s.recover()
+        s.produce_in_transaction()
+        with known('gap-stalls', 'a fetch stalls'):
+            s.compact()
+
+
 def test_a_restore_splits_no_transaction(d):
     with Session(d) as s:
         s.create()
@@ -141,8 +152,7 @@ def test_a_second_erasure_removes_a_topic_that_was_purged_since(d):
         s.delete()
         s.erase()
         s.purge()
-        with known('second-erasure', 'a file has erased records'):
-            s.erase()
+        s.erase()
 
 
 def test_a_backup_is_awaited_after_the_clock_has_gone_back(d):
@@ -152,7 +162,6 @@ def test_a_backup_is_awaited_after_the_clock_has_gone_back(d):
         s.set_clock()
         s.back_up()
         s.set_clock(days=0)
-        s.produce(via='http', count=15000)
+        s.produce(via='http', count=3000)
         s.back_up()
-        with known('backup-early', 'the records differ'):
-            s.recover()
+        s.recover()

@@ -21,6 +21,10 @@ TIMED_OUT = {7, 20}
 TIMEOUT_MS = 30000
 
 
+class EmptyFetch(NotYet):
+    """Arguments: a position below the last stable offset, and the partition's part of the response."""
+
+
 def errors(response):
     """The error codes at all levels."""
     for name, value in response.items():
@@ -137,7 +141,8 @@ class Kafka:
             if reached >= fetched['LastStableOffset']:
                 return start, fetched['HighWatermark'], rows
 
-            check_settled(reached > position, f'a fetch of {topic} stays at {position}: {fetched}')
+            if reached <= position:
+                raise EmptyFetch(position, fetched)
             position = reached
 
     def read(self, topic):

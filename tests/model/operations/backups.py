@@ -5,13 +5,11 @@ import os
 import pathlib
 import shutil
 import subprocess
-import time
 
 from steps import operation
 from verdicts import PATIENCE_S, given, require
 
 from lib import BUILD, Failed, clean_env
-from lib.waiting import check_settled
 
 
 def save(s, name, folder):
@@ -38,12 +36,7 @@ def recovered(s):
 
 
 def back_up_now(s):
-    def is_from_the_future():
-        return s.admin('http').ask('GET /admin/backup')['made_ms'] / 1000 > time.time() + (s.days_ahead + 1) * 86400
-
     s.attempt(lambda: s.admin('ctl').run('backup', 'now'))
-    if is_from_the_future() and s.excuses('backup-early'):
-        s.wait(lambda: check_settled(not is_from_the_future()), 'no backup is made')
 
 
 @operation('backups', weight=1)

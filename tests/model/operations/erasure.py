@@ -40,11 +40,7 @@ def erase(s):
     if report['complete']:
         gone += [r for t in s.model.topics.values() for r in t.records if t.is_trimmed(r)]
 
-    words = [(r, json.loads(r.value)['id'].encode()) for r in gone if r.value]
+    words = [json.loads(r.value)['id'].encode() for r in gone if r.value]
     for path, data in files(s.brokers):
-        for record in (r for r, word in words if word in data):
-            is_known = record.outlived_erasure and ('/packs/' in path or '/backup/' in path)
-            require(is_known and s.excuses('second-erasure'), 10, 'a file has erased records', (path, record, report))
-
-    for record in (r for t in s.model.all_topics() for r in t.records if r not in gone):
-        record.outlived_erasure = True
+        left = [word for word in words if word in data]
+        require(not left, 10, 'a file has erased records', (path, left, report))
