@@ -259,6 +259,8 @@ static int read_block(cnk_tier *t, tier_sweep *sweep, const found *f, uint32_t b
     if (rc == CHRONIK_ECORRUPT) rc = rows_damaged(f, block, rc, err);
     int more = rc ? 0 : cnk_pack_cursor_init(&c, f->pack, f->s, block, rows->bytes);
     if (rc == 0 && more == 0) more = next_data(&c, offset);
+    if (more > 0 && c.row.base_offset >= end) offset = end; /* a gap reaches to the end */
+
     const size_t start = out->len;
     stretch x = {.rows = 0};
     while (rc == 0 && more > 0 && !x.full) {

@@ -9,5 +9,4 @@ KNOWN = {
     'view-writes': 'a view writes although its owner is denied WRITE on it',
     'key-expires': 'after the clock has jumped ahead, a retry with an Idempotency-Key is stored again',
     'commits-stay': 'after a final deletion and a kill, a group still shows its commits for the missing topic',
-    'gap-stalls': 'readers stall at a gap that compaction has left right before an open transaction',
 }

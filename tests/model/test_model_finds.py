@@ -66,8 +66,7 @@ def test_readers_pass_a_gap_before_an_open_transaction(d):
         s.back_up()
         s.recover()
         s.produce_in_transaction()
-        with known('gap-stalls', 'a fetch stalls'):
-            s.compact()
+        s.compact()
 
 
 def test_a_restore_splits_no_transaction(d):

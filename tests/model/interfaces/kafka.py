@@ -21,10 +21,6 @@ TIMED_OUT = {7, 20}
 TIMEOUT_MS = 30000
 
 
-class EmptyFetch(NotYet):
-    """Arguments: a position below the last stable offset, and the partition's part of the response."""
-
-
 def errors(response):
     """The error codes at all levels."""
     for name, value in response.items():
@@ -142,7 +138,7 @@ class Kafka:
                 return start, fetched['HighWatermark'], rows
 
             if reached <= position:
-                raise EmptyFetch(position, fetched)
+                raise NotYet(f'a fetch at {position} is empty: {fetched}')
             position = reached
 
     def read(self, topic):

@@ -2,12 +2,10 @@
 
 import time
 
-from interfaces.kafka import EmptyFetch
 from reference import KEYS
 from steps import ANY_TOPIC, EVERYWHERE, KILLS, TOPICS, USERS, check, operation
 from verdicts import given, require, same
 
-from .transactions import new_producer
 
 FLAWS = {None: {}, 'partition': {'partition': 9}, 'timestamp': {'timestamp': 9 * 10**12}}
 
@@ -86,23 +84,11 @@ def retry(s):
         s.last_write = None
 
 
-def fetch(s, t, partition, leader):
-    try:
-        return s.admin('kafka').log(t.name, partition, leader)
-    except EmptyFetch as e:
-        position, fetched = e.args
-        is_gap = not any(r.partition == partition and r.offset >= position for r in t.required())
-        if t.compacted and is_gap and s.model.transaction and fetched['LastStableOffset'] < fetched['HighWatermark']:
-            require(s.excuses('gap-stalls'), 11, 'a fetch stalls before an open transaction', e)
-            new_producer(s)
-        raise
-
-
 @check
 def check_records(s):
     listed = s.admin('kafka').topics()
     for name, t in s.model.topics.items():
-        logs = [fetch(s, t, p, leader) for p, leader in enumerate(listed[name][1])]
+        logs = [s.admin('kafka').log(t.name, p, leader) for p, leader in enumerate(listed[name][1])]
         rows = [row for _, _, found in logs for row in found]
         same(rows, t.expected(rows), 1, 'the records differ')
 
