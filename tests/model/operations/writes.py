@@ -6,7 +6,6 @@ from reference import KEYS
 from steps import ANY_TOPIC, EVERYWHERE, KILLS, TOPICS, USERS, check, operation
 from verdicts import given, require, same
 
-
 FLAWS = {None: {}, 'partition': {'partition': 9}, 'timestamp': {'timestamp': 9 * 10**12}}
 
 
