@@ -24,6 +24,7 @@ static bool clients_work;
 static void set_options(cnk_broker_options *o) {
     o->offsets_partitions = PARTITIONS;
     o->retention_check_ms = o->groups.offsets_check_ms = LOOK_MS;
+    if (the_sim->count == 1) o->data_dir = "."; /* only a node with a directory reads its clock while it is idle */
 }
 
 static void move_partition(sim *t, node *n) {
