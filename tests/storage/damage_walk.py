@@ -155,6 +155,7 @@ class Original:
     data: str
     batches: dict  # by topic and offset
     commits: dict
+    states: set  # the batches of TRANSACTIONS, which show in a topic recovered-N if its name is lost
 
 
 def fill_packs(b, c, data):
@@ -201,6 +202,7 @@ def make(data, has_packs=True):
             commit(b, f'group-{n}', n)
 
         batches = {topic: batches_of(c, topic) for topic in topics_of(b)}
+        states = set(batches_of(c, TRANSACTIONS).values())
         assert len(batches['keys']) == 4 + 5 * has_packs
         assert b.stop() == 0
 
@@ -208,7 +210,7 @@ def make(data, has_packs=True):
         folder.rmdir()
 
     commits = {f'group-{n}': n for n in range(100, 104)} | ({'early': 3} if has_packs else {})
-    return Original(data, batches, commits)
+    return Original(data, batches, commits, states)
 
 
 # ---- damage
@@ -291,7 +293,8 @@ def count_records(original, b, name, hit, said):
     c, content = raw.Connection(b.kafka), pathlib.Path(original.data, name).read_bytes()
     now = {topic: batches_of(c, topic) for topic in topics_of(b)}
     left = {batch for batches in now.values() for batch in batches.values()}
-    assert left <= {batch for batches in original.batches.values() for batch in batches.values()}, 'records came back'
+    written = {batch for batches in original.batches.values() for batch in batches.values()}
+    assert left <= written | original.states, 'records came back'
 
     for topic, batches in original.batches.items():
         assert topic in now or (
