@@ -5,7 +5,7 @@
  *  - A jump is trusted once the clock has stayed beyond it for the grace period, also over restarts. So a program that runs
  *    once a day expires by the time of an earlier run.
  *  - A limit shorter than the grace period waits for its own length: all data from before the jump is that old then.
- *  - Every wait lasts an hour at least. While a disk is short of space, it lasts no longer.
+ *  - Every wait lasts an hour at least. While a disk is short of space, it ends after that hour.
  *
  * Shard 0 stores a reading at the start and every NOTE_NS. Where none is stored, the newest records' timestamps stand in. */
 #include "housekeeping/clock.h"

@@ -4,7 +4,7 @@
  *  - After a start with other options, a restore, a promotion or an upgrade, the period is expiry.grace.ms.
  *  - A retention that somebody lowers has no hold. One that begins to apply through another change waits for
  *    log.retention.check.interval.ms, which is the longest that Kafka waits.
- *  - Compaction that a change turns on waits no longer than Kafka would take to roll the active segment, which it spares.
+ *  - Compaction that a change turns on waits at most as long as Kafka takes to roll the active segment, which it spares.
  *  - A partition that was empty has no grace, and nothing has while a disk is short of space. */
 #include "housekeeping/grace.h"
 

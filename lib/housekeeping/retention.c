@@ -339,7 +339,7 @@ static void note_pace(cnk_retention *r, const cnk_topic_settings *s) {
     if (s->delete_ && ms >= 0 && ms < r->shortest_ms) r->shortest_ms = ms;
 }
 
-/* Returns whether a limit that has warned waits no longer. */
+/* Returns whether the wait is over for a limit that has warned. */
 static bool has_wait_ended(cnk_partition *p, const retention_plan *plan) {
     const uint8_t warned = p->retention.warned;
     for (cnk_limit which = CNK_LIMIT_AGE; which <= CNK_LIMIT_BYTES; which++)
