@@ -72,6 +72,10 @@ static cnk_limit_verdict judge_expiry(void *shard, cnk_limit which, int64_t limi
     return cnk_housekeeping_grace_of_node(shard, which, limit);
 }
 
+static int64_t keys_trusted_ms(void *shard) {
+    return cnk_housekeeping_clock_trusted_ms(shard, CNK_LOG_KEY_KEPT_S * INT64_C(1000));
+}
+
 static void report_expiry(void *shard, cnk_limit which, cnk_text id, const cnk_limit_verdict *held_by) {
     if (held_by)
         cnk_housekeeping_expiry_log_held(shard, which, NULL, 1, held_by);
@@ -145,7 +149,9 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                            .producers_max = broker->options.producers_max,
                                            .keys_max = keys < CNK_LOG_SHARD_KEYS_MAX ? keys : CNK_LOG_SHARD_KEYS_MAX,
                                            .keys_gauge = &shard->stats.keys,
-                                           .keys_evicted = &shard->stats.keys_evicted},
+                                           .keys_evicted = &shard->stats.keys_evicted,
+                                           .trusted_ms = keys_trusted_ms,
+                                           .trusted_arg = shard},
                                    .fenced = on_fenced,
                                    .writable = on_writable,
                                    .committed_end = on_committed_end,

@@ -24,6 +24,7 @@ typedef struct cnk_clock {
     cnk_shard *shard;
     cnk_clock_reading last;
     uint64_t last_ns;
+    bool started;
     bool shortened; /* the log has said that low disk space ends the wait */
 
     /* shard 0's */
@@ -130,6 +131,14 @@ int64_t cnk_housekeeping_clock_judge(cnk_shard *shard, int64_t span_ms, cnk_cloc
     return c->last.wall_ms;
 }
 
+int64_t cnk_housekeeping_clock_trusted_ms(cnk_shard *shard, int64_t span_ms) {
+    cnk_clock_doubt doubt;
+    if (!shard->clock->started) return 0;
+
+    const int64_t wall_ms = cnk_housekeeping_clock_judge(shard, span_ms, &doubt);
+    return wall_ms - doubt.lag_ms;
+}
+
 /* ---- the stored reading ----------------------------------------------------------------------------------------- */
 
 static cnk_clock_reading reading_to_store(const cnk_clock *c) {
@@ -164,6 +173,7 @@ void cnk_housekeeping_clock_start(cnk_shard *shard) {
     const char *dir = broker->options.data_dir;
     cnk_clock *c = shard->clock;
 
+    c->started = true;
     c->last_ns = cnk_shard_now_ns(shard);
     if (shard->index > 0) c->last = broker->shards[0].clock->last;
     if (shard->index > 0 || broker->options.retention_check_ms == 0) return;

@@ -42,7 +42,10 @@ static uint64_t *bucket_of(const cnk_log_keys *keys, int64_t id) {
     return &keys->buckets[cnk_hash_u64((uint64_t)id) & (keys->capacity - 1)];
 }
 
-static bool is_expired(const key_row *row, uint32_t now_s) { return (int64_t)now_s - row->time_s > CNK_LOG_KEY_KEPT_S; }
+static bool is_expired(const cnk_log_shard *shard, const key_row *row, uint32_t now_s) {
+    const int64_t until_s = (int64_t)row->time_s + CNK_LOG_KEY_KEPT_S;
+    return now_s > until_s && (!shard->trusted_ms || shard->trusted_ms(shard->trusted_arg) / 1000 > until_s);
+}
 
 static void put(cnk_log_keys *keys, uint64_t number, key_row row) {
     uint64_t *bucket = bucket_of(keys, row.id);
@@ -104,7 +107,7 @@ static uint32_t seconds_of(cnk_log_key key) {
 
 bool cnk_log_key_find(const cnk_log *log, cnk_log_key key, cnk_log_original *ret_original) {
     const key_row *row = find(log->keys, id_of(key.hash));
-    if (row == NULL || is_expired(row, seconds_of(key))) return false;
+    if (row == NULL || is_expired(log->shard, row, seconds_of(key))) return false;
     *ret_original = (cnk_log_original){index_of(log, row), row->base_offset, (int32_t)row->count, row->tag};
     return true;
 }
@@ -149,7 +152,7 @@ static void trim(cnk_log_keys *keys, uint64_t kept_max, uint32_t now_s) {
     cnk_log_shard *shard = keys->log->shard;
     const uint64_t first = keys->first;
     for (; held(keys) > 0; keys->first++) {
-        if (is_expired(row_at(keys, keys->first), now_s)) continue;
+        if (is_expired(shard, row_at(keys, keys->first), now_s)) continue;
         if (held(keys) <= kept_max) break;
         if (shard->keys_evicted) cnk_counter_add(shard->keys_evicted, 1);
     }

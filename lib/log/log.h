@@ -107,6 +107,8 @@ typedef struct cnk_log_shard {
     cnk_counter *keys_gauge;        /* follows `keys`; may be NULL */
     cnk_counter *keys_evicted;      /* counts the keys that a limit has taken early; may be NULL */
     cnk_list keyed;                 /* the logs that have had keys */
+    int64_t (*trusted_ms)(void *);  /* keys expire by no later Unix time than this; may be NULL */
+    void *trusted_arg;
 } cnk_log_shard;
 
 /* A log over the stream, which is new, or recovered: then `blob` is what cnk_log_snapshot gave (len 0: nothing), as of

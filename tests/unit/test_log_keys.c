@@ -109,6 +109,26 @@ START_TEST(test_a_key_lasts_a_day) {
 }
 END_TEST
 
+static int64_t read_ms(void *ms) { return *(const int64_t *)ms; }
+
+START_TEST(test_a_key_expires_by_the_trusted_time) {
+    int64_t trusted_ms = NOW_MS;
+    w.shard.trusted_ms = read_ms;
+    w.shard.trusted_arg = &trusted_ms;
+
+    stored(1, NOW_MS);
+    stored(2, NOW_MS + 30 * DAY_MS);
+    commit_all();
+    known_at(1, NOW_MS + 30 * DAY_MS, 0);
+
+    trusted_ms = NOW_MS + 31 * DAY_MS;
+    stored(1, trusted_ms);
+    known_at(2, trusted_ms, 1);
+    w.shard.trusted_ms = NULL;
+    w.shard.trusted_arg = NULL;
+}
+END_TEST
+
 START_TEST(test_the_state_and_the_rows_bring_keys_back) {
     cnk_writer state;
     cnk_log *other = NULL;
@@ -190,6 +210,7 @@ int main(void) {
     tcase_add_test(tc, test_a_tag_tells_requests_apart_and_a_look_stores_nothing);
     tcase_add_test(tc, test_a_truncation_forgets_only_its_keys);
     tcase_add_test(tc, test_a_key_lasts_a_day);
+    tcase_add_test(tc, test_a_key_expires_by_the_trusted_time);
     tcase_add_test(tc, test_the_state_and_the_rows_bring_keys_back);
     tcase_add_test(tc, test_a_full_log_forgets_its_oldest_keys);
     tcase_add_loop_test(tc, test_a_full_shard_spares_quiet_logs, 0, 2);
