@@ -3,6 +3,9 @@
  *
  * Crash rule: the batches come before the vote for the term that shows the recovery. Without that vote, the next start leaps again. */
 #include "backup/internal.h"
+#include "log/leap.h"
+
+_Static_assert(CNK_BACKUP_LEAP == CNK_LOG_LEAP, "readers know a leap by its length");
 
 int cnk_backup_leap(cnk_wal_stream *stream, cnk_log *log, uint32_t recoveries) {
     const uint32_t term = cnk_wal_stream_state(stream)->last_term;

@@ -186,6 +186,8 @@ int cnk_offsets_settle(cnk_groups *m, const cnk_record *record); /* of a transac
 int cnk_offsets_delete(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
 int cnk_offsets_tombstones(const cnk_group *g, cnk_coord_out *out); /* of all that the group has stored */
 int cnk_offsets_apply(cnk_groups *m, const cnk_coord_key *key, const cnk_record *record, int64_t producer_id);
+/* Asks for a current image if the image lacks a topic of the group, so that the first fetch can judge its offsets. */
+void cnk_offsets_loaded(const cnk_group *g);
 int cnk_offsets_save(const cnk_group *g, cnk_coord_saver *saver); /* 0 or ENOMEM */
 int cnk_offsets_commit(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);
 int cnk_offsets_fetch(cnk_groups *m, cnk_group_request *call, cnk_coord_out *out);

@@ -89,6 +89,7 @@ static int loaded(void *machine, cnk_coord_out *out) {
     cnk_offsets_expiry_start(m);
     CNK_LIST_EACH (node, &m->order) {
         cnk_group *g = CNK_CONTAINER(node, cnk_group, node);
+        cnk_offsets_loaded(g);
         int rc = cnk_parts_loaded(g, out);
         if (rc == 0 && g->part == NULL) rc = cnk_classic_loaded(g, out);
         if (rc != 0) return rc;

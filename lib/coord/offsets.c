@@ -19,6 +19,7 @@
 #include "coord/members.h"
 #include "coord/readers.h"
 #include "meta/deleted.h"
+#include "meta/position.h"
 #include "meta/promotion.h"
 
 static uint64_t slot_of(int32_t partition) { return (uint64_t)(uint32_t)partition; }
@@ -41,9 +42,19 @@ static bool is_hidden(const cnk_groups *m, const cnk_uuid *topic) {
     return image->deleted_count > 0 && cnk_meta_deleted_by_id(image, topic) != NULL;
 }
 
+/* A purge writes tombstones, but a crash or a full disk may leave offsets. Those wait for their expiry. */
+static bool is_purged(const cnk_groups *m, const cnk_uuid *topic) {
+    return !cnk_uuid_is_zero(topic) && cnk_meta_position_is_purged(cnk_coord_image(m->instance), topic) &&
+           cnk_coord_image_current(m->instance);
+}
+
+static bool is_deleted(const cnk_groups *m, const cnk_uuid *topic) {
+    return is_hidden(m, topic) || is_purged(m, topic);
+}
+
 /* The caller names only a topic that it sees, and its shard may have heard of a restore first. */
 static bool is_shown(const cnk_groups *m, const cnk_uuid *asked, const cnk_uuid *stored) {
-    return cnk_uuid_is_zero(asked) ? !is_hidden(m, stored) : !cnk_coord_other_topic(asked, stored);
+    return cnk_uuid_is_zero(asked) ? !is_deleted(m, stored) : !cnk_coord_other_topic(asked, stored);
 }
 
 /* A NULL value makes a tombstone. */
@@ -233,12 +244,13 @@ static int64_t expiry_of(int64_t retention_ms, int64_t now_ms) {
     return now_ms > INT64_MAX - retention_ms ? INT64_MAX : now_ms + retention_ms;
 }
 
-/* Kafka's record of an offset with an expiry has no topic id, and earlier releases do not read the expiry from ours. So ours
- * is written only for a topic whose deletion may be undone. */
-static bool keeps_id(const cnk_groups *m, const cnk_group_request *call, const cnk_coord_topic *topic) {
+/* Kafka's record of an offset with an expiry has no topic id, so ours has the expiry as a tag. Releases from before the
+ * feature `undo` do not read that tag. */
+static bool keeps_id(const cnk_groups *m, const cnk_group_request *call) {
     if (call->retention_ms < 0 || call->retention_ms == CNK_COORD_COPIED) return true;
-    const cnk_meta_topic *meta = cnk_meta_topic_any_by_id(cnk_coord_image(m->instance), &topic->id);
-    return (meta == NULL || meta->settings.undo_ms > 0 || meta->restored_ms != 0) && !CNK_COORD_BUG(WITHOUT_TOPIC_ID);
+
+    return cnk_meta_feature_allowed(cnk_coord_image(m->instance)->features, CNK_FEATURE_UNDO, 1) &&
+           !CNK_COORD_BUG(WITHOUT_TOPIC_ID);
 }
 
 typedef struct parking { /* one batch of parked offsets */
@@ -341,7 +353,7 @@ static int write_offset(const cnk_groups *m, const cnk_group_request *call, cons
                                 .metadata = o->metadata,
                                 .commit_ms = o->timestamp_ms >= 0 ? o->timestamp_ms : out->now_ms,
                                 .expire_ms = expiry_of(call->retention_ms, out->now_ms),
-                                .topic_id = keeps_id(m, call, topic) ? topic->id : (cnk_uuid){{0}}};
+                                .topic_id = keeps_id(m, call) ? topic->id : (cnk_uuid){{0}}};
     key->len = value->len = 0;
     cnk_coord_offset_key_write(key, call->head.key, topic->name, o->partition);
     cnk_coord_offset_value_write(value, &v);
@@ -473,7 +485,7 @@ static int fetch_topic(const cnk_groups *m, const cnk_group *g, cnk_group_reques
     to->name = (cnk_text){name, plain.len};
     to->offsets = all;
     for (size_t it = 0; (o = cnk_map_next(&from->offsets, &it)) != NULL;) {
-        if (is_hidden(m, &o->topic_id) || is_outdated(g, from, o)) continue;
+        if (is_deleted(m, &o->topic_id) || is_outdated(g, from, o)) continue;
         if (plain.len < from->name_len && !cnk_meta_topic_by_id(cnk_coord_image(m->instance), &o->topic_id)) continue;
         cnk_coord_offset *at = &to->offsets[to->offset_count++];
         const cnk_coord_key key = {.group = call->head.key, .topic = to->name, .partition = o->partition};
@@ -577,7 +589,7 @@ bool cnk_offsets_hide_group(const cnk_group *g) {
 
     for (size_t it = 0; (t = cnk_map_next(&g->topics, &it)) != NULL;)
         for (size_t at = 0; (o = cnk_map_next(&t->offsets, &at)) != NULL;)
-            if (!is_hidden(g->groups, &o->topic_id)) return false;
+            if (!is_deleted(g->groups, &o->topic_id)) return false;
     return !cnk_pending_of_group(g->groups, cnk_group_id(g));
 }
 
@@ -742,6 +754,14 @@ static int step_expire(void *machine, void *arg, cnk_coord_out *out) {
 static void on_expiry(cnk_coord_timer *timer) {
     cnk_groups *m = timer->arg;
     cnk_coord_event(m->instance, timer, step_expire, NULL);
+}
+
+void cnk_offsets_loaded(const cnk_group *g) {
+    const cnk_group_topic *t;
+    for (size_t it = 0; (t = cnk_map_next(&g->topics, &it)) != NULL;) {
+        const cnk_group_offset *o = cnk_map_next(&t->offsets, &(size_t){0});
+        if (o) (void)is_purged(g->groups, &o->topic_id);
+    }
 }
 
 void cnk_offsets_expiry_start(cnk_groups *m) {

@@ -7,6 +7,7 @@
 
 #include "base/backoff.h"
 #include "coord/share_state_request.h"
+#include "meta/position.h"
 
 enum {
     ROUND_ORDERS_MAX = 4096,
@@ -51,7 +52,7 @@ void cnk_share_orders_wake(cnk_share_group *g) {
 /* ---- drafts ----------------------------------------------------------------------------------------------------- */
 
 static bool is_deleted(const cnk_share_group *g, const cnk_uuid *id) {
-    return cnk_meta_topic_any_by_id(cnk_part_image(&g->part), id) == NULL &&
+    return cnk_meta_position_is_purged(cnk_part_image(&g->part), id) &&
            (cnk_coord_image_current(machine_of(g)->instance) || CNK_COORD_BUG(OLD_IMAGE));
 }
 

@@ -8,6 +8,7 @@
 #include "coord/machine.h"
 #include "coord/share_state_records.h"
 #include "meta/meta.h"
+#include "meta/position.h"
 
 #define NUMBER_LEAP                                                                                                    \
     (UINT64_C(1) << 20) /* for each offset of the log; far more than a leader's failed WRITEs in a row */
@@ -122,7 +123,7 @@ static int write_tombstones(cnk_coord_out *out, cnk_text name) {
 /* ---- deleted topics --------------------------------------------------------------------------------------------- */
 
 static bool knows(const states *m, const cnk_uuid *topic) {
-    return cnk_meta_topic_any_by_id(cnk_coord_image(m->instance), topic) != NULL;
+    return !cnk_meta_position_is_purged(cnk_coord_image(m->instance), topic);
 }
 
 static void sweep_in(states *m, const cnk_coord_out *out, uint64_t ms) {

@@ -87,8 +87,9 @@ static void put_stalls(cnk_gateway_read *read, uint64_t now) {
 }
 
 static size_t emit(cnk_gateway_reader *reader, cnk_gateway_item item, cnk_text json) {
+    static const char *const types[] = {[CNK_GATEWAY_SKIPPED] = "skipped", [CNK_GATEWAY_LOST] = "lost"};
     cnk_writer *out = &CNK_CONTAINER(reader, cnk_gateway_read, reader)->out;
-    put_event(out, item == CNK_GATEWAY_SKIPPED ? "skipped" : NULL, json, &reader->cursor);
+    put_event(out, types[item], json, &reader->cursor);
     return out->len;
 }
 

@@ -52,6 +52,7 @@ static void release(cnk_gateway_call *call) {
     cnk_gateway_reader_free(&read->reader);
     cnk_writer_free(&read->out);
     cnk_writer_free(&read->poll.skipped);
+    cnk_writer_free(&read->poll.lost);
 }
 
 const cnk_gateway_handler cnk_gateway_read_handler = {

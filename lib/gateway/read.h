@@ -17,7 +17,7 @@ typedef struct cnk_gateway_read {
     cnk_gateway_readmission readmission;
     cnk_writer out; /* a poll's records, or events that are not sent yet */
     struct {
-        cnk_writer skipped;
+        cnk_writer skipped, lost;
         uint64_t begun_ns, until_ns;
         bool has_waited;
     } poll;

@@ -9,7 +9,10 @@
 
 static size_t emit(cnk_gateway_reader *reader, cnk_gateway_item item, cnk_text json) {
     cnk_gateway_read *read = CNK_CONTAINER(reader, cnk_gateway_read, reader);
-    cnk_writer *to = item == CNK_GATEWAY_RECORD ? &read->out : &read->poll.skipped;
+    cnk_writer *to = &read->out;
+    if (item == CNK_GATEWAY_SKIPPED) to = &read->poll.skipped;
+    if (item == CNK_GATEWAY_LOST) to = &read->poll.lost;
+
     cnk_json_line(to);
     cnk_json_splice(to, json.p, json.len);
     return reader->records > 0 || item == CNK_GATEWAY_RECORD ? read->out.len : 0;
@@ -17,20 +20,27 @@ static size_t emit(cnk_gateway_reader *reader, cnk_gateway_item item, cnk_text j
 
 /* ---- the answer ----------------------------------------------------------------------------------------------------- */
 
+static bool has_gaps(const cnk_gateway_read *read) { return read->poll.skipped.len > 0 || read->poll.lost.len > 0; }
+
+static void put_gaps(cnk_writer *w, const char *name, const cnk_writer *gaps) {
+    if (gaps->error) w->error = gaps->error;
+    if (gaps->len == 0) return;
+
+    cnk_json_array(w, name);
+    cnk_json_splice(w, gaps->data, gaps->len);
+    cnk_json_array_end(w);
+}
+
 /* Ends the answer behind its records, and returns its status. */
 static int put_rest(cnk_gateway_read *read) {
     const cnk_gateway_reader *r = &read->reader;
-    const cnk_writer *skipped = &read->poll.skipped;
     const int stalled = cnk_gateway_reader_stalled(r, 0);
-    const bool fails = stalled >= 0 && r->records == 0 && skipped->len == 0;
+    const bool fails = stalled >= 0 && r->records == 0 && !has_gaps(read);
     char text[CNK_GATEWAY_CURSOR_TEXT_MAX];
     cnk_writer *w = &read->out;
     cnk_json_array_end(w);
-    if (skipped->len > 0) {
-        cnk_json_array(w, "skipped");
-        cnk_json_splice(w, skipped->data, skipped->len);
-        cnk_json_array_end(w);
-    }
+    put_gaps(w, "skipped", &read->poll.skipped);
+    put_gaps(w, "lost", &read->poll.lost);
     if (stalled >= 0) {
         cnk_json_array(w, "stalled");
         for (int i = stalled; i >= 0; i = cnk_gateway_reader_stalled(r, (uint32_t)i + 1))
@@ -44,7 +54,6 @@ static int put_rest(cnk_gateway_read *read) {
     cnk_json_bool(w, "more", stalled >= 0 || !cnk_gateway_watches_are_at_end(&r->watches));
     cnk_json_text(w, "next", (cnk_text){text, cnk_gateway_cursor_format(&r->cursor, text)});
     cnk_json_finish(w);
-    if (skipped->error) w->error = skipped->error;
     return fails ? 503 : 200;
 }
 
@@ -81,7 +90,7 @@ static void read_again(cnk_service_task *task);
 /* Even a poll that is not to wait goes on briefly over aborted records, and while a leader is elected. */
 static uint64_t answer_ns(const cnk_gateway_read *read) {
     const cnk_gateway_reader *r = &read->reader;
-    const uint64_t until_ns = read->poll.skipped.len > 0 ? 0 : read->poll.until_ns;
+    const uint64_t until_ns = has_gaps(read) ? 0 : read->poll.until_ns;
     const uint64_t least_ns = read->poll.begun_ns + CNK_GATEWAY_READ_STALL_MS * MS_NS;
     const bool unsettled = cnk_gateway_reader_stalled(r, 0) >= 0 || !cnk_gateway_watches_are_at_end(&r->watches);
     return r->records > 0 ? 0 : unsettled && least_ns > until_ns ? least_ns : until_ns;
@@ -119,6 +128,7 @@ void cnk_gateway_poll_begin(cnk_gateway_read *read, uint32_t limit, int64_t wait
     read->poll.begun_ns = cnk_gateway_now_ns(call->task.shard);
     read->poll.until_ns = read->poll.begun_ns + (uint64_t)wait_ms * MS_NS;
     cnk_writer_growing(&read->poll.skipped, 0);
+    cnk_writer_growing(&read->poll.lost, 0);
     cnk_json_object(&read->out, NULL);
     cnk_json_array(&read->out, "records");
     (wait_ms > 0 ? cnk_http_poll : cnk_http_wait)(call->waiter, wait_ms + CNK_GATEWAY_READ_MS);

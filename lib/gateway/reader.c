@@ -17,6 +17,8 @@
 #include "base/mem.h"
 #include "broker/broker.h"
 #include "gateway/printer.h"
+#include "log/leap.h"
+#include "meta/position.h"
 #include "service/metadata.h"
 
 #define MS_NS UINT64_C(1000000)
@@ -236,13 +238,22 @@ static void on_printed(cnk_service_task *task) {
         settle(r);
 }
 
-static int skip(cnk_gateway_reader *r, const partition_read *read) {
+static void put_range(cnk_gateway_reader *r, uint32_t index, int64_t from, int64_t to) {
     cnk_writer *w = item_begin(r->pass);
-    cnk_json_int(w, "partition", read->scan.route.partition);
-    cnk_json_int(w, "from", read->scan.offset);
-    cnk_json_int(w, "to", read->scan.next);
+    cnk_json_int(w, "partition", r->cursor.partitions[index]);
+    cnk_json_int(w, "from", from);
+    cnk_json_int(w, "to", to);
+}
+
+static int skip(cnk_gateway_reader *r, const partition_read *read) {
+    put_range(r, read->index, read->scan.offset, read->scan.next);
     atomic_fetch_add(&r->call.rt->readers.offsets_skipped, (uint64_t)(read->scan.next - read->scan.offset));
     return item_end(r, CNK_GATEWAY_SKIPPED, read->index, read->scan.next);
+}
+
+static int roll_back(cnk_gateway_reader *r, uint32_t index, int64_t offset) {
+    put_range(r, index, offset, r->cursor.offsets[index]);
+    return item_end(r, CNK_GATEWAY_LOST, index, offset);
 }
 
 /* Returns the error that stalls the partition, or 0. An offset behind the high watermark is no end to wait at: either
@@ -258,6 +269,11 @@ static int judge(cnk_gateway_reader *r, const partition_read *read) {
                "has lost records; choose another with 'from'",
                (int)s->route.partition, s->part.high_watermark, s->offset);
     if (s->error) return s->error;
+
+    /* A trim may have put the log's start into a leap. */
+    const int64_t leap = cnk_log_leap_before(&s->batches), start = s->part.log_start_offset;
+    if (leap >= 0 && s->offset > start) return roll_back(r, read->index, leap > start ? leap : start);
+
     if (s->part.bytes > 0) return s->next > s->offset ? 0 : CHRONIK_ECORRUPTMESSAGE;
     return s->offset > s->part.high_watermark ? CHRONIK_EOFFSETUNAVAILABLE : s->part.put_off ? CHRONIK_EAGAIN : 0;
 }
@@ -387,18 +403,39 @@ static void on_offsets(cnk_service_task *task) {
 
 /* ---- the topic ------------------------------------------------------------------------------------------------------ */
 
+static cnk_position_verdict judge_position(const cnk_gateway_reader *r, uint32_t index) {
+    const cnk_gateway_cursor *c = &r->cursor;
+    const cnk_position position = {cnk_text_of(r->call.name), c->topic_id, c->partitions[index], c->offsets[index]};
+    return cnk_meta_position_judge(cnk_shard_image(r->call.task.shard), &position);
+}
+
+static bool has_other_id(const cnk_gateway_cursor *c, const cnk_meta_topic *topic) {
+    return !cnk_uuid_is_zero(&c->topic_id) && !(topic && cnk_uuid_equal(&c->topic_id, &topic->id));
+}
+
+static int check_position(cnk_gateway_reader *r, uint32_t index) {
+    const cnk_position_verdict v = judge_position(r, index);
+    const char *name = r->call.name, *undo = v.restorable ? ". It holds again after 'chronik-ctl topic restore'" : "";
+
+    if (v.state == CNK_POSITION_DELETED)
+        return refuse(r, 410, "there is no topic '%s'. The cursor is of a deleted topic, or of another%s", name, undo);
+    if (v.state != CNK_POSITION_REPLACED) return 0;
+
+    if (v.topic->settings.link == CNK_TOPIC_FOLLOWING)
+        return refuse(r, 410, "the cursor is of another topic. '%s' takes its source's cursors once it is promoted",
+                      name);
+    return refuse(r, 410,
+                  "the cursor is of another topic: '%s' may have been deleted and made again. Read it with from=start",
+                  name);
+}
+
 /* Returns 0 if the cursor fits the topic as this node knows it. Otherwise it refuses. */
 static int compare(cnk_gateway_reader *r, const cnk_meta_topic *topic) {
     const cnk_gateway_cursor *c = &r->cursor;
-    const bool named = !cnk_uuid_is_zero(&c->topic_id);
-    if (!topic && !named) return refuse(r, 404, "there is no topic '%s'", r->call.name);
-    if (!topic)
-        return refuse(r, 410, "there is no topic '%s'. The cursor is of a deleted topic, or of another", r->call.name);
-    if (named && !cnk_uuid_equal(&c->topic_id, &topic->id))
-        return refuse(
-            r, 410,
-            "the cursor is of another topic: '%s' may have been deleted and made again. Read it with from=start",
-            r->call.name);
+    for (uint32_t i = 0; i < c->count && has_other_id(c, topic); i++)
+        if (check_position(r, i) != 0) return r->status;
+
+    if (!topic) return refuse(r, 404, "there is no topic '%s'", r->call.name);
     if (c->count > 0 && c->partitions[c->count - 1] >= topic->partition_count)
         return refuse(r, 404, "there is no partition %d; the topic has partitions 0 to %d",
                       (int)c->partitions[c->count - 1], (int)topic->partition_count - 1);
@@ -433,19 +470,37 @@ static bool has_due(const cnk_gateway_reader *r) {
     return false;
 }
 
+static int open_pass(cnk_gateway_reader *r) {
+    if (r->pass) return 0;
+    if ((r->pass = cnk_calloc(1, sizeof *r->pass)) == NULL) return CHRONIK_ENOMEM;
+
+    r->pass->first = r->cursor.turn;
+    cnk_writer_growing(&r->pass->json, CNK_GATEWAY_RECORD_BYTES_MAX);
+    return 0;
+}
+
+/* For the cursor of a promoted topic's source. It keeps the source's id meanwhile, since a client may resume at any event. */
+static int carry_over(cnk_gateway_reader *r) {
+    int rc = open_pass(r);
+    for (uint32_t i = 0; rc == 0 && i < r->cursor.count; i++) {
+        const cnk_position_verdict v = judge_position(r, i);
+        if (v.state == CNK_POSITION_ROLLED_BACK) rc = roll_back(r, i, v.offset);
+    }
+    return rc;
+}
+
 static void begin_pass(cnk_gateway_reader *r, const cnk_meta_topic *topic) {
-    const int rc = take_partitions(r, topic);
+    int rc = has_other_id(&r->cursor, topic) ? carry_over(r) : 0;
+    if (rc == 0) rc = take_partitions(r, topic);
     if (rc == 0 && !has_due(r)) {
         finish(r);
         return;
     }
-    r->pass = rc ? NULL : cnk_calloc(1, sizeof *r->pass);
-    if (!r->pass) {
+    if (rc != 0 || open_pass(r) != 0) {
         finish_without_memory(r);
         return;
     }
-    r->pass->first = r->cursor.turn;
-    cnk_writer_growing(&r->pass->json, CNK_GATEWAY_RECORD_BYTES_MAX);
+
     if (r->cursor.has_offsets)
         fetch_group(r);
     else

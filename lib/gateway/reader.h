@@ -19,6 +19,7 @@ enum { CNK_GATEWAY_RECORD_BYTES_MAX = 128 << 20 }; /* of one record as JSON */
 typedef enum cnk_gateway_item {
     CNK_GATEWAY_RECORD,  /* as printer.h has it */
     CNK_GATEWAY_SKIPPED, /* {"partition", "from", "to"}: the offsets before `to` were deleted before they were read */
+    CNK_GATEWAY_LOST,    /* the same members: the cursor had passed these offsets, and their records are lost */
 } cnk_gateway_item;
 
 /* Why a partition cannot be read now. The reader tries again, and goes on with the other partitions. */

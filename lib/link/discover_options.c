@@ -87,7 +87,7 @@ static void set_marks(discover_options *o, bool is_whole) {
     cnk_uuid_format(&o->topic->id, id);
     set(o, CNK_LINK_MARK_FOLLOW, link->name);
     if (cnk_kclient_cluster_id(link->client)[0]) set(o, FOLLOW_MARK_CLUSTER, cnk_kclient_cluster_id(link->client));
-    if (!cnk_uuid_is_zero(&o->topic->id)) set(o, FOLLOW_MARK_TOPIC, id);
+    if (!cnk_uuid_is_zero(&o->topic->id)) set(o, CNK_LINK_MARK_SOURCE, id);
     if (!(is_whole || cnk_link_matches(link->settings.discovered, o->topic->name)) || LINK_BUG(START_FOR_ALL))
         set_start(o);
 }

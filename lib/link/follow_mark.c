@@ -7,7 +7,7 @@
 #include "meta/deleted.h"
 
 cnk_uuid cnk_follow_mark_id(const cnk_meta_topic *copy) {
-    const char *text = cnk_meta_topic_config(copy, FOLLOW_MARK_TOPIC);
+    const char *text = cnk_meta_topic_config(copy, CNK_LINK_MARK_SOURCE);
     cnk_uuid id;
     return text && cnk_uuid_parse(text, &id) == 0 && !LINK_BUG(BY_NAME) ? id : (cnk_uuid){{0}};
 }

@@ -6,7 +6,6 @@
 #include "link/worker.h"
 
 #define FOLLOW_MARK_CLUSTER "link.source.cluster"
-#define FOLLOW_MARK_TOPIC "link.source.topic"                /* its id, if it has one */
 #define FOLLOW_MARK_START_MS "link.start.ms"                 /* the copy begins at this Unix time */
 #define FOLLOW_MARK_START_PARTITIONS "link.start.partitions" /* in so many partitions; later ones are copied whole */
 #define FOLLOW_SCHEMAS "_schemas"

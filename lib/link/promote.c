@@ -234,30 +234,44 @@ static void on_marked(cnk_sync *s) {
         cnk_service_sleep(&s->task, LOOK_MS, cnk_sync_then(s, await_leaders));
 }
 
+/* Returns NULL if the round is given up. */
+static const char *mark_of(cnk_sync *s, const cnk_sync_topic *t) {
+    const int32_t count = t->meta->partition_count;
+    int64_t *ends = cnk_sync_array(s, (size_t)count, sizeof *ends);
+    char *text = ends ? cnk_sync_array(s, cnk_meta_promotion_text_size(count), 1) : NULL;
+    if (text == NULL) return NULL;
+
+    /* Discovery may add partitions until the mark is set, and these must leap too. */
+    const cnk_meta_promotion promotion = {.forced = s->promotion.force,
+                                          .time_ms = cnk_shard_wall_ms(s->link->shard),
+                                          .partitions = s->promotion.force ? CNK_TOPIC_PARTITIONS_MAX : count,
+                                          .ends = sum_of_ends(t, false),
+                                          .producer_id = t->producer_id};
+
+    /* A diverged copy may differ from its source at any offset, so it takes over no position. */
+    for (int32_t i = 0; i < count; i++)
+        ends[i] = t->partitions[i].state == CNK_LINK_DIVERGED ? -1 : t->partitions[i].end;
+    cnk_meta_promotion_format(&promotion, ends, count, text);
+    return text;
+}
+
 static void mark_topics(cnk_sync *s) {
     static const uint8_t set = CNK_CHANGE_SET;
     const cnk_sync_round *r = &s->round;
     cnk_alter_topic *items = cnk_sync_array(s, r->topic_count, sizeof *items);
-    struct {
-        cnk_topic_setting setting;
-        char value[CNK_META_PROMOTION_TEXT];
-    } *marks = items ? cnk_sync_array(s, r->topic_count, sizeof *marks) : NULL;
+    cnk_topic_setting *marks = items ? cnk_sync_array(s, r->topic_count, sizeof *marks) : NULL;
     size_t n = 0;
     if (marks == NULL) return;
+
     for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++) {
         if (!is_due(t)) continue;
-        /* Discovery may add partitions until the mark is set, and these must leap too. */
-        const cnk_meta_promotion promotion = {.forced = s->promotion.force,
-                                              .time_ms = cnk_shard_wall_ms(s->link->shard),
-                                              .partitions = s->promotion.force ? CNK_TOPIC_PARTITIONS_MAX
-                                                                               : t->meta->partition_count,
-                                              .ends = sum_of_ends(t, false),
-                                              .producer_id = t->producer_id};
-        cnk_meta_promotion_format(&promotion, marks[n].value);
-        marks[n].setting = (cnk_topic_setting){cnk_text_of(CNK_LINK_MARK_PROMOTED), cnk_text_of(marks[n].value)};
+        const char *mark = mark_of(s, t);
+        if (mark == NULL) return;
+
+        marks[n] = (cnk_topic_setting){cnk_text_of(CNK_LINK_MARK_PROMOTED), cnk_text_of(mark)};
         items[n] = (cnk_alter_topic){.name = cnk_text_of(t->meta->name),
                                      .view_id = t->meta->id,
-                                     .settings = &marks[n].setting,
+                                     .settings = &marks[n],
                                      .changes = &set,
                                      .setting_count = 1};
         n++;

@@ -4,6 +4,8 @@
  * A mere gap would keep it waiting before the log's end.
  *
  * Owner: the thread of the stream's shard. */
+#include "log/leap.h"
+
 #include "base/assert.h"
 #include "base/crc32c.h"
 #include "log/internal.h"
@@ -60,4 +62,18 @@ cnk_log *cnk_log_new_at(cnk_log_shard *shard, uint64_t commit_index, int64_t off
     log->commit_index = commit_index;
     log->high_watermark = offset;
     return log;
+}
+
+bool cnk_log_is_leap(const uint8_t header[CNK_BATCH_HEADER_BYTES]) {
+    return cnk_load_be32(header + 57) == 0 && cnk_load_be32(header + 23) == CNK_LOG_LEAP - 1;
+}
+
+int64_t cnk_log_leap_before(const cnk_log_batch_reader *fetched) {
+    uint8_t head[CNK_BATCH_HEADER_BYTES];
+    cnk_slices at = fetched->at;
+    if (at.left < sizeof head) return -1;
+
+    cnk_slices_copy(&at, head, sizeof head);
+    const int64_t first = (int64_t)cnk_load_be64(head);
+    return cnk_log_is_leap(head) && first < fetched->wanted ? first : -1;
 }

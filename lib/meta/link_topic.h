@@ -8,10 +8,11 @@
 #include "meta/meta.h"
 
 #define CNK_LINK_MARK_PREFIX "link."
-#define CNK_LINK_MARK_FOLLOW "link.follow"     /* the link's name; set at the creation, cleared only after promotion */
-#define CNK_LINK_MARK_FORWARD "link.forward"   /* the link's name */
-#define CNK_LINK_MARK_ARCHIVE "link.archive"   /* with any value: local retention applies to a following topic (L5) */
-#define CNK_LINK_MARK_PROMOTED "link.promoted" /* a cnk_meta_promotion; it never changes */
+#define CNK_LINK_MARK_FOLLOW "link.follow"   /* the link's name; set at the creation, cleared only after promotion */
+#define CNK_LINK_MARK_FORWARD "link.forward" /* the link's name */
+#define CNK_LINK_MARK_ARCHIVE "link.archive" /* with any value: local retention applies to a following topic (L5) */
+#define CNK_LINK_MARK_SOURCE "link.source.topic" /* the id of the followed topic, if it has one */
+#define CNK_LINK_MARK_PROMOTED "link.promoted"   /* a cnk_meta_promotion; it never changes */
 
 /* Returns whether an option's name begins with CNK_LINK_MARK_PREFIX. */
 static inline bool cnk_meta_is_link_option(const char *name) {

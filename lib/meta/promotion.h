@@ -1,11 +1,9 @@
 /* The value of a promoted topic's mark CNK_LINK_MARK_PROMOTED: the members below, as decimal numbers with spaces between
- * them. Any thread. */
+ * them. Then follow " ends" and the end of each partition, which earlier releases neither write nor read. Any thread. */
 #ifndef CNK_META_PROMOTION_H
 #define CNK_META_PROMOTION_H
 
 #include "meta/link_topic.h"
-
-enum { CNK_META_PROMOTION_TEXT = 128 };
 
 typedef struct cnk_meta_promotion {
     bool forced;
@@ -15,8 +13,13 @@ typedef struct cnk_meta_promotion {
     int64_t producer_id; /* the greatest copied id that this cluster could give out too */
 } cnk_meta_promotion;
 
-/* Writes the mark's value. */
-void cnk_meta_promotion_format(const cnk_meta_promotion *promotion, char ret_text[CNK_META_PROMOTION_TEXT]);
+/* Returns the size of a buffer for the mark of a topic with so many partitions. */
+size_t cnk_meta_promotion_text_size(int32_t partitions);
+/* Writes the mark's value, with as many of the partitions' ends as an option can hold. */
+void cnk_meta_promotion_format(const cnk_meta_promotion *promotion, const int64_t *ends, int32_t partitions,
+                               char *ret_text);
+/* Returns the end that a partition's copy had at the promotion, or -1 if no mark says so. */
+int64_t cnk_meta_promotion_end(const cnk_meta_topic *topic, int32_t partition);
 /* Reads a mark's value. NULL gives a forced promotion of all partitions at time 0, which is the safe guess. */
 cnk_meta_promotion cnk_meta_promotion_parse(const char *text);
 /* Returns the topic's promotion, as cnk_meta_promotion_parse reads it. */

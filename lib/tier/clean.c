@@ -14,6 +14,7 @@
 #include "base/crc32c.h"
 #include "base/error.h"
 #include "base/mem.h"
+#include "log/leap.h"
 #include "log/link.h"
 #include "record/marker.h"
 #include "record/record.h"
@@ -318,6 +319,8 @@ static int clean_batch(tier_job *j, const cnk_batch *batch, const uint8_t *bytes
     tier_round *r = &j->tier->round;
     tier_group *g = j->group;
     cnk_pack_row row = g->cursor.row;
+    if (cnk_log_is_leap(bytes)) return keep_data(j, row, bytes);
+
     int32_t kept = 0;
     g->thinned.len = 0;
     r->in_aborted = cnk_log_in_spans(r->asked->aborted, r->asked->aborted_count, batch);

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "meta/deleted.h"
 #include "base/error.h"
 #include "base/json_writer.h"
+#include "meta/position.h"
 #include "sql/usage.h"
 
 #define REFUSE(...) cnk_error(err, CHRONIK_EINVAL, 0, __VA_ARGS__)
@@ -302,13 +302,14 @@ bool cnk_view_awaits_restore(const cnk_meta_topic *view) {
 
 /* Names are cut so that the sentence keeps VIEW_AWAITS_RESTORE. */
 static int refuse_deleted(const view_table *t, const cnk_meta_image *image, chronik_error *err) {
-    const cnk_meta_topic *other = cnk_meta_topic_by_name(image, t->topic, strlen(t->topic));
-    const bool is_restorable = cnk_meta_deleted_by_id(image, &t->id) != NULL;
-    if (other && other->restored_ms != 0)
+    const cnk_position source = {.topic = cnk_text_of(t->topic), .topic_id = t->id};
+    const cnk_position_verdict v = cnk_meta_position_judge(image, &source);
+
+    if (v.state == CNK_POSITION_REPLACED && v.topic->restored_ms != 0)
         return REFUSE("'%.60s' was restored, but the view was reading another topic of that name, which was deleted. "
                       "%s RESUME",
-                      t->topic, is_restorable ? VIEW_AWAITS_RESTORE " Otherwise" : "To take the restored one,");
-    if (is_restorable)
+                      t->topic, v.restorable ? VIEW_AWAITS_RESTORE " Otherwise" : "To take the restored one,");
+    if (v.restorable)
         return REFUSE("its source '%.120s' was deleted. " VIEW_AWAITS_RESTORE " Otherwise create it again, and RESUME",
                       t->topic);
     return REFUSE("its source '%s' was deleted. Create that topic again, and RESUME; or change the query with "

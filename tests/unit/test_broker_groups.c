@@ -42,8 +42,8 @@ static int ask(size_t shard, cnk_group_call *op) {
 }
 
 /* Stored for the topic with this id, or with the name alone. */
-static int commit_for(size_t shard, const char *group, const char *topic, const cnk_uuid *id, int32_t partition,
-                      int64_t offset, const char *metadata) {
+static int commit_kept(int64_t retention_ms, size_t shard, const char *group, const char *topic, const cnk_uuid *id,
+                       int32_t partition, int64_t offset, const char *metadata) {
     cnk_coord_offset o = {
         .partition = partition, .offset = offset, .leader_epoch = 4, .timestamp_ms = -1, .metadata = text(metadata)};
     cnk_coord_topic t = {.name = text(topic), .offsets = &o, .offset_count = 1};
@@ -51,12 +51,17 @@ static int commit_for(size_t shard, const char *group, const char *topic, const 
     cnk_group_call op = {.call = {.head.kind = CNK_GROUP_OFFSET_COMMIT,
                                   .head.key = text(group),
                                   .generation = -1,
-                                  .retention_ms = -1,
+                                  .retention_ms = retention_ms,
                                   .topics = &t,
                                   .topic_count = 1}};
     int rc = ask(shard, &op);
     cnk_broker_group_end(&op);
     return rc ? rc : o.error;
+}
+
+static int commit_for(size_t shard, const char *group, const char *topic, const cnk_uuid *id, int32_t partition,
+                      int64_t offset, const char *metadata) {
+    return commit_kept(-1, shard, group, topic, id, partition, offset, metadata);
 }
 
 static int commit(size_t shard, const char *group, const char *topic, int32_t partition, int64_t offset,
@@ -316,7 +321,8 @@ START_TEST(test_a_topic_made_anew_resumes_nowhere) {
     while (fetch_offset(0, "g", "t", 0, NULL) != -1) usleep(1000);
     ck_assert_int_eq(commit_for(0, "g", "t", &old, 0, 8, ""), 0); /* was under way */
     ck_assert_int_eq(commit_for(0, "g", "t", &old, 1, 9, ""), 0);
-    ck_assert_int_eq((int)fetch_offset(0, "g", "t", 0, NULL), 8); /* there is none of the name: as in Kafka */
+    ck_assert_int_eq((int)fetch_offset(0, "g", "t", 0, NULL), -1);
+    ck_assert_uint_eq(count_all("g"), 0);
     ck_assert_int_eq(create(&w, "t", 3), 0);
     const cnk_uuid now = id_of("t");
     for (int round = 0; round < 2; round++) {
@@ -330,6 +336,17 @@ START_TEST(test_a_topic_made_anew_resumes_nowhere) {
     ck_assert_int_eq((int)fetch_offset(0, "g", "t", 1, NULL), -1);
     ck_assert_int_eq((int)fetch_offset(0, "g", "t", 2, NULL), 4);
     ck_assert_uint_eq(count_all("g"), 2);
+}
+END_TEST
+
+START_TEST(test_an_offset_with_its_own_expiry_has_the_id) {
+    ck_assert_int_eq(make_topic(), 0);
+    ck_assert_int_eq(create(&w, "t", 1), 0);
+    ck_assert_int_eq(create(&w, "u", 1), 0);
+
+    const cnk_uuid other = id_of("u");
+    ck_assert_int_eq(commit_kept(3600000, 0, "g", "t", &other, 0, 7, ""), 0);
+    ck_assert_int_eq((int)fetch_offset(0, "g", "t", 0, NULL), -1);
 }
 END_TEST
 
@@ -797,6 +814,7 @@ int main(void) {
         tcase_add_test(c, test_expiry);
         tcase_add_test(c, test_topic_deleted);
         tcase_add_test(c, test_a_topic_made_anew_resumes_nowhere);
+        tcase_add_test(c, test_an_offset_with_its_own_expiry_has_the_id);
         tcase_add_test(c, test_a_late_deletion_takes_only_what_is_its_own);
         if (three) tcase_add_test(c, test_a_late_commit_is_refused);
         tcase_add_loop_test(c, test_load_from_snapshot, 0, 2);
