@@ -33,16 +33,21 @@ void cnk_prometheus_one(cnk_writer *w, const char *name, const char *type, const
 }
 
 /* In a value a backslash, a quote and a line feed are escaped. */
-void cnk_prometheus_series(cnk_writer *w, const char *name, const char *label, const char *value, size_t len) {
-    cnk_put(w, name);
-    cnk_put(w, "{");
+void cnk_prometheus_label(cnk_writer *w, const char *label, const char *value, size_t len) {
     cnk_put(w, label);
     cnk_put(w, "=\"");
     for (size_t i = 0; i < len; i++) {
         if (value[i] == '\\' || value[i] == '"') cnk_put(w, "\\");
         cnk_write_bytes(w, value[i] == '\n' ? "\\n" : &value[i], value[i] == '\n' ? 2 : 1);
     }
-    cnk_put(w, "\"}");
+    cnk_put(w, "\"");
+}
+
+void cnk_prometheus_series(cnk_writer *w, const char *name, const char *label, const char *value, size_t len) {
+    cnk_put(w, name);
+    cnk_put(w, "{");
+    cnk_prometheus_label(w, label, value, len);
+    cnk_put(w, "}");
 }
 
 /* One histogram of a family; its label, "" or `api="Fetch",`, stands before the bound. Buckets are cumulative. */

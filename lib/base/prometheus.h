@@ -9,6 +9,8 @@
 void cnk_prometheus_head(cnk_writer *w, const char *name, const char *type, const char *help);
 /* Writes a whole family that has one series without labels. */
 void cnk_prometheus_one(cnk_writer *w, const char *name, const char *type, const char *help, uint64_t value);
+/* Writes label="value", and escapes the value. */
+void cnk_prometheus_label(cnk_writer *w, const char *label, const char *value, size_t len);
 /* Begins the line of a series with one label, and escapes the label's value. */
 void cnk_prometheus_series(cnk_writer *w, const char *name, const char *label, const char *value, size_t len);
 /* Ends the line of a series with an integer. */

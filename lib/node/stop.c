@@ -17,6 +17,7 @@
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 #include "runtime/store.h"
+#include "telemetry/group_lag.h"
 #include "telemetry/span_export.h"
 #include "tier/tier.h"
 #include "transport/conn.h"
@@ -189,9 +190,10 @@ static void stop_tick(void *arg) {
     }
     /* A connection that the host sends may be on its way to a shard that has closed. No message of one follows its end, so they are
      * looked at before the calls. */
-    const bool busy = !cnk_node_tokens_settle(node) || !cnk_node_settle_stop(node) ||
-                      cnk_transport_peers_busy(&node->transport) || node->shards_closed < node->rt.shard_count ||
-                      atomic_load(&node->transport.connections) || cnk_http_is_busy(&node->http) || catch_up(node, now);
+    const bool busy = !cnk_telemetry_group_lag_stop(&node->telemetry) || !cnk_node_tokens_settle(node) ||
+                      !cnk_node_settle_stop(node) || cnk_transport_peers_busy(&node->transport) ||
+                      node->shards_closed < node->rt.shard_count || atomic_load(&node->transport.connections) ||
+                      cnk_http_is_busy(&node->http) || catch_up(node, now);
     if (cnk_runtime_store_await_copy(&node->rt, !busy, node->stop_deadline_ns == UINT64_MAX) || busy ||
         !cnk_telemetry_tracing_settled(&node->telemetry) || !cnk_client_lent_wait(&node->rt)) {
         loop->ops->timer_set(loop->self, node->stop_timer, now + (uint64_t)STOP_TICK_MS * 1000000u);

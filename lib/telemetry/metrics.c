@@ -30,6 +30,7 @@
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 #include "runtime/store.h"
+#include "telemetry/group_lag.h"
 #include "telemetry/metrics_process.h"
 #include "telemetry/metrics_topics.h"
 #include "telemetry/span_export.h"
@@ -599,6 +600,7 @@ void cnk_telemetry_metrics_put(cnk_telemetry *telemetry, cnk_writer *to) {
     put_purges(to, &t.undo);
     cnk_http_metrics_put(telemetry->transport->http, to);
     put_groups(to, &t.broker.groups);
+    cnk_telemetry_group_lag_put(telemetry, to);
     put_budgets(to, t.budgets);
     put_backends(to, telemetry, &t);
     put_store_lacking(to, telemetry);

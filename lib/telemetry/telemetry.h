@@ -13,6 +13,7 @@ typedef struct cnk_telemetry {
     struct telemetry_tracing *tracing; /* span_export.c's; NULL: off */
     struct telemetry_tracing *pushes;  /* span_export.c's, for clients' metrics; NULL: off */
     struct telemetry_metrics *metrics; /* metrics.c's, kept from one scrape to the next; NULL: none yet */
+    struct telemetry_survey *survey;   /* group_lag.c's; NULL: none runs */
 } cnk_telemetry;
 
 #endif
