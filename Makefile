@@ -101,7 +101,7 @@ check-release: export APT_CONFIG ?= $(CURDIR)/.ci/apt.conf
 check-release: export CNK_TEST_SLOWNESS ?= 2
 check-release: export CNK_TEST_SEED ?= 1
 check-release:
-	@tools/deps install build check clang ci postgresql
+	@tools/deps install build check clang ci postgresql model
 	@$(MAKE) -s VARIANT=release all test-programs
 	@$(MAKE) -s VARIANT=test tests
 	+@tests/run --make --suite release --resume build/round --only '$(ONLY)'

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -37,6 +38,17 @@ USERS = {
 }
 
 
+def with_library(env):
+    """The library comes from the daemon's build. Python has to load its ASan first, and has leaks of its own."""
+    library = pathlib.Path(CHRONIKD).parents[1] / 'libchronik.so'
+    linked = subprocess.run(['ldd', library], capture_output=True, text=True, check=True).stdout
+    return env | {
+        'LIBCHRONIK': str(library.resolve()),
+        'LD_PRELOAD': ' '.join([*re.findall(r'/\S*libasan\S*', linked), env.get('LD_PRELOAD', '')]),
+        'ASAN_OPTIONS': env.get('ASAN_OPTIONS', '') + ':detect_leaks=0',
+    }
+
+
 class Brokers(Cluster):
     """program: that of node 1: chronikd, library or release. users, store, clock: whether the nodes have them.
 
@@ -54,7 +66,6 @@ class Brokers(Cluster):
         self.clock = clock and Clock(folder)
         self.store = store and f'{folder}/store'
         self.changed = {}  # options of the last restart
-        self.has_killed = False
 
         if users:
             self.options |= USERS
@@ -82,7 +93,7 @@ class Brokers(Cluster):
         program = self.program if node == 1 else 'chronikd'
         if program == 'library':
             host = pathlib.Path(__file__).with_name('host_program.py')
-            return [sys.executable, host, self.path(node, 'socket'), json.dumps(options)], env
+            return [sys.executable, host, self.path(node, 'socket'), json.dumps(options)], with_library(env)
 
         flags = [f'--{name.replace(".", "-")}={value}' for name, value in options.items()]
         return [releases.built(LAST_RELEASE) if program == 'release' else CHRONIKD, 'start', *flags], env
@@ -93,7 +104,6 @@ class Brokers(Cluster):
     def stop(self, how, *nodes):
         """how: kill or stop. Without nodes, it ends all. Only the first of a cluster can hand its partitions over."""
         first, *others = nodes or sorted(self.processes)
-        self.has_killed |= how == 'kill' or bool(others)
         if how == 'kill':
             self.kill(first, *others)
         else:

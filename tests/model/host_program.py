@@ -1,7 +1,6 @@
 """host_program.py SOCKET OPTIONS: a program that embeds a node, and makes the calls of the C API that it is sent."""
 
 import json
-import os
 import pathlib
 import signal
 import sys
@@ -9,7 +8,6 @@ import threading
 from multiprocessing.connection import Listener
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-os.environ['LIBCHRONIK'] = os.path.realpath(f'{os.environ.get("CNK_BUILD", ROOT / "build/release")}/libchronik.so')
 sys.path.insert(0, f'{ROOT}/bindings/python/src')
 import chronik
 import chronik.sql

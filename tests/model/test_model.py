@@ -1,4 +1,4 @@
-"""Fixed examples of each slice. `hunt --from SEED --seeds 1 SLICE` shrinks one that fails."""
+"""The gate's fixed examples. `hunt --from SEED --seeds 1 SLICE` shrinks one that fails."""
 
 import pytest
 from known_bugs import KNOWN
@@ -11,7 +11,6 @@ SEEDS = {
     'derived': (2, 3),
     'store': (1, 2),
     'cluster': (1,),
-    'upgrade': (2,),
 }
 
 

@@ -80,15 +80,16 @@ class Http:
         return response['partitions'][0]['offset']
 
     def poll(self, topic, cursor, limit=1000):
-        """Reads to the end. Returns the rows, the skipped ranges and the next cursor."""
-        rows, skipped, page = [], [], {'more': True, 'next': cursor}
+        """Reads to the end. Returns the rows, the skipped and the lost ranges, and the next cursor."""
+        rows, skipped, lost, page = [], [], [], {'more': True, 'next': cursor}
         while page['more']:
             page = self.ask('GET /_topics/{}/records', topic, limit=limit, **{'from': page['next']})
             if page.get('stalled'):
                 raise NotYet(page)
             rows += map(row, page['records'])
             skipped += page.get('skipped', [])
-        return rows, skipped, page['next']
+            lost += page.get('lost', [])
+        return rows, skipped, lost, page['next']
 
     def read(self, topic):
         return self.poll(topic, 'start')[0]

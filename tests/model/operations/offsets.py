@@ -14,12 +14,6 @@ def meant(s, group):
     return group
 
 
-def without_excused(s, group, commits):
-    gone = [t for t in s.model.purged if s.brokers.has_killed and t.name not in s.model.topics]
-    stale = {((t.name, p), offset) for t in gone for (g, p), offset in t.commits.items() if g == group}
-    return dict(item for item in commits.items() if not (item in stale and s.excuses('commits-stay')))
-
-
 def is_pending(s, group):
     return any(group in key for key in s.model.pending_commits())
 
@@ -68,7 +62,7 @@ def consume(s, topic, group):
 def describe_group(s, group):
     expected = s.model.commits(meant(s, group))
     if s.attempt(lambda: s.api.commits(group), bool(expected) or None, repeatable=True):
-        same(without_excused(s, meant(s, group), s.result), expected, 3, f'{s.via} gives other commits')
+        same(s.result, expected, 3, f'{s.via} gives other commits')
 
 
 @operation('groups', via=VIA, group=ODD_NAMES)
@@ -81,5 +75,5 @@ def delete_group(s, group):
 @check
 def check_commits(s):
     if s.features & {'groups', 'transactions'}:
-        seen = {group: without_excused(s, group, s.admin('kafka').commits(group)) for group in ODD_NAMES}
+        seen = {group: s.admin('kafka').commits(group) for group in ODD_NAMES}
         same(seen, {group: s.model.commits(group) for group in ODD_NAMES}, 6, 'the commits differ')

@@ -10,6 +10,10 @@ def by_partition(rows):
     return sorted(rows, key=lambda row: row[0])
 
 
+def covers(gaps, row):
+    return any(gap['partition'] == row[0] and gap['from'] <= row[1] < gap['to'] for gap in gaps)
+
+
 def reads(s, topic, call, valid=True):
     return s.attempt(call, valid, [('READ', topic)], repeatable=True)
 
@@ -50,13 +54,10 @@ def latest(s, topic):
 def poll(s, topic, limit, keep):
     """keep: the reader keeps a cursor that is refused."""
     if topic in s.cursors:
-        topic_id, cursor, positions = s.cursors[topic]
+        topic_id, cursor, positions, seen = s.cursors[topic]
     else:
-        topic_id, cursor, positions = (
-            s.live(topic).id,
-            'start',
-            dict(enumerate(p.start for p in s.live(topic).partitions)),
-        )
+        topic_id, cursor, seen = s.live(topic).id, 'start', set()
+        positions = dict(enumerate(p.start for p in s.live(topic).partitions))
 
     t = s.model.topics.get(topic)
     is_current = t and t.id == topic_id
@@ -66,14 +67,20 @@ def poll(s, topic, limit, keep):
         return
 
     require(is_current, 6, 'a cursor passes to another topic', s.result)
-    rows, skipped, cursor = s.result
+    rows, skipped, lost, cursor = s.result
     unread = [r for r in t.records if r.state == 'committed' and r.offset >= positions.get(r.partition, 0)]
     expected = sorted({r.row for r in unread} & set(t.expected(rows)))
     same(by_partition(rows), expected, 6, 'a cursor gives other records')
 
     for r in unread:
-        told = any(gap['partition'] == r.partition and gap['from'] <= r.offset < gap['to'] for gap in skipped)
+        told = covers(skipped, r.row)
         require(told == t.is_trimmed(r), 6, 'a cursor misreports what it skips', (r, skipped))
         if told or r in t.visible():
             positions[r.partition] = r.offset + 1
-    s.cursors[topic] = topic_id, cursor, positions
+
+    stored = {r.row for r in t.records}
+    require(not any(covers(lost, row) for row in stored), 6, 'a cursor calls a record lost', lost)
+    for row in seen - stored:
+        told = any(gap['partition'] == row[0] for gap in lost + skipped)
+        require(told, 6, 'a cursor conceals a loss', row)
+    s.cursors[topic] = topic_id, cursor, positions, seen & stored | set(rows)

@@ -52,8 +52,6 @@ def set_clock(s, days):
     """The skipped time counts for no age during the grace period, which the last release lacks."""
     given(s.brokers.clock and s.brokers.program != 'release')
     s.brokers.clock.set(days=days)
-    s.jumps += days > s.days_ahead
-    s.days_ahead = days
     let_expiry_run()
 
     s.model.doubt_locks()

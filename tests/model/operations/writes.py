@@ -66,21 +66,18 @@ def produce_once(s, topic, key, count):
 
     s.attempt(lambda: s.api.produce(**write), repeatable=True)
     append(s, t, key, values)
-    s.last_write = (s.via, t.id, len(t.partitions)), write, s.result, s.jumps
+    s.last_write = (s.via, t.id, len(t.partitions)), write, s.result
 
 
 @operation(via=('kafka', 'http'))
 def retry(s):
     given(s.last_write)
-    circumstances, write, offset, jumps = s.last_write
+    circumstances, write, offset = s.last_write
     t = s.live(write['topic'])
     given(circumstances == (s.via, t.id, len(t.partitions)))
 
     s.attempt(lambda: s.api.produce(**write), repeatable=True)
-    if s.result != offset:
-        require(s.via == 'http' and s.jumps > jumps and s.excuses('key-expires'), 1, 'a retry is stored again', write)
-        append(s, t, write['key'], write['values'])
-        s.last_write = None
+    require(s.result == offset, 1, 'a retry is stored again', write)
 
 
 @check

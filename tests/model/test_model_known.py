@@ -1,0 +1,48 @@
+"""Shrunk sequences for the bugs of known_bugs.py. A fix moves its test to test_model_finds.py."""
+
+import contextlib
+
+import pytest
+from known_bugs import KNOWN
+from session import Session
+from verdicts import Violation
+
+
+@contextlib.contextmanager
+def known(bug, symptom):
+    """A strict expected failure, of these steps and with this symptom."""
+    with pytest.raises(Violation, match=symptom):
+        yield
+    pytest.xfail(KNOWN[bug])
+
+
+def test_a_refused_write_creates_no_topic(d):
+    with Session(d) as s, known('refused-write', 'the topics differ'):
+        s.produce(via='http', flaw='partition')
+
+
+def test_a_plus_in_a_path_is_a_plus(d):
+    with Session(d) as s:
+        s.create()
+        s.commit(group='a b')
+        with known('plus-in-path', 'the commits differ'):
+            s.delete_group(via='http', group='a+b')
+
+
+def test_latest_has_a_key_once_after_partitions_are_added(d):
+    with Session(d) as s:
+        s.create()
+        s.produce()
+        s.grow()
+        s.produce()
+        with known('latest-twice', 'differs from the newest record'):
+            s.latest()
+
+
+def test_a_view_obeys_a_denied_write(d):
+    with Session(d, users=True) as s:
+        s.create()
+        s.create_view(user='bob')
+        s.deny(right='WRITE', topic='v')
+        with known('view-writes', 'a denied owner'):
+            s.produce()
