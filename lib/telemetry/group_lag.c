@@ -10,10 +10,9 @@
 
 #include "base/mem.h"
 #include "base/prometheus.h"
-#include "request/op_share_offsets.h"
+#include "broker/broker.h"
 #include "runtime/state.h"
 #include "service/task.h"
-#include "shard/op_shard.h"
 #include "telemetry/lag_table.h"
 
 #define MS_NS UINT64_C(1000000)
