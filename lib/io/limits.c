@@ -127,10 +127,10 @@ unsigned cnk_processors(void) {
 /* ---- memory ----------------------------------------------------------------------------------------------------- */
 
 /* A number of bytes, or "max"; version 1 has a number near 2^63 for it, which is more than any machine has. */
-static uint64_t memory_at(const char *directory, int version) {
+static uint64_t bytes_in(const char *directory, const char *name) {
     char path[PATH_SIZE + 32];
     unsigned long long bytes = 0;
-    snprintf(path, sizeof path, version == 2 ? "%s/memory.max" : "%s/memory.limit_in_bytes", directory);
+    snprintf(path, sizeof path, "%s/%s", directory, name);
     FILE *file = fopen(path, "re");
     if (!file) return 0;
     int got = fscanf(file, "%llu", &bytes);
@@ -138,11 +138,23 @@ static uint64_t memory_at(const char *directory, int version) {
     return got == 1 ? bytes : 0;
 }
 
+/* Above memory.high the kernel throttles the process, which is as bad for a broker as its end. */
+static uint64_t memory_at(const char *directory, int version) {
+    if (version == 1) return bytes_in(directory, "memory.limit_in_bytes");
+    return smaller(bytes_in(directory, "memory.max"), bytes_in(directory, "memory.high"));
+}
+
 uint64_t cnk_memory_limit(const char *groups, const char *root) { return limit_of(groups, root, "memory", memory_at); }
 
-uint64_t cnk_memory(void) {
-    static kept_limit limit;
+static uint64_t machine_memory(void) {
     long pages = sysconf(_SC_PHYS_PAGES), bytes = sysconf(_SC_PAGESIZE);
-    return smaller(pages > 0 && bytes > 0 ? (uint64_t)pages * (uint64_t)bytes : 0,
-                   own_limit(&limit, "memory", memory_at));
+    return pages > 0 && bytes > 0 ? (uint64_t)pages * (uint64_t)bytes : 0;
 }
+
+uint64_t cnk_memory_of_cgroup(void) {
+    static kept_limit limit;
+    const uint64_t bytes = own_limit(&limit, "memory", memory_at);
+    return bytes > 0 && bytes < UINT64_C(1) << 62 ? smaller(bytes, machine_memory()) : 0;
+}
+
+uint64_t cnk_memory(void) { return smaller(machine_memory(), cnk_memory_of_cgroup()); }

@@ -32,6 +32,8 @@ unsigned cnk_processors_quota(const char *groups, const char *root);
 
 /* Returns the bytes of memory that this process may use: the machine's, or fewer by its control group. 0: unknown. */
 uint64_t cnk_memory(void);
+/* Returns the same if the control group has a limit, and otherwise 0. */
+uint64_t cnk_memory_of_cgroup(void);
 /* Returns the memory limit of a control group in bytes; 0: none. The arguments are those of cnk_processors_quota. */
 uint64_t cnk_memory_limit(const char *groups, const char *root);
 

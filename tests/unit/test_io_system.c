@@ -97,6 +97,9 @@ START_TEST(memory_is_limited_by_the_smallest_group) {
     ck_assert_uint_eq(cnk_memory_limit(groups, dir), 0);
     put("a/memory.max", "536870912\n");
     ck_assert_uint_eq(cnk_memory_limit(groups, dir), 536870912);
+    put("a/b/memory.high", "max\n");
+    put("a/memory.high", "400000000\n");
+    ck_assert_uint_eq(cnk_memory_limit(groups, dir), 400000000);
     put("groups", "7:memory:/docker/1234\n0::/\n");
     put("memory/memory.limit_in_bytes", "9223372036854771712\n");
     put("memory/docker/1234/memory.limit_in_bytes", "268435456\n");
