@@ -115,6 +115,14 @@ void *cnk_pages_alloc(size_t size) {
     return p == MAP_FAILED ? NULL : p;
 }
 
+void cnk_pages_make_sparse(void *p, size_t size) {
+#ifdef MADV_NOHUGEPAGE
+    (void)madvise(p, mapped_bytes(size), MADV_NOHUGEPAGE);
+#else
+    (void)p, (void)size;
+#endif
+}
+
 void cnk_pages_free(void *p, size_t size) {
     if (p == NULL) return;
     int failed = munmap(p, mapped_bytes(size));

@@ -19,6 +19,8 @@ void cnk_mem_trim(void);
  * where the system has them, which makes direct I/O far cheaper; the first touch then makes 2 MiB resident. */
 void *cnk_pages_alloc(size_t size);
 void cnk_pages_free(void *p, size_t size);
+/* Turns huge pages off for the untouched part of such memory, so that only its touched pages become resident. */
+void cnk_pages_make_sparse(void *p, size_t size);
 
 /* Grows an array for one more element: *items has room for at least count + 1 elements of `size` bytes on success. */
 int cnk_array_reserve(void **items, size_t *capacity, size_t count_needed, size_t item_size);

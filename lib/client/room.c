@@ -22,10 +22,15 @@ void cnk_room_init(cnk_room *room) {
     }
 }
 
-void cnk_room_configure(cnk_room *room, const cnk_conf *conf) {
+void cnk_room_configure(cnk_room *room, const cnk_runtime *rt) {
+    const cnk_conf *conf = rt->conf;
     uint64_t answers = (uint64_t)cnk_conf_int(conf, CNK_CONF_CALLS_ANSWERS);
-    if (answers == 0) answers = cnk_memory() / 2;
-    room->max[CHRONIK_ROOM_RECORDS] = (uint64_t)cnk_conf_int(conf, CNK_CONF_CALLS_RECORDS);
+    if (answers == 0) {
+        answers = cnk_memory() / 2;
+        if (rt->budget.bytes > 0 && rt->budget.bytes < answers) answers = rt->budget.bytes;
+    }
+
+    room->max[CHRONIK_ROOM_RECORDS] = (uint64_t)cnk_budget_option(&rt->budget, conf, CNK_CONF_CALLS_RECORDS);
     room->max[CHRONIK_ROOM_ANSWERS] = answers ? answers : ANSWER_BYTES_WITHOUT_MEMORY;
 }
 

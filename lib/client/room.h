@@ -19,7 +19,7 @@ typedef struct cnk_room {
 } cnk_room;
 
 void cnk_room_init(cnk_room *room); /* zeroed before; bytes have no bounds yet */
-void cnk_room_configure(cnk_room *room, const cnk_conf *conf);
+void cnk_room_configure(cnk_room *room, const cnk_runtime *rt);
 
 static inline bool cnk_room_is_spent(const cnk_room *room, int which) {
     return atomic_load(&room->used[which]) >= room->max[which];

@@ -47,6 +47,9 @@
     X(JOBS, NODE, "jobs", CHOICE, "threads", 0, 0, "threads|inline", 0, "",                                           \
       "The threads that do disk I/O. threads: a pool of workers. inline: the threads that serve clients, which "      \
       "block meanwhile. That suits a program that wants no further threads.")                                         \
+    X(MEMORY, NODE, "memory.bytes", BYTES, "0", 0, CNK_INT64_MAX, "", 0, "",                                          \
+      "The node's memory budget. It lowers the defaults of the other limits on memory. 0: the cgroup's limit, or "    \
+      "half of that in a program that embeds the node; no budget without such a limit. See chronik-sizing(7).")       \
     X(CALLS_RECORDS, NODE, "calls.records.bytes", BYTES, "128MiB", 1, CNK_INT64_MAX, "", 0, "",                       \
       "In a program that embeds the node: memory for records that it has produced and that are not answered yet. "    \
       "When it is spent, further ones wait or get EAGAIN. See libchronik(3).")                                        \

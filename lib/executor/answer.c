@@ -115,6 +115,7 @@ static int sink_begin(cnk_executor_sink *sink, cnk_sql *sql, chronik_error *err)
 static int sink_row(cnk_executor_sink *sink, cnk_sql *sql, chronik_error *err) {
     cnk_executor_answer *a = CNK_CONTAINER(sink, cnk_executor_answer, sink);
     if (!cnk_executor_answer_row(a, cnk_sql_row(sql))) return 0;
+    if (!a->stream) sink->held_bytes = a->body.len;
     const int rc = a->stream ? cnk_executor_stream_pass(a->stream, &a->body, err) : 0;
     return rc ? rc : 1;
 }
@@ -126,7 +127,8 @@ static void sink_warning(cnk_executor_sink *sink, const char *text) {
 /* ---- an answer's parts ---------------------------------------------------------------------------------------------- */
 
 void cnk_executor_answer_init(cnk_executor_answer *a, cnk_executor_format format, uint64_t limit) {
-    *a = (cnk_executor_answer){.sink = {sink_begin, sink_row, sink_warning}, .format = format, .limit = limit};
+    *a = (cnk_executor_answer){
+        .sink = {.begin = sink_begin, .row = sink_row, .warning = sink_warning}, .format = format, .limit = limit};
     cnk_writer_growing(&a->body, 0);
     cnk_writer_growing(&a->names, 0);
     cnk_writer_growing(&a->warnings, 0);

@@ -5,7 +5,7 @@
 #include "executor/rows.h"
 #include "executor/stream.h"
 
-enum { CNK_EXECUTOR_ANSWER_BYTES = 15 << 20, CNK_EXECUTOR_ROWS_DEFAULT = 1000 };
+enum { CNK_EXECUTOR_ANSWER_BYTES = CNK_BUDGET_RESPONSE_BYTES, CNK_EXECUTOR_ROWS_DEFAULT = 1000 };
 
 typedef enum cnk_executor_format {
     CNK_EXECUTOR_JSON,

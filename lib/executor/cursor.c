@@ -40,14 +40,16 @@ typedef struct executor_cursor {
     uint64_t seen, passed; /* records of this period */
 } executor_cursor;
 
-/* Counts the cursor's buffers. Those of all scans may be as large as the statement's own memory. */
-static bool hold(executor_cursor *c, uint64_t bytes) {
+/* Counts the cursor's buffers. Returns 0, ETOOLARGE or EBUSY. */
+static int hold(executor_cursor *c, uint64_t bytes) {
     executor_run *run = c->plan.run;
     const uint64_t all = run->buffer_bytes - c->held_bytes + bytes;
-    if (all > run->memory_max || !cnk_executor_run_reserve(run, (int64_t)bytes - (int64_t)c->held_bytes)) return false;
+    if (all > run->batches_max) return CHRONIK_ETOOLARGE;
+    if (!cnk_executor_run_reserve(run, (int64_t)bytes - (int64_t)c->held_bytes)) return CHRONIK_EBUSY;
+
     run->buffer_bytes = all;
     c->held_bytes = bytes;
-    return true;
+    return 0;
 }
 
 /* ---- reads ---------------------------------------------------------------------------------------------------------- */
@@ -131,13 +133,14 @@ static int batch_open(executor_cursor *c) {
     const bool filters = c->seen < FILTER_TRIAL || c->passed * FILTER_SHARE <= c->seen;
     const cnk_search_place place = {{r->topic->meta->name, r->topic->meta->name_len}, r->partition};
     rc = cnk_scan_open(&c->batch, filters ? c->plan.scan->query : NULL, &c->matcher, &place, b, r->offsets.from,
-                       r->offsets.to, c->plan.run->memory_max);
+                       r->offsets.to, c->plan.run->batches_max);
     if (rc) return rc;
     cnk_decode_scan_attach(&c->batch, &c->plan.decoder);
     c->batch_open = true;
     c->seen += (uint64_t)b->count;
     const uint64_t bytes = 2 * r->bytes.len + (uint64_t)(c->batch.records.end - c->batch.records.p);
-    return bytes <= c->held_bytes || hold(c, bytes) ? 1 : CHRONIK_ETOOLARGE;
+    if (bytes > c->held_bytes) rc = hold(c, bytes);
+    return rc ? rc : 1;
 }
 
 static void batch_close(executor_cursor *c) {

@@ -56,6 +56,7 @@ static cnk_executor_outcome outcome_of(int error) {
     case CHRONIK_EUNKNOWNTOPIC:
     case CHRONIK_ETOPICAUTH: return CNK_EXECUTOR_INVALID;
     case CHRONIK_ETIMEDOUT: return CNK_EXECUTOR_TIMEOUT;
+    case CHRONIK_EBUSY:
     case CHRONIK_ETOOLARGE:
     case CHRONIK_ENOSPC: return CNK_EXECUTOR_LIMIT;
     case CHRONIK_ECANCELED: return CNK_EXECUTOR_ABANDONED;
@@ -75,6 +76,7 @@ static void run_free(executor_run *run) {
     }
     cnk_free(run->topics);
     cnk_meta_image_unref(run->image);
+    cnk_reservation_end(&run->reservation);
     pthread_cond_destroy(&run->changed);
     pthread_mutex_destroy(&run->mutex);
     cnk_free(run);
@@ -124,6 +126,7 @@ static void on_tick(void *arg) {
 void cnk_executor_cancel(cnk_execution *x) {
     if (!x->run) return;
     cnk_executor_run_end(x->run, CHRONIK_ECANCELED);
+    cnk_reservation_cancel(&x->run->reservation);
     tick_after(x->run, 0);
 }
 
@@ -141,7 +144,7 @@ static int64_t work(chronik_job *job) {
     executor_run *run = CNK_CONTAINER(job, executor_run, job);
     cnk_execution *x = run->x;
     run->working_since_ns = cnk_executor_now_ns(run->executor);
-    x->error = run->topics ? cnk_executor_run_check(run, &x->err) : CHRONIK_ENOMEM;
+    if (!x->error) x->error = run->topics ? cnk_executor_run_check(run, &x->err) : CHRONIK_ENOMEM;
     if (!x->error) x->error = x->work(x, &x->err);
     return CHRONIK_JOB_DONE;
 }
@@ -161,6 +164,26 @@ static void list_topics(executor_run *run) {
     }
 }
 
+/* After a failure the job does no work. It still runs, since `done` must not be called inside cnk_executor_begin. */
+static void on_reserved(cnk_reservation *reservation, int error) {
+    executor_run *run = CNK_CONTAINER(reservation, executor_run, reservation);
+    const chronik_io *io = run->executor->rt->io;
+    run->x->error = error;
+    if (error == CHRONIK_EBUSY) cnk_error(&run->x->err, error, 0, CNK_BUDGET_BUSY);
+
+    io->jobs_ops->submit(io->jobs, CHRONIK_LANE_QUERY, &run->job);
+}
+
+static void reserve(executor_run *run) {
+    const cnk_executor *e = run->executor;
+    const uint64_t now = cnk_executor_now_ns(e), left_ns = run->deadline_ns > now ? run->deadline_ns - now : 0;
+    int rc = 0;
+    if (!run->x->for_view)
+        rc = cnk_reservation_begin(&run->reservation, cnk_executor_first_bytes(e), cnk_executor_loop(e),
+                                   (int64_t)(left_ns / MS_NS), on_reserved);
+    if (rc != CHRONIK_EAGAIN) on_reserved(&run->reservation, rc);
+}
+
 static void start(executor_run *run) {
     cnk_executor *e = run->executor;
     cnk_executor_queue *queue = queue_of(run);
@@ -176,7 +199,7 @@ static void start(executor_run *run) {
     run->deadline_ns =
         (run->x->for_view ? cnk_executor_now_ns(e) : run->begun_ns) + (uint64_t)run->x->timeout_ms * MS_NS;
     run->job = (chronik_job){.loop = loop, .step = work, .done = worked};
-    e->rt->io->jobs_ops->submit(e->rt->io->jobs, CHRONIK_LANE_QUERY, &run->job);
+    reserve(run);
 }
 
 static size_t count_of(cnk_list *runs, uint64_t tenant) {
@@ -222,9 +245,14 @@ static executor_run *run_new(cnk_executor *e, cnk_execution *x) {
     const chronik_loop *loop = cnk_executor_loop(e);
     executor_run *run = cnk_malloc(sizeof *run);
     if (!run) return NULL;
+
+    /* A stored view keeps its memory under any budget, since it would pause with less. */
+    const uint64_t option = (uint64_t)cnk_conf_int(e->rt->conf, CNK_CONF_SQL_MEMORY);
     *run = (executor_run){.executor = e,
                           .x = x,
-                          .memory_max = (uint64_t)cnk_conf_int(e->rt->conf, CNK_CONF_SQL_MEMORY),
+                          .memory_max = x->for_view ? option : e->rt->budget.statement_bytes,
+                          .batches_max = option,
+                          .reservation.pool = &e->rt->budget.sql,
                           .begun_ns = cnk_executor_now_ns(e),
                           .mutex = PTHREAD_MUTEX_INITIALIZER};
     run->timed_since_ns = run->begun_ns;
@@ -246,10 +274,8 @@ int cnk_executor_begin(cnk_executor *e, cnk_execution *x) {
     executor_run *run = x->run = run_new(e, x);
     if (!run) return x->error = cnk_error(&x->err, CHRONIK_ENOMEM, 0, "out of memory");
     if (e->threads == 0) {
-        const uint64_t share = cnk_memory() / 8;
         e->threads = cnk_query_threads();
         e->processors = cnk_processors();
-        e->memory_max = share > run->memory_max ? share : run->memory_max;
     }
     atomic_fetch_add(&e->rt->calls_open, 1);
     cnk_list_push_back(&queue_of(run)->waiting, &run->link);

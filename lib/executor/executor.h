@@ -42,7 +42,7 @@ struct cnk_execution {                /* borrowed until `done` */
     const cnk_executor_stock *stock;
 
     /* Answered, with a sentence: an error of `work` or of sql/sql.h; ETIMEDOUT; ECANCELED, also at a stop; ETOPICAUTH;
-     * ENOSPC: scratch files; ELEADERUNAVAILABLE: another node has not answered; EOFFSETRANGE; other errors of a fetch. */
+     * EBUSY: other statements hold the memory; ENOSPC: scratch files; ELEADERUNAVAILABLE: another node has not answered; EOFFSETRANGE; other errors of a fetch. */
     int error;
     chronik_error err;
 
@@ -71,8 +71,8 @@ typedef struct cnk_executor { /* shard 0's thread, except for atomic members */
     cnk_list streams;
     size_t stream_count, stream_files;
     bool stopping;
-    unsigned threads, processors;     /* 0 until the first use */
-    uint64_t memory_max, scratch_max; /* these three are constant while statements run */
+    unsigned threads, processors; /* 0 until the first use */
+    uint64_t scratch_max;         /* these two are constant while statements run */
     const char *data_dir;
     cnk_wal_gauge producers;
     uint64_t busy_until_ns;

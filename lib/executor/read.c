@@ -48,6 +48,7 @@ int cnk_executor_read_error(const executor_topic *topic, int32_t partition, int6
     case CHRONIK_ECORRUPTMESSAGE:
         why = "its records are damaged, or gone from the object store; the node's log says which, and what to do";
         break;
+    case CHRONIK_EBUSY: why = CNK_BUDGET_BUSY; break;
     case CHRONIK_EBOMB:
     case CHRONIK_ETOOLARGE:
         error = CHRONIK_ETOOLARGE;

@@ -14,6 +14,7 @@ struct cnk_executor_sink {
     int (*row)(cnk_executor_sink *sink, cnk_sql *sql, chronik_error *err);
     /* Takes each warning, after the last row. */
     void (*warning)(cnk_executor_sink *sink, const char *text);
+    size_t held_bytes; /* of a response that is sent only when it is whole; `row` keeps it up to date */
 };
 
 /* Runs a statement of cnk_executor_prepare to its end. Returns 0, or an error of the statement or the sink. */

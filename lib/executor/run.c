@@ -8,10 +8,16 @@
 enum {
     WORK_NS = 1000 * 1000,         /* between two rests */
     WORK_NS_MAX = 4 * 1000 * 1000, /* a longer turn was mostly spent waiting for a processor */
+    RESPONSE_STEP_BYTES = 256 << 10,
     SECOND_NS = 1000 * 1000 * 1000
 };
 
 uint64_t cnk_executor_now_ns(const cnk_executor *e) { return e->rt->io->jobs_ops->now_ns(e->rt->io->jobs); }
+
+uint64_t cnk_executor_first_bytes(const cnk_executor *e) {
+    const uint64_t half = e->rt->budget.sql.limit / 2;
+    return half < CNK_BUDGET_RESPONSE_BYTES ? half : CNK_BUDGET_RESPONSE_BYTES;
+}
 
 int cnk_executor_run_error(const executor_run *run, chronik_error *err) {
     const int error = atomic_load(&run->ended);
@@ -103,11 +109,29 @@ int cnk_executor_run_check(executor_run *run, chronik_error *err) {
     return cnk_executor_run_error(run, err);
 }
 
-/* A view is counted but never refused, so that queries cannot pause it. Its own limit still holds. */
+/* A view is counted but never refused, so that queries cannot pause it. Nor is a query that runs alone. Their own limits still hold. */
+static bool resize(executor_run *run, uint64_t bytes) {
+    const uint64_t least = run->x->for_view ? 0 : cnk_executor_first_bytes(run->executor);
+    if (bytes > run->reservation.bytes && !run->x->for_view)
+        return cnk_reservation_grow(&run->reservation, bytes, true) == 0;
+
+    cnk_reservation_set(&run->reservation, bytes > least ? bytes : least);
+    return true;
+}
+
 bool cnk_executor_run_reserve(executor_run *run, int64_t bytes) {
-    cnk_executor *e = run->executor;
-    const uint64_t all = atomic_fetch_add(&e->memory_bytes, (uint64_t)bytes) + (uint64_t)bytes;
-    if (bytes <= 0 || all <= e->memory_max || run->x->for_view) return true;
-    atomic_fetch_sub(&e->memory_bytes, (uint64_t)bytes);
-    return false;
+    if (!resize(run, run->memory_bytes + (uint64_t)bytes + run->response_bytes)) return false;
+
+    run->memory_bytes += (uint64_t)bytes;
+    atomic_fetch_add(&run->executor->memory_bytes, (uint64_t)bytes);
+    return true;
+}
+
+int cnk_executor_run_reserve_response(executor_run *run, uint64_t bytes, chronik_error *err) {
+    if (bytes <= run->response_bytes) return 0;
+
+    bytes += -bytes % RESPONSE_STEP_BYTES;
+    if (!resize(run, run->memory_bytes + bytes)) return cnk_error(err, CHRONIK_EBUSY, 0, CNK_BUDGET_BUSY);
+    run->response_bytes = bytes;
+    return 0;
 }

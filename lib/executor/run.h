@@ -21,7 +21,8 @@ typedef struct executor_run {
     cnk_executor *executor;
     cnk_execution *x;
     cnk_meta_image *image;
-    uint64_t memory_max;
+    uint64_t memory_max;  /* of the statement */
+    uint64_t batches_max; /* of its scans. No budget lowers it, so stored batches stay readable */
     int64_t now_ms;
     /* shard 0's thread */
     cnk_list link;
@@ -35,6 +36,9 @@ typedef struct executor_run {
     size_t topic_count;
     uint64_t deadline_ns, working_since_ns;
     uint64_t buffer_bytes; /* of all scans */
+    uint64_t memory_bytes; /* these, and the statement's */
+    uint64_t response_bytes;
+    cnk_reservation reservation;
     size_t scratch_files;
     cnk_sql_host host;
     /* both */
@@ -62,6 +66,9 @@ int cnk_executor_call_wait(executor_call *call, chronik_error *err);
 int cnk_executor_run_check(executor_run *run, chronik_error *err); /* it may rest. ETIMEDOUT, ECANCELED */
 bool cnk_executor_run_reserve(executor_run *run, int64_t bytes);   /* of the memory of all statements */
 
+/* Reserves a response of this size. The query thread. EBUSY. */
+int cnk_executor_run_reserve_response(executor_run *run, uint64_t bytes, chronik_error *err);
+
 /* Shard 0's thread. */
 void cnk_executor_call_done(executor_call *call);
 void cnk_executor_run_end(executor_run *run, int error);
@@ -69,6 +76,7 @@ void cnk_executor_streams_cancel(cnk_executor *executor); /* in stream.c */
 
 /* Any thread. */
 uint64_t cnk_executor_now_ns(const cnk_executor *executor);
+uint64_t cnk_executor_first_bytes(const cnk_executor *executor);         /* that a query reserves before it begins */
 int cnk_executor_run_error(const executor_run *run, chronik_error *err); /* `ended`, with its sentence */
 
 static inline cnk_shard *cnk_executor_shard(const executor_run *run) { return run->executor->rt->shards[0].broker; }

@@ -57,7 +57,7 @@ typedef struct append_run {
     cnk_gateway_recall recall;
     int misfit; /* the error that awaits the request, unless its key has stored it */
     const char *misfit_why;
-    uint64_t reserved; /* of CNK_GATEWAY_MEMORY_BYTES */
+    uint64_t reserved; /* in cnk_rest.gateway_bytes */
     bool asked;        /* the leader of the metadata has told whether the topic exists */
     bool stopped;
     lane *lanes; /* by partition; there are fewer with each round */
@@ -672,10 +672,14 @@ static void find_topic(cnk_service_task *task) {
         begin_writing(call, topic);
 }
 
-/* The server counts the bodies. Small records need many times their size, so that memory has a limit of its own. */
+/* The server counts the bodies. Small records need many times their size, so that memory has a limit of its own, unless
+ * the call has reserved it. A call above the limit runs alone. */
 static bool reserve(cnk_gateway_call *call, append_run *run) {
+    if (call->reservation.bytes > 0) return true;
+
     run->reserved = call->arena.total;
-    return atomic_fetch_add(&call->rest->gateway_bytes, run->reserved) + run->reserved <= CNK_GATEWAY_MEMORY_BYTES;
+    const uint64_t others = atomic_fetch_add(&call->rest->gateway_bytes, run->reserved);
+    return others == 0 || others + run->reserved <= call->rt->budget.requests.limit;
 }
 
 void cnk_gateway_append_run(cnk_gateway_call *call, cnk_gateway_append *a, cnk_service_step *next) {

@@ -11,7 +11,6 @@ enum {
     CNK_GATEWAY_APPEND_MS = 30000,            /* for all of one append */
     CNK_GATEWAY_RECORDS_MAX = 100000,         /* in one request */
     CNK_GATEWAY_RECORDS_BYTES_MAX = 64 << 20, /* of these, once they are encoded */
-    CNK_GATEWAY_MEMORY_BYTES = 256 << 20,     /* in the arenas of all of a node's calls that append */
 };
 
 #define CNK_GATEWAY_EMPTY_KEY "the idempotency key is empty; give each new request its own"

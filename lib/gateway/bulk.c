@@ -1,6 +1,6 @@
 /* Elasticsearch's _bulk. It stores each document as rest/es_write.c does, and answers for each item.
  *
- *     parse ─► for each index: check it ─► (make it) ─► append its items ─► write the answer
+ *     reserve memory ─► parse ─► for each index: check it ─► (make it) ─► append its items ─► write the answer
  *
  * Nothing is stored before the whole body is parsed. The items of an index keep their order in each partition.
  *
@@ -25,6 +25,7 @@
 #define NO_MEMORY "the node is out of memory; try again"
 
 enum { PARSED_HERE_BYTES_MAX = 64 << 10, TOPIC_PAUSE_MS = 20, LOG_PAUSE_MS = 10000 };
+enum { CALL_BYTES = 16 << 10, ITEM_BYTES = 512 }; /* an item has its structs, and its part of the response */
 
 /* What makes a client send items again. */
 typedef enum client_kind {
@@ -378,6 +379,21 @@ static void on_parsed(cnk_service_task *task) {
         cnk_gateway_refuse(&b->call, task->error == CHRONIK_ETOOLARGE ? 413 : 400, "%s", b->error.text);
 }
 
+static void on_reserved(cnk_service_task *task) {
+    bulk *b = cnk_gateway_call_of(task);
+    cnk_http_wait(b->call.waiter, CNK_GATEWAY_APPEND_MS);
+    compute(b, parse, on_parsed);
+}
+
+/* Batches copy the documents, and the response repeats ids and names. A refused item names its index twice. */
+static uint64_t bytes_needed(const cnk_gateway_call *call) {
+    const char *at = call->content.p, *end = at + call->content.len;
+    uint64_t lines = 1;
+    for (; lines / 2 < CNK_GATEWAY_RECORDS_MAX && (at = memchr(at, '\n', (size_t)(end - at))) != NULL; at++) lines++;
+
+    return CALL_BYTES + 2 * (uint64_t)call->content.len + lines / 2 * (ITEM_BYTES + 2 * strlen(call->name));
+}
+
 /* rsyslog and syslog-ng do not read the items. Node's helper does not repeat a request. */
 static client_kind client_of(const cnk_http_request *r) {
     const cnk_text agent = cnk_gateway_header(r, "User-Agent");
@@ -411,8 +427,7 @@ static void begin(cnk_gateway_call *call, const cnk_http_request *r) {
     b->client = client_of(r);
     b->begun_ns = now_ns(b);
     b->error = (chronik_error)CHRONIK_ERROR_INIT;
-    if (call->waiter) cnk_http_wait(call->waiter, CNK_GATEWAY_APPEND_MS);
-    compute(b, parse, on_parsed);
+    cnk_gateway_reserve(call, bytes_needed(call), on_reserved);
 }
 
 static void cancel(cnk_gateway_call *call) {

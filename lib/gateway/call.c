@@ -15,12 +15,13 @@
 #include "rest/quota.h"
 #include "broker/broker.h"
 
-enum { ARENA_CHUNK_BYTES = 4096, WHY_BYTES = 1024, RETRY_BYTES = 40 };
+enum { ARENA_CHUNK_BYTES = 4096, WHY_BYTES = 1024, RETRY_BYTES = 40, RESERVE_WAIT_MS = 20000 };
 #define NO_MEMORY "the node is out of memory; try again"
 
 static void on_cancel(void *arg) {
     cnk_gateway_call *call = arg;
     call->waiter = NULL;
+    cnk_reservation_cancel(&call->reservation);
     if (call->handler->cancel) call->handler->cancel(call);
 }
 
@@ -48,6 +49,7 @@ int cnk_gateway_call_run(cnk_http_request *r, const cnk_gateway_handler *h, cons
     call->rt = rt;
     call->rest = cnk_rest_of(r);
     call->handler = h;
+    call->reservation.pool = &rt->budget.requests;
     call->style = &r->style;
     call->waiter = r->waiter;
     call->starting = r;
@@ -70,6 +72,33 @@ int cnk_gateway_call_run(cnk_http_request *r, const cnk_gateway_handler *h, cons
 }
 
 /* ---- for handlers --------------------------------------------------------------------------------------------------- */
+
+static void on_reserved(cnk_reservation *reservation, int error) {
+    cnk_gateway_call *call = CNK_CONTAINER(reservation, cnk_gateway_call, reservation);
+    if (!call->waiter)
+        cnk_gateway_close(call);
+    else if (error == CHRONIK_ENOMEM)
+        cnk_gateway_refuse(call, 503, NO_MEMORY);
+    else if (error)
+        cnk_gateway_refuse(call, 429, CNK_BUDGET_BUSY);
+    else
+        call->reserved(&call->task);
+}
+
+void cnk_gateway_reserve(cnk_gateway_call *call, uint64_t bytes, cnk_service_step *next) {
+    cnk_reservation *r = &call->reservation;
+    call->reserved = next;
+    cnk_http_wait(call->waiter, RESERVE_WAIT_MS);
+
+    const int rc = cnk_reservation_begin(r, bytes, cnk_shard_loop(call->task.shard), RESERVE_WAIT_MS, on_reserved);
+    if (rc == CHRONIK_ETOOLARGE)
+        cnk_gateway_refuse(call, 413,
+                           "the request needs %" PRIu64 " MiB of memory, and the node has %" PRIu64
+                           " MiB for requests; send fewer records at once, or " CNK_BUDGET_REMEDY,
+                           (bytes >> 20) + 1, r->pool->limit >> 20);
+    else if (rc != CHRONIK_EAGAIN)
+        on_reserved(r, rc);
+}
 
 void *cnk_gateway_array(cnk_gateway_call *call, size_t count, size_t size) {
     return cnk_copier_array(&(cnk_copier){&call->arena, 0}, count, size);
@@ -218,6 +247,8 @@ void cnk_gateway_close(cnk_gateway_call *call) {
     if (call->handler->free) call->handler->free(call);
     cnk_writer_free(&call->body);
     cnk_arena_free(&call->arena);
+    cnk_http_keep_reserved(call->held, &call->reservation);
+    cnk_reservation_end(&call->reservation);
     if (call->waiter) cnk_http_on_cancel(call->waiter, NULL, NULL);
     cnk_http_release(call->held);
     cnk_service_task_close(&call->task);

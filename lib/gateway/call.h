@@ -47,7 +47,9 @@ struct cnk_gateway_call {
     cnk_arena arena;  /* is freed with the call */
     cnk_writer body;  /* of the answer */
     uint32_t retry_s; /* the answer's Retry-After; 0: one second with 429 and 503, otherwise none */
+    cnk_reservation reservation;
     /* call.c's */
+    cnk_service_step *reserved;  /* runs when the wait for memory has succeeded */
     cnk_http_conn *held;         /* the request, also after a cancel */
     const cnk_http_style *style; /* the request's */
     cnk_http_request *starting;  /* NULL once `begin` has returned */
@@ -64,6 +66,9 @@ static inline void *cnk_gateway_call_of(cnk_service_task *task) { return CNK_CON
 /* Makes the call of an admitted request, and begins it. Returns a status, or CNK_HTTP_LATER. For routes.c. */
 int cnk_gateway_call_run(cnk_http_request *request, const cnk_gateway_handler *handler, const char *second);
 
+/* Reserves memory for the call's work and response, and runs `next`, perhaps from inside. Otherwise it ends the call: with 429
+ * after a wait, or with 413 if the request can never fit. */
+void cnk_gateway_reserve(cnk_gateway_call *call, uint64_t bytes, cnk_service_step *next);
 /* Returns `count` zeroed elements from the arena, or NULL without memory. */
 void *cnk_gateway_array(cnk_gateway_call *call, size_t count, size_t size);
 /* Returns the caller's context, with a deadline `ms` from now for the next operation. */

@@ -73,6 +73,7 @@ static void exchange_free(http_exchange *x) {
     cnk_writer_free(&x->body);
     cnk_http_memory_charge(x->shard, &x->charged, 0);
     cnk_http_memory_yield(x);
+    cnk_reservation_end(&x->reservation);
     cnk_free(x);
 }
 
@@ -311,6 +312,14 @@ void cnk_http_answer_headed(http_exchange *x, int status, const char *type, cons
     answer(c, status, type, headers, body);
     cnk_http_memory_count(c);
     cnk_http_wake(c);
+}
+
+void cnk_http_keep_reserved(http_exchange *x, cnk_reservation *reservation) {
+    const http_connection *c = in_phase(x, HTTP_SENDING);
+    if (!c || reservation->bytes == 0) return;
+
+    cnk_reservation_move(&x->reservation, reservation);
+    cnk_reservation_set(&x->reservation, c->content.len);
 }
 
 void cnk_http_answer_with(http_exchange *x, int status, const char *type, cnk_writer *body) {

@@ -6,6 +6,7 @@
 
 #include "base/list.h"
 #include "http/parse.h"
+#include "io/reservation.h"
 #include "net/tls_stream.h"
 
 enum { CNK_HTTP_CONTENT_MAX = 1 << 20, CNK_HTTP_RECORDS_MAX = 16 << 20 }; /* of a request's inflated body */
@@ -70,6 +71,8 @@ void cnk_http_answer_with(cnk_http_conn *waiter, int status, const char *type, c
 /* Answers like cnk_http_answer_with. `headers` are more lines for the head, or NULL. A 429 gets Retry-After unless it
  * has one. */
 void cnk_http_answer_headed(cnk_http_conn *waiter, int status, const char *type, const char *headers, cnk_writer *body);
+/* Takes the handler's reservation after its answer, and keeps the size of that answer reserved until it is sent. */
+void cnk_http_keep_reserved(cnk_http_conn *waiter, cnk_reservation *reservation);
 /* Gives the handler `ms` and 10 s from now, instead of the usual 10 s. Then it is cancelled, and the server answers
  * 504. It is also cancelled a second after the client has closed its side of the connection, unless the request is
  * patient. */

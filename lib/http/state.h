@@ -103,6 +103,7 @@ struct http_exchange {
     cnk_writer content, body;
     chronik_address peer;
     size_t holds, charged, head_len;
+    cnk_reservation reservation; /* of the unsent answer */
     uint64_t begun_ns;
     uint64_t grace_ns; /* the client has closed its side, and the handler has until then; 0: it has not */
     int status;        /* 0: not answered */

@@ -71,6 +71,8 @@ struct chunk_writer {
 
 chunk_writer *cnk_chunks_new(void) { return cnk_pages_alloc(sizeof(chunk_writer)); }
 
+void cnk_chunks_make_sparse(chunk_writer *w) { cnk_pages_make_sparse(w, sizeof *w); }
+
 void cnk_chunks_free(chunk_writer *w) {
     if (w) cnk_pages_free(w, sizeof *w);
 }

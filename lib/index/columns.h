@@ -25,6 +25,8 @@ typedef struct chunk_writer chunk_writer;
 
 /* Makes a writer, and allocates all its memory here. Returns NULL if there is no memory. */
 chunk_writer *cnk_chunks_new(void);
+/* Turns huge pages off for the writer. */
+void cnk_chunks_make_sparse(chunk_writer *writer);
 /* Frees the writer. NULL-safe. */
 void cnk_chunks_free(chunk_writer *w);
 /* Empties the writer for a new run. */

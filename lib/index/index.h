@@ -78,6 +78,8 @@ typedef struct cnk_run cnk_run; /* one thread at a time */
 /* Makes a run. It takes all of its memory here, and touches about half; the other functions allocate nothing. NULL: no
  * memory. */
 cnk_run *cnk_run_new(void);
+/* Returns a run without huge pages, or NULL. It is slower, and its resident memory follows its records. */
+cnk_run *cnk_run_new_sparse(void);
 /* Frees the run, and the bytes of its last split. NULL-safe. */
 void cnk_run_free(cnk_run *run);
 /* Empties the run, which then begins at this offset. */

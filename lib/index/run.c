@@ -250,16 +250,21 @@ bool cnk_run_finish(cnk_run *r, const cnk_split_place *place, cnk_text *ret) {
 
 /* ---- its life ------------------------------------------------------------------------------------------------------- */
 
-cnk_run *cnk_run_new(void) {
+static cnk_run *run_new(bool is_sparse) {
     cnk_run *r = cnk_pages_alloc(sizeof *r);
+    if (r && is_sparse) cnk_pages_make_sparse(r, sizeof *r);
     if (r) r->chunks = cnk_chunks_new();
     if (!r || !r->chunks) {
         cnk_run_free(r);
         return NULL;
     }
+    if (is_sparse) cnk_chunks_make_sparse(r->chunks);
     cnk_run_begin(r, 0);
     return r;
 }
+
+cnk_run *cnk_run_new(void) { return run_new(false); }
+cnk_run *cnk_run_new_sparse(void) { return run_new(true); }
 
 void cnk_run_free(cnk_run *r) {
     if (!r) return;

@@ -43,9 +43,10 @@ typedef struct index_build {
     int64_t newest_ms;
     bool full, any;
     cnk_service_scan fetch;
-    cnk_writer records; /* copied */
-    size_t taken;       /* of them */
-    int64_t next;       /* the offset behind them */
+    cnk_writer records;                /* copied */
+    size_t taken;                      /* of them */
+    int64_t next;                      /* the offset behind them */
+    uint64_t run_bytes, records_bytes; /* the limits of `run` and `records` */
     cnk_run *run;
     cnk_text made;
     cnk_decode_session session;
@@ -189,7 +190,7 @@ static bool take(index_build *b, const copied *c, const uint8_t *bytes, index_ba
                                    .header_count = c->header_count,
                                    .headers_len = c->headers_len,
                                    .headers = value + (c->value_len > 0 ? c->value_len : 0)};
-        took = cnk_run_text(b->run) < cnk_index_run_bytes && cnk_run_add(b->run, &record);
+        took = cnk_run_text(b->run) < b->run_bytes && cnk_run_add(b->run, &record);
     }
     if (!took) return false;
     b->last = *batch;
@@ -278,7 +279,7 @@ static void copy_decoded(index_build *b, const cnk_record *r) {
 }
 
 static bool copies_more(const index_build *b) {
-    return b->records.len < INDEX_RECORDS_BYTES && b->decoder.work < CNK_DECODE_JOB_WORK && !b->waits && !b->work.error;
+    return b->records.len < b->records_bytes && b->decoder.work < CNK_DECODE_JOB_WORK && !b->waits && !b->work.error;
 }
 
 /* b->next: behind what has been copied of it. */
@@ -352,7 +353,9 @@ static index_build *build_take(cnk_indexer *x) {
     index_build *b = cnk_calloc(1, sizeof *b);
     if (!b) return NULL;
     cnk_writer_growing(&b->records, 0);
-    b->run = cnk_run_new();
+    b->run_bytes = cnk_indexer_scale(x->rt, cnk_index_run_bytes);
+    b->records_bytes = cnk_indexer_scale(x->rt, INDEX_RECORDS_BYTES);
+    b->run = b->run_bytes < cnk_index_run_bytes ? cnk_run_new_sparse() : cnk_run_new();
     if (b->run) return b;
     cnk_free(b);
     return NULL;

@@ -53,7 +53,8 @@ static bool check_tail_due(const cnk_indexer *x, index_part *part, uint64_t offs
 bool cnk_indexer_gap(const cnk_indexer *x, index_part *part, cnk_offsets *ret) {
     const uint64_t each = part->record_bytes ? part->record_bytes : RECORD_BYTES_GUESS;
     /* Compaction and recoveries leave many offsets without a record. */
-    const uint64_t full = cnk_index_run_bytes / each * 9 / 10 + 1, wider = part->empty_offsets * 4;
+    const uint64_t full = cnk_indexer_scale(x->rt, cnk_index_run_bytes) / each * 9 / 10 + 1,
+                   wider = part->empty_offsets * 4;
     const uint64_t run = wider > full ? wider : full;
     /* The store may have splits of what it has, until a listing has told. */
     const int64_t start = part->list_due && x->stored_end > x->start ? x->stored_end : x->start;

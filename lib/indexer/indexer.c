@@ -290,7 +290,7 @@ static void next_turn(cnk_indexer *x) {
 /* Half of the descriptors are for files. A read of the store takes up to three. */
 static void reading_begin(cnk_indexer *x, size_t descriptors) {
     const size_t reads = INDEX_STORE_READS_MIN + descriptors / 2 / 3;
-    x->cache.bytes_max = INDEX_CACHE_BYTES;
+    x->cache.bytes_max = cnk_budget_scale(&x->rt->budget, CNK_BUDGET_INDEX_CACHE, INDEX_CACHE_BYTES);
     x->cache.files_max = descriptors / 2;
     x->reads.running_max = reads < INDEX_STORE_READS_MAX ? reads : INDEX_STORE_READS_MAX;
     cnk_list_init(&x->cache.unused);

@@ -46,6 +46,12 @@ extern unsigned cnk_index_lane, cnk_index_threads; /* 0 threads: by the processo
 /* Returns the time after which a partition without new records gets a turn. */
 static inline uint64_t cnk_indexer_visit_ms(void) { return cnk_index_look_ms * INDEX_VISIT_LOOKS; }
 
+/* Returns a size of one build, reduced if the memory budget has less than one thread needs. */
+static inline uint64_t cnk_indexer_scale(const cnk_runtime *rt, uint64_t full) {
+    const uint64_t share = rt->budget.shares[CNK_BUDGET_INDEXER].bytes;
+    return share > 0 && share < CNK_BUDGET_INDEXER_BYTES ? full * share / CNK_BUDGET_INDEXER_BYTES : full;
+}
+
 /* Returns the bytes of records in a split that is merged no further. */
 static inline uint64_t cnk_indexer_full_bytes(void) { return cnk_index_run_bytes * 512; }
 

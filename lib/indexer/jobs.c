@@ -34,6 +34,9 @@ static int64_t long_pause_ns(void) { return (int64_t)cnk_index_look_ms * 1000 * 
 
 void cnk_indexer_pace_begin(cnk_indexer *x) {
     x->threads = cnk_index_threads ? cnk_index_threads : x->dedicated ? cnk_idle_threads_max() : cnk_idle_threads();
+    x->threads = (unsigned)cnk_budget_scale(&x->rt->budget, CNK_BUDGET_INDEXER, x->threads);
+    if (x->threads == 0) x->threads = 1;
+
     x->pace.always = cnk_conf_int(x->rt->conf, CNK_CONF_JOBS) != 0;
     x->pause_ns = x->pace.always ? long_pause_ns() : 0;
 }

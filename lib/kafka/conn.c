@@ -20,8 +20,8 @@ int cnk_kafka_new(cnk_shard *shard, const cnk_kafka_options *options, cnk_kafka 
     k->options.chunk_bytes = (uint32_t)at_least(options->chunk_bytes, 4096);
     k->options.pipelined_max = (uint32_t)at_least(options->pipelined_max, 1);
     k->options.output_bytes_max = at_least(options->output_bytes_max, 1);
-    cnk_kafka_budget_init(&k->produce, at_least(options->produce_bytes_max, options->frame_bytes_max));
-    cnk_kafka_budget_init(&k->control, at_least(options->control_bytes_max, options->frame_bytes_max));
+    cnk_kafka_budget_init(&k->produce, options->produce_bytes_max);
+    cnk_kafka_budget_init(&k->control, options->control_bytes_max);
     cnk_list_init(&k->pool);
     cnk_list_init(&k->conns);
     cnk_list_init(&k->bodies);
@@ -84,7 +84,7 @@ void cnk_kafka_stats_get(const cnk_kafka *kafka, cnk_kafka_stats *ret_stats) {
     ret_stats->produce = use_of(&kafka->produce);
     ret_stats->control = use_of(&kafka->control);
     ret_stats->sessions =
-        (cnk_kafka_use){CNK_KAFKA_SESSION_BYTES_MAX, cnk_counter_get(&s->bytes), cnk_counter_get(&s->refused)};
+        (cnk_kafka_use){kafka->options.session_bytes_max, cnk_counter_get(&s->bytes), cnk_counter_get(&s->refused)};
 }
 
 /* ---- opening and closing ---------------------------------------------------------------------------------------- */

@@ -51,8 +51,12 @@ typedef struct cnk_kafka_options {
     int32_t fetch_bytes_max;     /* fetch.max.bytes; 0: unset */
     uint32_t pipelined_max;      /* Produce requests of one connection that run at a time */
     uint64_t output_bytes_max;   /* unsent answers of one connection; over it no further request begins */
-    uint64_t produce_bytes_max;  /* received Produce frames of the shard; at least frame_bytes_max is used */
+    uint64_t produce_bytes_max;  /* received Produce frames of the shard; a larger frame goes alone */
     uint64_t control_bytes_max;  /* large frames of all other requests, likewise */
+    uint32_t frame_bytes_legal;  /* a refused frame up to this size exceeds only the node's memory budget */
+    uint32_t chunks_max;         /* shared receive chunks of the shard, pinned ones included */
+    uint64_t spare_bytes_max;    /* buffers of large frames that are kept for reuse; one is kept in any case */
+    uint64_t session_bytes_max;  /* of all fetch sessions of the shard */
     uint32_t body_timeout_ms;    /* no progress on a frame's body for so long: close */
     uint32_t chunk_bytes;        /* the shared receive chunk */
     const char *advertised_host; /* NULL or "": each connection's own local address (K10) */
@@ -88,7 +92,8 @@ typedef struct cnk_kafka_options {
     {                                                                                                                  \
         .frame_bytes_max = 104857600, .pipelined_max = 256, .output_bytes_max = UINT64_C(1) << 20,                     \
         .produce_bytes_max = UINT64_C(256) << 20, .control_bytes_max = UINT64_C(256) << 20, .body_timeout_ms = 30000,  \
-        .chunk_bytes = 256u << 10, .session_slots = 1000                                                               \
+        .chunk_bytes = 256u << 10, .session_slots = 1000, .chunks_max = 64, .spare_bytes_max = 8u << 20,               \
+        .session_bytes_max = 16u << 20                                                                                 \
     }
 
 /* Copies the options and their strings. 0 or ENOMEM. */
@@ -188,6 +193,7 @@ typedef enum cnk_kafka_why { /* CNK_CONN_CLOSE */
                              CNK_KAFKA_PROTOCOL, /* malformed, too large, not offered; or acks=0 that failed */
                              CNK_KAFKA_SLOW,     /* no progress on a request's body */
                              CNK_KAFKA_MEMORY,   /* none is left */
+                             CNK_KAFKA_NO_FIT,   /* a request exceeds the memory budget */
                              CNK_KAFKA_CUT_OFF   /* the client is to ask another node */
 } cnk_kafka_why;
 cnk_kafka_why cnk_kafka_conn_why(const cnk_kafka_conn *conn);

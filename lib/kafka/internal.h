@@ -17,7 +17,6 @@
 #include "protocol/messages.h"
 
 /* Named limits (T8); those of cnk_kafka_options stand there. */
-#define CNK_KAFKA_CHUNKS_MAX 64 /* shared receive chunks of a shard, pinned ones included */
 #define CNK_KAFKA_PINNED_BYTES_MAX                                                                                     \
     (4u << 20)                             /* of one connection's frames; beyond it none begins, and its peer waits */
 #define CNK_KAFKA_SMALL_FRAME_BYTES 16384u /* frames up to it are not reserved from a budget */
@@ -26,8 +25,7 @@
     (64u << 20)                          /* of a shard's backlogs, as far as they are larger: beyond it, close */
 #define CNK_KAFKA_BULK_READ_BYTES 16384u /* read at a time between large frames: what follows a header is copied */
 #define CNK_KAFKA_SPARES_MAX 16          /* buffers of large frames kept for reuse, … */
-#define CNK_KAFKA_SPARE_BYTES_MAX                                                                                      \
-    (8u << 20)                       /* … so many bytes, and a quarter of it each, while there are connections */
+#define CNK_KAFKA_SPARE_CAPACITY_MAX (2u << 20) /* … of up to this size, while there are connections */
 #define CNK_KAFKA_CROWD_LOOK_MS 2000 /* while somebody waits for memory: how often it is seen who keeps it, … */
 #define CNK_KAFKA_CROWD_ANSWER_BYTES 65536u /* … and the unsent bytes from which on an answer counts */
 #define CNK_KAFKA_TURN_REQUESTS 32          /* begun on one connection before others have their turn, … */
@@ -41,9 +39,8 @@
 #define CNK_KAFKA_ANSWER_BYTES_MAX INT32_MAX
 #define CNK_KAFKA_FETCH_BYTES_MAX 57671680u /* Kafka's fetch.max.bytes of the broker */
 #define CNK_KAFKA_AUTO_CREATE_MS 10000
-#define CNK_KAFKA_ALTER_MS 30000                /* a change of configurations, whose request has no timeout */
-#define CNK_KAFKA_SESSION_BYTES_MAX (16u << 20) /* of all fetch sessions of a shard; their number is an option */
-#define CNK_KAFKA_SESSION_IDLE_MS 120000        /* unused for so long, one makes room for another; Kafka's figure */
+#define CNK_KAFKA_ALTER_MS 30000         /* a change of configurations, whose request has no timeout */
+#define CNK_KAFKA_SESSION_IDLE_MS 120000 /* unused for so long, a session makes room for another; Kafka's figure */
 /* In one request; more closes the connection. */
 #define CNK_KAFKA_DESCRIBE_RESOURCES_MAX 10000
 #define CNK_KAFKA_LIST_PARTS_MAX 100000
@@ -172,7 +169,7 @@ int cnk_kafka_handle_write_txn_markers(cnk_kafka_request *r);
 
 typedef struct cnk_kafka_chunk {
     uint32_t refs;
-    bool shared;  /* counts against CNK_KAFKA_CHUNKS_MAX */
+    bool shared;  /* counts against chunks_max */
     bool frame;   /* one frame's alone */
     bool backlog; /* counts in backlog_bytes */
     cnk_kafka *kafka;

@@ -53,11 +53,12 @@ static cnk_kafka_chunk *frame_chunk(cnk_kafka *k, size_t len) {
 /* The ones that lay longest make room: those of sizes that no longer come. */
 static bool spare_keep(cnk_kafka_chunk *chunk) {
     cnk_kafka *k = chunk->kafka;
-    if (!chunk->frame || chunk->capacity < SPARE_STEP || chunk->capacity > CNK_KAFKA_SPARE_BYTES_MAX / 4 ||
+    if (!chunk->frame || chunk->capacity < SPARE_STEP || chunk->capacity > CNK_KAFKA_SPARE_CAPACITY_MAX ||
         k->conn_count == 0)
         return false;
     chunk->budget = NULL;
-    while (k->spare_count == CNK_KAFKA_SPARES_MAX || k->spare_bytes + chunk->capacity > CNK_KAFKA_SPARE_BYTES_MAX)
+    while (k->spare_count == CNK_KAFKA_SPARES_MAX ||
+           (k->spare_bytes + chunk->capacity > k->options.spare_bytes_max && k->spare_count > 0))
         cnk_free(spare_at(k, 0));
     k->spares[k->spare_count++] = chunk;
     k->spare_bytes += chunk->capacity;
@@ -86,7 +87,7 @@ static cnk_kafka_chunk *shared_chunk(cnk_kafka *k) {
         cnk_kafka_chunk_unref(k->chunk);
         k->chunk = NULL;
     }
-    if (!k->chunk && k->chunk_count < CNK_KAFKA_CHUNKS_MAX) {
+    if (!k->chunk && k->chunk_count < k->options.chunks_max) {
         k->chunk = chunk_new(k, k->options.chunk_bytes);
         if (k->chunk) {
             k->chunk->shared = true;
@@ -283,7 +284,10 @@ static void frame_begin(cnk_kafka_conn *c) {
     uint64_t want = produce ? c->frame_len : (uint64_t)c->frame_len * (1 + CNK_KAFKA_ARENA_FACTOR);
     const uint64_t tenant = c->locked && !c->principal.p ? STRANGERS : c->tenant;
     const uint64_t most = c->waiting_for->limit / (tenant ? 4 : 1);
-    if (want > most) want = most > c->frame_len ? most : c->frame_len;
+    if (want > most) {
+        want = most > c->frame_len ? most : c->frame_len;
+        if (want > c->waiting_for->limit) want = c->waiting_for->limit;
+    }
     c->waiter.claim = (cnk_kafka_claim){.bytes = want, .tenant = tenant};
     c->waiter.granted = frame_granted;
     if (cnk_kafka_budget_take(c->waiting_for, &c->waiter)) {
@@ -309,6 +313,13 @@ static bool frame_dispatch(cnk_kafka_conn *c) {
 static bool size_is_legal(const cnk_kafka_conn *c, const uint8_t *size) {
     const uint32_t len = cnk_load_be32(size);
     return len >= FRAME_MIN && len <= c->frame_bytes_max;
+}
+
+static __attribute__((cold, noinline)) void refuse_size(cnk_kafka_conn *c, const uint8_t *size) {
+    const cnk_kafka_options *o = &c->kafka->options;
+    const uint32_t len = cnk_load_be32(size);
+    const bool exceeds_budget = !c->locked && len > o->frame_bytes_max && len <= o->frame_bytes_legal;
+    cnk_kafka_conn_fail(c, exceeds_budget ? CNK_KAFKA_NO_FIT : CNK_KAFKA_PROTOCOL);
 }
 
 static size_t take(void *to, size_t room, const uint8_t *data, size_t len) {
@@ -355,7 +366,7 @@ static size_t process_some(cnk_kafka_conn *c, cnk_kafka_chunk *home, const uint8
     if (c->frame_waiting) return 0;
     if (c->bare) return token_begin(c, data, len);
     if (c->prefix_len == 0 && len >= 4 && !size_is_legal(c, data)) {
-        cnk_kafka_conn_fail(c, CNK_KAFKA_PROTOCOL);
+        refuse_size(c, data);
         return 0;
     }
     if (c->prefix_len == 0 && len >= 4 && len - 4 >= cnk_load_be32(data)) {
@@ -368,7 +379,7 @@ static size_t process_some(cnk_kafka_conn *c, cnk_kafka_chunk *home, const uint8
     n = take(c->prefix + c->prefix_len, FRAME_HEAD - c->prefix_len, data, len);
     c->prefix_len += (uint32_t)n;
     if (c->prefix_len >= 4 && !size_is_legal(c, c->prefix))
-        cnk_kafka_conn_fail(c, CNK_KAFKA_PROTOCOL);
+        refuse_size(c, c->prefix);
     else if (c->prefix_len == FRAME_HEAD)
         frame_begin(c);
     return n;

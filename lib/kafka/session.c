@@ -69,7 +69,7 @@ static bool room(cnk_kafka *k, const cnk_kafka_session *s) {
     const uint64_t now = k->loop->ops->now_ns(k->loop->self), idle = CNK_KAFKA_SESSION_IDLE_MS * UINT64_C(1000000);
     const size_t count_max = (size_t)all->slots - s->ended;
     for (;;) {
-        if (all->by_id.count <= count_max && cnk_counter_get(&all->bytes) <= CNK_KAFKA_SESSION_BYTES_MAX) return true;
+        if (all->by_id.count <= count_max && cnk_counter_get(&all->bytes) <= k->options.session_bytes_max) return true;
         cnk_kafka_session *oldest = CNK_CONTAINER(all->lru.next, cnk_kafka_session, lru_node);
         if (cnk_list_empty(&all->lru) || oldest == s || oldest->users > 0 || now - oldest->used_ns < idle) {
             cnk_counter_add(&all->refused, 1);

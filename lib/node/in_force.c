@@ -8,6 +8,7 @@
 #include "conf/kafka_rules.h"
 #include "datadir/identity.h"
 #include "io/posix.h"
+#include "io/system.h"
 #include "net/keystore.h"
 #include "node/in_force_file.h"
 #include "runtime/config.h"
@@ -112,6 +113,11 @@ int cnk_node_in_force_each(const chronik_config *config,
 
     cnk_free(s.file);
     return rc;
+}
+
+uint64_t cnk_node_in_force_budget(const chronik_config *config, unsigned nodes) {
+    const int64_t option = cnk_conf_int(cnk_config_conf(config), CNK_CONF_MEMORY);
+    return option > 0 ? (uint64_t)option : cnk_memory_of_cgroup() / nodes;
 }
 
 void cnk_node_in_force_warn(const chronik_config *config, void (*warn)(void *arg, const char *text), void *arg) {

@@ -11,4 +11,7 @@ int cnk_node_in_force_each(const chronik_config *config,
 /* Gives `warn` the warnings of a start about values that Kafka refuses. */
 void cnk_node_in_force_warn(const chronik_config *config, void (*warn)(void *arg, const char *text), void *arg);
 
+/* Returns the memory budget for each of so many nodes that have a process to themselves. 0: there is none. */
+uint64_t cnk_node_in_force_budget(const chronik_config *config, unsigned nodes);
+
 #endif

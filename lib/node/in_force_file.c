@@ -44,7 +44,10 @@ static void put_all(const chronik_node *node, const cnk_shard *shard, cnk_writer
     if (cnk_meta_is_backups_only(image)) cnk_put(text, "object.store.tiering\tfalse\t" CNK_IN_FORCE_DEFAULT "\n");
     put_default(text, conf, CNK_CONF_WAL_ROTATION_SIZE, (int64_t)node->in_force.wal_file_bytes);
     put_default(text, conf, CNK_CONF_WAL_BUDGET, (int64_t)node->in_force.wal_budget_bytes);
-    put_default(text, conf, CNK_CONF_CLEANER_MEMORY, cnk_broker_settings(node->rt.broker)->compaction_keys_bytes);
+
+    const cnk_conf_option *o;
+    for (size_t i = 0; (o = cnk_conf_option_at(i)) != NULL; i++)
+        if (o->type == CNK_CONF_BYTES) put_default(text, conf, o->id, cnk_budget_option(&node->rt.budget, conf, o->id));
 }
 
 /* After a failure there is no file, since an old one would be believed. */

@@ -45,6 +45,7 @@ int cnk_node_links_open(chronik_node *node, chronik_error *err) {
                                        .open_to_all = is_open_to_all(node),
                                        .has_registry_url = cnk_conf_text(rt->conf, CNK_CONF_REGISTRY_URL)[0] != '\0',
                                        .calls_open = &rt->calls_open,
+                                       .buffer_bytes = rt->budget.shares[CNK_BUDGET_LINKS].bytes,
                                        .log = log_line,
                                        .arg = rt};
     const int rc = cnk_links_open(&options, err, &rt->links);

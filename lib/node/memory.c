@@ -11,6 +11,7 @@
 #include "console/console.h"
 #include "http/server.h"
 #include "io/system.h"
+#include "meta/roles.h"
 #include "node/node.h"
 #include "node/option_rows.h"
 #include "node/shards.h"
@@ -59,6 +60,17 @@ static void node_free(cnk_runtime *rt) {
     cnk_free(node);
 }
 
+static void plan_budget(chronik_node *node) {
+    const bool only_queries = cnk_conf_int(node->rt.conf, CNK_CONF_NODE_ROLE) == CNK_NODE_QUERY;
+    const cnk_budget_machine machine = {.memory_bytes = cnk_memory(),
+                                        .cgroup_bytes = cnk_memory_of_cgroup(),
+                                        .shards = node->rt.shard_count,
+                                        .dividing_shards = cnk_node_shards_dividing(node),
+                                        .query_threads = cnk_query_threads(),
+                                        .index_threads = only_queries ? cnk_idle_threads_max() : cnk_idle_threads()};
+    cnk_budget_plan(&node->rt.budget, node->rt.conf, &machine);
+}
+
 /* Gives each service the lower ones that it uses. */
 static void wire(chronik_node *node) {
     cnk_runtime *rt = &node->rt;
@@ -74,10 +86,10 @@ static void wire(chronik_node *node) {
         transport->shards[i].base = &rt->shards[i];
     }
     cnk_client_init(&node->client);
-    cnk_room_configure(&node->client.room, rt->conf);
+    cnk_room_configure(&node->client.room, rt);
     const cnk_http_options http = {.shard_count = rt->shard_count,
                                    .connections_max = (size_t)cnk_conf_int(rt->conf, CNK_CONF_HTTP_CONNECTIONS),
-                                   .memory_bytes = (uint64_t)cnk_conf_int(rt->conf, CNK_CONF_HTTP_MEMORY),
+                                   .memory_bytes = rt->budget.shares[CNK_BUDGET_HTTP].bytes,
                                    .idle_ms = cnk_conf_int(rt->conf, CNK_CONF_IDLE_MS),
                                    .keep_alive = cnk_conf_bool(rt->conf, CNK_CONF_HTTP_KEEP_ALIVE)};
     cnk_http_init(&node->http, &http, &cnk_node_http_hooks, node);
@@ -108,6 +120,7 @@ static int make(chronik_node *node, const chronik_config *config, size_t loop_co
         return rc;
     node->rt.shard_count = loop_count ? loop_count : cnk_node_shards_wanted(node->rt.conf, cnk_processors());
     node->thread_count = node->rt.shard_count;
+    node->host_loops = loop_count > 0;
     node->rt.by_range = loop_count == 0;
     if (node->rt.shard_count > CNK_BROKER_SHARDS_MAX)
         return cnk_error(err, CHRONIK_EINVAL, 0, "at most %d loops can serve", CNK_BROKER_SHARDS_MAX);
@@ -128,6 +141,7 @@ static int make(chronik_node *node, const chronik_config *config, size_t loop_co
         !node->threads || !node->loops || !node->ready_event || !node->failed_event || !node->fenced_event ||
         !node->stopped_event)
         return CHRONIK_ENOMEM;
+    plan_budget(node);
     wire(node);
     return 0;
 }
@@ -167,7 +181,6 @@ int chronik_node_new_on(const chronik_config *config, const chronik_io *io, cons
     chronik_node *node;
     int rc = node_new(config, loop_count, queue, err, &node);
     if (rc) return rc;
-    node->host_loops = true;
     node->rt.io = io;
     for (size_t i = 0; i < loop_count; i++)
         node->rt.shards[i].loop = node->threads[i].host_loop = node->loops[i] = loops[i];

@@ -42,6 +42,7 @@
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 #include "runtime/store.h"
+#include "segment/pack.h"
 #include "telemetry/span_export.h"
 #include "tier/tier.h"
 #include "transport/announce.h"
@@ -61,12 +62,10 @@ enum {
     DESCRIPTORS_KEPT = 256, /* besides packs and files of the log: HTTP, listeners, loops, files on their way */
     WAL_FILES_OF_DISK = 32, /* by default, a file of the log takes one such part of the disk at most */
     WAL_FILE_BYTES_MIN = 8000000,
-    WAL_FILE_MS = 6000,              /* a file of the log is sized to last so long */
-    PRESSED_BYTES = 2 << 10,         /* under pressure, a file stays if its entries average four times as much */
-    WINDOW_BYTES = 2 << 20,          /* of an unsorted pack, read at once for all its readers; a huge page */
-    SHARD_BYTES_MIN = 16 << 20,      /* of a budget that shards divide */
-    SHARD_COLD_BYTES_MIN = 40 << 20, /* one full answer, and the next */
-    PACK_END_BYTES = 64 << 10        /* what is read of a pack when it is opened */
+    WAL_FILE_MS = 6000,       /* a file of the log is sized to last so long */
+    PRESSED_BYTES = 2 << 10,  /* under pressure, a file stays if its entries average four times as much */
+    WINDOW_BYTES = 2 << 20,   /* of an unsorted pack, read at once for all its readers; a huge page */
+    PACK_END_BYTES = 64 << 10 /* what is read of a pack when it is opened */
 };
 
 /* ---- the log and packs ------------------------------------------------------------------------------------------- */
@@ -157,15 +156,34 @@ static void fit_to_file_limit(chronik_node *node, cnk_wal_options *o) {
         (unsigned long long)bytes);
 }
 
-static uint64_t shard_budget(const chronik_node *node, cnk_conf_id option) {
-    return cnk_node_shards_part(node, (uint64_t)cnk_conf_int(node->rt.conf, option), SHARD_BYTES_MIN);
+static uint64_t shard_budget(const chronik_node *node, cnk_budget_share share, uint64_t bytes) {
+    return cnk_budget_scale(&node->rt.budget, share, cnk_node_shards_part(node, bytes, CNK_BUDGET_SHARD_BYTES_MIN));
+}
+
+static uint64_t wal_cache_bytes(const chronik_node *node) {
+    return shard_budget(node, CNK_BUDGET_WAL_CACHE, (uint64_t)cnk_conf_int(node->rt.conf, CNK_CONF_WAL_CACHE));
 }
 
 static void set_fetch_budgets(const chronik_node *node, cnk_broker_options *o) {
-    o->fetch_pinned_bytes_max = cnk_node_shards_part(node, o->fetch_pinned_bytes_max, SHARD_BYTES_MIN);
-    o->fetch_held_bytes_max = o->fetch_pinned_bytes_max + shard_budget(node, CNK_CONF_WAL_CACHE);
-    o->fetch_cold_bytes_max = cnk_node_shards_part(node, o->fetch_cold_bytes_max, SHARD_COLD_BYTES_MIN);
-    o->fetch_ahead_bytes_max = cnk_node_shards_part(node, o->fetch_ahead_bytes_max, SHARD_COLD_BYTES_MIN / 2);
+    const cnk_budget *budget = &node->rt.budget;
+    o->fetch_pinned_bytes_max = shard_budget(node, CNK_BUDGET_FETCH_MEMORY, o->fetch_pinned_bytes_max);
+    o->fetch_held_bytes_max = o->fetch_pinned_bytes_max + wal_cache_bytes(node);
+
+    const uint64_t cold = cnk_node_shards_part(node, o->fetch_cold_bytes_max, CNK_BUDGET_SHARD_COLD_BYTES_MIN);
+    o->fetch_cold_bytes_max = cnk_budget_scale(budget, CNK_BUDGET_FETCH_FILES, cold);
+    o->fetch_ahead_bytes_max = o->fetch_cold_bytes_max / 2;
+    o->fetch_cold_answer_max = (uint32_t)cnk_budget_scale(budget, CNK_BUDGET_FETCH_FILES, o->fetch_cold_answer_max);
+}
+
+static void set_tier_budgets(const cnk_budget *budget, cnk_tier_options *o) {
+    o->row_cache_bytes = cnk_budget_scale(budget, CNK_BUDGET_PACK_CACHES, o->row_cache_bytes);
+    o->open_bytes_max = cnk_budget_scale(budget, CNK_BUDGET_PACK_CACHES, o->open_bytes_max);
+
+    o->pool_bytes = (size_t)cnk_budget_scale(budget, CNK_BUDGET_PACK_WRITERS, CNK_PACK_POOL_BYTES);
+    o->pool_bytes -= o->pool_bytes % CNK_PACK_POOL_CHUNK_BYTES;
+
+    o->window_bytes = (uint32_t)cnk_budget_scale(budget, CNK_BUDGET_READ_AHEAD, o->window_bytes);
+    o->window_bytes -= o->window_bytes % CNK_PACK_ALIGN;
 }
 
 static cnk_wal_options wal_options(chronik_node *node) {
@@ -186,8 +204,9 @@ static cnk_wal_options wal_options(chronik_node *node) {
         if (cnk_conf_source_of(c, CNK_CONF_WAL_BUDGET) == CNK_CONF_FROM_DEFAULT) o.budget_bytes *= 4;
         o.marks_torn = true;
     }
-    o.cache_bytes = shard_budget(node, CNK_CONF_WAL_CACHE);
-    o.unsynced_bytes_max = shard_budget(node, CNK_CONF_WAL_UNSYNCED);
+    o.cache_bytes = wal_cache_bytes(node);
+    o.unsynced_bytes_max =
+        shard_budget(node, CNK_BUDGET_WAL_UNSYNCED, (uint64_t)cnk_conf_int(c, CNK_CONF_WAL_UNSYNCED));
     o.seal_after_ms = (uint32_t)cnk_conf_int(c, CNK_CONF_WAL_ROTATION_MS);
     o.linger_us = linger_us[profile];
     o.linger_always = profile > 0;
@@ -246,6 +265,7 @@ static int open_storage(chronik_node *node, chronik_error *err) {
     tier.window_bytes = node->rt.store.ops ? 0 : WINDOW_BYTES; /* uploads need sorted packs */
     tier.has_lane = cnk_io_gate_has_packs_lane(node->world);
     if (tier.has_lane) tier.sleep = sleep_ns; /* a host's threads may have other work */
+    set_tier_budgets(&node->rt.budget, &tier);
     share_descriptors(node, &wal, &tier);
     int rc =
         cnk_directory_log_check(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), &node->rt.identity, err);
@@ -528,11 +548,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.retention_new = node->expiring_new;
     o.compaction = cnk_conf_bool(c, CNK_CONF_CLEANER_ENABLE);
     o.compaction_backoff_ms = cnk_conf_int(c, CNK_CONF_CLEANER_BACKOFF);
-    o.compaction_keys_bytes = cnk_conf_int(c, CNK_CONF_CLEANER_MEMORY);
-    const int64_t share = (int64_t)(cnk_memory() / 16);
-    if (cnk_conf_source_of(c, CNK_CONF_CLEANER_MEMORY) == CNK_CONF_FROM_DEFAULT && share > 0 &&
-        share < o.compaction_keys_bytes)
-        o.compaction_keys_bytes = share;
+    o.compaction_keys_bytes = cnk_budget_option(&node->rt.budget, c, CNK_CONF_CLEANER_MEMORY);
     if (node->rt.identity.expiring_since_ms > 0) {
         o.retention_since_ms = node->rt.identity.expiring_since_ms;
         o.features_from_ms = node->rt.identity.expiring_since_ms + cnk_conf_int(c, CNK_CONF_FEATURES_WAIT);
@@ -596,14 +612,28 @@ static int open_broker(chronik_node *node, chronik_error *err) {
 
 /* ---- shards ------------------------------------------------------------------------------------------------------ */
 
+static void set_receive_budgets(const chronik_node *node, cnk_kafka_options *o) {
+    const cnk_budget *budget = &node->rt.budget;
+    o->frame_bytes_max = (uint32_t)budget->frame_bytes;
+    o->frame_bytes_legal = (uint32_t)cnk_conf_int(node->rt.conf, CNK_CONF_REQUEST_MAX);
+
+    const int64_t option = cnk_conf_int(node->rt.conf, CNK_CONF_RECEIVE_MEMORY);
+    uint64_t full =
+        cnk_node_shards_part(node, option > 0 ? (uint64_t)option : o->produce_bytes_max, CNK_BUDGET_SHARD_BYTES_MIN);
+    if (full < o->frame_bytes_legal) full = o->frame_bytes_legal;
+    o->produce_bytes_max = cnk_budget_scale(budget, CNK_BUDGET_RECEIVE_PRODUCE, full);
+    o->control_bytes_max = cnk_budget_scale(budget, CNK_BUDGET_RECEIVE_OTHER, full);
+
+    o->chunks_max = (uint32_t)cnk_budget_scale(budget, CNK_BUDGET_RECEIVE_BUFFERS, o->chunks_max);
+    o->spare_bytes_max = cnk_budget_scale(budget, CNK_BUDGET_RECEIVE_BUFFERS, o->spare_bytes_max);
+    o->session_bytes_max = cnk_budget_scale(budget, CNK_BUDGET_FETCH_SESSIONS, o->session_bytes_max);
+}
+
 static int open_shards(chronik_node *node, chronik_error *err) {
     const cnk_conf *c = node->rt.conf;
     cnk_kafka_options o = CNK_KAFKA_OPTIONS_INIT;
-    o.frame_bytes_max = (uint32_t)cnk_conf_int(c, CNK_CONF_REQUEST_MAX);
     o.fetch_bytes_max = (int32_t)cnk_conf_int(c, CNK_CONF_FETCH_MAX);
-    int64_t memory = cnk_conf_int(c, CNK_CONF_RECEIVE_MEMORY);
-    o.produce_bytes_max = o.control_bytes_max =
-        cnk_node_shards_part(node, memory > 0 ? (uint64_t)memory : o.produce_bytes_max, SHARD_BYTES_MIN);
+    set_receive_budgets(node, &o);
     o.advertised_host = node->transport.advertised_host;
     if (cnk_conf_text(node->rt.conf, CNK_CONF_RACK)[0]) o.rack = cnk_conf_text(node->rt.conf, CNK_CONF_RACK);
     o.advertised_port = node->transport.advertised_port;

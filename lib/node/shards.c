@@ -17,9 +17,14 @@ size_t cnk_node_shards_wanted(const cnk_conf *conf, unsigned processors) {
     return count < CNK_BROKER_SHARDS_MAX ? count + cnk_range_first(count + 1) : count;
 }
 
+size_t cnk_node_shards_dividing(const chronik_node *node) {
+    if (node->host_loops || !is_auto(node->rt.conf)) return 1;
+    return node->rt.shard_count - cnk_range_first(node->rt.shard_count);
+}
+
 uint64_t cnk_node_shards_part(const chronik_node *node, uint64_t bytes, uint64_t bytes_min) {
-    if (node->host_loops || !is_auto(node->rt.conf) || bytes <= bytes_min) return bytes;
-    const uint64_t part = bytes / (node->rt.shard_count - cnk_range_first(node->rt.shard_count));
+    if (bytes <= bytes_min) return bytes;
+    const uint64_t part = bytes / cnk_node_shards_dividing(node);
     return part > bytes_min ? part : bytes_min;
 }
 

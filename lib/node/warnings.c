@@ -150,6 +150,17 @@ static void warn_of_options(chronik_node *node) {
                         "replicas, or for 'chronikd cluster recover'");
 }
 
+static void warn_of_budget(chronik_node *node) {
+    const cnk_budget *budget = &node->rt.budget;
+    char why[CNK_BUDGET_WARNING_BYTES];
+    if (cnk_budget_is_exceeded(budget, node->rt.conf, why))
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "%s", why);
+    else if (budget->requests.is_strict)
+        cnk_runtime_log(&node->rt, CHRONIK_LOG_INFO,
+                        "the memory budget is %llu MiB (memory.bytes), so caches and requests get less memory",
+                        (unsigned long long)(budget->bytes >> 20));
+}
+
 static void log_warning(void *rt, const char *sentence) { cnk_runtime_log(rt, CHRONIK_LOG_WARN, "%s", sentence); }
 
 void cnk_node_warn(chronik_node *node) {
@@ -178,6 +189,7 @@ void cnk_node_warn(chronik_node *node) {
                             place, KEY_BYTES_MIN);
     }
     warn_of_options(node);
+    warn_of_budget(node);
     cnk_conf_rules_warn(node->rt.conf, cnk_store_wanted(node->rt.conf), log_warning, &node->rt);
     warn_of_http_passwords(node);
     if (open && node->rt.peer_count > 0) warn_of_nodes(node);

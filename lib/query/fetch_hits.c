@@ -134,11 +134,12 @@ static int begin(query_search *s) {
 
 bool cnk_query_fetch_hits(query_search *s) {
     search_bare *bare = &s->bare;
+    const uint64_t bytes_max = cnk_budget_scale(&s->rt->budget, CNK_BUDGET_REQUESTS, SEARCH_FETCH_BYTES);
     uint64_t bytes = 0;
     if (!bare->hits) s->error = begin(s);
     bare->missing = 1;
     bare->filled = 0;
-    for (size_t i = 0; i < bare->group_count && bytes < SEARCH_FETCH_BYTES; i++) {
+    for (size_t i = 0; i < bare->group_count && bytes < bytes_max; i++) {
         search_group *g = &bare->groups[i];
         if (g->next == g->end && bare->next < bare->count) group_next(bare, g);
         if (g->next == g->end) continue;

@@ -9,8 +9,13 @@
 #include <string.h>
 
 #include "query/jobs.h"
+#include "query/reserve.h"
 
 enum { KEYS_CHUNK_BYTES = 64 << 10 };
+
+static uint64_t keys_bytes(const search_live *l) {
+    return l->keys.total + l->newest.capacity * sizeof(cnk_map_slot) + l->replaced * sizeof(int64_t);
+}
 
 static int compare_offsets(const void *a, const void *b) {
     const int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
@@ -26,8 +31,7 @@ static int take_key(search_live *l, const cnk_record *r) {
     search_target *t = l->target;
     const size_t len = (size_t)r->key_len;
     int64_t *newest = cnk_map_get_bytes(&l->newest, r->key, len);
-    if (l->keys.total + l->newest.capacity * sizeof(cnk_map_slot) + l->replaced * sizeof *newest > SEARCH_KEYS_BYTES)
-        return CHRONIK_ETOOLARGE;
+    if (keys_bytes(l) > SEARCH_KEYS_BYTES) return CHRONIK_ETOOLARGE;
     if (newest) {
         if (cnk_array_reserve((void **)&t->replaced, &l->capacity, t->replaced_count + 1, sizeof *newest))
             return CHRONIK_ENOMEM;
@@ -71,6 +75,7 @@ static void keys_taken(search_job *job) {
     search_live *l = &job->search->live;
     l->target->error = l->error;
     l->at = l->fetch.next;
+    cnk_query_reserve_work(job->search, keys_bytes(l));
     cnk_service_scan_end(&l->fetch);
     cnk_query_go_on(job->search);
 }

@@ -26,6 +26,7 @@ void cnk_query_service_size(cnk_query_service *service, size_t processors) {
     service->threads = processors < 2 ? 2 : processors < SEARCH_THREADS_MAX ? processors : SEARCH_THREADS_MAX;
     const uint32_t share = (uint32_t)(SEARCH_FETCHES_BYTES / service->threads);
     service->fetch_bytes = share < SEARCH_FETCH_BYTES ? share : SEARCH_FETCH_BYTES;
+    service->fetch_bytes = (uint32_t)cnk_budget_scale(&service->rt->budget, CNK_BUDGET_REQUESTS, service->fetch_bytes);
 }
 
 void cnk_query_service_init(cnk_query_service *service, cnk_runtime *rt) {
@@ -45,6 +46,7 @@ query_search *cnk_query_search_new(cnk_query_service *service, const char *princ
     if (!s) return NULL;
     s->rt = service->rt;
     s->service = service;
+    if (s->rt->budget.requests.limit > 0) s->memory.reservation.pool = &s->rt->budget.requests;
     cnk_query_kind_set(s, kind);
     cnk_runtime_caller_init(&s->caller, s->rt, principal, peer);
     s->timeout_ms = SEARCH_TIMEOUT_MS;
@@ -78,6 +80,7 @@ void cnk_query_scatter_free(query_search *s) {
     cnk_free(s->afar.shares);
     s->afar.shares = NULL;
     s->afar.count = 0;
+    s->memory.received_bytes = 0;
 }
 
 void cnk_query_search_free(query_search *s) {
@@ -102,5 +105,6 @@ void cnk_query_search_free(query_search *s) {
     cnk_free(s->parts);
     cnk_free(s->open);
     cnk_arena_free(&s->arena);
+    cnk_reservation_end(&s->memory.reservation);
     cnk_free(s);
 }

@@ -251,6 +251,14 @@ typedef struct search_afar {
     bool timed_out; /* another node has timed out */
 } search_afar;
 
+typedef struct search_memory { /* reserve.c */
+    cnk_reservation reservation;
+    uint64_t own_bytes;      /* of results and work, at the last step */
+    uint64_t aggs_bytes;     /* when no job had the aggregations */
+    uint64_t received_bytes; /* of other nodes' responses */
+    uint64_t earlier_bytes;  /* of the responses before it, in an _msearch */
+} search_memory;
+
 typedef struct search_many search_many; /* rest/es_msearch.c */
 
 enum {
@@ -319,6 +327,7 @@ typedef struct query_search {
     search_live live;
     search_decoding decoding;
     /* where it is */
+    search_memory memory;
     search_afar afar;
     search_target *targets;
     size_t target_count;

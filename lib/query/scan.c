@@ -12,6 +12,7 @@
 #include "query/fetch_hits.h"
 #include "query/jobs.h"
 #include "query/live.h"
+#include "query/reserve.h"
 #include "query/sample.h"
 #include "query/schedule.h"
 #include "search/text.h"
@@ -33,6 +34,7 @@ static void phase_begin(query_search *s, void (*step)(query_search *s)) {
 /* ---- the last phases ---------------------------------------------------------------------------------------------------- */
 
 static void finish(query_search *s) {
+    cnk_query_reserve_work(s, 0);
     if (!cnk_query_check_given_up(s) && cnk_query_fetch_hits(s)) return;
     cnk_query_bare_free(&s->bare);
     for (size_t i = 0; i < s->target_count; i++) {

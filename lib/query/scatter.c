@@ -7,12 +7,14 @@
  *
  * Partitions whose leader does not answer in time are then searched here, too. service/bounds.c decides how they are read.
  * The node that is asked first has checked the rights. Searches for other nodes do not wait for a turn, since two nodes could wait for each other.
+ * Nor do they wait for memory. If either node lacks it, the subquery counts as unanswered.
  *
  * Owner: shard 0's thread, but for `take` and `answer`, which are jobs'. */
 #include "query/scatter.h"
 
 #include "query/parse.h"
 #include "query/query.h"
+#include "query/reserve.h"
 #include "query/rpc.h"
 #include "query/scan.h"
 #include "runtime/runtime.h"
@@ -100,7 +102,8 @@ static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
     query_search *s = share->search;
     share->search = NULL;
     share->answer_len = cnk_reader_left(&answer);
-    if (code == 0 && share->answer_len > 0) share->answer = cnk_memdup(answer.p, share->answer_len);
+    if (code == 0 && share->answer_len > 0 && cnk_query_reserve_received(s, share->answer_len))
+        share->answer = cnk_memdup(answer.p, share->answer_len);
     if (code == CHRONIK_ETOOLARGE) s->error = code;
     if (--s->afar.missing == 0) wait_end(s);
 }
@@ -187,6 +190,7 @@ static void answered(chronik_job *job) {
 }
 
 static void walked(query_search *s) {
+    cnk_query_reserve_response(s);
     s->job = (chronik_job){.loop = loop_of(s->rt), .step = answer, .done = answered};
     s->rt->io->jobs_ops->submit(s->rt->io->jobs, CHRONIK_LANE_COMPUTE, &s->job);
 }

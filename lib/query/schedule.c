@@ -16,6 +16,7 @@
 #include "query/schedule.h"
 
 #include "query/jobs.h"
+#include "query/reserve.h"
 #include "query/task.h"
 
 enum {
@@ -26,7 +27,7 @@ enum {
 
 typedef struct census {
     size_t tasks, in[TASK_STATES], parked;
-    uint64_t page_bytes, store_bytes;
+    uint64_t page_bytes, aggs_bytes, store_bytes;
 } census;
 
 static search_task *task_of(cnk_list *link) { return CNK_CONTAINER(link, search_task, link); }
@@ -125,6 +126,7 @@ static int64_t join_aggs(chronik_job *job) {
 
 static void aggs_joined(search_job *job) {
     query_search *s = job->search;
+    s->memory.aggs_bytes = cnk_aggs_bytes(s->aggs);
     task_drop(s, CNK_CONTAINER(job, search_task, job));
     if (!cnk_list_empty(&s->tasks.joining))
         cnk_query_job_submit(s, &task_of(s->tasks.joining.next)->job, join_aggs, aggs_joined);
@@ -146,6 +148,7 @@ static void join(query_search *s, search_task *task, bool last) {
     const bool has_key = s->by_key && task->collector.page.count > 0;
     const int rc = cnk_query_collector_join(&task->collector, s);
     if (rc) s->error = rc;
+    task->page_bytes = 0;
     t->error = task->error;
     t->low = task->low > t->floor ? task->low : t->floor;
     t->at = task->at;
@@ -179,13 +182,17 @@ static void join_all(query_search *s, bool late) {
 
 static census census_of(query_search *s) {
     census c = {0};
-    CNK_LIST_EACH (l, &s->tasks.joining) c.parked++;
+    CNK_LIST_EACH (l, &s->tasks.joining) {
+        c.parked++;
+        c.aggs_bytes += task_of(l)->aggs_bytes;
+    }
     CNK_LIST_EACH (l, &s->tasks.open) {
         const search_task *task = task_of(l);
         c.tasks++;
         c.in[task->state]++;
         c.parked += task->state == TASK_DONE && task->matched;
         c.page_bytes += task->page_bytes;
+        c.aggs_bytes += task->aggs_bytes;
         c.store_bytes += task->store.held;
     }
     return c;
@@ -196,16 +203,21 @@ static size_t width_of(const query_search *s) {
     return s->tasks.wave < share ? s->tasks.wave : share;
 }
 
+static uint64_t scaled(const query_search *s, uint64_t bytes) {
+    return cnk_budget_scale(&s->rt->budget, CNK_BUDGET_REQUESTS, bytes);
+}
+
 /* Directories and dictionaries are fetched for many splits at once, since a rare word needs them all. Long lists wait for their wave. */
 static bool has_room_for(const query_search *s, const census *c, index_remote_bytes bytes) {
     const bool few = bytes.for_directory || bytes.lacking <= STORE_FEW_BYTES;
-    return c->store_bytes + bytes.lacking <= (few ? SEARCH_STORE_BYTES : s->tasks.wave * STORE_WAVE_BYTES);
+    return c->store_bytes + bytes.lacking <= scaled(s, few ? SEARCH_STORE_BYTES : s->tasks.wave * STORE_WAVE_BYTES);
 }
 
 /* No limit on memory holds the first task back, since the others may wait for its join. */
 static void run(query_search *s, census c) {
     const size_t width = width_of(s);
-    const bool crowded = c.parked >= PARKED_PER_THREAD * s->service->threads || c.page_bytes > SEARCH_HITS_BYTES;
+    const uint64_t held = c.page_bytes + (s->rt->budget.requests.is_strict ? c.aggs_bytes : 0);
+    const bool crowded = c.parked >= PARKED_PER_THREAD * s->service->threads || held > scaled(s, SEARCH_HITS_BYTES);
     size_t busy = c.in[TASK_BUSY], active = busy + c.in[TASK_READY];
     for (cnk_list *l = s->tasks.open.next; l != &s->tasks.open; l = l->next) { /* also those that are cut off */
         search_task *task = task_of(l);
@@ -252,6 +264,7 @@ bool cnk_query_schedule_step(query_search *s) {
     const bool late = cnk_query_now_ns(s) >= s->deadline_ns || s->bytes >= SEARCH_READ_BYTES_MAX;
     if (!cnk_query_check_given_up(s)) join_all(s, late);
     const census c = census_of(s);
+    cnk_query_reserve_work(s, c.page_bytes + c.aggs_bytes + c.store_bytes);
     const bool timed_out = late && s->tasks.joined;
     const bool ends = timed_out || cnk_query_check_given_up(s) || (s->page.wanted == 0 && cnk_query_has_enough(s));
     if (!ends && (c.tasks > 0 || newest(s))) {

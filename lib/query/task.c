@@ -50,6 +50,7 @@ static void step_end(search_task *task) {
     cnk_query_decoding_note(s, task->target, &task->collector.decoder);
     task->matched = task->collector.counts.found > 0;
     task->page_bytes = task->collector.page.bytes;
+    task->aggs_bytes = task->collector.aggs ? cnk_aggs_bytes(task->collector.aggs) : 0;
     task->store = cnk_indexer_remote_bytes(task->lookup ? task->lookup->remote : NULL);
     const bool done = task->error || (task->at >= task->high && task->low <= task->from);
     task->state = done ? TASK_DONE : task->store.lacking > 0 ? TASK_LACKING : TASK_READY;
@@ -268,7 +269,7 @@ void cnk_query_task_begin(search_task *task, query_search *s, search_target *t, 
     task->to = offsets.to;
     task->slow = false;
     task->matched = false;
-    task->page_bytes = 0;
+    task->page_bytes = task->aggs_bytes = 0;
     task->store = (index_remote_bytes){0};
     task->error = 0;
     move_to(task, offsets.to);

@@ -21,12 +21,12 @@ typedef struct search_task {
     search_target *target;
     search_task_state state;
     int64_t from, low, at, high, to;
-    bool slow;         /* one step was not enough for it, or for the task that it was cut from */
-    bool counting;     /* the collector also has matches below `low`, between ranges that are still to be scanned */
-    bool matched;      /* the collector has any */
-    size_t page_bytes; /* of the collector */
-    index_remote_bytes store; /* of the lookup */
-    int error;                /* the partition cannot be read */
+    bool slow;     /* one step was not enough for it, or for the task that it was cut from */
+    bool counting; /* the collector also has matches below `low`, between ranges that are still to be scanned */
+    bool matched;  /* the collector has any */
+    size_t page_bytes, aggs_bytes; /* of the collector */
+    index_remote_bytes store;      /* of the lookup */
+    int error;                     /* the partition cannot be read */
     search_times times;
     cnk_list_offsets_part time;
     /* the job's, while there is one */

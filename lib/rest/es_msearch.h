@@ -12,8 +12,9 @@ struct search_many {
     size_t at, count;
     char index[SEARCH_INDEX_TEXT]; /* of the path; "": all */
     bool documents;
-    char address[256]; /* of the search at hand */
-    size_t shared_len; /* so much of it comes from the request's address */
+    char address[256];            /* of the search at hand */
+    size_t shared_len;            /* so much of it comes from the request's address */
+    cnk_reservation *reservation; /* of the search that has just ended, while the next begins; NULL at first */
     cnk_writer answer;
     uint64_t begun_ns;
 };

@@ -11,7 +11,7 @@
  *
  * An index is a topic, or several: a,b,c*. Fixed paths win over a topic's name. es_write.c has what writes.
  *
- * SEARCHES_RUNNING_MAX go on at a time; the others wait for their turn, and their time counts from then on. A client that closes ends its search.
+ * SEARCHES_RUNNING_MAX go on at a time; the others wait for their turn. Each then waits for its memory, and its time counts from then on. A client that closes ends its search.
  *
  * Owner: shard 0's thread. */
 #include "rest/es_search.h"
@@ -28,6 +28,7 @@
 #include "query/parse.h"
 #include "query/query.h"
 #include "query/records.h"
+#include "query/reserve.h"
 #include "query/scatter.h"
 #include "rest/access.h"
 #include "rest/es_msearch.h"
@@ -39,11 +40,38 @@
 #include "rest/routes.h"
 #include "runtime/caller.h"
 
+enum { RESERVE_WAIT_MS_MIN = 10000, INHERITED_BYTES_MIN = 256 << 10 };
+
 /* ---- turns ------------------------------------------------------------------------------------------------------------ */
 
 static bool many_go_on(search_many *many);
 static void many_answer(query_search *s);
 static void on_cancel_running(void *arg);
+
+static void on_reserved(cnk_reservation *reservation, int error) {
+    query_search *s = CNK_CONTAINER(reservation, query_search, memory.reservation);
+    cnk_query_clock_start(s);
+    if (error || !s->waiter) {
+        s->error = error;
+        s->walked(s);
+        return;
+    }
+
+    cnk_http_wait(s->waiter, s->timeout_ms);
+    cnk_query_scatter(s);
+}
+
+/* A search that has inherited memory must not wait for more. */
+static void reserve(query_search *s) {
+    cnk_reservation *r = &s->memory.reservation;
+    const int64_t wait_ms = s->timeout_ms > RESERVE_WAIT_MS_MIN ? s->timeout_ms : RESERVE_WAIT_MS_MIN;
+    cnk_http_wait(s->waiter, wait_ms);
+
+    int rc = 0;
+    if (r->bytes == 0)
+        rc = cnk_reservation_begin(r, cnk_query_reserve_estimate(s), s->rt->shards[0].loop, wait_ms, on_reserved);
+    if (rc != CHRONIK_EAGAIN) on_reserved(r, rc);
+}
 
 static void begin_next(cnk_query_service *all) {
     while (all->running_count < SEARCHES_RUNNING_MAX && !cnk_list_empty(&all->waiting)) {
@@ -51,10 +79,8 @@ static void begin_next(cnk_query_service *all) {
         cnk_list_push_back(&all->running, &s->link);
         all->waiting_count--;
         all->running_count++;
-        cnk_query_clock_start(s);
         cnk_http_on_cancel(s->waiter, on_cancel_running, s);
-        cnk_http_wait(s->waiter, s->timeout_ms);
-        cnk_query_scatter(s);
+        reserve(s);
     }
 }
 
@@ -78,6 +104,8 @@ static void give_records(query_search *s) {
     if (!host || host->call->event.type != CHRONIK_EVENT_FOUND) return;
     if (!s->error) s->error = cnk_query_records_copy(s, host->call);
     host->cause = s->error;
+    if (s->error == CHRONIK_EBUSY) host->cause = CHRONIK_EAGAIN;
+    if (s->error == SEARCH_ENOFIT) host->cause = CHRONIK_ETOOLARGE;
 }
 
 static const char *type_of(const query_search *s) {
@@ -90,7 +118,10 @@ static void end(chronik_job *job) {
     cnk_query_service *all = s->service;
     cnk_list_remove(&s->link);
     all->running_count--;
-    if (s->waiter) cnk_http_answer_with(s->waiter, s->status, type_of(s), &s->answer);
+    if (s->waiter) {
+        cnk_http_answer_with(s->waiter, s->status, type_of(s), &s->answer);
+        cnk_http_keep_reserved(s->waiter, &s->memory.reservation);
+    }
     cnk_query_search_free(s);
     begin_next(all);
     atomic_fetch_sub(&all->rt->calls_open, 1); /* a stop has waited for it */
@@ -127,11 +158,18 @@ static void answered(chronik_job *job) {
             cnk_query_error_put(
                 &s->answer, s->status = 400,
                 "the aggregations need more than 65536 buckets: use wider buckets, or narrow the search");
+        else if (s->error == SEARCH_ENOFIT)
+            cnk_query_error_put(&s->answer, s->status = 400,
+                                "the search needs more memory than the node has for requests: ask for fewer hits or "
+                                "buckets, or " CNK_BUDGET_REMEDY);
+        else if (s->error == CHRONIK_EBUSY)
+            cnk_query_error_put_as(&s->answer, s->status = 429, "es_rejected_execution_exception", CNK_BUDGET_BUSY);
         else
             cnk_query_error_put(&s->answer, s->status = 503, chronik_strerror(s->error));
     }
     if (s->many && s->waiter) {
         cnk_rest_msearch_take(s->many, s->status, &s->answer);
+        s->many->reservation = &s->memory.reservation;
         if (many_go_on(s->many))
             s->waiter = NULL; /* the next search has it */
         else
@@ -149,6 +187,7 @@ static int64_t answer(chronik_job *job) {
 }
 
 static void walked(query_search *s) {
+    cnk_query_reserve_response(s);
     s->job = (chronik_job){.loop = s->rt->shards[0].loop, .step = answer, .done = answered};
     s->rt->io->jobs_ops->submit(s->rt->io->jobs, CHRONIK_LANE_COMPUTE, &s->job);
 }
@@ -157,6 +196,7 @@ static void on_cancel_running(void *arg) {
     query_search *s = arg;
     s->waiter = NULL;
     atomic_store(&s->stopped, true);
+    cnk_reservation_cancel(&s->memory.reservation);
 }
 
 static void on_cancel_waiting(void *arg) {
@@ -233,6 +273,22 @@ static int read_request(query_search *s, const cnk_http_request *r, char *index,
     return status == 200 && id ? read_id(s, id) : status;
 }
 
+/* Under a small budget, a long response of _msearch stays reserved. Its next search then gets the turn of the last one,
+ * because the searches that have the other turns may be waiting for this memory. */
+static void enqueue(query_search *s) {
+    cnk_query_service *all = s->service;
+    search_many *m = s->many;
+    all->waiting_count++;
+    if (!m || !m->reservation || m->answer.len < INHERITED_BYTES_MIN || !s->rt->budget.requests.is_strict) {
+        cnk_list_push_back(&all->waiting, &s->link);
+        return;
+    }
+
+    s->memory.earlier_bytes = m->answer.len;
+    cnk_reservation_move(&s->memory.reservation, m->reservation);
+    cnk_list_push_front(&all->waiting, &s->link);
+}
+
 static int begin(const cnk_http_request *r, search_answer kind, char *index, char *id, search_many *many,
                  chronik_error *err) {
     cnk_query_service *all = cnk_rest_of(r)->searches;
@@ -247,8 +303,7 @@ static int begin(const cnk_http_request *r, search_answer kind, char *index, cha
     s->many = many;
     s->walked = walked;
     atomic_fetch_add(&all->rt->calls_open, 1);
-    cnk_list_push_back(&all->waiting, &s->link);
-    all->waiting_count++;
+    enqueue(s);
     cnk_http_on_cancel(r->waiter, on_cancel_waiting, s);
     cnk_http_poll(r->waiter, s->timeout_ms); /* a stop cuts a search short, so it must not answer then */
     begin_next(all);

@@ -104,7 +104,8 @@ static void on_block(cnk_executor_stream *stream, cnk_text block) {
 static void on_done(cnk_executor_stream *stream) {
     chronik_sql_cursor *c = CNK_CONTAINER(stream, chronik_sql_cursor, stream);
     const bool lacks_memory = c->answer.body.error || c->answer.names.error;
-    const int error = stream->x.error ? stream->x.error : lacks_memory ? CHRONIK_ENOMEM : 0;
+    int error = stream->x.error == CHRONIK_EBUSY ? CHRONIK_EAGAIN : stream->x.error;
+    if (!error && lacks_memory) error = CHRONIK_ENOMEM;
     c->state = CURSOR_ENDED;
     if (error && !c->failure.code)
         cnk_error(&c->failure, c->executor->stopping ? CHRONIK_ESHUTDOWN : error, 0, "%s", stream->x.err.text);

@@ -20,6 +20,7 @@
 #include "broker/broker.h"
 #include "cluster/found.h"
 #include "conf/conf.h"
+#include "runtime/budget.h"
 #include "store/store.h"
 #include "wal/wal.h"
 
@@ -85,6 +86,8 @@ struct cnk_runtime {
     cnk_runtime_shard *shards;
     size_t shard_count; /* final once the node is ready */
     bool by_range;      /* shards own streams by ranges; a host's loops all get the same work */
+
+    cnk_budget budget;
 
     /* storage */
     cnk_broker *broker;

@@ -326,6 +326,8 @@ int cnk_runtime_store_open(cnk_runtime *rt, chronik_error *err) {
     const bool ahead = cnk_conf_int(rt->conf, CNK_CONF_JOBS) == 0; /* inline jobs would hold up the loop */
     if (!rc && (rc = cnk_objects_new(rt->io, &rt->store_to_read, ahead, &rt->objects)) != 0)
         cnk_error(err, rc, 0, "out of memory");
+    if (!rc && cnk_budget_reduces(&rt->budget, CNK_BUDGET_READ_AHEAD))
+        cnk_objects_limit(rt->objects, rt->budget.shares[CNK_BUDGET_READ_AHEAD].bytes);
     return rc;
 }
 

@@ -112,6 +112,11 @@ void cnk_aggs_request_free(agg_request *request) {
     cnk_free(request);
 }
 
+/* A bucket is taken to have one child, and 64 bytes for its term and its slots in a map. */
+size_t cnk_aggs_bytes(const cnk_aggs *a) {
+    return a->budget.bytes + a->buckets * (sizeof(agg_bucket) + sizeof(agg_result) + 64);
+}
+
 void cnk_aggs_free(cnk_aggs *a) {
     if (!a) return;
     results_free(a, a->request->first, a->results);

@@ -134,6 +134,8 @@ int cnk_aggs_fork(const cnk_aggs *parent, cnk_aggs **ret_aggs);
 int cnk_aggs_join(cnk_aggs *into, const cnk_aggs *part);
 /* Frees the results, and the request unless they are a fork. NULL-safe. */
 void cnk_aggs_free(cnk_aggs *aggs);
+/* Returns about how much memory the buckets and sketches have. */
+size_t cnk_aggs_bytes(const cnk_aggs *aggs);
 
 /* ---- scores: one thread at a time ------------------------------------------------------------------------------------ */
 

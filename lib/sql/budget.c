@@ -51,14 +51,14 @@ bool cnk_sql_stack_fits(sql_budget *b) {
 bool cnk_sql_charge(sql_budget *b, int64_t bytes) {
     const int64_t total = b->bytes + bytes;
     if (bytes > 0 && total > b->bytes_max)
-        return cnk_sql_fail(b, CHRONIK_ETOOLARGE,
-                            "the query needs more than its %lld MiB of memory. Select fewer rows or columns",
-                            (long long)(b->bytes_max >> 20));
+        return cnk_sql_fail(
+            b, CHRONIK_ETOOLARGE,
+            "the query needs more than its %lld MiB of memory. Select fewer rows or columns, or raise sql.memory.bytes",
+            (long long)(b->bytes_max >> 20));
     if (b->host->reserve && (total > b->reserved_bytes || total < b->reserved_bytes - 4 * (int64_t)RESERVE_BYTES)) {
         const int64_t step = (total / RESERVE_BYTES + 1) * RESERVE_BYTES - b->reserved_bytes;
         if (!b->host->reserve(b->arg, step) && step > 0)
-            return cnk_sql_fail(b, CHRONIK_ETOOLARGE,
-                                "the running queries have taken all memory for SQL. Try again later");
+            return cnk_sql_fail(b, CHRONIK_EBUSY, "the running queries have taken all memory for SQL. Try again later");
         b->reserved_bytes += step;
     }
     b->bytes = total;

@@ -65,6 +65,7 @@ struct cnk_objects {
     const chronik_store_ops *store; /* NULL: there is none */
     void *store_self;
     bool windows_wanted;
+    uint32_t windows_max;
     pthread_mutex_t mutex;
     pthread_cond_t changed;
     cnk_list windows;
@@ -108,7 +109,7 @@ static uint64_t now_ns(const cnk_objects *o) { return o->io.jobs_ops->now_ns(o->
 static window *window_new(cnk_objects *o, const char *key, uint64_t pos, uint32_t depth) {
     const uint64_t now = now_ns(o);
     if (strlen(key) > CNK_STORE_KEY_MAX) return NULL;
-    window *w = o->count < WINDOWS_MAX ? cnk_malloc(sizeof *w + WINDOW_BYTES) : NULL;
+    window *w = o->count < o->windows_max ? cnk_malloc(sizeof *w + WINDOW_BYTES) : NULL;
     if (w) o->count++;
     for (cnk_list *l = o->windows.prev; !w && l != &o->windows;) {
         window *old = CNK_CONTAINER(l, window, node);
@@ -343,6 +344,7 @@ int cnk_objects_new(const chronik_io *io, const cnk_store *store, bool ahead, cn
     o->store = store->ops;
     o->store_self = store->self;
     o->windows_wanted = ahead;
+    o->windows_max = WINDOWS_MAX;
     o->ops = (chronik_disk_ops){.size = sizeof o->ops,
                                 .open = object_open,
                                 .close = object_close,
@@ -355,6 +357,10 @@ int cnk_objects_new(const chronik_io *io, const cnk_store *store, bool ahead, cn
     CNK_ASSERT(pthread_mutex_init(&o->mutex, NULL) == 0 && pthread_cond_init(&o->changed, NULL) == 0);
     *ret_objects = o;
     return 0;
+}
+
+void cnk_objects_limit(cnk_objects *o, uint64_t bytes) {
+    if (bytes / WINDOW_BYTES < o->windows_max) o->windows_max = (uint32_t)(bytes / WINDOW_BYTES);
 }
 
 void cnk_objects_free(cnk_objects *o) {

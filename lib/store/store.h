@@ -86,6 +86,8 @@ typedef struct cnk_objects cnk_objects;
 /* Makes such an io over a borrowed store. With `ahead`, jobs fetch the next part for sequential readers, which wait for
  * these jobs. Returns 0 or ENOMEM. */
 int cnk_objects_new(const chronik_io *io, const cnk_store *store, bool ahead, cnk_objects **ret_objects);
+/* Lowers the memory for reading ahead. Call it before the first read. */
+void cnk_objects_limit(cnk_objects *objects, uint64_t bytes);
 /* Frees the io and its read-ahead. All its files must be closed. NULL-safe. */
 void cnk_objects_free(cnk_objects *objects);
 /* Returns the io, which lives as long as `objects`. */

@@ -44,7 +44,17 @@ typedef struct telemetry_metrics {
     double started; /* the process, Unix time; 0: not known */
 } telemetry_metrics;
 
-enum { BUDGET_PRODUCE, BUDGET_CONTROL, BUDGET_SESSIONS, BUDGET_HOT, BUDGET_COLD, BUDGET_UNSYNCED, BUDGETS };
+enum {
+    BUDGET_PRODUCE,
+    BUDGET_CONTROL,
+    BUDGET_SESSIONS,
+    BUDGET_HOT,
+    BUDGET_COLD,
+    BUDGET_UNSYNCED,
+    BUDGET_REQUESTS,
+    BUDGET_SQL,
+    BUDGETS
+};
 
 /* Everything that is a number, from all over the node. */
 typedef struct totals {
@@ -333,6 +343,10 @@ static void add_use(cnk_kafka_use *to, uint64_t limit, uint64_t used, uint64_t r
     to->refused += refused;
 }
 
+static void add_pool(cnk_kafka_use *to, const cnk_memory_pool *pool) {
+    add_use(to, pool->limit, pool->used, pool->waits + pool->refusals);
+}
+
 static void add_budgets(cnk_kafka_use *b, const cnk_shard_stats *one, const cnk_kafka *kafka) {
     cnk_kafka_stats k;
     cnk_kafka_stats_get(kafka, &k);
@@ -389,6 +403,8 @@ static void gather(const cnk_telemetry *telemetry, totals *t) {
     cnk_wal_stats_get(telemetry->rt->wal, &t->wal);
     cnk_tier_stats_get(telemetry->rt->tier, &t->tier);
     add_use(&t->budgets[BUDGET_UNSYNCED], t->wal.unsynced_bytes_max, t->wal.unsynced_bytes, t->wal.unsynced_refused);
+    add_pool(&t->budgets[BUDGET_REQUESTS], &telemetry->rt->budget.requests);
+    add_pool(&t->budgets[BUDGET_SQL], &telemetry->rt->budget.sql);
     t->storage_bytes = t->wal.bytes_on_disk + t->tier.pack_bytes;
     t->pace = cnk_wal_pace_rate(telemetry->rt->wal);
     t->wal_full = t->wal.full;
@@ -539,9 +555,10 @@ static void put_backup(cnk_writer *w, const cnk_telemetry *telemetry) {
 }
 
 static void put_budgets(cnk_writer *w, const cnk_kafka_use *uses) {
-    static const char *const names[BUDGETS] = {
-        [BUDGET_PRODUCE] = "receive_produce", [BUDGET_CONTROL] = "receive_other", [BUDGET_SESSIONS] = "fetch_sessions",
-        [BUDGET_HOT] = "fetch_memory",        [BUDGET_COLD] = "fetch_files",      [BUDGET_UNSYNCED] = "wal_unsynced"};
+    static const char *const names[BUDGETS] = {[BUDGET_PRODUCE] = "receive_produce", [BUDGET_CONTROL] = "receive_other",
+                                               [BUDGET_SESSIONS] = "fetch_sessions", [BUDGET_HOT] = "fetch_memory",
+                                               [BUDGET_COLD] = "fetch_files",        [BUDGET_UNSYNCED] = "wal_unsynced",
+                                               [BUDGET_REQUESTS] = "requests",       [BUDGET_SQL] = "sql"};
     static const struct {
         const char *name, *type, *help;
         size_t at;
@@ -600,6 +617,8 @@ void cnk_telemetry_metrics_put(cnk_telemetry *telemetry, cnk_writer *to) {
     cnk_http_metrics_put(telemetry->transport->http, to);
     put_groups(to, &t.broker.groups);
     put_budgets(to, t.budgets);
+    cnk_prometheus_one(to, "chronik_memory_budget_bytes", "gauge", "The effective value of memory.bytes; 0: none.",
+                       telemetry->rt->budget.bytes);
     put_backends(to, telemetry, &t);
     put_store_lacking(to, telemetry);
     put_backup(to, telemetry);

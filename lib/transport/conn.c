@@ -105,10 +105,22 @@ static bool can_close_quietly(const transport_conn *c) {
     return c->shard->base->draining && cnk_kafka_conn_settled(c->kafka);
 }
 
+/* Kafka's protocol has no response to an unread request, so the log has the cause. Clients retry, so the lines get rarer. */
+static transport_close refuse_for_budget(cnk_runtime *rt) {
+    const uint64_t count = ++rt->budget.frames_refused;
+    if ((count & (count - 1)) == 0)
+        cnk_runtime_log(rt, CHRONIK_LOG_WARN,
+                        "a connection was closed, since the memory budget allows requests of %llu bytes "
+                        "(socket.request.max.bytes): lower the client's max.request.size, or " CNK_BUDGET_REMEDY,
+                        (unsigned long long)rt->budget.frame_bytes);
+    return TRANSPORT_CLOSE_MEMORY;
+}
+
 static transport_close protocol_says(const transport_conn *c) {
     switch (cnk_kafka_conn_why(c->kafka)) {
     case CNK_KAFKA_SLOW: return TRANSPORT_CLOSE_SLOW;
     case CNK_KAFKA_MEMORY: return TRANSPORT_CLOSE_MEMORY;
+    case CNK_KAFKA_NO_FIT: return refuse_for_budget(c->shard->base->rt);
     case CNK_KAFKA_CUT_OFF: return TRANSPORT_CLOSE_CUT_OFF;
     default: return TRANSPORT_CLOSE_PROTOCOL;
     }

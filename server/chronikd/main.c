@@ -33,6 +33,7 @@
 
 #include <chronik/node.h>
 
+#include "allocator.h"
 #include "common/cluster.h"
 #include "common/compact.h"
 #include "common/search.h"
@@ -296,11 +297,18 @@ static int set_server_defaults(chronik_config *config, chronik_error *err) {
 
 static int make_nodes(daemon_state *d) {
     chronik_error err = CHRONIK_ERROR_INIT;
+    const uint64_t budget_bytes = cnk_node_in_force_budget(d->config, (unsigned)d->count);
+    char budget[24];
+    snprintf(budget, sizeof budget, "%llu", (unsigned long long)budget_bytes);
+    allocator_fit(budget_bytes);
+
     for (int i = 0; i < d->count; i++) {
         struct one *n = &d->nodes[i];
         if (chronik_config_check(n->config, &err)) return usage(err.text);
         json = strcasecmp(chronik_config_get(d->config, "log.format"), "json") == 0;
         if (set_server_defaults(n->config, &err)) return usage(err.text);
+        if (d->count > 1 && budget_bytes > 0 && set_default(n->config, "memory.bytes", budget, &err))
+            return usage(err.text);
         if (chronik_queue_new(&err, &n->queue) || chronik_node_new(n->config, n->queue, &err, &n->node))
             return usage(err.text);
     }

@@ -550,7 +550,7 @@ START_TEST(buffers_of_large_frames_are_kept_within_limits) {
     }
     while (fake.waiting_count > 0) fake_complete(0);
     ck_assert_uint_eq(kafka->spare_count, 4);
-    ck_assert_uint_le(kafka->spare_bytes, CNK_KAFKA_SPARE_BYTES_MAX);
+    ck_assert_uint_le(kafka->spare_bytes, kafka->options.spare_bytes_max);
     for (size_t i = 0; i < kafka->spare_count; i++) ck_assert_uint_ge(kafka->spares[i]->capacity, 2000000);
     cnk_writer_free(&w);
     for (int i = 0; i < 5; i++) client_close(&more[i]);

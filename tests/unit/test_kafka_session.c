@@ -343,7 +343,7 @@ START_TEST(bytes_are_limited) {
         ck_assert(client_call(&c, CNK_KAFKA_API_FETCH, 12, &in, &out));
         cnk_arena_reset(&c.arena);
         c.in_len = c.in_at = 0;
-        ck_assert_uint_le(cnk_counter_get(&kafka->sessions.bytes), CNK_KAFKA_SESSION_BYTES_MAX);
+        ck_assert_uint_le(cnk_counter_get(&kafka->sessions.bytes), kafka->options.session_bytes_max);
         if (out.error_code) break;
         ck_assert_int_gt(out.session_id, 0);
         in.session_id = out.session_id;
