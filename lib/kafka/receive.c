@@ -268,6 +268,11 @@ static void frame_granted(cnk_kafka_waiter *w) {
     cnk_kafka_conn_wake(c);
 }
 
+/* Under a small memory budget, a frame may decode to as much as the largest batch takes with its copy in the WAL. */
+static bool can_never_fit(const cnk_kafka_options *o, uint64_t bytes) {
+    return o->frame_bytes_max < o->frame_bytes_legal && bytes / 2 > o->frame_bytes_max;
+}
+
 /* Small frames are free; a Produce frame reserves its size; any other also what it may decode to. For that a tenant reserves a
  * quarter of the budget at most: a frame that waits for all of it would hold up everybody. */
 static void frame_begin(cnk_kafka_conn *c) {
@@ -285,6 +290,11 @@ static void frame_begin(cnk_kafka_conn *c) {
     const uint64_t tenant = c->locked && !c->principal.p ? STRANGERS : c->tenant;
     const uint64_t most = c->waiting_for->limit / (tenant ? 4 : 1);
     if (want > most) {
+        if (can_never_fit(&k->options, want)) {
+            cnk_kafka_conn_fail(c, CNK_KAFKA_NO_FIT);
+            return;
+        }
+
         want = most > c->frame_len ? most : c->frame_len;
         if (want > c->waiting_for->limit) want = c->waiting_for->limit;
     }

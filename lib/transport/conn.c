@@ -110,8 +110,9 @@ static transport_close refuse_for_budget(cnk_runtime *rt) {
     const uint64_t count = ++rt->budget.frames_refused;
     if ((count & (count - 1)) == 0)
         cnk_runtime_log(rt, CHRONIK_LOG_WARN,
-                        "a connection was closed, since the memory budget allows requests of %llu bytes "
-                        "(socket.request.max.bytes): lower the client's max.request.size, or " CNK_BUDGET_REMEDY,
+                        "a connection was closed, since the memory budget allows Produce requests of %llu bytes "
+                        "(socket.request.max.bytes), and others of a ninth of that: lower the client's "
+                        "max.request.size, or " CNK_BUDGET_REMEDY,
                         (unsigned long long)rt->budget.frame_bytes);
     return TRANSPORT_CLOSE_MEMORY;
 }
