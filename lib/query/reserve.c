@@ -7,7 +7,7 @@ enum {
     AGGS_BYTES_GUESS = 4 << 20,
     HIT_JSON_BYTES = 256, /* around a hit's record */
     RESPONSE_FACTOR = 3,  /* a record stands in the response as text with escapes, and as fields */
-    SPARED_PART = 8       /* of the pool, which an estimate leaves to small requests */
+    SPARED_PART = 4       /* of the pool, which an estimate leaves, so that `_bulk` goes on beside a long search */
 };
 
 static uint64_t smaller(uint64_t a, uint64_t b) { return a < b ? a : b; }
