@@ -14,6 +14,7 @@ OPTIONS = (
     {'num.partitions': 2},
     {'auto.create.topics.enable': 'false'},
     {'undo.ms': 0},
+    {'memory.bytes': '64MB'},
     {'default.searchable': 'true', 'wal.rotation.ms': 1000},
     {'object.store.local.bytes': 1, 'wal.rotation.ms': 1000},
 )
@@ -27,6 +28,7 @@ def let_expiry_run():
 
 @operation('restarts', blames=8, how=('kill', 'stop'), options=OPTIONS, program=(None, None, 'chronikd', 'library'))
 def restart(s, how, options, program=None):
+    given(s.brokers.program != 'release' or 'memory.bytes' not in options)
     s.brokers.stop(how)
     s.brokers.changed = options
     if program and s.brokers.program != 'release':
