@@ -410,7 +410,7 @@ bool cnk_http_connection_pump(http_connection *c, bool readable) {
 static const cnk_http_refusal *judge_pace(http_connection *c) {
     const bool holds_memory = c->charged > 0 || (c->exchange && c->exchange->charged > 0) ||
                               (c->exchange && c->shard->favoured == c->exchange);
-    const bool is_pressed = c->shard->draining || (holds_memory && cnk_http_memory_is_wanted(c));
+    const bool is_pressed = c->shard->draining || (holds_memory && cnk_http_memory_is_spent(c->shard->server));
     c->silent_ms = c->moved > 0 ? 0 : c->silent_ms + PACE_MS;
     return c->silent_ms >= HTTP_SILENCE_MS ? &silent_body : is_pressed && c->moved < PACE_BYTES ? &slow_body : NULL;
 }

@@ -28,11 +28,6 @@ static uint64_t used(const cnk_http_server *server) {
 
 bool cnk_http_memory_is_spent(const cnk_http_server *server) { return used(server) >= server->options.memory_bytes; }
 
-bool cnk_http_memory_is_wanted(const http_connection *c) {
-    const cnk_memory_pool *pool = c->exchange ? c->exchange->reservation.pool : NULL;
-    return cnk_http_memory_is_spent(c->shard->server) || (pool && pool->waiting > 0);
-}
-
 bool cnk_http_lacks_memory(const cnk_http_server *server) { return cnk_http_memory_is_spent(server); }
 const cnk_http_server *cnk_http_server_of(const cnk_http_conn *waiter) { return waiter->shard->server; }
 

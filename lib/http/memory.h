@@ -9,8 +9,6 @@ void cnk_http_memory_count(http_connection *c);
 /* Sets one owner's part of the account, `*charged`, to `bytes`. */
 void cnk_http_memory_charge(http_shard *s, size_t *charged, size_t bytes);
 bool cnk_http_memory_is_spent(const cnk_http_server *server);
-/* Returns whether the budget is spent, or requests wait for the pool in which the answer is reserved. */
-bool cnk_http_memory_is_wanted(const http_connection *c);
 /* Twice the budget is in use. Memory that cannot wait in the queue is refused then. */
 bool cnk_http_memory_is_exhausted(const cnk_http_server *server);
 
