@@ -204,6 +204,7 @@ AS_NEEDED      := -Wl,--as-needed
 ORIGIN         := $$ORIGIN
 CXX_LIBRARY    := -lstdc++
 WRAP_MARK      := -Wl,--wrap=_mark_point
+WRAP_LOCKS     := -Wl,--wrap=pthread_mutex_lock,--wrap=pthread_mutex_unlock,-u,__wrap_pthread_mutex_lock
 SQLITE_OBJECTS := $(B)/obj/sqlite.o
 endif
 
@@ -430,7 +431,7 @@ $(UNIT_TESTS): $(B)/unit/%: $(B)/obj/tests/unit/%.o $(if $(WRAP_MARK),$(B)/obj/t
 	$(call say,LINK)$(CC) -o $@ $(filter %.o,$^) $(WRAP_MARK) $(TEST_LIBS) $(CHECK_LIBS)
 $(SIM_TESTS): $(B)/sim/%: $(B)/obj/tests/sim/%.o $(B)/libsim.a $(B)/libchronik.a
 	@mkdir -p $(@D)
-	$(call say,LINK)$(CC) -o $@ $< $(WRAP_LOOP:%=-Wl,--wrap=%) $(TEST_LIBS) $(CHECK_LIBS)
+	$(call say,LINK)$(CC) -o $@ $< $(WRAP_LOCKS) $(WRAP_LOOP:%=-Wl,--wrap=%) $(TEST_LIBS) $(CHECK_LIBS)
 # These simulations run the library's own loop. tests/sim/real_loop.c replaces what lies below it.
 $(B)/sim/sim_wal $(B)/sim/sim_broker: private WRAP_LOOP := clock_gettime cnk_wakeup_send cnk_wakeup_take \
     $(addprefix event_,assign add del active base_loop base_loopbreak) $(addprefix cnk_standin_,new leave took_over return)

@@ -127,7 +127,7 @@ static void propose(cnk_replica *r) {
 
 /* A busy writer syncs entries before their kick. The core must hear of them now, or it would wait for a sync that is over. */
 void cnk_replica_raft_durable(cnk_replica *r, uint64_t durable_index) {
-    if (r->raft == NULL) return;
+    if (r->raft == NULL || (CNK_REPLICA_BUG(MISSES_SYNC) && r->peers)) return;
     propose(r);
     if (r->peers || durable_index < r->lsn_from || durable_index <= r->commit_index) return;
     int rc = step(r, &(chronik_raft_event){.type = CHRONIK_RAFT_DURABLE, .lsn = durable_index + r->lsn_ahead});

@@ -438,7 +438,8 @@ enum cnk_replica_bug {
     CNK_REPLICA_BUG_TRIMS_NEEDED,      /* a trim takes the entries that a follower or a copy needs next */
     CNK_REPLICA_BUG_FIXED_TIMEOUT,     /* the election timeout stays, however late the answers are */
     CNK_REPLICA_BUG_TICKS_ON,          /* groups time out while their messages wait in a backlog */
-    CNK_REPLICA_BUG_SLEEPS_ON          /* a silent node wakes nobody */
+    CNK_REPLICA_BUG_SLEEPS_ON,         /* a silent node wakes nobody */
+    CNK_REPLICA_BUG_MISSES_SYNC        /* the core hears of entries after the report of their sync */
 };
 extern enum cnk_replica_bug cnk_replica_bug;
 #define CNK_REPLICA_BUG(b) (cnk_replica_bug == CNK_REPLICA_BUG_##b)

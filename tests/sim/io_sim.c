@@ -21,6 +21,7 @@
 #include "base/error.h"
 #include "base/list.h"
 #include "base/rng.h"
+#include "sim/preempt.h"
 
 #ifdef SIM_ASAN
 #include <sanitizer/asan_interface.h>
@@ -610,10 +611,12 @@ static void turn_enter(sim_loop *loop) {
     assert(!loop->world->running && !loop->world->in_loop);
     loop->world->in_loop = true;
     loop->world->sender = 1 + loop->index;
+    sim_preempt_turn(loop->world);
 }
 
 static void turn_leave(sim_loop *loop) {
     sim_world *world = loop->world;
+    sim_preempt_turn(NULL);
     world->in_loop = false;
     world->sender = 0;
     world->now_ns += sim_below(world, 20 * SIM_MICROSECOND);
@@ -641,6 +644,7 @@ void sim_world_on(sim_world *world, unsigned loop_index, void (*run)(void *arg),
     sim_loop *loop = &world->loops[loop_index];
     turn_enter(loop);
     run(arg);
+    if (sim_preempt_happened()) loop_run_mail(loop); /* as the real loop does after a socket's event */
     loop_run_deferred(loop);
     turn_leave(loop);
 }

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "sim/preempt.h"
+
 /* A world has one thread: the thread sanitizer has little to look for in it, and makes it ten times slower. */
 #ifdef __SANITIZE_THREAD__
 #define SHARE 10
@@ -91,19 +93,21 @@ int sim_main(const sim_program *program, int argc, char **argv) {
            (unsigned long long)(o.from + o.seeds - 1), program->bugs[o.bug]);
     fflush(stdout);
     while (done < o.seeds && (failed == 0 || o.keep_going)) {
-        sim_run run = {.seed = o.from + done++, .trace = o.trace, .coverage = coverage};
+        const uint64_t seed = o.from + done++;
+        sim_run run = {.seed = sim_preempt_begin(seed), .trace = o.trace, .coverage = coverage};
         bool clean = program->run(&run);
         worlds += run.worlds;
         crashes += run.crashes;
         calls += run.calls;
         if (clean) continue;
         if (failed++ == 0) first = done;
-        printf("seed %llu: %s\n", (unsigned long long)run.seed, run.what);
+        printf("seed %llu: %s\n", (unsigned long long)seed, run.what);
         fflush(stdout);
     }
     printf("%llu seeds, %llu worlds, %llu crashes, %llu calls; ", (unsigned long long)done, (unsigned long long)worlds,
            (unsigned long long)crashes, (unsigned long long)calls);
     program->print_totals();
+    sim_preempt_print_totals();
     printf("\n");
     if (o.coverage) sim_coverage_each(coverage, print_point, NULL);
     sim_coverage_free(coverage);

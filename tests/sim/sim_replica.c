@@ -683,6 +683,13 @@ static void trouble(sim *t) {
     }
 }
 
+/* The next write or an election would end that wait, so the checks at the end cannot see it. */
+static void check_sync_heard(sim *t, const node *n) {
+    const cnk_wal_port *port = n->shard->port;
+    if (cnk_wal_port_durable(port) == cnk_wal_port_appended(port) && !cnk_list_empty(&n->shard->unsynced))
+        violation(t, "node %d: a group waits for a sync that is over", n->index);
+}
+
 static void step(sim *t) {
     t->step++;
     for (int i = 0; i < t->count && !t->failed; i++) {
@@ -699,6 +706,7 @@ static void step(sim *t) {
             if (alive(n)) watch(t, n);
         }
         if (alive(n)) links(t, n);
+        if (alive(n)) check_sync_heard(t, n);
     }
     if (t->failed) return;
     deliver(t);
@@ -1058,6 +1066,7 @@ static const sim_bug bugs[] = {{"says-unsynced", .replica = CNK_REPLICA_BUG_SAYS
                                {"untagged", .replica = CNK_REPLICA_BUG_UNTAGGED},
                                {"any-vote", .replica = CNK_REPLICA_BUG_ANY_VOTE},
                                {"cuts-untold", .replica = CNK_REPLICA_BUG_CUTS_UNTOLD},
+                               {"misses-sync", .replica = CNK_REPLICA_BUG_MISSES_SYNC},
                                {"epoch-over", .log = CNK_LOG_BUG_EPOCH_OVER},
                                {.name = NULL}};
 

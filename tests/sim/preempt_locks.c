@@ -1,0 +1,24 @@
+/* The points of preemption: before a loop takes its first mutex, and after it has released its last one.
+ * The linker puts these functions into each simulation. */
+#include <pthread.h>
+
+#include "sim/preempt.h"
+
+static unsigned held; /* by all fibers */
+
+/* NOLINTBEGIN: the linker chooses these names */
+int __real_pthread_mutex_lock(pthread_mutex_t *mutex), __wrap_pthread_mutex_lock(pthread_mutex_t *mutex);
+int __real_pthread_mutex_unlock(pthread_mutex_t *mutex), __wrap_pthread_mutex_unlock(pthread_mutex_t *mutex);
+
+int __wrap_pthread_mutex_lock(pthread_mutex_t *mutex) {
+    if (held == 0) sim_preempt_point();
+    held++;
+    return __real_pthread_mutex_lock(mutex);
+}
+
+int __wrap_pthread_mutex_unlock(pthread_mutex_t *mutex) {
+    const int rc = __real_pthread_mutex_unlock(mutex);
+    if (--held == 0) sim_preempt_point();
+    return rc;
+}
+/* NOLINTEND */
