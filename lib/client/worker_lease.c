@@ -263,8 +263,13 @@ static void send_job(worker_source *s, worker_job *job) {
         last->begun == job->begun)
         last->last++;
     else if (cnk_array_reserve((void **)&s->acks, &s->ack_capacity, part->ack_count + 1, sizeof *s->acks) == 0)
-        s->acks[part->ack_count++] =
-            (cnk_share_ack){job->offset, job->offset, job->ack, job->delay_ms >= 0, job->delay_ms, job->begun, false};
+        s->acks[part->ack_count++] = (cnk_share_ack){.first = job->offset,
+                                                     .last = job->offset,
+                                                     .type = job->ack,
+                                                     .own_delay = job->delay_ms >= 0,
+                                                     .delay_ms = job->delay_ms,
+                                                     .begun = job->begun,
+                                                     .strict = true};
     else
         part->ack_error = CHRONIK_ENOMEM;
 }

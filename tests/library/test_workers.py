@@ -214,6 +214,34 @@ def test_a_lost_lock_fails_only_its_own_job(d):
         assert not list(worker.jobs(UNTIL_END))
 
 
+def test_an_answer_fails_for_a_job_that_another_worker_has_finished(d):
+    """The locks end with their leader, so the worker's own clock cannot tell."""
+
+    def finish_all():
+        for job in other.jobs(100):
+            job.accept()
+        other.commit()
+        return [p.offset for p in node.group('g')] == [3]
+
+    with contextlib.closing(Cluster(d, False, [*OPTIONS, *queues.OPTIONS, '--debug-follower', '1'])) as cluster:
+        cluster.start(2)
+        cluster.start(3)
+        with (
+            opened(d, node_id=1, debug_follower=1, bind_addr='127.0.0.1', cluster_peers=cluster.peers(1)) as node,
+            Worker(node, 'g', 't', share_record_lock_duration_ms=60000) as worker,
+            Worker(node, 'g', 't') as other,
+        ):
+            node.create_topic('t', 1)
+            node.produce('t', *numbers(3))
+            jobs = take(worker, 3)
+            leader = until(lambda: raw.Connection(cluster.address_of(3)).metadata('t')[1]['t'][0][0])
+            cluster.end(leader, signal.SIGTERM)
+            until(finish_all, transient=(Error,))
+
+            for answer in jobs[0].accept, jobs[1].release, jobs[2].renew:
+                assert fails('ERECORDSTATE', lambda answer=answer: answer() or worker.commit())
+
+
 def test_gaps_and_unreadable_jobs(d):
     def is_compacted():
         node.produce('t', Record(b'last', b'1'))
