@@ -293,7 +293,7 @@ BENCH_PROGRAMS  := $(patsubst tests/%.c,$(B)/%,$(sort $(wildcard tests/bench/ben
 # -Og compiles it in 60 % of the time of -O2. A level in configure's CFLAGS holds for all files. HOT has the exceptions.
 COLD := admin/* backup/* conf/* console/* controller/* datadir/* erase/* meta/* node/* registry/* telemetry/* \
         client/call_acls client/call_cluster client/call_groups client/call_topics client/description client/group_list \
-        client/letter_warnings client/queue_survey cluster/found cluster/greet \
+        client/letter_warnings client/queue_survey client/stalled_members cluster/found cluster/greet \
         coord/classic* coord/expressions coord/group_admin coord/migrate coord/mixed coord/streams* coord/topology* \
         kafka/handle_* kafka/assignments kafka/instances kafka/internal_topic kafka/login_* kafka/print kafka/quota_names \
         link/discover* link/duty link/follow_check link/forward_failure link/forward_topics link/links link/marking link/metrics \

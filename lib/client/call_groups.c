@@ -11,6 +11,7 @@
 
 #include "client/description.h"
 #include "client/letter_warnings.h"
+#include "client/stalled_members.h"
 
 enum { VALUES_MAX = 6 + CNK_QUEUE_FIGURES }; /* of one group */
 
@@ -76,7 +77,8 @@ static int trouble_add(client_call *call, const cnk_queue_survey *queue) {
 }
 
 static int take_queue(client_call *call, cnk_queue_survey *queue) {
-    int rc = cnk_client_letter_warnings_add(queue);
+    int rc = cnk_client_stalled_members_add(queue);
+    if (!rc) rc = cnk_client_letter_warnings_add(queue);
     if (rc) return rc;
     call->rows = cnk_arena_alloc(&call->arena, (queue->count + 1) * sizeof *call->rows);
     if (!call->rows) return CHRONIK_ENOMEM;
@@ -102,12 +104,9 @@ static void surveyed(cnk_queue_survey *queue) {
         finish(queue->arg, take_queue(queue->arg, queue));
 }
 
-static void survey(client_call *call) {
+static int survey_new(client_call *call, const cnk_group_description *group) {
     cnk_queue_survey *queue = cnk_client_group_details(call)->queue = cnk_arena_alloc(&call->arena, sizeof *queue);
-    if (!queue) {
-        finish(call, CHRONIK_ENOMEM);
-        return;
-    }
+    if (!queue) return CHRONIK_ENOMEM;
     *queue = (cnk_queue_survey){.shard = call->shard->broker,
                                 .loop = call->shard->loop,
                                 .context = &call->context,
@@ -116,7 +115,7 @@ static void survey(client_call *call) {
                                 .group = cnk_text_of(call->topic),
                                 .done = surveyed,
                                 .arg = call};
-    cnk_client_queue_survey(queue);
+    return cnk_client_stalled_members_note(queue, group);
 }
 
 /* ---- the ends ------------------------------------------------------------------------------------------------------ */
@@ -187,11 +186,12 @@ static void described(cnk_group_call *op) {
     const cnk_group_request *from = &op->call;
     int rc = from->head.error;
     if (!rc) rc = call->canceled ? CHRONIK_ESHUTDOWN : take_description(call, from);
+    if (!rc && from->type == CNK_GROUP_SHARE) rc = survey_new(call, &from->ret_description);
     cnk_broker_group_end(op);
     if (rc)
         fail(call, rc);
     else if (from->type == CNK_GROUP_SHARE)
-        survey(call);
+        cnk_client_queue_survey(cnk_client_group_details(call)->queue);
     else
         ask(call, CNK_GROUP_OFFSET_FETCH);
 }

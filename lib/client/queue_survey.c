@@ -45,7 +45,10 @@ static void take_counts(cnk_queue_survey *s, lane *l, cnk_queue_row *row) {
         row->counts = *from;
         row->counts.letter_why = keep(s, from->letter_why);
     }
-    if (!l->part.error && (has_begun(row) || !from->loaded)) row->counts.trouble = keep(s, from->trouble);
+    if (!l->part.error && (has_begun(row) || !from->loaded)) {
+        row->counts.trouble = keep(s, from->trouble);
+        row->counts.unfetched = from->unfetched;
+    }
     cnk_broker_share_end(&l->op);
 }
 

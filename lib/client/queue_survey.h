@@ -41,6 +41,8 @@ typedef struct cnk_queue_survey {
         cnk_queue_row *row; /* NULL: idle */
     } lanes[CNK_SURVEY_LANES];
     size_t next, open;
+    cnk_member_description *members; /* stalled_members.c */
+    size_t member_count;
 } cnk_queue_survey;
 
 /* Runs the survey, and calls `done` once, perhaps from inside. The caller checks the right to describe the group. */

@@ -21,6 +21,7 @@
 
 #include "base/json_writer.h"
 #include "client/consumer_protocol.h"
+#include "client/stalled_members.h"
 #include "console/console.h"
 #include "console/gaps.h"
 #include "console/lag.h"
@@ -422,14 +423,15 @@ static void fetched(cnk_group_call *op) {
 static void surveyed(cnk_queue_survey *queue) {
     page_ask *ask = queue->arg;
     group_state *s = ask->state;
-    add_readers(ask, queue->error ? queue->error : cnk_console_queue_take(ask, &s->offsets, queue, 0));
+    const int rc = queue->error ? queue->error : cnk_client_stalled_members_add(queue);
+    add_readers(ask, rc ? rc : cnk_console_queue_take(ask, &s->offsets, queue, 0));
 }
 
-static void survey(page_ask *ask) {
+static int survey_init(page_ask *ask, const cnk_group_description *group) {
     group_state *s = ask->state;
     cnk_console_queue_ask(ask, &s->queue, ask->group);
     s->queue.done = surveyed;
-    cnk_client_queue_survey(&s->queue);
+    return cnk_client_stalled_members_note(&s->queue, group);
 }
 
 static void ask_for(page_ask *ask, int kind, void (*done)(cnk_group_call *op)) {
@@ -462,11 +464,12 @@ static void described(cnk_group_call *op) {
         s->members[i].revoking = cnk_copier_assignment(&memory, from->ret_description.members[i].current.revoking);
         rc = memory.error;
     }
+    if (!rc && s->type == CNK_GROUP_SHARE) rc = survey_init(ask, &from->ret_description);
     cnk_broker_group_end(op);
     if (rc)
         fail(ask, rc);
     else if (s->type == CNK_GROUP_SHARE)
-        survey(ask);
+        cnk_client_queue_survey(&s->queue);
     else
         ask_for(ask, CNK_GROUP_OFFSET_FETCH, fetched);
 }

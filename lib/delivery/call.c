@@ -157,7 +157,7 @@ static void route_parts(cnk_delivery_call *c, cnk_right right) {
         asked->error = cnk_shard_route_find(c->shard, op->context, right, &asked->route, &topic);
         if (asked->error != 0) {
             asked->ack_error = asked->ack_count > 0 ? asked->error : 0;
-            c->news = true;
+            c->news |= asked->error != asked->known_error;
             continue;
         }
         c->parts[i].owner = asked->route.owner;

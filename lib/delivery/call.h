@@ -43,7 +43,7 @@ struct cnk_delivery_call {
     cnk_delivery_step step;
     int64_t records, bytes; /* acquired */
     bool full;              /* the answer takes no more records */
-    bool news;              /* a part has an error, or a watch has seen records */
+    bool news;              /* a part has a new error, or a watch has seen records */
     struct cnk_delivery_tour {
         chronik_post post;
         cnk_shard *at;

@@ -154,6 +154,7 @@ static const cnk_field answered_fields[] = {
     {CNK_FIELD(15, BOOL, args, part.counts.full)},
     {CNK_FIELD(16, TEXT, args, part.counts.letter_why)},
     {CNK_FIELD(17, TEXT, args, part.counts.trouble)},
+    {CNK_FIELD(18, BOOL, args, part.counts.unfetched)},
     {0},
 };
 

@@ -46,6 +46,7 @@ typedef struct cnk_share_counts {
     int64_t failing_offset; /* the unfinished record with the most deliveries; -1: none */
     int16_t failing_deliveries;
     bool full;           /* a limit on locks, unfinished records or memory holds new records back */
+    bool unfetched;      /* no fetch has come for a lock's time, or none has loaded the queue */
     cnk_text letter_why; /* the reason why dead letters cannot be written; p NULL: they can */
     cnk_text trouble;    /* sentences on all that holds records back, also if not `loaded`; p NULL: nothing does */
 } cnk_share_counts;
@@ -60,6 +61,7 @@ typedef struct cnk_share_part {
     /* The partition is new to the member, so the leader first checks that its state has not been reset. It clears the
      * flag when it has. Pass the answered value to the next fetch. */
     bool fresh;
+    int known_error; /* the member has been told of it, so it does not end the wait for records */
     /* answered; memory lasts until `_end` */
     int error;
     /* 0: the acknowledgements are committed. ERECORDSTATE: the member lacks a lock, or may not renew. EINVALIDREQUEST:

@@ -32,6 +32,14 @@ static bool was_refused(cnk_shard *shard, cnk_text group) {
     return last->key == key && now_ms_of(shard) < last->at_ms + 2 * (int64_t)CNK_DELIVERY_NOTICE_MS;
 }
 
+/* A member that holds a lock is at work, and a fetch may wait long for its min_bytes. */
+bool cnk_delivery_trouble_is_unfetched(cnk_shard *shard, cnk_text group, const cnk_share_queue *q) {
+    if (q == NULL) return !was_refused(shard, group);
+    if (q->window.totals.locked > 0 || q->woken || !cnk_list_empty(&q->waiting) || !cnk_list_empty(&q->blocked))
+        return false;
+    return cnk_delivery_has_records(q) && now_ms_of(shard) >= q->used_ms + q->window.rules.lock_ms;
+}
+
 /* NULL: no limit holds records back. */
 static const char *limit_of(const cnk_share_queue *q) {
     if (!q->ready || q->window.totals.next >= cnk_delivery_end(q)) return NULL;

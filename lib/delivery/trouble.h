@@ -12,5 +12,7 @@ void cnk_delivery_trouble_refused(cnk_shard *shard, cnk_text group);
 /* Gives sentences from cnk_malloc, or nothing if all is well. `q` is NULL if the group has no queue in the partition.
  * Returns 0 or ENOMEM. */
 int cnk_delivery_trouble_describe(cnk_shard *shard, cnk_text group, const cnk_share_queue *q, cnk_text *ret_text);
+/* Whether only a fetch is missing for a delivery; see cnk_share_counts. `q` is as above. */
+bool cnk_delivery_trouble_is_unfetched(cnk_shard *shard, cnk_text group, const cnk_share_queue *q);
 
 #endif

@@ -30,7 +30,7 @@ static cnk_share_queue *attach(cnk_delivery_part *part, bool make) {
     cnk_share_queue *q = rc == 0 ? cnk_map_get_bytes(&p->queues, group.p, group.len) : NULL;
     if (rc == 0 && q == NULL && make) rc = cnk_delivery_queue_new(p, group, c->tenant, &q);
     part->asked->error = rc;
-    c->news |= rc != 0;
+    c->news |= rc != 0 && rc != part->asked->known_error;
     if (q == NULL) return NULL;
     q->refs++;
     part->queue = q;
@@ -106,8 +106,10 @@ static void begin(cnk_delivery_part *part) {
     } else if (asked->ack_count > 0 || asked->release) {
         acknowledge(part);
     }
-    if (part->call->op->describe && asked->error == 0)
-        asked->error = cnk_delivery_trouble_describe(part->owner, part->call->op->group, q, &asked->counts.trouble);
+    if (!part->call->op->describe || asked->error != 0) return;
+
+    asked->counts.unfetched = cnk_delivery_trouble_is_unfetched(part->owner, part->call->op->group, q);
+    asked->error = cnk_delivery_trouble_describe(part->owner, part->call->op->group, q, &asked->counts.trouble);
 }
 
 /* ---- TAKE ------------------------------------------------------------------------------------------------------- */

@@ -54,6 +54,7 @@ int cnk_kafka_handle_share_fetch(cnk_kafka_request *r) {
     s->member = in.member_id;
     s->epoch = in.share_session_epoch;
     s->renews = in.is_renew_ack;
+    s->max_wait_ms = in.max_wait_ms;
     for (int32_t t = 0; t < in.topics.count; t++) add_acknowledged(s, &in.topics.items[t]);
     const int16_t refusal = cnk_kafka_share_admit(s, is_valid(s, &in) ? CNK_KAFKA_NONE : CNK_KAFKA_INVALID_REQUEST);
     if (refusal) return cnk_kafka_share_refuse(s, refusal);

@@ -7,6 +7,10 @@
 
 enum { MEMBER_ID_MAX = 36 }; /* a UUID as text, as in Kafka */
 
+/* librdkafka's share consumer repeats a failed fetch at once, and queues each error for its program, ahead of all later
+ * records. So an error that lasts is answered after the fetch's wait, or after this time if that is shorter. */
+enum { ERROR_WAIT_MS = 500 };
+
 /* The broker refuses a partition's acknowledgements if this is among them. */
 static const cnk_share_ack malformed = {.type = CNK_ACK_TYPES};
 
@@ -41,8 +45,39 @@ int16_t cnk_kafka_share_admit(cnk_kafka_share *s, int16_t fault) {
     return cnk_kafka_share_session_use(r->conn, s->op.holder, s->epoch, &s->session);
 }
 
-int cnk_kafka_share_refuse(const cnk_kafka_share *s, int16_t error) {
-    const int code = cnk_kafka_share_encode(s->request, error, &(cnk_share_op){0}, NULL);
+/* ---- refusals --------------------------------------------------------------------------------------------------- */
+
+static int32_t error_wait_ms(const cnk_kafka_share *s) {
+    return s->max_wait_ms < ERROR_WAIT_MS ? s->max_wait_ms : ERROR_WAIT_MS;
+}
+
+static int encode_refusal(const cnk_kafka_share *s) {
+    return cnk_kafka_share_encode(s->request, s->refusal, &(cnk_share_op){0}, NULL);
+}
+
+static void send_refusal(void *arg) {
+    cnk_kafka_share *s = arg;
+    const chronik_loop *loop = s->request->conn->kafka->loop;
+    loop->ops->timer_free(loop->self, s->refusal_timer);
+    s->request->cancel = cancel;
+    cnk_kafka_request_finish(s->request, encode_refusal(s));
+}
+
+static void cancel_refusal(cnk_kafka_request *r) { send_refusal(r->op); }
+
+int cnk_kafka_share_refuse(cnk_kafka_share *s, int16_t error) {
+    const chronik_loop *loop = s->request->conn->kafka->loop;
+    const bool lasts = error == CNK_KAFKA_GROUP_AUTHORIZATION_FAILED || error == CNK_KAFKA_SHARE_SESSION_LIMIT_REACHED;
+    s->refusal = error;
+
+    if (lasts && s->max_wait_ms > 0 && loop->ops->timer_new(loop->self, send_refusal, s, &s->refusal_timer) == 0) {
+        const uint64_t at_ns = loop->ops->now_ns(loop->self) + (uint64_t)error_wait_ms(s) * 1000000;
+        loop->ops->timer_set(loop->self, s->refusal_timer, at_ns);
+        s->request->cancel = cancel_refusal;
+        return CNK_PENDING;
+    }
+
+    const int code = encode_refusal(s);
     return code ? code : CNK_DONE;
 }
 
@@ -115,12 +150,22 @@ static void arrange(cnk_kafka_share *s) {
 
 /* ---- the operation ---------------------------------------------------------------------------------------------- */
 
+/* The client acts on a change of the leader, so that error never waits. */
+static void recall_error(cnk_kafka_share *s, cnk_share_part *part) {
+    const cnk_kafka_share_entry *e =
+        cnk_kafka_share_session_entry(s->session, &part->route.topic_id, part->route.partition);
+    if (e == NULL || e->error == 0 || cnk_kafka_error(e->error) == CNK_KAFKA_NOT_LEADER_OR_FOLLOWER) return;
+    part->known_error = e->error;
+    s->op.max_wait_ms = error_wait_ms(s);
+}
+
 /* Notes the answer in the session. Returns whether the client is told of the part. */
 static bool note(const cnk_kafka_share *s, const cnk_share_part *part) {
     cnk_kafka_share_entry *e = cnk_kafka_share_session_entry(s->session, &part->route.topic_id, part->route.partition);
     if (!part->fetch || e == NULL) return true;
     const bool is_news = !e->told || part->error != 0 || part->ack_count > 0 || part->acquired_count > 0;
     e->told = part->error == 0;
+    e->error = part->error;
     e->verified = !part->fresh;
     return is_news;
 }
@@ -144,6 +189,8 @@ int cnk_kafka_share_start(cnk_kafka_share *s) {
     cnk_share_op *op = &s->op;
     if (s->error != 0) return s->error;
     arrange(s);
+    for (size_t i = 0; i < op->part_count; i++)
+        if (op->parts[i].fetch) recall_error(s, &op->parts[i]);
     op->context = &s->request->context;
     op->first = s->session->turn;
     op->done = done;

@@ -16,11 +16,14 @@ typedef struct cnk_kafka_share {
     cnk_kafka_string group, member;
     int32_t epoch;
     bool renews;
+    int32_t max_wait_ms; /* of a fetch */
     /* share_request.c's */
     size_t part_capacity;
     cnk_share_ack *acks; /* of all parts, in the request's order */
     size_t ack_count, ack_capacity;
     int error; /* of adding parts and acknowledgements */
+    int16_t refusal;
+    chronik_timer *refusal_timer; /* while the refusal waits */
 } cnk_kafka_share;
 
 cnk_kafka_share *cnk_kafka_share_new(cnk_kafka_request *r); /* NULL: no memory */
@@ -34,7 +37,7 @@ void cnk_kafka_share_add_acks(cnk_kafka_share *s, int64_t first, int64_t last, c
 int16_t cnk_kafka_share_admit(cnk_kafka_share *s, int16_t fault);
 
 /* Both return as a handler does. */
-int cnk_kafka_share_refuse(const cnk_kafka_share *s, int16_t error);
+int cnk_kafka_share_refuse(cnk_kafka_share *s, int16_t error);
 int cnk_kafka_share_start(cnk_kafka_share *s);
 
 #endif

@@ -15,6 +15,7 @@ enum { CNK_KAFKA_SHARE_EPOCH_INITIAL = 0, CNK_KAFKA_SHARE_EPOCH_FINAL = -1 };
 typedef struct cnk_kafka_share_entry {
     cnk_uuid topic_id;
     int32_t partition;
+    int error;      /* in the last answer about it */
     bool verified;  /* not `fresh` any more; see cnk_share_part */
     bool told;      /* the last answer about it had no error, so answers without news leave it out */
     bool forgotten; /* by the request at hand */

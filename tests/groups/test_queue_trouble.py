@@ -4,6 +4,7 @@ import glob
 import gzip
 import json
 import os
+import time
 import types
 
 from lib import Daemon, queues, raw, setups, until
@@ -63,6 +64,40 @@ def move_to_packs(b, q, d, text):
         'no packs are made',
     )
     assert b.stop() == 0
+
+
+def test_a_member_that_does_not_fetch_is_named(d):
+    def described():
+        q.heartbeat()
+        return trouble(b, 'jobs')
+
+    with Daemon(d, *OPTIONS) as b:
+        q = Queue(b.kafka)
+        q.add(3)
+        m, q.epoch = Member(q, 'm'), 0
+        until(q.heartbeat)
+        assert m.take(1) == {0: 1} and m.ack((0, 0, ACCEPT)) == 0 and described() == '', 'it has just fetched'
+
+        assert m.take(1) == {1: 1}
+        q.configure(share_record_lock_duration_ms=100)
+        time.sleep(0.1)
+        assert described() == '', 'it works on a job'
+
+        assert m.ack((1, 1, ACCEPT)) == 0
+        text = described()
+        assert 'nobody fetches them. The partition is assigned to member m (client ' in text and '127.0.0.1' in text
+        assert (
+            text
+            in listed(b.kafka, 'group', 'describe', 'jobs', '--long', CHRONIK_ADMIN_API_KEY='let-me-in')[0]['cause']
+        )
+
+        assert b.stop() == 0
+        b.start()
+        q.connect(b.kafka)
+        assert until(described) == text, 'the queue is not in memory'
+
+        q.epoch = -1
+        assert until(lambda: [described()]) == [''], 'the member has left'
 
 
 # ---- damage

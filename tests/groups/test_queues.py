@@ -2,6 +2,7 @@
 
 import base64
 import concurrent.futures
+import contextlib
 import glob
 import gzip
 import os
@@ -153,6 +154,21 @@ def test_expiry_renewal_and_backoff(d):
         q.add(1)
         crash(b, q)
         assert Member(q).take(1) == {1: 1}, 'a delay outlives a kill'
+
+
+def test_a_late_acknowledgement(d):
+    """Kafka 4.4 gives the same codes."""
+    with Daemon(d, *OPTIONS) as b:
+        q = Queue(b.kafka, share_record_lock_duration_ms=1000)
+        q.add(3)
+        late, other = Member(q), Member(q)
+        assert late.take(3) == once(0, 3)
+        q.configure(share_record_lock_duration_ms=30000)
+        assert other.take(3) == once(0, 3, 2)
+
+        assert other.ack((1, 1, ACCEPT)) == 0 and late.ack((1, 1, ACCEPT)) == RECORD_STATE
+        assert other.ack((0, 0, ACCEPT)) == 0 and late.ack((0, 0, ACCEPT), (1, 1, RELEASE)) == 0, 'below the start'
+        assert late.ack((1, 2, ACCEPT)) == RECORD_STATE and q.progress() == (2, 1)
 
 
 def test_a_delay_does_not_grow_when_the_clock_goes_back(d):
@@ -394,3 +410,39 @@ def test_rights_and_quotas(d):
         assert m.ack((0, 0, ACCEPT)) == partition_error(m.request('ShareFetch', MaxRecords=1)) == TOPIC_DENIED
         deny(c, 'group')
         assert m.ack((0, 0, ACCEPT)) == m.request('ShareFetch')['ErrorCode'] == GROUP_DENIED
+
+
+def test_a_lasting_error_waits(d):
+    """Otherwise librdkafka collects thousands of errors in a second, and its program must read them all."""
+
+    def slow_errors(member, **more):
+        began = time.monotonic()
+        a = member.request('ShareFetch', MaxRecords=1, MaxWaitMs=600000, **more)
+        assert time.monotonic() - began >= 0.5
+        return a['ErrorCode'] or [p['ErrorCode'] for topic in a['Responses'] for p in topic['Partitions']]
+
+    rights = '--authorizer-class-name', security.AUTHORIZER, '--allow-everyone-if-no-acl-found', 'true'
+    with Daemon(d, *OPTIONS, *rights, '--group-share-max-share-sessions', '1') as b:
+        q = Queue(b.kafka)
+        q.add(1)
+        m, c = Member(q), q.c.aside(q.leader())
+        assert m.take(1) == {0: 1}
+        assert slow_errors(Member(q)) == SESSION_LIMIT
+
+        unknown = q.id[::-1]
+        m.request('ShareFetch', MaxRecords=1, MaxWaitMs=600000, Topics=[{'TopicId': unknown, 'Partitions': [{}]}])
+        assert slow_errors(m) == [UNKNOWN_TOPIC_ID]
+        q.add(1)
+        a = m.request('ShareFetch', MaxRecords=1, MaxWaitMs=600000)
+        assert any(t['Partitions'][0]['AcquiredRecords'] for t in a['Responses']), 'the other topic goes on'
+
+        deny(c, 'topic')
+        m.request('ShareFetch', MaxRecords=1, ForgottenTopicsData=[{'TopicId': unknown, 'Partitions': [0]}])
+        assert slow_errors(m) == [TOPIC_DENIED]
+        deny(c, 'group')
+        assert slow_errors(m) == GROUP_DENIED
+
+        m.c.socket.settimeout(0.05)
+        with contextlib.suppress(TimeoutError):  # the connection ends while a refusal waits
+            m.request('ShareFetch', MaxWaitMs=500)
+        m.c.socket.close()
