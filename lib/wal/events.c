@@ -53,6 +53,14 @@ static void tell_writable(cnk_wal_port *port) {
     port->events.writable(port->arg);
 }
 
+/* The owner may free a drained port, and its loop may go on. Both messages end in tell_drained. wal->mutex held. */
+static bool has_mail(cnk_wal_port *port) {
+    pthread_mutex_lock(&port->mutex);
+    const bool posted = port->wake_posted || port->locked.done_posted;
+    pthread_mutex_unlock(&port->mutex);
+    return posted && !CNK_WAL_BUG(DRAINED_EARLY);
+}
+
 static void tell_drained(cnk_wal_port *port) {
     cnk_wal *wal = port->wal;
     if (!port->draining || port->rewrite.done || port->ahead.slab) return; /* their ends kick */
@@ -69,7 +77,7 @@ static void tell_drained(cnk_wal_port *port) {
     }
     cnk_wal_used_advance(wal, 0);
     busy = (!stuck && (busy || wal->locked.checkpoint_running)) || wal->locked.writer_scheduled ||
-           wal->locked.background_scheduled;
+           wal->locked.background_scheduled || has_mail(port);
     int code = atomic_load(&wal->fenced) ? CHRONIK_EFENCED : stuck ? CHRONIK_ENOSPC : 0;
     port->is_drained = !busy;
     pthread_mutex_unlock(&wal->mutex);

@@ -75,6 +75,7 @@ enum cnk_wal_bug {
     CNK_WAL_BUG_FOUND_USED_AGAIN, /* so is one that had been kept before the log was opened; sim_tier's */
     CNK_WAL_BUG_UNWRITTEN_SYNCED, /* a commit for which there was no space is taken as written */
     CNK_WAL_BUG_LOAN_IGNORED,     /* the writer puts blocks where the open file's end was cut off; sim_tier's */
+    CNK_WAL_BUG_DRAINED_EARLY,    /* a port counts as drained while its loop has a message for it */
     CNK_WAL_BUG_COUNT
 };
 extern enum cnk_wal_bug cnk_wal_bug;

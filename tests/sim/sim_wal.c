@@ -270,7 +270,8 @@ static int on_snapshot(void *arg, cnk_wal_stream *s, cnk_writer *out, uint64_t *
     return 0;
 }
 static void on_drained(void *arg, int code) {
-    (void)arg;
+    const cnk_wal_port *port = arg;
+    if (port->wake_posted || port->locked.done_posted) violation(the_sim, "a message waits for a drained port");
     the_sim->drained = true;
     the_sim->drain_code = code;
 }
@@ -486,7 +487,7 @@ static void run_task(void *arg) {
     if (w < 60 ? chance(t, 3, 4) : true) cnk_wal_kick(t->ports[port]);
 }
 
-static void run_drain(void *arg) { cnk_wal_drain(arg, on_drained, NULL); }
+static void run_drain(void *arg) { cnk_wal_drain(arg, on_drained, arg); }
 
 /* ---- worlds ------------------------------------------------------------------------------------------------------- */
 
@@ -879,6 +880,7 @@ static const char *const bugs[] = {
     "(sim_tier)",
     "unwritten-synced",
     "(sim_tier)",
+    "drained-early",
     [CNK_WAL_BUG_COUNT] = "inline-job-dropped", /* from here on, those of io/bugs.h */
     "inline-report-unheard",
     "standin-keeps-job",
