@@ -30,6 +30,7 @@ class Session:
         # What clients and operators hold. A recovery does not take it back.
         self.numbers, self.meanings, self.cursors, self.receipts, self.saved = itertools.count(1), {}, {}, [], {}
         self.last_write, self.days_ahead, self.jumps = None, 0, 0
+        self.stale_receipts = []
 
     def __enter__(self):
         try:

@@ -20,6 +20,7 @@ def delivered(s, t, job):
     require(record, 7, 'a job is no committed record', job)
     require(record.job in ('waiting', 'unsure'), 7, f'a {record.job} job comes again', job)
 
+    s.stale_receipts += [held for held in s.receipts if (held[0], row(held[2])) == (t.id, job)]
     s.receipts = [held for held in s.receipts if (held[0], row(held[2])) != (t.id, job)]
     return record
 
@@ -69,7 +70,7 @@ def acknowledge(s, which, outcome):
         s.receipts.insert(len(s.receipts) // 2, s.receipts.pop(which))
         return
 
-    del s.receipts[which]
+    s.stale_receipts.append(s.receipts.pop(which))
     record = next(r for r in t.records if r.row == row(job))
     exists = record in t.required()
     done = s.attempt(ask, (record.job == 'locked' and exists) or None)
@@ -80,6 +81,18 @@ def acknowledge(s, which, outcome):
 
     if done and outcome == 'reject' and exists:
         s.wait(has_letter, 'a rejected job has no dead letter')
+
+
+@operation('queues', via=('http',), which=(0, -1), outcome=('accept', 'release', 'reject', 'renew'))
+def acknowledge_late(s, which, outcome):
+    """The receipt has been used, or its job has gone to another worker."""
+    given(s.stale_receipts)
+    _, s.user, job = s.stale_receipts[which]
+
+    def ask():
+        s.client('http', s.api.node, s.user).ask('POST /_queues/{}/ack', QUEUE, body=job['receipt'], outcome=outcome)
+
+    s.attempt(ask, False)
 
 
 @operation('queues', weight=0)
