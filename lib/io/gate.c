@@ -268,6 +268,7 @@ bool cnk_io_gate_has_packs_lane(const cnk_io_gate *w) {
     return !w->inline_jobs && w->inner->jobs_ops == &cnk_posix_jobs_ops;
 }
 
+const chronik_io *cnk_io_gate_inner(const cnk_io_gate *w) { return w->inner; }
 const chronik_io *cnk_io_gate_io(cnk_io_gate *w) { return &w->io; }
 const chronik_loop *cnk_io_gate_loop(cnk_io_gate *w, size_t i) { return w->loops[i].seen; }
 

@@ -18,6 +18,8 @@ int cnk_io_gate_new(const chronik_io *io, const chronik_loop *const *loops, size
 const chronik_io *cnk_io_gate_io(cnk_io_gate *world);
 const chronik_loop *cnk_io_gate_loop(cnk_io_gate *world, size_t i);
 bool cnk_io_gate_has_packs_lane(const cnk_io_gate *world); /* the jobs run on the library's own threads */
+/* Returns the io that the gate was given. */
+const chronik_io *cnk_io_gate_inner(const cnk_io_gate *world);
 /* Messages and jobs go through from now on, those that waited first. As cnk_io_gate_new. */
 void cnk_io_gate_open(cnk_io_gate *world);
 /* Drops what has not got through. When nothing uses the io and the loops any more. NULL-safe. */

@@ -11,6 +11,7 @@
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -20,6 +21,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "io/posix.h"
+#include "io/stalls.h"
 #include "io/system.h"
 
 enum {
@@ -30,6 +32,17 @@ enum {
         5, /* what nobody waits for yields to what somebody does; with 15, packs fall behind their producers */
     COMPUTE_NICE = 5 /* what keeps processors busy yields to what is done at once */
 };
+
+/* A worker reads no clock for its job's age: the observer counts it. */
+enum { WORKER_IDLE, WORKER_MOVED, WORKER_SEEN /* no progress since the observer's last call */ };
+
+typedef struct cnk_worker {
+    struct cnk_worker *next;
+    atomic_int state;
+    uint64_t age_ns; /* under the lane's mutex */
+} cnk_worker;
+
+static _Thread_local cnk_worker *this_worker;
 
 static unsigned compute_threads(unsigned read_threads);
 static int lane_init(cnk_lane *lane, const char *name, unsigned threads_max, int niceness);
@@ -134,18 +147,46 @@ static void submit(void *self, unsigned lane_number, chronik_job *job) {
     cnk_bell_ring_and_unlock(&lane->wake, &lane->mutex);
 }
 
-static bool thread_add(cnk_lane *lane) {
+bool cnk_thread_start(pthread_t *ret_thread, size_t stack_bytes, void *(*run)(void *arg), void *arg) {
     sigset_t all, old;
     sigfillset(&all);
     pthread_attr_t attributes;
     if (pthread_attr_init(&attributes) != 0) return false;
-    pthread_attr_setstacksize(&attributes, lane->stack_bytes);
+    pthread_attr_setstacksize(&attributes, stack_bytes);
     pthread_sigmask(SIG_SETMASK, &all, &old); /* the new thread inherits it: signals are the host's */
-    bool ok = pthread_create(&lane->threads[lane->thread_count], &attributes, worker, lane) == 0;
+    bool ok = pthread_create(ret_thread, &attributes, run, arg) == 0;
     pthread_sigmask(SIG_SETMASK, &old, NULL);
     pthread_attr_destroy(&attributes);
+    return ok;
+}
+
+static bool thread_add(cnk_lane *lane) {
+    const bool ok = cnk_thread_start(&lane->threads[lane->thread_count], lane->stack_bytes, worker, lane);
     if (ok) lane->thread_count++;
     return ok;
+}
+
+void cnk_job_progress(void) {
+    if (this_worker) atomic_store_explicit(&this_worker->state, WORKER_MOVED, memory_order_relaxed);
+}
+
+uint64_t cnk_jobs_oldest_ns(const chronik_io *io, unsigned lane_number, uint64_t gap_ns) {
+    uint64_t oldest_ns = 0;
+    if (io->jobs_ops != &cnk_posix_jobs_ops) return 0;
+
+    cnk_lane *lane = &((cnk_posix_jobs *)io->jobs)->lanes[lane_number];
+    pthread_mutex_lock(&lane->mutex);
+    const uint64_t now = cnk_posix_now_ns(), passed_ns = now - lane->aged_ns < gap_ns ? now - lane->aged_ns : gap_ns;
+    lane->aged_ns = now;
+
+    for (cnk_worker *w = lane->workers; w; w = w->next) {
+        if (atomic_load(&w->state) == WORKER_IDLE) continue;
+
+        w->age_ns = atomic_exchange(&w->state, WORKER_SEEN) == WORKER_SEEN ? w->age_ns + passed_ns : 0;
+        if (w->age_ns > oldest_ns) oldest_ns = w->age_ns;
+    }
+    pthread_mutex_unlock(&lane->mutex);
+    return oldest_ns;
 }
 
 static void *worker(void *arg) {
@@ -158,13 +199,17 @@ static void *worker(void *arg) {
         (void)!nice(lane->nice); /* there it is the thread's own */
 #endif
     pthread_mutex_lock(&lane->mutex);
+    cnk_worker self = {.next = lane->workers};
+    lane->workers = this_worker = &self;
     while (!lane->stopping) {
         chronik_job *job = job_take(lane);
+        atomic_store_explicit(&self.state, job ? WORKER_MOVED : WORKER_IDLE, memory_order_relaxed);
         if (job)
             job_step(lane, job);
         else
             wait_for_work(lane);
     }
+    lane->workers = this_worker = NULL; /* all of them end */
     pthread_mutex_unlock(&lane->mutex);
     return NULL;
 }

@@ -74,6 +74,8 @@ typedef struct cnk_lane {
     chronik_post *ready, **ready_end; /* FIFO of jobs to step now, linked through post.next */
     chronik_post *delayed;            /* by due_ns, ascending; equal ones in the order of their coming */
     bool stopping;
+    struct cnk_worker *workers; /* those that run */
+    uint64_t aged_ns;           /* when their ages were last counted */
 } cnk_lane;
 
 typedef struct cnk_posix_jobs {
@@ -85,6 +87,9 @@ extern const chronik_jobs_ops cnk_posix_jobs_ops;
 
 int cnk_posix_jobs_init(cnk_posix_jobs *jobs, unsigned read_threads, chronik_error *err);
 void cnk_posix_jobs_free(cnk_posix_jobs *jobs); /* joins the threads; accepts a half-made one */
+
+/* Starts a thread with all signals blocked: they are the host's. Returns whether it runs. */
+bool cnk_thread_start(pthread_t *ret_thread, size_t stack_bytes, void *(*run)(void *arg), void *arg);
 
 /* CLOCK_MONOTONIC, the clock of jobs and loops. */
 uint64_t cnk_posix_now_ns(void);

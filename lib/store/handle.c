@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/process.h"
 #include "base/sized.h"
+#include "io/stalls.h"
 #include "store/handle_state.h"
 #include "store/internal.h"
 
@@ -24,6 +25,7 @@ static int check_process(const chronik_store *store, chronik_error *err) {
 }
 
 static int check_call(const view *v, bool has_arguments, chronik_error *err) {
+    cnk_job_progress();
     if (!v || !has_arguments) return cnk_error(err, CHRONIK_EINVAL, 0, "a call of the store lacks an argument");
     if (v->given_up && atomic_load(v->given_up)) return cnk_error(err, CHRONIK_EAGAIN, 0, "the node is stopping");
     return check_process(v->store, err);
@@ -43,6 +45,7 @@ static int failure(int64_t result, const char *key, chronik_error *why, chronik_
 
 static int read_within(void *arg, uint64_t pos, void *buf, size_t len) {
     const chronik_store_body *body = *(const chronik_store_body **)arg;
+    cnk_job_progress();
     return pos > body->length || len > body->length - pos ? CHRONIK_EINVAL : body->read(body->arg, pos, buf, len);
 }
 
@@ -98,6 +101,7 @@ typedef struct listing {
 /* A recovery takes the last key for the newest backup, and sweeps delete listed objects. So a wrong list must fail. */
 static int list_one(void *arg, const chronik_store_object *object) {
     listing *l = arg;
+    cnk_job_progress();
     if (l->result || cnk_store_key_check(object->key, NULL)) return l->result;
     if (strncmp(object->key, l->prefix, strlen(l->prefix)) != 0) {
         l->result =

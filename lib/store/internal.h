@@ -13,6 +13,8 @@
 enum { CNK_STORE_KEY_MAX = 900, CNK_STORE_PREFIX_MAX = 100 }; /* bytes; S3 takes 1,024 in all */
 
 int cnk_store_local_open(const char *directory, chronik_error *err, cnk_store *ret_store); /* local.c */
+/* Wraps a directory store, so that its reads time out. ENOMEM leaves it as it is. */
+int cnk_store_time_reads(cnk_store *store, const cnk_store_options *options, chronik_error *err);
 
 typedef struct cnk_dialect cnk_dialect; /* bucket.h */
 extern const cnk_dialect cnk_dialect_s3, cnk_dialect_gcs, cnk_dialect_azure;

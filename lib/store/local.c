@@ -25,6 +25,7 @@
 #include "base/mem.h"
 #include "io/owner.h"
 #include "io/posix.h"
+#include "io/stalls.h"
 #include "io/system.h"
 #include "store/internal.h"
 
@@ -52,6 +53,7 @@ static int failed(chronik_error *err, const char *path, const char *what) {
 
 static int check_root(const local *l, chronik_error *err) {
     struct stat st;
+    cnk_job_progress();
     if (stat(l->root, &st)) return failed(err, l->root, "open the directory");
     if (st.st_dev == l->device && st.st_ino == l->inode) return 0;
     (void)cnk_error(
@@ -139,6 +141,7 @@ static int fill(int fd, const char *path, const char *key, const chronik_store_b
         if (!rc && write_all(fd, piece, n)) rc = failed(err, path, "write");
         crc = cnk_crc32c(crc, piece, n);
         pos += n;
+        cnk_job_progress();
     }
     cnk_free(piece);
     if (!rc && crc != body->crc32c)
@@ -289,6 +292,7 @@ static int walk_name(const walk *w, char *path, size_t len) {
     const char *key = path + strlen(w->l->root) + 1;
     const size_t key_len = len - (size_t)(key - path);
     struct stat st;
+    cnk_job_progress();
     if (!wanted(w, key, key_len)) return 0;
     if (path[len - 1] == '/') return walk_folder(w, path, len);
     if (key_len < strlen(w->prefix) || (w->after && strcmp(key, w->after) <= 0) || stat(path, &st)) return 0;

@@ -12,6 +12,7 @@
 #include "base/list.h"
 #include "base/mem.h"
 #include "io/posix.h"
+#include "io/stalls.h"
 #include "store/internal.h"
 
 enum { SMALL_BYTES = 4096 /* such objects never wait */, STEP_NS = 20000000 };
@@ -37,6 +38,7 @@ typedef struct paced_body {
 static bool sleep_until(const paced *p, uint64_t until_ns) {
     for (uint64_t now; !(p->given_up && atomic_load(p->given_up));) {
         if ((now = cnk_posix_now_ns()) >= until_ns) return true;
+        cnk_job_progress();
         nanosleep(&(struct timespec){0, until_ns - now < STEP_NS ? (long)(until_ns - now) : STEP_NS}, NULL);
     }
     return false;

@@ -101,16 +101,24 @@ bool cnk_store_wanted(const cnk_conf *conf) {
            cnk_conf_source_of(conf, CNK_CONF_LOCAL_STORAGE_PATH) != CNK_CONF_FROM_DEFAULT;
 }
 
+static int open_directory(const char *path, const cnk_store_options *options, chronik_error *err,
+                          cnk_store *ret_store) {
+    int rc = cnk_store_local_open(path, err, ret_store);
+    if (!rc && options->times_reads && (rc = cnk_store_time_reads(ret_store, options, err)) != 0)
+        cnk_store_close(ret_store);
+    return rc;
+}
+
 static int open_named(const char *url, const cnk_store_options *options, chronik_error *err, cnk_store *ret_store) {
     const struct service *s = service_of(url);
     if (s) return cnk_bucket_open(s->dialect, url + strcspn(url, ":") + 3, options, err, ret_store);
-    if (strncmp(url, "file:///", 8) == 0) return cnk_store_local_open(url + 7, err, ret_store);
+    if (strncmp(url, "file:///", 8) == 0) return open_directory(url + 7, options, err, ret_store);
     if (strstr(url, "://") || !url[0])
         return cnk_error(err, CHRONIK_EINVAL, 0,
                          "'%s' is no store: it is like s3://bucket/prefix, gs://bucket/prefix, az://container/prefix, "
                          "file:///directory, or a path",
                          url);
-    return cnk_store_local_open(url, err, ret_store);
+    return open_directory(url, options, err, ret_store);
 }
 
 /* A store that the host has opened is opened again: with its own keys, and the caller's limits. So a stop can interrupt it. */
@@ -123,6 +131,7 @@ static int open_host(cnk_store_options *options, chronik_error *err, cnk_store *
     if (!url) return cnk_store_handle_view(caller.host, caller.given_up, err, ret_store);
     if (caller.upload_bytes_per_s > 0) options->upload_bytes_per_s = caller.upload_bytes_per_s;
     options->timeout_ms = caller.timeout_ms;
+    options->times_reads = caller.times_reads;
     options->given_up = caller.given_up;
     options->tell = caller.tell;
     options->tell_arg = caller.tell_arg;

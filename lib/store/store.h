@@ -37,6 +37,7 @@ typedef struct cnk_store_options {
     } azure;
     /* The time for an operation with all its tries. One that moves many bytes gets more. */
     uint32_t timeout_ms;
+    bool times_reads;                    /* it holds for the reads of a directory, too, which then take a thread each */
     uint32_t pause_min_ms, pause_max_ms; /* between tries */
     uint64_t upload_bytes_per_s;         /* of all uploads together; 0: no limit */
     /* True: nobody waits for the store any more. Running operations end within a second or so, with EAGAIN. May be

@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "io/descriptors.h"
 #include "io/library.h"
+#include "io/stalls.h"
 #include "store/curl.h"
 #include "store/internal.h"
 
@@ -146,6 +147,7 @@ static size_t on_send(char *to, size_t size, size_t count, void *arg) {
     r->body_error = body->read(body->arg, r->sent, to, n);
     if (r->body_error) return CNK_CURL_READFUNC_ABORT;
     r->sent += n;
+    cnk_job_progress();
     return n;
 }
 
@@ -161,6 +163,7 @@ static size_t on_receive(char *from, size_t size, size_t count, void *arg) {
     run *r = arg;
     cnk_answer *a = r->answer;
     const size_t len = size * count;
+    cnk_job_progress();
     if (!r->request->into || (a->status != 200 && a->status != 206)) {
         cnk_write_bytes(&a->text, from, len);
         return a->text.error ? 0 : len;
@@ -195,6 +198,7 @@ static size_t on_header(char *line, size_t size, size_t count, void *arg) {
     cnk_answer *a = r->answer;
     const size_t len = size * count;
     char value[128];
+    cnk_job_progress();
     if (len > 5 && memcmp(line, "HTTP/", 5) == 0) { /* after "100 Continue" comes another */
         snprintf(value, sizeof value, "%.*s", (int)len, line);
         if (sscanf(value, "HTTP/%*s %d", &a->status) != 1) a->status = 0;

@@ -1,0 +1,128 @@
+/* The kinds of problems. A released code keeps its meaning. chronik-problems(7) explains each.
+ *
+ *     X(name, code, severity, scope, life, seconds until the log names it, the log's line at its end, remedy) */
+#ifndef CNK_PROBLEM_KINDS_H
+#define CNK_PROBLEM_KINDS_H
+
+/* Nodes exchange the numbers of these two enums. */
+typedef enum cnk_problem_severity {
+    CNK_SEVERITY_ERROR,   /* clients are refused, or data is unreadable */
+    CNK_SEVERITY_WARNING, /* that may follow */
+    CNK_SEVERITY_UNFIT,   /* a setup that does not suit production; only a check looks for these */
+    CNK_SEVERITIES
+} cnk_problem_severity;
+
+typedef enum cnk_problem_scope {
+    CNK_SCOPE_NODE,  /* it names no topic */
+    CNK_SCOPE_TOPIC, /* the subject is a topic, and the problem ends with that */
+    CNK_SCOPE_DATA   /* the subject and the cause may name any topic */
+} cnk_problem_scope;
+
+/* A positive life is the seconds after the last raise at which the problem ends by itself. */
+enum { CNK_UNTIL_CLEARED = 0, CNK_SURVEYED = -1 /* it ends when a survey does not raise it again */ };
+/* In place of a delay: the log gets each new cause at once. */
+enum { CNK_EACH_CAUSE = -1 };
+
+#define CNK_FREE_SPACE_REMEDY                                                                                          \
+    "To free space: 'chronik-ctl topic list --long' shows sizes, and 'chronik-ctl topic trim TOPIC --to 1d' deletes "  \
+    "older records."
+#define CNK_DISK_REMEDY "Check the disk, its mount and the kernel's log."
+#define CNK_STORE_REMEDY "'chronikd store check' tests the object store."
+#define CNK_CERTIFICATE_REMEDY "Replace the files. The node reads them every tls.reload.ms."
+#define CNK_LINK_REMEDY "'chronik-ctl link status' gives the reason and the remedy."
+
+// clang-format off
+#define CNK_PROBLEM_KINDS(X)                                                                                           \
+    X(FENCED, "fenced", ERROR, NODE, CNK_UNTIL_CLEARED, 0, "",                                                         \
+      "Remove the cause, then restart the node.")                                                                      \
+    X(DISK_HUNG, "disk-hung", ERROR, NODE, CNK_UNTIL_CLEARED, 0, "the disk works again",                               \
+      CNK_DISK_REMEDY)                                                                                                 \
+    X(DISK_FULL, "disk-full", ERROR, NODE, CNK_UNTIL_CLEARED, 0, "the disk has room again: producers are served",      \
+      CNK_FREE_SPACE_REMEDY)                                                                                           \
+    X(DISK_LOW, "disk-low", WARNING, NODE, CNK_UNTIL_CLEARED, 0, "the disk has enough free space",                     \
+      CNK_FREE_SPACE_REMEDY)                                                                                           \
+    X(DISK_STALLED, "disk-stalled", ERROR, NODE, CNK_UNTIL_CLEARED, 0, "the stalled jobs go on",                       \
+      CNK_DISK_REMEDY)                                                                                                 \
+    X(START_STALLED, "start-stalled", WARNING, NODE, CNK_UNTIL_CLEARED, 0, "the start goes on",                        \
+      CNK_DISK_REMEDY)                                                                                                 \
+    X(PACKS_FAILING, "packs-failing", WARNING, NODE, CNK_UNTIL_CLEARED, 0, "packs are being written again",            \
+      "Free disk space, or remove the named cause, before the write-ahead log fills.")                                 \
+    X(DATA_DAMAGED, "data-damaged", ERROR, TOPIC, CNK_UNTIL_CLEARED, CNK_EACH_CAUSE, "the damaged topic is deleted",   \
+      "Restore the data, or stop the node and run 'chronikd fsck'. Then restart it.")                                  \
+    X(REPLICA_DAMAGED, "replica-damaged", WARNING, NODE, CNK_SURVEYED, 0, "no replica waits for a repair",             \
+      "Start all nodes: the repair is automatic. Check this node's disk.")                                             \
+    X(NO_MAJORITY, "no-majority", ERROR, NODE, CNK_SURVEYED, 5, "this node reaches a majority",                        \
+      "Start the others. If they are lost for good, 'chronikd cluster recover' goes on without them, and may lose "    \
+      "acknowledged records.")                                                                                         \
+    X(NODE_REFUSED, "node-refused", ERROR, NODE, CNK_SURVEYED, 5, "no node refuses this one",                          \
+      "If that node's status does not list this one, it was removed: stop it. Else compare cluster.secret.")           \
+    X(NODE_DOWN, "node-down", WARNING, NODE, CNK_SURVEYED, 15, "the node is back, or removed",                         \
+      "Start it. If its disk is lost, start it empty, and run 'chronikd cluster replace-node ID'.")                    \
+    X(NODE_HALTED, "node-halted", ERROR, NODE, CNK_SURVEYED, 15, "the halt has ended, or its node has stopped",        \
+      "Start it on the right directory. If that is gone, run 'chronikd cluster recover --accept-loss' on that node, "  \
+      "which discards for ever the records that these partitions have got since the copy.")                            \
+    X(LEADERLESS, "partition-leaderless", ERROR, TOPIC, CNK_SURVEYED, 5, "the topic's partitions have leaders",        \
+      "Start the nodes of its replicas, or repair their damage. 'chronik-ctl cluster status' lists them.")             \
+    X(UNDER_REPLICATED, "under-replicated", WARNING, NODE, CNK_SURVEYED, 25, "no leader misses a replica",             \
+      "Start the missing nodes, and let them catch up. 'chronik-ctl cluster status' lists the partitions.")            \
+    X(STORE_FAILING, "store-failing", WARNING, DATA, CNK_UNTIL_CLEARED, 0, "the object store responds again",          \
+      CNK_STORE_REMEDY)                                                                                                \
+    X(STORE_STALLED, "store-stalled", ERROR, NODE, CNK_UNTIL_CLEARED, 0, "the stalled jobs go on",                     \
+      "Check the store's mount or server, and the network.")                                                           \
+    X(STORE_LACKING, "store-lacking", ERROR, DATA, CNK_UNTIL_CLEARED, 0, "this node no longer lacks the object store", \
+      "Give object.store.url the store that has the cluster's records.")                                               \
+    X(UPLOAD_FAILING, "upload-failing", WARNING, TOPIC, 600, 0, "uploads have stopped failing",                        \
+      CNK_STORE_REMEDY)                                                                                                \
+    X(READ_FAILING, "read-failing", ERROR, TOPIC, 30, 0, "reads have stopped failing",                                 \
+      CNK_STORE_REMEDY)                                                                                                \
+    X(BACKUP_FAILING, "backup-failing", WARNING, DATA, CNK_UNTIL_CLEARED, 0, "backups work again",                     \
+      CNK_STORE_REMEDY)                                                                                                \
+    X(BACKUP_OLD, "backup-old", WARNING, NODE, CNK_SURVEYED, 0, "there is a new backup",                               \
+      "Check the object store, and object.store.upload.rate.")                                                         \
+    X(CLOCK_JUMPED, "clock-jumped", WARNING, NODE, CNK_SURVEYED, 5, "the clock is trusted",                            \
+      "If the clock is wrong, correct it before then.")                                                                \
+    X(TIMESTAMPS, "timestamps-refused", WARNING, TOPIC, 60, 0, "no timestamp has been refused for a minute",           \
+      "Correct the clock of this node or of the producer, or raise the topic's message.timestamp.after.max.ms or "     \
+      "message.timestamp.before.max.ms.")                                                                              \
+    X(LINK_STOPPED, "link-stopped", ERROR, NODE, CNK_SURVEYED, 0, "no partition of the link is stopped here",          \
+      CNK_LINK_REMEDY)                                                                                                 \
+    X(LINK_WAITING, "link-waiting", WARNING, NODE, CNK_SURVEYED, 15, "the link has stopped waiting",                   \
+      CNK_LINK_REMEDY)                                                                                                 \
+    X(VIEW_PAUSED, "view-paused", WARNING, TOPIC, CNK_SURVEYED, 5, "the view is resumed, or dropped",                  \
+      "SHOW VIEWS gives the reason. Resume the view before its sources delete the records that it needs.")             \
+    X(VIEW_WAITING, "view-waiting", WARNING, DATA, 60, 0, "the view has stopped waiting",                              \
+      "Remove the cause. The view retries by itself.")                                                                 \
+    X(CERT_EXPIRING, "certificate-expiring", WARNING, NODE, CNK_SURVEYED, CNK_EACH_CAUSE,                              \
+      "the certificate is renewed, or past its end", CNK_CERTIFICATE_REMEDY)                                           \
+    X(CERT_EXPIRED, "certificate-expired", ERROR, NODE, CNK_SURVEYED, 0, "the certificate is renewed",                 \
+      CNK_CERTIFICATE_REMEDY)                                                                                          \
+    X(CERT_UNUSABLE, "certificate-unusable", WARNING, NODE, CNK_UNTIL_CLEARED, CNK_EACH_CAUSE,                         \
+      "the certificate's files are valid", CNK_CERTIFICATE_REMEDY)                                                     \
+    X(CONNECTIONS, "connections-refused", ERROR, NODE, 30, 0, "new connections are accepted",                          \
+      "Raise max.connections or the limit of open files, or find the client that leaks connections.")                  \
+    X(TOKEN_KEYS, "token-keys-missing", ERROR, NODE, CNK_SURVEYED, 5, "there are keys for OAuth tokens",               \
+      "Check the issuer and sasl.oauthbearer.jwks.endpoint.url. The log says why the fetch fails.")                    \
+    X(AUDIT_FAILING, "audit-failing", ERROR, NODE, CNK_UNTIL_CLEARED, 0, "the audit log is being written again",       \
+      "Free space on its disk, or remove the named cause.")                                                            \
+    X(SECURITY_GAP, "security-gap", WARNING, NODE, CNK_SURVEYED, 0, "the gap is closed",                               \
+      "See chronik-security(7).")                                                                                      \
+    X(OPTIONS_DIFFER, "options-differ", WARNING, NODE, CNK_SURVEYED, 25, "the options agree, or the node has stopped", \
+      "Restart the nodes one by one, with the same options.")                                                          \
+    X(NODE_UNCHECKED, "node-unchecked", WARNING, NODE, CNK_UNTIL_CLEARED, 0, "",                                       \
+      "Start or upgrade it, and check again.")                                                                         \
+    X(OPEN_PORT, "open-port", UNFIT, NODE, CNK_UNTIL_CLEARED, 0, "",                                                   \
+      "Set up authentication as in chronik-security(7), or set bind.addr to 127.0.0.1.")                               \
+    X(NO_BACKUP, "no-backup", UNFIT, NODE, CNK_UNTIL_CLEARED, 0, "",                                                   \
+      "Set object.store.url and object.store.backup.ms; see chronik-recovery(7).")                                     \
+    X(ONE_REPLICA, "one-replica", UNFIT, DATA, CNK_UNTIL_CLEARED, 0, "",                                               \
+      "With three nodes, run 'chronik-ctl topic alter TOPIC -r 3'.")                                                   \
+    X(FEW_DESCRIPTORS, "low-descriptor-limit", UNFIT, NODE, CNK_UNTIL_CLEARED, 0, "",                                  \
+      "Raise it to 65536: LimitNOFILE in systemd, or ulimit -n.")                                                      \
+    X(FILE_SYSTEM, "doubtful-file-system", UNFIT, NODE, CNK_UNTIL_CLEARED, 0, "",                                      \
+      "Move data.dir to a local disk with ext4 or XFS.")
+// clang-format on
+
+#define CNK_PROBLEM_NAME(name, ...) CNK_PROBLEM_##name,
+typedef enum cnk_problem_kind { CNK_PROBLEM_KINDS(CNK_PROBLEM_NAME) CNK_PROBLEM_KIND_COUNT } cnk_problem_kind;
+
+#endif
