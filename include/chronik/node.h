@@ -134,7 +134,7 @@ enum {
     CHRONIK_EVENT_FENCED =
         4, /* a write or a sync has failed: no write will be accepted until a new start; error, text */
     CHRONIK_EVENT_STOPPED = 5, /* the last event of the node; error: 0, or why data may not have been synced */
-    CHRONIK_EVENT_LOG = 6,     /* a line for the log; level, text */
+    CHRONIK_EVENT_LOG = 6,     /* a line for the log; level, text. That of a problem has values, too */
     CHRONIK_EVENT_ROOM = 7,    /* answers chronik_node_room, _machine_room or _wal_room, and comes only then; error */
     CHRONIK_EVENT_TOPIC = 16,  /* a chronik_topic_… call is done; error, text; a: number of partitions */
     CHRONIK_EVENT_PRODUCED =
@@ -214,7 +214,8 @@ CHRONIK_API int64_t chronik_event_start_offset(const chronik_event *event); /* o
 CHRONIK_API int64_t chronik_event_end_offset(const chronik_event *event);   /* after the newest record; -1: not known */
 
 /* The event's next name and value: 1; 0: no more. A setting of a topic ("retention.ms", "604800000"), or a figure
- * ("chronik_partitions", "12"). Borrowed from the event. One thread at a time. */
+ * ("chronik_partitions", "12"). The LOG event of a problem has "code", "state" ("open" or "ended"), "severity", "subject",
+ * "since_ms", "cause" and "remedy": see chronik-problems(7). Borrowed from the event. One thread at a time. */
 CHRONIK_API int chronik_event_next_value(chronik_event *event, const char **ret_name, const char **ret_value);
 
 /* ---- nodes ------------------------------------------------------------------------------------------------------ */

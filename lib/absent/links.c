@@ -34,6 +34,7 @@ int cnk_links_open(const cnk_links_options *options, chronik_error *err, cnk_lin
 void cnk_links_start(cnk_links *links) { (void)links; }
 void cnk_links_stop(cnk_links *links, cnk_shard *shard) { (void)links, (void)shard; }
 void cnk_links_free(cnk_links *links) { (void)links; }
+void cnk_links_survey(const cnk_links *links, struct cnk_problems *problems) { (void)links, (void)problems; }
 void cnk_links_metrics_put(const cnk_links *links, cnk_writer *to) { (void)links, (void)to; }
 
 /* ---- the routes ----------------------------------------------------------------------------------------------------- */

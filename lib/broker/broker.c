@@ -46,6 +46,7 @@
 #include "request/link_events.h"
 #include "shard/damage.h"
 #include "shard/features.h"
+#include "shard/problems.h"
 #include "shard/publish.h"
 #include "shard/query_replica.h"
 #include "shard/throttle.h"
@@ -354,10 +355,17 @@ static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *whe
         char text[CNK_META_NAMED_BYTES];
         cnk_replica_leave(shard->replicas, stream);
         if (rc == CHRONIK_ECORRUPT) cnk_shard_damage_offline(broker, stream);
-        cnk_shard_notice(shard, rc, "partition %d of topic %s is offline: %s", (int)where->number, where->topic->name,
-                         why.text[0]     ? cnk_meta_name_streams(shard->image, id, why.text, text)
-                         : broker->nodes ? "synced entries are corrupt; another replica replaces it, if there is one"
-                                         : "synced entries are corrupt; see chronikd fsck");
+        if (cnk_wal_stream_state(stream)->damaged) cnk_counter_add(&shard->stats.damaged_places, 1);
+
+        const char *cause =
+            why.text[0] ? cnk_meta_name_streams(shard->image, id, why.text, text) : "synced entries are corrupt";
+        if (broker->nodes)
+            cnk_shard_notice(shard, rc, "partition %d of topic %s is offline: %s%s", (int)where->number,
+                             where->topic->name, cause,
+                             why.text[0] ? "" : "; another replica replaces it, if there is one");
+        else
+            cnk_shard_problem(shard, CNK_PROBLEM_DATA_DAMAGED, where->topic->name,
+                              "partition %d of topic %s is offline: %s", (int)where->number, where->topic->name, cause);
     }
     return rc == 0 ? leap(p, where->topic, stream, err) : 0;
 }
@@ -377,8 +385,10 @@ static int complete_partitions(cnk_broker *broker, place *places, size_t count, 
         const bool online = topic->partitions[places[i].number].state == CNK_PARTITION_ONLINE;
         /* R4: a lost replica; never made empty. In a cluster the log has never had it: this node was away when the others founded it. */
         if (online && fresh && broker->nodes == NULL) {
-            cnk_shard_notice(shard, CHRONIK_ECORRUPT, "partition %d of topic %s is lost: its stream is not in the WAL",
-                             (int)places[i].number, topic->name);
+            cnk_counter_add(&shard->stats.damaged_places, 1);
+            cnk_shard_problem(shard, CNK_PROBLEM_DATA_DAMAGED, topic->name,
+                              "partition %d of topic %s is lost: its stream is not in the WAL", (int)places[i].number,
+                              topic->name);
             if (broker->options.tier) cnk_tier_stream_keep(broker->options.tier, p->stream);
             continue;
         }

@@ -10,5 +10,7 @@ bool cnk_broker_first_hold(cnk_shard *first);
 void cnk_broker_first_release(cnk_shard *first);
 /* Begins to bring a feature of the metadata into force, if the cluster allows it. */
 void cnk_broker_first_want_feature(cnk_shard *first, cnk_feature feature);
+/* Raises the surveyed problems that only the broker's parts can see. */
+void cnk_broker_first_survey(cnk_shard *first);
 
 #endif

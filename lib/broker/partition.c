@@ -492,6 +492,7 @@ static void on_role(void *arg, cnk_replica *replica, cnk_replica_role role, uint
     if (role != CNK_ROLE_LEADER) cnk_fetch_moved(p);
     if (role == CNK_ROLE_FOLLOWER) deposed(p);
     if (role != CNK_ROLE_LEADER || p->gone) return;
+    if (cnk_replica_config_of(replica)->new_.count > 1) atomic_fetch_add(&p->shard->broker->elections, 1);
     cnk_expiry_led(p);
     cnk_housekeeping_retention_led(p);
     cnk_housekeeping_watchdog_moved(p);

@@ -34,7 +34,8 @@ size_t chronik_event_missing(const chronik_event *event) {
 
 int chronik_event_next_value(chronik_event *event, const char **ret_name, const char **ret_value) {
     client_call *call = event ? cnk_call_of(event) : NULL;
-    if (!call || call->value_at >= call->value_count) return 0;
+    if (!call) return cnk_queue_log_next_value(event, ret_name, ret_value);
+    if (call->value_at >= call->value_count) return 0;
     const client_value *v = &call->values[call->value_at++];
     if (ret_name) *ret_name = v->name;
     if (ret_value) *ret_value = v->value;

@@ -22,15 +22,12 @@
 #include "runtime/runtime.h"
 #include "tier/tier.h"
 #include "transport/transport.h"
-#include "wal/hang.h"
 
-static const char *status_of(cnk_runtime *rt, const cnk_wal_stats *wal) {
-    return wal->fenced                                    ? "fenced"
-           : cnk_wal_is_hung(rt->wal)                     ? "hung"
-           : cnk_runtime_check_full(rt)                   ? "full"
-           : cnk_broker_controller(rt->broker) < 0        ? "without a majority"
-           : atomic_load(&rt->state) != CNK_RUNTIME_READY ? "not ready"
-                                                          : "ok";
+static const char *status_of(cnk_runtime *rt) {
+    const char *unready = cnk_runtime_why_unready(rt);
+    if (unready) return unready;
+
+    return cnk_broker_controller(rt->broker) < 0 ? "without a majority" : "ok";
 }
 
 static void put_nodes(const cnk_runtime *rt, cnk_writer *w) {
@@ -106,7 +103,7 @@ int cnk_console_node(cnk_http_request *r) {
     cnk_json_int(r->body, "now", cnk_wall_ms());
     cnk_json_int(r->body, "node", rt->identity.node_id);
     cnk_json_string(r->body, "version", CNK_VERSION);
-    cnk_json_string(r->body, "status", status_of(rt, &wal));
+    cnk_json_string(r->body, "status", status_of(rt));
     cnk_json_string(r->body, "host", kafka->told_host);
     cnk_json_uint(r->body, "port", kafka->door.port ? kafka->door.port : kafka->local.port);
     put_paused(r);

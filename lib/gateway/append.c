@@ -401,8 +401,10 @@ static int check_record(cnk_gateway_call *call, const cnk_meta_topic *topic, con
     if (s->compact && !r->spec.key) return CHRONIK_EINVALIDRECORD;
     *ret_why = "the timestamp must be in milliseconds, and within the topic's message.timestamp.before.max.ms and "
                "message.timestamp.after.max.ms";
-    if (!s->append_time && (ahead_ms > s->timestamp_after_max_ms || -ahead_ms > s->timestamp_before_max_ms))
+    if (!s->append_time && (ahead_ms > s->timestamp_after_max_ms || -ahead_ms > s->timestamp_before_max_ms)) {
+        cnk_shard_problem_timestamp(call->caller.shard, topic);
         return CHRONIK_EINVALIDTIMESTAMP;
+    }
     return 0;
 }
 

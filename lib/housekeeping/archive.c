@@ -34,6 +34,7 @@
 #include "housekeeping/orphans.h"
 #include "housekeeping/store_watch.h"
 #include "shard/features.h"
+#include "shard/problems.h"
 #include "shard/publish.h"
 #include "shard/tiered.h"
 
@@ -328,18 +329,28 @@ static void undo(task *k) {
     submit(k);
 }
 
-/* Told once for each partition and failure; the store itself tells what keeps everybody out. */
+static const char *topic_name_of(const cnk_partition *p) {
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
+    return topic ? topic->name : "";
+}
+
+static void succeeded(cnk_partition *p) {
+    if (p->archive.failures > 0) cnk_shard_problem_clear(p->shard, CNK_PROBLEM_UPLOAD_FAILING, topic_name_of(p));
+    p->archive.failures = 0;
+}
+
 static void failed(const task *k, cnk_partition *p) {
     const uint64_t pause_ns = cnk_backoff(1, p->archive.failures, PAUSE_MAX_S) * UINT64_C(1000000000);
-    const bool first = p->archive.failures++ == 0;
-    if (first && k->kind == UPLOAD && k->code == CHRONIK_ECORRUPT)
-        cnk_shard_notice(k->shard, CHRONIK_EIO,
-                         "%s: an upload was damaged, on this disk or on its way, and will be tried again. "
-                         "`chronikd fsck` checks the disk: %s",
-                         k->name.place, reason(k));
-    else if (first)
-        cnk_shard_notice(k->shard, CHRONIK_EIO, "%s: the object store could not be used, and will be tried again: %s",
-                         k->name.place, reason(k));
+    p->archive.failures++;
+    if (k->kind == UPLOAD && k->code == CHRONIK_ECORRUPT)
+        cnk_shard_problem(k->shard, CNK_PROBLEM_UPLOAD_FAILING, topic_name_of(p),
+                          "%s: an upload was damaged, on this disk or on its way, and will be tried again. "
+                          "`chronikd fsck` checks the disk: %s",
+                          k->name.place, reason(k));
+    else
+        cnk_shard_problem(k->shard, CNK_PROBLEM_UPLOAD_FAILING, topic_name_of(p),
+                          "%s: the object store could not be used, and will be tried again: %s", k->name.place,
+                          reason(k));
     if (k->kind == FOLD || k->kind == UNFOLD) /* uploads do not wait for pages */
         p->archive.page_ns = cnk_shard_now_ns(k->shard) + PAGE_PAUSE_ROUNDS * round_ns(k->shard);
     else
@@ -367,7 +378,7 @@ static void done(chronik_job *job) {
         p->archive.in_vain.end = k->upload.end;
     }
     if (p && (k->code == 0 || k->code == CHRONIK_ENOTFOUND || k->code == CHRONIK_ENOTLEADER))
-        p->archive.failures = 0;
+        succeeded(p);
     else if (p && !shard->stopping)
         failed(k, p);
     if (p && k->code == 0 && !p->gone) look_again(a, p);

@@ -14,6 +14,7 @@
 #include "housekeeping/op_backup.h"
 #include "housekeeping/store_watch.h"
 #include "shard/peers.h"
+#include "shard/problems.h"
 
 enum { SOON_MS = 50, UNSURE_MS = 1000, PEERS_WAITS = 200 /* of SOON_MS each */ };
 
@@ -33,7 +34,6 @@ struct cnk_backups {
     bool claimed;             /* the store's owner has been checked for this copy */
     bool busy;
     bool again;                                 /* somebody has asked for one of a later moment */
-    bool told;                                  /* that it fails */
     char why[sizeof((chronik_error *)0)->text]; /* the last try failed; "": it did not */
 };
 
@@ -217,11 +217,11 @@ static void done(chronik_job *job) {
     if (c->code == CHRONIK_EFENCED && !shard->stopping) cnk_wal_fence(shard->broker->wal, &c->error);
     if (c->code == 0) {
         if (c->begun_ms <= cnk_shard_wall_ms(shard)) atomic_store(&c->done_ms, c->begun_ms);
-        c->told = false;
+        cnk_shard_problem_clear(shard, CNK_PROBLEM_BACKUP_FAILING, "");
         tell_health(c);
-    } else if (!hurry && !shard->stopping && !c->told) {
-        c->told = true;
-        cnk_shard_notice(shard, CHRONIK_EIO, "the backup of the data directory to the object store failed: %s", c->why);
+    } else if (!hurry && !shard->stopping) {
+        cnk_shard_problem(shard, CNK_PROBLEM_BACKUP_FAILING, "",
+                          "the backup of the data directory to the object store failed: %s", c->why);
     }
     c->busy = false;
     if (!hurry) atomic_store(&shard->broker->backup_tries.ended, atomic_load(&shard->broker->backup_tries.begun));

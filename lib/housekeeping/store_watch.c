@@ -28,6 +28,7 @@
 #include "meta/keeps.h"
 #include "meta/tiering.h"
 #include "shard/peers.h"
+#include "shard/problems.h"
 
 #define LOOK_NS UINT64_C(10000000000)
 
@@ -43,9 +44,9 @@ struct cnk_store_watch {
     uint64_t look_ns;   /* of the next look */
     uint32_t undecided; /* ticks */
     cnk_uuid found;     /* before an id is recorded: the one of this node's store; zero: not known */
-    bool busy, told;    /* told: that looks fail */
-    bool wanted;        /* the store is to be recorded before a segment is due */
-    bool told_none;     /* that the node has no store, though one is recorded */
+    bool busy;
+    bool wanted;    /* the store is to be recorded before a segment is due */
+    bool told_none; /* that the node has no store, though one is recorded */
     bool told_retention;
     atomic_bool doubted; /* a job has missed the id; any thread */
     struct {
@@ -150,9 +151,10 @@ static bool has_segments(const watch *w) {
 static void judge(watch *w, const char *why) {
     if (atomic_exchange(&w->shard->broker->lacks_store, why != NULL) == (why != NULL)) return;
     if (why)
-        cnk_shard_notice(w->shard, CHRONIK_EEXIST, "this node cannot read old records from its object store: %s", why);
+        cnk_shard_problem(w->shard, CNK_PROBLEM_STORE_LACKING, "",
+                          "this node cannot read old records from its object store: %s", why);
     else
-        cnk_shard_notice(w->shard, 0, "this node no longer lacks the object store");
+        cnk_shard_problem_clear(w->shard, CNK_PROBLEM_STORE_LACKING, "");
 }
 
 static void tell_others(const watch *w) {
@@ -193,13 +195,12 @@ static int64_t look_step(chronik_job *job) {
     return CHRONIK_JOB_DONE;
 }
 
-/* No upload is tried meanwhile, so the failure counts as one. */
-static void found_none(watch *w) {
-    cnk_tier_upload_failed(w->shard->broker->options.tier);
-    if (!w->told)
-        cnk_shard_notice(w->shard, CHRONIK_EIO, "the object store could not be used, and will be tried again: %s",
-                         w->look.error.text[0] ? w->look.error.text : chronik_strerror(w->look.code));
-    w->told = true;
+/* No upload is tried before a store is chosen, so a failure counts as one then. */
+static void look_failed(const watch *w) {
+    if (!w->look.chosen) cnk_tier_upload_failed(w->shard->broker->options.tier);
+    cnk_shard_problem(w->shard, CNK_PROBLEM_STORE_FAILING, "",
+                      "the object store could not be used, and will be tried again: %s",
+                      w->look.error.text[0] ? w->look.error.text : chronik_strerror(w->look.code));
 }
 
 static void look_done(chronik_job *job) {
@@ -211,9 +212,11 @@ static void look_done(chronik_job *job) {
     if (code == CHRONIK_EFENCED && !w->shard->stopping) cnk_wal_fence(w->shard->broker->wal, &w->look.error);
     if (w->look.unprotected) cnk_shard_notice(w->shard, CHRONIK_EEXIST, "the object store " CNK_BACKUP_UNPROTECTED);
     if (code == 0 || w->look.unprotected) w->look.probes = w->look.unprotected = false;
-    if (checked && (code == 0 || code == CHRONIK_EEXIST)) judge(w, code ? w->look.error.text : NULL);
+    const bool has_verdict = code == 0 || (checked && code == CHRONIK_EEXIST);
+    if (has_verdict) cnk_shard_problem_clear(w->shard, CNK_PROBLEM_STORE_FAILING, "");
+    if (checked && has_verdict) judge(w, code ? w->look.error.text : NULL);
     if (!chosen && code == 0) w->found = w->look.found;
-    if (!chosen && code != 0 && code != CHRONIK_EFENCED && !w->shard->stopping) found_none(w);
+    if (!has_verdict && code != CHRONIK_EFENCED && !w->shard->stopping) look_failed(w);
     if (!chosen && code == 0 && w->wanted && !w->shard->stopping && !w->shard->fenced) { /* a short run counts, too */
         tell_others(w);
         if (!cnk_housekeeping_store_chosen(w->shard)) record(w);

@@ -12,5 +12,8 @@ const char *cnk_links_obstacle(const cnk_links *links);
 size_t cnk_link_survey_put(const cnk_link_survey *survey, const cnk_meta_image *image, cnk_writer *json);
 /* Writes the metrics of this node's links. `links` may be NULL. */
 void cnk_links_metrics_put(const cnk_links *links, cnk_writer *to);
+struct cnk_problems;
+/* Raises a problem for each link that has stopped or waits on this node. `links` may be NULL. */
+void cnk_links_survey(const cnk_links *links, struct cnk_problems *problems);
 
 #endif

@@ -1,10 +1,11 @@
-/* The metrics of the partitions that this node leads, summed for each link. Gauges are as old as the last tick.
+/* The metrics and problems of the partitions that this node leads, summed for each link. Gauges are as old as the last tick.
  *
  * Owner: shard 0, which reads the other shards' atomics. */
 #include "base/prometheus.h"
 #include "base/put.h"
 #include "link/commands.h"
 #include "link/frame.h"
+#include "problem/list.h"
 
 enum { LAG = CNK_LINK_COUNTS, BACKLOG, NOTES, LATE, FAMILIES };
 
@@ -35,12 +36,17 @@ static uint64_t value_of(const cnk_links *links, size_t link, size_t family) {
     return sum;
 }
 
+static uint64_t partitions_in(const cnk_links *links, size_t link, cnk_link_state state) {
+    uint64_t sum = 0;
+    for (size_t i = 0; i < links->shard_count; i++)
+        sum += atomic_load(&links->shards[i].locals[link].partitions[state]);
+    return sum;
+}
+
 /* Partitions whose link the node's options lack have the label link="". */
 static void put_states(const cnk_links *links, size_t link, cnk_writer *to) {
     for (cnk_link_state state = CNK_LINK_STARTING; state < CNK_LINK_STATES; state++) {
-        uint64_t sum = 0;
-        for (size_t i = 0; i < links->shard_count; i++)
-            sum += atomic_load(&links->shards[i].locals[link].partitions[state]);
+        const uint64_t sum = partitions_in(links, link, state);
         if (link < links->count || sum > 0)
             cnk_putf(to, "chronik_link_partitions{link=\"%s\",state=\"%s\"} %llu\n",
                      links->shards[0].locals[link].link.name, cnk_link_state_name(state), (unsigned long long)sum);
@@ -56,5 +62,19 @@ void cnk_links_metrics_put(const cnk_links *links, cnk_writer *to) {
             cnk_prometheus_series(to, families[f].name, "link", links->shared[i]->name, strlen(links->shared[i]->name));
             cnk_prometheus_value(to, value_of(links, i, f));
         }
+    }
+}
+
+void cnk_links_survey(const cnk_links *links, cnk_problems *problems) {
+    for (size_t i = 0; links && i <= links->count; i++) {
+        const char *name = i < links->count ? links->shared[i]->name : "(unconfigured)";
+
+        for (cnk_link_state state = CNK_LINK_DENIED; state < CNK_LINK_STATES; state++)
+            if (partitions_in(links, i, state) > 0)
+                cnk_problem_raise(problems, CNK_PROBLEM_LINK_STOPPED, name,
+                                  "partitions of the link %s have stopped: %s", name, cnk_link_state_name(state));
+
+        if (i < links->count && partitions_in(links, i, CNK_LINK_WAITING) + value_of(links, i, NOTES) > 0)
+            cnk_problem_raise(problems, CNK_PROBLEM_LINK_WAITING, name, "the link %s cannot do all its work", name);
     }
 }

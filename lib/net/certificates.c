@@ -22,6 +22,7 @@
 #include "conf/listener_options.h"
 #include "io/system.h"
 #include "net/keystore.h"
+#include "problem/list.h"
 
 enum { EXPIRES_SOON_DAYS = 30, DAY_MS = 86400000, LOG_LINE_BYTES = 1024 };
 
@@ -33,8 +34,6 @@ struct cnk_net_tls {
 
 typedef struct renewal {    /* of one use */
     uint64_t used, refused; /* hashes of keystores; a refused one is logged when it is found a second time */
-    bool refused_told;
-    int64_t ends_ms, told_days; /* the certificate's end; the days left in the last warning */
 } renewal;
 
 struct cnk_net_certificates {
@@ -47,6 +46,7 @@ struct cnk_net_certificates {
     chronik_job job;
     bool busy, stops; /* the loop's */
     renewal renewals[CNK_NET_TLS_USES];
+    _Atomic int64_t ends_ms[CNK_NET_TLS_USES]; /* of the certificates in use */
 };
 
 CHRONIK_PRINTF(3, 4) static void log_line(const cnk_net_certificates *certs, int level, const char *format, ...) {
@@ -175,8 +175,8 @@ static int install(cnk_net_certificates *certs, int use, cnk_net_keystore *k, ch
     pthread_mutex_unlock(&certs->mutex);
     atomic_fetch_add(&certs->generation, 1);
     cnk_net_tls_drop(old);
-    certs->renewals[use] =
-        (renewal){.used = k->hash, .ends_ms = cnk_wall_ms() + left_s * 1000, .told_days = EXPIRES_SOON_DAYS};
+    certs->renewals[use] = (renewal){.used = k->hash};
+    atomic_store(&certs->ends_ms[use], cnk_wall_ms() + left_s * 1000);
     return 0;
 }
 
@@ -192,17 +192,23 @@ static bool is_first_with_files(const cnk_net_certificates *certs, int use) {
     return certs->options.of_use[use] != NULL;
 }
 
-/* Once a day from a month before its end. */
-static void tell_expiry(cnk_net_certificates *certs, int use) {
-    renewal *r = &certs->renewals[use];
-    const char *path = cnk_net_keystore_name(certs->options.of_use[use], CNK_NET_CHAIN);
-    const int64_t now_ms = cnk_wall_ms(), days = r->ends_ms < now_ms ? -1 : (r->ends_ms - now_ms) / DAY_MS;
-    if (days >= EXPIRES_SOON_DAYS || days == r->told_days) return;
-    r->told_days = days;
-    if (days < 0)
-        log_line(certs, CHRONIK_LOG_WARN, "the certificate in %s has expired: clients will refuse it", path);
-    else
-        log_line(certs, CHRONIK_LOG_WARN, "the certificate in %s expires in %d days", path, (int)days);
+static const char *path_of(const cnk_net_certificates *certs, int use) {
+    return cnk_net_keystore_name(certs->options.of_use[use], CNK_NET_CHAIN);
+}
+
+void cnk_net_certificates_survey(cnk_net_certificates *certs) {
+    for (int use = 0; certs && use < CNK_NET_TLS_USES; use++) {
+        if (!is_first_with_files(certs, use)) continue;
+
+        const char *path = path_of(certs, use);
+        const int64_t left_ms = atomic_load(&certs->ends_ms[use]) - cnk_wall_ms();
+        if (left_ms < 0)
+            cnk_problem_raise(certs->options.problems, CNK_PROBLEM_CERT_EXPIRED, path,
+                              "the certificate in %s has expired: clients will refuse it", path);
+        else if (left_ms / DAY_MS < EXPIRES_SOON_DAYS)
+            cnk_problem_raise(certs->options.problems, CNK_PROBLEM_CERT_EXPIRING, path,
+                              "the certificate in %s expires in %d days", path, (int)(left_ms / DAY_MS));
+    }
 }
 
 typedef struct truststore {
@@ -228,32 +234,37 @@ static int load(cnk_net_certificates *certs, int first, chronik_error *err, uint
         if (share_files(certs, first, use) && certs->renewals[use].used != k.hash) rc = install(certs, use, &k, err);
     *hash = k.hash;
     cnk_net_keystore_free(&k);
-    if (!rc) tell_expiry(certs, first);
     return rc;
 }
 
 /* While a new certificate is written, it may not fit its key, or be cut off: that is told once it has stayed so. */
-static void refuse(const cnk_net_certificates *certs, renewal *r, uint64_t hash, const chronik_error *why) {
-    const bool same = r->refused == hash;
-    if (same && !r->refused_told)
-        log_line(certs, CHRONIK_LOG_WARN, "the certificates have changed, and cannot be used; the old ones stay: %s",
-                 why->text);
-    r->refused_told = same;
+static void refuse(cnk_net_certificates *certs, int use, uint64_t hash, const chronik_error *why) {
+    renewal *r = &certs->renewals[use];
+    if (r->refused == hash)
+        cnk_problem_raise(certs->options.problems, CNK_PROBLEM_CERT_UNUSABLE, path_of(certs, use),
+                          "the certificates have changed, and cannot be used; the old ones stay: %s", why->text);
     r->refused = hash;
 }
 
 static int64_t look(chronik_job *job) {
     cnk_net_certificates *certs = CNK_CONTAINER(job, cnk_net_certificates, job);
+    bool are_usable = true;
     for (int use = 0; use < CNK_NET_TLS_USES; use++) {
         chronik_error why = CHRONIK_ERROR_INIT;
         const uint64_t before = certs->renewals[use].used;
         uint64_t hash;
         if (!is_first_with_files(certs, use)) continue;
-        if (load(certs, use, &why, &hash))
-            refuse(certs, &certs->renewals[use], hash, &why);
+        const int rc = load(certs, use, &why, &hash);
+        are_usable &= rc == 0;
+        if (rc)
+            refuse(certs, use, hash, &why);
         else if (hash != before)
             log_line(certs, CHRONIK_LOG_INFO, "the certificates have changed: new connections get the new ones");
     }
+
+    for (int use = 0; are_usable && use < CNK_NET_TLS_USES; use++) /* uses with other CAs may share a path */
+        if (certs->options.of_use[use])
+            cnk_problem_clear(certs->options.problems, CNK_PROBLEM_CERT_UNUSABLE, path_of(certs, use));
     return CHRONIK_JOB_DONE;
 }
 
@@ -302,6 +313,7 @@ int cnk_net_certificates_open(const cnk_net_certificates_options *options, chron
     int rc = 0;
     for (int use = 0; !rc && use < CNK_NET_TLS_USES; use++)
         if (is_first_with_files(certs, use)) rc = load(certs, use, err, &hash);
+    if (!rc) cnk_net_certificates_survey(certs);
     if (!rc) tell_slow_provider(certs);
     if (rc)
         cnk_net_certificates_close(certs);

@@ -23,6 +23,7 @@ typedef struct cnk_net_certificates_options { /* all is borrowed */
     const cnk_conf *conf;
     const cnk_conf *of_use[CNK_NET_TLS_USES]; /* the ssl.* options of each use; NULL: it is not wanted */
     const chronik_io *io;
+    struct cnk_problems *problems;
     void (*log)(void *arg, int level, const char *text); /* any thread */
     void *arg;
 } cnk_net_certificates_options;
@@ -40,6 +41,9 @@ bool cnk_net_certificates_settle(cnk_net_certificates *certificates);
 void cnk_net_certificates_unwatch(cnk_net_certificates *certificates);
 /* Frees the certificates. A context that was taken lives on until it is dropped. */
 void cnk_net_certificates_close(cnk_net_certificates *certificates);
+
+/* Raises a problem for each certificate that ends within a month. NULL-safe; any thread. */
+void cnk_net_certificates_survey(cnk_net_certificates *certificates);
 
 /* Returns whether the use has a context. NULL-safe; any thread. */
 bool cnk_net_tls_has(const cnk_net_certificates *certificates, cnk_net_tls_use use);

@@ -14,6 +14,8 @@
 #include "node/node.h"
 #include "node/option_rows.h"
 #include "node/shards.h"
+#include "node/survey.h"
+#include "problem/list.h"
 #include "query/query.h"
 #include "rest/rest.h"
 #include "runtime/config.h"
@@ -52,6 +54,7 @@ static void node_free(cnk_runtime *rt) {
     cnk_free(node->transport.shards);
     cnk_free(node->threads);
     cnk_free(node->loops);
+    cnk_problems_free(node->rt.problems);
     cnk_conf_free(node->rt.conf);
     cnk_queue_let_go(node->rt.queue);
     pthread_cond_destroy(&node->rt.changed);
@@ -65,6 +68,7 @@ static void wire(chronik_node *node) {
     cnk_transport *transport = &node->transport;
     rt->client = &node->client;
     rt->transport = transport;
+    rt->survey = cnk_node_survey;
     transport->rt = rt;
     transport->http = &node->http;
     for (size_t i = 0; i < rt->shard_count; i++) {
@@ -124,9 +128,10 @@ static int make(chronik_node *node, const chronik_config *config, size_t loop_co
     node->failed_event = cnk_runtime_event_new(CHRONIK_EVENT_FAILED);
     node->fenced_event = cnk_runtime_event_new(CHRONIK_EVENT_FENCED);
     node->stopped_event = cnk_runtime_event_new(CHRONIK_EVENT_STOPPED);
+    node->rt.problems = cnk_runtime_problems_new(&node->rt);
     if (!node->rt.wal_dir || !node->pack_dir || !node->identity_path || !node->rt.shards || !node->transport.shards ||
         !node->threads || !node->loops || !node->ready_event || !node->failed_event || !node->fenced_event ||
-        !node->stopped_event)
+        !node->stopped_event || !node->rt.problems)
         return CHRONIK_ENOMEM;
     wire(node);
     return 0;

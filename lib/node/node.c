@@ -35,6 +35,7 @@
 #include "node/read_only.h"
 #include "node/shards.h"
 #include "node/sizing.h"
+#include "node/start_watch.h"
 #include "node/waiting.h"
 #include "rest/access.h"
 #include "rest/login.h"
@@ -106,9 +107,11 @@ static void *first_shard_main(void *arg) {
     name_thread(s);
     int rc = cnk_node_bootstrap(node, &err);
     if (!rc) cnk_node_shards_settle(node);
+    if (!rc) cnk_node_start_watch_begin(node);
     if (!rc) rc = cnk_node_open(node, &err);
     for (size_t i = 1; !rc && i < node->rt.shard_count; i++)
         rc = start_thread(&node->threads[i], other_shard_main, &err);
+    if (rc || node->rt.peer_count > 0) cnk_node_start_watch_end(node); /* a cluster's loop answers probes at once */
     if (rc) {
         fail_opening(node, rc, &err);
     } else {

@@ -58,7 +58,6 @@ struct chronik_node {
     cnk_console console;
     cnk_pgwire pgwire;
     struct node_sweep *sweep; /* tokens.c's; NULL: there are no delegation tokens */
-    cnk_guard_gaps gaps;      /* as warnings.c saw them last */
     unsigned missing_uses;    /* a bit for each of parts.c's warnings that holds */
     unsigned rollback_risks;  /* likewise for rollback.c */
     cnk_in_force_file in_force;
@@ -68,6 +67,16 @@ struct chronik_node {
         uint64_t until_ns;
         bool is_told, gives_up;
     } no_space;
+
+    struct node_start_watch *start_watch; /* NULL: none runs */
+    struct {                              /* survey.c */
+        chronik_timer *timer;
+        chronik_job job;
+        chronik_disk_space space; /* the job's, while it measures */
+        bool is_measuring;
+        uint64_t measured_ns, backup_seen_ns;
+        int64_t backup_ms; /* the moment of the newest backup that a survey has seen */
+    } survey;
 
     /* threads and I/O */
     node_thread *threads;
@@ -130,7 +139,5 @@ int cnk_node_stop_timer_new(chronik_node *node);
 void cnk_node_stop_timer_free(chronik_node *node);
 /* Logs warnings about insecure or unusable settings of listeners, logins and ACLs. */
 void cnk_node_warn(chronik_node *node);
-/* Logs ACLs that the node ignores and passwords that it hides, when they appear. Shard 0's thread. */
-void cnk_node_warn_of_gaps(chronik_node *node);
 
 #endif

@@ -17,6 +17,7 @@
 #include "indexer/indexer.h"
 #include "io/file_limits.h"
 #include "io/posix.h"
+#include "io/stalls.h"
 #include "io/system.h"
 #include "kafka/instances.h"
 #include "link/links.h"
@@ -32,11 +33,15 @@
 #include "node/rollback.h"
 #include "node/settle.h"
 #include "node/shards.h"
+#include "node/start_watch.h"
+#include "node/survey.h"
 #include "node/tokens.h"
+#include "problem/list.h"
 #include "query/scatter.h"
 #include "query/tallies.h"
 #include "registry/registry.h"
 #include "rest/call.h"
+#include "rest/findings.h"
 #include "runtime/disk_status.h"
 #include "runtime/queue.h"
 #include "runtime/runtime.h"
@@ -72,6 +77,7 @@ enum {
 /* ---- the log and packs ------------------------------------------------------------------------------------------- */
 
 static void tell_progress(chronik_node *node, uint64_t done, uint64_t all) {
+    cnk_node_start_watch_progress(node);
     chronik_event *event = cnk_runtime_event_new(CHRONIK_EVENT_PROGRESS);
     if (event) {
         event->a = (int64_t)done;
@@ -88,12 +94,12 @@ static void on_progress(void *arg, uint64_t done, uint64_t all) {
 }
 
 static void on_tier_paused(void *arg, const chronik_error *why) {
-    cnk_runtime_log(cnk_runtime_of(arg), CHRONIK_LOG_WARN,
-                    "packs cannot be written for now, so the write-ahead log keeps its files: %s", why->text);
+    cnk_problem_raise(cnk_runtime_of(arg)->problems, CNK_PROBLEM_PACKS_FAILING, "",
+                      "packs cannot be written for now, so the write-ahead log keeps its files: %s", why->text);
 }
 
 static void on_tier_resumed(void *arg) {
-    cnk_runtime_log(cnk_runtime_of(arg), CHRONIK_LOG_INFO, "packs are being written again");
+    cnk_problem_clear(cnk_runtime_of(arg)->problems, CNK_PROBLEM_PACKS_FAILING, "");
 }
 
 /* For each pack the end is read, which is of some such length. */
@@ -222,6 +228,7 @@ static void keep_twin(chronik_node *node) {
 
 static void sleep_ns(const chronik_io *io, uint64_t ns) {
     (void)io;
+    cnk_job_progress();
     nanosleep(&(struct timespec){(time_t)(ns / 1000000000), (long)(ns % 1000000000)}, NULL);
 }
 
@@ -295,7 +302,8 @@ static void on_fenced(void *arg, const chronik_error *why) {
     pthread_mutex_unlock(&node->rt.mutex);
     if (!event) return;
     int code = why->code ? why->code : CHRONIK_EFENCED;
-    cnk_runtime_log(&node->rt, CHRONIK_LOG_ERROR, "fenced: %s; no write is accepted until a restart", why->text);
+    cnk_problem_raise(node->rt.problems, CNK_PROBLEM_FENCED, "", "fenced: %s; no write is accepted until a restart",
+                      why->text);
     cnk_runtime_notify(&node->rt, &event, code, why->text);
     if (atomic_load(&node->rt.state) == CNK_RUNTIME_OPENING)
         fail_start(node, code, why); /* it will never lead anything */
@@ -306,6 +314,7 @@ static void serve(chronik_node *node) {
     chronik_error err = CHRONIK_ERROR_INIT;
     char text[TRANSPORT_LISTENERS_MAX * (TRANSPORT_ADDRESS_TEXT + 66)] = "";
     if (node->stop_begun || cnk_runtime_ready_known(&node->rt)) return;
+    cnk_node_start_watch_end(node);
     int rc = cnk_transport_accept_start(&node->transport, &err);
     if (rc) {
         fail_start(node, rc, &err);
@@ -320,11 +329,10 @@ static void serve(chronik_node *node) {
     cnk_node_read_only_tell(node, text, sizeof text);
     cnk_runtime_state_set(&node->rt, CNK_RUNTIME_READY);
     cnk_runtime_damages_log(&node->rt);
-    (void)cnk_runtime_check_full(&node->rt);
     cnk_indexer_changed(node->searches.indexer);
     cnk_views_changed(&node->views);
     cnk_links_start(node->rt.links);
-    cnk_node_warn_of_gaps(node);
+    cnk_node_survey(&node->rt);
     cnk_node_warn_of_parts(node);
     cnk_node_rollback_guard(node);
     cnk_node_in_force_write(node);
@@ -370,7 +378,6 @@ static void on_metadata(void *arg) {
     chronik_node *node = arg;
     cnk_indexer_changed(node->searches.indexer);
     cnk_views_changed(&node->views);
-    cnk_node_warn_of_gaps(node);
     cnk_node_warn_of_parts(node);
     cnk_node_rollback_guard(node);
     cnk_node_in_force_write(node);
@@ -392,6 +399,7 @@ static int open_eraser(chronik_node *node) {
 
 static int on_search(void *arg, const cnk_asked *asked, cnk_reader question) {
     chronik_node *node = arg;
+    if (cnk_broker_is_findings_question(asked)) return cnk_rest_findings_serve(&node->rest, asked);
     if (cnk_erase_is_question(asked)) return cnk_erase_serve(node->rest.eraser, asked, question);
     if (cnk_indexer_is_copy_question(question)) return cnk_indexer_copy_serve(node->searches.indexer, asked, question);
     return cnk_query_serve_peer(&node->searches, asked, question);
@@ -585,6 +593,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.upgraded = on_upgraded;
     o.search = on_search;
     o.authorizer = &node->rt.authorizer;
+    o.problems = node->rt.problems;
     o.hook_arg = node;
     int rc = cnk_broker_open(node->rt.io, node->rt.wal, &o, err, &node->rt.broker);
     if (rc) return rc;
@@ -655,15 +664,18 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
     if (!rc && (rc = cnk_runtime_store_check_first(&node->rt, err)) != 0)
         cnk_directory_forget(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), &node->rt.identity);
     if (!rc) rc = open_storage(node, err);
+    cnk_node_start_watch_progress(node);
     if (!rc) rc = open_broker(node, err);
     if (!rc) rc = cnk_node_check_packs(node, err);
     if (!rc) rc = cnk_runtime_store_claim(&node->rt, err);
+    cnk_node_start_watch_progress(node);
     if (!rc && cnk_instances_new(cnk_conf_int(node->rt.conf, CNK_CONF_TELEMETRY_MAX), &node->transport.instances))
         rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     if (!rc) cnk_telemetry_tracing_open(&node->telemetry);
     if (!rc) rc = open_shards(node, err);
     if (!rc) rc = cnk_node_tokens_open(node, err);
     if (!rc && (rc = cnk_runtime_disk_watch(&node->rt)) != 0) cnk_error(err, rc, 0, "out of memory");
+    if (!rc && (rc = cnk_node_survey_open(node)) != 0) cnk_error(err, rc, 0, "out of memory");
     if (!rc && (rc = cnk_net_certificates_watch(node->transport.certificates, node->rt.io, node->loops[0])) != 0)
         cnk_error(err, rc, 0, "out of memory");
     if (!rc && cnk_registry_open(node->rt.shards[0].broker, node->rt.io, &node->rt.calls_open, &node->rt.registry))
@@ -696,6 +708,7 @@ void cnk_node_close(chronik_node *node) {
     node->rt.decode = NULL;
     cnk_registry_free(node->rt.registry);
     node->rt.registry = NULL;
+    cnk_node_survey_close(node);
     cnk_runtime_disk_unwatch(&node->rt);
     cnk_net_certificates_unwatch(node->transport.certificates);
     cnk_node_tokens_close(node);

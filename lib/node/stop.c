@@ -11,6 +11,8 @@
 #include "link/links.h"
 #include "node/node.h"
 #include "node/settle.h"
+#include "node/start_watch.h"
+#include "node/survey.h"
 #include "node/tokens.h"
 #include "query/tallies.h"
 #include "registry/registry.h"
@@ -60,6 +62,7 @@ static void finish_loops(chronik_node *node) {
 
 static void broker_stopped(void *arg, int code) {
     chronik_node *node = arg;
+    cnk_node_survey_close(node);
     cnk_transport_peers_close(&node->transport);
     node->stop_code = code;
     chronik_error why = CHRONIK_ERROR_INIT;
@@ -272,6 +275,7 @@ static void stop_message(chronik_post *post) {
         return;
     }
     node->stop_begun = true;
+    cnk_node_start_watch_end(node);
     if (atomic_load(&node->rt.state) == CNK_RUNTIME_READY) node->stopper.begun_ns = loop->ops->now_ns(loop->self);
     cnk_runtime_store_stop(&node->rt, deadline_ms);
     node->stop_deadline_ns = until;

@@ -3,7 +3,7 @@
  *
  * /health lacks the header with the cluster's id, so chronik-ctl sends this node no key.
  *
- * Owner: shard 0's thread. */
+ * Owner: shard 0's thread; for a stalled start, the thread of start_watch.c. */
 #include "node/waiting.h"
 
 #include "base/error.h"
@@ -22,13 +22,15 @@ typedef struct waiting {
     chronik_timer *timer;
     cnk_net_tls_group tls;
     cnk_http_server http;
+    bool (*is_stalled)(void *arg); /* NULL: the node waits for its cluster */
+    void *arg;
 } waiting;
 
 static int on_request(void *arg, cnk_http_request *r) {
     waiting *w = arg;
     if (strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0) return cnk_http_refuse(r, 503, w->wait.reason);
     if (strcmp(r->path, "/health") == 0) {
-        cnk_json_message(r->body, "status", "ok");
+        cnk_json_message(r->body, "status", w->is_stalled ? "hung" : "ok");
         return 200;
     }
     if (strcmp(r->path, "/ready") == 0 || strcmp(r->path, "/ready/caught-up") == 0) {
@@ -95,7 +97,8 @@ static int serve(waiting *w, chronik_error *err) {
                                  .freed = on_tls_freed,
                                  .arg = w};
     cnk_http_init(&w->http, &options, &hooks, w);
-    const int rc = cnk_transport_bootstrap(&w->node->transport, &w->wait, err);
+    while (w->is_stalled && w->is_stalled(w->arg)) turn(&w->wait);
+    const int rc = w->is_stalled ? 0 : cnk_transport_bootstrap(&w->node->transport, &w->wait, err);
     for (int i = 0; i < LAST_TURNS && cnk_http_is_busy(&w->http); i++) run_loop(w);
     cnk_http_close(&w->http, 0);
     while (w->tls.count > 0 || cnk_http_is_busy(&w->http)) run_loop(w);
@@ -103,19 +106,32 @@ static int serve(waiting *w, chronik_error *err) {
     return rc;
 }
 
+static int serve_on_own_loop(waiting *w, chronik_error *err) {
+    int rc = cnk_event_loop_new(NULL, err, &w->loop);
+    if (rc) return rc;
+    const chronik_loop *loop = w->wait.loop = cnk_event_loop_get(w->loop);
+    rc = cnk_io_gate_new(w->node->own_io, &loop, 1, false, cnk_conf_int(w->node->rt.conf, CNK_CONF_JOBS) != 0, err,
+                         &w->gate);
+    if (!rc && loop->ops->timer_new(loop->self, on_turn_end, w->loop, &w->timer) != 0)
+        rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    if (!rc) rc = serve(w, err);
+    if (w->timer) loop->ops->timer_free(loop->self, w->timer);
+    cnk_io_gate_free(w->gate);
+    cnk_event_loop_free(w->loop);
+    return rc;
+}
+
 int cnk_node_bootstrap(chronik_node *node, chronik_error *err) {
     if (node->rt.peer_count == 0 || node->rt.identity.founding.stage == CNK_FOUND_BEGUN)
         return cnk_transport_bootstrap(&node->transport, NULL, err);
     waiting w = {.wait = {.turn = turn, .reason = "the node looks for its cluster"}, .node = node};
-    int rc = cnk_event_loop_new(NULL, err, &w.loop);
-    if (rc) return rc;
-    const chronik_loop *loop = w.wait.loop = cnk_event_loop_get(w.loop);
-    rc = cnk_io_gate_new(node->own_io, &loop, 1, false, cnk_conf_int(node->rt.conf, CNK_CONF_JOBS) != 0, err, &w.gate);
-    if (!rc && loop->ops->timer_new(loop->self, on_turn_end, w.loop, &w.timer) != 0)
-        rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
-    if (!rc) rc = serve(&w, err);
-    if (w.timer) loop->ops->timer_free(loop->self, w.timer);
-    cnk_io_gate_free(w.gate);
-    cnk_event_loop_free(w.loop);
-    return rc;
+    return serve_on_own_loop(&w, err);
+}
+
+void cnk_node_answer_stalled(chronik_node *node, bool (*is_stalled)(void *arg), void *arg) {
+    waiting w = {.wait.reason = "the start waits for the disk or the object store",
+                 .node = node,
+                 .is_stalled = is_stalled,
+                 .arg = arg};
+    (void)serve_on_own_loop(&w, NULL);
 }

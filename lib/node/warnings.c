@@ -186,11 +186,3 @@ void cnk_node_warn(chronik_node *node) {
             &node->rt, CHRONIK_LOG_WARN,
             "ACLs are enforced, but no user may create the first one: name a user in super.users, such as User:alice");
 }
-
-void cnk_node_warn_of_gaps(chronik_node *node) {
-    if (atomic_load(&node->rt.state) != CNK_RUNTIME_READY) return;
-    const cnk_guard_gaps now = cnk_runtime_guards_own_gaps(&node->rt, node->transport.users, NULL, NULL);
-    if ((now.ignored_acls > 0 && node->gaps.ignored_acls == 0) || now.hidden_passwords > node->gaps.hidden_passwords)
-        (void)cnk_runtime_guards_own_gaps(&node->rt, node->transport.users, log_warning, &node->rt);
-    node->gaps = now;
-}

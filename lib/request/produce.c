@@ -350,6 +350,7 @@ static INLINED int validate(const cnk_shard *shard, const cnk_produce *op, const
     if (part->unopened) rc = scan_or_defer(rc, topic, part, &rules, &fault);
     if (rc != 0) {
         cnk_produce_faulty(part, &fault);
+        if (rc == CHRONIK_EINVALIDTIMESTAMP) cnk_shard_problem_timestamp(part->op->shard, topic);
         return rc;
     }
     return cnk_batch_transactional(&part->batch) && !op->transactional_id.p ? CHRONIK_ETXNIDAUTH : 0;

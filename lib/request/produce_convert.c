@@ -157,6 +157,9 @@ static void done(chronik_job *job) {
         cnk_free(c->fault.records); /* the part has another error */
     else if (error != 0)
         cnk_produce_faulty(part, &c->fault);
+    if (error == CHRONIK_EINVALIDTIMESTAMP)
+        cnk_shard_problem_timestamp(owner,
+                                    cnk_meta_topic_any_by_stream(owner->image, part->route.stream, &(int32_t){0}));
     if (error == 0 && c->out.len == 0)
         part->batch = c->from; /* it stays as it came */
     else if (error == 0)

@@ -6,7 +6,7 @@
  *      "waiting":[{"node_id":4,"address":"node4:9092"}, …],
  *      "partitions":[{"topic":"orders","partition":0,"leader":1,"replicas":[1,2,3],"isr":[1,2]}, …],
  *      "damaged_replicas":0,"upgrade_due":false,"security_warnings":["node 3 differs from this node in super.users. …"],
- *      "retention_warnings":[…],
+ *      "retention_warnings":[…],"problems":[…],
  *      "cluster_id":"…","partition_count":1,"unwell_count":1,"leaderless_count":0}
  *
  * read_only_ms: only on a read-only node, the Unix time of its backup.
@@ -31,9 +31,10 @@
 #include "http/server.h"
 #include "http/text.h"
 #include "meta/roles.h"
-#include "meta/stream_names.h"
+#include "rest/admin_problems.h"
 #include "rest/rest.h"
 #include "runtime/guards.h"
+#include "runtime/placement.h"
 #include "runtime/store.h"
 #include "tier/missing.h"
 #include "transport/announce.h"
@@ -46,22 +47,12 @@ typedef struct status {
     int32_t self, leader;
 } status;
 
-static int32_t leader_of(const status *s, const cnk_meta_partition *p) {
-    const int32_t id = cnk_leader_of(p->leader).id;
-    return id >= 0 && cnk_broker_node_up(s->broker, id) ? id : -1;
-}
+static int32_t leader_of(const status *s, const cnk_meta_partition *p) { return cnk_placement_leader(s->broker, p); }
 
 /* In a cluster, such a replica is replaced, and counted meanwhile. */
-static bool lacks_packs(const status *s, const cnk_meta_partition *p, chronik_error *ret_why) {
+static bool lacks_packs(const status *s, const cnk_meta_partition *p) {
     return !cnk_broker_cluster(s->broker) &&
-           cnk_tier_missing_check(cnk_broker_settings(s->broker)->tier, p->stream, ret_why) != 0;
-}
-
-/* Whoever is still to get the partition is not. */
-static bool in_sync(const status *s, const cnk_meta_topic *topic, int32_t number, int32_t replica) {
-    const cnk_meta_move *move = cnk_meta_move_of(topic, number);
-    return cnk_broker_in_sync(s->broker, &topic->partitions[number], replica) &&
-           (move == NULL || move->previous.count == 0 || cnk_meta_list_has(&move->previous, replica));
+           cnk_tier_missing_check(cnk_broker_settings(s->broker)->tier, p->stream, NULL) != 0;
 }
 
 /* "[1,2]", or "1,2" for people; gives how many there are. */
@@ -69,7 +60,7 @@ static void put_replicas(const status *s, const cnk_meta_topic *topic, int32_t n
     const cnk_meta_partition *p = &topic->partitions[number];
     int count = 0;
     for (unsigned i = 0; i < p->replica_count; i++) {
-        if (only_in_sync && !in_sync(s, topic, number, p->replicas[i])) continue;
+        if (only_in_sync && !cnk_placement_in_sync(s->broker, topic, number, p->replicas[i])) continue;
         if (s->r->text)
             cnk_putf(s->r->body, "%s%" PRId32, count++ ? "," : "", p->replicas[i]);
         else
@@ -109,26 +100,14 @@ static void put_partition(const status *s, const cnk_meta_topic *topic, int32_t 
 
 static bool is_well(const status *s, const cnk_meta_topic *topic, int32_t number) {
     const cnk_meta_partition *p = &topic->partitions[number];
-    for (unsigned i = 0; i < p->replica_count; i++)
-        if (!in_sync(s, topic, number, p->replicas[i])) return false;
-    return leader_of(s, p) >= 0 && !lacks_packs(s, p, NULL);
+    return cnk_placement_is_whole(s->broker, topic, number) && leader_of(s, p) >= 0 && !lacks_packs(s, p);
 }
 
-/* Returns how many partitions lack packs. For people, it names them. */
-static size_t put_missing_packs(const status *s) {
+static size_t count_lacking_packs(const status *s) {
     size_t count = 0;
     for (size_t t = 0; t < s->image->topic_count; t++)
-        for (int32_t i = 0; i < s->image->by_name[t]->partition_count; i++) {
-            chronik_error why = CHRONIK_ERROR_INIT;
-            char text[CNK_META_NAMED_BYTES];
-            if (!lacks_packs(s, &s->image->by_name[t]->partitions[i], &why)) continue;
-
-            count++;
-            if (!s->r->text) continue;
-            cnk_put(s->r->body, "\nDamage: ");
-            cnk_put(s->r->body, cnk_meta_name_streams(s->image, 0, why.text, text));
-            cnk_put(s->r->body, "\n");
-        }
+        for (int32_t i = 0; i < s->image->by_name[t]->partition_count; i++)
+            count += lacks_packs(s, &s->image->by_name[t]->partitions[i]);
     return count;
 }
 
@@ -335,16 +314,6 @@ static void put_roles(const status *s, const cnk_members_stats *members) {
                        : "* has partitions until other nodes can take them\n");
 }
 
-static void put_older(const status *s, int id) {
-    if (!is_halted(s, id)) return;
-    cnk_putf(s->r->body,
-             "\nNode %d has lost synced data: was it started on an older copy of its directory? The partitions whose "
-             "only replica is there are halted. Start it on the right directory. If that is gone, run this on node %d. "
-             "It gives up for ever the records that these partitions have got since the copy: chronikd cluster recover "
-             "--accept-loss\n",
-             id, id);
-}
-
 /* The metadata shows a partition whose only disk was replaced just like one that has moved to other nodes. Only the latter gets a leader. */
 static bool may_lack_replicas(const status *s, const cnk_meta_topic *topic, const cnk_meta_move *move) {
     const cnk_meta_partition *p = &topic->partitions[move->partition];
@@ -368,32 +337,11 @@ static void put_lost_partitions(const status *s) {
                  count);
 }
 
-/* A node that runs with its data, and does not talk to this one. -1: there is none. */
-static int32_t refuser(const status *s) {
-    const cnk_cluster *cluster = cnk_broker_cluster(s->broker);
-    for (size_t i = 0; cluster && s->image->nodes && i < s->image->nodes->count; i++) {
-        const int32_t id = s->image->nodes->at[i].who.node;
-        if (!cnk_cluster_up(cluster, id) && cnk_cluster_answers(cluster, id)) return id;
-    }
-    return -1;
-}
-
-static void put_advice(const status *s, const cnk_members_stats *members) {
-    const bool alone = s->leader < 0 && members->voters_up * 2 <= members->voters;
-    if (alone && refuser(s) >= 0)
-        cnk_putf(s->r->body,
-                 "\nThis node reaches no majority. Node %" PRId32 " runs, but refuses it. If that node's status does "
-                 "not list this one, it was removed: stop it. Else compare cluster.secret.\n",
-                 refuser(s));
-    else if (alone)
-        cnk_put(s->r->body,
-                "\nThis node reaches no majority. Start the others. If they are lost for good, this goes on without "
-                "them, and may lose acknowledged records: chronikd cluster recover\n");
+static void put_advice(const status *s) {
     for (size_t i = 0; s->image->nodes && i < s->image->nodes->count; i++) {
         const cnk_meta_node *node = &s->image->nodes->at[i];
         const int id = node->who.node;
         char removal[CNK_NODE_REASON_BYTES];
-        put_older(s, id);
         if (is_outdated(s, id)) cnk_putf(s->r->body, "\nNode %d " CNK_CLUSTER_OUTDATED_TEXT "\n", id);
         if (cnk_broker_removal_state(s->broker, id, removal)) {
             cnk_putf(s->r->body, "\nN%s\n", removal + 1);
@@ -407,24 +355,17 @@ static void put_advice(const status *s, const cnk_members_stats *members) {
     }
 }
 
-static void put_warning(const cnk_http_request *r, const char *heading, const char *sentence) {
-    if (r->text) {
-        cnk_put(r->body, heading);
-        cnk_put(r->body, sentence);
-        cnk_put(r->body, "\n");
-        return;
-    }
-    cnk_json_string(r->body, NULL, sentence);
+static void put_warning(void *body, const char *subject, const char *sentence) {
+    (void)subject;
+    cnk_json_string(body, NULL, sentence);
 }
-
-static void put_gap(void *request, const char *sentence) { put_warning(request, "\nSecurity: ", sentence); }
-static void put_keeps(void *request, const char *sentence) { put_warning(request, "\nRetention: ", sentence); }
 
 int cnk_rest_admin_status(cnk_http_request *r) {
     const cnk_rest *rest = cnk_rest_of(r);
     const status s = {r, rest->rt->broker, cnk_shard_image(cnk_broker_shard(rest->rt->broker, 0)),
                       rest->rt->identity.node_id, cnk_broker_controller(rest->rt->broker)};
     const cnk_meta_nodes *nodes = s.image->nodes;
+    rest->rt->survey(rest->rt);
     if (r->text) {
         cnk_putf(r->body, "%4s %-28s %-6s %6s\n", "NODE", "ADDRESS", "STATE", "LEADS");
     } else {
@@ -453,29 +394,25 @@ int cnk_rest_admin_status(cnk_http_request *r) {
     cnk_broker_members_get(s.broker, &members);
     if (r->text) {
         cnk_putf(r->body, "\nCluster id: %s\n", cluster);
-        if (members.damaged > 0)
-            cnk_putf(r->body, "\nDamaged replicas on this node, which wait for a snapshot: %" PRIu64 "\n",
-                     members.damaged);
-        (void)put_missing_packs(&s);
         put_roles(&s, &members);
-        put_advice(&s, &members);
+        cnk_rest_problems_put(r);
+        put_advice(&s);
         put_lost_partitions(&s);
         put_upgrade(&s);
         put_read_only(r);
-        (void)cnk_runtime_guards_gaps(rest->rt, rest->transport->users, put_gap, r);
-        cnk_runtime_guards_keep_differences(rest->rt, put_keeps, r);
         put_ailing(&s);
         return 200;
     }
     put_partitions(&s);
+    cnk_rest_problems_put(r);
     cnk_json_array(r->body, "security_warnings");
-    (void)cnk_runtime_guards_gaps(rest->rt, rest->transport->users, put_gap, r);
+    (void)cnk_runtime_guards_gaps(rest->rt, rest->transport->users, put_warning, r->body);
     cnk_json_array_end(r->body);
     cnk_json_array(r->body, "retention_warnings");
-    cnk_runtime_guards_keep_differences(rest->rt, put_keeps, r);
+    cnk_runtime_guards_keep_differences(rest->rt, put_warning, r->body);
     cnk_json_array_end(r->body);
     cnk_json_string(r->body, "cluster_id", cluster);
-    cnk_json_uint(r->body, "damaged_replicas", members.damaged + put_missing_packs(&s));
+    cnk_json_uint(r->body, "damaged_replicas", members.damaged + count_lacking_packs(&s));
     put_read_only(r);
     cnk_json_bool(r->body, "upgrade_due", cnk_broker_upgrade_due(s.broker));
     cnk_json_finish(r->body);

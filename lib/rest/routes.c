@@ -28,6 +28,7 @@
 #include "rest/admin_nodes.h"
 #include "rest/admin_partitions.h"
 #include "rest/admin_previews.h"
+#include "rest/admin_problems.h"
 #include "rest/admin_quotas.h"
 #include "rest/admin_records.h"
 #include "rest/admin_recover.h"
@@ -92,6 +93,9 @@ static const route routes[] = {
     {"GET", "/admin/status", cnk_rest_admin_status, ON(CLUSTER, DESCRIBE), "The nodes, and who leads which partition",
      QUERY("partitions", "unwell: only those with a replica missing or without a leader"), NULL, 200, "Status",
      "{\"node_id\":1,\"leader_id\":1,\"is_leader\":true,\"nodes\":[],\"waiting\":[],\"partitions\":[]}"},
+    {"GET", "/admin/check", cnk_rest_check_get, ON(CLUSTER, DESCRIBE),
+     "The problems of all nodes, and what is unfit for production", "", NULL, 200, "Check",
+     "{\"node_id\":1,\"problems\":[]}"},
     {"POST", "/admin/nodes", cnk_rest_admin_nodes, ON(CLUSTER, ALTER),
      "Let a node in, take it out, give it an empty disk, spread the partitions, or use a new release's features",
      QUERY("add", "the id of a node, or the host of one that waits") "," QUERY("remove", "an id") "," QUERY(

@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/siphash.h"
 #include "io/system.h"
+#include "problem/list.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 
@@ -29,7 +30,7 @@ struct runtime_audit {
     pthread_mutex_t mutex;
     cnk_writer waiting, writing; /* writing: the job's, while it is busy */
     chronik_job job;
-    bool busy, settled, failed;
+    bool busy, settled;
     uint64_t secret[2]; /* of the hashes */
     struct {
         uint64_t what; /* a hash */
@@ -52,10 +53,11 @@ static void write_lines(struct runtime_audit *a) {
     if (a->writing.len == 0) return;
     int rc = io->disk_ops->size_get(io->disk, a->file, &why, &end); /* somebody may have truncated it */
     if (rc == 0) rc = io->disk_ops->write(io->disk, a->file, &iov, 1, end, &why);
-    if (rc != 0 && !a->failed)
-        cnk_runtime_log(a->rt, CHRONIK_LOG_ERROR, "the audit log cannot be written, so some lines are lost: %s",
-                        why.text);
-    a->failed = rc != 0;
+    if (rc != 0)
+        cnk_problem_raise(a->rt->problems, CNK_PROBLEM_AUDIT_FAILING, "",
+                          "the audit log cannot be written, so some lines are lost: %s", why.text);
+    else
+        cnk_problem_clear(a->rt->problems, CNK_PROBLEM_AUDIT_FAILING, "");
     a->writing.len = 0;
 }
 

@@ -19,6 +19,7 @@
 #include "base/mem.h"
 #include "broker/undo.h"
 #include "meta/stream_names.h"
+#include "problem/list.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 #include "wal/hang.h"
@@ -33,8 +34,8 @@ static void tell_full(cnk_runtime *rt) {
     chronik_disk_space space = {0};
     chronik_error why = CHRONIK_ERROR_INIT;
     if (cnk_wal_refusal(rt->wal, CHRONIK_ENOSPC, &why) != CHRONIK_ENOSPC) {
-        cnk_runtime_log(rt, CHRONIK_LOG_ERROR, "producers are refused until the log can make its next file: %s",
-                        why.text);
+        cnk_problem_raise(rt->problems, CNK_PROBLEM_DISK_FULL, "",
+                          "producers are refused until the log can make its next file: %s", why.text);
         return;
     }
     (void)rt->io->disk_ops->space(rt->io->disk, dir, NULL, &space);
@@ -49,12 +50,10 @@ static void tell_full(cnk_runtime *rt) {
                  "was refused its next file (wal.rotation.size), though %" PRIu64
                  " bytes are free now. If that lasts, check quotas and inodes",
                  space.usable_bytes);
-    cnk_runtime_log(rt, CHRONIK_LOG_ERROR,
-                    "the disk is full: the log in %s %s; %s. To free space: 'chronik-ctl topic list --long' shows "
-                    "sizes, and 'chronik-ctl topic trim TOPIC --to 1d' deletes older records",
-                    rt->wal_dir, figures,
-                    rt->peer_count > 0 ? "this node takes no records until there is room"
-                                       : "producers are refused until there is room, consumers are served");
+    cnk_problem_raise(rt->problems, CNK_PROBLEM_DISK_FULL, "", "the disk is full: the log in %s %s; %s", rt->wal_dir,
+                      figures,
+                      rt->peer_count > 0 ? "this node takes no records until there is room"
+                                         : "producers are refused until there is room, consumers are served");
 }
 
 static bool is_reported_full(const cnk_runtime *rt) {
@@ -65,12 +64,11 @@ bool cnk_runtime_check_full(cnk_runtime *rt) {
     const chronik_loop *loop = rt->shards[0].loop;
     cnk_wal_stats wal;
     cnk_wal_stats_get(rt->wal, &wal);
-    const bool refuses = wal.full && (rt->disk.full || wal.room_bytes == 0 || wal.room_refused > rt->disk.room_refused);
+    const bool was_full = cnk_problem_count(rt->problems, CNK_PROBLEM_DISK_FULL) > 0;
+    const bool refuses = wal.full && (was_full || wal.room_bytes == 0 || wal.room_refused > rt->disk.room_refused);
     const bool full = !wal.fenced && (refuses || is_reported_full(rt));
-    if (full && !rt->disk.full) tell_full(rt);
-    if (!full && rt->disk.full && !wal.fenced)
-        cnk_runtime_log(rt, CHRONIK_LOG_INFO, "the disk has room again: producers are served");
-    rt->disk.full = full;
+    if (full && !was_full) tell_full(rt);
+    if (!full && !wal.fenced) cnk_problem_clear(rt->problems, CNK_PROBLEM_DISK_FULL, "");
     if (!wal.full || wal.fenced) rt->disk.room_refused = wal.room_refused;
     if ((wal.full || rt->peer_count > 0) && !wal.fenced && atomic_load(&rt->state) == CNK_RUNTIME_READY)
         loop->ops->timer_set(loop->self, rt->disk.full_timer,
@@ -116,17 +114,15 @@ void cnk_runtime_room_wanted(cnk_runtime *rt, const chronik_loop *from) {
 
 /* ---- a hung disk -------------------------------------------------------------------------------------------------- */
 
-/* A node of a cluster has said so earlier (controller/disk_health.c). */
 void cnk_runtime_hang_log(void *runtime, bool is_hung) {
     cnk_runtime *rt = runtime;
-    if (rt->peer_count > 0) return;
     if (is_hung)
-        cnk_runtime_log(rt, CHRONIK_LOG_ERROR,
-                        "the disk hangs: the log in %s has waited five seconds for it. Nothing is acknowledged "
-                        "until it answers",
-                        rt->wal_dir);
+        cnk_problem_raise(rt->problems, CNK_PROBLEM_DISK_HUNG, "",
+                          "the disk hangs: the log in %s has waited five seconds for it. This node stores nothing "
+                          "until it answers",
+                          rt->wal_dir);
     else
-        cnk_runtime_log(rt, CHRONIK_LOG_INFO, "the disk works again");
+        cnk_problem_clear(rt->problems, CNK_PROBLEM_DISK_HUNG, "");
 }
 
 /* ---- damage ------------------------------------------------------------------------------------------------------- */
@@ -144,11 +140,14 @@ static void tell_damage(cnk_runtime *rt, uint64_t stream, const chronik_error *w
     char text[CNK_META_NAMED_BYTES];
     cnk_meta_name_streams(image, topic ? stream : 0, what->text, text);
 
-    if (topic)
-        cnk_runtime_log(rt, CHRONIK_LOG_ERROR, "partition %" PRId32 " of topic %s is damaged: %s", partition,
-                        topic->name, text);
+    char place[CNK_TOPIC_NAME_MAX + 64] = "";
+    if (topic) snprintf(place, sizeof place, "partition %" PRId32 " of topic %s is damaged: ", partition, topic->name);
+
+    /* A survey lists the replicas that other nodes repair. */
+    if (rt->peer_count > 0 && (!topic || topic->partitions[partition].replica_count > 1))
+        cnk_runtime_log(rt, CHRONIK_LOG_ERROR, "%s%s", place, text);
     else
-        cnk_runtime_log(rt, CHRONIK_LOG_ERROR, "%s", text);
+        cnk_problem_raise(rt->problems, CNK_PROBLEM_DATA_DAMAGED, topic ? topic->name : "", "%s%s", place, text);
 }
 
 static damage *next_damage(cnk_runtime *rt) {
@@ -200,7 +199,6 @@ int cnk_runtime_disk_watch(cnk_runtime *rt) {
     const chronik_loop *loop = rt->shards[0].loop;
     rt->disk.full_post.run = look;
     rt->disk.damage_post.run = tell_damages;
-    rt->disk.full = false;
     rt->disk.room_refused = 0;
     atomic_store(&rt->disk.full_posted, false);
     return loop->ops->timer_new(loop->self, on_tick, rt, &rt->disk.full_timer);

@@ -7,6 +7,7 @@
 #include "auth/users.h"
 #include "cluster/guards.h"
 #include "broker/broker.h"
+#include "problem/list.h"
 
 static const cnk_shard *first_of(const cnk_runtime *rt) { return cnk_broker_shard(rt->broker, 0); }
 
@@ -48,6 +49,12 @@ void cnk_runtime_guards_tell(cnk_runtime *rt, const cnk_users *users) {
     cnk_cluster_guards_set(cluster, &own);
 }
 
+static void say_of_node(cnk_guard_say *say, void *arg, const char *options, int32_t node, const char *sentence) {
+    char subject[40];
+    snprintf(subject, sizeof subject, "%s of node %d", options, (int)node);
+    say(arg, subject, sentence);
+}
+
 void cnk_runtime_guards_keep_differences(const cnk_runtime *rt, cnk_guard_say *say, void *arg) {
     const struct cnk_cluster *cluster = cnk_broker_cluster(rt->broker);
     const cnk_meta_image *image = cnk_shard_image(first_of(rt));
@@ -58,17 +65,17 @@ void cnk_runtime_guards_keep_differences(const cnk_runtime *rt, cnk_guard_say *s
         const int32_t node = image->nodes->at[i].who.node;
         const cnk_guards *told = cnk_cluster_guards(cluster, node);
         const cnk_keeps its = cnk_keeps_in_force(image, node, told->keeps);
-        if (told->keeps_told && cnk_keeps_differ(&own, &its, node, text)) say(arg, text);
+        if (told->keeps_told && cnk_keeps_differ(&own, &its, node, text))
+            say_of_node(say, arg, "retention", node, text);
     }
 }
 
-cnk_guard_gaps cnk_runtime_guards_own_gaps(const cnk_runtime *rt, const cnk_users *users, cnk_guard_say *say,
-                                           void *arg) {
+static cnk_guard_gaps own_gaps(const cnk_runtime *rt, const cnk_users *users, cnk_guard_say *say, void *arg) {
     const cnk_meta_image *image = cnk_shard_image(first_of(rt));
     cnk_guard_gaps gaps = {.ignored_acls = image->acls && !rt->authorizer.enforced ? image->acls->count : 0};
-    char text[CNK_USER_BYTES_MAX + 256];
+    char text[CNK_USER_BYTES_MAX + 256], user[CNK_USER_BYTES_MAX + 1];
     if (gaps.ignored_acls > 0 && say)
-        say(arg, "there are ACLs, but this node does not check them: set authorizer.class.name");
+        say(arg, "", "there are ACLs, but this node does not check them: set authorizer.class.name");
     for (size_t i = 0; image->users && i < cnk_users_count(users); i++) {
         const cnk_text name = cnk_users_name(users, i);
         if (!cnk_credential_is_hidden(cnk_meta_user_find(image, name, CNK_SCRAM_SHA_256)) &&
@@ -80,22 +87,43 @@ cnk_guard_gaps cnk_runtime_guards_own_gaps(const cnk_runtime *rt, const cnk_user
                  "sasl.users hides a stored password of the user '%.*s', which works wherever the option does not "
                  "name that user. Delete the user to remove it; the option's password stays",
                  (int)name.len, name.p);
-        say(arg, text);
+        snprintf(user, sizeof user, "%.*s", (int)name.len, name.p);
+        say(arg, user, text);
     }
     return gaps;
 }
 
-cnk_guard_gaps cnk_runtime_guards_gaps(const cnk_runtime *rt, const cnk_users *users, cnk_guard_say *say, void *arg) {
-    cnk_guard_gaps gaps = cnk_runtime_guards_own_gaps(rt, users, say, arg);
+static uint64_t differing_nodes(const cnk_runtime *rt, cnk_guard_say *say, void *arg) {
+    uint64_t count = 0;
     char text[CNK_GUARDS_TEXT_BYTES];
     const cnk_guards *its;
     int32_t node;
     for (size_t it = 0; (its = next_node(first_of(rt), &it, &node)) != NULL;) {
         if (!cnk_broker_node_up(rt->broker, node) || !cnk_guards_differ(own_guards(rt), its, node, text)) continue;
-        gaps.differing_nodes++;
-        if (say) say(arg, text);
+        count++;
+        if (say) say_of_node(say, arg, "security", node, text);
     }
+    return count;
+}
+
+cnk_guard_gaps cnk_runtime_guards_gaps(const cnk_runtime *rt, const cnk_users *users, cnk_guard_say *say, void *arg) {
+    cnk_guard_gaps gaps = own_gaps(rt, users, say, arg);
+    gaps.differing_nodes = differing_nodes(rt, say, arg);
     return gaps;
+}
+
+static void raise_gap(void *problems, const char *subject, const char *sentence) {
+    cnk_problem_raise(problems, CNK_PROBLEM_SECURITY_GAP, subject, "%s", sentence);
+}
+
+static void raise_difference(void *problems, const char *subject, const char *sentence) {
+    cnk_problem_raise(problems, CNK_PROBLEM_OPTIONS_DIFFER, subject, "%s", sentence);
+}
+
+void cnk_runtime_guards_survey(cnk_runtime *rt, const cnk_users *users) {
+    (void)own_gaps(rt, users, raise_gap, rt->problems);
+    (void)differing_nodes(rt, raise_difference, rt->problems);
+    cnk_runtime_guards_keep_differences(rt, raise_difference, rt->problems);
 }
 
 /* A set that is too long to list everybody may still be known to equal this node's. */

@@ -12,15 +12,14 @@ typedef struct cnk_guard_gaps {
     uint64_t hidden_passwords; /* users of sasl.users who also have a password in the metadata */
 } cnk_guard_gaps;
 
-typedef void cnk_guard_say(void *arg, const char *sentence);
+typedef void cnk_guard_say(void *arg, const char *subject, const char *sentence);
 
 /* Makes the beats carry this node's options. Call it when the broker has got its cluster. */
 void cnk_runtime_guards_tell(cnk_runtime *rt, const cnk_users *users);
 /* Counts the gaps. `say` gets a sentence about each, with the remedy, and may be NULL. */
 cnk_guard_gaps cnk_runtime_guards_gaps(const cnk_runtime *rt, const cnk_users *users, cnk_guard_say *say, void *arg);
-/* Counts like cnk_runtime_guards_gaps, but without the other nodes, whose differences the cluster logs itself. */
-cnk_guard_gaps cnk_runtime_guards_own_gaps(const cnk_runtime *rt, const cnk_users *users, cnk_guard_say *say,
-                                           void *arg);
+/* Raises a problem for each gap, and for each difference in retention. */
+void cnk_runtime_guards_survey(cnk_runtime *rt, const cnk_users *users);
 /* Gives `say` a sentence about each node that would keep records for another time than this one. */
 void cnk_runtime_guards_keep_differences(const cnk_runtime *rt, cnk_guard_say *say, void *arg);
 /* Takes from the asker each right that another node's options would refuse. Returns whether it took any. On the asker's shard. */

@@ -40,6 +40,7 @@ struct chronik_queue {
 
 typedef struct log_event {
     chronik_event event;
+    const char *next_value; /* behind the text: names and values with their NULs, until an empty name */
     char text[];
 } log_event;
 
@@ -140,11 +141,16 @@ void cnk_queue_push(chronik_queue *q, chronik_event *event) {
 
 static void release_log(chronik_event *event) { cnk_free(CNK_CONTAINER(event, log_event, event)); }
 
-static log_event *log_event_new(int level, int64_t time_ms, const char *text) {
-    size_t len = strlen(text);
+static log_event *log_event_new(int level, int64_t time_ms, const char *text, const char *const *values) {
+    size_t len = strlen(text) + 1;
+    for (size_t i = 0; values && values[i]; i++) len += strlen(values[i]) + 1;
     log_event *l = cnk_calloc(1, sizeof *l + len + 1);
     if (!l) return NULL;
-    memcpy(l->text, text, len + 1);
+
+    char *at = stpcpy(l->text, text) + 1;
+    l->next_value = at;
+    for (size_t i = 0; values && values[i]; i++) at = stpcpy(at, values[i]) + 1;
+
     l->event.type = CHRONIK_EVENT_LOG;
     l->event.level = level;
     l->event.time_ms = time_ms;
@@ -154,14 +160,32 @@ static log_event *log_event_new(int level, int64_t time_ms, const char *text) {
 }
 
 void cnk_queue_log(chronik_queue *q, int level, int64_t time_ms, const char *text) {
-    log_event *l = q ? log_event_new(level, time_ms, text) : NULL;
+    cnk_queue_log_values(q, level, time_ms, text, NULL);
+}
+
+int cnk_queue_log_next_value(chronik_event *event, const char **ret_name, const char **ret_value) {
+    if (!event || event->release != release_log) return 0;
+
+    log_event *l = CNK_CONTAINER(event, log_event, event);
+    const char *name = l->next_value;
+    if (!name[0]) return 0;
+
+    const char *value = name + strlen(name) + 1;
+    l->next_value = value + strlen(value) + 1;
+    if (ret_name) *ret_name = name;
+    if (ret_value) *ret_value = value;
+    return 1;
+}
+
+void cnk_queue_log_values(chronik_queue *q, int level, int64_t time_ms, const char *text, const char *const *values) {
+    log_event *l = q ? log_event_new(level, time_ms, text, values) : NULL;
     if (!q) return;
     pthread_mutex_lock(&q->mutex);
     if (l && q->logs < CHRONIK_QUEUE_LOGS_MAX && !q->closed) {
         if (q->logs_lost) {
             char lost[64];
             snprintf(lost, sizeof lost, "%llu log lines were lost here", (unsigned long long)q->logs_lost);
-            log_event *gap = log_event_new(CHRONIK_LOG_WARN, time_ms, lost);
+            log_event *gap = log_event_new(CHRONIK_LOG_WARN, time_ms, lost, NULL);
             if (gap) {
                 push(q, &gap->event);
                 q->logs++;

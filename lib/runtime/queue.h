@@ -40,5 +40,10 @@ cnk_queue_kind cnk_queue_kind_of(const chronik_queue *queue);
 /* Pushes a copy of a log line. Beyond CHRONIK_QUEUE_LOGS_MAX, or without memory, it only counts the line as lost.
  * NULL-safe; any thread. */
 void cnk_queue_log(chronik_queue *queue, int level, int64_t time_ms, const char *text);
+/* Pushes a line like cnk_queue_log, with copies of names and values, which alternate until a NULL. */
+void cnk_queue_log_values(chronik_queue *queue, int level, int64_t time_ms, const char *text,
+                          const char *const *values);
+/* Gives the next of them, like chronik_event_next_value. Returns 0 for other events. */
+int cnk_queue_log_next_value(chronik_event *event, const char **ret_name, const char **ret_value);
 
 #endif

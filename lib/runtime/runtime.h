@@ -57,7 +57,6 @@ typedef struct cnk_runtime_disk { /* disk_status.c's */
     chronik_post full_post, damage_post;
     _Atomic uint64_t full_looked_ns, damaged;
     atomic_bool full_posted;
-    bool full;             /* producers are refused, and the log has said so */
     uint64_t room_refused; /* by the WAL, when it was last seen with room */
     bool damage_posted;    /* under the mutex, as is the next */
     cnk_list damages;      /* that are still to be logged */
@@ -98,6 +97,15 @@ struct cnk_runtime {
     chronik_store *host_store; /* from chronik_node_store_set; may be NULL */
     cnk_runtime_remote remote;
     cnk_runtime_disk disk;
+
+    /* problems */
+    struct cnk_problems *problems;
+    void (*survey)(cnk_runtime *rt); /* brings the list and `surveyed` up to date; shard 0's thread */
+    struct {
+        chronik_disk_space space;      /* zero: unknown */
+        uint64_t leaderless;           /* partitions */
+        const char *file_system_doubt; /* NULL: none */
+    } surveyed;
 
     /* authorization and tracing */
     cnk_authorizer authorizer;

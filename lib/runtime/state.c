@@ -6,7 +6,9 @@
 
 #include "base/error.h"
 #include "base/mem.h"
+#include "io/posix.h"
 #include "io/system.h"
+#include "problem/list.h"
 #include "runtime/queue.h"
 #include "runtime/runtime.h"
 
@@ -24,6 +26,29 @@ void cnk_runtime_log(cnk_runtime *rt, int level, const char *format, ...) {
     vsnprintf(line, sizeof line, format, args);
     va_end(args);
     cnk_queue_log(rt->queue, level, cnk_wall_ms(), line);
+}
+
+/* The end passes log.level whenever the beginning does, so a host can keep a copy of the list. */
+static void log_problem(void *arg, const cnk_problem *p, bool has_ended, const char *line) {
+    cnk_runtime *rt = arg;
+    const int level = p->severity == CNK_SEVERITY_ERROR ? CHRONIK_LOG_ERROR : CHRONIK_LOG_WARN;
+    char since[24];
+    if (level > atomic_load(&rt->log_level)) return;
+
+    snprintf(since, sizeof since, "%lld", (long long)p->since_ms);
+    const char *const values[] = {"code",     p->code,
+                                  "state",    has_ended ? "ended" : "open",
+                                  "severity", cnk_problem_severity_name(p->severity),
+                                  "subject",  p->subject,
+                                  "since_ms", since,
+                                  "cause",    p->cause,
+                                  "remedy",   p->remedy,
+                                  NULL};
+    cnk_queue_log_values(rt->queue, has_ended ? CHRONIK_LOG_INFO : level, cnk_wall_ms(), line, values);
+}
+
+cnk_problems *cnk_runtime_problems_new(cnk_runtime *rt) {
+    return cnk_problems_new(&(cnk_problems_hooks){cnk_posix_now_ns, cnk_wall_ms, log_problem, rt});
 }
 
 typedef struct node_event {

@@ -10,6 +10,8 @@ void cnk_runtime_release(cnk_runtime *rt, uint64_t holders);
 int cnk_runtime_forked(chronik_error *err);
 /* Formats a line for the node's log, unless its level is turned off. A long line is cut. */
 void cnk_runtime_log(cnk_runtime *rt, int level, const char *format, ...);
+/* Returns an empty list of problems that writes to the node's log, or NULL without memory. */
+struct cnk_problems *cnk_runtime_problems_new(cnk_runtime *rt);
 /* Allocates an event of the node itself. Returns NULL if there is no memory. */
 chronik_event *cnk_runtime_event_new(int type);
 /* Sends the event that *which keeps, once: it is the queue's afterwards, and *which is NULL. */

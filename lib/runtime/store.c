@@ -17,6 +17,7 @@
 #include "base/error.h"
 #include "base/mem.h"
 #include "base/sized.h"
+#include "problem/list.h"
 #include "runtime/config.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
@@ -286,8 +287,8 @@ int cnk_runtime_store_claim(cnk_runtime *rt, chronik_error *err) {
         return cnk_error(err, CHRONIK_EACCES, 0, CANNOT_BE_USED, why.text);
     cnk_broker_record_store(rt->broker);
     if (rc)
-        cnk_runtime_log(rt, CHRONIK_LOG_WARN, "the object store cannot be used now, and will be tried again: %s",
-                        why.text);
+        cnk_problem_raise(rt->problems, CNK_PROBLEM_STORE_FAILING, "",
+                          "the object store cannot be used now, and will be tried again: %s", why.text);
     if (unprotected) cnk_runtime_log(rt, CHRONIK_LOG_WARN, "%s " CNK_BACKUP_UNPROTECTED, url);
     return 0;
 }
@@ -318,6 +319,7 @@ int cnk_runtime_store_open(cnk_runtime *rt, chronik_error *err) {
         else
             rc = cnk_store_open(url, &options, err, &rt->store);
         options.timeout_ms = READ_TIMEOUT_MS;
+        options.times_reads = cnk_conf_int(rt->conf, CNK_CONF_JOBS) == 0;
         options.given_up = &rt->remote.reads_given_up;
         options.tell = NULL;
         if (!rc && rt->store.ops) rc = cnk_store_open(url, &options, err, &rt->store_to_read);

@@ -17,6 +17,7 @@
 #include "shard/damage.h"
 #include "shard/messages.h"
 #include "shard/peers.h"
+#include "shard/problems.h"
 #include "shard/query_replica.h"
 #include "shard/tiered.h"
 
@@ -27,14 +28,15 @@ typedef enum outlook { NO_REPAIR, REPAIR_LATE, REPAIR_SOON } outlook;
 
 static int note_place(cnk_broker *broker, uint64_t stream, const char *text);
 static outlook note_read(cnk_shard *shard, uint64_t stream, int64_t offset, int code);
-static const char *remedy(const cnk_log_cold *cold, uint64_t stream, int64_t offset, int code);
+static const char *remedy(bool far, int code);
+static bool is_damage(int code);
 
 int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const chronik_error *why) {
     int32_t number = 0;
     if (why->code == CHRONIK_ENOMEM) return CHRONIK_ENOMEM;
     const cnk_log_cold *cold = shard->broker->options.cold;
-    if (why->code == CHRONIK_ECORRUPT && atomic_load(&shard->broker->lacks_store) && cold && cold->is_far &&
-        cold->is_far(cold->self, stream, offset))
+    const bool far = cold && cold->is_far && cold->is_far(cold->self, stream, offset);
+    if (why->code == CHRONIK_ECORRUPT && far && atomic_load(&shard->broker->lacks_store))
         return CHRONIK_ESTORAGE; /* the segment is in the right store */
     /* Clients raise the first, and retry the second. */
     const bool corrupt = why->code == CHRONIK_ECORRUPT || why->code == CHRONIK_EUNSUPPORTEDFORMAT;
@@ -42,6 +44,13 @@ int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const c
     const int answer = corrupt && repair != REPAIR_SOON ? CHRONIK_ECORRUPTMESSAGE : CHRONIK_ESTORAGE;
     const cnk_meta_topic *topic = cnk_shard_peers_topic(shard->image, stream, &number);
     if (topic == NULL) return answer; /* deleted while it was read, and its files with it */
+    if (far && !corrupt &&
+        why->code != CHRONIK_EUNSUPPORTED) { /* the store is away, and its objects are as they were */
+        cnk_shard_problem(shard, CNK_PROBLEM_READ_FAILING, topic->name,
+                          "readers of topic %s, partition %d wait at offset %lld: %s", topic->name, (int)number,
+                          (long long)offset, why->text);
+        return answer;
+    }
     const int place = note_place(shard->broker, stream, why->text);
     if (place == KNOWN_PLACE) return answer;
     if (why->code == CHRONIK_EAGAIN || why->code == CHRONIK_EACCES) { /* they are as they were; clients ask again */
@@ -54,12 +63,15 @@ int cnk_shard_damaged(cnk_shard *shard, uint64_t stream, int64_t offset, const c
     if (place == NO_ROOM) return answer;
     char text[CNK_META_NAMED_BYTES];
     const bool groups = topic->internal && strcmp(topic->name, CNK_COORD_GROUPS_TOPIC) == 0;
-    cnk_shard_notice(shard, CHRONIK_ECORRUPT, "topic %s, partition %d, offset %lld: records cannot be read: %s. %s%s",
-                     topic->name, (int)number, (long long)offset,
-                     cnk_meta_name_streams(shard->image, stream, why->text, text),
-                     groups ? "Consumer groups whose offsets are in this partition wait for it. " : "",
-                     repair ? "Another node takes over, and this replica is rebuilt from it"
-                            : remedy(shard->broker->options.cold, stream, offset, why->code));
+    char line[CNK_META_NAMED_BYTES + CNK_NOTICE_TEXT];
+    snprintf(line, sizeof line, "topic %s, partition %d, offset %lld: records cannot be read: %s. %s%s", topic->name,
+             (int)number, (long long)offset, cnk_meta_name_streams(shard->image, stream, why->text, text),
+             groups ? "Consumer groups whose offsets are in this partition wait for it. " : "",
+             repair ? "Another node takes over, and this replica is rebuilt from it" : remedy(far, why->code));
+    if (repair || !is_damage(why->code))
+        cnk_shard_notice(shard, CHRONIK_ECORRUPT, "%s", line);
+    else
+        cnk_shard_problem(shard, CNK_PROBLEM_DATA_DAMAGED, topic->name, "%s", line);
     return answer;
 }
 
@@ -75,8 +87,7 @@ static int note_place(cnk_broker *broker, uint64_t stream, const char *text) {
     return NO_ROOM;
 }
 
-static const char *remedy(const cnk_log_cold *cold, uint64_t stream, int64_t offset, int code) {
-    const bool far = cold && cold->is_far && cold->is_far(cold->self, stream, offset);
+static const char *remedy(bool far, int code) {
     if (far && code == CHRONIK_ECORRUPT) return "See A LOST SEGMENT in chronik-recovery(7)";
     switch (code) {
     case CHRONIK_ECORRUPT:
@@ -85,9 +96,7 @@ static const char *remedy(const cnk_log_cold *cold, uint64_t stream, int64_t off
                "(files in wal) or `chronikd fsck quarantine` (packs) gives it up";
     case CHRONIK_EUNSUPPORTED: return "A newer chronikd can read them";
     case CHRONIK_EUNSUPPORTEDFORMAT: return "Consumers that use Fetch 4 or later can read them";
-    default:
-        return far ? "They are in the object store, and readers try again. `chronikd store check` tests the store"
-                   : "The disk may be failing: the system's log says more";
+    default: return "The disk may be failing: the system's log says more";
     }
 }
 

@@ -5,6 +5,7 @@
 
 #include "shard/context.h"
 
+struct cnk_asked;
 struct cnk_cluster_call;
 
 /* Returns whether the node is up. This node always is. */
@@ -23,6 +24,10 @@ struct cnk_cluster *cnk_broker_cluster(const cnk_broker *broker);
 int cnk_broker_ask_search(cnk_broker *broker, int32_t node, const cnk_writer *question, struct cnk_cluster_call *call);
 /* Asks another node about its compaction, and starts that if `start`. `call` gets one byte: 1 while it runs. */
 int cnk_broker_ask_compaction(cnk_broker *broker, int32_t node, bool start, struct cnk_cluster_call *call);
+/* Asks another node for its problems. */
+int cnk_broker_ask_findings(cnk_broker *broker, int32_t node, struct cnk_cluster_call *call);
+/* Returns whether another node's question is that one. */
+bool cnk_broker_is_findings_question(const struct cnk_asked *asked);
 
 /* Shard 0's thread. What is missing: replicas on other nodes, of partitions that this one leads, whose node is down, or that are out of sync. */
 typedef struct cnk_members_stats {
@@ -35,6 +40,7 @@ typedef struct cnk_members_stats {
     uint64_t halted;                    /* partitions: controller/halt.c */
     uint64_t refilled;                  /* bytes that others got from packs */
     uint64_t scrubbed;                  /* bytes that were read only to find damage */
+    uint64_t elections;                 /* won here, by partitions of several replicas */
 } cnk_members_stats;
 /* Counts the cluster's nodes and this node's replicas. It walks all partitions. */
 void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret_stats);
@@ -69,8 +75,10 @@ struct cnk_cluster *cnk_shard_cluster(const cnk_shard *shard);
 #define CNK_HALTED_WHY                                                                                                 \
     "The node with this partition's only replica has lost synced data. Start it on the right data directory, or give " \
     "up the lost records for ever: see 'chronikd cluster status'"
-/* For a reader that cannot tell the two apart. */
-#define CNK_STORAGE_WHY "its disk has failed, or it has halted after a loss of data; see 'chronikd cluster status'"
+/* For a reader that cannot tell these apart. */
+#define CNK_STORAGE_WHY                                                                                                \
+    "its disk or the object store is unavailable, or it has halted after a loss of data; 'chronik-ctl check' says "    \
+    "which"
 /* Returns true if the error of an operation comes from a halt, on this node or another. The caller's shard. */
 bool cnk_shard_route_is_halted(const cnk_shard *home, const cnk_route *route, int error);
 

@@ -78,5 +78,7 @@ typedef struct cnk_shard_stats {
 
 /* Copies the shard's counters, which may be a little stale. Any thread. */
 void cnk_shard_stats_get(cnk_shard *shard, cnk_shard_stats *ret_stats);
+/* Raises that a record was refused for its timestamp. `topic` may be NULL. */
+void cnk_shard_problem_timestamp(cnk_shard *shard, const cnk_meta_topic *topic) __attribute__((cold));
 
 #endif

@@ -3,6 +3,7 @@
  * Owner: the shard's thread; shard 0's for functions that take the broker. */
 #include "cluster/pairs.h"
 #include "meta/roles.h"
+#include "problem/list.h"
 #include "shard/isr.h"
 #include "shard/peers.h"
 #include "shard/messages.h"
@@ -173,6 +174,8 @@ bool cnk_shard_peers_step_back(const cnk_nodes *n, cnk_replica *r, uint32_t turn
 const char *cnk_broker_node_state(const cnk_broker *broker, int32_t node) {
     if (!cnk_broker_node_up(broker, node)) return "down";
     if (!broker->nodes && cnk_wal_is_hung(broker->wal)) return "hung";
+    if (!broker->nodes && cnk_problem_count(broker->options.problems, CNK_PROBLEM_FENCED)) return "fenced";
+    if (!broker->nodes && cnk_problem_count(broker->options.problems, CNK_PROBLEM_DISK_FULL)) return "full";
     switch (broker->nodes ? cnk_cluster_condition(broker->nodes->cluster, node).disk : CNK_DISK_WELL) {
     case CNK_DISK_WELL:
         return broker->nodes && cnk_cluster_condition(broker->nodes->cluster, node).lacks_store ? "storeless" : "up";
@@ -252,6 +255,7 @@ void cnk_broker_members_get(const cnk_broker *broker, cnk_members_stats *ret) {
         for (size_t i = 1; i < broker->shard_count; i++) add_counts(ret, &broker->shards[i].nodes->report.stats);
     }
     ret->voters = cnk_replica_config_of(cnk_publisher_replica(broker->publisher))->new_.count;
+    ret->elections = atomic_load(&broker->elections);
     ret->voters_up = ret->up;
     ret->upgrade_due = cnk_broker_upgrade_due(broker);
     for (size_t i = 0; image->nodes && i < image->nodes->count; i++)

@@ -38,6 +38,12 @@ int cnk_broker_ask_search(cnk_broker *broker, int32_t node, const cnk_writer *qu
     return 0;
 }
 
+int cnk_broker_ask_findings(cnk_broker *broker, int32_t node, cnk_cluster_call *call) {
+    return cnk_cluster_ask(broker->nodes->cluster, node, CNK_ASK_FINDINGS, &(cnk_writer){0}, call);
+}
+
+bool cnk_broker_is_findings_question(const cnk_asked *asked) { return asked->kind == CNK_ASK_FINDINGS; }
+
 int cnk_broker_ask_compaction(cnk_broker *broker, int32_t node, bool start, cnk_cluster_call *call) {
     uint8_t byte = start;
     return cnk_cluster_ask(broker->nodes->cluster, node, CNK_ASK_COMPACT, &(cnk_writer){.data = &byte, .len = 1}, call);

@@ -399,6 +399,7 @@ struct cnk_broker {
     void *stopped_arg;
     size_t shards_draining;
     bool stop_begun;
+    _Atomic uint64_t elections; /* that partitions of several replicas have won here */
     uint64_t opened_ns, rules_recorded_ns;
     struct cnk_overdue *overdue;                      /* NULL until a stop begins such work */
     _Atomic uint64_t damaged[CNK_DAMAGED_PLACES_MAX]; /* damage.c's */

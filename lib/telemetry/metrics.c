@@ -24,6 +24,7 @@
 #include "link/commands.h"
 #include "meta/tokens.h"
 #include "oauth/oauth.h"
+#include "problem/list.h"
 #include "query/metrics.h"
 #include "registry/registry.h"
 #include "runtime/guards.h"
@@ -57,6 +58,8 @@ typedef struct totals {
     cnk_undo_stats undo;
     uint64_t connections, accepted, received_bytes, sent_bytes, storage_bytes, ready, wal_full, fenced, paused, damaged,
         wal_hung, rights_refused, acls, spans_sent, spans_dropped;
+    chronik_disk_space space;
+    uint64_t leaderless;
     cnk_guard_gaps gaps;
     cnk_oauth_stats oauth;
     cnk_instances_stats clients;
@@ -78,6 +81,12 @@ static const plain_metric plain[] = {
     GAUGE("chronik_fenced", fenced, "1 once a write or a sync has failed, until the next start."),
     COUNTER("chronik_damaged_places_total", damaged,
             "Places on the disk, found since the start, that cannot be read; the log names each."),
+    GAUGE("chronik_disk_free_bytes", space.usable_bytes, "Free space of the data directory's file system."),
+    GAUGE("chronik_disk_size_bytes", space.total_bytes, "Size of that file system; 0: unknown."),
+    GAUGE("chronik_partitions_leaderless", leaderless,
+          "Partitions of the whole cluster for which this node knows no leader."),
+    COUNTER("chronik_elections_total", members.elections,
+            "Elections that this node has won, in partitions of several replicas."),
     /* bytes and records, in and out */
     COUNTER("chronik_messages_received_total", broker.produce_records, "Messages received in valid batches."),
     COUNTER("chronik_messages_stored_total", broker.stored_records, "Messages that are durable."),
@@ -401,6 +410,8 @@ static void gather(const cnk_telemetry *telemetry, totals *t) {
     add_pushes(telemetry, t);
     add_deleted(telemetry, t);
     cnk_telemetry_tracing_count(telemetry, &t->spans_sent, &t->spans_dropped);
+    t->space = telemetry->rt->surveyed.space;
+    t->leaderless = telemetry->rt->surveyed.leaderless;
     t->fenced = t->wal.fenced;
     t->paused = t->tier.paused;
     t->damaged = t->broker.damaged_places + atomic_load(&telemetry->rt->disk.damaged);
@@ -411,6 +422,17 @@ static void put_plain(cnk_writer *w, const totals *t) {
         uint64_t value;
         memcpy(&value, (const char *)t + plain[i].at, sizeof value);
         cnk_prometheus_one(w, plain[i].name, plain[i].type, plain[i].help, value);
+    }
+}
+
+static void put_problems(cnk_writer *w, const cnk_problems *problems) {
+    cnk_prometheus_head(w, "chronik_problems", "gauge", "Entries in this node's list of problems, by code.");
+    for (cnk_problem_kind kind = 0; kind < CNK_PROBLEM_KIND_COUNT; kind++) {
+        const cnk_problem p = cnk_problem_of_kind(kind);
+        if (p.severity == CNK_SEVERITY_UNFIT) continue;
+
+        cnk_putf(w, "chronik_problems{code=\"%s\",severity=\"%s\"}", p.code, cnk_problem_severity_name(p.severity));
+        cnk_prometheus_value(w, cnk_problem_count(problems, kind));
     }
 }
 
@@ -588,11 +610,13 @@ void cnk_telemetry_metrics_put(cnk_telemetry *telemetry, cnk_writer *to) {
         to->error = CHRONIK_ENOMEM;
         return;
     }
+    telemetry->rt->survey(telemetry->rt);
     gather(telemetry, &t);
     cnk_prometheus_head(to, "chronik_build_info", "gauge", "1, with the version.");
     cnk_prometheus_series(to, "chronik_build_info", "version", CNK_VERSION, sizeof CNK_VERSION - 1);
     cnk_prometheus_value(to, 1);
     put_plain(to, &t);
+    put_problems(to, telemetry->rt->problems);
     put_histograms(to, &t);
     put_requests(to, telemetry);
     put_closed(to, telemetry);

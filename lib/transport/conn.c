@@ -16,6 +16,7 @@
 #include "meta/addresses.h"
 #include "net/socket.h"
 #include "net/tls_stream.h"
+#include "problem/list.h"
 #include "replica/stages.h"
 #include "runtime/audit.h"
 #include "runtime/state.h"
@@ -491,12 +492,9 @@ static void turn_away(cnk_transport *transport, int fd, transport_close why) {
 /* All places are taken. Counts one more connection, if a shard has strangers whose place it may take. NULL: none has. */
 static cnk_transport_shard *enter_instead(cnk_transport *transport) {
     cnk_transport_shard *most = &transport->shards[0];
-    if (!transport->connections_told)
-        cnk_runtime_log(transport->rt, CHRONIK_LOG_WARN,
-                        "the limit of %llu connections is reached, so new ones are closed at once; raise "
-                        "max.connections or the limit of open files",
-                        (unsigned long long)transport->connections_max);
-    transport->connections_told = true;
+    cnk_problem_raise(transport->rt->problems, CNK_PROBLEM_CONNECTIONS, "limit",
+                      "the limit of %llu connections is reached, so new ones are closed at once",
+                      (unsigned long long)transport->connections_max);
     for (size_t i = 1; i < transport->rt->shard_count; i++)
         if (transport->shards[i].fresh_count > most->fresh_count) most = &transport->shards[i];
     if (most->fresh_count == 0 || transport->connections >= transport->connections_max + DISPLACING_MAX) return NULL;

@@ -9,6 +9,7 @@
 #include "base/error.h"
 #include "conf/listener_options.h"
 #include "http/server.h"
+#include "problem/list.h"
 #include "runtime/runtime.h"
 #include "runtime/state.h"
 #include "transport/conn.h"
@@ -242,11 +243,9 @@ static bool rest_if_over_rate(cnk_transport *transport) {
 /* What has failed would fail at once again. */
 static void arrivals_rest(transport_listener *l) {
     const chronik_loop *loop = l->transport->rt->shards[0].loop;
-    if (!l->failing)
-        cnk_runtime_log(l->transport->rt, CHRONIK_LOG_WARN,
-                        "cannot accept connections: no descriptor (ulimit -n) or no memory is left; "
-                        "trying again every 100 ms");
-    l->failing = true;
+    cnk_problem_raise(l->transport->rt->problems, CNK_PROBLEM_CONNECTIONS, "descriptors",
+                      "cannot accept connections: no descriptor (ulimit -n) or no memory is left; "
+                      "trying again every 100 ms");
     rest_until(l, loop->ops->now_ns(loop->self) + 100000000u);
 }
 
@@ -267,7 +266,6 @@ static void on_arrival(void *arg, unsigned events) {
             arrivals_rest(l);
             return;
         }
-        l->failing = false;
         if (l->kind == LISTENER_PEERS)
             cnk_transport_peer_accept(transport, fd, &peer);
         else if (l->kind == LISTENER_HTTP)

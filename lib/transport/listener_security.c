@@ -206,7 +206,8 @@ static bool trusts_as_node(const transport_listener *l) {
 static int open_certificates(cnk_transport *transport, chronik_error *err) {
     const cnk_conf *c = transport->rt->conf;
     const bool complete = cnk_conf_has_keystore(c) && (cnk_conf_has_truststore(c) || !cnk_conf_client_auth(c));
-    cnk_net_certificates_options o = {.conf = c, .io = transport->rt->io, .log = log_line, .arg = transport->rt};
+    cnk_net_certificates_options o = {
+        .conf = c, .io = transport->rt->io, .problems = transport->rt->problems, .log = log_line, .arg = transport->rt};
     for (size_t i = transport->listener_count; i-- > 0;) {
         const transport_listener *l = &transport->listeners[i];
         if (l->protocol & CNK_CONF_SSL) o.of_use[CNK_NET_TLS_CLIENTS] = o.of_use[l->tls] = l->conf;

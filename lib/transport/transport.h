@@ -76,7 +76,6 @@ typedef struct transport_listener {
     chronik_address local;
     chronik_watch *watch;
     chronik_timer *retry; /* after EMFILE, or too many connections in a second */
-    bool failing;         /* accepting fails, and the log has said so */
     cnk_transport *transport;
     enum { LISTENER_KAFKA, LISTENER_HTTP, LISTENER_PEERS, LISTENER_SQL } kind;
     char text[TRANSPORT_ADDRESS_TEXT];
@@ -124,7 +123,6 @@ struct cnk_transport {
     struct cnk_instances *instances; /* that push their metrics; NULL until the node is open */
     _Atomic uint64_t connections, connections_max;
     uint64_t connections_room; /* for which there are descriptors */
-    bool connections_told;     /* the log has said that there are so many */
     struct {                   /* limits.c's */
         int64_t per_address, per_second;
         bool has_overrides;

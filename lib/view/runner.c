@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "base/backoff.h"
 #include "base/error.h"
+#include "problem/list.h"
 #include "runtime/state.h"
 #include "view/counts.h"
 #include "view/pass.h"
@@ -105,8 +106,9 @@ static void fail(view_runner *r) {
         cnk_view_task_mark(t, topic, reason, r->run[0] ? r->run : NULL, NULL, back_off);
         return;
     }
-    if (r->failures == QUIET_TRIES) cnk_runtime_log(t->rt, CHRONIK_LOG_WARN, "view %s waits: %s", r->name, reason);
     r->waiting = r->failures >= QUIET_TRIES;
+    if (r->waiting)
+        cnk_problem_raise(t->rt->problems, CNK_PROBLEM_VIEW_WAITING, r->name, "view %s waits: %s", r->name, reason);
     back_off(t);
 }
 
@@ -122,7 +124,7 @@ static bool reload_on_error(view_runner *r, int error) {
 }
 
 static void succeed(view_runner *r) {
-    if (r->waiting) cnk_runtime_log(r->task.rt, CHRONIK_LOG_INFO, "view %s goes on", r->name);
+    cnk_problem_clear(r->task.rt->problems, CNK_PROBLEM_VIEW_WAITING, r->name);
     r->waiting = r->told = false;
     r->failures = 0;
 }

@@ -47,6 +47,7 @@
 #include "topics.h"
 
 enum { EXIT_OK = 0, EXIT_START = 1, EXIT_USAGE = 2, EXIT_STORAGE = 3 };
+enum { STOP_TICK_MS = 500, STOP_GRACE_MS = 2000 /* for requests to a bucket, which a stop interrupts */ };
 
 typedef struct daemon {
     chronik_config *config; /* the first node's */
@@ -54,13 +55,14 @@ typedef struct daemon {
         chronik_config *config;
         chronik_queue *queue;
         chronik_node *node; /* NULL: not made */
-        bool stopped;
+        bool stopped, has_stalled_store;
         chronik_event *ready; /* held back until the topics of create.topics are made */
         int topics_awaited;
     } nodes[LOCAL_CLUSTER_NODES_MAX];
     int count;   /* of nodes */
     int signals; /* from signals_open */
     bool stopping;
+    int64_t stop_left_ms; /* until a stalled store is abandoned */
     int exit_code;
 } daemon_state;
 
@@ -186,6 +188,7 @@ static int load_all(daemon_state *d, int argc, char **argv, int *ret_argc) {
 static void stop(daemon_state *d) {
     for (int i = 0; i < d->count; i++)
         if (d->nodes[i].node) chronik_node_stop(d->nodes[i].node, d->stopping ? 0 : -1); /* a second signal means now */
+    d->stop_left_ms = d->stopping ? 0 : strtoll(chronik_config_get(d->config, "shutdown.timeout.ms"), NULL, 10);
     d->stopping = true;
 }
 
@@ -205,12 +208,35 @@ static void say_ready(struct one *n) {
     n->ready = NULL;
 }
 
+static void note_problem(struct one *n, chronik_event *event) {
+    bool is_stall = false, is_open = false;
+    for (const char *name, *value; chronik_event_next_value(event, &name, &value) == 1;) {
+        is_stall |= strcmp(name, "code") == 0 && strcmp(value, "store-stalled") == 0;
+        is_open |= strcmp(name, "state") == 0 && strcmp(value, "open") == 0;
+    }
+
+    if (is_stall) n->has_stalled_store = is_open;
+}
+
+/* Nothing interrupts a write to a hung mount, so the node would never stop. Acknowledged records are durable. */
+static void exit_if_store_stalls(const daemon_state *d) {
+    for (int i = 0; i < d->count; i++) {
+        if (!d->nodes[i].has_stalled_store) continue;
+
+        log_line(CHRONIK_LOG_ERROR, now_ms(), "stopped without waiting for the stalled object store");
+        _exit(EXIT_STORAGE);
+    }
+}
+
 /* Takes the event. */
 static void on_event(daemon_state *d, int node, chronik_event *event) {
     struct one *n = &d->nodes[node];
     start_watch_progress();
     switch (chronik_event_type(event)) {
-    case CHRONIK_EVENT_LOG: on_log(d, node, event); break;
+    case CHRONIK_EVENT_LOG:
+        on_log(d, node, event);
+        note_problem(n, event);
+        break;
     case CHRONIK_EVENT_READY:
         start_watch_end();
         n->ready = event;
@@ -249,7 +275,9 @@ static void serve(daemon_state *d) {
     while (!all_stopped(d)) {
         struct pollfd fds[LOCAL_CLUSTER_NODES_MAX + 1] = {{d->signals, POLLIN, 0}};
         for (int i = 0; i < d->count; i++) fds[i + 1] = (struct pollfd){chronik_queue_fd(d->nodes[i].queue), POLLIN, 0};
-        if (poll(fds, (nfds_t)d->count + 1, -1) < 0 && errno != EINTR) abort();
+        const int ready = poll(fds, (nfds_t)d->count + 1, d->stopping ? STOP_TICK_MS : -1);
+        if (ready < 0 && errno != EINTR) abort();
+        if (ready == 0 && (d->stop_left_ms -= STOP_TICK_MS) < -STOP_GRACE_MS) exit_if_store_stalls(d);
         if ((fds[0].revents & POLLIN) && signals_take(d->signals)) stop(d);
         for (int i = 0; i < d->count; i++) {
             chronik_event *event;

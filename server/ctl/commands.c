@@ -250,6 +250,8 @@ const ctl_command ctl_commands[] = {
      "Move the position from which topics are forwarded. Here --to takes start, end or an offset.", true},
     {"link", "remove", "LINK [TOPICS]", 1, 2, O(FORCE), ctl_link,
      "Remove a link, or stop forwarding some topics. No record is deleted.", true},
+    {"check", NULL, "", 0, 0, 0, ctl_check_nodes, "List the problems of all nodes, and what is unfit for production.",
+     true},
     {"erase", NULL, "", 0, 0, 0, ctl_erase,
      "Remove the bytes of all deleted records from disks, index, object store and backups, and list what remains.",
      true},

@@ -1,4 +1,4 @@
-/* cluster, backup, erase, link, schema, search, sql and undo ask the node over HTTP, with the code in common/. locate.c finds it.
+/* check, cluster, backup, erase, link, schema, search, sql and undo ask the node over HTTP, with the code in common/. locate.c finds it.
  * TLS and a login follow from the client's properties, as for the other commands. */
 #include "daemon.h"
 
@@ -10,6 +10,7 @@
 #include <chronik/store.h>
 #include <openssl/evp.h>
 
+#include "check.h"
 #include "child.h"
 #include "common/cluster.h"
 #include "common/http_client.h"
@@ -181,6 +182,7 @@ static int run_with_node(const ctl *c, int (*run)(const ctl *c, const chronik_co
     return code;
 }
 
+int ctl_check_nodes(const ctl *c) { return run_with_node(c, ctl_check_run); }
 int ctl_erase(const ctl *c) { return run_with_node(c, ctl_erase_run); }
 int ctl_link(const ctl *c) { return run_with_node(c, ctl_link_run); }
 

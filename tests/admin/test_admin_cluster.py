@@ -31,7 +31,7 @@ SHARED = {
     '/admin/topics/{topic}/expiry': [],
     '/admin/deleted-topics': [],
     '/admin/links': [],
-    '/admin/status': ['node_id', 'is_leader'],
+    '/admin/status': ['node_id', 'is_leader', 'problems'],
     '/admin/topics': [],
     '/admin/topics/{topic}': [],
     '/admin/groups': [],
@@ -45,6 +45,7 @@ SHARED = {
 # Data of one node, with the member that names it; None: a header does.
 OWN = {
     '/admin/health': 'node_id',
+    '/admin/check': 'node_id',
     '/admin/backup': 'node_id',
     '/admin/compaction': 'node_id',
     '/admin/erase': 'node_id',
@@ -73,7 +74,7 @@ def ask(cluster, node, path):
     url = (
         f'http://127.0.0.1:{http_port(cluster, node)}'
         + path.format(topic='single', group='billing')
-        + CHECK * path.endswith('/check')
+        + CHECK * path.endswith('/acls/check')
     )
     try:
         answer = urllib.request.urlopen(urllib.request.Request(url, headers={'X-API-Key': KEY}), timeout=60)

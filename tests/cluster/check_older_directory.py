@@ -45,7 +45,7 @@ def test_it_catches_up(folder):
         cluster.said(3, 'reports that this node has lost synced data')
         cluster.said(3, 'partitions whose only replica is here are halted')
         until(
-            lambda: all('Node 3 has lost synced data' in command(cluster, n, 'status').stdout for n in (1, 3)),
+            lambda: all('node 3 has lost synced data' in command(cluster, n, 'status').stdout for n in (1, 3)),
             'the status is silent',
         )
         until(

@@ -120,7 +120,7 @@ def test_roles_change_and_controllers_are_lost(d):
             'may-stop does not tell voters from observers',
         )
         c.kill(2, 6)
-        until(lambda: 'This node reaches no majority' in command(c, 1, 'status').stdout, 'the status gives no advice')
+        until(lambda: 'this node reaches no majority' in command(c, 1, 'status').stdout, 'the status gives no advice')
         append(c, c.records, 1)  # partitions need no controller
         ids = [new_producer(c, n) for n in (1, 3, 4, 5) for _ in range(500)]
         assert len(set(ids)) == len(ids), 'a producer id was given out twice'

@@ -88,7 +88,7 @@ def test_a_dropped_authorizer_is_told(d):
         assert warnings(b) == ''
     with Daemon(d, *USERS) as b:
         until(lambda: b.says('there are ACLs, but this node does not check them'))
-        assert b'Security: there are ACLs' in ask(b, 'GET /admin/status', {**ALICE, 'Accept': 'text/plain'}).body
+        assert b'there are ACLs' in ask(b, 'GET /admin/status', {**ALICE, 'Accept': 'text/plain'}).body
         assert metric(b, 'chronik_acls_ignored', ALICE) == 1 and set_password(b, BOB, 'carol').status == 201
 
 

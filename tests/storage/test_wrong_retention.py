@@ -121,7 +121,7 @@ def test_new_nodes_keep_what_the_first_keeps(d):
         cluster.said(2, difference)
         assert (
             difference in status(cluster, 2)['retention_warnings'][0]
-            and f'Retention: {difference}' in command(cluster, 2, 'status').stdout
+            and difference in command(cluster, 2, 'status').stdout
         )
 
         until(

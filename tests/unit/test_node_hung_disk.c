@@ -108,11 +108,19 @@ START_TEST(a_node_serves_while_its_loop_hangs_in_a_sync) {
 }
 END_TEST
 
-static void await_line(const host *h, const char *words) {
+static void await_problem(const host *h, const char *words, const char *state) {
     for (bool found = false; !found;) {
+        char values[2000] = "", wanted[100];
         chronik_event *event;
         ck_assert_int_eq(chronik_queue_poll(h->queue, -1, &event), 1);
+        for (const char *name, *value; chronik_event_next_value(event, &name, &value) == 1;)
+            snprintf(values + strlen(values), sizeof values - strlen(values), "%s=%s;", name, value);
+
         found = strstr(chronik_event_text(event), words) != NULL;
+        snprintf(wanted, sizeof wanted, "code=disk-hung;state=%s;severity=error;subject=;since_ms=", state);
+        ck_assert_msg(!found || (strstr(values, wanted) && strstr(values, ";cause=the disk hangs") &&
+                                 strstr(values, ";remedy=Check")),
+                      "%s", values);
         chronik_event_free(event);
     }
 }
@@ -128,7 +136,7 @@ static bool has_value(chronik_event *event, const char *name, const char *value)
 
 static void expect_reports(const host *h, bool is_hung) {
     chronik_event *event;
-    await_line(h, is_hung ? "the disk hangs" : "the disk works again");
+    await_problem(h, is_hung ? "the disk hangs" : "the disk works again", is_hung ? "open" : "ended");
     ck_assert_int_eq(chronik_cluster_describe_sync(h->node, &err, &event), 0);
     ck_assert(has_value(event, "", is_hung ? "hung" : "up"));
     if (cnk_part_is_left_out(CNK_PART_HTTP)) return;

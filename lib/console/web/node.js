@@ -2,11 +2,12 @@
 
 import { brokerAddress, poll, requestJson } from './api.js';
 import { card, element, headline, softText } from './dom.js';
-import { formatBytes, formatCount, plural } from './format.js';
+import { formatBytes, formatCount, formatDuration, plural } from './format.js';
 import { pauseNotice } from './notices.js';
 import { gapCards, nodeList, section, table, tiles, topicLink, warningText } from './parts.js';
 import { showPage } from './router.js';
 import { describeTrouble, fetchNodeStatus, hidesHealth, showHealth } from './sidebar.js';
+import { displayText } from './values.js';
 
 const UNWELL_SHOWN = 100;
 
@@ -42,6 +43,23 @@ const nodeTable = status =>
           .join(', '),
       ),
     ]),
+  );
+
+const problemSection = (problems, now) =>
+  problems.length > 0 &&
+  section(
+    'Problems',
+    problems.map(problem =>
+      element(
+        'p',
+        element('b', warningText(problem.code)),
+        softText(` ${problem.severity}, for ${formatDuration(Math.max(0, now - problem.since_ms))}`),
+        element('br'),
+        displayText(problem.cause),
+        element('br'),
+        softText(problem.remedy),
+      ),
+    ),
   );
 
 const clusterParts = status => [
@@ -99,6 +117,7 @@ const showNode = () =>
         ],
         `Kafka clients connect to ${brokerAddress()}.`,
       ),
+      status.cluster && problemSection(status.cluster.problems, status.now),
       status.paused.map(pauseNotice),
       missing,
       tiles({

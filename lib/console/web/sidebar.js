@@ -12,7 +12,6 @@ export const isBehind = (group, time) =>
 const DISK_TROUBLE = {
   full: 'The disk is full: producers wait.',
   hung: 'The disk hangs: this node writes nothing until it answers.',
-  fenced: 'The disk has failed: nothing is written until a restart.',
 };
 
 // Returns the most serious problem as a sentence, or an empty string.
@@ -21,14 +20,15 @@ export function describeTrouble(status, incomplete) {
   if (status.status !== 'ok') return DISK_TROUBLE[status.status] || `It is ${status.status}.`;
   if (down.length) return down.length > 1 ? `Nodes ${down.join(', ')} are down.` : `Node ${down} is down.`;
   if (incomplete) return 'Some partitions do not answer.';
-  if (status.damaged) return 'The disk is damaged.';
   const unwell = status.cluster?.nodes?.find(node => node.state !== 'up');
   if (unwell) return `Node ${unwell.node_id} is ${unwell.state}.`;
   if (status.paused.length) {
     return status.paused.length > 1 ? `${status.paused.length} views are paused.` : 'A view is paused.';
   }
   if (status.links?.some(link => link.state === 'stopped')) return 'A link is stopped.';
-  return status.cluster?.unwell_count ? 'Some replicas are out of sync.' : '';
+  if (status.cluster?.unwell_count) return 'Some replicas are out of sync.';
+  const count = status.cluster?.problems?.length;
+  return count ? `This node has ${plural(count, 'problem')}.` : '';
 }
 
 // After a failure the next refresh tries again.
