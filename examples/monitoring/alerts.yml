@@ -9,6 +9,21 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} does not answer'
           description: 'See its log, and whether the machine is up. In a cluster, the others serve on while most of the nodes are up.'
+      # These two cover each code of chronik-problems(7) that has no alert of its own.
+      - alert: ChronikError
+        expr: chronik_problems{severity="error", code!~"fenced|disk-full|data-damaged|partition-leaderless|store-lacking|link-stopped|connections-refused"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has the problem {{ $labels.code }}'
+          description: 'chronik-ctl check gives the cause and the remedy.'
+      - alert: ChronikWarning
+        expr: chronik_problems{severity="warning", code!~"node-down|under-replicated|packs-failing|upload-failing|view-paused|view-waiting|link-waiting"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has the problem {{ $labels.code }}'
+          description: 'chronik-ctl check gives the cause and the remedy.'
       - alert: ChronikFenced
         expr: chronik_fenced == 1
         labels: {severity: critical}
@@ -22,6 +37,27 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has no room on its disk, and refuses records'
           description: 'Make room, or shorten the retention of large topics: chronik-ctl config set TOPIC retention.ms=1d'
+      - alert: ChronikDiskFillsUp
+        expr: predict_linear(chronik_disk_free_bytes[1h], 6 * 3600) < 0 and chronik_disk_free_bytes < 0.4 * chronik_disk_size_bytes
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} will be full within six hours'
+          description: 'Enlarge it, or shorten the retention of large topics: chronik-ctl topic list --long'
+      - alert: ChronikPartitionsLeaderless
+        expr: max by (job) (chronik_partitions_leaderless) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $value }} partitions have no leader'
+          description: 'chronik-ctl check gives the cause and the remedy.'
+      - alert: ChronikElectionsRepeat
+        expr: sum by (job) (increase(chronik_elections_total[10m])) > max by (job) (chronik_partitions)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Partitions keep changing their leaders'
+          description: 'Look for slow disks, pauses, restarts and a bad network.'
       - alert: ChronikNotReady
         expr: chronik_ready == 0 and chronik_fenced == 0 and chronik_wal_full == 0
         for: 5m

@@ -54,6 +54,28 @@ tests:
         exp_samples:
           - {labels: '{alertname="ChronikDiskFull"}', value: 1}
           - {labels: '{alertname="ChronikSlowDisk"}', value: 1}
+  - name: a disk that fills, one that stays, problems, and elections
+    interval: 1m
+    input_series:
+      - {series: 'chronik_disk_free_bytes{job="chronik", instance="a"}', values: '300-1x60'}
+      - {series: 'chronik_disk_size_bytes{job="chronik", instance="a"}', values: '1000x60'}
+      - {series: 'chronik_disk_free_bytes{job="chronik", instance="b"}', values: '300x60'}
+      - {series: 'chronik_disk_size_bytes{job="chronik", instance="b"}', values: '1000x60'}
+      - {series: 'chronik_problems{job="chronik", instance="a", code="store-stalled", severity="error"}', values: '1x60'}
+      - {series: 'chronik_problems{job="chronik", instance="a", code="partition-leaderless", severity="error"}', values: '1x60'}
+      - {series: 'chronik_problems{job="chronik", instance="a", code="disk-low", severity="warning"}', values: '1x60'}
+      - {series: 'chronik_partitions_leaderless{job="chronik", instance="a"}', values: '2x60'}
+      - {series: 'chronik_partitions{job="chronik", instance="a"}', values: '12x60'}
+      - {series: 'chronik_elections_total{job="chronik", instance="a"}', values: '0+6x60'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 50m
+        exp_samples:
+          - {labels: '{alertname="ChronikDiskFillsUp"}', value: 1}
+          - {labels: '{alertname="ChronikError"}', value: 1}
+          - {labels: '{alertname="ChronikWarning"}', value: 1}
+          - {labels: '{alertname="ChronikPartitionsLeaderless"}', value: 1}
+          - {labels: '{alertname="ChronikElectionsRepeat"}', value: 1}
   - name: a view that is paused, one that was resumed, and one that waits
     interval: 1m
     input_series:
