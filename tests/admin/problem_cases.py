@@ -1,0 +1,608 @@
+"""The table of problems. A case provokes its codes, yields the node that has them, and then applies their remedy.
+
+Where the remedy is a restart with other options, the case yields the new node, too."""
+
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import signal
+import ssl
+import subprocess
+import tempfile
+import time
+import types
+
+from lib import (
+    CHRONIKD,
+    ROOT,
+    Cluster,
+    Daemon,
+    clean_env,
+    leaders,
+    links,
+    members,
+    raw,
+    reserve,
+    run,
+    secured,
+    security,
+    tokens,
+    until,
+    web,
+)
+from lib.clock import Clock
+from lib.ctl import CTL
+
+KEY = {'X-API-Key': links.KEY}
+KEY_FLAG = ['--admin-api-key', links.KEY]
+SEVERITIES = {
+    code: severity.lower()
+    for code, severity in re.findall(r'X\(\w+, "(.*?)", (\w+),', pathlib.Path(ROOT, 'lib/problem/kinds.h').read_text())
+}
+EXIT_CODES = {'unfit': 3, 'warning': 4, 'error': 5}
+CASES = {}
+
+
+def case(*codes, quick=False, where='everywhere', ends_in_log=True):
+    """where: 'log' for a node that serves no status then; 'check' for findings that only a check makes."""
+
+    def register(steps):
+        CASES[steps.__name__] = types.SimpleNamespace(
+            steps=steps, codes=codes, quick=quick, where=where, ends_in_log=ends_in_log
+        )
+        return steps
+
+    return register
+
+
+class World(contextlib.ExitStack):
+    """The nodes of a case, and their faults."""
+
+    def __init__(self, d):
+        super().__init__()
+        self.d, self.data, self.store = d, f'{d}/data', f'{d}/objects'
+        os.mkdir(self.store)
+
+    def faulty_env(self):
+        libraries = [f'{self.d}/{name}.so' for name in ('mount_faults', 'disk_faults')]
+        for path in libraries:
+            source = f'{ROOT}/tests/lib/{pathlib.Path(path).stem}.c'
+            subprocess.run(['cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', path, source], check=True)
+        return clean_env(LD_PRELOAD=' '.join(libraries), DISK_FAULTS=f'{self.d}/disk')
+
+    @contextlib.contextmanager
+    def fault(self, name, content=''):
+        path = pathlib.Path(self.d, f'disk.{name}')
+        path.write_text(content)
+        try:
+            yield
+        finally:
+            path.unlink(missing_ok=True)
+
+    def node(self, *options, data=None, **more):
+        return self.enter_context(Daemon(data or self.data, *KEY_FLAG, *options, **more))
+
+    def faulty_node(self, *options):
+        b = self.node('--wal-rotation-size', '1MB', *options, env=self.faulty_env())
+        links.fill(b, 't', 1)
+        return b
+
+    def tiered_node(self):
+        """The first records of t are only in the store."""
+        b = self.faulty_node(
+            f'--object-store-url=file://{self.store}', '--object-store-local-bytes=1', '--object-store-backup-ms=500'
+        )
+        until(lambda: write(b, 3) and web.metric(b, 'chronik_store_evicted_bytes_total') > 1e6)
+        assert b.stop() == 0
+        b.start()
+        return b
+
+    def cluster(self, *options):
+        c = self.enter_context(contextlib.closing(Cluster(self.d, False, [*KEY_FLAG, *options])))
+        c.start_all()
+        leaders.create(c, 't', 1, 3)
+        return c
+
+
+def member(cluster, node):
+    return types.SimpleNamespace(
+        addresses={'http': f'127.0.0.1:{members.http_port(cluster, node)}'}, logged=lambda: cluster.log(node)
+    )
+
+
+def write(b, count=1, value=b'x' * 100_000):
+    """Returns whether all were acknowledged."""
+    data = raw.batch([value])
+    with contextlib.closing(raw.Connection(b.kafka)) as c:
+        return all(c.produce('t', data, timeout_ms=500)[0] == 0 for _ in range(count))
+
+
+def flip(data, text):
+    for path in pathlib.Path(data).glob('*/*'):
+        if path.is_file() and text in (content := path.read_bytes()):
+            path.write_bytes(content.replace(text, text.lower()))
+
+
+def get(b, path, headers=KEY):
+    return secured.ask(b, f'GET {path}', headers, tls=getattr(b, 'tls', None)).body
+
+
+def sql(b, statement):
+    answer = secured.ask(b, 'POST /_sql', KEY, {'query': statement})
+    assert answer.status == 200, answer
+
+
+def ctl(b, *words):
+    port = b.addresses['http'].rpartition(':')[2]
+    argv = [CTL, *words, '--http-port', port, *KEY_FLAG, *getattr(b, 'ctl_flags', ())]
+    return subprocess.run(argv, capture_output=True, text=True, env=clean_env(), timeout=60, check=False)
+
+
+def entries(b, code, path='/admin/status'):
+    return [p for p in get(b, path)['problems'] if p['code'] == code]
+
+
+def count_in_metric(b, code):
+    series = f'\nchronik_problems{{code="{code}",severity="{SEVERITIES[code]}"}} '
+    return int(get(b, '/metrics').decode().split(series)[1].split()[0])
+
+
+def slowly(condition, b):
+    return until(lambda: condition() or time.sleep(0.2), b.logged)
+
+
+def see(b, code, where):
+    severity = SEVERITIES[code]
+    if where != 'check':  # first, so the node has to find it unasked
+        slowly(lambda: re.search(rf'(?m)^\S+ {severity[:4]}\w* .* \[{code}\]$', b.logged()), b)
+    if where == 'log':
+        return
+
+    entry = slowly(lambda: entries(b, code, '/admin/check'), b)[0]
+    assert entry['severity'] == severity and entry['cause'] and entry['since_ms'] > 0, entry
+    check = ctl(b, 'check')
+    assert f'{severity} {code}, on node' in check.stdout and entry['remedy'] in check.stdout, check
+    assert check.returncode == max(EXIT_CODES[s] for s in re.findall(r'(?m)^\w+', check.stdout)), check
+
+    if where == 'everywhere':
+        assert count_in_metric(b, code) == len(entries(b, code)) > 0
+        assert f'{severity} {code}, since' in ctl(b, 'cluster', 'status').stdout
+        assert f'{entry["remedy"]} [{code}]' in b.logged()
+
+
+def play(d, name):
+    c = CASES[name]
+    with World(d) as world, contextlib.closing(c.steps(world)) as steps:
+        b = next(steps)
+        for code in c.codes:
+            see(b, code, c.where)
+
+        b = next(steps, b)
+        for code in c.codes:
+            slowly(lambda: not entries(b, code, '/admin/check'), b)
+            if c.where != 'check':
+                assert not entries(b, code) and count_in_metric(b, code) == 0
+                until(lambda: not c.ends_in_log or f'[{code} ended after' in b.logged(), b.logged)
+
+
+# ---- disks ----
+
+
+@case('fenced', where='log', ends_in_log=False)
+def a_failed_write(w):
+    b = w.faulty_node()
+    with w.fault('failing', '/wal/'):
+        with contextlib.suppress(ConnectionError):
+            write(b)
+        yield b
+        assert b.process.wait() == 3
+    b.start()
+
+
+@case('disk-hung')
+def a_hung_disk(w):
+    b = w.faulty_node()
+    with w.fault('hung'):
+        assert not write(b)
+        yield b
+
+
+@case('disk-full', quick=True)
+def a_full_disk(w):
+    b = w.faulty_node()
+    with w.fault('full'):
+        assert not write(b)
+        yield b
+        assert get(b, '/admin/status')['nodes'][0]['state'] == 'full' and 'chronik-ctl topic trim' in b.logged()
+
+
+@case('disk-low')
+def a_low_disk(w):
+    b = w.faulty_node()
+    with w.fault('used', 'x' * 95):
+        yield b
+        assert (web.metric(b, 'chronik_disk_free_bytes'), web.metric(b, 'chronik_disk_size_bytes')) == (
+            5 << 30,
+            100 << 30,
+        )
+    w.enter_context(w.fault('used', 'x' * 50))
+
+
+@case('disk-stalled')
+def a_stalled_job(w):
+    b = w.faulty_node()
+    with w.fault('blocked', '/packs'):
+        write(b, 20)
+        yield b
+
+
+@case('packs-failing')
+def failing_packs(w):
+    b = w.faulty_node()
+    with w.fault('failing', '/packs/'):
+        write(b, 20)
+        yield b
+
+
+def hung_start(w, *fault):
+    before = w.faulty_node()
+    assert before.stop() == 0
+    port, log = w.enter_context(reserve()).getsockname()[1], pathlib.Path(w.d, 'log')
+    b = types.SimpleNamespace(addresses={'http': f'127.0.0.1:{port}'}, logged=log.read_text)
+    argv = [CHRONIKD, '--data-dir', w.data, '--bind', '127.0.0.1', '--kafka-port=0', f'--http-port={port}', *KEY_FLAG]
+
+    with w.fault(*fault), log.open('w') as out:
+        w.callback(w.enter_context(subprocess.Popen(argv, stdout=out, stderr=out, env=before.env)).kill)
+        yield b
+        assert web.ask(b, 'GET /health') == (200, {'status': 'hung'}) and web.ask(b, 'GET /ready')[0] == 503
+    until(lambda: web.ask(b, 'GET /ready')[0] == 200)
+
+
+@case('start-stalled', where='log')
+def a_start_that_cannot_read(w):
+    yield from hung_start(w, 'blocked', '/wal/')
+
+
+@case('start-stalled', where='log')
+def a_start_that_cannot_sync(w):
+    yield from hung_start(w, 'hung')
+
+
+@case('data-damaged', 'partition-leaderless', ends_in_log=False)
+def a_flipped_bit(w):
+    b = w.node()
+    links.fill(b, 't', 1)
+    assert write(b, 1, b'MARK') and write(b, 3, b'later') and b.stop() == 0
+    flip(w.data, b'MARK')
+    b.start()
+    yield b
+
+    assert [p['subject'] for p in entries(b, 'data-damaged')] == ['t']
+    assert web.metric(b, 'chronik_partitions_leaderless') == 1 and web.metric(b, 'chronik_damaged_places_total') > 0
+    assert b.stop() == 0 and run('fsck', 'cut', '-d', w.data).returncode == 0
+    b.start()
+
+
+# ---- clusters ----
+
+
+@case('node-down', 'under-replicated')
+def a_dead_node(w):
+    c = w.cluster()
+    leader = until(lambda: max(leaders.partitions(c, 1, 't')[0][0], 0))
+    others = {1, 2, 3} - {leader}
+    before = sum(members.metric(c, n, 'chronik_elections_total') for n in others)
+    c.kill(leader)
+    yield member(c, min(others))
+
+    assert sum(members.metric(c, n, 'chronik_elections_total') for n in others) > before
+    assert f'node-down, on nodes {min(others)} {max(others)},' in ctl(member(c, min(others)), 'check').stdout
+    c.start_all()
+
+
+@case('node-unchecked', where='check')
+def a_paused_node(w):
+    c = w.cluster()
+    c.pause(3)
+    yield member(c, 1)
+    c.resume(3)
+
+
+@case('no-majority', 'partition-leaderless')
+def two_dead_nodes(w):
+    c = w.cluster()
+    until(lambda: members.whole(c, 1, [1, 2, 3]))
+    c.kill(2, 3)
+    yield member(c, 1)
+    c.start_all()
+
+
+def restart(c, nodes, *options):
+    c.kill(*nodes)
+    c.options = [*KEY_FLAG, *options]
+    c.start_all()
+
+
+@case('node-refused')
+def another_secret(w):
+    c = w.cluster('--cluster-secret', 'a' * 32)
+    restart(c, (2, 3), '--cluster-secret', 'b' * 32)
+    yield member(c, 1)
+    restart(c, (2, 3), '--cluster-secret', 'a' * 32)
+
+
+@case('options-differ')
+def another_retention(w):
+    c = w.cluster()
+    restart(c, (3,), '--log-retention-hours', '5')
+    yield member(c, 1)
+    restart(c, (3,))
+
+
+def append(c, topic, value):
+    leaders.at_leader(c, topic, 0, lambda connection: connection.produce(topic, raw.batch([value]))[0] == 0)
+
+
+@case('replica-damaged')
+def a_damaged_replica(w):
+    c = w.cluster()
+    c.kill(3)  # so node 1 has the records, and its repair waits
+    for value in b'MARK', b'later', b'last':
+        append(c, 't', value)
+    c.end(1, signal.SIGTERM)
+    flip(c.path(1, 'data'), b'MARK')
+    c.start(1)
+    until(lambda: c.ready(1))
+    yield member(c, 1)
+    c.start_all()
+
+
+@case('node-halted')
+def an_older_directory(w):
+    c = w.cluster()
+    data = c.path(3, 'data')
+    assert leaders.create_on(c, 'single', [3], 30000) == 0
+    c.end(3, signal.SIGTERM)
+    shutil.copytree(data, f'{w.d}/older')
+    c.start_all()
+    append(c, 'single', b'new')
+    leaders.create(c, 'later', 3, 3)
+    until(lambda: members.whole(c, 1, [1, 2, 3]))
+
+    c.end(3, signal.SIGTERM)
+    os.rename(data, f'{w.d}/right')
+    os.rename(f'{w.d}/older', data)
+    c.start_all()
+    yield member(c, 1)
+
+    c.end(3, signal.SIGTERM)
+    shutil.rmtree(data)
+    os.rename(f'{w.d}/right', data)
+    c.start_all()
+
+
+# ---- object stores ----
+
+
+@case('read-failing', 'upload-failing', 'backup-failing', 'store-failing')
+def an_absent_store(w):
+    b = w.tiered_node()
+    os.rename(w.store, f'{w.d}/away')
+    write(b, 25)
+    refusal = secured.ask(b, 'POST /_sql', KEY, {'query': 'SELECT max(length(_value)) FROM t'})
+    assert 'object store' in str(refusal.body) and 'disk has failed' not in str(refusal.body)
+    yield b
+
+    assert web.metric(b, 'chronik_damaged_places_total') == 0
+    os.rename(f'{w.d}/away', w.store)
+
+
+@case('store-stalled', 'backup-old')
+def a_hung_store(w):
+    b = w.tiered_node()
+    with w.fault('blocked', '/objects'):
+        write(b)
+        yield b
+
+
+@case('store-lacking', ends_in_log=False)
+def a_forgotten_store(w):
+    first = w.tiered_node()
+    assert first.stop() == 0
+    os.rename(w.store, f'{w.d}/away')
+    b = w.node()
+    yield b
+
+    assert b.stop() == 0
+    os.rename(f'{w.d}/away', w.store)
+    first.start()
+    yield first
+
+
+# ---- clocks and certificates ----
+
+
+@case('clock-jumped')
+def a_clock_ahead(w):
+    clock = Clock(w.d)
+    b = w.node(env=clock.env)
+    clock.set(days=30)
+    yield b
+    clock.set()
+
+
+@case('timestamps-refused')
+def a_clock_behind(w):
+    clock = Clock(w.d)
+    b = w.node(env=clock.env)
+    links.fill(b, 't', 1)
+    clock.set(days=-1)
+    assert not write(b)
+    yield b
+
+    clock.set()
+    assert write(b, 1, b'timely')
+
+
+def tls_node(w, **more):
+    options, tls = security.certificate(w.d)
+    b = w.node(*options, '--tls-reload-ms', '200', **more)
+    b.tls, b.ctl_flags = tls, ['--tls-cert', f'{w.d}/trusted.pem']
+    shutil.copy(f'{w.d}/cert.pem', f'{w.d}/trusted.pem')
+    return b
+
+
+def aged_certificate(w, days):
+    clock = Clock(w.d)
+    b = tls_node(w, env=clock.env)
+    clock.set(days=days)
+    yield b
+
+    renew = ['openssl', 'x509', '-in', 'trusted.pem', '-signkey', 'key.pem', '-days', '365', '-out', 'cert.pem']
+    subprocess.run(renew, cwd=w.d, check=True, capture_output=True)
+    b.tls = ssl.create_default_context(cafile=f'{w.d}/cert.pem')
+    assert b.says('new connections get the new ones')
+
+
+@case('certificate-expiring')
+def an_old_certificate(w):
+    yield from aged_certificate(w, 80)
+
+
+@case('certificate-expired')
+def an_expired_certificate(w):
+    yield from aged_certificate(w, 100)
+
+
+@case('certificate-unusable')
+def a_cut_certificate(w):
+    b = tls_node(w)
+    os.truncate(f'{w.d}/cert.pem', 100)
+    yield b
+    shutil.copy(f'{w.d}/trusted.pem', f'{w.d}/cert.pem')
+
+
+# ---- links, views and security ----
+
+
+def follower(w):
+    source = w.enter_context(links.other_side(f'{w.d}/source'))
+    links.fill(source, 't', 3)
+    b = w.enter_context(Daemon(w.data, *links.flags('old', source.kafka, follow='t')))
+    links.Link(b, 'old').caught_up('t', {0: 3})
+    return source, b
+
+
+@case('link-waiting')
+def an_absent_source(w):
+    source, b = follower(w)
+    source.stop()
+    yield b
+    source.start()
+
+
+@case('link-stopped')
+def a_replaced_source(w):
+    source, b = follower(w)
+    source.stop()
+    shutil.rmtree(f'{w.d}/source')
+    source.start()
+    links.fill(source, 't', 1)
+    yield b
+    links.Link(b, 'old').command('promote', 't', force=True)
+
+
+@case('view-paused')
+def a_paused_view(w):
+    b = w.node()
+    links.fill(b, 't', 1)
+    sql(b, 'CREATE MATERIALIZED VIEW v AS SELECT _offset AS n FROM t')
+    sql(b, 'ALTER MATERIALIZED VIEW v PAUSE')
+    yield b
+    sql(b, 'ALTER MATERIALIZED VIEW v RESUME')
+
+
+@case('view-waiting')
+def a_view_without_its_store(w):
+    b = w.tiered_node()
+    sql(b, 'CREATE MATERIALIZED VIEW v AS SELECT _offset AS n FROM t')
+    sql(b, 'ALTER MATERIALIZED VIEW v PAUSE')
+    evicted = web.metric(b, 'chronik_store_evicted_bytes_total') + web.metric(b, 'chronik_storage_usage_bytes')
+    until(lambda: write(b, 5) and web.metric(b, 'chronik_store_evicted_bytes_total') > evicted)
+    os.rename(w.store, f'{w.d}/away')
+    sql(b, 'ALTER MATERIALIZED VIEW v RESUME')
+    yield b
+    os.rename(f'{w.d}/away', w.store)
+
+
+@case('connections-refused')
+def too_many_connections(w):
+    b = w.node('--max-connections', '2')
+    with contextlib.ExitStack() as clients:
+        for _ in range(3):
+            clients.callback(raw.Connection(b.kafka).close)
+        yield b
+
+
+@case('token-keys-missing')
+def a_failing_issuer(w):
+    issuer = w.enter_context(tokens.Provider(w.d))
+    issuer.instead['/keys'] = (500, {})
+    yield w.node(*issuer.options)
+    issuer.instead.clear()
+
+
+@case('audit-failing')
+def an_unwritable_audit_log(w):
+    b = w.faulty_node('--audit-log', f'{w.d}/audit.txt')
+    with w.fault('failing', '/audit.txt'):
+        links.fill(b, 'second', 0)
+        yield b
+    links.fill(b, 'third', 0)
+
+
+@case('security-gap', quick=True, ends_in_log=False)
+def a_dropped_authorizer(w):
+    first = w.node(*secured.RIGHTS)
+    security.allow(secured.connect(first, 'alice'), 'bob', 'READ', 'topic', 't')
+    assert first.stop() == 0
+    b = w.node(*secured.USERS)
+    yield b
+
+    assert b.stop() == 0
+    first.start()
+    yield first
+
+
+# ---- unfit for production ----
+
+
+@case('no-backup', 'low-descriptor-limit', 'doubtful-file-system', where='check')
+def a_trial_setup(w):
+    b = w.node(data=w.enter_context(tempfile.TemporaryDirectory(dir='/dev/shm')), descriptors=(1024, 1024))
+    yield b
+
+    b = w.node(f'--object-store-url=file://{w.store}')
+    check = ctl(b, 'check')
+    assert (check.returncode, check.stdout) == (0, 'No problems.\n')
+    yield b
+
+
+@case('one-replica', quick=True, where='check')
+def a_single_replica(w):
+    c = w.cluster()
+    leaders.create(c, 'single', 1, 1)
+    yield member(c, 1)
+
+    until(lambda: sorted(p['node_id'] for p in entries(member(c, 1), 'one-replica', '/admin/check')) == [1, 2, 3])
+    subprocess.run([CTL, '-b', c.address, 'topic', 'alter', 'single', '-r', '3', '-y'], env=clean_env(), check=True)
+
+
+@case('open-port', where='check')
+def an_open_port(w):
+    b = w.node(bind='0.0.0.0')
+    yield b
+    assert b.stop() == 0
+    yield w.node(*secured.USERS, bind='0.0.0.0')
