@@ -177,7 +177,10 @@ class Kafka:
         offset = fetched[0]['AcquiredRecords'][0]['FirstOffset']
         asked['AcknowledgementBatches'] = [{'FirstOffset': offset, 'LastOffset': offset, 'AcknowledgeTypes': [ACCEPT]}]
         self.call('ShareAcknowledge', 2, leaders[partition], ShareSessionEpoch=-1, **session)
-        return batches.decode(fetched[0] | {'AbortedTransactions': []}, offset)[0][0]
+
+        rows = batches.decode(fetched[0] | {'AbortedTransactions': []}, offset)[0]
+        check_settled(rows and rows[0][1] == offset, 'compaction has removed the locked offset')
+        return rows[0]
 
     # Transactions
 
