@@ -114,6 +114,16 @@ static bool blocks_stop(const cnk_nodes *n, uint64_t stream, bool led) {
     return cnk_shard_isr_without_self(n, r) != CNK_QUORUM_KEPT;
 }
 
+/* A replicated partition has one voter while its other replicas are being copied. */
+static bool has_last_replica(const cnk_nodes *n, uint64_t stream) {
+    const cnk_replica *r = cnk_controller_replica(n, stream);
+    if (!votes(n, r) || cnk_replica_config_of(r)->new_.count > 1) return false;
+
+    int32_t number = 0;
+    const cnk_meta_topic *topic = cnk_shard_peers_topic(n->shard->image, stream, &number);
+    return topic && topic->partitions[number].replica_count > 1;
+}
+
 bool cnk_broker_metadata_blocks_stop(const cnk_broker *broker) {
     return blocks_stop(broker->nodes, CNK_META_STREAM, cnk_broker_controller(broker) >= 0);
 }
@@ -131,7 +141,8 @@ static void check_shard(cnk_tour *tour, cnk_shard *shard) {
     const cnk_partition *p;
     for (size_t it = 0; shard->nodes && (p = cnk_map_next(&shard->partitions, &it)) != NULL;)
         if (!cnk_meta_deleted_by_id(shard->image, &p->topic_id) &&
-            blocks_stop(shard->nodes, p->stream, has_leader(shard->nodes, p->leader)))
+            (blocks_stop(shard->nodes, p->stream, has_leader(shard->nodes, p->leader)) ||
+             has_last_replica(shard->nodes, p->stream)))
             c->failed |= cnk_map_put(&c->blocking, p->stream, c) != 0;
 }
 

@@ -59,6 +59,30 @@ static void put_unavoidable(cnk_writer *w, cnk_broker *broker, int32_t node) {
         }
 }
 
+/* While a partition moves, its records may still be on the node that it leaves. */
+static bool has_only_replica(const cnk_meta_topic *topic, int partition, int32_t node) {
+    const cnk_meta_partition *p = &topic->partitions[partition];
+    if (p->replica_count != 1) return false;
+
+    const cnk_meta_move *move = cnk_meta_move_of(topic, partition);
+    return p->replicas[0] == node || (move && move->previous.count == 1 && move->previous.node[0] == node);
+}
+
+/* No waiting helps an unreplicated partition either. */
+static void put_unreplicated(cnk_writer *w, cnk_broker *broker, int32_t node) {
+    const cnk_meta_image *image = cnk_shard_image(cnk_broker_shard(broker, 0));
+    size_t count = 0;
+    for (size_t t = 0; t < image->topic_count; t++)
+        for (int i = 0; i < image->by_name[t]->partition_count; i++) {
+            if (!has_only_replica(image->by_name[t], i, node) || ++count > NAMED_MAX) continue;
+            cnk_put(w, count == 1 ? "; it has the only replica of " : ", ");
+            cnk_putf(w, "%s-%d", image->by_name[t]->name, i);
+        }
+
+    if (count > NAMED_MAX) cnk_putf(w, " and %zu more", count - NAMED_MAX);
+    if (count > 0) cnk_put(w, ", which will be offline meanwhile");
+}
+
 static void put_answer(const cnk_runtime *rt, const cnk_map *blocking, cnk_writer *body) {
     const int id = rt->identity.node_id;
     cnk_writer reason;
@@ -75,6 +99,7 @@ static void put_answer(const cnk_runtime *rt, const cnk_map *blocking, cnk_write
     if (may) {
         cnk_putf(&reason, "node %d may stop", id);
         put_unavoidable(&reason, rt->broker, id);
+        if (cnk_broker_cluster(rt->broker)) put_unreplicated(&reason, rt->broker, id);
     } else {
         cnk_putf(&reason, "without node %d, too few replicas are in sync for ", id);
         if (metadata) cnk_put(&reason, count ? "the metadata, " : "the metadata");
