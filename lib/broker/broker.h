@@ -55,6 +55,7 @@
 #include "shard/op_peers.h"
 #include "shard/op_shard.h"
 #include "shard/options.h"
+#include "shard/pauses.h"
 #include "shard/rights.h"
 #include "shard/throttle.h"
 #include "shard/view.h"

@@ -132,6 +132,7 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
     int rc = cnk_shard_services_open(shard, on_retry);
     cnk_coord_settings groups = broker->options.groups;
     groups.share_groups = &broker->share_groups;
+    groups.clock = cnk_shard_run_clock(shard);
     groups.expiry = (cnk_coord_expiry){judge_expiry, report_expiry, shard};
     if (rc == 0) rc = cnk_coord_shard_new(broker->io, shard->loop, &groups, &shard->coord_shard);
     const size_t keys = CNK_LOG_NODE_KEYS_MAX / broker->shard_count;
@@ -161,6 +162,7 @@ int cnk_shard_open(cnk_broker *broker, size_t index, chronik_error *err) {
                                    .gave_up = on_gave_up,
                                    .differs = on_differs,
                                    .saves_tags = saves_tags,
+                                   .clock = cnk_shard_run_clock(shard),
                                    .tick_ms = broker->options.tick_ms,
                                    .sleep_ticks = broker->options.sleep_ticks,
                                    .arg = shard};

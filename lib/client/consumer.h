@@ -64,7 +64,8 @@ typedef struct client_member { /* the shard's; `id` and `generation` are written
     bool assigned;         /* the program does not know its new ones yet */
     bool leads;
     int64_t partitions; /* of all topics, when the leader gave them out */
-    uint64_t retry_ns, beat_ns, polled_ns;
+    uint64_t retry_ns, beat_ns;
+    uint64_t polled_ns;                   /* by the shard's run clock */
     char *beat_id;                        /* the copy of `id` that `beat` borrows */
     uint64_t asked_ns, beat_asked_ns;     /* when `op` and `beat` began */
     bool leave_waits;                     /* for the commits before it */

@@ -183,6 +183,7 @@ static void synced(cnk_group_call *op) {
         m->assigned = true;
         m->rejoins = false;
         m->beat_ns = cnk_client_consumer_now(c) + HEARTBEAT_MS * NS_OF_MS;
+        cnk_run_clock_watch(cnk_shard_run_clock(c->shard->broker), SESSION_MS);
         cnk_client_consumer_schedule(c);
         cnk_client_poll_unpark(c);
     }
@@ -409,7 +410,7 @@ bool cnk_client_member_prepare(chronik_consumer *c, client_call *call) {
     pthread_mutex_lock(&c->mutex);
     const bool resubscribed = c->resubscribed;
     pthread_mutex_unlock(&c->mutex);
-    m->polled_ns = cnk_client_consumer_now(c);
+    m->polled_ns = cnk_shard_run_ns(c->shard->broker);
     m->rejoins |= m->state == MEMBER_IN && resubscribed;
     if (m->lost || (m->rejoins && m->state == MEMBER_IN)) {
         if (!m->told && !m->assigned && has_partitions(c)) {
@@ -425,7 +426,7 @@ bool cnk_client_member_prepare(chronik_consumer *c, client_call *call) {
     }
     if (m->state == MEMBER_IN) return true;
     c->stage = POLL_PARKED;
-    if (m->state == MEMBER_OUT && m->retry_ns <= m->polled_ns && !m->busy && !m->creating) join(c);
+    if (m->state == MEMBER_OUT && m->retry_ns <= cnk_client_consumer_now(c) && !m->busy && !m->creating) join(c);
     if (c->call == call && c->stage == POLL_PARKED) cnk_client_consumer_schedule(c);
     return false;
 }
@@ -462,7 +463,7 @@ static void beat(chronik_consumer *c, uint64_t now) {
 }
 
 /* The others wait in their joins, where nobody can tell them for whom. */
-static void warn_if_awaited(chronik_consumer *c, uint64_t now) {
+static void warn_if_awaited(chronik_consumer *c, uint64_t idle_ns) {
     enum { AWAITED_BEATS = 5000 / HEARTBEAT_MS + 1 };
     client_member *m = &c->member;
     m->idle_beats = m->rejoins && !c->call ? m->idle_beats + 1 : 0;
@@ -471,8 +472,7 @@ static void warn_if_awaited(chronik_consumer *c, uint64_t now) {
         c->rt, CHRONIK_LOG_WARN,
         "the group '%.200s' waits for its member %.300s, a consumer of this process that does not poll. The "
         "other members get no records for up to %lld s more. Poll that consumer, or close it",
-        c->group, m->id ? m->id : "",
-        (long long)(c->poll_interval_ms - (int64_t)((now - m->polled_ns) / NS_OF_MS)) / 1000);
+        c->group, m->id ? m->id : "", (long long)(c->poll_interval_ms - (int64_t)(idle_ns / NS_OF_MS)) / 1000);
 }
 
 void cnk_client_member_tick(chronik_consumer *c, uint64_t now) {
@@ -486,13 +486,16 @@ void cnk_client_member_tick(chronik_consumer *c, uint64_t now) {
     }
     if (m->state != MEMBER_IN || m->lost || now < m->beat_ns) return;
     m->beat_ns = now + HEARTBEAT_MS * NS_OF_MS;
-    if (!c->call && now - m->polled_ns > (uint64_t)c->poll_interval_ms * NS_OF_MS) { /* the program may be stuck */
+    cnk_run_clock_watch(cnk_shard_run_clock(c->shard->broker), SESSION_MS);
+
+    const uint64_t idle_ns = cnk_shard_run_ns(c->shard->broker) - m->polled_ns;
+    if (!c->call && idle_ns > (uint64_t)c->poll_interval_ms * NS_OF_MS) { /* the program may be stuck */
         leave(c);
         m->lost = CHRONIK_EUNKNOWNMEMBER;
         id_set(c, NULL, -1);
         return;
     }
-    warn_if_awaited(c, now);
+    warn_if_awaited(c, idle_ns);
     if (m->leads && partitions_now(c) != m->partitions) {
         m->rejoins = true;
         cnk_client_poll_hurry(c);

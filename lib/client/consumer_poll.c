@@ -42,7 +42,7 @@ static void finish(client_call *call, int error, const char *text) {
     chronik_consumer *c = call->consumer;
     c->call = NULL;
     c->stage = POLL_NONE;
-    c->member.polled_ns = cnk_client_consumer_now(c);
+    c->member.polled_ns = cnk_shard_run_ns(c->shard->broker);
     pthread_mutex_lock(&c->mutex);
     c->polling = false;
     pthread_mutex_unlock(&c->mutex);

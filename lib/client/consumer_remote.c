@@ -270,7 +270,7 @@ client_slot *cnk_client_remote_take(chronik_consumer *c, client_call *call) {
 
 void cnk_client_remote_tick(chronik_consumer *c) {
     const bool idle = c->call ? c->stage == POLL_PARKED
-                              : cnk_client_consumer_now(c) - c->member.polled_ns >= TICK_MS * UINT64_C(1000000);
+                              : cnk_shard_run_ns(c->shard->broker) - c->member.polled_ns >= TICK_MS * UINT64_C(1000000);
     if (!idle || cnk_list_empty(&c->remote.ready) || !cnk_broker_fetches_lack_memory(c->shard->broker)) return;
     drop_all(&c->remote.due);
     drop_all(&c->remote.ready);

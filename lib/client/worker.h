@@ -115,7 +115,8 @@ typedef struct client_worker {
     cnk_list commits; /* client_call.commit_link */
     struct {
         client_call *call; /* NULL: none is under way */
-        uint64_t number, deadline_ns, ended_ns;
+        uint64_t number, deadline_ns;
+        uint64_t ended_ns;          /* by the shard's run clock */
         bool sweeps;                /* it ends when all sources are empty */
         bool fetching;              /* from one source at a time: a crash costs each fetched job an attempt */
         struct worker_lease *lease; /* fetched, and not delivered yet */

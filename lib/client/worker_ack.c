@@ -35,7 +35,7 @@ static int check_job(const worker_lease *lease, worker_job *job, bool *ret_urgen
     const client_worker *w = lease->source->worker;
     if (w->closed) return CHRONIK_ESHUTDOWN;
     if (!job || job->state == JOB_UNTAKEN) return CHRONIK_EINVAL;
-    const uint64_t now_ns = cnk_client_worker_now_anywhere(w);
+    const uint64_t now_ns = cnk_run_clock_at(lease->clock, cnk_client_worker_now_anywhere(w));
     if (job->state != JOB_OPEN || cnk_client_lease_close_late(lease, job, now_ns)) return CHRONIK_ERECORDSTATE;
     *ret_urgent = job->expires_ns < now_ns + WORKER_NS_OF_MS * WORKER_TICK_MS * 2;
     return 0;

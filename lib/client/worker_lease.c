@@ -87,7 +87,8 @@ static bool take(worker_lease *lease, int rc, int64_t offset, bool has_clock) {
     worker_job *job = &lease->jobs[lease->next++];
     lease->unreadable = false;
     if (job->state != JOB_UNTAKEN) return false;
-    if (has_clock && cnk_client_worker_now_anywhere(lease->source->worker) >= job->expires_ns) {
+    if (has_clock &&
+        cnk_run_clock_at(lease->clock, cnk_client_worker_now_anywhere(lease->source->worker)) >= job->expires_ns) {
         cnk_client_lease_ack(lease, job, CNK_ACK_UNTAKEN, -1);
         return false;
     }
@@ -160,6 +161,23 @@ bool cnk_client_lease_close_late(const worker_lease *lease, worker_job *job, uin
 /* Of the locks that the source's call has made or renewed. */
 static uint64_t lock_ns(const worker_source *s) { return (uint64_t)s->call.op.lock_ms * WORKER_NS_OF_MS; }
 
+/* A single node's pause extends its locks. In a cluster another node may have ended them meanwhile, so all time counts. */
+static const cnk_run_clock *lock_clock(const worker_source *s) {
+    const cnk_shard *shard = s->worker->shard->broker;
+    if (cnk_client_worker_in_cluster(s->worker)) return NULL;
+
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(cnk_shard_image(shard), &s->route.topic_id);
+    if (topic == NULL || s->route.partition >= topic->partition_total) return NULL;
+    return cnk_broker_run_clock_of(cnk_shard_broker(shard), topic->partitions[s->route.partition].stream);
+}
+
+/* Returns the earliest end of those locks, by the lease's clock. A pause during the call counts. */
+static uint64_t lock_end_ns(const worker_lease *lease) {
+    const worker_source *s = lease->source;
+    const uint64_t now_ns = cnk_client_worker_now(s->worker), end_ns = s->asked_ns + lock_ns(s);
+    return end_ns > now_ns ? cnk_run_clock_at(lease->clock, now_ns) + (end_ns - now_ns) : 0;
+}
+
 /* A job has come again. An acknowledgement from its old lease would hit the new lock. */
 static void supersede(worker_lease *old, worker_lease *lease) {
     for (worker_job *job = old->jobs; job < old->jobs + old->count; job++) {
@@ -177,10 +195,13 @@ int cnk_client_lease_fill(worker_lease *lease, worker_source *s) {
     *lease = (worker_lease){.source = s, .held = true, .data = {cnk_malloc((size_t)part->bytes + 1), part->bytes}};
     lease->record = next_record;
     lease->round_ns = s->asked_ns + lock_ns(s) / ROUNDS;
+    lease->clock = lock_clock(s);
+
+    const uint64_t expires_ns = lock_end_ns(lease);
     for (const cnk_share_acquired *a = part->acquired; a < part->acquired + part->acquired_count; a++)
         for (int64_t offset = a->first; offset <= a->last && lease->count < (size_t)w->records_max; offset++)
             lease->jobs[lease->count++] =
-                (worker_job){.offset = offset, .expires_ns = s->asked_ns + lock_ns(s), .deliveries = a->deliveries};
+                (worker_job){.offset = offset, .expires_ns = expires_ns, .deliveries = a->deliveries};
     pthread_mutex_lock(&w->mutex);
     CNK_LIST_EACH (l, &s->leases) supersede(lease_of(l), lease);
     cnk_list_push_back(&s->leases, &lease->node);
@@ -293,14 +314,14 @@ static int told_error(int error) {
 }
 
 /* The job of a deleted topic is gone, whatever its answer. */
-static void settle_job(worker_source *s, worker_job *job) {
+static void settle_job(worker_source *s, worker_job *job, uint64_t expires_ns) {
     const int error = s->call.part.ack_error;
     if (!job->sent) return;
     job->sent = false;
     if (job->due && job->ack != CNK_ACK_RENEW) return; /* this was a renewal, and the job's answer follows */
     job->due = false;
     if (error == 0) {
-        job->expires_ns = s->asked_ns + lock_ns(s);
+        job->expires_ns = expires_ns;
     } else if (job->state == JOB_UNTAKEN) { /* its lock is in doubt, so the program does not get it */
         job->state = JOB_CLOSED;
         job->ack = CNK_ACK_UNTAKEN;
@@ -310,7 +331,15 @@ static void settle_job(worker_source *s, worker_job *job) {
     }
 }
 
-void cnk_client_leases_settle(worker_source *s) { each_job(s, settle_job); }
+void cnk_client_leases_settle(worker_source *s) {
+    pthread_mutex_lock(&s->worker->mutex);
+    CNK_LIST_EACH (l, &s->leases) {
+        worker_lease *lease = lease_of(l);
+        const uint64_t expires_ns = lock_end_ns(lease);
+        for (size_t i = 0; i < lease->count; i++) settle_job(s, &lease->jobs[i], expires_ns);
+    }
+    pthread_mutex_unlock(&s->worker->mutex);
+}
 
 static uint64_t sweep(worker_lease *lease, uint64_t lowest) {
     bool needed = lease->held || lease->left.any;

@@ -14,6 +14,7 @@
 #define CNK_CLIENT_WORKER_LEASE_H
 
 #include "client/worker.h"
+#include "io/run_clock.h"
 
 enum { JOB_UNTAKEN, JOB_OPEN, JOB_PASSING, JOB_LEFT, JOB_CLOSED };
 
@@ -34,10 +35,11 @@ typedef struct worker_job {
 typedef struct worker_lease {
     cnk_list node; /* in source->leases */
     worker_source *source;
-    bool held;         /* by a poll or its event */
-    bool abandoned;    /* the program can acknowledge no more */
-    uint64_t round_ns; /* of the next renewals */
-    int idle_rounds;   /* since the program took a job */
+    const cnk_run_clock *clock; /* of its jobs' `expires_ns`; may be NULL */
+    bool held;                  /* by a poll or its event */
+    bool abandoned;             /* the program can acknowledge no more */
+    uint64_t round_ns;          /* of the next renewals */
+    int idle_rounds;            /* since the program took a job */
     struct {
         bool any;
         uint64_t ticket;   /* of the first poll or commit after the event was freed */

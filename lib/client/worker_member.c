@@ -333,7 +333,8 @@ uint64_t cnk_client_worker_member_advance(client_worker *w, const char *missing)
     if (m->step != STEP_NONE || w->canceled) return UINT64_MAX;
     const uint64_t now = m->asked_ns = cnk_client_worker_now(w);
     const bool polled = cnk_client_worker_is_polled(w);
-    if (w->closed || (!polled && now - w->poll.ended_ns >= (uint64_t)w->poll_interval_ms * WORKER_NS_OF_MS)) {
+    const uint64_t idle_ns = cnk_shard_run_ns(w->shard->broker) - w->poll.ended_ns;
+    if (w->closed || (!polled && idle_ns >= (uint64_t)w->poll_interval_ms * WORKER_NS_OF_MS)) {
         m->assigned = false;
         if (m->known) beat(w, CNK_MEMBER_LEAVES);
         return UINT64_MAX;

@@ -18,7 +18,7 @@ static void end_take(cnk_client_take *take, int error, const char *text) {
     cnk_list_remove(&take->node);
     if (error) cnk_error(&take->error, error, 0, "%s", text ? text : chronik_strerror(error));
     w->takes.count--;
-    w->poll.ended_ns = cnk_client_worker_now(w);
+    w->poll.ended_ns = cnk_shard_run_ns(w->shard->broker);
     take->worker = NULL;
     cnk_service_task_end(take->task, error, take->error.text);
     cnk_client_worker_unref(w);
@@ -142,8 +142,8 @@ uint64_t cnk_client_takes_advance(client_worker *w, bool complete, uint64_t now_
     return next_ns;
 }
 
-bool cnk_client_takes_have_ceased(const client_worker *w, uint64_t now_ns) {
+bool cnk_client_takes_have_ceased(const client_worker *w) {
     if (w->takes.count > 0) return false;
     const int32_t lock_ms = cnk_meta_group_settings(cnk_shard_image(w->shard->broker), w->group).lock_ms;
-    return now_ns - w->poll.ended_ns >= (uint64_t)lock_ms * WORKER_NS_OF_MS;
+    return cnk_shard_run_ns(w->shard->broker) - w->poll.ended_ns >= (uint64_t)lock_ms * WORKER_NS_OF_MS;
 }

@@ -53,7 +53,7 @@ static void end_poll(client_worker *w, int error, const char *text) {
         deliver(call, w->poll.lease);
     w->poll.lease = NULL;
     w->poll.call = NULL;
-    w->poll.ended_ns = cnk_client_worker_now(w);
+    w->poll.ended_ns = cnk_shard_run_ns(w->shard->broker);
     w->polling = false;
     cnk_call_answer(call, error, text);
 }
@@ -121,7 +121,8 @@ static void begin_close(client_worker *w, int poll_error) {
 /* It may free the worker. */
 static void turn(client_worker *w) {
     const uint64_t now = cnk_client_worker_now(w);
-    if (w->takes.user && !w->closed && cnk_client_takes_have_ceased(w, now)) begin_close(w, 0);
+    if (!w->closed) cnk_run_clock_watch(cnk_shard_run_clock(w->shard->broker), WORKER_TICK_MS * UINT64_C(2));
+    if (w->takes.user && !w->closed && cnk_client_takes_have_ceased(w)) begin_close(w, 0);
     const bool polls = cnk_client_worker_is_polled(w) && !w->closed, late = now >= w->poll.deadline_ns;
     const char *missing = polls ? cnk_client_sources_update(w) : NULL;
     uint64_t next_ns = earlier(now + WORKER_TICK_MS * WORKER_NS_OF_MS, cnk_client_worker_member_advance(w, missing));

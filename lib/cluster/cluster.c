@@ -191,13 +191,13 @@ bool cnk_cluster_ended(const cnk_cluster *c, int32_t node) {
 bool cnk_cluster_listed(const cnk_cluster *c, int32_t node) {
     const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
     const uint64_t listed_ns = UINT64_C(1000000) * CNK_CLUSTER_BEAT_MS * CNK_CLUSTER_LISTED_BEATS;
-    if (p && p->gone) return p->heard_ns != 0 && now_ns(c) - p->heard_ns < listed_ns;
+    if (p && p->gone) return p->heard_ns != 0 && cnk_cluster_run_ns(c) - p->heard_ns < listed_ns;
     return cnk_cluster_up(c, node) || (p && p->missed < CNK_CLUSTER_LISTED_BEATS);
 }
 
 static bool is_heard(const cnk_peer *p) {
     if (p->of) return p->of->up && p->heard_ns != 0 && p->missed < CNK_PAIR_SILENT_TICKS;
-    return now_ns(p->cluster) - p->heard_ns < CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000);
+    return cnk_cluster_run_ns(p->cluster) - p->heard_ns < CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000);
 }
 
 /* A node that beats has a connection to this one: so it can answer. */
@@ -213,7 +213,7 @@ void cnk_peer_check(cnk_peer *p) {
 
 void cnk_cluster_refused(cnk_cluster *c, int32_t node) {
     cnk_peer *p = cnk_cluster_peer(c, node);
-    if (p) p->probe.awaited = false;
+    if (p) p->probe.wait_ticks = 0;
     if (p == NULL || p->in[CNK_PEER_LINK_FAST] || p->gone) return;
     p->gone = true; /* once: groups may sleep without it */
     if (p->missed < CNK_CLUSTER_SILENT_BEATS) p->missed = CNK_CLUSTER_SILENT_BEATS;
@@ -529,6 +529,7 @@ static void tick(cnk_cluster *c) {
 
 static void on_timer(void *arg) {
     cnk_cluster *c = arg;
+    cnk_run_clock_pulse(c->options.clock, CNK_CLUSTER_BEAT_MS);
     if (c->options.range.shard == 0) cnk_probe_tick(c);
     tick(c);
     cnk_probe_resume(c);
@@ -585,7 +586,7 @@ static int pair_heard(cnk_peer *p, uint64_t incarnation, uint64_t own_once) {
     const cnk_cluster_hooks *h = &p->cluster->options.hooks;
     if (incarnation != p->incarnation) return CHRONIK_EPROTO;
     lives_heard(p, incarnation, 0, own_once);
-    p->heard_ns = now_ns(p->cluster);
+    p->heard_ns = cnk_cluster_run_ns(p->cluster);
     if (p->missed >= CNK_PAIR_SILENT_TICKS) h->back(h->arg, p->member);
     p->missed = 0;
     cnk_peer_check(p);
@@ -641,7 +642,7 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
     lives_heard(p, incarnation, synced, own_once);
     vouch_heard(p, vouched, compared, vouched_once);
     p->condition = condition;
-    p->heard_ns = now_ns(p->cluster);
+    p->heard_ns = cnk_cluster_run_ns(p->cluster);
     if (p->missed >= CNK_CLUSTER_SILENT_BEATS) h->back(h->arg, p->member);
     p->missed = 0;
     p->gone = false;

@@ -143,8 +143,9 @@ typedef struct cnk_cluster_options {
     bool has_store;
     uint8_t doubts; /* its first beats have them */
     cnk_cluster_hooks hooks;
-    cnk_range range;    /* this shard's */
-    cnk_cluster *first; /* shard 0's, which outlives the others; NULL on shard 0 */
+    cnk_range range;             /* this shard's */
+    cnk_cluster *first;          /* shard 0's, which outlives the others; NULL on shard 0 */
+    struct cnk_run_clock *clock; /* the shard's, which gets a pulse with each beat; may be NULL */
 } cnk_cluster_options;
 
 /* Makes a shard's cluster, copies the options, and starts its timer. Returns 0 or ENOMEM. */
@@ -236,6 +237,8 @@ void cnk_cluster_writable(cnk_cluster *cluster);
 /* Returns true if this node has stood still, and must acknowledge nothing until the others have answered it. The hook
  * `resumed` follows. */
 bool cnk_cluster_withhold(cnk_cluster *cluster);
+/* Returns a node whose answer the acknowledgements wait for since a pause, or -1. Shard 0's thread. */
+int32_t cnk_cluster_awaited(const cnk_cluster *cluster);
 /* Returns whether each other node has compared this start with the last one, or has refused a connection. */
 bool cnk_cluster_all_compared(const cnk_cluster *cluster);
 

@@ -83,7 +83,7 @@ static void attach(cnk_peer_link *l, cnk_peer *p) {
     if (l->class_ == CNK_PEER_LINK_BULK) p->bulk_link++;
     if (l->class_ == CNK_PEER_LINK_CALLS) cnk_calls_server_open(&p->server, l);
     if (l->class_ != CNK_PEER_LINK_FAST) return;
-    const uint64_t now = c->options.loop->ops->now_ns(c->options.loop->self);
+    const uint64_t now = cnk_cluster_run_ns(c);
     p->link = ++c->next_link;
     p->heard_ns = p->of ? 0 : now - CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000); /* it counts when it beats */
     cnk_peer_check(p);

@@ -9,6 +9,7 @@
 #include "cluster/frame.h"
 #include "cluster/guards.h"
 #include "cluster/pairs.h"
+#include "io/run_clock.h"
 
 typedef struct cnk_outgoing { /* a message of Raft's; entries are taken when the connection can take them */
     cnk_list node;
@@ -36,10 +37,10 @@ typedef struct cnk_peer {
     cnk_list calls;                /* without an answer yet */
     uint32_t link;                 /* numbers the connection on which its questions come */
     uint32_t bulk_link, bulk_tick; /* the same for its data; the tick of their last byte */
-    uint64_t heard_ns;
-    uint32_t missed;   /* beats, while this node was running itself */
-    uint32_t quiet;    /* likewise, since the last byte on a link `fast` */
-    uint32_t timeouts; /* a pair only: since it last had all its links */
+    uint64_t heard_ns;             /* by cnk_cluster_run_ns */
+    uint32_t missed;               /* beats, while this node was running itself */
+    uint32_t quiet;                /* likewise, since the last byte on a link `fast` */
+    uint32_t timeouts;             /* a pair only: since it last had all its links */
     cnk_condition condition;
     cnk_guards guards;
     uint64_t incarnation;         /* of its process; 0: it has said none */
@@ -59,7 +60,8 @@ typedef struct cnk_peer {
     struct {                      /* probe.c; of a node, on shard 0 */
         uint32_t after;           /* the last call before the probes */
         bool answered;            /* a later call */
-        bool awaited;             /* since this node has stood still */
+        uint32_t wait_ticks;      /* for so long its answer is still awaited, since this node has stood still */
+        uint64_t pause_ms;        /* of the pause that began this wait */
         uint64_t newcomer, known; /* the incarnations of two processes that may be twins */
     } probe;
     cnk_calls_caller caller;
@@ -86,9 +88,9 @@ struct cnk_cluster {
         _Atomic uint64_t ns;
         _Atomic int64_t wall_ms;
     } lease;
-    cnk_moment tick_due;  /* a later tick means that the node has stood still */
-    uint32_t doubt_ticks; /* for so long it still waits for answers */
-    bool withheld;        /* anything, on this shard */
+    cnk_moment tick_due; /* a later tick means that the node has stood still */
+    bool doubts;         /* it waits for answers */
+    bool withheld;       /* anything, on this shard */
     chronik_timer *timer;
     chronik_post lost_post;
     bool lost_posted, stopping, older;
@@ -116,6 +118,12 @@ struct cnk_cluster {
     uint8_t places[256]; /* in `peers`, by the low byte of the node's id; only a hint */
     cnk_peer peers[CNK_CLUSTER_NODES_MAX];
 };
+
+/* Shard 0 hears the nodes, so all shards judge them by its run clock. */
+static inline uint64_t cnk_cluster_run_ns(const cnk_cluster *c) {
+    const cnk_cluster *first = c->options.first ? c->options.first : c;
+    return cnk_run_clock_at(first->options.clock, c->options.loop->ops->now_ns(c->options.loop->self));
+}
 
 /* NULL: there is none. */
 static inline cnk_peer *cnk_cluster_peer(cnk_cluster *c, int32_t node) {

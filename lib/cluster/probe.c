@@ -5,6 +5,9 @@
  * Once the lease has run out, no shard acknowledges a record until each other node has answered or refused a connection, or DOUBT_TICKS
  * have passed. A survivor never answers: it ends the links, and tells of the dismissal in the next greeting.
  *
+ * A node that was silent for DOUBT_TICKS before the pause has had that wait already, and a majority must be able to work without it. It is
+ * dialled anew at once, and awaited for a part of the pause. Only a pause of more than twice the length extends that wait, so it ends.
+ *
  * Twins. A greeting names a known node's directory, but another process, while the known process is up. The newcomer waits. If the known
  * process answers a later probe, both run at once, and the newcomer is told to end. If the known one goes down instead, the newcomer is in.
  *
@@ -13,7 +16,8 @@
 
 enum {
     REDIAL_TICKS = 20, /* without an answer: the other end may have closed the connection unnoticed */
-    DOUBT_TICKS = 40
+    DOUBT_TICKS = 40,
+    SILENT_PART = 4 /* of a pause: the wait for a silent node */
 };
 
 static cnk_moment now_of(const cnk_cluster *c) {
@@ -38,7 +42,7 @@ static bool has_lease(cnk_cluster *c) {
 
 void cnk_probe_rest(cnk_cluster *c) {
     c->tick_due = (cnk_moment){UINT64_MAX, INT64_MAX};
-    if (c->doubt_ticks == 0) lease_set(c, c->tick_due);
+    if (!c->doubts) lease_set(c, c->tick_due);
 }
 
 bool cnk_cluster_withhold(cnk_cluster *c) {
@@ -67,44 +71,69 @@ static void probe_anew(cnk_peer *p) {
 void cnk_probe_answered(cnk_peer *p, uint32_t id) {
     if (id - p->probe.after - 1 >= p->cluster->next_call - p->probe.after) return;
     p->probe.answered = true;
-    p->probe.awaited = false;
+    p->probe.wait_ticks = 0;
 }
 
 /* ---- standing still ---- */
 
 static bool is_awaited(const cnk_peer *p) {
-    return p->probe.awaited && !cnk_uuid_is_zero(&p->who.directory) && !cnk_cluster_is_dismissed(p->cluster, &p->who);
+    return p->probe.wait_ticks > 0 && !cnk_uuid_is_zero(&p->who.directory) &&
+           !cnk_cluster_is_dismissed(p->cluster, &p->who);
 }
 
-static void doubt_begin(cnk_cluster *c) {
-    c->doubt_ticks = DOUBT_TICKS;
-    for (cnk_peer *p = c->peers; p < c->peers + c->peer_count; p++) {
-        p->probe.awaited = true;
-        probe_anew(p);
-    }
+int32_t cnk_cluster_awaited(const cnk_cluster *c) {
+    for (const cnk_peer *p = c->peers; p < c->peers + c->peer_count; p++)
+        if (is_awaited(p)) return p->who.node;
+    return -1;
 }
 
-static void doubt_go_on(cnk_cluster *c) {
-    bool waits = false;
-    for (cnk_peer *p = c->peers; p < c->peers + c->peer_count; p++) {
-        if (!is_awaited(p)) continue;
-        waits = true;
-        if (c->doubt_ticks == DOUBT_TICKS - REDIAL_TICKS && !p->up) cnk_peer_links_end(p);
-        cnk_peer_probe(p);
+static uint32_t wait_ticks_after(const cnk_peer *p, uint64_t pause_ms) {
+    if (p->missed < DOUBT_TICKS || CNK_REPLICA_BUG(DOUBTS_ANEW)) return DOUBT_TICKS;
+    if (p->probe.wait_ticks > 0 && pause_ms / 2 <= p->probe.pause_ms) return 0;
+
+    const uint64_t ticks = pause_ms / SILENT_PART / CNK_CLUSTER_BEAT_MS;
+    return ticks < DOUBT_TICKS ? (uint32_t)ticks : DOUBT_TICKS;
+}
+
+static void doubt_begin(cnk_peer *p, uint64_t pause_ms) {
+    const uint32_t ticks = wait_ticks_after(p, pause_ms);
+    if (p->missed >= DOUBT_TICKS) cnk_peer_links_end(p); /* the wait may be too short for a later redial */
+    if (ticks > p->probe.wait_ticks) p->probe.wait_ticks = ticks;
+    if (ticks > 0) p->probe.pause_ms = pause_ms;
+    probe_anew(p);
+}
+
+static void doubt_go_on(cnk_peer *p) {
+    if (!is_awaited(p)) {
+        p->probe.wait_ticks = 0;
+        return;
     }
-    c->doubt_ticks = waits ? c->doubt_ticks - 1 : 0;
+
+    if (p->probe.wait_ticks == DOUBT_TICKS - REDIAL_TICKS && !p->up) cnk_peer_links_end(p);
+    cnk_peer_probe(p);
+    p->probe.wait_ticks--;
+}
+
+/* Returns the time since the last tick, by the clock that has gone further. */
+static uint64_t pause_ms_until(const cnk_cluster *c, cnk_moment now) {
+    const uint64_t steady_ms = now.ns > c->tick_due.ns ? (now.ns - c->tick_due.ns) / 1000000 : 0;
+    const uint64_t wall_ms = now.wall_ms > c->tick_due.wall_ms ? (uint64_t)(now.wall_ms - c->tick_due.wall_ms) : 0;
+    return CNK_CLUSTER_SILENCE_MS + (steady_ms > wall_ms ? steady_ms : wall_ms);
 }
 
 void cnk_probe_tick(cnk_cluster *c) {
     const cnk_moment now = now_of(c);
-    if (is_after(now, c->tick_due))
-        doubt_begin(c);
-    else if (c->doubt_ticks > 0)
-        doubt_go_on(c);
+    for (cnk_peer *p = c->peers; p < c->peers + c->peer_count; p++)
+        if (is_after(now, c->tick_due))
+            doubt_begin(p, pause_ms_until(c, now));
+        else
+            doubt_go_on(p);
+    c->doubts = cnk_cluster_awaited(c) >= 0;
+
     /* The others take this node for down no sooner. */
     c->tick_due =
         (cnk_moment){now.ns + CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000), now.wall_ms + CNK_CLUSTER_SILENCE_MS};
-    lease_set(c, c->doubt_ticks > 0 ? (cnk_moment){0, 0} : c->tick_due);
+    lease_set(c, c->doubts ? (cnk_moment){0, 0} : c->tick_due);
 }
 
 /* ---- twins ---- */

@@ -17,8 +17,7 @@ void cnk_peer_link_heard(cnk_peer_link *l) {
     /* The node's beats wait behind a frame that is still arriving. */
     if (l == p->in[CNK_PEER_LINK_FAST] && l->begin < l->end && !p->of && p->up &&
         p->missed < CNK_CLUSTER_SILENT_BEATS) {
-        const chronik_loop *loop = p->cluster->options.loop;
-        p->heard_ns = loop->ops->now_ns(loop->self);
+        p->heard_ns = cnk_cluster_run_ns(p->cluster);
         p->missed = 0;
     }
 }

@@ -135,7 +135,7 @@ static bool has_left(const cnk_nodes *n, int32_t node) {
 static void on_up(void *arg, int32_t node, bool up) {
     cnk_nodes *n = arg;
     for (size_t i = 0; i < n->known_count; i++)
-        if (n->known[i].id == node) n->known[i].down_ns = up ? 0 : now_ns(n);
+        if (n->known[i].id == node) n->known[i].down_ns = up ? 0 : cnk_shard_run_ns(n->shard);
     if (cnk_nodes_is_first(n) && !has_left(n, node) && !n->shard->stopping)
         cnk_shard_notice(first(n), up ? 0 : CHRONIK_ECLOSED, "node %d is %s", (int)node, up ? "up" : "down");
     cnk_shard_retry_later(first(n));
@@ -221,7 +221,7 @@ static size_t place_of(const cnk_nodes *n, int32_t node) {
 static void know(cnk_nodes *n, size_t at, const cnk_voter *who) {
     if (at == n->known_count) {
         memset(&n->known[at], 0, sizeof n->known[at]);
-        n->known[n->known_count].down_ns = now_ns(n);
+        n->known[n->known_count].down_ns = cnk_shard_run_ns(n->shard);
         n->known[n->known_count++].id = who->node;
     }
     if (!cnk_uuid_is_zero(&n->known[at].directory) && !cnk_uuid_equal(&n->known[at].directory, &who->directory)) {
@@ -411,7 +411,7 @@ static int controller_new(cnk_shard *shard) {
     n->shard = shard;
     for (size_t i = 0; i < o->nodes.count; i++)
         if (o->nodes.voter[i].node != o->node_id) {
-            n->known[n->known_count].down_ns = now_ns(n);
+            n->known[n->known_count].down_ns = cnk_shard_run_ns(n->shard);
             n->known[n->known_count++].id = o->nodes.voter[i].node;
         }
     cnk_list_init(&n->controller->refills);
@@ -424,6 +424,7 @@ static int controller_new(cnk_shard *shard) {
                              .loop = shard->loop,
                              .range = {(uint8_t)shard->index, (uint8_t)broker->shard_count},
                              .first = cnk_broker_cluster(broker),
+                             .clock = cnk_shard_run_clock(shard),
                              .wal = broker->wal,
                              .cluster_id = o->cluster_id,
                              .self = {o->node_id, o->directory_id},

@@ -164,8 +164,8 @@ static bool has_only_replicas(const cnk_nodes *n) {
 bool cnk_controller_halt_await_peers(cnk_nodes *n) {
     uint64_t *until_ns = &n->controller->halt.wait_ns;
     if (n->broker->options.release == 0 || cnk_cluster_all_compared(n->cluster) || !has_only_replicas(n)) return false;
-    if (*until_ns == 0) *until_ns = cnk_shard_now_ns(n->shard) + CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000);
-    return cnk_shard_now_ns(n->shard) < *until_ns;
+    if (*until_ns == 0) *until_ns = cnk_shard_run_ns(n->shard) + CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000);
+    return cnk_shard_run_ns(n->shard) < *until_ns;
 }
 
 bool cnk_controller_halt_is_whole(const cnk_nodes *n) {

@@ -55,7 +55,7 @@ static bool is_away(const cnk_nodes *n, int32_t node) {
     if (timeout_ns == 0 || BROKER_BUG(VOTER_STAYS)) return false;
     for (size_t i = 0; i < n->known_count; i++)
         if (n->known[i].id == node && n->known[i].down_ns != 0)
-            return cnk_shard_now_ns(cnk_nodes_shard(n)) - n->known[i].down_ns >= timeout_ns;
+            return cnk_shard_run_ns(n->shard) - n->known[i].down_ns >= timeout_ns;
     return false;
 }
 

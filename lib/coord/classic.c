@@ -45,7 +45,7 @@ void cnk_classic_move(cnk_group *g, cnk_coord_state to, int64_t now_ms) {
 void cnk_classic_session(cnk_member *m, int32_t timeout_ms, uint64_t now_ns) {
     m->session.fire = on_session;
     m->session.arg = m;
-    cnk_coord_timer_set(m->group->groups->shard, &m->session, now_ns + (uint64_t)timeout_ms * MS);
+    cnk_coord_session_set(m->group->groups->shard, &m->session, now_ns + (uint64_t)timeout_ms * MS);
 }
 
 /* ---- answers ---------------------------------------------------------------------------------------------------- */
@@ -230,8 +230,7 @@ static int load(cnk_group *g, cnk_reader *r, int version, const cnk_coord_group_
 
 /* A consumer group has become classic. No member has joined yet, so the rebalance writes and answers nothing here. */
 static int converted(cnk_group *g, int64_t now_ms) {
-    const chronik_loop *loop = g->groups->shard->loop;
-    cnk_coord_out out = {.now_ns = loop->ops->now_ns(loop->self), .now_ms = now_ms};
+    cnk_coord_out out = {.now_ns = cnk_coord_now_ns(g->groups->shard), .now_ms = now_ms};
     CNK_LIST_EACH (node, &g->members) {
         cnk_member *m = CNK_CONTAINER(node, cnk_member, node);
         cnk_classic_session(m, m->session_timeout_ms, out.now_ns);

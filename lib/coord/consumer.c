@@ -89,7 +89,7 @@ static void upkeep_soon(cnk_part *part) {
     cnk_coord_timer *timer = &cnk_consumer_group_of(part)->upkeep;
     timer->fire = on_upkeep;
     if (m->serving && (part->classic > 0 || part->records[CNK_PART_EXTRA].count > 0))
-        cnk_coord_timer_set(m->shard, timer, m->shard->loop->ops->now_ns(m->shard->loop->self));
+        cnk_coord_timer_set(m->shard, timer, cnk_coord_now_ns(m->shard));
 }
 
 static int count_names(cnk_part *part, const cnk_part_record *record, int change) {

@@ -104,6 +104,7 @@ typedef struct cnk_coord_settings { /* broker options */
     /* The share groups of each tenant, in one table for all shards. NULL: they are not counted. */
     struct cnk_tallies *share_groups;
     cnk_coord_expiry expiry;
+    struct cnk_run_clock *clock; /* of all timers; NULL: the loop's clock */
 } cnk_coord_settings;
 
 #define CNK_COORD_SETTINGS_INIT                                                                                        \

@@ -84,6 +84,10 @@ static inline void cnk_coord_report(const cnk_coord_shard *shard, cnk_limit whic
     if (e->report) e->report(e->arg, which, id, held_by);
 }
 
+/* Returns the time of all timers and steps. It leaves out the node's own pauses. */
+uint64_t cnk_coord_now_ns(const cnk_coord_shard *shard);
+/* Sets a timer that judges a member, and watches for pauses until it is due. */
+void cnk_coord_session_set(cnk_coord_shard *shard, cnk_coord_timer *timer, uint64_t at_ns);
 void cnk_coord_timer_set(cnk_coord_shard *shard, cnk_coord_timer *timer, uint64_t at_ns); /* again: moves it */
 void cnk_coord_timer_clear(cnk_coord_shard *shard, cnk_coord_timer *timer);
 void cnk_coord_timers_fire(void *shard);

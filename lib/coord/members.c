@@ -258,11 +258,11 @@ static void on_timeout(cnk_coord_timer *timer);
 
 static void timeout_set(cnk_part_member *member, cnk_part_timeout *timeout, int64_t after_ms) {
     const cnk_groups *m = member->part->group->groups;
-    const uint64_t now_ns = m->shard->loop->ops->now_ns(m->shard->loop->self);
+    const uint64_t now_ns = cnk_coord_now_ns(m->shard);
     timeout->timer.fire = on_timeout;
     timeout->timer.arg = member;
     timeout->stalled_ns = cnk_coord_stalled_ns(m->instance);
-    cnk_coord_timer_set(m->shard, &timeout->timer, now_ns + (after_ms > 0 ? (uint64_t)after_ms * MS : 0));
+    cnk_coord_session_set(m->shard, &timeout->timer, now_ns + (after_ms > 0 ? (uint64_t)after_ms * MS : 0));
 }
 
 /* Time in which the coordinator answered nobody does not count against the member. */

@@ -745,7 +745,7 @@ static void on_expiry(cnk_coord_timer *timer) {
 }
 
 void cnk_offsets_expiry_start(cnk_groups *m) {
-    uint64_t now = m->shard->loop->ops->now_ns(m->shard->loop->self);
+    uint64_t now = cnk_coord_now_ns(m->shard);
     m->expiry.fire = on_expiry;
     m->expiry.arg = m;
     cnk_coord_timer_set(m->shard, &m->expiry, now + (uint64_t)m->shard->settings.offsets_check_ms * UINT64_C(1000000));

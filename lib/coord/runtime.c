@@ -264,7 +264,7 @@ void cnk_coord_event(void *instance, cnk_coord_timer *timer, step_function step,
     cnk_coord *c = instance;
     CNK_ASSERT(c->state == ACTIVE);
     if (c->stuck_batch.len > 0 || c->saving) {
-        uint64_t now = c->shard->loop->ops->now_ns(c->shard->loop->self);
+        uint64_t now = cnk_coord_now_ns(c->shard);
         cnk_coord_timer_set(c->shard, timer, now + CNK_COORD_STUCK_MS * UINT64_C(1000000));
     } else {
         run(c, step, arg);
@@ -282,7 +282,7 @@ void cnk_coord_writable(cnk_coord *c) {
     if (c->stuck_batch.len == 0) return;
     int rc = append(c, &c->stuck_batch, &appended);
     if (rc == CHRONIK_EAGAIN && !appended) return;
-    c->stalled_ns += c->shard->loop->ops->now_ns(c->shard->loop->self) - c->stuck_since_ns;
+    c->stalled_ns += cnk_coord_now_ns(c->shard) - c->stuck_since_ns;
     cnk_list answered, orders;
     move(&c->stuck, &answered);
     move(&c->stuck_orders, &orders);
@@ -350,7 +350,7 @@ void cnk_coord_out_continue(cnk_coord_out *out, cnk_coord_call *call) {
 }
 
 static void run(cnk_coord *c, step_function step, void *arg) {
-    cnk_coord_out out = {.now_ns = c->shard->loop->ops->now_ns(c->shard->loop->self),
+    cnk_coord_out out = {.now_ns = cnk_coord_now_ns(c->shard),
                          .now_ms = c->shard->loop->ops->wall_ms(c->shard->loop->self),
                          .log_end = cnk_log_end(cnk_replica_log(c->replica))};
     bool appended = false;
@@ -590,7 +590,7 @@ static int load_batches(cnk_coord *c, const uint8_t *p, size_t len) {
 }
 
 static void load_later(cnk_coord *c) {
-    uint64_t now = c->shard->loop->ops->now_ns(c->shard->loop->self);
+    uint64_t now = cnk_coord_now_ns(c->shard);
     cnk_coord_timer_set(c->shard, &c->retry, now + CNK_COORD_RETRY_MS * UINT64_C(1000000));
 }
 

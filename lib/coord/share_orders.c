@@ -40,7 +40,7 @@ static void wake_in(cnk_share_group *g, uint32_t ms) {
     cnk_coord_shard *shard = machine_of(g)->shard;
     g->timer.fire = on_timer;
     g->timer.arg = g;
-    cnk_coord_timer_set(shard, &g->timer, shard->loop->ops->now_ns(shard->loop->self) + ms * NS_OF_MS);
+    cnk_coord_timer_set(shard, &g->timer, cnk_coord_now_ns(shard) + ms * NS_OF_MS);
 }
 
 void cnk_share_orders_wake(cnk_share_group *g) {

@@ -4,6 +4,7 @@
  * Owner: the shard's thread. */
 #include "base/assert.h"
 #include "coord/machine.h"
+#include "io/run_clock.h"
 
 static cnk_coord_timer *meld(cnk_coord_timer *a, cnk_coord_timer *b) {
     if (a == NULL) return b;
@@ -62,7 +63,7 @@ static void update(cnk_coord_shard *shard) {
     uint64_t at = shard->root ? shard->root->at_ns : UINT64_MAX;
     if (shard->firing || at >= shard->timer_at) return;
     shard->timer_at = at;
-    shard->loop->ops->timer_set(shard->loop->self, shard->timer, at);
+    shard->loop->ops->timer_set(shard->loop->self, shard->timer, cnk_run_clock_due(shard->settings.clock, at));
 }
 
 void cnk_coord_timer_set(cnk_coord_shard *shard, cnk_coord_timer *timer, uint64_t at_ns) {
@@ -74,13 +75,23 @@ void cnk_coord_timer_set(cnk_coord_shard *shard, cnk_coord_timer *timer, uint64_
     update(shard);
 }
 
+uint64_t cnk_coord_now_ns(const cnk_coord_shard *shard) {
+    return cnk_run_clock_at(shard->settings.clock, shard->loop->ops->now_ns(shard->loop->self));
+}
+
+void cnk_coord_session_set(cnk_coord_shard *shard, cnk_coord_timer *timer, uint64_t at_ns) {
+    const uint64_t now_ns = cnk_coord_now_ns(shard);
+    if (at_ns > now_ns) cnk_run_clock_watch(shard->settings.clock, (at_ns - now_ns) / 1000000);
+    cnk_coord_timer_set(shard, timer, at_ns);
+}
+
 void cnk_coord_timer_clear(cnk_coord_shard *shard, cnk_coord_timer *timer) {
     if (timer->set) take_out(shard, timer);
 }
 
 void cnk_coord_timers_fire(void *arg) {
     cnk_coord_shard *shard = arg;
-    uint64_t now = shard->loop->ops->now_ns(shard->loop->self);
+    uint64_t now = cnk_coord_now_ns(shard);
     shard->timer_at = UINT64_MAX;
     shard->firing = true;
     while (shard->root && shard->root->at_ns <= now) {

@@ -34,7 +34,7 @@ static void on_expiry(cnk_coord_timer *timer);
 static void send_markers(cnk_coord_order *order);
 static void release_held(cnk_coord_order *order);
 
-static uint64_t now_ns(const cnk_txns *m) { return m->shard->loop->ops->now_ns(m->shard->loop->self); }
+static uint64_t now_ns(const cnk_txns *m) { return cnk_coord_now_ns(m->shard); }
 static int64_t now_ms(const cnk_txns *m) { return m->shard->loop->ops->wall_ms(m->shard->loop->self); }
 
 cnk_txn *cnk_txns_find(const cnk_txns *m, cnk_text id) { return cnk_map_get_bytes(&m->by_id, id.p, id.len); }

@@ -118,7 +118,10 @@ void cnk_delivery_drop(cnk_share_queue *q) {
 }
 
 void cnk_delivery_refresh(cnk_share_queue *q) {
-    q->window.now_ms = (int64_t)(cnk_shard_now_ns(q->shard) / 1000000);
+    const uint64_t now_ns = cnk_shard_now_ns(q->shard);
+    const uint64_t paused_ns = now_ns - cnk_run_clock_at(cnk_shard_run_clock(q->shard), now_ns);
+    cnk_delivery_window_time_set(&q->window, (int64_t)(now_ns / 1000000), (int64_t)(paused_ns / 1000000));
+
     if (q->image_version == q->shard->image->version) return;
     const cnk_group_settings s = cnk_meta_group_settings(q->shard->image, q->group);
     q->image_version = q->shard->image->version;

@@ -46,6 +46,7 @@ static void work(cnk_share_queue *q) {
         w->totals.due_ms, keep_ms, log_ms, check_ms, q->state.retry.at_ms, q->read.retry.at_ms, q->letters.retry.at_ms};
     for (size_t i = 0; i < sizeof times / sizeof *times; i++)
         if (times[i] > now_ms && times[i] != CNK_WINDOW_NEVER) (void)set_timer(q, times[i]);
+    if (w->totals.locked > 0) cnk_run_clock_watch(cnk_shard_run_clock(q->shard), (uint64_t)w->rules.lock_ms);
     cnk_delivery_gauge(q);
     cnk_delivery_wake_next(q);
     if (q->ready) cnk_delivery_letters_send(q);

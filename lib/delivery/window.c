@@ -294,6 +294,16 @@ void cnk_delivery_window_release(cnk_delivery_window *w, uint64_t holder) {
     }
 }
 
+/* totals.due_ms stays, so at worst the next expiry finds nothing. */
+void cnk_delivery_window_time_set(cnk_delivery_window *w, int64_t now_ms, int64_t paused_ms) {
+    w->now_ms = now_ms;
+    if (paused_ms <= w->paused_ms) return;
+
+    for (size_t i = 0; i < w->count; i++)
+        if (w->spans[i].state == CNK_SHARE_ACQUIRED) w->spans[i].due_ms += paused_ms - w->paused_ms;
+    w->paused_ms = paused_ms;
+}
+
 void cnk_delivery_window_expire(cnk_delivery_window *w) {
     int64_t unanswered = 0;
     for (size_t i = 0; i < w->count; i++)

@@ -65,6 +65,7 @@ typedef struct cnk_delivery_window {
     cnk_counter *stats; /* by cnk_queue_stat */
     /* the window's */
     int64_t start, end;
+    int64_t paused_ms; /* of the last cnk_delivery_window_time_set */
     cnk_window_span *spans;
     size_t count, capacity;
     uint64_t version; /* rises with every change that must be stored */
@@ -82,6 +83,8 @@ int cnk_delivery_window_load(cnk_delivery_window *w, int64_t start, const cnk_sh
 size_t cnk_delivery_window_store(cnk_delivery_window *w, bool snapshot, int64_t wall_ms, cnk_share_range *ret_ranges);
 void cnk_delivery_window_free(cnk_delivery_window *w);
 void cnk_delivery_window_settle(cnk_delivery_window *w);
+/* Sets `now_ms`. `paused_ms` is the sum of the node's own pauses. Locks are extended by them, and delays are not. */
+void cnk_delivery_window_time_set(cnk_delivery_window *w, int64_t now_ms, int64_t paused_ms);
 
 /* The first offsets from `from` on that may be delivered. Those from `end` on are one endless span. */
 cnk_window_span cnk_delivery_window_available(const cnk_delivery_window *w, int64_t from);

@@ -115,8 +115,7 @@ static bool cannot_follow(const cnk_replica *r, const chronik_raft_message *m) {
 
 /* Ticks with a heartbeat are counted, not time: either node may stand still. */
 static cnk_diverge_action ignore_leader(cnk_replica *r, const chronik_raft_message *m) {
-    const chronik_loop *loop = r->shard->options.loop;
-    const uint32_t tick = cnk_replica_tick_of(r->shard, loop->ops->now_ns(loop->self));
+    const uint32_t tick = cnk_replica_tick_now(r->shard);
     const unsigned usual = (unsigned)r->shard->raft.election_ticks >> r->shard->timeouts.doublings;
     cnk_divergence *d = &r->divergence;
     if (m->type != CHRONIK_RAFT_HEARTBEAT || tick == d->tick || d->beats == UINT16_MAX) return CNK_DIVERGE_IGNORE;

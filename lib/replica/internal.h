@@ -4,6 +4,7 @@
 
 #include <chronik/raft.h>
 
+#include "io/run_clock.h"
 #include "replica/congestion.h"
 #include "replica/diverge.h"
 #include "replica/notices.h"
@@ -119,8 +120,13 @@ static inline uint64_t cnk_replica_tick_ns(const cnk_replica_shard *shard) {
     return (uint64_t)(shard->options.tick_ms ? shard->options.tick_ms : CNK_REPLICA_TICK_MS) * UINT64_C(1000000);
 }
 
-static inline uint32_t cnk_replica_tick_of(const cnk_replica_shard *shard, uint64_t now_ns) {
-    return (uint32_t)(now_ns / cnk_replica_tick_ns(shard));
+static inline uint64_t cnk_replica_run_ns(const cnk_replica_shard *shard) {
+    const chronik_loop *loop = shard->options.loop;
+    return cnk_run_clock_at(shard->options.clock, loop->ops->now_ns(loop->self));
+}
+
+static inline uint32_t cnk_replica_tick_now(const cnk_replica_shard *shard) {
+    return (uint32_t)(cnk_replica_run_ns(shard) / cnk_replica_tick_ns(shard));
 }
 
 /* config.c */

@@ -319,8 +319,7 @@ void cnk_replica_shard_silent(cnk_replica_shard *shard, uint64_t member, bool fi
 }
 
 void cnk_replica_shard_back(cnk_replica_shard *shard, uint64_t member) {
-    const chronik_loop *loop = shard->options.loop;
-    shard->hope = cnk_replica_tick_of(shard, loop->ops->now_ns(loop->self));
+    shard->hope = cnk_replica_tick_now(shard);
     tell_all(&shard->groups, CHRONIK_RAFT_WAKE, member, leader);
     tell_all(&shard->sleepers, CHRONIK_RAFT_WAKE, member, leader);
 }

@@ -96,7 +96,8 @@ typedef struct cnk_replica_shard_options {
     bool (*saves_tags)(void *arg);
     /* May deleted entries stay for the member on this node? For the own node: is there room for them? NULL: none stay. */
     bool (*may_spare)(void *arg, int32_t node);
-    uint32_t tick_ms;     /* 0: CNK_REPLICA_TICK_MS */
+    const struct cnk_run_clock *clock; /* of the ticks; NULL: the loop's clock */
+    uint32_t tick_ms;                  /* 0: CNK_REPLICA_TICK_MS */
     uint16_t sleep_ticks; /* that a group of several is idle before it sleeps. 0: CNK_REPLICA_SLEEP_TICKS */
     bool joins;           /* a recovered stream whose members are others may yet let this node in */
     void *arg;
@@ -437,6 +438,7 @@ enum cnk_replica_bug {
     CNK_REPLICA_BUG_COUNTS_ENTRIES,    /* a follower keeps up only if it lacks few entries */
     CNK_REPLICA_BUG_TRIMS_NEEDED,      /* a trim takes the entries that a follower or a copy needs next */
     CNK_REPLICA_BUG_FIXED_TIMEOUT,     /* the election timeout stays, however late the answers are */
+    CNK_REPLICA_BUG_DOUBTS_ANEW,       /* each pause begins the whole wait for a silent node anew */
     CNK_REPLICA_BUG_TICKS_ON,          /* groups time out while their messages wait in a backlog */
     CNK_REPLICA_BUG_SLEEPS_ON          /* a silent node wakes nobody */
 };

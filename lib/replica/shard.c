@@ -118,16 +118,15 @@ static void on_durable(void *arg, cnk_wal_stream *stream, uint64_t durable_index
 static void tick_later(cnk_replica_shard *shard) {
     const chronik_loop *loop = shard->options.loop;
     shard->ticking = !cnk_list_empty(&shard->groups);
-    if (shard->ticking)
-        loop->ops->timer_set(loop->self, shard->ticks,
-                             (loop->ops->now_ns(loop->self) / cnk_replica_tick_ns(shard) + 1) *
-                                 cnk_replica_tick_ns(shard));
+    if (!shard->ticking) return;
+
+    const uint64_t tick_ns = cnk_replica_tick_ns(shard), next_ns = (cnk_replica_run_ns(shard) / tick_ns + 1) * tick_ns;
+    loop->ops->timer_set(loop->self, shard->ticks, cnk_run_clock_due(shard->options.clock, next_ns));
 }
 
 static void tick(void *arg) {
     cnk_replica_shard *shard = arg;
-    const chronik_loop *loop = shard->options.loop;
-    const uint32_t now = cnk_replica_tick_of(shard, loop->ops->now_ns(loop->self));
+    const uint32_t now = cnk_replica_tick_now(shard);
     cnk_list rest, *node;
     cnk_replica_congestion_tick(shard, now);
     cnk_timeouts_shard_tick(shard, now);

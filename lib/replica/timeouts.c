@@ -76,10 +76,9 @@ static bool answers_lost_term(const cnk_replica *r, const chronik_raft_message *
 }
 
 void cnk_timeouts_heard(cnk_replica *r, const chronik_raft_message *m) {
-    const chronik_loop *loop = r->shard->options.loop;
     cnk_timeouts *t = &r->timeouts;
     while (m->type == CHRONIK_RAFT_TIMEOUT_NOW && r->shard->timeouts.doublings < cnk_timeouts_doublings_of(m))
-        double_timeout(r->shard, cnk_replica_tick_of(r->shard, loop->ops->now_ns(loop->self)));
+        double_timeout(r->shard, cnk_replica_tick_now(r->shard));
     if (r->now == 0) return;
     if (m->type == CHRONIK_RAFT_VOTE_REPLY && t->awaits_vote) {
         t->awaits_vote = false;

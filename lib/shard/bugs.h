@@ -101,6 +101,8 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_STALE_READ,      /* a read asks this node's replica for the log's end */
     CNK_BROKER_BUG_MIXED_SNAPSHOTS, /* a snapshot's pieces are appended without a comparison */
     CNK_BROKER_BUG_TRIMS_EARLY,     /* commands are trimmed before their snapshot is committed */
+    /* Slow machines. */
+    CNK_BROKER_BUG_COUNTS_PAUSES, /* a node's own pause counts against the others */
     /* Deleted topics that can be restored. */
     CNK_BROKER_BUG_PURGES_RESTORED, /* a purge does not ask whether its topic is still deleted */
     CNK_BROKER_BUG_PURGES_BY_NAME,  /* a purge hits the topic that has the name now */

@@ -27,7 +27,7 @@ bool cnk_shard_early_ack_any(cnk_shard *shard) {
 static bool is_late(cnk_shard *shard) {
     const bool oldest = shard->early_ack.oldest_rows > synced_rows(shard);
     const uint64_t since_ns = oldest ? shard->early_ack.oldest_ns : shard->early_ack.ns;
-    return cnk_shard_early_ack_any(shard) && cnk_shard_now_ns(shard) - since_ns >= ticks_ns(shard, LATE_TICKS);
+    return cnk_shard_early_ack_any(shard) && cnk_shard_run_ns(shard) - since_ns >= ticks_ns(shard, LATE_TICKS);
 }
 
 static bool lacks(const cnk_partition *p) {
@@ -46,7 +46,7 @@ void cnk_shard_early_ack_given(cnk_partition *p, uint64_t index) {
     cnk_shard *shard = p->shard;
     if (index > p->early_ack.index) p->early_ack.index = index;
     shard->early_ack.rows = cnk_wal_port_appended(cnk_shard_port(shard));
-    shard->early_ack.ns = cnk_shard_now_ns(shard);
+    shard->early_ack.ns = cnk_shard_run_ns(shard);
     cnk_counter_add(&shard->stats.early_acks, 1);
     if (shard->early_ack.oldest_rows > synced_rows(shard)) return;
     shard->early_ack.oldest_rows = shard->early_ack.rows;
@@ -65,8 +65,9 @@ static void on_lapse(cnk_deadline *deadline) {
 static bool arm_lapse(cnk_shard *shard) {
     cnk_deadline *lapse = &shard->early_ack.lapse;
     lapse->fire = on_lapse;
-    return !shard->stopping && cnk_shard_now_ns(shard) < lapse_ns(shard) &&
-           (lapse->slot != 0 || cnk_shard_deadline_set(shard, lapse, lapse_ns(shard)) == 0);
+    return !shard->stopping && cnk_shard_run_ns(shard) < lapse_ns(shard) &&
+           (lapse->slot != 0 ||
+            cnk_shard_deadline_set(shard, lapse, cnk_run_clock_due(&shard->pauses.clock, lapse_ns(shard))) == 0);
 }
 
 bool cnk_shard_early_ack_hold(const cnk_partition *p, cnk_barrier *b, chronik_post *post) {

@@ -63,8 +63,8 @@ uint64_t cnk_shard_peers_version(const cnk_broker *broker, uint64_t version) {
             n->known[i].behind_ns = 0;
             continue;
         }
-        if (n->known[i].behind_ns == 0) n->known[i].behind_ns = cnk_shard_now_ns(&broker->shards[0]);
-        if (cnk_shard_now_ns(&broker->shards[0]) - n->known[i].behind_ns < CNK_NODES_LAG_MS * UINT64_C(1000000))
+        if (n->known[i].behind_ns == 0) n->known[i].behind_ns = cnk_shard_run_ns(&broker->shards[0]);
+        if (cnk_shard_run_ns(&broker->shards[0]) - n->known[i].behind_ns < CNK_NODES_LAG_MS * UINT64_C(1000000))
             version = n->known[i].version;
     }
     return version;

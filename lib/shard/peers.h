@@ -39,8 +39,8 @@ typedef struct cnk_nodes {
         int32_t id;
         cnk_uuid directory;  /* zero: not known yet */
         uint64_t version;    /* of the metadata that it goes by */
-        uint64_t behind_ns;  /* since when it lags; 0: it does not */
-        uint64_t down_ns;    /* since when it is down; 0: it is up */
+        uint64_t behind_ns;  /* since when it lags, by the run clock; 0: it does not */
+        uint64_t down_ns;    /* since when it is down, likewise; 0: it is up */
         uint32_t rounds;     /* of balancing, that it has been up */
         cnk_meta_link moved; /* its new address, from its greeting; host "": it has not moved */
     } known[CNK_CLUSTER_NODES_MAX];

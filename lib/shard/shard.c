@@ -37,7 +37,8 @@ static inline int heap_reserve(cnk_shard *shard) {
 int cnk_shard_services_open(cnk_shard *shard, void (*on_retry)(void *shard)) {
     const chronik_loop *loop = shard->loop;
     shard->read_pool = cnk_rope_pool_new(shard->broker->options.fetch_cold_bytes_max);
-    if (shard->read_pool == NULL || heap_reserve(shard) != 0) return CHRONIK_ENOMEM;
+    if (shard->read_pool == NULL || heap_reserve(shard) != 0 || cnk_shard_pauses_open(shard) != 0)
+        return CHRONIK_ENOMEM;
     const int rc = loop->ops->timer_new(loop->self, on_timer, shard, &shard->deadlines.timer);
     return rc ? rc : loop->ops->timer_new(loop->self, on_retry, shard, &shard->retry);
 }
@@ -46,6 +47,7 @@ void cnk_shard_services_close(cnk_shard *shard) {
     const chronik_loop *loop = shard->loop;
     loop->ops->timer_free(loop->self, shard->deadlines.timer);
     loop->ops->timer_free(loop->self, shard->retry);
+    cnk_run_clock_close(&shard->pauses.clock);
     cnk_free(shard->deadlines.heap);
     cnk_rope_pool_free(shard->read_pool);
 }
@@ -112,6 +114,7 @@ cnk_meta_image *cnk_shard_image(const cnk_shard *shard) { return shard->image; }
 uint64_t cnk_broker_connect(cnk_shard *shard, const chronik_address *peer) {
     (void)peer;
     cnk_counter_add(&shard->stats.connections, 1);
+    cnk_run_clock_watch(&shard->pauses.clock, CNK_PAUSE_LONG_MS);
     return ++shard->next_connection * shard->broker->shard_count + shard->index;
 }
 

@@ -14,6 +14,7 @@
 #include "shard/bugs.h"
 #include "shard/op_shard.h"
 #include "shard/options.h"
+#include "shard/pauses.h"
 #include "shard/rights.h"
 
 /* Named limits (T8). */
@@ -303,6 +304,7 @@ struct cnk_shard {
     struct cnk_expiry_log *expiry_log;
     uint64_t compacting; /* the stream under compaction; 0: none */
     struct cnk_archive *archive;
+    cnk_shard_pauses pauses;
     struct {
         int64_t next, end; /* of the block */
         int64_t spare_end; /* of the block that follows it; 0: there is none */

@@ -458,6 +458,32 @@ START_TEST(a_node_that_has_stood_still_asks_the_others_first) {
 }
 END_TEST
 
+/* Returns the ticks for which node 1 withholds after the pause, but no more than `ticks_max`. */
+static int ticks_in_doubt(couple *c, uint64_t pause_ms, int ticks_max) {
+    int ticks = 0;
+    c->one.now_ns += pause_ms * 1000000;
+    c->one.fire(c->one.fire_arg);
+    ck_assert_int_eq(cnk_cluster_awaited(c->one.cluster), 2);
+    for (; ticks < ticks_max && cnk_cluster_withhold(c->one.cluster); ticks++) c->one.fire(c->one.fire_arg);
+    return ticks;
+}
+
+START_TEST(the_wait_for_a_silent_node_ends) {
+    couple c;
+    couple_begin(&c);
+    ck_assert_int_eq(ticks_in_doubt(&c, 2500, 100), 40);
+    ck_assert_int_eq(ticks_in_doubt(&c, 2500, 100), 6);
+
+    ck_assert_int_eq(ticks_in_doubt(&c, 20000, 30), 30);
+    ck_assert_int_eq(ticks_in_doubt(&c, 20000, 100), 10); /* a similar pause does not extend it */
+
+    ck_assert_int_eq(ticks_in_doubt(&c, 2500, 5), 5);
+    ck_assert_int_eq(ticks_in_doubt(&c, 60000, 100), 40); /* a long one does */
+    ck_assert_int_eq(cnk_cluster_awaited(c.one.cluster), -1);
+    couple_end(&c);
+}
+END_TEST
+
 START_TEST(a_node_below_the_level_is_ignored) {
     couple c;
     cnk_cluster_call calls[2] = {{.done = on_answer}, {.done = on_answer}};
@@ -495,6 +521,7 @@ int main(void) {
     tcase_add_test(t, a_twin_ends_once_the_known_process_has_answered);
     tcase_add_loop_test(t, a_new_process_is_no_twin_of_a_dead_one, 0, 2);
     tcase_add_loop_test(t, a_node_that_has_stood_still_asks_the_others_first, 0, 6);
+    tcase_add_test(t, the_wait_for_a_silent_node_ends);
     tcase_add_test(t, a_node_below_the_level_is_ignored);
     suite_add_tcase(s, t);
     SRunner *r = srunner_create(s);
