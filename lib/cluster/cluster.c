@@ -3,7 +3,7 @@
 #include "base/mem.h"
 #include "cluster/internal.h"
 
-enum { BEATS_UNCOMPARED = 3 };
+enum { BEATS_UNCOMPARED = 3, EXCUSED_MS_MAX = 8000 };
 
 static void tick(cnk_cluster *c);
 static void on_timer(void *arg);
@@ -195,9 +195,17 @@ bool cnk_cluster_listed(const cnk_cluster *c, int32_t node) {
     return cnk_cluster_up(c, node) || (p && p->missed < CNK_CLUSTER_LISTED_BEATS);
 }
 
+/* A node's usual pause is no sign of its end. It is excused as far as this node pauses itself, and so would lead no better. */
+static uint64_t excused_ns(const cnk_peer *p) {
+    const uint32_t own_ms = p->cluster->condition.delay.pause_ms, its_ms = p->condition.delay.pause_ms;
+    const uint32_t ms = own_ms < its_ms ? own_ms : its_ms;
+    if (!p->up || CNK_REPLICA_BUG(IGNORES_PAUSES)) return 0;
+    return (ms < EXCUSED_MS_MAX ? ms : EXCUSED_MS_MAX) * UINT64_C(1000000);
+}
+
 static bool is_heard(const cnk_peer *p) {
     if (p->of) return p->of->up && p->heard_ns != 0 && p->missed < CNK_PAIR_SILENT_TICKS;
-    return cnk_cluster_run_ns(p->cluster) - p->heard_ns < CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000);
+    return cnk_cluster_run_ns(p->cluster) - p->heard_ns < CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000) + excused_ns(p);
 }
 
 /* A node that beats has a connection to this one: so it can answer. */
@@ -451,7 +459,11 @@ void cnk_peer_beat(cnk_peer *p) {
         cnk_write_le64(&w, p->incarnation);
         cnk_write_le64(&w, p->vouched_once);
     }
-    if (h->vouches && p->cluster->guards.told) cnk_guards_write(&p->cluster->guards, &w);
+    if (h->vouches && p->cluster->guards.told) {
+        cnk_guards_write(&p->cluster->guards, &w);
+        cnk_write_le32(&w, own->delay.fsync_ms);
+        cnk_write_le32(&w, own->delay.pause_ms);
+    }
     cnk_frame_end(&w, CNK_FRAME_BEAT, 1, 0);
     (void)note(p, CNK_PEER_LINK_FAST, &w);
 }
@@ -473,6 +485,8 @@ void cnk_cluster_condition_set(cnk_cluster *c, cnk_condition own) {
     beat(c);
 }
 
+void cnk_cluster_delay_set(cnk_cluster *c, cnk_delay own) { c->condition.delay = own; }
+
 cnk_condition cnk_cluster_condition(const cnk_cluster *c, int32_t node) {
     const cnk_peer *p = cnk_cluster_peer((cnk_cluster *)(uintptr_t)c, node);
     return p ? p->condition : node == c->options.self.node ? c->condition : (cnk_condition){0};
@@ -485,6 +499,8 @@ bool cnk_cluster_full(const cnk_cluster *c, int32_t node) {
 /* Beats are counted, not timed: a node that has stood still itself has heard nobody, and means nothing by it. */
 static void miss(cnk_peer *p) {
     const cnk_cluster_hooks *h = &p->cluster->options.hooks;
+    if (cnk_cluster_run_ns(p->cluster) - p->heard_ns < excused_ns(p)) return;
+
     if (++p->missed % CNK_CLUSTER_SILENT_BEATS == 0 && !cnk_uuid_is_zero(&p->who.directory))
         h->silent(h->arg, p->member, p->missed == CNK_CLUSTER_SILENT_BEATS);
     if (p->missed % CNK_CLUSTER_SILENT_BEATS == 0) cnk_cluster_changed(p->cluster);
@@ -631,6 +647,10 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
     }
     cnk_guards guards = {0};
     if (cnk_reader_left(&r) > 0) cnk_guards_read(&r, &guards);
+    if (cnk_reader_left(&r) > 0) {
+        condition.delay.fsync_ms = cnk_read_le32(&r);
+        condition.delay.pause_ms = cnk_read_le32(&r);
+    }
     if (r.error != 0) return CHRONIK_EPROTO;
     if (p->of) return pair_heard(p, incarnation, own_once);
     cnk_peer_level_heard(p, condition.level);

@@ -25,6 +25,7 @@
 #include "base/list.h"
 #include "cluster/found.h"
 #include "meta/meta.h"
+#include "replica/delays.h"
 #include "replica/ranges.h"
 #include "replica/replica.h"
 #include "wal/wal.h"
@@ -83,6 +84,7 @@ typedef struct cnk_condition {
     bool lacks_store;    /* it cannot read the records that are in the cluster's */
     uint8_t doubts;      /* CNK_DOUBT_… */
     cnk_uuid store_id;   /* of its own, until the metadata has recorded one; zero: unknown */
+    cnk_delay delay;
 } cnk_condition;
 
 typedef struct cnk_cluster_hooks {
@@ -213,6 +215,8 @@ void cnk_cluster_lead(cnk_cluster *cluster, int32_t node, uint64_t stream, int32
                       const cnk_meta_list *out_of_sync);
 /* Sets this node's condition, and sends a beat with it at once. */
 void cnk_cluster_condition_set(cnk_cluster *cluster, cnk_condition own);
+/* Sets the delay in this node's condition. The next beat tells it. */
+void cnk_cluster_delay_set(cnk_cluster *cluster, cnk_delay own);
 /* Returns a node's condition as it was heard last, or zeros for an unknown node. */
 cnk_condition cnk_cluster_condition(const cnk_cluster *cluster, int32_t node);
 /* Returns whether the node is up and its disk is full. */

@@ -23,7 +23,8 @@
  *            · u64 size of the disk · u8 bits (1: it has an object store; 2: it lacks the cluster's; 4, 8, 16: CNK_DOUBT_…) · 16 id of its store
  *            · u64 how far the sender vouches for its log (0: not at all) · u64 the receiver's incarnation, as the sender knows it
  *            · u64 how far the receiver has last vouched in an earlier one · the options that guard the sender (guards.c)
- *            (earlier releases end after the version, after the level, before or after the headroom, after the size, or after the id)
+ *            · u32 ms of its fsyncs · u32 ms of its pauses
+ *            (earlier releases end after the version, after the level, before or after the headroom, the size, the id or the options)
  *   FOUND    found.c                                        from a node that has no cluster yet; answered by the same
  *
  * After its greeting, the link `calls` has only these. Their payloads are record batches, which have their own CRCs.

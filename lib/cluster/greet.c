@@ -86,6 +86,7 @@ static void attach(cnk_peer_link *l, cnk_peer *p) {
     const uint64_t now = cnk_cluster_run_ns(c);
     p->link = ++c->next_link;
     p->heard_ns = p->of ? 0 : now - CNK_CLUSTER_SILENCE_MS * UINT64_C(1000000); /* it counts when it beats */
+    p->condition.delay.pause_ms = 0;                                            /* and no pause excuses it until then */
     cnk_peer_check(p);
 }
 

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "cluster/pairs.h"
 #include "controller/controller.h"
+#include "controller/disk_health.h"
 #include "controller/halt.h"
 #include "controller/preferred_leader.h"
 #include "request/forward_events.h"
@@ -41,6 +42,7 @@ static void deliver(cnk_tour *tour, cnk_shard *shard) {
     cnk_controller_doubt(n);
     cnk_controller_halt_look(n);
     cnk_controller_roster(n, &b->roster);
+    cnk_controller_delays_note(n);
     b->report = (cnk_shard_report){.stalled = n->controller->disk.stalled,
                                    .ready = n->confirmed && cnk_pairs_settled(n->cluster),
                                    .caught_up = n->controller->caught_up.reached,

@@ -1,6 +1,7 @@
 /* Watches this node's disk. While it hangs or is full, or the node lacks the object store, other nodes lead.
  *
  * Raft does not notice either: heartbeats need no disk. So the node looks for itself, and tells the others in its beats.
+ * They also tell how long its fsyncs and pauses take (replica/delays.h). A slow disk costs the lead only where a majority is much faster.
  * Looks are counted, not timed, since a process that has stood still knows nothing about its disk.
  *
  * Owner: the shard's thread. Each shard watches its own writes, and shard 0 judges for the node. */
@@ -14,10 +15,13 @@
 #include "request/produce.h"
 #include "shard/peers.h"
 #include "shard/publish.h"
+#include "wal/hang.h"
 
 #define LOOK_TICKS 4u
 #define SPACE_LOOKS 5u      /* between measurements of the free space */
 #define HUNG_LOOKS 5u       /* without a sync, while something waits for one */
+#define ALL_HUNG_LOOKS 25u  /* then it hangs even if the other disks do, too */
+#define IDLE_LOOKS 150u     /* without an fsync; then the last one is forgotten */
 #define ABANDONED_LOOKS 10u /* then waiting producers are sent to the new leaders */
 
 /* A log that has all the files it may have makes no new one, so it does not find the disk full. It stays so until packs are written again. */
@@ -38,14 +42,69 @@ static void look_at_port(cnk_nodes *n) {
     n->controller->disk.durable = durable;
 }
 
+static uint32_t look_ms(const cnk_nodes *n) {
+    return LOOK_TICKS * (n->broker->options.tick_ms ? n->broker->options.tick_ms : CNK_REPLICA_TICK_MS);
+}
+
+static uint32_t longest_stall(const cnk_nodes *n) {
+    uint32_t looks = n->controller->disk.stalled;
+    for (size_t i = 1; i < n->broker->shard_count && !BROKER_BUG(FIRST_PORT); i++)
+        if (n->broker->shards[i].nodes->report.stalled > looks) looks = n->broker->shards[i].nodes->report.stalled;
+
+    const uint32_t since_fsync = n->controller->disk.fsyncs.idle; /* a report may be older than that */
+    return looks < since_fsync ? looks : since_fsync;
+}
+
+static void fsync_ended(const cnk_nodes *n, uint32_t looks) {
+    cnk_controller *c = n->controller;
+    const bool is_slow = looks >= HUNG_LOOKS && c->disk.fsyncs.last >= HUNG_LOOKS;
+    if (is_slow && !c->disk.fsyncs.logged)
+        cnk_shard_notice(n->shard, CHRONIK_ETIMEDOUT, "the disk is slow: an fsync takes about %u ms",
+                         (unsigned)((looks + 1) * look_ms(n)));
+
+    c->disk.fsyncs.logged = is_slow || (c->disk.fsyncs.logged && looks > 0);
+    c->disk.fsyncs.last = looks;
+    c->disk.fsyncs.open = c->disk.fsyncs.idle = 0;
+}
+
+/* The first look that meets an fsync says nothing about its length. */
+static uint32_t looks_waited(const cnk_controller *c) { return c->disk.fsyncs.open > 0 ? c->disk.fsyncs.open - 1 : 0; }
+
+static void time_fsyncs(const cnk_nodes *n, uint64_t count) {
+    cnk_controller *c = n->controller;
+    const uint64_t ended = count - c->disk.fsyncs.count;
+    c->disk.fsyncs.count = count;
+
+    if (ended > 0) fsync_ended(n, ended == 1 ? looks_waited(c) : 0);
+    c->disk.fsyncs.open = cnk_wal_waits_for_disk(n->broker->wal) ? c->disk.fsyncs.open + 1 : 0;
+    if (BROKER_BUG(FIRST_PORT) && c->disk.stalled == 0) c->disk.fsyncs.open = 0;
+    if (++c->disk.fsyncs.idle >= IDLE_LOOKS) c->disk.fsyncs.last = 0;
+
+    const uint32_t looks = looks_waited(c) > c->disk.fsyncs.last ? looks_waited(c) : c->disk.fsyncs.last;
+    cnk_cluster_delay_set(n->cluster, (cnk_delay){looks * look_ms(n), cnk_shard_recurring_pause_ms(n->shard)});
+}
+
+/* A disk hangs if a write takes much longer than its own last fsync, and than that of some other node. */
+static bool is_hung(const cnk_nodes *n) {
+    const uint32_t looks = longest_stall(n), last = n->controller->disk.fsyncs.last;
+    if (looks < HUNG_LOOKS) return false;
+    if (BROKER_BUG(SLOW_IS_HUNG)) return true;
+    if (looks < CNK_DELAY_RATIO * (last < ALL_HUNG_LOOKS ? last : ALL_HUNG_LOOKS)) return false;
+
+    for (size_t i = 0; i < n->known_count; i++)
+        if (cnk_cluster_condition(n->cluster, n->known[i].id).delay.fsync_ms / look_ms(n) * CNK_DELAY_RATIO <= looks)
+            return true;
+    return looks >= ALL_HUNG_LOOKS || n->known_count == 0;
+}
+
 static cnk_disk_state look(cnk_nodes *n) {
     cnk_wal_stats wal;
     cnk_wal_stats_get(n->broker->wal, &wal);
+    time_fsyncs(n, wal.syncs);
+
     if (wal.fenced) return CNK_DISK_FAILED;
     if (update_starved(n, &wal) || wal.full) return CNK_DISK_FULL;
-    for (size_t i = 1; i < n->broker->shard_count && !BROKER_BUG(FIRST_PORT); i++)
-        if (n->broker->shards[i].nodes->report.stalled >= HUNG_LOOKS) return CNK_DISK_HUNG;
-    return n->controller->disk.stalled >= HUNG_LOOKS ? CNK_DISK_HUNG : CNK_DISK_WELL;
+    return is_hung(n) ? CNK_DISK_HUNG : CNK_DISK_WELL;
 }
 
 /* The log has its own lines for a full disk and a failed one. */
@@ -71,14 +130,51 @@ static void abandon(cnk_partition *p) {
     cnk_delete_records_gone(p, CHRONIK_ENOTLEADER);
 }
 
+static void note_delay(const cnk_nodes *n, int32_t node) {
+    cnk_replica_delays_add(n->shard->replicas, node, !cnk_cluster_up(n->cluster, node),
+                           cnk_cluster_condition(n->cluster, node).delay);
+}
+
+void cnk_controller_delays_note(const cnk_nodes *n) {
+    cnk_replica_delays_clear(n->shard->replicas);
+    note_delay(n, n->broker->options.node_id);
+    for (size_t i = 0; i < n->known_count; i++) note_delay(n, n->known[i].id);
+}
+
+static bool is_slow(const cnk_nodes *n, cnk_condition its) {
+    return its.disk == CNK_DISK_HUNG || its.delay.fsync_ms >= HUNG_LOOKS * look_ms(n);
+}
+
+bool cnk_controller_disks_are_slow(const cnk_nodes *n, const cnk_replica *r, int32_t node) {
+    return is_slow(n, cnk_cluster_condition(n->cluster, node)) ||
+           cnk_replica_majority_delay(r).fsync_ms >= HUNG_LOOKS * look_ms(n);
+}
+
+static bool is_majority_faster(const cnk_nodes *n, const cnk_replica *r) {
+    const cnk_condition own = cnk_cluster_condition(n->cluster, n->broker->options.node_id);
+    return own.delay.fsync_ms / CNK_DELAY_RATIO >= cnk_replica_majority_delay(r).fsync_ms;
+}
+
+/* Returns whether any other node would lead better, however slow it is. */
+static bool is_unfit(const cnk_nodes *n) {
+    const int32_t self = n->broker->options.node_id;
+    const uint8_t disk = cnk_cluster_condition(n->cluster, self).disk;
+    if (disk == CNK_DISK_WELL) return !cnk_shard_peers_may_lead(n, self);
+    return disk == CNK_DISK_FULL || (disk == CNK_DISK_HUNG && BROKER_BUG(SLOW_IS_HUNG));
+}
+
+static void offer_lead(const cnk_nodes *n, cnk_replica *r) {
+    if (!cnk_replica_leads(r)) return;
+    if (is_unfit(n) || is_majority_faster(n, r)) (void)cnk_shard_peers_step_back(n, r, n->controller->disk.turn);
+}
+
 static void step_back(cnk_nodes *n) {
     cnk_partition *p;
     n->controller->disk.turn++;
-    if (cnk_nodes_is_first(n))
-        (void)cnk_shard_peers_step_back(n, cnk_publisher_replica(n->broker->publisher), n->controller->disk.turn);
+    if (cnk_nodes_is_first(n)) offer_lead(n, cnk_publisher_replica(n->broker->publisher));
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
         if (p->replica == NULL || p->gone) continue;
-        (void)cnk_shard_peers_step_back(n, p->replica, n->controller->disk.turn);
+        offer_lead(n, p->replica);
         if (n->controller->disk.stalled >= ABANDONED_LOOKS) abandon(p);
     }
 }
@@ -114,10 +210,8 @@ static void measure(const cnk_nodes *n) {
 }
 
 static bool should_step_back(const cnk_nodes *n) {
-    const int32_t self = n->broker->options.node_id;
-    const uint8_t disk = cnk_cluster_condition(n->cluster, self).disk;
-    if (disk == CNK_DISK_WELL) return !cnk_shard_peers_may_lead(n, self);
-    return (disk == CNK_DISK_HUNG || disk == CNK_DISK_FULL) && !BROKER_BUG(HANGS_ON);
+    const cnk_condition own = cnk_cluster_condition(n->cluster, n->broker->options.node_id);
+    return own.disk != CNK_DISK_FAILED && (is_unfit(n) || is_slow(n, own)) && !BROKER_BUG(HANGS_ON);
 }
 
 static void on_due(cnk_deadline *deadline) {
@@ -131,6 +225,7 @@ static void on_due(cnk_deadline *deadline) {
         cnk_controller_doubts_look(n);
         cnk_shard_peers_changed(n); /* fetches the reports for the next look */
     }
+    cnk_controller_delays_note(n);
     if (should_step_back(n)) step_back(n);
     cnk_controller_disk_full_look(n);
     cnk_shard_peers_after(n, deadline, LOOK_TICKS);

@@ -1,9 +1,11 @@
 /* Leaders go home: the first of a partition's replicas is to lead it, so that all nodes have the same to do. After a failure others lead;
  * once the first one has been well for a whole round, and keeps up, it gets its partition back. A hand-over stops the producers for a moment.
  * So after some that have failed, it is tried again only when that replica has all that is committed.
+ * On slow disks it would stop them for many seconds, so it waits.
  *
  * Owner: the shard's thread. */
 #include "controller/controller.h"
+#include "controller/disk_health.h"
 #include "controller/op_nodes.h"
 #include "controller/preferred_leader.h"
 #include "shard/messages.h"
@@ -16,6 +18,8 @@ static bool goes_home(const cnk_nodes *n, const cnk_meta_partition *mp) {
     for (size_t i = 0; i < n->known_count; i++) steady |= n->known[i].id == mp->replicas[0] && n->known[i].rounds > 1;
     const cnk_partition *p = steady ? cnk_shard_partition(cnk_nodes_shard(n), mp->stream) : NULL;
     if (p == NULL || p->gone || p->replica == NULL || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return false;
+    if (cnk_controller_disks_are_slow(n, p->replica, mp->replicas[0]) && !BROKER_BUG(RETURNS_TO_SLOW)) return false;
+
     const uint64_t member = cnk_shard_peers_member(n, mp->replicas[0]);
     const bool has_all =
         cnk_replica_match(p->replica, member, &has) == 0 && has >= cnk_replica_commit_index(p->replica);

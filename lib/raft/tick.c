@@ -3,6 +3,7 @@
  * Between ticks a group does not know the time; what sets a timer then counts from the last tick, and after a sleep,
  * when there was none, from the next (`rearm`). Clocks that jump or drift cost elections, never safety. */
 #include "raft/internal.h"
+#include "raft/slowdown.h"
 
 static void leader_tick(chronik_raft *g, cnk_raft_out *out, uint32_t before);
 static bool period_end(chronik_raft *g);
@@ -27,6 +28,14 @@ void cnk_raft_tick(chronik_raft *g, cnk_raft_out *out, uint32_t now) {
         cnk_raft_stand(g, out);
     else if (g->is_lost)
         cnk_raft_call(g, out);
+}
+
+void cnk_raft_slow_down(chronik_raft *g, uint32_t now, uint32_t factor) {
+    const uint32_t passed = now - g->now_ticks;
+    if ((int32_t)passed <= 0 || g->asleep || g->rearm) return;
+
+    const uint32_t counted = (g->now_ticks % factor + passed) / factor;
+    g->heard_ticks += passed - counted;
 }
 
 /* Whatever happens to a sleeping group but the passing of time. */

@@ -55,7 +55,7 @@ static void report(cnk_replica *r, cnk_replica_difference what, const chronik_ra
 void cnk_replica_stamp(const cnk_replica *r, chronik_raft_message *m) {
     if (is_leaders(m)) {
         m->hint = (uint64_t)tag_of(r, m->term) << 32 | (m->log_term ? tag_of(r, m->log_term) : 0);
-        if (m->type != CHRONIK_RAFT_APPEND) m->hint |= r->shard->timeouts.doublings;
+        if (m->type != CHRONIK_RAFT_APPEND) m->hint |= cnk_timeouts_doublings_told(r, m);
     } else if (is_grant(m) || (m->type == CHRONIK_RAFT_HEARTBEAT_REPLY && m->index == 0)) {
         m->commit = last_committed(r);
         m->log_term = term_at(r, m->commit);

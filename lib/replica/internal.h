@@ -6,6 +6,7 @@
 
 #include "io/run_clock.h"
 #include "replica/congestion.h"
+#include "replica/delays.h"
 #include "replica/diverge.h"
 #include "replica/notices.h"
 #include "replica/progress.h"
@@ -112,8 +113,10 @@ struct cnk_replica_shard {
     cnk_congestion congestion;
     struct { /* timeouts.c */
         uint32_t doublings, doubled_tick, slow_tick;
+        uint32_t slowed_tick; /* when a leader last had a slowdown; 0: long ago */
     } timeouts;
     cnk_replica vacant;
+    cnk_delays delays;
 };
 
 static inline uint64_t cnk_replica_tick_ns(const cnk_replica_shard *shard) {

@@ -11,6 +11,7 @@
 #include "replica/internal.h"
 
 #define MARKS 8u
+#define REPLACED_TICKS 2u
 #define BEHIND_MAX 16u
 
 typedef struct mark {
@@ -20,6 +21,8 @@ typedef struct mark {
 typedef struct held {
     cnk_list node;
     uint64_t lsn;
+    uint64_t durable_rows; /* the port's, when it was last replaced */
+    uint32_t tick;         /* when the first one in this place began to wait */
     chronik_raft_message message;
 } held;
 
@@ -93,15 +96,28 @@ static bool replaces(const chronik_raft_message *a, const chronik_raft_message *
     return a->type == b->type && a->to == b->to && a->type != CHRONIK_RAFT_APPEND;
 }
 
+/* Under a steady load, the newest acknowledgement always waits for a later fsync. So one stays if it has waited for some ticks, and its own
+ * fsync is under way. */
+static bool stays(const cnk_peers *p, const held *h, uint64_t durable_rows) {
+    return h->message.type == CHRONIK_RAFT_APPEND_REPLY && h->durable_rows != durable_rows &&
+           p->replica->now - h->tick >= REPLACED_TICKS && !CNK_REPLICA_BUG(STARVES_ACKS);
+}
+
 static void hold(cnk_peers *p, const chronik_raft_message *m, uint64_t lsn) {
+    const uint64_t durable_rows = cnk_wal_port_durable(p->replica->shard->port);
     held *h = NULL;
     CNK_LIST_EACH (node, &p->held)
         if (replaces(&CNK_CONTAINER(node, held, node)->message, m)) h = CNK_CONTAINER(node, held, node);
-    if (h)
+
+    if (h && !stays(p, h, durable_rows)) {
         cnk_list_remove(&h->node);
-    else
+    } else {
         h = cnk_malloc(sizeof *h);
-    if (h == NULL) return;
+        if (h == NULL) return;
+        h->tick = p->replica->now;
+    }
+
+    h->durable_rows = durable_rows;
     h->lsn = lsn;
     h->message = *m;
     cnk_list_push_back(&p->held, &h->node);

@@ -197,6 +197,7 @@ void cnk_replica_raft_tick(cnk_replica *r, uint32_t now) {
         const bool led = cnk_replica_leads(r);
         r->ticked = now;
         cnk_progress_tick(r);
+        cnk_timeouts_slow_down(r);
         (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_TICK, .now = now - r->skipped});
         cnk_timeouts_ticked(r, led);
     }

@@ -438,6 +438,9 @@ enum cnk_replica_bug {
     CNK_REPLICA_BUG_COUNTS_ENTRIES,    /* a follower keeps up only if it lacks few entries */
     CNK_REPLICA_BUG_TRIMS_NEEDED,      /* a trim takes the entries that a follower or a copy needs next */
     CNK_REPLICA_BUG_FIXED_TIMEOUT,     /* the election timeout stays, however late the answers are */
+    CNK_REPLICA_BUG_IGNORES_FSYNCS,    /* timeouts do not follow the measured fsyncs */
+    CNK_REPLICA_BUG_IGNORES_PAUSES,    /* nor the measured pauses */
+    CNK_REPLICA_BUG_STARVES_ACKS,      /* each APPEND puts the waiting acknowledgement off to a later fsync */
     CNK_REPLICA_BUG_DOUBTS_ANEW,       /* each pause begins the whole wait for a silent node anew */
     CNK_REPLICA_BUG_TICKS_ON,          /* groups time out while their messages wait in a backlog */
     CNK_REPLICA_BUG_SLEEPS_ON          /* a silent node wakes nobody */

@@ -1,6 +1,9 @@
-/* Raft elects nobody while answers take longer than the election timeout, and a leader steps down before its entries have arrived. The cause
- * may be distance, a slow line, a slow disk or a starved processor. So the timeout of all groups of the shard doubles when one group meets
- * a late answer twice:
+/* Raft elects nobody while answers take longer than the election timeout, and a leader steps down before its entries have arrived. 
+ *
+ * Nodes measure their fsyncs and pauses (delays.h). A group's timeout covers a round trip of its fastest majority at once, up to
+ * TIMEOUT_TICKS_MAX. Its clock is slowed for that, so a timeout that is running follows each change.
+ *
+ * The network's delay shows only in the answers. So the timeout of all groups of the shard doubles when one group meets a late answer twice:
  *
  *  - a vote comes after more than half of the timeout, and there is still no leader;
  *  - a follower answers a leader that has timed out meanwhile.
@@ -13,17 +16,69 @@
  * Owner: the shard's thread. */
 #include "replica/timeouts.h"
 
+#include "raft/slowdown.h"
 #include "replica/internal.h"
 
-enum { DOUBLINGS_MAX = 4, CALM_TICKS = 1200 };
+enum {
+    DOUBLINGS_MAX = 4,
+    CALM_TICKS = 1200,
+    TIMEOUT_TICKS_MAX =
+        320,               /* twice the longest timeout that a heartbeat can tell; diverge.c waits for eight of those */
+    ROUND_TRIP_FSYNCS = 4, /* the candidate's and the voter's, each behind one that is under way */
+    ROUND_TRIP_PAUSES = 2
+};
 
 static uint32_t clock_of(const cnk_replica *r) { return r->now == 0 ? 0 : r->now - r->skipped; }
+
+static uint32_t timeout_of(const cnk_replica *r) {
+    return r->shard->raft.election_ticks * (r->timeouts.slowdown ? r->timeouts.slowdown : 1u);
+}
+
+/* Heartbeats and pre-votes need no disk, so a dead leader is missed as soon as ever. A vote needs this node's disk, too. */
+static uint32_t awaited_fsync_ms(const cnk_replica *r, uint32_t majority_ms) {
+    const cnk_wal_state *log = cnk_wal_stream_state(r->stream);
+    chronik_raft_status now = {0};
+    chronik_raft_status_get(r->raft, &now);
+    if (now.role == CHRONIK_RAFT_ROLE_LEADER) return majority_ms;
+    if (now.role == CHRONIK_RAFT_ROLE_PRECANDIDATE || log->term <= log->last_term) return 0;
+
+    const uint32_t own_ms = cnk_replica_node_delay(r->shard, r->shard->options.self.node).fsync_ms;
+    return own_ms > majority_ms ? own_ms : majority_ms;
+}
+
+static uint32_t slowdown_of(const cnk_replica *r) {
+    const cnk_delay majority = cnk_replica_majority_delay(r);
+    uint64_t ms = 0;
+    if (!CNK_REPLICA_BUG(IGNORES_FSYNCS)) ms += (uint64_t)awaited_fsync_ms(r, majority.fsync_ms) * ROUND_TRIP_FSYNCS;
+    if (!CNK_REPLICA_BUG(IGNORES_PAUSES)) ms += (uint64_t)majority.pause_ms * ROUND_TRIP_PAUSES;
+
+    const uint64_t factor = 1 + ms / cnk_replica_shard_election_ms(r->shard);
+    const uint32_t most = (uint32_t)TIMEOUT_TICKS_MAX / r->shard->raft.election_ticks;
+    return factor < most ? (uint32_t)factor : most;
+}
+
+void cnk_timeouts_slow_down(cnk_replica *r) {
+    r->timeouts.slowdown = (uint8_t)(r->shard->delays.any_slow && r->raft ? slowdown_of(r) : 1);
+    if (r->timeouts.slowdown == 1) return;
+
+    cnk_raft_slow_down(r->raft, r->now - r->skipped, r->timeouts.slowdown);
+    if (r->role >= CNK_ROLE_ELECTED) r->shard->timeouts.slowed_tick = r->now;
+}
+
+/* A follower with a diverged log concludes from a leader's time in office that it has a majority. So heartbeats tell the longest timeout
+ * until a slowed leader without one has stepped down. */
+unsigned cnk_timeouts_doublings_told(const cnk_replica *r, const chronik_raft_message *m) {
+    const bool was_slowed = m->type == CHRONIK_RAFT_HEARTBEAT && r->shard->timeouts.slowed_tick != 0;
+    return was_slowed ? DOUBLINGS_MAX : r->shard->timeouts.doublings;
+}
 
 uint32_t cnk_replica_shard_election_ms(const cnk_replica_shard *shard) {
     return (uint32_t)(shard->raft.election_ticks * cnk_replica_tick_ns(shard) / 1000000);
 }
 
 void cnk_timeouts_shard_tick(cnk_replica_shard *shard, uint32_t now) {
+    if (now - shard->timeouts.slowed_tick >= CALM_TICKS) shard->timeouts.slowed_tick = 0;
+
     while (shard->timeouts.doublings > 0 && now - shard->timeouts.slow_tick >= CALM_TICKS) {
         shard->timeouts.doublings--;
         shard->timeouts.slow_tick += CALM_TICKS;
@@ -64,7 +119,7 @@ void cnk_timeouts_sent(cnk_replica *r, const chronik_raft_message *m) {
 }
 
 bool cnk_timeouts_is_electing(const cnk_replica *r) {
-    return r->timeouts.vote_tick != 0 && clock_of(r) - r->timeouts.vote_tick < 2u * r->shard->raft.election_ticks;
+    return r->timeouts.vote_tick != 0 && clock_of(r) - r->timeouts.vote_tick < 2u * timeout_of(r);
 }
 
 /* A refusal without a hint is that of an APPEND which has arrived after its term. */
@@ -82,7 +137,7 @@ void cnk_timeouts_heard(cnk_replica *r, const chronik_raft_message *m) {
     if (r->now == 0) return;
     if (m->type == CHRONIK_RAFT_VOTE_REPLY && t->awaits_vote) {
         t->awaits_vote = false;
-        if (r->leader == 0 && clock_of(r) - t->vote_tick > r->shard->raft.election_ticks / 2u) note_late_answer(r);
+        if (r->leader == 0 && clock_of(r) - t->vote_tick > timeout_of(r) / 2u) note_late_answer(r);
     } else if (answers_lost_term(r, m)) {
         t->lost_term = 0;
         note_late_answer(r);

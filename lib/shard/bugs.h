@@ -102,7 +102,10 @@ enum cnk_broker_bug {
     CNK_BROKER_BUG_MIXED_SNAPSHOTS, /* a snapshot's pieces are appended without a comparison */
     CNK_BROKER_BUG_TRIMS_EARLY,     /* commands are trimmed before their snapshot is committed */
     /* Slow machines. */
-    CNK_BROKER_BUG_COUNTS_PAUSES, /* a node's own pause counts against the others */
+    CNK_BROKER_BUG_SLOW_IS_HUNG,    /* a leader steps back after a fixed time, however slow the other disks are */
+    CNK_BROKER_BUG_RETURNS_TO_SLOW, /* a preferred leader gets the lead back while its disk is the slowest */
+    CNK_BROKER_BUG_FIXED_LAPSE,     /* readers wait a fixed time for a batch that was acknowledged early */
+    CNK_BROKER_BUG_COUNTS_PAUSES,   /* a node's own pause counts against the others */
     /* Deleted topics that can be restored. */
     CNK_BROKER_BUG_PURGES_RESTORED, /* a purge does not ask whether its topic is still deleted */
     CNK_BROKER_BUG_PURGES_BY_NAME,  /* a purge hits the topic that has the name now */

@@ -2,14 +2,17 @@
  *
  * Invariants
  *  - An acknowledged batch is synced on a majority.
- *  - A read that arrives after an acknowledgement waits until this disk has the batch (R20). It waits LAPSE_TICKS at most. By then
- *    another node leads, or none can, and readers still get the older records.
- *  - Early answers stop while the disk is LATE_TICKS behind (R21).
+ *  - A read that arrives after an acknowledgement waits until this disk has the batch (R20). It waits LAPSE_TICKS at most, and
+ *    longer while other disks are slow, since a leader stays longer then. After that another node leads, or none can,
+ *    and readers still get the older records.
+ *  - Early answers stop while the disk is LATE_TICKS behind, or the majority is slow (R21).
  *
  * Owner: the shard's thread. */
 #include "shard/early_ack.h"
 
-enum { LATE_TICKS = 4, LAPSE_TICKS = 30 };
+#include "replica/delays.h"
+
+enum { LATE_TICKS = 4, LAPSE_TICKS = 30, SLOW_LAPSE_TICKS_MAX = 320 };
 
 static uint64_t synced_rows(cnk_shard *shard) { return cnk_wal_port_durable(cnk_shard_port(shard)); }
 
@@ -18,7 +21,12 @@ static uint64_t ticks_ns(const cnk_shard *shard, uint64_t ticks) {
     return ticks * (tick_ms ? tick_ms : CNK_REPLICA_TICK_MS) * UINT64_C(1000000);
 }
 
-static uint64_t lapse_ns(const cnk_shard *shard) { return shard->early_ack.ns + ticks_ns(shard, LAPSE_TICKS); }
+static uint64_t lapse_ns(const cnk_shard *shard) {
+    const uint64_t others_ms = BROKER_BUG(FIXED_LAPSE) ? 0 : cnk_replica_others_fsync_ms(shard->replicas);
+    const uint64_t slow_ns = others_ms * 2 * CNK_DELAY_RATIO * 1000000; /* it may wait for two fsyncs */
+    const uint64_t most_ns = ticks_ns(shard, SLOW_LAPSE_TICKS_MAX);
+    return shard->early_ack.ns + ticks_ns(shard, LAPSE_TICKS) + (slow_ns < most_ns ? slow_ns : most_ns);
+}
 
 bool cnk_shard_early_ack_any(cnk_shard *shard) {
     return shard->early_ack.rows != 0 && shard->early_ack.rows > synced_rows(shard);
@@ -39,6 +47,7 @@ static bool lacks(const cnk_partition *p) {
 bool cnk_shard_early_ack_allowed(const cnk_partition *p, uint64_t index) {
     return index <= cnk_replica_decided_index(p->replica) && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER &&
            p->queues.count == 0 && !p->shard->stopping && !cnk_wal_is_full(p->shard->broker->wal) &&
+           (cnk_replica_majority_delay(p->replica).fsync_ms == 0 || BROKER_BUG(FIXED_LAPSE)) &&
            (!is_late(p->shard) || BROKER_BUG(ACKS_FOR_EVER));
 }
 

@@ -19,6 +19,13 @@ static bool waits_for_disk(const cnk_wal *wal) {
     return wal->locked.waiting_for_spare && !wal->locked.spare_retry && !atomic_load(&wal->full);
 }
 
+bool cnk_wal_waits_for_disk(cnk_wal *wal) {
+    pthread_mutex_lock(&wal->mutex);
+    const bool waits = waits_for_disk(wal);
+    pthread_mutex_unlock(&wal->mutex);
+    return waits;
+}
+
 uint64_t cnk_wal_hang_due_ns(const cnk_wal *wal, uint64_t now_ns) {
     const bool watches = wal->hang.changed && (waits_for_disk(wal) || wal->hang.stalled_looks > 0);
     return watches ? now_ns + CNK_WAL_HANG_LOOK_NS : UINT64_MAX;

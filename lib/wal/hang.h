@@ -13,4 +13,7 @@ void cnk_wal_hang_watch(cnk_wal *wal, void (*changed)(void *arg, bool is_hung), 
 /* Returns false for a log that is fenced, or not watched. Any thread. */
 bool cnk_wal_is_hung(const cnk_wal *wal);
 
+/* Returns whether a commit waits for the disk at this moment. Any thread. */
+bool cnk_wal_waits_for_disk(cnk_wal *wal);
+
 #endif

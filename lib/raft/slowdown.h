@@ -1,0 +1,10 @@
+/* Lets a host in this library slow the timeouts of one group, while its heartbeats keep their pace. */
+#ifndef CNK_RAFT_SLOWDOWN_H
+#define CNK_RAFT_SLOWDOWN_H
+
+#include <chronik/raft.h>
+
+/* Counts only one in `factor` of the ticks up to `now` towards the group's timeout. A TICK with `now` must follow. */
+void cnk_raft_slow_down(chronik_raft *group, uint32_t now, uint32_t factor);
+
+#endif
