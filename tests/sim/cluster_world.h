@@ -43,6 +43,7 @@ enum {
     ADMISSION_SEEDS_FROM = 1900000, /* up to the next range, nodes are let in without a command */
     RACK_SEEDS_FROM = 6000000,
     PAUSE_SEEDS_FROM = 6500000,
+    SLOW_SEEDS_FROM = 6700000,
     LINE_SEEDS_FROM = 6800000,
     CROWD_SEEDS_FROM = 6900000,
     QUEUE_SEEDS_FROM = 7000000,
@@ -380,10 +381,11 @@ void cluster_racks_end(sim *t);
 /* cluster_lines.c */
 void cluster_lines_step(sim *t);
 
-/* cluster_pauses.c, cluster_distance.c, cluster_crowd.c: each is a whole run */
+/* cluster_pauses.c, cluster_distance.c, cluster_crowd.c, cluster_slow.c: each is a whole run */
 void cluster_distance(sim *t);
 void cluster_pauses(sim *t);
 void cluster_crowd(sim *t);
+void cluster_slow(sim *t);
 void cluster_begin_calm(sim *t); /* with real ticks, no faults and no other clients */
 void cluster_create(sim *t, node *n, cnk_create_topic *topics, size_t count);
 

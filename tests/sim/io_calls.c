@@ -53,6 +53,8 @@ static uint64_t latency_ns(sim_world *world, sim_op op) {
     }
 }
 
+void sim_world_slow_syncs(sim_world *world, uint64_t ns) { world->slow_sync_ns = ns; }
+void sim_world_pause(sim_world *world, uint64_t ns) { sim_pass(world, ns); }
 void sim_world_even(sim_world *world) { world->even = true; }
 void sim_world_hang(sim_world *world, bool hung) { world->hung = hung; }
 
@@ -70,6 +72,8 @@ static call call_begin(sim_world *world, sim_op op, const char *path, chronik_er
     assert(!world->in_loop); /* a blocking call on a running shard */
     if (world->dead) return dead_call(c);
     sim_pass(world, latency_ns(world, op));
+    if ((op == SIM_SYNC || op == SIM_SYNC_DIR) && world->slow_sync_ns > 0 && !world->dead)
+        sim_pass(world, world->slow_sync_ns / 10 * 9 + sim_below(world, world->slow_sync_ns / 5));
     while (op == SIM_SYNC && world->hung && !world->dead) sim_pass(world, SIM_MILLISECOND);
     if (world->dead) { /* in the middle of this one */
         c = dead_call(c);

@@ -122,6 +122,10 @@ void sim_world_refuse_writes(sim_world *world, uint32_t one_in);
 void sim_world_hang(sim_world *world, bool hung);                         /* no sync of a file returns meanwhile */
 void sim_world_stall(sim_world *world, unsigned loop_index, uint64_t ns); /* that loop gets no turn for so long */
 void sim_world_kill(sim_world *world); /* dies between calls; from outside of all callbacks */
+/* From now on each sync takes so much longer, give or take a tenth. */
+void sim_world_slow_syncs(sim_world *world, uint64_t ns);
+/* The clocks go on while nothing runs, as under SIGSTOP. From outside of all callbacks. */
+void sim_world_pause(sim_world *world, uint64_t ns);
 /* From now on no call is slow by chance. */
 void sim_world_even(sim_world *world);
 

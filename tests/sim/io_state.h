@@ -117,6 +117,7 @@ struct sim_world {
     uint32_t refusals_one_in; /* writes; 0: none */
     uint64_t refusing_until_ns;
     bool hung; /* syncs do not return */
+    uint64_t slow_sync_ns;
     uint64_t start_ns, now_ns, calls, crash_at;
     int64_t wall_start_ms;
     chronik_io io;

@@ -30,6 +30,7 @@
  * From seed 1,900,000 to 1,999,999, the cluster lets nodes in by itself (cluster_admission.c).
  * From seed 6,000,000, readers have racks (cluster_racks.c); from 6,500,000, a leader's disk pauses (cluster_pauses.c); from
  * 6,800,000, lines are slow or long (cluster_distance.c); from 6,900,000, slow nodes get thousands of topics (cluster_crowd.c).
+ * From seed 6,700,000 to 6,799,999, all nodes have slow disks, or pause (cluster_slow.c).
  * From seed 7,000,000 to 7,999,999, a share group works off its queues (cluster_queues.c).
  * From seed 10,000,000 to 20,999,999, nodes have several shards (cluster_shards.c).
  * With --bug a known mistake is put back; the run then succeeds when it is found, and says after how many seeds.
@@ -96,6 +97,8 @@ static bool run_seed(sim_run *run) {
         for (int l = 0; l < LANES && !t->failed; l++) cluster_read_all(t, &t->lanes[l]);
     } else if (t->groups && !t->shards && run->seed % 100 == 99) { /* four nodes, with transactions */
         cluster_forward_scenes(t);
+    } else if (run->seed >= SLOW_SEEDS_FROM && run->seed < LINE_SEEDS_FROM) {
+        cluster_slow(t);
     } else if (run->seed >= LINE_SEEDS_FROM && run->seed < CROWD_SEEDS_FROM) {
         cluster_distance(t);
     } else if (run->seed >= PAUSE_SEEDS_FROM && run->seed < QUEUE_SEEDS_FROM) {
@@ -207,6 +210,14 @@ static const sim_bug bugs[] = {{"sure", .broker = CNK_BROKER_BUG_SURE},
                                {"counts-entries", .replica = CNK_REPLICA_BUG_COUNTS_ENTRIES},
                                {"trims-needed", .replica = CNK_REPLICA_BUG_TRIMS_NEEDED},
                                {"fixed-timeout", .replica = CNK_REPLICA_BUG_FIXED_TIMEOUT},
+                               {"doubts-anew", .replica = CNK_REPLICA_BUG_DOUBTS_ANEW},
+                               {"ignores-fsyncs", .replica = CNK_REPLICA_BUG_IGNORES_FSYNCS},
+                               {"ignores-pauses", .replica = CNK_REPLICA_BUG_IGNORES_PAUSES},
+                               {"starves-acks", .replica = CNK_REPLICA_BUG_STARVES_ACKS},
+                               {"counts-pauses", .broker = CNK_BROKER_BUG_COUNTS_PAUSES},
+                               {"slow-is-hung", .broker = CNK_BROKER_BUG_SLOW_IS_HUNG},
+                               {"returns-to-slow", .broker = CNK_BROKER_BUG_RETURNS_TO_SLOW},
+                               {"fixed-lapse", .broker = CNK_BROKER_BUG_FIXED_LAPSE},
                                {"any-epoch", .broker = CNK_BROKER_BUG_ANY_EPOCH},
                                {"any-image", .broker = CNK_BROKER_BUG_ANY_IMAGE},
                                {"trusts-caller", .broker = CNK_BROKER_BUG_TRUSTS_CALLER},
