@@ -186,7 +186,7 @@ class Cluster:
 
     @contextlib.contextmanager
     def disk(self, node, fault):
-        """The node's disk is `hung`, `full` or `filled` meanwhile: disk_faults.c."""
+        """The node's disk is `slow`, `hung`, `full` or `filled` meanwhile: disk_faults.c."""
         open(self.path(node, f'disk.{fault}'), 'w').close()
         try:
             yield

@@ -1,6 +1,6 @@
 /* Preloaded into a node. While the file $DISK_FAULTS.hung exists, no sync returns. While $DISK_FAULTS.full exists, no file grows
  * or changes. While $DISK_FAULTS.filled exists, no file grows. While $DISK_FAULTS.used exists, the disk has 100 GiB, and each
- * byte of that file stands for one that is used. */
+ * byte of that file stands for one that is used. While $DISK_FAULTS.slow exists, each sync takes 2 s longer. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -28,7 +28,13 @@ static int no_space(void) {
     return -1;
 }
 
+int fsync(int fd) {
+    if (is("slow")) sleep(2);
+    return (int)syscall(SYS_fsync, fd);
+}
+
 int fdatasync(int fildes) {
+    if (is("slow")) sleep(2);
     while (is("hung")) usleep(10000);
     return (int)syscall(SYS_fdatasync, fildes);
 }
