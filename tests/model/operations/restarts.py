@@ -1,4 +1,4 @@
-"""All nodes start again, also with other options or in another program. The clock jumps."""
+"""All nodes start again, also with other options or in another program. They pause. The clock jumps."""
 
 import time
 
@@ -45,6 +45,20 @@ def start_by_mistake(s, options):
     restart(s, 'stop', former | options)
     let_expiry_run()
     restart(s, 'stop', former)
+
+
+@operation('restarts', weight=1, seconds=(0.7, 2.2), count=(1, 2, 3))
+def pause(s, seconds, count):
+    """Some nodes stand still. In a cluster, leaders may change meanwhile."""
+    nodes = sorted(s.brokers.processes)[:count]
+    for node in nodes:
+        s.brokers.pause(node)
+    time.sleep(seconds)
+    for node in nodes:
+        s.brokers.resume(node)
+
+    if not s.brokers.single:
+        s.model.doubt_locks()
 
 
 @operation('clock', weight=1, days=(30, 0))
