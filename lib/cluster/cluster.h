@@ -25,6 +25,7 @@
 #include "base/list.h"
 #include "cluster/found.h"
 #include "meta/meta.h"
+#include "replica/delays.h"
 #include "replica/ranges.h"
 #include "replica/replica.h"
 #include "wal/wal.h"
@@ -83,6 +84,7 @@ typedef struct cnk_condition {
     bool lacks_store;    /* it cannot read the records that are in the cluster's */
     uint8_t doubts;      /* CNK_DOUBT_… */
     cnk_uuid store_id;   /* of its own, until the metadata has recorded one; zero: unknown */
+    cnk_delay delay;
 } cnk_condition;
 
 typedef struct cnk_cluster_hooks {
@@ -143,8 +145,9 @@ typedef struct cnk_cluster_options {
     bool has_store;
     uint8_t doubts; /* its first beats have them */
     cnk_cluster_hooks hooks;
-    cnk_range range;    /* this shard's */
-    cnk_cluster *first; /* shard 0's, which outlives the others; NULL on shard 0 */
+    cnk_range range;             /* this shard's */
+    cnk_cluster *first;          /* shard 0's, which outlives the others; NULL on shard 0 */
+    struct cnk_run_clock *clock; /* the shard's, which gets a pulse with each beat; may be NULL */
 } cnk_cluster_options;
 
 /* Makes a shard's cluster, copies the options, and starts its timer. Returns 0 or ENOMEM. */
@@ -212,6 +215,8 @@ void cnk_cluster_lead(cnk_cluster *cluster, int32_t node, uint64_t stream, int32
                       const cnk_meta_list *out_of_sync);
 /* Sets this node's condition, and sends a beat with it at once. */
 void cnk_cluster_condition_set(cnk_cluster *cluster, cnk_condition own);
+/* Sets the delay in this node's condition. The next beat tells it. */
+void cnk_cluster_delay_set(cnk_cluster *cluster, cnk_delay own);
 /* Returns a node's condition as it was heard last, or zeros for an unknown node. */
 cnk_condition cnk_cluster_condition(const cnk_cluster *cluster, int32_t node);
 /* Returns whether the node is up and its disk is full. */
@@ -236,6 +241,8 @@ void cnk_cluster_writable(cnk_cluster *cluster);
 /* Returns true if this node has stood still, and must acknowledge nothing until the others have answered it. The hook
  * `resumed` follows. */
 bool cnk_cluster_withhold(cnk_cluster *cluster);
+/* Returns a node whose answer the acknowledgements wait for since a pause, or -1. Shard 0's thread. */
+int32_t cnk_cluster_awaited(const cnk_cluster *cluster);
 /* Returns whether each other node has compared this start with the last one, or has refused a connection. */
 bool cnk_cluster_all_compared(const cnk_cluster *cluster);
 

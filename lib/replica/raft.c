@@ -197,6 +197,7 @@ void cnk_replica_raft_tick(cnk_replica *r, uint32_t now) {
         const bool led = cnk_replica_leads(r);
         r->ticked = now;
         cnk_progress_tick(r);
+        cnk_timeouts_slow_down(r);
         (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_TICK, .now = now - r->skipped});
         cnk_timeouts_ticked(r, led);
     }
@@ -319,8 +320,7 @@ void cnk_replica_shard_silent(cnk_replica_shard *shard, uint64_t member, bool fi
 }
 
 void cnk_replica_shard_back(cnk_replica_shard *shard, uint64_t member) {
-    const chronik_loop *loop = shard->options.loop;
-    shard->hope = cnk_replica_tick_of(shard, loop->ops->now_ns(loop->self));
+    shard->hope = cnk_replica_tick_now(shard);
     tell_all(&shard->groups, CHRONIK_RAFT_WAKE, member, leader);
     tell_all(&shard->sleepers, CHRONIK_RAFT_WAKE, member, leader);
 }
