@@ -140,7 +140,7 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
     take(&rc, err, log, &why);
     snprintf(packs, sizeof packs, "%s/packs", dir);
     if (is_directory(io, packs))
-        take(&rc, err, cnk_tier_check_batches(io, packs, &t->review.outcomes, quarantine, say, t, &why), &why);
+        take(&rc, err, cnk_tier_check(io, packs, &t->review.outcomes, quarantine, say, t, &why), &why);
     /* A damaged log cannot tell what the packs should have. */
     if (log == 0) take(&rc, err, check_both(io, dir, quarantine, t, &why), &why);
     cnk_meta_free(t->review.meta);

@@ -345,13 +345,8 @@ static void check_rosters(const checker *k) {
                  (ull)k->names.roster_names.seqs[i]);
 }
 
-int cnk_tier_check(const chronik_io *io, const char *dir, bool quarantine, void (*say)(void *arg, const char *sentence),
-                   void *say_arg, chronik_error *err) {
-    return cnk_tier_check_batches(io, dir, NULL, quarantine, say, say_arg, err);
-}
-
-int cnk_tier_check_batches(const chronik_io *io, const char *dir, const cnk_map *outcomes, bool quarantine,
-                           void (*say)(void *arg, const char *sentence), void *say_arg, chronik_error *err) {
+int cnk_tier_check(const chronik_io *io, const char *dir, const cnk_map *outcomes, bool quarantine,
+                   void (*say)(void *arg, const char *sentence), void *say_arg, chronik_error *err) {
     checker k = {.io = io,
                  .dir = dir,
                  .outcomes = outcomes,

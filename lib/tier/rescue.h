@@ -8,7 +8,7 @@
 typedef struct cnk_tier_rescue cnk_tier_rescue;
 
 /* Begins with a pack that is open, or only described; then its files are opened as far as they exist. Until the end, what is
- * missing of them reads as zeros. `outcomes`: as for cnk_tier_check_batches; NULL: no marker is rebuilt. */
+ * missing of them reads as zeros. `outcomes`: as for cnk_tier_check; NULL: no marker is rebuilt. */
 int cnk_tier_rescue_begin(cnk_pack *pack, const cnk_map *outcomes, chronik_error *err, cnk_tier_rescue **ret_rescue);
 /* Closes the pack's files. NULL-safe. */
 void cnk_tier_rescue_end(cnk_tier_rescue *r);

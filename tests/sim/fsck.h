@@ -13,7 +13,7 @@
 static inline int sim_fsck(sim_disk *disk, unsigned flags, const char *packs, chronik_error *err) {
     sim_world *world = sim_world_new(disk, NULL);
     int code = cnk_wal_fsck(sim_world_io(world), "wal", flags, NULL, NULL, err);
-    if (code == 0 && packs) code = cnk_tier_check(sim_world_io(world), packs, false, NULL, NULL, err);
+    if (code == 0 && packs) code = cnk_tier_check(sim_world_io(world), packs, NULL, false, NULL, NULL, err);
     sim_world_free(world);
     return code == CHRONIK_ENOTFOUND ? 0 : code;
 }

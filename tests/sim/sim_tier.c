@@ -890,7 +890,7 @@ static void note_lost(void *arg, const char *sentence) {
 /* What fsck knows to be lost. */
 static int look_for_lost(sim *t, chronik_error *err) {
     t->world = sim_world_new(t->disk, NULL);
-    const int rc = cnk_tier_check(sim_world_io(t->world), "packs", false, note_lost, t, err);
+    const int rc = cnk_tier_check(sim_world_io(t->world), "packs", NULL, false, note_lost, t, err);
     sim_world_free(t->world);
     t->world = NULL;
     return rc;
@@ -904,7 +904,7 @@ static void repaired_life(sim *t) {
     for (int tries = 0; rc && tries < 6; tries++) {
         t->world = sim_world_new(t->disk, NULL);
         if (tries < 5 && chance(t, 3, 4)) sim_world_crash_in(t->world, 1 + below(t, 80));
-        rc = cnk_tier_check(sim_world_io(t->world), "packs", true, NULL, NULL, &err);
+        rc = cnk_tier_check(sim_world_io(t->world), "packs", NULL, true, NULL, NULL, &err);
         const bool dead = sim_world_dead(t->world);
         if (!dead && rc) violation(t, "a repair fails: %s: %s", chronik_error_name(rc), err.text);
         sim_world_free(t->world);

@@ -1279,7 +1279,7 @@ static void say_all(void *arg, const char *sentence) {
 static int check_tier(bool quarantine) {
     chronik_error err = CHRONIK_ERROR_INIT;
     sentences[0] = 0;
-    return cnk_tier_check(real, w.pack_dir, quarantine, say_all, NULL, &err);
+    return cnk_tier_check(real, w.pack_dir, NULL, quarantine, say_all, NULL, &err);
 }
 
 static void flip(const char *path, uint64_t pos) {
@@ -1453,7 +1453,7 @@ static void quarantine_keeps_what_is_whole(int what) {
     chronik_error err = CHRONIK_ERROR_INIT;
     int said = 0;
     ck_assert_int_eq(chronik_io_posix_new(NULL, &err, &real), 0);
-    ck_assert_int_eq(cnk_tier_check(real, w.pack_dir, false, say, &said, &err), CHRONIK_ECORRUPT);
+    ck_assert_int_eq(cnk_tier_check(real, w.pack_dir, NULL, false, say, &said, &err), CHRONIK_ECORRUPT);
     ck_assert_int_gt(said, 1);
     ck_assert_int_eq(files_with(".damaged"), 0);
     ck_assert_msg(check_tier(true) == 0, "%s", sentences);
@@ -2360,7 +2360,7 @@ static bool repair_with_fault(long n) {
     faulty_make();
     fail_code = n % 2 ? CHRONIK_EIO : CHRONIK_ENOSPC;
     fail_at = n;
-    int rc = cnk_tier_check(&faulty, w.pack_dir, true, NULL, NULL, &err);
+    int rc = cnk_tier_check(&faulty, w.pack_dir, NULL, true, NULL, NULL, &err);
     const bool failed = calls > n;
     ck_assert(rc == 0 || (failed && err.text[0]));
     fail_at = -1;
