@@ -5,7 +5,7 @@
 #   make run ARGS='…'     installs what is missing, builds, starts a broker
 #   make check            installs what is missing, builds, runs the tests; ONLY=NAME builds and runs one
 #   make quick            the linters for the changed files, and the tests in C that link one of them
-#   make coverage         runs the tests, and prints the functions of lib/ that none executes
+#   make coverage         runs the tests, and prints the line and branch coverage of each module of lib/; it takes ONLY=
 #   make hunt             simulations and the model with new seeds, at a low priority, until Ctrl-C or for MINUTES=
 #   make check-release    all tests that .ci/run leaves out; it resumes where it stopped, and takes ONLY=
 #   make check-slow, check-asan, check-tsan, sim, fuzz, bench, check-long, lint
@@ -61,12 +61,14 @@ check check-slow quick:
 	+@tests/run --make --suite $(@:check-%=%) --only '$(ONLY)'
 
 # The counts of a failed test hold, too.
+coverage: export PYTHONPATH := $(CURDIR)/tests/coverage
+coverage: export CNK_TEST_SLOWNESS ?= 3
 coverage:
-	@tools/deps install build check
+	@tools/deps install build check model coverage
 	@$(MAKE) --no-print-directory VARIANT=coverage all tests
 	@find build/coverage -name '*.gcda' -delete
-	-@for suite in check slow; do tests/run --variant coverage --suite $$suite; done
-	@tests/coverage build/coverage
+	-@tests/run --variant coverage --suite coverage --only '$(ONLY)'
+	@tests/coverage/report build/coverage
 
 check-asan check-tsan: check-%:
 	@tools/deps install build check
@@ -270,7 +272,7 @@ SQLITE_CALLERS  := $(patsubst %.c,$(B)/obj/%.o,$(shell grep -l 'include <sqlite3
 LIB_OBJECTS     := $(filter-out $(SQLITE_CALLERS),$(LIB_SOURCES:%.c=$(B)/obj/%.o)) $(if $(filter sql,$(WITHOUT)),,$(SQLITE_OBJECTS))
 # Each program is a folder of server/. chronikd and chronik-ctl share server/common/.
 server_objects   = $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard $(1:%=server/%/*.c))))
-DAEMON_OBJECTS  := $(call server_objects,chronikd common)
+DAEMON_OBJECTS  := $(call server_objects,chronikd common) $(if $(filter coverage,$(VARIANT)),$(B)/obj/tests/coverage/dump.o)
 CTL_OBJECTS     := $(call server_objects,ctl fronts common)
 BENCH_OBJECTS   := $(call server_objects,bench)
 DAEMON          := $(B)/bin/chronikd

@@ -169,6 +169,10 @@ def programs(suite, built, words=(), short=False):
         'lint': lambda: scripts('lint/check_*'),
         'features': lambda: listed('features'),
         'release': release,
+        'coverage': lambda: (
+            [p for p in checks() if not p.name.startswith('lint/')]
+            + [p for folder in ('storage', 'admin', 'model') for p in scripts(f'{folder}/test_*.py')]
+        ),
         'long': lambda: [p._replace(alone=True) for p in scripts('*/long_*')],
     }[suite]()
     return sorted(found, key=lambda p: SECONDS.get(p.name.split()[0], 0), reverse=suite != 'quick')
