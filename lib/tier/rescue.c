@@ -42,13 +42,35 @@ struct cnk_tier_rescue {
 
 /* ---- reading ---- */
 
-static int64_t read_padded(void *disk, chronik_file *file, void *buf, size_t len, uint64_t pos, chronik_error *err) {
-    const cnk_tier_rescue *r = disk;
+static int64_t read_once(const cnk_tier_rescue *r, chronik_file *file, void *buf, size_t len, uint64_t pos,
+                         chronik_error *err) {
     const int64_t got = file ? r->io->disk_ops->read(r->io->disk, file, buf, len, pos, err) : 0;
     if (got < 0) return got;
 
     memset((uint8_t *)buf + got, 0, len - (size_t)got);
     return (int64_t)len;
+}
+
+/* A failed read is repeated page by page. A page that fails again reads as zeros, so only the batches in it are lost. */
+static int64_t read_padded(void *disk, chronik_file *file, void *buf, size_t len, uint64_t pos, chronik_error *err) {
+    if (read_once(disk, file, buf, len, pos, NULL) >= 0) return (int64_t)len;
+
+    for (size_t done = 0; done < len; done += CNK_PACK_ALIGN) {
+        chronik_error why = CHRONIK_ERROR_INIT;
+        uint8_t *page = (uint8_t *)buf + done;
+        const size_t page_len = len - done < CNK_PACK_ALIGN ? len - done : CNK_PACK_ALIGN;
+        const int64_t got = read_once(disk, file, page, page_len, pos + done, &why);
+        if (got == CHRONIK_EIO)
+            memset(page, 0, page_len);
+        else if (got < 0)
+            return cnk_error_because(err, (int)got, &why);
+    }
+    return (int64_t)len;
+}
+
+static int size_get(void *disk, chronik_file *file, chronik_error *err, uint64_t *ret_len) {
+    const cnk_tier_rescue *r = disk;
+    return r->io->disk_ops->size_get(r->io->disk, file, err, ret_len);
 }
 
 static int open_if_there(const chronik_io *io, const char *path, chronik_error *err, chronik_file **ret_file) {
@@ -66,7 +88,7 @@ static int open_described(cnk_pack *pack, chronik_error *err) {
 }
 
 int cnk_tier_rescue_begin(cnk_pack *pack, const cnk_map *outcomes, chronik_error *err, cnk_tier_rescue **ret_rescue) {
-    static const chronik_disk_ops padded_ops = {.read = read_padded};
+    static const chronik_disk_ops padded_ops = {.read = read_padded, .size_get = size_get};
     const int rc = pack->file || !pack->path ? 0 : open_described(pack, err);
     if (rc) return rc;
 
@@ -171,7 +193,7 @@ static int search(cnk_tier_rescue *r, const cnk_pack_section *s) {
     if (!pack->source) return 0;
 
     if (r->source == SOURCE_UNREAD) {
-        const int rc = cnk_wal_kept_entries(r->io, pack->source, note_of_log, r);
+        const int rc = cnk_wal_kept_entries(&r->padded, pack->source, note_of_log, r);
         r->source = rc == CHRONIK_ECORRUPT ? SOURCE_OTHER : SOURCE_OF_LOG;
         if (rc != CHRONIK_ECORRUPT) return rc;
     }
@@ -215,7 +237,7 @@ int cnk_tier_rescue_find(void *rescue, const cnk_pack_section *s, const cnk_pack
     found *f = &r->sections[s - r->pack->sections];
     if (!f->is_complete) {
         int rc = search(r, s);
-        if (rc == 0 || rc == CHRONIK_EIO) rc = note_aborts(r, s); /* what lies behind a bad sector is lost */
+        if (rc == 0) rc = note_aborts(r, s);
         if (rc) return rc;
         put_in_order(f);
         f->is_complete = true;
