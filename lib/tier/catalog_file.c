@@ -26,7 +26,7 @@
  *
  * Version rule (S14). The header and the section rows of a description may grow at their ends. An unknown version or
  * must-understand bit ends the file, as damage does. A record of an unknown kind without such a bit is skipped. A start
- * that cannot read the file to its end removes it (tier.c), so that outdated records behind that place cannot come
+ * that cannot read the file to its end retires it (tier.c), so that outdated records behind that place cannot come
  * back.
  *
  * Owner: the job while one runs, else the home port's thread; during cnk_tier_open, its caller. Any thread may use
@@ -218,11 +218,16 @@ int cnk_tier_catalog_read(const chronik_io *io, const char *dir, tier_catalog *c
     return read_named(io, dir, "", c, packs, ret_seq_max, err);
 }
 
-int cnk_tier_catalog_before_read(const chronik_io *io, const char *dir, cnk_map *packs) {
+bool cnk_tier_catalog_was_read(int code) {
+    return code == 0 || code == CHRONIK_ENOTFOUND || code == CHRONIK_ECORRUPT || code == CHRONIK_EUNSUPPORTED;
+}
+
+int cnk_tier_catalog_before_read(const chronik_io *io, const char *dir, cnk_map *packs, chronik_error *err) {
+    chronik_error why = CHRONIK_ERROR_INIT;
     tier_catalog c = {.bytes = 0};
     uint64_t seq_max;
-    const int rc = read_named(io, dir, TIER_BEFORE, &c, packs, &seq_max, NULL);
-    return rc == CHRONIK_ENOMEM ? rc : 0;
+    const int rc = read_named(io, dir, TIER_BEFORE, &c, packs, &seq_max, &why);
+    return cnk_tier_catalog_was_read(rc) ? 0 : cnk_error_because(err, rc, &why);
 }
 
 void cnk_tier_catalog_packs_free(cnk_map *packs) {

@@ -301,9 +301,9 @@ static bool told_right(const checker *k, cnk_pack *told, const char *catalog) {
     return right;
 }
 
-static int put_catalog_aside(const checker *k, const char *path, chronik_error *err) {
+static int put_catalog_aside(const checker *k, const char *path, const char *suffix, chronik_error *err) {
     const chronik_disk_ops *ops = k->io->disk_ops;
-    char *aside = cnk_tier_catalog_path(k->dir, TIER_ASIDE);
+    char *aside = cnk_tier_catalog_path(k->dir, suffix);
     int rc = aside ? ops->rename(k->io->disk, path, aside, err) : CHRONIK_ENOMEM;
     if (rc == 0) rc = ops->sync_dir(k->io->disk, k->dir, err);
     if (rc == 0) tell(k, "%s: put aside as %s; the next start writes it anew", path, aside);
@@ -312,7 +312,7 @@ static int put_catalog_aside(const checker *k, const char *path, chronik_error *
 }
 
 /* A file that ends early costs a start time, and nothing else; one that tells of other packs than there are keeps them from
- * being read. */
+ * being read. Either may have the only description of a pack, which later steps and later runs find in `catalog.before`. */
 static int check_catalog(checker *k, chronik_error *err) {
     char *path = cnk_tier_catalog_path(k->dir, "");
     chronik_error why = CHRONIK_ERROR_INIT;
@@ -331,7 +331,7 @@ static int check_catalog(checker *k, chronik_error *err) {
     if (rc && !cut && rc != CHRONIK_ENOTFOUND) cnk_error_because(err, rc, &why);
     if (cut || rc == CHRONIK_ENOTFOUND) rc = 0;
     if (rc == 0 && (cut || wrong) && k->quarantine)
-        rc = put_catalog_aside(k, path, err);
+        rc = put_catalog_aside(k, path, k->names.has_catalog_before ? TIER_ASIDE : TIER_BEFORE, err);
     else if (rc == 0 && wrong)
         rc = cnk_error(err, CHRONIK_ECORRUPT, 0, "%s: it tells of %llu packs wrongly", path, (ull)wrong);
     cnk_free(path);
@@ -359,7 +359,7 @@ int cnk_tier_check(const chronik_io *io, const char *dir, const cnk_map *outcome
     if (rc == 0 && quarantine) rc = io->disk_ops->sync_dir(io->disk, dir, err);
     if (rc == 0) rc = cnk_tier_rosters_read(&k.names, err);
     if (rc == 0) check_rosters(&k);
-    if (rc == 0 && k.names.has_catalog_before) rc = cnk_tier_catalog_before_read(io, dir, &k.before);
+    if (rc == 0 && k.names.has_catalog_before) rc = cnk_tier_catalog_before_read(io, dir, &k.before, err);
     if (rc == 0) rc = catalog = check_catalog(&k, err);
     if (rc == 0 || rc == CHRONIK_ECORRUPT) rc = check_packs(&k, err);
     if (rc == 0) rc = catalog;
@@ -408,7 +408,7 @@ static newness newness_of(const checker *k, const cnk_pack *pack) {
 /* The catalog file goes first: it may say that a stream is compacted beyond the WAL's end. */
 static int cut_packs(checker *k, cnk_tier *t, chronik_error *err) {
     char *catalog = cnk_tier_catalog_path(k->dir, "");
-    int rc = catalog ? put_catalog_aside(k, catalog, err) : CHRONIK_ENOMEM;
+    int rc = catalog ? put_catalog_aside(k, catalog, TIER_ASIDE, err) : CHRONIK_ENOMEM;
     cnk_free(catalog);
     if (rc && rc != CHRONIK_ENOTFOUND) return rc;
     k->sound = cnk_calloc(t->stats.packs + 1, sizeof *k->sound);

@@ -525,8 +525,11 @@ char *cnk_tier_catalog_path(const char *dir, const char *suffix);
 int cnk_tier_catalog_read(const chronik_io *io, const char *dir, tier_catalog *c, cnk_map *packs, uint64_t *ret_seq_max,
                           chronik_error *err);
 #define TIER_BEFORE ".before" /* behind the name of a catalog file that describes missed packs */
-int cnk_tier_catalog_before_read(const chronik_io *io, const char *dir, cnk_map *packs); /* as far as it can; ENOMEM */
-int cnk_tier_catalog_keep(const cnk_tier *t);                                            /* gives the file that name */
+/* Returns whether a read of a catalog file with this result has found all that the file can tell. */
+bool cnk_tier_catalog_was_read(int code);
+/* Damage ends the file, and is no error. */
+int cnk_tier_catalog_before_read(const chronik_io *io, const char *dir, cnk_map *packs, chronik_error *err);
+int cnk_tier_catalog_keep(const cnk_tier *t); /* gives the file that name */
 void cnk_tier_catalog_packs_free(cnk_map *packs);
 void cnk_tier_catalog_note(cnk_tier *t, const cnk_pack *made,
                            const cnk_pack *gone);                  /* job: appends; either may be NULL */
@@ -677,8 +680,9 @@ int cnk_tier_name_remove(const cnk_tier_names *n, uint64_t seq, const char *suff
 bool cnk_tier_source_alone(const cnk_tier_names *n, size_t i);
 
 /* missed.c */
-/* Fills t->missed, once the start has added its packs. `told` has the descriptions of all others. ENOMEM. */
-int cnk_tier_missed_find(cnk_tier *t, const cnk_tier_names *n, const cnk_map *told);
+/* Fills t->missed, once the start has added its packs. `told` has the descriptions of all others.
+ * Then it removes the sources of packs that are neither there nor missed. */
+int cnk_tier_missed_find(cnk_tier *t, const cnk_tier_names *n, const cnk_map *told, chronik_error *err);
 /* Returns whether no pack in use has the section's last entry. */
 bool cnk_tier_section_is_missing(cnk_tier *t, const cnk_pack_section *x);
 

@@ -4,6 +4,7 @@
  * catalog file would lack it. So the old one stays as `catalog.before`, until a start misses no pack.
  *
  * Owner: the opening thread. Afterwards t->missed does not change. */
+#include "base/error.h"
 #include "base/mem.h"
 #include "tier/internal.h"
 
@@ -36,23 +37,42 @@ static int take_needed(cnk_tier *t, const cnk_map *described) {
     return 0;
 }
 
-int cnk_tier_missed_find(cnk_tier *t, const cnk_tier_names *n, const cnk_map *told) {
+/* The directory has been synced, so no crash brings back a pack that needs them. */
+static int remove_lone_sources(cnk_tier *t, const cnk_tier_names *n, chronik_error *err) {
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < n->sources.count; i++)
+        if (cnk_tier_source_alone(n, i) && !cnk_map_get(&t->missed, n->sources.seqs[i]))
+            rc = cnk_tier_name_remove(n, n->sources.seqs[i], ".wal", err);
+    return rc;
+}
+
+/* The catalog file describes a missed pack. */
+static int keep_catalog(cnk_tier *t, chronik_error *err) {
+    const int rc = cnk_tier_catalog_keep(t);
+    if (rc == CHRONIK_ENOTFOUND || rc == CHRONIK_ENOSPC) return 0;
+    if (rc) return cnk_error(err, rc, 0, "%s/catalog: cannot rename it: %s", t->dir, chronik_strerror(rc));
+
+    t->catalog.whole = false;
+    t->catalog.due = true;
+    return 0;
+}
+
+int cnk_tier_missed_find(cnk_tier *t, const cnk_tier_names *n, const cnk_map *told, chronik_error *err) {
     cnk_map before = {0};
     int rc = take_needed(t, told);
     const bool is_news = t->missed.count > 0;
 
-    if (rc == 0 && n->has_catalog_before) rc = cnk_tier_catalog_before_read(t->io, t->dir, &before);
+    const int unread = n->has_catalog_before ? cnk_tier_catalog_before_read(t->io, t->dir, &before, err) : 0;
     if (rc == 0) rc = take_needed(t, &before);
     cnk_tier_catalog_packs_free(&before);
-    if (rc || t->options.inspects) return rc;
+    if (rc) return cnk_error(err, rc, 0, "%s: no memory to open its packs", t->dir);
+    if (t->options.inspects || unread == CHRONIK_ENOMEM) return unread;
 
-    if (is_news && cnk_tier_catalog_keep(t) == 0) {
-        t->catalog.whole = false;
-        t->catalog.due = true;
-    }
+    if (is_news) rc = keep_catalog(t, err);
+    if (rc || unread) return rc; /* the unread file may describe the pack of any source */
 
     char *path = n->has_catalog_before && t->missed.count == 0 ? cnk_tier_catalog_path(t->dir, TIER_BEFORE) : NULL;
     if (path) (void)t->io->disk_ops->unlink(t->io->disk, path, NULL);
     cnk_free(path);
-    return 0;
+    return remove_lone_sources(t, n, err);
 }

@@ -80,18 +80,29 @@ static void tell_progress(const cnk_tier *t, uint64_t done, uint64_t all, uint64
     if (*told_ns == 0 || now - *told_ns >= PROGRESS_NS) *told_ns = now;
 }
 
-/* What the catalog file tells of packs; it is removed where it cannot be read to its end, so that it does not come back. */
-static int read_catalog(cnk_tier *t, cnk_map *told, uint64_t *ret_seq_max, chronik_error *err) {
+/* A catalog file that cannot be read to its end must not come back. But it may describe a missed pack (missed.c). */
+static int retire_catalog(cnk_tier *t, cnk_tier_names *n, const char *path, bool exists, chronik_error *err) {
+    if (exists && !n->has_catalog_before) {
+        const int kept = cnk_tier_catalog_keep(t);
+        n->has_catalog_before = kept == 0;
+        if (kept == 0) return 0;
+        if (kept != CHRONIK_ENOTFOUND && kept != CHRONIK_ENOSPC) /* a full disk must not prevent a start */
+            return cnk_error(err, kept, 0, "%s: cannot rename it: %s", path, chronik_strerror(kept));
+    }
+
+    const int rc = t->io->disk_ops->unlink(t->io->disk, path, err);
+    return rc == CHRONIK_ENOTFOUND ? 0 : rc;
+}
+
+static int read_catalog(cnk_tier *t, cnk_tier_names *n, cnk_map *told, uint64_t *ret_seq_max, chronik_error *err) {
     char *path = cnk_tier_catalog_path(t->dir, ""), *temporary = cnk_tier_catalog_path(t->dir, ".tmp");
     int rc =
         path && temporary ? cnk_tier_catalog_read(t->io, t->dir, &t->catalog, told, ret_seq_max, err) : CHRONIK_ENOMEM;
-    if (t->options.inspects && rc != CHRONIK_ENOMEM) rc = 0;
+    if (t->options.inspects && cnk_tier_catalog_was_read(rc)) rc = 0;
     if (temporary && !t->options.inspects)
         t->io->disk_ops->unlink(t->io->disk, temporary, NULL); /* else it goes when the file is written anew */
-    if (rc && rc != CHRONIK_ENOMEM) {
-        rc = t->io->disk_ops->unlink(t->io->disk, path, err);
-        if (rc == CHRONIK_ENOTFOUND) rc = 0;
-    }
+    if (rc && rc != CHRONIK_ENOMEM && !t->options.inspects)
+        rc = retire_catalog(t, n, path, rc != CHRONIK_ENOTFOUND, err);
     if (rc == CHRONIK_ENOMEM) cnk_error(err, rc, 0, "%s: no memory to read the catalog", t->dir);
     cnk_free(path);
     cnk_free(temporary);
@@ -112,15 +123,6 @@ static int note_trims(cnk_tier *t, chronik_error *err) {
     return 0;
 }
 
-/* The directory has been synced, so no crash brings back a pack that needs them. */
-static int remove_lone_sources(cnk_tier *t, const cnk_tier_names *n, chronik_error *err) {
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < n->sources.count; i++)
-        if (cnk_tier_source_alone(n, i) && !cnk_map_get(&t->missed, n->sources.seqs[i]))
-            rc = cnk_tier_name_remove(n, n->sources.seqs[i], ".wal", err);
-    return rc;
-}
-
 static int open_all(cnk_tier *t, chronik_error *err) {
     cnk_tier_names n = {.io = t->io, .dir = t->dir};
     cnk_map told = {0};
@@ -130,7 +132,7 @@ static int open_all(cnk_tier *t, chronik_error *err) {
     if (rc == CHRONIK_ENOTFOUND && !tidies) rc = 0; /* a start would make it */
     for (size_t i = 0; rc == 0 && tidies && i < n.temporary.count; i++)
         rc = cnk_tier_name_remove(&n, n.temporary.seqs[i], ".tmp", err);
-    if (rc == 0) rc = read_catalog(t, &told, &seq_max, err);
+    if (rc == 0) rc = read_catalog(t, &n, &told, &seq_max, err);
     if (rc == 0) rc = cnk_tier_rosters_read(&n, err);
     atomic_store(&t->has_rosters, n.rosters.count > 0);
     if (rc == 0 && tidies)
@@ -150,9 +152,7 @@ static int open_all(cnk_tier *t, chronik_error *err) {
     if (TIER_BUG(NAME_USED_TWICE)) seq_max = 0;
     t->next_seq =
         (n.seq_max > seq_max ? n.seq_max : seq_max) + 1; /* also above what was removed: nothing has synced that */
-    if (rc == 0 && cnk_tier_missed_find(t, &n, &told))
-        rc = cnk_error(err, CHRONIK_ENOMEM, 0, "%s: no memory to open its packs", t->dir);
-    if (rc == 0 && tidies) rc = remove_lone_sources(t, &n, err);
+    if (rc == 0) rc = cnk_tier_missed_find(t, &n, &told, err);
     t->first_own_seq = t->next_seq;
     cnk_tier_catalog_packs_free(&told);
     cnk_tier_names_free(&n);

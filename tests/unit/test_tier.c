@@ -2252,7 +2252,7 @@ START_TEST(fsck_looks_at_the_catalog) {
     uint8_t t[64];
     chronik_error err = CHRONIK_ERROR_INIT;
     (void)world_with_packs();
-    snprintf(aside, sizeof aside, "%s.damaged", w.catalog);
+    snprintf(aside, sizeof aside, "%s.before", w.catalog);
     ck_assert_int_eq(chronik_io_posix_new(NULL, &err, &real), 0);
     ck_assert_int_eq(check_tier(true), 0);
     ck_assert_ptr_nonnull(strstr(sentences, "/catalog: sound"));
