@@ -1,4 +1,5 @@
 /* Checking a data directory while no node uses it: identity, write-ahead log, packs. */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -22,6 +23,7 @@ typedef struct teller {
     void (*line)(void *arg, const char *text);
     void *arg;
     cnk_review review;
+    bool has_outcomes; /* of all transactions, in the review */
     bool holds;
     cnk_writer held; /* lines, each with its NUL */
 } teller;
@@ -61,8 +63,11 @@ static int stop_at_once(void *arg, const char *name) {
     return 1;
 }
 
+/* Also true for one that cannot be read, so that its check reports the error. */
 static bool is_directory(const chronik_io *io, const char *path) {
-    return io->disk_ops->list(io->disk, path, stop_at_once, NULL, NULL) >= 0;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const int rc = io->disk_ops->list(io->disk, path, stop_at_once, NULL, &why);
+    return rc != CHRONIK_ENOTFOUND && why.sys_errno != ENOTDIR;
 }
 
 static bool is_file(const chronik_io *io, const char *path) {
@@ -75,6 +80,7 @@ static bool is_file(const chronik_io *io, const char *path) {
 static int review(void *arg, cnk_fsck *k, chronik_error *err) {
     teller *t = arg;
     int rc = cnk_review_markers(&t->review, k);
+    t->has_outcomes = rc == 0;
     if (rc == 0) rc = cnk_directory_review(&t->review, k, err);
     say_held(t);
     return rc;
@@ -135,14 +141,19 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
     }
     say(t, rc ? err->text : "identity: sound");
     t->review = (cnk_review){.io = io, .identity = &id, .say = say, .arg = t};
-    const bool quarantine = (flags & CHRONIK_FSCK_QUARANTINE) != 0;
     const int log = check_log(io, dir, flags, &id, t, &why);
     take(&rc, err, log, &why);
+
+    /* A pack that is repaired without the outcomes may lose the marker of an abort. */
+    const bool quarantine = (flags & CHRONIK_FSCK_QUARANTINE) && (log == 0 || t->has_outcomes);
+    if ((flags & CHRONIK_FSCK_QUARANTINE) && !quarantine) say(t, "no pack is repaired while the WAL cannot be read");
     snprintf(packs, sizeof packs, "%s/packs", dir);
     if (is_directory(io, packs))
         take(&rc, err, cnk_tier_check(io, packs, &t->review.outcomes, quarantine, say, t, &why), &why);
+
     /* A damaged log cannot tell what the packs should have. */
-    if (log == 0) take(&rc, err, check_both(io, dir, quarantine, t, &why), &why);
+    const bool has_failed = rc && rc != CHRONIK_ECORRUPT;
+    if (log == 0) take(&rc, err, check_both(io, dir, quarantine && !has_failed, t, &why), &why);
     cnk_meta_free(t->review.meta);
     cnk_log_outcomes_free(&t->review.outcomes);
     t->review = (cnk_review){0};

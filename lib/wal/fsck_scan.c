@@ -328,6 +328,9 @@ static void file_expect(cnk_fsck *k, uint64_t number, uint64_t uid, const char *
     }
 }
 
+/* Such a failure says nothing about the file's content. */
+static bool is_unread(int code) { return code && code != CHRONIK_ECORRUPT && code != CHRONIK_ENOTFOUND; }
+
 /* Reads the checkpoint and its twin, and gives one that is sound. */
 static int mend_checkpoint_read(cnk_fsck *k, cnk_fsck_checkpoint *c, uint8_t **ret_data,
                                 cnk_wal_checkpoint_header *ret_h) {
@@ -349,6 +352,8 @@ static int mend_checkpoint_read(cnk_fsck *k, cnk_fsck_checkpoint *c, uint8_t **r
         return code;
     }
 
+    if (twin && !k->checkpoint && is_unread(code)) return code;
+
     cnk_fsck_finding(k, NULL, "%020llu.checkpoint is %s%s", (ull)c->number, c->is_missing ? "missing" : "damaged",
                      twin ? "" : "; its copy is used, so nothing is lost by that");
     *ret_data = twin_data;
@@ -363,6 +368,8 @@ static int mend_checkpoint_load(cnk_fsck *k) {
         cnk_wal_checkpoint_header h;
         int code = mend_checkpoint_read(k, c, &data, &h);
         if (code == CHRONIK_ENOMEM) return code;
+        if (is_unread(code) && !k->checkpoint)
+            return cnk_error(k->err, code, 0, "%s: checkpoint %llu cannot be read", k->wal->dir, (ull)c->number);
         if (code) continue;
         cnk_fsck_say(k, "checkpoint %llu: sound, %llu streams, %llu files; blocks before %llu are covered",
                      (ull)c->number, (ull)h.streams, (ull)h.files, (ull)h.lsn);
