@@ -53,6 +53,13 @@ static void on_fenced(void *arg, const chronik_error *why) {
     cnk_error_because(&((cnk_site *)arg)->fenced, why->code ? why->code : CHRONIK_EFENCED, why);
 }
 
+/* The download has verified the pack. So an I/O error is this disk's, and the backup still has the records. */
+static void on_damaged(void *arg, uint64_t stream, const chronik_error *what) {
+    cnk_site *site = arg;
+    (void)stream;
+    if (!site->tier && what->code == CHRONIK_EIO) on_fenced(site, what);
+}
+
 cnk_site_stream *cnk_site_add(cnk_site *site, uint64_t group) {
     cnk_site_stream *s = cnk_calloc(1, sizeof *s);
     if (s && cnk_map_put(&site->streams, group, s) == 0) {
@@ -69,7 +76,7 @@ static void stream_free(cnk_site_stream *s) {
     cnk_free(s);
 }
 
-/* Only a lack of memory, or what a later version has written, ends the rebuild: other copies may have the stream. */
+/* Damage does not end the rebuild: other copies may have the stream. */
 static int recover(cnk_site *site, cnk_wal_stream *stream, chronik_error *err) {
     const cnk_wal_state *state = cnk_wal_stream_state(stream);
     chronik_error why = CHRONIK_ERROR_INIT;
@@ -79,7 +86,7 @@ static int recover(cnk_site *site, cnk_wal_stream *stream, chronik_error *err) {
     const int rc = state->damaged ? CHRONIK_ECORRUPT
                                   : cnk_replica_recover(site->replicas, stream, &cnk_site_events, s, &why, &s->replica);
     if (rc == CHRONIK_EUNSUPPORTED) return cnk_error(err, rc, 0, "a later version has written it; use that one");
-    if (rc == CHRONIK_ENOMEM) return cnk_error_because(err, rc, &why);
+    if (rc == CHRONIK_ENOMEM || rc == CHRONIK_EIO) return cnk_error_because(err, rc, &why);
     if (rc == 0) cnk_log_committed(cnk_replica_log(s->replica), state->last_index);
     site->unreadable += rc != 0;
     return 0;
@@ -99,7 +106,9 @@ int cnk_site_open(cnk_site *site, const cnk_rebuild_options *o, const char *dir,
     tier.objects = o->objects;
     tier.open_files_max = 64;
     int rc = cnk_wal_open(o->io, &wal, NULL, NULL, err, &site->wal);
-    if (!rc) rc = cnk_tier_open(o->io, site->wal, &tier, NULL, NULL, err, &site->tier);
+    if (!rc)
+        rc = cnk_tier_open(o->io, site->wal, &tier, &(cnk_tier_events){.damaged = on_damaged}, site, err, &site->tier);
+    if (!rc && site->fenced.code) rc = cnk_error_because(err, site->fenced.code, &site->fenced);
     if (rc) return rc;
     const cnk_replica_shard_options shard = {
         .io = o->io,
