@@ -193,7 +193,6 @@ void cnk_replica_compact(cnk_replica *r, cnk_tier_compaction *round) { cnk_tier_
 cnk_log *cnk_replica_log(const cnk_replica *r) { return r->log; }
 uint64_t cnk_replica_stream_id(const cnk_replica *r) { return r->id; }
 cnk_wal_stream *cnk_replica_stream(const cnk_replica *r) { return r->stream; }
-void *cnk_replica_arg(const cnk_replica *r) { return r->arg; }
 cnk_replica_role cnk_replica_role_of(const cnk_replica *r) { return r->role; }
 uint32_t cnk_replica_term(const cnk_replica *r) { return r->term; }
 uint64_t cnk_replica_commit_index(const cnk_replica *r) { return r->commit_index; }

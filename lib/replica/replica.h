@@ -346,7 +346,6 @@ void cnk_replica_compact(cnk_replica *replica, cnk_tier_compaction *round);
 
 cnk_log *cnk_replica_log(const cnk_replica *replica);
 uint64_t cnk_replica_stream_id(const cnk_replica *replica);
-void *cnk_replica_arg(const cnk_replica *replica);
 cnk_replica_role cnk_replica_role_of(const cnk_replica *replica);
 uint32_t cnk_replica_term(const cnk_replica *replica);
 bool cnk_replica_leads(const cnk_replica *replica);     /* it is ELECTED or LEADER */
