@@ -12,7 +12,9 @@ import pytest
 TESTS = pathlib.Path(__file__).parent
 
 # Assertions in helpers show their values, too. This must come before the helpers are imported.
-pytest.register_assert_rewrite('lib', *(path.stem for path in TESTS.glob('*/*.py') if path.parent.name != 'lib'))
+pytest.register_assert_rewrite(
+    'lib', *(path.stem for path in TESTS.glob('*/*.py') if path.parent.name not in ('lib', 'coverage'))
+)
 
 from lib import exceptions, fuse, scripts, setups, totals
 
