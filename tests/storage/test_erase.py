@@ -445,3 +445,27 @@ def test_an_erased_pack_stays_deleted_after_a_power_cut(d: str) -> None:
         b.ctl('topic', 'trim', 't', '--to', 'end', '--yes')
         b.erase()
         b.check_gone()
+
+
+def test_only_trimmed_segments_of_a_live_topic_leave_the_store(d: str) -> None:
+    os.mkdir(f'{d}/store')
+    url = f'file://{d}/store'
+    with broker(d, '--object-store-url', url, '--object-store-local-bytes', '1', '--wal-rotation-ms', '1000') as b:
+        b.create('t')
+        for values in [VALUE], [b'trimmed', b'beside it'], [b'behind it']:
+            b.write('t', raw.batch(values))
+            until(lambda: holders(f'{d}/store/segments', marks=tuple(values)), 'no segment has the record')
+
+        # A recovery may have lost such a topic.
+        unknown = pathlib.Path(d, 'store/segments/lost/0', f'0-0.{"ab" * 16}-1.segment')
+        unknown.parent.mkdir(parents=True)
+        unknown.write_bytes(b'records')
+
+        b.ctl('topic', 'trim', 't', '--to', '2', '--yes')
+        assert any('inside a segment' in detail for detail in b.erase('segment', 'orphan'))
+        assert unknown.exists()
+        b.check_gone()
+
+    with Daemon(f'{d}/recovered', '--object-store-url', url, '--recover-from', url) as b.daemon:
+        assert b.values('t') == ['beside it', 'behind it']
+        b.check_gone()
