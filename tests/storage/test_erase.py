@@ -462,7 +462,7 @@ def test_only_trimmed_segments_of_a_live_topic_leave_the_store(d: str) -> None:
         unknown.write_bytes(b'records')
 
         b.ctl('topic', 'trim', 't', '--to', '2', '--yes')
-        assert any('inside a segment' in detail for detail in b.erase('segment', 'orphan'))
+        assert any('inside a segment' in detail for detail in b.erase('batch', 'segment', 'orphan'))
         assert unknown.exists()
         b.check_gone()
 

@@ -14,6 +14,7 @@ import zlib
 
 import damage_walk as walk
 import pytest
+
 from lib import ROOT, Cluster, Daemon, Failed, clean_env, raw, run, until
 from lib.leaders import at_leader, create
 from lib.members import KEY, metric

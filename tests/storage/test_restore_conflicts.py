@@ -4,6 +4,7 @@ import concurrent.futures
 import pathlib
 
 import pytest
+
 from lib import Daemon, raw, run, until, web
 from lib.ctl import ctl
 from lib.deleted import KEY, UNDO, deleted, hide

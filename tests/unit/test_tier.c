@@ -2078,7 +2078,7 @@ START_TEST(later_kinds_of_records_are_passed_over_or_respected) {
     chronik_io_posix_free(real);
     pack_reads = 0;
     world_open();
-    ck_assert_int_eq((int)pack_reads, 1); /* what came before is used in either case */
+    ck_assert_int_eq((int)pack_reads, 1 + _i); /* no pack: the catalog, and again as catalog.before */
     ck_assert_int_eq(catalog_len() > 0, _i == 0);
     check_all(100000);
     world_remove();

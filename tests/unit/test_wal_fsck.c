@@ -690,6 +690,30 @@ START_TEST(test_failures) {
 }
 END_TEST
 
+START_TEST(test_a_failed_call_costs_no_needed_checkpoint) {
+    world w;
+    world_new(&w, 20);
+    run("cd '%s' && rm %s", w.log, "*.checkpoint.copy $(ls -r *.checkpoint | tail -n +2)");
+    look(&w);
+    sim_disk *base = import(&w);
+
+    for (uint64_t n = 1, hits = 1; hits > 0; n++) {
+        sim_disk *disk = sim_disk_clone(base, 79);
+        sim_world *sim = sim_world_new(disk, NULL);
+        sim_world_fail_in(sim, n, CHRONIK_EIO);
+        (void)sim_fsck(&w, sim_world_io(sim), CHRONIK_WAL_FSCK_CUT);
+        ck_assert_msg(!strstr(w.said, "damage:"), "call %d: %.2000s", (int)n, w.said);
+
+        hits = sim_world_faults_hit(sim);
+        sim_world_free(sim);
+        sim_disk_free(disk);
+    }
+
+    sim_disk_free(base);
+    world_free(&w);
+}
+END_TEST
+
 int main(void) {
     Suite *s = suite_create("wal_fsck");
     TCase *c = tcase_create("all");
@@ -706,6 +730,10 @@ int main(void) {
     tcase_add_test(c, test_failures);
     tcase_add_test(c, test_what_is_kept_takes_two_files);
     tcase_add_loop_test(c, test_random, 0, 3);
+    suite_add_tcase(s, c);
+    c = tcase_create("sound");
+    tcase_set_timeout(c, 240);
+    tcase_add_test(c, test_a_failed_call_costs_no_needed_checkpoint);
     suite_add_tcase(s, c);
     SRunner *r = srunner_create(s);
     srunner_run_all(r, CK_NORMAL);
