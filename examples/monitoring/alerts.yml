@@ -58,6 +58,20 @@ groups:
         annotations:
           summary: 'Partitions keep changing their leaders'
           description: 'Look for slow disks, pauses, restarts and a bad network.'
+      - alert: ChronikGroupLags
+        expr: min_over_time(chronik_group_lag_records[15m]) > max_over_time(chronik_group_lag_records[15m] offset 30m)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Group {{ $labels.group }} is falling behind in {{ $labels.topic }}'
+          description: 'See chronik-ctl group describe GROUP. Start or add consumers, or delete a group that is unused.'
+      - alert: ChronikQueueBacklog
+        expr: min_over_time(chronik_queue_backlog_records[15m]) > max_over_time(chronik_queue_backlog_records[15m] offset 30m)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Queue {{ $labels.group }} is falling behind in {{ $labels.topic }}'
+          description: 'See chronik-ctl group describe GROUP. Start or add workers.'
       - alert: ChronikNotReady
         expr: chronik_ready == 0 and chronik_fenced == 0 and chronik_wal_full == 0
         for: 5m

@@ -85,7 +85,6 @@ typedef struct cnk_controller {
             uint64_t count;      /* at the last look */
             uint32_t last, open; /* looks that the last one took, and that the one under way has taken */
             uint32_t idle;       /* looks since the last one */
-            bool logged;         /* that they are slow */
         } fsyncs;
     } disk;
     struct { /* admission.c */

@@ -57,12 +57,6 @@ static uint32_t longest_stall(const cnk_nodes *n) {
 
 static void fsync_ended(const cnk_nodes *n, uint32_t looks) {
     cnk_controller *c = n->controller;
-    const bool is_slow = looks >= HUNG_LOOKS && c->disk.fsyncs.last >= HUNG_LOOKS;
-    if (is_slow && !c->disk.fsyncs.logged)
-        cnk_shard_notice(n->shard, CHRONIK_ETIMEDOUT, "the disk is slow: an fsync takes about %u ms",
-                         (unsigned)((looks + 1) * look_ms(n)));
-
-    c->disk.fsyncs.logged = is_slow || (c->disk.fsyncs.logged && looks > 0);
     c->disk.fsyncs.last = looks;
     c->disk.fsyncs.open = c->disk.fsyncs.idle = 0;
 }
@@ -107,16 +101,15 @@ static cnk_disk_state look(cnk_nodes *n) {
     return is_hung(n) ? CNK_DISK_HUNG : CNK_DISK_WELL;
 }
 
-/* The log has its own lines for a full disk and a failed one. */
+/* The node's list of problems has a disk that is full or has failed, and a hang that lasts. */
 static void tell(cnk_nodes *n, cnk_disk_state now) {
     cnk_condition own = cnk_cluster_condition(n->cluster, n->broker->options.node_id);
     const cnk_headroom headroom = now == CNK_DISK_FULL ? cnk_wal_headroom(n->broker->wal) : CNK_HEADROOM_NONE;
     if (own.disk == now && own.headroom == headroom) return;
     if (now == CNK_DISK_HUNG)
         cnk_shard_notice(cnk_nodes_shard(n), CHRONIK_ETIMEDOUT,
-                         "the disk hangs: other nodes take over as leaders of this node's partitions where they can");
-    if (own.disk == CNK_DISK_HUNG && now == CNK_DISK_WELL)
-        cnk_shard_notice(cnk_nodes_shard(n), 0, "the disk works again");
+                         "an fsync is overdue, so other nodes take over this node's partitions where they can");
+
     own.disk = (uint8_t)now;
     own.headroom = (uint8_t)headroom;
     cnk_cluster_condition_set(n->cluster, own);

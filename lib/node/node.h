@@ -75,7 +75,8 @@ struct chronik_node {
         chronik_disk_space space; /* the job's, while it measures */
         bool is_measuring;
         uint64_t measured_ns, backup_seen_ns;
-        int64_t backup_ms; /* the moment of the newest backup that a survey has seen */
+        int64_t backup_ms;                      /* the moment of the newest backup that a survey has seen */
+        uint64_t fsyncs, slow_fsyncs, refusals; /* the counts that were judged last */
     } survey;
 
     /* threads and I/O */

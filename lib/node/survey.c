@@ -26,6 +26,7 @@
 
 /* A backup is old when it is overdue by ten intervals, within these bounds. */
 enum { OVERDUE_MS_MIN = 30000, OVERDUE_MS_MAX = 900000 };
+enum { FSYNCS_JUDGED_MIN = 3 };
 
 static uint64_t now_ns(const chronik_node *node) { return node->loops[0]->ops->now_ns(node->loops[0]->self); }
 
@@ -73,6 +74,27 @@ static void survey_space(chronik_node *node) {
     node->survey.measured_ns = now_ns(node);
     node->survey.job = (chronik_job){.loop = node->loops[0], .step = measure_space, .done = on_space_measured};
     node->rt.io->jobs_ops->submit(node->rt.io->jobs, CHRONIK_LANE_READ, &node->survey.job);
+}
+
+/* One slow fsync may have met a pause of the process, so it takes several. */
+static void survey_fsyncs(chronik_node *node) {
+    cnk_wal_stats wal;
+    uint64_t all = 0, slow = 0;
+    cnk_wal_stats_get(node->rt.wal, &wal);
+    for (size_t i = 0; i < CNK_LATENCY_BUCKETS; i++) {
+        all += wal.sync_latency.buckets[i];
+        if (i > 0 && cnk_latency_bounds_ns[i - 1] >= SECOND_NS) slow += wal.sync_latency.buckets[i];
+    }
+
+    const uint64_t count = all - node->survey.fsyncs, slow_count = slow - node->survey.slow_fsyncs;
+    if (count < FSYNCS_JUDGED_MIN) return;
+
+    node->survey.fsyncs = all;
+    node->survey.slow_fsyncs = slow;
+    if (slow_count > count / 2)
+        cnk_problem_raise(node->rt.problems, CNK_PROBLEM_DISK_SLOW, "",
+                          "the disk is slow: %" PRIu64 " of the last %" PRIu64 " fsyncs took over a second", slow_count,
+                          count);
 }
 
 /* The WAL watches its own writer (wal/hang.h). Steps of the lanes QUERY and IDLE may rightly wait for minutes. */
@@ -207,6 +229,15 @@ static void survey_token_keys(const chronik_node *node) {
                               "OAuth tokens cannot be verified, since their issuer's keys are missing");
 }
 
+static void survey_memory(chronik_node *node) {
+    const uint64_t refusals = cnk_budget_refusals(&node->rt.budget);
+    if (refusals == node->survey.refusals) return;
+
+    node->survey.refusals = refusals;
+    cnk_problem_raise(node->rt.problems, CNK_PROBLEM_MEMORY_REFUSED, "",
+                      "requests refused for lack of memory since the start: %" PRIu64, refusals);
+}
+
 void cnk_node_survey(cnk_runtime *rt) {
     chronik_node *node = cnk_runtime_node(rt);
     const cnk_meta_image *image = cnk_shard_image(rt->shards[0].broker);
@@ -219,6 +250,8 @@ void cnk_node_survey(cnk_runtime *rt) {
     cnk_net_certificates_survey(node->transport.certificates);
     if (state == CNK_RUNTIME_READY) {
         survey_space(node);
+        survey_fsyncs(node);
+        survey_memory(node);
         survey_backup(node);
         survey_topics(rt, image);
         survey_token_keys(node);

@@ -9,6 +9,7 @@
 #include "conf/listener_options.h"
 #include "net/certificates.h"
 #include "node/node.h"
+#include "problem/list.h"
 #include "runtime/state.h"
 #include "store/store.h"
 #include "transport/transport.h"
@@ -154,7 +155,7 @@ static void warn_of_budget(chronik_node *node) {
     const cnk_budget *budget = &node->rt.budget;
     char why[CNK_BUDGET_WARNING_BYTES];
     if (cnk_budget_is_exceeded(budget, node->rt.conf, why))
-        cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "%s", why);
+        cnk_problem_raise(node->rt.problems, CNK_PROBLEM_MEMORY_EXCEEDED, "", "%s", why);
     else if (budget->requests.is_strict)
         cnk_runtime_log(&node->rt, CHRONIK_LOG_INFO,
                         "the memory budget is %llu MiB (memory.bytes), so caches and requests get less memory",

@@ -43,6 +43,14 @@ enum { CNK_EACH_CAUSE = -1 };
       CNK_FREE_SPACE_REMEDY)                                                                                           \
     X(DISK_STALLED, "disk-stalled", ERROR, NODE, CNK_UNTIL_CLEARED, 0, "the stalled jobs go on",                       \
       CNK_DISK_REMEDY)                                                                                                 \
+    X(DISK_SLOW, "disk-slow", WARNING, NODE, 30, 0, "no fsyncs have been slow for 30 s",                               \
+      "Check the disk's load and its burst credits, or use a faster disk.")                                            \
+    X(NODE_PAUSED, "node-paused", WARNING, NODE, 30, CNK_EACH_CAUSE, "the node has not paused for 30 s",               \
+      "Check the machine's CPU quota, burst credits and swap.")                                                        \
+    X(MEMORY_EXCEEDED, "memory-overcommitted", WARNING, NODE, CNK_UNTIL_CLEARED, 0, "",                                \
+      "See chronik-sizing(7).")                                                                                        \
+    X(MEMORY_REFUSED, "memory-short", WARNING, NODE, 30, 0, "no request has lacked memory for 30 s",                   \
+      "Send fewer or smaller requests, or raise memory.bytes or the node's memory limit.")                             \
     X(START_STALLED, "start-stalled", WARNING, NODE, CNK_UNTIL_CLEARED, 0, "the start goes on",                        \
       CNK_DISK_REMEDY)                                                                                                 \
     X(PACKS_FAILING, "packs-failing", WARNING, NODE, CNK_UNTIL_CLEARED, 0, "packs are being written again",            \

@@ -1,6 +1,7 @@
 /* See pauses.h. Owner: the shard's thread. */
 #include "shard/pauses.h"
 
+#include "shard/problems.h"
 #include "shard/shard.h"
 
 #define RECENT_NS UINT64_C(30000000000)
@@ -28,9 +29,9 @@ static void report(cnk_shard *shard, cnk_pause pause) {
     if (pause.ended_ns < quiet_until_ns ||
         !atomic_compare_exchange_strong(&first->quiet_until_ns, &quiet_until_ns, pause.ended_ns + LOG_EVERY_NS))
         return;
-    cnk_shard_notice(shard, CHRONIK_ETIMEDOUT,
-                     "this node stood still for %llu.%u s: it was suspended, swapped out or short of CPU",
-                     (unsigned long long)(pause.ms / 1000), (unsigned)(pause.ms % 1000 / 100));
+    cnk_shard_problem(shard, CNK_PROBLEM_NODE_PAUSED, "",
+                      "this node stood still for %llu.%u s: it was suspended, swapped out or short of CPU",
+                      (unsigned long long)(pause.ms / 1000), (unsigned)(pause.ms % 1000 / 100));
 }
 
 static void on_pulse(void *arg, uint64_t pause_ms) {

@@ -76,6 +76,19 @@ tests:
           - {labels: '{alertname="ChronikWarning"}', value: 1}
           - {labels: '{alertname="ChronikPartitionsLeaderless"}', value: 1}
           - {labels: '{alertname="ChronikElectionsRepeat"}', value: 1}
+  - name: lags that grow, stay and shrink
+    interval: 1m
+    input_series:
+      - {series: 'chronik_group_lag_records{group="grows"}', values: '0+10x60'}
+      - {series: 'chronik_group_lag_records{group="stays"}', values: '50x60'}
+      - {series: 'chronik_group_lag_records{group="shrinks"}', values: '900-10x60'}
+      - {series: 'chronik_queue_backlog_records{group="dead"}', values: '0x20 499x40'}
+    promql_expr_test:
+      - expr: 'count by (alertname, group) (ALERTS{alertstate="firing"})'
+        eval_time: 50m
+        exp_samples:
+          - {labels: '{alertname="ChronikGroupLags", group="grows"}', value: 1}
+          - {labels: '{alertname="ChronikQueueBacklog", group="dead"}', value: 1}
   - name: a view that is paused, one that was resumed, and one that waits
     interval: 1m
     input_series:

@@ -238,6 +238,15 @@ def a_stalled_job(w):
         yield b
 
 
+@case('disk-slow')
+def a_slow_disk(w):
+    b = w.faulty_node()
+    with w.fault('slow'):
+        c = raw.Connection(b.kafka)
+        until(lambda: c.produce('t', raw.batch([b'x']))[0] == 0 and '[disk-slow]' in b.logged())
+        yield b
+
+
 @case('packs-failing')
 def failing_packs(w):
     b = w.faulty_node()
@@ -606,3 +615,29 @@ def an_open_port(w):
     yield b
     assert b.stop() == 0
     yield w.node(*secured.USERS, bind='0.0.0.0')
+
+
+# ---- processors and memory ----
+
+
+@case('node-paused')
+def a_pause(w):
+    b = w.node()
+    w.enter_context(contextlib.closing(raw.Connection(b.kafka))).metadata()
+    b.send(signal.SIGSTOP)
+    time.sleep(2)
+    b.send(signal.SIGCONT)
+    yield b
+
+
+@case('memory-overcommitted', 'memory-short', ends_in_log=False)
+def a_small_budget(w):
+    items = b'{"index":{}}\n{}\n' * 30000
+    b = w.node('--memory-bytes=64MB', '--sql-memory-bytes=100MB')
+    assert web.ask(b, 'POST /logs/_bulk', KEY, items)[0] == 413
+    yield b
+
+    assert b.stop() == 0
+    b = w.node('--memory-bytes=2GB', '--sql-memory-bytes=100MB')
+    assert web.ask(b, 'POST /logs/_bulk', KEY, items)[0] == 200
+    yield b
