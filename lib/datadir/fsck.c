@@ -132,6 +132,12 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
         return cnk_error(err, CHRONIK_ENOTFOUND, 0, "%s: this is not a node's data directory", dir);
     int rc = cnk_directory_take(io, dir, -1, err, &lock, &id);
     if (rc && rc != CHRONIK_ECORRUPT) return rc;
+
+    /* Only the identity tells a cluster's directory from a single node's, whose repair must leave out offsets. */
+    if (rc && flags) {
+        say(t, "nothing is repaired while the identity is damaged");
+        flags = 0;
+    }
     if (flags && !(flags & CHRONIK_FSCK_ANYWAY) && id.founding.stage == CNK_FOUND_BEGUN) {
         io->disk_ops->close(io->disk, lock);
         return cnk_error(err, CHRONIK_EINVAL, 0,

@@ -1,6 +1,6 @@
 /* A pack is missed if the catalog file describes it, a start cannot use it, and a stream needs it.
  *
- * Its description names the file for messages, keeps its source from being removed, and tells fsck where its batches are. A new
+ * Its description names the file for messages, keeps sources from being removed, and tells fsck where its batches are. A new
  * catalog file would lack it. So the old one stays as `catalog.before`, until a start misses no pack.
  *
  * Owner: the opening thread. Afterwards t->missed does not change. */
@@ -38,11 +38,10 @@ static int take_needed(cnk_tier *t, const cnk_map *described) {
 }
 
 /* The directory has been synced, so no crash brings back a pack that needs them. */
-static int remove_lone_sources(cnk_tier *t, const cnk_tier_names *n, chronik_error *err) {
+static int remove_lone_sources(const cnk_tier_names *n, chronik_error *err) {
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < n->sources.count; i++)
-        if (cnk_tier_source_alone(n, i) && !cnk_map_get(&t->missed, n->sources.seqs[i]))
-            rc = cnk_tier_name_remove(n, n->sources.seqs[i], ".wal", err);
+        if (cnk_tier_source_alone(n, i)) rc = cnk_tier_name_remove(n, n->sources.seqs[i], ".wal", err);
     return rc;
 }
 
@@ -69,10 +68,12 @@ int cnk_tier_missed_find(cnk_tier *t, const cnk_tier_names *n, const cnk_map *to
     if (t->options.inspects || unread == CHRONIK_ENOMEM) return unread;
 
     if (is_news) rc = keep_catalog(t, err);
-    if (rc || unread) return rc; /* the unread file may describe the pack of any source */
 
-    char *path = n->has_catalog_before && t->missed.count == 0 ? cnk_tier_catalog_path(t->dir, TIER_BEFORE) : NULL;
+    /* Any source may be needed: a pack's description may be unread, or replaced by that of a later loss. */
+    if (rc || unread || t->missed.count > 0) return rc;
+
+    char *path = n->has_catalog_before ? cnk_tier_catalog_path(t->dir, TIER_BEFORE) : NULL;
     if (path) (void)t->io->disk_ops->unlink(t->io->disk, path, NULL);
     cnk_free(path);
-    return remove_lone_sources(t, n, err);
+    return remove_lone_sources(n, err);
 }

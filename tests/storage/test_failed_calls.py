@@ -164,6 +164,31 @@ def test_a_torn_catalog_still_describes_a_missing_pack(shared, d, starts):
     assert contents(str(data)) == undamaged(shared, d)
 
 
+def test_a_second_missing_pack_deletes_no_payloads(shared, d):
+    data = shutil.copytree(f'{shared}/data', pathlib.Path(d, 'data'))
+    first = min(data.glob('packs/*.wal')).with_suffix('.pack')
+    packs = first, max(set(data.glob('packs/*.pack')) - {first})
+    for pack in packs:
+        pack.rename(f'{d}/{pack.name}')
+        start(d, None)
+        start(d, None)
+
+    for pack in packs:
+        os.rename(f'{d}/{pack.name}', pack)
+    assert contents(str(data)) == undamaged(shared, d)
+
+
+def test_a_repair_needs_the_identity(shared, d):
+    data = shutil.copytree(f'{shared}/data', pathlib.Path(d, 'data'))
+    damage_log(data)
+    walk.damage(data / 'identity', 'flip', 30)
+    before = digest(data / 'wal')
+    assert not cut(d, None) and digest(data / 'wal') == before
+
+    shutil.copy(data / 'identity.copy', data / 'identity')
+    assert cut(d, None)
+
+
 # ---- restores
 
 

@@ -104,7 +104,7 @@ def test_a_start_turns_on_no_compaction(d):
         restart(b, '--log-cleanup-policy=compact', '--log-cleaner-backoff-ms=50')
         assert b.says('compaction will delete up to 3 records of topic t in 24 hours'), b.logged()
 
-        fill(b, 'new', 'segment.ms=1')
+        fill(b, 'new', 'segment.ms=1', 'min.cleanable.dirty.ratio=0.01')
         until(lambda: len(ctl(b.kafka, 'consume', 'new').splitlines()) == 1, 'a new topic waits')
         assert len(ctl(b.kafka, 'consume', 't').splitlines()) == 3, 'LOST to the policy of a start'
         assert b.stop() == 0 and re.search('compaction deletes . records of topic new', b.logged()), b.logged()
