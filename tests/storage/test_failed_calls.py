@@ -166,12 +166,12 @@ def test_a_torn_catalog_still_describes_a_missing_pack(shared, d, starts):
 
 def test_a_second_missing_pack_deletes_no_payloads(shared, d):
     data = shutil.copytree(f'{shared}/data', pathlib.Path(d, 'data'))
-    first = min(data.glob('packs/*.wal')).with_suffix('.pack')
-    packs = first, max(set(data.glob('packs/*.pack')) - {first})
+    packs = [source.with_suffix('.pack') for source in sorted(data.glob('packs/*.wal'))[:2]]
     for pack in packs:
         pack.rename(f'{d}/{pack.name}')
-        start(d, None)
-        start(d, None)
+        with Daemon(str(data), *walk.OPTIONS):
+            until((data / 'packs/catalog').exists)
+    start(d, None)
 
     for pack in packs:
         os.rename(f'{d}/{pack.name}', pack)
