@@ -81,10 +81,11 @@ typedef struct cnk_controller {
         uint64_t total_bytes;
         uint32_t looks;
         bool measuring;
-        struct {                 /* of the node, on shard 0 */
-            uint64_t count;      /* at the last look */
-            uint32_t last, open; /* looks that the last one took, and that the one under way has taken */
-            uint32_t idle;       /* looks since the last one */
+        struct {                  /* of the node, on shard 0 */
+            uint64_t count;       /* at the last look */
+            uint32_t usual, open; /* looks that one takes, and that the one under way has taken */
+            uint32_t recent[8];   /* looks that the last ones took, the newest first */
+            uint32_t idle;        /* looks since the last one */
         } fsyncs;
     } disk;
     struct { /* admission.c */

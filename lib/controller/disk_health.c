@@ -21,7 +21,7 @@
 #define SPACE_LOOKS 5u      /* between measurements of the free space */
 #define HUNG_LOOKS 5u       /* without a sync, while something waits for one */
 #define ALL_HUNG_LOOKS 25u  /* then it hangs even if the other disks do, too */
-#define IDLE_LOOKS 150u     /* without an fsync; then the last one is forgotten */
+#define IDLE_LOOKS 150u     /* without an fsync; then their times are forgotten */
 #define ABANDONED_LOOKS 10u /* then waiting producers are sent to the new leaders */
 
 /* A log that has all the files it may have makes no new one, so it does not find the disk full. It stays so until packs are written again. */
@@ -55,9 +55,20 @@ static uint32_t longest_stall(const cnk_nodes *n) {
     return looks < since_fsync ? looks : since_fsync;
 }
 
-static void fsync_ended(const cnk_nodes *n, uint32_t looks) {
-    cnk_controller *c = n->controller;
-    c->disk.fsyncs.last = looks;
+/* A throttled disk mixes quick and slow fsyncs. So the usual time is the last one, or one that two recent fsyncs have reached. */
+static void fsyncs_ended(cnk_controller *c, uint64_t count, uint32_t looks) {
+    enum { RECENT = sizeof c->disk.fsyncs.recent / sizeof(uint32_t) };
+    uint32_t *recent = c->disk.fsyncs.recent, longest = 0, second = 0;
+    for (uint64_t i = 0; i < count && i < RECENT; i++) {
+        memmove(recent + 1, recent, (RECENT - 1) * sizeof *recent);
+        recent[0] = i == 0 ? looks : 0;
+    }
+
+    for (size_t i = 0; i < RECENT; i++) {
+        if (recent[i] > second) second = recent[i] < longest ? recent[i] : longest;
+        if (recent[i] > longest) longest = recent[i];
+    }
+    c->disk.fsyncs.usual = recent[0] > second ? recent[0] : second;
     c->disk.fsyncs.open = c->disk.fsyncs.idle = 0;
 }
 
@@ -69,21 +80,24 @@ static void time_fsyncs(const cnk_nodes *n, uint64_t count) {
     const uint64_t ended = count - c->disk.fsyncs.count;
     c->disk.fsyncs.count = count;
 
-    if (ended > 0) fsync_ended(n, ended == 1 ? looks_waited(c) : 0);
+    if (ended > 0) fsyncs_ended(c, ended, looks_waited(c));
     c->disk.fsyncs.open = cnk_wal_waits_for_disk(n->broker->wal) ? c->disk.fsyncs.open + 1 : 0;
     if (BROKER_BUG(FIRST_PORT) && c->disk.stalled == 0) c->disk.fsyncs.open = 0;
-    if (++c->disk.fsyncs.idle >= IDLE_LOOKS) c->disk.fsyncs.last = 0;
+    if (++c->disk.fsyncs.idle >= IDLE_LOOKS) {
+        c->disk.fsyncs.usual = 0;
+        memset(c->disk.fsyncs.recent, 0, sizeof c->disk.fsyncs.recent);
+    }
 
-    const uint32_t looks = looks_waited(c) > c->disk.fsyncs.last ? looks_waited(c) : c->disk.fsyncs.last;
+    const uint32_t looks = looks_waited(c) > c->disk.fsyncs.usual ? looks_waited(c) : c->disk.fsyncs.usual;
     cnk_cluster_delay_set(n->cluster, (cnk_delay){looks * look_ms(n), cnk_shard_recurring_pause_ms(n->shard)});
 }
 
-/* A disk hangs if a write takes much longer than its own last fsync, and than that of some other node. */
+/* A disk hangs if a write takes much longer than its own usual fsync, and than that of some other node. */
 static bool is_hung(const cnk_nodes *n) {
-    const uint32_t looks = longest_stall(n), last = n->controller->disk.fsyncs.last;
+    const uint32_t looks = longest_stall(n), usual = n->controller->disk.fsyncs.usual;
     if (looks < HUNG_LOOKS) return false;
     if (BROKER_BUG(SLOW_IS_HUNG)) return true;
-    if (looks < CNK_DELAY_RATIO * (last < ALL_HUNG_LOOKS ? last : ALL_HUNG_LOOKS)) return false;
+    if (looks < CNK_DELAY_RATIO * (usual < ALL_HUNG_LOOKS ? usual : ALL_HUNG_LOOKS)) return false;
 
     for (size_t i = 0; i < n->known_count; i++)
         if (cnk_cluster_condition(n->cluster, n->known[i].id).delay.fsync_ms / look_ms(n) * CNK_DELAY_RATIO <= looks)
@@ -138,9 +152,13 @@ static bool is_slow(const cnk_nodes *n, cnk_condition its) {
     return its.disk == CNK_DISK_HUNG || its.delay.fsync_ms >= HUNG_LOOKS * look_ms(n);
 }
 
+/* A node gets the lead back only well below the time at which it steps back, or it would do both in turn. */
 bool cnk_controller_disks_are_slow(const cnk_nodes *n, const cnk_replica *r, int32_t node) {
-    return is_slow(n, cnk_cluster_condition(n->cluster, node)) ||
-           cnk_replica_majority_delay(r).fsync_ms >= HUNG_LOOKS * look_ms(n);
+    const cnk_condition its = cnk_cluster_condition(n->cluster, node);
+    const uint32_t majority_ms = cnk_replica_majority_delay(r).fsync_ms;
+    if (is_slow(n, its) || majority_ms >= HUNG_LOOKS * look_ms(n)) return true;
+
+    return its.delay.fsync_ms >= HUNG_LOOKS / 2 * look_ms(n) && its.delay.fsync_ms / CNK_DELAY_RATIO >= majority_ms;
 }
 
 static bool is_majority_faster(const cnk_nodes *n, const cnk_replica *r) {

@@ -12,6 +12,12 @@
 #include "shard/peers.h"
 #include "shard/publish.h"
 
+/* The election timeout covers only the pauses of a majority. */
+static bool would_lose_lead(const cnk_nodes *n, const cnk_replica *r, int32_t node) {
+    return cnk_cluster_condition(n->cluster, node).delay.pause_ms >=
+           cnk_replica_shard_election_ms(n->shard->replicas) + cnk_replica_majority_delay(r).pause_ms;
+}
+
 static bool goes_home(const cnk_nodes *n, const cnk_meta_partition *mp) {
     uint64_t has;
     bool steady = false;
@@ -19,6 +25,7 @@ static bool goes_home(const cnk_nodes *n, const cnk_meta_partition *mp) {
     const cnk_partition *p = steady ? cnk_shard_partition(cnk_nodes_shard(n), mp->stream) : NULL;
     if (p == NULL || p->gone || p->replica == NULL || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return false;
     if (cnk_controller_disks_are_slow(n, p->replica, mp->replicas[0]) && !BROKER_BUG(RETURNS_TO_SLOW)) return false;
+    if (would_lose_lead(n, p->replica, mp->replicas[0])) return false;
 
     const uint64_t member = cnk_shard_peers_member(n, mp->replicas[0]);
     const bool has_all =

@@ -70,9 +70,9 @@ enum { CNK_EACH_CAUSE = -1 };
       "Start it on the right directory. If that is gone, run 'chronikd cluster recover --accept-loss' on that node, "  \
       "which discards for ever the records that these partitions have got since the copy.")                            \
     X(LEADERLESS, "partition-leaderless", ERROR, TOPIC, CNK_SURVEYED, 5, "the topic's partitions have leaders",        \
-      "Start the nodes of its replicas, or repair their damage. 'chronik-ctl cluster status' lists them.")             \
+      "Start the nodes of its replicas, or fix their problems. 'chronik-ctl cluster status' lists them.")              \
     X(UNDER_REPLICATED, "under-replicated", WARNING, NODE, CNK_SURVEYED, 25, "no leader misses a replica",             \
-      "Start the missing nodes, and let them catch up. 'chronik-ctl cluster status' lists the partitions.")            \
+      "Start their nodes, or fix the problems there. 'chronik-ctl cluster status' lists the partitions.")              \
     X(STORE_FAILING, "store-failing", WARNING, DATA, CNK_UNTIL_CLEARED, 0, "the object store responds again",          \
       CNK_STORE_REMEDY)                                                                                                \
     X(STORE_STALLED, "store-stalled", ERROR, NODE, CNK_UNTIL_CLEARED, 0, "the stalled jobs go on",                     \

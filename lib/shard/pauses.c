@@ -6,6 +6,7 @@
 
 #define RECENT_NS UINT64_C(30000000000)
 #define LOG_EVERY_NS UINT64_C(10000000000)
+enum { RECURRING_MS = 500 }; /* such pauses are reported if they repeat, since they cost elections */
 
 static bool is_recent(cnk_pause pause, uint64_t now_ns) { return now_ns - pause.ended_ns < RECENT_NS; }
 
@@ -42,7 +43,9 @@ static void on_pulse(void *arg, uint64_t pause_ms) {
 
     const cnk_pause pause = {pause_ms, cnk_shard_now_ns(shard)};
     remember(shard->pauses.longest, pause);
-    if (pause_ms >= CNK_PAUSE_LONG_MS) report(shard, pause);
+
+    const bool recurs = pause_ms >= RECURRING_MS && cnk_shard_recurring_pause_ms(shard) >= RECURRING_MS;
+    if (pause_ms >= CNK_PAUSE_LONG_MS || recurs) report(shard, pause);
 }
 
 int cnk_shard_pauses_open(cnk_shard *shard) {

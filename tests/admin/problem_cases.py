@@ -624,9 +624,11 @@ def an_open_port(w):
 def a_pause(w):
     b = w.node()
     w.enter_context(contextlib.closing(raw.Connection(b.kafka))).metadata()
-    b.send(signal.SIGSTOP)
-    time.sleep(2)
-    b.send(signal.SIGCONT)
+    for _ in range(3):
+        b.send(signal.SIGSTOP)
+        time.sleep(0.85)
+        b.send(signal.SIGCONT)
+        get(b, '/health')
     yield b
 
 

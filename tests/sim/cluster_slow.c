@@ -6,13 +6,14 @@
  *  4. one disk is slow: its node loses the lead until the disk is quick again;
  *  5. all disks become slow, and all nodes pause, at random times among the usual faults;
  *  6. all nodes pause together for long: no leader changes, and no node is taken for down.
+ * From seed 6,780,000 on, all disks mix quick and slow fsyncs, or one node pauses again and again: leaders soon stay.
  * From seed 6,790,000 on, nodes with thousands of partitions start again: on slow disks, or running a tenth of the time.
  *
  * The usual clients run with their checks, and their batches are read back. A further producer writes at a constant rate, and
  * must find each acknowledged batch at the leader (R20). */
 #include "sim/cluster_world.h"
 
-enum { SCENES = 7, CROWD_FROM = 6790000, CROWD = 2000, SENDS_MAX = 1000, SEND_STEPS = 40 };
+enum { SCENES = 7, UNEVEN_FROM = 6780000, CROWD_FROM = 6790000, CROWD = 2000, SENDS_MAX = 1000, SEND_STEPS = 40 };
 
 #define LOAD_TOPIC "load"
 
@@ -32,7 +33,7 @@ typedef struct machine { /* in steps */
 /* Static, since a node that stops answers what is still open. */
 static struct {
     machine machines[NODES];
-    bool is_chaos, loads;
+    bool is_chaos, is_uneven, loads;
     int partitions;
     cnk_writer batch;
     sending sends[SENDS_MAX];
@@ -168,7 +169,7 @@ static void on_step(sim *t) {
     for (node *n = t->nodes; n < t->nodes + t->count; n++) {
         const machine *m = &s.machines[n->index];
         if (!alive(n)) continue;
-        sim_world_slow_syncs(n->world, m->fsync * SIM_MILLISECOND);
+        sim_world_slow_syncs(n->world, (s.is_uneven ? below(t, m->fsync + 1) : m->fsync) * SIM_MILLISECOND);
         if (!awake(t, n))
             sim_world_pause(n->world, STEP_US * SIM_MICROSECOND);
         else if (m->stands > 0 && (t->step + m->phase) % (m->runs + m->stands) == 0)
@@ -326,6 +327,26 @@ static void one_slow_disk(sim *t) {
     until_home(t);
 }
 
+static void uneven_disks(sim *t) {
+    begin(t, 4);
+    s.is_uneven = s.loads = true;
+    all_machines((machine){.fsync = 4000});
+    cluster_steps(t, 20000);
+    until_led(t, 60000);
+
+    s.loads = false;
+    cluster_steps(t, 12000);
+    write_without_election(t, 80000, 16000);
+}
+
+static void one_node_pauses(sim *t) {
+    begin(t, 3);
+    s.machines[any_node(t)] = (machine){.runs = 300, .stands = 1200};
+    s.loads = true;
+    cluster_steps(t, 12000);
+    write_without_election(t, 30000, 2000);
+}
+
 static void one_long_pause(sim *t) {
     begin(t, 4);
     const uint64_t before = terms(t), end = t->step + 3000 + below(t, 20000);
@@ -385,6 +406,8 @@ void cluster_slow(sim *t) {
 
     if (t->run->seed >= CROWD_FROM)
         crowd_starts(t);
+    else if (t->run->seed >= UNEVEN_FROM)
+        (t->run->seed / 2 % 2 ? one_node_pauses : uneven_disks)(t);
     else
         scenes[t->run->seed % SCENES](t);
 
