@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "broker/slowness.h"
 #include "client/call.h"
 #include "client/consumer.h"
 #include "client/consumer_poll.h"
@@ -68,7 +69,9 @@ static void over(chronik_consumer *c, cnk_group_call *op, bool *busy) {
 
 static const cnk_context *brief(const chronik_consumer *c, cnk_context *context) {
     *context = c->context;
-    if (cnk_client_consumer_in_cluster(c)) context->deadline_ns = cnk_client_consumer_now(c) + BRIEF_MS * NS_OF_MS;
+    if (cnk_client_consumer_in_cluster(c))
+        context->deadline_ns =
+            cnk_client_consumer_now(c) + (BRIEF_MS + cnk_shard_slowness_ms(c->shard->broker)) * NS_OF_MS;
     return context;
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/error.h"
+#include "broker/slowness.h"
 #include "client/made_topic.h"
 #include "meta/group_config.h"
 #include "meta/group_settings.h"
@@ -139,13 +140,18 @@ static void described(cnk_group_call *op) {
     cnk_broker_group_end(op);
 }
 
+static uint64_t beat_deadline_ns(const client_worker *w) {
+    const uint64_t extra_ms = w->closed ? 0 : cnk_shard_slowness_ms(w->shard->broker);
+    return w->member.asked_ns + (BEAT_DEADLINE_MS + extra_ms) * WORKER_NS_OF_MS;
+}
+
 /* The options must be stored before the join. So a take first asks whether the group would refuse that join. */
 static void check_group(client_worker *w) {
     worker_member *m = &w->member;
     CNK_ASSERT(m->step == STEP_NONE);
     m->step = STEP_BEATS;
     m->context = w->context;
-    if (cnk_client_worker_in_cluster(w)) m->context.deadline_ns = m->asked_ns + BEAT_DEADLINE_MS * WORKER_NS_OF_MS;
+    if (cnk_client_worker_in_cluster(w)) m->context.deadline_ns = beat_deadline_ns(w);
     m->beat = (cnk_group_call){.context = &m->context, .partition = -1, .done = described, .arg = w};
     m->beat.call = (cnk_group_request){.head = {.kind = CNK_GROUP_DESCRIBE, .key = w->group}};
     const int rc = cnk_broker_group(w->shard->broker, &m->beat);
@@ -312,7 +318,7 @@ static void beat(client_worker *w, int32_t epoch) {
     m->step = STEP_BEATS;
     m->known = true;
     m->context = w->context;
-    if (in_cluster) m->context.deadline_ns = m->asked_ns + BEAT_DEADLINE_MS * WORKER_NS_OF_MS;
+    if (in_cluster) m->context.deadline_ns = beat_deadline_ns(w);
     m->beat = (cnk_group_call){.context = &m->context, .partition = -1, .done = beaten, .arg = w};
     m->beat.call = (cnk_group_request){.head = {.kind = CNK_GROUP_MEMBER_HEARTBEAT, .key = w->group},
                                        .type = CNK_GROUP_SHARE,

@@ -8,6 +8,7 @@
 #include "client/worker_take.h"
 
 #include "base/error.h"
+#include "broker/slowness.h"
 #include "client/worker_source.h"
 #include "meta/group_settings.h"
 
@@ -117,11 +118,12 @@ uint64_t cnk_client_takes_advance(client_worker *w, bool complete, uint64_t now_
         fetch(CNK_CONTAINER(w->takes.waiting.next, cnk_client_take, node), s);
     s = complete ? cnk_client_sources_least_probed(w) : NULL;
     const bool is_hindered = !s || s->outage.error; /* that is also how a lost right shows */
+    const uint64_t patience_ms = CNK_CLIENT_TAKE_PATIENCE_MS + cnk_shard_slowness_ms(w->shard->broker);
     w->poll.sweeps = false;
     CNK_LIST_EACH (l, &w->takes.waiting) {
         cnk_client_take *take = CNK_CONTAINER(l, cnk_client_take, node);
         const bool late = now_ns >= take->until_ns;
-        const uint64_t due_ns = take->until_ns + (late ? CNK_CLIENT_TAKE_PATIENCE_MS * WORKER_NS_OF_MS : 0);
+        const uint64_t due_ns = take->until_ns + (late ? patience_ms * WORKER_NS_OF_MS : 0);
         if (w->closed) {
             end_take(take, CHRONIK_ESHUTDOWN, NULL);
         } else if (failure->code != 0) {

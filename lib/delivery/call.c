@@ -6,6 +6,7 @@
 #include "delivery/visit.h"
 #include "meta/group_settings.h"
 #include "shard/route.h"
+#include "shard/slowness.h"
 
 #define NS_OF_MS UINT64_C(1000000)
 enum { PATIENCE_MS = 1000 }; /* with a part that waits for its state, a read or a majority */
@@ -89,7 +90,7 @@ static bool rest(cnk_delivery_call *c) {
     if (!c->tour.blocked && !c->tour.impatient)
         c->home.blocked_until_ns = 0;
     else if (c->home.blocked_until_ns == 0)
-        c->home.blocked_until_ns = cnk_shard_now_ns(c->shard) + most_ms * NS_OF_MS;
+        c->home.blocked_until_ns = cnk_shard_now_ns(c->shard) + (most_ms + cnk_shard_slowness_ms(c->shard)) * NS_OF_MS;
     if (c->home.woken) return false;
     const uint64_t at_ns = c->tour.blocked ? c->home.blocked_until_ns : c->home.until_ns;
     cnk_shard_deadline_clear(c->shard, &c->home.deadline);

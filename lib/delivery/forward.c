@@ -2,6 +2,7 @@
 #include "delivery/forward.h"
 
 #include "base/mem.h"
+#include "shard/slowness.h"
 
 enum { ANSWER_BYTES_MAX = 4 << 20, LINK_MS = 2000, REFUSALS_MS = 3000 };
 
@@ -44,7 +45,8 @@ static void abandon(cnk_forward_pause *pause) {
 }
 
 int cnk_delivery_forward(cnk_shard *shard, cnk_share_op *op) {
-    const uint64_t most_ms = (uint64_t)(op->max_wait_ms > 0 ? op->max_wait_ms : 0) + CNK_SHARE_COMMIT_MS + LINK_MS;
+    const uint64_t most_ms = (uint64_t)(op->max_wait_ms > 0 ? op->max_wait_ms : 0) + CNK_SHARE_COMMIT_MS + LINK_MS +
+                             2 * cnk_shard_slowness_ms(shard);
     far_share *f = cnk_calloc(1, sizeof *f);
     if (f == NULL) return CHRONIK_ENOMEM;
     f->op = op;

@@ -7,6 +7,7 @@
 
 #include "base/json_writer.h"
 #include "broker/broker.h"
+#include "broker/slowness.h"
 #include "gateway/handlers.h"
 #include "gateway/jobs_print.h"
 #include "meta/group_settings.h"
@@ -244,7 +245,7 @@ static void begin(cnk_gateway_call *call, const cnk_http_request *request) {
         return;
     }
     if (!read_receipts(a)) return;
-    cnk_http_wait(call->waiter, ROUNDS_MS);
+    cnk_http_wait(call->waiter, ROUNDS_MS + 3 * (int64_t)cnk_shard_slowness_ms(call->task.shard));
     send_by_take(a);
 }
 

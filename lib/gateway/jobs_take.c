@@ -7,6 +7,7 @@
  * Between the take and the answer the node holds the locks, and every way out of there passes `settle`. */
 #include "base/json_writer.h"
 #include "broker/broker.h"
+#include "broker/slowness.h"
 #include "client/take.h"
 #include "gateway/handlers.h"
 #include "gateway/jobs_print.h"
@@ -270,7 +271,7 @@ static void begin(cnk_gateway_call *call, const cnk_http_request *request) {
         cnk_gateway_refuse(call, 503, "the node is out of memory; try again");
         return;
     }
-    cnk_http_poll(call->waiter, wait_ms + WORK_MS);
+    cnk_http_poll(call->waiter, wait_ms + WORK_MS + 3 * (int64_t)cnk_shard_slowness_ms(call->task.shard));
     take(t);
 }
 

@@ -11,12 +11,14 @@
 #include "base/mem.h"
 #include "base/prometheus.h"
 #include "broker/broker.h"
+#include "broker/slowness.h"
 #include "runtime/state.h"
 #include "service/task.h"
 #include "telemetry/lag_table.h"
 
 #define MS_NS UINT64_C(1000000)
 enum { PAUSE_MS = 15000, FRESH_MS = 1000, UNUSED_MS = 600000, CALL_MS = 2000 };
+enum { COMMIT_MS = 10000 }; /* a queue's state is read only once its last write is committed */
 enum { GROUPS, QUEUES, TABLES };
 
 typedef struct telemetry_survey {
@@ -44,7 +46,7 @@ static uint64_t now_ns(const survey *s) {
 }
 
 static const cnk_context *new_context(survey *s) {
-    s->context = (cnk_context){.deadline_ns = now_ns(s) + CALL_MS * MS_NS};
+    s->context = (cnk_context){.deadline_ns = now_ns(s) + (CALL_MS + cnk_shard_slowness_ms(s->task.shard)) * MS_NS};
     return &s->context;
 }
 
@@ -128,6 +130,7 @@ static void cancel_queue(cnk_service_task *task) { cnk_broker_share_offsets_canc
 static void ask_queue(survey *s, cnk_text id) {
     s->queue =
         (cnk_share_offsets){.context = new_context(s), .group = id, .all = true, .done = queue_done, .arg = &s->task};
+    s->context.deadline_ns += COMMIT_MS * MS_NS;
     cnk_service_task_begin(&s->task, cancel_queue, on_queue);
 
     const int rc = cnk_broker_share_offsets(s->task.shard, &s->queue);

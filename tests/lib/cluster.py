@@ -185,9 +185,10 @@ class Cluster:
         self.processes[node].send_signal(signal.SIGCONT)
 
     @contextlib.contextmanager
-    def disk(self, node, fault):
+    def disk(self, node, fault, seconds=0):
         """The node's disk is `slow`, `hung`, `full` or `filled` meanwhile: disk_faults.c."""
-        open(self.path(node, f'disk.{fault}'), 'w').close()
+        with open(self.path(node, f'disk.{fault}'), 'w') as f:
+            f.truncate(seconds)
         try:
             yield
         finally:

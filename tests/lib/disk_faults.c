@@ -1,6 +1,7 @@
 /* Preloaded into a node. While the file $DISK_FAULTS.hung exists, no sync returns. While $DISK_FAULTS.full exists, no file grows
  * or changes. While $DISK_FAULTS.filled exists, no file grows. While $DISK_FAULTS.used exists, the disk has 100 GiB, and each
- * byte of that file stands for one that is used. While $DISK_FAULTS.slow exists, each sync takes 2 s longer. */
+ * byte of that file stands for one that is used. While $DISK_FAULTS.slow exists, each sync takes 2 s longer,
+ * or as many seconds as that file has bytes. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -29,12 +30,14 @@ static int no_space(void) {
 }
 
 int fsync(int fd) {
-    if (is("slow")) sleep(2);
+    const off_t seconds = length_of("slow");
+    if (seconds >= 0) sleep(seconds > 0 ? (unsigned)seconds : 2);
     return (int)syscall(SYS_fsync, fd);
 }
 
 int fdatasync(int fildes) {
-    if (is("slow")) sleep(2);
+    const off_t seconds = length_of("slow");
+    if (seconds >= 0) sleep(seconds > 0 ? (unsigned)seconds : 2);
     while (is("hung")) usleep(10000);
     return (int)syscall(SYS_fdatasync, fildes);
 }
