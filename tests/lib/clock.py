@@ -21,6 +21,8 @@ class Clock:
             FAKETIME_TIMESTAMP_FILE=self.path,
             FAKETIME_NO_CACHE='1',
             FAKETIME_DONT_FAKE_MONOTONIC='1',
+            # ASan's allocator would read the clock under its lock, and libfaketime allocates.
+            ASAN_OPTIONS=os.environ.get('ASAN_OPTIONS', '') + ':allocator_release_to_os_interval_ms=-1',
         )
         self.set()
 
