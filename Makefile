@@ -15,8 +15,8 @@
 #
 # VARIANT=release|debug|test|asan|tsan|fuzz|coverage chooses the flags; each variant has a directory of its own under build/.
 # WERROR=1 turns warnings into errors. `make` alone touches neither the network nor anything outside this directory.
-# ./configure --without-sql --without-search --without-registry --without-links --without-console --without-http leave parts out: see lib/absent/README.md.
-# PORTABLE=1 takes the code for other systems on Linux, too: see "Ports" in lib/io/README.md.
+# ./configure --without-sql --without-search --without-registry --without-links --without-console --without-http leave parts out: see lib/node/absent/README.md.
+# PORTABLE=1 takes the code for other systems on Linux, too: see "Ports" in lib/platform/io/README.md.
 
 ifeq ($(filter grouped-target,$(.FEATURES)),)
 $(error GNU make $(MAKE_VERSION) is too old; 4.3 is needed. On macOS: brew install make, and run gmake)
@@ -244,7 +244,7 @@ $(shell mkdir -p $(B); printf '%s\n' '$(COMPILE) $(LDFLAGS) $(VERSION)' >$(B)/fl
 endif
 
 # PORTABLE=1 changes these objects alone. The name of an empty file records the last choice.
-PORTED := $(patsubst %,$(B)/obj/%.o,lib/base/process lib/io/bell lib/io/disk lib/io/event lib/io/net lib/io/system server/chronikd/signals tests/unit/test_io_event)
+PORTED := $(patsubst %,$(B)/obj/%.o,lib/platform/base/process lib/platform/io/bell lib/platform/io/disk lib/platform/io/event lib/platform/io/net lib/platform/io/system server/chronikd/signals tests/unit/test_io_event)
 $(PORTED): private CFLAGS += $(if $(filter 1,$(PORTABLE)),-DCNK_PORTABLE)
 $(PORTED): $(B)/calls.$(if $(filter 1,$(PORTABLE)),portable,native)
 $(B)/calls.portable $(B)/calls.native:
@@ -252,24 +252,24 @@ $(B)/calls.portable $(B)/calls.native:
 
 # ---- sources --------------------------------------------------------------------------------------------------------
 
-# The files of each part that configure can leave out, below lib/ and without .c. Then lib/absent/PART.c stands in for them.
-OF_sql      := sql/* executor/* view/* pgwire/* rest/sql* rest/host_sql rest/host_cursor
+# The files of each part that configure can leave out, as MODULE/NAME. Then lib/node/absent/PART.c stands in for them.
+OF_sql      := engine/* executor/* view/* pgwire/* rest/sql* rest/host_sql rest/host_cursor
 OF_search   := query/* indexer/* decode/split rest/es* gateway/bulk*
 OF_registry := schema/* registry/* decode/* gateway/* rest/registry rest/admin_encode rest/encode_text
 OF_links    := link/* client/call_flush rest/admin_links
 OF_console  := console/* rest/session_routes
-OF_http     := gateway/* node/http_routes rest/routes rest/registry rest/encode_text rest/record_json rest/admin*
-OF_QUERIES  := search/* index/* decode/scan
+OF_http     := gateway/* wiring/http_routes rest/routes rest/registry rest/encode_text rest/record_json rest/admin*
+OF_QUERIES  := match/* index/* decode/scan
 # Other modules call these.
-OF_ALL      := sql/pg_types sql/lexer query/put search/date search/text rest/admin rest/admin_nodes rest/admin_recover rest/admin_users \
+OF_ALL      := engine/pg_types engine/lexer query/put match/date match/text rest/admin rest/admin_nodes rest/admin_recover rest/admin_users \
                rest/admin_deleted rest/admin_previews rest/admin_restore $(if $(filter links,$(WITHOUT)),,rest/admin_links)
-lib_files    = $(wildcard $(1:%=lib/%.c))
+lib_files    = $(wildcard $(1:%=lib/*/%.c))
 OMITTED     := $(filter-out $(call lib_files,$(OF_ALL)), \
                  $(call lib_files,absent/* $(foreach part,$(WITHOUT),$(OF_$(part))) $(if $(filter-out $(WITHOUT),search sql),,$(OF_QUERIES))))
 
-LIB_SOURCES     := $(sort $(filter-out $(OMITTED),$(wildcard lib/*/*.c)) $(WITHOUT:%=lib/absent/%.c))
+LIB_SOURCES     := $(sort $(filter-out $(OMITTED),$(wildcard lib/*/*/*.c)) $(WITHOUT:%=lib/node/absent/%.c))
 # The files that include SQLite's header become one object with it.
-SQLITE_CALLERS  := $(patsubst %.c,$(B)/obj/%.o,$(shell grep -l 'include <sqlite3.h>' lib/sql/*.c))
+SQLITE_CALLERS  := $(patsubst %.c,$(B)/obj/%.o,$(shell grep -l 'include <sqlite3.h>' lib/sql/engine/*.c))
 LIB_OBJECTS     := $(filter-out $(SQLITE_CALLERS),$(LIB_SOURCES:%.c=$(B)/obj/%.o)) $(if $(filter sql,$(WITHOUT)),,$(SQLITE_OBJECTS))
 # Each program is a folder of server/. chronikd and chronik-ctl share server/common/.
 server_objects   = $(patsubst %.c,$(B)/obj/%.o,$(sort $(wildcard $(1:%=server/%/*.c))))
@@ -293,7 +293,7 @@ BENCH_PROGRAMS  := $(patsubst tests/%.c,$(B)/%,$(sort $(wildcard tests/bench/ben
 
 # Cold code runs once for a start, an administrative request, a schema or a statement, and never for each record or row.
 # -Og compiles it in 60 % of the time of -O2. A level in configure's CFLAGS holds for all files. HOT has the exceptions.
-COLD := admin/* backup/* conf/* console/* controller/* datadir/* erase/* meta/* node/* registry/* telemetry/* \
+COLD := admin/* backup/* conf/* console/* controller/* datadir/* erase/* meta/* wiring/* registry/* telemetry/* \
         client/call_acls client/call_cluster client/call_groups client/call_topics client/description client/group_list \
         client/letter_warnings client/queue_survey client/stalled_members cluster/found cluster/greet \
         coord/classic* coord/expressions coord/group_admin coord/migrate coord/mixed coord/streams* coord/topology* \
@@ -304,10 +304,10 @@ COLD := admin/* backup/* conf/* console/* controller/* datadir/* erase/* meta/* 
         rest/admin* rest/host_calls rest/host_request rest/missing rest/registry rest/routes rest/session* \
         schema/*_check schema/*_parse schema/*_print schema/check schema/json_check_members schema/json_compare schema/json_facts \
         schema/proto_built_in schema/proto_descriptor schema/proto_link schema/proto_load schema/proto_options schema/proto_scope \
-        sql/bind* sql/catalog sql/command sql/for_view sql/parse* sql/pg_bind sql/pg_catalog sql/pg_forms sql/pushdown sql/qualify \
-        sql/remedies sql/shown_types sql/star sql/type_* sql/usage sql/writer store/* tls/pbe tls/pem tls/store \
+        engine/bind* engine/catalog engine/command engine/for_view engine/parse* engine/pg_bind engine/pg_catalog engine/pg_forms engine/pushdown engine/qualify \
+        engine/remedies engine/shown_types engine/star engine/type_* engine/usage engine/writer store/* tls/pbe tls/pem tls/store \
         view/alter view/command view/crash_note view/create view/definition view/metrics view/show view/statement view/succession
-HOT  := conf/conf conf/value controller/controller node/http_routes node/option_rows \
+HOT  := conf/conf conf/value controller/controller wiring/http_routes wiring/option_rows \
         $(addprefix meta/,acls addresses broker_config image nodes quotas records topic_config) \
         $(addprefix kafka/handle_,produce fetch metadata offset_commit share_fetch share_acknowledge add_* end_txn txn_offset_commit)
 ifneq ($(filter release test asan,$(VARIANT)),)
@@ -330,28 +330,28 @@ fuzzers: $(FUZZ_NAMES:%=$(B)/fuzz/%)
 bench-programs: $(BENCH_PROGRAMS)
 
 # ---- generated code -------------------------------------------------------------------------------------------------
-# lib/<module>/gen/<name>.c are programs that run on the machine that builds. Their results go to $(B)/gen/<module>/.
+# lib/<folder>/<module>/gen/<name>.c are programs that run on the machine that builds. Their results go to $(B)/gen/<folder>/<module>/.
 # A cross build names that machine's compiler in BUILD_CC.
 
-SCHEMAS     := $(sort $(wildcard lib/protocol/schema/*.schema))
-PAGE        := $(sort $(wildcard lib/console/web/*.html lib/console/web/*.js lib/console/web/*.css))
-GEN_SOURCES := $(if $(SCHEMAS),$(B)/gen/protocol/messages.c) $(if $(filter console,$(WITHOUT)),,$(B)/gen/console/page_files.c) $(B)/gen/base/parts.c
-GEN_HEADERS := $(if $(SCHEMAS),$(B)/gen/protocol/messages.h)
+SCHEMAS     := $(sort $(wildcard lib/broker/protocol/schema/*.schema))
+PAGE        := $(sort $(wildcard lib/http/console/web/*.html lib/http/console/web/*.js lib/http/console/web/*.css))
+GEN_SOURCES := $(if $(SCHEMAS),$(B)/gen/broker/protocol/messages.c) $(if $(filter console,$(WITHOUT)),,$(B)/gen/http/console/page_files.c) $(B)/gen/platform/base/parts.c
+GEN_HEADERS := $(if $(SCHEMAS),$(B)/gen/broker/protocol/messages.h)
 GEN_OBJECTS := $(GEN_SOURCES:$(B)/gen/%.c=$(B)/obj/gen/%.o)
 
-$(B)/gen/protocol/messages.c $(B)/gen/protocol/messages.h &: $(B)/host/protocol/gen/schemagen $(SCHEMAS)
-	@mkdir -p $(B)/gen/protocol
-	$(call say,GEN)$(B)/host/protocol/gen/schemagen $(B)/gen $(SCHEMAS)
-	@touch $(B)/gen/protocol/messages.c $(B)/gen/protocol/messages.h
+$(B)/gen/broker/protocol/messages.c $(B)/gen/broker/protocol/messages.h &: $(B)/host/broker/protocol/gen/schemagen $(SCHEMAS)
+	@mkdir -p $(B)/gen/broker/protocol
+	$(call say,GEN)$(B)/host/broker/protocol/gen/schemagen $(B)/gen/broker $(SCHEMAS)
+	@touch $(B)/gen/broker/protocol/messages.c $(B)/gen/broker/protocol/messages.h
 
-$(B)/gen/console/page_files.c: $(B)/host/console/gen/embed $(PAGE)
+$(B)/gen/http/console/page_files.c: $(B)/host/http/console/gen/embed $(PAGE)
 	@mkdir -p $(@D)
-	$(call say,GEN)$(B)/host/console/gen/embed $@ $(PAGE)
+	$(call say,GEN)$(B)/host/http/console/gen/embed $@ $(PAGE)
 
 # No other object depends on the parts. This one has the libraries linked again when they change.
-$(B)/gen/base/parts.c: build/config.mk Makefile
+$(B)/gen/platform/base/parts.c: build/config.mk Makefile
 	@mkdir -p $(@D)
-	$(call say,GEN)printf '#include "base/parts.h"\nconst unsigned cnk_parts_left_out = 0%s;\n' "$$(echo '$(WITHOUT:%= | CNK_PART_%)' | tr a-z A-Z)" >$@
+	$(call say,GEN)printf '#include "platform/base/parts.h"\nconst unsigned cnk_parts_left_out = 0%s;\n' "$$(echo '$(WITHOUT:%= | CNK_PART_%)' | tr a-z A-Z)" >$@
 
 $(B)/host/%: lib/%.c $(B)/flags
 	@mkdir -p $(@D)
@@ -463,9 +463,11 @@ manual: $(MANUAL) $(ROWS)
 $(MANUAL): $(B)/man/%: man/%.md tools/manual/roff.awk $(B)/flags
 	@mkdir -p $(@D)
 	$(call say,GEN)LC_ALL=C awk -v version=$(VERSION) -f tools/manual/roff.awk $< >$@
-$(ROWS): $(B)/rows/%: $(B)/obj/lib/%/gen/rows.o $(B)/libchronik.a
+$(B)/rows/conf: $(B)/obj/lib/platform/conf/gen/rows.o
+$(B)/rows/sql: $(B)/obj/lib/sql/engine/gen/rows.o
+$(ROWS): $(B)/libchronik.a
 	@mkdir -p $(@D)
-	$(call say,LINK)$(CC) -o $@ $< $(B)/libchronik.a $(LDFLAGS) $(LIBS_NEEDED)
+	$(call say,LINK)$(CC) -o $@ $(filter %.o,$^) $(B)/libchronik.a $(LDFLAGS) $(LIBS_NEEDED)
 update-manual: $(ROWS) $(BENCH) $(CTL)
 	@tools/manual/update $(B)
 
@@ -523,11 +525,11 @@ dist:
 
 # ---- for editors, and for clang-tidy --------------------------------------------------------------------------------
 
-ALL_SOURCES := $(sort $(wildcard lib/*/*.c)) $(wildcard server/*/*.c) $(EXAMPLE_SOURCES) $(wildcard tests/*/*.c)
+ALL_SOURCES := $(sort $(wildcard lib/*/*/*.c)) $(wildcard server/*/*.c) $(EXAMPLE_SOURCES) $(wildcard tests/*/*.c)
 compile_commands.json build/tidy/compile_commands.json: $(B)/flags $(ALL_SOURCES) $(GEN_HEADERS)
 	@mkdir -p $(@D)
 	@{ printf '['; sep=; for f in $(ALL_SOURCES); do \
 	    printf '%s\n{"directory":"%s","file":"%s","command":"%s"}' "$$sep" '$(CURDIR)' "$$f" '$(COMPILE) -Itests -Iserver -DCNK_VERSION=\\\"$(VERSION)\\\" -c '"$$f"; sep=,; \
 	done; printf '\n]\n'; } >$@
 
--include $(LIB_SOURCES:%.c=$(B)/obj/%.d) $(GEN_OBJECTS:.o=.d) $(wildcard $(B)/obj/*/*.d $(B)/obj/*/*/*.d $(B)/obj/lib/*/gen/*.d $(B)/host/*/*/*.d)
+-include $(LIB_SOURCES:%.c=$(B)/obj/%.d) $(GEN_OBJECTS:.o=.d) $(wildcard $(B)/obj/*/*.d $(B)/obj/*/*/*.d $(B)/obj/lib/*/*/gen/*.d $(B)/host/*/*/*/*.d)

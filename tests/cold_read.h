@@ -2,7 +2,7 @@
 #ifndef TESTS_COLD_READ_H
 #define TESTS_COLD_READ_H
 
-#include "log/log.h"
+#include "storage/log/log.h"
 
 static inline int cold_read(const cnk_log_cold *cold, uint64_t stream, int64_t offset, int64_t end, uint32_t bytes_max,
                             bool one_always, cnk_writer *out, chronik_error *err) {

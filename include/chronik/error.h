@@ -23,7 +23,7 @@ extern "C" {
 #endif
 
 /* X(name, number, text). Numbers are never reused. The first group is general, the second speaks of Kafka's
- * operations and maps one to one to Kafka's error codes (lib/protocol/errors.c). */
+ * operations and maps one to one to Kafka's error codes (lib/broker/protocol/errors.c). */
 /* clang-format off */
 #define CHRONIK_ERRORS(X)                                                                                             \
     X(ENOMEM, 1, "out of memory")                                                                                     \

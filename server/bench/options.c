@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/edit_distance.h"
+#include "platform/base/edit_distance.h"
 
 const char *const bench_modes[] = {"produce", "consume", "round-trip", "metadata", NULL};
 const char *const bench_codecs[] = {"none", "gzip", "snappy", "lz4", "zstd", NULL};

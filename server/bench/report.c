@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json_writer.h"
-#include "base/put.h"
+#include "platform/base/json_writer.h"
+#include "platform/base/put.h"
 
 static const struct {
     const char *name;

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/parts.h"
+#include "platform/base/parts.h"
 
 int local_cluster_take(int *argc, char **argv) {
     static const char flag[] = "--nodes";

@@ -41,7 +41,7 @@
 #include "common/store.h"
 #include "help.h"
 #include "local_cluster.h"
-#include "node/in_force.h"
+#include "node/wiring/in_force.h"
 #include "properties.h"
 #include "signals.h"
 #include "start_watch.h"

@@ -5,7 +5,7 @@
 
 #include "common/input.h"
 #include "common/program.h"
-#include "conf/properties.h"
+#include "platform/conf/properties.h"
 
 int properties_print(const char *path) {
     chronik_error err = CHRONIK_ERROR_INIT;

@@ -6,7 +6,7 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "base/port.h"
+#include "platform/base/port.h"
 
 static const int stops[] = {SIGTERM, SIGINT, SIGHUP};
 enum { STOPS = sizeof stops / sizeof *stops };

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/json.h"
 #include "http_client.h"
+#include "platform/base/json.h"
 #include "program.h"
 
 enum { UNKNOWN = -1, CHUNK_BYTES = 65536, TRIES = 300, PAUSE_NS = 100000000 };

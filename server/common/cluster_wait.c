@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/json_view.h"
 #include "http_client.h"
+#include "platform/base/json_view.h"
 #include "program.h"
 #include "text.h"
 

@@ -10,10 +10,10 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-#include "base/json_view.h"
-#include "base/parts.h"
 #include "http_tls.h"
 #include "input.h"
+#include "platform/base/json_view.h"
+#include "platform/base/parts.h"
 #include "program.h"
 #include "text.h"
 

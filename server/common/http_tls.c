@@ -18,8 +18,8 @@
 #include <psa/crypto.h>
 #endif
 
-#include "base/mem.h"
-#include "tls/store.h"
+#include "platform/base/mem.h"
+#include "platform/tls/store.h"
 
 enum { STORE_BYTES_MAX = 1 << 20 };
 enum { TAG_IP_ADDRESS = 0x87 }; /* among a certificate's other names (RFC 5280, 4.2.1.6) */

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/error.h"
-#include "base/mem.h"
+#include "platform/base/error.h"
+#include "platform/base/mem.h"
 
 enum { FILE_BYTES_MAX = 64 << 20 };
 

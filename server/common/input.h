@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "base/text_file.h"
+#include "platform/base/text_file.h"
 
 /* Appends the rest of the file to a growing writer. False: errno says why not. */
 bool input_append(FILE *from, cnk_writer *to);

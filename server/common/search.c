@@ -14,11 +14,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/base64.h"
-#include "base/json_view.h"
-#include "base/json_writer.h"
-#include "base/put.h"
 #include "http_client.h"
+#include "platform/base/base64.h"
+#include "platform/base/json_view.h"
+#include "platform/base/json_writer.h"
+#include "platform/base/put.h"
 #include "program.h"
 #include "text.h"
 

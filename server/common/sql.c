@@ -7,10 +7,10 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/json_view.h"
-#include "base/json_writer.h"
 #include "http_client.h"
 #include "input.h"
+#include "platform/base/json_view.h"
+#include "platform/base/json_writer.h"
 #include "program.h"
 #include "sql_prompt.h"
 #include "sql_text.h"

@@ -18,9 +18,9 @@
 
 #include <chronik/store.h>
 
-#include "base/json_view.h"
 #include "date.h"
 #include "http_client.h"
+#include "platform/base/json_view.h"
 #include "program.h"
 #include "text.h"
 

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json_view.h"
-#include "base/json_writer.h"
-#include "base/put.h"
-#include "base/utf8.h"
+#include "platform/base/json_view.h"
+#include "platform/base/json_writer.h"
+#include "platform/base/put.h"
+#include "platform/base/utf8.h"
 
 char *text_from_json(const char *value, size_t *ret_len) {
     if (!value || *value != '"') return NULL;

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "base/bytes.h"
+#include "platform/base/bytes.h"
 
 /* Decodes a string of base/json_view.h. The result has a NUL, and is to be freed. NULL: no string, or no memory. */
 char *text_from_json(const char *value, size_t *ret_len);

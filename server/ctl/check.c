@@ -6,9 +6,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/json.h"
 #include "common/http_client.h"
 #include "common/text.h"
+#include "platform/base/json.h"
 #include "print.h"
 
 enum { EXIT_UNFIT = 3, EXIT_WARNING = 4, EXIT_ERROR = 5 };

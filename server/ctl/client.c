@@ -12,9 +12,9 @@
 #include <event2/event.h>
 #include <librdkafka/rdkafka.h>
 
-#include "base/map.h"
-#include "kclient/kclient.h"
+#include "broker/kclient/kclient.h"
 #include "options.h"
+#include "platform/base/map.h"
 #include "print.h"
 #include "properties.h"
 #include "stream.h"

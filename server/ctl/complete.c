@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/json_view.h"
+#include "platform/base/json_view.h"
 #include "common/search.h"
 #include "common/sql.h"
 #include "common/text.h"

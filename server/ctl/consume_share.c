@@ -15,10 +15,10 @@
 
 #include <openssl/rand.h>
 
-#include "base/uuid.h"
 #include "client.h"
 #include "options.h"
 #include "output.h"
+#include "platform/base/uuid.h"
 #include "print.h"
 #include "queue.h"
 

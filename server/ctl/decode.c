@@ -5,12 +5,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/json_view.h"
-#include "base/json_writer.h"
 #include "common/http_client.h"
 #include "common/search.h"
 #include "common/text.h"
 #include "daemon.h"
+#include "platform/base/json_view.h"
+#include "platform/base/json_writer.h"
 #include "print.h"
 
 enum { WINDOW_FIRST = 64, WINDOW_MAX = 4096 };

@@ -4,8 +4,8 @@
 
 #include <librdkafka/rdkafka.h>
 
-#include "base/bytes.h"
 #include "commands.h"
+#include "platform/base/bytes.h"
 
 typedef struct ctl_decoded {
     cnk_text key, value;                     /* null: it is not decoded */

@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/json_view.h"
-#include "base/json_writer.h"
 #include "common/http_client.h"
 #include "common/text.h"
 #include "daemon.h"
 #include "options.h"
+#include "platform/base/base64.h"
+#include "platform/base/json_view.h"
+#include "platform/base/json_writer.h"
 #include "print.h"
 
 struct ctl_encoder {

@@ -5,8 +5,8 @@
 #include <chronik/node.h>
 #include <librdkafka/rdkafka.h>
 
-#include "base/bytes.h"
 #include "commands.h"
+#include "platform/base/bytes.h"
 
 enum { CTL_FRAME_BYTES = 5 }; /* a zero, and the schema's id */
 

@@ -7,9 +7,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/json.h"
 #include "common/http_client.h"
 #include "common/text.h"
+#include "platform/base/json.h"
 #include "print.h"
 
 enum { BYTES_REMAIN = 3 }; /* the exit code */

@@ -6,12 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json_view.h"
 #include "daemon.h"
 #include "decode.h"
 #include "encode.h"
 #include "format.h"
 #include "options.h"
+#include "platform/base/json_view.h"
 #include "print.h"
 #include "range.h"
 

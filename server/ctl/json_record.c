@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/json_view.h"
+#include "platform/base/base64.h"
+#include "platform/base/json_view.h"
 #include "common/date.h"
 #include "common/text.h"
 #include "admin.h"

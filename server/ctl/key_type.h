@@ -2,8 +2,8 @@
 #ifndef CTL_KEY_TYPE_H
 #define CTL_KEY_TYPE_H
 
-#include "base/bytes.h"
 #include "commands.h"
+#include "platform/base/bytes.h"
 
 typedef enum ctl_key_type { CTL_KEY_TEXT, CTL_KEY_LONG, CTL_KEY_INT, CTL_KEY_HEX, CTL_KEY_TYPES } ctl_key_type;
 extern const char *const ctl_key_type_names[CTL_KEY_TYPES];

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json_view.h"
+#include "platform/base/json_view.h"
 #include "common/text.h"
 #include "client.h"
 #include "daemon.h"

@@ -9,9 +9,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/utf8.h"
 #include "common/input.h"
+#include "platform/base/mem.h"
+#include "platform/base/utf8.h"
 #include "print.h"
 
 bool ctl_is_utf8(cnk_text text) {

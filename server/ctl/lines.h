@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "base/bytes.h"
+#include "platform/base/bytes.h"
 
 /* Each kind of guess that may be wrong gets one warning. */
 typedef enum ctl_lines_doubt {

@@ -2,7 +2,7 @@
 #ifndef CTL_MESSAGE_H
 #define CTL_MESSAGE_H
 
-#include "protocol/messages.h"
+#include "broker/protocol/messages.h"
 
 /* Returns a C string as a request's string; NULL is null. Ends the program if it is too long. */
 cnk_kafka_string ctl_string(const char *text);

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/edit_distance.h"
 #include "daemon.h"
 #include "hints.h"
+#include "platform/base/edit_distance.h"
 #include "print.h"
 
 enum { HELP_COLUMNS = 96, NEAR = 3, COMMANDS_MAX = 128 };

@@ -10,7 +10,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "base/base64.h"
+#include "platform/base/base64.h"
 #include "common/text.h"
 #include "client.h"
 #include "options.h"

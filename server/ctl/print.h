@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/json_writer.h"
 #include "commands.h"
+#include "platform/base/json_writer.h"
 
 _Noreturn void ctl_die(int code, const char *format, ...) __attribute__((format(printf, 2, 3)));
 extern char *ctl_last_note; /* If it is set, ctl_die prints it after the cause. */

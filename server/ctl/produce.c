@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/text_file.h"
+#include "platform/base/text_file.h"
 #include "admin.h"
 #include "client.h"
 #include "encode.h"

@@ -11,10 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/uuid.h"
 #include "client.h"
 #include "group.h"
 #include "options.h"
+#include "platform/base/uuid.h"
 #include "print.h"
 #include "queue.h"
 #include "range.h"

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "base/json_view.h"
-#include "base/json_writer.h"
 #include "common/http_client.h"
 #include "common/input.h"
 #include "common/text.h"
 #include "options.h"
+#include "platform/base/json_view.h"
+#include "platform/base/json_writer.h"
 #include "print.h"
 
 enum { REQUEST_BYTES_MAX = 1 << 20, PAGE_SUBJECTS = 1000 };

@@ -17,11 +17,11 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
-#include "base/mem.h"
-#include "base/text_file.h"
+#include "platform/base/mem.h"
+#include "platform/base/text_file.h"
+#include "platform/tls/store.h"
 #include "print.h"
 #include "properties.h"
-#include "tls/store.h"
 
 enum { CONNECT_S = 5 };
 

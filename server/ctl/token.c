@@ -11,11 +11,11 @@
 #include <openssl/pem.h>
 #include <openssl/sha.h>
 
-#include "base/base64.h"
-#include "base/json_view.h"
-#include "base/json_writer.h"
 #include "common/text.h"
 #include "options.h"
+#include "platform/base/base64.h"
+#include "platform/base/json_view.h"
+#include "platform/base/json_writer.h"
 #include "print.h"
 #include "properties.h"
 

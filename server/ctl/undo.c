@@ -8,13 +8,13 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/json_view.h"
 #include "child.h"
 #include "common/http_client.h"
 #include "common/text.h"
 #include "daemon.h"
 #include "locate.h"
 #include "options.h"
+#include "platform/base/json_view.h"
 #include "print.h"
 #include "retention.h"
 

@@ -4,9 +4,9 @@
 #include <ctype.h>
 #include <stdlib.h>
 
-#include "base/json_view.h"
 #include "common/text.h"
 #include "daemon.h"
+#include "platform/base/json_view.h"
 #include "print.h"
 
 enum { TIMEOUT_S = 5 };

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
+#include "platform/base/bytes.h"
 #include "ctl/admin.h"
 #include "ctl/client.h"
 #include "ctl/print.h"

@@ -6,13 +6,13 @@
 
 #include <librdkafka/rdkafka.h>
 
-#include "base/base64.h"
 #include "ctl/admin.h"
 #include "ctl/client.h"
 #include "ctl/partition.h"
 #include "ctl/print.h"
 #include "ctl/topic.h"
 #include "ctl/validation.h"
+#include "platform/base/base64.h"
 #include "tools.h"
 
 #define REPORTS "under-replicated-partitions under-min-isr-partitions at-min-isr-partitions unavailable-partitions"

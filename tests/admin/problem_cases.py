@@ -39,7 +39,7 @@ KEY = {'X-API-Key': links.KEY}
 KEY_FLAG = ['--admin-api-key', links.KEY]
 SEVERITIES = {
     code: severity.lower()
-    for code, severity in re.findall(r'X\(\w+, "(.*?)", (\w+),', pathlib.Path(ROOT, 'lib/problem/kinds.h').read_text())
+    for code, severity in re.findall(r'X\(\w+, "(.*?)", (\w+),', pathlib.Path(ROOT, 'lib/platform/problem/kinds.h').read_text())
 }
 EXIT_CODES = {'unfit': 3, 'warning': 4, 'error': 5}
 CASES = {}

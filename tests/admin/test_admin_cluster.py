@@ -123,7 +123,7 @@ def knows_every_route(cluster):
         for path, methods in ask(cluster, 1, '/openapi.json')[1]['paths'].items()
         if 'get' in methods and path.startswith('/admin/')
     }
-    with open(f'{ROOT}/lib/console/console.c') as f:
+    with open(f'{ROOT}/lib/http/console/console.c') as f:
         routes |= {re.sub('/$', '/{group}', path) for path in re.findall(r'"(/_page/[\w/-]+)"', f.read())}
     routes -= {
         '/_page/login',

@@ -96,7 +96,7 @@ def get(b, path, headers=None, body=None):
 
 def test_its_files(d):
     """How large they are, and what stands behind the rule that no message becomes markup."""
-    web = os.path.join(HERE, '../../lib/console/web')
+    web = os.path.join(HERE, '../../lib/http/console/web')
     files = {n: open(f'{web}/{n}', 'rb').read() for n in ('index.html', *FIRST_VIEW)}
     assert set(re.findall(r'"_page/(.+?)"', files['index.html'].decode())) == set(
         FIRST_VIEW

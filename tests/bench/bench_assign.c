@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "base/assert.h"
-#include "base/map.h"
-#include "coord/assignor.h"
+#include "broker/coord/assignor.h"
+#include "platform/base/assert.h"
+#include "platform/base/map.h"
 
 enum { MEMBERS = 1000, TOPICS = 100, PARTITIONS = 500 };
 

@@ -15,9 +15,9 @@
 
 #include <chronik/io_posix.h>
 
-#include "base/crc32c.h"
-#include "io/event.h"
-#include "wal/internal.h"
+#include "platform/base/crc32c.h"
+#include "platform/io/event.h"
+#include "storage/wal/internal.h"
 
 static struct {
     chronik_io *io;

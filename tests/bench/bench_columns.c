@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "../unit/column_rig.h"
-#include "base/rng.h"
+#include "platform/base/rng.h"
 
 enum { RUN_ROWS = 27000, BATCH_ROWS = 100, FIELDS = 8, VALUE_BYTES = 40, REPEATS = 5 };
 

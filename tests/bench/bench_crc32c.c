@@ -7,8 +7,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/crc32c.h"
-#include "base/crc32c_impl.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/crc32c_impl.h"
 
 #define ROUNDS 5
 #define ROUND_BYTES ((size_t)64 << 20)

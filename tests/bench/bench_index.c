@@ -8,8 +8,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/rng.h"
-#include "index/index.h"
+#include "platform/base/rng.h"
+#include "search/index/index.h"
 
 enum { WORDS = 12000, SPLITS_MAX = 1024, MERGED_AT_A_TIME = 8, SAMPLE = 1024, HITS = 10, VALUE_BYTES = 1024 };
 

@@ -11,12 +11,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "broker/broker.h"
-#include "codec/codec.h"
-#include "kafka/conn.h"
-#include "record/record.h"
+#include "broker/core/broker.h"
+#include "broker/kafka/conn.h"
+#include "platform/base/bytes.h"
+#include "platform/codec/codec.h"
 #include "sim/io_sim.h"
+#include "storage/record/record.h"
 
 enum { VALUE_BYTES = 256, BATCH_BYTES = 64 << 10, CONNS_MAX = 16, PRODUCE = 0, FETCH = 1, CREATE_TOPICS = 19 };
 

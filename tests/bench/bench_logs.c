@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/rng.h"
-#include "codec/codec.h"
-#include "record/record.h"
+#include "platform/base/rng.h"
+#include "platform/codec/codec.h"
+#include "storage/record/record.h"
 
 #define FIRST_MS INT64_C(1700000000000)
 enum { WORDS = 12000, DRAWS = 1 << 18, VALUE_BYTES = 1024, BLANKS_MAX = 16384, BATCH_RECORDS = 54 };

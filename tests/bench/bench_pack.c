@@ -13,12 +13,12 @@
 
 #include <chronik/io_posix.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "base/rng.h"
 #include "cold_read.h"
-#include "io/event.h"
-#include "tier/tier.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
+#include "platform/io/event.h"
+#include "storage/tier/tier.h"
 
 static struct {
     chronik_io *io;

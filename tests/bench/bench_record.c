@@ -5,9 +5,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/rng.h"
-#include "codec/codec.h"
-#include "record/record.h"
+#include "platform/base/rng.h"
+#include "platform/codec/codec.h"
+#include "storage/record/record.h"
 
 #define ROUNDS 7
 

@@ -24,10 +24,10 @@
 
 #include <chronik/node.h>
 
-#include "base/mem.h"
-#include "codec/codec.h"
-#include "record/record.h"
-#include "wal/format.h"
+#include "platform/base/mem.h"
+#include "platform/codec/codec.h"
+#include "storage/record/record.h"
+#include "storage/wal/format.h"
 
 enum { FLIGHT_MAX = 256, RUNS_MAX = 50, RECORD_BYTES = 1024 };
 

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/rng.h"
-#include "codec/codec.h"
-#include "search/search.h"
+#include "platform/base/rng.h"
+#include "platform/codec/codec.h"
+#include "search/match/search.h"
 
 enum { ROUNDS = 7, BATCHES = 128, RECORDS = 1700 };
 

@@ -9,7 +9,7 @@
 
 #include <chronik/admin.h>
 
-#include "base/rng.h"
+#include "platform/base/rng.h"
 
 enum { BATCHES = 20, BATCH_RECORDS = 54, VALUE_BYTES = 400 };
 

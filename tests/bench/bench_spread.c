@@ -15,11 +15,11 @@
 
 #include <chronik/io_posix.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
 #include "cold_read.h"
-#include "io/event.h"
-#include "tier/internal.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "platform/io/event.h"
+#include "storage/tier/internal.h"
 
 enum { SCALE = 250, FILE_DATA = 1000000, TOLD = 500 };
 

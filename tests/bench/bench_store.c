@@ -8,11 +8,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "replica/manifest.h"
-#include "io/posix.h"
-#include "node/node.h"
-#include "store/store.h"
+#include "platform/base/assert.h"
+#include "replication/replica/manifest.h"
+#include "platform/io/posix.h"
+#include "node/wiring/node.h"
+#include "storage/store/store.h"
 
 enum {
     THREADS = 8,

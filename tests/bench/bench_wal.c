@@ -14,10 +14,10 @@
 
 #include <chronik/io_posix.h>
 
-#include "base/crc32c.h"
-#include "base/rng.h"
-#include "io/event.h"
-#include "wal/wal.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/rng.h"
+#include "platform/io/event.h"
+#include "storage/wal/wal.h"
 
 enum { DEPTH_MAX = 256, KEEP = 256, SAMPLES_MAX = 4000000 };
 

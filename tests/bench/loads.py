@@ -17,7 +17,7 @@ from sides import Build, Nodes
 from lib import ROOT, Failed
 
 Figures = dict[str, float]
-CRC = glob.glob(f'{ROOT}/lib/base/crc32c*.c')
+CRC = glob.glob(f'{ROOT}/lib/platform/base/crc32c*.c')
 LINKED = {
     'load': ['-lrdkafka', '-lpthread'],
     'small': CRC,

@@ -29,7 +29,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/crc32c.h"
+#include "platform/base/crc32c.h"
 
 enum {
     BLOCK = 4096,

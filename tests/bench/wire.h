@@ -16,8 +16,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/crc32c.h"
 #include "bench/clock.h"
+#include "platform/base/crc32c.h"
 
 enum { WIRE_BUF = 4 << 20, WIRE_BATCH_HEADER = 61, API_PRODUCE = 0, API_FETCH = 1, API_CREATE_TOPICS = 19 };
 

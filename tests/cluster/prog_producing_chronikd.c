@@ -19,9 +19,9 @@ static void free_producing(chronik_node *node);
 #undef chronik_node_start
 #undef chronik_node_free
 
-#include "codec/codec.h"
 #include "copying_worker.h"
-#include "record/record.h"
+#include "platform/codec/codec.h"
+#include "storage/record/record.h"
 
 enum { PLAIN, BATCH, KEYED, WAYS };
 enum { PARTITIONS = 3, BURST = 18, OPEN_MAX = 54, REST_US = 50000 };

@@ -12,7 +12,7 @@ from lib.members import http_port
 
 TOPIC, RECORDS, UNDER_WAY = 'orders', 48000, 240
 ENTRY_BYTES = len(raw.batch([bytes(256)]))
-WINDOW_BYTES = 4 << 20  # lib/controller/catch_up.c
+WINDOW_BYTES = 4 << 20  # lib/broker/controller/catch_up.c
 
 
 def value(n):

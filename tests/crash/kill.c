@@ -37,7 +37,7 @@
 
 #include <librdkafka/rdkafka.h>
 
-#include "base/crc32c.h"
+#include "platform/base/crc32c.h"
 
 enum {
     PARTITIONS_MAX = 64,

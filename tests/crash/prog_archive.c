@@ -9,8 +9,8 @@
 
 #include <chronik/log.h>
 
-#include "base/rng.h"
-#include "wal/public.h"
+#include "platform/base/rng.h"
+#include "storage/wal/public.h"
 
 static int faulty_new(const chronik_store_ops *ops, void *self, void (*release)(void *self), chronik_error *err,
                       chronik_store **ret_store);

@@ -4,7 +4,7 @@
 #include "chronikd/main.c" /* NOLINT(bugprone-suspicious-include): the same program */
 
 #ifdef CNK_TEST_HOOKS
-#include "wal/internal.h"
+#include "storage/wal/internal.h"
 #endif
 
 __attribute__((constructor)) static void bug_put_back(void) {

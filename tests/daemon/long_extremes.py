@@ -235,7 +235,7 @@ def test_options_of_a_start(d):
     """A start is refused with the option's name, or the node runs until it is stopped."""
     if setups.NAME in ('cluster', 'bystander', 'secure'):
         pytest.skip('some values keep the set-up from starting')
-    with open(f'{ROOT}/lib/conf/options.h') as f:
+    with open(f'{ROOT}/lib/platform/conf/options.h') as f:
         rows = re.findall(r'"([a-z.]+)", (?:INT|BYTES|MS), "\S*", (\S+), ([^,]+),', f.read())
     assert len(rows) > 50
     for name, low, high in rows:

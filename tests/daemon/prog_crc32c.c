@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/crc32c.h"
+#include "platform/base/crc32c.h"
 
 enum { LEN_MAX = 9000 };
 

@@ -1,7 +1,7 @@
 /* A body below /admin, read as each type of request. Records are then decoded. */
-#include "base/assert.h"
-#include "rest/record_json.h"
-#include "rest/types.h"
+#include "http/rest/record_json.h"
+#include "http/rest/types.h"
+#include "platform/base/assert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

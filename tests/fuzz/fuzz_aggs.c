@@ -3,8 +3,8 @@
  * One that is refused has a sentence. What is answered is JSON, and has a member for each that was asked for. */
 #include <string.h>
 
-#include "base/assert.h"
-#include "search/search.h"
+#include "platform/base/assert.h"
+#include "search/match/search.h"
 
 #define NOW INT64_C(1700000000000)
 

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "backup/internal.h"
-#include "base/assert.h"
-#include "base/crc32c.h"
-#include "store/internal.h"
+#include "platform/base/assert.h"
+#include "platform/base/crc32c.h"
+#include "storage/backup/internal.h"
+#include "storage/store/internal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "auth/hash.h"
+#include "broker/auth/hash.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,13 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/bytes.h"
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "codec/codec.h"
-#include "record/record.h"
-#include "record/walk.h"
+#include "platform/base/assert.h"
+#include "platform/base/bytes.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "platform/codec/codec.h"
+#include "storage/record/record.h"
+#include "storage/record/walk.h"
 
 #define NOW INT64_C(1700000000000)
 #define OPENED_MAX ((uint64_t)1 << 18)

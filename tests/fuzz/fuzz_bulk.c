@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json.h"
-#include "gateway/bulk_parse.h"
+#include "http/gateway/bulk_parse.h"
+#include "platform/base/json.h"
 
 enum { ITEMS_MAX = 20 };
 

@@ -3,9 +3,9 @@
  * than needed, which must read back as the same value. */
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/bytes.h"
-#include "base/uuid.h"
+#include "platform/base/assert.h"
+#include "platform/base/bytes.h"
+#include "platform/base/uuid.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

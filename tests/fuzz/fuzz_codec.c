@@ -3,8 +3,8 @@
  * same, both ways. */
 #include <string.h>
 
-#include "base/assert.h"
-#include "codec/format.h"
+#include "platform/base/assert.h"
+#include "platform/codec/format.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/mem.h"
-#include "conf/conf.h"
-#include "conf/image.h"
-#include "conf/pattern.h"
+#include "platform/base/assert.h"
+#include "platform/base/mem.h"
+#include "platform/conf/conf.h"
+#include "platform/conf/image.h"
+#include "platform/conf/pattern.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

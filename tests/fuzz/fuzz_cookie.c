@@ -2,8 +2,8 @@
  * written again. Its MAC depends on its expiry. */
 #include <stdlib.h>
 
-#include "base/base64.h"
-#include "rest/session_cookie.h"
+#include "http/rest/session_cookie.h"
+#include "platform/base/base64.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

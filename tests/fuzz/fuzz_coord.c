@@ -2,7 +2,7 @@
  * read again. */
 #include <stdlib.h>
 
-#include "coord/records.h"
+#include "broker/coord/records.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,9 +1,9 @@
 /* The parameters `from` and `partition` of a reader over HTTP, with a newline between them. The input also serves as a
  * cursor's bytes, with a right checksum. An accepted cursor is in order, and its text gives the same cursor again. */
-#include "base/assert.h"
-#include "base/base64.h"
-#include "base/crc32c.h"
-#include "gateway/cursor.h"
+#include "http/gateway/cursor.h"
+#include "platform/base/assert.h"
+#include "platform/base/base64.h"
+#include "platform/base/crc32c.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,10 +2,10 @@
  * complete only if both nodes have finished this erasure without a remain. */
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/json.h"
-#include "erase/round.h"
-#include "query/document.h"
+#include "broker/erase/round.h"
+#include "platform/base/assert.h"
+#include "platform/base/json.h"
+#include "search/query/document.h"
 
 enum { NODES = 2, ID = 1 };
 

@@ -1,6 +1,6 @@
 /* The findings that another node sends for a check. The texts of each end within the bytes that it has taken. */
-#include "base/assert.h"
-#include "rest/findings.h"
+#include "http/rest/findings.h"
+#include "platform/base/assert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/crc32c.h"
-#include "link/follow_step.h"
+#include "links/link/follow_step.h"
+#include "platform/base/assert.h"
+#include "platform/base/crc32c.h"
 
 enum { FLAGS, END, FROM, HIGH_WATERMARK, OPEN, EPOCH, LEADER_EPOCH, HEAD_BYTES = 8 };
 

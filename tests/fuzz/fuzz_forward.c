@@ -1,9 +1,9 @@
 /* The questions and answers of forwarded calls. The input is read by the envelope's table, and by both tables of every
  * row. A struct that could be read is written again; those bytes must be read completely, and give the same bytes. */
-#include "base/assert.h"
-#include "delivery/forward.h"
-#include "request/forward_envelope.h"
-#include "request/forward_rows.h"
+#include "broker/delivery/forward.h"
+#include "broker/request/forward_envelope.h"
+#include "broker/request/forward_rows.h"
+#include "platform/base/assert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

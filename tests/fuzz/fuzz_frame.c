@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/crc32c.h"
-#include "cluster/calls.h"
-#include "cluster/frame.h"
+#include "platform/base/assert.h"
+#include "platform/base/crc32c.h"
+#include "replication/cluster/calls.h"
+#include "replication/cluster/frame.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

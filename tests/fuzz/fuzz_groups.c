@@ -5,13 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "codec/codec.h"
-#include "coord/classic_protocol.h"
-#include "coord/consumer.h"
-#include "coord/runtime.h"
-#include "coord/target.h"
-#include "coord/txn.h"
+#include "broker/coord/classic_protocol.h"
+#include "broker/coord/consumer.h"
+#include "broker/coord/runtime.h"
+#include "broker/coord/target.h"
+#include "broker/coord/txn.h"
+#include "platform/base/assert.h"
+#include "platform/codec/codec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,11 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "query/document.h"
-#include "query/hits.h"
-#include "query/parse.h"
-#include "rest/es_shape.h"
+#include "http/rest/es_shape.h"
+#include "platform/base/assert.h"
+#include "search/query/document.h"
+#include "search/query/hits.h"
+#include "search/query/parse.h"
 #include "sim/io_sim.h"
 
 #define MAPPINGS "{\"properties\":{\"k\":{\"type\":\"keyword\",\"fields\":{\"w\":{\"type\":\"text\"}}}}}"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "../unit/http_world.h"
-#include "http/text.h"
+#include "platform/http/text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/crc32c.h"
-#include "datadir/identity.h"
-#include "runtime/runtime.h"
+#include "node/datadir/identity.h"
+#include "node/runtime/runtime.h"
+#include "platform/base/assert.h"
+#include "platform/base/crc32c.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

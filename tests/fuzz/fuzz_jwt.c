@@ -2,8 +2,8 @@
  * a proper user, and has not expired. */
 #include <stdlib.h>
 
-#include "base/base64.h"
-#include "oauth/bearer.h"
+#include "broker/oauth/bearer.h"
+#include "platform/base/base64.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

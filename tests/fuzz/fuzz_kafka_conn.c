@@ -3,7 +3,7 @@
  * before it, so that a fuzzer need not find the length out. At the end nothing may be left. */
 #include "../unit/kafka_client.h"
 #include "../unit/kafka_fake_broker.h"
-#include "base/rng.h"
+#include "platform/base/rng.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

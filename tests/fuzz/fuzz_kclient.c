@@ -1,4 +1,4 @@
-/* A broker's bytes, to lib/kclient. The first byte chooses the login and the size of the pieces; frames follow. Each call ends exactly
+/* A broker's bytes, to lib/broker/kclient. The first byte chooses the login and the size of the pieces; frames follow. Each call ends exactly
  * once, with a response or a printable reason, the cache has only valid leaders, and no socket or timer is left.
  * A first byte from 0x80 on makes the rest the value of a property. */
 #include <stdlib.h>

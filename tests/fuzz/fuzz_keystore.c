@@ -2,9 +2,9 @@
  * file's integrity is not checked, so changed files get further. */
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/mem.h"
-#include "tls/store.h"
+#include "platform/base/assert.h"
+#include "platform/base/mem.h"
+#include "platform/tls/store.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,9 +1,9 @@
 /* The body of POST /_topics/T/records in each form, and the same bytes as the parameters of an address.
  *
  * Plain lines lie within the body, in their order. Each record has the size by which its batch is planned. */
-#include "base/assert.h"
-#include "codec/codec.h"
-#include "gateway/lines.h"
+#include "http/gateway/lines.h"
+#include "platform/base/assert.h"
+#include "platform/codec/codec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

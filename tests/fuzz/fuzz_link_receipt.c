@@ -3,9 +3,9 @@
  * stands in the response. An accepted state is written again as it was. */
 #include <stdlib.h>
 
-#include "base/crc32c.h"
-#include "link/forward_state.h"
-#include "record/batch.h"
+#include "links/link/forward_state.h"
+#include "platform/base/crc32c.h"
+#include "storage/record/batch.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

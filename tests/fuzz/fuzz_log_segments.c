@@ -1,7 +1,7 @@
 /* The rows of an archived log's list. The accepted ones ascend, are found by their offsets, and can be written and read again. */
-#include "base/assert.h"
-#include "base/mem.h"
-#include "log/segments.h"
+#include "platform/base/assert.h"
+#include "platform/base/mem.h"
+#include "storage/log/segments.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

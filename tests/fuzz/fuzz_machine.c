@@ -1,8 +1,8 @@
 /* The pieces of a state machine's snapshots. A piece that can be read is the same after it is written and read again. */
 #include <string.h>
 
-#include "base/assert.h"
-#include "machine/piece.h"
+#include "node/machine/piece.h"
+#include "platform/base/assert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,8 +3,8 @@
  * read as an assignment, too. */
 #include <string.h>
 
-#include "base/assert.h"
-#include "client/consumer_protocol.h"
+#include "node/client/consumer_protocol.h"
+#include "platform/base/assert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

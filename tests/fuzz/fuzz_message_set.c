@@ -5,12 +5,12 @@
  * is made passes the judgement of batches, has the messages' keys and values, and comes back from its old form unchanged. */
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "codec/codec.h"
-#include "record/message_set.h"
-#include "record/record.h"
+#include "platform/base/assert.h"
+#include "platform/base/bytes.h"
+#include "platform/base/mem.h"
+#include "platform/codec/codec.h"
+#include "storage/record/message_set.h"
+#include "storage/record/record.h"
 
 #include <zlib.h>
 

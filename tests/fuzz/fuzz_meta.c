@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/mem.h"
-#include "meta/deleted.h"
-#include "meta/internal.h"
-#include "meta/logouts.h"
+#include "platform/base/assert.h"
+#include "platform/base/mem.h"
+#include "replication/meta/deleted.h"
+#include "replication/meta/internal.h"
+#include "replication/meta/logouts.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,8 +5,8 @@
  * refused have a sentence. */
 #include <string.h>
 
-#include "auth/auth.h"
-#include "base/assert.h"
+#include "broker/auth/auth.h"
+#include "platform/base/assert.h"
 
 enum { NAME_BYTES = 4096 };
 

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/crc32c.h"
-#include "base/mem.h"
 #include "fuzz/image_disk.h"
-#include "segment/pack.h"
+#include "platform/base/assert.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "storage/segment/pack.h"
 
 #define FILE_BYTES_MAX (1u << 20)
 

@@ -1,9 +1,9 @@
 /* What a client sends to sql.port: a byte that says whether a first message follows, and messages. Each is read as its handler
  * would. An error has a sentence, and a parameter that is accepted comes back the same from its binary form. */
-#include "base/assert.h"
-#include "pgwire/settings.h"
-#include "pgwire/value.h"
-#include "sql/pg_types.h"
+#include "platform/base/assert.h"
+#include "sql/engine/pg_types.h"
+#include "sql/pgwire/settings.h"
+#include "sql/pgwire/value.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,9 +1,9 @@
 /* The body with which a client of Confluent's REST Proxy produces, in base64 and as JSON.
  *
  * Each key and value that is kept as text is the same JSON that the body has in that place. */
-#include "base/assert.h"
-#include "base/json.h"
-#include "gateway/proxy_body.h"
+#include "http/gateway/proxy_body.h"
+#include "platform/base/assert.h"
+#include "platform/base/json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

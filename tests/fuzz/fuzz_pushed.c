@@ -1,8 +1,8 @@
 /* The input as the metrics that a client pushes. A copy's copy is the same, and its JSON is valid. */
 #include <stdlib.h>
 
-#include "base/json.h"
-#include "trace/pushed.h"
+#include "platform/base/json.h"
+#include "platform/trace/pushed.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

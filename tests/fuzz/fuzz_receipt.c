@@ -5,7 +5,7 @@
 
 #include <chronik/error.h>
 
-#include "gateway/receipt.h"
+#include "http/gateway/receipt.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,8 +5,8 @@
 
 #include <chronik/admin.h>
 
-#include "base/assert.h"
-#include "registry/routes.h"
+#include "platform/base/assert.h"
+#include "schemas/registry/routes.h"
 
 enum { LINES_MAX = 40 };
 

@@ -2,10 +2,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "tier/internal.h"
+#include "platform/base/assert.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "storage/tier/internal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,10 +7,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/assert.h"
-#include "base/base64.h"
-#include "base/json.h"
-#include "schema/schema.h"
+#include "platform/base/assert.h"
+#include "platform/base/base64.h"
+#include "platform/base/json.h"
+#include "schemas/schema/schema.h"
 
 enum { OUTPUT_BYTES_MAX = 1 << 16 };
 

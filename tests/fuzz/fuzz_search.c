@@ -5,8 +5,8 @@
  * then the index names it, too; what people type is never refused, unless it is too much. The value, where it is JSON, comes out the same when its texts are written again. */
 #include <string.h>
 
-#include "base/assert.h"
-#include "index/index.h"
+#include "platform/base/assert.h"
+#include "search/index/index.h"
 
 #define NOW INT64_C(1700000000000)
 

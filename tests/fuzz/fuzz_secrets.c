@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/mem.h"
-#include "conf/jaas.h"
-#include "conf/references.h"
-#include "tls/pem.h"
+#include "platform/base/assert.h"
+#include "platform/base/mem.h"
+#include "platform/conf/jaas.h"
+#include "platform/conf/references.h"
+#include "platform/tls/pem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,13 +2,13 @@
  * leaves a search whose answer can be written. */
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/mem.h"
-#include "query/hits.h"
-#include "query/parse.h"
-#include "query/query.h"
-#include "query/rpc.h"
-#include "runtime/runtime.h"
+#include "node/runtime/runtime.h"
+#include "platform/base/assert.h"
+#include "platform/base/mem.h"
+#include "search/query/hits.h"
+#include "search/query/parse.h"
+#include "search/query/query.h"
+#include "search/query/rpc.h"
 #include "sim/io_sim.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

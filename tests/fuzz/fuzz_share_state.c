@@ -1,8 +1,8 @@
 /* The stored state of share groups. The input is read as a group's topics. Its first byte also splits the rest into a
  * snapshot and an update, which are merged. Everything that can be read is written and read again. */
-#include "base/assert.h"
-#include "coord/share_state_records.h"
-#include "coord/share_topics.h"
+#include "broker/coord/share_state_records.h"
+#include "broker/coord/share_topics.h"
+#include "platform/base/assert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "index/columns.h"
-#include "index/pages.h"
-#include "index/split.h"
+#include "platform/base/assert.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "search/index/columns.h"
+#include "search/index/pages.h"
+#include "search/index/split.h"
 
 enum { SPLIT_BYTES_MAX = 1 << 20, RANGES = 5, PIECES = 16 };
 

@@ -1,6 +1,6 @@
 /* The questions and offers by which nodes copy splits. One that is read is written back the same, and stays within its split. */
-#include "base/assert.h"
-#include "indexer/copy_wire.h"
+#include "platform/base/assert.h"
+#include "search/indexer/copy_wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* A record's value. SQL's reader of fields agrees with base/json.h on whether it is JSON, and on the fields a, b and a.b.
  * Packing them into a piece changes nothing. */
-#include "base/assert.h"
-#include "sql/fields.h"
+#include "platform/base/assert.h"
+#include "sql/engine/fields.h"
 
 static const cnk_json_value *find(const cnk_json_value *object, const char *path) {
     for (const cnk_json_value *v = object && object->type == CNK_JSON_OBJECT ? object->first : NULL; v; v = v->next) {

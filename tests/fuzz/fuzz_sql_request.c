@@ -1,9 +1,9 @@
 /* The body or the URL of a request to /_sql. Its parameters then become a row in each format. */
-#include "base/assert.h"
-#include "base/json.h"
-#include "executor/answer.h"
-#include "http/parse.h"
-#include "rest/sql_request.h"
+#include "http/rest/sql_request.h"
+#include "platform/base/assert.h"
+#include "platform/base/json.h"
+#include "platform/http/parse.h"
+#include "sql/executor/answer.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* A byte that may choose an allocation to fail, and a statement of a session of sql.port. It may read the catalog, and a topic
  * with the option sql.columns. It ends with rows or a sentence, and gives back all memory. */
+#include "sql/engine/session.h"
 #include "sql/host.h"
-#include "sql/session.h"
 
 static bool describe(void *arg, size_t n, cnk_sql_topic *ret) {
     const char *name = host_name(arg, n);

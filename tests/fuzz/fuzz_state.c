@@ -3,14 +3,14 @@
  * right first. What is refused comes with a sentence; what is taken can be written down again, and taken again. */
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/mem.h"
-#include "codec/codec.h"
-#include "log/log.h"
-#include "record/record.h"
-#include "replica/internal.h"
+#include "platform/base/assert.h"
+#include "platform/base/mem.h"
+#include "platform/codec/codec.h"
+#include "replication/replica/internal.h"
 #include "sim/io_sim.h"
-#include "wal/internal.h"
+#include "storage/log/log.h"
+#include "storage/record/record.h"
+#include "storage/wal/internal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,8 +2,8 @@
  * if it goes on; a bearer token fits a header; an error's message is one line. */
 #include <string.h>
 
-#include "base/assert.h"
-#include "store/internal.h"
+#include "platform/base/assert.h"
+#include "storage/store/internal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

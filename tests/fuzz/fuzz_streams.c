@@ -1,8 +1,8 @@
 /* The input is read as the value of each record of a streams group. A topology is also checked and resolved, and a
  * member's record must survive being written and read again. */
-#include "base/assert.h"
-#include "coord/streams_records.h"
-#include "meta/meta.h"
+#include "broker/coord/streams_records.h"
+#include "platform/base/assert.h"
+#include "replication/meta/meta.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,9 +1,9 @@
 /* Typed queries. The input is the query, and also a record's value and key: a text that has a word finds itself, with the exceptions that
- * lib/search/README.md names. Each term of the record is one word in lower case, or is marked. */
+ * lib/search/match/README.md names. Each term of the record is one word in lower case, or is marked. */
 #include <string.h>
 
-#include "base/assert.h"
-#include "search/tokens.h"
+#include "platform/base/assert.h"
+#include "search/match/tokens.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,8 +1,8 @@
 /* The answers that the driver of an unclean recovery gets. The input is cut in three: two survivors' surveys, and the transactions that
  * coordinators know. Each group is judged once, and its winner is a survivor. */
-#include "base/assert.h"
-#include "controller/unclean.h"
-#include "broker/broker.h"
+#include "platform/base/assert.h"
+#include "broker/controller/unclean.h"
+#include "broker/core/broker.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* A byte for the schema's type, the schema's text, the byte 0, and a record. A record that passes must also decode. */
 #include <stdlib.h>
 
-#include "schema/validate.h"
+#include "schemas/schema/validate.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,9 +1,9 @@
 /* A view's checkpoint. The input gets its CRC here. A checkpoint that can be read can also be written and read again. */
-#include "base/assert.h"
-#include "base/base64.h"
-#include "base/crc32c.h"
-#include "view/checkpoint.h"
-#include "view/round.h"
+#include "platform/base/assert.h"
+#include "platform/base/base64.h"
+#include "platform/base/crc32c.h"
+#include "sql/view/checkpoint.h"
+#include "sql/view/round.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -10,11 +10,11 @@
 
 #include <chronik/wal.h>
 
-#include "base/assert.h"
-#include "base/crc32c.h"
-#include "base/mem.h"
+#include "platform/base/assert.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
 #include "sim/io_sim.h"
-#include "wal/internal.h"
+#include "storage/wal/internal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

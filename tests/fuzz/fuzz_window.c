@@ -3,8 +3,8 @@
  * as the same state. */
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "delivery/window.h"
+#include "broker/delivery/window.h"
+#include "platform/base/mem.h"
 
 enum { ITEMS_MAX = 8, STEPS_MAX = 200, WALL_MS = 1000 };
 

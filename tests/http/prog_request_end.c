@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "http/parse.h"
+#include "platform/http/parse.h"
 
 static void print_end(cnk_text bytes) {
     cnk_http_head head;

@@ -21,7 +21,7 @@ def object_of(program):
 def files_of_programs(built, programs):
     """A program's name → the files that it is made from. None unless the objects of all of them are built."""
     folder = os.path.join(ROOT, built, 'obj')
-    patterns = ('lib/*/*.o', 'gen/*/*.o', 'tests/sim/*.o')
+    patterns = ('lib/*/*/*.o', 'gen/*/*/*.o', 'tests/sim/*.o')
     archived = [os.path.relpath(path, folder) for pattern in patterns for path in glob.glob(f'{folder}/{pattern}')]
     archived = [name for name in archived if not name.startswith(('tests/sim/sim_', 'tests/sim/prog_'))]
     mains = {'unit': 'tests/unit/mark_point.o', 'fuzz': 'tests/fuzz/replay_main.o'}  # the Makefile links them, too
@@ -65,17 +65,17 @@ def affected(made_from, path):
     if direct := {name for name, files in made_from.items() if path in files}:
         return direct
     parts = path.split('/')
+    depth = 3 if parts[0] == 'lib' else 2
     if (
-        len(parts) < 3
+        len(parts) <= depth
         or path.endswith('.md')
         or path.endswith('.c')
-        and parts[2] != 'gen'
+        and parts[depth] != 'gen'
         and os.path.exists(f'{ROOT}/{path}')
     ):
         return set()
-    return {
-        name for name, files in made_from.items() if any(file.startswith(f'{parts[0]}/{parts[1]}/') for file in files)
-    }
+    module = '/'.join(parts[:depth]) + '/'
+    return {name for name, files in made_from.items() if any(file.startswith(module) for file in files)}
 
 
 def chosen(built, programs, changed):
@@ -101,6 +101,6 @@ def untested(built, programs, changed):
     sources = [
         path
         for path in changed
-        if path.startswith('lib/') and path.count('/') == 2 and path.endswith('.c') and os.path.exists(f'{ROOT}/{path}')
+        if path.startswith('lib/') and path.count('/') == 3 and path.endswith('.c') and os.path.exists(f'{ROOT}/{path}')
     ]
     return [path for path in sources if made_from is not None and not affected(made_from, path) and has_code(path)]

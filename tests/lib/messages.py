@@ -1,4 +1,4 @@
-"""Any request and its response as dictionaries, by the schemas in lib/protocol/schema. Tagged fields are left out."""
+"""Any request and its response as dictionaries, by the schemas in lib/broker/protocol/schema. Tagged fields are left out."""
 
 import functools
 import glob
@@ -9,7 +9,7 @@ import typing
 
 from .raw import Reader, uvarint
 
-SCHEMAS = os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../lib/protocol/schema')
+SCHEMAS = os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../lib/broker/protocol/schema')
 FORMATS = {
     'bool': '?',
     'int8': 'b',

@@ -33,7 +33,7 @@ def build_crc32c(directory):
     root = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
     path = os.path.join(directory, 'crc32c.so')
     subprocess.run(['cc', '-std=c11', '-D_GNU_SOURCE', '-O2', '-shared', '-fPIC', f'-I{root}/lib', f'-I{root}/include', '-o', path,
-                    f'{root}/lib/base/assert.c', *glob.glob(f'{root}/lib/base/crc32c*.c')], check=True)
+                    f'{root}/lib/platform/base/assert.c', *glob.glob(f'{root}/lib/platform/base/crc32c*.c')], check=True)
     return path
 
 

@@ -1,4 +1,4 @@
-"""Builds without parts (lib/absent/README.md): each links, refuses by name, and keeps what a full build has stored."""
+"""Builds without parts (lib/node/absent/README.md): each links, refuses by name, and keeps what a full build has stored."""
 
 import contextlib
 import glob

@@ -1,12 +1,12 @@
-/* lib/kclient with a file of properties, for test_client.py. Each line of the input is a lane. The program asks for the metadata there, and
+/* lib/broker/kclient with a file of properties, for test_client.py. Each line of the input is a lane. The program asks for the metadata there, and
  * prints "ok" and the connection's number, or the reason. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include <chronik/io_posix.h>
 
-#include "io/event.h"
-#include "kclient/kclient.h"
+#include "broker/kclient/kclient.h"
+#include "platform/io/event.h"
 
 static void stop(void *loop) { cnk_event_loop_stop(loop); }
 

@@ -80,10 +80,10 @@ def test_a_crash_before_a_hang_is_reported(d):
 def test_a_change_takes_the_programs_that_link_it(d):
     """Two modules have a fetch.c, as in the library."""
     sources = {
-        'lib/low/fetch.c': 'int low(void) { return 0; }',
-        'lib/low/low.h': 'int low(void);',
-        'lib/low/idle.c': 'int idle;',
-        'lib/high/fetch.c': '#include "../low/low.h"\nint high(void) { return low(); }',
+        'lib/a/low/fetch.c': 'int low(void) { return 0; }',
+        'lib/a/low/low.h': 'int low(void);',
+        'lib/a/low/idle.c': 'int idle;',
+        'lib/a/high/fetch.c': '#include "../low/low.h"\nint high(void) { return low(); }',
         'tests/unit/mark_point.c': 'int mark;',
         'tests/unit/test_low.c': 'int low(void); int main(void) { return low(); }',
         'tests/unit/test_high.c': 'int high(void); int main(void) { return high(); }',
@@ -102,13 +102,13 @@ def test_a_change_takes_the_programs_that_link_it(d):
                 f.write(text)
             if path.endswith('.c'):
                 subprocess.run(['cc', '-MMD', '-MP', '-c', '-o', f'b/obj/{path[:-1]}o', path], cwd=d, check=True)
-        for path in 'lib/low/fetch.c', 'lib/low/deleted.c', 'tests/unit/data/x', 'Makefile':
+        for path in 'lib/a/low/fetch.c', 'lib/a/low/deleted.c', 'tests/unit/data/x', 'Makefile':
             assert chosen(path) == 'test_low test_high', path
-        for path in 'lib/high/fetch.c', 'lib/low/low.h', 'lib/high/web/page.js', 'tests/unit/test_high.c':
+        for path in 'lib/a/high/fetch.c', 'lib/a/low/low.h', 'lib/a/high/web/page.js', 'tests/unit/test_high.c':
             assert chosen(path) == 'test_high', path
-        for path in 'lib/low/idle.c', 'lib/low/README.md', 'NEWS', 'server/ctl/main.c':
+        for path in 'lib/a/low/idle.c', 'lib/a/low/README.md', 'NEWS', 'server/ctl/main.c':
             assert not chosen(path), path
-        assert linked.untested('b', programs, list(sources)) == ['lib/low/idle.c']
+        assert linked.untested('b', programs, list(sources)) == ['lib/a/low/idle.c']
 
 
 def test_each_skip_is_named(d):

@@ -7,7 +7,7 @@
  * A failure answers "error CODE-NAME". */
 #include <stdio.h>
 
-#include "protocol/messages.h"
+#include "broker/protocol/messages.h"
 #include "random_message.h"
 
 #define LINE_MAX_ (1u << 20)

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/rng.h"
-#include "protocol/message.h"
+#include "broker/protocol/message.h"
+#include "platform/base/rng.h"
 
 typedef struct random_array {
     void *items;

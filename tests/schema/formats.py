@@ -1,4 +1,4 @@
-"""lib/schema for scripts, through prog_schema; and the libraries that it is compared with, which this module installs."""
+"""lib/schemas/schema for scripts, through prog_schema; and the libraries that it is compared with, which this module installs."""
 
 import atexit
 import base64

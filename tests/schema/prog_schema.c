@@ -1,12 +1,12 @@
-/* Serves lib/schema to formats.py. A request is a line of words in base64, with a comma behind each. Its answer is the
+/* Serves lib/schemas/schema to formats.py. A request is a line of words in base64, with a comma behind each. Its answer is the
  * result's code, a comma, and the output or the error's text in base64. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
-#include "base/base64.h"
-#include "base/put.h"
-#include "schema/validate.h"
+#include "platform/base/base64.h"
+#include "platform/base/put.h"
+#include "schemas/schema/validate.h"
 
 enum { WORDS_MAX = 256, SCHEMAS_MAX = 100000 };
 

@@ -30,7 +30,7 @@ KEYS = [
 ]
 BUILT_IN = [
     'google/protobuf/descriptor.proto',
-    *re.findall(r'\{"(google/.*?)"', Path(ROOT, 'lib/schema/proto_built_in.c').read_text()),
+    *re.findall(r'\{"(google/.*?)"', Path(ROOT, 'lib/schemas/schema/proto_built_in.c').read_text()),
 ]
 
 

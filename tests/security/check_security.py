@@ -23,7 +23,7 @@ from lib.secured import basic
 
 if not shutil.which('openssl'):
     pytest.skip('openssl is missing', allow_module_level=True)
-FRESH_MAX = 512  # TRANSPORT_FRESH_MAX in lib/transport/transport.h
+FRESH_MAX = 512  # TRANSPORT_FRESH_MAX in lib/node/transport/transport.h
 keys = tempfile.TemporaryDirectory(prefix='chronik-keys-')
 KEY, CERTIFICATE = f'{keys.name}/key.pem', f'{keys.name}/cert.pem'
 subprocess.run(

@@ -2,7 +2,7 @@
 #ifdef CNK_TEST_HOOKS
 #include "sim/bugs.h"
 
-#include "base/assert.h"
+#include "platform/base/assert.h"
 
 static const sim_bug *table;
 

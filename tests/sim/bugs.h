@@ -2,13 +2,13 @@
 #ifndef SIM_BUGS_H
 #define SIM_BUGS_H
 
-#include "broker/broker.h"
-#include "coord/machine.h"
-#include "delivery/bugs.h"
-#include "replica/replica.h"
+#include "broker/coord/machine.h"
+#include "broker/core/broker.h"
+#include "broker/delivery/bugs.h"
+#include "replication/replica/replica.h"
 #include "sim/program.h"
-#include "tier/tier.h"
-#include "wal/internal.h"
+#include "storage/tier/tier.h"
+#include "storage/wal/internal.h"
 
 enum { SIM_BUGS_MAX = 128 };
 

@@ -3,8 +3,8 @@
  *  - if it has a partition's only replica, also by a command without the further word;
  *  - if a second disk goes a moment later, while the leader still believes in its majority;
  *  - by a directory that has stopped asking. */
-#include "cluster/internal.h"
-#include "controller/admission.h"
+#include "broker/controller/admission.h"
+#include "replication/cluster/internal.h"
 #include "sim/cluster_world.h"
 
 enum { ASK_STEPS = 20, AWAY_STEPS = 3000 /* longer than silence and admission together */ };

@@ -1,7 +1,7 @@
 /* Damage in sim_cluster: bits flip in records and in the metadata's commands. */
-#include "shard/damage.h"
+#include "broker/shard/damage.h"
 #include "sim/cluster_world.h"
-#include "wal/internal.h"
+#include "storage/wal/internal.h"
 
 enum { LOOKED_AT = 14, FLIPPED = LOOKED_AT / 2 };
 static const char *const places[] = {"              ", CHURN_TOPIC}; /* in records' values; in commands */

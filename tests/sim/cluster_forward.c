@@ -1,6 +1,6 @@
-/* Scenes for the rules of forwarding (lib/request/README.md), on four nodes and without other trouble. Each scene sets up
+/* Scenes for the rules of forwarding (lib/broker/request/README.md), on four nodes and without other trouble. Each scene sets up
  * one order of events that chance would hardly find. */
-#include "request/op_share_state.h"
+#include "broker/request/op_share_state.h"
 #include "sim/cluster_world.h"
 
 #define GROUP "scene"

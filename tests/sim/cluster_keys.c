@@ -2,7 +2,7 @@
  * soon as compaction lets them. In the end the partition is moved, and each replica is read. Checked:
  *  - a key whose deletion was acknowledged is gone, also from a replica that was copied or was away meanwhile;
  *  - the other keys are there. */
-#include "controller/catch_up.h"
+#include "broker/controller/catch_up.h"
 #include "sim/cluster_world.h"
 
 enum { KEYS_MAX = 1500, LAG = 40, PRODUCER = 2000, PAUSE_MS = 2000 };

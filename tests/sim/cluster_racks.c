@@ -4,8 +4,8 @@
  *  - afterwards 99 % of the bytes come from the reader's own rack, if that has a replica;
  *  - the readers of a follower that is cut off go on elsewhere;
  *  - before `cluster upgrade`, a leader keeps its readers. */
-#include "log/batch_reader.h"
 #include "sim/cluster_world.h"
+#include "storage/log/batch_reader.h"
 
 enum { READERS = LANES * NODES, CUT_OFF_STEPS = 3000 };
 

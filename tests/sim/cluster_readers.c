@@ -3,8 +3,8 @@
  *  - none hears that another node leads, or that the leader stops;
  *  - a long poll ends when there are records, whatever has happened to its link;
  *  - idle long polls hold no memory. */
-#include "log/batch_reader.h"
 #include "sim/cluster_world.h"
+#include "storage/log/batch_reader.h"
 
 enum { READERS = LANES + PARTITIONS, FOR_EVER_MS = INT32_MAX };
 

@@ -1,7 +1,7 @@
 /* A leader dies while a new replica copies it. Checked:
  *  - the copy of a plain topic keeps its entries, and begins behind the records that were deleted meanwhile;
  *  - a copy from a leader that has not compacted does not go on with one that has. cluster_keys_end would find deleted keys. */
-#include "controller/catch_up.h"
+#include "broker/controller/catch_up.h"
 #include "sim/cluster_world.h"
 
 enum { FILL_STEPS = 3000, ANSWERS = 5, CUT_BATCHES = 3, NAMES = 1 << 16 };

@@ -1,4 +1,4 @@
-/* Producers that stay on their node, have many batches under way, and never retry (E9 to E13 of lib/request). Each node
+/* Producers that stay on their node, have many batches under way, and never retry (E9 to E13 of lib/broker/request). Each node
  * has one for each of two partitions. Those of the second partition compare and append. Now and then a producer loses its
  * right to write, and a leader hands over or is cut off. Checked:
  *  - an acknowledged batch is in the log once, at its offset; a refused one never; an open one once at most;

@@ -4,7 +4,7 @@
  * shards stand still, and single links are cut. A link runs only when it is woken or has bytes, so a lost wake-up shows.
  * From seed 20,000,000 on, each seed plays one of the scenes below. */
 #include "sim/cluster_world.h"
-#include "wal/internal.h"
+#include "storage/wal/internal.h"
 
 enum {
     SEEDS_FROM = 10000000,

@@ -1,6 +1,6 @@
 /* The nodes of sim_cluster, each a whole broker in a simulated world, and the connections between them. */
-#include "controller/snapshot_receive.h"
-#include "controller/catch_up.h"
+#include "broker/controller/snapshot_receive.h"
+#include "broker/controller/catch_up.h"
 #include "sim/cluster_world.h"
 
 sim *the_sim;

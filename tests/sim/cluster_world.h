@@ -7,21 +7,21 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/rng.h"
-#include "controller/controller.h"
-#include "controller/snapshot_fetch.h"
-#include "broker/broker.h"
-#include "cluster/internal.h"
-#include "codec/codec.h"
-#include "record/record.h"
-#include "replica/internal.h"
+#include "platform/base/rng.h"
+#include "broker/controller/controller.h"
+#include "broker/controller/snapshot_fetch.h"
+#include "broker/core/broker.h"
+#include "replication/cluster/internal.h"
+#include "platform/codec/codec.h"
+#include "storage/record/record.h"
+#include "replication/replica/internal.h"
 #include "sim/consumers.h"
 #include "sim/io_sim.h"
 #include "sim/paced.h"
 #include "sim/program.h"
 #include "sim/queue_model.h"
 #include "sim/store_sim.h"
-#include "tier/tier.h"
+#include "storage/tier/tier.h"
 
 enum {
     NODES = 4, /* or one fewer */
@@ -36,7 +36,7 @@ enum {
     STEP_US = 1000,
     TICK_MS = 5,
     CHAOS_STEPS = 4000,
-    HEALING_STEPS = 60000, /* longer than files of the log wait that could not be emptied: lib/tier/convert.c */
+    HEALING_STEPS = 60000, /* longer than files of the log wait that could not be emptied: lib/storage/tier/convert.c */
     ANSWER_MS = 300,
     CHUNK_MAX = 30000,
     PIPE_MAX = 200000,

@@ -15,8 +15,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/map.h"
-#include "coord/streams_request.h"
+#include "broker/coord/streams_request.h"
+#include "platform/base/map.h"
 
 enum {
     CLIENTS = 5,

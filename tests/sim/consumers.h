@@ -2,8 +2,8 @@
 #ifndef SIM_CONSUMERS_H
 #define SIM_CONSUMERS_H
 
-#include "base/rng.h"
-#include "broker/broker.h"
+#include "broker/core/broker.h"
+#include "platform/base/rng.h"
 #include "sim/io_sim.h"
 
 #define SIM_CONSUMERS_GROUP "members"

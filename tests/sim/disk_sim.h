@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <sys/uio.h>
 
-#include "base/rng.h"
+#include "platform/base/rng.h"
 
 typedef struct sim_disk sim_disk;
 typedef struct sim_inode sim_inode;

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "wal/internal.h"
+#include "storage/wal/internal.h"
 
 static struct { uint64_t fills, cuts, cuts_sealed, reliefs, crashes; } totals;
 

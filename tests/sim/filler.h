@@ -1,10 +1,10 @@
 /* Another program that fills the disk under a node's log. It also watches the log's answers: the cut of the open file, and the relief
- * file (lib/wal/README.md, "Deletions on a full disk"). Crashes are aimed at both. */
+ * file (lib/storage/wal/README.md, "Deletions on a full disk"). Crashes are aimed at both. */
 #ifndef SIM_FILLER_H
 #define SIM_FILLER_H
 
 #include "sim/io_sim.h"
-#include "wal/wal.h"
+#include "storage/wal/wal.h"
 
 enum { SIM_FILLER_SEEDS_FROM = 8000000, SIM_BALLAST_SEEDS_FROM = 8050000, SIM_FILLER_SEEDS_END = 8100000 };
 

@@ -3,8 +3,8 @@
 #ifndef SIM_FLEET_H
 #define SIM_FLEET_H
 
-#include "cluster/cluster.h"
-#include "meta/roles.h"
+#include "replication/cluster/cluster.h"
+#include "replication/meta/roles.h"
 #include "sim/node_sim.h"
 
 enum {

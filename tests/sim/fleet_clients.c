@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "codec/codec.h"
-#include "record/record.h"
+#include "platform/codec/codec.h"
 #include "sim/fleet.h"
+#include "storage/record/record.h"
 
 static void on_produced(cnk_produce *op) {
     fleet_lane *l = op->arg;

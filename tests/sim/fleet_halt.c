@@ -4,8 +4,8 @@
  *  - the halt outlasts every restart;
  *  - on the right disk the producers go on, and no acknowledged batch is missing;
  *  - after the loss is accepted they go on from the copy's last batch. */
-#include "controller/halt.h"
-#include "controller/op_unclean.h"
+#include "broker/controller/halt.h"
+#include "broker/controller/op_unclean.h"
 #include "sim/fleet.h"
 
 /* Each lane ends with an acknowledged batch, so its sequence is known. */

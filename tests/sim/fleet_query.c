@@ -1,10 +1,10 @@
 /* Query replicas in sim_fleet. The scenes have nodes 1 to 3 that store, the query node 4, and one compacted partition. */
-#include "controller/catch_up.h"
-#include "controller/controller.h"
-#include "controller/snapshot_fetch.h"
-#include "log/batch_reader.h"
-#include "shard/isr.h"
+#include "broker/controller/catch_up.h"
+#include "broker/controller/controller.h"
+#include "broker/controller/snapshot_fetch.h"
+#include "broker/shard/isr.h"
 #include "sim/fleet.h"
+#include "storage/log/batch_reader.h"
 
 enum { STORING = 3, RECORDS_MAX = 4096, PAUSE_MS = 3000 };
 

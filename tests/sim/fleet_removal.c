@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controller/op_nodes.h"
-#include "controller/room.h"
+#include "broker/controller/op_nodes.h"
+#include "broker/controller/room.h"
 #include "sim/fleet.h"
 
 enum { MEASURED_MS = 600, PAIR = 0, RETRY_MS = 20 };

@@ -2,11 +2,11 @@
 #ifndef SIM_FSCK_H
 #define SIM_FSCK_H
 
-#include "meta/meta.h"
-#include "replica/fsck.h"
+#include "replication/meta/meta.h"
+#include "replication/replica/fsck.h"
 #include "sim/io_sim.h"
-#include "tier/tier.h"
-#include "wal/internal.h"
+#include "storage/tier/tier.h"
+#include "storage/wal/internal.h"
 
 /* The log in "wal" and, unless NULL, the packs in that directory. flags: CHRONIK_WAL_FSCK_CUT repairs the log. 0: all in order, or
  * there is no log yet; ECORRUPT: something is not. */

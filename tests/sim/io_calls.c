@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/error.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/error.h"
 #include "sim/io_state.h"
 
 static const char *const op_names[SIM_OP_COUNT] = {

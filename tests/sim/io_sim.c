@@ -17,10 +17,10 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 
-#include "base/crc32c.h"
-#include "base/error.h"
-#include "base/list.h"
-#include "base/rng.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/error.h"
+#include "platform/base/list.h"
+#include "platform/base/rng.h"
 #include "sim/preempt.h"
 
 #ifdef SIM_ASAN

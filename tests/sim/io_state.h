@@ -5,9 +5,9 @@
 #include <setjmp.h>
 #include <ucontext.h>
 
-#include "base/list.h"
-#include "base/rng.h"
-#include "io/posix.h"
+#include "platform/base/list.h"
+#include "platform/base/rng.h"
+#include "platform/io/posix.h"
 #include "sim/io_sim.h"
 
 #if defined(__has_feature)

@@ -2,8 +2,8 @@
 #ifndef SIM_LINK_H
 #define SIM_LINK_H
 
-#include "link/status.h"
-#include "request/link_partition.h"
+#include "broker/request/link_partition.h"
+#include "links/link/status.h"
 #include "sim/link_net.h"
 #include "sim/undo.h"
 
@@ -52,7 +52,7 @@ int64_t link_end(const sim *t, const char *topic, int32_t partition);
 /* Makes one call, to any node if `n` is NULL. Returns false if nobody heard the answer. `op` must be static. */
 bool link_call(sim *t, node *n, int (*start)(cnk_shard *shard, undo_call *call), void *op);
 
-/* ---- link_service.c: lib/link on the nodes, and its operator ---- */
+/* ---- link_service.c: lib/links/link on the nodes, and its operator ---- */
 
 void link_service_begin(void);
 void link_service(node *n, node_event event);

@@ -3,8 +3,8 @@
 #ifndef SIM_LINK_KAFKA_H
 #define SIM_LINK_KAFKA_H
 
-#include "protocol/errors.h"
-#include "protocol/messages.h"
+#include "broker/protocol/errors.h"
+#include "broker/protocol/messages.h"
 #include "sim/cluster_world.h"
 
 enum {

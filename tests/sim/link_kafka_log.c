@@ -1,7 +1,7 @@
 /* The topics and logs of the model of Kafka, with its elections and its cleaner. */
 #include "sim/link_kafka.h"
 
-#include "base/crc32c.h"
+#include "platform/base/crc32c.h"
 
 enum { ELECTION_EVERY = 250, UNSETTLED_MS_MAX = 800 };
 #define FIRST_MS INT64_C(1767225600000)

@@ -1,7 +1,7 @@
 /* Sockets and watches for the simulated world. A broker serves one request of a connection at a time, as Kafka does. */
 #include "sim/link_net.h"
 
-#include "base/error.h"
+#include "platform/base/error.h"
 #include "sim/io_state.h"
 
 enum { WIRES_MAX = 1024, FIRST_FD = 1 << 20, SEND_BUFFER_BYTES = 32768, MISHAP_ONE_IN = 60, LATE_MS_MAX = 20000 };

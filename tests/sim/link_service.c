@@ -1,5 +1,5 @@
-/* Runs lib/link on each simulated node, as lib/node does on a real one, and types an operator's commands. */
-#include "base/json.h"
+/* Runs lib/links/link on each simulated node, as lib/node/wiring does on a real one, and types an operator's commands. */
+#include "platform/base/json.h"
 #include "sim/link.h"
 
 enum { NAME_BYTES = 64, ADMIN_MS = 3000, SMALL_BUFFER_BYTES = 2 << 20 };

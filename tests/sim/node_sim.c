@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "backup/read_only.h"
-#include "shard/shard.h"
-#include "shard/publish.h"
+#include "storage/backup/read_only.h"
+#include "broker/shard/shard.h"
+#include "broker/shard/publish.h"
 #include "sim/fsck.h"
 #include "sim/paced.h"
 

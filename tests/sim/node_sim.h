@@ -17,12 +17,12 @@
 #ifndef SIM_NODE_SIM_H
 #define SIM_NODE_SIM_H
 
-#include "base/rng.h"
-#include "broker/broker.h"
+#include "broker/core/broker.h"
+#include "platform/base/rng.h"
 #include "sim/program.h"
 #include "sim/store_sim.h"
-#include "tier/tier.h"
-#include "wal/wal.h"
+#include "storage/tier/tier.h"
+#include "storage/wal/wal.h"
 
 enum { SIM_NODE_SHARDS_MAX = 3 };
 

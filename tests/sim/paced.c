@@ -2,7 +2,7 @@
 #include "sim/paced.h"
 
 #include "sim/io_state.h"
-#include "wal/internal.h"
+#include "storage/wal/internal.h"
 
 bool sim_seed_is_paced(uint64_t seed) {
     if (seed >= UINT64_C(1000000000000000)) return seed % 29 >= 8;

@@ -3,7 +3,7 @@
 #ifndef SIM_PACED_H
 #define SIM_PACED_H
 
-#include "tier/tier.h"
+#include "storage/tier/tier.h"
 
 enum { SIM_PACED_SEEDS_FROM = 9000000, SIM_SIZED_SEEDS_FROM = 9500000, SIM_PACED_SEEDS_END = 10000000 };
 

@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "delivery/window.h"
-#include "log/batch_reader.h"
-#include "request/op_share_state.h"
-#include "shard/shard.h"
+#include "broker/delivery/window.h"
+#include "broker/request/op_share_state.h"
+#include "broker/shard/shard.h"
+#include "platform/base/mem.h"
+#include "storage/log/batch_reader.h"
 
 #define GROUP "workers"
 #define TOPIC "jobs"

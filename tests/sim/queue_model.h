@@ -8,8 +8,8 @@
 #ifndef SIM_QUEUE_MODEL_H
 #define SIM_QUEUE_MODEL_H
 
-#include "base/rng.h"
-#include "broker/broker.h"
+#include "broker/core/broker.h"
+#include "platform/base/rng.h"
 
 typedef struct queue_host {
     void *self;

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raft/internal.h"
+#include "replication/raft/internal.h"
 
 void rw_violation(raft_world *w, const char *format, ...) {
     if (w->failed) return;

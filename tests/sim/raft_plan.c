@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "raft/internal.h"
+#include "replication/raft/internal.h"
 
 static const unsigned weights[RW_ACTIONS] = {
     [RW_PROPOSE] = 300,    [RW_READ] = 60,    [RW_CRASH] = 30,    [RW_RESTART] = 45,    [RW_SPLIT] = 14,

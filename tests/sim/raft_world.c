@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raft/internal.h"
+#include "replication/raft/internal.h"
 
 static void carry_out(raft_world *w, rw_node *n, chronik_raft_effects *effects, const rw_message *message);
 static void append(raft_world *w, rw_node *n, const chronik_raft_effect *e, const rw_message *message);

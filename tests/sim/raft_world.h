@@ -17,7 +17,7 @@
 
 #include <chronik/raft.h>
 
-#include "base/rng.h"
+#include "platform/base/rng.h"
 
 enum {
     RW_NODES = 9,       /* ids 1 to 8; 0 is nobody */

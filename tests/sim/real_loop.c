@@ -1,4 +1,4 @@
-/* The library's own loop in the simulated world. lib/io/event.c runs unchanged: it decides which jobs run inline, hands jobs to
+/* The library's own loop in the simulated world. lib/platform/io/event.c runs unchanged: it decides which jobs run inline, hands jobs to
  * the lane, and passes the loop to the stand-in and back. The linker replaces what lies below it:
  *
  *     libevent         a base whose poll steps aside for the world's scheduler
@@ -16,9 +16,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "io/event.h"
-#include "io/standin.h"
-#include "io/system.h"
+#include "platform/io/event.h"
+#include "platform/io/standin.h"
+#include "platform/io/system.h"
 #include "sim/io_state.h"
 #include "sim/paced.h"
 

@@ -1,4 +1,4 @@
-/* Puts the library's own loop (lib/io/event.c) into a world, so that the WAL's writer runs as an inline job there.
+/* Puts the library's own loop (lib/platform/io/event.c) into a world, so that the WAL's writer runs as an inline job there.
  * A program that uses this is linked with the Makefile's WRAP_LOOP. */
 #ifndef SIM_REAL_LOOP_H
 #define SIM_REAL_LOOP_H

@@ -22,16 +22,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "admin/op_deleted.h"
-#include "backup/backup.h"
-#include "backup/kept.h"
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "shard/shard.h"
-#include "housekeeping/backup.h"
-#include "datadir/rebuild.h"
-#include "codec/codec.h"
-#include "record/record.h"
+#include "broker/admin/op_deleted.h"
+#include "storage/backup/backup.h"
+#include "storage/backup/kept.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "broker/shard/shard.h"
+#include "broker/housekeeping/backup.h"
+#include "node/datadir/rebuild.h"
+#include "platform/codec/codec.h"
+#include "storage/record/record.h"
 #include "sim/node_sim.h"
 
 enum {

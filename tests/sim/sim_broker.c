@@ -25,16 +25,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/map.h"
-#include "base/rng.h"
-#include "shard/shard.h"
-#include "shard/features.h"
-#include "codec/codec.h"
-#include "record/record.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/map.h"
+#include "platform/base/rng.h"
+#include "broker/shard/shard.h"
+#include "broker/shard/features.h"
+#include "platform/codec/codec.h"
+#include "storage/record/record.h"
 #include "sim/node_sim.h"
 #include "sim/real_loop.h"
-#include "wal/internal.h"
+#include "storage/wal/internal.h"
 
 enum {
     NAMES = 4,

@@ -16,15 +16,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/rng.h"
-#include "codec/codec.h"
 #include "cold_read.h"
-#include "record/record.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/rng.h"
+#include "platform/codec/codec.h"
 #include "sim/paced.h"
 #include "sim/program.h"
-#include "tier/tier.h"
-#include "wal/wal.h"
+#include "storage/record/record.h"
+#include "storage/tier/tier.h"
+#include "storage/wal/wal.h"
 
 enum { STREAMS = 3, RECORDS_MAX = 30000, KEYS = 40, LIVES = 8, DAY_MS = 86400000 };
 

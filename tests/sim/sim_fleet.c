@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controller/op_readiness.h"
-#include "shard/damage.h"
-#include "shard/publish.h"
+#include "broker/controller/op_readiness.h"
+#include "broker/shard/damage.h"
+#include "broker/shard/publish.h"
 #include "sim/bugs.h"
 #include "sim/fleet.h"
 

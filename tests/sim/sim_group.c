@@ -20,12 +20,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/rng.h"
-#include "broker/broker.h"
-#include "coord/machine.h"
+#include "broker/coord/machine.h"
+#include "broker/core/broker.h"
+#include "platform/base/rng.h"
 #include "sim/consumers.h"
 #include "sim/node_sim.h"
-#include "wal/internal.h"
+#include "storage/wal/internal.h"
 
 enum {
     GROUPS = 2,

@@ -18,13 +18,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/rng.h"
-#include "codec/codec.h"
-#include "kafka/conn.h"
-#include "record/message_set.h"
-#include "record/record.h"
+#include "broker/kafka/conn.h"
+#include "platform/base/rng.h"
+#include "platform/codec/codec.h"
 #include "sim/node_sim.h"
-#include "wal/internal.h"
+#include "storage/record/message_set.h"
+#include "storage/record/record.h"
+#include "storage/wal/internal.h"
 
 #include "../unit/kafka_client.h"
 

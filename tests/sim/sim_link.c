@@ -1,4 +1,4 @@
-/* Proves links: lib/link and lib/kclient run on the nodes of sim_cluster, against a model of Kafka.
+/* Proves links: lib/links/link and lib/broker/kclient run on the nodes of sim_cluster, against a model of Kafka.
  *
  *     sim_link [--seeds N] [--from S] [--bug NAME] [--trace] [--coverage] [--keep-going]
  *
@@ -6,7 +6,7 @@
  * ones three. link_source.c and link_edge.c list the checks.
  *
  * Exit code 0: all seeds clean (or the bug found). The last line is `N passed, M failed`. */
-#include "link/bugs.h"
+#include "links/link/bugs.h"
 #include "sim/link.h"
 
 enum { SCENES_MAX = 64 };

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "machine/state.h"
+#include "node/machine/state.h"
 #include "sim/node_sim.h"
 
 enum { HOSTS = 3, LIVES = 4, STEPS_MAX = 120, CALLS_MAX = LIVES * STEPS_MAX + HOSTS + 1, STATE_WORDS_MAX = 12 };

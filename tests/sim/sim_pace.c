@@ -12,11 +12,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/crc32c.h"
+#include "platform/base/crc32c.h"
 #include "sim/paced.h"
 #include "sim/program.h"
 #include "sim/store_sim.h"
-#include "wal/internal.h"
+#include "storage/wal/internal.h"
 
 enum {
     ENTRY_BYTES = 16000,

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "raft/internal.h"
+#include "replication/raft/internal.h"
 #include "sim/program.h"
 #include "sim/raft_world.h"
 

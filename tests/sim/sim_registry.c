@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/put.h"
-#include "registry/bugs.h"
-#include "registry/call.h"
+#include "platform/base/put.h"
+#include "schemas/registry/bugs.h"
+#include "schemas/registry/call.h"
 #include "sim/node_sim.h"
 
 enum { REGISTRIES = 3, CLIENTS = 4, VERSIONS = 2, IDS_MAX = 20000, STEPS_MAX = 300 };

@@ -23,15 +23,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/rng.h"
-#include "codec/codec.h"
-#include "record/record.h"
-#include "replica/internal.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/rng.h"
+#include "platform/codec/codec.h"
+#include "replication/replica/internal.h"
 #include "sim/bugs.h"
 #include "sim/io_sim.h"
 #include "sim/program.h"
-#include "wal/internal.h"
+#include "storage/record/record.h"
+#include "storage/wal/internal.h"
 
 enum {
     NODES = 5,
@@ -593,7 +593,7 @@ static void run_back(void *arg) {
     cnk_replica_shard_back(((node *)arg)->shard, cnk_replica_member(&the_sim->watched->self));
 }
 
-/* What the beats of a pair of nodes tell (lib/cluster). */
+/* What the beats of a pair of nodes tell (lib/replication/cluster). */
 static void watch(sim *t, node *n) {
     for (int i = 0; i < t->count; i++) {
         const node *other = &t->nodes[i];

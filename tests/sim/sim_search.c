@@ -15,14 +15,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "codec/codec.h"
-#include "indexer/indexer.h"
-#include "query/hits.h"
-#include "query/parse.h"
-#include "query/query.h"
-#include "query/scan.h"
-#include "query/tallies.h"
-#include "runtime/runtime.h"
+#include "node/runtime/runtime.h"
+#include "platform/codec/codec.h"
+#include "search/indexer/indexer.h"
+#include "search/query/hits.h"
+#include "search/query/parse.h"
+#include "search/query/query.h"
+#include "search/query/scan.h"
+#include "search/query/tallies.h"
 #include "sim/node_sim.h"
 
 enum { PARTITIONS = 2, LIVES = 3, ANSWER_BYTES = 1 << 16, RARE_WORDS = 150 };

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "request/op_share_state.h"
+#include "broker/request/op_share_state.h"
 #include "sim/bugs.h"
 #include "sim/node_sim.h"
 

@@ -6,7 +6,7 @@
  *  - when all is calm, each task runs with its standbys, the active ones are balanced, and all members know the endpoints. */
 #include <stdio.h>
 
-#include "coord/streams_request.h"
+#include "broker/coord/streams_request.h"
 #include "sim/bugs.h"
 #include "sim/node_sim.h"
 

@@ -13,11 +13,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/crc32c.h"
 #include "cold_read.h"
+#include "platform/base/crc32c.h"
 #include "sim/paced.h"
 #include "sim/program.h"
-#include "tier/internal.h"
+#include "storage/tier/internal.h"
 
 enum {
     ENTRY_BYTES = 1000,

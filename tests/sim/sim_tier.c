@@ -14,19 +14,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/rng.h"
 #include "cold_read.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/rng.h"
 #include "sim/filler.h"
 #include "sim/fsck.h"
 #include "sim/paced.h"
 #include "sim/program.h"
-#include "tier/ballast.h"
-#include "tier/erase.h"
-#include "tier/internal.h"
-#include "tier/tier.h"
-#include "wal/internal.h"
-#include "wal/retire.h"
+#include "storage/tier/ballast.h"
+#include "storage/tier/erase.h"
+#include "storage/tier/internal.h"
+#include "storage/tier/tier.h"
+#include "storage/wal/internal.h"
+#include "storage/wal/retire.h"
 
 enum { PORTS_MAX = 3, STREAMS_MAX = 12, ENTRIES_MAX = 20000, PAYLOAD_MAX = 90000, CALLS_MIN = 500, WORLDS_MAX = 60 };
 

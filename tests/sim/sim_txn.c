@@ -21,11 +21,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/rng.h"
-#include "shard/shard.h"
-#include "codec/codec.h"
-#include "coord/txn.h"
-#include "record/record.h"
+#include "platform/base/rng.h"
+#include "broker/shard/shard.h"
+#include "platform/codec/codec.h"
+#include "broker/coord/txn.h"
+#include "storage/record/record.h"
 #include "sim/bugs.h"
 #include "sim/node_sim.h"
 

@@ -17,14 +17,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/rng.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
 #include "sim/program.h"
-#include "view/bugs.h"
-#include "view/checkpoint.h"
-#include "view/round.h"
-#include "view/spool.h"
-#include "view/succession.h"
+#include "sql/view/bugs.h"
+#include "sql/view/checkpoint.h"
+#include "sql/view/round.h"
+#include "sql/view/spool.h"
+#include "sql/view/succession.h"
 
 enum { PARTITIONS = 3, RECORDS_MAX = 120, ROWS_MAX = PARTITIONS * RECORDS_MAX, STEPS = 900, TEXT_MAX = 2000 };
 enum { FILE_FIRST_STEP = 400, FILE_RECORDS = 30 /* of a partition */, FILE_IDLE_MS = 12000, SPOOL_BYTES = 1 << 16 };

@@ -19,16 +19,16 @@
 
 #include <chronik/wal.h>
 
-#include "base/crc32c.h"
-#include "base/rng.h"
-#include "io/bugs.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/rng.h"
+#include "platform/io/bugs.h"
 #include "sim/fsck.h"
 #include "sim/paced.h"
 #include "sim/program.h"
 #include "sim/real_loop.h"
-#include "wal/internal.h"
-#include "wal/twin.h"
-#include "wal/used.h"
+#include "storage/wal/internal.h"
+#include "storage/wal/twin.h"
+#include "storage/wal/used.h"
 
 enum { PORTS_MAX = 3, STREAMS_MAX = 24, OPS_MAX = 6000, PAYLOAD_MAX = 120000, CALLS_MIN = 500, WORLDS_MAX = 60 };
 

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/error.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/error.h"
 
 typedef struct object {
     struct object *next; /* by key */

@@ -4,9 +4,9 @@
 
 #include <chronik/store.h>
 
-#include "base/rng.h"
+#include "platform/base/rng.h"
 #include "sim/io_sim.h"
-#include "store/store.h"
+#include "storage/store/store.h"
 
 typedef struct sim_store sim_store;
 

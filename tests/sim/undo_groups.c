@@ -2,7 +2,7 @@
  *  - a group is never told an offset of another topic of the name, or of a deleted one;
  *  - it keeps its last offset of each topic through deletions and restores, also if it has committed on another since;
  *  - the groups that have done so are listed, so that their readers are restarted. */
-#include "client/group_list.h"
+#include "node/client/group_list.h"
 #include "sim/undo.h"
 
 enum { COMMITS_MAX = 2000, EVERY_STEPS = 60, DEADLINE_MS = 500 };

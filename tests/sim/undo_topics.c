@@ -3,8 +3,8 @@
  *  - a topic goes for good only if a purge of it was asked for while it was deleted;
  *  - a topic comes back only if its restore was asked for, and not for a stranger;
  *  - of a purge and a restore that race, one fails. */
-#include "admin/op_deleted.h"
-#include "shard/rights.h"
+#include "broker/admin/op_deleted.h"
+#include "broker/shard/rights.h"
 #include "sim/undo.h"
 
 enum { TIMEOUT_MS = 500, PAUSE_STEPS_MAX = 400, DOUBT_STEPS = 5000, FAULTY_SETUP_STEPS = 10000 };

@@ -1,4 +1,4 @@
-"""lib/sql alone, through prog_sql."""
+"""lib/sql/engine alone, through prog_sql."""
 
 import base64
 import json

@@ -1,4 +1,4 @@
-/* A host for lib/sql with its topics in memory. It skips every record that a scan lets it skip. */
+/* A host for lib/sql/engine with its topics in memory. It skips every record that a scan lets it skip. */
 #ifndef CNK_TESTS_SQL_HOST_H
 #define CNK_TESTS_SQL_HOST_H
 
@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/assert.h"
-#include "base/put.h"
-#include "sql/sql.h"
+#include "platform/base/assert.h"
+#include "platform/base/put.h"
+#include "sql/engine/sql.h"
 
 typedef struct host_record {
     int32_t partition;

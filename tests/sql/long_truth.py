@@ -38,8 +38,8 @@ def linked_with(folder, package):
         lambda to: ('micromamba', 'create', '-y', '-p', to, '--override-channels', '-c', 'conda-forge', package),
     )
     callers = [
-        f'{BUILD}/obj/lib/sql/{Path(c).stem}.o'
-        for c in glob.glob(f'{ROOT}/lib/sql/*.c')
+        f'{BUILD}/obj/lib/sql/engine/{Path(c).stem}.o'
+        for c in glob.glob(f'{ROOT}/lib/sql/engine/*.c')
         if 'include <sqlite3.h>' in Path(c).read_text('utf-8')
     ]
     libraries = re.search(r'^LIBS_NEEDED *:=(.*)', Path(f'{ROOT}/build/config.mk').read_text('utf-8'), re.MULTILINE)[

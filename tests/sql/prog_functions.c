@@ -2,8 +2,8 @@
  * and the most seconds of CPU between two checks of the deadline. */
 #include <time.h>
 
-#include "sql/calls.h"
-#include "sql/functions.h"
+#include "sql/engine/calls.h"
+#include "sql/engine/functions.h"
 #include "sql/host.h"
 
 static host h;

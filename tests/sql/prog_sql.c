@@ -1,4 +1,4 @@
-/* lib/sql for scripts. Reads lines, whose words are separated by one blank:
+/* lib/sql/engine for scripts. Reads lines, whose words are separated by one blank:
  *
  *     topic NAME
  *     record TOPIC PARTITION MS KEY VALUE     key and value in base64, or - for null
@@ -9,7 +9,7 @@
  *     clear */
 #include <time.h>
 
-#include "base/base64.h"
+#include "platform/base/base64.h"
 #include "sql/host.h"
 
 static host h;

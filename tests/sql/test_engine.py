@@ -1,4 +1,4 @@
-"""lib/sql against ordinary tables of SQLite, with random records and queries; its functions on the largest arguments; its private link."""
+"""lib/sql/engine against ordinary tables of SQLite, with random records and queries; its functions on the largest arguments; its private link."""
 
 import itertools
 import json

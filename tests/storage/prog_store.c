@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/rng.h"
-#include "store/store.h"
+#include "platform/base/rng.h"
+#include "storage/store/store.h"
 
 enum { THREADS = 8, SMALL = 1100, ROUNDS = 20, LARGEST = 5000000 };
 

@@ -8,16 +8,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "backup/read_only.h"
-#include "base/mem.h"
-#include "broker/broker.h"
-#include "codec/codec.h"
-#include "record/record.h"
+#include "broker/core/broker.h"
+#include "broker/request/link_partition.h"
+#include "platform/base/mem.h"
+#include "platform/codec/codec.h"
 #include "refuse.h"
-#include "request/link_partition.h"
 #include "sim/io_sim.h"
 #include "sim/store_sim.h"
-#include "tier/tier.h"
+#include "storage/backup/read_only.h"
+#include "storage/record/record.h"
+#include "storage/tier/tier.h"
 
 #define HOUR INT64_C(3600000)
 #define HOURS(n) ((uint64_t)(n)*3600 * SIM_SECOND)

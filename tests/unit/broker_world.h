@@ -15,12 +15,12 @@
 
 #include <chronik/io_posix.h>
 
-#include "base/list.h"
-#include "base/mem.h"
-#include "broker/broker.h"
-#include "codec/codec.h"
-#include "io/event.h"
-#include "record/record.h"
+#include "broker/core/broker.h"
+#include "platform/base/list.h"
+#include "platform/base/mem.h"
+#include "platform/codec/codec.h"
+#include "platform/io/event.h"
+#include "storage/record/record.h"
 
 enum { SHARDS_MAX = 4 };
 

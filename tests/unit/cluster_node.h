@@ -5,7 +5,7 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "cluster/cluster.h"
+#include "replication/cluster/cluster.h"
 
 typedef struct node {
     cnk_cluster *cluster;

@@ -2,11 +2,11 @@
 #ifndef CNK_TESTS_COLUMN_RIG_H
 #define CNK_TESTS_COLUMN_RIG_H
 
-#include "base/assert.h"
-#include "base/list.h"
-#include "index/chunk_read.h"
-#include "index/columns.h"
-#include "search/values.h"
+#include "platform/base/assert.h"
+#include "platform/base/list.h"
+#include "search/index/chunk_read.h"
+#include "search/index/columns.h"
+#include "search/match/values.h"
 
 enum { RIG_RUNS = 160, RIG_WORDS = CHUNK_ROWS_MAX / 64, RIG_HITS = 10, RIG_RANK_BYTES = 600 };
 #define RIG_PLACE ((cnk_search_place){{"orders", 6}, 3})

@@ -2,9 +2,9 @@
 #ifndef TESTS_DECODE_FIXTURE_H
 #define TESTS_DECODE_FIXTURE_H
 
-#include "base/assert.h"
-#include "decode/decoder.h"
-#include "registry/draft.h"
+#include "platform/base/assert.h"
+#include "schemas/decode/decoder.h"
+#include "schemas/registry/draft.h"
 
 #define EVERY_TYPE                                                                                                     \
     "{\"type\":\"record\",\"name\":\"R\",\"fields\":[{\"name\":\"a\",\"type\":\"int\"},"                               \

@@ -4,9 +4,9 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/put.h"
-#include "http/server.h"
+#include "platform/base/assert.h"
+#include "platform/base/put.h"
+#include "platform/http/server.h"
 
 enum { WORLD_SHARDS = 2, WORLD_CLIENTS = 160, WORLD_POSTS = 512 };
 

@@ -1,4 +1,4 @@
-/* A client for tests of lib/kafka: builds requests, feeds a connection, takes its answers apart. */
+/* A client for tests of lib/broker/kafka: builds requests, feeds a connection, takes its answers apart. */
 #ifndef CNK_TESTS_KAFKA_CLIENT_H
 #define CNK_TESTS_KAFKA_CLIENT_H
 
@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kafka/internal.h"
+#include "broker/kafka/internal.h"
 
 #define CLIENT_IN_MAX (8u << 20)
 

@@ -1,5 +1,5 @@
-/* A broker for tests and fuzzers of lib/kafka: every function that the module calls, in memory, answered at once or
- * when the test says so. Including it replaces lib/broker: the linker then takes none of it from the library.
+/* A broker for tests and fuzzers of lib/broker/kafka: every function that the module calls, in memory, answered at once or
+ * when the test says so. Including it replaces lib/broker/core: the linker then takes none of it from the library.
  *
  * Topics: "a" (3 partitions), "b" (1, whose partition has no leader). Each append gets the next offset of its
  * partition; a fetch answers with `fake.record_count` copies of a small text for partitions that exist, unless
@@ -10,10 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "delivery/op_share.h"
-#include "kafka/internal.h"
+#include "broker/delivery/op_share.h"
+#include "broker/kafka/internal.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
 
 #define FAKE_WAITING_MAX 4096
 #define FAKE_TOPICS 2
@@ -179,7 +179,7 @@ static inline void fake_reset(void) {
     fake.image.by_name = fake.image.by_id = fake.order;
 }
 
-/* ---- what lib/kafka asks ---------------------------------------------------------------------------------------- */
+/* ---- what lib/broker/kafka asks ---------------------------------------------------------------------------------------- */
 
 const chronik_loop *cnk_shard_loop(const cnk_shard *shard) {
     (void)shard;

@@ -2,9 +2,9 @@
 #ifndef CNK_TESTS_KAFKA_TXN_H
 #define CNK_TESTS_KAFKA_TXN_H
 
-#include "codec/codec.h"
 #include "kafka_wire.h"
-#include "record/record.h"
+#include "platform/codec/codec.h"
+#include "storage/record/record.h"
 
 typedef struct txn_producer {
     const char *id, *topic;

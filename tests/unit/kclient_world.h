@@ -1,12 +1,12 @@
-/* A loop, a clock, jobs and sockets in memory, for the test and the fuzzer of lib/kclient. The test plays the brokers.
+/* A loop, a clock, jobs and sockets in memory, for the test and the fuzzer of lib/broker/kclient. The test plays the brokers.
  * The host "down" refuses connections. */
 #ifndef KCLIENT_WORLD_H
 #define KCLIENT_WORLD_H
 
 #include <stdio.h>
 
-#include "base/assert.h"
-#include "kclient/kclient.h"
+#include "broker/kclient/kclient.h"
+#include "platform/base/assert.h"
 
 enum { SLOTS = 16, SOCKET_BYTES = 1 << 16 };
 

@@ -9,13 +9,13 @@
 
 #include <chronik/io_posix.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "base/rng.h"
-#include "codec/codec.h"
-#include "io/event.h"
-#include "log/log.h"
-#include "record/record.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
+#include "platform/codec/codec.h"
+#include "platform/io/event.h"
+#include "storage/log/log.h"
+#include "storage/record/record.h"
 
 typedef struct world {
     char dir[64], wal_dir[80];

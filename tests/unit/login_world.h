@@ -1,9 +1,9 @@
-/* What lib/kafka needs for logins, in tests: a user, and jobs that run when the test says so. With kafka_fake_broker.h. */
+/* What lib/broker/kafka needs for logins, in tests: a user, and jobs that run when the test says so. With kafka_fake_broker.h. */
 #ifndef CNK_TESTS_LOGIN_WORLD_H
 #define CNK_TESTS_LOGIN_WORLD_H
 
-#include "auth/auth.h"
-#include "kafka/conn.h"
+#include "broker/auth/auth.h"
+#include "broker/kafka/conn.h"
 
 static chronik_job *login_job; /* one connection has one at a time */
 

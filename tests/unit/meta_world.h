@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "meta/internal.h"
+#include "platform/base/mem.h"
+#include "replication/meta/internal.h"
 
 static inline const char *broker_value(void *arg, const char *name) {
     (void)arg, (void)name;

@@ -11,7 +11,7 @@
 
 #include <chronik/node.h>
 
-#include "base/parts.h"
+#include "platform/base/parts.h"
 #include "unit/node_setup.h"
 
 static char root[64];

@@ -2,9 +2,9 @@
 #ifndef REFUSE_H
 #define REFUSE_H
 
-#include "shard/shard.h"
-#include "broker/broker.h"
-#include "shard/publish.h"
+#include "broker/shard/shard.h"
+#include "broker/core/broker.h"
+#include "broker/shard/publish.h"
 
 /* On the shard's thread: all its streams with the code, the metadata's among them; 0: they take proposals again. */
 static inline void refuse_all(const cnk_shard *shard, int code) {

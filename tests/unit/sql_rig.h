@@ -1,4 +1,4 @@
-/* Shared by the unit tests of lib/sql. */
+/* Shared by the unit tests of lib/sql/engine. */
 #ifndef CNK_TESTS_UNIT_SQL_RIG_H
 #define CNK_TESTS_UNIT_SQL_RIG_H
 

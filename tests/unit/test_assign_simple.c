@@ -1,8 +1,8 @@
 /* The assignor of share groups, on groups that change at random. */
 #include <check.h>
 
-#include "base/rng.h"
-#include "coord/assignor.h"
+#include "broker/coord/assignor.h"
+#include "platform/base/rng.h"
 
 enum { TOPICS = 3, PARTITIONS = 6, MEMBERS = 12 };
 

@@ -1,7 +1,7 @@
 /* The assignor of streams groups. sim_streams checks its balance and its invariants on random groups. */
 #include <check.h>
 
-#include "coord/assign_tasks.h"
+#include "broker/coord/assign_tasks.h"
 
 enum { TASKS = 12, MEMBERS = 6 };
 

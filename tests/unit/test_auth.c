@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "auth/auth.h"
-#include "auth/hash.h"
-#include "base/mem.h"
+#include "broker/auth/auth.h"
+#include "broker/auth/hash.h"
+#include "platform/base/mem.h"
 
 #define CLIENT_NONCE "rOprNGfwEbeRWgbNEkqO"
 #define SERVER_NONCE "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"

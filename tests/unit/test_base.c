@@ -6,18 +6,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/backoff.h"
-#include "base/bytes.h"
-#include "base/error.h"
-#include "base/list.h"
-#include "base/map.h"
-#include "base/mem.h"
-#include "base/metric.h"
-#include "base/rng.h"
-#include "base/siphash.h"
-#include "base/rope.h"
-#include "base/uuid.h"
+#include "platform/base/assert.h"
+#include "platform/base/backoff.h"
+#include "platform/base/bytes.h"
+#include "platform/base/error.h"
+#include "platform/base/list.h"
+#include "platform/base/map.h"
+#include "platform/base/mem.h"
+#include "platform/base/metric.h"
+#include "platform/base/rng.h"
+#include "platform/base/siphash.h"
+#include "platform/base/rope.h"
+#include "platform/base/uuid.h"
 
 /* ---- errors and assertions -------------------------------------------------------------------------------------- */
 

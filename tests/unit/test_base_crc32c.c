@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/crc32c_impl.h"
-#include "base/rng.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/crc32c_impl.h"
+#include "platform/base/rng.h"
 
 #define POLYNOMIAL 0x82F63B78u         /* 0x1EDC6F41, reflected */
 __extension__ typedef __int128 int128; /* exponents pass 64 bits */

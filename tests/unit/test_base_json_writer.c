@@ -1,7 +1,7 @@
 /* The JSON writer: commas, values, fragments, streaming and errors. */
 #include <check.h>
 
-#include "base/json_writer.h"
+#include "platform/base/json_writer.h"
 
 static cnk_writer out;
 static cnk_writer *const w = &out;

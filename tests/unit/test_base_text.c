@@ -4,10 +4,10 @@
 
 #include <mbedtls/base64.h>
 
-#include "base/base64.h"
-#include "base/edit_distance.h"
-#include "base/json_view.h"
-#include "base/uuid.h"
+#include "platform/base/base64.h"
+#include "platform/base/edit_distance.h"
+#include "platform/base/json_view.h"
+#include "platform/base/uuid.h"
 
 static void expect_text(cnk_base64_alphabet alphabet, const char *bytes, const char *expected) {
     char text[16] = "";

@@ -1,11 +1,11 @@
 /* Old records go to the object store, are read from there, and go from there when nobody wants them: a broker in the simulated world, with its
  * clock. */
-#include "backup/backup.h"
-#include "shard/shard.h"
+#include "storage/backup/backup.h"
+#include "broker/shard/shard.h"
 #include "broker_sim.h"
-#include "housekeeping/op_backup.h"
-#include "replica/internal.h"
-#include "tier/internal.h"
+#include "broker/housekeeping/op_backup.h"
+#include "replication/replica/internal.h"
+#include "storage/tier/internal.h"
 
 static void setup_with(uint32_t page_segments) {
     world_new();

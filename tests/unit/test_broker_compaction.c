@@ -1,9 +1,9 @@
 /* Which partitions are compacted, and when: a broker in the simulated world, with its clock. */
-#include "backup/backup.h"
-#include "shard/shard.h"
+#include "storage/backup/backup.h"
+#include "broker/shard/shard.h"
 #include "broker_sim.h"
 #include "cold_read.h"
-#include "tier/internal.h"
+#include "storage/tier/internal.h"
 
 #define DAYS(n) HOURS(24 * (n))
 

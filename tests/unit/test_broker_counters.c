@@ -1,9 +1,9 @@
 /* Producer ids, stream ids and the numbers of WAL files near their limits: each goes on, or ends with a refusal. None wraps. */
 #include "broker_world.h"
 
-#include "shard/publish.h"
-#include "shard/shard.h"
-#include "wal/internal.h"
+#include "broker/shard/publish.h"
+#include "broker/shard/shard.h"
+#include "storage/wal/internal.h"
 
 static world w;
 

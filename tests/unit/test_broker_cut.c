@@ -2,8 +2,8 @@
  * its batch is not in the log, so it must not be said while another leader may still commit the batch.
  *
  * Only five voters can bring a cut entry back (Raft, figure 8). Here the produce is told of a cut, and the entry stays in the log. */
-#include "shard/shard.h"
-#include "request/produce.h"
+#include "broker/shard/shard.h"
+#include "broker/request/produce.h"
 #include "broker_sim.h"
 
 static cnk_partition *partition;

@@ -7,9 +7,9 @@
 #include <stdatomic.h>
 #include <sys/stat.h>
 
-#include "shard/shard.h"
-#include "shard/damage.h"
-#include "tier/tier.h"
+#include "broker/shard/shard.h"
+#include "broker/shard/damage.h"
+#include "storage/tier/tier.h"
 
 enum { BATCHES = 40, RECORDS = 3, BAD = 17, BAD_OFFSET = BAD * RECORDS, END = BATCHES * RECORDS };
 

@@ -1,9 +1,9 @@
 /* Deleting, restoring and purging topics: a broker in the simulated world, with three shards and an object store. */
-#include "admin/op_acls.h"
-#include "admin/op_deleted.h"
+#include "broker/admin/op_acls.h"
+#include "broker/admin/op_deleted.h"
+#include "broker/shard/rights.h"
+#include "broker/shard/shard.h"
 #include "broker_sim.h"
-#include "shard/rights.h"
-#include "shard/shard.h"
 
 enum { VALUE_BYTES = 5000 };
 

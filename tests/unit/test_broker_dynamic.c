@@ -1,7 +1,7 @@
 /* Brokers' options that change while brokers run, with one shard and with three: what may be set and what not, topics that
  * follow, what DescribeConfigs shows, and all of it after a restart. */
 #include "broker_world.h"
-#include "conf/conf.h"
+#include "platform/conf/conf.h"
 
 static world w;
 

@@ -3,10 +3,10 @@
 
 #include <semaphore.h>
 
-#include "base/crc32c.h"
-#include "request/read_cache.h"
-#include "shard/shard.h"
-#include "request/coordinators.h"
+#include "platform/base/crc32c.h"
+#include "broker/request/read_cache.h"
+#include "broker/shard/shard.h"
+#include "broker/request/coordinators.h"
 #include "broker_world.h"
 
 static world w;

@@ -1,11 +1,11 @@
 /* Linked partitions in a broker of the simulated world. The test plays the link. */
-#include "backup/backup.h"
-#include "base/crc32c.h"
+#include "broker/coord/copied.h"
+#include "broker/request/link_partition.h"
 #include "broker_sim.h"
 #include "cold_read.h"
-#include "coord/copied.h"
-#include "request/link_partition.h"
-#include "tier/internal.h"
+#include "platform/base/crc32c.h"
+#include "storage/backup/backup.h"
+#include "storage/tier/internal.h"
 
 #define MINUTES(n) ((uint64_t)(n)*60 * SIM_SECOND)
 

@@ -1,7 +1,7 @@
 /* A partition's list of segments as a state machine, with pages: commands in, rows and snapshots out. */
 #include <check.h>
 
-#include "replica/manifest.h"
+#include "replication/replica/manifest.h"
 
 enum { RECORD = 1, DROP = 2, FOLD = 4, UNFOLD = 5 };
 

@@ -1,6 +1,6 @@
 /* A partition refuses a marker of an older epoch. The coordinator may complete its transaction only if none is open there. */
-#include "shard/shard.h"
-#include "request/markers.h"
+#include "broker/shard/shard.h"
+#include "broker/request/markers.h"
 #include "broker_sim.h"
 
 enum { PRODUCER = 7, EPOCH = 5 };

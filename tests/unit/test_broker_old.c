@@ -1,10 +1,10 @@
 /* The broker with clients of old: message sets become batches, batches become message sets; in order, within the memory
  * that there is, in the middle of cancels and of a deletion. */
-#include "shard/shard.h"
+#include "broker/shard/shard.h"
 #include "broker_world.h"
 
-#include "base/crc32c.h"
-#include "record/message_set.h"
+#include "platform/base/crc32c.h"
+#include "storage/record/message_set.h"
 
 enum { MANY = 24 };
 

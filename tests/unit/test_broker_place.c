@@ -2,10 +2,10 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "base/rng.h"
-#include "shard/shard.h"
-#include "broker/broker.h"
-#include "admin/placement.h"
+#include "platform/base/rng.h"
+#include "broker/shard/shard.h"
+#include "broker/core/broker.h"
+#include "broker/admin/placement.h"
 
 static cnk_rng rng;
 static cnk_placer placer;

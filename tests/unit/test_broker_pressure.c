@@ -1,8 +1,8 @@
 /* The broker at its limits: no room in the WAL, many requests at once, cancelled ones, slow readers, cold data. */
+#include "broker/shard/shard.h"
 #include "broker_world.h"
 #include "job_gate.h"
-#include "shard/shard.h"
-#include "wal/internal.h"
+#include "storage/wal/internal.h"
 
 static world w;
 

@@ -4,10 +4,10 @@
 
 #include "broker_world.h"
 
-#include "base/error.h"
-#include "shard/shard.h"
+#include "platform/base/error.h"
+#include "broker/shard/shard.h"
 #include "job_gate.h"
-#include "wal/internal.h"
+#include "storage/wal/internal.h"
 
 static world w;
 

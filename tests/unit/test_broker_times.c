@@ -5,8 +5,8 @@
 #include <time.h>
 #include <zstd.h>
 
-#include "base/crc32c.h"
 #include "broker_world.h"
+#include "platform/base/crc32c.h"
 
 #define HOUR 3600000
 

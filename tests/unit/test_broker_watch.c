@@ -2,7 +2,7 @@
  * whatever happens at the same time; and a fetch of nothing that waits for them. */
 #include "broker_world.h"
 
-#include "base/rng.h"
+#include "platform/base/rng.h"
 
 enum { TOPICS = 2, PARTITIONS = 4, WATCHES = TOPICS * PARTITIONS, ROUNDS = 400 };
 

@@ -2,10 +2,10 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "cluster/backlog.h"
-#include "cluster/gather.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "replication/cluster/backlog.h"
+#include "replication/cluster/gather.h"
 #include "sim/io_sim.h"
 
 enum {

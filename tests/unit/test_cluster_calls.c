@@ -1,8 +1,8 @@
 /* The link `calls` (E3, E4, E5). Node 1 calls, and node 2 serves. A call's kind is its number in the test. */
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "cluster/calls.h"
+#include "platform/base/mem.h"
+#include "replication/cluster/calls.h"
 #include "unit/cluster_node.h"
 
 enum { CALLS = 16, LARGE = 100000 };

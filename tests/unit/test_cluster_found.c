@@ -5,8 +5,8 @@
  * other one comes into force. */
 #include <check.h>
 
-#include "base/rng.h"
-#include "cluster/found.h"
+#include "platform/base/rng.h"
+#include "replication/cluster/found.h"
 
 enum { PLACES_MAX = 7, DISKS_MAX = 80, EVENTS = 600, CALM_ROUNDS = 4, SCHEDULES = 400 };
 

@@ -2,8 +2,8 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "base/crc32c.h"
-#include "cluster/frame.h"
+#include "platform/base/crc32c.h"
+#include "replication/cluster/frame.h"
 
 enum { STREAM = 77, ENTRIES = 3, PROOFS_BYTES = 1 + 3 * 16 + 1 + 2 * CNK_HMAC_BYTES };
 

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cluster/frame.h"
-#include "cluster/level.h"
+#include "replication/cluster/frame.h"
+#include "replication/cluster/level.h"
 #include "unit/cluster_node.h"
 
 static const char one[] = "the first secret of all", two[] = "another secret, the 2nd";

@@ -8,9 +8,9 @@
 #include <zlib.h>
 #include <zstd.h>
 
-#include "base/mem.h"
-#include "base/rng.h"
-#include "codec/format.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
+#include "platform/codec/format.h"
 
 enum { PLAIN_MAX = 300000 };
 static uint8_t plain[PLAIN_MAX];

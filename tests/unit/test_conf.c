@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "conf/conf.h"
-#include "conf/toml.h"
+#include "platform/base/mem.h"
+#include "platform/conf/conf.h"
+#include "platform/conf/toml.h"
 
 static cnk_conf *conf;
 static chronik_error err;

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "auth/auth.h"
-#include "conf/conf.h"
+#include "broker/auth/auth.h"
+#include "platform/conf/conf.h"
 
 #define SECURITY "org.apache.kafka.common.security."
 #define OUT "listener.name.out."

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "conf/conf.h"
-#include "conf/jaas.h"
-#include "conf/listener_options.h"
+#include "platform/conf/conf.h"
+#include "platform/conf/jaas.h"
+#include "platform/conf/listener_options.h"
 
 static cnk_conf *conf;
 static chronik_error err;

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/error.h"
-#include "base/mem.h"
-#include "conf/image.h"
-#include "conf/jaas.h"
-#include "conf/listener_options.h"
+#include "platform/base/error.h"
+#include "platform/base/mem.h"
+#include "platform/conf/image.h"
+#include "platform/conf/jaas.h"
+#include "platform/conf/listener_options.h"
 
 #define PLAIN " org.apache.kafka.common.security.plain.PlainLoginModule required "
 #define SCRAM " org.apache.kafka.common.security.scram.ScramLoginModule required "

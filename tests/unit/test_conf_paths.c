@@ -1,8 +1,8 @@
 /* Relative paths among the options become absolute. Everything else stays. */
 #include <check.h>
 
-#include "conf/paths.h"
-#include "conf/scope.h"
+#include "platform/conf/paths.h"
+#include "platform/conf/scope.h"
 
 static const struct {
     const char *name, *given, *anchored;

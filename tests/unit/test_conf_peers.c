@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "conf/conf.h"
+#include "platform/base/mem.h"
+#include "platform/conf/conf.h"
 
 static cnk_conf *conf;
 static chronik_error err;

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "conf/conf.h"
+#include "platform/conf/conf.h"
 
 static cnk_conf *conf;
 static chronik_error err;

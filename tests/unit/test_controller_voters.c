@@ -2,8 +2,8 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/rng.h"
-#include "controller/voters.h"
+#include "broker/controller/voters.h"
+#include "platform/base/rng.h"
 
 /* A letter for each node, whose ids begin at 1. Standings: voter, down, learner, observer, away, unfit. */
 static const struct {

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/rng.h"
-#include "coord/machine.h"
-#include "coord/records.h"
+#include "broker/coord/machine.h"
+#include "broker/coord/records.h"
+#include "platform/base/rng.h"
 
 static cnk_text text(const char *s) { return (cnk_text){s, strlen(s)}; }
 

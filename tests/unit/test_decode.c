@@ -1,7 +1,7 @@
 /* Selections against whole records, the lists of schemas in splits, and failed allocations. */
 #include <check.h>
 
-#include "decode/split.h"
+#include "schemas/decode/split.h"
 #include "unit/decode_fixture.h"
 
 #define BYTES(text) (text), sizeof(text) - 1

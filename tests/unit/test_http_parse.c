@@ -2,8 +2,8 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "base/put.h"
-#include "http/parse.h"
+#include "platform/base/put.h"
+#include "platform/http/parse.h"
 
 #define GET "GET / HTTP/1.1\r\nHost: h\r\n"
 #define POST "POST / HTTP/1.1\r\nHost: h\r\n"

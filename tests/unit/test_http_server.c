@@ -3,9 +3,9 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "base/mem.h"
-#include "codec/codec.h"
 #include "http_world.h"
+#include "platform/base/mem.h"
+#include "platform/codec/codec.h"
 
 enum { KIB = 1 << 10, MIB = 1 << 20, IDLE_MS = 60000 };
 

@@ -1,8 +1,8 @@
 /* The reader of yes/no parameters. */
 #include <check.h>
 
-#include "base/error.h"
-#include "http/text.h"
+#include "platform/base/error.h"
+#include "platform/http/text.h"
 
 #define COUNT(array) ((int)(sizeof(array) / sizeof *(array)))
 

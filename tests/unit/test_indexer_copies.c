@@ -3,9 +3,9 @@
 
 #include <chronik/admin.h>
 
-#include "base/rng.h"
-#include "indexer/copy_wire.h"
 #include "node_host.h"
+#include "platform/base/rng.h"
+#include "search/indexer/copy_wire.h"
 
 enum { NODES = 3, PORTS = 3, RECORDS = 3, VALUE_BYTES = 400000, WAIT_MS = 60000 };
 

@@ -2,9 +2,9 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "indexer/budget.h"
-#include "indexer/coverage.h"
-#include "indexer/merge_policy.h"
+#include "search/indexer/budget.h"
+#include "search/indexer/coverage.h"
+#include "search/indexer/merge_policy.h"
 
 #define HOUR_MS INT64_C(3600000)
 enum { SPLITS_MAX = 1000, RUN_RECORDS = 25000, RECORD_BYTES = 300 };

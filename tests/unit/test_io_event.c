@@ -12,10 +12,10 @@
 
 #include <chronik/io_event.h>
 
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/port.h"
-#include "io/event.h"
+#include "platform/base/list.h"
+#include "platform/base/mem.h"
+#include "platform/base/port.h"
+#include "platform/io/event.h"
 
 static cnk_event_loop *loop;
 static const chronik_loop *l;

@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "io/event.h"
+#include "platform/io/event.h"
 
 static cnk_event_loop *loop;
 static const chronik_loop *l;

@@ -12,9 +12,9 @@
 
 #include <chronik/io_posix.h>
 
-#include "base/mem.h"
-#include "base/rng.h"
-#include "io/lossy_state.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
+#include "platform/io/lossy_state.h"
 #include "sim/io_sim.h"
 
 enum { RW = CHRONIK_OPEN_READ | CHRONIK_OPEN_WRITE, MAKE = RW | CHRONIK_OPEN_CREATE };

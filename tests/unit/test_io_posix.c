@@ -29,10 +29,10 @@
 
 #include <chronik/io_posix.h>
 
-#include "base/list.h"
-#include "base/mem.h"
-#include "io/event.h"
-#include "io/posix.h"
+#include "platform/base/list.h"
+#include "platform/base/mem.h"
+#include "platform/io/event.h"
+#include "platform/io/posix.h"
 
 static chronik_io *io;
 static const chronik_disk_ops *disk;

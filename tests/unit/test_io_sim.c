@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/list.h"
-#include "base/rng.h"
+#include "platform/base/list.h"
+#include "platform/base/rng.h"
 #include "sim/io_sim.h"
 
 static sim_disk *disk;

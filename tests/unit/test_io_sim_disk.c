@@ -10,7 +10,7 @@
 
 #include <chronik/io.h>
 
-#include "base/rng.h"
+#include "platform/base/rng.h"
 #include "sim/disk_sim.h"
 
 enum {

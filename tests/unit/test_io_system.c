@@ -20,8 +20,8 @@
 #include <sys/syscall.h>
 #endif
 
-#include "io/posix.h"
-#include "io/system.h"
+#include "platform/io/posix.h"
+#include "platform/io/system.h"
 
 static char dir[64], groups[128];
 

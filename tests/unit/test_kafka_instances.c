@@ -3,7 +3,7 @@
 
 #include <chronik/error.h>
 
-#include "kafka/instances.h"
+#include "broker/kafka/instances.h"
 
 static cnk_instances *table;
 

@@ -2,7 +2,7 @@
  * and what ends the connection. */
 #include <check.h>
 
-#include "auth/hash.h"
+#include "broker/auth/hash.h"
 #include "kafka_client.h"
 #include "kafka_fake_broker.h"
 #include "login_world.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "../oracle/random_message.h"
-#include "protocol/messages.h"
+#include "broker/protocol/messages.h"
 
 static uint64_t seed = 1;
 

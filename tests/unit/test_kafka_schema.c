@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "protocol/messages.h"
+#include "broker/protocol/messages.h"
 
 #define FIELDS_MAX 256
 

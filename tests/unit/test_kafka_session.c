@@ -1,7 +1,7 @@
 /* Fetch sessions (KIP-227), on a fake broker: against a model, at their limits, and with memory failing. */
 #include <check.h>
 
-#include "kafka/session.h"
+#include "broker/kafka/session.h"
 #include "kafka_client.h"
 #include "kafka_fake_broker.h"
 

@@ -1,4 +1,4 @@
-/* lib/kclient against brokers that the test plays, one response at a time. tests/links/test_client.py has TLS and real brokers. */
+/* lib/broker/kclient against brokers that the test plays, one response at a time. tests/links/test_client.py has TLS and real brokers. */
 #include <check.h>
 
 #include "kclient_world.h"

@@ -1,11 +1,11 @@
 /* Forwarding: its pure parts, and an edge with its target in one process. tests/links/test_forward.py has the faults. */
 #include <chronik/link.h>
 
-#include "codec/codec.h"
-#include "link/forward_chunk.h"
-#include "link/forward_line.h"
-#include "link/forward_pace.h"
-#include "link/receipt.h"
+#include "links/link/forward_chunk.h"
+#include "links/link/forward_line.h"
+#include "links/link/forward_pace.h"
+#include "links/link/receipt.h"
+#include "platform/codec/codec.h"
 #include "unit/node_host.h"
 
 enum { RECORDS = 300, PATIENCE_MS = 60000, HASH_DIGITS = 11, ORIGIN_BYTES = 32 };

@@ -1,10 +1,10 @@
 /* The options of links: patterns, values, their place among a node's options, and the reader of nodes' reports. */
 #include <check.h>
 
-#include "base/mem.h"
-#include "conf/link_options.h"
-#include "conf/link_settings.h"
-#include "link/report.h"
+#include "links/link/report.h"
+#include "platform/base/mem.h"
+#include "platform/conf/link_options.h"
+#include "platform/conf/link_settings.h"
 
 START_TEST(patterns_match) {
     static const struct {

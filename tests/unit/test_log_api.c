@@ -18,7 +18,7 @@
 
 #include <chronik/log.h>
 
-#include "base/mem.h"
+#include "platform/base/mem.h"
 #include "unit/leave_libcheck.h"
 
 enum { SINCE = 1700000000 }; /* the time of record 0, in ms; each one is a ms later */

@@ -14,7 +14,7 @@
 
 #include <chronik/log.h>
 
-#include "base/mem.h"
+#include "platform/base/mem.h"
 
 #define OK(call) ck_assert_msg((call) == 0, "%s", err.text)
 #define FAILS(call, code) ck_assert_int_eq(call, CHRONIK_##code)

@@ -10,7 +10,7 @@
 
 #include <chronik/log.h>
 
-#include "io/threads.h"
+#include "platform/io/threads.h"
 
 #define OK(call) ck_assert_msg((call) == 0, "%s", err.text)
 

@@ -1,7 +1,7 @@
 /* log: idempotency keys (K15). */
-#include "base/map.h"
+#include "broker/request/op_produce.h"
 #include "log_world.h"
-#include "request/op_produce.h"
+#include "platform/base/map.h"
 
 #define NOW_MS INT64_C(1800000000000)
 #define DAY_MS (CNK_LOG_KEY_KEPT_S * INT64_C(1000))

@@ -1,5 +1,5 @@
 /* The LINK state and copied batches, in a log over a real WAL. */
-#include "log/link.h"
+#include "storage/log/link.h"
 #include "unit/log_world.h"
 
 static int store(cnk_log_link state) {

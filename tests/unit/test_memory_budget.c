@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "sim/io_sim.h"
-#include "runtime/budget.h"
+#include "node/runtime/budget.h"
 
 #define MIB (UINT64_C(1) << 20)
 

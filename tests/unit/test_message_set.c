@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/rng.h"
-#include "codec/codec.h"
-#include "record/message_set.h"
-#include "record/record.h"
+#include "platform/base/bytes.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
+#include "platform/codec/codec.h"
+#include "storage/record/message_set.h"
+#include "storage/record/record.h"
 
 #define ANSWERS "tests/unit/data/kafka_message_sets.txt"
 #define OPENED_MAX ((uint64_t)1 << 24)

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/rng.h"
-#include "meta/internal.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
+#include "replication/meta/internal.h"
 
 static const char *broker_retention;
 

@@ -1,6 +1,6 @@
 /* meta: access control lists: what they say against a plain model over random rules, filters, ranges of addresses, and records. */
-#include "base/rng.h"
 #include "meta_world.h"
+#include "platform/base/rng.h"
 
 static cnk_text text(const char *t) { return (cnk_text){t, strlen(t)}; }
 

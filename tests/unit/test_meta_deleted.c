@@ -1,7 +1,7 @@
 /* Deleted topics in the metadata: what finds them, their records and snapshots, and when a deletion is final. */
-#include "base/rng.h"
-#include "meta/deleted.h"
 #include "meta_world.h"
+#include "platform/base/rng.h"
+#include "replication/meta/deleted.h"
 
 static const cnk_text alice = {"User:alice", 10};
 

@@ -1,6 +1,6 @@
 /* Options of groups in the metadata. tests/diff/Share.java has the values that are refused. */
-#include "conf/conf.h"
 #include "meta_world.h"
+#include "platform/conf/conf.h"
 
 /* group NULL: for all brokers. value NULL: no options. */
 static void set(const char *group, char *name, char *value) {

@@ -1,6 +1,6 @@
 /* The nodes of a cluster in the metadata: NODE records, what the image makes of them, the founders of partitions, snapshots. */
-#include "meta/addresses.h"
-#include "base/rng.h"
+#include "replication/meta/addresses.h"
+#include "platform/base/rng.h"
 #include "meta_world.h"
 
 START_TEST(nodes_are_sorted_and_replaced) {

@@ -1,7 +1,7 @@
 /* meta: the verdict on a stored position, in a promoted topic. */
-#include "meta/position.h"
-#include "meta/promotion.h"
 #include "meta_world.h"
+#include "replication/meta/position.h"
+#include "replication/meta/promotion.h"
 
 static const cnk_uuid source_id = {{8, 8}}, other_id = {{9, 9}};
 static const cnk_meta_promotion promotion = {true, INT64_MAX, CNK_TOPIC_PARTITIONS_MAX, INT64_MAX, INT64_MAX};

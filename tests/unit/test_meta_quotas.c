@@ -1,6 +1,6 @@
 /* meta: quotas: which one counts for whom, against Kafka's list of levels; changes against a plain model, and from a snapshot. */
-#include "base/rng.h"
 #include "meta_world.h"
+#include "platform/base/rng.h"
 
 static cnk_text text(const char *t) { return (cnk_text){t, t ? strlen(t) : 0}; }
 

@@ -1,6 +1,6 @@
 /* Partitions that move to other nodes, in the metadata: TARGET records, and who may still found a partition. */
-#include "meta/roles.h"
 #include "meta_world.h"
+#include "replication/meta/roles.h"
 
 static const cnk_meta_topic *topic(void) { return cnk_meta_topic_any_by_id(now(), &topic_id); }
 

@@ -14,8 +14,8 @@
 #include <unistd.h>
 #include <arpa/inet.h>
 
-#include "base/mem.h"
 #include "node_host.h"
+#include "platform/base/mem.h"
 
 static int open_files(void) {
     int n = 0;

@@ -2,8 +2,8 @@
  * tests/admin/test_admin_calls.py has logins and clusters; check_misuse has NULL, wrong states and fork. */
 #include <chronik/admin.h>
 
-#include "base/mem.h"
 #include "node_host.h"
+#include "platform/base/mem.h"
 
 #define LIST(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define OK(call) ck_assert_msg((call) == 0, "%s", err.text)

@@ -9,9 +9,9 @@
 
 #include <chronik/node.h>
 
-#include "base/mem.h"
-#include "base/sized.h"
 #include "node_host.h"
+#include "platform/base/mem.h"
+#include "platform/base/sized.h"
 
 static chronik_node *node;
 

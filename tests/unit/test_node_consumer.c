@@ -10,8 +10,8 @@
 
 #include <chronik/node.h>
 
-#include "base/mem.h"
 #include "node_host.h"
+#include "platform/base/mem.h"
 
 static chronik_node *node;
 

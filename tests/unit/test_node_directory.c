@@ -8,9 +8,9 @@
 
 #include <chronik/io_posix.h>
 
-#include "base/mem.h"
-#include "datadir/identity.h"
-#include "runtime/runtime.h"
+#include "node/datadir/identity.h"
+#include "node/runtime/runtime.h"
+#include "platform/base/mem.h"
 
 static char root[64], dir[128];
 static chronik_io *io;

@@ -2,10 +2,10 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "client/call.h"
-#include "log/batch_reader.h"
-#include "record/given.h"
+#include "node/client/call.h"
+#include "platform/base/mem.h"
+#include "storage/log/batch_reader.h"
+#include "storage/record/given.h"
 
 enum { BATCHES = 3, RECORDS = 2 };
 

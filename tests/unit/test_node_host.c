@@ -23,8 +23,8 @@
 #include <chronik/node.h>
 #include <chronik/node_loop.h>
 
-#include "base/mem.h"
-#include "transport/transport.h"
+#include "node/transport/transport.h"
+#include "platform/base/mem.h"
 
 static char root[64];
 static chronik_error err;

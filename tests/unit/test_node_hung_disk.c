@@ -10,8 +10,8 @@
 #include <chronik/admin.h>
 #include <chronik/wal.h>
 
-#include "node/node.h"
-#include "shard/shard.h"
+#include "broker/shard/shard.h"
+#include "node/wiring/node.h"
 #include "unit/node_host.h"
 
 enum { LONE_COMMITS = 20 };

@@ -6,12 +6,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/crc32c.h"
-#include "base/rng.h"
-#include "indexer/indexer.h"
+#include "platform/base/mem.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/rng.h"
+#include "search/indexer/indexer.h"
 #include "kafka_txn.h"
-#include "node/node.h"
+#include "node/wiring/node.h"
 #include "node_host.h"
 
 enum { ANSWER_BYTES = 4 << 20, WAIT_MS = 60000 };

@@ -2,7 +2,7 @@
 #include <chronik/jobs.h>
 #include <chronik/producer.h>
 
-#include "client/worker_lease.h"
+#include "node/client/worker_lease.h"
 #include "node_host.h"
 
 #define GIVES(call, code) gives(call, code, __LINE__)

@@ -9,11 +9,11 @@
 #include <sys/un.h>
 #include <sys/wait.h>
 
-#include "base/mem.h"
-#include "codec/codec.h"
 #include "kafka_wire.h"
 #include "node_host.h"
-#include "record/record.h"
+#include "platform/base/mem.h"
+#include "platform/codec/codec.h"
+#include "storage/record/record.h"
 
 enum { VALUE_BYTES = 1 << 20, SLOW_FETCHES = 40 };
 

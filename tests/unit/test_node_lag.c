@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "console/console.h"
-#include "console/lag.h"
+#include "http/console/console.h"
+#include "http/console/lag.h"
 
 #define NOW INT64_C(1800000000000)
 #define TOPIC                                                                                                          \

@@ -3,7 +3,7 @@
 
 #include <chronik/machine.h>
 
-#include "base/mem.h"
+#include "platform/base/mem.h"
 #include "unit/node_host.h"
 
 static chronik_node *node;

@@ -13,13 +13,13 @@
 #include <unistd.h>
 
 #include "../oracle/random_message.h"
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "codec/codec.h"
-#include "kafka/internal.h"
+#include "broker/kafka/internal.h"
 #include "node_host.h"
-#include "record/message_set.h"
-#include "record/record.h"
+#include "platform/base/bytes.h"
+#include "platform/base/mem.h"
+#include "platform/codec/codec.h"
+#include "storage/record/message_set.h"
+#include "storage/record/record.h"
 
 #if defined CNK_TEST_HOOKS && !defined __SANITIZE_THREAD__ /* which makes hundreds of starts take minutes */
 

@@ -1,9 +1,9 @@
 /* chronik/producer.h: transactions and their misuse. tests/library/test_producer.py has the cases that take seconds. */
 #include <chronik/producer.h>
 
-#include "base/mem.h"
-#include "coord/machine.h"
+#include "broker/coord/machine.h"
 #include "node_host.h"
+#include "platform/base/mem.h"
 
 #define GIVES(call, code)                                                                                              \
     do {                                                                                                               \

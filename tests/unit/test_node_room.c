@@ -5,7 +5,7 @@
 #include <chronik/admin.h>
 #include <chronik/producer.h>
 
-#include "client/client.h"
+#include "node/client/client.h"
 #include "unit/node_host.h"
 
 #define OK(call) ck_assert_int_eq(call, 0)

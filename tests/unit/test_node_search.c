@@ -4,9 +4,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "kafka_txn.h"
 #include "node_host.h"
+#include "platform/base/mem.h"
 
 enum { ANSWER_BYTES = 1 << 20, RECORDS = 500 };
 

@@ -5,10 +5,10 @@
 #include <chronik/io_posix.h>
 #include <chronik/sql.h>
 
-#include "base/mem.h"
-#include "io/gate.h"
 #include "node_host.h"
-#include "sql/sql.h"
+#include "platform/base/mem.h"
+#include "platform/io/gate.h"
+#include "sql/engine/sql.h"
 
 #define OK(call) ck_assert_msg((call) == 0, "%s", err.text)
 #define ENDLESS                                                                                                        \

@@ -5,7 +5,7 @@
 
 #include <chronik/producer.h>
 
-#include "coord/txn.h"
+#include "broker/coord/txn.h"
 #include "kafka_txn.h"
 #include "node_host.h"
 

@@ -1,7 +1,7 @@
 /* node: what is told at the start of what is open. The listeners are said to be reachable, and are not: nothing is bound. */
-#include "node/node.h"
+#include "node/transport/transport.h"
+#include "node/wiring/node.h"
 #include "node_host.h"
-#include "transport/transport.h"
 
 typedef struct listener {
     const char *host;

@@ -2,9 +2,9 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "oauth/bearer.h"
+#include "broker/oauth/bearer.h"
+#include "platform/base/base64.h"
+#include "platform/base/mem.h"
 
 /* RFC 7515, appendices A.2 and A.3. */
 #define PAYLOAD "eyJpc3MiOiJqb2UiLA0KICJleHAiOjEzMDA4MTkzODAsDQogImh0dHA6Ly9leGFtcGxlLmNvbS9pc19yb290Ijp0cnVlfQ"

@@ -8,10 +8,10 @@
 #include <chronik/admin.h>
 #include <chronik/store.h>
 
-#include "indexer/gaps.h"
-#include "node/node.h"
+#include "node/wiring/node.h"
 #include "node_host.h"
-#include "query/jobs.h"
+#include "search/indexer/gaps.h"
+#include "search/query/jobs.h"
 
 #define LIST(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define OK(call) ck_assert_msg((call) == 0, "%s", err.text)

@@ -1,7 +1,7 @@
 /* Raft rule by rule: configurations, snapshots, transfer, reads, sleep. See test_raft.c for the rest. */
 #include "raft_host.h"
 
-#include "base/rng.h"
+#include "platform/base/rng.h"
 
 static void ticks_for_all(int count) {
     for (int n = 0; n < count; n++) {

@@ -5,13 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "base/rng.h"
-#include "codec/codec.h"
-#include "record/record.h"
-#include "record/walk.h"
+#include "platform/base/bytes.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
+#include "platform/codec/codec.h"
+#include "storage/record/record.h"
+#include "storage/record/walk.h"
 
 #define ANSWERS "tests/unit/data/kafka_batches.txt"
 #define NOW INT64_C(1700000000000)

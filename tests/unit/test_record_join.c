@@ -1,9 +1,9 @@
 /* Joining batches, and giving a batch a producer. Both must give the bytes that the builder makes from the records. */
 #include <check.h>
 
-#include "base/rng.h"
-#include "codec/codec.h"
-#include "record/record.h"
+#include "platform/base/rng.h"
+#include "platform/codec/codec.h"
+#include "storage/record/record.h"
 
 static const uint8_t text[300] = "some bytes";
 

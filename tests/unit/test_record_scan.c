@@ -2,9 +2,9 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "base/crc32c.h"
-#include "record/record.h"
-#include "record/scan.h"
+#include "platform/base/crc32c.h"
+#include "storage/record/record.h"
+#include "storage/record/scan.h"
 
 enum { NOW_MS = 1000000, AHEAD_MS = 5000 };
 

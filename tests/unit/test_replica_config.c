@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/rng.h"
-#include "replica/internal.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
+#include "replication/replica/internal.h"
 
 enum { BYTES_MAX = 4 + 3 * CNK_REPLICA_VOTERS_MAX * 20 };
 

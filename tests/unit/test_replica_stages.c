@@ -2,8 +2,8 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/list.h"
-#include "replica/stages.h"
+#include "platform/base/list.h"
+#include "replication/replica/stages.h"
 
 typedef struct work {
     chronik_post post;

@@ -4,7 +4,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "replica/internal.h"
+#include "replication/replica/internal.h"
 #include "sim/io_sim.h"
 
 enum { STREAM = 7, REPLIES_MAX = 16, SOON_MS = 300 };

@@ -2,10 +2,10 @@
  * the calls themselves. */
 #include <check.h>
 
-#include "delivery/forward.h"
-#include "request/forward_envelope.h"
-#include "request/forward_rows.h"
-#include "request/op_forward.h"
+#include "broker/delivery/forward.h"
+#include "broker/request/forward_envelope.h"
+#include "broker/request/forward_rows.h"
+#include "broker/request/op_forward.h"
 
 #define BYTES(literal)                                                                                                 \
     { literal, sizeof(literal) - 1 }

@@ -1,12 +1,12 @@
-/* lib/schema: identity, compatibility, edge cases of records, and limits. tests/schema compares the usual cases with other
+/* lib/schemas/schema: identity, compatibility, edge cases of records, and limits. tests/schema compares the usual cases with other
  * implementations. In all texts here, ' stands for ". */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/put.h"
-#include "schema/schema.h"
+#include "platform/base/mem.h"
+#include "platform/base/put.h"
+#include "schemas/schema/schema.h"
 
 /* A schema's first letter is its format. */
 #define RECORD(fields) "A{'type':'record','name':'R','fields':[" fields "]}"

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "search/date.h"
-#include "search/search.h"
-#include "search/text.h"
+#include "platform/base/mem.h"
+#include "search/match/date.h"
+#include "search/match/search.h"
+#include "search/match/text.h"
 
 #define NOW INT64_C(1798133400000)    /* 2026-12-24T17:30:00Z */
 #define SECONDS_APART INT64_C(100000) /* records, in milliseconds, before now: the last one is the newest */

@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/map.h"
 #include "column_rig.h"
-#include "search/date.h"
-#include "search/sketch.h"
+#include "platform/base/map.h"
+#include "search/match/date.h"
+#include "search/match/sketch.h"
 
 #define COUNT(list) (int)(sizeof(list) / sizeof((list)[0]))
 

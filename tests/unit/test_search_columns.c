@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/put.h"
-#include "base/rng.h"
 #include "column_rig.h"
+#include "platform/base/put.h"
+#include "platform/base/rng.h"
 
 enum { RECORDS_MAX = 13000, REQUESTS = 6, KINDS = 14, ROUNDS = KINDS };
 #define START_MS INT64_C(1774745000000) /* shortly before summer time begins in Europe */

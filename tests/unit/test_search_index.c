@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "base/rng.h"
-#include "index/columns.h"
-#include "search/values.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
+#include "search/index/columns.h"
+#include "search/match/values.h"
 
 #if defined __SANITIZE_THREAD__ || defined __SANITIZE_ADDRESS__
 enum { ROUNDS = 4 }; /* 30 would take minutes */

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/put.h"
-#include "base/rng.h"
-#include "search/tokens.h"
+#include "platform/base/put.h"
+#include "platform/base/rng.h"
+#include "search/match/tokens.h"
 
 #define NOW INT64_C(1798133400000) /* 2026-12-24T17:30:00Z */
 #define COUNT(array) (sizeof(array) / sizeof *(array))

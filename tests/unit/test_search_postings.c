@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/rng.h"
-#include "index/index.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
+#include "search/index/index.h"
 
 enum { RECORDS = 4000, RUNS = 6, HITS = 10, VALUE_BYTES = 20000 };
 

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/rng.h"
-#include "search/search.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
+#include "search/match/search.h"
 
 enum { WORDS = 12, LENGTH = 6, RECORDS = 40, QUERIES = 4000, TEXT_BYTES = 4096 };
 

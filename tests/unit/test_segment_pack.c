@@ -7,10 +7,10 @@
 
 #include <chronik/io_posix.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "base/rng.h"
-#include "segment/pack.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
+#include "storage/segment/pack.h"
 
 static chronik_io *io;
 static char dir[64], path[128], source_path[128];

@@ -1,7 +1,7 @@
 /* The task by which services call the broker, and its scans, on a shard other than the first. Test 0 of each loop uses an
  * open task, and test 1 an inner one. */
+#include "broker/service/task.h"
 #include "broker_sim.h"
-#include "service/task.h"
 
 enum { SHARD = 1, RECORDS = 3, LONG_MS = 50000 };
 

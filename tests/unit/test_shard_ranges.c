@@ -1,8 +1,8 @@
 /* Which shard owns a stream, which shards are a pair, and how many a node runs. */
 #include <check.h>
 
-#include "node/shards.h"
-#include "replica/ranges.h"
+#include "node/wiring/shards.h"
+#include "replication/replica/ranges.h"
 
 /* Nodes of different releases must agree on them. */
 START_TEST(owners_never_change) {

@@ -1,5 +1,5 @@
 /* The statements of views: their further columns, and each allocation failing in turn. */
-#include "base/mem.h"
+#include "platform/base/mem.h"
 #include "unit/sql_rig.h"
 
 static const char *const answers[][2] = {

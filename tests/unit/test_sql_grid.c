@@ -1,7 +1,7 @@
 /* The starts of windows in a zone whose clocks change in awkward ways, against a walk through every quarter of an hour. */
 #include <stdlib.h>
 
-#include "sql/grid.h"
+#include "sql/engine/grid.h"
 #include "unit/sql_rig.h"
 
 enum { QUARTER = 900000, HOUR = 4 * QUARTER, DAY = 24 * HOUR, END = 20 * DAY };

@@ -1,5 +1,5 @@
 /* The values and functions that run inside SQLite, each through a statement. */
-#include "sql/calls.h"
+#include "sql/engine/calls.h"
 #include "unit/sql_rig.h"
 
 /* The topic t is that of the manual's examples. */

@@ -8,10 +8,10 @@
 #include <curl/curl.h>
 #endif
 
-#include "base/mem.h"
-#include "io/library.h"
-#include "store/curl.h"
-#include "store/internal.h"
+#include "platform/base/mem.h"
+#include "platform/io/library.h"
+#include "storage/store/curl.h"
+#include "storage/store/internal.h"
 
 static chronik_error err;
 

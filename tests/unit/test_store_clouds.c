@@ -3,7 +3,7 @@
 #include <mbedtls/base64.h>
 #include <mbedtls/pk.h>
 
-#include "store/bucket.h"
+#include "storage/store/bucket.h"
 #include "store_mock.h"
 
 #define SAYS(status, body) "HTTP/1.1 " status " X\r\nConnection: close\r\n\r\n" body

@@ -13,9 +13,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "store/internal.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "storage/store/internal.h"
 
 enum { LARGE = 600000 };
 

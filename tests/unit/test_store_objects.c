@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "store/store.h"
+#include "storage/store/store.h"
 
 enum { MIB = 1 << 20, LENGTH = 24 * MIB, JOBS_MAX = 16 };
 

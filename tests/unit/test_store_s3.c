@@ -4,10 +4,10 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
 #include "store_mock.h"
-#include "store/internal.h"
+#include "storage/store/internal.h"
 
 #define OK "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
 #define ANSWER(status, more, body) "HTTP/1.1 " status "\r\nConnection: close\r\n" more "\r\n" body

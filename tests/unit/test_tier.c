@@ -14,15 +14,15 @@
 #include <chronik/io_posix.h>
 #include <chronik/wal.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "base/rng.h"
 #include "cold_read.h"
-#include "io/event.h"
 #include "leave_libcheck.h"
-#include "segment/pack.h"
-#include "tier/internal.h"
-#include "wal/internal.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
+#include "platform/io/event.h"
+#include "storage/segment/pack.h"
+#include "storage/tier/internal.h"
+#include "storage/wal/internal.h"
 
 enum { STREAMS_MAX = 64, PORTS = 2, ENTRIES_MAX = 100000, FILE_BYTES = 1 << 20 };
 

@@ -9,8 +9,8 @@
 #include <mbedtls/ssl.h>
 #include <mbedtls/x509_crt.h>
 
-#include "base/mem.h"
-#include "tls/tls.h"
+#include "platform/base/mem.h"
+#include "platform/tls/tls.h"
 
 static const cnk_tls_provider *tls;
 static char certificate[4096], key[2048], stranger[4096], strangers_key[2048];

@@ -1,13 +1,13 @@
-/* lib/trace: parents, sampling, and the limits. A collector judges the encoding (tests/admin/test_tracing.py). */
+/* lib/platform/trace: parents, sampling, and the limits. A collector judges the encoding (tests/admin/test_tracing.py). */
 #include <check.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "codec/codec.h"
-#include "record/record.h"
-#include "trace/trace.h"
+#include "platform/base/mem.h"
+#include "platform/codec/codec.h"
+#include "platform/trace/trace.h"
+#include "storage/record/record.h"
 
 #define IDS "-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-" /* W3C's example */
 

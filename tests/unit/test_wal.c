@@ -9,11 +9,11 @@
 #include <chronik/io_posix.h>
 #include <chronik/wal.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "base/rng.h"
-#include "io/event.h"
-#include "wal/internal.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
+#include "platform/io/event.h"
+#include "storage/wal/internal.h"
 
 enum { STREAMS_MAX = 64 };
 

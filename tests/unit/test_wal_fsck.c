@@ -12,10 +12,10 @@
 
 #include <chronik/wal.h>
 
-#include "base/mem.h"
-#include "base/rng.h"
+#include "platform/base/mem.h"
+#include "platform/base/rng.h"
 #include "sim/io_sim.h"
-#include "wal/internal.h"
+#include "storage/wal/internal.h"
 
 enum { STREAMS = 4, FILES_MAX = 64, TEXT = 12000 };
 

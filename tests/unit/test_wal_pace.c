@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/sizing.h"
+#include "node/wiring/sizing.h"
 #include "sim/io_sim.h"
-#include "wal/internal.h"
+#include "storage/wal/internal.h"
 
 #define MB UINT64_C(1000000)
 #define MIB (UINT64_C(1) << 20)

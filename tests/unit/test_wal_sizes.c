@@ -7,7 +7,7 @@
 
 #include <chronik/wal.h>
 
-#include "wal/internal.h"
+#include "storage/wal/internal.h"
 
 #define OK(call) ck_assert_int_eq(call, 0)
 #define MILLISECOND UINT64_C(1000000)

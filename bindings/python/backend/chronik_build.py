@@ -60,7 +60,7 @@ Files = dict[str, bytes]
 
 def build_wheel(wheel_directory: str, config_settings: object = None, metadata_directory: str | None = None) -> str:
     """Compiles the C sources, writes a wheel for this machine, and returns its name."""
-    licenses = {'chronik': CORE / 'LICENSE', 'unicode': CORE / 'lib/search/unicode.LICENSE'}
+    licenses = {'chronik': CORE / 'LICENSE', 'unicode': CORE / 'lib/search/match/unicode.LICENSE'}
     files = {**_compile(), **{f'{LICENSES}/{name}': path.read_bytes() for name, path in licenses.items()}}
     return write_wheel(Path(wheel_directory), files, re.sub(r'\W', '_', sysconfig.get_platform()))
 

@@ -1,0 +1,19 @@
+/* Checks of a change of options that need more than the new values. Shard 0's thread. */
+#ifndef CNK_ADMIN_CONFIG_GUARDS_H
+#define CNK_ADMIN_CONFIG_GUARDS_H
+
+#include "broker/admin/admin.h"
+
+/* The options of a topic, of one broker, or of all brokers, as the request would leave them. */
+typedef struct cnk_config_change {
+    const cnk_admin *admin;
+    cnk_admin_item *item;
+    int32_t node; /* of a broker's item */
+    const cnk_meta_config *configs;
+    size_t count;
+} cnk_config_change;
+
+/* Refuses the item if it breaks one of Kafka's rules for brokers, or would compact a topic with records in the object store. */
+int cnk_admin_check_config_guards(const cnk_config_change *change);
+
+#endif

@@ -1,0 +1,14 @@
+/* Refuses the changes of options that would compact a group's dead-letter topic. For shard 0 of the metadata's leader. */
+#ifndef CNK_ADMIN_LETTER_TOPICS_H
+#define CNK_ADMIN_LETTER_TOPICS_H
+
+#include "broker/admin/admin.h"
+
+/* `configs` are the item's own options after the change. Both return 0, or refuse the item. */
+int cnk_admin_check_letter_topic(const cnk_admin *admin, cnk_admin_item *topic, const cnk_meta_config *configs,
+                                 size_t count);
+/* The broker's log.cleanup.policy holds for the topics without a policy of their own. */
+int cnk_admin_check_letter_defaults(const cnk_admin *admin, cnk_admin_item *broker, int32_t node,
+                                    const cnk_meta_config *configs, size_t count);
+
+#endif

@@ -1,0 +1,101 @@
+/* Making, changing and deleting users that log in. admin.c shows the steps. A credential travels as its record's body does
+ * (meta/users.c), in the value of one of the item's settings. */
+#include "broker/admin/admin.h"
+#include "broker/admin/op_users.h"
+#include "broker/shard/features.h"
+#include "broker/shard/publish.h"
+#include "platform/base/mem.h"
+
+static void propose(cnk_wait *wait, int code);
+static void answer(cnk_admin *admin, int code);
+
+static int add_credential(cnk_admin *admin, cnk_text name, const cnk_credential *c, cnk_text *ret) {
+    cnk_meta_user user = {.name_len = (uint8_t)name.len, .credential = *c};
+    uint8_t bytes[sizeof user + 16];
+    cnk_writer w;
+    memcpy(user.name, name.p, name.len);
+    cnk_writer_fixed(&w, bytes, sizeof bytes);
+    cnk_meta_user_write(&user, &w);
+    return w.error ? w.error : cnk_admin_text(admin, (cnk_text){(const char *)bytes, w.len}, ret);
+}
+
+int cnk_broker_alter_users(cnk_shard *shard, cnk_alter_users *op) {
+    cnk_admin *admin = NULL;
+    if (op->user_count > CNK_CREATE_TOPICS_MAX) return CHRONIK_ETOOLARGE;
+    int rc = cnk_admin_new(shard, op->user_count, op->timeout_ms, op, &admin);
+    if (rc != 0) return rc;
+    admin->kind = CNK_ADMIN_USERS;
+    admin->at_first = cnk_admin_alter_users;
+    admin->answer = answer;
+    for (size_t i = 0; i < op->user_count && rc == 0; i++) {
+        const cnk_alter_user *u = &op->users[i];
+        cnk_admin_item *item = &admin->items[i];
+        item->setting_count = u->credential_count;
+        item->settings = cnk_arena_alloc(&admin->arena, (u->credential_count + 1) * sizeof *item->settings);
+        if (item->settings == NULL) rc = CHRONIK_ENOMEM;
+        for (size_t c = 0; c < u->credential_count && rc == 0; c++) {
+            item->settings[c].name = (cnk_text){NULL, 0};
+            rc = add_credential(admin, u->name, &u->credentials[c], &item->settings[c].value);
+        }
+    }
+    return cnk_admin_start(admin, rc, &op->admin);
+}
+
+void cnk_broker_alter_users_cancel(cnk_alter_users *op) {
+    if (op->admin) cnk_admin_end(op->admin, CHRONIK_ECANCELED);
+}
+
+static cnk_publisher *publisher(const cnk_admin *admin) { return admin->home->broker->publisher; }
+
+/* What may come from another node is read with care. */
+static int check(const cnk_admin *admin, const cnk_admin_item *item) {
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(publisher(admin)));
+    for (size_t i = 0; i < item->setting_count; i++) {
+        cnk_meta_user user;
+        cnk_reader r = cnk_reader_of(item->settings[i].value.p, item->settings[i].value.len);
+        if (cnk_meta_user_read(&r, &user) != 0) return CHRONIK_EINVALIDREQUEST;
+        const cnk_text name = {user.name, user.name_len};
+        if (user.credential.iterations == 0 && cnk_meta_user_find(head, name, user.credential.mechanism) == NULL)
+            return CHRONIK_ENOTFOUND;
+        if (user.credential.iterations > 0 && head->users && head->users->count >= CNK_USERS_MAX)
+            return CHRONIK_EINVALIDREQUEST;
+    }
+    return 0;
+}
+
+void cnk_admin_alter_users(cnk_admin *admin) {
+    size_t good = 0;
+    for (size_t i = 0; i < admin->item_count; i++) {
+        admin->items[i].error = check(admin, &admin->items[i]);
+        good += admin->items[i].error == 0;
+    }
+    if (good == 0) {
+        cnk_admin_home_committed(admin);
+        return;
+    }
+    admin->wait.run = propose;
+    cnk_shard_features_when_marked(admin->home->broker, &admin->wait);
+}
+
+/* The feature comes before the first record that needs it. */
+static void propose(cnk_wait *wait, int code) {
+    cnk_admin *admin = CNK_CONTAINER(wait, cnk_admin, wait);
+    cnk_meta *meta = cnk_publisher_meta(publisher(admin));
+    cnk_meta_command command;
+    cnk_meta_command_init(&command);
+    if (cnk_meta_image_head(meta)->features[CNK_FEATURE_SECURITY] == 0)
+        cnk_meta_command_feature(&command, CNK_FEATURE_SECURITY, 1);
+    for (size_t i = 0; i < admin->item_count; i++)
+        for (size_t s = 0; admin->items[i].error == 0 && s < admin->items[i].setting_count; s++)
+            cnk_meta_command_user(&command, admin->items[i].settings[s].value);
+    if (code == 0) code = cnk_meta_propose(meta, cnk_publisher_replica(publisher(admin)), &command, &admin->version);
+    cnk_meta_command_free(&command);
+    cnk_admin_home_everywhere(admin, code);
+}
+
+static void answer(cnk_admin *admin, int code) {
+    cnk_alter_users *op = admin->op;
+    for (size_t i = 0; i < admin->item_count; i++) op->users[i].error = code != 0 ? code : admin->items[i].error;
+    op->admin = NULL;
+    op->done(op);
+}

@@ -1,0 +1,103 @@
+/* Keeps deletion at work while disks are full, since that is how they get room again.
+ *
+ * A deletion is an entry of the log, so it cannot pass data for which a member has no room. Hence:
+ *  - while a majority of a group is full, its leader takes no data;
+ *  - one that has taken too much already steps down (lib/replication/raft), until somebody is elected whose log ends where a majority's does;
+ *  - a full node is sent no data, which would hold up its connection (lib/replication/cluster);
+ *  - a full member is told where the log begins, and deletes up to there without the entry.
+ *
+ * For the partitions of consumer groups, a node counts as full only once its WAL's headroom is used up, too.
+ *
+ * Owner: the shard's thread. */
+#include "broker/controller/controller.h"
+#include "broker/controller/disk_full.h"
+#include "broker/shard/peers.h"
+#include "broker/shard/rpc_client.h"
+#include "replication/cluster/pairs.h"
+
+#define TELL_LOOKS 25u
+#define START_BYTES 16u
+#define STARTS_MAX 4096u /* in one message */
+
+static bool is_any_other_full(const cnk_nodes *n) {
+    for (size_t i = 0; i < n->known_count; i++)
+        if (cnk_cluster_full(n->cluster, n->known[i].id)) return true;
+    return false;
+}
+
+/* Counts the full nodes with at most this headroom. A sole voter's own log refuses. */
+static bool is_majority_full(const cnk_nodes *n, const cnk_replica *r, cnk_headroom at_most) {
+    const cnk_voters *voters = &cnk_replica_config_of(r)->new_;
+    size_t full = 0;
+    for (size_t i = 0; i < voters->count; i++) {
+        const int32_t node = voters->voter[i].node;
+        full += cnk_cluster_full(n->cluster, node) && cnk_cluster_condition(n->cluster, node).headroom <= at_most;
+    }
+    return voters->count > 1 && full * 2 >= voters->count;
+}
+
+/* ---- where logs begin ---- */
+
+static void send_starts(const cnk_nodes *n, int32_t node, cnk_writer *w) {
+    if (w->error == 0 && w->len > 0) cnk_shard_rpc_notify_about(n, node, cnk_load_le64(w->data), CNK_ASK_CUT, w);
+    w->len = 0;
+}
+
+/* For each partition: u64 stream · i64 its start. One message is for one shard of the node. */
+static void tell_starts(const cnk_nodes *n, int32_t node) {
+    const uint64_t member = cnk_shard_peers_member(n, node);
+    const cnk_partition *p;
+    cnk_writer w;
+    uint64_t has;
+    unsigned to = 0;
+    cnk_writer_growing(&w, 0);
+    for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
+        if (p->replica == NULL || p->gone || cnk_replica_match(p->replica, member, &has) != 0) continue;
+        const int64_t start = cnk_log_start(cnk_replica_log(p->replica));
+        if (start == 0 || has >= cnk_replica_commit_index(p->replica)) continue;
+        const unsigned shard = cnk_pair_shard_of(n->cluster, node, p->stream);
+        if (shard != to || w.len >= STARTS_MAX * START_BYTES) send_starts(n, node, &w);
+        to = shard;
+        cnk_write_le64(&w, p->stream);
+        cnk_write_le64(&w, (uint64_t)start);
+    }
+    send_starts(n, node, &w);
+    cnk_writer_free(&w);
+}
+
+/* What fails is told again. */
+int cnk_controller_disk_full_cut_asked(cnk_nodes *n, const cnk_asked *asked, cnk_reader question) {
+    if (cnk_reader_left(&question) % START_BYTES != 0) return CHRONIK_EPROTO;
+    while (cnk_reader_left(&question) > 0) {
+        const cnk_partition *p = cnk_shard_partition(cnk_nodes_shard(n), cnk_read_le64(&question));
+        const int64_t start = (int64_t)cnk_read_le64(&question);
+        if (p && p->replica && !p->gone) (void)cnk_replica_trim_ahead(p->replica, start);
+    }
+    cnk_cluster_answer(n->cluster, asked, 0, NULL);
+    return 0;
+}
+
+/* ---- looking ---- */
+
+/* Followers are told, too, since they may lead at any moment. */
+static void tell_replicas(const cnk_nodes *n) {
+    const cnk_partition *p;
+    bool writable = false;
+    for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
+        if (p->replica == NULL) continue;
+        const bool priority = cnk_wal_stream_has_priority(cnk_replica_stream(p->replica));
+        const bool full = is_majority_full(n, p->replica, priority ? CNK_HEADROOM_NONE : CNK_HEADROOM_AMPLE) &&
+                          !BROKER_BUG(TAKES_DATA);
+        if (priority) cnk_replica_nearly_full_set(p->replica, is_majority_full(n, p->replica, CNK_HEADROOM_LOW));
+        writable |= cnk_replica_full_set(p->replica, full) && !full;
+    }
+    if (writable) cnk_replica_shard_writable(cnk_nodes_shard(n)->replicas);
+}
+
+void cnk_controller_disk_full_look(cnk_nodes *n) {
+    const bool was = n->controller->full_looks > 0;
+    n->controller->full_looks = is_any_other_full(n) ? n->controller->full_looks + 1 : 0;
+    if (was || n->controller->full_looks > 0) tell_replicas(n);
+    for (size_t i = 0; n->controller->full_looks % TELL_LOOKS == 1 && i < n->known_count; i++)
+        if (cnk_cluster_full(n->cluster, n->known[i].id) && !BROKER_BUG(KEEPS_DELETED)) tell_starts(n, n->known[i].id);
+}

@@ -1,0 +1,153 @@
+/* A node that is up is not always a copy of its partitions. Its beats say so for the node as a whole, and node_loss.c goes by that.
+ * Like the free space, this is told only by a broker that tells its release.
+ *
+ * After a restart the others compare this node with its last life, which was doubtful already. So two empty files in the data directory
+ * keep the doubts. A job syncs each with its directory, and a node that starts waits for that. Earlier releases ignore them.
+ *
+ *     older    the node has lost synced data, and has not caught up yet. The log's own mark (wal/torn.c) keeps its replicas unsure
+ *     halted   the partitions that are only here are halted (halt.c)
+ *
+ * Owner: shard 0's thread. */
+#include "broker/controller/doubts.h"
+
+#include <stdio.h>
+
+#include "broker/controller/controller.h"
+#include "broker/controller/halt.h"
+#include "broker/controller/op_readiness.h"
+
+#define MARK_OLDER "older"
+#define MARK_HALTED "halted"
+
+enum { PATH_BYTES = 4200 };
+
+static void set_marks(cnk_nodes *n);
+
+static int open_mark(const cnk_broker *broker, const char *name, unsigned flags, chronik_error *err) {
+    char path[PATH_BYTES];
+    const chronik_io *io = broker->io;
+    chronik_file *file = NULL;
+    snprintf(path, sizeof path, "%s/%s", broker->options.data_dir, name);
+    const int rc = io->disk_ops->open(io->disk, path, flags, err, &file);
+    io->disk_ops->close(io->disk, file);
+    return rc;
+}
+
+static int delete_mark(const cnk_broker *broker, const char *name, chronik_error *err) {
+    char path[PATH_BYTES];
+    snprintf(path, sizeof path, "%s/%s", broker->options.data_dir, name);
+    const int rc = broker->io->disk_ops->unlink(broker->io->disk, path, err);
+    return rc == CHRONIK_ENOTFOUND ? 0 : rc;
+}
+
+static int64_t write_step(chronik_job *job) {
+    cnk_controller *c = CNK_CONTAINER(job, cnk_controller, doubts.write.job);
+    const cnk_broker *broker = c->nodes.broker;
+    cnk_mark_write *w = &c->doubts.write;
+    w->code = w->wanted ? open_mark(broker, w->name, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE, &w->why)
+                        : delete_mark(broker, w->name, &w->why);
+    if (w->code == 0) w->code = broker->io->disk_ops->sync_dir(broker->io->disk, broker->options.data_dir, &w->why);
+    return CHRONIK_JOB_DONE;
+}
+
+/* After a failure the next look tries again. */
+static void on_written(chronik_job *job) {
+    cnk_controller *c = CNK_CONTAINER(job, cnk_controller, doubts.write.job);
+    const cnk_mark_write *w = &c->doubts.write;
+    c->doubts.writing = false;
+    if (w->code == 0) {
+        *w->marked = w->wanted;
+        set_marks(&c->nodes);
+    } else if (w->wanted && !c->doubts.told) {
+        c->doubts.told = true;
+        cnk_shard_notice(c->nodes.shard, w->code,
+                         "cannot record that this node has lost synced data, so a restart may forget it: %s",
+                         w->why.text);
+    }
+    cnk_shard_release(c->nodes.shard);
+}
+
+static void set_mark(cnk_nodes *n, const char *name, bool wanted, bool *marked) {
+    cnk_controller *c = n->controller;
+    const chronik_io *io = n->broker->io;
+    if (wanted == *marked || c->doubts.writing || n->broker->options.data_dir == NULL) return;
+    c->doubts.writing = true;
+    c->doubts.write = (cnk_mark_write){.job = {.loop = n->shard->loop, .step = write_step, .done = on_written},
+                                       .name = name,
+                                       .wanted = wanted,
+                                       .why = CHRONIK_ERROR_INIT};
+    c->doubts.write.marked = marked;
+    cnk_shard_hold(n->shard);
+    io->jobs_ops->submit(io->jobs, CHRONIK_LANE_BACKGROUND, &c->doubts.write.job);
+}
+
+static void set_marks(cnk_nodes *n) {
+    cnk_controller *c = n->controller;
+    set_mark(n, MARK_HALTED, !cnk_controller_halt_is_whole(n), &c->doubts.marked_halted);
+    set_mark(n, MARK_OLDER, c->doubts.older, &c->doubts.marked_older);
+}
+
+void cnk_controller_doubts_mark(cnk_nodes *n) {
+    if (!n->shard->stopping) set_marks(n);
+}
+
+bool cnk_controller_doubts_are_unmarked(const cnk_nodes *n) {
+    const cnk_controller *c = n->controller;
+    return c->doubts.writing && c->doubts.write.wanted && !c->doubts.told;
+}
+
+void cnk_controller_doubts_recall(cnk_nodes *n) {
+    cnk_controller *c = n->controller;
+    if (n->broker->options.data_dir == NULL) return;
+    c->doubts.marked_older = open_mark(n->broker, MARK_OLDER, CHRONIK_OPEN_READ, NULL) != CHRONIK_ENOTFOUND;
+    c->doubts.marked_halted = open_mark(n->broker, MARK_HALTED, CHRONIK_OPEN_READ, NULL) != CHRONIK_ENOTFOUND;
+    c->doubts.older = c->doubts.marked_older;
+    if (c->doubts.marked_halted) atomic_store(&c->shared.halt, CNK_HALT_HALTED);
+    atomic_store(&n->lacks_data, c->doubts.marked_halted);
+}
+
+/* Whoever leads a partition has all its records. Without a leader, nobody can tell what this node lacks. */
+static bool shares_leaderless_partition(const cnk_nodes *n) {
+    const cnk_meta_image *image = n->shard->image;
+    for (size_t t = 0; t < image->held_count; t++)
+        for (int32_t i = 0; i < image->by_id[t]->partition_total; i++) {
+            const cnk_meta_partition *p = &image->by_id[t]->partitions[i];
+            if (p->state != CNK_PARTITION_ONLINE || cnk_cluster_up(n->cluster, cnk_leader_of(p->leader).id)) continue;
+            const cnk_meta_list previous = cnk_meta_move_begin(image->by_id[t], i).previous;
+            if (cnk_meta_list_has(&previous, n->broker->options.node_id) ||
+                (p->replica_count > 1 && cnk_shard_has(n->shard, p)))
+                return true;
+        }
+    return false;
+}
+
+static bool has_unsure_replicas(const cnk_nodes *n) {
+    bool unsure = cnk_replica_shard_unsure_count(n->shard->replicas) > 0;
+    for (size_t i = 1; i < n->broker->shard_count; i++) unsure |= n->broker->shards[i].nodes->report.stats.unsure > 0;
+    return unsure;
+}
+
+/* An older directory may lack a partition altogether, and then has no unsure replica of it. */
+static uint8_t doubts_of(const cnk_nodes *n) {
+    cnk_tier *tier = n->broker->options.tier;
+    const bool older = n->controller->doubts.older || atomic_load(&cnk_controller_shared(n)->older);
+    const bool unsure = !n->confirmed || ((older || has_unsure_replicas(n)) && shares_leaderless_partition(n));
+    const bool halted = n->confirmed && cnk_controller_halt_count(n) > 0;
+    bool damaged = n->damage.by_stream.count > 0 || (tier && cnk_tier_damage_count(tier) != n->damage.tier_found);
+    for (size_t i = 1; i < n->broker->shard_count; i++) damaged |= n->broker->shards[i].nodes->report.stats.damaged > 0;
+    return (uint8_t)((unsure ? CNK_DOUBT_UNSURE : 0) | (damaged ? CNK_DOUBT_DAMAGED : 0) |
+                     (halted ? CNK_DOUBT_OLDER : 0));
+}
+
+void cnk_controller_doubts_look(cnk_nodes *n) {
+    if (n->controller->doubts.older && cnk_broker_caught_up(n->broker) && !has_unsure_replicas(n) &&
+        !shares_leaderless_partition(n))
+        n->controller->doubts.older = false;
+    cnk_controller_doubts_mark(n);
+    if (n->broker->options.release == 0) return;
+    cnk_condition own = cnk_cluster_condition(n->cluster, n->broker->options.node_id);
+    const uint8_t doubts = doubts_of(n);
+    if (own.doubts == doubts) return;
+    own.doubts = doubts;
+    cnk_cluster_condition_set(n->cluster, own);
+}

@@ -1,0 +1,293 @@
+/* See dead_letters.h, and the rule J6 in README.md. A queue has one batch of letters under way.
+ *
+ *   choose the records ─► their ARCHIVING is committed ─► check the topic ─► read ─► build ─► produce ─► archive
+ *
+ * After any failure the records stay ARCHIVING, and all steps begin again after a pause. The group may be deleted or
+ * reset during that pause, so the next try first checks the state's opener. */
+#include "broker/delivery/dead_letters.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/delivery/bugs.h"
+#include "broker/delivery/letter_batch.h"
+#include "broker/delivery/letter_topic.h"
+#include "broker/request/op_produce.h"
+#include "broker/shard/publish.h"
+#include "platform/base/mem.h"
+#include "replication/meta/group_config.h"
+
+#define TEXT(s) s, sizeof(s) - 1
+enum { TIMEOUT_MS = 10000, READ_BYTES = 1 << 20 };
+enum { HEADERS_BYTES_MAX = 64 << 10 }; /* that a letter adds to its record */
+
+static const cnk_context as_broker = {.anywhere = CNK_ANYWHERE_BROKER};
+
+typedef struct cnk_letters {
+    cnk_share_queue *queue; /* a reference */
+    uint64_t version;       /* of the window, when the records were chosen */
+    uint64_t verify;        /* the queue's call that must find its opener; 0: none */
+    bool started;
+    char target[CNK_TOPIC_NAME_MAX + 1];
+    cnk_letter_batch batch;
+    cnk_turn turn;
+    int error; /* the job's */
+    cnk_writer data;
+    cnk_produce produce;
+    cnk_produce_part part;
+    cnk_context creator;
+    cnk_create_topics create;
+    cnk_create_topic created;
+    cnk_letter_topic options; /* of `created` */
+} letters;
+
+/* ---- the end of a batch ----------------------------------------------------------------------------------------- */
+
+static void letters_free(letters *l) {
+    cnk_share_queue *q = l->queue;
+    q->letters.open = NULL;
+    cnk_delivery_block_unref(q->shard, l->batch.block);
+    cnk_writer_free(&l->data);
+    cnk_free(l);
+    if (cnk_delivery_unref(q)) cnk_delivery_work_soon(q);
+}
+
+/* Without memory, the remaining records get a second letter. */
+static void archive(letters *l, bool written) {
+    cnk_share_queue *q = l->queue;
+    int rc = 0;
+    for (size_t i = 0; i < l->batch.count && rc == 0; i++)
+        rc = cnk_delivery_window_archive(&q->window, l->batch.letters[i].offset, written);
+    cnk_free(q->letters.why);
+    q->letters.why = NULL;
+    q->letters.retry = (cnk_queue_retry){0};
+    if (q->p && rc != 0) cnk_delivery_retry_later(q, &q->letters.retry);
+    if (q->p) cnk_delivery_changed(q);
+    letters_free(l);
+}
+
+static void try_later(letters *l) {
+    cnk_share_queue *q = l->queue;
+    if (q->p) {
+        cnk_delivery_refresh(q);
+        cnk_delivery_retry_later(q, &q->letters.retry);
+    }
+    letters_free(l);
+}
+
+/* Each new reason is logged once. */
+static void fail(letters *l, int code, const char *reason) {
+    cnk_share_queue *q = l->queue;
+    char why[CNK_DELIVERY_WHY_BYTES];
+    const int len = snprintf(why, sizeof why, "dead letters wait, because topic %s cannot take them: %.200s", l->target,
+                             reason ? reason : chronik_strerror(code));
+    if (why[len - 1] == '.') why[len - 1] = 0; /* it stands inside other sentences */
+    cnk_counter_add(&q->window.stats[CNK_QUEUE_LETTER_FAILURES], 1);
+    if (q->p && (q->letters.why == NULL || strcmp(q->letters.why, why) != 0)) {
+        cnk_delivery_notice(q, code, why);
+        cnk_free(q->letters.why);
+        q->letters.why = cnk_strdup(why);
+    }
+    if (DELIVERY_BUG(LETTER_DROPPED))
+        archive(l, true);
+    else
+        try_later(l);
+}
+
+/* ---- read, build, produce --------------------------------------------------------------------------------------- */
+
+static void produced(cnk_produce *op) {
+    letters *l = CNK_CONTAINER(op, letters, produce);
+    if (l->part.error != 0) {
+        fail(l, l->part.error, l->part.error_text);
+        return;
+    }
+    cnk_counter_add(&l->queue->window.stats[CNK_QUEUE_LETTERS], l->batch.count);
+    archive(l, true);
+}
+
+static void produce(letters *l) {
+    l->part.data = l->data.data;
+    l->part.len = (uint32_t)l->data.len;
+    l->produce = (cnk_produce){.context = &as_broker,
+                               .acks = -1,
+                               .timeout_ms = TIMEOUT_MS,
+                               .version = CNK_PRODUCE_VERSION_INTERNAL,
+                               .parts = &l->part,
+                               .part_count = 1,
+                               .done = produced};
+    const int rc = cnk_broker_produce(l->queue->shard, &l->produce);
+    if (rc < 0) l->part.error = rc;
+    if (rc != CNK_PENDING) produced(&l->produce);
+}
+
+static int64_t build_step(chronik_job *job) {
+    letters *l = CNK_CONTAINER(job, letters, turn.job);
+    l->error = cnk_delivery_letter_batch_build(&l->batch, &l->data);
+    return CHRONIK_JOB_DONE;
+}
+
+static void built(chronik_job *job) {
+    letters *l = CNK_CONTAINER(job, letters, turn.job);
+    cnk_turn_end(l->queue->shard);
+    cnk_delivery_block_unref(l->queue->shard, l->batch.block);
+    l->batch.block = NULL;
+    if (l->queue->p == NULL)
+        letters_free(l);
+    else if (l->error != 0)
+        fail(l, l->error, l->error == CHRONIK_ETOOLARGE ? "raise its max.message.bytes" : NULL);
+    else
+        produce(l);
+}
+
+static void build(letters *l) {
+    cnk_shard *shard = l->queue->shard;
+    l->batch.now_ms = cnk_shard_wall_ms(shard);
+    l->turn.job = (chronik_job){.loop = shard->loop, .step = build_step, .done = built};
+    cnk_turn_take(shard, &l->turn);
+}
+
+static void read_records(letters *l, uint32_t bytes);
+
+static void on_read(cnk_block *b) {
+    letters *l = b->arg;
+    cnk_delivery_block_unref(b->shard, l->batch.block);
+    l->batch.block = b;
+    if (l->queue->p == NULL || b->error == CHRONIK_EAGAIN)
+        try_later(l);
+    else if (b->error == CHRONIK_ECORRUPTMESSAGE && b->bytes_max > 1)
+        read_records(l, 1); /* the damage may be in a later batch */
+    else if (b->error == 0 || b->error == CHRONIK_ECORRUPTMESSAGE || b->error == CHRONIK_EOFFSETRANGE)
+        build(l);
+    else
+        fail(l, b->error, "the records to copy cannot be read; check the disk and the object store");
+}
+
+static void read_records(letters *l, uint32_t bytes) {
+    const cnk_block asked = {
+        .from = l->batch.letters[0].offset, .bytes_max = bytes, .tenant = l->queue->tenant, .done = on_read, .arg = l};
+    if (cnk_delivery_block_read(l->queue->p, &asked) != 0) try_later(l);
+}
+
+/* ---- the topic -------------------------------------------------------------------------------------------------- */
+
+/* The broker's default policy may be to compact. A codec takes a sixteenth of the limit (see send_to). */
+size_t cnk_delivery_letter_topic(const cnk_shard *shard, uint32_t job_bytes_max, cnk_letter_topic *ret) {
+    const cnk_meta_options *options = cnk_publisher_meta_options(shard->broker->publisher);
+    const char *usual = cnk_meta_broker_value(shard->image, options, "message.max.bytes");
+    const int64_t needed = ((int64_t)job_bytes_max + HEADERS_BYTES_MAX) * 16 / 15;
+    snprintf(ret->bytes_max, sizeof ret->bytes_max, "%d", needed < INT32_MAX ? (int)needed : INT32_MAX);
+    ret->settings[0] = (cnk_topic_setting){{TEXT(CNK_TOPIC_TAKES_LETTERS)}, {TEXT("true")}};
+    ret->settings[1] = (cnk_topic_setting){{TEXT("cleanup.policy")}, {TEXT("delete")}};
+    ret->settings[2] = (cnk_topic_setting){{TEXT("max.message.bytes")}, cnk_text_of(ret->bytes_max)};
+    if (!usual) usual = cnk_topic_option_find("max.message.bytes", strlen("max.message.bytes"))->default_value;
+    return CNK_LETTER_TOPIC_SETTINGS - (strtoll(usual, NULL, 10) >= needed);
+}
+
+static void created(cnk_create_topics *op) {
+    letters *l = CNK_CONTAINER(op, letters, create);
+    if (l->created.error == 0 || l->created.error == CHRONIK_ETOPICEXISTS)
+        try_later(l);
+    else
+        fail(l, l->created.error, l->created.error_text[0] ? l->created.error_text : NULL);
+}
+
+/* The topic counts for the user whose fetch has loaded the queue. The leader of the metadata needs only the tenant. */
+static void create_topic(letters *l) {
+    const cnk_shard *shard = l->queue->shard;
+    const cnk_meta_topic *jobs = cnk_meta_topic_any_by_id(shard->image, &l->queue->p->topic_id);
+    const size_t count = cnk_delivery_letter_topic(shard, jobs ? jobs->settings.max_message_bytes : 0, &l->options);
+    l->created = (cnk_create_topic){.name = cnk_text_of(l->target),
+                                    .partitions = -1,
+                                    .replication = -1,
+                                    .settings = l->options.settings,
+                                    .setting_count = count};
+    l->creator = (cnk_context){.tenant = l->queue->tenant, .principal = cnk_text_of("")};
+    l->create = (cnk_create_topics){.context = &l->creator,
+                                    .timeout_ms = TIMEOUT_MS,
+                                    .lenient = true,
+                                    .topics = &l->created,
+                                    .topic_count = 1,
+                                    .done = created};
+    const int rc = cnk_broker_create_topics(l->queue->shard, &l->create);
+    if (rc < 0) l->created.error = rc;
+    if (rc != CNK_PENDING) created(&l->create);
+}
+
+static void send_to(letters *l, const cnk_meta_topic *topic, bool copy) {
+    const uint32_t most = topic->settings.max_message_bytes;
+    l->part.route = (cnk_route){.topic_id = topic->id, .partition = l->batch.partition % topic->partition_count};
+    /* A codec makes random data a little larger. */
+    l->batch.bytes_max = topic->settings.codec == CNK_TOPIC_CODEC_PRODUCER ? most : most - most / 16;
+    if (copy)
+        read_records(l, l->batch.count > 1 ? READ_BYTES : 1);
+    else
+        build(l);
+}
+
+/* The batch starts again after that call. */
+static void await_opener(letters *l) {
+    cnk_share_queue *q = l->queue;
+    l->started = false;
+    if (q->state.wanted < l->verify) q->state.wanted = l->verify;
+}
+
+static void start(letters *l) {
+    const cnk_share_queue *q = l->queue;
+    const cnk_group_settings s = cnk_meta_group_settings(q->shard->image, q->group);
+    const cnk_meta_topic *topic =
+        cnk_meta_topic_by_name(q->shard->image, s.dead_letter_topic, strlen(s.dead_letter_topic));
+    snprintf(l->target, sizeof l->target, "%s", s.dead_letter_topic);
+    l->started = true;
+    const char *why = NULL;
+    const int rc = cnk_group_letter_topic_check(q->shard->image, &s, &why);
+    if (!q->window.rules.dead_letters)
+        archive(l, false);
+    else if (rc != 0)
+        fail(l, rc, why);
+    else if (q->state.verified < l->verify)
+        await_opener(l);
+    else if (topic == NULL)
+        create_topic(l);
+    else
+        send_to(l, topic, s.dead_letter_copy);
+}
+
+/* ---- the start of a batch --------------------------------------------------------------------------------------- */
+
+static void choose(cnk_share_queue *q) {
+    const cnk_delivery_window *w = &q->window;
+    letters *l = cnk_calloc(1, sizeof *l);
+    if (l == NULL) {
+        cnk_delivery_retry_later(q, &q->letters.retry);
+        return;
+    }
+    cnk_letter_batch *b = &l->batch;
+    for (size_t i = 0; i < w->count; i++) {
+        const cnk_window_span *s = &w->spans[i];
+        if (s->state != CNK_SHARE_ARCHIVING) continue;
+        for (int64_t offset = s->first; offset <= s->last && b->count < CNK_LETTERS_MAX; offset++)
+            b->letters[b->count++] = (cnk_letter){offset, s->count, s->cause};
+    }
+    b->group = q->group;
+    b->partition = q->p->number;
+    snprintf(b->topic, sizeof b->topic, "%s", cnk_delivery_topic_name(q));
+    cnk_uuid_format(&q->p->topic_id, b->topic_id);
+    cnk_writer_growing(&l->data, 0);
+    l->verify = q->letters.retry.pause_ms > 0 ? q->state.calls + 1 : 0;
+    l->version = w->version;
+    l->queue = q;
+    q->letters.open = l;
+    q->refs++;
+}
+
+void cnk_delivery_letters_send(cnk_share_queue *q) {
+    if (q->window.totals.archiving == 0 || q->window.now_ms < q->letters.retry.at_ms) return;
+    if (q->letters.open == NULL) choose(q);
+    letters *l = q->letters.open;
+    if (l && !l->started && q->state.committed >= l->version) start(l);
+}
+
+void cnk_delivery_letters_cancel(cnk_share_queue *q) {
+    if (q->letters.open && !q->letters.open->started) letters_free(q->letters.open);
+}

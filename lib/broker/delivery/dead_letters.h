@@ -1,0 +1,10 @@
+/* Writes a queue's ARCHIVING records to its group's dead-letter topic. For the partition's shard. */
+#ifndef CNK_DELIVERY_DEAD_LETTERS_H
+#define CNK_DELIVERY_DEAD_LETTERS_H
+
+#include "broker/delivery/queue.h"
+
+void cnk_delivery_letters_send(cnk_share_queue *q);   /* takes the next step, if one is due */
+void cnk_delivery_letters_cancel(cnk_share_queue *q); /* the queue is dropped; steps under way end by themselves */
+
+#endif

@@ -1,0 +1,133 @@
+/* Acknowledges and fetches the records of a share group (KIP-932). broker/core/broker.h has the rules of all operations. */
+#ifndef CNK_DELIVERY_OP_SHARE_H
+#define CNK_DELIVERY_OP_SHARE_H
+
+#include "broker/shard/context.h"
+
+#define CNK_SHARE_DELAY_MAX_MS 86400000 /* of a RELEASE's own delay */
+#define CNK_SHARE_COMMIT_MS 5000        /* the longest wait for a commit */
+
+/* Kafka's numbers, and one of our own. */
+typedef enum cnk_share_ack_type {
+    CNK_ACK_GAP, /* the offset has no record */
+    CNK_ACK_ACCEPT,
+    CNK_ACK_RELEASE,
+    CNK_ACK_REJECT,
+    CNK_ACK_RENEW,
+    CNK_ACK_UNTAKEN, /* no worker has seen the record: it is available at once, and the delivery does not count */
+    CNK_ACK_TYPES
+} cnk_share_ack_type;
+
+typedef struct cnk_share_ack {
+    int64_t first, last;
+    uint8_t type;
+    bool own_delay; /* RELEASE: delay_ms replaces the group's backoff */
+    int32_t delay_ms;
+    /* UNTAKEN: a program had taken the record, and has closed its worker. The delivery counts, and the attempt is excused
+     * (J8). A leader of an earlier release ignores the flag. */
+    bool begun;
+    /* An offset below the group's start is refused like a lost lock. Otherwise it is ignored, as Kafka does. A leader of an
+     * earlier release ignores the flag. */
+    bool strict;
+} cnk_share_ack;
+
+/* Offsets that the member has locked. In a compacted batch, some may have no record: acknowledge these as GAP. */
+typedef struct cnk_share_acquired {
+    int64_t first, last;
+    int16_t deliveries; /* this one included */
+} cnk_share_acquired;
+
+/* A queue's records, as its leader sees them. */
+typedef struct cnk_share_counts {
+    bool loaded;   /* false: the queue is not in memory, so nothing is locked. The state's READ has its counts */
+    int64_t start; /* the oldest unfinished offset */
+    int64_t lag;   /* unfinished offsets below the high watermark: the sum of the next four */
+    int64_t waiting, locked, delayed, archiving;
+    int64_t failing_offset; /* the unfinished record with the most deliveries; -1: none */
+    int16_t failing_deliveries;
+    bool full;           /* a limit on locks, unfinished records or memory holds new records back */
+    bool unfetched;      /* no fetch has come for a lock's time, or none has loaded the queue */
+    cnk_text letter_why; /* the reason why dead letters cannot be written; p NULL: they can */
+    cnk_text trouble;    /* sentences on all that holds records back, also if not `loaded`; p NULL: nothing does */
+} cnk_share_counts;
+
+typedef struct cnk_share_part {
+    /* asked */
+    cnk_route route;
+    const cnk_share_ack *acks; /* sorted and disjoint; applied all or none */
+    size_t ack_count;
+    bool release; /* after the acknowledgements, the member's other locks end */
+    bool fetch;
+    /* The partition is new to the member, so the leader first checks that its state has not been reset. It clears the
+     * flag when it has. Pass the answered value to the next fetch. */
+    bool fresh;
+    int known_error; /* the member has been told of it, so it does not end the wait for records */
+    /* answered; memory lasts until `_end` */
+    int error;
+    /* 0: the acknowledgements are committed. ERECORDSTATE: the member lacks a lock, or may not renew. EINVALIDREQUEST:
+     * they are malformed. After ETIMEDOUT, ECANCELED and the errors of a lost leader, they may still take effect. */
+    int ack_error;
+    cnk_share_acquired *acquired; /* sorted */
+    size_t acquired_count;
+    struct iovec *slices; /* whole batches; they may also hold records that are not acquired */
+    size_t slice_count;
+    uint32_t bytes;
+    bool available;          /* with `watch` */
+    cnk_share_counts counts; /* with `describe` */
+} cnk_share_part;
+
+typedef struct cnk_share_op cnk_share_op;
+struct cnk_share_op {
+    /* asked */
+    const cnk_context *context; /* needs READ on the group and the topics; with `describe`, DESCRIBE */
+    cnk_text group;
+    uint64_t holder; /* cnk_broker_share_holder */
+    int32_t max_wait_ms;
+    uint32_t min_bytes, bytes_max; /* the first batch is served whatever its size */
+    int32_t records_max;           /* 0: nothing is acquired */
+    int32_t range_records;         /* an acquired range ends with the batch that fills it; 0: no limit */
+    bool exact;                    /* else records_max is rounded up to a batch's end */
+    bool count_first;              /* the delivery counts are committed before the answer, with the acknowledgements */
+    bool watch;                    /* waits like a fetch, but acquires nothing. So it may be cancelled at no cost */
+    bool describe;                 /* only answers `counts` */
+    bool remote;                   /* the holder is another process, so its job cannot crash the leader (J8) */
+    size_t first;                  /* the part whose turn it is */
+    cnk_share_part *parts;         /* each partition once */
+    size_t part_count;
+    void (*done)(cnk_share_op *op);
+    void *arg;
+    /* answered */
+    size_t next; /* `first` for the next fetch */
+    int32_t lock_ms;
+    /* the broker's */
+    struct cnk_delivery_call *call;
+    struct cnk_forward *forward; /* instead of the call */
+};
+
+/* Applies the acknowledgements, acquires records, and waits for the commit. A fetch waits up to max_wait_ms for records,
+ * and up to a second for a state that loads or a read from disk. Also returns EGROUPAUTH.
+ *
+ * In a cluster, an operation of one part is forwarded if its context has `anywhere`. It runs at most once.
+ * ELEADERUNAVAILABLE means: pause, then ask again. If an answer is lost, its locks expire. */
+int cnk_broker_share(cnk_shard *shard, cnk_share_op *op);
+/* Cuts the operation short; `done` still follows. A part that still answers acquired records holds their locks. */
+void cnk_broker_share_cancel(cnk_share_op *op);
+/* Ends the wait for new records. It has no effect on a forwarded operation. */
+void cnk_broker_share_hurry(cnk_share_op *op);
+/* Gives the answer's memory back. Once, after CNK_DONE or `done`; also after cnk_broker_free. */
+void cnk_broker_share_end(cnk_share_op *op);
+
+/* Returns the name of a member's locks. A member in this process passes a random number as its connection. */
+uint64_t cnk_broker_share_holder(cnk_text group, cnk_text member, cnk_text principal, uint64_t connection);
+
+/* Counts a session of a tenant, which may be 0. False: the tenant holds nine times as many as are still free. */
+bool cnk_broker_share_tenant_begin(cnk_shard *shard, uint64_t tenant);
+/* Ends a session that cnk_broker_share_tenant_begin has counted. */
+void cnk_broker_share_tenant_end(cnk_shard *shard, uint64_t tenant);
+/* Counts a session. False: the node has group.share.max.share.sessions already. */
+bool cnk_broker_share_session_begin(cnk_shard *shard);
+/* Ends the session, and its locks on this node. None of its operations may be under way. The locked records use up an
+ * attempt only if the member has ended the session (J8). */
+void cnk_broker_share_session_end(cnk_shard *shard, uint64_t holder, bool by_member);
+
+#endif

@@ -1,0 +1,246 @@
+/* A wrong clock could delete everything. A jump is a step of over an hour against the monotonic clock, or against the last
+ * stored reading at a start. So a long stop and a suspended machine count as jumps, too.
+ *
+ *  - After a jump forward, the trusted time runs on from where it was. A jump back undoes that.
+ *  - A jump is trusted once the clock has stayed beyond it for the grace period, also over restarts. So a program that runs
+ *    once a day expires by the time of an earlier run.
+ *  - A limit shorter than the grace period waits for its own length: all data from before the jump is that old then.
+ *  - Every wait lasts an hour at least. While a disk is short of space, it ends after that hour.
+ *
+ * Shard 0 stores a reading at the start and every NOTE_NS. Where none is stored, the newest records' timestamps stand in. */
+#include "broker/housekeeping/clock.h"
+
+#include <stdlib.h>
+
+#include "broker/housekeeping/clock_file.h"
+#include "broker/housekeeping/limits.h"
+#include "platform/base/assert.h"
+#include "platform/base/mem.h"
+
+#define JUMP_MS INT64_C(3600000)
+#define NOTE_NS UINT64_C(600000000000)
+
+typedef struct cnk_clock {
+    cnk_shard *shard;
+    cnk_clock_reading last;
+    uint64_t last_ns;
+    bool started;
+    bool shortened; /* the log has said that low disk space ends the wait */
+
+    /* shard 0's */
+    cnk_deadline deadline;
+    chronik_job job;
+    bool storing;
+    cnk_clock_reading stored; /* the job's, while `storing` */
+    void (*on_reading)(cnk_shard *shard);
+} cnk_clock;
+
+static void on_note_due(cnk_deadline *deadline);
+
+int cnk_housekeeping_clock_new(cnk_shard *shard) {
+    cnk_clock *c = cnk_calloc(1, sizeof *c);
+    if (c == NULL) return CHRONIK_ENOMEM;
+
+    c->shard = shard;
+    c->deadline.fire = on_note_due;
+    c->last.wall_ms = c->last.caught_up_ms = cnk_shard_wall_ms(shard);
+    c->last_ns = cnk_shard_now_ns(shard);
+    shard->clock = c;
+    return 0;
+}
+
+void cnk_housekeeping_clock_free(cnk_shard *shard) {
+    cnk_free(shard->clock);
+    shard->clock = NULL;
+}
+
+static int64_t wait_ms(const cnk_clock *c, int64_t span_ms) {
+    const int64_t grace_ms = c->shard->broker->options.grace_ms;
+    const int64_t ms = span_ms < grace_ms ? span_ms : grace_ms;
+    return ms > JUMP_MS ? ms : JUMP_MS;
+}
+
+/* Takes a new reading, which differs by step_ms from the expected one. */
+static void advance(cnk_clock *c, int64_t wall_ms, int64_t step_ms) {
+    cnk_clock_reading *r = &c->last;
+    r->wall_ms = wall_ms;
+
+    while (r->lag_ms > 0 && wall_ms - r->first_jump_ms >= wait_ms(c, INT64_MAX)) {
+        r->lag_ms -= r->first_lag_ms;
+        r->first_lag_ms = r->lag_ms;
+        r->first_jump_ms = r->last_jump_ms;
+    }
+    if (llabs(step_ms) <= JUMP_MS) return;
+
+    const bool is_first = r->lag_ms == 0 || step_ms < 0;
+    r->lag_ms = r->lag_ms + step_ms > JUMP_MS ? r->lag_ms + step_ms : 0;
+    r->last_jump_ms = wall_ms;
+    c->shortened = false;
+    if (is_first) {
+        r->first_lag_ms = r->lag_ms;
+        r->first_jump_ms = wall_ms;
+    }
+    CNK_ASSERT(r->first_lag_ms <= r->lag_ms);
+}
+
+static void log_doubt(const cnk_clock *c, int code, const char *why) {
+    const int64_t left_ms = c->last.last_jump_ms + wait_ms(c, INT64_MAX) - c->last.wall_ms;
+    cnk_shard_notice(c->shard, code,
+                     "%s. In case it is wrong, %lld minutes count for no age during the next %lld minutes. "
+                     "retention.bytes still applies",
+                     why, (long long)(c->last.lag_ms / 60000), (long long)((left_ms + 59999) / 60000));
+}
+
+static void log_setback(const cnk_clock *c, int64_t step_ms) {
+    cnk_shard_notice(c->shard, CHRONIK_EINVAL,
+                     "the clock has jumped back by %lld minutes. If it is wrong now, correct it before you write: "
+                     "records with its time will expire early",
+                     (long long)(-step_ms / 60000));
+}
+
+static void read_clock(cnk_clock *c) {
+    const int64_t wall_ms = cnk_shard_wall_ms(c->shard);
+    const uint64_t now_ns = cnk_shard_now_ns(c->shard);
+    const int64_t step_ms = wall_ms - c->last.wall_ms - (int64_t)((now_ns - c->last_ns) / 1000000);
+
+    c->last_ns = now_ns;
+    if (step_ms > JUMP_MS && c->last.lag_ms > 0) { /* a jump does not use up the wait for an earlier one */
+        c->last.first_jump_ms += step_ms;
+        c->last.last_jump_ms += step_ms;
+    }
+    advance(c, wall_ms, step_ms);
+
+    if (step_ms > JUMP_MS) log_doubt(c, CHRONIK_EINVAL, "the clock has jumped forward");
+    if (step_ms < -JUMP_MS) log_setback(c, step_ms);
+}
+
+int64_t cnk_housekeeping_clock_judge(cnk_shard *shard, int64_t span_ms, cnk_clock_doubt *ret_doubt) {
+    cnk_clock *c = shard->clock;
+    read_clock(c);
+
+    const int64_t since_ms = c->last.wall_ms - c->last.last_jump_ms, left_ms = wait_ms(c, span_ms) - since_ms;
+    *ret_doubt = (cnk_clock_doubt){0, 0, c->last.last_jump_ms};
+    if (c->last.lag_ms == 0 || left_ms <= 0) return c->last.wall_ms;
+
+    if (since_ms < JUMP_MS || !cnk_housekeeping_limits_room_is_short(shard)) {
+        *ret_doubt = (cnk_clock_doubt){c->last.lag_ms, left_ms, c->last.last_jump_ms};
+    } else if (!c->shortened) {
+        c->shortened = true;
+        cnk_shard_notice(shard, CHRONIK_ENOSPC, "disk space is low, so data expires by the clock despite its jump");
+    }
+    return c->last.wall_ms;
+}
+
+int64_t cnk_housekeeping_clock_trusted_ms(cnk_shard *shard, int64_t span_ms) {
+    cnk_clock_doubt doubt;
+    if (!shard->clock->started) return 0;
+
+    const int64_t wall_ms = cnk_housekeeping_clock_judge(shard, span_ms, &doubt);
+    return wall_ms - doubt.lag_ms;
+}
+
+/* ---- the stored reading ----------------------------------------------------------------------------------------- */
+
+static cnk_clock_reading reading_to_store(const cnk_clock *c) {
+    cnk_clock_reading r = c->last;
+    const int64_t doubt_ms = r.last_jump_ms + JUMP_MS - r.wall_ms;
+
+    r.doubt_ms = r.lag_ms > 0 && doubt_ms > 0 ? doubt_ms : 0;
+    return r;
+}
+
+/* Of the partitions' newest timestamps in all shards, the nearest one. -1: no record has a timestamp. */
+static int64_t nearest_record_ms(const cnk_broker *broker, int64_t wall_ms) {
+    int64_t nearest_ms = -1;
+    cnk_partition *p;
+
+    for (size_t i = 0; i < broker->shard_count; i++)
+        for (size_t it = 0; (p = cnk_map_next(&broker->shards[i].partitions, &it)) != NULL;) {
+            const int64_t ms = p->replica ? cnk_log_max_timestamp(cnk_replica_log(p->replica), &(int64_t){0}) : 0;
+            if (ms > 0 && (nearest_ms < 0 || llabs(ms - wall_ms) < llabs(nearest_ms - wall_ms))) nearest_ms = ms;
+        }
+    return nearest_ms;
+}
+
+static void note_later(cnk_clock *c) {
+    if (c->shard->stopping || c->shard->fenced || c->deadline.slot != 0) return;
+
+    cnk_shard_deadline_set_reserved(c->shard, &c->deadline, cnk_shard_now_ns(c->shard) + NOTE_NS);
+}
+
+void cnk_housekeeping_clock_start(cnk_shard *shard) {
+    const cnk_broker *broker = shard->broker;
+    const char *dir = broker->options.data_dir;
+    cnk_clock *c = shard->clock;
+
+    c->started = true;
+    c->last_ns = cnk_shard_now_ns(shard);
+    if (shard->index > 0) c->last = broker->shards[0].clock->last;
+    if (shard->index > 0 || broker->options.retention_check_ms == 0) return;
+
+    const int64_t wall_ms = cnk_shard_wall_ms(shard), record_ms = nearest_record_ms(broker, wall_ms);
+    const bool is_stored = dir && cnk_housekeeping_clock_read(broker->io, dir, &c->last);
+    if (!is_stored && record_ms >= 0) c->last.wall_ms = record_ms;
+
+    const int64_t step_ms = wall_ms - c->last.wall_ms;
+    advance(c, wall_ms, step_ms);
+
+    const char *why = is_stored ? "the clock is over an hour ahead of the broker's last run"
+                                : "the clock is over an hour ahead of the newest records";
+    if (step_ms <= JUMP_MS) why = "the clock jumped before the last stop";
+    if (c->last.lag_ms > 0 && record_ms >= 0)
+        log_doubt(c, c->last.lag_ms > CNK_CLOCK_USUAL_LAG_MS ? CHRONIK_EINVAL : 0, why);
+    if (is_stored && step_ms < -JUMP_MS) log_setback(c, step_ms);
+
+    if (dir == NULL) return;
+    c->stored = reading_to_store(c);
+    cnk_housekeeping_clock_write(broker->io, dir, &c->stored, !is_stored);
+    note_later(c);
+}
+
+static int64_t store_step(chronik_job *job) {
+    const cnk_clock *c = CNK_CONTAINER(job, cnk_clock, job);
+    const cnk_broker *broker = c->shard->broker;
+
+    cnk_housekeeping_clock_write(broker->io, broker->options.data_dir, &c->stored, false);
+    return CHRONIK_JOB_DONE;
+}
+
+static void store_done(chronik_job *job) {
+    cnk_clock *c = CNK_CONTAINER(job, cnk_clock, job);
+
+    c->storing = false;
+    note_later(c);
+    cnk_shard_release(c->shard);
+}
+
+static void store(cnk_clock *c) {
+    const chronik_io *io = c->shard->broker->io;
+    if (c->storing || c->shard->stopping || c->shard->fenced || !c->shard->broker->options.data_dir) return;
+
+    read_clock(c);
+    c->stored = reading_to_store(c);
+    c->storing = true;
+
+    cnk_shard_hold(c->shard);
+    c->job = (chronik_job){.loop = c->shard->loop, .step = store_step, .done = store_done};
+    io->jobs_ops->submit(io->jobs, CHRONIK_LANE_BACKGROUND, &c->job);
+}
+
+static void on_note_due(cnk_deadline *deadline) {
+    cnk_clock *c = CNK_CONTAINER(deadline, cnk_clock, deadline);
+
+    if (c->on_reading) c->on_reading(c->shard);
+    store(c);
+}
+
+void cnk_housekeeping_clock_on_reading(cnk_shard *shard, void (*on_reading)(cnk_shard *shard)) {
+    shard->clock->on_reading = on_reading;
+}
+
+int64_t cnk_housekeeping_clock_caught_up_ms(const cnk_shard *shard) { return shard->clock->last.caught_up_ms; }
+
+void cnk_housekeeping_clock_caught_up(cnk_shard *shard) {
+    shard->clock->last.caught_up_ms = cnk_shard_wall_ms(shard);
+    store(shard->clock);
+}

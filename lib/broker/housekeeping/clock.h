@@ -1,0 +1,33 @@
+/* The time by which data expires: the wall clock, less its recent jumps. For the shard's thread. */
+#ifndef CNK_HOUSEKEEPING_CLOCK_H
+#define CNK_HOUSEKEEPING_CLOCK_H
+
+#include "broker/shard/shard.h"
+
+/* A daily or weekly run always doubts the clock, which deserves no warning. */
+#define CNK_CLOCK_USUAL_LAG_MS (8 * INT64_C(86400000))
+
+typedef struct cnk_clock_doubt {
+    int64_t lag_ms;  /* the trusted time is so far behind the wall clock; 0: the clock is trusted */
+    int64_t left_ms; /* until the doubt ends, at the latest */
+    int64_t jump_ms; /* the clock just after its last jump in either direction; 0: there was none */
+} cnk_clock_doubt;
+
+/* Makes shard->clock. Returns 0 or ENOMEM. */
+int cnk_housekeeping_clock_new(cnk_shard *shard);
+/* Frees shard->clock, if there is one. */
+void cnk_housekeeping_clock_free(cnk_shard *shard);
+/* Compares the clock with its stored reading. Shard 0 must start first, before the loops run. */
+void cnk_housekeeping_clock_start(cnk_shard *shard);
+/* Reads the wall clock. Returns it, and the doubt for a limit of `span_ms`. */
+int64_t cnk_housekeeping_clock_judge(cnk_shard *shard, int64_t span_ms, cnk_clock_doubt *ret_doubt);
+/* Returns the wall clock less that doubt. It is 0 before the start, when nothing is known of the clock. */
+int64_t cnk_housekeeping_clock_trusted_ms(cnk_shard *shard, int64_t span_ms);
+/* Sets a function that shard 0 calls when it stores a reading, every ten minutes. */
+void cnk_housekeeping_clock_on_reading(cnk_shard *shard, void (*on_reading)(cnk_shard *shard));
+/* Returns the Unix time at which a stop last did overdue work, or else that of the first start. On shard 0. */
+int64_t cnk_housekeeping_clock_caught_up_ms(const cnk_shard *shard);
+/* Stores that a stop has done the overdue work. On shard 0. */
+void cnk_housekeeping_clock_caught_up(cnk_shard *shard);
+
+#endif

@@ -1,0 +1,95 @@
+/* The file's 64 bytes, little-endian:
+ *
+ *      0  i64  wall_ms
+ *      8  i64  doubt_ms
+ *     16  u32  CRC-32C of the bytes before it
+ *     20  i64  lag_ms · first_lag_ms · first_jump_ms · last_jump_ms · caught_up_ms
+ *     60  u32  CRC-32C of bytes 20 to 59, continued from the first one
+ *
+ * The first reading is synced, and later ones overwrite it. A crash leaves an older one. Earlier releases read and write
+ * only the first 20 bytes, which voids the rest. */
+#include "broker/housekeeping/clock_file.h"
+
+#include <stdio.h>
+
+#include "platform/base/bytes.h"
+#include "platform/base/crc32c.h"
+
+enum {
+    CHECKED_BYTES = 16,
+    JUMPS_AT = 20,
+    JUMPS = 5,
+    JUMPS_CRC_AT = 60,
+    FILE_BYTES = 64,
+    HOUR_MS = 3600000,
+    PATH_BYTES = 4200
+};
+
+/* NULL: it cannot be opened. */
+static chronik_file *open_file(const chronik_io *io, const char *dir, unsigned flags) {
+    char path[PATH_BYTES];
+    chronik_file *file = NULL;
+    if (snprintf(path, sizeof path, "%s/clock", dir) >= PATH_BYTES) return NULL;
+    return io->disk_ops->open(io->disk, path, flags, NULL, &file) ? NULL : file;
+}
+
+static bool is_time(int64_t ms) { return ms >= 0 && ms <= INT64_MAX / 4; }
+
+static uint32_t jumps_crc(const uint8_t bytes[FILE_BYTES]) {
+    return cnk_crc32c(cnk_load_le32(bytes + CHECKED_BYTES), bytes + JUMPS_AT, JUMPS_CRC_AT - JUMPS_AT);
+}
+
+static bool read_jumps(const uint8_t bytes[FILE_BYTES], cnk_clock_reading *r) {
+    int64_t values[JUMPS];
+    for (size_t i = 0; i < JUMPS; i++) {
+        values[i] = (int64_t)cnk_load_le64(bytes + JUMPS_AT + 8 * i);
+        if (!is_time(values[i])) return false;
+    }
+    if (cnk_load_le32(bytes + JUMPS_CRC_AT) != jumps_crc(bytes) || values[1] > values[0]) return false;
+
+    *r = (cnk_clock_reading){r->wall_ms, r->doubt_ms, values[0], values[1], values[2], values[3], values[4]};
+    return true;
+}
+
+/* An earlier release does not store the size of a jump, so all of the time is in doubt. */
+static void assume_jumps(cnk_clock_reading *r) {
+    r->caught_up_ms = r->wall_ms;
+    if (r->doubt_ms == 0) return;
+
+    r->lag_ms = r->first_lag_ms = r->wall_ms;
+    r->first_jump_ms = r->last_jump_ms = r->wall_ms + r->doubt_ms - HOUR_MS;
+}
+
+bool cnk_housekeeping_clock_read(const chronik_io *io, const char *dir, cnk_clock_reading *ret_reading) {
+    uint8_t bytes[FILE_BYTES];
+    chronik_file *file = open_file(io, dir, CHRONIK_OPEN_READ);
+    if (!file) return false;
+    const int64_t len = io->disk_ops->read(io->disk, file, bytes, sizeof bytes, 0, NULL);
+    io->disk_ops->close(io->disk, file);
+    if (len < JUMPS_AT || cnk_load_le32(bytes + CHECKED_BYTES) != cnk_crc32c(0, bytes, CHECKED_BYTES)) return false;
+
+    cnk_clock_reading found = {.wall_ms = (int64_t)cnk_load_le64(bytes), .doubt_ms = (int64_t)cnk_load_le64(bytes + 8)};
+    if (!is_time(found.wall_ms) || found.doubt_ms < 0 || found.doubt_ms > INT32_MAX) return false;
+    if (len < FILE_BYTES || !read_jumps(bytes, &found)) assume_jumps(&found);
+
+    *ret_reading = found;
+    return true;
+}
+
+void cnk_housekeeping_clock_write(const chronik_io *io, const char *dir, const cnk_clock_reading *reading, bool syncs) {
+    uint8_t bytes[FILE_BYTES];
+    chronik_file *file = open_file(io, dir, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE);
+    if (!file) return;
+    cnk_store_le64(bytes, (uint64_t)reading->wall_ms);
+    cnk_store_le64(bytes + 8, (uint64_t)reading->doubt_ms);
+    cnk_store_le32(bytes + CHECKED_BYTES, cnk_crc32c(0, bytes, CHECKED_BYTES));
+
+    const int64_t values[JUMPS] = {reading->lag_ms, reading->first_lag_ms, reading->first_jump_ms,
+                                   reading->last_jump_ms, reading->caught_up_ms};
+    for (size_t i = 0; i < JUMPS; i++) cnk_store_le64(bytes + JUMPS_AT + 8 * i, (uint64_t)values[i]);
+    cnk_store_le32(bytes + JUMPS_CRC_AT, jumps_crc(bytes));
+
+    (void)io->disk_ops->write(io->disk, file, &(struct iovec){bytes, sizeof bytes}, 1, 0, NULL);
+    if (syncs && io->disk_ops->sync(io->disk, file, NULL) == 0) (void)io->disk_ops->sync_dir(io->disk, dir, NULL);
+    io->disk_ops->close(io->disk, file);
+}

@@ -1,0 +1,23 @@
+/* Chooses the partition to compact next; tier/compact.c does the work. For the shard's thread. */
+#ifndef CNK_HOUSEKEEPING_COMPACTION_H
+#define CNK_HOUSEKEEPING_COMPACTION_H
+
+#include "broker/shard/shard.h"
+
+typedef struct cnk_compactor cnk_compactor;
+/* Makes shard->compactor, and starts nothing. Returns 0 or ENOMEM. */
+int cnk_housekeeping_compaction_new(cnk_shard *shard);
+/* Frees shard->compactor, if there is one. */
+void cnk_housekeeping_compaction_free(cnk_shard *shard);
+/* Schedules the first look for partitions to compact. */
+void cnk_housekeeping_compaction_start(cnk_shard *shard);
+/* Logs what compaction will delete of a topic that has a new hold. */
+void cnk_housekeeping_compaction_warn(cnk_shard *shard, const cnk_meta_topic *topic);
+/* Schedules a look at once, before a short run stops. */
+void cnk_housekeeping_compaction_catch_up(cnk_shard *shard);
+/* Returns whether a partition is still due since then. Without `after_first`, one round is enough. */
+bool cnk_housekeeping_compaction_is_behind(const cnk_shard *shard, bool after_first);
+/* Makes the log forget the aborted transactions of which compaction has left no record. */
+void cnk_housekeeping_compaction_forget_aborted(const cnk_partition *p);
+
+#endif

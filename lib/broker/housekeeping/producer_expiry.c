@@ -1,0 +1,120 @@
+/* Forgets producers that have been idle for producer.id.expiration.ms. A round begins every
+ * producer.id.expiration.check.interval.ms, if there are any producers.
+ *
+ * The leader of a partition decides by the verdict of grace.c, and proposes an entry (cnk_replica_propose_expiry). The committed
+ * entry makes every replica, and every replay, forget the same producers.
+ *
+ * As in Kafka, a producer is as old as the timestamp of its newest batch. The producer sets that timestamp itself,
+ * unless the topic uses LogAppendTime. So a producer that copies old messages would be forgotten while it writes. To
+ * prevent that, a round spares all producers that have written since the round before it, or since this node became the
+ * leader.
+ *
+ * A round visits every partition of the shard, and a bounded number of producers at a time.
+ *
+ * Owner: the shard's thread. */
+#include "broker/housekeeping/expiry_log.h"
+#include "broker/housekeeping/grace.h"
+#include "broker/housekeeping/producer_expiry.h"
+#include "broker/housekeeping/txn_watchdog.h"
+#include "broker/shard/configs.h"
+#include "platform/base/error.h"
+
+#define LOOKS_MAX 4000u /* producers and partitions looked at in one go */
+#define OPTION "producer.id.expiration.ms"
+#define PAUSE_NS UINT64_C(1000000)
+#define CUTOFF_MAX ((INT64_C(1) << 48) - 1) /* ms: the year 10889 */
+
+static void on_due(cnk_deadline *deadline);
+static bool go_on(cnk_shard *shard);
+static void look(cnk_partition *p, const cnk_limit_verdict *verdict);
+
+static void count(cnk_shard *shard) {
+    cnk_counter *c = &shard->stats.producers;
+    cnk_counter_add(c, cnk_replica_shard_producers(shard->replicas) - cnk_counter_get(c));
+    c = &shard->stats.producers_evicted;
+    cnk_counter_add(c, cnk_replica_shard_producers_evicted(shard->replicas) - cnk_counter_get(c));
+}
+
+void cnk_expiry_watch(cnk_shard *shard) {
+    count(shard);
+    const cnk_broker_options *o = &shard->broker->options;
+    if (shard->expiry.deadline.slot != 0 || cnk_replica_shard_producers(shard->replicas) == 0) return;
+    if (o->producer_expiration_ms <= 0 || shard->stopping || shard->fenced) return;
+    shard->expiry.deadline.fire = on_due;
+    cnk_shard_deadline_set_reserved(shard, &shard->expiry.deadline,
+                                    cnk_shard_now_ns(shard) + (uint64_t)o->producer_check_ms * UINT64_C(1000000));
+}
+
+void cnk_expiry_catch_up(cnk_shard *shard) {
+    if (shard->broker->options.producer_expiration_ms <= 0) return;
+
+    cnk_shard_deadline_clear(shard, &shard->expiry.deadline);
+    shard->expiry.deadline.fire = on_due;
+    on_due(&shard->expiry.deadline);
+}
+
+void cnk_expiry_led(cnk_partition *p) {
+    p->expiry.bound = cnk_log_end(cnk_replica_log(p->replica));
+    p->expiry.index = 0;
+}
+
+static void on_due(cnk_deadline *deadline) {
+    cnk_shard *shard = CNK_CONTAINER(deadline, cnk_shard, expiry.deadline);
+    if (shard->stopping || shard->fenced) return;
+    if (!shard->expiry.going) shard->expiry.round++;
+    shard->expiry.going = go_on(shard);
+    if (!shard->expiry.going)
+        cnk_expiry_watch(shard);
+    else if (cnk_shard_deadline_set(shard, deadline, cnk_shard_now_ns(shard) + PAUSE_NS) != 0)
+        shard->expiry.going = false; /* the rest has its turn in the next round */
+}
+
+/* A value that is set at run time was asked for. */
+static cnk_limit_verdict judge(cnk_shard *shard) {
+    const cnk_meta_options at_run_time = {.node_id = shard->broker->options.node_id};
+    const int64_t ms = cnk_shard_option(shard, OPTION, shard->broker->options.producer_expiration_ms);
+
+    if (cnk_meta_broker_value(shard->image, &at_run_time, OPTION)) return cnk_housekeeping_grace_waived(shard, ms);
+    return cnk_housekeeping_grace_of_node(shard, CNK_LIMIT_PRODUCERS, ms);
+}
+
+/* True: the round is not over. Partitions go to the end of the list when they have been looked at. */
+static bool go_on(cnk_shard *shard) {
+    const cnk_limit_verdict verdict = judge(shard);
+    for (uint32_t looks = 0; !cnk_list_empty(&shard->expiry.partitions); looks++) {
+        cnk_partition *p = CNK_CONTAINER(shard->expiry.partitions.next, cnk_partition, expiry.node);
+        if (p->expiry.round == shard->expiry.round) return false;
+        if (looks >= LOOKS_MAX) return true;
+        if (p->replica) looks += cnk_log_producer_count(cnk_replica_log(p->replica));
+        p->expiry.round = shard->expiry.round;
+        cnk_list_remove(&p->expiry.node);
+        cnk_list_push_back(&shard->expiry.partitions, &p->expiry.node);
+        look(p, &verdict);
+    }
+    return false;
+}
+
+/* A failure (no room in the WAL, no memory) leaves it to the next round. */
+static void look(cnk_partition *p, const cnk_limit_verdict *verdict) {
+    if (p->replica == NULL || p->gone || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return;
+    const cnk_log *log = cnk_replica_log(p->replica);
+    int64_t before = p->expiry.bound;
+    cnk_housekeeping_watchdog_check(p);
+    p->expiry.bound = cnk_log_end(log);
+    if (p->expiry.index > cnk_log_commit_index(log)) return; /* the last one is under way */
+
+    int64_t cutoff_ms = cnk_limit_cutoff_ms(verdict->limit, verdict->now_ms);
+    if (cutoff_ms > CUTOFF_MAX) cutoff_ms = CUTOFF_MAX;
+    const uint32_t expired = cutoff_ms >= 0 ? cnk_log_expirable(log, cutoff_ms, before) : 0;
+
+    if (verdict->cause != CNK_HOLD_NONE) {
+        const uint32_t due =
+            cnk_log_expirable(log, cnk_limit_cutoff_ms(verdict->rule, cnk_shard_wall_ms(p->shard)), before);
+        if (due > expired)
+            cnk_housekeeping_expiry_log_held(p->shard, CNK_LIMIT_PRODUCERS, NULL, due - expired, verdict);
+    }
+    if (expired == 0 || cnk_replica_propose_expiry(p->replica, cutoff_ms, before, &p->expiry.index) != 0) return;
+
+    const cnk_meta_topic *topic = cnk_meta_topic_by_id(p->shard->image, &p->topic_id);
+    cnk_housekeeping_expiry_log_gone(p->shard, CNK_LIMIT_PRODUCERS, cnk_text_of(topic ? topic->name : ""), expired);
+}

@@ -1,0 +1,485 @@
+/* Deletes old records: retention.ms and retention.bytes.
+ *
+ * The leader of a partition decides where the log is to begin, by the most careful options of all nodes (limits.c) and the
+ * verdict of grace.c. It proposes an entry with that start (cnk_replica_propose_trim). The committed entry moves the start on
+ * every replica (S27).
+ *
+ *   due ──► each partition of the shard in its turn ──► all in the WAL: found at once
+ *                    ▲                                └─► some in packs: a job finds it, one at a time
+ *                    └────────── proposed ◄───────────────┘
+ *
+ * When a partition is examined
+ *  - For its size: in every round.
+ *  - For its age: when its oldest batch expires, but not within a sixteenth of its retention or an hour of the last
+ *    time, whichever is less. So each entry frees a worthwhile amount of space.
+ *  - When its options change: at once, without the other partitions.
+ *
+ * While a limit waits, a search first counts the records that it would delete, for the log. Later searches delete what the
+ * verdict allows.
+ *
+ * A broker-wide retention of 0 deletes only while a disk is short of space. Each step then takes the oldest sixteenth of
+ * the time that such topics' records span.
+ *
+ * A forwarded partition keeps its backlog (L13), unless that is full and its link drops. A following one expires nothing
+ * by itself, unless it is an archive (L5).
+ *
+ * Data directories of earlier releases
+ *  - Topics of a release in which nothing expired keep their records until a retention option is set.
+ *  - Before `features_from_ms`, records expire only where such an option is set: earlier releases cannot read
+ *    the entry that deletes them.
+ *  - The round of a short run (overdue.c) deletes by age only where an option names one.
+ *
+ * Owner: the shard's thread. A search belongs to its job until `done`. */
+#include "broker/housekeeping/retention.h"
+
+#include "broker/housekeeping/expiry_log.h"
+#include "broker/housekeeping/grace.h"
+#include "broker/housekeeping/limits.h"
+#include "broker/request/link_events.h"
+#include "broker/shard/features.h"
+#include "broker/shard/publish.h"
+#include "platform/base/assert.h"
+#include "platform/base/mem.h"
+#include "replication/meta/rules.h"
+
+#define LOOKS_MAX 1000u /* partitions in one go */
+#define PAUSE_NS UINT64_C(1000000)
+#define STEP_MAX_MS INT64_C(3600000) /* the start moves at least so much, or a sixteenth of the retention */
+#define STEP_MIN_MS INT64_C(1000)
+#define STEPS 16
+#define DISK_LOOK_MS INT64_C(5000)          /* low disk space is noticed so soon */
+#define SPACE_STEP_NS UINT64_C(30000000000) /* the space of deleted records comes back late */
+#define FIRST_MS 30000                      /* after a start */
+
+typedef enum search_purpose { SEARCH_EXPIRE, SEARCH_COUNT, SEARCH_DROP /* of a full backlog */ } search_purpose;
+
+/* The verdicts on both limits of a partition. */
+typedef struct retention_plan {
+    cnk_limit_verdict of[CNK_LIMIT_BYTES + 1];
+    bool frees_space; /* a broker-wide 0, while a disk is short of space */
+} retention_plan;
+
+struct cnk_retention {
+    cnk_shard *shard;
+    cnk_deadline deadline;
+    size_t it; /* in shard->partitions; a map that changes meanwhile may hide some until the next round */
+    bool going, searching;
+    bool changed_only;   /* between two rounds: only partitions whose options have changed, or whose limits wait */
+    bool again;          /* somebody has asked since this round began */
+    bool watches;        /* this round has met a limit that waits */
+    bool trimmed;        /* this round has proposed an entry */
+    bool retries;        /* this round could not propose an entry */
+    bool catches_up;     /* the node is about to stop */
+    uint64_t round_ns;   /* when the next one is due */
+    int64_t shortest_ms; /* retention of the partitions that this round has come to */
+
+    /* The oldest record under a broker-wide 0: in this round, and at the last step for all shards to read. 0: none. */
+    int64_t oldest_ms;
+    _Atomic int64_t last_oldest_ms;
+    uint64_t next_step_ns;
+
+    /* the search under way */
+    chronik_job job;
+    uint64_t stream;
+    int64_t end;
+    cnk_log_keeper keeper;
+    search_purpose purpose;
+    cnk_limit counted;
+};
+
+static void on_due(cnk_deadline *deadline);
+static bool go_on(cnk_retention *r);
+static bool look(cnk_retention *r, cnk_partition *p);
+static bool search(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, cnk_log_keep keep);
+static int64_t step(chronik_job *job);
+static void done(chronik_job *job);
+static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, cnk_log_keeper k);
+
+int cnk_housekeeping_retention_new(cnk_shard *shard) {
+    shard->retention = cnk_calloc(1, sizeof *shard->retention);
+    if (shard->retention == NULL) return CHRONIK_ENOMEM;
+    shard->retention->shard = shard;
+    shard->retention->deadline.fire = on_due;
+    shard->retention->shortest_ms = INT64_MAX;
+    return 0;
+}
+
+void cnk_housekeeping_retention_free(cnk_shard *shard) {
+    cnk_free(shard->retention);
+    shard->retention = NULL;
+}
+
+static void due_in(cnk_retention *r, uint64_t ns) {
+    cnk_shard *shard = r->shard;
+    if (shard->stopping || shard->fenced || shard->broker->options.retention_check_ms == 0) return;
+    const uint64_t at = cnk_shard_now_ns(shard) + ns;
+    if (r->deadline.slot != 0 && r->deadline.at_ns <= at) return;
+    if (r->deadline.slot != 0) cnk_shard_deadline_clear(shard, &r->deadline);
+    cnk_shard_deadline_set_reserved(shard, &r->deadline, at);
+}
+
+/* As the option says, and sooner for retentions that are short beside it, so that the disk does not hold many times their records. */
+static void round_later(cnk_retention *r) {
+    const uint64_t now_ns = cnk_shard_now_ns(r->shard);
+    int64_t ms = r->shortest_ms / STEPS < STEP_MIN_MS ? STEP_MIN_MS : r->shortest_ms / STEPS;
+    if (ms > r->shard->broker->options.retention_check_ms) ms = r->shard->broker->options.retention_check_ms;
+    const uint64_t at = now_ns + (uint64_t)ms * UINT64_C(1000000);
+    if (!r->changed_only || at < r->round_ns) r->round_ns = at;
+    due_in(r, r->again || r->round_ns <= now_ns ? 0 : r->round_ns - now_ns);
+    if (r->watches) due_in(r, DISK_LOOK_MS * UINT64_C(1000000));
+}
+
+/* The next round is due in so many milliseconds at the latest. */
+static void round_by(cnk_retention *r, int64_t ms) {
+    const uint64_t now_ns = cnk_shard_now_ns(r->shard);
+    if (r->round_ns <= now_ns || ms >= (int64_t)((r->round_ns - now_ns) / 1000000)) return;
+    r->round_ns = now_ns + (uint64_t)ms * UINT64_C(1000000);
+    due_in(r, r->round_ns - now_ns);
+}
+
+/* Once, with the way to change it. */
+static void tell_of_kept(cnk_shard *shard) {
+    const cnk_meta_image *image = shard->image;
+    size_t count = 0, first = 0;
+    for (size_t i = 0; i < image->topic_count; i++) {
+        const cnk_meta_topic *t = image->by_name[i];
+        if (t->internal || t->expires || t->settings.retention_asked || !t->settings.delete_) continue;
+        if (count++ == 0) first = i;
+    }
+    if (count == 0) return;
+    cnk_shard_notice(shard, 0,
+                     "%zu topics, %s among them, were created by a release without retention, and keep all their "
+                     "records until their retention is set: kafka-configs.sh --alter --entity-type topics "
+                     "--entity-name %s --add-config retention.ms=604800000",
+                     count, image->by_name[first]->name, image->by_name[first]->name);
+}
+
+void cnk_housekeeping_retention_start(cnk_shard *shard) {
+    cnk_retention *r = shard->retention;
+    if (shard->index == 0 && shard->broker->options.retention_new) tell_of_kept(shard);
+    round_later(r);
+    round_by(r, FIRST_MS);
+}
+
+void cnk_housekeeping_retention_added(cnk_shard *shard, const cnk_meta_topic *topic) {
+    const cnk_topic_settings *s = &topic->settings;
+    if (shard->retention && s->delete_ && s->retention_ms >= 0) round_by(shard->retention, s->retention_ms);
+    if (shard->retention && s->frees_space) round_by(shard->retention, DISK_LOOK_MS);
+}
+
+/* A restore makes partitions elect again, and the new leader has to warn before their grace ends. */
+void cnk_housekeeping_retention_led(cnk_partition *p) {
+    p->retention.index = 0;
+    if (p->retention.changed) cnk_housekeeping_retention_soon(p->shard);
+}
+
+void cnk_housekeeping_retention_soon(cnk_shard *shard) {
+    if (shard->retention == NULL) return;
+    shard->retention->again = true;
+    due_in(shard->retention, 0);
+}
+
+void cnk_housekeeping_retention_changed(cnk_shard *shard, const cnk_meta_topic *topic, bool only_warns) {
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        cnk_partition *p = cnk_shard_partition(shard, topic->partitions[i].stream);
+        if (p == NULL) continue;
+        p->retention.only_warns = only_warns && (p->retention.only_warns || !p->retention.changed);
+        p->retention.changed = true;
+        p->retention.warned = 0;
+    }
+    cnk_housekeeping_retention_soon(shard);
+}
+
+static bool must_drop(const cnk_partition *p) { return p->link.drops && p->link.full && p->link.room == 0; }
+
+void cnk_housekeeping_retention_check_backlog(cnk_partition *p) {
+    if (!must_drop(p)) return;
+    p->retention.changed = true;
+    cnk_housekeeping_retention_soon(p->shard);
+}
+
+void cnk_housekeeping_retention_catch_up(cnk_shard *shard) {
+    cnk_retention *r = shard->retention;
+
+    r->catches_up = true;
+    r->round_ns = 0;
+    cnk_housekeeping_retention_soon(shard);
+}
+
+bool cnk_housekeeping_retention_is_behind(const cnk_shard *shard, bool with_retries) {
+    const cnk_retention *r = shard->retention;
+    return r->going || r->again || (r->retries && with_retries);
+}
+
+/* ---- rounds ----------------------------------------------------------------------------------------------------- */
+
+static void on_due(cnk_deadline *deadline) {
+    cnk_retention *r = CNK_CONTAINER(deadline, cnk_retention, deadline);
+    if (r->searching || r->shard->stopping || r->shard->fenced) return;
+    if (!r->going) {
+        r->changed_only = cnk_shard_now_ns(r->shard) < r->round_ns;
+        r->again = r->watches = r->retries = false;
+        if (!r->changed_only) r->shortest_ms = INT64_MAX;
+    }
+    r->going = go_on(r);
+    if (r->searching) return;
+    if (r->going)
+        due_in(r, PAUSE_NS);
+    else
+        round_later(r);
+}
+
+static void round_over(cnk_retention *r) {
+    const uint64_t now_ns = cnk_shard_now_ns(r->shard);
+    if (r->changed_only && r->trimmed) cnk_housekeeping_expiry_log_flush(r->shard); /* somebody may be waiting */
+
+    if (!r->changed_only && now_ns >= r->next_step_ns) {
+        atomic_store(&r->last_oldest_ms, r->oldest_ms);
+        if (r->oldest_ms > 0) r->next_step_ns = now_ns + SPACE_STEP_NS;
+    }
+
+    r->it = 0;
+    r->oldest_ms = 0;
+    r->trimmed = false;
+}
+
+/* True: the round is not over. */
+static bool go_on(cnk_retention *r) {
+    cnk_partition *p;
+    for (uint32_t looks = 0; looks < LOOKS_MAX; looks++) {
+        p = cnk_map_next(&r->shard->partitions, &r->it);
+        if (p == NULL) {
+            round_over(r);
+            return false;
+        }
+        if (look(r, p)) return true;
+    }
+    return true;
+}
+
+/* Returns NULL for a deleted topic, which keeps all its records for a restore. */
+static const cnk_meta_topic *topic_of(const cnk_partition *p) {
+    if (BROKER_BUG(EXPIRES_DELETED)) return cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
+    return cnk_meta_topic_by_id(p->shard->image, &p->topic_id);
+}
+
+static bool spares_old_records(const cnk_retention *r, const cnk_topic_settings *s) {
+    const cnk_shard *shard = r->shard;
+    if (!s->retention_asked && cnk_shard_wall_ms(shard) < shard->broker->options.features_from_ms) return true;
+    if (!r->catches_up || s->own_ms || (shard->image->rules && shard->image->rules->now.from_birth)) return false;
+
+    return !cnk_meta_broker_value(shard->image, cnk_publisher_meta_options(shard->broker->publisher),
+                                  "log.retention.ms");
+}
+
+static retention_plan plan_of(const cnk_retention *r, const cnk_partition *p, const cnk_meta_topic *topic) {
+    cnk_topic_settings s = cnk_housekeeping_limits_agreed(r->shard, topic);
+    cnk_housekeeping_limits_spare_untold(r->shard, topic, &s);
+    if (spares_old_records(r, &s)) s.retention_ms = -1;
+
+    retention_plan plan = {.frees_space = s.frees_space && cnk_rules_topic_deletes(topic, &s) &&
+                                          cnk_housekeeping_limits_room_is_short(r->shard)};
+    for (cnk_limit which = CNK_LIMIT_AGE; which <= CNK_LIMIT_BYTES; which++)
+        plan.of[which] = cnk_housekeeping_grace_of_partition(p, topic, &s, which);
+    return plan;
+}
+
+static cnk_log_keep keep_of(int64_t retention_ms, int64_t now_ms, int64_t retention_bytes) {
+    const int64_t since_ms = cnk_limit_cutoff_ms(retention_ms, now_ms);
+    return (cnk_log_keep){.since_ms = since_ms > 0 ? since_ms : 0,
+                          .bytes = retention_bytes >= 0 ? (uint64_t)retention_bytes : UINT64_MAX};
+}
+
+/* Returns 0 until a round has found the oldest record. */
+static int64_t space_cutoff_ms(const cnk_retention *r, int64_t now_ms) {
+    const cnk_broker *broker = r->shard->broker;
+    int64_t oldest_ms = now_ms;
+
+    for (size_t i = 0; i < broker->shard_count; i++) {
+        const int64_t ms = atomic_load(&broker->shards[i].retention->last_oldest_ms);
+        if (ms > 0 && ms < oldest_ms) oldest_ms = ms;
+    }
+
+    const bool is_known = oldest_ms < now_ms && atomic_load(&r->last_oldest_ms) > 0;
+    return is_known ? oldest_ms + (now_ms - oldest_ms) / STEPS + 1 : 0;
+}
+
+static cnk_log_keep allowed_keep(const cnk_retention *r, const retention_plan *plan) {
+    const cnk_limit_verdict *age = &plan->of[CNK_LIMIT_AGE];
+    cnk_log_keep keep = keep_of(age->limit, age->now_ms, plan->of[CNK_LIMIT_BYTES].limit);
+
+    if (plan->frees_space) keep.since_ms = space_cutoff_ms(r, age->now_ms);
+    return keep;
+}
+
+/* Counts for each limit from `first` on that waits and has not warned, and then deletes. Returns true if a job searches. */
+static bool examine(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, const retention_plan *plan,
+                    cnk_limit first) {
+    for (cnk_limit which = first; which <= CNK_LIMIT_BYTES; which++) {
+        const cnk_limit_verdict *v = &plan->of[which];
+        if (v->cause == CNK_HOLD_NONE || (p->retention.warned & 1u << which)) continue;
+
+        r->purpose = SEARCH_COUNT;
+        r->counted = which;
+        if (which == CNK_LIMIT_BYTES) return search(r, p, topic, keep_of(-1, 0, v->rule));
+        return search(r, p, topic, keep_of(v->rule, cnk_shard_wall_ms(r->shard), -1));
+    }
+
+    /* A start's own holds only warn: its first round is still to come. */
+    if (p->retention.only_warns && r->changed_only) return false;
+
+    p->retention.only_warns = false;
+    r->purpose = SEARCH_EXPIRE;
+    return search(r, p, topic, allowed_keep(r, plan));
+}
+
+/* Other nodes may come to agree with this one's retention at any time, so the topic's own settings count. */
+static void note_pace(cnk_retention *r, const cnk_topic_settings *s) {
+    const int64_t ms = s->frees_space ? DISK_LOOK_MS * STEPS : s->retention_ms;
+    if (s->delete_ && ms >= 0 && ms < r->shortest_ms) r->shortest_ms = ms;
+}
+
+/* Returns whether the wait is over for a limit that has warned. */
+static bool has_wait_ended(cnk_partition *p, const retention_plan *plan) {
+    const uint8_t warned = p->retention.warned;
+    for (cnk_limit which = CNK_LIMIT_AGE; which <= CNK_LIMIT_BYTES; which++)
+        if (plan->of[which].cause == CNK_HOLD_NONE) p->retention.warned &= (uint8_t) ~(1u << which);
+
+    if (warned != p->retention.warned) p->retention.only_warns = false;
+    return warned != p->retention.warned;
+}
+
+/* True: a job searches. */
+static bool look(cnk_retention *r, cnk_partition *p) {
+    if (p->replica == NULL || p->gone || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return false;
+    if (r->changed_only && !p->retention.changed && !p->retention.warned) return false;
+    const cnk_meta_topic *topic = topic_of(p);
+    if (topic == NULL) return false;
+
+    const retention_plan plan = plan_of(r, p, topic);
+    const bool changed = has_wait_ended(p, &plan) || p->retention.changed;
+    r->watches |= p->retention.warned != 0;
+    p->retention.changed = false;
+    if (changed) p->retention.due_ms = 0;
+    if (r->changed_only && !changed) return false;
+
+    const cnk_log *log = cnk_replica_log(p->replica);
+    note_pace(r, &topic->settings);
+    if (p->retention.index > cnk_log_commit_index(log)) return false; /* the last one is under way */
+
+    if (must_drop(p)) {
+        r->purpose = SEARCH_DROP;
+        return search(r, p, topic, (cnk_log_keep){.bytes = p->link.backlog_max - p->link.backlog_max / STEPS});
+    }
+
+    const int64_t bytes = plan.of[CNK_LIMIT_BYTES].rule;
+    const bool is_large = bytes >= 0 && cnk_log_bytes(log) > (uint64_t)bytes;
+    const bool is_old = plan.of[CNK_LIMIT_AGE].rule >= 0 && cnk_shard_wall_ms(r->shard) >= p->retention.due_ms;
+    return (is_large || is_old || plan.frees_space) && examine(r, p, topic, &plan, CNK_LIMIT_AGE);
+}
+
+/* ---- the search ------------------------------------------------------------------------------------------------- */
+
+/* Finds the log's new start. Returns true if a job does. */
+static bool search(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, cnk_log_keep keep) {
+    const cnk_broker_options *o = &r->shard->broker->options;
+    const cnk_log *log = cnk_replica_log(p->replica);
+    const int64_t start = cnk_log_start(log), end = cnk_log_high_watermark(log), cold_end = cnk_log_cold_end(log);
+    if (start >= end) return false;
+    cnk_log_keeper k = cnk_log_keeper_of(&keep, start, cnk_log_wal_bytes(log, start));
+    if (topic->settings.view) k.kept_end = end; /* the last batch has the checkpoint */
+    if (r->purpose != SEARCH_DROP && cnk_request_link_held(p) < end) k.kept_end = cnk_request_link_held(p) + 1;
+    if (o->cold == NULL || start >= cold_end) {
+        cnk_log_find_kept(log, end, &k);
+        return found(r, p, topic, k);
+    }
+    r->keeper = k;
+    r->stream = p->stream;
+    r->end = cold_end < end ? cold_end : end;
+    r->searching = true;
+    cnk_shard_hold(r->shard);
+    r->job = (chronik_job){.loop = r->shard->loop, .step = step, .done = done};
+    const chronik_io *io = r->shard->broker->io;
+    io->jobs_ops->submit(io->jobs, CHRONIK_LANE_READ, &r->job);
+    return true;
+}
+
+static int64_t step(chronik_job *job) {
+    cnk_retention *r = CNK_CONTAINER(job, cnk_retention, job);
+    const cnk_log_cold *cold = r->shard->broker->options.cold;
+    /* What cannot be read keeps nothing; without memory the next round tries again. */
+    (void)cold->find_kept(cold->self, r->stream, r->end, &r->keeper, NULL);
+    return CHRONIK_JOB_DONE;
+}
+
+static void done(chronik_job *job) {
+    cnk_retention *r = CNK_CONTAINER(job, cnk_retention, job);
+    cnk_shard *shard = r->shard;
+    cnk_partition *p = cnk_shard_partition(shard, r->stream);
+    const cnk_meta_topic *topic = p ? topic_of(p) : NULL;
+    r->searching = false;
+    cnk_shard_release(shard);
+    if (shard->stopping || shard->fenced) return;
+    if (topic && p->replica && !p->gone && cnk_replica_role_of(p->replica) == CNK_ROLE_LEADER) {
+        const cnk_log *log = cnk_replica_log(p->replica);
+        if (r->keeper.oldest_ms < 0) cnk_log_find_kept(log, cnk_log_high_watermark(log), &r->keeper);
+        if (found(r, p, topic, r->keeper)) return;
+    }
+    due_in(r, 0);
+}
+
+/* A clock that is doubted may be set back, so it must not put the next look off. */
+static void schedule(cnk_partition *p, const cnk_limit_verdict *age, int64_t oldest_ms) {
+    const int64_t ms = age->rule;
+    if (ms < 0) return;
+
+    const int64_t soonest_ms = age->now_ms + (ms / STEPS < STEP_MAX_MS ? ms / STEPS : STEP_MAX_MS);
+    const int64_t expiry_ms = oldest_ms >= 0 && oldest_ms < INT64_MAX - ms ? oldest_ms + ms : 0;
+    p->retention.due_ms = soonest_ms > expiry_ms ? soonest_ms : expiry_ms;
+}
+
+static void trim(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k,
+                 uint64_t records) {
+    int rc = CHRONIK_EAGAIN;
+    if (cnk_shard_feature_ready(r->shard, CNK_FEATURE_TRIM))
+        rc = cnk_replica_propose_trim(p->replica, k->start, &p->retention.index);
+    if (rc != 0) { /* with the next round, or when the feature is in force */
+        p->retention.changed = r->retries = true;
+        return;
+    }
+
+    r->trimmed = true;
+    cnk_counter_add(&r->shard->stats.expired_bytes, k->freed);
+    cnk_housekeeping_expiry_log_gone(r->shard, CNK_LIMIT_AGE, cnk_text_of(topic->name), records);
+}
+
+/* Returns true if a job searches again. */
+static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, cnk_log_keeper k) {
+    const bool takes_backlog = k.start > cnk_request_link_held(p);
+    if (r->purpose == SEARCH_DROP && takes_backlog && must_drop(p))
+        (void)cnk_link_partition_trim(p, k.start); /* else after the next commit */
+    if (r->purpose == SEARCH_DROP || takes_backlog) return false;
+
+    const retention_plan plan = plan_of(r, p, topic);
+    const int64_t records = k.start - cnk_log_start(cnk_replica_log(p->replica));
+
+    if (r->purpose == SEARCH_COUNT) {
+        if (records > 0) {
+            cnk_housekeeping_expiry_log_held(r->shard, r->counted, topic, (uint64_t)records, &plan.of[r->counted]);
+            p->retention.warned |= (uint8_t)(1u << r->counted);
+            r->watches = true;
+        }
+        return examine(r, p, topic, &plan, r->counted + 1);
+    }
+
+    /* The options or the clock may have changed since the search began. */
+    const cnk_log_keep allowed = allowed_keep(r, &plan);
+    if (k.keep.since_ms > allowed.since_ms || k.keep.bytes < allowed.bytes) return false;
+
+    if (plan.frees_space && k.oldest_ms > 0 && (r->oldest_ms == 0 || k.oldest_ms < r->oldest_ms))
+        r->oldest_ms = k.oldest_ms;
+
+    schedule(p, &plan.of[CNK_LIMIT_AGE], k.oldest_ms);
+    if (records > 0) trim(r, p, topic, &k, (uint64_t)records);
+    return false;
+}

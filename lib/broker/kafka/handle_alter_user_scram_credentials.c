@@ -1,0 +1,224 @@
+/* AlterUserScramCredentials (KIP-554): users get credentials, and lose them. The client has salted the password; what comes of that is
+ * kept. Each user is changed as a whole, or not at all.
+ *
+ * A user that sasl.users names on some node may get credentials, which then count for SCRAM (auth/users.h). The option's password cannot be
+ * deleted. A deletion still removes the stored passwords that the option hides, since they would work again without it. It takes those of
+ * both mechanisms, because a client stops at the first error. */
+#include "broker/auth/users.h"
+#include "broker/kafka/internal.h"
+#include "platform/base/map.h"
+
+#define NOT_THERE "Attempt to delete a user credential that does not exist"
+#define CONFIGURED "The option sasl.users of a node names this user: change it there"
+
+typedef cnk_alter_user_scram_credentials_response_alter_user_scram_credentials_result user_out;
+
+/* A deletion, or an upsertion. */
+typedef struct change {
+    cnk_kafka_string name;
+    int8_t mechanism;
+    int32_t iterations; /* 0: it goes */
+    cnk_kafka_bytes salt, salted;
+} change;
+
+typedef struct user_state {
+    cnk_kafka_string name;
+    cnk_credential credentials[2];
+    size_t count;
+    bool hidden; /* sasl.users names it, and its stored passwords go */
+    int16_t error;
+    const char *text;
+    cnk_alter_user *op; /* NULL: it is refused already */
+} user_state;
+
+typedef struct users_state {
+    cnk_alter_users op;
+    user_state *users; /* each name once */
+    size_t count;
+    cnk_map by_name;
+} users_state;
+
+/* ---- the answer -------------------------------------------------------------------------------------------------- */
+
+static void take_error(user_state *u) {
+    if (!u->op || !u->op->error) return;
+    const bool none = u->op->error == CHRONIK_ENOTFOUND;
+    u->error = none ? CNK_KAFKA_RESOURCE_NOT_FOUND : cnk_kafka_error(u->op->error);
+    u->text = none ? NOT_THERE : NULL;
+}
+
+static int answer(cnk_kafka_request *r, users_state *s) {
+    cnk_alter_user_scram_credentials_response out;
+    cnk_kafka_defaults(cnk_alter_user_scram_credentials_response_message.root, &out);
+    out.results.items = cnk_kafka_request_alloc(r, s->count, sizeof *out.results.items);
+    if (!out.results.items) return CHRONIK_ENOMEM;
+    for (size_t i = 0; i < s->count; i++) {
+        take_error(&s->users[i]);
+        if (!s->users[i].error)
+            cnk_kafka_changed(r, CNK_RESOURCE_USER, cnk_kafka_text_of(s->users[i].name), (cnk_text){NULL, 0});
+        if (!s->users[i].error && s->users[i].hidden) {
+            s->users[i].error = CNK_KAFKA_UNACCEPTABLE_CREDENTIAL;
+            s->users[i].text = CONFIGURED ". The stored password that it was hiding is deleted";
+        }
+        out.results.items[out.results.count++] =
+            (user_out){s->users[i].name, s->users[i].error, cnk_kafka_string_of(s->users[i].text)};
+    }
+    return cnk_kafka_answer(r, &out);
+}
+
+static void altered(cnk_alter_users *op) {
+    cnk_kafka_request *r = op->arg;
+    cnk_kafka_request_finish(r, answer(r, r->op));
+}
+
+static void cancel(cnk_kafka_request *r) {
+    users_state *s = r->op;
+    cnk_broker_alter_users_cancel(&s->op);
+}
+
+/* ---- what is wrong with a change --------------------------------------------------------------------------------- */
+
+static void refuse(user_state *u, int16_t error, const char *text) {
+    if (u->error) return;
+    u->error = error;
+    u->text = text;
+}
+
+/* A salted password has the length of its hash. */
+static bool is_salted(const change *c, bool marked) {
+    return c->salt.len > 0 && c->salt.len <= CNK_SALT_BYTES_MAX - (marked ? CNK_OVERRIDE_MARK_BYTES : 0) &&
+           c->salted.len == (int32_t)cnk_mechanism_bytes((cnk_mechanism)c->mechanism);
+}
+
+static bool is_configured(const cnk_kafka_request *r, cnk_text name) {
+    const cnk_kafka_options *o = &r->conn->kafka->options;
+    return cnk_users_find(o->users, name, CNK_PLAIN) ||
+           (o->cluster_rights.naming_node && o->cluster_rights.naming_node(r->conn->kafka->shard, name) >= 0);
+}
+
+static const cnk_credential *stored(const cnk_kafka_request *r, cnk_text name, cnk_mechanism mechanism) {
+    return cnk_meta_user_find(cnk_kafka_request_view(r).image, name, mechanism);
+}
+
+static bool has_hidden(const cnk_kafka_request *r, cnk_text name) {
+    return cnk_credential_is_hidden(stored(r, name, CNK_SCRAM_SHA_256)) ||
+           cnk_credential_is_hidden(stored(r, name, CNK_SCRAM_SHA_512));
+}
+
+static bool deletes_hidden(const cnk_kafka_request *r, const change *c) {
+    const cnk_text name = cnk_kafka_text_of(c->name);
+    return c->salted.len < 0 && (c->mechanism == CNK_SCRAM_SHA_256 || c->mechanism == CNK_SCRAM_SHA_512) &&
+           is_configured(r, name) && has_hidden(r, name);
+}
+
+static void delete_hidden(const cnk_kafka_request *r, user_state *u) {
+    u->hidden = true;
+    u->count = 0;
+    for (cnk_mechanism m = CNK_SCRAM_SHA_256; m <= CNK_SCRAM_SHA_512; m++)
+        if (cnk_meta_user_find(cnk_kafka_request_view(r).image, cnk_kafka_text_of(u->name), m))
+            u->credentials[u->count++] = (cnk_credential){.mechanism = m};
+}
+
+/* The first thing that is wrong is told. */
+static void check(const cnk_kafka_request *r, user_state *u, const change *c) {
+    const cnk_text name = cnk_kafka_text_of(c->name);
+    const cnk_mechanism mechanism = (cnk_mechanism)c->mechanism;
+    const bool goes = c->salted.len < 0;
+    if (name.len == 0)
+        refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, "Username must not be empty");
+    else if (name.len > CNK_USER_BYTES_MAX)
+        refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, "Username must not have more than 255 bytes");
+    else if (mechanism != CNK_SCRAM_SHA_256 && mechanism != CNK_SCRAM_SHA_512)
+        refuse(u, CNK_KAFKA_UNSUPPORTED_SASL_MECHANISM, "Unknown SCRAM mechanism");
+    else if (u->hidden)
+        refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL,
+               CONFIGURED ". It hides a stored password, which deleting the user removes");
+    else if (goes && !stored(r, name, mechanism) && is_configured(r, name))
+        refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, CONFIGURED);
+    else if (goes && !stored(r, name, mechanism))
+        refuse(u, CNK_KAFKA_RESOURCE_NOT_FOUND, NOT_THERE);
+    else if (!goes && c->iterations < CNK_SCRAM_ITERATIONS_MIN)
+        refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, "Too few iterations");
+    else if (!goes && c->iterations > CNK_SCRAM_ITERATIONS_MAX)
+        refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, "Too many iterations");
+    else if (!goes && !is_salted(c, is_configured(r, name)))
+        refuse(u, CNK_KAFKA_UNACCEPTABLE_CREDENTIAL, "The salt, or the salted password, has no legal length");
+    for (size_t i = 0; i < u->count; i++)
+        if (u->credentials[i].mechanism == mechanism)
+            refuse(u, CNK_KAFKA_DUPLICATE_RESOURCE, "A user credential cannot be altered twice in the same request");
+}
+
+static int add(cnk_kafka_request *r, users_state *s, const change *c) {
+    const cnk_text name = cnk_kafka_text_of(c->name);
+    user_state *u = cnk_map_get_bytes(&s->by_name, name.p, name.len);
+    if (!u) {
+        u = &s->users[s->count++];
+        u->name = c->name;
+        if (cnk_map_put_bytes(&s->by_name, name.p, name.len, u)) return CHRONIK_ENOMEM;
+    }
+    if (deletes_hidden(r, c)) {
+        delete_hidden(r, u);
+        return 0;
+    }
+    check(r, u, c);
+    if (u->error) return 0;
+    cnk_credential *to = &u->credentials[u->count++];
+    to->mechanism = (cnk_mechanism)c->mechanism;
+    if (c->salted.len < 0) return 0;
+    to->iterations = (uint32_t)c->iterations;
+    to->salt_len = (uint32_t)c->salt.len;
+    memcpy(to->salt, c->salt.data, to->salt_len);
+    if (is_configured(r, name)) cnk_credential_mark_override(to);
+    return cnk_credential_of_salted(to, c->salted.data);
+}
+
+static int add_all(cnk_kafka_request *r, users_state *s, const cnk_alter_user_scram_credentials_request *in) {
+    int code = 0;
+    for (int32_t i = 0; !code && i < in->deletions.count; i++)
+        code = add(r, s,
+                   &(change){.name = in->deletions.items[i].name,
+                             .mechanism = in->deletions.items[i].mechanism,
+                             .salted = {NULL, -1}});
+    for (int32_t i = 0; !code && i < in->upsertions.count; i++) {
+        const cnk_alter_user_scram_credentials_request_scram_credential_upsertion *u = &in->upsertions.items[i];
+        code = add(r, s, &(change){u->name, u->mechanism, u->iterations, u->salt, u->salted_password});
+    }
+    return code;
+}
+
+/* Those that are not refused. */
+static int start(cnk_kafka_request *r, users_state *s) {
+    s->op.users = cnk_kafka_request_alloc(r, s->count, sizeof *s->op.users);
+    if (!s->op.users) return CHRONIK_ENOMEM;
+    for (size_t i = 0; i < s->count; i++) {
+        user_state *u = &s->users[i];
+        if (u->error) continue;
+        u->op = &s->op.users[s->op.user_count++];
+        *u->op = (cnk_alter_user){
+            .name = cnk_kafka_text_of(u->name), .credentials = u->credentials, .credential_count = u->count};
+    }
+    s->op.timeout_ms = CNK_KAFKA_ALTER_MS;
+    s->op.done = altered;
+    s->op.arg = r;
+    r->op = s;
+    r->cancel = cancel;
+    return s->op.user_count ? cnk_broker_alter_users(cnk_kafka_request_shard(r), &s->op) : CNK_DONE;
+}
+
+int cnk_kafka_handle_alter_user_scram_credentials(cnk_kafka_request *r) {
+    cnk_alter_user_scram_credentials_request in;
+    int code = cnk_kafka_request_decode(r, &in);
+    if (code) return code;
+    const size_t changes = (size_t)in.deletions.count + (size_t)in.upsertions.count;
+    if (changes > CNK_USERS_MAX) return cnk_kafka_too_many(r, CNK_USERS_MAX);
+    users_state *s = cnk_kafka_request_alloc(r, 1, sizeof *s);
+    if (!s || !(s->users = cnk_kafka_request_alloc(r, changes, sizeof *s->users))) return CHRONIK_ENOMEM;
+    code = add_all(r, s, &in);
+    cnk_map_free(&s->by_name);
+    if (code) return code;
+    code = start(r, s);
+    if (code == CNK_PENDING) return CNK_PENDING;
+    for (size_t i = 0; code < 0 && i < s->op.user_count; i++) s->op.users[i].error = code;
+    code = answer(r, s);
+    return code ? code : CNK_DONE;
+}

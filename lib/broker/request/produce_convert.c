@@ -1,0 +1,225 @@
+/* Work on a batch before it is appended, done by a job:
+ *  - A batch whose codec is not the topic's (compression.type) is recompressed. Its records stay as they are. The
+ *    header gets the new codec, length and CRC.
+ *  - A message set of format 0 or 1 is validated and becomes a batch (record/message_set.h).
+ *  - A batch with too much data to decompress on the shard's thread is validated, and its newest timestamp is found.
+ *  - The records of a topic with validation are checked by their schema (produce_guard.h). That may wait for the registry,
+ *    without holding a turn.
+ *
+ * A shard runs CNK_CONVERSIONS_MAX of these jobs at a time. This and the size limit of batches bound their memory. The
+ * batch keeps its place in the partition's fifo meanwhile.
+ *
+ * Owner: the partition's shard; between begin and done, the job. */
+#include "broker/request/op_produce.h"
+#include "broker/request/produce.h"
+#include "broker/request/produce_convert.h"
+#include "broker/request/produce_guard.h"
+#include "broker/shard/route.h"
+#include "platform/base/assert.h"
+#include "platform/base/crc32c.h"
+#include "platform/base/mem.h"
+#include "platform/base/parts.h"
+#include "platform/codec/codec.h"
+#include "storage/record/message_set.h"
+#include "storage/record/record.h"
+#include "storage/record/scan.h"
+
+typedef struct cnk_conversion {
+    cnk_turn turn;
+    cnk_shard *owner;
+    cnk_produce_part *part;
+    cnk_batch from;
+    cnk_batch_rules rules; /* of a message set, or of a batch that is judged here */
+    cnk_batch_fault fault; /* likewise */
+    cnk_scan_options scan;
+    cnk_writer out;
+    cnk_guard_check *check; /* NULL: the topic has no validation */
+    bool running;
+    bool converted; /* only the check is left */
+    bool unwanted;  /* the part is given up */
+    int error;
+} cnk_conversion;
+
+static int64_t step(chronik_job *job);
+static void done(chronik_job *job);
+static int convert(cnk_conversion *c);
+static int convert_old(cnk_conversion *c);
+static int judge(cnk_conversion *c);
+static int check_records(cnk_records *records);
+static void write_header(const cnk_batch *from, unsigned codec, cnk_writer *out);
+
+/* In a cluster the producer may try again, since a full build may lead the partition soon. */
+static int refuse_unguarded(const cnk_shard *owner, cnk_produce_part *part) {
+    if (!cnk_part_is_left_out(CNK_PART_REGISTRY)) return CNK_PRODUCE_UNCHECKED;
+    part->error_text = "the topic validates its records, but " CNK_NO_REGISTRY;
+    return owner->image->features[CNK_FEATURE_CLUSTER] > 0 ? CNK_PRODUCE_UNCHECKED : CHRONIK_EUNSUPPORTED;
+}
+
+int cnk_convert_begin(cnk_shard *owner, cnk_produce_part *part) {
+    const cnk_meta_topic *topic = NULL;
+    cnk_route route = part->route;
+    /* The caller's shard has asked for his rights. */
+    const int rc = cnk_shard_route_find(owner, NULL, CNK_RIGHT_NONE, &route, &topic);
+    if (rc != 0) return rc;
+    cnk_conversion *c = cnk_calloc(1, sizeof *c);
+    if (c == NULL) return CHRONIK_ENOMEM;
+    c->turn.job = (chronik_job){.loop = owner->loop, .step = step, .done = done};
+    c->owner = owner;
+    c->part = part;
+    c->from = part->batch;
+    c->rules = cnk_produce_rules(owner, &topic->settings, part->op->version);
+    c->rules.faults_max = cnk_produce_faults_max(part->op);
+    if (part->old_set && c->rules.decompressed_bytes_max > CNK_OLD_DECOMPRESSED_MAX)
+        c->rules.decompressed_bytes_max = CNK_OLD_DECOMPRESSED_MAX;
+    c->scan =
+        (cnk_scan_options){topic->settings.max_decompressed_bytes, owner->broker->options.trusts_compressed, NULL};
+    c->fault.record = -1;
+    if (topic->settings.validates && !part->op->only_looks) {
+        cnk_produce_guard *guard = owner->broker->guard;
+        c->check = guard ? guard->begin(guard, owner, topic, c->rules.faults_max) : NULL;
+        if (c->check == NULL) {
+            cnk_free(c);
+            return guard ? CHRONIK_ENOMEM : refuse_unguarded(owner, part);
+        }
+    }
+    c->running = true;
+    part->conversion = c;
+    cnk_turn_take(owner, &c->turn);
+    return 0;
+}
+
+bool cnk_convert_cancel(cnk_produce_part *part) {
+    cnk_conversion *c = part->conversion;
+    c->unwanted = true;
+    if (!cnk_list_linked(&c->turn.node)) return false;
+    cnk_list_remove(&c->turn.node);
+    c->running = false;
+    return true;
+}
+
+void cnk_convert_free(cnk_produce_part *part) {
+    cnk_conversion *c = part->conversion;
+    if (c == NULL) return;
+    CNK_ASSERT(!c->running && !cnk_list_linked(&c->turn.node));
+    if (c->check) c->owner->broker->guard->end(c->check);
+    cnk_writer_free(&c->out);
+    cnk_free(c);
+    part->conversion = NULL;
+}
+
+void cnk_produce_guard_set(cnk_broker *broker, cnk_produce_guard *guard) { broker->guard = guard; }
+
+static int judge_and_convert(cnk_conversion *c) {
+    const cnk_produce_part *part = c->part;
+    if (part->old_set) return convert_old(c);
+    const int rc = part->unopened ? judge(c) : cnk_batch_check_crc(&c->from, &c->fault);
+    return rc == 0 && part->codec != CNK_TOPIC_CODEC_PRODUCER ? convert(c) : rc;
+}
+
+static int check_schemas(cnk_conversion *c) {
+    cnk_batch batch = c->from;
+    const int rc = c->part->old_set ? cnk_batch_parse(c->out.data, c->out.len, &batch) : 0;
+    return rc ? rc : c->owner->broker->guard->run(c->check, &batch, c->rules.decompressed_bytes_max, &c->fault);
+}
+
+static int64_t step(chronik_job *job) {
+    cnk_conversion *c = CNK_CONTAINER(job, cnk_conversion, turn.job);
+    c->error = c->converted ? 0 : judge_and_convert(c);
+    c->converted = c->error == 0;
+    if (c->converted && c->check) c->error = check_schemas(c);
+    return CHRONIK_JOB_DONE;
+}
+
+static void on_registry_read(void *arg) {
+    cnk_conversion *c = arg;
+    cnk_shard *owner = c->owner;
+    c->running = !c->unwanted;
+    if (c->unwanted)
+        cnk_produce_converted(owner, c->part, CHRONIK_ECANCELED); /* frees c */
+    else
+        cnk_turn_take(owner, &c->turn);
+    cnk_shard_release(owner);
+}
+
+static void done(chronik_job *job) {
+    cnk_conversion *c = CNK_CONTAINER(job, cnk_conversion, turn.job);
+    cnk_shard *owner = c->owner;
+    cnk_produce_part *part = c->part;
+    int error = c->error;
+    cnk_turn_end(owner);
+    if (error == CHRONIK_EAGAIN && c->converted && !c->unwanted) {
+        cnk_shard_hold(owner);
+        owner->broker->guard->wait(c->check, on_registry_read, c);
+        return;
+    }
+    c->running = false;
+    if (c->unwanted)
+        cnk_free(c->fault.records); /* the part has another error */
+    else if (error != 0)
+        cnk_produce_faulty(part, &c->fault);
+    if (error == CHRONIK_EINVALIDTIMESTAMP)
+        cnk_shard_problem_timestamp(owner,
+                                    cnk_meta_topic_any_by_stream(owner->image, part->route.stream, &(int32_t){0}));
+    if (error == 0 && c->out.len == 0)
+        part->batch = c->from; /* it stays as it came */
+    else if (error == 0)
+        error = cnk_batch_parse(c->out.data, c->out.len, &part->batch);
+    if (error == 0 && !part->old_set) { /* known of the records, whatever the header says */
+        part->batch.max_timestamp = c->from.max_timestamp;
+        part->batch.latest = c->from.latest;
+    }
+    if (error == 0 && part->batch.len > part->bytes_max) error = CHRONIK_EMESSAGETOOLARGE;
+    cnk_produce_converted(owner, part, error); /* may free c */
+}
+
+static int judge(cnk_conversion *c) {
+    int rc = cnk_batch_validate(c->part->data, c->part->len, &c->rules, &c->from, &c->fault);
+    if (rc == CHRONIK_EAGAIN) rc = cnk_batch_scan(&c->from, &c->rules, &c->scan, &c->fault);
+    return rc == CHRONIK_EAGAIN ? 0 : rc; /* too much even here: the rest of it is believed */
+}
+
+static int convert_old(cnk_conversion *c) {
+    const cnk_produce_part *part = c->part;
+    const unsigned codec = part->codec == CNK_TOPIC_CODEC_PRODUCER ? CNK_MESSAGE_SET_KEEP : part->codec;
+    cnk_writer_growing(&c->out, INT32_MAX);
+    return cnk_message_set_to_batch(part->data, part->len, &c->rules, codec, part->codec_level, &c->out, &c->fault);
+}
+
+static int convert(cnk_conversion *c) {
+    cnk_records records;
+    int rc = cnk_records_open(&c->from, c->rules.decompressed_bytes_max, &records);
+    if (rc != 0) return rc == CHRONIK_EBOMB ? CHRONIK_EMESSAGETOOLARGE : rc;
+    const uint8_t *start = records.p;
+    size_t len = (size_t)(records.end - records.p);
+    cnk_writer_growing(&c->out, 0);
+    rc = check_records(&records);
+    if (rc == 0) {
+        write_header(&c->from, c->part->codec, &c->out);
+        rc = c->out.error;
+    }
+    if (rc == 0) rc = cnk_codec_compress(c->part->codec, c->part->codec_level, start, len, &c->out);
+    if (rc == 0 && c->out.len > INT32_MAX) rc = CHRONIK_EMESSAGETOOLARGE;
+    if (rc == 0) {
+        cnk_store_be32(c->out.data + 8, (uint32_t)(c->out.len - 12));
+        cnk_store_be32(c->out.data + 17,
+                       cnk_crc32c(0, c->out.data + CNK_BATCH_CRC_FROM, c->out.len - CNK_BATCH_CRC_FROM));
+    }
+    cnk_records_close(&records);
+    return rc;
+}
+
+/* What goes into the log opened is known to be whole. */
+static int check_records(cnk_records *records) {
+    cnk_record record;
+    int rc;
+    while ((rc = cnk_records_next(records, &record)) == 1)
+        ;
+    return rc == CHRONIK_ECORRUPTMESSAGE ? CHRONIK_EINVALIDRECORD : rc;
+}
+
+static void write_header(const cnk_batch *from, unsigned codec, cnk_writer *out) {
+    uint8_t header[CNK_BATCH_HEADER_BYTES];
+    memcpy(header, from->data, sizeof header);
+    cnk_store_be16(header + 21, (uint16_t)((from->attributes & ~7u) | codec));
+    cnk_write_bytes(out, header, sizeof header);
+}

@@ -1,0 +1,116 @@
+/* See rights.h. All rights are asked here; what ACLs say is in meta/acls.c. */
+#include "broker/shard/rights.h"
+
+#include <string.h>
+
+#include "broker/shard/op_shard.h"
+#include "replication/meta/machine_topic.h"
+
+_Static_assert(CNK_RIGHT_COUNT <= 16, "a bit for each");
+
+bool cnk_shard_super_user_next(const char **list, cnk_text *ret) {
+    if (!*list) return false;
+    *list += strspn(*list, "; ");
+    *ret = (cnk_text){*list, strcspn(*list, ";")};
+    *list += ret->len;
+    while (ret->len > 0 && ret->p[ret->len - 1] == ' ') ret->len--;
+    return ret->len > 0;
+}
+
+bool cnk_shard_is_super_user(const cnk_authorizer *authorizer, cnk_text principal) {
+    cnk_text named;
+    for (const char *list = authorizer->super_users; cnk_shard_super_user_next(&list, &named);)
+        if (cnk_text_equal(named, principal)) return true;
+    return false;
+}
+
+void cnk_shard_asker_init(cnk_asker *asker, const cnk_authorizer *authorizer, const cnk_shard *shard,
+                          cnk_text principal, cnk_text host) {
+    *asker = (cnk_asker){.authorizer = authorizer, .shard = shard, .principal = principal, .host = host};
+    asker->super = !authorizer->enforced || cnk_shard_is_super_user(authorizer, principal);
+    asker->open = authorizer->open;
+}
+
+static cnk_acl question(const cnk_asker *asker, cnk_right right, cnk_resource resource, cnk_text name) {
+    return (cnk_acl){.resource = (uint8_t)resource,
+                     .right = (uint8_t)right,
+                     .name = name,
+                     .principal = asker->principal,
+                     .host = asker->host};
+}
+
+static bool ask(const cnk_asker *asker, cnk_right right, cnk_resource resource, cnk_text name) {
+    const cnk_acl who = question(asker, right, resource, name);
+    const cnk_verdict verdict = cnk_meta_acls_ask(cnk_shard_image(asker->shard)->acls, &who);
+    return verdict == CNK_VERDICT_ALLOWED || (verdict == CNK_VERDICT_NONE && asker->open);
+}
+
+bool cnk_shard_may_use(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {
+    const cnk_asker *asker = context ? context->asker : NULL;
+    return !asker || asker->super || ask(asker, right, resource, name);
+}
+
+/* Kafka first asks for a name that no resource has, so that it finds out what holds for all. */
+bool cnk_shard_may_use_any(const cnk_context *context, cnk_right right, cnk_resource resource) {
+    const cnk_text some = {"hardcode", 8};
+    if (cnk_shard_may_use(context, right, resource, some)) return true;
+    const cnk_acl who = question(context->asker, right, resource, some);
+    return cnk_meta_acls_ask_any(cnk_shard_image(context->asker->shard)->acls, &who);
+}
+
+static bool may_topic(cnk_asker *asker, cnk_right right, const cnk_meta_topic *topic) {
+    const uint64_t version = cnk_shard_image(asker->shard)->version;
+    const size_t at = (uintptr_t)topic / sizeof *topic % CNK_ASKER_TOPICS;
+    const uint16_t bit = (uint16_t)(1u << right);
+    if (asker->version != version) {
+        memset(asker->known, 0, sizeof asker->known);
+        asker->version = version;
+    }
+    if (asker->known[at].topic != topic) {
+        asker->known[at].topic = topic;
+        asker->known[at].asked = asker->known[at].allowed = 0;
+    }
+    if (!(asker->known[at].asked & bit)) {
+        asker->known[at].asked |= bit;
+        if (ask(asker, right, CNK_RESOURCE_TOPIC, (cnk_text){topic->name, topic->name_len}))
+            asker->known[at].allowed |= bit;
+    }
+    return asker->known[at].allowed & bit;
+}
+
+/* Internal topics belong to coordinators and state machines: clients read them. */
+int cnk_shard_may(const cnk_context *context, cnk_right right, const cnk_meta_topic *topic) {
+    cnk_asker *asker = context ? context->asker : NULL;
+    if (asker && !asker->super && !may_topic(asker, right, topic)) return CHRONIK_ETOPICAUTH;
+    if (topic->settings.view && right == CNK_RIGHT_WRITE) return context && context->view ? 0 : CHRONIK_EINVALIDTOPIC;
+    if (!topic->internal || (right != CNK_RIGHT_WRITE && right != CNK_RIGHT_DELETE)) return 0;
+    return context && context->machine && cnk_meta_is_machine(topic) ? 0 : CHRONIK_EINVALIDTOPIC;
+}
+
+/* ---- the audit log ----------------------------------------------------------------------------------------------- */
+
+static void tell(const cnk_context *context, cnk_audit entry) {
+    const cnk_asker *asker = context ? context->asker : NULL;
+    if (!asker || !asker->authorizer->audit) return;
+    entry.principal = asker->principal;
+    entry.host = asker->host;
+    entry.client_id = context->client_id;
+    asker->authorizer->audit(asker->authorizer->audit_arg, &entry);
+}
+
+void cnk_shard_audit_refusal(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {
+    tell(context, (cnk_audit){.event = "refused",
+                              .action = cnk_right_name(right),
+                              .resource = cnk_resource_name(resource),
+                              .name = name});
+}
+
+void cnk_shard_audit_login(const cnk_context *context, bool done, cnk_text user, cnk_text mechanism) {
+    tell(context, (cnk_audit){.event = done ? "login" : "login refused", .name = user, .detail = mechanism});
+}
+
+void cnk_shard_audit_change(const cnk_context *context, const char *action, const char *resource, cnk_text name,
+                            cnk_text detail) {
+    tell(context,
+         (cnk_audit){.event = "changed", .action = action, .resource = resource, .name = name, .detail = detail});
+}

@@ -1,0 +1,89 @@
+/* Checks a caller's rights against the ACLs, and writes the audit log. Without an authorizer and an audit log, a
+ * context has no asker: everything is allowed, and nothing is looked up. */
+#ifndef CNK_SHARD_RIGHTS_H
+#define CNK_SHARD_RIGHTS_H
+
+#include <string.h>
+
+#include "broker/shard/context.h"
+#include "broker/shard/shares.h"
+#include "platform/base/siphash.h"
+
+/* Something for the audit log. Borrowed for the call. */
+typedef struct cnk_audit {
+    const char *event;        /* "refused", "changed", "login", "login refused" */
+    const char *action;       /* a right, or an API; NULL: none */
+    const char *resource;     /* "topic", …; NULL: none */
+    cnk_text name, detail;    /* as clients have sent them; p NULL: none */
+    cnk_text principal, host; /* whose request it was */
+    cnk_text client_id;
+} cnk_audit;
+
+/* The node's rules for all askers. They never change, so any thread may read them. */
+typedef struct cnk_authorizer {
+    bool enforced;                                    /* ACLs count; else everything is allowed */
+    bool open;                                        /* allow.everyone.if.no.acl.found */
+    const char *super_users;                          /* "User:a;User:b" */
+    void (*audit)(void *arg, const cnk_audit *entry); /* any shard's thread; NULL: nobody writes it down */
+    void *audit_arg;
+} cnk_authorizer;
+
+enum { CNK_ASKER_TOPICS = 64 };
+
+/* The user behind a connection. It caches its rights to topics while the metadata stays the same, so that a request
+ * need not search the ACLs for each partition. Its shard's thread. */
+typedef struct cnk_asker {
+    const cnk_authorizer *authorizer;
+    const cnk_shard *shard;
+    cnk_text principal, host;
+    bool super;
+    bool open;        /* it may use resources without an ACL */
+    uint64_t version; /* of the metadata that `known` is about */
+    struct {
+        const cnk_meta_topic *topic;
+        uint16_t asked, allowed; /* bits of rights */
+    } known[CNK_ASKER_TOPICS];
+} cnk_asker;
+
+/* Takes the next principal from a list like super.users. Returns false at the end. */
+bool cnk_shard_super_user_next(const char **list, cnk_text *ret_principal);
+/* Returns whether super.users names the principal. */
+bool cnk_shard_is_super_user(const cnk_authorizer *authorizer, cnk_text principal);
+
+/* Initializes an asker, which borrows the texts. Call it again after a login. */
+void cnk_shard_asker_init(cnk_asker *asker, const cnk_authorizer *authorizer, const cnk_shard *shard,
+                          cnk_text principal, cnk_text host);
+
+/* Returns the name by which quotas know a principal. */
+static inline cnk_text cnk_user_of(cnk_text principal) {
+    const size_t type = sizeof "User:" - 1;
+    if (principal.len < type || memcmp(principal.p, "User:", type) != 0) return principal;
+    return (cnk_text){principal.p + type, principal.len - type};
+}
+
+/* Returns the principal's number as a tenant. A tenant is a known user who is no super user; its share of memory and
+ * its partitions are limited. Its number is odd, and stands in the metadata, so it never changes. 0: the principal is
+ * none. asker: the principal's, or NULL. */
+static inline uint64_t cnk_tenant_of(cnk_text principal, const cnk_asker *asker) {
+    static const uint64_t key[2] = {0, 0};
+    if (asker && asker->authorizer->enforced && asker->super) return 0;
+    if (cnk_text_equal(cnk_user_of(principal), (cnk_text){"ANONYMOUS", sizeof "ANONYMOUS" - 1})) return 0;
+    return cnk_siphash_of(key, principal.p, principal.len).part[0] | 1u;
+}
+
+/* Checks a right to a topic. Returns 0, ETOPICAUTH, or EINVALIDTOPIC for a forbidden change if the topic is a
+ * coordinator's, a state machine's or a view's. context NULL: in-process. */
+int cnk_shard_may(const cnk_context *context, cnk_right right, const cnk_meta_topic *topic);
+/* Returns whether the caller has the right to a named resource, which need not exist. */
+bool cnk_shard_may_use(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);
+/* Returns whether the caller has the right to at least one resource of the kind. */
+bool cnk_shard_may_use_any(const cnk_context *context, cnk_right right, cnk_resource resource);
+/* Writes to the audit log that the caller was refused this right. */
+void cnk_shard_audit_refusal(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);
+/* Writes a login to the audit log, or without `done` a refused one. */
+void cnk_shard_audit_login(const cnk_context *context, bool done, cnk_text user, cnk_text mechanism);
+/* Writes to the audit log that the caller has changed a resource. `action` names the API. */
+void cnk_shard_audit_change(const cnk_context *context, const char *action, const char *resource, cnk_text name,
+                            cnk_text detail);
+
+#endif

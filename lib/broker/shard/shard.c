@@ -1,0 +1,344 @@
+/* A shard's services: time, messages, completions, deadlines, turns of conversions, notices, memory, and the holds that
+ * a stop waits for. All parts of the broker call them. They call none of these parts.
+ *
+ * Completions: a finished operation goes on a list and asks for a flush. The flush runs after the current events, or at
+ * the end of a WAL completion. So the operations that one sync commits are answered together, and no `done` runs inside
+ * a starting call.
+ *
+ * Deadlines: a binary heap over one timer, which is set only when the earliest deadline changes.
+ *
+ * Owner: the shard's thread. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "storage/backup/backup.h"
+#include "platform/base/assert.h"
+#include "platform/base/error.h"
+#include "platform/base/mem.h"
+#include "broker/shard/shard.h"
+#include "replication/replica/ranges.h"
+#include "replication/replica/stages.h"
+
+#ifdef CNK_TEST_HOOKS
+enum cnk_broker_bug cnk_broker_bug;
+#endif
+
+static void on_timer(void *arg);
+static void heap_up(cnk_shard *shard, size_t slot);
+static void heap_down(cnk_shard *shard, size_t slot);
+static void timer_update(cnk_shard *shard);
+
+/* Makes room for one more deadline, besides the reserved ones. */
+static inline int heap_reserve(cnk_shard *shard) {
+    return cnk_array_reserve((void **)&shard->deadlines.heap, &shard->deadlines.capacity,
+                             shard->deadlines.count + 2 + CNK_DEADLINES_RESERVED, sizeof *shard->deadlines.heap);
+}
+
+int cnk_shard_services_open(cnk_shard *shard, void (*on_retry)(void *shard)) {
+    const chronik_loop *loop = shard->loop;
+    shard->read_pool = cnk_rope_pool_new(shard->broker->options.fetch_cold_bytes_max);
+    if (shard->read_pool == NULL || heap_reserve(shard) != 0 || cnk_shard_pauses_open(shard) != 0)
+        return CHRONIK_ENOMEM;
+    const int rc = loop->ops->timer_new(loop->self, on_timer, shard, &shard->deadlines.timer);
+    return rc ? rc : loop->ops->timer_new(loop->self, on_retry, shard, &shard->retry);
+}
+
+void cnk_shard_services_close(cnk_shard *shard) {
+    const chronik_loop *loop = shard->loop;
+    loop->ops->timer_free(loop->self, shard->deadlines.timer);
+    loop->ops->timer_free(loop->self, shard->retry);
+    cnk_run_clock_close(&shard->pauses.clock);
+    cnk_free(shard->deadlines.heap);
+    cnk_rope_pool_free(shard->read_pool);
+}
+
+void cnk_shard_hold(cnk_shard *shard) { atomic_fetch_add_explicit(&shard->stop.holds, 1, memory_order_relaxed); }
+
+void cnk_shard_release(cnk_shard *shard) {
+    const chronik_loop *first = shard->broker->shards[0].loop;
+    if (atomic_fetch_sub_explicit(&shard->stop.holds, 1, memory_order_relaxed) > 1 || !shard->stop.drained) return;
+    shard->stop.drained = false;
+    first->ops->post(first->self, &shard->stop.post);
+}
+
+void cnk_shard_retry_later(cnk_shard *shard) {
+    if (shard->retry_set || shard->stopping) return;
+    shard->retry_set = true;
+    uint64_t at = cnk_shard_now_ns(shard) + CNK_RETRY_MS * UINT64_C(1000000);
+    shard->loop->ops->timer_set(shard->loop->self, shard->retry, at);
+}
+
+void cnk_shard_flush(cnk_shard *shard) {
+    if (shard->flush_waiting) return;
+    shard->flush_waiting = true;
+    cnk_stages_defer(cnk_shard_stages(shard), CNK_STAGE_FINISH, &shard->flush);
+}
+
+void cnk_op_begin(cnk_op *op, cnk_shard *home, void (*finish)(cnk_op *op)) {
+    *op = (cnk_op){.home = home, .open = 1, .finish = finish};
+    cnk_list_init(&op->node);
+    cnk_list_init(&op->forwarded);
+}
+
+int cnk_op_begun(cnk_op *op) { return --op->open == 0 ? CNK_DONE : CNK_PENDING; }
+
+void cnk_op_part_home(cnk_op *op) {
+    if (--op->open > 0) return;
+    cnk_list_push_back(&op->home->finished, &op->node);
+    cnk_shard_flush(op->home);
+}
+
+void cnk_ops_flush(cnk_shard *shard) {
+    for (cnk_list *node; (node = cnk_list_pop_front(&shard->finished)) != NULL;) {
+        cnk_op *op = CNK_CONTAINER(node, cnk_op, node);
+        op->finish(op);
+    }
+}
+
+uint64_t cnk_shard_now_ns(const cnk_shard *shard) { return shard->loop->ops->now_ns(shard->loop->self); }
+int64_t cnk_shard_wall_ms(const cnk_shard *shard) { return shard->loop->ops->wall_ms(shard->loop->self); }
+
+cnk_shard *cnk_shard_owner(const cnk_broker *broker, uint64_t stream) {
+    if (broker->shard_count == 1) return broker->shards; /* saves a hash and a division */
+    if (broker->options.by_range) return &broker->shards[cnk_range_owner(stream, broker->shard_count)];
+    return &broker->shards[cnk_replica_shard_of(stream, broker->shard_count)];
+}
+
+const chronik_loop *cnk_shard_loop(const cnk_shard *shard) { return shard->loop; }
+size_t cnk_shard_index(const cnk_shard *shard) { return shard->index; }
+cnk_broker *cnk_shard_broker(const cnk_shard *shard) { return shard->broker; }
+cnk_wal_port *cnk_shard_port(const cnk_shard *shard) { return cnk_replica_shard_port(shard->replicas); }
+cnk_stages *cnk_shard_stages(const cnk_shard *shard) { return cnk_replica_shard_stages(shard->replicas); }
+cnk_meta_image *cnk_shard_image(const cnk_shard *shard) { return shard->image; }
+
+uint64_t cnk_broker_connect(cnk_shard *shard, const chronik_address *peer) {
+    (void)peer;
+    cnk_counter_add(&shard->stats.connections, 1);
+    cnk_run_clock_watch(&shard->pauses.clock, CNK_PAUSE_LONG_MS);
+    return ++shard->next_connection * shard->broker->shard_count + shard->index;
+}
+
+void cnk_broker_disconnect(cnk_shard *shard, uint64_t connection) {
+    (void)connection;
+    cnk_counter_sub(&shard->stats.connections, 1);
+}
+
+void cnk_shard_stats_get(cnk_shard *shard, cnk_shard_stats *ret) {
+    *ret = (cnk_shard_stats){.produce_parts = cnk_counter_get(&shard->stats.produce_parts),
+                             .produce_bytes = cnk_counter_get(&shard->stats.produce_bytes),
+                             .produce_records = cnk_counter_get(&shard->stats.produce_records),
+                             .fetch_parts = cnk_counter_get(&shard->stats.fetch_parts),
+                             .fetch_bytes = cnk_counter_get(&shard->stats.fetch_bytes),
+                             .fetch_cold_bytes = cnk_counter_get(&shard->stats.fetch_cold_bytes),
+                             .fetch_ahead_bytes = cnk_counter_get(&shard->stats.fetch_ahead_bytes),
+                             .fetch_follower_bytes = cnk_counter_get(&shard->stats.fetch_follower_bytes),
+                             .early_acks = cnk_counter_get(&shard->stats.early_acks),
+                             .partitions = cnk_counter_get(&shard->stats.partitions),
+                             .connections = cnk_counter_get(&shard->stats.connections),
+                             .producers = cnk_counter_get(&shard->stats.producers),
+                             .waiting_parts = cnk_counter_get(&shard->stats.waiting_parts),
+                             .waiting_fetches = cnk_counter_get(&shard->stats.waiting_fetches),
+                             .pinned_bytes = cnk_counter_get(&shard->stats.pinned_bytes),
+                             .cold_bytes = cnk_counter_get(&shard->stats.cold_bytes),
+                             .producers_evicted = cnk_counter_get(&shard->stats.producers_evicted),
+                             .keys = cnk_counter_get(&shard->stats.keys),
+                             .keys_evicted = cnk_counter_get(&shard->stats.keys_evicted),
+                             .key_duplicates = cnk_counter_get(&shard->stats.key_duplicates),
+                             .expired_bytes = cnk_counter_get(&shard->stats.expired_bytes),
+                             .dirty_permille = cnk_counter_get(&shard->stats.dirty_permille),
+                             .damaged_places = cnk_counter_get(&shard->stats.damaged_places),
+                             .forward_calls = cnk_counter_get(&shard->stats.forward_calls),
+                             .forward_retries = cnk_counter_get(&shard->stats.forward_retries),
+                             .forward_failures = cnk_counter_get(&shard->stats.forward_failures),
+                             .forward_served = cnk_counter_get(&shard->stats.forward_served),
+                             .stored_records = cnk_counter_get(&shard->stats.stored_records)};
+    const cnk_broker_options *o = &shard->broker->options;
+    ret->pinned =
+        (cnk_shard_budget){o->fetch_pinned_bytes_max, ret->pinned_bytes, cnk_counter_get(&shard->stats.pinned_refused)};
+    ret->cold =
+        (cnk_shard_budget){o->fetch_cold_bytes_max, ret->cold_bytes, cnk_counter_get(&shard->stats.cold_refused)};
+    ret->waiting =
+        (cnk_shard_budget){o->waiting_parts_max, ret->waiting_parts, cnk_counter_get(&shard->stats.parts_refused)};
+    for (int i = 0; i < CNK_QUEUE_STATS; i++) ret->queues[i] = cnk_counter_get(&shard->delivery.stats[i]);
+    for (int i = 0; i < CNK_LIMITS; i++) ret->expired[i] = cnk_counter_get(&shard->stats.expired[i]);
+    cnk_coord_stats_get(shard->coord_shard, &ret->groups);
+    cnk_latency_read(&shard->stats.produce_latency, &ret->produce_latency);
+    cnk_latency_read(&shard->stats.fetch_latency, &ret->fetch_latency);
+}
+
+void cnk_shard_notice(cnk_shard *shard, int code, const char *format, ...) {
+    char text[CNK_NOTICE_TEXT];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    if (shard->broker->options.notice) shard->broker->options.notice(shard->broker->options.hook_arg, code, text);
+}
+
+/* ---- turns of conversions ---------------------------------------------------------------------------------------- */
+
+static void submit(cnk_shard *shard, cnk_turn *turn) {
+    const chronik_io *io = shard->broker->io;
+    shard->conversions.running++;
+    io->jobs_ops->submit(io->jobs, CHRONIK_LANE_COMPUTE, &turn->job);
+}
+
+void cnk_turn_take(cnk_shard *shard, cnk_turn *turn) {
+    cnk_list_init(&turn->node);
+    if (shard->conversions.running < CNK_CONVERSIONS_MAX)
+        submit(shard, turn);
+    else
+        cnk_list_push_back(&shard->conversions.waiting, &turn->node);
+}
+
+void cnk_turn_end(cnk_shard *shard) {
+    shard->conversions.running--;
+    cnk_shard_memory_freed(shard);
+    cnk_list *next = cnk_list_pop_front(&shard->conversions.waiting);
+    if (next) submit(shard, CNK_CONTAINER(next, cnk_turn, node));
+}
+
+/* ---- memory that is given back ---------------------------------------------------------------------------------- */
+
+static int64_t trim_step(chronik_job *job) {
+    (void)job;
+    cnk_mem_trim();
+    return CHRONIK_JOB_DONE;
+}
+
+static void trim_done(chronik_job *job) {
+    cnk_shard *shard = CNK_CONTAINER(job, cnk_shard, memory.job);
+    shard->memory.trimming = false;
+    cnk_shard_release(shard);
+}
+
+/* One that still reads, or has just done so, will want the memory again. The allocator is left alone while there is any
+ * traffic, for it is held up: tens of milliseconds. */
+static void on_memory_idle(cnk_deadline *deadline) {
+    cnk_shard *shard = CNK_CONTAINER(deadline, cnk_shard, memory.trim);
+    const chronik_io *io = shard->broker->io;
+    bool reads = cnk_counter_get(&shard->stats.cold_bytes) > 0 || shard->conversions.running > 0;
+    uint64_t bytes = cnk_counter_get(&shard->stats.produce_bytes) + cnk_counter_get(&shard->stats.fetch_bytes);
+    bool traffic = bytes != shard->memory.traffic;
+    shard->memory.traffic = bytes;
+    if (!reads) cnk_rope_pool_trim(shard->read_pool);
+    if (reads || traffic) {
+        cnk_shard_memory_freed(shard);
+        return;
+    }
+    if (shard->memory.trimming || shard->stopping) return;
+    shard->memory.trimming = true;
+    cnk_shard_hold(shard);
+    shard->memory.job = (chronik_job){.loop = shard->loop, .step = trim_step, .done = trim_done};
+    io->jobs_ops->submit(io->jobs, CHRONIK_LANE_BACKGROUND, &shard->memory.job);
+}
+
+void cnk_shard_memory_freed(cnk_shard *shard) {
+    if (shard->memory.trim.slot != 0 || shard->stopping) return;
+    shard->memory.trim.fire = on_memory_idle;
+    uint64_t at = cnk_shard_now_ns(shard) + CNK_MEMORY_IDLE_MS * UINT64_C(1000000);
+    if (cnk_shard_deadline_set(shard, &shard->memory.trim, at) != 0) cnk_rope_pool_trim(shard->read_pool);
+}
+
+/* ---- deadlines -------------------------------------------------------------------------------------------------- */
+
+static inline void heap_push(cnk_shard *shard, cnk_deadline *deadline, uint64_t at_ns) {
+    CNK_ASSERT(deadline->slot == 0);
+    deadline->at_ns = at_ns;
+    deadline->slot = ++shard->deadlines.count;
+    shard->deadlines.heap[deadline->slot] = deadline;
+    heap_up(shard, deadline->slot);
+    if (deadline->slot == 1) timer_update(shard);
+}
+
+int cnk_shard_deadline_set(cnk_shard *shard, cnk_deadline *deadline, uint64_t at_ns) {
+    if (heap_reserve(shard) != 0) return CHRONIK_ENOMEM;
+    heap_push(shard, deadline, at_ns);
+    return 0;
+}
+
+void cnk_shard_deadline_set_reserved(cnk_shard *shard, cnk_deadline *deadline, uint64_t at_ns) {
+    CNK_ASSERT(shard->deadlines.count + 2 <= shard->deadlines.capacity);
+    heap_push(shard, deadline, at_ns);
+}
+
+/* The timer is left as it is: at worst it fires once for nothing. */
+void cnk_shard_deadline_clear(cnk_shard *shard, cnk_deadline *deadline) {
+    size_t slot = deadline->slot;
+    if (slot == 0) return;
+    deadline->slot = 0;
+    cnk_deadline *last = shard->deadlines.heap[shard->deadlines.count--];
+    if (last == deadline) return;
+    shard->deadlines.heap[slot] = last;
+    last->slot = slot;
+    heap_up(shard, slot);
+    heap_down(shard, last->slot);
+}
+
+static void on_timer(void *arg) {
+    cnk_shard *shard = arg;
+    uint64_t now = cnk_shard_now_ns(shard);
+    while (shard->deadlines.count > 0 && shard->deadlines.heap[1]->at_ns <= now) {
+        cnk_deadline *deadline = shard->deadlines.heap[1];
+        cnk_shard_deadline_clear(shard, deadline);
+        deadline->fire(deadline);
+    }
+    timer_update(shard);
+}
+
+static void timer_update(cnk_shard *shard) {
+    uint64_t at = shard->deadlines.count > 0 ? shard->deadlines.heap[1]->at_ns : UINT64_MAX;
+    shard->loop->ops->timer_set(shard->loop->self, shard->deadlines.timer, at);
+}
+
+static void heap_up(cnk_shard *shard, size_t slot) {
+    cnk_deadline *d = shard->deadlines.heap[slot];
+    for (; slot > 1 && shard->deadlines.heap[slot / 2]->at_ns > d->at_ns; slot /= 2) {
+        shard->deadlines.heap[slot] = shard->deadlines.heap[slot / 2];
+        shard->deadlines.heap[slot]->slot = slot;
+    }
+    shard->deadlines.heap[slot] = d;
+    d->slot = slot;
+}
+
+static void heap_down(cnk_shard *shard, size_t slot) {
+    cnk_deadline *d = shard->deadlines.heap[slot];
+    for (size_t child; (child = slot * 2) <= shard->deadlines.count; slot = child) {
+        if (child < shard->deadlines.count &&
+            shard->deadlines.heap[child + 1]->at_ns < shard->deadlines.heap[child]->at_ns)
+            child++;
+        if (shard->deadlines.heap[child]->at_ns >= d->at_ns) break;
+        shard->deadlines.heap[slot] = shard->deadlines.heap[child];
+        shard->deadlines.heap[slot]->slot = slot;
+    }
+    shard->deadlines.heap[slot] = d;
+    d->slot = slot;
+}
+
+bool cnk_shard_has(const cnk_shard *shard, const cnk_meta_partition *p) {
+    if (shard->broker->nodes == NULL) return true;
+    for (unsigned n = 0; n < p->replica_count; n++)
+        if (p->replicas[n] == shard->broker->options.node_id) return true;
+    return false;
+}
+
+/* ---- new logs, epochs and producer ids --------------------------------------------------------------------------- */
+
+bool cnk_shard_may_bootstrap(const cnk_broker *broker, const cnk_meta_topic *topic, int32_t number) {
+    const cnk_voter self = {broker->options.node_id, broker->options.directory_id};
+    if (BROKER_BUG(REFOUNDS) && cnk_shard_has(&broker->shards[0], &topic->partitions[number])) return true;
+    return broker->nodes == NULL || cnk_meta_may_found(topic, number, &self);
+}
+
+bool cnk_shard_bootstraps(const cnk_partition *p) {
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(p->shard->image, &p->topic_id);
+    return topic == NULL || cnk_shard_may_bootstrap(p->shard->broker, topic, p->number);
+}
+
+uint32_t cnk_shard_epoch_floor(const cnk_broker *broker) {
+    return BACKUP_BUG(NO_LEAP) ? 0 : broker->options.recoveries << CNK_BACKUP_EPOCH_BITS;
+}
+
+int64_t cnk_shard_producer_floor(const cnk_broker *broker) {
+    return BACKUP_BUG(NO_LEAP) ? 0 : (int64_t)broker->options.recoveries << CNK_BACKUP_PRODUCER_BITS;
+}

@@ -1,9 +1,0 @@
-/* Notes when this node has caught up. For the shard's thread. */
-#ifndef CNK_CONTROLLER_READINESS_H
-#define CNK_CONTROLLER_READINESS_H
-
-#include "shard/peers.h"
-
-void cnk_controller_readiness_round(const cnk_nodes *nodes);
-
-#endif

@@ -1,0 +1,119 @@
+/* Serves the console, the node's web page, and holds the state that its answers share. console.c has the files, the
+ * paths and the life of a request; topics.c, groups.c and node.c write the answers. Shard 0's thread. */
+#ifndef CNK_CONSOLE_CONSOLE_H
+#define CNK_CONSOLE_CONSOLE_H
+
+#include "broker/delivery/op_share.h"
+#include "http/rest/missing.h"
+#include "node/runtime/caller.h"
+#include "node/runtime/runtime.h"
+#include "platform/base/json.h"
+#include "platform/http/server.h"
+
+typedef struct cnk_console_file { /* of lib/http/console/web, by the build */
+    const char *name;
+    const unsigned char *bytes;
+    size_t len;
+} cnk_console_file;
+extern const cnk_console_file cnk_console_files[];
+extern const size_t cnk_console_file_count;
+
+enum {
+    PAGE_ROWS = 100,             /* unless `size` says otherwise */
+    PAGE_ROWS_MAX = 1000,        /* in an answer */
+    PAGE_PARTITIONS_MAX = 100000 /* looked at for one answer */
+};
+
+typedef struct cnk_console {   /* zeroed at first; shard 0's */
+    struct console_page *page; /* NULL: nobody has looked yet */
+} cnk_console;
+
+typedef struct page_ask page_ask;
+struct page_ask {
+    cnk_runtime *rt;
+    size_t *admin_count;   /* counts it; NULL for a history */
+    cnk_http_conn *waiter; /* NULL: gone */
+    cnk_runtime_caller caller;
+    cnk_arena arena;
+    cnk_text group, filter, topic; /* p NULL: none */
+    int32_t partition;             /* -1: all */
+    size_t size;
+    cnk_writer body;
+    int status;
+    rest_missing missing;
+    void (*done)(page_ask *ask); /* answers, soon, and frees all of it */
+    chronik_post post;
+    cnk_list_offsets offsets;
+    void *state;              /* of the answer's file; in the arena */
+    struct lag_groups *looks; /* lag.c's */
+    struct console_sampler *sampler;
+    struct console_history *history; /* it gets the figures, and no body is written; NULL: a client asks */
+    bool wants_bytes, wants_members;
+    bool wants_all; /* topics: also the internal ones, and `size` does not count */
+};
+
+/* Returns the broker's shard 0, on which all answers are made. */
+static inline cnk_shard *cnk_console_shard(const page_ask *ask) { return ask->rt->shards[0].broker; }
+
+/* Returns whether the answer is still needed: its client waits or, for a history, the node is ready. */
+static inline bool cnk_console_is_wanted(const page_ask *ask) {
+    return ask->history ? atomic_load(&ask->rt->state) == CNK_RUNTIME_READY : ask->waiter != NULL;
+}
+
+typedef struct page_offset {
+    size_t group; /* its group's index, if there are several */
+    cnk_text topic;
+    int32_t partition;
+    int64_t offset, at_ms;         /* committed; -1: nothing is */
+    int64_t start, end, stable;    /* of the partition; end -1: not known */
+    size_t member;                 /* the number of its reader, from 1; 0: none */
+    bool missing;                  /* its leader did not answer */
+    bool waits;                    /* a message that has not just come */
+    int64_t made;                  /* messages since an earlier look */
+    bool revoking;                 /* its member has to give it up */
+    const cnk_share_counts *queue; /* of a share group; else NULL */
+} page_offset;
+
+typedef struct page_offsets {
+    page_offset *at;
+    size_t count, capacity;
+    bool cut; /* some had no room */
+} page_offsets;
+
+/* Returns the committed offset, or the partition's start if that is greater. */
+static inline int64_t cnk_console_next(const page_offset *o) { return o->offset < o->start ? o->start : o->offset; }
+/* Returns the group's lag in the partition: the offsets from there to the end, or a share group's own count. */
+static inline int64_t cnk_console_lag(const page_offset *o) {
+    if (o->queue) return o->queue->lag;
+    return o->end > cnk_console_next(o) ? o->end - cnk_console_next(o) : 0;
+}
+/* Returns whether the committed offset lies behind the partition's known end. */
+static inline bool cnk_console_is_beyond_end(const page_offset *o) {
+    return !o->queue && !o->missing && o->end >= 0 && o->offset > o->end;
+}
+/* Returns whether the partition has neither a commit nor a reader. Then auto.offset.reset decides whether the messages
+ * will be read. So sums keep them apart. */
+static inline bool cnk_console_is_uncommitted(const page_offset *o) { return !o->queue && o->offset < 0 && !o->member; }
+
+typedef struct page_lag {
+    int64_t lag;
+    int64_t uncommitted, uncommitted_messages; /* partitions with messages that `lag` lacks */
+} page_lag;
+
+/* Adds a partition's lag to the sum, or to its uncommitted part. */
+static inline void cnk_console_lag_add(page_lag *sum, const page_offset *o) {
+    const int64_t lag = cnk_console_lag(o);
+    *(cnk_console_is_uncommitted(o) ? &sum->uncommitted_messages : &sum->lag) += lag;
+    sum->uncommitted += cnk_console_is_uncommitted(o) && lag > 0;
+}
+
+/* Serves the page's files, for a GET or HEAD. Returns the status, or CNK_HTTP_ELSEWHERE. The node need not be ready. */
+int cnk_console_serve_file(cnk_console *console, cnk_http_request *r);
+/* Serves the page's requests below /_page/. Returns the status, CNK_HTTP_LATER or CNK_HTTP_ELSEWHERE. */
+int cnk_console_serve(cnk_console *console, cnk_http_request *r);
+/* Closes the sampler of the history. Call it after the stop, while the loop exists. */
+void cnk_console_close(cnk_console *console);
+/* Frees the console's compressed files and its other state. */
+void cnk_console_free(cnk_console *console);
+
+#endif

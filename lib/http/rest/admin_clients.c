@@ -1,0 +1,17 @@
+/* See admin_clients.h. */
+#include "http/rest/admin_clients.h"
+
+#include "broker/kafka/instances.h"
+#include "http/rest/rest.h"
+#include "platform/base/json_writer.h"
+
+int cnk_rest_clients_get(cnk_http_request *r) {
+    const cnk_rest *rest = cnk_rest_of(r);
+    const chronik_loop *loop = rest->rt->shards[0].loop;
+    cnk_json_object(r->body, NULL);
+    cnk_json_int(r->body, "node_id", rest->rt->identity.node_id);
+    cnk_json_key(r->body, "clients");
+    cnk_instances_json(rest->transport->instances, loop->ops->now_ns(loop->self), r->body);
+    cnk_json_finish(r->body);
+    return 200;
+}

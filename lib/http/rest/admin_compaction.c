@@ -1,0 +1,174 @@
+/* Compaction over HTTP. Each node compacts its own replicas.
+ *
+ *     GET  /admin/compaction   how much of each replica here is not compacted, and whether a requested compaction runs
+ *     POST /admin/compaction   compacts everything now: 202. 409 with log.cleaner.enable=false
+ *
+ * With ?nodes=all, POST starts every node of the cluster, and "running" is true while any of them runs. A question to
+ * another node ends with its answer or with the link.
+ *
+ * Owner: shard 0's thread. */
+#include "http/rest/admin_compaction.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "http/rest/call.h"
+#include "http/rest/missing.h"
+#include "platform/base/json_writer.h"
+#include "platform/base/put.h"
+#include "platform/http/text.h"
+#include "replication/cluster/cluster.h"
+#include "replication/cluster/guards.h"
+#include "storage/backup/read_only.h"
+#include "storage/tier/tier.h"
+
+#define CLEANER_IS_OFF "has log.cleaner.enable=false. Restart it with true, and try again"
+
+typedef struct question {
+    cnk_cluster_call call;
+    struct compaction_call *of;
+    int32_t node;
+} question;
+
+typedef struct compaction_call {
+    rest_call http;
+    cnk_runtime *rt;
+    bool start, text, running;
+    rest_missing missing;
+    size_t open;
+    question questions[];
+} compaction_call;
+
+/* ---- the answer ------------------------------------------------------------------------------------------------- */
+
+static void put_partition(const compaction_call *c, const cnk_meta_topic *topic, int32_t number, cnk_writer *body) {
+    const cnk_tier_dirt dirt = cnk_tier_dirt_of(c->rt->tier, topic->partitions[number].stream, INT64_MAX);
+    const uint64_t bytes = dirt.clean_bytes + dirt.dirty_bytes;
+    if (c->text && bytes > 0)
+        cnk_putf(body, "%-40s %9" PRId32 " %15" PRIu64 " %12.0f %%\n", topic->name, number, bytes,
+                 100.0 * (double)dirt.dirty_bytes / (double)bytes);
+    if (c->text) return;
+    cnk_json_line(body);
+    cnk_json_object(body, NULL);
+    cnk_json_string(body, "topic", topic->name);
+    cnk_json_int(body, "partition", number);
+    cnk_json_uint(body, "bytes", bytes);
+    cnk_json_uint(body, "dirty_bytes", dirt.dirty_bytes);
+    cnk_json_object_end(body);
+}
+
+static void put_partitions(const compaction_call *c, cnk_writer *body) {
+    const cnk_meta_image *image = cnk_shard_image(c->rt->shards[0].broker);
+    for (size_t t = 0; t < image->topic_count; t++) {
+        const cnk_meta_topic *topic = image->by_name[t];
+        for (int32_t i = 0; topic->settings.compact && i < topic->partition_count; i++)
+            put_partition(c, topic, i, body);
+    }
+}
+
+static int put_answer(const compaction_call *c, cnk_writer *body) {
+    const int32_t self = c->rt->identity.node_id;
+    if (c->start) {
+        cnk_json_object(body, NULL);
+        cnk_json_string(body, "status", "compacting");
+        return cnk_rest_missing_close(&c->missing, "missing", 202, body);
+    }
+    if (c->text) {
+        cnk_putf(body, "%s\n%-40s %9s %15s %14s\n", c->running ? "running" : "idle", "TOPIC", "PARTITION", "BYTES",
+                 "NOT COMPACTED");
+        put_partitions(c, body);
+        if (cnk_broker_cluster(c->rt->broker)) cnk_putf(body, "\nThese are the replicas of node %" PRId32 "\n", self);
+        return 200;
+    }
+    cnk_json_object(body, NULL);
+    if (c->running || c->missing.count == 0)
+        cnk_json_bool(body, "running", c->running);
+    else
+        cnk_json_null(body, "running");
+    cnk_json_array(body, "partitions");
+    put_partitions(c, body);
+    cnk_json_array_end(body);
+    cnk_json_int(body, "node_id", self);
+    return cnk_rest_missing_close(&c->missing, "missing", 200, body);
+}
+
+static void call_free(compaction_call *c) {
+    cnk_rest_missing_free(&c->missing);
+    cnk_rest_call_free(&c->http);
+}
+
+/* ---- the other nodes -------------------------------------------------------------------------------------------- */
+
+static void note_missing(compaction_call *c, int32_t node, int error) {
+    char why[CNK_FORWARD_WHY_BYTES];
+    snprintf(why, sizeof why, "node %" PRId32 " %s", node,
+             error == CHRONIK_EPOLICY        ? CLEANER_IS_OFF
+             : error == CHRONIK_EUNSUPPORTED ? "runs an earlier release. The other nodes go on; ask that one directly"
+                                             : "did not answer. The other nodes go on; try again when it is up");
+    cnk_rest_missing_add(&c->missing, NULL, -1, node, why);
+    c->text = false;
+}
+
+static void answered(cnk_cluster_call *call, int code, cnk_reader answer) {
+    const question *q = CNK_CONTAINER(call, question, call);
+    compaction_call *c = q->of;
+    cnk_runtime *rt = c->rt;
+    if (code != 0)
+        note_missing(c, q->node, code);
+    else
+        c->running |= cnk_read_u8(&answer) != 0;
+    if (--c->open > 0) return;
+    cnk_writer body;
+    cnk_writer_growing(&body, 0);
+    const int status = put_answer(c, &body);
+    if (c->http.waiter)
+        cnk_http_answer_with(c->http.waiter, status, c->text ? "text/plain; charset=utf-8" : "application/json", &body);
+    cnk_writer_free(&body);
+    call_free(c);
+    atomic_fetch_sub(&rt->calls_open, 1);
+}
+
+static void ask(compaction_call *c, int32_t node) {
+    question *q = &c->questions[c->open];
+    *q = (question){.call.done = answered, .of = c, .node = node};
+    const cnk_guards *told = cnk_cluster_guards(cnk_broker_cluster(c->rt->broker), node);
+    const bool refuses = c->start && told->keeps_told && told->keeps.value[CNK_KEEP_CLEANER] == 0;
+    const int rc = refuses ? CHRONIK_EPOLICY : cnk_broker_ask_compaction(c->rt->broker, node, c->start, &q->call);
+    if (rc == 0)
+        c->open++;
+    else
+        note_missing(c, node, rc);
+}
+
+static int begin(cnk_http_request *r, bool start) {
+    cnk_runtime *rt = cnk_rest_of(r)->rt;
+    const cnk_meta_nodes *nodes = cnk_shard_image(rt->shards[0].broker)->nodes;
+    const bool all = nodes && cnk_broker_cluster(rt->broker) && cnk_http_query_has(r->query, "nodes=all");
+    const size_t count = all ? nodes->count : 0;
+    compaction_call *c = cnk_rest_call_new(r, sizeof *c + count * sizeof(question), NULL);
+    if (!c) return cnk_http_refuse(r, 503, "out of memory");
+    c->rt = rt;
+    c->start = start;
+    c->text = r->text;
+    c->running = cnk_housekeeping_compaction_of_node(rt->broker, start);
+    cnk_rest_missing_init(&c->missing, cnk_rest_takes_partial(r));
+    for (size_t i = 0; i < count; i++)
+        if (nodes->at[i].who.node != rt->identity.node_id) ask(c, nodes->at[i].who.node);
+    if (c->open > 0) {
+        atomic_fetch_add(&rt->calls_open, 1); /* a stop waits for the answers */
+        return cnk_rest_call_begun(r, &c->http, 0);
+    }
+    const int status = put_answer(c, r->body);
+    r->text = c->text;
+    call_free(c);
+    return status;
+}
+
+int cnk_rest_compaction_get(cnk_http_request *r) { return begin(r, false); }
+
+int cnk_rest_compaction_post(cnk_http_request *r) {
+    if (cnk_backup_is_read_only(cnk_rest_of(r)->rt->store.ops)) return cnk_http_refuse(r, 409, CNK_READ_ONLY_REFUSAL);
+    if (!cnk_broker_settings(cnk_rest_of(r)->rt->broker)->compaction)
+        return cnk_http_refuse(r, 409, "this node " CLEANER_IS_OFF);
+    return begin(r, true);
+}

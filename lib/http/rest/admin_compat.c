@@ -1,0 +1,87 @@
+/* Paths below /admin that existing scripts use. The three changes are other spellings of POST /admin/nodes.
+ *
+ *     GET  /admin/health        {"status":"ok","node_id":1,"is_leader":true,"cluster_nodes":3}; the status is that of /health
+ *     POST /admin/add-node      {"node_id":4,"kafka_addr":"…","wal_addr":"…","raft_addr":"…"}
+ *     POST /admin/remove-node   {"node_id":4,"force":false}
+ *     POST /admin/rebalance
+ *
+ * Owner: shard 0's thread. */
+#include "http/rest/admin_compat.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "http/rest/admin_nodes.h"
+#include "http/rest/rest.h"
+#include "node/runtime/disk_status.h"
+#include "platform/base/json_unique.h"
+#include "platform/base/json_writer.h"
+#include "platform/http/server.h"
+#include "platform/http/text.h"
+
+int cnk_rest_admin_health(cnk_http_request *r) {
+    const cnk_meta_nodes *nodes = cnk_shard_image(cnk_broker_shard(cnk_rest_of(r)->rt->broker, 0))->nodes;
+    const int32_t self = cnk_rest_of(r)->rt->identity.node_id;
+    const char *status = cnk_runtime_health(cnk_rest_of(r)->rt);
+    r->text = false;
+    cnk_json_object(r->body, NULL);
+    cnk_json_string(r->body, "status", status);
+    cnk_json_int(r->body, "node_id", self);
+    cnk_json_bool(r->body, "is_leader", cnk_broker_controller(cnk_rest_of(r)->rt->broker) == self);
+    cnk_json_uint(r->body, "cluster_nodes", nodes ? nodes->count : 1);
+    cnk_json_finish(r->body);
+    return strcmp(status, "fenced") == 0 ? 503 : 200;
+}
+
+static int change_nodes(cnk_http_request *r, const char *query) {
+    const char *sent = r->query;
+    r->query = query;
+    const int status = cnk_rest_admin_nodes(r);
+    r->query = sent;
+    return status;
+}
+
+static bool is_allowed(const cnk_json_value *member, bool adds) {
+    if (cnk_text_is(member->name, "node_id")) return true;
+    if (!adds)
+        return cnk_text_is(member->name, "force") && (member->type == CNK_JSON_TRUE || member->type == CNK_JSON_FALSE);
+    return member->type == CNK_JSON_STRING &&
+           (cnk_text_is(member->name, "kafka_addr") || cnk_text_is(member->name, "wal_addr") ||
+            cnk_text_is(member->name, "raft_addr"));
+}
+
+/* -1: the body does not have the path's form. */
+static int64_t id_of(const cnk_json_value *body, bool adds) {
+    const cnk_json_value *id = cnk_json_member(body, "node_id");
+    if (!id || id->type != CNK_JSON_NUMBER || strspn(id->text.p, "0123456789") != id->text.len) return -1;
+    for (const cnk_json_value *member = body->first; member; member = member->next)
+        if (!is_allowed(member, adds)) return -1;
+    const int64_t number = strtoll(id->text.p, NULL, 10);
+    return number <= INT32_MAX ? number : -1;
+}
+
+static int change_node(cnk_http_request *r, bool adds) {
+    cnk_arena arena;
+    const cnk_json_value *body = NULL;
+    char query[40];
+    cnk_arena_init(&arena, 4096, 0);
+    const int rc = cnk_json_tree_unique(r->content.p, r->content.len, &arena, NULL, &body);
+    const int64_t id = rc ? -1 : id_of(body, adds);
+    const cnk_json_value *force = id < 0 ? NULL : cnk_json_member(body, "force");
+    const bool forced = force && force->type == CNK_JSON_TRUE;
+    cnk_arena_free(&arena);
+    if (rc == CHRONIK_ENOMEM) return cnk_http_refuse(r, 503, "out of memory");
+    if (id < 0)
+        return cnk_http_refuse(
+            r, 400,
+            adds ? "send an object with the number node_id; the strings kafka_addr, wal_addr and raft_addr are optional"
+                 : "send an object with the number node_id; force is optional, and true or false");
+    snprintf(query, sizeof query, "%s=%" PRId64 "%s", adds ? "add" : "remove", id, forced ? "&force" : "");
+    return change_nodes(r, query);
+}
+
+int cnk_rest_admin_add_node(cnk_http_request *r) { return change_node(r, true); }
+int cnk_rest_admin_remove_node(cnk_http_request *r) { return change_node(r, false); }
+int cnk_rest_admin_rebalance(cnk_http_request *r) { return change_nodes(r, "rebalance"); }

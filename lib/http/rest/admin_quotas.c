@@ -1,0 +1,89 @@
+/* Lists all quotas, and changes those of users and clients. The name "" stands for all that have no quota of their own.
+ *
+ * Owner: shard 0's thread. */
+#include "http/rest/admin_quotas.h"
+
+#include "http/rest/task.h"
+#include "http/rest/types.h"
+#include "platform/base/json_writer.h"
+#include "platform/base/put.h"
+#include "platform/http/text.h"
+
+static const char *const kinds[CNK_QUOTA_KINDS] = {"producer_byte_rate", "consumer_byte_rate", "request_percentage",
+                                                   "controller_mutation_rate", "connection_creation_rate"};
+static const char *const parts[] = {
+    [CNK_QUOTA_USER] = "user", [CNK_QUOTA_CLIENT] = "client_id", [CNK_QUOTA_ADDRESS] = "ip"};
+
+typedef struct quota_change {
+    rest_task task;
+    cnk_alter_quota quota;
+    cnk_alter_quotas op;
+} quota_change;
+
+/* Without printf's %g, whose decimal point depends on the host program's locale. */
+static void put_value(cnk_writer *w, const char *name, double value) {
+    const unsigned long long whole = (unsigned long long)value;
+    cnk_json_uint(w, name, whole);
+    if (value > (double)whole) cnk_putf(w, ".%06u", (unsigned)((value - (double)whole) * 1e6 + 1e-3) % 1000000);
+}
+
+static void put_quota(cnk_writer *w, const cnk_meta_quota *q) {
+    cnk_json_line(w);
+    cnk_json_object(w, NULL);
+    for (unsigned i = 0; i < 2; i++)
+        if (cnk_meta_quota_part(q, i))
+            cnk_json_text(w, parts[cnk_meta_quota_part(q, i)], (cnk_text){q->name[i], q->len[i]});
+    for (size_t k = 0; k < CNK_QUOTA_KINDS; k++)
+        if (q->value[k] > 0) put_value(w, kinds[k], q->value[k]);
+    cnk_json_object_end(w);
+}
+
+int cnk_rest_quotas_get(cnk_http_request *r) {
+    const cnk_meta_quotas *all = cnk_shard_image(cnk_rest_of(r)->rt->shards[0].broker)->quotas;
+    r->text = false;
+    cnk_json_object(r->body, NULL);
+    cnk_json_array(r->body, "quotas");
+    for (size_t i = 0; all && i < all->count; i++) put_quota(r->body, &all->at[i]);
+    cnk_json_array_end(r->body);
+    cnk_json_finish(r->body);
+    return 200;
+}
+
+static void altered(cnk_service_task *core) {
+    quota_change *c = cnk_rest_task_of(core);
+    const cnk_alter_quotas *op = &c->op;
+    if (op->error == CHRONIK_EINVALIDREQUEST)
+        cnk_rest_task_refuse(&c->task, 409, "there is no room for more quotas; remove some");
+    else
+        cnk_rest_task_end(&c->task, op->error, -1);
+}
+
+/* Returns NULL, or why the request is invalid. */
+static const char *read_quota(const cnk_json_value *asked, cnk_alter_quota *ret) {
+    bool changes = false;
+    for (unsigned part = CNK_QUOTA_USER; part <= CNK_QUOTA_CLIENT; part++) {
+        const cnk_text name = cnk_rest_text(asked, parts[part]);
+        if (name.p && !cnk_meta_quota_name(&ret->quota, part, name)) return "a name may have at most 255 bytes";
+    }
+    for (size_t k = 0; k < CNK_QUOTA_KINDS; k++) {
+        const int64_t value = cnk_rest_number(asked, kinds[k]);
+        if (value == 0) return "a quota must be above 0; null removes it";
+        ret->changes[k] = cnk_json_member(asked, kinds[k]) != NULL;
+        ret->quota.value[k] = value > 0 ? (double)value : 0;
+        changes |= ret->changes[k];
+    }
+    return ret->quota.parts && changes ? NULL : "give a user or a client_id, and a quota such as producer_byte_rate";
+}
+
+static int change_begin(rest_task *task, cnk_http_request *r) {
+    quota_change *c = (quota_change *)task;
+    const char *why = read_quota(task->asked, &c->quota);
+    if (why) return cnk_http_refuse(r, 400, why);
+    c->op = (cnk_alter_quotas){.timeout_ms = CNK_REST_CHANGE_MS, .quotas = &c->quota, .count = 1};
+    cnk_service_alter_quotas(&task->core, &c->op, altered);
+    return CNK_HTTP_LATER;
+}
+
+int cnk_rest_quotas_patch(cnk_http_request *r) {
+    return cnk_rest_task_run(r, sizeof(quota_change), "QuotaChange", change_begin);
+}

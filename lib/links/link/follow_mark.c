@@ -1,0 +1,51 @@
+/* Reads the marks of a followed topic. Any thread. */
+#include "links/link/follow_mark.h"
+
+#include <stdlib.h>
+
+#include "links/link/bugs.h"
+#include "replication/meta/deleted.h"
+
+cnk_uuid cnk_follow_mark_id(const cnk_meta_topic *copy) {
+    const char *text = cnk_meta_topic_config(copy, CNK_LINK_MARK_SOURCE);
+    cnk_uuid id;
+    return text && cnk_uuid_parse(text, &id) == 0 && !LINK_BUG(BY_NAME) ? id : (cnk_uuid){{0}};
+}
+
+int64_t cnk_follow_mark_start_ms(const cnk_meta_topic *copy, int32_t partition) {
+    const char *ms = cnk_meta_topic_config(copy, FOLLOW_MARK_START_MS);
+    const char *partitions = cnk_meta_topic_config(copy, FOLLOW_MARK_START_PARTITIONS);
+    if (!ms || !partitions || (partition >= strtol(partitions, NULL, 10) && !LINK_BUG(START_FOR_ALL))) return -1;
+    return strtoll(ms, NULL, 10);
+}
+
+bool cnk_follow_mark_is_cluster(const cnk_meta_topic *copy, const cnk_kclient *client) {
+    const char *id = cnk_meta_topic_config(copy, FOLLOW_MARK_CLUSTER);
+    return !id || strcmp(id, cnk_kclient_cluster_id(client)) == 0 || LINK_BUG(BY_NAME);
+}
+
+bool cnk_follow_mark_is_topic(const cnk_meta_topic *copy, const cnk_uuid *id) {
+    const cnk_uuid marked = cnk_follow_mark_id(copy);
+    return cnk_uuid_is_zero(&marked) || cnk_uuid_is_zero(id) || cnk_uuid_equal(&marked, id);
+}
+
+bool cnk_follow_mark_is_restorable(const cnk_link *link, const char *name, const cnk_uuid *id) {
+    const cnk_meta_topic *copy = cnk_meta_deleted_next(link->shard->image, cnk_text_of(name), &(size_t){0});
+    return copy && cnk_meta_topic_config(copy, CNK_LINK_MARK_PROMOTED) &&
+           cnk_follow_mark_is_cluster(copy, link->client) && cnk_follow_mark_is_topic(copy, id);
+}
+
+bool cnk_follow_mark_is_matched(const char *copy, const cnk_link_settings *settings) {
+    return cnk_link_matches(settings->follow, copy) || strcmp(copy, FOLLOW_SCHEMAS) == 0;
+}
+
+bool cnk_follow_mark_has_retention(const cnk_link_settings *settings) {
+    for (size_t i = 0; i < settings->topic_option_count; i++)
+        if (strncmp(settings->topic_options[i].name, "retention.", strlen("retention.")) == 0) return true;
+    return false;
+}
+
+bool cnk_follow_mark_is_archive(const cnk_meta_topic *copy, const cnk_link_settings *settings) {
+    return !settings->sync_retention || cnk_follow_mark_has_retention(settings) ||
+           (copy && cnk_meta_topic_config(copy, CNK_LINK_MARK_ARCHIVE));
+}

@@ -1,0 +1,226 @@
+/* The worker of a forwarded partition (L9 to L14), as its files share it. Owner: the partition's shard.
+ *
+ *     find the topics ─► begin an epoch ─► settle a range in doubt ─► idle ◄───────────────────────────────┐
+ *            ▲                                                         ▼                                   │
+ *         a pause ◄── any failure      a round:  add partitions ─► produce ─► all acks ─► LINK ─► EndTxn ──┘
+ *
+ * A round is a transaction. With at-least-once it has only the produces.
+ *
+ * Invariants
+ *  - state.confirmed ≤ round.end ≤ next. The chunks in `ready` cover the offsets from the round's end, or else from the
+ *    confirmed position, to `next`.
+ *  - No write is repeated within an epoch. A failure ends the epoch, and the work begins again at the confirmed position.
+ *  - A callback only notes its outcome, and wakes the worker. forward.c chooses the next step, in a turn of its own. */
+#ifndef CNK_LINK_FORWARD_H
+#define CNK_LINK_FORWARD_H
+
+#include "links/link/forward_chunk.h"
+#include "links/link/forward_pace.h"
+#include "links/link/forward_state.h"
+#include "links/link/worker.h"
+
+enum {
+    CNK_FORWARD_RETENTION_MS = 604800000, /* Kafka's default */
+    CNK_FORWARD_TARGETS_MAX = 10000,      /* partitions of the target topic */
+    CNK_FORWARD_REFUSED_MAX = 4096,       /* records that one round leaves out */
+    CNK_FORWARD_LANES = 4                 /* connections of a shard to one broker for records; as many for all else */
+};
+
+typedef struct cnk_forward_producer {
+    bool valid;
+    int64_t id;
+    int16_t epoch;
+    uint64_t connection; /* on which it was given; it ends with that connection (L12, L14) */
+} cnk_forward_producer;
+
+/* A partition of the target topic, within one epoch. */
+typedef struct cnk_forward_target {
+    cnk_forward_producer producer; /* at-least-once: its leader has given it */
+    int32_t sequence;
+    uint64_t added_in; /* the number of the last round that has added it */
+    bool written, acknowledged, failed;
+} cnk_forward_target;
+
+typedef struct cnk_forward_round {
+    bool open, closing; /* closing: it takes no more chunks */
+    uint64_t began_ns;
+    int64_t end;
+    uint64_t records, plain_bytes;
+    cnk_link_receipt receipt;
+} cnk_forward_round;
+
+typedef struct cnk_forward {
+    cnk_link_worker *worker;
+    cnk_link *link;
+    chronik_timer *timer;
+    uint64_t wake_ns;
+    uint64_t rest_until_ns, next_round_ns; /* before these it takes no step, and begins no round */
+    cnk_forward_slot slot;
+    uint64_t slot_until_ns; /* then it goes back, so that a stuck partition holds up no other */
+
+    /* The settings in force. They change only between rounds. */
+    char to[250], edge[CNK_LINK_EDGE_MAX + 1];
+    bool exactly_once, by_key, skips, changed;
+
+    cnk_forward_state state;
+    uint64_t store_by_ns, stored_index; /* store_by_ns is UINT64_MAX while the log has this state */
+    bool unreadable;                    /* the stored state; only a reset helps */
+
+    /* forward_position.c */
+    int64_t deleted_from, deleted_end; /* lost offsets that the node's log does not name yet */
+    uint64_t deleted_log_ns;           /* their line is due */
+
+    /* forward_read.c */
+    struct cnk_forward_reading *reading;
+    cnk_list ready;
+    int64_t next, goal; /* the offset to read next; the offset at which the round ends at the latest */
+    unsigned codec;
+
+    /* forward_topics.c */
+    uint64_t found_until_ns; /* then the topics are looked up again */
+    int32_t target_count, receipt_partitions;
+    cnk_forward_target *targets;
+    int64_t *acknowledged; /* at-least-once, for each target: it has its records below this offset */
+
+    /* forward_age.c */
+    struct {
+        uint64_t known_until_ns;
+        int64_t retention_ms; /* of the target topic; negative: a record's time does not matter there */
+        bool assumed, logged;
+        char warning[CNK_LINK_REASON_BYTES]; /* for the status, until a reset or a change of the settings */
+    } age;
+
+    /* forward_txn.c and forward_settle.c */
+    cnk_kclient_call call; /* all requests but the produces of a round */
+    uint32_t lane;
+    int32_t coordinator, receipt_sequence; /* the coordinator is -1 until it is found */
+    int32_t last_coordinator;              /* of the last epoch, also after its end */
+    cnk_forward_producer producer;
+    bool fenced, abandoned; /* another node has the id; a transaction of this node may be open */
+    bool may_read, probed;  /* of the receipts */
+
+    /* forward_produce.c */
+    cnk_forward_round round;
+    uint64_t round_number;
+    cnk_list requests;
+    size_t sent_count; /* their chunks */
+    cnk_forward_pace pace;
+
+    /* forward_failure.c */
+    bool failed, line_failed;   /* the epoch ends once all produces are answered */
+    uint32_t failures, repeats; /* in a row */
+    int64_t *refused;           /* offsets, ascending, from the confirmed position on */
+    size_t refused_count;
+    char refusal[200];      /* the target's reason for the first of them */
+    int64_t stuck_end;      /* a skip goes on here. It counts only while it is above the confirmed position */
+    int64_t narrow_from;    /* from this offset on, batches have at most batch_bytes */
+    uint32_t batch_bytes;   /* before compression */
+    uint32_t earlier_bytes; /* the limit below that offset, which the target has accepted */
+} cnk_forward;
+
+static inline uint64_t cnk_forward_now_ns(const cnk_forward *f) { return cnk_shard_now_ns(f->link->shard); }
+static inline const cnk_log *cnk_forward_log(const cnk_forward *f) {
+    return cnk_link_partition_log(f->worker->partition);
+}
+/* Returns whether the worker needs its transactional id and the receipts. */
+static inline bool cnk_forward_transacts(const cnk_forward *f) { return f->exactly_once || f->state.doubt.end; }
+
+/* Gives the worker a turn at that time, or earlier. Each turn asks anew for its later ones. */
+static inline void cnk_forward_wake_at(cnk_forward *f, uint64_t at_ns) {
+    if (at_ns >= f->wake_ns) return;
+    f->wake_ns = at_ns;
+    f->link->loop->ops->timer_set(f->link->loop->self, f->timer, at_ns);
+}
+/* Gives the worker a turn as soon as the loop is free. */
+static inline void cnk_forward_wake(cnk_forward *f) { cnk_forward_wake_at(f, cnk_forward_now_ns(f)); }
+
+/* Prepares `call` for a node. */
+static inline cnk_kclient_call *cnk_forward_call(cnk_forward *f, int32_t node, void (*done)(cnk_kclient_call *call)) {
+    f->call = (cnk_kclient_call){.node = node, .lane = node < 0 ? 0 : f->lane, .done = done, .arg = f};
+    return &f->call;
+}
+
+/* ---- forward_position.c ---- */
+
+/* Proposes the state if that is due. */
+void cnk_forward_store(cnk_forward *f);
+/* Returns whether the present state is committed. */
+bool cnk_forward_is_stored(const cnk_forward *f);
+/* Returns the range from the confirmed position to `end`, with the round's records and receipt. */
+cnk_forward_range cnk_forward_range_to(const cnk_forward *f, int64_t end);
+/* Counts records that the target may get twice. */
+void cnk_forward_count_resent(cnk_forward *f, int64_t records);
+/* Moves the confirmed position behind a range that the target has. It ends the doubt, and the round. */
+void cnk_forward_confirm(cnk_forward *f, cnk_forward_range range);
+/* Moves the confirmed position to `end`, and reports the offsets before it as lost. No chunk may be ready or sent. */
+void cnk_forward_lose(cnk_forward *f, int64_t end, const char *why);
+/* As cnk_forward_lose, for deleted records. Adjacent ranges share a line in the log, since each produce may drop one. */
+void cnk_forward_pass_deleted(cnk_forward *f, int64_t end);
+/* Logs those offsets: at once, or else if the last such line is a minute old. */
+void cnk_forward_log_deleted(cnk_forward *f, bool at_once);
+
+/* ---- forward_failure.c ---- */
+
+/* Ends the epoch, and reports why. Only an epoch's first failure counts. */
+void cnk_forward_fail(cnk_forward *f, cnk_link_state state, const char *format, ...) CHRONIK_PRINTF(3, 4);
+/* Fails for lack of memory. */
+void cnk_forward_fail_memory(cnk_forward *f);
+/* Fails with an error code of the target. `topic` is the one that the request writes to, or NULL. */
+void cnk_forward_fail_code(cnk_forward *f, const char *api, const char *topic, int16_t code);
+/* Begins each `done`: wakes the worker, and returns the response. Without one from the right cluster it fails,
+ * and returns NULL. */
+const void *cnk_forward_take_response(cnk_kclient_call *call);
+/* Has the same step taken again after a pause, which grows. Returns false once that has gone on for long. */
+bool cnk_forward_repeat(cnk_forward *f);
+/* Fails with the target's error for a batch. If records are at fault, it notes them, or narrows the search. */
+void cnk_forward_fail_batch(cnk_forward *f, const cnk_forward_chunk *chunk, const cnk_forward_batch *batch,
+                            const cnk_produce_response_partition_produce_response *answer);
+
+/* ---- forward_read.c ---- */
+
+/* Begins to make chunks from `next` on, up to the goal. Returns false if the node's buffers are in use. */
+bool cnk_forward_read(cnk_forward *f);
+/* Drops the read under way and the ready chunks, and goes back to the confirmed position. */
+void cnk_forward_rewind(cnk_forward *f);
+/* Frees a chunk, and gives its buffers back. */
+void cnk_forward_release(cnk_forward *f, cnk_forward_chunk *chunk);
+
+/* ---- forward_topics.c ---- */
+
+/* Looks up the target topic and the receipts, and creates a missing one. Only between rounds. */
+void cnk_forward_find_topics(cnk_forward *f);
+/* Returns a partition's leader. Without one it fails, and returns -1. */
+int32_t cnk_forward_need_leader(cnk_forward *f, const char *topic, int32_t partition);
+
+/* ---- forward_age.c ---- */
+
+/* Warns if the target's retention may delete the chunk's records. Returns false if it asks for that retention first. */
+bool cnk_forward_check_age(cnk_forward *f, const cnk_forward_chunk *chunk);
+
+/* ---- forward_txn.c ---- */
+
+/* Takes the next step towards an epoch of the transactional id. That ends the id's earlier transaction. */
+void cnk_forward_begin_epoch(cnk_forward *f);
+/* Returns true if the chunk may be sent. Otherwise it adds partitions, asks for a producer, or leaves it to wait. */
+bool cnk_forward_prepare(cnk_forward *f, const cnk_forward_chunk *chunk);
+/* Takes the next step towards the commit of a round whose produces are all acknowledged. */
+void cnk_forward_commit(cnk_forward *f);
+/* Ends the transaction that a stopping worker has abandoned, if its coordinator is connected. The worker may be freed. */
+void cnk_forward_abort(const cnk_forward *f);
+
+/* ---- forward_produce.c ---- */
+
+/* Sends the first ready chunk, with one request for each leader. A transaction's first chunk takes the receipt along. */
+void cnk_forward_produce(cnk_forward *f, cnk_forward_chunk *chunk);
+/* Cancels all produces, and frees their chunks. */
+void cnk_forward_produce_cancel(cnk_forward *f);
+/* Returns a partition's part of a response, or NULL. */
+const cnk_produce_response_partition_produce_response *cnk_forward_produced(const cnk_produce_response *response,
+                                                                            const char *topic, int32_t partition);
+
+/* ---- forward_settle.c ---- */
+
+/* Fetches the receipt of the range in doubt, and acts on it (L11). Without such a range it only checks that it may. */
+void cnk_forward_settle(cnk_forward *f);
+
+#endif

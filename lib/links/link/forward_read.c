@@ -1,0 +1,161 @@
+/* Reads a forwarded partition's committed records, and makes chunks of them on the lane COMPUTE.
+ *
+ * A reading has copies of all that its job needs, and counts in `calls_open`. So a worker can let go of it at any time,
+ * and it frees itself. Owner: the partition's shard. */
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "links/link/forward.h"
+
+enum { READ_BYTES = 2 * CNK_FORWARD_CHUNK_BYTES };
+
+typedef struct cnk_forward_reading {
+    cnk_service_task task;
+    cnk_forward *owner; /* NULL: it has let go */
+    const cnk_link *link;
+    uint64_t reserved;
+    int64_t goal;
+    cnk_service_scan scan;
+    cnk_forward_build build;
+    int64_t offsets[]; /* the build's two lists */
+} reading;
+
+void cnk_forward_release(cnk_forward *f, cnk_forward_chunk *chunk) {
+    cnk_link_buffer_give(f->link, chunk->reserved);
+    cnk_forward_chunk_free(chunk);
+}
+
+void cnk_forward_rewind(cnk_forward *f) {
+    reading *r = f->reading;
+    CNK_LIST_EACH (l, &f->ready) cnk_forward_release(f, CNK_CONTAINER(l, cnk_forward_chunk, node));
+    f->next = f->state.confirmed;
+    f->reading = NULL;
+    if (!r) return;
+    r->owner = NULL;
+    cnk_service_task_cancel(&r->task);
+}
+
+static void hand_over(reading *r, cnk_forward *f) {
+    for (cnk_list *l; (l = cnk_list_pop_front(&r->build.chunks)) != NULL;) {
+        cnk_forward_chunk *chunk = CNK_CONTAINER(l, cnk_forward_chunk, node);
+        const uint64_t bytes = chunk->bytes + chunk->records * sizeof(int64_t);
+        chunk->reserved = bytes < r->reserved ? bytes : r->reserved;
+        r->reserved -= chunk->reserved;
+        cnk_list_push_back(&f->ready, l);
+        f->next = chunk->to;
+    }
+}
+
+/* The records before the trouble are confirmed first. A stored batch that is damaged may be repaired, so errors=skip
+ * passes only over one that a producer has sent malformed. */
+static void read_failed(const reading *r, cnk_forward *f, int error) {
+    const int64_t damaged_end = r->build.damaged_end ? r->build.damaged_end : r->scan.part.damage_end;
+    if (f->round.open || f->next > f->state.confirmed) {
+        f->goal = f->next;
+    } else if (error == CHRONIK_ENOMEM || damaged_end <= f->next) {
+        cnk_forward_fail(
+            f, error == CHRONIK_ECORRUPT || error == CHRONIK_ECORRUPTMESSAGE ? CNK_LINK_DAMAGED : CNK_LINK_WAITING,
+            "offset %" PRId64 " cannot be read here: %s", f->next, chronik_strerror(error));
+    } else if (f->skips && r->build.damaged_end) {
+        cnk_forward_lose(f, damaged_end,
+                         error == CHRONIK_EPOLICY ? "they have come back in a circle, and the link has errors=skip"
+                                                  : "their batch cannot be opened, and the link has errors=skip");
+    } else if (error == CHRONIK_EPOLICY) {
+        f->stuck_end = damaged_end;
+        cnk_forward_fail(f, CNK_LINK_REFUSED,
+                         "offsets %" PRId64 " to %" PRId64 " have come back in a circle: their header chronik.origin "
+                         "names this topic. Correct the links; 'chronik-ctl link skip' or errors=skip leaves them out",
+                         f->next, damaged_end - 1);
+    } else {
+        f->stuck_end = damaged_end;
+        cnk_forward_fail(f, CNK_LINK_DAMAGED,
+                         "offsets %" PRId64 " to %" PRId64
+                         " cannot be read here: %s. 'chronik-ctl link skip' leaves them out",
+                         f->next, damaged_end - 1, chronik_strerror(error));
+    }
+}
+
+static void finish(cnk_service_task *task) {
+    reading *r = CNK_CONTAINER(task, reading, task);
+    cnk_forward *f = r->owner;
+    if (f) {
+        f->reading = NULL;
+        cnk_forward_wake(f);
+        if (!cnk_list_empty(&r->build.chunks))
+            hand_over(r, f);
+        else if (!r->scan.deleted)
+            read_failed(r, f, task->error ? task->error : CHRONIK_EAGAIN);
+    }
+    cnk_forward_chunks_free(&r->build.chunks);
+    cnk_service_scan_end(&r->scan);
+    cnk_link_buffer_give(r->link, r->reserved);
+    atomic_fetch_sub(r->link->calls_open, 1);
+    cnk_free(r);
+}
+
+static int build(cnk_service_task *task) {
+    reading *r = CNK_CONTAINER(task, reading, task);
+    r->scan.batches.limit = r->goal;
+    return cnk_forward_chunks_build(&r->build, &r->scan.batches);
+}
+
+static void on_read(cnk_service_task *task) {
+    const reading *r = CNK_CONTAINER(task, reading, task);
+    if (r->owner && !task->error)
+        cnk_service_compute(task, r->link->io, build, finish);
+    else
+        finish(task);
+}
+
+static void plan_build(const cnk_forward *f, reading *r, uint32_t bytes) {
+    const cnk_partition *p = f->worker->partition;
+    cnk_forward_build *b = &r->build;
+    char id[CNK_UUID_TEXT_SIZE];
+    *b = (cnk_forward_build){.partitions = f->target_count,
+                             .home = cnk_forward_home_partition(&p->topic_id, p->number, f->target_count),
+                             .by_key = f->by_key,
+                             .transactional = f->exactly_once,
+                             .codec = f->codec,
+                             .chunk_bytes = bytes < CNK_FORWARD_CHUNK_BYTES ? bytes : CNK_FORWARD_CHUNK_BYTES,
+                             .batch_bytes = f->next >= f->narrow_from ? f->batch_bytes : f->earlier_bytes,
+                             .left_out = r->offsets + f->target_count,
+                             .left_out_count = f->skips ? f->refused_count : 0,
+                             .acknowledged = f->exactly_once ? NULL : r->offsets};
+    cnk_list_init(&b->chunks);
+    memcpy(r->offsets, f->acknowledged, (size_t)f->target_count * sizeof *r->offsets);
+    if (b->left_out_count) memcpy(r->offsets + f->target_count, f->refused, b->left_out_count * sizeof *r->offsets);
+    cnk_uuid_format(&p->topic_id, id);
+    b->topic_len = (size_t)snprintf(b->origin, sizeof b->origin, "%s/%s/", f->edge, id);
+    snprintf(b->origin + b->topic_len, sizeof b->origin - b->topic_len, "%d/", (int)p->number);
+}
+
+bool cnk_forward_read(cnk_forward *f) {
+    const cnk_partition *p = f->worker->partition;
+    const uint64_t rate = f->link->settings.bytes_per_second;
+    uint64_t bytes = f->pace.bytes < READ_BYTES ? f->pace.bytes : READ_BYTES;
+    if (rate && rate < bytes) bytes = rate;
+    if (!cnk_link_buffer_take(f->link, 2 * bytes)) return false;
+    reading *r = cnk_calloc(1, sizeof *r + ((size_t)f->target_count + f->refused_count) * sizeof *r->offsets);
+    if (!r) {
+        cnk_link_buffer_give(f->link, 2 * bytes);
+        return false;
+    }
+    r->task = cnk_service_task_inner(f->link->shard);
+    r->owner = f;
+    r->link = f->link;
+    r->reserved = 2 * bytes;
+    r->goal = f->goal;
+    r->scan = (cnk_service_scan){.context = f->link->context,
+                                 .route = {.topic_id = p->topic_id, .partition = p->number},
+                                 .offset = f->next,
+                                 .local_end = INT64_MAX,
+                                 .bytes = (uint32_t)bytes,
+                                 .wait_ms = CNK_SERVICE_SCAN_WAIT_MS,
+                                 .uncounted = true};
+    plan_build(f, r, (uint32_t)bytes);
+    atomic_fetch_add(f->link->calls_open, 1);
+    f->reading = r;
+    cnk_service_read(&r->task, &r->scan, on_read);
+    return true;
+}

@@ -1,0 +1,44 @@
+/* What a forwarded partition keeps in its LINK entries (L10). Any thread.
+ *
+ * Little-endian; the confirmed position stands in the entry's head.
+ *     u8 version (1) · i64 lost · i64 unreported · i64 resent · text transactional id · receipt last confirmed
+ *     · i64 end of the range in doubt · i64 its records · i64 its records that are left out · receipt of that range
+ *     · only after a recovery from a backup: u32 recoveries · i64 end of the recovered backlog
+ *     · only once it is known: u64 hash of the target's cluster id
+ *     receipt: 16 bytes token · i64 producer id · i16 epoch · i32 partition · i64 offset · u64 nonce
+ *
+ * Crash rule: EndTxn leaves only after the entry with its range in doubt is committed. So the target has committed no
+ * record beyond that range, and the receipt tells whether it has committed the range. */
+#ifndef CNK_LINK_FORWARD_STATE_H
+#define CNK_LINK_FORWARD_STATE_H
+
+#include "links/link/receipt.h"
+
+enum { CNK_FORWARD_ID_MAX = 300 };
+
+typedef struct cnk_forward_range {
+    int64_t end; /* it begins at the confirmed position. 0: there is none */
+    int64_t records, left_out;
+    cnk_link_receipt receipt;
+} cnk_forward_range;
+
+typedef struct cnk_forward_state {
+    int64_t confirmed;
+    int64_t lost, unreported;    /* offsets that were skipped or dropped; those of them that no flush has reported */
+    int64_t resent;              /* records that the target may have twice: without a receipt, or recovered */
+    char id[CNK_FORWARD_ID_MAX]; /* "chronik.EDGE.TOKEN"; empty if none is drawn */
+    cnk_link_receipt last;       /* its token is zero if no range is confirmed yet */
+    cnk_forward_range doubt;
+    uint32_t recoveries;   /* from a backup, before this state was stored */
+    int64_t recovered_end; /* the lost node may have sent the records below this offset */
+    uint64_t cluster;      /* a hash of the id of the cluster in which the position holds; 0: any */
+} cnk_forward_state;
+
+/* Appends the state, which takes at most CNK_LOG_LINK_BYTES_MAX bytes. */
+void cnk_forward_state_write(const cnk_forward_state *state, cnk_writer *out);
+/* Reads a state. Returns 0, ECORRUPT, or EUNSUPPORTED for a later version. */
+int cnk_forward_state_read(int64_t confirmed, const void *bytes, size_t len, cnk_forward_state *ret_state);
+/* Returns the token at the end of the transactional id; zero if there is none. */
+cnk_uuid cnk_forward_state_token(const cnk_forward_state *state);
+
+#endif

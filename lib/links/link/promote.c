@@ -1,0 +1,445 @@
+/* Promotes following topics (L7, L8), and watches their source afterwards.
+ *
+ * One change of the metadata marks all ordered topics, and decides the promotion. Nothing before it needs to be undone.
+ * After it the partitions' leaders do the rest (request/link_partition.c), whatever becomes of this node.
+ *
+ * Owner: shard 0. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "links/link/follow_mark.h"
+#include "links/link/sync_round.h"
+#include "platform/base/json_writer.h"
+#include "replication/meta/promotion.h"
+
+enum { QUIET_MS = 10000, LOOK_MS = 100, LEADERS_MS = 3000 };
+
+static void await_leaders(cnk_sync *s);
+
+static bool is_due(const cnk_sync_topic *t) { return t->ordered && t->follows; }
+
+static CHRONIK_PRINTF(3, 4) void refuse(cnk_sync *s, int error, const char *format, ...) {
+    va_list args;
+    va_start(args, format);
+    vsnprintf(s->promotion.refusal, sizeof s->promotion.refusal, format, args);
+    va_end(args);
+    s->promotion.error = error;
+    s->promotion.done = true;
+    cnk_sync_finish(s);
+}
+
+/* The log gets each line too, since the answer may never reach the user. */
+static CHRONIK_PRINTF(2, 3) void report(cnk_sync *s, const char *format, ...) {
+    cnk_sync_promotion *p = &s->promotion;
+    char text[CNK_LINK_REASON_BYTES];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    cnk_link_log(s->link, p->force, "promotion: %s", text);
+    if (p->report_count < CNK_SYNC_LINES_MAX) cnk_json_string(&p->report, NULL, text);
+    if (p->report_count++ == CNK_SYNC_LINES_MAX)
+        cnk_json_stringf(&p->report, NULL, "The log of node %d has the rest.",
+                         (int)s->link->shard->broker->options.node_id);
+}
+
+/* Returns -1 if an end is unknown. */
+static int64_t sum_of_ends(const cnk_sync_topic *t, bool at_source) {
+    uint64_t sum = 0;
+    for (int32_t i = 0; i < t->meta->partition_count && (!at_source || i < t->source_partitions); i++) {
+        const int64_t end = at_source ? t->partitions[i].source_end : t->partitions[i].end;
+        if (end < 0) return -1;
+        sum += (uint64_t)end;
+    }
+    return (int64_t)(sum & INT64_MAX);
+}
+
+/* ---- the beginning ---------------------------------------------------------------------------------------------- */
+
+static void on_stored(cnk_sync *s) {
+    if (s->task.error != 0)
+        cnk_sync_give_up(s, "The metadata cannot be changed: %s", cnk_sync_failure(s));
+    else
+        cnk_sync_continue(s);
+}
+
+/* Returns a word of the promotion's patterns that is a plain name, and none of the link's topics. Otherwise it is empty. */
+static cnk_text unknown_name(const cnk_sync *s) {
+    for (const char *p = s->promotion.topics; *(p += strspn(p, ", ")); p += strcspn(p, ", ")) {
+        const cnk_text word = {p, strcspn(p, ", ")};
+        if (strcspn(p, "*!") >= word.len && !cnk_sync_partition_of(s, word, 0)) return word;
+    }
+    return (cnk_text){"", 0};
+}
+
+void cnk_promote_begin(cnk_sync *s) {
+    const cnk_text unknown = unknown_name(s);
+    size_t ordered = 0, due = 0;
+    for (size_t i = 0; i < s->round.topic_count; i++) {
+        ordered += s->round.topics[i].ordered;
+        due += is_due(&s->round.topics[i]);
+    }
+    if (ordered == 0)
+        refuse(s, CHRONIK_ENOTFOUND, "No topic of this link matches. 'chronik-ctl link status' lists its topics.");
+    else if (unknown.len > 0)
+        refuse(s, CHRONIK_ENOTFOUND, "Nothing is promoted: the link has no topic %.*s.", (int)unknown.len, unknown.p);
+    else if (due > CNK_CREATE_TOPICS_MAX)
+        refuse(s, CHRONIK_EPOLICY, "Promote at most %d topics at a time.", CNK_CREATE_TOPICS_MAX);
+    else if (due == 0)
+        await_leaders(s);
+    else if (s->link->settings.promoting[0])
+        cnk_sync_continue(s);
+    else
+        cnk_sync_store(s, "promoting", s->promotion.topics, on_stored);
+}
+
+/* Without an answer the promotion goes on: a stopped partition does not pass judge_partition either. */
+static void on_surveyed(cnk_sync *s) {
+    for (size_t i = 0; s->task.error == 0 && i < s->op.survey.row_count; i++) {
+        const cnk_link_row *row = &s->op.survey.rows[i];
+        const cnk_sync_partition *p = cnk_sync_partition_of(s, cnk_text_of(row->topic), row->partition);
+        if (p == NULL || !is_due(p->topic) || (row->state < CNK_LINK_DENIED && row->state != CNK_LINK_PAUSED)) continue;
+        refuse(s, CHRONIK_EPOLICY,
+               "Nothing is promoted, since records could be lost; --force accepts that. Partition %d of %s is %s%s%s",
+               (int)row->partition, row->topic, cnk_link_state_name(row->state), row->reason[0] ? ": " : ".",
+               row->reason);
+        return;
+    }
+    cnk_sync_release(s);
+    s->round.checked(s);
+}
+
+void cnk_promote_check_states(cnk_sync *s) { cnk_promote_check_states_then(s, cnk_sync_continue); }
+
+void cnk_promote_check_states_then(cnk_sync *s, cnk_sync_step *next) {
+    s->round.checked = next;
+    cnk_sync_survey(s, on_surveyed);
+}
+
+/* ---- the verdict on a planned promotion ------------------------------------------------------------------------- */
+
+/* Equal ends prove nothing after the source has reused offsets. The worker checks that, and has caught up only then. */
+static void judge_partition(cnk_sync *s, const cnk_sync_partition *p) {
+    const char *why = p->topic->source_partitions == 0           ? "is not found at the source"
+                      : p->error != 0                            ? "has no leader here"
+                      : p->source_end < 0 || p->source_start < 0 ? "has no leader at the source"
+                      : p->end != p->source_end  ? "has another end than the source. Stop its producers there"
+                      : p->stable != p->end      ? "has an open transaction at the source"
+                      : p->behind_ms >= QUIET_MS ? "has not heard from the source lately"
+                                                 : NULL;
+    if (why) cnk_sync_wait_for(s, "Partition %d of %s %s.", (int)p->number, p->topic->meta->name, why);
+}
+
+static bool reads_due_topic(const cnk_sync_group *g) {
+    for (size_t i = 0; i < g->commit_count; i++)
+        if (is_due(g->commits[i].partition->topic)) return true;
+    return false;
+}
+
+/* Returns false after a refusal. */
+static bool judge_group(cnk_sync *s, const cnk_sync_group *g) {
+    if (g->obstacle && (g->commit_count == 0 || reads_due_topic(g)))
+        cnk_sync_wait_for(s, "Group %.200s: %s", g->id.p, g->obstacle);
+    else if (g->active && reads_due_topic(g))
+        cnk_sync_wait_for(s, "Group %.200s has members at the source. Stop them.", g->id.p);
+    for (size_t i = 0; i < g->commit_count && !g->active && !BROKER_BUG(LINK_IGNORES_START); i++) {
+        const cnk_sync_commit *c = &g->commits[i];
+        const cnk_sync_partition *p = c->partition;
+        if (!is_due(p->topic) || !cnk_sync_is_before_start(c)) continue;
+        refuse(s, CHRONIK_EPOLICY,
+               "Nothing is promoted: group %.200s is at offset %lld in partition %d of %s, and the copy starts at "
+               "%lld. Let the group read on at the source, or delete it there.",
+               g->id.p, (long long)c->offset, (int)p->number, p->topic->meta->name, (long long)p->start);
+        return false;
+    }
+    return true;
+}
+
+/* Returns a number that changes with any end. */
+static uint64_t judge_topics(cnk_sync *s) {
+    const cnk_sync_round *r = &s->round;
+    uint64_t ends = 1;
+    for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++) {
+        if (!is_due(t)) continue;
+        if (t->source_partitions > t->meta->partition_count)
+            cnk_sync_wait_for(s, "Topic %s has more partitions at the source.", t->meta->name);
+        for (int32_t i = 0; i < t->meta->partition_count; i++) judge_partition(s, &t->partitions[i]);
+        ends += t->meta->partitions[0].stream + (uint64_t)sum_of_ends(t, true);
+    }
+    if (r->left_out)
+        cnk_sync_wait_for(
+            s, "The source's topic %.249s has no copy. See the link's status, or leave it out by a pattern with '!'.",
+            r->left_out);
+    return ends;
+}
+
+static void on_measured(cnk_sync *s) {
+    cnk_sync_promotion *p = &s->promotion;
+    const int64_t now_ms = cnk_sync_now_ms(s);
+    cnk_sync_wait_clear(s);
+    if (s->round.groups_hidden) cnk_sync_wait_for(s, "%s", s->round.groups_hidden);
+    for (const cnk_sync_group *g = s->round.groups; g; g = g->next)
+        if (!judge_group(s, g)) return;
+    const uint64_t ends = judge_topics(s);
+    if (p->waiting_count > 0 || ends != p->quiet_ends) p->quiet_since_ms = now_ms;
+    p->quiet_ends = p->waiting_count > 0 ? 0 : ends;
+    /* The whole round must lie behind the quiet time, with its reading of the commits. Its user may have left during a long one. */
+    if (s->round.begun_ms - p->quiet_since_ms >= QUIET_MS && now_ms - p->asked_ms < QUIET_MS) {
+        cnk_sync_continue(s);
+        return;
+    }
+    if (p->waiting_count == 0)
+        cnk_sync_wait_for(s, "The source must get no records for %d seconds. Stop its producers.", QUIET_MS / 1000);
+    cnk_sync_finish(s);
+}
+
+void cnk_promote_judge(cnk_sync *s) { cnk_sync_measure(s, on_measured); }
+
+/* ---- the promotion ---------------------------------------------------------------------------------------------- */
+
+static void on_leaders(cnk_sync *s) {
+    const cnk_sync_round *r = &s->round;
+    for (const cnk_sync_partition *p = r->partitions; p < r->partitions + r->partition_count; p++) {
+        if (!p->topic->ordered || (p->error == 0 && p->behind_ms == 0)) continue;
+        if (cnk_sync_now_ms(s) - r->waits_since_ms < LEADERS_MS) {
+            cnk_service_sleep(&s->task, LOOK_MS, cnk_sync_then(s, await_leaders));
+            return;
+        }
+        cnk_sync_give_up(s,
+                         "Topic %s is promoted, but its partition %d takes no records yet. If that lasts, it lacks a "
+                         "leader or room on the disk.",
+                         p->topic->meta->name, (int)p->number);
+        return;
+    }
+    for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++) {
+        const cnk_meta_topic *now = t->ordered ? cnk_meta_topic_by_id(s->link->shard->image, &t->meta->id) : NULL;
+        if (now)
+            report(s, "Topic %s is promoted%s, and takes records.", now->name,
+                   cnk_meta_promotion_of(now).forced ? " by force" : "");
+        else if (t->follows && strcmp(t->meta->name, FOLLOW_SCHEMAS) == 0)
+            report(s, FOLLOW_SCHEMAS " still follows, so register schemas at the source. Promote it when the source's "
+                                     "last topic has moved.");
+    }
+    s->promotion.done = true;
+    cnk_sync_finish(s);
+}
+
+static void await_leaders(cnk_sync *s) { cnk_sync_measure(s, on_leaders); }
+
+static void on_marked(cnk_sync *s) {
+    s->round.waits_since_ms = cnk_sync_now_ms(s);
+    if (s->task.error != 0)
+        cnk_sync_give_up(s, "The metadata cannot be changed: %s", cnk_sync_failure(s));
+    else
+        cnk_service_sleep(&s->task, LOOK_MS, cnk_sync_then(s, await_leaders));
+}
+
+/* Returns NULL if the round is given up. */
+static const char *mark_of(cnk_sync *s, const cnk_sync_topic *t) {
+    const int32_t count = t->meta->partition_count;
+    int64_t *ends = cnk_sync_array(s, (size_t)count, sizeof *ends);
+    char *text = ends ? cnk_sync_array(s, cnk_meta_promotion_text_size(count), 1) : NULL;
+    if (text == NULL) return NULL;
+
+    /* Discovery may add partitions until the mark is set, and these must leap too. */
+    const cnk_meta_promotion promotion = {.forced = s->promotion.force,
+                                          .time_ms = cnk_shard_wall_ms(s->link->shard),
+                                          .partitions = s->promotion.force ? CNK_TOPIC_PARTITIONS_MAX : count,
+                                          .ends = sum_of_ends(t, false),
+                                          .producer_id = t->producer_id};
+
+    /* A diverged copy may differ from its source at any offset, so it takes over no position. */
+    for (int32_t i = 0; i < count; i++)
+        ends[i] = t->partitions[i].state == CNK_LINK_DIVERGED ? -1 : t->partitions[i].end;
+    cnk_meta_promotion_format(&promotion, ends, count, text);
+    return text;
+}
+
+static void mark_topics(cnk_sync *s) {
+    static const uint8_t set = CNK_CHANGE_SET;
+    const cnk_sync_round *r = &s->round;
+    cnk_alter_topic *items = cnk_sync_array(s, r->topic_count, sizeof *items);
+    cnk_topic_setting *marks = items ? cnk_sync_array(s, r->topic_count, sizeof *marks) : NULL;
+    size_t n = 0;
+    if (marks == NULL) return;
+
+    for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++) {
+        if (!is_due(t)) continue;
+        const char *mark = mark_of(s, t);
+        if (mark == NULL) return;
+
+        marks[n] = (cnk_topic_setting){cnk_text_of(CNK_LINK_MARK_PROMOTED), cnk_text_of(mark)};
+        items[n] = (cnk_alter_topic){.name = cnk_text_of(t->meta->name),
+                                     .view_id = t->meta->id,
+                                     .settings = &marks[n],
+                                     .changes = &set,
+                                     .setting_count = 1};
+        n++;
+    }
+    s->op.alter =
+        (cnk_alter_configs){.context = &s->context, .timeout_ms = CNK_SYNC_CALL_MS, .topics = items, .topic_count = n};
+    cnk_service_alter_configs(&s->task, &s->op.alter, cnk_sync_then(s, on_marked));
+}
+
+static void report_loss(cnk_sync *s, const cnk_sync_partition *p) {
+    char lag[80] = "The source's end is unknown", age[80] = "";
+    if (p->lag >= 0) snprintf(lag, sizeof lag, "Its lag was %lld at the last contact", (long long)p->lag);
+    if (p->behind_ms < INT32_MAX)
+        snprintf(age, sizeof age, ", and it was complete %lld s ago", (long long)(p->behind_ms + 999) / 1000);
+    report(s, "Partition %d of %s loses any records of the source from offset %lld on. %s%s.%s", (int)p->number,
+           p->topic->meta->name, (long long)p->end, lag, age,
+           p->state == CNK_LINK_DIVERGED
+               ? " It has diverged, so the loss may begin earlier: its leader has logged the offset."
+           : p->lag < 0 ? " If the copy has diverged, the loss begins earlier."
+                        : "");
+}
+
+static void report_moved(cnk_sync *s, const cnk_sync_group *g) {
+    char difference[CNK_LINK_REASON_BYTES];
+    cnk_sync_tell_difference(g, difference);
+    report(s, "Group %.200s keeps the commits that it has made here.%s", g->id.p, difference);
+}
+
+static void report_remembered_groups(cnk_sync *s) {
+    cnk_reader r = cnk_reader_of(s->moved.data, s->moved.len);
+    while (!r.error && cnk_reader_left(&r)) {
+        const cnk_text topic = cnk_read_text(&r), id = cnk_read_text(&r), difference = cnk_read_text(&r);
+        const cnk_sync_partition *p = r.error ? NULL : cnk_sync_partition_of(s, topic, 0);
+        if (p && is_due(p->topic))
+            report(s, "Group %.*s keeps the commits that it has made here.%.*s That is as of the last contact.",
+                   id.len < 200 ? (int)id.len : 200, id.p, (int)difference.len, difference.p);
+    }
+}
+
+/* Reports the source's topics and partitions that have no copy, and counts the topics that no pattern matches. */
+static void report_uncopied(cnk_sync *s) {
+    cnk_sync_round *r = &s->round;
+    if (!s->link->has_source_topics)
+        report(s, "Any topics of the source without a copy are lost. This node has no list of the source's topics, so "
+                  "it cannot name them.");
+    for (const cnk_link_source_topic *source = s->link->source_topics; source; source = source->next) {
+        const char *name = source->name;
+        const cnk_sync_topic *t = cnk_map_get_bytes(&r->by_name, name, strlen(name));
+        if (!t && !cnk_link_matches(s->link->settings.follow, name))
+            cnk_sync_count_unfollowed(r, name);
+        else if (!cnk_link_matches(s->promotion.topics, name))
+            continue;
+        else if (!t || !cnk_follow_mark_is_topic(t->meta, &source->id))
+            report(s, "The source's topic %s has no copy, so all its records are lost.%s", name,
+                   cnk_meta_topic_by_name(r->image, name, strlen(name)) ? " The topic of that name here is another one."
+                                                                        : "");
+        else if (source->partitions > t->meta->partition_count)
+            report(s, "The partitions of %s from %d on have no copy, so all their records are lost.", name,
+                   (int)t->meta->partition_count);
+    }
+}
+
+static void take_producers(cnk_sync *s, const cnk_sync_partition *p, const cnk_describe_part *part) {
+    const int64_t next = s->round.image->next_producer_id;
+    for (size_t i = 0; i < part->producer_count; i++) {
+        const cnk_log_producer *x = &part->producers[i];
+        if (x->id > p->topic->producer_id && cnk_meta_promotion_next_producer(next, x->id) > next)
+            p->topic->producer_id = x->id;
+        if (x->open_offset >= 0)
+            report(s, "Partition %d of %s aborts the transaction that producer %lld began at offset %lld.",
+                   (int)p->number, p->topic->meta->name, (long long)x->id, (long long)x->open_offset);
+    }
+}
+
+/* The losses are logged before the mark, so that no crash can hide them. */
+static void on_described(cnk_sync *s) {
+    const cnk_sync_round *r = &s->round;
+    const cnk_describe_part *part = s->op.describe.parts;
+    size_t groups = 0;
+    if (s->task.error != 0) {
+        cnk_sync_give_up(s, "The producers of the copy cannot be listed: %s", cnk_sync_failure(s));
+        return;
+    }
+    cnk_sync_clear(&s->promotion.report);
+    s->promotion.report_count = 0;
+    if (s->promotion.force) report_uncopied(s);
+    if (s->promotion.force) report_remembered_groups(s);
+    for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++)
+        if (t->ordered && !t->follows)
+            report(s, "Topic %s was promoted before, and lacks any records that the source has got since.",
+                   t->meta->name);
+    for (const cnk_sync_partition *p = r->partitions; p < r->partitions + r->partition_count; p++) {
+        if (is_due(p->topic) && s->promotion.force) report_loss(s, p);
+        if (is_due(p->topic)) take_producers(s, p, part++);
+    }
+    for (const cnk_sync_group *g = r->groups; g; g = g->next) {
+        groups += !g->moved && reads_due_topic(g);
+        if (g->moved && reads_due_topic(g)) report_moved(s, g);
+    }
+    if (r->has_foreign_schemas) report(s, FOLLOW_FOREIGN_SCHEMAS ".");
+    if (r->unfollowed_count > 0)
+        report(s, "Topics of the source that the link does not follow: %zu, such as %s.", r->unfollowed_count,
+               r->unfollowed);
+    if (!s->promotion.force)
+        report(s, "The copy ends where the source does. Groups whose commits are copied: %zu.", groups);
+    else
+        report(s,
+               "%s A group that has committed here keeps those commits, and one without a commit here starts by its "
+               "auto.offset.reset. Both may skip records.",
+               s->link->settings.sync_groups
+                   ? "Groups go on from their last copied commits, and may read records again."
+                   : "Groups lose their commits, since the link's option sync lacks groups.");
+    cnk_sync_release(s);
+    mark_topics(s);
+}
+
+static void release_producers(cnk_sync *s) { cnk_broker_describe_end(&s->op.describe); }
+
+static void describe_producers(cnk_sync *s) {
+    const cnk_sync_round *r = &s->round;
+    cnk_describe_part *parts = cnk_sync_array(s, r->partition_count, sizeof *parts);
+    size_t count = 0;
+    if (parts == NULL) return;
+    for (const cnk_sync_partition *p = r->partitions; p < r->partitions + r->partition_count; p++) {
+        if (!is_due(p->topic)) continue;
+        parts[count++].route = (cnk_route){.topic_id = p->topic->meta->id, .partition = p->number};
+        if (p->error == 0) continue;
+        cnk_sync_give_up(s, "Partition %d of %s has no leader here. Start its nodes, or leave the topic out.",
+                         (int)p->number, p->topic->meta->name);
+        return;
+    }
+    s->op.describe = (cnk_describe){.context = &s->context, .producers = true, .parts = parts, .part_count = count};
+    s->release = release_producers;
+    cnk_service_describe(&s->task, &s->op.describe, cnk_sync_then(s, on_described));
+}
+
+void cnk_promote_commit(cnk_sync *s) {
+    if (s->promotion.force)
+        cnk_sync_measure(s, describe_producers);
+    else
+        describe_producers(s);
+}
+
+/* ---- afterwards ------------------------------------------------------------------------------------------------- */
+
+void cnk_promote_watch(cnk_sync *s) {
+    const cnk_sync_round *r = &s->round;
+    int64_t all = 0;
+    for (const cnk_sync_topic *t = r->topics; t < r->topics + r->topic_count; t++) {
+        if (t->follows || BROKER_BUG(LINK_UNWATCHED)) continue;
+        if (t->source_partitions > t->meta->partition_count)
+            cnk_link_duty_note(s->duty, t->meta->name,
+                               "The source has partitions that this promoted topic lacks. Stop its producers there, "
+                               "and send their records again.");
+        const int64_t late = sum_of_ends(t, true) - cnk_meta_promotion_of(t->meta).ends;
+        if (late <= 0) continue;
+        all = late < INT64_MAX - all ? all + late : INT64_MAX;
+        if (strcmp(t->meta->name, FOLLOW_SCHEMAS) == 0)
+            cnk_link_duty_note(
+                s->duty, t->meta->name,
+                "The source has changes that this promoted topic lacks. Stop its registry. " FOLLOW_FOREIGN_SCHEMAS);
+        else
+            cnk_link_duty_note(
+                s->duty, t->meta->name,
+                "The source has %lld offsets that this promoted topic lacks. Stop its producers there, and "
+                "send those records again. The end of a transaction takes an offset too, and is no record.",
+                (long long)late);
+    }
+    s->duty->late_records = all;
+    cnk_sync_continue(s);
+}

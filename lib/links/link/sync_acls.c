@@ -1,0 +1,209 @@
+/* Copies the source's ACLs, until a promotion is ordered.
+ *
+ * The link removes only the ACLs that it has added. Its option `copied.acls` lists them, by a hash of eight characters each.
+ *
+ * Write order: the list, with the old and the new ones → the ACLs. The next round takes the removed ones off the list.
+ * So after a crash the list may have too many, which are not here, and never too few.
+ *
+ * Owner: shard 0. */
+#include "links/link/sync_acls.h"
+
+#include <stdlib.h>
+
+#include "links/link/sync_round.h"
+#include "platform/base/siphash.h"
+
+enum { TAG_BYTES = 8, COPIED_MAX = 4000, TEXT_BYTES_MAX = 1024 };
+
+typedef struct tagged {
+    char tag[TAG_BYTES]; /* first, for by_tag */
+    cnk_acl acl;
+    bool is_here;
+} tagged;
+
+static int by_tag(const void *a, const void *b) { return memcmp(a, b, TAG_BYTES); }
+
+/* Returns false for an ACL that cannot be stored here. */
+static bool make_tag(const cnk_acl *acl, char ret_tag[TAG_BYTES]) {
+    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+    uint8_t bytes[4 * TEXT_BYTES_MAX];
+    cnk_writer w;
+    cnk_writer_fixed(&w, bytes, sizeof bytes);
+    cnk_meta_acl_write(acl, false, &w);
+    cnk_reader r = cnk_reader_of(bytes, w.len);
+    if (w.error != 0 || cnk_meta_acl_read(&r, &(cnk_acl){0}, &(bool){false}) != 0) return false;
+    const uint64_t hash = cnk_siphash_of((const uint64_t[2]){0, 0}, bytes, w.len).part[0];
+    for (int i = 0; i < TAG_BYTES; i++) ret_tag[i] = digits[hash >> 6 * i & 63];
+    return true;
+}
+
+static bool is_wanted(const cnk_sync *s) {
+    return s->link->settings.sync_acls && (!s->link->settings.promoting[0] || BROKER_BUG(LINK_COPIES_FENCE));
+}
+
+static void fail(cnk_sync *s, const char *why) {
+    cnk_link_duty_note(s->duty, "acls", "The ACLs are not copied: %s", why);
+    cnk_sync_continue(s);
+}
+
+static void on_altered(cnk_sync *s) {
+    const cnk_alter_acls *op = &s->round.acls;
+    size_t gone = 0;
+    if (s->task.error != 0) {
+        fail(s, cnk_sync_failure(s));
+        return;
+    }
+    for (size_t i = 0; i < op->count; i++) gone += op->gone[i];
+    cnk_link_log(s->link, false, "the source's ACLs are copied: %zu added, %zu removed", op->count - gone, gone);
+    cnk_sync_continue(s);
+}
+
+static void on_listed(cnk_sync *s) {
+    if (s->task.error != 0)
+        fail(s, cnk_sync_failure(s));
+    else if (s->round.acls.count == 0)
+        cnk_sync_continue(s);
+    else
+        cnk_service_alter_acls(&s->task, &s->round.acls, cnk_sync_then(s, on_altered));
+}
+
+/* `theirs` is sorted. If the list has no room for the new ACLs, this round only removes. */
+static void reconcile(cnk_sync *s, tagged *theirs, size_t count) {
+    const cnk_meta_acls *ours = s->round.image->acls;
+    const char *before = s->link->settings.copied_acls;
+    const size_t most = count + (ours ? ours->count : 0), before_count = strlen(before) / TAG_BYTES;
+    char *list = cnk_sync_array(s, most + 1, TAG_BYTES), tag[TAG_BYTES];
+    cnk_acl *acls = list ? cnk_sync_array(s, most, sizeof *acls) : NULL;
+    bool *gone = acls ? cnk_sync_array(s, most, sizeof *gone) : NULL;
+    size_t listed = 0, changes = 0, lacking = count;
+    if (gone == NULL) return;
+    for (size_t i = 0; ours && i < ours->count; i++) {
+        if (!make_tag(&ours->at[i]->acl, tag)) continue;
+        tagged *same = bsearch(tag, theirs, count, sizeof *theirs, by_tag);
+        lacking -= same && !same->is_here;
+        if (same) same->is_here = true;
+        if (!bsearch(tag, before, before_count, TAG_BYTES, by_tag)) continue;
+        memcpy(list + TAG_BYTES * listed++, tag, TAG_BYTES);
+        if (same) continue;
+        gone[changes] = true;
+        acls[changes++] = ours->at[i]->acl;
+    }
+    const bool has_room = listed + lacking <= COPIED_MAX;
+    if (!has_room)
+        cnk_link_duty_note(s->duty, "acls",
+                           "New ACLs are not copied, since a link copies at most %d. Create them here.", COPIED_MAX);
+    for (size_t i = 0; has_room && i < count; i++) {
+        if (theirs[i].is_here) continue;
+        memcpy(list + TAG_BYTES * listed++, theirs[i].tag, TAG_BYTES);
+        acls[changes++] = theirs[i].acl;
+    }
+    qsort(list, listed, TAG_BYTES, by_tag);
+    s->round.acls = (cnk_alter_acls){.timeout_ms = CNK_SYNC_CALL_MS, .acls = acls, .gone = gone, .count = changes};
+    if (strcmp(list, before) == 0)
+        on_listed(s);
+    else
+        cnk_sync_store(s, "copied.acls", list, on_listed);
+}
+
+static size_t count_acls(const cnk_describe_acls_response *response) {
+    size_t all = 0;
+    for (int32_t i = 0; i < response->resources.count; i++) all += (size_t)response->resources.items[i].acls.count;
+    return all;
+}
+
+/* Fills `theirs` with the distinct ACLs in the order of their tags, and returns their number. */
+static size_t sort_acls(const cnk_describe_acls_response *response, tagged *theirs, size_t *ret_left_out) {
+    size_t count = 0, distinct = 0;
+    for (int32_t i = 0; i < response->resources.count; i++) {
+        const cnk_describe_acls_response_describe_acls_resource *of = &response->resources.items[i];
+        for (int32_t j = 0; j < of->acls.count; j++) {
+            const cnk_describe_acls_response_acl_description *a = &of->acls.items[j];
+            theirs[count].acl = (cnk_acl){.resource = (uint8_t)of->resource_type,
+                                          .pattern = (uint8_t)of->pattern_type,
+                                          .right = (uint8_t)a->operation,
+                                          .permission = (uint8_t)a->permission_type,
+                                          .name = cnk_sync_text(of->resource_name),
+                                          .principal = cnk_sync_text(a->principal),
+                                          .host = cnk_sync_text(a->host)};
+            if (make_tag(&theirs[count].acl, theirs[count].tag)) count++;
+        }
+    }
+    qsort(theirs, count, sizeof *theirs, by_tag);
+    for (size_t i = 0; i < count; i++)
+        if (i == 0 || by_tag(&theirs[i], &theirs[i - 1]) != 0) theirs[distinct++] = theirs[i];
+    *ret_left_out = count_acls(response) - count;
+    return distinct;
+}
+
+static void take_acls(cnk_sync *s, const cnk_describe_acls_response *response) {
+    size_t left_out;
+    tagged *theirs = cnk_sync_array(s, count_acls(response), sizeof *theirs);
+    if (theirs == NULL) return;
+    const size_t count = sort_acls(response, theirs, &left_out);
+    if (left_out > 0)
+        cnk_link_duty_note(s->duty, "acls",
+                           "%zu of the source's ACLs are left out: they are too long, or of an unknown kind.",
+                           left_out);
+    reconcile(s, theirs, count);
+}
+
+int cnk_sync_acls_differ(const cnk_link *link, const cnk_describe_acls_response *response,
+                         bool (*matters)(const void *arg, const cnk_acl *acl), const void *arg) {
+    const cnk_meta_acls *ours = link->shard->image->acls;
+    const char *copied = link->settings.copied_acls;
+    tagged *theirs = cnk_calloc(count_acls(response) + 1, sizeof *theirs);
+    char tag[TAG_BYTES];
+    bool differ = false;
+    if (theirs == NULL) return CHRONIK_ENOMEM;
+    const size_t count = sort_acls(response, theirs, &(size_t){0}), copied_count = strlen(copied) / TAG_BYTES;
+    for (size_t i = 0; ours && i < ours->count && !differ; i++) {
+        if (!make_tag(&ours->at[i]->acl, tag)) continue;
+        tagged *same = bsearch(tag, theirs, count, sizeof *theirs, by_tag);
+        if (same) same->is_here = true;
+        differ = !same && bsearch(tag, copied, copied_count, TAG_BYTES, by_tag) && matters(arg, &ours->at[i]->acl);
+    }
+    for (size_t i = 0; i < count && !differ; i++) differ = !theirs[i].is_here && matters(arg, &theirs[i].acl);
+    cnk_free(theirs);
+    return differ;
+}
+
+static void on_described(cnk_sync *s) {
+    const cnk_describe_acls_response *response = s->response;
+    if (!is_wanted(s) || s->round.image->acls != s->link->shard->image->acls)
+        cnk_sync_continue(s);
+    else if (response == NULL)
+        fail(s, s->why);
+    else if (response->error_code == CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED)
+        fail(s, "the link's login needs Describe on the source's cluster.");
+    else if (response->error_code == CNK_KAFKA_SECURITY_DISABLED)
+        fail(s, "the source has no authorizer. Take acls out of the link's option sync.");
+    else if (response->error_code != 0)
+        fail(s, cnk_kafka_error_name(response->error_code));
+    else
+        take_acls(s, response);
+}
+
+cnk_describe_acls_request cnk_sync_acls_request(void) {
+    return (cnk_describe_acls_request){.resource_type_filter = CNK_RESOURCE_ANY,
+                                       .resource_name_filter = CNK_KAFKA_STRING_NULL,
+                                       .pattern_type_filter = CNK_PATTERN_ANY,
+                                       .principal_filter = CNK_KAFKA_STRING_NULL,
+                                       .host_filter = CNK_KAFKA_STRING_NULL,
+                                       .operation = CNK_RIGHT_ANY,
+                                       .permission_type = CNK_PERMISSION_ANY};
+}
+
+void cnk_sync_copy_acls(cnk_sync *s) {
+    const cnk_describe_acls_request all = cnk_sync_acls_request();
+    bool is_source = s->link->awaits_acls;
+    for (size_t i = 0; i < s->round.partition_count; i++) is_source |= s->round.partitions[i].leader >= 0;
+    if (!s->link->settings.sync_acls || !(s->round.follows || s->link->awaits_acls))
+        cnk_sync_continue(s);
+    else if (!is_wanted(s))
+        fail(s, "a promotion was ordered. To copy them again, empty the link's option promoting.");
+    else if (!is_source)
+        fail(s, "the cluster that answers has none of the followed topics.");
+    else
+        cnk_sync_ask(s, (cnk_kclient_call){.node = CNK_KCLIENT_ANY_NODE, .version_min = 1},
+                     &cnk_describe_acls_request_message, &all, on_described);
+}

@@ -1,0 +1,181 @@
+/* Reads the source's groups, and their stable commits in following topics. It joins no group.
+ *
+ * A group's state is read before its commits. So the commits of a group without members are its last ones.
+ *
+ * Owner: shard 0. */
+#include <stdio.h>
+
+#include "links/link/sync_round.h"
+
+typedef cnk_describe_share_group_offsets_request_describe_share_group_offsets_request_group share_question;
+typedef cnk_describe_share_group_offsets_response_describe_share_group_offsets_response_group share_group;
+typedef cnk_describe_share_group_offsets_response_describe_share_group_offsets_response_topic share_topic;
+typedef cnk_describe_share_group_offsets_response_describe_share_group_offsets_response_partition share_partition;
+
+static void list_next_broker(cnk_sync *s);
+static void read_group(cnk_sync *s, cnk_sync_group *g);
+
+/* ---- commits ---------------------------------------------------------------------------------------------------- */
+
+/* These return false if the round is given up. */
+static bool note_error(cnk_sync *s, int16_t code) {
+    char text[CNK_LINK_REASON_BYTES];
+    cnk_sync_group *g = s->round.group;
+    if (code == 0 || code == CNK_KAFKA_GROUP_ID_NOT_FOUND || g->obstacle) return true;
+    snprintf(text, sizeof text, "The source answers %s for its commits.", cnk_kafka_error_name(code));
+    g->obstacle = code == CNK_KAFKA_UNSTABLE_OFFSET_COMMIT ? "A transaction at the source is deciding its commits."
+                  : code == CNK_KAFKA_GROUP_AUTHORIZATION_FAILED
+                      ? "The link's login needs Describe on this group at the source."
+                      : cnk_sync_copy(s, cnk_text_of(text));
+    return g->obstacle != NULL;
+}
+
+static bool add_commit(cnk_sync *s, cnk_kafka_string topic, int32_t number, int16_t code, cnk_sync_commit c) {
+    cnk_sync_group *g = s->round.group;
+    c.partition = cnk_sync_partition_of(s, cnk_sync_text(topic), number);
+    if (c.partition == NULL || !c.partition->topic->follows) return true;
+    if (!s->link->settings.sync_groups && !c.partition->topic->ordered) return true;
+    if (code != 0 || c.offset < 0) c.offset = -1;
+    if (c.metadata.len > 0 && (c.metadata.p = cnk_sync_copy(s, c.metadata)) == NULL) return false;
+    c.local = -1;
+    g->commits[g->commit_count++] = c;
+    return note_error(s, code);
+}
+
+static bool take_commits(cnk_sync *s, const cnk_offset_fetch_response *response) {
+    size_t count = 0;
+    for (int32_t i = 0; i < response->topics.count; i++) count += (size_t)response->topics.items[i].partitions.count;
+    if ((s->round.group->commits = cnk_sync_array(s, count, sizeof(cnk_sync_commit))) == NULL) return false;
+    for (int32_t i = 0; response->error_code == 0 && i < response->topics.count; i++) {
+        const cnk_offset_fetch_response_offset_fetch_response_topic *t = &response->topics.items[i];
+        for (int32_t j = 0; j < t->partitions.count; j++) {
+            const cnk_offset_fetch_response_offset_fetch_response_partition *p = &t->partitions.items[j];
+            const cnk_sync_commit c = {.offset = p->committed_offset,
+                                       .leader_epoch = BROKER_BUG(LINK_COPIES_EPOCH) ? p->committed_leader_epoch : -1,
+                                       .metadata = cnk_sync_text(p->metadata)};
+            if (!add_commit(s, t->name, p->partition_index, p->error_code, c)) return false;
+        }
+    }
+    return note_error(s, response->error_code);
+}
+
+static bool take_starts(cnk_sync *s, const cnk_describe_share_group_offsets_response *response) {
+    const share_group *answer = response->groups.items;
+    size_t count = 0;
+    if (response->groups.count != 1) return note_error(s, CNK_KAFKA_UNKNOWN_SERVER_ERROR);
+    for (int32_t i = 0; i < answer->topics.count; i++) count += (size_t)answer->topics.items[i].partitions.count;
+    if ((s->round.group->commits = cnk_sync_array(s, count, sizeof(cnk_sync_commit))) == NULL) return false;
+    for (int32_t i = 0; answer->error_code == 0 && i < answer->topics.count; i++) {
+        const share_topic *t = &answer->topics.items[i];
+        for (int32_t j = 0; j < t->partitions.count; j++) {
+            const share_partition *p = &t->partitions.items[j];
+            const cnk_sync_commit c = {.offset = p->start_offset, .leader_epoch = -1};
+            if (!add_commit(s, t->topic_name, p->partition_index, p->error_code, c)) return false;
+        }
+    }
+    return note_error(s, answer->error_code);
+}
+
+static void on_commits(cnk_sync *s) {
+    cnk_sync_group *g = s->round.group;
+    if (s->task.error == CHRONIK_EUNSUPPORTEDVERSION) {
+        g->obstacle = "The source's version cannot tell its offsets. Delete the group there.";
+        read_group(s, g->next);
+    } else if (s->response == NULL) {
+        cnk_sync_give_up(s, "The source cannot be asked: %s", s->why);
+    } else if (g->share ? take_starts(s, s->response) : take_commits(s, s->response)) {
+        read_group(s, g->next);
+    }
+}
+
+static void read_group(cnk_sync *s, cnk_sync_group *g) {
+    s->round.group = g;
+    if (g == NULL) {
+        cnk_sync_continue(s);
+    } else if (g->share) {
+        share_question all = {.group_id = {g->id.p, (int32_t)g->id.len}, .topics.count = -1};
+        const cnk_describe_share_group_offsets_request request = {.groups = {&all, 1}};
+        cnk_sync_ask(s, (cnk_kclient_call){.node = g->node}, &cnk_describe_share_group_offsets_request_message,
+                     &request, on_commits);
+    } else {
+        const cnk_offset_fetch_request request = {
+            .group_id = {g->id.p, (int32_t)g->id.len}, .topics.count = -1, .require_stable = true};
+        cnk_sync_ask(s, (cnk_kclient_call){.node = g->node, .version_min = 7, .version_max = 7},
+                     &cnk_offset_fetch_request_message, &request, on_commits);
+    }
+}
+
+/* ---- groups ----------------------------------------------------------------------------------------------------- */
+
+static bool add_group(cnk_sync *s, const cnk_list_groups_response_listed_group *listed) {
+    const cnk_text id = cnk_sync_text(listed->group_id), state = cnk_sync_text(listed->group_state);
+    if (cnk_coord_group_is_reserved(id) || id.len > INT16_MAX || cnk_text_is(state, "Dead")) return true;
+    cnk_sync_group *g = cnk_sync_array(s, 1, sizeof *g);
+    if (g == NULL) return false;
+    *g = (cnk_sync_group){.next = s->round.groups,
+                          .id = {cnk_sync_copy(s, id), id.len},
+                          .node = s->call.node,
+                          .share = cnk_text_is(cnk_sync_text(listed->protocol_type), "share"),
+                          .active = !cnk_text_is(state, "Empty") && !BROKER_BUG(LINK_MOVES_EARLY)};
+    s->round.groups = g;
+    return g->id.p != NULL;
+}
+
+static void on_listed(cnk_sync *s) {
+    const cnk_list_groups_response *response = s->response;
+    if (response == NULL || response->error_code != 0) {
+        cnk_sync_give_up(s, "Broker %d of the source does not list its groups: %s", (int)s->call.node,
+                         response ? cnk_kafka_error_name(response->error_code) : s->why);
+        return;
+    }
+    for (int32_t i = 0; i < response->groups.count; i++)
+        if (!add_group(s, &response->groups.items[i])) return;
+    list_next_broker(s);
+}
+
+static void list_next_broker(cnk_sync *s) {
+    static const cnk_list_groups_request all;
+    cnk_sync_round *r = &s->round;
+    if (r->broker_count == 0)
+        read_group(s, r->groups);
+    else
+        cnk_sync_ask(s, (cnk_kclient_call){.node = r->brokers[--r->broker_count], .version_min = 4},
+                     &cnk_list_groups_request_message, &all, on_listed);
+}
+
+/* Without Describe on the cluster, ListGroups leaves groups out and reports no error. So it does while their coordinator is down. */
+static const char *why_hidden(const cnk_metadata_response *response) {
+    const int32_t rights = response->cluster_authorized_operations;
+    if (rights >= 0 && !(rights & 1 << CNK_RIGHT_DESCRIBE))
+        return "The link's login needs Describe on the source's cluster, to find all groups.";
+    for (int32_t t = 0; t < response->topics.count; t++)
+        for (int32_t i = 0; i < response->topics.items[t].partitions.count; i++)
+            if (response->topics.items[t].partitions.items[i].leader_id < 0)
+                return "Some of the source's groups have no coordinator.";
+    return NULL;
+}
+
+static void on_brokers(cnk_sync *s) {
+    const cnk_metadata_response *response = s->response;
+    cnk_sync_round *r = &s->round;
+    if (response == NULL || response->brokers.count <= 0) {
+        cnk_sync_give_up(s, "The source cannot be asked: %s", response ? "it names no broker" : s->why);
+        return;
+    }
+    r->groups_hidden = why_hidden(response);
+    if (r->groups_hidden) cnk_link_duty_note(s->duty, "groups", "%s", r->groups_hidden);
+    if ((r->brokers = cnk_sync_array(s, (size_t)response->brokers.count, sizeof *r->brokers)) == NULL) return;
+    for (; r->broker_count < response->brokers.count; r->broker_count++)
+        r->brokers[r->broker_count] = response->brokers.items[r->broker_count].node_id;
+    list_next_broker(s);
+}
+
+void cnk_sync_read_groups(cnk_sync *s) {
+    cnk_metadata_request_metadata_request_topic topic = {.name = CNK_KAFKA_STRING(CNK_COORD_GROUPS_TOPIC)};
+    const cnk_metadata_request request = {.topics = {&topic, 1}, .include_cluster_authorized_operations = true};
+    if (s->round.promotes || (s->round.follows && s->link->settings.sync_groups))
+        cnk_sync_ask(s, (cnk_kclient_call){.node = CNK_KCLIENT_ANY_NODE, .version_min = 8, .version_max = 10},
+                     &cnk_metadata_request_message, &request, on_brokers);
+    else
+        cnk_sync_continue(s);
+}

@@ -1,0 +1,232 @@
+/* A round of a following link's second duty: it copies commits and ACLs, promotes topics, and watches their source.
+ * sync_round.c has the order of the steps. Shard 0 of the metadata's leader.
+ *
+ * A step ends with cnk_sync_continue, cnk_sync_finish or cnk_sync_give_up, or starts an operation whose next step is cnk_sync_then's. */
+#ifndef CNK_LINK_SYNC_ROUND_H
+#define CNK_LINK_SYNC_ROUND_H
+
+#include "broker/request/op_share_offsets.h"
+#include "links/link/worker.h"
+
+enum {
+    CNK_SYNC_ROUND_BYTES = 128 << 20, /* of its lists of partitions, groups, commits and ACLs */
+    CNK_SYNC_LINES_MAX = 1000,        /* groups in the status, and lines in an answer */
+    CNK_SYNC_WATCH_MS = 86400000,     /* after a promotion */
+    CNK_SYNC_CALL_MS = 15000
+};
+
+typedef struct cnk_sync cnk_sync;
+typedef void cnk_sync_step(cnk_sync *s);
+
+typedef struct cnk_sync_partition {
+    struct cnk_sync_topic *topic;
+    int32_t number;
+    int32_t leader;                   /* at the source; -1: none */
+    int64_t source_start, source_end; /* -1: unknown */
+    int error;                        /* the rest is the copy's */
+    int64_t start, stable, end, lag, behind_ms;
+    cnk_link_state state;
+} cnk_sync_partition;
+
+typedef struct cnk_sync_topic {
+    const cnk_meta_topic *meta;
+    cnk_sync_partition *partitions;
+    bool follows;                     /* false: it is promoted */
+    bool ordered;                     /* the round's promotion covers it */
+    int32_t source_partitions;        /* 0: the source has no such topic, or another one of the name */
+    int64_t producer_id;              /* for its mark */
+    bool matched;                     /* the link's patterns still cover it */
+    const cnk_sync_partition *unwell; /* the partition in the worst state; NULL: all are following */
+} cnk_sync_topic;
+
+typedef struct cnk_sync_commit {
+    cnk_sync_partition *partition;
+    int64_t offset, local; /* -1: none, or a transaction is deciding it */
+    int32_t leader_epoch;
+    cnk_text metadata;
+    bool due;                       /* it has to be written here */
+    struct cnk_sync_commit *rewind; /* of a floor: the commit that it writes early, or NULL */
+} cnk_sync_commit;
+
+typedef struct cnk_sync_group {
+    struct cnk_sync_group *next;
+    cnk_text id;  /* with a NUL behind it */
+    int32_t node; /* its coordinator at the source */
+    bool share;
+    bool active;              /* it has members at the source */
+    bool moved;               /* it has members or commits of its own here */
+    const char *obstacle;     /* why its commits are not all here; NULL: none is known */
+    cnk_sync_commit *commits; /* those of a topic stand together */
+    size_t commit_count;
+    struct cnk_sync_group *whole; /* if the commits are floors: the group that they stand in for */
+} cnk_sync_group;
+
+typedef struct cnk_sync_uncopied {
+    const struct cnk_sync_uncopied *next;
+    const char *name;
+    int32_t partitions; /* at the source */
+} cnk_sync_uncopied;
+
+typedef struct cnk_sync_round {
+    cnk_sync_step *const *steps; /* those to come */
+    cnk_meta_image *image;
+    bool promotes, follows; /* it serves the promotion; some topic follows */
+    cnk_map by_name;
+    cnk_sync_topic *topics;
+    cnk_sync_partition *partitions;
+    size_t topic_count, partition_count;
+    const cnk_sync_uncopied *uncopied; /* the source's topics whose copy, or a partition of it, is still to be made */
+    bool has_all_copies;               /* of the topics that the source had when the commits were read */
+    const char *left_out;              /* a topic that the promotion names, and that has no copy */
+    const char *groups_hidden;         /* why the list of groups may lack some; NULL: it is whole */
+    char delay[CNK_LINK_REASON_BYTES]; /* names the partition for which the commits wait */
+    const char *unfollowed;            /* the first of the source's topics that no pattern matches */
+    size_t unfollowed_count;
+    bool has_foreign_schemas; /* the source has _schemas, and the topic here does not follow it */
+    enum { CNK_SYNC_FLOORS_DUE, CNK_SYNC_FLOORS_WRITING, CNK_SYNC_FLOORS_DONE } floors;
+    bool groups_shown, given_up;
+    int32_t *brokers, broker_count; /* those whose groups are still to be listed */
+    cnk_sync_group *groups, *group; /* all, and the one at hand */
+    int64_t asked_time;             /* of the ListOffsets at hand */
+    int64_t begun_ms, waits_since_ms;
+    cnk_list_offsets_part *bounds; /* two for each partition */
+    cnk_sync_step *measured, *checked;
+    cnk_alter_acls acls;
+} cnk_sync_round;
+
+typedef struct cnk_sync_promotion {
+    char *topics; /* patterns; NULL: none is ordered */
+    bool force;
+    bool asked, done; /* a request has come since its last round began; the answer is ready */
+    int64_t asked_ms, quiet_since_ms;
+    uint64_t quiet_ends;        /* a sum over the ends that have not changed since then */
+    cnk_writer waiting, report; /* strings in JSON */
+    size_t waiting_count, report_count;
+    int error;
+    char refusal[2 * CNK_LINK_REASON_BYTES];
+} cnk_sync_promotion;
+
+struct cnk_sync {
+    cnk_service_task task;
+    cnk_link *link;
+    cnk_link_duty *duty; /* NULL: it has stopped, and frees itself at its next step */
+    cnk_context context;
+    cnk_sync_step *step;
+    cnk_sync_step *release; /* frees the answer of `op`; may be NULL */
+    bool interrupted;       /* a new round takes the place of the next step */
+    cnk_arena arena;        /* the round's */
+    cnk_sync_round round;
+    cnk_sync_promotion promotion;
+    cnk_writer groups;   /* for the status: objects in JSON */
+    cnk_writer moved;    /* for a forced promotion: a topic, a moved group and their difference, as texts, and so on */
+    int64_t patience_ms; /* of the next wait for the copy */
+    cnk_kclient_call call;
+    cnk_kclient_response *kept;
+    const void *response; /* the last one; NULL: `why` says why there is none */
+    char why[CNK_LINK_REASON_BYTES];
+    union {
+        cnk_list_offsets offsets;
+        cnk_group_call group;
+        cnk_share_offsets share;
+        cnk_create_topics create;
+        cnk_alter_configs alter;
+        cnk_describe describe;
+        cnk_link_survey survey;
+    } op;
+};
+
+static inline cnk_text cnk_sync_text(cnk_kafka_string s) {
+    return s.len > 0 ? (cnk_text){s.data, (size_t)s.len} : (cnk_text){"", 0};
+}
+static inline int64_t cnk_sync_now_ms(const cnk_sync *s) {
+    return (int64_t)(cnk_shard_now_ns(s->link->shard) / 1000000);
+}
+
+/* Returns whether the group has yet to read records that the source has, and that lie before the copy's start. */
+static inline bool cnk_sync_is_before_start(const cnk_sync_commit *c) {
+    const cnk_sync_partition *p = c->partition;
+    if (p->error != 0 || c->offset < 0 || p->source_start < 0) return false;
+    return c->offset < p->start && c->local < p->start && p->source_start < p->start;
+}
+
+/* Returns the text of the last operation's error. */
+static inline const char *cnk_sync_failure(const cnk_sync *s) {
+    return s->task.text && s->task.text[0] ? s->task.text : chronik_strerror(s->task.error);
+}
+
+/* Empties a growing writer, and frees its memory. */
+static inline void cnk_sync_clear(cnk_writer *w) {
+    cnk_writer_free(w);
+    cnk_writer_growing(w, 0);
+}
+
+/* ---- sync_steps.c ---- */
+
+/* Returns the task's next step for an operation, and limits its time. `step` follows unless the round is interrupted. */
+cnk_service_step *cnk_sync_then(cnk_sync *s, cnk_sync_step *step);
+/* Goes on with the round's next step, in a later turn. */
+void cnk_sync_continue(cnk_sync *s);
+/* Skips the round's other steps. */
+void cnk_sync_finish(cnk_sync *s);
+/* Ends the round early. The status, and a promotion that waits for the round, show the reason. */
+void cnk_sync_give_up(cnk_sync *s, const char *format, ...) CHRONIK_PRINTF(2, 3);
+/* Frees the answer of the last operation. */
+void cnk_sync_release(cnk_sync *s);
+/* Returns a zeroed array that lives as long as the round. After NULL, the round is given up and the step must return. */
+void *cnk_sync_array(cnk_sync *s, size_t count, size_t size);
+/* Copies a text, with a NUL behind it, likewise. */
+const char *cnk_sync_copy(cnk_sync *s, cnk_text text);
+/* Sends a request to the source. `how` has the node and the versions. A NULL message asks for all topics. */
+void cnk_sync_ask(cnk_sync *s, cnk_kclient_call how, const cnk_kafka_message *message, const void *request,
+                  cnk_sync_step *step);
+/* Sets a dynamic option of the link. */
+void cnk_sync_store(cnk_sync *s, const char *option, const char *value, cnk_sync_step *step);
+/* Returns a partition of the round, or NULL. */
+cnk_sync_partition *cnk_sync_partition_of(const cnk_sync *s, cnk_text topic, int32_t number);
+/* Writes a sentence, behind a blank, about a commit that differs here from the source's; "" if none does. */
+void cnk_sync_tell_difference(const cnk_sync_group *g, char text[CNK_LINK_REASON_BYTES]);
+/* Adds a reason for which the promotion waits. */
+void cnk_sync_wait_for(cnk_sync *s, const char *format, ...) CHRONIK_PRINTF(2, 3);
+/* Forgets these reasons. */
+void cnk_sync_wait_clear(cnk_sync *s);
+
+/* ---- sync_offsets.c ---- */
+
+/* Finds the source's topics and their leaders. */
+void cnk_sync_read_topics(cnk_sync *s);
+/* Counts a topic of the source that no pattern matches, unless it is internal or exists here. It borrows the name. */
+void cnk_sync_count_unfollowed(cnk_sync_round *r, const char *name);
+/* Reads the source's ends. */
+void cnk_sync_read_ends(cnk_sync *s);
+/* Reads the source's starts, if a group or a promotion needs them. */
+void cnk_sync_read_starts(cnk_sync *s);
+/* Reads the offsets of the copies, and then calls `next`. Each partition has its own error. */
+void cnk_sync_measure(cnk_sync *s, cnk_sync_step *next);
+/* Reads the states of the copies, and then calls `next`, for which `op.survey` has their reasons. */
+void cnk_sync_survey(cnk_sync *s, cnk_sync_step *next);
+
+/* ---- sync_groups.c, sync_commits.c, sync_acls.c: each does nothing unless the settings or a promotion ask for it ---- */
+
+/* Reads the source's groups that have commits in following topics. */
+void cnk_sync_read_groups(cnk_sync *s);
+/* Writes the commits that differ here, once the copy has passed the source's ends (L6). */
+void cnk_sync_write_commits(cnk_sync *s);
+/* Adds the source's ACLs, and removes the copied ones that it has deleted. */
+void cnk_sync_copy_acls(cnk_sync *s);
+
+/* ---- promote.c ---- */
+
+/* Ends the copying of ACLs. It completes the promotion if no topic that it names still follows. */
+void cnk_promote_begin(cnk_sync *s);
+/* Refuses the promotion if a partition has stopped. */
+void cnk_promote_check_states(cnk_sync *s);
+/* Reads the states of the copies, and calls `next` unless these refuse a promotion. */
+void cnk_promote_check_states_then(cnk_sync *s, cnk_sync_step *next);
+/* Goes on only if nothing can be lost (L7). */
+void cnk_promote_judge(cnk_sync *s);
+/* Marks the topics, waits until they take records, and writes the report. */
+void cnk_promote_commit(cnk_sync *s);
+/* Reports the records that the source of a promoted topic has, and the topic lacks. */
+void cnk_promote_watch(cnk_sync *s);
+
+#endif

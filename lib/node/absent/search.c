@@ -1,0 +1,89 @@
+/* Stands in for searches, the indexer and Elasticsearch's API, after `configure --without-search`. Nobody reads or deletes the
+ * splits that a full build has left. */
+#include "http/gateway/handlers.h"
+#include "http/rest/es.h"
+#include "http/rest/es_write.h"
+#include "node/absent/refuse.h"
+#include "schemas/decode/guard.h"
+#include "search/indexer/copy_send.h"
+#include "search/indexer/erase.h"
+#include "search/indexer/lookup.h"
+#include "search/query/metrics.h"
+#include "search/query/scatter.h"
+#include "search/query/tallies.h"
+
+/* ---- HTTP, and chronik_search --------------------------------------------------------------------------------------- */
+
+const cnk_gateway_handler cnk_gateway_bulk_handler = {0}; /* cnk_gateway_admit refuses its requests */
+
+bool cnk_rest_es_has(const cnk_http_request *r) { return (void)r, false; }
+int32_t cnk_rest_es_key_partitions(const cnk_meta_topic *topic) { return topic->partition_count; }
+void cnk_rest_es_style(cnk_http_request *r) { (void)r; }
+
+/* Any other path may name an index. */
+int cnk_rest_es(cnk_http_request *r) {
+    return strcmp(r->path, "/openapi.json") == 0 ? CNK_HTTP_ELSEWHERE : cnk_absent_refuse(r, CNK_PART_SEARCH);
+}
+
+/* ---- other nodes ---------------------------------------------------------------------------------------------------- */
+
+/* The node that asks then searches its own replica, or reports the partition as failed. */
+int cnk_query_serve_peer(cnk_query_service *service, const cnk_asked *asked, cnk_reader question) {
+    return (void)service, (void)asked, (void)question, CHRONIK_EUNSUPPORTED;
+}
+
+bool cnk_indexer_is_copy_question(cnk_reader question) { return (void)question, false; }
+int cnk_indexer_copy_serve(cnk_indexer *x, const cnk_asked *asked, cnk_reader question) {
+    return (void)x, (void)asked, (void)question, CHRONIK_EUNSUPPORTED;
+}
+
+/* ---- the node ------------------------------------------------------------------------------------------------------- */
+
+void cnk_query_service_init(cnk_query_service *service, cnk_runtime *rt) { service->rt = rt; }
+void cnk_query_service_size(cnk_query_service *service, size_t processors) { (void)service, (void)processors; }
+void cnk_query_tallies_drop(cnk_query_service *service) { (void)service; }
+
+/* A build may have the registry, whose metrics stand among those of searches. */
+void cnk_query_metrics_put(const cnk_query_service *all, cnk_writer *w) {
+    cnk_decode_metrics_put(all->rt->decode, w);
+    cnk_guard_metrics_put(all->rt->guard, w);
+}
+
+int cnk_indexer_open(cnk_runtime *rt, size_t descriptors, cnk_indexer **ret_indexer) {
+    *ret_indexer = NULL;
+    return (void)rt, (void)descriptors, 0;
+}
+void cnk_indexer_changed(cnk_indexer *x) { (void)x; }
+void cnk_indexer_stop(cnk_indexer *x) { (void)x; }
+void cnk_indexer_free(cnk_indexer *x) { (void)x; }
+
+/* An erasure reports every file that a full build has left. */
+uint64_t cnk_indexer_erase_begin(cnk_indexer *x) { return (void)x, UINT64_MAX; }
+uint64_t cnk_indexer_erase_advance(cnk_indexer *x) { return (void)x, 0; }
+size_t cnk_indexer_erase_strays(const cnk_indexer *x, const cnk_map *numbers) { return (void)x, numbers->count; }
+void cnk_indexer_erase_end(cnk_indexer *x) { (void)x; }
+
+uint64_t cnk_indexer_unindexed(const cnk_indexer *x, const index_key *key, cnk_offsets within) {
+    return (void)x, (void)key, within.to > within.from ? (uint64_t)(within.to - within.from) : 0;
+}
+
+/* ---- SQL: no split covers an offset, so statements scan ------------------------------------------------------------- */
+
+index_look *cnk_indexer_look_new(cnk_indexer *x, const cnk_uuid *topic, int32_t partition, int64_t exact_from) {
+    return (void)x, (void)topic, (void)partition, (void)exact_from, NULL;
+}
+void cnk_indexer_look_free(index_look *look) { (void)look; }
+index_stretch cnk_indexer_stretch(const index_look *look, cnk_offsets within) {
+    return (void)look, (index_stretch){.offsets = within};
+}
+index_lookup *cnk_indexer_lookup_new(index_look *look, index_stretch stretch, const atomic_bool *canceled) {
+    return (void)look, (void)stretch, (void)canceled, NULL;
+}
+void cnk_indexer_lookup_free(index_lookup *lookup) { (void)lookup; }
+void cnk_indexer_lookup_step(index_lookup *lookup, cnk_split_question question) { (void)lookup, (void)question; }
+index_remote_bytes cnk_indexer_remote_bytes(const index_remote *remote) {
+    return (void)remote, (index_remote_bytes){0};
+}
+void cnk_indexer_remote_fetch(index_remote *remote, void (*done)(void *arg), void *arg) {
+    (void)remote, (void)done, (void)arg;
+}

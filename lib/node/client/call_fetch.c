@@ -1,0 +1,259 @@
+/* Reading a partition, and finding offsets in it. */
+#include "node/client/call_fetch.h"
+
+#include <string.h>
+
+#include "node/client/call.h"
+#include "node/client/client.h"
+#include "node/runtime/runtime.h"
+#include "storage/log/batch_reader.h"
+
+static void list_start(client_call *call);
+
+const char *cnk_client_read_why(const client_call *call, int error, const cnk_route *route,
+                                char ret_why[CNK_FORWARD_WHY_BYTES]) {
+    if (cnk_shard_route_is_halted(call->shard->broker, route, error)) return CNK_HALTED_WHY;
+    const bool unserved = error == CHRONIK_ENOTLEADER || error == CHRONIK_ELEADERUNAVAILABLE ||
+                          (error == CHRONIK_ETIMEDOUT && route->leader.id >= 0);
+    return unserved ? cnk_broker_forward_why(error, route->leader.id, ret_why) : NULL;
+}
+
+/* Only a stop cancels these calls. */
+static void answer(client_call *call, int error, const cnk_route *route) {
+    char why[CNK_FORWARD_WHY_BYTES];
+    cnk_call_answer(call, error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : error,
+                    cnk_client_read_why(call, error, route, why));
+}
+
+/* ---- fetch --------------------------------------------------------------------------------------------------------- */
+
+static void fetch_end_here(chronik_post *post) {
+    client_call *call = CNK_CONTAINER(post, client_call, post);
+    cnk_runtime *rt = call->rt;
+    cnk_broker_fetch_end(&call->u.fetch.op);
+    cnk_call_free(call);
+    atomic_fetch_sub(&rt->calls_open, 1);
+}
+
+/* The data belongs to the shard, and goes home by message, as long as the shard runs. */
+void cnk_call_give_back(chronik_event *event) {
+    client_call *call = CNK_CONTAINER(event, client_call, event);
+    cnk_runtime *rt = call->rt;
+    cnk_log_batch_reader_free(&call->u.fetch.got);
+    bool mine = !call->lends;
+    if (call->lends) {
+        pthread_mutex_lock(&rt->mutex);
+        if (rt->client->lent == CLIENT_LENT_SHARDS) {
+            atomic_fetch_add(&rt->calls_open, 1);
+            call->post.run = fetch_end_here;
+            call->shard->loop->ops->post(call->shard->loop->self, &call->post);
+        } else if (rt->client->lent == CLIENT_LENT_RETURNS) {
+            cnk_list_push_back(&rt->client->returned, &call->link);
+        } else { /* events may share memory */
+            cnk_broker_fetch_end(&call->u.fetch.op);
+            mine = true;
+        }
+        pthread_mutex_unlock(&rt->mutex);
+    }
+    if (mine) cnk_call_free(call);
+}
+
+bool cnk_client_lent_wait(cnk_runtime *rt) {
+    pthread_mutex_lock(&rt->mutex);
+    const bool none = atomic_load(&rt->calls_open) == 0;
+    if (none) rt->client->lent = CLIENT_LENT_RETURNS;
+    pthread_mutex_unlock(&rt->mutex);
+    return none;
+}
+
+void cnk_client_lent_stay(cnk_runtime *rt) {
+    cnk_list returned;
+    cnk_list_init(&returned);
+    pthread_mutex_lock(&rt->mutex);
+    rt->client->lent = CLIENT_LENT_STAYS;
+    for (cnk_list *l; (l = cnk_list_pop_front(&rt->client->returned));) {
+        cnk_broker_fetch_end(&CNK_CONTAINER(l, client_call, link)->u.fetch.op);
+        cnk_list_push_back(&returned, l);
+    }
+    pthread_mutex_unlock(&rt->mutex);
+    for (cnk_list *l; (l = cnk_list_pop_front(&returned));) cnk_call_free(CNK_CONTAINER(l, client_call, link));
+}
+
+static void fetch_done(cnk_fetch *op) {
+    client_call *call = op->arg;
+    const cnk_fetch_part *p = &call->u.fetch.part;
+    cnk_log_batch_reader_set(&call->u.fetch.got, p->slices, p->slice_count, call->u.fetch.wanted, call->u.fetch.limit);
+    cnk_log_batch_reader_set_aborted(&call->u.fetch.got, p->aborted, p->aborted_count);
+    call->event.a = p->high_watermark;
+    call->event.b = p->log_start_offset;
+    call->one.offset = call->u.fetch.wanted;
+    call->one.start = p->log_start_offset;
+    call->one.end = p->high_watermark;
+    call->rows = &call->one;
+    call->row_count = 1;
+    answer(call, p->error, &p->route);
+}
+
+static void fetch_start(client_call *call, int64_t offset) {
+    call->u.fetch.listing = false;
+    call->u.fetch.part.offset = call->u.fetch.wanted = offset;
+    cnk_log_batch_reader_set(&call->u.fetch.got, NULL, 0, offset, call->u.fetch.limit); /* until there is an answer */
+    int rc = cnk_broker_fetch(call->shard->broker, &call->u.fetch.op);
+    if (rc < 0) {
+        cnk_call_answer(call, rc, NULL);
+        return;
+    }
+    call->u.fetch.begun = true;
+    if (rc == CNK_DONE)
+        fetch_done(&call->u.fetch.op);
+    else if (call->canceled)
+        cnk_broker_fetch_cancel(&call->u.fetch.op);
+}
+
+/* The start, the end, or a time's offset is known now. Without a record of that time or later it is the end. */
+static void list_done(cnk_list_offsets *op) {
+    client_call *call = op->arg;
+    cnk_list_offsets_part *p = &call->u.fetch.list_part;
+    if (p->error || call->canceled) {
+        answer(call, p->error ? p->error : CHRONIK_ESHUTDOWN, &p->route);
+    } else if (p->offset < 0 && p->timestamp != CNK_OFFSET_LATEST) {
+        p->timestamp = CNK_OFFSET_LATEST;
+        list_start(call);
+    } else {
+        fetch_start(call, p->offset);
+    }
+}
+
+static void list_start(client_call *call) {
+    CNK_CALL_STARTED(call, cnk_broker_list_offsets(call->shard->broker, &call->u.fetch.list), list_done,
+                     &call->u.fetch.list);
+}
+
+static void fetch_run(chronik_post *post) {
+    client_call *call = CNK_CONTAINER(post, client_call, post);
+    if (!cnk_call_begin(call)) return;
+    if (call->u.fetch.listing)
+        list_start(call);
+    else
+        fetch_start(call, call->u.fetch.part.offset);
+}
+
+static void fetch_cancel(client_call *call) {
+    if (call->u.fetch.listing)
+        cnk_broker_list_offsets_cancel(&call->u.fetch.list);
+    else if (call->u.fetch.begun)
+        cnk_broker_fetch_cancel(&call->u.fetch.op);
+}
+
+int chronik_fetch(chronik_node *node, const char *topic, int32_t partition, int64_t offset,
+                  const chronik_fetch_options *given, chronik_queue *queue, void *opaque) {
+    chronik_fetch_options o = CHRONIK_FETCH_OPTIONS_INIT;
+    int64_t timestamp;
+    const bool listing = cnk_client_offset_asked(offset, &timestamp);
+    if (!topic || (offset < 0 && !listing) ||
+        (given && !cnk_sized_read(&o, sizeof o, given, CNK_SIZED_FIRST(chronik_fetch_options, max_bytes))))
+        return CHRONIK_EINVAL;
+    client_call *call;
+    int rc = cnk_call_new(node, CHRONIK_EVENT_FETCHED, topic, partition, queue, opaque, &call);
+    if (rc) return rc;
+    call->waits = true;
+    call->cancel = fetch_cancel;
+    cnk_text name = {call->topic, strlen(call->topic)};
+    call->event.release = cnk_call_give_back;
+    call->event.fetched = &call->u.fetch.got;
+    call->u.fetch.limit = INT64_MAX;
+    call->u.fetch.part = (cnk_fetch_part){.route.topic = name,
+                                          .route.partition = partition,
+                                          .leader_epoch = -1,
+                                          .offset = offset,
+                                          .bytes_max = o.max_bytes};
+    call->u.fetch.op = (cnk_fetch){.context = &call->context,
+                                   .read_committed = true,
+                                   .max_wait_ms = o.max_wait_ms,
+                                   .min_bytes = o.min_bytes,
+                                   .bytes_max = o.max_bytes,
+                                   .parts = &call->u.fetch.part,
+                                   .part_count = 1,
+                                   .done = fetch_done,
+                                   .arg = call};
+    if (listing) {
+        call->u.fetch.listing = true;
+        call->u.fetch.list_part = (cnk_list_offsets_part){
+            .route.topic = name, .route.partition = partition, .leader_epoch = -1, .timestamp = timestamp};
+        call->u.fetch.list = (cnk_list_offsets){.context = &call->context,
+                                                .read_committed = true,
+                                                .current = true,
+                                                .parts = &call->u.fetch.list_part,
+                                                .part_count = 1,
+                                                .done = list_done,
+                                                .arg = call};
+    }
+    return cnk_call_send(call, fetch_run);
+}
+
+/* ---- which number an offset is ------------------------------------------------------------------------------------- */
+
+static void find_start(client_call *call);
+
+/* The bounds come first, and say whether there is such a partition; then a time is looked up. */
+static void find_done(cnk_list_offsets *op) {
+    client_call *call = op->arg;
+    cnk_list_offsets_part *p = &call->u.find.part;
+    const int64_t wanted = call->u.find.wanted;
+    if (p->error || call->canceled) {
+        answer(call, p->error ? p->error : CHRONIK_ESHUTDOWN, &p->route);
+        return;
+    }
+    if (p->timestamp == CNK_OFFSET_BOUNDS) {
+        call->one.start = p->start;
+        call->one.end = p->offset;
+        call->one.offset = wanted == CHRONIK_OFFSET_START ? p->start
+                           : wanted == CHRONIK_OFFSET_END ? p->offset
+                                                          : wanted;
+        if (wanted < CHRONIK_OFFSET_START) {
+            (void)cnk_client_offset_asked(wanted, &p->timestamp);
+            find_start(call);
+            return;
+        }
+    } else {
+        call->one.offset = p->offset < 0 ? call->one.end : p->offset;
+        call->one.time_ms = p->record_timestamp;
+    }
+    call->event.a = call->one.offset;
+    call->rows = &call->one;
+    call->row_count = 1;
+    cnk_call_answer(call, 0, NULL);
+}
+
+static void find_start(client_call *call) {
+    CNK_CALL_STARTED(call, cnk_broker_list_offsets(call->shard->broker, &call->u.find.op), find_done, &call->u.find.op);
+}
+
+static void find_run(chronik_post *post) {
+    client_call *call = CNK_CONTAINER(post, client_call, post);
+    if (cnk_call_begin(call)) find_start(call);
+}
+
+static void find_cancel(client_call *call) { cnk_broker_list_offsets_cancel(&call->u.find.op); }
+
+int chronik_offset_find(chronik_node *node, const char *topic, int32_t partition, int64_t offset, chronik_queue *queue,
+                        void *opaque) {
+    int64_t timestamp;
+    if (!topic || (offset < 0 && !cnk_client_offset_asked(offset, &timestamp))) return CHRONIK_EINVAL;
+    client_call *call;
+    int rc = cnk_call_new(node, CHRONIK_EVENT_OFFSET, topic, partition, queue, opaque, &call);
+    if (rc) return rc;
+    call->cancel = find_cancel;
+    call->u.find.wanted = offset;
+    call->u.find.part = (cnk_list_offsets_part){.route.topic = {call->topic, strlen(call->topic)},
+                                                .route.partition = partition,
+                                                .leader_epoch = -1,
+                                                .timestamp = CNK_OFFSET_BOUNDS};
+    call->u.find.op = (cnk_list_offsets){.context = &call->context,
+                                         .current = true,
+                                         .parts = &call->u.find.part,
+                                         .part_count = 1,
+                                         .done = find_done,
+                                         .arg = call};
+    return cnk_call_send(call, find_run);
+}

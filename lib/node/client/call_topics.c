@@ -1,0 +1,360 @@
+/* Calls about topics: made, described, altered, deleted. Each is answered by a TOPIC event. */
+#include "node/client/call_topics.h"
+
+#include <string.h>
+
+#include "node/client/call.h"
+#include "node/client/description.h"
+
+/* ---- settings: name, value, name, value, …, NULL ------------------------------------------------------------------ */
+
+/* Copies them into the call. EINVAL: a name without a value. */
+static int take_settings(client_call *call, const char *const *from, cnk_topic_setting **ret_settings,
+                         size_t *ret_count) {
+    size_t count = 0;
+    while (from && from[count]) count++;
+    if (count % 2) return CHRONIK_EINVAL;
+    cnk_topic_setting *to = cnk_arena_alloc(&call->arena, (count / 2 + 1) * sizeof *to);
+    if (!to) return CHRONIK_ENOMEM;
+    for (size_t i = 0; i < count; i++) {
+        const size_t len = strlen(from[i]);
+        const cnk_text text = {cnk_call_text(call, from[i], len), len};
+        if (!text.p) return CHRONIK_ENOMEM;
+        *(i % 2 ? &to[i / 2].value : &to[i / 2].name) = text;
+    }
+    *ret_settings = to;
+    *ret_count = count / 2;
+    return 0;
+}
+
+/* The call counts for the limits of a tenant. ENOMEM. */
+static int take_tenant(client_call *call, const cnk_context *of) {
+    if (!of || of->tenant == 0) return 0;
+    call->context.tenant = of->tenant;
+    call->context.principal = (cnk_text){cnk_call_text(call, of->principal.p, of->principal.len), of->principal.len};
+    return call->context.principal.p ? 0 : CHRONIK_ENOMEM;
+}
+
+/* ---- making ------------------------------------------------------------------------------------------------------- */
+
+static void create_done(cnk_create_topics *op) {
+    client_call *call = op->arg;
+    const cnk_create_topic *t = &call->u.create.topic;
+    call->event.a = t->partitions_made;
+    cnk_call_answer(call, t->error, t->error_text);
+}
+
+static void create_run(chronik_post *post) {
+    client_call *call = CNK_CONTAINER(post, client_call, post);
+    if (!cnk_call_begin(call)) return;
+    CNK_CALL_STARTED(call, cnk_broker_create_topics(call->shard->broker, &call->u.create.op), create_done,
+                     &call->u.create.op);
+}
+
+static void create_cancel(client_call *call) { cnk_broker_create_topics_cancel(&call->u.create.op); }
+
+/* NULL: the defaults stay. */
+static bool take_options(const chronik_topic_options *given, chronik_topic_options *to) {
+    return !given || cnk_sized_read(to, sizeof *to, given, CNK_SIZED_FIRST(chronik_topic_options, settings));
+}
+
+static int create(chronik_node *node, const cnk_context *user, const char *topic, const chronik_topic_options *given,
+                  bool index, chronik_queue *queue, void *opaque) {
+    chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
+    if (!topic || !take_options(given, &o)) return CHRONIK_EINVAL;
+    client_call *call;
+    int rc = cnk_call_new(node, CHRONIK_EVENT_TOPIC, topic, -1, queue, opaque, &call);
+    if (rc) return rc;
+    cnk_create_topic *t = &call->u.create.topic;
+    *t = (cnk_create_topic){
+        .name = {call->topic, strlen(call->topic)}, .partitions = o.partitions, .replication = o.replication};
+    cnk_topic_setting *settings;
+    if ((rc = take_settings(call, o.settings, &settings, &t->setting_count)) || (rc = take_tenant(call, user))) {
+        cnk_call_free(call);
+        return rc;
+    }
+    t->settings = settings;
+    call->u.create.op = (cnk_create_topics){.context = &call->context,
+                                            .timeout_ms = o.timeout_ms,
+                                            .index = index,
+                                            .topics = t,
+                                            .topic_count = 1,
+                                            .done = create_done,
+                                            .arg = call};
+    call->cancel = create_cancel;
+    return cnk_call_send(call, create_run);
+}
+
+int chronik_topic_create(chronik_node *node, const char *topic, const chronik_topic_options *given,
+                         chronik_queue *queue, void *opaque) {
+    return create(node, NULL, topic, given, false, queue, opaque);
+}
+
+int cnk_client_topic_create_for(chronik_node *node, const cnk_context *user, const char *topic,
+                                const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
+    return create(node, user, topic, given, false, queue, opaque);
+}
+
+int cnk_client_topic_create_as_index(chronik_node *node, const cnk_context *user, const char *topic,
+                                     const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
+    return create(node, user, topic, given, true, queue, opaque);
+}
+
+/* ---- deleting ----------------------------------------------------------------------------------------------------- */
+
+static void delete_done(cnk_delete_topics *op) {
+    client_call *call = op->arg;
+    call->event.a = call->u.delete_.topic.restorable_until_ms;
+    cnk_call_answer(call, call->u.delete_.topic.error, call->u.delete_.topic.error_text);
+}
+
+static void delete_run(chronik_post *post) {
+    client_call *call = CNK_CONTAINER(post, client_call, post);
+    if (!cnk_call_begin(call)) return;
+    CNK_CALL_STARTED(call, cnk_broker_delete_topics(call->shard->broker, &call->u.delete_.op), delete_done,
+                     &call->u.delete_.op);
+}
+
+static void delete_cancel(client_call *call) { cnk_broker_delete_topics_cancel(&call->u.delete_.op); }
+
+int chronik_topic_delete(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque) {
+    return cnk_client_topic_delete_for(node, NULL, topic, NULL, false, queue, opaque);
+}
+
+int cnk_client_topic_delete_for(chronik_node *node, const cnk_context *user, const char *topic, const cnk_uuid *id,
+                                bool purge, chronik_queue *queue, void *opaque) {
+    if (!topic) return CHRONIK_EINVAL;
+    client_call *call;
+    int rc = cnk_call_new(node, CHRONIK_EVENT_TOPIC, topic, -1, queue, opaque, &call);
+    if (rc) return rc;
+    const cnk_text deleter = user ? user->principal : cnk_text_of(CNK_CALL_HOST_PRINCIPAL);
+    call->context.tenant = user ? user->tenant : 0;
+    call->context.principal = (cnk_text){cnk_call_text(call, deleter.p, deleter.len), deleter.len};
+    if (!call->context.principal.p) {
+        cnk_call_free(call);
+        return CHRONIK_ENOMEM;
+    }
+    call->context.machine = user == NULL; /* the host may delete a state machine */
+    call->u.delete_.topic =
+        id ? (cnk_delete_topic){.topic_id = *id} : (cnk_delete_topic){.name = {call->topic, strlen(call->topic)}};
+    call->u.delete_.op = (cnk_delete_topics){.context = &call->context,
+                                             .timeout_ms = CALL_TIMEOUT_MS,
+                                             .topics = &call->u.delete_.topic,
+                                             .topic_count = 1,
+                                             .purge = purge,
+                                             .done = delete_done,
+                                             .arg = call};
+    call->cancel = delete_cancel;
+    return cnk_call_send(call, delete_run);
+}
+
+/* ---- altering ------------------------------------------------------------------------------------------------------
+ * Where settings and partitions are asked for, both are checked before one of them is changed. */
+
+enum { CHECK_SETTINGS, CHECK_PARTITIONS, CHANGE_SETTINGS, CHANGE_PARTITIONS, CHANGED };
+
+static void alter_next(client_call *call);
+
+static void settings_done(cnk_alter_configs *op) {
+    client_call *call = op->arg;
+    const cnk_alter_topic *t = &call->u.alter.settings;
+    if (t->error)
+        cnk_call_answer(call, t->error, t->error_text);
+    else
+        alter_next(call);
+}
+
+static void partitions_done(cnk_create_partitions *op) {
+    client_call *call = op->arg;
+    const cnk_grow_topic *t = &call->u.alter.growth;
+    if (t->error)
+        cnk_call_answer(call, t->error, t->error_text);
+    else
+        alter_next(call);
+}
+
+static void alter_over(client_call *call) {
+    const cnk_view view = cnk_shard_view_of(call->shard->broker, &call->context);
+    const cnk_meta_topic *topic = cnk_shard_view_topic(&view, call->u.alter.settings.name, NULL);
+    if (topic) call->event.a = topic->partition_count;
+    cnk_call_answer(call, topic ? 0 : CHRONIK_EUNKNOWNTOPIC, NULL);
+}
+
+static void alter_next(client_call *call) {
+    const bool settings = call->u.alter.settings.setting_count > 0, partitions = call->u.alter.growth.count >= 0;
+    int step = call->u.alter.step;
+    if (!(settings && partitions) && step < CHANGE_SETTINGS) step = CHANGE_SETTINGS;
+    if (!settings && step == CHANGE_SETTINGS) step++;
+    if (!partitions && step == CHANGE_PARTITIONS) step++;
+    call->u.alter.step = step + 1;
+    if (step == CHANGED) {
+        alter_over(call);
+    } else if (step == CHECK_SETTINGS || step == CHANGE_SETTINGS) {
+        cnk_alter_configs *op = &call->u.alter.configs;
+        op->validate_only = step == CHECK_SETTINGS;
+        CNK_CALL_STARTED(call, cnk_broker_alter_configs(call->shard->broker, op), settings_done, op);
+    } else {
+        cnk_create_partitions *op = &call->u.alter.partitions;
+        op->validate_only = step == CHECK_PARTITIONS;
+        op->lenient = settings && !op->validate_only; /* the check has passed the quota, and the options have changed */
+        CNK_CALL_STARTED(call, cnk_broker_create_partitions(call->shard->broker, op), partitions_done, op);
+    }
+}
+
+static void alter_run(chronik_post *post) {
+    client_call *call = CNK_CONTAINER(post, client_call, post);
+    if (!cnk_call_begin(call)) return;
+    const cnk_view view = cnk_shard_view_of(call->shard->broker, &call->context);
+    const cnk_meta_topic *topic = cnk_shard_view_topic(&view, call->u.alter.settings.name, NULL);
+    if (!topic) {
+        cnk_call_answer(call, CHRONIK_EUNKNOWNTOPIC, NULL);
+        return;
+    }
+    if (call->u.alter.growth.count == topic->partition_count) call->u.alter.growth.count = -1;
+    alter_next(call);
+}
+
+static void alter_cancel(client_call *call) {
+    cnk_broker_alter_configs_cancel(&call->u.alter.configs);
+    cnk_broker_create_partitions_cancel(&call->u.alter.partitions);
+}
+
+int chronik_topic_alter(chronik_node *node, const char *topic, const chronik_topic_options *given, chronik_queue *queue,
+                        void *opaque) {
+    return cnk_client_topic_alter_for(node, NULL, topic, given, queue, opaque);
+}
+
+int cnk_client_topic_alter_for(chronik_node *node, const cnk_context *user, const char *topic,
+                               const chronik_topic_options *given, chronik_queue *queue, void *opaque) {
+    chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
+    if (!topic || !given || !take_options(given, &o)) return CHRONIK_EINVAL;
+    if (o.replication != -1 && o.replication != 1) return CHRONIK_EINVALIDREPLICATION;
+    if (o.partitions < -1 || o.partitions == 0) return CHRONIK_EINVALIDPARTITIONS;
+    client_call *call;
+    int rc = cnk_call_new(node, CHRONIK_EVENT_TOPIC, topic, -1, queue, opaque, &call);
+    if (rc) return rc;
+    cnk_topic_setting *settings;
+    size_t count = 0;
+    rc = take_settings(call, o.settings, &settings, &count);
+    if (!rc) rc = take_tenant(call, user);
+    uint8_t *changes = rc ? NULL : cnk_arena_alloc(&call->arena, count + 1);
+    if (!rc && !changes) rc = CHRONIK_ENOMEM;
+    if (rc) {
+        cnk_call_free(call);
+        return rc;
+    }
+    for (size_t i = 0; i < count; i++)
+        changes[i] = strcmp(settings[i].value.p, "default") == 0 ? CNK_CHANGE_DELETE : CNK_CHANGE_SET;
+    const cnk_text name = {call->topic, strlen(call->topic)};
+    call->u.alter.settings =
+        (cnk_alter_topic){.name = name, .settings = settings, .changes = changes, .setting_count = count};
+    call->u.alter.configs = (cnk_alter_configs){.context = &call->context,
+                                                .timeout_ms = o.timeout_ms,
+                                                .topics = &call->u.alter.settings,
+                                                .topic_count = 1,
+                                                .done = settings_done,
+                                                .arg = call};
+    call->u.alter.growth = (cnk_grow_topic){.name = name, .count = o.partitions};
+    call->u.alter.partitions = (cnk_create_partitions){.context = &call->context,
+                                                       .timeout_ms = o.timeout_ms,
+                                                       .topics = &call->u.alter.growth,
+                                                       .topic_count = 1,
+                                                       .done = partitions_done,
+                                                       .arg = call};
+    call->cancel = alter_cancel;
+    return cnk_call_send(call, alter_run);
+}
+
+/* ---- describing ---------------------------------------------------------------------------------------------------- */
+
+static int note_setting(void *arg, const cnk_config_row *row) {
+    client_call *call = arg;
+    const char *value = row->value && !row->sensitive ? row->value : "";
+    value = cnk_call_text(call, value, strlen(value));
+    const char *name = cnk_call_text(call, row->name, strlen(row->name));
+    if (!name || !value) return CHRONIK_ENOMEM;
+    call->values[call->value_count++] = (client_value){name, value};
+    return 0;
+}
+
+static int describe_settings(client_call *call) {
+    const cnk_meta_topic *topic =
+        cnk_meta_topic_by_name(cnk_shard_image(call->shard->broker), call->topic, strlen(call->topic));
+    const size_t rows_max = cnk_topic_option_count() + (topic ? topic->config_count : 0);
+    call->values = cnk_arena_alloc(&call->arena, rows_max * sizeof *call->values);
+    if (!call->values) return CHRONIK_ENOMEM;
+    return cnk_broker_topic_configs(call->shard->broker, &(cnk_context){0},
+                                    (cnk_text){call->topic, strlen(call->topic)}, note_setting, call);
+}
+
+static void describe_done(cnk_list_offsets *op) {
+    client_call *call = op->arg;
+    int rc = 0;
+    for (size_t i = 0; i < op->part_count; i++) {
+        const cnk_list_offsets_part *from = &op->parts[i];
+        call->rows[i] = CLIENT_ROW(from->route.topic.p, from->route.partition);
+        cnk_client_description_lacks(call, &call->rows[i], from->error, from->route.leader.id);
+        if (from->error) continue;
+        call->rows[i].start = from->start;
+        call->rows[i].end = from->offset;
+        call->rows[i].time_ms = from->record_timestamp;
+    }
+    call->row_count = op->part_count;
+    call->event.a = (int64_t)op->part_count;
+    if (!call->u.describe.all) rc = describe_settings(call);
+    cnk_call_answer(call, call->canceled ? CHRONIK_ESHUTDOWN : rc, NULL);
+}
+
+static int ask_of(client_call *call, const cnk_meta_topic *topic, cnk_list_offsets_part **at) {
+    const cnk_text name = {cnk_call_text(call, topic->name, topic->name_len), topic->name_len};
+    if (!name.p) return CHRONIK_ENOMEM;
+    for (int32_t i = 0; i < topic->partition_count; i++)
+        *(*at)++ = (cnk_list_offsets_part){
+            .route.topic = name, .route.partition = i, .leader_epoch = -1, .timestamp = CNK_OFFSET_BOUNDS};
+    return 0;
+}
+
+static int describe_begin(client_call *call) {
+    const cnk_view view = cnk_shard_view_of(call->shard->broker, &call->context);
+    const cnk_meta_topic *topic = NULL;
+    size_t count = 0;
+    if (!call->u.describe.all) {
+        topic = cnk_shard_view_topic(&view, (cnk_text){call->topic, strlen(call->topic)}, NULL);
+        if (!topic) return CHRONIK_EUNKNOWNTOPIC;
+        count = (size_t)topic->partition_count;
+    }
+    for (size_t it = 0; call->u.describe.all && (topic = cnk_shard_view_next(&view, &it));)
+        count += topic->internal ? 0 : (size_t)topic->partition_count;
+    cnk_list_offsets_part *parts = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *parts), *at = parts;
+    call->rows = cnk_arena_alloc(&call->arena, (count + 1) * sizeof *call->rows);
+    int rc = parts && call->rows ? 0 : CHRONIK_ENOMEM;
+    if (!call->u.describe.all && !rc) rc = ask_of(call, topic, &at);
+    for (size_t it = 0; call->u.describe.all && !rc && (topic = cnk_shard_view_next(&view, &it));)
+        if (!topic->internal) rc = ask_of(call, topic, &at);
+    call->u.describe.op = (cnk_list_offsets){
+        .context = &call->context, .parts = parts, .part_count = count, .done = describe_done, .arg = call};
+    return rc ? rc : cnk_broker_list_offsets(call->shard->broker, &call->u.describe.op);
+}
+
+static void describe_run(chronik_post *post) {
+    client_call *call = CNK_CONTAINER(post, client_call, post);
+    if (!cnk_call_begin(call)) return;
+    cnk_client_description_step(call);
+    CNK_CALL_STARTED(call, describe_begin(call), describe_done, &call->u.describe.op);
+}
+
+static void describe_cancel(client_call *call) { cnk_broker_list_offsets_cancel(&call->u.describe.op); }
+
+int chronik_topic_describe(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque) {
+    return cnk_client_topic_describe_for(node, NULL, 0, topic, queue, opaque);
+}
+
+int cnk_client_topic_describe_for(chronik_node *node, const cnk_context *user, uint32_t patience_ms, const char *topic,
+                                  chronik_queue *queue, void *opaque) {
+    client_call *call;
+    int rc = cnk_call_new(node, CHRONIK_EVENT_TOPIC, topic, -1, queue, opaque, &call);
+    if (rc) return rc;
+    call->u.describe.all = !topic;
+    call->cancel = describe_cancel;
+    return cnk_client_description_send(call, user, patience_ms, describe_run);
+}

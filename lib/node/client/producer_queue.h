@@ -1,0 +1,37 @@
+/* A producer's calls in their order, each as a chain of steps. A step ends in one of three ways: it answers the first
+ * call, awaits an operation, or retries. For the shard's thread, except cnk_client_producer_post. */
+#ifndef CNK_CLIENT_PRODUCER_QUEUE_H
+#define CNK_CLIENT_PRODUCER_QUEUE_H
+
+#include "node/client/producer.h"
+
+/* Sends a call to the producer's shard, where `begin` is its first step. Frees it on failure. */
+int cnk_client_producer_post(chronik_producer *p, client_call *call, producer_step *begin);
+
+/* Changes the state as producer.h draws it. A call that the state forbids is refused before it gets here. */
+void cnk_client_producer_move(chronik_producer *p, int to);
+
+/* The call whose turn it is. Its context has its deadline. */
+static inline client_call *cnk_client_producer_call(const chronik_producer *p) {
+    return CNK_CONTAINER(p->queue.calls.next, client_call, producer.link);
+}
+
+/* Takes that call out of the queue. The caller answers it. */
+client_call *cnk_client_producer_pop(chronik_producer *p);
+
+/* An operation's start has returned `rc`; a failure goes to *error. Its `done` must call cnk_client_producer_resume. */
+void cnk_client_producer_await(chronik_producer *p, int rc, int *error, producer_step *cancel, producer_step *next);
+void cnk_client_producer_resume(chronik_producer *p);
+/* Makes a topic and awaits that. `next` finds the result in p->topic. */
+void cnk_client_producer_create(chronik_producer *p, const char *topic, bool coordinator, producer_step *next);
+
+bool cnk_client_producer_retriable(int error);
+/* Runs `step` after a pause. Returns false if the error is final, the deadline has passed, or the node stops. */
+bool cnk_client_producer_retry(chronik_producer *p, int error, producer_step *step);
+
+/* Answers the first call with the reason why the producer's state forbids it. */
+void cnk_client_producer_refuse(chronik_producer *p);
+/* The transaction can only be aborted. `part` has failed with `error`; `why` may be NULL. */
+void cnk_client_producer_fail(chronik_producer *p, const char *part, int error, const char *why);
+
+#endif

@@ -1,0 +1,133 @@
+/* See queue_survey.h. The stored state gives the counts. A leader that has the queue in memory replaces them with its own. */
+#include "node/client/queue_survey.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct cnk_survey_lane lane;
+
+const char *const cnk_client_queue_figure_names[CNK_QUEUE_FIGURES] = {"waiting", "locked", "delayed", "archiving"};
+
+int64_t cnk_client_queue_figure(const cnk_share_counts *counts, size_t which) {
+    const int64_t figures[CNK_QUEUE_FIGURES] = {counts->waiting, counts->locked, counts->delayed, counts->archiving};
+    return figures[which];
+}
+
+static void renew_deadline(cnk_queue_survey *s) {
+    if (s->patience_ms)
+        s->context->deadline_ns = s->loop->ops->now_ns(s->loop->self) + s->patience_ms * UINT64_C(1000000);
+}
+
+static cnk_text keep(cnk_queue_survey *s, cnk_text text) {
+    if (!text.p) return text;
+    char *p = cnk_arena_alloc(s->arena, text.len + 1);
+    if (!p) {
+        s->error = CHRONIK_ENOMEM;
+        return cnk_text_of("");
+    }
+    memcpy(p, text.p, text.len);
+    p[text.len] = '\0';
+    return (cnk_text){p, text.len};
+}
+
+/* ---- the leaders ------------------------------------------------------------------------------------------------ */
+
+/* Otherwise the stored counts hold, and the leader is only asked why it has not loaded the queue. */
+static bool has_begun(const cnk_queue_row *row) { return row->opened && row->counts.start >= 0; }
+
+static void take_counts(cnk_queue_survey *s, lane *l, cnk_queue_row *row) {
+    const cnk_share_counts *from = &l->part.counts;
+    if (has_begun(row)) {
+        row->error = l->part.error;
+        row->node = l->part.route.leader.id;
+    }
+    if (!l->part.error && has_begun(row) && from->loaded) {
+        row->counts = *from;
+        row->counts.letter_why = keep(s, from->letter_why);
+    }
+    if (!l->part.error && (has_begun(row) || !from->loaded)) {
+        row->counts.trouble = keep(s, from->trouble);
+        row->counts.unfetched = from->unfetched;
+    }
+    cnk_broker_share_end(&l->op);
+}
+
+static void on_counts(cnk_share_op *op);
+
+static void ask_next(cnk_queue_survey *s, lane *l) {
+    for (l->row = NULL; !l->row && !s->error && s->next < s->count;) {
+        cnk_queue_row *row = &s->rows[s->next++];
+        if (row->error || (row->counts.start >= 0 && row->counts.lag == 0)) continue;
+        l->part = (cnk_share_part){.route = {.topic = row->topic, .partition = row->partition}};
+        l->op = (cnk_share_op){.context = s->context,
+                               .group = s->group,
+                               .describe = true,
+                               .parts = &l->part,
+                               .part_count = 1,
+                               .done = on_counts,
+                               .arg = s};
+        const int rc = cnk_broker_share(s->shard, &l->op);
+        if (rc == CNK_PENDING) l->row = row;
+        if (rc == CNK_DONE) take_counts(s, l, row);
+        if (rc < 0 && has_begun(row)) row->error = rc;
+    }
+    s->open += l->row != NULL;
+}
+
+static void on_counts(cnk_share_op *op) {
+    lane *l = CNK_CONTAINER(op, lane, op);
+    cnk_queue_survey *s = op->arg;
+    take_counts(s, l, l->row);
+    ask_next(s, l);
+    if (--s->open == 0) s->done(s);
+}
+
+/* ---- the stored state ------------------------------------------------------------------------------------------- */
+
+static int by_place(const void *a, const void *b) {
+    const cnk_queue_row *x = a, *y = b;
+    const int names = strcmp(x->topic.p, y->topic.p);
+    return names ? names : (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+static cnk_share_counts stored_counts(const cnk_share_offset *part) {
+    cnk_share_counts counts = {.start = part->stored.start, .failing_offset = -1};
+    if (part->lag <= 0) return counts;
+    counts.lag = part->lag;
+    counts.delayed = part->stored.delayed;
+    counts.archiving = part->stored.archiving;
+    counts.waiting = counts.lag - counts.delayed - counts.archiving;
+    return counts;
+}
+
+static void on_offsets(cnk_share_offsets *op) {
+    cnk_queue_survey *s = op->arg;
+    s->rows = cnk_arena_alloc(s->arena, (op->part_count + 1) * sizeof *s->rows);
+    if (!s->error) s->error = s->rows ? op->error : CHRONIK_ENOMEM;
+    for (; !s->error && s->count < op->part_count; s->count++) {
+        const cnk_share_offset *part = &op->parts[s->count];
+        s->rows[s->count] = (cnk_queue_row){keep(s, part->topic), part->partition,         -1, part->error, part->end,
+                                            stored_counts(part),  part->stored.opener != 0};
+    }
+    cnk_broker_share_offsets_end(op);
+    if (!s->error) qsort(s->rows, s->count, sizeof *s->rows, by_place);
+    renew_deadline(s);
+    for (size_t i = 0; i < CNK_SURVEY_LANES && !s->stored_only; i++) ask_next(s, &s->lanes[i]);
+    if (s->open == 0) s->done(s);
+}
+
+void cnk_client_queue_survey(cnk_queue_survey *s) {
+    renew_deadline(s);
+    s->offsets =
+        (cnk_share_offsets){.context = s->context, .group = s->group, .all = true, .done = on_offsets, .arg = s};
+    const int rc = cnk_broker_share_offsets(s->shard, &s->offsets);
+    if (rc < 0) s->error = rc;
+    if (rc != CNK_PENDING) on_offsets(&s->offsets);
+}
+
+void cnk_client_queue_survey_cancel(cnk_queue_survey *s) {
+    s->error = CHRONIK_ECANCELED;
+    cnk_broker_share_offsets_cancel(&s->offsets);
+    for (size_t i = 0; i < CNK_SURVEY_LANES; i++)
+        if (s->lanes[i].row) cnk_broker_share_cancel(&s->lanes[i].op);
+}

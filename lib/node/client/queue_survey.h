@@ -1,0 +1,58 @@
+/* Counts the records of a share group in each of its partitions, from any node. The shard's thread. */
+#ifndef CNK_CLIENT_QUEUE_SURVEY_H
+#define CNK_CLIENT_QUEUE_SURVEY_H
+
+#include "broker/core/broker.h"
+#include "broker/delivery/op_share.h"
+#include "platform/base/mem.h"
+
+enum { CNK_SURVEY_LANES = 16, CNK_QUEUE_FIGURES = 4 };
+
+typedef struct cnk_queue_row {
+    cnk_text topic; /* with a NUL */
+    int32_t partition;
+    int32_t node; /* its leader; -1: unknown */
+    int error;
+    int64_t end;             /* -1: unknown */
+    cnk_share_counts counts; /* start -1: the group has not begun here */
+    bool opened;             /* by a leader, since the last reset. Until then a leader's counts are stale */
+} cnk_queue_row;
+
+typedef struct cnk_queue_survey {
+    /* asked */
+    cnk_shard *shard;
+    const chronik_loop *loop;
+    cnk_context *context; /* with patience_ms, each step sets its deadline */
+    uint32_t patience_ms;
+    cnk_arena *arena;
+    cnk_text group;
+    bool stored_only; /* the leaders are not asked for their locks */
+    void (*done)(struct cnk_queue_survey *survey);
+    void *arg;
+    /* answered */
+    int error;
+    cnk_queue_row *rows; /* sorted, in the arena; only topics that the user may describe */
+    size_t count;
+    /* private */
+    cnk_share_offsets offsets;
+    struct cnk_survey_lane {
+        cnk_share_op op;
+        cnk_share_part part;
+        cnk_queue_row *row; /* NULL: idle */
+    } lanes[CNK_SURVEY_LANES];
+    size_t next, open;
+    cnk_member_description *members; /* stalled_members.c */
+    size_t member_count;
+} cnk_queue_survey;
+
+/* Runs the survey, and calls `done` once, perhaps from inside. The caller checks the right to describe the group. */
+void cnk_client_queue_survey(cnk_queue_survey *survey);
+/* Cancels the survey's operations, and sets its error to ECANCELED. */
+void cnk_client_queue_survey_cancel(cnk_queue_survey *survey);
+
+/* The parts of a queue's lag, by the names that all answers use. */
+extern const char *const cnk_client_queue_figure_names[CNK_QUEUE_FIGURES];
+/* Returns the figure that has this index among those names. */
+int64_t cnk_client_queue_figure(const cnk_share_counts *counts, size_t which);
+
+#endif

@@ -1,0 +1,262 @@
+/* See worker_source.h.
+ *
+ *   UNKNOWN ──probe──► EMPTY ──watch──► AVAILABLE ──a fetch finds nothing──► UNKNOWN
+ *       └────────────────────────────────────┘
+ *
+ * Probes and watches lock nothing, so all sources use them at once. A source has one call under way besides its
+ * watch. That call carries the acknowledgements, so they share the sync of a fetch. */
+#include "node/client/worker_source.h"
+
+#include "node/client/worker_lease.h"
+#include "platform/base/error.h"
+
+enum { WATCH_MS = 10000, SENT_MAX = 16384 };
+
+static worker_source *source_of(const cnk_list *node) { return CNK_CONTAINER(node, worker_source, node); }
+
+static int add_sources(client_worker *w, worker_topic *topic, int32_t partitions) {
+    for (; topic->partitions < partitions; topic->partitions++) {
+        worker_source *s = cnk_calloc(1, sizeof *s);
+        if (!s) return CHRONIK_ENOMEM;
+        s->worker = w;
+        s->topic = topic;
+        s->route = (cnk_route){.topic_id = topic->id, .partition = topic->partitions};
+        s->fresh = true;
+        s->sent_max = SENT_MAX;
+        cnk_list_init(&s->leases);
+        cnk_list_push_back(&w->sources, &s->node);
+    }
+    return 0;
+}
+
+const char *cnk_client_sources_update(client_worker *w) {
+    const cnk_view view = cnk_shard_view_of(w->shard->broker, &w->context);
+    const char *missing = NULL;
+    pthread_mutex_lock(&w->mutex);
+    CNK_LIST_EACH (l, &w->topics) {
+        worker_topic *topic = CNK_CONTAINER(l, worker_topic, node);
+        const cnk_meta_topic *meta = cnk_shard_view_topic(&view, cnk_text_of(topic->name), NULL);
+        const cnk_uuid id = meta ? meta->id : (cnk_uuid){{0}};
+        if (!cnk_uuid_equal(&id, &topic->id)) topic->partitions = 0;
+        topic->id = id;
+        if (!meta)
+            missing = topic->name;
+        else if (add_sources(w, topic, meta->partition_count) != 0)
+            cnk_error(&w->poll.error, CHRONIK_ENOMEM, 0, "out of memory");
+    }
+    pthread_mutex_unlock(&w->mutex);
+    return missing;
+}
+
+static bool is_read(const worker_source *s) { return !s->paused && cnk_uuid_equal(&s->route.topic_id, &s->topic->id); }
+
+/* ---- answers ---------------------------------------------------------------------------------------------------- */
+
+static void pause_source(worker_source *s) {
+    s->state = SOURCE_UNKNOWN;
+    s->retry_ns = cnk_client_worker_now(s->worker) + WORKER_RETRY_MS * WORKER_NS_OF_MS;
+}
+
+static void note_outage(worker_source *s, int error) {
+    client_worker *w = s->worker;
+    cnk_client_outage_note(&s->outage, error, s->asked_ns);
+    if (error) pause_source(s);
+    if (!cnk_client_outage_is_long(&s->outage, cnk_client_worker_now(w))) return;
+    cnk_error(&w->poll.error, error, 0, "%s: partition %d of topic %s", chronik_strerror(error), s->route.partition,
+              s->topic->name);
+    s->outage.error = 0;
+}
+
+/* The leader applies all acknowledgements of a call or none. Halving finds the lost locks, and saves the others. */
+static void take_ack_result(worker_source *s) {
+    const int error = s->call.part.ack_error;
+    if (error == CHRONIK_ERECORDSTATE && s->sent > 1) {
+        s->sent_max = s->sent / 2;
+        cnk_client_leases_resend(s);
+    } else if (error == CHRONIK_ENOMEM && !s->worker->closed) {
+        pause_source(s);
+        cnk_client_leases_resend(s);
+    } else {
+        if (error != CHRONIK_ERECORDSTATE && s->sent_max < SENT_MAX) s->sent_max *= 2;
+        cnk_client_leases_settle(s);
+    }
+}
+
+static void take_jobs(worker_source *s) {
+    client_worker *w = s->worker;
+    if (s->call.part.acquired_count == 0) {
+        s->state = SOURCE_UNKNOWN;
+        cnk_free(s->filling);
+    } else {
+        w->poll.lease = s->filling;
+        if (cnk_client_lease_fill(s->filling, s) != 0) cnk_error(&w->poll.error, CHRONIK_ENOMEM, 0, "out of memory");
+    }
+    s->filling = NULL;
+    w->poll.fetching = false;
+}
+
+static void note_answer(worker_source *s, const cnk_share_part *part) {
+    if (part->fetch) note_outage(s, part->error ? part->error : part->fresh ? CHRONIK_ECOORDINATORUNAVAILABLE : 0);
+    s->fresh = part->fresh || part->error != 0;
+}
+
+void cnk_client_source_note_fetch(worker_source *s, const cnk_share_part *part) {
+    if (part->acquired_count == 0) s->state = SOURCE_UNKNOWN;
+    note_answer(s, part);
+}
+
+static void called(cnk_share_op *op) {
+    worker_source *s = op->arg;
+    const cnk_share_part *part = op->parts;
+    if (op->watch) s->state = part->available ? SOURCE_AVAILABLE : SOURCE_EMPTY;
+    if (s->sent > 0) take_ack_result(s);
+    if (s->filling) take_jobs(s);
+    note_answer(s, part);
+    if (op->watch && s->state == SOURCE_EMPTY) s->empty_number = s->poll_number;
+    s->call.busy = false;
+    cnk_broker_share_end(op);
+    cnk_client_worker_wake(s->worker);
+}
+
+static void watched(cnk_share_op *op) {
+    worker_source *s = op->arg;
+    if (op->parts->error)
+        pause_source(s);
+    else if (op->parts->available)
+        s->state = SOURCE_AVAILABLE;
+    s->watch.busy = false;
+    cnk_broker_share_end(op);
+    cnk_client_worker_wake(s->worker);
+}
+
+/* ---- calls ------------------------------------------------------------------------------------------------------ */
+
+static void prepare(worker_source *s, struct worker_op *o, void (*done)(cnk_share_op *op)) {
+    const client_worker *w = s->worker;
+    o->part = (cnk_share_part){.route = s->route, .fresh = s->fresh};
+    o->op = (cnk_share_op){.context = &w->context,
+                           .group = w->group,
+                           .holder = w->holder,
+                           .bytes_max = (uint32_t)w->bytes_max,
+                           .exact = true,
+                           .count_first = true,
+                           .parts = &o->part,
+                           .part_count = 1,
+                           .done = done,
+                           .arg = s};
+}
+
+/* With an error, the operation ends at once. */
+static void start(const client_worker *w, struct worker_op *o, int error) {
+    o->busy = true;
+    const int rc = error ? error : w->canceled ? CHRONIK_ESHUTDOWN : cnk_broker_share(w->shard->broker, &o->op);
+    if (rc < 0) o->part.error = o->part.ack_error = rc;
+    if (rc != CNK_PENDING) o->op.done(&o->op);
+}
+
+static void watch(worker_source *s) {
+    prepare(s, &s->watch, watched);
+    s->watch.op.watch = s->watch.part.fetch = true;
+    s->watch.op.max_wait_ms = WATCH_MS;
+    start(s->worker, &s->watch, 0);
+}
+
+/* The lease is made first, so that locked jobs can always be given back. */
+static int add_fetch(worker_source *s) {
+    client_worker *w = s->worker;
+    s->call.part.fetch = true;
+    s->call.op.records_max = w->records_max;
+    s->filling = cnk_malloc(sizeof *s->filling + (size_t)w->records_max * sizeof(worker_job));
+    w->poll.fetching = s->filling != NULL;
+    return s->filling ? 0 : CHRONIK_ENOMEM;
+}
+
+static bool needs_probe(const worker_source *s) {
+    const client_worker *w = s->worker;
+    return s->state == SOURCE_UNKNOWN ||
+           (s->state == SOURCE_EMPTY && w->poll.sweeps && s->poll_number != w->poll.number);
+}
+
+/* True: it has begun a fetch. */
+static bool advance(worker_source *s, bool looks, uint64_t now) {
+    const client_worker *w = s->worker;
+    const bool fetches = looks && s->state == SOURCE_AVAILABLE && !w->poll.fetching && !w->poll.lease && !w->takes.user;
+    prepare(s, &s->call, called);
+    int rc = cnk_client_leases_send(s);
+    if (rc == 0 && fetches) rc = add_fetch(s);
+    if (looks && needs_probe(s)) {
+        s->call.op.watch = s->call.part.fetch = true;
+        s->poll_number = w->poll.number;
+    }
+    s->asked_ns = now;
+    if (s->sent > 0 || s->call.part.fetch)
+        start(w, &s->call, rc);
+    else if (looks && s->state == SOURCE_EMPTY && !s->watch.busy && !w->poll.sweeps)
+        watch(s);
+    return fetches;
+}
+
+/* Partitions take turns. */
+static void move_to_back(worker_source *s) {
+    pthread_mutex_lock(&s->worker->mutex);
+    cnk_list_remove(&s->node);
+    cnk_list_push_back(&s->worker->sources, &s->node);
+    pthread_mutex_unlock(&s->worker->mutex);
+}
+
+uint64_t cnk_client_sources_advance(client_worker *w, bool looks) {
+    const uint64_t now = cnk_client_worker_now(w);
+    uint64_t next_ns = UINT64_MAX;
+    worker_source *served = NULL;
+    CNK_LIST_EACH (l, &w->sources) {
+        worker_source *s = source_of(l);
+        const uint64_t round_ns = cnk_client_leases_renew(s, now);
+        if (round_ns < next_ns) next_ns = round_ns;
+        if (!w->member.assigned) s->fresh = true; /* a group without members can be reset */
+        if (now < s->retry_ns && !w->closed)
+            next_ns = s->retry_ns < next_ns ? s->retry_ns : next_ns;
+        else if (!s->call.busy && advance(s, looks && is_read(s), now))
+            served = s;
+    }
+    if (served) move_to_back(served);
+    return next_ns;
+}
+
+worker_source *cnk_client_sources_next_available(client_worker *w) {
+    CNK_LIST_EACH (l, &w->sources) {
+        worker_source *s = source_of(l);
+        if (!is_read(s) || s->state != SOURCE_AVAILABLE || s->takes.fetching > s->takes.successes) continue;
+        move_to_back(s);
+        return s;
+    }
+    return NULL;
+}
+
+worker_source *cnk_client_sources_least_probed(const client_worker *w) {
+    worker_source *least = NULL;
+    CNK_LIST_EACH (l, &w->sources)
+        if (is_read(source_of(l)) && (!least || source_of(l)->empty_number < least->empty_number)) least = source_of(l);
+    return least;
+}
+
+bool cnk_client_sources_are_empty(const client_worker *w) {
+    CNK_LIST_EACH (l, &w->sources) {
+        const worker_source *s = source_of(l);
+        if (is_read(s) && (s->call.busy || s->state != SOURCE_EMPTY || needs_probe(s))) return false;
+    }
+    return true;
+}
+
+bool cnk_client_sources_are_busy(const client_worker *w) {
+    CNK_LIST_EACH (l, &w->sources)
+        if (source_of(l)->call.busy || source_of(l)->watch.busy) return true;
+    return false;
+}
+
+void cnk_client_sources_cancel(client_worker *w) {
+    CNK_LIST_EACH (l, &w->sources) {
+        worker_source *s = source_of(l);
+        struct worker_op *o = w->canceled ? &s->call : &s->watch;
+        if (o->busy) cnk_broker_share_cancel(&o->op);
+    }
+}

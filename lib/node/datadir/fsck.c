@@ -1,0 +1,185 @@
+/* Checking a data directory while no node uses it: identity, write-ahead log, packs. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <chronik/io_posix.h>
+#include <chronik/wal.h>
+
+#include "node/datadir/identity.h"
+#include "node/datadir/review.h"
+#include "node/runtime/runtime.h"
+#include "platform/base/cancel.h"
+#include "platform/base/error.h"
+#include "platform/base/mem.h"
+#include "replication/meta/stream_names.h"
+#include "replication/replica/fsck.h"
+#include "storage/tier/tier.h"
+
+enum { PATH_BYTES = 4300 };
+
+/* Lines name topics. So those about the log are held until its metadata has been read. */
+typedef struct teller {
+    void (*line)(void *arg, const char *text);
+    void *arg;
+    cnk_review review;
+    bool has_outcomes; /* of all transactions, in the review */
+    bool holds;
+    cnk_writer held; /* lines, each with its NUL */
+} teller;
+
+static void say(void *arg, const char *text) {
+    teller *t = arg;
+    char named[CNK_META_NAMED_BYTES];
+    if (!t->line) return;
+
+    if (t->holds) cnk_write_bytes(&t->held, text, strlen(text) + 1);
+    if (t->holds && t->held.error == 0) return;
+
+    const cnk_meta_image *image = t->review.meta ? cnk_meta_image_now(t->review.meta) : NULL;
+    t->line(t->arg, cnk_meta_name_streams(image, 0, text, named));
+}
+
+static void say_held(teller *t) {
+    const char *lines = (const char *)t->held.data;
+    if (!t->holds) return;
+
+    t->holds = false;
+    for (size_t at = 0; at < t->held.len; at += strlen(lines + at) + 1) say(t, lines + at);
+    cnk_writer_free(&t->held);
+}
+
+/* Takes over a step's result where it is worse than what there was: corruption is what was looked for, anything else kept
+ * us from looking. */
+static void take(int *rc, chronik_error *err, int step, const chronik_error *why) {
+    if (step == 0 || (*rc && (*rc != CHRONIK_ECORRUPT || step == CHRONIK_ECORRUPT))) return;
+    *rc = step;
+    *err = *why;
+}
+
+static int stop_at_once(void *arg, const char *name) {
+    (void)arg;
+    (void)name;
+    return 1;
+}
+
+/* Also true for one that cannot be read, so that its check reports the error. */
+static bool is_directory(const chronik_io *io, const char *path) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const int rc = io->disk_ops->list(io->disk, path, stop_at_once, NULL, &why);
+    return rc != CHRONIK_ENOTFOUND && why.sys_errno != ENOTDIR;
+}
+
+static bool is_file(const chronik_io *io, const char *path) {
+    chronik_file *file = NULL;
+    int rc = io->disk_ops->open(io->disk, path, CHRONIK_OPEN_READ, NULL, &file);
+    io->disk_ops->close(io->disk, file);
+    return rc == 0;
+}
+
+static int review(void *arg, cnk_fsck *k, chronik_error *err) {
+    teller *t = arg;
+    int rc = cnk_review_markers(&t->review, k);
+    t->has_outcomes = rc == 0;
+    if (rc == 0) rc = cnk_directory_review(&t->review, k, err);
+    say_held(t);
+    return rc;
+}
+
+/* Leaves out the offsets that the newer packs show to have been given out. The log has been checked, so its lines say nothing new. */
+static int leap(void *arg, cnk_tier *packs, const char *wal, chronik_error *err) {
+    teller *t = arg;
+    t->review.newer_packs = packs;
+    const int rc = cnk_wal_fsck_locking(t->review.io, wal, CHRONIK_WAL_FSCK_CUT, review, NULL, t, err);
+    t->review.newer_packs = NULL;
+    return rc;
+}
+
+static int check_log(const chronik_io *io, const char *dir, unsigned flags, const cnk_identity *id, teller *t,
+                     chronik_error *err) {
+    char wal[PATH_BYTES];
+    int rc = cnk_directory_log_check(io, dir, id, err);
+    snprintf(wal, sizeof wal, "%s/wal", dir);
+    if (rc) say(t, err->text);
+    if (rc || !is_directory(io, wal)) return rc; /* a data directory that has just been made has none */
+
+    t->holds = true;
+    cnk_writer_growing(&t->held, 0);
+    rc = cnk_wal_fsck_locking(io, wal, flags & CHRONIK_FSCK_CUT ? (unsigned)CHRONIK_WAL_FSCK_CUT : 0u, review, say, t,
+                              err);
+    say_held(t);
+    return rc;
+}
+
+static int check_both(const chronik_io *io, const char *dir, bool quarantine, teller *t, chronik_error *err) {
+    char wal[PATH_BYTES], packs[PATH_BYTES];
+    snprintf(wal, sizeof wal, "%s/wal", dir);
+    snprintf(packs, sizeof packs, "%s/packs", dir);
+    if (!is_directory(io, wal)) return 0;
+    const int rc = cnk_replica_fsck(io, wal, packs, CNK_META_STREAM, quarantine ? leap : NULL, say, t, err);
+    if (rc == 0) say(t, "the packs fit the WAL");
+    return rc;
+}
+
+static int check(const chronik_io *io, const char *dir, unsigned flags, teller *t, chronik_error *err) {
+    char path[PATH_BYTES], packs[PATH_BYTES];
+    chronik_file *lock = NULL;
+    cnk_identity id = {0};
+    chronik_error why = CHRONIK_ERROR_INIT;
+    snprintf(path, sizeof path, "%s/identity", dir);
+    snprintf(packs, sizeof packs, "%s/wal", dir);
+    if (!is_file(io, path) && !is_directory(io, packs))
+        return cnk_error(err, CHRONIK_ENOTFOUND, 0, "%s: this is not a node's data directory", dir);
+    int rc = cnk_directory_take(io, dir, -1, err, &lock, &id);
+    if (rc && rc != CHRONIK_ECORRUPT) return rc;
+
+    /* Only the identity tells a cluster's directory from a single node's, whose repair must leave out offsets. */
+    if (rc && flags) {
+        say(t, "nothing is repaired while the identity is damaged");
+        flags = 0;
+    }
+    if (flags && !(flags & CHRONIK_FSCK_ANYWAY) && id.founding.stage == CNK_FOUND_BEGUN) {
+        io->disk_ops->close(io->disk, lock);
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "%s belongs to a cluster, and a repair here discards records that other nodes may have. Start "
+                         "the node, or replace it; if no replica is intact, add the word 'anyway'",
+                         dir);
+    }
+    say(t, rc ? err->text : "identity: sound");
+    t->review = (cnk_review){.io = io, .identity = &id, .say = say, .arg = t};
+    const int log = check_log(io, dir, flags, &id, t, &why);
+    take(&rc, err, log, &why);
+
+    /* A pack that is repaired without the outcomes may lose the marker of an abort. */
+    const bool quarantine = (flags & CHRONIK_FSCK_QUARANTINE) && (log == 0 || t->has_outcomes);
+    if ((flags & CHRONIK_FSCK_QUARANTINE) && !quarantine) say(t, "no pack is repaired while the WAL cannot be read");
+    snprintf(packs, sizeof packs, "%s/packs", dir);
+    if (is_directory(io, packs))
+        take(&rc, err, cnk_tier_check(io, packs, &t->review.outcomes, quarantine, say, t, &why), &why);
+
+    /* A damaged log cannot tell what the packs should have. */
+    const bool has_failed = rc && rc != CHRONIK_ECORRUPT;
+    if (log == 0) take(&rc, err, check_both(io, dir, quarantine && !has_failed, t, &why), &why);
+    cnk_meta_free(t->review.meta);
+    cnk_log_outcomes_free(&t->review.outcomes);
+    t->review = (cnk_review){0};
+    io->disk_ops->close(io->disk, lock);
+    return rc;
+}
+
+int chronik_fsck(const char *data_dir, unsigned flags, void (*line)(void *arg, const char *text), void *arg,
+                 chronik_error *err) {
+    CNK_DEFER_CANCEL();
+    teller t = {.line = line, .arg = arg};
+    chronik_io *io;
+    chronik_error own = CHRONIK_ERROR_INIT;
+    if (!data_dir || (flags & ~(unsigned)(CHRONIK_FSCK_CUT | CHRONIK_FSCK_QUARANTINE | CHRONIK_FSCK_ANYWAY)))
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "a directory is needed, and the only valid flags are CUT, QUARANTINE and ANYWAY");
+    int rc = chronik_io_posix_new(NULL, err, &io);
+    if (rc) return rc;
+    rc = check(io, data_dir, flags, &t, &own);
+    if (rc && err) *err = own;
+    chronik_io_posix_free(io);
+    return rc;
+}

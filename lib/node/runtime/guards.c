@@ -1,0 +1,155 @@
+/* ACLs and stored passwords are the same on all nodes, but each node has its own options. A change that one node accepts reaches the
+ * whole cluster, so that node has to go by the strictest options that it knows of. */
+#include "node/runtime/guards.h"
+
+#include <stdio.h>
+
+#include "broker/auth/users.h"
+#include "replication/cluster/guards.h"
+#include "broker/core/broker.h"
+#include "platform/problem/list.h"
+
+static const cnk_shard *first_of(const cnk_runtime *rt) { return cnk_broker_shard(rt->broker, 0); }
+
+/* Gives the nodes in turn; `it` begins as 0. Nodes that are down count only while no leader is up: one of them may become it. */
+static const cnk_guards *next_node(const cnk_shard *shard, size_t *it, int32_t *ret_node) {
+    const struct cnk_cluster *cluster = cnk_shard_cluster(shard);
+    const cnk_meta_nodes *all = cnk_shard_image(shard)->nodes;
+    while (cluster && all && *it < all->count) {
+        const int32_t node = all->at[(*it)++].who.node, leader = cnk_shard_controller(shard);
+        const bool led = leader >= 0 && cnk_shard_node_up(shard, leader);
+        if (led && !cnk_shard_node_up(shard, node)) continue;
+        *ret_node = node;
+        return cnk_cluster_guards(cluster, node);
+    }
+    return NULL;
+}
+
+static const cnk_guards *own_guards(const cnk_runtime *rt) {
+    return cnk_cluster_guards(cnk_broker_cluster(rt->broker), rt->identity.node_id);
+}
+
+static cnk_name_set super_users_of(const cnk_authorizer *authorizer) {
+    cnk_name_set set = {0};
+    cnk_text principal;
+    for (const char *list = authorizer->super_users; cnk_shard_super_user_next(&list, &principal);)
+        cnk_name_set_add(&set, principal);
+    return set;
+}
+
+void cnk_runtime_guards_tell(cnk_runtime *rt, const cnk_users *users) {
+    struct cnk_cluster *cluster = cnk_broker_cluster(rt->broker);
+    cnk_guards own = {.told = true, .enforced = rt->authorizer.enforced, .open = rt->authorizer.open};
+    if (!cluster) return;
+    own.token_secret = cnk_guards_hash(cnk_text_of(cnk_conf_text(rt->conf, CNK_CONF_DELEGATION_SECRET)));
+    own.super_users = super_users_of(&rt->authorizer);
+    for (size_t i = 0; i < cnk_users_count(users); i++) cnk_name_set_add(&own.users, cnk_users_name(users, i));
+    own.keeps = cnk_keeps_started_with(cnk_broker_meta_options(rt->broker));
+    own.keeps_told = true;
+    cnk_cluster_guards_set(cluster, &own);
+}
+
+static void say_of_node(cnk_guard_say *say, void *arg, const char *options, int32_t node, const char *sentence) {
+    char subject[40];
+    snprintf(subject, sizeof subject, "%s of node %d", options, (int)node);
+    say(arg, subject, sentence);
+}
+
+void cnk_runtime_guards_keep_differences(const cnk_runtime *rt, cnk_guard_say *say, void *arg) {
+    const struct cnk_cluster *cluster = cnk_broker_cluster(rt->broker);
+    const cnk_meta_image *image = cnk_shard_image(first_of(rt));
+    char text[CNK_KEEPS_TEXT_BYTES];
+    if (!cluster || !image->nodes) return;
+    const cnk_keeps own = cnk_keeps_in_force(image, rt->identity.node_id, own_guards(rt)->keeps);
+    for (size_t i = 0; i < image->nodes->count; i++) {
+        const int32_t node = image->nodes->at[i].who.node;
+        const cnk_guards *told = cnk_cluster_guards(cluster, node);
+        const cnk_keeps its = cnk_keeps_in_force(image, node, told->keeps);
+        if (told->keeps_told && cnk_keeps_differ(&own, &its, node, text))
+            say_of_node(say, arg, "retention", node, text);
+    }
+}
+
+static cnk_guard_gaps own_gaps(const cnk_runtime *rt, const cnk_users *users, cnk_guard_say *say, void *arg) {
+    const cnk_meta_image *image = cnk_shard_image(first_of(rt));
+    cnk_guard_gaps gaps = {.ignored_acls = image->acls && !rt->authorizer.enforced ? image->acls->count : 0};
+    char text[CNK_USER_BYTES_MAX + 256], user[CNK_USER_BYTES_MAX + 1];
+    if (gaps.ignored_acls > 0 && say)
+        say(arg, "", "there are ACLs, but this node does not check them: set authorizer.class.name");
+    for (size_t i = 0; image->users && i < cnk_users_count(users); i++) {
+        const cnk_text name = cnk_users_name(users, i);
+        if (!cnk_credential_is_hidden(cnk_meta_user_find(image, name, CNK_SCRAM_SHA_256)) &&
+            !cnk_credential_is_hidden(cnk_meta_user_find(image, name, CNK_SCRAM_SHA_512)))
+            continue;
+        gaps.hidden_passwords++;
+        if (!say) continue;
+        snprintf(text, sizeof text,
+                 "sasl.users hides a stored password of the user '%.*s', which works wherever the option does not "
+                 "name that user. Delete the user to remove it; the option's password stays",
+                 (int)name.len, name.p);
+        snprintf(user, sizeof user, "%.*s", (int)name.len, name.p);
+        say(arg, user, text);
+    }
+    return gaps;
+}
+
+static uint64_t differing_nodes(const cnk_runtime *rt, cnk_guard_say *say, void *arg) {
+    uint64_t count = 0;
+    char text[CNK_GUARDS_TEXT_BYTES];
+    const cnk_guards *its;
+    int32_t node;
+    for (size_t it = 0; (its = next_node(first_of(rt), &it, &node)) != NULL;) {
+        if (!cnk_broker_node_up(rt->broker, node) || !cnk_guards_differ(own_guards(rt), its, node, text)) continue;
+        count++;
+        if (say) say_of_node(say, arg, "security", node, text);
+    }
+    return count;
+}
+
+cnk_guard_gaps cnk_runtime_guards_gaps(const cnk_runtime *rt, const cnk_users *users, cnk_guard_say *say, void *arg) {
+    cnk_guard_gaps gaps = own_gaps(rt, users, say, arg);
+    gaps.differing_nodes = differing_nodes(rt, say, arg);
+    return gaps;
+}
+
+static void raise_gap(void *problems, const char *subject, const char *sentence) {
+    cnk_problem_raise(problems, CNK_PROBLEM_SECURITY_GAP, subject, "%s", sentence);
+}
+
+static void raise_difference(void *problems, const char *subject, const char *sentence) {
+    cnk_problem_raise(problems, CNK_PROBLEM_OPTIONS_DIFFER, subject, "%s", sentence);
+}
+
+void cnk_runtime_guards_survey(cnk_runtime *rt, const cnk_users *users) {
+    (void)own_gaps(rt, users, raise_gap, rt->problems);
+    (void)differing_nodes(rt, raise_difference, rt->problems);
+    cnk_runtime_guards_keep_differences(rt, raise_difference, rt->problems);
+}
+
+/* A set that is too long to list everybody may still be known to equal this node's. */
+static bool is_super_at(const cnk_guards *its, const cnk_asker *asker) {
+    return cnk_name_set_lists(&its->super_users, asker->principal) ||
+           (cnk_shard_is_super_user(asker->authorizer, asker->principal) &&
+            super_users_of(asker->authorizer).sum == its->super_users.sum);
+}
+
+bool cnk_runtime_guards_narrow(cnk_asker *asker) {
+    asker->open |= asker->super;
+    const bool was_super = asker->super, was_open = asker->open;
+    const cnk_guards *its;
+    int32_t node;
+    for (size_t it = 0; (its = next_node(asker->shard, &it, &node)) != NULL;) {
+        if (!its->enforced || is_super_at(its, asker)) continue;
+        asker->super = false;
+        asker->open &= its->open;
+    }
+    return asker->super != was_super || asker->open != was_open;
+}
+
+int32_t cnk_runtime_guards_naming_node(const cnk_shard *shard, cnk_text user) {
+    const cnk_guards *its;
+    int32_t node;
+    for (size_t it = 0; (its = next_node(shard, &it, &node)) != NULL;)
+        if (cnk_name_set_lists(&its->users, user)) return node;
+    return -1;
+}

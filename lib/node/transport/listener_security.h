@@ -1,0 +1,19 @@
+/* The listeners' protocols, users and certificates. Only while no loop runs. */
+#ifndef CNK_TRANSPORT_LISTENER_SECURITY_H
+#define CNK_TRANSPORT_LISTENER_SECURITY_H
+
+#include "node/transport/transport.h"
+
+/* Sets the listener's name, protocol and advertised address from its configuration. */
+void cnk_transport_listener_set(const cnk_transport *transport, transport_listener *listener,
+                                const cnk_conf_listener *as);
+/* Loads users, certificate and key, as far as a listener needs them. EINVAL with the remedy, ENOMEM, errors of
+ * files. */
+int cnk_transport_security_open(cnk_transport *transport, chronik_error *err);
+/* Frees the users, certificates, token issuers and listeners' options, and closes the audit log. */
+void cnk_transport_security_close(cnk_transport *transport);
+/* Returns the first listener that shares its logins with the other ports, if all such listeners require a client
+ * certificate; else NULL. Any thread may ask while the loops run. */
+const transport_listener *cnk_transport_certified_logins(const cnk_transport *transport);
+
+#endif

@@ -1,0 +1,144 @@
+/* A node: the state of each service, and what their start and stop need. README.md draws its life. */
+#ifndef CNK_NODE_NODE_H
+#define CNK_NODE_NODE_H
+
+#include <stddef.h>
+
+#include <chronik/node_loop.h>
+
+#include "http/console/console.h"
+#include "http/rest/rest.h"
+#include "node/client/client.h"
+#include "node/runtime/guards.h"
+#include "node/runtime/runtime.h"
+#include "node/telemetry/telemetry.h"
+#include "node/transport/transport.h"
+#include "node/wiring/in_force_file.h"
+#include "platform/http/server.h"
+#include "platform/io/event.h"
+#include "platform/io/gate.h"
+#include "search/query/query.h"
+#include "sql/executor/executor.h"
+#include "sql/pgwire/pgwire.h"
+#include "sql/view/views.h"
+
+typedef struct node_thread { /* runs one shard, and stops it */
+    chronik_node *node;
+    size_t index;
+    const chronik_loop *host_loop; /* as given; NULL: own_loop */
+    cnk_event_loop *own_loop;      /* NULL on a host's loop */
+    pthread_t thread;
+    bool has_thread;
+    chronik_post workers_post, stop_post, close_post, leaves_post;
+    chronik_post down_post; /* to shard 0: nothing is open here any more */
+    chronik_timer *tick;
+} node_thread;
+
+/* The message that makes a node stop, and what it says; under the node's mutex. */
+typedef struct node_stopper {
+    chronik_post post;
+    chronik_node *node;
+    int deadline_ms;
+    bool posted;
+    atomic_bool by_free; /* the host has given no deadline */
+    uint64_t begun_ns;   /* shard 0's; 0: the node was not ready */
+} node_stopper;
+
+struct chronik_node {
+    cnk_runtime rt;
+    cnk_client client;
+    cnk_transport transport;
+    cnk_http_server http;
+    cnk_query_service searches; /* also holds the indexer */
+    cnk_executor executor;
+    cnk_views views;
+    size_t index_descriptors;
+    cnk_telemetry telemetry;
+    cnk_rest rest;
+    cnk_console console;
+    cnk_pgwire pgwire;
+    struct node_sweep *sweep; /* tokens.c's; NULL: there are no delegation tokens */
+    unsigned missing_uses;    /* a bit for each of parts.c's warnings that holds */
+    unsigned rollback_risks;  /* likewise for rollback.c */
+    cnk_in_force_file in_force;
+
+    struct node_settling *settling; /* settle.c's; NULL: it waits for nothing */
+    struct {                        /* no_space.c */
+        uint64_t until_ns;
+        bool is_told, gives_up;
+    } no_space;
+
+    struct node_start_watch *start_watch; /* NULL: none runs */
+    struct {                              /* survey.c */
+        chronik_timer *timer;
+        chronik_job job;
+        chronik_disk_space space; /* the job's, while it measures */
+        bool is_measuring;
+        uint64_t measured_ns, backup_seen_ns;
+        int64_t backup_ms;                      /* the moment of the newest backup that a survey has seen */
+        uint64_t fsyncs, slow_fsyncs, refusals; /* the counts that were judged last */
+    } survey;
+
+    /* threads and I/O */
+    node_thread *threads;
+    size_t thread_count; /* the start may lower rt.shard_count below it */
+    const chronik_loop **loops;
+    bool host_loops;
+    chronik_io *own_io; /* NULL: the host's */
+    chronik_io *lossy_io;
+    cnk_io_gate *world; /* from the start to the end; `rt.io` is its */
+    chronik_file *lock, *wal_lock;
+    _Atomic uint64_t warn_of_events_ns; /* the earliest time for the next warning of events that are not freed */
+
+    /* the broker's options point here */
+    bool expiring_new; /* the first start in which records expire, of an older directory */
+    cnk_meta_node addresses[CNK_REPLICA_VOTERS_MAX]; /* where clients reach the nodes at first */
+    cnk_broker_config_row *rows;
+    char **row_texts;
+    size_t row_count;
+    char *pack_dir, *identity_path;
+    char *data_dir; /* its absolute path, where it has one */
+
+    chronik_event *ready_event, *failed_event, *fenced_event, *stopped_event;
+
+    /* stopping; shard 0's */
+    uint64_t stop_deadline_ns;
+    uint64_t leaves_until_ns; /* in a cluster: when consumers that still leave their groups are canceled; 0: not due */
+    chronik_timer *stop_timer;
+    uint64_t workers_until_ns, needed_until_ns, leaving_ns;
+    bool stop_begun, hands_over, drains, broker_stopping;
+    size_t shards_closed;
+    int stop_code;
+
+    /* under `rt.mutex` */
+    bool opening_failed;
+    bool orphaned; /* freed by its owner, while a host's loop runs it */
+    chronik_post orphan_post;
+    node_stopper stopper;
+};
+_Static_assert(offsetof(chronik_node, rt) == 0, "cnk_runtime_of casts a node");
+
+/* Sets a request's service, and the style of the API that it is for. It is the hook `style` of cnk_node_http_hooks. */
+void cnk_node_http_style(void *node, cnk_http_request *request);
+extern const cnk_http_hooks cnk_node_http_hooks; /* http_routes.c; their argument is the node */
+
+/* Schedules the freeing of a node that has stopped on a host's only loop, if its owner has left that to the loop. */
+void cnk_node_orphan_end(chronik_node *node);
+/* Opens the store, the storage, the broker and the services, while no loop runs. Call cnk_node_close after a failure
+ * too. */
+int cnk_node_open(chronik_node *node, chronik_error *err);
+/* Frees the services, the broker, the storage and the store. It accepts a half-opened node. */
+void cnk_node_close(chronik_node *node);
+/* Makes a running single node the first of a cluster, while its shards pause. `list`: its address, or all as in
+ * cluster.peers. */
+int cnk_node_grow(chronik_node *node, const char *list, chronik_error *err);
+/* Gives the running broker the options of a cluster's node, as a step of cnk_node_grow. */
+int cnk_node_broker_grow(chronik_node *node, chronik_error *err);
+/* Makes the timer that drives a stop, before a stop can be requested. Returns 0 or ENOMEM. */
+int cnk_node_stop_timer_new(chronik_node *node);
+/* Frees that timer, if there is one. */
+void cnk_node_stop_timer_free(chronik_node *node);
+/* Logs warnings about insecure or unusable settings of listeners, logins and ACLs. */
+void cnk_node_warn(chronik_node *node);
+
+#endif

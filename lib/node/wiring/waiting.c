@@ -1,0 +1,137 @@
+/* A node that waits for its cluster has no broker, and shard 0's loop must not run yet. So a temporary loop serves the probes and
+ * the page's files, and takes the results of the bootstrap's jobs. All other requests get 503 with the reason.
+ *
+ * /health lacks the header with the cluster's id, so chronik-ctl sends this node no key.
+ *
+ * Owner: shard 0's thread; for a stalled start, the thread of start_watch.c. */
+#include "node/wiring/waiting.h"
+
+#include "node/runtime/state.h"
+#include "node/transport/bootstrap.h"
+#include "platform/base/error.h"
+#include "platform/base/json_writer.h"
+#include "platform/http/text.h"
+
+enum { TURN_NS = 10000000, LAST_TURNS = 10 /* for requests that are under way at the end */ };
+
+typedef struct waiting {
+    cnk_bootstrap_wait wait;
+    chronik_node *node;
+    cnk_event_loop *loop;
+    cnk_io_gate *gate; /* for jobs=inline; the node's own gate is still closed */
+    chronik_timer *timer;
+    cnk_net_tls_group tls;
+    cnk_http_server http;
+    bool (*is_stalled)(void *arg); /* NULL: the node waits for its cluster */
+    void *arg;
+} waiting;
+
+static int on_request(void *arg, cnk_http_request *r) {
+    waiting *w = arg;
+    if (strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0) return cnk_http_refuse(r, 503, w->wait.reason);
+    if (strcmp(r->path, "/health") == 0) {
+        cnk_json_message(r->body, "status", w->is_stalled ? "hung" : "ok");
+        return 200;
+    }
+    if (strcmp(r->path, "/ready") == 0 || strcmp(r->path, "/ready/caught-up") == 0) {
+        cnk_json_object(r->body, NULL);
+        cnk_json_string(r->body, "status", "waiting");
+        cnk_json_string(r->body, "reason", w->wait.reason);
+        cnk_json_finish(r->body);
+        return 503;
+    }
+    r->service = &w->node->rest;
+    const int status = cnk_console_serve_file(&w->node->console, r);
+    return status == CNK_HTTP_ELSEWHERE ? cnk_http_refuse(r, 503, w->wait.reason) : status;
+}
+
+static cnk_net_tls_group *net_of(void *arg, size_t shard) {
+    (void)shard;
+    return &((waiting *)arg)->tls;
+}
+
+static void style(void *arg, cnk_http_request *r) { cnk_node_http_style(((waiting *)arg)->node, r); }
+
+/* No request here takes time. */
+static unsigned classify(void *arg, const cnk_http_request *r) {
+    (void)arg, (void)r;
+    return CNK_HTTP_PROBE;
+}
+
+static void on_tls_refused(void *arg, const char *why) {
+    cnk_runtime_log(&((waiting *)arg)->node->rt, CHRONIK_LOG_DEBUG, "%s", why);
+}
+
+static void on_tls_freed(void *arg) { (void)arg; }
+static void on_turn_end(void *arg) { cnk_event_loop_stop(arg); }
+
+static void run_loop(const waiting *w) {
+    const chronik_loop *loop = w->wait.loop;
+    loop->ops->timer_set(loop->self, w->timer, loop->ops->now_ns(loop->self) + TURN_NS);
+    cnk_event_loop_run(w->loop);
+}
+
+static void turn(cnk_bootstrap_wait *wait) {
+    waiting *w = CNK_CONTAINER(wait, waiting, wait);
+    const cnk_transport *transport = &w->node->transport;
+    for (const transport_listener *l = transport->listeners; l < transport->listeners + transport->listener_count; l++)
+        for (int i = 0; l->kind == LISTENER_HTTP && i < TRANSPORT_ACCEPTS_MAX; i++) {
+            int fd;
+            chronik_address local, peer;
+            if (wait->io->net_ops->accept(wait->io->net, l->fd, &fd, &local, &peer) != 0) break;
+            cnk_http_accept(&w->http, fd, &peer, l->name);
+        }
+    run_loop(w);
+}
+
+static int serve(waiting *w, chronik_error *err) {
+    static const cnk_http_hooks hooks = {.net = net_of, .style = style, .classify = classify, .request = on_request};
+    const cnk_http_options options = {
+        .shard_count = 1, .connections_max = TRANSPORT_HTTP_KEPT, .memory_bytes = w->node->http.options.memory_bytes};
+    cnk_io_gate_open(w->gate);
+    w->wait.io = cnk_io_gate_io(w->gate);
+    w->tls = (cnk_net_tls_group){.io = w->wait.io,
+                                 .loop = w->wait.loop,
+                                 .certificates = w->node->transport.certificates,
+                                 .refused = on_tls_refused,
+                                 .freed = on_tls_freed,
+                                 .arg = w};
+    cnk_http_init(&w->http, &options, &hooks, w);
+    while (w->is_stalled && w->is_stalled(w->arg)) turn(&w->wait);
+    const int rc = w->is_stalled ? 0 : cnk_transport_bootstrap(&w->node->transport, &w->wait, err);
+    for (int i = 0; i < LAST_TURNS && cnk_http_is_busy(&w->http); i++) run_loop(w);
+    cnk_http_close(&w->http, 0);
+    while (w->tls.count > 0 || cnk_http_is_busy(&w->http)) run_loop(w);
+    cnk_http_free(&w->http);
+    return rc;
+}
+
+static int serve_on_own_loop(waiting *w, chronik_error *err) {
+    int rc = cnk_event_loop_new(NULL, err, &w->loop);
+    if (rc) return rc;
+    const chronik_loop *loop = w->wait.loop = cnk_event_loop_get(w->loop);
+    rc = cnk_io_gate_new(w->node->own_io, &loop, 1, false, cnk_conf_int(w->node->rt.conf, CNK_CONF_JOBS) != 0, err,
+                         &w->gate);
+    if (!rc && loop->ops->timer_new(loop->self, on_turn_end, w->loop, &w->timer) != 0)
+        rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    if (!rc) rc = serve(w, err);
+    if (w->timer) loop->ops->timer_free(loop->self, w->timer);
+    cnk_io_gate_free(w->gate);
+    cnk_event_loop_free(w->loop);
+    return rc;
+}
+
+int cnk_node_bootstrap(chronik_node *node, chronik_error *err) {
+    if (node->rt.peer_count == 0 || node->rt.identity.founding.stage == CNK_FOUND_BEGUN)
+        return cnk_transport_bootstrap(&node->transport, NULL, err);
+    waiting w = {.wait = {.turn = turn, .reason = "the node looks for its cluster"}, .node = node};
+    return serve_on_own_loop(&w, err);
+}
+
+void cnk_node_answer_stalled(chronik_node *node, bool (*is_stalled)(void *arg), void *arg) {
+    waiting w = {.wait.reason = "the start waits for the disk or the object store",
+                 .node = node,
+                 .is_stalled = is_stalled,
+                 .arg = arg};
+    (void)serve_on_own_loop(&w, NULL);
+}

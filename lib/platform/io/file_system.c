@@ -1,0 +1,32 @@
+/* See file_system.h. Only Linux tells; the numbers are those of statfs(2). */
+#include "platform/io/file_system.h"
+
+#include <stddef.h>
+#include <stdint.h>
+#ifdef __linux__
+#include <sys/vfs.h>
+#endif
+
+const char *cnk_file_system_doubt(const char *path) {
+#ifdef __linux__
+    struct statfs fs;
+    if (statfs(path, &fs) != 0) return NULL;
+
+    switch ((uint32_t)fs.f_type) {
+    case 0x01021994:
+    case 0x858458f6: return "tmpfs or ramfs, which a reboot empties";
+    case 0x794c7630: return "overlayfs, which is usually deleted with its container";
+    case 0x65735546: return "FUSE, whose fsync depends on its driver";
+    case 0x6969:
+    case 0xff534d42:
+    case 0xfe534d42:
+    case 0x01021997: return "NFS, SMB or 9p, whose fsync and locks depend on the server";
+    case 0x4d44:
+    case 0x2011bab0: return "FAT, which has no journal";
+    default: break;
+    }
+#else
+    (void)path;
+#endif
+    return NULL;
+}

@@ -1,0 +1,121 @@
+/* Users that log in, as Kafka's tools make them.
+ *
+ * SCRAM, a record of the metadata: u8 mechanism · u8 name length · name · u32 iterations (0: the credential goes) · u8 salt length · salt ·
+ * stored key · server key, of 32 or 64 bytes each. In place of the credential that the user had for the mechanism. It needs the feature
+ * `security`. Passwords are never written.
+ *
+ * An image holds all credentials in one array, which images share that have the same. */
+#include "platform/base/assert.h"
+#include "platform/base/mem.h"
+#include "replication/meta/internal.h"
+
+void cnk_meta_users_unref(cnk_meta_users *users) {
+    if (users && atomic_fetch_sub_explicit(&users->refs, 1, memory_order_acq_rel) == 1) cnk_free(users);
+}
+
+/* ---- as bytes ---------------------------------------------------------------------------------------------------- */
+
+void cnk_meta_user_write(const cnk_meta_user *u, cnk_writer *w) {
+    const cnk_credential *c = &u->credential;
+    const size_t len = cnk_mechanism_bytes(c->mechanism);
+    cnk_write_u8(w, (uint8_t)c->mechanism);
+    cnk_write_u8(w, u->name_len);
+    cnk_write_bytes(w, u->name, u->name_len);
+    cnk_write_le32(w, c->iterations);
+    cnk_write_u8(w, (uint8_t)c->salt_len);
+    cnk_write_bytes(w, c->salt, c->salt_len);
+    cnk_write_bytes(w, c->stored_key, len);
+    cnk_write_bytes(w, c->server_key, len);
+}
+
+static void read_bytes(cnk_reader *r, void *to, size_t len, size_t room) {
+    const uint8_t *p = len <= room ? cnk_read_bytes(r, len) : NULL;
+    if (p)
+        memcpy(to, p, len);
+    else
+        cnk_reader_fail(r);
+}
+
+int cnk_meta_user_read(cnk_reader *r, cnk_meta_user *u) {
+    *u = (cnk_meta_user){.name_len = 0};
+    cnk_credential *c = &u->credential;
+    const uint8_t mechanism = cnk_read_u8(r);
+    if (mechanism != CNK_SCRAM_SHA_256 && mechanism != CNK_SCRAM_SHA_512) return CHRONIK_ECORRUPT;
+    c->mechanism = mechanism;
+    u->name_len = cnk_read_u8(r);
+    read_bytes(r, u->name, u->name_len, CNK_USER_BYTES_MAX);
+    c->iterations = cnk_read_le32(r);
+    c->salt_len = cnk_read_u8(r);
+    read_bytes(r, c->salt, c->salt_len, sizeof c->salt);
+    read_bytes(r, c->stored_key, cnk_mechanism_bytes(c->mechanism), sizeof c->stored_key);
+    read_bytes(r, c->server_key, cnk_mechanism_bytes(c->mechanism), sizeof c->server_key);
+    return r->error ? CHRONIK_ECORRUPT : 0;
+}
+
+/* ---- in an image ------------------------------------------------------------------------------------------------- */
+
+static int compare(const cnk_meta_user *a, const char *name, size_t len, cnk_mechanism mechanism) {
+    const size_t shorter = a->name_len < len ? a->name_len : len;
+    const int order = shorter > 0 ? memcmp(a->name, name, shorter) : 0;
+    if (order != 0) return order;
+    if (a->name_len != len) return a->name_len < len ? -1 : 1;
+    return (int)a->credential.mechanism - (int)mechanism;
+}
+
+/* Where it is, or would be. */
+static size_t position(const cnk_meta_users *users, const char *name, size_t len, cnk_mechanism mechanism,
+                       bool *ret_found) {
+    size_t low = 0, high = users ? users->count : 0;
+    while (low < high) {
+        const size_t middle = (low + high) / 2;
+        if (compare(&users->at[middle], name, len, mechanism) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    *ret_found = users && low < users->count && compare(&users->at[low], name, len, mechanism) == 0;
+    return low;
+}
+
+const cnk_credential *cnk_meta_user_find(const cnk_meta_image *image, cnk_text name, cnk_mechanism mechanism) {
+    bool found;
+    size_t at =
+        position(image->users, name.p, name.len, mechanism == CNK_PLAIN ? CNK_SCRAM_SHA_256 : mechanism, &found);
+    if (!found && mechanism == CNK_PLAIN) at = position(image->users, name.p, name.len, CNK_SCRAM_SHA_512, &found);
+    return found ? &image->users->at[at].credential : NULL;
+}
+
+/* The image's own array, with room for one more. */
+static int make_room(cnk_meta_image *image) {
+    const cnk_meta_users *old = image->users;
+    const size_t count = old ? old->count : 0;
+    if (old && count < old->capacity && atomic_load(&old->refs) == 1) return 0;
+    const size_t capacity = count + count / 2 + 4;
+    cnk_meta_users *users = cnk_malloc(sizeof *users + capacity * sizeof users->at[0]);
+    if (users == NULL) return CHRONIK_ENOMEM;
+    atomic_init(&users->refs, 1);
+    users->count = count;
+    users->capacity = capacity;
+    if (count > 0) memcpy(users->at, old->at, count * sizeof old->at[0]);
+    cnk_meta_users_unref(image->users);
+    image->users = users;
+    return 0;
+}
+
+int cnk_meta_user_apply(cnk_meta_image *image, cnk_reader *body) {
+    cnk_meta_user user;
+    bool found;
+    int rc = cnk_meta_user_read(body, &user);
+    if (rc == 0) rc = make_room(image);
+    if (rc != 0) return rc;
+    cnk_meta_users *users = image->users;
+    const size_t at = position(users, user.name, user.name_len, user.credential.mechanism, &found);
+    cnk_meta_user *here = &users->at[at];
+    if (user.credential.iterations == 0) {
+        if (found) memmove(here, here + 1, (--users->count - at) * sizeof *here);
+        return 0;
+    }
+    if (!found) memmove(here + 1, here, (users->count++ - at) * sizeof *here);
+    *here = user;
+    return 0;
+}

@@ -1,0 +1,43 @@
+/* A sole voter that may have lost entries has nobody to get them from. So its owner halts it: it has no core, and neither leads nor follows.
+ *
+ * Write order, when the entries are given up
+ *
+ *     a vote in a much later term → the batch that leaves offsets out → Raft's core anew
+ *
+ * Crash rule: the owner remembers the halt until that batch is durable. To leave offsets out twice does no harm.
+ *
+ * Owner: the shard's thread; the opening thread before the loop runs. */
+#include "replication/replica/internal.h"
+
+bool cnk_replica_halt(cnk_replica *r) {
+    const cnk_replica_config *config = cnk_replica_config_of(r);
+    const cnk_voter *self = &r->shard->options.self;
+    if (r->role == CNK_ROLE_OFFLINE || config->old.count != 0 || config->new_.count != 1 ||
+        cnk_replica_member(&config->new_.voter[0]) != cnk_replica_member(self))
+        return false;
+    r->halted = true;
+    cnk_unsure_end(r);
+    if (r->raft) cnk_replica_raft_restart(r);
+    return true;
+}
+
+bool cnk_replica_is_halted(const cnk_replica *r) { return r->halted; }
+
+int cnk_replica_leap(cnk_replica *r, uint32_t term, int32_t offsets) {
+    if (term >= CHRONIK_RAFT_TERM_MAX) return CHRONIK_ETOOLARGE;
+    int rc = cnk_wal_port_room(r->shard->port, CNK_BATCH_HEADER_BYTES + 3 * CNK_WAL_ENTRY_BYTES);
+    if (rc == 0) rc = cnk_wal_vote(r->stream, term, cnk_replica_member(&r->shard->options.self));
+    if (rc == 0 && offsets > 0) rc = cnk_log_leap(r->log, term, offsets);
+    cnk_replica_raft_restart(r);
+    return rc;
+}
+
+int cnk_replica_resume(cnk_replica *r, uint32_t term_floor, bool follows) {
+    r->halted = false;
+    if (cnk_list_linked(&r->group_node)) return 0; /* its next tick makes the core */
+    const bool alone = cnk_replica_sole(r) && r->past_count == 0;
+    const int rc =
+        follows && alone ? cnk_replica_raft_make(r, term_floor, NULL) : cnk_replica_start(r, term_floor, NULL);
+    r->halted = rc != 0 && r->raft == NULL;
+    return r->halted ? rc : 0;
+}

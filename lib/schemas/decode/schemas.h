@@ -1,0 +1,76 @@
+/* Caches the schemas that one reader of a topic has met. One thread at a time. */
+#ifndef CNK_DECODE_SCHEMAS_H
+#define CNK_DECODE_SCHEMAS_H
+
+#include "schemas/decode/decode.h"
+#include "schemas/schema/selection.h"
+
+enum {
+    CNK_DECODE_KEPT_MAX = 1024,    /* the first schemas, which are never forgotten */
+    CNK_DECODE_SCHEMAS_MAX = 8192, /* then the others are */
+    CNK_DECODE_NOTE_BYTES = 640
+};
+
+typedef struct cnk_decode_entry {
+    cnk_decode_name name;
+    size_t number;              /* in the order of their first use */
+    cnk_decode_problem problem; /* of the schema */
+    cnk_decode_problem noted;   /* of a record */
+    const cnk_schema *schema;   /* NULL with a problem, and for the subject of the keys */
+    cnk_schema_type type;
+    int32_t id;           /* of the schema, in its registry */
+    uint64_t fingerprint; /* equal ones decode alike; 0 with a problem */
+    cnk_registry_image *image;
+    enum { CNK_NEEDLES_UNTRIED, CNK_NEEDLES_STORED, CNK_NEEDLES_ADDED } needles; /* these two are scan.c's */
+    cnk_schema_symbols symbols;                                                  /* those with a needle */
+    bool selected;                                                               /* these two are decoder.c's */
+    cnk_schema_selection *selection;
+} cnk_decode_entry;
+
+typedef struct cnk_decode_schemas {   /* zeroed at first */
+    const char *topic, *option;       /* option: value.schema, or NULL */
+    const char *message;              /* the option's Protobuf type */
+    bool has_all_types;               /* may be set after the begin: see cnk_decode_has_all_types */
+    bool has_foreign_ids;             /* may be set after the begin: see cnk_decode_has_foreign_ids */
+    char note[CNK_DECODE_NOTE_BYTES]; /* a sentence about foreign ids, or the first record that stayed bytes; or "" */
+    bool unavailable;                 /* one did because the registry is unavailable; the note is about that one */
+    uint64_t undecoded;               /* keys and values */
+    cnk_decode_entry *recent[CNK_DECODE_PARTS], *of_keys, *of_option; /* the decoder's last ones; NULL after a trim */
+    /* private */
+    cnk_decode_entry **at;
+    size_t count, capacity;
+    cnk_map by_name;
+    cnk_decode_lookup lookup;
+    bool answered; /* the lookup is no entry yet */
+    char subject[CNK_DECODE_SUBJECT_BYTES], scope[CNK_DECODE_SUBJECT_BYTES];
+    void (*done)(void *arg);
+    void *arg;
+} cnk_decode_schemas;
+
+/* Begins the set of a topic's schemas, and borrows all arguments. `option` may be NULL. */
+void cnk_decode_schemas_begin(cnk_decode_schemas *s, cnk_decode_session *session, const char *topic,
+                              const char *option);
+/* Frees all entries, and zeroes the struct. Call it before the session ends. */
+void cnk_decode_schemas_free(cnk_decode_schemas *s);
+/* Finds or makes the entry of a schema. It parses, so it belongs in a job. EAGAIN: call it again after
+ * cnk_decode_schemas_wait. ENOMEM. */
+int cnk_decode_schemas_get(cnk_decode_schemas *s, const cnk_decode_name *name, cnk_decode_entry **ret_entry);
+/* Looks up the schema for which cnk_decode_schemas_get returned EAGAIN. Shard 0's thread. `done` follows, perhaps from
+ * inside; cnk_decode_lookup_cancel(&s->lookup) cuts the wait short. */
+void cnk_decode_schemas_wait(cnk_decode_schemas *s, void (*done)(void *arg), void *arg);
+/* Frees the entries from CNK_DECODE_KEPT_MAX on. */
+void cnk_decode_schemas_trim(cnk_decode_schemas *s);
+/* Notes why a record with this schema stays bytes. `note` keeps the first problem, but an unavailable registry replaces
+ * any other. */
+void cnk_decode_schemas_note(cnk_decode_schemas *s, cnk_decode_entry *entry, cnk_decode_problem problem);
+
+/* Returns whether the session decodes at all. */
+static inline bool cnk_decode_is_on(const cnk_decode_schemas *s) { return s->lookup.session->decode != NULL; }
+/* Returns the style of JSON that the session and the topic ask for. */
+static inline cnk_schema_style cnk_decode_style(const cnk_decode_schemas *s) {
+    return s->lookup.session->is_plain ? CNK_SCHEMA_PLAIN
+           : s->has_all_types          ? CNK_SCHEMA_ALL_TYPES
+                                       : CNK_SCHEMA_ANNOTATED;
+}
+
+#endif

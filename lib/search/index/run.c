@@ -1,0 +1,286 @@
+/* Turns records into a split. All memory is taken at first: the thread that does it may be stopped for seconds at any point, while others need
+ * the allocator.
+ *
+ *     record ─► tokens ─► terms with fields and positions (invert.c), and values for the columns
+ *
+ * The values of one field in a record share their positions, with a free one between two values. So no phrase spans two values. */
+#include "platform/base/assert.h"
+#include "search/index/columns.h"
+#include "search/index/invert.h"
+#include "search/match/score.h"
+#include "search/match/tokens.h"
+
+enum {
+    FIELD_SLOTS = 4 * SPLIT_FIELDS_MAX,
+    ROW_MARKS_MAX = 3, /* without a field */
+    DICTIONARY_BLOCK_BYTES = 4096,
+    BUFFER_BYTES = 512 << 10, /* holds all names, or the blocks of the longest list */
+    GAP_BYTES_MAX = 9,
+    SPLIT_BYTES_MAX = RUN_ROWS_MAX * (1 + GAP_BYTES_MAX) + INVERTER_TERMS_MAX * (WORD_BYTES + 16) +
+                      INVERTER_OCCURRENCES_MAX * 8 + CHUNKS_BYTES_MAX + 2 * BUFFER_BYTES +
+                      CNK_RUN_SCHEMAS_MAX * CNK_SPLIT_SCHEMA_BYTES
+};
+_Static_assert((int)INVERTER_TERMS_MAX <= (int)DOCUMENT_POSITIONS_MAX, "a record's positions fit into a block");
+
+typedef struct run_field {
+    split_field field;        /* path.p NULL: it has no name, since that is too long or shares the id */
+    uint32_t row;             /* the last that has it, from 1 */
+    uint32_t position, marks; /* in that row: the next position, and a bit for each mark so far */
+} run_field;
+
+struct cnk_run {
+    int64_t begin, last_offset;
+    uint64_t text;
+    split_run run;
+    cnk_split_schemas schemas;
+    bool last_is_unknown, has_unnamed;
+    enum { STAGE_ADDING, STAGE_TERMS, STAGE_CHUNKS, STAGE_DONE } stage;
+    chunk_writer *chunks;
+    uint32_t field_count, name_bytes;
+    run_field other; /* stands for all fields that the table has no room for */
+    run_field fields[SPLIT_FIELDS_MAX];
+    uint16_t field_slots[FIELD_SLOTS]; /* from 1 */
+    char names[SPLIT_FIELDS_MAX * SPLIT_NAME_BYTES_MAX];
+    uint8_t lengths[RUN_ROWS_MAX], gaps[RUN_ROWS_MAX * GAP_BYTES_MAX];
+    split_writer writer;
+    uint32_t positions[BLOCK_POSITIONS_MAX];
+    uint8_t buffers[WRITER_BUFFERS][BUFFER_BYTES];
+    inverter inverter;
+    cnk_tokens tokens;
+    uint8_t out[SPLIT_BYTES_MAX];
+};
+
+/* ---- fields --------------------------------------------------------------------------------------------------------- */
+
+static run_field *field_add(cnk_run *r, uint32_t id, const token_value *v, uint16_t *slot) {
+    if (r->field_count == SPLIT_FIELDS_MAX) {
+        r->other.field.id = id;
+        r->other.marks = 0;
+        return &r->other;
+    }
+    run_field *f = &r->fields[r->field_count++];
+    *slot = (uint16_t)r->field_count;
+    *f = (run_field){.field = {id, v->part, {NULL, 0}}};
+    if (v->path.len >= SPLIT_NAME_BYTES_MAX) return f;
+    f->field.path = (cnk_text){memcpy(r->names + r->name_bytes, v->path.p, v->path.len), v->path.len};
+    r->name_bytes += (uint32_t)v->path.len;
+    return f;
+}
+
+static run_field *field_of(cnk_run *r, const token_value *v) {
+    const uint32_t id = cnk_field_id(v->part, v->path);
+    uint32_t at = id % FIELD_SLOTS;
+    while (r->field_slots[at] && r->fields[r->field_slots[at] - 1].field.id != id) at = (at + 1) % FIELD_SLOTS;
+    run_field *f = r->field_slots[at] ? &r->fields[r->field_slots[at] - 1] : field_add(r, id, v, &r->field_slots[at]);
+    if ((f->field.part != v->part || !cnk_text_equal(f->field.path, v->path)) && !INDEX_BUG(TRUSTS_FIELD)) {
+        f->field.path.p = NULL;
+        r->has_unnamed = true;
+    }
+    if (f->row != r->run.rows) f->position = f->marks = 0;
+    f->row = r->run.rows;
+    return f;
+}
+
+/* Sorts them by insertion, since qsort may allocate. */
+static void write_fields(cnk_run *r) {
+    for (uint32_t i = 1; i < r->field_count; i++) {
+        const run_field f = r->fields[i];
+        uint32_t at = i;
+        for (; at > 0 && r->fields[at - 1].field.id > f.field.id; at--) r->fields[at] = r->fields[at - 1];
+        r->fields[at] = f;
+    }
+    for (uint32_t i = 0; i < r->field_count; i++)
+        if (r->fields[i].field.path.p) cnk_split_write_field(&r->writer, &r->fields[i].field);
+}
+
+/* ---- records in ----------------------------------------------------------------------------------------------------- */
+
+static void set_short_term(index_term *term, uint64_t bytes, uint32_t field) {
+    cnk_store_le64(term->word.bytes, bytes);
+    memset(term->word.bytes + 8, 0, WORD_BYTES - 8);
+    term->field = field;
+}
+
+static void add_mark(cnk_run *r, index_mark mark, uint32_t field) {
+    set_short_term(cnk_inverter_add(&r->inverter, 0), mark, field);
+    if (field == FIELD_NONE) r->run.marks |= 1u << mark;
+}
+
+static void add_value(cnk_run *r, const token_value *v) {
+    const index_mark mark = v->kind == TOKEN_EMPTY ? MARK_EMPTY : MARK_VALUE;
+    run_field *f = field_of(r, v);
+    const uint32_t id = f->field.id, position = f->position;
+    const cnk_text *words = r->tokens.terms + v->first;
+    if (!(f->marks >> mark & 1)) add_mark(r, mark, id);
+    f->marks |= 1u << mark;
+    for (uint32_t i = 0, count = v->count; i < count; i++) {
+        index_term *term = cnk_inverter_add(&r->inverter, position + i);
+        if (words[i].len <= 8) /* tokens have padding */
+            set_short_term(term, cnk_load_le64(words[i].p) & UINT64_MAX >> (64 - 8 * words[i].len), id);
+        else
+            *term = (index_term){cnk_index_word(words[i]), id};
+    }
+    f->position += v->count + !INDEX_BUG(PHRASE_SPANS_VALUES);
+    if (v->kind == TOKEN_TEXT || v->kind == TOKEN_NUMBER)
+        cnk_chunks_put(r->chunks, v->part, v->path, v->text, r->tokens.has_pieces && !cnk_text_is_plain(v->text));
+}
+
+static void add_row(cnk_run *r, int64_t offset, int64_t timestamp) {
+    split_run *run = &r->run;
+    if (run->rows == 0)
+        run->offsets.from = offset;
+    else
+        run->gaps.len =
+            (uint64_t)(cnk_varint_put(r->gaps + run->gaps.len, (uint64_t)(offset - r->last_offset - 1)) - r->gaps);
+    if (timestamp < run->times.from_ms) run->times.from_ms = timestamp;
+    if (timestamp > run->times.to_ms) run->times.to_ms = timestamp;
+    r->lengths[run->rows++] = 0;
+    r->last_offset = offset;
+    r->last_is_unknown = false;
+    cnk_inverter_row(&r->inverter);
+    cnk_chunks_row(r->chunks, offset, timestamp);
+}
+
+static void mark_unknown(cnk_run *r) {
+    if (!r->last_is_unknown) add_mark(r, MARK_UNKNOWN, FIELD_NONE);
+    r->last_is_unknown = true;
+    cnk_chunks_doubt(r->chunks);
+}
+
+static void add_tokens(cnk_run *r, const cnk_record *record) {
+    const cnk_tokens *t = &r->tokens;
+    for (uint32_t i = 0; i < t->value_count; i++) add_value(r, &t->values[i]);
+    r->lengths[r->run.rows - 1] = (uint8_t)cnk_length_class(t->length);
+    if (t->has_pieces) add_mark(r, MARK_PIECES, FIELD_NONE);
+    if (!cnk_search_is_unreadable(record)) return;
+    add_mark(r, MARK_UNREADABLE, FIELD_NONE);
+    r->run.unreadable++;
+}
+
+static bool has_room(const cnk_run *r, uint32_t occurrences) {
+    return cnk_inverter_has_room(&r->inverter, occurrences + ROW_MARKS_MAX) && cnk_chunks_have_room(r->chunks);
+}
+
+bool cnk_run_add(cnk_run *r, const cnk_record *record) {
+    const uint64_t bytes = 16 + (uint64_t)(record->key_len > 0 ? record->key_len : 0) +
+                           (uint64_t)(record->value_len > 0 ? record->value_len : 0) + record->headers_len;
+    const cnk_tokens *t = &r->tokens;
+    if (r->text > 0 && r->text + bytes > CNK_RUN_TEXT_MAX) return false;
+    if (record->offset <= r->last_offset)
+        return cnk_run_add_unknown(r, r->begin); /* its batch numbers records wrongly */
+    const bool known = bytes <= CNK_RUN_RECORD_MAX && cnk_tokens_read(&r->tokens, record) &&
+                       t->term_count + t->value_count + ROW_MARKS_MAX <= INVERTER_TERMS_MAX;
+    if (!has_room(r, known ? t->term_count + t->value_count : 0)) return false;
+    add_row(r, record->offset, record->timestamp);
+    if (known)
+        add_tokens(r, record);
+    else
+        mark_unknown(r);
+    r->text += bytes;
+    return true;
+}
+
+bool cnk_run_add_unknown(cnk_run *r, int64_t offset) {
+    if (offset < r->begin) offset = r->begin;
+    if (offset > r->last_offset && !has_room(r, 0)) return false;
+    if (offset > r->last_offset) add_row(r, offset, r->run.rows > 0 ? r->run.times.to_ms : 0);
+    mark_unknown(r);
+    return true;
+}
+
+uint64_t cnk_run_text(const cnk_run *r) { return r->text; }
+
+void cnk_run_schemas_set(cnk_run *r, cnk_split_schemas schemas) {
+    r->schemas = schemas;
+    r->run.listed = true;
+}
+
+/* ---- a split out ---------------------------------------------------------------------------------------------------- */
+
+static void write_begin(cnk_run *r) {
+    split_writer *w = &r->writer;
+    *w = (split_writer){.lengths = r->lengths,
+                        .positions = r->positions,
+                        .dictionary_block_bytes = DICTIONARY_BLOCK_BYTES,
+                        .has_unnamed = r->has_unnamed,
+                        .schemas = r->schemas};
+    cnk_writer_fixed(&w->pages.out, r->out, sizeof r->out);
+    for (size_t i = 0; i < WRITER_BUFFERS; i++) cnk_writer_fixed(&w->buffers[i], r->buffers[i], BUFFER_BYTES);
+    if (r->run.rows == 0) return;
+    if (r->last_offset - r->run.offsets.from < r->run.rows) r->run.gaps.len = 0;
+    cnk_paged_write(&w->pages, r->lengths, r->run.rows);
+    cnk_paged_write(&w->pages, r->gaps, (size_t)r->run.gaps.len);
+    cnk_split_write_run(w, &r->run);
+    write_fields(r);
+}
+
+/* False: none was left. */
+static bool write_chunk(cnk_run *r) {
+    uint32_t name;
+    cnk_text bytes;
+    if (r->run.rows == 0 || !cnk_chunks_next(r->chunks, &name, &bytes)) return false;
+    cnk_split_write_chunk_bytes(&r->writer, bytes.p, bytes.len);
+    cnk_split_write_chunk_end(&r->writer, name, 0);
+    return true;
+}
+
+static void write_end(cnk_run *r, cnk_split_place place) {
+    place.offsets.from = r->begin;
+    place.text = r->text;
+    cnk_split_write_end(&r->writer, &place);
+    CNK_ASSERT(cnk_split_write_error(&r->writer) == 0);
+}
+
+bool cnk_run_finish(cnk_run *r, const cnk_split_place *place, cnk_text *ret) {
+    switch (r->stage) {
+    case STAGE_ADDING: write_begin(r); break;
+    case STAGE_TERMS:
+        if (!cnk_inverter_write(&r->inverter, &r->writer)) return false;
+        cnk_split_write_terms_end(&r->writer);
+        break;
+    case STAGE_CHUNKS:
+        if (write_chunk(r)) return false;
+        write_end(r, *place);
+        break;
+    case STAGE_DONE: *ret = (cnk_text){(const char *)r->out, r->writer.pages.out.len}; return true;
+    }
+    r->stage++;
+    return false;
+}
+
+/* ---- its life ------------------------------------------------------------------------------------------------------- */
+
+static cnk_run *run_new(bool is_sparse) {
+    cnk_run *r = cnk_pages_alloc(sizeof *r);
+    if (r && is_sparse) cnk_pages_make_sparse(r, sizeof *r);
+    if (r) r->chunks = cnk_chunks_new();
+    if (!r || !r->chunks) {
+        cnk_run_free(r);
+        return NULL;
+    }
+    if (is_sparse) cnk_chunks_make_sparse(r->chunks);
+    cnk_run_begin(r, 0);
+    return r;
+}
+
+cnk_run *cnk_run_new(void) { return run_new(false); }
+cnk_run *cnk_run_new_sparse(void) { return run_new(true); }
+
+void cnk_run_free(cnk_run *r) {
+    if (!r) return;
+    cnk_chunks_free(r->chunks);
+    cnk_pages_free(r, sizeof *r);
+}
+
+void cnk_run_begin(cnk_run *r, int64_t offset) {
+    r->begin = offset;
+    r->last_offset = offset - 1;
+    r->text = r->field_count = r->name_bytes = r->other.row = 0;
+    r->run = (split_run){.times = {INT64_MAX, INT64_MIN}};
+    r->has_unnamed = false;
+    r->schemas = (cnk_split_schemas){0};
+    r->stage = STAGE_ADDING;
+    memset(r->field_slots, 0, sizeof r->field_slots);
+    cnk_inverter_begin(&r->inverter);
+    cnk_chunks_begin(r->chunks);
+}

@@ -1,0 +1,70 @@
+/* See decoding.h. */
+#include "search/query/decoding.h"
+
+#include "schemas/decode/scan.h"
+
+typedef struct offered_field {
+    cnk_text name;
+    bool nested;
+} offered_field;
+
+/* Those of the aggregations and the order. False: a visit has returned false. */
+static bool visit_fields(const query_search *s, search_field_visit *visit, void *arg) {
+    return (!s->aggs || cnk_aggs_fields(s->aggs, visit, arg)) &&
+           (!s->page.order || cnk_order_fields(s->page.order, visit, arg));
+}
+
+static bool is_never_decoded(void *arg, const search_field *field, const search_leaf *leaf) {
+    (void)arg;
+    (void)leaf;
+    return !(SEARCH_DECODED_PARTS >> field->part & 1);
+}
+
+int cnk_query_decoding_begin(query_search *s) {
+    search_decoding *d = &s->decoding;
+    const cnk_meta_image *image = cnk_shard_image(s->rt->shards[0].broker);
+    d->for_matches = s->scorer || !visit_fields(s, is_never_decoded, NULL);
+    if (s->kind != SEARCH_VALUE)
+        d->wanted = d->for_matches || s->page.wanted > 0 || s->query->parts & SEARCH_DECODED_PARTS;
+    if (d->wanted) cnk_decode_session_begin(&d->session, s->rt->decode, false);
+    for (search_target *t = s->targets; d->session.decode && t < s->targets + s->target_count; t++) {
+        const cnk_meta_topic *topic = cnk_meta_topic_by_id(image, &t->topic_id);
+        const char *option = topic ? cnk_meta_topic_config(topic, CNK_DECODE_OPTION) : NULL;
+        t->has_all_types = cnk_decode_has_all_types(topic);
+        t->has_foreign_ids = cnk_decode_has_foreign_ids(image, topic);
+        if (t > s->targets && t[-1].topic.p == t->topic.p)
+            t->value_schema = t[-1].value_schema;
+        else if (option && !cnk_query_keep_text(s, cnk_text_of(option), &t->value_schema))
+            return CHRONIK_ENOMEM;
+    }
+    return 0;
+}
+
+static bool does_without(void *arg, const search_field *field, const search_leaf *leaf) {
+    const offered_field *offered = arg;
+    search_field two[2];
+    if (cnk_search_field_split(field, two) && !does_without(arg, &two[1], leaf)) return false;
+    return !cnk_decode_field_wants(field, leaf, offered->name, offered->nested);
+}
+
+static bool wants(const void *search, cnk_text name, bool nested) {
+    const query_search *s = search;
+    return cnk_decode_query_wants(s->query, name, nested) ||
+           !visit_fields(s, does_without, &(offered_field){name, nested});
+}
+
+void cnk_query_decoder_begin(query_search *s, const search_target *t, cnk_decoder *decoder) {
+    cnk_decoder_begin(decoder, &s->decoding.session, t->topic.p, t->value_schema.p, CNK_DECODE_ALL);
+    decoder->schemas.has_all_types = t->has_all_types;
+    decoder->schemas.has_foreign_ids = t->has_foreign_ids;
+    decoder->is_for_search = true;
+    decoder->wants = s->scorer ? NULL : wants; /* a score depends on the whole record's length */
+    decoder->wants_arg = s;
+}
+
+void cnk_query_decoding_note(query_search *s, search_target *t, const cnk_decoder *decoder) {
+    const cnk_decode_schemas *schemas = &decoder->schemas;
+    if (schemas->unavailable || (schemas->note[0] && !s->decoding.note[0]))
+        memcpy(s->decoding.note, schemas->note, sizeof schemas->note);
+    if (schemas->unavailable) t->lacks_schemas = true;
+}

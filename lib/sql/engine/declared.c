@@ -1,0 +1,118 @@
+/* A table's fields are a list by path, which also has nested ones. It is apart from the facts, since it decides no name. */
+#include "sql/engine/declared.h"
+
+#include "sql/engine/datum.h"
+#include "sql/engine/times.h"
+
+enum { FIELDS_MAX = 2000, DEPTH_MAX = 8 }; /* of the sample's members. Others leave as text */
+
+const sql_declared_field *cnk_sql_declared_field(const sql_table *t, const char *path) {
+    const sql_declared_field *it = t->declared && path ? t->declared->fields : NULL;
+    while (it && strcmp(it->path, path) != 0) it = it->next;
+    return it;
+}
+
+sql_declared_field *cnk_sql_declared_add(sql_budget *b, sql_table *t, cnk_text path) {
+    sql_declared *d = t->declared;
+    sql_declared_field **at = &d->fields;
+    while (*at && !((*at)->path[0] == path.p[0] && cnk_text_is(path, (*at)->path))) at = &(*at)->next;
+    if (*at || d->field_count == FIELDS_MAX) return *at;
+    const char *copy = cnk_sql_pool_text(b, &t->pool, path);
+    *at = copy ? cnk_sql_pool_take(b, &t->pool, sizeof **at) : NULL;
+    if (*at) (*at)->path = copy;
+    d->field_count++;
+    return *at;
+}
+
+/* Behind its date, a time without a zone has only digits and separators. */
+static bool has_zone(cnk_text time) {
+    for (size_t i = sizeof "2026-12-24"; i < time.len; i++)
+        if (!strchr("0123456789:., ", time.p[i])) return true;
+    return false;
+}
+
+sql_type cnk_sql_kind_of(cnk_sql_value value) {
+    const sql_type type = cnk_sql_datum_open(&value);
+    sql_spelled_time time;
+    if (type == SQL_TYPE_NUMBER) return value.type == CNK_SQL_INTEGER ? SQL_TYPE_INTEGER : SQL_TYPE_DECIMAL;
+    if (type != SQL_TYPE_TEXT || !cnk_sql_time_read(value.text, &time)) return type;
+    return !time.has_clock ? SQL_TYPE_DATE : has_zone(value.text) ? SQL_TYPE_TIMESTAMPTZ : SQL_TYPE_TIMESTAMP;
+}
+
+static sql_type kind_of_member(cnk_json_type type, cnk_text text) {
+    switch (type) {
+    case CNK_JSON_NULL: return SQL_TYPE_NULL;
+    case CNK_JSON_STRING: return cnk_sql_kind_of(cnk_sql_string(text));
+    case CNK_JSON_NUMBER:
+        return cnk_sql_value_of_number(text).type == CNK_SQL_INTEGER ? SQL_TYPE_INTEGER : SQL_TYPE_DECIMAL;
+    case CNK_JSON_TRUE:
+    case CNK_JSON_FALSE: return SQL_TYPE_BOOLEAN;
+    default: return SQL_TYPE_JSON;
+    }
+}
+
+/* Members inside a list have no path, so they are passed over. */
+void cnk_sql_declared_sample(sql_budget *b, sql_table *t, cnk_text value) {
+    char path[SQL_NAME_BYTES_MAX + 1];
+    size_t begins[DEPTH_MAX + 2] = {0}, open = 1; /* the objects up to this depth have a path */
+    cnk_json json;
+    cnk_json_open(&json, value.p, value.len);
+    for (cnk_json_type type; cnk_sql_work(b, 20) && (type = cnk_json_next(&json)) > CNK_JSON_END;) {
+        const size_t depth = (size_t)json.depth;
+        if (depth < open && depth > 0) open = depth;
+        if (type != CNK_JSON_NAME || depth != open || json.text.len == 0 ||
+            begins[depth] + json.text.len >= sizeof path)
+            continue;
+        const size_t len = begins[depth] + cnk_json_unescape(json.text, (uint8_t *)path + begins[depth]);
+        sql_declared_field *field =
+            cnk_sql_work(b, 2 * t->declared->field_count) ? cnk_sql_declared_add(b, t, (cnk_text){path, len}) : NULL;
+        type = cnk_json_next(&json);
+        if (field) field->kinds |= 1u << kind_of_member(type, json.text);
+        if (type != CNK_JSON_OBJECT || depth > DEPTH_MAX) continue;
+        path[len] = '.';
+        begins[++open] = len + 1;
+    }
+}
+
+void cnk_sql_declared_news(sql_budget *b, sql_table *t, cnk_text path, const sql_fact *fact) {
+    if (t->watches_star && !t->declared->left_out && !(fact && fact->is_shown))
+        t->declared->left_out = cnk_sql_pool_text(b, &t->pool, path);
+}
+
+sql_type cnk_sql_declared_type(const sql_table *t, size_t column) {
+    const sql_declared_field *field = cnk_sql_declared_field(t, t->columns[column].path);
+    return field ? field->type : SQL_TYPE_NULL;
+}
+
+bool cnk_sql_is_declared_uuid(const sql_table *t, size_t column) {
+    const sql_declared_field *field = cnk_sql_declared_field(t, t->columns[column].path);
+    return field && field->is_uuid;
+}
+
+static bool is_stated(const sql_declared_field *field) {
+    return field->stated && !(field->stated & (field->stated - 1));
+}
+
+unsigned cnk_sql_declared_kinds(const sql_declared_field *field) {
+    return field->type ? 1u << field->type : is_stated(field) ? field->stated : field->kinds & ~(1u << SQL_TYPE_NULL);
+}
+
+bool cnk_sql_is_base64(const sql_table *t, size_t column) {
+    const sql_declared_field *field = cnk_sql_declared_field(t, t->columns[column].path);
+    return field && field->stated == 1u << SQL_TYPE_BYTES && cnk_sql_declared_kinds(field) == field->stated;
+}
+
+sql_type cnk_sql_suggested_type(const sql_table *t, size_t column) {
+    enum { STRINGS = 1 << SQL_TYPE_TEXT | 1 << SQL_TYPE_DATE | 1 << SQL_TYPE_TIMESTAMP | 1 << SQL_TYPE_TIMESTAMPTZ };
+    const sql_declared_field *field = cnk_sql_declared_field(t, t->columns[column].path);
+    const unsigned kinds = field && !field->type && !field->is_refuted ? cnk_sql_declared_kinds(field) : 0;
+    if (!kinds || kinds == 1 << SQL_TYPE_INTEGER || kinds == 1 << SQL_TYPE_BOOLEAN) return SQL_TYPE_NULL;
+    return is_stated(field) || !(kinds & ~(unsigned)STRINGS) ? cnk_sql_type_of_kinds(kinds) : SQL_TYPE_NULL;
+}
+
+void cnk_sql_suggestion_refute(sql_table *t, const sql_column *way) {
+    if (way->how.use != SQL_USE_VALUE || way->how.to != cnk_sql_suggested_type(t, way->source)) return;
+    for (sql_declared_field *it = t->declared->fields; it; it = it->next)
+        it->is_refuted |= strcmp(it->path, way->path) == 0;
+    t->is_refuted = true;
+}

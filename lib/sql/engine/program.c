@@ -1,0 +1,187 @@
+/* text ─► parser ─► binder ─► typer ─► writer ─► SQLite */
+#include "sql/engine/program.h"
+
+#include <sqlite3.h>
+
+#include "platform/base/put.h"
+#include "sql/engine/binder.h"
+#include "sql/engine/calls.h"
+#include "sql/engine/convert.h"
+#include "sql/engine/decimal.h"
+#include "sql/engine/declared.h"
+#include "sql/engine/for_view.h"
+#include "sql/engine/own_fields.h"
+#include "sql/engine/parser.h"
+#include "sql/engine/reading.h"
+#include "sql/engine/rewrite.h"
+#include "sql/engine/sandbox.h"
+#include "sql/engine/typer.h"
+#include "sql/engine/system.h"
+
+enum { PLAN_DEPTH_MAX = 32 };
+
+/* Takes SQLite's code. An error that the budget already has is the cause, and stays. */
+static bool succeeds(sql_program *p, int rc) {
+    sql_budget *b = p->tree.budget;
+    if (rc == SQLITE_OK || rc == SQLITE_ROW || rc == SQLITE_DONE || !cnk_sql_ok(b)) return cnk_sql_ok(b);
+    if (rc == SQLITE_NOMEM) return cnk_sql_accept(b, CHRONIK_ENOMEM, NULL);
+    if (rc == SQLITE_TOOBIG)
+        return cnk_sql_fail(b, CHRONIK_EINVAL, "a value or a row is larger than %d MiB", CNK_SQL_VALUE_MAX >> 20);
+    const char *message = sqlite3_errmsg(p->db), *quote = strchr(message, '\'');
+    if (p->statement && quote && cnk_sql_system_hides_values())
+        return cnk_sql_fail(b, CHRONIK_EINVAL, "%.*s<text>", (int)(quote - message), message);
+    const char *at = p->statement ? NULL : cnk_sql_written_place(&p->written, sqlite3_error_offset(p->db));
+    return cnk_sql_refuse(&p->tree, at, "%s%s", message, at ? SQL_PLACE : "");
+}
+
+static bool translate(sql_program *p, const cnk_sql_request *r) {
+    sql_tree *t = &p->tree;
+    if (r->off & CNK_SQL_NO_PARSER) return cnk_sql_buffer_add(t->budget, &p->written.text, r->text.p, r->text.len + 1);
+    return cnk_sql_parse(t) && cnk_sql_view_begin(t) && cnk_sql_bind(t) && cnk_sql_view_end(t) &&
+           cnk_sql_own_fields_add(t) && cnk_sql_rewrite_qualify(t) &&
+           (t->dialect == CNK_SQL_UNTYPED || (cnk_sql_type_tree(t) && cnk_sql_rewrite_joins(t))) &&
+           cnk_sql_write(t, &p->written);
+}
+
+static bool add_runtime(sql_program *p) {
+    if (p->tree.dialect == CNK_SQL_UNTYPED) return true;
+    p->runtime = cnk_sql_runtime_new(p->tree.budget, p->tree.dialect == CNK_SQL_RELEASED);
+    return succeeds(p, p->runtime ? cnk_sql_runtime_attach(p->runtime, p->db) : SQLITE_NOMEM);
+}
+
+static bool compile(sql_program *p, sql_catalog *c, unsigned off) {
+    const char *text = (const char *)p->written.text.p, *rest;
+    const bool is_guarded = !(off & CNK_SQL_NO_READONLY);
+    cnk_sql_vtabs_init(&p->vtabs, c, &p->written, off);
+    return (!is_guarded || cnk_sql_sandbox_admits_text(c->budget, cnk_text_of(text))) &&
+           succeeds(p, cnk_sql_sandbox_open(c, off, &p->db)) && succeeds(p, cnk_sql_vtabs_declare(&p->vtabs, p->db)) &&
+           add_runtime(p) && succeeds(p, sqlite3_prepare_v2(p->db, text, -1, &p->statement, &rest)) &&
+           (!is_guarded || cnk_sql_sandbox_admits(c->budget, p->statement, rest));
+}
+
+static bool compile_behind(sql_program *p, const char *prefix, sqlite3_stmt **ret) {
+    char *text = sqlite3_mprintf("%s %s", prefix, (const char *)p->written.text.p);
+    const int rc = text ? sqlite3_prepare_v2(p->db, text, -1, ret, NULL) : SQLITE_NOMEM;
+    sqlite3_free(text);
+    return succeeds(p, rc);
+}
+
+static bool weigh(sql_program *p) {
+    sqlite3_stmt *steps = NULL;
+    const bool ok = compile_behind(p, "EXPLAIN", &steps) &&
+                    succeeds(p, cnk_sql_sandbox_weigh(p->tree.budget, steps, p->tree.text.len));
+    sqlite3_finalize(steps);
+    return ok;
+}
+
+static int bind_value(sqlite3_stmt *to, int place, const cnk_sql_value *v) {
+    if (v->type == CNK_SQL_NULL) return SQLITE_OK;
+    if (v->type == CNK_SQL_INTEGER) return sqlite3_bind_int64(to, place, v->integer);
+    if (v->type == CNK_SQL_REAL) return sqlite3_bind_double(to, place, v->real);
+    const char *p = v->text.p ? v->text.p : "";
+    if (v->type == CNK_SQL_BLOB) return sqlite3_bind_blob64(to, place, p, v->text.len, SQLITE_TRANSIENT);
+    return sqlite3_bind_text64(to, place, p, v->text.len, SQLITE_TRANSIENT, SQLITE_UTF8);
+}
+
+static bool bind_parameters(sql_program *p) {
+    const cnk_sql_value *values = (const cnk_sql_value *)p->written.values.p;
+    for (size_t i = 0; i < p->written.values.len / sizeof *values; i++)
+        if (!succeeds(p, bind_value(p->statement, (int)i + 1, &values[i]))) return false;
+    return true;
+}
+
+/* ---- columns -------------------------------------------------------------------------------------------------------- */
+
+static bool is_taken(const sql_program *p, const char *name) {
+    for (size_t i = 0; i < p->column_count; i++)
+        if (strcmp(p->headings[i].name, name) == 0) return true;
+    return false;
+}
+
+static const char *sampled_type(const sql_expr *e) {
+    while (e->kind == EXPR_RESULT || e->kind == EXPR_ALIAS || cnk_sql_is_only(e) ||
+           (e->kind == EXPR_COLUMN && e->from->query))
+        e = e->kind == EXPR_COLUMN ? e->from->query->first->results.at[e->number] : e->args.at[0];
+    const sql_table *table = e->kind == EXPR_COLUMN ? e->from->table : NULL;
+    return table && !table->columns[e->number].source ? cnk_sql_table_type(table, e->number) : "any";
+}
+
+static bool name_columns(sql_program *p) {
+    sql_tree *t = &p->tree;
+    const size_t count = t->query ? t->query->first->results.count : 0;
+    p->headings = cnk_sql_pool_take(t->budget, &t->pool, count * sizeof *p->headings);
+    p->row = cnk_sql_pool_take(t->budget, &t->pool, count * sizeof *p->row);
+    for (size_t i = 0; i < count && cnk_sql_ok(t->budget); i++) {
+        const char *label = cnk_sql_query_label(t->query, i), *name = label;
+        for (int n = 1; is_taken(p, name) && cnk_sql_work(t->budget, 5 * i); n++)
+            name = cnk_sql_tree_print(t, "%s:%d", label, n);
+        sql_expr *result = t->query->first->results.at[i];
+        const sql_function *f = cnk_sql_expr_value(result)->function;
+        const bool shows_real = f && f->flags & SQL_SHOWS_REAL && t->dialect != CNK_SQL_POSTGRES;
+        p->headings[p->column_count++] = (sql_heading){name, sampled_type(result), result->type, {0}, shows_real};
+    }
+    return cnk_sql_ok(t->budget);
+}
+
+static bool describe_results(sql_program *p) {
+    sql_tree *t = &p->tree;
+    if (!t->request->session) return true;
+    p->results = cnk_sql_pool_take(t->budget, &t->pool, p->column_count * sizeof *p->results);
+    for (size_t i = 0; i < p->column_count && cnk_sql_ok(t->budget); i++) p->results[i] = cnk_sql_shown_result(t, i);
+    return cnk_sql_ok(t->budget);
+}
+
+bool cnk_sql_program_make(sql_program *p, sql_catalog *c, const cnk_sql_request *r) {
+    p->tree = (sql_tree){.budget = c->budget, .catalog = c, .text = r->text, .dialect = r->dialect, .request = r};
+    return translate(p, r) && name_columns(p) && describe_results(p) && compile(p, c, r->off) &&
+           (sqlite3_stmt_isexplain(p->statement) || weigh(p)) && bind_parameters(p);
+}
+
+static void show(const sql_program *p, sql_heading *column, cnk_sql_value *v) {
+    const sql_shape shape = cnk_sql_show(p->tree.budget, column->type, v, &column->room);
+    if (column->shows_real) *v = cnk_sql_prefer_real(*v);
+    if (shape != SQL_SHAPE_PLAIN && (p->tree.request->keeps_types || p->tree.dialect == CNK_SQL_POSTGRES))
+        v->form = shape == SQL_SHAPE_BOOLEAN ? CNK_SQL_AS_BOOLEAN : CNK_SQL_AS_JSON;
+}
+
+bool cnk_sql_program_step(sql_program *p) {
+    const int rc = sqlite3_step(p->statement);
+    if (!succeeds(p, rc) || rc != SQLITE_ROW) return false;
+    for (size_t i = 0; i < p->column_count; i++) {
+        p->row[i] = cnk_sql_value_from(sqlite3_column_value(p->statement, (int)i));
+        if (p->runtime && !p->results) show(p, &p->headings[i], &p->row[i]);
+    }
+    if (p->tree.own_fields && cnk_sql_ok(p->tree.budget)) cnk_sql_own_fields_mark(&p->tree, p->row);
+    return cnk_sql_ok(p->tree.budget);
+}
+
+/* A row of the plan has its id, its parent's id, and its text in the fourth column. */
+static int put_plan(sql_program *p, sqlite3_stmt *plan, cnk_writer *to) {
+    int parents[PLAN_DEPTH_MAX], depth = 0, rc;
+    while ((rc = sqlite3_step(plan)) == SQLITE_ROW) {
+        while (depth > 0 && parents[depth - 1] != sqlite3_column_int(plan, 1)) depth--;
+        cnk_putf(to, "%*s", 2 * depth, "");
+        cnk_sql_vtabs_explain(&p->vtabs, cnk_sql_bytes_from(sqlite3_column_value(plan, 3)).p, to);
+        cnk_put(to, "\n");
+        if (depth < PLAN_DEPTH_MAX) parents[depth++] = sqlite3_column_int(plan, 0);
+    }
+    return rc;
+}
+
+void cnk_sql_program_explain(sql_program *p, cnk_writer *to) {
+    sqlite3_stmt *plan = NULL;
+    if (compile_behind(p, "EXPLAIN QUERY PLAN", &plan) && succeeds(p, put_plan(p, plan, to)))
+        cnk_sql_accept(p->tree.budget, to->error, NULL);
+    sqlite3_finalize(plan);
+}
+
+void cnk_sql_program_free(sql_program *p) {
+    sqlite3_finalize(p->statement);
+    sqlite3_close(p->db);
+    cnk_sql_runtime_free(p->runtime);
+    for (size_t i = 0; i < p->column_count; i++) cnk_sql_buffer_free(p->tree.budget, &p->headings[i].room);
+    cnk_sql_vtabs_free(&p->vtabs);
+    cnk_sql_written_free(p->tree.budget, &p->written);
+    cnk_sql_pool_free(p->tree.budget, &p->tree.pool);
+    *p = (sql_program){0};
+}

@@ -1,0 +1,339 @@
+/* Turns records into packed rows, on any thread. A probe is a reader with a table of its own. */
+#include "sql/engine/decimal.h"
+#include "sql/engine/fields.h"
+#include "sql/engine/grid.h"
+#include "sql/engine/guess.h"
+#include "sql/engine/reading.h"
+#include "sql/engine/times.h"
+#include "sql/engine/ways.h"
+
+typedef struct way {
+    uint16_t column, source;
+    unsigned keeps; /* as cnk_sql_reading_keeps */
+    sql_buffer room;
+} way;
+
+struct cnk_sql_reader {
+    const sql_scan *scan;
+    bool wants[SQL_FIRST_FIELD];
+    bool has_fields, reads_json; /* it may also read JSON only to watch for names */
+    sql_fields fields;
+    cnk_writer headers;
+    way *ways;
+    size_t way_count;
+    uint8_t nulls[SQL_COLUMNS_MAX / 8];
+    cnk_sql_piece piece;
+    cnk_sql_value row[];
+};
+
+struct cnk_sql_probe {
+    sql_table table;
+    sql_scan scan;
+    sql_pool pool;
+    sql_buffer key;
+    cnk_sql_reader *reader;
+};
+
+static bool want(cnk_sql_reader *r, uint16_t column) {
+    const sql_column *about = &r->scan->table->columns[column];
+    if (about->source) {
+        r->ways[r->way_count++] = (way){column, about->source, cnk_sql_reading_keeps(about->how), {0}};
+        column = about->source;
+    }
+    r->has_fields |= column >= SQL_FIRST_FIELD;
+    if (column >= SQL_FIRST_FIELD)
+        return cnk_sql_fields_want(&r->fields, cnk_text_of(r->scan->table->columns[column].path), &r->row[column]);
+    r->wants[column] = true;
+    return true;
+}
+
+static bool is_news(const void *table, cnk_text path, bool is_nested) {
+    return cnk_sql_is_watched(table, path, is_nested);
+}
+
+static bool watch(cnk_sql_reader *r, const sql_table *t) {
+    r->fields.is_news = is_news;
+    r->fields.arg = t;
+    for (size_t i = 0; i < t->watch_count; i++)
+        if (!cnk_sql_fields_want(&r->fields, cnk_text_of(t->watches[i].name), NULL)) return false;
+    for (size_t i = SQL_FIRST_FIELD; t->watches_star && i < t->column_count; i++) {
+        if (t->columns[i].source) continue;
+        sql_field *field = cnk_sql_fields_want(&r->fields, cnk_text_of(t->columns[i].path), NULL);
+        if (!field) return false;
+        field->is_known = t->columns[i].is_known;
+    }
+    return true;
+}
+
+int cnk_sql_reader_new(const cnk_sql_scan *about, cnk_sql_reader **ret_reader) {
+    const sql_scan *scan = (const sql_scan *)about;
+    const sql_table *t = scan->table;
+    cnk_sql_reader *r = cnk_calloc(1, sizeof *r + t->column_count * sizeof *r->row);
+    if (!r) return CHRONIK_ENOMEM;
+    r->scan = scan;
+    r->row[SQL_TOPIC] = cnk_sql_text(t->about.topic, strlen(t->about.topic));
+    r->row[SQL_PARTITION] = r->row[SQL_OFFSET] = r->row[SQL_TIMESTAMP] = r->row[SQL_MARK] = cnk_sql_integer(0);
+    cnk_writer_growing(&r->headers, 0);
+    r->fields.is_typed = t->is_typed;
+    r->ways = cnk_calloc(scan->columns.count + 1, sizeof *r->ways);
+    bool ok = r->ways && want(r, t->time);
+    for (size_t i = 0; ok && i < scan->columns.count; i++) ok = want(r, scan->columns.at[i]);
+    if (ok && (t->watch_count || t->watches_star)) ok = watch(r, t);
+    r->reads_json = r->has_fields || r->fields.is_news;
+    if (!ok) {
+        cnk_sql_reader_free(r);
+        return CHRONIK_ENOMEM;
+    }
+    *ret_reader = r;
+    return 0;
+}
+
+static int read_headers(cnk_sql_reader *r, const cnk_record *record) {
+    cnk_writer *to = &r->headers;
+    cnk_reader from = cnk_record_headers(record);
+    to->len = 0;
+    cnk_write_u8(to, '{');
+    for (cnk_record_header h; cnk_record_header_next(&from, &h) == 1;) {
+        const cnk_sql_value value = cnk_sql_value_of_bytes(h.value, (size_t)h.value_len);
+        if (to->len > 1) cnk_write_u8(to, ',');
+        cnk_json_write(to, h.key, (size_t)h.key_len);
+        cnk_write_u8(to, ':');
+        cnk_sql_value_put(&value, to);
+    }
+    cnk_write_u8(to, '}');
+    r->row[SQL_HEADERS] = cnk_sql_text(to->data, to->len);
+    return to->error;
+}
+
+/* A reader that only watches for exact top-level names need not read the records that lack them. */
+static bool may_have_news(const sql_table *t, const cnk_record *record) {
+    const cnk_text bytes = {(const char *)record->value, record->value ? (size_t)record->value_len : 0};
+    for (const sql_watch *w = t->watches; !t->watches_star && w < t->watches + t->watch_count; w++)
+        if (w->in_any_case || strchr(w->name, '.') || cnk_sql_fields_may_name(bytes, cnk_text_of(w->name))) return true;
+    return t->watches_star;
+}
+
+static int read_fields(cnk_sql_reader *r, const cnk_record *record) {
+    if (!r->has_fields && !may_have_news(r->scan->table, record)) return 0;
+    const int rc = cnk_sql_fields_read(&r->fields, (cnk_text){(const char *)record->value, (size_t)record->value_len});
+    r->piece.not_json += rc == 0 && record->value && r->has_fields;
+    for (const sql_field *f = r->fields.first; f; f = f->next) {
+        if (f->found) r->piece.seen[f->value - r->row] |= cnk_sql_traits_of(f->value);
+        if (f->was_rounded) r->piece.outcomes[f->value - r->row] |= 1 << SQL_ROUNDED;
+    }
+    return rc;
+}
+
+static void list_nulls(cnk_sql_reader *r) {
+    size_t len = 0;
+    memset(r->nulls, 0, sizeof r->nulls);
+    for (const sql_field *f = r->fields.first; f; f = f->next) {
+        if (!f->found || f->value->type != CNK_SQL_NULL) continue;
+        const size_t column = (size_t)(f->value - r->row);
+        r->nulls[column / 8] |= (uint8_t)(1u << column % 8);
+        if (column / 8 >= len) len = column / 8 + 1;
+    }
+    r->row[SQL_NULLS] =
+        (cnk_sql_value){.type = len ? CNK_SQL_BLOB : CNK_SQL_NULL, .text = {(const char *)r->nulls, len}};
+}
+
+static int fill_ways(cnk_sql_reader *r) {
+    for (way *it = r->ways; it < r->ways + r->way_count; it++) {
+        if (it->keeps >> r->row[it->source].type & 1) {
+            cnk_sql_value_copy(&r->row[it->column], &r->row[it->source]);
+            continue;
+        }
+        const int outcomes = cnk_sql_way_fill(r->scan->table, it->column, r->row, &it->room);
+        if (outcomes < 0) return outcomes;
+        r->piece.outcomes[it->column] |= (uint8_t)outcomes;
+        const sql_column *about = &r->scan->table->columns[it->column];
+        /* The text "0.5" has a fraction too. */
+        if (r->row[it->column].type == CNK_SQL_REAL &&
+            (about->how.to == SQL_TYPE_NUMBER || about->how.to == SQL_TYPE_AMOUNT))
+            r->piece.seen[about->source] |= 1 << CNK_SQL_REAL;
+    }
+    return 0;
+}
+
+static bool read_time(cnk_sql_reader *r, int64_t *ret_ms) {
+    const sql_table *t = r->scan->table;
+    cnk_sql_value v = r->row[t->time];
+    const bool is_number = v.type != CNK_SQL_TEXT || cnk_sql_reads_as_number(v.text);
+    if (t->in_seconds) {
+        int64_t micros;
+        if (v.type == CNK_SQL_TEXT && !cnk_sql_number_read(v.text, &v, &(bool){false})) return false;
+        if (!cnk_sql_is_number(&v) || !cnk_sql_time_of_number(&v, 1000000, &micros)) return false;
+        v = cnk_sql_integer(cnk_sql_floor(micros, 1000) / 1000);
+    }
+    if (!cnk_sql_value_time(&v, ret_ms)) return false;
+    r->piece.has_odd_times |= is_number && t->time >= SQL_FIRST_FIELD && cnk_sql_time_is_odd(*ret_ms);
+    return true;
+}
+
+/* 1; 0: the table has no row for the record; ENOMEM. */
+static int read_row(cnk_sql_reader *r, int32_t partition, const cnk_record *record, const cnk_record *decoded) {
+    const sql_table *t = r->scan->table;
+    cnk_sql_value *row = r->row;
+    row[SQL_PARTITION].integer = partition;
+    row[SQL_OFFSET].integer = record->offset;
+    row[SQL_TIMESTAMP].integer = record->timestamp;
+    if (r->wants[SQL_KEY]) row[SQL_KEY] = cnk_sql_value_of_bytes(record->key, (size_t)record->key_len);
+    if (r->wants[SQL_VALUE]) row[SQL_VALUE] = cnk_sql_value_of_bytes(record->value, (size_t)record->value_len);
+    if (r->wants[SQL_DECODED_KEY])
+        row[SQL_DECODED_KEY] = cnk_sql_value_of_bytes(decoded->key, (size_t)decoded->key_len);
+    if (r->wants[SQL_DECODED_VALUE])
+        row[SQL_DECODED_VALUE] = cnk_sql_value_of_bytes(decoded->value, (size_t)decoded->value_len);
+    if (r->wants[SQL_HEADERS] && read_headers(r, record) < 0) return CHRONIK_ENOMEM;
+    if (r->reads_json && read_fields(r, decoded) < 0) return CHRONIK_ENOMEM;
+    if (r->wants[SQL_NULLS]) list_nulls(r);
+    if (t->about.kind == CNK_SQL_TOPIC) return 1;
+    if (t->about.kind == CNK_SQL_LATEST) {
+        row[SQL_MARK].integer = !record->value;
+        return record->key != NULL;
+    }
+    const bool has_time = (t->time != SQL_TIMESTAMP || record->timestamp != -1) && read_time(r, &row[SQL_MARK].integer);
+    r->piece.timeless += !has_time;
+    return has_time;
+}
+
+/* SQLite may turn a text into a number before it compares, so such pairs are left to it. */
+static bool may_pass(const sql_condition *filter, const cnk_sql_value *v) {
+    if (v->type == CNK_SQL_NULL) return false;
+    if (cnk_sql_is_number(v) != cnk_sql_is_number(&filter->value) || cnk_sql_is_mark(v)) return true;
+    const int order = cnk_sql_value_compare(v, &filter->value);
+    if (filter->accepts & (order < 0 ? SQL_LESS : order > 0 ? SQL_GREATER : SQL_EQUAL)) return true;
+    return filter->accepts != SQL_EQUAL && v->type == CNK_SQL_TEXT && cnk_sql_reads_as_number(v->text);
+}
+
+/* The run of one window also reads records of others. */
+static bool is_in_cut(const sql_table *t, int64_t ms) {
+    const cnk_sql_table *a = &t->about;
+    if (t->window_end_min != t->window_end_max || !cnk_sql_has_windows(t)) return true;
+    const cnk_sql_grid grid = {a->step_ms, a->offset_ms, a->zone};
+    return ms < t->window_end_max && ms >= cnk_sql_grid_move(grid, t->window_end_max, -a->size_ms / a->step_ms);
+}
+
+/* This comes before the rows are grouped or joined, since each mark differs from all others. A record counts once. */
+static void null_marks(cnk_sql_reader *r) {
+    bool has_marks = false;
+    for (const way *it = r->ways; it < r->ways + r->way_count; it++) {
+        if (!cnk_sql_is_mark(&r->row[it->column])) continue;
+        r->row[it->column] = (cnk_sql_value){0};
+        has_marks = true;
+    }
+    r->piece.unreadable += has_marks && is_in_cut(r->scan->table, r->row[SQL_MARK].integer);
+}
+
+int cnk_sql_reader_add(cnk_sql_reader *r, int32_t partition, const cnk_record *record, const cnk_record *decoded) {
+    const sql_scan *scan = r->scan;
+    if (record->timestamp < scan->about.timestamp_min || record->timestamp > scan->about.timestamp_max) return 0;
+    const int rc = read_row(r, partition, record, decoded);
+    if (rc <= 0) return rc;
+    if (fill_ways(r) < 0) return CHRONIK_ENOMEM;
+    for (size_t i = 0; i < scan->filter_count; i++)
+        if (!may_pass(&scan->filters[i], &r->row[scan->filters[i].column])) return 0;
+    if (scan->table->nulls_unreadable) null_marks(r);
+    const size_t len = r->piece.rows.len;
+    if (!cnk_sql_pack(NULL, &r->piece.rows, r->row, scan->columns)) {
+        r->piece.rows.len = len;
+        return CHRONIK_ENOMEM;
+    }
+    r->piece.row_count++;
+    return 0;
+}
+
+unsigned cnk_sql_reader_decodes(const cnk_sql_reader *r) {
+    return (r->wants[SQL_DECODED_KEY] ? 1u : 0) | (r->wants[SQL_DECODED_VALUE] || r->reads_json ? 2u : 0);
+}
+
+bool cnk_sql_reader_wants(const cnk_sql_reader *r, cnk_text name) {
+    for (const sql_field *f = r->fields.first; f; f = f->next)
+        if (cnk_text_equal(f->path, name)) return true;
+    return r->wants[SQL_DECODED_VALUE] || cnk_sql_is_watched(r->scan->table, name, false);
+}
+
+size_t cnk_sql_reader_bytes(const cnk_sql_reader *r) { return r->piece.rows.len; }
+
+int cnk_sql_reader_take(cnk_sql_reader *r, cnk_sql_piece **ret_piece) {
+    cnk_sql_piece *piece = cnk_memdup(&r->piece, sizeof *piece);
+    if (!piece) return CHRONIK_ENOMEM;
+    memset(&r->piece, 0, sizeof r->piece);
+    piece->news = r->fields.news;
+    r->fields.news = (sql_buffer){0};
+    *ret_piece = piece;
+    return 0;
+}
+
+void cnk_sql_reader_free(cnk_sql_reader *r) {
+    if (!r) return;
+    cnk_sql_fields_free(&r->fields);
+    cnk_writer_free(&r->headers);
+    for (size_t i = 0; i < r->way_count; i++) cnk_sql_buffer_free(NULL, &r->ways[i].room);
+    cnk_free(r->ways);
+    cnk_sql_buffer_free(NULL, &r->piece.rows);
+    cnk_free(r);
+}
+
+size_t cnk_sql_piece_bytes(const cnk_sql_piece *piece) { return sizeof *piece + piece->rows.size + piece->news.size; }
+
+void cnk_sql_piece_free(cnk_sql_piece *piece) {
+    if (!piece) return;
+    cnk_sql_buffer_free(NULL, &piece->rows);
+    cnk_sql_buffer_free(NULL, &piece->news);
+    cnk_free(piece);
+}
+
+static bool copy_table(cnk_sql_probe *probe, const sql_table *from) {
+    sql_table *t = &probe->table;
+    *t = (sql_table){.about = {.kind = from->about.kind},
+                     .column_count = from->column_count,
+                     .is_typed = from->is_typed,
+                     .in_seconds = from->in_seconds,
+                     .time = from->time,
+                     .key_count = from->key_count};
+    memcpy(t->keys, from->keys, sizeof t->keys);
+    t->about.topic = cnk_sql_pool_text(NULL, &probe->pool, cnk_text_of(from->about.topic));
+    t->columns = cnk_sql_pool_take(NULL, &probe->pool, t->column_count * sizeof *t->columns);
+    if (!t->about.topic || !t->columns) return false;
+    for (size_t i = SQL_FIRST_FIELD; i < t->column_count; i++) {
+        t->columns[i].path = cnk_sql_pool_text(NULL, &probe->pool, cnk_text_of(from->columns[i].path));
+        if (!t->columns[i].path) return false;
+    }
+    probe->scan = cnk_sql_scan_of(t, (sql_columns){t->keys, t->key_count});
+    return true;
+}
+
+int cnk_sql_probe_new(const cnk_sql_table *table, cnk_sql_probe **ret_probe) {
+    cnk_sql_probe *probe = cnk_calloc(1, sizeof *probe);
+    if (!probe || !copy_table(probe, (const sql_table *)table) ||
+        cnk_sql_reader_new(&probe->scan.about, &probe->reader) < 0) {
+        cnk_sql_probe_free(probe);
+        return CHRONIK_ENOMEM;
+    }
+    *ret_probe = probe;
+    return 0;
+}
+
+int cnk_sql_probe_read(cnk_sql_probe *probe, int32_t partition, const cnk_record *record, const cnk_record *decoded,
+                       int64_t *ret_ms, cnk_text *ret_key) {
+    const sql_columns keys = probe->scan.columns;
+    cnk_sql_value *row = probe->reader->row;
+    const int rc = read_row(probe->reader, partition, record, decoded);
+    if (rc <= 0) return rc;
+    for (size_t i = 0; i < keys.count; i++) row[keys.at[i]] = cnk_sql_value_canonical(row[keys.at[i]]);
+    probe->key.len = 0;
+    if (!cnk_sql_pack(NULL, &probe->key, row, keys)) return CHRONIK_ENOMEM;
+    *ret_ms = row[SQL_MARK].integer;
+    *ret_key = (cnk_text){keys.count ? (const char *)probe->key.p : "", probe->key.len};
+    return 1;
+}
+
+unsigned cnk_sql_probe_decodes(const cnk_sql_probe *probe) { return cnk_sql_reader_decodes(probe->reader); }
+
+void cnk_sql_probe_free(cnk_sql_probe *probe) {
+    if (!probe) return;
+    cnk_sql_reader_free(probe->reader);
+    cnk_sql_buffer_free(NULL, &probe->key);
+    cnk_sql_pool_free(NULL, &probe->pool);
+    cnk_free(probe);
+}

@@ -1,0 +1,124 @@
+/* The newest records give a table its first facts, and so the columns of `*`. */
+#include "sql/engine/sample.h"
+
+#include "sql/engine/declared.h"
+#include "sql/engine/feed.h"
+#include "sql/engine/fields.h"
+#include "sql/engine/guess.h"
+#include "sql/engine/pg_types.h"
+
+static unsigned type_bit(cnk_json_type type, cnk_text text) {
+    switch (type) {
+    case CNK_JSON_NULL: return 1 << CNK_SQL_NULL;
+    case CNK_JSON_STRING: return 1 << CNK_SQL_TEXT;
+    case CNK_JSON_NUMBER: return 1u << cnk_sql_value_of_number(text).type;
+    case CNK_JSON_TRUE:
+    case CNK_JSON_FALSE: return 1 << CNK_SQL_INTEGER;
+    default: return 1 << CNK_SQL_BLOB;
+    }
+}
+
+static uint16_t traits_of(cnk_json_type type, cnk_text text) {
+    cnk_sql_value v = {.type = CNK_SQL_BLOB, .text = {type == CNK_JSON_TRUE || type == CNK_JSON_FALSE ? "t" : "{", 1}};
+    if (type == CNK_JSON_STRING) v = cnk_sql_text(text.p, text.len);
+    if (type == CNK_JSON_NUMBER) v = cnk_sql_value_of_number(text);
+    if (type == CNK_JSON_NULL) v.type = CNK_SQL_NULL;
+    return cnk_sql_traits_of(&v);
+}
+
+static void show_members(sql_budget *b, sql_table *t, cnk_text valid) {
+    uint8_t room[6 * SQL_NAME_BYTES_MAX];
+    cnk_json json;
+    cnk_json_open(&json, valid.p, valid.len);
+    for (cnk_json_type type; cnk_sql_work(b, 20 + 2 * t->fact_count) && (type = cnk_json_next(&json)) > CNK_JSON_END;) {
+        if (type != CNK_JSON_NAME || json.depth != 1) continue;
+        cnk_text name = json.text;
+        if (json.escaped && name.len <= sizeof room)
+            name = (cnk_text){(const char *)room, cnk_json_unescape(name, room)};
+        type = cnk_json_next(&json);
+        sql_fact *fact = cnk_sql_fact_show(b, t, name);
+        if (!fact) continue;
+        fact->sampled |= (uint8_t)type_bit(type, json.text);
+        fact->traits |= traits_of(type, json.text);
+    }
+}
+
+typedef struct sampling {
+    sql_feed feed;
+    sql_table *table;
+} sampling;
+
+static void take_type(const cnk_sql_scan *scan, cnk_text path, const char *type) {
+    const sampling *s = (const sampling *)((const char *)scan - offsetof(sampling, feed.scan.about));
+    sql_lexer l = cnk_sql_lex(cnk_text_of(type));
+    if (!cnk_sql_work(s->feed.budget, 2 * s->table->declared->field_count)) return;
+    sql_declared_field *field = cnk_sql_declared_add(s->feed.budget, s->table, path);
+    if (field) field->stated |= 1u << cnk_sql_pg_type_take(&l)->type;
+}
+
+static void read_sample(sql_budget *b, sql_table *t) {
+    static const uint16_t value = SQL_DECODED_VALUE;
+    /* Readers get a table of their own, since `t` grows while they run. */
+    sql_column columns[SQL_FIRST_FIELD] = {0};
+    sql_table plain = {.about = {.topic = t->about.topic}, .columns = columns, .column_count = SQL_FIRST_FIELD};
+    sampling s = {{.budget = b, .scan = cnk_sql_scan_of(&plain, (sql_columns){&value, 1})}, t};
+    sql_feed *feed = &s.feed;
+    cnk_sql_value row[SQL_FIRST_FIELD] = {0};
+    sql_fields none = {0};
+    feed->scan.about.sample = true;
+    if (t->declared) feed->scan.about.take_type = take_type;
+    if (!cnk_sql_feed_open(feed)) return;
+    while (cnk_sql_feed_next(feed, row)) {
+        const int rc = row[value].type == CNK_SQL_NULL ? 0 : cnk_sql_fields_read(&none, row[value].text);
+        if (!cnk_sql_accept(b, rc, NULL) || rc != 1) continue;
+        show_members(b, t, cnk_sql_behind_schema(row[value].text));
+        if (t->declared) cnk_sql_declared_sample(b, t, cnk_sql_behind_schema(row[value].text));
+    }
+    cnk_sql_fields_free(&none);
+    cnk_sql_feed_close(feed);
+}
+
+bool cnk_sql_sample(sql_budget *b, sql_table *t) {
+    const char *name;
+    if (!b->host->field) read_sample(b, t);
+    for (size_t i = 0; b->host->field && (name = b->host->field(b->arg, t->about.topic, i)) != NULL; i++)
+        (void)cnk_sql_fact_show(b, t, cnk_text_of(name));
+    const char **fields = cnk_sql_pool_take(b, &t->pool, t->fact_count * sizeof *fields);
+    for (size_t i = 0; fields && i < t->fact_count; i++) fields[i] = t->facts[i].path;
+    t->about.fields = fields;
+    t->about.field_count = t->fact_count;
+    return cnk_sql_ok(b);
+}
+
+/* The option's columns are the table's first facts, and the only ones that `*` shows. */
+bool cnk_sql_sample_declared(const sql_catalog *c, sql_table *t) {
+    sql_budget *b = c->budget;
+    cnk_sql_topic topic = {0};
+    cnk_text name;
+    const sql_pg_type *type;
+    for (size_t i = 0; b->host->describe(b->arg, i, &topic) && strcmp(topic.name, t->about.topic) != 0;) i++;
+    t->declared = cnk_sql_pool_take(b, &t->pool, sizeof *t->declared);
+    if (!t->declared) return false;
+    if (c->only_lists && !topic.is_readable) return true;
+    for (sql_lexer l = cnk_sql_lex(cnk_text_of(topic.columns)); cnk_sql_declaration_take(&l, &name, &type);) {
+        sql_declared_field *field = cnk_sql_fact_show(b, t, name) ? cnk_sql_declared_add(b, t, name) : NULL;
+        if (!field) continue;
+        field->type = type->type;
+        field->is_uuid = type->oid == SQL_OID_UUID;
+    }
+    const size_t count = t->fact_count;
+    if (!cnk_sql_ok(b) || (count > 0 && c->only_lists)) return cnk_sql_ok(b);
+    if (!cnk_sql_sample(b, t) || count == 0) return cnk_sql_ok(b);
+    for (size_t i = count; i < t->fact_count; i++) t->facts[i].is_shown = false;
+    t->shown_count = count;
+    t->lacks_fields = false;
+    return true;
+}
+
+bool cnk_sql_survey(sql_budget *b, sql_table *t) {
+    sql_feed feed = {.budget = b, .scan = cnk_sql_scan_of(t, (sql_columns){NULL, 0})};
+    if (!cnk_sql_feed_open(&feed)) return false;
+    while (cnk_sql_feed_refill(&feed)) feed.rows_left = 0;
+    cnk_sql_feed_close(&feed);
+    return cnk_sql_ok(b) && cnk_sql_guesses_end(b, t);
+}

@@ -1,0 +1,14 @@
+/* Reads a table only to learn which fields it has. */
+#ifndef CNK_SQL_SAMPLE_H
+#define CNK_SQL_SAMPLE_H
+
+#include "sql/engine/catalog.h"
+
+/* Reads the newest records of a new table, or asks the host for its fields. */
+bool cnk_sql_sample(sql_budget *b, sql_table *t);
+/* Does the same in a session, where the topic's option sql.columns comes first. */
+bool cnk_sql_sample_declared(const sql_catalog *c, sql_table *t);
+/* Reads the table until a record refutes a guess, which fails. At the end, the watched fields are known to be absent. */
+bool cnk_sql_survey(sql_budget *b, sql_table *t);
+
+#endif

@@ -1,0 +1,100 @@
+/* The authorizer, the limits, and the checks of a statement. */
+#include "sql/engine/sandbox.h"
+
+#include <sqlite3.h>
+
+#include "sql/engine/convert.h"
+#include "sql/engine/datum.h"
+#include "sql/engine/functions.h"
+#include "sql/engine/runtime.h"
+#include "sql/engine/lexer.h"
+#include "sql/engine/ways.h"
+
+enum { EXPRESSION_DEPTH_MAX = 400, PARAMETERS_MAX = 32766, ARGUMENTS_MAX = 127, PROGRESS_STEPS = 16, STEP_NS = 10 };
+enum { COPY_NS_PER_KIB = 250, SCAN_NS_PER_KIB = 8000 }; /* the most that one step takes for a value */
+
+static bool refuse(sql_budget *b) {
+    return cnk_sql_fail(b, CHRONIK_EINVAL, "a query is one SELECT. To change a topic, produce to it");
+}
+
+bool cnk_sql_sandbox_admits_text(sql_budget *b, cnk_text text) {
+    const sql_lexer l = cnk_sql_lex(text);
+    return cnk_sql_lex_sees(l, "SELECT") || cnk_sql_lex_sees(l, "WITH") || cnk_sql_lex_sees(l, "VALUES") || refuse(b);
+}
+
+bool cnk_sql_sandbox_admits(sql_budget *b, sqlite3_stmt *statement, const char *rest) {
+    return (sqlite3_stmt_readonly(statement) && cnk_sql_lex(cnk_text_of(rest)).kind == SQL_END) || refuse(b);
+}
+
+static bool may_read(const sql_catalog *c, const char *table, const char *column) {
+    if (cnk_sql_catalog_find(c, table) || !sqlite3_stricmp(table, "json_each") || !sqlite3_stricmp(table, "json_tree"))
+        return true;
+    /* count(*) names no column, and its table may be one of WITH. */
+    return !column[0] && sqlite3_strnicmp(table, "pragma_", 7) != 0 && sqlite3_strnicmp(table, "sqlite_", 7) != 0;
+}
+
+static int authorize(void *catalog, int action, const char *first, const char *second, const char *database,
+                     const char *view) {
+    (void)database, (void)view;
+    if (((const sql_catalog *)catalog)->is_declaring) return SQLITE_OK;
+    /* Declaring json_each compiles an update of the empty schema, which never runs. */
+    if ((action == SQLITE_UPDATE || action == SQLITE_READ) && strcmp(first, "sqlite_master") == 0) return SQLITE_IGNORE;
+    const bool allowed =
+        action == SQLITE_SELECT || action == SQLITE_RECURSIVE ||
+        (action == SQLITE_READ && may_read(catalog, first, second)) ||
+        (action == SQLITE_FUNCTION && (cnk_sql_function_is_offered(second) || cnk_sql_runtime_has(second) ||
+                                       strcmp(second, SQL_CHECK_FUNCTION) == 0));
+    return allowed ? SQLITE_OK : SQLITE_DENY;
+}
+
+static int on_progress(void *arg) {
+    sql_budget *b = arg;
+    return !cnk_sql_work(b, PROGRESS_STEPS * (STEP_NS + (b->value_bytes >> 10)));
+}
+
+/* These steps may read a text as a number, or give it to a function. Others copy or compare bytes at most. */
+static bool scans(cnk_text opcode) {
+    return cnk_sql_is_among(
+        opcode, "Function PureFunc AggStep AggInverse Add AddImm Subtract Multiply Divide Remainder BitAnd BitOr "
+                "BitNot ShiftLeft ShiftRight Cast Affinity MustBeInt Eq Ne Lt Le Gt Ge And Or Not If IfNot "
+                "IsTrue Compare MakeRecord");
+}
+
+int cnk_sql_sandbox_weigh(sql_budget *b, sqlite3_stmt *program, size_t text_bytes) {
+    uint64_t ns = 0;
+    int rc;
+    for (bool after_literal = false; (rc = sqlite3_step(program)) == SQLITE_ROW;) {
+        const cnk_text opcode = cnk_sql_bytes_from(sqlite3_column_value(program, 1));
+        const bool fills_in_list = after_literal && cnk_text_is(opcode, "MakeRecord");
+        after_literal = cnk_sql_is_among(opcode, "Integer Int64 Real String8 Variable");
+        if (!after_literal && !fills_in_list) ns += scans(opcode) ? SCAN_NS_PER_KIB : COPY_NS_PER_KIB;
+    }
+    b->row_ns_per_kib = ns;
+    b->value_bytes = text_bytes;
+    b->work_ns = SQL_CHECK_NS;
+    return rc;
+}
+
+int cnk_sql_sandbox_open(sql_catalog *c, unsigned off, sqlite3 **ret_db) {
+    const char *modules[] = {"json_each", "json_tree", NULL};
+    /* Some builds of SQLite always read a name as a URI. Where a test allows ATTACH, all must, so that it tries the worst. */
+    const int uri = off & CNK_SQL_NO_READONLY ? SQLITE_OPEN_URI : 0;
+    const int rc = sqlite3_open_v2(":memory:", ret_db,
+                                   SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX | uri, NULL);
+    if (rc != SQLITE_OK) return rc;
+    sqlite3 *db = *ret_db;
+    sqlite3_drop_modules(db, modules);
+    sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL);
+    sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_LOAD_EXTENSION, 0, NULL);
+    sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_FTS3_TOKENIZER, 0, NULL);
+    sqlite3_db_config(db, SQLITE_DBCONFIG_ENABLE_QPSG, 1, NULL); /* parameters never make it prepare again */
+    sqlite3_limit(db, SQLITE_LIMIT_LENGTH, CNK_SQL_VALUE_MAX);
+    sqlite3_limit(db, SQLITE_LIMIT_EXPR_DEPTH, EXPRESSION_DEPTH_MAX);
+    sqlite3_limit(db, SQLITE_LIMIT_VARIABLE_NUMBER, PARAMETERS_MAX);
+    sqlite3_limit(db, SQLITE_LIMIT_FUNCTION_ARG, ARGUMENTS_MAX);
+    sqlite3_limit(db, SQLITE_LIMIT_WORKER_THREADS, 0);
+    sqlite3_progress_handler(db, PROGRESS_STEPS, on_progress, c->budget);
+    if (!(off & CNK_SQL_NO_READONLY)) sqlite3_limit(db, SQLITE_LIMIT_ATTACHED, 0);
+    if (!(off & CNK_SQL_NO_AUTHORIZER)) sqlite3_set_authorizer(db, authorize, c);
+    return cnk_sql_functions_add(db, c);
+}

@@ -1,0 +1,185 @@
+/* A statement from its request to its last row. It makes a new program whenever records refute a guess of the last one. */
+#include <sqlite3.h>
+
+#include "platform/base/error.h"
+#include "sql/engine/guess.h"
+#include "sql/engine/program.h"
+#include "sql/engine/sample.h"
+#include "sql/engine/system.h"
+#include "sql/engine/warnings.h"
+
+enum { MEMORY_BYTES_DEFAULT = 128 << 20 };
+
+struct cnk_sql {
+    sql_budget budget;
+    sql_catalog catalog;
+    cnk_sql_request request;
+    sql_program program;
+    bool has_begun, has_rows, has_ended;
+    char warning[SQL_WARNING_BYTES];
+};
+
+bool cnk_sql_is_built(void) { return true; }
+
+static int outcome(const cnk_sql *s, chronik_error *err) {
+    return cnk_sql_ok(&s->budget) ? 0 : cnk_error_because(err, s->budget.error.code, &s->budget.error);
+}
+
+static bool copy_parameters(cnk_sql *s) {
+    sql_budget *b = &s->budget;
+    cnk_sql_request *r = &s->request;
+    cnk_sql_param *params = cnk_sql_pool_take(b, &s->catalog.pool, r->param_count * sizeof *params);
+    for (size_t i = 0; params && i < r->param_count; i++) {
+        cnk_sql_param *it = &params[i];
+        *it = r->params[i];
+        if (it->name) it->name = cnk_sql_pool_text(b, &s->catalog.pool, cnk_text_of(it->name));
+        if (it->value.type >= CNK_SQL_TEXT) it->value.text.p = cnk_sql_pool_text(b, &s->catalog.pool, it->value.text);
+    }
+    r->params = params;
+    return cnk_sql_ok(b);
+}
+
+static bool prepare(cnk_sql *s) {
+    sql_budget *b = &s->budget;
+    cnk_text *text = &s->request.text;
+    if (text->len > CNK_SQL_TEXT_MAX)
+        return cnk_sql_fail(b, CHRONIK_EINVAL,
+                            "the query has %zu bytes; the limit is %d. Pass long values as parameters", text->len,
+                            CNK_SQL_TEXT_MAX);
+    text->p = cnk_sql_pool_text(b, &s->catalog.pool, *text);
+    if (!text->p) return false;
+    if (strlen(text->p) != text->len) return cnk_sql_fail(b, CHRONIK_EINVAL, "the query contains a NUL byte");
+    return copy_parameters(s) && cnk_sql_program_make(&s->program, &s->catalog, &s->request);
+}
+
+/* Beyond the end of any window, yet safe to compute with. */
+static int64_t clamp_end(int64_t ms) {
+    return ms < -4 * SQL_TIME_MAX ? -4 * SQL_TIME_MAX : ms > 4 * SQL_TIME_MAX ? 4 * SQL_TIME_MAX : ms;
+}
+
+int cnk_sql_prepare(const cnk_sql_request *r, chronik_error *err, cnk_sql **ret_sql) {
+    cnk_sql *s = cnk_sql_system_start() == 0 ? cnk_calloc(1, sizeof *s) : NULL;
+    if (!s) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    s->budget = (sql_budget){.host = r->host,
+                             .arg = r->arg,
+                             .now_ms = r->now_ms,
+                             .nulls_unreadable = r->nulls_unreadable,
+                             .bytes_max = r->memory_bytes ? (int64_t)r->memory_bytes : MEMORY_BYTES_DEFAULT};
+    s->catalog.budget = &s->budget;
+    s->catalog.is_typed = r->dialect != CNK_SQL_UNTYPED;
+    s->catalog.has_session = r->session != NULL;
+    s->catalog.window_end_min = clamp_end(r->cut ? r->window_end_min : INT64_MIN);
+    s->catalog.window_end_max = clamp_end(r->cut ? r->window_end_max : INT64_MAX);
+    s->request = *r;
+    s->request.off &= CNK_SQL_NO_PUSHDOWN | CNK_SQL_NO_GROUPING;
+#ifdef CNK_TEST_HOOKS
+    s->request.off = r->off;
+    if (s->request.off & CNK_SQL_NO_VFS) cnk_sql_system_allow_files(true);
+#endif
+    sql_budget *outer = cnk_sql_system_enter(&s->budget);
+    const int rc = prepare(s) ? 0 : outcome(s, err);
+    cnk_sql_system_leave(outer);
+    if (rc < 0)
+        cnk_sql_free(s);
+    else
+        *ret_sql = s;
+    return rc;
+}
+
+/* ---- guesses -------------------------------------------------------------------------------------------------------- */
+
+static bool is_refuted(const sql_table *t) { return t->is_refuted; }
+static bool has_guesses(const sql_table *t) {
+    return t->watch_count || (t->watches_star && !t->declared) || t->watches_traits;
+}
+
+static sql_table *table_that(const cnk_sql *s, bool (*is_wanted)(const sql_table *t)) {
+    for (size_t i = 0; i < s->catalog.count; i++)
+        if (is_wanted(s->catalog.tables[i])) return s->catalog.tables[i];
+    return NULL;
+}
+
+static bool restart(cnk_sql *s) {
+    cnk_sql_program_free(&s->program);
+    cnk_sql_catalog_restart(&s->catalog);
+    s->budget.error = (chronik_error)CHRONIK_ERROR_INIT;
+    s->budget.row_ns_per_kib = s->budget.unreadable = 0;
+    s->has_begun = s->has_rows = false;
+    return cnk_sql_program_make(&s->program, &s->catalog, &s->request);
+}
+
+/* Makes the passes that come before the first row. */
+static bool begin(cnk_sql *s) {
+    for (sql_table *t; (t = table_that(s, cnk_sql_needs_survey)) != NULL;)
+        if (!cnk_sql_survey(&s->budget, t) || !restart(s)) return false;
+    if (s->request.rehearses && table_that(s, has_guesses)) {
+        for (uint64_t rows = 1; cnk_sql_program_step(&s->program) && rows != s->request.rows_wanted;) rows++;
+        s->request.rehearses = !cnk_sql_ok(&s->budget);
+        if (s->request.rehearses || !restart(s)) return false;
+    }
+    return s->has_begun = true;
+}
+
+static int step(cnk_sql *s) {
+    for (;;) {
+        if ((s->has_begun || begin(s)) && cnk_sql_program_step(&s->program)) return s->has_rows = true;
+        const bool had_rows = s->has_rows;
+        if (!table_that(s, is_refuted) || (had_rows && !s->request.may_restart) || !restart(s)) return 0;
+        if (had_rows) return CNK_SQL_AGAIN;
+    }
+}
+
+/* A reader and an expression often meet the same value. */
+static uint64_t count_unreadable(const cnk_sql *s) {
+    uint64_t by_readers = 0;
+    for (size_t i = 0; i < s->catalog.count; i++) by_readers += s->catalog.tables[i]->unreadable;
+    return by_readers > s->budget.unreadable ? by_readers : s->budget.unreadable;
+}
+
+int cnk_sql_step(cnk_sql *s, chronik_error *err) {
+    if (s->has_ended || !cnk_sql_ok(&s->budget)) return outcome(s, err);
+    sql_budget *outer = cnk_sql_system_enter(&s->budget);
+    const int rc = step(s);
+    cnk_sql_system_leave(outer);
+    s->has_ended = rc == 0;
+    if (s->has_ended) s->program.tree.view.unreadable = count_unreadable(s);
+    return rc ? rc : outcome(s, err);
+}
+
+void cnk_sql_free(cnk_sql *s) {
+    if (!s) return;
+    sql_budget *outer = cnk_sql_system_enter(&s->budget);
+    cnk_sql_program_free(&s->program);
+    cnk_sql_system_leave(outer);
+#ifdef CNK_TEST_HOOKS
+    if (s->request.off & CNK_SQL_NO_VFS) cnk_sql_system_allow_files(false);
+#endif
+    cnk_sql_catalog_free(&s->catalog);
+    cnk_sql_budget_end(&s->budget);
+    cnk_free(s);
+}
+
+int cnk_sql_explain(cnk_sql *s, cnk_writer *to, chronik_error *err) {
+    sql_budget *outer = cnk_sql_system_enter(&s->budget);
+    if (cnk_sql_ok(&s->budget)) cnk_sql_program_explain(&s->program, to);
+    cnk_sql_system_leave(outer);
+    return outcome(s, err);
+}
+
+size_t cnk_sql_column_count(const cnk_sql *s) {
+    return s->program.tree.own_fields ? s->program.tree.view.shown_count : s->program.column_count;
+}
+const char *cnk_sql_column_name(const cnk_sql *s, size_t column) { return s->program.headings[column].name; }
+const char *cnk_sql_column_type(const cnk_sql *s, size_t column) { return s->program.headings[column].sampled_type; }
+sql_result cnk_sql_result_at(const cnk_sql *s, size_t column) { return s->program.results[column]; }
+const cnk_sql_value *cnk_sql_row(const cnk_sql *s) { return s->program.row; }
+const char *cnk_sql_warning(cnk_sql *s, size_t n) {
+    const size_t count =
+        cnk_sql_warning_at(&s->catalog, s->request.for_view && !s->request.defines_view, n, s->warning);
+    return n < count ? s->warning : cnk_sql_runtime_warning(s->program.runtime, n - count);
+}
+const cnk_sql_table *cnk_sql_table_at(const cnk_sql *s, size_t n) {
+    return n < s->catalog.count ? &s->catalog.tables[n]->about : NULL;
+}
+const cnk_sql_view *cnk_sql_view_of(const cnk_sql *s) { return &s->program.tree.view; }
+const char *cnk_sql_spans_rows(const cnk_sql *s) { return s->program.tree.spanning; }

@@ -1,0 +1,161 @@
+/* A table of one statement, and a scan of it. Its columns and watches are final while the statement runs. */
+#ifndef CNK_SQL_TABLE_H
+#define CNK_SQL_TABLE_H
+
+#include "sql/engine/types.h"
+
+enum { SQL_SESSION_KEYS_MAX = 16, SQL_CONDITIONS_MAX = 16, SQL_STAR_FIELDS_MAX = 500, SQL_NAME_BYTES_MAX = 255 };
+
+enum { /* places in a row */
+       SQL_TOPIC,
+       SQL_PARTITION,
+       SQL_OFFSET,
+       SQL_TIMESTAMP,
+       SQL_KEY,
+       SQL_VALUE,
+       SQL_HEADERS,
+       SQL_DECODED_KEY,
+       SQL_DECODED_VALUE,
+       SQL_WINDOW_START, /* in a table without windows, these two have no name */
+       SQL_WINDOW_END,
+       SQL_MARK,  /* has no name. For windows: the time in ms. For latest(): 1 in a tombstone */
+       SQL_NULLS, /* has no name. A blob with a bit for each column whose field the record has as null, or NULL */
+       SQL_FIRST_FIELD
+};
+
+/* The traits of a field's values are a bit for each cnk_sql_type, and these. */
+enum {
+    SQL_SEEN_NUMERAL = 1 << (CNK_SQL_BLOB + 1), /* a text that looks like a number or a span */
+    SQL_SEEN_TIME = 2 * SQL_SEEN_NUMERAL,
+    SQL_SEEN_DATE = 2 * SQL_SEEN_TIME,
+    /* A field that lacks one of these has values of only one form, whose bytes sort as the values do. */
+    SQL_SEEN_NO_BOOLEAN = 2 * SQL_SEEN_DATE,
+    SQL_SEEN_NO_SECONDS = 2 * SQL_SEEN_NO_BOOLEAN, /* 2026-12-24T18:30:00Z */
+    SQL_SEEN_NO_MILLIS = 2 * SQL_SEEN_NO_SECONDS,  /* 2026-12-24T18:30:00.000Z */
+    SQL_SEEN_NO_FORM = SQL_SEEN_NO_BOOLEAN | SQL_SEEN_NO_SECONDS | SQL_SEEN_NO_MILLIS
+};
+
+/* Returns the one of these three traits that a value does not have, or 0. */
+static inline unsigned cnk_sql_form_of(const cnk_sql_value *v, bool is_time) {
+    const char *p = v->text.p;
+    if (v->type == CNK_SQL_BLOB) return v->text.len > 0 && (p[0] == 't' || p[0] == 'f') ? SQL_SEEN_NO_BOOLEAN : 0;
+    if (!is_time || v->text.len < 20 || p[10] != 'T' || p[13] != ':' || p[16] != ':' || p[v->text.len - 1] != 'Z')
+        return 0;
+    if (memcmp(p + 11, "24", 2) >= 0 || p[17] > '5') return 0; /* these are other spellings of the next day or minute */
+    return v->text.len == 20 ? SQL_SEEN_NO_SECONDS : v->text.len == 24 && p[19] == '.' ? SQL_SEEN_NO_MILLIS : 0;
+}
+
+/* Returns the traits of one value. A text that only looks like a time counts as one. */
+static inline uint16_t cnk_sql_traits_of(const cnk_sql_value *v) {
+    const bool is_time = v->type == CNK_SQL_TEXT && v->text.len >= 10 && v->text.p[4] == '-' && v->text.p[7] == '-';
+    const bool is_numeral =
+        v->type == CNK_SQL_TEXT && (cnk_sql_whole_digits(v->text) != 0 || cnk_sql_may_be_span(v->text));
+    const unsigned of_text = !is_time           ? (is_numeral ? SQL_SEEN_NUMERAL : 0)
+                             : v->text.len > 10 ? SQL_SEEN_TIME
+                                                : SQL_SEEN_DATE;
+    const unsigned of_form = v->type == CNK_SQL_NULL  ? 0
+                             : v->type < CNK_SQL_TEXT ? SQL_SEEN_NO_FORM
+                                                      : SQL_SEEN_NO_FORM ^ cnk_sql_form_of(v, is_time);
+    return (uint16_t)(1u << v->type | of_text | of_form);
+}
+
+/* What the records have told about one name. It holds for all runs of the statement. */
+typedef struct sql_fact {
+    const char *path;
+    bool is_absent;  /* the whole table lacks this field. Otherwise some record has it */
+    bool is_shown;   /* by `*` */
+    uint8_t sampled; /* the traits of the sample, in which a boolean is an integer */
+    uint16_t traits; /* of all values so far, as a statement with types reads them */
+} sql_fact;
+
+/* A field that would change the meaning of a name. No record has had it so far. */
+typedef struct sql_watch {
+    const char *name;
+    bool in_any_case;
+    bool is_read;     /* the statement reads the field in this spelling, so only another case is a rival */
+    bool must_decide; /* before the first run, a pass looks for the field */
+    bool yields;      /* the name is bound to an outer query */
+} sql_watch;
+
+typedef struct sql_column {
+    const char *name;  /* for messages */
+    const char *path;  /* of a field */
+    const char *label; /* its name in `*`, if that is not its path */
+    bool is_known;     /* a fact says that some record has it */
+    bool was_read;
+    uint16_t seen;     /* traits */
+    uint16_t refuting; /* the traits that the statement assumes it lacks */
+    bool stays_whole;  /* a view divides it as a whole number, so a fraction is an error */
+    /* of a way; see ways.h */
+    uint16_t source; /* 0: it is none */
+    sql_reading how;
+    bool defers;
+    uint8_t outcomes; /* a bit for each sql_outcome that a reader has met */
+} sql_column;
+
+typedef struct sql_table {
+    cnk_sql_table about;                         /* first */
+    const char *name;                            /* as the statement writes it. NULL: it is a call */
+    const char *key_names[SQL_SESSION_KEYS_MAX]; /* likewise */
+    char module[8];                              /* its name in SQLite */
+    uint8_t number;                              /* in the catalog */
+    bool is_typed;   /* its fields have the type any. Otherwise objects are texts, and booleans are integers */
+    bool in_seconds; /* its time column stands in to_timestamp() */
+    int64_t window_end_min, window_end_max;
+    sql_pool pool;
+    sql_fact *facts;
+    size_t fact_count, shown_count;
+    bool lacks_fields;
+    struct sql_declared *declared; /* NULL: the statement has no session */
+    size_t patience;               /* pieces that are still read behind one that refutes a guess */
+    /* These belong to one run. */
+    sql_column *columns;
+    size_t column_count;
+    sql_watch *watches;
+    size_t watch_count;
+    bool watches_star, watches_traits;
+    uint16_t time, keys[SQL_SESSION_KEYS_MAX];
+    size_t key_count;
+    bool has_odd_times;  /* the number in some record's time column seems to have another unit */
+    const char *refuter; /* the field that has refuted a guess */
+    bool is_refuted;     /* the budget's error says so */
+    bool nulls_unreadable;
+    uint64_t not_json, timeless, unreadable; /* records, in the scan that met the most */
+} sql_table;
+
+static inline bool cnk_sql_has_windows(const sql_table *t) { return t->about.kind >= CNK_SQL_TUMBLE; }
+
+enum { SQL_LESS = 1, SQL_EQUAL = 2, SQL_GREATER = 4, SQL_MATCH = 8 };
+
+typedef struct sql_condition {
+    uint16_t column;
+    uint8_t accepts; /* SQL_MATCH, or how the column may compare with the value */
+    bool is_literal;
+    cnk_sql_value value;
+} sql_condition;
+
+typedef struct sql_scan {
+    cnk_sql_scan about; /* first */
+    sql_table *table;
+    sql_columns columns;                       /* of its pieces */
+    sql_condition filters[SQL_CONDITIONS_MAX]; /* readers drop the rows that fail one for sure */
+    size_t filter_count;
+    cnk_query *query;
+} sql_scan;
+
+static inline sql_scan cnk_sql_scan_of(sql_table *t, sql_columns columns) {
+    const cnk_sql_scan all = {&t->about, false,     INT64_MIN, INT64_MAX, INT64_MIN,
+                              INT64_MAX, INT64_MIN, INT64_MAX, NULL,      NULL};
+    return (sql_scan){.about = all, .table = t, .columns = columns};
+}
+
+struct cnk_sql_piece {
+    sql_buffer rows; /* packed */
+    sql_buffer news; /* fields that the table watches for, as sql_fields has them */
+    uint64_t row_count, not_json, timeless, unreadable;
+    bool has_odd_times;
+    uint16_t seen[SQL_COLUMNS_MAX];
+    uint8_t outcomes[SQL_COLUMNS_MAX];
+};
+
+#endif

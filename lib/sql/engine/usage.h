@@ -1,0 +1,17 @@
+/* Tells a view about a table of its statement: its windows, and the fields that were read. The statement's thread. */
+#ifndef CNK_SQL_USAGE_H
+#define CNK_SQL_USAGE_H
+
+#include "sql/engine/sql.h"
+
+/* Writes a text that is the same for two tables only if they put each record into the same windows. */
+void cnk_sql_table_put_shape(const cnk_sql_table *table, cnk_writer *to);
+/* Returns the next field that the statement has read, and tells whether a record had it. `*it` is 0 at first.
+ * NULL: there are no more. */
+const char *cnk_sql_table_next_field(const cnk_sql_table *table, size_t *it, bool *ret_seen);
+/* Returns what is known of the values of such a field, as the bits of cnk_sql_traits. `it` is as the last call has left it. */
+uint16_t cnk_sql_table_traits(const cnk_sql_table *table, size_t it);
+/* Returns the number of rows whose value was not JSON. */
+uint64_t cnk_sql_table_unreadable(const cnk_sql_table *table);
+
+#endif

@@ -1,0 +1,78 @@
+/* A mark is a blob: MARK_TAG, and the packed values of `mark_part`. No reading that has a way gives such a blob. */
+#include "sql/engine/ways.h"
+
+#include <inttypes.h>
+
+#include "sql/engine/declared.h"
+#include "sql/engine/reading.h"
+
+enum { MARK_TAG = 8, VALUE_BYTES_MAX = 256 /* of a mark, which only quotes it */, SPARE_COLUMNS = 16 };
+enum mark_part { TABLE, COLUMN, PARTITION, OFFSET, VALUE, PART_COUNT };
+
+static const uint16_t all_parts[PART_COUNT] = {TABLE, COLUMN, PARTITION, OFFSET, VALUE};
+
+static bool is_same(sql_reading a, sql_reading b) {
+    return a.from == b.from && a.to == b.to && a.use == b.use && a.is_brief == b.is_brief && a.cuts == b.cuts &&
+           a.is_uuid == b.is_uuid && a.doubts_times == b.doubts_times && a.has_scale == b.has_scale &&
+           a.scale == b.scale && a.length == b.length;
+}
+
+int cnk_sql_way_add(sql_budget *b, sql_table *t, size_t source, sql_reading how, bool defers) {
+    const bool is_bytes = source >= SQL_KEY && source <= SQL_DECODED_VALUE; /* which may look like a mark */
+    if ((is_bytes ? how.to == SQL_TYPE_TEXT : source < SQL_FIRST_FIELD) || t->columns[source].source ||
+        how.to == SQL_TYPE_BYTES)
+        return -1;
+    for (size_t i = SQL_FIRST_FIELD; i < t->column_count; i++)
+        if (t->columns[i].source == source && t->columns[i].defers == defers && is_same(t->columns[i].how, how))
+            return (int)i;
+    if (t->column_count + SPARE_COLUMNS >= SQL_COLUMNS_MAX) return -1;
+    sql_column *columns = cnk_sql_resize(b, t->columns, (t->column_count + 1) * sizeof *columns);
+    if (!columns) return -1;
+    t->columns = columns;
+    columns[t->column_count] = (sql_column){.name = columns[source].name,
+                                            .path = columns[source].path,
+                                            .is_known = columns[source].is_known,
+                                            .source = (uint16_t)source,
+                                            .how = how,
+                                            .defers = defers};
+    return (int)t->column_count++;
+}
+
+static int put_mark(const sql_table *t, uint16_t column, cnk_sql_value *row, sql_buffer *room) {
+    cnk_sql_value parts[PART_COUNT] = {cnk_sql_integer(t->number), cnk_sql_integer(column), row[SQL_PARTITION],
+                                       row[SQL_OFFSET], row[column]};
+    if (parts[VALUE].type >= CNK_SQL_TEXT && parts[VALUE].text.len > VALUE_BYTES_MAX)
+        parts[VALUE].text.len = VALUE_BYTES_MAX;
+    room->len = 0;
+    if (!cnk_sql_buffer_add(NULL, room, &(uint8_t){MARK_TAG}, 1) ||
+        !cnk_sql_pack(NULL, room, parts, (sql_columns){all_parts, PART_COUNT}))
+        return CHRONIK_ENOMEM;
+    row[column] = (cnk_sql_value){.type = CNK_SQL_BLOB, .text = {(const char *)room->p, room->len}};
+    return 0;
+}
+
+int cnk_sql_way_fill(const sql_table *t, uint16_t column, cnk_sql_value *row, sql_buffer *room) {
+    const sql_column *way = &t->columns[column];
+    cnk_sql_value_copy(&row[column], &row[way->source]);
+    const sql_outcome outcome = cnk_sql_read(NULL, way->how, &row[column], room);
+    if (outcome == SQL_UNREADABLE) return put_mark(t, column, row, room);
+    return outcome == SQL_NO_MEMORY ? CHRONIK_ENOMEM : 1 << outcome;
+}
+
+bool cnk_sql_is_mark(const cnk_sql_value *v) {
+    return v->type == CNK_SQL_BLOB && v->text.len > 0 && v->text.p[0] == MARK_TAG;
+}
+
+void cnk_sql_mark_fail(const sql_catalog *c, const cnk_sql_value *mark) {
+    char why[SQL_READING_TEXT_BYTES];
+    cnk_sql_value parts[PART_COUNT] = {0};
+    cnk_sql_unpack((const uint8_t *)mark->text.p + 1, parts, (sql_columns){all_parts, PART_COUNT});
+    sql_table *t = c->tables[parts[TABLE].integer];
+    const sql_column *way = &t->columns[parts[COLUMN].integer];
+    const bool is_declared = cnk_sql_declared_type(t, way->source) || cnk_sql_suggested_type(t, way->source);
+    if (cnk_sql_ok(c->budget)) cnk_sql_suggestion_refute(t, way);
+    cnk_sql_reading_explain(way->how, &parts[VALUE], why);
+    cnk_sql_fail(c->budget, CHRONIK_EINVAL, "\"%.40s\" of %.40s%s, partition %" PRId64 ", offset %" PRId64 ": %s",
+                 way->name, t->about.topic, is_declared ? " (see sql.columns)" : "", parts[PARTITION].integer,
+                 parts[OFFSET].integer, why);
+}

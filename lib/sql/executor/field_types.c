@@ -1,0 +1,106 @@
+/* Only scalars are told. Lists, maps, unions with a choice and Protobuf's well-known types are left to their values. */
+#include "sql/executor/field_types.h"
+
+#include <stdio.h>
+
+#include "schemas/schema/avro.h"
+#include "schemas/schema/iso_time.h"
+#include "schemas/schema/proto.h"
+
+enum { PATH_BYTES = 256, DEPTH_MAX = 8, NESTED_MAX = 2000 /* since a type may contain itself */ };
+
+typedef struct walk {
+    const cnk_sql_scan *scan;
+    bool has_all_types;
+    size_t nested_count;
+    char path[PATH_BYTES];
+} walk;
+
+/* Appends a name to the path's first `len` bytes. Returns the new length, or 0 if the field is left out. */
+static size_t enter(walk *w, size_t len, cnk_text name, int depth) {
+    if (depth > DEPTH_MAX || (depth > 0 && ++w->nested_count > NESTED_MAX)) return 0;
+    const size_t room = sizeof w->path - len;
+    const size_t added = (size_t)snprintf(w->path + len, room, "%s%.*s", len ? "." : "", (int)name.len, name.p);
+    return added < room ? len + added : 0;
+}
+
+static const char *type_of_time(const cnk_avro_time *time) {
+    if (!(time->parts & CNK_SCHEMA_DATE)) return "time";
+    return !(time->parts & CNK_SCHEMA_CLOCK) ? "date" : time->parts & CNK_SCHEMA_ZONE ? "timestamptz" : "timestamp";
+}
+
+static const char *type_of_avro(const walk *w, const cnk_avro_type *type) {
+    const cnk_avro_time *time = type->debezium_time && w->has_all_types ? type->debezium_time : type->time;
+    if (time) return type_of_time(time);
+    if (type->decimal.precision || (type->is_variable_decimal && w->has_all_types)) return "numeric";
+    switch (type->kind) {
+    case CNK_AVRO_BOOLEAN: return "boolean";
+    case CNK_AVRO_INT:
+    case CNK_AVRO_LONG: return "bigint";
+    case CNK_AVRO_FLOAT:
+    case CNK_AVRO_DOUBLE: return "float8";
+    case CNK_AVRO_STRING:
+    case CNK_AVRO_ENUM: return "text";
+    case CNK_AVRO_BYTES:
+    case CNK_AVRO_FIXED: return type->is_uuid && w->has_all_types ? "text" : "bytea";
+    default: return NULL;
+    }
+}
+
+static const cnk_avro_type *without_null(const cnk_avro_type *type) {
+    if (type->kind != CNK_AVRO_UNION || type->names.count == 0 || cnk_avro_has_choice(type)) return type;
+    return type->members[type->members[0].type->kind == CNK_AVRO_NULL ? type->names.count - 1 : 0].type;
+}
+
+static void walk_avro(walk *w, const cnk_avro_type *record, size_t len, int depth) {
+    for (size_t i = 0; record->kind == CNK_AVRO_RECORD && i < record->names.count; i++) {
+        const cnk_avro_type *type = without_null(record->members[i].type);
+        const size_t end = enter(w, len, record->members[i].name, depth);
+        const char *name = type_of_avro(w, type);
+        if (end && name) w->scan->take_type(w->scan, (cnk_text){w->path, end}, name);
+        if (end && !name) walk_avro(w, type, end, depth + 1);
+    }
+}
+
+/* An enum shows an unknown value as its number, which a text holds too. */
+static const char *type_of_proto(int32_t type) {
+    switch (type) {
+    case CNK_PROTO_BOOL: return "boolean";
+    case CNK_PROTO_FLOAT:
+    case CNK_PROTO_DOUBLE: return "float8";
+    case CNK_PROTO_STRING:
+    case CNK_PROTO_ENUM: return "text";
+    case CNK_PROTO_BYTES: return "bytea";
+    case CNK_PROTO_UINT64: /* its values tell whether they fit a bigint */
+    case CNK_PROTO_FIXED64:
+    case CNK_PROTO_MESSAGE:
+    case CNK_PROTO_GROUP: return NULL;
+    default: return "bigint";
+    }
+}
+
+static void walk_proto(walk *w, const cnk_proto_node *message, size_t len, int depth) {
+    if (!message || message->shape != PROTO_AS_DECLARED) return;
+    CNK_PROTO_EACH (field, message, PROTO_FIELD) {
+        const size_t end = field->label == PROTO_REPEATED ? 0 : enter(w, len, cnk_text_of(field->name), depth);
+        const char *name = type_of_proto(field->type);
+        if (end && name) w->scan->take_type(w->scan, (cnk_text){w->path, end}, name);
+        if (end && !name) walk_proto(w, field->target.node, end, depth + 1);
+    }
+}
+
+void cnk_executor_field_types_tell(executor_field_types *told, const cnk_decoder *decoder, const cnk_sql_scan *scan) {
+    const cnk_decode_entry *entry =
+        decoder->known & 1u << CNK_DECODE_VALUE ? decoder->parts[CNK_DECODE_VALUE].entry : NULL;
+    if (!entry || !entry->schema || entry->type == CNK_SCHEMA_JSON) return;
+    const bool is_avro = entry->type == CNK_SCHEMA_AVRO;
+    const void *root = is_avro ? (const void *)entry->schema->avro
+                               : cnk_proto_message_named(entry->schema, cnk_decoder_message(decoder, CNK_DECODE_VALUE));
+    if (told->root == root && told->fingerprint == entry->fingerprint) return;
+    *told = (executor_field_types){entry->fingerprint, root};
+    walk w = {.scan = scan, .has_all_types = cnk_decode_style(&decoder->schemas) == CNK_SCHEMA_ALL_TYPES};
+    if (is_avro)
+        walk_avro(&w, without_null(root), 0, 0);
+    else
+        walk_proto(&w, root, 0, 0);
+}

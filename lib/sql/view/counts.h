@@ -1,0 +1,23 @@
+/* Notes the fields that a view never meets, and puts its counts into words (V15). No I/O; one thread at a time. */
+#ifndef CNK_VIEW_COUNTS_H
+#define CNK_VIEW_COUNTS_H
+
+#include "sql/view/state.h"
+
+#define VIEW_UNTYPED_TEXT                                                                                              \
+    "runs as in an earlier release, so its rows may differ from those of the same SELECT. It has SQLite's "            \
+    "arithmetic, casts and functions, compares times as texts, writes objects as texts, and passes no deletions."
+
+enum { VIEW_TIME_TEXT_BYTES = 40, VIEW_SENTENCE_BYTES = 1024 };
+
+/* Takes the fields that the statement's run has met or missed. */
+void cnk_view_counts_note_fields(view_counts *counts, const cnk_sql *sql);
+/* Keeps a warning of the query's run with this name, unless an earlier run had it. The sentence may be NULL.
+ * Each call forgets the warnings of another query. */
+void cnk_view_counts_note_warning(view_counts *counts, const char *query, const char *run, const char *sentence);
+/* Calls `tell` with each warning about the view of that name. */
+void cnk_view_counts_tell(const view_counts *counts, const char *name, const view_rules *rules,
+                          void (*tell)(void *arg, const char *sentence), void *arg);
+const char *cnk_view_time_text(int64_t ms, char text[VIEW_TIME_TEXT_BYTES]); /* ISO 8601, in whole seconds */
+
+#endif

@@ -1,0 +1,392 @@
+/* The steps: read the options, prepare the SELECT, try it on a sample, find the first offsets, and create or alter the
+ * topic. A change leaves out the steps that it does not need. */
+#include "sql/view/create.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#include "platform/base/ascii.h"
+#include "platform/base/error.h"
+#include "platform/base/put.h"
+#include "sql/executor/host.h"
+#include "sql/view/alter.h"
+#include "sql/view/checkpoint.h"
+#include "sql/view/counts.h"
+#include "sql/view/rows.h"
+#include "sql/view/sources.h"
+
+enum { RETRY_MS = 20, SAMPLE_TIMEOUT_MS = 5000, SAMPLE_ROWS_MAX = 100000 };
+enum { GRACE, IDLE, START, DIALECT, UNREADABLE, OWN_OPTIONS };
+
+/* The broker's defaults must neither delete rows nor refuse them. WITH is stronger. */
+static const char *const defaults[][2] = {{"cleanup.policy", "delete"},
+                                          {"retention.ms", "-1"},
+                                          {"retention.bytes", "-1"},
+                                          {"max.message.bytes", "50331648"},
+                                          {"message.timestamp.type", "CreateTime"},
+                                          {"message.timestamp.before.max.ms", "9223372036854775807"},
+                                          {"message.timestamp.after.max.ms", "9223372036854775807"}};
+
+static view_command *command_of(cnk_execution *x) { return CNK_CONTAINER(x, view_command, task.execution); }
+static bool has_new_query(const view_command *c) { return c->asked->command.verb == CNK_SQL_CREATE_VIEW; }
+
+static bool finish_on_error(view_command *c, int error) {
+    if (error != 0) cnk_view_task_continue(&c->task, error, c->finish);
+    return error != 0;
+}
+
+/* Frees the writer. Returns the value's copy, or NULL without memory. */
+static const char *set_written(view_command *c, const char *name, cnk_writer *w) {
+    const char *value =
+        w->error ? NULL : cnk_view_definition_copy(&c->definition, (cnk_text){(const char *)w->data, w->len});
+    cnk_writer_free(w);
+    cnk_view_command_set(c, name, cnk_text_of(value));
+    return value;
+}
+
+static int need_upgrade(chronik_error *err, const char *subject) {
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "%s need this release on all nodes. Upgrade them, then run `chronikd cluster upgrade`", subject);
+}
+
+/* ---- options -------------------------------------------------------------------------------------------------------- */
+
+static bool is_word(cnk_text text, const char *word) {
+    return text.len == strlen(word) && strncasecmp(text.p, word, text.len) == 0;
+}
+
+/* Stores the option if the statement has it, or if the view is new. Returns its value. */
+static cnk_text settle(view_command *c, const cnk_meta_topic *view, const char *name, cnk_text given,
+                       const char *preset) {
+    if (!given.p && view) return cnk_text_of(cnk_meta_topic_config(view, name));
+    if (!given.p) given = cnk_text_of(preset);
+    cnk_view_command_set(c, name, given);
+    return given;
+}
+
+/* A new query has the dialect of its request. The nodes of an earlier release know none. */
+static int choose_dialect(view_command *c, cnk_text given, chronik_error *err) {
+    view_definition *d = &c->definition;
+    c->binds_anew = has_new_query(c) || given.p;
+    if (!c->is_extended) return given.p ? need_upgrade(err, "dialects") : 0;
+    d->dialect = c->binds_anew ? c->asked->command.dialect : c->old.dialect;
+    const int rc = given.p ? cnk_view_dialect_read(given, err, &d->dialect) : 0;
+    if (c->binds_anew) cnk_view_command_set(c, VIEW_DIALECT, cnk_text_of(cnk_view_dialect_name(d->dialect)));
+    return rc;
+}
+
+static int choose_unreadable(view_command *c, cnk_text given, chronik_error *err) {
+    view_definition *d = &c->definition;
+    d->nulls_unreadable = given.p ? is_word(given, "null") : c->old.nulls_unreadable;
+    if (!given.p) return 0;
+    if (!d->nulls_unreadable && !is_word(given, "pause"))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "unreadable must be 'pause' or 'null'");
+    if (d->dialect == CNK_SQL_UNTYPED)
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "a view without types reads all values. Give it the option dialect, too");
+    cnk_view_command_set(c, VIEW_UNREADABLE, cnk_text_of(d->nulls_unreadable ? "null" : "pause"));
+    return 0;
+}
+
+/* Takes the options of topics as settings, and returns the values of the view's own. */
+static int sort_options(view_command *c, cnk_text own[OWN_OPTIONS], chronik_error *err) {
+    static const char *const names[OWN_OPTIONS] = {"grace", "idle", "start", "dialect", "unreadable"};
+    const cnk_sql_command *command = &c->asked->command;
+    for (size_t i = 0; i < command->option_count; i++) {
+        const cnk_text name = command->options[i].name, value = command->options[i].value;
+        const cnk_topic_option *of_topic = cnk_topic_option_find(name.p, name.len);
+        size_t n = 0;
+        while (n < OWN_OPTIONS && !is_word(name, names[n])) n++;
+        if (n < OWN_OPTIONS)
+            own[n] = value;
+        else if (of_topic)
+            cnk_view_command_set(c, of_topic->name, value);
+        else
+            return cnk_error(
+                err, CHRONIK_EINVAL, 0,
+                "'%.*s' is no option of a view. Use grace, idle, start, dialect, unreadable, or an option of topics",
+                (int)name.len, name.p);
+    }
+    return 0;
+}
+
+static int read_options(view_command *c, const cnk_meta_topic *view, chronik_error *err) {
+    cnk_text own[OWN_OPTIONS] = {{0}};
+    for (size_t i = 0; !view && i < sizeof defaults / sizeof defaults[0]; i++)
+        cnk_view_command_set(c, defaults[i][0], cnk_text_of(defaults[i][1]));
+    int rc = sort_options(c, own, err);
+    if (rc != 0) return rc;
+    c->has_start = own[START].p != NULL;
+    c->from_latest = is_word(own[START], "latest");
+    if (c->has_start && !c->from_latest && !is_word(own[START], "earliest"))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "start must be 'earliest' or 'latest'");
+    const cnk_text grace = settle(c, view, VIEW_GRACE, own[GRACE], "2s"),
+                   idle = settle(c, view, VIEW_IDLE, own[IDLE], "10s");
+    rc = cnk_view_rules_read_times(&c->definition.rules, grace, idle, err);
+    if (rc == 0) rc = choose_dialect(c, own[DIALECT], err);
+    return rc ? rc : choose_unreadable(c, own[UNREADABLE], err);
+}
+
+/* ---- storing -------------------------------------------------------------------------------------------------------- */
+
+static void store(view_task *t);
+
+/* The first view waits until the feature is in force. */
+static void on_stored(view_task *t) {
+    view_command *c = cnk_view_command_of(t);
+    if (t->err.code == CHRONIK_EAGAIN && !c->views->stopping && cnk_view_task_now_ms(t) < c->until_ms)
+        cnk_view_task_sleep(t, RETRY_MS, store);
+    else if (t->err.code == 0 && c->alters)
+        cnk_view_alter_tell(c);
+    else
+        c->finish(t);
+}
+
+static void store(view_task *t) {
+    view_command *c = cnk_view_command_of(t);
+    const cnk_create_topic topic = {.name = cnk_text_of(c->name),
+                                    .partitions = 1,
+                                    .replication = -1,
+                                    .settings = c->settings,
+                                    .setting_count = c->setting_count};
+    if (c->alters)
+        cnk_view_task_alter(t, c->name, &c->id, c->settings, c->setting_count, on_stored);
+    else
+        cnk_view_task_create(t, &c->context, &topic, on_stored);
+}
+
+static void set_definition(view_command *c) {
+    const cnk_context *owner = &c->reader->context;
+    cnk_writer tables, number, decimals;
+    if (has_new_query(c)) cnk_view_command_set(c, CNK_VIEW_QUERY, c->asked->command.select);
+    if (has_new_query(c) || c->asked->command.verb == CNK_SQL_SET_OWNER) {
+        cnk_view_command_set(c, VIEW_OWNER, owner->peer ? owner->principal : cnk_text_of(""));
+        cnk_view_command_set(c, VIEW_OWNER_HOST, cnk_text_of(owner->peer ? owner->peer->host : ""));
+    }
+    if (c->asked->command.verb == CNK_SQL_RESUME_VIEW) {
+        cnk_view_command_set(c, CNK_VIEW_PAUSED, (cnk_text){0});
+        cnk_view_command_set(c, VIEW_FAILED, (cnk_text){0});
+    }
+    cnk_writer_growing(&tables, 0);
+    cnk_view_definition_put_tables(&c->definition, &tables);
+    bool good = set_written(c, VIEW_TABLES, &tables);
+    if (good && c->is_extended && c->binds_anew) {
+        cnk_writer_growing(&decimals, 0);
+        cnk_view_definition_put_decimals(&c->definition, &decimals);
+        good = set_written(c, VIEW_DECIMALS, &decimals);
+    }
+    if (good && c->is_extended) {
+        cnk_writer_growing(&number, 0);
+        cnk_putf(&number, "%lld", (long long)c->definition.lineage.number);
+        good = set_written(c, CNK_VIEW_NUMBER, &number);
+    }
+    c->until_ms = cnk_view_task_now_ms(&c->task) + VIEW_CALL_TIMEOUT_MS;
+    if (!finish_on_error(c, good && !c->warnings.error ? 0 : CHRONIK_ENOMEM)) store(&c->task);
+}
+
+/* ---- the first offsets ---------------------------------------------------------------------------------------------- */
+
+static void on_bounds(view_task *t) {
+    view_command *c = cnk_view_command_of(t);
+    view_lineage *lineage = &c->definition.lineage;
+    cnk_writer w;
+    if (finish_on_error(c, cnk_view_sources_error(&c->definition, &c->start, &t->bounds, &t->err))) return;
+    for (size_t i = 0; i < c->start.input_count; i++) {
+        view_input *in = &c->start.inputs[i];
+        in->position = in->cut = c->from_latest ? t->bounds.parts[i].end : t->bounds.parts[i].start;
+    }
+    c->start.number = lineage->number;
+    c->start.version = c->is_extended ? 2 : 1;
+    cnk_writer_growing(&w, 0);
+    cnk_view_checkpoint_write(&c->start, &w);
+    lineage->start = set_written(c, VIEW_START, &w);
+    if (!finish_on_error(c, lineage->start ? 0 : CHRONIK_ENOMEM)) set_definition(c);
+}
+
+static void find_start(view_command *c) {
+    if (c->alters && !c->begins_anew)
+        set_definition(c);
+    else
+        cnk_view_task_bounds(&c->task, on_bounds);
+}
+
+/* ---- the sample (V15) ----------------------------------------------------------------------------------------------- */
+
+static void newest(cnk_execution *x, const cnk_sql_table *table, int32_t partition, int64_t *from, int64_t *to) {
+    (void)x, (void)table, (void)partition;
+    *from = cnk_view_max(*from, *to - CNK_SQL_SAMPLE_RECORDS);
+}
+
+static int try_sample(cnk_execution *x, chronik_error *err) {
+    view_command *c = command_of(x);
+    cnk_sql *sql = NULL;
+    const char *warning = NULL;
+    cnk_sql_request request = cnk_view_request_of(&c->definition);
+    request.defines_view = true;
+    int rc = cnk_executor_prepare(x, request, err, &sql);
+    for (int rows = 0; rc >= 0 && rows < SAMPLE_ROWS_MAX && (rc = cnk_sql_step(sql, err)) > 0; rows++)
+        if (rc == 1 && !warning) warning = cnk_view_row_warning(sql);
+    if (warning) cnk_view_command_warn(c, warning);
+    for (size_t n = 0; rc >= 0 && (warning = cnk_sql_warning(sql, n)); n++) cnk_view_command_warn(c, warning);
+    for (size_t n = 0; rc >= 0 && (warning = cnk_executor_warning(x, n)); n++) cnk_view_command_warn(c, warning);
+    if (sql && cnk_view_definition_learn(&c->definition, sql) != 0) c->warnings.error = CHRONIK_ENOMEM;
+    cnk_sql_free(sql);
+    return rc < 0 ? rc : 0;
+}
+
+/* A failure refuses nothing, since the view may never meet these records, and can skip them. */
+static void on_sampled(view_task *t) {
+    view_command *c = cnk_view_command_of(t);
+    char sentence[VIEW_SENTENCE_BYTES];
+    if (t->err.code != 0) {
+        snprintf(sentence, sizeof sentence, "The query fails on the newest records: %s", t->err.text);
+        cnk_view_command_warn(c, sentence);
+    }
+    if (!finish_on_error(c, c->views->stopping ? CHRONIK_ECANCELED : 0)) find_start(c);
+}
+
+/* ---- the query ------------------------------------------------------------------------------------------------------ */
+
+static int find_sources(view_definition *d, const cnk_meta_image *image, chronik_error *err) {
+    const int64_t needed_ms = d->rules.kind == VIEW_PLAIN ? 0 : d->rules.size_ms + d->rules.grace_ms;
+    for (view_table *t = d->tables; t < d->tables + d->table_count; t++) {
+        const cnk_meta_topic *topic = cnk_meta_topic_by_name(image, t->topic, strlen(t->topic));
+        if (!topic) return CHRONIK_EUNKNOWNTOPIC;
+        const cnk_topic_settings *s = &topic->settings;
+        t->id = topic->id;
+        if (t->followed && s->delete_ && s->retention_ms >= 0 && s->retention_ms < needed_ms)
+            return cnk_error(err, CHRONIK_EINVAL, 0,
+                             "'%s' deletes records before their window closes. Set its retention.ms well above %lld",
+                             t->topic, (long long)needed_ms);
+    }
+    return 0;
+}
+
+static bool asks_for_compaction(const view_command *c) {
+    for (const cnk_topic_setting *s = c->settings; s < c->settings + c->setting_count; s++)
+        if (cnk_text_is(s->name, "cleanup.policy") && memmem(s->value.p, s->value.len, "compact", strlen("compact")))
+            return true;
+    return false;
+}
+
+static void warn_of_key(view_command *c, const cnk_meta_image *image) {
+    const cnk_meta_topic *view = cnk_meta_topic_by_id(image, &c->id);
+    bool is_compacted = view && view->settings.compact;
+    for (const view_table *t = c->definition.tables; t < c->definition.tables + c->definition.table_count; t++)
+        is_compacted |= t->followed && cnk_meta_topic_by_id(image, &t->id)->settings.compact;
+    if (is_compacted || asks_for_compaction(c))
+        cnk_view_command_warn(
+            c,
+            "The view passes no deletions on, since its _key is not plainly the _key or _decoded_key of its source.");
+}
+
+/* Before `cluster upgrade`, a query may fail or give other rows as a view than as a SELECT on the same node. */
+static void tell_of_earlier_sql(view_command *c) {
+    const chronik_error cause = c->task.err;
+    if (cause.code == 0)
+        cnk_view_command_warn(c, "The view " VIEW_UNTYPED_TEXT " To change that, run `chronikd cluster upgrade`, then "
+                                 "ALTER MATERIALIZED VIEW with SET (dialect='released').");
+    else if (cause.code == CHRONIK_EINVAL || cause.code == CHRONIK_EUNSUPPORTED)
+        (void)cnk_error(&c->task.err, cause.code, 0,
+                        "%s (views have an earlier release's SQL until `chronikd cluster upgrade`)", cause.text);
+}
+
+static void on_inspected(view_task *t) {
+    view_command *c = cnk_view_command_of(t);
+    const cnk_meta_image *image = cnk_shard_image(t->shard);
+    const view_rules *rules = &c->definition.rules;
+    int rc = t->err.code;
+    t->bounds.context = &c->reader->context;
+    if (!c->is_extended) tell_of_earlier_sql(c);
+    if (rc == 0 && !c->is_extended && (rules->zone || rules->offset_ms))
+        rc = need_upgrade(&t->err, "windows with an offset or a zone");
+    if (rc == 0) rc = find_sources(&c->definition, image, &t->err);
+    if (rc == 0 && c->alters) rc = cnk_view_alter_compare(c, &t->err);
+    if (rc == 0) rc = cnk_view_sources_list(&c->definition, image, &c->start, &t->bounds, &t->err);
+    if (finish_on_error(c, rc)) return;
+    t->execution =
+        (cnk_execution){.caller = c->reader, .timeout_ms = SAMPLE_TIMEOUT_MS, .work = try_sample, .range = newest};
+    if (c->has_own_key) warn_of_key(c, image);
+    if (c->binds_anew)
+        cnk_view_task_execute(t, c->views->executor, on_sampled);
+    else
+        find_start(c);
+}
+
+static const char *old_field(cnk_execution *x, const char *topic, size_t n) {
+    const view_table *t = cnk_view_definition_topic(&command_of(x)->old, topic);
+    return t && n < t->field_count ? t->fields[n] : NULL;
+}
+
+static int read_query(cnk_execution *x, view_definition *d, chronik_error *err) {
+    view_command *c = command_of(x);
+    cnk_sql_request request = cnk_view_request_of(d);
+    cnk_sql *sql = NULL;
+    request.defines_view = c->binds_anew;
+    int rc = cnk_executor_prepare(x, request, err, &sql);
+    if (rc == 0) rc = cnk_view_definition_of_statement(d, sql, err);
+    if (rc == 0 && c->binds_anew && cnk_sql_view_of(sql)->fixes_star)
+        cnk_view_command_warn(c, "With windows, * has only the fields that the newest records have now. To keep all "
+                                 "fields, select _decoded_value.");
+    if (rc == 0 && c->binds_anew && cnk_sql_view_of(sql)->warning)
+        cnk_view_command_warn(c, cnk_sql_view_of(sql)->warning);
+    const bool has_key = rc == 0 && cnk_view_row_find(sql, "_key");
+    c->has_own_key =
+        has_key && c->binds_anew && request.for_view && d->rules.kind == VIEW_PLAIN && !cnk_sql_view_of(sql)->key;
+    if (rc == 0 && !has_key && d == &c->definition && asks_for_compaction(c))
+        rc = cnk_error(err, CHRONIK_EINVAL, 0, "a compacted view needs a key. Select a column AS _key");
+    cnk_sql_free(sql);
+    return rc;
+}
+
+/* A view of an earlier release has not stored the shapes of its windows. If its query fails, they count as changed. */
+static void find_old_shapes(cnk_execution *x, view_definition *old) {
+    view_definition again;
+    cnk_view_definition_init(&again);
+    again.query = old->query;
+    const int rc = read_query(x, &again, &(chronik_error)CHRONIK_ERROR_INIT);
+    const view_table *from = again.tables, *end = from + (rc == 0 ? again.table_count : 0);
+    for (view_table *t = old->tables; t < old->tables + old->table_count; t++) {
+        while (from < end && !from->followed) from++;
+        if (t->followed && from < end) t->shape = cnk_view_definition_copy(old, cnk_text_of(from++->shape));
+    }
+    cnk_arena_free(&again.arena);
+}
+
+static int inspect(cnk_execution *x, chronik_error *err) {
+    view_command *c = command_of(x);
+    bool lacks_shapes = false;
+    for (const view_table *t = c->old.tables; t < c->old.tables + c->old.table_count; t++)
+        lacks_shapes |= t->followed && !t->shape;
+    if (lacks_shapes && has_new_query(c)) find_old_shapes(x, &c->old);
+    return read_query(x, &c->definition, err);
+}
+
+static int read_statement(view_command *c, const cnk_meta_topic *view, chronik_error *err) {
+    view_definition *d = &c->definition;
+    const uint16_t *features = cnk_shard_image(c->task.shard)->features;
+    c->is_extended = cnk_meta_feature_allowed(features, CNK_FEATURE_VIEWS, 2);
+    int rc = view ? cnk_view_definition_of_topic(&c->old, view, err) : 0;
+    if (rc == 0) rc = read_options(c, view, err);
+    if (rc == 0 && !cnk_meta_feature_allowed(features, CNK_FEATURE_VIEWS, 1)) rc = need_upgrade(err, "views");
+    if (rc == 0 && view && !c->is_extended) rc = need_upgrade(err, "changes of a view");
+    if (rc == 0 && !has_new_query(c)) rc = cnk_view_alter_choose_owner(c, view, err);
+    if (rc != 0) return rc;
+    d->query = has_new_query(c) ? cnk_view_definition_copy(d, c->asked->command.select) : c->old.query;
+    d->lineage.number = view ? c->old.lineage.number + 1 : 0;
+    if (d->query && has_new_query(c) && strlen(d->query) != c->asked->command.select.len)
+        return cnk_error(err, CHRONIK_EINVAL, 0, "the query contains a NUL byte");
+    return d->query ? 0 : CHRONIK_ENOMEM;
+}
+
+void cnk_view_create(view_command *c, const cnk_meta_topic *view) {
+    view_task *t = &c->task;
+    c->reader = c->asked->caller;
+    c->context = c->reader->context;
+    c->context.view = true;
+    c->alters = view != NULL;
+    if (view) c->id = view->id;
+    if (finish_on_error(c, read_statement(c, view, &t->err))) return;
+    t->execution = (cnk_execution){.caller = c->reader, .work = inspect, .field = c->binds_anew ? NULL : old_field};
+    cnk_view_task_execute(t, c->views->executor, on_inspected);
+}

@@ -1,0 +1,237 @@
+/* Idempotency keys (K15): where the batch of each key is, so that a retry is recognised.
+ *
+ * A key is no part of its batch. It stands in the aux of the batch's WAL row, with the leader's clock (see log.c).
+ *
+ * Rows get consecutive numbers from 1, and stand in a ring. Each row names the row before it in its hash bucket. A chain
+ * ends at a number below `first`, so forgetting the oldest row changes nothing else.
+ *
+ * Invariants
+ *  - Rows are in the order of their offsets. Those from `first` to `committed` are committed; those up to `end` are pending.
+ *  - Only a commit forgets keys, and only committed ones. So a truncation just drops the newest rows.
+ *  - Keys decide only what a leader appends. So replicas that forget different keys still have equal logs.
+ *
+ * Owner: the thread of the stream's shard. */
+#include "platform/base/assert.h"
+#include "platform/base/mem.h"
+#include "storage/log/internal.h"
+
+enum { CAPACITY_MIN = 4, STORED_ROW_BYTES = 26, TRIM_SHARE = 64 /* a full shard forgets so small a part at once */ };
+
+typedef struct key_row {
+    int64_t id, base_offset;
+    uint64_t previous; /* the number of the bucket's next older row */
+    uint32_t time_s, count;
+    uint16_t tag;
+} key_row;
+
+struct cnk_log_keys {
+    cnk_log *log;
+    cnk_list node;     /* in the shard's `keyed` */
+    key_row *rows;     /* by number, modulo the capacity */
+    uint64_t *buckets; /* the number of each one's newest row */
+    size_t capacity;   /* of both: 0 or a power of two */
+    uint64_t first, committed, end;
+};
+
+/* The two highest bits are 10, so the id is below -1. */
+static int64_t id_of(uint64_t key) { return INT64_MIN + (int64_t)(key >> 2); }
+
+static key_row *row_at(const cnk_log_keys *keys, uint64_t number) { return &keys->rows[number & (keys->capacity - 1)]; }
+
+static uint64_t *bucket_of(const cnk_log_keys *keys, int64_t id) {
+    return &keys->buckets[cnk_hash_u64((uint64_t)id) & (keys->capacity - 1)];
+}
+
+static bool is_expired(const cnk_log_shard *shard, const key_row *row, uint32_t now_s) {
+    const int64_t until_s = (int64_t)row->time_s + CNK_LOG_KEY_KEPT_S;
+    return now_s > until_s && (!shard->trusted_ms || shard->trusted_ms(shard->trusted_arg) / 1000 > until_s);
+}
+
+static void put(cnk_log_keys *keys, uint64_t number, key_row row) {
+    uint64_t *bucket = bucket_of(keys, row.id);
+    row.previous = *bucket;
+    *bucket = number;
+    *row_at(keys, number) = row;
+}
+
+static int resize(cnk_log_keys *keys, size_t capacity) {
+    const cnk_log_keys old = *keys;
+    key_row *rows = cnk_calloc(capacity, sizeof *rows);
+    uint64_t *buckets = rows ? cnk_calloc(capacity, sizeof *buckets) : NULL;
+    if (buckets == NULL) {
+        cnk_free(rows);
+        return CHRONIK_ENOMEM;
+    }
+    keys->rows = rows;
+    keys->buckets = buckets;
+    keys->capacity = capacity;
+    for (uint64_t n = old.first; n < old.end; n++) put(keys, n, *row_at(&old, n));
+    cnk_free(old.rows);
+    cnk_free(old.buckets);
+    return 0;
+}
+
+/* ---- appending -------------------------------------------------------------------------------------------------- */
+
+int cnk_log_key_ready(cnk_log *log) {
+    cnk_log_keys *keys = log->keys;
+    if (keys == NULL) {
+        if ((keys = cnk_malloc(sizeof *keys)) == NULL) return CHRONIK_ENOMEM;
+        *keys = (cnk_log_keys){.log = log, .first = 1, .committed = 1, .end = 1};
+        if (log->shard->keyed.next == NULL) cnk_list_init(&log->shard->keyed);
+        cnk_list_push_back(&log->shard->keyed, &keys->node);
+        log->keys = keys;
+    }
+    if (keys->end - keys->first < keys->capacity) return 0;
+    return resize(keys, keys->capacity > 0 ? keys->capacity * 2 : CAPACITY_MIN);
+}
+
+static const key_row *find(const cnk_log_keys *keys, int64_t id) {
+    if (keys == NULL || keys->capacity == 0) return NULL;
+    for (uint64_t n = *bucket_of(keys, id); n >= keys->first; n = row_at(keys, n)->previous)
+        if (row_at(keys, n)->id == id) return row_at(keys, n);
+    return NULL;
+}
+
+/* Returns the index of the batch's entry, or 0 if that is committed. */
+static uint64_t index_of(const cnk_log *log, const key_row *row) {
+    for (size_t i = 0; row->base_offset >= log->high_watermark && i < log->pending_count; i++)
+        if (pending_at(log, i)->end_offset > row->base_offset) return pending_at(log, i)->index;
+    return 0;
+}
+
+static uint32_t seconds_of(cnk_log_key key) {
+    const int64_t seconds = key.now_ms / 1000;
+    return seconds < 0 ? 0 : seconds > UINT32_MAX ? UINT32_MAX : (uint32_t)seconds;
+}
+
+bool cnk_log_key_find(const cnk_log *log, cnk_log_key key, cnk_log_original *ret_original) {
+    const key_row *row = find(log->keys, id_of(key.hash));
+    if (row == NULL || is_expired(log->shard, row, seconds_of(key))) return false;
+    *ret_original = (cnk_log_original){index_of(log, row), row->base_offset, (int32_t)row->count, row->tag};
+    return true;
+}
+
+void cnk_log_key_stamp(cnk_log_key key, cnk_wal_entry *entry) {
+    cnk_store_le64(entry->aux, (uint64_t)id_of(key.hash));
+    cnk_store_le16(entry->aux + 8, key.tag);
+    cnk_store_le32(entry->aux + 12, seconds_of(key));
+}
+
+void cnk_log_key_append(cnk_log *log, const cnk_wal_entry *entry) {
+    cnk_log_keys *keys = log->keys;
+    CNK_ASSERT(keys != NULL && keys->end - keys->first < keys->capacity); /* cnk_log_key_ready came before */
+    put(keys, keys->end++,
+        (key_row){.id = (int64_t)cnk_load_le64(entry->aux),
+                  .base_offset = entry->base_offset,
+                  .time_s = cnk_load_le32(entry->aux + 12),
+                  .count = entry->count,
+                  .tag = cnk_load_le16(entry->aux + 8)});
+}
+
+void cnk_log_keys_truncated(cnk_log *log) {
+    cnk_log_keys *keys = log->keys;
+    const int64_t end = log->pending_count ? pending_at(log, log->pending_count - 1)->end_offset : log->high_watermark;
+    while (keys->end > keys->committed && row_at(keys, keys->end - 1)->base_offset >= end && !LOG_BUG(KEYS_UNCUT)) {
+        const key_row *row = row_at(keys, --keys->end);
+        *bucket_of(keys, row->id) = row->previous;
+    }
+}
+
+/* ---- forgetting ------------------------------------------------------------------------------------------------- */
+
+static uint64_t held(const cnk_log_keys *keys) { return keys->committed - keys->first; }
+
+static void count_held(cnk_log_shard *shard, int64_t change) {
+    shard->keys += (uint64_t)change;
+    if (shard->keys_gauge) cnk_counter_add(shard->keys_gauge, (uint64_t)change);
+}
+
+/* Forgets the keys that have expired, and the oldest ones beyond `kept_max`. */
+static void trim(cnk_log_keys *keys, uint64_t kept_max, uint32_t now_s) {
+    cnk_log_shard *shard = keys->log->shard;
+    const uint64_t first = keys->first;
+    for (; held(keys) > 0; keys->first++) {
+        if (is_expired(shard, row_at(keys, keys->first), now_s)) continue;
+        if (held(keys) <= kept_max) break;
+        if (shard->keys_evicted) cnk_counter_add(shard->keys_evicted, 1);
+    }
+    if (keys->first == first) return;
+    count_held(shard, -(int64_t)(keys->first - first));
+    cnk_wal_stream_changed(keys->log->stream); /* or checkpoints would keep an idle log's keys for ever */
+    size_t capacity = keys->capacity;
+    while (capacity > CAPACITY_MIN && keys->end - keys->first < capacity / 4) capacity /= 2;
+    if (capacity < keys->capacity) (void)resize(keys, capacity);
+}
+
+/* Expired keys go first, then those of the logs with the most. So a flood in one partition spares the quiet ones. */
+static void trim_shard(cnk_log_shard *shard, uint32_t now_s) {
+    for (uint64_t kept_max = UINT64_MAX; shard->keys > shard->keys_max - shard->keys_max / TRIM_SHARE;) {
+        uint64_t most = 0;
+        CNK_LIST_EACH (node, &shard->keyed) {
+            cnk_log_keys *keys = CNK_CONTAINER(node, cnk_log_keys, node);
+            trim(keys, kept_max, now_s);
+            if (held(keys) > most) most = held(keys);
+        }
+        kept_max = most - (most + TRIM_SHARE - 1) / TRIM_SHARE;
+    }
+}
+
+void cnk_log_keys_committed(cnk_log *log) {
+    cnk_log_keys *keys = log->keys;
+    cnk_log_shard *shard = log->shard;
+    while (keys->committed < keys->end && row_at(keys, keys->committed)->base_offset < log->high_watermark) {
+        const uint32_t now_s = row_at(keys, keys->committed++)->time_s;
+        count_held(shard, 1);
+        trim(keys, CNK_LOG_KEYS_MAX, now_s);
+        if (shard->keys_max > 0 && shard->keys > shard->keys_max) trim_shard(shard, now_s);
+    }
+}
+
+void cnk_log_keys_free(cnk_log *log) {
+    cnk_log_keys *keys = log->keys;
+    if (keys == NULL) return;
+    count_held(log->shard, -(int64_t)held(keys));
+    cnk_list_remove(&keys->node);
+    cnk_free(keys->rows);
+    cnk_free(keys->buckets);
+    cnk_free(keys);
+}
+
+/* ---- the stored state: snapshot.c has the format ------------------------------------------------------------------ */
+
+bool cnk_log_has_keys(const cnk_log *log) { return log->keys && held(log->keys) > 0 && !LOG_BUG(KEYS_UNWRITTEN); }
+
+void cnk_log_keys_write(const cnk_log *log, cnk_writer *out) {
+    const cnk_log_keys *keys = log->keys;
+    cnk_write_le32(out, (uint32_t)held(keys));
+    for (uint64_t n = keys->first; n < keys->committed; n++) {
+        const key_row *row = row_at(keys, n);
+        cnk_write_le64(out, (uint64_t)row->id);
+        cnk_write_le64(out, (uint64_t)row->base_offset);
+        cnk_write_le32(out, row->time_s);
+        cnk_write_le32(out, row->count);
+        cnk_write_le16(out, row->tag);
+    }
+}
+
+int cnk_log_keys_read(cnk_log *log, cnk_reader *r) {
+    const uint32_t count = cnk_read_le32(r);
+    int64_t end = 0;
+    if (count == 0 || count > cnk_reader_left(r) / STORED_ROW_BYTES) return CHRONIK_ECORRUPT;
+    for (uint32_t i = 0; i < count; i++) {
+        key_row row = {.id = (int64_t)cnk_read_le64(r)};
+        row.base_offset = (int64_t)cnk_read_le64(r);
+        row.time_s = cnk_read_le32(r);
+        row.count = cnk_read_le32(r);
+        row.tag = cnk_read_le16(r);
+        if (!log_is_key(row.id) || row.base_offset < end || row.count == 0 || row.count > INT32_MAX ||
+            row.count > log->high_watermark - row.base_offset)
+            return CHRONIK_ECORRUPT;
+        if (cnk_log_key_ready(log) != 0) return CHRONIK_ENOMEM;
+        put(log->keys, log->keys->end++, row);
+        end = row.base_offset + row.count;
+    }
+    cnk_log_keys_committed(log);
+    return 0;
+}

@@ -1,0 +1,21 @@
+/* Keeps the room that a deletion needs on a full disk.
+ *
+ * A pack that several streams share goes only after its live entries were copied. So on a disk that is running out, the tier holds
+ * the space for one such copy in the file `ballast`, which has no data. Thinning out takes that space, and the deleted pack returns it.
+ *
+ * Crash rule: the file is never read or synced, so it may have any length, or be missing. */
+#ifndef CNK_TIER_BALLAST_H
+#define CNK_TIER_BALLAST_H
+
+#include "storage/tier/tier.h"
+
+/* Makes the tier keep a ballast. Call it before any port is open. */
+void cnk_tier_ballast_enable(cnk_tier *t);
+/* Returns whether space is so short that packs are thinned out for a small gain. Any thread may call it. */
+bool cnk_tier_is_short_of_space(const cnk_tier *t);
+/* Makes or removes the ballast, as the disk's space and the packs call for. It blocks, so only jobs call it. */
+void cnk_tier_ballast_fit(cnk_tier *t, const chronik_disk_space *space);
+/* Frees the ballast's space for thinning out, and returns whether there was one. It blocks, so only jobs call it. */
+bool cnk_tier_ballast_lend(cnk_tier *t);
+
+#endif

@@ -1,0 +1,189 @@
+/* Reads entries of every kind by their index: for members of a group that were away for longer than the log reaches back.
+ *
+ * Any thread may read, and blocks. */
+#include "platform/base/crc32c.h"
+#include "platform/base/error.h"
+#include "platform/base/mem.h"
+#include "storage/tier/internal.h"
+#include "storage/tier/sweep.h"
+
+#define WINDOW_BYTES ((size_t)128 << 10) /* read at once */
+#define LEFT_ROWS_MAX 16384u             /* of cnk_tier_entries_left */
+
+typedef tier_found place;
+
+typedef struct window { /* a piece of a pack */
+    const cnk_pack *pack;
+    uint8_t *pages;
+    size_t capacity, skew, len;
+    uint64_t from;
+} window;
+
+void cnk_tier_entries_free(cnk_tier_entries *e) {
+    cnk_free(e->rows);
+    cnk_writer_free(&e->bytes);
+    *e = (cnk_tier_entries){0};
+}
+
+static int find(cnk_tier *t, uint64_t stream, uint64_t index, chronik_error *err, place *ret) {
+    int rc = CHRONIK_ENOTFOUND;
+    cnk_tier_lock(t);
+    const tier_stream *s = cnk_tier_found_locked(t, stream);
+    const tier_section *x = cnk_tier_section_of_locked(t, s, stream, index);
+    if (x) rc = cnk_tier_use_locked(t, x, (tier_spot){.stream = stream, .index = index}, err, ret);
+    cnk_tier_unlock(t);
+    return rc;
+}
+
+/* From the row's payload on, as much as the window holds, but not beyond the file that it is in. */
+static int read_window(const cnk_pack *pack, const cnk_pack_row *row, window *w, chronik_error *err) {
+    const uint64_t end = row->pos < pack->file_bytes ? pack->file_bytes : cnk_pack_bytes(pack);
+    size_t len = row->len > WINDOW_BYTES || (pack->scattered && row->pos >= pack->file_bytes) ? row->len : WINDOW_BYTES;
+    if (row->pos < end && len > end - row->pos) len = (size_t)(end - row->pos);
+    const size_t span = CNK_PACK_SPAN(row->pos, len);
+    w->len = 0;
+    if (span > w->capacity) {
+        if (w->pages) cnk_pages_free(w->pages, w->capacity);
+        w->pages = cnk_pages_alloc(span);
+        w->capacity = w->pages ? span : 0;
+        if (!w->pages) return cnk_error(err, CHRONIK_ENOMEM, 0, "%s: no memory to read it", pack->path);
+    }
+    const int rc = cnk_pack_read(pack, row->pos, len, w->pages, err, &w->skew);
+    if (rc) return rc;
+    w->pack = pack;
+    w->from = row->pos;
+    w->len = len;
+    return 0;
+}
+
+static int take_row(const cnk_pack *pack, const cnk_pack_row *row, window *w, cnk_tier_entries *ret,
+                    chronik_error *err) {
+    const bool there = w->pack == pack && row->pos >= w->from && row->pos + row->len <= w->from + w->len;
+    int rc = row->len > 0 && !there ? read_window(pack, row, w, err) : 0;
+    if (!rc) rc = cnk_array_reserve((void **)&ret->rows, &ret->capacity, ret->count + 1, sizeof *ret->rows);
+    if (rc) return rc;
+    if (row->len > 0) {
+        const uint8_t *bytes = w->pages + w->skew + (row->pos - w->from);
+        if (cnk_crc32c(0, bytes, row->len) != row->crc)
+            return cnk_error(err, CHRONIK_ECORRUPT, 0, "%s: the payload of an entry fails its checksum", pack->path);
+        cnk_write_bytes(&ret->bytes, bytes, row->len);
+        if (ret->bytes.error) return ret->bytes.error;
+    }
+    cnk_wal_place *to = &ret->rows[ret->count++];
+    *to = (cnk_wal_place){.entry = {.index = row->index,
+                                    .term = row->term,
+                                    .kind = row->kind,
+                                    .count = row->count,
+                                    .base_offset = row->base_offset,
+                                    .max_timestamp = row->max_timestamp,
+                                    .len = row->len},
+                          .crc = row->crc};
+    memcpy(to->entry.aux, row->aux, sizeof to->entry.aux);
+    return 0;
+}
+
+/* An empty one that stands where compaction has removed an entry; not one in whose place offsets are lost. */
+static bool stands_in(const cnk_pack_row *row) {
+    return row->kind == CNK_PACK_KIND_LOST && (int64_t)cnk_load_le64(row->aux) <= row->base_offset;
+}
+
+/* Of the block that has *next, or would have it. What is not there any more is passed over. */
+static int read_left(cnk_tier *t, const place *p, uint64_t *next, uint64_t last, uint32_t bytes_max, window *w,
+                     cnk_tier_entries *ret, bool *ret_full, chronik_error *err) {
+    const uint32_t block = cnk_pack_block_of_index(p->pack, p->s, *next), end = p->s->block_first + p->s->block_count;
+    tier_rows *rows = NULL;
+    cnk_pack_cursor c;
+    int rc = cnk_tier_rows_get(t, p->pack, p->instance, block, end, err, &rows);
+    int more = rc ? 0 : cnk_pack_cursor_init(&c, p->pack, p->s, block, rows->bytes);
+    if (rc == 0 && more == 0) more = cnk_pack_cursor_next(&c);
+    for (; rc == 0 && more > 0; more = cnk_pack_cursor_next(&c)) {
+        if (c.row.index < *next) continue;
+        *ret_full = c.row.index > last || ret->count >= LEFT_ROWS_MAX ||
+                    (ret->count > 0 && ret->bytes.len + c.row.len > bytes_max);
+        if (c.row.index > last) *next = last + 1; /* what lies between has been compacted away */
+        if (*ret_full) break;
+        if (!stands_in(&c.row)) rc = take_row(p->pack, &c.row, w, ret, err);
+        if (rc == 0) *next = c.row.index + 1;
+    }
+    cnk_tier_rows_unref(rows);
+    if (rc != 0 || more < 0) return rc ? rc : more;
+    if (!*ret_full) *next = block + 1 < end ? p->pack->blocks[block + 1].first_index : p->s->last_index + 1;
+    return 0;
+}
+
+int cnk_tier_entries_left(cnk_tier *t, uint64_t stream, uint64_t index, uint64_t last, uint32_t bytes_max,
+                          cnk_tier_entries *ret, uint64_t *ret_next, chronik_error *err) {
+    window w = {0};
+    bool full = false;
+    int rc = 0;
+    ret->count = 0;
+    cnk_writer_free(&ret->bytes);
+    cnk_writer_growing(&ret->bytes, 0);
+    *ret_next = index;
+    while (rc == 0 && !full && *ret_next <= last) {
+        place p = {0};
+        rc = find(t, stream, *ret_next, err, &p);
+        if (rc == CHRONIK_ENOTFOUND)
+            rc = cnk_error(err, CHRONIK_ECORRUPT, 0, "stream %llu: no pack has entry %llu", (unsigned long long)stream,
+                           (unsigned long long)*ret_next);
+        if (rc) break;
+        rc = p.open ? 0 : cnk_tier_pack_load(t, p.pack, err);
+        const size_t had = ret->bytes.len;
+        if (rc == 0) rc = read_left(t, &p, ret_next, last, bytes_max, &w, ret, &full, err);
+        cnk_tier_sweep_alone(t, &p, ret->bytes.len - had);
+        cnk_tier_pack_unuse(t, p.pack);
+    }
+    if (w.pages) cnk_pages_free(w.pages, w.capacity);
+    if (*ret_next > last + 1) *ret_next = last + 1;
+    return rc;
+}
+
+/* Of the block that has *next. *ret_gap: an entry is missing. */
+static int read_block(cnk_tier *t, const place *p, uint64_t *next, uint32_t bytes_max, window *w, cnk_tier_entries *ret,
+                      bool *ret_gap, chronik_error *err) {
+    const uint32_t block = cnk_pack_block_of_index(p->pack, p->s, *next);
+    tier_rows *rows = NULL;
+    cnk_pack_cursor c;
+    int rc = cnk_tier_rows_get(t, p->pack, p->instance, block, p->s->block_first + p->s->block_count, err, &rows);
+    int more = rc ? 0 : cnk_pack_cursor_init(&c, p->pack, p->s, block, rows->bytes);
+    if (rc == 0 && more == 0) more = cnk_pack_cursor_next(&c);
+    for (; rc == 0 && more > 0 && !*ret_gap; more = cnk_pack_cursor_next(&c)) {
+        if (c.row.index < *next) continue;
+        if (ret->count > 0 && ret->bytes.len + c.row.len > bytes_max) break;
+        *ret_gap = c.row.index > *next || c.row.kind == CNK_PACK_KIND_LOST;
+        if (!*ret_gap) rc = take_row(p->pack, &c.row, w, ret, err);
+        if (!*ret_gap && rc == 0) ++*next;
+    }
+    cnk_tier_rows_unref(rows);
+    return rc ? rc : more < 0 ? more : 0;
+}
+
+int cnk_tier_entries_read(cnk_tier *t, uint64_t stream, uint64_t index, uint32_t bytes_max, cnk_tier_entries *ret,
+                          chronik_error *err) {
+    window w = {0};
+    bool gap = false;
+    int rc = 0;
+    ret->count = 0;
+    cnk_writer_free(&ret->bytes);
+    cnk_writer_growing(&ret->bytes, 0);
+    for (uint64_t next = index, before = 0; rc == 0 && !gap && next != before && ret->bytes.len < bytes_max;) {
+        place p = {0};
+        before = next;
+        rc = find(t, stream, next, err, &p);
+        if (rc) break;
+        rc = p.open ? 0 : cnk_tier_pack_load(t, p.pack, err);
+        const size_t had = ret->bytes.len;
+        if (rc == 0) rc = read_block(t, &p, &next, bytes_max, &w, ret, &gap, err);
+        cnk_tier_sweep_alone(t, &p, ret->bytes.len - had);
+        cnk_tier_pack_unuse(t, p.pack);
+    }
+    if (w.pages) cnk_pages_free(w.pages, w.capacity);
+    return ret->count > 0 ? 0 : rc ? rc : CHRONIK_ENOTFOUND;
+}
+
+uint64_t cnk_tier_unstored_index(cnk_tier *t, uint64_t group, uint64_t index) {
+    cnk_tier_lock(t);
+    const uint64_t stored = cnk_tier_stored_to_locked(t, group, index, false);
+    cnk_tier_unlock(t);
+    return stored + 1;
+}

@@ -1,0 +1,17 @@
+/* Pressure: sealed files come faster than they are copied, or the disk is nearly full. For the home port's thread, unless noted. */
+#ifndef CNK_TIER_PRESSURE_H
+#define CNK_TIER_PRESSURE_H
+
+#include "storage/tier/internal.h"
+
+void cnk_tier_pressure_sealed(cnk_tier *t);            /* a new file is in the queue */
+uint64_t cnk_tier_pressure_left_ms(const cnk_tier *t); /* unless more files come; 0: there is none */
+/* Decides whether the first sealed file stays beside its pack: sets stay_bytes, may_stay, stays_unsorted and file_used. */
+void cnk_tier_pressure_choose(cnk_tier *t);
+/* Whether a file with so many bytes, payload bytes and streams is left scattered until somebody needs it sorted. Any thread. */
+bool cnk_tier_may_stay_unsorted(const cnk_tier *t, uint64_t bytes, uint64_t payload_bytes, uint64_t sections);
+/* Whether the pack's source mixes short entries of several streams, so that sorting would make one stream's reads faster. */
+bool cnk_tier_is_scattered(const cnk_tier *t, const cnk_pack *pack);
+void cnk_tier_space_look(cnk_tier *t); /* sets `crowded`. It blocks, so only jobs call it */
+
+#endif

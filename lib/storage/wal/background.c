@@ -1,0 +1,74 @@
+/* The background job: frees files, and writes checkpoints, footers and spares. Each step does what is due next. Steps
+ * are short, so that other work of the BACKGROUND lane gets its turn. */
+#include "storage/wal/internal.h"
+
+static void checkpoint_step(cnk_wal *wal) {
+    chronik_error err = CHRONIK_ERROR_INIT;
+    int code = cnk_wal_checkpoint_step(wal, &err);
+    if (code == CHRONIK_EAGAIN) return;
+    pthread_mutex_lock(&wal->mutex);
+    wal->locked.checkpoint_write = false;
+    if (code == 0) {
+        wal->locked.checkpoint_row_wanted = true;
+        if (wal->locked.ports_count > 0) cnk_wal_port_post_wake(wal->locked.ports[0]);
+    } else {
+        wal->locked.checkpoint_running = false; /* the older one still stands; nothing is freed */
+        cnk_wal_checkpoint_put_off(wal);
+        if (wal->locked.ports_count > 0) cnk_wal_port_post_wake(wal->locked.ports[0]);
+    }
+    pthread_mutex_unlock(&wal->mutex);
+}
+
+/* A file is wanted sooner after a failure than it is tried again: the first port's timer sees to it. wal->mutex held. */
+static void retry_later(cnk_wal *wal) {
+    if (wal->locked.spare_retry || atomic_load(&wal->full) || wal->locked.ports_count == 0) return;
+    wal->locked.spare_retry = true;
+    cnk_wal_port_post_wake(wal->locked.ports[0]);
+}
+
+int64_t cnk_wal_background_step(chronik_job *job) {
+    cnk_wal *wal = CNK_CONTAINER(job, cnk_wal, background.job);
+    const int64_t cut_pause = cnk_wal_cut_step(wal);
+    cnk_wal_space_step(wal);
+    cnk_wal_lend_step(wal);
+    pthread_mutex_lock(&wal->mutex);
+    bool filling = wal->background.spare.state == SPARE_FILL;
+    cnk_wal_spares_yield(wal);
+    cnk_wal_file *free_file = cnk_wal_free_next(wal), *footer = cnk_wal_footer_next(wal);
+    bool checkpoint = wal->locked.checkpoint_write;
+    bool wait = wal->io->jobs_ops->now_ns(wal->io->jobs) < wal->background.spare.retry_at_ns;
+    if (!wait) cnk_wal_oversize_forget(wal);
+    bool wanted = cnk_wal_spare_due(wal), prepare = wanted && !wait;
+    bool mark = wal->locked.mark, mark_due = wal->locked.mark_due;
+    wal->locked.mark_due = false;
+    const bool note = wal->locked.note.len > 0, used = wal->locked.used_due;
+    bool rest = !filling && !free_file && !footer && !checkpoint && !prepare && !mark_due && !note && !used;
+    if (rest && wal->background.cut.count > 0) {
+        pthread_mutex_unlock(&wal->mutex);
+        return cut_pause;
+    }
+    if (rest || (atomic_load(&wal->fenced) && !filling)) {
+        rest = true;
+        wal->locked.background_scheduled = false;
+        wal->locked.checkpoint_running &= !atomic_load(&wal->fenced);
+        if (wanted && !prepare) retry_later(wal);
+        if (atomic_load(&wal->shutdown) || atomic_load(&wal->fenced)) cnk_wal_ports_wake(wal);
+    }
+    pthread_mutex_unlock(&wal->mutex);
+    if (rest) return CHRONIK_JOB_DONE;
+    if (mark_due)
+        cnk_wal_torn_step(wal, mark);
+    else if (used)
+        cnk_wal_used_step(wal);
+    else if (note)
+        cnk_wal_synced_step(wal);
+    else if (free_file)
+        cnk_wal_free_step(wal, free_file);
+    else if (checkpoint)
+        checkpoint_step(wal);
+    else if (filling || (prepare && !footer))
+        cnk_wal_spare_step(wal);
+    else
+        cnk_wal_footer_step(wal, footer);
+    return !free_file && !checkpoint && !footer ? cnk_wal_spare_pause(wal) : 0;
+}

@@ -1,0 +1,428 @@
+/* The events of a port: its blocks are durable or have failed, the writer or the background job has woken it, or its
+ * timer has fired. Calls the port's owner. Also opens and closes ports. */
+#include "platform/base/assert.h"
+#include "platform/base/error.h"
+#include "platform/base/mem.h"
+#include "storage/wal/internal.h"
+
+/* ---- what an owner is told -------------------------------------------------------------------------------------- */
+
+/* The row that drops the stream is durable: nothing speaks of it any more. */
+static void stream_gone(cnk_wal_port *port, cnk_wal_stream *s) {
+    CNK_ASSERT(port->gone_count < port->gone_capacity && port->dropping > 0);
+    port->gone[port->gone_count++] = s->now.id;
+    port->dropping--;
+    cnk_wal_rewrite_forget(port, s);
+    cnk_wal_walk_leave(port, s);
+    cnk_wal_stream_destroy(s);
+}
+
+static void tell_durable(cnk_wal_port *port, cnk_wal_stream *touched) {
+    bool any = touched != NULL;
+    while (touched) {
+        cnk_wal_stream *s = touched;
+        touched = s->touched_next;
+        s->touched = false;
+        if (!s->dropped)
+            port->events.durable(port->arg, s, cnk_wal_stream_state(s)->durable_index);
+        else if (s->rows_in_flight == 0)
+            stream_gone(port, s);
+    }
+    if (any) port->events.durable_end(port->arg);
+}
+
+static void tell_writable(cnk_wal_port *port) {
+    cnk_wal *wal = port->wal;
+    if (atomic_load(&wal->fenced)) return;
+    if (!port->blocked) {
+        if (atomic_load(&wal->full))
+            port->events.writable(port->arg); /* a commit may wait for space, and nobody else */
+        return;
+    }
+    pthread_mutex_lock(&wal->mutex);
+    bool room = atomic_load(&wal->room) > 0;
+    if (!room && atomic_load(&wal->starved) == 0) atomic_store(&wal->starved, 1); /* gone again: tell when it is back */
+    bool full = atomic_load(&wal->full); /* then whoever waits asks again, and hears ENOSPC instead of waiting on */
+    pthread_mutex_unlock(&wal->mutex);
+    if (!room && !full) return;
+    pthread_mutex_lock(&port->mutex);
+    bool below = port->locked.unsynced_bytes * 2 <= wal->options.unsynced_bytes_max;
+    pthread_mutex_unlock(&port->mutex);
+    if (!below) return;
+    port->blocked = false;
+    port->events.writable(port->arg);
+}
+
+/* The owner may free a drained port, and its loop may go on. Both messages end in tell_drained. wal->mutex held. */
+static bool has_mail(cnk_wal_port *port) {
+    pthread_mutex_lock(&port->mutex);
+    const bool posted = port->wake_posted || port->locked.done_posted;
+    pthread_mutex_unlock(&port->mutex);
+    return posted && !CNK_WAL_BUG(DRAINED_EARLY);
+}
+
+static void tell_drained(cnk_wal_port *port) {
+    cnk_wal *wal = port->wal;
+    if (!port->draining || port->rewrite.done || port->ahead.slab) return; /* their ends kick */
+    pthread_mutex_lock(&port->mutex);
+    size_t len, rows;
+    bool busy = cnk_wal_port_peek(port, &len, &rows) || port->locked.blocks_in_flight > 0;
+    pthread_mutex_unlock(&port->mutex);
+    pthread_mutex_lock(&wal->mutex);
+    bool stuck = atomic_load(&wal->fenced) || wal->locked.waiting_for_spare || wal->locked.commit_given_up;
+    if (!wal->locked.writer_scheduled && !stuck && (busy || wal->writer.witnessed_lsn < wal->writer.rows_lsn)) {
+        wal->locked.witness_wanted = true;
+        cnk_wal_writer_wake(wal);
+        busy = true;
+    }
+    cnk_wal_used_advance(wal, 0);
+    busy = (!stuck && (busy || wal->locked.checkpoint_running)) || wal->locked.writer_scheduled ||
+           wal->locked.background_scheduled || has_mail(port);
+    int code = atomic_load(&wal->fenced) ? CHRONIK_EFENCED : stuck ? CHRONIK_ENOSPC : 0;
+    port->is_drained = !busy;
+    pthread_mutex_unlock(&wal->mutex);
+    if (busy) return;
+    port->draining = false;
+    port->drained(port->drained_arg, code);
+}
+
+static cnk_wal_file *sealed_untold(const cnk_wal *wal) {
+    for (size_t n = 0; n < wal->locked.files_count; n++)
+        if (wal->locked.files[n]->state == FILE_SEALED && !wal->locked.files[n]->sealed_told)
+            return wal->locked.files[n];
+    return NULL;
+}
+
+/* The next file to tell of: who walks it finds all that is in it, since every port knows of that. 0: none, for now. */
+static uint32_t sealed_next(cnk_wal *wal) {
+    cnk_wal_file *f = sealed_untold(wal);
+    atomic_store(&wal->sealed_waits, f != NULL); /* before it is looked at what ports know: see port_complete */
+    bool cuts;
+    if (!f || (f->last_lsn >= cnk_wal_first_untold(wal, &cuts) && !CNK_WAL_BUG(TELL_EARLY))) return 0;
+    f->sealed_told = true;
+    return (uint32_t)f->number;
+}
+
+static void tell_sealed(cnk_wal_port *port) {
+    for (;;) {
+        pthread_mutex_lock(&port->wal->mutex);
+        uint32_t number = sealed_next(port->wal);
+        port->wal->locked.telling_sealed = number != 0;
+        pthread_mutex_unlock(&port->wal->mutex);
+        if (number == 0) return;
+        port->events.sealed(port->arg, number);
+    }
+}
+
+/* ---- blocks come back ------------------------------------------------------------------------------------------- */
+
+/* An entry is durable: its place becomes known, unless a truncation took it out of the index meanwhile. */
+static void entry_durable(const cnk_wal_block *b, const cnk_wal_block_row *r) {
+    cnk_wal_extent *x = cnk_wal_extents_at(&r->stream->extents, r->row.e.index);
+    uint32_t slab_pos = (uint32_t)((size_t)(b->data - b->slab->data) + r->row.pos);
+    if (!x || x->slab_seq != b->slab->seq || x->slab_pos != slab_pos) return;
+    cnk_wal_file *old = x->file; /* REWRITE */
+    x->file = b->file;
+    x->moving = false;
+    x->file_pos = (uint32_t)(b->file_pos + r->row.pos);
+    atomic_fetch_add_explicit(&b->file->live, 1, memory_order_relaxed);
+    if (old) cnk_wal_file_leave(old, 1);
+}
+
+static void row_durable(const cnk_wal_block *b, const cnk_wal_block_row *r, cnk_wal_stream **touched) {
+    cnk_wal_stream *s = r->stream;
+    bool stale = CNK_WAL_BUG(COPY_STALE) && (r->row.frame == CNK_FRAME_VOTE || r->row.frame == CNK_FRAME_TRUNCATE ||
+                                             r->row.frame == CNK_FRAME_TRIM);
+    if (s && !stale) cnk_wal_stream_changed(s);
+    if (s) atomic_fetch_add_explicit(&b->port->rows_durable, 1, memory_order_release);
+    if (!s) {
+        CNK_ASSERT(r->row.frame == CNK_FRAME_CHECKPOINT);
+        cnk_wal_checkpoint_durable(b->port->wal);
+        return;
+    }
+    cnk_wal_state_apply(&s->durable, &r->row);
+    s->rows_durable++;
+    if (r->row.frame == CNK_FRAME_INIT) s->exists = true;
+    if (r->row.frame == CNK_FRAME_TRUNCATE || r->row.frame == CNK_FRAME_RESET) s->cuts_in_flight--;
+    if (r->row.frame == CNK_FRAME_ENTRY || r->row.frame == CNK_FRAME_REWRITE) entry_durable(b, r);
+    if (r->row.frame == CNK_FRAME_TRIM || r->row.frame == CNK_FRAME_DROP) atomic_store(&s->wal->has_deleted, true);
+    if (r->row.frame == CNK_FRAME_TRIM && s->durable.first_index > 0) {
+        cnk_wal_deleted_note(s, s->durable.first_index - 1);
+        cnk_wal_stream_release(s, s->durable.first_index - 1);
+    }
+    if (!s->touched) {
+        s->touched = true;
+        s->touched_next = *touched;
+        *touched = s;
+    }
+}
+
+static void block_complete(cnk_wal_port *port, cnk_wal_block *b, cnk_wal_stream **touched) {
+    uint32_t done = 0;
+    for (size_t n = 0; n < b->rows_count; n++) {
+        const cnk_wal_block_row *r = &b->rows[n];
+        done += cnk_wal_cuts(r->row.frame);
+        if (!b->failed) row_durable(b, r, touched);
+        if (r->stream) r->stream->rows_in_flight--;
+    }
+    for (size_t n = 0; n < b->releases_count && !b->failed; n++)
+        cnk_wal_file_leave(b->releases[n].file, b->releases[n].entries);
+    pthread_mutex_lock(&port->mutex);
+    port->locked.unsynced_bytes -= b->payload_bytes;
+    port->locked.blocks_in_flight--;
+    port->locked.cuts_pending -= done;
+    port->locked.first_lsn_in_flight = port->locked.blocks_in_flight ? b->lsn + 1 : 0;
+    pthread_mutex_unlock(&port->mutex);
+    cnk_wal_block_done(port, b);
+}
+
+static void port_complete(chronik_post *post) {
+    cnk_wal_port *port = CNK_CONTAINER(post, cnk_wal_port, done_post);
+    cnk_wal_stream *touched = NULL;
+    pthread_mutex_lock(&port->mutex);
+    cnk_wal_block *b = port->locked.done.first;
+    port->locked.done.first = port->locked.done.last = NULL;
+    port->locked.done_posted = false;
+    pthread_mutex_unlock(&port->mutex);
+    while (b) {
+        cnk_wal_block *next = b->next;
+        block_complete(port, b, &touched);
+        b = next;
+    }
+    cnk_wal_slabs_evict(port);
+    if (atomic_load(&port->wal->sealed_waits)) {
+        pthread_mutex_lock(&port->wal->mutex);
+        cnk_wal_port_post_wake(port->wal->locked.ports[0]);
+        pthread_mutex_unlock(&port->wal->mutex);
+    }
+    tell_durable(port, touched);
+    tell_writable(port);
+    tell_drained(port);
+}
+
+/* ---- time ------------------------------------------------------------------------------------------------------- */
+
+static void timer_set(cnk_wal_port *port, uint64_t at_ns) {
+    port->loop->ops->timer_set(port->loop->self, port->timer, at_ns);
+}
+
+static uint64_t least(uint64_t a, uint64_t b) { return a < b ? a : b; }
+
+/* The first port's timer looks after the witness, the age of the open file, files to be freed, the marks, and a full or hung disk; it
+ * is off while there is nothing to look after. */
+static void timer_arm(cnk_wal_port *port) {
+    cnk_wal *wal = port->wal;
+    if (!port->timer) return;
+    uint64_t now = port->loop->ops->now_ns(port->loop->self), at = UINT64_MAX;
+    uint64_t retry = now + CNK_WAL_FULL_RETRY_MS * UINT64_C(1000000);
+    pthread_mutex_lock(&wal->mutex);
+    if (wal->locked.open_since_ns && wal->options.seal_after_ms)
+        at = wal->locked.open_since_ns + wal->options.seal_after_ms * UINT64_C(1000000);
+    if (at < now) at = retry; /* old, and there is no room for another */
+    if (atomic_load(&wal->full) || wal->locked.spare_retry || (wal->writer.open && atomic_load(&wal->starved)))
+        at = least(at, retry);
+    const uint64_t shrink_at = cnk_wal_shrink_due_ns(wal);
+    at = least(at, shrink_at > now ? shrink_at : now + CNK_WAL_SHRINK_RETRY_MS * UINT64_C(1000000));
+    if (wal->writer.rows_lsn > wal->writer.witnessed_lsn) at = least(at, now + CNK_WAL_WITNESS_MS * UINT64_C(1000000));
+    uint64_t free_at = cnk_wal_checkpoint_due_ns(wal);
+    if (free_at != UINT64_MAX) at = least(at, free_at > now ? free_at : now + 1);
+    const uint64_t note_at = least(cnk_wal_synced_due_ns(port), cnk_wal_used_due_ns(wal));
+    const uint64_t soon = now + CNK_WAL_WITNESS_MS * UINT64_C(1000000);
+    if (!atomic_load(&wal->shutdown)) at = least(at, note_at > soon ? note_at : soon);
+    at = least(at, cnk_wal_hang_due_ns(wal, now));
+    if (atomic_load(&wal->fenced)) at = UINT64_MAX;
+    bool sooner = at != UINT64_MAX && (!wal->locked.timer_armed || at < wal->locked.timer_at_ns);
+    if (sooner) {
+        wal->locked.timer_armed = true;
+        wal->locked.timer_at_ns = at;
+    }
+    wal->locked.watch_sleeps = wal->hang.changed && at > now + CNK_WAL_HANG_LOOK_NS;
+    pthread_mutex_unlock(&wal->mutex);
+    if (sooner) timer_set(port, at);
+}
+
+/* The writer seals once there is a spare. wal->mutex held. */
+static void seal_early(cnk_wal *wal) {
+    if (!cnk_wal_files_may_seal(wal)) return;
+    wal->locked.seal_wanted = true;
+    if (cnk_wal_files_spare_count(wal) > 0)
+        cnk_wal_writer_wake(wal);
+    else
+        cnk_wal_background_wake(wal);
+}
+
+bool cnk_wal_open_file_is_used_up(const cnk_wal *wal) {
+    const cnk_wal_file *f = wal->writer.open;
+    return f && (f->used + cnk_wal_headroom_of(wal, f->bytes)) * 4 >= f->bytes * 3;
+}
+
+static void timer_fire(void *arg) {
+    cnk_wal_port *port = arg;
+    cnk_wal *wal = port->wal;
+    uint64_t now = port->loop->ops->now_ns(port->loop->self);
+    pthread_mutex_lock(&wal->mutex);
+    wal->locked.timer_armed = false;
+    bool quiet = now - wal->locked.last_activity_ns >= CNK_WAL_WITNESS_MS * UINT64_C(1000000);
+    if (quiet && wal->writer.witnessed_lsn < wal->writer.rows_lsn) wal->locked.witness_wanted = true;
+    uint64_t age_max = wal->options.seal_after_ms * UINT64_C(1000000);
+    bool old = wal->locked.open_since_ns && age_max && now - wal->locked.open_since_ns >= age_max;
+    /* Data has waited for room for a while, and what is in the open file may be what could make some. */
+    bool last = atomic_load(&wal->starved) && cnk_wal_open_file_is_used_up(wal);
+    if (old || last || cnk_wal_shrinks(wal, now)) seal_early(wal);
+    if (wal->locked.witness_wanted) cnk_wal_writer_wake(wal);
+    const bool may_be_full = wal->options.keeps_headroom && atomic_load(&wal->starved);
+    if (atomic_load(&wal->full) || wal->locked.spare_retry || may_be_full) cnk_wal_background_wake(wal);
+    if (atomic_load(&wal->starved)) cnk_wal_room_update(wal);
+    cnk_wal_used_advance(wal, now);
+    pthread_mutex_unlock(&wal->mutex);
+    cnk_wal_checkpoint_if_due(wal);
+    cnk_wal_synced_note(port, now);
+    cnk_wal_hang_look(wal, now);
+    timer_arm(port);
+}
+
+/* ---- wake-ups from the writer and the background job ------------------------------------------------------------ */
+
+static void port_wake(chronik_post *post) {
+    cnk_wal_port *port = CNK_CONTAINER(post, cnk_wal_port, wake_post);
+    cnk_wal *wal = port->wal;
+    pthread_mutex_lock(&wal->mutex);
+    port->wake_posted = false;
+    bool first = wal->locked.ports_count > 0 && wal->locked.ports[0] == port;
+    bool row = first && wal->locked.checkpoint_row_wanted;
+    if (first &&
+        wal->locked.scanned) { /* no job runs before the first loop does: an opening that fails need not wait for any */
+        wal->locked.scanned = false;
+        cnk_wal_background_wake(wal);
+    }
+    const bool asked = port->synced.asked;
+    chronik_error why = wal->locked.why;
+    pthread_mutex_unlock(&wal->mutex);
+    if (row) cnk_wal_checkpoint_append(wal);
+    if (asked) cnk_wal_synced_add(port);
+    if (atomic_load(&wal->fenced) && !port->fenced_told) {
+        port->fenced_told = true;
+        port->events.fenced(port->arg, &why);
+    }
+    if (first && !atomic_load(&wal->shutdown)) {
+        tell_sealed(port);
+        cnk_wal_checkpoint_if_due(wal);
+        timer_arm(port);
+    }
+    tell_writable(port);
+    tell_drained(port);
+}
+
+/* ---- opening and closing ---------------------------------------------------------------------------------------- */
+
+int cnk_wal_port_open(cnk_wal *wal, const chronik_loop *loop, const cnk_wal_port_events *events, void *arg,
+                      cnk_wal_port **ret_port) {
+    cnk_wal_port *port = cnk_calloc(1, sizeof *port);
+    if (!port) return CHRONIK_ENOMEM;
+    port->wal = wal;
+    port->loop = loop;
+    port->events = *events;
+    port->arg = arg;
+    port->slab_first = 1;
+    port->done_post.run = port_complete;
+    port->wake_post.run = port_wake;
+    port->checkpoint_post.run = cnk_wal_checkpoint_port;
+    pthread_mutex_init(&port->mutex, NULL);
+    cnk_list_init(&port->streams);
+    cnk_list_init(&port->changed);
+    cnk_list_init(&port->writing);
+    cnk_list_init(&port->written);
+    pthread_mutex_lock(&wal->mutex);
+    int code = wal->locked.ports_count == CNK_WAL_PORTS_MAX ? CHRONIK_EAGAIN : 0;
+    if (code == 0 && wal->locked.ports_count == 0)
+        code = loop->ops->timer_new(loop->self, timer_fire, port, &port->timer);
+    if (code == 0) {
+        wal->locked.ports[wal->locked.ports_count++] = port;
+        cnk_wal_port_post_wake(port); /* files that recovery found want to be converted */
+    }
+    pthread_mutex_unlock(&wal->mutex);
+    if (code) {
+        pthread_mutex_destroy(&port->mutex);
+        cnk_free(port);
+        return code;
+    }
+    *ret_port = port;
+    return 0;
+}
+
+void cnk_wal_seal(cnk_wal_port *port) {
+    cnk_wal *wal = port->wal;
+    pthread_mutex_lock(&wal->mutex);
+    if (wal->writer.open && wal->locked.open_since_ns) seal_early(wal);
+    pthread_mutex_unlock(&wal->mutex);
+}
+
+bool cnk_wal_seal_file(cnk_wal *wal, uint32_t file_seq, uint32_t age_min_ms) {
+    pthread_mutex_lock(&wal->mutex);
+    const bool open = wal->writer.open && (uint32_t)wal->writer.open->number == file_seq;
+    const bool young =
+        wal->io->jobs_ops->now_ns(wal->io->jobs) < wal->locked.open_since_ns + age_min_ms * UINT64_C(1000000);
+    if (open && !young) seal_early(wal);
+    pthread_mutex_unlock(&wal->mutex);
+    return !(open && young);
+}
+
+bool cnk_wal_sealing(cnk_wal *wal) {
+    pthread_mutex_lock(&wal->mutex);
+    const bool so = wal->locked.seal_wanted || wal->locked.telling_sealed || sealed_untold(wal) != NULL;
+    pthread_mutex_unlock(&wal->mutex);
+    return so;
+}
+
+void cnk_wal_drain(cnk_wal_port *port, void (*drained)(void *arg, int code), void *arg) {
+    cnk_wal *wal = port->wal;
+    port->draining = true;
+    port->drained = drained;
+    port->drained_arg = arg;
+    atomic_store(&wal->shutdown, true);
+    pthread_mutex_lock(&wal->mutex);
+    port->is_drained = false;
+    cnk_wal_writer_wake(wal);
+    cnk_wal_port_post_wake(port);
+    pthread_mutex_unlock(&wal->mutex);
+}
+
+static void blocks_free(cnk_wal_block *b) {
+    while (b) {
+        cnk_wal_block *next = b->next;
+        cnk_wal_block_free(b);
+        b = next;
+    }
+}
+
+void cnk_wal_port_close(cnk_wal_port *port) {
+    if (!port) return; /* NULL-safe */
+    cnk_wal *wal = port->wal;
+    pthread_mutex_lock(&wal->mutex);
+    for (size_t n = 0; n < wal->locked.ports_count; n++)
+        if (wal->locked.ports[n] == port) {
+            memmove(&wal->locked.ports[n], &wal->locked.ports[n + 1],
+                    (wal->locked.ports_count - n - 1) * sizeof wal->locked.ports[0]);
+            wal->locked.ports_count--;
+        }
+    for (size_t n = 0; wal->locked.commit_held && n < wal->writer.commit_count; n++) {
+        if (!wal->writer.commit[n] || wal->writer.commit[n]->port != port) continue;
+        cnk_wal_block_free(wal->writer.commit[n]); /* it was never written in full, nor reported */
+        wal->writer.commit[n] = NULL;
+    }
+    pthread_mutex_unlock(&wal->mutex);
+    if (port->timer) port->loop->ops->timer_free(port->loop->self, port->timer);
+    CNK_LIST_EACH (node, &port->streams) cnk_wal_stream_destroy(CNK_CONTAINER(node, cnk_wal_stream, link));
+    blocks_free(port->locked.open);
+    blocks_free(port->locked.sealed.first);
+    blocks_free(port->locked.done.first);
+    blocks_free(port->free_blocks);
+    cnk_wal_slabs_free(port);
+    cnk_writer_free(&port->checkpoint.rows);
+    cnk_free(port->checkpoint.gone);
+    cnk_free(port->rewrite.buf);
+    if (port->rewrite.file) cnk_wal_file_unpin(port->rewrite.file);
+    cnk_free(port->gone);
+    pthread_mutex_destroy(&port->mutex);
+    cnk_free(port);
+}

@@ -1,0 +1,57 @@
+/* See full.h. */
+#include "storage/wal/full.h"
+
+#include "storage/wal/internal.h"
+
+/* The log's mutex is held. */
+static bool may_free_a_file(cnk_wal *wal) {
+    for (size_t n = 0; n < wal->locked.files_count; n++)
+        if (wal->locked.files[n]->state == FILE_FREE) return true;
+    if (wal->locked.checkpoint_running || cnk_wal_checkpoint_due_ns(wal) != UINT64_MAX) return true;
+    return wal->locked.seal_wanted || (cnk_wal_open_file_is_used_up(wal) && cnk_wal_files_may_seal(wal));
+}
+
+bool cnk_wal_is_at_rest(cnk_wal_port *port) {
+    cnk_wal *wal = port->wal;
+    if (!atomic_load(&wal->starved) || port->rewrite.done || !cnk_wal_spent(wal)) return false;
+    if (cnk_wal_port_durable(port) < cnk_wal_port_appended(port)) return false;
+    pthread_mutex_lock(&wal->mutex);
+    const bool busy = wal->locked.background_scheduled || cnk_wal_spare_due(wal) || may_free_a_file(wal);
+    pthread_mutex_unlock(&wal->mutex);
+    return !busy;
+}
+
+bool cnk_wal_fullness_begin(cnk_wal_fullness *f, cnk_wal_port *port, bool dense) {
+    cnk_wal *wal = port->wal;
+    const bool rests = dense && cnk_wal_is_at_rest(port);
+    f->resting_need = 0;
+    if (!rests && f->state == CNK_WAL_NOT_FULL) return true;
+    pthread_mutex_lock(&wal->mutex);
+    if (f->rows != cnk_wal_port_appended(port) || f->next_number != wal->locked.next_number)
+        f->state = CNK_WAL_NOT_FULL;
+    if (f->state == CNK_WAL_YIELDING && !wal->locked.background_scheduled) f->state = CNK_WAL_YIELDED;
+    if (rests) f->resting_need = wal->locked.need_bytes;
+    pthread_mutex_unlock(&wal->mutex);
+    return f->state != CNK_WAL_YIELDING;
+}
+
+/* A full log forgets the size after each refusal. Otherwise one large entry would keep it from making files for small ones. */
+bool cnk_wal_fullness_refused(cnk_wal_fullness *f, cnk_wal_port *port) {
+    cnk_wal *wal = port->wal;
+    pthread_mutex_lock(&wal->mutex);
+    const uint64_t need = wal->locked.need_bytes;
+    const bool is_known = f->state == CNK_WAL_FULL && need >= f->need;
+    const bool is_stuck = need > 0 && need == f->resting_need;
+    if (is_stuck && !is_known) {
+        f->state = f->state == CNK_WAL_NOT_FULL ? CNK_WAL_YIELDING : CNK_WAL_FULL;
+        f->need = need;
+        f->rows = cnk_wal_port_appended(port);
+        f->next_number = wal->locked.next_number;
+    }
+    if (is_stuck || is_known) {
+        wal->locked.need_bytes = 0;
+        cnk_wal_background_wake(wal);
+    }
+    pthread_mutex_unlock(&wal->mutex);
+    return f->state == CNK_WAL_FULL && (is_stuck || is_known);
+}

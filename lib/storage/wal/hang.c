@@ -1,0 +1,46 @@
+/* See hang.h. */
+#include "storage/wal/hang.h"
+
+#include "storage/wal/internal.h"
+
+enum { HUNG_LOOKS = 20 }; /* Nobody takes over from a single node, so a slow sync is no reason for an alarm. */
+
+void cnk_wal_hang_watch(cnk_wal *wal, void (*changed)(void *arg, bool is_hung), void *arg) {
+    wal->hang.changed = changed;
+    wal->hang.arg = arg;
+    wal->locked.watch_sleeps = true;
+}
+
+bool cnk_wal_is_hung(const cnk_wal *wal) { return atomic_load(&wal->hung) && !atomic_load(&wal->fenced); }
+
+/* A disk that refuses a write or a file has answered. */
+static bool waits_for_disk(const cnk_wal *wal) {
+    if (wal->locked.writer_scheduled) return !wal->locked.commit_held;
+    return wal->locked.waiting_for_spare && !wal->locked.spare_retry && !atomic_load(&wal->full);
+}
+
+bool cnk_wal_waits_for_disk(cnk_wal *wal) {
+    pthread_mutex_lock(&wal->mutex);
+    const bool waits = waits_for_disk(wal);
+    pthread_mutex_unlock(&wal->mutex);
+    return waits;
+}
+
+uint64_t cnk_wal_hang_due_ns(const cnk_wal *wal, uint64_t now_ns) {
+    const bool watches = wal->hang.changed && (waits_for_disk(wal) || wal->hang.stalled_looks > 0);
+    return watches ? now_ns + CNK_WAL_HANG_LOOK_NS : UINT64_MAX;
+}
+
+void cnk_wal_hang_look(cnk_wal *wal, uint64_t now_ns) {
+    if (!wal->hang.changed || atomic_load(&wal->fenced)) return;
+    pthread_mutex_lock(&wal->mutex);
+    const uint64_t lsn = atomic_load(&wal->durable_lsn);
+    const bool is_stalled = waits_for_disk(wal) && lsn == wal->hang.lsn;
+    pthread_mutex_unlock(&wal->mutex);
+    if (is_stalled && now_ns < wal->hang.looked_ns + CNK_WAL_HANG_LOOK_NS) return;
+    wal->hang.lsn = lsn;
+    wal->hang.looked_ns = now_ns;
+    wal->hang.stalled_looks = is_stalled ? wal->hang.stalled_looks + 1 : 0;
+    const bool is_hung = wal->hang.stalled_looks >= HUNG_LOOKS;
+    if (atomic_exchange(&wal->hung, is_hung) != is_hung) wal->hang.changed(wal->hang.arg, is_hung);
+}

@@ -1,0 +1,707 @@
+/* The internals of the log, shared by its source files.
+ *
+ * Ownership. In cnk_wal and cnk_wal_port, the struct around a member, or the comment above it, names its owner.
+ * Members of `locked` need the mutex beside it. The log's mutex may be held while a port's is taken, never the other
+ * way round. Streams and slabs belong to their port's thread. Elsewhere a comment names the owner: [mutex] is the
+ * holder of the log's mutex, [writer] the writer job, [background] the background job. */
+#ifndef CNK_WAL_INTERNAL_H
+#define CNK_WAL_INTERNAL_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "platform/base/assert.h"
+#include "platform/base/map.h"
+#include "platform/base/metric.h"
+#include "platform/io/cut.h"
+#include "storage/wal/format.h"
+#include "storage/wal/pace.h"
+#include "storage/wal/wal.h"
+
+enum {
+    CNK_WAL_SLAB_BYTES = 2 << 20,
+    CNK_WAL_ZEROS_BYTES = 2 << 20, /* a huge page of them, for direct writes of half of it */
+    CNK_WAL_COMMIT_BYTES_MAX = 16 << 20,
+    CNK_WAL_COMMIT_BLOCKS_MAX = 512,
+    CNK_WAL_FILE_ROWS_MAX = 262144,
+    CNK_WAL_SPARES = 2,
+    CNK_WAL_FOUND_OPEN_MAX = 20, /* of the small files that a start finds, so many keep their descriptors */
+    CNK_WAL_SPARES_RECYCLED = 3, /* with `is_emptied`, freed files are kept up to so many spares */
+#ifdef CNK_TEST_HOOKS
+    CNK_WAL_LONG_COMMIT_BYTES = 8 << 10,
+#else
+    CNK_WAL_LONG_COMMIT_BYTES = 128 << 10,
+#endif
+    CNK_WAL_SLAB_POOL_MAX = 4,
+    CNK_WAL_SLAB_AHEAD_BYTES = CNK_WAL_SLAB_BYTES / 4, /* when so much of a slab is used, the next one is made */
+    CNK_WAL_USUAL_FILE_BYTES = 16 << 20,               /* the least size, except in a young log */
+    CNK_WAL_LAST_RESORT_BYTES = 1 << 20,               /* the first file on a full disk */
+    CNK_WAL_LEAST_FILE_BYTES = 64 << 10,               /* recovery takes no smaller file for a spare */
+    CNK_WAL_RESERVE_BYTES = 4 << 20,                   /* for rows without data, or a quarter of a file */
+    CNK_WAL_HEADROOM_SHARE = 8,                        /* one such part of the newest file is the headroom */
+    CNK_WAL_MOVES_MAX = 64,                            /* entries that are read at once, to be moved */
+    CNK_WAL_OVER_FILES = 2, /* by so many files at most the budget is exceeded: see spare.c */
+    CNK_WAL_WITNESS_MS = 100,
+    CNK_WAL_BUSY_MS = 100, /* after a commit */
+    CNK_WAL_FULL_RETRY_MS = 1000,
+    CNK_WAL_SHRINK_RETRY_MS = 5000,
+    CNK_WAL_WRITE_RETRY_MS = 10,            /* of a commit that found no space; then twice as long, up to the above */
+    CNK_WAL_WRITE_TRIES = 6,                /* so many once the log is being closed */
+    CNK_WAL_FREE_MS = 20,                   /* at least so long between checkpoints that free files */
+    CNK_WAL_CHECKPOINT_SLICE = 256,         /* streams written down in one turn of the loop */
+    CNK_WAL_CHECKPOINT_STEP_BYTES = 1 << 20 /* of a checkpoint, written in one step of the background job */
+};
+
+/* Bugs that a test can put back, to see that the simulation finds them. */
+#ifdef CNK_TEST_HOOKS
+enum cnk_wal_bug {
+    CNK_WAL_BUG_NONE,
+    CNK_WAL_BUG_ACK_BEFORE_SYNC,
+    CNK_WAL_BUG_RECYCLED_BLOCKS_LIVE,
+    CNK_WAL_BUG_PAYLOAD_BLOCKS_LIVE,
+    CNK_WAL_BUG_CHECKPOINT_FORGETS,
+    CNK_WAL_BUG_FREE_WITHOUT_CHECKPOINT,
+    CNK_WAL_BUG_TAIL_NOT_SYNCED,
+    CNK_WAL_BUG_RENAME_NOT_SYNCED,
+    CNK_WAL_BUG_CUT_IN_SYNCED,
+    CNK_WAL_BUG_END_UNNOTED, /* a log whose synced end was zeroed is taken for whole; sim_cluster's */
+    CNK_WAL_BUG_COPY_STALE, /* a checkpoint copies a stream from the one before although it voted, or was truncated or trimmed, since */
+    CNK_WAL_BUG_COPY_DROPPED,     /* a checkpoint copies streams that were dropped since the one before */
+    CNK_WAL_BUG_RELEASE_EARLY,    /* data leaves the WAL before its pack is synced; used by tier */
+    CNK_WAL_BUG_TRIM_AHEAD,       /* recovery cuts what was trimmed although the owner's state does not cover it */
+    CNK_WAL_BUG_LEAVE_COMMITTED,  /* what was committed since a file was walked is not moved out of it; sim_tier's */
+    CNK_WAL_BUG_TELL_EARLY,       /* a sealed file is told of before all ports know what is in it; sim_tier's */
+    CNK_WAL_BUG_KEPT_USED_AGAIN,  /* a file that a pack has kept is written to again; sim_tier's */
+    CNK_WAL_BUG_FOUND_USED_AGAIN, /* so is one that had been kept before the log was opened; sim_tier's */
+    CNK_WAL_BUG_UNWRITTEN_SYNCED, /* a commit for which there was no space is taken as written */
+    CNK_WAL_BUG_LOAN_IGNORED,     /* the writer puts blocks where the open file's end was cut off; sim_tier's */
+    CNK_WAL_BUG_DRAINED_EARLY,    /* a port counts as drained while its loop has a message for it */
+    CNK_WAL_BUG_COUNT
+};
+extern enum cnk_wal_bug cnk_wal_bug;
+extern void (*cnk_wal_moved)(struct cnk_wal_stream *stream); /* a REWRITE row of the stream has been appended */
+#define CNK_WAL_BUG(b) (cnk_wal_bug == CNK_WAL_BUG_##b)
+#else
+#define CNK_WAL_BUG(b) 0
+#endif
+
+struct cnk_wal_file {
+    cnk_wal *wal;
+    chronik_file *handle; /* NULL: it is opened for each use; see cnk_wal_file_borrow */
+    char *path;
+    uint64_t number, uid, bytes;                                  /* bytes: its size on disk */
+    enum { FILE_SPARE, FILE_OPEN, FILE_SEALED, FILE_FREE } state; /* [mutex] */
+    uint64_t first_lsn, last_lsn;                                 /* last_lsn: [writer] while open */
+    uint32_t last_crc;
+    uint64_t used;                  /* [writer] bytes, from the front */
+    uint64_t used_before_full;      /* [mutex] bytes accepted when the disk became full; 0: it has room */
+    uint64_t lent_bytes;            /* [mutex] cut off the open file's end; `bytes` counts them until it is sealed */
+    uint64_t charged_bytes;         /* [mutex] the charges of its rows */
+    _Atomic uint64_t deleted_bytes; /* of these, the ones of entries that were dropped or trimmed */
+    uint8_t *rows;                  /* [writer], then [background]: rows for the footer, 72 bytes each */
+    size_t rows_count, rows_capacity;
+    uint32_t *block_rows;
+    size_t blocks_count, blocks_capacity;
+    bool footer_wanted, footer_there, sealed_told; /* [mutex] */
+    atomic_bool unreadable;                        /* an entry could not be read to be moved */
+    uint64_t wanted;                               /* bytes of entries; cnk_wal_compact's, the port's thread */
+    bool found;                                    /* it was there when the log was opened: somebody may have kept it */
+    bool kept;                                     /* [mutex] it has another name */
+    bool unwritten;                                /* its space was taken, and not filled */
+    bool no_footer;       /* [writer] there was no memory for its rows, or something in it is damaged */
+    _Atomic int64_t live; /* entries that streams have in it */
+    _Atomic int64_t pins;
+};
+
+/* One entry in a stream's index. */
+typedef struct cnk_wal_extent {
+    cnk_wal_row row;    /* pos: unused */
+    cnk_wal_file *file; /* NULL: not durable yet */
+    uint32_t file_pos;
+    uint32_t slab_seq, slab_pos;
+    bool moving; /* it has been appended again, and that is not durable yet */
+} cnk_wal_extent;
+
+/* An entry that is read to be moved. */
+typedef struct cnk_wal_move {
+    cnk_wal_stream *stream; /* NULL: gone */
+    uint64_t index;
+    uint32_t file_pos, len, crc;
+    const uint8_t *data; /* NULL: it cannot be read */
+} cnk_wal_move;
+
+typedef struct cnk_wal_extents {
+    cnk_wal_extent *items; /* a ring */
+    size_t head, count, capacity;
+} cnk_wal_extents;
+
+struct cnk_wal_stream {
+    cnk_wal *wal;
+    cnk_wal_port *port; /* NULL: not attached yet */
+    void *owner;
+    cnk_wal_state now;     /* what has been appended */
+    cnk_wal_state durable; /* what is durable: goes into checkpoints */
+    cnk_wal_extents extents;
+    uint64_t data_bytes; /* payloads of DATA entries in extents; once it is attached */
+    uint64_t commit_index;
+    uint64_t committed_once;             /* the commit index that an earlier process noted: synced.c */
+    uint64_t walked_commit, walked_last; /* the commit index and the last index when a walk was done with it */
+    uint8_t *blob;
+    size_t blob_len;
+    uint64_t blob_applied;
+    bool priority;         /* its data may use the headroom */
+    bool exists;           /* its INIT is durable */
+    bool dropped, touched; /* touched: in the list of a completion under way */
+    uint32_t rows_in_flight;
+    uint64_t rows_durable; /* since it was attached */
+    /* What the newest checkpoint says of it: still true; not any more; being written down; written down for a checkpoint that
+     * is not known to be durable. */
+    enum { STREAM_CLEAN, STREAM_CHANGED, STREAM_WRITING, STREAM_WRITTEN } noted;
+    cnk_list noted_link;     /* port->changed, ->writing or ->written; else unlinked */
+    uint32_t cuts_in_flight; /* truncations and resets that are not durable yet */
+    uint64_t cut_index;      /* the lowest index that they keep: later entries are others than those that are durable */
+    cnk_list link;           /* port->streams */
+    cnk_wal_stream *touched_next;
+    /* recovery only */
+    uint64_t as_of_lsn;
+    bool settled, known;
+    uint64_t extents_first;
+    size_t recovered_at;
+    uint64_t suspect_lsn;
+};
+
+struct cnk_wal_slab {
+    cnk_wal_port *port; /* NULL: its log is closed, and readers alone have it */
+    uint8_t *data;
+    size_t size, used; /* used: with the port's mutex */
+    uint32_t seq;
+    uint32_t in_flight; /* blocks in it that are not durable yet */
+    uint32_t refs;      /* the port's thread: the cache's, each block's, readers' */
+    uint32_t readers;   /* of these, readers' */
+    cnk_wal_slab *next;
+};
+
+typedef struct cnk_wal_block_row {
+    cnk_wal_row row;
+    cnk_wal_stream *stream;
+} cnk_wal_block_row;
+
+/* Entries that a truncation, trim or drop took out of the index: counted out of their file once it is durable. */
+typedef struct cnk_wal_release {
+    cnk_wal_file *file;
+    uint32_t entries;
+} cnk_wal_release;
+
+typedef struct cnk_wal_block {
+    cnk_wal_port *port;
+    cnk_wal_slab *slab;
+    uint8_t *data;
+    size_t used, len; /* len: once sealed */
+    cnk_wal_block_row *rows;
+    size_t rows_count, rows_capacity;
+    cnk_wal_release *releases;
+    size_t releases_count, releases_capacity;
+    uint64_t payload_bytes;
+    uint64_t lsn;
+    cnk_wal_file *file;
+    uint64_t file_pos;
+    bool failed;
+    struct cnk_wal_block *next;
+} cnk_wal_block;
+
+typedef struct cnk_wal_block_queue {
+    cnk_wal_block *first, *last;
+} cnk_wal_block_queue;
+
+struct cnk_wal_port {
+    /* as it was opened */
+    cnk_wal *wal;
+    const chronik_loop *loop;
+    cnk_wal_port_events events;
+    void *arg;
+
+    struct {                         /* the port's thread: synced.c */
+        uint64_t lsn, not_before_ns; /* of the last note; of the next one */
+        bool commits_moved;          /* since the last note */
+        bool asked;                  /* [wal->mutex] the draft of the next note waits for this port's streams */
+    } synced;
+
+    pthread_mutex_t mutex;
+    struct {                          /* whoever holds the port's mutex: its thread, or the writer */
+        cnk_wal_block *open;          /* being filled; may be NULL */
+        cnk_wal_block_queue sealed;   /* wait for the writer */
+        cnk_wal_block_queue done;     /* written and synced (or failed) */
+        uint64_t first_lsn_in_flight; /* the oldest block taken and not yet completed; 0: none */
+        uint32_t blocks_in_flight;
+        uint32_t cuts_pending;                 /* truncations, resets and drops that are not durable */
+        uint64_t unsynced_bytes;               /* appended and not completed */
+        uint64_t pending_bytes;                /* appended and not taken by the writer */
+        uint64_t refused_memory, refused_room; /* appends of data */
+        bool done_posted;
+    } locked;
+    chronik_post done_post;
+    chronik_post wake_post; /* from the writer or the background job: fenced, writable, sealed, drained */
+    bool wake_posted;       /* [mutex] */
+    chronik_post checkpoint_post;
+    _Atomic uint64_t rows_durable; /* of rows_appended */
+
+    /* the port's thread, from here on */
+    uint64_t rows_appended;     /* of streams of this port, since it was opened */
+    cnk_wal_block *free_blocks; /* kept for reuse */
+    size_t free_blocks_count;
+    cnk_list streams; /* a dropped one stays until the row that says so is durable */
+    /* slabs in the cache: sequence numbers [slab_first, slab_first + slab_count) */
+    cnk_wal_slab **slabs;
+    uint32_t slab_first, slab_count, slabs_capacity;
+    uint64_t slab_bytes, held_bytes; /* held: by readers, cached or not */
+    cnk_wal_slab *pool;
+    size_t pool_count;
+    struct {
+        chronik_job job;
+        cnk_wal_slab *slab; /* a background job makes its pages; NULL: none is under way */
+    } ahead;
+    cnk_wal_walk *walk;   /* under way; NULL: none */
+    uint32_t walked_file; /* of the last walk that came to its end; 0: none */
+    bool fenced_told, blocked, draining;
+    bool is_drained; /* under wal->mutex */
+    void (*drained)(void *arg, int code);
+    void *drained_arg;
+    chronik_timer *timer; /* the first port's: witness, full, age */
+    struct {
+        void (*done)(void *arg, int code); /* NULL: nothing is under way */
+        void *arg;
+        int code;
+        bool all;           /* what is committed, too */
+        cnk_wal_file *file; /* pinned */
+        cnk_list *at;       /* the stream that is next, and from which index on down */
+        uint64_t index;
+        chronik_job job;
+        cnk_wal_move items[CNK_WAL_MOVES_MAX]; /* the job's while it runs, but for `stream` */
+        size_t count;
+        uint64_t bytes;
+        uint8_t *buf;
+    } rewrite;
+    cnk_list changed, writing, written; /* streams, by their `noted` */
+    uint64_t
+        *gone; /* ids of streams dropped since the checkpoint before; there is room for all that are being dropped */
+    size_t gone_count, gone_capacity, dropping;
+    size_t gone_written; /* how many the checkpoint under way leaves out */
+    bool checkpoint_begun;
+    struct { /* what the port writes down: the background job's after the last slice, which frees it */
+        cnk_writer rows;
+        uint64_t *gone;
+        size_t gone_count;
+        uint64_t as_of, streams;
+        int error;
+    } checkpoint;
+};
+
+enum { CNK_WAL_PORTS_MAX = 256 };
+
+typedef struct cnk_wal_near { /* what was read last of a file */
+    uint32_t file_seq;
+    uint64_t from;
+    size_t len, size; /* size: of the memory */
+    uint8_t *pages;
+} cnk_wal_near;
+
+typedef struct cnk_wal_pace { /* the holder of its mutex */
+    pthread_mutex_t mutex;
+    uint64_t rate, log_rate;          /* bytes a second: for background work; of commits */
+    uint64_t baseline_ns, rest_at_ns; /* of a commit without background work; when that is measured again */
+    uint64_t commit_begun_ns;         /* 0: none is under way */
+    uint64_t paid_ns[CNK_WORK_COUNT]; /* when the bytes so far are paid for */
+    struct cnk_wal_window {
+        uint64_t begun_ns, work_bytes, log_bytes;
+        uint64_t commits_ns; /* the sum of the commits' times, */
+        double squares;      /* and of their squares */
+        bool rests, bypassed;
+    } window;
+} cnk_wal_pace;
+
+typedef struct cnk_wal_load { /* the bytes of commits, in windows of time: sizes.c */
+    uint64_t window_bytes, window_begun_ns;
+    uint64_t peak_bytes, peak_at_ns; /* of a recent window */
+    uint64_t large_until_ns;         /* until then, an entry that is larger than a slab is not the only one */
+} cnk_wal_load;
+
+struct cnk_wal {
+    /* as it was opened */
+    const chronik_io *io;
+    cnk_wal_options options;
+    char *dir;
+    bool inspect;     /* nothing on disk is changed or synced: fsck */
+    bool torn;        /* see cnk_wal_was_torn */
+    bool marks_used;  /* it keeps the mark of used.h */
+    bool dropped_end; /* see cnk_wal_end_was_dropped */
+    uint64_t reserve_bytes, block_bytes_max, usual_bytes;
+
+    /* any thread */
+    _Atomic bool full, fenced, shutdown, hung;
+    _Atomic bool has_deleted;      /* a drop or a trim became durable since the last checkpoint or loan: lend.c */
+    _Atomic bool sealed_waits;     /* a port may have to be told of blocks before a sealed file is told of */
+    _Atomic int64_t room;          /* bytes of data that may still be accepted; the reserves are taken off */
+    _Atomic int64_t moves_room;    /* what may be moved beyond that */
+    _Atomic int64_t priority_room; /* what streams with priority may append beyond `room` */
+    _Atomic int headroom;          /* a cnk_headroom */
+    _Atomic bool headroom_short;   /* it was too small for a leader's entries; until there is room again */
+    _Atomic int64_t starved;       /* the smallest amount of data that was refused for lack of room; 0: none */
+    _Atomic uint64_t oversize; /* `full` only means that an entry needs a file of this size, which is too large; or 0 */
+    _Atomic uint64_t next_lsn, durable_lsn, busy_until_ns;
+    cnk_wal_pace pace;
+    cnk_latency sync_latency;
+    cnk_sizes sync_rows, sync_bytes;
+    cnk_counter blocks, syncs, bytes_written, payload_bytes, rows, checkpoints;
+
+    pthread_mutex_t mutex;
+    struct { /* whoever holds the mutex */
+        cnk_wal_port *ports[CNK_WAL_PORTS_MAX];
+        size_t ports_count;
+        cnk_wal_file **files; /* ascending by number */
+        size_t files_count, files_capacity;
+        uint64_t next_number;
+        uint64_t retired_below;  /* files with lower numbers are not recycled: retire.c */
+        uint64_t disk_bytes;     /* of all files */
+        uint64_t data_bytes_max; /* the budget; or, as long as it is exceeded since the start, what there was then */
+        bool moves_wanted;       /* something could not be moved for lack of room */
+        uint64_t need_bytes;     /* the size of file that refused data needs; 0: none was refused */
+        bool files_kept;         /* the last file to go was kept under another name */
+        chronik_error why;       /* of the fencing */
+        /* Why the last spare could not be made. Its code is 0 if it was made, or lacked only space or memory. */
+        chronik_error spare_failure;
+        cnk_wal_load load;
+        cnk_map used_ids;
+        size_t recovered_left; /* no port has them yet */
+
+        bool writer_scheduled, waiting_for_spare, witness_wanted, seal_wanted;
+        bool telling_sealed;    /* the first port's owner is being told of a file */
+        uint64_t waiting_bytes; /* the size of file that the writer waits for */
+        bool commit_held;       /* the file system had no space for it: it is written again */
+        bool commit_given_up;   /* the log is being closed, and there still is none: nobody writes any more */
+        bool tight;             /* that has happened, and no file could be prepared since: no data is accepted */
+        uint64_t last_activity_ns;
+        uint64_t open_since_ns;        /* when the open file got its first block; 0: none */
+        uint64_t commit_bytes_average; /* of the last ones */
+        bool filled_asked;             /* the background job has been woken for a file that is filled */
+        bool ahead;                    /* a quarter of the open file is used, and the background job knows */
+        bool timer_armed;
+        uint64_t timer_at_ns; /* when it fires, while it is armed */
+        bool watch_sleeps;    /* hang.c has no look ahead, so the next kick sets the timer */
+
+        bool background_scheduled;
+        bool scanned;                /* recovery has scanned files, which are to get their footers */
+        bool mark, mark_due;         /* the mark of a torn end is to be there; that has changed */
+        bool used_due;               /* the mark of used.h is to be moved to used_lsn */
+        uint64_t used_lsn;           /* a synced block */
+        uint64_t used_not_before_ns; /* for its next move within a file */
+        size_t mark_holds;
+        cnk_writer draft;   /* of the next note: synced.c */
+        size_t draft_ports; /* that it waits for */
+        bool commits_moved; /* on some port, since the last draft began */
+        bool spare_retry;   /* a spare is wanted, and memory was short for it, or it is not time yet to try again */
+
+        cnk_writer note; /* for the background job to write into `synced`; empty: none */
+
+        bool checkpoint_running, checkpoint_again;
+        uint64_t checkpoint_not_before_ns; /* for those that the WAL takes by itself */
+        size_t checkpoint_ports_left;
+        bool checkpoint_ok;         /* the last attempt came to a durable file */
+        uint64_t checkpoint_base;   /* from which clean streams are copied; 0: none, write down all */
+        bool checkpoint_write;      /* all ports have written down theirs: the background job's turn */
+        bool checkpoint_row_wanted; /* its file is durable: the first port appends the row */
+        cnk_wal_file **checkpoint_candidates;
+        size_t checkpoint_candidates_count, checkpoint_candidates_capacity;
+    } locked;
+
+    struct {                                      /* hang.c; the first port's thread */
+        void (*changed)(void *arg, bool is_hung); /* NULL: the log is not watched */
+        void *arg;
+        uint64_t lsn, looked_ns; /* the durable LSN at the last look, and its time */
+        uint64_t stalled_looks;
+    } hang;
+
+    struct { /* the writer job; what others read with the mutex it changes with the mutex */
+        chronik_job job;
+        enum { WRITER_GATHER, WRITER_WRITE, WRITER_SYNC, WRITER_DONE } state;
+        cnk_wal_file *open;
+        uint64_t witnessed_lsn;                        /* the newest lsn that a durable watermark names */
+        uint64_t rows_lsn;                             /* the newest block that has rows */
+        uint64_t prev_uid, prev_number, prev_last_lsn; /* of the file before the open one */
+        uint32_t prev_crc;                             /* of the last block */
+        uint32_t header_prev_crc;                      /* what the open file's header repeats */
+        size_t first_port;                             /* whose blocks go first, in turn */
+        cnk_wal_block *commit[CNK_WAL_COMMIT_BLOCKS_MAX];
+        size_t commit_count;
+        size_t commit_rows, commit_rows_before;
+        uint64_t commit_bytes;
+        bool commit_witness, commit_header;
+        bool counts_names; /* the disk tells a deleted file from one that has a name */
+        unsigned write_tries;
+        uint64_t last_sync_ns;
+        uint8_t *witness_block, *header_block; /* one aligned page each */
+    } writer;
+
+    struct { /* the background job; the first port reads of the checkpoint what it is to append */
+        chronik_job job;
+        bool note_named;  /* the name `synced` is durable */
+        bool mark_unsure; /* the last move of the mark of used.h failed, and may have happened all the same */
+        struct {
+            enum { SPARE_IDLE, SPARE_FILL } state;
+            cnk_wal_file *file; /* being prepared */
+            char *tmp_path;
+            uint64_t filled;
+            uint64_t retry_at_ns;
+            bool is_reduced; /* the disk had no space for the wanted size */
+            bool is_relief;  /* it lets the open file be sealed */
+            uint8_t *zeros;  /* CNK_WAL_ZEROS_BYTES, while a file is being filled */
+        } spare;
+        cnk_cut cut;                /* files that were let go of, whose space is being freed */
+        uint64_t checkpoint_number; /* of the newest durable one */
+        uint64_t checkpoint_lsn;
+        uint32_t checkpoint_crc, checkpoint_base_crc;
+        struct {
+            enum { COPY_IDLE, COPY_ROWS, COPY_BASE, COPY_FINISH, COPY_TWIN } state;
+            chronik_file *file, *base;
+            char *path, *tmp;
+            cnk_writer head; /* header and live files; written at the end */
+            cnk_map skip;    /* streams that are not copied: written down anew, or gone */
+            uint64_t pos;    /* bytes written, and those left for the head */
+            uint64_t streams;
+            uint32_t crc; /* of what follows the head */
+            size_t port, port_pos;
+            uint64_t base_pos, base_len, row_left; /* row_left: of the row that is under way */
+            uint32_t base_crc;
+            bool keep; /* the row under way is copied */
+            uint8_t *buf;
+        } copy;
+        uint64_t marked_lsn; /* the number of the mark of used.h on the disk, or 0 */
+        struct {             /* twin.c */
+            bool is_enabled;
+            bool was_needed;         /* recovery has read it in place of its checkpoint */
+            uint64_t number;         /* of the one on the disk, or 0 */
+            chronik_file *from, *to; /* while one is written */
+            uint64_t pos;
+        } twin;
+    } background;
+
+    struct {                      /* recovery, and after it whoever takes the streams to their ports */
+        cnk_map by_id;            /* until they are all known; later: none */
+        cnk_wal_stream **streams; /* NULL: a port has it */
+        size_t count, capacity;
+        cnk_wal_near near;
+        uint64_t checkpoint_number; /* of the one that was used, or 0 */
+        uint32_t checkpoint_crc;
+    } recovered;
+};
+
+/* recovered.c */
+void cnk_wal_recovered_done(cnk_wal *wal);
+
+/* wake.c: any thread, wal->mutex held */
+void cnk_wal_port_post_wake(cnk_wal_port *port);
+void cnk_wal_ports_wake(cnk_wal *wal);
+void cnk_wal_writer_wake(cnk_wal *wal);
+void cnk_wal_background_wake(cnk_wal *wal);
+
+/* pace.c */
+void cnk_wal_pace_init(cnk_wal *wal);
+void cnk_wal_pace_commit_begin(cnk_wal *wal);                                /* [writer] before the write */
+void cnk_wal_pace_commit_end(cnk_wal *wal, uint64_t bytes, uint64_t now_ns); /* [writer] after the sync */
+
+/* slab.c */
+cnk_wal_slab *cnk_wal_slab_new(cnk_wal_port *port, size_t size);
+void cnk_wal_slab_free(cnk_wal_slab *slab);
+void cnk_wal_slab_ahead(cnk_wal_port *port); /* lets a job make the next one */
+void cnk_wal_slabs_evict(cnk_wal_port *port);
+void cnk_wal_slabs_free(cnk_wal_port *port);
+const uint8_t *cnk_wal_port_cached(const cnk_wal_port *port, uint32_t seq, uint32_t pos, cnk_wal_slab **ret_slab);
+
+static inline cnk_wal_slab *cnk_wal_slab_nth(const cnk_wal_port *port, uint32_t seq) {
+    return port->slabs[seq & (port->slabs_capacity - 1)];
+}
+
+static inline void cnk_wal_slab_release(cnk_wal_slab *slab) {
+    cnk_wal_port *port = slab->port;
+    CNK_ASSERT(slab->refs > 0);
+    if (--slab->refs > 0) return;
+    if (slab->size == CNK_WAL_SLAB_BYTES && port->pool_count < CNK_WAL_SLAB_POOL_MAX) {
+        slab->next = port->pool;
+        port->pool = slab;
+        port->pool_count++;
+        return;
+    }
+    cnk_wal_slab_free(slab);
+}
+
+/* port.c */
+void cnk_wal_block_free(cnk_wal_block *b);
+void cnk_wal_block_done(cnk_wal_port *port, cnk_wal_block *b); /* gives it back; its slab stays in the cache */
+cnk_wal_block *
+cnk_wal_port_take(cnk_wal_port *port); /* port->mutex held: the next block for the writer, sealed; or NULL */
+bool cnk_wal_port_peek(const cnk_wal_port *port, size_t *ret_len, size_t *ret_rows); /* port->mutex held */
+int cnk_wal_port_append_row(cnk_wal_port *port, cnk_wal_stream *stream, cnk_wal_row *row,
+                            const cnk_wal_payload *payload, const cnk_wal_release *releases, size_t releases_count,
+                            uint32_t *ret_slab_seq, uint32_t *ret_slab_pos);
+/* The first block that a port has not been told of yet: entries from there on are not counted as live in their file. With
+ * wal->mutex held. cuts: a port has cut entries off, and not been told that this is durable. */
+uint64_t cnk_wal_first_untold(const cnk_wal *wal, bool *ret_cuts);
+
+/* Takes entries out of the index, which may be under way to their file: those are never counted live in it, so while the
+ * row is not durable, live counts are too small. */
+static inline bool cnk_wal_cuts(uint8_t frame) {
+    return frame == CNK_FRAME_TRUNCATE || frame == CNK_FRAME_RESET || frame == CNK_FRAME_DROP;
+}
+
+/* extents.c */
+cnk_wal_extent *cnk_wal_extents_at(const cnk_wal_extents *x, uint64_t index); /* NULL: not there */
+int cnk_wal_extents_reserve(cnk_wal_extents *x);
+void cnk_wal_extents_push(cnk_wal_extents *x, const cnk_wal_extent *extent); /* after reserve */
+static inline cnk_wal_extent *cnk_wal_extents_nth(const cnk_wal_extents *x, size_t n) {
+    return &x->items[(x->head + n) & (x->capacity - 1)];
+}
+void cnk_wal_state_apply(cnk_wal_state *state, const cnk_wal_row *row); /* what a row does to a stream's state */
+void cnk_wal_walk_leave(cnk_wal_port *port, const cnk_wal_stream *s);   /* the stream is gone */
+
+/* stream.c */
+cnk_wal_stream *cnk_wal_stream_make(cnk_wal *wal, uint64_t id);
+void cnk_wal_stream_destroy(cnk_wal_stream *s);
+
+/* writer.c */
+int64_t cnk_wal_writer_step(chronik_job *job);
+void cnk_wal_pending(const cnk_wal *wal, size_t *ret_rows, uint64_t *ret_bytes); /* wal->mutex held: not taken yet */
+
+/* files.c */
+char *cnk_wal_path(const cnk_wal *wal, uint64_t number, const char *suffix);
+int cnk_wal_sync_dir(cnk_wal *wal, chronik_error *err); /* fences on failure */
+int cnk_wal_file_new(cnk_wal *wal, uint64_t number, cnk_wal_file **ret_file);
+void cnk_wal_file_destroy(cnk_wal_file *f);
+/* Gives the file's handle, or opens one for this use alone. ENOMEM also stands for a lack of descriptors. Blocks. */
+int cnk_wal_file_borrow(const cnk_wal_file *f, chronik_error *err, chronik_file **ret_handle);
+void cnk_wal_file_return(const cnk_wal_file *f, chronik_file *handle);
+int cnk_wal_files_add(cnk_wal *wal, cnk_wal_file *f);     /* wal->mutex held */
+void cnk_wal_files_remove(cnk_wal *wal, cnk_wal_file *f); /* wal->mutex held */
+void cnk_wal_file_leave(cnk_wal_file *file,
+                        uint32_t entries);             /* entries of streams have left it; any thread, no mutex */
+void cnk_wal_room_update(cnk_wal *wal);                /* wal->mutex held */
+bool cnk_wal_file_quarter_full(const cnk_wal_file *f); /* time to prepare the next one */
+uint64_t cnk_wal_headroom_of(const cnk_wal *wal, uint64_t file_bytes);
+bool cnk_wal_something_leaves(const cnk_wal *wal); /* wal->mutex held */
+
+/* sizes.c: wal->mutex held */
+void cnk_wal_load_note(cnk_wal *wal, uint64_t commit_bytes, uint64_t now_ns);
+uint64_t cnk_wal_size_least(const cnk_wal *wal); /* of the first file, and of an idle log's next one */
+uint64_t cnk_wal_size_next(const cnk_wal *wal);
+/* Returns how many bytes of a block count as load. */
+uint64_t cnk_wal_load_of_block(cnk_wal *wal, uint64_t block_bytes, uint64_t now_ns);
+/* Returns the least size for data where the wanted size does not fit; UINT64_MAX if the log makes no smaller files. */
+uint64_t cnk_wal_size_floor(const cnk_wal *wal);
+/* Returns the size to try on a disk that has too little space for the wanted one, or 0. */
+uint64_t cnk_wal_size_reduced(const cnk_wal *wal, uint64_t wanted_bytes, uint64_t free_bytes, uint64_t floor_bytes);
+/* Returns true if the load wants files of more than twice this size. */
+bool cnk_wal_load_outgrows(const cnk_wal *wal, uint64_t file_bytes);
+/* Returns true if spares of this size in all would be used up soon. */
+bool cnk_wal_load_needs_more(const cnk_wal *wal, uint64_t spare_bytes);
+/* Returns the time from which cnk_wal_shrinks may be true, or UINT64_MAX. */
+uint64_t cnk_wal_shrink_due_ns(const cnk_wal *wal);
+/* Lets the load age. Returns true if the open file should be sealed, so that the large files of an earlier load go. */
+bool cnk_wal_shrinks(cnk_wal *wal, uint64_t now_ns);
+
+/* spare.c: wal->mutex held, but for the steps, cnk_wal_first_file and cnk_wal_spent */
+size_t cnk_wal_files_spare_count(const cnk_wal *wal);
+cnk_wal_file *cnk_wal_files_spare(cnk_wal *wal, uint64_t bytes, bool filled); /* the lowest one, or NULL */
+bool cnk_wal_filled_wanted(const cnk_wal *wal);  /* the open file was not filled, and commits are short */
+bool cnk_wal_files_may_seal(const cnk_wal *wal); /* the open file, before it is used up */
+/* Returns true if the open file is sealed early once data waits. wal->mutex held. */
+bool cnk_wal_open_file_is_used_up(const cnk_wal *wal);
+/* Returns the room that an entry of this length needs. */
+uint64_t cnk_wal_entry_charge(const cnk_wal *wal, uint64_t len);
+bool cnk_wal_spent(cnk_wal *wal); /* data waits for room, and the budget has none for another file */
+int cnk_wal_first_file(cnk_wal *wal, chronik_error *err);
+uint64_t cnk_wal_spare_space(const cnk_wal *wal); /* the free space that the next file for data needs */
+bool cnk_wal_writer_waits(const cnk_wal *wal);    /* what has been accepted has no file to go to */
+bool cnk_wal_spare_due(const cnk_wal *wal);
+void cnk_wal_spares_yield(cnk_wal *wal); /* where others are wanted, those that are there go */
+void cnk_wal_spare_step(cnk_wal *wal);
+void cnk_wal_space_step(cnk_wal *wal);      /* finds the disk full while data waits for the budget */
+void cnk_wal_oversize_forget(cnk_wal *wal); /* once the entry has been refused */
+int64_t cnk_wal_spare_pause(cnk_wal *wal);  /* nanoseconds before the next step */
+cnk_wal_file *cnk_wal_free_next(cnk_wal *wal);
+void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f);
+/* The space of files that were let go of is freed piece by piece, beside all else; where room is short, at once. Returns the
+ * nanoseconds until the next piece is due, or CHRONIK_JOB_DONE. */
+int64_t cnk_wal_cut_step(cnk_wal *wal);
+
+/* lend.c */
+/* Counts the stream's entries up to this index as deleted in their files. The port's thread. */
+void cnk_wal_deleted_note(const cnk_wal_stream *s, uint64_t last_index);
+/* Gives the disk a part of the reserve, if a deletion needs that to free space. [background] */
+void cnk_wal_lend_step(cnk_wal *wal);
+
+/* footer.c */
+uint64_t cnk_wal_file_room_needed(const cnk_wal_file *f, size_t more_blocks, size_t more_rows);
+/* Remembers a block's rows for the footer. Without memory the file simply gets none. The writer's, or recovery's. */
+void cnk_wal_file_note(cnk_wal_file *f, const uint8_t *block, size_t table, size_t rows, uint64_t file_pos);
+void cnk_wal_file_forget_rows(cnk_wal_file *f);
+cnk_wal_file *cnk_wal_footer_next(cnk_wal *wal); /* wal->mutex held */
+void cnk_wal_footer_step(cnk_wal *wal, cnk_wal_file *f);
+
+/* background.c */
+int64_t cnk_wal_background_step(chronik_job *job);
+
+/* synced.c */
+#define CNK_WAL_SYNCED_NAME "synced"
+#define CNK_WAL_NOTE_MS 1000
+uint64_t cnk_wal_synced_due_ns(const cnk_wal_port *port); /* [mutex] UINT64_MAX: there is nothing new to note */
+void cnk_wal_synced_commit_moved(cnk_wal_port *port);
+void cnk_wal_synced_note(cnk_wal_port *port, uint64_t now_ns); /* the first port: makes a note if one is due */
+void cnk_wal_synced_add(cnk_wal_port *port);                   /* adds the port's streams, once it is asked */
+void cnk_wal_synced_step(cnk_wal *wal);                        /* [background] writes it */
+/* Recovery, after the last block. *ret_short: later blocks had been synced. Else the streams learn their commit indexes. 0, ENOMEM */
+int cnk_wal_synced_read(cnk_wal *wal, uint64_t last_lsn, bool *ret_short);
+
+/* hang.c; the first port's thread */
+#define CNK_WAL_HANG_LOOK_NS UINT64_C(250000000)
+uint64_t cnk_wal_hang_due_ns(const cnk_wal *wal, uint64_t now_ns); /* [mutex] UINT64_MAX: no look is needed */
+void cnk_wal_hang_look(cnk_wal *wal, uint64_t now_ns);
+
+/* used.c */
+#define CNK_WAL_USED_SUFFIX ".used"
+void cnk_wal_used_note(cnk_wal *wal, uint64_t lsn);       /* [mutex] */
+void cnk_wal_used_step(cnk_wal *wal);                     /* [background] */
+uint64_t cnk_wal_used_due_ns(const cnk_wal *wal);         /* [mutex] UINT64_MAX: the mark covers all rows */
+void cnk_wal_used_advance(cnk_wal *wal, uint64_t now_ns); /* [mutex] moves it if that is due, or the log closes */
+
+/* twin.c: [background] */
+#define CNK_WAL_TWIN_SUFFIX ".checkpoint.copy"
+bool cnk_wal_twin_step(cnk_wal *wal); /* copies a piece of the newest checkpoint; true: there is more */
+void cnk_wal_twin_remove(cnk_wal *wal);
+void cnk_wal_twin_close(cnk_wal *wal); /* also when no job runs any more */
+
+/* torn.c */
+#define CNK_WAL_TORN_NAME "torn"
+int cnk_wal_torn_mark(cnk_wal *wal, chronik_error *err); /* recovery, before it changes a file */
+void cnk_wal_torn_step(cnk_wal *wal, bool mark);         /* [background] */
+
+/* checkpoint.c */
+void cnk_wal_checkpoint_port(chronik_post *post);
+void cnk_wal_checkpoint_append(cnk_wal *wal);     /* the first port's thread */
+uint64_t cnk_wal_checkpoint_due_ns(cnk_wal *wal); /* [mutex] UINT64_MAX: there is nothing to free */
+void cnk_wal_checkpoint_if_due(cnk_wal *wal);     /* the first port's thread */
+void cnk_wal_checkpoint_put_off(cnk_wal *wal);    /* [mutex] the last one failed */
+void cnk_wal_checkpoint_durable(cnk_wal *wal);    /* the first port's thread: the row is durable */
+
+/* checkpoint_file.c */
+int cnk_wal_checkpoint_step(cnk_wal *wal, chronik_error *err); /* [background] EAGAIN: there is more; 0: durable */
+void cnk_wal_checkpoint_abandon(cnk_wal *wal);                 /* [background], or when no job runs any more */
+
+/* rewrite.c */
+void cnk_wal_rewrite_forget(cnk_wal_port *port, const cnk_wal_stream *s); /* the stream is gone */
+
+/* recover.c */
+int cnk_wal_recover(cnk_wal *wal, void (*progress)(void *, uint64_t, uint64_t), void *progress_arg, chronik_error *err);
+
+/* fsck.c: the work of chronik_wal_fsck on any disk; the caller holds the lock. */
+int cnk_wal_fsck(const chronik_io *io, const char *dir, unsigned flags, void (*line)(void *arg, const char *text),
+                 void *arg, chronik_error *err);
+
+#endif

@@ -1,0 +1,562 @@
+/* Prepares files for later commits, recycles free files, and deletes those that cannot be used again.
+ *
+ * A file that was given a second name (cnk_wal_file_keep) is never recycled or cut. Neither is a file with data from before
+ * the log was opened, since it may have been kept then. While files are being kept and commits are long, new files
+ * are not filled with zeros: the zeros would be half of all bytes written.
+ *
+ * With `is_emptied`, sealed files come back soon. Then no second spare is made while one is on its way, and long commits alone
+ * are a reason not to fill a file.
+ *
+ * The budget limits data. Beyond it, up to CNK_WAL_OVER_FILES files are prepared for data that was already accepted
+ * and for entries that are moved. New data may use them only when no other file can be freed: else it would wait
+ * forever. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "platform/base/error.h"
+#include "platform/base/mem.h"
+#include "platform/io/posix.h"
+#include "storage/wal/internal.h"
+
+enum { FILL_BYTES = 1 << 20, FILL_CALM_NS = 4000000, KEPT_WEIGHT = 16 };
+
+/* ---- which there are, and which are wanted ---------------------------------------------------------------------- */
+
+size_t cnk_wal_files_spare_count(const cnk_wal *wal) {
+    size_t count = 0;
+    for (size_t n = 0; n < wal->locked.files_count; n++) count += wal->locked.files[n]->state == FILE_SPARE;
+    return count;
+}
+
+/* Files are used in the order of their numbers, so every spare has a higher one. */
+static uint64_t last_used(const cnk_wal *wal) {
+    return wal->writer.open ? wal->writer.open->number : wal->writer.prev_number;
+}
+
+static bool spare_there(const cnk_wal *wal, uint64_t bytes) {
+    const uint64_t used = last_used(wal);
+    for (size_t n = 0; n < wal->locked.files_count; n++) {
+        const cnk_wal_file *f = wal->locked.files[n];
+        if (f->state == FILE_SPARE && f->bytes >= bytes && f->number > used) return true;
+    }
+    return false;
+}
+
+/* Space that was never written makes each sync dearer: the file system writes down what has been, too. That is nothing beside a
+ * long commit, and half of a short one; so short ones ask for a file that was filled. A recycled file is filled only once. While files are
+ * kept, each would need its zeros, and only the shortest commits are worth that. */
+static bool zeros_pay(const cnk_wal *wal) {
+    if (wal->options.never_fills) return false;
+    const uint64_t weight = wal->options.is_emptied && wal->locked.files_kept ? KEPT_WEIGHT : 1;
+    return wal->locked.commit_bytes_average * weight < CNK_WAL_LONG_COMMIT_BYTES;
+}
+
+bool cnk_wal_filled_wanted(const cnk_wal *wal) {
+    return wal->writer.open && wal->writer.open->unwritten && zeros_pay(wal);
+}
+
+static bool filled_missing(const cnk_wal *wal) {
+    for (size_t n = 0; n < wal->locked.files_count; n++)
+        if (wal->locked.files[n]->state == FILE_SPARE && !wal->locked.files[n]->unwritten) return false;
+    return cnk_wal_filled_wanted(wal);
+}
+
+cnk_wal_file *cnk_wal_files_spare(cnk_wal *wal, uint64_t bytes, bool filled) {
+    cnk_wal_file *found = NULL;
+    const uint64_t used = last_used(wal);
+    for (size_t n = 0; n < wal->locked.files_count && !found; n++) {
+        cnk_wal_file *f = wal->locked.files[n];
+        if (f->state == FILE_SPARE && f->bytes >= bytes && f->number > used && !(filled && f->unwritten)) found = f;
+    }
+    /* Spares that stay behind get a new number. */
+    for (size_t n = 0; found && n < wal->locked.files_count && wal->locked.files[n] != found; n++)
+        if (wal->locked.files[n]->state == FILE_SPARE) wal->locked.files[n]->state = FILE_FREE;
+    return found;
+}
+
+bool cnk_wal_writer_waits(const cnk_wal *wal) {
+    return wal->locked.waiting_for_spare && !spare_there(wal, wal->locked.waiting_bytes);
+}
+
+/* The size of the next spare. It holds the block that the writer waits for. Beyond the budget, refused data does not count. */
+static uint64_t spare_bytes(const cnk_wal *wal) {
+    const uint64_t bytes = cnk_wal_size_next(wal);
+    uint64_t need = bytes < wal->locked.need_bytes ? wal->locked.need_bytes : bytes;
+    if (cnk_wal_writer_waits(wal) &&
+        (need < wal->locked.waiting_bytes || wal->locked.disk_bytes + need > wal->options.budget_bytes))
+        need = bytes < wal->locked.waiting_bytes ? wal->locked.waiting_bytes : bytes;
+    return cnk_wal_align_up(need);
+}
+
+uint64_t cnk_wal_spare_space(const cnk_wal *wal) {
+    const uint64_t bytes = spare_bytes(wal), floor = cnk_wal_size_floor(wal);
+    if (wal->locked.tight) return 2 * bytes;
+    return floor < bytes / 2 ? 2 * floor : bytes;
+}
+
+/* For entries that are moved, or before an early seal. It may be one beyond the budget. */
+static bool extra_wanted(const cnk_wal *wal) {
+    return wal->locked.moves_wanted || (wal->locked.seal_wanted && cnk_wal_files_spare_count(wal) == 0);
+}
+
+/* The next file is prepared long before it is needed. A second one follows only if the first would not last. */
+static bool ahead_wanted(const cnk_wal *wal) {
+    const cnk_wal_file *open = wal->writer.open;
+    uint64_t bytes = 0, newest = open ? open->bytes : 0;
+    for (size_t n = 0; n < wal->locked.files_count; n++) {
+        if (wal->locked.files[n]->state != FILE_SPARE) continue;
+        newest = wal->locked.files[n]->bytes;
+        bytes += newest;
+    }
+    if (!open) return false;
+    if (cnk_wal_load_outgrows(wal, newest)) return true;
+    if (bytes > 0 && wal->options.is_emptied && cnk_wal_something_leaves(wal)) return false;
+    return cnk_wal_file_quarter_full(open) && (bytes == 0 || cnk_wal_load_needs_more(wal, bytes));
+}
+
+static bool spare_wanted(const cnk_wal *wal) {
+    if (atomic_load(&wal->fenced) || wal->locked.commit_held) return false;
+    if (atomic_load(&wal->shutdown) && !wal->locked.waiting_for_spare) return false;
+    if (cnk_wal_writer_waits(wal)) return true;
+    if (atomic_load(&wal->full) && cnk_wal_files_spare_count(wal) == 0) return true; /* whether it is over */
+    if (wal->locked.need_bytes && !spare_there(wal, wal->locked.need_bytes)) return true;
+    if (extra_wanted(wal) && cnk_wal_files_spare_count(wal) == 0) return true;
+    if (cnk_wal_files_spare_count(wal) >= CNK_WAL_SPARES) return false;
+    return filled_missing(wal) || ahead_wanted(wal);
+}
+
+/* What has been accepted must get through, or the checkpoints that free space could not: then the budget yields. */
+static bool spare_affordable(const cnk_wal *wal) {
+    if (cnk_wal_writer_waits(wal) || wal->locked.disk_bytes + spare_bytes(wal) <= wal->options.budget_bytes)
+        return true;
+    if (extra_wanted(wal) &&
+        wal->locked.disk_bytes + spare_bytes(wal) <= wal->options.budget_bytes + wal->options.file_bytes)
+        return true;
+    /* Data was refused, and nothing will make room for it. */
+    return wal->locked.need_bytes > 0 && !cnk_wal_something_leaves(wal) && cnk_wal_files_spare_count(wal) == 0;
+}
+
+bool cnk_wal_spare_due(const cnk_wal *wal) { return spare_wanted(wal) && spare_affordable(wal); }
+
+/* Data was refused that no spare can hold: where nothing else would make room for it, the spares go. */
+static void refused_yields(cnk_wal *wal) {
+    if (wal->locked.need_bytes == 0 || spare_there(wal, wal->locked.need_bytes) || spare_affordable(wal) ||
+        cnk_wal_something_leaves(wal))
+        return;
+    for (size_t n = 0; n < wal->locked.files_count; n++)
+        if (wal->locked.files[n]->state == FILE_SPARE) wal->locked.files[n]->state = FILE_FREE;
+}
+
+/* Where a filled one is wanted, and there are as many as there may be, the last goes. */
+static void unwritten_yields(cnk_wal *wal) {
+    if (wal->locked.waiting_for_spare || cnk_wal_files_spare_count(wal) < CNK_WAL_SPARES || !filled_missing(wal))
+        return;
+    size_t n = wal->locked.files_count - 1;
+    while (wal->locked.files[n]->state != FILE_SPARE) n--;
+    wal->locked.files[n]->state = FILE_FREE;
+}
+
+void cnk_wal_spares_yield(cnk_wal *wal) {
+    if (!cnk_wal_files_may_seal(wal)) wal->locked.seal_wanted = false;
+    refused_yields(wal);
+    unwritten_yields(wal);
+}
+
+bool cnk_wal_spent(cnk_wal *wal) {
+    pthread_mutex_lock(&wal->mutex);
+    bool spent = atomic_load(&wal->starved) && wal->locked.disk_bytes + spare_bytes(wal) > wal->options.budget_bytes;
+    pthread_mutex_unlock(&wal->mutex);
+    return spent;
+}
+
+/* The reserve is in the open file, and lost with it unless another one can follow. */
+bool cnk_wal_files_may_seal(const cnk_wal *wal) {
+    if (cnk_wal_files_spare_count(wal) > 0) return true;
+    return !atomic_load(&wal->full) &&
+           wal->locked.disk_bytes + spare_bytes(wal) <= wal->options.budget_bytes + wal->options.file_bytes;
+}
+
+/* ---- preparing -------------------------------------------------------------------------------------------------- */
+
+static int prep_path(cnk_wal *wal) {
+    if (wal->background.spare.tmp_path) return 0;
+    size_t size = strlen(wal->dir) + 16;
+    wal->background.spare.tmp_path = cnk_malloc(size);
+    if (!wal->background.spare.tmp_path) return CHRONIK_ENOMEM;
+    snprintf(wal->background.spare.tmp_path, size, "%s/prepare.tmp", wal->dir);
+    return 0;
+}
+
+/* After a write has found no space, the next spare leaves as much as it takes to writes that copy. */
+static int prep_check_space(cnk_wal *wal, uint64_t bytes) {
+    chronik_disk_space space;
+    int code = wal->io->disk_ops->space(wal->io->disk, wal->dir, NULL, &space);
+    return code == 0 && space.usable_bytes / 2 < bytes ? CHRONIK_ENOSPC : 0;
+}
+
+/* A log at its budget prepares no file, so it would not notice a full disk. Data would wait, and so would the streams with priority. */
+void cnk_wal_space_step(cnk_wal *wal) {
+    chronik_disk_space space;
+    if (!wal->options.keeps_headroom || !atomic_load(&wal->starved) || atomic_load(&wal->full)) return;
+    if (wal->io->disk_ops->space(wal->io->disk, wal->dir, NULL, &space) != 0 || space.total_bytes == 0) return;
+    pthread_mutex_lock(&wal->mutex);
+    if (cnk_wal_files_spare_count(wal) == 0 && wal->background.spare.state == SPARE_IDLE && !spare_affordable(wal) &&
+        space.usable_bytes < spare_bytes(wal)) {
+        atomic_store(&wal->full, true);
+        cnk_wal_room_update(wal);
+        cnk_wal_ports_wake(wal);
+    }
+    pthread_mutex_unlock(&wal->mutex);
+}
+
+/* Readers name a file by 32 bits. So the log takes no more writes when it needs a higher number. */
+static int fence_after_last_number(cnk_wal *wal, chronik_error *err) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_error(&why, CHRONIK_ETOOLARGE, 0, "%s: the file numbers are used up; move the topics to a new node", wal->dir);
+    cnk_wal_fence(wal, &why);
+    return cnk_error_because(err, why.code, &why);
+}
+
+/* Creates the temporary file and takes its space. */
+static int prep_start(cnk_wal *wal, uint64_t number, uint64_t bytes, chronik_error *err) {
+    const chronik_disk_ops *ops = wal->io->disk_ops;
+    cnk_wal_file *f = NULL;
+    int code = number > UINT32_MAX ? fence_after_last_number(wal, err) : prep_path(wal);
+    if (code == 0) code = cnk_wal_file_new(wal, number, &f);
+    if (code) return code;
+    f->bytes = bytes;
+    f->state = FILE_SPARE;
+    wal->background.spare.file = f;
+    wal->background.spare.filled = 0;
+    unsigned flags = CHRONIK_OPEN_READ | CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_DIRECT;
+    (void)ops->unlink(wal->io->disk, wal->background.spare.tmp_path, NULL);
+    code = ops->open(wal->io->disk, wal->background.spare.tmp_path, flags, err, &f->handle);
+    if (code == 0) cnk_disk_in_place(ops, wal->io->disk, wal->background.spare.tmp_path);
+    if (code == 0) code = ops->allocate(wal->io->disk, f->handle, bytes, err);
+    return code;
+}
+
+static void prep_abandon(cnk_wal *wal) {
+    cnk_wal_file_destroy(wal->background.spare.file);
+    wal->background.spare.file = NULL;
+    if (wal->background.spare.tmp_path)
+        (void)wal->io->disk_ops->unlink(wal->io->disk, wal->background.spare.tmp_path, NULL);
+}
+
+static int prep_finish(cnk_wal *wal, chronik_error *err) {
+    const chronik_disk_ops *ops = wal->io->disk_ops;
+    cnk_wal_file *f = wal->background.spare.file;
+    int code = ops->sync(wal->io->disk, f->handle, err);
+    if (code == 0) code = ops->rename(wal->io->disk, wal->background.spare.tmp_path, f->path, err);
+    if (code == 0 && !CNK_WAL_BUG(RENAME_NOT_SYNCED)) code = cnk_wal_sync_dir(wal, err);
+    return code;
+}
+
+static int prep_fill(cnk_wal *wal, chronik_error *err) {
+    uint64_t left = wal->background.spare.file->bytes - wal->background.spare.filled;
+    size_t n = left < FILL_BYTES ? (size_t)left : FILL_BYTES;
+    struct iovec iov = {wal->background.spare.zeros, n};
+    int code = wal->io->disk_ops->write(wal->io->disk, wal->background.spare.file->handle, &iov, 1,
+                                        wal->background.spare.filled, err);
+    wal->background.spare.filled += n;
+    return code;
+}
+
+static void fence_without_directory(cnk_wal *wal) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_error(&why, CHRONIK_EIO, 0, "%s was deleted or moved while the log was open", wal->dir);
+    cnk_wal_fence(wal, &why);
+}
+
+/* Shorter entries must neither wait for a file that is too large, nor be refused because of it. wal->mutex held. */
+static void oversize_note(cnk_wal *wal, bool is_too_large) {
+    atomic_store(&wal->oversize, is_too_large && !cnk_wal_writer_waits(wal) ? wal->locked.need_bytes : 0);
+    if (!is_too_large) return;
+
+    wal->locked.need_bytes = 0;
+    if (atomic_load(&wal->starved)) atomic_store(&wal->starved, 1);
+}
+
+void cnk_wal_oversize_forget(cnk_wal *wal) {
+    if (atomic_load(&wal->oversize) == 0) return;
+
+    if (!wal->locked.tight) atomic_store(&wal->full, false);
+    atomic_store(&wal->oversize, 0);
+    cnk_wal_room_update(wal);
+}
+
+/* The spare is there, or it cannot be made. `why` is the disk's error, if it gave one. */
+static void prep_end(cnk_wal *wal, int code, const chronik_error *why) {
+    cnk_wal_file *f = wal->background.spare.file;
+    const bool explained = code && code != CHRONIK_ENOSPC && code != CHRONIK_ENOMEM;
+    if (code == CHRONIK_ENOTFOUND && f && !f->handle) fence_without_directory(wal);
+    cnk_pages_free(wal->background.spare.zeros, CNK_WAL_ZEROS_BYTES);
+    wal->background.spare.zeros = NULL;
+    wal->background.spare.state = SPARE_IDLE;
+    if (code) {
+        prep_abandon(wal);
+        wal->background.spare.retry_at_ns =
+            wal->io->jobs_ops->now_ns(wal->io->jobs) + CNK_WAL_FULL_RETRY_MS * UINT64_C(1000000);
+    }
+    pthread_mutex_lock(&wal->mutex);
+    wal->locked.spare_failure = explained ? *why : (chronik_error)CHRONIK_ERROR_INIT;
+    oversize_note(wal, explained && why->sys_errno == EFBIG);
+    if (code == 0) {
+        wal->background.spare.file = NULL;
+        code = cnk_wal_files_add(wal, f);
+        if (code) cnk_wal_file_destroy(f);
+    }
+    if (code == 0 && (wal->locked.commit_held || f->number < last_used(wal))) {
+        f->state = FILE_FREE; /* meanwhile a write has found no space, or a recycled file has overtaken it */
+    } else if (code == 0) {
+        const bool is_reduced = wal->background.spare.is_reduced;
+        const bool is_for_data = !is_reduced || f->bytes >= cnk_wal_size_floor(wal);
+        if (f->bytes >= wal->locked.need_bytes || (is_reduced && is_for_data)) wal->locked.need_bytes = 0;
+        wal->locked.spare_retry = false;
+        wal->locked.moves_wanted = false;
+        wal->locked.tight = false;
+        atomic_store(&wal->full, !is_for_data);
+        if (!is_for_data) cnk_wal_ports_wake(wal);
+        if (is_reduced && wal->background.spare.is_relief && wal->writer.open) wal->locked.seal_wanted = true;
+        if (wal->locked.waiting_for_spare || wal->locked.seal_wanted) cnk_wal_writer_wake(wal);
+    } else {
+        /* Memory that is short says nothing of the disk: whoever waits for room waits on. */
+        wal->locked.spare_retry = code == CHRONIK_ENOMEM;
+        if (!wal->locked.spare_retry) atomic_store(&wal->full, true);
+        cnk_wal_ports_wake(wal);
+    }
+    cnk_wal_room_update(wal);
+    pthread_mutex_unlock(&wal->mutex);
+}
+
+/* Commits share the disk: while nothing presses, the zeros of a spare leave them most of it. */
+int64_t cnk_wal_spare_pause(cnk_wal *wal) {
+    pthread_mutex_lock(&wal->mutex);
+    const cnk_wal_file *f = wal->writer.open;
+    bool calm = wal->background.spare.state == SPARE_FILL && !wal->locked.waiting_for_spare &&
+                wal->locked.need_bytes == 0 && !extra_wanted(wal) && !atomic_load(&wal->shutdown) && f &&
+                f->used * 2 < f->bytes && f->rows_count * 2 < CNK_WAL_FILE_ROWS_MAX;
+    pthread_mutex_unlock(&wal->mutex);
+    return calm ? FILL_CALM_NS : 0;
+}
+
+/* Returns the size of a small file that lets a mostly deleted open file be sealed and freed, or 0. The other half of the free space is
+ * for the pack of the live entries, and for the checkpoint. wal->mutex held. */
+static uint64_t relief_bytes(const cnk_wal *wal, uint64_t free_bytes) {
+    const cnk_wal_file *f = wal->writer.open;
+    if (!wal->options.is_emptied || !f || !atomic_load(&wal->starved)) return 0;
+    if (cnk_wal_something_leaves(wal) || cnk_wal_files_spare_count(wal) > 0) return 0;
+    const uint64_t deleted = atomic_load(&f->deleted_bytes);
+    const uint64_t live = f->charged_bytes > deleted ? f->charged_bytes - deleted : 0;
+    uint64_t bytes = free_bytes / 2 / CNK_WAL_ALIGN * CNK_WAL_ALIGN;
+    if (bytes > CNK_WAL_LAST_RESORT_BYTES) bytes = CNK_WAL_LAST_RESORT_BYTES;
+    const bool pays = deleted > live && live <= free_bytes / 4 && bytes < f->bytes / 2;
+    return pays && bytes >= 4 * CNK_WAL_LEAST_FILE_BYTES ? bytes : 0;
+}
+
+/* The wanted size has found no space. What the writer waits for may go into a file that is too small for data. */
+static int prep_start_reduced(cnk_wal *wal, uint64_t number, uint64_t wanted_bytes, chronik_error *err) {
+    chronik_disk_space space;
+    prep_abandon(wal);
+    if (wal->io->disk_ops->space(wal->io->disk, wal->dir, NULL, &space) != 0) return CHRONIK_ENOSPC;
+    pthread_mutex_lock(&wal->mutex);
+    uint64_t floor = cnk_wal_writer_waits(wal) ? wal->locked.waiting_bytes : cnk_wal_size_floor(wal);
+    if (floor < CNK_WAL_LEAST_FILE_BYTES) floor = CNK_WAL_LEAST_FILE_BYTES;
+    uint64_t bytes = cnk_wal_size_reduced(wal, wanted_bytes, space.usable_bytes, floor);
+    wal->background.spare.is_relief = bytes == 0;
+    if (bytes == 0) bytes = relief_bytes(wal, space.usable_bytes);
+    pthread_mutex_unlock(&wal->mutex);
+    return bytes ? prep_start(wal, number, bytes, err) : CHRONIK_ENOSPC;
+}
+
+/* The limit on the size of files may have been lowered since the start, or be the file system's. */
+static int prep_start_smaller(cnk_wal *wal, uint64_t number, uint64_t bytes, chronik_error *err) {
+    pthread_mutex_lock(&wal->mutex);
+    uint64_t floor = cnk_wal_writer_waits(wal) ? wal->locked.waiting_bytes : wal->locked.need_bytes;
+    pthread_mutex_unlock(&wal->mutex);
+    floor = cnk_wal_align_up(floor > CNK_WAL_LAST_RESORT_BYTES ? floor : CNK_WAL_LAST_RESORT_BYTES);
+
+    int code = err->code;
+    while (code && err->sys_errno == EFBIG && bytes > floor) {
+        bytes = bytes / 2 > floor ? cnk_wal_align_up(bytes / 2) : floor;
+        prep_abandon(wal);
+        code = prep_start(wal, number, bytes, err);
+    }
+    return code;
+}
+
+static int prep_begin(cnk_wal *wal, chronik_error *err) {
+    pthread_mutex_lock(&wal->mutex);
+    const uint64_t number = wal->locked.next_number++, bytes = spare_bytes(wal);
+    const bool fill = zeros_pay(wal) || (!wal->options.is_emptied && !wal->locked.files_kept);
+    const bool tight = wal->locked.tight && !cnk_wal_writer_waits(wal);
+    pthread_mutex_unlock(&wal->mutex);
+    int code = tight ? prep_check_space(wal, bytes) : 0;
+    if (code) return code;
+    if (fill) {
+        wal->background.spare.zeros = cnk_pages_alloc(CNK_WAL_ZEROS_BYTES);
+        if (!wal->background.spare.zeros) return CHRONIK_ENOMEM;
+        /* Memory that was never written is no huge page, and dear to pin. */
+        *(volatile uint8_t *)wal->background.spare.zeros = 0;
+    }
+    code = prep_start(wal, number, bytes, err);
+    if (code == CHRONIK_ENOSPC && wal->background.cut.count > 0) { /* what is still being freed may be enough */
+        cnk_cut_end(&wal->background.cut, wal->io);
+        prep_abandon(wal);
+        code = prep_start(wal, number, bytes, err);
+    }
+    if (code && err->sys_errno == EFBIG) code = prep_start_smaller(wal, number, bytes, err);
+    wal->background.spare.is_reduced = code == CHRONIK_ENOSPC && wal->options.first_file_bytes;
+    if (wal->background.spare.is_reduced) code = prep_start_reduced(wal, number, bytes, err);
+    if (!fill && code == 0) {
+        wal->background.spare.filled = wal->background.spare.file->bytes;
+        wal->background.spare.file->unwritten = true;
+    }
+    wal->background.spare.state = SPARE_FILL;
+    return code;
+}
+
+/* A log with small files has little room in hand, so its commits must not wait for zeros, nor long ones share the disk with them. */
+static bool zeros_yield(const cnk_wal *wal) {
+    return wal->options.first_file_bytes &&
+           (cnk_wal_writer_waits(wal) || atomic_load(&wal->starved) > 0 || !zeros_pay(wal));
+}
+
+void cnk_wal_spare_step(cnk_wal *wal) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_wal_file *f = wal->background.spare.file;
+    int code = 0;
+    pthread_mutex_lock(&wal->mutex);
+    const bool held = wal->locked.commit_held, yield = zeros_yield(wal);
+    const bool needs_no_zeros = wal->options.is_emptied && !zeros_pay(wal);
+    pthread_mutex_unlock(&wal->mutex);
+    if (held) {
+        code = CHRONIK_ENOSPC; /* the commit needs it more */
+    } else if (wal->background.spare.state == SPARE_IDLE) {
+        code = prep_begin(wal, &why);
+    } else if (wal->background.spare.filled < f->bytes && !needs_no_zeros && !yield) {
+        cnk_wal_pace_bypass(wal);
+        code = prep_fill(wal, &why);
+    } else {
+        /* A file whose zeros only yielded counts as filled. Else it would be sealed nearly empty, and waste the budget. */
+        if (wal->background.spare.filled < f->bytes && needs_no_zeros) f->unwritten = true;
+        prep_end(wal, prep_finish(wal, &why), &why);
+        return;
+    }
+    if (code) prep_end(wal, code, &why);
+}
+
+static int first_file(cnk_wal *wal, uint64_t bytes, chronik_error *err) {
+    int code =
+        prep_start(wal, wal->locked.next_number++, cnk_wal_align_up(bytes), err); /* allocated, but not filled: fast */
+    if (code == 0) code = prep_finish(wal, err);
+    if (code == 0) code = cnk_wal_files_add(wal, wal->background.spare.file);
+    if (code)
+        prep_abandon(wal);
+    else
+        wal->background.spare.file = NULL;
+    return code;
+}
+
+/* On a full disk a small one: no data goes into it, but votes, trims and deletions, without which no space would come
+ * back. Not the largest that fits: checkpoints need some room, too. */
+int cnk_wal_first_file(cnk_wal *wal, chronik_error *err) {
+    const uint64_t least = CNK_WAL_LEAST_FILE_BYTES;
+    const uint64_t sizes[] = {
+        cnk_wal_size_least(wal), CNK_WAL_LAST_RESORT_BYTES, 4 * least, 3 * least, 2 * least, least};
+    int code = CHRONIK_ENOSPC;
+    for (size_t n = 0; n < sizeof sizes / sizeof sizes[0] && code == CHRONIK_ENOSPC; n++) {
+        if (n > 0) atomic_store(&wal->full, true);
+        code = first_file(wal, sizes[0] < sizes[n] ? sizes[0] : sizes[n], err);
+    }
+    return code;
+}
+
+/* ---- freeing ---------------------------------------------------------------------------------------------------- */
+
+cnk_wal_file *cnk_wal_free_next(cnk_wal *wal) {
+    for (size_t n = 0; n < wal->locked.files_count; n++)
+        if (wal->locked.files[n]->state == FILE_FREE && atomic_load(&wal->locked.files[n]->pins) == 0)
+            return wal->locked.files[n];
+    return NULL;
+}
+
+/* Gives a free file its next number, so that its blocks can be overwritten. Rename, sync the directory, only then use. */
+static int recycle(cnk_wal *wal, cnk_wal_file *f, uint64_t number) {
+    const chronik_disk_ops *ops = wal->io->disk_ops;
+    char *path = cnk_wal_path(wal, number, ".wal");
+    if (!path) return CHRONIK_ENOMEM;
+    int code = ops->rename(wal->io->disk, f->path, path, NULL);
+    if (code == 0 && !CNK_WAL_BUG(RENAME_NOT_SYNCED)) code = cnk_wal_sync_dir(wal, NULL);
+    cnk_free(f->path);
+    f->path = path;
+    return code;
+}
+
+/* A file that was sealed nearly empty is large enough. Without this rule, each early seal would fill a new file with zeros. With
+ * `file_ms` the next size does not grow by itself, so the rule is not needed, and it would keep large files for ever.
+ * On a full disk a small file is better than none. A log that is emptied leaves that space to its packs. */
+static bool size_suits(const cnk_wal *wal, const cnk_wal_file *f) {
+    if (atomic_load(&wal->full) && !wal->options.is_emptied && f->bytes >= cnk_wal_size_floor(wal)) return true;
+    if (f->bytes >= spare_bytes(wal) && f->bytes <= 2 * spare_bytes(wal)) return true;
+    return !wal->options.file_ms && f->used > 0 && f->used * 4 < f->bytes && f->bytes >= CNK_WAL_USUAL_FILE_BYTES &&
+           f->bytes >= wal->locked.need_bytes && f->bytes <= cnk_wal_align_up(wal->options.file_bytes);
+}
+
+void cnk_wal_free_step(cnk_wal *wal, cnk_wal_file *f) {
+    const chronik_disk_ops *ops = wal->io->disk_ops;
+    pthread_mutex_lock(&wal->mutex);
+    cnk_wal_files_remove(wal, f);
+    f->footer_wanted = false;
+    if (!f->found && f->first_lsn > 0) wal->locked.files_kept = f->kept;
+    bool fits = wal->locked.disk_bytes + f->bytes <= wal->options.budget_bytes || cnk_wal_writer_waits(wal);
+    if (wal->options.is_emptied && f->used >= f->bytes / 8 * 7) f->unwritten = false; /* commits have filled it */
+    const size_t spares_max = wal->options.is_emptied ? CNK_WAL_SPARES_RECYCLED : CNK_WAL_SPARES;
+    bool again = fits && cnk_wal_files_spare_count(wal) < spares_max && size_suits(wal, f) &&
+                 f->number >= wal->locked.retired_below && !atomic_load(&wal->fenced) && !f->kept &&
+                 (!f->found || CNK_WAL_BUG(FOUND_USED_AGAIN)) && !(f->unwritten && zeros_pay(wal)) &&
+                 !wal->locked.tight && wal->locked.next_number <= UINT32_MAX;
+    const bool may_be_linked = f->kept || f->found;
+    uint64_t number = again ? wal->locked.next_number++ : 0;
+    pthread_mutex_unlock(&wal->mutex);
+    cnk_wal_file_forget_rows(f);
+    f->no_footer = f->footer_there = f->sealed_told = false;
+    atomic_store(&f->unreadable, false);
+    atomic_store(&f->deleted_bytes, 0);
+    f->used = f->used_before_full = f->charged_bytes = f->uid = f->first_lsn = f->last_lsn = 0;
+    if (again && recycle(wal, f, number) == 0) {
+        f->number = number;
+        pthread_mutex_lock(&wal->mutex);
+        f->state = wal->locked.tight ? FILE_FREE : FILE_SPARE; /* a write has found no space meanwhile */
+        bool added = cnk_wal_files_add(wal, f) == 0;
+        wal->locked.spare_retry = false;
+        wal->locked.spare_failure.code = 0;
+        atomic_store(&wal->oversize, 0);
+        if (!wal->locked.tight) atomic_store(&wal->full, false);
+        if (added && (wal->locked.waiting_for_spare || wal->locked.seal_wanted)) cnk_wal_writer_wake(wal);
+        cnk_wal_room_update(wal);
+        pthread_mutex_unlock(&wal->mutex);
+        if (added) return;
+    }
+
+    const bool is_unlinked = ops->unlink(wal->io->disk, f->path, NULL) == 0;
+    if (cnk_wal_sync_dir(wal, NULL) == 0 && is_unlinked && !may_be_linked) {
+        cnk_cut_add(&wal->background.cut, wal->io, f->handle);
+        f->handle = NULL;
+    }
+    cnk_wal_file_destroy(f);
+    pthread_mutex_lock(&wal->mutex);
+    cnk_wal_room_update(wal); /* what was over the budget may not be any more */
+    pthread_mutex_unlock(&wal->mutex);
+}
+
+int64_t cnk_wal_cut_step(cnk_wal *wal) {
+    if (wal->background.cut.count == 0) return CHRONIK_JOB_DONE;
+    pthread_mutex_lock(&wal->mutex);
+    const bool at_once = atomic_load(&wal->shutdown) || atomic_load(&wal->fenced) || atomic_load(&wal->full) ||
+                         wal->locked.tight || (spare_wanted(wal) && !spare_affordable(wal));
+    pthread_mutex_unlock(&wal->mutex);
+    if (!at_once) return cnk_cut_step(&wal->background.cut, wal->io);
+    cnk_cut_end(&wal->background.cut, wal->io);
+    return CHRONIK_JOB_DONE;
+}
