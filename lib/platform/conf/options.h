@@ -105,6 +105,9 @@
     X(HTTP_OPEN_WRITE, NET, "http.open.write", BOOL, "false", 0, 0, "", 0, "",                                        \
       "Whether other machines may produce records over HTTP without a login, as this machine may. It applies only "   \
       "while there is no admin.api.key, user or authorizer.")                                                         \
+    X(HTTP_IDEMPOTENCY_STRICT, NET, "http.idempotency.strict", BOOL, "false", 0, 0, "", 0, "",                        \
+      "Whether another body under a known Idempotency-Key gets 422. Otherwise it gets 200 with a warning. Neither "   \
+      "stores it.")                                                                                                   \
     X(HTTP_CORS_ORIGINS, NET, "http.cors.origins", TEXT, "", 0, 4000, "origin,…", 0, "",                              \
       "The web pages that may use /_topics and /_queues, as exact origins such as https://shop.example.")             \
     X(HTTP_CONNECTIONS, NET, "http.max.connections", INT, "16384", 1, CNK_INT32_MAX, "", 0, "",                       \
@@ -343,6 +346,9 @@
       "permissions.")                                                                                                 \
     X(SUPER_USERS, SECURITY, "super.users", TEXT, "", 0, 65535, "User:name;…", 0, "",                                 \
       "The users who have all permissions without an ACL, and can grant them to others.")                             \
+    X(MULTI_TENANT, SECURITY, "multi.tenant", BOOL, "false", 0, 0, "", 0, "",                                         \
+      "For users who do not trust each other: each gets only a share of the node's pools, and views, dead letters "   \
+      "and schemas need the permissions of the user whom they serve. It needs an authorizer.")                        \
     X(ALLOW_IF_NO_ACL, SECURITY, "allow.everyone.if.no.acl.found", BOOL, "false", 0, 0, "", 0, "",                    \
       "Whether a resource without ACLs is open to all users.")                                                        \
     X(AUDIT_LOG, SECURITY, "audit.log", TEXT, "", 0, 4000, "path", 0, "",                                             \
