@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "http/gateway/bulk_parse.h"
+#include "search/elastic/bulk_parse.h"
 #include "platform/base/json.h"
 
 enum { ITEMS_MAX = 20 };

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "http/rest/es_shape.h"
+#include "search/elastic/shape.h"
 #include "platform/base/assert.h"
 #include "search/query/document.h"
 #include "search/query/hits.h"
@@ -30,7 +30,7 @@ static void respond(query_search *s, const cnk_record *record) {
     cnk_query_answer(s);
     check(&s->answer);
     snprintf(query, sizeof query, "filter_path=%.*s", (int)record->value_len, (const char *)record->value);
-    cnk_rest_es_shape(query, 200, &s->answer);
+    cnk_elastic_shape(query, 200, &s->answer);
     check(&s->answer);
 }
 

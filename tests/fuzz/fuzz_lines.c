@@ -13,7 +13,7 @@ static void check_size(const cnk_record_spec *spec) {
     cnk_writer_growing(&batch, 0);
     cnk_batch_builder_init(&builder, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
     CNK_ASSERT(cnk_batch_builder_add(&builder, spec) == 0 && cnk_batch_builder_finish(&builder, &batch) == 0);
-    CNK_ASSERT(batch.len == CNK_BATCH_HEADER_BYTES + cnk_gateway_record_bytes(spec));
+    CNK_ASSERT(batch.len == CNK_BATCH_HEADER_BYTES + cnk_api_record_bytes(spec));
     cnk_batch_builder_free(&builder);
     cnk_writer_free(&batch);
 }
@@ -37,18 +37,17 @@ static void read_lines(cnk_text body, cnk_gateway_form form, cnk_arena *arena) {
 }
 
 static void read_parameters(cnk_text text, cnk_arena *arena) {
-    static const cnk_gateway_parameter table[] = {
-        {"t", CNK_GATEWAY_TEXT, 0, 0, ""},         {"h", CNK_GATEWAY_TEXTS, 0, 0, ""},
-        {"f", CNK_GATEWAY_FLAG, 0, 0, ""},         {"n", CNK_GATEWAY_NUMBER, 1, 99, ""},
-        {"d", CNK_GATEWAY_DURATION, 0, 60000, ""}, {NULL, CNK_GATEWAY_TEXT, 0, 0, NULL}};
-    cnk_gateway_arguments read;
+    static const cnk_http_param table[] = {{"t", CNK_HTTP_TEXT, 0, 0, ""},         {"h", CNK_HTTP_TEXTS, 0, 0, ""},
+                                           {"f", CNK_HTTP_FLAG, 0, 0, ""},         {"n", CNK_HTTP_NUMBER, 1, 99, ""},
+                                           {"d", CNK_HTTP_DURATION, 0, 60000, ""}, {NULL, CNK_HTTP_TEXT, 0, 0, NULL}};
+    cnk_http_arguments read;
     char *query = cnk_arena_alloc(arena, text.len + 1);
     if (text.len) memcpy(query, text.p, text.len);
     query[text.len] = '\0';
-    if (cnk_gateway_arguments_read(table, query, arena, NULL, &read)) return;
-    CNK_ASSERT((uint64_t)cnk_gateway_number(&read, "n", 1) - 1 < 99 &&
-               (uint64_t)cnk_gateway_number(&read, "f", 0) <= 1);
-    CNK_ASSERT((uint64_t)cnk_gateway_number(&read, "d", 0) <= 60000);
+    if (cnk_http_arguments_read(table, query, arena, NULL, &read)) return;
+    CNK_ASSERT((uint64_t)cnk_http_arg_number(&read, "n", 1) - 1 < 99 &&
+               (uint64_t)cnk_http_arg_number(&read, "f", 0) <= 1);
+    CNK_ASSERT((uint64_t)cnk_http_arg_number(&read, "d", 0) <= 60000);
     for (size_t i = 0; i < read.count; i++) CNK_ASSERT(read.at[i].text.p[read.at[i].text.len] == '\0');
 }
 

@@ -34,7 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         for (size_t i = 0; i < binary.count; i++)
             CNK_ASSERT(binary.records[i].spec.key_len + binary.records[i].spec.value_len < size);
     if (cnk_gateway_proxy_body_read(&json, content, &arena, NULL) == 0) {
-        const cnk_gateway_record *r = json.records;
+        const cnk_api_record *r = json.records;
         CNK_ASSERT(cnk_json_tree(data, size, &arena, NULL, &root) == 0);
         for (const cnk_json_value *v = cnk_json_member(root, "records")->first; v; v = v->next, r++) {
             CNK_ASSERT(r->partition >= 0);

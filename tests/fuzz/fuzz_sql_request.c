@@ -1,5 +1,5 @@
 /* The body or the URL of a request to /_sql. Its parameters then become a row in each format. */
-#include "http/rest/sql_request.h"
+#include "sql/routes/sql_request.h"
 #include "platform/base/assert.h"
 #include "platform/base/json.h"
 #include "platform/http/parse.h"

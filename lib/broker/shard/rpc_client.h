@@ -32,7 +32,7 @@ enum {
     CNK_ASK_SIZES,        /* of any node: how large are your replicas? (shard/sizes.c) */
     CNK_ASK_ERASE,        /* of any node: begin an erasure, or report on it (erase/report.c) */
     CNK_ASK_LINKS,        /* of any node: report on links, or carry out a command (link/report.c) */
-    CNK_ASK_FINDINGS,     /* of any node: its problems (rest/findings.h) */
+    CNK_ASK_FINDINGS,     /* of any node: its problems (manage/findings.h) */
 };
 
 /* Asks the metadata's leader for a block of producer ids. This and the next three return false if this node has to do

@@ -1,5 +1,5 @@
 /* The page for people, on the HTTP port: finds messages, shows what producers send and why consumers lag. lib/http/console/web has its files; a browser
- * asks for the rest here, and of searches (rest/es_search.c).
+ * asks for the rest here, and of searches (elastic/search.c).
  *
  *     GET /                             the page, for who accepts HTML
  *     GET /_page/NAME.js, /_page/NAME.css
@@ -8,9 +8,9 @@
  *     GET /_page/groups?topic=&partition=&members=true, /_page/groups/{group}?filter=&size=
  *     GET /_page/node
  *     GET /_page/rights?topic=&group=
- *     POST /_page/login, /_page/logout  rest/session_routes.c
+ *     POST /_page/login, /_page/logout  console/session_routes.c
  *
- * The page holds no data, so everybody gets it. What the rest may be shown to: rest/access.c.
+ * The page holds no data, so everybody gets it. What the rest may be shown to: api/access.c.
  *
  * Owner: shard 0's thread. */
 #include "http/console/console.h"
@@ -26,9 +26,9 @@
 #include "http/console/rights.h"
 #include "http/console/sampler.h"
 #include "http/console/topics.h"
-#include "http/rest/access.h"
-#include "http/rest/rest.h"
-#include "http/rest/session.h"
+#include "node/api/access.h"
+#include "node/api/api.h"
+#include "node/api/session.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/mem.h"
 #include "platform/codec/codec.h"
@@ -109,7 +109,7 @@ static void answered(chronik_post *post) {
     if (ask->waiter) cnk_http_answer_with(ask->waiter, ask->status, "application/json", &ask->body);
     cnk_runtime *rt = ask->rt;
     --*ask->admin_count;
-    cnk_rest_missing_free(&ask->missing);
+    cnk_api_missing_free(&ask->missing);
     cnk_writer_free(&ask->body);
     cnk_arena_free(&ask->arena);
     cnk_free(ask);
@@ -153,12 +153,12 @@ static bool read_parameters(page_ask *ask, const char *query) {
 }
 
 static int begin(cnk_console *console, const cnk_http_request *r, void (*answer)(page_ask *ask), const char *group) {
-    if (cnk_rest_of(r)->admin_count >= CNK_REST_WAITING_MAX) return cnk_http_refuse(r, 429, CNK_REST_TOO_MANY);
+    if (cnk_api_of(r)->admin_count >= CNK_API_WAITING_MAX) return cnk_http_refuse(r, 429, CNK_API_TOO_MANY);
     struct console_page *page = page_of(console);
     page_ask *ask = page ? cnk_calloc(1, sizeof *ask) : NULL;
     if (!ask) return cnk_http_refuse(r, 503, "out of memory");
-    *ask = (page_ask){.rt = cnk_rest_of(r)->rt,
-                      .admin_count = &cnk_rest_of(r)->admin_count,
+    *ask = (page_ask){.rt = cnk_api_of(r)->rt,
+                      .admin_count = &cnk_api_of(r)->admin_count,
                       .partition = -1,
                       .size = PAGE_ROWS,
                       .status = 200,
@@ -168,7 +168,7 @@ static int begin(cnk_console *console, const cnk_http_request *r, void (*answer)
                       .wants_members = cnk_http_query_has(r->query, "members=true"),
                       .wants_all = cnk_http_query_has(r->query, "all=true"),
                       .done = done};
-    cnk_rest_caller_init(&ask->caller, r);
+    cnk_api_caller_init(&ask->caller, r);
     cnk_arena_init(&ask->arena, 4096, 0);
     cnk_writer_growing(&ask->body, 0);
     if (!read_parameters(ask, r->query) || (group && !keep(ask, group, &ask->group))) {
@@ -176,7 +176,7 @@ static int begin(cnk_console *console, const cnk_http_request *r, void (*answer)
         cnk_free(ask);
         return cnk_http_refuse(r, 503, "out of memory");
     }
-    cnk_rest_missing_init(&ask->missing, cnk_rest_takes_partial(r));
+    cnk_api_missing_init(&ask->missing, cnk_api_takes_partial(r));
     atomic_fetch_add(&ask->rt->calls_open, 1);
     ++*ask->admin_count;
     cnk_http_keep(r->waiter, &ask->waiter);
@@ -206,11 +206,11 @@ int cnk_console_serve(cnk_console *console, cnk_http_request *r) {
                    {"/_page/rights", cnk_console_rights},
                    {"/_page/history", cnk_console_history}};
     if (strncmp(r->path, "/_page/", 7) != 0) return CNK_HTTP_ELSEWHERE;
-    if (strcmp(r->path, "/_page/login") == 0) return cnk_rest_session_login(r);
-    if (strcmp(r->path, "/_page/logout") == 0) return cnk_rest_session_logout(r);
+    if (strcmp(r->path, "/_page/login") == 0) return cnk_api_session_login(r);
+    if (strcmp(r->path, "/_page/logout") == 0) return cnk_api_session_logout(r);
     if (strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0) return 405;
     const char *why;
-    const int may = cnk_rest_admit(r, REST_AREA_MESSAGES, &why);
+    const int may = cnk_api_admit(r, API_AREA_MESSAGES, &why);
     if (may != 200) return cnk_http_refuse(r, may, why);
     if (strcmp(r->path, "/_page/node") == 0) return cnk_console_node(r);
     if (strncmp(r->path, "/_page/groups/", 14) == 0 && r->path[14])

@@ -4,7 +4,7 @@
 #define CNK_CONSOLE_CONSOLE_H
 
 #include "broker/delivery/op_share.h"
-#include "http/rest/missing.h"
+#include "node/api/missing.h"
 #include "node/runtime/caller.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/json.h"
@@ -40,7 +40,7 @@ struct page_ask {
     size_t size;
     cnk_writer body;
     int status;
-    rest_missing missing;
+    api_missing missing;
     void (*done)(page_ask *ask); /* answers, soon, and frees all of it */
     chronik_post post;
     cnk_list_offsets offsets;

@@ -155,7 +155,7 @@ void cnk_console_queue_ask(page_ask *ask, cnk_queue_survey *queue, cnk_text grou
     *queue = (cnk_queue_survey){.shard = cnk_console_shard(ask),
                                 .loop = ask->rt->shards[0].loop,
                                 .context = &ask->caller.context,
-                                .patience_ms = CNK_REST_PATIENCE_MS,
+                                .patience_ms = CNK_API_PATIENCE_MS,
                                 .arena = &ask->arena,
                                 .group = group,
                                 .arg = ask};

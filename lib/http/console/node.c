@@ -11,9 +11,9 @@
 
 #include "http/console/rights.h"
 #include "http/console/topics.h"
-#include "http/rest/access.h"
-#include "http/rest/rest.h"
-#include "http/rest/session.h"
+#include "node/api/access.h"
+#include "node/api/api.h"
+#include "node/api/session.h"
 #include "node/runtime/caller.h"
 #include "node/runtime/disk_status.h"
 #include "node/runtime/runtime.h"
@@ -46,15 +46,15 @@ static void put_nodes(const cnk_runtime *rt, cnk_writer *w) {
 
 static bool sees_cluster(const cnk_http_request *r) {
     cnk_runtime_caller caller;
-    cnk_rest_caller_init(&caller, r);
+    cnk_api_caller_init(&caller, r);
     return cnk_runtime_caller_sees(&caller, CNK_RESOURCE_CLUSTER,
                                    (cnk_text){CNK_CLUSTER_NAME, strlen(CNK_CLUSTER_NAME)});
 }
 
 static void put_paused(const cnk_http_request *r) {
     cnk_runtime_caller caller;
-    cnk_rest_caller_init(&caller, r);
-    const cnk_view view = cnk_shard_view_of(cnk_rest_of(r)->rt->shards[0].broker, &caller.context);
+    cnk_api_caller_init(&caller, r);
+    const cnk_view view = cnk_shard_view_of(cnk_api_of(r)->rt->shards[0].broker, &caller.context);
     const cnk_meta_topic *topic;
     cnk_json_array(r->body, "paused");
     for (size_t it = 0; (topic = cnk_shard_view_next(&view, &it));) {
@@ -69,27 +69,27 @@ static void put_paused(const cnk_http_request *r) {
 }
 
 static void put_access(const cnk_http_request *r) {
-    static const char *const logins[] = {[REST_SESSION_NONE] = "",
-                                         [REST_SESSION_PASSWORD] = "password",
-                                         [REST_SESSION_TOKEN] = "token",
-                                         [REST_SESSION_KEY] = "key"};
+    static const char *const logins[] = {[API_SESSION_NONE] = "",
+                                         [API_SESSION_PASSWORD] = "password",
+                                         [API_SESSION_TOKEN] = "token",
+                                         [API_SESSION_KEY] = "key"};
     const char *why;
     cnk_runtime_caller caller;
-    cnk_rest_caller_init(&caller, r);
+    cnk_api_caller_init(&caller, r);
     cnk_console_limits_put(&caller, r->body);
     cnk_json_string(r->body, "user", r->principal ? r->principal + strlen("User:") : "");
-    cnk_json_string(r->body, "login", logins[cnk_rest_session_of(r).kind]);
-    cnk_json_bool(r->body, "read_only", cnk_conf_bool(cnk_rest_of(r)->rt->conf, CNK_CONF_CONSOLE_READ_ONLY));
-    const cnk_runtime *rt = cnk_rest_of(r)->rt;
-    const bool is_admin = cnk_rest_admit(r, REST_AREA_ADMIN_READ, &why) == 200 && sees_cluster(r);
+    cnk_json_string(r->body, "login", logins[cnk_api_session_of(r).kind]);
+    cnk_json_bool(r->body, "read_only", cnk_conf_bool(cnk_api_of(r)->rt->conf, CNK_CONF_CONSOLE_READ_ONLY));
+    const cnk_runtime *rt = cnk_api_of(r)->rt;
+    const bool is_admin = cnk_api_admit(r, API_AREA_ADMIN_READ, &why) == 200 && sees_cluster(r);
     cnk_json_bool(r->body, "admin", is_admin);
     cnk_json_bool(r->body, "linked",
                   is_admin && rt->links && cnk_shard_image(rt->shards[0].broker)->features[CNK_FEATURE_LINKS] > 0);
 }
 
 int cnk_console_node(cnk_http_request *r) {
-    cnk_runtime *rt = cnk_rest_of(r)->rt;
-    const cnk_transport *transport = cnk_rest_of(r)->transport;
+    cnk_runtime *rt = cnk_api_of(r)->rt;
+    const cnk_transport *transport = cnk_api_of(r)->transport;
     const cnk_broker_options *settings = cnk_broker_settings(rt->broker);
     const transport_listener *kafka = transport->listeners;
     cnk_wal_stats wal;

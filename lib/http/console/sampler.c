@@ -21,7 +21,7 @@ static int64_t interval_ms(const cnk_runtime *rt) {
 static void go_on(chronik_post *post) {
     console_sampler *s = CNK_CONTAINER(post, console_sampler, ask.post);
     const chronik_loop *loop = s->rt->shards[0].loop;
-    cnk_rest_missing_free(&s->ask.missing);
+    cnk_api_missing_free(&s->ask.missing);
     cnk_arena_free(&s->ask.arena);
     if (!s->at_groups && cnk_console_is_wanted(&s->ask)) {
         ask_for(s, true);
@@ -43,7 +43,7 @@ static void ask_for(console_sampler *s, bool groups) {
         .rt = s->rt, .partition = -1, .size = PAGE_ROWS, .done = answered, .post.run = go_on, .history = &s->history};
     cnk_runtime_caller_init(&s->ask.caller, s->rt, NULL, NULL);
     cnk_arena_init(&s->ask.arena, 4096, 0);
-    cnk_rest_missing_init(&s->ask.missing, true);
+    cnk_api_missing_init(&s->ask.missing, true);
     (groups ? cnk_console_groups : cnk_console_topics)(&s->ask);
 }
 

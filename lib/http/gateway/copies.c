@@ -1,7 +1,7 @@
 /* See copies.h. */
 #include "http/gateway/copies.h"
 
-#include "http/rest/types.h"
+#include "node/api/types.h"
 #include "platform/base/base64.h"
 #include "platform/base/error.h"
 #include "schemas/registry/version.h"
@@ -13,8 +13,8 @@ bool cnk_gateway_has_schema_header(const cnk_record_spec *record, unsigned part,
 }
 
 static int read_name(const cnk_json_value *v, chronik_error *err, cnk_decode_name *ret) {
-    const cnk_text text = cnk_rest_text(v, "guid");
-    const int64_t id = cnk_rest_number(v, "id");
+    const cnk_text text = cnk_api_text(v, "guid");
+    const int64_t id = cnk_api_number(v, "id");
     cnk_uuid guid;
     if (text.p ? id >= 0 || !cnk_registry_guid_read(text.p, &guid) : id <= 0)
         return cnk_error(err, CHRONIK_EINVAL, 0, "key_schema and value_schema need either an id or a guid");
@@ -62,7 +62,7 @@ int cnk_gateway_encoder_of(const cnk_json_value *v, const cnk_record_spec *recor
                            cnk_decode_schemas *schemas, cnk_arena *arena, chronik_error *err,
                            cnk_gateway_encoder *ret) {
     const cnk_json_value *prefix = cnk_json_member(v, "prefix");
-    const cnk_text stored = cnk_rest_text(v, "stored"), format = cnk_rest_text(v, "format");
+    const cnk_text stored = cnk_api_text(v, "stored"), format = cnk_api_text(v, "format");
     cnk_decode_name name = {0};
     cnk_decode_frame header = {0};
     cnk_decode_entry *entry = NULL;
@@ -75,7 +75,7 @@ int cnk_gateway_encoder_of(const cnk_json_value *v, const cnk_record_spec *recor
                          cnk_schema_type_name(entry->type));
     *ret = (cnk_gateway_encoder){.schema = entry->schema,
                                  .id = name.kind == CNK_DECODE_BY_ID ? (int32_t)cnk_load_be32(name.bytes) : entry->id,
-                                 .message = cnk_rest_text(v, "message").p,
+                                 .message = cnk_api_text(v, "message").p,
                                  .bare = prefix && prefix->type == CNK_JSON_FALSE};
     if (cnk_gateway_has_schema_header(record, part, &header)) rc = follow_header(&header, &name, err, ret);
     if (!rc && !ret->bare && ret->id <= 0)

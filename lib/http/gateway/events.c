@@ -102,7 +102,7 @@ static void on_drained(void *arg) {
 }
 
 static void send_events(cnk_gateway_read *read) {
-    cnk_gateway_call *call = &read->reader.call;
+    cnk_api_call *call = &read->reader.call;
     if (!read->stream.begun) cnk_http_stream_begin(call->waiter, 200, MEDIA_TYPE, NOT_BUFFERED, on_drained, read);
     read->stream.begun = true;
     read->stream.full = !cnk_http_stream_write(call->waiter, read->out.data, read->out.len);
@@ -115,7 +115,7 @@ static void end(cnk_gateway_read *read) {
     cnk_gateway_reader *r = &read->reader;
     atomic_fetch_sub(&r->call.rt->readers.streams, 1);
     if (r->call.waiter && !read->stream.begun && r->status != 503) {
-        cnk_gateway_refuse(&r->call, r->status, "%s", r->why);
+        cnk_api_refuse(&r->call, r->status, "%s", r->why);
         return;
     }
     if (r->call.waiter) {
@@ -127,7 +127,7 @@ static void end(cnk_gateway_read *read) {
         send_events(read);
         cnk_http_stream_end(r->call.waiter, says_why);
     }
-    cnk_gateway_close(&r->call);
+    cnk_api_close(&r->call);
 }
 
 /* Returns true if it has ended the call: the client has gone, or the reader has a status. */
@@ -140,9 +140,9 @@ static bool end_if_over(cnk_gateway_read *read) {
 /* ---- the steps ------------------------------------------------------------------------------------------------------ */
 
 static void wait_for_work(cnk_service_task *task) {
-    cnk_gateway_read *read = cnk_gateway_call_of(task);
+    cnk_gateway_read *read = cnk_api_call_of(task);
     if (end_if_over(read)) return;
-    const uint64_t debt_ms = (cnk_gateway_charge(&read->reader.call, CNK_QUOTA_FETCH, 0) + MS_NS - 1) / MS_NS;
+    const uint64_t debt_ms = (cnk_api_charge(&read->reader.call, CNK_QUOTA_FETCH, 0) + MS_NS - 1) / MS_NS;
     if (read->stream.full)
         cnk_service_sleep(task, -1, wait_for_work);
     else if (debt_ms > 0)
@@ -159,21 +159,21 @@ static void deliver(cnk_gateway_read *read) {
         snprintf(r->why, sizeof r->why, "out of memory");
     }
     if (end_if_over(read)) return;
-    (void)cnk_gateway_charge(&r->call, CNK_QUOTA_FETCH, r->records > 0 ? read->out.len : 0);
+    (void)cnk_api_charge(&r->call, CNK_QUOTA_FETCH, r->records > 0 ? read->out.len : 0);
     atomic_fetch_add(&r->call.rt->readers.records, r->records);
     send_events(read);
     wait_for_work(&r->call.task);
 }
 
 static void on_readmitted(cnk_service_task *task) {
-    cnk_gateway_read *read = cnk_gateway_call_of(task);
+    cnk_gateway_read *read = cnk_api_call_of(task);
     if (read->reader.call.waiter)
         read->reader.status = cnk_gateway_readmit_status(&read->readmission, read->reader.why);
     deliver(read);
 }
 
 static void on_read(cnk_service_task *task) {
-    cnk_gateway_read *read = cnk_gateway_call_of(task);
+    cnk_gateway_read *read = cnk_api_call_of(task);
     const uint64_t now = cnk_gateway_now_ns(task->shard);
     if (end_if_over(read)) return;
     put_stalls(read, now);
@@ -191,14 +191,14 @@ static void on_read(cnk_service_task *task) {
 
 /* A user over the quota gets no records, but the read still checks the topic and the rights. */
 static void read_again(cnk_service_task *task) {
-    cnk_gateway_read *read = cnk_gateway_call_of(task);
+    cnk_gateway_read *read = cnk_api_call_of(task);
     if (end_if_over(read)) return;
-    read->reader.records_max = cnk_gateway_charge(&read->reader.call, CNK_QUOTA_FETCH, 0) > 0 ? 0 : RECORDS_MAX;
+    read->reader.records_max = cnk_api_charge(&read->reader.call, CNK_QUOTA_FETCH, 0) > 0 ? 0 : RECORDS_MAX;
     cnk_gateway_reader_read(&read->reader, on_read);
 }
 
 void cnk_gateway_events_begin(cnk_gateway_read *read) {
-    cnk_gateway_call *call = &read->reader.call;
+    cnk_api_call *call = &read->reader.call;
     read->reader.emit = emit;
     atomic_fetch_add(&call->rt->readers.streams, 1);
     cnk_http_wait(call->waiter, CNK_GATEWAY_READ_MS);
@@ -208,7 +208,7 @@ void cnk_gateway_events_begin(cnk_gateway_read *read) {
 /* ---- requests that have no call ------------------------------------------------------------------------------------- */
 
 bool cnk_gateway_events_are_wanted(const cnk_http_request *r) {
-    const cnk_text accept = cnk_gateway_header(r, "Accept");
+    const cnk_text accept = cnk_api_header(r, "Accept");
     return accept.p && strcmp(r->method, "GET") == 0 && cnk_http_text_has(accept, cnk_text_of(MEDIA_TYPE));
 }
 

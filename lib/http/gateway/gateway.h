@@ -7,7 +7,7 @@
 
 /* Returns whether the gateway answers this request. It reads only the path and the listener, on any thread. */
 bool cnk_gateway_has(const cnk_http_request *request);
-/* Fills in the style of such a request, with the headers of N20. `service` is the node's cnk_rest. */
+/* Fills in the style of such a request, with the headers of N20. `service` is the node's cnk_api. */
 void cnk_gateway_style(cnk_http_request *request);
 /* Admits a request of the gateway after its login, and needs no body. Returns 0, and raises `content_max` for records.
  * Otherwise it returns the status of the answer that it has put into the request. */

@@ -28,7 +28,7 @@ typedef struct sending {
 } sending;
 
 typedef struct ack_call {
-    cnk_gateway_call call;
+    cnk_api_call call;
     cnk_gateway_owner owner;
     cnk_share_ack outcome;
     item *items; /* sorted, and each receipt once */
@@ -89,7 +89,7 @@ static void answer(ack_call *a) {
         cnk_json_array_end(to);
     }
     cnk_json_finish(to);
-    cnk_gateway_answer(&a->call, status_of(worst));
+    cnk_api_answer(&a->call, status_of(worst));
 }
 
 /* ---- rounds ----------------------------------------------------------------------------------------------------- */
@@ -124,7 +124,7 @@ static void on_sent(cnk_share_op *op) {
 /* The items are of one take. */
 static void send_items(ack_call *a, size_t first, size_t count) {
     const cnk_gateway_receipt *of = &a->items[first].receipt;
-    sending *s = cnk_gateway_array(&a->call, 1, sizeof *s);
+    sending *s = cnk_api_array(&a->call, 1, sizeof *s);
     for (size_t i = first; i < first + count; i++) {
         a->acks[i] = a->outcome;
         a->acks[i].first = a->acks[i].last = a->items[i].receipt.offset;
@@ -148,10 +148,10 @@ static void send_items(ack_call *a, size_t first, size_t count) {
     if (rc != CNK_PENDING) on_sent(&s->op);
 }
 
-static void sent_singly(cnk_service_task *task) { answer(cnk_gateway_call_of(task)); }
+static void sent_singly(cnk_service_task *task) { answer(cnk_api_call_of(task)); }
 
 static void sent_by_take(cnk_service_task *task) {
-    ack_call *a = cnk_gateway_call_of(task);
+    ack_call *a = cnk_api_call_of(task);
     cnk_service_task_begin(task, NULL, sent_singly);
     a->open = 1;
     for (size_t i = 0; i < a->count; i++)
@@ -177,8 +177,8 @@ static const char *read_outcome(ack_call *a) {
                                         [CNK_ACK_RELEASE] = "release",
                                         [CNK_ACK_REJECT] = "reject",
                                         [CNK_ACK_RENEW] = "renew"};
-    const cnk_text name = cnk_gateway_text(&a->call.arguments, "outcome");
-    const int64_t delay_ms = cnk_gateway_number(&a->call.arguments, "delay", -1);
+    const cnk_text name = cnk_http_arg_text(&a->call.arguments, "outcome");
+    const int64_t delay_ms = cnk_http_arg_number(&a->call.arguments, "delay", -1);
     uint8_t type = CNK_ACK_ACCEPT;
     while (name.p && type <= CNK_ACK_RENEW && !cnk_text_is(name, names[type])) type++;
     if (type > CNK_ACK_RENEW) return "the parameter 'outcome' must be accept, release, reject or renew";
@@ -193,15 +193,15 @@ static const char *read_outcome(ack_call *a) {
 static void refuse_receipt(ack_call *a, cnk_text text, int error) {
     const int shown = text.len < SHOWN_MAX ? (int)text.len : SHOWN_MAX;
     if (error == CHRONIK_EGROUPAUTH)
-        cnk_gateway_refuse(&a->call, 403,
-                           "the receipt '%.*s' is another user's or another group's, or it was changed; nothing was "
-                           "acknowledged",
-                           shown, text.p);
+        cnk_api_refuse(&a->call, 403,
+                       "the receipt '%.*s' is another user's or another group's, or it was changed; nothing was "
+                       "acknowledged",
+                       shown, text.p);
     else
-        cnk_gateway_refuse(&a->call, 400,
-                           "'%.*s' is no receipt; nothing was acknowledged. The body has only receipts, one a line or "
-                           "as a JSON array. The outcome belongs into the address, as in ?outcome=release",
-                           shown, text.p);
+        cnk_api_refuse(&a->call, 400,
+                       "'%.*s' is no receipt; nothing was acknowledged. The body has only receipts, one a line or "
+                       "as a JSON array. The outcome belongs into the address, as in ?outcome=release",
+                       shown, text.p);
 }
 
 /* Returns true, or has ended the call with a refusal. */
@@ -210,14 +210,14 @@ static bool read_receipts(ack_call *a) {
     cnk_text list = a->call.content, word;
     while (cnk_gateway_receipts_next(&list, &word)) count++;
     if (count == 0 || count > CNK_GATEWAY_JOBS_MAX) {
-        cnk_gateway_refuse(&a->call, 400, "the body must have 1 to %d receipts, one a line or as a JSON array",
-                           CNK_GATEWAY_JOBS_MAX);
+        cnk_api_refuse(&a->call, 400, "the body must have 1 to %d receipts, one a line or as a JSON array",
+                       CNK_GATEWAY_JOBS_MAX);
         return false;
     }
-    a->items = cnk_gateway_array(&a->call, count, sizeof *a->items);
-    a->acks = cnk_gateway_array(&a->call, count, sizeof *a->acks);
+    a->items = cnk_api_array(&a->call, count, sizeof *a->items);
+    a->acks = cnk_api_array(&a->call, count, sizeof *a->acks);
     if (!a->items || !a->acks) {
-        cnk_gateway_refuse(&a->call, 503, "the node is out of memory; try again");
+        cnk_api_refuse(&a->call, 503, "the node is out of memory; try again");
         return false;
     }
     list = a->call.content;
@@ -234,14 +234,14 @@ static bool read_receipts(ack_call *a) {
 }
 
 /* No quota refuses an acknowledgement, since the job would pay for it (J8). */
-static void begin(cnk_gateway_call *call, const cnk_http_request *request) {
-    ack_call *a = cnk_gateway_call_of(&call->task);
+static void begin(cnk_api_call *call, const cnk_http_request *request) {
+    ack_call *a = cnk_api_call_of(&call->task);
     (void)request;
     a->owner = (cnk_gateway_owner){cnk_text_of(call->name), cnk_text_of(call->author)};
-    if (!cnk_gateway_require_right(call, CNK_RIGHT_READ, CNK_RESOURCE_GROUP, call->name)) return;
+    if (!cnk_api_require_right(call, CNK_RIGHT_READ, CNK_RESOURCE_GROUP, call->name)) return;
     const char *fault = read_outcome(a);
     if (fault) {
-        cnk_gateway_refuse(call, 400, "%s", fault);
+        cnk_api_refuse(call, 400, "%s", fault);
         return;
     }
     if (!read_receipts(a)) return;
@@ -249,16 +249,16 @@ static void begin(cnk_gateway_call *call, const cnk_http_request *request) {
     send_by_take(a);
 }
 
-static const cnk_gateway_parameter parameters[] = {
-    {"outcome", CNK_GATEWAY_TEXT, 0, 0, "accept, which is the default; release, reject or renew."},
-    {"delay", CNK_GATEWAY_DURATION, 0, CNK_SHARE_DELAY_MAX_MS, "With release, the wait before the next attempt."},
+static const cnk_http_param parameters[] = {
+    {"outcome", CNK_HTTP_TEXT, 0, 0, "accept, which is the default; release, reject or renew."},
+    {"delay", CNK_HTTP_DURATION, 0, CNK_SHARE_DELAY_MAX_MS, "With release, the wait before the next attempt."},
     {0}};
 
-const cnk_gateway_handler cnk_gateway_ack_handler = {.size = sizeof(ack_call),
-                                                     .access = REST_RECORDS_WRITE,
-                                                     .parameters = parameters,
-                                                     .begin = begin,
-                                                     .summary = "Accepts, releases, rejects or renews jobs.",
-                                                     .body = "{\"$ref\":\"#/components/schemas/Receipts\"}",
-                                                     .type = "Acknowledged",
-                                                     .answer = "{\"acknowledged\":1}"};
+const cnk_api_handler cnk_gateway_ack_handler = {.size = sizeof(ack_call),
+                                                 .access = API_RECORDS_WRITE,
+                                                 .parameters = parameters,
+                                                 .begin = begin,
+                                                 .summary = "Accepts, releases, rejects or renews jobs.",
+                                                 .body = "{\"$ref\":\"#/components/schemas/Receipts\"}",
+                                                 .type = "Acknowledged",
+                                                 .answer = "{\"acknowledged\":1}"};

@@ -23,7 +23,7 @@ enum {
 };
 
 typedef struct take_call {
-    cnk_gateway_call call;
+    cnk_api_call call;
     cnk_gateway_owner owner;
     cnk_client_take take;
     cnk_gateway_jobs jobs;
@@ -41,7 +41,7 @@ static void taken(cnk_service_task *task);
 static void settle(take_call *t);
 
 static void take(take_call *t) {
-    cnk_gateway_call *call = &t->call;
+    cnk_api_call *call = &t->call;
     cnk_runtime_shard *shard = call->rt->shards;
     while (shard->broker != call->task.shard) shard++;
     call->rt->io->entropy(call->rt->io->entropy_self, &t->jobs.receipt.take, sizeof t->jobs.receipt.take);
@@ -52,20 +52,20 @@ static void take(take_call *t) {
 /* ---- the answer ------------------------------------------------------------------------------------------------- */
 
 static void sent(cnk_service_task *task) {
-    take_call *t = cnk_gateway_call_of(task);
+    take_call *t = cnk_api_call_of(task);
     if (!t->call.waiter) {
         settle(t);
         return;
     }
     cnk_http_stream_end(t->call.waiter, true);
-    cnk_gateway_close(&t->call);
+    cnk_api_close(&t->call);
 }
 
 static void on_drained(void *task) { cnk_service_task_cancel(task); }
 
 /* A client cannot use a part of an answer. So a large answer is a stream, which tells if the client goes meanwhile. */
 static void answer(take_call *t) {
-    cnk_gateway_call *call = &t->call;
+    cnk_api_call *call = &t->call;
     cnk_json_array_end(&call->body);
     if (t->jobs.printed > 0) cnk_json_int(&call->body, "lock_ms", t->take.op.lock_ms);
     cnk_json_finish(&call->body);
@@ -73,9 +73,9 @@ static void answer(take_call *t) {
         settle(t);
         return;
     }
-    (void)cnk_gateway_charge(call, CNK_QUOTA_FETCH, call->body.len);
+    (void)cnk_api_charge(call, CNK_QUOTA_FETCH, call->body.len);
     if (call->body.len < CNK_HTTP_STREAM_FULL || cnk_http_local_of(call->waiter)) {
-        cnk_gateway_answer(call, 200);
+        cnk_api_answer(call, 200);
         return;
     }
     cnk_http_stream_begin(call->waiter, 200, "application/json", NULL, on_drained, &call->task);
@@ -86,7 +86,7 @@ static void answer(take_call *t) {
 
 /* ---- settling --------------------------------------------------------------------------------------------------- */
 
-static void settled(cnk_service_task *task) { settle(cnk_gateway_call_of(task)); }
+static void settled(cnk_service_task *task) { settle(cnk_api_call_of(task)); }
 
 /* After a failure the leader has changed, and its locks have ended with it; or else they expire. */
 static void on_settled(cnk_share_op *op) {
@@ -116,15 +116,15 @@ static void settle(take_call *t) {
     if (count > 0)
         acknowledge(t, count);
     else if (!t->call.waiter)
-        cnk_gateway_close(&t->call);
+        cnk_api_close(&t->call);
     else if (t->refusal)
-        cnk_gateway_refuse(&t->call, t->refusal, "%s", t->refusal_why);
+        cnk_api_refuse(&t->call, t->refusal, "%s", t->refusal_why);
     else if (t->call.body.error)
-        cnk_gateway_answer(&t->call, 503);
+        cnk_api_answer(&t->call, 503);
     else if (t->jobs.printed > 0)
         answer(t);
     else if (t->error)
-        cnk_gateway_refuse(&t->call, 503, "%s; the jobs stay in the queue", t->why);
+        cnk_api_refuse(&t->call, 503, "%s; the jobs stay in the queue", t->why);
     else
         take(t);
 }
@@ -132,7 +132,7 @@ static void settle(take_call *t) {
 /* ---- printing --------------------------------------------------------------------------------------------------- */
 
 static void readmitted(cnk_service_task *task) {
-    take_call *t = cnk_gateway_call_of(task);
+    take_call *t = cnk_api_call_of(task);
     if (t->call.waiter) t->refusal = cnk_gateway_readmit_status(&t->readmission, t->refusal_why);
     settle(t);
 }
@@ -151,14 +151,14 @@ static void end_printing(take_call *t, int error) {
 }
 
 static int print_jobs(cnk_service_task *task) {
-    take_call *t = cnk_gateway_call_of(task);
+    take_call *t = cnk_api_call_of(task);
     return cnk_gateway_jobs_print(&t->jobs, &t->call.body);
 }
 
 static void printed(cnk_service_task *task);
 
 static void print(cnk_service_task *task) {
-    take_call *t = cnk_gateway_call_of(task);
+    take_call *t = cnk_api_call_of(task);
     if (t->call.waiter)
         cnk_service_compute(task, t->call.rt->io, print_jobs, printed);
     else
@@ -166,7 +166,7 @@ static void print(cnk_service_task *task) {
 }
 
 static void printed(cnk_service_task *task) {
-    take_call *t = cnk_gateway_call_of(task);
+    take_call *t = cnk_api_call_of(task);
     if (task->error == CHRONIK_EAGAIN)
         cnk_gateway_printer_wait(task, &t->jobs.printer, print);
     else
@@ -176,9 +176,9 @@ static void printed(cnk_service_task *task) {
 /* ---- taking ----------------------------------------------------------------------------------------------------- */
 
 static void print_taken(take_call *t) {
-    cnk_gateway_call *call = &t->call;
+    cnk_api_call *call = &t->call;
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(call->task.shard), &t->take.part.route.topic_id);
-    const bool raw = cnk_gateway_number(&call->arguments, "raw", 0);
+    const bool raw = cnk_http_arg_number(&call->arguments, "raw", 0);
     cnk_gateway_jobs_set(&t->jobs, &t->take.part);
     const int rc = topic ? cnk_gateway_printer_begin(&t->jobs.printer, call->rt, call->task.shard, topic, raw) : 0;
     if (topic && rc == 0)
@@ -188,11 +188,11 @@ static void print_taken(take_call *t) {
 }
 
 static void take_again(cnk_service_task *task) {
-    take_call *t = cnk_gateway_call_of(task);
+    take_call *t = cnk_api_call_of(task);
     if (t->call.waiter)
         take(t);
     else
-        cnk_gateway_close(&t->call);
+        cnk_api_close(&t->call);
 }
 
 /* Another node may just have made the topic. So it counts as missing only if this node's metadata is current. */
@@ -200,36 +200,34 @@ static void lack_topic(take_call *t) {
     cnk_service_task *task = &t->call.task;
     const chronik_loop *loop = cnk_shard_loop(task->shard);
     if (!cnk_uuid_is_zero(&t->take.topic_id))
-        cnk_gateway_refuse(&t->call, 410, "%s", task->text);
+        cnk_api_refuse(&t->call, 410, "%s", task->text);
     else if (cnk_service_metadata_is_current(task->shard, &t->metadata_asked))
-        cnk_gateway_refuse(&t->call, 404, "%s", task->text);
+        cnk_api_refuse(&t->call, 404, "%s", task->text);
     else if (loop->ops->now_ns(loop->self) < t->metadata_until_ns)
         cnk_service_sleep(task, METADATA_PAUSE_MS, take_again);
     else
-        cnk_gateway_refuse(&t->call, 503,
-                           "this node does not know the topic, and cannot reach the leader of the metadata");
+        cnk_api_refuse(&t->call, 503, "this node does not know the topic, and cannot reach the leader of the metadata");
 }
 
 static void taken(cnk_service_task *task) {
-    take_call *t = cnk_gateway_call_of(task);
+    take_call *t = cnk_api_call_of(task);
     const int error = task->error;
     if (t->take.part.acquired_count > 0)
         print_taken(t);
     else if (!t->call.waiter)
-        cnk_gateway_close(&t->call);
+        cnk_api_close(&t->call);
     else if (error == 0)
         answer(t);
     else if (error == CHRONIK_EUNKNOWNTOPIC)
         lack_topic(t);
     else /* the group is not found if it is no share group */
-        cnk_gateway_refuse(&t->call, error == CHRONIK_EGROUPNOTFOUND ? 409 : cnk_gateway_status_of(error), "%s",
-                           task->text);
+        cnk_api_refuse(&t->call, error == CHRONIK_EGROUPNOTFOUND ? 409 : cnk_api_status_of(error), "%s", task->text);
 }
 
 static bool is_topic_name(cnk_text name) { return cnk_topic_name_check(name.p, name.len, NULL) == 0; }
 
 /* Returns NULL if the parameters are right. */
-static const char *fault_of(const cnk_gateway_call *call, cnk_text topic, cnk_text letters, cnk_text from) {
+static const char *fault_of(const cnk_api_call *call, cnk_text topic, cnk_text letters, cnk_text from) {
     if (call->content.len > 0) return "a take has no body; put its parameters into the address, as in ?topic=NAME";
     if (!topic.p) return "name the topic that has the jobs, as in ?topic=NAME";
     if (!is_topic_name(topic) || (letters.p && !is_topic_name(letters)))
@@ -239,20 +237,20 @@ static const char *fault_of(const cnk_gateway_call *call, cnk_text topic, cnk_te
     return NULL;
 }
 
-static void begin(cnk_gateway_call *call, const cnk_http_request *request) {
-    take_call *t = cnk_gateway_call_of(&call->task);
-    const cnk_gateway_arguments *asked = &call->arguments;
-    const cnk_text topic = cnk_gateway_text(asked, "topic"), letters = cnk_gateway_text(asked, "dead.letters");
-    const cnk_text from = cnk_gateway_text(asked, "from");
-    const int64_t wait_ms = cnk_gateway_number(asked, "wait", 0), limit = cnk_gateway_number(asked, "limit", 1);
+static void begin(cnk_api_call *call, const cnk_http_request *request) {
+    take_call *t = cnk_api_call_of(&call->task);
+    const cnk_http_arguments *asked = &call->arguments;
+    const cnk_text topic = cnk_http_arg_text(asked, "topic"), letters = cnk_http_arg_text(asked, "dead.letters");
+    const cnk_text from = cnk_http_arg_text(asked, "from");
+    const int64_t wait_ms = cnk_http_arg_number(asked, "wait", 0), limit = cnk_http_arg_number(asked, "limit", 1);
     const chronik_loop *loop = cnk_shard_loop(call->task.shard);
     const char *fault = fault_of(call, topic, letters, from);
     t->readmission = (cnk_gateway_readmission){.call = call, .request = request};
     if (fault) {
-        cnk_gateway_refuse(call, 400, "%s", fault);
+        cnk_api_refuse(call, 400, "%s", fault);
         return;
     }
-    if (!cnk_gateway_require_quota(call, CNK_QUOTA_FETCH)) return;
+    if (!cnk_api_require_quota(call, CNK_QUOTA_FETCH)) return;
     t->owner = (cnk_gateway_owner){cnk_text_of(call->name), cnk_text_of(call->author)};
     t->jobs.owner = &t->owner;
     t->metadata_until_ns = loop->ops->now_ns(loop->self) + CNK_CLIENT_TAKE_PATIENCE_MS * UINT64_C(1000000);
@@ -268,32 +266,32 @@ static void begin(cnk_gateway_call *call, const cnk_http_request *request) {
     cnk_json_object(&call->body, NULL);
     cnk_json_array(&call->body, "jobs");
     if (call->body.error || cnk_gateway_jobs_init(&t->jobs, (size_t)limit) != 0) {
-        cnk_gateway_refuse(call, 503, "the node is out of memory; try again");
+        cnk_api_refuse(call, 503, "the node is out of memory; try again");
         return;
     }
     cnk_http_poll(call->waiter, wait_ms + WORK_MS + 3 * (int64_t)cnk_shard_slowness_ms(call->task.shard));
     take(t);
 }
 
-static void cancel(cnk_gateway_call *call) { cnk_service_task_cancel(&call->task); }
+static void cancel(cnk_api_call *call) { cnk_service_task_cancel(&call->task); }
 
-static void free_call(cnk_gateway_call *call) {
-    take_call *t = cnk_gateway_call_of(&call->task);
+static void free_call(cnk_api_call *call) {
+    take_call *t = cnk_api_call_of(&call->task);
     cnk_gateway_jobs_free(&t->jobs);
 }
 
-static const cnk_gateway_parameter parameters[] = {
-    {"topic", CNK_GATEWAY_TEXT, 0, 0, "The topic that has the jobs. It is required."},
-    {"limit", CNK_GATEWAY_NUMBER, 1, CNK_GATEWAY_JOBS_MAX, "The most jobs; 1 by default. Their locks begin together."},
-    {"wait", CNK_GATEWAY_DURATION, 0, WAIT_MAX_MS, "How long to wait for a job; 0 by default."},
-    {"from", CNK_GATEWAY_TEXT, 0, 0, "Where a new group begins: start, which is the default, or end."},
-    {"dead.letters", CNK_GATEWAY_TEXT, 0, 0, "The topic that keeps the jobs which the group gives up."},
-    {"raw", CNK_GATEWAY_FLAG, 0, 0, "Do not decode keys and values by their schemas."},
+static const cnk_http_param parameters[] = {
+    {"topic", CNK_HTTP_TEXT, 0, 0, "The topic that has the jobs. It is required."},
+    {"limit", CNK_HTTP_NUMBER, 1, CNK_GATEWAY_JOBS_MAX, "The most jobs; 1 by default. Their locks begin together."},
+    {"wait", CNK_HTTP_DURATION, 0, WAIT_MAX_MS, "How long to wait for a job; 0 by default."},
+    {"from", CNK_HTTP_TEXT, 0, 0, "Where a new group begins: start, which is the default, or end."},
+    {"dead.letters", CNK_HTTP_TEXT, 0, 0, "The topic that keeps the jobs which the group gives up."},
+    {"raw", CNK_HTTP_FLAG, 0, 0, "Do not decode keys and values by their schemas."},
     {0}};
 
-const cnk_gateway_handler cnk_gateway_take_handler = {
+const cnk_api_handler cnk_gateway_take_handler = {
     .size = sizeof(take_call),
-    .access = REST_RECORDS_READ | REST_RECORDS_WRITE,
+    .access = API_RECORDS_READ | API_RECORDS_WRITE,
     .parameters = parameters,
     .begin = begin,
     .cancel = cancel,

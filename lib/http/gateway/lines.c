@@ -1,8 +1,8 @@
 /* See lines.h. */
 #include "http/gateway/lines.h"
 
-#include "http/rest/record_json.h"
-#include "http/rest/types.h"
+#include "node/api/record_json.h"
+#include "node/api/types.h"
 #include "platform/base/error.h"
 #include "platform/base/json_view.h"
 
@@ -120,12 +120,11 @@ static int encode_member(cnk_gateway_lines *l, const cnk_json_value *envelope, u
     return rc;
 }
 
-static int read_envelope(cnk_gateway_lines *l, cnk_text line, cnk_arena *arena, chronik_error *err,
-                         cnk_gateway_record *r) {
+static int read_envelope(cnk_gateway_lines *l, cnk_text line, cnk_arena *arena, chronik_error *err, cnk_api_record *r) {
     const cnk_json_value *v = NULL;
     chronik_record read;
-    int rc = cnk_rest_type_read("Envelope", line, arena, err, &v);
-    if (!rc) rc = cnk_rest_record_read(v, arena, err, &read);
+    int rc = cnk_api_type_read("Envelope", line, arena, err, &v);
+    if (!rc) rc = cnk_api_record_read(v, arena, err, &read);
     if (!rc && read.timestamp_ms >= SECONDS_FROM && read.timestamp_ms < SECONDS_BELOW && !cnk_json_member(v, "offset"))
         rc = cnk_error(err, CHRONIK_EINVAL, 0,
                        "the timestamp looks like seconds. As milliseconds it is in 1970, and retention would delete "
@@ -145,14 +144,13 @@ static int read_envelope(cnk_gateway_lines *l, cnk_text line, cnk_arena *arena, 
     r->spec.value = read.value;
     r->spec.value_len = read.value_len;
     if (read.timestamp_ms >= 0) r->spec.timestamp = read.timestamp_ms;
-    if (cnk_json_member(v, "partition")) r->partition = (int32_t)cnk_rest_number(v, "partition");
+    if (cnk_json_member(v, "partition")) r->partition = (int32_t)cnk_api_number(v, "partition");
     return rc;
 }
 
 /* ---- the body ------------------------------------------------------------------------------------------------------- */
 
-static int read_value(cnk_gateway_lines *l, cnk_text text, cnk_arena *arena, chronik_error *err,
-                      cnk_gateway_record *r) {
+static int read_value(cnk_gateway_lines *l, cnk_text text, cnk_arena *arena, chronik_error *err, cnk_api_record *r) {
     const int rc = l->form == CNK_GATEWAY_JSON_LINES ? check_json(text, err) : 0;
     r->spec.value = text.p ? text.p : "";
     r->spec.value_len = text.len;
@@ -160,7 +158,7 @@ static int read_value(cnk_gateway_lines *l, cnk_text text, cnk_arena *arena, chr
 }
 
 static int add_record(cnk_gateway_lines *l, cnk_text text, cnk_arena *arena, chronik_error *err) {
-    cnk_gateway_record *r = &l->records[l->count];
+    cnk_api_record *r = &l->records[l->count];
     *r = l->common;
     l->numbers[l->count++] = l->line ? l->line : 1;
     const int rc =
@@ -168,11 +166,11 @@ static int add_record(cnk_gateway_lines *l, cnk_text text, cnk_arena *arena, chr
     if (rc == CHRONIK_EINVAL && l->form != CNK_GATEWAY_WHOLE && is_continued(text))
         return cnk_error(err, rc, 0, "the JSON goes on in the next line. Write each record on one line, as jq -c does");
     if (rc) return rc;
-    l->bytes += cnk_gateway_record_bytes(&r->spec);
-    if (l->bytes <= CNK_GATEWAY_RECORDS_BYTES_MAX) return 0;
+    l->bytes += cnk_api_record_bytes(&r->spec);
+    if (l->bytes <= CNK_API_RECORDS_BYTES_MAX) return 0;
     return cnk_error(err, CHRONIK_EMESSAGETOOLARGE, 0,
                      "the records exceed %d MiB with their keys and headers; send fewer at once",
-                     CNK_GATEWAY_RECORDS_BYTES_MAX >> 20);
+                     CNK_API_RECORDS_BYTES_MAX >> 20);
 }
 
 size_t cnk_gateway_lines_count(cnk_gateway_form form, cnk_text content) {
@@ -185,9 +183,9 @@ size_t cnk_gateway_lines_count(cnk_gateway_form form, cnk_text content) {
 static int begin(cnk_gateway_lines *l, cnk_text content, cnk_arena *arena, chronik_error *err) {
     const size_t count = cnk_gateway_lines_count(l->form, content);
     if (count == 0) return cnk_error(err, CHRONIK_EINVAL, 0, "the body has no lines; send one for each record");
-    if (count > CNK_GATEWAY_RECORDS_MAX)
+    if (count > CNK_API_RECORDS_MAX)
         return cnk_error(err, CHRONIK_EMESSAGETOOLARGE, 0, "the body has %zu records; send at most %d at once", count,
-                         CNK_GATEWAY_RECORDS_MAX);
+                         CNK_API_RECORDS_MAX);
     l->records = cnk_arena_alloc(arena, count * sizeof *l->records);
     l->numbers = cnk_arena_alloc(arena, count * sizeof *l->numbers);
     if (!l->records || !l->numbers) return CHRONIK_ENOMEM;

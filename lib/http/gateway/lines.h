@@ -2,24 +2,24 @@
 #ifndef CNK_GATEWAY_LINES_H
 #define CNK_GATEWAY_LINES_H
 
-#include "http/gateway/append.h"
 #include "http/gateway/copies.h"
+#include "node/api/append.h"
 
 typedef enum cnk_gateway_form {
     CNK_GATEWAY_WHOLE,      /* the body is one value */
     CNK_GATEWAY_TEXT_LINES, /* each line is one */
     CNK_GATEWAY_JSON_LINES, /* likewise, and it must be JSON */
-    CNK_GATEWAY_ENVELOPES   /* each line is an object of the type Envelope (rest/types.c) */
+    CNK_GATEWAY_ENVELOPES   /* each line is an object of the type Envelope (api/types.c) */
 } cnk_gateway_form;
 
 typedef struct cnk_gateway_lines {
     /* asked */
     cnk_gateway_form form;
-    cnk_gateway_record common; /* the key, partition, timestamp and first headers of each record */
+    cnk_api_record common; /* the key, partition, timestamp and first headers of each record */
     cnk_gateway_encoder key, value;
     cnk_decode_schemas *schemas; /* finds those that lines name; NULL until the first EAGAIN */
     /* answered */
-    cnk_gateway_record *records;
+    cnk_api_record *records;
     uint32_t *numbers; /* of each record's line, from 1 */
     size_t count;
     size_t bytes;                 /* of all records */

@@ -8,7 +8,7 @@
 #include "http/gateway/lines.h"
 #include "http/gateway/printer.h"
 #include "http/gateway/schemas.h"
-#include "http/rest/record_json.h"
+#include "node/api/record_json.h"
 #include "platform/base/ascii.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
@@ -17,33 +17,33 @@ enum { INLINE_BYTES_MAX = 64 << 10 }; /* of a body that the shard's own thread r
 #define NO_MEMORY "the node is out of memory; try again"
 
 typedef struct producing {
-    cnk_gateway_call call;
+    cnk_api_call call;
     cnk_gateway_schemas schemas;
     cnk_gateway_lines lines;
     cnk_gateway_printer finder; /* of the schemas that lines name; it prints nothing */
-    cnk_gateway_append append;
+    cnk_api_append append;
     chronik_error why;
     char misfit[sizeof((chronik_error *)0)->text + 320];
     int misfit_status;
 } producing;
 
-static const cnk_gateway_parameter parameters[] = {
-    {"key", CNK_GATEWAY_TEXT, 0, 0, "The key of each record. It chooses the partition"},
-    {"partition", CNK_GATEWAY_NUMBER, 0, INT32_MAX, "The partition of each record"},
-    {"header", CNK_GATEWAY_TEXTS, 0, 0, "NAME:VALUE, a header of each record"},
-    {"copy.header", CNK_GATEWAY_TEXTS, 0, 0, "The name of an HTTP header that becomes a header of each record"},
-    {"idempotency.header", CNK_GATEWAY_TEXT, 0, 0, "The name of the HTTP header that stands for Idempotency-Key"},
-    {"envelope", CNK_GATEWAY_FLAG, 0, 0, "Each line of the body is an object of the type Envelope"},
-    {"schema", CNK_GATEWAY_NUMBER, 0, INT32_MAX, "The id of the values' schema, instead of the subject TOPIC-value"},
-    {"message", CNK_GATEWAY_TEXT, 0, 0, "The values' Protobuf type, instead of the schema's first"},
-    {"raw", CNK_GATEWAY_FLAG, 0, 0, "No schema of the topic encodes the records, and lines need not be JSON"},
-    {NULL, CNK_GATEWAY_TEXT, 0, 0, NULL}};
+static const cnk_http_param parameters[] = {
+    {"key", CNK_HTTP_TEXT, 0, 0, "The key of each record. It chooses the partition"},
+    {"partition", CNK_HTTP_NUMBER, 0, INT32_MAX, "The partition of each record"},
+    {"header", CNK_HTTP_TEXTS, 0, 0, "NAME:VALUE, a header of each record"},
+    {"copy.header", CNK_HTTP_TEXTS, 0, 0, "The name of an HTTP header that becomes a header of each record"},
+    {"idempotency.header", CNK_HTTP_TEXT, 0, 0, "The name of the HTTP header that stands for Idempotency-Key"},
+    {"envelope", CNK_HTTP_FLAG, 0, 0, "Each line of the body is an object of the type Envelope"},
+    {"schema", CNK_HTTP_NUMBER, 0, INT32_MAX, "The id of the values' schema, instead of the subject TOPIC-value"},
+    {"message", CNK_HTTP_TEXT, 0, 0, "The values' Protobuf type, instead of the schema's first"},
+    {"raw", CNK_HTTP_FLAG, 0, 0, "No schema of the topic encodes the records, and lines need not be JSON"},
+    {NULL, CNK_HTTP_TEXT, 0, 0, NULL}};
 
 /* ---- the answer ----------------------------------------------------------------------------------------------------- */
 
-static void put_outcome(producing *p, const cnk_gateway_outcome *o) {
+static void put_outcome(producing *p, const cnk_api_outcome *o) {
     static const char *const states[] = {
-        [CNK_GATEWAY_NOT_STORED] = "not stored", [CNK_GATEWAY_STORED] = "stored", [CNK_GATEWAY_UNKNOWN] = "unknown"};
+        [CNK_API_NOT_STORED] = "not stored", [CNK_API_STORED] = "stored", [CNK_API_UNKNOWN] = "unknown"};
     cnk_writer *w = &p->call.body;
     cnk_json_object(w, NULL);
     cnk_json_int(w, "partition", o->partition);
@@ -54,7 +54,7 @@ static void put_outcome(producing *p, const cnk_gateway_outcome *o) {
     if (o->error) {
         cnk_json_string(w, "error", o->why);
         cnk_json_array(w, "lines");
-        for (uint32_t i = o->first; i != CNK_GATEWAY_NO_RECORD; i = p->lines.records[i].next)
+        for (uint32_t i = o->first; i != CNK_API_NO_RECORD; i = p->lines.records[i].next)
             cnk_json_uint(w, NULL, p->lines.numbers[i]);
         cnk_json_array_end(w);
     }
@@ -62,43 +62,43 @@ static void put_outcome(producing *p, const cnk_gateway_outcome *o) {
 }
 
 static void on_appended(cnk_service_task *task) {
-    producing *p = cnk_gateway_call_of(task);
-    const cnk_gateway_outcome *worst = p->append.worst;
+    producing *p = cnk_api_call_of(task);
+    const cnk_api_outcome *worst = p->append.worst;
     cnk_writer *w = &p->call.body;
     bool duplicate = false;
     if (worst && worst->partition < 0) {
         if (p->append.misfit && (worst->error == CHRONIK_EPROTO || worst->error == CHRONIK_EUNKNOWNTOPIC))
-            cnk_gateway_refuse(&p->call, p->misfit_status, "%s", p->misfit);
-        else if (p->append.at_fault != CNK_GATEWAY_NO_RECORD && p->lines.form != CNK_GATEWAY_WHOLE)
-            cnk_gateway_refuse(&p->call, worst->status, "line %u: %s", (unsigned)p->lines.numbers[p->append.at_fault],
-                               worst->why);
+            cnk_api_refuse(&p->call, p->misfit_status, "%s", p->misfit);
+        else if (p->append.at_fault != CNK_API_NO_RECORD && p->lines.form != CNK_GATEWAY_WHOLE)
+            cnk_api_refuse(&p->call, worst->status, "line %u: %s", (unsigned)p->lines.numbers[p->append.at_fault],
+                           worst->why);
         else
-            cnk_gateway_refuse(&p->call, worst->status, "%s", worst->why);
+            cnk_api_refuse(&p->call, worst->status, "%s", worst->why);
         return;
     }
     cnk_json_object(w, NULL);
     if (worst) cnk_json_string(w, "error", worst->why);
     cnk_json_string(w, "topic", p->call.name);
     cnk_json_array(w, "partitions");
-    for (const cnk_gateway_outcome *o = p->append.outcomes; o; o = o->next) {
+    for (const cnk_api_outcome *o = p->append.outcomes; o; o = o->next) {
         put_outcome(p, o);
         duplicate |= o->duplicate;
     }
     cnk_json_array_end(w);
-    if (p->append.has_expired) cnk_json_string(w, "warning", CNK_REST_EXPIRED_WARNING);
+    if (p->append.has_expired) cnk_json_string(w, "warning", CNK_API_EXPIRED_WARNING);
     if (duplicate) cnk_json_bool(w, "duplicate", true);
     if (p->lines.key.schema && !p->lines.named[CNK_DECODE_KEY] && !duplicate)
         cnk_json_int(w, "key_schema_id", p->lines.key.id);
     if (p->lines.value.schema && !p->lines.named[CNK_DECODE_VALUE] && !duplicate)
         cnk_json_int(w, "value_schema_id", p->lines.value.id);
     cnk_json_finish(w);
-    cnk_gateway_answer(&p->call, worst ? worst->status : 200);
+    cnk_api_answer(&p->call, worst ? worst->status : 200);
 }
 
 /* ---- the body ------------------------------------------------------------------------------------------------------- */
 
 static int read_body(cnk_service_task *task) {
-    producing *p = cnk_gateway_call_of(task);
+    producing *p = cnk_api_call_of(task);
     int rc = cnk_gateway_schema_parse(&p->schemas.of[CNK_DECODE_KEY], &p->why, &p->lines.key);
     if (!rc) rc = cnk_gateway_schema_parse(&p->schemas.of[CNK_DECODE_VALUE], &p->why, &p->lines.value);
     return rc ? rc : cnk_gateway_lines_read(&p->lines, p->call.content, &p->call.arena, &p->why);
@@ -115,52 +115,52 @@ static void refuse_misfit(producing *p, int status, const char *format, ...) {
     p->append.topic = p->call.name;
     p->append.count = p->append.idempotency_key.p ? cnk_gateway_lines_count(p->lines.form, p->call.content) : 0;
     p->append.misfit = p->misfit;
-    if (p->append.count > 0 && p->append.count <= CNK_GATEWAY_RECORDS_MAX)
-        cnk_gateway_append_run(&p->call, &p->append, on_appended);
+    if (p->append.count > 0 && p->append.count <= CNK_API_RECORDS_MAX)
+        cnk_api_append_run(&p->call, &p->append, on_appended);
     else
-        cnk_gateway_refuse(&p->call, status, "%s", p->misfit);
+        cnk_api_refuse(&p->call, status, "%s", p->misfit);
 }
 
 static void refuse_body(producing *p, int error) {
     char place[32] = "";
     if (p->lines.line) snprintf(place, sizeof place, "line %u: ", (unsigned)p->lines.line);
     if (error == CHRONIK_ENOMEM)
-        cnk_gateway_refuse_for_memory(&p->call);
+        cnk_api_refuse_for_memory(&p->call);
     else if (error == CHRONIK_EPROTO && p->lines.part)
         refuse_misfit(p, 422, "%sthe %s %s%s", place, p->lines.part, p->why.text,
                       p->lines.is_own_schema ? "" : ". For bytes that are encoded already, add raw=true");
     else if (error == CHRONIK_EINVAL || error == CHRONIK_ELEADERUNAVAILABLE)
-        cnk_gateway_refuse(&p->call, cnk_gateway_status_of(error), "%s%s", place, p->why.text);
+        cnk_api_refuse(&p->call, cnk_api_status_of(error), "%s%s", place, p->why.text);
     else
-        refuse_misfit(p, cnk_gateway_status_of(error), "%s%s", place, p->why.text);
+        refuse_misfit(p, cnk_api_status_of(error), "%s%s", place, p->why.text);
 }
 
 static void on_read(cnk_service_task *task);
 
 static void read_on(cnk_service_task *task) {
-    const producing *p = cnk_gateway_call_of(task);
+    const producing *p = cnk_api_call_of(task);
     cnk_service_compute(task, p->call.rt->io, read_body, on_read);
 }
 
 /* A line names a schema that is not at hand. */
 static void find_named_schema(producing *p) {
-    cnk_gateway_call *call = &p->call;
-    if (call->waiter) cnk_http_wait(call->waiter, CNK_GATEWAY_APPEND_MS);
+    cnk_api_call *call = &p->call;
+    if (call->waiter) cnk_http_wait(call->waiter, CNK_API_APPEND_MS);
     if (p->lines.schemas) {
         cnk_gateway_printer_wait(&call->task, &p->finder, read_on);
         return;
     }
     p->lines.schemas = &p->finder.decoder.schemas;
     if (cnk_gateway_printer_open(&p->finder, call->rt, call->task.shard, call->name, NULL))
-        cnk_gateway_refuse_for_memory(call);
+        cnk_api_refuse_for_memory(call);
     else if (!p->lines.schemas->topic)
-        cnk_gateway_refuse(call, 501, "a line names a schema, which needs `chronikd cluster upgrade` first");
+        cnk_api_refuse(call, 501, "a line names a schema, which needs `chronikd cluster upgrade` first");
     else
         read_on(&call->task);
 }
 
 static void on_read(cnk_service_task *task) {
-    producing *p = cnk_gateway_call_of(task);
+    producing *p = cnk_api_call_of(task);
     if (task->error == CHRONIK_EAGAIN) {
         find_named_schema(p);
         return;
@@ -170,14 +170,14 @@ static void on_read(cnk_service_task *task) {
         return;
     }
     /* Other requests of the user may have spent the quota while this one has waited. */
-    if (!cnk_gateway_require_quota(&p->call, CNK_QUOTA_PRODUCE)) return;
-    (void)cnk_gateway_charge(&p->call, CNK_QUOTA_PRODUCE, p->lines.bytes);
+    if (!cnk_api_require_quota(&p->call, CNK_QUOTA_PRODUCE)) return;
+    (void)cnk_api_charge(&p->call, CNK_QUOTA_PRODUCE, p->lines.bytes);
     p->append.topic = p->call.name;
     p->append.records = p->lines.records;
     p->append.count = p->lines.count;
     p->append.key_schema_id = p->lines.key.schema ? p->lines.key.id : 0;
     p->append.creates = true;
-    cnk_gateway_append_run(&p->call, &p->append, on_appended);
+    cnk_api_append_run(&p->call, &p->append, on_appended);
 }
 
 static void begin_reading(producing *p) {
@@ -194,13 +194,13 @@ static void begin_reading(producing *p) {
 /* ---- schemas -------------------------------------------------------------------------------------------------------- */
 
 static void on_schemas(cnk_service_task *task) {
-    producing *p = cnk_gateway_call_of(task);
+    producing *p = cnk_api_call_of(task);
     const cnk_gateway_schema *value = &p->schemas.of[CNK_DECODE_VALUE];
     if (task->error)
-        cnk_gateway_refuse(&p->call, cnk_gateway_status_of(task->error),
-                           "nothing is stored, since the topic's schema is not known (%s). Try again; or add raw=true "
-                           "if the topic has none",
-                           task->text);
+        cnk_api_refuse(&p->call, cnk_api_status_of(task->error),
+                       "nothing is stored, since the topic's schema is not known (%s). Try again; or add raw=true "
+                       "if the topic has none",
+                       task->text);
     else if (!value->version && value->id >= 0)
         refuse_misfit(p, 422, "the registry has no schema with the id %d", (int)value->id);
     else if (!value->version && p->lines.value.bare)
@@ -211,7 +211,7 @@ static void on_schemas(cnk_service_task *task) {
 }
 
 /* Returns both texts as one string in the arena, or NULL without memory. */
-static char *join(cnk_gateway_call *call, cnk_text start, const char *end) {
+static char *join(cnk_api_call *call, cnk_text start, const char *end) {
     char *text = cnk_arena_alloc(&call->arena, start.len + strlen(end) + 1);
     if (!text) return NULL;
     memcpy(text, start.p, start.len);
@@ -233,23 +233,23 @@ static bool name_value_subject(producing *p, const char *option) {
 }
 
 static void find_schemas(producing *p) {
-    cnk_gateway_call *call = &p->call;
+    cnk_api_call *call = &p->call;
     cnk_gateway_schema *key = &p->schemas.of[CNK_DECODE_KEY], *value = &p->schemas.of[CNK_DECODE_VALUE];
-    const cnk_meta_topic *topic = cnk_gateway_topic(call, call->name);
+    const cnk_meta_topic *topic = cnk_api_topic(call, call->name);
     const char *option = topic ? cnk_meta_topic_config(topic, CNK_DECODE_OPTION) : NULL;
     const bool has_keys = p->lines.common.spec.key || p->lines.form == CNK_GATEWAY_ENVELOPES;
     if (option && !option[0]) option = NULL;
     key->id = -1;
-    value->id = (int32_t)cnk_gateway_number(&call->arguments, "schema", -1);
+    value->id = (int32_t)cnk_http_arg_number(&call->arguments, "schema", -1);
     if (value->id < 0 && !option && !cnk_gateway_schemas_may_exist(call)) {
         begin_reading(p);
         return;
     }
     p->lines.key.takes_words = true;
-    p->lines.value.message = cnk_gateway_text(&call->arguments, "message").p;
+    p->lines.value.message = cnk_http_arg_text(&call->arguments, "message").p;
     if (has_keys) key->subject = join(call, cnk_text_of(call->name), "-key");
     if ((has_keys && !key->subject) || (value->id < 0 && !name_value_subject(p, option)))
-        cnk_gateway_refuse(call, 503, NO_MEMORY);
+        cnk_api_refuse(call, 503, NO_MEMORY);
     else
         cnk_gateway_schemas_find(call, &p->schemas, on_schemas);
 }
@@ -267,7 +267,7 @@ static bool is_credential(const char *name) {
 }
 
 /* Returns NULL, or why the argument is refused. */
-static const char *check_header(const cnk_gateway_argument *a) {
+static const char *check_header(const cnk_http_argument *a) {
     const char *colon = memchr(a->text.p, ':', a->text.len);
     if (strcmp(a->name, "header") == 0 && (!colon || colon == a->text.p))
         return "the parameter 'header' must be NAME:VALUE";
@@ -283,7 +283,7 @@ static void put_header(cnk_record_header *all, size_t at, cnk_text name, cnk_tex
 }
 
 /* Returns the number of the records' common headers, and writes them unless `to` is NULL. */
-static size_t list_headers(const cnk_gateway_arguments *all, const char *head, cnk_record_header *to) {
+static size_t list_headers(const cnk_http_arguments *all, const char *head, cnk_record_header *to) {
     size_t count = 0;
     for (size_t i = 0; i < all->count; i++) {
         const cnk_text text = all->at[i].text;
@@ -301,64 +301,64 @@ static size_t list_headers(const cnk_gateway_arguments *all, const char *head, c
 /* Returns false without memory. */
 static bool read_headers(producing *p, const cnk_http_request *r) {
     cnk_record_header *room =
-        cnk_gateway_array(&p->call, list_headers(&p->call.arguments, r->head, NULL) + 1, sizeof *room);
+        cnk_api_array(&p->call, list_headers(&p->call.arguments, r->head, NULL) + 1, sizeof *room);
     p->lines.common.spec.headers = room;
     if (room) p->lines.common.spec.header_count = list_headers(&p->call.arguments, r->head, room);
     return room != NULL;
 }
 
 static const char *read_idempotency_key(producing *p, const cnk_http_request *r) {
-    const cnk_text named = cnk_gateway_text(&p->call.arguments, "idempotency.header");
+    const cnk_text named = cnk_http_arg_text(&p->call.arguments, "idempotency.header");
     if (named.p && !is_header_name(named)) return "the parameter 'idempotency.header' must name one HTTP header";
-    const cnk_text key = p->append.idempotency_key = cnk_gateway_header(r, named.p ? named.p : "Idempotency-Key");
+    const cnk_text key = p->append.idempotency_key = cnk_api_header(r, named.p ? named.p : "Idempotency-Key");
     if (named.p && !key.p) return "the request lacks the header that idempotency.header names";
-    return key.p && key.len == 0 ? CNK_GATEWAY_EMPTY_KEY : NULL;
+    return key.p && key.len == 0 ? CNK_API_EMPTY_KEY : NULL;
 }
 
 static cnk_gateway_form form_of(const producing *p, const cnk_http_request *r, bool raw) {
-    if (cnk_gateway_number(&p->call.arguments, "envelope", 0)) return CNK_GATEWAY_ENVELOPES;
-    if (!cnk_gateway_has_type(r, "application/x-ndjson") && !cnk_gateway_has_type(r, "application/ndjson") &&
-        !cnk_gateway_has_type(r, "application/jsonl"))
+    if (cnk_http_arg_number(&p->call.arguments, "envelope", 0)) return CNK_GATEWAY_ENVELOPES;
+    if (!cnk_api_has_type(r, "application/x-ndjson") && !cnk_api_has_type(r, "application/ndjson") &&
+        !cnk_api_has_type(r, "application/jsonl"))
         return CNK_GATEWAY_WHOLE;
     return raw ? CNK_GATEWAY_TEXT_LINES : CNK_GATEWAY_JSON_LINES;
 }
 
-static void begin(cnk_gateway_call *call, const cnk_http_request *r) {
+static void begin(cnk_api_call *call, const cnk_http_request *r) {
     producing *p = (producing *)call;
-    const cnk_gateway_arguments *arguments = &call->arguments;
-    const cnk_text key = cnk_gateway_text(arguments, "key");
-    const bool raw = cnk_gateway_number(arguments, "raw", 0);
-    if (!cnk_gateway_require_producer(call)) return;
+    const cnk_http_arguments *arguments = &call->arguments;
+    const cnk_text key = cnk_http_arg_text(arguments, "key");
+    const bool raw = cnk_http_arg_number(arguments, "raw", 0);
+    if (!cnk_api_require_producer(call)) return;
     p->why = (chronik_error)CHRONIK_ERROR_INIT;
     p->lines.form = form_of(p, r, raw);
-    p->lines.common = (cnk_gateway_record){.spec = {.timestamp = -1, .key = key.p, .key_len = key.len},
-                                           .partition = (int32_t)cnk_gateway_number(arguments, "partition", -1)};
+    p->lines.common = (cnk_api_record){.spec = {.timestamp = -1, .key = key.p, .key_len = key.len},
+                                       .partition = (int32_t)cnk_http_arg_number(arguments, "partition", -1)};
     const char *why = NULL;
     for (size_t i = 0; !why && i < arguments->count; i++) why = check_header(&arguments->at[i]);
     if (!why) why = read_idempotency_key(p, r);
-    if (!why && raw && cnk_gateway_text(arguments, "schema").p) why = "give raw=true or schema=ID, not both";
+    if (!why && raw && cnk_http_arg_text(arguments, "schema").p) why = "give raw=true or schema=ID, not both";
     if (why)
-        cnk_gateway_refuse(call, 400, "%s", why);
+        cnk_api_refuse(call, 400, "%s", why);
     else if (!read_headers(p, r))
-        cnk_gateway_refuse(call, 503, NO_MEMORY);
+        cnk_api_refuse(call, 503, NO_MEMORY);
     else if (raw)
         begin_reading(p);
     else
         find_schemas(p);
 }
 
-static void free_producing(cnk_gateway_call *call) {
+static void free_producing(cnk_api_call *call) {
     cnk_gateway_schemas_free(&((producing *)call)->schemas);
     cnk_gateway_printer_end(&((producing *)call)->finder);
 }
 
-const cnk_gateway_handler cnk_gateway_produce_handler = {
+const cnk_api_handler cnk_gateway_produce_handler = {
     .size = sizeof(producing),
-    .access = REST_RECORDS_WRITE,
+    .access = API_RECORDS_WRITE,
     .takes_records = true,
     .parameters = parameters,
     .begin = begin,
-    .cancel = cnk_gateway_append_cancel,
+    .cancel = cnk_api_append_cancel,
     .free = free_producing,
     .summary = "Append the body as one record, whatever its type. With application/x-ndjson, each line is a record",
     .body = "{\"example\":{\"id\":7}}",

@@ -48,7 +48,7 @@ static const format formats[] = {{"binary", false, CNK_SCHEMA_AVRO},
 static const char *const part_names[CNK_DECODE_PARTS] = {[CNK_DECODE_KEY] = "key", [CNK_DECODE_VALUE] = "value"};
 
 typedef struct proxying {
-    cnk_gateway_call call;
+    cnk_api_call call;
     const format *format;
     cnk_gateway_proxy_body body;
     size_t part;   /* that is being registered, or that the encoder has failed at */
@@ -56,11 +56,11 @@ typedef struct proxying {
     char subject[CNK_TOPIC_NAME_MAX + sizeof "-value"];
     cnk_gateway_registration registration;
     cnk_gateway_schemas schemas;
-    cnk_gateway_append append;
+    cnk_api_append append;
     chronik_error why;
     bool dry_run;
-    cnk_gateway_record *originals; /* while `body` has the dry run's copies */
-    cnk_arena scratch;             /* has these copies */
+    cnk_api_record *originals; /* while `body` has the dry run's copies */
+    cnk_arena scratch;         /* has these copies */
 } proxying;
 
 static void register_next(proxying *p);
@@ -72,32 +72,32 @@ void cnk_gateway_proxy_error_put(cnk_writer *to, int status, const char *why) {
 
 static void refuse(proxying *p, int code, const char *why) {
     cnk_registry_error_put(&p->call.body, code, why);
-    cnk_gateway_answer(&p->call, cnk_registry_status(code));
+    cnk_api_answer(&p->call, cnk_registry_status(code));
 }
 
 /* ---- appending ------------------------------------------------------------------------------------------------------ */
 
-static int code_of(const cnk_gateway_outcome *o) {
+static int code_of(const cnk_api_outcome *o) {
     if (o->error == CHRONIK_EINVALIDPARTITIONS) return NO_PARTITION;
     if (o->status == 404) return NO_TOPIC;
     if (o->status == 403) return DENIED;
     return o->status == 503 || o->status == 504 ? RETRIABLE_ERROR : KAFKA_ERROR;
 }
 
-static void put_offset(cnk_writer *w, const cnk_gateway_record *r) {
-    const cnk_gateway_outcome *o = r->outcome;
+static void put_offset(cnk_writer *w, const cnk_api_record *r) {
+    const cnk_api_outcome *o = r->outcome;
     cnk_json_object(w, NULL);
     cnk_json_int_or_null(w, "partition", r->offset >= 0, o->partition);
     cnk_json_int_or_null(w, "offset", r->offset >= 0, r->offset);
     cnk_json_int_or_null(w, "error_code", o->error != 0, o->error ? code_of(o) : 0);
-    cnk_json_string(w, "error", !o->error ? NULL : o->state == CNK_GATEWAY_UNKNOWN ? "unknown" : "not stored");
+    cnk_json_string(w, "error", !o->error ? NULL : o->state == CNK_API_UNKNOWN ? "unknown" : "not stored");
     cnk_json_object_end(w);
 }
 
 /* Confluent's proxy answers 200 although records have failed, and many clients look no further. Here 200 means stored. */
 static void on_appended(cnk_service_task *task) {
-    proxying *p = cnk_gateway_call_of(task);
-    const cnk_gateway_outcome *worst = p->append.worst;
+    proxying *p = cnk_api_call_of(task);
+    const cnk_api_outcome *worst = p->append.worst;
     const int code = worst ? code_of(worst) : 0;
     cnk_writer *w = &p->call.body;
     cnk_json_object(w, NULL);
@@ -112,11 +112,11 @@ static void on_appended(cnk_service_task *task) {
     cnk_json_int_or_null(w, "value_schema_id", p->schemas.of[CNK_DECODE_VALUE].version,
                          p->schemas.of[CNK_DECODE_VALUE].id);
     cnk_json_finish(w);
-    cnk_gateway_answer(&p->call, !worst ? 200 : code == NO_PARTITION ? 404 : worst->status);
+    cnk_api_answer(&p->call, !worst ? 200 : code == NO_PARTITION ? 404 : worst->status);
 }
 
 static void on_dry_run_done(cnk_service_task *task) {
-    proxying *p = cnk_gateway_call_of(task);
+    proxying *p = cnk_api_call_of(task);
     if (p->append.worst) {
         on_appended(task);
         return;
@@ -124,7 +124,7 @@ static void on_dry_run_done(cnk_service_task *task) {
     cnk_arena_reset(&p->scratch);
     cnk_gateway_schemas_free(&p->schemas);
     p->schemas = (cnk_gateway_schemas){0};
-    p->append = (cnk_gateway_append){.idempotency_key = p->append.idempotency_key};
+    p->append = (cnk_api_append){.idempotency_key = p->append.idempotency_key};
     p->body.records = p->originals;
     p->dry_run = false;
     p->part = 0;
@@ -133,20 +133,20 @@ static void on_dry_run_done(cnk_service_task *task) {
 
 static void append(proxying *p) {
     size_t bytes = 0;
-    for (size_t i = 0; i < p->body.count; i++) bytes += cnk_gateway_record_bytes(&p->body.records[i].spec);
-    if (bytes > CNK_GATEWAY_RECORDS_BYTES_MAX) {
-        cnk_gateway_refuse(&p->call, 413, "the encoded records exceed %d MiB; send fewer at once",
-                           CNK_GATEWAY_RECORDS_BYTES_MAX >> 20);
+    for (size_t i = 0; i < p->body.count; i++) bytes += cnk_api_record_bytes(&p->body.records[i].spec);
+    if (bytes > CNK_API_RECORDS_BYTES_MAX) {
+        cnk_api_refuse(&p->call, 413, "the encoded records exceed %d MiB; send fewer at once",
+                       CNK_API_RECORDS_BYTES_MAX >> 20);
         return;
     }
-    if (!cnk_gateway_require_quota(&p->call, CNK_QUOTA_PRODUCE)) return;
-    if (!p->dry_run) (void)cnk_gateway_charge(&p->call, CNK_QUOTA_PRODUCE, bytes);
+    if (!cnk_api_require_quota(&p->call, CNK_QUOTA_PRODUCE)) return;
+    if (!p->dry_run) (void)cnk_api_charge(&p->call, CNK_QUOTA_PRODUCE, bytes);
     p->append.topic = p->call.name;
     p->append.records = p->body.records;
     p->append.count = p->body.count;
     p->append.creates = true;
     p->append.dry_run = p->dry_run;
-    cnk_gateway_append_run(&p->call, &p->append, p->dry_run ? on_dry_run_done : on_appended);
+    cnk_api_append_run(&p->call, &p->append, p->dry_run ? on_dry_run_done : on_appended);
 }
 
 /* ---- schemas -------------------------------------------------------------------------------------------------------- */
@@ -156,7 +156,7 @@ static bool lacks_id(const proxying *p, size_t part) {
 }
 
 static int copy_records(proxying *p) {
-    cnk_gateway_record *copies = cnk_arena_alloc(&p->scratch, p->body.count * sizeof *copies);
+    cnk_api_record *copies = cnk_arena_alloc(&p->scratch, p->body.count * sizeof *copies);
     if (!copies) return CHRONIK_ENOMEM;
     p->originals = p->body.records;
     p->body.records = memcpy(copies, p->originals, p->body.count * sizeof *copies);
@@ -164,7 +164,7 @@ static int copy_records(proxying *p) {
 }
 
 static int encode(cnk_service_task *task) {
-    proxying *p = cnk_gateway_call_of(task);
+    proxying *p = cnk_api_call_of(task);
     cnk_arena *arena = p->dry_run ? &p->scratch : &p->call.arena;
     if (p->dry_run && copy_records(p)) return CHRONIK_ENOMEM;
     for (p->part = 0; p->part < CNK_DECODE_PARTS; p->part++) {
@@ -187,12 +187,12 @@ static int encode(cnk_service_task *task) {
 }
 
 static void on_encoded(cnk_service_task *task) {
-    proxying *p = cnk_gateway_call_of(task);
+    proxying *p = cnk_api_call_of(task);
     char why[sizeof p->why.text + 64];
     if (task->error == 0) {
         append(p);
     } else if (task->error == CHRONIK_ENOMEM) {
-        cnk_gateway_refuse_for_memory(&p->call);
+        cnk_api_refuse_for_memory(&p->call);
     } else if (p->record == 0) {
         refuse(p, BAD_SCHEMA, p->why.text);
     } else {
@@ -202,7 +202,7 @@ static void on_encoded(cnk_service_task *task) {
 }
 
 static void on_found(cnk_service_task *task) {
-    proxying *p = cnk_gateway_call_of(task);
+    proxying *p = cnk_api_call_of(task);
     const char *type = cnk_schema_type_name(p->format->type);
     char why[100];
     if (task->error) {
@@ -219,7 +219,7 @@ static void on_found(cnk_service_task *task) {
 }
 
 static void on_registered(cnk_service_task *task) {
-    proxying *p = cnk_gateway_call_of(task);
+    proxying *p = cnk_api_call_of(task);
     const int status = cnk_registry_status(p->registration.code);
     if (status != 200) {
         refuse(p, status >= 500 ? RETRIABLE_ERROR : BAD_SCHEMA, p->registration.why);
@@ -261,7 +261,7 @@ static void register_next(proxying *p) {
 /* ---- the request ---------------------------------------------------------------------------------------------------- */
 
 static int read_body(cnk_service_task *task) {
-    proxying *p = cnk_gateway_call_of(task);
+    proxying *p = cnk_api_call_of(task);
     return cnk_gateway_proxy_body_read(&p->body, p->call.content, &p->call.arena, &p->why);
 }
 
@@ -270,11 +270,11 @@ static bool has_schema(const proxying *p, size_t part) {
 }
 
 static void on_read(cnk_service_task *task) {
-    proxying *p = cnk_gateway_call_of(task);
+    proxying *p = cnk_api_call_of(task);
     if (task->error == CHRONIK_ENOMEM)
-        cnk_gateway_refuse_for_memory(&p->call);
+        cnk_api_refuse_for_memory(&p->call);
     else if (task->error)
-        refuse(p, cnk_gateway_status_of(task->error), p->why.text);
+        refuse(p, cnk_api_status_of(task->error), p->why.text);
     else if (!p->format->has_schemas && (has_schema(p, CNK_DECODE_KEY) || has_schema(p, CNK_DECODE_VALUE)))
         refuse(p, 422, "a schema needs the format avro, jsonschema or protobuf in the Content-Type");
     else if (!p->format->has_schemas)
@@ -293,23 +293,23 @@ static const format *format_of(const cnk_http_request *r) {
     for (size_t i = 0; i < sizeof formats / sizeof *formats; i++)
         for (int version = 2; version >= 1; version--) {
             snprintf(type, sizeof type, "application/vnd.kafka.%s.v%d+json", formats[i].name, version);
-            if (cnk_gateway_has_type(r, type)) return &formats[i];
+            if (cnk_api_has_type(r, type)) return &formats[i];
         }
     const bool plain =
-        cnk_gateway_has_type(r, CNK_GATEWAY_PROXY_TYPE) || cnk_gateway_has_type(r, "application/vnd.kafka.v1+json");
+        cnk_api_has_type(r, CNK_GATEWAY_PROXY_TYPE) || cnk_api_has_type(r, "application/vnd.kafka.v1+json");
     return plain ? &formats[0] : NULL;
 }
 
-static void begin(cnk_gateway_call *call, const cnk_http_request *r) {
+static void begin(cnk_api_call *call, const cnk_http_request *r) {
     proxying *p = (proxying *)call;
-    if (!cnk_gateway_require_producer(call)) return;
+    if (!cnk_api_require_producer(call)) return;
     p->why = (chronik_error)CHRONIK_ERROR_INIT;
     p->format = format_of(r);
     p->dry_run = p->format && p->format->has_schemas;
-    cnk_arena_init(&p->scratch, SCRATCH_CHUNK_BYTES, CNK_GATEWAY_ARENA_BYTES_MAX);
+    cnk_arena_init(&p->scratch, SCRATCH_CHUNK_BYTES, CNK_API_ARENA_BYTES_MAX);
     p->body.binary = p->format == &formats[0];
     p->body.partition = call->second[0] ? cnk_registry_number(call->second) : -1;
-    p->append.idempotency_key = cnk_gateway_header(r, "Idempotency-Key");
+    p->append.idempotency_key = cnk_api_header(r, "Idempotency-Key");
     if (!p->format)
         refuse(p, 415,
                "the Content-Type must be application/vnd.kafka.FORMAT.v2+json, where FORMAT is binary, json, avro, "
@@ -317,19 +317,19 @@ static void begin(cnk_gateway_call *call, const cnk_http_request *r) {
     else if (call->second[0] && p->body.partition < 0)
         refuse(p, NO_PARTITION, "the partition in the path must be a number");
     else if (p->append.idempotency_key.p && p->append.idempotency_key.len == 0)
-        refuse(p, 400, CNK_GATEWAY_EMPTY_KEY);
+        refuse(p, 400, CNK_API_EMPTY_KEY);
     else
         cnk_service_compute(&call->task, call->rt->io, read_body, on_read);
 }
 
-static void free_proxying(cnk_gateway_call *call) {
+static void free_proxying(cnk_api_call *call) {
     cnk_gateway_schemas_free(&((proxying *)call)->schemas);
     cnk_arena_free(&((proxying *)call)->scratch);
 }
 
-const cnk_gateway_handler cnk_gateway_proxy_produce_handler = {.size = sizeof(proxying),
-                                                               .access = REST_RECORDS_WRITE,
-                                                               .takes_records = true,
-                                                               .begin = begin,
-                                                               .cancel = cnk_gateway_append_cancel,
-                                                               .free = free_proxying};
+const cnk_api_handler cnk_gateway_proxy_produce_handler = {.size = sizeof(proxying),
+                                                           .access = API_RECORDS_WRITE,
+                                                           .takes_records = true,
+                                                           .begin = begin,
+                                                           .cancel = cnk_api_append_cancel,
+                                                           .free = free_proxying};

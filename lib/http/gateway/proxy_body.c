@@ -2,7 +2,7 @@
  * value as it is written, so no digit of a number changes. */
 #include "http/gateway/proxy_body.h"
 
-#include "http/rest/types.h"
+#include "node/api/types.h"
 #include "platform/base/base64.h"
 #include "platform/base/error.h"
 #include "platform/base/json_view.h"
@@ -51,10 +51,10 @@ static int read_records(cnk_gateway_proxy_body *b, const cnk_json_value *list, c
                         chronik_error *err) {
     const char *view = NULL;
     for (const cnk_json_value *v = list->first; v; v = v->next, b->count++) {
-        cnk_gateway_record *r = &b->records[b->count];
-        const int32_t partition = (int32_t)cnk_rest_number(v, "partition");
+        cnk_api_record *r = &b->records[b->count];
+        const int32_t partition = (int32_t)cnk_api_number(v, "partition");
         view = cnk_json_view_next(list_view, view);
-        *r = (cnk_gateway_record){.spec.timestamp = -1, .partition = b->partition >= 0 ? b->partition : partition};
+        *r = (cnk_api_record){.spec.timestamp = -1, .partition = b->partition >= 0 ? b->partition : partition};
         int rc = read_part(b, v, view, "key", arena, err, &r->spec.key, &r->spec.key_len);
         if (!rc) rc = read_part(b, v, view, "value", arena, err, &r->spec.value, &r->spec.value_len);
         if (rc) return rc;
@@ -71,15 +71,15 @@ int cnk_gateway_proxy_body_read(cnk_gateway_proxy_body *b, cnk_text content, cnk
         return cnk_error(err, CHRONIK_EINVAL, 0, "the body must be a JSON object with the list 'records'");
     int rc = cnk_json_tree(content.p, content.len, arena, err, &root);
     if (rc) return rc;
-    if (cnk_rest_type_check("ProxyRecords", root, err)) return CHRONIK_EPROTO;
+    if (cnk_api_type_check("ProxyRecords", root, err)) return CHRONIK_EPROTO;
     const cnk_json_value *list = cnk_json_member(root, "records");
     if (list->count == 0) return cnk_error(err, CHRONIK_EPROTO, 0, "give at least one record");
-    if (list->count > CNK_GATEWAY_RECORDS_MAX)
+    if (list->count > CNK_API_RECORDS_MAX)
         return cnk_error(err, CHRONIK_EMESSAGETOOLARGE, 0, "the body has %zu records; send at most %d at once",
-                         list->count, CNK_GATEWAY_RECORDS_MAX);
+                         list->count, CNK_API_RECORDS_MAX);
     for (size_t i = 0; i < CNK_DECODE_PARTS; i++) {
-        b->schemas[i].text = cnk_rest_text(root, names[i].schema);
-        b->schemas[i].id = (int32_t)cnk_rest_number(root, names[i].id);
+        b->schemas[i].text = cnk_api_text(root, names[i].schema);
+        b->schemas[i].id = (int32_t)cnk_api_number(root, names[i].id);
     }
     const char *view = b->binary ? "" : compact(content, arena);
     b->records = cnk_arena_alloc(arena, list->count * sizeof *b->records);

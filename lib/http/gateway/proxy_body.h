@@ -2,7 +2,7 @@
 #ifndef CNK_GATEWAY_PROXY_BODY_H
 #define CNK_GATEWAY_PROXY_BODY_H
 
-#include "http/gateway/append.h"
+#include "node/api/append.h"
 #include "schemas/decode/decode.h"
 
 typedef struct cnk_gateway_proxy_body {
@@ -10,7 +10,7 @@ typedef struct cnk_gateway_proxy_body {
     bool binary;       /* keys and values are strings in base64. Otherwise they are any JSON */
     int32_t partition; /* of the records that name none; -1: their keys choose */
     /* answered */
-    cnk_gateway_record *records; /* JSON is kept as its text, without the blanks between tokens */
+    cnk_api_record *records; /* JSON is kept as its text, without the blanks between tokens */
     size_t count;
     struct {
         cnk_text text; /* p NULL: the body has none */

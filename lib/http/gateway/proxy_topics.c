@@ -1,24 +1,24 @@
 /* GET /topics and /topics/T of Confluent's REST Proxy, version 2 (N19). They answer from the metadata of the call's shard. */
-#include "platform/base/json_writer.h"
+#include "broker/core/broker.h"
 #include "http/gateway/handlers.h"
 #include "http/gateway/proxy.h"
-#include "schemas/registry/call.h"
-#include "broker/core/broker.h"
+#include "platform/base/json_writer.h"
 #include "replication/meta/link_topic.h"
+#include "schemas/registry/call.h"
 
 enum { NO_TOPIC = 40401 };
 
-static void list_topics(cnk_gateway_call *call) {
+static void list_topics(cnk_api_call *call) {
     const cnk_view view = cnk_shard_view_of(call->task.shard, &call->caller.context);
     size_t it = 0;
     cnk_json_array(&call->body, NULL);
     for (const cnk_meta_topic *t; (t = cnk_shard_view_next(&view, &it));)
         if (!t->internal) cnk_json_string(&call->body, NULL, t->name);
     cnk_json_array_end(&call->body);
-    cnk_gateway_answer(call, 200);
+    cnk_api_answer(call, 200);
 }
 
-static void put_partition(cnk_gateway_call *call, int32_t number, const cnk_meta_partition *p) {
+static void put_partition(cnk_api_call *call, int32_t number, const cnk_meta_partition *p) {
     const int32_t leader = cnk_leader_of(p->leader).id;
     cnk_writer *w = &call->body;
     cnk_json_object(w, NULL);
@@ -36,13 +36,13 @@ static void put_partition(cnk_gateway_call *call, int32_t number, const cnk_meta
     cnk_json_object_end(w);
 }
 
-static void describe_topic(cnk_gateway_call *call) {
+static void describe_topic(cnk_api_call *call) {
     cnk_writer *w = &call->body;
-    if (!cnk_gateway_require_right(call, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, call->name)) return;
-    const cnk_meta_topic *t = cnk_gateway_topic(call, call->name);
+    if (!cnk_api_require_right(call, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, call->name)) return;
+    const cnk_meta_topic *t = cnk_api_topic(call, call->name);
     if (!t) {
         cnk_registry_error_put(w, NO_TOPIC, "there is no such topic");
-        cnk_gateway_answer(call, 404);
+        cnk_api_answer(call, 404);
         return;
     }
     const bool shows_options = cnk_shard_may(&call->caller.context, CNK_RIGHT_DESCRIBE_CONFIGS, t) == 0;
@@ -59,10 +59,10 @@ static void describe_topic(cnk_gateway_call *call) {
     for (int32_t i = 0; i < t->partition_count; i++) put_partition(call, i, &t->partitions[i]);
     cnk_json_array_end(w);
     cnk_json_finish(w);
-    cnk_gateway_answer(call, 200);
+    cnk_api_answer(call, 200);
 }
 
-static void begin(cnk_gateway_call *call, const cnk_http_request *r) {
+static void begin(cnk_api_call *call, const cnk_http_request *r) {
     (void)r;
     if (call->name[0])
         describe_topic(call);
@@ -70,5 +70,5 @@ static void begin(cnk_gateway_call *call, const cnk_http_request *r) {
         list_topics(call);
 }
 
-const cnk_gateway_handler cnk_gateway_proxy_topics_handler = {
-    .size = sizeof(cnk_gateway_call), .access = REST_RECORDS_READ, .begin = begin};
+const cnk_api_handler cnk_gateway_proxy_topics_handler = {
+    .size = sizeof(cnk_api_call), .access = API_RECORDS_READ, .begin = begin};

@@ -7,57 +7,57 @@
 
 enum { LIMIT_DEFAULT = 1000, LIMIT_MAX = 100000, WAIT_MAX_MS = 300000 };
 
-static const cnk_gateway_parameter parameters[] = {
-    {"from", CNK_GATEWAY_TEXT, 0, 0,
+static const cnk_http_param parameters[] = {
+    {"from", CNK_HTTP_TEXT, 0, 0,
      "start (the default), end, a time, offsets like 0:17,1:4, or the next of the last answer"},
-    {"partition", CNK_GATEWAY_TEXT, 0, 0, "the partitions to read, like 0,4-7; by default all"},
-    {"limit", CNK_GATEWAY_NUMBER, 1, LIMIT_MAX, "the most records in the answer; by default 1000"},
-    {"wait", CNK_GATEWAY_DURATION, 0, WAIT_MAX_MS, "how long to wait for a first record; by default 0"},
-    {"raw", CNK_GATEWAY_FLAG, 0, 0, "gives the stored bytes, and decodes nothing by a schema"},
+    {"partition", CNK_HTTP_TEXT, 0, 0, "the partitions to read, like 0,4-7; by default all"},
+    {"limit", CNK_HTTP_NUMBER, 1, LIMIT_MAX, "the most records in the answer; by default 1000"},
+    {"wait", CNK_HTTP_DURATION, 0, WAIT_MAX_MS, "how long to wait for a first record; by default 0"},
+    {"raw", CNK_HTTP_FLAG, 0, 0, "gives the stored bytes, and decodes nothing by a schema"},
     {0}};
 
 /* An EventSource repeats its first address when it reconnects, so the header wins. */
-static cnk_text start_of(const cnk_gateway_call *call, const cnk_http_request *r) {
-    const cnk_text from = cnk_gateway_text(&call->arguments, "from");
-    const cnk_text last = cnk_gateway_header(r, "Last-Event-ID");
+static cnk_text start_of(const cnk_api_call *call, const cnk_http_request *r) {
+    const cnk_text from = cnk_http_arg_text(&call->arguments, "from");
+    const cnk_text last = cnk_api_header(r, "Last-Event-ID");
     return last.len > 0 ? last : from.p ? from : cnk_text_of("start");
 }
 
-static void begin(cnk_gateway_call *call, const cnk_http_request *r) {
-    cnk_gateway_read *read = cnk_gateway_call_of(&call->task);
-    const cnk_gateway_arguments *a = &call->arguments;
+static void begin(cnk_api_call *call, const cnk_http_request *r) {
+    cnk_gateway_read *read = cnk_api_call_of(&call->task);
+    const cnk_http_arguments *a = &call->arguments;
     const chronik_loop *loop = cnk_shard_loop(call->task.shard);
     chronik_error err = CHRONIK_ERROR_INIT;
     read->reader.server = cnk_http_server_of(call->waiter);
-    read->reader.raw = cnk_gateway_number(a, "raw", 0);
+    read->reader.raw = cnk_http_arg_number(a, "raw", 0);
     read->reader.watches = (cnk_gateway_watches){.task = &call->task, .shard = &call->rt->shards[r->shard]};
     read->readmission = (cnk_gateway_readmission){.call = call, .request = r};
     cnk_writer_growing(&read->out, 0);
-    if (cnk_gateway_cursor_parse(start_of(call, r), cnk_gateway_text(a, "partition"), loop->ops->wall_ms(loop->self),
+    if (cnk_gateway_cursor_parse(start_of(call, r), cnk_http_arg_text(a, "partition"), loop->ops->wall_ms(loop->self),
                                  &err, &read->reader.cursor))
-        cnk_gateway_refuse(call, 400, "%s", err.text);
+        cnk_api_refuse(call, 400, "%s", err.text);
     else if (!cnk_gateway_events_are_wanted(r))
-        cnk_gateway_poll_begin(read, (uint32_t)cnk_gateway_number(a, "limit", LIMIT_DEFAULT),
-                               cnk_gateway_number(a, "wait", 0));
-    else if (cnk_gateway_text(a, "limit").p || cnk_gateway_text(a, "wait").p)
-        cnk_gateway_refuse(call, 400, "a stream of events has no end, so it takes neither 'limit' nor 'wait'");
+        cnk_gateway_poll_begin(read, (uint32_t)cnk_http_arg_number(a, "limit", LIMIT_DEFAULT),
+                               cnk_http_arg_number(a, "wait", 0));
+    else if (cnk_http_arg_text(a, "limit").p || cnk_http_arg_text(a, "wait").p)
+        cnk_api_refuse(call, 400, "a stream of events has no end, so it takes neither 'limit' nor 'wait'");
     else
         cnk_gateway_events_begin(read);
 }
 
-static void cancel(cnk_gateway_call *call) { cnk_service_task_cancel(&call->task); }
+static void cancel(cnk_api_call *call) { cnk_service_task_cancel(&call->task); }
 
-static void release(cnk_gateway_call *call) {
-    cnk_gateway_read *read = cnk_gateway_call_of(&call->task);
+static void release(cnk_api_call *call) {
+    cnk_gateway_read *read = cnk_api_call_of(&call->task);
     cnk_gateway_reader_free(&read->reader);
     cnk_writer_free(&read->out);
     cnk_writer_free(&read->poll.skipped);
     cnk_writer_free(&read->poll.lost);
 }
 
-const cnk_gateway_handler cnk_gateway_read_handler = {
+const cnk_api_handler cnk_gateway_read_handler = {
     .size = sizeof(cnk_gateway_read),
-    .access = REST_RECORDS_READ,
+    .access = API_RECORDS_READ,
     .parameters = parameters,
     .begin = begin,
     .cancel = cancel,

@@ -58,26 +58,26 @@ static int put_rest(cnk_gateway_read *read) {
 }
 
 static void finish(cnk_gateway_read *read) {
-    cnk_gateway_call *call = &read->reader.call;
+    cnk_api_call *call = &read->reader.call;
     if (!call->waiter) {
-        cnk_gateway_close(call);
+        cnk_api_close(call);
         return;
     }
     if (read->reader.status) {
-        cnk_gateway_refuse(call, read->reader.status, "%s", read->reader.why);
+        cnk_api_refuse(call, read->reader.status, "%s", read->reader.why);
         return;
     }
     const int status = put_rest(read);
-    (void)cnk_gateway_charge(call, CNK_QUOTA_FETCH, read->reader.records > 0 ? read->out.len : 0);
+    (void)cnk_api_charge(call, CNK_QUOTA_FETCH, read->reader.records > 0 ? read->out.len : 0);
     atomic_fetch_add(&call->rt->readers.records, read->reader.records);
     cnk_writer_free(&call->body);
     call->body = read->out;
     read->out = (cnk_writer){0};
-    cnk_gateway_answer(call, status);
+    cnk_api_answer(call, status);
 }
 
 static void on_readmitted(cnk_service_task *task) {
-    cnk_gateway_read *read = cnk_gateway_call_of(task);
+    cnk_gateway_read *read = cnk_api_call_of(task);
     if (read->reader.call.waiter)
         read->reader.status = cnk_gateway_readmit_status(&read->readmission, read->reader.why);
     finish(read);
@@ -97,7 +97,7 @@ static uint64_t answer_ns(const cnk_gateway_read *read) {
 }
 
 static void on_read(cnk_service_task *task) {
-    cnk_gateway_read *read = cnk_gateway_call_of(task);
+    cnk_gateway_read *read = cnk_api_call_of(task);
     const uint64_t now = cnk_gateway_now_ns(task->shard), until_ns = answer_ns(read);
     const bool lasts = read->reader.call.waiter && !read->reader.status;
     if (lasts && now < until_ns) {
@@ -113,7 +113,7 @@ static void on_read(cnk_service_task *task) {
 }
 
 static void read_again(cnk_service_task *task) {
-    cnk_gateway_read *read = cnk_gateway_call_of(task);
+    cnk_gateway_read *read = cnk_api_call_of(task);
     if (read->reader.call.waiter)
         cnk_gateway_reader_read(&read->reader, on_read);
     else
@@ -121,8 +121,8 @@ static void read_again(cnk_service_task *task) {
 }
 
 void cnk_gateway_poll_begin(cnk_gateway_read *read, uint32_t limit, int64_t wait_ms) {
-    cnk_gateway_call *call = &read->reader.call;
-    if (!cnk_gateway_require_quota(call, CNK_QUOTA_FETCH)) return;
+    cnk_api_call *call = &read->reader.call;
+    if (!cnk_api_require_quota(call, CNK_QUOTA_FETCH)) return;
     read->reader.records_max = limit;
     read->reader.emit = emit;
     read->poll.begun_ns = cnk_gateway_now_ns(call->task.shard);

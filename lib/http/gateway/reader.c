@@ -54,7 +54,7 @@ typedef struct reader_pass {
 
 static void fetch_group(cnk_gateway_reader *r);
 
-static cnk_gateway_reader *reader_of(cnk_service_task *task) { return cnk_gateway_call_of(task); }
+static cnk_gateway_reader *reader_of(cnk_service_task *task) { return cnk_api_call_of(task); }
 
 static const cnk_meta_topic *topic_of(const cnk_gateway_reader *r) {
     return cnk_meta_topic_by_name(cnk_shard_image(r->call.task.shard), r->call.name, strlen(r->call.name));

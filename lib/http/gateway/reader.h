@@ -9,9 +9,9 @@
 #ifndef CNK_GATEWAY_READER_H
 #define CNK_GATEWAY_READER_H
 
-#include "http/gateway/call.h"
 #include "http/gateway/cursor.h"
 #include "http/gateway/watches.h"
+#include "node/api/call.h"
 
 enum { CNK_GATEWAY_READ_BYTES = 1 << 20 };         /* of output; the record that exceeds them is the last of a read */
 enum { CNK_GATEWAY_RECORD_BYTES_MAX = 128 << 20 }; /* of one record as JSON */
@@ -37,7 +37,7 @@ typedef struct cnk_gateway_stall {
 typedef struct cnk_gateway_reader cnk_gateway_reader;
 
 struct cnk_gateway_reader { /* zeroed at first */
-    cnk_gateway_call call;  /* its name is the topic's */
+    cnk_api_call call;      /* its name is the topic's */
     /* asked */
     const cnk_http_server *server; /* while its memory is spent, a read ends early */
     cnk_gateway_cursor cursor;

@@ -3,21 +3,21 @@
 
 #include <stdio.h>
 
-static void on_login(rest_login *login) {
+static void on_login(api_login *login) {
     cnk_service_task_end(&CNK_CONTAINER(login, cnk_gateway_readmission, login)->call->task, 0, NULL);
 }
 
 static void cancel(cnk_service_task *task) {
     cnk_gateway_readmission *op = task->op;
-    cnk_rest_login_cancel(&op->login);
+    cnk_api_login_cancel(&op->login);
     on_login(&op->login);
 }
 
 void cnk_gateway_readmit(cnk_gateway_readmission *op, cnk_service_step *next) {
     cnk_service_task_begin(&op->call->task, cancel, next);
     op->call->task.op = op;
-    op->login = (rest_login){.done = on_login};
-    if (cnk_http_local_of(op->call->waiter) || !cnk_rest_login_begin(&op->login, op->request)) on_login(&op->login);
+    op->login = (api_login){.done = on_login};
+    if (cnk_http_local_of(op->call->waiter) || !cnk_api_login_begin(&op->login, op->request)) on_login(&op->login);
 }
 
 static int refuse(int status, const char *why, char ret_why[CNK_RUNTIME_WHY_BYTES]) {

@@ -2,15 +2,15 @@
 #ifndef CNK_GATEWAY_READMIT_H
 #define CNK_GATEWAY_READMIT_H
 
-#include "http/gateway/call.h"
-#include "http/rest/login.h"
+#include "node/api/call.h"
+#include "node/api/login.h"
 
 typedef struct cnk_gateway_readmission {
     /* given */
-    cnk_gateway_call *call;
+    cnk_api_call *call;
     const cnk_http_request *request; /* the call holds it */
     /* readmit.c's */
-    rest_login login;
+    api_login login;
 } cnk_gateway_readmission;
 
 /* Repeats the login as an operation of the call's task. The call must have its waiter, and must cancel the task when
@@ -20,6 +20,6 @@ void cnk_gateway_readmit(cnk_gateway_readmission *op, cnk_service_step *next);
  * says why. It is for the step `next`, if the call still has its waiter. */
 int cnk_gateway_readmit_status(cnk_gateway_readmission *op, char ret_why[CNK_RUNTIME_WHY_BYTES]);
 /* Returns 200 if the handler's route admits the request, or the status of the refusal. It is routes.c's. */
-int cnk_gateway_admission(const cnk_http_request *request, const cnk_gateway_handler *handler, const char **ret_why);
+int cnk_gateway_admission(const cnk_http_request *request, const cnk_api_handler *handler, const char **ret_why);
 
 #endif

@@ -5,20 +5,20 @@
 #include "http/gateway/handlers.h"
 #include "http/gateway/proxy.h"
 #include "http/gateway/readmit.h"
-#include "http/rest/es.h"
 #include "platform/base/parts.h"
 #include "platform/http/text.h"
+#include "search/elastic/info.h"
 
 #define PROXY_PREFIX "/_rest"
 #define PREFLIGHT                                                                                                      \
     "Access-Control-Allow-Methods: GET, POST\r\nAccess-Control-Allow-Headers: *, Authorization\r\n"                    \
     "Access-Control-Max-Age: 600\r\n"
 
-enum { SECOND_BYTES = sizeof((cnk_gateway_call *)0)->second };
+enum { SECOND_BYTES = sizeof((cnk_api_call *)0)->second };
 
 typedef struct route {
     const char *method, *path; /* each {…} stands for one part of the path; there may be two */
-    const cnk_gateway_handler *handler;
+    const cnk_api_handler *handler;
 } route;
 
 /* The routes of one path stand together. */
@@ -116,7 +116,7 @@ static int refuse_method(cnk_http_request *r, const route *of_path) {
 
 static bool is_listed(const cnk_http_request *r, cnk_text origin) {
     if (!origin.p || !is_own_api(r->path) || is_proxy_port(r) || cnk_text_is(origin, "null")) return false;
-    for (const char *p = cnk_conf_text(cnk_rest_of(r)->rt->conf, CNK_CONF_HTTP_CORS_ORIGINS); *p;) {
+    for (const char *p = cnk_conf_text(cnk_api_of(r)->rt->conf, CNK_CONF_HTTP_CORS_ORIGINS); *p;) {
         p += strspn(p, ", ");
         const cnk_text listed = {p, strcspn(p, ", ")};
         if (listed.len > 0 && cnk_text_equal(listed, origin)) return true;
@@ -127,7 +127,7 @@ static bool is_listed(const cnk_http_request *r, cnk_text origin) {
 
 /* Lets a listed page read each answer to this request, also a refusal. */
 static void allow_origin(cnk_http_request *r) {
-    const cnk_text origin = cnk_gateway_header(r, "Origin");
+    const cnk_text origin = cnk_api_header(r, "Origin");
     if (!is_listed(r, origin)) return;
     const int len =
         snprintf(r->style.headers, sizeof r->style.headers,
@@ -140,22 +140,22 @@ void cnk_gateway_style(cnk_http_request *r) {
     cnk_text parts[2];
     const route *t = find(r, NULL, parts);
     if (t && t->handler == &cnk_gateway_bulk_handler)
-        cnk_rest_es_style(r);
+        cnk_elastic_style(r);
     else if (is_proxy_api(r))
         r->style = (cnk_http_style){.put_error = cnk_gateway_proxy_error_put, .type = CNK_GATEWAY_PROXY_TYPE};
     else
         allow_origin(r);
 }
 
-int cnk_gateway_admission(const cnk_http_request *r, const cnk_gateway_handler *h, const char **ret_why) {
-    return cnk_rest_admit_records(r, h->access, is_listed(r, cnk_gateway_header(r, "Origin")), ret_why);
+int cnk_gateway_admission(const cnk_http_request *r, const cnk_api_handler *h, const char **ret_why) {
+    return cnk_api_admit_records(r, h->access, is_listed(r, cnk_api_header(r, "Origin")), ret_why);
 }
 
 int cnk_gateway_admit(cnk_http_request *r) {
     cnk_text parts[2];
     const char *why;
     const route *t = find(r, method_of(r), parts), *of_path = t ? t : find(r, NULL, parts);
-    const bool listed = is_listed(r, cnk_gateway_header(r, "Origin"));
+    const bool listed = is_listed(r, cnk_api_header(r, "Origin"));
     if (!of_path && is_proxy_api(r))
         return cnk_http_refuse(r, 404,
                                "of the REST Proxy's API, only /topics, /topics/TOPIC and "
@@ -172,8 +172,8 @@ int cnk_gateway_admit(cnk_http_request *r) {
         return 204;
     }
     if (!t) return refuse_method(r, of_path);
-    const int status = cnk_rest_admit_records(r, t->handler->access, listed, &why);
-    if (status == 401 || status == 403) cnk_rest_audit_request(r, "refused");
+    const int status = cnk_api_admit_records(r, t->handler->access, listed, &why);
+    if (status == 401 || status == 403) cnk_api_audit_request(r, "refused");
     if (status != 200) return cnk_http_refuse(r, status, why);
     if (t->handler->takes_records) r->content_max = CNK_HTTP_RECORDS_MAX;
     return 0;
@@ -194,17 +194,17 @@ int cnk_gateway_serve(cnk_http_request *r) {
     const route *t = find(r, method_of(r), parts);
     if (!decode(parts[0], r->name, sizeof r->name) || !decode(parts[1], second, sizeof second))
         return cnk_http_refuse(r, 400, "a name in the path is too long, or has a NUL byte");
-    r->is_patient = t->handler->access != REST_RECORDS_READ && t->handler != &cnk_gateway_take_handler;
-    return cnk_gateway_call_run(r, t->handler, second);
+    r->is_patient = t->handler->access != API_RECORDS_READ && t->handler != &cnk_gateway_take_handler;
+    return cnk_api_call_run(r, t->handler, second);
 }
 
 bool cnk_gateway_describe(size_t *it, cnk_writer *parameters, cnk_rest_route_doc *ret_doc) {
     while (routes[*it].path && !routes[*it].handler->summary) ++*it;
     const route *t = &routes[*it];
     if (!t->path) return false;
-    const cnk_gateway_handler *h = t->handler;
+    const cnk_api_handler *h = t->handler;
     ++*it;
-    cnk_gateway_parameters_put(parameters, h->parameters);
+    cnk_http_parameters_put(parameters, h->parameters);
     *ret_doc = (cnk_rest_route_doc){.method = t->method,
                                     .path = t->path,
                                     .summary = h->summary,

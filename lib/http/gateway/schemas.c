@@ -3,11 +3,11 @@
 
 #include <stdio.h>
 
+#include "broker/core/broker.h"
 #include "platform/base/error.h"
 #include "platform/base/json_writer.h"
 #include "schemas/registry/call.h"
 #include "schemas/registry/version.h"
-#include "broker/core/broker.h"
 
 enum { TRIES_MAX = 3 }; /* each waits CNK_REGISTRY_LEADER_WAIT_MS, so that an election passes */
 /* For so long a node of a cluster believes the metadata's leader that there is no _schemas. */
@@ -28,7 +28,7 @@ static bool has_topic(const cnk_shard *shard) {
     return cnk_meta_topic_by_name(cnk_shard_image(shard), CNK_REGISTRY_TOPIC, strlen(CNK_REGISTRY_TOPIC)) != NULL;
 }
 
-bool cnk_gateway_schemas_may_exist(const cnk_gateway_call *call) {
+bool cnk_gateway_schemas_may_exist(const cnk_api_call *call) {
     const cnk_shard *shard = call->task.shard;
     if (call->rt->decode->outside || has_topic(shard)) return true;
     return cnk_shard_image(shard)->features[CNK_FEATURE_CLUSTER] > 0 &&
@@ -80,7 +80,7 @@ static void look_up(chronik_post *post) {
     cnk_decode_lookup_begin(&s->lookup);
 }
 
-void cnk_gateway_schemas_find(cnk_gateway_call *call, cnk_gateway_schemas *s, cnk_service_step *next) {
+void cnk_gateway_schemas_find(cnk_api_call *call, cnk_gateway_schemas *s, cnk_service_step *next) {
     s->call = call;
     s->begun_ns = now_ns(cnk_shard_loop(call->task.shard));
     if (call->waiter) cnk_http_wait(call->waiter, (int64_t)TRIES_MAX * CNK_REGISTRY_LEADER_WAIT_MS);
@@ -104,7 +104,7 @@ void cnk_gateway_schemas_free(cnk_gateway_schemas *s) {
 /* ---- registering ---------------------------------------------------------------------------------------------------- */
 
 typedef struct registering {
-    cnk_gateway_call *call;
+    cnk_api_call *call;
     cnk_gateway_registration *asked;
     chronik_post post;
     cnk_writer content;
@@ -113,7 +113,7 @@ typedef struct registering {
 
 static void on_registered(chronik_post *post) {
     registering *g = CNK_CONTAINER(post, registering, post);
-    cnk_gateway_call *call = g->call;
+    cnk_api_call *call = g->call;
     cnk_registry_request *q = &g->registry.request;
     const cnk_json_value *answer = NULL;
     const bool read = q->body.len > 0 && cnk_json_tree(q->body.data, q->body.len, &call->arena, NULL, &answer) == 0;
@@ -121,7 +121,7 @@ static void on_registered(chronik_post *post) {
     g->asked->why = read ? cnk_registry_member_text(answer, "message") : "the node is out of memory; try again";
     g->asked->id = read ? cnk_registry_member_number(answer, "id") : -1;
     g->asked->is_new = q->code == 0 && q->batch.len > 0;
-    if (g->asked->is_new && !g->asked->dry_run) cnk_gateway_audit_change(call, "POST", "subject", g->asked->subject);
+    if (g->asked->is_new && !g->asked->dry_run) cnk_api_audit_change(call, "POST", "subject", g->asked->subject);
     cnk_registry_answer_clear(q);
     cnk_writer_free(&g->content);
     cnk_free(g);
@@ -158,7 +158,7 @@ static void begin_registry_call(chronik_post *post) {
     if (code || cnk_registry_call_begin(rt->registry, c)) on_registry_done(c);
 }
 
-void cnk_gateway_schema_register(cnk_gateway_call *call, cnk_gateway_registration *asked, cnk_service_step *next) {
+void cnk_gateway_schema_register(cnk_api_call *call, cnk_gateway_registration *asked, cnk_service_step *next) {
     registering *g = cnk_calloc(1, sizeof *g);
     cnk_service_task_begin(&call->task, NULL, next);
     if (!g) {

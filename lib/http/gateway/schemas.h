@@ -3,8 +3,8 @@
 #ifndef CNK_GATEWAY_SCHEMAS_H
 #define CNK_GATEWAY_SCHEMAS_H
 
-#include "http/gateway/call.h"
 #include "http/gateway/encoder.h"
+#include "node/api/call.h"
 #include "schemas/decode/decode.h"
 
 typedef struct cnk_gateway_schema {
@@ -19,7 +19,7 @@ typedef struct cnk_gateway_schema {
 typedef struct cnk_gateway_schemas { /* zeroed at first */
     cnk_gateway_schema of[CNK_DECODE_PARTS];
     /* schemas.c's */
-    cnk_gateway_call *call;
+    cnk_api_call *call;
     chronik_post post;
     cnk_decode_session session;
     cnk_decode_lookup lookup;
@@ -30,10 +30,10 @@ typedef struct cnk_gateway_schemas { /* zeroed at first */
 } cnk_gateway_schemas;
 
 /* Returns false if this node has no registry to ask, so that no subject exists. It costs no message. */
-bool cnk_gateway_schemas_may_exist(const cnk_gateway_call *call);
+bool cnk_gateway_schemas_may_exist(const cnk_api_call *call);
 /* Looks both schemas up, as an operation of the call's task. It sees each schema that was registered before. A missing
  * one is no error. ELEADERUNAVAILABLE: the registry cannot be read (U5). EPROTO: it has no usable schema. Both have a text. */
-void cnk_gateway_schemas_find(cnk_gateway_call *call, cnk_gateway_schemas *schemas, cnk_service_step *next);
+void cnk_gateway_schemas_find(cnk_api_call *call, cnk_gateway_schemas *schemas, cnk_service_step *next);
 /* Parses a schema that was looked up, so it belongs in a job. Sets the encoder's schema and id, unless there is none.
  * EPROTO: the schema is invalid. ENOMEM. */
 int cnk_gateway_schema_parse(const cnk_gateway_schema *schema, chronik_error *err, cnk_gateway_encoder *encoder);
@@ -55,7 +55,6 @@ typedef struct cnk_gateway_registration {
 
 /* Finds the schema in its subject, or adds it, as an operation of the call's task. The caller checks the right WRITE on
  * the subject's topic. */
-void cnk_gateway_schema_register(cnk_gateway_call *call, cnk_gateway_registration *registration,
-                                 cnk_service_step *next);
+void cnk_gateway_schema_register(cnk_api_call *call, cnk_gateway_registration *registration, cnk_service_step *next);
 
 #endif

@@ -13,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "http/rest/missing.h"
-#include "http/rest/rest.h"
+#include "node/api/api.h"
+#include "node/api/missing.h"
 #include "platform/base/error.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/mem.h"
@@ -34,20 +34,20 @@ static int refuse(const cnk_http_request *r, int status, const char *why) {
 /* ---- copies ------------------------------------------------------------------------------------------------------- */
 
 int cnk_rest_backup_get(cnk_http_request *r) {
-    const char *why = cnk_broker_copy_failure(cnk_rest_of(r)->rt->broker);
+    const char *why = cnk_broker_copy_failure(cnk_api_of(r)->rt->broker);
     r->text = false;
     cnk_json_object(r->body, NULL);
-    cnk_json_int(r->body, "made_ms", cnk_broker_copied_ms(cnk_rest_of(r)->rt->broker));
+    cnk_json_int(r->body, "made_ms", cnk_broker_copied_ms(cnk_api_of(r)->rt->broker));
     cnk_json_string(r->body, "failure", why);
-    cnk_json_int(r->body, "node_id", cnk_rest_of(r)->rt->identity.node_id);
+    cnk_json_int(r->body, "node_id", cnk_api_of(r)->rt->identity.node_id);
     cnk_json_finish(r->body);
     return 200;
 }
 
 int cnk_rest_backup_post(cnk_http_request *r) {
     const int64_t now_ms = cnk_wall_ms();
-    if (cnk_backup_is_read_only(cnk_rest_of(r)->rt->store.ops)) return refuse(r, 409, CNK_READ_ONLY_REFUSAL);
-    if (!cnk_broker_copy_now(cnk_rest_of(r)->rt->broker))
+    if (cnk_backup_is_read_only(cnk_api_of(r)->rt->store.ops)) return refuse(r, 409, CNK_READ_ONLY_REFUSAL);
+    if (!cnk_broker_copy_now(cnk_api_of(r)->rt->broker))
         return refuse(r, 409, "backups are off: set object.store.url and object.store.backup.ms");
     cnk_json_object(r->body, NULL);
     cnk_json_int(r->body, "since", now_ms);
@@ -58,7 +58,7 @@ int cnk_rest_backup_post(cnk_http_request *r) {
 /* ---- options ------------------------------------------------------------------------------------------------------ */
 
 typedef struct options_change {
-    cnk_rest *rest;
+    cnk_api *rest;
     cnk_http_conn *waiter; /* NULL: gone */
     cnk_context context;
     cnk_alter_configs op;
@@ -99,10 +99,10 @@ static int put_option(void *arg, const cnk_config_row *row) {
 
 int cnk_rest_options_get(cnk_http_request *r) {
     rows_arg a = {.r = r};
-    cnk_rest_name_node(r);
+    cnk_api_name_node(r);
     if (sscanf(r->query, "prefix=%63[a-z0-9.]", a.prefix) != 1) a.prefix[0] = '\0';
     if (!r->text) cnk_json_object(r->body, NULL);
-    (void)cnk_broker_node_configs(cnk_broker_shard(cnk_rest_of(r)->rt->broker, 0), put_option, &a);
+    (void)cnk_broker_node_configs(cnk_broker_shard(cnk_api_of(r)->rt->broker, 0), put_option, &a);
     if (!r->text) cnk_json_finish(r->body);
     return 200;
 }
@@ -136,7 +136,7 @@ int cnk_rest_options_post(cnk_http_request *r) {
     if (strlen(r->query) >= TEXT_BYTES) return refuse(r, 414, "the URL is too long; change fewer options at once");
     options_change *c = cnk_calloc(1, sizeof *c);
     if (!c) return refuse(r, 503, "out of memory");
-    snprintf(c->id, sizeof c->id, "%" PRId32, cnk_rest_of(r)->rt->identity.node_id);
+    snprintf(c->id, sizeof c->id, "%" PRId32, cnk_api_of(r)->rt->identity.node_id);
     snprintf(c->text, sizeof c->text, "%s", r->query);
     c->broker =
         (cnk_alter_topic){.broker = true, .name = {c->id, strlen(c->id)}, .settings = c->settings, .changes = c->kinds};
@@ -152,7 +152,7 @@ int cnk_rest_options_post(cnk_http_request *r) {
         c->kinds[n] = value[0] ? CNK_CHANGE_SET : CNK_CHANGE_DELETE;
         c->broker.setting_count++;
     }
-    c->rest = cnk_rest_of(r);
+    c->rest = cnk_api_of(r);
     cnk_http_keep(r->waiter, &c->waiter);
     c->rest->admin_count++;
     c->op = (cnk_alter_configs){.context = &c->context,
@@ -161,7 +161,7 @@ int cnk_rest_options_post(cnk_http_request *r) {
                                 .topic_count = 1,
                                 .done = change_done,
                                 .arg = c};
-    const int rc = cnk_broker_alter_configs(cnk_broker_shard(cnk_rest_of(r)->rt->broker, 0), &c->op);
+    const int rc = cnk_broker_alter_configs(cnk_broker_shard(cnk_api_of(r)->rt->broker, 0), &c->op);
     if (rc == CNK_PENDING) return CNK_HTTP_LATER;
     const int error = rc < 0 ? rc : c->broker.error;
     put_outcome(r->body, c, error);

@@ -2,7 +2,7 @@
 #ifndef CNK_REST_ADMIN_H
 #define CNK_REST_ADMIN_H
 
-#include "http/rest/rest.h"
+#include "node/api/api.h"
 #include "platform/http/server.h"
 
 int cnk_rest_backup_get(cnk_http_request *request);

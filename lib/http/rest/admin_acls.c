@@ -5,9 +5,9 @@
 
 #include <strings.h>
 
-#include "http/rest/access.h"
-#include "http/rest/tally.h"
-#include "http/rest/types.h"
+#include "node/api/access.h"
+#include "node/api/types.h"
+#include "node/manage/tally.h"
 #include "platform/base/ascii.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
@@ -16,15 +16,15 @@
 enum { NAME_BYTES_MAX = 32000 };
 
 typedef struct acl_change {
-    rest_tally_task base; /* it waits for current metadata */
-    size_t unmatched;     /* removals that name no ACL */
+    manage_tally_task base; /* it waits for current metadata */
+    size_t unmatched;       /* removals that name no ACL */
     cnk_alter_acls op;
     const char *author; /* for the audit log */
     chronik_address peer;
 } acl_change;
 
 int cnk_rest_acls_get(cnk_http_request *r) {
-    const cnk_runtime *rt = cnk_rest_of(r)->rt;
+    const cnk_runtime *rt = cnk_api_of(r)->rt;
     const cnk_meta_acls *all = cnk_shard_image(rt->shards[0].broker)->acls;
     r->text = false;
     cnk_json_object(r->body, NULL);
@@ -78,7 +78,7 @@ static const char *reason_for(const cnk_asker *asker, const cnk_acl *question) {
 int cnk_rest_acls_check(cnk_http_request *r) {
     enum { PRINCIPAL, OPERATION, RESOURCE, NAME, HOST, PARAMETERS };
     static const char *const names[PARAMETERS] = {"principal", "operation", "resource", "name", "host"};
-    const cnk_runtime *rt = cnk_rest_of(r)->rt;
+    const cnk_runtime *rt = cnk_api_of(r)->rt;
     char given[PARAMETERS][CNK_HTTP_TARGET_MAX];
     cnk_asker asker;
     r->text = false;
@@ -168,13 +168,13 @@ static bool is_true(const cnk_json_value *object, const char *name) {
 }
 
 static const char *read_acl(const cnk_json_value *v, cnk_acl *ret) {
-    const cnk_text host = cnk_rest_text(v, "host");
+    const cnk_text host = cnk_api_text(v, "host");
     *ret = (cnk_acl){.pattern = is_true(v, "prefixed") ? CNK_PATTERN_PREFIXED : CNK_PATTERN_LITERAL,
                      .permission = is_true(v, "deny") ? CNK_PERMISSION_DENY : CNK_PERMISSION_ALLOW,
-                     .name = cnk_rest_text(v, "name"),
-                     .principal = cnk_rest_text(v, "principal"),
+                     .name = cnk_api_text(v, "name"),
+                     .principal = cnk_api_text(v, "principal"),
                      .host = host.p ? host : cnk_text_of("*")};
-    return complete(ret, cnk_rest_text(v, "operation").p, cnk_rest_text(v, "resource").p);
+    return complete(ret, cnk_api_text(v, "operation").p, cnk_api_text(v, "resource").p);
 }
 
 static int change_begin(rest_task *task, cnk_http_request *r) {
@@ -194,9 +194,9 @@ static int change_begin(rest_task *task, cnk_http_request *r) {
             if (why) return cnk_http_refuse(r, 400, why);
             gone[c->op.count++] = cnk_text_is(list->name, "remove");
         }
-    c->author = r->principal ? task->caller.principal : cnk_rest_author(r);
+    c->author = r->principal ? task->caller.principal : cnk_api_author(r);
     c->peer = *r->peer;
-    return cnk_rest_tally_begin(task, alter);
+    return cnk_manage_tally_begin(task, alter);
 }
 
 int cnk_rest_acls_patch(cnk_http_request *r) {

@@ -2,11 +2,11 @@
 #include "http/rest/admin_clients.h"
 
 #include "broker/kafka/instances.h"
-#include "http/rest/rest.h"
+#include "node/api/api.h"
 #include "platform/base/json_writer.h"
 
 int cnk_rest_clients_get(cnk_http_request *r) {
-    const cnk_rest *rest = cnk_rest_of(r);
+    const cnk_api *rest = cnk_api_of(r);
     const chronik_loop *loop = rest->rt->shards[0].loop;
     cnk_json_object(r->body, NULL);
     cnk_json_int(r->body, "node_id", rest->rt->identity.node_id);

@@ -12,8 +12,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "http/rest/call.h"
-#include "http/rest/missing.h"
+#include "node/api/events.h"
+#include "node/api/missing.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 #include "platform/http/text.h"
@@ -34,7 +34,7 @@ typedef struct compaction_call {
     rest_call http;
     cnk_runtime *rt;
     bool start, text, running;
-    rest_missing missing;
+    api_missing missing;
     size_t open;
     question questions[];
 } compaction_call;
@@ -71,7 +71,7 @@ static int put_answer(const compaction_call *c, cnk_writer *body) {
     if (c->start) {
         cnk_json_object(body, NULL);
         cnk_json_string(body, "status", "compacting");
-        return cnk_rest_missing_close(&c->missing, "missing", 202, body);
+        return cnk_api_missing_close(&c->missing, "missing", 202, body);
     }
     if (c->text) {
         cnk_putf(body, "%s\n%-40s %9s %15s %14s\n", c->running ? "running" : "idle", "TOPIC", "PARTITION", "BYTES",
@@ -89,11 +89,11 @@ static int put_answer(const compaction_call *c, cnk_writer *body) {
     put_partitions(c, body);
     cnk_json_array_end(body);
     cnk_json_int(body, "node_id", self);
-    return cnk_rest_missing_close(&c->missing, "missing", 200, body);
+    return cnk_api_missing_close(&c->missing, "missing", 200, body);
 }
 
 static void call_free(compaction_call *c) {
-    cnk_rest_missing_free(&c->missing);
+    cnk_api_missing_free(&c->missing);
     cnk_rest_call_free(&c->http);
 }
 
@@ -105,7 +105,7 @@ static void note_missing(compaction_call *c, int32_t node, int error) {
              error == CHRONIK_EPOLICY        ? CLEANER_IS_OFF
              : error == CHRONIK_EUNSUPPORTED ? "runs an earlier release. The other nodes go on; ask that one directly"
                                              : "did not answer. The other nodes go on; try again when it is up");
-    cnk_rest_missing_add(&c->missing, NULL, -1, node, why);
+    cnk_api_missing_add(&c->missing, NULL, -1, node, why);
     c->text = false;
 }
 
@@ -141,7 +141,7 @@ static void ask(compaction_call *c, int32_t node) {
 }
 
 static int begin(cnk_http_request *r, bool start) {
-    cnk_runtime *rt = cnk_rest_of(r)->rt;
+    cnk_runtime *rt = cnk_api_of(r)->rt;
     const cnk_meta_nodes *nodes = cnk_shard_image(rt->shards[0].broker)->nodes;
     const bool all = nodes && cnk_broker_cluster(rt->broker) && cnk_http_query_has(r->query, "nodes=all");
     const size_t count = all ? nodes->count : 0;
@@ -151,7 +151,7 @@ static int begin(cnk_http_request *r, bool start) {
     c->start = start;
     c->text = r->text;
     c->running = cnk_housekeeping_compaction_of_node(rt->broker, start);
-    cnk_rest_missing_init(&c->missing, cnk_rest_takes_partial(r));
+    cnk_api_missing_init(&c->missing, cnk_api_takes_partial(r));
     for (size_t i = 0; i < count; i++)
         if (nodes->at[i].who.node != rt->identity.node_id) ask(c, nodes->at[i].who.node);
     if (c->open > 0) {
@@ -167,8 +167,8 @@ static int begin(cnk_http_request *r, bool start) {
 int cnk_rest_compaction_get(cnk_http_request *r) { return begin(r, false); }
 
 int cnk_rest_compaction_post(cnk_http_request *r) {
-    if (cnk_backup_is_read_only(cnk_rest_of(r)->rt->store.ops)) return cnk_http_refuse(r, 409, CNK_READ_ONLY_REFUSAL);
-    if (!cnk_broker_settings(cnk_rest_of(r)->rt->broker)->compaction)
+    if (cnk_backup_is_read_only(cnk_api_of(r)->rt->store.ops)) return cnk_http_refuse(r, 409, CNK_READ_ONLY_REFUSAL);
+    if (!cnk_broker_settings(cnk_api_of(r)->rt->broker)->compaction)
         return cnk_http_refuse(r, 409, "this node " CLEANER_IS_OFF);
     return begin(r, true);
 }

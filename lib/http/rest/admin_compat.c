@@ -13,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "http/rest/admin_nodes.h"
-#include "http/rest/rest.h"
+#include "node/api/api.h"
+#include "node/manage/nodes.h"
 #include "node/runtime/disk_status.h"
 #include "platform/base/json_unique.h"
 #include "platform/base/json_writer.h"
@@ -22,14 +22,14 @@
 #include "platform/http/text.h"
 
 int cnk_rest_admin_health(cnk_http_request *r) {
-    const cnk_meta_nodes *nodes = cnk_shard_image(cnk_broker_shard(cnk_rest_of(r)->rt->broker, 0))->nodes;
-    const int32_t self = cnk_rest_of(r)->rt->identity.node_id;
-    const char *status = cnk_runtime_health(cnk_rest_of(r)->rt);
+    const cnk_meta_nodes *nodes = cnk_shard_image(cnk_broker_shard(cnk_api_of(r)->rt->broker, 0))->nodes;
+    const int32_t self = cnk_api_of(r)->rt->identity.node_id;
+    const char *status = cnk_runtime_health(cnk_api_of(r)->rt);
     r->text = false;
     cnk_json_object(r->body, NULL);
     cnk_json_string(r->body, "status", status);
     cnk_json_int(r->body, "node_id", self);
-    cnk_json_bool(r->body, "is_leader", cnk_broker_controller(cnk_rest_of(r)->rt->broker) == self);
+    cnk_json_bool(r->body, "is_leader", cnk_broker_controller(cnk_api_of(r)->rt->broker) == self);
     cnk_json_uint(r->body, "cluster_nodes", nodes ? nodes->count : 1);
     cnk_json_finish(r->body);
     return strcmp(status, "fenced") == 0 ? 503 : 200;

@@ -7,7 +7,7 @@
 #include "http/rest/admin_erase.h"
 
 #include "broker/erase/erase.h"
-#include "http/rest/call.h"
+#include "node/api/events.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
 #include "storage/backup/read_only.h"
@@ -46,7 +46,7 @@ static int ask_all(cnk_http_request *r, cnk_erase_order order) {
     erase_call *c = cnk_rest_call_new(r, sizeof *c, NULL);
     if (!c) return cnk_http_refuse(r, 503, "out of memory");
     c->order = order;
-    c->round = cnk_erase_round_begin(cnk_rest_of(r)->eraser, order, answered, c);
+    c->round = cnk_erase_round_begin(cnk_api_of(r)->eraser, order, answered, c);
     if (c->round && !cnk_erase_round_is_over(c->round)) return cnk_rest_call_begun(r, &c->http, 0);
     r->text = false;
     const int status = c->round ? put_answer(c, r->body) : cnk_http_refuse(r, 503, "out of memory");
@@ -57,6 +57,6 @@ static int ask_all(cnk_http_request *r, cnk_erase_order order) {
 int cnk_rest_erase_get(cnk_http_request *r) { return ask_all(r, CNK_ERASE_REPORT); }
 
 int cnk_rest_erase_post(cnk_http_request *r) {
-    if (cnk_backup_is_read_only(cnk_rest_of(r)->rt->store.ops)) return cnk_http_refuse(r, 409, CNK_READ_ONLY_REFUSAL);
+    if (cnk_backup_is_read_only(cnk_api_of(r)->rt->store.ops)) return cnk_http_refuse(r, 409, CNK_READ_ONLY_REFUSAL);
     return ask_all(r, CNK_ERASE_BEGIN);
 }

@@ -11,9 +11,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "http/rest/access.h"
-#include "http/rest/task.h"
-#include "http/rest/types.h"
+#include "node/api/access.h"
+#include "node/api/task.h"
+#include "node/api/types.h"
 #include "platform/http/text.h"
 
 enum { OFFSETS_MAX = 10000 };
@@ -104,16 +104,16 @@ static void bounded(cnk_service_task *core) {
 
 /* Returns 200, or the status of the refusal. */
 static int add_offset(group_change *c, const cnk_http_request *r, const cnk_json_value *v) {
-    const cnk_route route = {.topic = cnk_rest_text(v, "topic"), .partition = (int32_t)cnk_rest_number(v, "partition")};
+    const cnk_route route = {.topic = cnk_api_text(v, "topic"), .partition = (int32_t)cnk_api_number(v, "partition")};
     const cnk_meta_topic *topic = cnk_rest_task_topic(&c->task, route.topic);
     const size_t i = c->bounds.part_count++;
-    if (!cnk_rest_authorize(r, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, route.topic.p)) return 403;
+    if (!cnk_api_authorize(r, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, route.topic.p)) return 403;
     if (!topic || route.partition >= topic->partition_count)
         return cnk_http_refuse(r, 404, "there is no such topic or partition");
     c->bounds.parts[i] = (cnk_list_offsets_part){.route = route, .leader_epoch = -1, .timestamp = CNK_OFFSET_BOUNDS};
     c->offsets[i] = (cnk_coord_offset){.partition = route.partition,
                                        .leader_epoch = -1,
-                                       .offset = cnk_rest_number(v, "offset"),
+                                       .offset = cnk_api_number(v, "offset"),
                                        .timestamp_ms = -1,
                                        .metadata = cnk_text_of("")};
     if (i == 0 || !cnk_text_equal(c->topics[c->topic_count - 1].name, route.topic))

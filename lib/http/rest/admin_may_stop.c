@@ -7,8 +7,8 @@
  * Owner: shard 0's thread. */
 #include "http/rest/admin_may_stop.h"
 
-#include "http/rest/call.h"
-#include "http/rest/rest.h"
+#include "node/api/api.h"
+#include "node/api/events.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 #include "platform/http/text.h"
@@ -133,7 +133,7 @@ static void on_checked(void *arg, const cnk_map *blocking) {
 int cnk_rest_admin_may_stop(cnk_http_request *r) {
     stop_call *c = cnk_rest_call_new(r, sizeof *c, NULL);
     if (!c) return cnk_http_refuse(r, 503, "out of memory");
-    c->rt = cnk_rest_of(r)->rt;
+    c->rt = cnk_api_of(r)->rt;
     const int rc = cnk_broker_partitions_block_stop(c->rt->broker, on_checked, c);
     if (rc == 0) return cnk_rest_call_begun(r, &c->http, 0);
     cnk_rest_call_free(&c->http);

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 
 #include "http/rest/admin_status.h"
-#include "http/rest/tally.h"
-#include "http/rest/task.h"
+#include "node/api/task.h"
 #include "node/client/description.h"
+#include "node/manage/tally.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
 #include "search/indexer/indexer.h"
@@ -51,8 +51,7 @@ static void put_partition(survey *s, const cnk_meta_topic *topic, int32_t number
         node = p[i].route.leader.id;
     }
     if (cnk_client_is_missing(error))
-        cnk_rest_missing_add(&s->task.missing, topic->name, number, node,
-                             cnk_rest_task_why(&s->task, error, node, why));
+        cnk_api_missing_add(&s->task.missing, topic->name, number, node, cnk_rest_task_why(&s->task, error, node, why));
     cnk_json_line(w);
     cnk_json_object(w, NULL);
     cnk_json_int(w, "partition", number);
@@ -78,11 +77,11 @@ static void answered(survey *s) {
         return;
     }
     cnk_json_object(&s->task.body, NULL);
-    cnk_rest_put_id(&s->task.body, "id", &topic->id);
+    cnk_manage_put_id(&s->task.body, "id", &topic->id);
     cnk_json_array(&s->task.body, "partitions");
     for (size_t i = 0; i < s->sizes.part_count; i++) put_partition(s, topic, (int32_t)i);
     cnk_json_array_end(&s->task.body);
-    cnk_rest_task_answer(&s->task, cnk_rest_missing_close(&s->task.missing, "missing", 200, &s->task.body));
+    cnk_rest_task_answer(&s->task, cnk_api_missing_close(&s->task.missing, "missing", 200, &s->task.body));
 }
 
 static void listed(cnk_service_task *t) { answered(CNK_CONTAINER(t, survey, listing)); }
@@ -114,7 +113,7 @@ static int survey_begin(rest_task *task, cnk_http_request *r) {
             offsets[i * s->questions + q] =
                 (cnk_list_offsets_part){.route = sizes[i].route, .leader_epoch = -1, .timestamp = asked[q]};
     }
-    const cnk_context *user = cnk_rest_task_step(task, CNK_REST_PATIENCE_MS);
+    const cnk_context *user = cnk_rest_task_step(task, CNK_API_PATIENCE_MS);
     s->topic_id = topic->id;
     s->offsets = (cnk_list_offsets){
         .context = user, .read_committed = true, .parts = offsets, .part_count = count * s->questions};
@@ -144,7 +143,7 @@ static int put_option(void *arg, const cnk_config_row *row) {
 }
 
 int cnk_rest_topic_options_get(cnk_http_request *r) {
-    cnk_shard *shard = cnk_rest_of(r)->rt->shards[0].broker;
+    cnk_shard *shard = cnk_api_of(r)->rt->shards[0].broker;
     r->text = false;
     if (!cnk_meta_topic_by_name(cnk_shard_image(shard), r->name, strlen(r->name)))
         return cnk_http_refuse(r, 404, "there is no such topic");

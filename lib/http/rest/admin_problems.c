@@ -3,9 +3,9 @@
 
 #include <stdio.h>
 
-#include "http/rest/access.h"
-#include "http/rest/call.h"
-#include "http/rest/findings.h"
+#include "node/api/access.h"
+#include "node/api/events.h"
+#include "node/manage/findings.h"
 #include "node/runtime/store.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
@@ -81,9 +81,9 @@ static void put_text(void *arg, const cnk_problem *problem) {
 }
 
 void cnk_rest_problems_put(const cnk_http_request *r) {
-    cnk_runtime *rt = cnk_rest_of(r)->rt;
+    cnk_runtime *rt = cnk_api_of(r)->rt;
     cnk_runtime_caller caller;
-    cnk_rest_caller_init(&caller, r);
+    cnk_api_caller_init(&caller, r);
 
     if (!r->text) cnk_json_array(r->body, "problems");
     cnk_problems_each(rt->problems, r->text ? put_text : put_json, &(listing){&caller, r->body, rt->identity.node_id});
@@ -96,7 +96,7 @@ static void put_findings(check_call *c, int32_t node, int code, cnk_reader findi
     listing l = {&c->http.caller, &c->body, node};
     cnk_problem p;
 
-    while (code == 0 && cnk_rest_findings_next(&findings, &p)) put_json(&l, &p);
+    while (code == 0 && cnk_manage_findings_next(&findings, &p)) put_json(&l, &p);
     if (code == 0 && cnk_reader_left(&findings) == 0) return;
 
     p = cnk_problem_of_kind(CNK_PROBLEM_NODE_UNCHECKED);
@@ -143,7 +143,7 @@ static void ask(check_call *c, int32_t node) {
 }
 
 int cnk_rest_check_get(cnk_http_request *r) {
-    cnk_runtime *rt = cnk_rest_of(r)->rt;
+    cnk_runtime *rt = cnk_api_of(r)->rt;
     const cnk_meta_nodes *nodes = cnk_shard_image(rt->shards[0].broker)->nodes;
     const size_t count = nodes && cnk_broker_cluster(rt->broker) ? nodes->count : 0;
     cnk_writer own;
@@ -158,7 +158,7 @@ int cnk_rest_check_get(cnk_http_request *r) {
     cnk_json_array(&c->body, "problems");
 
     cnk_writer_growing(&own, 0);
-    cnk_rest_findings_write(cnk_rest_of(r), &own);
+    cnk_manage_findings_write(cnk_api_of(r), &own);
     put_findings(c, rt->identity.node_id, own.error, cnk_reader_of(own.data, own.len));
     cnk_writer_free(&own);
 

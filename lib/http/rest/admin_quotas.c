@@ -3,8 +3,8 @@
  * Owner: shard 0's thread. */
 #include "http/rest/admin_quotas.h"
 
-#include "http/rest/task.h"
-#include "http/rest/types.h"
+#include "node/api/task.h"
+#include "node/api/types.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 #include "platform/http/text.h"
@@ -39,7 +39,7 @@ static void put_quota(cnk_writer *w, const cnk_meta_quota *q) {
 }
 
 int cnk_rest_quotas_get(cnk_http_request *r) {
-    const cnk_meta_quotas *all = cnk_shard_image(cnk_rest_of(r)->rt->shards[0].broker)->quotas;
+    const cnk_meta_quotas *all = cnk_shard_image(cnk_api_of(r)->rt->shards[0].broker)->quotas;
     r->text = false;
     cnk_json_object(r->body, NULL);
     cnk_json_array(r->body, "quotas");
@@ -62,11 +62,11 @@ static void altered(cnk_service_task *core) {
 static const char *read_quota(const cnk_json_value *asked, cnk_alter_quota *ret) {
     bool changes = false;
     for (unsigned part = CNK_QUOTA_USER; part <= CNK_QUOTA_CLIENT; part++) {
-        const cnk_text name = cnk_rest_text(asked, parts[part]);
+        const cnk_text name = cnk_api_text(asked, parts[part]);
         if (name.p && !cnk_meta_quota_name(&ret->quota, part, name)) return "a name may have at most 255 bytes";
     }
     for (size_t k = 0; k < CNK_QUOTA_KINDS; k++) {
-        const int64_t value = cnk_rest_number(asked, kinds[k]);
+        const int64_t value = cnk_api_number(asked, kinds[k]);
         if (value == 0) return "a quota must be above 0; null removes it";
         ret->changes[k] = cnk_json_member(asked, kinds[k]) != NULL;
         ret->quota.value[k] = value > 0 ? (double)value : 0;

@@ -6,16 +6,16 @@
 #include "http/rest/admin_records.h"
 
 #include "http/rest/admin_topics.h"
-#include "http/rest/call.h"
-#include "http/rest/es_write.h"
-#include "http/rest/quota.h"
-#include "http/rest/record_json.h"
-#include "http/rest/task.h"
-#include "http/rest/types.h"
+#include "node/api/events.h"
+#include "node/api/quota.h"
+#include "node/api/record_json.h"
+#include "node/api/task.h"
+#include "node/api/types.h"
 #include "node/client/call_keyed.h"
 #include "platform/base/error.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
+#include "search/elastic/write.h"
 #include "storage/backup/read_only.h"
 
 enum { RECORDS_MEMORY_MAX = 64 << 20 };
@@ -57,13 +57,13 @@ static int put_appended(const rest_call *call, chronik_event *event, int error, 
 }
 
 static int append(cnk_http_request *r, int32_t partition, const chronik_record *records, size_t count) {
-    cnk_runtime *rt = cnk_rest_of(r)->rt;
+    cnk_runtime *rt = cnk_api_of(r)->rt;
     const cnk_meta_topic *topic =
         cnk_meta_topic_by_name(cnk_shard_image(rt->shards[0].broker), r->name, strlen(r->name));
     if (!topic) return cnk_http_refuse(r, 404, "there is no such topic; create it first");
     if (topic->internal) return cnk_http_refuse(r, 400, "only the broker writes to this topic");
     if (partition >= topic->partition_count) return cnk_http_refuse(r, 400, "the topic has no such partition");
-    if (!cnk_rest_quota_admit(r, CNK_QUOTA_PRODUCE)) return 429;
+    if (!cnk_api_quota_admit(r, CNK_QUOTA_PRODUCE)) return 429;
     appending *a = cnk_rest_call_new(r, sizeof *a, put_appended);
     client_call *call;
     if (!a) return cnk_http_refuse(r, 503, "out of memory");
@@ -73,11 +73,11 @@ static int append(cnk_http_request *r, int32_t partition, const chronik_record *
     const char *key;
     if (cnk_http_header(r->head, "Idempotency-Key", &key) != SIZE_MAX) a->warning = CNK_REST_KEY_IGNORED;
     for (size_t i = 0; i < count; i++)
-        if (cnk_rest_record_is_expired(&topic->settings, records[i].timestamp_ms, now_ms))
-            a->warning = CNK_REST_EXPIRED_WARNING;
-    (void)cnk_rest_quota_charge(&http->caller, CNK_QUOTA_PRODUCE, r->content.len);
+        if (cnk_api_record_is_expired(&topic->settings, records[i].timestamp_ms, now_ms))
+            a->warning = CNK_API_EXPIRED_WARNING;
+    (void)cnk_api_quota_charge(&http->caller, CNK_QUOTA_PRODUCE, r->content.len);
     int rc = cnk_client_keyed_new(cnk_runtime_node(rt), r->name, partition, records, count, http->queue, http, &call);
-    const int32_t key_partitions = cnk_rest_es_key_partitions(topic);
+    const int32_t key_partitions = cnk_elastic_key_partitions(topic);
     if (!rc && key_partitions < topic->partition_count) cnk_client_keyed_confine(call, (uint32_t)key_partitions);
     if (!rc && (rc = cnk_call_for_user(call, &http->caller.context)) != 0) cnk_call_free(call);
     return cnk_rest_call_begun(r, http, rc ? rc : cnk_client_keyed_send(call));
@@ -89,11 +89,11 @@ int cnk_rest_records_post(cnk_http_request *r) {
     chronik_record *records = NULL;
     cnk_arena arena;
     cnk_arena_init(&arena, 4096, RECORDS_MEMORY_MAX);
-    int rc = cnk_rest_type_read("Records", r->content, &arena, &err, &asked);
+    int rc = cnk_api_type_read("Records", r->content, &arena, &err, &asked);
     const cnk_json_value *list = rc ? NULL : cnk_json_member(asked, "records");
-    if (!rc) rc = cnk_rest_records_read(list, &arena, &err, &records);
+    if (!rc) rc = cnk_api_records_read(list, &arena, &err, &records);
     const int status = rc ? cnk_http_refuse(r, cnk_rest_status_of(rc), err.code ? err.text : chronik_strerror(rc))
-                          : append(r, (int32_t)cnk_rest_number(asked, "partition"), records, list->count);
+                          : append(r, (int32_t)cnk_api_number(asked, "partition"), records, list->count);
     cnk_arena_free(&arena);
     return status;
 }
@@ -143,10 +143,10 @@ static int trim_begin(rest_task *task, cnk_http_request *r) {
     if (!parts) return cnk_http_refuse(r, 503, "out of memory");
     *op = (cnk_delete_records){.context = cnk_rest_task_step(task, CNK_REST_CHANGE_MS), .parts = parts};
     for (const cnk_json_value *v = list->first; v; v = v->next) {
-        const cnk_route route = {.topic_id = topic->id, .partition = (int32_t)cnk_rest_number(v, "partition")};
+        const cnk_route route = {.topic_id = topic->id, .partition = (int32_t)cnk_api_number(v, "partition")};
         if (route.partition >= topic->partition_count)
             return cnk_http_refuse(r, 400, "the topic has no such partition");
-        parts[op->part_count++] = (cnk_delete_records_part){.route = route, .offset = cnk_rest_number(v, "offset")};
+        parts[op->part_count++] = (cnk_delete_records_part){.route = route, .offset = cnk_api_number(v, "offset")};
     }
     cnk_service_delete_records(&task->core, op, trimmed);
     return CNK_HTTP_LATER;

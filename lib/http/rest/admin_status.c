@@ -24,7 +24,7 @@
 #include <stdio.h>
 
 #include "http/rest/admin_problems.h"
-#include "http/rest/rest.h"
+#include "node/api/api.h"
 #include "node/runtime/guards.h"
 #include "node/runtime/placement.h"
 #include "node/runtime/store.h"
@@ -83,7 +83,7 @@ static void put_query_node(const status *s, const cnk_meta_topic *topic, int32_t
     const cnk_voter *query = cnk_meta_query_node(s->image, topic, number);
     if (query == NULL) return;
     const bool searches =
-        cnk_shard_query_searcher(cnk_broker_shard(cnk_rest_of(s->r)->rt->broker, 0), topic, number) >= 0;
+        cnk_shard_query_searcher(cnk_broker_shard(cnk_api_of(s->r)->rt->broker, 0), topic, number) >= 0;
     cnk_json_int(s->r->body, "query_node", query->node);
     cnk_json_bool(s->r->body, "query_in_sync", searches);
 }
@@ -216,7 +216,7 @@ static void put_node(const status *s, int32_t id, const char *address) {
 /* A single node knows no ids of others, so its command names the address. */
 static void put_announced(const status *s) {
     cnk_conf_peer peers[CNK_CONF_PEERS_MAX];
-    const size_t count = cnk_transport_waiting_list(cnk_rest_of(s->r)->transport, peers);
+    const size_t count = cnk_transport_waiting_list(cnk_api_of(s->r)->transport, peers);
     for (const cnk_conf_peer *p = peers; p < peers + count; p++) {
         const bool v6 = strchr(p->host, ':') != NULL;
         if (s->r->text) {
@@ -236,7 +236,7 @@ static void put_waiting(const status *s) {
     char host[256];
     int32_t id;
     uint16_t port;
-    if (cnk_rest_of(s->r)->rt->peer_count == 0) put_announced(s);
+    if (cnk_api_of(s->r)->rt->peer_count == 0) put_announced(s);
     for (size_t it = 0; cnk_broker_waits(s->broker, &it, &id, host, &port);) {
         const bool known = cnk_meta_node_find(s->image, id) != NULL;
         char reason[CNK_NODE_REASON_BYTES];
@@ -258,7 +258,7 @@ static void put_waiting(const status *s) {
 }
 
 static void put_read_only(cnk_http_request *r) {
-    const cnk_store *store = &cnk_rest_of(r)->rt->store;
+    const cnk_store *store = &cnk_api_of(r)->rt->store;
     const int64_t ms = cnk_backup_read_only_ms(store->ops, store->self);
     char when[CNK_TIME_TEXT];
     if (ms > 0 && r->text)
@@ -361,7 +361,7 @@ static void put_warning(void *body, const char *subject, const char *sentence) {
 }
 
 int cnk_rest_admin_status(cnk_http_request *r) {
-    const cnk_rest *rest = cnk_rest_of(r);
+    const cnk_api *rest = cnk_api_of(r);
     const status s = {r, rest->rt->broker, cnk_shard_image(cnk_broker_shard(rest->rt->broker, 0)),
                       rest->rt->identity.node_id, cnk_broker_controller(rest->rt->broker)};
     const cnk_meta_nodes *nodes = s.image->nodes;

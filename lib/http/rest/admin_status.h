@@ -2,7 +2,7 @@
 #ifndef CNK_REST_ADMIN_STATUS_H
 #define CNK_REST_ADMIN_STATUS_H
 
-#include "http/rest/rest.h"
+#include "node/api/api.h"
 #include "platform/http/server.h"
 
 int cnk_rest_admin_status(cnk_http_request *request);

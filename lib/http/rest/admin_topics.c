@@ -17,14 +17,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "http/rest/access.h"
-#include "http/rest/call.h"
-#include "http/rest/missing.h"
-#include "http/rest/rest.h"
-#include "http/rest/tally.h"
+#include "node/api/access.h"
+#include "node/api/api.h"
+#include "node/api/events.h"
+#include "node/api/missing.h"
 #include "node/client/call_groups.h"
 #include "node/client/call_topics.h"
 #include "node/client/description.h"
+#include "node/manage/tally.h"
 #include "node/runtime/caller.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/error.h"
@@ -109,7 +109,7 @@ static void put_gone(cnk_writer *body, chronik_event *e, const topic_call *call)
     const cnk_delete_topic *topic = &cnk_call_of(e)->u.delete_.topic;
     (void)call;
     cnk_json_object(body, NULL);
-    cnk_rest_put_id(body, "id", &topic->topic_id);
+    cnk_manage_put_id(body, "id", &topic->topic_id);
     if (topic->restorable_until_ms > 0)
         cnk_json_int(body, "restorable_until_ms", topic->restorable_until_ms);
     else
@@ -181,16 +181,16 @@ static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call
 
 static int put_end(cnk_writer *body, const chronik_event *e, const topic_call *call) {
     const client_call *from = cnk_call_of(e);
-    rest_missing missing;
-    cnk_rest_missing_init(&missing, call->partial);
+    api_missing missing;
+    cnk_api_missing_init(&missing, call->partial);
     for (size_t i = 0; from && i < from->row_count; i++) {
         const client_row *row = &from->rows[i];
         if (cnk_client_is_missing(row->error))
-            cnk_rest_missing_add(&missing, row->topic, row->partition, row->node,
-                                 row->text ? row->text : chronik_strerror(row->error));
+            cnk_api_missing_add(&missing, row->topic, row->partition, row->node,
+                                row->text ? row->text : chronik_strerror(row->error));
     }
-    const int status = cnk_rest_missing_close(&missing, "missing", call->status, body);
-    cnk_rest_missing_free(&missing);
+    const int status = cnk_api_missing_close(&missing, "missing", call->status, body);
+    cnk_api_missing_free(&missing);
     return status;
 }
 
@@ -211,7 +211,7 @@ static topic_call *call_new(const cnk_http_request *r, int status, put_answer *p
     if (!call) return NULL;
     call->status = status;
     call->put = put;
-    call->partial = cnk_rest_takes_partial(r);
+    call->partial = cnk_api_takes_partial(r);
     call->shows_config = cnk_shard_may_use(&call->http.caller.context, CNK_RIGHT_DESCRIBE_CONFIGS, CNK_RESOURCE_TOPIC,
                                            (cnk_text){r->name, strlen(r->name)});
     return call;
@@ -301,10 +301,10 @@ static bool authorize_wish(const cnk_http_request *r, const topic_call *call, co
     const bool grows = w->options.partitions > 0;
     if (w->topic)
         return cnk_shard_may_use(&call->http.caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cluster) ||
-               cnk_rest_authorize(r, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, w->topic);
-    if (grows && !cnk_rest_authorize(r, CNK_RIGHT_ALTER, CNK_RESOURCE_TOPIC, r->name)) return false;
+               cnk_api_authorize(r, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, w->topic);
+    if (grows && !cnk_api_authorize(r, CNK_RIGHT_ALTER, CNK_RESOURCE_TOPIC, r->name)) return false;
     return (grows && !w->options.settings) ||
-           cnk_rest_authorize(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, r->name);
+           cnk_api_authorize(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, r->name);
 }
 
 static int with_wish(cnk_http_request *r, bool changes) {
@@ -320,9 +320,9 @@ static int with_wish(cnk_http_request *r, bool changes) {
         chronik_queue *queue = call->http.queue;
         const cnk_context *user = &call->http.caller.context;
         status = cnk_rest_call_begun(r, &call->http,
-                                     changes ? cnk_client_topic_alter_for(cnk_runtime_node(cnk_rest_of(r)->rt), user,
+                                     changes ? cnk_client_topic_alter_for(cnk_runtime_node(cnk_api_of(r)->rt), user,
                                                                           r->name, &w->options, queue, call)
-                                             : cnk_client_topic_create_for(cnk_runtime_node(cnk_rest_of(r)->rt), user,
+                                             : cnk_client_topic_create_for(cnk_runtime_node(cnk_api_of(r)->rt), user,
                                                                            w->topic, &w->options, queue, call));
     } else {
         cnk_rest_call_free(&call->http);
@@ -343,7 +343,7 @@ static int without_body(cnk_http_request *r, put_answer *put,
     topic_call *call = call_new(r, 200, put);
     if (!call) return cnk_http_refuse(r, 503, "out of memory");
     return cnk_rest_call_begun(
-        r, &call->http, ask(cnk_runtime_node(cnk_rest_of(r)->rt), r->name[0] ? r->name : NULL, call->http.queue, call));
+        r, &call->http, ask(cnk_runtime_node(cnk_api_of(r)->rt), r->name[0] ? r->name : NULL, call->http.queue, call));
 }
 
 int cnk_rest_topic_check_id(const cnk_http_request *r, const cnk_meta_topic *topic) {
@@ -365,26 +365,26 @@ int cnk_rest_topic_delete(cnk_http_request *r) {
     if (cnk_http_flag(r->query, "purge", &purge) != 0) return cnk_http_refuse(r, 400, "purge must be true or false");
 
     const cnk_meta_topic *topic =
-        cnk_meta_topic_by_name(cnk_shard_image(cnk_rest_of(r)->rt->shards[0].broker), r->name, strlen(r->name));
+        cnk_meta_topic_by_name(cnk_shard_image(cnk_api_of(r)->rt->shards[0].broker), r->name, strlen(r->name));
     const int status = cnk_rest_topic_check_id(r, topic);
     if (status != 200) return status;
     const cnk_uuid *id = topic && cnk_http_parameter(r->query, "id", value) ? &topic->id : NULL;
     topic_call *call = call_new(r, 200, put_gone);
     if (!call) return cnk_http_refuse(r, 503, "out of memory");
     cnk_context deleter = call->http.caller.context;
-    deleter.principal = cnk_text_of(cnk_rest_author(r));
+    deleter.principal = cnk_text_of(cnk_api_author(r));
     return cnk_rest_call_begun(r, &call->http,
-                               cnk_client_topic_delete_for(cnk_runtime_node(cnk_rest_of(r)->rt), &deleter, r->name, id,
+                               cnk_client_topic_delete_for(cnk_runtime_node(cnk_api_of(r)->rt), &deleter, r->name, id,
                                                            purge, call->http.queue, call));
 }
 
 static int describe_topic(chronik_node *node, const char *name, chronik_queue *queue, void *call) {
-    return cnk_client_topic_describe_for(node, &((rest_call *)call)->caller.context, CNK_REST_PATIENCE_MS, name, queue,
+    return cnk_client_topic_describe_for(node, &((rest_call *)call)->caller.context, CNK_API_PATIENCE_MS, name, queue,
                                          call);
 }
 
 static int describe_group(chronik_node *node, const char *name, chronik_queue *queue, void *call) {
-    return cnk_client_group_describe_for(node, &((rest_call *)call)->caller.context, CNK_REST_PATIENCE_MS, name, queue,
+    return cnk_client_group_describe_for(node, &((rest_call *)call)->caller.context, CNK_API_PATIENCE_MS, name, queue,
                                          call);
 }
 

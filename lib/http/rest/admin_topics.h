@@ -2,7 +2,7 @@
 #ifndef CNK_REST_ADMIN_TOPICS_H
 #define CNK_REST_ADMIN_TOPICS_H
 
-#include "http/rest/rest.h"
+#include "node/api/api.h"
 #include "platform/http/server.h"
 #include "replication/meta/meta.h"
 

@@ -10,35 +10,35 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "http/rest/access.h"
 #include "http/rest/admin.h"
 #include "http/rest/admin_acls.h"
 #include "http/rest/admin_clients.h"
 #include "http/rest/admin_compaction.h"
 #include "http/rest/admin_compat.h"
-#include "http/rest/admin_deleted.h"
-#include "http/rest/admin_encode.h"
 #include "http/rest/admin_erase.h"
 #include "http/rest/admin_groups.h"
-#include "http/rest/admin_links.h"
 #include "http/rest/admin_may_stop.h"
-#include "http/rest/admin_nodes.h"
 #include "http/rest/admin_partitions.h"
-#include "http/rest/admin_previews.h"
 #include "http/rest/admin_problems.h"
 #include "http/rest/admin_quotas.h"
 #include "http/rest/admin_records.h"
-#include "http/rest/admin_recover.h"
 #include "http/rest/admin_status.h"
 #include "http/rest/admin_topics.h"
-#include "http/rest/admin_users.h"
-#include "http/rest/call.h"
-#include "http/rest/rest.h"
-#include "http/rest/task.h"
-#include "http/rest/types.h"
+#include "links/routes/links.h"
+#include "node/api/access.h"
+#include "node/api/api.h"
+#include "node/api/events.h"
+#include "node/api/task.h"
+#include "node/api/types.h"
+#include "node/manage/deleted.h"
+#include "node/manage/nodes.h"
+#include "node/manage/previews.h"
+#include "node/manage/recover.h"
+#include "node/manage/users.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/server.h"
 #include "platform/http/text.h"
+#include "schemas/routes/encode.h"
 
 typedef struct route {
     const char *method, *path; /* {name} stands for one part of the path */
@@ -379,7 +379,7 @@ static void put_paths(cnk_writer *w, cnk_rest_route_source *source) {
 
 int cnk_rest_openapi(cnk_http_request *r, cnk_rest_route_source *more) {
     const char *why;
-    const int status = cnk_rest_admit(r, REST_AREA_OPENAPI, &why);
+    const int status = cnk_api_admit(r, API_AREA_OPENAPI, &why);
     if (status != 200) return cnk_http_refuse(r, status, why);
     cnk_json_object(r->body, NULL);
     cnk_json_string(r->body, "openapi", "3.0.3");
@@ -400,7 +400,7 @@ int cnk_rest_openapi(cnk_http_request *r, cnk_rest_route_source *more) {
                  "\"content\":{\"application/json\":{\"schema\":{\"type\":\"object\",\"required\":[\"error\"],"
                  "\"properties\":{\"error\":{\"type\":\"string\"}," MISSING "}}}}}}");
     cnk_json_key(r->body, "schemas");
-    cnk_rest_types_put(r->body);
+    cnk_api_types_put(r->body);
     cnk_json_object_end(r->body);
     cnk_json_object(r->body, "paths");
     put_paths(r->body, next_admin_route);
@@ -461,7 +461,7 @@ static bool is_misplaced(const cnk_http_request *r, const route *t, const char *
     if (!t->body || cnk_http_text_has(r->content, cnk_text_of(member))) return false;
     if (strncmp(t->body, BODY_HEAD, strlen(BODY_HEAD)) == 0) {
         const char *type = t->body + strlen(BODY_HEAD);
-        return cnk_rest_type_has_member((cnk_text){type, strcspn(type, "\"")}, name);
+        return cnk_api_type_has_member((cnk_text){type, strcspn(type, "\"")}, name);
     }
     for (const char *at = t->body; (at = strstr(at + 1, name));)
         if (at[-1] == '"' && strncmp(at + strlen(name), "\":{", 3) == 0) return true;
@@ -490,19 +490,18 @@ static int run_if_understood(cnk_http_request *r, const route *t) {
 static int run(cnk_http_request *r, const route *t) {
     const char *name = t->resource == CNK_RESOURCE_CLUSTER ? CNK_CLUSTER_NAME : r->name;
     /* Without ACLs every client of Kafka can make itself a user. That must not let a node in. */
-    if (changes_nodes(t) && r->principal && !cnk_rest_of(r)->rt->authorizer.enforced) {
-        cnk_rest_audit_request(r, "refused");
+    if (changes_nodes(t) && r->principal && !cnk_api_of(r)->rt->authorizer.enforced) {
+        cnk_api_audit_request(r, "refused");
         return cnk_http_refuse(r, 403,
                                "without an authorizer, a login may not change the nodes: send the key as X-API-Key");
     }
     r->route = t->path;
-    const int status = t->right == CNK_RIGHT_NONE || cnk_rest_authorize(r, t->right, t->resource, name)
-                           ? run_if_understood(r, t)
-                           : 403;
+    const int status =
+        t->right == CNK_RIGHT_NONE || cnk_api_authorize(r, t->right, t->resource, name) ? run_if_understood(r, t) : 403;
     if (status == 403)
         r->text = false;
     else if (is_audited(t) && (status == CNK_HTTP_LATER || status < 300))
-        cnk_rest_audit_request(r, "changed");
+        cnk_api_audit_request(r, "changed");
     return status;
 }
 
@@ -510,10 +509,10 @@ int cnk_rest_admin(cnk_http_request *r) {
     const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0;
     bool known = false;
     const char *why;
-    const int status = cnk_rest_admit(r, reads ? REST_AREA_ADMIN_READ : REST_AREA_ADMIN_CHANGE, &why);
-    if (status == 401 || status == 403) cnk_rest_audit_request(r, "refused");
+    const int status = cnk_api_admit(r, reads ? API_AREA_ADMIN_READ : API_AREA_ADMIN_CHANGE, &why);
+    if (status == 401 || status == 403) cnk_api_audit_request(r, "refused");
     if (status != 200) return cnk_http_refuse(r, status, why);
-    if (cnk_rest_of(r)->admin_count >= CNK_REST_WAITING_MAX) return cnk_http_refuse(r, 429, CNK_REST_TOO_MANY);
+    if (cnk_api_of(r)->admin_count >= CNK_API_WAITING_MAX) return cnk_http_refuse(r, 429, CNK_API_TOO_MANY);
     r->text = reads && cnk_http_wants_text(r->head);
     for (size_t i = 0; i < ROUTES; i++) {
         if (!match_route(r, &routes[i])) continue;

@@ -3,7 +3,7 @@
 #ifndef CNK_REST_ROUTES_H
 #define CNK_REST_ROUTES_H
 
-#include "http/rest/rest.h"
+#include "node/api/api.h"
 #include "platform/http/server.h"
 
 /* One route, as /openapi.json describes it. */

@@ -5,18 +5,18 @@
  * Owner: shard 0's thread. */
 #include <stdio.h>
 
-#include "http/rest/access.h"
-#include "http/rest/admin_deleted.h"
-#include "http/rest/admin_links.h"
-#include "http/rest/admin_nodes.h"
-#include "http/rest/admin_previews.h"
-#include "http/rest/admin_recover.h"
-#include "http/rest/admin_users.h"
-#include "http/rest/es.h"
 #include "http/rest/routes.h"
-#include "http/rest/sql.h"
+#include "links/routes/links.h"
 #include "node/absent/refuse.h"
+#include "node/api/access.h"
+#include "node/manage/deleted.h"
+#include "node/manage/nodes.h"
+#include "node/manage/previews.h"
+#include "node/manage/recover.h"
+#include "node/manage/users.h"
 #include "node/wiring/node.h"
+#include "search/elastic/info.h"
+#include "sql/routes/sql.h"
 
 #define USERS_PATH "/admin/users"
 
@@ -69,12 +69,12 @@ static int run_change(cnk_http_request *r) {
 
 static int change(cnk_http_request *r) {
     const char *why;
-    int status = cnk_rest_admit(r, REST_AREA_ADMIN_CHANGE, &why);
+    int status = cnk_api_admit(r, API_AREA_ADMIN_CHANGE, &why);
     if (status != 200) return cnk_http_refuse(r, status, why);
-    if (cnk_rest_of(r)->admin_count >= CNK_REST_WAITING_MAX) return cnk_http_refuse(r, 429, CNK_REST_TOO_MANY);
+    if (cnk_api_of(r)->admin_count >= CNK_API_WAITING_MAX) return cnk_http_refuse(r, 429, CNK_API_TOO_MANY);
     if ((status = run_undo(r)) != CNK_HTTP_ELSEWHERE) return status;
     status = run_change(r);
-    if (!is_get(r) && (status == CNK_HTTP_LATER || status < 300)) cnk_rest_audit_request(r, "changed");
+    if (!is_get(r) && (status == CNK_HTTP_LATER || status < 300)) cnk_api_audit_request(r, "changed");
     return status;
 }
 

@@ -1,9 +1,9 @@
 /* Stands in for links, after `configure --without-links`. The broker still guards the topics that a full build has linked. */
 #include <chronik/link.h>
 
-#include "http/rest/admin_links.h"
 #include "links/link/commands.h"
 #include "links/link/links.h"
+#include "links/routes/links.h"
 #include "node/absent/refuse.h"
 #include "node/client/call.h"
 #include "platform/base/error.h"

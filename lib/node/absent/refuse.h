@@ -2,13 +2,13 @@
 #ifndef CNK_ABSENT_REFUSE_H
 #define CNK_ABSENT_REFUSE_H
 
-#include "http/rest/host_request.h"
+#include "node/api/host_request.h"
 #include "platform/base/parts.h"
 #include "platform/http/text.h"
 
 /* Returns 501. A C call that has made the request gets EUNSUPPORTED. */
 static inline int cnk_absent_refuse(cnk_http_request *r, cnk_part part) {
-    cnk_rest_host_cause(r->waiter, CHRONIK_EUNSUPPORTED);
+    cnk_api_host_cause(r->waiter, CHRONIK_EUNSUPPORTED);
     return cnk_http_refuse(r, 501, cnk_part_refusal(part));
 }
 

@@ -5,11 +5,11 @@
 #include <chronik/admin.h>
 
 #include "http/gateway/gateway.h"
-#include "http/rest/admin_encode.h"
-#include "http/rest/registry.h"
 #include "node/absent/refuse.h"
 #include "platform/base/error.h"
 #include "schemas/decode/guard.h"
+#include "schemas/routes/encode.h"
+#include "schemas/routes/registry.h"
 
 int chronik_schemas_check_move(const chronik_record *(*next)(void *arg),
                                void (*finding)(void *arg, const char *subject, int32_t version, const char *text),

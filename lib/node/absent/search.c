@@ -1,10 +1,10 @@
 /* Stands in for searches, the indexer and Elasticsearch's API, after `configure --without-search`. Nobody reads or deletes the
  * splits that a full build has left. */
 #include "http/gateway/handlers.h"
-#include "http/rest/es.h"
-#include "http/rest/es_write.h"
 #include "node/absent/refuse.h"
 #include "schemas/decode/guard.h"
+#include "search/elastic/info.h"
+#include "search/elastic/write.h"
 #include "search/indexer/copy_send.h"
 #include "search/indexer/erase.h"
 #include "search/indexer/lookup.h"
@@ -14,11 +14,11 @@
 
 /* ---- HTTP, and chronik_search --------------------------------------------------------------------------------------- */
 
-const cnk_gateway_handler cnk_gateway_bulk_handler = {0}; /* cnk_gateway_admit refuses its requests */
+const cnk_api_handler cnk_gateway_bulk_handler = {0}; /* cnk_gateway_admit refuses its requests */
 
-bool cnk_rest_es_has(const cnk_http_request *r) { return (void)r, false; }
-int32_t cnk_rest_es_key_partitions(const cnk_meta_topic *topic) { return topic->partition_count; }
-void cnk_rest_es_style(cnk_http_request *r) { (void)r; }
+bool cnk_elastic_has(const cnk_http_request *r) { return (void)r, false; }
+int32_t cnk_elastic_key_partitions(const cnk_meta_topic *topic) { return topic->partition_count; }
+void cnk_elastic_style(cnk_http_request *r) { (void)r; }
 
 /* Any other path may name an index. */
 int cnk_rest_es(cnk_http_request *r) {

@@ -1,12 +1,12 @@
 /* Stands in for SQL, views and PostgreSQL's port, after `configure --without-sql`. A view's topic stays as it is. */
 #include <chronik/sql.h>
 
-#include "http/rest/sql.h"
 #include "node/absent/refuse.h"
 #include "platform/base/error.h"
 #include "sql/executor/metrics.h"
 #include "sql/executor/scratch.h"
 #include "sql/pgwire/pgwire.h"
+#include "sql/routes/sql.h"
 #include "sql/view/views.h"
 
 /* ---- chronik/sql.h -------------------------------------------------------------------------------------------------- */
@@ -86,5 +86,5 @@ void cnk_views_stop(cnk_views *views) { (void)views; }
 void cnk_views_close(cnk_views *views) { (void)views; }
 void cnk_views_metrics_put(const cnk_views *views, cnk_writer *to) { (void)views, (void)to; }
 
-void cnk_pgwire_init(cnk_pgwire *port, cnk_rest *rest) { (void)port, (void)rest; }
+void cnk_pgwire_init(cnk_pgwire *port, cnk_api *rest) { (void)port, (void)rest; }
 void cnk_pgwire_stop(cnk_pgwire *port) { (void)port; }

@@ -17,15 +17,11 @@
 
 #include "http/console/console.h"
 #include "http/gateway/gateway.h"
-#include "http/rest/access.h"
-#include "http/rest/admin_recover.h"
-#include "http/rest/es.h"
-#include "http/rest/es_search.h"
-#include "http/rest/login.h"
-#include "http/rest/missing.h"
-#include "http/rest/registry.h"
 #include "http/rest/routes.h"
-#include "http/rest/sql.h"
+#include "node/api/access.h"
+#include "node/api/login.h"
+#include "node/api/missing.h"
+#include "node/manage/recover.h"
 #include "node/runtime/disk_status.h"
 #include "node/runtime/runtime.h"
 #include "node/runtime/state.h"
@@ -37,9 +33,13 @@
 #include "platform/http/server.h"
 #include "platform/http/text.h"
 #include "platform/trace/trace.h"
+#include "schemas/routes/registry.h"
+#include "search/elastic/info.h"
+#include "search/elastic/search.h"
+#include "sql/routes/sql.h"
 
 typedef struct request_state { /* cnk_http_state */
-    rest_login login;
+    api_login login;
     bool login_begun;
     bool is_gateway;
 } request_state;
@@ -84,12 +84,12 @@ static int put_caught_up(chronik_node *node, cnk_http_request *r) {
 static int put_metrics(chronik_node *node, cnk_http_request *r) {
     if (!cnk_conf_bool(node->rt.conf, CNK_CONF_METRICS_OPEN)) {
         const char *why;
-        const int status = cnk_rest_admit(r, REST_AREA_METRICS, &why);
+        const int status = cnk_api_admit(r, API_AREA_METRICS, &why);
         if (status != 200) return cnk_http_refuse(r, status, why);
-        if (!cnk_rest_authorize(r, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_CLUSTER, CNK_CLUSTER_NAME)) return 403;
+        if (!cnk_api_authorize(r, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_CLUSTER, CNK_CLUSTER_NAME)) return 403;
     }
     r->type = "text/plain; version=0.0.4; charset=utf-8";
-    cnk_rest_name_node(r);
+    cnk_api_name_node(r);
     cnk_telemetry_metrics_put(&node->telemetry, r->body);
     return 200;
 }
@@ -172,8 +172,8 @@ void cnk_node_http_style(void *node, cnk_http_request *r) {
         cnk_gateway_style(r);
     else if (is_registry_port(r) || cnk_rest_registry_has(r))
         cnk_rest_registry_style(r);
-    else if (cnk_rest_es_has(r))
-        cnk_rest_es_style(r);
+    else if (cnk_elastic_has(r))
+        cnk_elastic_style(r);
 }
 
 /* A node that was never ready serves on shard 0 only. */
@@ -191,7 +191,7 @@ static unsigned classify(void *arg, const cnk_http_request *r) {
 /* Some clients log in only when asked to. The page always sends X-API-Key, so that the browser opens no dialog over its form. */
 static const char *challenge(const chronik_node *node, const cnk_http_request *r) {
     const char *key;
-    const bool basic = cnk_rest_meets_passwords(r) && cnk_http_header(r->head, "X-API-Key", &key) == SIZE_MAX;
+    const bool basic = cnk_api_meets_passwords(r) && cnk_http_header(r->head, "X-API-Key", &key) == SIZE_MAX;
     if (node->transport.provider_count == 0) return basic ? BASIC : NULL;
     return basic ? BASIC BEARER : BEARER;
 }
@@ -219,14 +219,14 @@ static int admit(chronik_node *node, cnk_http_request *r) {
         status = cnk_gateway_events_put_off(r, cnk_gateway_admit(r));
     else if (state->is_gateway)
         status = was_ready(node) ? cnk_gateway_admit(r) : refuse_unready(r);
-    else if (r->login_refused && cnk_http_expects_continue(r->waiter) && !cnk_rest_shows_key(r))
+    else if (r->login_refused && cnk_http_expects_continue(r->waiter) && !cnk_api_shows_key(r))
         status = cnk_http_refuse(r, 401, r->login_refused);
     if (status == 401) r->headers = challenge(node, r);
     return status ? status : CNK_HTTP_GO_ON;
 }
 
-static void on_login(rest_login *login) { cnk_http_resume(login->request->waiter); }
-static void on_login_cancel(void *login) { cnk_rest_login_cancel(login); }
+static void on_login(api_login *login) { cnk_http_resume(login->request->waiter); }
+static void on_login_cancel(void *login) { cnk_api_login_cancel(login); }
 
 /* A login belongs to its request, since a proxy sends many users' requests through one connection. */
 static int on_head(void *arg, cnk_http_request *r) {
@@ -238,7 +238,7 @@ static int on_head(void *arg, cnk_http_request *r) {
     state->login_begun = true;
     r->takes_cookie = !state->is_gateway;
     state->login.done = on_login;
-    if (!cnk_rest_login_begin(&state->login, r)) return admit(node, r);
+    if (!cnk_api_login_begin(&state->login, r)) return admit(node, r);
     cnk_http_on_cancel(r->waiter, on_login_cancel, &state->login);
     return CNK_HTTP_LATER;
 }

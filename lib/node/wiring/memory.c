@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "http/console/console.h"
-#include "http/rest/rest.h"
+#include "node/api/api.h"
 #include "node/client/call.h"
 #include "node/runtime/config.h"
 #include "node/runtime/queue.h"
@@ -105,12 +105,12 @@ static void wire(chronik_node *node) {
                                       .searches = &node->searches,
                                       .executor = &node->executor,
                                       .views = &node->views};
-    node->rest = (cnk_rest){.rt = rt,
-                            .transport = transport,
-                            .searches = &node->searches,
-                            .executor = &node->executor,
-                            .views = &node->views,
-                            .grow = cnk_node_grow};
+    node->rest = (cnk_api){.rt = rt,
+                           .transport = transport,
+                           .searches = &node->searches,
+                           .executor = &node->executor,
+                           .views = &node->views,
+                           .grow = cnk_node_grow};
     cnk_pgwire_init(&node->pgwire, &node->rest);
 }
 

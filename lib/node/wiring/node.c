@@ -18,8 +18,8 @@
 
 #include <chronik/io_posix.h>
 
-#include "http/rest/access.h"
-#include "http/rest/login.h"
+#include "node/api/access.h"
+#include "node/api/login.h"
 #include "node/client/call_fetch.h"
 #include "node/datadir/expected.h"
 #include "node/datadir/identity.h"
@@ -203,7 +203,7 @@ static int take_world(chronik_node *node, chronik_error *err) {
                         cnk_conf_text(c, CNK_CONF_NODE_ROLE));
     rc = cnk_transport_listen(&node->transport, err);
     const bool needs_key = cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE) || cnk_conf_is_set(c, CNK_CONF_SQL_PORT);
-    if (!rc && needs_key && cnk_rest_admin_key(&node->rest, &why))
+    if (!rc && needs_key && cnk_api_admin_key(&node->rest, &why))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "%s: without a key nothing can be changed over HTTP", why.text);
     return rc;
 }
@@ -228,7 +228,7 @@ static void close_world(chronik_node *node) {
     if (node->lock) node->rt.io->disk_ops->close(node->rt.io->disk, node->lock);
     node->lock = node->wal_lock = NULL;
     node->transport.listener_count = 0;
-    cnk_rest_logins_free(&node->rest);
+    cnk_api_logins_free(&node->rest);
     cnk_transport_security_close(&node->transport);
     cnk_io_gate_free(node->world);
     for (size_t i = 0; node->host_loops && i < node->rt.shard_count; i++)

@@ -7,7 +7,7 @@
 #include <chronik/node_loop.h>
 
 #include "http/console/console.h"
-#include "http/rest/rest.h"
+#include "node/api/api.h"
 #include "node/client/client.h"
 #include "node/runtime/guards.h"
 #include "node/runtime/runtime.h"
@@ -54,7 +54,7 @@ struct chronik_node {
     cnk_views views;
     size_t index_descriptors;
     cnk_telemetry telemetry;
-    cnk_rest rest;
+    cnk_api rest;
     cnk_console console;
     cnk_pgwire pgwire;
     struct node_sweep *sweep; /* tokens.c's; NULL: there are no delegation tokens */

@@ -51,7 +51,7 @@ static const struct {
     {"version", "false"},
     {"version_type", "internal"},
     {"wait_for_active_shards", "1"},
-    /* rest/es_shape.c applies these to the finished answer. */
+    /* elastic/shape.c applies these to the finished answer. */
     {"filter_path", "*"},
     {"pretty", "*"},
 };

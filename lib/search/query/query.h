@@ -2,17 +2,17 @@
 #ifndef CNK_QUERY_QUERY_H
 #define CNK_QUERY_QUERY_H
 
+#include "broker/service/bounds.h"
+#include "broker/service/scan.h"
+#include "node/runtime/caller.h"
+#include "node/runtime/runtime.h"
 #include "platform/base/map.h"
 #include "platform/base/mem.h"
 #include "replication/cluster/cluster.h"
 #include "schemas/decode/decoder.h"
 #include "search/indexer/indexer.h"
-#include "broker/service/bounds.h"
-#include "broker/service/scan.h"
-#include "search/query/names.h"
-#include "node/runtime/caller.h"
-#include "node/runtime/runtime.h"
 #include "search/match/search.h"
+#include "search/query/names.h"
 
 enum {
     SEARCHES_RUNNING_MAX = 4,     /* the others wait for their turn */
@@ -259,7 +259,7 @@ typedef struct search_memory { /* reserve.c */
     uint64_t earlier_bytes;  /* of the responses before it, in an _msearch */
 } search_memory;
 
-typedef struct search_many search_many; /* rest/es_msearch.c */
+typedef struct search_many search_many; /* elastic/msearch.c */
 
 enum {
     SOURCE_TOPIC = 1,

@@ -244,7 +244,7 @@ static void on_accept(void *arg, int fd, const chronik_address *peer) {
         close_now(c);
 }
 
-void cnk_pgwire_init(cnk_pgwire *port, cnk_rest *rest) {
+void cnk_pgwire_init(cnk_pgwire *port, cnk_api *rest) {
     *port = (cnk_pgwire){.rest = rest};
     cnk_list_init(&port->strangers);
     cnk_list_init(&port->sessions);

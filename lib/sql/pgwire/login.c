@@ -1,4 +1,4 @@
-/* The client becomes a request that rest/access.c and rest/login.c judge, so both doors admit the same users. Only SCRAM's
+/* The client becomes a request that api/access.c and api/login.c judge, so both doors admit the same users. Only SCRAM's
  * exchange happens here.
  *
  * The question for a password never depends on whether its user exists. A request to /_sql logs in each time, so a session's
@@ -9,7 +9,7 @@
 #include <stdio.h>
 
 #include "broker/auth/users.h"
-#include "http/rest/access.h"
+#include "node/api/access.h"
 #include "node/transport/listener_security.h"
 #include "platform/base/ascii.h"
 #include "platform/base/base64.h"
@@ -55,7 +55,7 @@ static void forget_secrets(pgwire_login *l) {
 }
 
 void cnk_pgwire_login_free(pgwire_connection *c) {
-    cnk_rest_login_cancel(&c->login.check);
+    cnk_api_login_cancel(&c->login.check);
     forget_secrets(&c->login);
 }
 
@@ -109,8 +109,8 @@ static int status_of(pgwire_connection *c) {
     const char *why;
     if (l->has_password && !has_same_credential(c)) l->check.principal[0] = '\0';
     l->request.principal = l->check.principal[0] ? l->check.principal : NULL;
-    l->is_key = !l->request.principal && cnk_rest_shows_key(&l->request);
-    const int status = cnk_rest_admit(&l->request, REST_AREA_MESSAGES, &why);
+    l->is_key = !l->request.principal && cnk_api_shows_key(&l->request);
+    const int status = cnk_api_admit(&l->request, API_AREA_MESSAGES, &why);
     return status == 200 && (l->head || l->has_password) && !l->request.principal && !l->is_key ? 401 : status;
 }
 
@@ -134,8 +134,8 @@ static void conclude(pgwire_connection *c) {
     }
 }
 
-/* rest/login.c is in the middle of its list, so the connection goes on in a later turn of the loop. */
-static void on_checked(rest_login *check) {
+/* api/login.c is in the middle of its list, so the connection goes on in a later turn of the loop. */
+static void on_checked(api_login *check) {
     pgwire_connection *c = CNK_CONTAINER(check, pgwire_connection, login.check);
     const chronik_loop *loop = cnk_pgwire_loop(c);
     if (c->phase == PGWIRE_CHECKING) c->phase = PGWIRE_CHECKED;
@@ -144,8 +144,8 @@ static void on_checked(rest_login *check) {
 
 static void check(pgwire_connection *c) {
     pgwire_login *l = &c->login;
-    l->check = (rest_login){.done = on_checked};
-    c->phase = cnk_rest_login_begin(&l->check, &l->request) ? PGWIRE_CHECKING : PGWIRE_CHECKED;
+    l->check = (api_login){.done = on_checked};
+    c->phase = cnk_api_login_begin(&l->check, &l->request) ? PGWIRE_CHECKING : PGWIRE_CHECKED;
 }
 
 bool cnk_pgwire_login_go_on(pgwire_connection *c) {
@@ -329,8 +329,8 @@ static bool read_startup(pgwire_connection *c, const pgwire_message *m) {
 
 static void ask(pgwire_connection *c) {
     const pgwire_login *l = &c->login;
-    const bool is_private = c->secure || cnk_rest_is_loopback(&c->peer);
-    const bool has_scram = cnk_rest_has_passwords(c->port->rest) && has_mechanism(c, CNK_SCRAM_SHA_256);
+    const bool is_private = c->secure || cnk_api_is_loopback(&c->peer);
+    const bool has_scram = cnk_api_has_passwords(c->port->rest) && has_mechanism(c, CNK_SCRAM_SHA_256);
     const bool is_no_user = strcmp(l->user, "key") == 0 || strcmp(l->user, "token") == 0;
     if (!is_private && cnk_net_tls_has(c->port->rest->transport->certificates, CNK_NET_TLS_CLIENTS)) {
         refuse(c, "28000", "a login from another machine needs TLS: set sslmode=verify-full");

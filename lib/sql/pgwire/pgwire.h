@@ -2,10 +2,10 @@
 #ifndef CNK_PGWIRE_PGWIRE_H
 #define CNK_PGWIRE_PGWIRE_H
 
-#include "http/rest/rest.h"
+#include "node/api/api.h"
 
 typedef struct cnk_pgwire {
-    cnk_rest *rest;     /* has the logins, the executor and the transport */
+    cnk_api *rest;      /* has the logins, the executor and the transport */
     cnk_list strangers; /* connections before their login, the oldest first */
     cnk_list sessions;
     size_t stranger_count;
@@ -14,7 +14,7 @@ typedef struct cnk_pgwire {
 
 /* Initializes the service, and registers it with the transport for the connections of sql.port. It allocates
  * nothing. */
-void cnk_pgwire_init(cnk_pgwire *port, cnk_rest *rest);
+void cnk_pgwire_init(cnk_pgwire *port, cnk_api *rest);
 /* Closes all connections. Their statements end with the executor's stop. */
 void cnk_pgwire_stop(cnk_pgwire *port);
 

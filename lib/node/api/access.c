@@ -1,0 +1,451 @@
+/* Who may ask over HTTP.
+ *
+ * Whoever shows the key may do everything. A user who logs in (login.c) may do what the ACLs allow, by the strictest options of any node
+ * (runtime/guards.c). Without either:
+ *
+ *     paths                       open to                                          until there is
+ *     /metrics, /openapi.json     everybody                                        a user, or an authorizer; but see metrics.open
+ *     searches, the page's data   this machine, or everybody with http.open=true   a user, an authorizer, or admin.api.key
+ *     reading below /admin        this machine                                     a user, or an authorizer
+ *     producing, jobs             this machine, or all with http.open.write=true   a user, an authorizer, or admin.api.key
+ *     changes                     nobody
+ *
+ * The key is admin.api.key; where that is not set, the file admin.key in the data directory, which the first start makes. It is shown as
+ * `X-API-Key: KEY`, as `Authorization: Bearer KEY`, or as Basic's password, which is all that most log shippers can send.
+ * Elasticsearch's clients send `Authorization: ApiKey`, with the key itself or with a pair like Basic's.
+ * Such a request has the file read again, once a second at most, so a new key counts at once.
+ *
+ * The console's cookie (session.c) counts as the key or the login for which it was given.
+ *
+ * The host program (chronik/admin.h) counts as showing the key, or as the user that it names.
+ *
+ * A request is from this machine if its Host is, too, and no proxy has passed it on: behind a proxy everybody looks local, and a page from
+ * elsewhere may have its name lead here. A page from elsewhere may not ask, whatever it shows: GET changes nothing, and a foreign Origin is
+ * refused, so no page that an administrator looks at can use his rights.
+ *
+ * Owner: the request's shard. The key is there before any loop runs; then shard 0 changes it, under the runtime's mutex. */
+#include "node/api/access.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include <mbedtls/base64.h>
+
+#include "broker/auth/bugs.h"
+#include "node/api/api.h"
+#include "node/api/session.h"
+#include "node/client/call.h"
+#include "node/manage/recover.h"
+#include "node/runtime/caller.h"
+#include "node/runtime/guards.h"
+#include "node/runtime/runtime.h"
+#include "node/runtime/state.h"
+#include "platform/base/ascii.h"
+#include "platform/conf/listener_options.h"
+#include "platform/http/server.h"
+#include "platform/http/text.h"
+
+enum { KEY_BYTES = 24, ADMIN_KEY_BYTES = sizeof((cnk_api *)0)->admin_key, PATH_BYTES = 4200 };
+enum { KEY_FRESH_NS = 1000000000, KEY_WAIT_NS = 500000000 };
+
+/* ---- the key ------------------------------------------------------------------------------------------------------ */
+
+typedef struct api_key_read {
+    chronik_job job;
+    cnk_api *rest;
+    int code;
+    char key[ADMIN_KEY_BYTES];
+} api_key_read;
+
+static void key_path(const cnk_api *rest, char ret_path[PATH_BYTES]) {
+    snprintf(ret_path, PATH_BYTES, "%s/admin.key", cnk_conf_text(rest->rt->conf, CNK_CONF_DATA_DIR));
+}
+
+static int read_key(const chronik_io *io, const char *path, char ret_key[ADMIN_KEY_BYTES]) {
+    chronik_file *file = NULL;
+    int rc = io->disk_ops->open(io->disk, path, CHRONIK_OPEN_READ, NULL, &file);
+    if (rc) return rc;
+    const int64_t n = io->disk_ops->read(io->disk, file, ret_key, ADMIN_KEY_BYTES - 1, 0, NULL);
+    io->disk_ops->close(io->disk, file);
+    if (n < 0) return (int)n;
+    ret_key[n] = '\0';
+    ret_key[strcspn(ret_key, "\r\n")] = '\0';
+    return ret_key[0] ? 0 : CHRONIK_ENOTFOUND;
+}
+
+static int make_key(cnk_api *rest, const char *path, chronik_error *err) {
+    const chronik_io *io = rest->rt->io;
+    chronik_file *file = NULL;
+    uint8_t random[KEY_BYTES];
+    char text[2 * KEY_BYTES + 2];
+    io->entropy(io->entropy_self, random, sizeof random);
+    for (int i = 0; i < KEY_BYTES; i++) snprintf(text + 2 * i, 3, "%02x", random[i]);
+    memcpy(text + 2 * KEY_BYTES, "\n", 2);
+    int rc =
+        io->disk_ops->open(io->disk, path, CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_PRIVATE, err, &file);
+    if (rc) return rc;
+    struct iovec iov = {text, 2 * KEY_BYTES + 1};
+    rc = io->disk_ops->write(io->disk, file, &iov, 1, 0, err);
+    io->disk_ops->close(io->disk, file); /* one that a crash loses is made again */
+    if (rc == 0) snprintf(rest->admin_key, sizeof rest->admin_key, "%.*s", 2 * KEY_BYTES, text);
+    return rc;
+}
+
+/* A key that the option has replaced must not work again when the option is lost. The option may have been read from the file. */
+static void delete_replaced_key(const cnk_api *rest, const char *path) {
+    const chronik_io *io = rest->rt->io;
+    char key[ADMIN_KEY_BYTES];
+    const int rc = read_key(io, path, key);
+    const bool replaced = rc != CHRONIK_ENOTFOUND && (rc || strcmp(key, rest->admin_key) != 0);
+    cnk_wipe(key, sizeof key);
+    if (!replaced) return;
+    if (io->disk_ops->unlink(io->disk, path, NULL) == 0)
+        cnk_runtime_log(rest->rt, CHRONIK_LOG_INFO,
+                        "admin.api.key replaces the key in admin.key, so that file is deleted");
+    else
+        cnk_runtime_log(rest->rt, CHRONIK_LOG_WARN,
+                        "the key in admin.key works again in a start without admin.api.key: delete that file");
+}
+
+int cnk_api_admin_key(cnk_api *rest, chronik_error *err) {
+    char path[PATH_BYTES];
+    snprintf(rest->admin_key, sizeof rest->admin_key, "%s", cnk_conf_text(rest->rt->conf, CNK_CONF_ADMIN_API_KEY));
+    key_path(rest, path);
+    if (rest->admin_key[0]) {
+        delete_replaced_key(rest, path);
+        return 0;
+    }
+    const int rc = read_key(rest->rt->io, path, rest->admin_key);
+    return rc == CHRONIK_ENOTFOUND ? make_key(rest, path, err) : rc;
+}
+
+static int64_t read_again(chronik_job *job) {
+    api_key_read *k = CNK_CONTAINER(job, api_key_read, job);
+    char path[PATH_BYTES];
+    key_path(k->rest, path);
+    k->code = read_key(k->rest->rt->io, path, k->key);
+    return CHRONIK_JOB_DONE;
+}
+
+/* The last key stays if the file fails, because a node with a broken disk must still obey its administrator. */
+static void on_read_again(chronik_job *job) {
+    api_key_read *k = CNK_CONTAINER(job, api_key_read, job);
+    cnk_api *rest = k->rest;
+    if (k->code && !rest->key_unreadable && rest->admin_key[0])
+        cnk_runtime_log(rest->rt, CHRONIK_LOG_WARN,
+                        "admin.key is missing, empty or unreadable, so the last key stays valid. To revoke it, write "
+                        "a new key into that file");
+    rest->key_unreadable = k->code != 0;
+    pthread_mutex_lock(&rest->rt->mutex);
+    if (!k->code) memcpy(rest->admin_key, k->key, sizeof k->key);
+    rest->key_read = NULL;
+    pthread_mutex_unlock(&rest->rt->mutex);
+    cnk_wipe(k, sizeof *k);
+    cnk_free(k);
+    atomic_fetch_sub(&rest->rt->calls_open, 1); /* a stop has waited for it */
+}
+
+static bool may_show_key(const char *head) {
+    const char *text = NULL;
+    size_t len = cnk_http_header(head, "X-API-Key", &text);
+    if (len != SIZE_MAX && len > 0) return true;
+    len = cnk_http_header(head, "Authorization", &text);
+    if (len != SIZE_MAX && len > 6 && strncasecmp(text, "Basic ", 6) == 0) return true;
+    if (len != SIZE_MAX && len > 7 && strncasecmp(text, "ApiKey ", 7) == 0) return true;
+    return len != SIZE_MAX && len > 7 && len < 7 + ADMIN_KEY_BYTES && strncasecmp(text, "Bearer ", 7) == 0;
+}
+
+static uint64_t now_on(const cnk_api *rest, size_t shard) {
+    const chronik_loop *loop = rest->rt->shards[shard].loop;
+    return loop->ops->now_ns(loop->self);
+}
+
+static void read_if_old(cnk_api *rest, uint64_t now_ns) {
+    cnk_runtime *rt = rest->rt;
+    api_key_read *k = NULL;
+    pthread_mutex_lock(&rt->mutex);
+    const bool is_old = !rest->key_read_ns || now_ns >= rest->key_read_ns + KEY_FRESH_NS;
+    if (is_old && !rest->key_read && atomic_load(&rt->state) <= CNK_RUNTIME_READY)
+        k = rest->key_read = cnk_calloc(1, sizeof *k);
+    if (k) rest->key_read_ns = now_ns;
+    pthread_mutex_unlock(&rt->mutex);
+    if (!k) return;
+    k->job = (chronik_job){.loop = rt->shards[0].loop, .step = read_again, .done = on_read_again};
+    k->rest = rest;
+    atomic_fetch_add(&rt->calls_open, 1);
+    rt->io->jobs_ops->submit(rt->io->jobs, CHRONIK_LANE_READ, &k->job);
+}
+
+bool cnk_api_admin_key_refresh(const cnk_http_request *r) {
+    cnk_api *rest = cnk_api_of(r);
+    if (cnk_conf_text(rest->rt->conf, CNK_CONF_ADMIN_API_KEY)[0]) return false;
+    if (!may_show_key(r->head) && !cnk_api_session_is_offered(r)) return false;
+    read_if_old(rest, now_on(rest, r->shard));
+    return cnk_api_admin_key_is_awaited(rest, r->shard);
+}
+
+bool cnk_api_admin_key_is_awaited(const cnk_api *rest, size_t shard) {
+    const uint64_t now_ns = now_on(rest, shard);
+    pthread_mutex_lock(&rest->rt->mutex);
+    const bool is_awaited = rest->key_read && now_ns < rest->key_read_ns + KEY_WAIT_NS;
+    pthread_mutex_unlock(&rest->rt->mutex);
+    return is_awaited;
+}
+
+/* Takes as long for every key of a length. */
+static bool is_key(const cnk_api *rest, const char *text, size_t len) {
+    if (len == SIZE_MAX || len == 0) return false;
+    pthread_mutex_lock(&rest->rt->mutex);
+    const bool is_same = len == strlen(rest->admin_key) && cnk_same_secret(text, rest->admin_key, len);
+    pthread_mutex_unlock(&rest->rt->mutex);
+    return is_same;
+}
+
+/* A user's name makes the pair a login. So a user whose password equals the key still has only that user's rights. */
+static bool is_key_as_password(const cnk_http_request *r, cnk_text base64) {
+    const cnk_api *rest = cnk_api_of(r);
+    char pair[CNK_USER_BYTES_MAX + 1 + ADMIN_KEY_BYTES];
+    size_t len = 0;
+    if (mbedtls_base64_decode((uint8_t *)pair, sizeof pair, &len, (const uint8_t *)base64.p, base64.len)) return false;
+    const char *colon = memchr(pair, ':', len);
+    const cnk_text name = {pair, colon ? (size_t)(colon - pair) : 0};
+    const bool shows = colon && is_key(rest, colon + 1, len - name.len - 1) &&
+                       !cnk_users_find(rest->transport->users, name, CNK_PLAIN) &&
+                       !cnk_meta_user_find(cnk_shard_image(rest->rt->shards[r->shard].broker), name, CNK_PLAIN);
+    cnk_wipe(pair, len);
+    return shows;
+}
+
+bool cnk_api_shows_key(const cnk_http_request *r) {
+    const char *text = NULL;
+    size_t len = cnk_http_header(r->head, "X-API-Key", &text);
+    if (r->from_host || is_key(cnk_api_of(r), text, len)) return true;
+    if (cnk_api_session_of(r).kind == API_SESSION_KEY) return true;
+    len = cnk_http_header(r->head, "Authorization", &text);
+    if (len != SIZE_MAX && len > 6 && strncasecmp(text, "Basic ", 6) == 0)
+        return is_key_as_password(r, (cnk_text){text + 6, len - 6});
+    if (len != SIZE_MAX && len > 7 && strncasecmp(text, "ApiKey ", 7) == 0)
+        return is_key(cnk_api_of(r), text + 7, len - 7) || is_key_as_password(r, (cnk_text){text + 7, len - 7});
+    return len != SIZE_MAX && len > 7 && strncasecmp(text, "Bearer ", 7) == 0 &&
+           is_key(cnk_api_of(r), text + 7, len - 7);
+}
+
+/* ---- where it comes from ------------------------------------------------------------------------------------------ */
+
+static bool is_loopback(const char *host, size_t len) {
+    static const char *const names[] = {"localhost", "::1", "[::1]", "::ffff:127.0.0.1"};
+    if (len > 4 && strncmp(host, "127.", 4) == 0 && strspn(host, "0123456789.") >= len) return true;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        if (strlen(names[i]) == len && strncasecmp(host, names[i], len) == 0) return true;
+    return false;
+}
+
+/* The host of host:port. */
+static size_t host_of(const char *text, size_t len) {
+    const char *end = text[0] == '[' ? memchr(text, ']', len) : memchr(text, ':', len);
+    return end ? (size_t)(end - text) + (text[0] == '[') : len;
+}
+
+static bool is_http_1_0(const char *head) {
+    const size_t len = strcspn(head, "\r\n");
+    return len >= 8 && memcmp(head + len - 8, "HTTP/1.0", 8) == 0;
+}
+
+/* By default nginx names no client. But it speaks HTTP/1.0 and adds Connection: close, which that version does not need. */
+static bool seems_from_nginx(const char *head) {
+    cnk_text value = {NULL, 0};
+    value.len = cnk_http_header(head, "Connection", &value.p);
+    return value.p && cnk_text_is(value, "close") && is_http_1_0(head);
+}
+
+static bool is_passed_on(const char *head) {
+    static const char *const names[] = {"Forwarded:", "X-Forwarded-", "X-Real-IP:", "Via:"};
+    for (const char *line = strchr(head, '\n'); line; line = strchr(line + 1, '\n'))
+        for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+            if (strncasecmp(line + 1, names[i], strlen(names[i])) == 0) return true;
+    return false;
+}
+
+bool cnk_api_is_loopback(const chronik_address *peer) { return is_loopback(peer->host, strlen(peer->host)); }
+
+static bool is_local(const cnk_http_request *r) {
+    const char *text = NULL;
+    const size_t len = cnk_http_header(r->head, "Host", &text);
+    return cnk_api_is_loopback(r->peer) && len != SIZE_MAX && is_loopback(text, host_of(text, len)) &&
+           !is_passed_on(r->head) && !seems_from_nginx(r->head);
+}
+
+/* Only a browser sets this header, and it knows the address that it has asked. */
+static bool says_same_origin(const cnk_http_request *r) {
+    cnk_text site = {NULL, 0};
+    site.len = cnk_http_header(r->head, "Sec-Fetch-Site", &site.p);
+    return site.p && cnk_text_is(site, "same-origin");
+}
+
+/* A browser names the page that asks. A proxy may have dropped the port from Host, as nginx's $host does. */
+static bool is_foreign(const cnk_http_request *r) {
+    const char *origin = NULL, *host = NULL;
+    const size_t len = cnk_http_header(r->head, "Origin", &origin), host_len = cnk_http_header(r->head, "Host", &host);
+    const char *at = len == SIZE_MAX ? NULL : memchr(origin, '/', len);
+    if (len == SIZE_MAX) return false;
+    if (!at || host_len == SIZE_MAX || len < (size_t)(at + 2 - origin)) return true;
+    const size_t page_len = len - (size_t)(at + 2 - origin);
+    const bool lacks_port = page_len > host_len && host_of(at + 2, page_len) == host_len && says_same_origin(r);
+    return (page_len != host_len && !lacks_port) || strncasecmp(at + 2, host, host_len) != 0;
+}
+
+bool cnk_api_is_from_page(const cnk_http_request *r) {
+    cnk_text site = {NULL, 0};
+    const char *page;
+    if (cnk_http_header(r->head, "X-Chronik-Page", &page) == SIZE_MAX) return false;
+    site.len = cnk_http_header(r->head, "Sec-Fetch-Site", &site.p);
+    return !is_foreign(r) && (!site.p || cnk_text_is(site, "same-origin"));
+}
+
+/* NULL: the request may change something. Sec-Fetch-Site also tells of another site where a proxy has dropped Origin. */
+static const char *why_no_change(const cnk_http_request *r) {
+    const char *origin;
+    cnk_text site = {NULL, 0};
+    site.len = cnk_http_header(r->head, "Sec-Fetch-Site", &site.p);
+    if (site.p && !cnk_text_is(site, "same-origin")) return "a browser may make changes only from this node's own page";
+    const bool browser = site.p || cnk_http_header(r->head, "Origin", &origin) != SIZE_MAX;
+    if (!browser || !cnk_conf_bool(cnk_api_of(r)->rt->conf, CNK_CONF_CONSOLE_READ_ONLY)) return NULL;
+    return "console.read.only is set, so the page changes nothing; use chronik-ctl";
+}
+
+/* ---- who is let in ------------------------------------------------------------------------------------------------ */
+
+#define SHOW_KEY                                                                                                       \
+    "send the key as X-API-Key: it is admin.api.key, or the content of the file admin.key in the data directory"
+
+static bool has_passwords_on(const cnk_api *rest, size_t shard) {
+    const cnk_meta_users *users = cnk_shard_image(rest->rt->shards[shard].broker)->users;
+    return rest->transport->has_users || (users && users->count > 0);
+}
+
+static bool has_tokens(const cnk_api *rest) { return rest->transport->provider_count > 0 && !AUTH_BUG(JWT_NOT_A_USER); }
+bool cnk_api_has_users(const cnk_api *rest) { return has_passwords_on(rest, 0) || has_tokens(rest); }
+bool cnk_api_has_passwords(const cnk_api *rest) { return has_passwords_on(rest, 0); }
+bool cnk_api_meets_users(const cnk_http_request *r) { return cnk_api_meets_passwords(r) || has_tokens(cnk_api_of(r)); }
+bool cnk_api_meets_passwords(const cnk_http_request *r) { return has_passwords_on(cnk_api_of(r), r->shard); }
+
+static int admit_stranger(const cnk_http_request *r, api_area area, const char **ret_why) {
+    const cnk_conf *conf = cnk_api_of(r)->rt->conf;
+    const bool users = cnk_api_meets_users(r);
+    *ret_why = r->login_refused ? r->login_refused
+               : cnk_api_of(r)->transport->provider_count > 0
+                   ? "send a token as Authorization: Bearer, log in, or " SHOW_KEY
+               : users ? "log in (curl -u NAME), or " SHOW_KEY
+                       : SHOW_KEY;
+    if (users || cnk_api_of(r)->rt->authorizer.enforced || area == API_AREA_ADMIN_CHANGE) return 401;
+    if (area == API_AREA_ADMIN_READ) return is_local(r) ? 200 : 401;
+    if (cnk_conf_text(conf, CNK_CONF_ADMIN_API_KEY)[0]) return 401;
+    *ret_why = "only clients on this machine may read messages. For other machines, start the broker with a key "
+               "(admin.api.key, or CHRONIK_ADMIN_API_KEY) and send it as X-API-Key; or set http.open=true, which "
+               "admits every client that reaches the port";
+    if (cnk_api_is_loopback(r->peer) && seems_from_nginx(r->head) && !is_passed_on(r->head))
+        *ret_why = "a request in HTTP/1.0 with Connection: close looks like a proxy's, so it does not count as from "
+                   "this machine. Use HTTP/1.1, leave that header out, send the admin key, or set http.open=true";
+    return is_local(r) || cnk_conf_bool(conf, CNK_CONF_HTTP_OPEN) ? 200 : 403;
+}
+
+int cnk_api_admit(const cnk_http_request *r, api_area area, const char **ret_why) {
+    const bool is_public = area == API_AREA_METRICS || area == API_AREA_OPENAPI;
+    *ret_why = "cross-origin requests are refused: the Origin header must match the Host header";
+    if (is_public && !cnk_api_meets_users(r) && !cnk_api_of(r)->rt->authorizer.enforced) return 200;
+    if (is_foreign(r)) return 403;
+    if (area == API_AREA_ADMIN_CHANGE && (*ret_why = why_no_change(r)) != NULL) return 403;
+    /* Until the node is ready, its users and ACLs may be old ones. So only the key counts. */
+    *ret_why = "the node is not ready, so " SHOW_KEY;
+    if (atomic_load(&cnk_api_of(r)->rt->state) < CNK_RUNTIME_READY && strcmp(r->path, CNK_REST_RECOVER_PATH) == 0)
+        return cnk_api_shows_key(r) ? 200 : 401;
+    *ret_why = "the node is not ready";
+    if (!is_public && atomic_load(&cnk_api_of(r)->rt->state) != CNK_RUNTIME_READY) return 503;
+    return r->principal || cnk_api_shows_key(r) ? 200 : admit_stranger(r, area, ret_why);
+}
+
+/* Whether some listener of Kafka lets a client write without a login and without a certificate. */
+static bool kafka_admits_strangers(const cnk_transport *transport) {
+    for (size_t i = 0; i < transport->listener_count; i++) {
+        const transport_listener *l = &transport->listeners[i];
+        const bool needs_certificate = l->name_rules && cnk_conf_client_auth(l->conf) == CNK_TLS_CLIENTS_REQUIRED;
+        if (l->kind == LISTENER_KAFKA && !l->door.login && !needs_certificate) return true;
+    }
+    return false;
+}
+
+static int admit_stranger_to_records(const cnk_http_request *r, unsigned access, bool local, const char **ret_why) {
+    const cnk_api *rest = cnk_api_of(r);
+    const int status =
+        admit_stranger(r, access & API_RECORDS_CHANGE ? API_AREA_ADMIN_CHANGE : API_AREA_MESSAGES, ret_why);
+    if (status == 401) return status;
+    if (access & API_RECORDS_READ && !local && !cnk_conf_bool(rest->rt->conf, CNK_CONF_HTTP_OPEN)) return 403;
+    if (!(access & API_RECORDS_WRITE) || cnk_conf_bool(rest->rt->conf, CNK_CONF_HTTP_OPEN_WRITE)) return 200;
+    *ret_why = "no listener of Kafka takes clients without a certificate or a login, so " SHOW_KEY;
+    if (!kafka_admits_strangers(rest->transport)) return 401;
+    *ret_why =
+        "only clients on this machine may write. Other clients send the admin key as X-API-Key, or log in; or set "
+        "http.open.write=true, which admits every client that reaches the port";
+    return local ? 200 : 403;
+}
+
+int cnk_api_admit_records(const cnk_http_request *r, unsigned access, bool listed_origin, const char **ret_why) {
+    const cnk_runtime *rt = cnk_api_of(r)->rt;
+    const bool changes = access & (API_RECORDS_WRITE | API_RECORDS_CHANGE);
+    *ret_why = "cross-origin requests are refused. For /_topics and /_queues, list the origin in http.cors.origins. "
+               "If a proxy serves the page too, let it keep the Host header";
+    if (!listed_origin && is_foreign(r)) return 403;
+    if (changes && !listed_origin && (*ret_why = why_no_change(r)) != NULL) return 403;
+    *ret_why = "console.read.only is set, so browsers change nothing";
+    if (changes && listed_origin && cnk_conf_bool(rt->conf, CNK_CONF_CONSOLE_READ_ONLY)) return 403;
+    *ret_why = "the node is not ready, or it stops; try again, or ask another node";
+    if (atomic_load(&rt->state) != CNK_RUNTIME_READY) return 503;
+    if (r->principal || cnk_api_shows_key(r)) return 200;
+    const bool seems_local = !listed_origin && is_local(r), doubtful = seems_local && is_http_1_0(r->head);
+    const int status = admit_stranger_to_records(r, access, seems_local && !doubtful, ret_why);
+    if (status == 403 && doubtful)
+        *ret_why = "a request in HTTP/1.0 may come from a proxy, so it does not count as from this machine. Use "
+                   "HTTP/1.1, log in, or set http.open and http.open.write";
+    return status;
+}
+
+/* ---- the rights of users ------------------------------------------------------------------------------------------ */
+
+const chronik_address *cnk_api_user_address(const cnk_http_request *r) {
+    return r->principal || !cnk_api_shows_key(r) ? r->peer : NULL;
+}
+
+void cnk_api_caller_init(cnk_runtime_caller *caller, const cnk_http_request *r) {
+    cnk_runtime_caller_init_on(caller, cnk_api_of(r)->rt, r->shard, r->principal, cnk_api_user_address(r));
+    if (caller->context.asker) (void)cnk_runtime_guards_narrow(&caller->asker);
+}
+
+bool cnk_api_authorize(const cnk_http_request *r, cnk_right right, cnk_resource resource, const char *name) {
+    char why[CNK_RUNTIME_WHY_BYTES];
+    cnk_runtime_caller c;
+    cnk_api_caller_init(&c, r);
+    if (cnk_runtime_caller_may(&c, right, resource, name, why)) return true;
+    (void)cnk_http_refuse(r, 403, why);
+    return false;
+}
+
+const char *cnk_api_author(const cnk_http_request *r) {
+    if (r->principal) return r->principal;
+    return r->from_host ? CNK_CALL_HOST_PRINCIPAL : cnk_api_shows_key(r) ? "Key:admin" : "User:ANONYMOUS";
+}
+
+/* Never what is behind the '?': an option may be a secret. */
+void cnk_api_audit_request(const cnk_http_request *r, const char *event) {
+    const cnk_authorizer *a = &cnk_api_of(r)->rt->authorizer;
+    const char *who = cnk_api_author(r);
+    const cnk_audit entry = {.event = event,
+                             .action = r->method,
+                             .resource = "path",
+                             .name = {r->path, strlen(r->path)},
+                             .principal = {who, strlen(who)},
+                             .host = {r->peer->host, strlen(r->peer->host)},
+                             .client_id = {"HTTP", 4}};
+    if (a->audit) a->audit(a->audit_arg, &entry);
+}

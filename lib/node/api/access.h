@@ -1,0 +1,66 @@
+/* Admits HTTP requests, and checks their users' ACLs. The thread of the request's shard; the key is read before any loop runs. */
+#ifndef CNK_API_ACCESS_H
+#define CNK_API_ACCESS_H
+
+#include "node/api/api.h"
+#include "node/runtime/caller.h"
+#include "platform/http/server.h"
+
+/* The kinds of paths; access.c has the table. */
+typedef enum api_area {
+    API_AREA_METRICS,
+    API_AREA_OPENAPI,
+    API_AREA_MESSAGES,
+    API_AREA_ADMIN_READ,
+    API_AREA_ADMIN_CHANGE
+} api_area;
+
+/* The kinds of access that a route of lib/http/gateway needs, as bits. */
+enum {
+    API_RECORDS_READ = 1,   /* it shows records, and is admitted like a search */
+    API_RECORDS_WRITE = 2,  /* it appends records or changes a queue (N11) */
+    API_RECORDS_CHANGE = 4, /* it needs the key or a login, like a change below /admin */
+};
+
+/* Returns the client's address. NULL: the request speaks for the admin key, and not for a user. */
+const chronik_address *cnk_api_user_address(const cnk_http_request *request);
+/* Makes the caller that has the rights of an admitted request. */
+void cnk_api_caller_init(cnk_runtime_caller *caller, const cnk_http_request *request);
+/* Reads the key that administrators show, or makes one. It is in the data directory, so every reader of that directory
+ * is an administrator. */
+int cnk_api_admin_key(cnk_api *rest, chronik_error *err);
+/* Begins to read admin.key again, if the request may show a key and the last read is a second old. True: the request should wait. */
+bool cnk_api_admin_key_refresh(const cnk_http_request *request);
+/* Returns whether requests should wait for that read. They wait only briefly, since the disk may hang. */
+bool cnk_api_admin_key_is_awaited(const cnk_api *rest, size_t shard);
+/* Returns whether the request has the admin key's rights: by a header, by the console's cookie, or because the host
+ * program asks. */
+bool cnk_api_shows_key(const cnk_http_request *request);
+/* Returns whether the request has the header X-Chronik-Page, and nothing says that another origin has sent it. */
+bool cnk_api_is_from_page(const cnk_http_request *request);
+/* Returns whether the address is a loopback address. */
+bool cnk_api_is_loopback(const chronik_address *peer);
+/* Returns whether the node has users with passwords. Shard 0's thread. */
+bool cnk_api_has_passwords(const cnk_api *rest);
+/* Returns whether the node has any users, with passwords or with tokens. Shard 0's thread. */
+bool cnk_api_has_users(const cnk_api *rest);
+/* Returns whether the node has users with passwords, by the metadata of the request's shard. */
+bool cnk_api_meets_passwords(const cnk_http_request *request);
+/* Returns whether the node has any users, by the metadata of the request's shard. */
+bool cnk_api_meets_users(const cnk_http_request *request);
+/* Returns 200 if the request may go on, a user's as far as ACLs allow it. Otherwise it returns the status of the
+ * refusal, and why. */
+int cnk_api_admit(const cnk_http_request *request, api_area area, const char **ret_why);
+/* Admits like cnk_api_admit, for a route of lib/http/gateway. `listed_origin`: the request comes from a page of
+ * http.cors.origins (N20). */
+int cnk_api_admit_records(const cnk_http_request *request, unsigned access, bool listed_origin, const char **ret_why);
+/* Returns whether ACLs give the request's user this right. If not, the audit log is told, and the request's body has
+ * the answer for a 403. */
+bool cnk_api_authorize(const cnk_http_request *request, cnk_right right, cnk_resource resource, const char *name);
+/* Returns the request's name in the audit log: its principal, or a constant for the host, the key or an anonymous
+ * client. */
+const char *cnk_api_author(const cnk_http_request *request);
+/* Writes the event to the audit log, if there is one, with the request's author, method and path. */
+void cnk_api_audit_request(const cnk_http_request *request, const char *event);
+
+#endif

@@ -1,0 +1,86 @@
+/* Appends a list of records to one topic, with the caller's rights, on any node (N13, N14). The call's shard.
+ *
+ * The records of a partition keep their order. They form one batch, or several if they exceed the topic's
+ * max.message.bytes. A batch is stored whole or not at all, and none is sent after a failed one of its partition. */
+#ifndef CNK_API_APPEND_H
+#define CNK_API_APPEND_H
+
+#include "node/api/call.h"
+
+enum {
+    CNK_API_APPEND_MS = 30000,            /* for all of one append */
+    CNK_API_RECORDS_MAX = 100000,         /* in one request */
+    CNK_API_RECORDS_BYTES_MAX = 64 << 20, /* of these, once they are encoded */
+};
+
+#define CNK_API_EMPTY_KEY "the idempotency key is empty; give each new request its own"
+
+typedef enum cnk_api_state {
+    CNK_API_NOT_STORED,
+    CNK_API_STORED, /* and committed */
+    CNK_API_UNKNOWN /* it may be in the log, or may yet get there (E12) */
+} cnk_api_state;
+
+/* The outcome of one batch, or of records that were refused before they had one. */
+typedef struct cnk_api_outcome {
+    cnk_api_state state;
+    int error;         /* 0 if it is stored */
+    int status;        /* 200; 504 if it is unknown; otherwise as the error says */
+    const char *why;   /* a sentence; NULL if it is stored */
+    int32_t partition; /* -1: none was chosen */
+    int64_t offset;    /* of the first record; -1 unless it is stored */
+    uint32_t count;    /* of its records */
+    bool duplicate;    /* the partition knew the idempotency key, and has stored nothing new */
+    uint32_t first;    /* the index of its first record. cnk_api_record.next leads to the others */
+    uint32_t adopted;  /* append.c's: so many records of a recalled batch have got their offsets */
+    struct cnk_api_outcome *next;
+} cnk_api_outcome;
+
+#define CNK_API_NO_RECORD UINT32_MAX
+
+typedef struct cnk_api_record {
+    /* asked */
+    cnk_record_spec spec; /* a negative timestamp stands for now */
+    int32_t partition;    /* -1: the key's, as in Kafka's Java client. Records without a key share one partition */
+    /* answered */
+    uint32_t next;                  /* the next record of the same outcome, or CNK_API_NO_RECORD */
+    const cnk_api_outcome *outcome; /* never NULL */
+    int64_t offset;                 /* -1 unless it is stored, and its place is known */
+} cnk_api_record;
+
+typedef struct cnk_api_append { /* zeroed at first */
+    /* asked; borrowed until the next step */
+    const char *topic;
+    cnk_api_record *records;
+    size_t count;             /* from 1 to CNK_API_RECORDS_MAX */
+    cnk_text idempotency_key; /* p NULL: none */
+    int32_t key_schema_id;    /* of the schema that has encoded the keys, and so chooses their partitions; 0: none */
+    /* With an idempotency key: why the records cannot be made now. `records` is NULL then, and the append only succeeds if
+     * the key has stored `count` records before. Otherwise it fails with EPROTO and this text. NULL: there are records. */
+    const char *misfit;
+    bool dry_run; /* it ends before the first batch is sent, and only `worst` counts. It may still make the topic */
+    bool keyless; /* the route takes no idempotency key, so no error advises one */
+    bool creates; /* a missing topic is made, if auto.create.topics.enable and the ACLs allow it */
+    bool
+        each_alone; /* a record that is too large, lacks a needed key, breaks its schema or names no partition fails alone.
+                        Otherwise it keeps all records from being stored */
+    /* answered; in the call's arena */
+    cnk_api_outcome *outcomes;    /* a list: refused records, then the batches by partition */
+    const cnk_api_outcome *worst; /* an unknown one, else one that is not stored; NULL: all records are stored */
+    uint32_t at_fault;            /* the record that has kept all from being stored, or CNK_API_NO_RECORD */
+    bool has_expired;             /* a record is older than the topic's retention */
+    /* append.c's */
+    struct append_run *run;
+    cnk_api_outcome refusal;
+} cnk_api_append;
+
+/* Runs the append on the call's task, and then `next`, never from inside. It checks the right WRITE, and extends the
+ * request's time. It encodes nothing by a schema. The caller checks and charges the quota. A call may run several appends,
+ * one after the other. */
+void cnk_api_append_run(cnk_api_call *call, cnk_api_append *append, cnk_service_step *next);
+/* A handler's `cancel`. It cuts the call's append short if the node stops. After a client has left, the append goes on. */
+void cnk_api_append_cancel(cnk_api_call *call);
+/* Returns the size of a record as the first of a batch. Any thread. */
+size_t cnk_api_record_bytes(const cnk_record_spec *record);
+
+#endif
