@@ -252,22 +252,24 @@ $(B)/calls.portable $(B)/calls.native:
 
 # ---- sources --------------------------------------------------------------------------------------------------------
 
-# The files of each part that configure can leave out, as MODULE/NAME. Then lib/node/absent/PART.c stands in for them.
-OF_sql      := engine/* executor/* view/* pgwire/* rest/sql* rest/host_sql rest/host_cursor
-OF_search   := query/* indexer/* decode/split rest/es* gateway/bulk*
-OF_registry := schema/* registry/* decode/* gateway/* rest/registry rest/admin_encode rest/encode_text
-OF_links    := link/* client/call_flush rest/admin_links
-OF_console  := console/* rest/session_routes
-OF_http     := gateway/* wiring/http_routes rest/routes rest/registry rest/encode_text rest/record_json rest/admin*
-OF_QUERIES  := match/* index/* decode/scan
-# Other modules call these.
-OF_ALL      := engine/pg_types engine/lexer query/put match/date match/text rest/admin rest/admin_nodes rest/admin_recover rest/admin_users \
-               rest/admin_deleted rest/admin_previews rest/admin_restore $(if $(filter links,$(WITHOUT)),,rest/admin_links)
-lib_files    = $(wildcard $(1:%=lib/*/%.c))
-OMITTED     := $(filter-out $(call lib_files,$(OF_ALL)), \
-                 $(call lib_files,absent/* $(foreach part,$(WITHOUT),$(OF_$(part))) $(if $(filter-out $(WITHOUT),search sql),,$(OF_QUERIES))))
+# The folders and modules of each part that configure can leave out. Then lib/node/absent/PART.c stands in for them.
+OF_sql      := sql/*/*
+OF_search   := search/query/* search/indexer/* search/elastic/* schemas/decode/split
+OF_registry := schemas/*/*
+OF_links    := links/*/*
+OF_http     := http/*/*
+OF_console  := http/console/*
+OF_gateway  := http/gateway/*
+ABSENT      := $(WITHOUT) $(if $(filter http registry,$(WITHOUT)),gateway)
+# These go with the second of two parts.
+if_both      = $(if $(filter-out $(WITHOUT),$(1)),,$(2))
+OF_PAIRS    := $(call if_both,search sql,search/*/* schemas/decode/scan) $(call if_both,search http,node/api/append node/api/recall)
+# The option sql.columns, and the records that HTTP reads, need these in any build.
+OF_ALL      := sql/engine/pg_types sql/engine/lexer search/query/put search/match/date search/match/text
+lib_files    = $(wildcard $(1:%=lib/%.c))
+OMITTED     := $(filter-out $(call lib_files,$(OF_ALL)),$(call lib_files,node/absent/* $(foreach part,$(ABSENT),$(OF_$(part))) $(OF_PAIRS)))
 
-LIB_SOURCES     := $(sort $(filter-out $(OMITTED),$(wildcard lib/*/*/*.c)) $(WITHOUT:%=lib/node/absent/%.c))
+LIB_SOURCES     := $(sort $(filter-out $(OMITTED),$(wildcard lib/*/*/*.c)) $(ABSENT:%=lib/node/absent/%.c))
 # The files that include SQLite's header become one object with it.
 SQLITE_CALLERS  := $(patsubst %.c,$(B)/obj/%.o,$(shell grep -l 'include <sqlite3.h>' lib/sql/engine/*.c))
 LIB_OBJECTS     := $(filter-out $(SQLITE_CALLERS),$(LIB_SOURCES:%.c=$(B)/obj/%.o)) $(if $(filter sql,$(WITHOUT)),,$(SQLITE_OBJECTS))
@@ -301,7 +303,7 @@ COLD := admin/* backup/* conf/* console/* controller/* datadir/* erase/* meta/* 
         link/discover* link/duty link/follow_check link/forward_failure link/forward_topics link/links link/marking link/metrics \
         link/promote link/report link/resources link/settings link/status* link/sync_* \
         query/mapping query/metrics query/no_effect request/delete_records request/describe request/measure request/share_offsets \
-        rest/admin* rest/host_calls rest/host_request rest/missing rest/registry rest/routes rest/session* \
+        rest/* manage/* api/host_request api/missing api/session* routes/encode routes/links routes/registry \
         schema/*_check schema/*_parse schema/*_print schema/check schema/json_check_members schema/json_compare schema/json_facts \
         schema/proto_built_in schema/proto_descriptor schema/proto_link schema/proto_load schema/proto_options schema/proto_scope \
         engine/bind* engine/catalog engine/command engine/for_view engine/parse* engine/pg_bind engine/pg_catalog engine/pg_forms engine/pushdown engine/qualify \
@@ -311,7 +313,7 @@ HOT  := conf/conf conf/value controller/controller wiring/http_routes wiring/opt
         $(addprefix meta/,acls addresses broker_config image nodes quotas records topic_config) \
         $(addprefix kafka/handle_,produce fetch metadata offset_commit share_fetch share_acknowledge add_* end_txn txn_offset_commit)
 ifneq ($(filter release test asan,$(VARIANT)),)
-$(patsubst %.c,$(B)/obj/%.o,$(filter-out $(call lib_files,$(HOT)),$(call lib_files,$(COLD)))) $(DAEMON_OBJECTS): private OWN_LEVEL := -Og
+$(patsubst %.c,$(B)/obj/%.o,$(filter-out $(call lib_files,$(HOT:%=*/%)),$(call lib_files,$(COLD:%=*/%)))) $(DAEMON_OBJECTS): private OWN_LEVEL := -Og
 endif
 
 # Public headers; those of lib/ that are not for installation stay where they are.
@@ -457,14 +459,15 @@ lint:
 MANUAL := $(patsubst man/%.md,$(B)/man/%,$(filter-out $(if $(BENCH),,man/chronik-bench.%) $(if $(CTL),,man/chronik-ctl.% man/chronik-kafka-tools.%),$(wildcard man/*.[1-8].md)))
 # Each public header is a page, and each of its functions a link to that page.
 HEADER_PAGES := $(filter %.h.3,$(MANUAL))
-# These programs print the tables of options and of SQL's functions. tests/lint/check_manual.py compares the pages with them.
-ROWS := $(addprefix $(B)/rows/,$(filter-out $(WITHOUT),conf sql))
+# These programs print the tables of options, of SQL's functions and of routes. tests/lint/check_manual.py compares the pages with them.
+ROWS := $(addprefix $(B)/rows/,$(filter-out $(WITHOUT),conf sql http))
 manual: $(MANUAL) $(ROWS)
 $(MANUAL): $(B)/man/%: man/%.md tools/manual/roff.awk $(B)/flags
 	@mkdir -p $(@D)
 	$(call say,GEN)LC_ALL=C awk -v version=$(VERSION) -f tools/manual/roff.awk $< >$@
 $(B)/rows/conf: $(B)/obj/lib/platform/conf/gen/rows.o
 $(B)/rows/sql: $(B)/obj/lib/sql/engine/gen/rows.o
+$(B)/rows/http: $(B)/obj/lib/node/wiring/gen/rows.o
 $(ROWS): $(B)/libchronik.a
 	@mkdir -p $(@D)
 	$(call say,LINK)$(CC) -o $@ $(filter %.o,$^) $(B)/libchronik.a $(LDFLAGS) $(LIBS_NEEDED)

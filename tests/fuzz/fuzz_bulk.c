@@ -10,7 +10,7 @@ enum { ITEMS_MAX = 20 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void check_stored(const cnk_gateway_bulk_item *item) {
+static void check_stored(const cnk_elastic_bulk_item *item) {
     cnk_json json;
     cnk_json_open(&json, item->document.p, item->document.len);
     cnk_json_type type = cnk_json_next(&json);
@@ -21,10 +21,10 @@ static void check_stored(const cnk_gateway_bulk_item *item) {
     if (!item->index[0] || (item->id.p && (item->id.len == 0 || item->id.len > 512))) abort();
 }
 
-static void check_items(cnk_text body, const cnk_gateway_bulk_items *items) {
+static void check_items(cnk_text body, const cnk_elastic_bulk_items *items) {
     const char *behind = body.p, *end = body.p + body.len;
     if (items->count == 0 || items->count > ITEMS_MAX) abort();
-    for (const cnk_gateway_bulk_item *item = items->at; item < items->at + items->count; item++) {
+    for (const cnk_elastic_bulk_item *item = items->at; item < items->at + items->count; item++) {
         const cnk_text d = item->document;
         if (item->refusal ? !item->refusal[0] : item->bad_document) abort();
         if (!item->refusal) check_stored(item);
@@ -39,10 +39,10 @@ static void check_items(cnk_text body, const cnk_gateway_bulk_items *items) {
 /* Returns the count of items, or the error. */
 static long parse(cnk_text body, const char *index) {
     chronik_error err = CHRONIK_ERROR_INIT;
-    cnk_gateway_bulk_items items = {NULL, 0};
+    cnk_elastic_bulk_items items = {NULL, 0};
     cnk_arena arena;
     cnk_arena_init(&arena, 4096, 64 << 20);
-    const int rc = cnk_gateway_bulk_parse(body, index, ITEMS_MAX, &arena, &err, &items);
+    const int rc = cnk_elastic_bulk_parse(body, index, ITEMS_MAX, &arena, &err, &items);
     if (rc == 0) check_items(body, &items);
     if (rc != 0 && ((rc != CHRONIK_EINVAL && rc != CHRONIK_ETOOLARGE) || !err.text[0])) abort();
     cnk_arena_free(&arena);

@@ -5,8 +5,10 @@
 
 #include <chronik/admin.h>
 
+#include "node/api/input.h"
 #include "platform/base/assert.h"
 #include "schemas/registry/routes.h"
+#include "schemas/routes/routes.h"
 
 enum { LINES_MAX = 40 };
 
@@ -56,10 +58,37 @@ static void apply_record(cnk_registry_image *draft, char *key, topic *t) {
     cnk_arena_free(&scratch);
 }
 
-static void apply_request(cnk_registry_image *draft, cnk_registry_request *q, char *method) {
-    char *path = split(method, " ");
+/* Takes the line through the dispatcher's checks of input. */
+static bool read_request(cnk_registry_request *q, char *method, cnk_arena *arena) {
+    static const cnk_api_table *const tables[] = {&cnk_schemas_routes, NULL};
+    char *path = split(method, " "), room[16];
     q->content = cnk_text_of(split(path, " "));
-    if (strlen(path) >= CNK_HTTP_TARGET_MAX || cnk_registry_route_find(q, method, path, split(path, "?"))) return;
+    if (strlen(path) >= CNK_HTTP_TARGET_MAX) return false;
+
+    cnk_writer refusal;
+    cnk_writer_fixed(&refusal, room, sizeof room);
+    cnk_http_request r = {.method = method,
+                          .path = path,
+                          .query = split(path, "?"),
+                          .head = "",
+                          .listener = "registry",
+                          .content = q->content,
+                          .body = &refusal};
+    cnk_api_match m;
+    if (!cnk_api_route_find(tables, &r, &m) || m.is_other_method || !m.route->handler) return false;
+
+    cnk_http_arguments *arguments = cnk_arena_alloc(arena, sizeof *arguments);
+    CNK_ASSERT(arguments);
+    *arguments = (cnk_http_arguments){0};
+    if (cnk_api_input_names(&r, &m, arena, arguments) != 200 || cnk_api_input_check(&r, &m, arena, arguments) != 200)
+        return false;
+
+    CNK_ASSERT(!strpbrk(r.warning, "\r\n"));
+    return cnk_schemas_request_read(q, m.route, arguments) == 0;
+}
+
+static void apply_request(cnk_registry_image *draft, cnk_registry_request *q, char *line, cnk_arena *arena) {
+    if (!read_request(q, line, arena)) return;
     cnk_registry_route_run(q, 0);
     if (q->batch.len == 0) return;
     CNK_ASSERT(q->code == 0 && q->route->kind == REGISTRY_CHANGES);
@@ -74,11 +103,12 @@ static void apply_request(cnk_registry_image *draft, cnk_registry_request *q, ch
 static cnk_registry_image *next_image(const cnk_registry_image *image, char *line, topic *t) {
     cnk_registry_request q = {.image = image, .may_import = true, .upgraded = true};
     cnk_registry_image *draft = NULL;
+    cnk_arena arena = {0};
     CNK_ASSERT(cnk_registry_draft_new(image, &draft) == 0);
     if (line[0] == '{')
         apply_record(draft, line, t);
     else
-        apply_request(draft, &q, line);
+        apply_request(draft, &q, line, &arena);
     CNK_ASSERT(cnk_registry_draft_finish(draft) == 0);
     check_ids(draft);
     if (q.batch.len > 0 && strcmp(line, "POST") == 0 &&
@@ -88,6 +118,7 @@ static cnk_registry_image *next_image(const cnk_registry_image *image, char *lin
         CNK_ASSERT(q.batch.len == 0);
     }
     cnk_registry_answer_clear(&q);
+    cnk_arena_free(&arena);
     return draft;
 }
 

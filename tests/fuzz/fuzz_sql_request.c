@@ -37,7 +37,11 @@ static void read_request(cnk_text body, const char *url) {
     cnk_arena arena;
     rest_sql_request q;
     cnk_arena_init(&arena, 4096, 0);
-    if (cnk_rest_sql_request_read(body, url, &arena, NULL, &q) == 0) {
+    char warning[CNK_HTTP_WARNING_BYTES] = "";
+    cnk_http_arguments arguments = {0};
+    if (cnk_http_arguments_read(cnk_sql_request_parameters, CNK_HTTP_LAST_COUNTS, url, &arena, warning, NULL,
+                                &arguments) == 0 &&
+        cnk_rest_sql_request_read(body, &arguments, &arena, NULL, &q) == 0) {
         CNK_ASSERT(q.timeout_ms > 0 && q.timeout_ms <= REST_SQL_TIMEOUT_MS_MAX);
         for (int format = CNK_EXECUTOR_JSON; format <= CNK_EXECUTOR_VALUES; format++)
             if (format != CNK_EXECUTOR_CSV_EXACT) answer_with(&q, (cnk_executor_format)format, &arena);

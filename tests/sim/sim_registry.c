@@ -19,6 +19,8 @@ enum { LIST = VERSIONS, DELETE, PURGE, GONE, STAGES }; /* the earlier stages reg
 typedef struct client {
     struct world *world;
     cnk_registry_call call;
+    cnk_http_arguments arguments;
+    char subject[32];
     unsigned registry, stage, schema;
     bool odd;                    /* its first version gets an odd key */
     bool busy, canceled, unsure; /* unsure: a failed request may have had its effect */
@@ -94,25 +96,25 @@ static int write_odd(cnk_registry_request *q) {
 }
 
 static void run_request(void *arg) {
-    static const cnk_registry_route odd = {"POST", "/subjects", write_odd, CNK_RIGHT_WRITE, REGISTRY_CHANGES};
+    static const cnk_registry_route odd = {write_odd, REGISTRY_CHANGES, false};
+    static cnk_http_argument flags[] = {{.name = "permanent", .number = 1}, {.name = "deleted", .number = 1}};
     static const cnk_context anybody;
     client *c = arg;
     const bool deletes = c->stage == DELETE || c->stage == PURGE;
-    char path[64];
     const int number = (int)(c - c->world->clients);
-    snprintf(path, sizeof path, "/subjects/%ss%d%s", number % 2 ? ":.c:" : "", number, deletes ? "" : "/versions");
+    snprintf(c->subject, sizeof c->subject, "%ss%d", number % 2 ? ":.c:" : "", number);
     snprintf(c->content, sizeof c->content, "{\"schemaType\":\"JSON\",\"schema\":\"{\\\"title\\\":\\\"%u\\\"}\"}",
              c->schema);
     c->call = (cnk_registry_call){
         .request.content = cnk_text_of(c->content), .user = &anybody, .takes_over = true, .done = on_done};
     c->busy = true;
     c->canceled = false;
-    if (cnk_registry_route_find(&c->call.request,
-                                c->stage < LIST ? "POST"
-                                : deletes       ? "DELETE"
-                                                : "GET",
-                                path, c->stage >= PURGE ? "permanent=true&deleted=true" : ""))
-        abort();
+
+    cnk_registry_operation operation = deletes ? REGISTRY_DELETE_SUBJECT : REGISTRY_LIST_VERSIONS;
+    if (c->stage < LIST) operation = REGISTRY_REGISTER;
+    c->arguments =
+        (cnk_http_arguments){.at = flags, .count = c->stage >= PURGE ? 2 : 0, .names = {cnk_text_of(c->subject)}};
+    if (cnk_registry_request_set(&c->call.request, operation, CNK_RIGHT_WRITE, true, &c->arguments)) abort();
     if (c->odd && c->stage == 0) c->call.request.route = &odd;
     if (cnk_registry_call_begin(c->world->registries[c->registry], &c->call)) abort();
 }

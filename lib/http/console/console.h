@@ -1,5 +1,5 @@
-/* Serves the console, the node's web page, and holds the state that its answers share. console.c has the files, the
- * paths and the life of a request; topics.c, groups.c and node.c write the answers. Shard 0's thread. */
+/* Serves the console, the node's web page, and holds the state that its answers share. console.c has the files
+ * and the life of a request; topics.c, groups.c and node.c write the answers. Shard 0's thread. */
 #ifndef CNK_CONSOLE_CONSOLE_H
 #define CNK_CONSOLE_CONSOLE_H
 
@@ -31,7 +31,6 @@ typedef struct cnk_console {   /* zeroed at first; shard 0's */
 typedef struct page_ask page_ask;
 struct page_ask {
     cnk_runtime *rt;
-    size_t *admin_count;   /* counts it; NULL for a history */
     cnk_http_conn *waiter; /* NULL: gone */
     cnk_runtime_caller caller;
     cnk_arena arena;
@@ -107,10 +106,6 @@ static inline void cnk_console_lag_add(page_lag *sum, const page_offset *o) {
     sum->uncommitted += cnk_console_is_uncommitted(o) && lag > 0;
 }
 
-/* Serves the page's files, for a GET or HEAD. Returns the status, or CNK_HTTP_ELSEWHERE. The node need not be ready. */
-int cnk_console_serve_file(cnk_console *console, cnk_http_request *r);
-/* Serves the page's requests below /_page/. Returns the status, CNK_HTTP_LATER or CNK_HTTP_ELSEWHERE. */
-int cnk_console_serve(cnk_console *console, cnk_http_request *r);
 /* Closes the sampler of the history. Call it after the stop, while the loop exists. */
 void cnk_console_close(cnk_console *console);
 /* Frees the console's compressed files and its other state. */

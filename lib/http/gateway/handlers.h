@@ -13,10 +13,13 @@ extern const cnk_api_handler cnk_gateway_read_handler;
 /* Locks jobs of a share group; acknowledges them. */
 extern const cnk_api_handler cnk_gateway_take_handler, cnk_gateway_ack_handler;
 
-/* Elasticsearch's _bulk. */
-extern const cnk_api_handler cnk_gateway_bulk_handler;
-
 /* Confluent's REST Proxy: appends records; describes topics. */
 extern const cnk_api_handler cnk_gateway_proxy_produce_handler, cnk_gateway_proxy_topics_handler;
+
+extern const cnk_http_param cnk_gateway_produce_parameters[], cnk_gateway_read_parameters[];
+extern const cnk_http_param cnk_gateway_take_parameters[], cnk_gateway_ack_parameters[];
+
+/* Checks that the name in the path is a topic's that the client may produce to. Returns true, or has ended the call with a refusal. */
+bool cnk_gateway_require_topic(cnk_api_call *call);
 
 #endif

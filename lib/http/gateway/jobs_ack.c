@@ -238,7 +238,6 @@ static void begin(cnk_api_call *call, const cnk_http_request *request) {
     ack_call *a = cnk_api_call_of(&call->task);
     (void)request;
     a->owner = (cnk_gateway_owner){cnk_text_of(call->name), cnk_text_of(call->author)};
-    if (!cnk_api_require_right(call, CNK_RIGHT_READ, CNK_RESOURCE_GROUP, call->name)) return;
     const char *fault = read_outcome(a);
     if (fault) {
         cnk_api_refuse(call, 400, "%s", fault);
@@ -249,16 +248,10 @@ static void begin(cnk_api_call *call, const cnk_http_request *request) {
     send_by_take(a);
 }
 
-static const cnk_http_param parameters[] = {
-    {"outcome", CNK_HTTP_TEXT, 0, 0, "accept, which is the default; release, reject or renew."},
-    {"delay", CNK_HTTP_DURATION, 0, CNK_SHARE_DELAY_MAX_MS, "With release, the wait before the next attempt."},
+const cnk_http_param cnk_gateway_ack_parameters[] = {
+    {"outcome", CNK_HTTP_TEXT, .description = "accept, which is the default; release, reject or renew."},
+    {"delay", CNK_HTTP_DURATION, 0, CNK_SHARE_DELAY_MAX_MS,
+     .description = "With release, the wait before the next attempt."},
     {0}};
 
-const cnk_api_handler cnk_gateway_ack_handler = {.size = sizeof(ack_call),
-                                                 .access = API_RECORDS_WRITE,
-                                                 .parameters = parameters,
-                                                 .begin = begin,
-                                                 .summary = "Accepts, releases, rejects or renews jobs.",
-                                                 .body = "{\"$ref\":\"#/components/schemas/Receipts\"}",
-                                                 .type = "Acknowledged",
-                                                 .answer = "{\"acknowledged\":1}"};
+const cnk_api_handler cnk_gateway_ack_handler = {.size = sizeof(ack_call), .begin = begin};

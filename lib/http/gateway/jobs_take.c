@@ -250,7 +250,6 @@ static void begin(cnk_api_call *call, const cnk_http_request *request) {
         cnk_api_refuse(call, 400, "%s", fault);
         return;
     }
-    if (!cnk_api_require_quota(call, CNK_QUOTA_FETCH)) return;
     t->owner = (cnk_gateway_owner){cnk_text_of(call->name), cnk_text_of(call->author)};
     t->jobs.owner = &t->owner;
     t->metadata_until_ns = loop->ops->now_ns(loop->self) + CNK_CLIENT_TAKE_PATIENCE_MS * UINT64_C(1000000);
@@ -280,24 +279,15 @@ static void free_call(cnk_api_call *call) {
     cnk_gateway_jobs_free(&t->jobs);
 }
 
-static const cnk_http_param parameters[] = {
-    {"topic", CNK_HTTP_TEXT, 0, 0, "The topic that has the jobs. It is required."},
-    {"limit", CNK_HTTP_NUMBER, 1, CNK_GATEWAY_JOBS_MAX, "The most jobs; 1 by default. Their locks begin together."},
-    {"wait", CNK_HTTP_DURATION, 0, WAIT_MAX_MS, "How long to wait for a job; 0 by default."},
-    {"from", CNK_HTTP_TEXT, 0, 0, "Where a new group begins: start, which is the default, or end."},
-    {"dead.letters", CNK_HTTP_TEXT, 0, 0, "The topic that keeps the jobs which the group gives up."},
-    {"raw", CNK_HTTP_FLAG, 0, 0, "Do not decode keys and values by their schemas."},
+const cnk_http_param cnk_gateway_take_parameters[] = {
+    {"topic", CNK_HTTP_TEXT, .description = "The topic that has the jobs. It is required."},
+    {"limit", CNK_HTTP_NUMBER, 1, CNK_GATEWAY_JOBS_MAX,
+     .description = "The most jobs; 1 by default. Their locks begin together."},
+    {"wait", CNK_HTTP_DURATION, 0, WAIT_MAX_MS, .description = "How long to wait for a job; 0 by default."},
+    {"from", CNK_HTTP_TEXT, .description = "Where a new group begins: start, which is the default, or end."},
+    {"dead.letters", CNK_HTTP_TEXT, .description = "The topic that keeps the jobs which the group gives up."},
+    {"raw", CNK_HTTP_FLAG, .description = "Do not decode keys and values by their schemas."},
     {0}};
 
 const cnk_api_handler cnk_gateway_take_handler = {
-    .size = sizeof(take_call),
-    .access = API_RECORDS_READ | API_RECORDS_WRITE,
-    .parameters = parameters,
-    .begin = begin,
-    .cancel = cancel,
-    .free = free_call,
-    .summary = "Locks jobs of a share group. Each has a receipt for its acknowledgement.",
-    .type = "Jobs",
-    .answer = "{\"jobs\":[{\"receipt\":\"AW1Zy0vUQkOUq8W1rH0cV6wAAAAAAAAAAAAAAAfJ3n0qYx5R8u2kT4hB\",\"deliveries\":1,"
-              "\"partition\":0,\"offset\":7,\"timestamp\":1798133400250,\"key\":null,\"value\":\"hello\","
-              "\"headers\":[]}],\"lock_ms\":30000}"};
+    .size = sizeof(take_call), .begin = begin, .cancel = cancel, .free = free_call};

@@ -70,18 +70,6 @@ static int take_json(const cnk_json_value *envelope, cnk_text line, const char *
     return 0;
 }
 
-static int add_headers(cnk_record_spec *to, const chronik_record *from, cnk_arena *arena) {
-    if (from->header_count == 0) return 0;
-    cnk_record_header *all = cnk_arena_alloc(arena, (to->header_count + from->header_count) * sizeof *all);
-    if (!all) return CHRONIK_ENOMEM;
-    if (to->header_count) memcpy(all, to->headers, to->header_count * sizeof *all);
-    for (const chronik_header *h = from->headers; h < from->headers + from->header_count; h++)
-        all[to->header_count++] = (cnk_record_header){(const uint8_t *)h->name, h->value, (int32_t)h->name_len,
-                                                      h->value ? (int32_t)h->value_len : -1};
-    to->headers = all;
-    return 0;
-}
-
 /* The topic's schema encodes nothing while a header names a schema, since readers would go by the header. */
 static int check_prefix(cnk_gateway_lines *l, unsigned part, const cnk_record_spec *r, const void *bytes,
                         chronik_error *err) {
@@ -131,7 +119,7 @@ static int read_envelope(cnk_gateway_lines *l, cnk_text line, cnk_arena *arena, 
                        "the record. Multiply it by 1000");
     if (!rc) rc = take_json(v, line, "key", arena, err, &read.key, &read.key_len);
     if (!rc) rc = take_json(v, line, "value", arena, err, &read.value, &read.value_len);
-    if (!rc) rc = add_headers(&r->spec, &read, arena);
+    if (!rc) rc = cnk_api_headers_add(&r->spec, &read, arena);
     if (!rc) rc = encode_member(l, v, CNK_DECODE_KEY, &r->spec, arena, err, &read.key, &read.key_len);
     if (!rc) rc = encode_member(l, v, CNK_DECODE_VALUE, &r->spec, arena, err, &read.value, &read.value_len);
     if (rc) return rc;

@@ -12,6 +12,7 @@
 #include "platform/base/ascii.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
+#include "schemas/registry/image.h"
 
 enum { INLINE_BYTES_MAX = 64 << 10 }; /* of a body that the shard's own thread reads */
 #define NO_MEMORY "the node is out of memory; try again"
@@ -27,17 +28,37 @@ typedef struct producing {
     int misfit_status;
 } producing;
 
-static const cnk_http_param parameters[] = {
-    {"key", CNK_HTTP_TEXT, 0, 0, "The key of each record. It chooses the partition"},
-    {"partition", CNK_HTTP_NUMBER, 0, INT32_MAX, "The partition of each record"},
-    {"header", CNK_HTTP_TEXTS, 0, 0, "NAME:VALUE, a header of each record"},
-    {"copy.header", CNK_HTTP_TEXTS, 0, 0, "The name of an HTTP header that becomes a header of each record"},
-    {"idempotency.header", CNK_HTTP_TEXT, 0, 0, "The name of the HTTP header that stands for Idempotency-Key"},
-    {"envelope", CNK_HTTP_FLAG, 0, 0, "Each line of the body is an object of the type Envelope"},
-    {"schema", CNK_HTTP_NUMBER, 0, INT32_MAX, "The id of the values' schema, instead of the subject TOPIC-value"},
-    {"message", CNK_HTTP_TEXT, 0, 0, "The values' Protobuf type, instead of the schema's first"},
-    {"raw", CNK_HTTP_FLAG, 0, 0, "No schema of the topic encodes the records, and lines need not be JSON"},
-    {NULL, CNK_HTTP_TEXT, 0, 0, NULL}};
+bool cnk_gateway_require_topic(cnk_api_call *call) {
+    const cnk_http_request *r = call->request;
+    chronik_error err = CHRONIK_ERROR_INIT;
+
+    /* A record in this topic changes a schema, so it needs what a change below /registry needs. */
+    if (strcmp(call->name, CNK_REGISTRY_TOPIC) == 0 && !r->principal && !cnk_api_shows_key(r)) {
+        cnk_api_audit_request(r, "refused");
+        cnk_api_refuse(call, 401,
+                       "this topic holds the registry's schemas, so log in, or send the admin key as X-API-Key");
+        return false;
+    }
+
+    cnk_http_wait(call->waiter, CNK_API_JOB_WAIT_MS);
+    if (cnk_topic_name_check(call->name, strlen(call->name), &err) == 0) return true;
+
+    cnk_api_refuse(call, 400, "%s", err.text);
+    return false;
+}
+
+const cnk_http_param cnk_gateway_produce_parameters[] = {
+    {"key", CNK_HTTP_TEXT, .description = "The key of each record. It chooses the partition"},
+    {"partition", CNK_HTTP_NUMBER, 0, INT32_MAX, .description = "The partition of each record"},
+    {"header", CNK_HTTP_TEXTS, .description = "NAME:VALUE, a header of each record"},
+    {"copy.header", CNK_HTTP_TEXTS, .description = "The name of an HTTP header that becomes a header of each record"},
+    {"idempotency.header", CNK_HTTP_TEXT, .description = "The name of the HTTP header that stands for Idempotency-Key"},
+    {"envelope", CNK_HTTP_FLAG, .description = "Each line of the body is an object of the type Envelope"},
+    {"schema", CNK_HTTP_NUMBER, 0, INT32_MAX,
+     .description = "The id of the values' schema, instead of the subject TOPIC-value"},
+    {"message", CNK_HTTP_TEXT, .description = "The values' Protobuf type, instead of the schema's first"},
+    {"raw", CNK_HTTP_FLAG, .description = "No schema of the topic encodes the records, and lines need not be JSON"},
+    {0}};
 
 /* ---- the answer ----------------------------------------------------------------------------------------------------- */
 
@@ -328,7 +349,7 @@ static void begin(cnk_api_call *call, const cnk_http_request *r) {
     const cnk_http_arguments *arguments = &call->arguments;
     const cnk_text key = cnk_http_arg_text(arguments, "key");
     const bool raw = cnk_http_arg_number(arguments, "raw", 0);
-    if (!cnk_api_require_producer(call)) return;
+    if (!cnk_gateway_require_topic(call)) return;
     p->why = (chronik_error)CHRONIK_ERROR_INIT;
     p->lines.form = form_of(p, r, raw);
     p->lines.common = (cnk_api_record){.spec = {.timestamp = -1, .key = key.p, .key_len = key.len},
@@ -353,15 +374,4 @@ static void free_producing(cnk_api_call *call) {
 }
 
 const cnk_api_handler cnk_gateway_produce_handler = {
-    .size = sizeof(producing),
-    .access = API_RECORDS_WRITE,
-    .takes_records = true,
-    .parameters = parameters,
-    .begin = begin,
-    .cancel = cnk_api_append_cancel,
-    .free = free_producing,
-    .summary = "Append the body as one record, whatever its type. With application/x-ndjson, each line is a record",
-    .body = "{\"example\":{\"id\":7}}",
-    .type = "Produced",
-    .answer =
-        "{\"topic\":\"orders\",\"partitions\":[{\"partition\":0,\"offset\":0,\"count\":1,\"state\":\"stored\"}]}"};
+    .size = sizeof(producing), .begin = begin, .cancel = cnk_api_append_cancel, .free = free_producing};

@@ -302,19 +302,19 @@ static const format *format_of(const cnk_http_request *r) {
 
 static void begin(cnk_api_call *call, const cnk_http_request *r) {
     proxying *p = (proxying *)call;
-    if (!cnk_api_require_producer(call)) return;
+    if (!cnk_gateway_require_topic(call)) return;
     p->why = (chronik_error)CHRONIK_ERROR_INIT;
     p->format = format_of(r);
     p->dry_run = p->format && p->format->has_schemas;
     cnk_arena_init(&p->scratch, SCRATCH_CHUNK_BYTES, CNK_API_ARENA_BYTES_MAX);
     p->body.binary = p->format == &formats[0];
-    p->body.partition = call->second[0] ? cnk_registry_number(call->second) : -1;
+    p->body.partition = call->arguments.names[1].p[0] ? cnk_registry_number(call->arguments.names[1].p) : -1;
     p->append.idempotency_key = cnk_api_header(r, "Idempotency-Key");
     if (!p->format)
         refuse(p, 415,
                "the Content-Type must be application/vnd.kafka.FORMAT.v2+json, where FORMAT is binary, json, avro, "
                "jsonschema or protobuf");
-    else if (call->second[0] && p->body.partition < 0)
+    else if (call->arguments.names[1].p[0] && p->body.partition < 0)
         refuse(p, NO_PARTITION, "the partition in the path must be a number");
     else if (p->append.idempotency_key.p && p->append.idempotency_key.len == 0)
         refuse(p, 400, CNK_API_EMPTY_KEY);
@@ -327,9 +327,5 @@ static void free_proxying(cnk_api_call *call) {
     cnk_arena_free(&((proxying *)call)->scratch);
 }
 
-const cnk_api_handler cnk_gateway_proxy_produce_handler = {.size = sizeof(proxying),
-                                                           .access = API_RECORDS_WRITE,
-                                                           .takes_records = true,
-                                                           .begin = begin,
-                                                           .cancel = cnk_api_append_cancel,
-                                                           .free = free_proxying};
+const cnk_api_handler cnk_gateway_proxy_produce_handler = {
+    .size = sizeof(proxying), .begin = begin, .cancel = cnk_api_append_cancel, .free = free_proxying};

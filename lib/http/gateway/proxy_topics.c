@@ -38,7 +38,6 @@ static void put_partition(cnk_api_call *call, int32_t number, const cnk_meta_par
 
 static void describe_topic(cnk_api_call *call) {
     cnk_writer *w = &call->body;
-    if (!cnk_api_require_right(call, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, call->name)) return;
     const cnk_meta_topic *t = cnk_api_topic(call, call->name);
     if (!t) {
         cnk_registry_error_put(w, NO_TOPIC, "there is no such topic");
@@ -70,5 +69,4 @@ static void begin(cnk_api_call *call, const cnk_http_request *r) {
         list_topics(call);
 }
 
-const cnk_api_handler cnk_gateway_proxy_topics_handler = {
-    .size = sizeof(cnk_api_call), .access = API_RECORDS_READ, .begin = begin};
+const cnk_api_handler cnk_gateway_proxy_topics_handler = {.size = sizeof(cnk_api_call), .begin = begin};

@@ -7,13 +7,13 @@
 
 enum { LIMIT_DEFAULT = 1000, LIMIT_MAX = 100000, WAIT_MAX_MS = 300000 };
 
-static const cnk_http_param parameters[] = {
-    {"from", CNK_HTTP_TEXT, 0, 0,
-     "start (the default), end, a time, offsets like 0:17,1:4, or the next of the last answer"},
-    {"partition", CNK_HTTP_TEXT, 0, 0, "the partitions to read, like 0,4-7; by default all"},
-    {"limit", CNK_HTTP_NUMBER, 1, LIMIT_MAX, "the most records in the answer; by default 1000"},
-    {"wait", CNK_HTTP_DURATION, 0, WAIT_MAX_MS, "how long to wait for a first record; by default 0"},
-    {"raw", CNK_HTTP_FLAG, 0, 0, "gives the stored bytes, and decodes nothing by a schema"},
+const cnk_http_param cnk_gateway_read_parameters[] = {
+    {"from", CNK_HTTP_TEXT,
+     .description = "start (the default), end, a time, offsets like 0:17,1:4, or the next of the last answer"},
+    {"partition", CNK_HTTP_TEXT, .description = "the partitions to read, like 0,4-7; by default all"},
+    {"limit", CNK_HTTP_NUMBER, 1, LIMIT_MAX, .description = "the most records in the answer; by default 1000"},
+    {"wait", CNK_HTTP_DURATION, 0, WAIT_MAX_MS, .description = "how long to wait for a first record; by default 0"},
+    {"raw", CNK_HTTP_FLAG, .description = "gives the stored bytes, and decodes nothing by a schema"},
     {0}};
 
 /* An EventSource repeats its first address when it reconnects, so the header wins. */
@@ -56,13 +56,4 @@ static void release(cnk_api_call *call) {
 }
 
 const cnk_api_handler cnk_gateway_read_handler = {
-    .size = sizeof(cnk_gateway_read),
-    .access = API_RECORDS_READ,
-    .parameters = parameters,
-    .begin = begin,
-    .cancel = cancel,
-    .free = release,
-    .summary = "Reads committed records. With Accept: text/event-stream, they come as server-sent events.",
-    .type = "ReadRecords",
-    .answer = "{\"records\":[{\"partition\":0,\"offset\":7,\"timestamp\":1798133400250,\"key\":null,"
-              "\"value\":\"hello\",\"headers\":[]}],\"more\":false,\"next\":\"cAXN2Zm9yZGVyc29yZGVycyEBAQAIJ3cL0A\"}"};
+    .size = sizeof(cnk_gateway_read), .begin = begin, .cancel = cancel, .free = release};

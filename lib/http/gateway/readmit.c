@@ -1,5 +1,6 @@
 /* See readmit.h. A remembered login costs one HMAC, and a changed password, an expired token or a new key ends it. */
 #include "http/gateway/readmit.h"
+#include "node/api/dispatch.h"
 
 #include <stdio.h>
 
@@ -32,6 +33,6 @@ int cnk_gateway_readmit_status(cnk_gateway_readmission *op, char ret_why[CNK_RUN
     if (op->login.busy) return refuse(503, op->login.refused, ret_why);
     if (strcmp(op->login.principal, r->principal ? r->principal : "") != 0)
         return refuse(401, op->login.refused ? op->login.refused : "the login has ended; log in again", ret_why);
-    const int status = cnk_gateway_admission(r, op->call->handler, &why);
+    const int status = cnk_api_admission(r, &why);
     return status == 200 ? 0 : refuse(status, why, ret_why);
 }

@@ -19,7 +19,5 @@ void cnk_gateway_readmit(cnk_gateway_readmission *op, cnk_service_step *next);
 /* Returns 0 if the request would be admitted now, as the same user. Otherwise it returns the status of the refusal, and
  * says why. It is for the step `next`, if the call still has its waiter. */
 int cnk_gateway_readmit_status(cnk_gateway_readmission *op, char ret_why[CNK_RUNTIME_WHY_BYTES]);
-/* Returns 200 if the handler's route admits the request, or the status of the refusal. It is routes.c's. */
-int cnk_gateway_admission(const cnk_http_request *request, const cnk_api_handler *handler, const char **ret_why);
 
 #endif

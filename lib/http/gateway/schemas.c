@@ -109,6 +109,7 @@ typedef struct registering {
     chronik_post post;
     cnk_writer content;
     cnk_registry_call registry;
+    cnk_http_arguments arguments;
 } registering;
 
 static void on_registered(chronik_post *post) {
@@ -140,9 +141,8 @@ static void begin_registry_call(chronik_post *post) {
     const cnk_runtime *rt = g->call->rt;
     const char *mode = cnk_conf_text(rt->conf, CNK_CONF_REGISTRY);
     cnk_registry_call *c = &g->registry;
-    char path[CNK_HTTP_TARGET_MAX];
-    snprintf(path, sizeof path, "/subjects/%s/versions", g->asked->subject);
-    int code = cnk_registry_route_find(&c->request, "POST", path, "");
+    g->arguments.names[0] = cnk_text_of(g->asked->subject);
+    int code = cnk_registry_request_set(&c->request, REGISTRY_REGISTER, CNK_RIGHT_WRITE, true, &g->arguments);
     if (!code && g->content.error) code = cnk_registry_fail(&c->request, g->content.error);
     if (!code && (strcmp(mode, "off") == 0 || rt->decode->outside))
         code =

@@ -1,7 +1,7 @@
 /* Lists and changes ACLs, and says whether they allow something. A listed ACL can be sent back as it is.
  *
  * Owner: shard 0's thread. */
-#include "http/rest/admin_acls.h"
+#include "http/rest/handlers.h"
 
 #include <strings.h>
 
@@ -16,17 +16,14 @@
 enum { NAME_BYTES_MAX = 32000 };
 
 typedef struct acl_change {
-    manage_tally_task base; /* it waits for current metadata */
+    manage_tally_call base; /* it waits for current metadata */
     size_t unmatched;       /* removals that name no ACL */
     cnk_alter_acls op;
-    const char *author; /* for the audit log */
-    chronik_address peer;
 } acl_change;
 
 int cnk_rest_acls_get(cnk_http_request *r) {
     const cnk_runtime *rt = cnk_api_of(r)->rt;
     const cnk_meta_acls *all = cnk_shard_image(rt->shards[0].broker)->acls;
-    r->text = false;
     cnk_json_object(r->body, NULL);
     cnk_json_bool(r->body, "enforced", rt->authorizer.enforced);
     cnk_json_array(r->body, "acls");
@@ -79,10 +76,9 @@ int cnk_rest_acls_check(cnk_http_request *r) {
     enum { PRINCIPAL, OPERATION, RESOURCE, NAME, HOST, PARAMETERS };
     static const char *const names[PARAMETERS] = {"principal", "operation", "resource", "name", "host"};
     const cnk_runtime *rt = cnk_api_of(r)->rt;
-    char given[PARAMETERS][CNK_HTTP_TARGET_MAX];
+    const char *given[PARAMETERS];
     cnk_asker asker;
-    r->text = false;
-    for (size_t i = 0; i < PARAMETERS; i++) (void)cnk_http_parameter(r->query, names[i], given[i]);
+    for (size_t i = 0; i < PARAMETERS; i++) given[i] = cnk_http_arg_string(r->arguments, names[i]);
     cnk_acl question = {.name = cnk_text_of(given[NAME]),
                         .principal = cnk_text_of(given[PRINCIPAL]),
                         .host = cnk_text_of(given[HOST][0] ? given[HOST] : "*")};
@@ -101,11 +97,11 @@ int cnk_rest_acls_check(cnk_http_request *r) {
 /* ---- changes -------------------------------------------------------------------------------------------------------- */
 
 static void audit(const acl_change *c, const cnk_acl *acl, bool gone) {
-    const cnk_authorizer *a = &c->base.task.rest->rt->authorizer;
+    const cnk_authorizer *a = &c->base.call.rt->authorizer;
     char detail[CNK_ACL_TEXT_BYTES];
     const cnk_audit entry = {.event = "changed",
-                             .principal = cnk_text_of(c->author),
-                             .host = cnk_text_of(c->peer.host),
+                             .principal = cnk_text_of(c->base.call.author),
+                             .host = cnk_text_of(c->base.call.caller.peer.host),
                              .client_id = cnk_text_of("HTTP"),
                              .action = gone ? "DeleteAcls" : "CreateAcls",
                              .resource = cnk_resource_name(acl->resource),
@@ -125,7 +121,7 @@ static bool adds_false_pattern(const cnk_alter_acls *op) {
 
 /* A removal without a match is no error, since a program may repeat its request. */
 static void answer(acl_change *c) {
-    cnk_writer *w = &c->base.task.body;
+    cnk_writer *w = &c->base.call.body;
     cnk_json_object(w, NULL);
     if (c->unmatched > 0) {
         cnk_json_uint(w, "not_found", c->unmatched);
@@ -138,28 +134,28 @@ static void answer(acl_change *c) {
             "a * within a name or a prefix matches only itself. For a prefix, leave the * out and set prefixed");
     }
     cnk_json_finish(w);
-    cnk_rest_task_answer(&c->base.task, 200);
+    cnk_api_answer(&c->base.call, 200);
 }
 
-static void altered(cnk_service_task *core) {
-    acl_change *c = cnk_rest_task_of(core);
+static void altered(cnk_service_task *task) {
+    acl_change *c = cnk_api_call_of(task);
     const cnk_alter_acls *op = &c->op;
     for (size_t i = 0; i < op->count && !op->error; i++) audit(c, &op->acls[i], op->gone[i]);
     if (op->error == CHRONIK_EINVALIDREQUEST)
-        cnk_rest_task_refuse(&c->base.task, 409, "there is no room for more ACLs; remove some");
+        cnk_api_refuse(&c->base.call, 409, "there is no room for more ACLs; remove some");
     else if (op->error)
-        cnk_rest_task_end(&c->base.task, op->error, -1);
+        cnk_api_end(&c->base.call, op->error, -1);
     else
         answer(c);
 }
 
-static void alter(cnk_service_task *core) {
-    acl_change *c = cnk_rest_task_of(core);
+static void alter(cnk_service_task *task) {
+    acl_change *c = cnk_api_call_of(task);
     for (size_t i = 0; i < c->op.count; i++) {
         size_t it = 0;
         c->unmatched += c->op.gone[i] && !cnk_meta_acls_next(c->base.image->acls, &c->op.acls[i], &it);
     }
-    cnk_service_alter_acls(core, &c->op, altered);
+    cnk_service_alter_acls(task, &c->op, altered);
 }
 
 static bool is_true(const cnk_json_value *object, const char *name) {
@@ -177,28 +173,25 @@ static const char *read_acl(const cnk_json_value *v, cnk_acl *ret) {
     return complete(ret, cnk_api_text(v, "operation").p, cnk_api_text(v, "resource").p);
 }
 
-static int change_begin(rest_task *task, cnk_http_request *r) {
-    acl_change *c = (acl_change *)task;
+static int change_begin(cnk_api_call *call, cnk_http_request *r) {
+    acl_change *c = (acl_change *)call;
     size_t count = 0;
-    if (!task->rest->rt->authorizer.enforced)
+    if (!call->rt->authorizer.enforced)
         return cnk_http_refuse(r, 409, "the node does not check ACLs; set authorizer.class.name");
-    for (const cnk_json_value *list = task->asked->first; list; list = list->next) count += list->count;
+    for (const cnk_json_value *list = call->asked->first; list; list = list->next) count += list->count;
     if (count == 0 || count > CNK_ACLS_MAX) return cnk_http_refuse(r, 400, "add or remove 1 to 10,000 ACLs");
-    cnk_acl *acls = cnk_rest_task_array(task, count, sizeof *acls);
-    bool *gone = cnk_rest_task_array(task, count, sizeof *gone);
+    cnk_acl *acls = cnk_api_array(call, count, sizeof *acls);
+    bool *gone = cnk_api_array(call, count, sizeof *gone);
     if (!acls || !gone) return cnk_http_refuse(r, 503, "out of memory");
-    c->op = (cnk_alter_acls){.timeout_ms = CNK_REST_CHANGE_MS, .acls = acls, .gone = gone};
-    for (const cnk_json_value *list = task->asked->first; list; list = list->next)
+    c->op = (cnk_alter_acls){.timeout_ms = CNK_API_CHANGE_MS, .acls = acls, .gone = gone};
+    for (const cnk_json_value *list = call->asked->first; list; list = list->next)
         for (const cnk_json_value *v = list->first; v; v = v->next) {
             const char *why = read_acl(v, &acls[c->op.count]);
             if (why) return cnk_http_refuse(r, 400, why);
             gone[c->op.count++] = cnk_text_is(list->name, "remove");
         }
-    c->author = r->principal ? task->caller.principal : cnk_api_author(r);
-    c->peer = *r->peer;
-    return cnk_manage_tally_begin(task, alter);
+    return cnk_manage_tally_begin(call, alter);
 }
 
-int cnk_rest_acls_patch(cnk_http_request *r) {
-    return cnk_rest_task_run(r, sizeof(acl_change), "AclChange", change_begin);
-}
+const cnk_api_handler cnk_rest_acls_patch = {
+    .size = sizeof(acl_change), .run = change_begin, .free = cnk_manage_tally_free};

@@ -1,5 +1,5 @@
-/* See admin_clients.h. */
-#include "http/rest/admin_clients.h"
+/* GET /admin/clients: the metrics that clients have pushed. Shard 0's thread. */
+#include "http/rest/handlers.h"
 
 #include "broker/kafka/instances.h"
 #include "node/api/api.h"

@@ -7,12 +7,11 @@
  * another node ends with its answer or with the link.
  *
  * Owner: shard 0's thread. */
-#include "http/rest/admin_compaction.h"
+#include "http/rest/handlers.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "node/api/events.h"
 #include "node/api/missing.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
@@ -31,23 +30,21 @@ typedef struct question {
 } question;
 
 typedef struct compaction_call {
-    rest_call http;
-    cnk_runtime *rt;
-    bool start, text, running;
-    api_missing missing;
+    cnk_api_call call;
+    bool start, running;
     size_t open;
-    question questions[];
+    question *questions;
 } compaction_call;
 
 /* ---- the answer ------------------------------------------------------------------------------------------------- */
 
 static void put_partition(const compaction_call *c, const cnk_meta_topic *topic, int32_t number, cnk_writer *body) {
-    const cnk_tier_dirt dirt = cnk_tier_dirt_of(c->rt->tier, topic->partitions[number].stream, INT64_MAX);
+    const cnk_tier_dirt dirt = cnk_tier_dirt_of(c->call.rt->tier, topic->partitions[number].stream, INT64_MAX);
     const uint64_t bytes = dirt.clean_bytes + dirt.dirty_bytes;
-    if (c->text && bytes > 0)
+    if (c->call.request->text && bytes > 0)
         cnk_putf(body, "%-40s %9" PRId32 " %15" PRIu64 " %12.0f %%\n", topic->name, number, bytes,
                  100.0 * (double)dirt.dirty_bytes / (double)bytes);
-    if (c->text) return;
+    if (c->call.request->text) return;
     cnk_json_line(body);
     cnk_json_object(body, NULL);
     cnk_json_string(body, "topic", topic->name);
@@ -58,7 +55,7 @@ static void put_partition(const compaction_call *c, const cnk_meta_topic *topic,
 }
 
 static void put_partitions(const compaction_call *c, cnk_writer *body) {
-    const cnk_meta_image *image = cnk_shard_image(c->rt->shards[0].broker);
+    const cnk_meta_image *image = cnk_shard_image(c->call.rt->shards[0].broker);
     for (size_t t = 0; t < image->topic_count; t++) {
         const cnk_meta_topic *topic = image->by_name[t];
         for (int32_t i = 0; topic->settings.compact && i < topic->partition_count; i++)
@@ -67,21 +64,22 @@ static void put_partitions(const compaction_call *c, cnk_writer *body) {
 }
 
 static int put_answer(const compaction_call *c, cnk_writer *body) {
-    const int32_t self = c->rt->identity.node_id;
+    const int32_t self = c->call.rt->identity.node_id;
     if (c->start) {
         cnk_json_object(body, NULL);
         cnk_json_string(body, "status", "compacting");
-        return cnk_api_missing_close(&c->missing, "missing", 202, body);
+        return cnk_api_missing_close(&c->call.missing, "missing", 202, body);
     }
-    if (c->text) {
+    if (c->call.request->text) {
         cnk_putf(body, "%s\n%-40s %9s %15s %14s\n", c->running ? "running" : "idle", "TOPIC", "PARTITION", "BYTES",
                  "NOT COMPACTED");
         put_partitions(c, body);
-        if (cnk_broker_cluster(c->rt->broker)) cnk_putf(body, "\nThese are the replicas of node %" PRId32 "\n", self);
+        if (cnk_broker_cluster(c->call.rt->broker))
+            cnk_putf(body, "\nThese are the replicas of node %" PRId32 "\n", self);
         return 200;
     }
     cnk_json_object(body, NULL);
-    if (c->running || c->missing.count == 0)
+    if (c->running || c->call.missing.count == 0)
         cnk_json_bool(body, "running", c->running);
     else
         cnk_json_null(body, "running");
@@ -89,12 +87,7 @@ static int put_answer(const compaction_call *c, cnk_writer *body) {
     put_partitions(c, body);
     cnk_json_array_end(body);
     cnk_json_int(body, "node_id", self);
-    return cnk_api_missing_close(&c->missing, "missing", 200, body);
-}
-
-static void call_free(compaction_call *c) {
-    cnk_api_missing_free(&c->missing);
-    cnk_rest_call_free(&c->http);
+    return cnk_api_missing_close(&c->call.missing, "missing", 200, body);
 }
 
 /* ---- the other nodes -------------------------------------------------------------------------------------------- */
@@ -105,70 +98,51 @@ static void note_missing(compaction_call *c, int32_t node, int error) {
              error == CHRONIK_EPOLICY        ? CLEANER_IS_OFF
              : error == CHRONIK_EUNSUPPORTED ? "runs an earlier release. The other nodes go on; ask that one directly"
                                              : "did not answer. The other nodes go on; try again when it is up");
-    cnk_api_missing_add(&c->missing, NULL, -1, node, why);
-    c->text = false;
+    cnk_api_missing_add(&c->call.missing, NULL, -1, node, why);
+    c->call.request->text = false;
 }
 
 static void answered(cnk_cluster_call *call, int code, cnk_reader answer) {
     const question *q = CNK_CONTAINER(call, question, call);
     compaction_call *c = q->of;
-    cnk_runtime *rt = c->rt;
     if (code != 0)
         note_missing(c, q->node, code);
     else
         c->running |= cnk_read_u8(&answer) != 0;
-    if (--c->open > 0) return;
-    cnk_writer body;
-    cnk_writer_growing(&body, 0);
-    const int status = put_answer(c, &body);
-    if (c->http.waiter)
-        cnk_http_answer_with(c->http.waiter, status, c->text ? "text/plain; charset=utf-8" : "application/json", &body);
-    cnk_writer_free(&body);
-    call_free(c);
-    atomic_fetch_sub(&rt->calls_open, 1);
+    if (--c->open == 0) cnk_api_answer(&c->call, put_answer(c, &c->call.body));
 }
 
 static void ask(compaction_call *c, int32_t node) {
     question *q = &c->questions[c->open];
     *q = (question){.call.done = answered, .of = c, .node = node};
-    const cnk_guards *told = cnk_cluster_guards(cnk_broker_cluster(c->rt->broker), node);
+    const cnk_guards *told = cnk_cluster_guards(cnk_broker_cluster(c->call.rt->broker), node);
     const bool refuses = c->start && told->keeps_told && told->keeps.value[CNK_KEEP_CLEANER] == 0;
-    const int rc = refuses ? CHRONIK_EPOLICY : cnk_broker_ask_compaction(c->rt->broker, node, c->start, &q->call);
+    const int rc = refuses ? CHRONIK_EPOLICY : cnk_broker_ask_compaction(c->call.rt->broker, node, c->start, &q->call);
     if (rc == 0)
         c->open++;
     else
         note_missing(c, node, rc);
 }
 
-static int begin(cnk_http_request *r, bool start) {
-    cnk_runtime *rt = cnk_api_of(r)->rt;
-    const cnk_meta_nodes *nodes = cnk_shard_image(rt->shards[0].broker)->nodes;
-    const bool all = nodes && cnk_broker_cluster(rt->broker) && cnk_http_query_has(r->query, "nodes=all");
+/* The row's variant says whether to start. */
+static int run(cnk_api_call *call, cnk_http_request *r) {
+    compaction_call *c = (compaction_call *)call;
+    const cnk_runtime *rt = call->rt;
+    c->start = r->variant;
+    if (c->start && cnk_backup_is_read_only(rt->store.ops)) return cnk_http_refuse(r, 409, CNK_READ_ONLY_REFUSAL);
+    if (c->start && !cnk_broker_settings(rt->broker)->compaction)
+        return cnk_http_refuse(r, 409, "this node " CLEANER_IS_OFF);
+
+    const cnk_meta_nodes *nodes = cnk_shard_image(call->task.shard)->nodes;
+    const bool all = nodes && cnk_broker_cluster(rt->broker) && cnk_http_arg_number(r->arguments, "nodes", 0);
     const size_t count = all ? nodes->count : 0;
-    compaction_call *c = cnk_rest_call_new(r, sizeof *c + count * sizeof(question), NULL);
-    if (!c) return cnk_http_refuse(r, 503, "out of memory");
-    c->rt = rt;
-    c->start = start;
-    c->text = r->text;
-    c->running = cnk_housekeeping_compaction_of_node(rt->broker, start);
-    cnk_api_missing_init(&c->missing, cnk_api_takes_partial(r));
+    c->questions = cnk_api_array(call, count + 1, sizeof *c->questions);
+    if (!c->questions) return cnk_http_refuse(r, 503, "out of memory");
+
+    c->running = cnk_housekeeping_compaction_of_node(rt->broker, c->start);
     for (size_t i = 0; i < count; i++)
         if (nodes->at[i].who.node != rt->identity.node_id) ask(c, nodes->at[i].who.node);
-    if (c->open > 0) {
-        atomic_fetch_add(&rt->calls_open, 1); /* a stop waits for the answers */
-        return cnk_rest_call_begun(r, &c->http, 0);
-    }
-    const int status = put_answer(c, r->body);
-    r->text = c->text;
-    call_free(c);
-    return status;
+    return c->open > 0 ? CNK_HTTP_LATER : put_answer(c, r->body);
 }
 
-int cnk_rest_compaction_get(cnk_http_request *r) { return begin(r, false); }
-
-int cnk_rest_compaction_post(cnk_http_request *r) {
-    if (cnk_backup_is_read_only(cnk_api_of(r)->rt->store.ops)) return cnk_http_refuse(r, 409, CNK_READ_ONLY_REFUSAL);
-    if (!cnk_broker_settings(cnk_api_of(r)->rt->broker)->compaction)
-        return cnk_http_refuse(r, 409, "this node " CLEANER_IS_OFF);
-    return begin(r, true);
-}
+const cnk_api_handler cnk_rest_compaction = {.size = sizeof(compaction_call), .run = run};

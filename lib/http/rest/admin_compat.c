@@ -6,7 +6,7 @@
  *     POST /admin/rebalance
  *
  * Owner: shard 0's thread. */
-#include "http/rest/admin_compat.h"
+#include "http/rest/handlers.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "node/api/api.h"
-#include "node/manage/nodes.h"
+#include "node/manage/handlers.h"
 #include "node/runtime/disk_status.h"
 #include "platform/base/json_unique.h"
 #include "platform/base/json_writer.h"
@@ -25,7 +25,6 @@ int cnk_rest_admin_health(cnk_http_request *r) {
     const cnk_meta_nodes *nodes = cnk_shard_image(cnk_broker_shard(cnk_api_of(r)->rt->broker, 0))->nodes;
     const int32_t self = cnk_api_of(r)->rt->identity.node_id;
     const char *status = cnk_runtime_health(cnk_api_of(r)->rt);
-    r->text = false;
     cnk_json_object(r->body, NULL);
     cnk_json_string(r->body, "status", status);
     cnk_json_int(r->body, "node_id", self);
@@ -33,14 +32,6 @@ int cnk_rest_admin_health(cnk_http_request *r) {
     cnk_json_uint(r->body, "cluster_nodes", nodes ? nodes->count : 1);
     cnk_json_finish(r->body);
     return strcmp(status, "fenced") == 0 ? 503 : 200;
-}
-
-static int change_nodes(cnk_http_request *r, const char *query) {
-    const char *sent = r->query;
-    r->query = query;
-    const int status = cnk_rest_admin_nodes(r);
-    r->query = sent;
-    return status;
 }
 
 static bool is_allowed(const cnk_json_value *member, bool adds) {
@@ -62,26 +53,26 @@ static int64_t id_of(const cnk_json_value *body, bool adds) {
     return number <= INT32_MAX ? number : -1;
 }
 
-static int change_node(cnk_http_request *r, bool adds) {
-    cnk_arena arena;
+/* The row's variant is the change. */
+static int change_run(cnk_api_call *call, cnk_http_request *r) {
+    const cnk_node_change what = (cnk_node_change)r->variant;
+    const bool adds = what == CNK_NODE_ADD;
+    if (what == CNK_NODE_REBALANCE) return cnk_manage_change_nodes(call, what, 0, 0);
+
     const cnk_json_value *body = NULL;
-    char query[40];
-    cnk_arena_init(&arena, 4096, 0);
-    const int rc = cnk_json_tree_unique(r->content.p, r->content.len, &arena, NULL, &body);
+    const int rc = cnk_json_tree_unique(r->content.p, r->content.len, &call->arena, NULL, &body);
     const int64_t id = rc ? -1 : id_of(body, adds);
-    const cnk_json_value *force = id < 0 ? NULL : cnk_json_member(body, "force");
-    const bool forced = force && force->type == CNK_JSON_TRUE;
-    cnk_arena_free(&arena);
     if (rc == CHRONIK_ENOMEM) return cnk_http_refuse(r, 503, "out of memory");
     if (id < 0)
         return cnk_http_refuse(
             r, 400,
             adds ? "send an object with the number node_id; the strings kafka_addr, wal_addr and raft_addr are optional"
                  : "send an object with the number node_id; force is optional, and true or false");
-    snprintf(query, sizeof query, "%s=%" PRId64 "%s", adds ? "add" : "remove", id, forced ? "&force" : "");
-    return change_nodes(r, query);
+
+    const cnk_json_value *force = cnk_json_member(body, "force");
+    return cnk_manage_change_nodes(call, what, (int32_t)id,
+                                   force && force->type == CNK_JSON_TRUE ? CNK_CHANGE_FORCE : 0);
 }
 
-int cnk_rest_admin_add_node(cnk_http_request *r) { return change_node(r, true); }
-int cnk_rest_admin_remove_node(cnk_http_request *r) { return change_node(r, false); }
-int cnk_rest_admin_rebalance(cnk_http_request *r) { return change_nodes(r, "rebalance"); }
+const cnk_api_handler cnk_rest_node_change = {
+    .size = sizeof(cnk_api_call), .run = change_run, .cancel = cnk_manage_change_cancel};

@@ -6,20 +6,19 @@
  * refuses both changes while the group has members.
  *
  * Owner: shard 0's thread. */
-#include "http/rest/admin_groups.h"
+#include "http/rest/handlers.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "node/api/access.h"
-#include "node/api/task.h"
 #include "node/api/types.h"
 #include "platform/http/text.h"
 
 enum { OFFSETS_MAX = 10000 };
 
 typedef struct group_change {
-    rest_task task;
+    cnk_api_call call;
     cnk_list_offsets bounds;
     cnk_coord_offset *offsets; /* one for each part of `bounds` */
     cnk_coord_topic *topics;
@@ -28,8 +27,8 @@ typedef struct group_change {
 } group_change;
 
 static void ask(group_change *c, cnk_group_kind kind, cnk_service_step *done) {
-    c->op = (cnk_group_call){.context = cnk_rest_task_step(&c->task, CNK_REST_CHANGE_MS), .partition = -1};
-    c->op.call = (cnk_group_request){.head = {.kind = (int)kind, .key = cnk_text_of(c->task.name)},
+    c->op = (cnk_group_call){.context = cnk_api_context(&c->call, CNK_API_CHANGE_MS), .partition = -1};
+    c->op.call = (cnk_group_request){.head = {.kind = (int)kind, .key = cnk_text_of(c->call.name)},
                                      .version = 7,
                                      .member_id = cnk_text_of(""),
                                      .generation = -1,
@@ -38,16 +37,16 @@ static void ask(group_change *c, cnk_group_kind kind, cnk_service_step *done) {
         c->op.call.topics = c->topics;
         c->op.call.topic_count = c->topic_count;
     }
-    if (cnk_broker_group_partitions(c->task.shard)) {
-        cnk_service_group(&c->task.core, &c->op, done);
+    if (cnk_broker_group_partitions(c->call.task.shard)) {
+        cnk_service_group(&c->call.task, &c->op, done);
     } else {
         c->op.call.head.error = CHRONIK_EGROUPNOTFOUND;
-        done(&c->task.core);
+        done(&c->call.task);
     }
 }
 
-static void changed(cnk_service_task *core) {
-    group_change *c = cnk_rest_task_of(core);
+static void changed(cnk_service_task *task) {
+    group_change *c = cnk_api_call_of(task);
     cnk_group_call *op = &c->op;
     int error = op->call.head.error;
     for (size_t t = 0; t < op->call.topic_count && !error; t++)
@@ -55,48 +54,46 @@ static void changed(cnk_service_task *core) {
             error = op->call.topics[t].offsets[i].error;
     cnk_broker_group_end(op);
     if (error == CHRONIK_ENONEMPTYGROUP || error == CHRONIK_EUNKNOWNMEMBER)
-        cnk_rest_task_refuse(&c->task, 409, "the group has members; stop its consumers first");
+        cnk_api_refuse(&c->call, 409, "the group has members; stop its consumers first");
     else
-        cnk_rest_task_end(&c->task, error, op->node);
+        cnk_api_end(&c->call, error, op->node);
 }
 
-static int delete_begin(rest_task *task, cnk_http_request *r) {
+static int delete_begin(cnk_api_call *call, cnk_http_request *r) {
     (void)r;
-    ask((group_change *)task, CNK_GROUP_DELETE, changed);
+    ask((group_change *)call, CNK_GROUP_DELETE, changed);
     return CNK_HTTP_LATER;
 }
 
-int cnk_rest_group_delete(cnk_http_request *r) {
-    return cnk_rest_task_run(r, sizeof(group_change), NULL, delete_begin);
-}
+const cnk_api_handler cnk_rest_group_delete = {.size = sizeof(group_change), .run = delete_begin};
 
 /* ---- offsets -------------------------------------------------------------------------------------------------------- */
 
-static void described(cnk_service_task *core) {
-    group_change *c = cnk_rest_task_of(core);
+static void described(cnk_service_task *task) {
+    group_change *c = cnk_api_call_of(task);
     cnk_group_call *op = &c->op;
     if (op->call.head.error) {
-        changed(core);
+        changed(task);
         return;
     }
     cnk_broker_group_end(op);
     ask(c, op->call.type == CNK_GROUP_SHARE ? CNK_GROUP_SHARE_RESET : CNK_GROUP_OFFSET_COMMIT, changed);
 }
 
-static void bounded(cnk_service_task *core) {
-    group_change *c = cnk_rest_task_of(core);
+static void bounded(cnk_service_task *task) {
+    group_change *c = cnk_api_call_of(task);
     const cnk_list_offsets *op = &c->bounds;
     char why[CNK_TOPIC_NAME_MAX + 128];
     for (size_t i = 0; i < op->part_count; i++) {
         const cnk_list_offsets_part *p = &op->parts[i];
         if (p->error) {
-            cnk_rest_task_end(&c->task, p->error, core->refused ? -1 : p->route.leader.id);
+            cnk_api_end(&c->call, p->error, task->refused ? -1 : p->route.leader.id);
             return;
         }
         if (c->offsets[i].offset >= p->start && c->offsets[i].offset <= p->offset) continue;
         snprintf(why, sizeof why, "the offset in %s/%d must be from %" PRId64 " to %" PRId64, p->route.topic.p,
                  p->route.partition, p->start, p->offset);
-        cnk_rest_task_refuse(&c->task, 400, why);
+        cnk_api_refuse(&c->call, 400, "%s", why);
         return;
     }
     ask(c, CNK_GROUP_DESCRIBE, described);
@@ -105,7 +102,8 @@ static void bounded(cnk_service_task *core) {
 /* Returns 200, or the status of the refusal. */
 static int add_offset(group_change *c, const cnk_http_request *r, const cnk_json_value *v) {
     const cnk_route route = {.topic = cnk_api_text(v, "topic"), .partition = (int32_t)cnk_api_number(v, "partition")};
-    const cnk_meta_topic *topic = cnk_rest_task_topic(&c->task, route.topic);
+    const cnk_meta_topic *topic =
+        strlen(route.topic.p) == route.topic.len ? cnk_api_topic(&c->call, route.topic.p) : NULL;
     const size_t i = c->bounds.part_count++;
     if (!cnk_api_authorize(r, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, route.topic.p)) return 403;
     if (!topic || route.partition >= topic->partition_count)
@@ -122,23 +120,21 @@ static int add_offset(group_change *c, const cnk_http_request *r, const cnk_json
     return 200;
 }
 
-static int offsets_begin(rest_task *task, cnk_http_request *r) {
-    group_change *c = (group_change *)task;
-    const cnk_json_value *list = cnk_json_member(task->asked, "offsets");
+static int offsets_begin(cnk_api_call *call, cnk_http_request *r) {
+    group_change *c = (group_change *)call;
+    const cnk_json_value *list = cnk_json_member(call->asked, "offsets");
     if (list->count == 0 || list->count > OFFSETS_MAX) return cnk_http_refuse(r, 400, "give 1 to 10,000 offsets");
-    c->bounds = (cnk_list_offsets){.context = cnk_rest_task_step(task, CNK_REST_CHANGE_MS), .current = true};
-    c->bounds.parts = cnk_rest_task_array(task, list->count, sizeof *c->bounds.parts);
-    c->offsets = cnk_rest_task_array(task, list->count, sizeof *c->offsets);
-    c->topics = cnk_rest_task_array(task, list->count, sizeof *c->topics);
+    c->bounds = (cnk_list_offsets){.context = cnk_api_context(call, CNK_API_CHANGE_MS), .current = true};
+    c->bounds.parts = cnk_api_array(call, list->count, sizeof *c->bounds.parts);
+    c->offsets = cnk_api_array(call, list->count, sizeof *c->offsets);
+    c->topics = cnk_api_array(call, list->count, sizeof *c->topics);
     if (!c->bounds.parts || !c->offsets || !c->topics) return cnk_http_refuse(r, 503, "out of memory");
     for (const cnk_json_value *v = list->first; v; v = v->next) {
         const int status = add_offset(c, r, v);
         if (status != 200) return status;
     }
-    cnk_service_list_offsets(&task->core, &c->bounds, bounded);
+    cnk_service_list_offsets(&call->task, &c->bounds, bounded);
     return CNK_HTTP_LATER;
 }
 
-int cnk_rest_group_offsets_post(cnk_http_request *r) {
-    return cnk_rest_task_run(r, sizeof(group_change), "GroupOffsets", offsets_begin);
-}
+const cnk_api_handler cnk_rest_group_offsets_post = {.size = sizeof(group_change), .run = offsets_begin};

@@ -5,10 +5,9 @@
  * The status is 200 for yes and for no. The answer reserves nothing: two nodes may say yes at the same time.
  *
  * Owner: shard 0's thread. */
-#include "http/rest/admin_may_stop.h"
+#include "http/rest/handlers.h"
 
 #include "node/api/api.h"
-#include "node/api/events.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 #include "platform/http/text.h"
@@ -112,30 +111,20 @@ static void put_answer(const cnk_runtime *rt, const cnk_map *blocking, cnk_write
     cnk_writer_free(&reason);
 }
 
-typedef struct stop_call {
-    rest_call http;
-    cnk_runtime *rt;
-} stop_call;
-
 static void on_checked(void *arg, const cnk_map *blocking) {
-    stop_call *c = arg;
-    cnk_writer body;
-    cnk_writer_growing(&body, 0);
-    if (blocking)
-        put_answer(c->rt, blocking, &body);
-    else
-        cnk_json_message(&body, "error", "out of memory");
-    if (c->http.waiter) cnk_http_answer_with(c->http.waiter, blocking ? 200 : 503, "application/json", &body);
-    cnk_writer_free(&body);
-    cnk_rest_call_free(&c->http);
+    cnk_api_call *call = arg;
+    if (!blocking) {
+        cnk_api_refuse_for_memory(call);
+        return;
+    }
+
+    put_answer(call->rt, blocking, &call->body);
+    cnk_api_answer(call, 200);
 }
 
-int cnk_rest_admin_may_stop(cnk_http_request *r) {
-    stop_call *c = cnk_rest_call_new(r, sizeof *c, NULL);
-    if (!c) return cnk_http_refuse(r, 503, "out of memory");
-    c->rt = cnk_api_of(r)->rt;
-    const int rc = cnk_broker_partitions_block_stop(c->rt->broker, on_checked, c);
-    if (rc == 0) return cnk_rest_call_begun(r, &c->http, 0);
-    cnk_rest_call_free(&c->http);
-    return cnk_http_refuse(r, 503, chronik_strerror(rc));
+static int run(cnk_api_call *call, cnk_http_request *r) {
+    const int rc = cnk_broker_partitions_block_stop(call->rt->broker, on_checked, call);
+    return rc ? cnk_http_refuse(r, 503, chronik_strerror(rc)) : CNK_HTTP_LATER;
 }
+
+const cnk_api_handler cnk_rest_admin_may_stop = {.size = sizeof(cnk_api_call), .run = run};

@@ -1,10 +1,10 @@
-/* See admin_problems.h. A user sees that a problem exists, but not its subject and cause if these may name a hidden topic. */
-#include "http/rest/admin_problems.h"
+/* Problems over HTTP: this node's in /admin/status, and those of all nodes at /admin/check. Shard 0's thread.
+ * A user sees that a problem exists, but not its subject and cause if these may name a hidden topic. */
+#include "http/rest/handlers.h"
 
 #include <stdio.h>
 
 #include "node/api/access.h"
-#include "node/api/events.h"
 #include "node/manage/findings.h"
 #include "node/runtime/store.h"
 #include "platform/base/json_writer.h"
@@ -25,10 +25,9 @@ typedef struct question {
 } question;
 
 typedef struct check_call {
-    rest_call http;
-    cnk_writer body;
+    cnk_api_call call;
     size_t open;
-    question questions[];
+    question *questions;
 } check_call;
 
 static bool may_see(const cnk_runtime_caller *caller, const cnk_problem *p) {
@@ -93,7 +92,7 @@ void cnk_rest_problems_put(const cnk_http_request *r) {
 /* ---- all nodes -------------------------------------------------------------------------------------------------- */
 
 static void put_findings(check_call *c, int32_t node, int code, cnk_reader findings) {
-    listing l = {&c->http.caller, &c->body, node};
+    listing l = {&c->call.caller, &c->call.body, node};
     cnk_problem p;
 
     while (code == 0 && cnk_manage_findings_next(&findings, &p)) put_json(&l, &p);
@@ -107,27 +106,17 @@ static void put_findings(check_call *c, int32_t node, int code, cnk_reader findi
 }
 
 static void finish(check_call *c) {
-    cnk_json_array_end(&c->body);
-    cnk_json_finish(&c->body);
-}
-
-static void call_free(check_call *c) {
-    cnk_writer_free(&c->body);
-    cnk_rest_call_free(&c->http);
+    cnk_json_array_end(&c->call.body);
+    cnk_json_finish(&c->call.body);
+    cnk_api_answer(&c->call, 200);
 }
 
 static void on_answer(cnk_cluster_call *call, int code, cnk_reader answer) {
     const question *q = CNK_CONTAINER(call, question, call);
     check_call *c = q->of;
-    cnk_runtime *rt = c->http.rest->rt;
 
     put_findings(c, q->node, code, answer);
-    if (--c->open > 0) return;
-
-    finish(c);
-    if (c->http.waiter) cnk_http_answer_with(c->http.waiter, 200, "application/json", &c->body);
-    call_free(c);
-    atomic_fetch_sub(&rt->calls_open, 1);
+    if (--c->open == 0) finish(c);
 }
 
 /* The question ends with its answer or with the connection. */
@@ -135,27 +124,26 @@ static void ask(check_call *c, int32_t node) {
     question *q = &c->questions[c->open];
     *q = (question){.call.done = on_answer, .of = c, .node = node};
 
-    const int rc = cnk_broker_ask_findings(c->http.rest->rt->broker, node, &q->call);
+    const int rc = cnk_broker_ask_findings(c->call.rt->broker, node, &q->call);
     if (rc == 0)
         c->open++;
     else
         put_findings(c, node, rc, (cnk_reader){0});
 }
 
-int cnk_rest_check_get(cnk_http_request *r) {
+static int run(cnk_api_call *call, cnk_http_request *r) {
+    check_call *c = (check_call *)call;
     cnk_runtime *rt = cnk_api_of(r)->rt;
     const cnk_meta_nodes *nodes = cnk_shard_image(rt->shards[0].broker)->nodes;
     const size_t count = nodes && cnk_broker_cluster(rt->broker) ? nodes->count : 0;
     cnk_writer own;
 
-    r->text = false;
-    check_call *c = cnk_rest_call_new(r, sizeof *c + count * sizeof(question), NULL);
-    if (!c) return cnk_http_refuse(r, 503, "out of memory");
+    c->questions = cnk_api_array(call, count + 1, sizeof *c->questions);
+    if (!c->questions) return cnk_http_refuse(r, 503, "out of memory");
 
-    cnk_writer_growing(&c->body, 0);
-    cnk_json_object(&c->body, NULL);
-    cnk_json_int(&c->body, "node_id", rt->identity.node_id);
-    cnk_json_array(&c->body, "problems");
+    cnk_json_object(&c->call.body, NULL);
+    cnk_json_int(&c->call.body, "node_id", rt->identity.node_id);
+    cnk_json_array(&c->call.body, "problems");
 
     cnk_writer_growing(&own, 0);
     cnk_manage_findings_write(cnk_api_of(r), &own);
@@ -164,14 +152,8 @@ int cnk_rest_check_get(cnk_http_request *r) {
 
     for (size_t i = 0; i < count; i++)
         if (nodes->at[i].who.node != rt->identity.node_id) ask(c, nodes->at[i].who.node);
-    if (c->open > 0) {
-        atomic_fetch_add(&rt->calls_open, 1); /* a stop waits for the answers */
-        return cnk_rest_call_begun(r, &c->http, 0);
-    }
-
-    finish(c);
-    const int rc = c->body.error;
-    if (!rc) cnk_write_bytes(r->body, c->body.data, c->body.len);
-    call_free(c);
-    return rc ? cnk_http_refuse(r, 503, "out of memory") : 200;
+    if (c->open == 0) finish(c);
+    return CNK_HTTP_LATER;
 }
+
+const cnk_api_handler cnk_rest_check_get = {.size = sizeof(check_call), .run = run};

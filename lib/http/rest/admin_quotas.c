@@ -1,9 +1,8 @@
 /* Lists all quotas, and changes those of users and clients. The name "" stands for all that have no quota of their own.
  *
  * Owner: shard 0's thread. */
-#include "http/rest/admin_quotas.h"
+#include "http/rest/handlers.h"
 
-#include "node/api/task.h"
 #include "node/api/types.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
@@ -15,7 +14,7 @@ static const char *const parts[] = {
     [CNK_QUOTA_USER] = "user", [CNK_QUOTA_CLIENT] = "client_id", [CNK_QUOTA_ADDRESS] = "ip"};
 
 typedef struct quota_change {
-    rest_task task;
+    cnk_api_call call;
     cnk_alter_quota quota;
     cnk_alter_quotas op;
 } quota_change;
@@ -40,7 +39,6 @@ static void put_quota(cnk_writer *w, const cnk_meta_quota *q) {
 
 int cnk_rest_quotas_get(cnk_http_request *r) {
     const cnk_meta_quotas *all = cnk_shard_image(cnk_api_of(r)->rt->shards[0].broker)->quotas;
-    r->text = false;
     cnk_json_object(r->body, NULL);
     cnk_json_array(r->body, "quotas");
     for (size_t i = 0; all && i < all->count; i++) put_quota(r->body, &all->at[i]);
@@ -49,13 +47,13 @@ int cnk_rest_quotas_get(cnk_http_request *r) {
     return 200;
 }
 
-static void altered(cnk_service_task *core) {
-    quota_change *c = cnk_rest_task_of(core);
+static void altered(cnk_service_task *task) {
+    quota_change *c = cnk_api_call_of(task);
     const cnk_alter_quotas *op = &c->op;
     if (op->error == CHRONIK_EINVALIDREQUEST)
-        cnk_rest_task_refuse(&c->task, 409, "there is no room for more quotas; remove some");
+        cnk_api_refuse(&c->call, 409, "there is no room for more quotas; remove some");
     else
-        cnk_rest_task_end(&c->task, op->error, -1);
+        cnk_api_end(&c->call, op->error, -1);
 }
 
 /* Returns NULL, or why the request is invalid. */
@@ -75,15 +73,13 @@ static const char *read_quota(const cnk_json_value *asked, cnk_alter_quota *ret)
     return ret->quota.parts && changes ? NULL : "give a user or a client_id, and a quota such as producer_byte_rate";
 }
 
-static int change_begin(rest_task *task, cnk_http_request *r) {
-    quota_change *c = (quota_change *)task;
-    const char *why = read_quota(task->asked, &c->quota);
+static int change_begin(cnk_api_call *call, cnk_http_request *r) {
+    quota_change *c = (quota_change *)call;
+    const char *why = read_quota(call->asked, &c->quota);
     if (why) return cnk_http_refuse(r, 400, why);
-    c->op = (cnk_alter_quotas){.timeout_ms = CNK_REST_CHANGE_MS, .quotas = &c->quota, .count = 1};
-    cnk_service_alter_quotas(&task->core, &c->op, altered);
+    c->op = (cnk_alter_quotas){.timeout_ms = CNK_API_CHANGE_MS, .quotas = &c->quota, .count = 1};
+    cnk_service_alter_quotas(&call->task, &c->op, altered);
     return CNK_HTTP_LATER;
 }
 
-int cnk_rest_quotas_patch(cnk_http_request *r) {
-    return cnk_rest_task_run(r, sizeof(quota_change), "QuotaChange", change_begin);
-}
+const cnk_api_handler cnk_rest_quotas_patch = {.size = sizeof(quota_change), .run = change_begin};

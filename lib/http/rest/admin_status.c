@@ -18,12 +18,11 @@
  * For people, and with ?partitions=unwell, only partitions that want attention are listed.
  *
  * Owner: shard 0's thread. */
-#include "http/rest/admin_status.h"
+#include "http/rest/handlers.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "http/rest/admin_problems.h"
 #include "node/api/api.h"
 #include "node/runtime/guards.h"
 #include "node/runtime/placement.h"
@@ -112,7 +111,7 @@ static size_t count_lacking_packs(const status *s) {
 }
 
 static void put_partitions(const status *s) {
-    const bool only_unwell = cnk_http_query_has(s->r->query, "partitions=unwell");
+    const bool only_unwell = cnk_http_arg_number(s->r->arguments, "partitions", 0);
     size_t all = 0, unwell = 0, leaderless = 0;
     cnk_json_array(s->r->body, "partitions");
     for (size_t t = 0; t < s->image->topic_count; t++)

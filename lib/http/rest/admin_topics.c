@@ -11,7 +11,7 @@
  * Answers leave out the topics, groups and options that a user may not describe. missing.h has the form of incomplete ones.
  *
  * Owner: shard 0's thread. */
-#include "http/rest/admin_topics.h"
+#include "http/rest/handlers.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,14 +37,13 @@
 enum { SETTINGS_MAX = 64 };
 
 typedef struct topic_call topic_call;
-/* Leaves the object open, for put_end. */
+/* Leaves the object open. */
 typedef void put_answer(cnk_writer *body, chronik_event *event, const topic_call *call);
 
 struct topic_call {
-    rest_call http;
+    cnk_api_call base;
     int status; /* of success */
     put_answer *put;
-    bool partial;
     bool shows_config; /* of the topic that the path names */
 };
 
@@ -179,48 +178,37 @@ static void put_group(cnk_writer *body, chronik_event *e, const topic_call *call
     cnk_json_int_or_null(body, "lag", chronik_event_missing(e) == 0, all);
 }
 
-static int put_end(cnk_writer *body, const chronik_event *e, const topic_call *call) {
-    const client_call *from = cnk_call_of(e);
-    api_missing missing;
-    cnk_api_missing_init(&missing, call->partial);
+static void answer(cnk_service_task *task) {
+    topic_call *call = cnk_api_call_of(task);
+    cnk_api_call *base = &call->base;
+    if (task->error) {
+        cnk_api_fail(base, task->error, task->text);
+        return;
+    }
+
+    call->put(&base->body, base->event, call);
+
+    const client_call *from = cnk_call_of(base->event);
     for (size_t i = 0; from && i < from->row_count; i++) {
         const client_row *row = &from->rows[i];
         if (cnk_client_is_missing(row->error))
-            cnk_api_missing_add(&missing, row->topic, row->partition, row->node,
+            cnk_api_missing_add(&base->missing, row->topic, row->partition, row->node,
                                 row->text ? row->text : chronik_strerror(row->error));
     }
-    const int status = cnk_api_missing_close(&missing, "missing", call->status, body);
-    cnk_api_missing_free(&missing);
-    return status;
+    cnk_api_answer(base, cnk_api_missing_close(&base->missing, "missing", call->status, &base->body));
 }
 
-/* ---- calls ------------------------------------------------------------------------------------------------------------ */
-
-static int answer(const rest_call *http, chronik_event *event, int error, const char *why, cnk_writer *body) {
-    const topic_call *call = (const topic_call *)http;
-    if (!error) {
-        call->put(body, event, call);
-        return put_end(body, event, call);
-    }
-    cnk_json_message(body, "error", why);
-    return cnk_rest_status_of(error);
-}
-
-static topic_call *call_new(const cnk_http_request *r, int status, put_answer *put) {
-    topic_call *call = cnk_rest_call_new(r, sizeof *call, answer);
-    if (!call) return NULL;
+/* `rc` is the result of starting a call of lib/node/client. */
+static int await(cnk_api_call *base, int rc, int status, put_answer *put) {
+    topic_call *call = (topic_call *)base;
     call->status = status;
     call->put = put;
-    call->partial = cnk_api_takes_partial(r);
-    call->shows_config = cnk_shard_may_use(&call->http.caller.context, CNK_RIGHT_DESCRIBE_CONFIGS, CNK_RESOURCE_TOPIC,
-                                           (cnk_text){r->name, strlen(r->name)});
-    return call;
+    return cnk_api_events_await(base, rc, answer);
 }
 
 /* ---- requests with a body ---------------------------------------------------------------------------------------------- */
 
 typedef struct wish {
-    cnk_arena arena;
     const char *topic;
     chronik_topic_options options;
     const char *settings[2 * SETTINGS_MAX + 1];
@@ -280,12 +268,11 @@ static bool take_member(wish *w, const cnk_json_value *v, bool changes) {
 }
 
 /* False: w->why says what is wrong. */
-static bool read_wish(const cnk_http_request *r, bool changes, wish *w) {
+static bool read_wish(const cnk_http_request *r, bool changes, cnk_arena *arena, wish *w) {
     const cnk_json_value *body = NULL;
     chronik_error err = CHRONIK_ERROR_INIT;
     *w = (wish){.options = CHRONIK_TOPIC_OPTIONS_INIT};
-    cnk_arena_init(&w->arena, 4096, 0);
-    if (cnk_json_tree_unique(r->content.p, r->content.len, &w->arena, &err, &body) || body->type != CNK_JSON_OBJECT) {
+    if (cnk_json_tree_unique(r->content.p, r->content.len, arena, &err, &body) || body->type != CNK_JSON_OBJECT) {
         snprintf(w->why, sizeof w->why, "the request needs a JSON object%s%.150s", err.text[0] ? ": " : "", err.text);
         return false;
     }
@@ -296,99 +283,87 @@ static bool read_wish(const cnk_http_request *r, bool changes, wish *w) {
 }
 
 /* The rights of CreateTopics, CreatePartitions and IncrementalAlterConfigs. A change of nothing counts as one of options. */
-static bool authorize_wish(const cnk_http_request *r, const topic_call *call, const wish *w) {
-    const cnk_text cluster = {CNK_CLUSTER_NAME, sizeof CNK_CLUSTER_NAME - 1};
+static bool authorize_wish(const cnk_http_request *r, const cnk_context *user, const wish *w) {
     const bool grows = w->options.partitions > 0;
     if (w->topic)
-        return cnk_shard_may_use(&call->http.caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cluster) ||
+        return cnk_shard_may_create_topic(user, cnk_text_of(w->topic)) ||
                cnk_api_authorize(r, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, w->topic);
     if (grows && !cnk_api_authorize(r, CNK_RIGHT_ALTER, CNK_RESOURCE_TOPIC, r->name)) return false;
     return (grows && !w->options.settings) ||
            cnk_api_authorize(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, r->name);
 }
 
-static int with_wish(cnk_http_request *r, bool changes) {
-    wish *w = cnk_malloc(sizeof *w);
-    topic_call *call = w ? call_new(r, changes ? 200 : 201, put_done) : NULL;
-    if (!call) {
-        cnk_free(w);
-        return cnk_http_refuse(r, 503, "out of memory");
-    }
-    int status;
-    const bool valid = read_wish(r, changes, w);
-    if (valid && authorize_wish(r, call, w)) {
-        chronik_queue *queue = call->http.queue;
-        const cnk_context *user = &call->http.caller.context;
-        status = cnk_rest_call_begun(r, &call->http,
-                                     changes ? cnk_client_topic_alter_for(cnk_runtime_node(cnk_api_of(r)->rt), user,
-                                                                          r->name, &w->options, queue, call)
-                                             : cnk_client_topic_create_for(cnk_runtime_node(cnk_api_of(r)->rt), user,
-                                                                           w->topic, &w->options, queue, call));
-    } else {
-        cnk_rest_call_free(&call->http);
-        status = valid ? 403 : cnk_http_refuse(r, 400, w->why);
-    }
-    cnk_arena_free(&w->arena);
-    cnk_free(w);
-    return status;
-}
+/* It changes the topic that the path names, or else makes one. */
+static int change_run(cnk_api_call *call, cnk_http_request *r) {
+    const bool changes = r->name[0];
+    const cnk_context *user = &call->caller.context;
+    chronik_node *node = cnk_runtime_node(call->rt);
+    chronik_queue *queue = cnk_api_events_queue(call);
+    wish w;
 
-int cnk_rest_topic_post(cnk_http_request *r) { return with_wish(r, false); }
-int cnk_rest_topic_patch(cnk_http_request *r) { return with_wish(r, true); }
+    if (!queue) return cnk_http_refuse(r, 503, "out of memory");
+    if (!read_wish(r, changes, &call->arena, &w)) return cnk_http_refuse(r, 400, w.why);
+    if (!authorize_wish(r, user, &w)) return 403;
+
+    if (changes)
+        return await(call, cnk_client_topic_alter_for(node, user, r->name, &w.options, queue, call), 200, put_done);
+    return await(call, cnk_client_topic_create_for(node, user, w.topic, &w.options, queue, call), 201, put_done);
+}
 
 /* ---- the others --------------------------------------------------------------------------------------------------------- */
 
-static int without_body(cnk_http_request *r, put_answer *put,
-                        int (*ask)(chronik_node *node, const char *name, chronik_queue *queue, void *opaque)) {
-    topic_call *call = call_new(r, 200, put);
-    if (!call) return cnk_http_refuse(r, 503, "out of memory");
-    return cnk_rest_call_begun(
-        r, &call->http, ask(cnk_runtime_node(cnk_api_of(r)->rt), r->name[0] ? r->name : NULL, call->http.queue, call));
-}
-
 int cnk_rest_topic_check_id(const cnk_http_request *r, const cnk_meta_topic *topic) {
-    char text[CNK_HTTP_TARGET_MAX];
+    const cnk_text text = cnk_http_arg_text(r->arguments, "id");
     cnk_uuid id;
-    if (!cnk_http_parameter(r->query, "id", text) && !cnk_http_query_has(r->query, "id=") &&
-        !cnk_http_query_has(r->query, "id"))
-        return 200;
-    if (cnk_uuid_parse(text, &id) != 0)
+    if (!text.p) return 200;
+
+    if (cnk_uuid_parse(text.p, &id) != 0)
         return cnk_http_refuse(r, 400, "id must be a topic's id of 22 characters, so nothing was changed");
     if (!topic) return cnk_http_refuse(r, 404, "there is no such topic");
     if (cnk_uuid_equal(&id, &topic->id)) return 200;
     return cnk_http_refuse(r, 409, "another topic has this name now, so nothing was changed");
 }
 
-int cnk_rest_topic_delete(cnk_http_request *r) {
-    char value[CNK_HTTP_TARGET_MAX];
-    bool purge;
-    if (cnk_http_flag(r->query, "purge", &purge) != 0) return cnk_http_refuse(r, 400, "purge must be true or false");
-
-    const cnk_meta_topic *topic =
-        cnk_meta_topic_by_name(cnk_shard_image(cnk_api_of(r)->rt->shards[0].broker), r->name, strlen(r->name));
+static int delete_run(cnk_api_call *call, cnk_http_request *r) {
+    const cnk_meta_topic *topic = cnk_meta_topic_by_name(cnk_shard_image(call->task.shard), r->name, strlen(r->name));
     const int status = cnk_rest_topic_check_id(r, topic);
     if (status != 200) return status;
-    const cnk_uuid *id = topic && cnk_http_parameter(r->query, "id", value) ? &topic->id : NULL;
-    topic_call *call = call_new(r, 200, put_gone);
-    if (!call) return cnk_http_refuse(r, 503, "out of memory");
-    cnk_context deleter = call->http.caller.context;
-    deleter.principal = cnk_text_of(cnk_api_author(r));
-    return cnk_rest_call_begun(r, &call->http,
-                               cnk_client_topic_delete_for(cnk_runtime_node(cnk_api_of(r)->rt), &deleter, r->name, id,
-                                                           purge, call->http.queue, call));
+
+    chronik_queue *queue = cnk_api_events_queue(call);
+    if (!queue) return cnk_http_refuse(r, 503, "out of memory");
+
+    const cnk_uuid *id = topic && cnk_http_arg_text(r->arguments, "id").p ? &topic->id : NULL;
+    const bool purges = cnk_http_arg_number(r->arguments, "purge", 0);
+    cnk_api_sign(call);
+    const int rc = cnk_client_topic_delete_for(cnk_runtime_node(call->rt), &call->caller.context, r->name, id, purges,
+                                               queue, call);
+    return await(call, rc, 200, put_gone);
 }
 
-static int describe_topic(chronik_node *node, const char *name, chronik_queue *queue, void *call) {
-    return cnk_client_topic_describe_for(node, &((rest_call *)call)->caller.context, CNK_API_PATIENCE_MS, name, queue,
-                                         call);
+static int topics_run(cnk_api_call *call, cnk_http_request *r) {
+    const cnk_context *user = &call->caller.context;
+    const char *name = r->name[0] ? r->name : NULL;
+    chronik_queue *queue = cnk_api_events_queue(call);
+    if (!queue) return cnk_http_refuse(r, 503, "out of memory");
+
+    ((topic_call *)call)->shows_config =
+        cnk_shard_may_use(user, CNK_RIGHT_DESCRIBE_CONFIGS, CNK_RESOURCE_TOPIC, cnk_text_of(r->name));
+    const int rc =
+        cnk_client_topic_describe_for(cnk_runtime_node(call->rt), user, CNK_API_PATIENCE_MS, name, queue, call);
+    return await(call, rc, 200, name ? put_topic : put_topics);
 }
 
-static int describe_group(chronik_node *node, const char *name, chronik_queue *queue, void *call) {
-    return cnk_client_group_describe_for(node, &((rest_call *)call)->caller.context, CNK_API_PATIENCE_MS, name, queue,
-                                         call);
+static int groups_run(cnk_api_call *call, cnk_http_request *r) {
+    const char *name = r->name[0] ? r->name : NULL;
+    chronik_queue *queue = cnk_api_events_queue(call);
+    if (!queue) return cnk_http_refuse(r, 503, "out of memory");
+
+    const int rc = cnk_client_group_describe_for(cnk_runtime_node(call->rt), &call->caller.context, CNK_API_PATIENCE_MS,
+                                                 name, queue, call);
+    return await(call, rc, 200, name ? put_group : put_groups);
 }
 
-int cnk_rest_topics_get(cnk_http_request *r) { return without_body(r, put_topics, describe_topic); }
-int cnk_rest_topic_get(cnk_http_request *r) { return without_body(r, put_topic, describe_topic); }
-int cnk_rest_groups_get(cnk_http_request *r) { return without_body(r, put_groups, describe_group); }
-int cnk_rest_group_get(cnk_http_request *r) { return without_body(r, put_group, describe_group); }
+const cnk_api_handler cnk_rest_topic_change = {.size = sizeof(topic_call), .run = change_run};
+const cnk_api_handler cnk_rest_topic_delete = {.size = sizeof(topic_call), .run = delete_run};
+const cnk_api_handler cnk_rest_topics_get = {.size = sizeof(topic_call), .run = topics_run};
+const cnk_api_handler cnk_rest_groups_get = {.size = sizeof(topic_call), .run = groups_run};

@@ -7,8 +7,6 @@
 #include <stdio.h>
 
 #include "links/link/commands.h"
-#include "node/api/events.h"
-#include "node/api/task.h"
 #include "node/api/types.h"
 #include "platform/base/json_writer.h"
 #include "platform/conf/link_settings.h"
@@ -20,10 +18,10 @@
 enum { CHANGES_MAX = 128, OPTION_BYTES = 160 };
 
 typedef struct link_request {
-    rest_task task;
+    cnk_api_call call;
     cnk_links *links;
     cnk_link_survey survey;
-    char topics[CNK_HTTP_TARGET_MAX]; /* of the query */
+    const char *topics; /* of the query; "": all */
     cnk_alter_configs op;
     cnk_alter_topic brokers;
     cnk_topic_setting settings[CHANGES_MAX];
@@ -39,37 +37,29 @@ static int refuse(link_request *q, int status, const char *format, ...) {
     va_start(args, format);
     vsnprintf(why, sizeof why, format, args);
     va_end(args);
-    q->task.body.len = 0;
-    cnk_rest_task_refuse(&q->task, status, why);
+    cnk_api_refuse(&q->call, status, "%s", why);
     return CNK_HTTP_LATER;
 }
 
 static void fail(link_request *q) {
-    const cnk_service_task *core = &q->task.core;
-    cnk_rest_task_fail(&q->task, core->error, core->text && core->text[0] ? core->text : chronik_strerror(core->error));
+    const cnk_service_task *task = &q->call.task;
+    cnk_api_fail(&q->call, task->error, task->text && task->text[0] ? task->text : chronik_strerror(task->error));
 }
 
 static void succeed(link_request *q) {
-    cnk_json_finish(&q->task.body);
-    cnk_rest_task_answer(&q->task, 200);
+    cnk_json_finish(&q->call.body);
+    cnk_api_answer(&q->call, 200);
 }
 
-static void release(rest_task *task) { cnk_link_survey_end(&((link_request *)task)->survey); }
+static void release(cnk_api_call *call) { cnk_link_survey_end(&((link_request *)call)->survey); }
 
-static link_request *prepare(rest_task *task) {
-    link_request *q = (link_request *)task;
-    q->links = task->rest->rt->links;
-    q->survey.command.link = task->name[0] ? task->name : NULL;
+static link_request *prepare(cnk_api_call *call) {
+    link_request *q = (link_request *)call;
+    q->links = call->rt->links;
+    q->survey.command.link = call->name[0] ? call->name : NULL;
     q->brokers = (cnk_alter_topic){.broker = true, .settings = q->settings, .changes = q->changes};
-    task->release = release;
+    q->topics = cnk_http_arg_string(&call->arguments, "topics");
     return q;
-}
-
-static int run(cnk_http_request *r, const char *type, int (*begin)(rest_task *task, cnk_http_request *r)) {
-    r->text = false;
-    if (strlen(r->name) > CNK_LINK_NAME_MAX || r->name[strspn(r->name, "abcdefghijklmnopqrstuvwxyz0123456789")])
-        return cnk_http_refuse(r, 400, "a link's name has up to 32 small letters and digits");
-    return cnk_rest_task_run(r, sizeof(link_request), type, begin);
 }
 
 /* Refuses a change if no link can run here. Returns whether it did. */
@@ -84,21 +74,21 @@ static int survey(link_request *q, cnk_service_step *next) {
     cnk_link_settings unused = cnk_link_settings_default();
     if (topics && (!topics[0] || cnk_link_settings_set(&unused, "follow", topics, NULL) != 0))
         return refuse(q, 400, "give topic names with commas between them, where * stands for any characters");
-    cnk_link_survey_run(&q->task.core, q->links, &q->survey, next);
+    cnk_link_survey_run(&q->call.task, q->links, &q->survey, next);
     return CNK_HTTP_LATER;
 }
 
 static void alter(link_request *q, cnk_alter_topic *items, size_t count, cnk_service_step *next) {
     q->op = (cnk_alter_configs){
-        .context = &q->task.caller.context, .timeout_ms = CNK_REST_CHANGE_MS, .topics = items, .topic_count = count};
-    cnk_service_alter_configs(&q->task.core, &q->op, next);
+        .context = &q->call.caller.context, .timeout_ms = CNK_API_CHANGE_MS, .topics = items, .topic_count = count};
+    cnk_service_alter_configs(&q->call.task, &q->op, next);
 }
 
 /* Adds a change of a dynamic option, or replaces it. A NULL value deletes the option. Returns the whole name. */
 static const char *change(link_request *q, const char *option, cnk_text value) {
     size_t at = 0;
     char *name = q->names[q->brokers.setting_count];
-    snprintf(name, OPTION_BYTES, "link.%.32s.%.120s", q->task.name, option);
+    snprintf(name, OPTION_BYTES, "link.%.32s.%.120s", q->call.name, option);
     while (strcmp(q->names[at], name) != 0) at++;
     q->settings[at] = (cnk_topic_setting){cnk_text_of(q->names[at]), value};
     q->changes[at] = value.p ? CNK_CHANGE_SET : CNK_CHANGE_DELETE;
@@ -108,52 +98,47 @@ static const char *change(link_request *q, const char *option, cnk_text value) {
 
 /* ---- status --------------------------------------------------------------------------------------------------------- */
 
-static void put_status(cnk_service_task *core) {
-    link_request *q = cnk_rest_task_of(core);
-    if (core->error) {
+static void put_status(cnk_service_task *task) {
+    link_request *q = cnk_api_call_of(task);
+    if (task->error) {
         fail(q);
         return;
     }
-    cnk_json_object(&q->task.body, NULL);
-    if (cnk_link_survey_put(&q->survey, cnk_shard_image(core->shard), &q->task.body) == 0 && q->task.name[0])
-        refuse(q, 404, NO_LINK, q->task.name, q->task.name);
+    cnk_json_object(&q->call.body, NULL);
+    if (cnk_link_survey_put(&q->survey, cnk_shard_image(task->shard), &q->call.body) == 0 && q->call.name[0])
+        refuse(q, 404, NO_LINK, q->call.name, q->call.name);
     else
         succeed(q);
 }
 
-static int status_begin(rest_task *task, cnk_http_request *r) {
-    link_request *q = prepare(task);
-    if (cnk_http_parameter(r->query, "topics", q->topics)) q->survey.command.topics = q->topics;
+static int status_begin(link_request *q) {
+    if (q->topics[0]) q->survey.command.topics = q->topics;
     return survey(q, put_status);
 }
 
-int cnk_rest_links_get(cnk_http_request *r) { return run(r, NULL, status_begin); }
-
 /* ---- options -------------------------------------------------------------------------------------------------------- */
 
-static void on_set(cnk_service_task *core) {
-    link_request *q = cnk_rest_task_of(core);
-    if (core->error)
+static void on_set(cnk_service_task *task) {
+    link_request *q = cnk_api_call_of(task);
+    if (task->error)
         fail(q);
     else
-        cnk_rest_task_end(&q->task, 0, -1);
+        cnk_api_end(&q->call, 0, -1);
 }
 
 /* Returns whether the link will have this pattern after the change. */
 static bool will_have(const link_request *q, const cnk_json_value *options, const char *direction, const char *now) {
     const cnk_json_value *v = cnk_json_member(options, direction);
-    if (v) now = v->type == CNK_JSON_STRING ? v->text.p : cnk_links_own_option(q->links, q->task.name, direction);
+    if (v) now = v->type == CNK_JSON_STRING ? v->text.p : cnk_links_own_option(q->links, q->call.name, direction);
     return now[0] != '\0';
 }
 
-static int set_begin(rest_task *task, cnk_http_request *r) {
-    link_request *q = prepare(task);
-    const cnk_json_value *options = cnk_json_member(task->asked, "options");
-    const cnk_link_settings *now = cnk_links_settings(q->links, task->shard, task->name);
+static int set_begin(link_request *q) {
+    const cnk_json_value *options = cnk_json_member(q->call.asked, "options");
+    const cnk_link_settings *now = cnk_links_settings(q->links, q->call.task.shard, q->call.name);
     chronik_error err = CHRONIK_ERROR_INIT;
-    (void)r;
     if (refuse_if_blocked(q)) return CNK_HTTP_LATER;
-    if (!now) return refuse(q, 404, NO_LINK, task->name, task->name);
+    if (!now) return refuse(q, 404, NO_LINK, q->call.name, q->call.name);
     if (options->count == 0 || options->count > CHANGES_MAX) return refuse(q, 400, "give 1 to %d options", CHANGES_MAX);
     const bool follows = will_have(q, options, "follow", now->follow);
     const bool forwards = will_have(q, options, "forward", now->forward);
@@ -166,12 +151,10 @@ static int set_begin(rest_task *task, cnk_http_request *r) {
     }
     if (follows && forwards)
         return refuse(q, 400, "link %s cannot both follow and forward; give each direction a link of its own",
-                      task->name);
+                      q->call.name);
     alter(q, &q->brokers, 1, on_set);
     return CNK_HTTP_LATER;
 }
-
-int cnk_rest_link_patch(cnk_http_request *r) { return run(r, "LinkChange", set_begin); }
 
 /* ---- removing: a survey, then the options, so that nothing is marked again, then the marks ---------------------------- */
 
@@ -191,11 +174,11 @@ static void put_topics(const cnk_link_survey *s, const char *member, bool forwar
     cnk_json_array_end(w);
 }
 
-static void put_removal(cnk_service_task *core) {
-    link_request *q = cnk_rest_task_of(core);
-    cnk_writer *w = &q->task.body;
+static void put_removal(cnk_service_task *task) {
+    link_request *q = cnk_api_call_of(task);
+    cnk_writer *w = &q->call.body;
     const int64_t unsent = unsent_of(&q->survey);
-    if (core->error) {
+    if (task->error) {
         fail(q);
         return;
     }
@@ -206,14 +189,14 @@ static void put_removal(cnk_service_task *core) {
     succeed(q);
 }
 
-static void clear_marks(cnk_service_task *core) {
+static void clear_marks(cnk_service_task *task) {
     static const cnk_topic_setting mark = {.name = {CNK_LINK_MARK_FORWARD, sizeof CNK_LINK_MARK_FORWARD - 1}};
     static const uint8_t deletes = CNK_CHANGE_DELETE;
-    link_request *q = cnk_rest_task_of(core);
-    cnk_alter_topic *topics = cnk_rest_task_array(&q->task, q->survey.row_count + 1, sizeof *topics);
+    link_request *q = cnk_api_call_of(task);
+    cnk_alter_topic *topics = cnk_api_array(&q->call, q->survey.row_count + 1, sizeof *topics);
     size_t count = 0;
-    if (!topics) core->error = CHRONIK_ENOMEM;
-    for (size_t i = 0; !core->error && i < q->survey.row_count; i++) {
+    if (!topics) task->error = CHRONIK_ENOMEM;
+    for (size_t i = 0; !task->error && i < q->survey.row_count; i++) {
         const cnk_link_row *row = &q->survey.rows[i];
         if (row->forwards && row->partition == 0)
             topics[count++] = (cnk_alter_topic){.name = cnk_text_of(row->topic),
@@ -222,23 +205,23 @@ static void clear_marks(cnk_service_task *core) {
                                                 .setting_count = 1,
                                                 .view_id = row->topic_id};
     }
-    q->task.caller.context.link = true;
+    q->call.caller.context.link = true;
     if (count > 0)
         alter(q, topics, count, put_removal);
     else
-        put_removal(core);
+        put_removal(task);
 }
 
 /* A pattern in the node's own options cannot be deleted, so an empty one overrides it. */
 static void plan_removal(link_request *q) {
-    const cnk_meta_broker *all = cnk_meta_broker_find(cnk_shard_image(q->task.shard), CNK_META_ALL_BROKERS);
+    const cnk_meta_broker *all = cnk_meta_broker_find(cnk_shard_image(q->call.task.shard), CNK_META_ALL_BROKERS);
     for (size_t i = 0; all && i < all->config_count && q->brokers.setting_count < CHANGES_MAX - 2; i++) {
         char link[CNK_LINK_NAME_MAX + 1];
         const char *option = cnk_link_option_split(all->configs[i].name, link);
-        if (option && strcmp(link, q->task.name) == 0) change(q, option, (cnk_text){NULL, 0});
+        if (option && strcmp(link, q->call.name) == 0) change(q, option, (cnk_text){NULL, 0});
     }
-    if (cnk_links_own_option(q->links, q->task.name, "follow")[0]) change(q, "follow", cnk_text_of(""));
-    if (cnk_links_own_option(q->links, q->task.name, "forward")[0]) change(q, "forward", cnk_text_of(""));
+    if (cnk_links_own_option(q->links, q->call.name, "follow")[0]) change(q, "follow", cnk_text_of(""));
+    if (cnk_links_own_option(q->links, q->call.name, "forward")[0]) change(q, "forward", cnk_text_of(""));
 }
 
 /* Returns a chosen topic that cannot be released alone, or NULL. */
@@ -250,14 +233,14 @@ static const cnk_link_row *bound_topic(const link_request *q, const cnk_link_set
     return NULL;
 }
 
-static void remove_options(cnk_service_task *core) {
-    link_request *q = cnk_rest_task_of(core);
-    const char *name = q->task.name;
-    const cnk_link_settings *settings = cnk_links_settings(q->links, core->shard, name);
+static void remove_options(cnk_service_task *task) {
+    link_request *q = cnk_api_call_of(task);
+    const char *name = q->call.name;
+    const cnk_link_settings *settings = cnk_links_settings(q->links, task->shard, name);
     const cnk_link_row *bound = bound_topic(q, settings);
     const int64_t unsent = q->survey.command.force ? 0 : unsent_of(&q->survey);
     if (!q->topics[0]) plan_removal(q);
-    if (core->error)
+    if (task->error)
         fail(q);
     else if (q->survey.row_count == 0 && q->topics[0])
         refuse(q, 404, "link %s has no such topic", name);
@@ -274,24 +257,17 @@ static void remove_options(cnk_service_task *core) {
     else if (q->brokers.setting_count > 0)
         alter(q, &q->brokers, 1, clear_marks);
     else
-        clear_marks(core);
+        clear_marks(task);
 }
 
-/* A misspelt parameter must not remove the whole link. */
-static int remove_begin(rest_task *task, cnk_http_request *r) {
-    link_request *q = prepare(task);
+/* An empty list of topics must not remove the whole link. */
+static int remove_begin(link_request *q) {
     if (refuse_if_blocked(q)) return CNK_HTTP_LATER;
-    for (const char *p = r->query; *p; p += strcspn(p, "&"), p += *p == '&')
-        if (strncmp(p, "topics=", 7) != 0 && strncmp(p, "force=", 6) != 0)
-            return refuse(q, 400, "the parameters are topics and force");
-    if (cnk_http_parameter(r->query, "topics", q->topics) || strstr(r->query, "topics="))
-        q->survey.command.topics = q->topics;
-    if (cnk_http_flag(r->query, "force", &q->survey.command.force) != 0)
-        return refuse(q, 400, "force must be true or false");
+
+    q->survey.command.topics = cnk_http_arg_text(&q->call.arguments, "topics").p;
+    q->survey.command.force = cnk_http_arg_number(&q->call.arguments, "force", 0);
     return survey(q, remove_options);
 }
-
-int cnk_rest_link_delete(cnk_http_request *r) { return run(r, NULL, remove_begin); }
 
 /* ---- commands ------------------------------------------------------------------------------------------------------- */
 
@@ -307,7 +283,7 @@ static void put_outcome(const cnk_link_row *row, cnk_writer *w) {
 
 /* A partition with nothing to do is no failure. A failure's answer still lists all outcomes. */
 static void put_outcomes(link_request *q) {
-    cnk_writer *w = &q->task.body;
+    cnk_writer *w = &q->call.body;
     const cnk_link_row *failed = NULL;
     cnk_json_object(w, NULL);
     cnk_json_array(w, "partitions");
@@ -320,43 +296,39 @@ static void put_outcomes(link_request *q) {
         cnk_json_stringf(w, "error", "partition %d of topic %s: %s", (int)failed->partition, failed->topic,
                          failed->outcome);
     cnk_json_finish(w);
-    cnk_rest_task_answer(&q->task, !failed ? 200 : cnk_rest_status_of(failed->error) == 503 ? 503 : 409);
+    cnk_api_answer(&q->call, !failed ? 200 : cnk_api_status_of(failed->error) == 503 ? 503 : 409);
 }
 
 static void put_promotion(link_request *q) {
-    cnk_json_object(&q->task.body, NULL);
+    cnk_json_object(&q->call.body, NULL);
     for (const cnk_link_fact *f = q->survey.facts; f < q->survey.facts + q->survey.fact_count; f++)
-        if (f->kind == CNK_LINK_FACT_MEMBERS) cnk_json_splice(&q->task.body, f->text, strlen(f->text));
+        if (f->kind == CNK_LINK_FACT_MEMBERS) cnk_json_splice(&q->call.body, f->text, strlen(f->text));
     succeed(q);
 }
 
-static void on_commanded(cnk_service_task *core) {
-    link_request *q = cnk_rest_task_of(core);
-    if (core->error)
+static void on_commanded(cnk_service_task *task) {
+    link_request *q = cnk_api_call_of(task);
+    if (task->error)
         fail(q);
     else if (q->survey.command.verb == CNK_LINK_PROMOTE)
         put_promotion(q);
     else if (q->survey.row_count == 0)
-        refuse(q, 404, "link %s has no such partition; its status lists them", q->task.name);
+        refuse(q, 404, "link %s has no such partition; its status lists them", q->call.name);
     else
         put_outcomes(q);
 }
 
 /* The route's type has checked which members the body may have. */
-static int command_begin(rest_task *task, cnk_http_request *r) {
-    link_request *q = prepare(task);
+static int command_begin(link_request *q, cnk_link_verb verb) {
     cnk_link_command *c = &q->survey.command;
-    const char *verb = strrchr(r->path, '/') + 1;
-    const cnk_json_value *force = cnk_json_member(task->asked, "force"), *to = cnk_json_member(task->asked, "to");
-    const cnk_text topics = cnk_api_text(task->asked, "topics");
+    const cnk_json_value *force = cnk_json_member(q->call.asked, "force"), *to = cnk_json_member(q->call.asked, "to");
+    const cnk_text topics = cnk_api_text(q->call.asked, "topics");
     if (refuse_if_blocked(q)) return CNK_HTTP_LATER;
-    c->verb = strcmp(verb, "skip") == 0    ? CNK_LINK_SKIP
-              : strcmp(verb, "reset") == 0 ? CNK_LINK_RESET
-                                           : CNK_LINK_PROMOTE;
+    c->verb = verb;
     c->topics = strlen(topics.p) == topics.len ? topics.p : "";
-    c->partition = (int32_t)cnk_api_number(task->asked, "partition");
+    c->partition = (int32_t)cnk_api_number(q->call.asked, "partition");
     c->one_partition = c->partition >= 0;
-    c->offset = cnk_api_number(task->asked, "offset");
+    c->offset = cnk_api_number(q->call.asked, "offset");
     c->force = force && force->type == CNK_JSON_TRUE;
     const bool is_end = to && (cnk_json_is(to, "earliest") || cnk_json_is(to, "latest"));
     if (c->verb == CNK_LINK_RESET && (to ? !is_end || c->offset >= 0 : c->offset < 0))
@@ -365,6 +337,19 @@ static int command_begin(rest_task *task, cnk_http_request *r) {
     return survey(q, on_commanded);
 }
 
-int cnk_rest_link_skip(cnk_http_request *r) { return run(r, "LinkSkip", command_begin); }
-int cnk_rest_link_reset(cnk_http_request *r) { return run(r, "LinkReset", command_begin); }
-int cnk_rest_link_promote(cnk_http_request *r) { return run(r, "LinkPromote", command_begin); }
+static int run(cnk_api_call *call, cnk_http_request *r) {
+    if (strlen(r->name) > CNK_LINK_NAME_MAX || r->name[strspn(r->name, "abcdefghijklmnopqrstuvwxyz0123456789")])
+        return cnk_http_refuse(r, 400, "a link's name has up to 32 small letters and digits");
+
+    link_request *q = prepare(call);
+    switch (r->variant) {
+    case LINKS_SET: return set_begin(q);
+    case LINKS_REMOVE: return remove_begin(q);
+    case LINKS_SKIP: return command_begin(q, CNK_LINK_SKIP);
+    case LINKS_RESET: return command_begin(q, CNK_LINK_RESET);
+    case LINKS_PROMOTE: return command_begin(q, CNK_LINK_PROMOTE);
+    default: return status_begin(q);
+    }
+}
+
+const cnk_api_handler cnk_links_handler = {.size = sizeof(link_request), .run = run, .free = release};

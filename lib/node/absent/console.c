@@ -1,19 +1,16 @@
 /* Stands in for the web page, after `configure --without-console`. */
-#include "http/console/console.h"
+#include "http/console/routes.h"
 
 #include "node/absent/refuse.h"
 
-int cnk_console_serve_file(cnk_console *console, cnk_http_request *r) {
-    cnk_text accept = {NULL, 0};
-    accept.len = cnk_http_header(r->head, "Accept", &accept.p);
-    const bool is_page = strcmp(r->path, "/") == 0 && accept.p && memmem(accept.p, accept.len, "text/html", 9);
-    return is_page ? cnk_absent_refuse(r, CNK_PART_CONSOLE) : cnk_console_serve(console, r);
+static bool wants_page(const cnk_http_request *r, const cnk_api_match *m) {
+    (void)m;
+    return cnk_http_text_has(cnk_api_header(r, "Accept"), cnk_text_of("text/html"));
 }
 
-int cnk_console_serve(cnk_console *console, cnk_http_request *r) {
-    (void)console;
-    return cnk_absent_path_begins(r, "/_page/") ? cnk_absent_refuse(r, CNK_PART_CONSOLE) : CNK_HTTP_ELSEWHERE;
-}
+const cnk_api_table cnk_console_routes =
+    CNK_ABSENT_TABLE({CNK_ABSENT_ROUTE("/", CONSOLE), .applies = wants_page}, {CNK_ABSENT_ROUTE("/_page/*", CONSOLE)});
+const cnk_api_table cnk_console_login_routes = CNK_ABSENT_NO_ROUTES;
 
 void cnk_console_close(cnk_console *console) { (void)console; }
 void cnk_console_free(cnk_console *console) { (void)console; }

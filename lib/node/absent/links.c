@@ -39,9 +39,5 @@ void cnk_links_metrics_put(const cnk_links *links, cnk_writer *to) { (void)links
 
 /* ---- the routes ----------------------------------------------------------------------------------------------------- */
 
-int cnk_rest_links_get(cnk_http_request *r) { return cnk_absent_refuse(r, CNK_PART_LINKS); }
-int cnk_rest_link_patch(cnk_http_request *r) { return cnk_absent_refuse(r, CNK_PART_LINKS); }
-int cnk_rest_link_delete(cnk_http_request *r) { return cnk_absent_refuse(r, CNK_PART_LINKS); }
-int cnk_rest_link_skip(cnk_http_request *r) { return cnk_absent_refuse(r, CNK_PART_LINKS); }
-int cnk_rest_link_reset(cnk_http_request *r) { return cnk_absent_refuse(r, CNK_PART_LINKS); }
-int cnk_rest_link_promote(cnk_http_request *r) { return cnk_absent_refuse(r, CNK_PART_LINKS); }
+const cnk_api_table cnk_links_routes =
+    CNK_ABSENT_TABLE({CNK_ABSENT_ROUTE("/admin/links", LINKS)}, {CNK_ABSENT_ROUTE("/admin/links/*", LINKS)});

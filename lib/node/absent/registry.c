@@ -1,15 +1,13 @@
 /* Stands in for the registry, the decoding of records and their validation, after `configure --without-registry`. The broker gets no
- * guard, so a topic with validation takes no records. Records over HTTP are encoded by their schemas, so they are left out too. */
+ * guard, so a topic with validation takes no records. */
 #include "schemas/registry/registry.h"
 
 #include <chronik/admin.h>
 
-#include "http/gateway/gateway.h"
 #include "node/absent/refuse.h"
 #include "platform/base/error.h"
 #include "schemas/decode/guard.h"
-#include "schemas/routes/encode.h"
-#include "schemas/routes/registry.h"
+#include "schemas/routes/routes.h"
 
 int chronik_schemas_check_move(const chronik_record *(*next)(void *arg),
                                void (*finding)(void *arg, const char *subject, int32_t version, const char *text),
@@ -20,28 +18,10 @@ int chronik_schemas_check_move(const chronik_record *(*next)(void *arg),
 
 /* ---- HTTP ----------------------------------------------------------------------------------------------------------- */
 
-static int refuse(cnk_http_request *r) { return cnk_absent_refuse(r, CNK_PART_REGISTRY); }
-
-bool cnk_rest_registry_has(const cnk_http_request *r) {
-    return strcmp(r->path, "/registry") == 0 || cnk_absent_path_begins(r, "/registry/");
-}
-void cnk_rest_registry_style(cnk_http_request *r) { (void)r; }
-int cnk_rest_registry(cnk_http_request *r) { return cnk_rest_registry_has(r) ? refuse(r) : CNK_HTTP_ELSEWHERE; }
-int cnk_rest_registry_port(cnk_http_request *r) { return refuse(r); }
-int cnk_rest_encode_post(cnk_http_request *r) { return refuse(r); }
-
-bool cnk_gateway_has(const cnk_http_request *r) {
-    return cnk_absent_path_begins(r, "/_topics/") || cnk_absent_path_begins(r, "/_queues/") ||
-           cnk_absent_path_begins(r, "/_rest/");
-}
-void cnk_gateway_style(cnk_http_request *r) { (void)r; }
-int cnk_gateway_admit(cnk_http_request *r) { return refuse(r); }
-int cnk_gateway_serve(cnk_http_request *r) { return refuse(r); }
-bool cnk_gateway_events_are_wanted(const cnk_http_request *r) { return (void)r, false; }
-int cnk_gateway_events_put_off(cnk_http_request *r, int status) { return (void)r, status; }
-bool cnk_gateway_describe(size_t *it, cnk_writer *parameters, cnk_rest_route_doc *ret_doc) {
-    return (void)it, (void)parameters, (void)ret_doc, false;
-}
+const cnk_api_table cnk_schemas_routes =
+    CNK_ABSENT_TABLE({CNK_ABSENT_ROUTE("/registry", REGISTRY)}, {CNK_ABSENT_ROUTE("/registry/*", REGISTRY)});
+const cnk_api_table cnk_schemas_encode_routes =
+    CNK_ABSENT_TABLE({CNK_ABSENT_ROUTE("/admin/topics/{topic}/encode", REGISTRY)});
 
 /* ---- the node ------------------------------------------------------------------------------------------------------- */
 

@@ -1,10 +1,8 @@
 /* Stands in for searches, the indexer and Elasticsearch's API, after `configure --without-search`. Nobody reads or deletes the
  * splits that a full build has left. */
-#include "http/gateway/handlers.h"
 #include "node/absent/refuse.h"
 #include "schemas/decode/guard.h"
-#include "search/elastic/info.h"
-#include "search/elastic/write.h"
+#include "search/elastic/routes.h"
 #include "search/indexer/copy_send.h"
 #include "search/indexer/erase.h"
 #include "search/indexer/lookup.h"
@@ -14,16 +12,9 @@
 
 /* ---- HTTP, and chronik_search --------------------------------------------------------------------------------------- */
 
-const cnk_api_handler cnk_gateway_bulk_handler = {0}; /* cnk_gateway_admit refuses its requests */
-
-bool cnk_elastic_has(const cnk_http_request *r) { return (void)r, false; }
-int32_t cnk_elastic_key_partitions(const cnk_meta_topic *topic) { return topic->partition_count; }
-void cnk_elastic_style(cnk_http_request *r) { (void)r; }
-
 /* Any other path may name an index. */
-int cnk_rest_es(cnk_http_request *r) {
-    return strcmp(r->path, "/openapi.json") == 0 ? CNK_HTTP_ELSEWHERE : cnk_absent_refuse(r, CNK_PART_SEARCH);
-}
+const cnk_api_table cnk_elastic_routes = CNK_ABSENT_TABLE({CNK_ABSENT_ROUTE("*", SEARCH)});
+const cnk_api_table cnk_elastic_bulk_routes = CNK_ABSENT_NO_ROUTES;
 
 /* ---- other nodes ---------------------------------------------------------------------------------------------------- */
 

@@ -6,7 +6,7 @@
 #include "sql/executor/metrics.h"
 #include "sql/executor/scratch.h"
 #include "sql/pgwire/pgwire.h"
-#include "sql/routes/sql.h"
+#include "sql/routes/routes.h"
 #include "sql/view/views.h"
 
 /* ---- chronik/sql.h -------------------------------------------------------------------------------------------------- */
@@ -64,10 +64,8 @@ const char *chronik_event_column_text(const chronik_event *event, size_t column,
 
 /* ---- the node ------------------------------------------------------------------------------------------------------- */
 
-int cnk_rest_sql(cnk_http_request *r) {
-    const bool is_sql = strcmp(r->path, "/_sql") == 0 || cnk_absent_path_begins(r, "/_sql/");
-    return is_sql ? cnk_absent_refuse(r, CNK_PART_SQL) : CNK_HTTP_ELSEWHERE;
-}
+const cnk_api_table cnk_sql_routes =
+    CNK_ABSENT_TABLE({CNK_ABSENT_ROUTE("/_sql", SQL)}, {CNK_ABSENT_ROUTE("/_sql/*", SQL)});
 
 bool cnk_sql_is_built(void) { return false; }
 

@@ -19,9 +19,7 @@
  *
  * The host program (chronik/admin.h) counts as showing the key, or as the user that it names.
  *
- * A request is from this machine if its Host is, too, and no proxy has passed it on: behind a proxy everybody looks local, and a page from
- * elsewhere may have its name lead here. A page from elsewhere may not ask, whatever it shows: GET changes nothing, and a foreign Origin is
- * refused, so no page that an administrator looks at can use his rights.
+ * A foreign page is refused whatever it shows (origin.c), so no page that an administrator looks at can use that login.
  *
  * Owner: the request's shard. The key is there before any loop runs; then shard 0 changes it, under the runtime's mutex. */
 #include "node/api/access.h"
@@ -37,7 +35,6 @@
 #include "node/api/api.h"
 #include "node/api/session.h"
 #include "node/client/call.h"
-#include "node/manage/recover.h"
 #include "node/runtime/caller.h"
 #include "node/runtime/guards.h"
 #include "node/runtime/runtime.h"
@@ -48,6 +45,7 @@
 #include "platform/http/text.h"
 
 enum { KEY_BYTES = 24, ADMIN_KEY_BYTES = sizeof((cnk_api *)0)->admin_key, PATH_BYTES = 4200 };
+enum { RECORDS_READ = 1, RECORDS_WRITE = 2, RECORDS_CHANGE = 4 };
 enum { KEY_FRESH_NS = 1000000000, KEY_WAIT_NS = 500000000 };
 
 /* ---- the key ------------------------------------------------------------------------------------------------------ */
@@ -232,77 +230,10 @@ bool cnk_api_shows_key(const cnk_http_request *r) {
            is_key(cnk_api_of(r), text + 7, len - 7);
 }
 
-/* ---- where it comes from ------------------------------------------------------------------------------------------ */
+/* ---- who is let in ------------------------------------------------------------------------------------------------ */
 
-static bool is_loopback(const char *host, size_t len) {
-    static const char *const names[] = {"localhost", "::1", "[::1]", "::ffff:127.0.0.1"};
-    if (len > 4 && strncmp(host, "127.", 4) == 0 && strspn(host, "0123456789.") >= len) return true;
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (strlen(names[i]) == len && strncasecmp(host, names[i], len) == 0) return true;
-    return false;
-}
-
-/* The host of host:port. */
-static size_t host_of(const char *text, size_t len) {
-    const char *end = text[0] == '[' ? memchr(text, ']', len) : memchr(text, ':', len);
-    return end ? (size_t)(end - text) + (text[0] == '[') : len;
-}
-
-static bool is_http_1_0(const char *head) {
-    const size_t len = strcspn(head, "\r\n");
-    return len >= 8 && memcmp(head + len - 8, "HTTP/1.0", 8) == 0;
-}
-
-/* By default nginx names no client. But it speaks HTTP/1.0 and adds Connection: close, which that version does not need. */
-static bool seems_from_nginx(const char *head) {
-    cnk_text value = {NULL, 0};
-    value.len = cnk_http_header(head, "Connection", &value.p);
-    return value.p && cnk_text_is(value, "close") && is_http_1_0(head);
-}
-
-static bool is_passed_on(const char *head) {
-    static const char *const names[] = {"Forwarded:", "X-Forwarded-", "X-Real-IP:", "Via:"};
-    for (const char *line = strchr(head, '\n'); line; line = strchr(line + 1, '\n'))
-        for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
-            if (strncasecmp(line + 1, names[i], strlen(names[i])) == 0) return true;
-    return false;
-}
-
-bool cnk_api_is_loopback(const chronik_address *peer) { return is_loopback(peer->host, strlen(peer->host)); }
-
-static bool is_local(const cnk_http_request *r) {
-    const char *text = NULL;
-    const size_t len = cnk_http_header(r->head, "Host", &text);
-    return cnk_api_is_loopback(r->peer) && len != SIZE_MAX && is_loopback(text, host_of(text, len)) &&
-           !is_passed_on(r->head) && !seems_from_nginx(r->head);
-}
-
-/* Only a browser sets this header, and it knows the address that it has asked. */
-static bool says_same_origin(const cnk_http_request *r) {
-    cnk_text site = {NULL, 0};
-    site.len = cnk_http_header(r->head, "Sec-Fetch-Site", &site.p);
-    return site.p && cnk_text_is(site, "same-origin");
-}
-
-/* A browser names the page that asks. A proxy may have dropped the port from Host, as nginx's $host does. */
-static bool is_foreign(const cnk_http_request *r) {
-    const char *origin = NULL, *host = NULL;
-    const size_t len = cnk_http_header(r->head, "Origin", &origin), host_len = cnk_http_header(r->head, "Host", &host);
-    const char *at = len == SIZE_MAX ? NULL : memchr(origin, '/', len);
-    if (len == SIZE_MAX) return false;
-    if (!at || host_len == SIZE_MAX || len < (size_t)(at + 2 - origin)) return true;
-    const size_t page_len = len - (size_t)(at + 2 - origin);
-    const bool lacks_port = page_len > host_len && host_of(at + 2, page_len) == host_len && says_same_origin(r);
-    return (page_len != host_len && !lacks_port) || strncasecmp(at + 2, host, host_len) != 0;
-}
-
-bool cnk_api_is_from_page(const cnk_http_request *r) {
-    cnk_text site = {NULL, 0};
-    const char *page;
-    if (cnk_http_header(r->head, "X-Chronik-Page", &page) == SIZE_MAX) return false;
-    site.len = cnk_http_header(r->head, "Sec-Fetch-Site", &site.p);
-    return !is_foreign(r) && (!site.p || cnk_text_is(site, "same-origin"));
-}
+#define SHOW_KEY                                                                                                       \
+    "send the key as X-API-Key: it is admin.api.key, or the content of the file admin.key in the data directory"
 
 /* NULL: the request may change something. Sec-Fetch-Site also tells of another site where a proxy has dropped Origin. */
 static const char *why_no_change(const cnk_http_request *r) {
@@ -314,11 +245,6 @@ static const char *why_no_change(const cnk_http_request *r) {
     if (!browser || !cnk_conf_bool(cnk_api_of(r)->rt->conf, CNK_CONF_CONSOLE_READ_ONLY)) return NULL;
     return "console.read.only is set, so the page changes nothing; use chronik-ctl";
 }
-
-/* ---- who is let in ------------------------------------------------------------------------------------------------ */
-
-#define SHOW_KEY                                                                                                       \
-    "send the key as X-API-Key: it is admin.api.key, or the content of the file admin.key in the data directory"
 
 static bool has_passwords_on(const cnk_api *rest, size_t shard) {
     const cnk_meta_users *users = cnk_shard_image(rest->rt->shards[shard].broker)->users;
@@ -340,27 +266,24 @@ static int admit_stranger(const cnk_http_request *r, api_area area, const char *
                : users ? "log in (curl -u NAME), or " SHOW_KEY
                        : SHOW_KEY;
     if (users || cnk_api_of(r)->rt->authorizer.enforced || area == API_AREA_ADMIN_CHANGE) return 401;
-    if (area == API_AREA_ADMIN_READ) return is_local(r) ? 200 : 401;
+    if (area == API_AREA_ADMIN_READ) return cnk_api_origin_is_local(r) ? 200 : 401;
     if (cnk_conf_text(conf, CNK_CONF_ADMIN_API_KEY)[0]) return 401;
     *ret_why = "only clients on this machine may read messages. For other machines, start the broker with a key "
                "(admin.api.key, or CHRONIK_ADMIN_API_KEY) and send it as X-API-Key; or set http.open=true, which "
                "admits every client that reaches the port";
-    if (cnk_api_is_loopback(r->peer) && seems_from_nginx(r->head) && !is_passed_on(r->head))
+    if (cnk_api_origin_seems_nginx(r))
         *ret_why = "a request in HTTP/1.0 with Connection: close looks like a proxy's, so it does not count as from "
                    "this machine. Use HTTP/1.1, leave that header out, send the admin key, or set http.open=true";
-    return is_local(r) || cnk_conf_bool(conf, CNK_CONF_HTTP_OPEN) ? 200 : 403;
+    return cnk_api_origin_is_local(r) || cnk_conf_bool(conf, CNK_CONF_HTTP_OPEN) ? 200 : 403;
 }
 
-int cnk_api_admit(const cnk_http_request *r, api_area area, const char **ret_why) {
+static int admit(const cnk_http_request *r, api_area area, const char **ret_why) {
     const bool is_public = area == API_AREA_METRICS || area == API_AREA_OPENAPI;
-    *ret_why = "cross-origin requests are refused: the Origin header must match the Host header";
+    *ret_why = "cross-origin requests are refused: a page must have this node's origin, and the Origin header must "
+               "match the Host header";
     if (is_public && !cnk_api_meets_users(r) && !cnk_api_of(r)->rt->authorizer.enforced) return 200;
-    if (is_foreign(r)) return 403;
+    if (cnk_api_origin_is_foreign(r)) return 403;
     if (area == API_AREA_ADMIN_CHANGE && (*ret_why = why_no_change(r)) != NULL) return 403;
-    /* Until the node is ready, its users and ACLs may be old ones. So only the key counts. */
-    *ret_why = "the node is not ready, so " SHOW_KEY;
-    if (atomic_load(&cnk_api_of(r)->rt->state) < CNK_RUNTIME_READY && strcmp(r->path, CNK_REST_RECOVER_PATH) == 0)
-        return cnk_api_shows_key(r) ? 200 : 401;
     *ret_why = "the node is not ready";
     if (!is_public && atomic_load(&cnk_api_of(r)->rt->state) != CNK_RUNTIME_READY) return 503;
     return r->principal || cnk_api_shows_key(r) ? 200 : admit_stranger(r, area, ret_why);
@@ -378,11 +301,10 @@ static bool kafka_admits_strangers(const cnk_transport *transport) {
 
 static int admit_stranger_to_records(const cnk_http_request *r, unsigned access, bool local, const char **ret_why) {
     const cnk_api *rest = cnk_api_of(r);
-    const int status =
-        admit_stranger(r, access & API_RECORDS_CHANGE ? API_AREA_ADMIN_CHANGE : API_AREA_MESSAGES, ret_why);
+    const int status = admit_stranger(r, access & RECORDS_CHANGE ? API_AREA_ADMIN_CHANGE : API_AREA_MESSAGES, ret_why);
     if (status == 401) return status;
-    if (access & API_RECORDS_READ && !local && !cnk_conf_bool(rest->rt->conf, CNK_CONF_HTTP_OPEN)) return 403;
-    if (!(access & API_RECORDS_WRITE) || cnk_conf_bool(rest->rt->conf, CNK_CONF_HTTP_OPEN_WRITE)) return 200;
+    if (access & RECORDS_READ && !local && !cnk_conf_bool(rest->rt->conf, CNK_CONF_HTTP_OPEN)) return 403;
+    if (!(access & RECORDS_WRITE) || cnk_conf_bool(rest->rt->conf, CNK_CONF_HTTP_OPEN_WRITE)) return 200;
     *ret_why = "no listener of Kafka takes clients without a certificate or a login, so " SHOW_KEY;
     if (!kafka_admits_strangers(rest->transport)) return 401;
     *ret_why =
@@ -391,24 +313,83 @@ static int admit_stranger_to_records(const cnk_http_request *r, unsigned access,
     return local ? 200 : 403;
 }
 
-int cnk_api_admit_records(const cnk_http_request *r, unsigned access, bool listed_origin, const char **ret_why) {
+static int admit_to_records(const cnk_http_request *r, unsigned access, const char **ret_why) {
+    const bool listed_origin = r->is_listed_origin;
     const cnk_runtime *rt = cnk_api_of(r)->rt;
-    const bool changes = access & (API_RECORDS_WRITE | API_RECORDS_CHANGE);
+    const bool changes = access & (RECORDS_WRITE | RECORDS_CHANGE);
     *ret_why = "cross-origin requests are refused. For /_topics and /_queues, list the origin in http.cors.origins. "
                "If a proxy serves the page too, let it keep the Host header";
-    if (!listed_origin && is_foreign(r)) return 403;
+    if (!listed_origin && cnk_api_origin_is_foreign(r)) return 403;
     if (changes && !listed_origin && (*ret_why = why_no_change(r)) != NULL) return 403;
     *ret_why = "console.read.only is set, so browsers change nothing";
     if (changes && listed_origin && cnk_conf_bool(rt->conf, CNK_CONF_CONSOLE_READ_ONLY)) return 403;
     *ret_why = "the node is not ready, or it stops; try again, or ask another node";
     if (atomic_load(&rt->state) != CNK_RUNTIME_READY) return 503;
     if (r->principal || cnk_api_shows_key(r)) return 200;
-    const bool seems_local = !listed_origin && is_local(r), doubtful = seems_local && is_http_1_0(r->head);
+    const bool seems_local = !listed_origin && cnk_api_origin_is_local(r),
+               doubtful = seems_local && cnk_api_origin_is_http_1_0(r);
     const int status = admit_stranger_to_records(r, access, seems_local && !doubtful, ret_why);
     if (status == 403 && doubtful)
         *ret_why = "a request in HTTP/1.0 may come from a proxy, so it does not count as from this machine. Use "
                    "HTTP/1.1, log in, or set http.open and http.open.write";
     return status;
+}
+
+static bool identifies_clients(const cnk_api *rest) {
+    for (size_t i = 0; i < rest->transport->listener_count; i++) {
+        const transport_listener *l = &rest->transport->listeners[i];
+        if (l->door.login || (l->name_rules && cnk_conf_client_auth(l->conf) > 0)) return true;
+    }
+    return cnk_api_has_users(rest) || rest->rt->authorizer.enforced;
+}
+
+/* Serializers register from other machines, so the registry's own port admits everybody, unless the node identifies its clients. */
+static int admit_to_schemas(const cnk_http_request *r, bool changes, const char **ret_why) {
+    const cnk_api *rest = cnk_api_of(r);
+    const bool own_port = strcmp(r->listener, "registry") == 0;
+    const char *origin;
+
+    *ret_why = "This node has schema.registry=off.";
+    if (strcmp(cnk_conf_text(rest->rt->conf, CNK_CONF_REGISTRY), "off") == 0) return 404;
+
+    if (!own_port || r->principal || cnk_api_shows_key(r) || atomic_load(&rest->rt->state) != CNK_RUNTIME_READY) {
+        const int status = admit(r, changes ? API_AREA_ADMIN_CHANGE : API_AREA_MESSAGES, ret_why);
+        if (status == 401 && !identifies_clients(rest))
+            *ret_why = "send the admin key as X-API-Key. For serializers, set schema.registry.port, which needs no key";
+        return status;
+    }
+
+    *ret_why =
+        r->login_refused ? r->login_refused : "log in, or send a token or the admin key as Authorization: Bearer";
+    if (identifies_clients(rest)) return 401;
+
+    *ret_why = "a change from a web page needs a login or the key";
+    return changes && cnk_http_header(r->head, "Origin", &origin) != SIZE_MAX ? 403 : 200;
+}
+
+/* Until the node is ready, its users and ACLs may be old ones. So only the key counts. */
+static int admit_to_recovery(const cnk_http_request *r, const char **ret_why) {
+    const int status = admit(r, API_AREA_ADMIN_CHANGE, ret_why);
+    if (status != 503 || atomic_load(&cnk_api_of(r)->rt->state) > CNK_RUNTIME_READY) return status;
+
+    *ret_why = "the node is not ready, so " SHOW_KEY;
+    return cnk_api_shows_key(r) ? 200 : 401;
+}
+
+int cnk_api_admit(const cnk_http_request *r, api_area area, const char **ret_why) {
+    switch (area) {
+    case API_AREA_OPEN: return 200;
+    case API_AREA_METRICS:
+        return cnk_conf_bool(cnk_api_of(r)->rt->conf, CNK_CONF_METRICS_OPEN) ? 200 : admit(r, area, ret_why);
+    case API_AREA_RECOVERY: return admit_to_recovery(r, ret_why);
+    case API_AREA_READING: return admit_to_records(r, RECORDS_READ, ret_why);
+    case API_AREA_WRITING: return admit_to_records(r, RECORDS_WRITE, ret_why);
+    case API_AREA_TAKING: return admit_to_records(r, RECORDS_READ | RECORDS_WRITE, ret_why);
+    case API_AREA_BULK: return admit_to_records(r, RECORDS_CHANGE, ret_why);
+    case API_AREA_SCHEMAS_READ: return admit_to_schemas(r, false, ret_why);
+    case API_AREA_SCHEMAS_CHANGE: return admit_to_schemas(r, true, ret_why);
+    default: return admit(r, area, ret_why);
+    }
 }
 
 /* ---- the rights of users ------------------------------------------------------------------------------------------ */

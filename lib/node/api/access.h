@@ -3,24 +3,26 @@
 #define CNK_API_ACCESS_H
 
 #include "node/api/api.h"
+#include "node/api/origin.h"
 #include "node/runtime/caller.h"
 #include "platform/http/server.h"
 
-/* The kinds of paths; access.c has the table. */
+/* Says who is admitted without a login; access.c has the table. */
 typedef enum api_area {
+    API_AREA_ADMIN_CHANGE,
+    API_AREA_RECOVERY, /* the same, and before the node is ready the key alone */
+    API_AREA_ADMIN_READ,
+    API_AREA_MESSAGES,
+    API_AREA_READING, /* records (N11) */
+    API_AREA_WRITING,
+    API_AREA_TAKING, /* both */
+    API_AREA_BULK,   /* records, only with the key or a login */
+    API_AREA_SCHEMAS_READ,
+    API_AREA_SCHEMAS_CHANGE,
     API_AREA_METRICS,
     API_AREA_OPENAPI,
-    API_AREA_MESSAGES,
-    API_AREA_ADMIN_READ,
-    API_AREA_ADMIN_CHANGE
+    API_AREA_OPEN
 } api_area;
-
-/* The kinds of access that a route of lib/http/gateway needs, as bits. */
-enum {
-    API_RECORDS_READ = 1,   /* it shows records, and is admitted like a search */
-    API_RECORDS_WRITE = 2,  /* it appends records or changes a queue (N11) */
-    API_RECORDS_CHANGE = 4, /* it needs the key or a login, like a change below /admin */
-};
 
 /* Returns the client's address. NULL: the request speaks for the admin key, and not for a user. */
 const chronik_address *cnk_api_user_address(const cnk_http_request *request);
@@ -36,10 +38,6 @@ bool cnk_api_admin_key_is_awaited(const cnk_api *rest, size_t shard);
 /* Returns whether the request has the admin key's rights: by a header, by the console's cookie, or because the host
  * program asks. */
 bool cnk_api_shows_key(const cnk_http_request *request);
-/* Returns whether the request has the header X-Chronik-Page, and nothing says that another origin has sent it. */
-bool cnk_api_is_from_page(const cnk_http_request *request);
-/* Returns whether the address is a loopback address. */
-bool cnk_api_is_loopback(const chronik_address *peer);
 /* Returns whether the node has users with passwords. Shard 0's thread. */
 bool cnk_api_has_passwords(const cnk_api *rest);
 /* Returns whether the node has any users, with passwords or with tokens. Shard 0's thread. */
@@ -51,9 +49,6 @@ bool cnk_api_meets_users(const cnk_http_request *request);
 /* Returns 200 if the request may go on, a user's as far as ACLs allow it. Otherwise it returns the status of the
  * refusal, and why. */
 int cnk_api_admit(const cnk_http_request *request, api_area area, const char **ret_why);
-/* Admits like cnk_api_admit, for a route of lib/http/gateway. `listed_origin`: the request comes from a page of
- * http.cors.origins (N20). */
-int cnk_api_admit_records(const cnk_http_request *request, unsigned access, bool listed_origin, const char **ret_why);
 /* Returns whether ACLs give the request's user this right. If not, the audit log is told, and the request's body has
  * the answer for a 403. */
 bool cnk_api_authorize(const cnk_http_request *request, cnk_right right, cnk_resource resource, const char *name);

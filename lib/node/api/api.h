@@ -1,4 +1,4 @@
-/* The state of the admin API and of Elasticsearch's API. Shard 0's thread. */
+/* The state that all HTTP routes share. Shard 0's thread. */
 #ifndef CNK_API_API_H
 #define CNK_API_API_H
 
@@ -16,6 +16,9 @@ typedef struct cnk_api {
     struct cnk_executor *executor;
     struct cnk_views *views;
     struct cnk_eraser *eraser;
+    struct cnk_console *console;
+    struct cnk_telemetry *telemetry;
+    const struct cnk_api_table *const *tables; /* of all routes, in the order in which they are tried; NULL ends them */
     /* Makes a single node the first of a cluster. `list`: its address, or all as in cluster.peers. */
     int (*grow)(chronik_node *node, const char *list, chronik_error *err);
 
@@ -25,12 +28,13 @@ typedef struct cnk_api {
     uint64_t key_read_ns;                /* when the last one began */
     bool key_unreadable;                 /* the log has said so */
     _Atomic(struct api_logins *) logins; /* login.c's, one for each shard; NULL: nobody has tried yet */
-    struct api_calls *http_calls;        /* call.c's; NULL: none has been made yet */
-    size_t admin_count;          /* requests of /admin and of the page that are under way, also without a client */
-    bool nodes_change;           /* a change of the cluster's nodes is under way */
-    cnk_http_conn *nodes_waiter; /* the client of that change; NULL: it has gone */
+    struct api_events *events;           /* events.c's; NULL: no call has needed them yet */
+    uint64_t host_quiet_until_ns;        /* the log has just warned of a request of the host program */
+    size_t admin_count;              /* requests of /admin and of the page that are under way, also without a client */
+    bool nodes_change;               /* a change of the cluster's nodes is under way */
+    struct cnk_api_call *nodes_call; /* it has asked for that change; NULL: its client has gone */
 
-    /* lib/http/gateway's, on any shard */
+    /* Any shard uses these. */
     _Atomic uint64_t append_bytes;        /* of the calls that append */
     _Atomic uint64_t bulk_quiet_until_ns; /* the log has just named a refused item of _bulk */
     _Atomic uint64_t no_schemas_until_ns; /* the metadata's leader has just said that there is no _schemas */

@@ -17,7 +17,7 @@
 #include "node/client/call_keyed.h"
 #include "node/client/client.h"
 #include "platform/codec/codec.h"
-#include "search/elastic/write.h"
+#include "replication/meta/index_topic.h"
 #include "storage/record/key_hash.h"
 
 enum {
@@ -559,7 +559,7 @@ static void on_recalled(cnk_service_task *task) {
 static void begin_writing(cnk_api_call *call, const cnk_meta_topic *topic) {
     cnk_api_append *a = call->append;
     append_run *run = a->run;
-    run->key_partitions = (uint32_t)cnk_elastic_key_partitions(topic);
+    run->key_partitions = (uint32_t)cnk_meta_key_partitions(topic);
     run->misfit_why = a->misfit;
     run->misfit = a->misfit ? CHRONIK_EPROTO : place(call, topic, &run->misfit_why);
     if (run->key) make_tag(a, topic);

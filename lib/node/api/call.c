@@ -6,66 +6,112 @@
 #include <stdio.h>
 
 #include "broker/core/broker.h"
-#include "http/gateway/gateway.h"
-#include "node/api/events.h"
+#include "node/api/host_request.h"
 #include "node/api/quota.h"
+#include "node/api/types.h"
 #include "platform/base/ascii.h"
+#include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/json_writer.h"
+#include "platform/base/put.h"
 #include "platform/http/text.h"
-#include "schemas/registry/image.h"
 
-enum { ARENA_CHUNK_BYTES = 4096, WHY_BYTES = 1024, RETRY_BYTES = 40, RESERVE_WAIT_MS = 20000 };
+enum { ARENA_CHUNK_BYTES = 4096, WHY_BYTES = 1024, RESERVE_WAIT_MS = 20000, PATIENCE_MS = 30000 };
+enum { LARGE_BODY_BYTES = 16 << 10, VALUE_BYTES = 128 /* for each value or line of a parsed body */ };
 #define NO_MEMORY "the node is out of memory; try again"
 
 static void on_cancel(void *arg) {
     cnk_api_call *call = arg;
     call->waiter = NULL;
     cnk_reservation_cancel(&call->reservation);
-    if (call->handler->cancel) call->handler->cancel(call);
+    if (call->has_begun && call->handler->cancel) call->handler->cancel(call);
 }
 
-static void begin(cnk_api_call *call, const cnk_http_request *r) {
-    chronik_error err = CHRONIK_ERROR_INIT;
-    call->content = r->content.p ? r->content : cnk_text_of("");
-    const int rc = cnk_http_arguments_read(call->handler->parameters, r->query, &call->arena, &err, &call->arguments);
-    if (rc == CHRONIK_EINVAL)
-        cnk_api_refuse(call, 400, "%s", err.text);
-    else if (rc)
-        cnk_api_refuse(call, 503, NO_MEMORY);
-    else
-        call->handler->begin(call, r);
-}
-
-int cnk_api_call_run(cnk_http_request *r, const cnk_api_handler *h, const char *second) {
+cnk_api_call *cnk_api_call_new(cnk_http_request *r, const cnk_api_match *match) {
     cnk_runtime *rt = cnk_api_of(r)->rt;
-    cnk_api_call *call = cnk_calloc(1, h->size);
-    int status = CNK_HTTP_ELSEWHERE; /* the call has not ended */
+    cnk_api_call *call = cnk_calloc(1, match->route->handler->size);
     if (!call || cnk_service_task_open(&call->task, rt->shards[r->shard].broker, &rt->calls_open) != 0) {
         cnk_free(call);
-        return cnk_http_refuse(r, 503, NO_MEMORY);
+        return NULL;
     }
+
     call->rt = rt;
     call->rest = cnk_api_of(r);
-    call->handler = h;
-    call->reservation.pool = &rt->budget.requests;
-    call->style = &r->style;
+    call->match = match;
+    call->handler = match->route->handler;
+    call->request = r;
     call->waiter = r->waiter;
-    call->starting = r;
-    call->status = &status;
+    call->name = r->name;
+    call->content = r->content.p ? r->content : cnk_text_of("");
+    call->own_body = r->body;
+    call->reservation.pool = &rt->budget.requests;
+
     cnk_api_caller_init(&call->caller, r);
     call->caller.peer = *r->peer; /* the audit log also names the host of the admin key */
     call->author = r->principal ? call->caller.principal : cnk_api_author(r);
-    memcpy(call->name, r->name, sizeof call->name);
-    snprintf(call->second, sizeof call->second, "%s", second);
+
     cnk_arena_init(&call->arena, ARENA_CHUNK_BYTES, CNK_API_ARENA_BYTES_MAX);
-    cnk_writer_growing(&call->body, CNK_HTTP_ANSWER_MAX);
-    call->held = r->waiter;
-    cnk_http_hold(call->held);
+    cnk_writer_growing(&call->body, call->handler->run ? 0 : CNK_HTTP_ANSWER_MAX);
+    if (match->flags & CNK_API_COUNTED) call->rest->admin_count++;
+    cnk_http_hold(r->waiter);
     cnk_http_on_cancel(r->waiter, on_cancel, call);
-    begin(call, r);
-    if (status != CNK_HTTP_ELSEWHERE) return status;
-    call->starting = NULL;
+    return call;
+}
+
+/* Returns true, or has ended the call with a refusal. */
+static bool read_body(cnk_api_call *call) {
+    const char *type = call->match->route->body_type;
+    if (!type || (call->content.len == 0 && call->match->flags & CNK_API_OPTIONAL_BODY)) return true;
+
+    chronik_error err = CHRONIK_ERROR_INIT;
+    const int rc = cnk_api_type_read(type, call->content, &call->arena, &err, &call->asked);
+    if (rc) cnk_api_refuse(call, cnk_api_admin_status_of(rc), "%s", err.code ? err.text : chronik_strerror(rc));
+    return rc == 0;
+}
+
+static void begin(cnk_service_task *task) {
+    cnk_api_call *call = cnk_api_call_of(task);
+    if (!read_body(call)) return;
+
+    call->has_begun = true;
+    if (call->handler->begin) {
+        call->handler->begin(call, call->request);
+        return;
+    }
+
+    cnk_api_missing_init(&call->missing, cnk_api_takes_partial(call->request));
+    cnk_http_wait(call->waiter, PATIENCE_MS);
+    const int status = call->handler->run(call, call->request);
+    if (status != CNK_HTTP_LATER) cnk_api_answer(call, status);
+}
+
+/* Returns the memory that a body needs once it is parsed, or 0 if it need not be reserved. This is only an estimate, so a body that
+ * seems too large for the pool runs alone and is not refused. */
+static uint64_t body_need(const cnk_api_call *call) {
+    const cnk_text body = call->content;
+    const uint64_t limit = call->reservation.pool->limit;
+    if (body.len < LARGE_BODY_BYTES || call->handler->reserves || !call->reservation.pool->is_strict) return 0;
+
+    uint64_t values = 0;
+    for (size_t i = 0; i < body.len; i++) values += body.p[i] == ',' || body.p[i] == '\n' || body.p[i] == '[';
+
+    const uint64_t need = 2 * (uint64_t)body.len + values * VALUE_BYTES;
+    return need < limit ? need : limit;
+}
+
+int cnk_api_call_start(cnk_api_call *call) {
+    enum { GOES_ON = -1 };
+    const uint64_t need = body_need(call);
+    int status = GOES_ON;
+
+    call->status = &status;
+    call->request->body = &call->body;
+    if (need > 0)
+        cnk_api_reserve(call, need, begin);
+    else
+        begin(&call->task);
+    if (status != GOES_ON) return status;
+
     call->status = NULL;
     return CNK_HTTP_LATER;
 }
@@ -116,15 +162,56 @@ const cnk_meta_topic *cnk_api_topic(const cnk_api_call *call, const char *name) 
 
 int cnk_api_status_of(int error) {
     switch (error) {
-    case CHRONIK_ECLUSTERAUTH: return 403;
-    case CHRONIK_ECONFLICT: return 409;
+    case CHRONIK_ECLUSTERAUTH:
+    case CHRONIK_ETOPICAUTH:
+    case CHRONIK_EGROUPAUTH: return 403;
+    case CHRONIK_EUNKNOWNTOPIC:
+    case CHRONIK_EUNKNOWNTOPICID:
+    case CHRONIK_EGROUPNOTFOUND: return 404;
+    case CHRONIK_ECONFLICT:
+    case CHRONIK_ETOPICEXISTS: return 409;
+    case CHRONIK_EMESSAGETOOLARGE: return 413;
     case CHRONIK_EPROTO: return 422;
     case CHRONIK_EUNSUPPORTED: return 501;
+    case CHRONIK_ENOMEM:
+    case CHRONIK_ENOSPC:
+    case CHRONIK_EAGAIN:
+    case CHRONIK_EBUSY:
     case CHRONIK_ECANCELED:
-    case CHRONIK_ENOTENOUGHREPLICAS: return 503;
-    default: return cnk_rest_status_of(error);
+    case CHRONIK_EFENCED:
+    case CHRONIK_ESTORAGE:
+    case CHRONIK_ETIMEDOUT:
+    case CHRONIK_ESHUTDOWN:
+    case CHRONIK_ENOTLEADER:
+    case CHRONIK_ENOTENOUGHREPLICAS:
+    case CHRONIK_EOFFSETUNAVAILABLE:
+    case CHRONIK_ELEADERUNAVAILABLE:
+    case CHRONIK_ECOORDINATORUNAVAILABLE:
+    case CHRONIK_ENOTCONTROLLER:
+    case CHRONIK_ENOTCOORDINATOR:
+    case CHRONIK_ECOORDINATORLOADING: return 503;
+    default: return 400;
     }
 }
+
+/* A change of topics gives EBUSY if its user is over controller_mutation_rate. */
+int cnk_api_admin_status_of(int error) {
+    switch (error) {
+    case CHRONIK_ECLUSTERAUTH:
+    case CHRONIK_ECONFLICT:
+    case CHRONIK_EPROTO:
+    case CHRONIK_EUNSUPPORTED: return 400;
+    case CHRONIK_EBUSY: return 429;
+    default: return cnk_api_status_of(error);
+    }
+}
+
+const char *cnk_api_why(const cnk_api_call *call, int error, int32_t node, char ret_why[CNK_FORWARD_WHY_BYTES]) {
+    const bool elsewhere = node >= 0 && cnk_api_status_of(error) == 503 && cnk_broker_cluster(call->rt->broker);
+    return elsewhere ? cnk_broker_forward_why(error, node, ret_why) : chronik_strerror(error);
+}
+
+void cnk_api_sign(cnk_api_call *call) { call->caller.context.principal = cnk_text_of(call->author); }
 
 void cnk_api_audit_change(const cnk_api_call *call, const char *action, const char *resource, const char *name) {
     const cnk_authorizer *a = &call->rt->authorizer;
@@ -171,52 +258,38 @@ bool cnk_api_require_quota(cnk_api_call *call, cnk_quota_kind kind) {
     return false;
 }
 
-/* A record in this topic changes a schema, so it needs what a change below /registry needs. */
-static bool require_login_for_schemas(cnk_api_call *call) {
-    const cnk_http_request *r = call->starting;
-    if (strcmp(call->name, CNK_REGISTRY_TOPIC) != 0 || r->principal || cnk_api_shows_key(r)) return true;
-    cnk_api_audit_request(r, "refused");
-    cnk_api_refuse(call, 401, "this topic holds the registry's schemas, so log in, or send the admin key as X-API-Key");
-    return false;
-}
-
-bool cnk_api_require_producer(cnk_api_call *call) {
-    chronik_error err = CHRONIK_ERROR_INIT;
-    if (!require_login_for_schemas(call)) return false;
-    if (!cnk_api_require_right(call, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, call->name)) return false;
-    cnk_http_wait(call->waiter, CNK_API_JOB_WAIT_MS);
-    if (cnk_topic_name_check(call->name, strlen(call->name), &err) == 0)
-        return cnk_api_require_quota(call, CNK_QUOTA_PRODUCE);
-    cnk_api_refuse(call, 400, "%s", err.text);
-    return false;
-}
-
 /* ---- the end -------------------------------------------------------------------------------------------------------- */
 
 static void replace_body(cnk_api_call *call, int status, const char *why) {
     cnk_writer_free(&call->body);
     cnk_writer_growing(&call->body, 0);
-    cnk_http_error_put(call->style, &call->body, status, why);
+    call->request->text = false;
+    cnk_http_error_put(&call->request->style, &call->body, status, why);
 }
 
 void cnk_api_answer(cnk_api_call *call, int status) {
-    cnk_http_request *r = call->starting;
-    char retry[RETRY_BYTES] = "";
+    cnk_http_request *r = call->request;
     if (call->body.error) {
         status = 503;
         replace_body(call, status, NO_MEMORY);
     }
-    if (call->retry_s || status == 429 || status == 503)
-        snprintf(retry, sizeof retry, "Retry-After: %" PRIu32 "\r\n", call->retry_s ? call->retry_s : 1);
-    if (r) {
-        snprintf(r->allow, sizeof r->allow, "%s", retry);
+
+    if (status >= 400) r->text = false;
+    if (!r->headers && (call->retry_s || status == 429 || status == 503)) {
+        snprintf(r->allow, sizeof r->allow, "Retry-After: %" PRIu32 "\r\n", call->retry_s ? call->retry_s : 1);
         r->headers = r->allow;
-        cnk_write_bytes(r->body, call->body.data, call->body.len);
+    }
+
+    if (call->status) {
+        cnk_writer_free(call->own_body);
+        *call->own_body = call->body;
+        cnk_writer_growing(&call->body, 0);
         *call->status = status;
         call->status = NULL;
     } else if (call->waiter) {
-        const char *type = call->style->type ? call->style->type : "application/json";
-        cnk_http_answer_headed(call->waiter, status, type, retry, &call->body);
+        const char *json = r->style.type ? r->style.type : "application/json";
+        cnk_http_answer_headed(call->waiter, status, r->text ? "text/plain; charset=utf-8" : json, r->headers,
+                               &call->body);
     }
     cnk_api_close(call);
 }
@@ -231,6 +304,22 @@ void cnk_api_refuse(cnk_api_call *call, int status, const char *format, ...) {
     cnk_api_answer(call, status);
 }
 
+void cnk_api_fail(cnk_api_call *call, int error, const char *why) {
+    cnk_api_host_cause(call->waiter, error);
+    cnk_api_refuse(call, cnk_api_admin_status_of(error), "%s", why);
+}
+
+void cnk_api_end(cnk_api_call *call, int error, int32_t node) {
+    char why[CNK_FORWARD_WHY_BYTES];
+    if (error) {
+        cnk_api_fail(call, error, cnk_api_why(call, error, node, why));
+        return;
+    }
+
+    cnk_put(&call->body, "{}\n");
+    cnk_api_answer(call, 200);
+}
+
 void cnk_api_refuse_for_memory(cnk_api_call *call) {
     if (call->arena.total > CNK_API_ARENA_BYTES_MAX / 2)
         cnk_api_refuse(call, 413, "the request needs more than %d MiB of memory; send fewer records at once",
@@ -239,15 +328,36 @@ void cnk_api_refuse_for_memory(cnk_api_call *call) {
         cnk_api_refuse(call, 503, NO_MEMORY);
 }
 
-void cnk_api_close(cnk_api_call *call) {
-    if (call->status) *call->status = CNK_HTTP_LATER;
-    if (call->handler->free) call->handler->free(call);
+static void call_free(cnk_service_task *task) {
+    cnk_api_call *call = cnk_api_call_of(task);
+    if (call->has_begun && call->handler->free) call->handler->free(call);
+    if (call->event) chronik_event_free(call->event);
+    if (call->match->flags & CNK_API_COUNTED) call->rest->admin_count--;
+
+    cnk_api_missing_free(&call->missing);
     cnk_writer_free(&call->body);
     cnk_arena_free(&call->arena);
-    cnk_http_keep_reserved(call->held, &call->reservation);
+    cnk_http_keep_reserved(call->request->waiter, &call->reservation);
     cnk_reservation_end(&call->reservation);
-    if (call->waiter) cnk_http_on_cancel(call->waiter, NULL, NULL);
-    cnk_http_release(call->held);
+
+    call->request->arguments = NULL;
+    cnk_http_release(call->request->waiter);
     cnk_service_task_close(&call->task);
     cnk_free(call);
+}
+
+void cnk_api_close(cnk_api_call *call) {
+    CNK_ASSERT(!call->has_ended);
+    call->has_ended = true;
+    call->request->body = call->own_body;
+    if (call->status) *call->status = CNK_HTTP_LATER;
+    if (call->waiter) cnk_http_on_cancel(call->waiter, NULL, NULL);
+
+    if (call->handler->begin) {
+        call_free(&call->task);
+        return;
+    }
+
+    cnk_service_task_begin(&call->task, NULL, call_free);
+    cnk_service_task_end(&call->task, 0, NULL);
 }

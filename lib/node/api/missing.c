@@ -8,7 +8,7 @@
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
 
-bool cnk_api_takes_partial(const cnk_http_request *r) { return cnk_http_query_has(r->query, "partial=true"); }
+bool cnk_api_takes_partial(const cnk_http_request *r) { return cnk_http_arg_number(r->arguments, "partial", 0); }
 
 void cnk_api_missing_init(api_missing *m, bool partial) {
     *m = (api_missing){.partial = partial};

@@ -4,9 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "node/api/access.h"
-#include "search/query/hits.h"
-
 #define SECOND_NS UINT64_C(1000000000)
 
 uint64_t cnk_api_quota_charge(const cnk_runtime_caller *caller, cnk_quota_kind kind, size_t bytes) {
@@ -23,21 +20,4 @@ uint64_t cnk_api_quota_wait_s(const cnk_runtime_caller *caller, cnk_quota_kind k
              "%s has exceeded its %s_byte_rate. Try again in %" PRIu64 " s, or raise the quota", caller->principal,
              kind == CNK_QUOTA_PRODUCE ? "producer" : "consumer", seconds);
     return seconds;
-}
-
-bool cnk_api_quota_admit(cnk_http_request *r, cnk_quota_kind kind) {
-    char why[CNK_RUNTIME_WHY_BYTES];
-    if (cnk_api_quota_check(r, kind, why)) return true;
-    cnk_query_error_put_as(r->body, 429, "es_rejected_execution_exception", why);
-    return false;
-}
-
-bool cnk_api_quota_check(cnk_http_request *r, cnk_quota_kind kind, char ret_why[CNK_RUNTIME_WHY_BYTES]) {
-    cnk_runtime_caller caller;
-    cnk_api_caller_init(&caller, r);
-    const uint64_t seconds = cnk_api_quota_wait_s(&caller, kind, ret_why);
-    if (seconds == 0) return true;
-    snprintf(r->allow, sizeof r->allow, "Retry-After: %" PRIu64 "\r\n", seconds);
-    r->headers = r->allow;
-    return false;
 }

@@ -13,9 +13,5 @@ uint64_t cnk_api_quota_charge(const cnk_runtime_caller *caller, cnk_quota_kind k
 /* Returns the user's debt in seconds. Unless that is 0, `ret_why` gets the sentence for a 429. */
 uint64_t cnk_api_quota_wait_s(const cnk_runtime_caller *caller, cnk_quota_kind kind,
                               char ret_why[CNK_RUNTIME_WHY_BYTES]);
-/* Returns false if the user is in debt. The request then has the body and the header Retry-After for a 429. */
-bool cnk_api_quota_admit(cnk_http_request *request, cnk_quota_kind kind);
-/* Checks like cnk_api_quota_admit, but the caller writes the body from `ret_why`. */
-bool cnk_api_quota_check(cnk_http_request *request, cnk_quota_kind kind, char ret_why[CNK_RUNTIME_WHY_BYTES]);
 
 #endif

@@ -63,6 +63,18 @@ int cnk_api_records_read(const cnk_json_value *list, cnk_arena *arena, chronik_e
     return rc;
 }
 
+int cnk_api_headers_add(cnk_record_spec *to, const chronik_record *from, cnk_arena *arena) {
+    if (from->header_count == 0) return 0;
+    cnk_record_header *all = cnk_arena_alloc(arena, (to->header_count + from->header_count) * sizeof *all);
+    if (!all) return CHRONIK_ENOMEM;
+    if (to->header_count) memcpy(all, to->headers, to->header_count * sizeof *all);
+    for (const chronik_header *h = from->headers; h < from->headers + from->header_count; h++)
+        all[to->header_count++] = (cnk_record_header){(const uint8_t *)h->name, h->value, (int32_t)h->name_len,
+                                                      h->value ? (int32_t)h->value_len : -1};
+    to->headers = all;
+    return 0;
+}
+
 bool cnk_api_record_is_expired(const cnk_topic_settings *s, int64_t timestamp_ms, int64_t now_ms) {
     return s->delete_ && !s->append_time && s->retention_ms >= 0 && timestamp_ms >= 0 &&
            now_ms - timestamp_ms > s->retention_ms;

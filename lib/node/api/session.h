@@ -18,9 +18,4 @@ const cnk_credential *cnk_api_session_credential(const cnk_api *rest, const char
  * node has neither a cluster's secret nor an admin key. */
 int cnk_api_session_sign(const cnk_api *rest, api_session *session, const cnk_credential *credential);
 
-/* Handles POST /_page/login. Returns the status, or CNK_HTTP_LATER. */
-int cnk_api_session_login(cnk_http_request *request);
-/* Handles POST /_page/logout. Returns the status, or CNK_HTTP_LATER. */
-int cnk_api_session_logout(cnk_http_request *request);
-
 #endif

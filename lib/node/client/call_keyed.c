@@ -129,11 +129,6 @@ int cnk_client_keyed_admit(chronik_node *node, const char *topic, int32_t partit
     return rc ? rc : fill(call, records, record_count, ret_call);
 }
 
-void cnk_client_keyed_confine(client_call *call, uint32_t partitions) {
-    for (size_t i = 0; i < call->u.keyed.record_count; i++)
-        if (call->u.keyed.records[i].hash != NO_KEY) call->u.keyed.records[i].hash %= partitions;
-}
-
 int cnk_client_keyed_send(client_call *call) { return cnk_call_send(call, run); }
 
 int cnk_client_produce_keyed(chronik_node *node, const cnk_context *user, const char *topic,

@@ -17,8 +17,6 @@ int cnk_client_keyed_new(chronik_node *node, const char *topic, int32_t partitio
  * wait. */
 int cnk_client_keyed_admit(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
                            size_t record_count, chronik_queue *queue, void *opaque, client_call **ret_call);
-/* Lets the keys of an unsent call choose only among the topic's first `partitions`, which is at least 1. */
-void cnk_client_keyed_confine(client_call *call, uint32_t partitions);
 /* Sends the call like cnk_call_send. Its shard then splits, produces and answers it. */
 int cnk_client_keyed_send(client_call *call);
 /* Encodes the records as the parts of u.keyed.op, for a topic of so many partitions. The shard's thread. */

@@ -4,11 +4,9 @@
 
 #include <chronik/admin.h>
 
-#include "links/routes/links.h"
 #include "node/api/host_request.h"
 #include "node/client/call_sync.h"
-#include "node/manage/deleted.h"
-#include "node/manage/users.h"
+#include "node/manage/handlers.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/parts.h"
 #include "platform/base/put.h"
@@ -49,7 +47,7 @@ int chronik_request(chronik_node *node, const char *principal, const char *metho
     api_host_request *q;
     const int rc = cnk_api_host_new(node, CHRONIK_EVENT_DONE, CHRONIK_ROOM_ANSWERS, NULL, queue, opaque, &q);
     if (rc) return rc;
-    const bool of_links = !principal && path && strncmp(path, CNK_REST_LINKS_PATH, strlen(CNK_REST_LINKS_PATH)) == 0;
+    const bool of_links = !principal && path && strncmp(path, "/admin/links", strlen("/admin/links")) == 0;
     if (cnk_part_is_left_out(CNK_PART_HTTP) && !of_links)
         return cnk_call_refuse(q->call, CHRONIK_EUNSUPPORTED, cnk_part_refusal(CNK_PART_HTTP));
     if (principal && !is_principal(principal))
@@ -156,7 +154,7 @@ int chronik_topic_list_deleted(chronik_node *node, chronik_queue *queue, void *o
     api_host_request *q;
     const int rc = report_new(node, "GET", queue, opaque, &q);
     if (rc) return rc;
-    cnk_put(&q->target, CNK_REST_DELETED_PATH "?partial=true");
+    cnk_put(&q->target, "/admin/deleted-topics?partial=true");
     return cnk_api_host_send(q);
 }
 
@@ -189,7 +187,7 @@ int chronik_topic_restore(chronik_node *node, const char *topic, const char *id,
     if (rc) return rc;
     if (fault_of(topic, settings)) return refuse(q, fault_of(topic, settings));
     if (flags & ~known) return refuse(q, "the flags are CHRONIK_RESTORE_REPLACE, _DRY_RUN and _ACCEPT_SKIPS");
-    cnk_put(&q->target, CNK_REST_DELETED_PATH "/");
+    cnk_put(&q->target, "/admin/deleted-topics/");
     put_part(&q->target, topic);
     cnk_put(&q->target, "/restore");
     put_restore(&q->content, id, settings, flags);
@@ -210,7 +208,7 @@ int chronik_topic_purge(chronik_node *node, const char *topic, const char *id, c
     const int rc = report_new(node, "DELETE", queue, opaque, &q);
     if (rc) return rc;
     if (fault_of(topic, NULL)) return refuse(q, fault_of(topic, NULL));
-    cnk_put(&q->target, CNK_REST_DELETED_PATH "/");
+    cnk_put(&q->target, "/admin/deleted-topics/");
     put_part(&q->target, topic);
     if (id) cnk_put(&q->target, "?id=");
     if (id) put_part(&q->target, id);
@@ -300,7 +298,7 @@ int chronik_user_set(chronik_node *node, const char *user, const char *password,
         cnk_api_host_new(node, CHRONIK_EVENT_DONE, CHRONIK_ROOM_CALLS, password ? "POST" : "DELETE", queue, opaque, &q);
     if (rc) return rc;
     if (!is_text(user, CNK_USER_BYTES_MAX)) return refuse(q, "a user's name must have 1 to 255 bytes of UTF-8");
-    if (password && !is_text(password, CNK_REST_PASSWORD_MAX))
+    if (password && !is_text(password, CNK_MANAGE_PASSWORD_MAX))
         return refuse(q, "a password must have 1 to 1000 bytes of UTF-8");
     cnk_put(&q->target, password ? "/admin/users" : "/admin/users/");
     if (password)

@@ -2,7 +2,7 @@
  * text for people. With accept-loss alone, this node's halted partitions go on (controller/halt.c).
  *
  * Owner: shard 0's thread. */
-#include "node/manage/recover.h"
+#include "node/manage/handlers.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,10 +18,8 @@
 #include "platform/http/text.h"
 
 typedef struct request {
-    cnk_api *rest;
+    cnk_api_call call;
     cnk_unclean_options options;
-    bool text;
-    cnk_writer body;
     size_t rows, of_fate[CNK_UNCLEAN_UNNAMED + 1];
 } request;
 
@@ -36,13 +34,14 @@ static void put_row_text(request *q, const char *topic, long long number, const 
                                         [CNK_UNCLEAN_UNNAMED] = "  (its topic is lost; it stays on the disk, unread)"};
     char when[CNK_TIME_TEXT] = "-";
     if (q->rows == 0)
-        cnk_putf(&q->body, "%-32s %9s %5s %14s  %s\n", "TOPIC", "PARTITION", "NODE", "END OFFSET", "NEWEST RECORD");
-    cnk_putf(&q->body, "%-32s %9lld ", topic ? topic : "(stream)", number);
-    if (row->node >= 0) cnk_putf(&q->body, "%5d ", (int)row->node);
+        cnk_putf(&q->call.body, "%-32s %9s %5s %14s  %s\n", "TOPIC", "PARTITION", "NODE", "END OFFSET",
+                 "NEWEST RECORD");
+    cnk_putf(&q->call.body, "%-32s %9lld ", topic ? topic : "(stream)", number);
+    if (row->node >= 0) cnk_putf(&q->call.body, "%5d ", (int)row->node);
     if (row->end_offset >= 0)
-        cnk_putf(&q->body, "%14lld  %s", (long long)row->end_offset,
+        cnk_putf(&q->call.body, "%14lld  %s", (long long)row->end_offset,
                  row->newest_ms < 0 ? when : cnk_runtime_time_text(row->newest_ms, when));
-    cnk_putf(&q->body, "%s\n", fates[row->fate]);
+    cnk_putf(&q->call.body, "%s\n", fates[row->fate]);
 }
 
 static void put_member(cnk_writer *w, const char *name, long long value) {
@@ -53,19 +52,19 @@ static void put_row_json(request *q, const char *topic, long long number, const 
     static const char *const fates[] = {
         [CNK_UNCLEAN_GOES_ON] = "survives", [CNK_UNCLEAN_DAMAGED] = "damaged",   [CNK_UNCLEAN_EMPTY] = "empty",
         [CNK_UNCLEAN_OFFLINE] = "offline",  [CNK_UNCLEAN_BROKEN] = "unreadable", [CNK_UNCLEAN_UNNAMED] = "unnamed"};
-    cnk_json_line(&q->body);
-    cnk_json_object(&q->body, NULL);
-    cnk_json_string(&q->body, "state", fates[row->fate]);
-    if (topic) cnk_json_string(&q->body, "topic", topic);
-    put_member(&q->body, topic ? "partition" : "stream", number);
-    put_member(&q->body, "node", row->node);
-    put_member(&q->body, "end_offset", row->end_offset);
-    put_member(&q->body, "newest_ms", row->newest_ms);
-    cnk_json_object_end(&q->body);
+    cnk_json_line(&q->call.body);
+    cnk_json_object(&q->call.body, NULL);
+    cnk_json_string(&q->call.body, "state", fates[row->fate]);
+    if (topic) cnk_json_string(&q->call.body, "topic", topic);
+    put_member(&q->call.body, topic ? "partition" : "stream", number);
+    put_member(&q->call.body, "node", row->node);
+    put_member(&q->call.body, "end_offset", row->end_offset);
+    put_member(&q->call.body, "newest_ms", row->newest_ms);
+    cnk_json_object_end(&q->call.body);
 }
 
 static void put_row(request *q, const char *topic, long long number, const cnk_unclean_row *row) {
-    (q->text ? put_row_text : put_row_json)(q, topic, number, row);
+    (q->call.request->text ? put_row_text : put_row_json)(q, topic, number, row);
     q->rows++;
     q->of_fate[row->fate]++;
 }
@@ -91,15 +90,15 @@ static void put_rows(request *q, const cnk_unclean_report *report) {
 static void put_next_steps(request *q, const cnk_meta_image *image) {
     for (size_t i = 0; image->nodes && i < image->nodes->count; i++) {
         const int node = image->nodes->at[i].who.node;
-        if (!cnk_broker_node_up(q->rest->rt->broker, node) && !(image->nodes->at[i].flags & CNK_NODE_LEAVES))
-            cnk_putf(&q->body,
+        if (!cnk_broker_node_up(q->call.rt->broker, node) && !(image->nodes->at[i].flags & CNK_NODE_LEAVES))
+            cnk_putf(&q->call.body,
                      "Start node %d with an empty data directory, and run: chronikd cluster replace-node %d\n", node,
                      node);
     }
 }
 
 static void put_text(request *q, const cnk_unclean_report *report) {
-    cnk_writer *w = &q->body;
+    cnk_writer *w = &q->call.body;
     put_rows(q, report);
     const size_t go_on = q->of_fate[CNK_UNCLEAN_GOES_ON] + q->of_fate[CNK_UNCLEAN_DAMAGED];
     const bool needed = go_on > 0 || q->of_fate[CNK_UNCLEAN_EMPTY] > 0 || report->metadata_node >= 0;
@@ -123,7 +122,7 @@ static void put_text(request *q, const cnk_unclean_report *report) {
         cnk_putf(w, "Transactions that were aborted, counted for each partition: %zu.\n", report->aborted);
     if (report->unchecked) cnk_put(w, "A transaction coordinator stays offline, so open transactions are not ended.\n");
     if (needed && !q->options.carry_out) {
-        if (q->rest->rt->store.ops)
+        if (q->call.rt->store.ops)
             cnk_put(w, "The object store may have newer records, which this plan gives up. Compare with: chronikd "
                        "backup list\n");
         cnk_put(w, "This is the plan, and nothing has changed. Add --yes to carry it out. The lost data directories "
@@ -137,71 +136,38 @@ static void put_text(request *q, const cnk_unclean_report *report) {
 }
 
 static void put_json(request *q, const cnk_unclean_report *report) {
-    cnk_json_object(&q->body, NULL);
-    cnk_json_bool(&q->body, "changed", report->changed);
-    cnk_json_bool(&q->body, "complete", report->newer_node < 0 && !report->unchecked);
-    cnk_json_uint(&q->body, "aborted", report->aborted);
-    put_member(&q->body, "metadata_node", report->metadata_node);
-    cnk_json_array(&q->body, "partitions");
+    cnk_json_object(&q->call.body, NULL);
+    cnk_json_bool(&q->call.body, "changed", report->changed);
+    cnk_json_bool(&q->call.body, "complete", report->newer_node < 0 && !report->unchecked);
+    cnk_json_uint(&q->call.body, "aborted", report->aborted);
+    put_member(&q->call.body, "metadata_node", report->metadata_node);
+    cnk_json_array(&q->call.body, "partitions");
     put_rows(q, report);
-    cnk_json_array_end(&q->body);
-    cnk_json_finish(&q->body);
+    cnk_json_array_end(&q->call.body);
+    cnk_json_finish(&q->call.body);
 }
 
-static void on_done(void *arg, int code, const cnk_unclean_report *report) {
-    request *q = arg;
-    cnk_api *rest = q->rest;
-    cnk_writer_growing(&q->body, 0);
-    if (code != 0) {
-        cnk_json_message(&q->body, "error", report->why);
-    } else {
-        (q->text ? put_text : put_json)(q, report);
-    }
-    cnk_api_host_cause(rest->nodes_waiter, code);
-    if (rest->nodes_waiter)
-        cnk_http_answer_with(rest->nodes_waiter,
-                             code == 0                ? 200
-                             : code == CHRONIK_EINVAL ? 409
-                                                      : 503,
-                             q->text && code == 0 ? "text/plain; charset=utf-8" : "application/json", &q->body);
-    rest->nodes_change = false;
-    rest->nodes_waiter = NULL;
-    cnk_writer_free(&q->body);
-    cnk_free(q);
+static void on_done(void *api, int code, const cnk_unclean_report *report) {
+    request *q = (request *)cnk_manage_change_end(api, code, report->why);
+    if (!q) return;
+
+    (q->call.request->text ? put_text : put_json)(q, report);
+    cnk_api_answer(&q->call, 200);
 }
 
 /* ---- the request ---------------------------------------------------------------------------------------------------- */
 
-static bool read_lost(char *text, cnk_unclean_lost *lost) {
-    char *rest = NULL, *end;
+static bool read_lost(const cnk_http_argument *a, cnk_unclean_lost *lost) {
+    char text[CNK_HTTP_TARGET_MAX], *rest = NULL, *end;
+    if (!a->has_value) return false;
+
+    snprintf(text, sizeof text, "%s", a->text.p);
     for (const char *id = strtok_r(text, ", ", &rest); id; id = strtok_r(NULL, ", ", &rest)) {
         const long long node = strtoll(id, &end, 10);
         if (*end || node < 0 || node > INT32_MAX || lost->count == CNK_META_NODES_MAX) return false;
         lost->node[lost->count++] = (int32_t)node;
     }
     return true;
-}
-
-static bool read_query(const char *query, cnk_unclean_options *o, bool *accepts_loss) {
-    char text[2000], *rest = NULL;
-    bool good = strlen(query) < sizeof text;
-    if (!good) return false;
-    memcpy(text, query, strlen(query) + 1);
-    for (char *name = strtok_r(text, "&", &rest); name && good; name = strtok_r(NULL, "&", &rest)) {
-        char *value = strchr(name, '=');
-        if (value) *value++ = '\0';
-        if (value) value[cnk_http_decode(value)] = '\0';
-
-        if (strcmp(name, "yes") == 0)
-            good = cnk_http_flag(query, name, &o->carry_out) == 0;
-        else if (strcmp(name, "empty") == 0)
-            good = cnk_http_flag(query, name, &o->empty) == 0;
-        else if (strcmp(name, "accept-loss") == 0)
-            good = cnk_http_flag(query, name, accepts_loss) == 0;
-        else
-            good = strcmp(name, "lost") == 0 && value && read_lost(value, &o->lost);
-    }
-    return good;
 }
 
 static int refuse(cnk_http_request *r, int status, int cause, const char *why) {
@@ -213,8 +179,7 @@ static int accept_loss(cnk_http_request *r, const cnk_unclean_options *o) {
     if (o->lost.count > 0 || o->empty)
         return cnk_http_refuse(r, 400, "accept-loss goes with neither lost nor empty; ask for one after the other");
 
-    char value[CNK_HTTP_TARGET_MAX];
-    if (!o->carry_out && (cnk_http_parameter(r->query, "yes", value) || cnk_http_query_has(r->query, "yes=")))
+    if (!cnk_http_arg_number(r->arguments, "yes", 1))
         return cnk_http_refuse(r, 400, "accept-loss has no plan to show, so it does not go with yes=false");
 
     const int rc = cnk_broker_accept_loss(cnk_api_of(r)->rt->broker);
@@ -222,34 +187,40 @@ static int accept_loss(cnk_http_request *r, const cnk_unclean_options *o) {
     if (rc != 0)
         return cnk_http_refuse(
             r, 409, "no partition is halted on this node; ask the node that 'chronikd cluster status' names");
+
+    r->text = false;
     cnk_json_message(r->body, "status",
                      "the halted partitions go on without the lost records. If a partition has moved "
                      "here since the copy, it has no replica left: see 'chronikd cluster recover'");
     return 202;
 }
 
-int cnk_rest_admin_recover(cnk_http_request *r) {
-    cnk_api *rest = cnk_api_of(r);
-    cnk_unclean_options options = {.done = on_done};
-    bool accepts_loss = false;
-    if (!read_query(r->query, &options, &accepts_loss))
-        return cnk_http_refuse(r, 400,
-                               "give lost=ID,ID with the ids of up to 128 nodes; the parameters yes and empty are "
-                               "optional, each either true or false");
-    if (rest->rt->peer_count == 0)
+static int recover_run(cnk_api_call *call, cnk_http_request *r) {
+    const cnk_http_arguments *a = r->arguments;
+    cnk_unclean_options *o = &((request *)call)->options;
+    *o = (cnk_unclean_options){.carry_out = cnk_http_arg_number(a, "yes", 0),
+                               .empty = cnk_http_arg_number(a, "empty", 0),
+                               .done = on_done,
+                               .arg = call->rest};
+
+    for (size_t i = 0; i < a->count; i++)
+        if (strcmp(a->at[i].name, "lost") == 0 && !read_lost(&a->at[i], &o->lost))
+            return cnk_http_refuse(r, 400, "give lost=ID,ID with the ids of up to 128 nodes");
+
+    if (call->rt->peer_count == 0)
         return refuse(r, 409, CHRONIK_EUNSUPPORTED,
                       "this is a single node; chronik-recovery(7) says how to recover one");
-    if (accepts_loss) return accept_loss(r, &options);
-    if (rest->nodes_change) return refuse(r, 409, CHRONIK_EBUSY, "another change of the nodes is under way; try again");
-    request *q = options.arg = cnk_calloc(1, sizeof *q);
-    if (q) *q = (request){.rest = rest, .options = options, .text = cnk_http_wants_text(r->head)};
-    const int rc = q ? cnk_broker_unclean(rest->rt->broker, &options) : CHRONIK_ENOMEM;
-    if (rc != 0) {
-        cnk_free(q);
-        return refuse(r, 503, rc, chronik_strerror(rc));
-    }
-    rest->nodes_change = true;
-    cnk_http_keep(r->waiter, &rest->nodes_waiter);
+    if (cnk_http_arg_number(a, "accept-loss", 0)) return accept_loss(r, o);
+    if (call->rest->nodes_change)
+        return refuse(r, 409, CHRONIK_EBUSY, "another change of the nodes is under way; try again");
+
+    const int rc = cnk_broker_unclean(call->rt->broker, o);
+    if (rc != 0) return refuse(r, 503, rc, chronik_strerror(rc));
+
+    cnk_manage_change_begin(call);
     cnk_http_poll(r->waiter, CNK_UNCLEAN_TIMEOUT_MS);
     return CNK_HTTP_LATER;
 }
+
+const cnk_api_handler cnk_manage_recover = {
+    .size = sizeof(request), .run = recover_run, .cancel = cnk_manage_change_cancel};

@@ -14,7 +14,7 @@
 
 #include "node/api/host_request.h"
 #include "node/client/group_list.h"
-#include "node/manage/deleted.h"
+#include "node/manage/handlers.h"
 #include "node/manage/tally.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
@@ -23,7 +23,7 @@ enum { SETTINGS_MAX = 64 };
 enum { DELETED, OTHER, TALLIES }; /* the other topic has the name now */
 
 typedef struct restore {
-    manage_tally_task counting;
+    manage_tally_call counting;
     cnk_restore_topic op;
     cnk_topic_setting settings[SETTINGS_MAX];
     bool dry_run, accept_skips;
@@ -45,82 +45,82 @@ static bool is_taken(const restore *s) {
 static void refuse(restore *s) {
     const int error = s->op.error;
     const bool unknown = error == CHRONIK_EUNKNOWNTOPIC || error == CHRONIK_EUNKNOWNTOPICID;
-    cnk_rest_task_fail(&s->counting.task, unknown ? CHRONIK_EUNKNOWNTOPIC : error,
-                       unknown                           ? CNK_REST_NOT_DELETED
-                       : error == CHRONIK_ENOTCONTROLLER ? CNK_REST_NO_MAJORITY
-                       : s->op.error_text[0]             ? s->op.error_text
-                                                         : chronik_strerror(error));
+    cnk_api_fail(&s->counting.call, unknown ? CHRONIK_EUNKNOWNTOPIC : error,
+                 unknown                           ? CNK_MANAGE_NOT_DELETED
+                 : error == CHRONIK_ENOTCONTROLLER ? CNK_MANAGE_NO_MAJORITY
+                 : s->op.error_text[0]             ? s->op.error_text
+                                                   : chronik_strerror(error));
 }
 
 static void refuse_as_taken(restore *s) {
-    rest_task *task = &s->counting.task;
+    cnk_api_call *call = &s->counting.call;
     const manage_tally *other = &s->tallies[OTHER];
     char size[48] = "";
     if (other->known)
         snprintf(size, sizeof size, ", with %" PRId64 " record%s", other->messages, other->messages == 1 ? "" : "s");
-    cnk_json_object(&task->body, NULL);
-    cnk_json_stringf(&task->body, "error", "another topic has the name %s now%s; replace deletes it first", task->name,
+    cnk_json_object(&call->body, NULL);
+    cnk_json_stringf(&call->body, "error", "another topic has the name %s now%s; replace deletes it first", call->name,
                      size);
-    cnk_manage_put_id(&task->body, "id", &s->op.other_id);
-    cnk_json_int_or_null(&task->body, "messages", other->known, other->messages);
-    cnk_json_finish(&task->body);
-    cnk_api_host_cause(task->waiter, CHRONIK_ETOPICEXISTS);
-    cnk_rest_task_answer(task, 409);
+    cnk_manage_put_id(&call->body, "id", &s->op.other_id);
+    cnk_json_int_or_null(&call->body, "messages", other->known, other->messages);
+    cnk_json_finish(&call->body);
+    cnk_api_host_cause(call->waiter, CHRONIK_ETOPICEXISTS);
+    cnk_api_answer(call, 409);
 }
 
 /* Names the groups that the caller may see, and counts the others. */
-static void put_groups(rest_task *task, const cnk_group_list *list, const char *member, const char *hidden_member) {
+static void put_groups(cnk_api_call *call, const cnk_group_list *list, const char *member, const char *hidden_member) {
     char why[CNK_FORWARD_WHY_BYTES];
     int64_t hidden = 0;
-    cnk_json_array(&task->body, member);
+    cnk_json_array(&call->body, member);
     for (const cnk_group_call *op = list->calls; op && op < list->calls + list->count; op++) {
         if (op->call.head.error)
-            cnk_api_missing_add(&task->missing, CNK_COORD_GROUPS_TOPIC, op->partition, op->node,
-                                cnk_rest_task_why(task, op->call.head.error, op->node, why));
+            cnk_api_missing_add(&call->missing, CNK_COORD_GROUPS_TOPIC, op->partition, op->node,
+                                cnk_api_why(call, op->call.head.error, op->node, why));
         for (size_t i = 0; i < op->call.ret_group_count; i++)
-            if (cnk_runtime_caller_sees(&task->caller, CNK_RESOURCE_GROUP, op->call.ret_groups[i].id))
-                cnk_json_text(&task->body, NULL, op->call.ret_groups[i].id);
+            if (cnk_runtime_caller_sees(&call->caller, CNK_RESOURCE_GROUP, op->call.ret_groups[i].id))
+                cnk_json_text(&call->body, NULL, op->call.ret_groups[i].id);
             else
                 hidden++;
     }
-    cnk_json_array_end(&task->body);
-    if (hidden > 0) cnk_json_int(&task->body, hidden_member, hidden);
+    cnk_json_array_end(&call->body);
+    if (hidden > 0) cnk_json_int(&call->body, hidden_member, hidden);
 }
 
 static void put_readers(restore *s) {
-    put_groups(&s->counting.task, &s->readers, "groups_reading", "hidden_groups_reading");
+    put_groups(&s->counting.call, &s->readers, "groups_reading", "hidden_groups_reading");
 }
 
 static void refuse_as_read(restore *s) {
-    rest_task *task = &s->counting.task;
-    cnk_json_object(&task->body, NULL);
+    cnk_api_call *call = &s->counting.call;
+    cnk_json_object(&call->body, NULL);
     cnk_json_string(
-        &task->body, "error",
+        &call->body, "error",
         "running consumers may hold positions of another topic of this name, and would skip or repeat records; "
         "stop these consumers first, or accept skips");
     put_readers(s);
-    cnk_json_finish(&task->body);
-    cnk_api_host_cause(task->waiter, CHRONIK_ESUBSCRIBED);
-    cnk_rest_task_answer(task, 409);
+    cnk_json_finish(&call->body);
+    cnk_api_host_cause(call->waiter, CHRONIK_ESUBSCRIBED);
+    cnk_api_answer(call, 409);
 }
 
 static void put_other_deletions(restore *s) {
     int64_t count = 0;
     for (size_t it = 0; cnk_meta_deleted_next(s->counting.image, s->op.name, &it);) count++;
-    if (count > 1) cnk_json_int(&s->counting.task.body, "other_deletions", count - 1);
+    if (count > 1) cnk_json_int(&s->counting.call.body, "other_deletions", count - 1);
 }
 
 static void answer(restore *s) {
-    rest_task *task = &s->counting.task;
+    cnk_api_call *call = &s->counting.call;
     const manage_tally *own = &s->tallies[DELETED], *other = &s->tallies[OTHER];
-    cnk_writer *w = &task->body;
+    cnk_writer *w = &call->body;
     cnk_json_object(w, NULL);
-    cnk_json_string(w, "topic", task->name);
+    cnk_json_string(w, "topic", call->name);
     cnk_manage_put_id(w, "id", &s->op.topic_id);
     cnk_json_int(w, "partitions", own->topic->partition_count);
     cnk_json_int_or_null(w, "messages", own->known, own->messages);
     cnk_json_int_or_null(w, "expiring_messages", own->known, own->expiring_messages);
-    put_groups(task, &s->to_restart, "groups_to_restart", "hidden_groups_to_restart");
+    put_groups(call, &s->to_restart, "groups_to_restart", "hidden_groups_to_restart");
     if (s->reused) put_readers(s);
     put_other_deletions(s);
     if (!cnk_uuid_is_zero(&s->op.other_id)) {
@@ -130,14 +130,14 @@ static void answer(restore *s) {
         if (other->topic && other->topic->restored_ms)
             cnk_json_int(w, "replaced_restored_ms", other->topic->restored_ms);
     }
-    task->missing.partial = true;
-    cnk_rest_task_answer(task, cnk_api_missing_close(&task->missing, "missing", 200, w));
+    call->missing.partial = true;
+    cnk_api_answer(call, cnk_api_missing_close(&call->missing, "missing", 200, w));
 }
 
 /* ---- steps ---------------------------------------------------------------------------------------------------------- */
 
-static void restored(cnk_service_task *core) {
-    restore *s = cnk_rest_task_of(core);
+static void restored(cnk_service_task *task) {
+    restore *s = cnk_api_call_of(task);
     if (is_taken(s))
         refuse_as_taken(s);
     else if (s->op.error == CHRONIK_ESUBSCRIBED)
@@ -163,46 +163,46 @@ static int check_readers(restore *s) {
     return error;
 }
 
-static void carry_out(cnk_service_task *core) {
-    restore *s = cnk_rest_task_of(core);
+static void carry_out(cnk_service_task *task) {
+    restore *s = cnk_api_call_of(task);
     s->op.validate_only = false;
-    if (core->error) s->op.error = core->error;
+    if (task->error) s->op.error = task->error;
     if (!s->op.error && !s->dry_run && !s->accept_skips) s->op.error = check_readers(s);
     if (s->dry_run || s->op.error)
-        restored(core);
+        restored(task);
     else
-        cnk_service_restore_topic(core, &s->op, restored);
+        cnk_service_restore_topic(task, &s->op, restored);
 }
 
 /* Returns the context for the next step, with a deadline of its own. */
 static const cnk_context *as_broker(restore *s) {
     s->asking = (cnk_context){.anywhere = CNK_ANYWHERE_BROKER,
-                              .deadline_ns = cnk_rest_task_step(&s->counting.task, CNK_API_PATIENCE_MS)->deadline_ns};
+                              .deadline_ns = cnk_api_context(&s->counting.call, CNK_API_PATIENCE_MS)->deadline_ns};
     return &s->asking;
 }
 
 static void groups_listed(cnk_group_list *list) { cnk_service_task_end(list->arg, 0, NULL); }
 
 static void list_groups(restore *s, cnk_group_list *list, cnk_coord_topic *chosen_by, cnk_service_step *next) {
-    rest_task *task = &s->counting.task;
-    *list = (cnk_group_list){.done = groups_listed, .arg = &task->core, .chosen_by = chosen_by};
-    cnk_service_task_begin(&task->core, NULL, next);
-    const int rc = cnk_client_group_list(task->shard, as_broker(s), &task->arena, list);
-    if (rc) cnk_service_task_end(&task->core, rc, NULL);
+    cnk_api_call *call = &s->counting.call;
+    *list = (cnk_group_list){.done = groups_listed, .arg = &call->task, .chosen_by = chosen_by};
+    cnk_service_task_begin(&call->task, NULL, next);
+    const int rc = cnk_client_group_list(call->task.shard, as_broker(s), &call->arena, list);
+    if (rc) cnk_service_task_end(&call->task, rc, NULL);
 }
 
-static void list_readers(cnk_service_task *core) {
-    restore *s = cnk_rest_task_of(core);
+static void list_readers(cnk_service_task *task) {
+    restore *s = cnk_api_call_of(task);
     s->name = (cnk_coord_topic){.name = s->op.name};
-    if (s->reused && !core->error)
+    if (s->reused && !task->error)
         list_groups(s, &s->readers, &s->name, carry_out);
     else
-        carry_out(core);
+        carry_out(task);
 }
 
 /* A topic that has had the name and is gone has left a name_floor. */
-static void counted(cnk_service_task *core) {
-    restore *s = cnk_rest_task_of(core);
+static void counted(cnk_service_task *task) {
+    restore *s = cnk_api_call_of(task);
     if (s->op.error) {
         refuse_as_taken(s);
         return;
@@ -214,17 +214,17 @@ static void counted(cnk_service_task *core) {
 
 /* A user who may not describe the other topic does not learn its size. */
 static void count(restore *s) {
-    manage_tally_task *t = &s->counting;
-    const bool sees = cnk_runtime_caller_sees(&t->task.caller, CNK_RESOURCE_TOPIC, s->op.name);
+    manage_tally_call *t = &s->counting;
+    const bool sees = cnk_runtime_caller_sees(&t->call.caller, CNK_RESOURCE_TOPIC, s->op.name);
     s->tallies[OTHER] = cnk_manage_tally_of(sees ? cnk_meta_topic_by_id(t->image, &s->op.other_id) : NULL);
     t->tallies = s->op.error ? &s->tallies[OTHER] : s->tallies;
     t->count = (size_t)(!s->op.error) + (s->tallies[OTHER].topic != NULL);
     cnk_manage_tally(t, counted);
 }
 
-static void tried(cnk_service_task *core) {
-    restore *s = cnk_rest_task_of(core);
-    manage_tally_task *t = &s->counting;
+static void tried(cnk_service_task *task) {
+    restore *s = cnk_api_call_of(task);
+    manage_tally_call *t = &s->counting;
     manage_tally *own = &s->tallies[DELETED];
     cnk_manage_tally_refresh(t);
     *own = cnk_manage_tally_of(cnk_meta_deleted_by_id(t->image, &s->op.topic_id));
@@ -236,8 +236,8 @@ static void tried(cnk_service_task *core) {
         count(s);
 }
 
-static void try_out(cnk_service_task *core) {
-    cnk_service_restore_topic(core, &((restore *)cnk_rest_task_of(core))->op, tried);
+static void try_out(cnk_service_task *task) {
+    cnk_service_restore_topic(task, &((restore *)cnk_api_call_of(task))->op, tried);
 }
 
 /* ---- the request ---------------------------------------------------------------------------------------------------- */
@@ -264,26 +264,25 @@ static const char *take_config(restore *s, const cnk_json_value *config) {
     return NULL;
 }
 
-static int restore_begin(rest_task *task, cnk_http_request *r) {
-    restore *s = (restore *)task;
-    const cnk_json_value *id = task->asked ? cnk_json_member(task->asked, "id") : NULL;
-    const cnk_json_value *config = task->asked ? cnk_json_member(task->asked, "config") : NULL;
-    s->dry_run = is_set(task->asked, "dry_run");
-    s->accept_skips = is_set(task->asked, "accept_skips");
-    s->op = (cnk_restore_topic){.context = &task->caller.context,
-                                .timeout_ms = CNK_REST_CHANGE_MS,
-                                .name = cnk_text_of(task->name),
-                                .replace = is_set(task->asked, "replace"),
+static int restore_begin(cnk_api_call *call, cnk_http_request *r) {
+    restore *s = (restore *)call;
+    const cnk_json_value *id = call->asked ? cnk_json_member(call->asked, "id") : NULL;
+    const cnk_json_value *config = call->asked ? cnk_json_member(call->asked, "config") : NULL;
+    s->dry_run = is_set(call->asked, "dry_run");
+    s->accept_skips = is_set(call->asked, "accept_skips");
+    s->op = (cnk_restore_topic){.context = &call->caller.context,
+                                .timeout_ms = CNK_API_CHANGE_MS,
+                                .name = cnk_text_of(call->name),
+                                .replace = is_set(call->asked, "replace"),
                                 .settings = s->settings,
                                 .validate_only = true};
     const char *why = config ? take_config(s, config) : NULL;
     if (id && (cnk_uuid_parse(id->text.p, &s->op.topic_id) != 0 || cnk_uuid_is_zero(&s->op.topic_id)))
-        why = CNK_REST_BAD_ID;
+        why = CNK_MANAGE_BAD_ID;
     if (why) return cnk_http_refuse(r, 400, why);
-    cnk_rest_task_sign(task, r);
-    return cnk_manage_tally_begin(task, try_out);
+    cnk_api_sign(call);
+    return cnk_manage_tally_begin(call, try_out);
 }
 
-int cnk_rest_restore_post(cnk_http_request *r) {
-    return cnk_rest_task_run(r, sizeof(restore), r->content.len > 0 ? "Restore" : NULL, restore_begin);
-}
+const cnk_api_handler cnk_manage_restore_post = {
+    .size = sizeof(restore), .run = restore_begin, .free = cnk_manage_tally_free};

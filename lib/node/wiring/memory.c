@@ -110,6 +110,9 @@ static void wire(chronik_node *node) {
                            .searches = &node->searches,
                            .executor = &node->executor,
                            .views = &node->views,
+                           .console = &node->console,
+                           .telemetry = &node->telemetry,
+                           .tables = cnk_node_http_tables,
                            .grow = cnk_node_grow};
     cnk_pgwire_init(&node->pgwire, &node->rest);
 }

@@ -118,8 +118,7 @@ struct chronik_node {
 };
 _Static_assert(offsetof(chronik_node, rt) == 0, "cnk_runtime_of casts a node");
 
-/* Sets a request's service, and the style of the API that it is for. It is the hook `style` of cnk_node_http_hooks. */
-void cnk_node_http_style(void *node, cnk_http_request *request);
+extern const struct cnk_api_table *const cnk_node_http_tables[];
 extern const cnk_http_hooks cnk_node_http_hooks; /* http_routes.c; their argument is the node */
 
 /* Schedules the freeing of a node that has stopped on a host's only loop, if its owner has left that to the loop. */

@@ -742,7 +742,7 @@ void cnk_node_close(chronik_node *node) {
     cnk_runtime_disk_unwatch(&node->rt);
     cnk_net_certificates_unwatch(node->transport.certificates);
     cnk_node_tokens_close(node);
-    cnk_rest_calls_free(&node->rest);
+    cnk_api_events_free(&node->rest);
     cnk_console_close(&node->console);
     cnk_transport_peers_free(&node->transport);
     for (size_t i = 0; i < node->rt.shard_count; i++) {

@@ -6,6 +6,7 @@
  * Owner: shard 0's thread; for a stalled start, the thread of start_watch.c. */
 #include "node/wiring/waiting.h"
 
+#include "node/api/dispatch.h"
 #include "node/runtime/state.h"
 #include "node/transport/bootstrap.h"
 #include "platform/base/error.h"
@@ -26,23 +27,24 @@ typedef struct waiting {
     void *arg;
 } waiting;
 
+/* The rows' probes need a broker, so they are answered here. */
 static int on_request(void *arg, cnk_http_request *r) {
-    waiting *w = arg;
-    if (strcmp(r->method, "GET") != 0 && strcmp(r->method, "HEAD") != 0) return cnk_http_refuse(r, 503, w->wait.reason);
-    if (strcmp(r->path, "/health") == 0) {
+    const waiting *w = arg;
+    const cnk_api_match *m = cnk_api_match_of(r);
+    if (!cnk_api_is_get(r) || !(m->flags & CNK_API_BEFORE_READY) || m->route->access != API_AREA_OPEN)
+        return cnk_http_refuse(r, 503, w->wait.reason);
+    if (!(m->flags & CNK_API_PROBE)) return cnk_api_dispatch_request(NULL, r);
+
+    if (strcmp(m->route->path, "/health") == 0) {
         cnk_json_message(r->body, "status", w->is_stalled ? "hung" : "ok");
         return 200;
     }
-    if (strcmp(r->path, "/ready") == 0 || strcmp(r->path, "/ready/caught-up") == 0) {
-        cnk_json_object(r->body, NULL);
-        cnk_json_string(r->body, "status", "waiting");
-        cnk_json_string(r->body, "reason", w->wait.reason);
-        cnk_json_finish(r->body);
-        return 503;
-    }
-    r->service = &w->node->rest;
-    const int status = cnk_console_serve_file(&w->node->console, r);
-    return status == CNK_HTTP_ELSEWHERE ? cnk_http_refuse(r, 503, w->wait.reason) : status;
+
+    cnk_json_object(r->body, NULL);
+    cnk_json_string(r->body, "status", "waiting");
+    cnk_json_string(r->body, "reason", w->wait.reason);
+    cnk_json_finish(r->body);
+    return 503;
 }
 
 static cnk_net_tls_group *net_of(void *arg, size_t shard) {
@@ -50,7 +52,7 @@ static cnk_net_tls_group *net_of(void *arg, size_t shard) {
     return &((waiting *)arg)->tls;
 }
 
-static void style(void *arg, cnk_http_request *r) { cnk_node_http_style(((waiting *)arg)->node, r); }
+static void style(void *arg, cnk_http_request *r) { cnk_api_dispatch_style(&((waiting *)arg)->node->rest, r); }
 
 /* No request here takes time. */
 static unsigned classify(void *arg, const cnk_http_request *r) {
@@ -85,7 +87,11 @@ static void turn(cnk_bootstrap_wait *wait) {
 }
 
 static int serve(waiting *w, chronik_error *err) {
-    static const cnk_http_hooks hooks = {.net = net_of, .style = style, .classify = classify, .request = on_request};
+    static const cnk_http_hooks hooks = {.state_bytes = sizeof(cnk_api_dispatch),
+                                         .net = net_of,
+                                         .style = style,
+                                         .classify = classify,
+                                         .request = on_request};
     const cnk_http_options options = {
         .shard_count = 1, .connections_max = TRANSPORT_HTTP_KEPT, .memory_bytes = w->node->http.options.memory_bytes};
     cnk_io_gate_open(w->gate);

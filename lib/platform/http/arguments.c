@@ -1,12 +1,56 @@
-/* See parameters.h. */
+/* See arguments.h. */
 #include "platform/http/arguments.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
+#include <strings.h>
 
 #include "platform/base/error.h"
-#include "platform/base/json_writer.h"
 #include "platform/http/text.h"
+
+bool cnk_http_is_among(cnk_text word, const char *words) {
+    for (size_t len; words && *words; words += len + (words[len] == ' ')) {
+        len = strcspn(words, " ");
+        if (cnk_text_equal(word, (cnk_text){words, len})) return true;
+    }
+    return false;
+}
+
+void cnk_http_warn(char warning[CNK_HTTP_WARNING_BYTES], const char *format, ...) {
+    size_t len = strlen(warning);
+    if (len + sizeof "; " >= CNK_HTTP_WARNING_BYTES) return;
+    if (len > 0) len += (size_t)snprintf(warning + len, CNK_HTTP_WARNING_BYTES - len, "; ");
+
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(warning + len, CNK_HTTP_WARNING_BYTES - len, format, arguments);
+    va_end(arguments);
+
+    for (char *c = warning + len; *c; c++)
+        if ((unsigned char)*c < ' ' || (unsigned char)*c > '~') *c = '?';
+}
+
+bool cnk_http_query_next(char **query, cnk_http_argument *ret_argument) {
+    char *name = *query + strspn(*query, "&"), *end = name + strcspn(name, "&");
+    if (!*name) return false;
+
+    *query = *end ? end + 1 : end;
+    *end = '\0';
+
+    char *value = name + strcspn(name, "=");
+    const bool has_value = *value;
+    if (has_value) *value++ = '\0';
+
+    const size_t name_len = cnk_http_decode(name);
+    for (size_t i = 0; i < name_len; i++)
+        if (!name[i]) name[i] = '?';
+
+    *ret_argument = (cnk_http_argument){.name = name, .text = {value, cnk_http_decode(value)}, .has_value = has_value};
+    return true;
+}
+
+/* ---- values --------------------------------------------------------------------------------------------------------- */
 
 /* Reads the digits at the text's start, and returns the rest. Its pointer is NULL without digits, or after an overflow. */
 static cnk_text read_digits(cnk_text text, int64_t *ret_number) {
@@ -29,12 +73,34 @@ static bool read_duration(cnk_text text, int64_t *ret_ms) {
     return cnk_text_is(text, "0");
 }
 
-static int read_value(const cnk_http_param *p, cnk_http_argument *a, chronik_error *err) {
+static bool is_word(cnk_text text, const char *word) {
+    return text.len == strlen(word) && strcasecmp(text.p, word) == 0;
+}
+
+static bool is_flag(const cnk_http_param *p) {
+    return p->kind == CNK_HTTP_FLAG || p->kind == CNK_HTTP_SWITCH || p->kind == CNK_HTTP_TRUE;
+}
+
+static bool read_flag(const cnk_http_param *p, cnk_http_argument *a) {
     if (p->kind == CNK_HTTP_FLAG) {
-        a->number = a->text.len == 0 || cnk_text_is(a->text, "true");
-        if (a->number || cnk_text_is(a->text, "false")) return 0;
-        return cnk_error(err, CHRONIK_EINVAL, 0, "the parameter '%s' must be true or false", p->name);
+        a->number = a->text.len == 0 || cnk_text_is(a->text, "true") || cnk_http_is_among(a->text, p->words);
+        return a->number || cnk_text_is(a->text, "false");
     }
+
+    a->number = !a->has_value || is_word(a->text, "true") || cnk_text_is(a->text, "1");
+    return a->number || a->text.len == 0 || is_word(a->text, "false") || cnk_text_is(a->text, "0");
+}
+
+static int read_value(const cnk_http_param *p, cnk_http_argument *a, chronik_error *err) {
+    if (is_flag(p) && !read_flag(p, a))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "the parameter '%s' must be true or false", p->name);
+
+    if (p->kind == CNK_HTTP_CHOICE) {
+        a->number = cnk_http_is_among(a->text, p->words);
+        if (!a->number)
+            return cnk_error(err, CHRONIK_EINVAL, 0, "the parameter '%s' must be one of: %s", p->name, p->words);
+    }
+
     if (p->kind == CNK_HTTP_NUMBER) {
         const cnk_text rest = read_digits(a->text, &a->number);
         if (rest.p && rest.len == 0 && a->number >= p->min && a->number <= p->max) return 0;
@@ -42,6 +108,7 @@ static int read_value(const cnk_http_param *p, cnk_http_argument *a, chronik_err
                          "the parameter '%s' must be a whole number from %" PRId64 " to %" PRId64, p->name, p->min,
                          p->max);
     }
+
     if (p->kind != CNK_HTTP_DURATION) return 0;
     if (read_duration(a->text, &a->number) && a->number >= p->min && a->number <= p->max) return 0;
     return cnk_error(err, CHRONIK_EINVAL, 0,
@@ -49,88 +116,94 @@ static int read_value(const cnk_http_param *p, cnk_http_argument *a, chronik_err
                      p->name, p->min, p->max / 1000);
 }
 
-static int refuse_name(const cnk_http_param *table, const char *name, chronik_error *err) {
-    char known[200] = "none";
-    size_t len = 0;
-    for (const cnk_http_param *p = table; p && p->name && len < sizeof known; p++)
-        len += (size_t)snprintf(known + len, sizeof known - len, "%s%s", len ? ", " : "", p->name);
-    return cnk_error(err, CHRONIK_EINVAL, 0, "there is no parameter '%.40s'; this route takes %s", name, known);
-}
+/* ---- queries -------------------------------------------------------------------------------------------------------- */
 
-static const cnk_http_argument *find(const cnk_http_arguments *arguments, const char *name) {
-    for (size_t i = 0; i < arguments->count; i++)
-        if (strcmp(arguments->at[i].name, name) == 0) return &arguments->at[i];
+static cnk_http_argument *find(cnk_http_argument *list, size_t count, const char *name) {
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(list[i].name, name) == 0) return &list[i];
     return NULL;
 }
 
-/* Decodes `pair` in place, and adds it to the arguments. */
-static int read_pair(const cnk_http_param *table, char *pair, chronik_error *err, cnk_http_arguments *to) {
-    char *value = pair + strcspn(pair, "=");
-    if (*value) *value++ = '\0';
-    const cnk_text name = {pair, cnk_http_decode(pair)};
-    const cnk_http_param *p = table;
-    while (p && p->name && !cnk_text_is(name, p->name)) p++;
-    if (!p || !p->name) return refuse_name(table, pair, err);
-    if (p->kind != CNK_HTTP_TEXTS && find(to, p->name))
+static int take_repeat(const cnk_http_param *p, cnk_http_repeats repeats, cnk_http_argument *earlier,
+                       const cnk_http_argument *later, char warning[CNK_HTTP_WARNING_BYTES], chronik_error *err) {
+    const bool is_equal = is_flag(p) ? earlier->number == later->number : cnk_text_equal(earlier->text, later->text);
+    if (is_equal && repeats != CNK_HTTP_NO_REPEATS) return 0;
+    if (repeats <= CNK_HTTP_EQUAL_REPEATS || (is_flag(p) && !p->is_lenient))
         return cnk_error(err, CHRONIK_EINVAL, 0, "give the parameter '%s' only once", p->name);
-    cnk_http_argument *a = &to->at[to->count++];
-    *a = (cnk_http_argument){.name = p->name, .text = {value, cnk_http_decode(value)}};
-    return read_value(p, a, err);
+
+    if (repeats == CNK_HTTP_LAST_COUNTS) *earlier = *later;
+    cnk_http_warn(warning, "the parameter '%s' is repeated, and only the %s counts", p->name,
+                  repeats == CNK_HTTP_LAST_COUNTS ? "last" : "first");
+    return 0;
 }
 
-int cnk_http_arguments_read(const cnk_http_param *table, const char *query, cnk_arena *arena, chronik_error *err,
-                            cnk_http_arguments *ret_arguments) {
-    cnk_http_arguments read = {NULL, 0};
+static int take(const cnk_http_param *p, cnk_http_repeats repeats, cnk_http_argument a,
+                char warning[CNK_HTTP_WARNING_BYTES], chronik_error *err, cnk_http_arguments *to) {
+    if (p->kind == CNK_HTTP_NUMBER && cnk_http_is_among(a.text, p->words)) return 0;
+
+    if (read_value(p, &a, p->is_lenient ? NULL : err) != 0) {
+        if (!p->is_lenient) return CHRONIK_EINVAL;
+        cnk_http_warn(warning, "the parameter '%s' has a wrong value, and is ignored", p->name);
+        return 0;
+    }
+
+    if (p->kind == CNK_HTTP_TRUE && a.number && !is_word(a.text, "true")) {
+        cnk_http_warn(warning, "the parameter '%s' counts as false, since it is not the word true", p->name);
+        a.number = 0;
+    }
+
+    cnk_http_argument *earlier = p->kind == CNK_HTTP_TEXTS ? NULL : find(to->at, to->count, a.name);
+    if (earlier && p->name[0] != '*') return take_repeat(p, repeats, earlier, &a, warning, err);
+    if (earlier && !cnk_text_equal(earlier->text, a.text))
+        cnk_http_warn(warning, "the parameter '%.40s' is repeated", a.name);
+
+    to->at[to->count++] = a;
+    return 0;
+}
+
+int cnk_http_arguments_read(const cnk_http_param *table, cnk_http_repeats repeats, const char *query, cnk_arena *arena,
+                            char warning[CNK_HTTP_WARNING_BYTES], chronik_error *err, cnk_http_arguments *to) {
     const size_t len = strlen(query);
     size_t most = 1;
-    int rc = 0;
     for (size_t i = 0; i < len; i++) most += query[i] == '&';
-    if (len > 0) {
-        char *copy = cnk_arena_alloc(arena, len + 1), *save = NULL;
-        read.at = cnk_arena_alloc(arena, most * sizeof *read.at);
-        if (!copy || !read.at) return CHRONIK_ENOMEM;
-        memcpy(copy, query, len + 1);
-        for (char *pair = strtok_r(copy, "&", &save); pair && !rc; pair = strtok_r(NULL, "&", &save))
-            rc = read_pair(table, pair, err, &read);
+
+    char *rest = cnk_arena_alloc(arena, len + 1);
+    to->count = to->unknown_count = 0;
+    to->at = cnk_arena_alloc(arena, 2 * most * sizeof *to->at);
+    if (!rest || !to->at) return CHRONIK_ENOMEM;
+
+    to->unknown = to->at + most;
+    memcpy(rest, query, len + 1);
+
+    int rc = 0;
+    for (cnk_http_argument a; !rc && cnk_http_query_next(&rest, &a);) {
+        const cnk_http_param *p = table;
+        while (p && p->name && p->name[0] != '*' && strcmp(a.name, p->name) != 0) p++;
+
+        if (p && p->name)
+            rc = take(p, repeats, a, warning, err, to);
+        else
+            to->unknown[to->unknown_count++] = a;
     }
-    if (!rc) *ret_arguments = read;
     return rc;
 }
 
 cnk_text cnk_http_arg_text(const cnk_http_arguments *arguments, const char *name) {
-    const cnk_http_argument *a = find(arguments, name);
+    const cnk_http_argument *a = find(arguments->at, arguments->count, name);
     return a ? a->text : (cnk_text){NULL, 0};
 }
 
+const char *cnk_http_arg_string(const cnk_http_arguments *arguments, const char *name) {
+    const cnk_http_argument *a = find(arguments->at, arguments->count, name);
+    return a ? a->text.p : "";
+}
+
 int64_t cnk_http_arg_number(const cnk_http_arguments *arguments, const char *name, int64_t otherwise) {
-    const cnk_http_argument *a = find(arguments, name);
+    const cnk_http_argument *a = find(arguments->at, arguments->count, name);
     return a ? a->number : otherwise;
 }
 
-static void put_schema(cnk_writer *to, const cnk_http_param *p) {
-    static const char *const types[] = {[CNK_HTTP_TEXT] = "string",
-                                        [CNK_HTTP_TEXTS] = "array",
-                                        [CNK_HTTP_FLAG] = "boolean",
-                                        [CNK_HTTP_NUMBER] = "integer",
-                                        [CNK_HTTP_DURATION] = "string"};
-    cnk_json_object(to, "schema");
-    cnk_json_string(to, "type", types[p->kind]);
-    if (p->kind == CNK_HTTP_TEXTS) cnk_json_raw(to, "items", "{\"type\":\"string\"}");
-    if (p->kind == CNK_HTTP_DURATION) cnk_json_string(to, "pattern", "^(0|[0-9]+(ms|s|m|h))$");
-    if (p->kind == CNK_HTTP_NUMBER) {
-        cnk_json_int(to, "minimum", p->min);
-        cnk_json_int(to, "maximum", p->max);
-    }
-    cnk_json_object_end(to);
-}
-
-void cnk_http_parameters_put(cnk_writer *to, const cnk_http_param *table) {
-    for (const cnk_http_param *p = table; p && p->name; p++) {
-        cnk_json_object(to, NULL);
-        cnk_json_string(to, "name", p->name);
-        cnk_json_string(to, "in", "query");
-        put_schema(to, p);
-        cnk_json_string(to, "description", p->description);
-        cnk_json_object_end(to);
-    }
+const char *cnk_http_arg_unknown(const cnk_http_arguments *arguments, const char *name) {
+    const cnk_http_argument *a = find(arguments->unknown, arguments->unknown_count, name);
+    return a ? a->text.p : "";
 }

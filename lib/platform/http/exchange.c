@@ -129,6 +129,7 @@ const char *cnk_http_reason(int status) {
     case 408: return "Request Timeout";
     case 409: return "Conflict";
     case 410: return "Gone";
+    case 412: return "Precondition Failed";
     case 413: return "Content Too Large";
     case 414: return "URI Too Long";
     case 415: return "Unsupported Media Type";
@@ -200,11 +201,13 @@ static void put_head(http_connection *c, int status, const char *type, const cha
         if (length != SIZE_MAX) put_number(out, length, 10);
     }
     if (length == SIZE_MAX && x->head.takes_chunks) cnk_put(out, "\r\nTransfer-Encoding: chunked");
-    cnk_put(out, "\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n");
+    cnk_put(out, "\r\nCache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n"
+                 "Cross-Origin-Resource-Policy: same-origin\r\n");
     if (status == 405 && !headers) cnk_put(out, "Allow: GET, HEAD\r\n");
     if (status == 429 && !(headers && strstr(headers, "Retry-After:"))) cnk_put(out, "Retry-After: 1\r\n");
     if (headers) cnk_put(out, headers);
     if (x) cnk_put(out, x->request.style.headers);
+    if (x && x->request.warning[0]) cnk_putf(out, "Chronik-Warning: %s\r\n", x->request.warning);
     cnk_put(out, c->closes ? "Connection: close\r\n\r\n" : "\r\n");
 }
 

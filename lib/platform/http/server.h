@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 
 #include "platform/base/list.h"
+#include "platform/http/arguments.h"
 #include "platform/http/parse.h"
 #include "platform/io/reservation.h"
 #include "platform/net/tls_stream.h"
@@ -45,21 +46,22 @@ typedef struct cnk_http_request {
     const char *headers; /* more lines for its head; NULL: none */
     char allow[64];      /* room for `headers` */
     bool only_reads;     /* it changes nothing, so a large answer may be dropped when memory is short; set for a GET */
+    char warning[CNK_HTTP_WARNING_BYTES]; /* any response has it as the header Chronik-Warning; "": none */
     /* The hooks fill these in for their handlers. */
     void *service;
-    const char *principal;     /* "User:alice"; NULL: nobody has logged in */
-    bool from_host;            /* the program itself asks, with the admin key's rights */
-    bool takes_cookie;         /* the console's cookie counts for this path */
-    const char *login_refused; /* why a login has failed; NULL: none has */
-    const char *route;         /* the path's pattern, a constant, by which requests are counted; NULL: none */
-    char name[256];            /* the value of {name} in the pattern; "": there is none */
+    const char *principal;               /* "User:alice"; NULL: nobody has logged in */
+    bool from_host;                      /* the program itself asks, with the admin key's rights */
+    bool takes_cookie;                   /* the console's cookie counts for this path */
+    const char *login_refused;           /* why a login has failed; NULL: none has */
+    const char *route;                   /* the path's pattern, a constant, by which requests are counted; NULL: none */
+    bool is_listed_origin;               /* it comes from a page that may use this route from another origin */
+    int variant;                         /* which of its handler's routes it is for */
+    char name[256];                      /* the path's first name, decoded; "": there is none */
+    const cnk_http_arguments *arguments; /* of the path and the query, until the handler returns or its call ends */
 } cnk_http_request;
 
-/* A handler returns a status, or one of these. */
-enum {
-    CNK_HTTP_LATER = 0,     /* an answer or a stream follows, or has been given already */
-    CNK_HTTP_ELSEWHERE = -1 /* the path is another handler's; no hook returns this */
-};
+/* A handler returns a status, or this: an answer or a stream follows, or has been given already. */
+enum { CNK_HTTP_LATER = 0 };
 
 /* Returns a status's reason phrase, such as "Not Found". An unknown status gets that of 503. */
 const char *cnk_http_reason(int status);

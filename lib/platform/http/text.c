@@ -7,7 +7,6 @@
 #include <strings.h>
 
 #include "platform/base/ascii.h"
-#include "platform/base/error.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/server.h"
 
@@ -27,15 +26,20 @@ static int hex(char c) {
     return c >= '0' && c <= '9' ? c - '0' : (c | 32) >= 'a' && (c | 32) <= 'f' ? (c | 32) - 'a' + 10 : -1;
 }
 
-size_t cnk_http_decode(char *text) {
+size_t cnk_http_decode_name(char *text) {
     char *to = text;
     for (const char *p = text; *p; p++) {
         const bool coded = *p == '%' && hex(p[1]) >= 0 && hex(p[2]) >= 0;
-        *to++ = coded ? (char)(hex(p[1]) * 16 + hex(p[2])) : *p == '+' ? ' ' : *p;
+        *to++ = coded ? (char)(hex(p[1]) * 16 + hex(p[2])) : *p;
         if (coded) p += 2;
     }
     *to = '\0';
     return (size_t)(to - text);
+}
+
+size_t cnk_http_decode(char *text) {
+    for (char *plus = text; (plus = strchr(plus, '+')) != NULL;) *plus = ' ';
+    return cnk_http_decode_name(text);
 }
 
 size_t cnk_http_header(const char *head, const char *name, const char **ret_value) {
@@ -71,76 +75,4 @@ bool cnk_http_wants_text(const char *head) {
     const char *accept = NULL;
     const size_t len = cnk_http_header(head, "Accept", &accept);
     return len >= 10 && len != SIZE_MAX && strncmp(accept, "text/plain", 10) == 0;
-}
-
-bool cnk_http_parameter(const char *query, const char *name, char ret_value[CNK_HTTP_TARGET_MAX]) {
-    const size_t head = strlen(name) + 1;
-    ret_value[0] = '\0';
-    for (size_t len; *query; query += len + (query[len] == '&')) {
-        len = strcspn(query, "&");
-        if (len >= head && strncmp(query, name, head - 1) == 0 && query[head - 1] == '=')
-            snprintf(ret_value, CNK_HTTP_TARGET_MAX, "%.*s", (int)(len - head), query + head);
-    }
-    return cnk_http_decode(ret_value) > 0;
-}
-
-/* `rest` follows the parameter's name: nothing, or '=' and a value. */
-static int read_flag_value(const char *rest, size_t rest_len, bool *ret_on) {
-    char value[sizeof "=%66%61%6c%73%65"];
-    if (rest_len >= sizeof value) return CHRONIK_EINVAL;
-
-    memcpy(value, rest, rest_len);
-    value[rest_len] = '\0';
-    const size_t len = cnk_http_decode(value);
-    if (len != strlen(value)) return CHRONIK_EINVAL;
-
-    const bool is_yes = len == 0 || strcasecmp(value, "=true") == 0 || strcmp(value, "=1") == 0;
-    const bool is_no = strcmp(value, "=") == 0 || strcasecmp(value, "=false") == 0 || strcmp(value, "=0") == 0;
-    if (!is_yes && !is_no) return CHRONIK_EINVAL;
-
-    *ret_on = is_yes;
-    return 0;
-}
-
-int cnk_http_flag(const char *query, const char *name, bool *ret_on) {
-    const size_t name_len = strlen(name);
-    bool has_yes = false, has_no = false;
-
-    for (size_t len; *query; query += len + (query[len] == '&')) {
-        len = strcspn(query, "&");
-        if (strcspn(query, "=&") != name_len || strncmp(query, name, name_len) != 0) continue;
-
-        bool on;
-        if (read_flag_value(query + name_len, len - name_len, &on) != 0) return CHRONIK_EINVAL;
-        has_yes |= on;
-        has_no |= !on;
-    }
-    if (has_yes && has_no) return CHRONIK_EINVAL;
-
-    *ret_on = has_yes;
-    return 0;
-}
-
-bool cnk_http_asks_for_dry_run(const char *query) {
-    static const char *const names[] = {"dry_run",       "dry-run",       "dryrun",
-                                        "validate_only", "validate-only", "validateonly"};
-    for (size_t len; *query; query += len + (query[len] == '&')) {
-        const size_t name_len = strcspn(query, "=&");
-        len = strcspn(query, "&");
-        const char *value = query + name_len;
-        const bool is_off = (len == name_len + 6 && strncasecmp(value, "=false", 6) == 0) ||
-                            (len == name_len + 2 && strncmp(value, "=0", 2) == 0);
-        for (size_t i = 0; !is_off && i < sizeof names / sizeof *names; i++)
-            if (name_len == strlen(names[i]) && strncasecmp(query, names[i], name_len) == 0) return true;
-    }
-    return false;
-}
-
-bool cnk_http_query_has(const char *query, const char *pair) {
-    while (*query) {
-        const size_t len = strcspn(query, "&");
-        if (len == strlen(pair) && memcmp(query, pair, len) == 0) return true;
-        query += len + (query[len] == '&');
-    }
-    return false;
 }

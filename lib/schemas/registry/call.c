@@ -242,11 +242,11 @@ static void check_alias(cnk_registry_call *c) {
     cnk_registry_request *q = &c->request;
     const cnk_text topic = cnk_registry_topic_of(q->subject);
     if (q->batch.len == 0 || cnk_text_equal(topic, cnk_registry_topic_of(q->named))) return;
-    if (!c->vouched && cnk_shard_may_use(c->user, q->route->right, CNK_RESOURCE_TOPIC, topic)) return;
-    cnk_shard_audit_refusal(c->user, q->route->right, CNK_RESOURCE_TOPIC, topic);
+    if (!c->vouched && cnk_shard_may_use(c->user, q->right, CNK_RESOURCE_TOPIC, topic)) return;
+    cnk_shard_audit_refusal(c->user, q->right, CNK_RESOURCE_TOPIC, topic);
     cnk_registry_refuse(q, REGISTRY_DENIED,
                         "'%s' is an alias. Change '%s' itself, which needs the permission %s on its topic.", q->named,
-                        q->subject, cnk_right_name(q->route->right));
+                        q->subject, cnk_right_name(q->right));
 }
 
 /* G11. A consumer may have a record whose schema is still on its way. */

@@ -9,7 +9,6 @@
 #include "platform/base/json_unique.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/utf8.h"
-#include "platform/http/text.h"
 
 enum { MESSAGE_BYTES_MAX = 4096 };
 
@@ -54,18 +53,8 @@ int cnk_registry_no_subject(cnk_registry_request *q) {
 }
 
 const char *cnk_registry_parameter(const cnk_registry_request *q, const char *name, char room[CNK_HTTP_TARGET_MAX]) {
-    const size_t len = strlen(name);
-    for (const char *p = q->query; *p; p += strspn(p, "&")) {
-        const size_t all = strcspn(p, "&");
-        if (strncmp(p, name, len) == 0 && p[len] == '=') {
-            memcpy(room, p + len + 1, all - len - 1);
-            room[all - len - 1] = '\0';
-            cnk_http_decode(room);
-            return room;
-        }
-        p += all;
-    }
-    return "";
+    snprintf(room, CNK_HTTP_TARGET_MAX, "%s", cnk_http_arg_string(q->arguments, name));
+    return room;
 }
 
 const char *cnk_registry_subject_parameter(const cnk_registry_request *q, const char *name,
@@ -79,13 +68,8 @@ const char *cnk_registry_subject_parameter(const cnk_registry_request *q, const 
     return memcpy(room, q->context, prefix_len);
 }
 
-/* As in Confluent's registry, only the word true says yes: a bare name or 1 does not. */
 bool cnk_registry_flag(const cnk_registry_request *q, const char *name) {
-    char room[CNK_HTTP_TARGET_MAX];
-    bool on;
-    if (cnk_http_flag(q->query, name, &on) != 0 || !on) return false;
-
-    return strcasecmp(cnk_registry_parameter(q, name, room), "true") == 0;
+    return cnk_http_arg_number(q->arguments, name, 0);
 }
 
 bool cnk_registry_is_utf8(cnk_text text) {

@@ -3,7 +3,9 @@
 #ifndef CNK_REGISTRY_REQUEST_H
 #define CNK_REGISTRY_REQUEST_H
 
+#include "platform/http/arguments.h"
 #include "platform/http/server.h"
+#include "replication/meta/meta.h"
 #include "schemas/registry/records.h"
 
 /* Confluent's error codes. The first three digits are the HTTP status. */
@@ -38,13 +40,14 @@ enum {
 enum { CNK_REGISTRY_ANSWER_BYTES_MAX = 16 << 20 };
 
 typedef struct cnk_registry_request {
-    /* set by cnk_registry_route_find */
+    /* set by cnk_registry_request_set */
     const struct cnk_registry_route *route;
     char context[CNK_HTTP_TARGET_MAX]; /* of a path below /contexts/NAME, as a subject's prefix */
     char named[CNK_HTTP_TARGET_MAX];   /* the path's subject, with its context; "": it has none */
     char subject[CNK_HTTP_TARGET_MAX]; /* the same, until a run has followed an alias */
     char key[CNK_HTTP_TARGET_MAX];     /* the path's version, id or GUID */
-    char query[CNK_HTTP_TARGET_MAX];
+    const cnk_http_arguments *arguments;
+    cnk_right right; /* that a user needs on the subject's topic; without a subject, on the cluster */
     /* asked; borrowed */
     cnk_text content;
     const cnk_registry_image *image;

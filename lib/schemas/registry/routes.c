@@ -4,106 +4,38 @@
 #include <stdio.h>
 
 #include "platform/base/put.h"
-#include "platform/http/text.h"
 #include "schemas/registry/api_config.h"
 #include "schemas/registry/api_delete.h"
 #include "schemas/registry/api_read.h"
 #include "schemas/registry/api_register.h"
 
-#define SUBJECT "/subjects/{subject}"
-#define VERSION SUBJECT "/versions/{version}"
-#define ROUTE(method, path, handler, right, kind)                                                                      \
-    { method, path, cnk_registry_##handler, CNK_RIGHT_##right, REGISTRY_##kind }
-
-static const cnk_registry_route routes[] = {
-    ROUTE("GET", "", get_root, NONE, READS),
-    ROUTE("GET", "/v1/metadata/id", get_cluster, NONE, FETCHES),
-    ROUTE("GET", "/contexts", list_contexts, NONE, LISTS),
-    ROUTE("GET", "/subjects", list_subjects, NONE, LISTS),
-    ROUTE("POST", SUBJECT, look_up, DESCRIBE, READS),
-    ROUTE("DELETE", SUBJECT, delete_subject, ALTER, CHANGES),
-    ROUTE("GET", SUBJECT "/versions", list_versions, DESCRIBE, READS),
-    ROUTE("POST", SUBJECT "/versions", register, WRITE, CHANGES),
-    ROUTE("GET", VERSION, get_version, DESCRIBE, FETCHES),
-    ROUTE("DELETE", VERSION, delete_version, ALTER, CHANGES),
-    ROUTE("GET", VERSION "/schema", get_version_text, DESCRIBE, FETCHES),
-    ROUTE("GET", VERSION "/referencedby", list_referrers, DESCRIBE, READS),
-    ROUTE("GET", "/schemas", list_schemas, NONE, LISTS),
-    ROUTE("GET", "/schemas/types", list_types, NONE, FETCHES),
-    ROUTE("GET", "/schemas/ids/{id}", get_schema, NONE, FETCHES),
-    ROUTE("GET", "/schemas/ids/{id}/schema", get_schema_text, NONE, FETCHES),
-    ROUTE("GET", "/schemas/ids/{id}/subjects", list_subjects, NONE, LISTS),
-    ROUTE("GET", "/schemas/ids/{id}/versions", list_uses, NONE, LISTS),
-    ROUTE("GET", "/schemas/guids/{guid}", get_schema, NONE, FETCHES),
-    ROUTE("GET", "/schemas/guids/{guid}/ids", list_ids, NONE, READS),
-    ROUTE("POST", "/compatibility" SUBJECT "/versions", check, DESCRIBE, READS),
-    ROUTE("POST", "/compatibility" VERSION, check, DESCRIBE, READS),
-    ROUTE("GET", "/config", get_config, NONE, READS),
-    ROUTE("PUT", "/config", set_config, ALTER, CHANGES),
-    ROUTE("DELETE", "/config", delete_config, ALTER, CHANGES),
-    ROUTE("GET", "/config/{subject}", get_config, DESCRIBE, READS),
-    ROUTE("PUT", "/config/{subject}", set_config, ALTER, CHANGES),
-    ROUTE("DELETE", "/config/{subject}", delete_config, ALTER, CHANGES),
-    ROUTE("GET", "/mode", get_mode, NONE, READS),
-    ROUTE("PUT", "/mode", set_mode, ALTER, CHANGES),
-    ROUTE("DELETE", "/mode", delete_mode, ALTER, CHANGES),
-    ROUTE("GET", "/mode/{subject}", get_mode, DESCRIBE, READS),
-    ROUTE("PUT", "/mode/{subject}", set_mode, ALTER, CHANGES),
-    ROUTE("DELETE", "/mode/{subject}", delete_mode, ALTER, CHANGES),
-    {0},
+static const cnk_registry_route operations[] = {
+    [REGISTRY_GET_ROOT] = {cnk_registry_get_root, REGISTRY_READS, false},
+    [REGISTRY_GET_CLUSTER] = {cnk_registry_get_cluster, REGISTRY_FETCHES, false},
+    [REGISTRY_LIST_CONTEXTS] = {cnk_registry_list_contexts, REGISTRY_LISTS, false},
+    [REGISTRY_LIST_SUBJECTS] = {cnk_registry_list_subjects, REGISTRY_LISTS, false},
+    [REGISTRY_LOOK_UP] = {cnk_registry_look_up, REGISTRY_READS, false},
+    [REGISTRY_DELETE_SUBJECT] = {cnk_registry_delete_subject, REGISTRY_CHANGES, false},
+    [REGISTRY_LIST_VERSIONS] = {cnk_registry_list_versions, REGISTRY_READS, false},
+    [REGISTRY_REGISTER] = {cnk_registry_register, REGISTRY_CHANGES, false},
+    [REGISTRY_GET_VERSION] = {cnk_registry_get_version, REGISTRY_FETCHES, false},
+    [REGISTRY_DELETE_VERSION] = {cnk_registry_delete_version, REGISTRY_CHANGES, false},
+    [REGISTRY_GET_VERSION_TEXT] = {cnk_registry_get_version_text, REGISTRY_FETCHES, false},
+    [REGISTRY_LIST_REFERRERS] = {cnk_registry_list_referrers, REGISTRY_READS, false},
+    [REGISTRY_LIST_SCHEMAS] = {cnk_registry_list_schemas, REGISTRY_LISTS, false},
+    [REGISTRY_LIST_TYPES] = {cnk_registry_list_types, REGISTRY_FETCHES, false},
+    [REGISTRY_GET_SCHEMA] = {cnk_registry_get_schema, REGISTRY_FETCHES, false},
+    [REGISTRY_GET_SCHEMA_TEXT] = {cnk_registry_get_schema_text, REGISTRY_FETCHES, false},
+    [REGISTRY_LIST_USES] = {cnk_registry_list_uses, REGISTRY_LISTS, false},
+    [REGISTRY_LIST_IDS] = {cnk_registry_list_ids, REGISTRY_READS, false},
+    [REGISTRY_CHECK] = {cnk_registry_check, REGISTRY_READS, false},
+    [REGISTRY_GET_CONFIG] = {cnk_registry_get_config, REGISTRY_READS, true},
+    [REGISTRY_SET_CONFIG] = {cnk_registry_set_config, REGISTRY_CHANGES, true},
+    [REGISTRY_DELETE_CONFIG] = {cnk_registry_delete_config, REGISTRY_CHANGES, true},
+    [REGISTRY_GET_MODE] = {cnk_registry_get_mode, REGISTRY_READS, true},
+    [REGISTRY_SET_MODE] = {cnk_registry_set_mode, REGISTRY_CHANGES, true},
+    [REGISTRY_DELETE_MODE] = {cnk_registry_delete_mode, REGISTRY_CHANGES, true},
 };
-
-bool cnk_registry_has_path(const char *path) {
-    /* Clients probe /associations, and expect the registry's kind of 404. */
-    static const char *const first[] = {"subjects", "schemas",      "compatibility", "config",
-                                        "mode",     "associations", "contexts",      "v1"};
-    const char *name = path + strspn(path, "/");
-    for (size_t i = 0; name > path && i < sizeof first / sizeof first[0]; i++)
-        if (cnk_text_is((cnk_text){name, strcspn(name, "/")}, first[i])) return true;
-    return false;
-}
-
-typedef struct captures {
-    cnk_text subject, key;
-} captures;
-
-static cnk_text next_segment(const char **at) {
-    *at += strspn(*at, "/");
-    const cnk_text segment = {*at, strcspn(*at, "/")};
-    *at += segment.len;
-    return segment;
-}
-
-static bool fits(const char *pattern, const char *path, captures *found) {
-    *found = (captures){{"", 0}, {"", 0}};
-    if (strstr(path + strspn(path, "/"), "//")) return false; /* an empty subject must not shift the other segments */
-    for (;;) {
-        const cnk_text wanted = next_segment(&pattern), given = next_segment(&path);
-        if (wanted.len == 0 || given.len == 0) return wanted.len == given.len;
-        if (cnk_text_is(wanted, "{subject}"))
-            found->subject = given;
-        else if (wanted.p[0] == '{')
-            found->key = given;
-        else if (!cnk_text_equal(wanted, given))
-            return false;
-    }
-}
-
-/* In a path, a plus sign is no blank. */
-static size_t decode(cnk_text text, char *to) {
-    size_t len = 0;
-    for (size_t i = 0, run = 0; i <= text.len; i++) {
-        if (i < text.len && text.p[i] != '+') {
-            to[len + run++] = text.p[i];
-            continue;
-        }
-        to[len + run] = '\0';
-        len += cnk_http_decode(to + len);
-        run = 0;
-        if (i < text.len) to[len++] = '+';
-    }
-    return len;
-}
 
 bool cnk_registry_is_subject(cnk_text name) {
     for (size_t i = 0; i < name.len; i++)
@@ -111,21 +43,14 @@ bool cnk_registry_is_subject(cnk_text name) {
     return name.len <= CNK_REGISTRY_SUBJECT_BYTES_MAX && cnk_registry_is_utf8(name);
 }
 
-/* Takes /contexts/NAME from a path that goes on behind it, and returns the name. */
-static cnk_text take_context(const char **path) {
-    const char *rest = *path;
-    const bool has_one = cnk_text_is(next_segment(&rest), "contexts") && !strstr(rest, "//");
-    const cnk_text name = next_segment(&rest);
-    if (!has_one || !rest[strspn(rest, "/")]) return (cnk_text){"", 0};
-    *path = rest;
-    return name;
-}
-
 /* The name may come with the colons and the dot of a subject's prefix, or without them. */
 static bool read_context(cnk_text given, char *to) {
     char *name = to + 2;
-    size_t len = decode(given, name);
-    if (!cnk_registry_is_subject((cnk_text){name, len})) return false;
+    size_t len = given.len;
+    if (len == 0) return true;
+    if (!cnk_registry_is_subject(given)) return false;
+
+    memcpy(name, given.p, len + 1);
     if (len > 0 && name[len - 1] == ':') name[--len] = '\0';
     name += *name == ':';
     name += *name == '.';
@@ -136,10 +61,6 @@ static bool read_context(cnk_text given, char *to) {
     to[0] = ':';
     to[1] = '.';
     return true;
-}
-
-static bool is_about_settings(const cnk_registry_route *route) {
-    return strncmp(route->path, "/config", 7) == 0 || strncmp(route->path, "/mode", 5) == 0;
 }
 
 static bool gives_version(const cnk_registry_route *route) {
@@ -157,12 +78,10 @@ static void set_subject(char *to, const char *prefix, const char *subject) {
 
 /* Settings may belong to a context as a whole. */
 static int read_subject(cnk_registry_request *q, cnk_text context, cnk_text given) {
-    const bool settings = is_about_settings(q->route);
-    bool valid =
-        cnk_registry_is_subject((cnk_text){q->subject, decode(given, q->subject)}) && read_context(context, q->context);
+    const bool settings = q->route->of_settings;
+    bool valid = cnk_registry_is_subject(given) && read_context(context, q->context);
     if (valid && (given.len > 0 || settings))
-        set_subject(q->named, cnk_registry_context_of(q->subject).len ? "" : q->context,
-                    cnk_registry_plain(q->subject));
+        set_subject(q->named, cnk_registry_context_of(given.p).len ? "" : q->context, cnk_registry_plain(given.p));
     set_subject(q->subject, "", q->named);
     if (given.len > 0 && !settings && !q->named[cnk_registry_context_of(q->named).len]) valid = false;
     if (valid && cnk_registry_is_subject(cnk_text_of(q->named))) return 0;
@@ -176,76 +95,20 @@ bool cnk_registry_route_may_refer(const cnk_registry_request *q) {
     return (gives_version(q->route) || q->route->run == cnk_registry_register) && !cnk_registry_wants_latest(q);
 }
 
-/* A DELETE reads no body. A user may have written one as JSON, or as a form. */
-static bool is_in_unread_body(const cnk_registry_request *q, const char *name) {
-    char member[16], field[16];
-    if (q->content.len == 0 || strcmp(q->route->method, "DELETE") != 0) return false;
-    snprintf(member, sizeof member, "%s\"", name);
-    snprintf(field, sizeof field, "%s=", name);
-    return cnk_http_text_has(q->content, cnk_text_of(member)) || cnk_http_text_has(q->content, cnk_text_of(field));
-}
+int cnk_registry_request_set(cnk_registry_request *q, cnk_registry_operation operation, cnk_right right,
+                             bool has_subject, const cnk_http_arguments *arguments) {
+    const cnk_text key = arguments->names[has_subject];
+    q->route = &operations[operation];
+    q->right = right;
+    q->arguments = arguments;
 
-/* Such a parameter is meant to narrow the change. To ignore it would delete or set more than the user has asked for. */
-static int check_not_narrowed(cnk_registry_request *q, const captures *found) {
-    static const char *const narrowing[] = {"subject", "version", "versions", "id"};
-    char room[CNK_HTTP_TARGET_MAX];
-    if (found->key.len > 0 || (strcmp(q->route->method, "DELETE") != 0 && strcmp(q->route->method, "PUT") != 0))
-        return 0;
-    for (size_t i = found->subject.len > 0; i < sizeof narrowing / sizeof narrowing[0]; i++)
-        if (cnk_registry_parameter(q, narrowing[i], room)[0] || is_in_unread_body(q, narrowing[i]))
-            return cnk_registry_refuse(q, REGISTRY_BAD_REQUEST,
-                                       "This request has no parameter '%s', so nothing was changed. Use a path such as "
-                                       "/subjects/NAME/versions/7 or /config/NAME.",
-                                       narrowing[i]);
-    return 0;
-}
-
-static int check_flags(cnk_registry_request *q) {
-    static const char *const flags[] = {"permanent", "force"};
-    if (strcmp(q->route->method, "GET") == 0) return 0;
-
-    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
-        bool on;
-        if (cnk_http_flag(q->query, flags[i], &on) != 0)
-            return cnk_registry_refuse(q, REGISTRY_BAD_REQUEST,
-                                       "The parameter '%s' must be either true or false. Nothing was changed.",
-                                       flags[i]);
-    }
-    return 0;
-}
-
-int cnk_registry_route_find(cnk_registry_request *q, const char *method, const char *path, const char *query) {
-    const cnk_text context = take_context(&path);
-    bool known = false;
-    for (const cnk_registry_route *route = routes; route->run; route++) {
-        captures found;
-        if (!fits(route->path, path, &found)) continue;
-        known = true;
-        if (strcmp(route->method, strcmp(method, "HEAD") == 0 ? "GET" : method) != 0) continue;
-        q->route = route;
-        snprintf(q->query, sizeof q->query, "%s", query);
-        snprintf(q->key, sizeof q->key, "%.*s", (int)found.key.len, found.key.p);
-        if (check_not_narrowed(q, &found) || check_flags(q)) return q->code;
-        return read_subject(q, context, found.subject);
-    }
-    return cnk_registry_refuse(q, known ? 405 : 404, "The registry has no such %s. See chronik-schemas(7).",
-                               known ? "method for this path" : "path");
-}
-
-void cnk_registry_allow_put(cnk_writer *to, const char *path) {
-    const char *before = "Allow:";
-    (void)take_context(&path);
-    for (const cnk_registry_route *route = routes; route->run; route++) {
-        captures found;
-        if (!fits(route->path, path, &found)) continue;
-        cnk_putf(to, "%s %s", before, route->method);
-        before = ",";
-    }
-    cnk_put(to, "\r\n");
+    /* A NUL must not turn the key into another version. */
+    if (key.len > 0) snprintf(q->key, sizeof q->key, "%s%s", key.p, strlen(key.p) < key.len ? "%00" : "");
+    return read_subject(q, arguments->prefix, has_subject ? arguments->names[0] : cnk_text_of(""));
 }
 
 static int follow_alias(cnk_registry_request *q) {
-    if (!q->named[0] || is_about_settings(q->route)) return 0;
+    if (!q->named[0] || q->route->of_settings) return 0;
     const char *meant =
         (gives_version(q->route) ? cnk_registry_subject_for : cnk_registry_unaliased)(q->image, q->named);
     if (!cnk_registry_is_subject(cnk_text_of(meant)))

@@ -3,13 +3,12 @@
  *
  *     look the schema up ─► a job parses it and encodes ─► the answer
  *
- * Owner: shard 0's thread; the job has the task's body while it runs. */
-#include "schemas/routes/encode.h"
+ * Owner: shard 0's thread; the job has the call's body while it runs. */
+#include "node/api/call.h"
+#include "schemas/routes/routes.h"
 
 #include <stdio.h>
 
-#include "node/api/events.h"
-#include "node/api/task.h"
 #include "node/api/types.h"
 #include "platform/base/base64.h"
 #include "platform/base/error.h"
@@ -20,7 +19,7 @@
 #include "schemas/schema/schema.h"
 
 typedef struct encoding {
-    rest_task task;
+    cnk_api_call call;
     char subject[CNK_DECODE_SUBJECT_BYTES];
     cnk_decode_session session;
     cnk_decode_lookup lookup;
@@ -30,12 +29,12 @@ typedef struct encoding {
 } encoding;
 
 static cnk_rest_target target_of(const encoding *e) {
-    const bool is_key = cnk_json_is(cnk_json_member(e->task.asked, "part"), "key");
-    const bool is_named = e->lookup.subject || cnk_json_member(e->task.asked, "subject");
+    const bool is_key = cnk_json_is(cnk_json_member(e->call.asked, "part"), "key");
+    const bool is_named = e->lookup.subject || cnk_json_member(e->call.asked, "subject");
     return (cnk_rest_target){.image = e->lookup.image,
                              .version = e->lookup.version,
                              .subject = is_named ? e->subject : NULL,
-                             .message = cnk_api_text(e->task.asked, "message").p,
+                             .message = cnk_api_text(e->call.asked, "message").p,
                              .part = is_key ? CNK_DECODE_KEY : CNK_DECODE_VALUE};
 }
 
@@ -65,9 +64,9 @@ static int encode_text(encoding *e, cnk_text text, const cnk_json_value *origina
 
 /* The list ends before the first text that does not fit, or when the answer is full. */
 static int encode_texts(encoding *e, const cnk_json_value *texts, cnk_writer *value) {
-    const cnk_json_value *originals = cnk_json_member(e->task.asked, "originals");
+    const cnk_json_value *originals = cnk_json_member(e->call.asked, "originals");
     const cnk_json_value *original = originals ? originals->first : NULL;
-    cnk_writer *body = &e->task.body;
+    cnk_writer *body = &e->call.body;
     bool *is_bare = cnk_calloc(texts->count + 1, sizeof *is_bare);
     size_t count = 0;
     int rc = 0;
@@ -92,22 +91,22 @@ static int encode_texts(encoding *e, const cnk_json_value *texts, cnk_writer *va
 
 static int64_t encode(chronik_job *job) {
     encoding *e = CNK_CONTAINER(job, encoding, job);
-    const cnk_json_value *texts = cnk_json_member(e->task.asked, "texts");
+    const cnk_json_value *texts = cnk_json_member(e->call.asked, "texts");
     const cnk_rest_target target = target_of(e);
     const cnk_schema *schema;
     cnk_writer value;
     e->error = cnk_registry_schema(e->lookup.image, e->lookup.version, &e->why, &schema);
     if (e->error) return CHRONIK_JOB_DONE;
     cnk_writer_growing(&value, 0);
-    if (!texts) e->error = cnk_rest_encode_json(&target, cnk_api_text(e->task.asked, "json"), &value, &e->why);
+    if (!texts) e->error = cnk_rest_encode_json(&target, cnk_api_text(e->call.asked, "json"), &value, &e->why);
     if (!e->error) {
-        cnk_json_object(&e->task.body, NULL);
+        cnk_json_object(&e->call.body, NULL);
         if (texts)
             e->error = encode_texts(e, texts, &value);
         else
-            cnk_json_base64(&e->task.body, "base64", value.data, value.len);
-        cnk_json_int(&e->task.body, "id", e->lookup.version->id);
-        cnk_json_finish(&e->task.body);
+            cnk_json_base64(&e->call.body, "base64", value.data, value.len);
+        cnk_json_int(&e->call.body, "id", e->lookup.version->id);
+        cnk_json_finish(&e->call.body);
     }
     cnk_writer_free(&value);
     return CHRONIK_JOB_DONE;
@@ -117,10 +116,10 @@ static void encoded(chronik_job *job) {
     encoding *e = CNK_CONTAINER(job, encoding, job);
     cnk_registry_image_unref(e->lookup.image);
     if (e->error)
-        cnk_rest_task_refuse(&e->task, cnk_rest_status_of(e->error),
-                             e->why.code ? e->why.text : chronik_strerror(e->error));
+        cnk_api_refuse(&e->call, cnk_api_admin_status_of(e->error), "%s",
+                       e->why.code ? e->why.text : chronik_strerror(e->error));
     else
-        cnk_rest_task_answer(&e->task, 200);
+        cnk_api_answer(&e->call, 200);
 }
 
 static void refuse_lookup(encoding *e, cnk_decode_problem problem) {
@@ -135,16 +134,16 @@ static void refuse_lookup(encoding *e, cnk_decode_problem problem) {
         snprintf(why, sizeof why, "the registry has no schema with this id");
     else
         snprintf(why, sizeof why, "%s", cnk_decode_problem_text(problem));
-    cnk_rest_task_refuse(&e->task,
-                         problem == CNK_DECODE_UNAVAILABLE ? 503
-                         : problem == CNK_DECODE_UNKNOWN   ? 404
-                                                           : 422,
-                         why);
+    cnk_api_refuse(&e->call,
+                   problem == CNK_DECODE_UNAVAILABLE ? 503
+                   : problem == CNK_DECODE_UNKNOWN   ? 404
+                                                     : 422,
+                   "%s", why);
 }
 
 static void looked_up(cnk_decode_lookup *l) {
     encoding *e = CNK_CONTAINER(l, encoding, lookup);
-    const cnk_runtime *rt = e->task.rest->rt;
+    const cnk_runtime *rt = e->call.rt;
     /* An image that is behind may lack the latest version, while an id always means the same. */
     const cnk_decode_problem problem = e->session.error && l->subject ? CNK_DECODE_UNAVAILABLE : l->problem;
     cnk_decode_session_end(&e->session);
@@ -158,35 +157,35 @@ static void looked_up(cnk_decode_lookup *l) {
 
 /* Returns 0, or a status with its sentence. The rights on a subject are those on its topic. */
 static int choose_subject(encoding *e, char ret_why[CNK_RUNTIME_WHY_BYTES]) {
-    const cnk_text part = cnk_api_text(e->task.asked, "part"), subject = cnk_api_text(e->task.asked, "subject");
+    const cnk_text part = cnk_api_text(e->call.asked, "part"), subject = cnk_api_text(e->call.asked, "subject");
     if ((part.p && !cnk_text_is(part, "key") && !cnk_text_is(part, "value")) || subject.len >= sizeof e->subject) {
         snprintf(ret_why, CNK_RUNTIME_WHY_BYTES, "'part' must be key or value, and 'subject' shorter than 1 KiB");
         return 400;
     }
     if (!subject.p) {
-        snprintf(e->subject, sizeof e->subject, "%.249s-%.5s", e->task.name, part.p ? part.p : "value");
+        snprintf(e->subject, sizeof e->subject, "%.249s-%.5s", e->call.name, part.p ? part.p : "value");
         return 0;
     }
     const cnk_text topic = cnk_registry_topic_of(subject.p);
     snprintf(e->subject, sizeof e->subject, "%.*s", (int)topic.len, topic.p);
-    if (!cnk_runtime_caller_may(&e->task.caller, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, e->subject, ret_why))
+    if (!cnk_runtime_caller_may(&e->call.caller, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, e->subject, ret_why))
         return 403;
     memcpy(e->subject, subject.p, subject.len + 1);
     return 0;
 }
 
 /* Unlike a search, it also needs the schemas in a cluster that does not decode yet. */
-static int begin(rest_task *task, cnk_http_request *r) {
-    encoding *e = (encoding *)task;
+static int begin(cnk_api_call *call, cnk_http_request *r) {
+    encoding *e = (encoding *)call;
     char why[CNK_RUNTIME_WHY_BYTES];
-    const int64_t id = cnk_api_number(task->asked, "id");
-    if (!cnk_json_member(task->asked, "json") == !cnk_json_member(task->asked, "texts")) {
-        cnk_rest_task_refuse(task, 400, "give either 'json' or 'texts'");
+    const int64_t id = cnk_api_number(call->asked, "id");
+    if (!cnk_json_member(call->asked, "json") == !cnk_json_member(call->asked, "texts")) {
+        cnk_api_refuse(call, 400, "give either 'json' or 'texts'");
         return CNK_HTTP_LATER;
     }
     const int status = choose_subject(e, why);
     if (status) {
-        cnk_rest_task_refuse(task, status, why);
+        cnk_api_refuse(call, status, "%s", why);
         return CNK_HTTP_LATER;
     }
     e->why = (chronik_error)CHRONIK_ERROR_INIT;
@@ -202,4 +201,14 @@ static int begin(rest_task *task, cnk_http_request *r) {
     return CNK_HTTP_LATER;
 }
 
-int cnk_rest_encode_post(cnk_http_request *r) { return cnk_rest_task_run(r, sizeof(encoding), "Unencoded", begin); }
+static const cnk_api_handler handler = {.size = sizeof(encoding), .run = begin};
+
+static const cnk_api_route routes[] = {
+    {CNK_API_ROUTE("POST", "/admin/topics/{topic}/encode", ADMIN_CHANGE, READS, TOPIC, WRITE), .handler = &handler,
+     .flags = CNK_API_LENIENT, .summary = "Turn JSON into a key or a value by a schema of the registry; stores nothing",
+     CNK_API_BODY("Unencoded", "{\"id\":1,\"json\":\"7\"}"), .type = "Encoded",
+     .example = "{\"base64\":\"AAAAAAEO\",\"id\":1}"},
+
+    {0}};
+
+const cnk_api_table cnk_schemas_encode_routes = {CNK_API_ADMIN_TABLE, .routes = routes};

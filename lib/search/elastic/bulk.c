@@ -10,18 +10,18 @@
 #include <stdlib.h>
 
 #include "broker/core/broker.h"
-#include "http/gateway/handlers.h"
 #include "node/api/api.h"
 #include "node/api/append.h"
 #include "node/runtime/state.h"
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
+#include "replication/meta/index_topic.h"
 #include "search/elastic/bulk_parse.h"
+#include "search/elastic/routes.h"
 #include "search/elastic/write.h"
 #include "search/query/hits.h"
 #include "search/query/names.h"
 
-#define DOCUMENTS_PREFIX "/_documents/"
 #define NO_MEMORY "the node is out of memory; try again"
 
 enum { PARSED_HERE_BYTES_MAX = 64 << 10, TOPIC_PAUSE_MS = 20, LOG_PAUSE_MS = 10000 };
@@ -36,7 +36,7 @@ typedef enum client_kind {
 
 /* An item of the body, and what has become of it. */
 typedef struct result {
-    cnk_gateway_bulk_item *item;
+    cnk_elastic_bulk_item *item;
     int status;                   /* 0: it is not decided yet */
     const char *why;              /* NULL: it is stored */
     const cnk_api_record *record; /* of a stored one */
@@ -51,7 +51,7 @@ typedef struct bulk {
     int status; /* of the answer */
     uint64_t begun_ns, took_ms;
     chronik_error error;
-    cnk_gateway_bulk_items items;
+    cnk_elastic_bulk_items items;
     result *results;  /* one for each item */
     result **storing; /* those that the parser has not refused, by index and then in the body's order */
     size_t storing_count;
@@ -61,7 +61,7 @@ typedef struct bulk {
     int64_t waited_ms;
     cnk_create_topic topic;
     cnk_topic_setting settings[3];
-    char mappings[sizeof SEARCH_SHARDS_MEMBER + 16];
+    char mappings[sizeof CNK_META_SHARDS_MEMBER + 16];
     cnk_create_topics create;
     cnk_api_append append;
 } bulk;
@@ -232,7 +232,7 @@ static bool append(bulk *b, const cnk_meta_topic *topic) {
     size_t bytes = 0;
     if (!records || ((!topic || topic->settings.compact) && !give_ids(b))) return false;
     for (size_t i = 0; i < count; i++) {
-        const cnk_gateway_bulk_item *item = b->storing[b->first + i]->item;
+        const cnk_elastic_bulk_item *item = b->storing[b->first + i]->item;
         records[i].partition = cnk_elastic_partition_of(topic, item->id);
         records[i].spec = (cnk_record_spec){.timestamp = -1,
                                             .key = item->id.p,
@@ -277,7 +277,7 @@ static void on_created(cnk_service_task *task) {
 /* Makes the topic as a producer does; below /_documents, as PUT /INDEX does without a body. */
 static void create(bulk *b) {
     const int32_t shards = (int32_t)cnk_conf_int(b->call.rt->conf, CNK_CONF_NUM_PARTITIONS);
-    snprintf(b->mappings, sizeof b->mappings, SEARCH_SHARDS_MEMBER "%" PRId32 "}", shards);
+    snprintf(b->mappings, sizeof b->mappings, CNK_META_SHARDS_MEMBER "%" PRId32 "}", shards);
     b->settings[0] = (cnk_topic_setting){cnk_text_of("searchable"), cnk_text_of("true")};
     b->settings[1] = (cnk_topic_setting){cnk_text_of("cleanup.policy"), cnk_text_of("compact")};
     b->settings[2] = (cnk_topic_setting){cnk_text_of(CNK_TOPIC_MAPPINGS), cnk_text_of(b->mappings)};
@@ -355,13 +355,13 @@ static int parse(cnk_service_task *task) {
     bulk *b = cnk_api_call_of(task);
     cnk_api_call *call = &b->call;
     const int rc =
-        cnk_gateway_bulk_parse(call->content, call->name, CNK_API_RECORDS_MAX, &call->arena, &b->error, &b->items);
+        cnk_elastic_bulk_parse(call->content, call->name, CNK_API_RECORDS_MAX, &call->arena, &b->error, &b->items);
     if (rc) return rc;
     b->results = cnk_api_array(call, b->items.count, sizeof *b->results);
     b->storing = cnk_api_array(call, b->items.count, sizeof(result *));
     if (!b->results || !b->storing) return CHRONIK_ENOMEM;
     for (size_t i = 0; i < b->items.count; i++) {
-        cnk_gateway_bulk_item *item = &b->items.at[i];
+        cnk_elastic_bulk_item *item = &b->items.at[i];
         b->results[i] = (result){.item = item, .status = item->refusal ? 400 : 0, .why = item->refusal};
         if (!item->refusal) b->storing[b->storing_count++] = &b->results[i];
     }
@@ -407,7 +407,7 @@ static client_kind client_of(const cnk_http_request *r) {
 static bool require_no_effect(cnk_api_call *call) {
     for (size_t i = 0; i < call->arguments.count; i++) {
         const cnk_http_argument *a = &call->arguments.at[i];
-        if (cnk_gateway_bulk_option_of(cnk_text_of(a->name), a->text) != CNK_GATEWAY_BULK_NOT_OFFERED) continue;
+        if (cnk_elastic_bulk_option_of(cnk_text_of(a->name), a->text) != CNK_ELASTIC_BULK_NOT_OFFERED) continue;
         cnk_api_refuse(call, 400, "the parameter '%s' is not offered with this value; leave it out", a->name);
         return false;
     }
@@ -420,8 +420,8 @@ static void begin(cnk_api_call *call, const cnk_http_request *r) {
         cnk_api_refuse(call, 400, "_bulk takes no Idempotency-Key; use /_topics/TOPIC/records");
         return;
     }
-    if (!require_no_effect(call) || !cnk_api_require_quota(call, CNK_QUOTA_PRODUCE)) return;
-    b->of_documents = strncmp(r->path, DOCUMENTS_PREFIX, strlen(DOCUMENTS_PREFIX)) == 0;
+    if (!require_no_effect(call)) return;
+    b->of_documents = r->variant || strcmp(call->name, "_documents") == 0;
     if (b->of_documents && strcmp(call->name, "_documents") == 0) call->name[0] = '\0';
     b->creates = cnk_conf_bool(call->rt->conf, CNK_CONF_AUTO_CREATE);
     b->client = client_of(r);
@@ -437,22 +437,6 @@ static void cancel(cnk_api_call *call) {
         cnk_service_task_cancel(&call->task);
 }
 
-/* Clients send these by habit. None changes what is stored. Each takes any text. */
-static const cnk_http_param parameters[] = {{.name = "refresh"},
-                                            {.name = "timeout"},
-                                            {.name = "filter_path"},
-                                            {.name = "pretty"},
-                                            {.name = "routing"},
-                                            {.name = "_source"},
-                                            {.name = "pipeline"},
-                                            {.name = "require_alias"},
-                                            {.name = "require_data_stream"},
-                                            {.name = "wait_for_active_shards"},
-                                            {0}};
-
-const cnk_api_handler cnk_gateway_bulk_handler = {.size = sizeof(bulk),
-                                                  .access = API_RECORDS_CHANGE,
-                                                  .takes_records = true,
-                                                  .parameters = parameters,
-                                                  .begin = begin,
-                                                  .cancel = cancel};
+/* The row's variant says whether the path is below /_documents. */
+const cnk_api_handler cnk_elastic_bulk_handler = {
+    .size = sizeof(bulk), .begin = begin, .cancel = cancel, .reserves = true};

@@ -56,11 +56,11 @@ static const char *copy(const parser *p, cnk_text text) {
 }
 
 /* An item keeps its first refusal. */
-static void refuse(cnk_gateway_bulk_item *item, const char *why) {
+static void refuse(cnk_elastic_bulk_item *item, const char *why) {
     if (!item->refusal) item->refusal = why;
 }
 
-static int read_index(parser *p, const cnk_json_value *v, cnk_gateway_bulk_item *item) {
+static int read_index(parser *p, const cnk_json_value *v, cnk_elastic_bulk_item *item) {
     if (v->type != CNK_JSON_STRING || v->text.len == 0 || strlen(v->text.p) != v->text.len) {
         refuse(item, "_index must be the name of a topic");
         return 0;
@@ -70,7 +70,7 @@ static int read_index(parser *p, const cnk_json_value *v, cnk_gateway_bulk_item 
     return p->index ? 0 : CHRONIK_ENOMEM;
 }
 
-static int read_id(const parser *p, const cnk_json_value *v, cnk_gateway_bulk_item *item) {
+static int read_id(const parser *p, const cnk_json_value *v, cnk_elastic_bulk_item *item) {
     if ((v->type != CNK_JSON_STRING && v->type != CNK_JSON_NUMBER) || v->text.len == 0) {
         refuse(item, "_id must be a number, or a string that is not empty");
         return 0;
@@ -80,7 +80,7 @@ static int read_id(const parser *p, const cnk_json_value *v, cnk_gateway_bulk_it
     return item->id.p ? 0 : CHRONIK_ENOMEM;
 }
 
-cnk_gateway_bulk_option cnk_gateway_bulk_option_of(cnk_text name, cnk_text value) {
+cnk_elastic_bulk_option cnk_elastic_bulk_option_of(cnk_text name, cnk_text value) {
     static const struct {
         const char *name, *value; /* NULL: any */
     } idle[] = {{"_type", NULL},
@@ -93,11 +93,11 @@ cnk_gateway_bulk_option cnk_gateway_bulk_option_of(cnk_text name, cnk_text value
                 {"wait_for_active_shards", "1"},
                 {"op_type", "index"},
                 {"op_type", "create"}};
-    cnk_gateway_bulk_option option = CNK_GATEWAY_BULK_OTHER;
+    cnk_elastic_bulk_option option = CNK_ELASTIC_BULK_OTHER;
     for (size_t i = 0; i < sizeof idle / sizeof idle[0]; i++) {
         if (!cnk_text_is(name, idle[i].name)) continue;
-        if (!idle[i].value || cnk_text_is(value, idle[i].value)) return CNK_GATEWAY_BULK_NO_EFFECT;
-        option = CNK_GATEWAY_BULK_NOT_OFFERED;
+        if (!idle[i].value || cnk_text_is(value, idle[i].value)) return CNK_ELASTIC_BULK_NO_EFFECT;
+        option = CNK_ELASTIC_BULK_NOT_OFFERED;
     }
     return option;
 }
@@ -106,10 +106,10 @@ cnk_gateway_bulk_option cnk_gateway_bulk_option_of(cnk_text name, cnk_text value
 static bool has_no_effect(const cnk_json_value *m) {
     const cnk_text value =
         m->type == CNK_JSON_STRING ? m->text : cnk_text_of(m->type == CNK_JSON_FALSE ? "false" : "?");
-    return m->type == CNK_JSON_NULL || cnk_gateway_bulk_option_of(m->name, value) == CNK_GATEWAY_BULK_NO_EFFECT;
+    return m->type == CNK_JSON_NULL || cnk_elastic_bulk_option_of(m->name, value) == CNK_ELASTIC_BULK_NO_EFFECT;
 }
 
-static int read_member(parser *p, const cnk_json_value *m, cnk_gateway_bulk_item *item) {
+static int read_member(parser *p, const cnk_json_value *m, cnk_elastic_bulk_item *item) {
     char why[REFUSAL_BYTES];
     if (cnk_text_is(m->name, "op_type") && cnk_json_is(m, "create") && strcmp(item->action, "index") == 0)
         item->action = "create";
@@ -129,7 +129,7 @@ static const char *action_named(cnk_text name) {
     return NULL;
 }
 
-static int read_action(parser *p, cnk_text line, cnk_gateway_bulk_item *item) {
+static int read_action(parser *p, cnk_text line, cnk_elastic_bulk_item *item) {
     const cnk_json_value *tree = NULL;
     cnk_arena_reset(&p->scratch);
     int rc = line.len <= ACTION_BYTES_MAX ? cnk_json_tree(line.p, line.len, &p->scratch, NULL, &tree) : CHRONIK_EINVAL;
@@ -154,7 +154,7 @@ static int read_action(parser *p, cnk_text line, cnk_gateway_bulk_item *item) {
     return rc;
 }
 
-static int read_item(parser *p, cnk_text line, cnk_gateway_bulk_item *item) {
+static int read_item(parser *p, cnk_text line, cnk_elastic_bulk_item *item) {
     const int rc = read_action(p, line, item);
     if (rc || strcmp(item->action, "delete") == 0) return rc;
     if (!read_line(p, &item->document))
@@ -177,13 +177,13 @@ static size_t count_lines(parser p, size_t most) {
     return count;
 }
 
-int cnk_gateway_bulk_parse(cnk_text body, const char *index, size_t items_max, cnk_arena *arena, chronik_error *err,
-                           cnk_gateway_bulk_items *ret_items) {
+int cnk_elastic_bulk_parse(cnk_text body, const char *index, size_t items_max, cnk_arena *arena, chronik_error *err,
+                           cnk_elastic_bulk_items *ret_items) {
     if (body.len >= 3 && memcmp(body.p, "\xef\xbb\xbf", 3) == 0) body = (cnk_text){body.p + 3, body.len - 3};
     parser p = {.rest = body, .arena = arena, .err = err};
     const size_t capacity = count_lines(p, items_max);
     if (capacity == 0) return cnk_error(err, CHRONIK_EINVAL, 0, "the body has no action");
-    cnk_gateway_bulk_items items = {cnk_arena_alloc(arena, capacity * sizeof *items.at), 0};
+    cnk_elastic_bulk_items items = {cnk_arena_alloc(arena, capacity * sizeof *items.at), 0};
     int rc = items.at ? 0 : CHRONIK_ENOMEM;
     cnk_arena_init(&p.scratch, 1024, ACTION_MEMORY_MAX);
     for (cnk_text line; !rc && read_line(&p, &line);) {
@@ -192,7 +192,7 @@ int cnk_gateway_bulk_parse(cnk_text body, const char *index, size_t items_max, c
             rc = cnk_error(err, CHRONIK_ETOOLARGE, 0, "a request may have %zu actions; send smaller ones", items_max);
             break;
         }
-        items.at[items.count] = (cnk_gateway_bulk_item){.index = index};
+        items.at[items.count] = (cnk_elastic_bulk_item){.index = index};
         rc = read_item(&p, line, &items.at[items.count++]);
     }
     cnk_arena_free(&p.scratch);

@@ -17,6 +17,7 @@
 #include "platform/base/mem.h"
 #include "platform/http/server.h"
 #include "platform/http/text.h"
+#include "search/elastic/routes.h"
 #include "search/query/hits.h"
 #include "search/query/no_effect.h"
 #include "search/query/query.h"
@@ -68,19 +69,24 @@ static int pass_on(search_many *m, const char *name, const char *value, chronik_
 }
 
 /* The routes outside /_documents are released with any parameter. */
-int cnk_elastic_msearch_read_address(search_many *m, const char *query, chronik_error *err) {
-    char copy[CNK_HTTP_TARGET_MAX], *save = NULL;
-    int rc = 0;
-    snprintf(copy, sizeof copy, "%s", query);
-    for (char *name = strtok_r(copy, "&", &save); name && !rc; name = strtok_r(NULL, "&", &save)) {
-        char *value = name + strcspn(name, "=");
-        if (*value) *value++ = '\0';
-        if (is_about_topics(name) || strcmp(name, "typed_keys") == 0 || strcmp(name, "rest_total_hits_as_int") == 0 ||
-            strcmp(name, SEARCH_DOCUMENTS_PARAMETER) == 0)
+int cnk_elastic_msearch_read_address(search_many *m, cnk_http_request *r, chronik_error *err) {
+    int rc = m->documents ? pass_on(m, SEARCH_DOCUMENTS_PARAMETER, "", err) : 0;
+
+    for (size_t i = 0; i < r->arguments->count && !rc; i++) {
+        const char *name = r->arguments->at[i].name, *value = r->arguments->at[i].text.p;
+        const bool is_flag =
+            is_about_topics(name) || strcmp(name, "typed_keys") == 0 || strcmp(name, "rest_total_hits_as_int") == 0;
+
+        if (is_flag && !strpbrk(value, "&%"))
             rc = pass_on(m, name, value, err);
-        else if (m->documents && !cnk_query_parameter_has_no_effect(name, value))
+        else if (cnk_query_parameter_has_no_effect(name, value))
+            continue;
+        else if (m->documents || is_flag)
             rc = cnk_error(err, CHRONIK_EINVAL, 0, "_msearch: the parameter '%.60s' is not offered", name);
+        else
+            cnk_http_warn(r->warning, "the unknown parameter '%.40s' is ignored", name);
     }
+
     m->shared_len = strlen(m->address);
     return rc;
 }
@@ -160,11 +166,10 @@ search_many *cnk_elastic_msearch_new(const cnk_http_request *r, const char *inde
     m->content = r->content;
     m->request = (cnk_http_request){.service = r->service,
                                     .waiter = r->waiter,
-                                    .query = m->address,
                                     .head = "",
                                     .peer = cnk_api_user_address(r),
                                     .principal = r->principal};
-    m->documents = cnk_http_query_has(r->query, SEARCH_DOCUMENTS_PARAMETER);
+    m->documents = cnk_elastic_is_of_documents(r);
     m->begun_ns = now_ns(m);
     snprintf(m->index, sizeof m->index, "%s", index);
     cnk_writer_growing(&m->answer, 0);

@@ -22,7 +22,7 @@ struct search_many {
 search_many *cnk_elastic_msearch_new(const cnk_http_request *r, const char *index); /* NULL: no memory */
 void cnk_elastic_msearch_free(search_many *many);                                   /* NULL-safe */
 /* Takes the parameters that hold for each search. EINVAL with a sentence. */
-int cnk_elastic_msearch_read_address(search_many *many, const char *query, chronik_error *err);
+int cnk_elastic_msearch_read_address(search_many *many, cnk_http_request *r, chronik_error *err);
 /* The next search: `request` has it, and `index` where to look; or *ret_status says that it is wrong. False: there is none, and `answer` is whole. */
 bool cnk_elastic_msearch_next(search_many *many, char *index, size_t size, int *ret_status, chronik_error *err);
 void cnk_elastic_msearch_take(search_many *many, int status, const cnk_writer *answer);

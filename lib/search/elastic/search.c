@@ -1,20 +1,11 @@
 /* Searches over HTTP, as clients of Elasticsearch ask them; lib/search/match says what matches.
  *
- *     GET, POST /_search, /{index}/_search   hits, newest first unless another order is asked for
- *     GET, POST /_count, /{index}/_count     how many there are
- *     GET /{index}/_doc/{id}                 one record: {partition}-{offset}, as a hit's _id has it; else the newest one with this key
- *     GET /{index}/_doc/{id}/value           its value's bytes: ?from=0&size=15000000
- *     GET /_cat/indices                      the topics
- *     GET /{index}/_mapping, /{index}        which fields the newest records have
- *     GET, POST /{index}/_field_caps         the same as a flat list: ?fields=*
- *     GET, POST /_msearch, /{index}/_msearch several searches
- *
- * An index is a topic, or several: a,b,c*. Fixed paths win over a topic's name. es_write.c has what writes.
+ * An index is a topic, or several: a,b,c*. routes.c has the paths.
  *
  * SEARCHES_RUNNING_MAX go on at a time; the others wait for their turn. Each then waits for its memory, and its time counts from then on. A client that closes ends its search.
  *
  * Owner: shard 0's thread. */
-#include "search/elastic/search.h"
+#include "search/elastic/routes.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -22,7 +13,6 @@
 
 #include <chronik/admin.h>
 
-#include "http/rest/routes.h"
 #include "node/api/access.h"
 #include "node/api/api.h"
 #include "node/api/host_request.h"
@@ -32,7 +22,6 @@
 #include "platform/http/text.h"
 #include "search/elastic/msearch.h"
 #include "search/elastic/shape.h"
-#include "search/elastic/write.h"
 #include "search/query/hits.h"
 #include "search/query/parse.h"
 #include "search/query/query.h"
@@ -209,49 +198,10 @@ static void on_cancel_waiting(void *arg) {
     atomic_fetch_sub(&rt->calls_open, 1);
 }
 
-/* ---- paths ------------------------------------------------------------------------------------------------------------ */
-
-static const struct {
-    const char *path;
-    search_answer kind;
-} endings[] = {{"/_search", SEARCH_HITS},    {"/_count", SEARCH_COUNT},           {"/_cat/indices", SEARCH_TOPICS},
-               {"/_mapping", SEARCH_FIELDS}, {"/_field_caps", SEARCH_FIELD_CAPS}, {"/_msearch", SEARCH_MANY}};
-
-/* Splits the path: *ret_index is NULL for all topics, *ret_id a document's. False: it is no path of a search. */
-static bool read_path(char *path, search_answer *ret_kind, char **ret_index, char **ret_id) {
-    char *id = strstr(path + (path[0] == '/'), "/_doc/");
-    *ret_index = path + 1;
-    *ret_id = NULL;
-    if (id && id[6] && !memchr(path + 1, '/', (size_t)(id - path - 1))) {
-        *id = '\0';
-        *ret_id = id + 6;
-        *ret_kind = SEARCH_DOCUMENT;
-        char *value = id + 6 + strspn(id + 6, "0123456789-");
-        if (value > id + 6 && strcmp(value, "/value") == 0) {
-            *value = '\0';
-            *ret_kind = SEARCH_VALUE;
-        }
-        return true;
-    }
-    for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
-        const size_t len = strlen(path), ending = strlen(endings[i].path);
-        if (len < ending || strcmp(path + len - ending, endings[i].path) != 0) continue;
-        path[len - ending] = '\0';
-        if (len == ending) *ret_index = NULL;
-        *ret_kind = endings[i].kind;
-        return len == ending || (path[0] == '/' && path[1] && !strchr(path + 1, '/') && *ret_kind != SEARCH_TOPICS);
-    }
-    return false;
-}
-
-static int refuse(const cnk_http_request *r, int status, const char *why) {
-    cnk_query_error_put(r->body, status, why);
-    return status;
-}
+/* ---- one search ------------------------------------------------------------------------------------------------------- */
 
 /* {partition}-{offset}: that record alone. */
-static int read_id(query_search *s, char *id) {
-    const cnk_text text = {id, cnk_elastic_path_decode(id)};
+static int read_id(query_search *s, cnk_text text) {
     int32_t partition;
     int64_t offset;
     if (!cnk_query_id_is_place(text, &partition, &offset)) return cnk_query_read_key(s, text);
@@ -265,12 +215,6 @@ static int read_id(query_search *s, char *id) {
         }
     s->target_count = 0;
     return 200;
-}
-
-static int read_request(query_search *s, const cnk_http_request *r, char *index, char *id, chronik_error *err) {
-    if (index) cnk_elastic_path_decode(index);
-    const int status = cnk_query_read(s, cnk_text_of(r->query), r->content, index, err);
-    return status == 200 && id ? read_id(s, id) : status;
 }
 
 /* Under a small budget, a long response of _msearch stays reserved. Its next search then gets the turn of the last one,
@@ -289,13 +233,14 @@ static void enqueue(query_search *s) {
     cnk_list_push_front(&all->waiting, &s->link);
 }
 
-static int begin(const cnk_http_request *r, search_answer kind, char *index, char *id, search_many *many,
+static int begin(const cnk_http_request *r, search_answer kind, const char *address, char *index, search_many *many,
                  chronik_error *err) {
     cnk_query_service *all = cnk_api_of(r)->searches;
     query_search *s = cnk_query_search_new(all, r->principal, cnk_api_user_address(r), kind);
     if (!s) return 503;
     s->waiter = r->waiter;
-    const int status = read_request(s, r, index, id, err);
+    int status = cnk_query_read(s, cnk_text_of(address), r->content, index[0] ? index : NULL, err);
+    if (status == 200 && (kind == SEARCH_DOCUMENT || kind == SEARCH_VALUE)) status = read_id(s, r->arguments->names[1]);
     if (status != 200) {
         cnk_query_search_free(s);
         return status;
@@ -317,7 +262,7 @@ static bool many_go_on(search_many *m) {
     char index[SEARCH_INDEX_TEXT];
     chronik_error err = CHRONIK_ERROR_INIT;
     for (int status; cnk_elastic_msearch_next(m, index, sizeof index, &status, &err);) {
-        if (status == 200) status = begin(&m->request, SEARCH_HITS, index[0] ? index : NULL, NULL, m, &err);
+        if (status == 200) status = begin(&m->request, SEARCH_HITS, m->address, index, m, &err);
         if (status == 200) return true;
         cnk_elastic_msearch_refuse(m, status, status == 503 ? "out of memory" : err.text);
     }
@@ -340,15 +285,16 @@ static void many_answer(query_search *s) {
     s->many = NULL;
 }
 
-static int many_begin(const cnk_http_request *r, const char *index) {
+static int many_begin(cnk_http_request *r, const char *index) {
     if (r->content.len == 0)
-        return refuse(r, 400, "the body must have two lines for each search: {\"index\":\"…\"}, and the search");
+        return cnk_http_refuse(r, 400,
+                               "the body must have two lines for each search: {\"index\":\"…\"}, and the search");
     search_many *m = cnk_elastic_msearch_new(r, index);
-    if (!m) return refuse(r, 503, "out of memory");
+    if (!m) return cnk_http_refuse(r, 503, "out of memory");
     chronik_error err = CHRONIK_ERROR_INIT;
-    if (cnk_elastic_msearch_read_address(m, r->query, &err)) {
+    if (cnk_elastic_msearch_read_address(m, r, &err)) {
         cnk_elastic_msearch_free(m);
-        return refuse(r, 400, err.text);
+        return cnk_http_refuse(r, 400, err.text);
     }
     if (many_go_on(m)) return CNK_HTTP_LATER;
     cnk_write_bytes(r->body, m->answer.data, m->answer.len);
@@ -358,51 +304,33 @@ static int many_begin(const cnk_http_request *r, const char *index) {
 
 /* ---- requests ---------------------------------------------------------------------------------------------------------- */
 
-/* The name of any other API of Elasticsearch's begins with one underscore. */
-static int refuse_by_name(const cnk_http_request *r) {
-    char why[120];
-    const char *name = strstr(r->path, "/_");
-    while (name && name[2] == '_') name = strstr(name + 1, "/_");
-    if (!name) return CNK_HTTP_ELSEWHERE;
-    snprintf(why, sizeof why, "'%s %.60s' is not offered", r->method, name + 1);
-    return refuse(r, 400, why);
-}
-
-/* GET /{index}. Outside /_documents, whoever may not read the topic is told what everybody is of an unknown path. */
-static bool names_a_topic(const cnk_http_request *r) {
-    const cnk_text name = {r->path + 1, r->path[0] == '/' ? strlen(r->path + 1) : 0};
-    cnk_runtime_caller caller;
-    const char *why;
-    if (name.len == 0 || name.p[0] == '_' || strchr(name.p, '/') || cnk_rest_path_is_fixed(r->path)) return false;
-    if (cnk_http_query_has(r->query, SEARCH_DOCUMENTS_PARAMETER)) return true;
-    if (cnk_api_admit(r, API_AREA_MESSAGES, &why) != 200) return false;
-    cnk_api_caller_init(&caller, r);
-    const cnk_view view = cnk_shard_view_of(cnk_api_of(r)->rt->shards[0].broker, &caller.context);
-    return cnk_shard_view_topic(&view, name, NULL) &&
-           cnk_shard_may_use(&caller.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, name);
-}
-
+/* A search keeps the text of its query, since that travels to other nodes. The prefix /_documents becomes a parameter there. */
 int cnk_elastic_search(cnk_http_request *r) {
-    char path[2048], *index, *id;
-    search_answer kind;
+    char address[CNK_HTTP_TARGET_MAX], index[CNK_HTTP_TARGET_MAX];
+    const cnk_text name = r->arguments->names[0];
+    const search_answer kind = (search_answer)r->variant;
     chronik_error err = CHRONIK_ERROR_INIT;
-    const char *why;
-    const bool reads = strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0;
-    const bool is_topic = reads && names_a_topic(r);
-    snprintf(path, sizeof path, "%s%s", r->path, is_topic ? "/_mapping" : "");
-    if (!read_path(path, &kind, &index, &id)) return refuse_by_name(r);
-    if (!reads && (strcmp(r->method, "POST") != 0 ||
-                   (kind != SEARCH_HITS && kind != SEARCH_COUNT && kind != SEARCH_MANY && kind != SEARCH_FIELD_CAPS)))
-        return refuse_by_name(r);
-    const int may = cnk_api_admit(r, API_AREA_MESSAGES, &why);
-    if (may != 200) return refuse(r, may, why);
-    if (!cnk_api_quota_admit(r, CNK_QUOTA_FETCH)) return 429;
-    if (cnk_api_of(r)->searches->waiting_count >= CNK_API_WAITING_MAX) {
-        cnk_query_error_put_as(r->body, 429, "es_rejected_execution_exception", CNK_API_TOO_MANY);
-        return 429;
-    }
+
+    if (strlen(name.p) != name.len) return cnk_http_refuse(r, 400, "the name of an index has no NUL byte");
+    if (cnk_api_of(r)->searches->waiting_count >= CNK_API_WAITING_MAX) return cnk_http_refuse(r, 429, CNK_API_TOO_MANY);
+
     r->only_reads = true;
-    if (kind == SEARCH_MANY) return many_begin(r, index ? index : "");
-    const int status = begin(r, kind, index, id, NULL, &err);
-    return status == 200 ? CNK_HTTP_LATER : refuse(r, status, status == 503 ? "out of memory" : err.text);
+    if (kind == SEARCH_MANY) return many_begin(r, name.p);
+
+    snprintf(index, sizeof index, "%s", name.p);
+    snprintf(address, sizeof address, "%s%s", cnk_elastic_is_of_documents(r) ? SEARCH_DOCUMENTS_PARAMETER "&" : "",
+             cnk_http_query_of(r->waiter));
+    const int status = begin(r, kind, address, index, NULL, &err);
+    return status == 200 ? CNK_HTTP_LATER : cnk_http_refuse(r, status, status == 503 ? "out of memory" : err.text);
+}
+
+int cnk_elastic_topic_get(cnk_http_request *r) {
+    const cnk_text name = r->arguments->names[0];
+    cnk_runtime_caller caller;
+    cnk_api_caller_init(&caller, r);
+
+    const cnk_view view = cnk_shard_view_of(caller.shard, &caller.context);
+    const bool may_read = cnk_shard_view_topic(&view, name, NULL) &&
+                          cnk_shard_may_use(&caller.context, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, name);
+    return may_read ? cnk_elastic_search(r) : cnk_api_refuse_path(r);
 }

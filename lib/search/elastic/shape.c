@@ -4,6 +4,7 @@
  * before it removes its members. Lists are no level. An object or a list from which the filter removes everything goes too. */
 #include "search/elastic/shape.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "platform/base/json.h"
@@ -33,14 +34,23 @@ typedef struct shaper {
     cnk_writer to;
 } shaper;
 
-static bool is_pretty(const char *query) {
-    return cnk_http_query_has(query, "pretty") || cnk_http_query_has(query, "pretty=") ||
-           cnk_http_query_has(query, "pretty=true");
+/* Gives the last filter_path, or "". Returns whether the query asks for `pretty`. */
+static bool read_query(const char *query, char ret_paths[CNK_HTTP_TARGET_MAX]) {
+    char copy[CNK_HTTP_TARGET_MAX], *rest = copy;
+    bool is_pretty = false;
+
+    snprintf(copy, sizeof copy, "%s", query);
+    ret_paths[0] = '\0';
+    for (cnk_http_argument a; cnk_http_query_next(&rest, &a);) {
+        if (strcmp(a.name, "filter_path") == 0) memcpy(ret_paths, a.text.p, a.text.len + 1);
+        if (strcmp(a.name, "pretty") == 0) is_pretty |= a.text.len == 0 || cnk_text_is(a.text, "true");
+    }
+    return is_pretty;
 }
 
 bool cnk_elastic_wants_shape(const char *query) {
     char paths[CNK_HTTP_TARGET_MAX];
-    return query[0] && (is_pretty(query) || cnk_http_parameter(query, "filter_path", paths));
+    return query[0] && (read_query(query, paths) || paths[0]);
 }
 
 /* ---- paths ------------------------------------------------------------------------------------------------------------ */
@@ -157,8 +167,9 @@ static bool copy(shaper *s, cnk_json_type type, const path_state *state, unsigne
 
 void cnk_elastic_shape(const char *query, int status, cnk_writer *answer) {
     if (answer->error || answer->len == 0 || !cnk_elastic_wants_shape(query)) return;
-    shaper s = {.pretty = is_pretty(query)};
-    if (status < 400) (void)cnk_http_parameter(query, "filter_path", s.paths);
+    shaper s = {0};
+    s.pretty = read_query(query, s.paths);
+    if (status >= 400) s.paths[0] = '\0';
     const path_state root = read_paths(&s);
     cnk_json_open(&s.from, answer->data, answer->len);
     cnk_writer_growing(&s.to, SHAPED_BYTES_MAX);

@@ -5,7 +5,6 @@
  *     POST /{index}/_doc              appends a record; PUT or POST /{index}/_doc/{id}: with this key
  *     DELETE /{index}/_doc/{id}       appends a tombstone
  *     PUT /{index}/_mapping           below /_documents: accepts the mappings that the index has
- *     POST /{index}/_refresh          does nothing: what is acknowledged is found
  *
  * Below /_documents the first document makes its index, if auto.create.topics.enable allows it. A delete that would leave
  * its documents in place is refused there.
@@ -20,13 +19,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "http/rest/admin_records.h"
-#include "http/rest/routes.h"
 #include "node/api/access.h"
 #include "node/api/api.h"
+#include "node/api/append.h"
 #include "node/api/events.h"
-#include "node/api/quota.h"
-#include "node/client/call_keyed.h"
+#include "node/api/record_json.h"
 #include "node/client/call_topics.h"
 #include "node/runtime/caller.h"
 #include "node/runtime/runtime.h"
@@ -36,6 +33,8 @@
 #include "platform/base/put.h"
 #include "platform/http/server.h"
 #include "platform/http/text.h"
+#include "replication/meta/index_topic.h"
+#include "search/elastic/routes.h"
 #include "search/elastic/shape.h"
 #include "search/query/hits.h"
 #include "search/query/names.h"
@@ -46,65 +45,51 @@
 enum { ID_BYTES_MAX = 512, PROPERTIES_DEPTH_MAX = 20, BODY_MEMORY_MAX = 16 << 20, IGNORE_ABOVE_MIN = 256 };
 
 typedef struct change {
-    rest_call call;
-    char index[CNK_TOPIC_NAME_MAX + 1];
-    char id[ID_BYTES_MAX];
-    size_t id_len;     /* 0: the record has no key */
+    cnk_api_call call;
+    const char *index;
+    cnk_text id; /* empty: the record has no key */
+    char made_id[CNK_ELASTIC_MADE_ID_BYTES];
     bool deletes;      /* a document */
     bool keeps;        /* the topic of a deleted index */
     bool of_documents; /* the path is below /_documents */
     bool by_place;     /* the document's _id is not its key */
-    bool keyed;        /* the request has an Idempotency-Key */
-    int32_t partition; /* -1: the key chooses it */
-    chronik_node *node;
-    size_t document_len;
-    char document[]; /* a copy, since the client may close while its index is made */
+    chronik_queue *queue;
+    cnk_api_record record;
+    cnk_api_append append;
 } change;
-
-static int refuse(const cnk_http_request *r, int status, const char *why) {
-    cnk_query_error_put(r->body, status, why);
-    return status;
-}
-
-static bool may(const cnk_http_request *r, const change *c, cnk_right right) {
-    char why[CNK_RUNTIME_WHY_BYTES];
-    if (cnk_runtime_caller_may(&c->call.caller, right, CNK_RESOURCE_TOPIC, c->index, why)) return true;
-    (void)refuse(r, 403, why);
-    return false;
-}
-
-static const cnk_meta_topic *topic_of(const cnk_http_request *r, const change *c) {
-    const cnk_view view = cnk_shard_view_of(cnk_api_of(r)->rt->shards[0].broker, &c->call.caller.context);
-    return cnk_shard_view_topic(&view, cnk_text_of(c->index), NULL);
-}
 
 /* ---- answers ------------------------------------------------------------------------------------------------------------ */
 
-static int put_failure(int error, const char *why, cnk_writer *body) {
-    const int status = error == CHRONIK_ETOPICEXISTS ? 400 : cnk_rest_status_of(error);
-    if (error == CHRONIK_ETOPICEXISTS)
-        cnk_query_error_put_as(body, status, "resource_already_exists_exception", why);
-    else
-        cnk_query_error_put(body, status, why);
-    return status;
+static void fail(change *c, int error, const char *why) {
+    if (error != CHRONIK_ETOPICEXISTS) {
+        cnk_api_fail(&c->call, error, why);
+        return;
+    }
+
+    cnk_query_error_put_as(&c->call.body, 400, "resource_already_exists_exception", why);
+    cnk_api_answer(&c->call, 400);
 }
 
-static int finish(const rest_call *call, int status, cnk_writer *body) {
-    cnk_json_finish(body);
-    if (call->waiter) cnk_elastic_shape(cnk_http_query_of(call->waiter), status, body);
-    return status;
+static void finish(change *c, int status) {
+    cnk_json_finish(&c->call.body);
+    cnk_elastic_shape(cnk_http_query_of(c->call.request->waiter), status, &c->call.body);
+    cnk_api_answer(&c->call, status);
 }
 
-static int put_index(const rest_call *call, chronik_event *event, int error, const char *why, cnk_writer *body) {
-    const change *c = (const change *)call;
-    (void)event;
-    if (error) return put_failure(error, why, body);
+static void put_index(cnk_service_task *task) {
+    change *c = cnk_api_call_of(task);
+    cnk_writer *body = &c->call.body;
+    if (task->error) {
+        fail(c, task->error, task->text);
+        return;
+    }
+
     cnk_json_object(body, NULL);
     cnk_json_bool(body, "acknowledged", true);
     cnk_json_bool(body, "shards_acknowledged", true);
     cnk_json_string(body, "index", c->index);
     if (c->keeps) cnk_json_raw(body, "_chronik", "{\"topic_kept\":true}");
-    return finish(call, 200, body);
+    finish(c, 200);
 }
 
 void cnk_elastic_put_stored(cnk_writer *to, const char *result, int64_t offset, bool of_documents) {
@@ -118,21 +103,26 @@ void cnk_elastic_put_stored(cnk_writer *to, const char *result, int64_t offset, 
 }
 
 /* The log is not searched for an older record of the key: so every document is "created". */
-static int put_document(const rest_call *call, chronik_event *event, int error, const char *why, cnk_writer *body) {
-    const change *c = (const change *)call;
-    if (error) return put_failure(error, why, body);
-    (void)chronik_event_next_partition(event);
-    const int64_t offset = chronik_event_offset(event);
+static void put_document(cnk_service_task *task) {
+    change *c = cnk_api_call_of(task);
+    const cnk_api_outcome *o = c->record.outcome;
+    cnk_writer *body = &c->call.body;
+    if (o->error) {
+        fail(c, o->error, o->why);
+        return;
+    }
+
     cnk_json_object(body, NULL);
     cnk_json_string(body, "_index", c->index);
     if (c->of_documents) cnk_json_string(body, "_type", SEARCH_DOCUMENT_TYPE);
-    if (c->id_len > 0 && !c->by_place)
-        cnk_json_text(body, "_id", (cnk_text){c->id, c->id_len});
+    if (c->id.len > 0 && !c->by_place)
+        cnk_json_text(body, "_id", c->id);
     else
-        cnk_json_stringf(body, "_id", "%" PRId32 "-%" PRId64, chronik_event_partition(event), offset);
-    cnk_elastic_put_stored(body, c->deletes ? "deleted" : "created", offset, c->of_documents);
-    if (c->keyed) cnk_json_raw(body, "_chronik", "{\"warning\":\"" CNK_REST_KEY_IGNORED "\"}");
-    return finish(call, c->deletes ? 200 : 201, body);
+        cnk_json_stringf(body, "_id", "%" PRId32 "-%" PRId64, o->partition, o->offset);
+    cnk_elastic_put_stored(body, c->deletes ? "deleted" : "created", o->offset, c->of_documents);
+    if (cnk_api_header(c->call.request, "Idempotency-Key").p)
+        cnk_json_raw(body, "_chronik", "{\"warning\":\"" CNK_API_KEY_IGNORED "\"}");
+    finish(c, c->deletes ? 200 : 201);
 }
 
 /* ---- making an index ---------------------------------------------------------------------------------------------------- */
@@ -245,20 +235,19 @@ static void add_shards(cnk_writer *mappings, int32_t shards) {
     cnk_writer all;
     const char *rest = (const char *)mappings->data + 1;
     cnk_writer_growing(&all, CNK_META_CONFIG_VALUE_MAX + 1);
-    cnk_putf(&all, SEARCH_SHARDS_MEMBER "%" PRId32 "%s", shards, rest[0] == '}' ? "" : ",");
+    cnk_putf(&all, CNK_META_SHARDS_MEMBER "%" PRId32 "%s", shards, rest[0] == '}' ? "" : ",");
     cnk_write_bytes(&all, rest, mappings->len - 1);
     const bool fits = !all.error;
     cnk_writer_free(fits ? mappings : &all);
     if (fits) *mappings = all;
 }
 
-static int index_create(cnk_http_request *r, change *c, cnk_text body) {
-    const cnk_text cluster = cnk_text_of(CNK_CLUSTER_NAME);
+static int index_create(cnk_http_request *r, change *c, cnk_text body, cnk_service_step *next) {
     chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
     chronik_error err = CHRONIK_ERROR_INIT;
     cnk_writer mappings;
-    if (!cnk_shard_may_use(&c->call.caller.context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cluster) &&
-        !may(r, c, CNK_RIGHT_CREATE))
+    if (!cnk_shard_may_create_topic(&c->call.caller.context, cnk_text_of(c->index)) &&
+        !cnk_api_authorize(r, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, c->index))
         return 403;
     cnk_writer_growing(&mappings, CNK_META_CONFIG_VALUE_MAX + 1);
     o.partitions = (int32_t)cnk_conf_int(cnk_api_of(r)->rt->conf, CNK_CONF_NUM_PARTITIONS);
@@ -269,60 +258,55 @@ static int index_create(cnk_http_request *r, change *c, cnk_text body) {
     o.settings = settings;
     if (!rc)
         rc = cnk_client_topic_create_as_index(cnk_runtime_node(cnk_api_of(r)->rt), &c->call.caller.context, c->index,
-                                              &o, c->call.queue, c);
+                                              &o, c->queue, c);
     cnk_writer_free(&mappings);
-    return rc ? put_failure(rc, err.code ? err.text : chronik_strerror(rc), r->body) : CNK_HTTP_LATER;
+    if (rc) return cnk_http_refuse(r, cnk_api_admin_status_of(rc), err.code ? err.text : chronik_strerror(rc));
+    return cnk_api_events_await(&c->call, 0, next);
 }
-
-static int index_put(cnk_http_request *r, change *c) { return index_create(r, c, r->content); }
 
 /* ---- what needs a topic ------------------------------------------------------------------------------------------------- */
 
-static int started(const cnk_http_request *r, int rc) {
-    return rc ? put_failure(rc, chronik_strerror(rc), r->body) : CNK_HTTP_LATER;
-}
+static int started(change *c, int rc) { return cnk_api_events_await(&c->call, rc, put_index); }
 
 static int refuse_topic(const cnk_http_request *r, const change *c, const cnk_meta_topic *topic) {
     char why[CNK_TOPIC_NAME_MAX + 60];
     snprintf(why, sizeof why,
              topic ? "the topic '%s' is internal to the broker" : "there is no topic '%s'; create it with PUT",
              c->index);
-    return refuse(r, topic ? 400 : 404, why);
+    return cnk_http_refuse(r, topic ? 400 : 404, why);
 }
 
 /* By its id: another topic may have the name by the time that the metadata's leader hears of it. */
 static int index_delete(cnk_http_request *r, change *c) {
     static const char *const off[] = {"searchable", "false", "searchable.enabled", "default", NULL};
     const cnk_context *user = &c->call.caller.context;
-    const cnk_meta_topic *topic = topic_of(r, c);
+    const cnk_meta_topic *topic = cnk_api_topic(&c->call, c->index);
     chronik_topic_options o = CHRONIK_TOPIC_OPTIONS_INIT;
-    if (!may(r, c, CNK_RIGHT_DELETE)) return 403;
     if (!topic || topic->internal) return refuse_topic(r, c, topic);
     c->keeps = cnk_meta_topic_config(topic, CNK_TOPIC_MAPPINGS) == NULL;
     if (!c->keeps)
-        return started(r, cnk_client_topic_delete_for(cnk_runtime_node(cnk_api_of(r)->rt), user, c->index, &topic->id,
-                                                      false, c->call.queue, c));
+        return started(c, cnk_client_topic_delete_for(cnk_runtime_node(cnk_api_of(r)->rt), user, c->index, &topic->id,
+                                                      false, c->queue, c));
     if (c->of_documents)
-        return refuse(r, 400,
-                      "this topic was not made as an index, so its records would stay. Delete it with 'chronik-ctl "
-                      "topic delete', or drop only its search index with DELETE /TOPIC outside /_documents");
-    if (!may(r, c, CNK_RIGHT_ALTER_CONFIGS)) return 403;
+        return cnk_http_refuse(
+            r, 400,
+            "this topic was not made as an index, so its records would stay. Delete it with 'chronik-ctl "
+            "topic delete', or drop only its search index with DELETE /TOPIC outside /_documents");
+    if (!cnk_api_authorize(r, CNK_RIGHT_ALTER_CONFIGS, CNK_RESOURCE_TOPIC, c->index)) return 403;
     o.settings = off;
-    return started(
-        r, cnk_client_topic_alter_for(cnk_runtime_node(cnk_api_of(r)->rt), user, c->index, &o, c->call.queue, c));
+    return started(c, cnk_client_topic_alter_for(cnk_runtime_node(cnk_api_of(r)->rt), user, c->index, &o, c->queue, c));
 }
 
 /* Applications send their mappings again at each start. */
 static int mapping_put(cnk_http_request *r, change *c) {
-    const cnk_meta_topic *topic = topic_of(r, c);
+    const cnk_meta_topic *topic = cnk_api_topic(&c->call, c->index);
     chronik_error err = CHRONIK_ERROR_INIT;
     const cnk_json_value *body;
     const char *has;
     cnk_writer given;
     cnk_arena arena;
-    if (!may(r, c, CNK_RIGHT_DESCRIBE_CONFIGS)) return 403;
     if (!topic) return refuse_topic(r, c, topic);
-    (void)cnk_query_mapped_shards(cnk_meta_topic_config(topic, CNK_TOPIC_MAPPINGS), &has);
+    (void)cnk_meta_mapped_shards(cnk_meta_topic_config(topic, CNK_TOPIC_MAPPINGS), &has);
     cnk_writer_growing(&given, CNK_META_CONFIG_VALUE_MAX);
     cnk_arena_init(&arena, 4096, BODY_MEMORY_MAX);
     const bool same = r->content.len > 0 && !cnk_json_tree_unique(r->content.p, r->content.len, &arena, &err, &body) &&
@@ -331,20 +315,15 @@ static int mapping_put(cnk_http_request *r, change *c) {
     cnk_arena_free(&arena);
     cnk_writer_free(&given);
     if (!same)
-        return refuse(r, 400, err.code ? err.text : "a change of mappings is not offered; make a new index with them");
+        return cnk_http_refuse(r, 400,
+                               err.code ? err.text : "a change of mappings is not offered; make a new index with them");
     cnk_put(r->body, "{\"acknowledged\":true}\n");
     return 200;
 }
 
-int32_t cnk_elastic_key_partitions(const cnk_meta_topic *topic) {
-    const char *rest;
-    const int32_t shards = cnk_query_mapped_shards(cnk_meta_topic_config(topic, CNK_TOPIC_MAPPINGS), &rest);
-    return shards > 0 && shards < topic->partition_count ? shards : topic->partition_count;
-}
-
 int32_t cnk_elastic_partition_of(const cnk_meta_topic *topic, cnk_text id) {
     if (!topic || id.len == 0) return -1;
-    const int32_t shards = cnk_elastic_key_partitions(topic);
+    const int32_t shards = cnk_meta_key_partitions(topic);
     if (shards == topic->partition_count) return -1;
     return (int32_t)(cnk_record_key_hash((const uint8_t *)id.p, id.len) % (uint32_t)shards);
 }
@@ -386,136 +365,75 @@ void cnk_elastic_make_ids(const chronik_io *io, size_t count, char *ret_ids) {
     for (size_t i = 0; i < count * CNK_ELASTIC_MADE_ID_BYTES; i++) ret_ids[i] = "0123456789abcdef"[ret_ids[i] & 15];
 }
 
-static int document_append(change *c, cnk_writer *body) {
-    chronik_record record = CHRONIK_RECORD_INIT;
-    record.key = c->id_len > 0 ? c->id : NULL;
-    record.key_len = c->id_len;
-    record.value = c->deletes ? NULL : c->document;
-    record.value_len = c->deletes ? 0 : c->document_len;
-    c->call.put = put_document;
-    client_call *call = NULL;
-    int rc = cnk_client_keyed_new(c->node, c->index, c->partition, &record, 1, c->call.queue, c, &call);
-    if (!rc && (rc = cnk_call_for_user(call, &c->call.caller.context)) != 0) cnk_call_free(call);
-    if (!rc) rc = cnk_client_keyed_send(call);
-    return rc ? put_failure(rc, chronik_strerror(rc), body) : CNK_HTTP_LATER;
-}
-
 /* Another client may have made the index first. */
-static int index_created(const rest_call *call, chronik_event *event, int error, const char *why, cnk_writer *body) {
-    (void)call;
-    if (error && error != CHRONIK_ETOPICEXISTS) return put_failure(error, why, body);
-    return document_append(chronik_event_opaque(event), body);
+static void index_created(cnk_service_task *task) {
+    change *c = cnk_api_call_of(task);
+    if (task->error && task->error != CHRONIK_ETOPICEXISTS)
+        fail(c, task->error, task->text);
+    else
+        cnk_api_append_run(&c->call, &c->append, put_document);
 }
 
 static int document_write(cnk_http_request *r, change *c) {
-    const cnk_meta_topic *topic = topic_of(r, c);
+    const cnk_meta_topic *topic = cnk_api_topic(&c->call, c->index);
     const bool creates = !c->deletes && c->of_documents && cnk_conf_bool(cnk_api_of(r)->rt->conf, CNK_CONF_AUTO_CREATE);
-    if (!may(r, c, CNK_RIGHT_WRITE)) return 403;
     if (topic ? topic->internal : !creates) return refuse_topic(r, c, topic);
     c->by_place = c->of_documents && topic && !topic->settings.compact;
     if (c->by_place && c->deletes)
-        return refuse(r, 400,
-                      "each record of this topic is a document, and cannot be deleted by its id. For ids that "
-                      "replace and delete, use an index that PUT has made, or a topic with cleanup.policy=compact");
+        return cnk_http_refuse(
+            r, 400,
+            "each record of this topic is a document, and cannot be deleted by its id. For ids that "
+            "replace and delete, use an index that PUT has made, or a topic with cleanup.policy=compact");
     char why[CNK_ELASTIC_WHY_BYTES];
-    if (!c->deletes && !cnk_elastic_is_document(r->content, why)) return refuse(r, 400, why);
-    if (!cnk_api_quota_admit(r, CNK_QUOTA_PRODUCE)) return 429;
-    (void)cnk_api_quota_charge(&c->call.caller, CNK_QUOTA_PRODUCE, c->id_len + r->content.len);
-    if (c->id_len == 0 && (!topic || topic->settings.compact)) { /* it needs keys */
-        cnk_elastic_make_ids(cnk_api_of(r)->rt->io, 1, c->id);
-        c->id_len = CNK_ELASTIC_MADE_ID_BYTES;
+    if (!c->deletes && !cnk_elastic_is_document(r->content, why)) return cnk_http_refuse(r, 400, why);
+
+    (void)cnk_api_charge(&c->call, CNK_QUOTA_PRODUCE, c->id.len + r->content.len);
+    if (c->id.len == 0 && (!topic || topic->settings.compact)) { /* it needs keys */
+        cnk_elastic_make_ids(c->call.rt->io, 1, c->made_id);
+        c->id = (cnk_text){c->made_id, sizeof c->made_id};
     }
-    c->partition = cnk_elastic_partition_of(topic, (cnk_text){c->id, c->id_len});
-    c->node = cnk_runtime_node(cnk_api_of(r)->rt);
-    c->document_len = r->content.len;
-    if (r->content.len) memcpy(c->document, r->content.p, r->content.len);
-    if (topic) return document_append(c, r->body);
-    c->call.put = index_created;
-    return index_create(r, c, cnk_text_of(""));
+
+    const cnk_text value = c->deletes ? (cnk_text){NULL, 0} : r->content;
+    c->record.partition = -1;
+    c->record.spec = (cnk_record_spec){.timestamp = -1,
+                                       .key = c->id.len > 0 ? c->id.p : NULL,
+                                       .key_len = c->id.len,
+                                       .value = value.p,
+                                       .value_len = value.len};
+    c->append = (cnk_api_append){.topic = c->index, .records = &c->record, .count = 1, .keyless = true};
+    if (topic) {
+        cnk_api_append_run(&c->call, &c->append, put_document);
+        return CNK_HTTP_LATER;
+    }
+
+    const int status = index_create(r, c, cnk_text_of(""), index_created);
+    if (status == CNK_HTTP_LATER) cnk_api_audit_request(r, "changed");
+    return status;
 }
 
 /* ---- requests ----------------------------------------------------------------------------------------------------------- */
 
-typedef int change_run(cnk_http_request *r, change *c);
+static int run(cnk_api_call *call, cnk_http_request *r) {
+    change *c = (change *)call;
+    const cnk_text index = r->arguments->names[0];
+    c->index = index.p;
+    c->id = r->arguments->names[1];
+    c->of_documents = cnk_elastic_is_of_documents(r);
+    c->deletes = r->variant == ELASTIC_DOCUMENT_DELETE;
+    c->queue = cnk_api_events_queue(call);
 
-/* `rest` is the path behind the index. NULL: it is no change. */
-static change_run *run_of(const char *method, const char *rest, bool of_documents) {
-    const bool puts = strcmp(method, "PUT") == 0, deletes = strcmp(method, "DELETE") == 0;
-    const bool posts = strcmp(method, "POST") == 0;
-    if (!rest[0]) return puts ? index_put : deletes ? index_delete : NULL;
-    if (strcmp(rest, "/_mapping") == 0) return of_documents && (puts || posts) ? mapping_put : NULL;
-    if (strcmp(rest, "/_doc") == 0 || strcmp(rest, "/_doc/") == 0) return posts ? document_write : NULL;
-    return strncmp(rest, "/_doc/", 6) == 0 && (puts || posts || deletes) ? document_write : NULL;
-}
+    const char *why = cnk_elastic_why_no_id(c->id);
+    if (index.len > CNK_TOPIC_NAME_MAX || strcspn(index.p, "*,") < index.len)
+        why = "a change must name one index, without a pattern";
+    if (why) return cnk_http_refuse(r, 400, why);
+    if (!c->queue) return cnk_http_refuse(r, 503, "out of memory");
 
-size_t cnk_elastic_path_decode(char *text) {
-    size_t len = 0;
-    for (char *piece = text, *plus;; piece = plus + 1) {
-        plus = strchr(piece, '+');
-        if (plus) *plus = '\0';
-        const size_t decoded = cnk_http_decode(piece);
-        memmove(text + len, piece, decoded + 1);
-        len += decoded;
-        if (!plus) return len;
-        text[len++] = '+';
+    switch (r->variant) {
+    case ELASTIC_INDEX_PUT: return index_create(r, c, r->content, put_index);
+    case ELASTIC_INDEX_DELETE: return index_delete(r, c);
+    case ELASTIC_MAPPING_PUT: return mapping_put(r, c);
+    default: return document_write(r, c);
     }
 }
 
-static int read_address(const cnk_http_request *r, const char *rest, change *c, chronik_error *err) {
-    char text[SEARCH_INDEX_TEXT], *save = NULL;
-    snprintf(text, sizeof text, "%.*s", (int)(rest - r->path - 1), r->path + 1);
-    const size_t len = cnk_elastic_path_decode(text);
-    if (len >= sizeof c->index || strcspn(text, "*,") < len)
-        return cnk_error(err, CHRONIK_EINVAL, 0, "a change must name one index, without a pattern");
-    memcpy(c->index, text, len + 1);
-    snprintf(text, sizeof text, "%s", strncmp(rest, "/_doc/", 6) == 0 ? rest + 6 : "");
-    c->id_len = cnk_elastic_path_decode(text);
-    const char *why = cnk_elastic_why_no_id((cnk_text){text, c->id_len});
-    if (why) return cnk_error(err, CHRONIK_EINVAL, 0, "%s", why);
-    memcpy(c->id, text, c->id_len);
-    snprintf(text, sizeof text, "%s", r->query);
-    for (char *word = strtok_r(text, "&", &save); word; word = strtok_r(NULL, "&", &save)) {
-        char *value = word + strcspn(word, "=");
-        if (*value) *value++ = '\0';
-        if (!cnk_query_parameter_has_no_effect(word, value) && strcmp(word, "timeout") != 0 &&
-            strcmp(word, SEARCH_DOCUMENTS_PARAMETER) != 0)
-            return not_offered(err, "the parameter", cnk_text_of(word));
-    }
-    return 0;
-}
-
-static int refresh(cnk_http_request *r) {
-    const char *why;
-    const int status = cnk_api_admit(r, API_AREA_MESSAGES, &why);
-    if (status != 200) return refuse(r, status, why);
-    cnk_put(r->body, "{\"_shards\":{\"total\":1,\"successful\":1,\"failed\":0}}\n");
-    return 200;
-}
-
-int cnk_elastic_write(cnk_http_request *r) {
-    if (r->path[0] != '/' || !r->path[1] || cnk_rest_path_is_fixed(r->path)) return CNK_HTTP_ELSEWHERE;
-    const char *rest = r->path + 1 + strcspn(r->path + 1, "/"), *why, *key;
-    if (strcmp(rest[0] ? rest : r->path, "/_refresh") == 0) return refresh(r);
-    const bool of_documents = cnk_http_query_has(r->query, SEARCH_DOCUMENTS_PARAMETER);
-    change_run *run = !rest[0] && r->path[1] == '_' ? NULL : run_of(r->method, rest, of_documents);
-    if (!run) return CNK_HTTP_ELSEWHERE;
-    int status = cnk_api_admit(r, API_AREA_ADMIN_CHANGE, &why);
-    if (status == 401 || status == 403) cnk_api_audit_request(r, "refused");
-    if (status != 200) return refuse(r, status, why);
-    if (strcmp(r->method, "DELETE") == 0 && cnk_rest_has_body(r))
-        return refuse(r, 400,
-                      "a DELETE takes no body, so nothing was changed. Without one it deletes all that its path names");
-    change *c = cnk_rest_call_new(r, sizeof *c + r->content.len, put_index);
-    if (!c) return refuse(r, 503, "out of memory");
-    c->of_documents = of_documents;
-    c->deletes = strcmp(r->method, "DELETE") == 0;
-    c->keyed = cnk_http_header(r->head, "Idempotency-Key", &key) != SIZE_MAX;
-    chronik_error err = CHRONIK_ERROR_INIT;
-    status = read_address(r, rest, c, &err) ? refuse(r, 400, err.text) : run(r, c);
-    if (status != CNK_HTTP_LATER) {
-        cnk_rest_call_free(&c->call);
-        return status;
-    }
-    if (c->call.put != put_document) cnk_api_audit_request(r, "changed");
-    return cnk_rest_call_begun(r, &c->call, 0);
-}
+const cnk_api_handler cnk_elastic_write_handler = {.size = sizeof(change), .run = run, .cancel = cnk_api_append_cancel};

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "platform/base/json_writer.h"
+#include "replication/meta/index_topic.h"
 #include "search/match/date.h"
 #include "search/query/document.h"
 #include "search/query/hit_decoded.h"
@@ -166,7 +167,7 @@ static void put_topic(query_search *s, cnk_writer *w, const search_target *first
     cnk_json_object(w, "mappings");
     if (first->mappings) {
         const char *members;
-        (void)cnk_query_mapped_shards(first->mappings, &members);
+        (void)cnk_meta_mapped_shards(first->mappings, &members);
         cnk_json_object(w, "_meta");
         cnk_json_raw(w, "made_with", "{");
         cnk_write_bytes(w, members, strlen(members));

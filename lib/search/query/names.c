@@ -64,13 +64,3 @@ bool cnk_query_names_next(search_names *n) {
     }
     return n->pattern != NULL;
 }
-
-int32_t cnk_query_mapped_shards(const char *mappings, const char **ret_rest) {
-    const size_t len = strlen(SEARCH_SHARDS_MEMBER);
-    char *end;
-    *ret_rest = mappings && mappings[0] ? mappings + 1 : "}";
-    if (!mappings || strncmp(mappings, SEARCH_SHARDS_MEMBER, len) != 0) return 0;
-    const long shards = strtol(mappings + len, &end, 10);
-    *ret_rest = end + (*end == ',');
-    return shards > 0 && shards <= INT32_MAX ? (int32_t)shards : 0;
-}

@@ -58,9 +58,4 @@ bool cnk_query_names_next(search_names *names);
 /* Returns whether the whole name matches the pattern, in which * stands for any text. */
 bool cnk_query_name_matches(cnk_text pattern, cnk_text name);
 
-/* Returns the partitions that an index was made with, or 0 if its mappings do not tell. *ret_rest gets the members that the
- * client gave, and the closing brace. Any thread. */
-int32_t cnk_query_mapped_shards(const char *mappings, const char **ret_rest);
-#define SEARCH_SHARDS_MEMBER "{\"_shards\":"
-
 #endif

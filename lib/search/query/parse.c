@@ -186,17 +186,16 @@ static bool is_for_searches_alone(const query_search *s, const char *name) {
 }
 
 /* Takes only the parameters that choose the topics and the order of reading. */
-static int set_early(query_search *s, const char *name, char *value, url_words *words, chronik_error *err) {
-    const cnk_text text = {value, cnk_http_decode(value)};
-    (void)words;
+static int set_early(query_search *s, const char *name, cnk_text text, chronik_error *err) {
     if (strcmp(name, "ignore_unavailable") == 0) return set_flag(name, text, true, &s->skips_missing, err);
     if (strcmp(name, "allow_no_indices") == 0) return set_flag(name, text, false, &s->needs_topics, err);
     s->form.documents |= strcmp(name, SEARCH_DOCUMENTS_PARAMETER) == 0 && text.len == 0;
     return 200;
 }
 
-static int set_parameter(query_search *s, const char *name, char *value, url_words *words, chronik_error *err) {
-    const cnk_text text = {value, cnk_http_decode(value)};
+static int set_parameter(query_search *s, const char *name, char *value, size_t len, url_words *words,
+                         chronik_error *err) {
+    const cnk_text text = {value, len};
     if (s->kind == SEARCH_VALUE && strcmp(name, "from") == 0) return set_bytes(text, &s->page.value_from, err);
     if (s->kind == SEARCH_VALUE && strcmp(name, "size") == 0) return set_bytes(text, &s->page.value_bytes, err);
     if (is_for_searches_alone(s, name)) return refuse(err, "for one document the parameter", cnk_text_of(name));
@@ -238,15 +237,13 @@ static int set_parameter(query_search *s, const char *name, char *value, url_wor
 
 static int read_address(query_search *s, const search_request *request, bool early, chronik_error *err) {
     const cnk_text query = request->address;
-    char copy[CNK_HTTP_TARGET_MAX + sizeof BY_SCORE], *save = NULL;
+    char copy[CNK_HTTP_TARGET_MAX + sizeof BY_SCORE], *rest = copy;
     url_words words = {0};
     int status = 200;
     snprintf(copy, sizeof copy, "%.*s", (int)query.len, query.p ? query.p : "");
-    for (char *word = strtok_r(copy, "&", &save); word && status == 200; word = strtok_r(NULL, "&", &save)) {
-        char *value = strchr(word, '=');
-        if (value) *value++ = '\0';
-        cnk_http_decode(word);
-        status = (early ? set_early : set_parameter)(s, word, value ? value : word + strlen(word), &words, err);
+    for (cnk_http_argument a; status == 200 && cnk_http_query_next(&rest, &a);) {
+        char *value = copy + (a.text.p - copy);
+        status = early ? set_early(s, a.name, a.text, err) : set_parameter(s, a.name, value, a.text.len, &words, err);
     }
     return status == 200 && words.q.p ? set_words(s, &words, request->now_ms, err) : status;
 }

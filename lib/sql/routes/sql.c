@@ -8,7 +8,7 @@
  *
  * Owner: shard 0's thread. During an execution the query thread reads `request` and `table`, and owns `answer` and `body`.
  * A call outlives its client, so it borrows nothing from it. */
-#include "sql/routes/sql.h"
+#include "sql/routes/routes.h"
 
 #include <stdio.h>
 
@@ -23,8 +23,6 @@
 #include "sql/routes/host_cursor.h"
 #include "sql/routes/host_sql.h"
 #include "sql/view/views.h"
-
-#define DESCRIBE_PATH "/_sql/describe/"
 
 typedef struct sql_call sql_call;
 typedef int sql_output(sql_call *c, cnk_sql *sql, chronik_error *err);
@@ -269,17 +267,18 @@ static int admit_command(const sql_call *c, const cnk_http_request *r) {
 
 /* ---- requests ------------------------------------------------------------------------------------------------------- */
 
-static int read_table(sql_call *c, const char *name) {
+static int read_table(sql_call *c, cnk_text name) {
     char text[sizeof c->table + 64];
-    snprintf(c->table, sizeof c->table, "%s", name);
-    const size_t len = cnk_http_decode(c->table);
+    snprintf(c->table, sizeof c->table, "%s", name.p);
+    const size_t len = name.len;
     if (len == 0 || len != strspn(c->table, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"))
         return cnk_error(&c->stream.x.err, CHRONIK_EUNKNOWNTOPIC, 0, "there is no topic '%s'", c->table);
     const cnk_view view = cnk_shard_view_of(c->rest->rt->shards[0].broker, &c->caller.context);
     const bool exact = cnk_shard_view_topic(&view, cnk_text_of(c->table), NULL) != NULL;
     snprintf(text, sizeof text, "SELECT _topic, *, _value, _headers FROM %s%s%s", exact ? "topic('" : "\"", c->table,
              exact ? "')" : "\"");
-    return cnk_rest_sql_request_read(cnk_text_of(text), "", &c->arena, &c->stream.x.err, &c->request);
+    return cnk_rest_sql_request_read(cnk_text_of(text), &(cnk_http_arguments){0}, &c->arena, &c->stream.x.err,
+                                     &c->request);
 }
 
 static cnk_executor_format format_of(const rest_sql_request *q, const cnk_http_request *r) {
@@ -294,14 +293,14 @@ static cnk_executor_format format_of(const rest_sql_request *q, const cnk_http_r
 static int read_request(sql_call *c, const cnk_http_request *r) {
     const rest_sql_request *typed = cnk_rest_host_sql_of(r->waiter);
     chronik_error *err = &c->stream.x.err;
-    if (c->output == put_columns) return read_table(c, r->path + strlen(DESCRIBE_PATH));
+    if (c->output == put_columns) return read_table(c, r->arguments->names[0]);
     if (typed) c->request = *typed;
     int rc = typed ? cnk_rest_sql_request_keep(&c->request, &c->arena)
-                   : cnk_rest_sql_request_read(r->content, r->query, &c->arena, err, &c->request);
+                   : cnk_rest_sql_request_read(r->content, r->arguments, &c->arena, err, &c->request);
     if (rc || c->output != put_rows) return rc;
     cnk_executor_answer_init(&c->answer, typed ? CNK_EXECUTOR_VALUES : format_of(&c->request, r), c->request.limit);
     rc = cnk_sql_command_read(c->request.text, err, &c->command.command);
-    if (rc || c->command.command.verb == CNK_SQL_SELECT || strcmp(r->method, "POST") == 0) return rc;
+    if (rc || c->command.command.verb == CNK_SQL_SELECT || r->variant == SQL_ROUTE_RUN) return rc;
     return cnk_error(err, CHRONIK_EINVAL, 0, "GET runs only a SELECT: send this statement by POST");
 }
 
@@ -358,50 +357,31 @@ static int put_tables(const cnk_http_request *r) {
     return 200;
 }
 
-static int admit(cnk_http_request *r) {
-    char debt[CNK_RUNTIME_WHY_BYTES];
+void cnk_sql_route_error_put(cnk_writer *to, int status, const char *why) {
+    const char *type = status >= 500 ? "ServiceUnavailable" : "QueryError";
+    if (status == 401 || status == 403) type = "AccessDenied";
+    if (status == 429) type = "TooManyRequests";
+    (void)refuse(to, status, type, why);
+}
+
+int cnk_sql_route_serve(cnk_http_request *r) {
     chronik_error err = CHRONIK_ERROR_INIT;
-    const char *why;
-    const int status = cnk_api_admit(r, API_AREA_MESSAGES, &why);
-    if (status != 200) return refuse(r->body, status, status == 503 ? "ServiceUnavailable" : "AccessDenied", why);
+    if (r->variant == SQL_ROUTE_SELECT && cnk_http_arg_text(r->arguments, "query").len == 0) {
+        r->headers = "Allow: POST\r\n";
+        return cnk_http_refuse(r, 405,
+                               "POST runs and explains statements; GET takes /_sql?query=SELECT..., and shows tables");
+    }
+
     if (cnk_executor_check(cnk_api_of(r)->executor, &err)) {
         cnk_api_host_cause(r->waiter, CHRONIK_EUNSUPPORTED);
         return refuse(r->body, 501, "NotSupported", err.text);
     }
-    return cnk_api_quota_check(r, CNK_QUOTA_FETCH, debt) ? 200 : refuse(r->body, 429, "TooManyRequests", debt);
-}
+    if (cnk_rest_host_cursor_claim(r)) return 204;
 
-static bool takes_method(const cnk_http_request *r, const char *method) {
-    return strcmp(strcmp(r->method, "HEAD") == 0 ? "GET" : r->method, method) == 0;
-}
-
-static bool selects_by_url(const cnk_http_request *r) {
-    char query[CNK_HTTP_TARGET_MAX];
-    return takes_method(r, "GET") && cnk_http_parameter(r->query, "query", query);
-}
-
-int cnk_rest_sql(cnk_http_request *r) {
-    static const struct {
-        const char *method, *path;
-        sql_output *output; /* NULL: it runs no statement */
-    } routes[] = {{"POST", "/_sql", put_rows},
-                  {"POST", "/_sql/explain", put_plan},
-                  {"GET", "/_sql/tables", NULL},
-                  {"GET", DESCRIBE_PATH "{table}", put_columns}};
-    for (size_t i = 0; i < sizeof routes / sizeof routes[0]; i++) {
-        const size_t len = strcspn(routes[i].path, "{");
-        if (strncmp(r->path, routes[i].path, len) != 0 || (!routes[i].path[len] && r->path[len])) continue;
-        r->route = routes[i].path;
-        if (!takes_method(r, routes[i].method) && !(routes[i].output == put_rows && selects_by_url(r))) {
-            snprintf(r->allow, sizeof r->allow, "Allow: %s\r\n", routes[i].method);
-            r->headers = r->allow;
-            return refuse(r->body, 405, "QueryError",
-                          "POST runs and explains statements; GET takes /_sql?query=SELECT..., and shows tables");
-        }
-        const int status = admit(r);
-        if (status != 200) return status;
-        if (cnk_rest_host_cursor_claim(r)) return 204;
-        return routes[i].output ? begin(r, routes[i].output) : put_tables(r);
+    switch (r->variant) {
+    case SQL_ROUTE_TABLES: return put_tables(r);
+    case SQL_ROUTE_DESCRIBE: return begin(r, put_columns);
+    case SQL_ROUTE_EXPLAIN: return begin(r, put_plan);
+    default: return begin(r, put_rows);
     }
-    return CNK_HTTP_ELSEWHERE;
 }

@@ -7,9 +7,12 @@
 #include "platform/base/error.h"
 #include "platform/base/json.h"
 #include "platform/base/json_unique.h"
-#include "platform/http/text.h"
 #include "search/match/text.h"
 #include "sql/executor/answer.h"
+
+const cnk_http_param cnk_sql_request_parameters[] = {{.name = "query"},        {.name = "params"},  {.name = "limit"},
+                                                     {.name = "timeout_secs"}, {.name = "format"},  {.name = "exact"},
+                                                     {.name = "typed"},        {.name = "dialect"}, {0}};
 
 static int wrong(chronik_error *err, const char *why) { return cnk_error(err, CHRONIK_EINVAL, 0, "%s", why); }
 
@@ -116,25 +119,25 @@ static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *
 }
 
 /* A parameter is read like the member of its name. A text stands there without quotes. */
-static int read_url(rest_sql_request *q, const char *url, cnk_arena *arena, chronik_error *err) {
-    static const struct {
-        const char *name;
-        bool is_text;
-    } members[] = {{"query", true},   {"format", true}, {"dialect", true}, {"typed", false},
-                   {"params", false}, {"limit", false}, {"exact", false},  {"timeout_secs", false}};
-    char value[CNK_HTTP_TARGET_MAX];
-    if (strstr(url, "%00")) return wrong(err, "the URL has a NUL");
-    if (cnk_http_parameter(url, "offset", value) && strcmp(value, "0") != 0)
+static int read_url(rest_sql_request *q, const cnk_http_arguments *url, cnk_arena *arena, chronik_error *err) {
+    const char *offset = cnk_http_arg_unknown(url, "offset");
+    if (offset[0] && strcmp(offset, "0") != 0)
         return wrong(err, "this request has no parameter 'offset': use OFFSET in the statement");
-    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {
-        if (!cnk_http_parameter(url, members[i].name, value)) continue;
-        cnk_json_value m = {.type = CNK_JSON_STRING, .text = cnk_text_of(value)};
+
+    for (size_t i = 0; i < url->count; i++) {
+        const cnk_text name = cnk_text_of(url->at[i].name);
+        cnk_json_value m = {.type = CNK_JSON_STRING, .text = url->at[i].text};
         const cnk_json_value *tree = &m;
+        if (m.text.len == 0) continue;
+        if (strlen(m.text.p) != m.text.len) return wrong(err, "the URL has a NUL");
         if (!keep(&m.text, arena)) return CHRONIK_ENOMEM;
-        int rc = members[i].is_text ? 0 : cnk_json_tree_unique(m.text.p, m.text.len, arena, NULL, &tree);
+
+        const bool is_text = cnk_http_is_among(name, "query format dialect");
+        int rc = is_text ? 0 : cnk_json_tree_unique(m.text.p, m.text.len, arena, NULL, &tree);
         if (rc == CHRONIK_ENOMEM) return rc;
         if (rc == 0 && tree != &m) m = *tree;
-        m.name = cnk_text_of(members[i].name);
+
+        m.name = name;
         if ((rc = read_member(q, &m, arena, err)) != 0) return rc;
     }
     return 0;
@@ -152,7 +155,7 @@ static int read_body(rest_sql_request *q, cnk_text body, cnk_arena *arena, chron
     return rc;
 }
 
-int cnk_rest_sql_request_read(cnk_text body, const char *url, cnk_arena *arena, chronik_error *err,
+int cnk_rest_sql_request_read(cnk_text body, const cnk_http_arguments *url, cnk_arena *arena, chronik_error *err,
                               rest_sql_request *ret) {
     rest_sql_request q = {.limit = UINT64_MAX};
     int rc = read_url(&q, url, arena, err);

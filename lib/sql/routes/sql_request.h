@@ -4,6 +4,7 @@
 
 #include "platform/base/mem.h"
 #include "platform/conf/conf.h"
+#include "platform/http/arguments.h"
 #include "sql/engine/sql.h"
 
 enum { REST_SQL_TIMEOUT_MS = 30000, REST_SQL_TIMEOUT_MS_MAX = 600000, REST_SQL_PARAMS_MAX = 10000 };
@@ -21,9 +22,11 @@ typedef struct rest_sql_request {
     cnk_sql_dialect dialect;
 } rest_sql_request;
 
-/* Reads a request. `body` is JSON, or the statement alone. `url` is the part behind the '?', whose parameters stand in
+extern const cnk_http_param cnk_sql_request_parameters[];
+
+/* Reads a request. `body` is JSON, or the statement alone. The arguments of the `url` stand in
  * for members that the body lacks. The request lives in the arena. EINVAL with a sentence, ENOMEM. */
-int cnk_rest_sql_request_read(cnk_text body, const char *url, cnk_arena *arena, chronik_error *err,
+int cnk_rest_sql_request_read(cnk_text body, const cnk_http_arguments *url, cnk_arena *arena, chronik_error *err,
                               rest_sql_request *ret_request);
 /* Gives the request the node's dialect, unless it names one. */
 void cnk_rest_sql_request_complete(rest_sql_request *request, const cnk_conf *conf);

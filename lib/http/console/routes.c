@@ -1,0 +1,57 @@
+/* The routes of the page's files and data. The handlers leave out what the user may not describe. */
+#include "http/console/routes.h"
+
+#include "http/console/node.h"
+#include "platform/http/text.h"
+
+#define DATA(path, which)                                                                                              \
+    CNK_API_ROUTE("GET", "/_page/" path, MESSAGES, READS, ANY, NONE), .handler = &cnk_console_handler,                 \
+                                                                      .variant = (which), .flags = CNK_API_COUNTED
+#define TEXT(name_)                                                                                                    \
+    { .name = (name_) }
+#define NUMBER(name)                                                                                                   \
+    { name, CNK_HTTP_NUMBER, 0, INT32_MAX, .is_lenient = true }
+#define SWITCH(name)                                                                                                   \
+    { name, CNK_HTTP_SWITCH, .is_lenient = true }
+
+static bool wants_page(const cnk_http_request *r, const cnk_api_match *m) {
+    (void)m;
+    return cnk_http_text_has(cnk_api_header(r, "Accept"), cnk_text_of("text/html"));
+}
+
+static bool names_file(const cnk_http_request *r, const cnk_api_match *m) {
+    (void)r;
+    return cnk_console_file_find(m->names[0]) && !cnk_text_is(m->names[0], "index.html");
+}
+
+static int refuse_path(cnk_http_request *r) {
+    return cnk_api_is_get(r) ? cnk_http_refuse(r, 404, "no such path; try /_page/topics, /_page/groups or /_page/node")
+                             : 405;
+}
+
+static const cnk_api_route routes[] = {
+    {CNK_API_ROUTE("GET", "/", OPEN, READS, ANY, NONE), .respond = cnk_console_send_file, .applies = wants_page,
+     .flags = CNK_API_BEFORE_READY},
+    {CNK_API_ROUTE("GET", "/_page/{file}", OPEN, READS, ANY, NONE), .respond = cnk_console_send_file,
+     .applies = names_file, .flags = CNK_API_BEFORE_READY},
+
+    {CNK_API_ROUTE("GET", "/_page/node", MESSAGES, READS, ANY, NONE), .respond = cnk_console_node},
+    {DATA("topics", PAGE_TOPICS),
+     CNK_API_PARAMETERS(TEXT("filter"), NUMBER("size"), SWITCH("bytes"), SWITCH("all"), CNK_API_PARTIAL)},
+    {DATA("groups", PAGE_GROUPS), CNK_API_PARAMETERS(TEXT("filter"), NUMBER("size"), TEXT("topic"), NUMBER("partition"),
+                                                     SWITCH("members"), CNK_API_PARTIAL)},
+    {DATA("groups/{group*}", PAGE_GROUP),
+     CNK_API_PARAMETERS(TEXT("filter"), NUMBER("size"), TEXT("topic"), NUMBER("partition"), CNK_API_PARTIAL)},
+    {DATA("rights", PAGE_RIGHTS), CNK_API_PARAMETERS(TEXT("topic"), TEXT("group"))},
+    {DATA("history", PAGE_HISTORY), CNK_API_PARAMETERS(TEXT("topic"), TEXT("group"))},
+
+    {CNK_API_REFUSAL("GET", "/_page/*", MESSAGES, refuse_path)},
+    {CNK_API_REFUSAL("*", "/_page/*", OPEN, refuse_path)},
+    {0}};
+
+const cnk_api_table cnk_console_routes = {.routes = routes,
+                                          .flags = CNK_API_LENIENT | CNK_API_UNLISTED,
+                                          .repeats = CNK_HTTP_LAST_COUNTS,
+                                          .other_methods = CNK_API_PASSES_ON,
+                                          .label = "console",
+                                          .keeps_label = true};
