@@ -3,6 +3,7 @@
 import collections
 import json
 import resource
+import select
 import socket
 
 from lib.waiting import PATIENCE_S
@@ -47,7 +48,7 @@ class Client:
         self.socket.sendall(data)
         return self
 
-    def answer(self):
+    def answer(self, has_body=True):
         """The next answer, which has a length; None if the connection has ended."""
         if not (first := self.file.readline()):
             return None
@@ -55,9 +56,27 @@ class Client:
         while line := self.file.readline().strip():
             name, _, value = line.decode().partition(': ')
             headers[name.lower()] = value
+        if not has_body:
+            return Answer(int(first.split()[1]), headers, b'')
         text = self.file.read(int(headers.get('content-length', 0)))
         assert len(text) == int(headers.get('content-length', 0)), 'the answer is cut off'
         return Answer(int(first.split()[1]), headers, text)
+
+    def whole_answer(self, method):
+        """Like answer(), also for HEAD and for a body in chunks."""
+        answer = self.answer(method != 'HEAD')
+        if not answer or method == 'HEAD' or 'transfer-encoding' not in answer.headers:
+            return answer
+        text = b''
+        while size := int(self.file.readline(), 16):
+            text += self.file.read(size + 2)[:size]
+        while self.file.readline().strip():  # trailers
+            pass
+        return answer._replace(text=text)
+
+    def has_ended(self):
+        """Whether the server has closed the idle connection."""
+        return bool(select.select([self.socket], [], [], 0)[0]) and not self.socket.recv(1, socket.MSG_PEEK)
 
     def ask(self, *args, **headers):
         return self.send(request(*args, **headers)).answer()
