@@ -69,6 +69,8 @@ def paths(e):
         if pattern.startswith('{') and part[0] != '<':
             names = {'escaped name': escaped(part), 'long name': 'n' * 1100, 'NUL': part + '%00', 'no name': ''}
             names |= {'plus': 'a+b', 'wrong escape': '%zz', 'escaped slash': 'a%2Fb'}
+            if e.pattern.endswith('/take'):  # the release would create another group; see test_odd_names.py
+                del names['plus']
             if e.scratch is NOTHING or e.method == 'DELETE':
                 names['absent name'] = 'absent'
         elif part and part[0] != '<' and i == len(parts) - 1:

@@ -71,7 +71,7 @@ def batch(values, attributes=0, producer=(-1, -1, -1), key=None, headers=()):
 
 
 def string(s):
-    return struct.pack('>h', len(s)) + s.encode()
+    return struct.pack('>h', len(s.encode())) + s.encode()
 
 
 def frame(key, version, body, correlation=1, client_id='raw'):
