@@ -1,0 +1,170 @@
+"""Walks all rows of the HTTP routes. No row ignores input in silence, and a refused request changes nothing.
+
+A new row needs only its example in route_examples.py."""
+
+import itertools
+import json
+import subprocess
+
+import pytest
+import route_examples as routes
+from route_examples import NOTHING
+
+from lib import BUILD
+
+FLAGS = 'flag', 'switch', 'true'
+SAMPLES = {'number': ('1', '2'), 'duration': ('1ms', '2ms'), **dict.fromkeys(FLAGS, ('true', 'false'))}
+# Other spellings of the row before them, and the root of the registry's own port.
+ALIASES = {'/_sql/describe/*', '/{index}/_doc/', '/registry'}
+PICTURE = ('Sec-Fetch-Site', 'cross-site'), ('Sec-Fetch-Dest', 'image')
+
+
+def example_of(row, examples):
+    path = row['path'].replace('*}', '}')
+    for pattern, e in itertools.product((path, '/_documents' + path), examples):
+        is_page = ('Accept', 'text/html') in e.headers
+        if e.pattern == pattern and (path != '/' or is_page == row['open']):
+            if row['methods'] == 'OPTIONS':
+                return e._replace(method='OPTIONS')
+            if row['methods'] == '*' or e.method in row['methods'].split():
+                return e
+    return None
+
+
+@pytest.fixture(scope='module')
+def rows():
+    lines = subprocess.check_output([f'{BUILD}/rows/http'], text=True).splitlines()
+    found = [(row, example_of(row, routes.EXAMPLES)) for row in map(json.loads, lines) if row['path'] not in ALIASES]
+    assert len(found) > 100 and not [row['path'] for row, e in found if not e]
+    return found
+
+
+@pytest.fixture(scope='module')
+def node(tmp_path_factory):
+    with routes.serving(str(tmp_path_factory.mktemp('rows')), *routes.SECURED) as served:
+        routes.set_up(served)
+        yield served
+
+
+def changing(e, name, *values):
+    """The example's request, with these values for one parameter."""
+    others = [p for p in e.required if not p.startswith(f'{name}=')]
+    return e.request([*others, *(f'{name}={value}' for value in values)])
+
+
+def with_headers(e, *headers):
+    return e.request(headers=(*e.headers, *headers))
+
+
+def odd_requests(row, e):
+    """Yields a request, a word that its refusal or warning must have, and whether it must be refused."""
+    discards = row['effect'] in ('discards', 'changes_nodes')
+    takes_any = '*' in row['parameters']
+    good = dict(p.split('=', 1) for p in e.required + e.optional)
+
+    yield changing(e, 'unheard', '1'), 'unheard', not row['lenient'] and not takes_any
+    for name, kind in row['parameters'].items() if not takes_any else ():
+        first, second = SAMPLES.get(kind) or (good.get(name, 'a'), good.get(name, 'a') + '0')
+        yield changing(e, name + 'x', first), name + 'x', not row['lenient']
+        if kind != 'texts':
+            yield changing(e, name, first, second), name, discards
+        if kind not in ('text', 'texts'):
+            yield changing(e, name, 'wrong'), name, discards
+
+    if not row['body']:
+        yield e.request(body='{"only":1}'), 'body', row['effect'] == 'discards' and not row['lenient']
+    if row['effect'] != 'reads':
+        yield with_headers(e, ('If-Match', '"1"')), 'If-Match', row['effect'] == 'discards'
+        yield changing(e, 'dry_run', 'true'), 'dry run', True
+    if row['effect'] != 'reads' and not row['idempotency_key']:
+        yield with_headers(e, ('Idempotency-Key', 'once')), 'Idempotency-Key', not row['released']
+
+
+def assert_refused(node, row, e, cases):
+    """cases: a request, its possible statuses, and a word of its error."""
+    e.scratch.reset(node)
+    before = row['effect'] != 'reads' and routes.snapshot(node)
+    for request, statuses, word in cases:
+        response = node.send(request)
+        assert response.status in statuses and word in response.text.decode(), (request, response)
+    assert not before or routes.snapshot(node) == before, row
+
+
+def test_only_released_routes_are_lenient(rows):
+    assert not [row['path'] for row, _ in rows if row['released'] and not example_of(row, routes.RELEASED)]
+
+
+def test_a_refused_request_changes_nothing(node, rows):
+    for row, e in rows:
+        cases = [(request, (400, 412), word) for request, word, must in odd_requests(row, e) if must]
+        hidden = (404,) if e.pattern == '/{index}' and e.method == 'GET' else ()
+        if not row['open']:
+            cases.append((e.request(caller='anonymous'), hidden or (401,), ''))
+            cases.append((with_headers(e, *PICTURE), hidden or (403,), ''))
+        if row['resource'] or (row['effect'] != 'reads' and not row['open'] and not row['path'].endswith('_bulk')):
+            cases.append((e.request(caller='bob'), (403,), ''))
+        if row['title'] != 'Monitoring':
+            cases.append((e.request(port='metrics'), (404,), 'metrics.port'))
+        assert_refused(node, row, e, cases)
+
+
+def test_ignored_input_gets_a_warning(node, rows):
+    for row, e in rows:
+        e.scratch.reset(node)
+        good = node.send(e.request())
+        assert good.status == e.status and 'chronik-warning' not in good.headers, (e, good)
+        assert good.headers['cross-origin-resource-policy'] == 'same-origin'
+
+        for request, word, must_be_refused in odd_requests(row, e):
+            if not must_be_refused:
+                response = node.send(request)
+                told = response.headers.get('chronik-warning', response.text.decode() * (response.status >= 400))
+                assert word in told, (request, response)
+
+
+def test_a_flag_that_says_no_is_like_none(node, rows):
+    def outcome(e, request):
+        e.scratch.reset(node)
+        status = node.send(request).status
+        return status, e.scratch in (NOTHING, routes.queue) or routes.snapshot(node)
+
+    for row, e in rows:
+        for name, kind in row['parameters'].items():
+            if kind in FLAGS:
+                assert outcome(e, changing(e, name, 'false')) == outcome(e, changing(e, name)), (row['path'], name)
+
+
+def test_a_warning_is_one_line(node):
+    response = node.send(routes.Request('GET', '/admin/topics?a%0D%0ASet-Cookie:%20b=1&' + 'n' * 60 + '&m' * 500))
+    assert response.status == 200 and 'set-cookie' not in response.headers
+    assert "'a??Set-Cookie: b'" in response.headers['chronik-warning']
+
+
+def test_a_link_from_another_site_opens(node):
+    link = ('Sec-Fetch-Site', 'cross-site'), ('Sec-Fetch-Dest', 'document')
+    assert node.send(routes.Request('GET', '/orders/_count', headers=link)).status == 200
+
+
+def test_parameters_count_in_any_place(node):
+    options = node.do('GET /admin/options?pretty&prefix=log.retention.')
+    assert options and all(name.startswith('log.retention.') for name in options)
+    assert 'single node' in node.do('POST /admin/nodes?force&remove=3', may=[409])['error']
+    assert 'give one of' in node.do('POST /admin/nodes?rebalance&remove=3', may=[400])['error']
+
+
+def test_a_plus_in_a_path_is_a_plus(node):
+    for name in 'a b', 'a+b':
+        routes.create_group(node, name)
+    node.do('DELETE /admin/groups/a+b')
+    assert {g['group'] for g in node.do('GET /admin/groups')['groups']} & {'a b', 'a+b'} == {'a b'}
+
+
+def test_too_many_new_partitions_get_429(node):
+    def status(method, path, body):
+        return node.send(routes.Request(method, path, json.dumps(body), caller='alice')).status
+
+    node.do('PATCH /admin/quotas', {'user': 'alice', 'controller_mutation_rate': 1})
+    assert status('POST', '/admin/topics', {'topic': 'wide', 'partitions': 100}) == 201
+    assert status('POST', '/admin/topics', {'topic': 'next'}) == 429
+    assert status('PUT', '/next', {}) == 429
+    assert status('POST', '/_topics/next/records', 7) == 429
