@@ -22,7 +22,7 @@ static void read_record(cnk_part_record *record, cnk_reader *r) {
 }
 
 /* Returns the tenant's groups at this node's coordinators. */
-static int32_t count_made(const cnk_groups *m, uint64_t tenant, int32_t change) {
+static int64_t count_made(const cnk_groups *m, uint64_t tenant, int32_t change) {
     cnk_tallies *all = m->shard->settings.share_groups;
     return all && tenant != 0 ? cnk_tallies_add(all, tenant, change) : 0;
 }

@@ -52,6 +52,7 @@
 #include "broker/shard/bugs.h"
 #include "broker/shard/configs.h"
 #include "broker/shard/context.h"
+#include "broker/shard/holder.h"
 #include "broker/shard/op_peers.h"
 #include "broker/shard/op_shard.h"
 #include "broker/shard/options.h"

@@ -23,6 +23,7 @@ typedef struct cnk_audit {
 typedef struct cnk_authorizer {
     bool enforced;                                    /* ACLs count; else everything is allowed */
     bool open;                                        /* allow.everyone.if.no.acl.found */
+    bool multi_tenant;                                /* multi.tenant */
     const char *super_users;                          /* "User:a;User:b" */
     void (*audit)(void *arg, const cnk_audit *entry); /* any shard's thread; NULL: nobody writes it down */
     void *audit_arg;

@@ -6,7 +6,7 @@ enum { SLOTS = 4096, PROBES = 64 };
 
 typedef struct slots {
     _Atomic uint64_t keys[SLOTS];
-    _Atomic int32_t counts[SLOTS];
+    _Atomic int64_t counts[SLOTS];
 } slots;
 
 /* Returns NULL if there was no memory. */
@@ -20,7 +20,7 @@ static slots *slots_of(cnk_tallies *t) {
     return found == t ? NULL : found;
 }
 
-int32_t cnk_tallies_add(cnk_tallies *t, uint64_t key, int32_t change) {
+int64_t cnk_tallies_add(cnk_tallies *t, uint64_t key, int64_t change) {
     slots *s = slots_of(t);
     if (!s) return atomic_fetch_add(&t->shared, change) + change;
     size_t slot = (size_t)(key >> 32) % SLOTS;

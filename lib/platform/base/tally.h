@@ -10,11 +10,11 @@
 
 typedef struct cnk_tallies {
     void *_Atomic slots; /* NULL: unused so far; the table itself: there was no memory */
-    _Atomic int32_t shared;
+    _Atomic int64_t shared;
 } cnk_tallies;
 
 /* Adds `change`, which may be 0, and returns the new count. The key is a hash, and not 0. */
-int32_t cnk_tallies_add(cnk_tallies *t, uint64_t key, int32_t change);
+int64_t cnk_tallies_add(cnk_tallies *t, uint64_t key, int64_t change);
 /* Frees the slots. No other thread may use the table meanwhile. */
 void cnk_tallies_free(cnk_tallies *t);
 
