@@ -231,11 +231,23 @@ static int open_listener(transport_listener *l, chronik_error *err) {
     return rc || !(l->protocol & CNK_CONF_SSL) ? rc : open_tls(l, err);
 }
 
+/* An anonymous client has no share, so a tenant could leave its login out. */
+static int check_tenants_are_known(const transport_listener *l, chronik_error *err) {
+    if (l->kind != LISTENER_KAFKA || !cnk_conf_bool(l->transport->rt->conf, CNK_CONF_MULTI_TENANT)) return 0;
+    if (l->door.login || (l->name_rules && cnk_conf_client_auth(l->conf) == CNK_TLS_CLIENTS_REQUIRED)) return 0;
+
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "multi.tenant needs authentication on every listener, but %s admits anonymous clients: set "
+                     "sasl.users, give it the protocol SASL_SSL or SASL_PLAINTEXT, or require client certificates",
+                     l->title);
+}
+
 int cnk_transport_security_open(cnk_transport *transport, chronik_error *err) {
     bool logins = false;
     int rc = 0;
     for (size_t i = 0; !rc && i < transport->listener_count; i++) {
         rc = open_listener(&transport->listeners[i], err);
+        if (!rc) rc = check_tenants_are_known(&transport->listeners[i], err);
         logins |= transport->listeners[i].door.login;
     }
     if (!rc && logins)

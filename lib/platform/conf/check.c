@@ -81,6 +81,20 @@ static int check_admission(const cnk_conf *c, chronik_error *err) {
     return 0;
 }
 
+static int check_multi_tenant(const cnk_conf *c, chronik_error *err) {
+    if (!cnk_conf_bool(c, CNK_CONF_MULTI_TENANT)) return 0;
+
+    if (!cnk_conf_text(c, CNK_CONF_AUTHORIZER)[0])
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "multi.tenant needs an authorizer, or every user may do everything: set "
+                         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    if (cnk_conf_bool(c, CNK_CONF_ALLOW_IF_NO_ACL))
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "multi.tenant cannot hold with allow.everyone.if.no.acl.found, which opens each resource "
+                         "without an ACL to all users, also the cluster: leave one of them out");
+    return 0;
+}
+
 /* The authorizer is Kafka's own, by any of its names. Another one would be a class of Java, whose rights would silently not count. */
 static int check_rights(const cnk_conf *c, chronik_error *err) {
     static const char *const known[] = {"", "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -131,6 +145,7 @@ int cnk_conf_check(const cnk_conf *c, chronik_error *err) {
     if (!rc) rc = check_heartbeat(c, CNK_CONF_SHARE_HEARTBEAT, CNK_CONF_SHARE_SESSION, err);
     if (!rc) rc = check_heartbeat(c, CNK_CONF_STREAMS_HEARTBEAT, CNK_CONF_STREAMS_SESSION, err);
     if (!rc) rc = check_rights(c, err);
+    if (!rc) rc = check_multi_tenant(c, err);
     if (!rc) rc = check_admission(c, err);
     if (!rc) rc = cnk_conf_check_secrets(c, err);
     if (!rc) rc = cnk_conf_check_links(c, err);

@@ -1,4 +1,4 @@
-/* At the end of a beat: u8 bits (1: enforced, 2: open) · u32 token secret · super users · users · u8 count · an i64 for each cnk_keep.
+/* At the end of a beat: u8 bits (1: enforced, 2: open, 4: multi.tenant) · u32 token secret · super users · users · u8 count · an i64 for each cnk_keep.
  * A set is u32 sum · u8 count · a u32 for each. */
 #include "replication/cluster/guards.h"
 
@@ -8,7 +8,7 @@
 #include "platform/base/siphash.h"
 #include "replication/cluster/internal.h"
 
-enum { ENFORCED = 1, OPEN = 2 };
+enum { ENFORCED = 1, OPEN = 2, MULTI_TENANT = 4 };
 
 uint32_t cnk_guards_hash(cnk_text text) {
     static const uint64_t key[2] = {0, 0};
@@ -44,7 +44,8 @@ static void read_set(cnk_reader *in, cnk_name_set *ret) {
 }
 
 void cnk_guards_write(const cnk_guards *g, cnk_writer *out) {
-    cnk_write_u8(out, (uint8_t)((g->enforced ? ENFORCED : 0) | (g->open ? OPEN : 0)));
+    cnk_write_u8(out,
+                 (uint8_t)((g->enforced ? ENFORCED : 0) | (g->open ? OPEN : 0) | (g->multi_tenant ? MULTI_TENANT : 0)));
     cnk_write_le32(out, g->token_secret);
     write_set(&g->super_users, out);
     write_set(&g->users, out);
@@ -54,7 +55,8 @@ void cnk_guards_write(const cnk_guards *g, cnk_writer *out) {
 
 void cnk_guards_read(cnk_reader *in, cnk_guards *ret) {
     const uint8_t bits = cnk_read_u8(in);
-    *ret = (cnk_guards){.told = true, .enforced = bits & ENFORCED, .open = bits & OPEN};
+    *ret = (cnk_guards){
+        .told = true, .enforced = bits & ENFORCED, .open = bits & OPEN, .multi_tenant = bits & MULTI_TENANT};
     ret->token_secret = cnk_read_le32(in);
     read_set(in, &ret->super_users);
     read_set(in, &ret->users);
@@ -70,12 +72,13 @@ bool cnk_guards_differ(const cnk_guards *own, const cnk_guards *its, int32_t nod
     const bool both = own->enforced && its->enforced;
     char list[192];
     if (!own->told || !its->told) return false;
-    snprintf(list, sizeof list, "%s%s%s%s%s",
+    snprintf(list, sizeof list, "%s%s%s%s%s%s",
              own->enforced == its->enforced ? ""
              : own->enforced                ? ", authorizer.class.name (it checks no ACLs)"
                                             : ", authorizer.class.name (this node checks no ACLs)",
              both && own->super_users.sum != its->super_users.sum ? ", super.users" : "",
              both && own->open != its->open ? ", allow.everyone.if.no.acl.found" : "",
+             both && own->multi_tenant != its->multi_tenant ? ", multi.tenant" : "",
              own->users.sum != its->users.sum ? ", the names in sasl.users" : "",
              own->token_secret != its->token_secret ? ", delegation.token.secret.key" : "");
     if (!list[0]) return false;

@@ -17,11 +17,11 @@ typedef struct cnk_name_set {
 } cnk_name_set;
 
 typedef struct cnk_guards {
-    bool told;                /* false: the node has not been heard, or runs an earlier release */
-    bool enforced, open;      /* as in cnk_authorizer */
-    uint32_t token_secret;    /* a hash of delegation.token.secret.key */
-    cnk_name_set super_users; /* principals */
-    cnk_name_set users;       /* of sasl.users. Nothing about a password is told */
+    bool told;                         /* false: the node has not been heard, or runs an earlier release */
+    bool enforced, open, multi_tenant; /* as in cnk_authorizer */
+    uint32_t token_secret;             /* a hash of delegation.token.secret.key */
+    cnk_name_set super_users;          /* principals */
+    cnk_name_set users;                /* of sasl.users. Nothing about a password is told */
     bool keeps_told;
     cnk_keeps keeps; /* that it was started with */
 } cnk_guards;
