@@ -160,7 +160,7 @@ def test_a_full_port(d):
         at = b.addresses['http']
         busy = [Client(at).send(request('POST /_count', b'{}', Expect='100-continue', **KEY)[:-2]) for _ in range(20)]
         assert all(c.answer().status == 100 for c in busy)
-        refused = curl(b, '/_count', '-H', 'X-API-Key: secret')
+        refused = curl(b, '/_count')
         assert (
             refused.status == 503
             and 'http.max.connections' in refused.body['error']['reason']
@@ -170,7 +170,7 @@ def test_a_full_port(d):
         until(lambda: curl(b, '/health').status == 200)  # on an overloaded machine, curl may be silent for a second too
         assert all(c.answer().status == 503 for c in silent) and b.says('too many connections')
         assert all(c.send(b'{}').answer().status == 200 and c.ask('GET /health').status == 200 for c in busy)
-        until(lambda: curl(b, '/_count', '-H', 'X-API-Key: secret').status == 200)
+        until(lambda: curl(b, '/_count').status == 401)
         assert busy[0].answer() is None and busy[-1].ask('GET /health').status == 200
         close(busy + silent)
 

@@ -7,7 +7,7 @@
 #include "platform/base/mem.h"
 #include "platform/codec/codec.h"
 
-enum { KIB = 1 << 10, MIB = 1 << 20, IDLE_MS = 60000 };
+enum { KIB = 1 << 10, MIB = 1 << 20, IDLE_MS = 60000, TENANT = 7 };
 
 static const char *prefix = "";
 static char filler[2 * MIB];
@@ -28,6 +28,8 @@ static unsigned classify(void *arg, const cnk_http_request *r) {
 static int on_head(void *arg, cnk_http_request *r) {
     (void)arg;
     if (asks(r, "/records")) r->content_max = CNK_HTTP_RECORDS_MAX;
+    if (asks(r, "/admin")) ck_assert_ptr_null(cnk_http_claim(r->waiter, CNK_HOLDER_ADMIN));
+    if (asks(r, "/tenant") && cnk_http_claim(r->waiter, TENANT)) return 429;
     return asks(r, "/locked") ? 401 : CNK_HTTP_GO_ON;
 }
 
@@ -36,7 +38,7 @@ static void on_drained(void *arg) { (void)arg, seen.drains++; }
 
 static int on_request(void *arg, cnk_http_request *r) {
     (void)arg;
-    CNK_ASSERT(r->shard == world.running && (asks(r, "/probe") || r->shard == asks(r, "/any")));
+    CNK_ASSERT(r->shard == world.running && (asks(r, "/probe") || asks(r, "/admin") || r->shard == asks(r, "/any")));
     seen.requests++;
     seen.waiter = r->waiter;
     seen.shard = r->shard;
@@ -302,11 +304,49 @@ START_TEST(test_slow_clients_lose_spent_memory_and_small_requests_need_none) {
     fill(waits, 9000);
     HEARS(small, "<1:a>");
     HEARS(dropped, "too many answers");
+    world_client *admin = ask(world_connect(), "GET", "/admin/large", "Content-Length: 9000\r\n");
+    fill(admin, 9000);
+    HEARS(admin, "<9000:>");
     ck_assert_uint_eq(waits->heard.len, 0);
     world_pass(4600);
     HEARS(waits, "HTTP/1.1 200");
     HEARS(writer, "64 KiB/s");
     ck_assert(world.clients[1].closed);
+    world_end();
+}
+END_TEST
+
+START_TEST(test_unread_responses_stay_within_a_tenants_share) {
+    begin(_i, 99, 10 * MIB);
+    world_client *readers[3];
+    for (int i = 0; i < 3; i++) {
+        readers[i] = world_connect();
+        readers[i]->appetite = KIB;
+        ask(readers[i], "GET", "/tenant/large", "");
+    }
+    HEARS(readers[0], "HTTP/1.1 200");
+    HEARS(readers[2], "HTTP/1.1 429");
+    ck_assert_uint_le(world.server.memory_bytes, 5 * MIB);
+
+    world_client *large = say(ask(world_connect(), "POST", "/tenant/records", "Content-Length: 6000000\r\n"), "x");
+    HEARS(large, "HTTP/1.1 413");
+
+    world_pass(40000);
+    ck_assert(world.server.held_bytes.all == 0 && world.server.held_requests.all == 0);
+    world_end();
+}
+END_TEST
+
+START_TEST(test_administrators_keep_half_of_the_spares) {
+    begin(_i, 1, MIB);
+    get("/wait");
+    for (int i = 0; i < 33; i++) get("/admin/wait");
+    HEARS(&world.clients[33], "too many connections");
+
+    for (int i = 0; i < 40; i++) world_connect();
+    world_client *probe = get("/probe");
+    HEARS(probe, "HTTP/1.1 200");
+    ck_assert(seen.requests == 34 && seen.cancels == 0);
     world_end();
 }
 END_TEST
@@ -407,6 +447,8 @@ int main(void) {
                                   test_slow_transfers_end_only_by_silence,
                                   test_only_the_longest_idle_connection_gives_way,
                                   test_probes_pass_a_full_port,
+                                  test_administrators_keep_half_of_the_spares,
+                                  test_unread_responses_stay_within_a_tenants_share,
                                   test_bodies_that_spend_the_memory_finish_in_turn,
                                   test_slow_clients_lose_spent_memory_and_small_requests_need_none,
                                   test_a_full_stream_waits_for_its_reader,

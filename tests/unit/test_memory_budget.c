@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "search/query/turns.h"
 #include "sim/io_sim.h"
 #include "node/runtime/budget.h"
 
@@ -91,7 +92,7 @@ END_TEST
 
 /* ---- reservations --------------------------------------------------------------------------------------------------- */
 
-enum { REQUESTS = 4, LIMIT = 100, WAIT_MS = 5000 };
+enum { REQUESTS = 4, LIMIT = 100, WAIT_MS = 5000, BOB = 3, CAROL = 5 };
 
 typedef struct request {
     cnk_reservation reservation;
@@ -117,8 +118,9 @@ static void world_new(void) {
 
 static void world_free(void) {
     for (size_t i = 0; i < REQUESTS; i++) cnk_reservation_end(&requests[i].reservation);
-    ck_assert(pool.used == 0 && pool.overtaking_bytes == 0 && pool.waiting == 0);
+    ck_assert(pool.used == 0 && pool.overtaking_bytes == 0 && pool.waiting == 0 && pool.held.admins == 0);
 
+    cnk_memory_pool_free(&pool);
     sim_world_free(world);
     sim_disk_free(disk);
 }
@@ -144,6 +146,63 @@ static int result_soon(size_t n) {
     sim_world_run(world, 100 * SIM_MILLISECOND);
     return requests[n].result;
 }
+
+static int begin_as(cnk_holder holder, size_t n, uint64_t bytes) {
+    requests[n].reservation.holder = holder;
+    return begin(n, bytes);
+}
+
+START_TEST(a_tenant_over_its_share_holds_up_nobody) {
+    ck_assert_int_eq(begin_as(BOB, 0, 51), CHRONIK_ETOOLARGE);
+    ck_assert_int_eq(begin_as(BOB, 0, 10), 0);
+    ck_assert_int_eq(begin_as(BOB, 1, 50), CHRONIK_EAGAIN);
+    ck_assert_ptr_nonnull(strstr(cnk_budget_why_busy(&requests[1].reservation), "share"));
+    ck_assert_int_eq(begin_as(CAROL, 2, 40), 0);
+    ck_assert_int_eq(begin_as(CNK_HOLDER_ANYBODY, 3, 40), 0);
+
+    cnk_reservation_end(&requests[3].reservation);
+    ck_assert_int_eq(begin_as(CAROL, 3, 5), 0);
+    ck_assert_int_eq(cnk_reservation_grow(&requests[3].reservation, 6, false), CHRONIK_EBUSY);
+
+    cnk_reservation_end(&requests[0].reservation);
+    ck_assert_int_eq(result_soon(1), 0);
+}
+END_TEST
+
+START_TEST(administrators_have_a_quarter_beyond_a_full_pool) {
+    ck_assert_int_eq(begin(0, LIMIT), 0);
+    ck_assert_int_eq(begin(1, 1), CHRONIK_EAGAIN);
+    ck_assert_int_eq(begin_as(CNK_HOLDER_ADMIN, 2, 20), 0);
+    ck_assert_int_eq(cnk_reservation_grow(&requests[2].reservation, 25, false), 0);
+    ck_assert_int_eq(cnk_reservation_grow(&requests[2].reservation, 26, false), CHRONIK_EBUSY);
+
+    cnk_reservation_end(&requests[0].reservation);
+    ck_assert_int_eq(result_soon(1), 0);
+}
+END_TEST
+
+START_TEST(searches_of_others_pass_those_of_a_tenant) {
+    static const cnk_authorizer authorizer = {.enforced = true, .multi_tenant = true};
+    static const cnk_holder holders[] = {
+        BOB, BOB, BOB, CAROL, CAROL, CNK_HOLDER_ANYBODY, CNK_HOLDER_ADMIN, CNK_HOLDER_ADMIN};
+    static const size_t running[] = {0, 1, 3, 5, 6};
+    static query_search searches[sizeof holders / sizeof *holders];
+    static cnk_query_service service;
+    cnk_list_init(&service.waiting);
+    cnk_list_init(&service.running);
+    for (size_t i = 0; i < sizeof holders / sizeof *holders; i++) {
+        cnk_runtime_caller *c = &searches[i].caller;
+        c->asker = (cnk_asker){.authorizer = &authorizer, .super = holders[i] == CNK_HOLDER_ADMIN};
+        c->context = (cnk_context){.asker = &c->asker, .tenant = holders[i]};
+        cnk_list_push_back(&service.waiting, &searches[i].link);
+        service.waiting_count++;
+    }
+
+    for (size_t i = 0; i < sizeof running / sizeof *running; i++)
+        ck_assert_ptr_eq(cnk_query_turn_next(&service), &searches[running[i]]);
+    ck_assert_ptr_null(cnk_query_turn_next(&service));
+}
+END_TEST
 
 START_TEST(small_requests_pass_a_large_one_but_do_not_starve_it) {
     ck_assert_int_eq(begin(0, 30), 0);
@@ -208,6 +267,9 @@ int main(void) {
     t = tcase_create("reservations");
     tcase_add_checked_fixture(t, world_new, world_free);
     tcase_add_test(t, small_requests_pass_a_large_one_but_do_not_starve_it);
+    tcase_add_test(t, a_tenant_over_its_share_holds_up_nobody);
+    tcase_add_test(t, administrators_have_a_quarter_beyond_a_full_pool);
+    tcase_add_test(t, searches_of_others_pass_those_of_a_tenant);
     tcase_add_test(t, each_wait_ends_once);
     tcase_add_test(t, a_refusal_says_whether_a_retry_can_help);
     tcase_add_test(t, a_lenient_pool_refuses_no_size);

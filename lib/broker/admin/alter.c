@@ -13,6 +13,7 @@
 #include "broker/admin/op_configs.h"
 #include "broker/admin/op_topics.h"
 #include "broker/admin/placement.h"
+#include "broker/admin/shares.h"
 #include "broker/shard/features.h"
 #include "broker/shard/publish.h"
 #include "broker/shard/route.h"
@@ -194,6 +195,7 @@ int cnk_broker_alter_configs(cnk_shard *shard, cnk_alter_configs *op) {
     admin->link = op->context && op->context->link;
     admin->view = op->context && op->context->view;
     admin->validate_only = op->validate_only;
+    if (cnk_holder_is_tenant(cnk_holder_of(op->context))) rc = cnk_admin_asked_by(admin, op->context, true);
     for (size_t i = 0; i < op->topic_count && rc == 0; i++) {
         const cnk_alter_topic *t = &op->topics[i];
         cnk_admin_item *item = &admin->items[i];
@@ -224,12 +226,8 @@ void cnk_broker_alter_configs_cancel(cnk_alter_configs *op) {
 
 static bool is_topic(const cnk_admin_item *item) { return !item->broker && !item->group && !item->subscription; }
 
-/* The groups and bytes that a request has added so far. */
-typedef struct group_growth {
-    size_t groups, bytes;
-} group_growth;
-
-static int check_group_room(const cnk_meta_image *head, cnk_admin_item *item, size_t bytes, group_growth *growth) {
+static int check_group_room(const cnk_admin *admin, const cnk_meta_image *head, cnk_admin_item *item, size_t bytes,
+                            cnk_group_growth *growth) {
     const cnk_meta_group *old = cnk_meta_group_find(head, item->name);
     const size_t before = old ? cnk_meta_group_bytes(old->id, old->configs, old->config_count) : 0;
     if (item->name.len == 0) return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST, "The group's id is empty.");
@@ -238,7 +236,7 @@ static int check_group_room(const cnk_meta_image *head, cnk_admin_item *item, si
     growth->bytes += bytes - before;
     if (growth->groups + (head->groups ? head->groups->count : 0) <= CNK_META_GROUPS_MAX &&
         growth->bytes + (head->groups ? head->groups->bytes : 0) <= CNK_META_GROUPS_BYTES_MAX)
-        return 0;
+        return cnk_admin_check_group_share(admin, item, head, growth);
     return cnk_admin_refuse(item, CHRONIK_EPOLICY,
                             "At most %d groups have options, with %u MiB in all. Delete the options of old groups.",
                             CNK_META_GROUPS_MAX, CNK_META_GROUPS_BYTES_MAX >> 20);
@@ -279,7 +277,7 @@ static void propose_configs(cnk_wait *wait, int rc) {
     cnk_publisher *pub = admin->home->broker->publisher;
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
     cnk_meta_command command;
-    group_growth growth = {0, 0};
+    cnk_group_growth growth = {0};
     size_t subscriptions = 0;
     int64_t next_producer = 0;
     size_t proposed = 0;
@@ -290,7 +288,8 @@ static void propose_configs(cnk_wait *wait, int rc) {
         size_t count = 0;
         if ((is_topic(item) && find_topic(admin, item) != 0) || changed_configs(admin, item, &configs, &count) != 0)
             continue;
-        if (item->group && check_group_room(head, item, cnk_meta_group_bytes(item->name, configs, count), &growth) != 0)
+        if (item->group &&
+            check_group_room(admin, head, item, cnk_meta_group_bytes(item->name, configs, count), &growth) != 0)
             continue;
         if (item->subscription && check_subscription_room(head, item, count, &subscriptions) != 0) continue;
         if (admin->validate_only) continue;

@@ -8,6 +8,7 @@
 #include "broker/admin/mutation_quota.h"
 #include "broker/admin/op_topics.h"
 #include "broker/admin/placement.h"
+#include "broker/admin/shares.h"
 #include "broker/coord/share_state_request.h"
 #include "broker/shard/features.h"
 #include "broker/shard/peers.h"
@@ -196,6 +197,7 @@ static int check_view(const cnk_admin *admin, cnk_admin_item *item) {
     for (size_t i = 0; i < head->topic_count; i++) views += head->by_name[i]->settings.view;
     if (views >= CNK_VIEWS_MAX)
         return cnk_admin_refuse(item, CHRONIK_EPOLICY, "The limit is %d views. Drop one first.", CNK_VIEWS_MAX);
+    if (cnk_admin_check_view_share(admin, item, head)) return item->error;
     bool is_numbered = false;
     for (size_t i = 0; i < item->setting_count; i++)
         is_numbered |= cnk_text_is(item->settings[i].name, CNK_VIEW_NUMBER);

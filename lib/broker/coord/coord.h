@@ -20,6 +20,7 @@
 #include <chronik/io.h>
 
 #include "platform/base/bytes.h"
+#include "platform/base/holdings.h"
 #include "platform/base/list.h"
 #include "platform/base/mem.h"
 #include "platform/base/uuid.h"
@@ -59,6 +60,7 @@ struct cnk_coord_call { /* the head of every machine's calls */
     cnk_text key;      /* whom it is for: the id that gives the partition */
     int while_loading; /* the answer while the instance loads */
     bool current;      /* the answer must not come from a node that has lost the lead without knowing */
+    cnk_holder holder; /* for whom a new id counts */
     void (*done)(cnk_coord_call *call);
     void *arg;
     /* answered */

@@ -4,6 +4,7 @@
  * Owner: the instance's shard. */
 #include "broker/coord/parts.h"
 
+#include "broker/coord/ids.h"
 #include "broker/coord/readers.h"
 #include "platform/base/assert.h"
 
@@ -31,6 +32,9 @@ int cnk_groups_make(cnk_groups *m, cnk_text id, cnk_group **ret_group) {
             cnk_free(g);
             return CHRONIK_ENOMEM;
         }
+        g->holder = m->creator;
+        m->creator = CNK_HOLDER_ANYBODY;
+        cnk_coord_id_count(m->shard, g->holder, g->id_len, 1);
         cnk_list_push_back(&m->order, &g->node);
         cnk_counter_add(&m->shard->groups[g->state], 1);
     }
@@ -60,6 +64,7 @@ static void offsets_free(cnk_group *g) {
 
 void cnk_groups_remove(cnk_groups *m, cnk_group *g) {
     cnk_counter_sub(&m->shard->groups[g->state], 1);
+    cnk_coord_id_count(m->shard, g->holder, g->id_len, -1);
     cnk_map_remove_bytes(&m->groups, g->id, g->id_len);
     cnk_list_remove(&g->node);
     cnk_classic_clear(g);

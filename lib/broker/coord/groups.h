@@ -62,6 +62,7 @@ struct cnk_group {
     struct cnk_part *part, *parts[CNK_GROUP_TYPES]; /* the one that counts; all, by type */
     cnk_coord_state state, state_before;
     cnk_map readers;    /* readers.c */
+    cnk_holder holder;  /* ids.h */
     bool awaits_expiry; /* it stays visible until the expiry next looks, even if all its topics are deleted */
     /* The rest, up to the id, is for a classic group. */
     bool leaderless; /* its record has members and no leader: see migrate.c */
@@ -88,9 +89,10 @@ struct cnk_groups {
     cnk_coord_shard *shard;
     void *instance;
     const struct cnk_part_kind *(*kind_of)(cnk_group_type type);
-    bool serving;   /* what is applied was decided here; else it is loaded */
-    cnk_map groups; /* id → cnk_group */
-    cnk_list order; /* all; the expiry takes them from the front to the back */
+    bool serving;       /* what is applied was decided here; else it is loaded */
+    cnk_map groups;     /* id → cnk_group */
+    cnk_list order;     /* all; the expiry takes them from the front to the back */
+    cnk_holder creator; /* of the group that the last step creates */
     cnk_coord_timer expiry;
     size_t expiry_left;                          /* groups that this round has still to look at */
     cnk_map pending_by_key, pending_by_producer; /* pending.c */

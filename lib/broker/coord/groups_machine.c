@@ -1,8 +1,10 @@
 /* The machine of groups: records to state and back, and which file answers which call.
  *
  * Owner: the instance's shard. */
+#include "broker/coord/ids.h"
 #include "broker/coord/members.h"
 #include "broker/coord/share.h"
+#include "replication/meta/group_settings.h"
 
 static int new_(cnk_coord_shard *shard, void *instance, void **ret_machine) {
     cnk_groups *m = cnk_calloc(1, sizeof *m);
@@ -68,6 +70,7 @@ static int save(void *machine, cnk_coord_saver *saver) {
 }
 
 static int ended(void *machine, int64_t producer_id, bool commit) {
+    ((cnk_groups *)machine)->creator = CNK_HOLDER_ANYBODY;
     return cnk_pending_end(machine, producer_id, commit ? cnk_offsets_settle : NULL);
 }
 
@@ -103,6 +106,21 @@ static int step_of_type(cnk_groups *m, cnk_group_request *call, cnk_coord_out *o
     return (call->head.kind == CNK_GROUP_MEMBER_HEARTBEAT ? kind->heartbeat : kind->describe)(m, call, out);
 }
 
+/* Returns whether a tenant's call would create its missing group, and no option limits that instead of the share. */
+static bool needs_share(const cnk_groups *m, const cnk_group_request *call) {
+    if (!cnk_holder_is_tenant(call->head.holder)) return false;
+
+    switch (call->head.kind) {
+    case CNK_GROUP_OFFSET_COMMIT:
+    case CNK_GROUP_JOIN: return true;
+    case CNK_GROUP_MEMBER_HEARTBEAT:
+    case CNK_GROUP_SHARE_RESET:
+        return call->type != CNK_GROUP_SHARE ||
+               cnk_meta_group_settings(cnk_coord_image(m->instance), call->head.key).share_groups_per_user == INT32_MAX;
+    default: return false;
+    }
+}
+
 static int step(void *machine, cnk_coord_call *head, cnk_coord_out *out) {
     static const cnk_group_step steps[CNK_GROUP_KINDS] = {
         [CNK_GROUP_OFFSET_COMMIT] = cnk_offsets_commit,
@@ -125,6 +143,16 @@ static int step(void *machine, cnk_coord_call *head, cnk_coord_out *out) {
     const cnk_group *g = head->key.len > 0 ? cnk_groups_find(machine, head->key) : NULL;
     const cnk_group_step own = g && g->part ? g->part->kind->steps[head->kind] : NULL;
     if (head->steps == 1) call->ret_member_id = call->member_id;
+
+    cnk_groups *m = machine;
+    m->creator = CNK_HOLDER_ANYBODY;
+    if (!g && needs_share(m, call)) {
+        if (cnk_coord_id_exceeds(m->shard, head))
+            return cnk_members_refuse(call, out, CHRONIK_EGROUPFULL,
+                                      CNK_SHARE_USED_UP("the groups") "; delete unused ones");
+        m->creator = head->holder;
+    }
+
     return (own ? own : steps[head->kind])(machine, call, out);
 }
 

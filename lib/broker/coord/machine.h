@@ -68,6 +68,7 @@ struct cnk_coord_shard {
     int64_t restored_id;                                                       /* see cnk_coord_shard_restored */
     cnk_counter groups[CNK_COORD_STATES], members, rebalances, offset_commits; /* see cnk_coord_stats */
     cnk_counter parts[CNK_GROUP_TYPES];
+    cnk_holdings ids; /* ids.h */
     cnk_counter txns_open, txns_committed, txns_aborted, txns_timed_out, txns_fenced;
 };
 

@@ -69,6 +69,7 @@ int cnk_coord_shard_new(const chronik_io *io, const chronik_loop *loop, const cn
 void cnk_coord_shard_free(cnk_coord_shard *shard) {
     if (shard == NULL) return;
     shard->loop->ops->timer_free(shard->loop->self, shard->timer);
+    cnk_holdings_free(&shard->ids);
     cnk_free(shard);
 }
 

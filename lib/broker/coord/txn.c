@@ -16,6 +16,7 @@
 
 #include <stdio.h>
 
+#include "broker/coord/ids.h"
 #include "broker/coord/restored.h"
 #include "broker/coord/runtime.h"
 #include "broker/coord/txn_topics.h"
@@ -63,6 +64,7 @@ static void txn_free(cnk_txn *t) {
         cnk_txn_request *r = CNK_CONTAINER(cnk_list_pop_front(&t->held), cnk_txn_request, held);
         cnk_coord_timer_clear(t->txns->shard, &r->patience);
     }
+    cnk_coord_id_count(t->txns->shard, t->holder, t->id_len, -1);
     cnk_list_remove(&t->node);
     cnk_free(t->record);
     cnk_free(t->memory);
@@ -86,6 +88,8 @@ static int txn_make(cnk_txns *m, cnk_text id, cnk_txn **ret_txn) {
         cnk_free(t);
         return CHRONIK_ENOMEM;
     }
+    t->holder = m->creator;
+    cnk_coord_id_count(m->shard, t->holder, t->id_len, 1);
     *ret_txn = t;
     return 0;
 }

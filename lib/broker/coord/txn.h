@@ -46,6 +46,7 @@ typedef struct cnk_txn {
     cnk_coord_order release; /* those who wait, once all is */
     cnk_coord_marks *marks;  /* on their way; NULL: none are */
     uint64_t topics_hash;    /* txn_topics.c; 0: its names may have stood for other topics */
+    cnk_holder holder;       /* ids.h */
     bool marked;             /* all are written */
     bool inherited;          /* it was open when this coordinator loaded, and its markers have not left since */
     bool orphaned;           /* its producer has ended with an earlier process */
@@ -60,6 +61,7 @@ struct cnk_txns {
     bool serving;
     cnk_map by_id; /* cnk_txn */
     cnk_list order;
+    cnk_holder creator; /* of the id that the last step creates */
     cnk_coord_timer expiry;
     uint64_t quiet_until_ns; /* no open transaction is logged before */
 };

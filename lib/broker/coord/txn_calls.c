@@ -8,6 +8,7 @@
  * Owner: the instance's shard. */
 #include <stdio.h>
 
+#include "broker/coord/ids.h"
 #include "broker/coord/runtime.h"
 #include "broker/coord/txn.h"
 #include "broker/coord/txn_local.h"
@@ -92,6 +93,9 @@ static int check_producer(const cnk_txn *t, const cnk_txn_request *call) {
 static int init_new(cnk_txns *m, cnk_txn_request *call, cnk_coord_out *out) {
     if (call->spare_id < 0) return ask_for_id(call, out);
     if (m->by_id.count >= CNK_TXNS_MAX) return refuse(call, CHRONIK_ECOORDINATORUNAVAILABLE, out);
+    if (cnk_coord_id_exceeds(m->shard, &call->head)) return refuse(call, CHRONIK_EPOLICY, out);
+
+    m->creator = call->head.holder;
     const cnk_txn_value v = {.producer_id = call->spare_id,
                              .epoch = CNK_COORD_FIRST_EPOCH,
                              .previous_id = -1,

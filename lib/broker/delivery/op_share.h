@@ -120,7 +120,7 @@ void cnk_broker_share_end(cnk_share_op *op);
 /* Returns the name of a member's locks. A member in this process passes a random number as its connection. */
 uint64_t cnk_broker_share_holder(cnk_text group, cnk_text member, cnk_text principal, uint64_t connection);
 
-/* Counts a session of a tenant, which may be 0. False: the tenant holds nine times as many as are still free. */
+/* Counts a session of a tenant, which may be 0. False: the tenant holds nine times as many as are still free, or its share. */
 bool cnk_broker_share_tenant_begin(cnk_shard *shard, uint64_t tenant);
 /* Ends a session that cnk_broker_share_tenant_begin has counted. */
 void cnk_broker_share_tenant_end(cnk_shard *shard, uint64_t tenant);

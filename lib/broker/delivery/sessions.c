@@ -1,6 +1,7 @@
 /* The broker's side of share sessions: their number, the names of their locks, and their end. See op_share.h. */
 #include "broker/delivery/bugs.h"
 #include "broker/delivery/queue.h"
+#include "broker/shard/holder.h"
 #include "platform/base/mem.h"
 #include "replication/meta/group_settings.h"
 
@@ -31,7 +32,11 @@ static int64_t free_sessions(const cnk_shard *shard) {
 bool cnk_broker_share_tenant_begin(cnk_shard *shard, uint64_t tenant) {
     enum { HELD_PER_FREE = 9 };
     if (tenant == 0) return true;
-    if (cnk_tallies_add(&shard->broker->share_sessions, tenant, 1) <= HELD_PER_FREE * free_sessions(shard)) return true;
+
+    const cnk_holder holder = cnk_holder_of_tenant(shard->broker->options.authorizer, tenant);
+    const int64_t own = cnk_tallies_add(&shard->broker->share_sessions, tenant, 1) - 1, left = free_sessions(shard);
+    if (own < HELD_PER_FREE * left && !cnk_holder_exceeds(holder, (uint64_t)own, 0, 1, (uint64_t)left)) return true;
+
     cnk_broker_share_tenant_end(shard, tenant);
     return false;
 }

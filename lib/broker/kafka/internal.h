@@ -11,6 +11,7 @@
 #include "broker/protocol/message.h"
 #include "broker/protocol/messages.h"
 #include "platform/base/assert.h"
+#include "platform/base/holdings.h"
 #include "platform/base/list.h"
 #include "platform/base/map.h"
 #include "platform/base/mem.h"
@@ -425,6 +426,7 @@ typedef struct cnk_kafka_sessions { /* session.h */
     cnk_rng rng;                /* ids */
     cnk_counter bytes, refused; /* any thread may read; refused: clients that went on without one */
     uint32_t slots;
+    cnk_holdings held_slots, held_bytes; /* of tenants */
 } cnk_kafka_sessions;
 
 struct cnk_kafka {

@@ -3,10 +3,12 @@
 
 #include <string.h>
 
+#include "broker/core/broker.h"
+
 /* A row of a hash table, and what the allocator adds. */
 #define OVERHEAD_BYTES 64u
 
-static cnk_kafka_session *session_new(cnk_kafka *k, bool by_id);
+static cnk_kafka_session *session_new(cnk_kafka *k, cnk_holder holder, bool by_id);
 static void session_close(cnk_kafka_session *s);
 static bool room(cnk_kafka *k, const cnk_kafka_session *s);
 static int32_t id_new(cnk_kafka *k);
@@ -46,6 +48,8 @@ bool cnk_kafka_sessions_end(cnk_kafka_sessions *all) {
 void cnk_kafka_sessions_free(cnk_kafka_sessions *all) {
     CNK_ASSERT(cnk_list_empty(&all->lru) && cnk_list_empty(&all->ended) && cnk_counter_get(&all->bytes) == 0);
     cnk_map_free(&all->by_id);
+    cnk_holdings_free(&all->held_slots);
+    cnk_holdings_free(&all->held_bytes);
 }
 
 cnk_kafka_session *cnk_kafka_session_find(cnk_kafka *k, int32_t id) {
@@ -79,6 +83,21 @@ static bool room(cnk_kafka *k, const cnk_kafka_session *s) {
     }
 }
 
+/* Returns whether a tenant may take more of a pool. Sessions that have been idle for long make room, except `keep`. */
+static bool share_room(cnk_kafka *k, const cnk_kafka_session *keep, cnk_holdings *pool, size_t more, uint64_t limit) {
+    cnk_kafka_sessions *all = &k->sessions;
+    while (cnk_holdings_exceed(pool, keep->holder, more, limit)) {
+        cnk_kafka_session *oldest = CNK_CONTAINER(all->lru.next, cnk_kafka_session, lru_node);
+        if (cnk_list_empty(&all->lru) || oldest == keep || oldest->users > 0 ||
+            k->loop->ops->now_ns(k->loop->self) - oldest->used_ns < CNK_KAFKA_SESSION_IDLE_MS * UINT64_C(1000000)) {
+            cnk_counter_add(&all->refused, 1);
+            return false;
+        }
+        cnk_kafka_session_end(oldest);
+    }
+    return true;
+}
+
 static int32_t id_new(cnk_kafka *k) {
     for (;;) {
         const int32_t id = (int32_t)cnk_rng_between(&k->sessions.rng, 1, INT32_MAX);
@@ -89,10 +108,12 @@ static int32_t id_new(cnk_kafka *k) {
 /* ---- one -------------------------------------------------------------------------------------------------------- */
 
 /* Nobody finds it yet. */
-static cnk_kafka_session *session_new(cnk_kafka *k, bool by_id) {
+static cnk_kafka_session *session_new(cnk_kafka *k, cnk_holder holder, bool by_id) {
     cnk_kafka_session *s = cnk_calloc(1, sizeof *s);
     if (!s) return NULL;
     s->kafka = k;
+    s->holder = holder;
+    if (holder) cnk_holdings_add(&k->sessions.held_slots, holder, 1);
     s->by_id = by_id;
     s->ended = true;
     s->epoch = 1;
@@ -115,6 +136,10 @@ static void session_close(cnk_kafka_session *s) {
     size_t it = 0; /* of an update that failed: topics without partitions */
     for (cnk_kafka_session_topic *topic; (topic = cnk_map_next(&s->topics, &it));) cnk_free(topic);
     cnk_counter_sub(&s->kafka->sessions.bytes, s->bytes);
+    if (s->holder) {
+        cnk_holdings_add(&s->kafka->sessions.held_slots, s->holder, -1);
+        cnk_holdings_add(&s->kafka->sessions.held_bytes, s->holder, -(int64_t)s->bytes);
+    }
     cnk_list_remove(&s->lru_node);
     cnk_watcher_close(&s->watcher);
     cnk_map_free(&s->topics);
@@ -125,12 +150,13 @@ static void session_close(cnk_kafka_session *s) {
 int32_t cnk_kafka_session_make(cnk_kafka *k, uint64_t tenant, bool by_id, bool read_committed,
                                const cnk_kafka_fetch_answer *told) {
     if (k->sessions.slots == 0) return 0;
-    cnk_kafka_session *s = session_new(k, by_id);
+    cnk_kafka_session *s = session_new(k, cnk_holder_of_tenant(k->options.authorizer, tenant), by_id);
     if (!s) return 0;
     s->id = id_new(k);
     s->tenant = tenant;
     s->read_committed = read_committed;
-    if (add_told(s, told) || !room(k, s) || cnk_map_put(&k->sessions.by_id, (uint64_t)s->id, s)) {
+    const bool is_over_share = s->holder && !share_room(k, s, &k->sessions.held_slots, 0, k->sessions.slots);
+    if (is_over_share || add_told(s, told) || !room(k, s) || cnk_map_put(&k->sessions.by_id, (uint64_t)s->id, s)) {
         session_close(s);
         return 0;
     }
@@ -272,6 +298,9 @@ static cnk_kafka_session_part *part_find(const cnk_kafka_session *s, cnk_kafka_s
 static cnk_kafka_session_part *part_get(cnk_kafka_session *s, cnk_kafka_session_topic *topic, int32_t partition) {
     cnk_kafka_session_part *p = part_find(s, topic, partition);
     if (p) return p;
+
+    cnk_kafka *k = s->kafka;
+    if (s->holder && !share_room(k, s, &k->sessions.held_bytes, sizeof *p, k->options.session_bytes_max)) return NULL;
     p = cnk_calloc(1, sizeof *p);
     if (!p) return NULL;
     p->key.topic = topic;
@@ -290,11 +319,13 @@ static cnk_kafka_session_part *part_get(cnk_kafka_session *s, cnk_kafka_session_
 
 static void charge(cnk_kafka_session *s, size_t bytes) {
     s->bytes += bytes + OVERHEAD_BYTES;
+    if (s->holder) cnk_holdings_add(&s->kafka->sessions.held_bytes, s->holder, (int64_t)(bytes + OVERHEAD_BYTES));
     cnk_counter_add(&s->kafka->sessions.bytes, bytes + OVERHEAD_BYTES);
 }
 
 static void discharge(cnk_kafka_session *s, size_t bytes) {
     s->bytes -= bytes + OVERHEAD_BYTES;
+    if (s->holder) cnk_holdings_add(&s->kafka->sessions.held_bytes, s->holder, -(int64_t)(bytes + OVERHEAD_BYTES));
     cnk_counter_sub(&s->kafka->sessions.bytes, bytes + OVERHEAD_BYTES);
 }
 

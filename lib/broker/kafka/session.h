@@ -54,6 +54,7 @@ typedef struct cnk_kafka_session {
     cnk_kafka *kafka;
     int32_t id, epoch; /* epoch: of the next request */
     uint64_t tenant;   /* whose it is; others do not find it */
+    cnk_holder holder;
     bool by_id;
     bool read_committed; /* as of the last fetch */
     bool ended;          /* nobody finds it any more */

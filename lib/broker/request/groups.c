@@ -16,6 +16,7 @@
 #include "broker/request/groups.h"
 #include "broker/request/txn_verify.h"
 #include "broker/shard/features.h"
+#include "broker/shard/holder.h"
 #include "broker/shard/read_index.h"
 #include "replication/meta/deleted.h"
 
@@ -96,6 +97,7 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
     op->node = -1;
     op->call.stamp = 0;
     op->call.client_hash = client_hash_of(op);
+    head->holder = cnk_holder_of(op->context);
     op->call.tenant = op->context ? op->context->tenant : 0;
     if (head->kind >= CNK_GROUP_SHARE_TOPICS && head->kind <= CNK_GROUP_SHARE_FORGET) op->call.type = CNK_GROUP_SHARE;
     op->forward = NULL;

@@ -6,6 +6,7 @@
 #include "broker/request/op_producer_ids.h"
 #include "broker/request/op_txns.h"
 #include "broker/shard/features.h"
+#include "broker/shard/holder.h"
 
 static void over(cnk_coordinator_trip *trip);
 static void id_given(cnk_init_producer *ids);
@@ -19,6 +20,7 @@ static void ask(cnk_txn_call *op) {
 }
 
 int cnk_broker_txn(cnk_shard *shard, cnk_txn_call *op) {
+    if (op->call.head.kind == CNK_TXN_INIT) op->call.head.holder = cnk_holder_of(op->context);
     cnk_coord_call *head = &op->call.head;
     if (shard->stopping) return CHRONIK_ESHUTDOWN;
     op->shard = shard;

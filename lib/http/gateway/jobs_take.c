@@ -220,6 +220,8 @@ static void taken(cnk_service_task *task) {
         answer(t);
     else if (error == CHRONIK_EUNKNOWNTOPIC)
         lack_topic(t);
+    else if (error == CHRONIK_EBUSY)
+        cnk_api_refuse(&t->call, 429, "%s", task->text);
     else /* the group is not found if it is no share group */
         cnk_api_refuse(&t->call, error == CHRONIK_EGROUPNOTFOUND ? 409 : cnk_api_status_of(error), "%s", task->text);
 }

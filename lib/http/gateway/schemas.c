@@ -109,6 +109,7 @@ typedef struct registering {
     chronik_post post;
     cnk_writer content;
     cnk_registry_call registry;
+    cnk_runtime_caller user; /* the call's, on the registry's shard */
 } registering;
 
 static void on_registered(chronik_post *post) {
@@ -133,9 +134,8 @@ static void on_registry_done(cnk_registry_call *registry) {
     post_to(cnk_shard_loop(g->call->task.shard), &g->post, on_registered);
 }
 
-/* The caller's ACLs belong to its own shard, and are checked there. The body imports no id, so it needs no others. */
+/* The caller's own shard has checked the permission. The schema counts for the caller's share. */
 static void begin_registry_call(chronik_post *post) {
-    static const cnk_context checked = {0};
     registering *g = CNK_CONTAINER(post, registering, post);
     const cnk_runtime *rt = g->call->rt;
     const char *mode = cnk_conf_text(rt->conf, CNK_CONF_REGISTRY);
@@ -150,7 +150,9 @@ static void begin_registry_call(chronik_post *post) {
                                 "This node has schema.registry=off or schema.registry.url, so it registers no schemas. "
                                 "Register the schema first, and send its id.");
     c->request.content = (cnk_text){(const char *)g->content.data, g->content.len};
-    c->user = &checked;
+    const cnk_runtime_caller *asked = &g->call->caller;
+    cnk_runtime_caller_init(&g->user, g->call->rt, asked->context.asker ? asked->principal : NULL, asked->context.peer);
+    c->user = &g->user.context;
     c->dry_run = g->asked->dry_run;
     c->vouched = rt->authorizer.enforced;
     c->takes_over = strcmp(mode, "on") == 0;

@@ -30,8 +30,10 @@ typedef struct cnk_api {
     bool nodes_change;           /* a change of the cluster's nodes is under way */
     cnk_http_conn *nodes_waiter; /* the client of that change; NULL: it has gone */
 
+    cnk_holdings waiting; /* share.c's; any shard */
+
     /* lib/http/gateway's, on any shard */
-    _Atomic uint64_t append_bytes;        /* of the calls that append */
+    cnk_holdings append_bytes;            /* of the calls that append */
     _Atomic uint64_t bulk_quiet_until_ns; /* the log has just named a refused item of _bulk */
     _Atomic uint64_t no_schemas_until_ns; /* the metadata's leader has just said that there is no _schemas */
 } cnk_api;

@@ -47,6 +47,8 @@ typedef struct lane {
     cnk_writer data;
 } lane;
 
+static const char share_used_up[] = CNK_SHARE_USED_UP("the waiting records") "; try again";
+
 typedef struct append_run {
     cnk_service_step *next;
     uint64_t deadline_ns;
@@ -58,7 +60,8 @@ typedef struct append_run {
     int misfit; /* the error that awaits the request, unless its key has stored it */
     const char *misfit_why;
     uint64_t reserved; /* in cnk_api.append_bytes */
-    bool asked;        /* the leader of the metadata has told whether the topic exists */
+    cnk_holder holder;
+    bool asked; /* the leader of the metadata has told whether the topic exists */
     bool stopped;
     lane *lanes; /* by partition; there are fewer with each round */
     size_t lane_count;
@@ -98,7 +101,7 @@ static const char *sentence(cnk_api_call *call, const char *format, ...) {
 static void set_error(cnk_api_outcome *o, int error, const char *why) {
     o->state = CNK_API_NOT_STORED;
     o->error = error;
-    o->status = cnk_api_status_of(error);
+    o->status = why == share_used_up ? 429 : cnk_api_status_of(error);
     o->why = why;
     o->offset = -1;
 }
@@ -115,7 +118,7 @@ static void finish(cnk_api_call *call, cnk_service_step *next) {
         }
         if (o->error && (!a->worst || (o->state == CNK_API_UNKNOWN && a->worst->state != o->state))) a->worst = o;
     }
-    if (a->run) atomic_fetch_sub(&call->rest->append_bytes, a->run->reserved);
+    if (a->run) cnk_holdings_add(&call->rest->append_bytes, a->run->holder, -(int64_t)a->run->reserved);
     call->append = NULL;
     cnk_service_task_begin(&call->task, NULL, next);
     cnk_service_task_end(&call->task, 0, NULL);
@@ -674,17 +677,24 @@ static void find_topic(cnk_service_task *task) {
 }
 
 /* The server counts the bodies. Small records need many times their size, so that memory has a limit of its own, unless
- * the call has reserved it. A call above the limit runs alone. */
-static bool reserve(cnk_api_call *call, append_run *run) {
-    if (call->reservation.bytes > 0) return true;
+ * the call has reserved it. A call above the limit runs alone. Returns why the call must wait, or NULL. */
+static const char *reserve(cnk_api_call *call, append_run *run) {
+    if (call->reservation.bytes > 0) return NULL;
 
-    run->reserved = call->arena.total;
-    const uint64_t others = atomic_fetch_add(&call->rest->append_bytes, run->reserved);
-    return others == 0 || others + run->reserved <= call->rt->budget.requests.limit;
+    cnk_holdings *held = &call->rest->append_bytes;
+    const uint64_t others = held->all, bytes = call->arena.total, limit = call->rt->budget.requests.limit;
+    run->holder = cnk_holder_of(&call->caller.context);
+    if (others > 0 && !cnk_holder_may_take(run->holder, cnk_holdings_of(held, run->holder), others, bytes, limit))
+        return others + bytes <= limit ? share_used_up : "too many records wait at this node; try again";
+
+    run->reserved = bytes;
+    cnk_holdings_add(held, run->holder, (int64_t)bytes);
+    return NULL;
 }
 
 void cnk_api_append_run(cnk_api_call *call, cnk_api_append *a, cnk_service_step *next) {
     char denial[CNK_RUNTIME_WHY_BYTES];
+    const char *why_busy;
     append_run *run = a->run = cnk_api_array(call, 1, sizeof *run);
     call->append = a;
     a->at_fault = NO_RECORD;
@@ -698,8 +708,8 @@ void cnk_api_append_run(cnk_api_call *call, cnk_api_append *a, cnk_service_step 
     run->deadline_ns = now_ns(call) + CNK_API_APPEND_MS * UINT64_C(1000000);
     if (!cnk_runtime_caller_may(&call->caller, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, a->topic, denial))
         fail(call, CHRONIK_ETOPICAUTH, sentence(call, "%s", denial));
-    else if (!reserve(call, run))
-        fail(call, CHRONIK_EBUSY, "too many records wait at this node; try again");
+    else if ((why_busy = reserve(call, run)) != NULL)
+        fail(call, CHRONIK_EBUSY, why_busy);
     else if (a->idempotency_key.p && cnk_produce_key(cnk_text_of(call->author), a->idempotency_key, &run->key))
         fail(call, CHRONIK_ENOMEM, NO_MEMORY);
     else

@@ -79,13 +79,14 @@ static void on_reserved(cnk_reservation *reservation, int error) {
     else if (error == CHRONIK_ENOMEM)
         cnk_api_refuse(call, 503, NO_MEMORY);
     else if (error)
-        cnk_api_refuse(call, 429, CNK_BUDGET_BUSY);
+        cnk_api_refuse(call, 429, "%s", cnk_budget_why_busy(reservation));
     else
         call->reserved(&call->task);
 }
 
 void cnk_api_reserve(cnk_api_call *call, uint64_t bytes, cnk_service_step *next) {
     cnk_reservation *r = &call->reservation;
+    r->holder = cnk_holder_of(&call->caller.context);
     call->reserved = next;
     cnk_http_wait(call->waiter, RESERVE_WAIT_MS);
 
@@ -94,7 +95,7 @@ void cnk_api_reserve(cnk_api_call *call, uint64_t bytes, cnk_service_step *next)
         cnk_api_refuse(call, 413,
                        "the request needs %" PRIu64 " MiB of memory, and the node has %" PRIu64
                        " MiB for requests; send fewer records at once, or " CNK_BUDGET_REMEDY,
-                       (bytes >> 20) + 1, r->pool->limit >> 20);
+                       (bytes >> 20) + 1, cnk_reservation_max(r) >> 20);
     else if (rc != CHRONIK_EAGAIN)
         on_reserved(r, rc);
 }

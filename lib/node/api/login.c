@@ -7,7 +7,8 @@
  * A token (RFC 6750) comes as `Authorization: Bearer …`, or from the page's form as X-API-Key. It is remembered in the same way, but not beyond
  * its expiry or a change of the keys.
  *
- * Requests with equal credentials share one check. When too many checks are under way, further logins wait in a queue.
+ * Requests with equal credentials share one check. When too many checks are under way, further logins wait in a queue. Passwords for
+ * the name of a super user have the same limits apart from all others, so they wait only for each other.
  *
  * Owner: each shard has its own checks, queue and memory of successes; a check's `sasl` is its job's meanwhile. */
 #include "node/api/login.h"
@@ -35,9 +36,9 @@ enum { QUEUE_MAX = 4096, KEY_PAUSE_NS = 500000 };
 #define BUSY "too many logins at once; try again"
 
 struct api_logins {
-    cnk_list checks; /* under way, also those whose clients have gone; next NULL: the shard has had no login */
-    cnk_list queue;  /* api_login.link, the oldest first */
-    size_t queued;
+    cnk_list checks;  /* under way, also those whose clients have gone; next NULL: the shard has had no login */
+    cnk_list queue;   /* api_login.link, the oldest first */
+    size_t queued[2]; /* by names_admin */
     struct login_check *key_wait; /* NULL: nobody waits for the admin key */
     uint8_t secret[SECRET_BYTES];
     struct remembered {
@@ -61,7 +62,7 @@ typedef struct login_check {
     uint8_t mark[CNK_HMAC_BYTES];
     int64_t delay_ns;
     int code;
-    bool hashed, paused;
+    bool hashed, paused, names_admin;
     cnk_oauth_check bearer; /* token.p NULL: a password is checked */
     char token[];
 } login_check;
@@ -249,9 +250,10 @@ static int look_up_in_both_encodings(login_check *c) {
 }
 
 /* No address takes all places. */
-static bool has_room(const struct api_logins *logins, const chronik_address *peer) {
+static bool has_room(const struct api_logins *logins, const chronik_address *peer, bool names_admin) {
     size_t all = 0, own = 0;
     CNK_LIST_EACH (l, &logins->checks) {
+        if (CNK_CONTAINER(l, login_check, link)->names_admin != names_admin) continue;
         all++;
         own += strcmp(CNK_CONTAINER(l, login_check, link)->peer.host, peer->host) == 0;
     }
@@ -348,20 +350,29 @@ static login_check *find_equal(const login_check *c) {
 }
 
 static void enqueue(api_login *login, struct api_logins *all) {
-    login->busy = all->queued == QUEUE_MAX;
+    login->busy = all->queued[login->names_admin] == QUEUE_MAX;
     login->refused = login->busy ? BUSY : NULL;
     if (login->busy) return;
     login->queued = true;
-    all->queued++;
+    all->queued[login->names_admin]++;
     cnk_list_push_back(&all->queue, &login->link);
+}
+
+static bool names_admin(const login_check *c) {
+    char principal[CNK_RUNTIME_PRINCIPAL_BYTES];
+    if (!c->rest->rt->authorizer.enforced || c->bearer.token.p) return false;
+
+    put_principal(c, principal);
+    return cnk_shard_is_super_user(&c->rest->rt->authorizer, cnk_text_of(principal));
 }
 
 /* Without room, even a remembered login waits: otherwise guessing it would take no time. Takes the check. */
 static void check_start(api_login *login, login_check *c) {
+    login->names_admin = c->names_admin = names_admin(c);
     login_check *equal = c->code ? NULL : find_equal(c);
     if (equal) {
         cnk_list_push_back(&equal->logins, &login->link);
-    } else if (!c->code && !has_room(c->all, &c->peer)) {
+    } else if (!c->code && !has_room(c->all, &c->peer, c->names_admin)) {
         enqueue(login, c->all);
     } else if (c->code || recall(c)) {
         put_result(c, c->code == 0, login);
@@ -407,12 +418,12 @@ static void check_begin(api_login *login) {
 
 /* A check has ended, so the oldest logins that have room begin. */
 static void serve_queue(struct api_logins *all) {
-    const char *full_host = "";
+    const char *full_hosts[2] = {"", ""}; /* by names_admin */
     CNK_LIST_EACH (l, &all->queue) {
         api_login *login = CNK_CONTAINER(l, api_login, link);
         const chronik_address *peer = login->request->peer;
-        if (strcmp(peer->host, full_host) == 0 || !has_room(all, peer)) {
-            full_host = peer->host;
+        if (strcmp(peer->host, full_hosts[login->names_admin]) == 0 || !has_room(all, peer, login->names_admin)) {
+            full_hosts[login->names_admin] = peer->host;
             continue;
         }
         cnk_api_login_cancel(login);
@@ -464,7 +475,8 @@ bool cnk_api_login_begin(api_login *login, const cnk_http_request *r) {
 }
 
 void cnk_api_login_cancel(api_login *login) {
-    if (login->queued) atomic_load(&cnk_api_of(login->request)->logins)[login->request->shard].queued--;
+    if (login->queued)
+        atomic_load(&cnk_api_of(login->request)->logins)[login->request->shard].queued[login->names_admin]--;
     login->queued = false;
     cnk_list_remove(&login->link);
 }

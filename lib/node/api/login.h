@@ -14,7 +14,7 @@ typedef struct api_login {                       /* of one request; zeroed at fi
     /* login.c's */
     const cnk_http_request *request;
     cnk_list link; /* in a check's logins, or in the shard's queue */
-    bool queued;
+    bool queued, names_admin;
 } api_login;
 
 /* Checks the request's password or token, if it has one, or waits until the admin key is current. True: `done` is called later, and

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/core/broker.h"
 #include "node/client/client.h"
 #include "node/client/worker_take.h"
 #include "node/client/worker_turn.h"
@@ -75,18 +76,23 @@ static int worker_new(cnk_runtime_shard *shard, cnk_client_take *take, client_wo
 
 /* The caller gets a reference. */
 static int find_worker(cnk_runtime_shard *shard, cnk_client_take *take, client_worker **ret_worker, bool *ret_new) {
-    size_t count = 0;
+    const cnk_holder holder = cnk_holder_of(&take->caller->context);
+    size_t count = 0, own = 0;
     CNK_LIST_EACH (l, &cnk_client_shard_of(shard)->workers) {
         client_worker *w = CNK_CONTAINER(l, client_worker, link);
         if (!w->takes.user) continue;
         count++;
+        own += cnk_holder_of(&w->context) == holder;
         if (!serves(w, take)) continue;
         atomic_fetch_add(&w->refs, 1);
         *ret_worker = w;
         return 0;
     }
     if (node_stops(shard)) return CHRONIK_ESHUTDOWN;
-    if (count >= CNK_CLIENT_SHARED_WORKERS_MAX)
+    if (cnk_holder_exceeds(holder, own, count, 1, CNK_CLIENT_SHARED_WORKERS_MAX))
+        return cnk_error(&take->error, CHRONIK_EBUSY, 0,
+                         CNK_SHARE_USED_UP("the queue members") "; use fewer groups and topics, or try again later");
+    if (!cnk_holder_may_take(holder, own, count, 1, CNK_CLIENT_SHARED_WORKERS_MAX))
         return cnk_error(&take->error, CHRONIK_EAGAIN, 0,
                          "this shard serves %d combinations of user, group and topic; use fewer groups, or more nodes",
                          CNK_CLIENT_SHARED_WORKERS_MAX);

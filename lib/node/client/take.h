@@ -43,7 +43,7 @@ typedef struct cnk_client_take {
 } cnk_client_take;
 
 /* Runs a take as an operation of an open task. Cancelling ends the wait, but never a fetch: a take that still answers
- * jobs holds their locks. The task's error is EAGAIN if the shard has too many workers, and ESHUTDOWN during a stop.
+ * jobs holds their locks. The task's error is EAGAIN if the shard has too many workers, EBUSY if the tenant has, and ESHUTDOWN during a stop.
  * It is EUNKNOWNTOPIC if the topic is missing, or has been deleted since the take first ran. */
 void cnk_client_take_jobs(cnk_service_task *task, cnk_runtime_shard *shard, cnk_client_take *take,
                           cnk_service_step *next);

@@ -218,4 +218,8 @@ bool cnk_budget_is_exceeded(const cnk_budget *b, const cnk_conf *conf, char ret_
     return true;
 }
 
+const char *cnk_budget_why_busy(const cnk_reservation *r) {
+    return r->is_over_share ? CNK_SHARE_USED_UP("the node's memory") "; try again" : CNK_BUDGET_BUSY;
+}
+
 uint64_t cnk_budget_refusals(const cnk_budget *b) { return b->requests.refusals + b->sql.refusals + b->frames_refused; }

@@ -73,6 +73,8 @@ uint64_t cnk_budget_scale(const cnk_budget *budget, cnk_budget_share share, uint
 int64_t cnk_budget_option(const cnk_budget *budget, const cnk_conf *conf, cnk_conf_id option);
 /* Returns true, with cause and remedy, if the options let the node exceed its budget or its cgroup's limit. */
 bool cnk_budget_is_exceeded(const cnk_budget *budget, const cnk_conf *conf, char ret_why[CNK_BUDGET_WARNING_BYTES]);
+/* Returns the sentence for a reservation's EBUSY. */
+const char *cnk_budget_why_busy(const cnk_reservation *reservation);
 /* Returns how many requests have failed for want of memory. Those that only waited do not count. */
 uint64_t cnk_budget_refusals(const cnk_budget *budget);
 

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/core/broker.h"
 #include "platform/base/mem.h"
 #include "platform/http/server.h"
 #include "platform/net/certificates.h"
@@ -33,6 +34,7 @@ typedef struct transport_conn {
     cnk_kafka_conn *kafka;
     transport_tally *of_address, *of_user; /* NULL: it has no limit */
     bool named;                            /* by its certificate, if it has shown one; or it logs in */
+    bool spare;                            /* it counts in transport->spares */
     uint64_t arrived_ns;
     uint64_t active_ns; /* when bytes moved last */
 } transport_conn;
@@ -98,7 +100,10 @@ static void conn_close(transport_conn *c, transport_close why) {
     cnk_list_remove(&c->link);
     cnk_list_remove(&c->woken);
     cnk_counter_sub(&s->conn_count, 1);
-    atomic_fetch_sub(&transport->connections, 1);
+    if (c->spare)
+        cnk_transport_spare_leave(transport);
+    else
+        cnk_transport_conn_leave(transport);
     cnk_free(c);
 }
 
@@ -235,6 +240,17 @@ static transport_close tell_limit(const cnk_transport_shard *s, int code, cnk_te
     return TRANSPORT_CLOSE_LIMIT;
 }
 
+/* A spare takes a place that has become free. Otherwise only a super user may keep it. */
+static bool keep_spare(transport_conn *c, cnk_text user) {
+    cnk_transport *transport = c->shard->transport;
+    if (!cnk_transport_conn_enter(transport))
+        return user.p && cnk_holder_of_user(&transport->rt->authorizer, user) == CNK_HOLDER_ADMIN;
+
+    c->spare = false;
+    cnk_transport_spare_leave(transport);
+    return true;
+}
+
 /* A fresh connection's handshake or login may have ended. False: it may not stay. A user over the limit gets no answer to the login: clients try
  * again after a close, but give up after a refusal. */
 static bool let_in(transport_conn *c, transport_close *ret_why) {
@@ -245,8 +261,14 @@ static bool let_in(transport_conn *c, transport_close *ret_why) {
     if (!has_shown(c)) return true;
     fresh_end(c);
     const cnk_text user = cnk_kafka_conn_user(c->kafka);
-    const int rc = user.p ? cnk_transport_limit_user(c->shard->transport, user, &c->of_user) : 0;
-    if (rc) *ret_why = tell_limit(c->shard, rc, user, "max.connections.per.principal");
+    if (c->spare && !keep_spare(c, user)) {
+        *ret_why = TRANSPORT_CLOSE_LIMIT;
+        return false;
+    }
+
+    const char *option = NULL;
+    const int rc = user.p ? cnk_transport_limit_user(c->shard->transport, user, &option, &c->of_user) : 0;
+    if (rc) *ret_why = tell_limit(c->shard, rc, user, option);
     return rc == 0;
 }
 
@@ -405,7 +427,7 @@ static int socket_open(transport_conn *c, const transport_arrival *a) {
     return rc;
 }
 
-static int conn_open(const transport_arrival *a) {
+static int conn_open(const transport_arrival *a, bool spare) {
     cnk_transport_shard *s = a->shard;
     transport_conn *c = cnk_calloc(1, sizeof *c);
     if (!c) return CHRONIK_ENOMEM;
@@ -423,6 +445,8 @@ static int conn_open(const transport_arrival *a) {
     if (a->listener) cnk_kafka_conn_door(c->kafka, &a->listener->door);
     c->named = !c->secure || a->listener->door.login;
     if (c->secure) cnk_kafka_conn_called(c->kafka, cnk_net_tls_stream_host(c->secure));
+    c->spare = spare;
+    if (spare) cnk_transport_conn_leave(s->transport);
     if (!has_shown(c)) fresh_begin(c);
     cnk_list_push_back(&s->conns, &c->link);
     cnk_counter_add(&s->conn_count, 1);
@@ -432,12 +456,20 @@ static int conn_open(const transport_arrival *a) {
     return 0;
 }
 
-/* Closes the oldest connection that has shown nothing, once it has had time to. False: there is none. */
+/* Closes the oldest connection that has shown nothing, once it has had time to. False: that has freed no place within the limit. */
 static bool displace(cnk_transport_shard *s) {
     transport_conn *oldest = cnk_list_empty(&s->fresh) ? NULL : CNK_CONTAINER(s->fresh.next, transport_conn, fresh);
     if (!oldest || now_ns(s) - oldest->arrived_ns < GRACE_MS * UINT64_C(1000000)) return false;
+
+    const bool had_place = !oldest->spare;
     conn_close(oldest, TRANSPORT_CLOSE_LIMIT);
-    return true;
+    return had_place;
+}
+
+/* Returns whether a client of this listener may turn out to be a super user. */
+static bool knows_admins(const transport_listener *l) {
+    const cnk_authorizer *authorizer = &l->transport->rt->authorizer;
+    return authorizer->enforced && authorizer->super_users[0] && (l->door.login || (l->protocol & CNK_CONF_SSL));
 }
 
 bool cnk_transport_listener_is_served(const transport_listener *l, const cnk_transport_shard *s) {
@@ -448,9 +480,14 @@ bool cnk_transport_listener_is_served(const transport_listener *l, const cnk_tra
 
 void cnk_transport_conn_arrive(const transport_arrival *a) {
     cnk_transport_shard *s = a->shard;
-    const bool room = !s->base->draining && (!a->displaces || displace(s));
+    const bool is_full = !s->base->draining && a->displaces && !displace(s);
+    const bool spare =
+        is_full && knows_admins(a->listener) && cnk_transport_spare_enter(s->transport, TRANSPORT_SPARES_MAX);
+    const bool room = !s->base->draining && (!is_full || spare);
     const bool early = room && a->guest && a->listener && !cnk_transport_listener_is_served(a->listener, s);
-    if (room && !early && conn_open(a) == 0) return;
+    if (room && !early && conn_open(a, spare) == 0) return;
+
+    if (spare) cnk_transport_spare_leave(s->transport);
     const transport_close why = s->base->draining ? TRANSPORT_CLOSE_SHUTDOWN
                                 : early           ? TRANSPORT_CLOSE_CUT_OFF
                                 : room            ? TRANSPORT_CLOSE_MEMORY
@@ -489,6 +526,15 @@ bool cnk_transport_conn_enter(cnk_transport *transport) {
 
 void cnk_transport_conn_leave(cnk_transport *transport) { atomic_fetch_sub(&transport->connections, 1); }
 
+bool cnk_transport_spare_enter(cnk_transport *transport, size_t most) {
+    if (atomic_fetch_add(&transport->spares, 1) < most) return true;
+
+    cnk_transport_spare_leave(transport);
+    return false;
+}
+
+void cnk_transport_spare_leave(cnk_transport *transport) { atomic_fetch_sub(&transport->spares, 1); }
+
 int cnk_transport_conn_send(const transport_arrival *a) {
     newcomer *n = cnk_malloc(sizeof *n);
     if (!n) return CHRONIK_ENOMEM;
@@ -502,15 +548,20 @@ static void turn_away(cnk_transport *transport, int fd, transport_close why) {
     transport->rt->io->net_ops->close(transport->rt->io->net, fd);
 }
 
-/* All places are taken. Counts one more connection, if a shard has strangers whose place it may take. NULL: none has. */
-static cnk_transport_shard *enter_instead(cnk_transport *transport) {
+/* All places are taken. Counts one more connection, if it may take a stranger's place or become a spare. NULL: neither. */
+static cnk_transport_shard *enter_instead(const transport_listener *listener) {
+    cnk_transport *transport = listener->transport;
     cnk_transport_shard *most = &transport->shards[0];
     cnk_problem_raise(transport->rt->problems, CNK_PROBLEM_CONNECTIONS, "limit",
                       "the limit of %llu connections is reached, so new ones are closed at once",
                       (unsigned long long)transport->connections_max);
     for (size_t i = 1; i < transport->rt->shard_count; i++)
         if (transport->shards[i].fresh_count > most->fresh_count) most = &transport->shards[i];
-    if (most->fresh_count == 0 || transport->connections >= transport->connections_max + DISPLACING_MAX) return NULL;
+    if (most->fresh_count == 0 && !knows_admins(listener)) return NULL;
+    if (transport->connections >= transport->connections_max + DISPLACING_MAX) {
+        if (!knows_admins(listener)) return NULL;
+        most = &transport->shards[0]; /* it decides at once, so no more sockets are on their way */
+    }
     atomic_fetch_add(&transport->connections, 1);
     return most;
 }
@@ -526,7 +577,7 @@ void cnk_transport_conn_accept(const transport_listener *listener, int fd, const
         return;
     }
     const bool full = !cnk_transport_conn_enter(transport);
-    cnk_transport_shard *s = full ? enter_instead(transport) : cnk_transport_shard_next(transport);
+    cnk_transport_shard *s = full ? enter_instead(listener) : cnk_transport_shard_next(transport);
     if (!s) {
         turn_away(transport, fd, TRANSPORT_CLOSE_LIMIT);
         return;

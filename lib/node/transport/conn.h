@@ -29,6 +29,10 @@ typedef struct transport_arrival {
 
 /* Counts one more connection, if the limit allows it. It must come before cnk_transport_conn_arrive. Any thread. */
 bool cnk_transport_conn_enter(cnk_transport *transport);
+/* Counts a connection as a spare, unless there are `most` of them. Any thread. */
+bool cnk_transport_spare_enter(cnk_transport *transport, size_t most);
+/* Ends the count of a spare. Any thread. */
+void cnk_transport_spare_leave(cnk_transport *transport);
 /* Takes that count back, for a connection that does not arrive after all. */
 void cnk_transport_conn_leave(cnk_transport *transport);
 /* Returns how many HTTP connections may be open now: two thirds of all that have descriptors, unless Kafka's clients hold those. */

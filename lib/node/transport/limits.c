@@ -4,9 +4,11 @@
  * counts under the node's mutex, which is taken when a connection comes or goes, never for a request. */
 #include "node/transport/limits.h"
 
+#include "broker/core/broker.h"
 #include "node/runtime/state.h"
 #include "node/transport/transport.h"
 #include "platform/base/mem.h"
+#include "platform/http/server.h"
 
 #define NO_LIMIT INT32_MAX
 #define SECOND_NS UINT64_C(1000000000)
@@ -99,12 +101,27 @@ static transport_tally *tally_of(cnk_map *tallies, cnk_text name) {
     return NULL;
 }
 
-static int enter(cnk_transport *transport, cnk_text name, int64_t limit, transport_tally **ret_tally) {
-    if (limit == NO_LIMIT) return 0;
+/* The new connection is counted already. Those without a login give way, so they count as free. HTTP takes descriptors too. */
+static bool exceeds_share(const cnk_transport *transport, cnk_holder holder, int64_t own) {
+    if (!cnk_holder_is_tenant(holder)) return false;
+
+    int64_t others = (int64_t)transport->connections - 1;
+    for (size_t i = 0; i < transport->rt->shard_count; i++) others -= (int64_t)transport->shards[i].fresh_count;
+    const uint64_t used = (uint64_t)(others > own ? others : own);
+
+    return cnk_holder_exceeds(holder, (uint64_t)own, used, 1, transport->connections_max) ||
+           cnk_holder_exceeds(holder, (uint64_t)own, used + transport->http->connections, 1,
+                              transport->connections_room);
+}
+
+static int enter(cnk_transport *transport, cnk_text name, int64_t limit, cnk_holder holder,
+                 transport_tally **ret_tally) {
+    if (limit == NO_LIMIT && !cnk_holder_is_tenant(holder)) return 0;
     if (limit == 0) return CHRONIK_EBUSY;
     pthread_mutex_lock(&transport->rt->mutex);
     transport_tally *t = tally_of(&transport->tallies, name);
-    const int rc = !t ? CHRONIK_ENOMEM : t->count >= limit ? CHRONIK_EBUSY : 0;
+    int rc = t ? 0 : CHRONIK_ENOMEM;
+    if (t && (t->count >= limit || exceeds_share(transport, holder, t->count))) rc = CHRONIK_EBUSY;
     if (rc == 0) {
         t->count++;
         *ret_tally = t;
@@ -116,11 +133,17 @@ static int enter(cnk_transport *transport, cnk_text name, int64_t limit, transpo
 int cnk_transport_limit_address(cnk_transport *transport, const char *address, transport_tally **ret_tally) {
     int64_t limit = transport->limits.per_address;
     if (transport->limits.has_overrides) (void)cnk_conf_address_limit(overrides(transport), address, &limit, NULL);
-    return enter(transport, (cnk_text){address, strlen(address)}, limit, ret_tally);
+    return enter(transport, (cnk_text){address, strlen(address)}, limit, CNK_HOLDER_ANYBODY, ret_tally);
 }
 
-int cnk_transport_limit_user(cnk_transport *transport, cnk_text principal, transport_tally **ret_tally) {
-    return enter(transport, principal, cnk_conf_int(transport->rt->conf, CNK_CONF_PER_PRINCIPAL), ret_tally);
+int cnk_transport_limit_user(cnk_transport *transport, cnk_text principal, const char **ret_option,
+                             transport_tally **ret_tally) {
+    const int64_t limit = cnk_conf_int(transport->rt->conf, CNK_CONF_PER_PRINCIPAL);
+    *ret_option = "max.connections.per.principal";
+    if (limit != NO_LIMIT) return enter(transport, principal, limit, CNK_HOLDER_ANYBODY, ret_tally);
+
+    *ret_option = "multi.tenant";
+    return enter(transport, principal, NO_LIMIT, cnk_holder_of_user(&transport->rt->authorizer, principal), ret_tally);
 }
 
 void cnk_transport_tally_leave(cnk_transport *transport, transport_tally *t) {

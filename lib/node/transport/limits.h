@@ -19,8 +19,9 @@ void cnk_transport_limits_close(void *transport);
  * EBUSY: it is reached. ENOMEM. */
 /* Counts a connection against the limit of its address. Shard 0's thread. */
 int cnk_transport_limit_address(cnk_transport *transport, const char *address, transport_tally **ret_tally);
-/* Counts a connection against the limit of its user. Any thread. */
-int cnk_transport_limit_user(cnk_transport *transport, cnk_text principal, transport_tally **ret_tally);
+/* Counts a connection against the limit or the share of its user. `*ret_option` names the one that applies. Any thread. */
+int cnk_transport_limit_user(cnk_transport *transport, cnk_text principal, const char **ret_option,
+                             transport_tally **ret_tally);
 /* Takes a connection off its tally, and frees the tally with the last one. NULL-safe; any thread. */
 void cnk_transport_tally_leave(cnk_transport *transport, transport_tally *tally);
 

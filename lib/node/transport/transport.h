@@ -21,9 +21,10 @@ enum {
     TRANSPORT_LISTENERS_MAX = CNK_CONF_LISTENERS_MAX + 7,
     TRANSPORT_FRESH_MAX = 512,  /* a shard's connections before their handshake or login; one more ends the oldest */
     TRANSPORT_FRESH_MS = 30000, /* for handshake and login together */
-    TRANSPORT_HTTP_KEPT = 64,   /* HTTP connections whose descriptors are not part of `connections_room` */
-    TRANSPORT_HELD_MAX = 16,    /* sockets over their address's quota that wait to be closed */
-    TRANSPORT_SWEEP_MS = 1000   /* how often idle connections are looked for, while any can be idle */
+    TRANSPORT_SPARES_MAX = 16,
+    TRANSPORT_HTTP_KEPT = 64, /* HTTP connections whose descriptors are not part of `connections_room` */
+    TRANSPORT_HELD_MAX = 16,  /* sockets over their address's quota that wait to be closed */
+    TRANSPORT_SWEEP_MS = 1000 /* how often idle connections are looked for, while any can be idle */
 };
 
 #define TRANSPORT_PROXY_LISTENER "rest-proxy" /* the name of the listener at rest.proxy.port */
@@ -122,6 +123,7 @@ struct cnk_transport {
     /* clients' connections */
     struct cnk_instances *instances; /* that push their metrics; NULL until the node is open */
     _Atomic uint64_t connections, connections_max;
+    atomic_size_t spares;      /* beyond the limit, and not in `connections`: only administrators may keep them */
     uint64_t connections_room; /* for which there are descriptors */
     struct {                   /* limits.c's */
         int64_t per_address, per_second;

@@ -21,6 +21,7 @@
 #include "node/api/access.h"
 #include "node/api/login.h"
 #include "node/api/missing.h"
+#include "node/api/share.h"
 #include "node/manage/recover.h"
 #include "node/runtime/disk_status.h"
 #include "node/runtime/runtime.h"
@@ -40,6 +41,7 @@
 
 typedef struct request_state { /* cnk_http_state */
     api_login login;
+    api_share share;
     bool login_begun;
     bool is_gateway;
 } request_state;
@@ -213,6 +215,8 @@ static int admit(chronik_node *node, cnk_http_request *r) {
         const int busy = cnk_http_refuse(r, 503, r->login_refused);
         return state->is_gateway ? cnk_gateway_events_put_off(r, busy) : busy;
     }
+    const int refused = cnk_api_share_begin(&state->share, r, !state->is_gateway);
+    if (refused) return refused;
     if (is_dry_run(r)) return cnk_http_refuse(r, 400, NO_DRY_RUN);
     int status = 0;
     if (state->is_gateway && cnk_gateway_events_are_wanted(r))
@@ -278,7 +282,8 @@ static int on_request(void *arg, cnk_http_request *r) {
 
 static void on_ended(void *arg, const cnk_http_request *r, int status, uint64_t begun_ns) {
     const chronik_node *node = arg;
-    const request_state *state = cnk_http_state(r->waiter);
+    request_state *state = cnk_http_state(r->waiter);
+    cnk_api_share_end(&state->share, r);
     if (!node->rt.tracer || !r->route || r->route[0] != '/' || probe_of(r)) return;
     const chronik_loop *loop = node->rt.shards[r->shard].loop;
     cnk_text header = {NULL, 0};

@@ -43,6 +43,11 @@ static void node_free(cnk_runtime *rt) {
     cnk_telemetry_metrics_free(&node->telemetry);
     cnk_console_free(&node->console);
     cnk_node_rows_free(node);
+    cnk_memory_pool_free(&rt->budget.requests);
+    cnk_memory_pool_free(&rt->budget.sql);
+    cnk_holdings_free(&node->rest.waiting);
+    cnk_holdings_free(&node->rest.append_bytes);
+    cnk_holdings_free(&node->executor.scratch_bytes);
     cnk_free(node->ready_event);
     cnk_free(node->failed_event);
     cnk_free(node->fenced_event);

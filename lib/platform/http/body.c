@@ -8,6 +8,7 @@
 #include "platform/codec/codec.h"
 #include "platform/http/exchange.h"
 #include "platform/http/memory.h"
+#include "platform/http/share.h"
 
 enum { FIRST_BYTES = 64 << 10 };
 
@@ -25,6 +26,17 @@ const cnk_http_refusal *cnk_http_body_too_large(const http_exchange *x) {
     return x->request.content_max > CNK_HTTP_CONTENT_MAX ? &large_records : &large_body;
 }
 
+/* Returns whether the body may take more memory now. Otherwise it is refused, or waits. */
+static bool ask_for_memory(http_connection *c) {
+    const http_exchange *x = c->exchange;
+    const uint64_t least_bytes = x->head.chunked ? x->content.len + !x->is_read : x->head.content_length;
+    const cnk_http_refusal *refusal = cnk_http_share_check_body(x, least_bytes);
+    if (!refusal) return cnk_http_memory_ask(c);
+
+    cnk_http_exchange_refuse(c, refusal);
+    return false;
+}
+
 size_t cnk_http_body_room(http_connection *c) {
     http_exchange *x = c->exchange;
     cnk_writer *to = &x->content;
@@ -32,7 +44,7 @@ size_t cnk_http_body_room(http_connection *c) {
     const size_t most = x->head.chunked ? x->request.content_max : (size_t)x->head.content_length;
     const size_t wanted = to->len > 0 ? 2 * to->len : x->head.chunked ? HTTP_SMALL_BYTES : FIRST_BYTES;
     const size_t size = wanted < most ? wanted : most;
-    if (size > HTTP_SMALL_BYTES && !cnk_http_memory_ask(c)) return 0;
+    if (size > HTTP_SMALL_BYTES && !ask_for_memory(c)) return 0;
     if (!to->growing) cnk_writer_growing(to, most);
     if (cnk_writer_reserve(to, size - to->len) == 0) return to->capacity - to->len;
     cnk_http_exchange_refuse(c, &no_memory);
@@ -131,7 +143,7 @@ void cnk_http_body_finish(http_connection *c) {
         cnk_http_exchange_handle(c);
         return;
     }
-    if (!cnk_http_memory_ask(c)) return;
+    if (!ask_for_memory(c)) return;
     inflation *i = cnk_malloc(sizeof *i);
     if (!i) {
         cnk_http_exchange_refuse(c, &no_memory);

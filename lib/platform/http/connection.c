@@ -182,11 +182,8 @@ static step begin_request(http_connection *c, cnk_text text) {
     if (cnk_http_exchange_begin(c, text, &head)) return refuse(c, &no_memory);
     c->used += text.len;
     const unsigned flags = server->hooks->classify ? server->hooks->classify(server->arg, &c->exchange->request) : 0;
-    if (c->spare && !(flags & CNK_HTTP_PROBE)) {
-        c->shard->net->refused(c->shard->net->arg, cnk_http_no_connections.why);
-        return refuse(c, &cnk_http_no_connections);
-    }
-    c->destination = shard_for(c, flags);
+    c->exchange->may_be_spare = flags & CNK_HTTP_PROBE;
+    c->destination = c->spare ? c->shard : shard_for(c, flags);
     cnk_http_enter(c, c->destination == c->shard ? HTTP_ADMITTING : HTTP_MOVING);
     return GO_ON;
 }
@@ -220,6 +217,20 @@ static step await_move(http_connection *c) {
     return WAIT;
 }
 
+/* Only the login tells whether a request beyond the limit is an administrator's (N10). */
+static bool admit_spare(http_connection *c) {
+    http_shard *s = c->shard;
+    if (c->exchange->may_be_spare) return true;
+    if (c->exchange->holder != CNK_HOLDER_ADMIN || s->reserved_count == HTTP_SPARES_MAX / 2) {
+        s->net->refused(s->net->arg, cnk_http_no_connections.why);
+        return false;
+    }
+
+    c->is_reserved = c->exchange->may_be_spare = true;
+    s->reserved_count++;
+    return true;
+}
+
 static step admit(http_connection *c) {
     const cnk_http_server *server = c->shard->server;
     http_exchange *x = c->exchange;
@@ -227,6 +238,7 @@ static step admit(http_connection *c) {
     x->paused = true;
     const int status = server->hooks->head ? server->hooks->head(server->arg, &x->request) : CNK_HTTP_GO_ON;
     if (status == CNK_HTTP_LATER) return GO_ON;
+    if (c->spare && !admit_spare(c)) return refuse(c, &cnk_http_no_connections);
     if (status != CNK_HTTP_GO_ON)
         cnk_http_exchange_respond(c, status);
     else if (x->head.content_length > x->request.content_max)
@@ -410,7 +422,7 @@ bool cnk_http_connection_pump(http_connection *c, bool readable) {
 static const cnk_http_refusal *judge_pace(http_connection *c) {
     const bool holds_memory = c->charged > 0 || (c->exchange && c->exchange->charged > 0) ||
                               (c->exchange && c->shard->favoured == c->exchange);
-    const bool is_pressed = c->shard->draining || (holds_memory && cnk_http_memory_is_spent(c->shard->server));
+    const bool is_pressed = c->shard->draining || (holds_memory && cnk_http_memory_is_short(c));
     c->silent_ms = c->moved > 0 ? 0 : c->silent_ms + PACE_MS;
     return c->silent_ms >= HTTP_SILENCE_MS ? &silent_body : is_pressed && c->moved < PACE_BYTES ? &slow_body : NULL;
 }
@@ -458,6 +470,7 @@ void cnk_http_connection_leave(http_connection *c) {
     http_shard *s = c->shard;
     idle_end(c);
     s->spare_count -= c->spare;
+    s->reserved_count -= c->is_reserved;
     cnk_list_remove(&c->place);
     cnk_list_remove(&c->link);
     cnk_list_remove(&c->woken);

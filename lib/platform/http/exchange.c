@@ -13,6 +13,7 @@
 #include "platform/base/put.h"
 #include "platform/http/memory.h"
 #include "platform/http/metrics.h"
+#include "platform/http/share.h"
 #include "platform/http/text.h"
 
 enum { LARGE_ANSWER_BYTES = 64 << 10 };
@@ -73,6 +74,7 @@ static void exchange_free(http_exchange *x) {
     cnk_writer_free(&x->body);
     cnk_http_memory_charge(x->shard, &x->charged, 0);
     cnk_http_memory_yield(x);
+    cnk_http_share_end(x);
     cnk_reservation_end(&x->reservation);
     cnk_free(x);
 }
@@ -267,14 +269,20 @@ void cnk_http_exchange_refuse(http_connection *c, const cnk_http_refusal *refusa
 }
 
 /* The client of a change must learn what has been done, so its answer is never dropped for its size. */
+static const cnk_http_refusal *why_dropped(const http_exchange *x, const cnk_writer *body) {
+    if (body->error) return body->error == CHRONIK_ETOOLARGE ? &long_answer : &no_memory;
+    if (body->len <= LARGE_ANSWER_BYTES || !x->request.only_reads || cnk_http_share_has_reserve(x)) return NULL;
+
+    return cnk_http_memory_is_exhausted(x->shard->server) ? &no_room : cnk_http_share_check(x, body->len);
+}
+
 static void answer(http_connection *c, int status, const char *type, const char *headers, cnk_writer *body) {
-    const bool is_dropped = body->len > LARGE_ANSWER_BYTES && c->exchange->request.only_reads &&
-                            cnk_http_memory_is_exhausted(c->shard->server);
-    if (c->local || (!body->error && !is_dropped)) {
+    const cnk_http_refusal *refusal = c->local ? NULL : why_dropped(c->exchange, body);
+    if (!refusal) {
         put_answer(c, status, type, headers, body);
         return;
     }
-    put_refusal(c, body->error == CHRONIK_ETOOLARGE ? &long_answer : body->error ? &no_memory : &no_room);
+    put_refusal(c, refusal);
     cnk_writer_free(body);
 }
 
@@ -400,7 +408,7 @@ bool cnk_http_stream_write(http_exchange *x, const void *bytes, size_t len) {
     if (x->head.takes_chunks) cnk_put(to, "\r\n");
     cnk_http_memory_count(c);
     cnk_http_wake(c);
-    x->full |= !c->local && (to->len >= CNK_HTTP_STREAM_FULL || cnk_http_memory_is_spent(c->shard->server));
+    x->full |= !c->local && (to->len >= CNK_HTTP_STREAM_FULL || cnk_http_memory_is_short(c));
     return !x->full && !to->error;
 }
 

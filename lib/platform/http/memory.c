@@ -2,6 +2,8 @@
  * each other. So one request on each shard, the oldest in the queue, is favoured: it goes on beyond the budget until it has freed its memory. */
 #include "platform/http/memory.h"
 
+#include "platform/http/share.h"
+
 enum { INFLATING_MAX = 4 }; /* on each shard; their output counts only when it is whole */
 
 static size_t beyond_small(size_t bytes) { return bytes > HTTP_SMALL_BYTES ? bytes : 0; }
@@ -19,6 +21,7 @@ void cnk_http_memory_count(http_connection *c) {
                            beyond_small(c->in.capacity) + beyond_small(c->out.capacity + c->content.capacity));
     if (!x) return;
     cnk_http_memory_charge(c->shard, &x->charged, beyond_small(x->head_len) + beyond_small(x->content.capacity));
+    cnk_http_share_charge(x, c->charged + x->charged);
     if (c->phase >= HTTP_HANDLING && c->charged + x->charged == 0) cnk_http_memory_yield(x);
 }
 
@@ -27,6 +30,10 @@ static uint64_t used(const cnk_http_server *server) {
 }
 
 bool cnk_http_memory_is_spent(const cnk_http_server *server) { return used(server) >= server->options.memory_bytes; }
+
+bool cnk_http_memory_is_short(const http_connection *c) {
+    return cnk_http_memory_is_spent(c->shard->server) || (c->exchange && cnk_http_share_is_spent(c->exchange));
+}
 
 bool cnk_http_lacks_memory(const cnk_http_server *server) { return cnk_http_memory_is_spent(server); }
 const cnk_http_server *cnk_http_server_of(const cnk_http_conn *waiter) { return waiter->shard->server; }
@@ -58,6 +65,8 @@ bool cnk_http_memory_ask(http_connection *c) {
     const http_shard *s = c->shard;
     if (s->favoured == c->exchange) return true;
     cnk_http_memory_count(c);
+    if (cnk_http_share_has_reserve(c->exchange) && !lacks_job(c)) return true;
+
     const bool would_overtake = !cnk_list_empty(&s->queue) && begun_ns(s->queue.next) < c->exchange->begun_ns;
     if (!would_overtake && !cnk_http_memory_is_spent(s->server) && !lacks_job(c)) return true;
     enqueue(c);

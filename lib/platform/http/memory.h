@@ -9,6 +9,8 @@ void cnk_http_memory_count(http_connection *c);
 /* Sets one owner's part of the account, `*charged`, to `bytes`. */
 void cnk_http_memory_charge(http_shard *s, size_t *charged, size_t bytes);
 bool cnk_http_memory_is_spent(const cnk_http_server *server);
+/* The budget is spent, or the share of the request's tenant. */
+bool cnk_http_memory_is_short(const http_connection *c);
 /* Twice the budget is in use. Memory that cannot wait in the queue is refused then. */
 bool cnk_http_memory_is_exhausted(const cnk_http_server *server);
 

@@ -7,12 +7,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "platform/http/connection.h"
 #include "platform/http/exchange.h"
 #include "platform/http/memory.h"
 
-enum { SPARES_MAX = 64, DISPLACING_MAX = 64 };
+enum { DISPLACING_MAX = 64 };
 enum { GRACE_MS = 1000 };               /* a connection that is idle for less is about to be used */
 enum { SWEEP_MS = 250, QUEUE_MS = 10 }; /* the least time between two looks at deadlines, and at the queue */
 enum { QUEUE_TURN = 64 };               /* requests that leave the queue before the loop goes on */
@@ -81,14 +82,21 @@ static http_shard *longest_idle(const cnk_http_server *server) {
     return best;
 }
 
-/* The oldest spare without a request gives way, or else the oldest of all. */
-static void become_spare(http_shard *s, http_connection *c) {
-    if (s->spare_count == SPARES_MAX) {
-        cnk_list *oldest = s->spares.next;
-        while (oldest != &s->spares && CNK_CONTAINER(oldest, http_connection, place)->exchange) oldest = oldest->next;
-        if (oldest == &s->spares) oldest = s->spares.next;
-        cnk_http_connection_abort(CNK_CONTAINER(oldest, http_connection, place), &cnk_http_no_connections);
+/* Returns the oldest spare that serves nobody yet, or else the oldest probe. Administrators have at most half of the spares. */
+static http_connection *spare_to_end(http_shard *s) {
+    http_connection *probe = NULL;
+    CNK_LIST_EACH (l, &s->spares) {
+        http_connection *c = CNK_CONTAINER(l, http_connection, place);
+        if (!c->exchange || !c->exchange->may_be_spare) return c;
+        if (!probe && !c->is_reserved) probe = c;
     }
+
+    CNK_ASSERT(probe);
+    return probe;
+}
+
+static void become_spare(http_shard *s, http_connection *c) {
+    if (s->spare_count == HTTP_SPARES_MAX) cnk_http_connection_abort(spare_to_end(s), &cnk_http_no_connections);
     c->spare = true;
     s->spare_count++;
     cnk_list_push_back(&s->spares, &c->place);
@@ -283,6 +291,8 @@ bool cnk_http_is_busy(const cnk_http_server *server) { return atomic_load(&serve
 
 void cnk_http_free(cnk_http_server *server) {
     for (size_t i = 0; i < server->options.shard_count; i++) cnk_http_close(server, i);
+    cnk_holdings_free(&server->held_requests);
+    cnk_holdings_free(&server->held_bytes);
     cnk_free(server->shards);
     server->shards = NULL;
     server->unfinished = 0;

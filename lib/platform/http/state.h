@@ -12,6 +12,7 @@ enum {
     HTTP_STEP_MS = 10000,       /* for a handshake, a head, a login, a wait for memory, a handler */
     HTTP_SILENCE_MS = 30000,    /* in a body or an answer */
     HTTP_SMALL_BYTES = 4 << 10, /* a buffer up to this size does not count as memory */
+    HTTP_SPARES_MAX = 64,
     HTTP_ROUTE_COUNTS = 512
 };
 
@@ -47,7 +48,7 @@ typedef struct http_shard {
     cnk_list woken;                 /* http_connection.woken */
     cnk_list queue;                 /* http_connection.queued: they wait for memory, the oldest first */
     _Atomic uint64_t idle_since_ns; /* of the first idle one; UINT64_MAX: none is idle */
-    size_t spare_count, inflating;
+    size_t spare_count, reserved_count, inflating;
     http_exchange *favoured; /* it may take memory when all is spent; NULL: none */
     chronik_post post;
     bool posted, draining;
@@ -84,8 +85,9 @@ typedef struct http_connection {
     bool counted;   /* in server->connections */
     bool displaces; /* it counts in server->displacing */
     bool spare;
-    bool served; /* a request has been answered */
-    bool shakes; /* TLS's handshake is under way */
+    bool is_reserved; /* a spare that serves an administrator */
+    bool served;      /* a request has been answered */
+    bool shakes;      /* TLS's handshake is under way */
     bool readable;
     bool peer_ended;
     bool closes;  /* after this answer */
@@ -103,6 +105,8 @@ struct http_exchange {
     cnk_writer content, body;
     chronik_address peer;
     size_t holds, charged, head_len;
+    cnk_holder holder;
+    size_t held_bytes;           /* that count for the holder */
     cnk_reservation reservation; /* of the unsent answer */
     uint64_t begun_ns;
     uint64_t grace_ns; /* the client has closed its side, and the handler has until then; 0: it has not */
@@ -111,6 +115,7 @@ struct http_exchange {
     bool paused;       /* by the hook `head` */
     bool watches_end;  /* the end of the client's bytes cancels it */
     bool is_cancelled; /* its handler has no say any more */
+    bool may_be_spare; /* a probe, or an administrator's request that is admitted */
     bool polls, full;
     void (*cancel)(void *arg), (*drained)(void *arg);
     void *cancel_arg, *drained_arg;

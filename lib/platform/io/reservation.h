@@ -1,4 +1,4 @@
-/* Memory that a request reserves from a pool before it begins. A pool is an account, and allocates nothing.
+/* Memory that a request reserves from a pool before it begins. A pool is an account of its holders (base/holdings.h).
  *
  *     begin ─► (wait) ─► grow … ─► (move to the unsent response) ─► end
  *
@@ -13,6 +13,7 @@
 
 #include <chronik/io.h>
 
+#include "platform/base/holdings.h"
 #include "platform/base/list.h"
 
 typedef struct cnk_memory_pool {
@@ -25,6 +26,7 @@ typedef struct cnk_memory_pool {
     pthread_mutex_t mutex;
     cnk_list queue;            /* cnk_reservation.link, the oldest first */
     uint64_t overtaking_bytes; /* of reservations that began before an older one */
+    cnk_holdings held;
 } cnk_memory_pool;
 
 typedef struct cnk_reservation cnk_reservation;
@@ -33,7 +35,9 @@ typedef void cnk_reservation_done(cnk_reservation *reservation, int error);
 
 struct cnk_reservation {   /* zeroed at first */
     cnk_memory_pool *pool; /* the owner sets it; NULL: nothing is counted or refused */
+    cnk_holder holder;     /* likewise, while it is empty */
     uint64_t bytes;
+    bool is_over_share; /* the cause of its last wait or EBUSY */
     /* reservation.c's */
     bool overtakes, is_queued;
     int error;
@@ -45,8 +49,12 @@ struct cnk_reservation {   /* zeroed at first */
     cnk_reservation_done *done;
 };
 
-/* Initializes an empty pool. It needs no freeing. */
+/* Initializes an empty pool. */
 void cnk_memory_pool_init(cnk_memory_pool *pool, uint64_t limit, bool is_strict);
+/* Frees the counts of a pool that has no reservations. It accepts a zeroed pool. */
+void cnk_memory_pool_free(cnk_memory_pool *pool);
+/* Returns the most that the reservation can begin with: its pool's limit, or for a tenant half of that. */
+uint64_t cnk_reservation_max(const cnk_reservation *reservation);
 
 /* Reserves the first bytes, on the thread of `loop`. Returns 0; EAGAIN: `done` follows on that loop within `wait_ms`, and the
  * reservation is borrowed until then; ETOOLARGE: it can never fit; ENOMEM. */

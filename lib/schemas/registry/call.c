@@ -11,10 +11,12 @@
 #include "schemas/registry/call.h"
 
 #include "broker/shard/bugs.h"
+#include "broker/shard/holder.h"
 #include "broker/shard/rights.h"
 #include "replication/meta/deleted.h"
 #include "replication/meta/promotion.h"
 #include "schemas/registry/bugs.h"
+#include "schemas/registry/share.h"
 #include "schemas/registry/state.h"
 #include "storage/backup/backup.h"
 
@@ -259,6 +261,7 @@ static bool awaits_link(const cnk_registry_call *c) {
 static void on_ran(cnk_service_task *t) {
     cnk_registry_call *c = CNK_CONTAINER(t, cnk_registry_call, task);
     check_alias(c);
+    cnk_registry_share_check(c);
     const char *why = c->request.batch.len > 0 ? objection(c) : NULL;
     if (why) cnk_registry_refuse(&c->request, REGISTRY_NOT_PERMITTED, "%s", why);
     if (awaits_link(c) && left_ms(c) < CNK_REGISTRY_CALL_TIMEOUT_MS - CNK_REGISTRY_LINK_WAIT_MS)
@@ -329,7 +332,10 @@ static void on_timer(void *arg) {
 
 int cnk_registry_call_begin(cnk_registry *r, cnk_registry_call *c) {
     r->requests++;
-    if (r->call_count == CNK_REGISTRY_CALLS_MAX || r->loop->ops->timer_new(r->loop->self, on_timer, c, &c->timer)) {
+    const uint64_t reserve =
+        cnk_holder_of(c->user) == CNK_HOLDER_ADMIN ? cnk_holder_reserve(CNK_REGISTRY_CALLS_MAX) : 0;
+    if (r->call_count >= CNK_REGISTRY_CALLS_MAX + reserve ||
+        r->loop->ops->timer_new(r->loop->self, on_timer, c, &c->timer)) {
         r->failures++;
         return cnk_registry_refuse(&c->request, REGISTRY_BUSY, "Too many requests are under way. Try again.");
     }

@@ -39,6 +39,7 @@
 #include "search/query/records.h"
 #include "search/query/reserve.h"
 #include "search/query/scatter.h"
+#include "search/query/turns.h"
 
 enum { RESERVE_WAIT_MS_MIN = 10000, INHERITED_BYTES_MIN = 256 << 10 };
 
@@ -74,11 +75,7 @@ static void reserve(query_search *s) {
 }
 
 static void begin_next(cnk_query_service *all) {
-    while (all->running_count < SEARCHES_RUNNING_MAX && !cnk_list_empty(&all->waiting)) {
-        query_search *s = CNK_CONTAINER(cnk_list_pop_front(&all->waiting), query_search, link);
-        cnk_list_push_back(&all->running, &s->link);
-        all->waiting_count--;
-        all->running_count++;
+    for (query_search *s; (s = cnk_query_turn_next(all)) != NULL;) {
         cnk_http_on_cancel(s->waiter, on_cancel_running, s);
         reserve(s);
     }
@@ -163,7 +160,8 @@ static void answered(chronik_job *job) {
                                 "the search needs more memory than the node has for requests: ask for fewer hits or "
                                 "buckets, or " CNK_BUDGET_REMEDY);
         else if (s->error == CHRONIK_EBUSY)
-            cnk_query_error_put_as(&s->answer, s->status = 429, "es_rejected_execution_exception", CNK_BUDGET_BUSY);
+            cnk_query_error_put_as(&s->answer, s->status = 429, "es_rejected_execution_exception",
+                                   cnk_budget_why_busy(&s->memory.reservation));
         else
             cnk_query_error_put(&s->answer, s->status = 503, chronik_strerror(s->error));
     }

@@ -13,7 +13,7 @@ enum {
 static uint64_t smaller(uint64_t a, uint64_t b) { return a < b ? a : b; }
 
 uint64_t cnk_query_reserve_estimate(const query_search *s) {
-    const uint64_t limit = s->memory.reservation.pool->limit;
+    const uint64_t limit = cnk_reservation_max(&s->memory.reservation);
     const uint64_t hits = smaller((uint64_t)s->page.wanted * HIT_BYTES_GUESS, SEARCH_HITS_BYTES + SEARCH_ANSWER_BYTES);
     return smaller(BASE_BYTES + hits + (s->aggs ? AGGS_BYTES_GUESS : 0), limit - limit / SPARED_PART);
 }

@@ -2,6 +2,7 @@
  * Owner: shard 0's thread, except for `work`. */
 #include "sql/executor/executor.h"
 
+#include "broker/core/broker.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/io/system.h"
@@ -169,7 +170,7 @@ static void on_reserved(cnk_reservation *reservation, int error) {
     executor_run *run = CNK_CONTAINER(reservation, executor_run, reservation);
     const chronik_io *io = run->executor->rt->io;
     run->x->error = error;
-    if (error == CHRONIK_EBUSY) cnk_error(&run->x->err, error, 0, CNK_BUDGET_BUSY);
+    if (error == CHRONIK_EBUSY) cnk_error(&run->x->err, error, 0, "%s", cnk_budget_why_busy(reservation));
 
     io->jobs_ops->submit(io->jobs, CHRONIK_LANE_QUERY, &run->job);
 }
@@ -208,12 +209,22 @@ static size_t count_of(cnk_list *runs, uint64_t tenant) {
     return count;
 }
 
+static size_t held_by(cnk_list *runs, cnk_holder holder) {
+    size_t count = 0;
+    CNK_LIST_EACH (l, runs) count += CNK_CONTAINER(l, executor_run, link)->reservation.holder == holder;
+    return count;
+}
+
 /* One tenant never has all threads. */
 static void begin_next(cnk_executor *e) {
     CNK_LIST_EACH (l, &e->queries.waiting) {
         executor_run *run = CNK_CONTAINER(l, executor_run, link);
         const uint64_t tenant = run->x->caller->context.tenant;
         if (e->queries.running_count == e->threads) break;
+
+        const cnk_holder holder = run->reservation.holder;
+        if (cnk_holder_exceeds(holder, held_by(&e->queries.running, holder), e->queries.running_count, 1, e->threads))
+            continue;
         if (tenant == 0 || count_of(&e->queries.running, tenant) + 1 < e->threads) start(run);
     }
     if (e->views.running_count == 0 && e->views.waiting_count > 0)
@@ -226,6 +237,9 @@ static bool is_user_full(cnk_executor *e, const cnk_runtime_caller *caller) {
 }
 
 bool cnk_executor_has_room(cnk_executor *e, const cnk_runtime_caller *caller) {
+    const cnk_holder holder = cnk_holder_of(&caller->context);
+    if (cnk_holder_has_reserve(holder, held_by(&e->queries.waiting, holder), 1, CNK_EXECUTOR_WAITING_MAX)) return true;
+
     return !is_user_full(e, caller) && e->queries.waiting_count < CNK_EXECUTOR_WAITING_MAX;
 }
 
@@ -253,6 +267,7 @@ static executor_run *run_new(cnk_executor *e, cnk_execution *x) {
                           .memory_max = x->for_view ? option : e->rt->budget.statement_bytes,
                           .batches_max = option,
                           .reservation.pool = &e->rt->budget.sql,
+                          .reservation.holder = x->for_view ? CNK_HOLDER_ANYBODY : cnk_holder_of(&x->caller->context),
                           .begun_ns = cnk_executor_now_ns(e),
                           .mutex = PTHREAD_MUTEX_INITIALIZER};
     run->timed_since_ns = run->begun_ns;

@@ -77,7 +77,8 @@ typedef struct cnk_executor { /* shard 0's thread, except for atomic members */
     cnk_wal_gauge producers;
     uint64_t busy_until_ns;
     atomic_uint rest_ratio; /* a query thread rests so many times as long as it works */
-    _Atomic uint64_t memory_bytes, scratch_bytes, scratch_number, scratch_written, records;
+    _Atomic uint64_t memory_bytes, scratch_number, scratch_written, records;
+    cnk_holdings scratch_bytes;
     cnk_counter outcomes[CNK_EXECUTOR_OUTCOMES];
     cnk_latency latency;
 } cnk_executor;

@@ -25,7 +25,7 @@ void cnk_executor_metrics_put(const cnk_executor *e, cnk_writer *w) {
     cnk_prometheus_one(w, "chronik_sql_memory_bytes", "gauge", "Memory of the running statements.",
                        atomic_load(&e->memory_bytes));
     cnk_prometheus_one(w, "chronik_sql_scratch_bytes", "gauge", "Disk space of SQL's scratch files.",
-                       atomic_load(&e->scratch_bytes));
+                       atomic_load(&e->scratch_bytes.all));
     cnk_prometheus_one(w, "chronik_sql_scratch_written_bytes_total", "counter", "Bytes written to SQL's scratch files.",
                        atomic_load(&e->scratch_written));
 }

@@ -131,7 +131,8 @@ int cnk_executor_run_reserve_response(executor_run *run, uint64_t bytes, chronik
     if (bytes <= run->response_bytes) return 0;
 
     bytes += -bytes % RESPONSE_STEP_BYTES;
-    if (!resize(run, run->memory_bytes + bytes)) return cnk_error(err, CHRONIK_EBUSY, 0, CNK_BUDGET_BUSY);
+    if (!resize(run, run->memory_bytes + bytes))
+        return cnk_error(err, CHRONIK_EBUSY, 0, "%s", cnk_budget_why_busy(&run->reservation));
     run->response_bytes = bytes;
     return 0;
 }

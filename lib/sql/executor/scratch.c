@@ -19,6 +19,7 @@ enum {
 
 typedef struct scratch_file {
     chronik_file *file;
+    cnk_holder holder;
     uint64_t bytes;
     char path[PATH_BYTES];
 } scratch_file;
@@ -65,6 +66,7 @@ int cnk_executor_scratch_open(void *run, chronik_error *err, void **ret_file) {
         cnk_free(f);
         return rc;
     }
+    f->holder = r->reservation.holder;
     r->scratch_files++;
     *ret_file = f;
     return 0;
@@ -80,8 +82,12 @@ static int grow(cnk_executor *e, scratch_file *f, uint64_t end, chronik_error *e
         return cnk_error(err, CHRONIK_ENOSPC, 0,
                          "the statement needs scratch files, but less than a tenth of the disk is free: "
                          "narrow it, or free some space");
-    if (atomic_fetch_add(&e->scratch_bytes, more) + more > e->scratch_max) {
-        atomic_fetch_sub(&e->scratch_bytes, more);
+    if (cnk_holdings_exceed(&e->scratch_bytes, f->holder, more, e->scratch_max))
+        return cnk_error(err, CHRONIK_ENOSPC, 0, CNK_SHARE_USED_UP("sql.scratch.bytes") "; narrow the statement");
+
+    cnk_holdings_add(&e->scratch_bytes, f->holder, (int64_t)more);
+    if (e->scratch_bytes.all > e->scratch_max) {
+        cnk_holdings_add(&e->scratch_bytes, f->holder, -(int64_t)more);
         return cnk_error(err, CHRONIK_ENOSPC, 0,
                          "scratch files would exceed %" PRIu64 " MiB: narrow the statement, or raise sql.scratch.bytes",
                          e->scratch_max >> 20);
@@ -121,8 +127,9 @@ void cnk_executor_scratch_close(void *run, void *file) {
 }
 
 int cnk_executor_kept_write(cnk_execution *x, void **file, uint64_t at, const void *p, size_t len, chronik_error *err) {
-    const cnk_executor *e = x->run->executor;
-    if (atomic_load(&e->scratch_bytes) + len > e->scratch_max / 2)
+    cnk_executor *e = x->run->executor;
+    if (e->scratch_bytes.all + len > e->scratch_max / 2 ||
+        cnk_holdings_exceed(&e->scratch_bytes, x->run->reservation.holder, len, e->scratch_max / 2))
         return cnk_error(err, CHRONIK_ENOSPC, 0, "half of sql.scratch.bytes is in use");
     if (!*file) {
         const int rc = cnk_executor_scratch_open(x->run, err, file);
@@ -137,6 +144,6 @@ void cnk_executor_kept_close(cnk_executor *e, void *file) {
     scratch_file *f = file;
     io->disk_ops->close(io->disk, f->file);
     (void)io->disk_ops->unlink(io->disk, f->path, NULL); /* else the next start does */
-    atomic_fetch_sub(&e->scratch_bytes, f->bytes);
+    cnk_holdings_add(&e->scratch_bytes, f->holder, -(int64_t)f->bytes);
     cnk_free(f);
 }

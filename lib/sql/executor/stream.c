@@ -4,6 +4,7 @@
  * appends to the file, and a job reads it. When the door has taken everything, the file is used again from its start. */
 #include "sql/executor/stream.h"
 
+#include "broker/core/broker.h"
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
@@ -18,6 +19,7 @@ enum {
 typedef struct executor_spool {
     cnk_executor *executor;
     cnk_executor_stream *stream;
+    cnk_holder holder;
     cnk_list link;
     chronik_timer *timer;
     cnk_writer block;           /* the next one for the door; empty: none. It is the job's while that runs */
@@ -123,9 +125,18 @@ static void offer_accept(block_offer *offer) {
     cnk_executor_call_done(&offer->call);
 }
 
+static bool may_open_file(const executor_spool *s) {
+    size_t own = 0;
+    CNK_LIST_EACH (l, &s->executor->streams) {
+        const executor_spool *other = CNK_CONTAINER(l, executor_spool, link);
+        own += other->counts_file && other->holder == s->holder;
+    }
+    return cnk_holder_may_take(s->holder, own, s->executor->stream_files, 1, FILES_MAX);
+}
+
 static bool file_has_room(const executor_spool *s, size_t len) {
     const cnk_executor *e = s->executor;
-    return (s->counts_file || e->stream_files < FILES_MAX) && s->write_at + len <= e->scratch_max / FILE_SHARE;
+    return (s->counts_file || may_open_file(s)) && s->write_at + len <= e->scratch_max / FILE_SHARE;
 }
 
 static void offer_begin(executor_call *call) {
@@ -255,6 +266,7 @@ int cnk_executor_stream_begin(cnk_executor *e, cnk_executor_stream *stream) {
     }
     s->executor = e;
     s->stream = stream;
+    s->holder = cnk_holder_of(&stream->x.caller->context);
     s->err = s->disk.err = (chronik_error)CHRONIK_ERROR_INIT;
     s->is_executing = s->is_wanted = true;
     cnk_list_init(&s->link);

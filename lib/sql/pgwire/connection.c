@@ -8,7 +8,8 @@
 #include "sql/pgwire/session.h"
 
 enum {
-    STRANGERS_MAX = 128, /* one more closes the oldest */
+    STRANGERS_MAX = 128,                   /* one more closes the oldest */
+    SPARES_MAX = TRANSPORT_SPARES_MAX / 2, /* the others stay for Kafka's port */
     RECEIVE_BYTES = 16 << 10,
     UNSENT_BYTES_MAX = 64 << 10
 };
@@ -35,8 +36,11 @@ static void close_now(pgwire_connection *c) {
         c->socket.io->net_ops->close(c->socket.io->net, c->socket.fd);
     cnk_writer_free(&c->in);
     cnk_writer_free(&c->out);
+    if (c->is_spare)
+        cnk_transport_spare_leave(transport);
+    else
+        cnk_transport_conn_leave(transport);
     cnk_free(c);
-    cnk_transport_conn_leave(transport);
 }
 
 /* ---- bytes ---------------------------------------------------------------------------------------------------------- */
@@ -226,12 +230,13 @@ static void on_accept(void *arg, int fd, const chronik_address *peer) {
     if (port->stranger_count == STRANGERS_MAX)
         close_because(CNK_CONTAINER(port->strangers.next, pgwire_connection, link), "53300", "too many logins at once");
     pgwire_connection *c = cnk_calloc(1, sizeof *c);
-    if (!c || !cnk_transport_conn_enter(port->rest->transport)) {
+    const bool is_spare = c && !cnk_transport_conn_enter(port->rest->transport);
+    if (!c || (is_spare && !cnk_transport_spare_enter(port->rest->transport, SPARES_MAX))) {
         cnk_free(c);
         net->io->net_ops->close(net->io->net, fd);
         return;
     }
-    *c = (pgwire_connection){.port = port, .peer = *peer, .socket = {.fd = fd}, .resume = pump};
+    *c = (pgwire_connection){.port = port, .peer = *peer, .socket = {.fd = fd}, .resume = pump, .is_spare = is_spare};
     c->active_ns = cnk_pgwire_now_ns(c);
     cnk_writer_growing(&c->in, 0);
     cnk_writer_growing(&c->out, 0);

@@ -10,6 +10,7 @@
 
 #include "broker/auth/users.h"
 #include "node/api/access.h"
+#include "node/api/share.h"
 #include "node/transport/listener_security.h"
 #include "platform/base/ascii.h"
 #include "platform/base/base64.h"
@@ -78,11 +79,31 @@ static void refuse(pgwire_connection *c, const char *state, const char *why) {
 
 /* ---- the verdict ---------------------------------------------------------------------------------------------------- */
 
+/* Returns why the client gets no session, or NULL. */
+static const char *why_full(const pgwire_connection *c) {
+    if (c->is_spare && c->holder != CNK_HOLDER_ADMIN)
+        return "this node has too many connections. Close some, or raise max.connections and the limit of open files";
+
+    const uint64_t limit = (uint64_t)cnk_conf_int(cnk_pgwire_runtime(c)->conf, CNK_CONF_SQL_CONNECTIONS);
+    const uint64_t used = cnk_pgwire_counts(c)->sessions;
+    uint64_t own = 0;
+    CNK_LIST_EACH (l, &c->port->sessions) own += CNK_CONTAINER(l, pgwire_connection, link)->holder == c->holder;
+
+    const cnk_transport *transport = c->port->rest->transport;
+    if (cnk_holder_exceeds(c->holder, own, transport->connections - 1, 1, transport->connections_max))
+        return CNK_SHARE_USED_UP("max.connections") "; close some sessions";
+    if (cnk_holder_may_take(c->holder, own, used, 1, limit)) return NULL;
+    if (used < limit) return CNK_SHARE_USED_UP("sql.max.connections") "; close some sessions";
+    return "this node has too many sessions. Close some, or raise sql.max.connections";
+}
+
 static void begin_session(pgwire_connection *c) {
     const cnk_runtime *rt = cnk_pgwire_runtime(c);
     transport_sql *counts = cnk_pgwire_counts(c);
-    if (counts->sessions >= (size_t)cnk_conf_int(rt->conf, CNK_CONF_SQL_CONNECTIONS)) {
-        refuse(c, "53300", "this node has too many sessions. Close some, or raise sql.max.connections");
+    c->holder = cnk_api_holder(&c->login.request);
+    const char *why = why_full(c);
+    if (why) {
+        refuse(c, "53300", why);
         return;
     }
     cnk_list_remove(&c->link);

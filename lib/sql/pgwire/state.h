@@ -70,6 +70,8 @@ typedef struct pgwire_connection {
 
     pgwire_login login;
     bool is_session;
+    bool is_spare;            /* beyond max.connections */
+    cnk_holder holder;        /* of a session */
     uint32_t process, secret; /* for a cancel */
     char database[PGWIRE_NAME_BYTES];
 
