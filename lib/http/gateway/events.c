@@ -213,9 +213,9 @@ bool cnk_gateway_events_are_wanted(const cnk_http_request *r) {
 }
 
 int cnk_gateway_events_put_off(cnk_http_request *r, int status) {
-    if (status != 503 || !cnk_gateway_events_are_wanted(r)) return status;
+    if ((status != 503 && status != 429) || !cnk_gateway_events_are_wanted(r)) return status;
     r->type = MEDIA_TYPE;
     r->body->len = 0;
-    put_error(r->body, status, "the node is not ready, it stops, or it is busy; try again, or ask another node");
+    put_error(r->body, 503, "the node is not ready, it stops, or it is busy; try again, or ask another node");
     return 200;
 }

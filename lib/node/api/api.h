@@ -35,7 +35,8 @@ typedef struct cnk_api {
     struct cnk_api_call *nodes_call; /* it has asked for that change; NULL: its client has gone */
 
     /* Any shard uses these. */
-    _Atomic uint64_t append_bytes;        /* of the calls that append */
+    cnk_holdings waiting;                 /* share.c's */
+    cnk_holdings append_bytes;            /* of the calls that append */
     _Atomic uint64_t bulk_quiet_until_ns; /* the log has just named a refused item of _bulk */
     _Atomic uint64_t no_schemas_until_ns; /* the metadata's leader has just said that there is no _schemas */
 } cnk_api;

@@ -48,6 +48,7 @@ cnk_api_call *cnk_api_call_new(cnk_http_request *r, const cnk_api_match *match) 
 
     cnk_api_caller_init(&call->caller, r);
     call->caller.peer = *r->peer; /* the audit log also names the host of the admin key */
+    call->reservation.holder = cnk_holder_of(&call->caller.context);
     call->author = r->principal ? call->caller.principal : cnk_api_author(r);
 
     cnk_arena_init(&call->arena, ARENA_CHUNK_BYTES, CNK_API_ARENA_BYTES_MAX);
@@ -89,7 +90,7 @@ static void begin(cnk_service_task *task) {
  * seems too large for the pool runs alone and is not refused. */
 static uint64_t body_need(const cnk_api_call *call) {
     const cnk_text body = call->content;
-    const uint64_t limit = call->reservation.pool->limit;
+    const uint64_t limit = cnk_reservation_max(&call->reservation);
     if (body.len < LARGE_BODY_BYTES || call->handler->reserves || !call->reservation.pool->is_strict) return 0;
 
     uint64_t values = 0;
@@ -125,7 +126,7 @@ static void on_reserved(cnk_reservation *reservation, int error) {
     else if (error == CHRONIK_ENOMEM)
         cnk_api_refuse(call, 503, NO_MEMORY);
     else if (error)
-        cnk_api_refuse(call, 429, CNK_BUDGET_BUSY);
+        cnk_api_refuse(call, 429, "%s", cnk_budget_why_busy(reservation));
     else
         call->reserved(&call->task);
 }
@@ -140,7 +141,7 @@ void cnk_api_reserve(cnk_api_call *call, uint64_t bytes, cnk_service_step *next)
         cnk_api_refuse(call, 413,
                        "the request needs %" PRIu64 " MiB of memory, and the node has %" PRIu64
                        " MiB for requests; send fewer records at once, or " CNK_BUDGET_REMEDY,
-                       (bytes >> 20) + 1, r->pool->limit >> 20);
+                       (bytes >> 20) + 1, cnk_reservation_max(r) >> 20);
     else if (rc != CHRONIK_EAGAIN)
         on_reserved(r, rc);
 }
@@ -334,6 +335,7 @@ static void call_free(cnk_service_task *task) {
     if (call->event) chronik_event_free(call->event);
     if (call->match->flags & CNK_API_COUNTED) call->rest->admin_count--;
 
+    cnk_api_share_end(&call->share, call->request);
     cnk_api_missing_free(&call->missing);
     cnk_writer_free(&call->body);
     cnk_arena_free(&call->arena);

@@ -10,6 +10,7 @@
 #include "broker/service/task.h"
 #include "node/api/missing.h"
 #include "node/api/route.h"
+#include "node/api/share.h"
 #include "platform/base/json.h"
 
 enum { CNK_API_ARENA_BYTES_MAX = 128 << 20 };
@@ -50,6 +51,7 @@ struct cnk_api_call {
     cnk_writer body;  /* of the answer */
     uint32_t retry_s; /* the answer's Retry-After; 0: one second with 429 and 503, otherwise none */
     cnk_reservation reservation;
+    api_share share;
     const cnk_json_value *asked; /* the body, if the row has a `body_type` */
     api_missing missing;         /* what an incomplete response lacks; only with `run` */
     chronik_event *event;        /* events.c's */

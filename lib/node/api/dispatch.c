@@ -87,7 +87,7 @@ static int admit(cnk_http_request *r, const cnk_api_match *m) {
     if ((status == 401 || status == 403) && audits_refusals(area_of(r, m))) cnk_api_audit_request(r, "refused");
     if (status != 200) return cnk_http_refuse(r, status, why);
 
-    if (m->flags & CNK_API_COUNTED && cnk_api_of(r)->admin_count >= CNK_API_WAITING_MAX)
+    if (m->flags & CNK_API_COUNTED && cnk_api_are_too_many(r, cnk_api_of(r)->admin_count))
         return cnk_http_refuse(r, 429, CNK_API_TOO_MANY);
     if (m->is_other_method) {
         cnk_api_route_allow(r, m);
@@ -124,7 +124,11 @@ static int finish(cnk_http_request *r, const cnk_api_match *m, int status) {
 
 /* ---- before the body ------------------------------------------------------------------------------------------------ */
 
-static int check_head(cnk_http_request *r, const cnk_api_dispatch *d) {
+static bool is_open_probe(const cnk_api_match *m) {
+    return m->flags & CNK_API_PROBE && m->route->access == API_AREA_OPEN;
+}
+
+static int check_head(cnk_http_request *r, cnk_api_dispatch *d) {
     r->principal = d->login.principal[0] ? d->login.principal : NULL;
     r->login_refused = d->login.refused;
 
@@ -132,6 +136,11 @@ static int check_head(cnk_http_request *r, const cnk_api_dispatch *d) {
         r->headers = "Retry-After: 1\r\n";
         return cnk_http_refuse(r, 503, r->login_refused);
     }
+
+    const bool may_wait = !(d->match.flags & CNK_API_ANY_SHARD);
+    const int refused = is_open_probe(&d->match) ? 0 : cnk_api_share_begin(&d->share, r, may_wait);
+    if (refused) return refused;
+
     if (cnk_api_input_asks_for_dry_run(r)) return cnk_http_refuse(r, 400, NO_DRY_RUN);
     if (d->match.flags & CNK_API_ANY_SHARD) return admit(r, &d->match);
 
@@ -147,10 +156,9 @@ static void on_login_cancel(void *login) { cnk_api_login_cancel(login); }
 /* A login belongs to its request, since a proxy sends many users' requests through one connection. */
 int cnk_api_dispatch_head(void *arg, cnk_http_request *r) {
     cnk_api_dispatch *d = cnk_http_state(r->waiter);
-    const bool is_open_probe = d->match.flags & CNK_API_PROBE && d->match.route->access == API_AREA_OPEN;
     (void)arg;
 
-    if (!is_open_probe && !d->login_begun) {
+    if (!is_open_probe(&d->match) && !d->login_begun) {
         d->login_begun = true;
         d->login.done = on_login;
         r->takes_cookie = !(d->match.flags & CNK_API_ANY_SHARD);
@@ -239,6 +247,10 @@ static int run_call(cnk_http_request *r, const cnk_api_match *m) {
     cnk_api_call *call = cnk_api_call_new(r, m);
     if (!call) return cnk_http_refuse(r, 503, "the node is out of memory; try again");
 
+    cnk_api_dispatch *d = cnk_http_state(r->waiter);
+    call->share = d->share;
+    d->share = (api_share){0};
+
     const int status = enforce(r, m, &call->caller, &call->arena, &call->arguments);
     if (status == 200) return cnk_api_call_start(call);
 
@@ -278,8 +290,10 @@ int cnk_api_dispatch_request(void *arg, cnk_http_request *r) {
 /* Requests that are counted under a label get no span. */
 void cnk_api_dispatch_ended(void *arg, const cnk_http_request *r, int status, uint64_t begun_ns) {
     const cnk_runtime *rt = cnk_api_of(r)->rt;
-    const cnk_api_dispatch *d = cnk_http_state(r->waiter);
+    cnk_api_dispatch *d = cnk_http_state(r->waiter);
     (void)arg;
+
+    cnk_api_share_end(&d->share, r);
     if (!rt->tracer || !r->route || r->route[0] != '/' || d->match.flags & CNK_API_PROBE) return;
 
     cnk_text header = {NULL, 0};

@@ -8,10 +8,12 @@
 
 #include "node/api/login.h"
 #include "node/api/route.h"
+#include "node/api/share.h"
 
 typedef struct cnk_api_dispatch { /* a request's cnk_http_state */
     cnk_api_match match;
     api_login login;
+    api_share share; /* a call takes it over, since its work may outlast the client */
     bool login_begun;
 } cnk_api_dispatch;
 
@@ -28,7 +30,7 @@ unsigned cnk_api_dispatch_classify(void *arg, const cnk_http_request *request);
 int cnk_api_dispatch_head(void *arg, cnk_http_request *request);
 /* Enforces the row, and runs its handler. */
 int cnk_api_dispatch_request(void *arg, cnk_http_request *request);
-/* Writes the request's span. */
+/* Ends the request's share, and writes its span. */
 void cnk_api_dispatch_ended(void *arg, const cnk_http_request *request, int status, uint64_t begun_ns);
 /* Returns 200 if the request's row admits it now, or the status of the refusal. A request that lasts asks again. */
 int cnk_api_admission(const cnk_http_request *request, const char **ret_why);

@@ -28,6 +28,7 @@
 #include "search/query/records.h"
 #include "search/query/reserve.h"
 #include "search/query/scatter.h"
+#include "search/query/turns.h"
 
 enum { RESERVE_WAIT_MS_MIN = 10000, INHERITED_BYTES_MIN = 256 << 10 };
 
@@ -63,11 +64,7 @@ static void reserve(query_search *s) {
 }
 
 static void begin_next(cnk_query_service *all) {
-    while (all->running_count < SEARCHES_RUNNING_MAX && !cnk_list_empty(&all->waiting)) {
-        query_search *s = CNK_CONTAINER(cnk_list_pop_front(&all->waiting), query_search, link);
-        cnk_list_push_back(&all->running, &s->link);
-        all->waiting_count--;
-        all->running_count++;
+    for (query_search *s; (s = cnk_query_turn_next(all)) != NULL;) {
         cnk_http_on_cancel(s->waiter, on_cancel_running, s);
         reserve(s);
     }
@@ -152,7 +149,8 @@ static void answered(chronik_job *job) {
                                 "the search needs more memory than the node has for requests: ask for fewer hits or "
                                 "buckets, or " CNK_BUDGET_REMEDY);
         else if (s->error == CHRONIK_EBUSY)
-            cnk_query_error_put_as(&s->answer, s->status = 429, "es_rejected_execution_exception", CNK_BUDGET_BUSY);
+            cnk_query_error_put_as(&s->answer, s->status = 429, "es_rejected_execution_exception",
+                                   cnk_budget_why_busy(&s->memory.reservation));
         else
             cnk_query_error_put(&s->answer, s->status = 503, chronik_strerror(s->error));
     }
@@ -312,7 +310,8 @@ int cnk_elastic_search(cnk_http_request *r) {
     chronik_error err = CHRONIK_ERROR_INIT;
 
     if (strlen(name.p) != name.len) return cnk_http_refuse(r, 400, "the name of an index has no NUL byte");
-    if (cnk_api_of(r)->searches->waiting_count >= CNK_API_WAITING_MAX) return cnk_http_refuse(r, 429, CNK_API_TOO_MANY);
+    if (cnk_api_are_too_many(r, cnk_api_of(r)->searches->waiting_count))
+        return cnk_http_refuse(r, 429, CNK_API_TOO_MANY);
 
     r->only_reads = true;
     if (kind == SEARCH_MANY) return many_begin(r, name.p);

@@ -8,6 +8,7 @@
  *
  * Owner: shard 0's thread. During an execution the query thread reads `request` and `table`, and owns `answer` and `body`.
  * A call outlives its client, so it borrows nothing from it. */
+#include "node/api/share.h"
 #include "sql/routes/routes.h"
 
 #include <stdio.h>
@@ -258,7 +259,7 @@ static void run_command(chronik_post *post) {
 /* Returns the status. A client that may only read must not change a view. */
 static int admit_command(const sql_call *c, const cnk_http_request *r) {
     const char *why;
-    if (c->rest->admin_count >= CNK_API_WAITING_MAX) return refuse(r->body, 429, "TooManyRequests", CNK_API_TOO_MANY);
+    if (cnk_api_are_too_many(r, c->rest->admin_count)) return refuse(r->body, 429, "TooManyRequests", CNK_API_TOO_MANY);
     if (c->command.command.verb == CNK_SQL_SHOW_VIEWS) return 200;
     const int status = cnk_api_admit(r, API_AREA_ADMIN_CHANGE, &why);
     if (status != 200 || !r->principal) cnk_api_audit_request(r, status == 200 ? "changed" : "refused");
