@@ -64,9 +64,10 @@ static int check_rights(cnk_admin *admin, const cnk_restore_topic *op) {
     const cnk_text cluster = cnk_text_of(CNK_CLUSTER_NAME);
     cnk_admin_item *item = admin->items;
     admin->undo.of_anybody = cnk_shard_may_use(op->context, CNK_RIGHT_ALTER, CNK_RESOURCE_CLUSTER, cluster);
-    if (!admin->undo.of_anybody && !cnk_shard_may_use(op->context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cluster) &&
-        !may(op->context, CNK_RIGHT_CREATE, item->name))
+    if (!admin->undo.of_anybody && !cnk_shard_may_create_topic(op->context, item->name)) {
+        cnk_shard_audit_refusal(op->context, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, item->name);
         return refuse_stranger(item);
+    }
     if (op->replace && !may(op->context, CNK_RIGHT_DELETE, item->name))
         return cnk_admin_refuse(item, CHRONIK_ETOPICAUTH, "Replacing a topic needs DELETE on it.");
     if (op->setting_count > 0 && !may(op->context, CNK_RIGHT_ALTER_CONFIGS, item->name))

@@ -54,10 +54,12 @@ int32_t cnk_kafka_cluster_operations(const cnk_kafka_request *r) {
     return cnk_kafka_operations(r, CNK_RESOURCE_CLUSTER, name, CNK_KAFKA_CLUSTER_OPERATIONS);
 }
 
-/* Any topic, or this one. */
 bool cnk_kafka_may_create(const cnk_kafka_request *r, cnk_kafka_string topic) {
-    return cnk_kafka_may_see(r, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, CNK_KAFKA_STRING(CNK_CLUSTER_NAME)) ||
-           cnk_kafka_may(r, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, topic);
+    const cnk_text name = {topic.data, (size_t)topic.len};
+    if (cnk_shard_may_create_topic(&r->context, name)) return true;
+
+    cnk_shard_audit_refusal(&r->context, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, name);
+    return false;
 }
 
 int16_t cnk_kafka_missing(const cnk_view *view, cnk_text name, const cnk_uuid *id) {

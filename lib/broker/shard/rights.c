@@ -58,6 +58,11 @@ bool cnk_shard_may_use_any(const cnk_context *context, cnk_right right, cnk_reso
     return cnk_meta_acls_ask_any(cnk_shard_image(context->asker->shard)->acls, &who);
 }
 
+bool cnk_shard_may_create_topic(const cnk_context *context, cnk_text name) {
+    return cnk_shard_may_use(context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME)) ||
+           cnk_shard_may_use(context, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, name);
+}
+
 static bool may_topic(cnk_asker *asker, cnk_right right, const cnk_meta_topic *topic) {
     const uint64_t version = cnk_shard_image(asker->shard)->version;
     const size_t at = (uintptr_t)topic / sizeof *topic % CNK_ASKER_TOPICS;

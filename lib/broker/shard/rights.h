@@ -78,6 +78,8 @@ int cnk_shard_may(const cnk_context *context, cnk_right right, const cnk_meta_to
 bool cnk_shard_may_use(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);
 /* Returns whether the caller has the right to at least one resource of the kind. */
 bool cnk_shard_may_use_any(const cnk_context *context, cnk_right right, cnk_resource resource);
+/* Returns whether the caller has CREATE on the cluster, or on a topic of this name. */
+bool cnk_shard_may_create_topic(const cnk_context *context, cnk_text name);
 /* Writes to the audit log that the caller was refused this right. */
 void cnk_shard_audit_refusal(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);
 /* Writes a login to the audit log, or without `done` a refused one. */

@@ -72,7 +72,7 @@ static bool may(client_worker *w, cnk_right right, cnk_resource resource, const 
 
 static bool may_create(client_worker *w, const char *topic) {
     return cnk_meta_topic_any(cnk_shard_image(w->shard->broker), topic, strlen(topic)) ||
-           cnk_shard_may_use(&w->context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME)) ||
+           cnk_shard_may_create_topic(&w->context, cnk_text_of(topic)) ||
            may(w, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, topic);
 }
 

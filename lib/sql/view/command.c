@@ -83,8 +83,7 @@ static int check(view_command *c, chronik_error *err) {
     const cnk_meta_topic *view = view_of(c);
     const view_verb *verb = verb_of(command, view != NULL);
     const bool creates = verb == &verbs[CNK_SQL_CREATE_VIEW];
-    if (!(creates &&
-          cnk_shard_may_use(&caller->context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME))) &&
+    if (!(creates && cnk_shard_may_create_topic(&caller->context, command->name)) &&
         !cnk_runtime_caller_may(caller, verb->right, CNK_RESOURCE_TOPIC, c->name, why))
         return cnk_error(err, CHRONIK_ETOPICAUTH, 0, "%s", why);
     if (creates) return view ? cnk_error(err, CHRONIK_ETOPICEXISTS, 0, "the view '%s' already exists", c->name) : 0;
