@@ -119,3 +119,8 @@ def test_a_backup_is_awaited_after_the_clock_has_gone_back(d):
         s.produce(via='http', count=3000)
         s.back_up()
         s.recover()
+
+
+def test_a_refused_write_creates_no_topic(d):
+    with Session(d) as s:
+        s.produce(via='http', flaw='partition')

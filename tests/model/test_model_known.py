@@ -16,11 +16,6 @@ def known(bug, symptom):
     pytest.xfail(KNOWN[bug])
 
 
-def test_a_refused_write_creates_no_topic(d):
-    with Session(d) as s, known('refused-write', 'the topics differ'):
-        s.produce(via='http', flaw='partition')
-
-
 def test_a_plus_in_a_path_is_a_plus(d):
     with Session(d) as s:
         s.create()

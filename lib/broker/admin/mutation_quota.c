@@ -31,6 +31,8 @@ int cnk_admin_mutate(cnk_admin *admin, cnk_admin_item *item, int32_t partitions)
         item->constant_text = "The throttling quota has been exceeded.";
         return cnk_admin_refuse(item, CHRONIK_EBUSY, "%s", item->constant_text);
     }
+    if (admin->validate_only && admin->automatic) return 0; /* the creation that follows is charged */
+
     const uint64_t ns = cnk_shard_throttle_ns(first, CNK_QUOTA_MUTATIONS, a->user, a->client, (uint64_t)partitions);
     if (a->lenient) a->throttle_ns = ns;
     return 0;

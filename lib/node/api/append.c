@@ -1,7 +1,7 @@
 /* See append.h.
  *
  *     find the topic ─► check and place the records ─► a round: the next batch of each partition ─► … ─► the next step
- *        └─ make it ─┘
+ *        └─ check the records against the defaults, and create it
  *
  * Each round derives its own key from the idempotency key. A partition that knows the key tells how many records it has
  * stored, and the batch takes that border. So a repeated request stores only the missing records, whatever their sizes are
@@ -12,11 +12,14 @@
 #include <stdio.h>
 
 #include "broker/core/broker.h"
+#include "broker/shard/publish.h"
 #include "node/api/recall.h"
 #include "node/api/record_json.h"
 #include "node/client/call_keyed.h"
 #include "node/client/client.h"
+#include "platform/base/assert.h"
 #include "platform/codec/codec.h"
+#include "replication/meta/features.h"
 #include "search/elastic/write.h"
 #include "storage/record/key_hash.h"
 
@@ -29,6 +32,7 @@ enum {
 };
 #define NO_RECORD CNK_API_NO_RECORD
 #define NO_MEMORY "the node is out of memory; try again"
+#define INTERNAL_TOPIC "only the broker writes to this topic"
 #define OTHER_REQUEST "this idempotency key has stored another number of records. Give each new request a new key"
 #define OTHER_OR_MOVED                                                                                                 \
     "this idempotency key has stored other records. A new request needs a new key. If this is a repeat, a new key "    \
@@ -75,6 +79,11 @@ static void send_round(cnk_service_task *task);
 static uint64_t now_ns(const cnk_api_call *call) {
     const chronik_loop *loop = cnk_shard_loop(call->task.shard);
     return loop->ops->now_ns(loop->self);
+}
+
+static int64_t wall_ms(const cnk_api_call *call) {
+    const chronik_loop *loop = cnk_shard_loop(call->task.shard);
+    return loop->ops->wall_ms(loop->self);
 }
 
 /* Returns 0 if no further operation may begin. */
@@ -386,7 +395,7 @@ static int check_record(cnk_api_call *call, const cnk_meta_topic *topic, const c
                         const char **ret_why) {
     const cnk_topic_settings *s = &topic->settings;
     const size_t bytes = CNK_BATCH_HEADER_BYTES + cnk_api_record_bytes(&r->spec);
-    const int64_t ahead_ms = r->spec.timestamp - now_ms;
+    const int64_t ahead_ms = r->spec.timestamp < 0 ? 0 : r->spec.timestamp - now_ms;
     if (r->partition >= topic->partition_count) {
         *ret_why = sentence(call, "the topic has no partition %d; its last is %d", (int)r->partition,
                             (int)topic->partition_count - 1);
@@ -434,11 +443,9 @@ static int add_to_lane(cnk_api_call *call, lane *l, int32_t partition, uint32_t 
 }
 
 /* Puts each record into a batch of `all[its partition]`, or lists it as refused. `*end` is the end of the outcomes. */
-static int sort(cnk_api_call *call, const cnk_meta_topic *topic, lane *all, cnk_api_outcome ***end,
+static int sort(cnk_api_call *call, const cnk_meta_topic *topic, int64_t now_ms, lane *all, cnk_api_outcome ***end,
                 const char **ret_why) {
     cnk_api_append *a = call->append;
-    const chronik_loop *loop = cnk_shard_loop(call->task.shard);
-    const int64_t now_ms = loop->ops->wall_ms(loop->self);
     const uint64_t turn = a->run->key ? a->run->key : atomic_fetch_add(&call->rt->client->keyless, 1);
     const size_t limit = topic->settings.max_message_bytes;
     for (uint32_t i = 0; i < a->count; i++) {
@@ -465,13 +472,13 @@ static int sort(cnk_api_call *call, const cnk_meta_topic *topic, lane *all, cnk_
     return 0;
 }
 
-static int place(cnk_api_call *call, const cnk_meta_topic *topic, const char **ret_why) {
+static int place(cnk_api_call *call, const cnk_meta_topic *topic, int64_t now_ms, const char **ret_why) {
     append_run *run = call->append->run;
     cnk_api_outcome **end = &call->append->outcomes;
     const size_t partitions = (size_t)topic->partition_count;
     lane *all = cnk_calloc(partitions, sizeof *all);
     size_t used = 0;
-    int rc = all ? sort(call, topic, all, &end, ret_why) : CHRONIK_ENOMEM;
+    int rc = all ? sort(call, topic, now_ms, all, &end, ret_why) : CHRONIK_ENOMEM;
     for (size_t p = 0; !rc && p < partitions; p++) {
         for (batch *b = all[p].due; b; b = b->later) {
             *end = &b->outcome;
@@ -561,7 +568,7 @@ static void begin_writing(cnk_api_call *call, const cnk_meta_topic *topic) {
     append_run *run = a->run;
     run->key_partitions = (uint32_t)cnk_elastic_key_partitions(topic);
     run->misfit_why = a->misfit;
-    run->misfit = a->misfit ? CHRONIK_EPROTO : place(call, topic, &run->misfit_why);
+    run->misfit = a->misfit ? CHRONIK_EPROTO : place(call, topic, wall_ms(call), &run->misfit_why);
     if (run->key) make_tag(a, topic);
     const bool may_have_moved = a->key_schema_id && run->is_spread && topic->partition_count > 1;
     if (run->key && run->misfit != CHRONIK_ENOMEM && (run->misfit || may_have_moved)) {
@@ -580,6 +587,52 @@ static void begin_writing(cnk_api_call *call, const cnk_meta_topic *topic) {
 
 /* ---- the topic ------------------------------------------------------------------------------------------------------ */
 
+cnk_meta_topic cnk_api_planned_topic(const cnk_api_call *call, const char *name) {
+    const cnk_shard *shard = call->task.shard;
+    cnk_meta_topic topic = {.name = name,
+                            .name_len = (uint16_t)strlen(name),
+                            .internal = cnk_coord_topic_is_internal(name, strlen(name)),
+                            .expires = true,
+                            .partition_count = 1};
+    cnk_meta_topic_resolve(&topic, cnk_shard_image(shard), cnk_publisher_meta_options(shard->broker->publisher));
+    return topic;
+}
+
+/* Returns whether the append would send a batch to this topic. */
+static bool takes_records(cnk_api_call *call, const cnk_meta_topic *topic, int64_t now_ms) {
+    const cnk_api_append *a = call->append;
+    const char *why;
+    for (size_t i = 0; i < a->count; i++) {
+        const bool fits = check_record(call, topic, &a->records[i], now_ms, &why) == 0;
+        if (fits && a->each_alone) return true;
+        if (!fits && !a->each_alone) return false;
+    }
+    return !a->each_alone;
+}
+
+static void create(cnk_api_call *call, bool validate_only);
+
+/* The leader of the metadata would create the topic with so many partitions. With 0, the topic exists. */
+static void on_validated(cnk_api_call *call, int32_t partitions) {
+    const cnk_api_append *a = call->append;
+    const int64_t now_ms = wall_ms(call);
+    cnk_meta_topic planned = cnk_api_planned_topic(call, a->topic);
+    planned.partition_count = partitions;
+    if (partitions == 0 || (!a->dry_run && takes_records(call, &planned, now_ms))) {
+        create(call, false);
+        return;
+    }
+
+    const char *why = NULL;
+    a->run->key_partitions = (uint32_t)partitions;
+    const int rc = place(call, &planned, now_ms, &why);
+    CNK_ASSERT(rc != 0 || a->dry_run || a->run->lane_count == 0);
+    if (rc)
+        fail(call, rc, why);
+    else
+        finish(call, a->run->next);
+}
+
 static void on_created(cnk_service_task *task) {
     cnk_api_call *call = cnk_api_call_of(task);
     append_run *run = call->append->run;
@@ -587,6 +640,8 @@ static void on_created(cnk_service_task *task) {
         cnk_service_sleep(task, LEADER_PAUSE_MS, find_topic);
     } else if (task->error) {
         fail(call, task->error, task->text && task->text[0] ? task->text : chronik_strerror(task->error));
+    } else if (run->create.validate_only) {
+        on_validated(call, run->topic.partitions_made);
     } else {
         run->asked = true;
         if (run->topic.partitions_made > 0) cnk_api_audit_change(call, "CreateTopics", "topic", call->append->topic);
@@ -595,7 +650,7 @@ static void on_created(cnk_service_task *task) {
 }
 
 /* It also succeeds if the topic exists, and this node has not heard of it yet. */
-static void create(cnk_api_call *call) {
+static void create(cnk_api_call *call, bool validate_only) {
     append_run *run = call->append->run;
     const int32_t ms = left_ms(call);
     if (ms == 0) {
@@ -605,10 +660,27 @@ static void create(cnk_api_call *call) {
     run->topic = (cnk_create_topic){.name = cnk_text_of(call->append->topic), .partitions = -1, .replication = -1};
     run->create = (cnk_create_topics){.context = cnk_api_context(call, ms),
                                       .timeout_ms = ms,
+                                      .validate_only = validate_only,
                                       .automatic = true,
                                       .topics = &run->topic,
                                       .topic_count = 1};
     cnk_service_create_topics(&call->task, &run->create, on_created);
+}
+
+/* A refused write creates no topic. Only the leader of the metadata knows a new topic's partitions, and whether the topic
+ * is really missing. So it is asked first, unless any new topic would take the records. */
+static void create_for_records(cnk_api_call *call) {
+    const cnk_api_append *a = call->append;
+    const cnk_meta_image *image = cnk_shard_image(call->task.shard);
+    const cnk_meta_topic planned = cnk_api_planned_topic(call, a->topic);
+    CNK_ASSERT(a->records != NULL);
+
+    if (planned.internal)
+        fail(call, CHRONIK_EINVALIDTOPIC, INTERNAL_TOPIC);
+    else if (a->run->key && !cnk_meta_feature_allowed(image->features, CNK_FEATURE_IDEMPOTENCY_KEYS, 1))
+        fail(call, CHRONIK_EUNSUPPORTED, CNK_PRODUCE_KEY_UNSUPPORTED);
+    else
+        create(call, a->dry_run || !takes_records(call, &planned, wall_ms(call)));
 }
 
 static bool wants_topic_made(const cnk_api_call *call) {
@@ -616,9 +688,7 @@ static bool wants_topic_made(const cnk_api_call *call) {
 }
 
 static bool may_create(const cnk_api_call *call) {
-    const cnk_context *user = &call->caller.context;
-    return cnk_shard_may_use(user, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME)) ||
-           cnk_shard_may_use(user, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, cnk_text_of(call->append->topic));
+    return cnk_shard_may_create_topic(&call->caller.context, cnk_text_of(call->append->topic));
 }
 
 static void refuse_missing(cnk_api_call *call) {
@@ -655,12 +725,12 @@ static void find_topic(cnk_service_task *task) {
     cnk_api_call *call = cnk_api_call_of(task);
     const cnk_api_append *a = call->append;
     const cnk_meta_topic *topic = cnk_api_topic(call, a->topic);
-    const char *why = "only the broker writes to this topic";
+    const char *why = INTERNAL_TOPIC;
     if (!topic || topic->partition_count == 0) {
         if (a->run->asked)
             refuse_missing(call);
         else if (wants_topic_made(call) && may_create(call))
-            create(call);
+            create_for_records(call);
         else
             confirm_missing(call);
         return;

@@ -58,9 +58,9 @@ typedef struct cnk_api_append { /* zeroed at first */
     /* With an idempotency key: why the records cannot be made now. `records` is NULL then, and the append only succeeds if
      * the key has stored `count` records before. Otherwise it fails with EPROTO and this text. NULL: there are records. */
     const char *misfit;
-    bool dry_run; /* it ends before the first batch is sent, and only `worst` counts. It may still make the topic */
+    bool dry_run; /* it ends before the first batch is sent, and only `worst` counts. It creates no topic */
     bool keyless; /* the route takes no idempotency key, so no error advises one */
-    bool creates; /* a missing topic is made, if auto.create.topics.enable and the ACLs allow it */
+    bool creates; /* a missing topic is created, if it takes the records, and options and ACLs allow it */
     bool
         each_alone; /* a record that is too large, lacks a needed key, breaks its schema or names no partition fails alone.
                         Otherwise it keeps all records from being stored */
@@ -80,6 +80,8 @@ typedef struct cnk_api_append { /* zeroed at first */
 void cnk_api_append_run(cnk_api_call *call, cnk_api_append *append, cnk_service_step *next);
 /* A handler's `cancel`. It cuts the call's append short if the node stops. After a client has left, the append goes on. */
 void cnk_api_append_cancel(cnk_api_call *call);
+/* Returns the topic as a write would create it, with one partition. It is in no image, and borrows the name. */
+cnk_meta_topic cnk_api_planned_topic(const cnk_api_call *call, const char *name);
 /* Returns the size of a record as the first of a batch. Any thread. */
 size_t cnk_api_record_bytes(const cnk_record_spec *record);
 

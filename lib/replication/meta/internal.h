@@ -144,7 +144,4 @@ void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out); /* as a
 void cnk_meta_features_write(const uint16_t *levels, cnk_writer *out);
 int cnk_meta_features_apply(uint16_t *levels, cnk_reader *body, char *ret_newer);
 
-/* topic_config.c */
-void cnk_meta_topic_resolve(cnk_meta_topic *topic, const cnk_meta_image *image, const cnk_meta_options *options);
-
 #endif

@@ -711,6 +711,8 @@ int cnk_topic_options_agree(const cnk_meta_image *image, const cnk_meta_options 
 /* The same of a broker's options, were these set for the node, or for all. EINVALIDREQUEST. */
 int cnk_broker_options_agree(const cnk_meta_image *image, const cnk_meta_options *options, int32_t node,
                              const cnk_meta_config *configs, size_t config_count, chronik_error *err);
+/* Sets the topic's `settings` from its own options and the broker's. */
+void cnk_meta_topic_resolve(cnk_meta_topic *topic, const cnk_meta_image *image, const cnk_meta_options *options);
 /* The value in force for a broker's option; NULL: nobody has set it. */
 const char *cnk_meta_broker_value(const cnk_meta_image *image, const cnk_meta_options *options, const char *name);
 

@@ -300,19 +300,34 @@ static void create(bulk *b) {
 static bool may_create(const bulk *b) {
     const cnk_context *user = &b->call.caller.context;
     const cnk_text name = cnk_text_of(index_of(b));
-    return cnk_shard_may_use(user, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, name) &&
-           (cnk_shard_may_use(user, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME)) ||
-            cnk_shard_may_use(user, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, name));
+    return cnk_shard_may_use(user, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, name) && cnk_shard_may_create_topic(user, name);
 }
 
-/* Returns true if an operation has begun. Otherwise the index's items are refused. Without the right to make a topic, the
+/* Returns whether a new topic would take one of the index's items. */
+static bool fits_new_topic(const bulk *b) {
+    static const char made_id[CNK_ELASTIC_MADE_ID_BYTES] = {0};
+    const cnk_meta_topic planned = cnk_api_planned_topic(&b->call, index_of(b));
+    if (planned.internal) return false;
+
+    for (size_t i = b->first; i < b->end; i++) {
+        const cnk_text document = b->storing[i]->item->document;
+        cnk_text id = b->storing[i]->item->id;
+        if (!id.p && (b->of_documents || planned.settings.compact)) id = (cnk_text){made_id, sizeof made_id};
+
+        const cnk_record_spec record = {.key = id.p, .key_len = id.len, .value = document.p, .value_len = document.len};
+        if (CNK_BATCH_HEADER_BYTES + cnk_api_record_bytes(&record) <= planned.settings.max_message_bytes) return true;
+    }
+    return false;
+}
+
+/* Returns true if an operation has begun. Otherwise the index's items are refused. If no topic is to be created, the
  * append finds out whether it is really missing. */
 static bool begin_index(bulk *b) {
     chronik_error err = CHRONIK_ERROR_INIT;
     const cnk_meta_topic *topic = cnk_api_topic(&b->call, index_of(b));
     if (!topic && cnk_topic_name_check(index_of(b), strlen(index_of(b)), &err) != 0) {
         refuse_index(b, 400, index_of(b)[0] == '<' ? "date math is not offered; put the date into the name" : err.text);
-    } else if (topic || !b->creates || !may_create(b)) {
+    } else if (topic || !b->creates || !may_create(b) || !fits_new_topic(b)) {
         if (append(b, topic)) return true;
         refuse_index(b, 503, NO_MEMORY);
     } else if (!b->create_asked) {

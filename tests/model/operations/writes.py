@@ -51,10 +51,6 @@ def produce(s, topic, key, count, flaw):
         lambda: s.api.produce(topic, key, values, **FLAWS[flaw]), bool(t or is_new) and not flaw, [('WRITE', topic)]
     ):
         append(s, t or create(), key, values)
-    elif is_new and flaw and s.model.may(s.user, 'WRITE', topic):
-        listed = s.wait(lambda: s.agreed('kafka', lambda api: api.topics()), 'the nodes differ')
-        if topic in listed and s.excuses('refused-write'):
-            create()
 
 
 @operation(via=('kafka', 'http'), kill_ms=KILLS, topic=TOPICS, key=tuple(KEYS), count=(1, 3))
