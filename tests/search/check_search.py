@@ -198,3 +198,18 @@ def test_the_command_line(d):
             follower.stdout.close()
         assert b.stop() == 0
     assert search(d, b, 'card')[0] == 2  # nobody answers
+
+
+def test_a_sort_by_an_unknown_field_gets_a_note(d):
+    def notes(path, body=None):
+        return curl(b, path, body)['_chronik'].get('notes')
+
+    with Daemon(d) as b:
+        kcat(b, 't', ['{"amount":1}', '{}'])
+        note = ["no hit has the field 'amuont', so the sort by it has no effect"]
+        assert (
+            notes('/t/_search?sort=amuont:desc')
+            == notes('/_documents/t/_search', {'sort': ['amount', 'amuont']})
+            == note
+        )
+        assert notes('/t/_search?sort=amount,_score,offset') is None and notes('/t/_search?sort=amount&from=1') is None

@@ -27,6 +27,7 @@ typedef struct order_value {
 typedef struct order_key {
     bool score, descending;
     bool millis; /* a time becomes a number, and so do true and false */
+    cnk_text name;
     search_field field;
     order_value value, before_json; /* of the record at hand */
 } order_key;
@@ -50,6 +51,9 @@ static int add(cnk_order **order, cnk_text name, bool descending, bool documents
     if (o->count == CNK_ORDER_KEYS_MAX)
         return cnk_error(err, CHRONIK_EINVAL, 0, "hits are sorted by up to %d keys", CNK_ORDER_KEYS_MAX);
     order_key *key = &o->keys[o->count];
+    char *copy = cnk_arena_alloc(&o->names.arena, name.len + 1);
+    if (!copy) return CHRONIK_ENOMEM;
+    key->name = (cnk_text){memcpy(copy, name.p, name.len), name.len};
     key->descending = descending;
     key->millis = documents;
     key->score = cnk_text_equal(name, (cnk_text){"_score", 6});
@@ -274,6 +278,14 @@ int cnk_order_compare(const cnk_order *o, const char *a, const char *b) {
         order = compare_values(key, a_kind, x, b_kind, y);
     }
     return order;
+}
+
+cnk_text cnk_order_name(const cnk_order *o, size_t key) { return o->keys[key].name; }
+
+bool cnk_order_has_value(const char *rank, size_t key) {
+    uint8_t kind = RANK_MISSING;
+    for (size_t i = 0; i <= key; i++) (void)rank_next(&rank, &kind);
+    return kind != RANK_MISSING;
 }
 
 cnk_text cnk_order_first_value(const char *rank) {

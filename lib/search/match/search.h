@@ -176,6 +176,10 @@ int cnk_order_add(cnk_order **order, cnk_text name, bool descending, chronik_err
 int cnk_order_add_for_documents(cnk_order **order, cnk_text name, bool descending, chronik_error *err);
 /* Makes an order for another thread, which borrows the parent's keys. Returns 0 or ENOMEM. */
 int cnk_order_fork(const cnk_order *parent, cnk_order **ret_order);
+/* Returns the name of the key with this index, as it was added. A fork has no names. */
+cnk_text cnk_order_name(const cnk_order *order, size_t key);
+/* Returns whether the record of this rank has a value for the key with this index. */
+bool cnk_order_has_value(const char *rank, size_t key);
 /* Returns a summary of the order's keys. */
 cnk_order_kind cnk_order_kind_of(const cnk_order *order);
 /* Makes a record's rank: its values for all keys. It lives until the next rank is made. `known` may be NULL. ENOMEM. */

@@ -342,6 +342,18 @@ static const search_target *next_stale(const query_search *s, const search_targe
     return NULL;
 }
 
+/* Returns the first key of the sort that no hit has; `p` is NULL if there is none. Records without a field come last, so
+ * a later page proves nothing. */
+static cnk_text unknown_sort_key(const search_page *page) {
+    const bool is_first_page = page->order && page->count > 0 && !page->after.set;
+    for (size_t key = 0; is_first_page && key < page->kind.keys; key++) {
+        size_t i = 0;
+        while (i < page->count && !cnk_order_has_value(page->hits[i]->rank.p, key)) i++;
+        if (i == page->count) return cnk_order_name(page->order, key);
+    }
+    return (cnk_text){NULL, 0};
+}
+
 /* How the query was understood, and why it may have found nothing. */
 static void put_reading(cnk_writer *w, const query_search *s) {
     const cnk_text reading = cnk_query_reading(s->query);
@@ -349,11 +361,15 @@ static void put_reading(cnk_writer *w, const query_search *s) {
     if (reading.len > 0) cnk_json_text(w, "read_as", reading);
     const bool empty_terms = s->aggs && cnk_aggs_ask_for_empty_terms(s->aggs);
     const search_target *stale = next_stale(s, NULL);
-    if (cnk_query_shadowed(s->query, 0) || empty_terms || s->decoding.note[0] || stale) {
+    const cnk_text unsorted = unknown_sort_key(&s->page);
+    if (cnk_query_shadowed(s->query, 0) || unsorted.p || empty_terms || s->decoding.note[0] || stale) {
         cnk_json_array(w, "notes");
         for (size_t i = 0; (name = cnk_query_shadowed(s->query, i)); i++)
             cnk_json_stringf(w, NULL, "'%s' is a part of the record; a JSON field of that name is 'value.%s'", name,
                              name);
+        if (unsorted.p)
+            cnk_json_stringf(w, NULL, "no hit has the field '%.*s', so the sort by it has no effect", (int)unsorted.len,
+                             unsorted.p);
         if (empty_terms) cnk_json_string(w, NULL, "terms has no empty buckets: min_doc_count 0 counts as 1");
         if (s->decoding.note[0]) cnk_json_string(w, NULL, s->decoding.note);
         for (; stale; stale = next_stale(s, stale)) cnk_json_stringf(w, NULL, CNK_SERVICE_STALE_FORMAT, stale->topic.p);
