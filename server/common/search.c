@@ -8,12 +8,14 @@
 #include "search.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "follow.h"
 #include "http_client.h"
 #include "platform/base/base64.h"
 #include "platform/base/json_view.h"
@@ -23,12 +25,14 @@
 #include "text.h"
 
 enum { FOUND = 0, NOT_FOUND = 1, FAILED = 2 };
-enum { PAGE_FIRST = 20, PAGE_MAX = 5000, TIMEOUT_FIRST_S = 1, TIMEOUT_MAX_S = 30 };
+enum { PAGE_FIRST = 20, PAGE_MAX = 5000, TIMEOUT_FIRST_S = 1, TIMEOUT_MAX_S = 30, TOPICS_BYTES_MAX = 1014 };
+
+#define IGNORE_MISSING "?ignore_unavailable=true" /* a followed topic may be deleted, and created again */
 
 typedef struct searching {
     const chronik_config *config;
     const search_options *options;
-    char target[1024];
+    char target[TOPICS_BYTES_MAX + sizeof "//_search" IGNORE_MISSING];
     char *query; /* JSON */
     char *after; /* the last hit's sort; NULL: none yet */
     char *only;  /* what is still to be looked at; NULL: all */
@@ -241,7 +245,7 @@ static char *copy_of(const char *value) {
     return value ? strndup(value, (size_t)(cnk_json_view_end(value) - value)) : NULL;
 }
 
-/* The next request; `ends`: for following, oldest first. */
+/* The next request; `ends`: it asks where the partitions end. */
 static char *request_of(const searching *s, bool ends) {
     cnk_writer to;
     cnk_writer_growing(&to, 0);
@@ -251,7 +255,7 @@ static char *request_of(const searching *s, bool ends) {
         cnk_json_int(&to, "size", s->page);
         cnk_json_stringf(&to, "timeout", "%lds", s->timeout_s);
         cnk_json_bool(&to, "track_total_hits", false);
-        if (ends && s->page > 0) cnk_json_raw(&to, "sort", "[{\"timestamp\":\"asc\"}]");
+        if (s->options->follow && s->page > 0) cnk_json_raw(&to, "sort", "[{\"timestamp\":\"asc\"}]");
         /* The value comes once, and not also as fields. */
         cnk_json_raw(&to, "_source",
                      "[\"topic\",\"partition\",\"offset\",\"timestamp\",\"key\",\"value\",\"headers\"]");
@@ -346,6 +350,11 @@ static bool go_on(searching *s, const char *body, long hits) {
     return s->only != NULL;
 }
 
+static void tell_partial(void) {
+    program_fail(
+        "some records were not searched: their node or the schema registry does not answer, or they are damaged", NULL);
+}
+
 static int backwards(searching *s) {
     for (bool more = true; more;) {
         http_response a;
@@ -366,30 +375,48 @@ static int backwards(searching *s) {
     if (s->options->only_count) printf("%" PRIu64 "\n", s->found);
     if (s->found == 0 && s->unreadable > 0)
         fprintf(stderr, "Binary records: %" PRIu64 ". Only the texts in them were searched.\n", s->unreadable);
-    if (s->partial)
-        program_fail(
-            "some records were not searched: their node or the schema registry does not answer, or they are damaged",
-            NULL);
+    if (s->partial) tell_partial();
     return s->partial ? FAILED : s->found ? FOUND : NOT_FOUND;
 }
 
-/* What comes from now on, until Ctrl-C. */
-static int forwards(searching *s) {
-    for (s->page = 0;; s->page = PAGE_MAX) {
+/* Prints the hits in `only`, the oldest first. Returns false if a request has failed. */
+static bool put_ranges(searching *s) {
+    s->partial = false;
+    for (bool more = true; more;) {
         http_response a;
-        if (!ask_for(s, true, &a)) return FAILED;
-        const long hits = put_page(s, a.body);
-        const char *own = cnk_json_view_member(a.body, "_chronik");
-        const bool full = s->page > 0 && (hits >= s->page || is_true(cnk_json_view_member(own, "page_cut")));
-        if (!full) {
-            free(s->only);
-            free(s->after);
-            s->only = copy_of(cnk_json_view_member(own, "ends"));
-            s->after = NULL;
-        }
+        s->page = PAGE_MAX;
+        s->left = LONG_MAX;
+        if (!ask_for(s, false, &a)) return false;
+        look_at(s, a.body);
+        more = go_on(s, a.body, put_page(s, a.body));
         free(a.all);
-        if (!full) nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
     }
+
+    if (s->partial) tell_partial();
+    return true;
+}
+
+/* Prints new records until Ctrl-C. Once all partitions have told their ends, any further partition is a new one. */
+static int forwards(searching *s) {
+    follow_positions positions = {0};
+    char *parameters = s->target + strlen(s->target);
+    for (bool knows_all = false;; nanosleep(&(struct timespec){.tv_sec = 1}, NULL)) {
+        http_response a;
+        free(s->only);
+        free(s->after);
+        s->only = s->after = NULL;
+        s->page = 0;
+        if (!ask_for(s, true, &a)) break;
+
+        memcpy(parameters, IGNORE_MISSING, sizeof IGNORE_MISSING);
+        s->only = follow_advance(&positions, cnk_json_view_member(a.body, "_chronik"), knows_all);
+        knows_all |= number_of(cnk_json_view_member(cnk_json_view_member(a.body, "_shards"), "failed")) == 0;
+        free(a.all);
+        if (!s->only || (cnk_json_view_next(s->only, NULL) && !put_ranges(s))) break;
+    }
+
+    free(positions.at);
+    return FAILED;
 }
 
 int search(const chronik_config *config, const search_options *options, int count, char **words) {
@@ -401,7 +428,7 @@ int search(const chronik_config *config, const search_options *options, int coun
                    .terminal = isatty(STDOUT_FILENO)};
     const char *topics = options->topics ? options->topics : "";
     if (topics[strspn(topics, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-*,")] ||
-        strlen(topics) > sizeof s.target - 10) {
+        strlen(topics) > TOPICS_BYTES_MAX) {
         program_fail("--topic takes names of topics: orders, payments*, or several with commas", NULL);
         return FAILED;
     }
