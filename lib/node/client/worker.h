@@ -62,6 +62,7 @@ typedef struct worker_member {
     enum { STEP_NONE, STEP_CONFIGURES, STEP_CREATES, STEP_BEATS } step; /* the operation under way */
     bool configured, assigned;
     bool checked;       /* the group can take a shared worker, so its options may be stored */
+    bool validated;     /* the options would be accepted, so their dead-letter topic may be created */
     bool made_letters;  /* it has made the topic for dead letters, and has yet to check the retention */
     bool known;         /* the group may have this member */
     int32_t epoch;      /* 0: it has to join */

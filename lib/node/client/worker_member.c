@@ -97,6 +97,13 @@ static void configured_by_user(cnk_alter_configs *op) {
     configured(op);
 }
 
+static void validated(cnk_alter_configs *op) {
+    client_worker *w = op->arg;
+    w->member.validated = op->topics->error == 0;
+    w->option_count = w->takes.option_count; /* the defaults are chosen anew */
+    step_ended(w, op->topics->error, cnk_text_of(op->topics->error_text), w->group);
+}
+
 static void add_default(client_worker *w, const char *name, const char *value) {
     if (!wanted_option(w, name) && !stored_option(w, name))
         w->options[w->option_count++] = (cnk_topic_setting){cnk_text_of(name), cnk_text_of(value)};
@@ -111,6 +118,7 @@ static void alter(client_worker *w, bool needed, void (*done)(cnk_alter_configs 
     m->altered.changes = all_set;
     m->alter = (cnk_alter_configs){.context = &w->context,
                                    .timeout_ms = CALL_TIMEOUT_MS,
+                                   .validate_only = done == validated,
                                    .topics = &m->altered,
                                    .topic_count = 1,
                                    .done = done,
@@ -159,6 +167,12 @@ static void check_group(client_worker *w) {
     if (rc != CNK_PENDING) described(&m->beat);
 }
 
+static bool lacks_letter_topic(const client_worker *w) {
+    const char *letters = wanted_option(w, CNK_GROUP_DEAD_LETTER_TOPIC);
+    return letters && letters[0] && !cnk_meta_topic_any(cnk_shard_image(w->shard->broker), letters, strlen(letters));
+}
+
+/* A refused take changes no option. So it validates the options, creates their dead-letter topic, and stores them last. */
 static void configure(client_worker *w) {
     if (!may_configure(w)) return;
     if (w->from_start) add_default(w, START_OPTION, "earliest");
@@ -169,6 +183,8 @@ static void configure(client_worker *w) {
     if (needed && w->takes.user && !w->member.checked && cnk_broker_group_partitions(w->shard->broker) > 0) {
         w->option_count = w->takes.option_count; /* the defaults are chosen anew */
         check_group(w);
+    } else if (needed && w->takes.user && lacks_letter_topic(w)) {
+        alter(w, true, validated);
     } else {
         alter(w, needed, needed && w->takes.user ? configured_by_user : configured);
     }
@@ -259,11 +275,14 @@ static void create(client_worker *w, const char *name, topic_use use) {
 static bool set_up(client_worker *w, const char *missing) {
     const char *letters = wanted_option(w, CNK_GROUP_DEAD_LETTER_TOPIC);
     if (missing && w->takes.user) return true; /* the topic is deleted, which ends its takes */
-    if (!w->member.configured)
+
+    const bool creates_first = w->member.validated && lacks_letter_topic(w);
+    w->member.validated = false;
+    if (!w->member.configured && !creates_first)
         configure(w);
     else if (missing)
         create(w, missing, FOR_JOBS);
-    else if (letters && letters[0] && !cnk_meta_topic_any(cnk_shard_image(w->shard->broker), letters, strlen(letters)))
+    else if (lacks_letter_topic(w))
         create(w, letters, FOR_LETTERS);
     else if (letters && w->member.made_letters)
         raise_retention(w, letters);
