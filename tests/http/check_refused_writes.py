@@ -1,6 +1,6 @@
 """A refused write creates no topic, registers no schema and changes no option."""
 
-from lib import Daemon, until
+from lib import Daemon, queues, until
 from lib.registry import WITH_KEY
 from lib.web import ask
 
@@ -42,3 +42,40 @@ def test_only_a_stored_record_creates_its_topic(d):
         assert proxied(b, 'e/partitions/2', 'avro', 1, value_schema='"int"')[0] == 200
         assert bulk(b, 'f', LARGE, 'x') == bulk(b, '_documents/g', LARGE, 'x') == [413, 201]
         until(lambda: names(b) == {'a', 'e', 'f', 'g'})
+
+
+def test_late_refusals_register_no_schema(d):
+    with Daemon(d, *WITH_KEY, '--http-idempotency-strict=true') as b:
+        config = {'confluent.value.schema.validation': 'true', 'value.payload.validation': 'true'}
+        assert ask(b, 'POST /admin/topics', KEY, {'topic': 'a.b', 'config': config})[0] == 201
+        status, body = proxied(b, 'a.b', 'jsonschema', 'text', value_schema='{"type":"integer"}')
+        assert status == 400 and 'record 0' in body['message'], body
+        assert proxied(b, 'a_b', 'avro', 1, value_schema='"int"')[0] == 400, 'the names collide'
+
+        for key, lines, status in ('1', b'{"value":1}', 422), ('2', b'{"value":1}\n{"value":2}', 409):
+            once = {**KEY, 'Idempotency-Key': key}
+            assert ask(b, 'POST /_topics/t/records?envelope=true', once, lines)[0] == 200
+            assert proxied(b, 't', 'avro', 7, once, value_schema='"int"')[0] == status
+        assert ask(b, 'GET /registry/subjects', KEY)[1] == []
+
+        status, body = proxied(b, 'a.b', 'jsonschema', 1, value_schema='{"type":"integer"}')
+        assert status == 200 and 'warning' not in body, body
+
+
+def test_a_take_changes_the_dead_letter_topic_only_with_a_warning(d):
+    def take(letters):
+        status, body = ask(b, f'POST /_queues/g/take?topic=dlq.a_b&dead.letters={letters}', KEY)
+        return status, body.get('warning', '')
+
+    with Daemon(d, *WITH_KEY, *queues.OPTIONS) as b:
+        assert ask(b, 'POST /admin/topics', KEY, {'topic': 'dlq.a_b'})[0] == 201
+        assert take('dlq.one') == (200, '')
+        assert take('dlq.a.b') == take('no.prefix') == (400, '')
+        assert ask(b, 'GET /_page/groups/g?partial=true', KEY)[1]['dead_letter_topic'] == 'dlq.one'
+        assert 'no.prefix' not in names(b)
+
+        assert 'has replaced' in take('dlq.two')[1]
+        assert take('dlq.two') == (200, '')
+        status, warning = take('dlq.one')  # Another shard has no worker yet, and changes the option back.
+        in_force = ask(b, 'GET /_page/groups/g?partial=true', KEY)[1]['dead_letter_topic']
+        assert status == 200 and {'dlq.one': 'has replaced', 'dlq.two': 'not in force'}[in_force] in warning

@@ -224,6 +224,26 @@ def test_a_refused_request_registers_nothing(d):
         ]
 
 
+def test_an_anonymous_registration_gets_a_warning(d):
+    with Daemon(d) as b:
+        first, second = (post(b, '/_rest/topics/t', 'avro', {'value': 1}, value_schema='"int"', login=()) for _ in 'ab')
+        assert places(first) + places(second) == [(0, 0), (0, 1)]
+        assert 'without authentication' in first.body['warning'] and 'warning' not in second.body
+
+
+def test_the_dry_run_spends_no_quota_of_partitions(d):
+    with Daemon(d, *secured.RIGHTS, '--num-partitions', '100') as b:
+        alice, bob = ('-u', 'alice:secret'), ('-u', 'bob:secret')
+        security.allow(secured.connect(b, 'alice'), 'bob', 'ALL', 'topic', '*')
+        quota = {'user': 'bob', 'controller_mutation_rate': 1}
+        assert curl(b, '/admin/quotas', *alice, '-X', 'PATCH', data=quota).status == 200
+        assert post(b, '/_rest/topics/a', 'avro', {'value': 1}, value_schema='"int"', login=bob).status == 200
+        assert (
+            'quota' in post(b, '/_rest/topics/b', 'avro', {'value': 1}, value_schema='"int"', login=bob).body['message']
+        )
+        assert curl(b, '/registry/subjects', *alice).body == ['a-value']
+
+
 def test_schemas_and_topics_need_rights(d):
     with Daemon(f'{d}/data', *secured.RIGHTS, '--audit-log', f'{d}/audit') as b:
         c, alice, bob = secured.connect(b, 'alice'), ('-u', 'alice:secret'), ('-u', 'bob:secret')

@@ -5,9 +5,10 @@ import json
 from curl import curl
 from stored import values
 
-from lib import Daemon, raw, until
+from lib import Daemon, raw, secured, security, until
 from lib.registry import WITH_KEY, Registry, record
 
+STRICT = *WITH_KEY, '--http-idempotency-strict=true'
 KEY = '-H', 'X-API-Key: the-key'
 
 
@@ -44,12 +45,14 @@ def set_limit(b, limit):
     until(lambda: curl(b, '/admin/topics/t', *KEY).body['config']['max.message.bytes'] == str(limit))
 
 
-def repeats(again, first):
+def repeats(again, first, **comparison):
     assert (first.status, again.status) == (200, 200) and 'duplicate' not in first.body, (first, again)
-    assert again.body == {
+    body = again.body
+    assert not comparison or 'cannot be compared' in body.pop('warning')
+    assert body == {
         'topic': 't',
         'duplicate': True,
-        'partitions': [{**p, 'duplicate': True} for p in first.body['partitions']],
+        'partitions': [{**p, 'duplicate': True, **comparison} for p in first.body['partitions']],
     }, (first, again)
 
 
@@ -58,7 +61,7 @@ def count(b, partitions):
 
 
 def test_another_size_of_batches(d):
-    with Daemon(d, *WITH_KEY) as b:
+    with Daemon(d, *STRICT) as b:
         make_topic(b, 3, 1000)
         lines = [{'key': str(i), 'value': 'x' * (50 + i % 90)} for i in range(120)]
 
@@ -86,7 +89,7 @@ def test_another_size_of_batches(d):
 
 
 def test_another_schema(d):
-    with Daemon(d, *WITH_KEY) as b:
+    with Daemon(d, *STRICT) as b:
         registry, lines = Registry(b.addresses['http']), [{'p': 'x' * 100}] * 50
         registry('PUT /config', {'compatibility': 'NONE'})
         registry.add('t-value', record(('p', 'string')))
@@ -95,8 +98,8 @@ def test_another_schema(d):
         many, one = post(b, 1, lines), post(b, 2, lines[:1])
         for schema in record(('p', 'string'), ('more', 'string', 'y' * 200)), '"long"':
             registry.add('t-value', schema)
-            repeats(post(b, 1, lines), many)
-            repeats(post(b, 2, lines[:1]), one)
+            repeats(post(b, 1, lines), many, differs=None)
+            repeats(post(b, 2, lines[:1]), one, differs=None)
         assert post(b, 3, lines).status == 422
         other = post(b, 2, lines)
         assert other.status == 409 and 'has stored 1 records' in other.body['error'], other
@@ -104,7 +107,7 @@ def test_another_schema(d):
 
 
 def test_another_schema_of_the_keys(d):
-    with Daemon(d, *WITH_KEY) as b:
+    with Daemon(d, *STRICT) as b:
         make_topic(b, 5, 1000)
         registry, lines = Registry(b.addresses['http']), [{'key': {'n': i}, 'value': 'x'} for i in range(20)]
         registry.add('t-key', record(('n', 'int')))
@@ -113,5 +116,21 @@ def test_another_schema_of_the_keys(d):
         firsts = [post(b, n + 1, some, 'envelope=true') for n, some in enumerate(requests)]
         registry.add('t-key', record(('n', 'int'), ('more', 'int', 7)))
         for n, some in enumerate(requests):
-            repeats(post(b, n + 1, some, 'envelope=true'), firsts[n])
+            repeats(post(b, n + 1, some, 'envelope=true'), firsts[n], differs=None)
         assert count(b, 5) == 25
+
+
+def test_another_body_that_a_schema_encodes(d):
+    with Daemon(d, *STRICT) as b:
+        Registry(b.addresses['http']).add('t-value', '"int"')
+        first = post(b, 1, [1])
+        repeats(post(b, 1, [1]), first)
+        assert post(b, 1, [2]).status == 422 and 'value_schema_id' in first.body
+
+
+def test_another_body_of_a_user_who_may_only_write(d):
+    with Daemon(d, *STRICT, *secured.RIGHTS) as b:
+        security.allow(secured.connect(b, 'alice'), 'bob', 'WRITE', 'topic', 't')
+        make_topic(b, 1, 1000)
+        bob = '-u', 'bob:secret', '-H', 'Idempotency-Key: 1'
+        assert [curl(b, '/_topics/t/records', *bob, data=text).status for text in 'aab'] == [200, 200, 422]

@@ -13,6 +13,7 @@
 #include "http/gateway/readmit.h"
 #include "node/client/take.h"
 #include "platform/base/json_writer.h"
+#include "replication/meta/group_settings.h"
 
 enum {
     WAIT_MAX_MS = 300000,
@@ -35,6 +36,7 @@ typedef struct take_call {
     cnk_gateway_readmission readmission;
     int refusal; /* the status, if the login has ended during the wait */
     char refusal_why[CNK_RUNTIME_WHY_BYTES];
+    bool had_other_letters; /* when the take began */
 } take_call;
 
 static void taken(cnk_service_task *task);
@@ -63,11 +65,28 @@ static void sent(cnk_service_task *task) {
 
 static void on_drained(void *task) { cnk_service_task_cancel(task); }
 
+/* Returns "" if the group has none. */
+static const char *letter_topic_of(const take_call *t) {
+    return cnk_meta_group_settings(cnk_shard_image(t->call.task.shard), t->owner.group).dead_letter_topic;
+}
+
+/* A shared worker stores its options once, so a later change of the group wins over its takes. */
+static void warn_of_letters(take_call *t) {
+    if (strcmp(letter_topic_of(t), t->take.letters) != 0)
+        cnk_json_string(&t->call.body, "warning",
+                        "dead.letters is not in force, since another client has changed the group's dead-letter topic");
+    else if (t->had_other_letters)
+        cnk_json_string(&t->call.body, "warning",
+                        "dead.letters has replaced the dead-letter topic of all workers of the group. Earlier dead "
+                        "letters stay in the former topic, where no retry finds them");
+}
+
 /* A client cannot use a part of an answer. So a large answer is a stream, which tells if the client goes meanwhile. */
 static void answer(take_call *t) {
     cnk_api_call *call = &t->call;
     cnk_json_array_end(&call->body);
     if (t->jobs.printed > 0) cnk_json_int(&call->body, "lock_ms", t->take.op.lock_ms);
+    if (t->take.letters) warn_of_letters(t);
     cnk_json_finish(&call->body);
     if (call->body.error) {
         settle(t);
@@ -262,6 +281,7 @@ static void begin(cnk_api_call *call, const cnk_http_request *request) {
                                 .records_max = (int32_t)limit,
                                 .bytes_max = FETCH_BYTES,
                                 .until_ns = loop->ops->now_ns(loop->self) + (uint64_t)wait_ms * 1000000};
+    t->had_other_letters = letters.p && letter_topic_of(t)[0] && !cnk_text_is(letters, letter_topic_of(t));
     cnk_writer_growing(&call->body, ANSWER_BYTES_MAX);
     cnk_json_object(&call->body, NULL);
     cnk_json_array(&call->body, "jobs");

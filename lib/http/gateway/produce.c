@@ -51,6 +51,8 @@ static void put_outcome(producing *p, const cnk_api_outcome *o) {
     cnk_json_uint(w, "count", o->count);
     cnk_json_string(w, "state", states[o->state]);
     if (o->duplicate) cnk_json_bool(w, "duplicate", true);
+    if (o->match == CNK_API_DIFFERENT) cnk_json_bool(w, "differs", true);
+    if (o->match == CNK_API_NOT_COMPARED) cnk_json_null(w, "differs");
     if (o->error) {
         cnk_json_string(w, "error", o->why);
         cnk_json_array(w, "lines");
@@ -85,7 +87,10 @@ static void on_appended(cnk_service_task *task) {
         duplicate |= o->duplicate;
     }
     cnk_json_array_end(w);
-    if (p->append.has_expired) cnk_json_string(w, "warning", CNK_API_EXPIRED_WARNING);
+    if (p->append.warning)
+        cnk_json_string(w, "warning", p->append.warning);
+    else if (p->append.has_expired)
+        cnk_json_string(w, "warning", CNK_API_EXPIRED_WARNING);
     if (duplicate) cnk_json_bool(w, "duplicate", true);
     if (p->lines.key.schema && !p->lines.named[CNK_DECODE_KEY] && !duplicate)
         cnk_json_int(w, "key_schema_id", p->lines.key.id);
@@ -228,6 +233,7 @@ static bool name_value_subject(producing *p, const char *option) {
     if (colon) *colon = '\0';
     if (colon && !p->lines.value.message) p->lines.value.message = colon + 1;
     p->lines.value.bare = option != NULL;
+    if (option) p->append.value_encoding = CNK_API_BY_BARE_SCHEMA;
     value->subject = subject;
     return subject != NULL;
 }
@@ -245,6 +251,8 @@ static void find_schemas(producing *p) {
         begin_reading(p);
         return;
     }
+    p->append.key_encoding = CNK_API_BY_TOPIC_SCHEMA;
+    if (value->id < 0) p->append.value_encoding = CNK_API_BY_TOPIC_SCHEMA;
     p->lines.key.takes_words = true;
     p->lines.value.message = cnk_http_arg_text(&call->arguments, "message").p;
     if (has_keys) key->subject = join(call, cnk_text_of(call->name), "-key");
@@ -307,6 +315,18 @@ static bool read_headers(producing *p, const cnk_http_request *r) {
     return room != NULL;
 }
 
+/* Returns false without memory. */
+static bool list_copied_headers(producing *p) {
+    const cnk_http_arguments *all = &p->call.arguments;
+    if (!p->append.idempotency_key.p || all->count == 0) return true;
+
+    cnk_text *names = cnk_api_array(&p->call, all->count, sizeof *names);
+    for (size_t i = 0; names && i < all->count; i++)
+        if (strcmp(all->at[i].name, "copy.header") == 0) names[p->append.copied_header_count++] = all->at[i].text;
+    p->append.copied_headers = names;
+    return names != NULL;
+}
+
 static const char *read_idempotency_key(producing *p, const cnk_http_request *r) {
     const cnk_text named = cnk_http_arg_text(&p->call.arguments, "idempotency.header");
     if (named.p && !is_header_name(named)) return "the parameter 'idempotency.header' must name one HTTP header";
@@ -339,7 +359,7 @@ static void begin(cnk_api_call *call, const cnk_http_request *r) {
     if (!why && raw && cnk_http_arg_text(arguments, "schema").p) why = "give raw=true or schema=ID, not both";
     if (why)
         cnk_api_refuse(call, 400, "%s", why);
-    else if (!read_headers(p, r))
+    else if (!read_headers(p, r) || !list_copied_headers(p))
         cnk_api_refuse(call, 503, NO_MEMORY);
     else if (raw)
         begin_reading(p);

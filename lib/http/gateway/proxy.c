@@ -15,6 +15,9 @@
 #include "http/gateway/proxy_body.h"
 #include "http/gateway/schemas.h"
 #include "platform/base/json_writer.h"
+#include "replication/meta/link_topic.h"
+#include "replication/meta/validation.h"
+#include "schemas/schema/validate.h"
 #include "schemas/registry/call.h"
 #include "schemas/registry/version.h"
 
@@ -32,7 +35,11 @@ enum {
     RETRIABLE_ERROR = 50003
 };
 
-enum { SCRATCH_CHUNK_BYTES = 16 << 10 };
+enum { SCRATCH_CHUNK_BYTES = 16 << 10, VALIDATION_STEPS_PER_BYTE = 100 };
+
+#define ANONYMOUS_SCHEMA                                                                                               \
+    "this request has registered a schema without authentication. It encodes the JSON that other clients post to "     \
+    "this topic. To refuse such requests, set admin.api.key"
 
 typedef struct format {
     const char *name;
@@ -58,6 +65,9 @@ typedef struct proxying {
     cnk_gateway_schemas schemas;
     cnk_api_append append;
     chronik_error why;
+    char invalid[sizeof((chronik_error *)0)->text + 64]; /* why the topic's validation would refuse a record */
+    bool validates[CNK_DECODE_PARTS];                    /* the topic checks these payloads */
+    bool is_anonymous, has_registered;
     bool dry_run;
     cnk_api_record *originals; /* while `body` has the dry run's copies */
     cnk_arena scratch;         /* has these copies */
@@ -111,6 +121,10 @@ static void on_appended(cnk_service_task *task) {
     cnk_json_int_or_null(w, "key_schema_id", p->schemas.of[CNK_DECODE_KEY].version, p->schemas.of[CNK_DECODE_KEY].id);
     cnk_json_int_or_null(w, "value_schema_id", p->schemas.of[CNK_DECODE_VALUE].version,
                          p->schemas.of[CNK_DECODE_VALUE].id);
+    if (p->append.warning)
+        cnk_json_string(w, "warning", p->append.warning);
+    else if (p->is_anonymous && p->has_registered)
+        cnk_json_string(w, "warning", ANONYMOUS_SCHEMA);
     cnk_json_finish(w);
     cnk_api_answer(&p->call, !worst ? 200 : code == NO_PARTITION ? 404 : worst->status);
 }
@@ -139,12 +153,13 @@ static void append(proxying *p) {
                        CNK_API_RECORDS_BYTES_MAX >> 20);
         return;
     }
-    if (!cnk_api_require_quota(&p->call, CNK_QUOTA_PRODUCE)) return;
+    if (!p->has_registered && !cnk_api_require_quota(&p->call, CNK_QUOTA_PRODUCE)) return;
     if (!p->dry_run) (void)cnk_api_charge(&p->call, CNK_QUOTA_PRODUCE, bytes);
     p->append.topic = p->call.name;
     p->append.records = p->body.records;
     p->append.count = p->body.count;
     p->append.creates = true;
+    if (p->format->has_schemas) p->append.key_encoding = p->append.value_encoding = CNK_API_BY_OWN_SCHEMA;
     p->append.dry_run = p->dry_run;
     cnk_api_append_run(&p->call, &p->append, p->dry_run ? on_dry_run_done : on_appended);
 }
@@ -161,6 +176,44 @@ static int copy_records(proxying *p) {
     p->originals = p->body.records;
     p->body.records = memcpy(copies, p->originals, p->body.count * sizeof *copies);
     return 0;
+}
+
+/* The encoder does not check a JSON Schema, and the topic's validation knows only registered schemas. Returns 0 or ENOMEM. */
+static int validate(proxying *p, const cnk_schema *schema) {
+    const uint64_t steps_max = CNK_SCHEMA_STEPS_MAX + VALIDATION_STEPS_PER_BYTE * (uint64_t)p->call.content.len;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    cnk_schema_validator *validator = NULL;
+    uint64_t steps = 0;
+    size_t count = 0;
+
+    int rc = cnk_schema_validator_new(schema, &validator);
+    while (!rc && count < p->body.count && steps < steps_max) {
+        const cnk_record_spec *r = &p->originals[count++].spec;
+        const cnk_text json =
+            p->part == CNK_DECODE_KEY ? (cnk_text){r->key, r->key_len} : (cnk_text){r->value, r->value_len};
+        if (json.p) rc = cnk_schema_validate(validator, NULL, json, &steps, &why);
+    }
+    cnk_schema_validator_unref(validator);
+    if (rc == 0 || rc == CHRONIK_ENOMEM) return rc;
+
+    snprintf(p->invalid, sizeof p->invalid, "record %zu, counted from 0, is refused: %s", count - 1, why.text);
+    p->append.misfit = p->invalid;
+    p->append.misfit_error = CHRONIK_EINVALIDRECORD;
+    return 0;
+}
+
+/* Lets the dry run find the refusals of the partitions' leaders. */
+static void note_topic_rules(proxying *p) {
+    const cnk_meta_topic *topic = cnk_api_topic(&p->call, p->call.name);
+    if (!topic) return;
+
+    for (size_t i = 0; i < CNK_DECODE_PARTS; i++)
+        p->validates[i] =
+            p->format->type == CNK_SCHEMA_JSON && (topic->settings.validation[i] & CNK_VALIDATION_PAYLOAD);
+
+    if (topic->settings.link != CNK_TOPIC_FOLLOWING) return;
+    p->append.misfit = "The topic follows another cluster. Produce there, or run 'chronik-ctl link promote'";
+    p->append.misfit_error = CHRONIK_EPOLICY;
 }
 
 static int encode(cnk_service_task *task) {
@@ -180,6 +233,7 @@ static int encode(cnk_service_task *task) {
             rc = p->part == CNK_DECODE_KEY ? cnk_gateway_encode(&encoder, arena, &p->why, &r->key, &r->key_len)
                                            : cnk_gateway_encode(&encoder, arena, &p->why, &r->value, &r->value_len);
         }
+        if (!rc && p->dry_run && p->validates[p->part] && encoder.schema) rc = validate(p, encoder.schema);
         cnk_schema_unref(unregistered);
         if (rc) return rc;
     }
@@ -215,6 +269,7 @@ static void on_found(cnk_service_task *task) {
         refuse(p, BAD_SCHEMA, why);
         return;
     }
+    if (p->dry_run) note_topic_rules(p);
     cnk_service_compute(task, p->call.rt->io, encode, on_encoded);
 }
 
@@ -225,6 +280,7 @@ static void on_registered(cnk_service_task *task) {
         refuse(p, status >= 500 ? RETRIABLE_ERROR : BAD_SCHEMA, p->registration.why);
         return;
     }
+    p->has_registered |= !p->dry_run && p->registration.is_new;
     if (p->dry_run && p->registration.is_new)
         p->part++;
     else
@@ -306,6 +362,7 @@ static void begin(cnk_api_call *call, const cnk_http_request *r) {
     p->why = (chronik_error)CHRONIK_ERROR_INIT;
     p->format = format_of(r);
     p->dry_run = p->format && p->format->has_schemas;
+    p->is_anonymous = p->dry_run && !r->principal && !cnk_api_shows_key(r);
     cnk_arena_init(&p->scratch, SCRATCH_CHUNK_BYTES, CNK_API_ARENA_BYTES_MAX);
     p->body.binary = p->format == &formats[0];
     p->body.partition = call->second[0] ? cnk_registry_number(call->second) : -1;

@@ -5,7 +5,8 @@
  *
  * Each round derives its own key from the idempotency key. A partition that knows the key tells how many records it has
  * stored, and the batch takes that border. So a repeated request stores only the missing records, whatever their sizes are
- * now. A request that would be refused now, or placed elsewhere, first recalls what its key has stored (N14). */
+ * now. A request that would be refused now, or placed elsewhere, first recalls what its key has stored (N14).
+ * The duplicates of a round or a recall are compared with the stored records before the append goes on. */
 #include "node/api/append.h"
 
 #include <stdarg.h>
@@ -13,6 +14,7 @@
 
 #include "broker/core/broker.h"
 #include "broker/shard/publish.h"
+#include "node/api/duplicates.h"
 #include "node/api/recall.h"
 #include "node/api/record_json.h"
 #include "node/client/call_keyed.h"
@@ -28,12 +30,19 @@ enum {
     RECORD_SLACK_BYTES = 14,   /* for the deltas of timestamp and offset, which a record has behind a batch's first */
     FEATURE_PAUSE_MS = 10,
     LEADER_PAUSE_MS = 100,
+    COMPARE_MS = 5000, /* for the duplicates of one round */
     WHY_BYTES = 600
 };
 #define NO_RECORD CNK_API_NO_RECORD
 #define NO_MEMORY "the node is out of memory; try again"
 #define INTERNAL_TOPIC "only the broker writes to this topic"
+#define NOT_SENT "these records were not sent, since earlier ones of their partition have failed"
 #define OTHER_REQUEST "this idempotency key has stored another number of records. Give each new request a new key"
+#define OTHER_BODY                                                                                                     \
+    "this idempotency key has stored different records, so these are not stored. Give each new request a new key"
+#define NOT_COMPARED                                                                                                   \
+    "this idempotency key has stored records that cannot be compared with these: they are deleted or unreadable, or "  \
+    "a schema may have changed. If this request is no retry, send it with a new key"
 #define OTHER_OR_MOVED                                                                                                 \
     "this idempotency key has stored other records. A new request needs a new key. If this is a repeat, a new key "    \
     "schema or more partitions have moved its records: see what is missing, since a new key would store all again"
@@ -46,7 +55,8 @@ typedef struct batch {
 
 /* A partition that gets records. */
 typedef struct lane {
-    batch *due, *last; /* `due` is sent next; NULL: the partition is done, or has failed */
+    batch *due, *last;   /* `due` is sent next; NULL: the partition is done, or has failed */
+    const batch *stored; /* in the last round; NULL: none yet */
     uint32_t last_record;
     cnk_writer data;
 } lane;
@@ -55,9 +65,11 @@ typedef struct append_run {
     cnk_service_step *next;
     uint64_t deadline_ns;
     uint64_t key, round;
-    uint16_t tag;            /* of the key */
-    bool is_spread;          /* some record's key chooses its partition */
-    uint32_t key_partitions; /* keys choose among so many */
+    uint16_t tag;                /* of the key */
+    bool is_spread;              /* some record's key chooses its partition */
+    uint32_t key_partitions;     /* keys choose among so many */
+    int64_t stamp_ms;            /* the timestamp of records that came without one */
+    cnk_api_outcome *duplicates; /* that wait for their comparison */
     cnk_api_recall recall;
     int misfit; /* the error that awaits the request, unless its key has stored it */
     const char *misfit_why;
@@ -151,12 +163,41 @@ void cnk_api_append_cancel(cnk_api_call *call) {
     cnk_service_task_cancel(&call->task);
 }
 
+/* ---- duplicates ----------------------------------------------------------------------------------------------------- */
+
+static void add_duplicate(append_run *run, cnk_api_outcome *o) {
+    o->next_duplicate = run->duplicates;
+    run->duplicates = o;
+}
+
+/* Half of the remaining time stays for the batches that are missing. */
+static void compare_duplicates(cnk_api_call *call, cnk_service_step *next) {
+    const append_run *run = call->append->run;
+    const int32_t ms = left_ms(call) / 2;
+    cnk_api_duplicates_compare(call, run->duplicates, run->stamp_ms, ms < COMPARE_MS ? ms : COMPARE_MS, next);
+}
+
+static void report_differences(cnk_api_call *call) {
+    cnk_api_append *a = call->append;
+    const bool is_strict = cnk_conf_bool(call->rt->conf, CNK_CONF_HTTP_IDEMPOTENCY_STRICT);
+    for (cnk_api_outcome *o = a->run->duplicates; o; o = o->next_duplicate) {
+        if (o->match == CNK_API_DIFFERENT && is_strict) {
+            o->duplicate = false;
+            set_error(o, CHRONIK_EPROTO, OTHER_BODY);
+        } else if (o->match == CNK_API_DIFFERENT) {
+            a->warning = OTHER_BODY;
+        } else if (o->match == CNK_API_NOT_COMPARED && !a->warning) {
+            a->warning = NOT_COMPARED;
+        }
+    }
+    a->run->duplicates = NULL;
+}
+
 /* ---- rounds --------------------------------------------------------------------------------------------------------- */
 
 static void fail_lane(lane *l, int error, const char *why) {
     set_error(&l->due->outcome, error, why);
-    for (batch *b = l->due->later; b; b = b->later)
-        set_error(&b->outcome, error, "these records were not sent, since earlier ones of their partition have failed");
+    for (batch *b = l->due->later; b; b = b->later) set_error(&b->outcome, error, NOT_SENT);
     l->due = NULL;
 }
 
@@ -299,14 +340,39 @@ static void take_part(cnk_api_call *call, lane *l, const cnk_produce_part *part)
         o->state = CNK_API_STORED;
         o->status = 200;
         o->offset = part->base_offset;
+        if (is_known) add_duplicate(call->append->run, o);
+        l->stored = l->due;
         l->due = l->due->later;
     }
+}
+
+static void end_round(cnk_api_call *call) {
+    append_run *run = call->append->run;
+    size_t open = 0;
+    for (size_t i = 0; i < run->lane_count; i++)
+        if (run->lanes[i].due) run->lanes[open++] = run->lanes[i];
+    run->lane_count = open;
+    run->round++;
+
+    if (open > 0)
+        send_round(&call->task);
+    else
+        finish(call, run->next);
+}
+
+static void on_round_compared(cnk_service_task *task) {
+    cnk_api_call *call = cnk_api_call_of(task);
+    const append_run *run = call->append->run;
+    report_differences(call);
+
+    for (lane *l = run->lanes; l < run->lanes + run->lane_count; l++)
+        if (l->due && l->stored && l->stored->outcome.error) fail_lane(l, l->stored->outcome.error, NOT_SENT);
+    end_round(call);
 }
 
 static void on_produced(cnk_service_task *task) {
     cnk_api_call *call = cnk_api_call_of(task);
     append_run *run = call->append->run;
-    size_t open = 0;
     if (task->refused && task->error == CHRONIK_EAGAIN && left_ms(call) > FEATURE_PAUSE_MS) {
         cnk_service_sleep(task, FEATURE_PAUSE_MS, send_round);
         return;
@@ -320,14 +386,12 @@ static void on_produced(cnk_service_task *task) {
         cnk_writer_free(&run->lanes[i].data);
         take_part(call, &run->lanes[i], &run->produce.parts[i]);
         cnk_free(run->produce.parts[i].faults);
-        if (run->lanes[i].due) run->lanes[open++] = run->lanes[i];
     }
-    run->lane_count = open;
-    run->round++;
-    if (open > 0)
-        send_round(task);
+
+    if (run->duplicates)
+        compare_duplicates(call, on_round_compared);
     else
-        finish(call, run->next);
+        end_round(call);
 }
 
 static int build(const cnk_api_append *a, lane *l) {
@@ -532,8 +596,21 @@ static void adopt_recalled(cnk_api_append *a) {
         const bool is_here = o && o->partition == p && !r->has_other_tag;
         record->outcome = is_here ? o : a->outcomes;
         record->offset = is_here ? o->offset + o->adopted++ : -1;
-        if (is_here && o->adopted == o->count) r->batches[p] = o->next;
+        if (!is_here) continue;
+
+        record->next = NO_RECORD;
+        *(o->first == NO_RECORD ? &o->first : &a->records[o->last].next) = (uint32_t)i;
+        o->last = (uint32_t)i;
+        if (o->adopted == o->count) r->batches[p] = o->next;
     }
+
+    for (cnk_api_outcome *o = a->outcomes; o; o = o->next) add_duplicate(a->run, o);
+}
+
+static void on_recall_compared(cnk_service_task *task) {
+    cnk_api_call *call = cnk_api_call_of(task);
+    report_differences(call);
+    finish(call, call->append->run->next);
 }
 
 static void on_recalled(cnk_service_task *task) {
@@ -548,13 +625,15 @@ static void on_recalled(cnk_service_task *task) {
                       chronik_strerror(task->error)));
     } else if (count == a->count) {
         adopt_recalled(a);
-        finish(call, run->next);
+        compare_duplicates(call, on_recall_compared);
     } else if (count > 0 && run->misfit) {
         fail(call, CHRONIK_ECONFLICT,
              sentence(call, "%s. This idempotency key has stored %llu records before, and this request has %zu",
                       run->misfit_why, (unsigned long long)count, a->count));
     } else if (run->misfit) {
         fail(call, run->misfit, run->misfit_why);
+    } else if (task->error && a->dry_run) {
+        fail(call, task->error, CNK_PRODUCE_KEY_UNSUPPORTED);
     } else if (run->recall.has_other_tag) {
         fail(call, CHRONIK_ECONFLICT, OTHER_OR_MOVED);
     } else {
@@ -568,10 +647,15 @@ static void begin_writing(cnk_api_call *call, const cnk_meta_topic *topic) {
     append_run *run = a->run;
     run->key_partitions = (uint32_t)cnk_elastic_key_partitions(topic);
     run->misfit_why = a->misfit;
-    run->misfit = a->misfit ? CHRONIK_EPROTO : place(call, topic, wall_ms(call), &run->misfit_why);
+    run->stamp_ms = wall_ms(call);
+    if (a->misfit)
+        run->misfit = a->misfit_error ? a->misfit_error : CHRONIK_EPROTO;
+    else
+        run->misfit = place(call, topic, run->stamp_ms, &run->misfit_why);
+
     if (run->key) make_tag(a, topic);
     const bool may_have_moved = a->key_schema_id && run->is_spread && topic->partition_count > 1;
-    if (run->key && run->misfit != CHRONIK_ENOMEM && (run->misfit || may_have_moved)) {
+    if (run->key && run->misfit != CHRONIK_ENOMEM && (run->misfit || may_have_moved || a->dry_run)) {
         run->recall = (cnk_api_recall){.topic = a->topic,
                                        .partition_count = (size_t)topic->partition_count,
                                        .key = run->key,

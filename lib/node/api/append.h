@@ -21,19 +21,33 @@ typedef enum cnk_api_state {
     CNK_API_UNKNOWN /* it may be in the log, or may yet get there (E12) */
 } cnk_api_state;
 
+/* How a duplicate compares with the stored batch. A batch has the greatest value of its records. */
+typedef enum cnk_api_match { CNK_API_SAME, CNK_API_NOT_COMPARED, CNK_API_DIFFERENT } cnk_api_match;
+
+/* How keys or values have got their bytes. It decides which bytes of an unchanged retry may differ. */
+typedef enum cnk_api_encoding {
+    CNK_API_AS_SENT,         /* none */
+    CNK_API_BY_OWN_SCHEMA,   /* the id of the schema that the request has brought */
+    CNK_API_BY_TOPIC_SCHEMA, /* all, if the id differs or only one side has an id */
+    CNK_API_BY_BARE_SCHEMA   /* all: value.schema writes no id */
+} cnk_api_encoding;
+
 /* The outcome of one batch, or of records that were refused before they had one. */
 typedef struct cnk_api_outcome {
     cnk_api_state state;
-    int error;         /* 0 if it is stored */
-    int status;        /* 200; 504 if it is unknown; otherwise as the error says */
-    const char *why;   /* a sentence; NULL if it is stored */
-    int32_t partition; /* -1: none was chosen */
-    int64_t offset;    /* of the first record; -1 unless it is stored */
-    uint32_t count;    /* of its records */
-    bool duplicate;    /* the partition knew the idempotency key, and has stored nothing new */
-    uint32_t first;    /* the index of its first record. cnk_api_record.next leads to the others */
-    uint32_t adopted;  /* append.c's: so many records of a recalled batch have got their offsets */
+    int error;           /* 0 if it is stored */
+    int status;          /* 200; 504 if it is unknown; otherwise as the error says */
+    const char *why;     /* a sentence; NULL if it is stored */
+    int32_t partition;   /* -1: none was chosen */
+    int64_t offset;      /* of the first record; -1 unless it is stored */
+    uint32_t count;      /* of its records */
+    bool duplicate;      /* the partition knew the idempotency key, and has stored nothing new */
+    cnk_api_match match; /* of a duplicate */
+    uint32_t first;      /* the index of its first record. cnk_api_record.next leads to the others */
+    uint32_t adopted;    /* append.c's: so many records of a recalled batch have got their offsets */
+    uint32_t last;       /* append.c's: the last of these */
     struct cnk_api_outcome *next;
+    struct cnk_api_outcome *next_duplicate; /* append.c's */
 } cnk_api_outcome;
 
 #define CNK_API_NO_RECORD UINT32_MAX
@@ -58,6 +72,11 @@ typedef struct cnk_api_append { /* zeroed at first */
     /* With an idempotency key: why the records cannot be made now. `records` is NULL then, and the append only succeeds if
      * the key has stored `count` records before. Otherwise it fails with EPROTO and this text. NULL: there are records. */
     const char *misfit;
+    int misfit_error; /* replaces that EPROTO unless it is 0. It needs no key, and there may be records */
+    /* For comparing a duplicate. A retry may change the headers that are copied from HTTP, such as a signature. */
+    cnk_api_encoding key_encoding, value_encoding;
+    const cnk_text *copied_headers; /* their names */
+    size_t copied_header_count;
     bool dry_run; /* it ends before the first batch is sent, and only `worst` counts. It creates no topic */
     bool keyless; /* the route takes no idempotency key, so no error advises one */
     bool creates; /* a missing topic is created, if it takes the records, and options and ACLs allow it */
@@ -69,6 +88,9 @@ typedef struct cnk_api_append { /* zeroed at first */
     const cnk_api_outcome *worst; /* an unknown one, else one that is not stored; NULL: all records are stored */
     uint32_t at_fault;            /* the record that has kept all from being stored, or CNK_API_NO_RECORD */
     bool has_expired;             /* a record is older than the topic's retention */
+    const char *warning;          /* a duplicate differs from the stored records, or was not compared; otherwise NULL */
+    /* duplicates.c's */
+    struct cnk_api_comparison *comparison;
     /* append.c's */
     struct append_run *run;
     cnk_api_outcome refusal;

@@ -40,8 +40,8 @@ static const type requests[] = {
     {"PartitionOffset", "partition:index offset:count"},
     {"Trim", "offsets:PartitionOffset[]"},
     {"Restore", "id?:string replace?:boolean accept_skips?:boolean config?:any{} dry_run?:boolean"},
-    {"GroupOffset", "topic:string partition:index offset:count"},
-    {"GroupOffsets", "offsets:GroupOffset[]"},
+    {"GroupOffset", "topic:string partition:index offset:count metadata?:string"},
+    {"GroupOffsets", "offsets:GroupOffset[] create?:boolean"},
     {"LinkChange", "options:string{}|null"},
     {"LinkSkip", "topics:string partition?:index"},
     {"LinkReset", "topics:string partition?:index offset?:count to?:string"},
@@ -106,7 +106,7 @@ static const type answers[] = {
     {"Outcome", "partition:integer offset:integer|null error?:string"},
     {"Outcomes", "partitions:Outcome[] warning?:string"},
     {"ProducedBatch", "partition:integer offset:integer|null count:integer state:string duplicate?:boolean "
-                      "error?:string lines?:integer[]"},
+                      "differs?:boolean|null error?:string lines?:integer[]"},
     {"Produced", "topic:string partitions:ProducedBatch[] duplicate?:boolean key_schema_id?:integer "
                  "value_schema_id?:integer error?:string warning?:string"},
     {"Encoded", "base64?:string encoded?:string[] bare?:integer[] error?:string id:integer"},
@@ -128,7 +128,7 @@ static const type answers[] = {
     {"Job", "receipt:string deliveries:integer partition:integer offset:integer timestamp:integer key?:string|null "
             "key_base64?:string key_schema?:any{} value?:string|null value_base64?:string value_schema?:any{} "
             "headers:any[]"},
-    {"Jobs", "jobs:Job[] lock_ms?:integer"},
+    {"Jobs", "jobs:Job[] lock_ms?:integer warning?:string"},
     {"FailedReceipt", "receipt:string status:integer"},
     {"Acknowledged", "acknowledged:integer error?:string failed?:FailedReceipt[]"},
     {"LinkPartition", "topic:string partition:integer node:integer|null state:string stopped:boolean reason:string "
