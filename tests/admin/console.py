@@ -22,9 +22,9 @@ FRONT = '(document.querySelector("dialog") || document.body)'
 class Console:
     """The page of a broker, as a person uses it."""
 
-    def __init__(self, browser, broker, login='key', by_command=False):
+    def __init__(self, browser, broker, login='key', by_command=False, home=None):
         self.broker, self.by_command, self.call = broker, by_command, client(broker, KEY)
-        self.page, self.home = browser.page(), f'http://{broker.addresses["http"]}/'
+        self.page, self.home = browser.page(), home or f'http://{broker.addresses["http"]}/'
         self.page.open(self.home + '#keys')
         if login:
             self.log_in(login)

@@ -72,6 +72,7 @@ typedef struct page_offset {
     int64_t made;                  /* messages since an earlier look */
     bool revoking;                 /* its member has to give it up */
     const cnk_share_counts *queue; /* of a share group; else NULL */
+    cnk_text metadata;             /* of the commit, if one group is asked for */
 } page_offset;
 
 typedef struct page_offsets {

@@ -9,6 +9,7 @@
  * Every partition of a topic with a commit has a row. Those without a commit and a member are not in the group's lag: "uncommitted" counts the ones with
  * messages, and "uncommitted_messages" their messages.
  * A share group's rows also have the figures of client/queue_survey.h, and `next` is the oldest unfinished offset.
+ * Its "dead_letter_topic" is "" if it has none, and null if the user may not describe that topic. A row has its commit's "metadata", if any.
  *
  *     DESCRIBE ─► OFFSET_FETCH ─► the partitions' ends ─► where their newest messages begin
  *
@@ -29,6 +30,7 @@
 #include "platform/base/json_writer.h"
 #include "platform/http/text.h"
 #include "platform/io/system.h"
+#include "replication/meta/group_settings.h"
 
 enum { LOOKS_MAX = 1000 }; /* partitions that lag, of which is asked whether anything has waited */
 
@@ -105,6 +107,7 @@ static int take_topic(page_ask *ask, page_offsets *to, const cnk_coord_topic *to
         page_offset *row = &to->at[base + (size_t)(o->partition - first)];
         row->offset = o->offset;
         row->at_ms = o->timestamp_ms;
+        if (ask->group.p && o->metadata.len > 0 && !copy_text(ask, o->metadata, &row->metadata)) return CHRONIK_ENOMEM;
     }
     return 0;
 }
@@ -249,6 +252,7 @@ static void put_row(page_ask *ask, const page_offset *o) {
     cnk_json_bool(w, "waits", o->waits);
     for (size_t i = 0; i < CNK_QUEUE_FIGURES && o->queue; i++)
         cnk_json_int_or_null(w, cnk_client_queue_figure_names[i], !o->missing, cnk_client_queue_figure(o->queue, i));
+    if (o->metadata.p) cnk_json_text(w, "metadata", o->metadata);
     if (o->revoking) cnk_json_bool(w, "revoking", true);
     if (m) cnk_json_text(w, "member", m->client_id);
     if (m) cnk_json_text(w, "host", m->host);
@@ -288,6 +292,12 @@ static void put_why(page_ask *ask) {
                          says.failing ? says.at->queue->failing_offset : cnk_console_next(says.at));
 }
 
+static void put_letter_topic(page_ask *ask) {
+    const char *name = cnk_meta_group_settings(cnk_shard_image(cnk_console_shard(ask)), ask->group).dead_letter_topic;
+    const bool is_shown = !name[0] || cnk_runtime_caller_sees(&ask->caller, CNK_RESOURCE_TOPIC, cnk_text_of(name));
+    cnk_json_string(&ask->body, "dead_letter_topic", is_shown ? name : NULL);
+}
+
 static void put_answer(page_ask *ask) {
     group_state *s = ask->state;
     size_t shown = 0;
@@ -302,6 +312,7 @@ static void put_answer(page_ask *ask) {
     cnk_json_string(&ask->body, "type", cnk_group_type_names[s->type]);
     cnk_console_lag_put(&ask->body, ask->missing.count == 0 && !s->offsets.cut, &sum);
     put_why(ask);
+    if (s->type == CNK_GROUP_SHARE) put_letter_topic(ask);
     if (s->offsets.count > 1) qsort(s->offsets.at, s->offsets.count, sizeof *s->offsets.at, by_lag);
     cnk_json_array(&ask->body, "rows");
     for (size_t i = 0; i < s->offsets.count && shown < ask->size; i++) {

@@ -75,7 +75,9 @@ int cnk_rest_group_delete(cnk_http_request *r) {
 static void described(cnk_service_task *core) {
     group_change *c = cnk_rest_task_of(core);
     cnk_group_call *op = &c->op;
-    if (op->call.head.error) {
+    const cnk_json_value *create = cnk_json_member(c->task.asked, "create");
+    const bool is_new = op->call.head.error == CHRONIK_EGROUPNOTFOUND && create && create->type == CNK_JSON_TRUE;
+    if (op->call.head.error && !is_new) {
         changed(core);
         return;
     }
@@ -116,6 +118,7 @@ static int add_offset(group_change *c, const cnk_http_request *r, const cnk_json
                                        .offset = cnk_api_number(v, "offset"),
                                        .timestamp_ms = -1,
                                        .metadata = cnk_text_of("")};
+    if (cnk_api_text(v, "metadata").p) c->offsets[i].metadata = cnk_api_text(v, "metadata");
     if (i == 0 || !cnk_text_equal(c->topics[c->topic_count - 1].name, route.topic))
         c->topics[c->topic_count++] = (cnk_coord_topic){route.topic, topic->id, &c->offsets[i], 0};
     c->topics[c->topic_count - 1].offset_count++;

@@ -58,6 +58,10 @@ export const errorTextOf = response =>
     .then(body => body.message || body.error.reason || body.error)
     .catch(() => '');
 
+// A node without users gives 403 to a client behind a proxy, until it shows the key.
+export const needsLogin = async ({ status }) =>
+  status === 401 || (status === 403 && (await fetch('_page/node', { headers: pageHeaders })).status === 403);
+
 // Sends a GET, or a POST of `body`, and repeats it while the node is busy or away. It is for requests that only read.
 export async function request(path, body, signal) {
   for (let waitSeconds = 1; ; waitSeconds = Math.min(2 * waitSeconds, 30)) {
@@ -71,7 +75,7 @@ export async function request(path, body, signal) {
       if (failures) showOutage((failures = 0));
       if (response.ok) return response;
       const text = await errorTextOf(response);
-      if (response.status !== 401) {
+      if (!(await needsLogin(response))) {
         throw Object.assign(new Refusal(text || `the node says ${response.status}`), { status: response.status });
       }
       await login(countBefore);
@@ -109,13 +113,3 @@ export const sleep = (ms, signal = new AbortController().signal) =>
 export const untilVisible = () =>
   document.hidden &&
   new Promise(done => document.addEventListener('visibilitychange', done, { once: true })).then(untilVisible);
-
-// Calls `step` every `ms` until the signal aborts. It rests while the tab is hidden or text is selected.
-export async function poll(ms, step, signal = currentView.signal) {
-  for (;;) {
-    await step(signal);
-    do await sleep(ms, signal);
-    while (!getSelection().isCollapsed); // A redraw would drop the selection.
-    await untilVisible();
-  }
-}

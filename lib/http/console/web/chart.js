@@ -1,8 +1,9 @@
 // Draws line charts.
 
-import { poll, requestJson } from './api.js';
+import { requestJson } from './api.js';
 import { element, softText, updateChildren } from './dom.js';
 import { formatDuration, formatTime } from './format.js';
+import { poll } from './requests.js';
 import { displayText } from './values.js';
 
 const SERIES_MAX = 6;

@@ -1,10 +1,11 @@
 // The view #deleted: the deleted topics that can be restored.
 
-import { nodeInfo, poll, requestJson } from './api.js';
+import { nodeInfo, requestJson } from './api.js';
 import { card, element, headline, softText, updateChildren } from './dom.js';
 import { MINUTE, formatBytes, formatCount, formatTime, plural } from './format.js';
 import { actionButton, rightsOn } from './loader.js';
 import { countOrUnknown, filterInput, limitNote, table } from './parts.js';
+import { poll } from './requests.js';
 import { showPage } from './router.js';
 import { displayText } from './values.js';
 

@@ -1,11 +1,11 @@
 // The views #groups and #group/NAME.
 
 import { currentView, parsePlace } from './address.js';
-import { nodeInfo, poll, requestJson, search } from './api.js';
+import { nodeInfo, requestJson, search } from './api.js';
 import { pollHistoryCharts } from './chart.js';
 import { card, element, headline, softText, updateChildren } from './dom.js';
 import { formatCount, formatDuration, plural } from './format.js';
-import { actionButton, needing } from './loader.js';
+import { actionButton, loadModule, needing } from './loader.js';
 import {
   countOrUnknown,
   filterInput,
@@ -17,8 +17,8 @@ import {
   table,
   topicLink,
 } from './parts.js';
-import { nullOnStatus } from './requests.js';
-import { showPage } from './router.js';
+import { fetchNamedGroup, nullOnStatus, poll } from './requests.js';
+import { showFailure, showPage } from './router.js';
 import { displayText } from './values.js';
 
 async function showGroups() {
@@ -137,6 +137,8 @@ async function showGroup(...parts) {
   const members = softText();
   const top = element('div');
   const charts = element('div');
+  const deadJobs = element('div');
+  let queue; // The latest response, if it is of a share group.
   const rows = element('div.card');
   const tools = element(
     'span.end',
@@ -154,11 +156,13 @@ async function showGroup(...parts) {
   return Promise.all([
     pollHistoryCharts(charts, 'group', name),
     poll(2000, async signal => {
-      const group = await requestJson(
-        `_page/groups/${encodeURIComponent(name)}?partial=true&size=20&filter=${encodeURIComponent(filter.value)}`,
-        null,
-        signal,
-      );
+      const group = await fetchNamedGroup('_page', name, `&size=20&filter=${encodeURIComponent(filter.value)}`, signal);
+      if (group.type === 'share' && !queue) {
+        loadModule('dead_jobs')
+          .then(module => module.pollDeadJobs(deadJobs, () => queue, signal))
+          .catch(showFailure);
+      }
+      if (group.type === 'share') queue = group;
       const waits = await waitingTimes(group, signal);
       updateChildren(
         top,
@@ -197,6 +201,7 @@ async function showGroup(...parts) {
           headline(displayText(name), members, group.partitions > 20 && filter, tools),
           top,
           rights,
+          deadJobs,
           charts,
           rows,
         );

@@ -1,21 +1,21 @@
 // The dialogs that move and delete groups. Both need a group without members, so a dialog waits for that.
 
 import { currentView, parsePlace } from './address.js';
-import { Refusal, requestJson, search } from './api.js';
+import { Refusal, search } from './api.js';
 import { ctlCommand } from './command.js';
 import { openChangeDialog, withoutUnit } from './dialog.js';
 import { element, softText } from './dom.js';
 import { formatCount, plural, sumOf } from './format.js';
 import { ROW_VALUE_BYTES } from './list.js';
 import { table } from './parts.js';
-import { allPartitions, fetchPartitions } from './requests.js';
+import { allPartitions, fetchNamedGroup, fetchPartitions } from './requests.js';
 import { hitRow } from './rows.js';
 
 const MOVES_SHOWN = 12;
 
 const groupPath = name => `admin/groups/${encodeURIComponent(name)}`;
 
-const fetchGroup = (name, signal = currentView.signal) => requestJson(groupPath(name) + '?partial=true', null, signal);
+const fetchGroup = (name, signal = currentView.signal) => fetchNamedGroup('admin', name, '', signal);
 
 const runningWarning = group =>
   group.state !== 'Empty' &&

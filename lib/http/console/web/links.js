@@ -1,12 +1,13 @@
 // The view #links: each link to another Kafka, with the state, the lag and the reason of its partitions.
 
-import { poll, requestJson } from './api.js';
+import { requestJson } from './api.js';
 import { ctlCommand } from './command.js';
 import { openChangeDialog } from './dialog.js';
 import { card, element, headline, softText } from './dom.js';
 import { asSentence, formatBytes, formatCount, plural, sumOf } from './format.js';
 import { actionButton, needing } from './loader.js';
 import { countOrUnknown, nodeList, section, table, topicLink, warningText } from './parts.js';
+import { poll } from './requests.js';
 import { showPage } from './router.js';
 import { displayText } from './values.js';
 

@@ -29,7 +29,7 @@ async function tryLogin(name, secret) {
     const response = await fetch('_page/login', { method: 'POST', headers: { ...pageHeaders, 'X-API-Key': shown } });
     if (!response.ok) return `${await reasonOf(response)}.`;
     const check = await fetch('_page/node', { headers: pageHeaders });
-    if (check.status !== 401 && (!check.ok || (await check.json()).login)) return '';
+    if (![401, 403].includes(check.status) && (!check.ok || (await check.json()).login)) return '';
     return COOKIE_FAILS;
   } catch {
     return 'The node does not answer.';

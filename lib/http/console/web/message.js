@@ -1,7 +1,7 @@
 // Shows one message: its value, its readers and its neighbors.
 
 import { address, linkWith, parsePlace, placeOf } from './address.js';
-import { brokerAddress, nodeInfo, poll, refreshNodeInfo, request, requestJson, search } from './api.js';
+import { brokerAddress, nodeInfo, refreshNodeInfo, request, requestJson, search } from './api.js';
 import { curlLogin } from './command.js';
 import { guessProtobuf, hexDump } from './binary.js';
 import { button, byId, element, messagePane, showToast, softText, updateChildren } from './dom.js';
@@ -10,6 +10,7 @@ import { ROW_VALUE_BYTES } from './list.js';
 import { actionButton, needing, withModule } from './loader.js';
 import { copyToClipboard, saveFile } from './output.js';
 import { SCHEMA_FORMATS, groupLink, limitNote } from './parts.js';
+import { poll } from './requests.js';
 import { navigate, neighborLinks, openMessage, openedMessage, showFailure } from './router.js';
 import { hitRow, sharedFields } from './rows.js';
 import { layOutJson, maskSecrets, maskedText } from './tree.js';
@@ -208,7 +209,6 @@ export async function showMessage(place, signal, bytes = MESSAGE_VALUE_BYTES) {
           actionButton('Edit and send again', 'produce', module => module.sendAgain(place)),
         ),
       ),
-      readers,
       source.headers.length && element('h3', 'Headers'),
       element(
         'dl.mono',
@@ -227,6 +227,7 @@ export async function showMessage(place, signal, bytes = MESSAGE_VALUE_BYTES) {
         ]),
       ),
       valueParts(source, words, () => openMessage(place, bytes * 8).catch(showFailure)),
+      readers,
       neighbors,
     ]
       .flat()

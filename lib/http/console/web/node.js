@@ -1,10 +1,11 @@
 // The view #node: the cluster, or a single node.
 
-import { brokerAddress, poll, requestJson } from './api.js';
+import { brokerAddress, requestJson } from './api.js';
 import { card, element, headline, softText } from './dom.js';
 import { formatBytes, formatCount, formatDuration, plural } from './format.js';
 import { pauseNotice } from './notices.js';
 import { gapCards, nodeList, section, table, tiles, topicLink, warningText } from './parts.js';
+import { poll } from './requests.js';
 import { showPage } from './router.js';
 import { describeTrouble, fetchNodeStatus, hidesHealth, showHealth } from './sidebar.js';
 import { displayText } from './values.js';

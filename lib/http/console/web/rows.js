@@ -105,7 +105,7 @@ function fieldSummary(fields, words, shared) {
     ]);
 }
 
-function rowValue(hit, words, shared) {
+export function rowValue(hit, words, shared) {
   const value = valueOfHit(hit);
   const fields = fieldsOfHit(hit);
   if (fields.size && address.columns.length) {

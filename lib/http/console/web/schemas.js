@@ -9,7 +9,7 @@ import { formatJson } from './editor.js';
 import { asSentence, plural } from './format.js';
 import { actionButton, needing } from './loader.js';
 import { SCHEMA_FORMATS, filterInput, limitNote, rightsNote, table, topicLink, warningText } from './parts.js';
-import { nullOnStatus, sendOnce } from './requests.js';
+import { checkPath, nullOnStatus, sendOnce } from './requests.js';
 import { showFailure, showPage } from './router.js';
 import { displayText } from './values.js';
 
@@ -29,7 +29,11 @@ const levelText = level =>
   COMPATIBILITY_LEVELS[level.split('_')[0]] +
   (level.includes('_') ? '; the same holds for all earlier versions.' : '.');
 
-const fetchRegistry = path => requestJson('registry/' + path, null, currentView.signal);
+async function fetchRegistry(path) {
+  const { signal } = currentView;
+  await checkPath(path, signal);
+  return requestJson('registry/' + path, null, signal);
+}
 
 const schemaLink = (subject, version = '') => `#schema/${encodeURIComponent(subject)}${version && '/' + version}`;
 

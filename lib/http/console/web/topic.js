@@ -1,7 +1,7 @@
 // The view #topic/NAME: a topic’s partitions, options and readers.
 
 import { currentView, linkWith } from './address.js';
-import { nodeInfo, poll, requestJson } from './api.js';
+import { nodeInfo, requestJson } from './api.js';
 import { pollHistoryCharts } from './chart.js';
 import { card, element, softText, updateChildren } from './dom.js';
 import { formatBytes, formatCount, formatTime, plural, sumOf } from './format.js';
@@ -21,7 +21,7 @@ import {
   tiles,
   warningText,
 } from './parts.js';
-import { fetchPartitions, nullOnStatus } from './requests.js';
+import { fetchPartitions, nullOnStatus, poll } from './requests.js';
 import { showPage, topicHeader } from './router.js';
 import { isBehind } from './sidebar.js';
 import { displayText } from './values.js';

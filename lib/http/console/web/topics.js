@@ -1,11 +1,12 @@
 // The view #overview: a table of all topics, sorted by a column.
 
 import { currentView } from './address.js';
-import { nodeInfo, poll, requestJson, sleep } from './api.js';
+import { nodeInfo, requestJson, sleep } from './api.js';
 import { showDeleted } from './deleted.js';
 import { button, card, element, headline, softText, updateChildren } from './dom.js';
 import { formatBytes, formatCount, formatTime, plural, sumOf } from './format.js';
 import { filterInput, gapCards, limitNote, meter, table, topicLink, warningText } from './parts.js';
+import { poll } from './requests.js';
 import { showPage } from './router.js';
 import { isInternal, rateBetween } from './sidebar.js';
 
