@@ -9,6 +9,7 @@ import subprocess
 import pytest
 
 from lib import ROOT, Daemon, asking, clean_env, raw, run, until, views
+from lib.messages import call
 from lib.views import KEY, WITH_KEY
 from lib.waiting import accepted
 from lib.web import ask, metric
@@ -64,13 +65,34 @@ def test_a_request_that_can_never_fit_gets_a_final_error(d):
         status, body, _ = asking.sql(b, 'SELECT length(group_concat(text)) FROM t', KEY)
         assert status == 507 and 'sql.memory.bytes' in body['error']
 
-        for size, key in (50 << 20, raw.PRODUCE), (5 << 20, raw.FETCH):
+        for size, key in (50 << 20, raw.FETCH), (5 << 20, raw.FETCH):
             c = raw.Connection(b.kafka, timeout=20)
             c.socket.sendall(struct.pack('>ihh', size, key, 4))
             with pytest.raises(ConnectionError):
                 c.answer()
         assert b.says("lower the client's max.request.size, or raise memory.bytes")
         until(lambda: pool(b, 'used_bytes') == pool(b, 'used_bytes', 'sql') == 0)
+
+
+def test_a_produce_that_can_never_fit_gets_a_final_error_for_each_partition(d):
+    with Daemon(d, '--memory-bytes', '64MB') as b:
+        c = raw.Connection(b.kafka)
+        assert c.create_topic('t', 3, -1) == 0
+        direct = raw.Connection(str(b.kafka))
+        records = raw.batch([b'x']), bytes(9 << 20), None
+        parts = [{'Index': i, 'Records': data} for i, data in enumerate(records)]
+        topics = [{'Name': name, 'TopicId': name.encode() * 16, 'PartitionData': parts} for name in 'tu']
+
+        for version in 2, 8, 9, 13:
+            a = call(direct, 'Produce', version, Acks=-1, TimeoutMs=1000, TopicData=topics)
+            errors = [(p['Index'], p['ErrorCode']) for t in a['Responses'] for p in t['PartitionResponses']]
+            assert errors == [(0, 18), (1, 18), (2, 18)] * 2  # RECORD_LIST_TOO_LARGE
+        assert b'memory.bytes' in a['Responses'][0]['PartitionResponses'][0]['ErrorMessage']
+        assert c.produce('t', records[0]) == (0, 0)
+        assert metric(b, 'chronik_problems{code="memory-short",severity="warning"}') == 1
+
+        with pytest.raises(ConnectionError):
+            call(direct, 'Produce', 9, Acks=0, TopicData=topics)
 
 
 def test_a_request_waits_for_an_unread_response_while_small_ones_pass(d):

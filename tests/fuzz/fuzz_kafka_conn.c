@@ -52,7 +52,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     options.chunk_bytes = data[0] & 4 ? 4096 : 65536;
     options.output_bytes_max = data[0] & 8 ? 500 : 1u << 20;
     options.pipelined_max = data[0] & 16 ? 2 : 256;
-    options.frame_bytes_max = 1u << 20;
+    options.frame_bytes_legal = 1u << 20;
+    options.frame_bytes_max = data[1] % 16 == 15 ? 64 : options.frame_bytes_legal;
     options.produce_bytes_max = options.control_bytes_max = 1u << 20;
     if (cnk_kafka_new((cnk_shard *)&fake, &options, &kafka)) abort();
     client_open(&c, kafka);

@@ -47,25 +47,26 @@ typedef struct cnk_kafka_counts {
 const char *cnk_kafka_api_name(size_t row, size_t *ret_len);
 
 typedef struct cnk_kafka_options {
-    uint32_t frame_bytes_max;    /* socket.request.max.bytes; a larger frame closes the connection */
-    int32_t fetch_bytes_max;     /* fetch.max.bytes; 0: unset */
-    uint32_t pipelined_max;      /* Produce requests of one connection that run at a time */
-    uint64_t output_bytes_max;   /* unsent answers of one connection; over it no further request begins */
-    uint64_t produce_bytes_max;  /* received Produce frames of the shard; a larger frame goes alone */
-    uint64_t control_bytes_max;  /* large frames of all other requests, likewise */
-    uint32_t frame_bytes_legal;  /* a refused frame up to this size exceeds only the node's memory budget */
-    uint32_t chunks_max;         /* shared receive chunks of the shard, pinned ones included */
-    uint64_t spare_bytes_max;    /* buffers of large frames that are kept for reuse; one is kept in any case */
-    uint64_t session_bytes_max;  /* of all fetch sessions of the shard */
-    uint32_t body_timeout_ms;    /* no progress on a frame's body for so long: close */
-    uint32_t chunk_bytes;        /* the shared receive chunk */
-    const char *advertised_host; /* NULL or "": each connection's own local address (K10) */
-    uint16_t advertised_port;    /* 0: the connection's own local port */
-    const char *rack;            /* NULL: none */
-    uint32_t session_slots;      /* fetch sessions of the shard */
-    uint64_t session_seed;       /* of their ids */
-    cnk_kafka_counts *counts;    /* borrowed; NULL: nothing is counted */
-    struct cnk_tracer *tracer;   /* borrowed; NULL: no spans are made */
+    uint32_t frame_bytes_max;         /* socket.request.max.bytes; a larger frame closes the connection */
+    int32_t fetch_bytes_max;          /* fetch.max.bytes; 0: unset */
+    uint32_t pipelined_max;           /* Produce requests of one connection that run at a time */
+    uint64_t output_bytes_max;        /* unsent answers of one connection; over it no further request begins */
+    uint64_t produce_bytes_max;       /* received Produce frames of the shard; a larger frame goes alone */
+    uint64_t control_bytes_max;       /* large frames of all other requests, likewise */
+    uint32_t frame_bytes_legal;       /* a refused frame up to this size exceeds only the node's memory budget */
+    uint32_t chunks_max;              /* shared receive chunks of the shard, pinned ones included */
+    uint64_t spare_bytes_max;         /* buffers of large frames that are kept for reuse; one is kept in any case */
+    uint64_t session_bytes_max;       /* of all fetch sessions of the shard */
+    uint32_t body_timeout_ms;         /* no progress on a frame's body for so long: close */
+    uint32_t chunk_bytes;             /* the shared receive chunk */
+    const char *advertised_host;      /* NULL or "": each connection's own local address (K10) */
+    uint16_t advertised_port;         /* 0: the connection's own local port */
+    const char *rack;                 /* NULL: none */
+    uint32_t session_slots;           /* fetch sessions of the shard */
+    uint64_t session_seed;            /* of their ids */
+    cnk_kafka_counts *counts;         /* borrowed; NULL: nothing is counted */
+    _Atomic uint64_t *frames_refused; /* counts responses to frames beyond the memory budget; borrowed, or NULL */
+    struct cnk_tracer *tracer;        /* borrowed; NULL: no spans are made */
     /* Logins; borrowed, and needed where a door asks for one. */
     const chronik_io *io;             /* its jobs hash passwords */
     const struct cnk_users *users;    /* NULL: none */

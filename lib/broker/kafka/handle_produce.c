@@ -6,6 +6,7 @@
 #include "platform/base/mem.h"
 
 #define RECORD_ERRORS_VERSION 8 /* KIP-467 */
+#define EXCEEDS_BUDGET 1 /* as an error of a part. After MESSAGE_TOO_LARGE, the Java client would split and retry */
 
 typedef struct produce_state {
     cnk_produce op;
@@ -19,6 +20,7 @@ typedef cnk_produce_response_partition_produce_response part_out;
 /* What only this protocol knows: an old message set is an invalid record from version 3 on, where it is not converted;
  * below version 4 clients do not know the storage's error, and would not retry (KIP-112). */
 static int16_t part_error(const cnk_kafka_request *r, const cnk_produce_part *p) {
+    if (p->error == EXCEEDS_BUDGET) return CNK_KAFKA_RECORD_LIST_TOO_LARGE;
     if (p->error == CHRONIK_EUNSUPPORTEDFORMAT) return CNK_KAFKA_INVALID_RECORD;
     const int16_t error = cnk_kafka_error(p->error);
     return error == CNK_KAFKA_KAFKA_STORAGE_ERROR && r->version < 4 ? CNK_KAFKA_NOT_LEADER_OR_FOLLOWER : error;
@@ -45,7 +47,7 @@ static int fill_record_errors(cnk_kafka_request *r, const cnk_produce_part *p, p
 
 static int fill_part(cnk_kafka_request *r, const cnk_produce_part *p, part_out *out) {
     out->index = p->route.partition;
-    out->error_code = part_error(r, p);
+    out->error_code = p->error ? part_error(r, p) : 0;
     out->base_offset = p->error ? -1 : p->base_offset;
     out->log_append_time_ms = p->error ? -1 : p->log_append_time_ms;
     out->log_start_offset = p->error ? -1 : p->log_start_offset;
@@ -140,6 +142,11 @@ static int refuse(cnk_kafka_request *r, produce_state *s, int error, const char 
 
 /* Invalid acks are told only of partitions that exist (ReplicaManager.appendRecords comes after the look-up). */
 static int refuse_acks(cnk_kafka_request *r, produce_state *s) {
+    if (r->home->skimmed)
+        return refuse(r, s, EXCEEDS_BUDGET,
+                      "The request exceeds the broker's memory budget. Lower the client's max.request.size, or raise "
+                      "memory.bytes.");
+
     const cnk_view view = cnk_kafka_request_view(r);
     for (uint32_t i = 0; i < s->in.part_count; i++) {
         cnk_produce_part *p = &s->in.parts[i];

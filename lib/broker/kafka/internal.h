@@ -172,6 +172,7 @@ typedef struct cnk_kafka_chunk {
     bool shared;  /* counts against chunks_max */
     bool frame;   /* one frame's alone */
     bool backlog; /* counts in backlog_bytes */
+    bool skimmed; /* a Produce request without its records: produce_skim.h */
     cnk_kafka *kafka;
     cnk_kafka_budget *budget; /* that `reserved` goes back to; NULL: none */
     cnk_kafka_claim reserved;
@@ -502,6 +503,7 @@ struct cnk_kafka_conn {
     receive_to to;
     uint8_t prefix[8];
     uint32_t prefix_len;
+    struct cnk_kafka_skim *skim; /* NULL unless the frame exceeds the memory budget */
     cnk_kafka_chunk *frame;
     size_t frame_len, frame_filled; /* without the length's four bytes */
     bool frame_waiting;             /* for the budget */

@@ -13,6 +13,7 @@
 #include "broker/kafka/login.h"
 #include "broker/kafka/session.h"
 #include "broker/kafka/share_request.h"
+#include "broker/kafka/produce_skim.h"
 
 #define FRAME_HEAD 8u /* size, key, version */
 #define FRAME_MIN 8u  /* key, version, correlation id */
@@ -325,16 +326,65 @@ static bool size_is_legal(const cnk_kafka_conn *c, const uint8_t *size) {
     return len >= FRAME_MIN && len <= c->frame_bytes_max;
 }
 
-static __attribute__((cold, noinline)) void refuse_size(cnk_kafka_conn *c, const uint8_t *size) {
-    const cnk_kafka_options *o = &c->kafka->options;
-    const uint32_t len = cnk_load_be32(size);
-    const bool exceeds_budget = !c->locked && len > o->frame_bytes_max && len <= o->frame_bytes_legal;
-    cnk_kafka_conn_fail(c, exceeds_budget ? CNK_KAFKA_NO_FIT : CNK_KAFKA_PROTOCOL);
-}
-
 static size_t take(void *to, size_t room, const uint8_t *data, size_t len) {
     const size_t n = len < room ? len : room;
     memcpy(to, data, n);
+    return n;
+}
+
+static void skim_begin(cnk_kafka_conn *c) {
+    const cnk_kafka_options *o = &c->kafka->options;
+    const uint32_t len = cnk_load_be32(c->prefix);
+    if (c->locked || len <= o->frame_bytes_max || len > o->frame_bytes_legal) {
+        cnk_kafka_conn_fail(c, CNK_KAFKA_PROTOCOL);
+        return;
+    }
+
+    c->skim = cnk_calloc(1, sizeof *c->skim);
+    if (c->skim) c->skim->left = len;
+    if (!c->skim || !cnk_kafka_skim_take(c->skim, c->prefix + 4, c->prefix_len - 4)) {
+        cnk_kafka_conn_fail(c, CNK_KAFKA_NO_FIT);
+        return;
+    }
+
+    c->prefix_len = FRAME_HEAD; /* it takes no more, and its size sends all further bytes to the skim */
+    body_progress(c);
+}
+
+static void skim_end(cnk_kafka_conn *c) {
+    c->frame = chunk_new(c->kafka, c->skim->len);
+    if (!c->frame) {
+        cnk_kafka_conn_fail(c, CNK_KAFKA_MEMORY);
+        return;
+    }
+
+    c->frame->skimmed = true;
+    c->frame_len = c->frame_filled = c->skim->len;
+    memcpy(c->frame->data, c->skim->kept, c->skim->len);
+    if (c->kafka->options.frames_refused) ++*c->kafka->options.frames_refused;
+
+    cnk_free(c->skim);
+    c->skim = NULL;
+    c->prefix_len = 0;
+    body_over(c);
+}
+
+/* For a frame with an illegal size. Returns the bytes consumed. */
+static __attribute__((cold, noinline)) size_t skim(cnk_kafka_conn *c, const uint8_t *data, size_t len) {
+    if (!c->skim) {
+        const size_t n = take(c->prefix + c->prefix_len, FRAME_HEAD - c->prefix_len, data, len);
+        c->prefix_len += (uint32_t)n;
+        skim_begin(c);
+        return n;
+    }
+
+    const size_t n = len < c->skim->left ? len : c->skim->left;
+    if (!cnk_kafka_skim_take(c->skim, data, n))
+        cnk_kafka_conn_fail(c, CNK_KAFKA_NO_FIT);
+    else if (c->skim->left == 0)
+        skim_end(c);
+    else
+        body_progress(c);
     return n;
 }
 
@@ -375,10 +425,7 @@ static size_t process_some(cnk_kafka_conn *c, cnk_kafka_chunk *home, const uint8
     }
     if (c->frame_waiting) return 0;
     if (c->bare) return token_begin(c, data, len);
-    if (c->prefix_len == 0 && len >= 4 && !size_is_legal(c, data)) {
-        refuse_size(c, data);
-        return 0;
-    }
+    if (c->prefix_len == 0 && len >= 4 && !size_is_legal(c, data)) return skim(c, data, len);
     if (c->prefix_len == 0 && len >= 4 && len - 4 >= cnk_load_be32(data)) {
         const uint32_t frame_len = cnk_load_be32(data);
         if (!cnk_kafka_can_begin(c, (int16_t)cnk_load_be16(data + 4))) return 0;
@@ -389,7 +436,7 @@ static size_t process_some(cnk_kafka_conn *c, cnk_kafka_chunk *home, const uint8
     n = take(c->prefix + c->prefix_len, FRAME_HEAD - c->prefix_len, data, len);
     c->prefix_len += (uint32_t)n;
     if (c->prefix_len >= 4 && !size_is_legal(c, c->prefix))
-        refuse_size(c, c->prefix);
+        n += skim(c, data + n, len - n);
     else if (c->prefix_len == FRAME_HEAD)
         frame_begin(c);
     return n;
@@ -478,6 +525,8 @@ void cnk_kafka_receive_drop(cnk_kafka_conn *c) {
     body_over(c);
     cnk_kafka_chunk *frame = c->frame;
     c->frame = NULL;
+    cnk_free(c->skim);
+    c->skim = NULL;
     c->prefix_len = 0;
     backlog_free(c);
     cnk_kafka_chunk_unref(frame);

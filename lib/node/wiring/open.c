@@ -643,6 +643,7 @@ static int open_shards(chronik_node *node, chronik_error *err) {
     cnk_kafka_options o = CNK_KAFKA_OPTIONS_INIT;
     o.fetch_bytes_max = (int32_t)cnk_conf_int(c, CNK_CONF_FETCH_MAX);
     set_receive_budgets(node, &o);
+    o.frames_refused = &node->rt.budget.frames_refused;
     o.advertised_host = node->transport.advertised_host;
     if (cnk_conf_text(node->rt.conf, CNK_CONF_RACK)[0]) o.rack = cnk_conf_text(node->rt.conf, CNK_CONF_RACK);
     o.advertised_port = node->transport.advertised_port;
