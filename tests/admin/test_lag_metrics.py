@@ -8,7 +8,7 @@ import urllib.request
 from lib import PATIENCE_S, Cluster, Daemon, raw, until
 from lib.cluster import NODES
 from lib.routing import Routed
-from lib.web import ask, url
+from lib.web import ask, metric, url
 
 LAG, BACKLOG = 'chronik_group_lag_records', 'chronik_queue_backlog_records'
 OTHER = '(other)', '(other)'
@@ -58,6 +58,7 @@ def test_groups_and_queues_without_members(d):
         assert raw.Connection(Routed(cluster.address_of(1))).produce('t', raw.batch([b'x'] * 5), 2) == (0, 10)
         await_series(nodes(), LAG, {('a', 't'): 23, ('a', 'u'): 0, ('b', 't'): 14})
         await_series(nodes(), BACKLOG, {('q', 't'): 34})
+        until(lambda: sum(metric(node, 'chronik_queue_waiting_records') for node in nodes()) == 34)
 
 
 def test_the_largest_lags_have_series(d):

@@ -15,10 +15,12 @@
 #include "node/telemetry/lag_table.h"
 #include "platform/base/mem.h"
 #include "platform/base/prometheus.h"
+#include "node/client/queue_survey.h"
 
 #define MS_NS UINT64_C(1000000)
 enum { PAUSE_MS = 15000, FRESH_MS = 1000, UNUSED_MS = 600000, CALL_MS = 2000 };
 enum { COMMIT_MS = 10000 }; /* a queue's state is read only once its last write is committed */
+enum { ARENA_CHUNK_BYTES = 4096 };
 enum { GROUPS, QUEUES, TABLES };
 
 typedef struct telemetry_survey {
@@ -27,12 +29,16 @@ typedef struct telemetry_survey {
     uint64_t scraped_ns, ended_ns; /* ended_ns 0: `shown` is not filled yet */
     bool stopping;
     lag_table shown[TABLES], next[TABLES];
+    struct queue_sums {
+        uint64_t waiting, delayed, archiving;
+    } shown_sums, next_sums;
 
     cnk_context context;
     cnk_group_call list, offsets;
     size_t group; /* in `list` */
     cnk_list_offsets bounds;
-    cnk_share_offsets queue;
+    cnk_queue_survey queue;
+    cnk_arena arena; /* of `queue` */
 } survey;
 
 static void list_groups(survey *s, int32_t partition);
@@ -104,37 +110,51 @@ static void on_offsets(cnk_service_task *task) {
     cnk_service_list_offsets(task, &s->bounds, on_bounds);
 }
 
+static void add_counts(struct queue_sums *sums, const cnk_share_counts *counts) {
+    if (counts->waiting > 0) sums->waiting += (uint64_t)counts->waiting;
+    sums->delayed += (uint64_t)counts->delayed;
+    sums->archiving += (uint64_t)counts->archiving;
+}
+
 static void on_queue(cnk_service_task *task) {
     survey *s = survey_of(task);
-    const cnk_share_offset *parts = s->queue.parts;
+    const cnk_queue_row *rows = s->queue.rows;
 
-    for (size_t first = 0, i = 0; task->error == 0 && first < s->queue.part_count; first = i) {
+    for (size_t first = 0, i = 0; task->error == 0 && first < s->queue.count; first = i) {
         uint64_t lag = 0;
         bool known = true;
 
-        for (; i < s->queue.part_count && cnk_uuid_equal(&parts[i].topic_id, &parts[first].topic_id); i++) {
-            known &= parts[i].error == 0;
-            if (parts[i].lag > 0) lag += (uint64_t)parts[i].lag;
+        for (; i < s->queue.count && strcmp(rows[i].topic.p, rows[first].topic.p) == 0; i++) {
+            known &= rows[i].error == 0;
+            lag += (uint64_t)rows[i].counts.lag;
+            add_counts(&s->next_sums, &rows[i].counts);
         }
-        if (known) add(s, QUEUES, parts[first].topic, lag);
+        if (known) add(s, QUEUES, rows[first].topic, lag);
     }
 
-    cnk_broker_share_offsets_end(&s->queue);
+    cnk_arena_free(&s->arena);
     ask_group(s, s->group + 1);
 }
 
-static void queue_done(cnk_share_offsets *op) { cnk_service_task_end(op->arg, op->error, NULL); }
+static void queue_done(cnk_queue_survey *queue) { cnk_service_task_end(queue->arg, queue->error, NULL); }
 
-static void cancel_queue(cnk_service_task *task) { cnk_broker_share_offsets_cancel(&survey_of(task)->queue); }
+static void cancel_queue(cnk_service_task *task) { cnk_client_queue_survey_cancel(&survey_of(task)->queue); }
 
 static void ask_queue(survey *s, cnk_text id) {
-    s->queue =
-        (cnk_share_offsets){.context = new_context(s), .group = id, .all = true, .done = queue_done, .arg = &s->task};
-    s->context.deadline_ns += COMMIT_MS * MS_NS;
-    cnk_service_task_begin(&s->task, cancel_queue, on_queue);
+    cnk_shard *shard = s->task.shard;
+    cnk_arena_init(&s->arena, ARENA_CHUNK_BYTES, 0);
+    s->context = (cnk_context){.anywhere = CNK_ANYWHERE_BROKER};
+    s->queue = (cnk_queue_survey){.shard = shard,
+                                  .loop = cnk_shard_loop(shard),
+                                  .context = &s->context,
+                                  .patience_ms = (uint32_t)(CALL_MS + COMMIT_MS + cnk_shard_slowness_ms(shard)),
+                                  .arena = &s->arena,
+                                  .group = id,
+                                  .done = queue_done,
+                                  .arg = &s->task};
 
-    const int rc = cnk_broker_share_offsets(s->task.shard, &s->queue);
-    if (rc != CNK_PENDING) cnk_service_task_end(&s->task, rc < 0 ? rc : s->queue.error, NULL);
+    cnk_service_task_begin(&s->task, cancel_queue, on_queue);
+    cnk_client_queue_survey(&s->queue);
 }
 
 static void ask_group(survey *s, size_t group) {
@@ -192,6 +212,8 @@ static void list_groups(survey *s, int32_t partition) {
         s->shown[i] = s->next[i];
         s->next[i] = (lag_table){0};
     }
+    s->shown_sums = s->next_sums;
+    s->next_sums = (struct queue_sums){0};
     s->ended_ns = now_ns(s);
     cnk_service_sleep(&s->task, s->stopping ? 0 : PAUSE_MS, begin_or_close);
 }
@@ -232,6 +254,15 @@ void cnk_telemetry_group_lag_put(cnk_telemetry *telemetry, cnk_writer *to) {
         cnk_prometheus_head(to, metrics[i].name, "gauge", metrics[i].help);
         if (s && s->ended_ns != 0) cnk_telemetry_lag_table_put(&s->shown[i], metrics[i].name, to);
     }
+}
+
+void cnk_telemetry_group_lag_count_queues(const cnk_telemetry *telemetry, uint64_t *queues) {
+    const survey *s = telemetry->survey;
+    if (s == NULL || s->ended_ns == 0) return;
+
+    queues[CNK_QUEUE_WAITING] = s->shown_sums.waiting;
+    queues[CNK_QUEUE_DELAYED] = s->shown_sums.delayed;
+    queues[CNK_QUEUE_ARCHIVING] = s->shown_sums.archiving;
 }
 
 bool cnk_telemetry_group_lag_stop(cnk_telemetry *telemetry) {

@@ -181,8 +181,7 @@ static const plain_metric plain[] = {
     COUNTER("chronik_queue_dead_letter_failures_total", broker.queues[CNK_QUEUE_LETTER_FAILURES],
             "Failed tries to write dead letters."),
     COUNTER("chronik_queue_state_writes_total", broker.queues[CNK_QUEUE_WRITES], "Commits of a queue's state."),
-    GAUGE("chronik_queue_waiting_records", broker.queues[CNK_QUEUE_WAITING],
-          "Records that wait for a member, in queues that are in memory."),
+    GAUGE("chronik_queue_waiting_records", broker.queues[CNK_QUEUE_WAITING], "Records that wait for a member."),
     GAUGE("chronik_queue_locked_records", broker.queues[CNK_QUEUE_LOCKED], "Records that members have locked."),
     GAUGE("chronik_queue_delayed_records", broker.queues[CNK_QUEUE_DELAYED],
           "Records that wait for their next attempt."),
@@ -630,6 +629,7 @@ void cnk_telemetry_metrics_put(cnk_telemetry *telemetry, cnk_writer *to) {
     }
     telemetry->rt->survey(telemetry->rt);
     gather(telemetry, &t);
+    cnk_telemetry_group_lag_count_queues(telemetry, t.broker.queues);
     cnk_prometheus_head(to, "chronik_build_info", "gauge", "1, with the version.");
     cnk_prometheus_series(to, "chronik_build_info", "version", CNK_VERSION, sizeof CNK_VERSION - 1);
     cnk_prometheus_value(to, 1);
