@@ -20,6 +20,7 @@
 #include "stream.h"
 
 enum { RESPONSE_BYTES_MAX = 1 << 30, PAUSE_MS = 100, CHUNK_BYTES = 512, APIS = 128 };
+enum { SAME_WAIT_MS = 1000 }; /* steps of a command that follow each other so closely share one timeout */
 
 /* The oldest versions that Kafka 4 answers and that have the fields in use, so that brokers from 2.7 on answer too. */
 static const struct {
@@ -81,6 +82,7 @@ static cnk_kclient_failure failure; /* of the last call */
 static cnk_map hanging; /* by node: why it could not be reached within the whole timeout; it gets no second try */
 static cnk_arena items = {.chunk_size = CHUNK_BYTES}; /* of the next request */
 static int timeout_ms;
+static struct { int64_t began_ms, last_ms; } retries;
 static const char *brokers;
 static bool waits; /* for a broker that is not up yet */
 
@@ -94,8 +96,22 @@ int64_t ctl_now_ms(void) {
 
 const char *ctl_error(int code, const char *message) {
     if (message && *message) return message;
+    if (code == RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR)
+        return "a disk or the object store is full, too slow or failing; 'chronik-ctl check' gives the cause and the "
+               "remedy";
+
     const char *text = rd_kafka_err2str((rd_kafka_resp_err_t)code);
     return strncmp(text, "Broker: ", 8) == 0 ? text + 8 : text;
+}
+
+static int64_t wait_began_ms(void) {
+    const int64_t now_ms = ctl_now_ms();
+    return retries.last_ms != 0 && now_ms - retries.last_ms < SAME_WAIT_MS ? retries.began_ms : now_ms;
+}
+
+static uint32_t request_timeout_ms(void) {
+    const int64_t left_ms = wait_began_ms() + timeout_ms - ctl_now_ms();
+    return left_ms > SAME_WAIT_MS ? (uint32_t)left_ms : SAME_WAIT_MS;
 }
 
 bool ctl_again(int code, int64_t *began) {
@@ -107,7 +123,10 @@ bool ctl_again(int code, int64_t *began) {
     size_t i = 0;
     while (i < sizeof passing / sizeof *passing && passing[i] != code) i++;
     if (i == sizeof passing / sizeof *passing) return false;
-    if (*began == 0) *began = ctl_now_ms();
+
+    if (*began == 0) *began = wait_began_ms();
+    retries.began_ms = *began;
+    retries.last_ms = ctl_now_ms();
     if (ctl_now_ms() - *began > timeout_ms) return false;
     nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000000}, NULL);
     return true;
@@ -360,7 +379,7 @@ static const void *exchange(int32_t node, const cnk_kafka_message *message, cons
     cnk_kclient_call call = {.node = find_node(node),
                              .version_min = spoken[key].min,
                              .version_max = newest ? newest : CNK_KCLIENT_VERSION_0,
-                             .timeout_ms = (uint32_t)timeout_ms,
+                             .timeout_ms = request_timeout_ms(),
                              .response_message = answer,
                              .done = on_done};
     cnk_kclient_send(client, &call, message, request);

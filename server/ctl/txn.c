@@ -184,7 +184,7 @@ int ctl_txn_list(const ctl *c) {
 /* Acts as the producer's successor. So the coordinator aborts the transaction in all its partitions. */
 static void fence(const txn *t, int64_t *began) {
     const cnk_init_producer_id_request q = {.transactional_id = ctl_string(t->id),
-                                            .transaction_timeout_ms = t->timeout_ms,
+                                            .transaction_timeout_ms = 1, /* the broker's limit may have shrunk */
                                             .producer_id = -1,
                                             .producer_epoch = -1};
     const int error = CTL_ASK(init_producer_id, t->node, &q)->error_code;
