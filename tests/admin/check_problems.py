@@ -5,7 +5,8 @@ import re
 import pytest
 from problem_cases import CASES, KEY, SEVERITIES, World, entries, get, play
 
-from lib import manual, secured, security
+from lib import manual, secured, security, until, web
+from lib.messages import call
 
 
 def test_each_code_has_a_case_and_a_row_in_the_manual():
@@ -41,3 +42,29 @@ def test_the_list_is_bounded_and_hides_topics(d):
 
         assert secured.ask(b, 'DELETE /admin/topics/open', KEY).status == 200
         assert [p['subject'] for p in entries(b, 'timestamps-refused')] == [*topics[1:16], '(others)']
+
+
+def test_the_list_hides_groups(d):
+    def shown_to_bob():
+        return [p for p in get(b, '/admin/status', secured.basic('bob'))['problems'] if p['code'] == 'queue-blocked']
+
+    with World(d) as w:
+        b = w.node(*secured.RIGHTS)
+        alice = secured.connect(b, 'alice')
+        security.allow(alice, 'bob', 'DESCRIBE', 'cluster')
+        security.allow(alice, 'bob', 'DESCRIBE', 'topic', '*')
+        letters = {'Name': 'errors.deadletterqueue.topic.name', 'Value': 'dlq.absent'}
+        call(
+            alice,
+            'IncrementalAlterConfigs',
+            1,
+            Resources=[{'ResourceType': 32, 'ResourceName': 'secret', 'Configs': [letters]}],
+        )
+
+        assert web.ask(b, 'POST /_topics/t/records', KEY, b'x')[0] == 200
+        (job,) = until(lambda: web.ask(b, 'POST /_queues/secret/take?topic=t&wait=10s', KEY, b'')[1].get('jobs'))
+        assert web.ask(b, 'POST /_queues/secret/ack?outcome=reject', KEY, [job['receipt']])[0] == 200
+        assert 'secret' not in str(until(shown_to_bob))
+
+        security.allow(alice, 'bob', 'DESCRIBE', 'group', 'secret')
+        assert shown_to_bob()[0]['subject'] == 'secret'

@@ -3,6 +3,8 @@
 Where the remedy is a restart with other options, the case yields the new node, too."""
 
 import contextlib
+import http.client
+import json
 import os
 import pathlib
 import re
@@ -23,6 +25,7 @@ from lib import (
     leaders,
     links,
     members,
+    queues,
     raw,
     reserve,
     run,
@@ -34,12 +37,15 @@ from lib import (
 )
 from lib.clock import Clock
 from lib.ctl import CTL
+from lib.messages import call
 
 KEY = {'X-API-Key': links.KEY}
 KEY_FLAG = ['--admin-api-key', links.KEY]
 SEVERITIES = {
     code: severity.lower()
-    for code, severity in re.findall(r'X\(\w+, "(.*?)", (\w+),', pathlib.Path(ROOT, 'lib/platform/problem/kinds.h').read_text())
+    for code, severity in re.findall(
+        r'X\(\w+, "(.*?)", (\w+),', pathlib.Path(ROOT, 'lib/platform/problem/kinds.h').read_text()
+    )
 }
 EXIT_CODES = {'unfit': 3, 'warning': 4, 'error': 5}
 CASES = {}
@@ -140,6 +146,10 @@ def ctl(b, *words):
     return subprocess.run(argv, capture_output=True, text=True, env=clean_env(), timeout=60, check=False)
 
 
+def kafka_ctl(b, *words):
+    subprocess.run([CTL, '-b', b.kafka, *words], env=clean_env(), timeout=60, check=True)
+
+
 def entries(b, code, path='/admin/status'):
     return [p for p in get(b, path)['problems'] if p['code'] == code]
 
@@ -209,7 +219,7 @@ def a_hung_disk(w):
         yield b
 
 
-@case('disk-full', quick=True)
+@case('disk-full', 'disk-unwritable', quick=True)
 def a_full_disk(w):
     b = w.faulty_node()
     with w.fault('full'):
@@ -238,6 +248,29 @@ def a_stalled_job(w):
         yield b
 
 
+@case('disk-stalled')
+def a_stalled_statement(w):
+    b = w.faulty_node('--sql-memory-bytes', '16MiB')
+    rows = 'WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 30000)'
+    query = f"{rows} SELECT i || '{'x' * 1000}' AS x FROM c ORDER BY x"
+    with w.fault('blocked', '.scratch'), contextlib.closing(http.client.HTTPConnection(b.addresses['http'])) as c:
+        c.request('POST', '/_sql', json.dumps({'query': query, 'timeout_secs': 600}), KEY)
+        yield b
+        assert [p['subject'] for p in entries(b, 'disk-stalled')] == ['query']
+
+
+@case('disk-slow')
+def a_disk_whose_fsyncs_take_six_seconds(w):
+    b = w.faulty_node()
+    c = raw.Connection(b.kafka)
+    with w.fault('slow', 'x' * 6):
+        for _ in range(3):
+            assert c.produce('t', raw.batch([b'x']))[0] == 0
+        until(lambda: entries(b, 'disk-slow') or c.produce('t', raw.batch([b'x'])) is None)
+        yield b
+    assert b.logged().count('[disk-hung]') == 1
+
+
 @case('disk-slow')
 def a_slow_disk(w):
     b = w.faulty_node()
@@ -255,7 +288,18 @@ def failing_packs(w):
         yield b
 
 
-def hung_start(w, *fault):
+@case('compaction-failing')
+def a_failing_compaction(w):
+    b = w.faulty_node('--log-cleaner-backoff-ms', '200')
+    c = raw.Connection(b.kafka)
+    data = raw.batch([b'x' * 100_000], key=b'k')
+    until(lambda: c.produce('t', data)[0] == 0 and len(list(pathlib.Path(w.data).glob('packs/*.pack'))) > 1)
+    with w.fault('failing', '/packs/'):
+        kafka_ctl(b, 'config', 'set', 't', 'cleanup.policy=compact', 'segment.ms=1', '-y')
+        yield b
+
+
+def hung_start(w, *fault, answers=True):
     before = w.faulty_node()
     assert before.stop() == 0
     port, log = w.enter_context(reserve()).getsockname()[1], pathlib.Path(w.d, 'log')
@@ -265,7 +309,8 @@ def hung_start(w, *fault):
     with w.fault(*fault), log.open('w') as out:
         w.callback(w.enter_context(subprocess.Popen(argv, stdout=out, stderr=out, env=before.env)).kill)
         yield b
-        assert web.ask(b, 'GET /health') == (200, {'status': 'hung'}) and web.ask(b, 'GET /ready')[0] == 503
+        if answers:
+            assert web.ask(b, 'GET /health') == (200, {'status': 'hung'}) and web.ask(b, 'GET /ready')[0] == 503
     until(lambda: web.ask(b, 'GET /ready')[0] == 200)
 
 
@@ -277,6 +322,11 @@ def a_start_that_cannot_read(w):
 @case('start-stalled', where='log')
 def a_start_that_cannot_sync(w):
     yield from hung_start(w, 'hung')
+
+
+@case('disk-unwritable', where='log')
+def a_start_without_space(w):
+    yield from hung_start(w, 'full', answers=False)
 
 
 @case('data-damaged', 'partition-leaderless', ends_in_log=False)
@@ -491,6 +541,42 @@ def a_cut_certificate(w):
     os.truncate(f'{w.d}/cert.pem', 100)
     yield b
     shutil.copy(f'{w.d}/trusted.pem', f'{w.d}/cert.pem')
+
+
+# ---- transactions and queues ----
+
+
+@case('transaction-hanging')
+def a_transaction_beyond_the_longest_timeout(w):
+    first = w.node()
+    links.fill(first, 't', 1)
+    c = raw.Connection(first.kafka)
+
+    def begin():
+        call(c, 'FindCoordinator', 1, Key='x', KeyType=1)
+        a = call(c, 'InitProducerId', 1, TransactionalId='x', TransactionTimeoutMs=900000)
+        return a['ErrorCode'] == 0 and (a['ProducerId'], a['ProducerEpoch'], 0)
+
+    topic = {'Name': 't', 'PartitionData': [{'Index': 0, 'Records': raw.batch([b'open'], 0x10, until(begin))}]}
+    call(c, 'Produce', 12, TransactionalId='x', Acks=-1, TimeoutMs=30000, TopicData=[topic])
+    assert c.end_offset('t') == (0, 2) and first.stop() == 0
+
+    b = w.node('--transaction-max-timeout-ms', '1000')
+    yield b
+    kafka_ctl(b, 'txn', 'abort', 'x', '-y')
+
+
+@case('queue-blocked')
+def dead_letters_without_a_topic(w):
+    b = w.node(*queues.OPTIONS)
+    q = queues.Queue(b.kafka, errors_deadletterqueue_topic_name='dlq.jobs')
+    q.add(1)
+    worker = queues.Member(q)
+    assert len(worker.take(1)) == 1 and worker.ack((0, 0, queues.REJECT)) == 0
+    yield b
+
+    assert 'dlq.jobs' in str(get(b, '/admin/groups/jobs'))
+    assert q.c.create_topic('dlq.jobs', configs=[('errors.deadletterqueue.group.enable', 'true')]) == 0
 
 
 # ---- links, views and security ----

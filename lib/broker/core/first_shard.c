@@ -4,6 +4,7 @@
 #include "broker/housekeeping/clock.h"
 #include "broker/shard/features.h"
 #include "broker/shard/problems.h"
+#include "broker/housekeeping/txn_watchdog.h"
 
 bool cnk_broker_first_hold(cnk_shard *first) {
     if (first->stopping) return false;
@@ -18,6 +19,8 @@ void cnk_broker_first_want_feature(cnk_shard *first, cnk_feature feature) {
 }
 
 void cnk_broker_first_survey(cnk_shard *first) {
+    cnk_housekeeping_watchdog_survey(first);
+
     cnk_clock_doubt doubt;
     (void)cnk_housekeeping_clock_judge(first, INT64_MAX, &doubt);
 

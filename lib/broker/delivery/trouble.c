@@ -1,13 +1,17 @@
 /* See trouble.h. A lack of memory concerns a whole group, so the shard remembers these notices by group. */
 #include "broker/delivery/trouble.h"
 
+#include <stdio.h>
+
 #include "platform/base/mem.h"
 #include "platform/base/put.h"
+#include "platform/problem/list.h"
 
 #define NO_QUEUE "Its queues cannot be loaded, because the shard's memory for queues is used up. " REMEDY
 #define REMEDY "Finish or delete the groups that have many unfinished records, or add shards or nodes."
 
 enum { REFUSED = 2, CROWDED = 4 }; /* bits that make a group's key that of a notice */
+enum { RAISE_MS = 10000 };         /* well within the life of the problem */
 
 static int64_t now_ms_of(const cnk_shard *shard) { return (int64_t)(cnk_shard_now_ns(shard) / 1000000); }
 
@@ -22,7 +26,15 @@ static void tell_group(cnk_shard *shard, cnk_text group, uint64_t key, const cha
     cnk_shard_notice(shard, CHRONIK_EAGAIN, "share group %.*s: %s", cnk_delivery_shown(group), group.p, text);
 }
 
+static void raise_problem(const cnk_shard *shard, cnk_text group, const char *why) {
+    char name[256];
+    snprintf(name, sizeof name, "%.*s", (int)group.len, group.p);
+    cnk_problem_raise(shard->broker->options.problems, CNK_PROBLEM_QUEUE_BLOCKED, name,
+                      "share group %s holds records back: %s", name, why);
+}
+
 void cnk_delivery_trouble_refused(cnk_shard *shard, cnk_text group) {
+    raise_problem(shard, group, "the memory for queues is used up");
     tell_group(shard, group, cnk_delivery_group_key(group) ^ REFUSED, NO_QUEUE);
 }
 
@@ -58,6 +70,23 @@ int64_t cnk_delivery_trouble_log(cnk_share_queue *q) {
         tell_group(q->shard, q->group, q->group_key ^ CROWDED, limit_of(q));
     if (w->dropped.count > 0 && w->now_ms >= q->drops_due_ms) cnk_delivery_tell_dropped(q);
     return w->dropped.count > 0 ? q->drops_due_ms : 0;
+}
+
+/* Taken locks are the usual back pressure, and damage is a problem of its own. */
+static const char *why_blocked(const cnk_share_queue *q) {
+    if (cnk_delivery_keeps_failing(&q->state.retry)) return "its state cannot be loaded or stored";
+    if (q->read.failed) return "they cannot be read";
+    if (q->letters.why) return "its dead letters cannot be written";
+    if (cnk_delivery_new_room(q) <= 0 && limit_of(q)) return "too many delivered ones are unfinished";
+    return NULL;
+}
+
+int64_t cnk_delivery_trouble_raise(const cnk_share_queue *q) {
+    const char *why = q->shard->broker->options.problems ? why_blocked(q) : NULL;
+    if (why == NULL) return 0;
+
+    raise_problem(q->shard, q->group, why);
+    return q->window.now_ms + RAISE_MS;
 }
 
 static void put_damage(cnk_writer *out, const cnk_delivery_window *w) {

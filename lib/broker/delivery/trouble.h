@@ -1,4 +1,4 @@
-/* Says why a queue holds records back or loses them: in the log, and in the group's description. For the shard's thread. */
+/* Says why a queue holds records back or loses them: in the log, in the list of problems, and in the group's description. For the shard's thread. */
 #ifndef CNK_DELIVERY_TROUBLE_H
 #define CNK_DELIVERY_TROUBLE_H
 
@@ -6,6 +6,8 @@
 
 /* Logs the queue's news. Returns the time at which more is due, or 0. */
 int64_t cnk_delivery_trouble_log(cnk_share_queue *q);
+/* Lists a blocked queue as a problem. Returns the time at which to call it again, or 0. */
+int64_t cnk_delivery_trouble_raise(const cnk_share_queue *q);
 /* Logs and remembers that the group has got no queue, for lack of memory. */
 void cnk_delivery_trouble_refused(cnk_shard *shard, cnk_text group);
 

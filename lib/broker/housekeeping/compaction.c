@@ -40,6 +40,7 @@
 #include "broker/shard/publish.h"
 #include "platform/base/ascii.h"
 #include "platform/base/mem.h"
+#include "broker/shard/problems.h"
 
 #define WAIT_MS 50u          /* between looks, while sealed files become packs */
 #define SPARED_LOOKS 100u    /* of WAIT_MS each */
@@ -446,6 +447,17 @@ static void on_due(cnk_deadline *deadline) {
     look_later(c);
 }
 
+static void report_round(cnk_partition *p, const cnk_meta_topic *topic, const cnk_tier_compaction *round) {
+    if (round->code != 0)
+        cnk_shard_problem(p->shard, CNK_PROBLEM_COMPACTION_FAILING, topic->name,
+                          "partition %d of topic %s cannot be compacted: %s", (int)p->number, topic->name,
+                          round->error.text[0] ? round->error.text : chronik_strerror(round->code));
+    else if (p->compaction.has_failed)
+        cnk_shard_problem_clear(p->shard, CNK_PROBLEM_COMPACTION_FAILING, topic->name);
+
+    p->compaction.has_failed = round->code != 0;
+}
+
 static void on_done(cnk_tier_compaction *round) {
     cnk_compactor *c = CNK_CONTAINER(round, cnk_compactor, round);
     cnk_shard *shard = c->shard;
@@ -470,9 +482,7 @@ static void on_done(cnk_tier_compaction *round) {
         if (round->code) p->compaction.from_ms = c->looked_ms + FAILED_MS;
     }
     if (topic && round->code == CHRONIK_ECORRUPT) cnk_shard_damage_found(shard->broker, p->stream);
-    if (topic && round->code && round->code != CHRONIK_ESHUTDOWN)
-        cnk_shard_notice(shard, round->code, "partition %d of topic %s cannot be compacted: %s", (int)p->number,
-                         topic->name, round->error.text[0] ? round->error.text : chronik_strerror(round->code));
+    if (topic && round->code != CHRONIK_ESHUTDOWN) report_round(p, topic, round);
     due_in(c, 0);
 }
 

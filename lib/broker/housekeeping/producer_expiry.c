@@ -15,7 +15,6 @@
 #include "broker/housekeeping/expiry_log.h"
 #include "broker/housekeeping/grace.h"
 #include "broker/housekeeping/producer_expiry.h"
-#include "broker/housekeeping/txn_watchdog.h"
 #include "broker/shard/configs.h"
 #include "platform/base/error.h"
 
@@ -99,7 +98,6 @@ static void look(cnk_partition *p, const cnk_limit_verdict *verdict) {
     if (p->replica == NULL || p->gone || cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) return;
     const cnk_log *log = cnk_replica_log(p->replica);
     int64_t before = p->expiry.bound;
-    cnk_housekeeping_watchdog_check(p);
     p->expiry.bound = cnk_log_end(log);
     if (p->expiry.index > cnk_log_commit_index(log)) return; /* the last one is under way */
 

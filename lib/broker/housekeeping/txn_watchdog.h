@@ -6,7 +6,7 @@
 
 /* Notes since when the oldest open transaction has held readers back. Call it when the high watermark moves. */
 void cnk_housekeeping_watchdog_moved(cnk_partition *p);
-/* Warns, once for each transaction, if it holds readers back well beyond the longest timeout. Call it periodically. */
-void cnk_housekeeping_watchdog_check(cnk_partition *p);
+/* Raises a problem for each topic in which a transaction holds readers back beyond the longest timeout. On shard 0. */
+void cnk_housekeeping_watchdog_survey(cnk_shard *first);
 
 #endif

@@ -83,7 +83,6 @@ typedef struct cnk_partition {
     } markers;
     struct {
         int64_t first; /* where the transaction began that readers wait for; -1: they wait for none */
-        bool told;     /* that it takes too long */
     } held;
     struct { /* a copy is to replace the replica */
         bool so, retires;
@@ -147,6 +146,7 @@ typedef struct cnk_partition {
         int64_t since_ms;  /* when that record came */
         uint8_t warned;    /* as for retention */
         bool store_told;   /* the log has said that its records in the object store stay uncompacted */
+        bool has_failed;   /* in its last round */
     } compaction;
     struct {
         bool busy;         /* a task of it is under way */

@@ -34,6 +34,8 @@ typedef struct check_call {
 static bool may_see(const cnk_runtime_caller *caller, const cnk_problem *p) {
     const cnk_meta_image *image = cnk_shard_image(caller->shard);
     if (p->scope == CNK_SCOPE_NODE) return true;
+    if (p->scope == CNK_SCOPE_GROUP)
+        return cnk_runtime_caller_sees(caller, CNK_RESOURCE_GROUP, cnk_text_of(p->subject));
     if (p->scope == CNK_SCOPE_TOPIC)
         return cnk_runtime_caller_sees(caller, CNK_RESOURCE_TOPIC, cnk_text_of(p->subject));
 
@@ -47,7 +49,7 @@ static cnk_problem as_shown(const listing *l, const cnk_problem *problem) {
     if (may_see(l->caller, problem)) return p;
 
     p.subject = "";
-    p.cause = "the details need the permission DESCRIBE on more topics";
+    p.cause = "the details need the permission DESCRIBE on more topics or groups";
     return p;
 }
 

@@ -177,10 +177,11 @@ static const char *why_failed(cnk_api_call *call, const cnk_produce_part *part) 
     char why[CNK_FORWARD_WHY_BYTES];
     const int error = part->error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : part->error;
     const bool of_leader = error == CHRONIK_ELEADERUNAVAILABLE || error == CHRONIK_ENOTLEADER;
-    const char *text = of_leader                   ? cnk_broker_forward_why(error, part->route.leader.id, why)
-                       : part->error_text          ? part->error_text
-                       : error == CHRONIK_ESTORAGE ? "a disk of the partition is full, or has failed"
-                                                   : chronik_strerror(error);
+    const char *text = of_leader          ? cnk_broker_forward_why(error, part->route.leader.id, why)
+                       : part->error_text ? part->error_text
+                       : error == CHRONIK_ESTORAGE
+                           ? "a disk of the partition is full, too slow or failing; see 'chronik-ctl check'"
+                           : chronik_strerror(error);
     if (!leaves_open(part)) return sentence(call, "%s", text);
     return sentence(call, "the records may be stored or not (%s). %s", text, advice_for_repeat(call->append));
 }

@@ -60,6 +60,15 @@ static bool is_reported_full(const cnk_runtime *rt) {
     return rt->peer_count > 0 && strcmp(cnk_broker_node_state(rt->broker, rt->identity.node_id), "full") == 0;
 }
 
+static void check_unwritable(cnk_runtime *rt) {
+    if (cnk_wal_is_stalled(rt->wal))
+        cnk_problem_raise(rt->problems, CNK_PROBLEM_DISK_UNWRITABLE, "",
+                          "the log in %s has no space for any write, so this node cannot even delete records",
+                          rt->wal_dir);
+    else
+        cnk_problem_clear(rt->problems, CNK_PROBLEM_DISK_UNWRITABLE, "");
+}
+
 bool cnk_runtime_check_full(cnk_runtime *rt) {
     const chronik_loop *loop = rt->shards[0].loop;
     cnk_wal_stats wal;
@@ -68,6 +77,7 @@ bool cnk_runtime_check_full(cnk_runtime *rt) {
     const bool refuses = wal.full && (was_full || wal.room_bytes == 0 || wal.room_refused > rt->disk.room_refused);
     const bool full = !wal.fenced && (refuses || is_reported_full(rt));
     if (full && !was_full) tell_full(rt);
+    check_unwritable(rt);
     if (!full && !wal.fenced) cnk_problem_clear(rt->problems, CNK_PROBLEM_DISK_FULL, "");
     if (!wal.full || wal.fenced) rt->disk.room_refused = wal.room_refused;
     if ((wal.full || rt->peer_count > 0) && !wal.fenced && atomic_load(&rt->state) == CNK_RUNTIME_READY)

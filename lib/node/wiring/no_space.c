@@ -9,6 +9,7 @@
 #include "node/runtime/state.h"
 #include "platform/base/error.h"
 #include "storage/wal/refusal.h"
+#include "platform/problem/list.h"
 
 enum { PATIENCE_MS = 2500 /* files that the log has deleted may still give their space back */ };
 
@@ -28,8 +29,7 @@ int cnk_node_check_space(chronik_node *node, chronik_error *err) {
     }
     const uint64_t now_ns = node->loops[0]->ops->now_ns(node->loops[0]->self);
     const int code = explain(node, err);
-    if (!node->no_space.is_told) cnk_runtime_log(&node->rt, CHRONIK_LOG_ERROR, "the start waits: %s", err->text);
-    node->no_space.is_told = true;
+    cnk_problem_raise(node->rt.problems, CNK_PROBLEM_DISK_UNWRITABLE, "", "the start waits: %s", err->text);
     if (node->no_space.until_ns == 0) node->no_space.until_ns = now_ns + PATIENCE_MS * UINT64_C(1000000);
     return node->no_space.gives_up && node->rt.peer_count == 0 && now_ns >= node->no_space.until_ns ? code : 0;
 }

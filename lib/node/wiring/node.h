@@ -65,7 +65,7 @@ struct chronik_node {
     struct node_settling *settling; /* settle.c's; NULL: it waits for nothing */
     struct {                        /* no_space.c */
         uint64_t until_ns;
-        bool is_told, gives_up;
+        bool gives_up;
     } no_space;
 
     struct node_start_watch *start_watch; /* NULL: none runs */

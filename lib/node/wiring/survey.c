@@ -97,7 +97,7 @@ static void survey_fsyncs(chronik_node *node) {
                           count);
 }
 
-/* The WAL watches its own writer (wal/hang.h). Steps of the lanes QUERY and IDLE may rightly wait for minutes. */
+/* The WAL watches its own writer (wal/hang.h). The lane IDLE only computes. */
 static void survey_jobs(chronik_node *node) {
     static const struct {
         unsigned lane;
@@ -108,6 +108,7 @@ static void survey_jobs(chronik_node *node) {
         {CHRONIK_LANE_BACKGROUND, CNK_PROBLEM_DISK_STALLED, "background", "writes or deletes files"},
         {CNK_LANE_PACKS, CNK_PROBLEM_DISK_STALLED, "packs", "writes packs"},
         {CHRONIK_LANE_COMPUTE, CNK_PROBLEM_DISK_STALLED, "compute", "searches or converts records"},
+        {CHRONIK_LANE_QUERY, CNK_PROBLEM_DISK_STALLED, "query", "uses files for an SQL statement"},
         {CHRONIK_LANE_REMOTE, CNK_PROBLEM_STORE_STALLED, "", "waits for the object store or another machine"},
     };
 

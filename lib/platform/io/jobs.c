@@ -167,7 +167,11 @@ static bool thread_add(cnk_lane *lane) {
 }
 
 void cnk_job_progress(void) {
-    if (this_worker) atomic_store_explicit(&this_worker->state, WORKER_MOVED, memory_order_relaxed);
+    if (this_worker) atomic_compare_exchange_strong(&this_worker->state, &(int){WORKER_SEEN}, WORKER_MOVED);
+}
+
+bool cnk_job_watch(bool is_watched) {
+    return this_worker && atomic_exchange(&this_worker->state, is_watched ? WORKER_MOVED : WORKER_IDLE) != WORKER_IDLE;
 }
 
 uint64_t cnk_jobs_oldest_ns(const chronik_io *io, unsigned lane_number, uint64_t gap_ns) {
@@ -180,9 +184,10 @@ uint64_t cnk_jobs_oldest_ns(const chronik_io *io, unsigned lane_number, uint64_t
     lane->aged_ns = now;
 
     for (cnk_worker *w = lane->workers; w; w = w->next) {
-        if (atomic_load(&w->state) == WORKER_IDLE) continue;
+        int state = WORKER_MOVED;
+        atomic_compare_exchange_strong(&w->state, &state, WORKER_SEEN);
 
-        w->age_ns = atomic_exchange(&w->state, WORKER_SEEN) == WORKER_SEEN ? w->age_ns + passed_ns : 0;
+        w->age_ns = state == WORKER_SEEN ? w->age_ns + passed_ns : 0;
         if (w->age_ns > oldest_ns) oldest_ns = w->age_ns;
     }
     pthread_mutex_unlock(&lane->mutex);

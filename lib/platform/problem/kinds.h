@@ -15,7 +15,8 @@ typedef enum cnk_problem_severity {
 typedef enum cnk_problem_scope {
     CNK_SCOPE_NODE,  /* it names no topic */
     CNK_SCOPE_TOPIC, /* the subject is a topic, and the problem ends with that */
-    CNK_SCOPE_DATA   /* the subject and the cause may name any topic */
+    CNK_SCOPE_DATA,  /* the subject and the cause may name any topic */
+    CNK_SCOPE_GROUP  /* the subject is a group, and the cause names no topic */
 } cnk_problem_scope;
 
 /* A positive life is the seconds after the last raise at which the problem ends by itself. */
@@ -37,6 +38,8 @@ enum { CNK_EACH_CAUSE = -1 };
       "Remove the cause, then restart the node.")                                                                      \
     X(DISK_HUNG, "disk-hung", ERROR, NODE, CNK_UNTIL_CLEARED, 0, "the disk works again",                               \
       CNK_DISK_REMEDY)                                                                                                 \
+    X(DISK_UNWRITABLE, "disk-unwritable", ERROR, NODE, CNK_UNTIL_CLEARED, 0, "the disk takes writes again",            \
+      "Enlarge the disk, or delete snapshots or other files on it.")                                                   \
     X(DISK_FULL, "disk-full", ERROR, NODE, CNK_UNTIL_CLEARED, 0, "the disk has room again: producers are served",      \
       CNK_FREE_SPACE_REMEDY)                                                                                           \
     X(DISK_LOW, "disk-low", WARNING, NODE, CNK_UNTIL_CLEARED, 0, "the disk has enough free space",                     \
@@ -55,6 +58,8 @@ enum { CNK_EACH_CAUSE = -1 };
       CNK_DISK_REMEDY)                                                                                                 \
     X(PACKS_FAILING, "packs-failing", WARNING, NODE, CNK_UNTIL_CLEARED, 0, "packs are being written again",            \
       "Free disk space, or remove the named cause, before the write-ahead log fills.")                                 \
+    X(COMPACTION_FAILING, "compaction-failing", WARNING, TOPIC, 180, 0, "compaction has stopped failing",              \
+      "Remove the cause. Compaction retries every minute.")                                                            \
     X(DATA_DAMAGED, "data-damaged", ERROR, TOPIC, CNK_UNTIL_CLEARED, CNK_EACH_CAUSE, "the damaged topic is deleted",   \
       "Restore the data, or stop the node and run 'chronikd fsck'. Then restart it.")                                  \
     X(REPLICA_DAMAGED, "replica-damaged", WARNING, NODE, CNK_SURVEYED, 0, "no replica waits for a repair",             \
@@ -92,6 +97,10 @@ enum { CNK_EACH_CAUSE = -1 };
     X(TIMESTAMPS, "timestamps-refused", WARNING, TOPIC, 60, 0, "no timestamp has been refused for a minute",           \
       "Correct the clock of this node or of the producer, or raise the topic's message.timestamp.after.max.ms or "     \
       "message.timestamp.before.max.ms.")                                                                              \
+    X(TXN_HANGING, "transaction-hanging", ERROR, TOPIC, CNK_SURVEYED, 0, "no transaction hangs here",                  \
+      "'chronik-ctl txn list' shows it, and 'chronik-ctl txn abort' discards its records.")                            \
+    X(QUEUE_BLOCKED, "queue-blocked", WARNING, GROUP, 30, 5, "the queue has not been blocked for 30 s",                \
+      "/admin/groups/GROUP and the console give the details and the remedy.")                                          \
     X(LINK_STOPPED, "link-stopped", ERROR, NODE, CNK_SURVEYED, 0, "no partition of the link is stopped here",          \
       CNK_LINK_REMEDY)                                                                                                 \
     X(LINK_WAITING, "link-waiting", WARNING, NODE, CNK_SURVEYED, 15, "the link has stopped waiting",                   \

@@ -76,6 +76,8 @@ static cnk_problem problem_of(cnk_problem_kind kind, const entry *e) {
 
     if (p.scope == CNK_SCOPE_TOPIC && (!p.subject[0] || strcmp(p.subject, CNK_PROBLEM_OTHERS) == 0))
         p.scope = CNK_SCOPE_DATA;
+    if (p.scope == CNK_SCOPE_GROUP && strcmp(p.subject, CNK_PROBLEM_OTHERS) == 0)
+        p.cause = "further groups have this problem";
     return p;
 }
 

@@ -12,6 +12,7 @@
 #include "search/indexer/coverage.h"
 #include "search/indexer/indexer.h"
 #include "search/indexer/jobs.h"
+#include "platform/io/stalls.h"
 
 /* The caller frees it; NULL: no memory. */
 static char *name_of(const cnk_indexer *x, uint64_t number, const char *ending) {
@@ -113,7 +114,11 @@ int cnk_indexer_directory(const index_split *split, const uint8_t *tail, cnk_spl
 
 int cnk_indexer_read(void *reader, uint64_t pos, void *to, size_t len) {
     const index_reader *r = reader;
+
+    const bool was_watched = cnk_job_watch(true);
     const int64_t n = r->io->disk_ops->read(r->io->disk, r->file, to, len, pos, NULL);
+    cnk_job_watch(was_watched);
+
     return n == (int64_t)len ? 0 : n < 0 ? (int)n : CHRONIK_ECORRUPT;
 }
 

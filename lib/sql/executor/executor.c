@@ -6,6 +6,7 @@
 #include "platform/base/mem.h"
 #include "platform/io/system.h"
 #include "sql/executor/run.h"
+#include "platform/io/stalls.h"
 
 #define MS_NS UINT64_C(1000000)
 #define TICK_NS (100 * MS_NS)
@@ -141,6 +142,8 @@ void cnk_executor_stop(cnk_executor *e) {
 /* ---- turns ---------------------------------------------------------------------------------------------------------- */
 
 static int64_t work(chronik_job *job) {
+    cnk_job_watch(false);
+
     executor_run *run = CNK_CONTAINER(job, executor_run, job);
     cnk_execution *x = run->x;
     run->working_since_ns = cnk_executor_now_ns(run->executor);

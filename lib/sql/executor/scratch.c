@@ -7,6 +7,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "sql/executor/run.h"
+#include "platform/io/stalls.h"
 
 #define ENDING ".scratch"
 
@@ -56,11 +57,15 @@ int cnk_executor_scratch_open(void *run, chronik_error *err, void **ret_file) {
     scratch_file *f = cnk_calloc(1, sizeof *f);
     if (!f) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     snprintf(name, sizeof name, "%" PRIu64 ENDING, atomic_fetch_add(&e->scratch_number, 1));
+
+    const bool was_watched = cnk_job_watch(true);
     int rc = io->disk_ops->mkdir(io->disk, path_of(e, "", f->path), NULL);
     if (rc && rc != CHRONIK_EEXIST)
         cnk_error(err, rc, 0, "cannot make the folder for scratch files: %s", chronik_strerror(rc));
     else
         rc = io->disk_ops->open(io->disk, path_of(e, name, f->path), flags, err, &f->file);
+    cnk_job_watch(was_watched);
+
     if (rc) {
         cnk_free(f);
         return rc;
@@ -95,8 +100,12 @@ int cnk_executor_scratch_write(void *run, void *file, uint64_t at, const void *p
     const chronik_io *io = e->rt->io;
     scratch_file *f = file;
     int rc = cnk_executor_run_check(run, err);
+
+    const bool was_watched = cnk_job_watch(true);
     if (!rc && at + len > f->bytes) rc = grow(e, f, at + len, err);
     if (!rc) rc = io->disk_ops->write(io->disk, f->file, &(struct iovec){(void *)p, len}, 1, at, err);
+    cnk_job_watch(was_watched);
+
     if (!rc) atomic_fetch_add(&e->scratch_written, len);
     ((executor_run *)run)->working_since_ns -= len * DISK_NS_PER_BYTE;
     return rc;
@@ -109,7 +118,11 @@ int cnk_executor_scratch_read(void *run, void *file, uint64_t at, void *p, size_
 int cnk_executor_kept_read(const cnk_executor *e, void *file, uint64_t at, void *p, size_t len, chronik_error *err) {
     const chronik_io *io = e->rt->io;
     const scratch_file *f = file;
+
+    const bool was_watched = cnk_job_watch(true);
     const int64_t got = io->disk_ops->read(io->disk, f->file, p, len, at, err);
+    cnk_job_watch(was_watched);
+
     if (got < 0) return (int)got;
     return (size_t)got == len ? 0 : cnk_error(err, CHRONIK_EIO, 0, "a scratch file has lost its end");
 }
@@ -135,8 +148,12 @@ int cnk_executor_kept_write(cnk_execution *x, void **file, uint64_t at, const vo
 void cnk_executor_kept_close(cnk_executor *e, void *file) {
     const chronik_io *io = e->rt->io;
     scratch_file *f = file;
+
+    const bool was_watched = cnk_job_watch(true);
     io->disk_ops->close(io->disk, f->file);
     (void)io->disk_ops->unlink(io->disk, f->path, NULL); /* else the next start does */
+    cnk_job_watch(was_watched);
+
     atomic_fetch_sub(&e->scratch_bytes, f->bytes);
     cnk_free(f);
 }

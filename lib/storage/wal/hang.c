@@ -4,6 +4,7 @@
 #include "storage/wal/internal.h"
 
 enum { HUNG_LOOKS = 20 }; /* Nobody takes over from a single node, so a slow sync is no reason for an alarm. */
+enum { SLOW_RATIO = 3, UNREPORTED_LOOKS_MAX = 120, RECENT_LOOKS = 240 };
 
 void cnk_wal_hang_watch(cnk_wal *wal, void (*changed)(void *arg, bool is_hung), void *arg) {
     wal->hang.changed = changed;
@@ -31,6 +32,13 @@ uint64_t cnk_wal_hang_due_ns(const cnk_wal *wal, uint64_t now_ns) {
     return watches ? now_ns + CNK_WAL_HANG_LOOK_NS : UINT64_MAX;
 }
 
+/* A disk on which each fsync takes as long as the last one is slow, which is another problem. */
+static bool is_usual(const cnk_wal *wal, uint64_t now_ns) {
+    const uint64_t looks = wal->hang.stalled_looks;
+    return now_ns - wal->hang.slow_ended_ns < RECENT_LOOKS * CNK_WAL_HANG_LOOK_NS &&
+           looks < SLOW_RATIO * wal->hang.slow_looks && looks < UNREPORTED_LOOKS_MAX;
+}
+
 void cnk_wal_hang_look(cnk_wal *wal, uint64_t now_ns) {
     if (!wal->hang.changed || atomic_load(&wal->fenced)) return;
     pthread_mutex_lock(&wal->mutex);
@@ -40,7 +48,16 @@ void cnk_wal_hang_look(cnk_wal *wal, uint64_t now_ns) {
     if (is_stalled && now_ns < wal->hang.looked_ns + CNK_WAL_HANG_LOOK_NS) return;
     wal->hang.lsn = lsn;
     wal->hang.looked_ns = now_ns;
+    if (!is_stalled && wal->hang.stalled_looks >= HUNG_LOOKS) {
+        wal->hang.slow_looks = wal->hang.stalled_looks;
+        wal->hang.slow_ended_ns = now_ns;
+    }
+
     wal->hang.stalled_looks = is_stalled ? wal->hang.stalled_looks + 1 : 0;
     const bool is_hung = wal->hang.stalled_looks >= HUNG_LOOKS;
-    if (atomic_exchange(&wal->hung, is_hung) != is_hung) wal->hang.changed(wal->hang.arg, is_hung);
+    atomic_store(&wal->hung, is_hung);
+
+    const bool reports = is_hung && !is_usual(wal, now_ns);
+    if (reports != wal->hang.is_reported) wal->hang.changed(wal->hang.arg, reports);
+    wal->hang.is_reported = reports;
 }

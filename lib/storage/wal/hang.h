@@ -7,7 +7,8 @@
 
 #include "storage/wal/wal.h"
 
-/* Starts the watch, before any port is open. `changed` is called on the first port's thread when a hang begins, and when it ends. */
+/* Starts the watch, before any port is open. `changed` is called on the first port's thread when a hang begins, and when it ends.
+ * Within a minute after a hang, the next one is reported only once it takes three times as long, or 30 seconds. */
 void cnk_wal_hang_watch(cnk_wal *wal, void (*changed)(void *arg, bool is_hung), void *arg);
 
 /* Returns false for a log that is fenced, or not watched. Any thread. */

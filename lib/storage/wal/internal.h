@@ -418,6 +418,8 @@ struct cnk_wal {
         void *arg;
         uint64_t lsn, looked_ns; /* the durable LSN at the last look, and its time */
         uint64_t stalled_looks;
+        uint64_t slow_looks, slow_ended_ns; /* the length of the last hang, and its end */
+        bool is_reported;
     } hang;
 
     struct { /* the writer job; what others read with the mutex it changes with the mutex */
