@@ -1,18 +1,22 @@
 """A node's disk hangs, is full, or gives back other bytes than it got: the others serve its clients, and repair it."""
 
 import contextlib
+import itertools
 import os
 import shutil
 import signal
 import struct
 import subprocess
+import time
 
 from damage import MARK, damage, files, mark_metadata
 
 from lib import CHRONIKD, NODES, Cluster, raw, until
+from lib.ctl import ctl
 from lib.leaders import at_leader, create, partitions, read_all
-from lib.members import KEY, change, status, whole
+from lib.members import KEY, change, http_port, status, whole
 from lib.waiting import check_code
+from lib.web import ask
 
 RECORDS = 300  # most of them are in packs then
 OPTIONS = ['--wal-rotation-size', '150000', '--wal-budget-bytes', '1MB', '--wal-cache-bytes', '1MiB', *KEY]
@@ -136,6 +140,52 @@ def test_records_are_deleted_while_two_disks_are_full(folder):
             lambda: at_leader(cluster, 't', 0, lambda c: c.produce('t', raw.batch([b'more'])))[0] == 0,
             'producers are not served again',
         )
+
+
+def test_records_stay_readable_while_two_disks_take_no_write(folder):
+    def post(node, topic, headers):
+        return ask(
+            f'127.0.0.1:{http_port(cluster, node)}',
+            f'POST /_topics/{topic}/records',
+            {'X-API-Key': KEY[1], **headers},
+            b'x',
+        )
+
+    with filled(folder, 10, ['--shards', '2', *KEY]) as (cluster, (first, second, _)):
+        assert post(second, 'other', {'Idempotency-Key': 'first'})[0] == 200
+        address = cluster.address_of(first)
+        c = raw.Connection(address)
+        with cluster.disk(first, 'full'), cluster.disk(second, 'full'):
+            assert c.produce('t', raw.batch([value(10)], producer=(7, 0, 10)))[0] == 56  # KAFKA_STORAGE_ERROR
+
+            cluster.pause(first)
+            until(lambda: status(cluster, second)['nodes'][first - 1]['state'] == 'down')
+            cluster.resume(first)
+
+            end = time.monotonic() + 5  # ten election timeouts
+            while time.monotonic() < end:
+                assert read_all(c, 't', 0) == [value(n) for n in range(10)]
+                time.sleep(0.2)
+
+            ctl(address, 'topic', 'trim', 't', '--to', '5', '-y', code=1, words=['chronik-ctl check'])
+            ctl(address, 'config', 'set', 't', 'retention.ms=1h', '-y', code=1, words=['chronik-ctl check'])
+            for node, headers in itertools.product(NODES, ({}, {'Idempotency-Key': 'new'})):
+                began = time.monotonic()
+                code, body = post(node, 't', headers)
+                assert code == 503 and 'full' in body['error'] and time.monotonic() - began < 10, (node, headers, body)
+            assert 'Enlarge the disk' in status(cluster, second)['problems'][0]['remedy']
+
+        append(cluster, range(10, 20))
+        check(cluster, 20)
+        ctl(address, 'topic', 'trim', 't', '--to', '5', '-y', words=['deleted 5 offsets'])
+
+
+def test_the_steps_of_a_trim_share_its_timeout(folder):
+    with filled(folder, 1) as (cluster, _):
+        cluster.kill(2, 3)
+        until(lambda: partitions(cluster, 1, 't')[0][0] < 0)
+        argv = 'topic', 'trim', 't', '--to', '1d', '-y', '--timeout', '4'
+        ctl(cluster.address_of(1), *argv, code=1, words=['Leader not available'], patience_s=7)
 
 
 def test_a_damaged_pack(folder):

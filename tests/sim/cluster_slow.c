@@ -6,6 +6,7 @@
  *  4. one disk is slow: its node loses the lead until the disk is quick again;
  *  5. all disks become slow, and all nodes pause, at random times among the usual faults;
  *  6. all nodes pause together for long: no leader changes, and no node is taken for down.
+ * From seed 6,770,000 on, two disks refuse all writes, or hang: leaders stay, and serve readers.
  * From seed 6,780,000 on, all disks mix quick and slow fsyncs, or one node pauses again and again: leaders soon stay.
  * From seed 6,790,000 on, nodes with thousands of partitions start again: on slow disks, or running a tenth of the time.
  *
@@ -13,7 +14,15 @@
  * must find each acknowledged batch at the leader (R20). */
 #include "sim/cluster_world.h"
 
-enum { SCENES = 7, UNEVEN_FROM = 6780000, CROWD_FROM = 6790000, CROWD = 2000, SENDS_MAX = 1000, SEND_STEPS = 40 };
+enum {
+    SCENES = 7,
+    UNWRITABLE_FROM = 6770000,
+    UNEVEN_FROM = 6780000,
+    CROWD_FROM = 6790000,
+    CROWD = 2000,
+    SENDS_MAX = 1000,
+    SEND_STEPS = 40
+};
 
 #define LOAD_TOPIC "load"
 
@@ -339,6 +348,61 @@ static void uneven_disks(sim *t) {
     write_without_election(t, 80000, 16000);
 }
 
+/* The followers have stored an entry that the leader's disk refuses. Readers get only the older ones (shard/early_ack.c). */
+static bool leader_lacks_entries(const sim *t, const lane *l) {
+    const int at = cluster_leader_of(t, l);
+    if (at < 0) return false;
+
+    const char *name = cluster_topics[l->topic];
+    const cnk_meta_topic *topic = cnk_meta_topic_by_name(shard_of(&t->nodes[at])->image, name, strlen(name));
+    const cnk_replica *r = partition_on(&t->nodes[at], topic->partitions[l->partition].stream)->replica;
+    return cnk_replica_decided_index(r) > cnk_replica_commit_index(r);
+}
+
+/* With a fourth node, some partitions still have a majority that writes. */
+static void expect_readable(sim *t, uint64_t terms_before) {
+    if (terms(t) == 0 || (t->count == REPLICAS && terms(t) != terms_before))
+        violation(t, "a leader has gone, though no other can be elected");
+
+    for (int i = 0; i < LANES && !t->failed; i++)
+        if (t->lanes[i].sequence > 0 && !leader_lacks_entries(t, &t->lanes[i])) cluster_read_all(t, &t->lanes[i]);
+}
+
+static void majority_cannot_write(sim *t) {
+    enum { IN_TURN, TOGETHER, AFTER_A_DEATH, HUNG, WAYS, HUNG_STEPS = 90000 };
+    const uint64_t way = t->run->seed / 2 % WAYS;
+    begin(t, 3);
+    if (t->failed) return;
+
+    node *first = leader_of(t, 0), *second = leader_of(t, 1);
+    s.loads = true;
+    t->quiet_until = UINT64_MAX;
+    if (way == AFTER_A_DEATH) {
+        cluster_shut(t, first, SIM_CRASH_PROCESS);
+        first->back_at = UINT64_MAX;
+    }
+    sim_disk_refuse_writes(first->disk, way != HUNG);
+    if (way == IN_TURN || way == AFTER_A_DEATH) cluster_steps(t, 6000);
+
+    const uint64_t before = terms(t);
+    sim_disk_refuse_writes(second->disk, way != HUNG);
+    if (way == HUNG) s.machines[first->index].fsync = s.machines[second->index].fsync = HUNG_STEPS;
+    cluster_steps(t, way == HUNG ? HUNG_STEPS - 10000 : 8000);
+
+    s.loads = false;
+    cluster_steps(t, 100);
+    for (const sending *x = s.sends; x < s.sends + SENDS_MAX && way != HUNG; x++)
+        if (x->busy && awake(t, x->at)) violation(t, "a producer waits for disks that refuse all writes");
+    expect_readable(t, before);
+
+    all_machines((machine){0});
+    first->back_at = 0;
+    for (int i = 0; i < t->count; i++) sim_disk_refuse_writes(t->nodes[i].disk, false);
+    cluster_steps(t, way == HUNG ? 15000 : 4000);
+    until_led(t, HEALING_STEPS);
+    write_for(t, 2000, 5000, 70); /* some leaders go home meanwhile */
+}
+
 static void one_node_pauses(sim *t) {
     begin(t, 3);
     s.machines[any_node(t)] = (machine){.runs = 300, .stands = 1200};
@@ -358,7 +422,7 @@ static void one_long_pause(sim *t) {
                 violation(t, "a node takes another for down after its own pause");
 
     if (terms(t) != before) violation(t, "a pause of all nodes changes a leader");
-    if (cnk_broker_last_pause(t->nodes[0].broker).ms < 2500) violation(t, "a node has not noticed its pause");
+    if (shard_of(t->nodes)->pauses.longest[0].ms < 2500) violation(t, "a node has not noticed its pause");
     write_without_election(t, 500, 500);
 }
 
@@ -408,6 +472,8 @@ void cluster_slow(sim *t) {
         crowd_starts(t);
     else if (t->run->seed >= UNEVEN_FROM)
         (t->run->seed / 2 % 2 ? one_node_pauses : uneven_disks)(t);
+    else if (t->run->seed >= UNWRITABLE_FROM)
+        majority_cannot_write(t);
     else
         scenes[t->run->seed % SCENES](t);
 

@@ -585,8 +585,12 @@ static size_t iov_len(const struct iovec *iov, int iov_count) {
     return len;
 }
 
+void sim_disk_refuse_writes(sim_disk *disk, bool refuses) { disk->refuses_writes = refuses; }
+
 int sim_disk_write(sim_disk *disk, sim_inode *inode, bool direct, const struct iovec *iov, int iov_count,
                    uint64_t pos) {
+    if (disk->refuses_writes) return CHRONIK_ENOSPC;
+
     size_t len = iov_len(iov, iov_count);
     int rc = len ? blocks_take(disk, inode, (size_t)(pos / SIM_PAGE), sim_pages_for(pos + len)) : 0;
     if (rc == 0) write_len(disk, inode, direct, iov, pos, len);

@@ -48,6 +48,7 @@ void sim_disk_crash(sim_disk *disk, sim_crash kind);
 void sim_disk_space_set(sim_disk *disk, uint64_t space_bytes); /* the device grows or shrinks */
 uint64_t sim_disk_space(const sim_disk *disk);                 /* the size */
 uint64_t sim_disk_space_free(const sim_disk *disk);
+void sim_disk_refuse_writes(sim_disk *disk, bool refuses); /* all get ENOSPC, as on a full disk that copies on write */
 
 /* The state of the random choices and of all that was done: same seed, same calls, same hash. */
 uint64_t sim_disk_hash(const sim_disk *disk);

@@ -64,6 +64,7 @@ struct sim_disk {
     cnk_rng rng;
     uint64_t hash, boots, lasted_ns, write_seq, inode_ids, mixed_reads;
     bool in_use; /* a world is on it */
+    bool refuses_writes;
     sim_inode *inodes, *root;
     name_op *ops;
     size_t op_count, op_capacity;

@@ -163,10 +163,12 @@ void cnk_admin_home_committed(cnk_admin *admin) {
     cnk_publisher *pub = admin->home->broker->publisher;
     uint64_t head = cnk_meta_image_head(cnk_publisher_meta(pub))->version;
     admin->wait.run = refusal_committed;
-    if (head > cnk_replica_commit_index(cnk_publisher_replica(pub)))
-        cnk_publisher_when_committed(pub, &admin->wait, head);
-    else
+    if (head <= cnk_replica_commit_index(cnk_publisher_replica(pub)))
         cnk_admin_home(admin);
+    else if (cnk_replica_is_unwritable(cnk_publisher_replica(pub)))
+        refusal_committed(&admin->wait, CHRONIK_ESTORAGE);
+    else
+        cnk_publisher_when_committed(pub, &admin->wait, head);
 }
 
 static void refusal_committed(cnk_wait *wait, int code) {

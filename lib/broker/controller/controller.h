@@ -72,12 +72,12 @@ typedef struct cnk_controller {
     uint64_t stand_ms;
     struct {
         cnk_deadline due;
-        uint64_t durable;       /* rows, at the last look */
-        uint64_t refused;       /* data, for want of room, until then */
-        bool starved;           /* packs cannot be written, and the log has used up its budget */
-        uint32_t stalled, turn; /* looks */
-        chronik_job job;        /* measures the free space */
-        int64_t free_bytes;     /* its result; -1: it has failed */
+        uint64_t durable;                   /* rows, at the last look */
+        uint64_t refused;                   /* data, for want of room, until then */
+        bool starved;                       /* packs cannot be written, and the log has used up its budget */
+        uint32_t stalled, unwritable, turn; /* looks */
+        chronik_job job;                    /* measures the free space */
+        int64_t free_bytes;                 /* its result; -1: it has failed */
         uint64_t total_bytes;
         uint32_t looks;
         bool measuring;

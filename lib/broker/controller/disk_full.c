@@ -6,6 +6,9 @@
  *  - a full node is sent no data, which would hold up its connection (lib/replication/cluster);
  *  - a full member is told where the log begins, and deletes up to there without the entry.
  *
+ * A disk that copies on write may refuse even votes and deletions, and a hung one stores none. If every majority needs such a disk, the leader
+ * stays, since no other could be elected.
+ *
  * For the partitions of consumer groups, a node counts as full only once its WAL's headroom is used up, too.
  *
  * Owner: the shard's thread. */
@@ -14,15 +17,42 @@
 #include "broker/shard/peers.h"
 #include "broker/shard/rpc_client.h"
 #include "replication/cluster/pairs.h"
+#include "broker/request/delete_records.h"
+#include "broker/request/produce.h"
+#include "broker/shard/publish.h"
 
 #define TELL_LOOKS 25u
 #define START_BYTES 16u
 #define STARTS_MAX 4096u /* in one message */
 
-static bool is_any_other_full(const cnk_nodes *n) {
+static bool is_full_or_hung(const cnk_nodes *n, int32_t node) {
+    const uint8_t disk = cnk_cluster_condition(n->cluster, node).disk;
+    return cnk_cluster_up(n->cluster, node) && (disk == CNK_DISK_FULL || disk == CNK_DISK_HUNG);
+}
+
+static bool is_any_full_or_hung(const cnk_nodes *n) {
     for (size_t i = 0; i < n->known_count; i++)
-        if (cnk_cluster_full(n->cluster, n->known[i].id)) return true;
-    return false;
+        if (is_full_or_hung(n, n->known[i].id)) return true;
+    return is_full_or_hung(n, n->broker->options.node_id);
+}
+
+/* Without a majority that is up, the disks are not the cause. */
+static cnk_majority majority_of_voters(const cnk_nodes *n, const cnk_voters *voters) {
+    size_t up = 0, unwritable = 0, hung = 0;
+    for (size_t i = 0; i < voters->count; i++) {
+        const cnk_condition its = cnk_cluster_condition(n->cluster, voters->voter[i].node);
+        if (!cnk_cluster_up(n->cluster, voters->voter[i].node)) continue;
+
+        up++;
+        if (its.unwritable)
+            unwritable++;
+        else if (its.disk == CNK_DISK_HUNG)
+            hung++;
+    }
+
+    const size_t needed = voters->count / 2u + 1;
+    if (up < needed || up - unwritable - hung >= needed) return CNK_MAJORITY_WRITES;
+    return up - unwritable >= needed ? CNK_MAJORITY_HUNG : CNK_MAJORITY_UNWRITABLE;
 }
 
 /* Counts the full nodes with at most this headroom. A sole voter's own log refuses. */
@@ -79,15 +109,32 @@ int cnk_controller_disk_full_cut_asked(cnk_nodes *n, const cnk_asked *asked, cnk
 
 /* ---- looking ---- */
 
+static void tell_majority(const cnk_nodes *n, cnk_replica *r) {
+    const cnk_replica_config *config = cnk_replica_config_of(r);
+    const cnk_majority next = majority_of_voters(n, &config->new_), old = majority_of_voters(n, &config->old);
+    cnk_replica_majority_set(r, next > old ? next : old);
+}
+
 /* Followers are told, too, since they may lead at any moment. */
 static void tell_replicas(const cnk_nodes *n) {
-    const cnk_partition *p;
+    cnk_partition *p;
     bool writable = false;
+    if (cnk_nodes_is_first(n)) tell_majority(n, cnk_publisher_replica(n->broker->publisher));
+
     for (size_t it = 0; (p = cnk_map_next(&cnk_nodes_shard(n)->partitions, &it)) != NULL;) {
         if (p->replica == NULL) continue;
+
+        tell_majority(n, p->replica);
+        const bool unwritable = cnk_replica_is_unwritable(p->replica);
+        if (unwritable) {
+            cnk_produce_abandon(p);
+            cnk_delete_records_gone(p, CHRONIK_ESTORAGE);
+        }
+
         const bool priority = cnk_wal_stream_has_priority(cnk_replica_stream(p->replica));
-        const bool full = is_majority_full(n, p->replica, priority ? CNK_HEADROOM_NONE : CNK_HEADROOM_AMPLE) &&
-                          !BROKER_BUG(TAKES_DATA);
+        const bool full =
+            (unwritable || is_majority_full(n, p->replica, priority ? CNK_HEADROOM_NONE : CNK_HEADROOM_AMPLE)) &&
+            !BROKER_BUG(TAKES_DATA);
         if (priority) cnk_replica_nearly_full_set(p->replica, is_majority_full(n, p->replica, CNK_HEADROOM_LOW));
         writable |= cnk_replica_full_set(p->replica, full) && !full;
     }
@@ -96,7 +143,7 @@ static void tell_replicas(const cnk_nodes *n) {
 
 void cnk_controller_disk_full_look(cnk_nodes *n) {
     const bool was = n->controller->full_looks > 0;
-    n->controller->full_looks = is_any_other_full(n) ? n->controller->full_looks + 1 : 0;
+    n->controller->full_looks = is_any_full_or_hung(n) ? n->controller->full_looks + 1 : 0;
     if (was || n->controller->full_looks > 0) tell_replicas(n);
     for (size_t i = 0; n->controller->full_looks % TELL_LOOKS == 1 && i < n->known_count; i++)
         if (cnk_cluster_full(n->cluster, n->known[i].id) && !BROKER_BUG(KEEPS_DELETED)) tell_starts(n, n->known[i].id);

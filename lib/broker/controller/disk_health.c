@@ -16,12 +16,14 @@
 #include "broker/shard/peers.h"
 #include "broker/shard/publish.h"
 #include "storage/wal/hang.h"
+#include "storage/wal/refusal.h"
 
 #define LOOK_TICKS 4u
 #define SPACE_LOOKS 5u      /* between measurements of the free space */
 #define HUNG_LOOKS 5u       /* without a sync, while something waits for one */
 #define ALL_HUNG_LOOKS 25u  /* then it hangs even if the other disks do, too */
 #define IDLE_LOOKS 150u     /* without an fsync; then their times are forgotten */
+#define UNWRITABLE_LOOKS 4u /* before a hand-over: the entry that this disk refused may have filled another one, too */
 #define ABANDONED_LOOKS 10u /* then waiting producers are sent to the new leaders */
 
 /* A log that has all the files it may have makes no new one, so it does not find the disk full. It stays so until packs are written again. */
@@ -119,13 +121,15 @@ static cnk_disk_state look(cnk_nodes *n) {
 static void tell(cnk_nodes *n, cnk_disk_state now) {
     cnk_condition own = cnk_cluster_condition(n->cluster, n->broker->options.node_id);
     const cnk_headroom headroom = now == CNK_DISK_FULL ? cnk_wal_headroom(n->broker->wal) : CNK_HEADROOM_NONE;
-    if (own.disk == now && own.headroom == headroom) return;
+    const bool unwritable = now == CNK_DISK_FULL && cnk_wal_is_stalled(n->broker->wal);
+    if (own.disk == now && own.headroom == headroom && own.unwritable == unwritable) return;
     if (now == CNK_DISK_HUNG)
         cnk_shard_notice(cnk_nodes_shard(n), CHRONIK_ETIMEDOUT,
                          "an fsync is overdue, so other nodes take over this node's partitions where they can");
 
     own.disk = (uint8_t)now;
     own.headroom = (uint8_t)headroom;
+    own.unwritable = unwritable;
     cnk_cluster_condition_set(n->cluster, own);
 }
 
@@ -222,6 +226,8 @@ static void measure(const cnk_nodes *n) {
 
 static bool should_step_back(const cnk_nodes *n) {
     const cnk_condition own = cnk_cluster_condition(n->cluster, n->broker->options.node_id);
+    if (own.unwritable && n->controller->disk.unwritable < UNWRITABLE_LOOKS) return false;
+
     return own.disk != CNK_DISK_FAILED && (is_unfit(n) || is_slow(n, own)) && !BROKER_BUG(HANGS_ON);
 }
 
@@ -237,8 +243,11 @@ static void on_due(cnk_deadline *deadline) {
         cnk_shard_peers_changed(n); /* fetches the reports for the next look */
     }
     cnk_controller_delays_note(n);
-    if (should_step_back(n)) step_back(n);
     cnk_controller_disk_full_look(n);
+
+    const bool unwritable = cnk_cluster_condition(n->cluster, n->broker->options.node_id).unwritable;
+    n->controller->disk.unwritable = unwritable ? n->controller->disk.unwritable + 1 : 0;
+    if (should_step_back(n)) step_back(n);
     cnk_shard_peers_after(n, deadline, LOOK_TICKS);
 }
 

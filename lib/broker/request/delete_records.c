@@ -78,7 +78,7 @@ static void run_at_owner(chronik_post *post) {
     cnk_shard *shard = part->route.owner;
     cnk_partition *p;
     int error = cnk_shard_route_partition(shard, part->route.stream, &p);
-    if (error == 0 && shard->fenced) error = CHRONIK_ESTORAGE;
+    if (error == 0 && (shard->fenced || cnk_replica_is_unwritable(p->replica))) error = CHRONIK_ESTORAGE;
     if (error == 0 && cnk_replica_role_of(p->replica) != CNK_ROLE_LEADER) error = CHRONIK_ENOTLEADER;
     if (error == 0 && cnk_shard_early_ack_hold(p, &part->barrier, post)) return;
     if (error == 0 && (cnk_shard_early_ack_overdue(p) || (shard->stopping && cnk_shard_early_ack_any(shard))))

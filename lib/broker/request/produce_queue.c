@@ -103,8 +103,16 @@ static void cancel_tries(queue *q) {
 /* The old leader may never answer. */
 static void on_new_leader(cnk_forward_pause *pause) { cancel_tries(CNK_CONTAINER(pause, queue, new_leader)); }
 
+/* A storage error is worth another try only if another leader may come. */
+static bool is_refused_for_good(const queue *q, const cnk_flight *flight) {
+    return flight->error == CHRONIK_ELEADERUNAVAILABLE && flight->cause == CHRONIK_ESTORAGE && !flight->uncertain &&
+           cnk_shard_route_is_unwritable(q->shard, &q->route);
+}
+
 static void on_landed(cnk_flight *flight) {
     queue *q = flight->queue;
+    if (is_refused_for_good(q, flight)) flight->error = CHRONIK_ESTORAGE;
+
     if (--q->flights_busy == 0) cnk_request_forward_pause_clear(&q->new_leader);
     q->failed |= flight->error != 0;
     make_due(q);
@@ -385,6 +393,11 @@ static bool may_fly(const queue *q, const cnk_produce_part *part) {
 static bool take_off(queue *q, cnk_produce_part *first) {
     const bool sequenced = first->batch.producer_id < 0 && !q->keyed;
     if (sequenced && q->producer_id < 0 && !begin_epoch(q)) {
+        if (cnk_shard_route_is_unwritable(q->shard, &q->route)) { /* ids need a write, too */
+            finish(first, CHRONIK_ESTORAGE);
+            return true;
+        }
+
         pause_begin(q);
         return false;
     }

@@ -81,6 +81,8 @@ struct cnk_cluster *cnk_shard_cluster(const cnk_shard *shard);
     "which"
 /* Returns true if the error of an operation comes from a halt, on this node or another. The caller's shard. */
 bool cnk_shard_route_is_halted(const cnk_shard *home, const cnk_route *route, int error);
+/* Returns true if disks that refuse all writes leave the partition no majority. The caller's shard. */
+bool cnk_shard_route_is_unwritable(const cnk_shard *home, const cnk_route *route);
 
 /* Returns whether this node takes query replicas (query_replica.h). */
 bool cnk_shard_is_query_node(const cnk_shard *shard);

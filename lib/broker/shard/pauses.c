@@ -23,9 +23,6 @@ static void remember(cnk_pause longest[2], cnk_pause pause) {
 /* All shards notice a pause of the process, and the first one logs it. */
 static void report(cnk_shard *shard, cnk_pause pause) {
     cnk_shard_pauses *first = &shard->broker->shards[0].pauses;
-    atomic_store(&first->long_ended_ns, pause.ended_ns);
-    atomic_store(&first->long_ms, pause.ms);
-
     uint64_t quiet_until_ns = atomic_load(&first->quiet_until_ns);
     if (pause.ended_ns < quiet_until_ns ||
         !atomic_compare_exchange_strong(&first->quiet_until_ns, &quiet_until_ns, pause.ended_ns + LOG_EVERY_NS))
@@ -67,10 +64,4 @@ uint32_t cnk_shard_recurring_pause_ms(const cnk_shard *shard) {
     const uint64_t now_ns = cnk_shard_now_ns(shard);
     if (!is_recent(longest[0], now_ns) || !is_recent(longest[1], now_ns)) return 0;
     return (uint32_t)(longest[0].ms < longest[1].ms ? longest[0].ms : longest[1].ms);
-}
-
-cnk_pause cnk_broker_last_pause(const cnk_broker *broker) {
-    const cnk_shard_pauses *first = &broker->shards[0].pauses;
-    const uint64_t ms = atomic_load(&first->long_ms);
-    return (cnk_pause){ms, atomic_load(&first->long_ended_ns)};
 }

@@ -14,9 +14,8 @@ typedef struct cnk_pause {
 
 typedef struct cnk_shard_pauses {
     cnk_run_clock clock;
-    cnk_pause longest[2];                    /* of the recent ones */
-    _Atomic uint64_t long_ms, long_ended_ns; /* on shard 0: the last long pause of any shard */
-    _Atomic uint64_t quiet_until_ns;         /* on shard 0: no shard logs a pause before */
+    cnk_pause longest[2];            /* of the recent ones */
+    _Atomic uint64_t quiet_until_ns; /* on shard 0: no shard logs a pause before */
 } cnk_shard_pauses;
 
 /* Opens the shard's run clock. Returns 0 or ENOMEM. */
@@ -29,7 +28,5 @@ uint64_t cnk_shard_run_ns(const cnk_shard *shard);
 const cnk_run_clock *cnk_broker_run_clock_of(const cnk_broker *broker, uint64_t stream);
 /* Returns the length that two recent pauses have reached, or 0. A single pause predicts no further one. */
 uint32_t cnk_shard_recurring_pause_ms(const cnk_shard *shard);
-/* Returns the last pause of any shard that took CNK_PAUSE_LONG_MS or more. Any thread. */
-cnk_pause cnk_broker_last_pause(const cnk_broker *broker);
 
 #endif

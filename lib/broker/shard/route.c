@@ -74,6 +74,20 @@ bool cnk_shard_route_is_halted(const cnk_shard *home, const cnk_route *route, in
     return cnk_cluster_condition(home->nodes->cluster, p->replicas[0]).doubts & CNK_DOUBT_OLDER;
 }
 
+bool cnk_shard_route_is_unwritable(const cnk_shard *home, const cnk_route *route) {
+    const cnk_meta_topic *topic = home->nodes ? topic_of(home, route) : NULL;
+    if (topic == NULL || route->partition < 0 || route->partition >= topic->partition_count) return false;
+
+    const cnk_meta_partition *p = &topic->partitions[route->partition];
+    unsigned up = 0, unwritable = 0;
+    for (unsigned i = 0; i < p->replica_count; i++) {
+        if (!cnk_cluster_up(home->nodes->cluster, p->replicas[i])) continue;
+        up++;
+        unwritable += cnk_cluster_condition(home->nodes->cluster, p->replicas[i]).unwritable;
+    }
+    return unwritable > 0 && (up - unwritable) * 2 <= p->replica_count;
+}
+
 static bool leads(const cnk_partition *p) {
     const cnk_replica_role role = cnk_replica_role_of(p->replica);
     return role == CNK_ROLE_LEADER || role == CNK_ROLE_ELECTED;

@@ -5,7 +5,7 @@
 #include "broker/shard/shard.h"
 #include "replication/replica/delays.h"
 
-enum { CALL_FSYNCS = 4, CALL_PAUSES = 2, SLOWNESS_MS_MAX = 30000 };
+enum { SLOWNESS_MS_MAX = 30000 };
 
 uint64_t cnk_shard_slowness_ms(const cnk_shard *shard) {
     const cnk_meta_nodes *nodes = shard->image->nodes;
@@ -14,8 +14,7 @@ uint64_t cnk_shard_slowness_ms(const cnk_shard *shard) {
 
     for (size_t i = 0; nodes && i < nodes->count; i++) {
         const int32_t node = nodes->at[i].who.node;
-        const cnk_delay delay = cnk_replica_node_delay(shard->replicas, node);
-        const uint64_t ms = (uint64_t)delay.fsync_ms * CALL_FSYNCS + (uint64_t)delay.pause_ms * CALL_PAUSES;
+        const uint64_t ms = cnk_delay_round_trip_ms(cnk_replica_node_delay(shard->replicas, node));
         if (!cnk_shard_node_up(shard, node)) {
             is_any_down = true;
             continue;

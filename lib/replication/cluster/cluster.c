@@ -443,8 +443,9 @@ void cnk_peer_beat(cnk_peer *p) {
     cnk_write_le64(&w, p->synced_once);
     cnk_write_u8(&w, p->cluster->condition.headroom);
     const cnk_condition *own = &p->cluster->condition;
-    const unsigned bits =
-        (own->has_store ? CNK_FRAME_HAS_STORE : 0u) | (own->lacks_store ? CNK_FRAME_LACKS_STORE : 0u) | own->doubts;
+    const unsigned bits = (own->has_store ? CNK_FRAME_HAS_STORE : 0u) |
+                          (own->lacks_store ? CNK_FRAME_LACKS_STORE : 0u) |
+                          (own->unwritable ? CNK_FRAME_UNWRITABLE : 0u) | own->doubts;
     if (own->release != 0 || bits != 0 || h->vouches) {
         cnk_write_le32(&w, own->release);
         cnk_write_le64(&w, (uint64_t)own->free_bytes);
@@ -633,6 +634,7 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         const uint8_t bits = cnk_read_u8(&r);
         condition.has_store = bits & CNK_FRAME_HAS_STORE;
         condition.lacks_store = bits & CNK_FRAME_LACKS_STORE;
+        condition.unwritable = bits & CNK_FRAME_UNWRITABLE;
         condition.doubts = bits & (CNK_DOUBT_UNSURE | CNK_DOUBT_DAMAGED | CNK_DOUBT_OLDER);
         condition.store_id = cnk_read_uuid(&r);
     }
@@ -657,7 +659,7 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
     if (p->outdated) return 0;
     cnk_peer_guards_heard(p, &guards, incarnation != p->incarnation);
     if (incarnation != p->incarnation || p->missed >= CNK_CLUSTER_SILENT_BEATS || condition.disk != p->condition.disk ||
-        condition.headroom != p->condition.headroom)
+        condition.headroom != p->condition.headroom || condition.unwritable != p->condition.unwritable)
         cnk_cluster_changed(p->cluster);
     lives_heard(p, incarnation, synced, own_once);
     vouch_heard(p, vouched, compared, vouched_once);

@@ -77,6 +77,7 @@ typedef struct cnk_condition {
     uint8_t disk;        /* a cnk_disk_state */
     uint16_t level;      /* the newest that it knows of the feature `cluster` */
     uint8_t headroom;    /* a cnk_headroom, while the disk is full */
+    bool unwritable;     /* the full disk refuses votes and trims, too */
     uint32_t release;    /* its CHRONIK_VERSION_NUMBER; 0: unknown, and so is the free space */
     int64_t free_bytes;  /* on its disk; -1: unknown */
     uint64_t disk_bytes; /* 0: unknown */

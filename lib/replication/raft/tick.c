@@ -38,6 +38,8 @@ void cnk_raft_slow_down(chronik_raft *g, uint32_t now, uint32_t factor) {
     g->heard_ticks += passed - counted;
 }
 
+void cnk_raft_excuse_stall(chronik_raft *g) { g->moved = true; }
+
 /* Whatever happens to a sleeping group but the passing of time. */
 void cnk_raft_wake(chronik_raft *g) {
     g->asleep = false;

@@ -3,9 +3,18 @@
 
 #include "replication/replica/internal.h"
 
+enum {
+    ROUND_TRIP_FSYNCS = 4, /* the sender's and the receiver's, each behind one that is under way */
+    ROUND_TRIP_PAUSES = 2
+};
+
 typedef struct cnk_node_delay node_delay;
 
 static uint32_t longer(uint32_t a, uint32_t b) { return a > b ? a : b; }
+
+uint64_t cnk_delay_round_trip_ms(cnk_delay delay) {
+    return (uint64_t)delay.fsync_ms * ROUND_TRIP_FSYNCS + (uint64_t)delay.pause_ms * ROUND_TRIP_PAUSES;
+}
 
 void cnk_replica_delays_clear(cnk_replica_shard *shard) {
     shard->delays.count = 0;

@@ -25,6 +25,9 @@ typedef struct cnk_delays {
     bool any_slow;
 } cnk_delays;
 
+/* Returns how much longer an election or a commit takes with this delay. */
+uint64_t cnk_delay_round_trip_ms(cnk_delay delay);
+
 /* Forgets the delays of all nodes. */
 void cnk_replica_delays_clear(cnk_replica_shard *shard);
 /* Notes a node's delay, once after each clear. */

@@ -85,6 +85,7 @@ struct cnk_replica {
     uint64_t heir;            /* the member of the last hand-over, until it leads */
     uint8_t vain_hand_overs;  /* begun since one has succeeded */
     bool has_deleted_entries; /* a trim may have left some */
+    uint8_t majority;         /* a cnk_majority */
 };
 
 struct cnk_replica_shard {

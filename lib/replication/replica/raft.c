@@ -17,6 +17,7 @@
 #include "platform/base/mem.h"
 #include "replication/replica/internal.h"
 #include "replication/replica/ranges.h"
+#include "replication/raft/slowdown.h"
 
 #define NOT_YET UINT64_MAX
 #define BEHIND_TICKS 20u
@@ -198,6 +199,8 @@ void cnk_replica_raft_tick(cnk_replica *r, uint32_t now) {
         r->ticked = now;
         cnk_progress_tick(r);
         cnk_timeouts_slow_down(r);
+        if (led && r->raft && r->majority != CNK_MAJORITY_WRITES && !CNK_REPLICA_BUG(RESIGNS_IN_VAIN))
+            cnk_raft_excuse_stall(r->raft);
         (void)tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_TICK, .now = now - r->skipped});
         cnk_timeouts_ticked(r, led);
     }
@@ -365,6 +368,8 @@ int cnk_replica_append_of(const cnk_replica *r, uint64_t member, chronik_raft_me
 
 int cnk_replica_hand_over(cnk_replica *r, uint64_t member) {
     if (r->raft == NULL || r->peers == NULL || r->refuse != 0) return CHRONIK_ENOTLEADER;
+    if (r->majority != CNK_MAJORITY_WRITES) return CHRONIK_EBUSY;
+
     r->refuse = CHRONIK_EAGAIN;
     r->hands_over = true;
     const int rc = tell(r, &(chronik_raft_event){.type = CHRONIK_RAFT_TRANSFER, .peer = member});
@@ -377,6 +382,10 @@ int cnk_replica_hand_over(cnk_replica *r, uint64_t member) {
 bool cnk_replica_hands_over_in_vain(const cnk_replica *r) {
     return r->vain_hand_overs == VAIN_HAND_OVERS && !r->hands_over;
 }
+
+void cnk_replica_majority_set(cnk_replica *r, cnk_majority majority) { r->majority = (uint8_t)majority; }
+
+bool cnk_replica_is_unwritable(const cnk_replica *r) { return r->majority == CNK_MAJORITY_UNWRITABLE; }
 
 bool cnk_replica_full_set(cnk_replica *r, bool full) {
     const bool was = r->full;
@@ -546,6 +555,9 @@ static void send_all(cnk_replica *r, const chronik_raft_effects *effects, bool n
         const chronik_raft_effect *e = &effects->effect[i];
         if (CNK_REPLICA_BUG(FULL_NEVER_STANDS) && e->type == CHRONIK_RAFT_DO_SEND &&
             e->message.type == CHRONIK_RAFT_PREVOTE && is_full(r))
+            continue;
+        /* A pre-vote needs no disk. Its success would end the term of a leader that has only paused. */
+        if (e->type == CHRONIK_RAFT_DO_SEND && e->message.type == CHRONIK_RAFT_PREVOTE && cnk_replica_is_unwritable(r))
             continue;
         if (notices && e->type == CHRONIK_RAFT_DO_SEND && e->message.type == CHRONIK_RAFT_HEARTBEAT)
             cnk_replica_notice_send(r, &e->message, e->lsn);

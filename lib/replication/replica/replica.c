@@ -299,6 +299,7 @@ int cnk_replica_propose_link(cnk_replica *r, cnk_wal_entry entry, const void *pa
 int cnk_replica_propose_command(cnk_replica *r, const void *command, size_t len, uint64_t *ret_index) {
     if (r->refuse != 0) return r->refuse;
     if (len > CNK_REPLICA_COMMAND_BYTES_MAX) return CHRONIK_ETOOLARGE;
+    if (cnk_replica_is_unwritable(r)) return CHRONIK_ENOSPC;
     int rc = cnk_replica_append_plain(r, CNK_ENTRY_COMMAND, r->term, command, len);
     if (rc == 0) *ret_index = r->command_index = proposed(r);
     return rc;

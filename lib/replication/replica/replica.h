@@ -225,6 +225,17 @@ bool cnk_replica_hands_over_in_vain(const cnk_replica *replica);
 
 /* ---- members without room ---- */
 
+/* The disks of a group's best majority. Unless they write, no election can succeed: the leader stays, and serves readers. */
+typedef enum cnk_majority {
+    CNK_MAJORITY_WRITES,
+    CNK_MAJORITY_HUNG,
+    CNK_MAJORITY_UNWRITABLE /* commands are refused with ENOSPC, and no member stands for election */
+} cnk_majority;
+/* Notes the state of the majority's disks. */
+void cnk_replica_majority_set(cnk_replica *replica, cnk_majority majority);
+/* Returns whether the majority's disks refuse all writes. */
+bool cnk_replica_is_unwritable(const cnk_replica *replica);
+
 /* While a majority has no room, data is refused with ENOSPC. Returns what was said before. */
 bool cnk_replica_full_set(cnk_replica *replica, bool full);
 /* Of a stream with priority: half of the headroom is used, on this node or, as the owner says, on a majority. */
@@ -440,6 +451,7 @@ enum cnk_replica_bug {
     CNK_REPLICA_BUG_IGNORES_FSYNCS,    /* timeouts do not follow the measured fsyncs */
     CNK_REPLICA_BUG_IGNORES_PAUSES,    /* nor the measured pauses */
     CNK_REPLICA_BUG_STARVES_ACKS,      /* each APPEND puts the waiting acknowledgement off to a later fsync */
+    CNK_REPLICA_BUG_RESIGNS_IN_VAIN,   /* a leader steps down though no majority can store a vote */
     CNK_REPLICA_BUG_DOUBTS_ANEW,       /* each pause begins the whole wait for a silent node anew */
     CNK_REPLICA_BUG_TICKS_ON,          /* groups time out while their messages wait in a backlog */
     CNK_REPLICA_BUG_SLEEPS_ON,         /* a silent node wakes nobody */

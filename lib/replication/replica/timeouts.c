@@ -23,9 +23,7 @@ enum {
     DOUBLINGS_MAX = 4,
     CALM_TICKS = 1200,
     TIMEOUT_TICKS_MAX =
-        320,               /* twice the longest timeout that a heartbeat can tell; diverge.c waits for eight of those */
-    ROUND_TRIP_FSYNCS = 4, /* the candidate's and the voter's, each behind one that is under way */
-    ROUND_TRIP_PAUSES = 2
+        320, /* twice the longest timeout that a heartbeat can tell; diverge.c waits for eight of those */
 };
 
 static uint32_t clock_of(const cnk_replica *r) { return r->now == 0 ? 0 : r->now - r->skipped; }
@@ -47,12 +45,11 @@ static uint32_t awaited_fsync_ms(const cnk_replica *r, uint32_t majority_ms) {
 }
 
 static uint32_t slowdown_of(const cnk_replica *r) {
-    const cnk_delay majority = cnk_replica_majority_delay(r);
-    uint64_t ms = 0;
-    if (!CNK_REPLICA_BUG(IGNORES_FSYNCS)) ms += (uint64_t)awaited_fsync_ms(r, majority.fsync_ms) * ROUND_TRIP_FSYNCS;
-    if (!CNK_REPLICA_BUG(IGNORES_PAUSES)) ms += (uint64_t)majority.pause_ms * ROUND_TRIP_PAUSES;
+    cnk_delay delay = cnk_replica_majority_delay(r);
+    delay.fsync_ms = CNK_REPLICA_BUG(IGNORES_FSYNCS) ? 0 : awaited_fsync_ms(r, delay.fsync_ms);
+    if (CNK_REPLICA_BUG(IGNORES_PAUSES)) delay.pause_ms = 0;
 
-    const uint64_t factor = 1 + ms / cnk_replica_shard_election_ms(r->shard);
+    const uint64_t factor = 1 + cnk_delay_round_trip_ms(delay) / cnk_replica_shard_election_ms(r->shard);
     const uint32_t most = (uint32_t)TIMEOUT_TICKS_MAX / r->shard->raft.election_ticks;
     return factor < most ? (uint32_t)factor : most;
 }
