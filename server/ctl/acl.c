@@ -13,6 +13,7 @@
 #include "client.h"
 #include "config.h"
 #include "options.h"
+#include "platform/base/principal.h"
 #include "print.h"
 
 enum { ANY = 1, LITERAL = 3, PREFIXED = 4, DENY = 2, ALLOW = 3 };
@@ -379,6 +380,8 @@ int ctl_rules_delete(const rules *filters) { return change_rules(try_remove, fil
 
 int ctl_acl_add(const ctl *c) {
     const rules all = rules_of(c, 1);
+    const char *warning = cnk_acl_principal_warning(cnk_text_of(all.list[0].user));
+    if (warning) ctl_note("%s", warning);
     return ctl_rules_create(&all);
 }
 

@@ -7,6 +7,7 @@
 #include "admin.h"
 #include "client.h"
 #include "options.h"
+#include "platform/base/principal.h"
 #include "print.h"
 
 #define DEFAULT "*"
@@ -124,5 +125,11 @@ static int alter(const ctl *c, const char *done) {
     return CTL_OK;
 }
 
-int ctl_quota_set(const ctl *c) { return alter(c, "set"); }
+int ctl_quota_set(const ctl *c) {
+    const char *user = ctl_value(c, CTL_USER);
+    const char *warning = user && strcmp(user, DEFAULT) != 0 ? cnk_quota_user_warning(cnk_text_of(user)) : NULL;
+    if (warning) ctl_note("%s", warning);
+    return alter(c, "set");
+}
+
 int ctl_quota_unset(const ctl *c) { return alter(c, "removed"); }

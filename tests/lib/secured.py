@@ -47,6 +47,12 @@ def ask(broker, request, headers=None, body=None, tls=None, source=None, patienc
         c.close()
 
 
+def change_acl(broker, change, user, operation, name, resource='topic', **more):
+    """As alice. change: 'add' or 'remove'."""
+    acl = {'principal': f'User:{user}', 'operation': operation, 'resource': resource, 'name': name, **more}
+    assert ask(broker, 'PATCH /admin/acls', basic('alice'), {change: [acl]})[:2] == (200, {})
+
+
 def metric(broker, name, headers=None):
     lines = ask(broker, 'GET /metrics', headers).body.decode().splitlines()
     return sum(float(line.split()[-1]) for line in lines if line.startswith(name))

@@ -5,5 +5,4 @@ Each has a strict expected failure in test_model_known.py. Its fix deletes the l
 KNOWN = {
     'plus-in-path': 'below /admin/groups, the group a+b stands for the group a b',
     'latest-twice': 'after partitions are added, latest() has a row of a key from each partition, without a warning',
-    'view-writes': 'a view writes although its owner is denied WRITE on it',
 }

@@ -124,3 +124,11 @@ def test_a_backup_is_awaited_after_the_clock_has_gone_back(d):
 def test_a_refused_write_creates_no_topic(d):
     with Session(d) as s:
         s.produce(via='http', flaw='partition')
+
+
+def test_a_view_obeys_a_denied_write(d):
+    with Session(d, users=True) as s:
+        s.create()
+        s.create_view(user='bob')
+        s.deny(right='WRITE', topic='v')
+        s.produce()

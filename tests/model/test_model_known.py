@@ -32,12 +32,3 @@ def test_latest_has_a_key_once_after_partitions_are_added(d):
         s.produce()
         with known('latest-twice', 'differs from the newest record'):
             s.latest()
-
-
-def test_a_view_obeys_a_denied_write(d):
-    with Session(d, users=True) as s:
-        s.create()
-        s.create_view(user='bob')
-        s.deny(right='WRITE', topic='v')
-        with known('view-writes', 'a denied owner'):
-            s.produce()

@@ -7,11 +7,11 @@ import subprocess
 
 import pytest
 
-from lib import Daemon, manual
+from lib import Daemon, manual, raw
 from lib.ctl import ctl, environment
 from lib.embedded import Embedded
-from lib.registry import KEY, WITH_KEY, Registry, body
-from lib.secured import RIGHTS, ask, basic, connect
+from lib.registry import KEY, WITH_KEY, Registry, body, record
+from lib.secured import RIGHTS, ask, basic, connect, until
 from lib.security import allow, certificate
 
 PORT, ADD = ['--schema-registry-port', '0'], ('POST /subjects/t-value/versions', body('"int"'))
@@ -113,6 +113,24 @@ def test_references_and_aliases(d):
         allow(c, 'bob', 'WRITE', 'topic', 'common')
         assert bob.add('eu-value', {**first, 'doc': 'c'}) == 5
         assert ctl(b.kafka, 'schema', 'check-move', *LOGIN) == ''
+
+
+def test_the_index_tells_a_tenant_no_foreign_field(d):
+    def search(user):
+        answer = ask(b, 'GET /t/_search?q=salary:7&size=0', basic(user)).body
+        assert answer['_shards']['failed'] == 0
+        return answer['hits']['total']['value'], answer['_chronik'].get('counted_by_index', 0) > 0
+
+    with Daemon(d, *PORT, *RIGHTS, '--multi-tenant', 'true') as b:
+        c = connect(b, 'alice')
+        assert own(b, basic('alice')).add('secret', record(('salary', 'int'), ('note', 'string'))) == 1
+        assert c.create_topic('t', replication=-1, configs=[('searchable', 'true')]) == 0
+        for _ in range(10):
+            assert c.produce('t', raw.batch([b'\0\0\0\0\1\x0e' + raw.varint(2000) + b'x ' * 1000] * 100))[0] == 0
+        allow(c, 'bob', 'READ', 'topic', 't')
+
+        until(lambda: search('alice') == (1000, True))
+        assert search('bob') == (0, False) and search('alice') == (1000, True)
 
 
 def test_chronik_request(d):

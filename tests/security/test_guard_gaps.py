@@ -4,10 +4,12 @@ import contextlib
 import pathlib
 import types
 
-from lib import NODES, Daemon, security
+from lib import NODES, Daemon, raw, security
 from lib.messages import call
 from lib.properties import Configured
-from lib.secured import RIGHTS, USERS, ask, basic, connect, metric, until
+from lib.registry import Registry, record
+from lib.routing import Routed
+from lib.secured import RIGHTS, USERS, ask, basic, change_acl, connect, metric, until
 
 ALICE, BOB = basic('alice'), basic('bob')
 TOPIC_AUTHORIZATION_FAILED, CLUSTER_AUTHORIZATION_FAILED, UNACCEPTABLE_CREDENTIAL = 29, 31, 93
@@ -147,3 +149,24 @@ def test_a_user_of_one_node_is_not_changed_through_another(d):
             assert answer.status == 409 and 'sasl.users of node 3' in answer.body['error'], answer
         assert delete_by_kafka(first, 'alice', 'svc')['ErrorCode'] == UNACCEPTABLE_CREDENTIAL
         assert ask(first, 'GET /admin/topics', basic('svc', 'leaked')).status == 401
+
+
+def test_one_node_with_multi_tenant_makes_all_strict(d):
+    """The topic has one replica, so two nodes ask the third to search it."""
+
+    def gets_schema(node):
+        hits = ask(node, 'GET /t/_search', BOB).body['hits']['hits']
+        return len(hits), 'salary' in str(hits), ask(node, 'GET /registry/schemas/ids/1', BOB).status
+
+    with three(d) as (nodes, restart):
+        registry = Registry(nodes[0].addresses['http'], headers=ALICE)
+        assert until(lambda: registry.add('secret', record(('salary', 'int')))) == 1
+        c = security.connect(Routed(nodes[0].kafka), 'alice')
+        assert c.create_topic('t', replication=1) == 0 and c.produce('t', raw.batch([b'\0\0\0\0\1\x0e']))[0] == 0
+        change_acl(nodes[0], 'add', 'bob', 'READ', 't')
+        assert [gets_schema(node) for node in nodes] == [(1, True, 200)] * 3
+
+        restart({'multi.tenant': 'true'})
+        until(lambda: all('multi.tenant' in warnings(node) for node in nodes))
+        until(lambda: all(gets_schema(node)[0] for node in nodes))
+        assert [gets_schema(node) for node in nodes] == [(1, False, 403)] * 3

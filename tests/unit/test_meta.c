@@ -369,6 +369,7 @@ static int set_user(cnk_meta *m, uint64_t index, const char *name, cnk_mechanism
     cnk_writer w;
     cnk_meta_command c;
     memcpy(u.name, name, u.name_len);
+    cnk_store_le32(u.credential.stored_key, iterations);
     memset(u.credential.server_key, name[0], sizeof u.credential.server_key);
     cnk_writer_fixed(&w, bytes, sizeof bytes);
     cnk_meta_user_write(&u, &w);
@@ -415,6 +416,35 @@ START_TEST(test_users) {
     cnk_writer_free(&s);
     cnk_meta_free(m);
     cnk_meta_free(copy);
+}
+END_TEST
+
+static uint64_t created_of(const cnk_meta *m, const char *name) {
+    return cnk_meta_user_created(cnk_meta_image_now(m), cnk_text_of(name));
+}
+
+START_TEST(test_a_user_differs_from_a_deleted_one) {
+    cnk_meta *m = new_meta(), *behind = new_meta();
+    cnk_meta *const both[] = {m, behind};
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq(set_user(both[i], 1, "goes", CNK_SCRAM_SHA_512, 5000), 0);
+        ck_assert_int_eq(set_user(both[i], 2, "stays", CNK_SCRAM_SHA_512, 5000), 0);
+    }
+    const uint64_t goes = created_of(m, "goes"), stays = created_of(m, "stays");
+
+    ck_assert_int_eq(set_user(m, 3, "stays", CNK_SCRAM_SHA_256, 6000), 0);
+    ck_assert_int_eq(set_user(m, 4, "goes", CNK_SCRAM_SHA_512, 0), 0);
+    ck_assert_uint_eq(created_of(m, "goes"), 0);
+    ck_assert_int_eq(set_user(m, 5, "goes", CNK_SCRAM_SHA_512, 6000), 0);
+    cnk_writer s = snapshot_of(cnk_meta_image_now(m));
+    ck_assert_int_eq(cnk_meta_restore(behind, s.data, s.len, 5), 0);
+    cnk_writer_free(&s);
+
+    for (int i = 0; i < 2; i++) {
+        ck_assert_uint_gt(created_of(both[i], "goes"), goes);
+        ck_assert_uint_eq(created_of(both[i], "stays"), stays);
+        cnk_meta_free(both[i]);
+    }
 }
 END_TEST
 
@@ -747,6 +777,7 @@ static Suite *suite(void) {
     tcase_add_test(tc, test_options_of_brokers);
     tcase_add_test(tc, test_features);
     tcase_add_test(tc, test_users);
+    tcase_add_test(tc, test_a_user_differs_from_a_deleted_one);
     tcase_add_test(tc, test_topics_from_before_records_expired);
     tcase_add_test(tc, test_table_of_brokers_options);
     tcase_add_test(tc, test_formats);

@@ -6,6 +6,7 @@
 #include "broker/shard/features.h"
 #include "broker/shard/publish.h"
 #include "platform/base/mem.h"
+#include "platform/base/principal.h"
 
 static void propose(cnk_wait *wait, int code);
 static void answer(cnk_admin *admin, int code);
@@ -19,6 +20,13 @@ static int add(cnk_admin *admin, const cnk_acl *acl, bool gone, cnk_text *ret) {
     cnk_meta_acl_write(acl, gone, &w);
     *ret = (cnk_text){bytes, w.len};
     return w.error;
+}
+
+const char *cnk_broker_acls_warning(const cnk_alter_acls *op) {
+    const char *warning = NULL;
+    for (size_t i = 0; i < op->count && !warning; i++)
+        if (!op->gone || !op->gone[i]) warning = cnk_acl_principal_warning(op->acls[i].principal);
+    return warning;
 }
 
 int cnk_broker_alter_acls(cnk_shard *shard, cnk_alter_acls *op) {
@@ -37,6 +45,9 @@ int cnk_broker_alter_acls(cnk_shard *shard, cnk_alter_acls *op) {
         s->name = (cnk_text){NULL, 0};
         rc = add(admin, &op->acls[item->setting_count], op->gone && op->gone[item->setting_count], &s->value);
     }
+
+    const char *warning = cnk_broker_acls_warning(op);
+    if (warning) cnk_shard_notice(shard, CHRONIK_EINVAL, "%s", warning);
     return cnk_admin_start(admin, rc, &op->admin);
 }
 

@@ -94,6 +94,8 @@ struct cnk_admin {
     bool refused; /* the caller's shard has refused all items */
     cnk_admin_asker asker;
     cnk_admin_undo undo;
+    /* "HOST PRINCIPAL" for the dead-letter topics that it sets. "": they have no owner. p NULL: they keep theirs. */
+    cnk_text letter_owner;
     cnk_deadline deadline;
     cnk_arena arena;
     cnk_admin_item *items;

@@ -10,6 +10,7 @@
 #include "broker/admin/letter_topics.h"
 #include "broker/admin/link_marks.h"
 #include "broker/admin/mutation_quota.h"
+#include "broker/admin/named_resources.h"
 #include "broker/admin/op_configs.h"
 #include "broker/admin/op_topics.h"
 #include "broker/admin/placement.h"
@@ -217,6 +218,7 @@ int cnk_broker_alter_configs(cnk_shard *shard, cnk_alter_configs *op) {
             memcpy(changes, t->changes, t->setting_count);
         item->changes = changes;
     }
+    if (rc == 0) rc = cnk_admin_check_named_resources(admin, op->context);
     return cnk_admin_start(admin, rc, &op->admin);
 }
 
@@ -420,6 +422,7 @@ static int changed_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta_conf
         return item->error;
     const cnk_config_change change = {admin, item, item->broker ? node_of(item) : 0, configs, count};
     if (cnk_admin_check_config_guards(&change) != 0) return item->error;
+    if (item->group && cnk_admin_put_letter_owner(admin, item, configs, &count) != 0) return item->error;
     qsort(configs, count, sizeof *configs, compare_configs);
     *ret_configs = configs;
     *ret_count = count;

@@ -1,9 +1,11 @@
 /* See letter_topics.h. Only a change that begins compaction is refused, so a compacted topic can still be altered. */
 #include "broker/admin/letter_topics.h"
 
+#include <stdio.h>
+
 #include "broker/admin/op_configs.h"
 #include "broker/shard/publish.h"
-#include "replication/meta/group_config.h"
+#include "replication/meta/letter_owner.h"
 
 #define POLICY "cleanup.policy"
 #define DEFAULT_POLICY "log.cleanup.policy"
@@ -88,5 +90,34 @@ int cnk_admin_check_letter_defaults(const cnk_admin *admin, cnk_admin_item *brok
                                     "=delete on topic %.*s.",
                                     shown(*group), group->p, shown(cnk_text_of(topic->name)), topic->name);
     }
+    return 0;
+}
+
+static bool names_letter_topic(const cnk_admin_item *group) {
+    for (const cnk_topic_setting *s = group->settings; s < group->settings + group->setting_count; s++)
+        if (s->name.p && strcmp(s->name.p, CNK_GROUP_DEAD_LETTER_TOPIC) == 0) return true;
+    return false;
+}
+
+/* The owner never comes from `configs`, since a request may have deleted it there. */
+int cnk_admin_put_letter_owner(cnk_admin *admin, cnk_admin_item *group, cnk_meta_config *configs, size_t *count) {
+    const char *name = CNK_GROUP_LETTER_OWNER;
+    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(admin->home->broker->publisher));
+    const char *topic = value_among(configs, *count, CNK_GROUP_DEAD_LETTER_TOPIC);
+    for (size_t i = *count; i-- > 0;)
+        if (strcmp(configs[i].name, name) == 0) configs[i] = configs[--*count];
+    if (!topic || !topic[0]) return 0;
+
+    cnk_text owner = names_letter_topic(group) ? admin->letter_owner : (cnk_text){0};
+    cnk_letter_owner before;
+    if (!owner.p && cnk_meta_letter_owner(head, group->name, topic, &before)) owner = before.both;
+    if (owner.len == 0) return 0;
+
+    const size_t size = strlen(topic) + owner.len + sizeof " ";
+    char *value = cnk_arena_alloc(&admin->arena, size);
+    if (!value) return cnk_admin_refuse(group, CHRONIK_ENOMEM, "Out of memory.");
+
+    snprintf(value, size, "%s %.*s", topic, (int)owner.len, owner.p);
+    configs[(*count)++] = (cnk_meta_config){(char *)(uintptr_t)name, value};
     return 0;
 }

@@ -1,4 +1,5 @@
-/* Refuses the changes of options that would compact a group's dead-letter topic. For shard 0 of the metadata's leader. */
+/* Refuses the changes of options that would compact a group's dead-letter topic, and records that topic's owner.
+ * For shard 0 of the metadata's leader. */
 #ifndef CNK_ADMIN_LETTER_TOPICS_H
 #define CNK_ADMIN_LETTER_TOPICS_H
 
@@ -10,5 +11,7 @@ int cnk_admin_check_letter_topic(const cnk_admin *admin, cnk_admin_item *topic, 
 /* The broker's log.cleanup.policy holds for the topics without a policy of their own. */
 int cnk_admin_check_letter_defaults(const cnk_admin *admin, cnk_admin_item *broker, int32_t node,
                                     const cnk_meta_config *configs, size_t count);
+/* Adds, keeps or removes the group's owner (meta/letter_owner.h). `configs` has room for one more. */
+int cnk_admin_put_letter_owner(cnk_admin *admin, cnk_admin_item *group, cnk_meta_config *configs, size_t *count);
 
 #endif

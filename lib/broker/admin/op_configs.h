@@ -75,5 +75,9 @@ struct cnk_set_levels {
 int cnk_broker_set_levels(cnk_shard *shard, cnk_set_levels *op);
 /* Ends the wait with ECANCELED. The change may still take effect. */
 void cnk_broker_set_levels_cancel(cnk_set_levels *op);
+/* Checks the caller's right to the subject that a topic's setting names, as the operations do. The setting's name has a
+ * NUL behind it. Returns 0, or an error with a sentence. */
+int cnk_admin_check_topic_setting(cnk_shard *shard, const cnk_context *context, cnk_text topic,
+                                  const cnk_topic_setting *setting, chronik_error *err);
 
 #endif

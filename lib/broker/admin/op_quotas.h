@@ -28,5 +28,7 @@ struct cnk_alter_quotas {
 int cnk_broker_alter_quotas(cnk_shard *shard, cnk_alter_quotas *op);
 /* Ends the wait with ECANCELED. The change may still take effect. */
 void cnk_broker_alter_quotas_cancel(cnk_alter_quotas *op);
+/* Returns a constant sentence if a new quota seems to match no user, or NULL. The operation logs it. */
+const char *cnk_broker_quotas_warning(const cnk_alter_quotas *op);
 
 #endif

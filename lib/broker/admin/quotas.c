@@ -6,6 +6,7 @@
 #include "broker/shard/features.h"
 #include "broker/shard/publish.h"
 #include "platform/base/mem.h"
+#include "platform/base/principal.h"
 
 static void propose(cnk_wait *wait, int code);
 static void answer(cnk_admin *admin, int code);
@@ -16,6 +17,17 @@ static int add(cnk_admin *admin, const cnk_alter_quota *q, cnk_text *ret) {
     cnk_writer_fixed(&w, bytes, sizeof bytes);
     cnk_meta_quota_write(&q->quota, q->changes, &w);
     return w.error ? w.error : cnk_admin_text(admin, (cnk_text){(const char *)bytes, w.len}, ret);
+}
+
+const char *cnk_broker_quotas_warning(const cnk_alter_quotas *op) {
+    const char *warning = NULL;
+    for (size_t i = 0; i < op->count && !warning; i++) {
+        const cnk_meta_quota *q = &op->quotas[i].quota;
+        bool sets = false;
+        for (size_t kind = 0; kind < CNK_QUOTA_KINDS; kind++) sets |= q->value[kind] > 0;
+        if (sets && (q->parts & CNK_QUOTA_USER)) warning = cnk_quota_user_warning((cnk_text){q->name[0], q->len[0]});
+    }
+    return warning;
 }
 
 int cnk_broker_alter_quotas(cnk_shard *shard, cnk_alter_quotas *op) {
@@ -34,6 +46,9 @@ int cnk_broker_alter_quotas(cnk_shard *shard, cnk_alter_quotas *op) {
         s->name = (cnk_text){NULL, 0};
         rc = add(admin, &op->quotas[item->setting_count], &s->value);
     }
+
+    const char *warning = cnk_broker_quotas_warning(op);
+    if (warning) cnk_shard_notice(shard, CHRONIK_EINVAL, "%s", warning);
     return cnk_admin_start(admin, rc, &op->admin);
 }
 

@@ -7,6 +7,7 @@
 #include "broker/admin/deletion.h"
 #include "broker/admin/disk_room.h"
 #include "broker/admin/mutation_quota.h"
+#include "broker/admin/named_resources.h"
 #include "broker/shard/undo_state.h"
 #include "broker/shard/publish.h"
 
@@ -131,6 +132,7 @@ int cnk_broker_restore_topic(cnk_shard *shard, cnk_restore_topic *op) {
     if (rc == 0 && check_rights(admin, op) == 0 &&
         !cnk_meta_feature_allowed(shard->image->features, CNK_FEATURE_UNDO, 1))
         refuse_unknown(admin->items);
+    if (rc == 0 && admin->items->error == 0) rc = cnk_admin_check_named_resources(admin, op->context);
     admin->refused = admin->items->error != 0;
     return cnk_admin_start(admin, rc, &op->admin);
 }

@@ -6,6 +6,7 @@
 #include "broker/admin/admin.h"
 #include "broker/admin/link_marks.h"
 #include "broker/admin/mutation_quota.h"
+#include "broker/admin/named_resources.h"
 #include "broker/admin/op_topics.h"
 #include "broker/admin/placement.h"
 #include "broker/admin/shares.h"
@@ -59,6 +60,7 @@ int cnk_broker_create_topics(cnk_shard *shard, cnk_create_topics *op) {
     admin->view = op->context && op->context->view;
     admin->link = op->context && op->context->link;
     rc = copy_create(admin, op);
+    if (rc == 0) rc = cnk_admin_check_named_resources(admin, op->context);
     if (rc == 0) rc = cnk_admin_asked_by(admin, op->context, op->lenient);
     return cnk_admin_start(admin, rc, &op->admin);
 }

@@ -54,7 +54,7 @@ static void (*const operations[])(cnk_admin *admin) = {
  * settings, each: text name · text value · u8 changes or 0xff · u8 feature · i32 level · i32 newest · u8 change of the level
  * Behind the items, if anything: who asks. u64 tenant · u8 lenient · text user · text client id
  * Behind that, of deletions, restores and purges: u8 flags (1 purge, 2 replace, 4 of anybody) · text principal · text reason · each item: i64 time of
- * the deletion that is meant */
+ * the deletion that is meant. Or, of a change of groups' options: text owner of dead letters */
 static void write_item(cnk_writer *w, const cnk_admin_item *item) {
     cnk_write_le32(w, (uint32_t)item->error);
     cnk_write_text(w, (cnk_text){item->text, strlen(item->text)});
@@ -253,8 +253,9 @@ bool cnk_remote_forward_admin(cnk_admin *admin) {
                                (admin->view ? 32 : 0) | (admin->link ? 64 : 0)));
     cnk_write_le32(&w, (uint32_t)admin->item_count);
     for (size_t i = 0; i < admin->item_count; i++) write_item(&w, &admin->items[i]);
-    if (admin->asker.user.p || has_undo(admin)) write_asker(&w, &admin->asker);
+    if (admin->asker.user.p || has_undo(admin) || admin->letter_owner.p) write_asker(&w, &admin->asker);
     if (has_undo(admin)) write_undo(&w, admin);
+    if (admin->letter_owner.p) cnk_write_text(&w, admin->letter_owner);
     admin->call.done = admin_answered;
     const int rc = cnk_cluster_ask(n->cluster, leader, CNK_ASK_ADMIN, &w, &admin->call);
     cnk_writer_free(&w);
@@ -305,6 +306,8 @@ static int on_admin(cnk_nodes *n, const cnk_asked *asked, cnk_reader r) {
     for (uint32_t i = 0; i < count && rc == 0; i++) rc = read_item(&r, admin, &admin->items[i]);
     if (rc == 0 && cnk_reader_left(&r) > 0) rc = read_asker(&r, admin);
     if (rc == 0 && cnk_reader_left(&r) > 0 && has_undo(admin)) rc = read_undo(&r, admin);
+    if (rc == 0 && cnk_reader_left(&r) > 0 && kind == CNK_ADMIN_ALTER)
+        rc = cnk_admin_text(admin, cnk_read_text(&r), &admin->letter_owner);
     rc = cnk_admin_start(admin, rc, &f->admin);
     if (rc != CNK_PENDING) cnk_free(f);
     return rc;

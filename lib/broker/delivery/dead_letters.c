@@ -11,9 +11,11 @@
 
 #include "broker/delivery/bugs.h"
 #include "broker/delivery/letter_batch.h"
+#include "broker/delivery/letter_rights.h"
 #include "broker/delivery/letter_topic.h"
 #include "broker/request/op_produce.h"
 #include "broker/shard/publish.h"
+#include "broker/shard/rights.h"
 #include "platform/base/mem.h"
 #include "replication/meta/group_config.h"
 
@@ -103,6 +105,7 @@ static void produced(cnk_produce *op) {
         return;
     }
     cnk_counter_add(&l->queue->window.stats[CNK_QUEUE_LETTERS], l->batch.count);
+    cnk_delivery_letters_charge(l->queue->shard, l->queue->group, l->target, l->data.len);
     archive(l, true);
 }
 
@@ -232,6 +235,21 @@ static void await_opener(letters *l) {
     if (q->state.wanted < l->verify) q->state.wanted = l->verify;
 }
 
+/* Returns false if the letters have to wait for a permission. */
+static bool check_owner(cnk_share_queue *q, char ret_lack[CNK_LETTER_LACK_BYTES]) {
+    const bool lacks =
+        cnk_delivery_letters_lack_right(q->shard, q->group, cnk_text_of(cnk_delivery_topic_name(q)), ret_lack);
+    if (lacks && cnk_shard_is_multi_tenant(q->shard)) return false;
+
+    if (lacks && !q->letters.warned) {
+        char text[2 * CNK_LETTER_LACK_BYTES];
+        snprintf(text, sizeof text, "dead letters go on, although %s. " CNK_LETTER_LACK_REMEDY, ret_lack);
+        cnk_delivery_notice(q, CHRONIK_ETOPICAUTH, text);
+    }
+    q->letters.warned = lacks;
+    return true;
+}
+
 static void start(letters *l) {
     const cnk_share_queue *q = l->queue;
     const cnk_group_settings s = cnk_meta_group_settings(q->shard->image, q->group);
@@ -239,6 +257,7 @@ static void start(letters *l) {
         cnk_meta_topic_by_name(q->shard->image, s.dead_letter_topic, strlen(s.dead_letter_topic));
     snprintf(l->target, sizeof l->target, "%s", s.dead_letter_topic);
     l->started = true;
+    char lack[CNK_LETTER_LACK_BYTES];
     const char *why = NULL;
     const int rc = cnk_group_letter_topic_check(q->shard->image, &s, &why);
     if (!q->window.rules.dead_letters)
@@ -247,6 +266,8 @@ static void start(letters *l) {
         fail(l, rc, why);
     else if (q->state.verified < l->verify)
         await_opener(l);
+    else if (!check_owner(l->queue, lack))
+        fail(l, CHRONIK_ETOPICAUTH, lack);
     else if (topic == NULL)
         create_topic(l);
     else

@@ -85,7 +85,8 @@ typedef struct cnk_share_queue {
     } read;
     struct { /* dead_letters.c */
         struct cnk_letters *open;
-        char *why; /* the last try has failed; NULL: it has not */
+        char *why;   /* the last try has failed; NULL: it has not */
+        bool warned; /* the log has said that their owner lacks a permission */
         cnk_queue_retry retry;
     } letters;
 } cnk_share_queue;

@@ -80,7 +80,7 @@ static void on_changed(cnk_alter_token *op) {
 static void cancel(cnk_kafka_request *r) { cnk_broker_alter_token_cancel(&((change *)r->op)->op); }
 
 static int run(cnk_kafka_request *r, change *c) {
-    c->op.caller = caller_of(r);
+    if (!c->op.caller.p) c->op.caller = caller_of(r);
     c->op.timeout_ms = CNK_KAFKA_ALTER_MS;
     c->op.done = on_changed;
     c->op.arg = r;
@@ -191,6 +191,11 @@ static int answer_expiry(cnk_kafka_request *r, change *c) {
                             &(cnk_expire_delegation_token_response){.error_code = c->error, .expiry_timestamp_ms = ms});
 }
 
+static bool is_super_user(const cnk_kafka_request *r) {
+    const cnk_asker *asker = r->context.asker;
+    return asker && asker->authorizer->enforced && asker->super;
+}
+
 /* A negative longest_ms deletes the token. */
 static int set_expiry(cnk_kafka_request *r, cnk_kafka_bytes hmac, int64_t asked_ms, int64_t longest_ms) {
     change *c = cnk_kafka_request_alloc(r, 1, sizeof *c);
@@ -204,6 +209,11 @@ static int set_expiry(cnk_kafka_request *r, cnk_kafka_bytes hmac, int64_t asked_
     if (!c->error) c->op.token.expiry_ms = after(cnk_kafka_wall_ms(r->conn->kafka), asked_ms, longest_ms);
     const cnk_meta_token *token = token_of(r, c);
     if (token) cnk_uuid_format(&token->id, c->secrets.id); /* for the audit log */
+
+    /* The owner may be deleted, so a super user of all nodes may delete the token in its name. */
+    if (cnk_kafka_narrow_rights(r)) return CHRONIK_ENOMEM;
+    if (token && c->op.change == CNK_TOKEN_DELETE && is_super_user(r))
+        c->op.caller = cnk_meta_token_user(token, CNK_TOKEN_OWNER);
     return run(r, c);
 }
 

@@ -482,7 +482,7 @@ struct cnk_kafka_conn {
     bool delegated;                /* the login was with a delegation token, … */
     cnk_uuid token_id;             /* … this one */
     bool stored_user;              /* the login was with a password from the metadata */
-    uint64_t login_key;            /* with a JWT: the fingerprint of its key */
+    uint64_t login_key;            /* with a JWT: the fingerprint of its key; of a stored user: its `created` */
     uint64_t login_checked;        /* the last version of the metadata, or of the keys, that had this user or key */
     const char *withdrawn;         /* a constant that says why the login counts no more; else NULL */
     bool deletes_topics;           /* it has sent DeleteTopics */

@@ -99,6 +99,8 @@ static int open_up(cnk_kafka_conn *c, const cnk_sasl *s) {
     c->token_id = c->login->delegated.id;
     c->stored_user = is_stored_user(c, s);
     c->login_key = c->login->bearer.check.result.key;
+    if (c->stored_user)
+        c->login_key = cnk_meta_user_created(cnk_shard_view_of(k->shard, NULL).image, cnk_user_of(c->principal));
     c->login_checked = c->login->bearer.check.generation;
     c->mechanism = (uint8_t)s->mechanism;
     c->locked = c->bare = false;

@@ -6,8 +6,10 @@
 
 #include "broker/shard/configs.h"
 #include "broker/shard/publish.h"
+#include "broker/shard/rights.h"
 #include "broker/shard/view.h"
 #include "platform/base/assert.h"
+#include "platform/base/json.h"
 #include "replication/meta/group_config.h"
 #include "replication/meta/link_topic.h"
 #include "replication/meta/view_topic.h"
@@ -20,6 +22,30 @@ static const char *started_with(const cnk_shard *shard, const char *name, uint8_
 static const char *const *same_option(const char *name);
 static void synonym_add(cnk_config_row *row, const char *name, const char *value, uint8_t source);
 static const char *at_least_majority(const cnk_meta_topic *topic, const char *minimum);
+
+static bool may_describe_sources(const cnk_context *context, const cnk_meta_topic *view) {
+    const char *text = cnk_meta_topic_config(view, CNK_VIEW_TABLES);
+    const cnk_json_value *tables = NULL;
+    cnk_arena arena;
+    cnk_arena_init(&arena, 4096, 0);
+
+    bool may = text && cnk_json_tree(text, strlen(text), &arena, NULL, &tables) == 0;
+    for (const cnk_json_value *table = may ? tables->first : NULL; table && may; table = table->next) {
+        const cnk_json_value *topic = cnk_json_member(table, "topic");
+        may = topic && cnk_shard_may_use(context, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, topic->text);
+    }
+
+    cnk_arena_free(&arena);
+    return may;
+}
+
+bool cnk_shard_hides_option(const cnk_context *context, const cnk_meta_topic *topic, const char *option) {
+    if (!context || !context->asker || context->asker->super) return false;
+
+    const bool tells = strcmp(option, CNK_VIEW_TABLES) == 0 || strcmp(option, CNK_VIEW_DECIMALS) == 0 ||
+                       strcmp(option, CNK_VIEW_START) == 0;
+    return tells && !may_describe_sources(context, topic);
+}
 
 int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_text topic,
                              int (*each)(void *arg, const cnk_config_row *row), void *arg) {
@@ -57,7 +83,8 @@ int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_t
                                     .source = CNK_SOURCE_TOPIC,
                                     .read_only = true,
                                     .doc = "Part of a materialized view; see chronik-views(7)."};
-        const int rc = cnk_meta_is_view_option(row.name) ? each(arg, &row) : 0;
+        if (!cnk_meta_is_view_option(row.name) || cnk_shard_hides_option(context, t, row.name)) continue;
+        const int rc = each(arg, &row);
         if (rc != 0) return rc;
     }
     return 0;

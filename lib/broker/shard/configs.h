@@ -49,6 +49,8 @@ typedef struct cnk_config_row {
  * walk and is returned. EUNKNOWNTOPIC; EINVALIDTOPIC. */
 int cnk_broker_topic_configs(cnk_shard *shard, const cnk_context *context, cnk_text topic,
                              int (*each)(void *arg, const cnk_config_row *row), void *arg);
+/* Returns whether the option tells of a view's source that the caller may not describe. Lists leave it out. */
+bool cnk_shard_hides_option(const cnk_context *context, const cnk_meta_topic *topic, const char *option);
 /* Calls back in the same way for each option of a group, which need not exist. */
 int cnk_broker_group_configs(cnk_shard *shard, cnk_text group, int (*each)(void *arg, const cnk_config_row *row),
                              void *arg);

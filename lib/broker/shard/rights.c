@@ -3,7 +3,10 @@
 
 #include <string.h>
 
+#include "broker/shard/op_peers.h"
 #include "broker/shard/op_shard.h"
+#include "broker/shard/shard.h"
+#include "replication/cluster/guards.h"
 #include "replication/meta/machine_topic.h"
 
 _Static_assert(CNK_RIGHT_COUNT <= 16, "a bit for each");
@@ -61,6 +64,54 @@ bool cnk_shard_may_use_any(const cnk_context *context, cnk_right right, cnk_reso
 bool cnk_shard_may_create_topic(const cnk_context *context, cnk_text name) {
     return cnk_shard_may_use(context, CNK_RIGHT_CREATE, CNK_RESOURCE_CLUSTER, cnk_text_of(CNK_CLUSTER_NAME)) ||
            cnk_shard_may_use(context, CNK_RIGHT_CREATE, CNK_RESOURCE_TOPIC, name);
+}
+
+bool cnk_shard_is_denied(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name) {
+    if (cnk_shard_may_use(context, right, resource, name)) return false;
+
+    const cnk_acl who = question(context->asker, right, resource, name);
+    return cnk_meta_acls_deny(cnk_shard_image(context->asker->shard)->acls, &who);
+}
+
+bool cnk_shard_is_multi_tenant(const cnk_shard *shard) {
+    const cnk_authorizer *own = shard->broker->options.authorizer;
+    const struct cnk_cluster *cluster = cnk_shard_cluster(shard);
+    const cnk_meta_nodes *all = shard->image->nodes;
+    if (own && own->multi_tenant) return true;
+
+    for (size_t i = 0; cluster && all && i < all->count; i++)
+        if (cnk_cluster_guards(cluster, all->at[i].who.node)->multi_tenant) return true;
+    return false;
+}
+
+bool cnk_shard_is_confined(const cnk_context *context) {
+    const cnk_asker *asker = context ? context->asker : NULL;
+    return asker && !asker->super && cnk_shard_is_multi_tenant(asker->shard);
+}
+
+/* A context is ":.NAME:". The default one has no name, and may stand before another. */
+static cnk_text without_context(cnk_text subject) {
+    while (subject.len > 2 && memcmp(subject.p, ":.", 2) == 0) {
+        const char *colon = memchr(subject.p + 2, ':', subject.len - 2);
+        if (!colon) break;
+
+        const size_t len = (size_t)(colon + 1 - subject.p);
+        subject = (cnk_text){subject.p + len, subject.len - len};
+        if (len > strlen(":.:")) break;
+    }
+    return subject;
+}
+
+cnk_text cnk_shard_topic_of_subject(cnk_text subject) {
+    static const char *const suffixes[] = {"-key", "-value"};
+    const cnk_text name = without_context(subject);
+
+    for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0]; i++) {
+        const size_t len = strlen(suffixes[i]);
+        if (name.len > len && memcmp(name.p + name.len - len, suffixes[i], len) == 0)
+            return (cnk_text){name.p, name.len - len};
+    }
+    return name;
 }
 
 static bool may_topic(cnk_asker *asker, cnk_right right, const cnk_meta_topic *topic) {

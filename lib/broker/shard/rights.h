@@ -23,7 +23,7 @@ typedef struct cnk_audit {
 typedef struct cnk_authorizer {
     bool enforced;                                    /* ACLs count; else everything is allowed */
     bool open;                                        /* allow.everyone.if.no.acl.found */
-    bool multi_tenant;                                /* multi.tenant */
+    bool multi_tenant;                                /* the option; see cnk_shard_is_multi_tenant */
     const char *super_users;                          /* "User:a;User:b" */
     void (*audit)(void *arg, const cnk_audit *entry); /* any shard's thread; NULL: nobody writes it down */
     void *audit_arg;
@@ -81,6 +81,15 @@ bool cnk_shard_may_use(const cnk_context *context, cnk_right right, cnk_resource
 bool cnk_shard_may_use_any(const cnk_context *context, cnk_right right, cnk_resource resource);
 /* Returns whether the caller has CREATE on the cluster, or on a topic of this name. */
 bool cnk_shard_may_create_topic(const cnk_context *context, cnk_text name);
+/* Returns whether an ACL denies the right to the caller. A right that is merely not allowed does not count. */
+bool cnk_shard_is_denied(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);
+/* Returns whether this node has multi.tenant, or another one had it when it was last heard. */
+bool cnk_shard_is_multi_tenant(const cnk_shard *shard);
+/* Returns whether the stricter rules of multi.tenant apply to the caller. */
+bool cnk_shard_is_confined(const cnk_context *context);
+/* Returns the topic whose ACLs count for a registry's subject: T for T-key and T-value, otherwise the subject's own
+ * name. A context does not count. */
+cnk_text cnk_shard_topic_of_subject(cnk_text subject);
 /* Writes to the audit log that the caller was refused this right. */
 void cnk_shard_audit_refusal(const cnk_context *context, cnk_right right, cnk_resource resource, cnk_text name);
 /* Writes a login to the audit log, or without `done` a refused one. */

@@ -199,7 +199,7 @@ static void print_taken(take_call *t) {
     const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(call->task.shard), &t->take.part.route.topic_id);
     const bool raw = cnk_http_arg_number(&call->arguments, "raw", 0);
     cnk_gateway_jobs_set(&t->jobs, &t->take.part);
-    const int rc = topic ? cnk_gateway_printer_begin(&t->jobs.printer, call->rt, call->task.shard, topic, raw) : 0;
+    const int rc = topic ? cnk_gateway_printer_begin(&t->jobs.printer, call->rt, &call->caller, topic, raw) : 0;
     if (topic && rc == 0)
         print(&call->task);
     else

@@ -11,18 +11,20 @@ static const struct {
 } names[CNK_DECODE_PARTS] = {[CNK_DECODE_KEY] = {"key", "key_base64", "key_schema"},
                              [CNK_DECODE_VALUE] = {"value", "value_base64", "value_schema"}};
 
-int cnk_gateway_printer_begin(cnk_gateway_printer *p, cnk_runtime *rt, cnk_shard *shard, const cnk_meta_topic *topic,
-                              bool raw) {
+int cnk_gateway_printer_begin(cnk_gateway_printer *p, cnk_runtime *rt, const cnk_runtime_caller *caller,
+                              const cnk_meta_topic *topic, bool raw) {
     if (raw) return 0;
-    const int rc = cnk_gateway_printer_open(p, rt, shard, topic->name, cnk_meta_topic_config(topic, CNK_DECODE_OPTION));
+    const int rc =
+        cnk_gateway_printer_open(p, rt, caller, topic->name, cnk_meta_topic_config(topic, CNK_DECODE_OPTION));
     p->decoder.schemas.has_all_types = cnk_decode_has_all_types(topic);
     return rc;
 }
 
-int cnk_gateway_printer_open(cnk_gateway_printer *p, cnk_runtime *rt, cnk_shard *shard, const char *topic,
-                             const char *option) {
-    cnk_decode_session_begin_on(&p->session, rt->decode, shard, true);
+int cnk_gateway_printer_open(cnk_gateway_printer *p, cnk_runtime *rt, const cnk_runtime_caller *caller,
+                             const char *topic, const char *option) {
+    cnk_decode_session_begin_on(&p->session, rt->decode, caller->shard, true);
     if (!p->session.decode) return 0;
+    cnk_permit_take(&p->session.permit, &caller->context);
     p->topic = cnk_strdup(topic);
     p->option = option ? cnk_strdup(option) : NULL;
     if (!p->topic || (option && !p->option)) return CHRONIK_ENOMEM;

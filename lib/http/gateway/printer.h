@@ -12,7 +12,7 @@
 #define CNK_GATEWAY_PRINTER_H
 
 #include "broker/service/task.h"
-#include "node/runtime/runtime.h"
+#include "node/runtime/caller.h"
 #include "schemas/decode/decoder.h"
 
 /* It is zeroed at first, and must not move. */
@@ -25,13 +25,13 @@ typedef struct cnk_gateway_printer {
     chronik_post post;
 } cnk_gateway_printer;
 
-/* Prepares for the records of a topic, on the thread of `shard`, which may be any. It copies what it needs. With `raw`
+/* Prepares for the records of a topic, on the caller's shard. It borrows only the caller. With `raw`
  * it decodes nothing. Returns 0 or ENOMEM; cnk_gateway_printer_end is due in both cases. */
-int cnk_gateway_printer_begin(cnk_gateway_printer *printer, cnk_runtime *rt, cnk_shard *shard,
+int cnk_gateway_printer_begin(cnk_gateway_printer *printer, cnk_runtime *rt, const cnk_runtime_caller *caller,
                               const cnk_meta_topic *topic, bool raw);
 /* Does the same by a topic's name and its value.schema, which may be NULL. */
-int cnk_gateway_printer_open(cnk_gateway_printer *printer, cnk_runtime *rt, cnk_shard *shard, const char *topic,
-                             const char *option);
+int cnk_gateway_printer_open(cnk_gateway_printer *printer, cnk_runtime *rt, const cnk_runtime_caller *caller,
+                             const char *topic, const char *option);
 /* Frees the printer's memory, and leaves it zeroed. It accepts a zeroed one. */
 void cnk_gateway_printer_end(cnk_gateway_printer *printer);
 

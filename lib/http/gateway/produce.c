@@ -177,7 +177,7 @@ static void find_named_schema(producing *p) {
         return;
     }
     p->lines.schemas = &p->finder.decoder.schemas;
-    if (cnk_gateway_printer_open(&p->finder, call->rt, call->task.shard, call->name, NULL))
+    if (cnk_gateway_printer_open(&p->finder, call->rt, &call->caller, call->name, NULL))
         cnk_api_refuse_for_memory(call);
     else if (!p->lines.schemas->topic)
         cnk_api_refuse(call, 501, "a line names a schema, which needs `chronikd cluster upgrade` first");

@@ -50,6 +50,7 @@ static void describe_topic(cnk_api_call *call) {
     cnk_json_object(w, "configs");
     for (size_t i = 0; shows_options && i < t->config_count; i++) {
         if (cnk_meta_is_link_option(t->configs[i].name)) continue;
+        if (cnk_shard_hides_option(&call->caller.context, t, t->configs[i].name)) continue;
         cnk_json_key_text(w, cnk_text_of(t->configs[i].name));
         cnk_json_string(w, NULL, t->configs[i].value);
     }

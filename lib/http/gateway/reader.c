@@ -289,7 +289,7 @@ static void on_group_fetched(cnk_service_task *task) {
     }
     /* A topic that has gone meanwhile ends the next read. */
     const cnk_meta_topic *topic = any ? cnk_meta_topic_by_id(cnk_shard_image(task->shard), &r->cursor.topic_id) : NULL;
-    if (topic && cnk_gateway_printer_begin(&p->printer, r->call.rt, task->shard, topic, r->raw))
+    if (topic && cnk_gateway_printer_begin(&p->printer, r->call.rt, &r->call.caller, topic, r->raw))
         refuse(r, 503, "out of memory");
     if (topic && !r->status && r->call.waiter)
         print(task);

@@ -50,7 +50,7 @@ static void on_looked_up(cnk_decode_lookup *l) {
         cnk_registry_image_unref(l->image);
         const bool again = !decode->outside && s->session.error != CHRONIK_ESHUTDOWN && ++s->tries < TRIES_MAX;
         if (!again) s->error = CHRONIK_ELEADERUNAVAILABLE;
-        cnk_decode_session_end(&s->session);
+        cnk_decode_session_reset(&s->session);
     } else {
         s->of[s->part].image = l->image;
         s->of[s->part++].version = l->version;
@@ -82,6 +82,7 @@ static void look_up(chronik_post *post) {
 
 void cnk_gateway_schemas_find(cnk_api_call *call, cnk_gateway_schemas *s, cnk_service_step *next) {
     s->call = call;
+    cnk_permit_take(&s->session.permit, &call->caller.context);
     s->begun_ns = now_ns(cnk_shard_loop(call->task.shard));
     if (call->waiter) cnk_http_wait(call->waiter, (int64_t)TRIES_MAX * CNK_REGISTRY_LEADER_WAIT_MS);
     cnk_service_task_begin(&call->task, NULL, next);

@@ -128,6 +128,8 @@ static void answer(acl_change *c) {
         cnk_json_string(w, "warning",
                         "some ACLs to remove were not found, so their users may still have the rights. Send each ACL "
                         "exactly as GET /admin/acls lists it");
+    } else if (cnk_broker_acls_warning(&c->op)) {
+        cnk_json_string(w, "warning", cnk_broker_acls_warning(&c->op));
     } else if (adds_false_pattern(&c->op)) {
         cnk_json_string(
             w, "warning",

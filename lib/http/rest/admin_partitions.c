@@ -144,7 +144,9 @@ int cnk_rest_topic_options_get(cnk_http_request *r) {
         return cnk_http_refuse(r, 404, "there is no such topic");
     cnk_json_object(r->body, NULL);
     cnk_json_array(r->body, "options");
-    (void)cnk_broker_topic_configs(shard, &(cnk_context){0}, cnk_text_of(r->name), put_option, r->body);
+    cnk_runtime_caller caller;
+    cnk_api_caller_init(&caller, r);
+    (void)cnk_broker_topic_configs(shard, &caller.context, cnk_text_of(r->name), put_option, r->body);
     cnk_json_array_end(r->body);
     cnk_json_finish(r->body);
     return 200;

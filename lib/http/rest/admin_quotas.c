@@ -49,11 +49,16 @@ int cnk_rest_quotas_get(cnk_http_request *r) {
 
 static void altered(cnk_service_task *task) {
     quota_change *c = cnk_api_call_of(task);
-    const cnk_alter_quotas *op = &c->op;
-    if (op->error == CHRONIK_EINVALIDREQUEST)
+    const char *warning = cnk_broker_quotas_warning(&c->op);
+
+    if (c->op.error == CHRONIK_EINVALIDREQUEST) {
         cnk_api_refuse(&c->call, 409, "there is no room for more quotas; remove some");
-    else
-        cnk_api_end(&c->call, op->error, -1);
+    } else if (c->op.error || !warning) {
+        cnk_api_end(&c->call, c->op.error, -1);
+    } else {
+        cnk_json_message(&c->call.body, "warning", warning);
+        cnk_api_answer(&c->call, 200);
+    }
 }
 
 /* Returns NULL, or why the request is invalid. */

@@ -191,7 +191,7 @@ static const cnk_api_route routes[] = {
     {CNK_API_ROUTE("PATCH", "/admin/quotas", ADMIN_CHANGE, CHANGES, CLUSTER, ALTER_CONFIGS),
      .handler = &cnk_rest_quotas_patch, .flags = CNK_API_LENIENT,
      .summary = "Set the quotas of a user, a client or both; null removes one",
-     CNK_API_BODY("QuotaChange", "{\"user\":\"alice\",\"producer_byte_rate\":1000000}"), .type = "Empty",
+     CNK_API_BODY("QuotaChange", "{\"user\":\"alice\",\"producer_byte_rate\":1000000}"), .type = "QuotaChanged",
      .example = "{}"},
 
     {CNK_API_ROUTE("GET", "/admin/options", ADMIN_READ, READS, CLUSTER, DESCRIBE_CONFIGS),

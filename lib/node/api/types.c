@@ -153,6 +153,7 @@ static const type answers[] = {
     {"Verdict", "allowed:boolean reason:string"},
     {"Quota", "user?:string client_id?:string ip?:string producer_byte_rate?:number consumer_byte_rate?:number "
               "request_percentage?:number controller_mutation_rate?:number connection_creation_rate?:number"},
+    {"QuotaChanged", "warning?:string"},
     {"Quotas", "quotas:Quota[]"},
     {"Options", "string{}"},
     {"Backup", "made_ms:integer failure:string node_id:integer"},

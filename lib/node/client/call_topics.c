@@ -35,6 +35,22 @@ static int take_tenant(client_call *call, const cnk_context *of) {
     return call->context.principal.p ? 0 : CHRONIK_ENOMEM;
 }
 
+/* Returns the call's context with the user's rights, for the resources that options name. NULL: no memory. */
+static const cnk_context *context_with_rights(client_call *call, const cnk_context *user) {
+    if (!user || !user->asker) return &call->context;
+    cnk_context *context = cnk_arena_alloc(&call->arena, sizeof *context);
+    cnk_asker *asker = cnk_arena_alloc(&call->arena, sizeof *asker);
+    if (!context || !asker) return NULL;
+
+    *asker = *user->asker;
+    asker->shard = call->shard->broker;
+    asker->principal.p = cnk_call_text(call, asker->principal.p, asker->principal.len);
+    asker->host.p = cnk_call_text(call, asker->host.p, asker->host.len);
+    *context = call->context;
+    context->asker = asker;
+    return asker->principal.p && asker->host.p ? context : NULL;
+}
+
 /* ---- making ------------------------------------------------------------------------------------------------------- */
 
 static void create_done(cnk_create_topics *op) {
@@ -69,12 +85,16 @@ static int create(chronik_node *node, const cnk_context *user, const char *topic
     *t = (cnk_create_topic){
         .name = {call->topic, strlen(call->topic)}, .partitions = o.partitions, .replication = o.replication};
     cnk_topic_setting *settings;
-    if ((rc = take_settings(call, o.settings, &settings, &t->setting_count)) || (rc = take_tenant(call, user))) {
+    rc = take_settings(call, o.settings, &settings, &t->setting_count);
+    if (!rc) rc = take_tenant(call, user);
+    const cnk_context *context = context_with_rights(call, user);
+    if (!rc && !context) rc = CHRONIK_ENOMEM;
+    if (rc) {
         cnk_call_free(call);
         return rc;
     }
     t->settings = settings;
-    call->u.create.op = (cnk_create_topics){.context = &call->context,
+    call->u.create.op = (cnk_create_topics){.context = context,
                                             .timeout_ms = o.timeout_ms,
                                             .index = index,
                                             .topics = t,
@@ -238,7 +258,8 @@ int cnk_client_topic_alter_for(chronik_node *node, const cnk_context *user, cons
     rc = take_settings(call, o.settings, &settings, &count);
     if (!rc) rc = take_tenant(call, user);
     uint8_t *changes = rc ? NULL : cnk_arena_alloc(&call->arena, count + 1);
-    if (!rc && !changes) rc = CHRONIK_ENOMEM;
+    const cnk_context *context = context_with_rights(call, user);
+    if (!rc && (!changes || !context)) rc = CHRONIK_ENOMEM;
     if (rc) {
         cnk_call_free(call);
         return rc;
@@ -248,7 +269,7 @@ int cnk_client_topic_alter_for(chronik_node *node, const cnk_context *user, cons
     const cnk_text name = {call->topic, strlen(call->topic)};
     call->u.alter.settings =
         (cnk_alter_topic){.name = name, .settings = settings, .changes = changes, .setting_count = count};
-    call->u.alter.configs = (cnk_alter_configs){.context = &call->context,
+    call->u.alter.configs = (cnk_alter_configs){.context = context,
                                                 .timeout_ms = o.timeout_ms,
                                                 .topics = &call->u.alter.settings,
                                                 .topic_count = 1,
@@ -283,8 +304,9 @@ static int describe_settings(client_call *call) {
     const size_t rows_max = cnk_topic_option_count() + (topic ? topic->config_count : 0);
     call->values = cnk_arena_alloc(&call->arena, rows_max * sizeof *call->values);
     if (!call->values) return CHRONIK_ENOMEM;
-    return cnk_broker_topic_configs(call->shard->broker, &(cnk_context){0},
-                                    (cnk_text){call->topic, strlen(call->topic)}, note_setting, call);
+    if (topic && cnk_shard_may(&call->context, CNK_RIGHT_DESCRIBE_CONFIGS, topic) != 0) return 0;
+    return cnk_broker_topic_configs(call->shard->broker, &call->context, (cnk_text){call->topic, strlen(call->topic)},
+                                    note_setting, call);
 }
 
 static void describe_done(cnk_list_offsets *op) {

@@ -1,6 +1,8 @@
 /* See letter_warnings.h. The warnings follow from the metadata alone, so they need no queue in a leader's memory. */
 #include "node/client/letter_warnings.h"
 
+#include "broker/core/broker.h"
+#include "broker/delivery/letter_rights.h"
 #include "platform/base/put.h"
 #include "replication/meta/group_config.h"
 
@@ -29,12 +31,21 @@ static void put_warnings(cnk_writer *out, const cnk_meta_image *image, const cnk
         cnk_putf(out, " Dead letters expire sooner than their records would: raise the retention of topic %s.", name);
 }
 
+static void put_missing_right(cnk_writer *out, const cnk_queue_survey *s, const cnk_queue_row *row) {
+    char lack[CNK_LETTER_LACK_BYTES];
+    if (row->counts.letter_why.p || !cnk_delivery_letters_lack_right(s->shard, s->group, row->topic, lack)) return;
+
+    cnk_putf(out, " Dead letters %s %s. " CNK_LETTER_LACK_REMEDY ".",
+             cnk_shard_is_multi_tenant(s->shard) ? "will wait, because" : "go on, although", lack);
+}
+
 static int add_to_row(cnk_queue_survey *s, const cnk_group_settings *group, cnk_queue_row *row) {
     cnk_text *trouble = &row->counts.trouble;
     cnk_writer out;
     cnk_writer_growing(&out, 0);
     if (trouble->p) cnk_putf(&out, " %s", trouble->p);
     put_warnings(&out, cnk_shard_image(s->shard), group, row);
+    put_missing_right(&out, s, row);
     int rc = out.error;
     if (rc == 0 && out.len > 0) {
         char *text = cnk_arena_alloc(s->arena, out.len);

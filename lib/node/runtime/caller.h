@@ -32,5 +32,7 @@ bool cnk_runtime_caller_may(const cnk_runtime_caller *caller, cnk_right right, c
                             char ret_why[CNK_RUNTIME_WHY_BYTES]);
 /* Returns whether a list may show the resource to the caller, which needs DESCRIBE. A refusal is not audited. */
 bool cnk_runtime_caller_sees(const cnk_runtime_caller *caller, cnk_resource resource, cnk_text name);
+/* Charges the caller's quota, and returns how many nanoseconds it is in debt. The admin key has no quota. */
+uint64_t cnk_runtime_caller_charge(const cnk_runtime_caller *caller, cnk_quota_kind kind, size_t bytes);
 
 #endif

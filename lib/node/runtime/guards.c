@@ -41,6 +41,7 @@ void cnk_runtime_guards_tell(cnk_runtime *rt, const cnk_users *users) {
     struct cnk_cluster *cluster = cnk_broker_cluster(rt->broker);
     cnk_guards own = {.told = true, .enforced = rt->authorizer.enforced, .open = rt->authorizer.open};
     if (!cluster) return;
+    own.multi_tenant = rt->authorizer.multi_tenant;
     own.token_secret = cnk_guards_hash(cnk_text_of(cnk_conf_text(rt->conf, CNK_CONF_DELEGATION_SECRET)));
     own.multi_tenant = rt->authorizer.multi_tenant;
     own.super_users = super_users_of(&rt->authorizer);

@@ -78,7 +78,7 @@ bool cnk_guards_differ(const cnk_guards *own, const cnk_guards *its, int32_t nod
                                             : ", authorizer.class.name (this node checks no ACLs)",
              both && own->super_users.sum != its->super_users.sum ? ", super.users" : "",
              both && own->open != its->open ? ", allow.everyone.if.no.acl.found" : "",
-             both && own->multi_tenant != its->multi_tenant ? ", multi.tenant" : "",
+             own->multi_tenant != its->multi_tenant ? ", multi.tenant" : "",
              own->users.sum != its->users.sum ? ", the names in sasl.users" : "",
              own->token_secret != its->token_secret ? ", delegation.token.secret.key" : "");
     if (!list[0]) return false;

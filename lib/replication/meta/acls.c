@@ -21,6 +21,11 @@ static void unref(cnk_meta_acl *acl) {
     if (atomic_fetch_sub_explicit(&acl->refs, 1, memory_order_acq_rel) == 1) cnk_free(acl);
 }
 
+cnk_meta_acls *cnk_meta_acls_ref(cnk_meta_acls *acls) {
+    if (acls) atomic_fetch_add_explicit(&acls->refs, 1, memory_order_relaxed);
+    return acls;
+}
+
 void cnk_meta_acls_unref(cnk_meta_acls *acls) {
     if (!acls || atomic_fetch_sub_explicit(&acls->refs, 1, memory_order_acq_rel) != 1) return;
     for (size_t i = 0; i < acls->count; i++) unref(acls->at[i]);
@@ -229,17 +234,24 @@ static void look_at_prefixes(const cnk_meta_acls *acls, const cnk_acl *who, foun
     }
 }
 
-cnk_verdict cnk_meta_acls_ask(const cnk_meta_acls *acls, const cnk_acl *who) {
+static found look_at_all(const cnk_meta_acls *acls, const cnk_acl *who) {
     found f = {0};
-    if (!acls || acls->count == 0) return CNK_VERDICT_NONE;
+    if (!acls || acls->count == 0) return f;
+
     look(acls, who, CNK_PATTERN_LITERAL, who->name, &f);
     if (!f.denied && !cnk_text_equal(who->name, star)) look(acls, who, CNK_PATTERN_LITERAL, star, &f);
     look_at_prefixes(acls, who, &f);
-    return f.denied    ? CNK_VERDICT_DENIED
-           : f.allowed ? CNK_VERDICT_ALLOWED
-           : f.any     ? CNK_VERDICT_DENIED
-                       : CNK_VERDICT_NONE;
+    return f;
 }
+
+cnk_verdict cnk_meta_acls_ask(const cnk_meta_acls *acls, const cnk_acl *who) {
+    const found f = look_at_all(acls, who);
+    if (f.denied) return CNK_VERDICT_DENIED;
+    if (f.allowed) return CNK_VERDICT_ALLOWED;
+    return f.any ? CNK_VERDICT_DENIED : CNK_VERDICT_NONE;
+}
+
+bool cnk_meta_acls_deny(const cnk_meta_acls *acls, const cnk_acl *who) { return look_at_all(acls, who).denied; }
 
 /* Something is allowed that no ACL about as much, or more, denies. */
 bool cnk_meta_acls_ask_any(const cnk_meta_acls *acls, const cnk_acl *who) {

@@ -125,7 +125,10 @@ void cnk_meta_users_unref(cnk_meta_users *users); /* NULL-safe */
 int cnk_meta_user_apply(cnk_meta_image *image, cnk_reader *body);
 
 /* acls.c */
-void cnk_meta_acls_unref(cnk_meta_acls *acls); /* NULL-safe */
+/* Gives each new credential the `created` of its user in `before`, or else a new one. */
+void cnk_meta_users_date(cnk_meta_image *image, const cnk_meta_image *before);
+/* Dates the users of a snapshot, which does not tell their history. One counts as new unless it has kept a password. */
+void cnk_meta_users_date_snapshot(cnk_meta_image *image, const cnk_meta_image *before);
 int cnk_meta_acl_apply(cnk_meta_image *image, cnk_reader *body);
 
 /* quotas.c */

@@ -140,6 +140,7 @@ int cnk_meta_restore(void *arg, const uint8_t *state, size_t len, uint64_t appli
     cnk_meta_image_unref(empty);
     if (rc != 0) return rc;
     image->version = applied_index;
+    cnk_meta_users_date_snapshot(image, meta->now);
     cnk_meta_image_keep_leaders(image, meta->now);
     cnk_meta_image_unref(meta->now);
     meta->now = image;
@@ -171,6 +172,7 @@ static int apply_to_copy(cnk_meta *meta, const cnk_meta_image *from, const uint8
         cnk_meta_image_unref(image);
         return rc;
     }
+    cnk_meta_users_date(image, from);
     *ret_image = image;
     return 0;
 }

@@ -333,6 +333,7 @@ typedef struct cnk_meta_user { /* one credential; a user may have one for each m
     uint8_t name_len;
     char name[CNK_USER_BYTES_MAX];
     cnk_credential credential; /* iterations 0, in a record alone: the user has none any more */
+    uint64_t created;          /* see cnk_meta_user_created; it is not stored */
 } cnk_meta_user;
 
 typedef struct cnk_meta_users { /* immutable, once the image is published */
@@ -452,6 +453,12 @@ typedef enum cnk_verdict {
 cnk_verdict cnk_meta_acls_ask(const cnk_meta_acls *acls, const cnk_acl *who);
 /* To any resource of the type, whatever its name. */
 bool cnk_meta_acls_ask_any(const cnk_meta_acls *acls, const cnk_acl *who);
+/* Returns whether a denying ACL answers the question of cnk_meta_acls_ask. */
+bool cnk_meta_acls_deny(const cnk_meta_acls *acls, const cnk_acl *who);
+/* Takes a reference, and returns the ACLs. NULL-safe. */
+cnk_meta_acls *cnk_meta_acls_ref(cnk_meta_acls *acls);
+/* Gives a reference back. NULL-safe. */
+void cnk_meta_acls_unref(cnk_meta_acls *acls);
 /* The next ACL that the filter fits, from *it on, which is 0 at first. NULL: there is no more. */
 const cnk_acl *cnk_meta_acls_next(const cnk_meta_acls *acls, const cnk_acl *filter, size_t *it);
 bool cnk_acl_host_is_good(cnk_text host);
@@ -555,6 +562,8 @@ const char *cnk_meta_broker_config(const cnk_meta_image *image, int32_t node, co
 
 /* Users (users.c). PLAIN takes a credential of either mechanism. NULL: there is no such one. */
 const cnk_credential *cnk_meta_user_find(const cnk_meta_image *image, cnk_text name, cnk_mechanism mechanism);
+/* Returns a number that tells the user from deleted ones of that name, while the node runs. 0: there is no such user. */
+uint64_t cnk_meta_user_created(const cnk_meta_image *image, cnk_text name);
 void cnk_meta_user_write(const cnk_meta_user *user, cnk_writer *out); /* the body of its record, and back: ECORRUPT */
 int cnk_meta_user_read(cnk_reader *body, cnk_meta_user *ret_user);
 

@@ -11,7 +11,7 @@
 enum { NUMBER_BYTES = 40, DECIMALS_MAX = 20 };
 enum { COMPARED_BYTES_MAX = 1024 }; /* of a list: the search for a repeated entry takes quadratic time */
 
-static cnk_text trimmed(cnk_text text) {
+cnk_text cnk_meta_option_trim(cnk_text text) {
     while (text.len > 0 && isspace((unsigned char)text.p[0])) text.p++, text.len--;
     while (text.len > 0 && isspace((unsigned char)text.p[text.len - 1])) text.len--;
     return text;
@@ -22,7 +22,7 @@ static bool next_entry(cnk_text list, size_t *at, cnk_text *ret_entry) {
     if (list.len == 0 || *at > list.len) return false;
     const char *from = list.p + *at, *comma = memchr(from, ',', list.len - *at);
     const size_t len = comma ? (size_t)(comma - from) : list.len - *at;
-    *ret_entry = trimmed((cnk_text){from, len});
+    *ret_entry = cnk_meta_option_trim((cnk_text){from, len});
     *at += len + 1;
     return true;
 }
@@ -60,7 +60,7 @@ cnk_text cnk_meta_option_normalize(const cnk_topic_option *option, cnk_text valu
     char *text = cnk_arena_alloc(arena, value.len + NUMBER_BYTES);
     if (!text) return value;
 
-    value = trimmed(value);
+    value = cnk_meta_option_trim(value);
     memcpy(text, value.p, value.len);
     text[value.len] = '\0';
 

@@ -11,5 +11,7 @@ cnk_text cnk_meta_option_normalize(const cnk_topic_option *option, cnk_text valu
 
 /* Checks that no entry of a normalized list is empty or repeated; other types pass. Returns 0, or EINVALIDCONFIG with Kafka's error. */
 int cnk_meta_option_check_entries(const cnk_topic_option *option, cnk_text value, chronik_error *err);
+/* Returns the value without the white space at its ends, which is never stored. */
+cnk_text cnk_meta_option_trim(cnk_text text);
 
 #endif

@@ -85,6 +85,38 @@ const cnk_credential *cnk_meta_user_find(const cnk_meta_image *image, cnk_text n
     return found ? &image->users->at[at].credential : NULL;
 }
 
+uint64_t cnk_meta_user_created(const cnk_meta_image *image, cnk_text name) {
+    bool found;
+    size_t at = position(image->users, name.p, name.len, CNK_SCRAM_SHA_256, &found);
+    if (!found) at = position(image->users, name.p, name.len, CNK_SCRAM_SHA_512, &found);
+    return found ? image->users->at[at].created : 0;
+}
+
+void cnk_meta_users_date(cnk_meta_image *image, const cnk_meta_image *before) {
+    for (size_t i = 0; image->users != before->users && i < image->users->count; i++) {
+        cnk_meta_user *user = &image->users->at[i];
+        if (user->created == 0) user->created = cnk_meta_user_created(before, (cnk_text){user->name, user->name_len});
+        if (user->created == 0) user->created = before->version + 1;
+    }
+}
+
+static bool keeps_password(const cnk_meta_image *image, const cnk_meta_image *before, cnk_text name,
+                           cnk_mechanism mechanism) {
+    const cnk_credential *is = cnk_meta_user_find(image, name, mechanism);
+    const cnk_credential *was = cnk_meta_user_find(before, name, mechanism);
+    return is && was && memcmp(is->stored_key, was->stored_key, cnk_mechanism_bytes(mechanism)) == 0;
+}
+
+void cnk_meta_users_date_snapshot(cnk_meta_image *image, const cnk_meta_image *before) {
+    for (size_t i = 0; image->users && i < image->users->count; i++) {
+        cnk_meta_user *user = &image->users->at[i];
+        const cnk_text name = {user->name, user->name_len};
+        const bool is_same = keeps_password(image, before, name, CNK_SCRAM_SHA_256) ||
+                             keeps_password(image, before, name, CNK_SCRAM_SHA_512);
+        user->created = is_same ? cnk_meta_user_created(before, name) : image->version + 1;
+    }
+}
+
 /* The image's own array, with room for one more. */
 static int make_room(cnk_meta_image *image) {
     const cnk_meta_users *old = image->users;

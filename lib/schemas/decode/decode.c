@@ -87,10 +87,15 @@ void cnk_decode_session_begin_on(cnk_decode_session *s, cnk_decode *d, const cnk
         s->decode = d;
 }
 
-void cnk_decode_session_end(cnk_decode_session *s) {
+void cnk_decode_session_reset(cnk_decode_session *s) {
     cnk_registry_image_unref(s->image);
     cnk_registry_image_unref(s->later_image);
-    *s = (cnk_decode_session){0};
+    *s = (cnk_decode_session){.permit = s->permit};
+}
+
+void cnk_decode_session_end(cnk_decode_session *s) {
+    cnk_permit_release(&s->permit);
+    cnk_decode_session_reset(s);
 }
 
 /* ---- lookups -------------------------------------------------------------------------------------------------------- */
@@ -117,7 +122,7 @@ static bool try_later_image(cnk_decode_lookup *l) {
 }
 
 /* An image that is behind still serves the schemas that it has. */
-bool cnk_decode_lookup_try(cnk_decode_lookup *l) {
+static bool try_images(cnk_decode_lookup *l) {
     cnk_decode_session *s = l->session;
     if (s->decode && !atomic_load(&s->synced)) return false;
     l->version = version_in(s->image, l);
@@ -125,6 +130,17 @@ bool cnk_decode_lookup_try(cnk_decode_lookup *l) {
     l->image = l->version ? cnk_registry_image_ref(s->image) : NULL;
     l->problem = l->version ? CNK_DECODE_FINE : s->error ? CNK_DECODE_UNAVAILABLE : CNK_DECODE_UNKNOWN;
     if (s->error) snprintf(l->why, sizeof l->why, "cannot read " CNK_REGISTRY_TOPIC ": %s", chronik_strerror(s->error));
+    return true;
+}
+
+bool cnk_decode_lookup_try(cnk_decode_lookup *l) {
+    if (!try_images(l)) return false;
+    if (l->subject || !l->version || cnk_registry_may_resolve(&l->session->permit, l->image, l->version)) return true;
+
+    cnk_registry_image_unref(l->image);
+    l->image = NULL;
+    l->version = NULL;
+    l->problem = CNK_DECODE_REFUSED;
     return true;
 }
 
@@ -182,6 +198,8 @@ static void synced(cnk_registry_sync *sync) {
 void cnk_decode_lookup_begin(cnk_decode_lookup *l) {
     cnk_decode_session *s = l->session;
     l->sync = (cnk_registry_sync){.confirm = s->confirm, .done = synced};
+    if (s->permit.confined) l->checks_subjects = l->for_subjects = !l->subject;
+
     if (s->decode->outside)
         cnk_decode_outside_ask(s->decode->outside, l);
     else if ((atomic_load(&s->synced) && !s->linked_ns) ||

@@ -6,6 +6,7 @@
 #include "replication/meta/meta.h"
 #include "schemas/decode/frame.h"
 #include "schemas/registry/registry.h"
+#include "schemas/registry/rights.h"
 
 #define CNK_DECODE_OPTION "value.schema"
 #define CNK_DECODE_TYPES_OPTION "schema.logical.types"
@@ -60,6 +61,7 @@ typedef struct cnk_decode_session {
     bool confirm;
     bool is_plain;      /* it decodes as the earlier releases do (U6). May be set after the begin, like the next one */
     bool is_for_view;   /* it asks an outside registry for each id, however many are unknown */
+    cnk_permit permit;  /* of its user (U13). May be taken before or after the begin; the end releases it */
     unsigned misses;    /* at the outside registry */
     atomic_bool synced; /* from then on the next three are constant */
     cnk_registry_image *image;
@@ -74,6 +76,8 @@ typedef struct cnk_decode_session {
 void cnk_decode_session_begin(cnk_decode_session *session, cnk_decode *decode, bool confirm);
 /* Begins a session on the thread of another shard. The session's lookups still begin on shard 0. */
 void cnk_decode_session_begin_on(cnk_decode_session *session, cnk_decode *decode, const cnk_shard *shard, bool confirm);
+/* Ends the session, but keeps its permit for another begin. */
+void cnk_decode_session_reset(cnk_decode_session *session);
 /* Releases the session's image, and zeroes the session. */
 void cnk_decode_session_end(cnk_decode_session *session);
 
@@ -96,6 +100,7 @@ typedef struct cnk_decode_lookup {
     cnk_registry_sync sync;
     chronik_timer *timer; /* while it waits for a link */
     cnk_list link;
+    bool checks_subjects;    /* it asks an outside registry for the subjects of the id, and then for the schema (U13) */
     uint64_t first_download; /* with `is_current`: the number of the first one that may answer */
 } cnk_decode_lookup;
 

@@ -165,11 +165,26 @@ static void wait_for_download(decode_outside *o, cnk_decode_lookup *l, const cha
     o->download.id = !l->subject && l->name.kind == CNK_DECODE_BY_ID ? (int32_t)cnk_load_be32(l->name.bytes) : 0;
     o->download.for_subjects = l->for_subjects;
     o->retries = o->waits_ms = o->wait_ms = 0;
-    o->fresh_ms = l->subject ? FRESH_MS : FRESH_ID_MS;
+    o->fresh_ms = l->subject || l->for_subjects ? FRESH_MS : FRESH_ID_MS;
     o->job = (chronik_job){.loop = d->loop, .step = download, .done = downloaded};
     atomic_fetch_add(d->calls_open, 1);
     atomic_fetch_add(&d->downloads, 1);
     d->io->jobs_ops->submit(d->io->jobs, CHRONIK_LANE_REMOTE, &o->job);
+}
+
+/* U13. Returns true if the lookup may go on to the schema. */
+static bool check_subjects(cnk_decode_lookup *l) {
+    const cnk_registry_range all = cnk_registry_versions(l->image, NULL);
+    bool allowed = false;
+    for (size_t i = 0; i < all.count && !allowed; i++)
+        allowed = cnk_registry_may_describe(&l->session->permit, all.at[i]->subject);
+
+    cnk_registry_image_unref(l->image);
+    l->image = NULL;
+    l->version = NULL;
+    l->checks_subjects = l->for_subjects = false;
+    if (!allowed && !l->problem) l->problem = CNK_DECODE_REFUSED;
+    return allowed;
 }
 
 void cnk_decode_outside_ask(decode_outside *o, cnk_decode_lookup *l) {
@@ -187,6 +202,11 @@ void cnk_decode_outside_ask(decode_outside *o, cnk_decode_lookup *l) {
     l->problem = c ? c->problem : spent ? CNK_DECODE_NOT_ASKED : CNK_DECODE_UNAVAILABLE;
     l->image = c ? cnk_registry_image_ref(c->image) : NULL;
     l->version = cnk_decode_downloaded(l->image);
+    if (l->checks_subjects && check_subjects(l)) {
+        cnk_decode_outside_ask(o, l);
+        return;
+    }
+
     l->session->misses += !l->subject && (l->problem == CNK_DECODE_UNKNOWN || l->problem == CNK_DECODE_REFUSED);
     if (l->problem == CNK_DECODE_REFUSED && l->session->is_plain) l->problem = CNK_DECODE_UNKNOWN;
     if (l->problem == CNK_DECODE_UNAVAILABLE) snprintf(l->why, sizeof l->why, "schema.registry.url: %.130s", o->why);

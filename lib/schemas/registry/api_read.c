@@ -31,12 +31,10 @@ static int convert(cnk_registry_request *q, const cnk_registry_version *v, cnk_w
                                why.text[0] ? why.text : "it would exceed 1 MiB, or 256 levels of nesting");
 }
 
-/* Every user may read any schema by its id, and needs its references for that. */
-static bool is_referred(const cnk_registry_image *image, const cnk_registry_version *v) {
-    const cnk_registry_range all = cnk_registry_versions(image, NULL);
-    for (size_t i = 0; i < all.count; i++)
-        if (cnk_registry_refers(all.at[i], v->subject, v->version, v->version)) return true;
-    return false;
+static int check_referred(cnk_registry_request *q, const cnk_registry_version *v) {
+    const int rc = cnk_registry_is_referred(&q->permit, q->image, v);
+    if (rc < 0) return cnk_registry_fail(q, rc);
+    return rc ? 0 : cnk_registry_no_subject(q);
 }
 
 /* `v` NULL: the request is refused already. `put` NULL: the answer is the bare text. */
@@ -44,7 +42,7 @@ static int answer(cnk_registry_request *q, const cnk_registry_version *v, put_me
     cnk_registry_version *shown = NULL;
     cnk_writer text;
     if (!v) return q->code;
-    if (q->only_referred && !is_referred(q->image, v)) return cnk_registry_no_subject(q);
+    if (q->only_referred && check_referred(q, v)) return q->code;
     cnk_writer_growing(&text, 0);
     if (convert(q, v, &text)) {
         cnk_writer_free(&text);
@@ -79,7 +77,11 @@ static const cnk_registry_version *named_schema(cnk_registry_request *q) {
                                         : cnk_registry_by_id_for(q->image, cnk_registry_number(q->key),
                                                                  cnk_registry_subject_parameter(q, "subject", room));
     if (!v) cnk_registry_refuse(q, REGISTRY_NO_SCHEMA, "Schema %s not found", q->key);
-    return v;
+    if (!v || cnk_registry_may_resolve(&q->permit, q->image, v)) return v;
+
+    cnk_registry_note_denial(q, v->subject);
+    cnk_registry_refuse(q, REGISTRY_DENIED, "Schema %s needs the permission DESCRIBE on one of its subjects.", q->key);
+    return NULL;
 }
 
 static const cnk_registry_version *named_version(cnk_registry_request *q) {
@@ -258,6 +260,13 @@ int cnk_registry_list_uses(cnk_registry_request *q) {
     return list_close(&l);
 }
 
+static bool may_describe_id(const cnk_registry_request *q, const cnk_registry_version *v) {
+    const cnk_registry_range all = cnk_registry_versions(q->image, NULL);
+    for (size_t i = 0; i < all.count; i++)
+        if (share_id(all.at[i], v) && cnk_registry_may_describe(&q->permit, all.at[i]->subject)) return true;
+    return false;
+}
+
 int cnk_registry_list_ids(cnk_registry_request *q) {
     const cnk_registry_version *schema = named_schema(q);
     const cnk_registry_range all = cnk_registry_versions(q->image, NULL);
@@ -268,6 +277,7 @@ int cnk_registry_list_ids(cnk_registry_request *q) {
         if (v != schema && (share_context(v, schema) || !cnk_uuid_equal(&v->guid, &schema->guid) ||
                             cnk_registry_by_id_in(q->image, cnk_registry_context_at(v), v->id) != v))
             continue;
+        if (q->permit.confined && !may_describe_id(q, v)) continue;
         cnk_json_object(&q->body, NULL);
         put_context(&q->body, "context", v);
         cnk_json_int(&q->body, "id", v->id);

@@ -46,6 +46,30 @@ static void pin_references(candidate *c) {
     }
 }
 
+static bool is_stored_reference(const candidate *c, const cnk_registry_reference *reference) {
+    const cnk_registry_version *target = cnk_registry_referred(c->q->image, &c->version, reference);
+    const cnk_registry_range all = cnk_registry_versions(c->q->image, c->q->subject);
+
+    for (size_t i = all.count; target && i-- > 0;)
+        if (cnk_registry_refers(all.at[i], target->subject, target->version, target->version)) return true;
+    return false;
+}
+
+/* G12. It comes before the parser, whose errors would tell what the subject has. */
+static int check_references(const candidate *c) {
+    cnk_registry_request *q = c->q;
+    for (size_t i = 0; i < c->version.reference_count; i++) {
+        const cnk_registry_reference *r = &c->version.references[i];
+        if (cnk_registry_may_describe(&q->permit, r->subject) || is_stored_reference(c, r)) continue;
+
+        cnk_registry_note_denial(q, r->subject);
+        return cnk_registry_refuse(q, REGISTRY_DENIED,
+                                   "A reference to '%s' needs the permission DESCRIBE on the topic '%s'.", r->subject,
+                                   q->denied);
+    }
+    return 0;
+}
+
 static int64_t next_version(const cnk_registry_request *q) {
     const cnk_registry_range all = cnk_registry_versions(q->image, q->subject);
     return all.count > 0 ? (int64_t)all.at[all.count - 1]->version + 1 : 1;
@@ -79,6 +103,7 @@ static int read_candidate(candidate *c) {
     c->version.subject = q->subject;
     c->version.context_len = cnk_registry_context_of(q->subject).len;
     pin_references(c);
+    if (check_references(c)) return q->code;
     rc = cnk_registry_parse(q->image, &c->version, &c->why, &c->schema);
     if (rc && rc != CHRONIK_EINVAL) return refuse_invalid(q, rc, &c->why);
     if (q->image && q->image->has_moved && cnk_registry_likeness(&c->version, c->schema, false, &c->likeness))

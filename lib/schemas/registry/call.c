@@ -31,12 +31,7 @@ enum { CONTEXTS_LEVEL = 8 };                                      /* of the feat
 
 static void create(cnk_registry_call *c, int16_t replicas);
 
-cnk_text cnk_registry_topic_of(const char *subject) {
-    subject += cnk_registry_context_of(subject).len;
-    const char *dash = strrchr(subject, '-');
-    const bool suffix = dash && dash > subject && (strcmp(dash, "-key") == 0 || strcmp(dash, "-value") == 0);
-    return (cnk_text){subject, suffix ? (size_t)(dash - subject) : strlen(subject)};
-}
+cnk_text cnk_registry_topic_of(const char *subject) { return cnk_shard_topic_of_subject(cnk_text_of(subject)); }
 
 static void set_timer(const cnk_registry_call *c, uint64_t at_ns) {
     const chronik_loop *loop = c->registry->loop;
@@ -72,6 +67,7 @@ static int32_t id_leap_of(const cnk_registry_call *c) {
 static void drop_image(cnk_registry_call *c) {
     cnk_registry_image_unref(c->image);
     cnk_free(c->hidden);
+    cnk_permit_release(&c->request.permit);
     c->request.image = c->image = NULL;
     c->request.hidden = c->hidden = NULL;
 }
@@ -93,6 +89,8 @@ static void finish(cnk_registry_call *c) {
     cnk_registry_sync_cancel(&c->sync);
     r->loop->ops->timer_free(r->loop->self, c->timer);
     drop_image(c);
+    if (c->request.denied[0])
+        cnk_shard_audit_refusal(c->user, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, cnk_text_of(c->request.denied));
     if (cnk_registry_status(c->request.code) >= 500) r->failures++;
     r->call_count--;
     c->done(c);
@@ -304,6 +302,8 @@ static void on_synced(cnk_registry_sync *sync) {
     const cnk_meta_image *metadata = cnk_shard_image(r->shard);
     const uint16_t level = metadata->features[CNK_FEATURE_CLUSTER];
     c->request.upgraded = level == 0 || level >= CONTEXTS_LEVEL;
+    cnk_permit_take(&c->request.permit, c->user);
+    c->request.denied[0] = '\0';
     c->request.id_leap = id_leap_of(c);
     c->request.cluster_id = metadata->cluster_id;
     c->step = CALL_RUNNING;

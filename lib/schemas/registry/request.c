@@ -48,6 +48,11 @@ int cnk_registry_fail(cnk_registry_request *q, int error) {
                                "The request failed, and changed nothing: %s. Try again.", chronik_strerror(error));
 }
 
+void cnk_registry_note_denial(cnk_registry_request *q, const char *subject) {
+    const cnk_text topic = cnk_shard_topic_of_subject(cnk_text_of(subject));
+    snprintf(q->denied, sizeof q->denied, "%.*s", (int)topic.len, topic.p);
+}
+
 int cnk_registry_no_subject(cnk_registry_request *q) {
     return cnk_registry_refuse(q, REGISTRY_NO_SUBJECT, "Subject '%s' not found.", q->subject);
 }

@@ -7,6 +7,7 @@
 #include "platform/http/server.h"
 #include "replication/meta/meta.h"
 #include "schemas/registry/records.h"
+#include "schemas/registry/rights.h"
 
 /* Confluent's error codes. The first three digits are the HTTP status. */
 enum {
@@ -51,6 +52,7 @@ typedef struct cnk_registry_request {
     /* asked; borrowed */
     cnk_text content;
     const cnk_registry_image *image;
+    cnk_permit permit;
     const bool *hidden; /* for each version of the image: lists leave it out. May be NULL */
     bool may_import;    /* the user may alter the cluster: imported ids concern all subjects */
     bool only_referred; /* the user lacks the route's right, and gets only a version that another refers to */
@@ -63,6 +65,7 @@ typedef struct cnk_registry_request {
     int code; /* 0, or an error code */
     cnk_writer body;
     cnk_writer batch; /* the answer holds once this is committed at the image's end; empty: it holds already */
+    char denied[CNK_TOPIC_NAME_MAX + 1]; /* for the audit log: the topic on which the user lacked DESCRIBE, or "" */
     /* while the handler runs */
     cnk_arena arena;
     cnk_registry_change change;
@@ -79,6 +82,8 @@ void cnk_registry_answer_clear(cnk_registry_request *q); /* frees `body` and `ba
 int cnk_registry_refuse(cnk_registry_request *q, int code, const char *format, ...) CHRONIK_PRINTF(3, 4);
 int cnk_registry_fail(cnk_registry_request *q, int error);
 int cnk_registry_no_subject(cnk_registry_request *q);
+/* Sets `denied` to the subject's topic. */
+void cnk_registry_note_denial(cnk_registry_request *q, const char *subject);
 
 /* The decoded value of a parameter, in `room`; "": it is absent. */
 const char *cnk_registry_parameter(const cnk_registry_request *q, const char *name, char room[CNK_HTTP_TARGET_MAX]);

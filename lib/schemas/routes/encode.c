@@ -21,7 +21,7 @@
 typedef struct encoding {
     cnk_api_call call;
     char subject[CNK_DECODE_SUBJECT_BYTES];
-    cnk_decode_session session;
+    cnk_decode_session session; /* it ends after the job, which needs its permit */
     cnk_decode_lookup lookup;
     chronik_job job;
     int error;
@@ -33,6 +33,7 @@ static cnk_rest_target target_of(const encoding *e) {
     const bool is_named = e->lookup.subject || cnk_json_member(e->call.asked, "subject");
     return (cnk_rest_target){.image = e->lookup.image,
                              .version = e->lookup.version,
+                             .permit = &e->session.permit,
                              .subject = is_named ? e->subject : NULL,
                              .message = cnk_api_text(e->call.asked, "message").p,
                              .part = is_key ? CNK_DECODE_KEY : CNK_DECODE_VALUE};
@@ -115,6 +116,7 @@ static int64_t encode(chronik_job *job) {
 static void encoded(chronik_job *job) {
     encoding *e = CNK_CONTAINER(job, encoding, job);
     cnk_registry_image_unref(e->lookup.image);
+    cnk_decode_session_end(&e->session);
     if (e->error)
         cnk_api_refuse(&e->call, cnk_api_admin_status_of(e->error), "%s",
                        e->why.code ? e->why.text : chronik_strerror(e->error));
@@ -146,8 +148,8 @@ static void looked_up(cnk_decode_lookup *l) {
     const cnk_runtime *rt = e->call.rt;
     /* An image that is behind may lack the latest version, while an id always means the same. */
     const cnk_decode_problem problem = e->session.error && l->subject ? CNK_DECODE_UNAVAILABLE : l->problem;
-    cnk_decode_session_end(&e->session);
     if (problem) {
+        cnk_decode_session_end(&e->session);
         refuse_lookup(e, problem);
         return;
     }
@@ -191,6 +193,7 @@ static int begin(cnk_api_call *call, cnk_http_request *r) {
     e->why = (chronik_error)CHRONIK_ERROR_INIT;
     e->session.decode = cnk_api_of(r)->rt->decode;
     e->session.confirm = true;
+    cnk_permit_take(&e->session.permit, &e->task.caller.context);
     e->lookup = (cnk_decode_lookup){.session = &e->session,
                                     .name.kind = CNK_DECODE_BY_ID,
                                     .subject = id < 0 ? e->subject : NULL,

@@ -85,6 +85,7 @@ static int read_source(const cnk_rest_target *t, const cnk_rest_original *o, cnk
     if (frame->indexes.len) cnk_write_bytes(room, frame->indexes.p, frame->indexes.len);
     if (frame->data.len) cnk_write_bytes(room, frame->data.p, frame->data.len);
     *ret = (source){.version = is_named ? version_named(t, &frame->name) : NULL, .indexes = frame->indexes};
+    if (ret->version && !cnk_registry_may_resolve(t->permit, t->image, ret->version)) ret->version = NULL;
     if (o->bytes.p) ret->payload = (cnk_text){room->len ? (const char *)room->data : "", room->len};
     if (ret->version && cnk_registry_schema(t->image, ret->version, NULL, &ret->schema) == CHRONIK_ENOMEM)
         return CHRONIK_ENOMEM;

@@ -5,14 +5,15 @@
 #include <chronik/error.h>
 
 #include "platform/base/bytes.h"
-#include "schemas/registry/image.h"
+#include "schemas/registry/rights.h"
 
 typedef struct cnk_rest_target {
     const cnk_registry_image *image;
     const cnk_registry_version *version;
-    const char *subject; /* NULL: only an id was asked for */
-    const char *message; /* the Protobuf type; NULL: the original's, or else the schema's first */
-    unsigned part;       /* CNK_DECODE_KEY or CNK_DECODE_VALUE */
+    const cnk_permit *permit; /* for the original's schema */
+    const char *subject;      /* NULL: only an id was asked for */
+    const char *message;      /* the Protobuf type; NULL: the original's, or else the schema's first */
+    unsigned part;            /* CNK_DECODE_KEY or CNK_DECODE_VALUE */
 } cnk_rest_target;
 
 /* The stored key or value that a text was decoded from. Each member may be null. */

@@ -20,6 +20,19 @@ static bool is_never_decoded(void *arg, const search_field *field, const search_
     return !(SEARCH_DECODED_PARTS >> field->part & 1);
 }
 
+static void take_permit(query_search *s) {
+    search_decoding *d = &s->decoding;
+    if (!d->user.principal.p) {
+        cnk_permit_take(&d->session.permit, &s->caller.context);
+        return;
+    }
+
+    cnk_asker asker = {
+        .shard = s->caller.shard, .principal = d->user.principal, .host = d->user.host, .open = d->user.open};
+    cnk_permit_take(&d->session.permit, &(cnk_context){.asker = &asker});
+    d->session.permit.confined = true;
+}
+
 int cnk_query_decoding_begin(query_search *s) {
     search_decoding *d = &s->decoding;
     const cnk_meta_image *image = cnk_shard_image(s->rt->shards[0].broker);
@@ -27,6 +40,7 @@ int cnk_query_decoding_begin(query_search *s) {
     if (s->kind != SEARCH_VALUE)
         d->wanted = d->for_matches || s->page.wanted > 0 || s->query->parts & SEARCH_DECODED_PARTS;
     if (d->wanted) cnk_decode_session_begin(&d->session, s->rt->decode, false);
+    if (d->session.decode) take_permit(s);
     for (search_target *t = s->targets; d->session.decode && t < s->targets + s->target_count; t++) {
         const cnk_meta_topic *topic = cnk_meta_topic_by_id(image, &t->topic_id);
         const char *option = topic ? cnk_meta_topic_config(topic, CNK_DECODE_OPTION) : NULL;

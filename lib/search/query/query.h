@@ -181,6 +181,10 @@ typedef struct search_bare { /* fetch_hits.c */
 typedef struct search_decoding { /* decoding.c */
     bool wanted;                 /* the answer depends on schemas */
     bool for_matches;            /* each match is decoded: for aggregations, the order or its score */
+    struct {                     /* of a subquery: the confined user at the asking node. principal.p NULL: none */
+        cnk_text principal, host;
+        bool open;
+    } user;
     cnk_decode_session session;
     cnk_decoder decoder; /* of the sample, and of bare hits */
     char note[CNK_DECODE_NOTE_BYTES];

@@ -2,6 +2,7 @@
  *
  *   question  u8 1, 3 or 4 · u64 number · u8 kind · i64 now, ms · i64 timeout, ms · text address · text body · text key · u32 targets,
  *             each: uuid topic · i32 partition · i64 start · i64 end · if they change a name in the request: text mappings
+ *             for a confined user: the mappings, which may be null · text principal · text host · u8 open
  *   or        u8 2 · u64 number: that search may end
  *   answer    u64 found, judged, bytes, batches not opened · u8 flags: 1 timed out, 2 skipped, 4 cut, 8 unreadable, 16 unindexed, 32 decoded
  *             each target: i32 error · u8 flags: 1 held, 2 stale · i64 start, end, floor, low, at, high
@@ -68,7 +69,24 @@ void cnk_query_subquery_ask(const query_search *s, const search_share *share, in
         cnk_write_le64(w, (uint64_t)t->start);
         cnk_write_le64(w, (uint64_t)t->end);
     }
-    if (s->request.mappings.p) cnk_write_text(w, s->request.mappings);
+
+    const bool is_confined = cnk_shard_is_confined(&s->caller.context);
+    if (s->request.mappings.p || is_confined) cnk_write_text(w, s->request.mappings);
+    if (!is_confined) return;
+
+    cnk_write_text(w, s->caller.asker.principal);
+    cnk_write_text(w, s->caller.asker.host);
+    cnk_write_u8(w, s->caller.asker.open);
+}
+
+static int read_user(query_search *s, cnk_reader *r) {
+    const cnk_text principal = cnk_read_text(r), host = cnk_read_text(r);
+    s->decoding.user.open = cnk_read_u8(r) != 0;
+    if (r->error) return CHRONIK_EPROTO;
+
+    const bool kept = cnk_query_keep_text(s, principal, &s->decoding.user.principal) &&
+                      cnk_query_keep_text(s, host, &s->decoding.user.host);
+    return kept ? 0 : CHRONIK_ENOMEM;
 }
 
 int cnk_query_subquery_read(query_search *s, cnk_reader *r) {
@@ -87,6 +105,8 @@ int cnk_query_subquery_read(query_search *s, cnk_reader *r) {
     if (left > skipped) {
         cnk_reader rest = cnk_reader_of(r->p + skipped, left - skipped);
         request.mappings = cnk_read_text(&rest);
+        const int rc = cnk_reader_left(&rest) > 0 ? read_user(s, &rest) : 0;
+        if (rc) return rc;
     }
     cnk_query_kind_set(s, (search_answer)kind);
     if (cnk_query_read_request(s, &request, &err) != 200) return CHRONIK_EUNSUPPORTED; /* it is of another release */

@@ -36,6 +36,20 @@ int cnk_executor_check(const cnk_executor *e, chronik_error *err) {
                      "SQL needs threads of its own: set jobs=threads, or give the host's jobs CHRONIK_LANE_QUERY");
 }
 
+/* Each name has a NUL behind it. */
+int cnk_executor_check_sources(const cnk_execution *x, chronik_error *err) {
+    char why[CNK_RUNTIME_WHY_BYTES];
+    if (x->sources->error) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+
+    for (size_t at = 0; at < x->sources->len;) {
+        const char *topic = (const char *)x->sources->data + at;
+        if (!cnk_runtime_caller_may(x->caller, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, topic, why))
+            return cnk_error(err, CHRONIK_ETOPICAUTH, 0, "%s", why);
+        at += strlen(topic) + 1;
+    }
+    return 0;
+}
+
 static cnk_executor_queue *queue_of(const executor_run *run) {
     return run->x->for_view ? &run->executor->views : &run->executor->queries;
 }
@@ -77,6 +91,8 @@ static void run_free(executor_run *run) {
         cnk_decode_session_end(&run->topics[i].session);
     }
     cnk_free(run->topics);
+    if (run->x->sources == &run->sources) run->x->sources = NULL;
+    cnk_writer_free(&run->sources);
     cnk_meta_image_unref(run->image);
     cnk_reservation_end(&run->reservation);
     pthread_cond_destroy(&run->changed);
@@ -93,6 +109,7 @@ static void finish(executor_run *run) {
     else
         queue_of(run)->waiting_count--;
     if (!x->for_view) {
+        if (!x->error) x->error = cnk_executor_check_sources(x, &x->err);
         cnk_counter_add(&e->outcomes[outcome_of(x->error)], 1);
         cnk_latency_add(&e->latency, cnk_executor_now_ns(e) - run->begun_ns);
     }
@@ -291,6 +308,9 @@ int cnk_executor_begin(cnk_executor *e, cnk_execution *x) {
     if (x->error) return x->error;
     executor_run *run = x->run = run_new(e, x);
     if (!run) return x->error = cnk_error(&x->err, CHRONIK_ENOMEM, 0, "out of memory");
+    cnk_writer_growing(&run->sources, 0);
+    if (!x->sources) x->sources = &run->sources;
+    x->sources->len = 0;
     if (e->threads == 0) {
         e->threads = cnk_query_threads();
         e->processors = cnk_processors();

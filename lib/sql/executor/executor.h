@@ -40,6 +40,8 @@ struct cnk_execution {                /* borrowed until `done` */
     bool (*skips)(cnk_execution *x, const cnk_sql_table *table, int32_t partition, int64_t offset);
     const char *(*field)(cnk_execution *x, const char *topic, size_t n);
     const cnk_executor_stock *stock;
+    /* Optional, for a door that keeps rows after `done`: a growing writer for the names of the topics that were read. */
+    cnk_writer *sources;
 
     /* Answered, with a sentence: an error of `work` or of sql/engine/sql.h; ETIMEDOUT; ECANCELED, also at a stop; ETOPICAUTH;
      * EBUSY: other statements hold the memory; ENOSPC: scratch files; ELEADERUNAVAILABLE: another node has not answered; EOFFSETRANGE; other errors of a fetch. */
@@ -92,6 +94,8 @@ bool cnk_executor_has_room(cnk_executor *executor, const cnk_runtime_caller *cal
 /* Queues an execution for its turn. 0: `done` follows, and a stop waits for it. EUNSUPPORTED; EBUSY: too many queries
  * wait; ECANCELED: the node stops; ENOMEM. */
 int cnk_executor_begin(cnk_executor *executor, cnk_execution *x);
+/* Checks that the caller may still read all of `sources`. Call it before rows leave (Q15). ETOPICAUTH; ENOMEM. */
+int cnk_executor_check_sources(const cnk_execution *x, chronik_error *err);
 /* Cancels an execution; `done` follows soon. It is harmless after `done`. */
 void cnk_executor_cancel(cnk_execution *x);
 /* Cancels all executions and streams, and refuses new ones. */

@@ -78,10 +78,14 @@ static void bounds_begin(executor_call *call) {
     cnk_decode_session_begin(c->session, call->run->executor->rt->decode, call->run->x->for_view);
     c->session->is_plain |= call->run->x->decodes_plainly;
     c->session->is_for_view = call->run->x->for_view;
-    if (cnk_runtime_caller_may(caller, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, c->topic->name, c->refusal))
-        cnk_service_find_bounds(&call->task, &c->op, on_ended);
-    else
+    cnk_permit_take(&c->session->permit, &caller->context);
+    if (!cnk_runtime_caller_may(caller, CNK_RIGHT_READ, CNK_RESOURCE_TOPIC, c->topic->name, c->refusal)) {
         cnk_executor_call_done(call);
+        return;
+    }
+
+    cnk_write_bytes(call->run->x->sources, c->topic->name, strlen(c->topic->name) + 1);
+    cnk_service_find_bounds(&call->task, &c->op, on_ended);
 }
 
 static int note_held(executor_topic *topic, const cnk_service_bound *parts, size_t count, chronik_error *err) {
@@ -156,6 +160,13 @@ int cnk_executor_time_find(executor_run *run, const executor_topic *topic, int32
 
 /* ---- batches -------------------------------------------------------------------------------------------------------- */
 
+/* V22. A fetch may go far beyond a window, so only the share of the wanted offsets counts. */
+static void charge_owner(const executor_read *r) {
+    const int64_t fetched = r->fetch.next - r->offsets.from, wanted = r->offsets.to - r->offsets.from;
+    const double share = wanted < fetched ? (double)wanted / (double)fetched : 1;
+    (void)cnk_runtime_caller_charge(r->call.run->x->caller, CNK_QUOTA_FETCH, (size_t)((double)r->bytes.len * share));
+}
+
 static void fetch_done(cnk_service_task *t) {
     executor_read *r = CNK_CONTAINER(t, executor_read, call.task);
     cnk_service_scan *f = &r->fetch;
@@ -166,6 +177,7 @@ static void fetch_done(cnk_service_task *t) {
     if (got->aborted.count > 0)
         cnk_write_bytes(&r->aborted, got->aborted.rows, got->aborted.count * sizeof *got->aborted.rows);
     r->overtaken = cnk_broker_fetch_compaction_reach(&f->op) > r->topic->bounds[r->partition].end;
+    if (r->call.run->x->for_view) charge_owner(r);
     cnk_service_scan_end(f);
     cnk_executor_call_done(&r->call);
 }

@@ -31,6 +31,7 @@ typedef struct executor_run {
     chronik_timer *timer;
     uint64_t begun_ns, timed_since_ns;
     bool running;
+    cnk_writer sources; /* for an execution without its own */
     /* the query thread, while it runs */
     executor_topic *topics; /* those that the caller may describe */
     size_t topic_count;

@@ -23,6 +23,7 @@ typedef struct executor_spool {
     cnk_list link;
     chronik_timer *timer;
     cnk_writer block;           /* the next one for the door; empty: none. It is the job's while that runs */
+    cnk_writer sources;         /* for an execution without its own */
     void *file;                 /* the query thread opens it */
     uint64_t read_at, write_at; /* the file's unread blocks lie between them */
     struct block_offer *parked; /* the query thread waits until the door has taken everything */
@@ -207,6 +208,8 @@ static void spool_free(executor_spool *s) {
     s->stream->spool = NULL;
     loop->ops->timer_free(loop->self, s->timer);
     cnk_writer_free(&s->block);
+    if (s->stream->x.sources == &s->sources) s->stream->x.sources = NULL;
+    cnk_writer_free(&s->sources);
     cnk_free(s);
 }
 
@@ -231,8 +234,15 @@ static void give_block(executor_spool *s) {
     s->block.len = 0;
 }
 
+static void check_sources(executor_spool *s) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const int rc = cnk_executor_check_sources(&s->stream->x, &why);
+    if (rc) fail(s, rc, &why);
+}
+
 static void advance(executor_spool *s) {
     if (s->disk.is_open) return;
+    if (!s->error && s->is_wanted) check_sources(s);
     if (!s->error && s->is_wanted && s->block.len > 0) give_block(s);
     if (s->parked && is_empty(s)) offer_accept(s->parked);
     const bool has_unread = !s->error && s->read_at < s->write_at;
@@ -271,6 +281,8 @@ int cnk_executor_stream_begin(cnk_executor *e, cnk_executor_stream *stream) {
     s->is_executing = s->is_wanted = true;
     cnk_list_init(&s->link);
     cnk_writer_growing(&s->block, 0);
+    cnk_writer_growing(&s->sources, 0);
+    if (!stream->x.sources) stream->x.sources = &s->sources;
     stream->spool = s;
     stream->x.done = executed;
     const int rc = cnk_executor_begin(e, &stream->x);

@@ -32,7 +32,9 @@ pgwire_portal *cnk_pgwire_portal_new(pgwire_connection *c, const char *name, cnk
     snprintf(p->name, sizeof p->name, "%s", name);
     cnk_arena_init(&p->arena, 4096, 0);
     cnk_writer_growing(&p->rows, 0);
+    cnk_writer_growing(&p->sources, 0);
     cnk_pgwire_query_init(&p->query);
+    p->query.stream.x.sources = &p->sources;
     cnk_list_push_back(&c->portals, &p->link);
     c->portal_count += name[0] != '\0';
     statement.p = copy_of(p, statement.p, statement.len);
@@ -52,6 +54,7 @@ pgwire_portal *cnk_pgwire_portal_find(const pgwire_connection *c, const char *na
 static void portal_free(pgwire_portal *p) {
     cnk_pgwire_query_free(&p->query);
     cnk_writer_free(&p->rows);
+    cnk_writer_free(&p->sources);
     cnk_arena_free(&p->arena);
     cnk_free(p);
 }
@@ -90,8 +93,8 @@ bool cnk_pgwire_portal_copy_parameters(pgwire_portal *p, const pgwire_portal *fr
 
 /* ---- the stream ----------------------------------------------------------------------------------------------------- */
 
-static const char *state_of(const pgwire_query *q) {
-    switch (q->stream.x.error) {
+static const char *state_of(const pgwire_query *q, int error) {
+    switch (error) {
     case CHRONIK_EINVAL: return q->has_syntax_error ? "42601" : "42000";
     case CHRONIK_EUNKNOWNTOPIC: return "42P01";
     case CHRONIK_ETOPICAUTH: return "42501";
@@ -111,7 +114,7 @@ static void note_error(pgwire_portal *p) {
     if (p->query.error.state)
         p->error = p->query.error;
     else
-        cnk_pgwire_fail(&p->error, state_of(&p->query), "%s", x->err.text);
+        cnk_pgwire_fail(&p->error, state_of(&p->query, x->error), "%s", x->err.text);
 }
 
 static void take_rows(pgwire_portal *p, cnk_text rows) {
@@ -216,6 +219,12 @@ static pgwire_outcome await_columns(pgwire_portal *p, bool only_plans) {
 pgwire_outcome cnk_pgwire_portal_plan(pgwire_portal *p) { return await_columns(p, true); }
 pgwire_outcome cnk_pgwire_portal_open(pgwire_portal *p) { return await_columns(p, false); }
 
+static void check_sources(pgwire_portal *p) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    const int rc = cnk_executor_check_sources(&p->query.stream.x, &why);
+    if (rc) cnk_pgwire_fail(&p->error, state_of(&p->query, rc), "%s", why.text);
+}
+
 static void give_rows(pgwire_portal *p, uint64_t limit, bool drops) {
     pgwire_connection *c = p->owner;
     const size_t from = p->rows_at;
@@ -230,6 +239,7 @@ pgwire_outcome cnk_pgwire_portal_fetch(pgwire_portal *p, uint64_t limit, bool dr
     cnk_writer *warnings = &p->query.warnings;
     c->turn.awaited = p;
     if (p->state == PGWIRE_NEW && limit > 0) begin(p, false);
+    if (!p->error.state && p->rows_at < p->rows.len) check_sources(p);
     if (p->error.state) return fail(p);
     give_rows(p, limit, drops);
     if (p->state == PGWIRE_ENDED && warnings->len > 0) {

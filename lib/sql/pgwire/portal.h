@@ -18,7 +18,7 @@ typedef struct pgwire_portal {
     bool is_held;
     enum { PGWIRE_NEW, PGWIRE_RUNNING, PGWIRE_ENDED } state;
     bool has_columns, has_asked; /* `query.columns` may be read; it has asked for the next block */
-    cnk_writer rows;
+    cnk_writer rows, sources;
     size_t rows_at;
     uint64_t pause_ns; /* before the next block, for the user's quota */
     pgwire_error error;

@@ -74,6 +74,13 @@ static void finish(view_task *t) {
     asked->done(asked, error);
 }
 
+/* To other users, CREATE OR REPLACE is a CREATE, so that its refusal does not tell whether the view exists. */
+static bool may_know(const cnk_runtime_caller *caller, cnk_text view) {
+    return cnk_runtime_caller_sees(caller, CNK_RESOURCE_TOPIC, view) ||
+           cnk_shard_may_create_topic(&caller->context, view) ||
+           cnk_shard_may_use(&caller->context, replace.right, CNK_RESOURCE_TOPIC, view);
+}
+
 static int check(view_command *c, chronik_error *err) {
     const cnk_sql_command *command = &c->asked->command;
     const cnk_runtime_caller *caller = c->asked->caller;
@@ -81,7 +88,7 @@ static int check(view_command *c, chronik_error *err) {
     if (cnk_topic_name_check(command->name.p, command->name.len, err) != 0) return CHRONIK_EINVALIDTOPIC;
     memcpy(c->name, command->name.p, command->name.len);
     const cnk_meta_topic *view = view_of(c);
-    const view_verb *verb = verb_of(command, view != NULL);
+    const view_verb *verb = verb_of(command, view && may_know(caller, command->name));
     const bool creates = verb == &verbs[CNK_SQL_CREATE_VIEW];
     if (!(creates && cnk_shard_may_create_topic(&caller->context, command->name)) &&
         !cnk_runtime_caller_may(caller, verb->right, CNK_RESOURCE_TOPIC, c->name, why))

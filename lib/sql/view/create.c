@@ -30,6 +30,10 @@ static const char *const defaults[][2] = {{"cleanup.policy", "delete"},
 static view_command *command_of(cnk_execution *x) { return CNK_CONTAINER(x, view_command, task.execution); }
 static bool has_new_query(const view_command *c) { return c->asked->command.verb == CNK_SQL_CREATE_VIEW; }
 
+static bool has_new_owner(const view_command *c) {
+    return has_new_query(c) || c->asked->command.verb == CNK_SQL_SET_OWNER;
+}
+
 static bool finish_on_error(view_command *c, int error) {
     if (error != 0) cnk_view_task_continue(&c->task, error, c->finish);
     return error != 0;
@@ -159,7 +163,7 @@ static void set_definition(view_command *c) {
     const cnk_context *owner = &c->reader->context;
     cnk_writer tables, number, decimals;
     if (has_new_query(c)) cnk_view_command_set(c, CNK_VIEW_QUERY, c->asked->command.select);
-    if (has_new_query(c) || c->asked->command.verb == CNK_SQL_SET_OWNER) {
+    if (has_new_owner(c)) {
         cnk_view_command_set(c, VIEW_OWNER, owner->peer ? owner->principal : cnk_text_of(""));
         cnk_view_command_set(c, VIEW_OWNER_HOST, cnk_text_of(owner->peer ? owner->peer->host : ""));
     }
@@ -371,6 +375,10 @@ static int read_statement(view_command *c, const cnk_meta_topic *view, chronik_e
     if (rc == 0 && !cnk_meta_feature_allowed(features, CNK_FEATURE_VIEWS, 1)) rc = need_upgrade(err, "views");
     if (rc == 0 && view && !c->is_extended) rc = need_upgrade(err, "changes of a view");
     if (rc == 0 && !has_new_query(c)) rc = cnk_view_alter_choose_owner(c, view, err);
+    if (rc == 0 && has_new_owner(c)) rc = cnk_view_owner_check(&c->reader->context, c->name, CHRONIK_ETOPICAUTH, err);
+    /* A change is stored in the broker's own name, so the broker cannot check this. */
+    for (size_t i = 0; rc == 0 && view && i < c->setting_count; i++)
+        rc = cnk_admin_check_topic_setting(c->task.shard, &c->context, cnk_text_of(c->name), &c->settings[i], err);
     if (rc != 0) return rc;
     d->query = has_new_query(c) ? cnk_view_definition_copy(d, c->asked->command.select) : c->old.query;
     d->lineage.number = view ? c->old.lineage.number + 1 : 0;

@@ -272,6 +272,17 @@ void cnk_view_owner_init(cnk_runtime_caller *caller, cnk_runtime *rt, const char
         cnk_runtime_caller_init(caller, rt, owner ? owner : "User:ANONYMOUS", &peer);
 }
 
+int cnk_view_owner_check(const cnk_context *owner, const char *view, int error, chronik_error *err) {
+    const cnk_text name = cnk_text_of(view);
+    if (cnk_shard_may_use(owner, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, name)) return 0;
+    if (!cnk_shard_is_confined(owner) && !cnk_shard_is_denied(owner, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, name))
+        return 0;
+
+    cnk_shard_audit_refusal(owner, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, name);
+    return cnk_error(err, error, 0, "the view's owner %s needs the permission WRITE on the topic '%s'",
+                     owner->principal.p, view);
+}
+
 int cnk_view_definition_of_topic(view_definition *d, const cnk_meta_topic *topic, chronik_error *err) {
     const cnk_text text = option(topic, VIEW_TABLES);
     const cnk_json_value *tables = NULL;

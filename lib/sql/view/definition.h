@@ -9,15 +9,15 @@
 #include "sql/view/succession.h"
 
 #define VIEW_TABLES                                                                                                    \
-    "view.tables" /* JSON: [{topic, id, followed, fields, slot, since, shape}], in the statement's order */
+    CNK_VIEW_TABLES /* JSON: [{topic, id, followed, fields, slot, since, shape}], in the statement's order */
 #define VIEW_DIALECT "view.dialect" /* without it, the view runs as in the release that made it (V12) */
 /* JSON: [{topic, field, had}], the fields that had fractions when the query was stored, or else "dates" or "numbers". */
-#define VIEW_DECIMALS "view.decimals"
+#define VIEW_DECIMALS CNK_VIEW_DECIMALS
 #define VIEW_UNREADABLE "view.unreadable"
 #define VIEW_GRACE "view.grace"
 #define VIEW_IDLE "view.idle"
-#define VIEW_START "view.start" /* the first checkpoint with the present sources and windows */
-#define VIEW_OWNER "view.owner" /* empty: the admin key or the host program */
+#define VIEW_START CNK_VIEW_START /* the first checkpoint with the present sources and windows */
+#define VIEW_OWNER "view.owner"   /* empty: the admin key or the host program */
 #define VIEW_OWNER_HOST "view.owner.host"
 #define VIEW_FAILED "view.failed" /* the name of the run that failed */
 #define VIEW_SKIP "view.skip"     /* the name of a run to leave out */
@@ -60,6 +60,8 @@ int cnk_view_definition_of_topic(view_definition *definition, const cnk_meta_top
 /* Checks the sources, and the owner's right to read them. Returns the number of followed partitions. Shard 0's thread. */
 int cnk_view_definition_check(const view_definition *definition, const cnk_meta_image *image, const cnk_context *owner,
                               chronik_error *err);
+/* Checks that the owner may write the view's topic (V22). Returns 0, or `error` with a sentence. Shard 0's thread. */
+int cnk_view_owner_check(const cnk_context *owner, const char *view, int error, chronik_error *err);
 
 void cnk_view_definition_put_tables(const view_definition *definition, cnk_writer *to);
 /* Notes what the statement knows of the values of its fields, so that the next one need not guess. ENOMEM. */

@@ -26,6 +26,7 @@ enum {
     COMMIT_MS = 10000,
     NEWS_MS = 60000,        /* between two reports of losses in the log */
     CLOCK_CHECK_MS = 60000, /* the wall clock may be set while a window waits for it */
+    QUOTA_CHECK_MS = 1000,  /* a quota may be removed while the view waits for it */
     RETRY_MAX_MS = 2000,
     LIMIT_TRIES = 5, /* other queries may have taken the memory or the scratch space */
     QUIET_TRIES = 7,
@@ -129,6 +130,39 @@ static void succeed(view_runner *r) {
     r->failures = 0;
 }
 
+/* ---- the owner (V22) ------------------------------------------------------------------------------------------------ */
+
+static int check_owner(view_runner *r) {
+    return cnk_view_owner_check(&r->owner.context, r->name, CHRONIK_EINVAL, &r->task.err);
+}
+
+/* Returns the greater of the owner's two debts. */
+static int64_t charge_ms(const view_runner *r, size_t read_bytes, size_t written_bytes) {
+    const uint64_t read_ns = cnk_runtime_caller_charge(&r->owner, CNK_QUOTA_FETCH, read_bytes);
+    const uint64_t write_ns = cnk_runtime_caller_charge(&r->owner, CNK_QUOTA_PRODUCE, written_bytes);
+    return cnk_view_max((int64_t)(read_ns / 1000000), (int64_t)(write_ns / 1000000));
+}
+
+static void charge(view_runner *r, size_t read_bytes, size_t written_bytes) {
+    r->throttled_until_ms = cnk_view_task_now_ms(&r->task) + charge_ms(r, read_bytes, written_bytes);
+}
+
+/* Later debts do not prolong the wait, or the owner's busy clients would starve the view. */
+int64_t cnk_view_runner_throttle_ms(const view_runner *r) {
+    const int64_t left_ms = r->throttled_until_ms - cnk_view_task_now_ms(&r->task);
+    return left_ms > 0 ? cnk_view_min(left_ms, charge_ms(r, 0, 0)) : 0;
+}
+
+static void await_quota(view_runner *r, int64_t ms) {
+    const int64_t now_ms = cnk_view_task_now_ms(&r->task);
+    if (now_ms >= r->throttle_told_ms + NEWS_MS) {
+        cnk_runtime_log(r->task.rt, CHRONIK_LOG_WARN, VIEW_THROTTLED_FORMAT, r->name);
+        r->throttle_told_ms = now_ms;
+    }
+
+    cnk_view_task_sleep(&r->task, cnk_view_min(ms, QUOTA_CHECK_MS), proceed);
+}
+
 /* ---- the end of a round --------------------------------------------------------------------------------------------- */
 
 static void rest(view_runner *r) {
@@ -170,6 +204,7 @@ static void on_written(view_task *t) {
         r->rows += (uint64_t)(r->state.output_end - r->batch_offset);
         succeed(r);
     }
+    charge(r, 0, r->batch.len);
     cnk_writer_free(&r->batch);
     t->err = r->run_error;
     if (t->err.code == CHRONIK_ETIMEDOUT) r->span = 0;
@@ -182,6 +217,7 @@ static void on_run(view_task *t) {
     int rc = t->err.code
                  ? t->err.code
                  : cnk_view_definition_check(&r->definition, cnk_shard_image(t->shard), &r->owner.context, &t->err);
+    if (rc >= 0) rc = check_owner(r);
     if (r->missed_source && cnk_view_definition_has_sources(&r->definition, cnk_shard_image(t->shard))) {
         t->err = (chronik_error)CHRONIK_ERROR_INIT;
         rc = cnk_error(&t->err, CHRONIK_EAGAIN, 0, "a source was deleted and restored during the run");
@@ -209,6 +245,7 @@ static void on_fetched(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
     const int rc =
         t->err.code == 0 && t->fetch.deleted ? CHRONIK_EOFFSETRANGE : t->err.code; /* the next round counts the loss */
+    if (rc == 0 && r->pass.filling) charge(r, t->fetch.batches.at.left, 0);        /* the runs then read the spool */
     if (rc != 0) cnk_view_task_release(t);
     if (!retry_on_error(r, rc)) cnk_view_statement_probe(r, on_probed);
 }
@@ -258,10 +295,13 @@ static void take_counts(view_runner *r) {
 static void proceed(view_task *t) {
     view_runner *r = cnk_view_runner_of(t);
     const cnk_meta_topic *topic = topic_of(r);
+    const int64_t throttle_ms = cnk_view_runner_throttle_ms(r);
     CNK_ASSERT(r->loaded);
     take_counts(r);
     if (is_paused(topic) || is_altered(r, topic)) {
         cnk_view_task_continue(t, 0, begin_round);
+    } else if (throttle_ms > 0 && (r->pass.filling || cnk_view_round_is_due(&r->state))) {
+        await_quota(r, throttle_ms);
     } else if (r->pass.filling) {
         fill_spool(r);
     } else if (cnk_view_round_is_due(&r->state)) {
@@ -305,6 +345,7 @@ static void ask_bounds(view_task *t) {
     r->state.now_ms = r->round_ms = cnk_view_task_now_ms(t);
     r->state.wall_ms = t->loop->ops->wall_ms(t->loop->self);
     t->bounds.context = &r->owner.context;
+    if (retry_on_error(r, check_owner(r))) return;
     const int rc = cnk_view_sources_list(&r->definition, cnk_shard_image(t->shard), &r->state, &t->bounds, &t->err);
     if (!(rc == CHRONIK_EINVAL ? retry_on_error(r, rc) : reload_on_error(r, rc))) cnk_view_task_bounds(t, on_bounds);
 }
@@ -319,6 +360,7 @@ static void on_loaded(view_task *t) {
     if (rc == CHRONIK_EAGAIN) cnk_error(&t->err, rc, 0, "this node does not know its newest definition yet");
     if (reload_on_error(r, rc)) return;
     r->loaded = true;
+    charge(r, 0, 0);
     take_counts(r);
     ask_bounds(t);
 }
@@ -435,7 +477,7 @@ int cnk_view_runner_start(cnk_views *views, const cnk_meta_topic *topic) {
     r->views = views;
     r->id = topic->id;
     r->number = -1;
-    r->news_ms = -NEWS_MS;
+    r->news_ms = r->throttle_told_ms = -NEWS_MS;
     snprintf(r->name, sizeof r->name, "%s", topic->name);
     cnk_view_progress_init(&r->progress, &r->task, &r->id, &r->definition, &r->state);
     cnk_view_pass_init(r);

@@ -7,6 +7,9 @@
 #include "sql/view/views.h"
 #include "sql/view/watches.h"
 
+#define VIEW_THROTTLED_FORMAT                                                                                          \
+    "The view %s waits, because its owner has exceeded producer_byte_rate or consumer_byte_rate."
+
 enum { VIEW_RUN_NAME_BYTES = 96 };
 
 typedef struct view_pass { /* the pass that due windows share (V19) */
@@ -35,10 +38,12 @@ typedef struct view_runner {
     view_counts counts;            /* these three are for the metrics */
     uint64_t rows;
     int64_t closed_ms;
-    int64_t number;           /* of the definition that it runs, or has tried to load; -1: none */
-    view_counts shown;        /* a copy of the state's, for SHOW VIEWS */
-    bool has_shown, has_news; /* has_news: the log lacks some of these counts */
-    int64_t news_ms;          /* monotonic: when the log last got them */
+    int64_t number;             /* of the definition that it runs, or has tried to load; -1: none */
+    view_counts shown;          /* a copy of the state's, for SHOW VIEWS */
+    bool has_shown, has_news;   /* has_news: the log lacks some of these counts */
+    int64_t news_ms;            /* monotonic: when the log last got them */
+    int64_t throttled_until_ms; /* monotonic: when the owner's debt after the view's last work is paid (V22) */
+    int64_t throttle_told_ms;   /* monotonic: when the log last told of such a wait */
     view_progress progress;
 
     /* borrowed by jobs and executions */
@@ -66,6 +71,8 @@ static inline view_runner *cnk_view_runner_of(view_task *task) { return CNK_CONT
 
 /* Returns the runner of this view, or NULL if another node runs it. */
 const view_runner *cnk_view_runner_find(const cnk_views *views, const cnk_uuid *id);
+/* Returns how long the view has to wait for its owner's quotas, or 0. */
+int64_t cnk_view_runner_throttle_ms(const view_runner *runner);
 int cnk_view_runner_start(cnk_views *views, const cnk_meta_topic *topic); /* ENOMEM */
 void cnk_view_runner_wake(view_runner *runner);
 void cnk_view_runner_metadata_changed(view_runner *runner); /* wakes it, too */

@@ -201,6 +201,7 @@ static int decoding_begin(view_runner *r, uint32_t table) {
     cnk_decode_session_begin(&r->session, r->task.rt->decode, true);
     r->session.is_plain |= r->definition.dialect == CNK_SQL_UNTYPED; /* V12 */
     r->session.is_for_view = true;
+    cnk_permit_take(&r->session.permit, &r->owner.context);
     cnk_decoder_begin(&r->task.decoder, &r->session, source->topic, r->value_schema,
                       cnk_sql_probe_decodes(r->probes[table]));
     r->task.decoder.schemas.has_all_types = cnk_decode_has_all_types(topic);

@@ -10,8 +10,7 @@ from lib.waiting import check_settled
 
 
 def is_permitted(s, view):
-    may_write = s.model.may(view.owner, 'WRITE', VIEW) or s.excuses('view-writes')
-    return may_write and s.model.may(view.owner, 'READ', view.source.name)
+    return s.model.may(view.owner, 'WRITE', VIEW) and s.model.may(view.owner, 'READ', view.source.name)
 
 
 def has_source(s, view):
@@ -24,8 +23,8 @@ def create_view(s, topic):
     given(not s.model.view)
 
     statement = f'CREATE MATERIALIZED VIEW {VIEW} AS SELECT _value AS copy FROM {topic} WHERE _value IS NOT NULL'
-    valid = (not t.compacted and s.model.may(s.user, 'WRITE', VIEW)) or None
-    if s.attempt(lambda: s.api.sql(statement), valid, [('READ', topic), ('CREATE', VIEW)]):
+    valid = not t.compacted or None
+    if s.attempt(lambda: s.api.sql(statement), valid, [('READ', topic), ('CREATE', VIEW), ('WRITE', VIEW)]):
         s.model.view = View(t, s.user)
 
 

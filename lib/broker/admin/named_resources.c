@@ -1,0 +1,113 @@
+/* See named_resources.h. A value that is set already needs no right, since tools send back what they have read. */
+#include "broker/admin/named_resources.h"
+
+#include <stdio.h>
+
+#include "broker/admin/admin.h"
+#include "broker/shard/rights.h"
+#include "platform/base/error.h"
+#include "replication/meta/group_config.h"
+#include "replication/meta/option_text.h"
+
+#define SCHEMA "value.schema"
+enum { SCHEMA_BYTES_MAX = 1023 }; /* readers cut a longer value, which would then name another subject */
+
+static bool is_option(const cnk_topic_setting *s, const char *name) {
+    return s->name.p && s->value.len > 0 && strcmp(s->name.p, name) == 0;
+}
+
+static cnk_text as_stored(cnk_text value) {
+    return cnk_meta_option_trim((cnk_text){value.p, strnlen(value.p, value.len)});
+}
+
+/* The value is SUBJECT or SUBJECT:Message. */
+static cnk_text subject_of(cnk_text value) {
+    for (size_t len = value.len; len-- > 0;)
+        if (value.p[len] == ':') return (cnk_text){value.p, len};
+    return value;
+}
+
+/* Without multi.tenant every user may read each schema by its id, so a refusal would protect nothing. */
+int cnk_admin_check_topic_setting(cnk_shard *shard, const cnk_context *context, cnk_text name,
+                                  const cnk_topic_setting *s, chronik_error *err) {
+    if (!is_option(s, SCHEMA)) return 0;
+    if (s->value.len > SCHEMA_BYTES_MAX && cnk_shard_is_confined(context))
+        return cnk_error(err, CHRONIK_EINVALIDCONFIG, 0, SCHEMA " may have at most %d bytes", SCHEMA_BYTES_MAX);
+
+    const cnk_text value = as_stored(s->value), named = cnk_shard_topic_of_subject(subject_of(value));
+    if (value.len == 0 || cnk_text_equal(named, name)) return 0;
+    if (cnk_shard_may_use(context, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, named)) return 0;
+
+    const cnk_meta_topic *topic = cnk_meta_topic_by_name(shard->image, name.p, name.len);
+    const char *before = topic ? cnk_meta_topic_config(topic, SCHEMA) : NULL;
+    if (before && cnk_text_is(value, before)) return 0;
+
+    if (!cnk_shard_is_confined(context)) {
+        const cnk_text user = context->asker->principal;
+        cnk_shard_notice(shard, CHRONIK_ETOPICAUTH,
+                         "%.*s has asked for a " SCHEMA " whose subject it may not describe. multi.tenant refuses that",
+                         (int)user.len, user.p);
+        return 0;
+    }
+
+    cnk_shard_audit_refusal(context, CNK_RIGHT_DESCRIBE, CNK_RESOURCE_TOPIC, named);
+    return cnk_error(err, CHRONIK_ETOPICAUTH, 0, SCHEMA " needs the permission DESCRIBE on the topic '%.*s'",
+                     (int)named.len, named.p);
+}
+
+/* A user who may not write the topic leaves the letters to their owner, and clears *owns. */
+static int check_group_setting(const cnk_shard *shard, const cnk_context *context, cnk_text group,
+                               const cnk_topic_setting *s, bool *owns, chronik_error *err) {
+    if (!is_option(s, CNK_GROUP_DEAD_LETTER_TOPIC)) return 0;
+    const cnk_text topic = as_stored(s->value);
+    if (topic.len == 0 || cnk_shard_may_use(context, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, topic)) return 0;
+
+    *owns = false;
+    if (cnk_text_is(topic, cnk_meta_group_settings(shard->image, group).dead_letter_topic)) return 0;
+
+    cnk_shard_audit_refusal(context, CNK_RIGHT_WRITE, CNK_RESOURCE_TOPIC, topic);
+    return cnk_error(err, CHRONIK_ETOPICAUTH, 0, "Dead letters need the permission WRITE on the topic '%.*s'",
+                     (int)topic.len, topic.p);
+}
+
+static int check_item(const cnk_admin_item *item, const cnk_context *context, bool *owns, chronik_error *err) {
+    cnk_shard *shard = item->admin->home;
+    int rc = 0;
+    if (item->broker || item->subscription) return 0;
+
+    for (size_t i = 0; i < item->setting_count && rc == 0; i++) {
+        if (item->changes && item->changes[i] == CNK_CHANGE_DELETE) continue;
+        rc = item->group ? check_group_setting(shard, context, item->name, &item->settings[i], owns, err)
+                         : cnk_admin_check_topic_setting(shard, context, item->name, &item->settings[i], err);
+    }
+    return rc;
+}
+
+static int set_letter_owner(cnk_admin *admin, const cnk_asker *asker) {
+    admin->letter_owner = cnk_text_of("");
+    if (!asker || !asker->authorizer->enforced) return 0;
+
+    const size_t size = asker->host.len + asker->principal.len + sizeof " ";
+    char *text = cnk_arena_alloc(&admin->arena, size);
+    if (!text) return CHRONIK_ENOMEM;
+
+    snprintf(text, size, "%.*s %.*s", (int)asker->host.len, asker->host.p, (int)asker->principal.len,
+             asker->principal.p);
+    admin->letter_owner = cnk_text_of(text);
+    return 0;
+}
+
+/* The whole request is refused, since the metadata's leader does not skip refused changes of options. */
+int cnk_admin_check_named_resources(cnk_admin *admin, const cnk_context *context) {
+    chronik_error err = CHRONIK_ERROR_INIT;
+    bool has_group = false, owns = true;
+    int rc = 0;
+    for (size_t i = 0; i < admin->item_count && rc == 0; i++) {
+        has_group |= admin->items[i].group;
+        rc = check_item(&admin->items[i], context, &owns, &err);
+    }
+
+    for (size_t i = 0; i < admin->item_count && rc != 0; i++) cnk_admin_refuse(&admin->items[i], rc, "%s", err.text);
+    admin->refused |= rc != 0;
+    return has_group && owns ? set_letter_owner(admin, context ? context->asker : NULL) : 0;
+}

@@ -1,0 +1,29 @@
+/* See principal.h. */
+#include "platform/base/principal.h"
+
+#include <string.h>
+
+#include "platform/base/ascii.h"
+
+#define TYPE "User:"
+enum { TYPE_BYTES = sizeof TYPE - 1 };
+
+static bool has_type(cnk_text name) { return name.len >= TYPE_BYTES && strncasecmp(name.p, TYPE, TYPE_BYTES) == 0; }
+static bool ends_with_star(cnk_text name) { return name.len > 0 && name.p[name.len - 1] == '*'; }
+
+const char *cnk_acl_principal_warning(cnk_text principal) {
+    if (principal.len <= TYPE_BYTES || memcmp(principal.p, TYPE, TYPE_BYTES) != 0)
+        return "an ACL matches nobody unless its principal is User:NAME, with this spelling of User";
+
+    const cnk_text name = {principal.p + TYPE_BYTES, principal.len - TYPE_BYTES};
+    if (has_type(name) || name.p[0] == ' ' || (name.len > 1 && ends_with_star(name)))
+        return "an ACL probably matches nobody: all that follows User: is one user's exact name, unless it is * alone";
+    return NULL;
+}
+
+const char *cnk_quota_user_warning(cnk_text user) {
+    if (has_type(user)) return "a quota probably matches nobody: its user is a bare name, without User:";
+    if (ends_with_star(user))
+        return "a quota probably matches nobody: a * in its user is no pattern. Set the default quota";
+    return NULL;
+}

@@ -1,0 +1,12 @@
+/* Finds the spellings of a user that make an ACL or a quota match nobody. Kafka accepts them, so they get a warning. */
+#ifndef CNK_BASE_PRINCIPAL_H
+#define CNK_BASE_PRINCIPAL_H
+
+#include "platform/base/bytes.h"
+
+/* Returns a constant sentence about an ACL's principal, or NULL if it looks right. */
+const char *cnk_acl_principal_warning(cnk_text principal);
+/* Returns a constant sentence about a quota's user, or NULL if it looks right. */
+const char *cnk_quota_user_warning(cnk_text user);
+
+#endif
