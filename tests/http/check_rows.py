@@ -15,7 +15,7 @@ from lib import BUILD
 FLAGS = 'flag', 'switch', 'true'
 SAMPLES = {'number': ('1', '2'), 'duration': ('1ms', '2ms'), **dict.fromkeys(FLAGS, ('true', 'false'))}
 # Other spellings of the row before them, and the root of the registry's own port.
-ALIASES = {'/_sql/describe/*', '/{index}/_doc/', '/registry'}
+ALIASES = {'//_refresh', '/_sql/describe/*', '/{index}/_doc/', '/registry'}
 PICTURE = ('Sec-Fetch-Site', 'cross-site'), ('Sec-Fetch-Dest', 'image')
 
 

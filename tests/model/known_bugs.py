@@ -3,6 +3,5 @@
 Each has a strict expected failure in test_model_known.py. Its fix deletes the line here, the excuse and the mark."""
 
 KNOWN = {
-    'plus-in-path': 'below /admin/groups, the group a+b stands for the group a b',
     'latest-twice': 'after partitions are added, latest() has a row of a key from each partition, without a warning',
 }

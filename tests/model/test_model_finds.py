@@ -132,3 +132,10 @@ def test_a_view_obeys_a_denied_write(d):
         s.create_view(user='bob')
         s.deny(right='WRITE', topic='v')
         s.produce()
+
+
+def test_a_plus_in_a_path_is_a_plus(d):
+    with Session(d) as s:
+        s.create()
+        s.commit(group='a b')
+        s.delete_group(via='http', group='a+b')

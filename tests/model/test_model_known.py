@@ -16,14 +16,6 @@ def known(bug, symptom):
     pytest.xfail(KNOWN[bug])
 
 
-def test_a_plus_in_a_path_is_a_plus(d):
-    with Session(d) as s:
-        s.create()
-        s.commit(group='a b')
-        with known('plus-in-path', 'the commits differ'):
-            s.delete_group(via='http', group='a+b')
-
-
 def test_latest_has_a_key_once_after_partitions_are_added(d):
     with Session(d) as s:
         s.create()

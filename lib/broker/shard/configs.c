@@ -239,3 +239,7 @@ static void synonym_add(cnk_config_row *row, const char *name, const char *value
     CNK_ASSERT(row->synonym_count < CNK_CONFIG_SYNONYMS_MAX);
     row->synonyms[row->synonym_count++] = (cnk_config_synonym){name, value, source};
 }
+
+void cnk_broker_topic_resolve(const cnk_shard *shard, cnk_meta_topic *topic) {
+    cnk_meta_topic_resolve(topic, shard->image, cnk_publisher_meta_options(shard->broker->publisher));
+}

@@ -56,5 +56,7 @@ int cnk_broker_group_configs(cnk_shard *shard, cnk_text group, int (*each)(void 
                              void *arg);
 /* Calls back in the same way for each option of this node and its listeners. Sensitive values are NULL. */
 int cnk_broker_node_configs(cnk_shard *shard, int (*each)(void *arg, const cnk_config_row *row), void *arg);
+/* Gives a topic that is in no image the settings that it would have. */
+void cnk_broker_topic_resolve(const cnk_shard *shard, cnk_meta_topic *topic);
 
 #endif

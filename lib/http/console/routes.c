@@ -24,6 +24,11 @@ static bool names_file(const cnk_http_request *r, const cnk_api_match *m) {
     return cnk_console_file_find(m->names[0]) && !cnk_text_is(m->names[0], "index.html");
 }
 
+/* Java asks for HTML by default, also when a client of Elasticsearch tests its connection. */
+static void style(cnk_http_request *r) {
+    if (strcmp(r->path, "/") == 0) r->style = (cnk_http_style){.headers = "X-Elastic-Product: Elasticsearch\r\n"};
+}
+
 static int refuse_path(cnk_http_request *r) {
     return cnk_api_is_get(r) ? cnk_http_refuse(r, 404, "no such path; try /_page/topics, /_page/groups or /_page/node")
                              : 405;
@@ -52,6 +57,7 @@ static const cnk_api_route routes[] = {
 const cnk_api_table cnk_console_routes = {.routes = routes,
                                           .flags = CNK_API_LENIENT | CNK_API_UNLISTED,
                                           .repeats = CNK_HTTP_LAST_COUNTS,
+                                          .style = style,
                                           .other_methods = CNK_API_PASSES_ON,
                                           .label = "console",
                                           .keeps_label = true};

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "broker/core/broker.h"
-#include "broker/core/slowness.h"
 #include "http/gateway/handlers.h"
 #include "http/gateway/jobs_print.h"
 #include "platform/base/json_writer.h"

@@ -6,7 +6,6 @@
  *
  * Between the take and the answer the node holds the locks, and every way out of there passes `settle`. */
 #include "broker/core/broker.h"
-#include "broker/core/slowness.h"
 #include "broker/service/metadata.h"
 #include "http/gateway/handlers.h"
 #include "http/gateway/jobs_print.h"

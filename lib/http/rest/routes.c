@@ -195,7 +195,7 @@ static const cnk_api_route routes[] = {
      .example = "{}"},
 
     {CNK_API_ROUTE("GET", "/admin/options", ADMIN_READ, READS, CLUSTER, DESCRIBE_CONFIGS),
-     .respond = cnk_rest_options_get, .flags = CNK_API_LENIENT | CNK_API_PLAIN_TEXT,
+     .respond = cnk_rest_options_get, .flags = CNK_API_FIRST_COUNTS | CNK_API_LENIENT | CNK_API_PLAIN_TEXT,
      CNK_API_PARAMETERS(CNK_API_TEXT("prefix", "of their names")), .summary = "The broker's options, as they stand",
      .type = "Options", .example = "{\"log.retention.ms\":\"604800000\"}"},
 

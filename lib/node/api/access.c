@@ -33,6 +33,7 @@
 
 #include "broker/auth/bugs.h"
 #include "node/api/api.h"
+#include "node/api/dispatch.h"
 #include "node/api/session.h"
 #include "node/client/call.h"
 #include "node/runtime/caller.h"
@@ -335,7 +336,7 @@ static int admit_to_records(const cnk_http_request *r, unsigned access, const ch
     return status;
 }
 
-static bool identifies_clients(const cnk_api *rest) {
+bool cnk_api_identifies_clients(const cnk_api *rest) {
     for (size_t i = 0; i < rest->transport->listener_count; i++) {
         const transport_listener *l = &rest->transport->listeners[i];
         if (l->door.login || (l->name_rules && cnk_conf_client_auth(l->conf) > 0)) return true;
@@ -354,14 +355,14 @@ static int admit_to_schemas(const cnk_http_request *r, bool changes, const char 
 
     if (!own_port || r->principal || cnk_api_shows_key(r) || atomic_load(&rest->rt->state) != CNK_RUNTIME_READY) {
         const int status = admit(r, changes ? API_AREA_ADMIN_CHANGE : API_AREA_MESSAGES, ret_why);
-        if (status == 401 && !identifies_clients(rest))
+        if (status == 401 && !cnk_api_identifies_clients(rest))
             *ret_why = "send the admin key as X-API-Key. For serializers, set schema.registry.port, which needs no key";
         return status;
     }
 
     *ret_why =
         r->login_refused ? r->login_refused : "log in, or send a token or the admin key as Authorization: Bearer";
-    if (identifies_clients(rest)) return 401;
+    if (cnk_api_identifies_clients(rest)) return 401;
 
     *ret_why = "a change from a web page needs a login or the key";
     return changes && cnk_http_header(r->head, "Origin", &origin) != SIZE_MAX ? 403 : 200;
@@ -421,10 +422,11 @@ const char *cnk_api_author(const cnk_http_request *r) {
 void cnk_api_audit_request(const cnk_http_request *r, const char *event) {
     const cnk_authorizer *a = &cnk_api_of(r)->rt->authorizer;
     const char *who = cnk_api_author(r);
+    const cnk_api_match *m = r->waiter ? cnk_api_match_of(r) : NULL;
     const cnk_audit entry = {.event = event,
                              .action = r->method,
                              .resource = "path",
-                             .name = {r->path, strlen(r->path)},
+                             .name = m && m->table->audits_inner_path ? m->path : cnk_text_of(r->path),
                              .principal = {who, strlen(who)},
                              .host = {r->peer->host, strlen(r->peer->host)},
                              .client_id = {"HTTP", 4}};

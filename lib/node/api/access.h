@@ -46,6 +46,8 @@ bool cnk_api_has_users(const cnk_api *rest);
 bool cnk_api_meets_passwords(const cnk_http_request *request);
 /* Returns whether the node has any users, by the metadata of the request's shard. */
 bool cnk_api_meets_users(const cnk_http_request *request);
+/* Returns whether the node has logins, client certificates or ACLs. Only then is the registry's own port closed to strangers. Shard 0's thread. */
+bool cnk_api_identifies_clients(const cnk_api *rest);
 /* Returns 200 if the request may go on, a user's as far as ACLs allow it. Otherwise it returns the status of the
  * refusal, and why. */
 int cnk_api_admit(const cnk_http_request *request, api_area area, const char **ret_why);

@@ -13,7 +13,6 @@
 #include <stdio.h>
 
 #include "broker/core/broker.h"
-#include "broker/shard/publish.h"
 #include "node/api/duplicates.h"
 #include "node/api/recall.h"
 #include "node/api/record_json.h"
@@ -61,7 +60,7 @@ typedef struct lane {
     cnk_writer data;
 } lane;
 
-static const char share_used_up[] = CNK_SHARE_USED_UP("the waiting records") "; try again";
+static const char node_is_busy[] = "too many records wait at this node; try again";
 
 typedef struct append_run {
     cnk_service_step *next;
@@ -122,7 +121,8 @@ static const char *sentence(cnk_api_call *call, const char *format, ...) {
 static void set_error(cnk_api_outcome *o, int error, const char *why) {
     o->state = CNK_API_NOT_STORED;
     o->error = error;
-    o->status = why == share_used_up ? 429 : cnk_api_status_of(error);
+    /* Any other EBUSY is the user's share or quota. */
+    o->status = error == CHRONIK_EBUSY && why != node_is_busy ? 429 : cnk_api_status_of(error);
     o->why = why;
     o->offset = -1;
 }
@@ -682,7 +682,7 @@ cnk_meta_topic cnk_api_planned_topic(const cnk_api_call *call, const char *name)
                             .internal = cnk_coord_topic_is_internal(name, strlen(name)),
                             .expires = true,
                             .partition_count = 1};
-    cnk_meta_topic_resolve(&topic, cnk_shard_image(shard), cnk_publisher_meta_options(shard->broker->publisher));
+    cnk_broker_topic_resolve(shard, &topic);
     return topic;
 }
 
@@ -840,7 +840,7 @@ static const char *reserve(cnk_api_call *call, append_run *run) {
     const uint64_t others = held->all, bytes = call->arena.total, limit = call->rt->budget.requests.limit;
     run->holder = cnk_holder_of(&call->caller.context);
     if (others > 0 && !cnk_holder_may_take(run->holder, cnk_holdings_of(held, run->holder), others, bytes, limit))
-        return others + bytes <= limit ? share_used_up : "too many records wait at this node; try again";
+        return others + bytes <= limit ? CNK_SHARE_USED_UP("the waiting records") "; try again" : node_is_busy;
 
     run->reserved = bytes;
     cnk_holdings_add(held, run->holder, (int64_t)bytes);

@@ -240,7 +240,7 @@ bool cnk_api_has_type(const cnk_http_request *r, const char *type) {
 }
 
 uint64_t cnk_api_charge(cnk_api_call *call, cnk_quota_kind kind, size_t bytes) {
-    return cnk_api_quota_charge(&call->caller, kind, bytes);
+    return cnk_runtime_caller_charge(&call->caller, kind, bytes);
 }
 
 bool cnk_api_require_right(cnk_api_call *call, cnk_right right, cnk_resource resource, const char *name) {

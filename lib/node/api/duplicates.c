@@ -8,7 +8,8 @@
 
 #include "broker/core/broker.h"
 #include "platform/base/assert.h"
-#include "schemas/schema/schema.h"
+
+enum { FRAME_BYTES = 5 }; /* a zero and a schema's id */
 
 typedef struct cnk_api_comparison {
     cnk_api_outcome *due;
@@ -28,9 +29,7 @@ static cnk_text bytes_of(const void *p, int64_t len) { return (cnk_text){p, p ? 
 
 static bool are_equal(cnk_text a, cnk_text b) { return a.p && b.p ? cnk_text_equal(a, b) : a.p == b.p; }
 
-static size_t frame_bytes(cnk_text t) {
-    return t.len >= CNK_SCHEMA_FRAME_BYTES && t.p[0] == 0 ? CNK_SCHEMA_FRAME_BYTES : 0;
-}
+static size_t frame_bytes(cnk_text t) { return t.len >= FRAME_BYTES && t.p[0] == 0 ? FRAME_BYTES : 0; }
 
 static cnk_text frame_of(cnk_text t) { return (cnk_text){t.p, frame_bytes(t)}; }
 

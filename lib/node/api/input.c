@@ -101,7 +101,7 @@ static int refuse_unknown(const cnk_api_route *route, const char *name, chronik_
 
 static int check_parameters(cnk_http_request *r, const cnk_api_match *m, cnk_arena *arena, chronik_error *err,
                             cnk_http_arguments *arguments) {
-    cnk_http_repeats repeats = m->table->repeats;
+    cnk_http_repeats repeats = m->flags & CNK_API_FIRST_COUNTS ? CNK_HTTP_FIRST_COUNTS : m->table->repeats;
     if (repeats != CNK_HTTP_NO_REPEATS && (m->route->effect < CNK_API_CHANGES || !is_released(m)))
         repeats = CNK_HTTP_EQUAL_REPEATS;
 

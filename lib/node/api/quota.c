@@ -6,15 +6,9 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 
-uint64_t cnk_api_quota_charge(const cnk_runtime_caller *caller, cnk_quota_kind kind, size_t bytes) {
-    const cnk_context *c = &caller->context;
-    if (!c->peer || !cnk_shard_has_quotas(caller->shard)) return 0;
-    return cnk_shard_throttle_ns(caller->shard, kind, cnk_user_of(c->principal), c->client_id, bytes);
-}
-
 uint64_t cnk_api_quota_wait_s(const cnk_runtime_caller *caller, cnk_quota_kind kind,
                               char ret_why[CNK_RUNTIME_WHY_BYTES]) {
-    const uint64_t seconds = (cnk_api_quota_charge(caller, kind, 0) + SECOND_NS - 1) / SECOND_NS;
+    const uint64_t seconds = (cnk_runtime_caller_charge(caller, kind, 0) + SECOND_NS - 1) / SECOND_NS;
     if (seconds == 0) return 0;
     snprintf(ret_why, CNK_RUNTIME_WHY_BYTES,
              "%s has exceeded its %s_byte_rate. Try again in %" PRIu64 " s, or raise the quota", caller->principal,

@@ -1,4 +1,4 @@
-/* Charges documents and search results to their user's quotas of bytes, at the node that the client asks (E8).
+/* Holds HTTP's users to their quotas of bytes, at the node that the client asks (E8).
  *
  * As with Kafka's clients, the request that exceeds a quota is served. Later ones get 429 until the debt is paid, since a
  * connection may carry several users' requests and so cannot be muted. The admin key has no quota. The caller's shard. */
@@ -8,8 +8,6 @@
 #include "node/api/api.h"
 #include "node/runtime/caller.h"
 
-/* Charges bytes to the user. `kind` is CNK_QUOTA_PRODUCE or CNK_QUOTA_FETCH. Returns the user's debt in nanoseconds. */
-uint64_t cnk_api_quota_charge(const cnk_runtime_caller *caller, cnk_quota_kind kind, size_t bytes);
 /* Returns the user's debt in seconds. Unless that is 0, `ret_why` gets the sentence for a 429. */
 uint64_t cnk_api_quota_wait_s(const cnk_runtime_caller *caller, cnk_quota_kind kind,
                               char ret_why[CNK_RUNTIME_WHY_BYTES]);

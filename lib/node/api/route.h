@@ -30,14 +30,15 @@ enum {
     CNK_API_AUDITS_ITSELF = 1 << 10,  /* the handler writes its changes to the audit log */
     CNK_API_PRODUCE_QUOTA = 1 << 11,  /* a user who is over this quota gets 429. The handler charges the bytes */
     CNK_API_FETCH_QUOTA = 1 << 12,
-    CNK_API_PLAIN_TEXT = 1 << 13, /* it answers in columns for people if the client accepts text/plain */
-    CNK_API_CORS = 1 << 14,       /* the pages of http.cors.origins may call it (N20) */
-    CNK_API_HIDDEN = 1 << 15,     /* a client that is not admitted gets the 404 of an unknown path */
-    CNK_API_UNLISTED = 1 << 16,   /* the manual leaves it out */
-    CNK_API_FALLBACK = 1 << 17,   /* it only refuses the paths that the rows before it lack */
+    CNK_API_PLAIN_TEXT = 1 << 13,   /* it answers in columns for people if the client accepts text/plain */
+    CNK_API_CORS = 1 << 14,         /* the pages of http.cors.origins may call it (N20) */
+    CNK_API_HIDDEN = 1 << 15,       /* a client that is not admitted gets the 404 of an unknown path */
+    CNK_API_UNLISTED = 1 << 16,     /* the manual leaves it out */
+    CNK_API_FALLBACK = 1 << 17,     /* it only refuses the paths that the rows before it lack */
+    CNK_API_FIRST_COUNTS = 1 << 18, /* of a repeated parameter, whatever the table says */
     /* Only released routes have these two. They answer with a warning where a new route refuses. */
-    CNK_API_RELEASED = 1 << 18, /* a body, or a header such as If-Match, that it does not take */
-    CNK_API_LENIENT = 1 << 19   /* the same, and unknown parameters */
+    CNK_API_RELEASED = 1 << 19, /* a body, or a header such as If-Match, that it does not take */
+    CNK_API_LENIENT = 1 << 20   /* the same, and unknown parameters */
 };
 
 typedef struct cnk_api_match cnk_api_match;
@@ -112,6 +113,7 @@ typedef struct cnk_api_table {
     /* A request is counted under this label until it is admitted, and then under its pattern. NULL: always under its pattern. */
     const char *label;
     bool keeps_label;
+    bool audits_inner_path; /* the audit log gets the path without the prefix */
 } cnk_api_table;
 
 /* The conventions of the routes below /admin, which several modules have. */

@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/core/slowness.h"
+#include "broker/core/broker.h"
 #include "node/client/call.h"
 #include "node/client/consumer.h"
 #include "node/client/consumer_poll.h"

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/core/slowness.h"
+#include "broker/core/broker.h"
 #include "node/client/made_topic.h"
 #include "platform/base/assert.h"
 #include "platform/base/error.h"

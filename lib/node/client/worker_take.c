@@ -7,7 +7,7 @@
  * A source serves one fetch at first, and one more at a time after each success. So a single new job wakes a single take. */
 #include "node/client/worker_take.h"
 
-#include "broker/core/slowness.h"
+#include "broker/core/broker.h"
 #include "node/client/worker_source.h"
 #include "platform/base/error.h"
 #include "replication/meta/group_settings.h"

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <sys/resource.h>
 
+#include "node/api/access.h"
 #include "platform/conf/listener_options.h"
 #include "platform/io/system.h"
 
@@ -70,6 +71,8 @@ static const char *exposure_of(const cnk_api *rest, const transport_listener *l)
         return "take part in the cluster, until all nodes have a cluster.secret";
     if ((l->kind == LISTENER_SQL || strcmp(l->name, "http") == 0) && cnk_conf_bool(rt->conf, CNK_CONF_HTTP_OPEN))
         return "read records, because of http.open";
+    if (strcmp(l->name, "registry") == 0 && !cnk_api_identifies_clients(rest))
+        return "change schemas, even if admin.api.key is set";
     return NULL;
 }
 

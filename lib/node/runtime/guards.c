@@ -43,7 +43,6 @@ void cnk_runtime_guards_tell(cnk_runtime *rt, const cnk_users *users) {
     if (!cluster) return;
     own.multi_tenant = rt->authorizer.multi_tenant;
     own.token_secret = cnk_guards_hash(cnk_text_of(cnk_conf_text(rt->conf, CNK_CONF_DELEGATION_SECRET)));
-    own.multi_tenant = rt->authorizer.multi_tenant;
     own.super_users = super_users_of(&rt->authorizer);
     for (size_t i = 0; i < cnk_users_count(users); i++) cnk_name_set_add(&own.users, cnk_users_name(users, i));
     own.keeps = cnk_keeps_started_with(cnk_broker_meta_options(rt->broker));

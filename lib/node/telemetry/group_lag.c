@@ -9,7 +9,6 @@
 #include "node/telemetry/group_lag.h"
 
 #include "broker/core/broker.h"
-#include "broker/core/slowness.h"
 #include "broker/service/task.h"
 #include "node/runtime/state.h"
 #include "node/telemetry/lag_table.h"

@@ -204,6 +204,8 @@ int64_t cnk_http_arg_number(const cnk_http_arguments *arguments, const char *nam
 }
 
 const char *cnk_http_arg_unknown(const cnk_http_arguments *arguments, const char *name) {
-    const cnk_http_argument *a = find(arguments->unknown, arguments->unknown_count, name);
-    return a ? a->text.p : "";
+    for (size_t i = arguments->unknown_count; i-- > 0;)
+        if (arguments->unknown[i].text.len > 0 && strcmp(arguments->unknown[i].name, name) == 0)
+            return arguments->unknown[i].text.p;
+    return "";
 }

@@ -69,7 +69,7 @@ cnk_text cnk_http_arg_text(const cnk_http_arguments *arguments, const char *name
 const char *cnk_http_arg_string(const cnk_http_arguments *arguments, const char *name);
 /* Returns the number of a parameter that is no text, or `otherwise` if the request has no such parameter. */
 int64_t cnk_http_arg_number(const cnk_http_arguments *arguments, const char *name, int64_t otherwise);
-/* Returns the value of a parameter that the table lacks, or "". */
+/* Returns the last value of a parameter that the table lacks, or "". */
 const char *cnk_http_arg_unknown(const cnk_http_arguments *arguments, const char *name);
 /* Returns whether `word` is one of `words`, which have blanks between them and may be NULL. */
 bool cnk_http_is_among(cnk_text word, const char *words);

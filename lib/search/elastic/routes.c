@@ -140,6 +140,7 @@ static const cnk_api_route routes[] = {
     {SHOW("GET", "/{index}/_settings", READ, cnk_elastic_settings), .applies = is_below_documents,
      .flags = CNK_API_LENIENT | CNK_API_UNLISTED},
     {SHOW("*", "/_refresh", NONE, cnk_elastic_refresh), .flags = CNK_API_LENIENT | CNK_API_UNLISTED},
+    {SHOW("*", "//_refresh", NONE, cnk_elastic_refresh), .flags = CNK_API_LENIENT | CNK_API_UNLISTED},
     {SHOW("*", "/{index}/_refresh", NONE, cnk_elastic_refresh), .flags = CNK_API_LENIENT},
 
     {ALIAS("GET POST", "/_search", HITS)},
@@ -190,7 +191,8 @@ const cnk_api_table cnk_elastic_routes = {.routes = routes,
                                           .finish = shape,
                                           .other_methods = CNK_API_PASSES_ON,
                                           .label = "elasticsearch",
-                                          .keeps_label = true};
+                                          .keeps_label = true,
+                                          .audits_inner_path = true};
 
 /* ---- _bulk ---------------------------------------------------------------------------------------------------------- */
 

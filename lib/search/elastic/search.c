@@ -136,7 +136,7 @@ static void answered(chronik_job *job) {
     if (s->answer.error) s->error = s->answer.error;
     give_records(s);
     count_end(s);
-    if (s->waiter && !s->error) (void)cnk_api_quota_charge(&s->caller, CNK_QUOTA_FETCH, s->answer.len);
+    if (s->waiter && !s->error) (void)cnk_runtime_caller_charge(&s->caller, CNK_QUOTA_FETCH, s->answer.len);
     if (s->waiter && s->error) {
         cnk_writer_free(&s->answer);
         cnk_writer_growing(&s->answer, 0);

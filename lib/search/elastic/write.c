@@ -406,6 +406,10 @@ static int document_write(cnk_http_request *r, change *c) {
         return CNK_HTTP_LATER;
     }
 
+    const size_t bytes = CNK_BATCH_HEADER_BYTES + cnk_api_record_bytes(&c->record.spec);
+    if (bytes > cnk_api_planned_topic(&c->call, c->index).settings.max_message_bytes)
+        return cnk_http_refuse(r, 413, "the document exceeds message.max.bytes, so its index is not created");
+
     const int status = index_create(r, c, cnk_text_of(""), index_created);
     if (status == CNK_HTTP_LATER) cnk_api_audit_request(r, "changed");
     return status;

@@ -121,7 +121,7 @@ static void take_rows(pgwire_portal *p, cnk_text rows) {
     if (p->rows_at == p->rows.len) p->rows_at = p->rows.len = 0;
     cnk_write_bytes(&p->rows, rows.p, rows.len);
     if (p->rows.error) cnk_pgwire_fail_for_memory(&p->error);
-    p->pause_ns = cnk_api_quota_charge(&p->caller, CNK_QUOTA_FETCH, rows.len);
+    p->pause_ns = cnk_runtime_caller_charge(&p->caller, CNK_QUOTA_FETCH, rows.len);
     p->has_columns = true;
     p->has_asked = false;
 }
@@ -182,7 +182,7 @@ static uint64_t wait_ns(const pgwire_portal *p) {
     const pgwire_connection *c = p->owner;
     const bool is_patient = cnk_pgwire_now_ns(c) < c->turn.begun_ns + REST_SQL_TIMEOUT_MS * PGWIRE_MS_NS;
     if (is_patient && !cnk_executor_has_room(c->port->rest->executor, &p->caller)) return QUEUE_LOOK_MS * PGWIRE_MS_NS;
-    return cnk_api_quota_charge(&p->caller, CNK_QUOTA_FETCH, 0);
+    return cnk_runtime_caller_charge(&p->caller, CNK_QUOTA_FETCH, 0);
 }
 
 static void begin(pgwire_portal *p, bool only_plans) {

@@ -178,7 +178,7 @@ static void respond(sql_call *c, int error) {
     cnk_writer_growing(&headers, 0);
     if (!error) error = rows ? end_rows(c) : body->error;
     if (!error) error = put_headers(&c->answer, &headers);
-    if (!error) (void)cnk_api_quota_charge(&c->caller, CNK_QUOTA_FETCH, body->len);
+    if (!error) (void)cnk_runtime_caller_charge(&c->caller, CNK_QUOTA_FETCH, body->len);
     if (error) {
         respond_with_error(c, error, body);
     } else if (c->is_streaming) {
@@ -227,7 +227,7 @@ static void on_block(cnk_executor_stream *stream, cnk_text block) {
     sql_call *c = CNK_CONTAINER(stream, sql_call, stream);
     if (!c->is_streaming) cnk_http_stream_begin(c->waiter, 200, media_type_of(c), headers, on_drained, c);
     c->is_streaming = true;
-    c->pause_ns = cnk_api_quota_charge(&c->caller, CNK_QUOTA_FETCH, block.len);
+    c->pause_ns = cnk_runtime_caller_charge(&c->caller, CNK_QUOTA_FETCH, block.len);
     if (cnk_http_stream_write(c->waiter, block.p, block.len)) on_drained(c);
 }
 

@@ -8,12 +8,6 @@ from .reads import by_partition
 VIA = 'kafka', 'kafka', 'http', 'http', 'ctl'
 
 
-def meant(s, group):
-    if s.via == 'http' and '+' in group and s.excuses('plus-in-path'):
-        return group.replace('+', ' ')
-    return group
-
-
 def is_pending(s, group):
     return any(group in key for key in s.model.pending_commits())
 
@@ -34,9 +28,9 @@ def commit(s, topic, group, partition, lag):
     given(partition < len(t.partitions))
     offset = max(t.partitions[partition].start, t.partitions[partition].end - lag)
 
-    valid = s.via == 'kafka' or bool(s.model.commits(meant(s, group))) or None  # tools need not create a group
+    valid = s.via == 'kafka' or bool(s.model.commits(group)) or None  # tools need not create a group
     if s.attempt(lambda: s.api.commit(group, topic, partition, offset), valid, [('READ', topic)], repeatable=True):
-        s.model.commit(t, meant(s, group), partition, offset)
+        s.model.commit(t, group, partition, offset)
 
 
 @operation('groups', weight=1, via=('ctl', 'library', 'library'), topic=TOPICS, group=ODD_NAMES)
@@ -60,7 +54,7 @@ def consume(s, topic, group):
 
 @operation('groups', weight=1, via=('http', 'library'), group=ODD_NAMES)
 def describe_group(s, group):
-    expected = s.model.commits(meant(s, group))
+    expected = s.model.commits(group)
     if s.attempt(lambda: s.api.commits(group), bool(expected) or None, repeatable=True):
         same(s.result, expected, 3, f'{s.via} gives other commits')
 
@@ -68,8 +62,8 @@ def describe_group(s, group):
 @operation('groups', via=VIA, group=ODD_NAMES)
 def delete_group(s, group):
     """A group without offsets may exist or not."""
-    if s.attempt(lambda: s.api.delete_group(group), bool(s.model.commits(meant(s, group))) or None):
-        s.model.delete_group(meant(s, group))
+    if s.attempt(lambda: s.api.delete_group(group), bool(s.model.commits(group)) or None):
+        s.model.delete_group(group)
 
 
 @check
