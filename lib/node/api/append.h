@@ -22,7 +22,7 @@ typedef enum cnk_api_state {
 } cnk_api_state;
 
 /* How a duplicate compares with the stored batch. A batch has the greatest value of its records. */
-typedef enum cnk_api_match { CNK_API_SAME, CNK_API_NOT_COMPARED, CNK_API_DIFFERENT } cnk_api_match;
+typedef enum cnk_api_likeness { CNK_API_SAME, CNK_API_NOT_COMPARED, CNK_API_DIFFERENT } cnk_api_likeness;
 
 /* How keys or values have got their bytes. It decides which bytes of an unchanged retry may differ. */
 typedef enum cnk_api_encoding {
@@ -35,17 +35,17 @@ typedef enum cnk_api_encoding {
 /* The outcome of one batch, or of records that were refused before they had one. */
 typedef struct cnk_api_outcome {
     cnk_api_state state;
-    int error;           /* 0 if it is stored */
-    int status;          /* 200; 504 if it is unknown; otherwise as the error says */
-    const char *why;     /* a sentence; NULL if it is stored */
-    int32_t partition;   /* -1: none was chosen */
-    int64_t offset;      /* of the first record; -1 unless it is stored */
-    uint32_t count;      /* of its records */
-    bool duplicate;      /* the partition knew the idempotency key, and has stored nothing new */
-    cnk_api_match match; /* of a duplicate */
-    uint32_t first;      /* the index of its first record. cnk_api_record.next leads to the others */
-    uint32_t adopted;    /* append.c's: so many records of a recalled batch have got their offsets */
-    uint32_t last;       /* append.c's: the last of these */
+    int error;              /* 0 if it is stored */
+    int status;             /* 200; 504 if it is unknown; otherwise as the error says */
+    const char *why;        /* a sentence; NULL if it is stored */
+    int32_t partition;      /* -1: none was chosen */
+    int64_t offset;         /* of the first record; -1 unless it is stored */
+    uint32_t count;         /* of its records */
+    bool duplicate;         /* the partition knew the idempotency key, and has stored nothing new */
+    cnk_api_likeness match; /* of a duplicate */
+    uint32_t first;         /* the index of its first record. cnk_api_record.next leads to the others */
+    uint32_t adopted;       /* append.c's: so many records of a recalled batch have got their offsets */
+    uint32_t last;          /* append.c's: the last of these */
     struct cnk_api_outcome *next;
     struct cnk_api_outcome *next_duplicate; /* append.c's */
 } cnk_api_outcome;

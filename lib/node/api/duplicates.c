@@ -23,7 +23,7 @@ static void read_due(cnk_api_call *call);
 
 /* ---- one record ----------------------------------------------------------------------------------------------------- */
 
-static cnk_api_match worse(cnk_api_match a, cnk_api_match b) { return a > b ? a : b; }
+static cnk_api_likeness worse(cnk_api_likeness a, cnk_api_likeness b) { return a > b ? a : b; }
 
 static cnk_text bytes_of(const void *p, int64_t len) { return (cnk_text){p, p ? (size_t)len : 0}; }
 
@@ -35,7 +35,7 @@ static cnk_text frame_of(cnk_text t) { return (cnk_text){t.p, frame_bytes(t)}; }
 
 static cnk_text payload_of(cnk_text t) { return (cnk_text){t.p + frame_bytes(t), t.len - frame_bytes(t)}; }
 
-static cnk_api_match match_bytes(cnk_api_encoding encoding, cnk_text sent, cnk_text stored) {
+static cnk_api_likeness match_bytes(cnk_api_encoding encoding, cnk_text sent, cnk_text stored) {
     if (are_equal(sent, stored)) return CNK_API_SAME;
     if (!sent.p || !stored.p) return CNK_API_DIFFERENT;
 
@@ -71,7 +71,7 @@ static bool have_equal_headers(const cnk_api_append *a, const cnk_record_spec *s
     return !next_stored_header(a, &headers, &old);
 }
 
-static cnk_api_match match_record(const cnk_api_append *a, const cnk_record_spec *sent, const cnk_record *stored) {
+static cnk_api_likeness match_record(const cnk_api_append *a, const cnk_record_spec *sent, const cnk_record *stored) {
     const cnk_api_comparison *c = a->comparison;
     const bool has_own_time =
         sent->timestamp >= 0 && sent->timestamp != c->stamp_ms && !cnk_batch_append_time(&c->scan.batches.batch);
@@ -91,7 +91,7 @@ static int compare_batch(cnk_service_task *task) {
     const cnk_api_append *a = call->append;
     cnk_log_batch_reader *batches = &a->comparison->scan.batches;
     cnk_api_outcome *o = a->comparison->due;
-    cnk_api_match match = CNK_API_SAME;
+    cnk_api_likeness match = CNK_API_SAME;
     cnk_record stored = {.offset = -1};
     int64_t offset = o->offset;
     uint32_t compared = 0;

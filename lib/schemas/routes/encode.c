@@ -193,7 +193,7 @@ static int begin(cnk_api_call *call, cnk_http_request *r) {
     e->why = (chronik_error)CHRONIK_ERROR_INIT;
     e->session.decode = cnk_api_of(r)->rt->decode;
     e->session.confirm = true;
-    cnk_permit_take(&e->session.permit, &e->task.caller.context);
+    cnk_permit_take(&e->session.permit, &e->call.caller.context);
     e->lookup = (cnk_decode_lookup){.session = &e->session,
                                     .name.kind = CNK_DECODE_BY_ID,
                                     .subject = id < 0 ? e->subject : NULL,
