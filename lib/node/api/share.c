@@ -6,7 +6,7 @@
 #include "node/api/access.h"
 #include "platform/http/text.h"
 
-static cnk_holder holder_of(const cnk_http_request *r) {
+cnk_holder cnk_api_holder(const cnk_http_request *r) {
     if (r->principal) return cnk_holder_of_user(&cnk_api_of(r)->rt->authorizer, cnk_text_of(r->principal));
 
     return cnk_api_shows_key(r) ? CNK_HOLDER_ADMIN : CNK_HOLDER_ANYBODY;
@@ -15,11 +15,12 @@ static cnk_holder holder_of(const cnk_http_request *r) {
 bool cnk_api_are_too_many(const cnk_http_request *r, size_t count) {
     if (count < CNK_API_WAITING_MAX) return false;
 
-    return holder_of(r) != CNK_HOLDER_ADMIN || count >= CNK_API_WAITING_MAX + cnk_holder_reserve(CNK_API_WAITING_MAX);
+    return cnk_api_holder(r) != CNK_HOLDER_ADMIN ||
+           count >= CNK_API_WAITING_MAX + cnk_holder_reserve(CNK_API_WAITING_MAX);
 }
 
 int cnk_api_share_begin(api_share *share, cnk_http_request *r, bool may_wait) {
-    const cnk_holder holder = holder_of(r);
+    const cnk_holder holder = cnk_api_holder(r);
     const cnk_http_refusal *refusal = cnk_http_claim(r->waiter, holder);
     if (refusal) return cnk_http_refuse(r, refusal->status, refusal->why);
     if (!may_wait || !cnk_holder_is_tenant(holder)) return 0;

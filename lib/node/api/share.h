@@ -8,6 +8,8 @@ typedef struct api_share { /* of one request; zeroed at first */
     cnk_holder waiting;    /* the tenant for whom it counts in cnk_api.waiting, or 0 */
 } api_share;
 
+/* Returns the holder of a request whose login has been checked. */
+cnk_holder cnk_api_holder(const cnk_http_request *request);
 /* Returns whether so many requests leave no room for this one. Administrators have a reserve beyond CNK_API_WAITING_MAX. */
 bool cnk_api_are_too_many(const cnk_http_request *request, size_t count);
 /* Counts a request. Call it once, after the login and before the body is read. `may_wait`: the route counts against a limit of
