@@ -123,12 +123,8 @@ def knows_every_route(cluster):
         for path, methods in ask(cluster, 1, '/openapi.json')[1]['paths'].items()
         if 'get' in methods and path.startswith('/admin/')
     }
-    with open(f'{ROOT}/lib/http/console/console.c') as f:
-        routes |= {re.sub('/$', '/{group}', path) for path in re.findall(r'"(/_page/[\w/-]+)"', f.read())}
-    routes -= {
-        '/_page/login',
-        '/_page/logout',
-    }  # They take only POST; security/test_sessions.py tries them on each node.
+    with open(f'{ROOT}/lib/http/console/routes.c') as f:
+        routes |= {'/_page/' + path.replace('*', '') for path in re.findall(r'(?:DATA\("|"/_page/)(\w[^"]*)', f.read())}
     routes -= {'/admin/links/{link}'}  # It needs a link; links/test_operation.py asks each node.
     unknown = (routes | {'/metrics'}) ^ {*SHARED, *OWN}
     assert not unknown, f'SHARED and OWN must list exactly the routes: {unknown}'

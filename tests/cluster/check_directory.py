@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The data directories of a cluster of each format are opened, read and written on (lib/README.md lists the formats).
+"""The data directories of a cluster of each format are opened, read and written on (lib/FORMATS.md lists the formats).
 
     tests/cluster/check_directory.py            opens tests/formats/directory-N.txt, each of which has all three nodes' as text
     tests/cluster/check_directory.py make DIR   fills new ones, and ends with SIGKILL; tests/unit/dump_directory DIR writes them as text

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Archived logs of format 17 (lib/README.md) are opened, read and written on.
+"""Archived logs of format 17 (lib/FORMATS.md) are opened, read and written on.
 
     tests/storage/check_log_format.py make DIR   makes new ones; tests/unit/dump_directory DIR writes them as text
 

@@ -9,7 +9,7 @@
  *
  * | file | written by |
  * | directory-1.txt | the WAL, packs and checkpoints of 0.1, with votes that name a node instead of a member |
- * | directory-2.txt | the first release (format 1 in lib/README.md): votes that name members, packs that a file of the log stays with |
+ * | directory-2.txt | the first release (format 1 in lib/FORMATS.md): votes that name members, packs that a file of the log stays with |
  * | directory-3.txt | format 3: transactions, one of which is open; a log whose start expiry has moved |
  * | directory-7.txt | format 7: the same, with a user and ACLs |
  * | directory-8.txt | format 8: the same, and most records are in an object store, which is a folder of the directory |
