@@ -37,14 +37,21 @@ static void read_lines(cnk_text body, cnk_gateway_form form, cnk_arena *arena) {
 }
 
 static void read_parameters(cnk_text text, cnk_arena *arena) {
-    static const cnk_http_param table[] = {{"t", CNK_HTTP_TEXT, 0, 0, ""},         {"h", CNK_HTTP_TEXTS, 0, 0, ""},
-                                           {"f", CNK_HTTP_FLAG, 0, 0, ""},         {"n", CNK_HTTP_NUMBER, 1, 99, ""},
-                                           {"d", CNK_HTTP_DURATION, 0, 60000, ""}, {NULL, CNK_HTTP_TEXT, 0, 0, NULL}};
+    static const cnk_http_param table[] = {{.name = "t"},
+                                           {"h", .kind = CNK_HTTP_TEXTS},
+                                           {"f", .kind = CNK_HTTP_FLAG},
+                                           {"s", CNK_HTTP_SWITCH, .is_lenient = true},
+                                           {"n", CNK_HTTP_NUMBER, 1, .max = 99},
+                                           {"d", CNK_HTTP_DURATION, .max = 60000},
+                                           {0}};
+    char warning[CNK_HTTP_WARNING_BYTES] = "";
     cnk_http_arguments read;
     char *query = cnk_arena_alloc(arena, text.len + 1);
     if (text.len) memcpy(query, text.p, text.len);
     query[text.len] = '\0';
-    if (cnk_http_arguments_read(table, query, arena, NULL, &read)) return;
+    if (cnk_http_arguments_read(table, CNK_HTTP_LAST_COUNTS, query, arena, warning, NULL, &read)) return;
+
+    CNK_ASSERT(!strpbrk(warning, "\r\n"));
     CNK_ASSERT((uint64_t)cnk_http_arg_number(&read, "n", 1) - 1 < 99 &&
                (uint64_t)cnk_http_arg_number(&read, "f", 0) <= 1);
     CNK_ASSERT((uint64_t)cnk_http_arg_number(&read, "d", 0) <= 60000);

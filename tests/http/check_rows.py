@@ -126,7 +126,9 @@ def test_a_flag_that_says_no_is_like_none(node, rows):
     def outcome(e, request):
         e.scratch.reset(node)
         status = node.send(request).status
-        return status, e.scratch in (NOTHING, routes.queue) or routes.snapshot(node)
+        state = {} if e.scratch in (NOTHING, routes.queue) else routes.snapshot(node)
+        state.pop('/admin/topics/_schemas', None)  # each reset of a subject appends to it
+        return status, state
 
     for row, e in rows:
         for name, kind in row['parameters'].items():

@@ -97,7 +97,7 @@ def test_what_is_wrong_is_named(d):
             ('PUT /u/_doc/1', {}, 404, "no topic 'u'"),
             ('DELETE /*', None, 400, 'one index'),
             ('DELETE /t,u', None, 400, 'one index'),
-            ('DELETE /t%00', None, 400, 'one index'),
+            ('DELETE /t%00', None, 400, 'NUL byte'),
             ('DELETE /_all', None, 400, "'DELETE _all'"),
             ('PUT /t/_doc/0-1', {}, 400, 'offset'),
             ('PUT /t/_doc/' + 'x' * 513, {}, 400, '512 bytes'),

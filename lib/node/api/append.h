@@ -100,7 +100,7 @@ typedef struct cnk_api_append { /* zeroed at first */
  * request's time. It encodes nothing by a schema. The caller checks and charges the quota. A call may run several appends,
  * one after the other. */
 void cnk_api_append_run(cnk_api_call *call, cnk_api_append *append, cnk_service_step *next);
-/* A handler's `cancel`. It cuts the call's append short if the node stops. After a client has left, the append goes on. */
+/* Cuts the call's append short if the node stops, as a handler's `cancel`. After a client has left, the append goes on. */
 void cnk_api_append_cancel(cnk_api_call *call);
 /* Returns the topic as a write would create it, with one partition. It is in no image, and borrows the name. */
 cnk_meta_topic cnk_api_planned_topic(const cnk_api_call *call, const char *name);

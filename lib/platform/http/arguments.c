@@ -147,11 +147,6 @@ static int take(const cnk_http_param *p, cnk_http_repeats repeats, cnk_http_argu
         return 0;
     }
 
-    if (p->kind == CNK_HTTP_TRUE && a.number && !is_word(a.text, "true")) {
-        cnk_http_warn(warning, "the parameter '%s' counts as false, since it is not the word true", p->name);
-        a.number = 0;
-    }
-
     cnk_http_argument *earlier = p->kind == CNK_HTTP_TEXTS ? NULL : find(to->at, to->count, a.name);
     if (earlier && p->name[0] != '*') return take_repeat(p, repeats, earlier, &a, warning, err);
     if (earlier && !cnk_text_equal(earlier->text, a.text))
@@ -159,6 +154,15 @@ static int take(const cnk_http_param *p, cnk_http_repeats repeats, cnk_http_argu
 
     to->at[to->count++] = a;
     return 0;
+}
+
+/* Runs last, since repeats are compared by what they were meant to say. */
+static void demand_true(const cnk_http_param *p, char warning[CNK_HTTP_WARNING_BYTES], cnk_http_arguments *in) {
+    cnk_http_argument *a = find(in->at, in->count, p->name);
+    if (!a || !a->number || is_word(a->text, "true")) return;
+
+    cnk_http_warn(warning, "the parameter '%s' counts as false, since it is not the word true", p->name);
+    a->number = 0;
 }
 
 int cnk_http_arguments_read(const cnk_http_param *table, cnk_http_repeats repeats, const char *query, cnk_arena *arena,
@@ -185,6 +189,9 @@ int cnk_http_arguments_read(const cnk_http_param *table, cnk_http_repeats repeat
         else
             to->unknown[to->unknown_count++] = a;
     }
+
+    for (const cnk_http_param *p = table; p && p->name; p++)
+        if (p->kind == CNK_HTTP_TRUE) demand_true(p, warning, to);
     return rc;
 }
 
