@@ -100,6 +100,19 @@ static void run_free(executor_run *run) {
     cnk_free(run);
 }
 
+/* Sends an owner's other views to the back of the queue, so that owners take turns. */
+static void end_turn(cnk_executor *e, cnk_holder owner) {
+    cnk_list *l = e->views.waiting.next;
+    for (size_t i = 0; i < e->views.waiting_count; i++) {
+        executor_run *run = CNK_CONTAINER(l, executor_run, link);
+        l = l->next;
+        if (cnk_holder_of(&run->x->caller->context) != owner) continue;
+
+        cnk_list_remove(&run->link);
+        cnk_list_push_back(&e->views.waiting, &run->link);
+    }
+}
+
 static void finish(executor_run *run) {
     cnk_executor *e = run->executor;
     cnk_execution *x = run->x;
@@ -108,6 +121,8 @@ static void finish(executor_run *run) {
         queue_of(run)->running_count--;
     else
         queue_of(run)->waiting_count--;
+
+    if (x->for_view && run->running) end_turn(e, cnk_holder_of(&x->caller->context));
     if (!x->for_view) {
         if (!x->error) x->error = cnk_executor_check_sources(x, &x->err);
         cnk_counter_add(&e->outcomes[outcome_of(x->error)], 1);
