@@ -6,6 +6,7 @@
  * Owner: as admin.c says. */
 #include "broker/admin/admin.h"
 #include "broker/admin/mutation_quota.h"
+#include "broker/shard/holder.h"
 #include "broker/shard/publish.h"
 #include "broker/shard/throttle.h"
 
@@ -39,7 +40,10 @@ int cnk_admin_mutate(cnk_admin *admin, cnk_admin_item *item, int32_t partitions)
 }
 
 uint64_t cnk_admin_maker(const cnk_admin *admin) {
-    return admin->home->broker->options.partitions_per_tenant > 0 ? admin->asker.tenant : 0;
+    const cnk_broker *broker = admin->home->broker;
+    if (broker->options.partitions_per_tenant > 0) return admin->asker.tenant;
+
+    return cnk_holder_of_tenant(broker->options.authorizer, admin->asker.tenant);
 }
 
 static int64_t made_by(const cnk_meta_image *image, uint64_t maker) {
@@ -61,7 +65,7 @@ int cnk_admin_make(cnk_admin *admin, cnk_admin_item *item, int32_t partitions) {
     const cnk_broker *broker = admin->home->broker;
     const int64_t limit = broker->options.partitions_per_tenant;
     cnk_admin_asker *a = &admin->asker;
-    if (cnk_admin_maker(admin) == 0) return cnk_admin_mutate(admin, item, partitions);
+    if (limit <= 0 || a->tenant == 0) return cnk_admin_mutate(admin, item, partitions);
     if (!a->counted) a->made = made_by(cnk_meta_image_head(cnk_publisher_meta(broker->publisher)), a->tenant);
     a->counted = true;
     if (a->made + partitions > limit)

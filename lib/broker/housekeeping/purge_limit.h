@@ -9,6 +9,7 @@ typedef struct cnk_purge_limit { /* zeroed at first. Streams are numbered as the
     uint64_t period_stream;      /* the first of the present period */
     uint64_t next_stream;        /* at the last call */
     int64_t period_ms;           /* monotonic: when that period began */
+    bool has_tenants;            /* multi.tenant */
 } cnk_purge_limit;
 
 /* Notes which topics are new. Call it with each change of the metadata's head, and before a choice. */

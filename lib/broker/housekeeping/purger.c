@@ -163,6 +163,7 @@ static void choose_over_limit(cnk_purger *g, cnk_purge_choice *c) {
     const cnk_broker *broker = g->shard->broker;
     const uint64_t disk_bytes = cnk_admin_disk_room_of(broker, broker->options.node_id).total_bytes;
     note_new_topics(g);
+    g->limit.has_tenants = cnk_shard_is_multi_tenant(g->shard);
     cnk_housekeeping_purge_limit_choose(&g->limit, g->image, g->uses, disk_bytes, c);
 }
 
