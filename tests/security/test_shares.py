@@ -259,6 +259,54 @@ def test_silent_clients_give_up_the_spares(d):
         assert kafka_connection(node, 'bob', 1) == 'closed'
 
 
+def test_refused_uploads_give_way(d):
+    def is_served():
+        for s in uploads:
+            with contextlib.suppress(OSError):
+                s.send(b'x')
+        return node.ask('carol', 'GET /admin/topics') is None
+
+    with node_with(d, '--multi-tenant', 'true', '--http-max-connections', '8') as node:
+        uploads = [node.dial('http') for _ in range(8)]
+        for s in uploads:
+            s.sendall(
+                b'POST /_topics/bob.t/records HTTP/1.1\r\nHost: here\r\nX-API-Key: bob:secret\r\nContent-Length: 50000\r\n\r\n'
+            )
+        until(is_served)
+        assert metric(node.broker, 'chronik_http_displaced_connections_total', KEY) > 0
+
+
+def test_a_tenant_pushes_out_its_own_deleted_topics(d):
+    def deleted():
+        return [t['topic'] for t in ask(node.broker, 'GET /admin/deleted-topics?partial', KEY).body['topics']]
+
+    with node_with(d, '--multi-tenant', 'true', '--undo-ms', '86400000') as node:
+        for user, partitions in ('alice', 1), ('carol', 1), *[('bob', 130)] * 4:
+            assert node.ask(user, 'POST /admin/topics', {'topic': user, 'partitions': partitions}) is None
+            assert node.ask(user, f'POST /_topics/{user}/records', {}) is None
+            assert node.ask(user, f'DELETE /admin/topics/{user}') is None
+
+        until(lambda: deleted().count('bob') < 4)
+        assert sorted(deleted()) == ['alice', 'bob', 'bob', 'bob', 'carol']
+
+
+def test_the_owners_of_views_take_turns(d):
+    def has_rows(name):
+        return bool(ask(node.broker, f'GET /_topics/{name}/records', KEY).body['records'])
+
+    slow = 'SELECT a.n FROM "bob.t" a, "bob.t" b, "bob.t" c WHERE a.n + b.n + c.n = 0'
+    queries = [('bob', f'bob{n}', slow) for n in range(12)] + [('carol', 'carol0', 'SELECT * FROM "carol.t"')]
+    with node_with(d, '--multi-tenant', 'true') as node:
+        for user, name, query in queries:
+            assert node.ask(user, 'POST /_sql', {'query': f'CREATE MATERIALIZED VIEW {name} AS {query}'}) is None
+
+        assert node.kafka('bob').produce('bob.t', raw.batch([b'{"n":%d}' % n for n in range(150)]))[0] == 0
+        until(lambda: any(has_rows(name) for _, name, _ in queries))
+        assert node.ask('carol', 'POST /_topics/carol.t/records', {'n': 1}) is None
+        until(lambda: has_rows('carol0'))
+        assert not all(has_rows(name) for _, name, _ in queries)
+
+
 def test_a_super_user_passes_the_queue_of_logins(d):
     with Daemon(d, *OPTIONS, '--connection-failed-authentication-delay-ms', '10000') as b, contextlib.ExitStack() as s:
         node = Node(b, s)

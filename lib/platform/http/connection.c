@@ -331,7 +331,9 @@ static step send_answer(http_connection *c) {
         return GO_ON;
     }
     if (!c->lingers) return CLOSE;
+
     c->since_ns = cnk_http_now_ns(c->shard);
+    if (!cnk_list_linked(&c->place)) idle_begin(c, c->since_ns); /* it gives way to a new one (N9) */
     cnk_http_enter(c, HTTP_LINGERING);
     return GO_ON;
 }
