@@ -380,7 +380,7 @@ int ctl_rules_delete(const rules *filters) { return change_rules(try_remove, fil
 
 int ctl_acl_add(const ctl *c) {
     const rules all = rules_of(c, 1);
-    const char *warning = cnk_acl_principal_warning(cnk_text_of(all.list[0].user));
+    const char *warning = cnk_acl_warning(cnk_text_of(all.list[0].user), cnk_text_of(all.list[0].host));
     if (warning) ctl_note("%s", warning);
     return ctl_rules_create(&all);
 }

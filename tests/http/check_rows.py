@@ -142,6 +142,16 @@ def test_a_warning_is_one_line(node):
     assert "'a??Set-Cookie: b'" in response.headers['chronik-warning']
 
 
+def test_a_schemas_unknown_member_gets_a_warning(node):
+    body = json.dumps({'schema': '{"type":"string"}', 'schematype': 'JSON', 'schemaTagsToAdd': None})
+    response = node.send(routes.Request('POST', '/registry/subjects/typo/versions', body))
+    assert response.status == 200 and "'schematype'" in response.headers['chronik-warning']
+
+
+def test_a_long_groups_name_is_not_called_missing(node):
+    assert node.send(routes.Request('DELETE', '/admin/groups/' + 'g' * 256)).status == 414
+
+
 def test_a_link_from_another_site_opens(node):
     link = ('Sec-Fetch-Site', 'cross-site'), ('Sec-Fetch-Dest', 'document')
     assert node.send(routes.Request('GET', '/orders/_count', headers=link)).status == 200

@@ -249,6 +249,12 @@ def test_rules_that_match_nobody(d):
             assert ask(b, 'PATCH /admin/acls', ALICE, {'remove': [acl]}).body == {}
         change_acl(b, 'add', '*', 'READ', 't')
 
+        for host, is_wrong in ('localhost', True), ('127.0.0.*', True), ('::2', False), ('127.0.0.2', False):
+            added = ask(b, 'PATCH /admin/acls', ALICE, {'add': [{**acl, 'principal': 'User:bob', 'host': host}]})
+            assert ('its host' in added.body.get('warning', '')) == is_wrong
+        ask(b, 'GET /admin/topics', {**BOB, 'X-Forwarded-For': '127.0.0.2'})
+        assert b.says("instead of the client's address")
+
         for user in 'User:bob', '*':
             quota = {'user': user, 'producer_byte_rate': 1}
             assert 'matches nobody' in ask(b, 'PATCH /admin/quotas', ALICE, quota).body['warning']

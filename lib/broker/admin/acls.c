@@ -25,7 +25,7 @@ static int add(cnk_admin *admin, const cnk_acl *acl, bool gone, cnk_text *ret) {
 const char *cnk_broker_acls_warning(const cnk_alter_acls *op) {
     const char *warning = NULL;
     for (size_t i = 0; i < op->count && !warning; i++)
-        if (!op->gone || !op->gone[i]) warning = cnk_acl_principal_warning(op->acls[i].principal);
+        if (!op->gone || !op->gone[i]) warning = cnk_acl_warning(op->acls[i].principal, op->acls[i].host);
     return warning;
 }
 

@@ -38,6 +38,7 @@ typedef struct cnk_api {
     cnk_holdings waiting;                 /* share.c's */
     cnk_holdings append_bytes;            /* of the calls that append */
     _Atomic uint64_t bulk_quiet_until_ns; /* the log has just named a refused item of _bulk */
+    _Atomic uint64_t hosts_version; /* of the metadata that has no ACL for a host; UINT64_MAX: the log has named one */
     _Atomic uint64_t no_schemas_until_ns; /* the metadata's leader has just said that there is no _schemas */
 } cnk_api;
 

@@ -87,6 +87,7 @@ static int admit(cnk_http_request *r, const cnk_api_match *m) {
     if ((status == 401 || status == 403) && audits_refusals(area_of(r, m))) cnk_api_audit_request(r, "refused");
     if (status != 200) return cnk_http_refuse(r, status, why);
 
+    if (!(m->flags & CNK_API_BEFORE_READY)) cnk_api_origin_check_hosts(r);
     if (m->flags & CNK_API_COUNTED && cnk_api_are_too_many(r, cnk_api_of(r)->admin_count))
         return cnk_http_refuse(r, 429, CNK_API_TOO_MANY);
     if (m->is_other_method) {

@@ -42,6 +42,9 @@ int cnk_api_input_names(cnk_http_request *r, const cnk_api_match *m, cnk_arena *
         /* A permission is never checked for a part of a name. */
         const bool is_resource = i == 0 && m->route->resource != CNK_RESOURCE_ANY;
         const int status = m->table->bad_name_status;
+        if (name->len >= sizeof r->name && status == 404 && m->route->resource == CNK_RESOURCE_GROUP)
+            return cnk_http_refuse(r, 414,
+                                   "a group's name in a path may have 255 bytes; use chronik-ctl for a longer one");
         if (!fits && (status || is_resource))
             return cnk_http_refuse(r, status ? status : 400, "a name in the path is too long, or has a NUL byte");
     }

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "node/api/api.h"
+#include "node/runtime/state.h"
 #include "platform/http/text.h"
 
 static bool is_loopback(const char *host, size_t len) {
@@ -55,6 +56,26 @@ bool cnk_api_origin_is_local(const cnk_http_request *r) {
     const size_t len = cnk_http_header(r->head, "Host", &text);
     return cnk_api_is_loopback(r->peer) && len != SIZE_MAX && is_loopback(text, host_of(text, len)) &&
            !is_passed_on(r->head) && !seems_from_nginx(r->head);
+}
+
+void cnk_api_origin_check_hosts(const cnk_http_request *r) {
+    cnk_api *api = cnk_api_of(r);
+    if (!r->principal || !api->rt->authorizer.enforced || !is_passed_on(r->head)) return;
+
+    const cnk_meta_image *image = cnk_shard_image(api->rt->shards[r->shard].broker);
+    uint64_t seen = atomic_load(&api->hosts_version);
+    if (seen >= image->version || !atomic_compare_exchange_strong(&api->hosts_version, &seen, image->version)) return;
+
+    bool names_hosts = false;
+    for (size_t i = 0; image->acls && i < image->acls->count; i++)
+        names_hosts |= !cnk_text_is(image->acls->at[i]->acl.host, "*");
+    if (!names_hosts) return;
+
+    atomic_store(&api->hosts_version, UINT64_MAX);
+    cnk_runtime_log(api->rt, CHRONIK_LOG_WARN,
+                    "HTTP requests come through a proxy, so ACLs that name a host see %s instead of the client's "
+                    "address. Limit addresses at the proxy too",
+                    r->peer->host);
 }
 
 /* Only a browser sets this header, and it knows the address that it has asked. */

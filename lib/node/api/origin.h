@@ -12,6 +12,8 @@ bool cnk_api_origin_is_local(const cnk_http_request *request);
 bool cnk_api_origin_is_http_1_0(const cnk_http_request *request);
 /* Returns whether only its HTTP/1.0 with Connection: close keeps a request from counting as local. */
 bool cnk_api_origin_seems_nginx(const cnk_http_request *request);
+/* Warns once in the log if a user comes through a proxy while ACLs name hosts. The request's shard. */
+void cnk_api_origin_check_hosts(const cnk_http_request *request);
 /* Returns whether a page of another origin has sent the request. */
 bool cnk_api_origin_is_foreign(const cnk_http_request *request);
 /* Returns whether the request has the header X-Chronik-Page, and nothing says that another origin has sent it. */

@@ -1,6 +1,7 @@
 /* See principal.h. */
 #include "platform/base/principal.h"
 
+#include <arpa/inet.h>
 #include <string.h>
 
 #include "platform/base/ascii.h"
@@ -11,7 +12,21 @@ enum { TYPE_BYTES = sizeof TYPE - 1 };
 static bool has_type(cnk_text name) { return name.len >= TYPE_BYTES && strncasecmp(name.p, TYPE, TYPE_BYTES) == 0; }
 static bool ends_with_star(cnk_text name) { return name.len > 0 && name.p[name.len - 1] == '*'; }
 
-const char *cnk_acl_principal_warning(cnk_text principal) {
+/* A range is checked when its ACL is created. */
+static bool is_host(cnk_text host) {
+    char text[INET6_ADDRSTRLEN] = "";
+    uint8_t address[16];
+    if (host.len == 0) return false;
+    if (cnk_text_is(host, "*") || memchr(host.p, '/', host.len)) return true;
+
+    if (host.len < sizeof text) memcpy(text, host.p, host.len);
+    return inet_pton(AF_INET, text, address) == 1 || inet_pton(AF_INET6, text, address) == 1;
+}
+
+const char *cnk_acl_warning(cnk_text principal, cnk_text host) {
+    if (!is_host(host))
+        return "an ACL matches nobody unless its host is *, an IP address, or a range such as 10.0.0.0/8";
+
     if (principal.len <= TYPE_BYTES || memcmp(principal.p, TYPE, TYPE_BYTES) != 0)
         return "an ACL matches nobody unless its principal is User:NAME, with this spelling of User";
 

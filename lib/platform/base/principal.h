@@ -4,8 +4,8 @@
 
 #include "platform/base/bytes.h"
 
-/* Returns a constant sentence about an ACL's principal, or NULL if it looks right. */
-const char *cnk_acl_principal_warning(cnk_text principal);
+/* Returns a constant sentence about an ACL's principal or host, or NULL if both look right. */
+const char *cnk_acl_warning(cnk_text principal, cnk_text host);
 /* Returns a constant sentence about a quota's user, or NULL if it looks right. */
 const char *cnk_quota_user_warning(cnk_text user);
 

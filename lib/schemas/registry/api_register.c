@@ -5,8 +5,11 @@
  * Functions that return an int return 0 or the request's error code. */
 #include "schemas/registry/api_register.h"
 
+#include <stdio.h>
+
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
+#include "platform/http/text.h"
 #include "schemas/registry/api_config.h"
 #include "schemas/registry/api_read.h"
 #include "schemas/registry/likeness.h"
@@ -94,10 +97,20 @@ static int print_candidate(candidate *c) {
     return cnk_registry_refuse(c->q, REGISTRY_BAD_SCHEMA, "Invalid schema: it is empty, or not UTF-8");
 }
 
+/* Clients send back whole versions, and null for the members that they do not use. */
+static void note_unknown(cnk_registry_request *q, const cnk_json_value *body) {
+    static const char known[] = "schema schemaType references metadata ruleSet subject version id guid deleted ts";
+    for (const cnk_json_value *v = body->first; v; v = v->next)
+        if (v->type != CNK_JSON_NULL && !cnk_http_is_among(v->name, known))
+            snprintf(q->ignored, sizeof q->ignored, "%.*s", (int)v->name.len, v->name.p);
+}
+
 static int read_candidate(candidate *c) {
     cnk_registry_request *q = c->q;
     const cnk_json_value *body = cnk_registry_content(q);
     if (!body) return q->code;
+
+    note_unknown(q, body);
     int rc = cnk_registry_version_read(body, &q->arena, &c->why, &c->version);
     if (rc) return refuse_invalid(q, rc, &c->why);
     c->version.subject = q->subject;

@@ -66,6 +66,7 @@ typedef struct cnk_registry_request {
     cnk_writer body;
     cnk_writer batch; /* the answer holds once this is committed at the image's end; empty: it holds already */
     char denied[CNK_TOPIC_NAME_MAX + 1]; /* for the audit log: the topic on which the user lacked DESCRIBE, or "" */
+    char ignored[48];                    /* an unknown member of the body, or "" */
     /* while the handler runs */
     cnk_arena arena;
     cnk_registry_change change;

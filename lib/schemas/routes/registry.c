@@ -87,6 +87,8 @@ int cnk_schemas_request_read(cnk_registry_request *q, const cnk_api_route *route
 
 static void answer(registry_call *c) {
     cnk_registry_request *q = &c->call.request;
+    if (q->ignored[0]) cnk_http_warn(c->base.request->warning, "the unknown member '%s' is ignored", q->ignored);
+
     c->base.body = q->body;
     cnk_writer_growing(&q->body, 0);
     cnk_api_answer(&c->base, cnk_registry_status(q->code));
