@@ -8,7 +8,7 @@
  *     GET    /admin/groups            {"groups":[{"group":"billing","state":"Stable","type":"classic"}]}
  *     GET    /admin/groups/{group}    how far it is
  *
- * Answers leave out the topics, groups and options that a user may not describe. missing.h has the form of incomplete ones.
+ * Answers leave out the topics, groups and options that a user may not describe. api/missing.h has the form of incomplete ones.
  *
  * Owner: shard 0's thread. */
 #include "http/rest/handlers.h"

@@ -12,7 +12,7 @@ typedef struct api_host_request { /* in its call's arena */
     cnk_http_local http;
     client_call *call;
     cnk_writer target, content, response;
-    struct api_host_sql *sql; /* host_sql.c's; NULL: another call */
+    struct api_host_sql *sql; /* routes/host_sql.c's; NULL: another call */
     int cause;                /* the error behind the route's refusal; 0: it has named none */
     bool has_report;          /* a success has the response as its event's text */
     /* Answers the call. `response` ends with a NUL. By default, a status from 300 on becomes an error. */

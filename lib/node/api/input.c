@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "node/api/types.h"
+#include "platform/base/ascii.h"
 #include "platform/base/error.h"
 #include "platform/http/text.h"
 

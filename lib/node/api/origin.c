@@ -7,6 +7,7 @@
 
 #include "node/api/api.h"
 #include "node/runtime/state.h"
+#include "platform/base/ascii.h"
 #include "platform/http/text.h"
 
 static bool is_loopback(const char *host, size_t len) {

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "platform/base/ascii.h"
 #include "platform/base/error.h"
 #include "platform/http/text.h"
 

@@ -1,7 +1,7 @@
 /* Several searches in one request (_msearch), one after the other. They come as pairs of lines: an object that says where to search, and the search.
  *
  * Each is answered as it would be alone, with its status, in the same order. One that is wrong does not keep the others from their answers.
- * es_search.c carries them out; here are the lines and the answer.
+ * search.c carries them out; here are the lines and the answer.
  *
  * Owner: shard 0's thread. */
 #include "search/elastic/msearch.h"
