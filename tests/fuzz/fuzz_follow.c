@@ -24,7 +24,7 @@ static void check_state(const uint8_t *data, size_t size) {
     uint8_t again[FOLLOW_STATE_BYTES];
     if (!cnk_follow_state_read(data, size, &state)) return;
     cnk_follow_state_write(&state, again);
-    CNK_ASSERT(memcmp(again + 2, data + 2, sizeof again - 2) == 0);
+    CNK_ASSERT(memcmp(again + 2, data + 2, (size < sizeof again ? FOLLOW_STATE_BYTES_MIN : sizeof again) - 2) == 0);
 }
 
 static void check_filler(const follow_copy *copy, const follow_fetched *fetched, const follow_step *step) {

@@ -10,6 +10,7 @@
 #include "links/link/follow_check.h"
 #include "links/link/follow_copy.h"
 #include "links/link/follow_fetch.h"
+#include "links/link/follow_status.h"
 #include "links/link/follow_tail.h"
 
 enum { LANE = 0x666f6c, ARENA_BYTES = 16384 };
@@ -152,6 +153,8 @@ static void changed(cnk_link_worker *w) {
     const cnk_link_settings *settings = &w->link->settings;
     if (f->state.diverged_at >= 0) {
         cnk_follow_copy_diverged(f, f->state.diverged_at);
+    } else if (f->state.stop != FOLLOW_STOP_NONE) {
+        cnk_follow_copy_stop(f, f->state.stop, f->state.stop_skip_to);
     } else if (f->unreadable) {
         cnk_link_worker_say(w, CNK_LINK_DAMAGED, "A later release has written the copy's state. Upgrade this node");
     } else if (!cnk_follow_mark_is_matched(w->topic, settings)) {
@@ -163,6 +166,7 @@ static void changed(cnk_link_worker *w) {
         cnk_follow_halt(f);
     } else if (f->phase == FOLLOW_HALTED) {
         f->failures = f->damages = 0;
+        f->at_old_format = false;
         cnk_link_worker_set(w, CNK_LINK_STARTING);
         cnk_follow_rest(f);
     }
@@ -213,5 +217,9 @@ static int command(cnk_link_worker *w, const cnk_link_command *c, char text[CNK_
     return 0;
 }
 
-const cnk_link_direction cnk_link_follow = {
-    .start = start, .stop = stop, .moved = moved, .changed = changed, .command = command};
+const cnk_link_direction cnk_link_follow = {.start = start,
+                                            .stop = stop,
+                                            .moved = moved,
+                                            .changed = changed,
+                                            .describe = cnk_follow_status_describe,
+                                            .command = command};

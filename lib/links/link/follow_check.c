@@ -15,7 +15,7 @@
 
 enum { LATEST = -1, EARLIEST = -2, CONSUMER = -1 };
 enum { MISSES_MAX = 7 }; /* some seconds, in which all brokers hear of a new partition */
-enum { METADATA_VERSION_MIN = 4, LIST_OFFSETS_VERSION_MIN = 2, LIST_OFFSETS_VERSION_MAX = 7 };
+enum { METADATA_VERSION_MIN = 4, LIST_OFFSETS_VERSION_MIN = 2, LIST_OFFSETS_VERSION_MAX = 7, EPOCH_VERSION_MIN = 2 };
 
 typedef struct sorted { /* by topic */
     follower **at;
@@ -47,7 +47,7 @@ static int64_t start_ms(const follower *f) { return cnk_follow_mark_start_ms(cnk
 
 static void after_epoch(follower *f) {
     if (f->begun && !f->out_of_range)
-        cnk_follow_move(f, FOLLOW_IN_FETCH);
+        cnk_follow_tail_check(f);
     else
         ask_offset(f, !f->begun && start_ms(f) >= 0 ? LATEST : EARLIEST);
 }
@@ -140,7 +140,7 @@ static int send_epochs(follow_fetcher *fetcher, sorted all) {
         parts[i].current_leader_epoch = f->leader_epoch;
         parts[i].leader_epoch = last_epoch(f);
     }
-    fetcher->call.version_min = 2;
+    fetcher->call.version_min = EPOCH_VERSION_MIN;
     cnk_kclient_send(fetcher->source->link->client, &fetcher->call, &cnk_offset_for_leader_epoch_request_message,
                      &request);
     return 0;
@@ -151,9 +151,10 @@ static void take_epoch(follower *f, const cnk_offset_for_leader_epoch_response_e
     const bool has_epoch = p->leader_epoch == last_epoch(f) && p->end_offset >= end;
     if (p->error_code) {
         cnk_follow_refused(f, "OffsetForLeaderEpoch", p->error_code, "Describe");
-    } else if (has_epoch && cnk_follow_tail_is_due(f)) {
-        cnk_follow_move(f, FOLLOW_IN_TAIL);
-    } else if (has_epoch || LINK_BUG(EPOCH_UNCHECKED)) {
+    } else if (has_epoch) {
+        after_epoch(f);
+    } else if (LINK_BUG(EPOCH_UNCHECKED)) {
+        f->tail.connection = f->fetcher->connection;
         after_epoch(f);
     } else if (p->leader_epoch < 0 || p->end_offset < 0) {
         cnk_link_worker_say(f->worker, CNK_LINK_WAITING,
@@ -198,7 +199,32 @@ static void gone(follower *f, const char *why) {
     cnk_follow_rest(f);
 }
 
-static void take_leader(follower *f, const cnk_kclient_partition *p) {
+static void take_missing(follower *f) {
+    if (cnk_uuid_is_zero(&f->id.topic) && f->begun && !f->state.was_missing) {
+        f->state.was_missing = true;
+        cnk_follow_copy_save(f);
+    }
+
+    gone(f, "The source has deleted the topic. The copy stays, and alone has its records. Promote it with --force");
+}
+
+/* Without ids or epochs, the topic or its log may have been replaced while the connection stayed open. */
+static void begin_checks(follower *f, const cnk_kclient_topic *topic) {
+    const int epoch_version = cnk_kclient_version(f->source->link->client, f->fetcher->node, f->fetcher->call.lane,
+                                                  &cnk_offset_for_leader_epoch_request_message);
+    f->has_ids = !cnk_uuid_is_zero(&f->id.topic) && !cnk_uuid_is_zero(&topic->id);
+    f->has_epochs = f->leader_epoch >= 0 && epoch_version >= EPOCH_VERSION_MIN;
+    f->source_stable = -1;
+    if (!f->has_ids || !f->has_epochs) f->tail.connection = 0;
+
+    if (f->has_epochs && last_epoch(f) >= 0)
+        cnk_follow_move(f, FOLLOW_IN_EPOCH);
+    else
+        after_epoch(f);
+}
+
+static void take_leader(follower *f, const cnk_kclient_topic *topic) {
+    const cnk_kclient_partition *p = &topic->partitions[f->name.partition];
     if (p->leader < 0 || (p->leader != f->fetcher->node && f->fetcher->node != CNK_KCLIENT_ANY_NODE)) {
         cnk_link_worker_say(f->worker, CNK_LINK_WAITING, "The partition has no leader at the source");
         cnk_follow_rest(f);
@@ -213,10 +239,7 @@ static void take_leader(follower *f, const cnk_kclient_partition *p) {
     } else {
         f->leader_epoch = p->leader_epoch;
         f->misses = 0;
-        if (last_epoch(f) >= 0)
-            cnk_follow_move(f, FOLLOW_IN_EPOCH);
-        else
-            after_epoch(f);
+        begin_checks(f, topic);
     }
 }
 
@@ -231,11 +254,11 @@ static void take_topic(follower *f) {
     else if (topic && !topic->error && !cnk_follow_mark_is_topic(cnk_follow_topic(f), &topic->id))
         gone(f, "The source has deleted the topic, and made another of its name. " FOLLOW_COPY_AGAIN);
     else if (topic && !topic->error && f->name.partition < topic->partition_count)
-        take_leader(f, &topic->partitions[f->name.partition]);
+        take_leader(f, topic);
     else if (++f->misses < MISSES_MAX)
         cnk_follow_refused(f, "Metadata", CNK_KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "Read");
     else
-        gone(f, "The source has deleted the topic. The copy stays, and alone has its records. Promote it with --force");
+        take_missing(f);
 }
 
 static void on_audited(cnk_kclient_call *call) {

@@ -130,7 +130,7 @@ static void take_partition(follower *f, const cnk_fetch_response_partition_data 
                                       .leader_epoch = f->leader_epoch,
                                       .owes_batch = is_first};
         const int64_t position = cnk_follow_next_offset(f);
-        cnk_follow_copy_begin(f, p->log_start_offset);
+        cnk_follow_copy_begin(f, p->log_start_offset, p->last_stable_offset);
         if (f->phase == FOLLOW_IN_FETCH && cnk_follow_next_offset(f) == position) cnk_follow_move(f, FOLLOW_IN_SESSION);
     }
 }
@@ -190,6 +190,7 @@ void cnk_follow_fetch_answered(follow_fetcher *fetcher) {
     const uint64_t bytes = take_partitions(fetcher, response);
     /* A quota empties a response, whatever has moved. */
     const bool is_withheld = response->throttle_time_ms > 0 && response->responses.count == 0;
+    if (bytes == 0 && response->throttle_time_ms == 0) fetcher->drained_ns = fetcher->answered_ns;
     if (fetcher->session_epoch > 0 && !is_withheld) sweep(fetcher);
     fetcher->session_epoch = response->session_id == 0 || is_withheld ? 0 : fetcher->session_epoch % INT32_MAX + 1;
     fetcher->session_id = response->session_id;

@@ -64,6 +64,7 @@ typedef struct follow_fetcher {
     uint32_t fetch_bytes, taken_bytes;
     follow_time sent;
     uint64_t answered_ns, swept_ns, next_fetch_ns;
+    uint64_t drained_ns;        /* when it last got a response without records, and without a quota's pause */
     cnk_kclient_response *kept; /* while partitions are HELD */
 } follow_fetcher;
 
@@ -89,10 +90,11 @@ typedef struct follower {
     int32_t leader_epoch;
     int64_t question; /* the timestamp for ListOffsets */
     bool out_of_range;
+    bool has_ids, has_epochs; /* the source allows these checks */
     /* follow_tail.c's */
     struct {
         int64_t end;         /* of the log, when `batch` was its last one */
-        cnk_batch batch;     /* only its header; without records if there is none to compare */
+        cnk_batch batch;     /* only its header; of length 0 if there is none to compare */
         uint64_t connection; /* on which it was last compared */
         unsigned failures;   /* in a row */
         struct follow_reading *reading;
@@ -101,6 +103,8 @@ typedef struct follower {
     follow_state state;      /* as in the newest LINK, but for a later `caught_up_ms` */
     bool begun;              /* the log has a state or records, so `start` is settled */
     bool unreadable;         /* its state is that of a later release */
+    bool unstored;           /* `state` has a verdict for which the log had no room yet */
+    bool at_old_format;      /* such messages have stopped it */
     bool is_stale, forgives; /* a skip forgives staleness until the copy has caught up */
     unsigned damages;        /* in a row */
     follow_fetched fetched;
@@ -108,6 +112,10 @@ typedef struct follower {
     int64_t skip_to; /* where a skip would go on; -1: there is nothing to skip */
     int64_t goal;    /* the source's end at `goal_time`, which the high watermark has yet to reach; or -1 */
     follow_time goal_time;
+    int64_t source_start;
+    int64_t source_stable;   /* the last stable offset in this leader's last response; -1: it tells nothing */
+    int64_t goal_stable;     /* as known before `goal_time`, so the markers of earlier transactions lie below `goal` */
+    uint64_t empty_since_ns; /* the source has sent nothing since then, though its end is ahead; or 0 */
 } follower;
 
 static inline uint64_t cnk_follow_now_ns(const follow_source *s) { return cnk_shard_now_ns(s->link->shard); }
@@ -116,6 +124,11 @@ static inline const cnk_log *cnk_follow_log(const follower *f) { return cnk_link
 /* Returns the offset that the next fetch asks for. */
 static inline int64_t cnk_follow_next_offset(const follower *f) {
     return cnk_follow_position(&f->state, cnk_log_end(cnk_follow_log(f)));
+}
+
+/* Returns whether the copy has records from before a comparison that was not possible. */
+static inline bool cnk_follow_is_unverified(const follower *f) {
+    return f->state.unverified_end > cnk_log_start(cnk_follow_log(f));
 }
 
 /* Returns the first follower of a queue, or NULL. */

@@ -6,6 +6,9 @@
  * The state, big-endian:
  *   0 u8 version = 1   1 u8 skips   2 i64 first   10 i64 from   18 i64 epoch_since   26 i64 caught_up_ms
  *   34 i64 diverged_at   42 i32 epoch   46 i32 previous_epoch   50 i32 leader_epoch
+ * Earlier releases end here, and ignore the rest:
+ *   54 i64 lost   62 i64 stop_skip_to   70 i64 unverified_end   78 i64 delete_retention_ms
+ *   86 u8 stop   87 u8 was_compacted   88 u8 was_missing   89 u8 lacks_marker   90 u8 skips_old
  * A new epoch is stored before its first batch. A crash may keep the state and lose the batch, so the state has both epochs.
  *
  * Any thread. */
@@ -28,20 +31,48 @@ void cnk_follow_state_write(const follow_state *s, uint8_t ret[FOLLOW_STATE_BYTE
     cnk_store_be32(ret + 42, (uint32_t)s->epoch);
     cnk_store_be32(ret + 46, (uint32_t)s->previous_epoch);
     cnk_store_be32(ret + 50, (uint32_t)s->leader_epoch);
+
+    cnk_store_be64(ret + 54, (uint64_t)s->lost);
+    cnk_store_be64(ret + 62, (uint64_t)s->stop_skip_to);
+    cnk_store_be64(ret + 70, (uint64_t)s->unverified_end);
+    cnk_store_be64(ret + 78, (uint64_t)s->delete_retention_ms);
+    ret[86] = (uint8_t)s->stop;
+    ret[87] = s->was_compacted;
+    ret[88] = s->was_missing;
+    ret[89] = s->lacks_marker;
+    ret[90] = s->skips_old;
+}
+
+static bool read_verdicts(const uint8_t *bytes, follow_state *s) {
+    if (bytes[86] >= FOLLOW_STOPS || (bytes[87] | bytes[88] | bytes[89] | bytes[90]) > 1) return false;
+
+    s->lost = (int64_t)cnk_load_be64(bytes + 54);
+    s->stop_skip_to = (int64_t)cnk_load_be64(bytes + 62);
+    s->unverified_end = (int64_t)cnk_load_be64(bytes + 70);
+    s->delete_retention_ms = (int64_t)cnk_load_be64(bytes + 78);
+    s->stop = (follow_stop)bytes[86];
+    s->was_compacted = bytes[87];
+    s->was_missing = bytes[88];
+    s->lacks_marker = bytes[89];
+    s->skips_old = bytes[90];
+    return s->lost >= 0 && s->lost <= s->from && s->unverified_end > INT64_MIN;
 }
 
 bool cnk_follow_state_read(const uint8_t *bytes, size_t len, follow_state *ret) {
-    if (len < FOLLOW_STATE_BYTES || bytes[0] != VERSION) return false;
-    const follow_state s = {.skips = bytes[1] != 0,
-                            .first = (int64_t)cnk_load_be64(bytes + 2),
-                            .from = (int64_t)cnk_load_be64(bytes + 10),
-                            .epoch_since = (int64_t)cnk_load_be64(bytes + 18),
-                            .caught_up_ms = (int64_t)cnk_load_be64(bytes + 26),
-                            .diverged_at = (int64_t)cnk_load_be64(bytes + 34),
-                            .epoch = (int32_t)cnk_load_be32(bytes + 42),
-                            .previous_epoch = (int32_t)cnk_load_be32(bytes + 46),
-                            .leader_epoch = (int32_t)cnk_load_be32(bytes + 50)};
+    if (len < FOLLOW_STATE_BYTES_MIN || bytes[0] != VERSION) return false;
+    follow_state s = {.skips = bytes[1] != 0,
+                      .first = (int64_t)cnk_load_be64(bytes + 2),
+                      .from = (int64_t)cnk_load_be64(bytes + 10),
+                      .epoch_since = (int64_t)cnk_load_be64(bytes + 18),
+                      .caught_up_ms = (int64_t)cnk_load_be64(bytes + 26),
+                      .diverged_at = (int64_t)cnk_load_be64(bytes + 34),
+                      .epoch = (int32_t)cnk_load_be32(bytes + 42),
+                      .previous_epoch = (int32_t)cnk_load_be32(bytes + 46),
+                      .leader_epoch = (int32_t)cnk_load_be32(bytes + 50),
+                      .delete_retention_ms = INT64_MAX};
     if (s.first < 0 || s.from < s.first || s.caught_up_ms < 0) return false;
+    if (len >= FOLLOW_STATE_BYTES && !read_verdicts(bytes, &s)) return false;
+
     *ret = s;
     return true;
 }
@@ -108,6 +139,21 @@ static follow_action with_batch(const follow_copy *c, const follow_fetched *f, f
     return step->offset > c->end ? FOLLOW_FILL : FOLLOW_APPEND;
 }
 
+/* A message of format 0 or 1 begins with its offset. A compressed one has that of its last record. */
+static int64_t end_of_old_messages(follow_fetched rest, int64_t position) {
+    int64_t end = position + 1;
+    while (!is_cut_off(&rest) && rest.len > MAGIC_AT && rest.data[MAGIC_AT] < 2) {
+        const int64_t offset = (int64_t)cnk_load_be64(rest.data);
+        const size_t len = LENGTH_END + (size_t)cnk_load_be32(rest.data + LENGTH_AT);
+        if (offset >= rest.high_watermark) break;
+
+        if (offset >= end) end = offset + 1;
+        rest.data += len;
+        rest.len -= len;
+    }
+    return end;
+}
+
 void cnk_follow_step_next(const follow_copy *c, const follow_fetched *f, follow_step *step) {
     *step = (follow_step){0};
     if (is_cut_off(f)) {
@@ -115,7 +161,7 @@ void cnk_follow_step_next(const follow_copy *c, const follow_fetched *f, follow_
     } else if (cnk_batch_parse(f->data, f->len, &step->batch) != 0 || !has_offsets(&step->batch)) {
         step->batch = (cnk_batch){0};
         step->action = f->len > MAGIC_AT && f->data[MAGIC_AT] < 2 ? FOLLOW_OLD_FORMAT : FOLLOW_DAMAGED;
-        step->offset = cnk_follow_position(c->state, c->end) + 1;
+        step->offset = end_of_old_messages(*f, cnk_follow_position(c->state, c->end));
     } else {
         step->action = with_batch(c, f, step);
         if (step->action == FOLLOW_APPEND || step->action == FOLLOW_REPEAT || step->offset == end_of(&step->batch))
@@ -144,10 +190,13 @@ follow_likeness cnk_follow_step_compare(const cnk_batch *last, const uint8_t *da
     if (cnk_batch_parse(data, len, &b) != 0 || !has_offsets(&b)) return FOLLOW_UNTOLD;
     if (b.crc == last->crc && b.base_offset == last->base_offset) return FOLLOW_ALIKE;
     if (!cnk_batch_crc_valid(&b) || end_of(&b) < end_of(last)) return FOLLOW_UNTOLD;
-    if (b.count == 0 || b.base_offset >= end_of(last)) return FOLLOW_ALIKE;
+
+    if (b.count == 0 || last->count == 0 || b.base_offset >= end_of(last)) return FOLLOW_INCOMPARABLE;
     if (b.base_offset != last->base_offset || end_of(&b) != end_of(last) || b.producer_id != last->producer_id)
         return FOLLOW_REWRITTEN;
-    if (b.count <= b.last_offset_delta || last->count <= last->last_offset_delta) return FOLLOW_ALIKE;
+    if (b.count <= b.last_offset_delta || last->count <= last->last_offset_delta)
+        return b.max_timestamp == last->max_timestamp ? FOLLOW_ALIKE : FOLLOW_INCOMPARABLE;
+
     const bool is_cleaned = b.attributes != last->attributes || b.attributes & DELETE_HORIZON;
     return is_cleaned && b.max_timestamp == last->max_timestamp ? FOLLOW_ALIKE : FOLLOW_REWRITTEN;
 }

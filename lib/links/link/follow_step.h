@@ -6,7 +6,16 @@
 #include "storage/record/batch.h"
 
 #define FOLLOW_OFFSET_MAX (INT64_C(1) << 48) /* of a source; it bounds the fillers of one gap */
-enum { FOLLOW_STATE_BYTES = 54 };
+enum { FOLLOW_STATE_BYTES_MIN = 54, FOLLOW_STATE_BYTES = 91 };
+
+/* A stop that only a skip ends. These numbers are stored. */
+typedef enum follow_stop {
+    FOLLOW_STOP_NONE,
+    FOLLOW_STOP_CLEANED,   /* the copy may miss a tombstone or a marker */
+    FOLLOW_STOP_RECREATED, /* a topic without an id was missing, and no batch shows that it is the same one */
+    FOLLOW_STOP_NO_MARKER, /* a transaction has ended at the source, which has sent no marker */
+    FOLLOW_STOPS
+} follow_stop;
 
 /* A follower's part of the command LINK. All epochs are the source's, and -1 stands for an unknown one. */
 typedef struct follow_state {
@@ -18,6 +27,16 @@ typedef struct follow_state {
     int32_t epoch, previous_epoch;
     int32_t leader_epoch; /* a leader with an older epoch is not believed */
     bool skips;           /* `from` is that of a skip */
+
+    int64_t lost;                /* offsets that skips have left out */
+    int64_t stop_skip_to;        /* where a skip of `stop` goes on */
+    int64_t unverified_end;      /* the batch before this offset could not be compared; 0: none; negated by a skip */
+    int64_t delete_retention_ms; /* the topic's least value since `caught_up_ms` */
+    follow_stop stop;
+    bool was_compacted; /* at any time since `caught_up_ms` */
+    bool was_missing;   /* the source, which has no topic ids, has lacked the topic since the last comparison */
+    bool lacks_marker;  /* a skip has accepted NO_MARKER, and the transaction is still open */
+    bool skips_old;     /* a skip has accepted the loss of old message formats, up to the next batch */
 } follow_state;
 
 /* Encodes the state. */
@@ -45,16 +64,16 @@ typedef struct follow_fetched {
 
 typedef enum follow_action {
     FOLLOW_DONE,
-    FOLLOW_APPEND,    /* append `batch`, and check its CRC on the way */
-    FOLLOW_FILL,      /* append fillers up to `offset` */
-    FOLLOW_EPOCH,     /* store `epoch` as that of the next offsets */
-    FOLLOW_ABORT,     /* abort one open transaction, which takes one offset */
-    FOLLOW_LEAVE_OUT, /* the aborts need more offsets: move `from` to `offset`, and report it */
-    FOLLOW_REPEAT,    /* the copy has this batch */
-    FOLLOW_DAMAGED,   /* fetch again. A skip would go on at `offset` */
-    FOLLOW_OLD_FORMAT,
-    FOLLOW_STRADDLES, /* the source's batch at `offset` reaches over the copy's end */
-    FOLLOW_CLEANED    /* a stale copy has come to offsets that the source has cleaned */
+    FOLLOW_APPEND,     /* append `batch`, and check its CRC on the way */
+    FOLLOW_FILL,       /* append fillers up to `offset` */
+    FOLLOW_EPOCH,      /* store `epoch` as that of the next offsets */
+    FOLLOW_ABORT,      /* abort one open transaction, which takes one offset */
+    FOLLOW_LEAVE_OUT,  /* the aborts need more offsets: move `from` to `offset`, and report it */
+    FOLLOW_REPEAT,     /* the copy has this batch */
+    FOLLOW_DAMAGED,    /* fetch again. A skip would go on at `offset` */
+    FOLLOW_OLD_FORMAT, /* messages of format 0 or 1 reach up to `offset` */
+    FOLLOW_STRADDLES,  /* the source's batch at `offset` reaches over the copy's end */
+    FOLLOW_CLEANED     /* a stale copy has come to offsets that the source has cleaned */
 } follow_action;
 
 typedef struct follow_step {
@@ -77,7 +96,12 @@ void cnk_follow_step_damaged(const follow_copy *copy, const follow_fetched *fetc
 /* Moves past the bytes of a step that was carried out. */
 void cnk_follow_step_taken(follow_fetched *fetched, const follow_step *step);
 
-typedef enum follow_likeness { FOLLOW_UNTOLD, FOLLOW_ALIKE, FOLLOW_REWRITTEN } follow_likeness;
+typedef enum follow_likeness {
+    FOLLOW_UNTOLD, /* fetch again */
+    FOLLOW_ALIKE,
+    FOLLOW_REWRITTEN,
+    FOLLOW_INCOMPARABLE /* one side has removed the records */
+} follow_likeness;
 
 /* Compares the header of the copy's last batch with the bytes that were fetched at its last offset, which may be anything. */
 follow_likeness cnk_follow_step_compare(const cnk_batch *last, const uint8_t *data, size_t len);

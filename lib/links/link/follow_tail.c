@@ -1,7 +1,7 @@
 /* Finds a source that has rewritten its tail under the same leader epoch, as a single broker may after a power cut.
  *
- * Such a broker has restarted, so one comparison for each connection is enough. A batch that either side has deleted proves
- * nothing, and the copy goes on. It also does if the batch stays unreadable, and the log then has a warning.
+ * Such a broker has restarted, so one comparison for each connection is enough. A source without ids or epochs needs one
+ * after each interruption. A batch that is deleted or unreadable proves nothing, and the state records that (L19).
  *
  * Owner: the link's shard. */
 #include "links/link/follow_tail.h"
@@ -94,9 +94,44 @@ void cnk_follow_tail_stop(follower *f) {
 
 /* ---- the source's batch --------------------------------------------------------------------------------------------- */
 
-bool cnk_follow_tail_is_due(const follower *f) {
-    return f->tail.batch.count > 0 && f->tail.end == cnk_follow_next_offset(f) && !f->out_of_range &&
-           f->tail.connection != f->fetcher->connection && !LINK_BUG(TAIL_UNCHECKED);
+static void go_on(follower *f) {
+    if (f->state.was_missing) {
+        f->state.was_missing = false;
+        cnk_follow_copy_save(f);
+    }
+
+    f->tail.connection = f->fetcher->connection;
+    f->tail.failures = 0;
+    cnk_follow_move(f, FOLLOW_IN_FETCH);
+}
+
+static void take_incomparable(follower *f) {
+    const int64_t end = cnk_follow_next_offset(f);
+    if (f->state.was_missing) {
+        f->state.unverified_end = end;
+        cnk_follow_copy_stop(f, FOLLOW_STOP_RECREATED, end);
+        return;
+    }
+
+    if (f->state.unverified_end != end && f->state.unverified_end != -end) {
+        f->state.unverified_end = end;
+        cnk_follow_copy_save(f);
+    }
+    go_on(f);
+}
+
+/* At `from`, the copy has just begun or skipped, so it has no batch that the source's records must continue. */
+void cnk_follow_tail_check(follower *f) {
+    const int64_t position = cnk_follow_next_offset(f);
+    const bool has_batch = f->tail.batch.len > 0 && f->tail.end == position;
+    const bool begins = position == 0 || (position == f->state.from && !has_batch && !f->state.was_missing);
+
+    if (begins || f->tail.connection == f->fetcher->connection || LINK_BUG(TAIL_UNCHECKED))
+        go_on(f);
+    else if (has_batch)
+        cnk_follow_move(f, FOLLOW_IN_TAIL);
+    else
+        take_incomparable(f);
 }
 
 /* Each partition asks for the size of its batch. A larger batch comes once it is a response's first (KIP-74). */
@@ -133,20 +168,16 @@ int cnk_follow_tail_send(follow_fetcher *fetcher) {
     return 0;
 }
 
-static void go_on(follower *f) {
-    f->tail.connection = f->fetcher->connection;
-    f->tail.failures = 0;
-    cnk_follow_move(f, FOLLOW_IN_FETCH);
-}
-
 /* Returns false if the follower stays in ASKED. The next fetch finds out why an offset is out of range. */
 static bool take_partition(follower *f, const cnk_fetch_response_partition_data *p) {
     const follow_likeness likeness =
         p->error_code == 0 && p->records.len > 0
             ? cnk_follow_step_compare(&f->tail.batch, p->records.data, (size_t)p->records.len)
             : FOLLOW_UNTOLD;
-    if (likeness == FOLLOW_ALIKE || p->error_code == CNK_KAFKA_OFFSET_OUT_OF_RANGE) {
+    if (likeness == FOLLOW_ALIKE) {
         go_on(f);
+    } else if (likeness == FOLLOW_INCOMPARABLE || p->error_code == CNK_KAFKA_OFFSET_OUT_OF_RANGE) {
+        take_incomparable(f);
     } else if (likeness == FOLLOW_REWRITTEN) {
         cnk_follow_copy_diverged(f, f->tail.end - 1);
     } else if (p->error_code != 0 && p->error_code != CNK_KAFKA_CORRUPT_MESSAGE) {
@@ -176,6 +207,6 @@ void cnk_follow_tail_answered(follow_fetcher *fetcher) {
         else if (is_excused || try_again(f, "at the source"))
             cnk_follow_move(f, FOLLOW_IN_TAIL);
         else
-            go_on(f);
+            take_incomparable(f);
     }
 }
