@@ -428,6 +428,10 @@ def test_sql_and_search_warn_of_schemas_that_are_not_the_sources(d):
         source.append('orders', records := [orders.framed(own, orders.as_avro(o)) for o in orders.orders(3)])
         has(copy, 'orders', records)
         until(warn, 'the schema passes for that of the source')
+        views.create(copy, 'sold', 'SELECT cents FROM orders', "start='earliest'")
+        until(
+            lambda: 'decoded wrongly' in str(asking.sql(copy, 'SHOW VIEWS', views.KEY).body), 'the view does not warn'
+        )
 
 
 def test_sql_and_search_warn_of_a_copy_that_lags(d):

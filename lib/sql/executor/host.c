@@ -61,6 +61,12 @@ int cnk_executor_prepare(cnk_execution *x, cnk_sql_request request, chronik_erro
     return cnk_sql_prepare(&request, err, ret_sql);
 }
 
+const char *cnk_executor_schema_warning(const cnk_execution *x) {
+    for (const executor_topic *t = x->run->topics; t < x->run->topics + x->run->topic_count; t++)
+        if (t->note && strstr(t->note, "may be decoded wrongly")) return t->note;
+    return NULL;
+}
+
 const char *cnk_executor_warning(const cnk_execution *x, size_t n) {
     for (const executor_topic *t = x->run->topics; t < x->run->topics + x->run->topic_count; t++) {
         if (t->expired_note && n-- == 0) return t->expired_note;

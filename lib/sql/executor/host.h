@@ -9,5 +9,7 @@
 int cnk_executor_prepare(cnk_execution *x, cnk_sql_request request, chronik_error *err, cnk_sql **ret_sql);
 /* Returns the nth warning about records that have expired, are hidden or stay bytes. NULL: there are no more. */
 const char *cnk_executor_warning(const cnk_execution *x, size_t n);
+/* Returns the first of these that says that a schema id may belong to another registry, or NULL. It quotes no record. */
+const char *cnk_executor_schema_warning(const cnk_execution *x);
 
 #endif

@@ -10,6 +10,7 @@
 
 #include <stdio.h>
 
+#include "broker/service/stale_copy.h"
 #include "node/runtime/state.h"
 #include "platform/base/assert.h"
 #include "platform/base/backoff.h"
@@ -27,6 +28,7 @@ enum {
     NEWS_MS = 60000,        /* between two reports of losses in the log */
     CLOCK_CHECK_MS = 60000, /* the wall clock may be set while a window waits for it */
     QUOTA_CHECK_MS = 1000,  /* a quota may be removed while the view waits for it */
+    COPY_CHECK_MS = 250,    /* no event tells that a link has caught up */
     RETRY_MAX_MS = 2000,
     LIMIT_TRIES = 5, /* other queries may have taken the memory or the scratch space */
     QUIET_TRIES = 7,
@@ -161,6 +163,45 @@ static void await_quota(view_runner *r, int64_t ms) {
     }
 
     cnk_view_task_sleep(&r->task, cnk_view_min(ms, QUOTA_CHECK_MS), proceed);
+}
+
+/* ---- copies (V23) --------------------------------------------------------------------------------------------------- */
+
+static void on_copies(view_task *t) {
+    view_runner *r = cnk_view_runner_of(t);
+    view_copies *c = &r->copies;
+    const cnk_service_bound *lagging = cnk_view_copies_lagging(c);
+    c->are_current = lagging == NULL;
+    c->awaited[0] = 0;
+    if (lagging == NULL) {
+        proceed(t);
+        return;
+    }
+
+    const int rc = cnk_view_definition_check(&r->definition, cnk_shard_image(t->shard), &r->owner.context, &t->err);
+    if (retry_on_error(r, rc < 0 ? rc : 0)) return;
+
+    const cnk_meta_topic *topic = cnk_meta_topic_by_id(cnk_shard_image(t->shard), &lagging->route.topic_id);
+    if (topic && c->asked_ms - c->needed_ms >= CNK_SERVICE_STALE_MS) {
+        r->waiting = true;
+        snprintf(c->awaited, sizeof c->awaited, "%s", topic->name);
+        cnk_problem_raise(t->rt->problems, CNK_PROBLEM_VIEW_WAITING, r->name, VIEW_AWAITS_COPY_FORMAT, r->name,
+                          c->awaited);
+    }
+    cnk_view_task_sleep(t, COPY_CHECK_MS, proceed);
+}
+
+/* The round keeps its ends meanwhile, so a copy that always lags only delays the view. */
+static void await_copies(view_runner *r) {
+    view_task *t = &r->task;
+    if (retry_on_error(r, cnk_view_copies_list(&r->copies, &r->definition, cnk_shard_image(t->shard)))) return;
+
+    r->copies.asked_ms = cnk_view_task_now_ms(t);
+    r->copies.bounds.context = &r->owner.context;
+    if (r->copies.bounds.part_count > 0)
+        cnk_view_task_bounds_of(t, &r->copies.bounds, on_copies);
+    else
+        cnk_view_task_continue(t, 0, on_copies);
 }
 
 /* ---- the end of a round --------------------------------------------------------------------------------------------- */
@@ -304,6 +345,8 @@ static void proceed(view_task *t) {
         await_quota(r, throttle_ms);
     } else if (r->pass.filling) {
         fill_spool(r);
+    } else if (!r->copies.are_current && cnk_view_round_is_due(&r->state)) {
+        await_copies(r);
     } else if (cnk_view_round_is_due(&r->state)) {
         r->uncommitted = true;
         cnk_view_statement_run(r, on_run);
@@ -336,6 +379,9 @@ static void on_bounds(view_task *t) {
     int rc = cnk_view_sources_error(&r->definition, &r->state, &t->bounds, &t->err);
     for (size_t i = 0; i < r->state.input_count && rc == 0; i++)
         rc = observe(r, &r->state.inputs[i], &t->bounds.parts[i]);
+
+    r->copies.needed_ms = cnk_view_task_now_ms(t);
+    r->copies.are_current = false;
     if (!retry_on_error(r, rc)) proceed(t);
 }
 
@@ -438,6 +484,7 @@ static void begin_round(view_task *t) {
     if (cnk_view_pass_end(r, begin_round)) return;
     cnk_view_statement_decoding_end(r);
     r->changed = r->missed_source = false;
+    r->copies.awaited[0] = 0;
     r->run[0] = 0;
     if (r->loaded && topic && (is_paused(topic) || is_altered(r, topic)) &&
         (r->uncommitted || cnk_view_progress_is_lost(&r->progress)))
@@ -496,6 +543,7 @@ static void destroy(view_task *t) {
         return;
     }
     forget(r);
+    cnk_free(r->copies.bounds.parts);
     cnk_view_progress_free(&r->progress);
     cnk_view_task_close(t);
     cnk_free(r);

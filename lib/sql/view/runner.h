@@ -2,6 +2,7 @@
 #ifndef CNK_VIEW_RUNNER_H
 #define CNK_VIEW_RUNNER_H
 
+#include "sql/view/copies.h"
 #include "sql/view/progress.h"
 #include "sql/view/spool.h"
 #include "sql/view/views.h"
@@ -45,6 +46,7 @@ typedef struct view_runner {
     int64_t throttled_until_ms; /* monotonic: when the owner's debt after the view's last work is paid (V22) */
     int64_t throttle_told_ms;   /* monotonic: when the log last told of such a wait */
     view_progress progress;
+    view_copies copies;
 
     /* borrowed by jobs and executions */
     view_definition definition;

@@ -50,12 +50,16 @@ static void warn_of_dialect(const view_show *s) {
     warn(s->asked->answer, sentence);
 }
 
-static void warn_of_quota(const view_show *s) {
+static void warn_of_wait(const view_show *s) {
     const view_runner *r = cnk_view_runner_find(s->views, &s->topic->id);
     char sentence[VIEW_SENTENCE_BYTES];
-    if (!r || cnk_view_runner_throttle_ms(r) == 0) return;
+    if (r && r->copies.awaited[0])
+        snprintf(sentence, sizeof sentence, VIEW_AWAITS_COPY_FORMAT, r->name, r->copies.awaited);
+    else if (r && cnk_view_runner_throttle_ms(r) > 0)
+        snprintf(sentence, sizeof sentence, VIEW_THROTTLED_FORMAT, r->name);
+    else
+        return;
 
-    snprintf(sentence, sizeof sentence, VIEW_THROTTLED_FORMAT, r->name);
     warn(s->asked->answer, sentence);
 }
 
@@ -84,7 +88,7 @@ static void put_row(view_show *s, int64_t closed_ms, const view_counts *counts) 
     if (cnk_executor_answer_row(s->asked->answer, row) && s->is_open) {
         cnk_view_counts_tell(c, s->topic->name, &s->definition.rules, warn, s->asked->answer);
         if (!cnk_meta_topic_config(s->topic, VIEW_DIALECT)) warn_of_dialect(s);
-        if (!reason) warn_of_quota(s);
+        if (!reason) warn_of_wait(s);
     }
     cnk_view_task_continue(&s->task, 0, show_next);
 }

@@ -271,6 +271,7 @@ static void take_warnings(const view_runner *r, cnk_sql *sql, view_run *run) {
     const char *query = r->definition.query, *warning;
     cnk_view_counts_note_warning(&run->counts, query, r->run, cnk_sql_view_of(sql)->warning);
     cnk_view_counts_note_warning(&run->counts, query, r->run, run->warning);
+    cnk_view_counts_note_warning(&run->counts, query, r->run, cnk_executor_schema_warning(&r->task.execution));
     for (size_t n = 0; (warning = cnk_sql_warning(sql, n)); n++)
         cnk_view_counts_note_warning(&run->counts, query, r->run, warning);
 }

@@ -101,8 +101,10 @@ void cnk_view_task_execute(view_task *t, cnk_executor *executor, view_step *next
 
 /* ---- reading -------------------------------------------------------------------------------------------------------- */
 
-void cnk_view_task_bounds(view_task *t, view_step *next) {
-    cnk_service_find_bounds(prepare(t, next), &t->bounds, take_step);
+void cnk_view_task_bounds(view_task *t, view_step *next) { cnk_view_task_bounds_of(t, &t->bounds, next); }
+
+void cnk_view_task_bounds_of(view_task *t, cnk_service_bounds *bounds, view_step *next) {
+    cnk_service_find_bounds(prepare(t, next), bounds, take_step);
 }
 
 void cnk_view_task_fetch(view_task *t, const cnk_service_bound *b, int64_t offset, view_step *next) {

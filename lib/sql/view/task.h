@@ -59,6 +59,7 @@ void cnk_view_task_compute(view_task *task, int (*work)(view_task *task), view_s
 void cnk_view_task_execute(view_task *task, cnk_executor *executor,
                            view_step *next);                 /* fill `execution` first; its timeout may be 0 */
 void cnk_view_task_bounds(view_task *task, view_step *next); /* fill `bounds` first */
+void cnk_view_task_bounds_of(view_task *task, cnk_service_bounds *bounds, view_step *next);
 /* The data stays until the next fetch, or until cnk_view_task_release. */
 void cnk_view_task_fetch(view_task *task, const cnk_service_bound *bound, int64_t offset, view_step *next);
 void cnk_view_task_schema(view_task *task, view_step *next); /* after the decoder's EAGAIN */
