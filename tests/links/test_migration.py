@@ -50,6 +50,8 @@ def test_a_commit_waits_for_the_output_and_yields_to_a_local_one(d):
         old.commit('g', 't', 3)
         until(lambda: 'at 1 here, and at 3 at the source' in group_is(link, 'g', 'moved'), 'the difference is not told')
         assert new.committed('g', 't')[0] == 1
+        link.notes('moved groups', 'Group g')
+        promote(link, 't', 'behind those at the source', 'waiting')
         ctl(link.where.kafka, 'group', 'delete', 'g', '--yes')
         until(lambda: new.committed('g', 't')[0] == 3, 'a group that has moved back gets no commits')
 

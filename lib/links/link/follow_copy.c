@@ -372,6 +372,7 @@ void cnk_follow_copy_begin(follower *f, int64_t source_start, int64_t source_sta
     if (is_empty) f->state.caught_up_ms = f->fetcher->sent.wall_ms;
     if (is_empty) f->trim_to = f->state.first;
     if (source_start > f->trim_to && source_start <= cnk_follow_next_offset(f) &&
+        !cnk_follow_mark_trims_after_commits(topic, &f->source->link->settings) &&
         !cnk_follow_mark_is_archive(topic, &f->source->link->settings))
         f->trim_to = source_start;
 

@@ -16,7 +16,7 @@ void cnk_follow_copy_moved(follower *f);
 void cnk_follow_copy_damaged(follower *f, int64_t skip_to);
 /* Halts for good: the source has lost the copy's records from this offset on. */
 void cnk_follow_copy_diverged(follower *f, int64_t offset);
-/* Halts until a skip, which goes on at `skip_to`. Restarts and other options do not end that (L18). */
+/* Halts until a skip, which goes on at `skip_to`. Restarts and other options do not end that (L22). */
 void cnk_follow_copy_stop(follower *f, follow_stop stop, int64_t skip_to);
 /* Stores `f->state`, at once or when the log has room. No batch is appended before it. */
 void cnk_follow_copy_save(follower *f);

@@ -49,3 +49,7 @@ bool cnk_follow_mark_is_archive(const cnk_meta_topic *copy, const cnk_link_setti
     return !settings->sync_retention || cnk_follow_mark_has_retention(settings) ||
            (copy && cnk_meta_topic_config(copy, CNK_LINK_MARK_ARCHIVE));
 }
+
+bool cnk_follow_mark_trims_after_commits(const cnk_meta_topic *copy, const cnk_link_settings *settings) {
+    return settings->sync_groups && copy->settings.delete_ && !cnk_follow_mark_is_archive(copy, settings);
+}

@@ -29,5 +29,7 @@ bool cnk_follow_mark_is_matched(const char *copy, const cnk_link_settings *setti
 bool cnk_follow_mark_has_retention(const cnk_link_settings *settings);
 /* Returns whether only local retention holds, as it does by default (L5). An archive stays one. `copy` is NULL for a new topic. */
 bool cnk_follow_mark_is_archive(const cnk_meta_topic *copy, const cnk_link_settings *settings);
+/* Returns whether the rounds that copy commits trim the copy, in place of its partitions' leaders. */
+bool cnk_follow_mark_trims_after_commits(const cnk_meta_topic *copy, const cnk_link_settings *settings);
 
 #endif

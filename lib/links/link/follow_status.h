@@ -1,4 +1,4 @@
-/* The status of a copy beyond its state: its losses, and the checks that were not possible (L19). The partition's shard. */
+/* The status of a copy beyond its state: its losses, and the checks that were not possible (L23). The partition's shard. */
 #ifndef CNK_LINK_FOLLOW_STATUS_H
 #define CNK_LINK_FOLLOW_STATUS_H
 

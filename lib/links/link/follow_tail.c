@@ -1,7 +1,7 @@
 /* Finds a source that has rewritten its tail under the same leader epoch, as a single broker may after a power cut.
  *
  * Such a broker has restarted, so one comparison for each connection is enough. A source without ids or epochs needs one
- * after each interruption. A batch that is deleted or unreadable proves nothing, and the state records that (L19).
+ * after each interruption. A batch that is deleted or unreadable proves nothing, and the state records that (L23).
  *
  * Owner: the link's shard. */
 #include "links/link/follow_tail.h"

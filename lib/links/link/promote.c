@@ -372,6 +372,11 @@ static void on_described(cnk_sync *s) {
         if (g->moved && reads_due_topic(g)) report_moved(s, g);
     }
     if (r->has_foreign_schemas) report(s, FOLLOW_FOREIGN_SCHEMAS ".");
+    if (r->groups_unchecked)
+        report(s, "Not checked: whether the link's login may list all groups, which the source does not tell.");
+    if (s->promotion.force && s->link->settings.sync_groups)
+        report(s, "If a copy lagged for over ten seconds, a job's commits may be ahead of its output there. Rewind "
+                  "its group to write that output again.");
     if (r->unfollowed_count > 0)
         report(s, "Topics of the source that the link does not follow: %zu, such as %s.", r->unfollowed_count,
                r->unfollowed);

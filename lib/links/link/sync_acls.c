@@ -10,6 +10,7 @@
 
 #include <stdlib.h>
 
+#include "broker/shard/rights.h"
 #include "links/link/sync_round.h"
 #include "platform/base/siphash.h"
 
@@ -193,10 +194,40 @@ cnk_describe_acls_request cnk_sync_acls_request(void) {
                                        .permission_type = CNK_PERMISSION_ANY};
 }
 
+/* Each login here is a User, so an ACL for another type of principal applies to nobody. A denial is named first. */
+static void note_foreign_principals(cnk_sync *s) {
+    static const char user[] = "User:";
+    const cnk_meta_acls *ours = s->round.image->acls;
+    const char *copied = s->link->settings.copied_acls;
+    const size_t copied_count = strlen(copied) / TAG_BYTES;
+    const cnk_acl *named = NULL;
+    size_t count = 0;
+    char tag[TAG_BYTES];
+
+    for (size_t i = 0; ours && i < ours->count; i++) {
+        const cnk_acl *acl = &ours->at[i]->acl;
+        if (acl->principal.len >= strlen(user) && memcmp(acl->principal.p, user, strlen(user)) == 0) continue;
+        if (!make_tag(acl, tag) || !bsearch(tag, copied, copied_count, TAG_BYTES, by_tag)) continue;
+
+        count++;
+        if (!named || acl->permission == CNK_PERMISSION_DENY) named = acl;
+    }
+
+    if (named)
+        cnk_link_duty_note(s->duty, "principals",
+                           "Copied ACLs without effect, since no login here has their principal: %zu. Create them for "
+                           "each user. One %s %.*s the right %s on %.*s.",
+                           count, named->permission == CNK_PERMISSION_DENY ? "denies" : "gives",
+                           (int)named->principal.len, named->principal.p, cnk_right_name(named->right),
+                           (int)named->name.len, named->name.p);
+}
+
 void cnk_sync_copy_acls(cnk_sync *s) {
     const cnk_describe_acls_request all = cnk_sync_acls_request();
     bool is_source = s->link->awaits_acls;
     for (size_t i = 0; i < s->round.partition_count; i++) is_source |= s->round.partitions[i].leader >= 0;
+    note_foreign_principals(s);
+
     if (!s->link->settings.sync_acls || !(s->round.follows || s->link->awaits_acls))
         cnk_sync_continue(s);
     else if (!is_wanted(s))

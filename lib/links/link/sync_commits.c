@@ -1,26 +1,20 @@
 /* Writes the source's commits here (L6).
  *
- *   compare each group ──► wait until all copies are stable up to the source's ends ──► write those that differ
+ *   compare each group ──► are all copies stable up to the source's ends? ──► write those that differ ──► trim
+ *                                      └── no ──► write floors: older commits that sync_hold.c lets pass ──┘
  *
- * The wait covers all topics that the patterns match, since the source does not tell which hold a job's output. The coordinator
- * decides whether a group has members or commits of its own (coord/copied.h). A share group's start moves back only
+ * The coordinator decides whether a group has members or commits of its own (coord/copied.h). A share group's start moves back only
  * until a member fetches here.
  *
  * Owner: shard 0. */
 #include <stdio.h>
 
 #include "broker/coord/copied.h"
-#include "links/link/sync_round.h"
+#include "links/link/sync_hold.h"
+#include "links/link/sync_trim.h"
 #include "platform/base/json_writer.h"
 
-enum {
-    LOOK_MS = 500,
-    OUTDATED_MS = 10000, /* after so long a wait, a group may have new members or commits at the source */
-    PATIENCE_MIN_MS = 20000,
-    PATIENCE_MAX_MS = 3600000,
-    ID_SHOWN_BYTES = 1024,
-    CALL_VERSION = 9
-};
+enum { LOOK_MS = 500, ID_SHOWN_BYTES = 1024, CALL_VERSION = 9 };
 
 static void compare_from(cnk_sync *s, cnk_sync_group *g);
 static void write_from(cnk_sync *s, cnk_sync_group *g);
@@ -34,8 +28,6 @@ static bool is_due(const cnk_sync_group *g) {
 
 /* Commits in another topic of the same name, or in one that the link has given up, say nothing about the copy. */
 static bool is_copied(const cnk_sync_topic *t) { return t->matched && t->source_partitions > 0; }
-
-static int64_t waited_ms(const cnk_sync *s) { return cnk_sync_now_ms(s) - s->round.waits_since_ms; }
 
 /* ---- the status ------------------------------------------------------------------------------------------------- */
 
@@ -91,8 +83,34 @@ static bool would_miss_records(const cnk_sync_group *g, char text[CNK_LINK_REASO
     return false;
 }
 
+static const char *cause_of_delay(const cnk_sync_partition *p) {
+    if (p->source_end < 0) return "the source does not tell its end";
+    if (p->error != 0) return chronik_strerror(p->error);
+    return p->end < p->source_end ? "its copy is behind" : "it has an open transaction";
+}
+
+static const char *explain_delay(const cnk_sync_round *r, const cnk_sync_group *g, char text[CNK_LINK_REASON_BYTES]) {
+    const cnk_sync_partition *p = g->awaited;
+    if (r->uncopied)
+        snprintf(text, CNK_LINK_REASON_BYTES, "The commits wait until all partitions of %s have a copy.",
+                 r->uncopied->name);
+    else if (p->state != CNK_LINK_FOLLOWING)
+        snprintf(text, CNK_LINK_REASON_BYTES, "The commits wait for partition %d of %s: it is %s.%s", (int)p->number,
+                 p->topic->meta->name, cnk_link_state_name(p->state),
+                 p->state >= CNK_LINK_DENIED
+                     ? " Fix that or, if no job writes to the topic, take the topic out of `follow`."
+                     : "");
+    else
+        snprintf(text, CNK_LINK_REASON_BYTES, "The commits wait for partition %d of %s: %s.", (int)p->number,
+                 p->topic->meta->name, cause_of_delay(p));
+    return text;
+}
+
+static bool is_held(const cnk_sync_round *r, const cnk_sync_group *g) {
+    return is_due(g) && (g->awaited || r->uncopied);
+}
+
 static void show_groups(cnk_sync *s) {
-    const bool outdated = s->round.delay[0] && waited_ms(s) >= OUTDATED_MS;
     char text[CNK_LINK_REASON_BYTES];
     size_t count = 0;
     cnk_sync_clear(&s->groups);
@@ -109,16 +127,67 @@ static void show_groups(cnk_sync *s) {
             put_group(&s->groups, g, "active", "It has members at the source.");
         else if (would_miss_records(g, text))
             put_group(&s->groups, g, "waiting", text);
-        else if (is_due(g) && !BROKER_BUG(LINK_MOVES_EARLY))
-            put_group(&s->groups, g, "waiting", s->round.delay);
-        else if (outdated)
-            put_group(&s->groups, g, "waiting",
-                      "Its commits must be read again, since the link has waited for a partition.");
+        else if (is_held(&s->round, g) && !BROKER_BUG(LINK_MOVES_EARLY))
+            put_group(&s->groups, g, "waiting", explain_delay(&s->round, g, text));
         else
             put_group(&s->groups, g, "ready", "Its last commits are here, so it may move.");
     }
     if (count > CNK_SYNC_LINES_MAX)
         cnk_link_duty_note(s->duty, "status", "All groups are copied, but only %d are shown.", CNK_SYNC_LINES_MAX);
+}
+
+static void note_delays(cnk_sync *s) {
+    const cnk_sync_round *r = &s->round;
+    const bool lasts = s->behind_since_ms != 0 && r->waits_since_ms - s->behind_since_ms >= CNK_SYNC_GRACE_MS;
+    char text[CNK_LINK_REASON_BYTES];
+
+    for (const cnk_sync_group *g = r->groups; g; g = g->next)
+        if (is_held(r, g) && (lasts || r->uncopied || g->awaited->state >= CNK_LINK_DENIED))
+            cnk_link_duty_note(s->duty, "sync", "%s", explain_delay(r, g, text));
+
+    if (s->commits_ahead && r->behind)
+        cnk_link_duty_note(s->duty, "commits",
+                           "Commits are ahead of copies that lag, such as partition %d of %s. If a job writes there, "
+                           "rewind its group after a forced promotion.",
+                           (int)r->behind->number, r->behind->topic->meta->name);
+}
+
+/* Only a person knows which side's commits count, so the obstacle holds a planned promotion back. */
+static void note_moved_back(cnk_sync *s, cnk_sync_group *g) {
+    bool is_behind = false;
+    for (size_t i = 0; g->moved && i < g->commit_count; i++) {
+        const cnk_sync_commit *c = &g->commits[i];
+        is_behind |= !c->due && c->local >= 0 && c->local < c->offset;
+    }
+    if (!is_behind || g->obstacle) return;
+
+    g->obstacle = "Its own commits here are behind those at the source. Delete the group on the side that it has left.";
+    cnk_link_duty_note(s->duty, "moved groups", "Group %.200s: %s", g->id.p, g->obstacle);
+}
+
+static const cnk_sync_group *group_that_holds_promotion(const cnk_sync_round *r) {
+    for (const cnk_sync_group *g = r->groups; g; g = g->next)
+        for (size_t i = 0; i < g->commit_count; i++)
+            if (g->commits[i].due && g->commits[i].partition->topic->ordered && is_held(r, g)) return g;
+    return NULL;
+}
+
+static void end_writing(cnk_sync *s) {
+    char text[CNK_LINK_REASON_BYTES];
+    show_groups(s);
+    note_delays(s);
+    for (cnk_sync_group *g = s->round.groups; g; g = g->next) note_moved_back(s, g);
+
+    const cnk_sync_group *g = group_that_holds_promotion(&s->round);
+    if (g == NULL) {
+        cnk_sync_trim(s);
+        return;
+    }
+
+    cnk_sync_wait_clear(s);
+    cnk_sync_wait_for(s, "%s See 'chronik-ctl link status'.", explain_delay(&s->round, g, text));
+    cnk_sync_history_add(s);
+    cnk_sync_finish(s);
 }
 
 /* ---- calls of the coordinator ----------------------------------------------------------------------------------- */
@@ -176,6 +245,7 @@ static void go_on(cnk_sync *s, int error, void (*from)(cnk_sync *s, cnk_sync_gro
     cnk_sync_group *g = s->round.group;
     cnk_sync_release(s);
     if (error != 0) {
+        s->round.commits_unknown |= error != CHRONIK_EGROUPNOTFOUND && error != CHRONIK_EMETADATATOOLARGE;
         for (size_t i = 0; i < g->commit_count; i++) g->commits[i].due = false;
         snprintf(text, sizeof text, "Its commits cannot be stored here: %s.",
                  error == CHRONIK_EGROUPNOTFOUND      ? "a group of another type has its name. Delete that"
@@ -183,6 +253,7 @@ static void go_on(cnk_sync *s, int error, void (*from)(cnk_sync *s, cnk_sync_gro
                                                       : chronik_strerror(error));
         if ((g->obstacle = cnk_sync_copy(s, cnk_text_of(text))) == NULL) return;
     }
+    if (g->whole && g->obstacle) g->whole->obstacle = g->obstacle;
     from(s, g->next);
 }
 
@@ -191,10 +262,11 @@ static void go_on(cnk_sync *s, int error, void (*from)(cnk_sync *s, cnk_sync_gro
 static int take_written(cnk_sync_group *g, cnk_sync_commit *c, const cnk_coord_offset *o) {
     c->due = false;
     if (o->error == 0) c->local = c->offset;
-    if (o->error == 0 && c->rewind) {
-        c->rewind->local = c->offset;
-        c->rewind->due = false;
+    if (o->error == 0 && c->whole) {
+        c->whole->local = c->offset;
+        c->whole->due = c->offset != c->whole->offset || !cnk_text_equal(c->metadata, c->whole->metadata);
     }
+    if (o->error == CHRONIK_ECONFLICT && c->whole) c->whole->due = false;
     g->moved |= o->error == CHRONIK_ECONFLICT;
     return o->error == CHRONIK_ECONFLICT ? 0 : o->error;
 }
@@ -205,6 +277,7 @@ static void on_written(cnk_sync *s) {
     const bool has_members = error == CHRONIK_EUNKNOWNMEMBER || error == CHRONIK_ENONEMPTYGROUP;
     g->moved |= has_members;
     if (g->whole) g->whole->moved |= g->moved;
+    for (size_t i = 0; has_members && g->whole && i < g->commit_count; i++) g->commits[i].whole->due = false;
     for (size_t i = 0; has_members && i < g->commit_count; i++)
         if (g->commits[i].local < g->commits[i].offset)
             g->obstacle =
@@ -215,19 +288,27 @@ static void on_written(cnk_sync *s) {
 static void write_from(cnk_sync *s, cnk_sync_group *g) {
     while (g && !is_due(g)) g = g->next;
     s->round.group = g;
-    if (g) {
+    if (g)
         call_group(s, g->share ? CNK_GROUP_SHARE_RESET : CNK_GROUP_OFFSET_COMMIT, on_written);
-    } else if (s->round.floors == CNK_SYNC_FLOORS_WRITING) {
-        s->round.floors = CNK_SYNC_FLOORS_DONE;
-        look_at_states(s);
-    } else {
-        show_groups(s);
-        cnk_sync_continue(s);
-    }
+    else
+        end_writing(s);
 }
 
-/* After a forced promotion, a group without a commit would skip to the end. So one whose commit has to wait gets the copy's
- * start as a floor, which passes no record here. A rewind passes none either, so it does not wait. */
+/* Returns the commit to write while `whole` waits; it is not due if there is none. After a forced promotion, a group
+ * without a commit would skip to the end. So it gets at least the copy's start. A rewind passes no record, and does not wait. */
+static cnk_sync_commit floor_of(cnk_sync_commit *whole) {
+    cnk_sync_commit c = *whole;
+    c.whole = whole;
+    c.due = whole->due && c.partition->error == 0;
+    if (c.offset <= c.local || c.offset <= c.partition->start) return c;
+
+    const bool has_passed = c.passed && c.passed->offset >= c.partition->start;
+    c.offset = has_passed ? c.passed->offset : c.partition->start;
+    c.metadata = has_passed ? c.passed->metadata : cnk_text_of("");
+    c.due = c.due && c.offset > c.local;
+    return c;
+}
+
 static void write_floors(cnk_sync *s) {
     cnk_sync_group *all = NULL;
     for (cnk_sync_group *g = s->round.groups; g; g = g->next) {
@@ -238,98 +319,75 @@ static void write_floors(cnk_sync *s) {
         *floor = (cnk_sync_group){.next = all, .id = g->id, .share = g->share, .commits = commits, .whole = g};
         all = floor;
         for (size_t i = 0; i < g->commit_count; i++) {
-            cnk_sync_commit c = g->commits[i];
-            if (c.offset < c.local) c.rewind = &g->commits[i];
-            if (!c.rewind && c.offset > c.partition->start) c.offset = c.partition->start;
-            if (!c.rewind) c.metadata = cnk_text_of("");
-            if (c.due && c.partition->error == 0 && (c.rewind || c.local < c.offset))
-                commits[floor->commit_count++] = c;
+            const cnk_sync_commit c = floor_of(&g->commits[i]);
+            if (c.due) commits[floor->commit_count++] = c;
         }
     }
-    s->round.floors = CNK_SYNC_FLOORS_WRITING;
     write_from(s, all);
 }
 
 /* ---- waiting for the records ------------------------------------------------------------------------------------ */
 
-/* Offsets prove nothing unless the partition is following: the source may have given them to other records. */
-static bool holds_commits(const cnk_sync_partition *p) {
-    if (!p->topic->follows || !p->topic->matched) return false;
-    if (p->topic->source_partitions == 0 && p->state == CNK_LINK_GONE)
-        return false; /* a forbidden topic is not listed either */
-    return p->state != CNK_LINK_FOLLOWING || p->error != 0 || p->source_end < 0 || p->stable < p->source_end;
-}
-
-/* Returns the partition in the worst state among those for which a commit waits, or NULL. */
-static const cnk_sync_partition *worst_behind(const cnk_sync_round *r) {
-    const cnk_sync_partition *worst = NULL;
-    for (const cnk_sync_partition *p = r->partitions; p < r->partitions + r->partition_count; p++)
-        if (holds_commits(p) && (!worst || p->state > worst->state)) worst = p;
-    return BROKER_BUG(LINK_COMMITS_AHEAD) ? NULL : worst;
-}
-
-static void explain_delay(cnk_sync_round *r, const cnk_sync_partition *p) {
-    if (r->uncopied)
-        snprintf(r->delay, sizeof r->delay, "The commits wait until all partitions of %s have a copy.",
-                 r->uncopied->name);
-    else if (p->state != CNK_LINK_FOLLOWING)
-        snprintf(r->delay, sizeof r->delay, "The commits wait for partition %d of %s: it is %s.%s", (int)p->number,
-                 p->topic->meta->name, cnk_link_state_name(p->state),
-                 p->state >= CNK_LINK_DENIED
-                     ? " Mend that or, if no job writes to the topic, take the topic out of `follow`."
-                     : "");
-    else
-        snprintf(r->delay, sizeof r->delay, "The commits wait for partition %d of %s: %s.", (int)p->number,
-                 p->topic->meta->name,
-                 p->source_end < 0        ? "the source does not tell its end"
-                 : p->error               ? chronik_strerror(p->error)
-                 : p->end < p->source_end ? "its copy is behind"
-                                          : "it has an open transaction");
-}
-
-/* The patience grows, so that a copy which always lags gets commits too. A stopped one ends the round at once, so that
- * the ACLs and the status stay up to date. */
-static void wait_for(cnk_sync *s, const cnk_sync_partition *p) {
-    cnk_sync_round *r = &s->round;
-    const bool late = waited_ms(s) >= s->patience_ms;
-    const bool ends = late || r->uncopied || s->link->awaits_acls || p->state >= CNK_LINK_DENIED || p->source_end < 0 ||
-                      p->error != 0;
-    explain_delay(r, p);
-    show_groups(s);
-    if (late && s->patience_ms < PATIENCE_MAX_MS) s->patience_ms *= 2;
-    if (r->promotes) {
-        cnk_sync_wait_clear(s);
-        cnk_sync_wait_for(s, "%s See 'chronik-ctl link status'.", r->delay);
+static void on_producers(cnk_sync *s) {
+    for (size_t i = 0; i < s->round.partition_count; i++) {
+        const cnk_describe_part *part = &s->op.describe.parts[i];
+        bool found = s->task.error != 0 || part->error != 0;
+        for (size_t j = 0; !found && j < part->producer_count; j++)
+            found = part->producers[j].open_offset >= 0 || part->producers[j].coordinator_epoch >= 0;
+        s->round.partitions[i].has_transactions = found;
     }
-    if (ends || waited_ms(s) >= OUTDATED_MS) cnk_link_duty_note(s->duty, "sync", "%s", r->delay);
-    if (ends)
-        cnk_sync_finish(s);
-    else
-        cnk_service_sleep(&s->task, LOOK_MS, cnk_sync_then(s, look_at_states));
+
+    cnk_sync_release(s);
+    cnk_sync_hold_decide(s);
+    write_floors(s);
 }
 
+static void release_producers(cnk_sync *s) { cnk_broker_describe_end(&s->op.describe); }
+
+static void find_transactions(cnk_sync *s) {
+    const cnk_sync_round *r = &s->round;
+    cnk_describe_part *parts = cnk_sync_array(s, r->partition_count, sizeof *parts);
+    if (parts == NULL) return;
+
+    for (size_t i = 0; i < r->partition_count; i++)
+        parts[i].route =
+            (cnk_route){.topic_id = r->partitions[i].topic->meta->id, .partition = r->partitions[i].number};
+    s->op.describe =
+        (cnk_describe){.context = &s->context, .producers = true, .parts = parts, .part_count = r->partition_count};
+    s->release = release_producers;
+    cnk_service_describe(&s->task, &s->op.describe, cnk_sync_then(s, on_producers));
+}
+
+/* A busy copy is always a moment behind, so the round looks twice. */
 static void on_copies(cnk_sync *s) {
-    const cnk_sync_partition *p = worst_behind(&s->round);
-    cnk_sync_group *g = s->round.groups;
-    while (g && !is_due(g)) g = g->next;
-    if (g && (p || s->round.uncopied)) {
-        if (s->round.floors == CNK_SYNC_FLOORS_DUE)
-            write_floors(s);
-        else
-            wait_for(s, p);
-        return;
+    cnk_sync_round *r = &s->round;
+    r->behind = cnk_sync_hold_worst(r, NULL);
+    if (!cnk_sync_hold_worst(r, s->history[0])) {
+        s->behind_since_ms = 0;
+        s->commits_ahead = false;
+    } else if (s->behind_since_ms == 0) {
+        s->behind_since_ms = r->waits_since_ms;
     }
-    s->patience_ms -= s->patience_ms / 8;
-    write_from(s, g);
+
+    cnk_sync_group *g = r->groups;
+    while (g && !is_due(g)) g = g->next;
+    if (g == NULL || (!r->behind && !r->uncopied)) {
+        write_from(s, g);
+    } else if (r->has_waited) {
+        find_transactions(s);
+    } else {
+        r->has_waited = true;
+        cnk_service_sleep(&s->task, LOOK_MS, cnk_sync_then(s, look_at_states));
+    }
 }
 
 static void look_at_copies(cnk_sync *s) { cnk_sync_measure(s, on_copies); }
 static void look_at_states(cnk_sync *s) { cnk_promote_check_states_then(s, look_at_copies); }
 
 static void await_records(cnk_sync *s) {
-    if (s->patience_ms < PATIENCE_MIN_MS) s->patience_ms = PATIENCE_MIN_MS;
+    const cnk_link_settings *settings = &s->link->settings;
     s->round.waits_since_ms = cnk_sync_now_ms(s);
-    if (s->round.groups)
+    if (s->round.groups || (settings->sync_groups && settings->sync_retention))
         look_at_states(s);
     else
         write_from(s, NULL);

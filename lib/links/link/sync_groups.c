@@ -12,7 +12,12 @@ typedef cnk_describe_share_group_offsets_response_describe_share_group_offsets_r
 typedef cnk_describe_share_group_offsets_response_describe_share_group_offsets_response_topic share_topic;
 typedef cnk_describe_share_group_offsets_response_describe_share_group_offsets_response_partition share_partition;
 
+/* The first versions with the fields that a round prefers. */
+enum { METADATA_RIGHTS = 8, LIST_GROUPS_STATES = 4, OFFSET_FETCH_STABLE = 7 };
+
 static void list_next_broker(cnk_sync *s);
+static void fetch_commits(cnk_sync *s, bool stable);
+static void ask_for_brokers(cnk_sync *s, bool with_rights);
 static void read_group(cnk_sync *s, cnk_sync_group *g);
 
 /* ---- commits ---------------------------------------------------------------------------------------------------- */
@@ -22,6 +27,8 @@ static bool note_error(cnk_sync *s, int16_t code) {
     char text[CNK_LINK_REASON_BYTES];
     cnk_sync_group *g = s->round.group;
     if (code == 0 || code == CNK_KAFKA_GROUP_ID_NOT_FOUND || g->obstacle) return true;
+    s->round.commits_unknown |= code == CNK_KAFKA_NOT_COORDINATOR || code == CNK_KAFKA_COORDINATOR_NOT_AVAILABLE ||
+                                code == CNK_KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     snprintf(text, sizeof text, "The source answers %s for its commits.", cnk_kafka_error_name(code));
     g->obstacle = code == CNK_KAFKA_UNSTABLE_OFFSET_COMMIT ? "A transaction at the source is deciding its commits."
                   : code == CNK_KAFKA_GROUP_AUTHORIZATION_FAILED
@@ -78,7 +85,9 @@ static bool take_starts(cnk_sync *s, const cnk_describe_share_group_offsets_resp
 
 static void on_commits(cnk_sync *s) {
     cnk_sync_group *g = s->round.group;
-    if (s->task.error == CHRONIK_EUNSUPPORTEDVERSION) {
+    if (s->task.error == CHRONIK_EUNSUPPORTEDVERSION && s->call.version_min == OFFSET_FETCH_STABLE) {
+        fetch_commits(s, false);
+    } else if (s->task.error == CHRONIK_EUNSUPPORTEDVERSION) {
         g->obstacle = "The source's version cannot tell its offsets. Delete the group there.";
         read_group(s, g->next);
     } else if (s->response == NULL) {
@@ -86,6 +95,24 @@ static void on_commits(cnk_sync *s) {
     } else if (g->share ? take_starts(s, s->response) : take_commits(s, s->response)) {
         read_group(s, g->next);
     }
+}
+
+/* An older source hides that a transaction is deciding a commit, and returns the one before. */
+static void fetch_commits(cnk_sync *s, bool stable) {
+    const cnk_sync_group *g = s->round.group;
+    const cnk_offset_fetch_request request = {
+        .group_id = {g->id.p, (int32_t)g->id.len}, .topics.count = -1, .require_stable = stable};
+    const cnk_kclient_call how = {
+        .node = g->node, .version_min = stable ? OFFSET_FETCH_STABLE : 2, .version_max = OFFSET_FETCH_STABLE};
+    cnk_sync_ask(s, how, &cnk_offset_fetch_request_message, &request, on_commits);
+}
+
+/* A group counts as active unless the source says otherwise. */
+static void on_state(cnk_sync *s) {
+    const cnk_describe_groups_response *response = s->response;
+    if (response && response->groups.count == 1 && response->groups.items->error_code == 0)
+        s->round.group->active = !cnk_text_is(cnk_sync_text(response->groups.items->group_state), "Empty");
+    fetch_commits(s, true);
 }
 
 static void read_group(cnk_sync *s, cnk_sync_group *g) {
@@ -97,11 +124,12 @@ static void read_group(cnk_sync *s, cnk_sync_group *g) {
         const cnk_describe_share_group_offsets_request request = {.groups = {&all, 1}};
         cnk_sync_ask(s, (cnk_kclient_call){.node = g->node}, &cnk_describe_share_group_offsets_request_message,
                      &request, on_commits);
+    } else if (g->lacks_state) {
+        cnk_kafka_string id = {g->id.p, (int32_t)g->id.len};
+        const cnk_describe_groups_request request = {.groups = {&id, 1}};
+        cnk_sync_ask(s, (cnk_kclient_call){.node = g->node}, &cnk_describe_groups_request_message, &request, on_state);
     } else {
-        const cnk_offset_fetch_request request = {
-            .group_id = {g->id.p, (int32_t)g->id.len}, .topics.count = -1, .require_stable = true};
-        cnk_sync_ask(s, (cnk_kclient_call){.node = g->node, .version_min = 7, .version_max = 7},
-                     &cnk_offset_fetch_request_message, &request, on_commits);
+        fetch_commits(s, true);
     }
 }
 
@@ -115,6 +143,7 @@ static bool add_group(cnk_sync *s, const cnk_list_groups_response_listed_group *
     *g = (cnk_sync_group){.next = s->round.groups,
                           .id = {cnk_sync_copy(s, id), id.len},
                           .node = s->call.node,
+                          .lacks_state = s->call.version < LIST_GROUPS_STATES,
                           .share = cnk_text_is(cnk_sync_text(listed->protocol_type), "share"),
                           .active = !cnk_text_is(state, "Empty") && !BROKER_BUG(LINK_MOVES_EARLY)};
     s->round.groups = g;
@@ -139,30 +168,37 @@ static void list_next_broker(cnk_sync *s) {
     if (r->broker_count == 0)
         read_group(s, r->groups);
     else
-        cnk_sync_ask(s, (cnk_kclient_call){.node = r->brokers[--r->broker_count], .version_min = 4},
-                     &cnk_list_groups_request_message, &all, on_listed);
+        cnk_sync_ask(s, (cnk_kclient_call){.node = r->brokers[--r->broker_count]}, &cnk_list_groups_request_message,
+                     &all, on_listed);
 }
 
 /* Without Describe on the cluster, ListGroups leaves groups out and reports no error. So it does while their coordinator is down. */
-static const char *why_hidden(const cnk_metadata_response *response) {
-    const int32_t rights = response->cluster_authorized_operations;
-    if (rights >= 0 && !(rights & 1 << CNK_RIGHT_DESCRIBE))
-        return "The link's login needs Describe on the source's cluster, to find all groups.";
+static void find_hidden(cnk_sync *s, const cnk_metadata_response *response) {
+    cnk_sync_round *r = &s->round;
     for (int32_t t = 0; t < response->topics.count; t++)
         for (int32_t i = 0; i < response->topics.items[t].partitions.count; i++)
-            if (response->topics.items[t].partitions.items[i].leader_id < 0)
-                return "Some of the source's groups have no coordinator.";
-    return NULL;
+            r->commits_unknown |= response->topics.items[t].partitions.items[i].leader_id < 0;
+
+    const int32_t rights = response->cluster_authorized_operations;
+    r->groups_unchecked = s->call.version < METADATA_RIGHTS || rights < 0;
+    if (!r->groups_unchecked && !(rights & 1 << CNK_RIGHT_DESCRIBE))
+        r->groups_hidden = "The link's login needs Describe on the source's cluster, to find all groups.";
+    else if (r->commits_unknown)
+        r->groups_hidden = "Some of the source's groups have no coordinator.";
 }
 
 static void on_brokers(cnk_sync *s) {
     const cnk_metadata_response *response = s->response;
     cnk_sync_round *r = &s->round;
+    if (s->task.error == CHRONIK_EUNSUPPORTEDVERSION && s->call.version_min == METADATA_RIGHTS) {
+        ask_for_brokers(s, false);
+        return;
+    }
     if (response == NULL || response->brokers.count <= 0) {
         cnk_sync_give_up(s, "The source cannot be asked: %s", response ? "it names no broker" : s->why);
         return;
     }
-    r->groups_hidden = why_hidden(response);
+    find_hidden(s, response);
     if (r->groups_hidden) cnk_link_duty_note(s->duty, "groups", "%s", r->groups_hidden);
     if ((r->brokers = cnk_sync_array(s, (size_t)response->brokers.count, sizeof *r->brokers)) == NULL) return;
     for (; r->broker_count < response->brokers.count; r->broker_count++)
@@ -170,12 +206,17 @@ static void on_brokers(cnk_sync *s) {
     list_next_broker(s);
 }
 
-void cnk_sync_read_groups(cnk_sync *s) {
+static void ask_for_brokers(cnk_sync *s, bool with_rights) {
     cnk_metadata_request_metadata_request_topic topic = {.name = CNK_KAFKA_STRING(CNK_COORD_GROUPS_TOPIC)};
-    const cnk_metadata_request request = {.topics = {&topic, 1}, .include_cluster_authorized_operations = true};
+    const cnk_metadata_request request = {.topics = {&topic, 1}, .include_cluster_authorized_operations = with_rights};
+    const cnk_kclient_call how = {
+        .node = CNK_KCLIENT_ANY_NODE, .version_min = with_rights ? METADATA_RIGHTS : 4, .version_max = 10};
+    cnk_sync_ask(s, how, &cnk_metadata_request_message, &request, on_brokers);
+}
+
+void cnk_sync_read_groups(cnk_sync *s) {
     if (s->round.promotes || (s->round.follows && s->link->settings.sync_groups))
-        cnk_sync_ask(s, (cnk_kclient_call){.node = CNK_KCLIENT_ANY_NODE, .version_min = 8, .version_max = 10},
-                     &cnk_metadata_request_message, &request, on_brokers);
+        ask_for_brokers(s, true);
     else
         cnk_sync_continue(s);
 }

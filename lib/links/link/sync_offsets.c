@@ -133,7 +133,7 @@ static void read_offsets(cnk_sync *s, int64_t time) {
 void cnk_sync_read_ends(cnk_sync *s) { read_offsets(s, CNK_OFFSET_LATEST); }
 
 void cnk_sync_read_starts(cnk_sync *s) {
-    if (s->round.promotes || s->round.groups)
+    if (s->round.promotes || s->link->settings.sync_groups)
         read_offsets(s, CNK_OFFSET_EARLIEST);
     else
         cnk_sync_continue(s);

@@ -8,6 +8,7 @@
 #include "links/link/sync_round.h"
 
 #include "links/link/follow_mark.h"
+#include "links/link/sync_history.h"
 #include "platform/base/json_writer.h"
 #include "replication/meta/promotion.h"
 #include "schemas/registry/image.h"
@@ -27,11 +28,27 @@ static void end_round(cnk_sync *s);
 
 static void read_states(cnk_sync *s) { cnk_sync_survey(s, cnk_sync_continue); }
 
+/* The ACLs come before the groups, whose failures must not delay them. They need a sign that the source answers. */
+static void identify_source(cnk_sync *s) {
+    if (s->link->settings.sync_acls)
+        cnk_sync_read_topics(s);
+    else
+        cnk_sync_continue(s);
+}
+
 static cnk_sync_step *const idle[] = {end_round, NULL};
 /* The commits are read before the ends (L6). */
-static cnk_sync_step *const ordinary[] = {
-    cnk_sync_read_groups, cnk_sync_read_topics, cnk_sync_copy_acls,     await_copies, cnk_sync_read_starts,
-    cnk_sync_read_ends,   cnk_promote_watch,    cnk_sync_write_commits, end_round,    NULL};
+static cnk_sync_step *const ordinary[] = {identify_source,
+                                          cnk_sync_copy_acls,
+                                          cnk_sync_read_groups,
+                                          cnk_sync_read_topics,
+                                          await_copies,
+                                          cnk_sync_read_starts,
+                                          cnk_sync_read_ends,
+                                          cnk_promote_watch,
+                                          cnk_sync_write_commits,
+                                          end_round,
+                                          NULL};
 /* Writing the commits may take long, so the ends are read again for the verdict. */
 static cnk_sync_step *const planned[] = {cnk_promote_begin,
                                          cnk_promote_check_states,
@@ -208,6 +225,7 @@ static void end_round(cnk_sync *s) {
         return;
     }
     forget_promotion(&s->promotion);
+    cnk_sync_history_clear(s);
     cnk_writer_free(&s->groups);
     cnk_writer_free(&s->moved);
     cnk_arena_free(&s->arena);

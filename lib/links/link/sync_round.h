@@ -12,6 +12,8 @@ enum {
     CNK_SYNC_ROUND_BYTES = 128 << 20, /* of its lists of partitions, groups, commits and ACLs */
     CNK_SYNC_LINES_MAX = 1000,        /* groups in the status, and lines in an answer */
     CNK_SYNC_WATCH_MS = 86400000,     /* after a promotion */
+    CNK_SYNC_GRACE_MS = 10000,        /* so long a commit waits for all copies */
+    CNK_SYNC_SNAPSHOTS = 11,          /* the last one lives for 85 minutes */
     CNK_SYNC_CALL_MS = 15000
 };
 
@@ -26,6 +28,8 @@ typedef struct cnk_sync_partition {
     int error;                        /* the rest is the copy's */
     int64_t start, stable, end, lag, behind_ms;
     cnk_link_state state;
+    bool has_transactions; /* also if that is unknown */
+    int64_t trim_to;
 } cnk_sync_partition;
 
 typedef struct cnk_sync_topic {
@@ -37,6 +41,8 @@ typedef struct cnk_sync_topic {
     int64_t producer_id;              /* for its mark */
     bool matched;                     /* the link's patterns still cover it */
     const cnk_sync_partition *unwell; /* the partition in the worst state; NULL: all are following */
+
+    const cnk_sync_partition *lagging; /* sync_hold.c's */
 } cnk_sync_topic;
 
 typedef struct cnk_sync_commit {
@@ -44,8 +50,9 @@ typedef struct cnk_sync_commit {
     int64_t offset, local; /* -1: none, or a transaction is deciding it */
     int32_t leader_epoch;
     cnk_text metadata;
-    bool due;                       /* it has to be written here */
-    struct cnk_sync_commit *rewind; /* of a floor: the commit that it writes early, or NULL */
+    bool due;                                 /* it has to be written here */
+    struct cnk_sync_commit *whole;            /* of a floor: the commit that it stands in for */
+    const struct cnk_sync_old_commit *passed; /* its newest earlier value whose records are here, or NULL */
 } cnk_sync_commit;
 
 typedef struct cnk_sync_group {
@@ -58,7 +65,9 @@ typedef struct cnk_sync_group {
     const char *obstacle;     /* why its commits are not all here; NULL: none is known */
     cnk_sync_commit *commits; /* those of a topic stand together */
     size_t commit_count;
-    struct cnk_sync_group *whole; /* if the commits are floors: the group that they stand in for */
+    struct cnk_sync_group *whole;      /* if the commits are floors: the group that they stand in for */
+    const cnk_sync_partition *awaited; /* by its due commits */
+    bool lacks_state;                  /* the source's ListGroups does not tell it */
 } cnk_sync_group;
 
 typedef struct cnk_sync_uncopied {
@@ -79,11 +88,13 @@ typedef struct cnk_sync_round {
     bool has_all_copies;               /* of the topics that the source had when the commits were read */
     const char *left_out;              /* a topic that the promotion names, and that has no copy */
     const char *groups_hidden;         /* why the list of groups may lack some; NULL: it is whole */
-    char delay[CNK_LINK_REASON_BYTES]; /* names the partition for which the commits wait */
+    const cnk_sync_partition *behind;  /* the worst one that is not stable up to the source's end */
     const char *unfollowed;            /* the first of the source's topics that no pattern matches */
     size_t unfollowed_count;
     bool has_foreign_schemas; /* the source has _schemas, and the topic here does not follow it */
-    enum { CNK_SYNC_FLOORS_DUE, CNK_SYNC_FLOORS_WRITING, CNK_SYNC_FLOORS_DONE } floors;
+    bool has_waited;          /* for the copies */
+    bool commits_unknown;     /* a coordinator on either side has failed */
+    bool groups_unchecked;    /* the source does not tell whether the link may list all groups */
     bool groups_shown, given_up;
     int32_t *brokers, broker_count; /* those whose groups are still to be listed */
     cnk_sync_group *groups, *group; /* all, and the one at hand */
@@ -117,9 +128,13 @@ struct cnk_sync {
     cnk_arena arena;        /* the round's */
     cnk_sync_round round;
     cnk_sync_promotion promotion;
-    cnk_writer groups;   /* for the status: objects in JSON */
-    cnk_writer moved;    /* for a forced promotion: a topic, a moved group and their difference, as texts, and so on */
-    int64_t patience_ms; /* of the next wait for the copy */
+    cnk_writer groups; /* for the status: objects in JSON */
+    cnk_writer moved;  /* for a forced promotion: a topic, a moved group and their difference, as texts, and so on */
+
+    struct cnk_sync_snapshot *history[CNK_SYNC_SNAPSHOTS]; /* each may be NULL */
+    int64_t behind_since_ms;                               /* some copy has been over a round behind since then; or 0 */
+    bool commits_ahead;                                    /* since then, commits have passed such a copy */
+
     cnk_kclient_call call;
     cnk_kclient_response *kept;
     const void *response; /* the last one; NULL: `why` says why there is none */
@@ -130,6 +145,7 @@ struct cnk_sync {
         cnk_share_offsets share;
         cnk_create_topics create;
         cnk_alter_configs alter;
+        cnk_delete_records trim;
         cnk_describe describe;
         cnk_link_survey survey;
     } op;
@@ -209,7 +225,7 @@ void cnk_sync_survey(cnk_sync *s, cnk_sync_step *next);
 
 /* Reads the source's groups that have commits in following topics. */
 void cnk_sync_read_groups(cnk_sync *s);
-/* Writes the commits that differ here, once the copy has passed the source's ends (L6). */
+/* Writes the commits that differ here, once the copy has passed the source's ends (L6). Then it trims (L5). */
 void cnk_sync_write_commits(cnk_sync *s);
 /* Adds the source's ACLs, and removes the copied ones that it has deleted. */
 void cnk_sync_copy_acls(cnk_sync *s);

@@ -1,0 +1,94 @@
+/* See sync_hold.h. A job's commit should not arrive before its output, but the source does not tell which topics a group
+ * writes. So a commit first waits for all copies. After CNK_SYNC_GRACE_MS it waits only for:
+ *  - the topics that its group reads;
+ *  - the topics whose names begin with the group's and a dash, as Kafka Streams names its own;
+ *  - the partitions with transactions, where an exactly-once job has its output.
+ * A transaction that is still open by then holds nothing back: that of a stable commit had been decided. */
+#include "links/link/sync_hold.h"
+
+static bool counts(const cnk_sync_partition *p) {
+    if (!p->topic->follows || !p->topic->matched || BROKER_BUG(LINK_COMMITS_AHEAD)) return false;
+    return p->topic->source_partitions > 0 || p->state != CNK_LINK_GONE; /* a forbidden topic is not listed either */
+}
+
+/* Offsets prove nothing unless the partition is following: the source may have given them to other records. */
+static bool has_reached(const cnk_sync_partition *p, int64_t offset, const cnk_sync_snapshot *snapshot) {
+    const cnk_sync_old_offsets *old = cnk_sync_history_offsets(snapshot, p);
+    const int64_t end = old && old->end >= 0 ? old->end : p->source_end;
+    return p->state == CNK_LINK_FOLLOWING && p->error == 0 && end >= 0 && offset >= end;
+}
+
+static const cnk_sync_partition *worse(const cnk_sync_partition *a, const cnk_sync_partition *b) {
+    return !a || (b && b->state > a->state) ? b : a;
+}
+
+const cnk_sync_partition *cnk_sync_hold_worst(const cnk_sync_round *r, const cnk_sync_snapshot *snapshot) {
+    const cnk_sync_partition *worst = NULL;
+    for (const cnk_sync_partition *p = r->partitions; p < r->partitions + r->partition_count; p++)
+        if (counts(p) && !has_reached(p, p->stable, snapshot)) worst = worse(worst, p);
+    return worst;
+}
+
+/* Sets each topic's `lagging`, and returns the worst such partition with transactions. The marker of a decided
+ * transaction may lie behind the snapshot's end, so an open one is passed only if the copy has caught up much later. */
+static const cnk_sync_partition *find_lagging(cnk_sync_round *r, const cnk_sync_snapshot *snapshot, int64_t age_ms) {
+    const cnk_sync_partition *worst = NULL;
+    for (const cnk_sync_partition *p = r->partitions; p < r->partitions + r->partition_count; p++) {
+        const bool has_markers = age_ms - p->behind_ms >= CNK_SYNC_GRACE_MS / 2;
+        if (p->number == 0) p->topic->lagging = NULL;
+        if (!counts(p) || has_reached(p, has_markers ? p->end : p->stable, snapshot)) continue;
+
+        p->topic->lagging = worse(p->topic->lagging, p);
+        if (p->has_transactions) worst = worse(worst, p);
+    }
+    return worst;
+}
+
+static const cnk_sync_partition *worst_of_group(const cnk_sync_round *r, const cnk_sync_group *g) {
+    const cnk_sync_partition *worst = NULL;
+    for (size_t i = 0; i < g->commit_count; i++) worst = worse(worst, g->commits[i].partition->topic->lagging);
+
+    for (const cnk_sync_topic *t = r->topics; !worst && t < r->topics + r->topic_count; t++)
+        if (t->lagging && t->meta->name_len > g->id.len && t->meta->name[g->id.len] == '-' &&
+            memcmp(t->meta->name, g->id.p, g->id.len) == 0)
+            worst = t->lagging;
+    return worst;
+}
+
+/* An old commit that lies beyond the present one was rewound. Returns whether any commit has passed. */
+static bool pass_commits(const cnk_sync_group *g, const cnk_sync_snapshot *snapshot) {
+    bool any = false;
+    for (size_t i = 0; i < g->commit_count; i++) {
+        cnk_sync_commit *c = &g->commits[i];
+        const cnk_sync_old_commit *old = c->due ? cnk_sync_history_commit(snapshot, g->id, c->partition) : NULL;
+        if (!old || old->offset > c->offset || (c->passed && c->passed->offset >= old->offset)) continue;
+
+        c->passed = old;
+        any |= old->offset > c->local;
+    }
+    return any;
+}
+
+static void pass_snapshot(cnk_sync *s, const cnk_sync_snapshot *snapshot) {
+    cnk_sync_round *r = &s->round;
+    const int64_t age_ms = r->waits_since_ms - snapshot->taken_ms;
+    if (age_ms < CNK_SYNC_GRACE_MS && cnk_sync_hold_worst(r, snapshot)) return;
+    if (find_lagging(r, snapshot, age_ms)) return;
+
+    bool lags = false;
+    for (size_t i = 0; i < r->topic_count; i++) lags |= r->topics[i].lagging != NULL;
+    for (const cnk_sync_group *g = r->groups; g; g = g->next)
+        if (!worst_of_group(r, g) && pass_commits(g, snapshot)) s->commits_ahead |= lags;
+}
+
+void cnk_sync_hold_decide(cnk_sync *s) {
+    cnk_sync_round *r = &s->round;
+    for (size_t i = 0; i < CNK_SYNC_SNAPSHOTS && !r->uncopied; i++)
+        if (s->history[i]) pass_snapshot(s, s->history[i]);
+
+    const cnk_sync_partition *for_all = find_lagging(r, NULL, 0);
+    for (cnk_sync_group *g = r->groups; g; g = g->next) {
+        g->awaited = worse(worst_of_group(r, g), for_all);
+        if (g->awaited == NULL) g->awaited = r->behind;
+    }
+}
