@@ -10,6 +10,7 @@
  * If no leader answers, the round fails. It still reads this node's replica if that is ahead of the image.
  *
  * Owner: the registry's shard. While the job runs, it alone uses the round, except for `running` and a cancel of `task`. */
+#include "schemas/registry/archive.h"
 #include "schemas/registry/bugs.h"
 #include "schemas/registry/records.h"
 #include "schemas/registry/state.h"
@@ -143,16 +144,16 @@ static void list(cnk_registry *r) {
     }
 }
 
-static int64_t read_part(cnk_registry_image *draft, cnk_service_scan *fetch) {
+static int64_t read_part(cnk_registry_image *draft, cnk_service_scan *fetch, int64_t archive_end) {
     if (fetch->deleted) draft->end = fetch->next;
     if (fetch->part.error || fetch->part.slice_count == 0) return fetch->error;
-    return cnk_registry_records_apply(draft, &fetch->batches);
+    return cnk_registry_records_apply(draft, &fetch->batches, archive_end);
 }
 
 static int apply(cnk_service_task *t) {
     registry_round *round = &registry_of(t)->round;
     if (!round->draft && cnk_registry_draft_new(round->base, &round->draft)) return CHRONIK_ENOMEM;
-    const int64_t count = read_part(round->draft, &round->fetch), end = round->draft->end;
+    const int64_t count = read_part(round->draft, &round->fetch, round->archive_end), end = round->draft->end;
     if (count < 0) return (int)count;
     if (round->base && count != end - round->offset && !REGISTRY_BUG(GAPS_IGNORED)) {
         cnk_registry_image_unref(round->draft);
@@ -184,6 +185,7 @@ static void on_applied(cnk_service_task *t) {
 }
 
 static void on_fetched(cnk_service_task *t) {
+    registry_of(t)->round.archive_end = cnk_registry_archive_end(cnk_registry_topic(registry_of(t)));
     if (t->refused)
         finish(registry_of(t), t->error);
     else

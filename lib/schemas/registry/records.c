@@ -24,6 +24,7 @@
 #include "platform/base/ascii.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
+#include "schemas/registry/archive.h"
 #include "schemas/registry/bugs.h"
 #include "schemas/registry/keys.h"
 
@@ -81,6 +82,7 @@ typedef struct entry {
     const chronik_header *own; /* NULL: another registry wrote it */
     int64_t offset;
     cnk_arena *scratch;
+    bool archives; /* it comes from the source of an archive */
 } entry;
 
 static void note_id(cnk_registry_image *draft, int32_t id) {
@@ -92,6 +94,9 @@ static int apply_schema(cnk_registry_image *draft, const entry *e) {
     const int32_t number = cnk_registry_member_number(e->key, "version");
     if (!e->subject[0] || number < 1) return CHRONIK_EINVAL;
     if (!e->value) {
+        const cnk_registry_version *old = cnk_registry_by_subject(draft, e->subject, number);
+        if (old && e->archives && !cnk_registry_is_archived(old)) return cnk_registry_archive_version(draft, old);
+
         cnk_registry_draft_remove(draft, e->subject, number);
         return 0;
     }
@@ -178,7 +183,21 @@ static int apply_deletion(cnk_registry_image *draft, const entry *e) {
     return 0;
 }
 
+/* A move shifts no unseen version to an index below `i`. */
+static int archive_deleted(cnk_registry_image *draft, const char *subject) {
+    for (size_t i = 0; i < draft->count;) {
+        const cnk_registry_version *v = draft->versions[i];
+        if (!v->deleted || cnk_registry_is_archived(v) || (subject[0] && strcmp(v->subject, subject) != 0))
+            i++;
+        else if (cnk_registry_archive_version(draft, v) != 0)
+            return CHRONIK_ENOMEM;
+    }
+    return 0;
+}
+
 static int apply_clearing(cnk_registry_image *draft, const entry *e) {
+    if (e->value && e->archives) return archive_deleted(draft, e->subject);
+
     const cnk_registry_range all = cnk_registry_versions(draft, e->subject[0] ? e->subject : NULL);
     for (size_t i = all.count; e->value && i-- > 0;)
         if (all.at[i]->deleted) cnk_registry_draft_remove(draft, all.at[i]->subject, all.at[i]->version);
@@ -209,7 +228,7 @@ static int note_key(cnk_registry_image *draft, const chronik_record *r, const en
     return rc;
 }
 
-static int apply(cnk_registry_image *draft, const chronik_record *r, cnk_arena *scratch) {
+static int apply(cnk_registry_image *draft, const chronik_record *r, bool archives, cnk_arena *scratch) {
     static const struct {
         const char *name;
         int (*apply)(cnk_registry_image *draft, const entry *e);
@@ -221,7 +240,7 @@ static int apply(cnk_registry_image *draft, const chronik_record *r, cnk_arena *
                  {"CLEAR_SUBJECT", apply_clearing, false},
                  {"CONTEXT", apply_context, false},
                  {"NOOP", apply_noop, false}};
-    entry e = {.offset = r->offset, .scratch = scratch};
+    entry e = {.offset = r->offset, .scratch = scratch, .archives = archives};
     if (!r->key || r->key_len + r->value_len > CNK_REGISTRY_BATCH_BYTES_MAX) return CHRONIK_EINVAL;
     int rc = cnk_json_tree(r->key, r->key_len, scratch, NULL, &e.key);
     /* Karapace's tombstones may be empty instead of null. */
@@ -239,8 +258,8 @@ static int apply(cnk_registry_image *draft, const chronik_record *r, cnk_arena *
     return CHRONIK_EINVAL;
 }
 
-int cnk_registry_record_apply(cnk_registry_image *draft, const chronik_record *record, cnk_arena *scratch) {
-    const int rc = apply(draft, record, scratch);
+static int apply_or_skip(cnk_registry_image *draft, const chronik_record *record, bool archives, cnk_arena *scratch) {
+    const int rc = apply(draft, record, archives, scratch);
     cnk_arena_reset(scratch);
     if (rc == CHRONIK_ENOMEM) return rc;
     draft->skipped += rc != 0;
@@ -248,14 +267,18 @@ int cnk_registry_record_apply(cnk_registry_image *draft, const chronik_record *r
     return 0;
 }
 
-int64_t cnk_registry_records_apply(cnk_registry_image *draft, cnk_log_batch_reader *reader) {
+int cnk_registry_record_apply(cnk_registry_image *draft, const chronik_record *record, cnk_arena *scratch) {
+    return apply_or_skip(draft, record, false, scratch);
+}
+
+int64_t cnk_registry_records_apply(cnk_registry_image *draft, cnk_log_batch_reader *reader, int64_t archive_end) {
     chronik_record record = CHRONIK_RECORD_INIT;
     cnk_arena scratch;
     int64_t count = 0;
     int rc;
     cnk_arena_init(&scratch, CNK_REGISTRY_ARENA_CHUNK_BYTES, 0);
     while ((rc = cnk_log_batch_reader_record(reader, &record, &draft->end)) == 1 &&
-           (rc = cnk_registry_record_apply(draft, &record, &scratch)) == 0)
+           (rc = apply_or_skip(draft, &record, record.offset < archive_end, &scratch)) == 0)
         count++;
     cnk_arena_free(&scratch);
     return rc ? rc : count;

@@ -14,8 +14,9 @@ const char *cnk_registry_member_flag(const cnk_json_value *object, const char *n
 
 /* Applies a record, or counts it as skipped. `scratch` is reset. 0 or ENOMEM. */
 int cnk_registry_record_apply(cnk_registry_image *draft, const chronik_record *record, cnk_arena *scratch);
-/* Applies all records of the reader, and moves the draft's end. Returns their number, or an error. */
-int64_t cnk_registry_records_apply(cnk_registry_image *draft, cnk_log_batch_reader *reader);
+/* Applies all records of the reader, and moves the draft's end. Returns their number, or an error.
+ * `archive_end` is cnk_registry_archive_end's. */
+int64_t cnk_registry_records_apply(cnk_registry_image *draft, cnk_log_batch_reader *reader, int64_t archive_end);
 
 /* The records of one change. They form one batch, so they are committed together. */
 typedef struct cnk_registry_change {

@@ -20,7 +20,7 @@ typedef struct registry_round { /* load.c's */
     cnk_service_scan fetch;
     const cnk_registry_image *base; /* NULL: the round reads the whole topic */
     cnk_registry_image *draft;
-    int64_t offset;
+    int64_t offset, archive_end;
     int idle;         /* fetches in a row that brought nothing */
     int leader_error; /* not 0: this node's replica stands in */
     bool whole;       /* the draft is finished */
