@@ -4,7 +4,10 @@
  * Owner: shard 0. */
 #include "broker/admin/link_marks.h"
 
+#include <stdio.h>
+
 #include "broker/shard/link_hooks.h"
+#include "platform/conf/link_settings.h"
 #include "replication/meta/producer_floor.h"
 #include "replication/meta/promotion.h"
 
@@ -65,6 +68,33 @@ void cnk_admin_link_marks_add(const cnk_admin *admin, const cnk_meta_config *con
         cnk_meta_promotion_next_producer(*next_producer, cnk_meta_promotion_parse(promoted).producer_id);
     if (next > *next_producer) cnk_meta_command_producer_block(command, next);
     *next_producer = next;
+}
+
+static bool names_topic(const char *patterns, const char *topic) {
+    for (const char *p = patterns; *(p += strspn(p, ", ")); p += strcspn(p, ", "))
+        if (cnk_text_is((cnk_text){p, strcspn(p, ", ")}, topic)) return cnk_link_matches(patterns, topic);
+    return false;
+}
+
+static const char *stored_option(const cnk_admin *admin, const char *link, const char *option) {
+    char name[2 * CNK_LINK_NAME_MAX];
+    snprintf(name, sizeof name, "link.%s.%s", link, option);
+    return cnk_meta_broker_config(head_of(admin), CNK_META_ALL_BROKERS, name);
+}
+
+/* `discovered` stands in for a `follow` among the node's own options. After a promotion, the source may be gone. */
+bool cnk_admin_link_awaits(const cnk_admin *admin, const char *topic) {
+    const cnk_meta_broker *all = cnk_meta_broker_find(head_of(admin), CNK_META_ALL_BROKERS);
+    char link[CNK_LINK_NAME_MAX + 1];
+
+    for (size_t i = 0; all && i < all->config_count; i++) {
+        if (!cnk_link_option_split(all->configs[i].name, link) || stored_option(admin, link, "promoting")) continue;
+
+        const char *patterns = stored_option(admin, link, "follow");
+        if (patterns == NULL) patterns = stored_option(admin, link, "discovered");
+        if (patterns && names_topic(patterns, topic)) return true;
+    }
+    return false;
 }
 
 const char *cnk_admin_link_forwarder(const cnk_admin *admin, const cnk_admin_item *item) {

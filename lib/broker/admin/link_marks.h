@@ -14,5 +14,7 @@ void cnk_admin_link_marks_add(const cnk_admin *admin, const cnk_meta_config *con
                               int64_t *next_producer, cnk_meta_command *command);
 /* Returns the name of the link that forwards the new topic, or NULL. */
 const char *cnk_admin_link_forwarder(const cnk_admin *admin, const cnk_admin_item *item);
+/* Returns whether a link's stored patterns name this topic without a wildcard, so that the name is kept for its copy. */
+bool cnk_admin_link_awaits(const cnk_admin *admin, const char *topic);
 
 #endif
