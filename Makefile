@@ -301,7 +301,7 @@ COLD := admin/* backup/* conf/* console/* controller/* datadir/* erase/* meta/* 
         coord/classic* coord/expressions coord/group_admin coord/migrate coord/mixed coord/streams* coord/topology* \
         kafka/handle_* kafka/assignments kafka/instances kafka/internal_topic kafka/login_* kafka/print kafka/quota_names \
         link/discover* link/duty link/follow_check link/forward_failure link/forward_topics link/links link/marking link/metrics \
-        link/promote link/report link/resources link/settings link/status* link/sync_* \
+        link/compare* link/orphans link/promote link/report link/resources link/settings link/status* link/sync_* \
         query/mapping query/metrics query/no_effect request/delete_records request/describe request/measure request/share_offsets \
         rest/* manage/* api/host_request api/missing api/session* routes/encode routes/links routes/registry \
         schema/*_check schema/*_parse schema/*_print schema/check schema/json_check_members schema/json_compare schema/json_facts \

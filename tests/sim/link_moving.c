@@ -50,6 +50,7 @@ static void stop_job(void) {
 
 static void begin(sim *t) {
     link_option("sync", "groups,acls,retention");
+    link_option("accept", "acls:unenforced"); /* the simulated nodes have no authorizer */
     link_source_begin(t);
     *PUSH(kafka.groups) = (kafka_group){.name = JOB, .has_members = true};
     job.copied_output = job.count = 0;

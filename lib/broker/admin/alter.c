@@ -546,6 +546,8 @@ static int check_value(const cnk_admin *admin, cnk_admin_item *item, const char 
     } else if (item->subscription) {
         rc = cnk_subscription_option_check(name, value, &err);
     } else if (item->broker && cnk_meta_is_link_option(name)) {
+        if (strcmp(strrchr(name, '.'), ".accept") == 0)
+            return cnk_admin_refuse(item, CHRONIK_EINVALIDREQUEST, "Use 'chronik-ctl link set', or link.NAME-accept.");
         rc = cnk_meta_link_option_check(name, value, node_of(item), &err);
     } else if (item->broker) {
         const int32_t node = node_of(item);

@@ -42,7 +42,7 @@ typedef struct discovery {
     cnk_topic_setting patterns;
 } discovery;
 
-static const uint8_t all_set[DISCOVER_SETTINGS_MAX] = {CNK_CHANGE_SET};
+static const uint8_t all_set[] = {CNK_CHANGE_SET};
 
 static void begin_round(cnk_service_task *t);
 static void next_batch(cnk_service_task *t);
@@ -104,10 +104,20 @@ static bool claim(discovery *d, const discover_topic *topic, const cnk_meta_topi
         return false;
     }
     if (!copy) return true;
+
+    const bool follows = copy->settings.link == CNK_TOPIC_FOLLOWING;
+    if (cnk_discover_is_copy(d->link, copy, &topic->id)) return follows && cnk_meta_topic_whole(copy);
+
     const char *owner = cnk_meta_topic_config(copy, CNK_LINK_MARK_FOLLOW);
-    if (owner && strcmp(owner, d->link->name) == 0)
-        return copy->settings.link == CNK_TOPIC_FOLLOWING && cnk_meta_topic_whole(copy) &&
-               cnk_follow_mark_is_cluster(copy, d->link->client) && cnk_follow_mark_is_topic(copy, &topic->id);
+    if (owner && strcmp(owner, d->link->name) == 0) {
+        if (!follows)
+            cnk_link_duty_note(d->duty, topic->name,
+                               "The source has a new topic of this name, which gets no copy beside the promoted one. "
+                               "Delete one of the two, or add !%s to `follow`",
+                               topic->name);
+        return false;
+    }
+
     cnk_link_duty_note(
         d->duty, topic->name,
         "The topic exists here, and is no copy of this link. Delete it with its records, or add !%s to `follow`",
@@ -163,15 +173,23 @@ static void on_grown(cnk_service_task *t) {
     next_batch(t);
 }
 
+static void log_change(const discovery *d, const char *topic, const cnk_topic_setting *s) {
+    if (cnk_meta_is_link_option(s->name.p)) return;
+
+    if (s->value.p)
+        cnk_link_log(d->link, false,
+                     "sets %s=%s on the topic %s; only the link's topic.OPTION overrides the source's value", s->name.p,
+                     s->value.p, topic);
+    else
+        cnk_link_log(d->link, false, "removes %s from the topic %s, as the source has", s->name.p, topic);
+}
+
 static void on_altered(cnk_service_task *t) {
     discovery *d = discovery_of(t);
     if (end_if_outdated(d)) return;
     for (const cnk_alter_topic *a = d->altered; a < d->altered + d->alter.topic_count; a++) {
         note_error(d, a->name.p, "change the copy's options", a->error, a->error_text);
-        for (size_t i = 0; a->error == 0 && i < a->setting_count; i++)
-            cnk_link_log(d->link, false,
-                         "sets %s=%s on the topic %s; only the link's topic.OPTION overrides the source's value",
-                         a->settings[i].name.p, a->settings[i].value.p, a->name.p);
+        for (size_t i = 0; a->error == 0 && i < a->setting_count; i++) log_change(d, a->name.p, &a->settings[i]);
     }
     d->grow = (cnk_create_partitions){.context = &d->link->context, .timeout_ms = TIMEOUT_MS, .topics = d->grown};
     for (const discover_topic *topic = d->topics + d->first; topic < d->topics + d->end; topic++) {
@@ -231,8 +249,11 @@ static int plan(discovery *d, const discover_topic *topic,
                                                                     .settings = o.settings,
                                                                     .setting_count = o.count};
     else if (o.count > 0)
-        d->altered[d->alter.topic_count++] = (cnk_alter_topic){
-            .name = name, .settings = o.settings, .changes = all_set, .setting_count = o.count, .view_id = o.copy->id};
+        d->altered[d->alter.topic_count++] = (cnk_alter_topic){.name = name,
+                                                               .settings = o.settings,
+                                                               .changes = o.changes,
+                                                               .setting_count = o.count,
+                                                               .view_id = o.copy->id};
     return o.error;
 }
 
@@ -259,16 +280,16 @@ static void next_batch(cnk_service_task *t) {
         store_patterns(d);
         return;
     }
-    cnk_kafka_string keys[DISCOVER_COPIED];
+    cnk_kafka_string keys[DISCOVER_KEYS];
     cnk_describe_configs_request_describe_configs_resource resources[BATCH_TOPICS];
     cnk_describe_configs_request request = {.resources.items = resources};
     int64_t partitions = 0;
-    for (size_t i = 0; i < DISCOVER_COPIED; i++) keys[i] = cnk_kafka_string_of(cnk_discover_copied[i]);
+    cnk_discover_keys(keys);
     for (d->first = d->end; d->end < d->count && d->end - d->first < BATCH_TOPICS; d->end++) {
         partitions += d->topics[d->end].partitions;
         if (partitions > CNK_CREATE_PARTITIONS_MAX && d->end > d->first) break;
         resources[request.resources.count++] = (cnk_describe_configs_request_describe_configs_resource){
-            RESOURCE_TOPIC, cnk_kafka_string_of(d->topics[d->end].name), {keys, DISCOVER_COPIED}};
+            RESOURCE_TOPIC, cnk_kafka_string_of(d->topics[d->end].name), {keys, DISCOVER_KEYS}};
     }
     cnk_arena_reset(&d->batch);
     begin_call(d, on_described, create);
@@ -393,12 +414,8 @@ static bool guards_new_copy(const void *arg, const cnk_acl *acl) {
     const bool denies_reading =
         acl->permission == CNK_PERMISSION_DENY && (acl->right == CNK_RIGHT_READ || acl->right == CNK_RIGHT_ALL);
     if (acl->resource != CNK_RESOURCE_TOPIC || (d->link->settings.promoting[0] && !denies_reading)) return false;
-    for (const discover_topic *topic = d->topics; topic < d->topics + d->count; topic++) {
-        const bool matches = acl->pattern == CNK_PATTERN_PREFIXED
-                                 ? strncmp(topic->name, acl->name.p, acl->name.len) == 0
-                                 : cnk_text_is(acl->name, "*") || cnk_text_is(acl->name, topic->name);
-        if (matches && !copy_of(d, topic->name)) return true;
-    }
+    for (const discover_topic *topic = d->topics; topic < d->topics + d->count; topic++)
+        if (cnk_sync_acl_covers(acl, topic->name) && !copy_of(d, topic->name)) return true;
     return false;
 }
 

@@ -1,32 +1,154 @@
 /* The options of a followed topic: the link's topic.OPTION, else the value in force at the source.
  *
- * Without sync=retention a copy is an archive (L5), which takes neither retention nor a later cleanup policy from the
- * source. It stays one, so no later flag hands its old records to the source's retention.
+ * Without sync=retention a copy is an archive (L5), which takes no retention from the source, and a later cleanup policy
+ * only if that keeps more. It stays one, so no later flag hands its old records to the source's retention.
  *
  * Owner: the link's shard. */
 #include "links/link/discover_options.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "broker/shard/configs.h"
 #include "links/link/bugs.h"
+#include "platform/base/ascii.h"
+#include "platform/base/parts.h"
+#include "replication/meta/view_topic.h"
 
-enum { POLICY, RETENTION_MS, RETENTION_BYTES, VALUE_BYTES = 64 };
+#define POLICY "cleanup.policy"
+#define CENTURY_MS "3155760000000"
 
-const char *const cnk_discover_copied[DISCOVER_COPIED] = {"cleanup.policy",
-                                                          "retention.ms",
-                                                          "retention.bytes",
-                                                          "delete.retention.ms",
-                                                          "min.compaction.lag.ms",
-                                                          "max.compaction.lag.ms",
-                                                          "min.cleanable.dirty.ratio",
-                                                          "segment.ms",
-                                                          "segment.bytes",
-                                                          "message.timestamp.type",
-                                                          "message.timestamp.before.max.ms",
-                                                          "message.timestamp.after.max.ms",
-                                                          "max.message.bytes",
-                                                          "compression.type"};
+typedef cnk_describe_configs_response_describe_configs_result source_options;
+typedef cnk_describe_configs_response_describe_configs_resource_result source_option;
+
+enum { VALUE_BYTES = 64 };
+
+enum {
+    IF_SET = 1,  /* the source's default does not count */
+    STORAGE = 2, /* an archive stores and indexes in its own way */
+    SCHEMAS = 4, /* it needs the registry in this build */
+    SEARCH = 8
+};
+
+static const struct copied_option {
+    const char *name;
+    unsigned flags;
+} copied[] = {{POLICY, 0},
+              {"retention.ms", 0},
+              {"retention.bytes", 0},
+              {"delete.retention.ms", 0},
+              {"min.compaction.lag.ms", 0},
+              {"max.compaction.lag.ms", 0},
+              {"min.cleanable.dirty.ratio", 0},
+              {"segment.ms", 0},
+              {"segment.bytes", 0},
+              {"message.timestamp.type", 0},
+              {"message.timestamp.before.max.ms", 0},
+              {"message.timestamp.after.max.ms", 0},
+              {"max.message.bytes", 0},
+              {"compression.type", 0},
+              {"compression.gzip.level", IF_SET},
+              {"compression.lz4.level", IF_SET},
+              {"compression.zstd.level", IF_SET},
+              {"max.decompressed.message.bytes", IF_SET},
+              {"min.insync.replicas", IF_SET},
+              {"errors.deadletterqueue.group.enable", IF_SET},
+              {"schema.logical.types", IF_SET},
+              {"search.order", IF_SET},
+              {"sql.columns", IF_SET},
+              {"confluent.key.subject.name.strategy", IF_SET},
+              {"confluent.value.subject.name.strategy", IF_SET},
+              {"confluent.key.schema.validation", IF_SET | SCHEMAS},
+              {"confluent.value.schema.validation", IF_SET | SCHEMAS},
+              {"key.payload.validation", IF_SET | SCHEMAS},
+              {"value.payload.validation", IF_SET | SCHEMAS},
+              {"value.schema", IF_SET | SCHEMAS},
+              {"remote.storage.enable", IF_SET | STORAGE},
+              {"remote.log.copy.disable", IF_SET | STORAGE},
+              {"undo.ms", IF_SET | STORAGE},
+              {"searchable", IF_SET | STORAGE | SEARCH},
+              {"searchable.enabled", IF_SET | STORAGE | SEARCH}};
+
+enum { COPIED = sizeof copied / sizeof *copied };
+_Static_assert(COPIED + 1 == DISCOVER_KEYS, "the copied options, and a view's query");
+
+void cnk_discover_keys(cnk_kafka_string ret_keys[DISCOVER_KEYS]) {
+    for (size_t i = 0; i < COPIED; i++) ret_keys[i] = cnk_kafka_string_of(copied[i].name);
+    ret_keys[COPIED] = cnk_kafka_string_of(CNK_VIEW_QUERY);
+}
+
+const source_option *cnk_discover_find(const source_options *source, const char *name) {
+    const cnk_text wanted = cnk_text_of(name);
+
+    for (int32_t i = 0; i < source->configs.count; i++) {
+        const source_option *option = &source->configs.items[i];
+        if (option->value.len >= 0 && cnk_text_equal(cnk_kafka_text_of(option->name), wanted)) return option;
+    }
+    return NULL;
+}
+
+bool cnk_discover_is_copy(const cnk_link *link, const cnk_meta_topic *topic, const cnk_uuid *id) {
+    const char *owner = cnk_meta_topic_config(topic, CNK_LINK_MARK_FOLLOW);
+    return owner && strcmp(owner, link->name) == 0 && cnk_follow_mark_is_cluster(topic, link->client) &&
+           cnk_follow_mark_is_topic(topic, id);
+}
+
+/* ---- origins -------------------------------------------------------------------------------------------------------- */
+
+static bool was_copied(const cnk_meta_topic *copy, const char *name) {
+    const char *names = copy ? cnk_meta_topic_config(copy, DISCOVER_MARK_OPTIONS) : NULL;
+    return names && cnk_link_matches(names, name);
+}
+
+/* A refused option would keep the copy from being created, and too high a minimum would refuse all producers. */
+static bool works_here(const struct copied_option *option, const cnk_meta_topic *copy, const char *value) {
+    if ((option->flags & SCHEMAS) && cnk_part_is_left_out(CNK_PART_REGISTRY)) return false;
+    if ((option->flags & SEARCH) && cnk_part_is_left_out(CNK_PART_SEARCH)) return false;
+    if (strcmp(option->name, "remote.storage.enable") == 0) return strcasecmp(value, "false") == 0;
+    if (strcmp(option->name, "min.insync.replicas") != 0) return true;
+
+    return strtol(value, NULL, 10) <= (copy ? copy->partitions[0].replica_count : 1);
+}
+
+/* Returns the policy that an archive takes, or NULL if it keeps its own. A limit must not begin to delete by that. */
+static const char *laxer_policy(const cnk_meta_topic *archive, const char *source) {
+    const cnk_topic_settings *s = &archive->settings;
+    const bool has_limits = s->retention_ms >= 0 || s->retention_bytes >= 0;
+
+    if (!s->compact) return NULL;
+    if (strstr(source, "compact")) return s->delete_ && !strstr(source, "delete") ? source : NULL;
+    return has_limits && !s->delete_ ? "" : source;
+}
+
+static bool is_archives_own(const cnk_meta_topic *archive, const char *name, const char *value) {
+    if (strcmp(name, POLICY) == 0) return laxer_policy(archive, value) == NULL;
+    if (strstr(name, ".compaction.lag.")) return strcmp(archive->name, FOLLOW_SCHEMAS) == 0;
+    return strncmp(name, "retention.", strlen("retention.")) == 0;
+}
+
+discover_origin cnk_discover_origin(const cnk_link *link, const cnk_meta_topic *copy, const char *name,
+                                    const char *value) {
+    const cnk_link_settings *s = &link->settings;
+    const bool is_archive = cnk_follow_mark_is_archive(copy, s);
+    const bool is_schemas = copy && strcmp(copy->name, FOLLOW_SCHEMAS) == 0;
+
+    for (size_t i = 0; copy && !is_schemas && i < s->topic_option_count; i++)
+        if (strcmp(s->topic_options[i].name, name) == 0) return DISCOVER_CHOSEN;
+    if (copy && is_archive && is_archives_own(copy, name, value)) return DISCOVER_CHOSEN;
+
+    const struct copied_option *option = copied;
+    while (option < copied + COPIED && strcmp(option->name, name) != 0) option++;
+    if (option == copied + COPIED) return DISCOVER_LOCAL;
+    if (!(option->flags & IF_SET)) return DISCOVER_ALWAYS;
+    if (!works_here(option, copy, value)) return DISCOVER_LOCAL;
+    if (was_copied(copy, name)) return DISCOVER_IF_SET;
+
+    const bool is_set_here = copy && cnk_meta_topic_config(copy, name);
+    return is_set_here || (is_archive && (option->flags & STORAGE)) ? DISCOVER_LOCAL : DISCOVER_IF_SET;
+}
+
+/* ---- settings ------------------------------------------------------------------------------------------------------- */
 
 const char *cnk_discover_keep(cnk_arena *arena, cnk_text text) {
     char *kept = cnk_arena_alloc(arena, text.len + 1);
@@ -36,14 +158,14 @@ const char *cnk_discover_keep(cnk_arena *arena, cnk_text text) {
     return kept;
 }
 
-/* The first value of an option holds. */
+/* The first value of an option holds. NULL deletes the option. */
 static void set(discover_options *o, const char *name, const char *value) {
     for (size_t i = 0; i < o->count; i++)
         if (cnk_text_is(o->settings[i].name, name)) return;
     name = cnk_discover_keep(o->arena, cnk_text_of(name));
-    value = cnk_discover_keep(o->arena, cnk_text_of(value));
-    if (name && value)
-        o->settings[o->count++] = (cnk_topic_setting){cnk_text_of(name), cnk_text_of(value)};
+    const char *kept = value ? cnk_discover_keep(o->arena, cnk_text_of(value)) : NULL;
+    if (name && (kept || !value))
+        o->settings[o->count++] = (cnk_topic_setting){cnk_text_of(name), {kept, kept ? strlen(kept) : 0}};
     else
         o->error = CHRONIK_ENOMEM;
 }
@@ -54,20 +176,24 @@ static void set_number(discover_options *o, const char *name, int64_t number) {
     set(o, name, text);
 }
 
-/* Returns false unless the source has a value that is valid here. */
-static bool value_of(const discover_options *o, const cnk_describe_configs_response_describe_configs_result *source,
-                     const char *name, char ret_value[VALUE_BYTES]) {
-    for (int32_t i = 0; i < source->configs.count; i++) {
-        const cnk_kafka_string key = source->configs.items[i].name, value = source->configs.items[i].value;
-        if (value.len < 0 || !cnk_text_is(cnk_kafka_text_of(key), name)) continue;
-        snprintf(ret_value, VALUE_BYTES, "%.*s", (int)value.len, value.len ? value.data : "");
-        if (strlen(ret_value) == (size_t)value.len &&
-            cnk_topic_option_check(cnk_topic_option_find(name, strlen(name)), ret_value, strlen(ret_value), NULL) == 0)
-            return true;
-        cnk_link_duty_note(o->duty, o->topic->name, "The source's %s=%s is not valid here, and is not copied", name,
-                           ret_value);
+/* Returns NULL unless the source has a value that is valid here. */
+static const char *value_of(discover_options *o, const source_option *from, const char *name) {
+    if (from == NULL || from->value.len > CNK_META_CONFIG_VALUE_MAX) return NULL;
+
+    const cnk_topic_option *option = cnk_topic_option_find(name, strlen(name));
+    const char *value = cnk_discover_keep(o->arena, cnk_kafka_text_of(from->value));
+    if (value == NULL) {
+        o->error = CHRONIK_ENOMEM;
+        return NULL;
     }
-    return false;
+
+    const size_t len = strlen(value);
+    if (len == (size_t)from->value.len && (!option || cnk_topic_option_check(option, value, len, NULL) == 0))
+        return value;
+
+    cnk_link_duty_note(o->duty, o->topic->name, "The source's %s=%.63s is not valid here, and is not copied", name,
+                       value);
+    return NULL;
 }
 
 /* `latest` is a time too, so a partition that begins late still gets all records since the topic was found. */
@@ -104,32 +230,76 @@ static void set_own(discover_options *o) {
                                      "Give it a retention with 'chronik-ctl config set'");
     if (!has_own && o->copy && cnk_meta_topic_config(o->copy, CNK_LINK_MARK_ARCHIVE)) return;
     set(o, CNK_LINK_MARK_ARCHIVE, "true");
-    set(o, cnk_discover_copied[RETENTION_MS], "-1");
-    set(o, cnk_discover_copied[RETENTION_BYTES], "-1");
+    set(o, "retention.ms", "-1");
+    set(o, "retention.bytes", "-1");
+}
+
+/* Archived records need the schemas that the source deletes (schemas/registry/archive.c). */
+static void keep_schemas(discover_options *o) {
+    set(o, CNK_LINK_MARK_ARCHIVE, "true");
+    set(o, "retention.ms", "-1");
+    set(o, "retention.bytes", "-1");
+    set(o, "min.compaction.lag.ms", CENTURY_MS);
+    set_number(o, "max.compaction.lag.ms", INT64_MAX);
+}
+
+static void set_copied(discover_options *o, const source_options *source, bool is_archive) {
+    char names[COPIED * VALUE_BYTES];
+    size_t len = 0;
+
+    for (const struct copied_option *option = copied; option < copied + COPIED; option++) {
+        const char *name = option->name;
+        const source_option *from = cnk_discover_find(source, name);
+        if (from && (option->flags & IF_SET) && from->config_source != CNK_SOURCE_TOPIC) from = NULL;
+
+        const char *value = value_of(o, from, name);
+        const discover_origin origin =
+            value ? cnk_discover_origin(o->duty->link, o->copy, name, value) : DISCOVER_LOCAL;
+        if (origin != DISCOVER_ALWAYS && origin != DISCOVER_IF_SET) {
+            if (!from && was_copied(o->copy, name)) set(o, name, NULL);
+            continue;
+        }
+
+        set(o, name, o->copy && is_archive && strcmp(name, POLICY) == 0 ? laxer_policy(o->copy, value) : value);
+        if (origin == DISCOVER_IF_SET) len += (size_t)snprintf(names + len, sizeof names - len, "%s,", name);
+    }
+
+    set(o, DISCOVER_MARK_OPTIONS, len > 0 ? names : NULL);
+    set(o, DISCOVER_MARK_VIEW, value_of(o, cnk_discover_find(source, CNK_VIEW_QUERY), CNK_VIEW_QUERY));
 }
 
 static void drop_unchanged(discover_options *o) {
     size_t kept = 0;
+
     for (size_t i = 0; i < o->count; i++) {
-        const char *now = cnk_meta_topic_config(o->copy, o->settings[i].name.p);
-        if (!now || !cnk_text_is(o->settings[i].value, now)) o->settings[kept++] = o->settings[i];
+        const cnk_text value = o->settings[i].value;
+        const char *now = o->copy ? cnk_meta_topic_config(o->copy, o->settings[i].name.p) : NULL;
+        if (now && value.p ? cnk_text_is(value, now) : now == value.p) continue;
+
+        o->changes[kept] = value.p ? CNK_CHANGE_SET : CNK_CHANGE_DELETE;
+        o->settings[kept++] = o->settings[i];
     }
     o->count = kept;
 }
 
-void cnk_discover_options(discover_options *o, const cnk_describe_configs_response_describe_configs_result *source) {
+void cnk_discover_options(discover_options *o, const source_options *source) {
     const bool is_schemas = strcmp(o->topic->name, FOLLOW_SCHEMAS) == 0;
-    const bool keeps_cleanup = o->copy && cnk_follow_mark_is_archive(o->copy, &o->duty->link->settings);
-    char value[VALUE_BYTES];
+    const bool is_archive = cnk_follow_mark_is_archive(o->copy, &o->duty->link->settings);
+
     o->settings = cnk_arena_alloc(o->arena, DISCOVER_SETTINGS_MAX * sizeof *o->settings);
-    o->error = o->settings ? 0 : CHRONIK_ENOMEM;
+    o->changes = cnk_arena_alloc(o->arena, DISCOVER_SETTINGS_MAX);
+    o->error = o->settings && o->changes ? 0 : CHRONIK_ENOMEM;
     if (o->error) return;
-    if (!is_schemas) set_own(o);
-    for (size_t i = keeps_cleanup ? RETENTION_BYTES + 1 : 0; i < DISCOVER_COPIED; i++)
-        if (value_of(o, source, cnk_discover_copied[i], value)) set(o, cnk_discover_copied[i], value);
-    if (o->copy)
-        drop_unchanged(o);
-    else
-        set_marks(o,
-                  is_schemas || (value_of(o, source, cnk_discover_copied[POLICY], value) && strstr(value, "compact")));
+
+    if (!is_schemas)
+        set_own(o);
+    else if (is_archive)
+        keep_schemas(o);
+    set_copied(o, source, is_archive);
+
+    if (!o->copy) {
+        const char *policy = value_of(o, cnk_discover_find(source, POLICY), POLICY);
+        set_marks(o, is_schemas || (policy && strstr(policy, "compact")));
+    }
+    drop_unchanged(o);
 }

@@ -4,11 +4,19 @@
 
 #include "links/link/follow_mark.h"
 
-enum { DISCOVER_COPIED = 14, DISCOVER_MARKS_MAX = 6 };
-enum { DISCOVER_SETTINGS_MAX = DISCOVER_COPIED + CNK_LINK_TOPIC_OPTIONS_MAX + DISCOVER_MARKS_MAX };
+#define DISCOVER_MARK_OPTIONS "link.options" /* the options that the copy has because the source's topic sets them */
+#define DISCOVER_MARK_VIEW "link.view"       /* the query, if the source's topic is a view */
 
-/* The options that a copy takes from its source. */
-extern const char *const cnk_discover_copied[DISCOVER_COPIED];
+enum { DISCOVER_KEYS = 36, DISCOVER_MARKS_MAX = 8 };
+enum { DISCOVER_SETTINGS_MAX = DISCOVER_KEYS + CNK_LINK_TOPIC_OPTIONS_MAX + DISCOVER_MARKS_MAX };
+
+/* Where an option of a copy comes from. */
+typedef enum discover_origin {
+    DISCOVER_LOCAL,  /* the link leaves it alone */
+    DISCOVER_CHOSEN, /* the link's options ask for another value than the source's */
+    DISCOVER_ALWAYS, /* the value in force at the source */
+    DISCOVER_IF_SET  /* the source's value, while its topic sets one */
+} discover_origin;
 
 typedef struct discover_topic { /* of the source */
     const char *name;
@@ -24,10 +32,21 @@ typedef struct discover_options {
     cnk_arena *arena;           /* takes the settings and their texts */
     /* answered */
     cnk_topic_setting *settings;
+    uint8_t *changes;
     size_t count;
     int error; /* ENOMEM */
 } discover_options;
 
+/* Gives the names of the options that discovery needs from the source. */
+void cnk_discover_keys(cnk_kafka_string ret_keys[DISCOVER_KEYS]);
+/* Returns the source's option of this name, or NULL unless that has a value. */
+const cnk_describe_configs_response_describe_configs_resource_result *
+cnk_discover_find(const cnk_describe_configs_response_describe_configs_result *source, const char *name);
+/* Returns the origin of an option that has this value at the source. `copy` is NULL for a new topic. */
+discover_origin cnk_discover_origin(const cnk_link *link, const cnk_meta_topic *copy, const char *name,
+                                    const char *value);
+/* Returns whether the link has copied a topic from the source's topic with this id. It may be promoted. */
+bool cnk_discover_is_copy(const cnk_link *link, const cnk_meta_topic *topic, const cnk_uuid *id);
 /* Lists the options and marks of a new copy, or those that an existing one has to change. */
 void cnk_discover_options(discover_options *o, const cnk_describe_configs_response_describe_configs_result *source);
 /* Returns a copy of the text with a NUL, or NULL without memory. */

@@ -78,7 +78,7 @@ static void update(link_local *local, link_duty *d, const cnk_link_duty_ops *ops
     } else if (ops && !d->ops) {
         *d = (link_duty){.duty.link = &local->link, .ops = ops};
         cnk_list_init(&d->notes);
-        int rc = cnk_link_client_open(local);
+        int rc = local->shared->config ? cnk_link_client_open(local) : 0;
         if (rc == 0) rc = ops->start(&d->duty);
         if (rc != 0) clear(d);
         if (rc != 0 && cnk_link_line_take(local))

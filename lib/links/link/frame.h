@@ -75,6 +75,7 @@ struct cnk_links {
     size_t count;
     link_shard *shards;
     size_t shard_count;
+    struct link_orphan *orphans; /* shard 0's */
     _Atomic uint64_t buffer_used, forwarded;
 };
 
@@ -88,6 +89,8 @@ int cnk_link_settings_open(cnk_links *links, chronik_error *err);
 size_t cnk_link_index(const cnk_links *links, const char *name);
 /* Makes the link's settings from the node's options and the image, whose texts they borrow. */
 void cnk_link_settings_resolve(link_local *local, const cnk_meta_image *image);
+/* Returns the value in force of one of the link's options, or "". It is valid until the caller returns to the loop. */
+const char *cnk_link_option(const cnk_link *link, const char *option);
 /* Returns whether the link's dynamic options differ between two images. */
 bool cnk_link_settings_differ(const char *link, const cnk_meta_image *a, const cnk_meta_image *b);
 /* Writes the members "direction", "paused" and "options", without the options of the connection. */
@@ -125,6 +128,15 @@ void cnk_link_workers_update(link_local *local, bool changed);
 void cnk_link_workers_review(link_local *local, bool measures);
 /* Returns the worker's row, which borrows its texts. */
 cnk_link_row cnk_link_worker_row(const link_worker *worker);
+
+/* ---- orphans.c ---- */
+
+/* Returns a stand-in for a link that the node's options lack, with a running duty of promotion. NULL: it has no copies. */
+link_local *cnk_link_orphan(cnk_links *links, const char *name);
+/* Stops the duties of the stand-ins. */
+void cnk_link_orphans_stop(cnk_links *links);
+/* Frees them while the loops are at rest. */
+void cnk_link_orphans_free(cnk_links *links);
 
 /* ---- duty.c ---- */
 

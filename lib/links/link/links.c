@@ -219,6 +219,7 @@ void cnk_links_stop(cnk_links *links, cnk_shard *shard) {
     if (!links) return;
     link_shard *s = shard_of(links, shard);
     s->stopped = true;
+    if (shard->index == 0) cnk_link_orphans_stop(links);
     for (size_t i = 0; i <= links->count; i++) {
         link_local *local = &s->locals[i];
         CNK_LIST_EACH (node, &local->workers) cnk_link_worker_close(CNK_CONTAINER(node, link_worker, node));
@@ -241,6 +242,7 @@ void cnk_links_free(cnk_links *links) {
         cnk_free(links->shared[i]);
     }
     cnk_free((void *)(uintptr_t)links->options.options);
+    cnk_link_orphans_free(links);
     cnk_free(links->shards);
     cnk_free(links);
 }

@@ -1,6 +1,8 @@
 /* The metrics and problems of the partitions that this node leads, summed for each link. Gauges are as old as the last tick.
  *
  * Owner: shard 0, which reads the other shards' atomics. */
+#include <stdio.h>
+
 #include "links/link/commands.h"
 #include "links/link/frame.h"
 #include "platform/base/prometheus.h"
@@ -76,5 +78,13 @@ void cnk_links_survey(const cnk_links *links, cnk_problems *problems) {
 
         if (i < links->count && partitions_in(links, i, CNK_LINK_WAITING) + value_of(links, i, NOTES) > 0)
             cnk_problem_raise(problems, CNK_PROBLEM_LINK_WAITING, name, "the link %s cannot do all its work", name);
+
+        const size_t differences = i < links->count ? links->shared[i]->duties[LINK_PROMOTION].duty.differences : 0;
+        if (differences == 0) continue;
+
+        char subject[CNK_LINK_NAME_MAX + sizeof " (differences)"];
+        snprintf(subject, sizeof subject, "%s (differences)", name);
+        cnk_problem_raise(problems, CNK_PROBLEM_LINK_WAITING, subject,
+                          "a promotion of the link %s would leave differences from its source: %zu", name, differences);
     }
 }

@@ -8,8 +8,10 @@
 #include <stdio.h>
 
 #include "links/link/follow_mark.h"
+#include "links/link/frame.h"
 #include "links/link/sync_round.h"
 #include "platform/base/json_writer.h"
+#include "replication/meta/foreign_schemas.h"
 #include "replication/meta/promotion.h"
 
 enum { QUIET_MS = 10000, LOOK_MS = 100, LEADERS_MS = 3000 };
@@ -31,7 +33,7 @@ static CHRONIK_PRINTF(3, 4) void refuse(cnk_sync *s, int error, const char *form
 /* The log gets each line too, since the answer may never reach the user. */
 static CHRONIK_PRINTF(2, 3) void report(cnk_sync *s, const char *format, ...) {
     cnk_sync_promotion *p = &s->promotion;
-    char text[CNK_LINK_REASON_BYTES];
+    char text[2 * CNK_DIFFERENCE_BYTES];
     va_list args;
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
@@ -87,7 +89,7 @@ void cnk_promote_begin(cnk_sync *s) {
         refuse(s, CHRONIK_EPOLICY, "Promote at most %d topics at a time.", CNK_CREATE_TOPICS_MAX);
     else if (due == 0)
         await_leaders(s);
-    else if (s->link->settings.promoting[0])
+    else if (s->link->settings.promoting[0] || !s->link->client)
         cnk_sync_continue(s);
     else
         cnk_sync_store(s, "promoting", s->promotion.topics, on_stored);
@@ -118,6 +120,42 @@ void cnk_promote_check_states_then(cnk_sync *s, cnk_sync_step *next) {
 
 /* ---- the verdict on a planned promotion ------------------------------------------------------------------------- */
 
+static bool concerns_promotion(const cnk_sync *s, const cnk_difference *d) {
+    char name[CNK_TOPIC_NAME_MAX + 1];
+
+    for (const char *p = d->topics; *(p += strspn(p, ",")); p += strcspn(p, ",")) {
+        snprintf(name, sizeof name, "%.*s", (int)strcspn(p, ","), p);
+        const cnk_sync_topic *t = cnk_map_get_bytes(&s->round.by_name, name, strlen(name));
+        if (t ? t->ordered : cnk_link_matches(s->promotion.topics, name)) return true;
+    }
+    return !d->topics[0];
+}
+
+/* Refuses the promotion if it has differences of this severity or a higher one. Returns whether it did. */
+static bool refuse_differences(cnk_sync *s, cnk_difference_severity least) {
+    cnk_difference d, first = {0};
+    size_t count = 0;
+
+    for (cnk_reader r = cnk_reader_of(s->comparison.last.data, s->comparison.last.len); cnk_compare_next(&r, &d);)
+        if (d.severity >= least && concerns_promotion(s, &d) && count++ == 0) first = d;
+    if (count == 0) return false;
+
+    const char *accepted = cnk_link_option(s->link, "accept");
+    refuse(s, CHRONIK_EPOLICY,
+           "Nothing is promoted. %s%s To accept this difference: chronik-ctl link set %s accept='%s%s%s'", first.reason,
+           count > 1 ? " 'chronik-ctl link status' lists more differences that block." : "", s->link->name, accepted,
+           accepted[0] ? "," : "", first.name);
+    return true;
+}
+
+/* It refuses in the first round, before the user stops any application. */
+void cnk_promote_check_differences(cnk_sync *s) {
+    if (refuse_differences(s, CNK_DIFFERENCE_BLOCKS)) return;
+
+    s->promotion.is_compared = true;
+    cnk_sync_continue(s);
+}
+
 /* Equal ends prove nothing after the source has reused offsets. The worker checks that, and has caught up only then. */
 static void judge_partition(cnk_sync *s, const cnk_sync_partition *p) {
     const char *why = p->topic->source_partitions == 0           ? "is not found at the source"
@@ -136,23 +174,11 @@ static bool reads_due_topic(const cnk_sync_group *g) {
     return false;
 }
 
-/* Returns false after a refusal. */
-static bool judge_group(cnk_sync *s, const cnk_sync_group *g) {
+static void judge_group(cnk_sync *s, const cnk_sync_group *g) {
     if (g->obstacle && (g->commit_count == 0 || reads_due_topic(g)))
         cnk_sync_wait_for(s, "Group %.200s: %s", g->id.p, g->obstacle);
     else if (g->active && reads_due_topic(g))
         cnk_sync_wait_for(s, "Group %.200s has members at the source. Stop them.", g->id.p);
-    for (size_t i = 0; i < g->commit_count && !g->active && !BROKER_BUG(LINK_IGNORES_START); i++) {
-        const cnk_sync_commit *c = &g->commits[i];
-        const cnk_sync_partition *p = c->partition;
-        if (!is_due(p->topic) || !cnk_sync_is_before_start(c)) continue;
-        refuse(s, CHRONIK_EPOLICY,
-               "Nothing is promoted: group %.200s is at offset %lld in partition %d of %s, and the copy starts at "
-               "%lld. Let the group read on at the source, or delete it there.",
-               g->id.p, (long long)c->offset, (int)p->number, p->topic->meta->name, (long long)p->start);
-        return false;
-    }
-    return true;
 }
 
 /* Returns a number that changes with any end. */
@@ -178,14 +204,13 @@ static void on_measured(cnk_sync *s) {
     const int64_t now_ms = cnk_sync_now_ms(s);
     cnk_sync_wait_clear(s);
     if (s->round.groups_hidden) cnk_sync_wait_for(s, "%s", s->round.groups_hidden);
-    for (const cnk_sync_group *g = s->round.groups; g; g = g->next)
-        if (!judge_group(s, g)) return;
+    for (const cnk_sync_group *g = s->round.groups; g; g = g->next) judge_group(s, g);
     const uint64_t ends = judge_topics(s);
     if (p->waiting_count > 0 || ends != p->quiet_ends) p->quiet_since_ms = now_ms;
     p->quiet_ends = p->waiting_count > 0 ? 0 : ends;
     /* The whole round must lie behind the quiet time, with its reading of the commits. Its user may have left during a long one. */
     if (s->round.begun_ms - p->quiet_since_ms >= QUIET_MS && now_ms - p->asked_ms < QUIET_MS) {
-        cnk_sync_continue(s);
+        if (!refuse_differences(s, CNK_DIFFERENCE_PENDING)) cnk_sync_continue(s);
         return;
     }
     if (p->waiting_count == 0)
@@ -256,10 +281,10 @@ static const char *mark_of(cnk_sync *s, const cnk_sync_topic *t) {
 }
 
 static void mark_topics(cnk_sync *s) {
-    static const uint8_t set = CNK_CHANGE_SET;
+    static const uint8_t set[] = {CNK_CHANGE_SET, CNK_CHANGE_SET};
     const cnk_sync_round *r = &s->round;
     cnk_alter_topic *items = cnk_sync_array(s, r->topic_count, sizeof *items);
-    cnk_topic_setting *marks = items ? cnk_sync_array(s, r->topic_count, sizeof *marks) : NULL;
+    cnk_topic_setting *marks = items ? cnk_sync_array(s, 2 * r->topic_count, sizeof *marks) : NULL;
     size_t n = 0;
     if (marks == NULL) return;
 
@@ -268,12 +293,14 @@ static void mark_topics(cnk_sync *s) {
         const char *mark = mark_of(s, t);
         if (mark == NULL) return;
 
-        marks[n] = (cnk_topic_setting){cnk_text_of(CNK_LINK_MARK_PROMOTED), cnk_text_of(mark)};
+        const bool is_foreign = r->has_foreign_schemas || cnk_meta_has_foreign_schemas(r->image, t->meta);
+        marks[2 * n] = (cnk_topic_setting){cnk_text_of(CNK_LINK_MARK_PROMOTED), cnk_text_of(mark)};
+        marks[2 * n + 1] = (cnk_topic_setting){cnk_text_of(CNK_LINK_MARK_FOREIGN_SCHEMAS), cnk_text_of("true")};
         items[n] = (cnk_alter_topic){.name = cnk_text_of(t->meta->name),
                                      .view_id = t->meta->id,
-                                     .settings = &marks[n],
-                                     .changes = &set,
-                                     .setting_count = 1};
+                                     .settings = &marks[2 * n],
+                                     .changes = set,
+                                     .setting_count = is_foreign ? 2 : 1};
         n++;
     }
     s->op.alter =
@@ -334,6 +361,36 @@ static void report_uncopied(cnk_sync *s) {
     }
 }
 
+/* A forced promotion does not ask the source. Without a comparison, only the marks of views are left. */
+static void report_differences(cnk_sync *s) {
+    const cnk_comparison *c = &s->comparison;
+    char text[CNK_DIFFERENCE_BYTES];
+    cnk_difference d;
+
+    if (!c->exists)
+        report(s, "This node has not compared both sides, so options, ACLs and starts may differ.");
+    else if (s->promotion.force)
+        report(s, "Both sides were last compared %lld s ago.", (long long)(cnk_sync_now_ms(s) - c->made_ms) / 1000);
+
+    for (cnk_reader r = cnk_reader_of(c->last.data, c->last.len); cnk_compare_next(&r, &d);)
+        if (concerns_promotion(s, &d)) report(s, "Difference %s: %s", d.name, d.reason);
+
+    for (const cnk_sync_topic *t = s->round.topics; !c->exists && t < s->round.topics + s->round.topic_count; t++)
+        if (is_due(t) && cnk_compare_explain_view(t->meta, text)) report(s, "%s", text);
+}
+
+static void report_forced_groups(cnk_sync *s) {
+    const bool may_have_commits = s->link->settings.sync_groups || !s->link->client;
+
+    report(s,
+           "%s A group that has committed here keeps those commits, and one without a commit here starts by its "
+           "auto.offset.reset. Both may skip records. Groups that the link has never seen cannot be named: compare "
+           "'chronik-ctl group list' with your applications.",
+           may_have_commits ? "Groups go on from their last copied commits, and may read records again. Share groups "
+                              "may run finished jobs again."
+                            : "Groups lose their commits, since the link's option sync lacks groups.");
+}
+
 static void take_producers(cnk_sync *s, const cnk_sync_partition *p, const cnk_describe_part *part) {
     const int64_t next = s->round.image->next_producer_id;
     for (size_t i = 0; i < part->producer_count; i++) {
@@ -370,20 +427,19 @@ static void on_described(cnk_sync *s) {
     for (const cnk_sync_group *g = r->groups; g; g = g->next) {
         groups += !g->moved && reads_due_topic(g);
         if (g->moved && reads_due_topic(g)) report_moved(s, g);
+        if (g->share && !g->moved && reads_due_topic(g))
+            report(s,
+                   "Share group %.200s goes on at its start offset. Jobs that it has finished beyond that run again.",
+                   g->id.p);
     }
-    if (r->has_foreign_schemas) report(s, FOLLOW_FOREIGN_SCHEMAS ".");
+    report_differences(s);
     if (r->unfollowed_count > 0)
         report(s, "Topics of the source that the link does not follow: %zu, such as %s.", r->unfollowed_count,
                r->unfollowed);
     if (!s->promotion.force)
         report(s, "The copy ends where the source does. Groups whose commits are copied: %zu.", groups);
     else
-        report(s,
-               "%s A group that has committed here keeps those commits, and one without a commit here starts by its "
-               "auto.offset.reset. Both may skip records.",
-               s->link->settings.sync_groups
-                   ? "Groups go on from their last copied commits, and may read records again."
-                   : "Groups lose their commits, since the link's option sync lacks groups.");
+        report_forced_groups(s);
     cnk_sync_release(s);
     mark_topics(s);
 }

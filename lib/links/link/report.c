@@ -21,6 +21,7 @@
 #include "broker/shard/op_peers.h"
 #include "links/link/commands.h"
 #include "links/link/frame.h"
+#include "platform/base/json_writer.h"
 #include "platform/base/mem.h"
 #include "replication/cluster/cluster.h"
 
@@ -216,6 +217,8 @@ static void describe_link(collection *c, const link_local *local) {
     const char *name = local->link.name;
     if (c->command.verb != CNK_LINK_STATUS || (c->command.link && strcmp(c->command.link, name) != 0)) return;
     cnk_link_settings_put(local, &c->json);
+    if (c->command.topics && !strpbrk(c->command.topics, "*!, "))
+        cnk_json_bool(&c->json, "follows_topic", cnk_link_matches(local->link.settings.follow, c->command.topics));
     char digest[9];
     snprintf(digest, sizeof digest, "%08x", (unsigned)cnk_link_settings_digest(local));
     add_json(c, CNK_LINK_FACT_NODE, name, digest);
@@ -310,17 +313,20 @@ static void on_promoted(cnk_link_order *order, int error, const char *text) {
 static void promote(collection *c) {
     cnk_links *links = c->links;
     const size_t i = cnk_link_index(links, c->command.link);
-    link_duty *d = i < links->count ? &links->shared[i]->duties[LINK_PROMOTION] : NULL;
+    link_local *local = i < links->count ? &links->shards[0].locals[i] : NULL;
+    if (!local && c->command.force) local = cnk_link_orphan(links, c->command.link);
+
+    link_duty *d = local ? &local->shared->duties[LINK_PROMOTION] : NULL;
     char text[CNK_LINK_REASON_BYTES];
     c->order = (cnk_link_order){
         .topics = c->command.topics, .force = c->command.force, .answer = &c->json, .done = on_promoted};
     if (!d) {
         snprintf(text, sizeof text,
-                 "node %d lacks the option link.%s.bootstrap.servers. Restart it with that option, even if the source "
-                 "is gone",
+                 "node %d lacks the option link.%s.bootstrap.servers. Restart it with that option or, if the source "
+                 "is gone, promote the link's copies with --force",
                  (int)links->options.broker->options.node_id, c->command.link);
         on_promoted(&c->order, CHRONIK_EINVAL, text);
-    } else if (links->shards[0].locals[i].link.settings.forward[0]) {
+    } else if (local->link.settings.forward[0]) {
         on_promoted(&c->order, CHRONIK_EINVAL, "the link forwards; only following topics are promoted");
     } else if (!d->ops) {
         on_promoted(&c->order, CHRONIK_ENOTCONTROLLER, "the metadata has a new leader; try again");

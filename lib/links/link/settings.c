@@ -44,6 +44,17 @@ const char *cnk_links_own_option(const cnk_links *links, const char *link, const
     return "";
 }
 
+static const char *stored_option(const cnk_link *link, const char *option) {
+    for (option_walk w = dynamic_options(link->shard->image, link->name); next_option(&w);)
+        if (strcmp(w.option, option) == 0) return w.value;
+    return NULL;
+}
+
+const char *cnk_link_option(const cnk_link *link, const char *option) {
+    const char *stored = stored_option(link, option);
+    return stored ? stored : cnk_links_own_option(link->links, link->name, option);
+}
+
 size_t cnk_link_index(const cnk_links *links, const char *name) {
     size_t i = 0;
     while (i < links->count && strcmp(links->shared[i]->name, name) != 0) i++;
@@ -158,7 +169,7 @@ void cnk_link_settings_put(const link_local *local, cnk_writer *json) {
     cnk_json_bool(json, "paused", link->settings.paused);
     cnk_json_object(json, "options");
     for (option_walk w = own_options(link->links, link->name); next_option(&w);)
-        if (!cnk_meta_broker_config(image, CNK_META_ALL_BROKERS, w.name)) put_option(json, &w);
+        if (!stored_option(link, w.option)) put_option(json, &w);
     for (option_walk w = dynamic_options(image, link->name); next_option(&w);) put_option(json, &w);
     cnk_json_object_end(json);
 }
@@ -187,7 +198,7 @@ void cnk_link_settings_warn(const link_local *local, void (*each)(void *arg, con
         each(arg, local,
              "the source needs a login, but clients can read the copies here without one; see chronik-security(7)");
     for (option_walk w = own_options(link->links, link->name); next_option(&w);) {
-        const char *stored = cnk_meta_broker_config(link->shard->image, CNK_META_ALL_BROKERS, w.name);
+        const char *stored = stored_option(link, w.option);
         if (!stored || strcmp(stored, w.value) == 0) continue;
         if (!stored[0] && !link->settings.follow[0] && !link->settings.forward[0])
             snprintf(text, sizeof text,

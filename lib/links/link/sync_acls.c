@@ -67,6 +67,25 @@ static void on_listed(cnk_sync *s) {
         cnk_service_alter_acls(&s->task, &s->round.acls, cnk_sync_then(s, on_altered));
 }
 
+bool cnk_sync_acl_covers(const cnk_acl *acl, const char *topic) {
+    if (acl->resource != CNK_RESOURCE_TOPIC) return false;
+    if (acl->pattern == CNK_PATTERN_PREFIXED) return strncmp(topic, acl->name.p, acl->name.len) == 0;
+    return cnk_text_is(acl->name, "*") || cnk_text_is(acl->name, topic);
+}
+
+/* The source's cleanup of a deleted topic must not open its copy. Such a denial leaves the list, and stays as a local ACL. */
+static bool guards_last_copy(const cnk_sync *s, const cnk_acl *acl) {
+    if (acl->permission != CNK_PERMISSION_DENY || cnk_text_is(acl->name, "*")) return false;
+
+    for (const cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++) {
+        if (t->source_partitions > 0 || !cnk_sync_acl_covers(acl, t->meta->name)) continue;
+
+        cnk_link_log(s->link, true, "a denial on %s stays here, though the source has deleted both", t->meta->name);
+        return true;
+    }
+    return false;
+}
+
 /* `theirs` is sorted. If the list has no room for the new ACLs, this round only removes. */
 static void reconcile(cnk_sync *s, tagged *theirs, size_t count) {
     const cnk_meta_acls *ours = s->round.image->acls;
@@ -83,6 +102,7 @@ static void reconcile(cnk_sync *s, tagged *theirs, size_t count) {
         lacking -= same && !same->is_here;
         if (same) same->is_here = true;
         if (!bsearch(tag, before, before_count, TAG_BYTES, by_tag)) continue;
+        if (!same && guards_last_copy(s, &ours->at[i]->acl)) continue;
         memcpy(list + TAG_BYTES * listed++, tag, TAG_BYTES);
         if (same) continue;
         gone[changes] = true;

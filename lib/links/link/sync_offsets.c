@@ -31,7 +31,8 @@ static bool note_missing(cnk_sync *s, const char *name, const cnk_uuid *id) {
         cnk_sync_count_unfollowed(r, name);
         return false;
     }
-    if (r->promotes && cnk_link_matches(s->promotion.topics, name)) r->left_out = name;
+    if (r->promotes && cnk_link_matches(s->promotion.topics, name) && !cnk_compare_is_accepted(s, "topic", name))
+        r->left_out = name;
     if (cnk_follow_mark_is_restorable(s->link, name, id)) return false;
     return !cnk_meta_topic_by_name(r->image, name, strlen(name));
 }
@@ -133,7 +134,7 @@ static void read_offsets(cnk_sync *s, int64_t time) {
 void cnk_sync_read_ends(cnk_sync *s) { read_offsets(s, CNK_OFFSET_LATEST); }
 
 void cnk_sync_read_starts(cnk_sync *s) {
-    if (s->round.promotes || s->round.groups)
+    if (s->round.promotes || s->round.groups || s->round.is_comparing)
         read_offsets(s, CNK_OFFSET_EARLIEST);
     else
         cnk_sync_continue(s);

@@ -27,7 +27,13 @@ static void end_round(cnk_sync *s);
 
 static void read_states(cnk_sync *s) { cnk_sync_survey(s, cnk_sync_continue); }
 
+/* The copy's starts are read before the source's, so a trim between the two is no difference. */
+#define COMPARE                                                                                                        \
+    cnk_compare_begin, cnk_sync_read_starts, cnk_compare_records, cnk_compare_options, cnk_compare_acls, cnk_compare_end
+
 static cnk_sync_step *const idle[] = {end_round, NULL};
+static cnk_sync_step *const listing[] = {cnk_sync_read_topics, end_round, NULL};
+static cnk_sync_step *const comparing[] = {COMPARE, end_round, NULL};
 /* The commits are read before the ends (L6). */
 static cnk_sync_step *const ordinary[] = {
     cnk_sync_read_groups, cnk_sync_read_topics, cnk_sync_copy_acls,     await_copies, cnk_sync_read_starts,
@@ -41,6 +47,8 @@ static cnk_sync_step *const planned[] = {cnk_promote_begin,
                                          cnk_sync_read_ends,
                                          cnk_promote_watch,
                                          cnk_sync_write_commits,
+                                         COMPARE,
+                                         cnk_promote_check_differences,
                                          cnk_sync_read_topics,
                                          cnk_sync_read_ends,
                                          cnk_promote_judge,
@@ -165,6 +173,18 @@ static void await_copies(cnk_sync *s) {
         cnk_sync_continue(s);
 }
 
+/* A round that waits for a partition in vain skips its other steps, so end_round begins the comparison. */
+static void plan_comparison(cnk_sync *s) {
+    const cnk_link_settings *settings = &s->link->settings;
+    cnk_sync_round *r = &s->round;
+    if (!r->follows) cnk_compare_clear(s);
+    if (!r->follows || r->promotes || settings->paused || !settings->follow[0]) return;
+
+    r->ends_with_comparison = cnk_compare_is_due(s);
+    r->only_compares = r->ends_with_comparison && r->steps == idle;
+    if (r->only_compares) r->steps = listing;
+}
+
 static void begin_round(cnk_sync *s) {
     const cnk_link_settings *settings = &s->link->settings;
     cnk_sync_round *r = &s->round;
@@ -181,6 +201,8 @@ static void begin_round(cnk_sync *s) {
         r->steps = ordinary;
     else
         s->duty->late_records = 0;
+
+    plan_comparison(s);
     cnk_sync_continue(s);
 }
 
@@ -192,8 +214,15 @@ static void forget_promotion(cnk_sync_promotion *p) {
 }
 
 static void end_round(cnk_sync *s) {
-    const cnk_sync_round *r = &s->round;
-    if (!s->interrupted && !r->given_up) cnk_link_duty_sweep(s->duty);
+    cnk_sync_round *r = &s->round;
+    if (r->ends_with_comparison && !s->interrupted && !r->given_up) {
+        r->ends_with_comparison = false;
+        r->steps = comparing;
+        cnk_sync_continue(s);
+        return;
+    }
+
+    if (!s->interrupted && (!r->given_up || r->only_compares)) cnk_link_duty_sweep(s->duty);
     if (!s->interrupted && !r->groups_shown) cnk_sync_clear(&s->groups); /* no group may move on old news */
     cnk_kclient_response_free(s->kept);
     s->response = s->kept = NULL;
@@ -210,6 +239,8 @@ static void end_round(cnk_sync *s) {
     forget_promotion(&s->promotion);
     cnk_writer_free(&s->groups);
     cnk_writer_free(&s->moved);
+    cnk_writer_free(&s->comparison.last);
+    cnk_writer_free(&s->comparison.draft);
     cnk_arena_free(&s->arena);
     cnk_service_task_close(&s->task);
     cnk_free(s);
@@ -233,6 +264,8 @@ static int start(cnk_link_duty *duty) {
     cnk_arena_init(&s->arena, ARENA_CHUNK_BYTES, CNK_SYNC_ROUND_BYTES);
     cnk_writer_growing(&s->groups, 0);
     cnk_writer_growing(&s->moved, 0);
+    cnk_writer_growing(&s->comparison.last, 0);
+    cnk_writer_growing(&s->comparison.draft, 0);
     cnk_writer_growing(&s->promotion.waiting, 0);
     cnk_writer_growing(&s->promotion.report, 0);
     duty->own = s;
@@ -250,6 +283,7 @@ static void changed(cnk_link_duty *duty) {
     cnk_sync *s = duty->own;
     const cnk_link_settings *now = &s->link->settings;
     const bool unwanted = now->paused || !now->follow[0] || (s->round.groups && !now->sync_groups);
+    s->comparison.is_outdated = true;
     if (s->round.image == NULL || (unwanted && !s->round.promotes)) interrupt(s);
 }
 
@@ -262,10 +296,12 @@ static void put_array(cnk_writer *json, const char *name, const cnk_writer *elem
 static void describe(const cnk_link_duty *duty, cnk_writer *json) {
     const cnk_sync *s = duty->own;
     put_array(json, "groups", &s->groups);
+    cnk_compare_put(s, json);
 }
 
 static void answer(cnk_sync *s, cnk_link_order *order) {
     cnk_sync_promotion *p = &s->promotion;
+    if (cnk_sync_now_ms(s) - p->asked_ms > FORGOTTEN_MS) p->is_compared = false;
     p->asked = true;
     p->asked_ms = cnk_sync_now_ms(s);
     cnk_json_bool(order->answer, "done", p->done);
@@ -293,6 +329,7 @@ static void promote(cnk_link_duty *duty, cnk_link_order *order) {
         forget_promotion(p);
         p->topics = cnk_strdup(order->topics);
         p->force = order->force;
+        s->comparison.lacks_group_options = false;
     }
     if (p->topics)
         answer(s, order);

@@ -6,6 +6,7 @@
 #define CNK_LINK_SYNC_ROUND_H
 
 #include "broker/request/op_share_offsets.h"
+#include "links/link/compare.h"
 #include "links/link/worker.h"
 
 enum {
@@ -26,6 +27,7 @@ typedef struct cnk_sync_partition {
     int error;                        /* the rest is the copy's */
     int64_t start, stable, end, lag, behind_ms;
     cnk_link_state state;
+    int64_t expiring; /* offsets that retention will delete after a promotion */
 } cnk_sync_partition;
 
 typedef struct cnk_sync_topic {
@@ -37,6 +39,7 @@ typedef struct cnk_sync_topic {
     int64_t producer_id;              /* for its mark */
     bool matched;                     /* the link's patterns still cover it */
     const cnk_sync_partition *unwell; /* the partition in the worst state; NULL: all are following */
+    bool is_opened;                   /* the comparison has named an ACL that it lacks */
 } cnk_sync_topic;
 
 typedef struct cnk_sync_commit {
@@ -92,12 +95,14 @@ typedef struct cnk_sync_round {
     cnk_list_offsets_part *bounds; /* two for each partition */
     cnk_sync_step *measured, *checked;
     cnk_alter_acls acls;
+    bool ends_with_comparison, only_compares, is_comparing;
 } cnk_sync_round;
 
 typedef struct cnk_sync_promotion {
     char *topics; /* patterns; NULL: none is ordered */
     bool force;
     bool asked, done; /* a request has come since its last round began; the answer is ready */
+    bool is_compared; /* a comparison has let it go on */
     int64_t asked_ms, quiet_since_ms;
     uint64_t quiet_ends;        /* a sum over the ends that have not changed since then */
     cnk_writer waiting, report; /* strings in JSON */
@@ -117,6 +122,7 @@ struct cnk_sync {
     cnk_arena arena;        /* the round's */
     cnk_sync_round round;
     cnk_sync_promotion promotion;
+    cnk_comparison comparison;
     cnk_writer groups;   /* for the status: objects in JSON */
     cnk_writer moved;    /* for a forced promotion: a topic, a moved group and their difference, as texts, and so on */
     int64_t patience_ms; /* of the next wait for the copy */
@@ -131,6 +137,7 @@ struct cnk_sync {
         cnk_create_topics create;
         cnk_alter_configs alter;
         cnk_describe describe;
+        cnk_measure measure;
         cnk_link_survey survey;
     } op;
 };
@@ -198,7 +205,7 @@ void cnk_sync_read_topics(cnk_sync *s);
 void cnk_sync_count_unfollowed(cnk_sync_round *r, const char *name);
 /* Reads the source's ends. */
 void cnk_sync_read_ends(cnk_sync *s);
-/* Reads the source's starts, if a group or a promotion needs them. */
+/* Reads the source's starts, if a group, a comparison or a promotion needs them. */
 void cnk_sync_read_starts(cnk_sync *s);
 /* Reads the offsets of the copies, and then calls `next`. Each partition has its own error. */
 void cnk_sync_measure(cnk_sync *s, cnk_sync_step *next);
@@ -222,6 +229,8 @@ void cnk_promote_begin(cnk_sync *s);
 void cnk_promote_check_states(cnk_sync *s);
 /* Reads the states of the copies, and calls `next` unless these refuse a promotion. */
 void cnk_promote_check_states_then(cnk_sync *s, cnk_sync_step *next);
+/* Refuses the promotion if a difference blocks it (L18). */
+void cnk_promote_check_differences(cnk_sync *s);
 /* Goes on only if nothing can be lost (L7). */
 void cnk_promote_judge(cnk_sync *s);
 /* Marks the topics, waits until they take records, and writes the report. */

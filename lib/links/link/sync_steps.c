@@ -51,7 +51,7 @@ void cnk_sync_give_up(cnk_sync *s, const char *format, ...) {
     if (s->round.promotes) {
         cnk_sync_wait_clear(s);
         cnk_sync_wait_for(s, "%s", text);
-    } else if (s->round.follows) {
+    } else if (s->round.follows && !s->round.only_compares) {
         cnk_link_duty_note(s->duty, "sync", "%s", text);
     }
     s->round.given_up = true;

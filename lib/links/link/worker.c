@@ -152,8 +152,7 @@ static void say_unconfigured(link_worker *w) {
             &w->worker, CNK_LINK_UNCONFIGURED,
             "node %d lacks the option link.%s.bootstrap.servers. Restart it with the link's options, %s",
             (int)local->link.shard->broker->options.node_id, name,
-            w->forwards ? "or run 'chronik-ctl link remove'"
-                        : "even if the source is gone: a promotion needs them too");
+            w->forwards ? "or run 'chronik-ctl link remove'" : "or promote the topic with --force");
     else if (w->forwards)
         cnk_link_worker_say(&w->worker, CNK_LINK_UNCONFIGURED,
                             "link.%s.forward is not set. Set it, or run 'chronik-ctl link remove %s'", name, name);

@@ -100,6 +100,7 @@ typedef struct cnk_link_duty {
     cnk_link *link;
     void *own;
     int64_t late_records; /* promotion: records that the source has got since; a metric shows them */
+    size_t differences;   /* promotion: those of the last comparison that are not accepted */
 } cnk_link_duty;
 
 /* A promotion that a user asks for. It lives until `done`, which must be called once, at the latest inside `stop`. */

@@ -21,7 +21,10 @@ typedef struct link_request {
     cnk_api_call call;
     cnk_links *links;
     cnk_link_survey survey;
-    const char *topics; /* of the query; "": all */
+    const char *topics;      /* of the query; "": all */
+    cnk_list_offsets lookup; /* of a reset to a time: a part for each row of `survey` */
+    cnk_link_survey reset;   /* of the row `reset_count` */
+    size_t reset_count;
     cnk_alter_configs op;
     cnk_alter_topic brokers;
     cnk_topic_setting settings[CHANGES_MAX];
@@ -51,7 +54,10 @@ static void succeed(link_request *q) {
     cnk_api_answer(&q->call, 200);
 }
 
-static void release(cnk_api_call *call) { cnk_link_survey_end(&((link_request *)call)->survey); }
+static void release(cnk_api_call *call) {
+    cnk_link_survey_end(&((link_request *)call)->survey);
+    cnk_link_survey_end(&((link_request *)call)->reset);
+}
 
 static link_request *prepare(cnk_api_call *call) {
     link_request *q = (link_request *)call;
@@ -88,7 +94,8 @@ static void alter(link_request *q, cnk_alter_topic *items, size_t count, cnk_ser
 static const char *change(link_request *q, const char *option, cnk_text value) {
     size_t at = 0;
     char *name = q->names[q->brokers.setting_count];
-    snprintf(name, OPTION_BYTES, "link.%.32s.%.120s", q->call.name, option);
+    const char separator = strcmp(option, "accept") == 0 ? '-' : '.'; /* see cnk_link_option_split */
+    snprintf(name, OPTION_BYTES, "link.%.32s%c%.120s", q->call.name, separator, option);
     while (strcmp(q->names[at], name) != 0) at++;
     q->settings[at] = (cnk_topic_setting){cnk_text_of(q->names[at]), value};
     q->changes[at] = value.p ? CNK_CHANGE_SET : CNK_CHANGE_DELETE;
@@ -318,6 +325,68 @@ static void on_commanded(cnk_service_task *task) {
         put_outcomes(q);
 }
 
+static void reset_next(cnk_service_task *task);
+
+static void on_reset(cnk_service_task *task) {
+    link_request *q = cnk_api_call_of(task);
+    cnk_link_row *row = &q->survey.rows[q->reset_count++];
+    char *outcome = cnk_api_array(&q->call, CNK_LINK_REASON_BYTES, 1);
+    if (!outcome) task->error = CHRONIK_ENOMEM;
+    if (task->error) {
+        fail(q);
+        return;
+    }
+
+    const bool exists = q->reset.row_count > 0;
+    snprintf(outcome, CNK_LINK_REASON_BYTES, "%s", exists ? q->reset.rows[0].outcome : "");
+    row->error = exists ? q->reset.rows[0].error : CHRONIK_ENOTFOUND;
+    row->outcome = outcome;
+
+    cnk_link_survey_end(&q->reset);
+    reset_next(task);
+}
+
+/* A time stands for another offset in each partition, so each gets a command of its own. Without a record from that time
+ * on, the end from before the lookup counts: records that arrive meanwhile must not be left out. */
+static void reset_next(cnk_service_task *task) {
+    link_request *q = cnk_api_call_of(task);
+    if (task->error || q->reset_count == q->survey.row_count) {
+        on_commanded(task);
+        return;
+    }
+
+    const cnk_link_row *row = &q->survey.rows[q->reset_count];
+    const int64_t offset = q->lookup.parts[q->reset_count].offset;
+    q->reset.command = (cnk_link_command){.verb = CNK_LINK_RESET,
+                                          .link = q->call.name,
+                                          .topics = row->topic,
+                                          .one_partition = true,
+                                          .partition = row->partition,
+                                          .offset = offset >= 0 ? offset : row->end};
+    cnk_link_survey_run(task, q->links, &q->reset, on_reset);
+}
+
+static void look_up_time(cnk_service_task *task) {
+    link_request *q = cnk_api_call_of(task);
+    const size_t count = q->survey.row_count;
+    cnk_list_offsets_part *parts = cnk_api_array(&q->call, count + 1, sizeof *parts);
+    if (!parts) task->error = CHRONIK_ENOMEM;
+
+    for (size_t i = 0; !task->error && i < count; i++) {
+        const cnk_link_row *row = &q->survey.rows[i];
+        if (row->forwards && row->end < 0) task->error = CHRONIK_ENOTLEADER;
+        parts[i] = (cnk_list_offsets_part){.route = {.topic_id = row->topic_id, .partition = row->partition},
+                                           .leader_epoch = -1,
+                                           .timestamp = cnk_api_number(q->call.asked, "timestamp")};
+    }
+
+    q->lookup = (cnk_list_offsets){.context = &q->call.caller.context, .parts = parts, .part_count = count};
+    if (task->error)
+        fail(q);
+    else
+        cnk_service_list_offsets(task, &q->lookup, reset_next);
+}
+
 /* The route's type has checked which members the body may have. */
 static int command_begin(link_request *q, cnk_link_verb verb) {
     cnk_link_command *c = &q->survey.command;
@@ -331,8 +400,15 @@ static int command_begin(link_request *q, cnk_link_verb verb) {
     c->offset = cnk_api_number(q->call.asked, "offset");
     c->force = force && force->type == CNK_JSON_TRUE;
     const bool is_end = to && (cnk_json_is(to, "earliest") || cnk_json_is(to, "latest"));
-    if (c->verb == CNK_LINK_RESET && (to ? !is_end || c->offset >= 0 : c->offset < 0))
-        return refuse(q, 400, "give either an offset, or `to` with earliest or latest");
+    const bool has_time = cnk_api_number(q->call.asked, "timestamp") >= 0;
+    if (c->verb == CNK_LINK_RESET && ((to && !is_end) || is_end + has_time + (c->offset >= 0) != 1))
+        return refuse(q, 400, "give either an offset, or `to` with earliest or latest, or a timestamp");
+
+    if (has_time && c->verb == CNK_LINK_RESET) {
+        c->verb = CNK_LINK_STATUS;
+        return survey(q, look_up_time);
+    }
+
     if (to) c->offset = cnk_json_is(to, "earliest") ? CNK_LINK_EARLIEST : CNK_LINK_LATEST;
     return survey(q, on_commanded);
 }

@@ -44,7 +44,7 @@ static const type requests[] = {
     {"GroupOffsets", "offsets:GroupOffset[] create?:boolean"},
     {"LinkChange", "options:string{}|null"},
     {"LinkSkip", "topics:string partition?:index"},
-    {"LinkReset", "topics:string partition?:index offset?:count to?:string"},
+    {"LinkReset", "topics:string partition?:index offset?:count to?:string timestamp?:count"},
     {"LinkPromote", "topics:string force?:boolean"},
     {"Receipts", "string[]"},
     {"Acl", "principal:string operation:string resource:string name:string prefixed?:boolean host?:string "
@@ -136,7 +136,9 @@ static const type answers[] = {
                       "records:integer|null bytes:integer|null lost:integer|null resent:integer|null"},
     {"LinkNote", "subject:string reason:string"},
     {"LinkGroup", "group:string state:string reason:string"},
+    {"LinkDifference", "name:string blocks:boolean accepted:boolean reason:string"},
     {"Link", "link:string direction:string|null paused?:boolean options:string{} warnings:string[] notes:LinkNote[] "
+             "follows_topic?:boolean compared_ms_ago?:integer|null differences?:LinkDifference[] "
              "groups?:LinkGroup[] partitions:LinkPartition[] lag:integer|null state:string"},
     {"Links", "links:Link[] silent_nodes:integer[]"},
     {"LinkRemoval", "released:string[] unsent:integer|null read_only:string[]"},

@@ -76,6 +76,16 @@ static bool take_patterns(const char *value, void *field) {
     return true;
 }
 
+/* It only checks: links/link/compare.c reads the text. */
+static bool take_differences(const char *value, void *settings) {
+    (void)settings;
+    if (strlen(value) > CNK_LINK_PATTERNS_BYTES_MAX) return false;
+
+    for (cnk_text word; (word = next_word(&value)).len > 0;)
+        if (!memchr(word.p, ':', word.len) && !cnk_text_is(word, "*")) return false;
+    return true;
+}
+
 static bool parse(cnk_conf_type type, const char *choices, const char *value, int64_t *ret_number) {
     const cnk_conf_option option = {.type = type, .min = -1, .max = INT64_C(1) << 60, .unit = choices};
     return cnk_value_parse(&option, value, ret_number) == 0;
@@ -192,6 +202,7 @@ static const struct option {
     {"bytes.per.second", take_rate, AT(bytes_per_second), "a size such as 10MB, or -1 for no limit"},
     {"start", take_start, 0, "earliest, latest, an age such as 7d, or a time such as 2026-03-01T08:00:00Z"},
     {"sync", take_sync, 0, "some of groups, acls and retention with commas between them, or none"},
+    {"accept", take_differences, 0, "the names of differences with commas between them, as in unread:billing,view:*"},
     {"discovered", take_patterns, AT(discovered), PATTERNS},
     {"promoting", take_patterns, AT(promoting), PATTERNS},
     {"copied.acls", take_any, AT(copied_acls), ""},
@@ -273,7 +284,11 @@ const char *cnk_link_option_split(const char *name, char ret_link[CNK_LINK_NAME_
     if (!begins(name, "link.")) return NULL;
     name += strlen("link.");
     const size_t len = strspn(name, NAME_CHARACTERS);
-    if (len == 0 || len > CNK_LINK_NAME_MAX || name[len] != '.') return NULL;
+    if (len == 0 || len > CNK_LINK_NAME_MAX) return NULL;
+
+    /* Earlier releases stop a link that has an unknown option. They skip link.NAME-accept, so that is the stored name. */
+    if (name[len] != '.' && strcmp(name + len, "-accept") != 0) return NULL;
+
     memcpy(ret_link, name, len);
     ret_link[len] = '\0';
     return name + len + 1;
@@ -287,7 +302,7 @@ bool cnk_link_option_connects(const char *option) {
 
 int cnk_link_option_check_direction(const char *option, bool follows, bool forwards, chronik_error *err) {
     if (follows == forwards ||
-        !cnk_link_matches(follows ? "to,edge,partitioner,delivery,errors,backlog.*" : "start,sync", option))
+        !cnk_link_matches(follows ? "to,edge,partitioner,delivery,errors,backlog.*" : "start,sync,accept", option))
         return 0;
     return cnk_error(err, CHRONIK_EINVAL, 0, "the option %s has no effect on a link that %s; leave it out%s", option,
                      follows ? "follows" : "forwards",

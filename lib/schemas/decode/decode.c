@@ -8,7 +8,7 @@
 #include "platform/base/mem.h"
 #include "platform/base/prometheus.h"
 #include "replication/meta/deleted.h"
-#include "replication/meta/link_topic.h"
+#include "replication/meta/foreign_schemas.h"
 #include "schemas/decode/outside.h"
 
 enum { CLUSTER_LEVEL_MIN = 7, CLUSTER_LEVEL_ANNOTATED = 8 };
@@ -34,10 +34,7 @@ bool cnk_decode_has_all_types(const cnk_meta_topic *topic) {
 }
 
 bool cnk_decode_has_foreign_ids(const cnk_meta_image *image, const cnk_meta_topic *topic) {
-    if (!topic || topic->settings.link != CNK_TOPIC_FOLLOWING) return false;
-    const cnk_meta_topic *schemas = cnk_meta_topic_by_name(image, CNK_REGISTRY_TOPIC, strlen(CNK_REGISTRY_TOPIC));
-    return schemas && (schemas->settings.link != CNK_TOPIC_FOLLOWING ||
-                       strcmp(cnk_meta_link_of(schemas), cnk_meta_link_of(topic)) != 0);
+    return topic && cnk_meta_has_foreign_schemas(image, topic);
 }
 
 int cnk_decode_open(const cnk_decode *given, const cnk_conf *conf, chronik_error *err, cnk_decode **ret) {

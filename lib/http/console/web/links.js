@@ -76,6 +76,7 @@ function linkSection(link) {
     ...link.warnings.map(text => ['Warning', text]),
     ...reasons(rows),
     ...link.notes.map(note => [note.subject || 'Problem', note.reason]),
+    ...(link.differences || []).filter(one => !one.accepted).map(one => [one.name, one.reason]),
   ];
   const stopped = sumOf(rows, row => row.stopped);
   return section(

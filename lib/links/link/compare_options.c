@@ -1,0 +1,267 @@
+/* Compares the options of topics and groups, as DescribeConfigs gives them on both sides. An option counts if either side
+ * sets it. It blocks a promotion if it is a guard that the source's topic or group has, and that is weaker here.
+ *
+ * Owner: shard 0. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/shard/configs.h"
+#include "links/link/discover_options.h"
+#include "links/link/sync_round.h"
+#include "platform/base/ascii.h"
+#include "replication/meta/group_config.h"
+#include "replication/meta/validation.h"
+#include "replication/meta/view_topic.h"
+
+typedef cnk_describe_configs_request_describe_configs_resource resource;
+typedef cnk_describe_configs_response_describe_configs_result resource_options;
+typedef cnk_describe_configs_response_describe_configs_resource_result source_option;
+
+enum { RESOURCE_TOPIC = 2, RESOURCE_GROUP = 32, BATCH = 128, TEXT_BYTES = 256 };
+
+typedef struct subject {
+    cnk_sync *sync;
+    const char *name, *topics;
+    const cnk_meta_topic *copy; /* NULL: it is a group */
+    const resource_options *source;
+} subject;
+
+static void ask_for_groups(cnk_sync *s);
+
+/* ---- guards: each function gets two values that differ, and returns whether the one here is weaker ---------------- */
+
+static bool is_off(const char *here, const char *there) { return (void)there, strcasecmp(here, "false") == 0; }
+static bool is_on(const char *here, const char *there) { return is_off(there, here); }
+static bool is_empty(const char *here, const char *there) { return (void)there, !here[0]; }
+static bool is_less(const char *here, const char *there) { return strtoll(here, NULL, 10) < strtoll(there, NULL, 10); }
+static bool is_more(const char *here, const char *there) { return is_less(there, here); }
+static bool reads_aborted(const char *here, const char *there) {
+    return (void)here, strcasecmp(there, "read_committed") == 0;
+}
+static bool is_shorter(const char *here, const char *there) {
+    return here[0] != '-' && (there[0] == '-' || is_less(here, there));
+}
+static bool cleans_more(const char *here, const char *there) {
+    return (strstr(here, "compact") && !strstr(there, "compact")) ||
+           (strstr(here, "delete") && !strstr(there, "delete"));
+}
+
+static const struct {
+    const char *name;
+    bool (*is_weaker)(const char *here, const char *there);
+} guards[] = {{"cleanup.policy", cleans_more},
+              {"retention.ms", is_shorter},
+              {"retention.bytes", is_shorter},
+              {"delete.retention.ms", is_less},
+              {"min.compaction.lag.ms", is_less},
+              {"min.insync.replicas", is_less},
+              {"undo.ms", is_less},
+              {"max.decompressed.message.bytes", is_more},
+              {"confluent.key.schema.validation", is_off},
+              {"confluent.value.schema.validation", is_off},
+              {"key.payload.validation", is_off},
+              {"value.payload.validation", is_off},
+              {"remote.log.copy.disable", is_off},
+              {"remote.storage.enable", is_on},
+              {"searchable", is_on},
+              {"share.isolation.level", reads_aborted},
+              {CNK_GROUP_DEAD_LETTER_TOPIC, is_empty}};
+
+static bool is_weaker(const char *name, const char *here, const char *there) {
+    for (size_t i = 0; i < sizeof guards / sizeof *guards; i++)
+        if (strcmp(guards[i].name, name) == 0) return guards[i].is_weaker(here, there);
+    return false;
+}
+
+/* ---- one topic or group ----------------------------------------------------------------------------------------- */
+
+static bool is_own(int source) { return source == CNK_SOURCE_TOPIC || source == CNK_SOURCE_GROUP; }
+
+static const char *string_of(cnk_kafka_string from, char ret_text[TEXT_BYTES]) {
+    const cnk_text text = cnk_sync_text(from);
+    snprintf(ret_text, TEXT_BYTES, "%.*s", text.len < TEXT_BYTES ? (int)text.len : TEXT_BYTES - 1, text.p);
+    return ret_text;
+}
+
+static cnk_difference_severity severity_of(const subject *x, const cnk_config_row *row, const source_option *theirs,
+                                           const char *there) {
+    const cnk_link *link = x->sync->link;
+    const bool weakens = is_weaker(row->name, row->value, there);
+    const discover_origin origin = x->copy ? cnk_discover_origin(link, x->copy, row->name, there) : DISCOVER_LOCAL;
+
+    if (origin == DISCOVER_CHOSEN) return CNK_DIFFERENCE_ACCEPTED;
+    if (origin == DISCOVER_ALWAYS) return weakens ? CNK_DIFFERENCE_PENDING : CNK_DIFFERENCE_LISTED;
+    if (!is_own(theirs->config_source)) return is_own(row->source) ? CNK_DIFFERENCE_ACCEPTED : CNK_DIFFERENCE_LISTED;
+    if (!weakens) return CNK_DIFFERENCE_LISTED;
+    return origin == DISCOVER_IF_SET ? CNK_DIFFERENCE_PENDING : CNK_DIFFERENCE_BLOCKS;
+}
+
+static int compare_row(void *arg, const cnk_config_row *row) {
+    const subject *x = arg;
+    const source_option *theirs = cnk_discover_find(x->source, row->name);
+    char there[TEXT_BYTES];
+    if (!theirs || !row->value || cnk_text_is(cnk_sync_text(theirs->value), row->value)) return 0;
+
+    string_of(theirs->value, there);
+    if (row->type == CNK_CONFIG_BOOLEAN && strcasecmp(there, row->value) == 0) return 0;
+
+    /* Brokers differ in many defaults, so only a weaker guard counts among these. */
+    if (!is_own(row->source) && !is_own(theirs->config_source) &&
+        (theirs->config_source == CNK_SOURCE_DEFAULT || !is_weaker(row->name, row->value, there)))
+        return 0;
+
+    cnk_compare_add(x->sync, severity_of(x, row, theirs, there), row->name, x->name, x->topics,
+                    "The %s %.249s has %s=%s at the source, and '%.255s' here.", x->copy ? "topic" : "group", x->name,
+                    row->name, there, row->value);
+    return 0;
+}
+
+static void compare_unknown(const subject *x) {
+    char name[TEXT_BYTES], value[TEXT_BYTES];
+
+    for (int32_t i = 0; i < x->source->configs.count; i++) {
+        const source_option *theirs = &x->source->configs.items[i];
+        if (!is_own(theirs->config_source) || cnk_meta_is_view_option(string_of(theirs->name, name))) continue;
+        if (x->copy ? cnk_topic_option_find(name, strlen(name)) != NULL
+                    : cnk_group_option_find(name, &(cnk_topic_option){0}))
+            continue;
+
+        const bool is_guard = cnk_meta_validation_check_dropped(name, string_of(theirs->value, value), NULL) != 0;
+        cnk_compare_add(x->sync, is_guard ? CNK_DIFFERENCE_BLOCKS : CNK_DIFFERENCE_LISTED, name, x->name, x->topics,
+                        "The %s %.249s has %s=%s at the source. That option does not exist here.",
+                        x->copy ? "topic" : "group", x->name, name, value);
+    }
+}
+
+/* Returns the source's error code. */
+static int16_t compare(subject *x) {
+    const cnk_describe_configs_response *response = x->sync->response;
+    cnk_shard *shard = x->sync->link->shard;
+
+    for (int32_t i = 0; response && i < response->results.count && i < BATCH && !x->source; i++)
+        if (cnk_text_is(cnk_sync_text(response->results.items[i].resource_name), x->name))
+            x->source = &response->results.items[i];
+    if (x->source == NULL) return CNK_KAFKA_UNKNOWN_SERVER_ERROR;
+    if (x->source->error_code != 0) return x->source->error_code;
+
+    if (x->copy)
+        (void)cnk_broker_topic_configs(shard, NULL, cnk_text_of(x->name), compare_row, x); /* it may be deleted */
+    else
+        (void)cnk_broker_group_configs(shard, cnk_text_of(x->name), compare_row, x);
+    compare_unknown(x);
+    return 0;
+}
+
+static void ask(cnk_sync *s, resource *resources, int32_t count, cnk_sync_step *next) {
+    const cnk_describe_configs_request request = {.resources = {resources, count}};
+    cnk_sync_ask(s, (cnk_kclient_call){.node = CNK_KCLIENT_ANY_NODE}, &cnk_describe_configs_request_message, &request,
+                 next);
+}
+
+/* ---- groups ----------------------------------------------------------------------------------------------------- */
+
+static bool has_options(const cnk_sync *s, const cnk_sync_group *g) {
+    return g->commit_count > 0 && g->id.len > 0 && (g->share || !s->comparison.lacks_group_options);
+}
+
+static int16_t compare_group(cnk_sync *s, const cnk_sync_group *g) {
+    cnk_writer topics;
+    cnk_writer_growing(&topics, 0);
+    for (size_t i = 0; i < g->commit_count; i++) {
+        const cnk_sync_topic *t = g->commits[i].partition->topic;
+        if (i > 0 && t == g->commits[i - 1].partition->topic) continue;
+        cnk_write_bytes(&topics, t->meta->name, t->meta->name_len);
+        cnk_write_u8(&topics, ',');
+    }
+    cnk_write_u8(&topics, 0);
+
+    subject x = {.sync = s, .name = g->id.p, .topics = topics.error ? "" : (const char *)topics.data};
+    const int16_t code = compare(&x);
+
+    /* Only share groups have guards. */
+    if (code != 0 && g->share)
+        cnk_compare_add(s, CNK_DIFFERENCE_LISTED, "options", x.name, x.topics,
+                        "The options of the share group %.200s are not compared (%s). The link's login needs "
+                        "DescribeConfigs on the group.",
+                        x.name, cnk_kafka_error_name(code));
+
+    cnk_writer_free(&topics);
+    return code;
+}
+
+/* Kafka before 4.0 has no options of groups, and logs each such request as an error. Other brokers may disconnect. */
+static void on_groups(cnk_sync *s) {
+    cnk_sync_group *g = s->round.group;
+    bool is_unsupported = false;
+
+    for (size_t count = 0; g && count < BATCH; g = g->next) {
+        if (!has_options(s, g)) continue;
+        if (s->response == NULL && g->share) {
+            cnk_sync_give_up(s, "The source cannot be asked: %s", s->why);
+            return;
+        }
+
+        const int16_t code = compare_group(s, g);
+        is_unsupported |= code != 0 && code != CNK_KAFKA_GROUP_AUTHORIZATION_FAILED;
+        count++;
+    }
+
+    s->comparison.lacks_group_options |= is_unsupported;
+    s->round.group = g;
+    ask_for_groups(s);
+}
+
+static void ask_for_groups(cnk_sync *s) {
+    resource resources[BATCH];
+    int32_t count = 0;
+
+    for (const cnk_sync_group *g = s->round.group; g && count < BATCH; g = g->next)
+        if (has_options(s, g))
+            resources[count++] = (resource){RESOURCE_GROUP, cnk_kafka_string_of(g->id.p), {NULL, -1}};
+
+    if (count > 0)
+        ask(s, resources, count, on_groups);
+    else
+        cnk_sync_continue(s);
+}
+
+/* ---- topics ----------------------------------------------------------------------------------------------------- */
+
+static bool has_source(const cnk_sync_topic *t) { return t->follows && t->source_partitions > 0; }
+
+static void on_topics(cnk_sync *s) {
+    if (s->response == NULL) {
+        cnk_sync_give_up(s, "The source cannot be asked: %s", s->why);
+        return;
+    }
+
+    for (size_t count = 0; s->comparison.next_topic < s->round.topic_count && count < BATCH;) {
+        const cnk_sync_topic *t = &s->round.topics[s->comparison.next_topic++];
+        const char *name = t->meta->name;
+        if (!has_source(t)) continue;
+
+        const int16_t code = compare(&(subject){.sync = s, .name = name, .topics = name, .copy = t->meta});
+        if (code != 0)
+            cnk_compare_add(s, CNK_DIFFERENCE_PENDING, "options", name, name,
+                            "The options of %s cannot be compared: the source answers %s.", name,
+                            cnk_kafka_error_name(code));
+        count++;
+    }
+    cnk_compare_options(s);
+}
+
+void cnk_compare_options(cnk_sync *s) {
+    cnk_sync_round *r = &s->round;
+    resource resources[BATCH];
+    int32_t count = 0;
+
+    for (size_t i = s->comparison.next_topic; i < r->topic_count && count < BATCH; i++)
+        if (has_source(&r->topics[i]))
+            resources[count++] = (resource){RESOURCE_TOPIC, cnk_kafka_string_of(r->topics[i].meta->name), {NULL, -1}};
+
+    r->group = r->groups;
+    if (count > 0)
+        ask(s, resources, count, on_topics);
+    else
+        ask_for_groups(s);
+}
