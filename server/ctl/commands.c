@@ -247,7 +247,7 @@ const ctl_command ctl_commands[] = {
     {"link", "skip", "LINK TOPICS", 2, 2, O(PARTITION), ctl_link,
      "Leave out the records at which partitions have stopped.", true},
     {"link", "reset", "LINK TOPICS", 2, 2, O(PARTITION) | O(TO), ctl_link,
-     "Move the position from which topics are forwarded. Here --to takes start, end or an offset.", true},
+     "Move the position from which topics are forwarded. Here --to takes start, end, an offset or a time.", true},
     {"link", "remove", "LINK [TOPICS]", 1, 2, O(FORCE), ctl_link,
      "Remove a link, or stop forwarding some topics. No record is deleted.", true},
     {"check", NULL, "", 0, 0, 0, ctl_check_nodes, "List the problems of all nodes, and what is unfit for production.",

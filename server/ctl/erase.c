@@ -10,6 +10,7 @@
 #include "common/http_client.h"
 #include "common/text.h"
 #include "platform/base/json.h"
+#include "link.h"
 #include "print.h"
 
 enum { BYTES_REMAIN = 3 }; /* the exit code */
@@ -75,7 +76,6 @@ static int judge(const char *body, cnk_arena *arena, bool tells) {
 }
 
 int ctl_erase_run(const ctl *c, const chronik_config *config) {
-    (void)c;
     int code = http_show(config, "POST", "/admin/erase", true) ? CTL_FAILED : -1;
     for (unsigned polls = 1; code < 0; polls++) {
         http_response a = {0};
@@ -88,5 +88,7 @@ int ctl_erase_run(const ctl *c, const chronik_config *config) {
         cnk_arena_free(&arena);
         free(a.all);
     }
+
+    if (code != CTL_FAILED) ctl_link_warn_of_return(c, config, NULL);
     return code;
 }

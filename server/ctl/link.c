@@ -10,6 +10,7 @@
 #include "admin.h"
 #include "common/http_client.h"
 #include "common/text.h"
+#include "daemon.h"
 #include "locate.h"
 #include "options.h"
 #include "print.h"
@@ -19,7 +20,7 @@
 #define TOPIC_PREFIX "topic."
 
 enum { HAS_STOPPED = 3 }; /* the exit code of `status` */
-enum { UNAVAILABLE_TRIES = 30, REASONS_MAX = 20, ARENA_CHUNK_BYTES = 65536 };
+enum { UNAVAILABLE_TRIES = 30, REASONS_MAX = 20, TRY_TIMEOUT_S = 7, ARENA_CHUNK_BYTES = 65536 };
 
 typedef struct answer {
     int status;
@@ -118,6 +119,30 @@ static void print_partitions(const cnk_json_value *link) {
     print_reasons(link);
 }
 
+static void print_differences(const cnk_json_value *link) {
+    const char *age_ms = text_of(link, "compared_ms_ago");
+    int open = 0, accepted = 0;
+    if (!cnk_json_member(link, "differences") || !first_of(link, "partitions")) return;
+
+    for (const cnk_json_value *d = first_of(link, "differences"); d; d = d->next) {
+        accepted += is_true(d, "accepted");
+        if (is_true(d, "accepted")) continue;
+
+        open++;
+        print_line(ctl_text("difference %s%s: %s", text_of(d, "name"),
+                            is_true(d, "blocks") ? " (blocks a promotion)" : "", text_of(d, "reason")));
+    }
+
+    if (!age_ms[0])
+        puts("Both sides are not compared yet.");
+    else
+        printf("Compared with the source %lld s ago: %s%s.\n", strtoll(age_ms, NULL, 10) / 1000,
+               ctl_counted(open, "difference"),
+               accepted ? ctl_text(", and %d accepted, which --json lists", accepted) : "");
+    if (open > 0)
+        print_line(ctl_text("To accept some: chronik-ctl link set %s accept=NAME,NAME", text_of(link, "link")));
+}
+
 static void print_link(const cnk_json_value *link) {
     const char *name = text_of(link, "link"), *lag = text_of(link, "lag"), *options = "";
     const bool has_topics = first_of(link, "partitions") != NULL;
@@ -140,6 +165,7 @@ static void print_link(const cnk_json_value *link) {
     for (const cnk_json_value *group = first_of(link, "groups"); group; group = group->next)
         print_line(
             ctl_text("group %s: %s. %s", text_of(group, "group"), text_of(group, "state"), text_of(group, "reason")));
+    print_differences(link);
 }
 
 static int status(const ctl *c, const chronik_config *node) {
@@ -155,6 +181,37 @@ static int status(const ctl *c, const chronik_config *node) {
     for (const cnk_json_value *silent = first_of(json, "silent_nodes"); silent; silent = silent->next)
         ctl_note("node %s has not answered", element_text(silent));
     return stopped && !ctl_value(c, CTL_WATCH) ? HAS_STOPPED : CTL_OK;
+}
+
+static const char *try_status(const ctl *c, const chronik_config *node, const char *topic) {
+    const char *path = topic ? ctl_text("/admin/links?topics=%s", ctl_url_encoded(topic)) : "/admin/links";
+    if (node == NULL) return ctl_node_try_get(c, path, TRY_TIMEOUT_S);
+
+    http_response response = {0};
+    const char *body = http_request(node, "GET", path, &response) ? NULL : ctl_text("%s", response.body);
+    free(response.all);
+    return body;
+}
+
+void ctl_link_warn_of_return(const ctl *c, const chronik_config *node, const char *topic) {
+    static bool is_needless; /* an earlier call has found no link */
+    const char *body = is_needless ? NULL : try_status(c, node, topic);
+    const cnk_json_value *json = NULL, *link = NULL;
+    cnk_arena arena;
+    cnk_arena_init(&arena, ARENA_CHUNK_BYTES, 0);
+
+    if (body && cnk_json_tree(body, strlen(body), &arena, NULL, &json) == 0) link = first_of(json, "links");
+    is_needless = link == NULL;
+
+    for (; link; link = link->next) {
+        if (topic ? !is_true(link, "follows_topic") : strcmp(text_of(link, "direction"), "follow") != 0) continue;
+
+        ctl_note(
+            "the link %s copies %s again if the source still has it. Delete it there too, or add !%s to the link's "
+            "option follow",
+            text_of(link, "link"), topic ? topic : "a purged topic", topic ? topic : "TOPIC");
+    }
+    cnk_arena_free(&arena);
 }
 
 /* ---- changes -------------------------------------------------------------------------------------------------------- */
@@ -222,14 +279,17 @@ static int skip(const ctl *c, const chronik_config *node) {
 static int reset(const ctl *c, const chronik_config *node) {
     const char *to = ctl_value(c, CTL_TO) ? ctl_value(c, CTL_TO) : "";
     cnk_writer body = selection(c);
+    ctl_position position;
     if (strcmp(to, "start") == 0 || strcmp(to, "earliest") == 0)
         cnk_json_string(&body, "to", "earliest");
     else if (strcmp(to, "end") == 0 || strcmp(to, "latest") == 0)
         cnk_json_string(&body, "to", "latest");
     else if (to[0] && !to[strspn(to, "0123456789")])
         cnk_json_int(&body, "offset", ctl_number(c, CTL_TO, 0, 0, INT64_MAX));
+    else if (to[0] && (position = ctl_position_read("--to", to)).kind == CTL_TIME && position.number >= 0)
+        cnk_json_int(&body, "timestamp", position.number);
     else
-        ctl_die(CTL_USAGE, "link reset takes --to start, --to end, or --to OFFSET");
+        ctl_die(CTL_USAGE, "link reset takes --to start, --to end, --to OFFSET, or a time such as --to 10m");
     ctl_confirm(c, "Move the position of %s to %s, so that records are sent twice or left out", c->words[1], to);
     return print_outcomes(ask(c, node, "POST", "/reset", ctl_object_text(&body)));
 }

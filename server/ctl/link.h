@@ -8,5 +8,8 @@
 
 /* Runs one of them, and returns its exit code. */
 int ctl_link_run(const ctl *c, const chronik_config *node);
+/* Warns if a link would copy this topic again after its deletion; with NULL, any topic. 
+ * Without `node` it looks for the HTTP port, and is silent if there is none. */
+void ctl_link_warn_of_return(const ctl *c, const chronik_config *node, const char *topic);
 
 #endif

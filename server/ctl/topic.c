@@ -9,6 +9,7 @@
 
 #include "admin.h"
 #include "client.h"
+#include "link.h"
 #include "options.h"
 #include "partition.h"
 #include "print.h"
@@ -56,10 +57,17 @@ static void wait_until_served(const ctl *c) {
     }
 }
 
-static void try_create(int32_t node, ctl_change *const *changes, int count) {
+static cnk_create_topics_request creation_of(ctl_change *const *changes, int count) {
     cnk_create_topics_request q = {.timeout_ms = ADMIN_MS};
     for (int i = 0; i < count; i++) add_new_topic(changes[i]->data, &q, changes[i]->name);
-    ctl_validation_check_create(node, q);
+    return q;
+}
+
+/* Sending a request frees its items, so the check gets its own. */
+static void try_create(int32_t node, ctl_change *const *changes, int count) {
+    ctl_validation_check_create(node, creation_of(changes, count));
+
+    const cnk_create_topics_request q = creation_of(changes, count);
     const cnk_create_topics_response *a = CTL_ASK(create_topics, node, &q);
     CTL_EACH (t, a->topics) ctl_topic_result(changes, count, t->name, t->error_code, t->error_message);
 }
@@ -387,6 +395,9 @@ int ctl_topic_delete(const ctl *c) {
         by_http[i] = ctl_undo_needs_purge(found.topics[i].name, &outlooks[i]);
     if (asks) show_records(&found);
     tell_other_losses(&found);
+    for (int i = 0; i < found.count; i++)
+        if (outlooks[i].known && (purges || outlooks[i].restorable_for_ms == 0))
+            ctl_link_warn_of_return(c, NULL, found.topics[i].name);
     if (asks && !purges) ctl_undo_foretell(&found, outlooks);
     ctl_confirm(c, "Delete %s%s and all %s records%s", found.count == 1 ? "topic " : "these topics",
                 found.count == 1 ? found.topics[0].name : "", found.count == 1 ? "its" : "their",

@@ -12,6 +12,7 @@
 #include "common/http_client.h"
 #include "common/text.h"
 #include "daemon.h"
+#include "link.h"
 #include "locate.h"
 #include "options.h"
 #include "platform/base/json_view.h"
@@ -312,7 +313,10 @@ int ctl_topic_purge_run(const ctl *c, const chronik_config *node) {
     ctl_table *t = table_new(), *done = table_new();
     int count = 0, failed = 0, status;
     check_all_found(c, answer);
-    for (const char *one = NULL; (one = next_chosen(c, answer, one)); count++) put_row(t, one);
+    for (const char *one = NULL; (one = next_chosen(c, answer, one)); count++) {
+        put_row(t, one);
+        ctl_link_warn_of_return(c, node, text_of(one, "topic"));
+    }
     if (count && !ctl_json && !ctl_value(c, CTL_YES)) ctl_table_print(t, NULL);
     if (count) ctl_confirm(c, "Remove %s for good", ctl_counted(count, "deleted topic"));
     for (const char *one = NULL; (one = next_chosen(c, answer, one));) {

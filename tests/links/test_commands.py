@@ -96,7 +96,7 @@ def test_forwarding(d):
         until(lambda: (arrived('before'), arrived('after')) == (['0', '1', '2'], ['0', '1']))
         hq.caught_up('before', {0: 3})
         link(b, 'reset', 'hq', 'before', '--to', '99', '-y', code=1, words=['not within 0 to 3'])
-        link(b, 'reset', 'hq', 'before', '--to', '2h', '-y', code=2, words=['--to OFFSET'])
+        link(b, 'reset', 'hq', 'before', '--to', '-2', '-y', code=2, words=['--to OFFSET'])
         link(b, 'reset', 'hq', 'before', '--to', '1', '-y', words=['before/0: ', 'from 3 to 1'])
         until(lambda: arrived('before') == ['0', '1', '2', '1', '2'])
         link(b, 'promote', 'hq', 'before', code=1, words=['the link forwards'])
