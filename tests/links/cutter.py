@@ -75,6 +75,10 @@ class Cutter:
     def wait_for_cuts(self):
         until(lambda: not self.cuts_due, lambda: f'these requests do not come: {self.planned}')
 
+    def translate(self, frame):
+        """Returns the request for the broker, and a function that gives the response for the client."""
+        return frame, lambda response: response
+
     def _accept(self, port):
         with contextlib.suppress(OSError):
             while True:
@@ -103,7 +107,8 @@ class Cutter:
                 )
             if api == 'Produce' and not way:
                 self._release()
-            asked.append((api, way))
+            frame, respond = self.translate(frame)
+            asked.append((api, way, respond))
             if way in (None, 'response', 'silence'):
                 with contextlib.suppress(OSError):
                     server.sendall(frame)
@@ -128,7 +133,7 @@ class Cutter:
     def _responses(self, server, client, asked):
         with server:
             for frame in frames(server):
-                api, way = asked.popleft()
+                api, way, respond = asked.popleft()
                 if way:
                     return
                 for old, new in self.ports.items() if api in ('Metadata', 'FindCoordinator') else ():
@@ -136,7 +141,7 @@ class Cutter:
                         HOST.encode() + struct.pack('>i', old), HOST.encode() + struct.pack('>i', new)
                     )
                 with contextlib.suppress(OSError):
-                    client.sendall(frame)
+                    client.sendall(respond(frame))
         shut(client)
 
     def _release(self):
