@@ -36,7 +36,7 @@ static void change_response(cnk_reader r) {
     aborted.producer_id = cnk_read_u8(&r) % 4;
     aborted.first_offset = cnk_read_u8(&r) % 8;
     cnk_writer_growing(&w, 0);
-    check(cnk_link_receipt_write(&receipt, &(cnk_link_receipt){.token = {{8}}}, 0, &w) == 2);
+    check(cnk_link_receipt_write(&receipt, &(cnk_link_receipt){.token = {{8}}}, 0, -1, &w) == 2);
     cnk_batch_place(w.data, receipt.offset, 0);
     const bool changed = cnk_reader_left(&r) > 0;
     while (cnk_reader_left(&r) > 0) {
@@ -45,7 +45,7 @@ static void change_response(cnk_reader r) {
     }
     cnk_store_be32(w.data + 17, cnk_crc32c(0, w.data + CNK_BATCH_CRC_FROM, w.len - CNK_BATCH_CRC_FROM));
     answer.records = (cnk_kafka_bytes){w.data, (int32_t)w.len};
-    const bool may = answer.last_stable_offset > 5 && !(aborted.producer_id == 3 && aborted.first_offset == 5);
+    const bool may = answer.last_stable_offset > 5 && !(aborted.producer_id == 3 && aborted.first_offset <= 5);
     if (cnk_link_receipt_judge(&receipt, &answer) == CNK_RECEIPT_COMMITTED)
         check(may && cnk_load_be64(w.data) == 5 && ((w.data[22] & 7) || memmem(w.data, w.len, "0123456789abcdef", 16)));
     else

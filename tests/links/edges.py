@@ -11,11 +11,46 @@ import threading
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
 from cutter import WAYS, Cutter
 
-from lib import PATIENCE_S, Daemon, client_python, links, raw, until
+from lib import CHRONIKD, PATIENCE_S, Daemon, client_python, links, raw, security, until
 from lib.messages import call
 
 RECEIPTS = '_chronik_receipts'
 NOT_APPENDED = (3, 5, 6)  # the partition has no leader yet
+
+
+class Target(Daemon):
+    def __init__(self, d, *options):
+        super().__init__(
+            d,
+            *options,
+            port='kept',
+            wait=90,
+            command=[CHRONIKD, 'start', '--data-dir', f'{d}/hq', '--bind', '127.0.0.1', '--http-port', '0'],
+        )
+        self.address = self.kafka
+
+    def call(self, api, version, **request):
+        with contextlib.closing(raw.Connection(self.address, PATIENCE_S)) as c:
+            return call(c, api, version, **request)
+
+    def create(self, topic, partitions=1, configs=None):
+        with contextlib.closing(raw.Connection(self.address, PATIENCE_S)) as c:
+            assert (
+                c.create_topic(topic, partitions, 1, [(name, str(value)) for name, value in (configs or {}).items()])
+                == 0
+            )
+
+    def allow(self, user, operation, resource, name, prefixed=False):
+        acl = {
+            'ResourceType': security.RESOURCES[resource],
+            'ResourceName': name,
+            'ResourcePatternType': 3 + prefixed,
+            'Principal': f'User:{user}',
+            'Host': '*',
+            'Operation': security.OPERATIONS[operation],
+            'PermissionType': 3,
+        }
+        assert self.call('CreateAcls', 1, Creations=[acl])['Results'][0]['ErrorCode'] == 0
 
 
 class Edge(Daemon):

@@ -153,7 +153,7 @@ START_TEST(verdicts) {
     cnk_writer w;
     last.epoch--;
     cnk_writer_fixed(&w, bytes, sizeof bytes);
-    ck_assert_int_eq(cnk_link_receipt_write(&receipt, &last, 0, &w), 2);
+    ck_assert_int_eq(cnk_link_receipt_write(&receipt, &last, 0, -1, &w), 2);
     cnk_batch_place(bytes, 5, 0);
     ck_assert_int_eq(cnk_link_receipt_judge(&receipt, &a), CNK_RECEIPT_UNSTABLE);
     a.last_stable_offset = 9;

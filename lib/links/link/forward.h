@@ -98,6 +98,7 @@ typedef struct cnk_forward {
     cnk_forward_producer producer;
     bool fenced, abandoned; /* another node has the id; a transaction of this node may be open */
     bool may_read, probed;  /* of the receipts */
+    bool dates_receipts;    /* the target refuses them without a time */
 
     /* forward_produce.c */
     cnk_forward_round round;
@@ -124,6 +125,11 @@ static inline const cnk_log *cnk_forward_log(const cnk_forward *f) {
 }
 /* Returns whether the worker needs its transactional id and the receipts. */
 static inline bool cnk_forward_transacts(const cnk_forward *f) { return f->exactly_once || f->state.doubt.end; }
+
+/* Returns the timestamp for a receipt or a probe. */
+static inline int64_t cnk_forward_receipt_ms(const cnk_forward *f) {
+    return f->dates_receipts ? cnk_shard_wall_ms(f->link->shard) : -1;
+}
 
 /* Gives the worker a turn at that time, or earlier. Each turn asks anew for its later ones. */
 static inline void cnk_forward_wake_at(cnk_forward *f, uint64_t at_ns) {

@@ -45,8 +45,10 @@ static void fail_fenced(cnk_forward *f) {
 
 void cnk_forward_fail_code(cnk_forward *f, const char *api, const char *topic, int16_t code) {
     const char *token = strrchr(f->state.id, '.');
+    const bool receipts = topic && strcmp(topic, CNK_LINK_RECEIPTS) == 0;
+    if (receipts && code == CNK_KAFKA_INVALID_TIMESTAMP) f->dates_receipts = !f->dates_receipts;
+
     if (code == CNK_KAFKA_TOPIC_AUTHORIZATION_FAILED || code == CNK_KAFKA_CLUSTER_AUTHORIZATION_FAILED) {
-        const bool receipts = topic && strcmp(topic, CNK_LINK_RECEIPTS) == 0;
         cnk_forward_fail(f, CNK_LINK_DENIED, "the link's user needs %s on the target's topic %s",
                          receipts ? "READ and WRITE" : "WRITE", topic ? topic : f->to);
     } else if (code == CNK_KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED && token) {
@@ -174,18 +176,23 @@ static void fail_records(cnk_forward *f, const cnk_forward_chunk *chunk, const c
 void cnk_forward_fail_batch(cnk_forward *f, const cnk_forward_chunk *chunk, const cnk_forward_batch *batch,
                             const cnk_produce_response_partition_produce_response *answer) {
     const int16_t code = answer->error_code;
+    /* Event Hubs refuses a codec with the second code. */
+    const bool of_codec =
+        code == CNK_KAFKA_UNSUPPORTED_COMPRESSION_TYPE || code == CNK_KAFKA_UNSUPPORTED_FOR_MESSAGE_FORMAT;
     char text[sizeof f->refusal];
+
     if (code == CNK_KAFKA_MESSAGE_TOO_LARGE || code == CNK_KAFKA_RECORD_LIST_TOO_LARGE ||
         code == CNK_KAFKA_INVALID_RECORD || code == CNK_KAFKA_INVALID_TIMESTAMP) {
         fail_records(f, chunk, batch, answer);
+    } else if (of_codec && f->codec != CNK_CODEC_NONE) {
+        if (!f->failed) f->codec = f->codec == CNK_CODEC_ZSTD ? CNK_CODEC_GZIP : CNK_CODEC_NONE;
+        f->failed = true;
     } else if (code == CNK_KAFKA_POLICY_VIOLATION || code == CNK_KAFKA_INVALID_TOPIC_EXCEPTION ||
                code == CNK_KAFKA_UNSUPPORTED_FOR_MESSAGE_FORMAT) {
         describe(code, answer->error_message, text, sizeof text);
         cnk_forward_fail(f, CNK_LINK_REFUSED,
                          "the target's topic %s takes no records: %s. The option `to` names another", f->to, text);
     } else {
-        if (code == CNK_KAFKA_UNSUPPORTED_COMPRESSION_TYPE && !f->failed)
-            f->codec = f->codec == CNK_CODEC_ZSTD ? CNK_CODEC_GZIP : CNK_CODEC_NONE;
         cnk_forward_fail_code(f, "Produce", f->to, code);
     }
 }

@@ -152,7 +152,8 @@ static void send_with_receipt(cnk_forward *f, cnk_forward_chunk *chunk) {
     uint8_t bytes[CNK_LINK_RECEIPT_BYTES_MAX];
     cnk_writer w;
     cnk_writer_fixed(&w, bytes, sizeof bytes);
-    const int count = cnk_link_receipt_write(&f->round.receipt, &f->state.last, f->receipt_sequence, &w);
+    const int count =
+        cnk_link_receipt_write(&f->round.receipt, &f->state.last, f->receipt_sequence, cnk_forward_receipt_ms(f), &w);
     if (count < 0) {
         cnk_forward_fail_memory(f);
         return;

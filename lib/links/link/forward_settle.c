@@ -49,7 +49,7 @@ static void probe(cnk_forward *f, int32_t leader) {
     uint8_t bytes[CNK_LINK_RECEIPT_BYTES_MAX];
     cnk_writer w;
     cnk_writer_fixed(&w, bytes, sizeof bytes);
-    if (cnk_link_receipt_write_probe(&w) != 0) {
+    if (cnk_link_receipt_write_probe(cnk_forward_receipt_ms(f), &w) != 0) {
         cnk_forward_fail_memory(f);
         return;
     }

@@ -1,5 +1,4 @@
-/* See receipt.h. A receipt's batch is the only one of its transaction in its partition. So an aborted transaction is
- * its own if both the producer and the first offset match. */
+/* See receipt.h. */
 #include "links/link/receipt.h"
 
 #include <inttypes.h>
@@ -7,6 +6,7 @@
 
 #include "links/link/bugs.h"
 #include "platform/codec/codec.h"
+#include "storage/record/marker.h"
 #include "storage/record/record.h"
 
 enum { KEY_MAX = 64, VALUE_MAX = 17, OPENED_BYTES_MAX = 4096 };
@@ -23,14 +23,14 @@ static cnk_text value_of(const cnk_link_receipt *receipt, char text[VALUE_MAX]) 
     return cnk_text_of(text);
 }
 
-static int add(cnk_batch_builder *builder, cnk_text key, cnk_text value) {
+static int add(cnk_batch_builder *builder, int64_t time_ms, cnk_text key, cnk_text value) {
     const cnk_record_spec record = {
-        .timestamp = -1, .key = key.p, .key_len = key.len, .value = value.p, .value_len = value.len};
+        .timestamp = time_ms, .key = key.p, .key_len = key.len, .value = value.p, .value_len = value.len};
     return cnk_batch_builder_add(builder, &record);
 }
 
 int cnk_link_receipt_write(const cnk_link_receipt *receipt, const cnk_link_receipt *last, int32_t sequence,
-                           cnk_writer *out) {
+                           int64_t time_ms, cnk_writer *out) {
     char key_text[KEY_MAX], last_text[KEY_MAX], value[VALUE_MAX];
     const cnk_text key = key_of(receipt, key_text), last_key = key_of(last, last_text);
     const bool deletes = !cnk_uuid_is_zero(&last->token) && !cnk_text_equal(key, last_key);
@@ -38,27 +38,30 @@ int cnk_link_receipt_write(const cnk_link_receipt *receipt, const cnk_link_recei
     cnk_batch_builder_init(&builder, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
     cnk_batch_builder_producer(&builder, receipt->producer_id, receipt->epoch, sequence);
     builder.attributes = CNK_BATCH_TRANSACTIONAL;
-    int rc = add(&builder, key, value_of(receipt, value));
-    if (!rc && deletes) rc = add(&builder, last_key, cnk_text_of(NULL));
+    int rc = add(&builder, time_ms, key, value_of(receipt, value));
+    if (!rc && deletes) rc = add(&builder, time_ms, last_key, cnk_text_of(NULL));
     if (!rc) rc = cnk_batch_builder_finish(&builder, out);
     cnk_batch_builder_free(&builder);
     return rc ? rc : 1 + deletes;
 }
 
-int cnk_link_receipt_write_probe(cnk_writer *out) {
+int cnk_link_receipt_write_probe(int64_t time_ms, cnk_writer *out) {
     cnk_batch_builder builder;
     cnk_batch_builder_init(&builder, CNK_CODEC_NONE, CNK_CODEC_LEVEL_DEFAULT, 0);
-    int rc = add(&builder, cnk_text_of("probe"), cnk_text_of(NULL));
+    int rc = add(&builder, time_ms, cnk_text_of("probe"), cnk_text_of(NULL));
     if (!rc) rc = cnk_batch_builder_finish(&builder, out);
     cnk_batch_builder_free(&builder);
     return rc;
 }
 
-static bool is_aborted(const cnk_link_receipt *receipt, const cnk_fetch_response_partition_data *answer) {
+/* As for a consumer, an abort covers its producer's batches from its first offset to the next marker. That offset may
+ * lie before the first batch. `marker` is the producer's last one before the receipt in the response, or -1. */
+static bool is_aborted(const cnk_link_receipt *receipt, const cnk_fetch_response_partition_data *answer,
+                       int64_t marker) {
     for (int32_t i = 0; i < answer->aborted_transactions.count; i++) {
         const cnk_fetch_response_aborted_transaction *a = &answer->aborted_transactions.items[i];
-        if (a->producer_id == receipt->producer_id && (a->first_offset == receipt->offset || LINK_BUG(ANY_ABORT)))
-            return true;
+        const bool covers = a->first_offset <= receipt->offset && (marker < 0 || a->first_offset > marker);
+        if (a->producer_id == receipt->producer_id && (covers || LINK_BUG(ANY_ABORT))) return true;
     }
     return false;
 }
@@ -86,14 +89,18 @@ cnk_link_verdict cnk_link_receipt_judge(const cnk_link_receipt *receipt,
     if (LINK_BUG(EMPTY_DECIDES) && len == 0) return CNK_RECEIPT_MISSING;
     if (answer->last_stable_offset <= receipt->offset)
         return answer->high_watermark > receipt->offset ? CNK_RECEIPT_UNSTABLE : CNK_RECEIPT_EMPTY;
+
     cnk_batch batch;
+    int64_t marker = -1;
     for (size_t at = 0; at < len; at += batch.len) {
         if (cnk_batch_parse(answer->records.data + at, len - at, &batch) != 0 || !cnk_batch_crc_valid(&batch) ||
             batch.base_offset < 0 || batch.last_offset_delta < 0)
             return CNK_RECEIPT_UNREADABLE;
+        if (batch.producer_id == receipt->producer_id && cnk_marker_read(&batch, &(cnk_marker){0}))
+            marker = batch.base_offset;
         if (batch.base_offset < receipt->offset - batch.last_offset_delta) continue;
         const cnk_link_verdict verdict = judge_batch(receipt, &batch);
-        return verdict == CNK_RECEIPT_COMMITTED && is_aborted(receipt, answer) ? CNK_RECEIPT_ABORTED : verdict;
+        return verdict == CNK_RECEIPT_COMMITTED && is_aborted(receipt, answer, marker) ? CNK_RECEIPT_ABORTED : verdict;
     }
     return CNK_RECEIPT_EMPTY;
 }

@@ -4,7 +4,8 @@
  *     key    TOKEN/PRODUCER-ID/EPOCH, as text. A transactional id ends with its token
  *     value  a random number, as 16 hexadecimal digits
  *
- * It has no timestamp, so the target takes it from an edge with a wrong clock. */
+ * It has no timestamp, so the target takes it from an edge with a wrong clock. Only a target that refuses that
+ * gets the time. */
 #ifndef CNK_LINK_RECEIPT_H
 #define CNK_LINK_RECEIPT_H
 
@@ -34,10 +35,10 @@ typedef enum cnk_link_verdict {
 /* Appends the transactional batch of a receipt. If `last` has another key, a tombstone for it follows in the batch.
  * Returns the number of records, or ENOMEM. */
 int cnk_link_receipt_write(const cnk_link_receipt *receipt, const cnk_link_receipt *last, int32_t sequence,
-                           cnk_writer *out);
+                           int64_t time_ms, cnk_writer *out);
 /* Appends a probe: a batch without a producer, with a tombstone for a key that no receipt has. The offset that it gets
  * proves how long the log is, since a deposed leader acknowledges nothing. Returns 0 or ENOMEM. */
-int cnk_link_receipt_write_probe(cnk_writer *out);
+int cnk_link_receipt_write_probe(int64_t time_ms, cnk_writer *out);
 /* Judges the answer, without an error, to a READ_COMMITTED fetch at the receipt's offset. */
 cnk_link_verdict cnk_link_receipt_judge(const cnk_link_receipt *receipt,
                                         const cnk_fetch_response_partition_data *answer);
