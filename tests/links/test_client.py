@@ -46,7 +46,7 @@ def client(d, properties, **more):
     assert p.returncode == 0
 
 
-def certificate(d, name):
+def certificate(d, name, kind='DNS'):
     """A certificate for this host, with its key, in one file."""
     pem = tokens.openssl(
         'req',
@@ -61,7 +61,7 @@ def certificate(d, name):
         '-subj',
         f'/CN={name}',
         '-addext',
-        f'subjectAltName=DNS:{name}',
+        f'subjectAltName={kind}:{name}',
         '-keyout',
         '-',
     )
@@ -78,6 +78,17 @@ def test_the_certificate_of_the_broker_is_checked(d):
             says('ok 1', d, tls, ssl_ca_location=own)
             says('ok 1', d, tls, ssl_truststore_certificates=pathlib.Path(own).read_text().replace('\n', ' '))
             says('ok 1', d, tls, clean_env(SSL_CERT_FILE=own))
+            says('ok 1', d, tls, clean_env(SSL_CERT_FILE=own), ssl_ca_location='probe')
+            says('not trusted', d, tls, clean_env(SSL_CERT_FILE=other), ssl_ca_location='probe')
+
+            (folder := pathlib.Path(d, library)).mkdir()
+            shutil.copy(own, folder)
+            says('openssl rehash', d, tls, ssl_ca_location=folder)
+            shutil.copy(other, folder / '0123abcd.0')
+            says('not trusted', d, tls, ssl_ca_location=folder)
+            tokens.openssl('rehash', folder)
+            says('ok 1', d, tls, ssl_ca_location=folder)
+
             says('not trusted', d, tls, clean_env(SSL_CERT_FILE=other))
             says('not trusted', d, tls, clean_env(SSL_CERT_FILE=own), ssl_ca_location=other)
             says('not trusted', d, tls, ssl_ca_location=own, bootstrap_servers=b.kafka)
@@ -90,7 +101,16 @@ def test_the_certificate_of_the_broker_is_checked(d):
         says('not expanded', d, tls, ssl_key_password='${file:a:b}')
 
 
-def test_the_host_is_sent_and_must_be_in_the_certificate(d):
+@pytest.mark.parametrize(('named', 'words'), [('127.0.0.1', 'ok 1'), ('127.0.0.2', 'not trusted')])
+def test_a_certificate_may_name_an_address(d, named, words):
+    own = certificate(d, named, 'IP')
+    with Daemon(f'{d}/data', '--tls-cert', own) as b:
+        for library in 'openssl', 'mbedtls':
+            says(words, d, {'bootstrap.servers': b.kafka}, ssl_provider=library, ssl_ca_location=own)
+
+
+@pytest.mark.parametrize(('host', 'sent'), [('localhost', 'localhost'), ('127.0.0.1', None)])
+def test_the_host_is_sent_and_must_be_in_the_certificate(d, host, sent):
     other, context, names = certificate(d, 'other'), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), []
     context.load_cert_chain(other)
     context.sni_callback = lambda _socket, name, _context: names.append(name)
@@ -105,11 +125,11 @@ def test_the_host_is_sent_and_must_be_in_the_certificate(d):
             says(
                 'not trusted',
                 d,
-                {'bootstrap.servers': f'localhost:{server.getsockname()[1]}'},
+                {'bootstrap.servers': f'{host}:{server.getsockname()[1]}'},
                 ssl_provider=library,
                 ssl_ca_location=other,
             )
-    assert names == ['localhost'] * 2, names
+    assert names == [sent] * 2, names
 
 
 def test_a_renewed_certificate_of_the_client_counts(d):

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/kclient/ignored.h"
 #include "broker/kclient/properties.h"
 #include "platform/base/error.h"
 #include "platform/base/put.h"
@@ -101,11 +102,15 @@ void cnk_kclient_config_free(cnk_kclient_config *c) {
     pthread_mutex_destroy(&c->credentials->context_mutex);
     pthread_mutex_destroy(&c->credentials->token_mutex);
     cnk_free(c->credentials);
+    cnk_kclient_secret_free(c->ignored);
+    cnk_free(c->file);
     cnk_free(c->servers);
     cnk_free(c);
 }
 
 const char *cnk_kclient_config_servers(const cnk_kclient_config *c) { return c->values[CNK_KCLIENT_SERVERS]; }
+
+const char *cnk_kclient_config_ignored(const cnk_kclient_config *c) { return c->ignored ? c->ignored : ""; }
 
 bool cnk_kclient_config_logs_in(const cnk_kclient_config *c) {
     return c->login || (c->tls && (c->values[CNK_KCLIENT_CHAIN_FILE] || c->values[CNK_KCLIENT_CHAIN_PEM]));
@@ -147,6 +152,7 @@ static int store(cnk_kclient_config *c, const property *p, cnk_text value, chron
 /* Without a proper separator a password is a part of the name, so the message ends the name early. */
 int cnk_kclient_config_set(cnk_kclient_config *c, const char *name, const char *value, chronik_error *err) {
     const property *p = find(properties, name);
+    if (p && c->file) c->overrides_file[p->id] = true;
     if (p) return store(c, p, cnk_text_of(value), err);
     const bool of_security =
         begins(name, "ssl.") || begins(name, "sasl.") || begins(name, "security.") || begins(name, "https.");
@@ -159,11 +165,22 @@ int cnk_kclient_config_set(cnk_kclient_config *c, const char *name, const char *
                      name[len] ? "…" : "");
 }
 
+static int ignore(cnk_kclient_config *c, const char *name, chronik_error *err) {
+    const size_t size = strlen(cnk_kclient_config_ignored(c)) + strlen(name) + sizeof ",";
+    char *names = cnk_malloc(size);
+    if (!names) return no_memory(err);
+
+    snprintf(names, size, "%s%s,", cnk_kclient_config_ignored(c), name);
+    cnk_kclient_secret_free(c->ignored);
+    c->ignored = names;
+    return 0;
+}
+
 static int set_from_file(void *arg, const char *name, const char *value, chronik_error *err) {
     if (find(properties, name) && (strstr(value, "${file:") || strstr(value, "${env:")))
         return cnk_error(err, CHRONIK_EINVAL, 0, "%s: ${…} is not expanded here; write the value itself", name);
     const int rc = cnk_kclient_config_set(arg, name, value, err);
-    return rc == CHRONIK_ENOTFOUND ? 0 : rc;
+    return rc == CHRONIK_ENOTFOUND ? ignore(arg, name, err) : rc;
 }
 
 int cnk_kclient_config_read(cnk_kclient_config *c, const char *path, chronik_error *err) {
@@ -172,6 +189,7 @@ int cnk_kclient_config_read(cnk_kclient_config *c, const char *path, chronik_err
     int rc = cnk_net_file_read(c->io, path, err, &bytes, &len);
     if (!rc) rc = cnk_text_file_decode((cnk_text){bytes, len}, CNK_TEXT_LATIN_1, path, err, &text, &len);
     if (!rc) rc = cnk_conf_properties_each(text, path, set_from_file, c, err);
+    if (!rc && !c->file && !(c->file = cnk_strdup(path))) rc = no_memory(err);
     cnk_kclient_secret_free(bytes);
     cnk_kclient_secret_free(text);
     return rc;
@@ -245,6 +263,32 @@ static int set_from_jaas(void *arg, const char *name, const char *value, chronik
                      "clientId, clientSecret, scope and extension_NAME");
 }
 
+cnk_kclient_config *cnk_kclient_config_reread(const cnk_kclient_config *c) {
+    cnk_kclient_config *fresh = c->rereads ? cnk_kclient_config_new(c->io) : NULL;
+    if (!fresh) return NULL;
+
+    chronik_error err = CHRONIK_ERROR_INIT;
+    char **v = fresh->values;
+    int rc = cnk_kclient_config_read(fresh, c->file, &err);
+    for (int id = 0; !rc && id < CNK_KCLIENT_PROPERTIES; id++) {
+        if (!c->overrides_file[id]) continue;
+        cnk_kclient_secret_free(v[id]);
+        v[id] = c->values[id] ? cnk_strdup(c->values[id]) : NULL;
+        if (c->values[id] && !v[id]) rc = CHRONIK_ENOMEM;
+    }
+    if (!rc && v[CNK_KCLIENT_JAAS]) rc = cnk_conf_jaas_client_options(v[CNK_KCLIENT_JAAS], set_from_jaas, fresh, &err);
+
+    /* The secret for another address must not go to the one in force. */
+    const bool bearer = c->mechanism == CNK_OAUTHBEARER;
+    const cnk_kclient_property address = bearer ? CNK_KCLIENT_TOKEN_URL : CNK_KCLIENT_SERVERS;
+    const bool whole = bearer ? v[CNK_KCLIENT_OAUTH_ID] && v[CNK_KCLIENT_OAUTH_SECRET]
+                              : v[CNK_KCLIENT_USER] && v[CNK_KCLIENT_PASSWORD];
+    if (!rc && whole && v[address] && cnk_kclient_property_is(c, address, v[address])) return fresh;
+
+    cnk_kclient_config_free(fresh);
+    return NULL;
+}
+
 static int follow_login(cnk_kclient_config *c, chronik_error *err) {
     char *const *v = c->values;
     const char *jaas = v[CNK_KCLIENT_JAAS];
@@ -276,21 +320,31 @@ static void follow_protocol(cnk_kclient_config *c) {
     for (const char *p = c->values[CNK_KCLIENT_SERVERS]; p && *p; p++) c->tls |= begins(p, "SSL://");
 }
 
-static int anchor(cnk_kclient_config *c, cnk_kclient_property id, const char *scheme, chronik_error *err) {
+static int anchor(const cnk_kclient_config *c, char **value, const char *scheme, chronik_error *err) {
     char base[PATH_MAX], whole[2 * PATH_MAX + 8];
-    if (!c->values[id] || !begins(c->values[id], scheme)) return 0;
-    const char *path = c->values[id] + strlen(scheme);
+    if (!*value || !begins(*value, scheme)) return 0;
+    const char *path = *value + strlen(scheme);
     if (path[0] == '/' || cnk_disk_absolute(c->io->disk_ops, c->io->disk, ".", base, sizeof base) != 0) return 0;
+
     snprintf(whole, sizeof whole, "%s%s/%.*s", scheme, base, PATH_MAX, path);
-    return store(c, &(property){"", id, NULL}, cnk_text_of(whole), err);
+    char *copy = cnk_strdup(whole);
+    if (!copy) return no_memory(err);
+
+    cnk_free(*value);
+    *value = copy;
+    return 0;
 }
 
 int cnk_kclient_config_anchor(cnk_kclient_config *c, chronik_error *err) {
-    static const cnk_kclient_property files[] = {CNK_KCLIENT_TOKEN_FILE, CNK_KCLIENT_OAUTH_CA, CNK_KCLIENT_CA_FILE,
-                                                 CNK_KCLIENT_CHAIN_FILE, CNK_KCLIENT_KEY_FILE};
-    int rc = anchor(c, CNK_KCLIENT_TOKEN_URL, "file:", err);
-    for (size_t i = 0; !rc && i < sizeof files / sizeof *files; i++) rc = anchor(c, files[i], "", err);
-    return rc;
+    static const cnk_kclient_property files[] = {CNK_KCLIENT_TOKEN_FILE, CNK_KCLIENT_OAUTH_CA, CNK_KCLIENT_CHAIN_FILE,
+                                                 CNK_KCLIENT_KEY_FILE};
+    int rc = anchor(c, &c->values[CNK_KCLIENT_TOKEN_URL], "file:", err);
+    for (size_t i = 0; !rc && i < sizeof files / sizeof *files; i++) rc = anchor(c, &c->values[files[i]], "", err);
+    if (!rc && !cnk_kclient_property_is(c, CNK_KCLIENT_CA_FILE, CNK_KCLIENT_SYSTEM_CAS))
+        rc = anchor(c, &c->values[CNK_KCLIENT_CA_FILE], "", err);
+
+    c->rereads = c->file != NULL;
+    return rc ? rc : anchor(c, &c->file, "", err);
 }
 
 int cnk_kclient_config_finish(cnk_kclient_config *c, chronik_error *err) {

@@ -1,5 +1,7 @@
 /* The TLS context of a configuration. Each dial reads the files again, so a renewed certificate counts from the next connection on.
  * Files that cannot be used fail that dial. Jobs of any thread. */
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "broker/kclient/properties.h"
@@ -7,6 +9,8 @@
 #include "platform/base/map.h"
 #include "platform/net/keystore.h"
 #include "platform/tls/pem.h"
+
+enum { HASH_DIGITS = 8, FOLDER_BYTES_MAX = 16 << 20 };
 
 static const struct {
     const char *name;
@@ -22,6 +26,50 @@ static const char *value_of(const cnk_kclient_config *c, cnk_kclient_property id
     return c->values[id] ? c->values[id] : "";
 }
 
+typedef struct ca_folder {
+    const chronik_io *io;
+    const char *path;
+    cnk_writer pem;
+} ca_folder;
+
+/* As in OpenSSL, only files with names such as 5ed36f99.0 are trusted, and a dangling link does no harm. */
+static int add_authority(void *arg, const char *name) {
+    ca_folder *folder = arg;
+    char path[PATH_MAX], *pem = NULL;
+    size_t len = 0;
+    if (strspn(name, "0123456789abcdef") != HASH_DIGITS || name[HASH_DIGITS] != '.') return 0;
+    const char *number = name + HASH_DIGITS + 1;
+    if (!number[0] || number[strspn(number, "0123456789")]) return 0;
+
+    snprintf(path, sizeof path, "%s/%s", folder->path, name);
+    if (cnk_net_file_read(folder->io, path, NULL, &pem, &len) != 0) return 0;
+    cnk_write_bytes(&folder->pem, pem, len);
+    cnk_write_u8(&folder->pem, '\n');
+    cnk_free(pem);
+    return 0;
+}
+
+/* Reads a file or a folder. It gives nothing for the system's CAs. */
+static int read_authorities(const cnk_kclient_config *c, chronik_error *err, char **ret_pem, size_t *ret_len) {
+    ca_folder folder = {.io = c->io, .path = c->values[CNK_KCLIENT_CA_FILE]};
+    if (cnk_kclient_property_is(c, CNK_KCLIENT_CA_FILE, CNK_KCLIENT_SYSTEM_CAS)) return 0;
+
+    cnk_writer_growing(&folder.pem, FOLDER_BYTES_MAX);
+    int rc = c->io->disk_ops->list(c->io->disk, folder.path, add_authority, &folder, NULL);
+    cnk_write_u8(&folder.pem, 0);
+    if (rc)
+        rc = cnk_net_file_read(c->io, folder.path, err, ret_pem, ret_len);
+    else if (folder.pem.len == 1)
+        rc = cnk_error(err, CHRONIK_EINVAL, 0, "%s has no CA under its hash; run 'openssl rehash' on it", folder.path);
+    else if (folder.pem.error || !(*ret_pem = cnk_memdup(folder.pem.data, folder.pem.len)))
+        rc = cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+    else
+        *ret_len = folder.pem.len - 1;
+
+    cnk_writer_free(&folder.pem);
+    return rc;
+}
+
 static int read_part(const cnk_kclient_config *c, int part, cnk_net_keystore *k, chronik_error *err) {
     const char *path = c->values[parts[part].file], *text = c->values[parts[part].text];
     chronik_error why = CHRONIK_ERROR_INIT;
@@ -35,7 +83,12 @@ static int read_part(const cnk_kclient_config *c, int part, cnk_net_keystore *k,
         if (!k->part[part]) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
         k->len[part] = strlen(k->part[part]);
     }
-    const int rc = path ? cnk_net_file_read(c->io, path, &why, &k->part[part], &k->len[part]) : 0;
+
+    int rc = 0;
+    if (path && part == CNK_NET_AUTHORITIES)
+        rc = read_authorities(c, &why, &k->part[part], &k->len[part]);
+    else if (path)
+        rc = cnk_net_file_read(c->io, path, &why, &k->part[part], &k->len[part]);
     if (k->part[part]) k->hash = cnk_hash_u64(k->hash) + cnk_hash_bytes(k->part[part], k->len[part]);
     return rc ? cnk_error(err, rc, 0, "%s: %s", parts[part].name, why.text) : 0;
 }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "broker/kclient/connection.h"
+#include "platform/io/unsent.h"
 
 enum {
     SETUP_RESPONSE_BYTES_MAX = 1 << 20,
@@ -205,6 +206,8 @@ static void expire(cnk_kclient_conn *c, uint64_t now) {
     CNK_LIST_EACH (it, &c->sent)
         c->expiry_ns = earlier(c->expiry_ns, CNK_CONTAINER(it, cnk_kclient_request, link)->deadline_ns);
     if (now >= earlier(c->expiry_ns, c->setup_deadline_ns)) {
+        /* On a slow network, these bytes would delay the next try until it times out too. */
+        if (c->has_socket) cnk_socket_discard_unsent(c->client->options.io, c->socket.fd);
         fail(c, CNK_KCLIENT_SILENT);
         if (c->number && !c->client->options.interactive) close_idle(c->client);
         return;

@@ -12,6 +12,8 @@
 #include "platform/base/mem.h"
 #include "platform/net/certificates.h"
 
+#define CNK_KCLIENT_SYSTEM_CAS "probe" /* as ssl.ca.location */
+
 typedef enum cnk_kclient_property {
     CNK_KCLIENT_SERVERS,
     CNK_KCLIENT_CLIENT_ID,
@@ -63,6 +65,9 @@ typedef struct cnk_kclient_credentials {
 struct cnk_kclient_config {
     const chronik_io *io;
     char *values[CNK_KCLIENT_PROPERTIES]; /* NULL: not set */
+    char *file, *ignored;                 /* the file of properties, and its names without an effect; NULL: none */
+    bool overrides_file[CNK_KCLIENT_PROPERTIES];
+    bool rereads; /* the file is anchored, and each login reads its secrets */
     const char *(*token_source)(void);
     cnk_kclient_address *servers;
     size_t server_count, response_bytes_max;
@@ -88,6 +93,10 @@ static inline void cnk_kclient_secret_writer_free(cnk_writer *w) {
     if (w->data) cnk_wipe(w->data, w->len);
     cnk_writer_free(w);
 }
+
+/* config.c: returns the properties with the file's present secrets, unfinished; the caller frees them. Returns NULL if
+ * the configuration's own secrets count, as while the file is being replaced. It blocks. */
+cnk_kclient_config *cnk_kclient_config_reread(const cnk_kclient_config *config);
 
 /* context.c: gives a reference to the TLS context of the files as they are now. It blocks. EINVAL, ENOMEM, errors of files. */
 int cnk_kclient_context_take(const cnk_kclient_config *config, chronik_error *err, cnk_net_tls **ret_context);

@@ -15,14 +15,15 @@ enum { CHALLENGE_BYTES_MAX = 4096, MESSAGE_BYTES_MAX = 512 << 10, ITERATIONS_MAX
 static const cnk_kclient_failure success;
 
 static cnk_kclient_failure failed(cnk_kclient_cause cause) { return cnk_kclient_failure_of(cause, cnk_text_of(NULL)); }
+static const cnk_kclient_config *secrets(const cnk_kclient_sasl *s) { return s->reread ? s->reread : s->config; }
 static cnk_text text_of(const cnk_writer *w) { return (cnk_text){(const char *)w->data, w->len}; }
 
 static cnk_kclient_failure plain(cnk_kclient_sasl *s) {
     if (s->steps > 0) return success;
     cnk_write_u8(&s->out, 0);
-    cnk_put(&s->out, s->config->values[CNK_KCLIENT_USER]);
+    cnk_put(&s->out, secrets(s)->values[CNK_KCLIENT_USER]);
     cnk_write_u8(&s->out, 0);
-    cnk_put(&s->out, s->config->values[CNK_KCLIENT_PASSWORD]);
+    cnk_put(&s->out, secrets(s)->values[CNK_KCLIENT_PASSWORD]);
     return success;
 }
 
@@ -61,10 +62,10 @@ static cnk_kclient_failure scram_first(cnk_kclient_sasl *s) {
     s->config->io->entropy(s->config->io->entropy_self, random, sizeof random);
     cnk_auth_base64(random, sizeof random, s->nonce, sizeof s->nonce);
     cnk_put(&s->transcript, "n=");
-    for (const char *p = s->config->values[CNK_KCLIENT_USER]; *p; p++)
+    for (const char *p = secrets(s)->values[CNK_KCLIENT_USER]; *p; p++)
         cnk_putf(&s->transcript, strchr("=,", *p) ? "=%02X" : "%c", (uint8_t)*p);
     cnk_putf(&s->transcript, ",r=%s", s->nonce);
-    if (cnk_kclient_property_is(s->config, CNK_KCLIENT_DELEGATED, "true")) cnk_put(&s->transcript, ",tokenauth=true");
+    if (cnk_kclient_property_is(secrets(s), CNK_KCLIENT_DELEGATED, "true")) cnk_put(&s->transcript, ",tokenauth=true");
     cnk_put(&s->out, GS2_HEADER);
     cnk_write_bytes(&s->out, s->transcript.data, s->transcript.len);
     return success;
@@ -88,7 +89,7 @@ static bool prove(cnk_kclient_sasl *s, cnk_text salt, uint32_t iterations) {
     } keys;
     uint8_t proof[CNK_HASH_BYTES_MAX];
     const cnk_text salted = {(const char *)keys.salted, len};
-    int rc = cnk_auth_pbkdf2(m, cnk_text_of(s->config->values[CNK_KCLIENT_PASSWORD]), salt, iterations, keys.salted);
+    int rc = cnk_auth_pbkdf2(m, cnk_text_of(secrets(s)->values[CNK_KCLIENT_PASSWORD]), salt, iterations, keys.salted);
     if (!rc) rc = cnk_auth_hmac(m, salted, cnk_text_of("Client Key"), keys.client);
     if (!rc) rc = cnk_auth_hmac(m, salted, cnk_text_of("Server Key"), keys.server);
     if (!rc) rc = cnk_auth_hash(m, keys.client, len, keys.stored);
@@ -144,6 +145,8 @@ void cnk_kclient_sasl_begin(cnk_kclient_sasl *s, const cnk_kclient_config *confi
 
 cnk_kclient_failure cnk_kclient_sasl_step(cnk_kclient_sasl *s) {
     const cnk_mechanism m = s->config->mechanism;
+    if (s->steps == 0 && m != CNK_OAUTHBEARER) s->reread = cnk_kclient_config_reread(s->config);
+
     cnk_write_u8(&s->in, 0);
     if (s->in.error == CHRONIK_ETOOLARGE) return failed(CNK_KCLIENT_BAD_CHALLENGE);
     if (s->in.error) return cnk_kclient_failure_other(s->in.error, NULL);
@@ -159,6 +162,8 @@ cnk_kclient_failure cnk_kclient_sasl_step(cnk_kclient_sasl *s) {
 }
 
 void cnk_kclient_sasl_free(cnk_kclient_sasl *s) {
+    cnk_kclient_config_free(s->reread);
+    s->reread = NULL;
     cnk_writer_free(&s->in);
     cnk_writer_free(&s->transcript);
     cnk_kclient_secret_writer_free(&s->out);

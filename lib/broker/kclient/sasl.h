@@ -6,6 +6,7 @@
 
 typedef struct cnk_kclient_sasl {
     const cnk_kclient_config *config;
+    cnk_kclient_config *reread; /* has the user and the password, unless it is NULL */
     const atomic_bool *given_up;
     unsigned steps;
     cnk_writer in, out;

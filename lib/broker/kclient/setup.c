@@ -182,8 +182,8 @@ static void sasl_stepped(chronik_job *job) {
 }
 
 static void step_login(cnk_kclient_conn *c) {
-    submit(c, c->sasl.config->mechanism == CNK_OAUTHBEARER ? CHRONIK_LANE_REMOTE : CHRONIK_LANE_COMPUTE, sasl_step,
-           sasl_stepped);
+    const bool waits = c->sasl.config->mechanism == CNK_OAUTHBEARER || (c->sasl.config->rereads && c->sasl.steps == 0);
+    submit(c, waits ? CHRONIK_LANE_REMOTE : CHRONIK_LANE_COMPUTE, sasl_step, sasl_stepped);
 }
 
 static void on_handshake(cnk_kclient_conn *c, const cnk_sasl_handshake_response *r) {

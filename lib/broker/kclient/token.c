@@ -87,7 +87,11 @@ static int post(const cnk_kclient_config *c, const atomic_bool *given_up, chroni
     const char *scope = c->values[CNK_KCLIENT_OAUTH_SCOPE], *ca = c->values[CNK_KCLIENT_OAUTH_CA];
     cnk_writer w; /* a header, and then the form */
     cnk_writer_growing(&w, 0);
-    put_authorization(c, &w);
+
+    cnk_kclient_config *reread = cnk_kclient_config_reread(c);
+    put_authorization(reread ? reread : c, &w);
+    cnk_kclient_config_free(reread);
+
     const size_t form_at = w.len;
     cnk_put(&w, scope ? "grant_type=client_credentials&scope=" : "grant_type=client_credentials");
     if (scope) put_form(&w, scope, true);

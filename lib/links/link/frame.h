@@ -24,6 +24,7 @@ typedef struct link_duty {
 typedef struct link_shared {
     char name[CNK_LINK_NAME_MAX + 1];
     cnk_kclient_config *config;
+    char ignored[300];             /* options of links that stand in the file `config` */
     _Atomic uint64_t free_at_ns;   /* bytes.per.second lets more bytes move from then on */
     link_duty duties[LINK_DUTIES]; /* shard 0's */
 } link_shared;

@@ -2,6 +2,7 @@
  * so they need no lock. Opening runs before the loops. */
 #include <stdio.h>
 
+#include "broker/kclient/ignored.h"
 #include "links/link/commands.h"
 #include "links/link/frame.h"
 #include "platform/base/crc32c.h"
@@ -9,6 +10,11 @@
 #include "platform/base/json_writer.h"
 #include "replication/meta/link_options.h"
 #include "replication/meta/machine_topic.h"
+
+/* The options of Cluster Linking and MirrorMaker, and our own with their prefix. */
+#define MIRROR_OPTIONS                                                                                                 \
+    "acl.*,auto.create.mirror.*,cluster.link.*,connection.mode,consumer.group.prefix.*,consumer.offset.*,emit.*,"      \
+    "groups,groups.*,link.*,mirror.*,replication.policy.*,sync.*,topics,topics.*"
 
 /* Walks the options of one link in a list. */
 typedef struct option_walk {
@@ -52,6 +58,21 @@ size_t cnk_link_index(const cnk_links *links, const char *name) {
 
 /* ---- opening -------------------------------------------------------------------------------------------------------- */
 
+/* Any client's file has properties such as `acks`. Only those that say what to copy deserve a warning. */
+static void note_ignored(link_shared *link) {
+    cnk_link_settings settings = cnk_link_settings_default();
+    char name[80];
+    for (const char *p = cnk_kclient_config_ignored(link->config); *p; p = strchr(p, ',') + 1) {
+        snprintf(name, sizeof name, "%.*s", (int)strspn(p, "abcdefghijklmnopqrstuvwxyz."), p);
+        if (strstr(name, "password")) continue;
+        if (!cnk_link_matches(MIRROR_OPTIONS, name) && cnk_link_settings_set(&settings, name, NULL, NULL) != 0)
+            continue;
+
+        const size_t len = strlen(link->ignored);
+        snprintf(link->ignored + len, sizeof link->ignored - len, "%s%s", len ? ", " : "", name);
+    }
+}
+
 /* The file comes first, so that single options override it. */
 static int configure(const cnk_links *links, link_shared *link, chronik_error *err) {
     const char *path = cnk_links_own_option(links, link->name, "config");
@@ -68,6 +89,7 @@ static int configure(const cnk_links *links, link_shared *link, chronik_error *e
             rc = cnk_kclient_config_set(link->config, w.option, w.value, err);
         if (!rc) rc = cnk_link_option_check_direction(w.option, follows, forwards, err);
     }
+    note_ignored(link);
     if (!rc) rc = cnk_kclient_config_anchor(link->config, err);
     return rc ? rc : cnk_kclient_config_finish(link->config, err);
 }
@@ -176,6 +198,13 @@ void cnk_link_settings_warn(const link_local *local, void (*each)(void *arg, con
     const cnk_link *link = &local->link;
     char text[CNK_LINK_REASON_BYTES];
     if (local->problem.code) each(arg, local, local->problem.text);
+    if (local->shared->ignored[0]) {
+        snprintf(text, sizeof text,
+                 "the file `config` only says how to connect, so these have no effect: %s. Use the link's options, "
+                 "such as sync=groups,acls",
+                 local->shared->ignored);
+        each(arg, local, text);
+    }
     option_walk walks[] = {own_options(link->links, link->name), dynamic_options(link->shard->image, link->name)};
     chronik_error why = CHRONIK_ERROR_INIT;
     for (option_walk *w = walks; w < walks + 2; w++)

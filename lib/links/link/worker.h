@@ -20,7 +20,7 @@
 #define CNK_LINK_NOTES_MAX 1000                    /* of one duty */
 
 /* Ends the reason for a failed handshake or login. */
-#define CNK_LINK_RESTART ". A change of the connection's options takes a restart"
+#define CNK_LINK_RESTART ". Changes take a restart, except for a password in the file `config`"
 
 typedef struct cnk_link_source_topic {
     const struct cnk_link_source_topic *next;

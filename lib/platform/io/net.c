@@ -19,6 +19,7 @@
 #include "platform/base/error.h"
 #include "platform/base/port.h"
 #include "platform/io/posix.h"
+#include "platform/io/unsent.h"
 
 enum { BACKLOG = 1024, IOV_LIMIT = 1024, ACCEPT_TRIES = 16 };
 
@@ -280,6 +281,11 @@ static ssize_t net_send(void *self, int fd, const struct iovec *iov, int iov_cou
 static void net_close(void *self, int fd) {
     if (fd >= 0) (void)shutdown(fd, SHUT_RDWR);
     cnk_descriptors_close(self, fd);
+}
+
+void cnk_socket_discard_unsent(const chronik_io *io, int fd) {
+    const struct linger none = {.l_onoff = 1};
+    if (io->net_ops == &cnk_posix_net_ops) (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &none, sizeof none);
 }
 
 const chronik_net_ops cnk_posix_net_ops = {

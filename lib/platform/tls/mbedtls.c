@@ -1,8 +1,10 @@
 /* The provider on mbedtls, 2.28 or 3. */
+#include <arpa/inet.h>
 #include <string.h>
 #include <time.h>
 
 #include <mbedtls/error.h>
+#include <mbedtls/oid.h>
 #include <mbedtls/pk.h>
 #include <mbedtls/ssl.h>
 #include <mbedtls/version.h>
@@ -39,6 +41,9 @@ struct cnk_tls_session {
     cnk_tls_wire *wire;
     const cnk_tls_context *context;
     uint64_t authority; /* a hash of the certificate at the top of the other side's chain; 0: none was verified */
+    uint8_t address[sizeof(struct in6_addr)]; /* that a foreign server's certificate must name */
+    size_t address_len;                       /* 0: mbedtls checks a name */
+    char address_text[INET6_ADDRSTRLEN];
 };
 
 static const int ciphers[] = {
@@ -219,10 +224,31 @@ static int to_wire(void *arg, const unsigned char *from, size_t len) {
     return w->out.error ? MBEDTLS_ERR_SSL_ALLOC_FAILED : (int)len;
 }
 
+static bool equals(const mbedtls_x509_buf *buf, const void *bytes, size_t len) {
+    return buf->len == len && memcmp(buf->p, bytes, len) == 0;
+}
+
+/* The address also counts as text, wherever mbedtls would look for a host's name. */
+static bool names_address(const cnk_tls_session *s, const mbedtls_x509_crt *certificate) {
+    const size_t text_len = strlen(s->address_text);
+    for (const mbedtls_x509_sequence *name = &certificate->subject_alt_names; name; name = name->next) {
+        const int type = name->buf.tag & MBEDTLS_ASN1_TAG_VALUE_MASK;
+        if (type == MBEDTLS_X509_SAN_IP_ADDRESS && equals(&name->buf, s->address, s->address_len)) return true;
+        if (type == MBEDTLS_X509_SAN_DNS_NAME && equals(&name->buf, s->address_text, text_len)) return true;
+    }
+    if (certificate->subject_alt_names.buf.p) return false;
+
+    for (const mbedtls_x509_name *name = &certificate->subject; name; name = name->next)
+        if (equals(&name->oid, MBEDTLS_OID_AT_CN, MBEDTLS_OID_SIZE(MBEDTLS_OID_AT_CN)) &&
+            equals(&name->val, s->address_text, text_len))
+            return true;
+    return false;
+}
+
 /* mbedtls calls it for each certificate of the verified chain, from the top down. */
 static int on_verified(void *arg, mbedtls_x509_crt *certificate, int depth, uint32_t *flaws) {
     cnk_tls_session *s = arg;
-    (void)depth;
+    if (depth == 0 && s->address_len && !names_address(s, certificate)) *flaws |= MBEDTLS_X509_BADCERT_CN_MISMATCH;
     *flaws &= ~s->context->ignored_flaws;
     if (!s->authority) s->authority = cnk_hash_bytes(certificate->raw.p, certificate->raw.len);
     return 0;
@@ -290,8 +316,17 @@ static void session_end(cnk_tls_session *s) { (void)mbedtls_ssl_close_notify(&s-
 
 static const char *session_host(const cnk_tls_session *s) { return s->host; }
 
+/* mbedtls would send an address as the server's name, against RFC 6066, and 2.28 does not compare addresses. */
 static int session_expect(cnk_tls_session *s, const char *host) {
-    return mbedtls_ssl_set_hostname(&s->ssl, host) ? CHRONIK_ENOMEM : 0;
+    if (s->context->foreign && strlen(host) < sizeof s->address_text) {
+        if (inet_pton(AF_INET, host, s->address) == 1)
+            s->address_len = sizeof(struct in_addr);
+        else if (inet_pton(AF_INET6, host, s->address) == 1)
+            s->address_len = sizeof(struct in6_addr);
+        memcpy(s->address_text, host, strlen(host) + 1);
+    }
+
+    return mbedtls_ssl_set_hostname(&s->ssl, s->address_len ? NULL : host) ? CHRONIK_ENOMEM : 0;
 }
 
 static ssize_t session_peer(cnk_tls_session *s, const uint8_t **ret) {
