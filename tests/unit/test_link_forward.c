@@ -160,8 +160,8 @@ START_TEST(verdicts) {
     ck_assert_int_eq(cnk_link_receipt_judge(&receipt, &a), CNK_RECEIPT_EMPTY);
     a.records = (cnk_kafka_bytes){bytes, (int32_t)w.len};
     ck_assert_int_eq(cnk_link_receipt_judge(&receipt, &a), CNK_RECEIPT_COMMITTED);
-    aborted.first_offset = 5;
-    ck_assert_int_eq(cnk_link_receipt_judge(&receipt, &a), CNK_RECEIPT_ABORTED);
+    for (aborted.first_offset = 4; aborted.first_offset <= 5; aborted.first_offset++)
+        ck_assert_int_eq(cnk_link_receipt_judge(&receipt, &a), CNK_RECEIPT_ABORTED);
     receipt.nonce++;
     ck_assert_int_eq(cnk_link_receipt_judge(&receipt, &a), CNK_RECEIPT_MISSING);
     bytes[w.len - 1] ^= 1;
@@ -329,6 +329,21 @@ START_TEST(a_flush_reports_a_skipped_record_once) {
 }
 END_TEST
 
+START_TEST(a_full_backlog_leaves_no_outcome_open) {
+    const chronik_record record = CHRONIK_RECORD_INIT;
+    chronik_node *edge = open_in(
+        "edge", (const char *[]){"link.hq.bootstrap.servers", chronik_node_address(hq, "kafka"), "link.hq.forward",
+                                 "readings", "link.hq.paused", "true", "link.hq.backlog.bytes", "100", NULL});
+    int rc = 0;
+    while (rc == 0) rc = chronik_produce_sync(edge, "readings", -1, &record, 1, &err, NULL);
+
+    ck_assert_int_eq(rc, CHRONIK_ENOSPC);
+    ck_assert_int_eq(chronik_produce_sync(edge, "readings", 0, &record, 1, &err, NULL), CHRONIK_ENOSPC);
+    ck_assert_ptr_nonnull(strstr(err.text, "backlog.bytes"));
+    chronik_node_free(edge);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("link_forward");
     TCase *pure = tcase_create("pure"), *nodes = tcase_create("nodes");
@@ -343,6 +358,7 @@ int main(void) {
     tcase_add_checked_fixture(nodes, hq_open, hq_close);
     tcase_add_test(nodes, records_outlast_pauses_and_stops);
     tcase_add_test(nodes, a_flush_reports_a_skipped_record_once);
+    tcase_add_test(nodes, a_full_backlog_leaves_no_outcome_open);
     suite_add_tcase(suite, pure);
     suite_add_tcase(suite, nodes);
     SRunner *runner = srunner_create(suite);

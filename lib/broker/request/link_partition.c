@@ -8,6 +8,7 @@
  *  - Each step of a promotion can be repeated. A new leader begins it again, and a second leap does no harm.
  *
  * Owner: the partition's shard. */
+#include "broker/request/link_backlog.h"
 #include "broker/request/link_events.h"
 #include "broker/shard/peers.h"
 #include "platform/base/assert.h"
@@ -203,7 +204,7 @@ int cnk_request_link_admit(cnk_partition *p, uint32_t bytes, const char **ret_wh
     if (p->link.mark != CNK_TOPIC_FORWARDED) return 0;
     if (p->link.room == 0) measure(p);
     if (p->link.room == 0 && !p->link.drops) {
-        *ret_why = "The link's backlog is full. Wait until it is sent, or raise the link's backlog.bytes";
+        *ret_why = CNK_LINK_BACKLOG_WHY;
         return CHRONIK_ESTORAGE;
     }
     p->link.room -= bytes < p->link.room ? bytes : p->link.room;

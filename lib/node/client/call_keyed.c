@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/request/link_backlog.h"
 #include "node/client/call.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/bytes.h"
@@ -229,8 +230,21 @@ static void produce(client_call *call, uint32_t partitions) {
     CNK_CALL_STARTED(call, rc, keyed_done, op);
 }
 
-/* Only a stop cancels a call. */
+/* Another node sends no text, so a refusal by its disk counts too. */
+static __attribute__((cold, noinline)) bool is_backlog_full(const cnk_produce_part *part) {
+    if (part->error != CHRONIK_ESTORAGE || part->may_be_stored) return false;
+    if (part->error_text) return strcmp(part->error_text, CNK_LINK_BACKLOG_WHY) == 0;
+    if (part->route.owner || !part->op) return false;
+
+    const cnk_meta_topic *topic =
+        cnk_meta_topic_any_by_stream(cnk_shard_image(part->op->shard), part->route.stream, &(int32_t){0});
+    return topic && topic->settings.link == CNK_TOPIC_FORWARDED;
+}
+
+/* Only a stop cancels a call. ESTORAGE would leave the outcome open. */
 int cnk_client_produce_error(const cnk_produce_part *part) {
+    if (!part->error) return 0;
+    if (is_backlog_full(part)) return CHRONIK_ENOSPC;
     return part->error == CHRONIK_ECANCELED ? CHRONIK_ESHUTDOWN : part->error;
 }
 
@@ -253,6 +267,10 @@ const char *cnk_client_produce_why(client_call *call, cnk_produce_part *part) {
         cnk_free(part->faults);
         part->faults = NULL;
     }
+    if (!part->error) return part->error_text;
+
+    if (!part->error_text && is_backlog_full(part))
+        return "The link's backlog is full, or the leader's disk takes no records. See 'chronik-ctl link status'";
     if (part->error == CHRONIK_EMESSAGETOOLARGE) return why_too_large(call, part);
     const bool too_old = part->error == CHRONIK_ENOTLEADER && part->route.owner == NULL;
     if (part->error != CHRONIK_ELEADERUNAVAILABLE && !too_old) return part->error_text;

@@ -94,7 +94,10 @@ static void answer(chronik_producer *p, client_call *call) {
         part->route.leader = tried->route.leader;
         part->base_offset = tried->error ? -1 : tried->base_offset + part->base_offset;
         part->log_append_time_ms = tried->log_append_time_ms;
-        if (part->error) cnk_client_producer_fail(p, "A send", part->error, cnk_client_produce_why(call, part));
+        if (!part->error) continue;
+
+        part->may_be_stored = true; /* by an earlier try */
+        cnk_client_producer_fail(p, "A send", part->error, cnk_client_produce_why(call, part));
     }
     cnk_client_keyed_answer(call);
 }
