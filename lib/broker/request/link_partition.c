@@ -8,10 +8,10 @@
  *  - Each step of a promotion can be repeated. A new leader begins it again, and a second leap does no harm.
  *
  * Owner: the partition's shard. */
-#include "broker/request/link_backlog.h"
 #include "broker/request/link_events.h"
 #include "broker/shard/peers.h"
 #include "platform/base/assert.h"
+#include "platform/conf/link_backlog.h"
 #include "replication/meta/promotion.h"
 #include "replication/replica/link.h"
 #include "storage/backup/backup.h"

@@ -12,11 +12,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/request/link_backlog.h"
 #include "node/client/call.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/bytes.h"
 #include "platform/codec/codec.h"
+#include "platform/conf/link_backlog.h"
 #include "platform/io/system.h"
 #include "storage/record/key_hash.h"
 
