@@ -1,6 +1,6 @@
 /* A forwarding link's receipts and state. The input is a stored state, the records of a target's response, and a list
  * of changes to a true response. A receipt counts as committed only if it is stable, is not listed as aborted, and
- * stands in the response. An accepted state is written again as it was. */
+ * stands in the response. An accepted state is written again as it was, but for an annex. */
 #include <stdlib.h>
 
 #include "links/link/forward_state.h"
@@ -24,7 +24,8 @@ static void read_state(const uint8_t *data, size_t size) {
     (void)cnk_forward_state_token(&state);
     cnk_writer_fixed(&w, again, sizeof again);
     cnk_forward_state_write(&state, &w);
-    check(!w.error && w.len == size && memcmp(again, data, size) == 0);
+    check(!w.error && cnk_forward_state_read(5, again, w.len, &state) == 0);
+    check(state.annex.present || (w.len == size && memcmp(again, data, size) == 0));
 }
 
 /* A fuzzer cannot guess the CRC, so this corrects it. */
@@ -56,6 +57,7 @@ static void change_response(cnk_reader r) {
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     const cnk_fetch_response_partition_data answer = {.last_stable_offset = 9, .records = {data, (int32_t)size}};
     check(cnk_link_receipt_judge(&receipt, &answer) != CNK_RECEIPT_ABORTED);
+    (void)cnk_link_receipt_is_replaced(&receipt, &answer);
     read_state(data, size);
     change_response(cnk_reader_of(data, size));
     return 0;

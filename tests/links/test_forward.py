@@ -15,7 +15,6 @@ from lib import (
     ROOT,
     SEED,
     Cluster,
-    Daemon,
     clean_env,
     client_python,
     links,

@@ -344,6 +344,21 @@ START_TEST(a_full_backlog_leaves_no_outcome_open) {
 }
 END_TEST
 
+START_TEST(a_flush_without_a_backlog_fails_at_another_cluster) {
+    chronik_node *edge = edge_open(NULL, NULL);
+    produce(edge, 1, 0);
+    flush_gives(edge, PATIENCE_MS, 0);
+    chronik_node_free(edge);
+
+    chronik_node_free(hq);
+    hq = open_in("other", (const char *[]){"kafka.enable", "true", "bind", "127.0.0.1", "kafka.port", "0", NULL});
+    edge = edge_open(NULL, NULL);
+    flush_gives(edge, 3000, CHRONIK_ETIMEDOUT);
+    ck_assert_msg(strstr(err.text, "another cluster"), "%s", err.text);
+    chronik_node_free(edge);
+}
+END_TEST
+
 int main(void) {
     Suite *suite = suite_create("link_forward");
     TCase *pure = tcase_create("pure"), *nodes = tcase_create("nodes");
@@ -359,6 +374,7 @@ int main(void) {
     tcase_add_test(nodes, records_outlast_pauses_and_stops);
     tcase_add_test(nodes, a_flush_reports_a_skipped_record_once);
     tcase_add_test(nodes, a_full_backlog_leaves_no_outcome_open);
+    tcase_add_test(nodes, a_flush_without_a_backlog_fails_at_another_cluster);
     suite_add_tcase(suite, pure);
     suite_add_tcase(suite, nodes);
     SRunner *runner = srunner_create(suite);

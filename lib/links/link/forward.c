@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "links/link/bugs.h"
+#include "links/link/frame.h"
 #include "platform/base/assert.h"
 #include "platform/base/backoff.h"
 #include "platform/codec/codec.h"
@@ -47,6 +48,8 @@ static void end_epoch(cnk_forward *f) {
     f->found_until_ns = f->rest_until_ns = 0;
     f->failed = f->line_failed = f->probed = false;
     f->repeats = 0;
+    f->check = CNK_FORWARD_CHECK_END;
+    f->search = (cnk_forward_search){0};
 }
 
 static void recover(cnk_forward *f) {
@@ -213,6 +216,12 @@ static void begin_round(cnk_forward *f) {
 static void step_between_rounds(cnk_forward *f) {
     const bool transacts = cnk_forward_transacts(f);
     renew_id(f);
+    if (!f->state.annex.tail.end) f->check = CNK_FORWARD_CHECKED;
+    if (f->check == CNK_FORWARD_CHECKED && cnk_forward_tail_is_stale(f)) {
+        f->check = CNK_FORWARD_CHECK_END;
+        f->found_until_ns = 0;
+    }
+
     if (f->link->settings.paused) {
         cnk_link_worker_set(f->worker, CNK_LINK_PAUSED);
     } else if (!f->to[0]) {
@@ -222,6 +231,12 @@ static void step_between_rounds(cnk_forward *f) {
     } else if (transacts && !f->producer.valid) {
         /* With a stored id, the next leader can abort this one's transaction. */
         if (cnk_forward_is_stored(f)) cnk_forward_begin_epoch(f);
+    } else if (f->state.annex.diverged_end) {
+        cnk_forward_locate_loss(f);
+    } else if (f->check == CNK_FORWARD_CHECK_END) {
+        cnk_forward_tail_check_end(f);
+    } else if (f->check != CNK_FORWARD_CHECKED) {
+        cnk_forward_check_receipt(f);
     } else if (f->state.doubt.end || (transacts && !f->may_read)) {
         cnk_forward_settle(f);
     } else {
@@ -249,6 +264,9 @@ static void turn(void *arg) {
     else if (!f->failed && !cnk_kclient_busy(&f->call))
         (f->round.open ? continue_round : step_between_rounds)(f);
     cnk_forward_store(f);
+
+    if (f->state.annex.diverged_end) cnk_forward_say_diverged(f);
+    f->worker->warns = f->state.annex.schema_ids == CNK_FORWARD_IDS_SENT;
 }
 
 /* ---- the direction -------------------------------------------------------------------------------------------------- */
@@ -267,14 +285,18 @@ static void changed(cnk_link_worker *worker) {
 }
 
 /* The term shows a recovery from a backup, on every replica. The lost node may have sent any part of the backup's backlog,
- * so all of it counts as resent. Its range in doubt counts only if this node sends it. */
+ * so all of it counts as resent. Its range in doubt counts only if this node sends it. The same holds for a copied
+ * directory. */
 static void note_recovery(cnk_forward *f, bool has_state) {
     const uint32_t recoveries = cnk_replica_term(f->worker->partition->replica) >> CNK_BACKUP_EPOCH_BITS;
-    if (has_state && recoveries > f->state.recoveries) {
+    const uint64_t directory = f->link->links->options.directory;
+    const bool copied = directory && f->state.annex.directory && directory != f->state.annex.directory;
+    if (copied || (has_state && recoveries > f->state.recoveries)) {
         f->state.recovered_end = cnk_log_end(cnk_forward_log(f));
         f->state.doubt.records = 0;
     }
     f->state.recoveries = recoveries;
+    f->state.annex.directory = directory;
 }
 
 /* Only an earlier worker of this leader can have left an uncommitted state. It is stored again before it is used. */
@@ -285,6 +307,13 @@ static void load_state(cnk_forward *f) {
     if (LINK_BUG(POSITION_BY_NAME) && !has_state) f->state.confirmed += f->link->forward != NULL;
     const int rc = has_state ? cnk_forward_state_read(stored->confirmed, stored->bytes, stored->len, &f->state) : 0;
     f->unreadable = rc != 0;
+    if (has_state && !f->state.annex.present) {
+        cnk_forward_tail_forget(f);
+        f->state.annex.written = UINT64_MAX;
+    }
+    f->state.annex.present = true;
+    f->repaired_end = has_state ? cnk_log_end(cnk_forward_log(f)) : 0;
+
     note_recovery(f, has_state);
     if (rc)
         cnk_link_worker_say(f->worker, CNK_LINK_DAMAGED,
@@ -322,20 +351,31 @@ static void stop(cnk_link_worker *worker) {
     f->link->loop->ops->timer_free(f->link->loop->self, f->timer);
     cnk_free(f->targets);
     cnk_free(f->acknowledged);
+    cnk_free(f->target_ends);
     cnk_free(f->refused);
     cnk_free(f);
     worker->own = NULL;
 }
 
+/* An idle worker learns here that its connection has ended, since each tick asks for its row. */
+static bool awaits_check(cnk_forward *f) {
+    if (f->check != CNK_FORWARD_CHECKED) return true;
+    if (!cnk_forward_tail_is_stale(f)) return false;
+
+    cnk_forward_wake(f);
+    return true;
+}
+
 /* The end has the uncommitted records too, since a producer may hear of a majority before this leader commits. */
 static void describe(const cnk_link_worker *worker, cnk_link_row *row) {
-    const cnk_forward *f = worker->own;
+    cnk_forward *f = worker->own;
     const cnk_log_link *stored = cnk_link_partition_state(worker->partition);
     const int64_t start = cnk_log_start(cnk_forward_log(f)), doubt_end = f->state.doubt.end;
     const int64_t behind_doubt = doubt_end && !f->round.open && start > doubt_end ? start - doubt_end : 0;
     row->position = stored && stored->confirmed < f->state.confirmed ? stored->confirmed : f->state.confirmed;
     row->end = cnk_log_end(cnk_forward_log(f));
-    if (!row->reason[0]) row->reason = f->age.warning;
+    if (row->state == CNK_LINK_FORWARDING && (f->failed || awaits_check(f))) row->state = CNK_LINK_STARTING;
+    if (!row->reason[0] && row->state != CNK_LINK_STARTING) row->reason = cnk_forward_warnings(f);
     if (!worker->reason[0] && row->position == cnk_log_last_stable(cnk_forward_log(f)) &&
         row->position < cnk_log_high_watermark(cnk_forward_log(f)))
         row->reason = "the next records wait for the end of a transaction that is open here";
@@ -347,16 +387,48 @@ static void describe(const cnk_link_worker *worker, cnk_link_row *row) {
 /* A range in doubt stays. The new cluster has no receipt for it, so it is sent again and counted. */
 static int accept_cluster(cnk_forward *f, char *text) {
     start_over(f);
+    cnk_forward_tail_forget(f);
     f->state.cluster = 0;
     snprintf(text, CNK_LINK_REASON_BYTES, "the other cluster gets the records from offset %" PRId64 " on",
              f->state.confirmed);
     return 0;
 }
 
+/* Unless the loss is located, any record that a reset could send may be part of it. */
+static void count_unlocated_loss(cnk_forward *f) {
+    const int64_t end = f->state.annex.diverged_end, kept = cnk_forward_first_kept(f);
+    if (!end || f->state.annex.located) return;
+
+    const int64_t count = end > kept ? end - kept : 1;
+    f->state.lost += count;
+    f->state.unreported += count;
+    cnk_link_worker_count(f->worker, CNK_LINK_LOST, (uint64_t)count);
+}
+
+static int accept_loss(cnk_forward *f, char *text) {
+    const int64_t end = f->state.annex.diverged_end;
+    start_over(f);
+    count_unlocated_loss(f);
+    if (end > f->state.confirmed && !f->state.doubt.end)
+        cnk_forward_lose(f, end, "the target has lost them, and an administrator has skipped them");
+
+    cnk_forward_converge(f);
+    snprintf(text, CNK_LINK_REASON_BYTES, "the lost records before offset %" PRId64 " are left out", end);
+    return 0;
+}
+
+static int accept_schema_ids(cnk_forward *f, char *text) {
+    f->state.annex.schema_ids = CNK_FORWARD_IDS_ACCEPTED;
+    snprintf(text, CNK_LINK_REASON_BYTES, "the schema ids are accepted, and no record is left out");
+    return 0;
+}
+
 static int skip(cnk_forward *f, char *text) {
     const int64_t from = f->state.confirmed, end = f->stuck_end;
+    if (f->state.annex.diverged_end) return accept_loss(f, text);
     if (f->worker->state == CNK_LINK_GONE) return accept_cluster(f, text);
     if (end <= from || f->state.doubt.end) {
+        if (f->state.annex.schema_ids == CNK_FORWARD_IDS_SENT) return accept_schema_ids(f, text);
         snprintf(text, CNK_LINK_REASON_BYTES, "no record stops this partition");
         return CHRONIK_ENOTFOUND;
     }
@@ -373,13 +445,16 @@ static int skip(cnk_forward *f, char *text) {
 static int reset(cnk_forward *f, int64_t offset, char *text) {
     const cnk_log *log = cnk_forward_log(f);
     const int64_t from = f->state.confirmed, last = cnk_log_last_stable(log);
-    const int64_t first = cnk_log_trim_to(log) > cnk_log_start(log) ? cnk_log_trim_to(log) : cnk_log_start(log);
+    const int64_t first = cnk_forward_first_kept(f);
     const int64_t to = offset == CNK_LINK_EARLIEST ? first : offset == CNK_LINK_LATEST ? last : offset;
     if (to < first || to > last) {
         snprintf(text, CNK_LINK_REASON_BYTES, "%" PRId64 " is not within %" PRId64 " to %" PRId64, to, first, last);
         return CHRONIK_EOFFSETRANGE;
     }
     start_over(f);
+    if (to >= f->state.annex.diverged_end) count_unlocated_loss(f);
+    cnk_forward_converge(f);
+    f->repaired_end = 0;
     f->state.doubt = (cnk_forward_range){0};
     if (to > from) cnk_forward_lose(f, to, "an administrator has reset the position");
     if (from >= f->state.recovered_end) f->state.recovered_end = 0;

@@ -1,6 +1,6 @@
-/* The worker of a forwarded partition (L9 to L14), as its files share it. Owner: the partition's shard.
+/* The worker of a forwarded partition (L9 to L14, L18, L19), as its files share it. Owner: the partition's shard.
  *
- *     find the topics ─► begin an epoch ─► settle a range in doubt ─► idle ◄───────────────────────────────┐
+ *     find the topics ─► begin an epoch ─► check the tail, settle  ─► idle ◄───────────────────────────────┐
  *            ▲                                                         ▼                                   │
  *         a pause ◄── any failure      a round:  add partitions ─► produce ─► all acks ─► LINK ─► EndTxn ──┘
  *
@@ -49,6 +49,24 @@ typedef struct cnk_forward_round {
     cnk_link_receipt receipt;
 } cnk_forward_round;
 
+/* The next question about the tail. */
+typedef enum cnk_forward_check {
+    CNK_FORWARD_CHECK_END,
+    CNK_FORWARD_CHECK_RECEIPT,
+    CNK_FORWARD_CHECK_UNSTABLE_RECEIPT, /* another edge's open transaction hides it from READ_COMMITTED */
+    CNK_FORWARD_CHECKED
+} cnk_forward_check;
+
+/* The search for the last records that a diverged target has. It reads windows of each partition, from the end back. */
+typedef struct cnk_forward_search {
+    int32_t partition;
+    int64_t start, from, next, to;     /* the target's offsets: its log start, and the window */
+    int64_t width;                     /* 0: the partition's end is unknown */
+    int64_t has_below, all_have_below; /* local offsets: of this partition, and of the earlier ones. 0: none is found */
+    uint64_t bytes;
+    const char *obstacle; /* it has ended without a result */
+} cnk_forward_search;
+
 typedef struct cnk_forward {
     cnk_link_worker *worker;
     cnk_link *link;
@@ -73,7 +91,8 @@ typedef struct cnk_forward {
     /* forward_read.c */
     struct cnk_forward_reading *reading;
     cnk_list ready;
-    int64_t next, goal; /* the offset to read next; the offset at which the round ends at the latest */
+    int64_t next, goal;   /* the offset to read next; the offset at which the round ends at the latest */
+    int64_t repaired_end; /* below this offset, a leap may stand for a part of the backlog */
     unsigned codec;
 
     /* forward_topics.c */
@@ -81,6 +100,23 @@ typedef struct cnk_forward {
     int32_t target_count, receipt_partitions;
     cnk_forward_target *targets;
     int64_t *acknowledged; /* at-least-once, for each target: it has its records below this offset */
+
+    /* forward_tail.c */
+    int64_t *target_ends; /* for each target: the end of its last acknowledged batch */
+    cnk_forward_check check;
+    uint64_t short_since_ns; /* the tail's partition seems too short; 0: it does not */
+    struct {
+        int32_t node;
+        uint32_t lane;
+        uint64_t number;
+    } witness;                              /* the connection that has last shown the tail */
+    bool lacks_ids, lacks_ends, lacks_read; /* the checks that the target does not allow */
+
+    /* forward_diverged.c */
+    cnk_forward_search search;
+
+    /* forward_warning.c */
+    char warning[CNK_LINK_REASON_BYTES];
 
     /* forward_age.c */
     struct {
@@ -160,6 +196,10 @@ void cnk_forward_count_resent(cnk_forward *f, int64_t records);
 void cnk_forward_confirm(cnk_forward *f, cnk_forward_range range);
 /* Moves the confirmed position to `end`, and reports the offsets before it as lost. No chunk may be ready or sent. */
 void cnk_forward_lose(cnk_forward *f, int64_t end, const char *why);
+/* As cnk_forward_lose, for a leap. Nobody knows how many records it stands for, so it counts as one. */
+void cnk_forward_pass_leap(cnk_forward *f, int64_t end);
+/* Returns the first offset that can be sent again. */
+int64_t cnk_forward_first_kept(const cnk_forward *f);
 /* As cnk_forward_lose, for deleted records. Adjacent ranges share a line in the log, since each produce may drop one. */
 void cnk_forward_pass_deleted(cnk_forward *f, int64_t end);
 /* Logs those offsets: at once, or else if the last such line is a minute old. */
@@ -198,6 +238,55 @@ void cnk_forward_find_topics(cnk_forward *f);
 /* Returns a partition's leader. Without one it fails, and returns -1. */
 int32_t cnk_forward_need_leader(cnk_forward *f, const char *topic, int32_t partition);
 
+/* ---- forward_tail.c ---- */
+
+/* Returns the hash of the id that a topic has at the target; 0 without one. */
+uint32_t cnk_forward_topic_hash(const cnk_forward *f, const char *name);
+/* Makes an acknowledged batch the tail. It diverges if the batch has got offsets of an earlier one. */
+void cnk_forward_tail_move(cnk_forward *f, const cnk_kclient_call *call, const cnk_forward_batch *batch,
+                           int64_t base_offset);
+/* Accepts the target as it is. */
+void cnk_forward_tail_forget(cnk_forward *f);
+/* Compares the tail with fresh metadata. */
+void cnk_forward_tail_check_topic(cnk_forward *f);
+/* Asks whether the tail's partition reaches the tail. */
+void cnk_forward_tail_check_end(cnk_forward *f);
+/* Returns whether the connection has ended on which the tail was last seen. */
+bool cnk_forward_tail_is_stale(const cnk_forward *f);
+
+/* ---- forward_diverged.c ---- */
+
+/* Ends the epoch, and stores that the target has lost records. The evidence goes to the log. */
+void cnk_forward_diverge(cnk_forward *f, const char *evidence);
+/* Takes the next step of the search, if it has one. */
+void cnk_forward_locate_loss(cnk_forward *f);
+/* Reports the stop, with the offset for a reset. */
+void cnk_forward_say_diverged(cnk_forward *f);
+/* Ends the stop. */
+void cnk_forward_converge(cnk_forward *f);
+
+/* ---- forward_ask.c ---- */
+
+/* Fetches from one partition. A limit of one byte gives the first batch whole, and no other (KIP-74). */
+void cnk_forward_fetch(cnk_forward *f, const char *topic, int32_t partition, int64_t offset, int32_t bytes,
+                       bool committed, void (*done)(cnk_kclient_call *call));
+/* Returns that partition's answer, which may have an error. Otherwise it fails or repeats, and returns NULL. */
+const cnk_fetch_response_partition_data *cnk_forward_take_fetched(cnk_kclient_call *call, const char *topic,
+                                                                  int32_t partition);
+/* Asks for the high watermark of a partition of the target topic. */
+void cnk_forward_ask_end(cnk_forward *f, int32_t partition, void (*done)(cnk_kclient_call *call));
+/* Returns that offset. Otherwise it fails or repeats, and returns -1. */
+int64_t cnk_forward_take_end(cnk_kclient_call *call);
+
+/* ---- forward_warning.c ---- */
+
+/* Returns whether a record with a schema id would call for a new warning. */
+bool cnk_forward_seeks_schema_ids(const cnk_forward *f);
+/* Stores that such a record is forwarded, and logs it. */
+void cnk_forward_note_schema_ids(cnk_forward *f);
+/* Returns all warnings about the partition, or "". The text is valid until the next call. */
+const char *cnk_forward_warnings(cnk_forward *f);
+
 /* ---- forward_age.c ---- */
 
 /* Warns if the target's retention may delete the chunk's records. Returns false if it asks for that retention first. */
@@ -228,5 +317,7 @@ const cnk_produce_response_partition_produce_response *cnk_forward_produced(cons
 
 /* Fetches the receipt of the range in doubt, and acts on it (L11). Without such a range it only checks that it may. */
 void cnk_forward_settle(cnk_forward *f);
+/* Fetches the last confirmed receipt, and diverges if the target has lost it (L18). */
+void cnk_forward_check_receipt(cnk_forward *f);
 
 #endif

@@ -7,6 +7,7 @@
 #include "platform/base/mem.h"
 #include "platform/base/siphash.h"
 #include "platform/codec/codec.h"
+#include "schemas/schema/schema.h"
 #include "storage/record/key_hash.h"
 
 enum {
@@ -131,6 +132,23 @@ static int32_t write_origin(cutter *c, const cnk_record *r) {
     return (int32_t)len;
 }
 
+/* No registry gives the id 0, and many small numbers begin like it. */
+static bool is_framed(const uint8_t *bytes, int32_t len) {
+    int32_t id = 0;
+    return bytes && cnk_schema_frame(bytes, (size_t)len, &id) && id != 0;
+}
+
+/* A GUID in a header means the same schema in every registry. */
+static bool has_schema_id(const cnk_record *r, const cnk_record_header *headers) {
+    for (const cnk_record_header *h = headers; h < headers + r->header_count; h++) {
+        const cnk_text name = {(const char *)h->key, (size_t)h->key_len};
+        if (is_framed(h->value, h->value_len) &&
+            (cnk_text_is(name, "__key_schema_id") || cnk_text_is(name, "__value_schema_id")))
+            return true;
+    }
+    return is_framed(r->key, r->key_len) || is_framed(r->value, r->value_len);
+}
+
 static int add_record(cutter *c, open_batch *to, const cnk_record *r) {
     const size_t index = (size_t)to->builder.count, own = (size_t)r->header_count;
     void *headers = c->headers, *offsets = to->offsets;
@@ -144,6 +162,7 @@ static int add_record(cutter *c, open_batch *to, const cnk_record *r) {
     to->offsets[index] = r->offset;
     cnk_reader given = cnk_record_headers(r);
     for (size_t i = 0; i < own; i++) (void)cnk_record_header_next(&given, &c->headers[i]);
+    if (c->build->seeks_schema_ids && has_schema_id(r, c->headers)) c->build->has_schema_ids = true;
     c->headers[own] = (cnk_record_header){(const uint8_t *)CNK_FORWARD_ORIGIN_HEADER, c->origin,
                                           sizeof CNK_FORWARD_ORIGIN_HEADER - 1, write_origin(c, r)};
     const cnk_record_spec spec = {.timestamp = r->timestamp,

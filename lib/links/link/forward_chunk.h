@@ -19,7 +19,8 @@ typedef struct cnk_forward_batch {
     int32_t partition, count;
     uint8_t *data;
     uint32_t len, plain_bytes;
-    int64_t *offsets; /* the local offset of each record */
+    int64_t *offsets;   /* the local offset of each record */
+    int64_t least_base; /* the owner's: the partition had reached this offset when the batch left */
 } cnk_forward_batch;
 
 /* The records of the local offsets [from, to), in at most one batch for each partition. It may have no batch. */
@@ -39,7 +40,7 @@ typedef struct cnk_forward_build {
     char origin[CNK_FORWARD_ORIGIN_MAX]; /* the header's value before the offset: "EDGE/TOPIC-ID/PARTITION/" */
     size_t topic_len;                    /* of its part "EDGE/TOPIC-ID/" */
     int32_t partitions, home;            /* of the target; `home` takes the records that no key places */
-    bool by_key, transactional;
+    bool by_key, transactional, seeks_schema_ids;
     unsigned codec;
     uint32_t chunk_bytes, batch_bytes; /* limits before compression, which only a single record exceeds */
     const int64_t *left_out;           /* offsets, ascending */
@@ -48,6 +49,7 @@ typedef struct cnk_forward_build {
     /* answered */
     cnk_list chunks;     /* they follow each other from the reader's first offset; the caller frees them */
     int64_t damaged_end; /* with an error: the end of the records that cannot be sent; 0 if that is unknown */
+    bool has_schema_ids;
 } cnk_forward_build;
 
 /* Builds chunks from the reader's records, perhaps not from all. A damaged batch ends them. Returns 0, ENOMEM, or the

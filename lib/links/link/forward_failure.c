@@ -20,6 +20,8 @@ void cnk_forward_fail(cnk_forward *f, cnk_link_state state, const char *format, 
     f->failed = true;
     /* A single failure is usual: the target closes idle connections, and its leaders move. */
     if (f->failures++ == 0 && state == CNK_LINK_WAITING && f->worker->state == CNK_LINK_FORWARDING) return;
+    if (f->state.annex.diverged_end) return;
+
     char reason[CNK_LINK_REASON_BYTES];
     va_list arguments;
     va_start(arguments, format);

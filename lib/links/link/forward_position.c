@@ -93,6 +93,7 @@ void cnk_forward_confirm(cnk_forward *f, cnk_forward_range range) {
         cnk_link_worker_count(f->worker, CNK_LINK_RECORDS, (uint64_t)range.records);
         if (range.end <= f->state.recovered_end) cnk_forward_count_resent(f, range.records);
         f->state.last = range.receipt;
+        f->state.annex.tail.receipts = cnk_forward_topic_hash(f, CNK_LINK_RECEIPTS);
         f->state.doubt = (cnk_forward_range){0};
     }
     if (store_by_ns < f->store_by_ns) f->store_by_ns = store_by_ns;
@@ -107,15 +108,26 @@ static void log_loss(const cnk_forward *f, int64_t from, int64_t end, const char
                  (int)f->worker->partition->number, f->worker->topic, from, end - 1, why);
 }
 
-static void pass_lost(cnk_forward *f, int64_t end) {
+static void pass_lost(cnk_forward *f, int64_t end, int64_t count) {
     CNK_ASSERT(!f->state.doubt.end && !f->round.open && cnk_list_empty(&f->ready));
-    advance(f, end, end - f->state.confirmed);
+    advance(f, end, count);
     f->store_by_ns = 0;
 }
 
 void cnk_forward_lose(cnk_forward *f, int64_t end, const char *why) {
     log_loss(f, f->state.confirmed, end, why);
-    pass_lost(f, end);
+    pass_lost(f, end, end - f->state.confirmed);
+}
+
+void cnk_forward_pass_leap(cnk_forward *f, int64_t end) {
+    log_loss(f, f->state.confirmed, end,
+             "this log may have lost an unknown number of records there, which count as one");
+    pass_lost(f, end, 1);
+}
+
+int64_t cnk_forward_first_kept(const cnk_forward *f) {
+    const cnk_log *log = cnk_forward_log(f);
+    return cnk_log_trim_to(log) > cnk_log_start(log) ? cnk_log_trim_to(log) : cnk_log_start(log);
 }
 
 void cnk_forward_pass_deleted(cnk_forward *f, int64_t end) {
@@ -124,7 +136,7 @@ void cnk_forward_pass_deleted(cnk_forward *f, int64_t end) {
         f->deleted_from = f->state.confirmed;
     }
     f->deleted_end = end;
-    pass_lost(f, end);
+    pass_lost(f, end, end - f->state.confirmed);
 }
 
 void cnk_forward_log_deleted(cnk_forward *f, bool at_once) {

@@ -66,8 +66,9 @@ static void on_produced(cnk_kclient_call *call) {
     const cnk_produce_response *response = cnk_forward_take_response(call);
     for (int32_t i = 0; i < r->count; i++) {
         const cnk_forward_batch *batch = &r->chunk->batches[r->batches[i]];
-        take_batch_answer(f, r->chunk, batch,
-                          response ? cnk_forward_produced(response, f->to, batch->partition) : NULL);
+        const answer *a = response ? cnk_forward_produced(response, f->to, batch->partition) : NULL;
+        if (a && !a->error_code) cnk_forward_tail_move(f, call, batch, a->base_offset);
+        take_batch_answer(f, r->chunk, batch, a);
     }
     if (response && r->has_receipt)
         take_receipt_answer(f, cnk_forward_produced(response, CNK_LINK_RECEIPTS, f->round.receipt.partition));
@@ -97,6 +98,7 @@ static void gather(cnk_forward *f, request *r, cnk_produce_request_partition_pro
         cnk_forward_batch_stamp(batch, producer->id, producer->epoch, target->sequence);
         target->sequence = sequence_after(target->sequence, batch->count);
         target->written = true;
+        batch->least_base = f->target_ends[batch->partition];
         r->call.only_connection = target->producer.connection;
         parts[r->count] =
             (cnk_produce_request_partition_produce_data){batch->partition, {batch->data, (int32_t)batch->len}};

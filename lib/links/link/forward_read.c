@@ -7,8 +7,10 @@
 #include <stdio.h>
 
 #include "links/link/forward.h"
+#include "storage/log/leap.h"
 
 enum { READ_BYTES = 2 * CNK_FORWARD_CHUNK_BYTES };
+enum { LENGTH_AT = 8, LENGTH_END = 12, LAST_DELTA_AT = 23 }; /* in a batch's header */
 
 typedef struct cnk_forward_reading {
     cnk_service_task task;
@@ -16,6 +18,9 @@ typedef struct cnk_forward_reading {
     const cnk_link *link;
     uint64_t reserved;
     int64_t goal;
+    bool seeks_gaps, seeks_leaps; /* only a repair explains them */
+    bool at_leap;
+    int64_t gap_end; /* the read begins in such a gap or leap; 0: it does not */
     cnk_service_scan scan;
     cnk_forward_build build;
     int64_t offsets[]; /* the build's two lists */
@@ -76,13 +81,26 @@ static void read_failed(const reading *r, cnk_forward *f, int error) {
     }
 }
 
+/* The records before the gap are confirmed first. */
+static void pass_gap(const reading *r, cnk_forward *f) {
+    if (f->round.open || f->next > f->state.confirmed)
+        f->goal = f->next;
+    else if (r->at_leap)
+        cnk_forward_pass_leap(f, r->gap_end);
+    else
+        cnk_forward_lose(f, r->gap_end, "this log lacks them, as after a repair by 'chronikd fsck'");
+}
+
 static void finish(cnk_service_task *task) {
     reading *r = CNK_CONTAINER(task, reading, task);
     cnk_forward *f = r->owner;
     if (f) {
         f->reading = NULL;
         cnk_forward_wake(f);
-        if (!cnk_list_empty(&r->build.chunks))
+        if (r->build.has_schema_ids) cnk_forward_note_schema_ids(f);
+        if (r->gap_end)
+            pass_gap(r, f);
+        else if (!cnk_list_empty(&r->build.chunks))
             hand_over(r, f);
         else if (!r->scan.deleted)
             read_failed(r, f, task->error ? task->error : CHRONIK_EAGAIN);
@@ -94,10 +112,38 @@ static void finish(cnk_service_task *task) {
     cnk_free(r);
 }
 
+/* Ends the read before its first gap, or notes that it begins in one. A fetch shows a gap at the log's end by a filler
+ * for the last offset. */
+static void find_gap(reading *r) {
+    cnk_log_batch_reader *batches = &r->scan.batches;
+    uint8_t head[CNK_BATCH_HEADER_BYTES];
+    int64_t next = batches->wanted;
+    for (cnk_slices at = batches->at; at.left >= sizeof head && next < r->goal;) {
+        cnk_slices_copy(&at, head, sizeof head);
+        const int64_t base = (int64_t)cnk_load_be64(head), end = base + cnk_load_be32(head + LAST_DELTA_AT) + 1;
+        const uint64_t rest = (uint64_t)cnk_load_be32(head + LENGTH_AT) + LENGTH_END - sizeof head;
+        if (rest > at.left) return;
+        cnk_slices_copy(&at, NULL, (size_t)rest);
+
+        int64_t gap_end = 0;
+        if (r->seeks_gaps) gap_end = rest == 0 && end == base + 1 ? end : base;
+        r->at_leap = gap_end <= next && r->seeks_leaps && cnk_log_is_leap(head);
+        if (r->at_leap) gap_end = end;
+        if (gap_end > next) {
+            batches->limit = next;
+            if (next == batches->wanted) r->gap_end = gap_end < r->goal ? gap_end : r->goal;
+            return;
+        }
+
+        if (end > next) next = end;
+    }
+}
+
 static int build(cnk_service_task *task) {
     reading *r = CNK_CONTAINER(task, reading, task);
     r->scan.batches.limit = r->goal;
-    return cnk_forward_chunks_build(&r->build, &r->scan.batches);
+    find_gap(r);
+    return r->gap_end ? 0 : cnk_forward_chunks_build(&r->build, &r->scan.batches);
 }
 
 static void on_read(cnk_service_task *task) {
@@ -116,6 +162,7 @@ static void plan_build(const cnk_forward *f, reading *r, uint32_t bytes) {
                              .home = cnk_forward_home_partition(&p->topic_id, p->number, f->target_count),
                              .by_key = f->by_key,
                              .transactional = f->exactly_once,
+                             .seeks_schema_ids = cnk_forward_seeks_schema_ids(f),
                              .codec = f->codec,
                              .chunk_bytes = bytes < CNK_FORWARD_CHUNK_BYTES ? bytes : CNK_FORWARD_CHUNK_BYTES,
                              .batch_bytes = f->next >= f->narrow_from ? f->batch_bytes : f->earlier_bytes,
@@ -153,7 +200,12 @@ bool cnk_forward_read(cnk_forward *f) {
                                  .bytes = (uint32_t)bytes,
                                  .wait_ms = CNK_SERVICE_SCAN_WAIT_MS,
                                  .uncounted = true};
+
+    const cnk_meta_topic *topic = cnk_meta_topic_any_by_id(f->link->shard->image, &p->topic_id);
+    r->seeks_gaps = topic && !topic->settings.compact;
+    r->seeks_leaps = f->next < f->repaired_end && (!f->state.recoveries || f->next >= f->state.recovered_end);
     plan_build(f, r, (uint32_t)bytes);
+
     atomic_fetch_add(f->link->calls_open, 1);
     f->reading = r;
     cnk_service_read(&r->task, &r->scan, on_read);

@@ -1,4 +1,5 @@
 /* Settles a range in doubt by its receipt (L11). A new epoch has ended the range's transaction before.
+ * The same steps check that the target still has the last confirmed receipt (L18).
  *
  * A log that seems too short may be that of a deposed leader, or of a new one that is catching up. So only a probe's
  * offset proves that the log has lost the receipt. Owner: the partition's shard. */
@@ -7,7 +8,20 @@
 #include "links/link/bugs.h"
 #include "links/link/forward.h"
 
-enum { FETCH_VERSION_MAX = 12, PRODUCE_VERSION_MAX = 11, READ_COMMITTED = 1 }; /* these versions name their topics */
+enum { PRODUCE_VERSION_MAX = 11 }; /* it names its topics */
+
+static bool checks_last(const cnk_forward *f) { return f->check != CNK_FORWARD_CHECKED; }
+static const cnk_link_receipt *wanted(const cnk_forward *f) {
+    return checks_last(f) ? &f->state.last : &f->state.doubt.receipt;
+}
+
+static void end_check(cnk_forward *f, bool lost) {
+    f->check = CNK_FORWARD_CHECKED;
+    f->probed = false;
+    f->repeats = 0;
+    if (lost) cnk_forward_diverge(f, "it lacks the last confirmed transaction");
+    cnk_forward_wake(f);
+}
 
 static void send_again(cnk_forward *f) {
     f->state.doubt = (cnk_forward_range){0};
@@ -32,7 +46,7 @@ static void receipt_missing(cnk_forward *f) {
 
 static void on_probed(cnk_kclient_call *call) {
     cnk_forward *f = call->arg;
-    const cnk_link_receipt *receipt = &f->state.doubt.receipt;
+    const cnk_link_receipt *receipt = wanted(f);
     const cnk_produce_response *response = cnk_forward_take_response(call);
     if (!response) return;
     const cnk_produce_response_partition_produce_response *a =
@@ -41,7 +55,11 @@ static void on_probed(cnk_kclient_call *call) {
         cnk_forward_fail_code(f, "Produce", CNK_LINK_RECEIPTS, a->error_code);
     else if (!a || a->base_offset < 0)
         cnk_forward_fail(f, CNK_LINK_WAITING, "the target's response to Produce lacks an offset");
-    else if (a->base_offset <= receipt->offset || a->log_start_offset > receipt->offset)
+    else if (a->base_offset > receipt->offset && a->log_start_offset <= receipt->offset)
+        return;
+    else if (checks_last(f))
+        end_check(f, a->base_offset <= receipt->offset);
+    else
         receipt_missing(f);
 }
 
@@ -53,7 +71,7 @@ static void probe(cnk_forward *f, int32_t leader) {
         cnk_forward_fail_memory(f);
         return;
     }
-    cnk_produce_request_partition_produce_data part = {f->state.doubt.receipt.partition, {bytes, (int32_t)w.len}};
+    cnk_produce_request_partition_produce_data part = {wanted(f)->partition, {bytes, (int32_t)w.len}};
     cnk_produce_request_topic_produce_data topic = {.name = CNK_KAFKA_STRING(CNK_LINK_RECEIPTS),
                                                     .partition_data = {&part, 1}};
     const cnk_produce_request request = {CNK_KAFKA_STRING_NULL, -1, CNK_FORWARD_TIMEOUT_MS / 2, {&topic, 1}};
@@ -74,59 +92,61 @@ static void act(cnk_forward *f, cnk_link_verdict verdict) {
         probe(f, f->call.node);
     } else if (verdict == CNK_RECEIPT_UNREADABLE || !cnk_forward_repeat(f)) {
         cnk_forward_fail(f, CNK_LINK_WAITING, "the receipt at offset %" PRId64 " of partition %d of %s %s",
-                         f->state.doubt.receipt.offset, (int)f->state.doubt.receipt.partition, CNK_LINK_RECEIPTS,
+                         wanted(f)->offset, (int)wanted(f)->partition, CNK_LINK_RECEIPTS,
                          verdict == CNK_RECEIPT_UNSTABLE ? "waits behind an open transaction, until that times out"
                                                          : "cannot be read from the target");
     }
 }
 
-static void on_fetched(cnk_kclient_call *call) {
-    cnk_forward *f = call->arg;
-    const cnk_link_receipt *receipt = &f->state.doubt.receipt;
-    const cnk_fetch_response *r = cnk_forward_take_response(call);
-    if (!r) return;
-    const bool whole = r->responses.count == 1 && r->responses.items->partitions.count == 1;
-    const cnk_fetch_response_partition_data *a = whole ? r->responses.items->partitions.items : NULL;
-    if (r->error_code) {
-        cnk_forward_fail_code(f, "Fetch", CNK_LINK_RECEIPTS, r->error_code);
-    } else if (!a || a->partition_index != receipt->partition) { /* as under a quota */
-        if (!cnk_forward_repeat(f)) cnk_forward_fail(f, CNK_LINK_WAITING, "the target's responses to Fetch are empty");
-    } else if (a->error_code && a->error_code != CNK_KAFKA_OFFSET_OUT_OF_RANGE) {
-        cnk_forward_fail_code(f, "Fetch", CNK_LINK_RECEIPTS, a->error_code);
-    } else {
-        f->may_read = true;
-        if (f->state.doubt.end) act(f, a->error_code ? CNK_RECEIPT_EMPTY : cnk_link_receipt_judge(receipt, a));
-    }
+/* A receipt that is merely gone is no sign of a loss, since compaction and retention remove receipts too. */
+static void check_last(cnk_forward *f, cnk_fetch_response_partition_data answer) {
+    if (f->check == CNK_FORWARD_CHECK_UNSTABLE_RECEIPT) answer.last_stable_offset = answer.high_watermark;
+    const cnk_link_verdict verdict = cnk_link_receipt_judge(&f->state.last, &answer);
+
+    if (verdict == CNK_RECEIPT_UNSTABLE)
+        f->check = CNK_FORWARD_CHECK_UNSTABLE_RECEIPT;
+    else if (verdict == CNK_RECEIPT_EMPTY || verdict == CNK_RECEIPT_UNREADABLE)
+        act(f, verdict);
+    else
+        end_check(f, verdict == CNK_RECEIPT_ABORTED || cnk_link_receipt_is_replaced(&f->state.last, &answer));
 }
 
-/* A limit of one byte gives the first batch whole, and no other (KIP-74). */
-static void fetch(cnk_forward *f, const cnk_link_receipt *receipt, int32_t leader) {
-    cnk_fetch_request_fetch_partition part = {.partition = receipt->partition,
-                                              .current_leader_epoch = -1,
-                                              .fetch_offset = receipt->offset,
-                                              .last_fetched_epoch = -1,
-                                              .log_start_offset = -1,
-                                              .partition_max_bytes = 1,
-                                              .high_watermark = INT64_MAX};
-    cnk_fetch_request_fetch_topic topic = {.topic = CNK_KAFKA_STRING(CNK_LINK_RECEIPTS), .partitions = {&part, 1}};
-    cnk_fetch_request request;
-    cnk_kafka_defaults(cnk_fetch_request_message.root, &request);
-    request.isolation_level = READ_COMMITTED;
-    request.topics.items = &topic;
-    request.topics.count = 1;
-    cnk_kclient_call *call = cnk_forward_call(f, leader, on_fetched);
-    call->version_max = FETCH_VERSION_MAX;
-    cnk_kclient_send(f->link->client, call, &cnk_fetch_request_message, &request);
+static void on_fetched(cnk_kclient_call *call) {
+    cnk_forward *f = call->arg;
+    const cnk_fetch_response_partition_data *a =
+        cnk_forward_take_fetched(call, CNK_LINK_RECEIPTS, wanted(f)->partition);
+    if (!a) return;
+    if (a->error_code && a->error_code != CNK_KAFKA_OFFSET_OUT_OF_RANGE) {
+        cnk_forward_fail_code(f, "Fetch", CNK_LINK_RECEIPTS, a->error_code);
+        return;
+    }
+
+    f->may_read = true;
+    if (checks_last(f) && !a->error_code)
+        check_last(f, *a);
+    else if (checks_last(f) || f->state.doubt.end)
+        act(f, a->error_code ? CNK_RECEIPT_EMPTY : cnk_link_receipt_judge(wanted(f), a));
+}
+
+static void fetch(cnk_forward *f) {
+    cnk_forward_fetch(f, CNK_LINK_RECEIPTS, wanted(f)->partition, wanted(f)->offset, 1,
+                      f->check != CNK_FORWARD_CHECK_UNSTABLE_RECEIPT, on_fetched);
 }
 
 void cnk_forward_settle(cnk_forward *f) {
-    const cnk_link_receipt *receipt = &f->state.doubt.receipt;
-    if (LINK_BUG(DOUBT_RESENT) && f->state.doubt.end) {
+    if (LINK_BUG(DOUBT_RESENT) && f->state.doubt.end)
         send_again(f);
-    } else if (f->state.doubt.end && receipt->partition >= f->receipt_partitions) {
+    else if (f->state.doubt.end && wanted(f)->partition >= f->receipt_partitions)
         receipt_missing(f);
-    } else {
-        const int32_t leader = cnk_forward_need_leader(f, CNK_LINK_RECEIPTS, receipt->partition);
-        if (leader >= 0) fetch(f, receipt, leader);
-    }
+    else
+        fetch(f);
+}
+
+void cnk_forward_check_receipt(cnk_forward *f) {
+    const bool same_log = f->state.annex.tail.receipts == cnk_forward_topic_hash(f, CNK_LINK_RECEIPTS) &&
+                          f->state.last.partition < f->receipt_partitions;
+    if (cnk_forward_transacts(f) && f->state.last.nonce && same_log)
+        fetch(f);
+    else
+        end_check(f, false);
 }

@@ -1,8 +1,17 @@
 /* See forward_state.h. */
 #include "links/link/forward_state.h"
 
+#include "platform/base/assert.h"
+#include "platform/base/base64.h"
 #include "storage/log/link.h"
 
+#define ANNEX_SIGN ".~"
+
+enum {
+    ANNEX_BYTES = 58,
+    SIGN_LEN = sizeof ANNEX_SIGN - 1,
+    ID_LEN_MAX = CNK_FORWARD_ID_MAX - 1 - SIGN_LEN - (ANNEX_BYTES + 2) / 3 * 4
+};
 enum { VERSION = 1, FIXED_BYTES = 1 + 8 * 8 + 2 * 4 + 2 * 46 };
 _Static_assert(FIXED_BYTES + CNK_FORWARD_ID_MAX <= CNK_LOG_LINK_BYTES_MAX, "a state fits a LINK entry");
 
@@ -15,12 +24,40 @@ static void write_receipt(cnk_writer *w, const cnk_link_receipt *receipt) {
     cnk_write_le64(w, receipt->nonce);
 }
 
+static size_t write_annex(const cnk_forward_state *state, char *ret_text) {
+    const cnk_forward_annex *annex = &state->annex;
+    uint8_t bytes[ANNEX_BYTES];
+    cnk_writer w;
+    cnk_writer_fixed(&w, bytes, sizeof bytes);
+    cnk_write_le32(&w, annex->tail.name);
+    cnk_write_le32(&w, annex->tail.topic);
+    cnk_write_le32(&w, annex->tail.receipts);
+    cnk_write_le32(&w, (uint32_t)annex->tail.partition);
+    cnk_write_le64(&w, (uint64_t)annex->tail.end);
+    cnk_write_le64(&w, annex->written);
+    cnk_write_le64(&w, (uint64_t)annex->diverged_end);
+    cnk_write_u8(&w, annex->located);
+    cnk_write_u8(&w, annex->schema_ids);
+    cnk_write_le64(&w, annex->directory);
+    cnk_write_le64(&w, (uint64_t)state->recovered_end);
+    CNK_ASSERT(!w.error && w.len == sizeof bytes);
+
+    memcpy(ret_text, ANNEX_SIGN, SIGN_LEN);
+    return SIGN_LEN + cnk_base64_encode(CNK_BASE64_URL, bytes, sizeof bytes, ret_text + SIGN_LEN);
+}
+
 void cnk_forward_state_write(const cnk_forward_state *state, cnk_writer *out) {
+    char id[CNK_FORWARD_ID_MAX];
+    size_t len = strlen(state->id);
+    CNK_ASSERT(len <= ID_LEN_MAX);
+    memcpy(id, state->id, len);
+    if (state->annex.present) len += write_annex(state, id + len);
+
     cnk_write_u8(out, VERSION);
     cnk_write_le64(out, (uint64_t)state->lost);
     cnk_write_le64(out, (uint64_t)state->unreported);
     cnk_write_le64(out, (uint64_t)state->resent);
-    cnk_write_text(out, cnk_text_of(state->id));
+    cnk_write_text(out, (cnk_text){id, len});
     write_receipt(out, &state->last);
     cnk_write_le64(out, (uint64_t)state->doubt.end);
     cnk_write_le64(out, (uint64_t)state->doubt.records);
@@ -49,6 +86,33 @@ static void read_receipt(cnk_reader *r, cnk_link_receipt *ret_receipt) {
     if (ret_receipt->partition < 0) cnk_reader_fail(r);
 }
 
+/* Cuts the annex off the id. Returns false if it is damaged. */
+static bool read_annex(cnk_forward_state *state) {
+    cnk_forward_annex *annex = &state->annex;
+    uint8_t bytes[CNK_FORWARD_ID_MAX];
+    size_t len = 0;
+    char *sign = strrchr(state->id, '.');
+    if (!sign || strncmp(sign, ANNEX_SIGN, SIGN_LEN) != 0) return true;
+    if (!cnk_base64_decode(CNK_BASE64_URL, cnk_text_of(sign + SIGN_LEN), bytes, &len)) return false;
+    *sign = 0;
+
+    cnk_reader r = cnk_reader_of(bytes, len);
+    annex->present = true;
+    annex->tail.name = cnk_read_le32(&r);
+    annex->tail.topic = cnk_read_le32(&r);
+    annex->tail.receipts = cnk_read_le32(&r);
+    annex->tail.partition = (int32_t)cnk_read_le32(&r);
+    annex->tail.end = read_count(&r);
+    annex->written = cnk_read_le64(&r);
+    annex->diverged_end = read_count(&r);
+    annex->located = cnk_read_u8(&r);
+    annex->schema_ids = cnk_read_u8(&r);
+    annex->directory = cnk_read_le64(&r);
+    const int64_t copied_end = read_count(&r);
+    if (!state->recoveries) state->recovered_end = copied_end;
+    return !r.error && annex->tail.partition >= 0;
+}
+
 int cnk_forward_state_read(int64_t confirmed, const void *bytes, size_t len, cnk_forward_state *ret_state) {
     cnk_reader r = cnk_reader_of(bytes, len);
     cnk_forward_state state = {.confirmed = confirmed};
@@ -74,8 +138,10 @@ int cnk_forward_state_read(int64_t confirmed, const void *bytes, size_t len, cnk
     }
     if (r.error || cnk_reader_left(&r) || !id.p || id.len >= sizeof state.id || memchr(id.p, 0, id.len))
         return CHRONIK_ECORRUPT;
-    if (state.doubt.end && (state.doubt.end <= confirmed || id.len == 0)) return CHRONIK_ECORRUPT;
+
     memcpy(state.id, id.p, id.len);
+    if (!read_annex(&state) || strlen(state.id) > ID_LEN_MAX) return CHRONIK_ECORRUPT;
+    if (state.doubt.end && (state.doubt.end <= confirmed || !state.id[0])) return CHRONIK_ECORRUPT;
     *ret_state = state;
     return 0;
 }

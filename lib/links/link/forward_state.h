@@ -7,6 +7,12 @@
  *     · only once it is known: u64 hash of the target's cluster id
  *     receipt: 16 bytes token · i64 producer id · i16 epoch · i32 partition · i64 offset · u64 nonce
  *
+ * The annex follows the transactional id in its text, as ".~" and base64. A release without annexes refuses more bytes
+ * anywhere else. It takes the whole text for an id of another edge: it settles a range in doubt, and draws a new id.
+ *     u32 name · u32 topic · u32 receipts · i32 partition · i64 end · u64 written
+ *     · i64 diverged end · u8 located · u8 schema ids · u64 directory · i64 end of the copied backlog
+ *     · bytes of later releases, which are skipped
+ *
  * Crash rule: EndTxn leaves only after the entry with its range in doubt is committed. So the target has committed no
  * record beyond that range, and the receipt tells whether it has committed the range. */
 #ifndef CNK_LINK_FORWARD_STATE_H
@@ -22,6 +28,27 @@ typedef struct cnk_forward_range {
     cnk_link_receipt receipt;
 } cnk_forward_range;
 
+/* Where the target has put the newest acknowledged batch (L18). */
+typedef struct cnk_forward_tail {
+    uint32_t name, topic; /* hashes of the topic's name and id; 0: the target has no ids */
+    uint32_t receipts;    /* the same of the id of the topic with the last receipt */
+    int32_t partition;
+    int64_t end; /* 0: there is no tail */
+} cnk_forward_tail;
+
+/* Whether forwarded records have ids of this cluster's registry (L19). */
+enum { CNK_FORWARD_IDS_NONE, CNK_FORWARD_IDS_SENT, CNK_FORWARD_IDS_ACCEPTED };
+
+typedef struct cnk_forward_annex {
+    bool present;
+    cnk_forward_tail tail;
+    uint64_t written;     /* a bit for each partition of the target that has got records, modulo 64 */
+    int64_t diverged_end; /* the target has lost confirmed records below this offset; 0: it has not */
+    bool located;         /* the confirmed position has gone back before them */
+    uint8_t schema_ids;
+    uint64_t directory; /* tells a single node's data directory from its copies; 0: unknown */
+} cnk_forward_annex;
+
 typedef struct cnk_forward_state {
     int64_t confirmed;
     int64_t lost, unreported;    /* offsets that were skipped or dropped; those of them that no flush has reported */
@@ -32,6 +59,7 @@ typedef struct cnk_forward_state {
     uint32_t recoveries;   /* from a backup, before this state was stored */
     int64_t recovered_end; /* the lost node may have sent the records below this offset */
     uint64_t cluster;      /* a hash of the id of the cluster in which the position holds; 0: any */
+    cnk_forward_annex annex;
 } cnk_forward_state;
 
 /* Appends the state, which takes at most CNK_LOG_LINK_BYTES_MAX bytes. */

@@ -115,9 +115,11 @@ static void resize(cnk_forward *f, int32_t count) {
     cnk_forward_rewind(f);
     cnk_free(f->targets);
     cnk_free(f->acknowledged);
+    cnk_free(f->target_ends);
+    f->target_ends = cnk_calloc((size_t)count, sizeof *f->target_ends);
     f->targets = cnk_calloc((size_t)count, sizeof *f->targets);
     f->acknowledged = cnk_calloc((size_t)count, sizeof *f->acknowledged);
-    f->target_count = f->targets && f->acknowledged ? count : 0;
+    f->target_count = f->targets && f->acknowledged && f->target_ends ? count : 0;
     f->producer.valid = false;
     if (f->target_count == 0) cnk_forward_fail_memory(f);
 }
@@ -151,6 +153,7 @@ static void on_metadata(cnk_kclient_call *call) {
         if (f->receipt_partitions == 0) return;
     }
     if (count != f->target_count) resize(f, count);
+    if (!f->failed) cnk_forward_tail_check_topic(f);
     f->repeats = 0;
     f->found_until_ns = cnk_forward_now_ns(f) + FOUND_NS;
 }

@@ -19,6 +19,7 @@ typedef struct cnk_links_options {
     bool open_to_all;      /* this node's clients need no login */
     bool has_registry_url; /* schema.registry.url is set */
     uint64_t buffer_bytes; /* 0: CNK_LINK_BUFFER_BYTES */
+    uint64_t directory;    /* differs in a copy of the data directory; 0: unknown, as in a cluster */
     /* Counts the work that a stop has to wait for. */
     _Atomic uint64_t *calls_open;
     /* Takes a line for the log, on any shard's thread. */

@@ -27,6 +27,8 @@ static uint64_t value_of(const cnk_links *links, size_t link, size_t family) {
     const link_duty *duties = links->shared[link]->duties;
     uint64_t sum = 0;
     if (family == LATE) return (uint64_t)duties[LINK_PROMOTION].duty.late_records;
+    for (size_t i = 0; family == NOTES && i < links->shard_count; i++)
+        sum += atomic_load(&links->shards[i].locals[link].warnings);
     if (family == NOTES && links->shared[link]->ignored[0]) sum++;
     for (size_t i = 0; family == NOTES && i < LINK_DUTIES; i++) sum += duties[i].by_subject.count;
     for (size_t i = 0; family < NOTES && i < links->shard_count; i++) {

@@ -6,6 +6,7 @@
 
 #include "links/link/bugs.h"
 #include "platform/codec/codec.h"
+#include "storage/log/leap.h"
 #include "storage/record/marker.h"
 #include "storage/record/record.h"
 
@@ -66,9 +67,15 @@ static bool is_aborted(const cnk_link_receipt *receipt, const cnk_fetch_response
     return false;
 }
 
+static bool is_receipt(const cnk_link_receipt *receipt, const cnk_record *r) {
+    char key[KEY_MAX], value[VALUE_MAX];
+    return r->key && r->value &&
+           cnk_text_equal((cnk_text){(const char *)r->key, (size_t)r->key_len}, key_of(receipt, key)) &&
+           cnk_text_equal((cnk_text){(const char *)r->value, (size_t)r->value_len}, value_of(receipt, value));
+}
+
 /* The target may have compressed the batch, and its cleaner may have taken records out. */
 static cnk_link_verdict judge_batch(const cnk_link_receipt *receipt, const cnk_batch *batch) {
-    char key[KEY_MAX], value[VALUE_MAX];
     cnk_records records;
     cnk_record r;
     if (batch->base_offset != receipt->offset || batch->producer_id != receipt->producer_id ||
@@ -76,9 +83,7 @@ static cnk_link_verdict judge_batch(const cnk_link_receipt *receipt, const cnk_b
         return CNK_RECEIPT_MISSING;
     if (cnk_records_open(batch, OPENED_BYTES_MAX, &records) != 0) return CNK_RECEIPT_UNREADABLE;
     const int rc = cnk_records_next(&records, &r);
-    const bool same = rc == 1 && r.key && r.value &&
-                      cnk_text_equal((cnk_text){(const char *)r.key, (size_t)r.key_len}, key_of(receipt, key)) &&
-                      cnk_text_equal((cnk_text){(const char *)r.value, (size_t)r.value_len}, value_of(receipt, value));
+    const bool same = rc == 1 && is_receipt(receipt, &r);
     cnk_records_close(&records);
     return same ? CNK_RECEIPT_COMMITTED : rc < 0 ? CNK_RECEIPT_UNREADABLE : CNK_RECEIPT_MISSING;
 }
@@ -103,4 +108,28 @@ cnk_link_verdict cnk_link_receipt_judge(const cnk_link_receipt *receipt,
         return verdict == CNK_RECEIPT_COMMITTED && is_aborted(receipt, answer, marker) ? CNK_RECEIPT_ABORTED : verdict;
     }
     return CNK_RECEIPT_EMPTY;
+}
+
+static bool has_other_record(const cnk_link_receipt *receipt, const cnk_batch *batch) {
+    cnk_records records;
+    cnk_record r;
+    bool other = false;
+    if (cnk_records_open(batch, OPENED_BYTES_MAX, &records) != 0) return false;
+
+    while (cnk_records_next(&records, &r) == 1) other |= r.offset == receipt->offset && !is_receipt(receipt, &r);
+    cnk_records_close(&records);
+    return other;
+}
+
+bool cnk_link_receipt_is_replaced(const cnk_link_receipt *receipt, const cnk_fetch_response_partition_data *answer) {
+    const size_t len = answer->records.len > 0 ? (size_t)answer->records.len : 0;
+    cnk_batch batch;
+    for (size_t at = 0; at < len; at += batch.len) {
+        if (cnk_batch_parse(answer->records.data + at, len - at, &batch) != 0 || !cnk_batch_crc_valid(&batch) ||
+            batch.base_offset < 0 || batch.last_offset_delta < 0 || batch.base_offset > receipt->offset)
+            return false;
+        if (batch.base_offset >= receipt->offset - batch.last_offset_delta)
+            return cnk_log_is_leap(batch.data) || has_other_record(receipt, &batch);
+    }
+    return false;
 }

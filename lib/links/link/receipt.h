@@ -42,5 +42,7 @@ int cnk_link_receipt_write_probe(int64_t time_ms, cnk_writer *out);
 /* Judges the answer, without an error, to a READ_COMMITTED fetch at the receipt's offset. */
 cnk_link_verdict cnk_link_receipt_judge(const cnk_link_receipt *receipt,
                                         const cnk_fetch_response_partition_data *answer);
+/* Returns whether such an answer has another record, a marker or a leap at that offset. Compaction leaves none of these. */
+bool cnk_link_receipt_is_replaced(const cnk_link_receipt *receipt, const cnk_fetch_response_partition_data *answer);
 
 #endif

@@ -69,6 +69,7 @@ typedef struct cnk_link_worker {
     const char *topic;
     void *own; /* the direction's */
     cnk_link_state state;
+    bool warns; /* its row has a warning that belongs among the node's problems */
     char reason[CNK_LINK_REASON_BYTES];
 } cnk_link_worker;
 

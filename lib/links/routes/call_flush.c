@@ -73,6 +73,12 @@ static void survey(flush *f, cnk_link_verb verb, cnk_service_step *next) {
     cnk_link_survey_run(&f->task, f->call->rt->links, &f->survey, next);
 }
 
+/* A starting partition is about to ask its target. Confirmed records count as sent if the target gives no answer in time. */
+static bool position_holds(const flush *f, const cnk_link_row *row) {
+    if (row->state == CNK_LINK_STARTING) return row->position == 0 || (left_ms(f) == 0 && !row->reason[0]);
+    return row->state != CNK_LINK_GONE && row->state != CNK_LINK_DIVERGED;
+}
+
 /* A later end is lower only if a new leader has dropped records that nobody had acknowledged. */
 static void take_row(flush *f, goal *g, const cnk_link_row *row) {
     const uint64_t lost = row->counts[CNK_LINK_LOST];
@@ -80,7 +86,7 @@ static void take_row(flush *f, goal *g, const cnk_link_row *row) {
         return;
     if (g->end == INT64_MAX) g->lost = lost - (uint64_t)row->unreported;
     if (row->end < g->end) g->end = row->end;
-    g->reached = row->position >= g->end;
+    g->reached = row->position >= g->end && position_holds(f, row);
     if (lost > g->lost)
         cnk_error(&f->loss, CHRONIK_EOFFSETRANGE, 0,
                   "records were dropped or skipped, and the node's log has their offsets: %" PRIu64

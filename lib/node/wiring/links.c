@@ -9,6 +9,7 @@
 #include "platform/base/mem.h"
 #include "platform/conf/link_options.h"
 #include "platform/conf/listener_options.h"
+#include "platform/io/file_system.h"
 
 static void log_line(void *rt, bool warning, const char *text) {
     cnk_runtime_log(rt, warning ? CHRONIK_LOG_WARN : CHRONIK_LOG_INFO, "%s", text);
@@ -37,6 +38,7 @@ int cnk_node_links_open(chronik_node *node, chronik_error *err) {
         pairs[i] = (cnk_meta_config){option->name, option->value};
     }
     if (count > 0 && gethostname(host, sizeof host - 1) != 0) host[0] = '\0';
+    const bool knows_directory = count > 0 && node->own_io && rt->peer_count == 0;
     const cnk_links_options options = {.io = rt->io,
                                        .broker = rt->broker,
                                        .options = pairs,
@@ -46,6 +48,7 @@ int cnk_node_links_open(chronik_node *node, chronik_error *err) {
                                        .has_registry_url = cnk_conf_text(rt->conf, CNK_CONF_REGISTRY_URL)[0] != '\0',
                                        .calls_open = &rt->calls_open,
                                        .buffer_bytes = rt->budget.shares[CNK_BUDGET_LINKS].bytes,
+                                       .directory = knows_directory ? cnk_file_birth_ns(rt->wal_dir) : 0,
                                        .log = log_line,
                                        .arg = rt};
     const int rc = cnk_links_open(&options, err, &rt->links);

@@ -4,6 +4,8 @@
 #include <stddef.h>
 #include <stdint.h>
 #ifdef __linux__
+#include <fcntl.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
 #endif
 
@@ -29,4 +31,15 @@ const char *cnk_file_system_doubt(const char *path) {
     (void)path;
 #endif
     return NULL;
+}
+
+uint64_t cnk_file_birth_ns(const char *path) {
+#ifdef STATX_BTIME
+    struct statx st;
+    if (statx(AT_FDCWD, path, 0, STATX_BTIME, &st) == 0 && (st.stx_mask & STATX_BTIME))
+        return (uint64_t)st.stx_btime.tv_sec * 1000000000 + st.stx_btime.tv_nsec;
+#else
+    (void)path;
+#endif
+    return 0;
 }
