@@ -212,21 +212,33 @@ def test_schema_ids_of_the_edge_are_named(d):
         check(hq, edge)
 
 
+def repair(edge, damaged, damage):
+    for batch in range(3):
+        edge.put([b'the batch %d' % batch] * 4)
+    edge.stop()
+    for file in pathlib.Path(edge.directory, 'wal').glob('*.wal'):
+        with file.open('r+b') as f:
+            if (at := f.read().find(b'the batch %d' % damaged)) >= 0:
+                damage(f.fileno(), at)
+    subprocess.run([CHRONIKD, 'fsck', 'cut', '--data-dir', edge.directory], env=clean_env(), check=False)
+
+    edge.start()
+    edge.link.set(paused='false')
+
+
+@single
+def test_an_unknown_end_of_the_backlog_counts_as_lost(d):
+    with Target(d) as hq, Edge(d, hq.address, paused='true') as edge:
+        repair(edge, 2, lambda fd, at: os.ftruncate(fd, at // 4096 * 4096))
+        edge.drain()
+        assert edge.total('lost') == 1 and edge.says('an unknown number of records')
+
+
 @single
 @pytest.mark.parametrize('damaged', [1, 2])
 def test_records_that_a_repair_has_discarded_count_as_lost(d, damaged):
     with Target(d) as hq, Edge(d, hq.address, paused='true') as edge:
-        for batch in range(3):
-            edge.put([b'the batch %d' % batch] * 4)
-        edge.stop()
-        for file in pathlib.Path(edge.directory, 'wal').glob('*.wal'):
-            with file.open('r+b') as f:
-                if (at := f.read().find(b'the batch %d' % damaged)) >= 0:
-                    os.pwrite(f.fileno(), b'X', at)
-        subprocess.run([CHRONIKD, 'fsck', 'cut', '--data-dir', edge.directory], env=clean_env(), check=False)
-
-        edge.start()
-        edge.link.set(paused='false')
+        repair(edge, damaged, lambda fd, at: os.pwrite(fd, b'X', at))
         edge.written = {place: record for place, record in edge.written.items() if place[1] // 4 != damaged}
         check(hq, edge)
         assert edge.total('lost') == 4 and edge.says(f'offsets {4 * damaged} to {4 * damaged + 3} are not forwarded')
