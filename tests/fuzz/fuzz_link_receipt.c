@@ -1,6 +1,6 @@
 /* A forwarding link's receipts and state. The input is a stored state, the records of a target's response, and a list
  * of changes to a true response. A receipt counts as committed only if it is stable, is not listed as aborted, and
- * stands in the response. An accepted state is written again as it was. */
+ * stands in the response. An accepted state is written again as it was, but for an annex. */
 #include <stdlib.h>
 
 #include "links/link/forward_state.h"
@@ -24,7 +24,8 @@ static void read_state(const uint8_t *data, size_t size) {
     (void)cnk_forward_state_token(&state);
     cnk_writer_fixed(&w, again, sizeof again);
     cnk_forward_state_write(&state, &w);
-    check(!w.error && w.len == size && memcmp(again, data, size) == 0);
+    check(!w.error && cnk_forward_state_read(5, again, w.len, &state) == 0);
+    check(state.annex.present || (w.len == size && memcmp(again, data, size) == 0));
 }
 
 /* A fuzzer cannot guess the CRC, so this corrects it. */
@@ -36,7 +37,7 @@ static void change_response(cnk_reader r) {
     aborted.producer_id = cnk_read_u8(&r) % 4;
     aborted.first_offset = cnk_read_u8(&r) % 8;
     cnk_writer_growing(&w, 0);
-    check(cnk_link_receipt_write(&receipt, &(cnk_link_receipt){.token = {{8}}}, 0, &w) == 2);
+    check(cnk_link_receipt_write(&receipt, &(cnk_link_receipt){.token = {{8}}}, 0, -1, &w) == 2);
     cnk_batch_place(w.data, receipt.offset, 0);
     const bool changed = cnk_reader_left(&r) > 0;
     while (cnk_reader_left(&r) > 0) {
@@ -45,7 +46,7 @@ static void change_response(cnk_reader r) {
     }
     cnk_store_be32(w.data + 17, cnk_crc32c(0, w.data + CNK_BATCH_CRC_FROM, w.len - CNK_BATCH_CRC_FROM));
     answer.records = (cnk_kafka_bytes){w.data, (int32_t)w.len};
-    const bool may = answer.last_stable_offset > 5 && !(aborted.producer_id == 3 && aborted.first_offset == 5);
+    const bool may = answer.last_stable_offset > 5 && !(aborted.producer_id == 3 && aborted.first_offset <= 5);
     if (cnk_link_receipt_judge(&receipt, &answer) == CNK_RECEIPT_COMMITTED)
         check(may && cnk_load_be64(w.data) == 5 && ((w.data[22] & 7) || memmem(w.data, w.len, "0123456789abcdef", 16)));
     else
@@ -56,6 +57,7 @@ static void change_response(cnk_reader r) {
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     const cnk_fetch_response_partition_data answer = {.last_stable_offset = 9, .records = {data, (int32_t)size}};
     check(cnk_link_receipt_judge(&receipt, &answer) != CNK_RECEIPT_ABORTED);
+    (void)cnk_link_receipt_is_replaced(&receipt, &answer);
     read_state(data, size);
     change_response(cnk_reader_of(data, size));
     return 0;

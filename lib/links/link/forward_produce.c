@@ -66,8 +66,9 @@ static void on_produced(cnk_kclient_call *call) {
     const cnk_produce_response *response = cnk_forward_take_response(call);
     for (int32_t i = 0; i < r->count; i++) {
         const cnk_forward_batch *batch = &r->chunk->batches[r->batches[i]];
-        take_batch_answer(f, r->chunk, batch,
-                          response ? cnk_forward_produced(response, f->to, batch->partition) : NULL);
+        const answer *a = response ? cnk_forward_produced(response, f->to, batch->partition) : NULL;
+        if (a && !a->error_code) cnk_forward_tail_move(f, call, batch, a->base_offset);
+        take_batch_answer(f, r->chunk, batch, a);
     }
     if (response && r->has_receipt)
         take_receipt_answer(f, cnk_forward_produced(response, CNK_LINK_RECEIPTS, f->round.receipt.partition));
@@ -97,6 +98,7 @@ static void gather(cnk_forward *f, request *r, cnk_produce_request_partition_pro
         cnk_forward_batch_stamp(batch, producer->id, producer->epoch, target->sequence);
         target->sequence = sequence_after(target->sequence, batch->count);
         target->written = true;
+        batch->least_base = f->target_ends[batch->partition];
         r->call.only_connection = target->producer.connection;
         parts[r->count] =
             (cnk_produce_request_partition_produce_data){batch->partition, {batch->data, (int32_t)batch->len}};
@@ -152,7 +154,8 @@ static void send_with_receipt(cnk_forward *f, cnk_forward_chunk *chunk) {
     uint8_t bytes[CNK_LINK_RECEIPT_BYTES_MAX];
     cnk_writer w;
     cnk_writer_fixed(&w, bytes, sizeof bytes);
-    const int count = cnk_link_receipt_write(&f->round.receipt, &f->state.last, f->receipt_sequence, &w);
+    const int count =
+        cnk_link_receipt_write(&f->round.receipt, &f->state.last, f->receipt_sequence, cnk_forward_receipt_ms(f), &w);
     if (count < 0) {
         cnk_forward_fail_memory(f);
         return;
