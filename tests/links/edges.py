@@ -9,9 +9,9 @@ import shutil
 import threading
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, Producer, TopicPartition
-from cutter import WAYS, Cutter
 
 from lib import PATIENCE_S, Daemon, client_python, links, raw, until
+from lib.cutter import WAYS, Cutter
 from lib.messages import call
 
 RECEIPTS = '_chronik_receipts'

@@ -30,8 +30,9 @@ from lib.messages import call
 client_python.need()
 import edges
 from confluent_kafka import Producer
-from cutter import WAYS, Cutter
 from edges import RECEIPTS, Edge, check, leave_in_doubt, origin, read, read_stable
+
+from lib.cutter import WAYS, Cutter
 
 LOSSY = ['--debug-lossy-disk']
 STORAGE_ERROR = 56

@@ -7,8 +7,9 @@ from lib import client_python, until
 client_python.need()
 import edges
 import kafkas
-from cutter import Cutter
 from edges import RECEIPTS, Edge, check, leave_in_doubt
+
+from lib.cutter import Cutter
 
 FORGETFUL = {
     'transactional.id.expiration.ms': 3000,

@@ -6,7 +6,7 @@ import socket
 import struct
 import threading
 
-from lib import until
+from .waiting import until
 
 APIS = {
     0: 'Produce',
