@@ -9,11 +9,13 @@ import subprocess
 import sys
 
 from lib import CHRONIKD, Cluster, clean_env, namespaces, releases, security
-from lib.clock import Clock
+from lib.clock import Clock, FastClock
 
 LAST_RELEASE = '6cf6dbc2'
 KEY = 'the-key-of-the-model'
 CHECK_INTERVAL_MS = 100
+TRANSACTION_MS = 900000
+SPEED = 10  # of the clocks of linked brokers: a link compares every few seconds, and a promotion takes ten
 OPTIONS = {
     'bind.addr': '127.0.0.1',
     'http.port': 0,
@@ -30,6 +32,11 @@ OPTIONS = {
     'log.retention.check.interval.ms': CHECK_INTERVAL_MS,
     'offsets.retention.check.interval.ms': CHECK_INTERVAL_MS,
     'producer.id.expiration.check.interval.ms': CHECK_INTERVAL_MS,
+}
+FAST_OPTIONS = {
+    **{name: CHECK_INTERVAL_MS * SPEED for name in OPTIONS if name.endswith('check.interval.ms')},
+    'transaction.max.timeout.ms': TRANSACTION_MS * SPEED,
+    'connections.max.idle.ms': 0,
 }
 USERS = {
     'sasl.users': f'admin:{security.PASSWORD},bob:{security.PASSWORD}',
@@ -52,9 +59,12 @@ def with_library(env):
 class Brokers(Cluster):
     """program: that of node 1: chronikd, library or release. users, store, clock: whether the nodes have them.
 
-    disk: the data directory gets a file system of its own, which needs a mount namespace."""
+    disk: the data directory gets a file system of its own, which needs a mount namespace.
+    fast: time runs faster. True, or the FastClock of other brokers."""
 
-    def __init__(self, folder, nodes=1, program='chronikd', users=False, store=False, clock=False, disk=False):
+    def __init__(
+        self, folder, nodes=1, program='chronikd', users=False, store=False, clock=False, disk=False, fast=False
+    ):
         super().__init__(folder, relayed=False, options=dict(OPTIONS), founders=tuple(range(1, nodes + 1)))
         self.own_disk = disk
         if disk:
@@ -64,9 +74,12 @@ class Brokers(Cluster):
 
         self.program, self.users, self.single = program, users, nodes == 1
         self.clock = clock and Clock(folder)
+        self.fast = FastClock(SPEED) if fast is True else fast
         self.store = store and f'{folder}/store'
         self.changed = {}  # options of the last restart
 
+        if fast:
+            self.options |= FAST_OPTIONS
         if users:
             self.options |= USERS
         if store:
@@ -89,7 +102,8 @@ class Brokers(Cluster):
             options |= {'node.id': node, 'cluster.peers': self.peers(node), 'shards': (2, 3, 1)[node - 1]}
         options |= self.changed
 
-        env = self.clock.env if self.clock else clean_env()
+        clock = self.clock or self.fast
+        env = clock.env if clock else clean_env()
         program = self.program if node == 1 else 'chronikd'
         if program == 'library':
             host = pathlib.Path(__file__).with_name('host_program.py')

@@ -20,12 +20,15 @@ hypothesis.configuration.set_hypothesis_home_dir(f'{CACHE}/hypothesis-home')
 STEPS = 250
 CORE = 'undo', 'layout', 'groups', 'transactions', 'queues', 'reads', 'restarts', 'clock'
 DERIVED = 'schemas', 'views', 'erasure', 'access'
+LINKED = *(feature for feature in CORE + DERIVED if feature not in ('clock', 'erasure')), 'backups'
 # name → its set-up, the features of each example, and those of about every second one
 SLICES = {
     'node': ({}, (), CORE),
     'derived': ({}, (), CORE + DERIVED),
     'store': ({'store': True}, ('backups',), CORE + DERIVED),
     'disk': ({'disk': True}, ('disk',), CORE + DERIVED),
+    'follow': ({'fast': True}, ('links', 'following'), LINKED),
+    'forward': ({'fast': True}, ('links', 'forwarding'), LINKED),
     'cluster': ({'nodes': 3}, ('nodes',), CORE + DERIVED),
     'upgrade': ({'nodes': 3, 'program': 'release'}, ('nodes', 'upgrade'), CORE + DERIVED),
 }
@@ -48,6 +51,7 @@ def examples(draw, setup, always, optional):
     hypothesis.assume(len(features) > 2)
 
     drawn = {'users': 'access' in features, 'clock': 'clock' in features, 'program': draw(st.booleans()) and 'library'}
+    drawn['store'] = 'backups' in features
     setup = {name: value for name, value in drawn.items() if value} | setup
 
     used = {'user': 'users' in setup, 'node': 'nodes' in setup, 'kill_ms': 'restarts' in features}

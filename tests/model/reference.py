@@ -3,6 +3,9 @@
 from dataclasses import dataclass, field
 
 VIEW, DEAD_LETTERS = 'v', 'dlq.jobs'  # topics that the broker writes
+GUARDED, CLEANED, TYPED = 'guarded', 'cleaned', 'typed'  # topics with validation, expiring tombstones, and Avro
+UNMODELLED = VIEW, DEAD_LETTERS, GUARDED, CLEANED, TYPED
+QUEUE = 'q/../r s'
 KEYS = {'k1': 1684045097, 'k2': 380483553, 'k3': 1676809936}  # with the hashes of Java's partitioner
 
 

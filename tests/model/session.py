@@ -1,9 +1,11 @@
 """Runs one operation at a time on the brokers and on the model, and compares them after each."""
 
+import contextlib
 import copy
 import functools
 import itertools
 import json
+import os
 import threading
 
 import operations  # noqa: F401 (fills the tables)
@@ -25,11 +27,13 @@ class Session:
         self.brokers, self.model = Brokers(folder, **setup), Model()
         self.setup, self.excused, self.steps, self.excuses_used = setup, excused, [], set()
         self.features = set()  # of the steps so far
+        self.folder, self.link, self.former = folder, None, None  # former: the source before the last promotion
+        self.resources = contextlib.ExitStack()
         self.client = functools.cache(lambda via, node, user='admin': INTERFACES[via](self.brokers, node, user))
 
         # What clients and operators hold. A recovery does not take it back.
         self.numbers, self.meanings, self.cursors, self.receipts, self.saved = itertools.count(1), {}, {}, [], {}
-        self.last_write, self.stale_receipts = None, []
+        self.last_write, self.stale_receipts, self.inherited_cursors = None, [], set()
 
     def __enter__(self):
         try:
@@ -42,8 +46,11 @@ class Session:
         return self
 
     def __exit__(self, failure, *_):
+        self.resources.close()
         self.brokers.close()
         self.client.cache_clear()
+        if failure and self.link:
+            print(f'the other side:\n{self.link.other.brokers.log(1)[-3000:]}')
         if failure:
             print(
                 *(f'node {n}:\n{self.brokers.log(n)[-2000:]}' for n in self.brokers.founders), self.script(), sep='\n'
@@ -173,6 +180,25 @@ class Session:
     def start_nodes(self):
         self.brokers.start_all()
         self.model.doubt_locks()
+
+    def open_other(self, options=(), **setup):
+        """An empty broker beside this one. Its session serves for calls: it has no checks, and its model stays empty."""
+        folder = f'{self.folder}/{next(self.numbers)}'
+        os.mkdir(folder)
+
+        like_this = {'users': self.brokers.users, 'store': bool(self.brokers.store), 'fast': self.brokers.fast}
+        other = Session(folder, **like_this | setup)
+        other.brokers.options |= dict(options)
+        other.compare, other.numbers = lambda: None, self.numbers
+        return self.resources.enter_context(other)
+
+    def move_to(self, other, model):
+        """The applications start again at the other broker. The two sessions exchange their processes."""
+        self.brokers, other.brokers = other.brokers, self.brokers
+        for session in self, other:
+            session.client.cache_clear()
+            session.saved, session.receipts, session.last_write = {}, [], None
+        self.model = model
 
     def admin(self, via):
         return self.client(via, max(self.brokers.processes))

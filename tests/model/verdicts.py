@@ -15,6 +15,8 @@ INVARIANTS = {
     9: 'derived data equals its source',
     10: 'revocations and erasures hold',
     11: 'valid work ends',
+    12: 'a link tells what the other side lacks',
+    13: 'a planned promotion loses nothing',
 }
 
 

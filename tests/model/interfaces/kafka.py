@@ -2,6 +2,7 @@
 
 import uuid
 
+from brokers import TRANSACTION_MS
 from reference import KEYS
 from verdicts import Refused, Unknown
 
@@ -15,6 +16,7 @@ TRANSACTIONAL_ID = 'x/../y a+b'
 GROUP, TRANSACTION = 0, 1
 TOPIC = security.RESOURCES['topic']
 GROUP_CONFIG = 32
+OWN_SOURCES = 1, 8  # of a topic's and a group's options
 DENY = 2
 RETRIABLE = {5, 6, 14, 15, 16, 19, 41, 51, 56, 74, 75, 78, 88}
 TIMED_OUT = {7, 20}
@@ -98,6 +100,17 @@ class Kafka:
             for r in self.call('DescribeConfigs', 1, Resources=resources)['Results']
         }
 
+    def options(self, resources, kind=TOPIC):
+        """resource → option → (its value in force, whether it is set for this resource)"""
+        asked = [{'ResourceType': kind, 'ResourceName': name, 'ConfigurationKeys': None} for name in resources]
+        return {
+            r['ResourceName'].decode(): {
+                c['Name'].decode(): ((c['Value'] or b'').decode(), c['ConfigSource'] in OWN_SOURCES)
+                for c in r['Configs']
+            }
+            for r in self.call('DescribeConfigs', 1, Resources=asked)['Results']
+        }
+
     def trim(self, topic, partition, offset):
         leader = self.leaders(topic)[partition]
         self.call('DeleteRecords', 2, leader, Topics=one(topic, partition, Offset=offset), TimeoutMs=TIMEOUT_MS)
@@ -109,7 +122,8 @@ class Kafka:
 
     def new_producer(self, transactional_id=None):
         node = transactional_id and self.coordinator(transactional_id, TRANSACTION)
-        r = self.call('InitProducerId', 4, node, TransactionalId=transactional_id, TransactionTimeoutMs=900000)
+        timeout_ms = self.brokers.options.get('transaction.max.timeout.ms', TRANSACTION_MS)
+        r = self.call('InitProducerId', 4, node, TransactionalId=transactional_id, TransactionTimeoutMs=timeout_ms)
         return r['ProducerId'], r['ProducerEpoch']
 
     def produce(self, topic, key, values, once=(-1, -1, -1), partition=None, timestamp=None, transactional_id=None):

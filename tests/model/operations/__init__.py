@@ -17,5 +17,9 @@ for name in (
     'backups',
     'full_disk',
     'failover',
+    'linking',
+    'standby',
+    'promotion',
+    'forwarding',
 ):
     importlib.import_module(f'{__name__}.{name}')

@@ -1,13 +1,12 @@
 """One queue over all topics: chronik-queues(7). Workers keep their receipts across steps, and no lock expires."""
 
 from interfaces.routes import row
-from reference import DEAD_LETTERS
+from reference import DEAD_LETTERS, QUEUE
 from steps import TOPICS, USERS, operation
 from verdicts import given, require
 
 from lib.waiting import check_settled
 
-QUEUE = 'q/../r s'
 LAST_ATTEMPT = 5
 
 

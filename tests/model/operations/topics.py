@@ -2,7 +2,7 @@
 
 import base64
 
-from reference import DEAD_LETTERS, VIEW, Partition
+from reference import UNMODELLED, Partition
 from steps import ANY_TOPIC, EVERYWHERE, KILLS, TOPICS, USERS, check, operation
 from verdicts import given, same
 
@@ -29,6 +29,11 @@ def id_text(topic):
 def spares_last_release(s):
     """It mishandles an open transaction whose topic is deleted or replaced."""
     return not (s.brokers.program == 'release' and s.model.transaction)
+
+
+def unless_backlog(s, topic):
+    """The validity of a call that deletes records. A link's backlog may be any part of a forwarded topic."""
+    return None if s.link and s.link.forwards and topic in s.model.topics else True
 
 
 @operation(
@@ -71,7 +76,7 @@ def trim(s, topic, partition, keep):
     offset = t.partitions[partition].end - keep
     given(offset > t.partitions[partition].start)
 
-    valid = keep >= 0 and 'delete' in t.config.get('cleanup.policy', 'delete')
+    valid = keep >= 0 and 'delete' in t.config.get('cleanup.policy', 'delete') and unless_backlog(s, topic)
     if s.attempt(lambda: s.api.trim(topic, partition, offset), valid, [('DELETE', topic)]):
         t.partitions[partition].start = offset
 
@@ -88,7 +93,9 @@ def compact(s):
 @operation('undo', weight=3, blames=8, via=EVERYWHERE, user=USERS, kill_ms=KILLS, topic=ANY_TOPIC)
 def delete(s, topic):
     given(spares_last_release(s))
-    if s.attempt(lambda: s.api.delete(topic), topic in s.model.topics, [('DELETE', topic)]):
+    if s.attempt(
+        lambda: s.api.delete(topic), topic in s.model.topics and unless_backlog(s, topic), [('DELETE', topic)]
+    ):
         s.model.delete(topic, final=s.brokers.changed.get('undo.ms') == 0)
 
 
@@ -107,7 +114,7 @@ def restore(s, topic, which, replace, dry_run):
     given(s.model.deletions(topic) and spares_last_release(s))
     t = s.model.deletions(topic)[which]
 
-    valid = topic not in s.model.topics or replace
+    valid = topic not in s.model.topics or (replace and unless_backlog(s, topic))
     done = s.attempt(lambda: s.api.restore(topic, id_text(t), replace, dry_run), valid)
     if dry_run:
         s.blames = 2
@@ -127,7 +134,7 @@ def check_topics(s):
     check_settled(all(n in s.brokers.processes for _, leaders in listed.values() for n in leaders), listed)
 
     topics = s.model.topics
-    seen = {name: len(listed[name][1]) for name in listed if name[0] != '_' and name not in (VIEW, DEAD_LETTERS)}
+    seen = {name: len(listed[name][1]) for name in listed if name[0] != '_' and name not in UNMODELLED}
     same(seen, {name: len(t.partitions) for name, t in topics.items()}, 1, 'the topics differ')
 
     for name, t in topics.items():

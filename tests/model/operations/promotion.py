@@ -1,0 +1,217 @@
+"""The standby is promoted, and the applications move to it: chronik-moving(7).
+
+The example goes on there with all its operations and checks. A further link and promotion are the way back."""
+
+import re
+import time
+
+from reference import CLEANED, DEAD_LETTERS, QUEUE, VIEW, Model, Partition, Record
+from sides import messages, named, read_side, read_topics
+from steps import TOPICS, operation
+from verdicts import Refused, eventually, given
+
+from lib.waiting import check_settled
+
+from .linking import demand, settle
+from .restarts import let_expiry_run, restart
+from .standby import compare, has_cause, has_one_history, standby_of, standby_status, view_complaints
+from .topics import OPTIONS
+from .transactions import new_producer
+
+OVERDUE = {'log.retention.ms': 1}
+WAIT_S = 2  # then the operator interrupts a promotion that waits with good cause
+
+
+def compared(s):
+    return s.wait(lambda: compare(s), 'a side cannot be read')
+
+
+def causes(s):
+    """The names of all things for which a promotion may wait or refuse."""
+    source, standby, found = compared(s)
+    rows = [row for row in s.link.status()['partitions'] if row['state'] != 'following']
+    names = {row['topic'] for row in rows if has_cause(s, row, source)} | {d.subject for d in found}
+
+    for topic in source.topics.keys() & standby.topics.keys():
+        there, here = source.topics[topic].options, standby.topics[topic].options
+        names |= {option for option in there.keys() & here.keys() if there[option][0] != here[option][0]}
+    if s.model.transaction:
+        names |= {'transaction', *(t.name for t in s.model.transaction.topics())}
+    if standby.schemas != source.schemas or not source.schemas:  # then they may be in a registry elsewhere
+        names.add('schema')
+    return names
+
+
+def order(s, body):
+    """Returns the last response, or None if nothing is promoted."""
+    before, end = causes(s), time.monotonic() + WAIT_S
+
+    def names_cause(text):
+        return not body['force'] and (not s.link.works or any(cause in text for cause in before | causes(s)))
+
+    def ask():
+        time.sleep(0.08)
+        response = s.link.ask('POST', '/promote', body=body)
+        if response['done']:
+            return response
+        check_settled(time.monotonic() > end and names_cause(str(response['waiting'])), response)
+
+    try:
+        return eventually(ask, 'a promotion waits without a cause')
+    except Refused as e:
+        demand(s, names_cause(str(e)), 11, 'false-refusal', 'a promotion is refused without a cause', e)
+
+
+def is_reported(s, d, report):
+    """For a forced promotion. Without the source, it cannot know of a change."""
+    if d.kind == 'records':
+        pattern = rf'Partition {d.at[0]} of {named(d.topic)} loses .*? from offset (\d+) on'
+        report = [
+            line
+            for line in report
+            if not (m := re.search(pattern, line)) or int(m[1]) <= d.at[1] or re.search('diverged|gone', line)
+        ]
+    if d.kind.endswith('commit') and any(line.startswith('Groups ') for line in report):
+        return True
+    if d.kind in ('group-option', 'trimmed-past') and not s.link.syncs('groups'):
+        return True
+    if d.is_in(report):
+        return True
+    if d.kind == 'trimmed-past':
+        return False
+    return not s.link.works and (d.kind != 'records' or not has_one_history(s, d.topic))
+
+
+def is_accepted(s, d):
+    """Missing records and commits cannot be accepted."""
+    return s.link.options.get('accept') and d.kind not in ('records', 'foreign-records', 'stale-key', 'commit')
+
+
+def judge(s, found, report, force):
+    for d in found:
+        if force:
+            demand(s, is_reported(s, d, report), 12, d.kind, 'a forced promotion conceals a difference', (d, report))
+        else:
+            may_differ = not d.grave or d.subject in s.link.moved or is_accepted(s, d)
+            demand(s, may_differ, 13, d.kind, 'a planned promotion does not refuse', (d, report))
+            demand(s, d.is_in(report), 12, d.kind, 'a planned promotion conceals a difference', (d, report))
+
+
+def tidy(other):
+    """Removes all that the reference model cannot take over. The applications create their view and queue again."""
+    web = other.admin('http')
+    for view in web.sql('SHOW VIEWS')[0]:
+        web.sql(f'DROP MATERIALIZED VIEW {view["name"]}')
+    for topic in {VIEW, DEAD_LETTERS, CLEANED} & set(other.admin('kafka').topics()):
+        web.delete(topic)
+    for topic in {topic for topic, _ in web.deleted()}:
+        web.purge(topic)
+    for topic, t in read_topics(other).items():
+        if limits := [name for name in ('retention.ms', 'retention.bytes') if t.options[name] == ('1', True)]:
+            web.configure(topic, dict.fromkeys(limits, '-1'))
+
+
+def model_of(s, side):
+    model = Model(subjects=side.subjects, schemas=side.schemas, denials=side.denials or set())
+    for name in sorted(set(TOPICS) & set(side.topics)):
+        found, former = side.topics[name], s.model.topics.get(name)
+        t = model.create(name, 0, {k: v for k, (v, is_set) in found.options.items() if is_set and k in OPTIONS})
+        t.id, t.partitions = found.id, [Partition(log.start, log.end) for log in found.logs]
+        t.commits = {(g, p): at for (g, topic, p), at in side.commits.items() if topic == name and g != QUEUE}
+
+        t.records = [Record(*row) for log in found.logs for row in log.rows]
+        if former and found.rows <= set(written := [r.row for r in former.records]):
+            t.records.sort(key=lambda r: written.index(r.row))
+        for r in t.records:
+            if r.offset < side.commits.get((QUEUE, name, r.partition), 0):
+                r.job = 'finished'
+    return model
+
+
+def pass_meanings_on(s, model, has_same_registry):
+    """An offset or a schema id of the source must not get another meaning at its successor."""
+    kept = [name for name in model.topics if len(s.link.ids[name]) == 1 and name not in s.link.promoted]
+    successors = {s.model.topics[name].id: model.topics[name].id for name in kept}
+    is_unique = not s.link.has_seen(s, 'start_on_copy')
+
+    meanings, s.meanings = s.meanings, {}
+    for (kind, identity), meaning in meanings.items() if is_unique else ():
+        if kind == 'an offset' and identity[0] in successors:
+            s.means(kind, (successors[identity[0]], *identity[1:]), meaning)
+        elif kind == 'a schema id' and has_same_registry:
+            s.means(kind, identity, meaning)
+
+
+def pass_cursors_on(s, model):
+    """A promoted topic takes the cursors of its source, but not those of its source's source."""
+    cursors, s.cursors = s.cursors, {}
+    for name, (topic_id, cursor, positions, seen) in cursors.items():
+        t, is_direct = model.topics.get(name), cursor not in s.inherited_cursors
+        if not (t and is_direct and s.link.ids[name] == {topic_id} and has_one_history(s, name)):
+            continue
+
+        source = s.model.topics[name]
+        if len(t.partitions) == len(source.partitions):
+            seen = {row for row in seen & {r.row for r in source.required()} if row[1] >= t.partitions[row[0]].start}
+            s.cursors[name] = t.id, cursor, positions, seen
+            s.inherited_cursors.add(cursor)
+
+
+def move(s, has_same_registry):
+    link, other = s.link, s.link.other
+    link.ask('DELETE')
+    link.proxy.down()
+    if s.model.transaction:
+        new_producer(s)
+
+    for side in s, other:
+        s.wait(lambda: tidy(side), 'a side takes no change')
+    model = model_of(s, s.wait(lambda: read_side(other), 'a side cannot be read'))
+    pass_meanings_on(s, model, has_same_registry)
+    pass_cursors_on(s, model)
+
+    s.move_to(other, model)
+    other.brokers.stop('kill')
+    other.brokers.changed = {}
+    s.link, s.former = None, other
+
+
+@operation('following', weight=1)
+def accept_differences(s):
+    """Those that the status lists."""
+    names = [d['name'] for d in standby_of(s).status().get('differences', [])]
+    given(names)
+    s.link.set({'accept': ','.join(names)})
+
+
+@operation('following', weight=5, force=(False, True), only=(None, None, None, 't2'), overdue=(False,) * 5 + (True,))
+def promote(s, force, only, overdue):
+    """only: one topic, whose applications stay at the source by mistake.
+
+    overdue: the source has records beyond its retention, as Kafka often has. Here a grace period keeps them."""
+    link, options = standby_of(s), s.brokers.changed
+    given(not (overdue and (force or only)))
+    if overdue or (not force and any(t.queued for t in s.model.all_topics())):
+        restart(s, 'stop', options | (OVERDUE if overdue else {}))  # that also ends the members of the HTTP workers
+    standby_status(s)
+
+    followed = {row['topic'] for row in link.status()['partitions']}
+    matching = followed & {only} if only else followed - {'_schemas'}
+    response = matching and order(s, {'topics': only or '*', 'force': force})
+    if response:
+        let_expiry_run()
+        found = [d for d in compared(s)[2] if d.topic not in link.promoted and only in (None, d.topic)]
+        judge(s, found, messages(response), force)
+        if link.view:
+            settle(s, lambda: view_complaints(s, read_side(link.other)))
+
+    if response and not only:
+        move(s, '_schemas' in followed)
+        return
+
+    if response:
+        link.promoted[only] = s.model.topics[only].id if only in s.model.topics else None
+        link.other.saved = {}  # going back would undo the promotion
+    if overdue:
+        restart(s, 'stop', options)
+    link.set({'promoting': None})

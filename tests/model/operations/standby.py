@@ -1,0 +1,379 @@
+"""A second broker follows the one that the applications use: "Following" in chronik-links(7)."""
+
+import collections
+import json
+import math
+import re
+import time
+from dataclasses import dataclass, field
+
+from reference import CLEANED, GUARDED, KEYS, Topic
+from sides import GUARDS, LOSS, Difference, committed, differences, firsts, messages, named, newest, read_side
+from steps import ODD_NAMES, TOPICS, check, operation
+from verdicts import Refused, given
+
+from lib.registry import record
+from lib.waiting import SLOWNESS, check_settled
+
+from .linking import GOING_BACK, Link, connect, demand, interrupt, reconnect, restart_with, settle, unlisted_problems
+from .restarts import let_expiry_run
+from .topics import compact, id_text
+
+SYNCS = 'groups,retention,acls', 'groups,acls', 'groups', 'retention', None
+COPY_VIEW = '_w'
+QUICK_CLEANING = {'cleanup.policy': 'compact', 'segment.ms': '500', 'delete.retention.ms': '5000'}
+
+
+@dataclass
+class Copy:
+    """What the standby has shown of one topic so far."""
+
+    archive: bool
+    compacted: bool
+    rows: set = field(default_factory=set)
+    owed: dict = field(default_factory=dict)  # partition → the offset from which it must get each record
+
+
+class Standby(Link):
+    def __init__(self, s, other, proxy):
+        super().__init__(s, other, other, proxy)
+        self.copies = {}  # by the topic id at the standby
+        self.ids = collections.defaultdict(set)  # name → the ids that it has had at the source; None for a deletion
+        self.promoted = {}  # name → the id that it had at the source then
+        self.moved, self.schemas = set(), {}  # groups; the source's schemas that the standby has had
+        self.view = None  # the name and id of the copy that COPY_VIEW reads, and the table that it joins
+        self.awaited = set()  # values for which that view must wait for its table
+        self.had_retention, self.source_has_acls = False, s.brokers.users
+
+    def set(self, options):
+        if options.get('sync') and not self.source_has_acls:
+            options = options | {'sync': options['sync'].removesuffix(',acls')}
+        super().set(options)
+        self.had_retention |= self.syncs('retention')
+
+    def syncs(self, what):
+        return what in (self.options.get('sync') or '')
+
+    def other_went_back(self):
+        self.copies, self.schemas, self.view = {}, {}, None
+        self.set(self.options)
+
+
+def standby_of(s):
+    given(isinstance(s.link, Standby))
+    return s.link
+
+
+def copy_id(s, topic):
+    listed = s.wait(standby_of(s).other.admin('kafka').topics, 'the standby lists no topics')
+    given(topic in listed)
+    return listed[topic][0]
+
+
+def has_one_history(s, topic):
+    return len(s.link.ids[topic]) == 1 and not s.link.has_seen(s, *GOING_BACK)
+
+
+def compare(s):
+    """Returns the source, the standby, and their differences."""
+    standby, source = read_side(s.link.other), read_side(s)
+    written = {name: committed(t) for name, t in s.model.topics.items()}
+    found = [
+        d for d in differences(source, standby, s.model) if d.kind != 'deleted-commit' or d.subject not in s.link.moved
+    ]
+    for name, topic_id in s.link.promoted.items():
+        if name in source.topics and source.topics[name].id != topic_id:
+            found.append(Difference('shadowed-topic', name, (named(name), LOSS), True))
+
+    for name, t in standby.topics.items():
+        copy = s.link.copies.setdefault(t.id, Copy(not s.link.had_retention, t.compacts))
+        rows = copy.rows | t.rows
+        gone = (newest(rows) if copy.compacted else rows) - t.rows
+        demand(s, not (copy.archive and gone), 1, 'archive', 'an archive loses records', (name, gone))
+
+        copy.rows = rows
+        copy.owed = {p: log.end for p, log in enumerate(t.logs) if log.rows} | copy.owed
+        if copy.archive and name in written and has_one_history(s, name) and not s.model.topics[name].compacted:
+            missed = [r for r in written[name] - rows if r[0] in copy.owed and r[1] >= copy.owed[r[0]]]
+            passed = firsts(r for r in missed if r[1] < min(t.logs[r[0]].end, source.topics[name].logs[r[0]].start))
+            if not s.model.transaction:
+                found += [Difference('skipped-records', name, (named(name), LOSS), False, name, at) for at in passed]
+    return source, standby, found
+
+
+def has_cause(s, row, source):
+    """Whether the state in a partition's status is true."""
+    topic, state = row['topic'], row['state']
+    if state in ('gone', 'diverged'):
+        return not has_one_history(s, topic) or (topic, state) == (CLEANED, 'diverged')
+    if state == 'overtaken':
+        return not has_one_history(s, topic) or source.topics[topic].logs[row['partition']].start > row['position']
+    if state == 'paused':
+        return s.link.paused
+    return state == 'following' or (
+        state in ('waiting', 'starting') and not (s.link.proxy.up and topic in source.topics)
+    )
+
+
+def is_told(link, status, d):
+    rows = [row for row in status['partitions'] if row['topic'] == d.topic]
+    own = [row for row in rows if not d.at or row['partition'] == d.at[0]]
+    if d.is_in(messages(status)) or any(row['stopped'] for row in own):
+        return True
+
+    if d.kind in ('group-option', 'trimmed-past'):
+        return not link.syncs('groups') or (d.kind == 'trimmed-past' and d.subject in link.moved)
+    if d.kind.endswith('commit'):
+        states = [group['state'] for group in status.get('groups', []) if group['group'] == d.subject]
+        return not link.syncs('groups') or not rows or bool(set(states) - {'ready'})
+    if d.kind.endswith('records') and any(row['lost'] for row in own):
+        return True
+
+    return not rows and any(note['subject'] == d.topic for note in status['notes'])
+
+
+def joinable(s, standby, t, table):
+    """The values whose key came to the table before them, behind a stop of its copy, and has arrived since."""
+
+    def age(value):
+        return int(re.search(r'\d+', value)[0])
+
+    if not (has_one_history(s, table) and table in standby.topics):
+        return set()
+
+    stops = {
+        r['partition']: r['position'] for r in s.link.status()['partitions'] if r['topic'] == table and r['stopped']
+    }
+    records, due = s.model.topics[table].records, set()
+    for *_, key, value in t.rows:
+        matches = [r for r in records if r.key == key]
+        if not (value and matches and all(r.value and age(r.value) < age(value) for r in matches)):
+            continue
+
+        if all(r.offset >= stops.get(r.partition, math.inf) for r in matches):
+            s.link.awaited.add(value)
+        if not stops and s.link.works and matches[-1].row in standby.topics[table].rows:
+            due.add(value)
+    return due & s.link.awaited
+
+
+def view_complaints(s, standby):
+    topic, topic_id, table = s.link.view
+    t = standby.topics.get(topic)
+    if not (t and t.id == topic_id):
+        return
+
+    rows = [json.loads(value)['copy'] for *_, value in s.link.other.admin('kafka').read(COPY_VIEW)]
+    shown = next(v for v in s.link.other.admin('http').sql('SHOW VIEWS')[0] if v['name'] == COPY_VIEW)
+    due = joinable(s, standby, t, table) if table else {value for *_, value in t.rows if value}
+    if (len(set(rows)) < len(rows) and not table) or (due - set(rows) and not shown['reason']):
+        yield (
+            'joined-copy' if table else 'copy-view',
+            'a view differs from the copies that it reads',
+            (rows, due, shown),
+        )
+
+
+def held_commits(s, source, status, found):
+    """Without transactions, a group whose own topics are complete must get its commits."""
+    if not (s.link.syncs('groups') and s.link.works) or 'transactions' in s.features:
+        return
+
+    troubled = {row['topic'] for row in status['partitions'] if row['state'] != 'following'} | set(s.link.promoted)
+    troubled |= {d.topic for d in found if d.kind in ('topic', 'partitions', 'unread-commit')}
+    exempt = {group for group, topic, _ in source.commits if topic in troubled} | s.link.moved
+    for d in found:
+        if d.kind == 'commit' and d.subject not in exempt:
+            yield 'held-commit', 'a commit waits for a topic that its group does not read', d
+
+
+def check_archived_schemas(s, source, standby):
+    link = s.link
+    link.schemas |= {
+        number: schema for number, schema in standby.schemas.items() if source.schemas.get(number) == schema
+    }
+    for number in set(link.schemas) - set(standby.schemas) if not link.had_retention else ():
+        try:
+            link.other.admin('http').ask('GET /registry/schemas/ids/{}', number)
+        except Refused as e:
+            demand(s, False, 1, 'archived-schema', 'an archive loses a schema', e)
+
+
+def complaints(s):
+    link = s.link
+    source, standby, found = compare(s)
+    status = link.status()
+
+    check_archived_schemas(s, source, standby)
+    yield from unlisted_problems(link, status)
+    yield from held_commits(s, source, status, found)
+    if link.view:
+        yield from view_complaints(s, standby)
+
+    for row in status['partitions']:
+        if not has_cause(s, row, source):
+            yield f'false-{row["state"]}', 'the state of a copy has no cause', row
+        elif row['state'] == 'following' and not link.works:
+            yield 'outage', 'the status conceals an interruption', row
+        elif row['state'] == 'following' and row['lag']:
+            yield 'lag', 'a copy does not catch up', row
+
+    for d in found if link.works else ():
+        is_due = d.topic not in link.promoted or (d.kind == 'records' and has_one_history(s, d.topic))
+        if is_due and not is_told(link, status, d):
+            yield d.kind, 'the status conceals a difference', d
+
+
+@operation(
+    'following',
+    weight=10,
+    sync=SYNCS,
+    on=(*['empty'] * 4, 'former', 'open', 'own schemas'),
+    start=(*[None] * 4, 'latest'),
+)
+def follow(s, sync, on, start):
+    """on: the standby is empty, is the source of the last promotion, has no authentication, or has a schema."""
+    given(s.brokers.fast and not s.link and (on != 'former' or s.former))
+    proxy, options = connect(s, s)
+    if on == 'former':
+        other = s.former
+        restart_with(other, options)
+    else:
+        other = s.open_other(options, users=s.brokers.users and on != 'open')
+
+    if on == 'own schemas':
+        other.wait(lambda: other.admin('http').register('own', record(('own', 'int', 0))), 'no schema is registered')
+    if on == 'former':
+        for topic in other.wait(lambda: read_side(other), 'a side cannot be read').topics:
+            other.admin('kafka').delete(topic)
+
+    s.link, s.former = Standby(s, other, proxy), None
+    s.link.set({'follow': '*', 'sync': sync, 'start': start, 'paused': 'false'})
+
+
+@operation('following', weight=14)
+def standby_status(s):
+    """Each difference must end, or the status must tell of it."""
+    standby_of(s)
+    settle(s, lambda: complaints(s))
+
+
+@operation('following', weight=1, sync=SYNCS)
+def set_sync(s, sync):
+    standby_of(s).set({'sync': sync})
+
+
+@operation('following', weight=1, option=tuple(GUARDS))
+def guard(s, option):
+    api = s.admin('kafka')
+    if GUARDED not in s.wait(api.topics, 'no topics are listed'):
+        api.create(GUARDED, 1, {})
+    api.configure(GUARDED, {option: GUARDS[option]})
+
+
+@operation('following', weight=1, subject=ODD_NAMES)
+def purge_subject(s, subject):
+    given(subject in s.model.subjects)
+    for permanent in 'false', 'true':
+        s.attempt(lambda: s.api.ask('DELETE /registry/subjects/{}', subject, permanent=permanent))
+    for number in s.model.subjects.pop(subject):
+        s.model.schemas.pop(number, None)
+
+
+@operation('following', weight=1)
+def miss_tombstone(s):
+    """It comes and goes during an outage. Afterwards the operator lets the source keep its tombstones longer."""
+
+    def is_cleaned():
+        api.produce(CLEANED, 'k2', s.new_values(1))
+        compact(s)
+        let_expiry_run()
+        check_settled('k1' not in [row[2] for row in api.read(CLEANED)])
+
+    api = s.admin('kafka')
+    given(standby_of(s).works and CLEANED not in api.topics())
+    api.create(CLEANED, 1, QUICK_CLEANING)
+    s.wait(lambda: api.produce(CLEANED, 'k1', s.new_values(1)), 'a topic takes no record')
+    standby_status(s)
+
+    interrupt(s, 'cut')
+    api.produce(CLEANED, 'k1', [None])
+    s.wait(is_cleaned, 'a tombstone stays')
+    reconnect(s)
+    standby_status(s)
+    api.configure(CLEANED, {'delete.retention.ms': '86400000'})
+
+
+@operation('following', topic=TOPICS, key=tuple(KEYS))
+def overtake(s, topic, key):
+    """During an outage, the source gets two records, and deletes the first."""
+    t, api, values = s.live(topic), s.admin('kafka'), s.new_values(2)
+    given(standby_of(s).works and not t.compacted)
+
+    interrupt(s, 'cut')
+    for value in values:
+        s.attempt(lambda: api.produce(topic, key, [value]))
+    kept = t.append(key, values)[-1]
+    s.attempt(lambda: api.trim(topic, kept.partition, kept.offset))
+    t.partitions[kept.partition].start = kept.offset
+    reconnect(s)
+
+
+@operation('following', weight=3)
+def skip_stopped(s):
+    link = standby_of(s)
+    topics = {row['topic'] for row in link.status()['partitions'] if row['state'] == 'overtaken'}
+    given(topics and link.works)
+    if link.view:
+        time.sleep(0.5 * SLOWNESS)  # nothing shows that a view has gone on without its table
+    link.ask('POST', '/skip', body={'topics': ','.join(topics)})
+
+
+@operation('following', topic=TOPICS, undo=(False, True))
+def delete_copy(s, topic, undo):
+    """undo: the operator restores it, in place of the copy that the link has created meanwhile."""
+    topic_id = copy_id(s, topic)
+    given(topic not in s.link.promoted)
+
+    s.link.other.admin('kafka').delete(topic)
+    s.link.awaited.clear()
+    if undo:
+        standby_status(s)
+        s.attempt(
+            lambda: s.link.other.admin('http').restore(topic, id_text(Topic(topic, [], {}, topic_id)), True, False)
+        )
+
+
+@operation('following', weight=1, topic=TOPICS)
+def write_to_copy(s, topic):
+    copy_id(s, topic)
+    given(topic not in s.link.promoted)
+    s.attempt(lambda: s.link.other.admin('kafka').produce(topic, 'k1', s.new_values(1)), valid=False)
+
+
+@operation('following', weight=1, topic=TOPICS, group=ODD_NAMES)
+def move_group(s, topic, group):
+    """The group reads the copy to its end."""
+    copy_id(s, topic)
+    api = s.link.other.admin('kafka')
+    s.attempt(lambda: api.commit(group, topic, 0, api.log(topic, 0, 1)[1]))
+    s.link.moved.add(group)
+
+
+@operation('following', weight=1, topic=TOPICS, table=(None, 't2'))
+def view_copy(s, topic, table):
+    topic_id = copy_id(s, topic)
+    given(not s.link.view and table != topic and (not table or copy_id(s, table)))
+
+    join = f'JOIN latest({table}) b ON a._key = b._key' if table else ''
+    query = f'SELECT a._value AS copy FROM {topic} a {join} WHERE a._value IS NOT NULL'
+    if s.attempt(lambda: s.link.other.admin('http').sql(f'CREATE MATERIALIZED VIEW {COPY_VIEW} AS {query}'), None):
+        s.link.view = topic, topic_id, table
+
+
+@check
+def note_topic_ids(s):
+    if isinstance(s.link, Standby):
+        listed = s.admin('kafka').topics()
+        for name in {*listed, *(name for name, ids in s.link.ids.items() if ids)}:
+            s.link.ids[name].add(listed[name][0] if name in listed else None)
