@@ -5,6 +5,7 @@ A failure of a link has its name in brackets."""
 
 KNOWN = {
     'latest-twice': 'after partitions are added, latest() has a row of a key from each partition, without a warning',
+    'refused-time': 'a write through the C API that is refused for its timestamp creates its topic',
     'topic-guard': "a copy lacks its source's schema validation, in silence",
     'topic-option': 'a copy lacks options of its source, in silence',
     'compaction': 'an archive compacts records that its source keeps',

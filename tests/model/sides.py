@@ -15,6 +15,7 @@ from verdicts import Refused
 from lib.waiting import NotYet
 
 GUARDS = {'confluent.value.schema.validation': 'true', 'max.message.bytes': '2000'}
+SETTINGS = 'topic-option', 'topic-guard', 'compaction', 'retention', 'group-option', 'acl', 'view'  # kinds
 LOSS = r'los[est]|lack|no copy|not copied|diverged|gone|left out|miss'
 
 
@@ -161,7 +162,8 @@ def option_differences(name, t, copy):
         yield of('retention', 'retention', False)
 
     for option in unequal_options(t.options, copy.options):
-        yield of('topic-guard' if option in GUARDS else 'topic-option', option, option in GUARDS)
+        if not option.startswith('view.'):  # these are the view's definition
+            yield of('topic-guard' if option in GUARDS else 'topic-option', option, option in GUARDS)
 
 
 def commit_differences(source, standby):

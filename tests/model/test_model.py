@@ -20,3 +20,47 @@ def test_example(d, name, seed):
     with Session(d, KNOWN, **setup) as s:
         s.play(steps)
         assert len(s.steps) > len(steps) / 3
+
+
+def test_a_failover_and_the_way_back(d):
+    with Session(d, fast=True) as s:
+        s.create(partitions=2)
+        s.register()
+        s.produce(count=3)
+        s.commit(partition=1, lag=2)
+        s.follow()
+        s.standby_status()
+        s.produce_in_transaction()
+        s.interrupt()
+        s.register()
+        s.end_transaction()
+        s.poll()
+        s.promote(force=True)
+
+        s.produce()
+        s.poll()
+        s.follow(sync='retention')
+        s.promote()
+        assert not s.link
+
+        s.register()
+        s.take()
+        s.drain()
+
+
+def test_forwarding_through_broken_connections(d):
+    with Session(d, fast=True) as s:
+        s.create()
+        s.forward()
+        s.cut_at(way='response')
+        s.produce(count=3)
+        s.forwarding_status()
+        s.interrupt()
+        s.produce_in_transaction()
+        s.produce()
+        s.end_transaction(how='abort')
+        s.delete()
+        s.restart()
+        s.forwarding_status()
+        s.reconnect()
+        s.forwarding_status()

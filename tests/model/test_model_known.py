@@ -31,6 +31,11 @@ def test_latest_has_a_key_once_after_partitions_are_added(d):
             s.latest()
 
 
+def test_a_program_creates_no_topic_by_a_refused_write(d):
+    with Session(d, program='library') as s, known('refused-time', 'the topics differ'):
+        s.produce(via='library', flaw='timestamp')
+
+
 def test_validation_outlives_a_move(d):
     with Session(d, fast=True) as s:
         s.register()
@@ -79,7 +84,7 @@ def test_a_link_names_records_before_its_start(d):
 
 
 def test_a_link_names_the_options_of_a_queue(d):
-    with Session(d, fast=True, excused=['topic-option']) as s:
+    with Session(d, fast=True, excused=KNOWN.keys() & {'topic-option'}) as s:
         s.create()
         s.produce()
         s.take()
@@ -106,7 +111,7 @@ def test_a_link_names_a_missing_authorizer(d):
 
 
 def test_a_link_names_a_view(d):
-    with Session(d, fast=True, excused=['topic-option']) as s:
+    with Session(d, fast=True, excused=KNOWN.keys() & {'topic-option'}) as s:
         s.create()
         s.create_view()
         s.follow()
@@ -151,10 +156,9 @@ def test_a_link_names_a_deleted_commit(d):
 
 
 def test_a_diverged_copy_stays_stopped(d):
-    with Session(d, fast=True, excused=['topic-option']) as s:
+    with Session(d, fast=True) as s:
         s.follow()
         s.miss_tombstone()
-        s.create()
         s.standby_status()
         s.other_side()
         with known('stale-key'):

@@ -6,7 +6,7 @@ import re
 import time
 
 from reference import CLEANED, DEAD_LETTERS, QUEUE, VIEW, Model, Partition, Record
-from sides import messages, named, read_side, read_topics
+from sides import LOSS, messages, named, read_side, read_topics
 from steps import TOPICS, operation
 from verdicts import Refused, eventually, given
 
@@ -77,6 +77,8 @@ def is_reported(s, d, report):
         return True
     if d.is_in(report):
         return True
+    if len(s.link.ids[d.topic]) > 1:  # the copy may belong to another topic of the name
+        return not s.link.works or d._replace(words=(named(d.topic), LOSS)).is_in(report)
     if d.kind == 'trimmed-past':
         return False
     return not s.link.works and (d.kind != 'records' or not has_one_history(s, d.topic))

@@ -8,7 +8,7 @@ import time
 from dataclasses import dataclass, field
 
 from reference import CLEANED, GUARDED, KEYS, Topic
-from sides import GUARDS, LOSS, Difference, committed, differences, firsts, messages, named, newest, read_side
+from sides import GUARDS, LOSS, SETTINGS, Difference, committed, differences, firsts, messages, named, newest, read_side
 from steps import ODD_NAMES, TOPICS, check, operation
 from verdicts import Refused, given
 
@@ -115,10 +115,15 @@ def has_cause(s, row, source):
     )
 
 
+def explains(row, d):
+    """A stop explains missing data. It explains other settings only if the copy belongs to another topic."""
+    return row['state'] == 'gone' or (row['stopped'] and d.kind not in SETTINGS)
+
+
 def is_told(link, status, d):
     rows = [row for row in status['partitions'] if row['topic'] == d.topic]
     own = [row for row in rows if not d.at or row['partition'] == d.at[0]]
-    if d.is_in(messages(status)) or any(row['stopped'] for row in own):
+    if d.is_in(messages(status)) or any(explains(row, d) for row in own):
         return True
 
     if d.kind in ('group-option', 'trimmed-past'):
