@@ -10,7 +10,7 @@ import contextlib
 import struct
 import time
 
-from cutter import Cutter
+from lib.cutter import Cutter
 
 from lib import PATIENCE_S, raw
 from lib.messages import decode, encode, schemas

@@ -11,7 +11,7 @@ import pytest
 from lib import Daemon, client_python, links, reserve, until
 
 client_python.need()
-from cutter import Cutter
+from lib.cutter import Cutter
 from edges import Edge, Target, check
 
 PLAIN = 'sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="x" password="{}";'

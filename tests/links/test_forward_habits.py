@@ -5,7 +5,7 @@ import pytest
 from lib import client_python
 
 client_python.need()
-from cutter import WAYS
+from lib.cutter import WAYS
 from edges import Edge, Target, check
 from habits import EVENT_HUBS, REDPANDA, Habits
 

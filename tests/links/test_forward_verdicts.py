@@ -25,7 +25,7 @@ from lib import (
 from lib.web import ask
 
 client_python.need()
-from cutter import Cutter
+from lib.cutter import Cutter
 from edges import RECEIPTS, Edge, Target, check, leave_in_doubt, origin, read_stable
 from habits import EVENT_HUBS, REDPANDA, Habits
 

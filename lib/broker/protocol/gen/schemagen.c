@@ -413,8 +413,9 @@ static void finish(FILE *out) {
 
 static void write_header(const char *dir) {
     FILE *out = create(dir, "messages.h");
-    fprintf(out, "/* Made by schemagen from lib/broker/protocol/schema; do not edit. */\n#ifndef CNK_PROTOCOL_MESSAGES_H\n"
-                 "#define CNK_PROTOCOL_MESSAGES_H\n\n#include \"broker/protocol/message.h\"\n\nenum {\n");
+    fprintf(out,
+            "/* Made by schemagen from lib/broker/protocol/schema; do not edit. */\n#ifndef CNK_PROTOCOL_MESSAGES_H\n"
+            "#define CNK_PROTOCOL_MESSAGES_H\n\n#include \"broker/protocol/message.h\"\n\nenum {\n");
     for (int i = 0; i < api_count; i++) {
         fprintf(out, "    CNK_KAFKA_API_");
         for (const char *p = snake(apis[i].name); *p; p++) fputc(toupper((unsigned char)*p), out);
@@ -432,8 +433,8 @@ static void write_header(const char *dir) {
 
 static void write_source(const char *dir) {
     FILE *out = create(dir, "messages.c");
-    fprintf(out,
-            "/* Made by schemagen from lib/broker/protocol/schema; do not edit. */\n#include \"broker/protocol/messages.h\"\n\n");
+    fprintf(out, "/* Made by schemagen from lib/broker/protocol/schema; do not edit. */\n#include "
+                 "\"broker/protocol/messages.h\"\n\n");
     for (int i = 0; i < message_count; i++) {
         const message *m = &messages[i];
         char name[2 * NAME_MAX_];
