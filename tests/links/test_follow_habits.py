@@ -2,7 +2,7 @@
 
 import pytest
 
-from lib import client_python, links, security
+from lib import client_python, links, security, until
 
 client_python.need()
 from following import Admin
@@ -99,4 +99,5 @@ def test_a_denial_for_a_role_is_named(d):
             security.allow(c, '*', 'READ', 'topic', 't')
         s.fill('t', 1)
         s.link.notes('principals', f'denies {ROLE}')
+        until(lambda: any(x['name'] == 'access:t' and x['blocks'] for x in s.link.status()['differences']))
         s.has_problem('link-waiting')

@@ -60,6 +60,29 @@ static bool note_acl(const void *arg, const cnk_acl *acl) {
     return false;
 }
 
+/* Each login here is a User, so a copied denial for a role or a group holds nobody back. */
+static void compare_principals(cnk_sync *s) {
+    static const char user[] = "User:";
+    const cnk_meta_acls *ours = s->round.image->acls;
+
+    for (size_t i = 0; ours && i < ours->count; i++) {
+        const cnk_acl *acl = &ours->at[i]->acl;
+        if (acl->permission != CNK_PERMISSION_DENY || acl->right == CNK_RIGHT_WRITE) continue;
+        if (acl->principal.len >= strlen(user) && memcmp(acl->principal.p, user, strlen(user)) == 0) continue;
+
+        for (cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++) {
+            const char *name = t->meta->name;
+            if (!t->follows || t->is_opened || !cnk_sync_acl_covers(acl, name)) continue;
+
+            t->is_opened = true;
+            cnk_compare_add(s, weakened(s), "access", name, name,
+                            "The topic %s may be open to more users here, since its denial for %.*s matches no login. "
+                            "Deny each of these users.",
+                            name, (int)acl->principal.len, acl->principal.p);
+        }
+    }
+}
+
 static void compare(cnk_sync *s, const cnk_describe_acls_response *response) {
     tally t = {.sync = s, .authorizer = s->link->shard->broker->options.authorizer}, *const arg = &t;
     const bool has_acls =
@@ -76,6 +99,7 @@ static void compare(cnk_sync *s, const cnk_describe_acls_response *response) {
     else if (has_acls && cnk_sync_acls_differ(s->link, response, note_acl, &arg) < 0)
         s->comparison.draft.error = CHRONIK_ENOMEM;
 
+    if (has_acls) compare_principals(s);
     if (t.count > 0)
         cnk_compare_add(s, CNK_DIFFERENCE_LISTED, "acls", "different", "",
                         "ACLs that only one side has: %zu, such as %s.", t.count, t.example);
