@@ -34,16 +34,19 @@ ALLOWED = {
     r'^(reordered|repeated|bare|unknown) \| \S+ \w+ /admin/(?!\S*(unknown|dry_run=true|partitions=3)).* \| status: 400 -> ': 'order, equal repeats and harmless parameters cause no refusal',
     r'^escaped (value|name|slash) .* \| (status: 4\d\d -> (200|404)|body\.(admin|advertised|partitions|rows|topics))': 'all names and values are decoded',
     r'^(bare|empty|false|wrong value|spelling|conflicting) \| \S+ GET /_page/.* \| body': "the console's numbers and flags are read like all others",
-    r'^NUL .*docs%00.* \| status: \d+ -> 40[04]': 'a NUL does not cut a name short',
+    r'^NUL .*(docs|orders)%00.* \| status: \d+ -> 40[04]': 'a NUL does not cut a name short',
     r'^If-Match .* \| status: \d+ -> 412': 'a deletion does not ignore its condition',
     r'^Sec-Fetch-Site .* \| status: 200 -> 403': 'a foreign page reads nothing',
     r'^byte order mark .*/ack.* 400 -> 200': 'receipts may come from a file',
-    r'^(caller, unknown \| bob|path \| anonymous).* \| status: 4\d\d -> 40[13]|^no name .*_doc/.* 404 -> 400': 'of two faults, the other one is named',
+    r'^(caller, unknown \| bob|path \| anonymous).* \| status: 4\d\d -> 40[13]|^no name .*(_doc|_settings|_mapping).* 404 -> 400': 'of two faults, the other one is named',
     r'/admin/(clients|users) \| header.content-type: "text/plain': 'JSON has its own type',
     r'/_sql.* \| header.allow: "POST" -> "POST, GET"': 'Allow names all methods',
-    r' /(admin/_|_sql/).* \| header.x-elastic-product: null': "all of Elasticsearch's responses have the header",
+    r' /(admin/_|_sql/|_page(?= )).* \| header.x-elastic-product: null': "all of Elasticsearch's responses have the header",
     r'(status="405"|/_sql/describe/\*",status="404") \| labels: added': 'a refusal counts for its route',
     r'offsets.retention.minutes: "10080" -> "-1"': 'the offsets of an embedded node do not expire',
+    r'^long name .*/admin/groups/.* 404 -> 414': 'a group with a long name may exist',
+    r'GET \S+/expiry\?dry_run=true \| status: 400 -> 200': 'a preview is a dry run',
+    r' //_doc\S* \| audit of changed: lost': 'a refused request is no change',
     r'^plus .*a b.* -> .*a\+b': 'a plus in a path is a plus',
     r'@metrics (?!GET /(metrics|health|ready|ready/caught-up) ).* \| status: \d+ -> 404': 'it serves metrics and probes',
 }
@@ -76,7 +79,7 @@ def content(request, response):
     """What programs may rely on in a body."""
     if re.match('text/(html|css|javascript)|.*version=0.0.4', response.headers.get('content-type', '')):
         return bool(response.text)
-    if response.text.startswith(b'# HELP'):
+    if response.text.startswith((b'# HELP', b'/* ')):  # the same for the host, which gets no headers
         return True
     if request.target in ('/admin/options', '/admin/compaction') and ('Accept', 'text/plain') in request.headers:
         return dict.fromkeys(re.findall(r'(?m)^\S+', response.text.decode()))  # the rows have paths and sizes
