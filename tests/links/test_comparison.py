@@ -4,12 +4,13 @@ import contextlib
 
 import pytest
 
-from lib import Daemon, client_python, links, orders, raw, releases, security, until, views
+from lib import Cluster, Daemon, client_python, links, orders, raw, releases, security, until, views
+from lib.ctl import ctl
 from lib.messages import call
 from lib.web import ask
 
 client_python.need()
-from migrating import KEY, POLICY_VIOLATION, SMALL, Side, finish_four_jobs, promote, shell
+from migrating import KEY, POLICY_VIOLATION, SMALL, Side, finish_four_jobs, group_is, promote, shell
 
 ADMIN = {'X-API-Key': links.KEY}
 ACLS = ['--authorizer-class-name', security.AUTHORIZER, '--super-users', 'User:ANONYMOUS']
@@ -278,3 +279,47 @@ def test_the_last_release_skips_the_new_options(d, source):
         link.set(paused='false')
         link.caught_up('t', {0: 2})
         assert not link.status()['warnings']
+
+
+def test_commits_that_the_source_has_deleted(d, source):
+    old = Side(source.kafka)
+    old.create('t', 2)
+    for partition in 0, 1:
+        old.produce('t', b'a', b'b', partition=partition)
+    for group in 'again', 'ended':
+        old.commit(group, 't', 1)
+    run(source, 'group reset again --topic t --to end --yes')
+
+    with follower(d, source, sync='groups') as (b, link):
+        for group in 'again', 'ended':
+            group_is(link, group, 'ready')
+            run(source, f'group delete {group} --yes')
+        Side(b.kafka).commit('own', 't', 1)
+        old.commit('again', 't', 1)
+
+        promote(link, 't', 'commits:again', 'error')
+        assert {name: x['blocks'] for name, x in differences(link).items() if name.startswith('commits:')} == {
+            'commits:again': True,
+            'commits:ended': False,
+        }
+        assert 'has deleted that commit' in group_is(link, 'again', 'waiting')
+
+        run(b, 'group delete again --yes')
+        promote(link, 't', 'commits:ended')
+        assert Side(b.kafka).committed('again', 't')[0] == 1
+
+
+def test_too_few_replicas_on_either_side(d):
+    with contextlib.closing(Cluster(d, relayed=False)) as old:
+        old.start_all()
+        ctl(old.address_of(1), 'topic', 'create', 't', '-c', 'min.insync.replicas=3')
+        with Daemon(
+            f'{d}/new', *SMALL, *links.flags('old', old.address_of(1), follow='t', accept='min.insync.replicas:t')
+        ) as b:
+            link = links.Link(b, 'old')
+            link.reaches('following', 't')
+            old.kill(3)
+            assert difference(link, 'replicas:t')['blocks']
+
+            run(b, 'topic alter t -c min.insync.replicas=4')
+            promote(link, 't', 'writes:t', 'error')

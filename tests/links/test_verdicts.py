@@ -106,3 +106,27 @@ def test_schema_ids_leap_after_the_way_back(d):
             back.stop()
             back.start()
             assert register(back, 'new') == 100002
+
+
+def test_a_paused_copy_has_no_known_lag(d):
+    with sites(d) as s:
+        s.fill('t', 1)
+        s.link.set(paused='true')
+        s.says('t', 'paused', '')
+        assert s.link.rows('t')[0]['lag'] is None
+        s.has_problem('link-waiting')
+
+
+def test_an_outage_hides_no_deleted_topic(d):
+    with sites(d) as s:
+        for topic in 't', 'other':
+            s.fill(topic, 1)
+        ctl(s.old.address, 'topic', 'delete', 't', '--yes')
+        s.says('t', 'gone', 'deleted')
+
+        s.proxy.down()
+        s.says('other', 'waiting', '')
+        watched_until = time.monotonic() + 7  # longer than the link's longest pause
+        while time.monotonic() < watched_until:
+            assert s.link.rows('t')[0]['state'] == 'gone'
+            time.sleep(0.2)

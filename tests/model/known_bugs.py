@@ -6,5 +6,4 @@ A failure of a link has its name in brackets."""
 KNOWN = {
     'latest-twice': 'after partitions are added, latest() has a row of a key from each partition, without a warning',
     'refused-time': 'a write through the C API that is refused for its timestamp creates its topic',
-    'deleted-commit': 'a standby keeps the commits that its source has deleted, in silence',
 }

@@ -34,15 +34,3 @@ def test_latest_has_a_key_once_after_partitions_are_added(d):
 def test_a_program_creates_no_topic_by_a_refused_write(d):
     with Session(d, program='library') as s, known('refused-time', 'the topics differ'):
         s.produce(via='library', flaw='timestamp')
-
-
-def test_a_link_names_a_deleted_commit(d):
-    with Session(d, fast=True) as s:
-        s.create()
-        s.produce()
-        s.commit()
-        s.follow()
-        s.standby_status()
-        s.delete_group()
-        with known('deleted-commit'):
-            s.promote()

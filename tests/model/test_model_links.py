@@ -67,7 +67,7 @@ def test_a_link_names_records_before_its_start(d):
 
 
 def test_a_link_names_the_options_of_a_queue(d):
-    with Session(d, fast=True, excused=KNOWN.keys() & {'topic-option'}) as s:
+    with Session(d, fast=True) as s:
         s.create()
         s.produce()
         s.take()
@@ -91,7 +91,7 @@ def test_a_link_names_a_missing_authorizer(d):
 
 
 def test_a_link_names_a_view(d):
-    with Session(d, fast=True, excused=KNOWN.keys() & {'topic-option'}) as s:
+    with Session(d, fast=True) as s:
         s.create()
         s.create_view()
         s.follow()
@@ -234,3 +234,14 @@ def test_an_edge_warns_of_foreign_schema_ids(d):
         s.forward()
         s.produce_avro()
         s.forwarding_status()
+
+
+def test_a_link_names_a_deleted_commit(d):
+    with Session(d, fast=True) as s:
+        s.create()
+        s.produce()
+        s.commit()
+        s.follow()
+        s.standby_status()
+        s.delete_group()
+        s.promote()

@@ -416,6 +416,7 @@ static int fill(cnk_group_request *call, const cnk_group_offset *from, cnk_coord
     to->leader_epoch = -1;
     to->metadata = (cnk_text){"", 0};
     if (from == NULL) return 0;
+
     char *copy = cnk_arena_alloc(&call->head.arena, from->metadata_len + 1);
     if (copy == NULL) return CHRONIK_ENOMEM;
     memcpy(copy, from->metadata, from->metadata_len);
@@ -425,6 +426,9 @@ static int fill(cnk_group_request *call, const cnk_group_offset *from, cnk_coord
     to->leader_epoch = from->leader_epoch;
     to->metadata = (cnk_text){copy, from->metadata_len};
     to->topic_id = from->topic_id;
+
+    if (call->all_topics && call->retention_ms == CNK_COORD_COPIED && from->expire_ms != CNK_COORD_COPIED)
+        to->offset = -1;
     return 0;
 }
 

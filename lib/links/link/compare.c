@@ -81,6 +81,16 @@ bool cnk_compare_next(cnk_reader *r, cnk_difference *ret) {
     return r->error == 0;
 }
 
+const char *cnk_compare_blocker(const cnk_sync *s, const char *kind, const char *subject) {
+    char name[NAME_BYTES];
+    cnk_difference d;
+    make_name(kind, subject, name);
+
+    for (cnk_reader r = cnk_reader_of(s->comparison.last.data, s->comparison.last.len); cnk_compare_next(&r, &d);)
+        if (d.severity == CNK_DIFFERENCE_BLOCKS && strcmp(d.name, name) == 0) return d.reason;
+    return NULL;
+}
+
 void cnk_compare_clear(cnk_sync *s) {
     cnk_sync_clear(&s->comparison.last);
     s->comparison.exists = false;

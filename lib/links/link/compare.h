@@ -30,6 +30,11 @@ typedef struct cnk_comparison {
     uint64_t image_version;
     bool lacks_group_options; /* the source does */
     size_t next_topic;
+
+    /* compare_commits.c has yet to ask these */
+    int32_t coordinator_count;
+    const cnk_text *groups;
+    size_t group_count;
 } cnk_comparison;
 
 /* ---- compare.c ---- */
@@ -43,6 +48,8 @@ void cnk_compare_add(struct cnk_sync *s, cnk_difference_severity severity, const
                      const char *topics, const char *format, ...) CHRONIK_PRINTF(6, 7);
 /* Returns whether the link's option `accept` names a difference. */
 bool cnk_compare_is_accepted(const struct cnk_sync *s, const char *kind, const char *subject);
+/* Returns the reason of a difference of the last comparison, or NULL unless that blocks. */
+const char *cnk_compare_blocker(const struct cnk_sync *s, const char *kind, const char *subject);
 /* Replaces the last comparison by the new one. */
 void cnk_compare_end(struct cnk_sync *s);
 /* Forgets the last comparison. */
@@ -52,12 +59,14 @@ bool cnk_compare_next(cnk_reader *differences, cnk_difference *ret_difference);
 /* Writes the members "compared_ms_ago" and "differences". */
 void cnk_compare_put(const struct cnk_sync *s, cnk_writer *json);
 
-/* ---- compare_records.c, compare_options.c, compare_acls.c ---- */
+/* ---- compare_records.c, compare_commits.c, compare_options.c, compare_acls.c ---- */
 
 /* Writes what becomes of a view's copy. Returns false if the topic is none. */
 bool cnk_compare_explain_view(const cnk_meta_topic *copy, char ret_text[CNK_DIFFERENCE_BYTES]);
 /* Compares topics, views, schemas and starts, and finds the records that retention will delete. */
 void cnk_compare_records(struct cnk_sync *s);
+/* Finds the copied commits that the source lacks. */
+void cnk_compare_commits(struct cnk_sync *s);
 /* Compares the options of topics and groups. */
 void cnk_compare_options(struct cnk_sync *s);
 /* Compares the ACLs. */

@@ -229,6 +229,25 @@ static void ask_for_groups(cnk_sync *s) {
 
 static bool has_source(const cnk_sync_topic *t) { return t->follows && t->source_partitions > 0; }
 
+/* Below its minimum, Kafka takes records with acks=1, but its high watermark stands still. So no client sees them. */
+static void compare_replicas(const subject *x, const cnk_sync_topic *t) {
+    const source_option *there = cnk_discover_find(x->source, "min.insync.replicas");
+    const char *here = cnk_meta_topic_config(t->meta, "min.insync.replicas");
+    char text[TEXT_BYTES];
+
+    if (there && t->least_in_sync > 0 && t->least_in_sync < strtol(string_of(there->value, text), NULL, 10))
+        cnk_compare_add(x->sync, CNK_DIFFERENCE_PENDING, "replicas", x->name, x->name,
+                        "%s is below its min.insync.replicas at the source, which hides the records that it has taken "
+                        "with acks=1 since then. Bring its replicas back.",
+                        x->name);
+
+    if (here && strtol(here, NULL, 10) > t->meta->partitions[0].replica_count)
+        cnk_compare_add(x->sync, CNK_DIFFERENCE_BLOCKS, "writes", x->name, x->name,
+                        "%s has fewer replicas here than its min.insync.replicas, so it would refuse writes with "
+                        "acks=all. Add replicas, or lower the option.",
+                        x->name);
+}
+
 static void on_topics(cnk_sync *s) {
     if (s->response == NULL) {
         cnk_sync_give_up(s, "The source cannot be asked: %s", s->why);
@@ -240,8 +259,11 @@ static void on_topics(cnk_sync *s) {
         const char *name = t->meta->name;
         if (!has_source(t)) continue;
 
-        const int16_t code = compare(&(subject){.sync = s, .name = name, .topics = name, .copy = t->meta});
-        if (code != 0)
+        subject x = {.sync = s, .name = name, .topics = name, .copy = t->meta};
+        const int16_t code = compare(&x);
+        if (code == 0)
+            compare_replicas(&x, t);
+        else
             cnk_compare_add(s, CNK_DIFFERENCE_PENDING, "options", name, name,
                             "The options of %s cannot be compared: the source answers %s.", name,
                             cnk_kafka_error_name(code));

@@ -122,7 +122,9 @@ void cnk_follow_refused(follower *f, const char *api, int16_t code, const char *
 
 void cnk_follow_fail(follow_fetcher *fetcher, follow_phase phase, cnk_link_state state, const char *why) {
     for (follower *f; (f = cnk_follow_first(fetcher, phase)) != NULL;) {
-        cnk_link_worker_say(f->worker, state, "%s", why);
+        /* Only a response of the source can disprove that its topic is gone. */
+        if (f->worker->state != CNK_LINK_GONE || state != CNK_LINK_WAITING)
+            cnk_link_worker_say(f->worker, state, "%s", why);
         cnk_follow_rest(f);
     }
 }

@@ -79,7 +79,9 @@ void cnk_links_survey(const cnk_links *links, cnk_problems *problems) {
                 cnk_problem_raise(problems, CNK_PROBLEM_LINK_STOPPED, name,
                                   "partitions of the link %s have stopped: %s", name, cnk_link_state_name(state));
 
-        if (i < links->count && partitions_in(links, i, CNK_LINK_WAITING) + value_of(links, i, NOTES) > 0)
+        if (partitions_in(links, i, CNK_LINK_PAUSED) > 0)
+            cnk_problem_raise(problems, CNK_PROBLEM_LINK_WAITING, name, "the link %s is paused", name);
+        else if (i < links->count && partitions_in(links, i, CNK_LINK_WAITING) + value_of(links, i, NOTES) > 0)
             cnk_problem_raise(problems, CNK_PROBLEM_LINK_WAITING, name, "the link %s cannot do all its work", name);
 
         const size_t differences = i < links->count ? links->shared[i]->duties[LINK_PROMOTION].duty.differences : 0;

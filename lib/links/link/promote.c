@@ -344,6 +344,9 @@ static void report_uncopied(cnk_sync *s) {
     if (!s->link->has_source_topics)
         report(s, "Any topics of the source without a copy are lost. This node has no list of the source's topics, so "
                   "it cannot name them.");
+    else
+        report(s, "Topics that the source has created since the link last listed them are lost, and cannot be named.");
+
     for (const cnk_link_source_topic *source = s->link->source_topics; source; source = source->next) {
         const char *name = source->name;
         const cnk_sync_topic *t = cnk_map_get_bytes(&r->by_name, name, strlen(name));

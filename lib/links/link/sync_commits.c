@@ -119,8 +119,10 @@ static void show_groups(cnk_sync *s) {
     for (const cnk_sync_group *g = s->round.groups; g; g = g->next) {
         if (g->moved) remember_moved(s, g);
         if ((g->commit_count == 0 && !g->obstacle) || count++ >= CNK_SYNC_LINES_MAX) continue;
-        if (g->obstacle)
-            put_group(&s->groups, g, "waiting", g->obstacle);
+
+        const char *obstacle = g->obstacle ? g->obstacle : cnk_compare_blocker(s, "commits", g->id.p);
+        if (obstacle)
+            put_group(&s->groups, g, "waiting", obstacle);
         else if (g->moved)
             put_moved(&s->groups, g);
         else if (g->active)

@@ -19,6 +19,16 @@ static void find_source(cnk_sync *s, cnk_sync_topic *t, const cnk_kclient_topic 
         t->partitions[i].leader = source->partitions[i].leader;
 }
 
+static int32_t least_in_sync(const cnk_metadata_response_metadata_response_topic *topic) {
+    int32_t least = 0;
+    for (int32_t i = 0; i < topic->partitions.count; i++) {
+        const int32_t count = topic->partitions.items[i].isr_nodes.count;
+        if (count > 0 && count < topic->partitions.items[i].replica_nodes.count && (least == 0 || count < least))
+            least = count;
+    }
+    return least;
+}
+
 void cnk_sync_count_unfollowed(cnk_sync_round *r, const char *name) {
     if (!cnk_link_matches("*,_*", name) || cnk_meta_topic_by_name(r->image, name, strlen(name))) return;
     if (r->unfollowed_count++ == 0) r->unfollowed = name;
@@ -56,6 +66,7 @@ static void on_topics(cnk_sync *s) {
             r->has_foreign_schemas = !(t && t->follows) && !s->link->has_registry_url;
         if (source == NULL) continue;
         if (t) find_source(s, t, source);
+        if (t) t->least_in_sync = least_in_sync(&response->topics.items[i]);
         const bool is_uncopied = t ? t->follows && t->matched && t->source_partitions > t->meta->partition_count
                                    : !source->internal && note_missing(s, name, &source->id);
         if (!is_uncopied || r->has_all_copies) continue;

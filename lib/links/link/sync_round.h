@@ -40,6 +40,7 @@ typedef struct cnk_sync_topic {
     bool follows;                     /* false: it is promoted */
     bool ordered;                     /* the round's promotion covers it */
     int32_t source_partitions;        /* 0: the source has no such topic, or another one of the name */
+    int32_t least_in_sync;            /* among its partitions at the source that lack a replica; 0: none does */
     int64_t producer_id;              /* for its mark */
     bool matched;                     /* the link's patterns still cover it */
     const cnk_sync_partition *unwell; /* the partition in the worst state; NULL: all are following */

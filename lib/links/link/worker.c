@@ -82,6 +82,7 @@ cnk_link_row cnk_link_worker_row(const link_worker *w) {
                         .end = w->forwards ? end : p->link.source_end,
                         .outcome = ""};
     if (w->forwards) row.position = held > start ? held : start;
+    if (!w->forwards && row.state == CNK_LINK_PAUSED) row.end = -1; /* nobody asks the source */
     memcpy(row.counts, w->counts, sizeof row.counts);
     if (w->direction && w->direction->describe) w->direction->describe(&w->worker, &row);
     row.lag = row.end < 0 || row.position < 0 ? -1 : row.end > row.position ? row.end - row.position : 0;
