@@ -10,9 +10,8 @@ import contextlib
 import struct
 import time
 
-from lib.cutter import Cutter
-
 from lib import PATIENCE_S, raw
+from lib.cutter import Cutter
 from lib.messages import decode, encode, schemas
 
 REDPANDA = (

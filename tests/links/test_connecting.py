@@ -11,8 +11,9 @@ import pytest
 from lib import Daemon, client_python, links, reserve, until
 
 client_python.need()
-from lib.cutter import Cutter
 from edges import Edge, Target, check
+
+from lib.cutter import Cutter
 
 PLAIN = 'sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="x" password="{}";'
 

@@ -5,9 +5,10 @@ import pytest
 from lib import client_python
 
 client_python.need()
-from lib.cutter import WAYS
 from edges import Edge, Target, check
 from habits import EVENT_HUBS, REDPANDA, Habits
+
+from lib.cutter import WAYS
 
 OF_FOLLOWING = {'retention-by-arrival', 'roles'}
 

@@ -25,9 +25,10 @@ from lib import (
 from lib.web import ask
 
 client_python.need()
-from lib.cutter import Cutter
 from edges import RECEIPTS, Edge, Target, check, leave_in_doubt, origin, read_stable
 from habits import EVENT_HUBS, REDPANDA, Habits
+
+from lib.cutter import Cutter
 
 DELIVERIES = ('exactly-once', 'at-least-once')
 KEY = {'X-API-Key': links.KEY}
