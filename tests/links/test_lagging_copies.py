@@ -37,6 +37,21 @@ def test_a_partition_that_lags_holds_back_only_its_groups(d):
         arrives(s, 'app', 't', 2)
 
 
+def test_a_named_output_holds_back_all_groups(d):
+    with sites(d, sync='groups', accept='*,!lag:out*') as s:
+        for topic in 't', 'output', 'other':
+            s.fill(topic, 3)
+        for topic in 'output', 'other':
+            s.proxy.withhold(topic)
+            s.old.produce(topic, b'3')
+        s.old.commit('job', 't', 2)
+
+        s.link.notes('sync', 'partition 0 of output')
+        assert s.new.committed('job', 't')[0] == 0
+        del s.proxy.change['output']
+        arrives(s, 'job', 't', 2)
+
+
 def test_a_copy_that_always_lags_gets_commits(d):
     def goes_on():
         s.old.produce('t', b'x')

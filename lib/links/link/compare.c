@@ -46,7 +46,7 @@ bool cnk_compare_is_accepted(const cnk_sync *s, const char *kind, const char *su
 
     for (const char *p = cnk_link_option(s->link, "accept"); *(p += strspn(p, ", ")); p += strcspn(p, ", ")) {
         const int len = snprintf(pattern, sizeof pattern, "%.*s", (int)strcspn(p, ", "), p);
-        if (len < NAME_BYTES && fnmatch(pattern, name, 0) == 0) return true;
+        if (len < NAME_BYTES && (*p == '!') == (*kind == '!') && fnmatch(pattern, name, 0) == 0) return true;
     }
     return false;
 }

@@ -336,7 +336,9 @@ static void on_producers(cnk_sync *s) {
         bool found = s->task.error != 0 || part->error != 0;
         for (size_t j = 0; !found && j < part->producer_count; j++)
             found = part->producers[j].open_offset >= 0 || part->producers[j].coordinator_epoch >= 0;
-        s->round.partitions[i].has_transactions = found;
+
+        cnk_sync_partition *p = &s->round.partitions[i];
+        p->holds_all = found || cnk_compare_is_accepted(s, "!lag", p->topic->meta->name);
     }
 
     cnk_sync_release(s);

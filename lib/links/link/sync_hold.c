@@ -2,7 +2,8 @@
  * writes. So a commit first waits for all copies. After CNK_SYNC_GRACE_MS it waits only for:
  *  - the topics that its group reads;
  *  - the topics whose names begin with the group's and a dash, as Kafka Streams names its own;
- *  - the partitions with transactions, where an exactly-once job has its output.
+ *  - the partitions with transactions, where an exactly-once job has its output;
+ *  - the topics that the link's `accept` names as !lag:TOPIC.
  * A transaction that is still open by then holds nothing back: that of a stable commit had been decided. */
 #include "links/link/sync_hold.h"
 
@@ -29,7 +30,7 @@ const cnk_sync_partition *cnk_sync_hold_worst(const cnk_sync_round *r, const cnk
     return worst;
 }
 
-/* Sets each topic's `lagging`, and returns the worst such partition with transactions. The marker of a decided
+/* Sets each topic's `lagging`, and returns the worst such partition that holds all groups. The marker of a decided
  * transaction may lie behind the snapshot's end, so an open one is passed only if the copy has caught up much later. */
 static const cnk_sync_partition *find_lagging(cnk_sync_round *r, const cnk_sync_snapshot *snapshot, int64_t age_ms) {
     const cnk_sync_partition *worst = NULL;
@@ -39,7 +40,7 @@ static const cnk_sync_partition *find_lagging(cnk_sync_round *r, const cnk_sync_
         if (!counts(p) || has_reached(p, has_markers ? p->end : p->stable, snapshot)) continue;
 
         p->topic->lagging = worse(p->topic->lagging, p);
-        if (p->has_transactions) worst = worse(worst, p);
+        if (p->holds_all) worst = worse(worst, p);
     }
     return worst;
 }

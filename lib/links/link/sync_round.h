@@ -29,7 +29,7 @@ typedef struct cnk_sync_partition {
     int error;                        /* the rest is the copy's */
     int64_t start, stable, end, lag, behind_ms;
     cnk_link_state state;
-    bool has_transactions; /* also if that is unknown */
+    bool holds_all; /* its lag holds back all groups: it may have transactions, or `accept` says so */
     int64_t trim_to;
     int64_t expiring; /* offsets that retention will delete after a promotion */
 } cnk_sync_partition;
