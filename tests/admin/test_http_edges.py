@@ -139,7 +139,7 @@ def test_a_misplaced_argument_is_refused(d):
             ('DELETE /registry/config', {'subject': 's'}),
         ):
             status, found = ask(b, request, body)
-            assert status == 400 and 'is no parameter' in str(found), (request, found)
+            assert status == 400 and 'no parameter' in str(found), (request, found)
         assert ask(b, 'DELETE /registry/subjects/s', {'subject': 's'}) == (200, [1])
 
 

@@ -3,7 +3,7 @@
 import collections
 
 from reference import TYPED
-from sides import LOSS, Difference, messages, named, read_topics
+from sites import LOSS, Difference, messages, named, read_topics
 from steps import TOPICS, check, operation
 from verdicts import given, require, same
 

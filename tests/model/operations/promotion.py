@@ -6,7 +6,7 @@ import re
 import time
 
 from reference import CLEANED, DEAD_LETTERS, QUEUE, VIEW, Model, Partition, Record
-from sides import LOSS, messages, named, read_side, read_topics
+from sites import LOSS, messages, named, read_side, read_topics
 from steps import TOPICS, operation
 from verdicts import Refused, eventually, given
 

@@ -8,7 +8,7 @@ import time
 from dataclasses import dataclass, field
 
 from reference import CLEANED, GUARDED, KEYS, Topic
-from sides import GUARDS, LOSS, SETTINGS, Difference, committed, differences, firsts, messages, named, newest, read_side
+from sites import GUARDS, LOSS, SETTINGS, Difference, committed, differences, firsts, messages, named, newest, read_side
 from steps import ODD_NAMES, TOPICS, check, operation
 from verdicts import Refused, given
 
