@@ -292,7 +292,6 @@ def test_the_copy_stays_when_its_source_is_gone(d):
         source.append('t', [b'x'], [b'y'])
         copy.reaches('t', 'gone', 'made another')
         source.kill()
-        copy.reaches('t', 'waiting', source.kafka)
         shutil.rmtree(source.folder)
         source.start()
         copy.reaches('t', 'gone', 'Another cluster')

@@ -125,7 +125,7 @@ def test_an_outage_hides_no_deleted_topic(d):
         s.says('t', 'gone', 'deleted')
 
         s.proxy.down()
-        s.says('other', 'waiting', '')
+        s.says('other', 'waiting', s.proxy.address)
         watched_until = time.monotonic() + 7  # longer than the link's longest pause
         while time.monotonic() < watched_until:
             assert s.link.rows('t')[0]['state'] == 'gone'
