@@ -62,13 +62,12 @@ static bool note_acl(const void *arg, const cnk_acl *acl) {
 
 /* Each login here is a User, so a copied denial for a role or a group holds nobody back. */
 static void compare_principals(cnk_sync *s) {
-    static const char user[] = "User:";
     const cnk_meta_acls *ours = s->round.image->acls;
 
     for (size_t i = 0; ours && i < ours->count; i++) {
         const cnk_acl *acl = &ours->at[i]->acl;
         if (acl->permission != CNK_PERMISSION_DENY || acl->right == CNK_RIGHT_WRITE) continue;
-        if (acl->principal.len >= strlen(user) && memcmp(acl->principal.p, user, strlen(user)) == 0) continue;
+        if (cnk_sync_acl_is_for_user(acl)) continue;
 
         for (cnk_sync_topic *t = s->round.topics; t < s->round.topics + s->round.topic_count; t++) {
             const char *name = t->meta->name;

@@ -68,6 +68,11 @@ static void on_listed(cnk_sync *s) {
         cnk_service_alter_acls(&s->task, &s->round.acls, cnk_sync_then(s, on_altered));
 }
 
+bool cnk_sync_acl_is_for_user(const cnk_acl *acl) {
+    static const char user[] = "User:";
+    return acl->principal.len >= strlen(user) && memcmp(acl->principal.p, user, strlen(user)) == 0;
+}
+
 bool cnk_sync_acl_covers(const cnk_acl *acl, const char *topic) {
     if (acl->resource != CNK_RESOURCE_TOPIC) return false;
     if (acl->pattern == CNK_PATTERN_PREFIXED) return strncmp(topic, acl->name.p, acl->name.len) == 0;
@@ -216,7 +221,6 @@ cnk_describe_acls_request cnk_sync_acls_request(void) {
 
 /* Each login here is a User, so an ACL for another type of principal applies to nobody. A denial is named first. */
 static void note_foreign_principals(cnk_sync *s) {
-    static const char user[] = "User:";
     const cnk_meta_acls *ours = s->round.image->acls;
     const char *copied = s->link->settings.copied_acls;
     const size_t copied_count = strlen(copied) / TAG_BYTES;
@@ -226,7 +230,7 @@ static void note_foreign_principals(cnk_sync *s) {
 
     for (size_t i = 0; ours && i < ours->count; i++) {
         const cnk_acl *acl = &ours->at[i]->acl;
-        if (acl->principal.len >= strlen(user) && memcmp(acl->principal.p, user, strlen(user)) == 0) continue;
+        if (cnk_sync_acl_is_for_user(acl)) continue;
         if (!make_tag(acl, tag) || !bsearch(tag, copied, copied_count, TAG_BYTES, by_tag)) continue;
 
         count++;
