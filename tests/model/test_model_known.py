@@ -11,11 +11,7 @@ from verdicts import Violation
 
 @contextlib.contextmanager
 def known(bug, symptom=None):
-    """A strict expected failure, of these steps and with this symptom. If KNOWN lacks the bug, they must pass."""
-    if bug not in KNOWN:
-        yield
-        return
-
+    """A strict expected failure, of these steps and with this symptom."""
     with pytest.raises(Violation, match=symptom or rf'\[{bug}\]'):
         yield
     pytest.xfail(KNOWN[bug])

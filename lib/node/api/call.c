@@ -243,13 +243,6 @@ uint64_t cnk_api_charge(cnk_api_call *call, cnk_quota_kind kind, size_t bytes) {
     return cnk_runtime_caller_charge(&call->caller, kind, bytes);
 }
 
-bool cnk_api_require_right(cnk_api_call *call, cnk_right right, cnk_resource resource, const char *name) {
-    char why[CNK_RUNTIME_WHY_BYTES];
-    if (cnk_runtime_caller_may(&call->caller, right, resource, name, why)) return true;
-    cnk_api_refuse(call, 403, "%s", why);
-    return false;
-}
-
 bool cnk_api_require_quota(cnk_api_call *call, cnk_quota_kind kind) {
     char why[CNK_RUNTIME_WHY_BYTES];
     const uint64_t seconds = cnk_api_quota_wait_s(&call->caller, kind, why);

@@ -100,10 +100,7 @@ cnk_text cnk_api_header(const cnk_http_request *request, const char *name);
 /* Returns whether the request's Content-Type is this one, whatever its case and its parameters. */
 bool cnk_api_has_type(const cnk_http_request *request, const char *type);
 
-/* Each of these returns true, or has ended the call with a refusal. */
-/* Checks an ACL. A refusal is 403, and goes to the audit log. */
-bool cnk_api_require_right(cnk_api_call *call, cnk_right right, cnk_resource resource, const char *name);
-/* Checks that the user is within the quota CNK_QUOTA_PRODUCE or CNK_QUOTA_FETCH. A refusal is 429. */
+/* Checks that the user is within the quota CNK_QUOTA_PRODUCE or CNK_QUOTA_FETCH. Otherwise it ends the call with 429, and returns false. */
 bool cnk_api_require_quota(cnk_api_call *call, cnk_quota_kind kind);
 
 /* Each of these ends the call. No operation of its task may be under way. */

@@ -5,7 +5,7 @@
  *     DELETE /admin/users/{user}
  *
  * A user that sasl.users names on some node can be changed only there, so the answer is 409. DELETE still removes a stored password,
- * which would work again once the option no longer hides it.
+ * which would work again without that option.
  *
  * A password becomes a credential for each mechanism, in a job, for that takes milliseconds; then it is wiped.
  *
