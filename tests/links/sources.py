@@ -69,7 +69,7 @@ class Sites:
         return until(found, lambda: f'{topic} is not {state} with {words!r}: {self.link.status()}')[0]
 
     def has_problem(self, code):
-        until(lambda: code in str(ask(self.copy, 'GET /admin/status', self.link.headers)), f'no problem is {code}')
+        until(lambda: code in str(ask(self.copy, 'GET /admin/check', self.link.headers)), f'no problem is {code}')
 
 
 @contextlib.contextmanager
