@@ -122,6 +122,8 @@ struct cnk_runtime {
     struct cnk_client *client;
     struct cnk_transport *transport;
 
+    struct cnk_proxy *proxy; /* not NULL: the broker runs in another process, which gets the calls (client/proxy.h) */
+
     struct cnk_registry *registry; /* the schemas; NULL before the broker opens and after it closes */
     struct cnk_decode *decode;     /* finds the schemas of records; NULL while the broker is closed */
     struct cnk_guard *guard;       /* refuses records that break their schema; NULL while the broker is closed */

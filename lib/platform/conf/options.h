@@ -30,7 +30,16 @@
       "Whether chronikd reads the variables of Kafka's container images, KAFKA_* and KAFKA_CFG_*. Chronik's image "   \
       "sets it. See chronik-compose(7).")                                                                             \
     X(DATA_DIR, NODE, "data.dir", TEXT, "./data", 1, 4000, "path", 0, "-d log.dirs log.dir",                          \
-      "The data directory, which is created if it is missing. One process at a time may use it.")                     \
+      "The data directory, which is created if it is missing. One process at a time may use it, unless it is shared.")\
+    X(SHARED, NODE, "shared", CHOICE, "false", 0, 0, "false|true|attach|serve", 0, "",                                \
+      "With true, any number of programs open the data directory; the first starts a server for all. attach starts "  \
+      "none. serve makes this node the server. See chronik-shared(7).")                                               \
+    X(SHARED_PROGRAM, NODE, "shared.program", TEXT, "", 0, 4000, "path", 0, "",                                       \
+      "The chronikd that a shared open starts. Default: the one that is installed with the library, or in PATH.")     \
+    X(SHARED_ON_DEMAND, NODE, "shared.on.demand", BOOL, "false", 0, 0, "", HIDDEN, "",                                \
+      "Whether the server of a shared directory stops when its last client has left.")                                \
+    X(LOOK, NODE, "look", BOOL, "false", 0, 0, "", HIDDEN, "",                                                        \
+      "Whether a tool has opened the directory: nothing expires, and the remembered options stay as they are.")       \
     X(NODE_ID, NODE, "node.id", INT, "1", 0, CNK_INT32_MAX, "", 0, "broker.id",                                       \
       "The broker's id, as clients see it. A data directory keeps the id it was made with.")                          \
     X(LOG_LEVEL, NODE, "log.level", CHOICE, "info", 0, 0, "error|warn|info|debug|trace", 0, "-l log RUST_LOG",        \
@@ -270,6 +279,9 @@
       "Whether this node runs SQL. See chronik-sql(7).")                                                              \
     X(SQL_DIALECT, TOPICS, "sql.dialect", CHOICE, "released", 0, 0, "released|postgres", 0, "",                       \
       "The dialect of SQL statements whose request names none. See DIALECTS in chronik-sql(7).")                      \
+    X(SQL_STRICT, TOPICS, "sql.strict", BOOL, "false", 0, 0, "", 0, "",                                               \
+      "Whether /_sql, the C API and new views sort NULL and type fields as the PostgreSQL port does. See DIALECTS in "\
+      "chronik-sql(7).")                                                                                              \
     X(SQL_MEMORY, TOPICS, "sql.memory.bytes", BYTES, "128MiB", 16 << 20, CNK_INT64_MAX, "", 0, "",                    \
       "Memory of one SQL statement. All statements together get an eighth of the memory, or this much if that is more.")\
     X(SQL_SCRATCH, TOPICS, "sql.scratch.bytes", BYTES, "4GiB", 0, CNK_INT64_MAX, "", 0, "",                           \
