@@ -303,7 +303,7 @@ COLD := admin/* backup/* conf/* console/* controller/* datadir/* erase/* meta/* 
         link/discover* link/duty link/follow_check link/forward_failure link/forward_topics link/links link/marking link/metrics \
         link/compare* link/orphans link/promote link/report link/resources link/settings link/status* link/sync_* \
         query/mapping query/metrics query/no_effect request/delete_records request/describe request/measure request/share_offsets \
-        rest/* manage/* api/host_request api/missing api/session* routes/encode routes/links routes/registry \
+        rest/* manage/* shared/dial shared/options shared/socket shared/start api/host_request api/missing api/session* routes/encode routes/links routes/registry \
         schema/*_check schema/*_parse schema/*_print schema/check schema/json_check_members schema/json_compare schema/json_facts \
         schema/proto_built_in schema/proto_descriptor schema/proto_link schema/proto_load schema/proto_options schema/proto_scope \
         engine/bind* engine/catalog engine/command engine/for_view engine/parse* engine/pg_bind engine/pg_catalog engine/pg_forms engine/pushdown engine/qualify \

@@ -11,6 +11,7 @@
  *     chronikd search TEXT           finds messages (common/search.c, which also has its exit codes)
  *     chronikd sql STATEMENT         runs SQL (common/sql.c)
  *     chronikd image-properties FILE  for the image's start scripts (properties.c)
+ *     chronikd shared-server DIR     for the library's shared=true (shared_server.c)
  *     chronikd version               the version
  *     chronikd help [COMMAND]        commands and options (help.c)
  *
@@ -43,6 +44,7 @@
 #include "local_cluster.h"
 #include "node/wiring/in_force.h"
 #include "properties.h"
+#include "shared_server.h"
 #include "signals.h"
 #include "start_watch.h"
 #include "topics.h"
@@ -63,6 +65,7 @@ typedef struct daemon {
     int count;   /* of nodes */
     int signals; /* from signals_open */
     bool stopping;
+    bool on_demand;       /* a shared open has started it */
     int64_t stop_left_ms; /* until a stalled store is abandoned */
     int exit_code;
 } daemon_state;
@@ -139,6 +142,7 @@ static void log_of_libevent(int severity, const char *text) {
 }
 
 static int usage(const char *text) {
+    shared_server_report(CHRONIK_EINVAL, text);
     fputs("chronikd: ", stderr);
     put_text(stderr, text, false);
     fputc('\n', stderr);
@@ -205,6 +209,7 @@ static void say_ready(struct one *n) {
     if (!n->ready || n->topics_awaited > 0) return;
     printf("ready %s\n", chronik_event_text(n->ready));
     fflush(stdout);
+    shared_server_report(0, "");
     chronik_event_free(n->ready);
     n->ready = NULL;
 }
@@ -235,6 +240,7 @@ static void on_event(daemon_state *d, int node, chronik_event *event) {
     start_watch_progress();
     switch (chronik_event_type(event)) {
     case CHRONIK_EVENT_LOG:
+        shared_server_rotate_log();
         on_log(d, node, event);
         note_problem(n, event);
         break;
@@ -248,6 +254,7 @@ static void on_event(daemon_state *d, int node, chronik_event *event) {
         n->topics_awaited--;
         break;
     case CHRONIK_EVENT_FAILED:
+        shared_server_report(chronik_event_error(event), chronik_event_text(event));
         d->exit_code = EXIT_START;
         if (d->count > 1) stop(d);
         break;
@@ -319,6 +326,8 @@ static void tell_idle(const daemon_state *d) {
 
 static int set_server_defaults(chronik_config *config, chronik_error *err) {
     int rc = set_default(config, "sizing", "machine", err);
+    if (!rc && strcasecmp(chronik_config_get(config, "shared"), "false") != 0)
+        rc = chronik_config_set(config, "shared", "serve", err); /* it may have the variables of its clients */
     if (!rc) rc = set_default(config, "node.embedded", "false", err);
     return rc ? rc : set_default(config, "undo.founding.ms", "1d", err);
 }
@@ -334,7 +343,7 @@ static int make_nodes(daemon_state *d) {
         struct one *n = &d->nodes[i];
         if (chronik_config_check(n->config, &err)) return usage(err.text);
         json = strcasecmp(chronik_config_get(d->config, "log.format"), "json") == 0;
-        if (set_server_defaults(n->config, &err)) return usage(err.text);
+        if (!d->on_demand && set_server_defaults(n->config, &err)) return usage(err.text);
         if (d->count > 1 && budget_bytes > 0 && set_default(n->config, "memory.bytes", budget, &err))
             return usage(err.text);
         if (chronik_queue_new(&err, &n->queue) || chronik_node_new(n->config, n->queue, &err, &n->node))
@@ -358,12 +367,22 @@ static int start(daemon_state *d) {
         if (rc) {
             start_watch_end();
             log_line(CHRONIK_LOG_ERROR, now_ms(), err.text);
+            shared_server_report(rc, err.text);
             return rc == CHRONIK_EINVAL || rc == CHRONIK_EUNSUPPORTED ? EXIT_USAGE : EXIT_START;
         }
     }
     serve(d);
     start_watch_end();
     return d->exit_code;
+}
+
+static int start_on_demand(daemon_state *d, const char *directory) {
+    d->count = 1;
+    d->on_demand = true;
+    if (chronik_config_new(&d->nodes[0].config)) return EXIT_START;
+
+    d->config = d->nodes[0].config;
+    return shared_server_detach(directory, d->config) ? EXIT_START : start(d);
 }
 
 /* A line for each option: name, value and origin, with tabs between them for cut(1), and in columns at a terminal. */
@@ -444,6 +463,10 @@ int main(int argc, char **argv) {
         return usage("the first word is a shell, and chronikd runs no scripts; remove the container's command, or "
                      "make the shell its entrypoint");
     if (argc == 3 && strcmp(argv[1], "image-properties") == 0) return properties_print(argv[2]);
+    if (argc == 3 && strcmp(argv[1], "shared-server") == 0) {
+        code = start_on_demand(&d, argv[2]);
+        goto out;
+    }
     /* Help and version work whatever the environment says. */
     if (help_answer(argc, argv)) return EXIT_OK;
     for (int i = 1; i < argc; i++) {

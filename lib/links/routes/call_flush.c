@@ -10,6 +10,7 @@
 #include "links/link/status.h"
 #include "node/client/call.h"
 #include "node/client/call_sync.h"
+#include "node/client/proxy.h"
 #include "platform/base/backoff.h"
 #include "platform/base/error.h"
 #include "platform/conf/link_settings.h"
@@ -243,6 +244,7 @@ static void run(chronik_post *post) {
 }
 
 int chronik_link_flush(chronik_node *node, const char *link, int timeout_ms, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, LINK_FLUSH, {link}, {.n = timeout_ms});
     client_call *call;
     if (!link || strlen(link) > CNK_LINK_NAME_MAX || timeout_ms < -1) return CHRONIK_EINVAL;
     const int rc = cnk_call_new(node, CHRONIK_EVENT_DONE, link, -1, queue, opaque, &call);

@@ -45,23 +45,6 @@ int chronik_sql_cursor_next_sync(chronik_sql_cursor *cursor, chronik_error *err,
 
 void chronik_sql_cursor_free(chronik_sql_cursor *cursor) { (void)cursor; }
 
-/* No event has rows. */
-size_t chronik_event_column_count(const chronik_event *event) { return (void)event, 0; }
-const char *chronik_event_column_name(const chronik_event *event, size_t column) {
-    return (void)event, (void)column, NULL;
-}
-const char *chronik_event_warning(const chronik_event *event, size_t n) { return (void)event, (void)n, NULL; }
-int chronik_event_next_row(chronik_event *event) { return (void)event, 0; }
-int chronik_event_column_type(const chronik_event *event, size_t column) {
-    return (void)event, (void)column, CHRONIK_SQL_NULL;
-}
-int64_t chronik_event_column_integer(const chronik_event *event, size_t column) { return (void)event, (void)column, 0; }
-double chronik_event_column_real(const chronik_event *event, size_t column) { return (void)event, (void)column, 0; }
-const char *chronik_event_column_text(const chronik_event *event, size_t column, size_t *ret_len) {
-    if (ret_len) *ret_len = 0;
-    return (void)event, (void)column, NULL;
-}
-
 /* ---- the node ------------------------------------------------------------------------------------------------------- */
 
 const cnk_api_table cnk_sql_routes =

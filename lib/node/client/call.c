@@ -131,6 +131,10 @@ int cnk_call_for_user(client_call *call, const cnk_context *user) {
  * sees the other. */
 int cnk_call_send(client_call *call, void (*run)(chronik_post *post)) {
     cnk_runtime *rt = call->rt;
+    if (rt->proxy) { /* a part that this build lacks */
+        cnk_call_free(call);
+        return CHRONIK_EUNSUPPORTED;
+    }
     atomic_fetch_add(&rt->calls_open, 1);
     int state = atomic_load(&rt->state);
     const bool early = call->early && state < CNK_RUNTIME_READY && atomic_load(&rt->client->running);
@@ -233,21 +237,25 @@ static void drop_records(client_call *call) {
     call->bytes = 0;
 }
 
-void cnk_call_answer(client_call *call, int error, const char *text) {
-    cnk_runtime *rt = call->rt;
+void cnk_call_deliver(client_call *call) {
     chronik_queue *queue = call->queue;
-    if (call->outcome) call->outcome(call, error);
-    call->lends = call->event.type == CHRONIK_EVENT_FETCHED && call->u.fetch.begun;
     call->queue = NULL;
-    cnk_list_remove(&call->link);
-    call->event.error = error;
-    if (error) call->event.text = call->one.text = explain(call, error, text);
     if (call->room == CHRONIK_ROOM_RECORDS)
         drop_records(call);
     else if (call->room == CHRONIK_ROOM_ANSWERS)
         cnk_call_charge(call, call->arena.total - call->u.request.arena_bytes);
     cnk_queue_push(queue, &call->event);
     cnk_queue_let_go(queue);
+}
+
+void cnk_call_answer(client_call *call, int error, const char *text) {
+    cnk_runtime *rt = call->rt;
+    if (call->outcome) call->outcome(call, error);
+    call->lends = call->event.type == CHRONIK_EVENT_FETCHED && call->u.fetch.begun;
+    cnk_list_remove(&call->link);
+    call->event.error = error;
+    if (error) call->event.text = call->one.text = explain(call, error, text);
+    cnk_call_deliver(call);
     atomic_fetch_sub(&rt->calls_open, 1); /* the shard's thread runs: the node's memory stays */
 }
 

@@ -71,9 +71,11 @@ typedef struct client_call {
         int error;         /* of the last read */
         bool withdrawn;    /* its records come again in another event */
     } reading;
-    cnk_list commit_link; /* in consumer->commits */
-    cnk_arena arena;      /* copies of what is asked, and the answer */
-    struct {              /* a producer's call */
+    struct shared_call *sent;    /* of a node with a proxy (proxy.h) */
+    struct cnk_event_copy *copy; /* of such a node's poll; else NULL */
+    cnk_list commit_link;        /* in consumer->commits */
+    cnk_arena arena;             /* copies of what is asked, and the answer */
+    struct {                     /* a producer's call */
         struct chronik_producer *of;
         void (*begin)(struct chronik_producer *producer);
         cnk_list link; /* in its queue */
@@ -139,7 +141,8 @@ typedef struct client_call {
         } fetch;
         struct {
             void *owner;
-            const client_hit *hits; /* those that the host has not read yet */
+            struct client_table *table; /* of ROWS */
+            const client_hit *hits;     /* those that the host has not read yet */
             size_t hit_count;
             size_t arena_bytes; /* that are charged already */
             cnk_log_batch_reader reader;
@@ -167,6 +170,12 @@ typedef struct client_call {
 /* Returns the call that an event answers. NULL: the event is the node's own, or no node's. */
 static inline client_call *cnk_call_of(const chronik_event *event) {
     return event->type >= CHRONIK_EVENT_TOPIC && !event->row ? CNK_CONTAINER(event, client_call, event) : NULL;
+}
+
+/* Returns what ties an event to its original in a shared directory's server, or NULL. */
+static inline struct cnk_event_copy *cnk_event_copy_of(const chronik_event *event) {
+    const client_call *call = event && event->type == CHRONIK_EVENT_FETCHED ? cnk_call_of(event) : NULL;
+    return call ? call->copy : NULL;
 }
 
 /* Returns whether the event has fetched data. Unlike chronik_event_data, it does not make a consumer's event count as
@@ -200,6 +209,8 @@ int cnk_call_refuse(client_call *call, int error, const char *why);
 bool cnk_call_begin(client_call *call);
 /* Answers the call, which belongs to the queue from here on. `text` explains the error, and may be NULL. */
 void cnk_call_answer(client_call *call, int error, const char *text);
+/* Pushes the call's event as it is, and settles its room. For a call that no shard has; any thread. */
+void cnk_call_deliver(client_call *call);
 /* Returns a copy with a NUL that lives as long as the call, or NULL if there is no memory. */
 const char *cnk_call_text(client_call *call, const char *text, size_t len);
 

@@ -5,6 +5,7 @@
 
 #include "node/client/call.h"
 #include "node/client/call_sync.h"
+#include "node/client/proxy.h"
 #include "platform/base/error.h"
 #include "replication/meta/acl_text.h"
 
@@ -174,6 +175,7 @@ static void run(chronik_post *post) {
 }
 
 int chronik_acl_set(chronik_node *node, const char *const *acl, int present, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, ACL_SET, {acl}, {.n = present});
     chronik_error why = CHRONIK_ERROR_INIT;
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_DONE, NULL, -1, queue, opaque, &call);

@@ -6,6 +6,7 @@
 
 #include "node/client/call.h"
 #include "node/client/call_sync.h"
+#include "node/client/proxy.h"
 
 static bool next_waiting(const cnk_broker *broker, size_t *it, int32_t *ret_node) {
     char host[256];
@@ -52,6 +53,7 @@ static void describe_run(chronik_post *post) {
 }
 
 int chronik_cluster_describe(chronik_node *node, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, CLUSTER_DESCRIBE, {0});
     client_call *call;
     const int rc = cnk_call_new(node, CHRONIK_EVENT_DONE, NULL, -1, queue, opaque, &call);
     if (rc) return rc;

@@ -5,6 +5,7 @@
 
 #include "node/client/call.h"
 #include "node/client/client.h"
+#include "node/client/proxy.h"
 #include "node/runtime/runtime.h"
 #include "storage/log/batch_reader.h"
 
@@ -153,6 +154,7 @@ int chronik_fetch(chronik_node *node, const char *topic, int32_t partition, int6
     if (!topic || (offset < 0 && !listing) ||
         (given && !cnk_sized_read(&o, sizeof o, given, CNK_SIZED_FIRST(chronik_fetch_options, max_bytes))))
         return CHRONIK_EINVAL;
+    CNK_PROXY_CALL(node, FETCH, {topic}, {.n = partition}, {.n = offset}, {&o});
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_FETCHED, topic, partition, queue, opaque, &call);
     if (rc) return rc;
@@ -240,6 +242,7 @@ int chronik_offset_find(chronik_node *node, const char *topic, int32_t partition
                         void *opaque) {
     int64_t timestamp;
     if (!topic || (offset < 0 && !cnk_client_offset_asked(offset, &timestamp))) return CHRONIK_EINVAL;
+    CNK_PROXY_CALL(node, OFFSET_FIND, {topic}, {.n = partition}, {.n = offset});
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_OFFSET, topic, partition, queue, opaque, &call);
     if (rc) return rc;

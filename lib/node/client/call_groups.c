@@ -11,6 +11,7 @@
 
 #include "node/client/description.h"
 #include "node/client/letter_warnings.h"
+#include "node/client/proxy.h"
 #include "node/client/stalled_members.h"
 
 enum { VALUES_MAX = 6 + CNK_QUEUE_FIGURES }; /* of one group */
@@ -284,6 +285,7 @@ static void cancel(client_call *call) {
 }
 
 int chronik_group_describe(chronik_node *node, const char *group, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, GROUP_DESCRIBE, {group});
     return cnk_client_group_describe_for(node, NULL, 0, group, queue, opaque);
 }
 

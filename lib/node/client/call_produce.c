@@ -5,6 +5,7 @@
 
 #include "node/client/call.h"
 #include "node/client/call_keyed.h"
+#include "node/client/proxy.h"
 #include "platform/codec/codec.h"
 #include "platform/io/system.h"
 #include "storage/record/forwarded.h"
@@ -75,6 +76,7 @@ static int send_without_producer(client_call *call, int32_t partition, const cnk
 int chronik_produce_batch(chronik_node *node, const char *topic, int32_t partition, const void *batch, size_t batch_len,
                           chronik_queue *queue, void *opaque) {
     if (!topic || !batch || batch_len > UINT32_MAX) return CHRONIK_EINVAL;
+    CNK_PROXY_CALL(node, PRODUCE_BATCH, {topic}, {.n = partition}, {batch}, {.n = (int64_t)batch_len});
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_PRODUCED, topic, partition, queue, opaque, &call);
     if (rc) return rc;
@@ -112,6 +114,7 @@ static int produce_records(chronik_node *node, const char *topic, int32_t partit
 int chronik_produce(chronik_node *node, const char *topic, int32_t partition, const chronik_record *records,
                     size_t record_count, chronik_queue *queue, void *opaque) {
     if (!topic || !records || !record_count) return CHRONIK_EINVAL;
+    CNK_PROXY_CALL(node, PRODUCE, {topic}, {.n = partition}, {records}, {.n = (int64_t)record_count});
     if (partition == -1) return cnk_client_produce_keyed(node, NULL, topic, records, record_count, queue, opaque);
     return produce_records(node, topic, partition, -1, records, record_count, queue, opaque);
 }
@@ -119,5 +122,7 @@ int chronik_produce(chronik_node *node, const char *topic, int32_t partition, co
 int chronik_produce_at(chronik_node *node, const char *topic, int32_t partition, int64_t expected,
                        const chronik_record *records, size_t record_count, chronik_queue *queue, void *opaque) {
     if (!topic || !records || !record_count || partition < 0 || expected < 0) return CHRONIK_EINVAL;
+    CNK_PROXY_CALL(node, PRODUCE_AT, {topic}, {.n = partition}, {.n = expected}, {records},
+                   {.n = (int64_t)record_count});
     return produce_records(node, topic, partition, expected, records, record_count, queue, opaque);
 }

@@ -5,6 +5,7 @@
 
 #include "node/client/call.h"
 #include "node/client/description.h"
+#include "node/client/proxy.h"
 
 /* ---- settings: name, value, name, value, …, NULL ------------------------------------------------------------------ */
 
@@ -107,6 +108,7 @@ static int create(chronik_node *node, const cnk_context *user, const char *topic
 
 int chronik_topic_create(chronik_node *node, const char *topic, const chronik_topic_options *given,
                          chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, TOPIC_CREATE, {topic}, {given});
     return create(node, NULL, topic, given, false, queue, opaque);
 }
 
@@ -138,6 +140,7 @@ static void delete_run(chronik_post *post) {
 static void delete_cancel(client_call *call) { cnk_broker_delete_topics_cancel(&call->u.delete_.op); }
 
 int chronik_topic_delete(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, TOPIC_DELETE, {topic});
     return cnk_client_topic_delete_for(node, NULL, topic, NULL, false, queue, opaque);
 }
 
@@ -241,6 +244,7 @@ static void alter_cancel(client_call *call) {
 
 int chronik_topic_alter(chronik_node *node, const char *topic, const chronik_topic_options *given, chronik_queue *queue,
                         void *opaque) {
+    CNK_PROXY_CALL(node, TOPIC_ALTER, {topic}, {given});
     return cnk_client_topic_alter_for(node, NULL, topic, given, queue, opaque);
 }
 
@@ -368,6 +372,7 @@ static void describe_run(chronik_post *post) {
 static void describe_cancel(client_call *call) { cnk_broker_list_offsets_cancel(&call->u.describe.op); }
 
 int chronik_topic_describe(chronik_node *node, const char *topic, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, TOPIC_DESCRIBE, {topic});
     return cnk_client_topic_describe_for(node, NULL, 0, topic, queue, opaque);
 }
 

@@ -11,6 +11,7 @@
 #include "node/client/consumer_member.h"
 #include "node/client/consumer_poll.h"
 #include "node/client/consumer_remote.h"
+#include "node/client/proxy.h"
 #include "node/client/worker_turn.h"
 #include "node/runtime/runtime.h"
 #include "node/runtime/state.h"
@@ -180,6 +181,7 @@ int chronik_consumer_new(chronik_node *node, const char *group, const char *cons
                          chronik_consumer **ret_consumer) {
     cnk_runtime *rt = cnk_runtime_of(node);
     if (!node || !ret_consumer) return cnk_error(err, CHRONIK_EINVAL, 0, "a consumer needs a node");
+    CNK_PROXY_ASK(node, CONSUMER_NEW, ret_consumer, {group}, {settings});
     if (cnk_forked(rt->process)) return cnk_runtime_forked(err);
     if (group && !group[0]) return cnk_error(err, CHRONIK_EINVALIDGROUP, 0, "the group's name is empty");
     if (group && strlen(group) > INT16_MAX)
@@ -231,7 +233,7 @@ int chronik_consumer_new(chronik_node *node, const char *group, const char *cons
 }
 
 void chronik_consumer_free(chronik_consumer *c) {
-    if (!c || cnk_forked(c->rt->process)) return;
+    if (!c || cnk_forked(c->rt->process) || cnk_proxy_frees(c)) return;
     if (c->worker) c->worker->deserted = !cnk_client_worker_is_excused(c->worker);
     atomic_store(&c->closed, true);
     pthread_mutex_lock(&c->mutex);
@@ -331,6 +333,7 @@ static bool is_offset(int64_t offset) {
 
 int chronik_consumer_subscribe(chronik_consumer *c, const char *topic, int32_t partition, int64_t offset,
                                chronik_error *err) {
+    CNK_PROXY_ASK(c, CONSUMER_SUBSCRIBE, NULL, {topic}, {.n = partition}, {.n = offset});
     chronik_error why;
     if (!c || !topic || partition < -1 || !is_offset(offset))
         return cnk_error(err, CHRONIK_EINVAL, 0, "a topic, a partition from 0 or -1, and an offset are needed");
@@ -402,14 +405,17 @@ static void move(client_slot *slot, int64_t offset) {
 
 int chronik_consumer_seek(chronik_consumer *c, const char *topic, int32_t partition, int64_t offset,
                           chronik_error *err) {
+    CNK_PROXY_ASK(c, CONSUMER_SEEK, NULL, {topic}, {.n = partition}, {.n = offset});
     if (!is_offset(offset)) return cnk_error(err, CHRONIK_EINVAL, 0, "the offset is not valid");
     return for_each(c, topic, partition, err, move, offset);
 }
 
 int chronik_consumer_pause(chronik_consumer *c, const char *topic, int32_t partition, chronik_error *err) {
+    CNK_PROXY_ASK(c, CONSUMER_PAUSE, NULL, {topic}, {.n = partition});
     return for_each(c, topic, partition, err, rest, true);
 }
 
 int chronik_consumer_resume(chronik_consumer *c, const char *topic, int32_t partition, chronik_error *err) {
+    CNK_PROXY_ASK(c, CONSUMER_RESUME, NULL, {topic}, {.n = partition});
     return for_each(c, topic, partition, err, rest, false);
 }

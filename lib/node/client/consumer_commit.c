@@ -10,6 +10,7 @@
 #include "node/client/consumer.h"
 #include "node/client/consumer_member.h"
 #include "node/client/producer.h"
+#include "node/client/proxy.h"
 #include "node/client/worker_turn.h"
 #include "node/runtime/runtime.h"
 
@@ -137,6 +138,7 @@ void cnk_client_commit_drop_deleted(client_call *call, cnk_group_request *reques
 
 int chronik_consumer_commit(chronik_consumer *c, chronik_queue *queue, void *opaque) {
     if (!c || !queue || !c->group) return CHRONIK_EINVAL;
+    CNK_PROXY_CALL(c, CONSUMER_COMMIT, {0});
     if (cnk_forked(c->rt->process)) return CHRONIK_EFORKED;
     if (c->worker) return cnk_client_worker_commit(c->worker, queue, opaque);
     pthread_mutex_lock(&c->mutex);

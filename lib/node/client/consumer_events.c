@@ -17,6 +17,11 @@ bool cnk_client_slot_has_gap(client_slot *slot) {
     return first && first->reading.next < slot->reached;
 }
 
+int64_t cnk_client_slot_untaken(client_slot *slot) {
+    const client_call *first = first_unfinished(slot);
+    return first ? first->reading.next : slot->position;
+}
+
 void cnk_client_event_deliver(client_call *call, client_slot *slot) {
     call->slot = slot;
     call->slot_epoch = slot->epoch;
@@ -42,14 +47,16 @@ static void advance(client_call *call, int64_t offset) {
     slot->taken = cnk_client_slot_has_gap(slot) ? first_unfinished(slot)->reading.next : slot->reached;
 }
 
-/* The program takes the records before the offset; `records` false: it only passes offsets without any. Returns false if
- * it must not get them: they come again, or no transaction could commit their offsets. */
-static bool take(client_call *call, int64_t offset, bool records) {
+bool cnk_client_event_gives(const client_call *call) {
+    return !call->reading.withdrawn && (call->slot_epoch == call->slot->epoch || !call->consumer->txn.producer);
+}
+
+bool cnk_client_event_take(client_call *call, int64_t offset, bool records) {
     chronik_consumer *c = call->consumer;
     if (cnk_forked(c->rt->process)) return true;
     pthread_mutex_lock(&c->mutex);
     const bool current = call->slot_epoch == call->slot->epoch;
-    const bool allowed = !call->reading.withdrawn && (current || !c->txn.producer);
+    const bool allowed = cnk_client_event_gives(call);
     if (is_unfinished(call)) advance(call, offset);
     c->txn.taken |= allowed && current && records;
     pthread_mutex_unlock(&c->mutex);
@@ -61,10 +68,10 @@ int cnk_client_event_record(client_call *call, chronik_record *ret_record) {
     if (call->reading.error == CHRONIK_ENOMEM) return 0; /* the reader may have passed that record */
     const int rc = cnk_log_batch_reader_record(call->event.fetched, ret_record, &offset);
     call->reading.error = rc < 0 ? rc : 0;
-    return offset < 0 || take(call, offset, rc == 1) ? rc : 0;
+    return offset < 0 || cnk_client_event_take(call, offset, rc == 1) ? rc : 0;
 }
 
-bool cnk_client_event_take_all(client_call *call) { return take(call, call->reading.end, true); }
+bool cnk_client_event_take_all(client_call *call) { return cnk_client_event_take(call, call->reading.end, true); }
 
 /* ---- giving records back ---------------------------------------------------------------------------------------- */
 

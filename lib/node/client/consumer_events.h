@@ -13,6 +13,13 @@
 void cnk_client_event_deliver(client_call *call, client_slot *slot);
 /* chronik_event_record for an event with a slot. */
 int cnk_client_event_record(client_call *call, chronik_record *ret_record);
+/* Takes the records before the offset; `records` false: it only passes offsets without any. Returns false if the program
+ * must not get them. */
+bool cnk_client_event_take(client_call *call, int64_t offset, bool records);
+/* False: the event's records come again, or no transaction could commit their offsets. With the mutex. */
+bool cnk_client_event_gives(const client_call *call);
+/* Returns the slot's first offset that the program has not taken. Any thread, with the mutex. */
+int64_t cnk_client_slot_untaken(client_slot *slot);
 /* Takes all records at once. Returns false if the program must not get them. */
 bool cnk_client_event_take_all(client_call *call);
 /* The program frees the event. Returns true if the slot has moved back under a poll, which needs a wake. */

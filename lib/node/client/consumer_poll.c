@@ -12,6 +12,7 @@
 
 #include <string.h>
 
+#include "node/client/proxy.h"
 #include "platform/base/error.h"
 #include "node/client/call.h"
 #include "node/client/call_fetch.h"
@@ -617,6 +618,7 @@ static void release(chronik_event *event) {
 
 int chronik_consumer_poll(chronik_consumer *c, int timeout_ms, chronik_queue *queue, void *opaque) {
     if (!c || !queue || timeout_ms < CHRONIK_UNTIL_END) return CHRONIK_EINVAL;
+    CNK_PROXY_CALL(c, CONSUMER_POLL, {.n = timeout_ms});
     if (cnk_forked(c->rt->process)) return CHRONIK_EFORKED;
     if (c->worker) return cnk_client_worker_poll(c->worker, timeout_ms, queue, opaque);
     pthread_mutex_lock(&c->mutex);

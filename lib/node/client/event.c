@@ -4,6 +4,7 @@
 
 #include "node/client/call.h"
 #include "node/client/consumer_events.h"
+#include "node/client/proxy.h"
 #include "node/client/worker_lease.h"
 #include "storage/log/batch_reader.h"
 
@@ -90,6 +91,8 @@ const void *chronik_event_data(const chronik_event *event, size_t n, size_t *ret
     const cnk_log_batch_reader *f = event->fetched;
     if (n >= f->slice_count || cnk_client_lease_of(event)) return NULL;
     if (has_batches(event) && poll_of(event) && !cnk_client_event_take_all(poll_of(event))) return NULL;
+    cnk_event_copy *copy = cnk_event_copy_of(event);
+    if (copy && !copy->take_all(copy)) return NULL;
     *ret_len = f->slices[n].iov_len;
     return f->slices[n].iov_base;
 }
@@ -119,6 +122,8 @@ int chronik_event_record(chronik_event *event, chronik_record *ret_record) {
     worker_lease *lease = cnk_client_lease_of(event);
     if (lease) return lease->record(lease, event->fetched, ret_record);
     client_call *poll = poll_of(event);
-    return poll ? cnk_client_event_record(poll, ret_record)
+    if (poll) return cnk_client_event_record(poll, ret_record);
+    cnk_event_copy *copy = cnk_event_copy_of(event);
+    return copy ? copy->record(copy, ret_record)
                 : cnk_log_batch_reader_record(event->fetched, ret_record, &(int64_t){0});
 }

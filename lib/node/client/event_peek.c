@@ -1,5 +1,6 @@
 /* Copies the records of a FETCHED event into columns. A second reader does that, so the event's own does not move. */
 #include "node/client/call.h"
+#include "node/client/proxy.h"
 #include "node/client/worker_lease.h"
 #include "platform/base/mem.h"
 #include "storage/log/batch_reader.h"
@@ -84,6 +85,7 @@ static int add_records(chronik_peek *peek, const cnk_log_batch_reader *fetched, 
 int chronik_event_peek(const chronik_event *event, int64_t offset, size_t bytes_max, chronik_peek **ret_peek) {
     if (!event || !ret_peek || event->type != CHRONIK_EVENT_FETCHED || cnk_client_lease_of(event))
         return CHRONIK_EINVAL;
+    if (cnk_event_copy_of(event) && cnk_event_copy_of(event)->has_jobs) return CHRONIK_EINVAL;
     chronik_peek *peek = cnk_calloc(1, sizeof *peek);
     if (!peek) return CHRONIK_ENOMEM;
     peek->bytes_left = bytes_max;

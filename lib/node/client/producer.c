@@ -11,6 +11,7 @@
 #include "node/client/producer_queue.h"
 #include "node/client/producer_send.h"
 #include "node/client/producer_txn.h"
+#include "node/client/proxy.h"
 #include "node/runtime/state.h"
 #include "platform/base/error.h"
 
@@ -50,6 +51,7 @@ int chronik_producer_new(chronik_node *node, const char *transactional_id, chron
     cnk_runtime *rt = cnk_runtime_of(node);
     int32_t timeout_ms = TIMEOUT_DEFAULT_MS;
     if (!node || !ret_producer) return cnk_error(err, CHRONIK_EINVAL, 0, "node and ret_producer must not be NULL");
+    CNK_PROXY_ASK(node, PRODUCER_NEW, ret_producer, {transactional_id}, {consumer}, {settings});
     int rc = check_new(rt, transactional_id, consumer, err);
     if (!rc) rc = read_settings(settings, err, &timeout_ms);
     if (rc) return rc;
@@ -78,7 +80,7 @@ int chronik_producer_new(chronik_node *node, const char *transactional_id, chron
 void chronik_producer_free(chronik_producer *p) {
     chronik_queue *unread = NULL;
     client_call *call;
-    if (!p || cnk_forked(p->rt->process)) return;
+    if (!p || cnk_forked(p->rt->process) || cnk_proxy_frees(p)) return;
     if (p->consumer) cnk_client_consumer_unbind(p->consumer);
     (void)cnk_queue_new_waiter(NULL, &unread);
     chronik_queue_no_wait(unread);
@@ -111,6 +113,7 @@ static int note_send(chronik_producer *p, int rc) {
 
 int chronik_producer_send(chronik_producer *p, const char *topic, int32_t partition, const chronik_record *records,
                           size_t record_count, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(p, PRODUCER_SEND, {topic}, {.n = partition}, {records}, {.n = (int64_t)record_count});
     client_call *call;
     int rc = check_handle(p);
     if (rc) return rc;
@@ -149,14 +152,17 @@ static int call_exclusive(chronik_producer *p, producer_step *begin, int64_t pos
 }
 
 int chronik_producer_start(chronik_producer *p, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(p, PRODUCER_START, {0});
     return call_exclusive(p, cnk_client_producer_start, CHRONIK_POSITION_NONE, queue, opaque);
 }
 
 int chronik_producer_commit(chronik_producer *p, int64_t position, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(p, PRODUCER_COMMIT, {.n = position});
     return call_exclusive(p, cnk_client_producer_commit, position, queue, opaque);
 }
 
 int chronik_producer_abort(chronik_producer *p, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(p, PRODUCER_ABORT, {0});
     return call_exclusive(p, cnk_client_producer_abort, CHRONIK_POSITION_NONE, queue, opaque);
 }
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "node/client/call.h"
+#include "node/client/proxy.h"
 #include "platform/base/cancel.h"
 #include "platform/io/system.h"
 
@@ -116,7 +117,7 @@ void cnk_room_announce(cnk_runtime *rt) {
 static void release(chronik_event *event) { cnk_free(CNK_CONTAINER(event, room_waiter, event)); }
 
 int chronik_node_room(chronik_node *node, int room, chronik_queue *queue, void *opaque) {
-    cnk_runtime *rt = cnk_runtime_of(node);
+    cnk_runtime *rt = cnk_runtime_of(cnk_proxy_here(node));
     if (!node || !queue || room < 0 || room >= CNK_ROOMS) return CHRONIK_EINVAL;
     if (cnk_forked(rt->process) || cnk_queue_forked(queue)) return CHRONIK_EFORKED;
     room_waiter *waiter = cnk_malloc(sizeof *waiter);

@@ -4,6 +4,7 @@
 #include "node/client/call_keyed.h"
 #include "node/client/call_sync.h"
 #include "node/client/consumer.h"
+#include "node/client/proxy.h"
 #include "node/client/worker_lease.h"
 #include "node/runtime/state.h"
 #include "platform/base/error.h"
@@ -17,6 +18,7 @@ bool cnk_client_bug_pass_on_across_ports;
 
 int chronik_event_deliveries(const chronik_event *event) {
     const worker_lease *lease = cnk_client_lease_of(event);
+    if (cnk_event_copy_of(event)) return cnk_event_copy_of(event)->deliveries;
     return lease ? lease->deliveries : 0;
 }
 
@@ -43,6 +45,7 @@ static int check_job(const worker_lease *lease, worker_job *job, bool *ret_urgen
 
 int chronik_consumer_ack(chronik_consumer *c, chronik_event *event, int64_t offset, int how, int64_t delay_ms,
                          chronik_error *err) {
+    CNK_PROXY_ASK(c, CONSUMER_ACK, NULL, {event}, {.n = offset}, {.n = how}, {.n = delay_ms});
     worker_lease *lease = cnk_client_lease_of(event);
     int rc = check_lease(c, lease, err);
     if (rc) return rc;
@@ -109,6 +112,7 @@ static bool has_one_port(const cnk_runtime *rt) {
 
 int chronik_consumer_pass_on(chronik_consumer *c, chronik_event *event, int64_t offset, const char *topic,
                              const chronik_record *records, size_t record_count, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(c, CONSUMER_PASS_ON, {event}, {.n = offset}, {topic}, {records}, {.n = (int64_t)record_count});
     worker_lease *lease = cnk_client_lease_of(event);
     client_call *call;
     int rc = check_lease(c, lease, NULL);

@@ -61,6 +61,7 @@
 #include "platform/base/crc32c.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "platform/io/lock_holder.h"
 
 #define FORM "chronik-directory="
 #define FORM_READ_ONLY FORM "read-only\n"
@@ -338,19 +339,30 @@ static int refuse_kafkas(const chronik_io *io, const char *dir, chronik_error *e
                      "%s holds Kafka's data (meta.properties is there); give data.dir a directory of its own", dir);
 }
 
-int cnk_directory_lock(const chronik_io *io, const char *dir, chronik_error *err, chronik_file **ret_lock) {
-    char path[PATH_BYTES];
+int cnk_directory_make(const chronik_io *io, const char *dir, chronik_error *err) {
     int rc = refuse_list(io, dir, err);
     if (!rc) rc = make_directory(io, dir, err);
-    if (!rc) rc = refuse_kafkas(io, dir, err);
+    return rc ? rc : refuse_kafkas(io, dir, err);
+}
+
+static int refuse_busy(const char *dir, chronik_error *err) {
+    const long pid = cnk_lock_holder(dir);
+    char holder[32] = "";
+
+    if (pid > 0) snprintf(holder, sizeof holder, " (pid %ld)", pid);
+    return cnk_error(err, CHRONIK_EBUSY, 0,
+                     "%.110s is in use by another node%s; stop that process, give another data.dir, or set shared=true "
+                     "in all programs",
+                     dir, holder);
+}
+
+int cnk_directory_lock(const chronik_io *io, const char *dir, chronik_error *err, chronik_file **ret_lock) {
+    char path[PATH_BYTES];
+    int rc = cnk_directory_make(io, dir, err);
     if (rc) return rc;
     snprintf(path, sizeof path, "%s/lock", dir);
     rc = io->disk_ops->lock(io->disk, path, err, ret_lock);
-    return rc != CHRONIK_EBUSY ? rc
-                               : cnk_error(err, rc, 0,
-                                           "%s is in use by another node; stop that "
-                                           "process, or give another data.dir",
-                                           dir);
+    return rc == CHRONIK_EBUSY ? refuse_busy(dir, err) : rc;
 }
 
 int cnk_directory_take(const chronik_io *io, const char *dir, int32_t node_id, chronik_error *err,

@@ -8,6 +8,8 @@
 
 /* Makes the directory where it is missing, and locks it. EBUSY, EINVAL (it is Kafka's), EIO. */
 int cnk_directory_lock(const chronik_io *io, const char *path, chronik_error *err, chronik_file **ret_lock);
+/* Does the same without the lock. */
+int cnk_directory_make(const chronik_io *io, const char *dir, chronik_error *err);
 /* Makes the directory where it is missing, locks it, and reads or writes its identity; node_id -1: the directory's, or
  * 1 where it is new. *ret_lock is closed by the
  * caller at the very end. EBUSY, EINVAL (another node's directory), ECORRUPT, EIO. */

@@ -51,6 +51,7 @@ int chronik_machine_new(chronik_node *node, const char *name, int64_t next, cons
                         chronik_queue *queue, void *opaque, chronik_error *err, chronik_machine **ret_machine) {
     if (!node || !name || !queue || !ret_machine)
         return cnk_error(err, CHRONIK_EINVAL, 0, "node, name, queue and ret_machine must not be NULL");
+    if (cnk_runtime_of(node)->proxy) return cnk_runtime_not_shared(__func__, err);
     if (next < 0) return cnk_error(err, CHRONIK_EINVAL, 0, "next must not be negative; it is 0 for an empty state");
     if (cnk_forked(cnk_runtime_of(node)->process)) return cnk_runtime_forked(err);
     chronik_machine *m = cnk_calloc(1, sizeof *m);

@@ -6,6 +6,7 @@
 
 #include "node/api/host_request.h"
 #include "node/client/call_sync.h"
+#include "node/client/proxy.h"
 #include "node/manage/handlers.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/parts.h"
@@ -44,6 +45,7 @@ static void answer_as_it_is(api_host_request *q, int status) {
 
 int chronik_request(chronik_node *node, const char *principal, const char *method, const char *path, const char *body,
                     chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, REQUEST, {principal}, {method}, {path}, {body});
     api_host_request *q;
     const int rc = cnk_api_host_new(node, CHRONIK_EVENT_DONE, CHRONIK_ROOM_ANSWERS, NULL, queue, opaque, &q);
     if (rc) return rc;
@@ -89,6 +91,7 @@ static void put_query(cnk_writer *to, const char *query) {
 }
 
 int chronik_search(chronik_node *node, const char *topics, const char *query, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, SEARCH, {topics}, {query});
     api_host_request *q;
     const int rc = cnk_api_host_new(node, CHRONIK_EVENT_FOUND, CHRONIK_ROOM_ANSWERS, "POST", queue, opaque, &q);
     if (rc) return rc;
@@ -128,6 +131,7 @@ static const char *fault_of(const char *topic, const char *const *settings) {
 
 int chronik_topic_preview(chronik_node *node, const char *topic, const char *const *settings, chronik_queue *queue,
                           void *opaque) {
+    CNK_PROXY_CALL(node, TOPIC_PREVIEW, {topic}, {settings});
     api_host_request *q;
     const int rc = report_new(node, "GET", queue, opaque, &q);
     if (rc) return rc;
@@ -151,6 +155,7 @@ int chronik_topic_preview_sync(chronik_node *node, const char *topic, const char
 }
 
 int chronik_topic_list_deleted(chronik_node *node, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, TOPIC_LIST_DELETED, {0});
     api_host_request *q;
     const int rc = report_new(node, "GET", queue, opaque, &q);
     if (rc) return rc;
@@ -181,6 +186,7 @@ static void put_restore(cnk_writer *to, const char *id, const char *const *setti
 
 int chronik_topic_restore(chronik_node *node, const char *topic, const char *id, const char *const *settings,
                           unsigned flags, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, TOPIC_RESTORE, {topic}, {id}, {settings}, {.n = flags});
     const unsigned known = CHRONIK_RESTORE_REPLACE | CHRONIK_RESTORE_DRY_RUN | CHRONIK_RESTORE_ACCEPT_SKIPS;
     api_host_request *q;
     const int rc = report_new(node, "POST", queue, opaque, &q);
@@ -204,6 +210,7 @@ int chronik_topic_restore_sync(chronik_node *node, const char *topic, const char
 }
 
 int chronik_topic_purge(chronik_node *node, const char *topic, const char *id, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, TOPIC_PURGE, {topic}, {id});
     api_host_request *q;
     const int rc = report_new(node, "DELETE", queue, opaque, &q);
     if (rc) return rc;
@@ -224,6 +231,7 @@ int chronik_topic_purge_sync(chronik_node *node, const char *topic, const char *
 /* ---- nodes ---------------------------------------------------------------------------------------------------------- */
 
 int chronik_cluster_change(chronik_node *node, int change, int32_t node_id, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, CLUSTER_CHANGE, {.n = change}, {.n = node_id});
     static const char *const names[] = {[CHRONIK_CLUSTER_ADD] = "add",
                                         [CHRONIK_CLUSTER_REMOVE] = "remove",
                                         [CHRONIK_CLUSTER_REPLACE] = "replace",
@@ -248,6 +256,7 @@ int chronik_cluster_change_sync(chronik_node *node, int change, int32_t node_id,
 
 int chronik_cluster_recover(chronik_node *node, const int32_t *lost, size_t lost_count, unsigned flags,
                             chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, CLUSTER_RECOVER, {lost}, {.n = (int64_t)(lost_count * sizeof(*lost))}, {.n = flags});
     const unsigned known = CHRONIK_RECOVER_CARRY_OUT | CHRONIK_RECOVER_EMPTY | CHRONIK_RECOVER_ACCEPT_LOSS;
     api_host_request *q;
     const int rc = cnk_api_host_new(node, CHRONIK_EVENT_DONE, CHRONIK_ROOM_CALLS, "POST", queue, opaque, &q);
@@ -293,6 +302,7 @@ static void put_user(cnk_writer *to, const char *user, const char *password) {
 }
 
 int chronik_user_set(chronik_node *node, const char *user, const char *password, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, USER_SET, {user}, {password});
     api_host_request *q;
     const int rc =
         cnk_api_host_new(node, CHRONIK_EVENT_DONE, CHRONIK_ROOM_CALLS, password ? "POST" : "DELETE", queue, opaque, &q);

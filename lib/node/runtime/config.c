@@ -16,10 +16,6 @@
 #include "platform/io/posix.h"
 #include "platform/io/system.h"
 
-struct chronik_config {
-    cnk_conf *conf;
-};
-
 enum { FILE_BYTES_MAX = 1 << 20 };
 
 const cnk_conf *cnk_config_conf(const chronik_config *config) { return config->conf; }

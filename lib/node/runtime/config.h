@@ -4,6 +4,10 @@
 
 #include "node/runtime/runtime.h"
 
+struct chronik_config {
+    cnk_conf *conf;
+};
+
 /* Returns the config's options for reading, borrowed. */
 const cnk_conf *cnk_config_conf(const chronik_config *config);
 /* Returns the config's options for changing, borrowed. */

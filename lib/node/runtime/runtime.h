@@ -78,7 +78,8 @@ struct cnk_runtime {
     uint32_t process;
     cnk_conf *conf;
     const chronik_io *io;
-    chronik_queue *queue; /* for the node's own events and its log */
+    chronik_queue *queue;    /* for the node's own events and its log */
+    chronik_queue *warnings; /* gets a copy of each warning, for a shared directory's clients; held; may be NULL */
     _Atomic int log_level;
     cnk_identity identity;
     size_t peer_count; /* in cluster.peers; 0: this is a single node */

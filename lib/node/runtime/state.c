@@ -18,6 +18,12 @@ int cnk_runtime_forked(chronik_error *err) {
     return cnk_error(err, CHRONIK_EFORKED, 0, "%s: open one here", chronik_strerror(CHRONIK_EFORKED));
 }
 
+int cnk_runtime_not_shared(const char *function, chronik_error *err) {
+    return cnk_error(err, CHRONIK_EUNSUPPORTED, 0,
+                     "%s is not offered with shared=true. Open the directory with shared=serve in this one process",
+                     function);
+}
+
 void cnk_runtime_log(cnk_runtime *rt, int level, const char *format, ...) {
     if (level > atomic_load_explicit(&rt->log_level, memory_order_relaxed)) return;
     char line[LOG_LINE_MAX];
@@ -26,6 +32,7 @@ void cnk_runtime_log(cnk_runtime *rt, int level, const char *format, ...) {
     vsnprintf(line, sizeof line, format, args);
     va_end(args);
     cnk_queue_log(rt->queue, level, cnk_wall_ms(), line);
+    if (level <= CHRONIK_LOG_WARN) cnk_queue_log(rt->warnings, level, cnk_wall_ms(), line);
 }
 
 /* The end passes log.level whenever the beginning does, so a host can keep a copy of the list. */
@@ -45,6 +52,7 @@ static void log_problem(void *arg, const cnk_problem *p, bool has_ended, const c
                                   "remedy",   p->remedy,
                                   NULL};
     cnk_queue_log_values(rt->queue, has_ended ? CHRONIK_LOG_INFO : level, cnk_wall_ms(), line, values);
+    cnk_queue_log_values(rt->warnings, has_ended ? CHRONIK_LOG_INFO : level, cnk_wall_ms(), line, values);
 }
 
 cnk_problems *cnk_runtime_problems_new(cnk_runtime *rt) {

@@ -8,6 +8,8 @@
 void cnk_runtime_release(cnk_runtime *rt, uint64_t holders);
 /* Describes EFORKED in `err`, with the remedy, and returns it. */
 int cnk_runtime_forked(chronik_error *err);
+/* Describes in `err` that a client of a shared directory cannot use this public function. Returns EUNSUPPORTED. */
+int cnk_runtime_not_shared(const char *function, chronik_error *err);
 /* Formats a line for the node's log, unless its level is turned off. A long line is cut. */
 void cnk_runtime_log(cnk_runtime *rt, int level, const char *format, ...);
 /* Returns an empty list of problems that writes to the node's log, or NULL without memory. */

@@ -167,6 +167,7 @@ int chronik_node_store_set(chronik_node *node, chronik_store *store, chronik_err
     cnk_runtime *rt = cnk_runtime_of(node);
     char url[URL_BYTES];
     if (!rt) return cnk_error(err, CHRONIK_EINVAL, 0, "there is no node");
+    if (rt->proxy) return cnk_runtime_not_shared(__func__, err);
     if (cnk_forked(rt->process)) return cnk_runtime_forked(err);
     if (atomic_load(&rt->state) != CNK_RUNTIME_NEW)
         return cnk_error(err, CHRONIK_EINVAL, 0, "the node has been started; set its store before that");

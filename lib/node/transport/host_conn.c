@@ -224,6 +224,7 @@ static bool forked(const chronik_conn *c) { return cnk_forked(c->transport->rt->
 int chronik_conn_new(chronik_node *node, const char *const *settings, chronik_queue *queue, void *opaque,
                      chronik_error *err, chronik_conn **ret_conn) {
     if (!node || !queue || !ret_conn) return cnk_error(err, CHRONIK_EINVAL, 0, "a connection needs a node and a queue");
+    if (cnk_runtime_of(node)->proxy) return cnk_runtime_not_shared(__func__, err);
     cnk_transport *transport = cnk_runtime_of(node)->transport;
     if (cnk_forked(transport->rt->process) || cnk_queue_forked(queue)) return cnk_runtime_forked(err);
     chronik_conn *c = cnk_calloc(1, sizeof *c);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/client/proxy.h"
 #include "node/runtime/runtime.h"
 #include "node/runtime/state.h"
 #include "node/transport/conn.h"
@@ -194,6 +195,7 @@ int cnk_transport_listener_fd(const cnk_transport *transport, const char *name) 
 }
 
 const char *chronik_node_address(const chronik_node *node, const char *listener) {
+    if (listener && cnk_proxy_of_node(node)) return cnk_proxy_of_node(node)->address(node, listener);
     if (!node || !listener || cnk_forked(cnk_runtime_of(node)->process)) return NULL;
     const cnk_transport *transport = cnk_runtime_of(node)->transport;
     for (size_t i = 0; i < transport->listener_count; i++)

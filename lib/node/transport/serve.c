@@ -160,6 +160,7 @@ int chronik_node_serve(chronik_node *node, int fd, const char *const *settings, 
     cnk_transport *transport = node ? cnk_runtime_of(node)->transport : NULL;
     transport_arrival a = {.fd = fd};
     int rc = transport ? 0 : cnk_error(err, CHRONIK_EINVAL, 0, "there is no node");
+    if (!rc && transport->rt->proxy) rc = cnk_runtime_not_shared(__func__, err);
     if (!rc && cnk_forked(transport->rt->process)) rc = cnk_runtime_forked(err);
     if (!rc) rc = cnk_socket_adopt(fd, err, &a.local, &a.peer);
     if (!rc) {

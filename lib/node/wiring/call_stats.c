@@ -3,6 +3,7 @@
 
 #include "node/client/call.h"
 #include "node/client/call_sync.h"
+#include "node/client/proxy.h"
 #include "node/runtime/queue.h"
 #include "node/runtime/runtime.h"
 #include "node/telemetry/metrics.h"
@@ -41,6 +42,7 @@ static void stats_run(chronik_post *post) {
 }
 
 int chronik_stats(chronik_node *node, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, STATS, {0});
     client_call *call;
     int rc = cnk_call_new(node, CHRONIK_EVENT_STATS, NULL, -1, queue, opaque, &call);
     if (rc) return rc;

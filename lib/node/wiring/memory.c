@@ -10,6 +10,8 @@
 #include "node/runtime/queue.h"
 #include "node/runtime/runtime.h"
 #include "node/runtime/state.h"
+#include "node/shared/client.h"
+#include "node/shared/options.h"
 #include "node/telemetry/metrics.h"
 #include "node/telemetry/telemetry.h"
 #include "node/transport/transport.h"
@@ -63,6 +65,8 @@ static void node_free(cnk_runtime *rt) {
     cnk_problems_free(node->rt.problems);
     cnk_conf_free(node->rt.conf);
     cnk_queue_let_go(node->rt.queue);
+    cnk_queue_let_go(node->rt.warnings);
+    cnk_shared_client_free(rt);
     pthread_cond_destroy(&node->rt.changed);
     pthread_mutex_destroy(&node->rt.mutex);
     cnk_free(node);
@@ -122,6 +126,10 @@ static void wire(chronik_node *node) {
     cnk_pgwire_init(&node->pgwire, &node->rest);
 }
 
+static int copy_node(const cnk_conf *conf, chronik_node **ret_node) {
+    return chronik_node_new(&(chronik_config){(cnk_conf *)conf}, NULL, NULL, ret_node);
+}
+
 static int make(chronik_node *node, const chronik_config *config, size_t loop_count, chronik_error *err) {
     int rc = cnk_config_for_host(config, err, &node->rt.conf);
     if (rc) return rc;
@@ -154,9 +162,12 @@ static int make(chronik_node *node, const chronik_config *config, size_t loop_co
         !node->threads || !node->loops || !node->ready_event || !node->failed_event || !node->fenced_event ||
         !node->stopped_event || !node->rt.problems)
         return CHRONIK_ENOMEM;
+    node->no_space.gives_up = cnk_conf_bool(node->rt.conf, CNK_CONF_SHARED_ON_DEMAND);
     plan_budget(node);
     wire(node);
-    return 0;
+    if (!cnk_shared_is_client(node->rt.conf)) return 0;
+    return loop_count ? cnk_runtime_not_shared("chronik_node_new_on", err)
+                      : cnk_shared_client_new(&node->rt, copy_node, err);
 }
 
 static int node_new(const chronik_config *config, size_t loop_count, chronik_queue *queue, chronik_error *err,

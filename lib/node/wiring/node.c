@@ -21,11 +21,16 @@
 #include "node/api/access.h"
 #include "node/api/login.h"
 #include "node/client/call_fetch.h"
+#include "node/client/proxy.h"
 #include "node/datadir/expected.h"
 #include "node/datadir/identity.h"
 #include "node/datadir/restore.h"
+#include "node/runtime/config.h"
 #include "node/runtime/runtime.h"
 #include "node/runtime/state.h"
+#include "node/shared/client.h"
+#include "node/shared/options.h"
+#include "node/shared/server.h"
 #include "node/transport/listen.h"
 #include "node/transport/listener_security.h"
 #include "node/wiring/read_only.h"
@@ -201,7 +206,9 @@ static int take_world(chronik_node *node, chronik_error *err) {
     if (node->rt.peer_count == 0 && cnk_conf_int(c, CNK_CONF_NODE_ROLE) != 0)
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "the role %s has no effect: a single node does all jobs",
                         cnk_conf_text(c, CNK_CONF_NODE_ROLE));
-    rc = cnk_transport_listen(&node->transport, err);
+    if (cnk_conf_int(c, CNK_CONF_SHARED) == CNK_SHARED_SERVES)
+        rc = cnk_shared_server_open(&node->rt, err, &node->shared);
+    if (!rc) rc = cnk_transport_listen(&node->transport, err);
     const bool needs_key = cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE) || cnk_conf_is_set(c, CNK_CONF_SQL_PORT);
     if (!rc && needs_key && cnk_api_admin_key(&node->rest, &why))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "%s: without a key nothing can be changed over HTTP", why.text);
@@ -224,9 +231,12 @@ static int enter_world(chronik_node *node, chronik_error *err) {
 static void close_world(chronik_node *node) {
     cnk_transport_listeners_close(&node->transport);
     cnk_http_free(&node->http);
+    cnk_shared_server_unlink(node->shared);
     if (node->wal_lock) node->rt.io->disk_ops->close(node->rt.io->disk, node->wal_lock);
     if (node->lock) node->rt.io->disk_ops->close(node->rt.io->disk, node->lock);
     node->lock = node->wal_lock = NULL;
+    cnk_shared_server_free(node->shared);
+    node->shared = NULL;
     node->transport.listener_count = 0;
     cnk_api_logins_free(&node->rest);
     cnk_transport_security_close(&node->transport);
@@ -283,6 +293,7 @@ int chronik_node_start(chronik_node *node, chronik_error *err) {
     if (cnk_forked(node->rt.process)) return cnk_runtime_forked(err);
     if (atomic_load(&node->rt.state) != CNK_RUNTIME_NEW)
         return cnk_error(err, CHRONIK_EINVAL, 0, "the node has been started already");
+    if (node->rt.proxy) return cnk_shared_client_start(&node->rt, err);
     const chronik_io *host_io = node->rt.io;
     int rc = take_world(node, err);
     if (!rc) rc = node->host_loops ? start_on_host(node, err) : start_own(node, err);
@@ -313,6 +324,7 @@ static struct timespec time_in(int timeout_ms) {
 
 int chronik_node_wait_ready(chronik_node *node, int timeout_ms, chronik_error *err) {
     if (!node) return cnk_error(err, CHRONIK_EINVAL, 0, "there is no node");
+    node = cnk_proxy_here(node);
     if (cnk_forked(node->rt.process)) return cnk_runtime_forked(err);
     struct timespec until = time_in(timeout_ms < 0 ? 0 : timeout_ms);
     pthread_mutex_lock(&node->rt.mutex);
@@ -329,6 +341,7 @@ int chronik_node_wait_ready(chronik_node *node, int timeout_ms, chronik_error *e
 
 int chronik_node_wait_stopped(chronik_node *node, int timeout_ms) {
     if (!node) return CHRONIK_EINVAL;
+    node = cnk_proxy_here(node);
     if (cnk_forked(node->rt.process)) return CHRONIK_EFORKED;
     struct timespec until = time_in(timeout_ms < 0 ? 0 : timeout_ms);
     pthread_mutex_lock(&node->rt.mutex);
@@ -374,6 +387,10 @@ static void leave(chronik_node *node) {
 void chronik_node_free(chronik_node *node) {
     CNK_DEFER_CANCEL();
     if (!node) return;
+    if (node->rt.proxy) {
+        cnk_shared_client_close(&node->rt);
+        return;
+    }
     if (cnk_forked(node->rt.process)) {
         leave(node);
         return;
@@ -396,15 +413,21 @@ void chronik_node_free(chronik_node *node) {
 
 /* ---- a node in one call -------------------------------------------------------------------------------------------- */
 
+/* A shared directory's server has this default itself, and keeps a listener that another program has asked for. */
+static int turn_off(chronik_config *config, cnk_conf_id listener, chronik_error *err) {
+    const cnk_conf *conf = cnk_config_conf(config);
+    if (cnk_shared_is_client(conf) || cnk_conf_source_of(conf, listener) != CNK_CONF_FROM_DEFAULT) return 0;
+    return chronik_config_set(config, cnk_conf_option_at(listener)->name, "false", err);
+}
+
 static int configure(chronik_config *config, const char *data_dir, const char *const *settings, chronik_error *err) {
     int rc = chronik_config_set(config, "data.dir", data_dir, err);
-    if (!rc) rc = chronik_config_set(config, "kafka.enable", "false", err);
-    if (!rc) rc = chronik_config_set(config, "http.enable", "false", err);
     for (; settings && settings[0] && !rc; settings += 2) {
         if (!settings[1]) return cnk_error(err, CHRONIK_EINVAL, 0, "the setting %s has no value", settings[0]);
         rc = chronik_config_set(config, settings[0], settings[1], err);
     }
-    return rc;
+    if (!rc) rc = turn_off(config, CNK_CONF_KAFKA_ENABLE, err);
+    return rc ? rc : turn_off(config, CNK_CONF_HTTP_ENABLE, err);
 }
 
 int chronik_node_open(const char *data_dir, const char *const *settings, chronik_queue *queue, chronik_error *err,

@@ -15,6 +15,7 @@
 #include "node/runtime/runtime.h"
 #include "node/runtime/state.h"
 #include "node/runtime/store.h"
+#include "node/shared/server.h"
 #include "node/telemetry/span_export.h"
 #include "node/transport/announce.h"
 #include "node/transport/conn.h"
@@ -347,6 +348,10 @@ static void serve(chronik_node *node) {
         snprintf(text + n, sizeof text - n, "%s%s=%s", n ? " " : "", name, node->transport.listeners[i].text);
     }
     cnk_node_read_only_tell(node, text, sizeof text);
+    if (cnk_shared_server_start(node->shared, text)) {
+        fail_start(node, cnk_error(&err, CHRONIK_ENOMEM, 0, "out of memory"), &err);
+        return;
+    }
     cnk_runtime_state_set(&node->rt, CNK_RUNTIME_READY);
     cnk_runtime_damages_log(&node->rt);
     cnk_indexer_changed(node->searches.indexer);

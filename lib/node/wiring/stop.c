@@ -10,6 +10,8 @@
 #include "node/runtime/runtime.h"
 #include "node/runtime/state.h"
 #include "node/runtime/store.h"
+#include "node/shared/client.h"
+#include "node/shared/server.h"
 #include "node/telemetry/group_lag.h"
 #include "node/telemetry/span_export.h"
 #include "node/transport/conn.h"
@@ -193,7 +195,8 @@ static void stop_tick(void *arg) {
     }
     /* A connection that the host sends may be on its way to a shard that has closed. No message of one follows its end, so they are
      * looked at before the calls. */
-    const bool busy = !cnk_telemetry_group_lag_stop(&node->telemetry) || !cnk_node_tokens_settle(node) ||
+    const bool busy = !cnk_shared_server_stop(node->shared, node->stop_deadline_ns == UINT64_MAX) ||
+                      !cnk_telemetry_group_lag_stop(&node->telemetry) || !cnk_node_tokens_settle(node) ||
                       !cnk_node_settle_stop(node) || cnk_transport_peers_busy(&node->transport) ||
                       node->shards_closed < node->rt.shard_count || atomic_load(&node->transport.connections) ||
                       cnk_http_is_busy(&node->http) || catch_up(node, now);
@@ -298,7 +301,8 @@ static void stop_message(chronik_post *post) {
 }
 
 void chronik_node_stop(chronik_node *node, int deadline_ms) {
-    if (!node || cnk_forked(node->rt.process)) return;
+    if (node && node->rt.proxy) cnk_shared_client_stop(&node->rt, deadline_ms);
+    if (!node || node->rt.proxy || cnk_forked(node->rt.process)) return;
     pthread_mutex_lock(&node->rt.mutex);
     int state = atomic_load(&node->rt.state);
     if (state != CNK_RUNTIME_NEW && state != CNK_RUNTIME_STOPPED && !node->opening_failed) {

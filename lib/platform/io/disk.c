@@ -168,8 +168,8 @@ static int disk_open(void *self, const char *path, unsigned flags, chronik_error
  * descriptors of the file can be closed without losing it. */
 static int lock_fd(int fd) {
 #ifdef CNK_LINUX
-    struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    if (fcntl(fd, F_OFD_SETLK, &whole) == 0) return 0;
+    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_len = getpid()}; /* see lock_holder.c */
+    if (fcntl(fd, F_OFD_SETLK, &lock) == 0) return 0;
     if (errno != EINVAL) return -1;
 #endif
     return flock(fd, LOCK_EX | LOCK_NB);

@@ -3,6 +3,7 @@
 #include "sql/routes/host_cursor.h"
 
 #include "node/client/call_sync.h"
+#include "node/client/proxy.h"
 #include "node/runtime/state.h"
 #include "platform/base/error.h"
 #include "platform/base/process.h"
@@ -13,8 +14,8 @@
 typedef enum cursor_state { CURSOR_NEW, CURSOR_RUNNING, CURSOR_ENDED } cursor_state;
 
 struct chronik_sql_cursor {
+    cnk_runtime *rt; /* first, for cnk_proxy_of_handle */
     chronik_node *node;
-    cnk_runtime *rt;
     atomic_size_t holders;
     chronik_post free_post;
     cnk_arena arena;
@@ -181,6 +182,8 @@ static void on_free(chronik_post *post) {
 int chronik_sql_cursor_new(chronik_node *node, const char *statement, const chronik_sql_param *params,
                            size_t param_count, int timeout_ms, chronik_error *err, chronik_sql_cursor **ret_cursor) {
     if (!node || !ret_cursor) return cnk_error(err, CHRONIK_EINVAL, 0, "the node or ret_cursor is NULL");
+    CNK_PROXY_ASK(node, SQL_CURSOR_NEW, ret_cursor, {statement}, {params}, {.n = (int64_t)param_count},
+                  {.n = timeout_ms});
     cnk_runtime *rt = cnk_runtime_of(node);
     if (cnk_forked(rt->process)) return cnk_error(err, CHRONIK_EFORKED, 0, "%s", chronik_strerror(CHRONIK_EFORKED));
     chronik_sql_cursor *c = cnk_calloc(1, sizeof *c);
@@ -207,6 +210,7 @@ int chronik_sql_cursor_new(chronik_node *node, const char *statement, const chro
 int chronik_sql_cursor_next(chronik_sql_cursor *cursor, chronik_queue *queue, void *opaque) {
     api_host_request *q;
     if (!cursor) return CHRONIK_EINVAL;
+    CNK_PROXY_CALL(cursor, SQL_CURSOR_NEXT, {0});
     int rc = cnk_api_host_new(cursor->node, CHRONIK_EVENT_ROWS, CHRONIK_ROOM_ANSWERS, "POST", queue, opaque, &q);
     if (rc) return rc;
     q->sql = cnk_arena_alloc(&q->call->arena, sizeof *q->sql);
@@ -229,7 +233,7 @@ int chronik_sql_cursor_next_sync(chronik_sql_cursor *cursor, chronik_error *err,
 
 /* A node that is not ready has begun no stream, or its stop cancels the stream. The count works as in cnk_call_send. */
 void chronik_sql_cursor_free(chronik_sql_cursor *cursor) {
-    if (!cursor || cnk_forked(cursor->rt->process)) return;
+    if (!cursor || cnk_forked(cursor->rt->process) || cnk_proxy_frees(cursor)) return;
     cnk_runtime *rt = cursor->rt;
     atomic_fetch_add(&rt->calls_open, 1);
     if (atomic_load(&rt->state) == CNK_RUNTIME_READY) {

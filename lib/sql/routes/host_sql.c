@@ -2,6 +2,8 @@
 #include "sql/routes/host_sql.h"
 
 #include "node/client/call_sync.h"
+#include "node/client/event_rows.h"
+#include "node/client/proxy.h"
 #include "platform/base/error.h"
 #include "platform/base/put.h"
 
@@ -26,23 +28,18 @@ void cnk_rest_host_sql_count(const cnk_http_conn *waiter, const cnk_executor_ans
     q->sql->truncated = answer->truncated;
 }
 
-static void read_values(cnk_reader *from, cnk_sql_value *values, size_t count) {
-    for (size_t i = 0; i < count; i++) values[i] = cnk_executor_value_read(from);
-}
-
 int cnk_rest_host_sql_read(api_host_request *q) {
-    api_host_sql *s = q->sql;
-    s->names = cnk_arena_alloc(&q->call->arena, (2 * s->column_count + s->warning_count + 1) * sizeof *s->names);
-    if (!s->names) return CHRONIK_ENOMEM;
-    cnk_reader warnings = cnk_reader_of(q->response.data + s->warnings_at, q->response.len - s->warnings_at);
-    s->rows = cnk_reader_of(q->response.data, s->warnings_at);
-    s->row = s->names + s->column_count;
-    s->warnings = s->row + s->column_count;
-    read_values(&s->rows, s->names, s->column_count);
-    read_values(&warnings, s->warnings, s->warning_count);
+    const api_host_sql *s = q->sql;
+    const char *response = (const char *)q->response.data;
+    const client_table table = {.cells = {response, s->warnings_at},
+                                .warnings = {response + s->warnings_at, q->response.len - s->warnings_at},
+                                .column_count = s->column_count,
+                                .warning_count = s->warning_count,
+                                .rows_left = s->rows_left};
+
     q->call->event.a = (int64_t)s->rows_left;
     q->call->event.b = s->truncated;
-    return 0;
+    return cnk_call_table_set(q->call, &table);
 }
 
 static void answer_rows(api_host_request *q, int status) {
@@ -92,6 +89,7 @@ int cnk_rest_host_sql_copy(const char *statement, const chronik_sql_param *param
 
 int chronik_sql(chronik_node *node, const char *statement, const chronik_sql_param *params, size_t param_count,
                 int timeout_ms, chronik_queue *queue, void *opaque) {
+    CNK_PROXY_CALL(node, SQL, {statement}, {params}, {.n = (int64_t)param_count}, {.n = timeout_ms});
     chronik_error why = CHRONIK_ERROR_INIT;
     api_host_request *q;
     int rc = cnk_api_host_new(node, CHRONIK_EVENT_ROWS, CHRONIK_ROOM_ANSWERS, "POST", queue, opaque, &q);
@@ -114,61 +112,4 @@ int chronik_sql_sync(chronik_node *node, const char *statement, const chronik_sq
     if (rc) return rc;
     return cnk_client_await(queue, chronik_sql(node, statement, params, param_count, timeout_ms, queue, NULL), err,
                             ret_event);
-}
-
-/* ---- the event ------------------------------------------------------------------------------------------------------ */
-
-static api_host_sql *rows_of(const chronik_event *event) {
-    const client_call *call = event && event->type == CHRONIK_EVENT_ROWS && !event->error ? cnk_call_of(event) : NULL;
-    return call ? ((api_host_request *)call->u.request.owner)->sql : NULL;
-}
-
-static cnk_sql_value cell(const chronik_event *event, size_t column) {
-    const api_host_sql *s = rows_of(event);
-    return s && s->has_row && column < s->column_count ? s->row[column] : (cnk_sql_value){.type = CNK_SQL_NULL};
-}
-
-size_t chronik_event_column_count(const chronik_event *event) {
-    const api_host_sql *s = rows_of(event);
-    return s ? s->column_count : 0;
-}
-
-const char *chronik_event_column_name(const chronik_event *event, size_t column) {
-    const api_host_sql *s = rows_of(event);
-    return s && column < s->column_count ? s->names[column].text.p : NULL;
-}
-
-const char *chronik_event_warning(const chronik_event *event, size_t n) {
-    const api_host_sql *s = rows_of(event);
-    return s && n < s->warning_count ? s->warnings[n].text.p : NULL;
-}
-
-int chronik_event_next_row(chronik_event *event) {
-    api_host_sql *s = rows_of(event);
-    if (!s) return 0;
-    s->has_row = s->rows_left > 0;
-    if (!s->has_row) return 0;
-    s->rows_left--;
-    read_values(&s->rows, s->row, s->column_count);
-    return 1;
-}
-
-int chronik_event_column_type(const chronik_event *event, size_t column) { return (int)cell(event, column).type; }
-
-int64_t chronik_event_column_integer(const chronik_event *event, size_t column) {
-    const cnk_sql_value v = cell(event, column);
-    if (v.type != CNK_SQL_REAL) return v.type == CNK_SQL_INTEGER ? v.integer : 0;
-    return v.real >= 0x1p63 ? INT64_MAX : v.real > -0x1p63 ? (int64_t)v.real : INT64_MIN;
-}
-
-double chronik_event_column_real(const chronik_event *event, size_t column) {
-    const cnk_sql_value v = cell(event, column);
-    return v.type == CNK_SQL_REAL ? v.real : v.type == CNK_SQL_INTEGER ? (double)v.integer : 0;
-}
-
-const char *chronik_event_column_text(const chronik_event *event, size_t column, size_t *ret_len) {
-    const cnk_sql_value v = cell(event, column);
-    const bool has = v.type == CNK_SQL_TEXT || v.type == CNK_SQL_BLOB;
-    if (ret_len) *ret_len = has ? v.text.len : 0;
-    return has ? v.text.p : NULL;
 }

@@ -14,9 +14,7 @@ typedef struct api_host_sql { /* in its call's arena */
     void (*answer_by_status)(api_host_request *q, int status);
     size_t column_count, warning_count, warnings_at; /* warnings_at: in the response */
     uint64_t rows_left;
-    bool truncated, has_row;
-    cnk_sql_value *names, *row, *warnings; /* their texts lie in the response */
-    cnk_reader rows;
+    bool truncated;
 } api_host_sql;
 
 /* Checks a host's arguments, and copies them into the arena. Any thread. EINVAL with a sentence, ENOMEM. */

@@ -119,6 +119,23 @@ int64_t cnk_log_batch_reader_next_offset(const cnk_log_batch_reader *fetched) {
     return next < fetched->limit ? next : fetched->limit;
 }
 
+size_t cnk_log_batch_reader_wanted_bytes(const cnk_log_batch_reader *fetched) {
+    cnk_slices at = all_of(fetched);
+    const size_t total = at.left;
+
+    while (at.left >= CNK_BATCH_HEADER_BYTES) {
+        uint8_t head[12];
+        cnk_slices look = at;
+        cnk_slices_copy(&look, head, sizeof head);
+
+        const uint64_t len = sizeof head + (uint64_t)cnk_load_be32(head + 8);
+        if (len > at.left) break;
+        cnk_slices_copy(&at, NULL, (size_t)len);
+        if ((int64_t)cnk_load_be64(head) >= fetched->limit) return total - at.left;
+    }
+    return total;
+}
+
 int cnk_log_batch_reader_batch(cnk_log_batch_reader *f) {
     for (;;) {
         f->before = f->at;

@@ -50,6 +50,8 @@ void cnk_log_batch_reader_free(cnk_log_batch_reader *fetched);
 int cnk_log_batch_reader_batch(cnk_log_batch_reader *fetched);
 /* Returns the offset of the next fetch: behind the last batch, whether it was read or not, and at most the limit. */
 int64_t cnk_log_batch_reader_next_offset(const cnk_log_batch_reader *fetched);
+/* Returns the length of a start of the data that gives the same records and the same next offset. */
+size_t cnk_log_batch_reader_wanted_bytes(const cnk_log_batch_reader *fetched);
 /* Reads the next record like chronik_event_record. *ret_taken gets the offset up to which the program has the records,
  * and stays as it was after an error. */
 int cnk_log_batch_reader_record(cnk_log_batch_reader *fetched, chronik_record *ret_record, int64_t *ret_taken);

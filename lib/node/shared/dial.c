@@ -1,0 +1,125 @@
+/* See dial.h. Time is counted in waits, so that a pause of this process does not count against the server. */
+#include "node/shared/dial.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+
+#include <chronik/node.h>
+
+#include "node/shared/socket.h"
+#include "node/shared/start.h"
+#include "platform/base/error.h"
+#include "platform/io/lock_holder.h"
+
+enum {
+    SLICE_MS = 50,
+    RETRY_MS = 10,
+    BUSY_MS = 1000 /* a server that ends, or begins, has the lock for a moment without a socket */
+};
+
+int cnk_shared_dial_wait(shared_dial *dial, int fd, short events, int ms) {
+    for (; ms > 0; ms -= SLICE_MS) {
+        if (dial->goes_on && !dial->goes_on(dial)) return CHRONIK_ESHUTDOWN;
+        if (poll(&(struct pollfd){fd, events, 0}, 1, ms < SLICE_MS ? ms : SLICE_MS) > 0) return 1;
+    }
+    return 0;
+}
+
+/* ECLOSED: the server has ended. */
+static int await_frame(shared_dial *dial, shared_stream *s, int kind, shared_frame *ret_frame) {
+    int rc;
+
+    while ((rc = cnk_shared_stream_peek(s, ret_frame)) == 0) {
+        cnk_shared_stream_flush(s);
+        rc = cnk_shared_dial_wait(dial, s->fd, cnk_shared_stream_unsent(s) ? POLLOUT : POLLIN, SHARED_SILENCE_MS);
+        if (rc <= 0) return rc ? rc : CHRONIK_ETIMEDOUT;
+
+        rc = cnk_shared_stream_receive(s);
+        if (rc && rc != CHRONIK_EAGAIN) return rc;
+    }
+    if (rc < 0) return rc;
+
+    cnk_shared_stream_pass(s);
+    if (ret_frame->kind == FRAME_GOODBYE) return CHRONIK_ECLOSED;
+    return ret_frame->kind == kind ? 0 : CHRONIK_EPROTO;
+}
+
+static int log_in(shared_dial *dial, int directory, shared_stream *s, chronik_error *err) {
+    shared_frame frame;
+    int rc = await_frame(dial, s, FRAME_CHALLENGE, &frame);
+    if (rc) return rc;
+
+    const cnk_uuid challenge = cnk_read_uuid(&frame.body);
+    const int proof_errno = cnk_shared_proof_create(directory, &challenge);
+    dial->pid = (long)frame.id;
+
+    const size_t at = cnk_shared_frame_begin(&s->out, FRAME_HELLO, CHRONIK_VERSION_NUMBER);
+    cnk_write_text(&s->out, dial->options);
+    cnk_shared_frame_end(&s->out, at);
+    rc = await_frame(dial, s, FRAME_WELCOME, &frame);
+    if (proof_errno == 0) cnk_shared_proof_remove(directory, &challenge);
+    if (rc) return rc;
+
+    rc = (int)cnk_read_varint(&frame.body);
+    const char *text = cnk_shared_string_read(&frame.body);
+    if (!text) return CHRONIK_EPROTO;
+    if (rc) return cnk_error(err, rc, proof_errno, "%s", text);
+
+    dial->addresses = text;
+    dial->is_on_demand = cnk_read_u8(&frame.body);
+    s->frame_bytes_max = FRAME_BYTES_MAX;
+    return 0;
+}
+
+/* ENOTFOUND: nobody listens. ECLOSED: try again. */
+static int attach(shared_dial *dial, chronik_error *err, shared_stream *s) {
+    const int directory = cnk_descriptors_note(dial->opened, open(dial->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    const int fd = directory < 0 ? -1 : cnk_shared_socket_connect(dial->path, directory), e = errno;
+    cnk_shared_stream_init(s, cnk_descriptors_note(dial->opened, fd));
+
+    int rc;
+    if (fd >= 0)
+        rc = log_in(dial, directory, s, err);
+    else if (e == ENOENT || e == ECONNREFUSED)
+        rc = CHRONIK_ENOTFOUND;
+    else if (e == EAGAIN)
+        rc = CHRONIK_ECLOSED;
+    else
+        rc = cnk_error(err, CHRONIK_EIO, e, "cannot open %s", dial->path);
+
+    cnk_descriptors_close(dial->opened, directory);
+    if (rc == 0) return 0;
+
+    cnk_descriptors_close(dial->opened, fd);
+    cnk_shared_stream_free(s);
+    return rc;
+}
+
+static int explain(const shared_dial *dial, int rc, const chronik_error *why, chronik_error *err) {
+    if (why->code == rc) return cnk_error_because(err, rc, why);
+    if (rc == CHRONIK_ENOTFOUND)
+        return cnk_error(err, rc, 0, "no server shares the directory. Run: chronikd --shared serve -d %s", dial->path);
+    if (rc != CHRONIK_ETIMEDOUT) return cnk_error(err, rc, 0, "%s: %s", dial->path, chronik_strerror(rc));
+
+    return cnk_error(err, rc, 0, "the server (pid %ld) has not answered for %d s. It is stopped, or still recovers %s",
+                     cnk_lock_holder(dial->path), SHARED_SILENCE_MS / 1000, dial->path);
+}
+
+int cnk_shared_dial(shared_dial *dial, chronik_error *err, shared_stream *ret_stream) {
+    cnk_descriptors_fill_standard();
+
+    for (int waited_ms = 0, busy_ms = 0;; waited_ms += RETRY_MS) {
+        chronik_error why = CHRONIK_ERROR_INIT;
+        int rc = attach(dial, &why, ret_stream);
+        if (rc == 0) return 0;
+
+        if (rc == CHRONIK_ENOTFOUND && dial->may_start) rc = cnk_shared_start(dial, &why);
+        busy_ms = rc == CHRONIK_EBUSY ? busy_ms + RETRY_MS : 0;
+        if (rc == CHRONIK_ECLOSED || (rc == CHRONIK_EBUSY && busy_ms < BUSY_MS))
+            rc = cnk_shared_dial_wait(dial, -1, 0, RETRY_MS);
+
+        if (rc == 0 && waited_ms >= SHARED_SILENCE_MS) rc = CHRONIK_ETIMEDOUT;
+        if (rc) return explain(dial, rc, &why, err);
+    }
+}

@@ -1,0 +1,34 @@
+/* Reaches the server of a shared directory, and starts one if there is none. It blocks; one thread at a time. */
+#ifndef CNK_SHARED_DIAL_H
+#define CNK_SHARED_DIAL_H
+
+#include "node/shared/stream.h"
+#include "platform/io/descriptors.h"
+
+enum { SHARED_SILENCE_MS = 30000 };
+
+typedef struct shared_dial {
+    const char *path;    /* of the directory; absolute */
+    const char *program; /* "": look for chronikd */
+    cnk_text options;    /* lines of TOML that the server must have */
+    bool may_start;
+    bool may_create; /* the directory */
+    cnk_descriptors *opened;
+    /* Runs between waits, which are short. False ends the attempt with ESHUTDOWN. May be NULL. */
+    bool (*goes_on)(struct shared_dial *dial);
+
+    /* the server that was reached */
+    long pid;
+    bool is_on_demand;
+    const char *addresses; /* borrowed until the stream receives again */
+} shared_dial;
+
+/* Connects and logs in. The caller closes the stream's descriptor, which is in `opened`.
+ * EBUSY: a node that does not share has the directory. ENOTFOUND: there is no server, and none can be started.
+ * ETIMEDOUT: the server is silent. Otherwise the error of the server's start, or of the login. */
+int cnk_shared_dial(shared_dial *dial, chronik_error *err, shared_stream *ret_stream);
+
+/* Waits up to `ms` for the descriptor, which may be -1. Returns 1, 0 if the time is over, or ESHUTDOWN. */
+int cnk_shared_dial_wait(shared_dial *dial, int fd, short events, int ms);
+
+#endif

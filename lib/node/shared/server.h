@@ -1,0 +1,25 @@
+/* Serves the other processes of a shared directory. It is an ordinary user of the C API, on shard 0's thread. */
+#ifndef CNK_SHARED_SERVER_H
+#define CNK_SHARED_SERVER_H
+
+#include "node/runtime/runtime.h"
+
+typedef struct cnk_shared_server cnk_shared_server;
+
+/* Listens, once the node has the directory's lock and before its threads run. Clients wait until the start. Free
+ * *ret_server after a failure too. */
+int cnk_shared_server_open(cnk_runtime *rt, chronik_error *err, cnk_shared_server **ret_server);
+
+/* The rest is NULL-safe. */
+
+/* Begins to accept clients. `addresses` is the text of the event READY. Returns 0 or ENOMEM. */
+int cnk_shared_server_start(cnk_shared_server *server, const char *addresses);
+/* Ends the sessions of a stopping node once their replies are sent; if `is_late`, once they are ready. Returns true when
+ * all have ended. */
+bool cnk_shared_server_stop(cnk_shared_server *server, bool is_late);
+/* Removes the socket's name, while the node still has the lock. */
+void cnk_shared_server_unlink(cnk_shared_server *server);
+/* Closes the sockets, which tells the clients that the lock is free. */
+void cnk_shared_server_free(cnk_shared_server *server);
+
+#endif

@@ -1,0 +1,163 @@
+/* A session's life: its login, its frames and its end. */
+#include "node/shared/session.h"
+
+#include <unistd.h>
+
+#include "node/runtime/state.h"
+#include "node/shared/options.h"
+#include "node/shared/session_calls.h"
+#include "node/shared/socket.h"
+#include "platform/base/assert.h"
+#include "platform/base/error.h"
+
+/* ---- the end ------------------------------------------------------------------------------------------------------ */
+
+static void free_if_unused(shared_session *s) {
+    CNK_ASSERT(s->state == SESSION_ENDED);
+    if (s->call_count > 0) return;
+
+    cnk_list_remove(&s->link);
+    cnk_list_remove(&s->touched_link);
+    cnk_free(s);
+}
+
+void cnk_shared_session_end(shared_session *s, bool is_orderly) {
+    cnk_shared_server *server = s->server;
+    const bool was_open = s->state == SESSION_OPEN;
+    CNK_ASSERT(s->state != SESSION_ENDED);
+
+    s->state = SESSION_ENDED;
+    server->clients -= was_open;
+    server->logins -= !was_open;
+    cnk_shared_session_release(s, is_orderly);
+    if (was_open) cnk_shared_server_leave_if_idle(server);
+
+    /* A stopping server closes its sockets after its lock. */
+    server->loop->ops->watch_free(server->loop->self, s->watch);
+    if (cnk_shared_server_serves(server)) cnk_descriptors_close(&server->opened, s->stream.fd);
+    cnk_shared_stream_free(&s->stream);
+    free_if_unused(s);
+}
+
+/* ---- the login ---------------------------------------------------------------------------------------------------- */
+
+static int check_login(shared_session *s, cnk_reader *hello, chronik_error *err) {
+    const cnk_shared_server *server = s->server;
+
+    if (!cnk_shared_proof_check(server->directory, &s->challenge, s->stream.fd))
+        return cnk_error(err, CHRONIK_EIO, 0, "only a user who can write the directory may open it");
+    if (server->clients >= SHARED_CLIENTS_MAX)
+        return cnk_error(err, CHRONIK_EAGAIN, 0, "the directory is open %d times already. Close some nodes",
+                         SHARED_CLIENTS_MAX);
+    return cnk_shared_options_check(server->rt->conf, cnk_read_text(hello), err);
+}
+
+static int log_in(shared_session *s, shared_frame *frame) {
+    cnk_shared_server *server = s->server;
+    cnk_writer *to = &s->stream.out;
+    chronik_error why = CHRONIK_ERROR_INIT;
+    if (frame->kind != FRAME_HELLO) return CHRONIK_EPROTO;
+
+    const int rc = check_login(s, &frame->body, &why);
+    const size_t at = cnk_shared_frame_begin(to, FRAME_WELCOME, 0);
+    cnk_write_varint(to, rc);
+    cnk_shared_string_write(to, rc ? why.text : server->addresses);
+    cnk_write_u8(to, cnk_conf_bool(server->rt->conf, CNK_CONF_SHARED_ON_DEMAND));
+    cnk_shared_frame_end(to, at);
+    if (rc) return CHRONIK_ECLOSED;
+
+    s->state = SESSION_OPEN;
+    s->version = (unsigned)frame->id;
+    s->stream.frame_bytes_max = FRAME_BYTES_MAX;
+    server->logins--;
+    server->clients++;
+
+    if (server->early_log.len > 0) cnk_write_bytes(to, server->early_log.data, server->early_log.len);
+    server->early_log.len = 0;
+    return 0;
+}
+
+/* ---- frames ------------------------------------------------------------------------------------------------------- */
+
+static bool takes_frames(const shared_session *s) {
+    return cnk_shared_server_serves(s->server) && !s->lacks_room && s->call_count < SESSION_CALLS_MAX &&
+           cnk_shared_stream_unsent(&s->stream) < SESSION_UNSENT_BYTES;
+}
+
+/* Returns 0, or why the session ends: ESHUTDOWN after FRAME_BYE. A frame that lacks room stays, and runs again. */
+static int run_frames(shared_session *s) {
+    shared_frame frame;
+
+    while (takes_frames(s)) {
+        int rc = cnk_shared_stream_peek(&s->stream, &frame);
+        if (rc != 1) return rc;
+        if (frame.kind == FRAME_BYE) return CHRONIK_ESHUTDOWN;
+
+        rc = s->state == SESSION_LOGIN ? log_in(s, &frame) : cnk_shared_session_run(s, &frame);
+        if (rc) return rc;
+        if (!s->lacks_room) cnk_shared_stream_pass(&s->stream);
+    }
+    return 0;
+}
+
+void cnk_shared_session_pump(shared_session *s) {
+    const chronik_loop *loop = s->server->loop;
+    if (s->state == SESSION_ENDED) {
+        free_if_unused(s);
+        return;
+    }
+
+    int rc;
+    bool was_held_up;
+    do {
+        rc = run_frames(s);
+        was_held_up = !takes_frames(s);
+        cnk_shared_stream_flush(&s->stream);
+    } while (!rc && was_held_up && takes_frames(s));
+
+    if (!rc) rc = s->stream.out.error;
+    if (rc && rc != CHRONIK_ESHUTDOWN && rc != CHRONIK_ECLOSED && s->state == SESSION_OPEN)
+        cnk_runtime_log(s->server->rt, CHRONIK_LOG_WARN, "dropped a client of the shared directory: %s",
+                        rc == CHRONIK_ETOOLARGE ? "it does not read its replies" : chronik_strerror(rc));
+    if (rc) {
+        cnk_shared_session_end(s, rc == CHRONIK_ESHUTDOWN);
+        return;
+    }
+
+    const unsigned wanted = (takes_frames(s) ? CHRONIK_WATCH_READ : 0) |
+                            (cnk_shared_stream_unsent(&s->stream) > 0 ? CHRONIK_WATCH_WRITE : 0);
+    if (wanted != s->watched) loop->ops->watch_set(loop->self, s->watch, wanted);
+    s->watched = wanted;
+}
+
+static void on_socket(void *arg, unsigned events) {
+    shared_session *s = arg;
+    const int rc = events != CHRONIK_WATCH_WRITE ? cnk_shared_stream_receive(&s->stream) : 0;
+
+    if (rc && rc != CHRONIK_EAGAIN)
+        cnk_shared_session_end(s, false);
+    else
+        cnk_shared_session_pump(s);
+}
+
+void cnk_shared_session_begin(cnk_shared_server *server, int fd) {
+    const chronik_io *io = server->rt->io;
+    shared_session *s = cnk_calloc(1, sizeof *s);
+    if (!s || server->loop->ops->watch_new(server->loop->self, fd, on_socket, s, &s->watch)) {
+        cnk_descriptors_close(&server->opened, fd);
+        cnk_free(s);
+        return;
+    }
+
+    s->server = server;
+    server->logins++;
+    cnk_list_push_back(&server->sessions, &s->link);
+    cnk_shared_stream_init(&s->stream, fd);
+    cnk_writer_growing(&s->stream.out, SESSION_UNSENT_BYTES_MAX);
+    io->entropy(io->entropy_self, s->challenge.bytes, sizeof s->challenge.bytes);
+
+    const size_t at = cnk_shared_frame_begin(&s->stream.out, FRAME_CHALLENGE, (uint64_t)getpid());
+    cnk_write_uuid(&s->stream.out, &s->challenge);
+    cnk_shared_frame_end(&s->stream.out, at);
+    cnk_shared_session_pump(s);
+}

@@ -1,0 +1,69 @@
+/* The server's state, and that of each client's connection. Shard 0's thread.
+ *
+ *     LOGIN ── FRAME_HELLO ──► OPEN ── FRAME_BYE, the socket's end, or the node's stop ──► ENDED
+ *
+ * An ended session has no handles. Its memory stays until its last call has an event. */
+#ifndef CNK_SHARED_SESSION_H
+#define CNK_SHARED_SESSION_H
+
+#include "node/shared/server.h"
+#include "node/shared/stream.h"
+#include "platform/base/mem.h"
+#include "platform/io/descriptors.h"
+
+enum {
+    SHARED_CLIENTS_MAX = 1024,
+    SHARED_LOGINS_MAX = 128,           /* under way; the oldest gives way */
+    SESSION_CALLS_MAX = 8192,          /* under way; further ones wait in the socket */
+    SESSION_OBJECTS_MAX = 8192,        /* handles, and likewise held events; further ones are refused */
+    SESSION_UNSENT_BYTES = 4 << 20,    /* from there on, calls wait in the socket */
+    SESSION_UNSENT_BYTES_MAX = 1 << 29 /* a client that does not read is dropped */
+};
+
+struct cnk_shared_server {
+    cnk_runtime *rt;
+    const chronik_loop *loop; /* NULL: it does not run */
+    chronik_queue *queue;     /* the events of all sessions' calls, and copies of the node's warnings */
+    cnk_descriptors opened;
+    int directory, listener;
+    chronik_watch *listener_watch, *queue_watch;
+    chronik_timer *timer;
+    char *addresses;
+    cnk_list sessions, touched; /* touched: they have new replies */
+    size_t logins, clients;
+    bool is_leaving;      /* it has asked the node to stop */
+    cnk_writer early_log; /* the warnings before the first client */
+    cnk_arena arguments;
+};
+
+typedef struct shared_session {
+    cnk_list link, touched_link;
+    cnk_shared_server *server;
+    enum { SESSION_LOGIN, SESSION_OPEN, SESSION_ENDED } state;
+    shared_stream stream;
+    chronik_watch *watch;
+    unsigned watched;
+    cnk_uuid challenge;
+    int login_ticks;
+    unsigned version; /* the client's CHRONIK_VERSION_NUMBER */
+    bool lacks_room, has_goodbye;
+    size_t call_count;
+    cnk_map handles, events;
+} shared_session;
+
+/* Returns whether the server begins calls. */
+static inline bool cnk_shared_server_serves(const cnk_shared_server *server) {
+    return !server->is_leaving && atomic_load(&server->rt->state) == CNK_RUNTIME_READY;
+}
+
+/* Stops the node if it runs on demand and has no client. */
+void cnk_shared_server_leave_if_idle(cnk_shared_server *server);
+
+/* Takes an accepted socket, and sends its challenge. */
+void cnk_shared_session_begin(cnk_shared_server *server, int fd);
+/* Runs the frames that have come, and sends what it can. It may free the session. */
+void cnk_shared_session_pump(shared_session *s);
+/* Ends a session, and may free it. The taken jobs of a client that has not left in order lose an attempt. */
+void cnk_shared_session_end(shared_session *s, bool is_orderly);
+
+#endif

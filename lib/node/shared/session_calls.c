@@ -1,0 +1,305 @@
+/* See session_calls.h. */
+#include "node/shared/session_calls.h"
+
+#include <chronik/jobs.h>
+
+#include "node/shared/invoke.h"
+#include "node/shared/reply.h"
+#include "platform/base/error.h"
+
+typedef struct served_handle {
+    uint64_t id;
+    shared_target kind;
+    void *object;
+    uint64_t consumer_id; /* its own, or that of a producer's consumer; 0: none */
+    bool is_new;          /* it has had no call yet */
+    cnk_list events;
+} served_handle;
+
+typedef struct held_event {
+    cnk_list link;
+    uint64_t id;
+    chronik_event *event;
+    bool is_withdrawn;
+    int64_t *jobs; /* the offsets of those that the client has taken */
+    size_t job_count, job_capacity;
+} held_event;
+
+typedef struct served_call {
+    shared_session *session;
+    uint64_t id, consumer_id;
+    cnk_proxy_op op;
+    uint8_t bytes[]; /* of an argument `b`, which the call borrows */
+} served_call;
+
+/* ---- handles and held events -------------------------------------------------------------------------------------- */
+
+static served_handle *find_handle(const shared_session *s, uint64_t id, shared_target kind) {
+    served_handle *h = cnk_map_get(&s->handles, id);
+    return h && h->kind == kind ? h : NULL;
+}
+
+static void free_event(shared_session *s, uint64_t id) {
+    held_event *held = cnk_map_remove(&s->events, id);
+    if (!held) return;
+
+    cnk_list_remove(&held->link);
+    chronik_event_free(held->event);
+    cnk_free(held->jobs);
+    cnk_free(held);
+}
+
+static void free_handle(shared_session *s, served_handle *h) {
+    if (!h) return;
+
+    cnk_shared_invoke_free(h->kind, h->object);
+    CNK_LIST_EACH (l, &h->events) free_event(s, CNK_CONTAINER(l, held_event, link)->id);
+    cnk_free(h);
+}
+
+/* Jobs that are acknowledged already refuse this. */
+static void answer_jobs(served_handle *h, int how) {
+    CNK_LIST_EACH (l, &h->events) {
+        const held_event *held = CNK_CONTAINER(l, held_event, link);
+        for (size_t i = 0; i < held->job_count; i++)
+            (void)chronik_consumer_ack(h->object, held->event, held->jobs[i], how, -1, NULL);
+    }
+}
+
+void cnk_shared_session_release(shared_session *s, bool is_orderly) {
+    size_t it = 0;
+
+    for (served_handle *h; (h = cnk_map_next(&s->handles, &it));) {
+        answer_jobs(h, is_orderly ? CHRONIK_ACK_RETURN : CHRONIK_ACK_RELEASE);
+        free_handle(s, h);
+    }
+    cnk_map_free(&s->handles);
+    cnk_map_free(&s->events);
+}
+
+/* Frees the new handle after a failure. */
+static int keep_handle(shared_session *s, const served_call *call, const shared_invocation *v) {
+    served_handle *h = cnk_malloc(sizeof *h);
+    if (!h || cnk_map_put(&s->handles, call->id, h)) {
+        cnk_shared_invoke_free(v->made_kind, v->made);
+        cnk_free(h);
+        return CHRONIK_ENOMEM;
+    }
+
+    *h = (served_handle){.id = call->id, .kind = v->made_kind, .object = v->made, .is_new = true};
+    h->consumer_id = h->kind == TARGET_CONSUMER ? h->id : call->consumer_id;
+    cnk_list_init(&h->events);
+    return 0;
+}
+
+static int keep_event(shared_session *s, const served_call *call, chronik_event *event) {
+    served_handle *h = find_handle(s, call->consumer_id, TARGET_CONSUMER);
+    if (!h || cnk_map_get(&s->events, call->id)) return CHRONIK_ECANCELED;
+
+    held_event *held = cnk_malloc(sizeof *held);
+    if (!held || cnk_map_put(&s->events, call->id, held)) {
+        cnk_free(held);
+        return CHRONIK_ENOMEM;
+    }
+
+    *held = (held_event){.id = call->id, .event = event};
+    cnk_list_push_back(&h->events, &held->link);
+    return 0;
+}
+
+/* Tells the client, before the reply, how a call has moved its consumer. */
+static void tell_state(shared_session *s, const served_call *call) {
+    const bool is_for_a_record = call->op == CNK_PROXY_EVENT_RECORD || call->op == CNK_PROXY_CONSUMER_ACK ||
+                                 cnk_shared_rows[call->op].event == CHRONIK_EVENT_PRODUCED;
+    served_handle *h = is_for_a_record ? NULL : find_handle(s, call->consumer_id, TARGET_CONSUMER);
+    cnk_writer *to = &s->stream.out;
+    if (!h) return;
+
+    CNK_LIST_EACH (l, &h->events) {
+        held_event *held = CNK_CONTAINER(l, held_event, link);
+        if (held->is_withdrawn || !cnk_client_event_is_withdrawn(held->event)) continue;
+        held->is_withdrawn = true;
+        cnk_shared_frame_put(to, FRAME_WITHDRAWN, held->id);
+    }
+
+    const size_t at = cnk_shared_frame_begin(to, FRAME_STATE, h->id);
+    cnk_client_consumer_export(h->object, to);
+    cnk_shared_frame_end(to, at);
+}
+
+/* ---- replies ------------------------------------------------------------------------------------------------------ */
+
+/* Returns whether the session keeps the event. The next server gets the reads that this one's stop has ended. */
+static bool reply(shared_session *s, const served_call *call, chronik_event *event) {
+    const bool is_cut_off = event->error == CHRONIK_ESHUTDOWN && !cnk_shared_server_serves(s->server);
+    cnk_writer *to = &s->stream.out;
+
+    tell_state(s, call);
+    if (is_cut_off && (cnk_shared_rows[call->op].traits & CALL_REPEATS)) return false;
+    if (is_cut_off) {
+        cnk_shared_reply_write_plain(to, call->id, CHRONIK_ESTORAGE,
+                                     "the directory's server has stopped during the call, so its outcome is unknown",
+                                     -1, -1);
+        return false;
+    }
+
+    const cnk_event_tie tie = cnk_client_event_tie(event);
+    const int rc = tie.hold == CNK_EVENT_LOOSE ? 0 : keep_event(s, call, event);
+    if (rc) {
+        cnk_shared_reply_write_plain(to, call->id, rc, "", -1, -1);
+        return false;
+    }
+
+    if (cnk_client_event_is_withdrawn(event)) event->fetched->limit = event->fetched->wanted;
+    cnk_shared_reply_write(to, call->id, call->op, event, &tie);
+    return tie.hold != CNK_EVENT_LOOSE;
+}
+
+shared_session *cnk_shared_session_answer(chronik_event *event) {
+    served_call *call = event->opaque;
+    shared_session *s = call->session;
+    const bool is_room = event->type == CHRONIK_EVENT_ROOM;
+
+    if (is_room) s->lacks_room = false;
+    if (is_room || s->state != SESSION_OPEN || !reply(s, call, event)) chronik_event_free(event);
+    s->call_count--;
+    cnk_free(call);
+    return s;
+}
+
+/* ---- calls -------------------------------------------------------------------------------------------------------- */
+
+/* Replaces the ids of the target, of an event and of a consumer. */
+static int resolve(shared_session *s, served_call *call, uint64_t handle_id, shared_invocation *v,
+                   held_event **ret_held) {
+    const shared_row *row = &cnk_shared_rows[call->op];
+    const bool is_new_producer = call->op == CNK_PROXY_PRODUCER_NEW;
+    served_handle *h = is_new_producer ? find_handle(s, (uint64_t)v->arguments[1].n, TARGET_CONSUMER)
+                                       : find_handle(s, handle_id, row->target);
+    if (!h && (row->target != TARGET_NODE || (is_new_producer && v->arguments[1].n != 0)))
+        return cnk_error(&v->error, CHRONIK_EINVAL, 0, "the server does not know this handle. Make a new one");
+
+    if (h) h->is_new = false;
+    call->consumer_id = h ? h->consumer_id : 0;
+    v->target = h && !is_new_producer ? h->object : cnk_runtime_node(s->server->rt);
+    if (is_new_producer) v->arguments[1].p = h ? h->object : NULL;
+    if (row->arguments[0] != 'e') return 0;
+
+    held_event *held = *ret_held = cnk_map_get(&s->events, (uint64_t)v->arguments[0].n);
+    if (!held) return CHRONIK_ERECORDSTATE;
+    v->arguments[0].p = held->event;
+    return cnk_array_reserve((void **)&held->jobs, &held->job_capacity, held->job_count + 1, sizeof *held->jobs);
+}
+
+static int check_bounds(const shared_session *s, cnk_proxy_op op, chronik_error *err) {
+    if (op == CNK_PROXY_CONSUMER_POLL && s->events.count >= SESSION_OBJECTS_MAX)
+        return cnk_error(err, CHRONIK_EAGAIN, 0, "the program holds %d events of polls. Free some",
+                         SESSION_OBJECTS_MAX);
+    if ((cnk_shared_rows[op].traits & CALL_MAKES) && s->handles.count >= SESSION_OBJECTS_MAX)
+        return cnk_error(err, CHRONIK_EAGAIN, 0, "the program has %d handles. Free some", SESSION_OBJECTS_MAX);
+    return 0;
+}
+
+/* Returns the call's result. */
+static int perform(shared_session *s, served_call *call, uint64_t handle_id, shared_invocation *v) {
+    held_event *held = NULL;
+
+    int rc = check_bounds(s, call->op, &v->error);
+    if (!rc) rc = resolve(s, call, handle_id, v, &held);
+    if (!rc) rc = cnk_shared_invoke(call->op, v);
+    if (!rc && v->made) rc = keep_handle(s, call, v);
+    if (!rc && held && v->offset >= 0) held->jobs[held->job_count++] = v->offset;
+    if (held && call->op == CNK_PROXY_EVENT_FREE) free_event(s, held->id);
+    return rc;
+}
+
+static served_call *call_new(shared_session *s, uint64_t id, cnk_proxy_op op, cnk_argument *arguments) {
+    const char *letters = cnk_shared_rows[op].arguments, *letter = strchr(letters, 'b');
+    cnk_argument *bytes = letter ? &arguments[letter - letters] : NULL;
+    const size_t len = bytes ? (size_t)bytes[1].n : 0;
+
+    served_call *call = cnk_malloc(sizeof *call + len);
+    if (!call) return NULL;
+
+    *call = (served_call){.session = s, .id = id, .op = op};
+    if (bytes && bytes->p) bytes->p = memcpy(call->bytes, bytes->p, len);
+    return call;
+}
+
+static void refuse_unknown(shared_session *s, uint64_t id) {
+    chronik_error why;
+
+    cnk_error(&why, CHRONIK_EUNSUPPORTED, 0,
+              "the directory's server is of version %s, and lacks this call of version %u.%u.%u. Upgrade chronikd, "
+              "and send the server SIGTERM",
+              chronik_version(), s->version / 10000, s->version / 100 % 100, s->version % 100);
+    cnk_shared_reply_write_plain(&s->stream.out, id, why.code, why.text, -1, -1);
+}
+
+/* A call that the node has no room for holds up the later ones, so that their order stays. */
+static int run_call(shared_session *s, shared_frame *frame) {
+    cnk_shared_server *server = s->server;
+    const unsigned op = cnk_read_le16(&frame->body);
+    const uint64_t handle_id = cnk_read_le64(&frame->body);
+    if (op >= CNK_PROXY_OP_COUNT) {
+        refuse_unknown(s, frame->id);
+        return 0;
+    }
+
+    shared_invocation v = {.queue = server->queue, .offset = -1, .deliveries = -1};
+    int rc = cnk_shared_arguments_read(&frame->body, op, &server->arguments, v.arguments);
+    if (rc) return rc;
+    if (cnk_map_get(&s->handles, frame->id)) return CHRONIK_EPROTO;
+
+    served_call *call = v.opaque = call_new(s, frame->id, op, v.arguments);
+    if (!call) return CHRONIK_ENOMEM;
+
+    rc = perform(s, call, handle_id, &v);
+    s->lacks_room = v.has_event && rc == CHRONIK_EAGAIN;
+    if (s->lacks_room) rc = chronik_node_room(cnk_runtime_node(server->rt), cnk_shared_room_of(op), v.queue, call);
+    if (v.has_event && rc == 0) {
+        s->call_count++;
+        return 0;
+    }
+
+    if (frame->kind == FRAME_CALL && !s->lacks_room) {
+        tell_state(s, call);
+        cnk_shared_reply_write_plain(&s->stream.out, call->id, rc, v.error.text, v.offset, v.deliveries);
+    }
+    cnk_free(call);
+    return s->lacks_room ? CHRONIK_ENOMEM : 0;
+}
+
+/* A consumer with half of its state could skip records. */
+static void import_state(shared_session *s, shared_frame *frame) {
+    served_handle *h = find_handle(s, frame->id, TARGET_CONSUMER);
+    if (!h || !h->is_new) return;
+
+    h->is_new = false;
+    if (cnk_client_consumer_import(h->object, &frame->body)) free_handle(s, cnk_map_remove(&s->handles, h->id));
+}
+
+static void note_taken(shared_session *s, shared_frame *frame) {
+    const held_event *held = cnk_map_get(&s->events, frame->id);
+    const int64_t offset = cnk_read_varint(&frame->body);
+
+    if (held) cnk_client_event_was_taken(held->event, offset, cnk_read_u8(&frame->body));
+}
+
+int cnk_shared_session_run(shared_session *s, shared_frame *frame) {
+    int rc = 0;
+
+    switch (frame->kind) {
+    case FRAME_CALL:
+    case FRAME_REMAKE:
+        rc = run_call(s, frame);
+        cnk_arena_reset(&s->server->arguments);
+        break;
+    case FRAME_STATE: import_state(s, frame); break;
+    case FRAME_TAKEN: note_taken(s, frame); break;
+    case FRAME_FREE_EVENT: free_event(s, frame->id); break;
+    case FRAME_FREE_HANDLE: free_handle(s, cnk_map_remove(&s->handles, frame->id)); break;
+    default: break;
+    }
+    return rc;
+}

@@ -1,0 +1,14 @@
+/* Runs a session's calls, and keeps its handles and the events of its polls (S5). Shard 0's thread. */
+#ifndef CNK_SHARED_SESSION_CALLS_H
+#define CNK_SHARED_SESSION_CALLS_H
+
+#include "node/shared/session.h"
+
+/* Runs a frame of an open session. It may set `lacks_room` instead. EPROTO, ENOMEM: the session must end. */
+int cnk_shared_session_run(shared_session *s, shared_frame *frame);
+/* Takes the event of a call, and appends its reply. Returns its session. */
+shared_session *cnk_shared_session_answer(chronik_event *event);
+/* Frees the session's handles and events. */
+void cnk_shared_session_release(shared_session *s, bool is_orderly);
+
+#endif

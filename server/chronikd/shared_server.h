@@ -1,0 +1,18 @@
+/* `chronikd shared-server DIR`: the server that a shared open starts. lib/node/shared/start.h has its protocol. */
+#ifndef CHRONIKD_SHARED_SERVER_H
+#define CHRONIKD_SHARED_SERVER_H
+
+#include <chronik/node.h>
+
+/* Leaves the starter's session, descriptors and user, sends standard error to the directory's log, and loads its options.
+ * Only the detached process returns. After a failure it has told the starter. */
+int shared_server_detach(const char *directory, chronik_config *config);
+
+/* These do nothing in another command. */
+
+/* Tells the starter how the start has ended. Only the first call counts. */
+void shared_server_report(int code, const char *text);
+/* Begins a new log if this one is large, and keeps the last. */
+void shared_server_rotate_log(void);
+
+#endif
