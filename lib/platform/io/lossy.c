@@ -18,8 +18,8 @@
  * A second name (link) is a file of its own here, over the same one below: what is written under one name is seen under the
  * other once it has been synced.
  *
- * Memory is limited (lossy.h). Not supported: renaming directories; one file by two different spellings of
- * its path, but for doubled slashes.
+ * Memory is limited (lossy.h). Not supported: renaming a directory, unless it is new and its names are synced; one file by two
+ * different spellings of its path, but for doubled slashes.
  *
  * Locks: `names` guards the operations, the entries and the list of inodes; each inode's `data` guards its changes.
  * `names` is taken first. They are held while the disk below works, so concurrent calls on one file wait for its sync;
@@ -325,6 +325,15 @@ static int tidy_both(const char *given_from, const char *given_to, char from[PAT
     return rc == 0 ? cnk_lossy_path_tidy(given_to, to, err) : rc;
 }
 
+static bool has_unsynced_names(lossy *l, const char *dir) {
+    const size_t len = strlen(dir);
+    CNK_LIST_EACH (it, &l->entries) {
+        const entry *e = CNK_CONTAINER(it, entry, link);
+        if (strncmp(e->path, dir, len) == 0 && e->path[len] == '/') return true;
+    }
+    return false;
+}
+
 static int lossy_rename(void *self, const char *given_from, const char *given_to, chronik_error *err) {
     lossy *l = self;
     char from[PATH_SIZE], to[PATH_SIZE];
@@ -335,8 +344,9 @@ static int lossy_rename(void *self, const char *given_from, const char *given_to
     rc = cnk_lossy_inode_at(l, from, err, &n);
     if (rc == 0) {
         cnk_lossy_inode_at(l, to, NULL, &replaced);
-        if (n->is_dir)
-            rc = cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "%s: this disk renames no directories", from);
+        if (n->is_dir && has_unsynced_names(l, from))
+            rc =
+                cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "%s: this disk renames no directory with unsynced names", from);
         else if (strcmp(from, to) != 0)
             rc = cnk_lossy_op_add(l, from, to, n, err);
         if (replaced) name_lost(l, replaced, rc == 0 && replaced != n);
