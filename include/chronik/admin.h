@@ -1,6 +1,6 @@
 /* chronik/admin.h: search and administration inside the process.
  *
- * These calls search topics, restore deleted ones, change users, ACLs and the cluster's nodes, and run any route of the HTTP API. They need no
+ * These calls search topics, restore deleted ones, back up a node, change users, ACLs and the cluster's nodes, and run any route of the HTTP API. They need no
  * HTTP port and no Kafka port, and work on any node of a cluster.
  *
  *     chronik_search_sync(node, "orders", "refund", &err, &event);
@@ -101,6 +101,20 @@ CHRONIK_API int chronik_topic_purge(chronik_node *node, const char *topic, const
                                     void *opaque);
 /* Calls chronik_topic_purge, and waits. */
 CHRONIK_API int chronik_topic_purge_sync(chronik_node *node, const char *topic, const char *id, chronik_error *err);
+
+/* Copies the data of a running node into the new directory `path`, whose parent must exist. CHRONIK_EVENT_DONE follows when
+ * the copy is durable. It is a data directory with everything that was acknowledged before the call, and opens as after a
+ * crash. It lacks the node's options and admin.key, and builds its search index again.
+ *
+ * The copy is written as PATH.partial-N and renamed, so `path` is whole or missing. A failure deletes those files; after a
+ * kill, delete them yourself.
+ *
+ * EEXIST: `path` exists. ENOTFOUND: its parent is missing. EBUSY: another backup is under way. EUNSUPPORTED: the node is in a
+ * cluster, or has an object store; see chronik-recovery(7). ECORRUPT: the copy is written, but the node's files are damaged,
+ * so keep your older backups. ESHUTDOWN: a stop has ended it. ENOSPC, EIO, EINVAL. */
+CHRONIK_API int chronik_node_backup(chronik_node *node, const char *path, chronik_queue *queue, void *opaque);
+/* Calls chronik_node_backup, and waits. */
+CHRONIK_API int chronik_node_backup_sync(chronik_node *node, const char *path, chronik_error *err);
 
 /* Lists the nodes as this node sees them. CHRONIK_EVENT_DONE follows. chronik_event_next_value gives each node's id and
  * state: "up", "down", or its disk's "hung", "full" or "fenced". A node that asks to join a cluster is "waiting". `a` is

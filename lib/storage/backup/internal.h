@@ -39,6 +39,8 @@ typedef struct backup_moment {
 int cnk_backup_moment_take(backup_moment *m, chronik_error *err);
 /* Adds a file with a copy of the text, unless that is empty. ENOMEM */
 int cnk_backup_moment_add(backup_moment *m, const char *name, uint64_t uid, const cnk_writer *text);
+/* Adds an open file that stands beside wal/ and packs/, unless it is the identity of a cluster's node. */
+int cnk_backup_moment_add_file(backup_moment *m, const char *path, const char *name, chronik_error *err);
 void cnk_backup_moment_drop(backup_moment *m); /* gives back the last file */
 void cnk_backup_moment_give(backup_moment *m);
 /* `pages` has room for BACKUP_PIECE_BYTES and two pages. *ret_bytes: in there, or elsewhere. */

@@ -90,6 +90,10 @@ static int add_opened(backup_moment *m, const char *path, const char *kind, cons
     return got < 0 ? (int)got : f ? 0 : CHRONIK_ENOMEM;
 }
 
+int cnk_backup_moment_add_file(backup_moment *m, const char *path, const char *name, chronik_error *err) {
+    return add_opened(m, path, "", name, err);
+}
+
 /* There may be one for each partition, so they are kept in memory, not open. */
 static int add_roster(void *arg, uint64_t stream, uint8_t *bytes, size_t len) {
     char name[32];
