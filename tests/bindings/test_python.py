@@ -43,7 +43,9 @@ def test_package(d):
         'error::pytest.PytestUnhandledThreadExceptionWarning',
         f'{PACKAGE}/tests',
         cwd=d,
-        env=env(d, pypi('pytest==8.4.2'), DISK_FAULTS_LIBRARY=f'{d}/faults.so'),
+        env=env(
+            d, pypi('pytest==8.4.2'), pypi('gevent==26.9.0', 'eventlet==0.41.3'), DISK_FAULTS_LIBRARY=f'{d}/faults.so'
+        ),
     )
     assert 'skipped' not in said, said
 

@@ -5,16 +5,18 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import itertools
-import queue
+import os
 import sys
 import threading
 import time
+import weakref
 from collections.abc import Callable, Iterator
 from ctypes import byref, c_char_p, c_void_p
 from typing import Any
 
+from ._green import Scheduler, WrongThreadError
 from ._guard import Closing, Guard, join
-from ._lib import EAGAIN, ESHUTDOWN, Error, check, checked, decode, lib
+from ._lib import EAGAIN, EBUSY, ESHUTDOWN, Error, check, checked, decode, lib
 from ._outcome import mark_not_begun
 from ._records import Record, take
 
@@ -67,15 +69,42 @@ def ask(guard: Guard, function: Any, *arguments: object) -> Event:
     return event
 
 
-def new_queue() -> Guard:
+class EventQueue(Guard):
+    """A chronik_queue, which a thread of the package empties."""
+
+    def __init__(self) -> None:
+        super().__init__(lib.chronik_queue_free)
+        self.scheduler = Scheduler()
+        self.fd = -1  # for a greenlet to watch
+
+
+def new_queue() -> EventQueue:
     """A chronik_queue."""
-    guard = Guard(lib.chronik_queue_free)
+    guard = EventQueue()
     checked(lib.chronik_queue_new, outputs=[guard.pointer])
+    if guard.scheduler.name:
+        # A fork closes the library's own descriptor, and gevent would abort the child.
+        guard.fd = os.dup(guard.use(lib.chronik_queue_fd))
+        weakref.finalize(guard, os.close, guard.fd).atexit = False
     return guard
 
 
-def next_event(events: Guard, timeout_ms: int) -> Event | None:
-    """Takes an event from a queue."""
+def next_event(events: EventQueue, timeout_ms: int) -> Event | None:
+    """Takes an event from a queue, for its thread."""
+    if not events.scheduler.name:
+        return _poll(events, timeout_ms)
+
+    while not events.is_forked():
+        if (event := _poll(events, 0)) or timeout_ms == 0:
+            return event
+        events.scheduler.wait_readable(events.fd, timeout_ms)
+        timeout_ms = min(timeout_ms, 0)
+
+    while True:  # a greenlet outlives a fork, but `threading` has forgotten it, and fails if it ends
+        events.scheduler.sleep(3600)
+
+
+def _poll(events: Guard, timeout_ms: int) -> Event | None:
     event = Event()
     return event if events.use(lib.chronik_queue_poll, timeout_ms, byref(event.pointer)) == 1 else None
 
@@ -139,7 +168,7 @@ class Calls:
         self._queue.use(lib.chronik_queue_no_wait)
         self._pending: dict[int, Call] = {}
         self._numbers = itertools.count(1)
-        self._bell = queue.SimpleQueue[None]()  # unlike a Condition, it is safe in finalizers
+        self._bell = self._queue.scheduler.new_bell()
         self._of_thread = threading.local()
         self._thread = threading.Thread(target=self._run, name='chronik calls', daemon=True)
         self._thread.start()
@@ -149,6 +178,7 @@ class Calls:
         number, call = next(self._numbers), Call()
 
         def send(events: c_void_p) -> None:
+            self._queue.scheduler.check_caller()
             self._pending[number] = call
             self._bell.put(None)
             check(guard.call(function, *arguments, events, number))
@@ -159,6 +189,26 @@ class Calls:
             self._pending.pop(number, None)
             raise
         return call
+
+    def run_interruptibly(self, guard: Guard, function: Any, *arguments: object) -> Event | None:
+        """Makes a long call, and waits outside of C, so that Ctrl-C works and other greenlets run.
+
+        None: the call has not begun, so use its `_sync` form. That waits for room, and explains a refusal."""
+        if not self._queue.scheduler.name and threading.current_thread() is not threading.main_thread():
+            return None
+        if sys.is_finalizing():
+            return None
+
+        try:
+            call = self.begin(guard, function, *arguments)
+        except WrongThreadError:
+            return None
+        except Error as error:
+            if error.code not in (EAGAIN, EBUSY):
+                raise
+            return None
+        call.wait()
+        return call.result()
 
     async def run(
         self, guard: Guard, function: Any, *arguments: object, node: Guard | None = None, room: int = ROOM_CALLS

@@ -10,11 +10,12 @@ import asyncio
 import contextlib
 import os
 import sys
+import threading
 import time
 import weakref
 from collections.abc import Callable, Sequence
 from ctypes import c_void_p
-from threading import Thread, current_thread, get_ident
+from threading import Thread, current_thread
 from typing import Any, Generic, TypeVar
 
 from ._lib import EFORKED, EINVAL, ESHUTDOWN, Error, call, checked
@@ -43,7 +44,7 @@ class Guard:
         """Raises an Error where a call would never return."""
         if self._process != os.getpid():
             raise Error(EFORKED)
-        if self.barred and get_ident() in self.barred:
+        if self.barred and threading.get_ident() in self.barred:
             raise Error(EINVAL, "a store's backend must not call the node or log that uses it")
 
     def use(self, function: Callable[..., T], *arguments: object) -> T:
@@ -51,7 +52,7 @@ class Guard:
         self.check_caller()
         if self.closed:  # so that late users do not delay the free
             raise Error(ESHUTDOWN, CLOSED)
-        name, thread = object(), get_ident()
+        name, thread = object(), threading.get_ident()
         try:
             self._users[name] = thread
             if self.closed:
@@ -81,7 +82,7 @@ class Guard:
         """Returns when the handle is freed, unless this thread is itself a user."""
         self.close()
         while (self._free or self._users) and not (
-            self.is_forked() or sys.is_finalizing() or get_ident() in self._users.copy().values()
+            self.is_forked() or sys.is_finalizing() or threading.get_ident() in self._users.copy().values()
         ):
             time.sleep(0.001)
             self._free_if_unused()
@@ -92,7 +93,7 @@ class Guard:
             return
         name = object()
         try:
-            self._users[name] = get_ident()
+            self._users[name] = threading.get_ident()
             if free := self._free.pop('free', None):
                 free(self.pointer)
         finally:

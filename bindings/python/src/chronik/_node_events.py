@@ -41,7 +41,7 @@ class NodeEvents:
 
     def close(self, wait: bool = True) -> None:
         """Comes after the node's end. The wait is limited, since the caller may hold a lock that a handler needs."""
-        if not self.thread.is_alive():
+        if self.queue.is_forked() or not self.thread.is_alive():
             self.queue.close()
         elif wait:
             join(self.thread, 5)

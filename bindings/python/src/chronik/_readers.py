@@ -23,22 +23,22 @@ _TURN_S = 0.003  # of a task that has a backlog, before its event loop runs the 
 _NOTHING: Iterator[Any] = iter(())
 
 
-class Witnesses(threading.local):
+class Witnesses:
     """The threads and tasks that know of a consumer's close, because they have called it, or it has ended a loop of theirs."""
 
     def __init__(self) -> None:
-        self._thread, self._tasks = False, Members[object]()
+        self._thread, self._tasks = threading.local(), Members[object]()
 
     def add_caller(self) -> None:
         """A task does not speak for the other tasks of its thread."""
         if task := running_task():
             self._tasks.add(task)
         else:
-            self._thread = True
+            self._thread.knows = True
 
     def has_caller(self) -> bool:
         """Whether the running thread or task knows."""
-        return self._thread or running_task() in self._tasks.now()
+        return hasattr(self._thread, 'knows') or running_task() in self._tasks.now()
 
 
 class Reader:

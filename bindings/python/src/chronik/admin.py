@@ -1,6 +1,6 @@
 """Search and administration for a node, without any port. chronik/admin.h has the details.
 
-admin = chronik.Admin(node)
+admin = node.admin()
 for record in admin.search('refund', 'orders').hits:
     print(record.offset, record.value)
 admin.set_user('alice', password)
@@ -44,6 +44,8 @@ FUNCTIONS = [
     'topic_restore_sync(psspupp)i',
     'topic_purge(psspp)i',
     'topic_purge_sync(pssp)i',
+    'node_backup(pspp)i',
+    'node_backup_sync(psp)i',
 ]
 declare(FUNCTIONS)
 _text_address = CFUNCTYPE(c_void_p, c_void_p)(('chronik_event_text', lib))  # a body may contain NUL
@@ -110,9 +112,7 @@ class Admin:
 
     def search(self, query: str | Mapping[str, Any], *topics: str, partial: bool = False) -> Found:
         """`query` is words, or the body of _search. Without topics it searches all. A missing partition is an Error, unless `partial`."""
-        return _found(
-            ask(self._guard, lib.chronik_search_sync, ','.join(topics) if topics else None, _text(query)), partial
-        )
+        return _found(self._node._ask_long('search', ','.join(topics) if topics else None, _text(query)), partial)
 
     async def search_async(self, query: str | Mapping[str, Any], *topics: str, partial: bool = False) -> Found:
         """As `search`."""
@@ -125,7 +125,7 @@ class Admin:
 
     def request(self, method: str, path: str, body: object = None, principal: str | None = None) -> Response:
         """Runs any route of the HTTP API. With a principal ('User:alice'), that user's ACLs hold. A refusal is a status, not an Error."""
-        return _response(ask(self._guard, lib.chronik_request_sync, *map(_text, (principal, method, path, body))))
+        return _response(self._node._ask_long('request', *map(_text, (principal, method, path, body))))
 
     async def request_async(
         self, method: str, path: str, body: object = None, principal: str | None = None

@@ -21,6 +21,7 @@ from ._loops import Loop
 from ._readers import UNTIL_END as UNTIL_END  # noqa: PLC0414
 from ._readers import AsyncLoop, Reader, Witnesses
 from ._records import Batch, CRecord, Peeked, Record, batch_of, peek, take
+from ._times import UNSET, in_ms
 
 if TYPE_CHECKING:
     from .node import Node
@@ -182,7 +183,9 @@ class Consumer(Closing):
         self._rest = self._poll = None
 
     def subscribe(self, topic: str, partition: int = -1, offset: int = START) -> None:
-        """Adds one partition of a topic, or all. In a group, "all" means the consumer's share of them."""
+        """Adds one partition of a topic, or all. In a group, "all" means the consumer's share of them.
+
+        END is the end at the next read. For the end at this moment, give `node.offset(topic, partition)`."""
         self._consumer.checked(lib.chronik_consumer_subscribe, topic, partition, offset)
         self._has_topics = True
 
@@ -210,21 +213,23 @@ class Consumer(Closing):
         self._settle()
         (await self._node._run(lib.chronik_consumer_commit, on=self._consumer)).close()
 
-    def records(self, timeout_ms: int | None = None) -> Iterator[Record]:
-        """Gives records until none has come for so long. None: for ever. UNTIL_END: up to the end as it is now."""
-        return Loop(self._chunks(Reader(self, timeout_ms, self._open)))
+    def records(self, timeout_ms: int | None = None, *, timeout: float | None = UNSET) -> Iterator[Record]:
+        """Gives records until none has come for so long. None: for ever. UNTIL_END: up to the end as it is now.
 
-    def records_async(self, timeout_ms: int | None = None) -> AsyncIterator[Record]:
+        `timeout` is the same time in seconds."""
+        return Loop(self._chunks(Reader(self, in_ms(timeout, timeout_ms), self._open)))
+
+    def records_async(self, timeout_ms: int | None = None, *, timeout: float | None = UNSET) -> AsyncIterator[Record]:
         """As `records`, for `async for`."""
-        return AsyncLoop(Reader(self, timeout_ms, self._open), self._leave_loop)
+        return AsyncLoop(Reader(self, in_ms(timeout, timeout_ms), self._open), self._leave_loop)
 
-    def batches(self, timeout_ms: int | None = None) -> Iterator[Batch]:
+    def batches(self, timeout_ms: int | None = None, *, timeout: float | None = UNSET) -> Iterator[Batch]:
         """As `records`, but faster: gives up to 1,000 records at a time. A commit covers all records of the batches that the program has got."""
-        return Loop(self._chunks(Reader(self, timeout_ms, self._open, True)))
+        return Loop(self._chunks(Reader(self, in_ms(timeout, timeout_ms), self._open, True)))
 
-    def batches_async(self, timeout_ms: int | None = None) -> AsyncIterator[Batch]:
+    def batches_async(self, timeout_ms: int | None = None, *, timeout: float | None = UNSET) -> AsyncIterator[Batch]:
         """As `batches`, for `async for`."""
-        return AsyncLoop(Reader(self, timeout_ms, self._open, True), self._leave_loop)
+        return AsyncLoop(Reader(self, in_ms(timeout, timeout_ms), self._open, True), self._leave_loop)
 
     def __iter__(self) -> Iterator[Record]:
         return self.records()

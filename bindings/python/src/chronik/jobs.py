@@ -2,7 +2,7 @@
 
     retries = dict(share_redelivery_delay_ms=10000, errors_deadletterqueue_topic_name='dlq.mails',
                    errors_deadletterqueue_copy_record_enable=True)
-    with chronik.Node('data') as node, Worker(node, 'workers', 'mails', **retries) as worker:
+    with chronik.Node('data') as node, node.worker('workers', 'mails', **retries) as worker:
         for job in worker:  # or: async for
             sent = send(job.record.value)
             try:
@@ -30,7 +30,7 @@ import functools
 import weakref
 from collections.abc import AsyncIterator, Iterator
 from ctypes import c_void_p
-from typing import Any
+from typing import Any, TypeVar
 
 from ._calls import ROOM_RECORDS, Event
 from ._guard import Closing, Members
@@ -38,6 +38,7 @@ from ._lib import Error, declare, lib
 from ._outcome import writing
 from ._readers import AsyncLoop, Reader
 from ._records import Bytes, Given, Record, take
+from ._times import UNSET, in_ms
 from .consumer import START, Consumer
 from .node import Node, _is_failing
 
@@ -49,25 +50,43 @@ FUNCTIONS = [
 ]
 declare(FUNCTIONS)
 _ACCEPT, _RELEASE, _REJECT, _RENEW, _RETURN = 1, 2, 3, 4, 5
+_JobT = TypeVar('_JobT', bound='Job')
 
 
 class Job:
     """A `record` that is locked for this worker. `deliveries` is 1 at its first attempt.
 
-    An answer raises ERECORDSTATE if the job has one already, or if its lock has expired. The worker can go on."""
+    An answer raises ERECORDSTATE if the job has one already, or if its lock has expired. The worker can go on.
+
+    `with job:` accepts the job at the block's end, unless it has an answer. An Exception releases it, and is passed on. Ctrl-C and
+    a cancel give it back without costing an attempt."""
 
     def __init__(self, member: Consumer, event: Event, record: Record, deliveries: int) -> None:
         self._member, self._event = member, event
         self.record: Record = record
         self.deliveries: int = deliveries
+        self._is_answered = False
+
+    def __enter__(self: _JobT) -> _JobT:
+        return self
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        if self._is_answered:
+            return
+        if error is None:
+            self.accept()
+            return
+
+        with contextlib.suppress(Error):  # the lock has expired, so the job comes again anyway
+            self._ack(_RELEASE if isinstance(error, Exception) else _RETURN)
 
     def accept(self) -> None:
         """The job is done."""
         self._ack(_ACCEPT)
 
-    def release(self, delay_ms: int = -1) -> None:
-        """This attempt has failed. The job comes again after the delay; -1 means the group's."""
-        self._ack(_RELEASE, delay_ms)
+    def release(self, delay_ms: int = -1, *, delay: float | None = UNSET) -> None:
+        """This attempt has failed. The job comes again after the delay; -1 means the group's. `delay` is in seconds."""
+        self._ack(_RELEASE, in_ms(delay, delay_ms, -1))
 
     def reject(self) -> None:
         """The job goes to the dead letters, if the group has such a topic."""
@@ -81,6 +100,7 @@ class Job:
         """Produces the job's output, and then accepts the job. A crash may double the output, and never loses it."""
         with writing(records, may_be_empty=True):
             self._call(lib.chronik_consumer_pass_on_sync, topic, Given(records), len(records))
+        self._is_answered = True
 
     async def pass_on_async(self, topic: str, *records: Record | Bytes) -> None:
         """As `pass_on`."""
@@ -91,9 +111,11 @@ class Job:
                     lib.chronik_consumer_pass_on, *arguments, on=self._member._consumer, room=ROOM_RECORDS
                 )
             ).close()
+        self._is_answered = True
 
     def _ack(self, how: int, delay_ms: int = -1) -> None:
         self._call(lib.chronik_consumer_ack, how, delay_ms)
+        self._is_answered |= how != _RENEW
 
     def _call(self, function: Any, *arguments: object) -> None:
         """The consumer's handle frees its events, so a user of that handle can rely on them."""
@@ -132,7 +154,8 @@ class Worker(Closing):
     """A member of a share group. chronik_jobs.h(3) has the settings and the errors.
 
     `for` and `async for` give Jobs until the worker or its node is closed. A lost lock ends no loop: `commit` reports it.
-    A close makes a loop with UNTIL_END raise ESHUTDOWN. The iterators go on after a cancel or an exception."""
+    A close makes a loop with UNTIL_END raise ESHUTDOWN. The iterators go on after a cancel or an exception.
+    `offset=END` is the end at the group's first read, so it skips the jobs that come before that."""
 
     def __init__(self, node: Node, group: str, *topics: str, offset: int = START, **settings: object) -> None:
         self._member = node.consumer(*topics, group=group, offset=offset, group_protocol='share', **settings)
@@ -154,13 +177,13 @@ class Worker(Closing):
         _answer_all(self._in_hand, _RELEASE if _is_failing() else _RETURN)
         self._member.close()
 
-    def jobs(self, timeout_ms: int | None = None) -> Iterator[Job]:
-        """Gives jobs until none has come for so long. None: for ever. UNTIL_END: until none is available."""
-        return iter(functools.partial(self._next, Reader(self._member, timeout_ms, self._open)), None)
+    def jobs(self, timeout_ms: int | None = None, *, timeout: float | None = UNSET) -> Iterator[Job]:
+        """Gives jobs until none has come for so long. None: for ever. UNTIL_END: until none is available. `timeout` is in seconds."""
+        return iter(functools.partial(self._next, Reader(self._member, in_ms(timeout, timeout_ms), self._open)), None)
 
-    def jobs_async(self, timeout_ms: int | None = None) -> AsyncIterator[Job]:
+    def jobs_async(self, timeout_ms: int | None = None, *, timeout: float | None = UNSET) -> AsyncIterator[Job]:
         """As `jobs`, for `async for`."""
-        return AsyncLoop(Reader(self._member, timeout_ms, self._open), self._leave_loop)
+        return AsyncLoop(Reader(self._member, in_ms(timeout, timeout_ms), self._open), self._leave_loop)
 
     def __iter__(self) -> Iterator[Job]:
         return self.jobs()

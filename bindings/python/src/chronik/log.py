@@ -19,6 +19,7 @@ from ._lib import checked, declare, lib, number
 from ._loops import Loop
 from ._outcome import writing
 from ._records import Bytes, Given, Record, peek
+from ._times import UNSET, in_ms
 from .consumer import END, START
 from .store import Store
 from .wal import Wal
@@ -99,9 +100,11 @@ class Log(Closing):
         """The log starts at this offset from now on."""
         self._log.checked(lib.chronik_log_trim, offset)
 
-    async def wait(self, offset: int = END, timeout_ms: int = -1) -> int:
-        """Returns the durable end, once it is above the offset. Raises ETIMEDOUT; -1 waits for ever."""
-        with await self._wal._calls.run(self._log, lib.chronik_log_wait, offset, timeout_ms) as event:
+    async def wait(self, offset: int = END, timeout_ms: int = -1, *, timeout: float | None = UNSET) -> int:
+        """Returns the durable end, once it is above the offset. Raises ETIMEDOUT; -1 waits for ever. `timeout` is in seconds."""
+        with await self._wal._calls.run(
+            self._log, lib.chronik_log_wait, offset, in_ms(timeout, timeout_ms, -1)
+        ) as event:
             return int(lib.chronik_event_a(event.pointer))
 
     def archive(self, offset: int = END) -> None:

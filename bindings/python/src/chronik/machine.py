@@ -54,14 +54,13 @@ def _sized(data: object) -> tuple[bytes, int]:
     return fixed, len(fixed)
 
 
-class _Thread(threading.Thread):
-    """The thread of a machine."""
+_THREAD_PREFIX = 'chronik machine '
 
 
 class _Future(Future[int]):
     """It refuses the waits that could never end."""
 
-    def __init__(self, guard: Guard, thread: _Thread) -> None:
+    def __init__(self, guard: Guard, thread: threading.Thread) -> None:
         super().__init__()
         self._guard, self._thread = guard, thread
         self.set_running_or_notify_cancel()  # a call cannot be taken back
@@ -104,7 +103,7 @@ class Machine(Closing):
         self._machine, self._queue = Guard(lib.chronik_machine_free), new_queue()
         self._calls: dict[int, tuple[Future[int], object]] = {}  # with the arguments that the library borrows
         self._numbers = itertools.count(1)
-        self._thread = _Thread(target=self._run, name=f'chronik machine {name}', daemon=True)
+        self._thread = threading.Thread(target=self._run, name=f'{_THREAD_PREFIX}{name}', daemon=True)
         node._make(
             self, self._machine, lib.chronik_machine_new, name, next_offset, pairs(settings), self._queue.pointer, None
         )
@@ -145,7 +144,7 @@ class Machine(Closing):
         self._end(Error(ECANCELED, 'the machine is closed'))
         if self._machine.is_forked():
             self._queue.close()
-        elif not isinstance(threading.current_thread(), _Thread) and not self.lock._is_owned():  # type: ignore[attr-defined]
+        elif not threading.current_thread().name.startswith(_THREAD_PREFIX) and not self.lock._is_owned():  # type: ignore[attr-defined]
             join(self._thread)
 
     def _end(self, failure: BaseException) -> None:

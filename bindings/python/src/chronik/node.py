@@ -17,9 +17,15 @@ from ._lib import ETIMEDOUT, Error, Failure, check, checked, config, decode, dir
 from ._node_events import NodeEvent, NodeEvents
 from ._outcome import writing
 from ._records import Bytes, Given, Record
+from ._times import UNSET, in_ms
 from .consumer import END, START, Consumer
 
 if TYPE_CHECKING:
+    from ._loops import Loop
+    from .admin import Admin, Found
+    from .jobs import Worker
+    from .producer import Producer
+    from .sql import Rows
     from .store import Store
 
 _STEP_MS = 100  # of a wait in C, so that Ctrl-C works
@@ -78,7 +84,8 @@ class Node(Closing):
     """A broker with a data directory of its own, which is made if it is missing. One process at a time can open a directory.
 
     The keywords are the options of chronik.toml(5), with `_` for `.`. The node opens no port, unless `kafka_enable` or `http_enable`
-    is true. `store` takes the old records. A thread of the node calls `on_event` with each NodeEvent, and sends the log to the logger
+    is true. Then also give `bind_addr='127.0.0.1'`, or every machine can connect.
+    `store` takes the old records. A thread of the node calls `on_event` with each NodeEvent, and sends the log to the logger
     `chronik`. The constructor returns when the node is ready, so a node of a cluster waits for a majority, unless `wait_ready` is false."""
 
     _guard: Guard | None = None  # for a constructor that fails early
@@ -195,27 +202,89 @@ class Node(Closing):
         ):
             return int(lib.chronik_event_offset(event.pointer))
 
-    def flush(self, link: str, timeout_ms: int | None = 30000) -> None:
+    def flush(self, link: str, timeout_ms: int | None = 30000, *, timeout: float | None = UNSET) -> None:
         """Waits until the link's target has committed all records that were acknowledged before. A timeout of None or -1 is no limit.
+        `timeout` is in seconds.
 
         After ETIMEDOUT the records stay on the disk, and the link goes on; the text says why it waits. EOFFSETRANGE reports, once, that
         records were dropped or skipped. An interrupted flush goes on until its timeout, and may take that report."""
+        timeout_ms = in_ms(timeout, timeout_ms, 30000)
         call = self._calls.begin(self._node, lib.chronik_link_flush, link, -1 if timeout_ms is None else timeout_ms)
         call.wait()
         call.result().close()
 
-    async def flush_async(self, link: str, timeout_ms: int | None = 30000) -> None:
+    async def flush_async(self, link: str, timeout_ms: int | None = 30000, *, timeout: float | None = UNSET) -> None:
         """As `flush`."""
+        timeout_ms = in_ms(timeout, timeout_ms, 30000)
         (await self._run(lib.chronik_link_flush, link, -1 if timeout_ms is None else timeout_ms)).close()
 
     def consumer(self, *topics: str, group: str | None = None, offset: int = START, **settings: object) -> Consumer:
         """A consumer of all partitions of the topics, or of its share in a group. It begins at `offset`, unless the group has committed one.
 
+        END is the end at the first read, so it skips the records that come before that; see `Consumer.subscribe`.
         The settings are those of chronik_consumer_new, such as `max_poll_records` and `isolation_level`."""
         consumer = Consumer(self, group, settings)
         for topic in topics:
             consumer.subscribe(topic, offset=offset)
         return consumer
+
+    def worker(self, group: str, *topics: str, offset: int = START, **settings: object) -> Worker:
+        """A `Worker`, which takes single jobs from the topics."""
+        from .jobs import Worker
+
+        return Worker(self, group, *topics, offset=offset, **settings)
+
+    def producer(self, transactional_id: str, consumer: Consumer | None = None, **settings: object) -> Producer:
+        """A `Producer`, which writes in transactions."""
+        from .producer import Producer
+
+        return Producer(self, transactional_id, consumer, **settings)
+
+    def admin(self) -> Admin:
+        """An `Admin`, for deleted topics, users, ACLs, the cluster's nodes and the HTTP API."""
+        from .admin import Admin
+
+        return Admin(self)
+
+    def search(self, query: str | Mapping[str, Any], *topics: str, partial: bool = False) -> Found:
+        """Searches the topics, or all, as `Admin.search` does."""
+        return self.admin().search(query, *topics, partial=partial)
+
+    async def search_async(self, query: str | Mapping[str, Any], *topics: str, partial: bool = False) -> Found:
+        """As `search`."""
+        return await self.admin().search_async(query, *topics, partial=partial)
+
+    def sql(self, statement: str, *params: float | str | Bytes | None, timeout: float | None = 30) -> Rows:
+        """Runs one statement, as `chronik.sql.sql` does."""
+        from .sql import sql
+
+        return sql(self, statement, *params, timeout=timeout)
+
+    async def sql_async(self, statement: str, *params: float | str | Bytes | None, timeout: float | None = 30) -> Rows:
+        """As `sql`."""
+        from .sql import sql_async
+
+        return await sql_async(self, statement, *params, timeout=timeout)
+
+    def sql_parts(self, statement: str, *params: float | str | Bytes | None, timeout: float | None = 600) -> Loop[Rows]:
+        """Gives the rows of a SELECT in parts, as `chronik.sql.sql_parts` does."""
+        from .sql import sql_parts
+
+        return sql_parts(self, statement, *params, timeout=timeout)
+
+    def backup(self, path: str | os.PathLike[str]) -> None:
+        """Copies the data into a new directory, while the node goes on. `Node(path)` then has all that was acknowledged before the call.
+
+        The directory is whole or missing. An existing path raises EEXIST; a cluster or an object store raises EUNSUPPORTED.
+        chronik_admin.h(3) has the other errors. After Ctrl-C, the backup goes on until the node is closed."""
+        if event := self._calls.run_interruptibly(self._node, lib.chronik_node_backup, os.fsencode(path)):
+            event.close()
+        else:
+            self._node.checked(lib.chronik_node_backup_sync, os.fsencode(path))
+
+    async def backup_async(self, path: str | os.PathLike[str]) -> None:
+        """As `backup`."""
+        (await self._run(lib.chronik_node_backup, os.fsencode(path))).close()
 
     def offset(self, topic: str, partition: int, offset: int = END) -> int:
         """Which number END, START or since(…) is now."""
@@ -223,9 +292,17 @@ class Node(Closing):
         self._node.checked(lib.chronik_offset_find_sync, topic, partition, offset, outputs=[found])
         return found.value
 
-    def create_topic(self, topic: str, partitions: int = -1, *, replication: int = -1, **settings: object) -> None:
-        """Makes a topic. -1 means the node's default. The settings are Kafka's: `retention_ms=-1` keeps the records for ever."""
-        self._topic(lib.chronik_topic_create_sync, topic, partitions, replication, settings)
+    def create_topic(
+        self, topic: str, partitions: int = -1, *, replication: int = -1, exist_ok: bool = False, **settings: object
+    ) -> None:
+        """Makes a topic. -1 means the node's default. The settings are Kafka's: `retention_ms=-1` keeps the records for ever.
+
+        With `exist_ok`, an existing topic is no error. It keeps its own partitions and settings."""
+        try:
+            self._topic(lib.chronik_topic_create_sync, topic, partitions, replication, settings)
+        except Error as error:
+            if not exist_ok or error.name != 'ETOPICEXISTS':
+                raise
 
     def alter_topic(self, topic: str, partitions: int = -1, **settings: object) -> None:
         """Adds partitions, and changes settings. The value 'default' takes a setting back."""
@@ -273,6 +350,12 @@ class Node(Closing):
 
         guard.barred = self._node.barred
         self._node.use(make)
+
+    def _ask_long(self, name: str, *arguments: object, on: Guard | None = None) -> Event:
+        """Makes the call chronik_NAME, which may take long, on the node or on a child's handle."""
+        guard = on or self._node
+        event = self._calls.run_interruptibly(guard, getattr(lib, f'chronik_{name}'), *arguments)
+        return event or ask(guard, getattr(lib, f'chronik_{name}_sync'), *arguments)
 
     async def _run(self, function: Any, *arguments: object, on: Guard | None = None, room: int = ROOM_CALLS) -> Event:
         """Makes a call of the node, or of a child's handle."""

@@ -1,8 +1,6 @@
 """SQL for a node, without any port. chronik-sql(7) describes the language.
 
-from chronik.sql import sql
-
-for level, count in sql(node, 'SELECT level, count(*) FROM logs WHERE status >= ? GROUP BY level', 500).rows:
+for level, count in node.sql('SELECT level, count(*) FROM logs WHERE status >= ? GROUP BY level', 500).rows:
     print(level, count)
 """
 
@@ -14,7 +12,7 @@ from itertools import count, takewhile
 from math import ceil
 from typing import Any, NamedTuple
 
-from ._calls import ROOM_ANSWERS, Event, ask
+from ._calls import ROOM_ANSWERS, Event
 from ._guard import Guard
 from ._lib import declare, lib
 from ._loops import Loop
@@ -58,8 +56,10 @@ class _Param(Structure):
 
 
 def sql(node: Node, statement: str, *params: float | str | Bytes | None, timeout: float | None = 30) -> Rows:
-    """Runs one statement over the committed records. Each parameter is the value of a ?. `timeout` is in seconds, up to 600, which None stands for."""
-    return _rows(ask(node._node, lib.chronik_sql_sync, *_arguments(statement, params, timeout)))
+    """Runs one statement over the committed records. Each parameter is the value of a ?. `timeout` is in seconds, up to 600, which None stands for.
+
+    After Ctrl-C, the statement goes on until its timeout or the node's close. That of `sql_parts` ends at once."""
+    return _rows(node._ask_long('sql', *_arguments(statement, params, timeout)))
 
 
 async def sql_async(
@@ -82,7 +82,7 @@ def _parts(node: Node, arguments: tuple[object, ...]) -> Generator[list[Rows], N
     node._node.checked(lib.chronik_sql_cursor_new, *arguments, outputs=[cursor.pointer])
     try:
         while more:
-            part = _rows(node._node.use(lambda _: ask(cursor, lib.chronik_sql_cursor_next_sync)))
+            part = _rows(node._node.use(lambda _: node._ask_long('sql_cursor_next', on=cursor)))
             more = part.truncated
             yield [part]
     finally:
