@@ -369,6 +369,9 @@ func TestUndo(t *testing.T) {
 	is(t, n.DeleteTopic(ctx, "t"))
 	has(must(n.RestoreTopic(ctx, "t", chronik.RestoreOptions{DryRun: true})), `"messages":3`)
 	has(must(n.DeletedTopics(ctx)), `"topic":"t"`)
+	deleted := must(n.ListDeletedTopics(ctx))[0]
+	equal(t, []any{deleted.Topic, deleted.Partitions, deleted.Messages, deleted.Until.Sub(deleted.Deleted).Hours()}, []any{"t", 1, int64(3), 1.0})
+	equal(t, len(deleted.ID), 22)
 	is(t, n.CreateTopic(ctx, "t", nil))
 	is(t, failure(n.RestoreTopic(ctx, "t", chronik.RestoreOptions{})), chronik.ETOPICEXISTS)
 	must(n.Produce(ctx, "t", chronik.AnyPartition, numbered(1)...))

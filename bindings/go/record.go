@@ -15,7 +15,7 @@ const AnyPartition = -1
 
 // These stand for an offset, as [Since] does.
 const (
-	OffsetEnd   = -1 // after the newest record
+	OffsetEnd   = -1 // after the newest record; a consumer or worker finds it at its first read
 	OffsetStart = -2 // the oldest record
 )
 

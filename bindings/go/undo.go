@@ -5,6 +5,8 @@ import "C"
 
 import (
 	"context"
+	"encoding/json"
+	"time"
 	"unsafe"
 )
 
@@ -30,7 +32,44 @@ func (n *Node) preview(ctx context.Context, m *memory, topic *C.char, settings *
 	}))
 }
 
-// DeletedTopics lists the deleted topics that can be restored, in JSON. The node needs the setting undo.ms.
+// DeletedTopic is a topic that [Node.RestoreTopic] can bring back.
+type DeletedTopic struct {
+	Topic, ID       string
+	User            string // who has deleted it
+	Deleted, Until  time.Time
+	Partitions      int
+	Messages, Bytes int64 // -1 if a partition's leader has not responded
+}
+
+// ListDeletedTopics returns the topics that can be restored, the newest deletion first. The node needs the setting undo.ms.
+func (n *Node) ListDeletedTopics(ctx context.Context) ([]DeletedTopic, error) {
+	text, err := n.DeletedTopics(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	var report struct{ Topics []json.RawMessage }
+	if err := json.Unmarshal([]byte(text), &report); err != nil {
+		return nil, err
+	}
+
+	topics := make([]DeletedTopic, len(report.Topics))
+	for i, raw := range report.Topics {
+		row := struct {
+			DeletedTopic
+			DeletedMs int64 `json:"deleted_ms"`
+			UntilMs   int64 `json:"until_ms"`
+		}{DeletedTopic: DeletedTopic{Messages: -1, Bytes: -1}}
+		if err := json.Unmarshal(raw, &row); err != nil {
+			return nil, err
+		}
+		row.Deleted, row.Until = time.UnixMilli(row.DeletedMs), time.UnixMilli(row.UntilMs)
+		topics[i] = row.DeletedTopic
+	}
+	return topics, nil
+}
+
+// DeletedTopics is [Node.ListDeletedTopics] in JSON.
 func (n *Node) DeletedTopics(ctx context.Context) (string, error) {
 	return textOf(n.h.call(ctx, nil, questions, func(q *C.chronik_queue, opaque unsafe.Pointer) C.int {
 		return C.chronik_topic_list_deleted(n.c, q, opaque)
@@ -39,7 +78,7 @@ func (n *Node) DeletedTopics(ctx context.Context) (string, error) {
 
 // RestoreOptions are the choices for [Node.RestoreTopic].
 type RestoreOptions struct {
-	ID       string   // from [Node.DeletedTopics]; "" for the newest deletion of the name
+	ID       string   // from [Node.ListDeletedTopics]; "" for the newest deletion of the name
 	Replace  bool     // delete the topic that has the name now
 	DryRun   bool     // change nothing, and only report
 	Settings Settings // changed in the same commit
