@@ -73,6 +73,8 @@ unsafe extern "C" {
         opaque: *mut c_void,
     ) -> c_int;
     pub fn chronik_topic_purge_sync(node: *mut chronik_node, topic: *const c_char, id: *const c_char, err: *mut chronik_error) -> c_int;
+    pub fn chronik_node_backup(node: *mut chronik_node, path: *const c_char, queue: *mut chronik_queue, opaque: *mut c_void) -> c_int;
+    pub fn chronik_node_backup_sync(node: *mut chronik_node, path: *const c_char, err: *mut chronik_error) -> c_int;
     pub fn chronik_cluster_describe(node: *mut chronik_node, queue: *mut chronik_queue, opaque: *mut c_void) -> c_int;
     pub fn chronik_cluster_describe_sync(node: *mut chronik_node, err: *mut chronik_error, ret_event: *mut *mut chronik_event) -> c_int;
     pub fn chronik_cluster_change(node: *mut chronik_node, change: c_int, node_id: i32, queue: *mut chronik_queue, opaque: *mut c_void) -> c_int;

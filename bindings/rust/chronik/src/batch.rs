@@ -56,19 +56,30 @@ impl Batch<'_> {
     /// After `CorruptMessage`, `UnsupportedCodec` or `DecompressionBomb`, the next call goes on behind the records that cannot be read.
     #[inline]
     pub fn record(&mut self) -> Result<Option<Record<'_>>> {
+        Ok(self.advance()?.then(|| self.current()))
+    }
+
+    /// Returns false if there are no more records.
+    #[inline]
+    pub(crate) fn advance(&mut self) -> Result<bool> {
         let code = unsafe { c::chronik_event_record(self.event.ptr(), &mut self.last) };
         if let Some(unfinished) = self.unfinished.as_mut().filter(|_| code >= 0) {
             unfinished.taken = if code == 0 { unfinished.end } else { self.last.offset + 1 };
         }
         if code != 1 {
             self.last = c::CHRONIK_RECORD_INIT;
-            return if code == 0 { Ok(None) } else { Err(Error::of_code(code, String::new())) };
+            return if code == 0 { Ok(false) } else { Err(Error::of_code(code, String::new())) };
         }
+        Ok(true)
+    }
+
+    #[inline]
+    pub(crate) fn current(&self) -> Record<'_> {
         let found = &self.last;
         // SAFETY: the bytes stay until the next call, and the record's borrow of `self` ends before that.
         let (key, value) = unsafe { (borrowed(found.key.cast(), found.key_len), borrowed(found.value.cast(), found.value_len)) };
         let headers = if found.header_count == 0 { Vec::new() } else { self.named_headers() };
-        Ok(Some(Record { key, value, headers, time_ms: Some(found.timestamp_ms), offset: found.offset }))
+        Record { key, value, headers, time_ms: Some(found.timestamp_ms), offset: found.offset }
     }
 
     /// Returns the names of the last record's headers, byte for byte.

@@ -1,6 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 mod admin;
+mod backup;
 mod batch;
 mod call;
 mod consumer;
@@ -48,7 +49,7 @@ pub use store::{Object, Store};
 pub use topics::{Description, Partition};
 pub use undo::Restore;
 pub use wal::{Wal, WalOptions};
-pub use worker::Ack;
+pub use worker::{Ack, HeldJob};
 
 use chronik_sys as c;
 

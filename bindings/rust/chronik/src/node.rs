@@ -41,6 +41,7 @@ pub struct Builder {
 
 impl Builder {
     /// Sets an option of chronik.toml(5). The node opens no port unless `kafka.enable` or `http.enable` is true, or it has peers.
+    /// A port is open to every machine, unless `bind.addr` is "127.0.0.1".
     pub fn option(mut self, name: &str, value: impl ToString) -> Self {
         self.options.push((name.into(), value.to_string()));
         self
@@ -99,6 +100,11 @@ fn start(config: &Config, queue: &Queue, store: Option<&Store>) -> Result<Handle
 impl Node {
     /// Opens a directory, which is made if it is missing. This is [`builder`](Self::builder), with these options, and [`Builder::open`].
     pub fn open(dir: &str, options: &[(&str, &str)]) -> Result<Self> {
+        Self::open_path(dir, options)
+    }
+
+    /// As [`open`](Self::open), for a `Path` or a `PathBuf`.
+    pub fn open_path(dir: impl AsRef<Path>, options: &[(&str, &str)]) -> Result<Self> {
         Self::builder(dir).options(options).open()
     }
 

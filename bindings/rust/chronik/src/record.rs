@@ -5,7 +5,7 @@ use std::{cell::Cell, marker::PhantomData, mem, ptr};
 
 /// In place of a partition: the one of each record's key, or all partitions.
 pub const ANY_PARTITION: i32 = -1;
-/// In place of an offset: after the newest record.
+/// In place of an offset: after the newest record. A consumer finds it at its first poll, and skips the records that come before that.
 pub const END: i64 = c::CHRONIK_OFFSET_END;
 /// In place of an offset: the oldest record.
 pub const START: i64 = c::CHRONIK_OFFSET_START;

@@ -23,6 +23,57 @@ pub enum Ack {
     Return,
 }
 
+/// A job that is locked for a worker, from [`Consumer::next_job`]. Its answers work as [`Consumer::ack`] does.
+#[derive(Debug)]
+#[must_use = "a job without an answer comes again"]
+pub struct HeldJob<'a> {
+    record: Record<'a>,
+    worker: &'a Consumer<'a>,
+    batch: &'a Batch<'a>,
+}
+
+impl<'a> HeldJob<'a> {
+    /// Returns the job's record.
+    pub fn record(&self) -> &Record<'a> {
+        &self.record
+    }
+
+    /// Returns the delivery count. It is 1 at the first attempt.
+    pub fn deliveries(&self) -> i32 {
+        self.batch.deliveries()
+    }
+
+    /// Says that the job is done.
+    pub fn accept(self) -> Result<()> {
+        self.ack(Ack::Accept)
+    }
+
+    /// Says that this attempt has failed. The job comes again after the delay; `None` is the group's.
+    pub fn release(self, delay: Option<Duration>) -> Result<()> {
+        self.ack(Ack::Release(delay))
+    }
+
+    /// Discards the job. It goes to the dead letters, if the group has such a topic.
+    pub fn reject(self) -> Result<()> {
+        self.ack(Ack::Reject)
+    }
+
+    /// Gives any answer, such as [`Ack::Renew`].
+    pub fn ack(&self, ack: Ack) -> Result<()> {
+        self.worker.ack(self.batch, self.record.offset, ack)
+    }
+
+    /// Produces the job's output, and then accepts the job, as [`Consumer::pass_on`] does.
+    pub fn pass_on(self, topic: &str, records: &[Record<'_>]) -> Result<()> {
+        block_on(self.pass_on_async(topic, records))
+    }
+
+    /// As [`pass_on`](Self::pass_on).
+    pub async fn pass_on_async(self, topic: &str, records: &[Record<'_>]) -> Result<()> {
+        self.worker.pass_on_async(self.batch, self.record.offset, topic, records).await
+    }
+}
+
 impl Node {
     /// Makes a consumer that takes single jobs from a topic, each at least once. chronik_jobs.h(3) has the options and the errors.
     ///
@@ -30,14 +81,13 @@ impl Node {
     /// five attempts. The topic's retention also deletes unfinished jobs.
     ///
     /// ```
-    /// use chronik::{Ack, Wait};
+    /// use chronik::Wait;
     /// # let node = chronik::testing::Broker::start()?;
     /// # node.produce("jobs", -1, &[b"resize"[..].into()])?;
     /// let worker = node.worker("workers", "jobs", &[("share.redelivery.delay.ms", "10000")])?;
     /// while let Some(mut jobs) = worker.poll(Wait::UntilEnd)? {
-    ///     while let Some(job) = jobs.record()? {
-    ///         let (offset, is_done) = (job.offset, job.value.is_some());
-    ///         worker.ack(&jobs, offset, if is_done { Ack::Accept } else { Ack::Release(None) })?;
+    ///     while let Some(job) = worker.next_job(&mut jobs)? {
+    ///         if job.record().value.is_some() { job.accept()? } else { job.release(None)? }
     ///     }
     /// }
     /// # Ok::<(), chronik::Error>(())
@@ -56,6 +106,14 @@ impl Batch<'_> {
 }
 
 impl Consumer<'_> {
+    /// Takes the next job from a batch of this worker. `None`: there are no more.
+    pub fn next_job<'a>(&'a self, batch: &'a mut Batch<'_>) -> Result<Option<HeldJob<'a>>> {
+        if !batch.advance()? {
+            return Ok(None);
+        }
+        Ok(Some(HeldJob { record: batch.current(), worker: self, batch }))
+    }
+
     /// Answers a job, and returns at once. The next poll or commit makes the answer durable. `RecordState`: the job's lock has expired.
     ///
     /// The next poll releases the taken jobs of dropped batches that have no answer. If the worker is dropped first, as by `?` or a

@@ -1,9 +1,11 @@
 //! The crate's behaviour. All modules are one program, so that the library is linked once.
+mod backups;
 #[path = "../common/mod.rs"]
 mod common;
 mod dropped;
 mod ends;
 mod futures;
+mod held_jobs;
 mod links;
 mod logs;
 mod machines;
