@@ -26,6 +26,7 @@ SLICES = {
     'node': ({}, (), CORE),
     'derived': ({}, (), CORE + DERIVED),
     'store': ({'store': True}, ('backups',), CORE + DERIVED),
+    'copies': ({'program': 'library'}, ('copies',), CORE + DERIVED),
     'disk': ({'disk': True}, ('disk',), CORE + DERIVED),
     'follow': ({'fast': True}, ('links', 'following'), LINKED),
     'forward': ({'fast': True}, ('links', 'forwarding'), LINKED),

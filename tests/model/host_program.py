@@ -21,6 +21,7 @@ class Calls:
     def __init__(self, node):
         self.node, self.admin = node, chronik.Admin(node)
         self.grow, self.delete, self.purge = node.alter_topic, node.delete_topic, self.admin.purge_topic
+        self.backup = node.backup
 
     def create(self, topic, partitions, config):
         self.node.create_topic(topic, partitions, **config)

@@ -22,6 +22,18 @@ def test_example(d, name, seed):
         assert len(s.steps) > len(steps) / 3
 
 
+def test_a_copy_of_a_running_node(d):
+    with Session(d, program='library') as s:
+        s.create(partitions=2)
+        s.produce(count=3)
+        s.commit()
+        s.take()
+        s.produce_in_transaction()
+        s.go_on_in_a_copy()
+        s.end_transaction()
+        s.drain()
+
+
 def test_a_failover_and_the_way_back(d):
     with Session(d, fast=True) as s:
         s.create(partitions=2)

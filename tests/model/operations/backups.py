@@ -96,3 +96,17 @@ def roll_back(s):
 
     pathlib.Path(s.brokers.path(1, 'data'), 'accept-loss').touch()
     recovered(s)
+
+
+@operation('copies', blames=8, via=('library',))
+def go_on_in_a_copy(s):
+    """The copy of chronik_node_backup has all that was acknowledged, so the example goes on there as after a kill."""
+    path, data = s.brokers.path(1, 'copy'), s.brokers.path(1, 'data')
+    if not s.attempt(lambda: s.api.backup(path), valid=s.brokers.single and not s.brokers.store):
+        require(not os.path.exists(path), 2, 'a refused backup leaves a directory')
+        return
+
+    s.brokers.stop('kill')
+    shutil.rmtree(data)
+    os.rename(path, data)
+    s.start_nodes()
