@@ -8,6 +8,7 @@
 #include "broker/kafka/instances.h"
 #include "links/link/links.h"
 #include "node/api/events.h"
+#include "node/datadir/foreign.h"
 #include "node/datadir/identity.h"
 #include "node/manage/findings.h"
 #include "node/runtime/disk_status.h"
@@ -276,6 +277,7 @@ static int open_storage(chronik_node *node, chronik_error *err) {
     share_descriptors(node, &wal, &tier);
     int rc =
         cnk_directory_log_check(node->rt.io, cnk_conf_text(node->rt.conf, CNK_CONF_DATA_DIR), &node->rt.identity, err);
+    if (!rc) rc = cnk_directory_foreign_save(&node->rt, err);
     if (!rc) rc = lock_log(node, err);
     /* The log syncs the data directory when it opens, and so this name, too. cnk_tier_open reports a failure. */
     if (!rc && !node->rt.identity.log_made) (void)node->rt.io->disk_ops->mkdir(node->rt.io->disk, node->pack_dir, NULL);
