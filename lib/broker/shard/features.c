@@ -21,6 +21,7 @@ struct cnk_features {
     cnk_broker *broker;
     _Atomic uint64_t wanted; /* bits */
     uint64_t tried;          /* the bits of the last attempt */
+    uint64_t logged;         /* the bits whose failure the log has, since the last success */
     atomic_bool busy;        /* asked for, and not in force or refused yet */
     chronik_post post;
     chronik_job job;
@@ -98,9 +99,14 @@ static void over(cnk_features *f, int code, const char *why) {
         cnk_wait *wait = CNK_CONTAINER(node, cnk_wait, node);
         wait->run(wait, code);
     }
+
+    if (code == 0) f->logged = 0;
     if (code == 0 || code == CHRONIK_ENOTCONTROLLER || first->stopping) return;
+
+    const uint64_t unlogged = f->tried & ~f->logged;
+    f->logged |= unlogged;
     for (int i = 0; i < CNK_FEATURE_COUNT; i++)
-        if (level_of(f->tried, i) > 0)
+        if (level_of(unlogged, i) > 0)
             cnk_shard_notice(first, code, "the feature '%s' of this release cannot be used yet: %s",
                              cnk_meta_feature_name((cnk_feature)i), why);
 }

@@ -75,6 +75,14 @@ static bool take_failure(client_worker *w, chronik_error *ret_failure) {
     return has;
 }
 
+/* Returns NULL unless the worker's set-up or heartbeat is failing. */
+static const char *why_late(const client_worker *w) {
+    const int error = w->member.outage.error;
+    if (error == CHRONIK_ESTORAGE)
+        return "the worker cannot join its group, since the node's disk is full or has failed";
+    return error ? chronik_strerror(error) : NULL;
+}
+
 /* `complete`: the worker has a source for each partition, and may read them. */
 static void answer_poll(client_worker *w, uint64_t unsettled, bool complete, bool late) {
     chronik_error failure;
@@ -90,7 +98,7 @@ static void answer_poll(client_worker *w, uint64_t unsettled, bool complete, boo
     } else if (w->poll.lease || (w->poll.sweeps && complete && cnk_client_sources_are_empty(w))) {
         end_poll(w, 0, NULL);
     } else if (late) {
-        end_poll(w, w->poll.call->jobs.timeout_ms == CHRONIK_UNTIL_END ? CHRONIK_ETIMEDOUT : 0, NULL);
+        end_poll(w, w->poll.call->jobs.timeout_ms == CHRONIK_UNTIL_END ? CHRONIK_ETIMEDOUT : 0, why_late(w));
     }
 }
 
