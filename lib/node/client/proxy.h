@@ -33,6 +33,7 @@
     X(CLUSTER_CHANGE,     NODE,     DONE,      "nn",     0)                                    \
     X(CLUSTER_RECOVER,    NODE,     DONE,      "b#n",    0)                                    \
     X(LINK_FLUSH,         NODE,     DONE,      "tn",     CALL_WAITS)                           \
+    X(NODE_BACKUP,        NODE,     DONE,      "t",      0)                                    \
     X(CONSUMER_NEW,       NODE,     DONE,      "ts",     CALL_REPEATS | CALL_MAKES)            \
     X(CONSUMER_SUBSCRIBE, CONSUMER, DONE,      "tnn",    CALL_REPEATS)                         \
     X(CONSUMER_SEEK,      CONSUMER, DONE,      "tnn",    CALL_REPEATS)                         \

@@ -1,4 +1,4 @@
-/* The copies of polls' events (S5). A consumer's records are taken here, and the server hears of it before the next call.
+/* The copies of polls' events (X5). A consumer's records are taken here, and the server hears of it before the next call.
  * A job is taken by the server, which alone knows whether its lock holds. */
 #include "node/shared/client_state.h"
 

@@ -1,4 +1,4 @@
-/* What a client knows of its consumers, producers and cursors, so that they outlive a server (S6). */
+/* What a client knows of its consumers, producers and cursors, so that they outlive a server (X6). */
 #include "node/shared/client_state.h"
 
 #include "node/runtime/state.h"

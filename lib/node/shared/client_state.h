@@ -115,7 +115,7 @@ void cnk_shared_call_fail(shared_client *c, shared_call *sc, const chronik_error
 shared_handle *cnk_shared_handle_new(cnk_runtime *rt);
 /* Gives a reference back. NULL-safe. */
 void cnk_shared_handle_unref(shared_handle *h);
-/* Returns 0, or why the call cannot go to this server since its handle has lost the last one (S6). */
+/* Returns 0, or why the call cannot go to this server since its handle has lost the last one (X6). */
 int cnk_shared_handle_check(const shared_call *sc, bool is_event_held, chronik_error *err);
 /* Notes the outcome of a call that has a handle. */
 void cnk_shared_handle_answered(shared_client *c, shared_call *sc);

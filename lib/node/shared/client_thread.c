@@ -200,7 +200,7 @@ static int converse(shared_client *c) {
     return CHRONIK_ETIMEDOUT;
 }
 
-/* With the mutex. A call stays for the next server only if it has not run, or stores nothing (S2). */
+/* With the mutex. A call stays for the next server only if it has not run, or stores nothing (X2). */
 static void sort_out(shared_client *c, shared_call *sc, bool is_orderly, cnk_list *done) {
     const bool may_have_run = !is_orderly && sc->stream_end <= c->stream.sent_bytes;
     const bool is_open = may_have_run && !(cnk_shared_rows[sc->op].traits & CALL_REPEATS);

@@ -44,6 +44,7 @@ static int begin_call(cnk_proxy_op op, shared_invocation *v) {
     case CNK_PROXY_CLUSTER_RECOVER:
         return chronik_cluster_recover(t, P(0), COUNT(1) / sizeof(int32_t), (unsigned)N(2), THEN);
     case CNK_PROXY_LINK_FLUSH: return chronik_link_flush(t, P(0), INT(1), THEN);
+    case CNK_PROXY_NODE_BACKUP: return chronik_node_backup(t, P(0), THEN);
     case CNK_PROXY_CONSUMER_POLL: return chronik_consumer_poll(t, INT(0), THEN);
     case CNK_PROXY_CONSUMER_COMMIT: return chronik_consumer_commit(t, THEN);
     case CNK_PROXY_CONSUMER_PASS_ON: return chronik_consumer_pass_on(t, EVENT, N(1), P(2), P(3), COUNT(4), THEN);

@@ -1,4 +1,4 @@
-/* The options of a shared directory's server (S4). Openers keep them in a file, and name them in their login. Any thread. */
+/* The options of a shared directory's server (X4). Openers keep them in a file, and name them in their login. Any thread. */
 #ifndef CNK_SHARED_OPTIONS_H
 #define CNK_SHARED_OPTIONS_H
 

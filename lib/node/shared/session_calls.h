@@ -1,4 +1,4 @@
-/* Runs a session's calls, and keeps its handles and the events of its polls (S5). Shard 0's thread. */
+/* Runs a session's calls, and keeps its handles and the events of its polls (X5). Shard 0's thread. */
 #ifndef CNK_SHARED_SESSION_CALLS_H
 #define CNK_SHARED_SESSION_CALLS_H
 

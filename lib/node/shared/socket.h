@@ -1,4 +1,4 @@
-/* The socket in a shared directory, and the proof that a client may write the directory (S3). Any thread.
+/* The socket in a shared directory, and the proof that a client may write the directory (X3). Any thread.
  *
  * Descriptors are non-blocking and close-on-exec. A function that returns one returns -1 with errno after a failure. */
 #ifndef CNK_SHARED_SOCKET_H
@@ -10,7 +10,7 @@
 
 #define SHARED_SOCKET_FILE "shared.socket"
 
-/* Replaces the socket and listens; only for the holder of the lock (S1). `path` and `directory` are the same directory. */
+/* Replaces the socket and listens; only for the holder of the lock (X1). `path` and `directory` are the same directory. */
 int cnk_shared_socket_listen(const char *path, int directory);
 /* Accepts a connection. */
 int cnk_shared_socket_accept(int listener);

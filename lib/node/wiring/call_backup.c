@@ -5,6 +5,7 @@
 
 #include "node/client/call.h"
 #include "node/client/call_sync.h"
+#include "node/client/proxy.h"
 #include "node/wiring/node.h"
 #include "platform/base/error.h"
 #include "platform/io/posix.h"
@@ -81,28 +82,33 @@ static void run(chronik_post *post) {
     rt->io->jobs_ops->submit(rt->io->jobs, node->own_io ? CHRONIK_LANE_REMOTE : CHRONIK_LANE_READ, &b->job);
 }
 
-/* Copies the path, so that it keeps its meaning after a chdir. A host's disk has names of its own. NULL: no memory. */
-static const char *anchor(client_call *call, const char *path) {
+/* The host may change its working directory, and a shared directory's server has another one. A host's disk has names
+ * of its own. */
+static const char *anchor(const chronik_node *node, const char *path, char whole[2 * PATH_BYTES]) {
     char base[PATH_BYTES];
-    const bool is_posix =
-        atomic_load(&call->rt->state) == CNK_RUNTIME_READY && call->rt->io->disk_ops == &cnk_posix_disk_ops;
-    if (path[0] == '/' || !is_posix || !cnk_working_directory(base, sizeof base))
-        return cnk_call_text(call, path, strlen(path));
+    if (!node || !path || !path[0] || path[0] == '/') return path;
 
-    const size_t size = strlen(base) + strlen(path) + 2;
-    char *whole = cnk_arena_alloc(&call->arena, size);
-    if (whole) snprintf(whole, size, "%s/%s", base, path);
-    return whole;
+    const cnk_runtime *rt = &node->rt;
+    const bool is_posix =
+        rt->proxy || (atomic_load(&rt->state) == CNK_RUNTIME_READY && rt->io->disk_ops == &cnk_posix_disk_ops);
+    if (!is_posix || !cnk_working_directory(base, sizeof base)) return path;
+
+    return snprintf(whole, 2 * PATH_BYTES, "%s/%s", base, path) < 2 * PATH_BYTES ? whole : path;
 }
 
 int chronik_node_backup(chronik_node *node, const char *path, chronik_queue *queue, void *opaque) {
+    char whole[2 * PATH_BYTES];
+    path = anchor(node, path, whole);
+    CNK_PROXY_CALL(node, NODE_BACKUP, {path});
+
     client_call *call;
     const int rc = cnk_call_new(node, CHRONIK_EVENT_DONE, NULL, -1, queue, opaque, &call);
     if (rc) return rc;
     if (!path || !path[0]) return cnk_call_refuse(call, CHRONIK_EINVAL, "a backup needs the path of a new directory");
 
     backup_call *b = cnk_arena_alloc(&call->arena, sizeof *b);
-    if (b) *b = (backup_call){.call = call, .path = anchor(call, path), .error = CHRONIK_ERROR_INIT};
+    if (b)
+        *b = (backup_call){.call = call, .path = cnk_call_text(call, path, strlen(path)), .error = CHRONIK_ERROR_INIT};
     if (!b || !b->path) return cnk_call_refuse(call, CHRONIK_ENOMEM, NULL);
 
     call->u.request.owner = b;
