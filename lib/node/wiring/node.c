@@ -198,6 +198,8 @@ static int take_world(chronik_node *node, chronik_error *err) {
                             named ? (int32_t)cnk_conf_int(c, CNK_CONF_NODE_ID) : -1, err, &node->lock,
                             &node->rt.identity);
     if (rc == CHRONIK_ECORRUPT) rc = explain_corrupt(node, err);
+    if (!rc && cnk_conf_int(c, CNK_CONF_SHARED) == CNK_SHARED_SERVES)
+        rc = cnk_shared_server_open(&node->rt, err, &node->shared);
     if (!rc) rc = take_self(node, err);
     if (!rc) rc = cnk_node_read_only_check(node, err);
     if (!rc) rc = cnk_datadir_expected_check(&node->rt, err);
@@ -206,9 +208,7 @@ static int take_world(chronik_node *node, chronik_error *err) {
     if (node->rt.peer_count == 0 && cnk_conf_int(c, CNK_CONF_NODE_ROLE) != 0)
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "the role %s has no effect: a single node does all jobs",
                         cnk_conf_text(c, CNK_CONF_NODE_ROLE));
-    if (cnk_conf_int(c, CNK_CONF_SHARED) == CNK_SHARED_SERVES)
-        rc = cnk_shared_server_open(&node->rt, err, &node->shared);
-    if (!rc) rc = cnk_transport_listen(&node->transport, err);
+    rc = cnk_transport_listen(&node->transport, err);
     const bool needs_key = cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE) || cnk_conf_is_set(c, CNK_CONF_SQL_PORT);
     if (!rc && needs_key && cnk_api_admin_key(&node->rest, &why))
         cnk_runtime_log(&node->rt, CHRONIK_LOG_WARN, "%s: without a key nothing can be changed over HTTP", why.text);
