@@ -121,7 +121,8 @@ static int encode(shared_call *sc, const cnk_argument *given) {
     if (sc->op == CNK_PROXY_PRODUCER_NEW) {
         const shared_handle *consumer = given[1].p;
         if (consumer && consumer->as.rt != sc->call->rt) return CHRONIK_EINVAL;
-        arguments[1].n = consumer ? (int64_t)consumer->id : 0;
+        sc->handle->consumer_id = consumer ? consumer->id : 0;
+        arguments[1].n = (int64_t)sc->handle->consumer_id;
     }
 
     cnk_shared_frame_begin(&sc->frame, FRAME_CALL, 0);
@@ -148,6 +149,7 @@ static int admit(shared_client *c, shared_call *sc) {
     cnk_store_le64(sc->frame.data + FRAME_ID_AT, sc->id);
     cnk_list_push_back(&c->calls, &sc->link);
     if (h) h->is_busy |= is_alone;
+    if (h) h->has_sent |= sc->op == CNK_PROXY_PRODUCER_SEND;
     return 0;
 }
 

@@ -30,6 +30,15 @@ void cnk_shared_handle_unref(shared_handle *h) {
 
 /* ---- calls -------------------------------------------------------------------------------------------------------- */
 
+/* The new server's producer does not know that it has sent. */
+static bool has_lost_transaction(const shared_handle *consumer) {
+    CNK_LIST_EACH (l, &cnk_shared_client_of(consumer->as.rt)->handles) {
+        const shared_handle *h = CNK_CONTAINER(l, shared_handle, link);
+        if (h->consumer_id == consumer->id) return h->is_lost && h->has_sent;
+    }
+    return false;
+}
+
 int cnk_shared_handle_check(const shared_call *sc, bool is_event_held, chronik_error *err) {
     const shared_row *row = &cnk_shared_rows[sc->op];
     const shared_handle *h = sc->handle;
@@ -38,6 +47,8 @@ int cnk_shared_handle_check(const shared_call *sc, bool is_event_held, chronik_e
     if (!cnk_list_linked(&h->link)) return cnk_error(err, CHRONIK_ECANCELED, 0, "the handle was freed");
     if ((row->arguments[0] == 'e' && !is_event_held) || (sc->op == CNK_PROXY_CONSUMER_COMMIT && h->is_lost))
         return cnk_error(err, CHRONIK_ERECORDSTATE, 0, RESTARTED ", so the locks are lost. The jobs may come again");
+    if (sc->op == CNK_PROXY_CONSUMER_COMMIT && has_lost_transaction(h))
+        return cnk_error(err, CHRONIK_ETXNSTATE, 0, RESTARTED " during a transaction. Start the producer again");
     if (row->target == TARGET_CURSOR && h->is_lost)
         return cnk_error(err, CHRONIK_ESTORAGE, 0, RESTARTED ". Run the statement again");
     if (row->target == TARGET_PRODUCER && h->is_lost && sc->op != CNK_PROXY_PRODUCER_START)
@@ -74,6 +85,7 @@ void cnk_shared_handle_answered(shared_client *c, shared_call *sc) {
     if (sc->op == CNK_PROXY_CONSUMER_COMMIT) h->is_lost = false;
     if (error) return;
     if (traits & CALL_MAKES) keep(c, sc);
+    if (traits & CALL_IS_ALONE) h->has_sent = false;
 
     switch (sc->op) {
     case CNK_PROXY_CONSUMER_SUBSCRIBE: h->is_subscribed = true; break;

@@ -55,6 +55,8 @@ typedef struct shared_handle {
     cnk_writer recipe; /* the frame that makes it again */
     cnk_writer state;  /* of a consumer: consumer_state.h */
     bool is_busy, is_subscribed;
+    uint64_t consumer_id; /* of a producer; 0: it has none */
+    bool has_sent;        /* in a transaction that the program has not ended */
     uint64_t used_id; /* of the last call that left state in the server: an acknowledgement, an epoch, rows; 0: none */
     bool is_lost;     /* that server is gone */
 } shared_handle;
