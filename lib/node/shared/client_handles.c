@@ -7,6 +7,7 @@
 #define RESTARTED "the directory's server has restarted"
 
 enum { PLACES_AT = 4 };
+enum { MOVED_HERE = 1, MOVED_EARLIER = 2 }; /* on this connection, or on an earlier one */
 
 shared_handle *cnk_shared_handle_new(cnk_runtime *rt) {
     shared_handle *h = cnk_calloc(1, sizeof *h);
@@ -24,6 +25,7 @@ void cnk_shared_handle_unref(shared_handle *h) {
 
     cnk_writer_free(&h->recipe);
     cnk_writer_free(&h->state);
+    cnk_free(h->ahead);
     cnk_free(h);
     cnk_runtime_release(rt, CNK_RUNTIME_HOLDER);
 }
@@ -122,6 +124,29 @@ static void place_set(cnk_writer *state, size_t i, cnk_consumer_place place) {
     memcpy(state->data + PLACES_AT + i * sizeof place, &place, sizeof place);
 }
 
+/* Returns false while the program has not taken an earlier record, which a place never passes. */
+static bool pass_range(shared_handle *h, const shared_range *r) {
+    if (r->from.place >= place_count(&h->state)) return true;
+
+    const cnk_consumer_place place = place_get(&h->state, r->from.place);
+    if (place.epoch != r->from.epoch || place.offset >= r->end) return true;
+    if (place.offset < r->from.next) return false;
+
+    place_set(&h->state, r->from.place, (cnk_consumer_place){r->end, place.epoch, MOVED_HERE});
+    return true;
+}
+
+static void pass_ranges_ahead(shared_handle *h) {
+    for (size_t i = 0; i < h->ahead_count;) {
+        if (pass_range(h, &h->ahead[i])) {
+            h->ahead[i] = h->ahead[--h->ahead_count];
+            i = 0;
+        } else {
+            i++;
+        }
+    }
+}
+
 /* The program may have taken more since the server wrote the state. */
 int cnk_shared_handle_state_set(shared_handle *h, const cnk_reader *state) {
     const size_t len = cnk_reader_left(state);
@@ -135,7 +160,7 @@ int cnk_shared_handle_state_set(shared_handle *h, const cnk_reader *state) {
 
     for (size_t i = 0; i < place_count(&next) && i < place_count(&h->state); i++) {
         const cnk_consumer_place own = place_get(&h->state, i), told = place_get(&next, i);
-        if (own.is_moved && own.epoch == told.epoch && own.offset > told.offset) place_set(&next, i, own);
+        if (own.is_moved == MOVED_HERE && own.epoch == told.epoch && own.offset > told.offset) place_set(&next, i, own);
     }
 
     cnk_writer_free(&h->state);
@@ -143,20 +168,41 @@ int cnk_shared_handle_state_set(shared_handle *h, const cnk_reader *state) {
     return 0;
 }
 
-/* A place never passes a record that the program has not taken. */
+/* Without memory for a range, the next server gives its records again. */
 void cnk_shared_handle_move(shared_handle *h, const cnk_event_tie *tie, int64_t offset) {
-    if (tie->place >= place_count(&h->state)) return;
+    const shared_range taken = {*tie, offset};
+    if (pass_range(h, &taken)) {
+        pass_ranges_ahead(h);
+        return;
+    }
 
-    const cnk_consumer_place place = place_get(&h->state, tie->place);
-    if (place.epoch == tie->epoch && tie->next <= place.offset && place.offset < offset)
-        place_set(&h->state, tie->place, (cnk_consumer_place){offset, place.epoch, true});
+    for (size_t i = 0; i < h->ahead_count; i++) {
+        shared_range *r = &h->ahead[i];
+        if (r->from.place != tie->place || r->from.epoch != tie->epoch || r->end != tie->next) continue;
+        r->end = offset;
+        return;
+    }
+
+    if (cnk_array_reserve((void **)&h->ahead, &h->ahead_capacity, h->ahead_count + 1, sizeof taken) == 0)
+        h->ahead[h->ahead_count++] = taken;
+}
+
+/* The next server knows these places. It may move them back, if its log is shorter. */
+static void hand_places_over(shared_handle *h) {
+    for (size_t i = 0; i < place_count(&h->state); i++) {
+        cnk_consumer_place place = place_get(&h->state, i);
+        if (place.is_moved) place.is_moved = MOVED_EARLIER;
+        place_set(&h->state, i, place);
+    }
+    h->ahead_count = 0;
 }
 
 void cnk_shared_handles_remake(shared_client *c) {
     cnk_writer *to = &c->stream.out;
 
     CNK_LIST_EACH (l, &c->handles) {
-        const shared_handle *h = CNK_CONTAINER(l, shared_handle, link);
+        shared_handle *h = CNK_CONTAINER(l, shared_handle, link);
+        hand_places_over(h);
         cnk_write_bytes(to, h->recipe.data, h->recipe.len);
         if (h->state.len == 0) continue;
 

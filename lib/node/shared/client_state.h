@@ -42,6 +42,12 @@ typedef struct shared_client {
     _Atomic(const char *) addresses; /* in `texts`: NAME=ADDRESS with a NUL each, until an empty one */
 } shared_client;
 
+/* Offsets that the program has taken before earlier ones. */
+typedef struct shared_range {
+    cnk_event_tie from;
+    int64_t end;
+} shared_range;
+
 /* A consumer, producer or cursor. The program, each of its calls and each held event have a reference. */
 typedef struct shared_handle {
     union { /* the `_sync` functions read `group`, and write `refused` */
@@ -54,6 +60,8 @@ typedef struct shared_handle {
     uint64_t id;
     cnk_writer recipe; /* the frame that makes it again */
     cnk_writer state;  /* of a consumer: consumer_state.h */
+    shared_range *ahead;
+    size_t ahead_count, ahead_capacity;
     bool is_busy, is_subscribed;
     uint64_t consumer_id; /* of a producer; 0: it has none */
     bool has_sent;        /* in a transaction that the program has not ended */
