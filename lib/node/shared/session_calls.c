@@ -251,6 +251,10 @@ static int run_call(shared_session *s, shared_frame *frame) {
     if (rc) return rc;
     if (cnk_map_get(&s->handles, frame->id)) return CHRONIK_EPROTO;
 
+    const bool is_remake = frame->kind == FRAME_REMAKE;
+    if (is_remake && op == CNK_PROXY_PRODUCER_NEW && !cnk_map_get(&s->handles, (uint64_t)v.arguments[1].n))
+        v.arguments[1].n = 0; /* the program has freed its consumer */
+
     served_call *call = v.opaque = call_new(s, frame->id, op, v.arguments);
     if (!call) return CHRONIK_ENOMEM;
 
@@ -262,21 +266,23 @@ static int run_call(shared_session *s, shared_frame *frame) {
         return 0;
     }
 
-    if (frame->kind == FRAME_CALL && !s->lacks_room) {
+    if (!is_remake && !s->lacks_room) {
         tell_state(s, call);
         cnk_shared_reply_write_plain(&s->stream.out, call->id, rc, v.error.text, v.offset, v.deliveries);
     }
     cnk_free(call);
-    return s->lacks_room ? CHRONIK_ENOMEM : 0;
+    return s->lacks_room || (is_remake && rc == CHRONIK_ENOMEM) ? CHRONIK_ENOMEM : 0;
 }
 
-/* A consumer with half of its state could skip records. */
-static void import_state(shared_session *s, shared_frame *frame) {
+/* A consumer with half of its state could skip records. After ENOMEM, the next connection tries again. */
+static int import_state(shared_session *s, shared_frame *frame) {
     served_handle *h = find_handle(s, frame->id, TARGET_CONSUMER);
-    if (!h || !h->is_new) return;
+    if (!h || !h->is_new) return 0;
 
     h->is_new = false;
-    if (cnk_client_consumer_import(h->object, &frame->body)) free_handle(s, cnk_map_remove(&s->handles, h->id));
+    const int rc = cnk_client_consumer_import(h->object, &frame->body);
+    if (rc) free_handle(s, cnk_map_remove(&s->handles, h->id));
+    return rc == CHRONIK_ENOMEM ? rc : 0;
 }
 
 static void note_taken(shared_session *s, shared_frame *frame) {
@@ -295,7 +301,7 @@ int cnk_shared_session_run(shared_session *s, shared_frame *frame) {
         rc = run_call(s, frame);
         cnk_arena_reset(&s->server->arguments);
         break;
-    case FRAME_STATE: import_state(s, frame); break;
+    case FRAME_STATE: rc = import_state(s, frame); break;
     case FRAME_TAKEN: note_taken(s, frame); break;
     case FRAME_FREE_EVENT: free_event(s, frame->id); break;
     case FRAME_FREE_HANDLE: free_handle(s, cnk_map_remove(&s->handles, frame->id)); break;
