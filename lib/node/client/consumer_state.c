@@ -28,7 +28,11 @@ static void export_worker(client_worker *w, cnk_writer *to) {
     pthread_mutex_lock(&w->mutex);
     const client_subscription s = {.partition = -1,
                                    .offset = w->from_start ? CHRONIK_OFFSET_START : CHRONIK_OFFSET_END};
-    CNK_LIST_EACH (l, &w->topics) write_subscription(to, CNK_CONTAINER(l, worker_topic, node)->name, &s);
+    CNK_LIST_EACH (l, &w->topics) {
+        const worker_topic *topic = CNK_CONTAINER(l, worker_topic, node);
+        write_subscription(to, topic->name, &s);
+        cnk_write_text(to, (cnk_text){(const char *)topic->paused, topic->paused_count});
+    }
     pthread_mutex_unlock(&w->mutex);
 }
 
@@ -104,6 +108,19 @@ static int import_slot(chronik_consumer *c, const cnk_consumer_place *place, cnk
     return 0;
 }
 
+/* For the topic that was subscribed last. The worker's shard may have made its sources already. */
+static int import_pauses(client_worker *w, cnk_text flags) {
+    pthread_mutex_lock(&w->mutex);
+    worker_topic *topic = CNK_CONTAINER(w->topics.prev, worker_topic, node);
+    int rc = cnk_array_reserve((void **)&topic->paused, &topic->paused_capacity, flags.len, 1);
+    while (!rc && topic->paused_count < flags.len) topic->paused[topic->paused_count++] = false;
+    pthread_mutex_unlock(&w->mutex);
+
+    for (size_t i = 0; !rc && i < flags.len; i++)
+        if (flags.p[i]) (void)cnk_client_worker_pause(w, topic->name, (int32_t)i, true, NULL);
+    return rc;
+}
+
 static int import_subscription(chronik_consumer *c, cnk_reader *from) {
     char topic[CNK_TOPIC_NAME_MAX + 1];
     if (!read_topic(from, topic)) return CHRONIK_EPROTO;
@@ -114,7 +131,8 @@ static int import_subscription(chronik_consumer *c, cnk_reader *from) {
     const cnk_uuid topic_id = cnk_read_uuid(from);
     const int32_t partitions = (int32_t)cnk_read_varint(from);
     const int rc = chronik_consumer_subscribe(c, topic, partition, offset, NULL);
-    if (rc || c->worker) return rc;
+    if (rc) return rc;
+    if (c->worker) return import_pauses(c->worker, cnk_read_text(from));
 
     pthread_mutex_lock(&c->mutex);
     client_subscription *s = CNK_CONTAINER(c->subscriptions.prev, client_subscription, node);

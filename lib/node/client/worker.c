@@ -107,7 +107,11 @@ void cnk_client_worker_unref(client_worker *w) {
         cnk_free(s->acks);
         cnk_free(s);
     }
-    for (cnk_list *l; (l = cnk_list_pop_front(&w->topics));) cnk_free(CNK_CONTAINER(l, worker_topic, node));
+    for (cnk_list *l; (l = cnk_list_pop_front(&w->topics));) {
+        worker_topic *topic = CNK_CONTAINER(l, worker_topic, node);
+        cnk_free(topic->paused);
+        cnk_free(topic);
+    }
     cnk_free(w->takes.user);
     cnk_arena_free(&w->arena);
     pthread_mutex_destroy(&w->mutex);
@@ -167,6 +171,14 @@ int cnk_client_worker_pause(client_worker *w, const char *topic, int32_t partiti
             continue;
         s->paused = paused;
         found = true;
+    }
+    CNK_LIST_EACH (l, &w->topics) {
+        worker_topic *t = CNK_CONTAINER(l, worker_topic, node);
+        for (size_t i = 0; i < t->paused_count; i++) {
+            if ((topic && strcmp(t->name, topic) != 0) || (partition >= 0 && i != (size_t)partition)) continue;
+            t->paused[i] = paused;
+            found = true;
+        }
     }
     pthread_mutex_unlock(&w->mutex);
     cnk_client_worker_wake(w);

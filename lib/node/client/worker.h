@@ -27,6 +27,9 @@ typedef struct worker_topic {
     cnk_list node;
     cnk_uuid id;        /* the shard's, as is the next */
     int32_t partitions; /* that have a source */
+    /* With the mutex: a flag for each partition. A shared directory's next server has them before it has sources. */
+    uint8_t *paused;
+    size_t paused_count, paused_capacity;
     char name[];
 } worker_topic;
 

@@ -15,12 +15,17 @@ enum { WATCH_MS = 10000, SENT_MAX = 16384 };
 static worker_source *source_of(const cnk_list *node) { return CNK_CONTAINER(node, worker_source, node); }
 
 static int add_sources(client_worker *w, worker_topic *topic, int32_t partitions) {
+    if (cnk_array_reserve((void **)&topic->paused, &topic->paused_capacity, (size_t)partitions, 1))
+        return CHRONIK_ENOMEM;
+    while (topic->paused_count < (size_t)partitions) topic->paused[topic->paused_count++] = false;
+
     for (; topic->partitions < partitions; topic->partitions++) {
         worker_source *s = cnk_calloc(1, sizeof *s);
         if (!s) return CHRONIK_ENOMEM;
         s->worker = w;
         s->topic = topic;
         s->route = (cnk_route){.topic_id = topic->id, .partition = topic->partitions};
+        s->paused = topic->paused[topic->partitions] != 0;
         s->fresh = true;
         s->sent_max = SENT_MAX;
         cnk_list_init(&s->leases);
@@ -37,7 +42,10 @@ const char *cnk_client_sources_update(client_worker *w) {
         worker_topic *topic = CNK_CONTAINER(l, worker_topic, node);
         const cnk_meta_topic *meta = cnk_shard_view_topic(&view, cnk_text_of(topic->name), NULL);
         const cnk_uuid id = meta ? meta->id : (cnk_uuid){{0}};
-        if (!cnk_uuid_equal(&id, &topic->id)) topic->partitions = 0;
+        if (!cnk_uuid_equal(&id, &topic->id) && topic->partitions > 0) {
+            topic->partitions = 0;
+            topic->paused_count = 0;
+        }
         topic->id = id;
         if (!meta)
             missing = topic->name;
