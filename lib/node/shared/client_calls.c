@@ -174,12 +174,23 @@ static int submit(shared_client *c, shared_call *sc, const cnk_argument *argumen
     return rc;
 }
 
+/* The event names the topic and the partition even if no server fills it in. */
+static int call_new(cnk_runtime *rt, const shared_row *row, const cnk_argument *arguments, chronik_queue *queue,
+                    void *opaque, client_call **ret_call) {
+    const bool has_partition = strncmp(row->arguments, "tn", 2) == 0 && row->event != CHRONIK_EVENT_DONE;
+    const char *topic = has_partition || row->event == CHRONIK_EVENT_TOPIC ? arguments[0].p : NULL;
+    const int32_t partition = has_partition ? (int32_t)arguments[1].n : -1;
+
+    if (row == &cnk_shared_rows[CNK_PROXY_CONSUMER_PASS_ON]) topic = arguments[2].p;
+    return cnk_call_new(cnk_runtime_node(rt), row->event, topic, partition, queue, opaque, ret_call);
+}
+
 static int begin(cnk_runtime *rt, shared_handle *h, cnk_proxy_op op, const cnk_argument *arguments,
                  chronik_queue *queue, void *opaque) {
     const int room = cnk_shared_room_of(op);
     client_call *call;
 
-    int rc = cnk_call_new(cnk_runtime_node(rt), cnk_shared_rows[op].event, NULL, -1, queue, opaque, &call);
+    int rc = call_new(rt, &cnk_shared_rows[op], arguments, queue, opaque, &call);
     if (!rc && room != CHRONIK_ROOM_CALLS) rc = cnk_call_admit(call, room);
     if (rc) return rc;
 
