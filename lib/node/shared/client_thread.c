@@ -166,11 +166,21 @@ static int run_frames(shared_client *c, cnk_list *done) {
     return rc;
 }
 
-/* Returns why the connection has ended. Silence is counted in waits, so that a pause of this process does not count. */
+/* Returns the time of the wait. A pause of this process does not count. */
+static uint64_t wait_for(struct pollfd fds[2], int wait_ms) {
+    const uint64_t began_ns = cnk_posix_now_ns(), most_ns = (uint64_t)wait_ms * 1000000;
+    (void)poll(fds, 2, wait_ms);
+
+    const uint64_t waited_ns = cnk_posix_now_ns() - began_ns;
+    return waited_ns < most_ns ? waited_ns : most_ns;
+}
+
+/* Returns why the connection has ended. Calls that wait in the socket hold up FRAME_BYE, so from then on only the end
+ * counts as an answer. */
 static int converse(shared_client *c) {
     bool has_said_bye = false;
 
-    for (int silent_ms = 0; silent_ms < SHARED_SILENCE_MS;) {
+    for (uint64_t silent_ns = 0; silent_ns < SHARED_SILENCE_MS * UINT64_C(1000000);) {
         cnk_list done;
         cnk_list_init(&done);
 
@@ -189,11 +199,11 @@ static int converse(shared_client *c) {
         unlock_and_deliver(c, &done);
         if (rc && !(has_said_bye && rc == CHRONIK_ESHUTDOWN)) return rc;
 
-        if (poll(fds, 2, wait_ms) == 0) silent_ms += wait_ms;
+        silent_ns += wait_for(fds, wait_ms);
         if (fds[1].revents) cnk_wakeup_take(&c->wake);
         if (!(fds[0].revents & ~POLLOUT)) continue;
 
-        silent_ms = 0;
+        if (!has_said_bye) silent_ns = 0;
         rc = cnk_shared_stream_receive(&c->stream);
         if (rc && rc != CHRONIK_EAGAIN) return rc;
     }
