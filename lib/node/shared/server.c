@@ -141,9 +141,8 @@ static void on_tick(void *arg) {
         shared_session *s = session_of(l);
         if (s->state == SESSION_LOGIN && ++s->login_ticks > LOGIN_TICKS_MAX) {
             cnk_shared_session_end(s, false);
-        } else if (s->state == SESSION_OPEN && cnk_shared_stream_unsent(&s->stream) == 0) {
-            cnk_shared_frame_put(&s->stream.out, FRAME_HEARTBEAT, 0);
-            cnk_shared_session_pump(s);
+        } else if (s->state == SESSION_OPEN) {
+            cnk_shared_session_tick(s);
         }
     }
 
@@ -169,6 +168,10 @@ int cnk_shared_server_start(cnk_shared_server *server, const char *addresses) {
 /* ---- stopping ----------------------------------------------------------------------------------------------------- */
 
 static void say_goodbye(shared_session *s, bool is_late) {
+    if (is_late && !cnk_list_empty(&s->unanswered)) {
+        cnk_shared_session_end(s, true);
+        return;
+    }
     if (s->state == SESSION_ENDED || s->call_count > 0) return;
 
     if (!s->has_goodbye) cnk_shared_frame_put(&s->stream.out, FRAME_GOODBYE, 0);

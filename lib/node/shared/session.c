@@ -36,6 +36,7 @@ void cnk_shared_session_end(shared_session *s, bool is_orderly) {
     server->loop->ops->watch_free(server->loop->self, s->watch);
     if (cnk_shared_server_serves(server)) cnk_descriptors_close(&server->opened, s->stream.fd);
     cnk_shared_stream_free(&s->stream);
+    cnk_shared_session_reply(s); /* frees the events */
     free_if_unused(s);
 }
 
@@ -113,6 +114,7 @@ void cnk_shared_session_pump(shared_session *s) {
         rc = run_frames(s);
         was_held_up = !takes_frames(s);
         cnk_shared_stream_flush(&s->stream);
+        cnk_shared_session_reply(s);
     } while (!rc && was_held_up && takes_frames(s));
 
     if (!rc) rc = s->stream.out.error;
@@ -128,6 +130,17 @@ void cnk_shared_session_pump(shared_session *s) {
                             (cnk_shared_stream_unsent(&s->stream) > 0 ? CHRONIK_WATCH_WRITE : 0);
     if (wanted != s->watched) loop->ops->watch_set(loop->self, s->watch, wanted);
     s->watched = wanted;
+}
+
+/* Events that wait hold memory which all readers share. */
+void cnk_shared_session_tick(shared_session *s) {
+    const bool is_stalled = !cnk_list_empty(&s->unanswered) && s->stream.sent_bytes == s->sent_at_tick;
+    s->stalled_ticks = is_stalled ? s->stalled_ticks + 1 : 0;
+    s->sent_at_tick = s->stream.sent_bytes;
+
+    if (s->stalled_ticks >= SESSION_STALLED_TICKS_MAX) s->stream.out.error = CHRONIK_ETOOLARGE;
+    if (cnk_shared_stream_unsent(&s->stream) == 0) cnk_shared_frame_put(&s->stream.out, FRAME_HEARTBEAT, 0);
+    cnk_shared_session_pump(s);
 }
 
 static void on_socket(void *arg, unsigned events) {
@@ -150,6 +163,7 @@ void cnk_shared_session_begin(cnk_shared_server *server, int fd) {
     }
 
     s->server = server;
+    cnk_list_init(&s->unanswered);
     server->logins++;
     cnk_list_push_back(&server->sessions, &s->link);
     cnk_shared_stream_init(&s->stream, fd);

@@ -13,11 +13,13 @@
 
 enum {
     SHARED_CLIENTS_MAX = 1024,
-    SHARED_LOGINS_MAX = 128,           /* under way; the oldest gives way */
-    SESSION_CALLS_MAX = 8192,          /* under way; further ones wait in the socket */
-    SESSION_OBJECTS_MAX = 8192,        /* handles, and likewise held events; further ones are refused */
-    SESSION_UNSENT_BYTES = 4 << 20,    /* from there on, calls wait in the socket */
-    SESSION_UNSENT_BYTES_MAX = 1 << 29 /* a client that does not read is dropped */
+    SHARED_LOGINS_MAX = 128,        /* under way; the oldest gives way */
+    SESSION_CALLS_MAX = 8192,       /* under way; further ones wait in the socket */
+    SESSION_OBJECTS_MAX = 8192,     /* handles, and likewise held events; further ones are refused */
+    SESSION_UNSENT_BYTES = 4 << 20, /* from there on, calls wait in the socket */
+    SESSION_REPLY_BYTES = 32 << 20, /* from there on, events wait for their replies */
+    SESSION_STALLED_TICKS_MAX = 2,  /* a client that reads nothing meanwhile is dropped */
+    SESSION_UNSENT_BYTES_MAX = 1 << 29
 };
 
 struct cnk_shared_server {
@@ -48,6 +50,9 @@ typedef struct shared_session {
     unsigned version; /* the client's CHRONIK_VERSION_NUMBER */
     bool lacks_room, has_goodbye;
     size_t call_count;
+    cnk_list unanswered; /* events of these calls */
+    uint64_t sent_at_tick;
+    int stalled_ticks;
     cnk_map handles, events;
 } shared_session;
 
@@ -63,6 +68,8 @@ void cnk_shared_server_leave_if_idle(cnk_shared_server *server);
 void cnk_shared_session_begin(cnk_shared_server *server, int fd);
 /* Runs the frames that have come, and sends what it can. It may free the session. */
 void cnk_shared_session_pump(shared_session *s);
+/* Sends a heartbeat, or ends a session that has stalled. It may free the session. */
+void cnk_shared_session_tick(shared_session *s);
 /* Ends a session, and may free it. The taken jobs of a client that has not left in order lose an attempt. */
 void cnk_shared_session_end(shared_session *s, bool is_orderly);
 

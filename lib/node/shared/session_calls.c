@@ -155,15 +155,26 @@ static bool reply(shared_session *s, const served_call *call, chronik_event *eve
     return tie.hold != CNK_EVENT_LOOSE;
 }
 
-shared_session *cnk_shared_session_answer(chronik_event *event) {
+static void end_call(shared_session *s, chronik_event *event) {
     served_call *call = event->opaque;
-    shared_session *s = call->session;
     const bool is_room = event->type == CHRONIK_EVENT_ROOM;
 
     if (is_room) s->lacks_room = false;
     if (is_room || s->state != SESSION_OPEN || !reply(s, call, event)) chronik_event_free(event);
     s->call_count--;
     cnk_free(call);
+}
+
+void cnk_shared_session_reply(shared_session *s) {
+    while (!cnk_list_empty(&s->unanswered) && cnk_shared_stream_unsent(&s->stream) < SESSION_REPLY_BYTES)
+        end_call(s, CNK_CONTAINER(cnk_list_pop_front(&s->unanswered), chronik_event, link));
+}
+
+shared_session *cnk_shared_session_answer(chronik_event *event) {
+    shared_session *s = ((served_call *)event->opaque)->session;
+
+    cnk_list_push_back(&s->unanswered, &event->link);
+    cnk_shared_session_reply(s);
     return s;
 }
 

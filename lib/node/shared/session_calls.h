@@ -6,8 +6,10 @@
 
 /* Runs a frame of an open session. It may set `lacks_room` instead. EPROTO, ENOMEM: the session must end. */
 int cnk_shared_session_run(shared_session *s, shared_frame *frame);
-/* Takes the event of a call, and appends its reply. Returns its session. */
+/* Takes the event of a call. Returns its session. */
 shared_session *cnk_shared_session_answer(chronik_event *event);
+/* Appends the replies of such events, up to SESSION_REPLY_BYTES. */
+void cnk_shared_session_reply(shared_session *s);
 /* Frees the session's handles and events. */
 void cnk_shared_session_release(shared_session *s, bool is_orderly);
 
