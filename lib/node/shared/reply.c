@@ -145,6 +145,15 @@ static void read_details(cnk_reader *from, client_call *call) {
     }
 }
 
+/* The batch reader adds deltas to them. */
+static bool has_valid_offsets(cnk_reader batches) {
+    while (cnk_reader_left(&batches) >= CNK_BATCH_HEADER_BYTES) {
+        if (cnk_read_be64(&batches) > (uint64_t)INT64_MAX - UINT32_MAX) return false;
+        (void)cnk_read_bytes(&batches, cnk_read_be32(&batches));
+    }
+    return true;
+}
+
 static void read_batches(cnk_reader *from, client_call *call, cnk_event_tie *tie) {
     tie->hold = cnk_read_u8(from);
     tie->place = cnk_read_le32(from);
@@ -161,6 +170,7 @@ static void read_batches(cnk_reader *from, client_call *call, cnk_event_tie *tie
     }
 
     const cnk_text data = cnk_read_text(from);
+    if (data.p && !has_valid_offsets(cnk_reader_of(data.p, data.len))) cnk_reader_fail(from);
     call->u.fetch.rest = (struct iovec){(void *)data.p, data.p ? data.len : 0};
     cnk_log_batch_reader_set(&call->u.fetch.got, &call->u.fetch.rest, call->u.fetch.rest.iov_len > 0, wanted, limit);
     cnk_log_batch_reader_set_aborted(&call->u.fetch.got, aborted, count);
