@@ -8,7 +8,7 @@ import signal
 import subprocess
 import sys
 
-from lib import CHRONIKD, Cluster, clean_env, namespaces, releases, security
+from lib import CHRONIKD, Cluster, Failed, clean_env, namespaces, releases, security
 from lib.clock import Clock, FastClock
 
 LAST_RELEASE = '6cf6dbc2'
@@ -60,10 +60,20 @@ class Brokers(Cluster):
     """program: that of node 1: chronikd, library or release. users, store, clock: whether the nodes have them.
 
     disk: the data directory gets a file system of its own, which needs a mount namespace.
-    fast: time runs faster. True, or the FastClock of other brokers."""
+    fast: time runs faster. True, or the FastClock of other brokers.
+    shared: the C API is called in other processes, which attach to node 1 and outlive it."""
 
     def __init__(
-        self, folder, nodes=1, program='chronikd', users=False, store=False, clock=False, disk=False, fast=False
+        self,
+        folder,
+        nodes=1,
+        program='chronikd',
+        users=False,
+        store=False,
+        clock=False,
+        disk=False,
+        fast=False,
+        shared=False,
     ):
         super().__init__(folder, relayed=False, options=dict(OPTIONS), founders=tuple(range(1, nodes + 1)))
         self.own_disk = disk
@@ -77,7 +87,10 @@ class Brokers(Cluster):
         self.fast = FastClock(SPEED) if fast is True else fast
         self.store = store and f'{folder}/store'
         self.changed = {}  # options of the last restart
+        self.shared, self.clients = shared, {}  # name → process
 
+        if shared:
+            self.options['shared'] = 'serve'
         if fast:
             self.options |= FAST_OPTIONS
         if users:
@@ -86,7 +99,25 @@ class Brokers(Cluster):
             os.mkdir(self.store)
             self.options['object.store.url'] = f'file://{self.store}'
 
+    def client(self, name):
+        """Returns the socket of a shared client, which starts at its first use."""
+        path = self.path(1, name)
+        if name not in self.clients:
+            argv = [sys.executable, pathlib.Path(__file__).with_name('shared_program.py'), path, self.path(1, 'data')]
+            self.clients[name] = subprocess.Popen(argv, env=with_library(clean_env()), stdout=subprocess.PIPE)
+            self.clients[name].stdout.readline()
+
+        if self.clients[name].poll() is not None:
+            raise Failed(f'ENDED the client {name} by itself: exit code {self.clients[name].returncode}')
+        return path
+
+    def kill_client(self, name):
+        with self.clients.pop(name) as process:
+            process.kill()
+
     def close(self):
+        for name in list(self.clients):
+            self.kill_client(name)
         super().close()
         if self.own_disk:
             subprocess.run(['umount', f'{self.folder}/disk'], check=True)

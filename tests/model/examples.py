@@ -20,13 +20,15 @@ hypothesis.configuration.set_hypothesis_home_dir(f'{CACHE}/hypothesis-home')
 STEPS = 250
 CORE = 'undo', 'layout', 'groups', 'transactions', 'queues', 'reads', 'restarts', 'clock'
 DERIVED = 'schemas', 'views', 'erasure', 'access'
-LINKED = *(feature for feature in CORE + DERIVED if feature not in ('clock', 'erasure')), 'backups'
+SHARED = tuple(feature for feature in CORE + DERIVED if feature not in ('clock', 'erasure'))
+LINKED = *SHARED, 'backups'
 # name → its set-up, the features of each example, and those of about every second one
 SLICES = {
     'node': ({}, (), CORE),
     'derived': ({}, (), CORE + DERIVED),
     'store': ({'store': True}, ('backups',), CORE + DERIVED),
     'copies': ({'program': 'library'}, ('copies',), CORE + DERIVED),
+    'shared': ({'shared': True}, ('sharing', 'restarts'), SHARED),
     'disk': ({'disk': True}, ('disk',), CORE + DERIVED),
     'follow': ({'fast': True}, ('links', 'following'), LINKED),
     'forward': ({'fast': True}, ('links', 'forwarding'), LINKED),

@@ -4,7 +4,8 @@ from dataclasses import dataclass, field
 
 VIEW, DEAD_LETTERS = 'v', 'dlq.jobs'  # topics that the broker writes
 GUARDED, CLEANED, TYPED = 'guarded', 'cleaned', 'typed'  # topics with validation, expiring tombstones, and Avro
-UNMODELLED = VIEW, DEAD_LETTERS, GUARDED, CLEANED, TYPED
+COPIED = 'copied'  # the output of a shared client's transactions
+UNMODELLED = VIEW, DEAD_LETTERS, GUARDED, CLEANED, TYPED, COPIED
 QUEUE = 'q/../r s'
 KEYS = {'k1': 1684045097, 'k2': 380483553, 'k3': 1676809936}  # with the hashes of Java's partitioner
 

@@ -34,6 +34,7 @@ class Session:
         # What clients and operators hold. A recovery does not take it back.
         self.numbers, self.meanings, self.cursors, self.receipts, self.saved = itertools.count(1), {}, {}, [], {}
         self.last_write, self.stale_receipts, self.inherited_cursors = None, [], set()
+        self.handles, self.copied = {}, []  # operations/sharing.py's
 
     def __enter__(self):
         try:
@@ -88,9 +89,10 @@ class Session:
 
     def choose_client(self, via='http', node=1, user='admin', kill_ms=None, **others):
         running = self.brokers.processes
-        given(via != 'library' or (self.brokers.program == 'library' and 1 in running and user == 'admin'))
+        has_library = self.brokers.program == 'library' or self.brokers.shared
+        given(via != 'library' or (has_library and 1 in running and user == 'admin'))
         given(user == 'admin' or self.brokers.users)
-        given(not kill_ms or via in ('kafka', 'http'))
+        given(not kill_ms or via in ('kafka', 'http') or (via == 'library' and self.brokers.shared))
 
         self.via, self.user, self.kill_ms = via, user, kill_ms
         self.api = self.client(via, node if node in running else min(running), user)
@@ -156,7 +158,14 @@ class Session:
         return self.wait(call, symptom) if repeatable else eventually(call, symptom)
 
     def kill_during(self, call):
-        killer = threading.Timer(self.kill_ms / 1000, self.brokers.stop, ['kill'])
+        def kill():
+            self.brokers.stop('kill')
+            if self.via == 'library':  # its call may wait for the next server
+                self.brokers.start_all()
+
+        if self.via == 'library':
+            self.brokers.client('caller')
+        killer = threading.Timer(self.kill_ms / 1000, kill)
         killer.start()
         try:
             return call()

@@ -34,6 +34,28 @@ def test_a_copy_of_a_running_node(d):
         s.drain()
 
 
+def test_shared_handles_outlive_servers_and_forks(d):
+    with Session(d, shared=True) as s:
+        s.create(via='library')
+        s.produce(via='library', count=3)
+        s.read_on()
+        s.copy_on()
+        s.end_copy()
+        s.copy_on()
+        s.produce_in_a_child()
+        s.restart()
+        s.read_on()
+        s.end_copy()
+        s.copy_on()
+        s.end_copy(kill_ms=1.5)
+        s.copy_on()
+        s.kill_client()
+        s.read_on(count=1000)
+        s.copy_on(count=1000)
+        s.end_copy()
+        assert len(s.copied) == 4
+
+
 def test_a_failover_and_the_way_back(d):
     with Session(d, fast=True) as s:
         s.create(partitions=2)

@@ -206,6 +206,7 @@ class Kafka:
     def transaction_state(self):
         node = self.coordinator(TRANSACTIONAL_ID, TRANSACTION)
         states = self.call('ListTransactions', 0, node)['TransactionStates']
+        states = [state for state in states if state['TransactionalId'].decode() == TRANSACTIONAL_ID]
         return states[0]['TransactionState'].decode() if states else 'Empty'
 
     # ACLs

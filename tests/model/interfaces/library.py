@@ -1,4 +1,4 @@
-"""The C API, in the process of host_program.py."""
+"""The C API, in the process of host_program.py or shared_program.py."""
 
 import functools
 from multiprocessing.connection import Client
@@ -7,19 +7,21 @@ from verdicts import PATIENCE_S, Refused, Unknown
 
 
 class Library:
-    def __init__(self, brokers, node, user):
-        self.path = brokers.path(1, 'socket')
+    def __init__(self, brokers, node, user, client='caller'):
+        self.brokers, self.client = brokers, client
+        self.open_outcomes = ('ETIMEDOUT', 'ESTORAGE') if brokers.shared else ('ETIMEDOUT',)
 
     def __getattr__(self, name):
         return functools.partial(self.call, name)
 
     def call(self, name, *arguments, **keywords):
-        with Client(self.path) as connection:
+        path = self.brokers.client(self.client) if self.brokers.shared else self.brokers.path(1, 'socket')
+        with Client(path) as connection:
             connection.send((name, arguments, keywords))
             if not connection.poll(PATIENCE_S):
                 raise Unknown('the call does not return')
             error, result = connection.recv()
 
         if error:
-            raise (Unknown if error == 'ETIMEDOUT' else Refused)(error, result)
+            raise (Unknown if error in self.open_outcomes else Refused)(error, result)
         return result

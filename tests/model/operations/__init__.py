@@ -10,6 +10,7 @@ for name in (
     'offsets',
     'takes',
     'restarts',
+    'sharing',
     'access',
     'schemas',
     'view',

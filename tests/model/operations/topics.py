@@ -115,6 +115,8 @@ def restore(s, topic, which, replace, dry_run):
     t = s.model.deletions(topic)[which]
 
     valid = topic not in s.model.topics or (replace and unless_backlog(s, topic))
+    if valid and 'copier' in s.handles and s.handles['copier'].name == topic:
+        valid = None  # a running member may have positions of another topic
     done = s.attempt(lambda: s.api.restore(topic, id_text(t), replace, dry_run), valid)
     if dry_run:
         s.blames = 2
