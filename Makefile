@@ -448,6 +448,7 @@ $(FUZZ_NAMES:%=$(B)/fuzz/%): $(B)/fuzz/%: $(B)/obj/tests/fuzz/%.o $(B)/libsim.a 
 $(TEST_PROGRAMS) $(BENCH_PROGRAMS): $(B)/%: $(B)/obj/tests/%.o $(B)/libsim.a $(B)/libchronik.a
 	@mkdir -p $(@D)
 	$(call say,LINK)$(CC) -o $@ $(filter %.o,$^) $(TEST_LIBS) $(if $(filter yes,$(HAVE_RDKAFKA)),-lrdkafka)
+$(B)/bench/bench_shared: private TEST_LIBS += -lsqlite3
 
 lint:
 	@$(MAKE) --no-print-directory VARIANT=release all
