@@ -115,7 +115,9 @@ class SharedCalls(Calls):
 
 if __name__ == '__main__':
     pathlib.Path(sys.argv[1]).unlink(missing_ok=True)
-    with chronik.Node(sys.argv[2], shared='attach', kafka_enable=True, http_enable=True) as attached:
+    with chronik.Node(
+        sys.argv[2], shared='attach', kafka_enable=True, http_enable=True, on_event=lambda _: None
+    ) as attached:
         listener = Listener(sys.argv[1])
         print('ready', flush=True)
         serve(listener, SharedCalls(attached))
