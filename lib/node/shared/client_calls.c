@@ -121,7 +121,8 @@ static int encode(shared_call *sc, const cnk_argument *given) {
     if (sc->op == CNK_PROXY_PRODUCER_NEW) {
         const shared_handle *consumer = given[1].p;
         if (consumer && consumer->as.rt != sc->call->rt) return CHRONIK_EINVAL;
-        arguments[1].n = consumer ? (int64_t)consumer->id : 0;
+        sc->handle->consumer_id = consumer ? consumer->id : 0;
+        arguments[1].n = (int64_t)sc->handle->consumer_id;
     }
 
     cnk_shared_frame_begin(&sc->frame, FRAME_CALL, 0);
@@ -148,6 +149,7 @@ static int admit(shared_client *c, shared_call *sc) {
     cnk_store_le64(sc->frame.data + FRAME_ID_AT, sc->id);
     cnk_list_push_back(&c->calls, &sc->link);
     if (h) h->is_busy |= is_alone;
+    if (h) h->has_sent |= sc->op == CNK_PROXY_PRODUCER_SEND;
     return 0;
 }
 
@@ -172,12 +174,23 @@ static int submit(shared_client *c, shared_call *sc, const cnk_argument *argumen
     return rc;
 }
 
+/* The event names the topic and the partition even if no server fills it in. */
+static int call_new(cnk_runtime *rt, const shared_row *row, const cnk_argument *arguments, chronik_queue *queue,
+                    void *opaque, client_call **ret_call) {
+    const bool has_partition = strncmp(row->arguments, "tn", 2) == 0 && row->event != CHRONIK_EVENT_DONE;
+    const char *topic = has_partition || row->event == CHRONIK_EVENT_TOPIC ? arguments[0].p : NULL;
+    const int32_t partition = has_partition ? (int32_t)arguments[1].n : -1;
+
+    if (row == &cnk_shared_rows[CNK_PROXY_CONSUMER_PASS_ON]) topic = arguments[2].p;
+    return cnk_call_new(cnk_runtime_node(rt), row->event, topic, partition, queue, opaque, ret_call);
+}
+
 static int begin(cnk_runtime *rt, shared_handle *h, cnk_proxy_op op, const cnk_argument *arguments,
                  chronik_queue *queue, void *opaque) {
     const int room = cnk_shared_room_of(op);
     client_call *call;
 
-    int rc = cnk_call_new(cnk_runtime_node(rt), cnk_shared_rows[op].event, NULL, -1, queue, opaque, &call);
+    int rc = call_new(rt, &cnk_shared_rows[op], arguments, queue, opaque, &call);
     if (!rc && room != CHRONIK_ROOM_CALLS) rc = cnk_call_admit(call, room);
     if (rc) return rc;
 
