@@ -83,7 +83,12 @@ END_TEST
 START_TEST(a_producer_outlives_its_consumer_and_its_server) {
     chronik_consumer *c = reader_new("g");
     chronik_producer *p = producer_new(c);
+    fill("t", 2);
+    chronik_event *e = polled(c);
+    ck_assert_int_eq(take(e), 0);
     chronik_consumer_free(c);
+    ck_assert_int_eq(take(e), -1); /* no commit could cover it */
+    chronik_event_free(e);
 
     server_restart();
     OK(chronik_producer_start_sync(p, &err, NULL));

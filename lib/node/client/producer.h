@@ -61,6 +61,7 @@ struct chronik_producer {
     cnk_coord_offset position;
 };
 
+/* Gives a reference back; the last one frees the producer. */
 void cnk_client_producer_unref(chronik_producer *p);
 
 #endif

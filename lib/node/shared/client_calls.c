@@ -266,6 +266,7 @@ void cnk_shared_handle_free(void *handle) {
     cnk_map_remove(&c->handle_of, h->id);
     cnk_list_remove(&h->link);
     cnk_shared_note(c, FRAME_FREE_HANDLE, h->id);
+    if (cnk_shared_handle_producer(h)) cnk_shared_events_withdraw(c, h); /* its commit could not cover their records */
     CNK_LIST_EACH (l, &c->calls)
         if (!c->is_connected && call_at(l)->handle == h && cnk_shared_handle_check(call_at(l), false, &why))
             cnk_shared_call_fail(c, call_at(l), &why, &done);

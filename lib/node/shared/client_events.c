@@ -89,6 +89,11 @@ int cnk_shared_event_hold(shared_client *c, shared_call *sc) {
     return sc->is_held ? 0 : CHRONIK_ENOMEM;
 }
 
+void cnk_shared_events_withdraw(shared_client *c, const shared_handle *consumer) {
+    size_t it = 0;
+    for (shared_call *sc; (sc = cnk_map_next(&c->event_of, &it));) sc->is_withdrawn |= sc->handle == consumer;
+}
+
 void cnk_shared_events_untie(shared_client *c, bool is_withdrawn) {
     size_t it = 0;
 

@@ -32,13 +32,18 @@ void cnk_shared_handle_unref(shared_handle *h) {
 
 /* ---- calls -------------------------------------------------------------------------------------------------------- */
 
-/* The new server's producer does not know that it has sent. */
-static bool has_lost_transaction(const shared_handle *consumer) {
+const shared_handle *cnk_shared_handle_producer(const shared_handle *consumer) {
     CNK_LIST_EACH (l, &cnk_shared_client_of(consumer->as.rt)->handles) {
         const shared_handle *h = CNK_CONTAINER(l, shared_handle, link);
-        if (h->consumer_id == consumer->id) return h->is_lost && h->has_sent;
+        if (h->consumer_id == consumer->id) return h;
     }
-    return false;
+    return NULL;
+}
+
+/* The new server's producer does not know that it has sent. */
+static bool has_lost_transaction(const shared_handle *consumer) {
+    const shared_handle *producer = cnk_shared_handle_producer(consumer);
+    return producer && producer->is_lost && producer->has_sent;
 }
 
 int cnk_shared_handle_check(const shared_call *sc, bool is_event_held, chronik_error *err) {

@@ -125,6 +125,8 @@ void cnk_shared_call_fail(shared_client *c, shared_call *sc, const chronik_error
 shared_handle *cnk_shared_handle_new(cnk_runtime *rt);
 /* Gives a reference back. NULL-safe. */
 void cnk_shared_handle_unref(shared_handle *h);
+/* Returns a consumer's producer, or NULL. */
+const shared_handle *cnk_shared_handle_producer(const shared_handle *consumer);
 /* Returns 0, or why the call cannot go to this server since its handle has lost the last one (X6). */
 int cnk_shared_handle_check(const shared_call *sc, bool is_event_held, chronik_error *err);
 /* Notes the outcome of a call that has a handle. */
@@ -142,6 +144,8 @@ void cnk_shared_handles_remake(shared_client *c);
 int cnk_shared_event_hold(shared_client *c, shared_call *sc);
 /* Writes how far the program has taken its events. */
 void cnk_shared_events_tell_taken(shared_client *c);
+/* Makes a consumer's events give no more records. */
+void cnk_shared_events_withdraw(shared_client *c, const shared_handle *consumer);
 /* Notes that the originals are gone. With `is_withdrawn`, their records come again. */
 void cnk_shared_events_untie(shared_client *c, bool is_withdrawn);
 /* Frees the original of an event that the program frees. */

@@ -16,14 +16,14 @@ typedef struct cnk_conf_scope {
 const cnk_conf_option *cnk_conf_scope_split(const char *name, char ret_scope[CNK_CONF_SCOPE_BYTES]);
 /* Compares at most `len` characters of two scopes. */
 bool cnk_conf_scope_equal(const char *a, const char *b, size_t len);
-/* Whether the option counts for the listener when it is set in this scope. */
+/* Returns whether the option counts for the listener when it is set in this scope. */
 bool cnk_conf_scope_applies(const char *scope, cnk_conf_id id, const char *listener);
-/* Whether it is an option of OAuth, in the scope LISTENER.oauthbearer. */
+/* Returns whether it is an option of OAuth, in the scope LISTENER.oauthbearer. */
 bool cnk_conf_scope_is_of_tokens(const char *scope, cnk_conf_id id, const char *listener);
-/* The index of the mechanism in LISTENER.MECHANISM: a cnk_mechanism, or a larger one for Kafka's others. -1: it has not that form. */
+/* Returns the index of the mechanism in LISTENER.MECHANISM: a cnk_mechanism, or a larger one for Kafka's others. -1: it has not that form. */
 int cnk_conf_scope_mechanism(const char *scope, const char *listener);
 
-/* These are in conf.c, with the values. */
+/* Returns a scope. This function and the next are in conf.c, with the values. */
 const cnk_conf_scope *cnk_conf_scope_at(const cnk_conf *conf, size_t index); /* NULL past the end */
 /* Copies one value with its origin; `from` NULL: restores the default. ENOMEM. */
 int cnk_conf_assign(cnk_conf *conf, cnk_conf_id id, const cnk_conf *from);
