@@ -53,12 +53,13 @@ void cnk_shared_events_tell_taken(shared_client *c) {
 
 /* ---- jobs --------------------------------------------------------------------------------------------------------- */
 
-/* Without its server, its worker or its node, the event has no more jobs. */
+/* Without its server, its worker or its node, and in a forked child, the event has no more jobs. */
 static int next_job(cnk_event_copy *copy, chronik_record *ret_record) {
     shared_call *sc = call_of(copy);
     cnk_log_batch_reader *reader = sc->call->event.fetched;
     chronik_queue *waiter;
     chronik_event *taken;
+    if (cnk_forked(sc->call->rt->process)) return 0;
 
     int rc = cnk_queue_new_waiter(NULL, &waiter);
     if (rc) return rc;

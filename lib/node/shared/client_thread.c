@@ -74,6 +74,7 @@ static int connect_once(shared_client *c) {
 
     if (!c->dial.is_on_demand) atomic_store(&c->may_start, false);
     keep_addresses(c, c->dial.addresses);
+    cnk_runtime_log(c->rt, CHRONIK_LOG_INFO, "connected to the server (pid %ld) of %s", c->dial.pid, c->path);
 
     pthread_mutex_lock(&c->mutex);
     c->stream = stream;
