@@ -8,12 +8,14 @@ import shutil
 import subprocess
 import sys
 
+import pytest
 from asan import asan_library
 
 from lib import BUILD, ROOT, SEED, clean_env
 from lib.bare import pypi, run
 
 PACKAGE = f'{ROOT}/bindings/python'
+both_ways = pytest.mark.parametrize('shared', ['', '1'], ids=['plain', 'shared'])
 
 
 def env(d, *more_paths, **variables):
@@ -28,13 +30,15 @@ def env(d, *more_paths, **variables):
     )
 
 
-def test_package(d):
+@both_ways
+def test_package(d, shared):
     run('cc', '-D_GNU_SOURCE', '-shared', '-fPIC', '-o', f'{d}/faults.so', f'{ROOT}/tests/lib/disk_faults.c')
     said = run(
         sys.executable,
         '-m',
         'pytest',
         '-q',
+        '-rfEs',
         '-p',
         'no:cacheprovider',
         '-W',
@@ -44,17 +48,23 @@ def test_package(d):
         f'{PACKAGE}/tests',
         cwd=d,
         env=env(
-            d, pypi('pytest==8.4.2'), pypi('gevent==26.9.0', 'eventlet==0.41.3'), DISK_FAULTS_LIBRARY=f'{d}/faults.so'
+            d,
+            pypi('pytest==8.4.2'),
+            pypi('gevent==26.9.0', 'eventlet==0.41.3'),
+            DISK_FAULTS_LIBRARY=f'{d}/faults.so',
+            CNK_TEST_SHARED=shared,
         ),
     )
-    assert 'skipped' not in said, said
+    assert said.count('SKIPPED') == (said.count('plain only: ') if shared else 0), said
 
 
-def test_stress(d):
-    run(sys.executable, f'{PACKAGE}/tests/stress.py', str(SEED), '12', env=env(d))
+@both_ways
+def test_stress(d, shared):
+    run(sys.executable, f'{PACKAGE}/tests/stress.py', str(SEED), '12', env=env(d, CNK_TEST_SHARED=shared))
 
 
-def test_stress_under_asan(d):
+@both_ways
+def test_stress_under_asan(d, shared):
     """It does not fork, since a child may inherit a taken lock of ASan's allocator."""
     library = asan_library('libchronik.so')
     runtime = run('gcc', '-print-file-name=libasan.so').strip()
@@ -70,6 +80,8 @@ def test_stress_under_asan(d):
             LD_PRELOAD=runtime,
             ASAN_OPTIONS='detect_leaks=0',
             PYTHONMALLOC='malloc',
+            CNK_TEST_SHARED=shared,
+            PATH=os.pathsep.join([os.path.realpath(f'{BUILD}/bin'), os.environ['PATH']]),
         ),
     )
 

@@ -1,5 +1,7 @@
 import faulthandler
+import functools
 import os
+import re
 import subprocess
 import sys
 
@@ -8,6 +10,7 @@ import pytest
 import chronik
 
 PATIENCE_S = 60 * float(os.environ.get('CNK_TEST_SLOWNESS', '1'))
+SHARED = bool(os.environ.get('CNK_TEST_SHARED'))  # every node is shared, unless it names that option itself
 SMALL = {
     'wal_rotation_size': '2MB',
     'group_initial_rebalance_delay_ms': 0,
@@ -25,10 +28,26 @@ def own_folder(tmp_path, monkeypatch):
     faulthandler.cancel_dump_traceback_later()
 
 
+@pytest.fixture(autouse=SHARED)
+def shared_by_default(monkeypatch):
+    monkeypatch.setattr(chronik.Node, '__init__', functools.partialmethod(chronik.Node.__init__, shared=True))
+
+
 @pytest.fixture
 def node():
     with chronik.Node('data', **SMALL) as opened:
         yield opened
+
+
+@pytest.fixture
+def host(node):
+    """A node for the machines of a test that has other subjects too. A shared node refuses them."""
+    with chronik.Node('host', shared=False, **SMALL) if SHARED else node as opened:
+        yield opened
+
+
+def plain_only(reason):
+    return pytest.mark.skipif(SHARED, reason=f'plain only: {reason}')
 
 
 def raises(name):
@@ -37,6 +56,8 @@ def raises(name):
 
 def run(program, **variables):
     """The output of a program that must end well."""
+    if SHARED:
+        program = re.sub(r"\bNode\('\w+'(?!, shared=)", r'\g<0>, shared=True', program)
     done = subprocess.run(
         [sys.executable, '-c', program],
         env={**os.environ, **variables},

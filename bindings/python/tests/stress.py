@@ -29,7 +29,9 @@ from chronik import START, UNTIL_END, Admin, Error, Log, Machine, Node, Producer
 from chronik.sql import sql, sql_async, sql_parts
 
 PATIENCE_S = 120 * float(os.environ.get('CNK_TEST_SLOWNESS', '1'))
+SHARED = bool(os.environ.get('CNK_TEST_SHARED'))
 OPTIONS = {
+    'shared': SHARED,
     'wal_rotation_size': '2MB',
     'group_initial_rebalance_delay_ms': 0,
     'offsets_topic_num_partitions': 1,
@@ -88,7 +90,7 @@ class World:
         )
         self.store, self.pool = Store(Memory()), {}
         self.acknowledged, self.taken = {}, collections.defaultdict(set)
-        self.over, self.failures = False, []
+        self.over, self.is_closing, self.failures = False, False, []
         self.wal.create_stream(99)
         self.node.create_topic('t', 1)
         self.produce(rng, 600)
@@ -229,7 +231,14 @@ class World:
 
     def as_child(self):
         signal.alarm(int(PATIENCE_S))
-        calls = [self.node.stats, self.wal.sync, lambda: asyncio.run(self.node.produce_async('t', b''))]
+        calls = [self.node.stats, lambda: asyncio.run(self.node.produce_async('of-children', b''))]
+        while SHARED and calls:
+            try:
+                calls.pop()()
+            except Error as error:
+                assert self.is_closing and error.name in ('ESHUTDOWN', 'EFORKED'), error
+
+        calls.append(self.wal.sync)
         for (kind, _), h in self.pool.items():
             calls.append(
                 {
@@ -353,6 +362,7 @@ class World:
                 time.sleep(0.01)
             closing = [self.node.close, self.node.close, self.wal.close, self.store.close]
             rng.shuffle(closing)
+            self.is_closing = True
             try:
                 list(threads.map(lambda close: close(), closing))
                 self.check_directories()

@@ -16,16 +16,16 @@ async def later(*_):
     pass
 
 
-def test_an_async_callback_is_refused(node):
+def test_an_async_callback_is_refused(host):
     backend = type('Backend', (), {'put': later})()
-    with Machine(node, 'm', len, len) as machine:
+    with Machine(host, 'm', len, len) as machine:
         for call in (
-            lambda: Machine(node, 'm', later, len),
-            lambda: Machine(node, 'm', len, later),
+            lambda: Machine(host, 'm', later, len),
+            lambda: Machine(host, 'm', len, later),
             lambda: machine.snapshot(later),
             lambda: Node('other', on_event=later),
             lambda: Store(backend),
-            lambda: Machine(node, 'n', lambda command: later(command), len).propose(b'a').result(),
+            lambda: Machine(host, 'n', lambda command: later(command), len).propose(b'a').result(),
         ):
             with pytest.raises(TypeError, match='plain function'):
                 call()
@@ -41,7 +41,7 @@ def test_a_put_that_returns_a_coroutine_archives_nothing():
         assert [r.value for r in log.records()] == [b'x']
 
 
-def test_buffers_dicts_and_lists(node):
+def test_buffers_dicts_and_lists(node, host):
     node.produce(
         't', bytearray(b'a'), memoryview(b'b-c')[::2], Record(memoryview(b'd'), bytearray(b'k'), {'h': bytearray(b'v')})
     )
@@ -54,7 +54,7 @@ def test_buffers_dicts_and_lists(node):
     node.create_topic('c', cleanup_policy=['compact', 'delete'], retention_ms=86400e3)
     assert [node.settings('c')[name] for name in ('cleanup.policy', 'retention.ms')] == ['compact,delete', '86400000']
     state = bytearray()
-    with Machine(node, 'm', state.extend, len) as machine:
+    with Machine(host, 'm', state.extend, len) as machine:
         machine.propose(memoryview(b'a')).result()
         machine.snapshot(lambda: state).result()
     assert state == b'a'

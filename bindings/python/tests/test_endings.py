@@ -16,7 +16,7 @@ from chronik.sql import sql_parts
 
 
 @pytest.mark.parametrize('way', ['direct', 'gather', 'shield', 'task', 'thread', 'future'])
-def test_a_cancelled_write_that_has_begun_may_have_happened(node, way):
+def test_a_cancelled_write_that_has_begun_may_have_happened(node, host, way):
     async def ask():
         try:
             await {
@@ -41,12 +41,12 @@ def test_a_cancelled_write_that_has_begun_may_have_happened(node, way):
     def write():
         return node.produce_async('t', b'')
 
-    with Machine(node, 'm', len, len) as machine:
+    with Machine(host, 'm', len, len) as machine:
         assert asyncio.run(cancel()) is True
 
 
-def test_only_a_refusal_proves_that_nothing_was_written(node):
-    with Machine(node, 'm', int, len) as machine:
+def test_only_a_refusal_proves_that_nothing_was_written(node, host):
+    with Machine(host, 'm', int, len) as machine:
         for call, verdict in (
             (lambda: node.produce('t', 'text'), False),
             (lambda: node.produce('t\0', b''), False),

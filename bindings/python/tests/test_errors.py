@@ -6,14 +6,14 @@ import pickle
 import threading
 
 import pytest
-from conftest import PATIENCE_S, SMALL, raises, run
+from conftest import PATIENCE_S, SMALL, plain_only, raises, run
 
 import chronik
 from chronik import Admin, Log, Machine, Node, Producer, Record, Store, Wal, Worker, produce_at
 from chronik.sql import sql
 
 
-def test_no_text_is_cut_at_a_nul(node):
+def test_no_text_is_cut_at_a_nul(node, host):
     bad, consumer = 't\0x', node.consumer()
     with Wal('wal', file_bytes=10**6) as wal:
         for call in (
@@ -30,7 +30,7 @@ def test_no_text_is_cut_at_a_nul(node):
             lambda: node.address('kafka\0'),
             lambda: Producer(node, bad),
             lambda: Worker(node, bad),
-            lambda: Machine(node, bad, len, len),
+            lambda: Machine(host, bad, len, len),
             lambda: sql(node, 'SELECT 1\0'),
             lambda: Admin(node).search('a', bad),
             lambda: Admin(node).add_acl(bad, 'all', topic='t'),
@@ -45,10 +45,10 @@ def test_no_text_is_cut_at_a_nul(node):
     assert node.partitions() == [] and not os.path.exists('t')
 
 
-def test_no_number_loses_its_high_bits(node):
+def test_no_number_loses_its_high_bits(node, host):
     node.create_topic('t')
     consumer, producer = node.consumer('t'), Producer(node, 'p')
-    with Wal('wal', file_bytes=10**6) as wal, Log(wal, 1) as log, Machine(node, 'm', len, len) as machine:
+    with Wal('wal', file_bytes=10**6) as wal, Log(wal, 1) as log, Machine(host, 'm', len, len) as machine:
         for call in (
             lambda: node.produce('t', b'', partition=2**32),
             lambda: node.produce('t', Record(b'', time_ms=2**64)),
@@ -75,7 +75,7 @@ def test_no_number_loses_its_high_bits(node):
         assert node.offset('t', 0) == log.find() == 0
 
 
-def test_wrong_types_do_not_reach_c(node):
+def test_wrong_types_do_not_reach_c(node, host):
     for call in (
         lambda: node.produce(7, b''),
         lambda: node.produce('t', b'', partition='0'),
@@ -91,7 +91,7 @@ def test_wrong_types_do_not_reach_c(node):
         lambda: node.produce('t'),
         lambda: node.create_topic(None),
         lambda: node.consumer(None),
-        lambda: Machine(node, None, len, len),
+        lambda: Machine(host, None, len, len),
         lambda: Producer(node, None),
         lambda: sql(node, None),
     ):
@@ -133,6 +133,7 @@ def test_an_unknown_option_names_the_manual():
         Node('data', colour_of_the_bikeshed=1)
 
 
+@plain_only('a fenced server ends, and the next one recovers')
 def test_the_events_of_a_node():
     events, fenced = [], threading.Event()
 

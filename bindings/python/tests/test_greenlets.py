@@ -41,7 +41,7 @@ with chronik.Node('data', on_event=lambda event: kinds.append(event.kind), log_l
     while len(got) < 2:
         time.sleep(0.01)
 
-    with chronik.Machine(node, 'm', got.append, got.append) as machine:
+    with chronik.Node('host', shared=False, log_level='error', **{SMALL}) as host, chronik.Machine(host, 'm', got.append, got.append) as machine:
         machine.propose(b'y').result()
     node.backup('copy')
     print(got, node.sql('SELECT count(*) FROM t').rows)

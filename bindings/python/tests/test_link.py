@@ -4,6 +4,7 @@ import asyncio
 from pathlib import Path
 
 import pytest
+from conftest import SHARED
 
 import chronik
 
@@ -17,8 +18,10 @@ def test_flush(tmp_path: Path) -> None:
             with pytest.raises(chronik.Error, match='paused') as raised:
                 edge.flush('hq', 10)
             assert raised.value.name == 'ETIMEDOUT'
+
+        resumed = {'link_hq_paused': False} if SHARED else {}  # a shared directory keeps the options that are left out
         with chronik.Node(
-            tmp_path / 'edge', link_hq_bootstrap_servers=hq.address(), link_hq_forward='readings'
+            tmp_path / 'edge', link_hq_bootstrap_servers=hq.address(), link_hq_forward='readings', **resumed
         ) as edge:
             edge.flush('hq', None)
             edge.produce('readings', b'b')

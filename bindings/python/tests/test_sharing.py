@@ -8,7 +8,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from conftest import PATIENCE_S, SMALL, raises, run
+from conftest import PATIENCE_S, SHARED, SMALL, plain_only, raises, run
 
 import chronik
 from chronik import UNTIL_END, Log, Machine, Node, Store, Wal, Worker, may_have_happened
@@ -148,6 +148,7 @@ def test_a_close_ends_the_wait_for_a_trim():
         filling.result(PATIENCE_S)
 
 
+@plain_only('chronik_machine_new is refused')
 def test_a_machine_refuses_waits_that_cannot_end(node):
     machine = Machine(node, 'm', lambda _: machine.read().result(), len)
     with raises('EINVAL'):
@@ -160,6 +161,7 @@ def test_a_machine_refuses_waits_that_cannot_end(node):
     assert proposed.exception(PATIENCE_S).name == 'ECANCELED'
 
 
+@plain_only('chronik_machine_new is refused')
 def test_two_machines_close_their_node(node):
     both = threading.Barrier(2)
     machines = [Machine(node, 'm', lambda _: (both.wait(), node.close(), closed.release()), len) for _ in range(2)]
@@ -196,5 +198,5 @@ if not os.fork():
     node.close()
 else:
     print(os.wait()[1], asyncio.run(node.produce_async('t', b'x')))""")
-        == 'EFORKED\n0 1\n'
+        == ('0 2\n' if SHARED else 'EFORKED\n0 1\n')
     )

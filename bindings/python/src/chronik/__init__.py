@@ -9,7 +9,8 @@
             print(record.key, record.value)
             consumer.commit()  # the group goes on behind this record
 
-One process at a time can open a directory. Records are deleted after seven days, unless `retention_ms` says otherwise.
+One process at a time can open a directory, unless all say `shared=True`.
+Records are deleted after seven days, unless `retention_ms` says otherwise.
 
 Options are keywords, with `_` for `.`: `Node('data', kafka_enable=True, bind_addr='127.0.0.1')` serves this machine's Kafka clients, too.
 Threads and event loops may share

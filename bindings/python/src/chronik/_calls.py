@@ -167,6 +167,7 @@ class Calls:
         self._queue, self._closed = new_queue(), False
         self._queue.use(lib.chronik_queue_no_wait)
         self._pending: dict[int, Call] = {}
+        self._heir: dict[str, Calls] = {}  # of a forked child; setdefault needs no lock
         self._numbers = itertools.count(1)
         self._bell = self._queue.scheduler.new_bell()
         self._of_thread = threading.local()
@@ -236,6 +237,18 @@ class Calls:
                         raise
                 await self.begin(node, lib.chronik_node_room, room).wait_async(deadline and deadline - time.monotonic())
 
+    def here(self) -> Calls:
+        """These calls, or those that replace them in a forked child. Its threads all get the same."""
+        calls = self
+        while calls._queue.is_forked():
+            if not calls._heir and calls._heir.setdefault('heir', made := Calls()) is not made:
+                made.close(wait=False)
+            calls = calls._heir['heir']
+
+        if self._closed:
+            calls.close(wait=False)
+        return calls
+
     def close(self, wait: bool = True) -> None:
         """Comes after the end of the node or WAL, when the queue has the events of all calls."""
         self._closed = True
@@ -244,6 +257,9 @@ class Calls:
             self._queue.close()
         elif wait:
             join(self._thread, 5)
+
+        if heir := self._heir.get('heir'):
+            heir.close(wait)
 
     def _turn(self) -> asyncio.Lock:
         loop = asyncio.get_running_loop()

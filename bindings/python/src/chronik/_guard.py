@@ -32,6 +32,7 @@ class Guard:
     ) -> None:
         self.pointer, self.closed = c_void_p(pointer), False
         self.barred = barred  # the threads that are within a callback of the handle's store
+        self.outlives_fork = False  # a child's first use makes the handle its own
         self._process = os.getpid()
         self._users: dict[object, int] = {}  # the thread of each use
         self._free = {'free': free}  # the one thread that pops it frees
@@ -43,7 +44,7 @@ class Guard:
     def check_caller(self) -> None:
         """Raises an Error where a call would never return."""
         if self._process != os.getpid():
-            raise Error(EFORKED)
+            self._adopt()
         if self.barred and threading.get_ident() in self.barred:
             raise Error(EINVAL, "a store's backend must not call the node or log that uses it")
 
@@ -86,6 +87,17 @@ class Guard:
         ):
             time.sleep(0.001)
             self._free_if_unused()
+
+    def _adopt(self) -> None:
+        """Forgets the parent's users. Threads may do so at once, since none enters its name before `_process` has changed."""
+        if not self.outlives_fork:
+            raise Error(EFORKED)
+
+        inherited = self._users.copy()
+        if self.is_forked():
+            for name in inherited:
+                self._users.pop(name, None)
+            self._process = os.getpid()
 
     def _free_if_unused(self) -> None:
         """The thread that frees counts as a user, so that others can wait for it."""

@@ -181,7 +181,8 @@ declare(FUNCTIONS)
 class Error(Exception):
     """A failure that the library reports. `name` is that of chronik/error.h, such as 'ETOPICEXISTS', and `code` is its number.
 
-    A closed object raises ESHUTDOWN. An object of the parent raises EFORKED in a forked child. An Error can be pickled."""
+    A closed object raises ESHUTDOWN. In a forked child, an object of the parent raises EFORKED, unless it is a shared Node.
+    An Error can be pickled."""
 
     __module__ = 'chronik'
 

@@ -244,6 +244,10 @@ class Peeked:
             self._times[part],
         )
 
+    def place_after(self, count: int) -> tuple[str, int, int]:
+        """The topic, the partition, and the offset behind so many records."""
+        return self._topic, self._partition, self._offsets[count - 1] + 1
+
     def _advance(self, count: int) -> slice:
         self._at += count
         return slice(self._at - count, self._at)

@@ -61,8 +61,8 @@ class _Rest(Protocol):
 class _Records:
     """The first record crosses alone, since many loops want no more. The others cross as a copy, which the library does not count as taken."""
 
-    def __init__(self, event: Event, may_peek: bool) -> None:
-        self._event, self._may_peek = event, may_peek
+    def __init__(self, consumer: Guard, event: Event, may_peek: bool) -> None:
+        self._consumer, self._event, self._may_peek = consumer, event, may_peek
         self._after: int | None = None  # the offset behind the last record that has crossed alone
         self._peeked: Peeked | None = None
         self._told = 0  # the peeked records that the library counts as taken
@@ -123,13 +123,16 @@ class _Records:
             self._peeked = peek(event, offset)
 
     def _tell(self, event: c_void_p, taken: int) -> None:
+        assert self._peeked
         untold, self._told = taken - self._told, taken
-        if self._peeked and taken == self._peeked.count:
-            lib.chronik_event_data(event, 0, byref(c_size_t()))  # takes all
-            return
-        record = byref(CRecord(sizeof(CRecord)))
-        for _ in range(untold):
-            lib.chronik_event_record(event, record)
+        if taken == self._peeked.count:
+            is_told = bool(lib.chronik_event_data(event, 0, byref(c_size_t())))  # takes all
+        else:
+            record = byref(CRecord(sizeof(CRecord)))
+            is_told = all(lib.chronik_event_record(event, record) for _ in range(untold))
+
+        if not is_told:  # the event has ended with a shared directory's server, and the next one would repeat them
+            self._consumer.checked(lib.chronik_consumer_seek, *self._peeked.place_after(taken))
 
 
 class _Poll(NamedTuple):
@@ -245,7 +248,7 @@ class Consumer(Closing):
             self._leave_loop()
 
     def _open(self, event: Event) -> _Rest:
-        return _Records(event, self._may_peek)
+        return _Records(self._consumer, event, self._may_peek)
 
     def _locked(self, function: Callable[..., T], *arguments: object) -> T:
         """This is no context manager, because Ctrl-C could interrupt that with the lock taken."""
@@ -367,6 +370,10 @@ class Consumer(Closing):
         self._poll = _Poll(call, self._serial, timeout_ms)
         return call
 
+    def _goes_on_after(self, error: Error) -> bool:
+        """A commit reports a lost lock. A shared directory's next server knows no members, and the next poll joins again."""
+        return error.code == ERECORDSTATE or (error.name == 'EUNKNOWNMEMBER' and self._node._is_shared)
+
     def _take(self, poll: _Poll, open_event: Callable[[Event], _Rest]) -> None:
         self._poll = None
         if not (event := poll.call.take()):
@@ -374,9 +381,9 @@ class Consumer(Closing):
         error = event.error()
         if (
             poll.serial <= self._void
-            or (error and error.code == ERECORDSTATE)
+            or (error and self._goes_on_after(error))
             or lib.chronik_event_type(event.check().pointer) != _FETCHED
-        ):  # a commit reports a lost lock
+        ):
             event.close()
         elif lib.chronik_event_topic(event.pointer):
             self._events.add(event)

@@ -27,14 +27,16 @@ from __future__ import annotations
 import atexit
 import contextlib
 import functools
+import logging
 import weakref
 from collections.abc import AsyncIterator, Iterator
 from ctypes import c_void_p
 from typing import Any, TypeVar
 
+from ._callbacks import log
 from ._calls import ROOM_RECORDS, Event
 from ._guard import Closing, Members
-from ._lib import Error, declare, lib
+from ._lib import ERECORDSTATE, Error, declare, lib
 from ._outcome import writing
 from ._readers import AsyncLoop, Reader
 from ._records import Bytes, Given, Record, take
@@ -59,7 +61,7 @@ class Job:
     An answer raises ERECORDSTATE if the job has one already, or if its lock has expired. The worker can go on.
 
     `with job:` accepts the job at the block's end, unless it has an answer. An Exception releases it, and is passed on. Ctrl-C and
-    a cancel give it back without costing an attempt."""
+    a cancel give it back without costing an attempt. A lost lock is only logged there, and the job may come again."""
 
     def __init__(self, member: Consumer, event: Event, record: Record, deliveries: int) -> None:
         self._member, self._event = member, event
@@ -74,7 +76,7 @@ class Job:
         if self._is_answered:
             return
         if error is None:
-            self.accept()
+            self._accept_unless_lost()
             return
 
         with contextlib.suppress(Error):  # the lock has expired, so the job comes again anyway
@@ -112,6 +114,14 @@ class Job:
                 )
             ).close()
         self._is_answered = True
+
+    def _accept_unless_lost(self) -> None:
+        try:
+            self.accept()
+        except Error as error:
+            if error.code != ERECORDSTATE:
+                raise
+            log(logging.WARNING, f'cannot accept the job at offset {self.record.offset} of {self.record.topic}: {error}')
 
     def _ack(self, how: int, delay_ms: int = -1) -> None:
         self._call(lib.chronik_consumer_ack, how, delay_ms)

@@ -70,6 +70,17 @@ def _partitions(event: Event) -> list[Partition]:
     return rows
 
 
+def _is_shared(options: c_void_p) -> bool:
+    """Whether the broker runs in another process."""
+    return decode(lib.chronik_config_get(options, b'shared')).strip().lower() in ('true', 'attach')
+
+
+def _turn_listeners_off(options: c_void_p) -> None:
+    for name in b'kafka.enable', b'http.enable':
+        if lib.chronik_config_origin(options, name) == b'default':
+            checked(lib.chronik_config_set, options, name, 'false')
+
+
 def _is_failing() -> bool:
     """Whether an exception is under way, or has ended the program. KeyboardInterrupt, SystemExit and CancelledError do not count."""
     ended_by = getattr(sys, 'last_value', None) if not threading.main_thread().is_alive() else None
@@ -81,7 +92,10 @@ _with_backends: dict[int, Node] = {}
 
 
 class Node(Closing):
-    """A broker with a data directory of its own, which is made if it is missing. One process at a time can open a directory.
+    """A broker with a data directory of its own, which is made if it is missing.
+
+    One process at a time can open a directory, unless all say `shared=True`: see chronik-shared(7). A shared node also works in a
+    forked child.
 
     The keywords are the options of chronik.toml(5), with `_` for `.`. The node opens no port, unless `kafka_enable` or `http_enable`
     is true. Then also give `bind_addr='127.0.0.1'`, or every machine can connect.
@@ -101,12 +115,10 @@ class Node(Closing):
     ) -> None:
         self._children = Members[Closing]()
         self._events = NodeEvents(on_event)
-        self._calls = Calls()
+        self._first_calls, self._is_shared = Calls(), False
         self._guard = self._node = Guard(lib.chronik_node_free)
         try:
-            self._start(
-                store, {'data.dir': directory_name(data_dir), 'kafka.enable': False, 'http.enable': False}, options
-            )
+            self._start(store, {'data.dir': directory_name(data_dir)}, options)
             if wait_ready:
                 self.wait_ready()
         except BaseException:
@@ -115,11 +127,18 @@ class Node(Closing):
 
     def _start(self, store: Store | None, *sources: Mapping[str, object]) -> None:
         with config(*sources) as made:
+            self._is_shared = self._node.outlives_fork = _is_shared(made)
+            if not self._is_shared:  # a server has this default itself, and keeps a port that another program has named
+                _turn_listeners_off(made)
             checked(lib.chronik_node_new, made, self._events.queue.pointer, outputs=[self._node.pointer])
         if store:
             store._give_to(self)
         self._node.checked(lib.chronik_node_start)
         self._events.thread.start()
+
+    @property
+    def _calls(self) -> Calls:
+        return self._first_calls.here() if self._is_shared else self._first_calls
 
     def wait_ready(self) -> None:
         """Returns when the node serves. Only a node with `wait_ready=False` needs this call."""
@@ -151,12 +170,16 @@ class Node(Closing):
         for child in self._children.now():
             if failing or not (isinstance(child, Consumer) and child._release_jobs):  # the stop excuses a worker's jobs
                 child.close()
-        with contextlib.suppress(Error):  # the handle is closed, or the parent's
+        if not self._node.is_forked():
+            self._stop()
+        self._free(wait)
+
+    def _stop(self) -> None:
+        with contextlib.suppress(Error):  # the handle is closed
             self._node.use(lib.chronik_node_stop, -1)
             self._close_children()
             while self._node.use(lib.chronik_node_wait_stopped, _STEP_MS) == ETIMEDOUT:
                 pass
-        self._free(wait)
 
     def _close_children(self) -> None:
         for child in self._children.now():
@@ -165,7 +188,7 @@ class Node(Closing):
     def _free(self, wait: bool = True) -> None:
         self._node.close_and_wait()
         self._close_children()  # those that other threads have made meanwhile
-        self._calls.close(wait)
+        self._first_calls.close(wait)
         self._events.close(wait)
         _with_backends.pop(id(self), None)
 
