@@ -18,8 +18,8 @@
  *
  * A job is a record of any topic. A worker is a consumer in a share group, on any node of a cluster. Each job is
  * locked for one worker at a time, and is delivered at least once. chronik-queues(7) describes the group's options.
- * The topic's retention also deletes unfinished jobs, by default after seven days. A deleted topic takes its jobs with it,
- * and their acknowledgements have no effect.
+ * The topic's retention also deletes unfinished jobs, unless its option retention.group names the group. A deleted topic
+ * takes its jobs with it, and their acknowledgements have no effect. examples/queue.c has safe settings for a service.
  *
  * Set a delay and a topic for dead letters, as above. Without the delay, a short outage uses up a job's five attempts.
  * Without the topic, the job is then dropped, and only a LOG event in the node's queue says so. The first poll makes a
@@ -27,11 +27,12 @@
  *
  * A job's time (share.record.lock.duration.ms, 30 s) begins when chronik_event_record returns it. Until then the worker
  * renews its lock. If the program takes no job from an event for that time, the waiting jobs go back to the queue, and
- * lose no attempt.
+ * lose no attempt. With the setting lock.renew.ms (0), the worker goes on renewing a returned job's lock for so long,
+ * while its event exists and the group allows renewals; -1 means until the job is acknowledged.
  *
  * The functions of chronik/node.h differ for a worker:
- *  - chronik_consumer_new takes max.poll.records (100), fetch.max.bytes, max.poll.interval.ms, client.id, and the
- *    group's options share.* and errors.*. The first poll stores these options, or answers EINVALIDCONFIG.
+ *  - chronik_consumer_new takes max.poll.records (100), fetch.max.bytes, max.poll.interval.ms, client.id, lock.renew.ms,
+ *    and the group's options share.* and errors.*. The first poll stores these options, or answers EINVALIDCONFIG.
  *    isolation.level stands for share.isolation.level. If the group lacks that option, the first poll stores
  *    read_committed, so the jobs of aborted transactions do not run.
  *  - chronik_consumer_subscribe takes partition -1, and CHRONIK_OFFSET_START or _END, the same for all topics. The

@@ -31,10 +31,10 @@ static bool is_group_option(const char *name) {
            cnk_group_option_find(name, &option);
 }
 
-static bool take_number(const char *value, int32_t *ret_number) {
+static bool take_number(const char *value, int32_t least, int32_t *ret_number) {
     char *end;
     const long long number = strtoll(value, &end, 10);
-    if (*end != 0 || number < 1 || number > INT32_MAX) return false;
+    if (end == value || *end != 0 || number < least || number > INT32_MAX) return false;
     *ret_number = (int32_t)number;
     return true;
 }
@@ -46,9 +46,10 @@ static cnk_text keep(cnk_copier *memory, const char *text) {
 }
 
 static bool take_setting(client_worker *w, cnk_copier *memory, const char *name, const char *value) {
-    if (strcmp(name, "max.poll.records") == 0) return take_number(value, &w->records_max);
-    if (strcmp(name, "fetch.max.bytes") == 0) return take_number(value, &w->bytes_max);
-    if (strcmp(name, "max.poll.interval.ms") == 0) return take_number(value, &w->poll_interval_ms);
+    if (strcmp(name, "max.poll.records") == 0) return take_number(value, 1, &w->records_max);
+    if (strcmp(name, "fetch.max.bytes") == 0) return take_number(value, 1, &w->bytes_max);
+    if (strcmp(name, "max.poll.interval.ms") == 0) return take_number(value, 1, &w->poll_interval_ms);
+    if (strcmp(name, "lock.renew.ms") == 0) return take_number(value, -1, &w->renew_ms);
     if (strcmp(name, "isolation.level") == 0) name = WORKER_ISOLATION_OPTION;
     if (strcmp(name, "client.id") == 0 && strlen(value) <= CLIENT_ID_MAX)
         w->context.client_id = keep(memory, value);
@@ -67,7 +68,8 @@ static int take_settings(client_worker *w, const char *group, const char *const 
         if (!take_setting(w, &memory, s[0], s[1]))
             return cnk_error(err, CHRONIK_EINVAL, 0,
                              "%s=%s: a share consumer takes fetch.max.bytes, max.poll.records, max.poll.interval.ms (1 "
-                             "to 2147483647), client.id, isolation.level, and the group's options in chronik-queues(7)",
+                             "to 2147483647), lock.renew.ms (from -1), client.id, isolation.level, and the "
+                             "group's options in chronik-queues(7)",
                              s[0], s[1]);
     }
     if (w->records_max > RECORDS_MAX) w->records_max = RECORDS_MAX;

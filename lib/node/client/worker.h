@@ -90,6 +90,7 @@ typedef struct client_worker {
     cnk_text group;
     cnk_context context;
     int32_t records_max, bytes_max, poll_interval_ms;
+    int32_t renew_ms;                                                /* lock.renew.ms; -1: without end */
     cnk_topic_setting options[WORKER_OPTIONS_MAX + WORKER_DEFAULTS]; /* of the group */
     size_t option_count;
     chronik_post turn;

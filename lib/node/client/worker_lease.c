@@ -87,8 +87,9 @@ static bool take(worker_lease *lease, int rc, int64_t offset, bool has_clock) {
     worker_job *job = &lease->jobs[lease->next++];
     lease->unreadable = false;
     if (job->state != JOB_UNTAKEN) return false;
-    if (has_clock &&
-        cnk_run_clock_at(lease->clock, cnk_client_worker_now_anywhere(lease->source->worker)) >= job->expires_ns) {
+    if (has_clock)
+        job->taken_ns = cnk_run_clock_at(lease->clock, cnk_client_worker_now_anywhere(lease->source->worker));
+    if (has_clock && job->taken_ns >= job->expires_ns) {
         cnk_client_lease_ack(lease, job, CNK_ACK_UNTAKEN, -1);
         return false;
     }
@@ -218,6 +219,15 @@ static void renew(const worker_lease *lease, worker_job *job) {
     job->state = state;
 }
 
+static bool needs_renewal(const worker_lease *lease, const worker_job *job, uint64_t now_ns) {
+    const int32_t renew_ms = lease->source->worker->renew_ms;
+    if (job->state == JOB_CLOSED) return false;
+    if (job->state == JOB_UNTAKEN || job->newly_taken || renew_ms < 0) return true;
+
+    return renew_ms > 0 &&
+           cnk_run_clock_at(lease->clock, now_ns) < job->taken_ns + (uint64_t)renew_ms * WORKER_NS_OF_MS;
+}
+
 /* A group may forbid renewals. Then the waiting jobs go back while most of their time is left. */
 static void run_round(worker_lease *lease, uint64_t now_ns) {
     const client_worker *w = lease->source->worker;
@@ -226,7 +236,7 @@ static void run_round(worker_lease *lease, uint64_t now_ns) {
     for (worker_job *job = lease->jobs; job < lease->jobs + lease->count; job++) {
         if (job->state == JOB_UNTAKEN && (!group.renew || lease->idle_rounds > ROUNDS))
             cnk_client_lease_ack(lease, job, CNK_ACK_UNTAKEN, -1);
-        else if (job->state == JOB_UNTAKEN || (job->state != JOB_CLOSED && job->newly_taken && group.renew))
+        else if (group.renew && needs_renewal(lease, job, now_ns))
             renew(lease, job);
         job->newly_taken = false;
     }

@@ -6,7 +6,8 @@
  *      └───────────────────────────────┴───────────┴─────────────────────────┴──► CLOSED: acknowledged, or its lock is lost
  *
  * A job pays only for its own time. So a lease renews the locks of UNTAKEN jobs in rounds, and each job's lock once more
- * after the program has taken it. If the program takes none for a lock's time, the UNTAKEN jobs go back to the queue.
+ * after the program has taken it, and then for lock.renew.ms. If the program takes none for a lock's time, the UNTAKEN
+ * jobs go back to the queue.
  *
  * A LEFT job keeps its lock until the program shows why it gave no answer. The next poll releases the job, as does the end
  * of a quarter of the lock's time. If the worker is closed first, the attempt is excused. */
@@ -21,6 +22,7 @@ enum { JOB_UNTAKEN, JOB_OPEN, JOB_PASSING, JOB_LEFT, JOB_CLOSED };
 typedef struct worker_job {
     int64_t offset;
     uint64_t ticket;
+    uint64_t taken_ns;   /* by the program, on the lease's clock */
     uint64_t expires_ns; /* the leader keeps the lock until then at least */
     int32_t delay_ms;    /* -1: the group's */
     int16_t deliveries;
