@@ -20,6 +20,7 @@ from lib.consumer_groups import Member
 from lib.ctl import ctl
 from lib.leaders import TOPIC_EXISTS, at_leader, create, create_on, partitions, read_all
 from lib.members import KEY, change, command, http_port, metric, status, voters, whole
+from lib.options import INVALID_CONFIG, TOPIC, alter
 from lib.routing import Routed
 from lib.waiting import accepted, check_settled, check_status
 
@@ -606,3 +607,24 @@ def test_a_killed_single_node_is_upgraded(d, release):
     with Daemon(d) as broker:
         c = raw.Connection(broker.kafka)
         assert c.read_all('t') == values and until(lambda: c.committed('g', 't')) == 7
+
+
+def test_retention_group_waits_for_all_nodes(d):
+    """The last release has the same cluster level. While node 3 is down, a newer node leads the metadata."""
+
+    def attempt():
+        return alter(raw.Connection(c.address_of(1)), TOPIC, 'jobs', {'retention.group': 'jobs'})
+
+    with contextlib.closing(Mixed(d, release=LAST)) as c:
+        c.earlier = {3}
+        c.start_all()
+        create(c, 'jobs', 1, 3)
+        c.end(3, signal.SIGTERM)
+        until(lambda: 'upgrade node 3' in attempt()[1], 'the earlier node is not named')
+
+        c.start_all()
+        until(lambda: whole(c, 3, list(NODES)), 'node 3 does not catch up')
+        assert attempt()[0] == INVALID_CONFIG
+
+        c.upgrade(3)
+        until(lambda: attempt()[0] == 0, 'the option stays refused')

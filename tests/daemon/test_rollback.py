@@ -2,7 +2,7 @@
 
 import pytest
 
-from lib import Daemon, releases, security
+from lib import Daemon, options, releases, security
 from lib.messages import call
 
 USERS = f'--sasl-users=alice:{security.PASSWORD}'
@@ -35,3 +35,19 @@ def test_a_rollback_turns_no_guard_off(d, add_guard):
     with pytest.raises(RuntimeError, match='idempotency-keys'):
         run_release('d4f61e93', d)
     run_release('6cf6dbc2', d)
+
+
+@pytest.mark.parametrize('is_new_topic', [True, False])
+def test_a_rollback_deletes_no_unfinished_jobs(d, is_new_topic):
+    with Daemon(d, USERS) as b:
+        assert security.connect(b.kafka, 'alice').create_topic('t', configs=[('retention.group', '')]) == 0
+    run_release('6cf6dbc2', d)
+
+    with Daemon(d, USERS) as b:
+        c = security.connect(b.kafka, 'alice')
+        if is_new_topic:
+            assert c.create_topic('jobs', configs=[('retention.group', 'g')]) == 0
+        else:
+            assert options.alter(c, options.TOPIC, 't', {'retention.group': 'g'})[0] == 0
+    with pytest.raises(RuntimeError, match="'share-groups' at level 2"):
+        run_release('6cf6dbc2', d)

@@ -6,7 +6,7 @@ import uuid
 from . import raw
 from .messages import call
 from .routing import GROUP, Routed
-from .waiting import check_code, until
+from .waiting import accepted, check_code, until
 
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
 OPTIONS = [
@@ -200,3 +200,23 @@ class Member:
         """The error code."""
         a = self.request('ShareAcknowledge', acks, **more)
         return a['ErrorCode'] or a['Responses'][0]['Partitions'][0]['ErrorCode']
+
+
+def log_start(c, topic='jobs'):
+    return until(lambda: [accepted(c.end_offset(topic, at=-2))], 'the topic has no leader')[0]
+
+
+def let_retention_run(c):
+    """Returns after retention has emptied another topic twice."""
+    witness = f'witness-{uuid.uuid4()}'
+    assert c.create_topic(witness, replication=-1, configs=[('retention.ms', '1')]) == 0
+    for end in 1, 2:
+        assert c.produce(witness, raw.batch([b'expires']))[0] == 0
+        until(lambda end=end: log_start(c, witness) == end, 'retention does not run')
+
+
+def expires_up_to(c, offset):
+    """Checks that retention deletes the jobs before the offset, and no others."""
+    until(lambda: log_start(c) >= offset, 'finished jobs stay')
+    let_retention_run(c)
+    assert log_start(c) == offset, 'LOST: unfinished jobs'

@@ -14,6 +14,7 @@
 #include "broker/admin/op_configs.h"
 #include "broker/admin/op_topics.h"
 #include "broker/admin/placement.h"
+#include "broker/admin/retention_group.h"
 #include "broker/admin/shares.h"
 #include "broker/shard/features.h"
 #include "broker/shard/publish.h"
@@ -295,6 +296,7 @@ static void propose_configs(cnk_wait *wait, int rc) {
             continue;
         if (item->subscription && check_subscription_room(head, item, count, &subscriptions) != 0) continue;
         if (admin->validate_only) continue;
+        if (is_topic(item)) cnk_admin_retention_group_add(admin, item, &command);
         if (admin->link && is_topic(item)) cnk_admin_link_marks_add(admin, configs, count, &next_producer, &command);
         if (item->group && head->features[CNK_FEATURE_GROUP_CONFIGS] == 0)
             cnk_meta_command_feature(&command, CNK_FEATURE_GROUP_CONFIGS, 1);
@@ -320,6 +322,7 @@ int cnk_admin_add_topic_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta
     cnk_meta_config *configs = NULL;
     size_t count = 0;
     const int rc = changed_configs(admin, item, &configs, &count);
+    if (rc == 0) cnk_admin_retention_group_add(admin, item, command);
     if (rc == 0) cnk_admin_date_change(admin, item, command);
     if (rc == 0) cnk_meta_command_configs(command, &item->id, configs, count, retention_changed(item, configs, count));
     return rc;
@@ -328,7 +331,8 @@ int cnk_admin_add_topic_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta
 void cnk_admin_alter_configs(cnk_admin *admin) {
     bool needs_feature = false;
     for (size_t i = 0; i < admin->item_count; i++)
-        needs_feature |= admin->items[i].group || (admin->link && is_topic(&admin->items[i]));
+        needs_feature |= admin->items[i].group || (admin->link && is_topic(&admin->items[i])) ||
+                         cnk_admin_retention_group_is_first(admin, &admin->items[i]);
     admin->wait.run = propose_configs;
     if (needs_feature && !admin->validate_only)
         cnk_shard_features_when_marked(admin->home->broker, &admin->wait);
@@ -417,6 +421,7 @@ static int changed_configs(cnk_admin *admin, cnk_admin_item *item, cnk_meta_conf
     if (check_together(admin, item, configs, count) != 0) return item->error;
     if (admin->link && is_topic(item) && cnk_admin_link_marks_check(admin, item, configs, count) != 0)
         return item->error;
+    if (is_topic(item) && cnk_admin_retention_group_check(admin, item) != 0) return item->error;
     if (is_topic(item) && cnk_admin_check_letter_topic(admin, item, configs, count) != 0) return item->error;
     if (item->broker && cnk_admin_check_letter_defaults(admin, item, node_of(item), configs, count) != 0)
         return item->error;

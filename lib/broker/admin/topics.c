@@ -9,6 +9,7 @@
 #include "broker/admin/named_resources.h"
 #include "broker/admin/op_topics.h"
 #include "broker/admin/placement.h"
+#include "broker/admin/retention_group.h"
 #include "broker/admin/shares.h"
 #include "broker/coord/share_state_request.h"
 #include "broker/shard/features.h"
@@ -182,10 +183,12 @@ static void propose_topics(cnk_wait *wait, int rc) {
 }
 
 void cnk_admin_create_topics(cnk_admin *admin) {
-    bool linked = admin->link;
-    for (size_t i = 0; i < admin->item_count; i++) linked |= cnk_admin_link_forwarder(admin, &admin->items[i]) != NULL;
+    bool needs_feature = admin->link;
+    for (size_t i = 0; i < admin->item_count; i++)
+        needs_feature |= cnk_admin_link_forwarder(admin, &admin->items[i]) != NULL ||
+                         cnk_admin_retention_group_is_first(admin, &admin->items[i]);
     admin->wait.run = propose_topics;
-    if (linked && !admin->validate_only)
+    if (needs_feature && !admin->validate_only)
         cnk_shard_features_when_marked(admin->home->broker, &admin->wait);
     else
         propose_topics(&admin->wait, 0);
@@ -360,6 +363,7 @@ static int check_settings(cnk_admin *admin, cnk_admin_item *item) {
         (cnk_topic_options_agree(head, cnk_publisher_meta_options(pub), configs, item->setting_count, &err) != 0 ||
          cnk_meta_validation_check(head, configs, item->setting_count, &err) != 0))
         return cnk_admin_refuse(item, CHRONIK_EINVALIDCONFIG, "%s", err.text);
+    if (cnk_admin_retention_group_check(admin, item) != 0) return item->error;
     return admin->link ? cnk_admin_link_marks_check(admin, item, configs, item->setting_count) : 0;
 }
 
@@ -417,6 +421,7 @@ static void add_topic(cnk_admin *admin, cnk_admin_item *item, cnk_placer *placer
     }
     const char *link = cnk_admin_link_forwarder(admin, item);
     if (link) configs[count++] = (cnk_meta_config){(char *)(uintptr_t)CNK_LINK_MARK_FORWARD, (char *)(uintptr_t)link};
+    cnk_admin_retention_group_add(admin, item, command);
     cnk_admin_link_marks_add(admin, configs, count, &(int64_t){0}, command);
     qsort(configs, count, sizeof *configs, compare_configs);
     broker->io->entropy(broker->io->entropy_self, entropy, sizeof entropy);

@@ -77,7 +77,7 @@ static const char *why_blocked(const cnk_share_queue *q) {
     if (cnk_delivery_keeps_failing(&q->state.retry)) return "its state cannot be loaded or stored";
     if (q->read.failed) return "they cannot be read";
     if (q->letters.why) return "its dead letters cannot be written";
-    if (cnk_delivery_new_room(q) <= 0 && limit_of(q)) return "too many delivered ones are unfinished";
+    if (cnk_delivery_new_room(q) <= 0 && limit_of(q)) return "too many delivered ones are delayed or unfinished";
     return NULL;
 }
 

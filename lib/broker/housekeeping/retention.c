@@ -21,7 +21,7 @@
  * the time that such topics' records span.
  *
  * A forwarded partition keeps its backlog (L13), unless that is full and its link drops. A following one expires nothing
- * by itself, unless it is an archive (L5).
+ * by itself, unless it is an archive (L5). With retention.group, unfinished.c limits the start that a search has found.
  *
  * Data directories of earlier releases
  *  - Topics of a release in which nothing expired keep their records until a retention option is set.
@@ -35,11 +35,13 @@
 #include "broker/housekeeping/expiry_log.h"
 #include "broker/housekeeping/grace.h"
 #include "broker/housekeeping/limits.h"
+#include "broker/housekeeping/unfinished.h"
 #include "broker/request/link_events.h"
 #include "broker/shard/features.h"
 #include "broker/shard/publish.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
+#include "replication/meta/retention_group.h"
 #include "replication/meta/rules.h"
 
 #define LOOKS_MAX 1000u /* partitions in one go */
@@ -78,6 +80,8 @@ struct cnk_retention {
     _Atomic int64_t last_oldest_ms;
     uint64_t next_step_ns;
 
+    cnk_unfinished unfinished;
+
     /* the search under way */
     chronik_job job;
     uint64_t stream;
@@ -94,17 +98,20 @@ static bool search(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *top
 static int64_t step(chronik_job *job);
 static void done(chronik_job *job);
 static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, cnk_log_keeper k);
+static void trim_finished(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k);
 
 int cnk_housekeeping_retention_new(cnk_shard *shard) {
     shard->retention = cnk_calloc(1, sizeof *shard->retention);
     if (shard->retention == NULL) return CHRONIK_ENOMEM;
     shard->retention->shard = shard;
     shard->retention->deadline.fire = on_due;
+    shard->retention->unfinished.allowed = trim_finished;
     shard->retention->shortest_ms = INT64_MAX;
     return 0;
 }
 
 void cnk_housekeeping_retention_free(cnk_shard *shard) {
+    if (shard->retention) cnk_map_free(&shard->retention->unfinished.calls);
     cnk_free(shard->retention);
     shard->retention = NULL;
 }
@@ -208,7 +215,7 @@ void cnk_housekeeping_retention_catch_up(cnk_shard *shard) {
 
 bool cnk_housekeeping_retention_is_behind(const cnk_shard *shard, bool with_retries) {
     const cnk_retention *r = shard->retention;
-    return r->going || r->again || (r->retries && with_retries);
+    return r->going || r->again || r->unfinished.calls.count > 0 || (r->retries && with_retries);
 }
 
 /* ---- rounds ----------------------------------------------------------------------------------------------------- */
@@ -453,6 +460,20 @@ static void trim(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic
     cnk_housekeeping_expiry_log_gone(r->shard, CNK_LIMIT_AGE, cnk_text_of(topic->name), records);
 }
 
+/* The options or the clock may have changed since the search began. */
+static bool is_still_allowed(const cnk_retention *r, const retention_plan *plan, const cnk_log_keeper *k) {
+    const cnk_log_keep allowed = allowed_keep(r, plan);
+    return k->keep.since_ms <= allowed.since_ms && k->keep.bytes >= allowed.bytes;
+}
+
+static void trim_finished(cnk_partition *p, const cnk_meta_topic *topic, const cnk_log_keeper *k) {
+    cnk_retention *r = p->shard->retention;
+    const retention_plan plan = plan_of(r, p, topic);
+
+    if (is_still_allowed(r, &plan, k) && k->start <= cnk_request_link_held(p))
+        trim(r, p, topic, k, (uint64_t)(k->start - cnk_log_start(cnk_replica_log(p->replica))));
+}
+
 /* Returns true if a job searches again. */
 static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topic, cnk_log_keeper k) {
     const bool takes_backlog = k.start > cnk_request_link_held(p);
@@ -472,12 +493,17 @@ static bool found(cnk_retention *r, cnk_partition *p, const cnk_meta_topic *topi
         return examine(r, p, topic, &plan, r->counted + 1);
     }
 
-    /* The options or the clock may have changed since the search began. */
-    const cnk_log_keep allowed = allowed_keep(r, &plan);
-    if (k.keep.since_ms > allowed.since_ms || k.keep.bytes < allowed.bytes) return false;
+    if (!is_still_allowed(r, &plan, &k)) return false;
 
     if (plan.frees_space && k.oldest_ms > 0 && (r->oldest_ms == 0 || k.oldest_ms < r->oldest_ms))
         r->oldest_ms = k.oldest_ms;
+
+    const char *group = cnk_meta_retention_group(topic);
+    if (group && records > 0) {
+        schedule(p, &plan.of[CNK_LIMIT_AGE], -1); /* expired records may stay */
+        cnk_housekeeping_unfinished_check(&r->unfinished, p, group, &k);
+        return false;
+    }
 
     schedule(p, &plan.of[CNK_LIMIT_AGE], k.oldest_ms);
     if (records > 0) trim(r, p, topic, &k, (uint64_t)records);

@@ -66,6 +66,7 @@ static const struct copied_option {
               {"value.schema", IF_SET | SCHEMAS},
               {"remote.storage.enable", IF_SET | STORAGE},
               {"remote.log.copy.disable", IF_SET | STORAGE},
+              {"retention.group", IF_SET | STORAGE},
               {"undo.ms", IF_SET | STORAGE},
               {"searchable", IF_SET | STORAGE | SEARCH},
               {"searchable.enabled", IF_SET | STORAGE | SEARCH}};

@@ -14,6 +14,10 @@ bool cnk_cluster_is_outdated(const cnk_cluster *c, int32_t node) {
     return p && p->outdated && p->in[CNK_PEER_LINK_FAST];
 }
 
+bool cnk_cluster_knows_retention_group(const cnk_cluster *c, int32_t node) {
+    return node == c->options.self.node || (cnk_cluster_condition(c, node).doubts & CNK_CLUSTER_KNOWS_RETENTION_GROUP);
+}
+
 void cnk_peer_level_heard(cnk_peer *p, uint16_t level) {
     const cnk_cluster_hooks *h = &p->cluster->options.hooks;
     const bool was_outdated = p->outdated;

@@ -14,6 +14,7 @@
 #include "platform/base/mem.h"
 #include "replication/meta/internal.h"
 #include "replication/meta/link_topic.h"
+#include "replication/meta/retention_group.h"
 #include "replication/meta/tiering.h"
 
 enum { STORES = 1, FROM_BIRTH = 2, HOLDS_ALL = 4, MINUTE_MS = 60000 };
@@ -150,6 +151,9 @@ static int compare(const cnk_meta_image *old_image, const cnk_meta_topic *old, c
     cnk_holds holds = {0};
     if (topic->holds) holds = *topic->holds;
 
+    const char *group = cnk_meta_retention_group(old);
+    const bool exposes_jobs = group && !cnk_meta_retention_group_is(topic, group);
+
     for (cnk_limit which = 0; which < CNK_TOPIC_LIMITS; which++) {
         const bool is_confirmed = image->change.confirmed & 1u << which;
         const bool is_asked = e->cause == CNK_HOLD_CHANGE ? is_asked_for(&before, &now, which) : is_confirmed;
@@ -157,7 +161,7 @@ static int compare(const cnk_meta_image *old_image, const cnk_meta_topic *old, c
 
         int64_t former = cnk_rules_topic_limit(old, &before, which);
         const bool is_timeless = which == CNK_LIMIT_LAG && former == 0;
-        if (e->holds_all && !is_timeless) former = -1;
+        if (exposes_jobs || (e->holds_all && !is_timeless)) former = -1;
 
         if (!is_asked && cnk_limit_is_stricter(cnk_rules_topic_limit(topic, &now, which), former))
             hold_begin(&holds, which, e, former, policy);

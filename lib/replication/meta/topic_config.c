@@ -14,6 +14,7 @@
 #include "platform/codec/codec.h"
 #include "replication/meta/internal.h"
 #include "replication/meta/link_topic.h"
+#include "replication/meta/retention_group.h"
 #include "replication/meta/tiering.h"
 #include "replication/meta/validation.h"
 #include "replication/meta/view_topic.h"
@@ -103,6 +104,8 @@ static const cnk_topic_option table[] = {
     {"remote.storage.enable", CNK_CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL, "Copy old data to the object store."},
     {"retention.bytes", CNK_CONFIG_LONG, "-1", "log.retention.bytes", ANY_LOW, ANY_HIGH, NULL,
      "Bytes of a partition to keep; -1: no limit."},
+    {CNK_RETENTION_GROUP, CNK_CONFIG_STRING, "", NULL, 0, 0, NULL,
+     "A share group whose unfinished records are kept beyond retention.ms and retention.bytes."},
     {"retention.ms", CNK_CONFIG_LONG, "604800000", "log.retention.ms", -1, ANY_HIGH, NULL,
      "How long records are kept; -1: for ever."},
     {"schema.logical.types", CNK_CONFIG_STRING, "standard", NULL, 0, 0, logical_types,
@@ -215,6 +218,16 @@ static const char *config_of(const cnk_meta_config *configs, size_t count, const
     return NULL;
 }
 
+const char *cnk_meta_retention_group(const cnk_meta_topic *topic) {
+    const char *group = cnk_meta_topic_config(topic, CNK_RETENTION_GROUP);
+    return group && group[0] ? group : NULL;
+}
+
+bool cnk_meta_retention_group_is(const cnk_meta_topic *topic, const char *group) {
+    const char *own = cnk_meta_retention_group(topic);
+    return own && strcmp(own, group) == 0;
+}
+
 int cnk_topic_options_agree(const cnk_meta_image *image, const cnk_meta_options *options,
                             const cnk_meta_config *configs, size_t config_count, chronik_error *err) {
     const sources from = {image, options, configs, config_count};
@@ -224,6 +237,10 @@ int cnk_topic_options_agree(const cnk_meta_image *image, const cnk_meta_options 
         return cnk_error(err, CHRONIK_EINVALIDCONFIG, 0,
                          "conflict topic config setting min.compaction.lag.ms (%lld) > max.compaction.lag.ms (%lld)",
                          least, most);
+    if (value_of(&from, CNK_RETENTION_GROUP)[0] && strstr(value_of(&from, "cleanup.policy"), "compact"))
+        return cnk_error(err, CHRONIK_EINVALIDCONFIG, 0,
+                         "Compaction would delete unfinished jobs. %s needs cleanup.policy=delete.",
+                         CNK_RETENTION_GROUP);
     const char *remote = config_of(configs, config_count, "remote.storage.enable");
     if (remote == NULL || strcasecmp(remote, "true") != 0) return 0;
     if (!cnk_meta_has_tiering(image, options))
@@ -286,7 +303,7 @@ void cnk_meta_topic_resolve(cnk_meta_topic *topic, const cnk_meta_image *image, 
     s->timestamp_before_max_ms = strtoll(value_of(&from, "message.timestamp.before.max.ms"), NULL, 10);
     s->timestamp_after_max_ms = strtoll(value_of(&from, "message.timestamp.after.max.ms"), NULL, 10);
     s->append_time = strcmp(value_of(&from, "message.timestamp.type"), "LogAppendTime") == 0;
-    s->compact = strstr(policy, "compact") != NULL;
+    s->compact = strstr(policy, "compact") && !cnk_meta_retention_group(topic); /* the default policy may change */
     s->delete_ = strstr(policy, "delete") != NULL;
     s->min_insync_replicas = (int32_t)strtol(value_of(&from, "min.insync.replicas"), NULL, 10);
     resolve_retention(topic, &from);

@@ -1,0 +1,49 @@
+"""With retention.group, a topic's retention deletes only the records that this share group has finished."""
+
+import pytest
+
+from lib import Daemon, options, queues, raw, until
+from lib.queues import ACCEPT, REJECT, expires_up_to
+
+QUICK = *queues.OPTIONS, '--log-retention-check-interval-ms=50'
+KEPT = 'retention.group', 'jobs'
+
+
+@pytest.mark.parametrize('limit', ['retention.ms', 'retention.bytes'])
+def test_only_finished_jobs_expire(d, limit):
+    with Daemon(d, *QUICK) as b:
+        c = raw.Connection(b.kafka)
+        assert c.create_topic('jobs', replication=-1, configs=[KEPT, (limit, '0')]) == 0
+        assert c.produce('jobs', raw.batch([b'%d' % i for i in range(6)])) == (0, 0)
+        expires_up_to(c, 0)
+
+        dead_letters = {
+            'errors.deadletterqueue.topic.name': 'dlq.jobs',
+            'errors.deadletterqueue.copy.record.enable': 'true',
+        }
+        q = queues.Queue(b.kafka, exists=True, **dead_letters)
+        worker = queues.Member(q)
+        worker.take(5)
+        assert worker.ack((0, 0, ACCEPT), (1, 1, REJECT), (2, 2, ACCEPT), (4, 4, ACCEPT)) == 0
+        expires_up_to(c, 1)
+
+        assert (
+            c.create_topic('dlq.jobs', replication=-1, configs=[('errors.deadletterqueue.group.enable', 'true')]) == 0
+        )
+        assert q.letters(1)[0][1] == b'1'
+        expires_up_to(c, 3)
+        assert list(worker.take(1)) == [5]
+
+        assert options.alter(c, options.TOPIC, 'jobs', {'retention.group': None})[0] == 0
+        until(lambda: queues.log_start(c) == 6, 'the jobs stay without the option')
+
+
+def test_compaction_is_refused(d):
+    with Daemon(d) as b:
+        c = raw.Connection(b.kafka)
+        assert (
+            c.create_topic('jobs', replication=-1, configs=[KEPT, ('cleanup.policy', 'compact')])
+            == options.INVALID_CONFIG
+        )
+        assert c.create_topic('jobs', replication=-1, configs=[KEPT]) == 0
+        assert 'unfinished jobs' in options.alter(c, options.TOPIC, 'jobs', {'cleanup.policy': 'compact,delete'})[1]
