@@ -1,11 +1,11 @@
 // Package chronik is a Kafka-compatible broker inside a Go program. It links libchronik, which pkg-config must find.
 //
 // One process has a data directory at a time. Other processes reach it through Kafka's port or [Node.Serve].
-// By default a topic deletes its records, and so its unfinished jobs, after seven days. Its setting retention.ms changes that.
+// By default a topic deletes its records after seven days, except the unfinished jobs of a [Queue]. Its setting retention.ms changes that.
 //
 // # Parts
 //
-//   - [Node] is the broker. It has topics, [Consumer], [Worker] for jobs, [Producer] for transactions, search and SQL.
+//   - [Node] is the broker. It has topics, [Consumer], [Queue] and [Worker] for jobs, [Producer] for transactions, search and SQL.
 //   - [Machine] is a replicated state machine on the nodes of a cluster.
 //   - [WAL] is the write-ahead log alone, and [Log] is a log of records on one of its streams.
 //   - [Store] is a store of objects for old records: a bucket, a directory, or a type of the program.

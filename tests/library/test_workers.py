@@ -12,6 +12,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import threading
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -240,6 +241,36 @@ def test_an_answer_fails_for_a_job_that_another_worker_has_finished(d):
 
             for answer in jobs[0].accept, jobs[1].release, jobs[2].renew:
                 assert fails('ERECORDSTATE', lambda answer=answer: answer() or worker.commit())
+
+
+def test_a_queue_outlasts_its_leader(d):
+    """Job 0 takes longer than a lock, job 1 kills the leader, and job 2 stays unfinished."""
+    runs, stop = collections.Counter(), threading.Event()
+
+    def handle(job):
+        runs[job.record.offset] += 1
+        if job.record.offset == 0:
+            time.sleep(8)
+        elif job.record.offset == 2:
+            job.release(3_600_000)
+            stop.set()
+        elif runs[1] == 1:
+            cluster.kill(raw.Connection(cluster.address_of(3)).metadata('jobs')[1]['jobs'][0][0])
+
+    options = [*OPTIONS, *queues.OPTIONS, '--debug-follower', '1', '--log-retention-check-interval-ms', '100']
+    with contextlib.closing(Cluster(d, False, options)) as cluster:
+        cluster.start(2)
+        cluster.start(3)
+        with opened(d, node_id=1, debug_follower=1, bind_addr='127.0.0.1', cluster_peers=cluster.peers(1)) as node:
+            until(lambda: cluster.ready(2) and cluster.ready(3))
+            q = node.queue('jobs', share_record_lock_duration_ms=5000)
+            node.alter_topic('jobs', retention_ms=1)
+            q.enqueue(*numbers(3))
+            q.work(handle, stop=stop)
+
+            assert runs == {0: 1, 1: 2, 2: 1} and q.counts().delayed == 1
+            until(lambda: node.partitions('jobs')[0].start >= 2, 'finished jobs stay')
+            assert node.partitions('jobs')[0].start == 2
 
 
 def test_gaps_and_unreadable_jobs(d):

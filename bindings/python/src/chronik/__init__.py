@@ -29,6 +29,7 @@ from .log import Log
 from .machine import Machine
 from .node import Node, Partition
 from .producer import DELETE_POSITION, NO_POSITION, ConflictError, Producer, produce_at
+from .queue import Queue, QueueCounts
 from .store import Backend, Store
 from .wal import Wal
 
@@ -53,6 +54,8 @@ __all__ = [
     'NodeEvent',
     'Partition',
     'Producer',
+    'Queue',
+    'QueueCounts',
     'Record',
     'Response',
     'Store',

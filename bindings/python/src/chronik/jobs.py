@@ -15,6 +15,7 @@
 
 Without the delay, a short outage uses up a job's five attempts. Without the topic for dead letters, the job is then dropped, and only
 a warning of the logger `chronik` says so. The topic's retention also deletes unfinished jobs, by default after seven days.
+`Node.queue` has safe defaults for all of this.
 
 Threads or tasks may share a worker, and jobs may go to other threads. A job that gets no answer is released when the program has
 dropped all jobs of its poll, and goes on. If the worker is closed first, the attempt is excused, 15 times for a job.

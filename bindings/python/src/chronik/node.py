@@ -20,6 +20,7 @@ from ._records import Bytes, Given, Record
 from .consumer import END, START, Consumer
 
 if TYPE_CHECKING:
+    from .queue import Queue
     from .store import Store
 
 _STEP_MS = 100  # of a wait in C, so that Ctrl-C works
@@ -216,6 +217,12 @@ class Node(Closing):
         for topic in topics:
             consumer.subscribe(topic, offset=offset)
         return consumer
+
+    def queue(self, name: str, **settings: object) -> Queue:
+        """A job queue with safe defaults, which is created if it is missing. The settings are those of its Workers."""
+        from .queue import Queue  # it imports this module
+
+        return Queue(self, name, **settings)
 
     def offset(self, topic: str, partition: int, offset: int = END) -> int:
         """Which number END, START or since(…) is now."""

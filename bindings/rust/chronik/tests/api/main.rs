@@ -8,6 +8,7 @@ mod links;
 mod logs;
 mod machines;
 mod nodes;
+mod queues;
 mod records;
 mod stores;
 mod transactions;

@@ -1,0 +1,126 @@
+package chronik_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/signal"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	chronik "chronik.example/chronik.git/bindings/go"
+)
+
+func openForQueues(t *testing.T) *chronik.Node {
+	return open(t, chronik.Settings{"offsets.topic.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1",
+		"group.share.min.record.lock.duration.ms": "100", "group.share.record.lock.duration.ms": "2000"})
+}
+
+func workUntil(t *testing.T, q *chronik.Queue, wanted chronik.QueueCounts, handler func(*chronik.Job) error) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	result := background(func() error { return q.Work(ctx, 2, handler) })
+	eventually(t, func() bool { return must(q.Counts(ctx)) == wanted })
+	cancel()
+	is(t, <-result)
+}
+
+func TestQueueRunsALongJobOnceAndDelaysAFailedOne(t *testing.T) {
+	q := must(openForQueues(t).Queue(t.Context(), "q", nil))
+	must(q.Enqueue(t.Context(), numbered(2)...))
+	equal(t, must(q.Counts(t.Context())), chronik.QueueCounts{Waiting: 2})
+
+	var runs atomic.Int32
+	workUntil(t, q, chronik.QueueCounts{Delayed: 1}, func(job *chronik.Job) error {
+		runs.Add(1)
+		if job.Offset == 1 {
+			return errors.New("no luck")
+		}
+		time.Sleep(4 * time.Second)
+		return nil
+	})
+	equal(t, runs.Load(), int32(2))
+}
+
+func TestQueueKeepsADeadJob(t *testing.T) {
+	n := openForQueues(t)
+	q := must(n.Queue(t.Context(), "q", chronik.Settings{"share.redelivery.delay.ms": "2"}))
+	must(q.Enqueue(t.Context(), chronik.Record{Value: []byte("payload")}))
+
+	attempts := make(chan time.Time, 100)
+	workUntil(t, q, chronik.QueueCounts{Dead: 1}, func(*chronik.Job) error {
+		attempts <- time.Now()
+		panic("no luck")
+	})
+	equal(t, len(attempts), 10)
+	equal(t, time.Since(<-attempts) > time.Second, true)
+	equal(t, string(collect(subscribe(n, "", "dlq.q").UntilEnd(t.Context()))[0].Value), "payload")
+	equal(t, must(n.DescribeTopic(t.Context(), "dlq.q")).Values["retention.ms"], "-1")
+	equal(t, must(n.DescribeTopic(t.Context(), "q")).Values["retention.group"], "q")
+}
+
+func TestQueueSpreadsJobsAndFinishesThemAtSIGTERM(t *testing.T) {
+	q := must(openForQueues(t).Queue(t.Context(), "q", nil))
+	must(q.Enqueue(t.Context(), numbered(16)...))
+	ctx, stop := signal.NotifyContext(t.Context(), syscall.SIGTERM)
+	defer stop()
+
+	var running atomic.Int32
+	result := background(func() error {
+		return q.Work(ctx, 4, func(*chronik.Job) error {
+			running.Add(1)
+			<-ctx.Done()
+			return nil
+		})
+	})
+	eventually(t, func() bool { return running.Load() == 4 })
+	equal(t, must(q.Counts(ctx)), chronik.QueueCounts{Waiting: 12, Running: 4})
+
+	equal(t, syscall.Kill(os.Getpid(), syscall.SIGTERM), nil)
+	is(t, <-result)
+	equal(t, must(q.Counts(t.Context())), chronik.QueueCounts{Waiting: 12})
+}
+
+func TestQueueGoesOnAfterALostLock(t *testing.T) {
+	q := must(openForQueues(t).Queue(t.Context(), "q", chronik.Settings{"lock.renew.ms": "0", "share.redelivery.delay.ms": "0"}))
+	must(q.Enqueue(t.Context(), numbered(1)...))
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+
+	is(t, q.Work(ctx, 1, func(job *chronik.Job) error {
+		if job.Deliveries == 1 {
+			eventually(t, func() bool { return must(q.Counts(ctx)).Running == 0 })
+		} else {
+			cancel()
+		}
+		return nil
+	}))
+	equal(t, must(q.Counts(t.Context())), chronik.QueueCounts{})
+}
+
+func TestQueueSetUp(t *testing.T) {
+	n := openForQueues(t)
+	var callers sync.WaitGroup
+	for range 8 {
+		callers.Add(1)
+		go func() {
+			defer callers.Done()
+			must(n.Queue(t.Context(), "q", nil))
+		}()
+	}
+	callers.Wait()
+
+	is(t, n.CreateTopic(t.Context(), "plain", nil))
+	err := failure(n.Queue(t.Context(), "plain", nil))
+	is(t, err, chronik.EINVAL)
+	equal(t, strings.HasSuffix(err.Error(), "retention.group=plain"), true)
+
+	q := must(n.Queue(t.Context(), "q", chronik.Settings{"share.delivery.count.limit": "many"}))
+	is(t, q.Work(t.Context(), 2, (*chronik.Job).Accept), chronik.EINVALIDCONFIG)
+	is(t, n.Close())
+	is(t, q.Work(t.Context(), 2, (*chronik.Job).Accept), chronik.ErrClosed)
+}

@@ -1,0 +1,239 @@
+"""node.queue: its defaults, its set-up, and how its work ends."""
+
+import contextlib
+import itertools
+import os
+import signal
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from conftest import PATIENCE_S, SMALL, raises, run
+
+import chronik
+from chronik import QueueCounts, _lib
+
+LOCK_S = 2
+OPTIONS = {
+    **SMALL,
+    'group_share_min_record_lock_duration_ms': 100,
+    'group_share_record_lock_duration_ms': LOCK_S * 1000,
+    'log_retention_check_interval_ms': 50,
+    'share_coordinator_state_topic_num_partitions': 1,
+}
+
+
+@pytest.fixture
+def node():
+    with chronik.Node('data', **OPTIONS) as opened:
+        yield opened
+
+
+def until(condition):
+    deadline = time.monotonic() + PATIENCE_S
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.02)
+
+
+def reaches(q, waiting=0, running=0, delayed=0, dead=0):
+    until(lambda: q.counts() == QueueCounts(waiting, running, delayed, dead))
+
+
+@contextlib.contextmanager
+def working(q, handler, threads=1):
+    stop = threading.Event()
+    with ThreadPoolExecutor() as pool:
+        work = pool.submit(q.work, handler, threads, stop)
+        try:
+            yield
+        finally:
+            stop.set()
+            work.result()
+
+
+def failing(times):
+    def fail(_):
+        times.append(time.monotonic())
+        raise OSError('no luck')
+
+    return fail
+
+
+def test_a_long_job_runs_once(node):
+    q, runs = node.queue('q'), []
+    q.enqueue(b'long')
+    with working(q, lambda job: runs.append(job.deliveries) or time.sleep(2 * LOCK_S), threads=2):
+        until(lambda: len(runs) > 1 or q.counts() == QueueCounts(0, 0, 0, 0))
+    assert runs == [1]
+
+
+def test_a_time_limit_ends_an_attempt_and_the_work_goes_on(node, caplog):
+    q, times = node.queue('q', lock_renew_ms=LOCK_S * 1000, share_redelivery_delay_ms=0), []
+
+    def hang_once(job):
+        times.append(time.monotonic())
+        if job.deliveries == 1:
+            until(lambda: not q.counts().running)
+            times.append(time.monotonic())
+
+    q.enqueue(b'hangs')
+    with working(q, hang_once):
+        reaches(q)
+    assert len(times) == 3 and times[1] - times[0] > 1.4 * LOCK_S and 'The lock is lost' in caplog.text
+
+
+def test_a_failed_job_waits_for_ten_seconds(node, caplog):
+    q, times = node.queue('q'), []
+    q.enqueue(b'fails')
+    with working(q, failing(times)):
+        reaches(q, delayed=1)
+        until(lambda: len(times) == 2)
+    assert times[1] - times[0] > 9.99 and 'OSError: no luck' in caplog.text
+
+
+def test_delays_grow_and_a_dead_job_keeps_its_payload(node):
+    q, times = node.queue('q', share_redelivery_delay_ms=4), []
+    largest = os.urandom(1048588 - 100)
+    q.enqueue(chronik.Record(largest, key=b'key'))
+    with working(q, failing(times)):
+        reaches(q, dead=1)
+
+    delays_ms = [(later - earlier) * 1000 for earlier, later in itertools.pairwise(times)]
+    assert len(times) == 10 and all(ms >= (4 << i) - 1 for i, ms in enumerate(delays_ms)), delays_ms
+    (letter,) = node.consumer(q.dead_letters).records(chronik.UNTIL_END)
+    assert (letter.key, letter.value) == (b'key', largest)
+
+
+def test_retention_deletes_only_finished_jobs():
+    with chronik.Node('data', **OPTIONS, log_retention_ms=1) as node:
+        q = node.queue('q')
+        q.enqueue(b'accept', b'reject', b'delay', b'accept')
+        for end in 1, 2:
+            node.produce('witness', b'expires')
+            until(lambda end=end: node.offset('witness', 0, chronik.START) == end)
+        assert q.counts().waiting == 4
+
+        answers = {b'accept': id, b'reject': chronik.Job.reject, b'delay': lambda job: job.release(3_600_000)}
+        with working(q, lambda job: answers[job.record.value](job)):
+            reaches(q, delayed=1, dead=1)
+        until(lambda: node.offset('q', 0, chronik.START) >= 2)
+        assert node.offset('q', 0, chronik.START) == 2 and node.settings('dlq.q')['retention.ms'] == '-1'
+
+
+def test_work_spreads_over_the_workers(node):
+    q, together = node.queue('q'), threading.Barrier(4, timeout=PATIENCE_S)
+    q.enqueue(*[b'job'] * 16)
+    with working(q, lambda _: together.wait(), threads=2), working(node.queue('q'), lambda _: together.wait(), 2):
+        reaches(q)
+    assert not together.broken
+
+
+@pytest.mark.parametrize('name', ['SIGTERM', 'SIGINT'])
+def test_a_signal_repeats_no_finished_job(name):
+    """The program then ends as in a power loss."""
+    output = run(f"""import contextlib, os, signal, time, chronik
+def handle(job):
+    if job.record.offset == 20:
+        os.kill(os.getpid(), signal.{name})
+    time.sleep(0.5 * (job.record.offset >= 20))
+    os.write(1, b'%d ' % job.record.offset)
+signal.signal(signal.SIGINT, signal.default_int_handler)
+q = chronik.Node('data', debug_lossy_disk=True, **{OPTIONS}).queue('q')
+q.enqueue(*[b'job'] * 100)
+with contextlib.suppress(KeyboardInterrupt):
+    q.work(handle, threads=4)
+os._exit(0)""")
+    runs = [int(offset) for offset in output.split()]
+    assert 20 in runs and len(runs) < 100
+
+    with chronik.Node('data', debug_lossy_disk=True, **OPTIONS) as node:
+        q = node.queue('q')
+        with working(q, lambda job: runs.append(job.record.offset), threads=4):
+            reaches(q)
+    assert sorted(runs) == list(range(100))
+
+
+@pytest.mark.parametrize('step', ['Worker.__init__', 'Worker.jobs', 'Job.accept', 'Worker.commit'])
+def test_work_goes_on_after_an_outage(node, monkeypatch, step):
+    owner, name = step.split('.')
+    real, codes = getattr(getattr(chronik, owner), name), [_lib.ERECORDSTATE, _lib.ESTORAGE, _lib.ETIMEDOUT]
+
+    def fail_first(*arguments, **keywords):
+        if codes:
+            raise chronik.Error(codes.pop())
+        return real(*arguments, **keywords)
+
+    monkeypatch.setattr(f'chronik.{step}', fail_first)
+    monkeypatch.setattr('chronik.queue._PAUSE_S', 0)
+    q = node.queue('q', share_redelivery_delay_ms=0)
+    q.enqueue(*[b'job'] * 4)
+    with working(q, id):
+        reaches(q)
+    assert not codes
+
+
+def test_a_queue_that_stalls_behind_delayed_jobs_says_so(node, caplog):
+    q = node.queue('q')
+    q.enqueue(*[b'later'] * 10_000)
+    with chronik.Worker(node, 'q', 'q', share_record_lock_duration_ms=60_000) as worker:
+        for job in worker.jobs(chronik.UNTIL_END):
+            job.release(3_600_000)
+
+    q.enqueue(b'now')
+    with working(q, id):
+        until(lambda: 'share group q holds records back: too many delivered ones are delayed' in caplog.text)
+        assert q.counts()[:4] == (1, 0, 10_000, 0) and 'New records wait' in q.counts().trouble
+
+
+def test_counts_right_after_an_open():
+    for _ in range(5):
+        with chronik.Node('data', **OPTIONS) as node:
+            q = node.queue('waiting')
+            assert q.counts() == QueueCounts(0, 0, 0, 0)
+            q.enqueue(b'job')
+            with working(q, id):
+                reaches(q)
+
+
+def test_many_callers_create_one_queue(node):
+    with ThreadPoolExecutor(8) as pool:
+        assert sorted(pool.map(lambda _: node.queue('q').enqueue(b'job'), range(8))) == list(range(8))
+
+
+def test_an_unsafe_topic_is_refused(node):
+    node.produce('q', b'job')
+    with pytest.raises(chronik.Error, match=r'topic q could lose jobs.* retention\.group=q$'):
+        node.queue('q')
+    node.alter_topic('q', retention_group='q')
+    assert node.queue('q').counts().waiting == 1
+
+    node.alter_topic('dlq.q', retention_ms='default')
+    with pytest.raises(chronik.Error, match=r'topic dlq\.q could lose jobs.* retention\.ms=-1$'):
+        node.queue('q')
+
+
+def test_mistakes_end_the_work(node):
+    async def never_awaited(_):
+        pass
+
+    for handler in never_awaited, None:
+        with pytest.raises(TypeError):
+            node.queue('q').work(handler)
+    with raises('EINVAL'):
+        node.queue('q', lock_renew_ms=-2).work(id)
+    with raises('EINVALIDCONFIG'):
+        node.queue('q', share_delivery_count_limit='many').work(id, threads=2)
+
+
+def test_an_exit_and_a_close_end_the_work(node):
+    q = node.queue('q')
+    q.enqueue(b'exits')
+    with pytest.raises(SystemExit):
+        q.work(sys.exit, threads=2)
+    assert q.counts().delayed == 1 and signal.getsignal(signal.SIGTERM) == signal.SIG_DFL
+
+    q.enqueue(b'closes')
+    q.work(lambda _: node.close(), threads=2)
