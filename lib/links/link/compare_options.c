@@ -52,6 +52,7 @@ static const struct {
 } guards[] = {{"cleanup.policy", cleans_more},
               {"retention.ms", is_shorter},
               {"retention.bytes", is_shorter},
+              {"retention.group", is_empty},
               {"delete.retention.ms", is_less},
               {"min.compaction.lag.ms", is_less},
               {"min.insync.replicas", is_less},
