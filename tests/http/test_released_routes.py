@@ -91,6 +91,8 @@ def content(request, response):
         body['groups'] = sorted((g for g in body['groups'] if not routes.is_of_a_view(g)), key=lambda g: g['group'])
     if isinstance(body, dict) and isinstance(body.get('links'), list):  # notes follow a change in the background
         body['links'] = [link | {'notes': []} for link in body['links']]
+    if isinstance(body, dict) and isinstance(body.get('options'), list):  # a release may add options
+        body['options'] = {option['name']: option for option in body['options']}
     if isinstance(body, dict) and 'times' in body:  # the console's history is sampled in the background
         body |= {name: [] for name, value in body.items() if isinstance(value, list)}
     return body
