@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from .admin import Admin, Found
     from .jobs import Worker
     from .producer import Producer
+    from .queue import Queue
     from .sql import Rows
     from .store import Store
 
@@ -250,6 +251,12 @@ class Node(Closing):
         for topic in topics:
             consumer.subscribe(topic, offset=offset)
         return consumer
+
+    def queue(self, name: str, **settings: object) -> Queue:
+        """A job queue with safe defaults, which is created if it is missing. The settings are those of its Workers."""
+        from .queue import Queue  # it imports this module
+
+        return Queue(self, name, **settings)
 
     def worker(self, group: str, *topics: str, offset: int = START, **settings: object) -> Worker:
         """A `Worker`, which takes single jobs from the topics."""
