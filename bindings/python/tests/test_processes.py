@@ -155,6 +155,20 @@ def test_a_commit_after_a_kill_covers_the_taken_records(node):
     assert node.group('g')[0].offset == next(loop).offset == 30
 
 
+def test_the_next_server_has_loaded_the_groups(node):
+    async def commit_often():
+        await asyncio.gather(*(consumer.commit_async() for _ in range(2000)))
+
+    node.produce('t', b'x')
+    consumer = node.consumer(group='g')
+    consumer.subscribe('t', 0)
+    next(iter(consumer))
+    for _ in range(3):
+        asyncio.run(commit_often())
+        kill_server(node)
+        consumer.commit()
+
+
 def test_a_member_goes_on_after_a_kill(node):
     node.produce('t', *[b'x'] * 30)
     consumer, got = node.consumer('t', group='g', max_poll_records=10), []

@@ -2,6 +2,7 @@
  *
  * So the first read sees every commit that was decided before a crash, and no producer that died with the process holds
  * readers back. Then waits for the backlog of files, if there is one (tier/backlog.h).
+ * A shared directory's server also waits until the groups are loaded, since its clients' consumers commit at once.
  *
  * The wait is bounded, since a node with a full disk must still start. */
 #include "node/wiring/settle.h"
@@ -23,8 +24,10 @@ typedef struct node_settling {
     uint64_t until_ns;
     cnk_context context;
     cnk_txn_call op;
+    cnk_group_call group_op;
     int32_t partition;
-    bool asking, has_backlog;
+    int32_t groups_left; /* the coordinators of groups that may still be loading */
+    bool asking, asks_group, has_backlog;
 } node_settling;
 
 static void go_on(void *arg);
@@ -68,6 +71,35 @@ static void ask(node_settling *s) {
     if (cnk_broker_txn(s->node->rt.shards[0].broker, &s->op) != CNK_PENDING) answered(&s->op);
 }
 
+static void group_answered(cnk_group_call *op) {
+    node_settling *s = op->arg;
+    const chronik_loop *loop = s->node->loops[0];
+    const bool again = op->call.head.error == CHRONIK_ECOORDINATORLOADING;
+
+    cnk_broker_group_end(op);
+    s->asking = s->asks_group = false;
+    s->groups_left -= !again;
+    loop->ops->timer_set(loop->self, s->timer, loop->ops->now_ns(loop->self) + (again ? AGAIN_MS * NS_OF_MS : 0));
+}
+
+static void ask_group(node_settling *s) {
+    s->group_op = (cnk_group_call){.context = &s->context,
+                                   .call = {.head = {.kind = CNK_GROUP_LIST}},
+                                   .partition = s->groups_left - 1,
+                                   .done = group_answered,
+                                   .arg = s};
+    s->asking = s->asks_group = true;
+    s->node->loops[0]->ops->timer_set(s->node->loops[0]->self, s->timer, s->until_ns);
+    if (cnk_broker_group(s->node->rt.shards[0].broker, &s->group_op) != CNK_PENDING) group_answered(&s->group_op);
+}
+
+static void cancel(node_settling *s) {
+    if (s->asks_group)
+        cnk_broker_group_cancel(&s->group_op);
+    else
+        cnk_broker_txn_cancel(&s->op);
+}
+
 static void go_on(void *arg) {
     node_settling *s = arg;
     chronik_node *node = s->node;
@@ -76,9 +108,11 @@ static void go_on(void *arg) {
     const bool more = s->partition < cnk_broker_txn_partitions(node->rt.shards[0].broker);
     const uint64_t now_ns = node->loops[0]->ops->now_ns(node->loops[0]->self);
     if (s->asking) { /* the time is over */
-        cnk_broker_txn_cancel(&s->op);
+        cancel(s);
     } else if (more && now_ns < s->until_ns) {
         ask(s);
+    } else if (s->groups_left > 0 && now_ns < s->until_ns) {
+        ask_group(s);
     } else if (s->has_backlog && now_ns < s->until_ns && cnk_tier_backlog_lasts(node->rt.tier)) {
         node->loops[0]->ops->timer_set(node->loops[0]->self, s->timer, now_ns + AGAIN_MS * NS_OF_MS);
     } else {
@@ -93,8 +127,9 @@ void cnk_node_settle(chronik_node *node, void (*done)(chronik_node *node)) {
     if (node->stop_begun || cnk_runtime_ready_known(&node->rt)) return;
 
     const bool is_single = node->rt.peer_count == 0, has_backlog = is_single && cnk_tier_backlog_take(node->rt.tier);
+    const int32_t groups = node->shared ? cnk_broker_group_partitions(node->rt.shards[0].broker) : 0;
     cnk_tier_start(node->rt.tier);
-    if (!is_single || (!has_backlog && cnk_broker_txn_partitions(node->rt.shards[0].broker) == 0)) {
+    if (!is_single || (!has_backlog && groups == 0 && cnk_broker_txn_partitions(node->rt.shards[0].broker) == 0)) {
         done(node);
         return;
     }
@@ -108,6 +143,7 @@ void cnk_node_settle(chronik_node *node, void (*done)(chronik_node *node)) {
     s->node = node;
     s->done = done;
     s->has_backlog = has_backlog;
+    s->groups_left = groups;
     s->until_ns = loop->ops->now_ns(loop->self) + PATIENCE_MS * NS_OF_MS;
     node->settling = s;
     go_on(s);
@@ -115,7 +151,7 @@ void cnk_node_settle(chronik_node *node, void (*done)(chronik_node *node)) {
 
 bool cnk_node_settle_stop(chronik_node *node) {
     if (node->settling && node->settling->asking)
-        cnk_broker_txn_cancel(&node->settling->op);
+        cancel(node->settling);
     else if (node->settling)
         release(node);
     return !node->settling;
