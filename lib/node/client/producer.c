@@ -143,7 +143,7 @@ static int post_exclusive(chronik_producer *p, producer_step *begin, int64_t pos
 
 static int call_exclusive(chronik_producer *p, producer_step *begin, int64_t position, chronik_queue *queue,
                           void *opaque) {
-    int rc = position < CHRONIK_POSITION_DELETE ? CHRONIK_EINVAL : check_handle(p);
+    int rc = check_handle(p);
     if (rc) return rc;
     if (atomic_exchange(&p->busy, true)) return CHRONIK_EBUSY;
     rc = post_exclusive(p, begin, position, queue, opaque);
@@ -157,6 +157,7 @@ int chronik_producer_start(chronik_producer *p, chronik_queue *queue, void *opaq
 }
 
 int chronik_producer_commit(chronik_producer *p, int64_t position, chronik_queue *queue, void *opaque) {
+    if (position < CHRONIK_POSITION_DELETE) return CHRONIK_EINVAL;
     CNK_PROXY_CALL(p, PRODUCER_COMMIT, {.n = position});
     return call_exclusive(p, cnk_client_producer_commit, position, queue, opaque);
 }
