@@ -65,6 +65,7 @@ class _Records:
         self._consumer, self._event, self._may_peek = consumer, event, may_peek
         self._after: int | None = None  # the offset behind the last record that has crossed alone
         self._peeked: Peeked | None = None
+        self._is_lost = False  # the event has ended with a shared directory's server
         self._told = 0  # the peeked records that the library counts as taken
         self._out: tuple[Iterator[Record], int] = (
             iter(()),
@@ -72,6 +73,8 @@ class _Records:
         )  # the readers' iterator, and the number of records up to its end
 
     def chunk(self, in_columns: bool) -> Iterator[Record | Batch] | None:
+        if self._is_lost:
+            return None
         current, handed = self._out
         if self._may_peek and self._after is not None:
             self._event.use(self._peek, self._after)
@@ -105,6 +108,8 @@ class _Records:
         taken = handed - operator.length_hint(current)
         if taken > self._told:
             self._event.use(self._tell, taken)
+        if self._is_lost:  # the partition may be another member's
+            self.end()
 
     def withdraw(self) -> None:
         list(self._out[0])
@@ -126,12 +131,12 @@ class _Records:
         assert self._peeked
         untold, self._told = taken - self._told, taken
         if taken == self._peeked.count:
-            is_told = bool(lib.chronik_event_data(event, 0, byref(c_size_t())))  # takes all
+            self._is_lost = not lib.chronik_event_data(event, 0, byref(c_size_t()))  # takes all
         else:
             record = byref(CRecord(sizeof(CRecord)))
-            is_told = all(lib.chronik_event_record(event, record) for _ in range(untold))
+            self._is_lost = not all(lib.chronik_event_record(event, record) for _ in range(untold))
 
-        if not is_told:  # the event has ended with a shared directory's server, and the next one would repeat them
+        if self._is_lost:  # the next server would repeat them
             self._consumer.checked(lib.chronik_consumer_seek, *self._peeked.place_after(taken))
 
 
