@@ -141,7 +141,7 @@ func TestJobsThatNobodyWaitsForGoBack(t *testing.T) {
 
 func TestACancelledOpenHoldsUpNoOther(t *testing.T) {
 	nodeDir, walDir, w := t.TempDir(), t.TempDir(), openWAL(t, nil)
-	for _, open := range []func(context.Context) (io.Closer, error){
+	for kind, open := range []func(context.Context) (io.Closer, error){
 		func(ctx context.Context) (io.Closer, error) { return chronik.Open(ctx, nodeDir, options(nil)) },
 		func(ctx context.Context) (io.Closer, error) { return chronik.OpenWAL(ctx, walDir, nil) },
 		func(ctx context.Context) (io.Closer, error) { return w.OpenLog(ctx, 1) },
@@ -157,6 +157,9 @@ func TestACancelledOpenHoldsUpNoOther(t *testing.T) {
 			is(t, must(open(t.Context())).Close())
 		}
 		held := must(open(t.Context()))
+		if kind == 0 { // a second shared open would succeed
+			open = func(ctx context.Context) (io.Closer, error) { return chronik.Open(ctx, nodeDir, options(plain)) }
+		}
 		is(t, failure(open(t.Context())), chronik.EBUSY) // this also waits for all cancelled ones
 		is(t, held.Close())
 	}

@@ -1,6 +1,6 @@
 // Package chronik is a Kafka-compatible broker inside a Go program. It links libchronik, which pkg-config must find.
 //
-// One process has a data directory at a time. Other processes reach it through Kafka's port or [Node.Serve].
+// One process has a data directory at a time, unless all set "shared" in their [Options]. Kafka's clients use its port, or [Node.Serve].
 // By default a topic deletes its records after seven days, except the unfinished jobs of a [Queue]. Its setting retention.ms changes that.
 //
 // # Parts

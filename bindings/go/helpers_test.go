@@ -7,6 +7,7 @@ import (
 	"iter"
 	"log/slog"
 	"maps"
+	"os"
 	"reflect"
 	"slices"
 	"strconv"
@@ -48,8 +49,20 @@ func is(t *testing.T, err error, targets ...error) {
 
 func failure[T any](_ T, err error) error { return err }
 
+// shared makes every node a shared one, unless it names that option itself.
+var shared = os.Getenv("CNK_TEST_SHARED") != ""
+
+// plain is for the steps of a test that a shared node lacks, such as machines.
+var plain = chronik.Settings{"shared": "false"}
+
+func skipIfShared(t *testing.T, refused string) {
+	if shared {
+		t.Skip("plain only:", refused, "is refused")
+	}
+}
+
 func options(settings chronik.Settings) *chronik.Options {
-	all := chronik.Settings{"group.initial.rebalance.delay.ms": "0"}
+	all := chronik.Settings{"group.initial.rebalance.delay.ms": "0", "shared": strconv.FormatBool(shared)}
 	maps.Copy(all, settings)
 	return &chronik.Options{Settings: all, Logger: slog.New(slog.DiscardHandler)}
 }

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 	"unsafe"
@@ -21,6 +22,7 @@ type Settings map[string]string
 type Options struct {
 	// Settings are the options of chronik.toml(5). A node opens no socket unless they say so: with "kafka.enable"
 	// set to "true", it serves Kafka's clients. Then also set "bind.addr" to "127.0.0.1", or every machine can connect.
+	// With "shared" set to "true", any number of processes open the directory. That needs chronikd: see chronik-shared(7).
 	Settings Settings
 	// Logger gets the node's log, down to the setting log.level. Without one, warnings and errors go to [slog.Default].
 	// If its handler panics, that line and the panic go to the standard error.
@@ -40,7 +42,7 @@ type Node struct {
 func Version() string { return C.GoString(C.chronik_version()) }
 
 // Open starts a node in a directory, which it makes if it is missing, and waits until the node is ready.
-// The error is [EBUSY] if another node has the directory.
+// The error is [EBUSY] if another node has the directory, unless both are shared.
 //
 // If the context ends first, the node may need a while to give the directory up. This process's next Open waits for that.
 func Open(ctx context.Context, dir string, options *Options) (*Node, error) {
@@ -83,11 +85,14 @@ func Start(ctx context.Context, dir string, options *Options) (*Node, error) {
 }
 
 func (n *Node) start(dir string, o Options) error {
-	config, err := newConfig(Settings{"data.dir": dir, "kafka.enable": "false", "http.enable": "false"}, o.Settings)
+	config, err := newConfig(Settings{"data.dir": dir}, o.Settings)
 	if err != nil {
 		return err
 	}
 	defer C.chronik_config_free(config)
+	if err := turnListenersOff(config); err != nil {
+		return err
+	}
 	if err := try(func(e *C.chronik_error) C.int { return C.chronik_node_new(config, n.events.queue.c, e, &n.c) }); err != nil {
 		return err
 	}
@@ -101,6 +106,24 @@ func (n *Node) start(dir string, o Options) error {
 	}
 	n.events.started = true
 	return nil
+}
+
+// turnListenersOff spares those that the program has named. A shared directory's server has this default itself, and
+// keeps a listener that another program has named.
+func turnListenersOff(config *C.chronik_config) error {
+	var m memory
+	defer m.free()
+	shared := strings.ToLower(strings.TrimSpace(C.GoString(C.chronik_config_get(config, m.text("shared")))))
+	if shared == "true" || shared == "attach" {
+		return nil
+	}
+
+	for _, name := range []*C.char{m.text("kafka.enable"), m.text("http.enable")} {
+		if C.GoString(C.chronik_config_origin(config, name)) == "default" {
+			m.fail(check(C.chronik_config_set(config, name, m.text("false"), nil), nil))
+		}
+	}
+	return m.err
 }
 
 func (n *Node) room(op operation) starter {

@@ -112,7 +112,7 @@ func TestArgumentsAreNeverCut(t *testing.T) {
 		failure(n.Produce(ctx, "t", 0, chronik.Record{Time: time.UnixMilli(-1)})),
 		failure(n.ProduceAt(ctx, "t", 0, 0, chronik.Record{Time: time.Unix(-1e9, 0)})),
 		failure(must(openWAL(t, nil).OpenLog(ctx, 1)).Append(ctx, chronik.Record{Time: time.Unix(-1, 0)})),
-		failure(must(n.NewMachine("m", new(text), nil)).ProposeAt(ctx, -1, nil)),
+		failure(must(open(t, plain).NewMachine("m", new(text), nil)).ProposeAt(ctx, -1, nil)),
 		failure(n.NewWorker("w", nil)),
 		n.CreateTopic(ctx, "u", &chronik.TopicOptions{Replication: 1<<16 + 1}),
 		n.CreateTopic(ctx, "u", &chronik.TopicOptions{Settings: chronik.Settings{"retention.ms": "1\x000"}}),
@@ -142,7 +142,7 @@ func TestZeroHandlesAreClosed(t *testing.T) {
 
 func TestOneNodeForADirectory(t *testing.T) {
 	ctx, dir := t.Context(), t.TempDir()
-	n := must(chronik.Open(ctx, dir, nil))
+	n := must(chronik.Open(ctx, dir, options(nil)))
 	must(n.Produce(ctx, "t", chronik.AnyPartition, numbered(3)...))
 	is(t, failure(chronik.Open(ctx, dir, nil)), chronik.EBUSY)
 	is(t, failure(chronik.Fsck(ctx, dir, 0)), chronik.EBUSY)
@@ -155,7 +155,7 @@ func TestOneNodeForADirectory(t *testing.T) {
 
 func TestLogAndEvents(t *testing.T) {
 	var log text
-	n := must(chronik.Open(t.Context(), t.TempDir(), &chronik.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}))
+	n := must(chronik.Open(t.Context(), t.TempDir(), &chronik.Options{Settings: options(nil).Settings, Logger: slog.New(slog.NewTextHandler(&log, nil))}))
 	var kinds []chronik.EventKind
 	for event := range n.Events(t.Context()) {
 		if event.Kind != chronik.EventProgress {
@@ -180,7 +180,7 @@ func TestABrokenLoggerStopsNothing(t *testing.T) {
 	for _, fail := range []func(){runtime.Goexit, func() { panic("broken") }} {
 		var once sync.Once
 		logger := slog.New(slog.NewTextHandler(writer(func() { once.Do(fail) }), nil))
-		is(t, must(chronik.Open(t.Context(), t.TempDir(), &chronik.Options{Logger: logger})).Shutdown(t.Context()))
+		is(t, must(chronik.Open(t.Context(), t.TempDir(), &chronik.Options{Settings: options(nil).Settings, Logger: logger})).Shutdown(t.Context()))
 	}
 }
 
@@ -252,9 +252,9 @@ func TestWaitingTakesNoThread(t *testing.T) {
 
 func TestCloseLeavesNoGoroutine(t *testing.T) {
 	before := runtime.NumGoroutine()
-	n := open(t, nil)
+	n := open(t, plain)
 	must(must(n.NewMachine("m", new(text), nil)).Read(t.Context()))
-	is(t, errors.Join(n.Close(), openWAL(t, nil).Close()))
+	is(t, errors.Join(n.Close(), open(t, nil).Close(), openWAL(t, nil).Close()))
 	eventually(t, func() bool { return runtime.NumGoroutine() <= before })
 }
 
@@ -270,7 +270,7 @@ func askVersions(t *testing.T, conn net.Conn) {
 func TestKafkaPort(t *testing.T) {
 	var broker *chroniktest.Broker
 	t.Run("open", func(t *testing.T) {
-		broker = chroniktest.NewBroker(t, chronik.Settings{"num.partitions": "4"})
+		broker = chroniktest.NewBroker(t, options(nil).Settings, chronik.Settings{"num.partitions": "4"})
 		askVersions(t, must(net.Dial("tcp", broker.BootstrapServers)))
 		is(t, broker.CreateTopic(t.Context(), "t", nil))
 		equal(t, len(must(broker.DescribeTopic(t.Context(), "t")).Partitions), 4)
@@ -279,6 +279,7 @@ func TestKafkaPort(t *testing.T) {
 }
 
 func TestServe(t *testing.T) {
+	skipIfShared(t, "chronik_node_serve")
 	pair := must(syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0))
 	server, client := os.NewFile(uintptr(pair[0]), ""), os.NewFile(uintptr(pair[1]), "")
 	defer client.Close()
@@ -392,6 +393,7 @@ func reservePort(t *testing.T) string {
 }
 
 func TestCluster(t *testing.T) {
+	skipIfShared(t, "cluster.peers")
 	ctx := t.Context()
 	var ports [3][3]string
 	var peers []string

@@ -174,6 +174,7 @@ func (pages) List(_, after string) (page []chronik.Object, err error) {
 }
 
 func TestANodeUsesABackend(t *testing.T) {
+	skipIfShared(t, "chronik_node_store_set")
 	backend, o := newShelf(), options(nil)
 	o.Store = must(chronik.NewStore(backend))
 	n := must(chronik.Open(t.Context(), t.TempDir(), o))
@@ -214,6 +215,7 @@ func TestABrokenBackend(t *testing.T) {
 }
 
 func TestMachine(t *testing.T) {
+	skipIfShared(t, "chronik_machine_new")
 	ctx, n := t.Context(), open(t, nil)
 	var state, later text
 	m := must(n.NewMachine("m", &state, nil))
@@ -238,6 +240,7 @@ func TestMachine(t *testing.T) {
 }
 
 func TestASlowOrFailingState(t *testing.T) {
+	skipIfShared(t, "chronik_machine_new")
 	ctx, n := t.Context(), open(t, nil)
 	entered, fault := make(chan struct{}), make(chan error)
 	m := must(n.NewMachine("m", &text{before: func(string) error { entered <- struct{}{}; return <-fault }}, nil))
@@ -257,6 +260,7 @@ func TestASlowOrFailingState(t *testing.T) {
 }
 
 func TestAPanicOrGoexitEndsTheMachine(t *testing.T) {
+	skipIfShared(t, "chronik_machine_new")
 	n := open(t, nil)
 	for word, fail := range map[string]func(){"goroutine": runtime.Goexit, "broken": func() { panic("broken") }} {
 		m := must(n.NewMachine(word, &text{before: func(string) error { fail(); return nil }}, nil))
@@ -267,6 +271,7 @@ func TestAPanicOrGoexitEndsTheMachine(t *testing.T) {
 }
 
 func TestAStateClosesItsNode(t *testing.T) {
+	skipIfShared(t, "chronik_machine_new")
 	n := open(t, nil)
 	m := must(n.NewMachine("m", &text{before: func(string) error { return n.Close() }}, nil))
 	is(t, failure(m.Propose(t.Context(), nil)), chronik.ErrClosed, chronik.ErrUncertain)

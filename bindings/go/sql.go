@@ -13,6 +13,7 @@ import (
 	"reflect"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unsafe"
 )
@@ -113,13 +114,7 @@ func statementTimeout(ctx context.Context) C.int {
 // Truncated. The rows before an error are not the whole answer. Leaving the loop ends the statement.
 func (n *Node) SQLParts(ctx context.Context, statement string, params ...any) iter.Seq2[Rows, error] {
 	return func(yield func(Rows, error) bool) {
-		var m memory
-		defer m.free()
-		text, list := m.text(statement), m.params(statement, params)
-		var cursor *C.chronik_sql_cursor
-		err := n.h.do(&m, func(e *C.chronik_error) C.int {
-			return C.chronik_sql_cursor_new(n.c, text, list, C.size_t(len(params)), 0, e, &cursor)
-		})
+		cursor, err := n.newCursor(ctx, statement, params)
 		if err != nil {
 			yield(Rows{}, err)
 			return
@@ -134,6 +129,36 @@ func (n *Node) SQLParts(ctx context.Context, statement string, params ...any) it
 			}
 		}
 	}
+}
+
+// newCursor heeds the context, since a shared node waits for its server here. The call may outlast that wait, so the
+// first to claim the arguments frees them.
+func (n *Node) newCursor(ctx context.Context, statement string, params []any) (*C.chronik_sql_cursor, error) {
+	var m memory
+	var claimed atomic.Bool
+	defer func() {
+		if !claimed.Swap(true) {
+			m.free()
+		}
+	}()
+	text, list := m.text(statement), m.params(statement, params)
+	if m.err != nil {
+		return nil, m.err
+	}
+
+	return blocking(ctx, reads, func() (cursor *C.chronik_sql_cursor, err error) {
+		if claimed.Swap(true) {
+			return nil, ctx.Err()
+		}
+		defer m.free()
+		err = n.h.do(nil, func(e *C.chronik_error) C.int {
+			return C.chronik_sql_cursor_new(n.c, text, list, C.size_t(len(params)), 0, e, &cursor)
+		})
+		return cursor, err
+	}, func(cursor *C.chronik_sql_cursor) error {
+		C.chronik_sql_cursor_free(cursor)
+		return nil
+	})
 }
 
 // placesOf returns how many parameters a statement can use at most. It is nil in examples/go, which ignores further ones.

@@ -124,7 +124,8 @@ def test_staticcheck(_):
     run(f'{folder}/staticcheck', './...', cwd=SOURCE)
 
 
-def test_units_for_races_and_pointers(_):
+@pytest.mark.parametrize('shared', ['', '1'], ids=['plain', 'shared'])
+def test_units_for_races_and_pointers(_, shared):
     output = run(
         'go',
         'test',
@@ -136,8 +137,10 @@ def test_units_for_races_and_pointers(_):
         f'-seed={SEED}',
         cwd=SOURCE,
         GOEXPERIMENT='cgocheck2',
+        CNK_TEST_SHARED=shared,
     )
-    assert '--- SKIP' not in output and '--- PASS: TestStress' in output, output
+    assert output.count('--- SKIP') == (output.count('plain only: ') if shared else 0), output
+    assert '--- PASS: TestStress' in output, output
 
 
 def test_units_under_asan(d):
@@ -146,7 +149,19 @@ def test_units_under_asan(d):
     Path(d, 'chronik.pc').write_text(
         f'Name: chronik\nDescription: ASan\nVersion: 0\nLibs: -L{folder} -lchronik -Wl,-rpath,{folder}\nCflags: -I{ROOT}/include\n'
     )
-    run('go', 'test', '-vet=off', '-asan', '-timeout=5m', '.', f'-seed={SEED + 3}', cwd=SOURCE, PKG_CONFIG_PATH=d)
+    with_chronikd = os.pathsep.join([f'{ENV["PKG_CONFIG_PATH"]}/../../bin', PROGRAMS])
+    run(
+        'go',
+        'test',
+        '-vet=off',
+        '-asan',
+        '-timeout=5m',
+        '.',
+        f'-seed={SEED + 3}',
+        cwd=SOURCE,
+        PKG_CONFIG_PATH=d,
+        PATH=with_chronikd,
+    )
 
 
 def test_go_get_from_git(d):
