@@ -18,6 +18,11 @@ from lib import ROOT, SEED, clean_env
 
 CRATES, RELEASE = f'{ROOT}/bindings/rust', 'd4f61e93'
 RELEASED_TESTS = 'node', 'producer', 'search', 'sql', 'worker'
+PLAIN_ONLY = (
+    'machines::',  # chronik_machine_new is refused
+    'a_node_uses_a_store_that_may_drop_it',  # chronik_node_store_set is refused
+    'a_deleted_directory_fences_the_node',  # a fenced server ends, and the next one recovers
+)
 PROGRAMS = os.pathsep.join([os.environ['PATH'], os.path.expanduser('~/.cargo/bin')])
 README = Path(CRATES, 'README.md').read_text()
 FIRST_PROGRAM = re.search(r'```rust,no_run\n(.*?)```', README, re.DOTALL)[1]
@@ -122,6 +127,12 @@ def test_units(_):
     assert 'test stress ... ok' in output and 'Doc-tests chronik\n' in output, output
 
 
+def test_units_with_shared_nodes(_):
+    arguments = '--locked', '--test', 'api', '--test', 'stress', '--', *(f'--skip={name}' for name in PLAIN_ONLY)
+    output = run('cargo', 'test', *arguments, cwd=CRATES, CNK_TEST_SEED=str(SEED), CNK_TEST_SHARED='1')
+    assert 'test stress ... ok' in output, output
+
+
 def test_stress_under_asan(d):
     """RUSTC_BOOTSTRAP lets a stable compiler check the Rust side, too."""
     library = asan_library('libchronik.a')
@@ -209,7 +220,7 @@ def prepared():
     with tempfile.TemporaryDirectory(prefix='chronik-test-') as WORK:
         prefix, TARGET = os.environ.get('CNK_PREFIX', WORK), os.environ.get('CARGO_TARGET_DIR', f'{WORK}/target')
         ENV = clean_env(
-            PATH=PROGRAMS,
+            PATH=os.pathsep.join([f'{prefix}/bin', PROGRAMS]),
             PKG_CONFIG_PATH=f'{prefix}/lib/pkgconfig',
             LIBCHRONIK_SYS='pkg-config',
             CARGO_TARGET_DIR=TARGET,

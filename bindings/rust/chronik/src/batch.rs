@@ -29,6 +29,7 @@ pub enum Rebalance {
     /// The consumer has got these partitions. A seek may now set where they begin.
     Assigned(Vec<Partition>),
     /// The consumer loses these partitions at its next poll, so finish and commit first.
+    /// In a shared directory they may be lost already, and then that commit fails with `UnknownMember`.
     Revoked(Vec<Partition>),
 }
 

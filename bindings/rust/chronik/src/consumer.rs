@@ -58,6 +58,7 @@ pub struct Consumer<'node> {
     has_end: AtomicBool,
     is_end_stale: Arc<AtomicBool>,
     is_worker: bool,
+    polled: fn(RawEvent) -> Result<Polled>,
     _lifetime: PhantomData<&'node ()>,
 }
 
@@ -89,6 +90,7 @@ impl Node {
             has_end: AtomicBool::new(false),
             is_end_stale: Arc::default(),
             is_worker,
+            polled: if self.is_shared { polled_from_server } else { polled },
             _lifetime: PhantomData,
         })
     }
@@ -232,7 +234,7 @@ impl Consumer<'_> {
     /// It waits outside of the handle, so that a close can end the poll.
     fn poll_in_place(&self, timeout_ms: c_int, queue: &Queue) -> Result<Polled> {
         match self.handle.with(|consumer| Ok(self.begin_poll(consumer, timeout_ms, queue.ptr(), ptr::null_mut())))? {
-            0 => polled(queue.poll(-1).ok_or_else(|| refusal(c::CHRONIK_EFORKED))?),
+            0 => (self.polled)(queue.poll(-1).ok_or_else(|| refusal(c::CHRONIK_EFORKED))?),
             code => Err(refusal(code)),
         }
     }
@@ -248,7 +250,7 @@ impl Consumer<'_> {
     fn start_poll(&self, timeout_ms: c_int) -> Polling<'_> {
         let moves = self.moves.load(Ordering::SeqCst);
         let start = |consumer, queue, opaque| self.begin_poll(consumer, timeout_ms, queue, opaque);
-        Polling { consumer: self, started: Some(Started { call: Call::new(polled, |reply| self.handle.start(reply, start)), moves }) }
+        Polling { consumer: self, started: Some(Started { call: Call::new(self.polled, |reply| self.handle.start(reply, start)), moves }) }
     }
 
     /// Waits for the abandoned poll, if there is one. A batch that is dropped here gives its records back.
@@ -280,6 +282,14 @@ impl Drop for Polling<'_> {
             std::mem::swap(&mut *lock(&self.consumer.abandoned), &mut self.started);
         }
     }
+}
+
+/// A shared directory's next server knows no members. That ends no loop, since the next poll joins again.
+fn polled_from_server(event: RawEvent) -> Result<Polled> {
+    if event.kind() == c::CHRONIK_EVENT_REVOKED && event.code() == c::CHRONIK_EUNKNOWNMEMBER {
+        return Ok(Some(Batch::new(event)));
+    }
+    polled(event)
 }
 
 fn polled(event: RawEvent) -> Result<Polled> {

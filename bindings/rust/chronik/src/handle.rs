@@ -25,7 +25,10 @@ impl Process {
 
     pub fn check(self) -> Result<()> {
         if self.is_forked() {
-            return Err(Error::new(ErrorKind::Forked, "this belongs to the parent process. Open another directory in the child"));
+            return Err(Error::new(
+                ErrorKind::Forked,
+                "this belongs to the parent process. In the child, open another directory, or a shared one again",
+            ));
         }
         Ok(())
     }

@@ -21,6 +21,8 @@ use std::{fmt, ptr, sync::Arc, time::Duration};
 pub struct Node {
     pub(crate) handle: Arc<Handle<c::chronik_node>>,
     pub(crate) transactions: Transactions,
+    /// The broker runs in another process.
+    pub(crate) is_shared: bool,
     events: EventThread,
 }
 
@@ -42,6 +44,8 @@ pub struct Builder {
 impl Builder {
     /// Sets an option of chronik.toml(5). The node opens no port unless `kafka.enable` or `http.enable` is true, or it has peers.
     /// A port is open to every machine, unless `bind.addr` is "127.0.0.1".
+    ///
+    /// With `shared` set to true, any number of processes open the directory. That needs chronikd: see chronik-shared(7).
     pub fn option(mut self, name: &str, value: impl ToString) -> Self {
         self.options.push((name.into(), value.to_string()));
         self
@@ -77,14 +81,37 @@ impl Builder {
 
     /// As [`open`](Self::open), but returns before the node is ready. Calls fail with `Busy` until [`Node::wait_ready`] succeeds.
     pub fn start(mut self) -> Result<Node> {
-        let mut config = Config::new(&[("kafka.enable", "false"), ("http.enable", "false")])?;
+        let mut config = Config::new(&[])?;
         config.set("data.dir", Text::path(&self.dir)?)?;
         self.options.iter().try_for_each(|(name, value)| config.set(name, Text::new(value)?))?;
+
+        let is_shared = is_shared(&config);
+        if !is_shared {
+            turn_listeners_off(&mut config)?;
+        }
+
         let queue = Queue::new()?;
         let started = start(&config, &queue, self.store.as_ref());
         while started.is_err() && forward(&queue, 0, &mut self.handler) {}
-        Ok(Node { handle: Arc::new(started?), transactions: Transactions::default(), events: EventThread::start(queue, self.handler)? })
+        Ok(Node { handle: Arc::new(started?), transactions: Transactions::default(), is_shared, events: EventThread::start(queue, self.handler)? })
     }
+}
+
+fn is_shared(config: &Config) -> bool {
+    let shared = unsafe { string(c::chronik_config_get(config.ptr(), c"shared".as_ptr())) };
+    matches!(shared.trim().to_ascii_lowercase().as_str(), "true" | "attach")
+}
+
+/// Spares those that the program has named. A shared directory's server has this default itself, and keeps a listener that another
+/// program has named.
+fn turn_listeners_off(config: &mut Config) -> Result<()> {
+    for name in ["kafka.enable", "http.enable"] {
+        let option = Text::new(name)?;
+        if unsafe { string(c::chronik_config_origin(config.ptr(), option.ptr())) } == "default" {
+            config.set(name, Text::new("false")?)?;
+        }
+    }
+    Ok(())
 }
 
 fn start(config: &Config, queue: &Queue, store: Option<&Store>) -> Result<Handle<c::chronik_node>> {

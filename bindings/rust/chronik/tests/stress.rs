@@ -83,6 +83,7 @@ fn forget<T>(value: T) {
 #[derive(Default)]
 struct Handles {
     node: Place<Node>,
+    host: Place<Node>,
     consumers: [Place<Consumer<'static>>; 3],
     producer: Place<Producer<'static>>,
     machine: Place<Machine<Joined>>,
@@ -107,7 +108,7 @@ const KINDS: u64 = 11;
 impl World {
     fn node(&self) -> Result<Arc<Node>> {
         let options = [("group.initial.rebalance.delay.ms", "0"), ("calls.records.bytes", "200")];
-        self.handles.node.get_or(|| Node::builder(self.dir.join("node")).options(&options).on_event(drop).open())
+        self.handles.node.get_or(|| builder(self.dir.join("node")).options(&options).on_event(drop).open())
     }
 
     /// The first has no group, the second has one, and the third is a worker.
@@ -119,8 +120,11 @@ impl World {
         })
     }
 
+    /// A shared node refuses machines, so they get a plain one.
     fn machine(&self) -> Result<Arc<Machine<Joined>>> {
-        self.handles.machine.get_or(|| self.node()?.machine("m", Joined::default(), 0, &[]))
+        let open_host = || Node::builder(self.dir.join("host")).on_event(drop).open();
+        let host = || if is_shared() { self.handles.host.get_or(open_host) } else { self.node() };
+        self.handles.machine.get_or(|| host()?.machine("m", Joined::default(), 0, &[]))
     }
 
     fn wal(&self) -> Result<Arc<Wal>> {
@@ -227,7 +231,7 @@ impl World {
                 drop(unsafe { ptr::read(Arc::into_raw(handle)) });
             }
         }
-        let Handles { node, consumers, producer, machine, wal, log } = &self.handles;
+        let Handles { node, consumers, producer, machine, wal, log, .. } = &self.handles;
         let (node, consumer, producer, machine, wal, log) = (node.get(), consumers[2].get(), producer.get(), machine.get(), wal.get(), log.get());
         let batch = self.batches.lock().unwrap().pop();
         in_child(|| {
@@ -290,8 +294,9 @@ impl World {
     }
 
     fn close_all(&self) {
-        let Handles { node, consumers, producer, machine, wal, log } = &self.handles;
+        let Handles { node, host, consumers, producer, machine, wal, log } = &self.handles;
         node.close_all(Node::close);
+        host.close_all(Node::close);
         wal.close_all(Wal::close);
         consumers.iter().for_each(|consumer| consumer.close_all(Consumer::close));
         producer.close_all(Producer::close);

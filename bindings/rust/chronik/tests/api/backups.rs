@@ -1,11 +1,11 @@
 use crate::common::{block_on, kind};
 use crate::{offsets, one};
-use chronik::testing::{Broker, TempDir};
+use chronik::testing::TempDir;
 use chronik::{ANY_PARTITION, ErrorKind, Node, START, Wait};
 
 #[test]
 fn a_backup_opens() {
-    let (node, dir) = (Broker::start().unwrap(), TempDir::new().unwrap());
+    let (node, dir) = (crate::broker(&[]).unwrap(), TempDir::new().unwrap());
     let path = dir.path().join("copy");
     node.produce("t", ANY_PARTITION, &one(b"before")).unwrap();
     node.backup(&path).unwrap();

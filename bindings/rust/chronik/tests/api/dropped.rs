@@ -1,7 +1,7 @@
 //! A dropped call that only reads gives its resources back.
 use crate::common::{kind, poll_once};
 use crate::{offsets, one, until};
-use chronik::testing::{Broker, TempDir};
+use chronik::testing::TempDir;
 use chronik::{ErrorKind::*, *};
 use std::time::{Duration, Instant};
 use std::{pin::pin, thread};
@@ -11,7 +11,7 @@ const LONG: Duration = Duration::from_secs(600);
 
 #[test]
 fn a_dropped_select_ends() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     let endless: Vec<_> = (0..4).map(|_| node.sql_within(&format!("{COUNTING} SELECT count(*) FROM c"), &[], LONG)).collect();
     node.stats()?;
     drop(endless);
@@ -21,7 +21,7 @@ fn a_dropped_select_ends() -> Result<()> {
 
 #[test]
 fn a_select_that_may_be_dropped_has_the_same_answer_and_limits() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     node.produce("t", ANY_PARTITION, &one(br#"{"n": 7}"#))?;
     for statement in [&format!("{COUNTING} SELECT i FROM c LIMIT 50000"), "SELECT *, absent FROM t", "SELECT n FROM t WHERE n = 0", "SHOW TABLES"] {
         assert_eq!(format!("{:?}", node.sql_async(statement, &[]).wait()?), format!("{:?}", node.sql(statement, &[])?));
@@ -34,7 +34,7 @@ fn a_select_that_may_be_dropped_has_the_same_answer_and_limits() -> Result<()> {
 
 #[test]
 fn dropped_fetches_leave_room() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     node.create_topic("t", 2, &[])?;
     (0..66_000).for_each(|_| drop(node.fetch_async("t", 0, 0, LONG)));
     let began = Instant::now();
@@ -46,7 +46,7 @@ fn dropped_fetches_leave_room() -> Result<()> {
 
 #[test]
 fn waits_at_the_end_miss_no_record_between_their_slices() -> Result<()> {
-    let (node, dir) = (Broker::start()?, TempDir::new()?);
+    let (node, dir) = (crate::broker(&[])?, TempDir::new()?);
     let wal = Wal::open(&dir, &WalOptions::default())?;
     let log = wal.log(1)?;
     node.produce("t", ANY_PARTITION, &one(b"x"))?;
@@ -62,7 +62,7 @@ fn waits_at_the_end_miss_no_record_between_their_slices() -> Result<()> {
 
 #[test]
 fn a_dropped_poll_holds_no_job() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     node.create_topic("jobs", 1, &[])?;
     let worker = || node.worker("w", "jobs", &[("share.record.lock.duration.ms", "60000")]);
     let (idle, other) = (worker()?, worker()?);

@@ -1,7 +1,6 @@
 //! Loops with `Wait::UntilEnd`.
 use crate::common::{block_on, kind};
 use crate::{offsets, one};
-use chronik::testing::Broker;
 use chronik::{ErrorKind::*, *};
 
 fn rest(consumer: &Consumer<'_>) -> Vec<i64> {
@@ -10,7 +9,7 @@ fn rest(consumer: &Consumer<'_>) -> Vec<i64> {
 
 #[test]
 fn a_loop_after_a_left_one_has_a_new_end() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     let append = || node.produce("t", ANY_PARTITION, &vec![Record::default(); 2]);
     let consumer = node.consumer(None, &[])?;
     consumer.subscribe("t", 0, START)?;
@@ -36,7 +35,7 @@ fn a_loop_after_a_left_one_has_a_new_end() -> Result<()> {
 /// The loop takes each record, but never asks a batch for one more. Markers lie between the records.
 #[test]
 fn a_loop_ends_while_records_keep_coming() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     let producer = node.producer("p", None, &[])?;
     let append = || producer.send("t", ANY_PARTITION, &one(b"x")).and_then(|_| producer.commit(0));
     producer.start()?;
@@ -55,7 +54,7 @@ fn a_loop_ends_while_records_keep_coming() -> Result<()> {
 
 #[test]
 fn a_closed_node_has_no_end() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     node.create_topic("t", 1, &[])?;
     let consumers = [node.consumer(None, &[])?, node.worker("w", "t", &[])?];
     consumers[0].subscribe("t", 0, START)?;

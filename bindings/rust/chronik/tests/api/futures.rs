@@ -34,6 +34,9 @@ async fn tour(node: Arc<Broker>) -> Result<()> {
     wal.sync_async().await?;
     assert_eq!(waiting.await?, 1);
 
+    if crate::common::is_shared() {
+        return Ok(()); // chronik_machine_new is refused
+    }
     let machine = node.machine("m", Joined::default(), 0, &[])?;
     assert_eq!(machine.propose_async(b"a").await?, 0);
     assert_eq!(machine.read_async(|state| state.0.clone()).await?, b"a");
@@ -42,18 +45,18 @@ async fn tour(node: Arc<Broker>) -> Result<()> {
 
 #[test]
 fn with_a_hand_made_executor() -> Result<()> {
-    block_on(tour(Arc::new(Broker::start()?)))
+    block_on(tour(Arc::new(crate::broker(&[])?)))
 }
 
 #[test]
 fn with_tokio() -> Result<()> {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).build().unwrap();
-    runtime.block_on(runtime.spawn(tour(Arc::new(Broker::start()?)))).unwrap()
+    runtime.block_on(runtime.spawn(tour(Arc::new(crate::broker(&[])?)))).unwrap()
 }
 
 #[test]
 fn with_an_executor_that_runs_tasks_in_their_wakers() -> Result<()> {
-    let node = Arc::new(Broker::start()?);
+    let node = Arc::new(crate::broker(&[])?);
     run_in_wakers(tour(node.clone()))?;
     run_in_wakers(async move {
         node.stats_async().await?;
@@ -63,7 +66,7 @@ fn with_an_executor_that_runs_tasks_in_their_wakers() -> Result<()> {
 
 #[test]
 fn cancelled_polls_lose_no_record() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     node.create_topic("t", 1, &[])?;
     let consumer = node.consumer(None, &[("max.poll.records", "3")])?;
     consumer.subscribe("t", 0, START)?;
@@ -85,7 +88,7 @@ fn cancelled_polls_lose_no_record() -> Result<()> {
 
 #[test]
 fn a_seek_discards_the_records_of_a_cancelled_poll() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     node.create_topic("t", 1, &[])?;
     let consumer = node.consumer(None, &[])?;
     consumer.subscribe("t", 0, START)?;
@@ -99,7 +102,7 @@ fn a_seek_discards_the_records_of_a_cancelled_poll() -> Result<()> {
 
 #[test]
 fn cancelled_parts_lose_no_row() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     let mut parts = node.sql_parts("WITH RECURSIVE c(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM c) SELECT i FROM c LIMIT 50000", &[])?;
     let mut rows = Vec::new();
     until(|| match poll_once(pin!(parts.next_async())) {
@@ -115,7 +118,7 @@ fn cancelled_parts_lose_no_row() -> Result<()> {
 
 #[test]
 fn a_call_outlives_its_arguments_and_gives_its_result_once() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     node.create_topic("t", 1, &[])?;
     std::mem::forget(node.try_produce("t", 0, &one(&Vec::from(b"forgotten")))?);
     let mut call = node.try_produce("t", 0, &one(b"x"))?;

@@ -1,9 +1,8 @@
-use chronik::testing::Broker;
 use chronik::{ANY_PARTITION, Wait};
 
 #[test]
 fn a_job_takes_its_answer() {
-    let node = Broker::start().unwrap();
+    let node = crate::broker(&[]).unwrap();
     node.produce("jobs", ANY_PARTITION, &[b"a", b"b", b"c"].map(|value| value[..].into())).unwrap();
 
     let (worker, mut seen) = (node.worker("workers", "jobs", &[]).unwrap(), Vec::new());

@@ -1,15 +1,14 @@
 use crate::common::{block_on, kind};
 use crate::{offsets, one};
-use chronik::testing::Broker;
 use chronik::{ANY_PARTITION, ErrorKind, START, Wait};
 use std::time::Duration;
 
 #[test]
 fn a_flush_waits_for_the_target() {
-    let hq = Broker::start().unwrap();
+    let hq = crate::broker(&[]).unwrap();
     let edge = |paused| {
         let options = [("link.hq.bootstrap.servers", &*hq.bootstrap_servers()), ("link.hq.forward", "readings"), ("link.hq.paused", paused)];
-        let edge = Broker::with_options(&options).unwrap();
+        let edge = crate::broker(&options).unwrap();
         edge.produce("readings", ANY_PARTITION, &one(b"21.5")).unwrap();
         edge
     };

@@ -12,11 +12,17 @@ mod machines;
 mod nodes;
 mod queues;
 mod records;
+mod shared;
 mod stores;
 mod transactions;
 
-use chronik::{Batch, Record};
+use chronik::testing::Broker;
+use chronik::{Batch, Record, Result};
 use std::time::{Duration, Instant};
+
+fn broker(options: &[(&str, &str)]) -> Result<Broker> {
+    Broker::with_options(&[options, &[("shared", &common::is_shared().to_string())]].concat())
+}
 
 fn one(value: &[u8]) -> [Record<'_>; 1] {
     [value.into()]

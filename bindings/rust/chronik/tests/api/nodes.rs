@@ -21,7 +21,7 @@ fn handles_and_futures_cross_threads() {
 #[test]
 fn a_close_wakes_those_who_wait_and_frees_the_directory() -> Result<()> {
     let dir = TempDir::new()?;
-    let node = Node::builder(&dir).open()?;
+    let node = crate::common::builder(&dir).open()?;
     assert_eq!(kind(Node::builder(&dir).open()), Some(Busy));
     node.produce("t", ANY_PARTITION, &one(b"kept"))?;
     let mut held = node.fetch("t", 0, START, Duration::ZERO)?;
@@ -38,7 +38,7 @@ fn a_close_wakes_those_who_wait_and_frees_the_directory() -> Result<()> {
     }
     assert_eq!((node.close(), kind(node.produce("t", 0, &one(b"x"))), node.address("kafka")), (Ok(()), Some(Shutdown), None));
     Node::fsck(&dir, |_| ())?;
-    assert_eq!(Node::builder(&dir).open()?.offset("t", 0, END)?, 1);
+    assert_eq!(crate::common::builder(&dir).open()?.offset("t", 0, END)?, 1);
     drop(node);
     assert_eq!(held.record()?.unwrap().value, Some(&b"kept"[..]));
     Ok(())
@@ -55,7 +55,7 @@ fn the_handler_gets_the_log_and_may_panic_or_call_the_node() -> Result<()> {
             std::panic::resume_unwind(Box::new(()));
         }
     };
-    let node = Node::builder(&dir).on_event(handler).open()?;
+    let node = crate::common::builder(&dir).on_event(handler).open()?;
     let node = shared.get_or_init(|| node);
     until(|| node.topic(Some("from-handler")).is_ok());
     node.close()?;
@@ -78,12 +78,12 @@ fn a_deleted_directory_fences_the_node() -> Result<()> {
 
 #[test]
 fn wrong_arguments_are_errors() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     assert_eq!(kind(node.produce("orders\0x", ANY_PARTITION, &one(b"x"))), Some(InvalidArgument));
     assert_eq!(kind(node.fetch("t", 0, 0, Duration::MAX)), Some(InvalidArgument));
     assert_eq!(kind(node.produce("t", 0, &[])), Some(InvalidArgument));
     assert!(!node.set_user("alice", Some("secret\0")).unwrap_err().text.contains("secret"));
-    assert!(Broker::with_options(&[("no.such.option", "1")]).unwrap_err().text.contains("no.such.option"));
+    assert!(crate::broker(&[("no.such.option", "1")]).unwrap_err().text.contains("no.such.option"));
     assert_eq!(node.topic(None)?.0, []);
     node.produce("t", ANY_PARTITION, &one(b"x"))?;
     assert_eq!((node.offset("t", 0, since(-5))?, node.offset("t", 0, since(i64::MAX - 1))?), (0, 1));
@@ -103,7 +103,7 @@ fn speaks_kafka(mut socket: impl Read + Write) -> bool {
 
 #[test]
 fn the_broker_for_tests_serves_and_cleans_up() -> Result<()> {
-    let mut broker = Broker::with_options(&[("num.partitions", "2")])?;
+    let mut broker = crate::broker(&[("num.partitions", "2")])?;
     let addresses = (broker.bootstrap_servers(), broker.http_url());
     broker.produce("t", ANY_PARTITION, &one(b"x"))?;
     broker.restart()?;
@@ -111,8 +111,12 @@ fn the_broker_for_tests_serves_and_cleans_up() -> Result<()> {
     assert_eq!(broker.topic(Some("t"))?.0.iter().map(|partition| (1, partition.end)).fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1)), (2, 1));
     assert!(speaks_kafka(TcpStream::connect(&addresses.0).unwrap()));
     let (ours, theirs) = UnixStream::pair().unwrap();
-    broker.serve(theirs, &[])?;
-    assert!(speaks_kafka(ours));
+    if crate::common::is_shared() {
+        assert!(broker.serve(theirs, &[]).unwrap_err().text.contains("chronik_node_serve is not offered"));
+    } else {
+        broker.serve(theirs, &[])?;
+        assert!(speaks_kafka(ours));
+    }
     let (mut http, mut answer) = (TcpStream::connect(broker.address("http").unwrap()).unwrap(), String::new());
     write!(http, "GET /t/_search HTTP/1.1\r\nHost: 127.0.0.1\r\nX-API-Key: {}\r\nConnection: close\r\n\r\n", broker.admin_key()).unwrap();
     http.read_to_string(&mut answer).unwrap();
@@ -125,7 +129,7 @@ fn the_broker_for_tests_serves_and_cleans_up() -> Result<()> {
 
 #[test]
 fn administration() -> Result<()> {
-    let node = Broker::with_options(&[("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")])?;
+    let node = crate::broker(&[("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")])?;
     assert_eq!(kind(node.create_replicated_topic("t", 1, 3, &[])), Some(InvalidReplication));
     node.produce("t", ANY_PARTITION, &one(b"x"))?;
     node.set_user("alice", Some("secret"))?;
@@ -148,7 +152,7 @@ fn administration() -> Result<()> {
 
 #[test]
 fn undo() -> Result<()> {
-    let node = Broker::with_options(&[("undo.ms", "3600000")])?;
+    let node = crate::broker(&[("undo.ms", "3600000")])?;
     node.produce("t", ANY_PARTITION, &one(b"x"))?;
     assert!(node.preview_deletion("t")?.contains(r#""restorable_for_ms":3600000"#));
     assert!(node.preview_expiry("t", &[("retention.bytes", "0")])?.contains(r#""messages":1"#));
@@ -177,7 +181,7 @@ fn a_forked_child_opens_its_own_node() -> Result<()> {
         return Ok(());
     }
     let (dir, (sender, events)) = (TempDir::new()?, mpsc::channel());
-    let parent = Node::builder(&dir).on_event(move |event| drop(sender.send(event))).open()?;
+    let parent = crate::common::builder(&dir).on_event(move |event| drop(sender.send(event))).open()?;
     parent.produce("t", ANY_PARTITION, &one(b"x"))?;
     // After these two, the crate's threads have started.
     events.recv().unwrap();
@@ -186,7 +190,7 @@ fn a_forked_child_opens_its_own_node() -> Result<()> {
     in_child(|| {
         assert_eq!((kind(started.wait()), kind(parent.stats()), kind(parent.close())), (Some(Forked), Some(Forked), Some(Forked)));
         drop(unsafe { std::ptr::read(&parent) });
-        assert_eq!(Broker::start().unwrap().produce("t", ANY_PARTITION, &one(b"x")), Ok(0));
+        assert_eq!(crate::broker(&[]).unwrap().produce("t", ANY_PARTITION, &one(b"x")), Ok(0));
     });
     assert_eq!(parent.produce("t", 0, &one(b"x"))?, 1);
     Ok(())

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 fn open(dir: &TempDir) -> Node {
     let small = [("offsets.topic.num.partitions", "1"), ("share.coordinator.state.topic.num.partitions", "1")];
     let short_locks = [("group.share.min.record.lock.duration.ms", "100"), ("group.share.record.lock.duration.ms", "2000")];
-    Node::builder(dir).options(&small).options(&short_locks).open().unwrap()
+    crate::common::builder(dir).options(&small).options(&short_locks).open().unwrap()
 }
 
 /// Stops the work when the queue has these counts. Returns the number of the handler's calls.

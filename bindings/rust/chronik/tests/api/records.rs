@@ -6,7 +6,7 @@ use std::time::Duration;
 
 #[test]
 fn records_come_back_as_they_were_written() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     node.create_topic("t", 1, &[("retention.ms", "-1")])?;
     let record = |offset, key, value, headers| Record { key, value, headers, time_ms: Some(1_700_000_000_000), offset };
     let written = [
@@ -27,7 +27,7 @@ fn records_come_back_as_they_were_written() -> Result<()> {
 
 #[test]
 fn each_partition_has_its_own_outcome() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     node.create_topic("t", 2, &[("max.message.bytes", "1000")])?;
     let records = [Record { key: Some(b"a"), ..b"small"[..].into() }, Record { key: Some(b"d"), ..[0; 2000][..].into() }];
     let outcomes = node.produce_by_key("t", &records)?;
@@ -52,7 +52,7 @@ fn each_partition_has_its_own_outcome() -> Result<()> {
 
 #[test]
 fn negative_numbers_are_errors() -> Result<()> {
-    let (node, dir) = (Broker::start()?, TempDir::new()?);
+    let (node, dir) = (crate::broker(&[])?, TempDir::new()?);
     let (log, producer, consumer) = (Wal::open(&dir, &WalOptions::default())?.log(1)?, node.producer("p", None, &[])?, node.consumer(None, &[])?);
     let (early, plain) = ([Record { time_ms: Some(-5000), ..Record::default() }], one(b"x"));
     node.create_topic("t", 1, &[])?;
@@ -77,7 +77,7 @@ fn negative_numbers_are_errors() -> Result<()> {
         kind(log.read(-5, 1)),
         kind(log.wait(-5, Some(Duration::ZERO))),
         kind(log.trim(-5)),
-        kind(node.machine("m", Joined::default(), -1, &[])),
+        kind(Broker::start()?.machine("m", Joined::default(), -1, &[])),
     ];
     assert_eq!(kinds, [Some(InvalidArgument); 19]);
     let refused = [
@@ -95,7 +95,7 @@ fn negative_numbers_are_errors() -> Result<()> {
 
 #[test]
 fn extra_parameters_are_errors() -> Result<()> {
-    let (node, two) = (Broker::start()?, [Value::Integer(1), Value::Integer(2)]);
+    let (node, two) = (crate::broker(&[])?, [Value::Integer(1), Value::Integer(2)]);
     let kinds = [kind(node.sql("SELECT ?", &two)), kind(node.sql_async("SELECT $1", &two).wait()), kind(node.sql_parts("SELECT 1", &two))];
     assert_eq!(kinds, [Some(InvalidArgument); 3]);
     assert_eq!(node.sql("SELECT $2", &two)?.rows, [[Value::Integer(2)]]);
@@ -104,7 +104,7 @@ fn extra_parameters_are_errors() -> Result<()> {
 
 #[test]
 fn a_group_announces_its_partitions_and_commits_only_taken_records() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     node.produce("t", ANY_PARTITION, &vec![Record::default(); 5])?;
     let consumer = node.consumer(Some("g"), &[])?;
     consumer.subscribe("t", ANY_PARTITION, START)?;
@@ -124,7 +124,7 @@ fn a_group_announces_its_partitions_and_commits_only_taken_records() -> Result<(
 
 #[test]
 fn writes_wait_for_room() -> Result<()> {
-    let node = Broker::with_options(&[("calls.records.bytes", "1")])?;
+    let node = crate::broker(&[("calls.records.bytes", "1")])?;
     node.create_topic("t", 1, &[])?;
     let mut started = Vec::new();
     let refusal = std::iter::repeat_with(|| node.try_produce("t", 0, &one(b"x")).map(|call| started.push(call))).take(10_000).find_map(kind);
@@ -143,7 +143,7 @@ fn writes_wait_for_room() -> Result<()> {
 
 #[test]
 fn results_that_nobody_has_taken_leave_room() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     node.create_topic("t", 1, &[])?;
     let mut started = Vec::new();
     while started.len() < 66_000 {

@@ -1,12 +1,12 @@
 use crate::common::{kind, run_in_wakers};
 use crate::{offsets, one};
-use chronik::testing::{Broker, TempDir};
+use chronik::testing::TempDir;
 use chronik::{ErrorKind::*, *};
 use std::time::Duration;
 
 #[test]
 fn a_send_that_has_not_reached_the_library_fails_the_commit() -> Result<()> {
-    let (node, records) = (Broker::start()?, one(b"x"));
+    let (node, records) = (crate::broker(&[])?, one(b"x"));
     let producer = node.producer("p", None, &[])?;
     let failures: [&dyn Fn(); 5] = [
         &|| assert!(producer.send("t\0", 0, &records).is_err()),
@@ -34,7 +34,7 @@ fn a_send_that_has_not_reached_the_library_fails_the_commit() -> Result<()> {
 
 #[test]
 fn calls_wait_for_a_dropped_commit() -> Result<()> {
-    let node = Broker::start()?;
+    let node = crate::broker(&[])?;
     let producer = node.producer("p", None, &[])?;
     run_in_wakers(async move {
         producer.start_async().await?;
@@ -60,13 +60,13 @@ fn closing_in_any_order_aborts() -> Result<()> {
         |node, producer| drop((producer, node)),
         |node, producer| producer.close().and_then(|()| node.close()).unwrap(),
     ];
-    let mut node = Node::builder(&dir).open()?;
+    let mut node = crate::common::builder(&dir).open()?;
     for (number, close) in closings.into_iter().enumerate() {
         let producer = node.producer(&number.to_string(), None, &[])?;
         producer.start()?;
         let open = producer.send("t", ANY_PARTITION, &one(b"open"))?;
         close(node, producer);
-        node = Node::builder(&dir).open()?;
+        node = crate::common::builder(&dir).open()?;
         let plain = node.produce("t", 0, &one(b"plain"))?;
         let consumer = node.consumer(None, &[])?;
         consumer.subscribe("t", 0, open)?;

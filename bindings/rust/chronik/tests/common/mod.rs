@@ -8,6 +8,15 @@ use std::sync::{Arc, Mutex, mpsc};
 use std::task::{Context, Poll, Wake, Waker};
 use std::thread::{self, Thread};
 
+/// With `CNK_TEST_SHARED`, every node is a shared one.
+pub fn is_shared() -> bool {
+    std::env::var_os("CNK_TEST_SHARED").is_some_and(|value| !value.is_empty())
+}
+
+pub fn builder(dir: impl AsRef<std::path::Path>) -> chronik::Builder {
+    chronik::Node::builder(dir).option("shared", is_shared())
+}
+
 struct Unpark(Thread);
 
 impl Wake for Unpark {
