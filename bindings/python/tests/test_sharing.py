@@ -186,8 +186,7 @@ def test_a_backend_cannot_call_its_log():
 
 
 def test_a_child_of_a_program_with_an_event_loop():
-    assert (
-        run("""import asyncio, os, chronik
+    assert run("""import asyncio, os, chronik
 node = chronik.Node('data', wal_rotation_size='2MB')
 asyncio.run(node.produce_async('t', b'x'))
 if not os.fork():
@@ -197,6 +196,4 @@ if not os.fork():
         print(error.name)
     node.close()
 else:
-    print(os.wait()[1], asyncio.run(node.produce_async('t', b'x')))""")
-        == ('0 2\n' if SHARED else 'EFORKED\n0 1\n')
-    )
+    print(os.wait()[1], asyncio.run(node.produce_async('t', b'x')))""") == ('0 2\n' if SHARED else 'EFORKED\n0 1\n')

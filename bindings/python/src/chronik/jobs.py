@@ -122,7 +122,9 @@ class Job:
         except Error as error:
             if error.code != ERECORDSTATE:
                 raise
-            log(logging.WARNING, f'cannot accept the job at offset {self.record.offset} of {self.record.topic}: {error}')
+            log(
+                logging.WARNING, f'cannot accept the job at offset {self.record.offset} of {self.record.topic}: {error}'
+            )
 
     def _ack(self, how: int, delay_ms: int = -1) -> None:
         self._call(lib.chronik_consumer_ack, how, delay_ms)
