@@ -9,7 +9,8 @@
             print(record.key, record.value)
             consumer.commit()  # the group goes on behind this record
 
-One process at a time can open a directory. Records are deleted after seven days, unless `retention_ms` says otherwise.
+One process at a time can open a directory, unless all say `shared=True`.
+Records are deleted after seven days, unless `retention_ms` says otherwise.
 
 Options are keywords, with `_` for `.`: `Node('data', kafka_enable=True, bind_addr='127.0.0.1')` serves this machine's Kafka clients, too.
 Threads and event loops may share
@@ -30,6 +31,7 @@ from .log import Log
 from .machine import Machine
 from .node import Node, Partition
 from .producer import DELETE_POSITION, NO_POSITION, ConflictError, Producer, produce_at
+from .queue import Queue, QueueCounts
 from .store import Backend, Store
 from .wal import Wal
 
@@ -54,6 +56,8 @@ __all__ = [
     'NodeEvent',
     'Partition',
     'Producer',
+    'Queue',
+    'QueueCounts',
     'Record',
     'Response',
     'Store',

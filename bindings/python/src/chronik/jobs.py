@@ -15,6 +15,7 @@
 
 Without the delay, a short outage uses up a job's five attempts. Without the topic for dead letters, the job is then dropped, and only
 a warning of the logger `chronik` says so. The topic's retention also deletes unfinished jobs, by default after seven days.
+`Node.queue` has safe defaults for all of this.
 
 Threads or tasks may share a worker, and jobs may go to other threads. A job that gets no answer is released when the program has
 dropped all jobs of its poll, and goes on. If the worker is closed first, the attempt is excused, 15 times for a job.
@@ -27,14 +28,16 @@ from __future__ import annotations
 import atexit
 import contextlib
 import functools
+import logging
 import weakref
 from collections.abc import AsyncIterator, Iterator
 from ctypes import c_void_p
 from typing import Any, TypeVar
 
+from ._callbacks import log
 from ._calls import ROOM_RECORDS, Event
 from ._guard import Closing, Members
-from ._lib import Error, declare, lib
+from ._lib import ERECORDSTATE, Error, declare, lib
 from ._outcome import writing
 from ._readers import AsyncLoop, Reader
 from ._records import Bytes, Given, Record, take
@@ -59,7 +62,7 @@ class Job:
     An answer raises ERECORDSTATE if the job has one already, or if its lock has expired. The worker can go on.
 
     `with job:` accepts the job at the block's end, unless it has an answer. An Exception releases it, and is passed on. Ctrl-C and
-    a cancel give it back without costing an attempt."""
+    a cancel give it back without costing an attempt. A lost lock is only logged there, and the job may come again."""
 
     def __init__(self, member: Consumer, event: Event, record: Record, deliveries: int) -> None:
         self._member, self._event = member, event
@@ -74,7 +77,7 @@ class Job:
         if self._is_answered:
             return
         if error is None:
-            self.accept()
+            self._accept_unless_lost()
             return
 
         with contextlib.suppress(Error):  # the lock has expired, so the job comes again anyway
@@ -112,6 +115,16 @@ class Job:
                 )
             ).close()
         self._is_answered = True
+
+    def _accept_unless_lost(self) -> None:
+        try:
+            self.accept()
+        except Error as error:
+            if error.code != ERECORDSTATE:
+                raise
+            log(
+                logging.WARNING, f'cannot accept the job at offset {self.record.offset} of {self.record.topic}: {error}'
+            )
 
     def _ack(self, how: int, delay_ms: int = -1) -> None:
         self._call(lib.chronik_consumer_ack, how, delay_ms)
