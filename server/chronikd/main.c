@@ -37,6 +37,7 @@
 #include "allocator.h"
 #include "common/cluster.h"
 #include "common/compact.h"
+#include "common/directory.h"
 #include "common/search.h"
 #include "common/sql.h"
 #include "common/store.h"
@@ -376,13 +377,13 @@ static int start(daemon_state *d) {
     return d->exit_code;
 }
 
-static int start_on_demand(daemon_state *d, const char *directory) {
+static int start_on_demand(daemon_state *d, const char *directory, bool looks) {
     d->count = 1;
     d->on_demand = true;
     if (chronik_config_new(&d->nodes[0].config)) return EXIT_START;
 
     d->config = d->nodes[0].config;
-    return shared_server_detach(directory, d->config) ? EXIT_START : start(d);
+    return shared_server_detach(directory, looks, d->config) ? EXIT_START : start(d);
 }
 
 /* A line for each option: name, value and origin, with tabs between them for cut(1), and in columns at a terminal. */
@@ -463,8 +464,8 @@ int main(int argc, char **argv) {
         return usage("the first word is a shell, and chronikd runs no scripts; remove the container's command, or "
                      "make the shell its entrypoint");
     if (argc == 3 && strcmp(argv[1], "image-properties") == 0) return properties_print(argv[2]);
-    if (argc == 3 && strcmp(argv[1], "shared-server") == 0) {
-        code = start_on_demand(&d, argv[2]);
+    if ((argc == 3 || (argc == 4 && strcmp(argv[3], "look") == 0)) && strcmp(argv[1], "shared-server") == 0) {
+        code = start_on_demand(&d, argv[2], argc == 4);
         goto out;
     }
     /* Help and version work whatever the environment says. */
@@ -490,7 +491,12 @@ int main(int argc, char **argv) {
         code = usage("--nodes works only with start");
         goto out;
     }
-    if (strcmp(command, "search") == 0 || strcmp(command, "sql") == 0) tell_unread_brokers(d.config, command);
+    if (strcmp(command, "search") == 0 || strcmp(command, "sql") == 0) {
+        if (directory_is_meant(d.config)) code = directory_open(d.config, DIRECTORY_MAY_BE_KEY);
+        if (code && strcmp(command, "search") == 0) code = EXIT_USAGE; /* its 1 means no match */
+        if (code) goto out;
+        if (!directory_is_open()) tell_unread_brokers(d.config, command);
+    }
     if (is_chronik_backup(argv[0]))
         code = backup(d.config, words - 1, argv + 1);
     else if (strcmp(command, "fsck") == 0 && (words <= 3 || (words == 4 && strcmp(argv[3], "anyway") == 0)))

@@ -83,10 +83,13 @@ static bool become_owner(void) {
 }
 
 /* The library's defaults hold, as in a plain open. The starter's variables do not count. */
-static int load(const char *directory, chronik_config *config, chronik_error *err) {
+static int load(const char *directory, bool looks, chronik_config *config, chronik_error *err) {
     static const char *const listeners[] = {"kafka.enable", "http.enable"};
 
-    int rc = chronik_config_load_file(config, CNK_SHARED_OPTIONS_FILE, err);
+    const bool has_file = !looks || access(CNK_SHARED_OPTIONS_FILE, F_OK) == 0;
+    int rc = has_file ? chronik_config_load_file(config, CNK_SHARED_OPTIONS_FILE, err) : 0;
+    if (!rc && looks) rc = chronik_config_set(config, "look", "true", err);
+    if (!rc && looks) rc = chronik_config_set(config, "create.topics", "", err);
     if (!rc) rc = chronik_config_set(config, "data.dir", directory, err);
     if (!rc) rc = chronik_config_set(config, "shared", "serve", err);
     if (!rc) rc = chronik_config_set(config, "shared.on.demand", "true", err);
@@ -111,14 +114,14 @@ static int detach(const char *directory, chronik_error *err) {
     return 0;
 }
 
-int shared_server_detach(const char *directory, chronik_config *config) {
+int shared_server_detach(const char *directory, bool looks, chronik_config *config) {
     chronik_error err = CHRONIK_ERROR_INIT;
 
     close_inherited();
     starter = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
 
     int rc = detach(directory, &err);
-    if (!rc) rc = load(directory, config, &err);
+    if (!rc) rc = load(directory, looks, config, &err);
     if (rc) shared_server_report(rc, err.text);
     return rc;
 }

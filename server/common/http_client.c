@@ -10,6 +10,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "directory.h"
 #include "http_tls.h"
 #include "input.h"
 #include "platform/base/json_view.h"
@@ -30,7 +31,7 @@ static http_stream *streaming; /* of the request under way; NULL: its answer is 
 static void find_key(const chronik_config *config, char key[1024]) {
     char path[4200];
     snprintf(key, 1024, "%s", chronik_config_get(config, "admin.api.key"));
-    if (key[0]) return;
+    if (key[0] || directory_is_open()) return;
     snprintf(path, sizeof path, "%s/admin.key", chronik_config_get(config, "data.dir"));
     char *text = input_read(path, CNK_TEXT_REFUSED, NULL);
     if (text) snprintf(key, 1024, "%.*s", (int)strcspn(text, "\n"), text);
@@ -107,9 +108,27 @@ bool http_is_local(int fd) {
     return strcmp(hosts[0], hosts[1]) == 0;
 }
 
+static char *exchange_with_directory(const char *request, char why[HTTP_WHY_BYTES]) {
+    const struct timeval patience = {.tv_sec = http_timeout_s};
+    chronik_error err = CHRONIK_ERROR_INIT;
+    int fd = directory_connect(true, &err);
+    if (fd < 0) {
+        snprintf(why, HTTP_WHY_BYTES, "%.*s", HTTP_WHY_BYTES - 1, err.text);
+        return NULL;
+    }
+
+    (void)fcntl(fd, F_SETFL, 0);
+    (void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    char *answer = send_all(fd, request, strlen(request)) ? http_receive_all(receive_plain, &fd) : NULL;
+    if (!answer) snprintf(why, HTTP_WHY_BYTES, "%s", strerror(errno));
+    close(fd);
+    return answer;
+}
+
 char *http_exchange(const chronik_config *config, const http_address *at, const char *request,
                     char why[HTTP_WHY_BYTES]) {
     char *answer = NULL;
+    if (directory_is_open()) return exchange_with_directory(request, why);
     if (http_transport) return http_transport(at->host, at->port, request, why);
     int fd = http_connect(at->host, at->port);
     if (fd >= 0 && http_tls_wanted(config, fd))
@@ -141,7 +160,7 @@ static char *request_of(const chronik_config *config, const char *method, const 
 bool http_has_credentials(const chronik_config *config) {
     char key[1024];
     find_key(config, key);
-    return key[0] || http_authorization;
+    return key[0] || http_authorization || directory_is_open();
 }
 
 const char *http_bind_address(const chronik_config *config) {
@@ -161,6 +180,34 @@ static http_address address_of(const chronik_config *config) {
     return located;
 }
 
+/* An earlier release shows no id, and passes. */
+static bool serves_other_directory(const chronik_config *config, const http_address *at) {
+    static const char name[] = "\r\nChronik-Cluster-Id: ";
+    static bool is_known, is_other;
+    const char *cluster = directory_cluster();
+    if (!cluster || is_known) return is_other;
+
+    char why[HTTP_WHY_BYTES];
+    http_stream *stream = streaming;
+    streaming = NULL;
+    char *answer = http_exchange(config, at, "GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n", why);
+    streaming = stream;
+
+    const char *header = answer ? strcasestr(answer, name) : NULL;
+    is_known = answer != NULL;
+    is_other = header && strncmp(header + strlen(name), cluster, strlen(cluster)) != 0;
+    free(answer);
+    return is_other;
+}
+
+static int fail_to_reach(const http_address *at, const char *why) {
+    char where[300];
+    snprintf(where, sizeof where, "no chronikd answers at %s:%s (http.port)", at->host, at->port);
+
+    program_fail(directory_is_open() ? "the directory's server does not answer" : where, why);
+    return directory_explain();
+}
+
 /* The node tells a client to send its key in a header. The user of a command sets a variable instead. */
 static void reword_refusal(http_response *a) {
     static const char theirs[] = "as X-API-Key";
@@ -177,20 +224,20 @@ static void reword_refusal(http_response *a) {
 
 int http_send_json(const chronik_config *config, const char *method, const char *target, const char *json,
                    http_response *ret_answer) {
-    char where[300], why[HTTP_WHY_BYTES] = "out of memory";
+    char why[HTTP_WHY_BYTES] = "out of memory";
     const http_address at = address_of(config);
     if (strlen(target) >= TARGET_BYTES) return program_fail("the request is too long", NULL);
-    snprintf(where, sizeof where, "no chronikd answers at %s:%s (http.port)", at.host, at.port);
+    if (serves_other_directory(config, &at)) return fail_to_reach(&at, "the node there has another data directory");
     char *request = request_of(config, method, target, json);
     ret_answer->all = request ? http_exchange(config, &at, request, why) : NULL;
     free(request);
-    if (!ret_answer->all) return program_fail(where, why);
+    if (!ret_answer->all) return fail_to_reach(&at, why);
     const bool silent = ret_answer->all[0] == '\0';
     char *body = strstr(ret_answer->all, "\r\n\r\n");
     if (!body || sscanf(ret_answer->all, "HTTP/1.1 %d", &ret_answer->status) != 1) {
         free(ret_answer->all);
-        return program_fail(where, silent ? "the server sent no response; it may still be starting"
-                                          : "another program listens on that port");
+        return fail_to_reach(&at, silent ? "the server sent no response; it may still be starting"
+                                         : "another program listens on that port");
     }
     ret_answer->body = body + 4;
     if (ret_answer->status == 401 || ret_answer->status == 403) reword_refusal(ret_answer);

@@ -13,6 +13,8 @@
 #include <librdkafka/rdkafka.h>
 
 #include "broker/kclient/kclient.h"
+#include "common/directory.h"
+#include "node/shared/tool.h"
 #include "options.h"
 #include "platform/base/map.h"
 #include "print.h"
@@ -147,6 +149,12 @@ static _Noreturn void die_of_login(void) {
 static _Noreturn void die_of_failure(void) {
     const char *at = ctl_text("%s:%d", failure.address.host, failure.address.port), *user = ctl_secure.user;
     char text[1024];
+    if (directory_is_open()) at = "the directory's server";
+    if (directory_is_open() && (failure.cause == CNK_KCLIENT_LOST || failure.cause == CNK_KCLIENT_TURNED_AWAY)) {
+        directory_explain();
+        ctl_die(CTL_FAILED, "%s closed the connection", at);
+    }
+
     switch (failure.cause) {
     case CNK_KCLIENT_SILENT:
         ctl_die(CTL_FAILED, "%s has not answered %s within %d s; --timeout gives it longer", at, failure.detail,
@@ -200,7 +208,7 @@ static const char *absence(void) {
 static cnk_kclient_config *configure(const chronik_io *io) {
     const ctl_security *s = &ctl_secure;
     const char *const properties[][2] = {
-        {"bootstrap.servers", brokers},
+        {"bootstrap.servers", directory_is_open() ? CNK_SHARED_TOOL_ADDRESS : brokers},
         {"security.protocol", ctl_text("%s%s", s->login ? "SASL_" : "", s->tls ? "SSL" : "PLAINTEXT")},
         {"sasl.mechanism", s->login ? s->mechanism : NULL},
         {"sasl.username", s->user},
@@ -234,7 +242,15 @@ static void run_job(void *jobs, unsigned lane, chronik_job *job) {
     job->loop->ops->defer(job->loop->self, &job->post);
 }
 
+static int connect_to_directory(void *net, const char *host, uint16_t port, int ms, chronik_error *err, int *ret_fd) {
+    (void)net, (void)host, (void)port, (void)ms;
+    *ret_fd = directory_connect(false, err);
+    if (*ret_fd < 0) ctl_die(CTL_FAILED, "%s", err->text);
+    return 0;
+}
+
 static void open_client(void) {
+    static chronik_net_ops net;
     static chronik_jobs_ops jobs;
     chronik_io *io = NULL;
     chronik_io_event *event = NULL;
@@ -245,6 +261,11 @@ static void open_client(void) {
     jobs = *io->jobs_ops;
     jobs.submit = run_job;
     io->jobs_ops = &jobs;
+    if (directory_is_open()) {
+        net = *io->net_ops;
+        net.connect = connect_to_directory;
+        io->net_ops = &net;
+    }
     const cnk_kclient_options options = {.io = io,
                                          .loop = chronik_io_event_loop(event),
                                          .config = configure(io),
@@ -303,6 +324,7 @@ static void connect_first(void) {
     if (why && waits) ctl_note("waiting for a broker at %s: %s", brokers, why);
     while (why && waits && ctl_again(RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE, &began)) why = try_connect(CTL_ANY_NODE);
     if (!why) return;
+    if (!directory_is_open()) directory_explain();
     if (ctl_on_failure)
         ctl_on_failure(RD_KAFKA_RESP_ERR__TIMED_OUT, ctl_text("no broker answers at %s: %s", brokers, why));
     ctl_die(CTL_FAILED, "no broker answers at %s: %s. -b HOST:PORT names another one", brokers, why);

@@ -30,6 +30,7 @@ const ctl_option_row ctl_option_rows[CTL_OPTIONS] = {
     [CTL_BROKERS] =
         {'b', "bootstrap-servers", "HOST:PORT,…",
          "The broker, or several brokers of a cluster. Unset: $CHRONIK_BOOTSTRAP_SERVERS, or localhost:9092."},
+    [CTL_DATA_DIR] = {'d', "data-dir", "DIR", "An idle or shared data directory, in the place of a broker."},
     [CTL_CONTEXT] = {0, "context", "NAME", "The brokers and the login that context add has saved under this name."},
     [CTL_COMMAND_CONFIG] = {0, "command-config", "FILE",
                             "Properties of a Kafka client, for logins and TLS. Unset: $CHRONIK_COMMAND_CONFIG."},

@@ -9,6 +9,7 @@ enum { CTL_OK = 0, CTL_FAILED = 1, CTL_USAGE = 2 };
 
 typedef enum ctl_option { /* places in the table of options */
                           CTL_BROKERS,
+                          CTL_DATA_DIR,
                           CTL_CONTEXT,
                           CTL_COMMAND_CONFIG,
                           CTL_PROPERTY,
@@ -116,6 +117,7 @@ typedef struct ctl {
         const char *value;
     } * given; /* in the order of the command line */
     int given_count;
+    bool names_broker;   /* the command line itself does */
     const char *context; /* the one in use, or NULL */
     char **node_words;   /* chronikd's options, of a command that takes only a few of them */
     int node_count;

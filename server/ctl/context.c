@@ -64,6 +64,13 @@ static const char *overriding_variable(void) {
     return NULL;
 }
 
+bool ctl_context_is_typed(const ctl *c) {
+    const char *name = ctl_value(c, CTL_CONTEXT);
+    return names_cluster(c) || (name && strcmp(name, NONE) != 0);
+}
+
+bool ctl_context_is_inherited(const ctl *c) { return c->context || overriding_variable(); }
+
 const char *ctl_context_chosen(const ctl *c) {
     const char *name = ctl_value(c, CTL_CONTEXT), *group = c->command ? c->command->group : "";
     const bool offline =

@@ -13,4 +13,9 @@ void ctl_contexts_each(void (*tell)(const char *name, const char *brokers));
 const char *ctl_context_chosen(const ctl *c);   /* NULL: the command runs without one */
 const char *ctl_context_file(const char *name); /* ends the program if there is no such context */
 
+/* Returns whether the command line names a broker. Call it before the properties add theirs. */
+bool ctl_context_is_typed(const ctl *c);
+/* Returns whether a variable or a context does. */
+bool ctl_context_is_inherited(const ctl *c);
+
 #endif

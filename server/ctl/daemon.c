@@ -13,11 +13,13 @@
 #include "check.h"
 #include "child.h"
 #include "common/cluster.h"
+#include "common/directory.h"
 #include "common/http_client.h"
 #include "common/program.h"
 #include "common/search.h"
 #include "common/sql.h"
 #include "common/store.h"
+#include "data_dir.h"
 #include "erase.h"
 #include "link.h"
 #include "locate.h"
@@ -78,6 +80,9 @@ static chronik_config *load(const ctl *c, char **argv, int *argc) {
     const char *file = chronik_config_get(config, "config");
     if (file[0] && chronik_config_load_file(config, file, &err)) ctl_die(CTL_USAGE, "%s", err.text);
     follow_volume(config);
+    ctl_data_dir_apply(c, config);
+    if (directory_is_open()) return config;
+
     ctl_locate(c, config, carry);
     follow_properties();
     return config;

@@ -18,6 +18,7 @@
 #include "child.h"
 #include "client.h"
 #include "complete.h"
+#include "data_dir.h"
 #include "fronts/front.h"
 #include "options.h"
 #include "print.h"
@@ -36,6 +37,7 @@ static int run(int argc, char **argv) {
     if (c.command->run != ctl_complete) { /* which goes by the line that it completes */
         ctl_properties_read(&c);
         ctl_client_init(&c);
+        ctl_data_dir_init(&c);
         ctl_undo_init(&c);
     }
     if (ctl_value(&c, CTL_WATCH)) ctl_child_watch();

@@ -265,11 +265,17 @@ int64_t ctl_number(const ctl *c, ctl_option option, int64_t fallback, int64_t le
     return n;
 }
 
+/* Whether -d or --data-dir stands among chronikd's options (data_dir.c). */
+static bool is_node_option(const ctl_command *k, const char *word) {
+    return k && (k->of_daemon || (knows_deleted(k) && word[1] == '-'));
+}
+
 /* Takes argv[i], where it is an option, with its value: the index of the last word taken, or -1. */
 static int take_option(ctl *c, int argc, char **argv, int i) {
     const char *value;
     const int option = ctl_option_of(c->command, argv[i], &value);
     if (option < 0) return -1;
+    if (option == CTL_DATA_DIR && is_node_option(c->command, argv[i])) return -1;
     if (ctl_option_rows[option].unit && !value) {
         if (i + 1 == argc) ctl_die(CTL_USAGE, "%s takes a value: %s", argv[i], ctl_option_rows[option].unit);
         value = argv[++i];

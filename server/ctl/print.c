@@ -10,6 +10,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "common/directory.h"
 #include "platform/base/base64.h"
 #include "common/text.h"
 #include "client.h"
@@ -47,6 +48,7 @@ void ctl_die(int code, const char *format, ...) {
     va_end(args);
     if (ctl_last_note) ctl_note("%s", ctl_last_note);
     fflush(stdout);
+    directory_leave();
     _exit(code); /* librdkafka's threads may be at work, and exit() takes OpenSSL from under them */
 }
 
@@ -390,7 +392,7 @@ void ctl_confirm(const ctl *c, const char *format, ...) {
     if (vasprintf(&question, format, args) < 0) ctl_die(CTL_FAILED, "out of memory");
     va_end(args);
     fflush(stdout);
-    if (c->context) ctl_note("the context is %s, at %s", c->context, ctl_value(c, CTL_BROKERS));
+    if (c->context && !directory_is_open()) ctl_note("the context is %s, at %s", c->context, ctl_value(c, CTL_BROKERS));
     if (!ctl_can_ask()) ctl_die(CTL_USAGE, "%s? Nothing was changed. --yes does it", question);
     text_put_shown(stderr, question, strlen(question), false);
     fputs("? [y/N] ", stderr);

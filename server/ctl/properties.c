@@ -274,6 +274,7 @@ static void follow_token(void) {
 
 void ctl_properties_read(ctl *c) {
     const char *file = ctl_value(c, CTL_COMMAND_CONFIG), *typed;
+    c->names_broker = ctl_context_is_typed(c);
     c->context = ctl_context_chosen(c);
     if (c->context) ctl_properties_each(ctl_context_file(c->context), set);
     if (!file && !c->context) file = getenv("CHRONIK_COMMAND_CONFIG");

@@ -1,12 +1,16 @@
 #include "records.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
+#include "common/directory.h"
+#include "node/shared/tool.h"
 #include "options.h"
 #include "print.h"
 #include "properties.h"
@@ -96,10 +100,23 @@ static void set_properties(rd_kafka_conf_t *conf, bool typed) {
     }
 }
 
+/* Puts a connection to the directory in the place of librdkafka's socket. Returns an errno. */
+static int on_connect(int socket, const struct sockaddr *address, int len, const char *id, void *opaque) {
+    (void)address, (void)len, (void)id, (void)opaque;
+    const int fd = directory_connect(false, NULL);
+    if (fd < 0) return ECONNREFUSED;
+
+    const int e = dup2(fd, socket) < 0 ? errno : 0;
+    close(fd);
+    return e;
+}
+
 rd_kafka_conf_t *ctl_records_conf(const ctl *c) {
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
     set_properties(conf, false);
-    ctl_records_set(conf, "bootstrap.servers", ctl_value(c, CTL_BROKERS));
+    ctl_records_set(conf, "bootstrap.servers",
+                    directory_is_open() ? CNK_SHARED_TOOL_ADDRESS : ctl_value(c, CTL_BROKERS));
+    if (directory_is_open()) rd_kafka_conf_set_connect_cb(conf, on_connect);
     ctl_records_set(conf, "client.id", "chronik-ctl");
     rd_kafka_conf_set_log_cb(conf, on_log);
     rd_kafka_conf_set_error_cb(conf, on_error);

@@ -13,6 +13,7 @@
  *  3. Call `stopped`.
  *
  * Threads: the opening thread until the loops run; then each shard's own. */
+#include "broker/shard/look.h"
 #include "storage/backup/backup.h"
 #include "broker/admin/internal_topic.h"
 #include "storage/backup/read_only.h"
@@ -105,6 +106,10 @@ int cnk_broker_open(const chronik_io *io, cnk_wal *wal, const cnk_broker_options
     broker->hooks = &hooks;
     broker->options = *options;
     if (cnk_backup_is_read_only(options->store)) stop_housekeeping(&broker->options);
+    if (cnk_broker_only_looks(broker)) {
+        broker->options.backup_ms = broker->options.producer_expiration_ms = 0;
+        broker->options.compaction = false;
+    }
     broker->shard_count = options->shard_count;
     broker->opened_ns = broker->rules_recorded_ns = options->loops[0]->ops->now_ns(options->loops[0]->self);
     rc = cnk_publisher_new(broker, err);

@@ -29,6 +29,7 @@
 #include "broker/housekeeping/orphans.h"
 #include "broker/housekeeping/store_watch.h"
 #include "broker/shard/features.h"
+#include "broker/shard/look.h"
 #include "broker/shard/problems.h"
 #include "broker/shard/publish.h"
 #include "broker/shard/tiered.h"
@@ -117,7 +118,7 @@ void cnk_housekeeping_archive_free(cnk_shard *shard) {
 static void due_in(cnk_archive *a, uint64_t ns) {
     cnk_shard *shard = a->shard;
     if (shard->stopping || shard->fenced || shard->broker->options.store == NULL || a->deadline.slot != 0) return;
-    if (cnk_backup_is_read_only(shard->broker->options.store)) return;
+    if (cnk_backup_is_read_only(shard->broker->options.store) || cnk_broker_only_looks(shard->broker)) return;
     if (cnk_shard_deadline_set(shard, &a->deadline, cnk_shard_now_ns(shard) + ns) != 0) cnk_shard_retry_later(shard);
 }
 

@@ -14,6 +14,7 @@
 
 #include "broker/housekeeping/clock_file.h"
 #include "broker/housekeeping/limits.h"
+#include "broker/shard/look.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 
@@ -192,7 +193,7 @@ void cnk_housekeeping_clock_start(cnk_shard *shard) {
         log_doubt(c, c->last.lag_ms > CNK_CLOCK_USUAL_LAG_MS ? CHRONIK_EINVAL : 0, why);
     if (is_stored && step_ms < -JUMP_MS) log_setback(c, step_ms);
 
-    if (dir == NULL) return;
+    if (dir == NULL || cnk_broker_only_looks(broker)) return;
     c->stored = reading_to_store(c);
     cnk_housekeeping_clock_write(broker->io, dir, &c->stored, !is_stored);
     note_later(c);

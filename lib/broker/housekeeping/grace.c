@@ -10,6 +10,7 @@
 
 #include "broker/housekeeping/clock.h"
 #include "broker/housekeeping/limits.h"
+#include "broker/shard/look.h"
 #include "broker/shard/publish.h"
 #include "platform/base/assert.h"
 #include "replication/meta/rules.h"
@@ -99,6 +100,7 @@ cnk_limit_verdict cnk_housekeeping_grace_of_node(cnk_shard *shard, cnk_limit whi
     /* Deleted topics and backups have their limits in the metadata of earlier releases, too. */
     const bool is_known = which == CNK_LIMIT_BACKUPS || (which == CNK_LIMIT_DELETED && rules == NULL);
     if (!is_known && cnk_housekeeping_limits_are_unrecorded(shard)) limit = -1;
+    if (cnk_broker_only_looks(shard->broker)) limit = -1;
 
     cnk_limit_verdict v = {.rule = limit, .limit = limit};
     const cnk_hold *hold = cnk_rules_hold(shard->image, NULL, which);

@@ -11,6 +11,7 @@
 #include "broker/housekeeping/op_overdue.h"
 #include "broker/housekeeping/producer_expiry.h"
 #include "broker/housekeeping/retention.h"
+#include "broker/shard/look.h"
 #include "broker/shard/messages.h"
 #include "platform/base/mem.h"
 
@@ -28,7 +29,7 @@ typedef struct cnk_overdue {
 static bool is_due(const cnk_broker *broker) {
     const cnk_broker_options *o = &broker->options;
     const cnk_shard *shard = &broker->shards[0];
-    if (!o->embedded || !o->graces || broker->nodes || shard->fenced) return false;
+    if (!o->embedded || !o->graces || broker->nodes || shard->fenced || cnk_broker_only_looks(broker)) return false;
     if (cnk_shard_now_ns(shard) - broker->opened_ns > SHORT_RUN_NS) return false;
 
     const int64_t idle_ms = llabs(cnk_shard_wall_ms(shard) - cnk_housekeeping_clock_caught_up_ms(shard));

@@ -22,6 +22,7 @@
 #include "broker/housekeeping/purge_limit.h"
 #include "broker/housekeeping/purge_room.h"
 #include "broker/request/markers.h"
+#include "broker/shard/look.h"
 #include "broker/shard/messages.h"
 #include "broker/shard/publish.h"
 #include "platform/base/mem.h"
@@ -87,7 +88,7 @@ void cnk_housekeeping_purger_free(cnk_broker *broker) {
 static void due_in(cnk_purger *g, int64_t ms) {
     cnk_shard *shard = g->shard;
     const uint64_t at_ns = cnk_shard_now_ns(shard) + (uint64_t)ms * UINT64_C(1000000);
-    if (cnk_backup_is_read_only(shard->broker->options.store)) return;
+    if (cnk_backup_is_read_only(shard->broker->options.store) || cnk_broker_only_looks(shard->broker)) return;
     if (shard->stopping || shard->fenced || (g->deadline.slot != 0 && g->deadline.at_ns <= at_ns)) return;
     cnk_shard_deadline_clear(shard, &g->deadline);
     if (cnk_shard_deadline_set(shard, &g->deadline, at_ns) != 0) cnk_shard_retry_later(shard);
@@ -295,6 +296,7 @@ static void on_due(cnk_deadline *deadline) {
 
 void cnk_housekeeping_purger_unblock_markers(cnk_shard *shard) {
     if (shard->image == NULL || shard->image->deleted_count == 0 || shard->stopping || shard->fenced) return;
+    if (cnk_broker_only_looks(shard->broker)) return;
     const cnk_meta_topic *topic = cnk_request_markers_blocker(shard, (uint64_t)BLOCK_MS * UINT64_C(1000000));
     const cnk_own_purge purge = {.reason = CNK_PURGE_TRANSACTION,
                                  .text = "a transaction has waited for one of its partitions for a minute",

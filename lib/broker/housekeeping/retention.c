@@ -37,6 +37,7 @@
 #include "broker/housekeeping/limits.h"
 #include "broker/request/link_events.h"
 #include "broker/shard/features.h"
+#include "broker/shard/look.h"
 #include "broker/shard/publish.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
@@ -112,6 +113,7 @@ void cnk_housekeeping_retention_free(cnk_shard *shard) {
 static void due_in(cnk_retention *r, uint64_t ns) {
     cnk_shard *shard = r->shard;
     if (shard->stopping || shard->fenced || shard->broker->options.retention_check_ms == 0) return;
+    if (cnk_broker_only_looks(shard->broker)) return;
     const uint64_t at = cnk_shard_now_ns(shard) + ns;
     if (r->deadline.slot != 0 && r->deadline.at_ns <= at) return;
     if (r->deadline.slot != 0) cnk_shard_deadline_clear(shard, &r->deadline);

@@ -17,6 +17,7 @@
 
 #include <stdio.h>
 
+#include "broker/shard/look.h"
 #include "storage/backup/backup.h"
 #include "storage/backup/read_only.h"
 #include "platform/base/error.h"
@@ -129,6 +130,7 @@ void cnk_housekeeping_store_watch_start(cnk_shard *shard) {
     const cnk_meta_image *image = shard->image;
     watch *w = shard->broker->store_watch;
     if (shard->index != 0 || cnk_backup_is_read_only(shard->broker->options.store)) return;
+    if (cnk_broker_only_looks(shard->broker)) return;
     const bool founded = !cnk_uuid_is_zero(&image->cluster_id) && (shard->nodes == NULL || image->nodes != NULL);
     if (image->features[CNK_FEATURE_SEGMENTS] > 0 || !cnk_uuid_is_zero(&image->store_id) || (founded && w && w->wanted))
         due_in(w, 0);

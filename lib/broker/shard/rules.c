@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/shard/look.h"
 #include "broker/shard/op_peers.h"
 #include "broker/shard/publish.h"
 #include "replication/cluster/cluster.h"
@@ -142,6 +143,7 @@ bool cnk_shard_rules_record(cnk_broker *broker) {
     cnk_publisher *pub = broker->publisher;
     const cnk_shard *shard = &broker->shards[0];
     if (!broker->options.graces || cnk_publisher_epoch(pub) < 0 || shard->stopping || shard->fenced) return false;
+    if (cnk_broker_only_looks(broker)) return false;
 
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
     if (cnk_uuid_is_zero(&head->cluster_id)) return true;

@@ -9,6 +9,7 @@
 #include "node/api/origin.h"
 #include "node/api/quota.h"
 #include "node/runtime/state.h"
+#include "node/transport/tool.h"
 #include "platform/base/text_file.h"
 #include "platform/http/text.h"
 #include "platform/trace/trace.h"
@@ -159,6 +160,7 @@ int cnk_api_dispatch_head(void *arg, cnk_http_request *r) {
     cnk_api_dispatch *d = cnk_http_state(r->waiter);
     (void)arg;
 
+    r->from_host = r->listener == cnk_transport_tool_listener;
     if (!is_open_probe(&d->match) && !d->login_begun) {
         d->login_begun = true;
         d->login.done = on_login;

@@ -337,7 +337,8 @@ int cnk_runtime_store_open(cnk_runtime *rt, chronik_error *err) {
 /* The last copy may take three quarters of the stop's time. Inline jobs would hold up the loop for longer. */
 void cnk_runtime_store_stop(cnk_runtime *rt, int deadline_ms) {
     const chronik_loop *loop = rt->shards[0].loop;
-    const bool writes = rt->store.ops && !cnk_backup_is_read_only(rt->store.ops);
+    const bool writes =
+        rt->store.ops && !cnk_backup_is_read_only(rt->store.ops) && !cnk_conf_bool(rt->conf, CNK_CONF_LOOK);
     const bool copies = writes && cnk_conf_int(rt->conf, CNK_CONF_STORE_BACKUP) > 0 && deadline_ms > 0 &&
                         cnk_conf_int(rt->conf, CNK_CONF_JOBS) == 0 && atomic_load(&rt->state) == CNK_RUNTIME_READY;
     rt->remote.last_copy_until_ns = copies ? loop->ops->now_ns(loop->self) + (uint64_t)deadline_ms * 750000u : 0;

@@ -56,6 +56,8 @@ static int log_in(shared_dial *dial, int directory, shared_stream *s, chronik_er
 
     const size_t at = cnk_shared_frame_begin(&s->out, FRAME_HELLO, CHRONIK_VERSION_NUMBER);
     cnk_write_text(&s->out, dial->options);
+    cnk_write_u8(&s->out, (uint8_t)dial->role);
+    cnk_write_u8(&s->out, !dial->may_start);
     cnk_shared_frame_end(&s->out, at);
     rc = await_frame(dial, s, FRAME_WELCOME, &frame);
     if (proof_errno == 0) cnk_shared_proof_remove(directory, &challenge);
@@ -107,17 +109,18 @@ static int explain(const shared_dial *dial, int rc, const chronik_error *why, ch
 }
 
 int cnk_shared_dial(shared_dial *dial, chronik_error *err, shared_stream *ret_stream) {
+    const int retry_ms = dial->role == ROLE_PROGRAM ? RETRY_MS : SHARED_TOOL_RETRY_MS;
     cnk_descriptors_fill_standard();
 
-    for (int waited_ms = 0, busy_ms = 0;; waited_ms += RETRY_MS) {
+    for (int waited_ms = 0, busy_ms = 0;; waited_ms += retry_ms) {
         chronik_error why = CHRONIK_ERROR_INIT;
         int rc = attach(dial, &why, ret_stream);
         if (rc == 0) return 0;
 
         if (rc == CHRONIK_ENOTFOUND && dial->may_start) rc = cnk_shared_start(dial, &why);
-        busy_ms = rc == CHRONIK_EBUSY ? busy_ms + RETRY_MS : 0;
+        busy_ms = rc == CHRONIK_EBUSY ? busy_ms + retry_ms : 0;
         if (rc == CHRONIK_ECLOSED || (rc == CHRONIK_EBUSY && busy_ms < BUSY_MS))
-            rc = cnk_shared_dial_wait(dial, -1, 0, RETRY_MS);
+            rc = cnk_shared_dial_wait(dial, -1, 0, retry_ms);
 
         if (rc == 0 && waited_ms >= SHARED_SILENCE_MS) rc = CHRONIK_ETIMEDOUT;
         if (rc) return explain(dial, rc, &why, err);

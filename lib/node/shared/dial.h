@@ -6,11 +6,13 @@
 #include "platform/io/descriptors.h"
 
 enum { SHARED_SILENCE_MS = 30000 };
+enum { SHARED_TOOL_RETRY_MS = 200 }; /* a program tries sooner, so it starts the next server */
 
 typedef struct shared_dial {
     const char *path;    /* of the directory; absolute */
     const char *program; /* "": look for chronikd */
     cnk_text options;    /* lines of TOML that the server must have */
+    shared_role role;    /* a tool starts a server that only looks */
     bool may_start;
     bool may_create; /* the directory */
     cnk_descriptors *opened;

@@ -11,6 +11,7 @@
 #include "node/shared/socket.h"
 #include "platform/base/error.h"
 
+enum { LOOK_STOP_MS = 2000 }; /* a program may be waiting */
 enum { EVENTS_IN_A_TURN = 1024, LOGIN_TICKS_MAX = 6, EARLY_LOG_BYTES = 32 << 10, ARGUMENTS_CHUNK = 16 << 10 };
 
 static shared_session *session_of(cnk_list *link) { return CNK_CONTAINER(link, shared_session, link); }
@@ -119,11 +120,15 @@ static void on_listener(void *arg, unsigned events) {
     }
 }
 
+void cnk_shared_server_leave(cnk_shared_server *server) {
+    server->is_leaving = true;
+    chronik_node_stop(cnk_runtime_node(server->rt), cnk_shared_server_only_looks(server) ? LOOK_STOP_MS : -1);
+}
+
 void cnk_shared_server_leave_if_idle(cnk_shared_server *server) {
     if (server->clients > 0 || !cnk_conf_bool(server->rt->conf, CNK_CONF_SHARED_ON_DEMAND)) return;
 
-    server->is_leaving = true;
-    chronik_node_stop(cnk_runtime_node(server->rt), -1);
+    if (server->tools == 0 || !cnk_shared_server_only_looks(server)) cnk_shared_server_leave(server);
 }
 
 static void listen_and_wait(cnk_shared_server *server) {

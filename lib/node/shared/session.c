@@ -7,6 +7,8 @@
 #include "node/shared/options.h"
 #include "node/shared/session_calls.h"
 #include "node/shared/socket.h"
+#include "node/shared/tool.h"
+#include "node/transport/tool.h"
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
 
@@ -21,35 +23,62 @@ static void free_if_unused(shared_session *s) {
     cnk_free(s);
 }
 
+static void close_or_hand_over(shared_session *s) {
+    const int fd = s->stream.fd;
+    cnk_descriptors_forget(&s->server->opened, fd);
+
+    if (s->role < ROLE_KAFKA || cnk_shared_stream_unsent(&s->stream) > 0)
+        cnk_descriptors_close(NULL, fd);
+    else if (s->role == ROLE_KAFKA)
+        cnk_transport_tool_serve_kafka(s->server->rt, fd, CNK_SHARED_TOOL_ADDRESS);
+    else
+        cnk_transport_tool_serve_http(s->server->rt, fd);
+}
+
 void cnk_shared_session_end(shared_session *s, bool is_orderly) {
     cnk_shared_server *server = s->server;
-    const bool was_open = s->state == SESSION_OPEN;
+    const bool was_open = s->state == SESSION_OPEN, was_tool = s->state == SESSION_TOOL;
     CNK_ASSERT(s->state != SESSION_ENDED);
 
     s->state = SESSION_ENDED;
     server->clients -= was_open;
-    server->logins -= !was_open;
+    server->tools -= was_tool;
+    server->logins -= !was_open && !was_tool;
     cnk_shared_session_release(s, is_orderly);
-    if (was_open) cnk_shared_server_leave_if_idle(server);
+    if (was_open || (was_tool && cnk_shared_server_only_looks(server))) cnk_shared_server_leave_if_idle(server);
 
     /* A stopping server closes its sockets after its lock. */
     server->loop->ops->watch_free(server->loop->self, s->watch);
-    if (cnk_shared_server_serves(server)) cnk_descriptors_close(&server->opened, s->stream.fd);
+    if (cnk_shared_server_serves(server)) close_or_hand_over(s);
     cnk_shared_stream_free(&s->stream);
     free_if_unused(s);
 }
 
 /* ---- the login ---------------------------------------------------------------------------------------------------- */
 
+/* ECLOSED: the server must give way to this program's own (X8). */
 static int check_login(shared_session *s, cnk_reader *hello, chronik_error *err) {
     const cnk_shared_server *server = s->server;
+    const cnk_text options = cnk_read_text(hello);
+    const unsigned role = cnk_read_u8(hello);
+    const bool only_attaches = cnk_read_u8(hello);
 
     if (!cnk_shared_proof_check(server->directory, &s->challenge, s->stream.fd))
         return cnk_error(err, CHRONIK_EIO, 0, "only a user who can write the directory may open it");
-    if (server->clients >= SHARED_CLIENTS_MAX)
+    if (role >= ROLE_COUNT || (role != ROLE_PROGRAM && server->rt->peer_count > 0))
+        return cnk_error(err, CHRONIK_EUNSUPPORTED, 0, "the directory's server takes this tool only at its ports");
+
+    if (cnk_shared_server_only_looks(server) && role <= ROLE_TOOL && only_attaches)
+        return cnk_error(err, CHRONIK_ENOTFOUND, 0, "no server shares the directory, and a tool has it open");
+    if (cnk_shared_server_only_looks(server) && role == ROLE_PROGRAM) return CHRONIK_ECLOSED;
+
+    if ((role == ROLE_PROGRAM ? server->clients : server->tools) >= SHARED_CLIENTS_MAX)
         return cnk_error(err, CHRONIK_EAGAIN, 0, "the directory is open %d times already. Close some nodes",
                          SHARED_CLIENTS_MAX);
-    return cnk_shared_options_check(server->rt->conf, cnk_read_text(hello), err);
+
+    const int rc = cnk_shared_options_check(server->rt->conf, options, err);
+    if (rc == 0) s->role = (shared_role)role;
+    return rc;
 }
 
 static int log_in(shared_session *s, shared_frame *frame) {
@@ -59,17 +88,29 @@ static int log_in(shared_session *s, shared_frame *frame) {
     if (frame->kind != FRAME_HELLO) return CHRONIK_EPROTO;
 
     const int rc = check_login(s, &frame->body, &why);
+    if (rc == CHRONIK_ECLOSED) {
+        cnk_shared_frame_put(to, FRAME_GOODBYE, 0);
+        cnk_shared_server_leave(server);
+        return rc;
+    }
+
     const size_t at = cnk_shared_frame_begin(to, FRAME_WELCOME, 0);
     cnk_write_varint(to, rc);
     cnk_shared_string_write(to, rc ? why.text : server->addresses);
     cnk_write_u8(to, cnk_conf_bool(server->rt->conf, CNK_CONF_SHARED_ON_DEMAND));
     cnk_shared_frame_end(to, at);
-    if (rc) return CHRONIK_ECLOSED;
+    if (rc || s->role >= ROLE_KAFKA) return CHRONIK_ECLOSED;
+
+    server->logins--;
+    if (s->role == ROLE_TOOL) {
+        s->state = SESSION_TOOL;
+        server->tools++;
+        return 0;
+    }
 
     s->state = SESSION_OPEN;
     s->version = (unsigned)frame->id;
     s->stream.frame_bytes_max = FRAME_BYTES_MAX;
-    server->logins--;
     server->clients++;
 
     if (server->early_log.len > 0) cnk_write_bytes(to, server->early_log.data, server->early_log.len);
@@ -92,6 +133,7 @@ static int run_frames(shared_session *s) {
         int rc = cnk_shared_stream_peek(&s->stream, &frame);
         if (rc != 1) return rc;
         if (frame.kind == FRAME_BYE) return CHRONIK_ESHUTDOWN;
+        if (s->state == SESSION_TOOL) return CHRONIK_EPROTO;
 
         rc = s->state == SESSION_LOGIN ? log_in(s, &frame) : cnk_shared_session_run(s, &frame);
         if (rc) return rc;

@@ -1,6 +1,6 @@
 /* The server's state, and that of each client's connection. Shard 0's thread.
  *
- *     LOGIN ── FRAME_HELLO ──► OPEN ── FRAME_BYE, the socket's end, or the node's stop ──► ENDED
+ *     LOGIN ── FRAME_HELLO ──► OPEN or TOOL ── FRAME_BYE, the socket's end, or the node's stop ──► ENDED
  *
  * An ended session has no handles. Its memory stays until its last call has an event. */
 #ifndef CNK_SHARED_SESSION_H
@@ -30,7 +30,7 @@ struct cnk_shared_server {
     chronik_timer *timer;
     char *addresses;
     cnk_list sessions, touched; /* touched: they have new replies */
-    size_t logins, clients;
+    size_t logins, clients, tools;
     bool is_leaving;      /* it has asked the node to stop */
     cnk_writer early_log; /* the warnings before the first client */
     cnk_arena arguments;
@@ -39,7 +39,8 @@ struct cnk_shared_server {
 typedef struct shared_session {
     cnk_list link, touched_link;
     cnk_shared_server *server;
-    enum { SESSION_LOGIN, SESSION_OPEN, SESSION_ENDED } state;
+    enum { SESSION_LOGIN, SESSION_OPEN, SESSION_TOOL, SESSION_ENDED } state;
+    shared_role role; /* once it has logged in */
     shared_stream stream;
     chronik_watch *watch;
     unsigned watched;
@@ -56,7 +57,14 @@ static inline bool cnk_shared_server_serves(const cnk_shared_server *server) {
     return !server->is_leaving && atomic_load(&server->rt->state) == CNK_RUNTIME_READY;
 }
 
-/* Stops the node if it runs on demand and has no client. */
+/* Returns whether a tool has started the server. */
+static inline bool cnk_shared_server_only_looks(const cnk_shared_server *server) {
+    return cnk_conf_bool(server->rt->conf, CNK_CONF_LOOK);
+}
+
+/* Stops the node. */
+void cnk_shared_server_leave(cnk_shared_server *server);
+/* Stops the node if it runs on demand and has no client. Tools count only if it only looks (X8). */
 void cnk_shared_server_leave_if_idle(cnk_shared_server *server);
 
 /* Takes an accepted socket, and sends its challenge. */

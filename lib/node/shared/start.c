@@ -23,7 +23,6 @@
 #include "platform/io/posix.h"
 #include "platform/io/system.h"
 
-#define STARTERS_FILE "shared.lock"
 #ifndef SOCK_CLOEXEC
 #define SOCK_CLOEXEC 0
 #endif
@@ -48,8 +47,9 @@ static const char *find_program(char path[PATH_MAX]) {
 }
 
 /* Returns 0 or an errno. The child ends at once, and leaves the server to init. */
-static int spawn(const char *program, const char *path, int output) {
-    char *const argv[] = {(char *)program, (char *)"shared-server", (char *)path, NULL};
+static int spawn(const char *program, const shared_dial *dial, int output) {
+    const char *mode = dial->role == ROLE_TOOL ? "look" : NULL;
+    char *const argv[] = {(char *)program, (char *)"shared-server", (char *)dial->path, (char *)mode, NULL};
     posix_spawn_file_actions_t actions;
     pid_t child;
 
@@ -93,7 +93,7 @@ static int run_server(shared_dial *dial, chronik_error *err) {
         return cnk_error(err, CHRONIK_EIO, errno, "cannot start %s", program);
     cnk_descriptors_note(dial->opened, ends[0]);
 
-    const int e = spawn(program, dial->path, cnk_descriptors_note(dial->opened, ends[1]));
+    const int e = spawn(program, dial, cnk_descriptors_note(dial->opened, ends[1]));
     cnk_descriptors_close(dial->opened, ends[1]);
 
     const int rc =
@@ -113,8 +113,11 @@ static int start_alone(shared_dial *dial, const chronik_io *io, int directory, c
     cnk_writer before;
     cnk_writer_growing(&before, 0);
 
+    /* A tool creates no file of options, but one that exists must pass the checks. */
+    const bool has_options = dial->role != ROLE_TOOL || faccessat(directory, CNK_SHARED_OPTIONS_FILE, F_OK, 0) == 0;
+
     int rc = cnk_directory_lock(io, dial->path, err, &lock);
-    if (!rc) rc = cnk_shared_options_store(dial->path, directory, dial->options, err, &before);
+    if (!rc && has_options) rc = cnk_shared_options_store(dial->path, directory, dial->options, err, &before);
     io->disk_ops->close(io->disk, lock);
 
     if (!rc) {
@@ -127,9 +130,9 @@ static int start_alone(shared_dial *dial, const chronik_io *io, int directory, c
 }
 
 static int open_starters_file(int directory) {
-    const int fd = openat(directory, STARTERS_FILE, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    const int fd = openat(directory, SHARED_STARTERS_FILE, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd >= 0) cnk_shared_give_to_owner(directory, fd);
-    return fd < 0 && errno == EEXIST ? openat(directory, STARTERS_FILE, O_RDWR | O_NOFOLLOW | O_CLOEXEC) : fd;
+    return fd < 0 && errno == EEXIST ? openat(directory, SHARED_STARTERS_FILE, O_RDWR | O_NOFOLLOW | O_CLOEXEC) : fd;
 }
 
 static int start_in(shared_dial *dial, const chronik_io *io, int directory, chronik_error *err) {

@@ -1,10 +1,12 @@
-/* Starts the server of a shared directory: `chronikd shared-server DIR`, which detaches itself.
+/* Starts the server of a shared directory: `chronikd shared-server DIR [look]`, which detaches itself.
  *
  * That program prints one line: 0 when it serves, or a CHRONIK_E* and a sentence. */
 #ifndef CNK_SHARED_START_H
 #define CNK_SHARED_START_H
 
 #include "node/shared/dial.h"
+
+#define SHARED_STARTERS_FILE "shared.lock"
 
 /* Stores the options, and waits until a new server is ready. ECLOSED: another process is starting one. */
 int cnk_shared_start(shared_dial *dial, chronik_error *err);

@@ -19,7 +19,7 @@ typedef enum shared_frame_kind {
     FRAME_GOODBYE, /* it has begun no call that it has not answered */
 
     /* from a client */
-    FRAME_HELLO = 32, /* the id is its version; the options that it names */
+    FRAME_HELLO = 32, /* the id is its version; the options that it names; its role; whether it starts no server */
     FRAME_CALL,       /* a le16 cnk_proxy_op, the le64 id of its handle, its arguments */
     FRAME_REMAKE,     /* the call that made a handle for an earlier server; it gets no reply */
     FRAME_TAKEN,      /* the offset up to which the program has taken this event; whether that had records */
@@ -27,6 +27,14 @@ typedef enum shared_frame_kind {
     FRAME_FREE_HANDLE,
     FRAME_BYE /* the server closes the connection; after its last client, once the directory is free */
 } shared_frame_kind;
+
+typedef enum shared_role {
+    ROLE_PROGRAM,
+    ROLE_TOOL,  /* it sends only FRAME_BYE, and gets only FRAME_GOODBYE */
+    ROLE_KAFKA, /* after FRAME_WELCOME, the connection speaks that protocol */
+    ROLE_HTTP,
+    ROLE_COUNT
+} shared_role;
 
 enum {
     FRAME_KIND_AT = 4,

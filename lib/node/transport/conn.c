@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "broker/core/broker.h"
+#include "broker/core/look.h"
 #include "platform/base/mem.h"
 #include "platform/http/server.h"
 #include "platform/net/certificates.h"
@@ -35,6 +36,7 @@ typedef struct transport_conn {
     transport_tally *of_address, *of_user; /* NULL: it has no limit */
     bool named;                            /* by its certificate, if it has shown one; or it logs in */
     bool spare;                            /* it counts in transport->spares */
+    bool of_tool;
     uint64_t arrived_ns;
     uint64_t active_ns; /* when bytes moved last */
 } transport_conn;
@@ -107,8 +109,10 @@ static void conn_close(transport_conn *c, transport_close why) {
     cnk_free(c);
 }
 
+/* A tool that does not read must not use up the time of a program's stop. */
 static bool can_close_quietly(const transport_conn *c) {
-    return c->shard->base->draining && cnk_kafka_conn_settled(c->kafka);
+    return c->shard->base->draining &&
+           (cnk_kafka_conn_settled(c->kafka) || (c->of_tool && cnk_kafka_conn_wants(c->kafka) & CNK_CONN_SEND));
 }
 
 /* Kafka's protocol has no response to an unread request, so the log has the cause. Clients retry, so the lines get rarer. */
@@ -441,6 +445,7 @@ static int conn_open(const transport_arrival *a, bool spare) {
         cnk_free(c);
         return rc;
     }
+    c->of_tool = a->guest && cnk_text_is(a->guest->principal, CNK_TOOL_PRINCIPAL);
     if (a->guest) cnk_kafka_conn_guest(c->kafka, a->guest);
     if (a->listener) cnk_kafka_conn_door(c->kafka, &a->listener->door);
     c->named = !c->secure || a->listener->door.login;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "broker/core/first_shard.h"
+#include "node/wiring/look.h"
 #include "node/wiring/node.h"
 #include "platform/base/put.h"
 #include "platform/base/siphash.h"
@@ -100,6 +101,7 @@ static void on_written(chronik_job *job) {
 }
 
 void cnk_node_in_force_write(chronik_node *node) {
-    if (atomic_load(&node->rt.state) != CNK_RUNTIME_READY || node->in_force.is_writing) return;
+    if (atomic_load(&node->rt.state) != CNK_RUNTIME_READY || node->in_force.is_writing || cnk_node_only_looks(node))
+        return;
     if (cnk_broker_first_hold(node->rt.shards[0].broker)) write_if_changed(node);
 }

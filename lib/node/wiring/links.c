@@ -5,6 +5,7 @@
 
 #include "links/link/links.h"
 #include "node/runtime/state.h"
+#include "node/wiring/look.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/conf/link_options.h"
@@ -30,7 +31,7 @@ int cnk_node_links_open(chronik_node *node, chronik_error *err) {
     cnk_runtime *rt = &node->rt;
     char host[CNK_CONF_HOST_BYTES] = "";
     size_t count = 0;
-    while (cnk_conf_link_option_at(rt->conf, count)) count++;
+    while (!cnk_node_only_looks(node) && cnk_conf_link_option_at(rt->conf, count)) count++;
     cnk_meta_config *pairs = cnk_calloc(count + 1, sizeof *pairs);
     if (!pairs) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     for (size_t i = 0; i < count; i++) {

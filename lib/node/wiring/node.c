@@ -33,6 +33,7 @@
 #include "node/shared/server.h"
 #include "node/transport/listen.h"
 #include "node/transport/listener_security.h"
+#include "node/wiring/look.h"
 #include "node/wiring/read_only.h"
 #include "node/wiring/shards.h"
 #include "node/wiring/sizing.h"
@@ -192,13 +193,14 @@ static int take_world(chronik_node *node, chronik_error *err) {
     if (rc) return rc;
     if (node->rt.peer_count > 0 && node->host_loops) return no_cluster(err);
     bool named = cnk_conf_source_of(c, CNK_CONF_NODE_ID) != CNK_CONF_FROM_DEFAULT;
-    rc = cnk_datadir_restore(&node->rt, err);
+    if (!cnk_node_only_looks(node)) rc = cnk_datadir_restore(&node->rt, err);
     if (rc) return rc;
     rc = cnk_directory_take(node->rt.io, cnk_conf_text(c, CNK_CONF_DATA_DIR),
                             named ? (int32_t)cnk_conf_int(c, CNK_CONF_NODE_ID) : -1, err, &node->lock,
                             &node->rt.identity);
     if (rc == CHRONIK_ECORRUPT) rc = explain_corrupt(node, err);
     if (!rc) rc = take_self(node, err);
+    if (!rc) rc = cnk_node_look_check(node, err);
     if (!rc) rc = cnk_node_read_only_check(node, err);
     if (!rc) rc = cnk_datadir_expected_check(&node->rt, err);
     if (rc) return rc;
@@ -208,6 +210,7 @@ static int take_world(chronik_node *node, chronik_error *err) {
                         cnk_conf_text(c, CNK_CONF_NODE_ROLE));
     if (cnk_conf_int(c, CNK_CONF_SHARED) == CNK_SHARED_SERVES)
         rc = cnk_shared_server_open(&node->rt, err, &node->shared);
+    if (!rc && cnk_node_only_looks(node)) return cnk_transport_security_open(&node->transport, err);
     if (!rc) rc = cnk_transport_listen(&node->transport, err);
     const bool needs_key = cnk_conf_bool(c, CNK_CONF_HTTP_ENABLE) || cnk_conf_is_set(c, CNK_CONF_SQL_PORT);
     if (!rc && needs_key && cnk_api_admin_key(&node->rest, &why))

@@ -25,6 +25,7 @@
 #include "node/transport/peer.h"
 #include "node/transport/transport.h"
 #include "node/wiring/links.h"
+#include "node/wiring/look.h"
 #include "node/wiring/missing_packs.h"
 #include "node/wiring/no_space.h"
 #include "node/wiring/node.h"
@@ -332,6 +333,14 @@ static void on_fenced(void *arg, const chronik_error *why) {
         fail_start(node, code, why); /* it will never lead anything */
 }
 
+/* Without its program's options, a node would delete indexes, and might store other rows in views. */
+static void update_derived(chronik_node *node) {
+    if (cnk_node_only_looks(node)) return;
+
+    cnk_indexer_changed(node->searches.indexer);
+    cnk_views_changed(&node->views);
+}
+
 /* The broker serves: so do we. On shard 0's thread. */
 static void serve(chronik_node *node) {
     chronik_error err = CHRONIK_ERROR_INIT;
@@ -356,8 +365,7 @@ static void serve(chronik_node *node) {
     }
     cnk_runtime_state_set(&node->rt, CNK_RUNTIME_READY);
     cnk_runtime_damages_log(&node->rt);
-    cnk_indexer_changed(node->searches.indexer);
-    cnk_views_changed(&node->views);
+    update_derived(node);
     cnk_links_start(node->rt.links);
     cnk_node_survey(&node->rt);
     cnk_node_warn_of_parts(node);
@@ -403,8 +411,7 @@ static void on_writable(void *arg, cnk_shard *shard) {
 
 static void on_metadata(void *arg) {
     chronik_node *node = arg;
-    cnk_indexer_changed(node->searches.indexer);
-    cnk_views_changed(&node->views);
+    update_derived(node);
     cnk_node_warn_of_parts(node);
     cnk_node_rollback_guard(node);
     cnk_node_in_force_write(node);
@@ -704,6 +711,7 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
     if (!rc) rc = open_storage(node, err);
     cnk_node_start_watch_progress(node);
     if (!rc) rc = open_broker(node, err);
+    if (!rc) rc = cnk_node_look_open(node, err);
     if (!rc) rc = cnk_node_check_packs(node, err);
     if (!rc) rc = cnk_runtime_store_claim(&node->rt, err);
     cnk_node_start_watch_progress(node);
@@ -729,7 +737,7 @@ int cnk_node_open(chronik_node *node, chronik_error *err) {
     if (!rc && (rc = cnk_transport_peers_open(&node->transport)) != 0) cnk_error(err, rc, 0, "out of memory");
     if (!rc) rc = cnk_transport_peers_accept_start(&node->transport, err);
     cnk_runtime_damages_log(&node->rt); /* with the topics' names, where these are known */
-    if (!rc) cnk_node_warn(node);
+    if (!rc && !cnk_node_only_looks(node)) cnk_node_warn(node);
     return rc;
 }
 

@@ -2,6 +2,7 @@
 #include "node/wiring/tokens.h"
 
 #include "broker/oauth/oauth.h"
+#include "node/wiring/look.h"
 #include "node/wiring/node.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
@@ -51,6 +52,8 @@ static void sweep_close(chronik_node *node) {
 }
 
 int cnk_node_tokens_open(chronik_node *node, chronik_error *err) {
+    if (cnk_node_only_looks(node)) return 0;
+
     int rc = cnk_conf_text(node->rt.conf, CNK_CONF_DELEGATION_SECRET)[0] ? sweep_open(node) : 0;
     for (size_t i = 0; !rc && i < node->transport.provider_count; i++)
         rc = cnk_oauth_watch(node->transport.providers[i], node->loops[0]);

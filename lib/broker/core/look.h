@@ -1,0 +1,7 @@
+/* For the node: the row that makes a broker only look, and the principal of tools. */
+#ifndef CNK_CORE_LOOK_H
+#define CNK_CORE_LOOK_H
+
+#include "broker/shard/look.h"
+
+#endif

@@ -1,0 +1,14 @@
+/* A broker that a tool has opened may lack the options of the directory's program. So it serves requests, and does no
+ * housekeeping: it deletes, uploads and records nothing unasked. Any thread. */
+#ifndef CNK_SHARD_LOOK_H
+#define CNK_SHARD_LOOK_H
+
+#include "broker/shard/context.h"
+
+#define CNK_LOOK_ROW "look"            /* only such a broker has it among its `configs` */
+#define CNK_TOOL_PRINCIPAL "Host:tool" /* has all rights. No login gives it, since those begin with "User:" */
+
+/* Returns whether a tool has opened the broker. */
+bool cnk_broker_only_looks(const cnk_broker *broker);
+
+#endif
