@@ -36,6 +36,15 @@ static void check_time(host *it) {
     if (it->checks % 256 == 0 && clock() - begin > ticks_max) it->checks_max = 1;
 }
 
+/* Begins an object. */
+static void put_member(const char *name, const char *value) {
+    char room[6 * sizeof h.warnings];
+    cnk_writer text;
+    cnk_writer_fixed(&text, room, sizeof room);
+    cnk_json_write(&text, value, strlen(value));
+    printf("{\"%s\":%.*s", name, (int)text.len, room);
+}
+
 static void query(char *line) {
     const long long off = number(&line), memory_bytes = number(&line);
     cnk_sql_request request = host_request(&h, line);
@@ -46,14 +55,12 @@ static void query(char *line) {
     h.checks_max = 0;
     begin = clock();
     if (host_run(&h, request) == 0) {
-        printf("{\"rows\":[%s],\"seconds\":%f,\"memory\":%lld,\"scratch\":%lld}\n", h.answer.data,
+        put_member("warnings", h.warnings);
+        printf(",\"rows\":[%s],\"seconds\":%f,\"memory\":%lld,\"scratch\":%lld}\n", h.answer.data,
                (double)(clock() - begin) / CLOCKS_PER_SEC, (long long)h.peak_bytes, (long long)h.scratch_bytes);
     } else {
-        char room[2048];
-        cnk_writer text;
-        cnk_writer_fixed(&text, room, sizeof room);
-        cnk_json_write(&text, h.error.text, strlen(h.error.text));
-        printf("{\"error\":%.*s}\n", (int)text.len, room);
+        put_member("error", h.error.text);
+        puts("}");
     }
     fflush(stdout);
 }

@@ -20,6 +20,7 @@ void cnk_sql_give_whole(sql_call *c, sql_decimal d) {
 
 void cnk_sql_give_real(sql_call *c, double real) {
     c->result = isnan(real) ? (cnk_sql_value){0} : cnk_sql_real(real + 0.0); /* -0 becomes 0 */
+    if (isnan(real)) cnk_sql_differs(c->shared, SQL_DIFFERS_NO_VALUE);
     if (isinf(real))
         cnk_sql_reject(c, "a number is out of range: it is beyond 1e308. Leave such values out with WHERE or CASE");
 }
@@ -113,8 +114,11 @@ __attribute__((noinline)) static void of_any_size(sql_call *c, char sign, sql_ty
                                                   cnk_sql_value y) {
     sql_decimal a, b, d;
     c->result = (cnk_sql_value){0};
-    if (x.type == CNK_SQL_NULL || y.type == CNK_SQL_NULL || ((sign == '/' || sign == '%') && cnk_sql_real_of(&y) == 0))
+    if (x.type == CNK_SQL_NULL || y.type == CNK_SQL_NULL) return;
+    if ((sign == '/' || sign == '%') && cnk_sql_real_of(&y) == 0) {
+        cnk_sql_differs(c->shared, SQL_DIFFERS_ZERO_DIVISOR);
         return;
+    }
     if (type != SQL_TYPE_FLOAT && x.type != CNK_SQL_REAL && y.type != CNK_SQL_REAL) {
         of_wholes(c, sign, type, x, y);
         return;

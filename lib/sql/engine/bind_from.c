@@ -60,13 +60,26 @@ static sql_table *table_of_name(sql_catalog *c, const char *name) {
 
 /* ---- other leaves --------------------------------------------------------------------------------------------------- */
 
+/* Returns whether the table stands before all that are being bound. */
+static bool is_earlier(const sql_query *owner, const sql_with *with) {
+    for (const sql_with *w = owner->with; w != with->next; w = w->next)
+        if (w->number && !w->query->is_bound) return false;
+    return true;
+}
+
 /* A table of WITH sees itself once its first SELECT is bound. In PostgreSQL that takes RECURSIVE, as does seeing a later one. */
 static bool is_visible(const sql_tree *t, const sql_query *owner, const sql_with *with) {
     const bool is_binding = with->number && !with->query->is_bound;
     if (t->dialect != CNK_SQL_POSTGRES || owner->says_recursive) return !is_binding || with->query->first->is_bound;
-    for (const sql_with *w = owner->with; w != with->next; w = w->next)
-        if (w->number && !w->query->is_bound) return false;
-    return true;
+    return is_earlier(owner, with);
+}
+
+static void check_hidden_topic(sql_tree *t, const sql_query *owner, const sql_with *with) {
+    const char *topic;
+    if (owner->says_recursive || is_earlier(owner, with)) return;
+
+    for (size_t n = 0; cnk_sql_work(t->budget, 20) && (topic = t->budget->host->topic(t->budget->arg, n)) != NULL; n++)
+        if (cnk_sql_names_match(topic, with->name)) cnk_sql_catalog_note(t->catalog, SQL_DIFFERS_WITH_SCOPE);
 }
 
 /* A table of WITH is bound when it is first read. */
@@ -74,6 +87,7 @@ static bool bind_with(sql_tree *t, const sql_scope *scope, sql_from *f) {
     for (; scope; scope = scope->outer)
         for (sql_with *w = scope->select ? NULL : scope->query->with; w && cnk_sql_work(t->budget, 10); w = w->next) {
             if (!cnk_sql_names_match(w->name, f->name) || !is_visible(t, scope->query, w)) continue;
+            check_hidden_topic(t, scope->query, w);
             f->kind = FROM_QUERY;
             f->with = w;
             f->query = w->query;
@@ -183,7 +197,10 @@ static void find_common_names(sql_tree *t, sql_from *f, sides it) {
     for (size_t i = 0; i < right.count && cnk_sql_work(t->budget, 10 * left.count); i++) {
         size_t k = 0;
         while (k < left.count && !cnk_sql_names_match(left.at[k]->label, right.at[i]->label)) k++;
-        if (k < left.count) cnk_sql_exprs_add(t, &f->using_names, right.at[i]);
+        if (k == left.count) continue;
+
+        cnk_sql_exprs_add(t, &f->using_names, right.at[i]);
+        if (strcmp(right.at[i]->label, "_offset") == 0) cnk_sql_catalog_note(t->catalog, SQL_DIFFERS_NATURAL_JOIN);
     }
 }
 

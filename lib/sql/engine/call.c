@@ -37,7 +37,8 @@ bool cnk_sql_read_or_fail(sql_shared *s, sql_reading how, cnk_text name, cnk_sql
     const uint64_t cause = cnk_sql_hash((uint64_t)how.to << 8 | outcome, name.p, name.len);
     if (outcome != SQL_UNREADABLE && !cnk_sql_would_warn(s, cause)) return true;
     if (outcome == SQL_CUT) {
-        cnk_sql_warn_of(s, cause, "A cast of %.*s " SQL_CUT_WARNING, name_bytes(name), name.p);
+        cnk_sql_warn_of(s, cause, "A cast of %s%.*s %s", name.len ? "" : "a value", name_bytes(name), name.p,
+                        cnk_sql_cut_warning(how));
         return cnk_sql_ok(s->budget);
     }
     cnk_sql_reading_explain(how, &old, why);

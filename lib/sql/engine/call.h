@@ -6,9 +6,11 @@
 #include "search/match/zone.h"
 #include "sql/engine/calls.h"
 #include "sql/engine/datum.h"
+#include "sql/engine/differences.h"
 #include "sql/engine/reading.h"
 
 enum { SQL_WARNINGS_MAX = 8, SQL_ZONES_KEPT = 16, SQL_PATTERNS_KEPT = 16, SQL_STATE_BYTES = 256 };
+enum { SQL_SHAPES_KEPT = 16 };
 
 /* The state that the calls of one statement share. It starts as zeros, with its budget. */
 typedef struct sql_shared {
@@ -31,6 +33,7 @@ typedef struct sql_shared {
         cnk_regex *regex;
     } patterns[SQL_PATTERNS_KEPT];
     size_t patterns_made;
+    uint64_t shapes[SQL_SHAPES_KEPT]; /* of the first value in each sort by ->>; see differences.c */
 } sql_shared;
 
 typedef enum sql_phase {
@@ -59,7 +62,8 @@ struct sql_call {
 #define SQL_SECTION(title, rows)                                                                                       \
     { title, rows, sizeof(rows) / sizeof *(rows) }
 extern const sql_section cnk_sql_choices, cnk_sql_numbers, cnk_sql_texts, cnk_sql_patterns, cnk_sql_times,
-    cnk_sql_formats, cnk_sql_millis, cnk_sql_jsons, cnk_sql_aggregates, cnk_sql_collections, cnk_sql_windows;
+    cnk_sql_formats, cnk_sql_millis, cnk_sql_jsons, cnk_sql_aggregates, cnk_sql_collections, cnk_sql_windows,
+    cnk_sql_arrays, cnk_sql_differences;
 
 /* Returns the row that a call's first argument names, and the type in it. Returns NULL if there is no such row. */
 const sql_function *cnk_sql_function_of(int64_t code, sql_type *ret_type);
@@ -89,6 +93,11 @@ void cnk_sql_warn_of(sql_shared *s, uint64_t cause, const char *format, ...) CHR
 /* Adds a warning that is a constant text, once. */
 static inline void cnk_sql_warn(sql_shared *s, const char *text) {
     if (cnk_sql_would_warn(s, (uintptr_t)text)) cnk_sql_warn_of(s, (uintptr_t)text, "%s", text);
+}
+
+/* Warns of a result that differs from PostgreSQL's, once. */
+static inline void cnk_sql_differs(sql_shared *s, sql_difference which) {
+    cnk_sql_warn(s, cnk_sql_difference_text(which));
 }
 
 /* Reads a value as cnk_sql_read does, and turns the outcome into a warning or an error. `name` names the expression, and

@@ -40,8 +40,9 @@ enum {
 enum { ROW_BITS = 7, TYPE_SHIFT = 11, PARAMETERS_MAX = 8 };
 
 static const sql_section *const sections[] = {
-    &cnk_sql_choices, &cnk_sql_numbers, &cnk_sql_texts,      &cnk_sql_patterns,    &cnk_sql_times,  &cnk_sql_formats,
-    &cnk_sql_millis,  &cnk_sql_jsons,   &cnk_sql_aggregates, &cnk_sql_collections, &cnk_sql_windows};
+    &cnk_sql_choices, &cnk_sql_numbers, &cnk_sql_texts,      &cnk_sql_patterns,   &cnk_sql_times,
+    &cnk_sql_formats, &cnk_sql_millis,  &cnk_sql_jsons,      &cnk_sql_aggregates, &cnk_sql_collections,
+    &cnk_sql_windows, &cnk_sql_arrays,  &cnk_sql_differences};
 enum { SECTION_COUNT = sizeof sections / sizeof(const sql_section *) };
 
 const sql_section *cnk_sql_section_at(size_t n) { return n < SECTION_COUNT ? sections[n] : NULL; }

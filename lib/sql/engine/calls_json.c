@@ -269,6 +269,23 @@ static void containment(sql_call *c) {
         cnk_sql_integer(contains(c, cnk_sql_text_at(c, (size_t)c->variant), cnk_sql_text_at(c, !c->variant), 0));
 }
 
+/* No array contains NULL, as a JSON list does. The variant keeps the result of JSON, and warns. */
+static void array_containment(sql_call *c) {
+    const cnk_text whole = cnk_sql_text_at(c, 0), part = cnk_sql_text_at(c, 1);
+    sql_members m;
+
+    c->result = cnk_sql_integer(contains(c, whole, part, 0));
+    if (first_of(whole) != '[' || first_of(part) != '[') return;
+    if (!c->result.integer && (first_of(cnk_sql_behind(whole, 1)) == '[' || first_of(cnk_sql_behind(part, 1)) == '['))
+        cnk_sql_differs(c->shared, SQL_DIFFERS_DIMENSIONS);
+
+    for (cnk_sql_members_open(&m, part); c->result.integer && next(c, &m);) {
+        if (m.value.p[0] != 'n') continue;
+        if (c->variant) cnk_sql_differs(c->shared, SQL_DIFFERS_VIEW_ARRAYS);
+        c->result.integer = c->variant;
+    }
+}
+
 static void has_key(sql_call *c) {
     const cnk_text json = cnk_sql_text_at(c, 0), name = cnk_sql_text_at(c, 1);
     if (first_of(json) != '{') cnk_sql_json_add(&c->room, cnk_sql_string(name));
@@ -382,6 +399,7 @@ static void array_to_string(sql_call *c) {
         sql_room scratch = {c->budget, &c->shared->keys[0], false};
         scratch.buffer->len = 0;
         if (m.value.p[0] == 'n') continue;
+        if (strchr("tf[", m.value.p[0])) cnk_sql_differs(c->shared, SQL_DIFFERS_JSON_TEXT);
         if (!is_first) cnk_sql_room_add(&c->room, cnk_sql_text_at(c, 1));
         cnk_sql_room_add(&c->room, m.value.p[0] == '"' ? cnk_sql_json_unwrap(m.value, &scratch).text : m.value);
         is_first = false;
@@ -436,6 +454,8 @@ static const sql_function rows[] = {
     {"json_remove", "json, text* -> json", NULL, 0, FAILS, "json_remove(" ORDER ", '$.a[0]')", "{\"a\":[\"b\"]}", "json_remove($1+)"},
     {"array_to_string", "json, text -> text", array_to_string, 0, 0, "array_to_string(ARRAY['a', 'b'], '-')", "a-b", NULL},
     {" field_subscript", "json, any -> any", subscript, 1, SQL_INTERNAL, "items[1]", NULL, NULL},
+    {" array_contains", "json, json -> boolean", array_containment, 0, FAILS | SQL_INTERNAL, "items @> ARRAY[1]", NULL, NULL},
+    {" view_contains", "json, json -> boolean", array_containment, 1, FAILS | SQL_INTERNAL, "items @> ARRAY[1]", NULL, NULL},
     {" jsonb", "json -> json", doubt_names, 0, SQL_INTERNAL, "x::jsonb", NULL, NULL},
     {" rank", "json -> bytes", rank, 0, FAILS | SQL_INTERNAL, "ORDER BY x::jsonb", NULL, NULL},
     {" item", "text, text -> any", item, 0, SQL_INTERNAL, "unnest(items)", NULL, NULL},

@@ -24,8 +24,10 @@ static void sign(sql_call *c) { c->result = cnk_sql_integer((real_at(c, 0) > 0) 
 
 static void quotient(sql_call *c) {
     sql_decimal a, b;
-    if (real_at(c, 1) == 0) return;
-    if (cnk_sql_decimal_of(&c->args[0], &a) && cnk_sql_decimal_of(&c->args[1], &b) && cnk_sql_decimal_align(&a, &b))
+    if (real_at(c, 1) == 0)
+        cnk_sql_differs(c->shared, SQL_DIFFERS_ZERO_DIVISOR);
+    else if (cnk_sql_decimal_of(&c->args[0], &a) && cnk_sql_decimal_of(&c->args[1], &b) &&
+             cnk_sql_decimal_align(&a, &b))
         cnk_sql_give_whole(c, (sql_decimal){a.digits / b.digits, 0});
     else
         cnk_sql_give_real(c, trunc(real_at(c, 0) / real_at(c, 1)));
@@ -60,7 +62,10 @@ static void power(sql_call *c) {
                     base != 0 && cnk_sql_decimal_of_exact(&c->args[0], &factor);
     for (int i = 0; is_exact && i < abs((int)exponent); i++)
         is_exact = cnk_sql_decimal_multiply(product, cnk_sql_decimal_shortest(factor), &product);
-    if (base == 0 && exponent < 0) return;
+    if (base == 0 && exponent < 0) {
+        cnk_sql_differs(c->shared, SQL_DIFFERS_NO_VALUE);
+        return;
+    }
     cnk_sql_give_real(c, !is_exact      ? pow(base, exponent)
                          : exponent < 0 ? cnk_sql_decimal_divide((sql_decimal){1, 0}, product)
                                         : cnk_sql_decimal_real(product));
@@ -112,7 +117,7 @@ static void of_real(sql_call *c) {
 
 static void logarithm(sql_call *c) {
     const long double base = real_at(c, 0), x = real_at(c, 1);
-    if (base > 0 && base != 1 && x > 0) cnk_sql_give_real(c, (double)(logl(x) / logl(base)));
+    cnk_sql_give_real(c, base > 0 && base != 1 && x > 0 ? (double)(logl(x) / logl(base)) : NAN);
 }
 
 static void angle(sql_call *c) { cnk_sql_give_real(c, atan2(real_at(c, 0), real_at(c, 1))); }

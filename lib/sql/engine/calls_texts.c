@@ -60,10 +60,16 @@ static void substring(sql_call *c) {
         cnk_sql_reject(c, "the length of a substring cannot be negative. Write greatest(n, 0)");
         return;
     }
+    const bool goes_back = is_released && (start < 0 || count < 0);
+    const cnk_text of_postgres = {text.p, goes_back ? prefix_of(c, text, start + count - 1) : 0};
     if (start < 0 && is_released) start += length_of(c, text) + 1;
     const int64_t from = count < 0 ? start + count : start, to = count < 0 ? start : start + count;
     text.len = prefix_of(c, text, to - 1);
-    give_part(c, cnk_sql_behind(text, prefix_of(c, text, from - 1)));
+    text = cnk_sql_behind(text, prefix_of(c, text, from - 1));
+    give_part(c, text);
+
+    if (goes_back && (count < 0 || !cnk_text_equal(text, of_postgres)))
+        cnk_sql_differs(c->shared, SQL_DIFFERS_SUBSTRING);
 }
 
 /* The variant asks for the right side. */

@@ -91,6 +91,8 @@ static void scale(sql_call *c) {
     } else if (c->variant == '*' || by != 0) {
         (void)cnk_sql_interval_scale(interval_at(c, at), c->variant == '*' ? by : 1, c->variant == '*' ? 1 : by, &i);
         give_interval(c, i);
+    } else {
+        cnk_sql_differs(c->shared, SQL_DIFFERS_ZERO_DIVISOR);
     }
 }
 

@@ -25,6 +25,16 @@ static void parse_type_suffix(sql_parser *p, sql_expr *cast) {
             cast->name = cnk_sql_tree_print(p->tree, "%s %s", cast->name, suffixes[i].suffix);
 }
 
+/* To the lexer, [] is an empty name. In a stored view it stays an alias where it can be one. */
+static bool sees_brackets(const sql_parser *p) {
+    const cnk_sql_request *r = p->tree->request;
+    sql_lexer ahead = p->l;
+    if (r->dialect == CNK_SQL_UNTYPED || p->l.kind != SQL_QUOTED || *p->l.begin != '[' || p->l.text.len) return false;
+
+    cnk_sql_lex_next(&ahead);
+    return !r->for_view || r->defines_view || cnk_sql_lex_sees(ahead, ")");
+}
+
 sql_expr *cnk_sql_parse_type(sql_parser *p, sql_expr *value) {
     (void)cnk_sql_take(p, "pg_catalog .");
     sql_expr *cast = cnk_sql_expr_of(p->tree, EXPR_CAST, cnk_sql_lowered(p->tree, cnk_sql_parse_name(p)), value, NULL);
@@ -32,8 +42,7 @@ sql_expr *cnk_sql_parse_type(sql_parser *p, sql_expr *value) {
     parse_type_suffix(p, cast);
     parse_type_numbers(p, cast);
     parse_type_suffix(p, cast);
-    if (p->tree->request->session && p->l.kind == SQL_QUOTED && *p->l.begin == '[' && p->l.text.len == 0)
-        cast->name = cnk_sql_tree_print(p->tree, "%s[%s]", cast->name, cnk_sql_parse_token(p));
+    if (sees_brackets(p)) cast->name = cnk_sql_tree_print(p->tree, "%s[%s]", cast->name, cnk_sql_parse_token(p));
     return cast;
 }
 

@@ -120,6 +120,7 @@ static sql_expr *parse_parenthesized(sql_parser *p, const char *at) {
     if (cnk_sql_take(p, ",") && !cnk_sql_sees(p, ")"))
         return parse_list(p, cnk_sql_expr_of(p->tree, EXPR_ROW, "", e, NULL), ")");
     cnk_sql_expect(p, ")");
+    e->is_bare_arrow = false;
     return e;
 }
 
@@ -211,6 +212,18 @@ static sql_expr *parse_plain(sql_parser *p, const infix *op, sql_expr *left) {
     return cnk_sql_expr_of(p->tree, EXPR_INFIX, op->name, left, parse_right(p, op));
 }
 
+/* To PostgreSQL, x -> 0 + 1 is x -> (0 + 1). It refuses x -> 'a' + 1. */
+static sql_expr *parse_arrow(sql_parser *p, const infix *op, sql_expr *left) {
+    const bool takes_name = p->l.kind == SQL_STRING;
+    sql_expr *e = parse_plain(p, op, left);
+    sql_lexer ahead = p->l;
+
+    e->is_bare_arrow = true;
+    if (!takes_name && cnk_sql_sees_one_of(p, "+ - * / %") && !cnk_sql_lex_sign(&ahead, "->"))
+        cnk_sql_catalog_note(p->tree->catalog, SQL_DIFFERS_ARROW_BINDING);
+    return e;
+}
+
 static sql_expr *parse_in(sql_parser *p, const infix *op, sql_expr *left) {
     sql_expr *e = cnk_sql_expr_of(p->tree, EXPR_IN, "", left, NULL);
     (void)op;
@@ -228,11 +241,9 @@ static sql_expr *parse_comparison(sql_parser *p, const infix *op, sql_expr *left
     cnk_sql_lex_next(&p->l);
     cnk_sql_expect(p, "(");
     sql_expr *e = cnk_sql_expr_of(p->tree, EXPR_IN, "", left, NULL);
-    if (take_array(p))
-        parse_list(p, e, "]");
-    else if (cnk_sql_sees_query(p))
+    if (cnk_sql_sees_query(p))
         e->query = cnk_sql_parse_query(p);
-    else if (p->tree->request->session)
+    else if (p->tree->dialect != CNK_SQL_UNTYPED)
         cnk_sql_pg_any(p, e);
     else
         cnk_sql_syntax_error(p, "Write x IN (SELECT value FROM json_each(list))");
@@ -281,6 +292,7 @@ static sql_expr *parse_collate(sql_parser *p, const infix *op, sql_expr *left) {
     if (cnk_sql_is_among(cnk_text_of(name), "c posix")) name = "binary";
     if (!cnk_sql_is_among(cnk_text_of(name), "binary nocase rtrim"))
         cnk_sql_refuse(p->tree, at, "no such collation: %.60s" SQL_PLACE ". Texts sort by bytes. Write lower(x)", name);
+    p->tree->has_collations = true;
     return cnk_sql_expr_of(p->tree, EXPR_COLLATE, name, left, NULL);
 }
 
@@ -315,10 +327,10 @@ static const infix operators[] = {
     {"AT TIME ZONE", "timezone", ZONE, ZONE, parse_zone},
     {"COLLATE", "", COLLATE, COLLATE, parse_collate},
     {"::", "", CAST, CAST, parse_cast},
-    {"->>", "->>", ARROW, CONCAT, parse_plain},
-    {"->", "->", ARROW, CONCAT, parse_plain},
-    {"#>>", "#>>", ARROW, CONCAT, parse_plain},
-    {"#>", "#>", ARROW, CONCAT, parse_plain},
+    {"->>", "->>", ARROW, CONCAT, parse_arrow},
+    {"->", "->", ARROW, CONCAT, parse_arrow},
+    {"#>>", "#>>", ARROW, CONCAT, parse_arrow},
+    {"#>", "#>", ARROW, CONCAT, parse_arrow},
     {"@>", "@>", BITS, BITS, parse_plain},
     {"<@ ", "<@", BITS, BITS, parse_plain}, /* without the blank, @ begins a parameter */
     {"?", "?", BITS, BITS, parse_plain},

@@ -34,7 +34,7 @@ const char *cnk_sql_pg_constant(sql_tree *t, const sql_expr *e) {
         e = e->args.at[0];
     if (e->kind == EXPR_STRING || e->kind == EXPR_NUMBER) return e->name;
     const cnk_sql_value *v = e->kind == EXPR_PARAMETER ? cnk_sql_parameter_value(t, e) : NULL;
-    if (v && v->type == CNK_SQL_INTEGER && cnk_sql_declared_parameter(t, v) == SQL_TYPE_INTEGER)
+    if (v && v->type == CNK_SQL_INTEGER && t->request->session && cnk_sql_declared_parameter(t, v) == SQL_TYPE_INTEGER)
         return cnk_sql_tree_print(t, "%" PRId64, v->integer);
     return v && v->type == CNK_SQL_TEXT ? v->text.p : NULL;
 }
@@ -134,7 +134,7 @@ static const char *take_element(const char *p, char *to, bool *ret_is_null) {
 }
 
 /* The elements become literals, which take the type of the other side. */
-static void add_elements(sql_tree *t, sql_expr *in, const char *at, const char *p) {
+bool cnk_sql_pg_elements(sql_tree *t, sql_expr *in, const char *at, const char *p) {
     char *room = cnk_sql_pool_take(t->budget, &t->pool, strlen(p) + 1);
     bool goes_on = p[1 + strspn(p + 1, " ")] != '}', is_null;
     for (p++; room && goes_on && cnk_sql_tree_goes_on(t); room += strlen(room) + 1) {
@@ -144,8 +144,7 @@ static void add_elements(sql_tree *t, sql_expr *in, const char *at, const char *
         goes_on = *p == ',';
         p += goes_on;
     }
-    if (strcmp(p + strspn(p, " "), "}") != 0)
-        cnk_sql_refuse(t, at, "this is no array of one dimension" SQL_PLACE ". Write '{1,2}' or ARRAY[1, 2]");
+    return strcmp(p + strspn(p, " "), "}") == 0;
 }
 
 void cnk_sql_pg_any(sql_parser *p, sql_expr *in) {
@@ -157,10 +156,12 @@ void cnk_sql_pg_any(sql_parser *p, sql_expr *in) {
     list->is_list = list->kind == EXPR_PARAMETER;
     if (cnk_sql_pg_is_null(t, list))
         cnk_sql_expr_add(t, in, list->is_list ? list : cnk_sql_expr(t, EXPR_NULL, list->at, ""));
-    else if (text && text[0] == '{')
-        add_elements(t, in, list->at, text);
-    else
-        in->query = cnk_sql_pg_query(t, "SELECT * FROM unnest($1) \"= any\"", &(sql_exprs){&list, 1});
+    else if (cnk_sql_expr_is(list, EXPR_CALL, "json_array") && cnk_sql_lower(*list->at) == 'a')
+        for (size_t i = 0; i < list->args.count; i++) cnk_sql_expr_add(t, in, list->args.at[i]);
+    else if (!text || text[0] != '{')
+        in->query = cnk_sql_pg_query(t, "SELECT * FROM unnest(\" candidates\"($1)) \"= any\"", &(sql_exprs){&list, 1});
+    else if (!cnk_sql_pg_elements(t, in, list->at, text))
+        cnk_sql_refuse(t, list->at, "this is no array of one dimension" SQL_PLACE ". Write '{1,2}' or ARRAY[1, 2]");
 }
 
 /* ---- names ---------------------------------------------------------------------------------------------------------- */

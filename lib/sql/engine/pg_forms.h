@@ -12,7 +12,9 @@
 sql_expr *cnk_sql_pg_operand(sql_parser *p);
 /* Takes the name of a schema with its point, and returns it. NULL: none follows. Without a session there is only public. */
 const char *cnk_sql_pg_schema(sql_parser *p);
-/* Takes the list behind `= ANY (`, and completes the EXPR_IN with it. */
+/* Adds the elements of a text that begins with { to the arguments of `in`. Returns false if it is no array of one dimension. */
+bool cnk_sql_pg_elements(sql_tree *t, sql_expr *in, const char *at, const char *p);
+/* Takes the list behind `= ANY (`, and completes the EXPR_IN with it. It needs no session. */
 void cnk_sql_pg_any(sql_parser *p, sql_expr *in);
 /* Refuses a bound query whose list of names is meant for fields, but meets the columns that `*` has before them. */
 void cnk_sql_pg_check_names(sql_tree *t, const sql_query *q);

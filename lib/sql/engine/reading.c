@@ -223,7 +223,7 @@ static sql_outcome as_text(reader *r) {
     if (r->how.use == SQL_USE_ORDER && r->source != SQL_TYPE_TEXT && r->source != SQL_TYPE_DATE) return SQL_UNREADABLE;
     const sql_outcome outcome = spell(r, false);
     if (r->how.length > 0) r->value.text.len = cnk_sql_prefix_bytes(r->value.text, r->how.length);
-    return outcome;
+    return r->source == SQL_TYPE_BOOLEAN && r->how.cuts ? SQL_CUT : outcome;
 }
 
 static sql_outcome as_bytes(reader *r) {

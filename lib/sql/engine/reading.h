@@ -8,8 +8,13 @@
 
 enum { SQL_READING_TEXT_BYTES = 320 };
 
-#define SQL_CUT_WARNING                                                                                                \
-    "to an integer has dropped a fraction that PostgreSQL rounds up. Write trunc(x) or round(x) inside it."
+/* Returns the end of the warning for SQL_CUT, which follows "A cast of x". */
+static inline const char *cnk_sql_cut_warning(sql_reading how) {
+    if (how.to == SQL_TYPE_TEXT)
+        return "to a text gave 1 or 0 for a boolean, where PostgreSQL gives true or false. Write x::text or "
+               "x::integer.";
+    return "to an integer has dropped a fraction that PostgreSQL rounds up. Write trunc(x) or round(x) inside it.";
+}
 
 #define SQL_NO_ISO_TIME "is compared with a literal that is no ISO time. Write it like '2026-12-24 18:30:00'"
 
@@ -22,7 +27,7 @@ typedef enum sql_outcome {
     SQL_UNEQUAL,    /* for SQL_USE_EQUAL: the result equals nothing, and the answer should warn */
     SQL_ROUNDED,    /* the result has lost digits, and the answer should warn */
     SQL_EARLY,      /* the result is a number of milliseconds before 1973, and the answer should warn */
-    SQL_CUT,        /* the result is an integer that rounding would not have given, and the answer should warn */
+    SQL_CUT,        /* `cuts` has changed the result, and the answer should warn */
     SQL_UNREADABLE, /* the value is unchanged, and using it is an error */
     SQL_NO_MEMORY
 } sql_outcome;

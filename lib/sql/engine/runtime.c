@@ -2,6 +2,7 @@
  *
  *     f(code, arguments)   the row of the table that the code names. A text of codes is a chain
  *     r(value, code)       a reading
+ *     o(…)                 watches a sort; see null_order.h
  *     a<code>, w<code>     an aggregate, without and with OVER */
 #include "sql/engine/runtime.h"
 
@@ -13,6 +14,7 @@
 #include "sql/engine/convert.h"
 #include "sql/engine/interval.h"
 #include "sql/engine/keys.h"
+#include "sql/engine/null_order.h"
 
 enum { AGGREGATES_MAX = 48, KEPT_ROOM_BYTES = 64 << 10, CALL_NS = 30, NS_PER_BYTE = 4, STATE_ALIGNMENT = 16 };
 
@@ -24,6 +26,7 @@ typedef struct aggregate {
 
 struct sql_runtime {
     sql_shared shared;
+    sql_ties ties;
     sql_buffer rooms[2]; /* the links of a chain take turns */
     aggregate aggregates[2 * AGGREGATES_MAX];
 };
@@ -221,6 +224,7 @@ static int add_aggregate(sqlite3 *db, aggregate *a, size_t section, size_t row) 
 sql_runtime *cnk_sql_runtime_new(sql_budget *b, bool is_released) {
     sql_runtime *r = cnk_sql_zeroed(b, sizeof *r);
     if (r) r->shared = (sql_shared){.budget = b, .is_released = is_released};
+    if (r) r->ties.shared = &r->shared;
     return r;
 }
 
@@ -230,6 +234,7 @@ int cnk_sql_runtime_attach(sql_runtime *r, sqlite3 *db) {
     aggregate *a = r->aggregates;
     int rc = sqlite3_create_function(db, "f", -1, flags, r, on_function, NULL, NULL);
     if (rc == SQLITE_OK) rc = sqlite3_create_function(db, SQL_READ_FUNCTION, -1, flags, r, on_read, NULL, NULL);
+    if (rc == SQLITE_OK) rc = cnk_sql_ties_attach(&r->ties, db);
     for (size_t i = 0; (section = cnk_sql_section_at(i)) != NULL; i++)
         for (size_t k = 0; k < 2 * section->count && rc == SQLITE_OK; k++) {
             const sql_function *f = &section->rows[k / 2];
@@ -244,6 +249,7 @@ int cnk_sql_runtime_attach(sql_runtime *r, sqlite3 *db) {
 void cnk_sql_runtime_free(sql_runtime *r) {
     if (!r) return;
     for (size_t i = 0; i < 2; i++) cnk_sql_buffer_free(r->shared.budget, &r->rooms[i]);
+    cnk_sql_ties_free(&r->ties);
     cnk_sql_shared_free(&r->shared);
     cnk_sql_release(r->shared.budget, r);
 }
@@ -254,5 +260,5 @@ const char *cnk_sql_runtime_warning(const sql_runtime *r, size_t n) {
 
 bool cnk_sql_runtime_has(const char *name) {
     if ((name[0] == 'a' || name[0] == 'w') && name[1]) return strspn(name + 1, "0123456789") == strlen(name + 1);
-    return strcmp(name, "f") == 0 || strcmp(name, SQL_READ_FUNCTION) == 0;
+    return strcmp(name, "f") == 0 || strcmp(name, SQL_READ_FUNCTION) == 0 || strcmp(name, SQL_SORT_FUNCTION) == 0;
 }

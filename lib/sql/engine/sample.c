@@ -20,6 +20,7 @@ static unsigned type_bit(cnk_json_type type, cnk_text text) {
 
 static uint16_t traits_of(cnk_json_type type, cnk_text text) {
     cnk_sql_value v = {.type = CNK_SQL_BLOB, .text = {type == CNK_JSON_TRUE || type == CNK_JSON_FALSE ? "t" : "{", 1}};
+    if (type == CNK_JSON_ARRAY) v.text.p = "[";
     if (type == CNK_JSON_STRING) v = cnk_sql_text(text.p, text.len);
     if (type == CNK_JSON_NUMBER) v = cnk_sql_value_of_number(text);
     if (type == CNK_JSON_NULL) v.type = CNK_SQL_NULL;

@@ -32,7 +32,9 @@ enum {
     SQL_SEEN_NO_BOOLEAN = 2 * SQL_SEEN_DATE,
     SQL_SEEN_NO_SECONDS = 2 * SQL_SEEN_NO_BOOLEAN, /* 2026-12-24T18:30:00Z */
     SQL_SEEN_NO_MILLIS = 2 * SQL_SEEN_NO_SECONDS,  /* 2026-12-24T18:30:00.000Z */
-    SQL_SEEN_NO_FORM = SQL_SEEN_NO_BOOLEAN | SQL_SEEN_NO_SECONDS | SQL_SEEN_NO_MILLIS
+    SQL_SEEN_NO_FORM = SQL_SEEN_NO_BOOLEAN | SQL_SEEN_NO_SECONDS | SQL_SEEN_NO_MILLIS,
+    SQL_SEEN_LIST = 1 << 12,
+    SQL_SEEN_OBJECT = 1 << 13
 };
 
 /* Returns the one of these three traits that a value does not have, or 0. */
@@ -47,6 +49,9 @@ static inline unsigned cnk_sql_form_of(const cnk_sql_value *v, bool is_time) {
 
 /* Returns the traits of one value. A text that only looks like a time counts as one. */
 static inline uint16_t cnk_sql_traits_of(const cnk_sql_value *v) {
+    if (v->type == CNK_SQL_BLOB && v->text.len > 0 && (v->text.p[0] == '[' || v->text.p[0] == '{'))
+        return 1 << CNK_SQL_BLOB | SQL_SEEN_NO_FORM | (v->text.p[0] == '[' ? SQL_SEEN_LIST : SQL_SEEN_OBJECT);
+
     const bool is_time = v->type == CNK_SQL_TEXT && v->text.len >= 10 && v->text.p[4] == '-' && v->text.p[7] == '-';
     const bool is_numeral =
         v->type == CNK_SQL_TEXT && (cnk_sql_whole_digits(v->text) != 0 || cnk_sql_may_be_span(v->text));
@@ -85,6 +90,7 @@ typedef struct sql_column {
     bool was_read;
     uint16_t seen;     /* traits */
     uint16_t refuting; /* the traits that the statement assumes it lacks */
+    uint16_t doubted;  /* the traits that show that its lists are not read as they should be */
     bool stays_whole;  /* a view divides it as a whole number, so a fraction is an error */
     /* of a way; see ways.h */
     uint16_t source; /* 0: it is none */

@@ -1,5 +1,6 @@
 /* Follows a typed expression back to the fields that its values come from, and guesses by what their records have shown. */
 #include "sql/engine/guess.h"
+#include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
 
 typedef struct trace {
@@ -7,6 +8,7 @@ typedef struct trace {
     unsigned traits;
     bool through_numbers; /* it also follows arithmetic, and ignores values that are no fields */
     bool watches;         /* it sets the guess, and does not test it */
+    bool doubts;          /* it asks for the warning about lists */
 } trace;
 
 static bool lacks_traits(const trace *it, const sql_expr *e);
@@ -28,11 +30,12 @@ static bool column_lacks_traits(const trace *it, const sql_expr *e) {
     if (!column || !column->path || (column->source && !it->through_numbers)) return it->through_numbers;
     if (column->source) column = &table->columns[column->source];
     const sql_fact *fact = cnk_sql_fact_of(table, cnk_text_of(column->path));
+    if (it->doubts) column->doubted |= (uint16_t)it->traits;
     if (it->watches) column->refuting |= (uint16_t)it->traits;
     const cnk_sql_request *r = it->tree->request;
-    column->stays_whole |= it->watches && it->through_numbers && r->for_view && !r->defines_view;
+    column->stays_whole |= it->watches && !it->doubts && it->through_numbers && r->for_view && !r->defines_view;
     table->watches_traits |= it->watches;
-    return !fact || !(fact->traits & it->traits);
+    return it->doubts || !fact || !(fact->traits & it->traits);
 }
 
 static bool comes_from_dates(sql_tree *t, const sql_expr *e) {
@@ -52,6 +55,11 @@ static bool is_decimal_in_disguise(sql_tree *t, const sql_expr *e) {
 
 static bool lacks_traits(const trace *it, const sql_expr *e) {
     const bool is_open = e->type == SQL_TYPE_ANY || e->type == SQL_TYPE_AMOUNT || e->type == SQL_TYPE_NUMBER;
+    if (it->traits & (SQL_SEEN_LIST | SQL_SEEN_OBJECT)) {
+        if (e->sense == SQL_SENSE_ARRAY) return it->doubts || !(it->traits & SQL_SEEN_LIST);
+        if (e->function && e->type == SQL_TYPE_ANY && strstr(e->function->types, "-> any"))
+            return true; /* a new value */
+    }
     if (!cnk_sql_tree_goes_on(it->tree) || (it->through_numbers && !is_open)) return true;
     if (it->traits == 1 << CNK_SQL_REAL && is_decimal_in_disguise(it->tree, e)) return false;
     if (e->kind == EXPR_COLUMN) return column_lacks_traits(it, e);
@@ -79,6 +87,16 @@ bool cnk_sql_has_dates(sql_tree *t, const sql_expr *e) { return e->type == SQL_T
 
 bool cnk_sql_has_times(sql_tree *t, const sql_expr *e) {
     return !lacks_traits(&(trace){.tree = t, .traits = SQL_SEEN_DATE | SQL_SEEN_TIME, .through_numbers = true}, e);
+}
+
+bool cnk_sql_has_shown(sql_tree *t, const sql_expr *e, unsigned traits) {
+    return !lacks_traits(&(trace){.tree = t, .traits = traits, .through_numbers = true}, e);
+}
+
+void cnk_sql_doubt_lists(sql_tree *t, const sql_expr *e, unsigned traits, bool refutes) {
+    const bool watches = refutes && t->request->may_restart;
+    (void)lacks_traits(
+        &(trace){.tree = t, .traits = traits, .through_numbers = true, .watches = watches, .doubts = true}, e);
 }
 
 bool cnk_sql_has_fractions(sql_tree *t, const sql_expr *e) {

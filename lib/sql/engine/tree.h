@@ -54,7 +54,13 @@ typedef enum sql_expr_kind {
 typedef enum sql_nulls { SQL_NULLS_UNSAID, SQL_NULLS_FIRST, SQL_NULLS_LAST } sql_nulls;
 
 /* What a type alone does not tell. JSON that is no array is a document, which counts from 0 and sorts as jsonb. */
-typedef enum sql_sense { SQL_SENSE_PLAIN, SQL_SENSE_ARRAY, SQL_SENSE_UUID } sql_sense;
+typedef enum sql_sense {
+    SQL_SENSE_PLAIN,
+    SQL_SENSE_ARRAY,
+    SQL_SENSE_UUID,
+    SQL_SENSE_EXTRACTED, /* a value of ->>, which is a text in PostgreSQL */
+    SQL_SENSE_WHOLE_SUM  /* a decimal that PostgreSQL divides as a whole number, if its fields are integers there */
+} sql_sense;
 
 struct sql_expr {
     sql_expr_kind kind;
@@ -66,6 +72,7 @@ struct sql_expr {
     bool is_trying;       /* CAST: TRY_CAST */
     bool is_list;         /* PARAMETER, and its VALUE: it stands in ANY() */
     bool is_descending;   /* ORDER */
+    bool is_bare_arrow;   /* INFIX: -> or the like, without parentheses around it */
     bool is_alias;        /* RESULT: the statement gives its name */
     bool is_starred;      /* RESULT: it comes from `*` */
     bool is_hidden;       /* RESULT: it only passes a name through `*` */
@@ -81,7 +88,7 @@ struct sql_expr {
     sql_from *from;
     /* from the typer */
     sql_type type;
-    sql_sense sense; /* of JSON or a text */
+    sql_sense sense;
     bool can_fail;
     bool was_decimal; /* it has become any, beside a field */
     bool is_bigint;   /* an integer that has this type in PostgreSQL, where the sum of such is a decimal */
@@ -91,6 +98,8 @@ struct sql_expr {
     cnk_sql_value value;
     const struct sql_function *function; /* TEMPLATE; may be NULL */
     const char *links;                   /* TEMPLATE: the operators of its chain, or NULL */
+    bool has_default_nulls;              /* ORDER: the statement does not say where NULL goes */
+    sql_expr *watched;                   /* RESULT: a call around its value, which its SELECT writes; may be NULL */
 };
 
 /* A table of WITH. */
@@ -204,12 +213,14 @@ typedef struct sql_tree {
     sql_exprs names;      /* all that the parser has read */
     sql_exprs parameters; /* likewise */
     sql_query *queries;
-    unsigned numbered;       /* items of FROM, and tables of WITH */
-    bool has_keys;           /* some leaf has */
-    bool has_patterns;       /* some WHERE or ON has a LIKE */
-    struct sql_match *match; /* room for the typer */
-    const char *spanning;    /* as cnk_sql_spans_rows */
-    bool passes_records;     /* it is the statement of a view without windows */
+    unsigned numbered;        /* items of FROM, and tables of WITH */
+    bool has_keys;            /* some leaf has */
+    bool has_patterns;        /* some WHERE or ON has a LIKE */
+    bool has_collations;      /* the statement has a COLLATE */
+    unsigned extracted_sorts; /* the sorts by ->> so far */
+    struct sql_match *match;  /* room for the typer */
+    const char *spanning;     /* as cnk_sql_spans_rows */
+    bool passes_records;      /* it is the statement of a view without windows */
     cnk_sql_view view;
     struct sql_own_field *own_fields; /* of each shown result, if the request has `marks_absent` */
     struct {

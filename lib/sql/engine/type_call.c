@@ -6,6 +6,7 @@
 #include "sql/engine/interval.h"
 #include "sql/engine/lexer.h"
 #include "sql/engine/reading.h"
+#include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
 
 /* ---- windows ---------------------------------------------------------------------------------------------------------- */
@@ -76,6 +77,7 @@ static sql_expr *type_window(const sql_typing *in, const sql_expr *w) {
         cnk_sql_exprs_add(t, &typed->order, cnk_sql_order_by(in, w->order.at[i], key));
     }
     if (key_type == SQL_TYPE_NUMBER && typed->order.count == 1 && cnk_sql_ok(t->budget)) count_in_millionths(in, typed);
+    cnk_sql_watch_window_order(t, in->select, typed);
     return typed;
 }
 
@@ -94,8 +96,9 @@ static void add_order(const sql_typing *in, sql_expr *call, const sql_expr *e) {
     for (size_t i = 0; i < count; i++) {
         sql_expr *key = cnk_sql_key(in, cnk_sql_type_expr(in, e->order.at[i]->args.at[0]), SQL_USE_ORDER);
         const sql_expr *term = cnk_sql_order_by(in, e->order.at[i], key);
-        const bool nulls_first = term->nulls ? term->nulls == SQL_NULLS_FIRST : !term->is_descending;
+        const bool nulls_first = cnk_sql_sorts_nulls_first(term);
         letters[i + 1] = (nulls_first ? "AD" : "ad")[term->is_descending];
+        if (term->has_default_nulls && nulls_first != term->is_descending) letters[i + 1]++;
         cnk_sql_expr_add(t, call, key);
     }
 }
@@ -181,14 +184,6 @@ static const char *choose_subscript(const sql_typing *in, const sql_exprs *args)
     return list->type == SQL_TYPE_JSON ? " subscript" : " field_subscript";
 }
 
-/* A single value beside an array becomes its element. */
-static void wrap_elements(const sql_typing *in, const sql_exprs *args) {
-    for (size_t i = 0; i < 2; i++)
-        if (args->at[!i]->sense == SQL_SENSE_ARRAY && args->at[i]->type != SQL_TYPE_JSON &&
-            args->at[i]->type > SQL_TYPE_LITERAL)
-            args->at[i] = cnk_sql_call(in, args->at[i]->at, "json_quote", args->at[i], NULL);
-}
-
 static sql_sense sense_of(const sql_expr *e, const sql_expr *call, const sql_exprs *args) {
     const cnk_text name = cnk_text_of(e->name), result = cnk_text_of(strrchr(call->function->types, ' ') + 1);
     if (cnk_sql_is_among(name, "array_agg string_to_array regexp_match") ||
@@ -242,11 +237,16 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     if (is_named && !check_clauses(in, e, (unsigned)flags)) return cnk_sql_expr(t, EXPR_NULL, e->at, "");
     if (e->is_within_group) cnk_sql_exprs_add(t, &args, cnk_sql_type_expr(&inside, e->order.at[0]->args.at[0]));
     for (size_t i = 0; i < e->args.count; i++) cnk_sql_exprs_add(t, &args, cnk_sql_type_expr(&inside, e->args.at[i]));
+
+    cnk_sql_watch_arguments(&inside, e, &args);
+    sql_expr *of_arrays = cnk_sql_array_call(&inside, name, &args);
+    if (of_arrays) return of_arrays;
+
+    const bool takes_whole_sums = cnk_sql_are_whole_sums(t, &args);
     if (strcmp(name, "/") == 0 && args.count == 2) keep_remainders(&inside, &args);
     if (cnk_sql_is_among(cnk_text_of(name), "+ -") && args.count == 2) find_dates(&inside, &args);
     if (strcmp(name, "-") == 0 && args.count == 2) subtract_as_times(&inside, &args);
     if (strcmp(name, " subscript") == 0 && args.count == 2) name = choose_subscript(&inside, &args);
-    if (strcmp(name, "||") == 0 && args.count == 2) wrap_elements(&inside, &args);
     if (e->is_distinct && args.count == 1 && strcmp(name, "count") == 0)
         args.at[0] = cnk_sql_key(&inside, args.at[0], SQL_USE_EQUAL);
     t->has_patterns |= in->stage == SQL_STAGE_FILTER && cnk_sql_is_among(cnk_text_of(e->name), "like ilike glob");
@@ -257,5 +257,6 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     if (!cnk_sql_ok(t->budget)) return call;
     call->sense = sense_of(e, call, &args);
     add_clauses(&inside, call, e);
+    call = cnk_sql_watch_result(&inside, name, call, takes_whole_sums);
     return strcmp(name, "timezone") == 0 ? doubt_zone(&inside, call, args.at[1]) : call;
 }

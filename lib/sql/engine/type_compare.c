@@ -97,7 +97,7 @@ static sql_expr *equals_a_number(const sql_typing *in, sql_expr *field, const sq
 /* Beside a uuid, a field or a text is read as one. */
 static sql_expr *beside(const sql_typing *in, sql_expr *e, const sql_expr *other, sql_use use) {
     const bool may_be_uuid = e->type == SQL_TYPE_LITERAL || e->type == SQL_TYPE_ANY || e->type == SQL_TYPE_TEXT;
-    if (other->sense != SQL_SENSE_UUID || e->sense || !may_be_uuid) return e;
+    if (other->sense != SQL_SENSE_UUID || e->sense == SQL_SENSE_UUID || !may_be_uuid) return e;
     return cnk_sql_read_uuid(in, e, e->type == SQL_TYPE_LITERAL ? SQL_USE_CAST : use);
 }
 

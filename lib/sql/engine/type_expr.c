@@ -6,6 +6,7 @@
 #include "sql/engine/declared.h"
 #include "sql/engine/pg_types.h"
 #include "sql/engine/reading.h"
+#include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
 
 /* ---- literals --------------------------------------------------------------------------------------------------------- */
@@ -197,6 +198,7 @@ sql_expr *cnk_sql_type_condition(const sql_typing *in, const sql_expr *e) {
 
 static sql_expr *type_comparison(const sql_typing *in, const sql_expr *e) {
     sql_expr *left = cnk_sql_type_row(in, e->args.at[0]), *right = cnk_sql_type_row(in, e->args.at[1]);
+    cnk_sql_prepare_operands(in, e->name, &left, &right);
     return cnk_sql_type_comparison(
         in, e->name, e->asks_truth && left->kind != EXPR_ROW ? cnk_sql_read_as(in, left, SQL_TYPE_BOOLEAN) : left,
         right);
@@ -207,6 +209,10 @@ static sql_expr *type_between_or_in(const sql_typing *in, const sql_expr *e) {
     sql_exprs others = {0};
     for (size_t i = 1; i < e->args.count; i++)
         cnk_sql_exprs_add(in->tree, &others, cnk_sql_type_row(in, e->args.at[i]));
+    for (size_t i = 0; i < others.count; i++) {
+        const char *bound = i ? "<=" : ">=";
+        cnk_sql_prepare_operands(in, e->kind == EXPR_BETWEEN ? bound : "=", &left, &others.at[i]);
+    }
     if (e->kind == EXPR_BETWEEN) return cnk_sql_type_between(in, left, &others);
     if (!e->query) return cnk_sql_type_in_list(in, left, &others);
     cnk_sql_type_query(in->tree, in, e->query);
@@ -236,6 +242,7 @@ static void type_whens(const sql_typing *in, const sql_expr *e, sql_exprs *to) {
     for (size_t i = has_operand; i + 1 < e->args.count; i += 2)
         cnk_sql_exprs_add(in->tree, operand ? &whens : to,
                           (operand ? cnk_sql_type_row : cnk_sql_type_condition)(in, e->args.at[i]));
+    for (size_t i = 0; i < whens.count; i++) cnk_sql_prepare_operands(in, "=", &operand, &whens.at[i]);
     if (!operand || cnk_sql_comparison_keys(in, SQL_USE_EQUAL, operand, &whens, to)) return;
     for (size_t i = 0; i < whens.count; i++)
         cnk_sql_exprs_add(in->tree, to, cnk_sql_type_comparison(in, "=", operand, whens.at[i]));
@@ -250,6 +257,7 @@ static sql_expr *type_case(const sql_typing *outside, const sql_expr *e) {
     for (size_t i = 2 - e->args.count % 2; i < e->args.count; i += 2)
         cnk_sql_exprs_add(t, &branches, cnk_sql_type_expr(&in, e->args.at[i]));
     cnk_sql_exprs_add(t, &branches, cnk_sql_type_expr(&in, e->args.at[e->args.count - 1]));
+    cnk_sql_among_arrays(&in, &branches);
     sql_expr *typed = cnk_sql_expr(t, EXPR_CASE, e->at, "");
     const sql_type type = cnk_sql_common_type(&branches);
     size_t when = 0;
@@ -276,7 +284,7 @@ static sql_expr *read_as_named(const sql_typing *in, sql_expr *value, sql_readin
     if (cnk_text_is(name, "uuid")) return cnk_sql_read_uuid(in, value, how.use);
     if (!is_released && cnk_sql_is_among(name, "smallint int2")) how.length = 16;
     sql_expr *cast = cnk_sql_read_by(in, value, how);
-    if (!is_released && cnk_sql_is_among(name, "real float4")) return cnk_sql_call(in, value->at, " real", cast, NULL);
+    if (cnk_sql_is_among(name, "real float4")) return cnk_sql_call(in, value->at, " real", cast, NULL);
     if (cnk_text_is(name, "jsonb")) return cnk_sql_call(in, value->at, " jsonb", cast, NULL);
     if (!cast->sense) return cast;
     cast = cnk_sql_retyped(in->tree, cast, cast->type);
@@ -304,7 +312,12 @@ static sql_expr *type_cast(const sql_typing *in, const sql_expr *e) {
     if (why) return cnk_sql_refuse_typed(in->tree, e->at, why);
     if (e->is_trying) how.use = SQL_USE_TRY;
     how.cuts = is_released && (how.to == SQL_TYPE_INTEGER || how.to == SQL_TYPE_TEXT);
+    if (how.to == SQL_TYPE_TEXT) value = cnk_sql_watch_spelling(in, value);
     sql_expr *cast = read_as_named(in, value, how, name, is_released);
+    if (is_char)
+        cast =
+            cnk_sql_call(in, e->at, " char", cast,
+                         cnk_sql_constant(in->tree, e->at, SQL_TYPE_INTEGER, cnk_sql_integer(count ? numbers[0] : 1)));
     if (how.to == SQL_TYPE_INTEGER) {
         cast = cnk_sql_retyped(in->tree, cast, SQL_TYPE_INTEGER);
         cast->is_bigint = cnk_sql_is_among(cnk_text_of(e->name), "bigint int8 int64 long");

@@ -1,6 +1,7 @@
 /* Goes through the clauses of each query, the tables of FROM first. */
 #include "sql/engine/binder.h"
 #include "sql/engine/declared.h"
+#include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
 
 /* ---- FROM ------------------------------------------------------------------------------------------------------------- */
@@ -165,6 +166,7 @@ void cnk_sql_type_query(sql_tree *t, const sql_typing *outer, sql_query *q) {
     q->limit = type_limit(&in, q->limit);
     q->offset = type_limit(&in, q->offset);
     if (cnk_sql_ok(t->budget)) cnk_sql_type_combination(t, q);
+    cnk_sql_watch_query_order(t, q);
     q->is_typed = true;
 }
 

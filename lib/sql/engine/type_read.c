@@ -6,6 +6,7 @@
 #include "sql/engine/declared.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/runtime.h"
+#include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
 #include "sql/engine/ways.h"
 
@@ -231,12 +232,14 @@ sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use) {
     const sql_reading how = cnk_sql_key_of(e->type, use);
     if (e->kind == EXPR_VALUE || !cnk_sql_reading_changes(how) || cnk_sql_is_key(in->tree, e, use)) return e;
     if (use == SQL_USE_ORDER && cnk_sql_is_document(e)) return cnk_sql_call(in, e->at, " rank", e, NULL);
+    if (use == SQL_USE_ORDER) cnk_sql_watch_extracted(in, &(sql_exprs){&e, 1});
     /* Only the call sees all values that are sorted, and notices mixed types. */
     return use == SQL_USE_ORDER ? read_in_sqlite(in->tree, e, how) : cnk_sql_read_by(in, e, how);
 }
 
 sql_expr *cnk_sql_order_by(const sql_typing *in, const sql_expr *term, sql_expr *key) {
     sql_expr *typed = cnk_sql_expr_of(in->tree, EXPR_ORDER, "", key, NULL);
+    typed->has_default_nulls = !term->nulls;
     typed->is_descending = term->is_descending;
     typed->nulls = !term->nulls && in->tree->dialect == CNK_SQL_POSTGRES ? SQL_NULLS_LAST : term->nulls;
     return typed;

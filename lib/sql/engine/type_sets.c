@@ -2,6 +2,7 @@
  * Otherwise the rows are grouped by their keys, so that they keep their values. */
 #include "sql/engine/binder.h"
 #include "sql/engine/rewrite.h"
+#include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
 
 static sql_typing plainly(sql_tree *t) { return (sql_typing){.tree = t, .stage = SQL_STAGE_ROWS, .is_grouped = true}; }
@@ -11,6 +12,7 @@ void cnk_sql_type_columns(sql_tree *t, sql_exprs *const *rows, size_t count) {
     for (size_t column = 0; column < rows[0]->count && cnk_sql_tree_goes_on(t); column++) {
         sql_exprs values = {0};
         for (size_t i = 0; i < count; i++) cnk_sql_exprs_add(t, &values, cnk_sql_expr_value(rows[i]->at[column]));
+        cnk_sql_among_arrays(&in, &values);
         const sql_type type = cnk_sql_common_type(&values);
         const sql_sense sense = cnk_sql_sense_among(&values, type);
         const bool is_bigint = cnk_sql_has_bigint(&values);

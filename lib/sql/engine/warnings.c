@@ -73,7 +73,12 @@ static void warn_of_way(warnings *w, const sql_table *t, const sql_column *c) {
         warn(w, "The field \"%s\" of %s has numbers with more than 15 digits. They were rounded.", c->name,
              t->about.topic);
     if (c->outcomes & 1 << SQL_CUT)
-        warn(w, "A cast of the field \"%s\" of %s " SQL_CUT_WARNING, c->name, t->about.topic);
+        warn(w, "A cast of the field \"%s\" of %s %s", c->name, t->about.topic, cnk_sql_cut_warning(c->how));
+    if (c->seen & c->doubted)
+        warn(w,
+             "The field \"%s\" of %s has lists, but not all of its values were read as arrays. Write ARRAY[] || "
+             "coalesce(x, ARRAY[]) for an array, or cast it to jsonb or text.",
+             c->name, t->about.topic);
     if (c->outcomes & 1 << SQL_EARLY)
         warn(w,
              "The field \"%s\" of %s is read as milliseconds, and has times before 1973. For seconds, write "
@@ -87,6 +92,8 @@ size_t cnk_sql_warning_at(const sql_catalog *c, bool only_values, size_t n, char
     if (c->has_odd_join)
         warn(&w, "ANTI, SEMI, ASOF or POSITIONAL before JOIN is read as an alias, so this is a plain join. For the "
                  "first two write NOT EXISTS or EXISTS. If you mean an alias, put AS before it.");
+    for (sql_difference it = 0; c->is_typed && it < SQL_DIFFERENCE_COUNT; it++)
+        if (c->differences >> it & 1) warn(&w, "%s", cnk_sql_difference_text(it));
     for (size_t i = 0; i < c->count && w.count <= n; i++) {
         const sql_table *t = c->tables[i];
         for (size_t k = SQL_FIRST_FIELD; k < t->column_count; k++) {

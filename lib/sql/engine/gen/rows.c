@@ -18,7 +18,7 @@ static void put_entry(const sql_function *rows, size_t count) {
 int main(void) {
     const sql_section *section;
     for (size_t n = 0; (section = cnk_sql_section_at(n)) != NULL; n++) {
-        puts(section->title);
+        if (section->rows->answer) puts(section->title); /* others have only internal rows */
         for (size_t i = 0, count; i < section->count; i += count) {
             const sql_function *row = &section->rows[i];
             for (count = 1; i + count < section->count && strcmp(row[count].name, row->name) == 0;) count++;
