@@ -1,4 +1,4 @@
-"""Asks a broker the generated statements through each door, and as views. Each must give PostgreSQL's answer, or refuse."""
+"""Asks a broker the generated statements through each door, and as views. Each must pass the checks of truth.py."""
 
 import collections
 import contextlib
@@ -42,7 +42,7 @@ def of_port(kind, text):
 
 
 class Doors:
-    """Each door returns the rows, or raises Refused."""
+    """Each door returns the rows and the warnings, or raises Refused."""
 
     def __init__(self, broker, tables, seed):
         self.broker, self.session = broker, Session(broker, password=KEY['X-API-Key'])
@@ -60,21 +60,25 @@ class Doors:
                     ]
                     assert not own or c.produce(topic, batch(own), partition)[0] == 0
 
-    def body(self, query, **more):
+    def response(self, query, **more):
         answer = sql(self.broker, query, KEY, limit=10**6, **more)
         if answer.status != 200:
             raise Refused(answer.status, answer.body['error'])
-        return answer.body
+        return answer
+
+    def body(self, query, **more):
+        return self.response(query, **more).body
 
     def json(self, case):
-        return [list(row.values()) for row in self.body(case.ours, dialect=case.dialect)['rows']]
+        body = self.body(case.ours, dialect=case.dialect)
+        return [list(row.values()) for row in body['rows']], body.get('warnings')
 
     def ndjson(self, case):
         try:
-            return [
-                list(json.loads(line).values())
-                for line in self.body(case.ours, dialect=case.dialect, format='ndjson').splitlines()
-            ]
+            answer = self.response(case.ours, dialect=case.dialect, format='ndjson')
+            return [list(json.loads(line).values()) for line in answer.body.splitlines()], answer.headers.get(
+                'Chronik-Warning'
+            )
         except http.client.IncompleteRead as error:
             raise Refused(200, 'the stream has failed') from error
 
@@ -82,7 +86,7 @@ class Doors:
         answer = self.session.ask(case.ours)
         if answer.error:
             raise Refused(*answer.error)
-        return [list(map(of_port, case.kinds, row)) for row in answer.rows]
+        return [list(map(of_port, case.kinds, row)) for row in answer.rows], answer.warnings
 
     def create_view(self, case, count):
         """A filter of one topic gets no window. Any other statement reads each topic as one window, or else stands beside one.
@@ -120,19 +124,19 @@ class Doors:
             )
             if reason := shown()['reason']:
                 raise Refused('paused', reason)
-            return written()
+            return written(), [it for it in self.body('SHOW VIEWS').get('warnings', []) if f' {name} ' in it]
         finally:
             self.body(f'DROP MATERIALIZED VIEW {name}')
 
     def judge(self, door, case, theirs):
         """Returns the verdict and the door's answer. Only the first door gives objects as text, and a view has no order."""
         try:
-            ours = self.view(case, len(theirs)) if door == 'view' else getattr(self, door)(case)
+            ours = self.view(case, len(theirs.promised)) if door == 'view' else getattr(self, door)(case)
         except Refused as refusal:
             return truth.REFUSED, refusal.args[1]
         if door != 'json':
             case = case._replace(dialect='postgres', ordered=case.ordered and door != 'view')
-        return truth.RIGHT if truth.same_rows(case, ours, theirs) else truth.WRONG, ours
+        return truth.verdict_of(case, *ours, theirs), ours
 
 
 def doors_for(case):
@@ -146,7 +150,7 @@ def doors_for(case):
 
 def answer_of(server, case):
     try:
-        return server.ask(case.theirs)[1]
+        return truth.expected(server, case)
     except Refused:
         return None
 
@@ -155,13 +159,13 @@ def report(server, doors, door, tree, case):
     """Returns the shrunk statement and both answers."""
 
     def spelled():
-        return truth.Case(*statements.texts(tree, case.dialect), *case[2:])
+        return truth.case_of(tree, *case[2:5])
 
     statements.shrink(
         tree,
         lambda: (
             (theirs := answer_of(server, spelled())) is not None
-            and doors.judge(door, spelled(), theirs)[0] == truth.WRONG
+            and doors.judge(door, spelled(), theirs)[0] in truth.BUGS
         ),
     )
     theirs = answer_of(server, spelled())
@@ -173,7 +177,7 @@ def run(server, folder, seeds, reports=5):
     counts, refusals = collections.defaultdict(collections.Counter), collections.defaultdict(collections.Counter)
     for seed in seeds:
         tables, made = truth.cases(seed)
-        server.ask(';'.join(records.definitions(tables, truth.dialect_of(seed))))
+        truth.define(server, tables)
         with (
             Daemon(f'{folder}/broker{seed}', *PORT, *WITH_KEY) as broker,
             contextlib.closing((doors := Doors(broker, tables, seed)).session),
@@ -182,21 +186,21 @@ def run(server, folder, seeds, reports=5):
             for at, (tree, case, theirs) in enumerate(answered):
                 for _, later, rows in answered[at : at + VIEWS_AT_ONCE] if at % VIEWS_AT_ONCE == 0 else ():
                     if 'view' in doors_for(later):
-                        doors.prepare_view(later, len(rows))
+                        doors.prepare_view(later, len(rows.promised))
                 for door in doors_for(case):
                     verdict, ours = doors.judge(door, case, theirs)
                     counts[door][verdict] += 1
                     if verdict == truth.REFUSED:
                         refusals[door][re.sub(r"'[^']*'|\d+", '…', ours)[:120]] += 1
-                    if verdict == truth.WRONG and counts[door][verdict] <= reports:
-                        print(f'seed {seed}, wrong: {report(server, doors, door, tree, case)}', flush=True)
+                    if verdict in truth.BUGS and counts[door][verdict] <= reports:
+                        print(f'seed {seed}, {verdict}: {report(server, doors, door, tree, case)}', flush=True)
     for door, found in counts.items():
         print(
-            f'{door}: {found.total()} statements; wrong: {found[truth.WRONG]}; refused: {found[truth.REFUSED]} ({found[truth.REFUSED] / found.total():.2%})'
+            f'{door}: {found.total()} statements; wrong: {found[truth.WRONG]}; silent: {found[truth.SILENT]}; refused: {found[truth.REFUSED]} ({found[truth.REFUSED] / found.total():.2%})'
         )
         for message, count in refusals[door].most_common(5):
             print(f'{count:7} refused with: {message}')
     assert all(
-        not found[truth.WRONG] and found[truth.REFUSED] <= REFUSED_MAX[door] * found.total()
+        not found[truth.WRONG] and not found[truth.SILENT] and found[truth.REFUSED] <= REFUSED_MAX[door] * found.total()
         for door, found in counts.items()
     ), dict(counts)

@@ -4,7 +4,8 @@ A line is "type: our spelling", and then "=> PostgreSQL's spelling" if that diff
 WORDS. {a,b} is one of these words. In PostgreSQL's spelling, $1 is the first of these parts. A line for T holds for each type of
 SORTABLE, and $T is that type.
 
-PostgreSQL's spelling differs only where chronik-sql(7) names a difference, where it lacks the function, or where it needs a cast.
+PostgreSQL's spelling gives the result that chronik-sql(7) promises. It excuses nothing: truth.py also sends our spelling, and
+demands a warning for each other result. With /* or warns */, the manual promises only the result or a warning.
 
     int, dec    exact numbers. An int can stand for a dec
     quot        a quotient. Its first 15 digits count, so it is rounded or compared before it is used further
@@ -15,7 +16,9 @@ PostgreSQL's spelling differs only where chronik-sql(7) names a difference, wher
     code        a field that holds 200 in one record, and "200" in the next
     big         an integer that may be beyond 64 bits
     mixed       a field with numbers, texts and booleans. PostgreSQL has its text
-    doc, list   a field with an object, or with a list of texts"""
+    doc, list   a field with an object, or with a list of texts. PostgreSQL has jsonb
+    texts, ints an array, or a field with a list. PostgreSQL has text[] and integer[]
+    lapse       a field with the text of an interval"""
 
 import re
 
@@ -122,6 +125,8 @@ DIALECTS = {
         '<desc>': 'DESC NULLS LAST',
     },
 }
+DIALECTS['unchanged'] = DIALECTS['postgres'] | {'<int>': 'integer', '<asc>': '', '<desc>': 'DESC'}
+OR_WARNS = '/* or warns */'
 
 
 def spelled_out(text, dialect):
@@ -151,8 +156,11 @@ LITERALS = {
     'ms': [(f"millis('{d}')", f"TIMESTAMPTZ '{d}'") for d in DAYS[:-1]],
     'doc': ["""'{"n": 7, "s": "a", "l": [1, 2]}'::jsonb""", "'{}'::jsonb"],
     'list': ["""'["a", "b"]'::jsonb""", "'[]'::jsonb"],
+    'texts': ["ARRAY['a', 'b']", "ARRAY['7']", "ARRAY['a', NULL]"],
+    'ints': ['ARRAY[1, 2]', 'ARRAY[7]', 'ARRAY[NULL, 1]'],
 }
 LITERALS |= {
+    'lapse': LITERALS['iv'],
     'quot': LITERALS['dec'],
     'real': LITERALS['dec'],
     'day': LITERALS['date'],
@@ -234,6 +242,9 @@ WORDS = {
     'key': quoted('n', 's', 'l', 'o', 'none'),
     'path': quoted('{o,k}', '{l,0}', '{l,-1}', '{n}', '{none,k}'),
     'scalar': quoted('{l,0}', '{s}', '{n}', '{none}'),
+    'words': quoted('{}', '{}', '{a}', '{a,b}', '{"a b", ab}', '{a,NULL}', '{7,a}'),
+    'numbers': quoted('{}', '{}', '{1}', '{1,2}', '{"7"}', '{1, NULL}'),
+    'any': ['= ANY', '<> ALL'],
     'subset': quoted('{"n": 7}', '{"l": [1]}', '{}', '{"s": "a"}', '{"o": {"k": true}}'),
 }
 
@@ -539,7 +550,7 @@ ms: ($ms + $n * 1000) => ($1 + $2 * INTERVAL '1 second')
 json: $doc
 json: $list
 json: ($doc || $doc)
-json: ($list || $list)
+json: ($list::jsonb || $list)
 json: ($doc -> $key)
 json: ($doc #> $path)
 json: ($list -> $shift)
@@ -551,7 +562,55 @@ json: jsonb_build_array($int, $text, $bool, $json)
 json: jsonb_build_object('a', $dec, 'b', $text, 'c', $json)
 json: json_object('a', $int) => jsonb_build_object('a', $1)
 json: json_remove($doc, '$.n') => ($1 - 'n')
-json: string_to_array($text, $sep) => to_jsonb(string_to_array($1, $2))
+json: to_jsonb($texts)
+json: to_jsonb($ints)
+
+texts: ARRAY[$text, $text]
+texts: string_to_array($text, $sep)
+texts: ($texts || $texts)
+texts: ($texts || $words)
+texts: ($texts || lower($text))
+texts: (ARRAY['a'] || $text::text)
+texts: {coalesce,nullif}($texts, $words)
+texts: CASE WHEN $bool THEN $texts ELSE $words END
+ints: ARRAY[$int::int, $n]
+ints: ($ints || $ints)
+ints: ($ints || $n)
+ints: ($int::int || $ints)
+ints: ($numbers || $ints)
+ints: ($ints || NULL)
+ints: {coalesce,greatest}($ints, $ints)
+ints: coalesce($ints, $numbers)
+bool: ($texts $cmp $words)
+bool: ($ints $cmp $numbers)
+bool: ($ints $cmp $ints)
+bool: ($ints $not IN ($numbers, $numbers))
+bool: ($texts IS $not DISTINCT FROM $words)
+bool: ($texts {@>,<@} $texts)
+bool: ($ints {@>,<@} $numbers)
+bool: ($text $any ($texts))
+bool: ($int $any ($ints))
+bool: ($int $any ($numbers))
+int: cardinality($texts)
+int: array_length($ints, 1)
+int: ($ints)[$pos]
+text: ($texts)[$pos]
+text: array_to_string($texts, $sep)
+text: array_to_string($ints, $sep)
+
+iv: $lapse::interval
+iv: ($lapse::interval {+,-} $iv)
+bool: ($lapse $cmp INTERVAL $span)
+bool: ($lapse $cmp $span) => ($1 $2 $3) /* or warns */
+bool: ($lapse $cmp $lapse) => ($1 $2 $3) /* or warns */
+
+bool: ($code {=,<>} $code) => ($1 $2 $3) /* or warns */
+bool: ($code IS $not DISTINCT FROM $code) => ($1 IS $2 DISTINCT FROM $3) /* or warns */
+bool: ($code $not IN ($int, $int)) => ($1 $2 IN ($3, $4)) /* or warns */
+bool: ($doc ->> 'n' $cmp $digits) => (($1 ->> 'n')::int $2 $3)
+
+bool: ((random() < 0.5) IN (TRUE, FALSE))
+int: CASE random() < 0.5 WHEN TRUE THEN 1 WHEN FALSE THEN 1 END
 """
 
 # These work with GROUP BY and with OVER. $filter stands where FILTER and OVER go.
@@ -586,6 +645,12 @@ iv: {min,max,sum}($iv) $filter
 # These need GROUP BY. $id tells rows apart, and $dir is a direction.
 GROUPS = """
 int: count(DISTINCT $T)
+int: count(DISTINCT $ints)
+int: count(DISTINCT $code) => count(DISTINCT $1) /* or warns */
+int: count(DISTINCT $mixed) => count(DISTINCT $1) /* or warns */
+iv: {min,max}($lapse)::interval => $1($2) /* or warns */
+ints: array_agg($int::int ORDER BY $id)
+texts: array_agg($text ORDER BY $id) FILTER (WHERE $bool)
 quot: (100 * sum($int) / count(*)) => (100 * sum($1) / nullif(count(*), 0))
 dec: sum(DISTINCT $dec)
 quot: avg(DISTINCT $dec)
@@ -620,7 +685,6 @@ ms: {lag,lead}($ms) $rows
 TABLES = [SCALARS, AGGREGATES, GROUPS, WINDOWS]
 # The records do not determine the results of the first ones, and PostgreSQL has nothing like the others. The manual's examples test them.
 LEFT_OUT = {
-    'random',
     'any_value',
     'now',
     'ago',

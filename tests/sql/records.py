@@ -5,7 +5,7 @@ A row maps each column to PostgreSQL's text of its value. The types are those of
 import datetime
 import json
 
-from forms import BIG, DAYS, DECIMALS, INTEGERS, MIXED, TEXTS, TIMES, spelled_out
+from forms import BIG, DAYS, DECIMALS, INTEGERS, MIXED, SPANS, TEXTS, TIMES, spelled_out
 
 COMMON = {'id': 'int', '_key': 'text', '_timestamp': 'ms'}
 TOPICS = {
@@ -27,6 +27,9 @@ TOPICS = {
         'geo.city': 'text',
         'ref': 'big',
         'extra': 'mixed',
+        'labels': 'texts',
+        'sizes': 'ints',
+        'took': 'lapse',
     },
     'events': COMMON
     | {
@@ -36,6 +39,8 @@ TOPICS = {
         'note': 'text',
         'at': 'tsz',
         'seen': 'bool',
+        'status': 'code',
+        'geo.cells': 'ints',
         'ref': 'big',
         'geo.zip': 'int',
     },
@@ -54,6 +59,9 @@ COLUMN_TYPES = {
     'list': 'jsonb',
     'big': 'numeric',
     'mixed': 'text',
+    'texts': 'text[]',
+    'ints': 'integer[]',
+    'lapse': 'interval',
 }
 HEARTBEATS = 250  # more than a sample holds
 UTC = datetime.timezone.utc
@@ -73,6 +81,9 @@ def value(rng, name, kind):
         return time.isoformat(' ', 'microseconds')[: {'tsz': 26, 'ms': 23, 'day': 10}[kind]]
     if kind == 'list':
         return json.dumps(rng.sample(TEXTS, rng.randrange(4)))
+    if kind in ('texts', 'ints'):
+        elements = ['a', 'a', 'b', 'ab', 'a b', '7', None] if kind == 'texts' else [1, 1, 2, 7, 10, None]
+        return '{' + json.dumps(rng.choices(elements, k=rng.randrange(3)))[1:-1] + '}'
     if kind == 'doc':
         members = {
             'n': rng.choice([7, 7, 10, 9, -1]),
@@ -93,6 +104,7 @@ def value(rng, name, kind):
                 'bool': ['true', 'false'],
                 'big': BIG,
                 'mixed': MIXED,
+                'lapse': SPANS,
                 'ms': [t for t in TIMES if len(t) < 24],
             }[kind]
         )
@@ -141,11 +153,13 @@ def spelled(rng, kind, text):
         return f'"{instant(text).astimezone(zone).isoformat(rng.choice("TT "))}"'
     if kind == 'tsz':
         return f'"{text.replace(" ", "T")}Z"'
+    if kind in ('texts', 'ints'):
+        return f'[{text[1:-1]}]'
     if kind == 'doc' and rng:
         return json.dumps(
             dict(rng.sample(list(json.loads(text).items()), len(json.loads(text)))), separators=(',', ':')
         )
-    return json.dumps(text, ensure_ascii=bool(rng)) if kind in ('text', 'day') else text
+    return json.dumps(text, ensure_ascii=bool(rng)) if kind in ('text', 'day', 'lapse') else text
 
 
 def record(rng, topic, row):

@@ -17,7 +17,7 @@ KINDS = (
     + ['text'] * 4
     + ['bool'] * 3
     + ['tsz'] * 2
-    + ['date', 'ts', 'iv', 'time', 'ms', 'day', 'quot', 'quot', 'real', 'json', 'big']
+    + ['date', 'ts', 'iv', 'time', 'ms', 'day', 'quot', 'quot', 'real', 'json', 'big', 'texts', 'ints']
 )
 EXACT = [kind for kind in KINDS if kind not in ('quot', 'real', 'json')]
 KEYS = [kind for kind in EXACT if kind in SORTABLE]
@@ -291,6 +291,9 @@ class Generator:
             for b in right.columns
             if a.kind in EXACT and (a.kind == b.kind or {a.kind, b.kind} in ({'int', 'dec'}, {'tsz', 'ms'}))
         ]
+        codes = [(a, b) for a in left.columns for b in right.columns if a.kind == 'code' and b.kind in ('code', 'int')]
+        if codes and self.chance(0.1):
+            return Node(None, '$1 = $2', f'$1 = $2 {forms.OR_WARNS}', *self.rng.choice(codes))
         if pairs and self.chance(0.7):
             return join('$1 = $2', *self.rng.choice(pairs))
         kind = self.rng.choice(KEYS)
@@ -363,6 +366,20 @@ class Generator:
         )
         return source, Scope(scope.columns + [Column('text', item, f'{alias}e.value')] * 4)
 
+    def tossed(self):
+        """Each row draws a coin. The columns that use it twice do not depend on it."""
+        alias = f't{next(self.names)}'
+        scope, coin = self.topic_scope('orders', alias, TOPICS['orders']), f'{alias}.coin'
+        rows = 'SELECT *, random() < 0.5 AS coin FROM orders'
+        source = self.rng.choice(
+            [rows, f'WITH w AS ({rows}) SELECT * FROM w WHERE coin UNION ALL SELECT * FROM w WHERE NOT coin']
+        )
+        steady = [
+            Column('bool', f'({coin} = {coin})'),
+            Column('int', f'CASE WHEN {coin} THEN {alias}.id WHEN NOT {coin} THEN {alias}.id END'),
+        ]
+        return Node(None, f'({source}) {alias}'), Scope(scope.columns + steady * 4, scope.ids)
+
     def values(self):
         alias, kinds = f't{next(self.names)}', self.rng.choices(KEYS, k=2)
         rows = [
@@ -391,6 +408,8 @@ class Generator:
             return self.derived()
         if pick < 0.16:
             return self.unnested()
+        if pick < 0.19:
+            return self.tossed()
         if pick > 0.75:
             topics += self.rng.sample(list(TOPICS), 1 if pick < 0.97 else 2)
         own = [

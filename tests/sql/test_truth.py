@@ -90,7 +90,7 @@ def test_generated_statements(d):
         for line in map(json.loads, kept):
             case = truth.Case(*line['case'])
             judge.load(line['tables'], line['seed'])
-            assert judge.judge(case)[0] == truth.RIGHT, judge.report(case)
+            assert judge.judge(case)[0] in (truth.RIGHT, truth.WARNED), judge.report(case)
         truth.meets_the_goals(truth.run(judge, SEEDS))
 
 

@@ -1,4 +1,7 @@
-"""Asks the engine and PostgreSQL the same statements. The engine must give the same answer, or refuse. A warning excuses nothing."""
+"""Asks the engine and PostgreSQL the same statements. The engine may refuse one. Otherwise its result must pass two checks:
+
+- It is PostgreSQL's result for the spelling of forms.py, which says what the dialect means. A warning does not help.
+- It is PostgreSQL's result for the unchanged statement, or it has a warning."""
 
 import collections
 import contextlib
@@ -9,6 +12,7 @@ import math
 import random
 import re
 
+import forms
 import records
 import statements
 from engine import NO_GROUPING, NO_PUSHDOWN, Engine
@@ -20,8 +24,53 @@ STATEMENTS_PER_SEED = 100
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=records.UTC)
 SECONDS = {'year': 360 * 86400, 'mon': 30 * 86400, 'day': 86400}  # as PostgreSQL compares intervals
 RIGHT, WRONG, REFUSED, UNANSWERED = 'right', 'wrong', 'refused although PostgreSQL answers', 'refused by PostgreSQL'
+SILENT, WARNED = 'different without a warning', 'different with a warning'
+BUGS = WRONG, SILENT
 
-Case = collections.namedtuple('Case', 'ours theirs kinds ordered dialect')
+# translated: only the forms that PostgreSQL lacks are spelled in its way.
+Case = collections.namedtuple('Case', 'ours theirs kinds ordered dialect translated', defaults=[None])
+Expected = collections.namedtuple('Expected', 'promised unchanged')
+
+
+def case_of(tree, kinds, ordered, dialect):
+    return Case(*statements.texts(tree, dialect), kinds, ordered, dialect, statements.texts(tree, 'unchanged')[1])
+
+
+def define(server, tables):
+    """Whole numbers are integers in the schema of one dialect, and bigints in the other."""
+    server.ask(';'.join(line for dialect in ('released', 'postgres') for line in records.definitions(tables, dialect)))
+
+
+def expected(server, case):
+    """Returns PostgreSQL's results, or raises Refused. The unchanged statement has one for each width of integers.
+    No type of PostgreSQL is both a time and a number, so a difference of _timestamps is always translated."""
+
+    def rows(schema, text):
+        return server.ask(f'SET search_path = {schema}; {text}')[1]
+
+    promised, unchanged = rows(case.dialect, case.theirs), []
+    for schema in 'released', 'postgres':
+        for text in filter(None, ['/* in ms */' not in case.theirs and case.ours, case.translated]):
+            with contextlib.suppress(Refused):
+                unchanged.append(rows(schema, text))
+                break
+    return Expected(promised, unchanged)
+
+
+def verdict_of(case, rows, warnings, theirs):
+    if not same_rows(case, rows, theirs.promised):
+        return WARNED if warnings and forms.OR_WARNS in case.theirs else WRONG
+    if all(other == theirs.promised or same_rows(case, rows, other) for other in theirs.unchanged):
+        return RIGHT
+    return WARNED if warnings else SILENT
+
+
+def elements(array):
+    """Of PostgreSQL's text of an array."""
+    return [
+        None if bare == 'NULL' else bare or re.sub(r'\\(.)', r'\1', quoted)
+        for quoted, bare in re.findall(r'"((?:[^"\\]|\\.)*)"|([^,]+)', array[1:-1])
+    ]
 
 
 def microseconds(text):
@@ -52,6 +101,9 @@ def same_value(kind, ours, theirs):
         return ours is theirs
     if kind == 'json as text':
         return canonical(ours) == canonical(theirs)
+    if kind in ('texts', 'ints'):
+        wanted = [int(it) if it and kind == 'ints' else it for it in elements(theirs)]
+        return (json.loads(ours) if isinstance(ours, str) else ours) == wanted
     if kind == 'bool':
         return ours == (theirs == 't')
     if kind in ('text', 'date', 'day'):
@@ -115,7 +167,7 @@ class Judge:
 
     def load(self, tables, seed):
         self.tables, self.seed = tables, seed
-        self.server.ask(';'.join(records.definitions(tables, dialect_of(seed))))
+        define(self.server, tables)
         for engine, rng in zip(self.engines, [None, random.Random(seed)]):
             engine.tell('clear')
             engine.tell('seconds', 3)  # A timeout is a refusal.
@@ -127,10 +179,10 @@ class Judge:
     def judge(self, case):
         """Returns the verdict, the engine's answer and PostgreSQL's."""
         try:
-            theirs = self.server.ask(case.theirs)[1]
+            theirs = expected(self.server, case)
         except Refused as refusal:
             theirs = refusal
-        verdict = None
+        verdict, found = None, RIGHT
         plain, varied = self.engines
         for engine, off in (plain, 0), (varied, NO_PUSHDOWN | NO_GROUPING if self.seed % 3 else 0):
             engine.tell('dialect', case.dialect)
@@ -139,16 +191,16 @@ class Judge:
                 return UNANSWERED, ours, theirs
             if 'error' in ours:
                 verdict = verdict or (REFUSED, ours, theirs)
-            elif not same_rows(case, ours['rows'], theirs):
-                return WRONG, ours | {'varied': engine is varied, 'off': off}, theirs
-        return verdict or (RIGHT, ours, theirs)
+            elif (found := verdict_of(case, ours['rows'], ours['warnings'], theirs)) in BUGS:
+                return found, ours | {'varied': engine is varied, 'off': off}, theirs
+        return verdict or (found, ours, theirs)
 
     def shrink(self, tree, case):
         """Returns a smaller case with the same verdict, and its tables."""
         whole, verdict = self.tables, self.judge(case)[0]
 
         def spelled():
-            return Case(*statements.texts(tree, case.dialect), *case[2:])
+            return case_of(tree, *case[2:5])
 
         statements.shrink(tree, lambda: self.judge(spelled())[0] == verdict)
         small, tables = spelled(), whole
@@ -210,9 +262,7 @@ def cases(seed):
     rng = random.Random(seed)
     tables, dialect = records.tables(rng), dialect_of(seed)
     made = [statements.Generator(rng).statement() for _ in range(STATEMENTS_PER_SEED)]
-    return tables, [
-        (tree, Case(*statements.texts(tree, dialect), kinds, ordered, dialect)) for tree, kinds, ordered in made
-    ]
+    return tables, [(tree, case_of(tree, kinds, ordered, dialect)) for tree, kinds, ordered in made]
 
 
 def run(judge, seeds, lacked=None, reports=5):
@@ -229,7 +279,7 @@ def run(judge, seeds, lacked=None, reports=5):
             counts[verdict] += 1
             if verdict == REFUSED:
                 refusals[re.sub(r"'[^']*'|\d+", '…', ours['error'])[:120]] += 1
-            if verdict == WRONG and counts[WRONG] <= reports:
+            if verdict in BUGS and counts[verdict] <= reports:
                 print(f'seed {seed}, {judge.report(judge.shrink(tree, case)[0])}', flush=True)
                 judge.load(tables, seed)
     for message, count in refusals.most_common(5):
@@ -238,12 +288,12 @@ def run(judge, seeds, lacked=None, reports=5):
         f'{counts.total()} statements; '
         + '; '.join(
             f'{verdict}: {counts[verdict]} ({counts[verdict] / counts.total():.2%})'
-            for verdict in (WRONG, REFUSED, UNANSWERED)
+            for verdict in (*BUGS, WARNED, REFUSED, UNANSWERED)
         )
     )
     return counts
 
 
 def meets_the_goals(counts):
-    assert counts[WRONG] == 0 and counts[REFUSED] <= 0.02 * counts.total(), counts
+    assert counts[WRONG] == counts[SILENT] == 0 and counts[REFUSED] <= 0.02 * counts.total(), counts
     assert counts[UNANSWERED] <= 0.03 * counts.total(), 'PostgreSQL refuses too many statements for a comparison'
