@@ -5,8 +5,8 @@
 
 static bool describe(void *arg, size_t n, cnk_sql_topic *ret) {
     const char *name = host_name(arg, n);
-    *ret =
-        (cnk_sql_topic){name, n == 1 ? "a numeric, at timestamptz, o.p bool" : NULL, 16384 + (uint32_t)n, false, n < 2};
+    *ret = (cnk_sql_topic){name,  n == 1 ? "a numeric, at timestamptz, o.p bool" : NULL, 16384 + (uint32_t)n, false,
+                           n < 2, n == 0 ? "\"a\" amount, \"at\" millis, " : NULL};
     return name != NULL;
 }
 

@@ -43,7 +43,7 @@ bool cnk_shard_hides_option(const cnk_context *context, const cnk_meta_topic *to
     if (!context || !context->asker || context->asker->super) return false;
 
     const bool tells = strcmp(option, CNK_VIEW_TABLES) == 0 || strcmp(option, CNK_VIEW_DECIMALS) == 0 ||
-                       strcmp(option, CNK_VIEW_START) == 0;
+                       strcmp(option, CNK_VIEW_START) == 0 || strcmp(option, CNK_VIEW_COLUMNS) == 0;
     return tells && !may_describe_sources(context, topic);
 }
 

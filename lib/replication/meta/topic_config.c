@@ -120,7 +120,7 @@ static const cnk_topic_option table[] = {
     {"segment.ms", CNK_CONFIG_LONG, "604800000", "log.roll.ms", 1, ANY_HIGH, NULL,
      "Records of this age can be compacted."},
     {SQL_COLUMNS_OPTION, CNK_CONFIG_STRING, "", NULL, 0, 0, NULL,
-     "The columns and types that PostgreSQL's clients see, such as: at timestamptz, total numeric."},
+     "The types of fields at the PostgreSQL port and in strict SQL, such as: at timestamptz, total numeric."},
     {"unclean.leader.election.enable", CNK_CONFIG_BOOLEAN, "false", "unclean.leader.election.enable", 0, 0, NULL,
      "Accepted for compatibility: a replica without the committed records never leads."},
     {"undo.ms", CNK_CONFIG_LONG, "0", "undo.ms", 0, ANY_HIGH, NULL,

@@ -9,8 +9,9 @@
 
 #define CNK_VIEW_PREFIX "view."
 #define CNK_VIEW_QUERY "view.query"
-#define CNK_VIEW_TABLES "view.tables" /* these three tell of the sources; sql/view/definition.h has their forms */
+#define CNK_VIEW_TABLES "view.tables" /* these four tell of the sources; sql/view/definition.h has their forms */
 #define CNK_VIEW_DECIMALS "view.decimals"
+#define CNK_VIEW_COLUMNS "view.columns"
 #define CNK_VIEW_START "view.start"
 #define CNK_VIEW_PAUSED "view.paused" /* the reason */
 #define CNK_VIEW_NUMBER "view.number" /* of the definition; each change adds 1. It needs level 2 of `views` */

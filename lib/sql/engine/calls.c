@@ -95,6 +95,16 @@ const sql_function *cnk_sql_function_of(int64_t code, sql_type *ret_type) {
     return &section->rows[row];
 }
 
+unsigned cnk_sql_function_code(const sql_function *f, sql_type type) {
+    unsigned code = 0;
+    for (size_t i = 0; i < SECTION_COUNT; i++)
+        for (size_t k = 0; k < sections[i]->count; k++)
+            if (f == &sections[i]->rows[k]) code = code_of(i, k);
+
+    CNK_ASSERT(code != 0);
+    return code | (unsigned)type << TYPE_SHIFT;
+}
+
 void cnk_sql_aggregate_name(size_t section, size_t row, bool is_window, char ret_name[SQL_AGGREGATE_NAME_BYTES]) {
     char digits[CNK_DIGITS_MAX];
     const cnk_text code = cnk_digits(code_of(section, row) % 10000, digits);

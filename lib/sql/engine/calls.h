@@ -66,6 +66,9 @@ typedef enum sql_finding { SQL_FOUND, SQL_NO_SUCH_NAME, SQL_NO_SUCH_TYPES } sql_
 /* Finds the row that suits the arguments best. The name may be in any case. */
 sql_finding cnk_sql_function_find(cnk_text name, const sql_operand *arguments, size_t count, sql_match *ret);
 
+/* Returns the code that calls a row with this type. With decimal, a row that gives a part of JSON keeps a fraction's digits. */
+unsigned cnk_sql_function_code(const sql_function *f, sql_type type);
+
 /* Returns the flags of the first row with this name that takes so many arguments, or -1 if there is none. */
 int cnk_sql_function_flags(cnk_text name, size_t count);
 

@@ -88,11 +88,19 @@ static cnk_text follow(sql_call *c, cnk_text json, cnk_text whole_path, bool nee
     return is_path ? json : none;
 }
 
+static void keep_digits(sql_call *c, cnk_text fraction) {
+    if (c->type == SQL_TYPE_DECIMAL && cnk_sql_has_own_digits(fraction))
+        c->result = cnk_sql_blob(fraction);
+    else if (fraction.len > SQL_DOUBLE_DIGITS && cnk_sql_is_too_long(fraction))
+        cnk_sql_warn(c->shared, "A number in JSON has more than 15 digits, and was rounded.");
+}
+
 static void give(sql_call *c, cnk_text json, int form) {
     const char first = first_of(json);
     if (!first) return;
     if (form != AS_JSON && (first == '"' || first == 'n' || (form == AS_VALUE && first != '{' && first != '['))) {
         c->result = cnk_sql_json_unwrap(json, &c->room);
+        if (c->result.type == CNK_SQL_REAL) keep_digits(c, cnk_sql_trimmed(json));
         return;
     }
     cnk_sql_json_add_compact(&c->room, json);

@@ -63,6 +63,7 @@ static void begin_run(sql_table *t) {
 }
 
 void cnk_sql_catalog_restart(sql_catalog *c) {
+    c->equalities.len = 0;
     for (size_t i = 0; i < c->count; i++) begin_run(c->tables[i]);
 }
 
@@ -75,6 +76,7 @@ sql_table *cnk_sql_catalog_add(sql_catalog *c, const char *topic, cnk_sql_kind k
     *t = (sql_table){.about = {.kind = kind, .topic = topic},
                      .number = (uint8_t)c->count,
                      .is_typed = c->is_typed,
+                     .fixes_star = c->has_session,
                      .nulls_unreadable = b->nulls_unreadable,
                      .window_end_min = c->window_end_min,
                      .window_end_max = c->window_end_max};
@@ -83,7 +85,7 @@ sql_table *cnk_sql_catalog_add(sql_catalog *c, const char *topic, cnk_sql_kind k
     t->columns = cnk_sql_zeroed(b, SQL_FIRST_FIELD * sizeof *t->columns);
     if (!t->columns) return NULL;
     begin_run(t);
-    return (c->has_session ? cnk_sql_sample_declared(c, t) : cnk_sql_sample(b, t)) ? t : NULL;
+    return (c->is_typed ? cnk_sql_sample_declared(c, t) : cnk_sql_sample(b, t)) ? t : NULL;
 }
 
 int cnk_sql_table_part(const sql_table *t, cnk_text name) {
@@ -129,5 +131,6 @@ void cnk_sql_catalog_free(sql_catalog *c) {
         cnk_sql_release(c->budget, t->watches);
         cnk_sql_pool_free(c->budget, &t->pool);
     }
+    cnk_sql_buffer_free(c->budget, &c->equalities);
     cnk_sql_pool_free(c->budget, &c->pool);
 }

@@ -6,7 +6,9 @@
 
 typedef struct sql_catalog {
     sql_budget *budget;
+    const cnk_sql_request *request; /* NULL with `only_lists` */
     sql_pool pool;
+    sql_buffer equalities; /* of one run; see equalities.h */
     sql_table *tables[CNK_SQL_TABLES_MAX];
     size_t count;
     bool is_typed;

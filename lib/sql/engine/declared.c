@@ -81,37 +81,62 @@ void cnk_sql_declared_news(sql_budget *b, sql_table *t, cnk_text path, const sql
 
 sql_type cnk_sql_declared_type(const sql_table *t, size_t column) {
     const sql_declared_field *field = cnk_sql_declared_field(t, t->columns[column].path);
-    return field ? field->type : SQL_TYPE_NULL;
+    return field && t->declared->applies ? field->type : SQL_TYPE_NULL;
 }
 
 bool cnk_sql_is_declared_uuid(const sql_table *t, size_t column) {
     const sql_declared_field *field = cnk_sql_declared_field(t, t->columns[column].path);
-    return field && field->is_uuid;
+    return field && t->declared->applies && field->is_uuid;
 }
 
 static bool is_stated(const sql_declared_field *field) {
-    return field->stated && !(field->stated & (field->stated - 1));
+    return field->stated > 1u << SQL_TYPE_AMOUNT && !(field->stated & (field->stated - 1));
+}
+
+static unsigned sampled_kinds(const sql_declared_field *field) { return field->kinds & ~(1u << SQL_TYPE_NULL); }
+
+/* An amount is a number, a time or an interval. So if its values are texts and no times, they are intervals. */
+sql_type cnk_sql_known_type(const sql_declared_field *field) {
+    if (!field) return SQL_TYPE_NULL;
+    if (field->type) return field->type;
+    if (is_stated(field)) return cnk_sql_type_of_kinds(field->stated);
+
+    const bool is_amount = (field->stated & ~(1u << SQL_TYPE_INTERVAL)) == 1u << SQL_TYPE_AMOUNT;
+    return is_amount && sampled_kinds(field) == 1u << SQL_TYPE_TEXT ? SQL_TYPE_INTERVAL : SQL_TYPE_NULL;
+}
+
+bool cnk_sql_declared_needs_values(const sql_declared *d) {
+    for (const sql_declared_field *it = d->fields; it; it = it->next)
+        if (it->stated & 1u << SQL_TYPE_AMOUNT) return true;
+    return d->applies && !d->is_fixed;
 }
 
 unsigned cnk_sql_declared_kinds(const sql_declared_field *field) {
-    return field->type ? 1u << field->type : is_stated(field) ? field->stated : field->kinds & ~(1u << SQL_TYPE_NULL);
+    const sql_type type = cnk_sql_known_type(field);
+    return type ? 1u << type : sampled_kinds(field);
 }
 
 bool cnk_sql_is_base64(const sql_table *t, size_t column) {
     const sql_declared_field *field = cnk_sql_declared_field(t, t->columns[column].path);
-    return field && field->stated == 1u << SQL_TYPE_BYTES && cnk_sql_declared_kinds(field) == field->stated;
+    return field && t->declared->applies && field->stated == 1u << SQL_TYPE_BYTES &&
+           cnk_sql_declared_kinds(field) == field->stated;
 }
 
 sql_type cnk_sql_suggested_type(const sql_table *t, size_t column) {
     enum { STRINGS = 1 << SQL_TYPE_TEXT | 1 << SQL_TYPE_DATE | 1 << SQL_TYPE_TIMESTAMP | 1 << SQL_TYPE_TIMESTAMPTZ };
     const sql_declared_field *field = cnk_sql_declared_field(t, t->columns[column].path);
     const unsigned kinds = field && !field->type && !field->is_refuted ? cnk_sql_declared_kinds(field) : 0;
-    if (!kinds || kinds == 1 << SQL_TYPE_INTEGER || kinds == 1 << SQL_TYPE_BOOLEAN) return SQL_TYPE_NULL;
-    return is_stated(field) || !(kinds & ~(unsigned)STRINGS) ? cnk_sql_type_of_kinds(kinds) : SQL_TYPE_NULL;
+    if (!kinds || kinds == 1 << SQL_TYPE_INTEGER) return SQL_TYPE_NULL;
+    if (kinds == 1 << SQL_TYPE_BOOLEAN && !t->declared->is_view) return SQL_TYPE_NULL;
+    if (kinds != 1 << SQL_TYPE_INTERVAL && !t->declared->applies) return SQL_TYPE_NULL;
+
+    return cnk_sql_known_type(field) || !(kinds & ~(unsigned)STRINGS) ? cnk_sql_type_of_kinds(kinds) : SQL_TYPE_NULL;
 }
 
 void cnk_sql_suggestion_refute(sql_table *t, const sql_column *way) {
     if (way->how.use != SQL_USE_VALUE || way->how.to != cnk_sql_suggested_type(t, way->source)) return;
+    if (t->declared->is_fixed) return;
+
     for (sql_declared_field *it = t->declared->fields; it; it = it->next)
         it->is_refuted |= strcmp(it->path, way->path) == 0;
     t->is_refuted = true;

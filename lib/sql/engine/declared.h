@@ -1,5 +1,5 @@
-/* The types of a topic's fields at the PostgreSQL port. The option sql.columns declares them, or else the sample suggests them,
- * by its schemas or its values. */
+/* The types of a topic's fields. The option sql.columns declares them. Otherwise a view's query or the sample's schemas state
+ * them, or the sample's values suggest them. They apply in a session and in a strict statement; others warn (field_uses.h). */
 #ifndef CNK_SQL_DECLARED_H
 #define CNK_SQL_DECLARED_H
 
@@ -11,7 +11,7 @@ typedef struct sql_declared_field {
     sql_type type;   /* SQL_TYPE_NULL: the option lacks it */
     bool is_uuid;    /* by the option */
     unsigned kinds;  /* a bit for the sql_type of each value in the sample */
-    unsigned stated; /* likewise for each type that the sample's schemas give it */
+    unsigned stated; /* likewise for each type that the sample's schemas or the view's queries give it */
     bool is_refuted; /* an older value cannot be read as the type that these suggest */
     struct sql_declared_field *next;
 } sql_declared_field;
@@ -19,9 +19,19 @@ typedef struct sql_declared_field {
 typedef struct sql_declared { /* in its table's pool */
     sql_declared_field *fields;
     size_t field_count;
+    bool applies;         /* if not, only a view's intervals are read as their type */
+    bool is_view;         /* so a boolean may be stored as 1 or 0 */
+    bool is_fixed;        /* a strict view has stored the types, so no record changes them */
     const char *left_out; /* a field that a record has, and `*` lacks; NULL: none so far */
 } sql_declared;
 
+/* Returns whether fields and milliseconds have the types that the PostgreSQL port shows. */
+static inline bool cnk_sql_has_column_types(const sql_tree *t) { return t->request->session || t->request->is_strict; }
+
+/* Returns the type that is declared or stated, or else SQL_TYPE_NULL. The field may be NULL. */
+sql_type cnk_sql_known_type(const sql_declared_field *field);
+/* Returns whether the types depend on the values of the sample. */
+bool cnk_sql_declared_needs_values(const sql_declared *d);
 /* Returns the field, and adds it if need be. NULL: there are too many, or the budget has failed. */
 sql_declared_field *cnk_sql_declared_add(sql_budget *b, sql_table *t, cnk_text path);
 /* Notes the members of a value of the sample, which is valid JSON. */
@@ -59,6 +69,8 @@ sql_type cnk_sql_type_of_kinds(unsigned kinds);
 /* Tells the session the type of `e`, if that is a parameter without one. Where the use leaves the type open, `beside` gives
  * it, which may be NULL. */
 void cnk_sql_parameter_use(sql_tree *t, const sql_expr *e, sql_type use, const sql_expr *beside);
+/* Does the same for a parameter that is compared with `beside`. */
+void cnk_sql_parameter_compare(sql_tree *t, const sql_expr *e, const sql_expr *beside);
 
 /* Returns the type that a value of the type any suggests: an integer, a decimal, a date, a timestamp, or its own. */
 sql_type cnk_sql_kind_of(cnk_sql_value value);

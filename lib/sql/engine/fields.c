@@ -125,16 +125,11 @@ INLINE cnk_text string_of(sql_fields *f, const uint8_t *begin, const uint8_t *en
     return escaped ? unescape(f, text) : text;
 }
 
-enum { DOUBLE_DIGITS = 17 };
-
-/* Zeros at either end do not count. */
-static bool is_too_long(cnk_text number) {
-    size_t digits = 0;
-    for (size_t i = 0; i < number.len && (number.p[i] | 32) != 'e'; i++) {
-        digits += number.p[i] > '0' || (number.p[i] == '0' && digits > 0);
-        if (number.p[i] > '0' && digits > DOUBLE_DIGITS) return true;
-    }
-    return false;
+INLINE void note_fraction(sql_field *field, cnk_text json) {
+    const bool is_rounded = json.len > SQL_DOUBLE_DIGITS && cnk_sql_is_too_long(json);
+    field->fraction = json;
+    field->was_rounded |= is_rounded;
+    field->lost_digits |= is_rounded || cnk_sql_is_padded(json);
 }
 
 static void keep(sql_fields *f, sql_field *field, const uint8_t *begin, const uint8_t *end, bool escaped) {
@@ -147,7 +142,7 @@ static void keep(sql_fields *f, sql_field *field, const uint8_t *begin, const ui
     } else if (*begin <= '9') {
         *v = cnk_sql_value_of_number(json);
         if (v->type == CNK_SQL_TEXT && f->is_typed) v->type = CNK_SQL_BLOB;
-        if (json.len > DOUBLE_DIGITS && v->type == CNK_SQL_REAL && f->is_typed) field->was_rounded |= is_too_long(json);
+        if (v->type == CNK_SQL_REAL && f->is_typed) note_fraction(field, json);
     } else if (*begin != 'n' && f->is_typed) {
         *v = (cnk_sql_value){.type = CNK_SQL_BLOB, .text = json};
     } else if (*begin != 'n') {

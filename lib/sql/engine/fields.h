@@ -14,6 +14,9 @@ typedef struct sql_field {
     bool is_known;        /* so it is no news */
     bool found;           /* in the last value, also as null */
     bool was_rounded;     /* some number had more digits than any double needs */
+    bool lost_digits;     /* likewise, or zeros at its end */
+    bool is_computed;     /* for the caller: it uses the double, and not only `fraction` */
+    cnk_text fraction;    /* as the last value spells it, if `value` is a real */
     struct sql_field *next, *next_in_bucket;
 } sql_field;
 

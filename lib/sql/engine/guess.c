@@ -119,8 +119,8 @@ bool cnk_sql_guesses_learn(sql_budget *b, sql_table *t, const cnk_sql_piece *pie
         const bool is_nested = piece->news.p[at] == 'n';
         const cnk_text path = cnk_text_of((const char *)piece->news.p + at + 1);
         at += path.len + 2;
-        if (!is_nested && t->declared) cnk_sql_declared_news(b, t, path, cnk_sql_fact_of(t, path));
-        if (!is_nested && !t->declared && !b->host->field) (void)cnk_sql_fact_show(b, t, path);
+        if (!is_nested && t->fixes_star) cnk_sql_declared_news(b, t, path, cnk_sql_fact_of(t, path));
+        if (!is_nested && !t->fixes_star && !b->host->field) (void)cnk_sql_fact_show(b, t, path);
         if (!cnk_sql_fact_of(t, path) && has_watch_for(t, path, is_nested)) (void)add_fact(b, t, path);
     }
     for (size_t i = old_count; i < t->fact_count && !t->refuter; i++)

@@ -46,6 +46,7 @@ static bool translate(sql_program *p, const cnk_sql_request *r) {
 static bool add_runtime(sql_program *p) {
     if (p->tree.dialect == CNK_SQL_UNTYPED) return true;
     p->runtime = cnk_sql_runtime_new(p->tree.budget, p->tree.dialect == CNK_SQL_RELEASED);
+    if (p->runtime) cnk_sql_runtime_watch(p->runtime, p->tree.catalog);
     return succeeds(p, p->runtime ? cnk_sql_runtime_attach(p->runtime, p->db) : SQLITE_NOMEM);
 }
 
@@ -103,7 +104,9 @@ static const char *sampled_type(const sql_expr *e) {
            (e->kind == EXPR_COLUMN && e->from->query))
         e = e->kind == EXPR_COLUMN ? e->from->query->first->results.at[e->number] : e->args.at[0];
     const sql_table *table = e->kind == EXPR_COLUMN ? e->from->table : NULL;
-    return table && !table->columns[e->number].source ? cnk_sql_table_type(table, e->number) : "any";
+    const sql_column *column = table ? &table->columns[e->number] : NULL;
+    if (!column || (column->source && (!column->path || column->how.use != SQL_USE_VALUE))) return "any";
+    return cnk_sql_table_type(table, e->number);
 }
 
 static bool name_columns(sql_program *p) {
@@ -138,10 +141,12 @@ bool cnk_sql_program_make(sql_program *p, sql_catalog *c, const cnk_sql_request 
 }
 
 static void show(const sql_program *p, sql_heading *column, cnk_sql_value *v) {
-    const sql_shape shape = cnk_sql_show(p->tree.budget, column->type, v, &column->room);
+    sql_shape shape = cnk_sql_show(p->tree.budget, column->type, v, &column->room);
+    if (column->type == SQL_TYPE_BOOLEAN && p->tree.request->is_strict) shape = SQL_SHAPE_BOOLEAN;
     if (column->shows_real) *v = cnk_sql_prefer_real(*v);
     if (shape != SQL_SHAPE_PLAIN && (p->tree.request->keeps_types || p->tree.dialect == CNK_SQL_POSTGRES))
         v->form = shape == SQL_SHAPE_BOOLEAN ? CNK_SQL_AS_BOOLEAN : CNK_SQL_AS_JSON;
+    if (shape == SQL_SHAPE_DIGITS && memchr(v->text.p, '.', v->text.len)) v->form = CNK_SQL_AS_DIGITS;
 }
 
 bool cnk_sql_program_step(sql_program *p) {

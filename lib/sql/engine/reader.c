@@ -11,6 +11,7 @@ typedef struct way {
     uint16_t column, source;
     unsigned keeps; /* as cnk_sql_reading_keeps */
     sql_buffer room;
+    const sql_field *field; /* NULL: its source is none */
 } way;
 
 struct cnk_sql_reader {
@@ -37,13 +38,16 @@ struct cnk_sql_probe {
 static bool want(cnk_sql_reader *r, uint16_t column) {
     const sql_column *about = &r->scan->table->columns[column];
     if (about->source) {
-        r->ways[r->way_count++] = (way){column, about->source, cnk_sql_reading_keeps(about->how), {0}};
+        r->ways[r->way_count++] = (way){column, about->source, cnk_sql_reading_keeps(about->how), {0}, NULL};
         column = about->source;
     }
     r->has_fields |= column >= SQL_FIRST_FIELD;
-    if (column >= SQL_FIRST_FIELD)
-        return cnk_sql_fields_want(&r->fields, cnk_text_of(r->scan->table->columns[column].path), &r->row[column]);
-    r->wants[column] = true;
+    if (column < SQL_FIRST_FIELD) return r->wants[column] = true;
+
+    sql_field *field = cnk_sql_fields_want(&r->fields, cnk_text_of(about->path), &r->row[column]);
+    if (!field) return false;
+    field->is_computed |= !about->how.keeps_digits;
+    if (about->source) r->ways[r->way_count - 1].field = field;
     return true;
 }
 
@@ -119,7 +123,10 @@ static int read_fields(cnk_sql_reader *r, const cnk_record *record) {
     r->piece.not_json += rc == 0 && record->value && r->has_fields;
     for (const sql_field *f = r->fields.first; f; f = f->next) {
         if (f->found) r->piece.seen[f->value - r->row] |= cnk_sql_traits_of(f->value);
-        if (f->was_rounded) r->piece.outcomes[f->value - r->row] |= 1 << SQL_ROUNDED;
+        _Static_assert(SQL_LOST_DIGITS > 1 << SQL_NO_MEMORY, "no outcome has this bit");
+        if (!f->lost_digits) continue;
+        r->piece.outcomes[f->value - r->row] |= SQL_LOST_DIGITS;
+        if (f->was_rounded && f->is_computed) r->piece.outcomes[f->value - r->row] |= 1 << SQL_ROUNDED;
     }
     return rc;
 }
@@ -143,7 +150,8 @@ static int fill_ways(cnk_sql_reader *r) {
             cnk_sql_value_copy(&r->row[it->column], &r->row[it->source]);
             continue;
         }
-        const int outcomes = cnk_sql_way_fill(r->scan->table, it->column, r->row, &it->room);
+        const cnk_text fraction = it->field ? it->field->fraction : (cnk_text){"", 0};
+        const int outcomes = cnk_sql_way_fill(r->scan->table, it->column, r->row, fraction, &it->room);
         if (outcomes < 0) return outcomes;
         r->piece.outcomes[it->column] |= (uint8_t)outcomes;
         const sql_column *about = &r->scan->table->columns[it->column];

@@ -42,6 +42,13 @@ static sql_outcome as_number(reader *r) {
 }
 
 static sql_outcome as_integer(reader *r) {
+    /* The digits 5.00 of a result fit a column of integers. */
+    if (r->source == SQL_TYPE_NUMBER && r->value.type == CNK_SQL_BLOB) {
+        cnk_sql_value number;
+        bool is_rounded;
+        if (cnk_sql_number_read(r->value.text, &number, &is_rounded) && !is_rounded) r->value = number;
+    }
+
     if (as_number(r) != SQL_READ) return SQL_UNREADABLE;
     bool is_cut = false;
     if (r->value.type == CNK_SQL_REAL && is_cast(r->how) && (r->source != SQL_TYPE_TEXT || r->how.cuts)) {

@@ -55,7 +55,7 @@ typedef enum sql_shape {
     SQL_SHAPE_PLAIN,   /* a number, a text or bytes */
     SQL_SHAPE_BOOLEAN, /* the integer 0 or 1, which is true or false in a record */
     SQL_SHAPE_JSON,    /* a text that is JSON */
-    SQL_SHAPE_DIGITS   /* a text with the digits of an integer beyond 64 bits */
+    SQL_SHAPE_DIGITS   /* a text with the digits of an integer beyond 64 bits, or of a fraction */
 } sql_shape;
 
 /* Replaces the value of a result column by what the user sees. Times become ISO 8601 in `room`, as for cnk_sql_read.

@@ -11,6 +11,7 @@
 #include "platform/base/assert.h"
 #include "sql/engine/call.h"
 #include "sql/engine/convert.h"
+#include "sql/engine/equalities.h"
 #include "sql/engine/interval.h"
 #include "sql/engine/keys.h"
 
@@ -24,7 +25,8 @@ typedef struct aggregate {
 
 struct sql_runtime {
     sql_shared shared;
-    sql_buffer rooms[2]; /* the links of a chain take turns */
+    const sql_catalog *catalog; /* may be NULL */
+    sql_buffer rooms[2];        /* the links of a chain take turns */
     aggregate aggregates[2 * AGGREGATES_MAX];
 };
 
@@ -176,6 +178,8 @@ static void on_read(sqlite3_context *to, int argc, sqlite3_value **argv) {
     v = given;
     if (cnk_sql_read_or_fail(&r->shared, how, name, &v, &r->rooms[0]) && may_mix && v.type != CNK_SQL_NULL)
         check_kind(r, to, name, given, &v);
+    if (argc > 3 && r->catalog)
+        cnk_sql_equality_note(r->catalog, (size_t)sqlite3_value_int64(argv[3]), how.from == SQL_TYPE_ANY ? &given : &v);
     finish(r, to, &v);
 }
 
@@ -240,6 +244,8 @@ int cnk_sql_runtime_attach(sql_runtime *r, sqlite3 *db) {
         }
     return rc;
 }
+
+void cnk_sql_runtime_watch(sql_runtime *r, const sql_catalog *c) { r->catalog = c; }
 
 void cnk_sql_runtime_free(sql_runtime *r) {
     if (!r) return;

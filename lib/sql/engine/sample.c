@@ -6,6 +6,8 @@
 #include "sql/engine/fields.h"
 #include "sql/engine/guess.h"
 #include "sql/engine/pg_types.h"
+#include "sql/engine/stored_types.h"
+#include "sql/engine/times.h"
 
 static unsigned type_bit(cnk_json_type type, cnk_text text) {
     switch (type) {
@@ -26,6 +28,19 @@ static uint16_t traits_of(cnk_json_type type, cnk_text text) {
     return cnk_sql_traits_of(&v);
 }
 
+static void note_value(sql_fact *fact, cnk_json_type type, cnk_text text) {
+    const uint16_t traits = traits_of(type, text);
+    fact->sampled |= (uint8_t)type_bit(type, text);
+    fact->traits |= traits;
+
+    if (traits & CNK_SQL_HAS_FRACTIONS) {
+        fact->has_long_numbers |= text.len > SQL_DOUBLE_DIGITS && cnk_sql_is_too_long(text);
+        fact->loses_digits |= fact->has_long_numbers || cnk_sql_is_padded(text);
+    }
+    if (!fact->has_no_time && type != CNK_JSON_NULL)
+        fact->has_no_time = type != CNK_JSON_STRING || !cnk_sql_time_read(text, &(sql_spelled_time){0});
+}
+
 static void show_members(sql_budget *b, sql_table *t, cnk_text valid) {
     uint8_t room[6 * SQL_NAME_BYTES_MAX];
     cnk_json json;
@@ -37,9 +52,7 @@ static void show_members(sql_budget *b, sql_table *t, cnk_text valid) {
             name = (cnk_text){(const char *)room, cnk_json_unescape(name, room)};
         type = cnk_json_next(&json);
         sql_fact *fact = cnk_sql_fact_show(b, t, name);
-        if (!fact) continue;
-        fact->sampled |= (uint8_t)type_bit(type, json.text);
-        fact->traits |= traits_of(type, json.text);
+        if (fact) note_value(fact, type, json.text);
     }
 }
 
@@ -66,13 +79,14 @@ static void read_sample(sql_budget *b, sql_table *t) {
     cnk_sql_value row[SQL_FIRST_FIELD] = {0};
     sql_fields none = {0};
     feed->scan.about.sample = true;
-    if (t->declared) feed->scan.about.take_type = take_type;
+    const bool needs_values = t->declared && cnk_sql_declared_needs_values(t->declared);
+    if (t->declared && !t->declared->is_fixed) feed->scan.about.take_type = take_type;
     if (!cnk_sql_feed_open(feed)) return;
     while (cnk_sql_feed_next(feed, row)) {
         const int rc = row[value].type == CNK_SQL_NULL ? 0 : cnk_sql_fields_read(&none, row[value].text);
         if (!cnk_sql_accept(b, rc, NULL) || rc != 1) continue;
         show_members(b, t, cnk_sql_behind_schema(row[value].text));
-        if (t->declared) cnk_sql_declared_sample(b, t, cnk_sql_behind_schema(row[value].text));
+        if (needs_values) cnk_sql_declared_sample(b, t, cnk_sql_behind_schema(row[value].text));
     }
     cnk_sql_fields_free(&none);
     cnk_sql_feed_close(feed);
@@ -90,22 +104,47 @@ bool cnk_sql_sample(sql_budget *b, sql_table *t) {
     return cnk_sql_ok(b);
 }
 
-/* The option's columns are the table's first facts, and the only ones that `*` shows. */
-bool cnk_sql_sample_declared(const sql_catalog *c, sql_table *t) {
-    sql_budget *b = c->budget;
+static cnk_sql_topic topic_of(const sql_budget *b, const sql_table *t) {
     cnk_sql_topic topic = {0};
+    const char *name;
+    size_t i = 0;
+
+    while (b->host->describe && (name = b->host->topic(b->arg, i)) != NULL && strcmp(name, t->about.topic) != 0) i++;
+    if (b->host->describe) (void)b->host->describe(b->arg, i, &topic);
+    return topic;
+}
+
+static void declare_by_topic(sql_budget *b, sql_table *t, const cnk_sql_topic *topic) {
     cnk_text name;
     const sql_pg_type *type;
-    for (size_t i = 0; b->host->describe(b->arg, i, &topic) && strcmp(topic.name, t->about.topic) != 0;) i++;
-    t->declared = cnk_sql_pool_take(b, &t->pool, sizeof *t->declared);
-    if (!t->declared) return false;
-    if (c->only_lists && !topic.is_readable) return true;
-    for (sql_lexer l = cnk_sql_lex(cnk_text_of(topic.columns)); cnk_sql_declaration_take(&l, &name, &type);) {
-        sql_declared_field *field = cnk_sql_fact_show(b, t, name) ? cnk_sql_declared_add(b, t, name) : NULL;
+    t->declared->is_view = topic->types != NULL;
+    cnk_sql_stored_types_read(b, t, topic->types);
+
+    for (sql_lexer l = cnk_sql_lex(cnk_text_of(topic->columns)); cnk_sql_declaration_take(&l, &name, &type);) {
+        if (t->fixes_star && !cnk_sql_fact_show(b, t, name)) continue;
+
+        sql_declared_field *field = cnk_sql_declared_add(b, t, name);
         if (!field) continue;
         field->type = type->type;
         field->is_uuid = type->oid == SQL_OID_UUID;
     }
+}
+
+/* In a session, the option's columns are the table's first facts, and the only ones that `*` shows. */
+bool cnk_sql_sample_declared(const sql_catalog *c, sql_table *t) {
+    sql_budget *b = c->budget;
+    const cnk_sql_request *r = c->request;
+    const cnk_sql_topic topic = topic_of(b, t);
+    t->declared = cnk_sql_pool_take(b, &t->pool, sizeof *t->declared);
+    if (!t->declared) return false;
+    if (c->only_lists && !topic.is_readable) return true;
+
+    t->declared->applies = c->has_session || (r && r->is_strict);
+    t->declared->is_fixed = r && r->source_count > 0;
+    if (!t->declared->is_fixed) declare_by_topic(b, t, &topic);
+    for (size_t i = 0; r && i < r->source_count; i++)
+        if (strcmp(r->sources[i].name, t->about.topic) == 0) cnk_sql_stored_types_read(b, t, r->sources[i].types);
+
     const size_t count = t->fact_count;
     if (!cnk_sql_ok(b) || (count > 0 && c->only_lists)) return cnk_sql_ok(b);
     if (!cnk_sql_sample(b, t) || count == 0) return cnk_sql_ok(b);

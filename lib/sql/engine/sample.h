@@ -6,7 +6,7 @@
 
 /* Reads the newest records of a new table, or asks the host for its fields. */
 bool cnk_sql_sample(sql_budget *b, sql_table *t);
-/* Does the same in a session, where the topic's option sql.columns comes first. */
+/* Does the same for a statement with types, and finds the types of the fields. */
 bool cnk_sql_sample_declared(const sql_catalog *c, sql_table *t);
 /* Reads the table until a record refutes a guess, which fails. At the end, the watched fields are known to be absent. */
 bool cnk_sql_survey(sql_budget *b, sql_table *t);

@@ -40,6 +40,8 @@ typedef struct sql_result {
 
 /* Describes a column. It is valid as long as cnk_sql_column_name's result. */
 sql_result cnk_sql_result_at(const cnk_sql *sql, size_t column);
+/* Returns the type of a column, also without a session. */
+sql_type cnk_sql_result_type(const cnk_sql *sql, size_t column);
 /* Returns false for a value that the reading would change, as true becomes 1, and a time becomes its date. */
 bool cnk_sql_value_fits(sql_reading how, const cnk_sql_value *value);
 

@@ -4,6 +4,7 @@
 #include "sql/engine/calls.h"
 #include "sql/engine/datum.h"
 #include "sql/engine/declared.h"
+#include "sql/engine/origins.h"
 #include "sql/engine/pg_types.h"
 
 #define KIND(type) (1u << SQL_TYPE_##type)
@@ -114,7 +115,7 @@ sql_type cnk_sql_type_of_kinds(unsigned kinds) {
 }
 
 static sql_type type_of(const sql_expr *e, unsigned kinds) {
-    if (e->type == SQL_TYPE_MILLIS) return SQL_TYPE_TIMESTAMPTZ;
+    if (e->type == SQL_TYPE_MILLIS || kinds == KIND(MILLIS)) return SQL_TYPE_TIMESTAMPTZ;
     return e->type == SQL_TYPE_NUMBER && !kinds ? SQL_TYPE_DECIMAL : cnk_sql_type_of_kinds(kinds);
 }
 
@@ -153,6 +154,25 @@ void cnk_sql_parameter_use(sql_tree *t, const sql_expr *e, sql_type use, const s
     const sql_pg_type *it =
         beside && beside->sense == SQL_SENSE_UUID ? cnk_sql_pg_type_of_oid(SQL_OID_UUID) : cnk_sql_pg_type_for(type);
     *oid = e->is_list ? it->array_oid : it->oid;
+}
+
+static bool is_typed_by_values(sql_tree *t, const sql_expr *e) {
+    sql_exprs operands = {0};
+    cnk_sql_operands_add(t, e, &operands);
+
+    for (size_t i = 0; i < operands.count; i++) {
+        const sql_column *field = cnk_sql_origin_field(operands.at[i]);
+        if (field && !cnk_sql_known_type(cnk_sql_declared_field(operands.at[i]->from->table, field->path))) return true;
+    }
+    return false;
+}
+
+/* A price may be whole by chance, and some drivers cut 15.5 to fit a bigint. */
+void cnk_sql_parameter_compare(sql_tree *t, const sql_expr *e, const sql_expr *beside) {
+    if (e->kind != EXPR_VALUE || !e->number) return;
+
+    const bool may_have_fractions = cnk_sql_shown_type(t, beside) == SQL_TYPE_INTEGER && is_typed_by_values(t, beside);
+    cnk_sql_parameter_use(t, e, may_have_fractions ? SQL_TYPE_DECIMAL : SQL_TYPE_ANY, beside);
 }
 
 bool cnk_sql_value_fits(sql_reading how, const cnk_sql_value *value) {

@@ -31,6 +31,7 @@ typedef enum cnk_sql_form {
     CNK_SQL_AS_TYPE,
     CNK_SQL_AS_BOOLEAN, /* the integer 0 or 1 */
     CNK_SQL_AS_JSON,    /* a text that is JSON: an object, a list, or an integer beyond 64 bits */
+    CNK_SQL_AS_DIGITS,  /* with `shows_digits`: a text that is a fraction, as its record spells it */
     CNK_SQL_AS_ABSENT   /* with `marks_absent`: the NULL of a field of `*` that the row's record lacks */
 } cnk_sql_form;
 
@@ -105,6 +106,7 @@ typedef struct cnk_sql_topic {
     const char *name, *columns; /* its option sql.columns, or NULL */
     uint32_t oid;               /* for PostgreSQL's catalog */
     bool is_internal, is_readable;
+    const char *types; /* of a view's columns, as stored_types.h has them, or NULL */
 } cnk_sql_topic;
 
 typedef struct cnk_sql_host {
@@ -128,7 +130,7 @@ typedef struct cnk_sql_host {
     /* Optional, in place of samples: the nth field of `*`; NULL: no more. The name lives until the next call. */
     const char *(*field)(void *arg, const char *topic, size_t n);
     uint64_t (*left_ns)(void *arg); /* optional: until the deadline */
-    /* Only for a session: tells more about the nth topic. False: there are no more. Its texts live as long as the statement. */
+    /* Optional without a session: tells more about the nth topic. False: there are no more. Its texts live as long as the statement. */
     bool (*describe)(void *arg, size_t n, cnk_sql_topic *ret_topic);
 } cnk_sql_host;
 
@@ -182,6 +184,8 @@ typedef struct cnk_sql_request {
     int64_t window_end_min, window_end_max;
     cnk_sql_dialect dialect;
     bool keeps_types;  /* results have their cnk_sql_form, as they always have with CNK_SQL_POSTGRES */
+    bool shows_digits; /* results may have the form CNK_SQL_AS_DIGITS */
+    bool is_strict;    /* NULL sorts as in PostgreSQL, and fields have their types as in a session */
     bool marks_absent; /* results may have the form CNK_SQL_AS_ABSENT. Not for a view */
     /* A record may refute what the sample suggested about a name, a field's values or `*`. The statement then begins again.
      * If it has given rows by then, it fails, unless one of these two is set. */
@@ -192,6 +196,9 @@ typedef struct cnk_sql_request {
     /* Borrowed by a view's statement. Unless it defines the view, it fails at a fraction in any other field that it divides. */
     const cnk_sql_traits *traits;
     size_t traits_count;
+    /* Borrowed by a strict view's statement. If there are any, their `types` are the only ones that fields have. */
+    const cnk_sql_topic *sources;
+    size_t source_count;
     bool nulls_unreadable; /* a value that cannot be read as its use demands is NULL, and no error */
     unsigned off;          /* CNK_SQL_NO_* */
     /* The caller takes no more rows than these, so a rehearsal ends there. 0: all. */
@@ -283,6 +290,7 @@ typedef struct cnk_sql_command { /* its texts point into the statement, and lack
     bool lenient;            /* IF NOT EXISTS, IF EXISTS */
     bool replaces;           /* OR REPLACE */
     cnk_sql_dialect dialect; /* the door may set it. A new query has it, unless an option names another */
+    bool is_strict;          /* likewise */
     struct {
         cnk_text name, value;
     } options[CNK_SQL_OPTIONS_MAX];

@@ -66,6 +66,7 @@ int cnk_sql_prepare(const cnk_sql_request *r, chronik_error *err, cnk_sql **ret_
                              .nulls_unreadable = r->nulls_unreadable,
                              .bytes_max = r->memory_bytes ? (int64_t)r->memory_bytes : MEMORY_BYTES_DEFAULT};
     s->catalog.budget = &s->budget;
+    s->catalog.request = &s->request;
     s->catalog.is_typed = r->dialect != CNK_SQL_UNTYPED;
     s->catalog.has_session = r->session != NULL;
     s->catalog.window_end_min = clamp_end(r->cut ? r->window_end_min : INT64_MIN);
@@ -90,7 +91,7 @@ int cnk_sql_prepare(const cnk_sql_request *r, chronik_error *err, cnk_sql **ret_
 
 static bool is_refuted(const sql_table *t) { return t->is_refuted; }
 static bool has_guesses(const sql_table *t) {
-    return t->watch_count || (t->watches_star && !t->declared) || t->watches_traits;
+    return t->watch_count || (t->watches_star && !t->fixes_star) || t->watches_traits;
 }
 
 static sql_table *table_that(const cnk_sql *s, bool (*is_wanted)(const sql_table *t)) {
@@ -171,6 +172,7 @@ size_t cnk_sql_column_count(const cnk_sql *s) {
 }
 const char *cnk_sql_column_name(const cnk_sql *s, size_t column) { return s->program.headings[column].name; }
 const char *cnk_sql_column_type(const cnk_sql *s, size_t column) { return s->program.headings[column].sampled_type; }
+sql_type cnk_sql_result_type(const cnk_sql *s, size_t column) { return s->program.headings[column].type; }
 sql_result cnk_sql_result_at(const cnk_sql *s, size_t column) { return s->program.results[column]; }
 const cnk_sql_value *cnk_sql_row(const cnk_sql *s) { return s->program.row; }
 const char *cnk_sql_warning(cnk_sql *s, size_t n) {

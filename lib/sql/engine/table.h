@@ -35,6 +35,21 @@ enum {
     SQL_SEEN_NO_FORM = SQL_SEEN_NO_BOOLEAN | SQL_SEEN_NO_SECONDS | SQL_SEEN_NO_MILLIS
 };
 
+enum { SQL_SEEN_DURATION = 1 << 11 }; /* as cnk_sql_may_be_duration */
+
+/* Among the outcomes of a field: some fraction has digits that its double lacks. */
+enum { SQL_LOST_DIGITS = 1 << 7 };
+
+/* What a statement does with the values of a field; see field_uses.h. */
+enum {
+    SQL_USED_AS_TEXT = 1,
+    SQL_USED_RESPELLED = 2, /* its doubles become text */
+    SQL_USED_COMPARED = 4,  /* as they are, or as texts */
+    SQL_USED_ORDERED = 8,
+    SQL_USED_BESIDE_TIME = 16, /* these two are literals */
+    SQL_USED_BESIDE_DURATION = 32
+};
+
 /* Returns the one of these three traits that a value does not have, or 0. */
 static inline unsigned cnk_sql_form_of(const cnk_sql_value *v, bool is_time) {
     const char *p = v->text.p;
@@ -56,16 +71,20 @@ static inline uint16_t cnk_sql_traits_of(const cnk_sql_value *v) {
     const unsigned of_form = v->type == CNK_SQL_NULL  ? 0
                              : v->type < CNK_SQL_TEXT ? SQL_SEEN_NO_FORM
                                                       : SQL_SEEN_NO_FORM ^ cnk_sql_form_of(v, is_time);
-    return (uint16_t)(1u << v->type | of_text | of_form);
+    const bool is_duration = v->type == CNK_SQL_TEXT && !of_text && cnk_sql_may_be_duration(v->text);
+    return (uint16_t)(1u << v->type | of_text | of_form | (is_duration ? SQL_SEEN_DURATION : 0));
 }
 
 /* What the records have told about one name. It holds for all runs of the statement. */
 typedef struct sql_fact {
     const char *path;
-    bool is_absent;  /* the whole table lacks this field. Otherwise some record has it */
-    bool is_shown;   /* by `*` */
-    uint8_t sampled; /* the traits of the sample, in which a boolean is an integer */
-    uint16_t traits; /* of all values so far, as a statement with types reads them */
+    bool is_absent;        /* the whole table lacks this field. Otherwise some record has it */
+    bool is_shown;         /* by `*` */
+    bool has_long_numbers; /* in the sample, as cnk_sql_is_too_long */
+    bool loses_digits;     /* likewise, or as cnk_sql_is_padded */
+    bool has_no_time;      /* some value of the sample is neither a date, a time nor null */
+    uint8_t sampled;       /* the traits of the sample, in which a boolean is an integer */
+    uint16_t traits;       /* of all values so far, as a statement with types reads them */
 } sql_fact;
 
 /* A field that would change the meaning of a name. No record has had it so far. */
@@ -85,6 +104,7 @@ typedef struct sql_column {
     bool was_read;
     uint16_t seen;     /* traits */
     uint16_t refuting; /* the traits that the statement assumes it lacks */
+    uint8_t uses;      /* SQL_USED_* */
     bool stays_whole;  /* a view divides it as a whole number, so a fraction is an error */
     /* of a way; see ways.h */
     uint16_t source; /* 0: it is none */
@@ -106,7 +126,8 @@ typedef struct sql_table {
     sql_fact *facts;
     size_t fact_count, shown_count;
     bool lacks_fields;
-    struct sql_declared *declared; /* NULL: the statement has no session */
+    struct sql_declared *declared; /* NULL: the statement has no types */
+    bool fixes_star;               /* as in a session */
     size_t patience;               /* pieces that are still read behind one that refutes a guess */
     /* These belong to one run. */
     sql_column *columns;

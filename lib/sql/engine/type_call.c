@@ -3,6 +3,8 @@
 
 #include "sql/engine/calls.h"
 #include "sql/engine/decimal.h"
+#include "sql/engine/declared.h"
+#include "sql/engine/digits.h"
 #include "sql/engine/interval.h"
 #include "sql/engine/lexer.h"
 #include "sql/engine/reading.h"
@@ -149,7 +151,7 @@ static void keep_remainders(const sql_typing *in, const sql_exprs *args) {
         if (args->at[i]->type == SQL_TYPE_DECIMAL || args->at[i]->type == SQL_TYPE_FLOAT) return;
     for (size_t i = 0; i < args->count; i++)
         if (cnk_sql_has_fractions(in->tree, args->at[i]) ||
-            (in->tree->request->session && args->at[i]->type == SQL_TYPE_TEXT)) {
+            (cnk_sql_has_column_types(in->tree) && args->at[i]->type == SQL_TYPE_TEXT)) {
             i += args->at[i]->type == SQL_TYPE_AMOUNT && i == 0; /* which may be an interval */
             args->at[i] = cnk_sql_read_as(in, args->at[i], SQL_TYPE_DECIMAL);
             return;
@@ -165,7 +167,8 @@ static void find_dates(const sql_typing *in, const sql_exprs *args) {
 
 /* A session sees milliseconds as a timestamptz, so the difference of two is an interval. */
 static void subtract_as_times(const sql_typing *in, const sql_exprs *args) {
-    if (!in->tree->request->session || args->at[0]->type != SQL_TYPE_MILLIS || args->at[1]->type != SQL_TYPE_MILLIS)
+    if (!cnk_sql_has_column_types(in->tree) || args->at[0]->type != SQL_TYPE_MILLIS ||
+        args->at[1]->type != SQL_TYPE_MILLIS)
         return;
     for (size_t i = 0; i < 2; i++) args->at[i] = cnk_sql_read_as(in, args->at[i], SQL_TYPE_TIMESTAMPTZ);
 }
@@ -256,6 +259,9 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
         call = plain_extreme(&inside, e, args.at[0]);
     if (!cnk_sql_ok(t->budget)) return call;
     call->sense = sense_of(e, call, &args);
+    if (!e->is_distinct) cnk_sql_digits_for_call(&inside, call);
+    if (call->function->flags & SQL_COLLECTS && (e->is_distinct || e->is_within_group))
+        call->args.at[0] = cnk_sql_compared(t, call->args.at[0]);
     add_clauses(&inside, call, e);
     return strcmp(name, "timezone") == 0 ? doubt_zone(&inside, call, args.at[1]) : call;
 }

@@ -1,5 +1,7 @@
 /* Comparisons, BETWEEN and IN. Both sides become keys of one type, which SQLite's own operators compare. */
 #include "sql/engine/declared.h"
+#include "sql/engine/equalities.h"
+#include "sql/engine/field_uses.h"
 #include "sql/engine/nested.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/times.h"
@@ -18,9 +20,20 @@ static bool find(sql_tree *t, const sql_expr *left, const sql_expr *right, sql_u
     if (right->type == SQL_TYPE_LITERAL && cnk_sql_is_among(right->value.text, "infinity -infinity") &&
         cnk_sql_has_times(t, left))
         return cnk_sql_refuse(t, right->at, "no time is infinite" SQL_PLACE ". Write '9999-12-31' or '0001-01-01'");
-    return cnk_sql_comparison_find(cnk_sql_operand(left), cnk_sql_operand(right), use, ret) ||
-           cnk_sql_refuse(t, left->at, "the types %s and %s cannot be compared" SQL_PLACE ". Write a CAST on one side",
-                          cnk_sql_type_name(left->type), cnk_sql_type_name(right->type));
+    if (!cnk_sql_comparison_find(cnk_sql_operand(left), cnk_sql_operand(right), use, ret))
+        return cnk_sql_refuse(t, left->at,
+                              "the types %s and %s cannot be compared" SQL_PLACE ". Write a CAST on one side",
+                              cnk_sql_type_name(left->type), cnk_sql_type_name(right->type));
+
+    cnk_sql_use_in_comparison(t, left, ret->left.to, use, right);
+    cnk_sql_use_in_comparison(t, right, ret->right.to, use, left);
+    return true;
+}
+
+/* Returns whether neither side gives the other a type, so that 1 differs from "1". */
+static bool is_untyped_equality(const sql_comparison *how) {
+    return how->left.use == SQL_USE_EQUAL && how->left.to == SQL_TYPE_ANY && how->right.to == SQL_TYPE_ANY &&
+           how->left.from > SQL_TYPE_LITERAL && how->right.from > SQL_TYPE_LITERAL;
 }
 
 /* Dates, and numerals that are ordered, may need a warning. */
@@ -38,8 +51,8 @@ static bool compare_plainly(sql_tree *t, const sql_expr *a, const sql_expr *b, s
 }
 
 static void note_parameters(sql_tree *t, const sql_expr *a, const sql_expr *b) {
-    if (b->type != SQL_TYPE_NULL) cnk_sql_parameter_use(t, a, SQL_TYPE_ANY, b);
-    if (a->type != SQL_TYPE_NULL) cnk_sql_parameter_use(t, b, SQL_TYPE_ANY, a);
+    if (b->type != SQL_TYPE_NULL) cnk_sql_parameter_compare(t, a, b);
+    if (a->type != SQL_TYPE_NULL) cnk_sql_parameter_compare(t, b, a);
 }
 
 static size_t width_of(const sql_expr *e) { return e->kind == EXPR_ROW ? e->args.count : 1; }
@@ -124,6 +137,7 @@ static sql_expr *compare_values(const sql_typing *in, const char *op, sql_expr *
     if (how.function && compare_plainly(t, left, right, use_of(op))) return infix(t, op, left, right);
     left = cnk_sql_read_by(in, left, how.left);
     right = cnk_sql_read_by(in, right, how.right);
+    if (is_untyped_equality(&how)) cnk_sql_equality_between(t, left, &(sql_exprs){&right, 1});
     if (!how.function) return infix(t, op, left, right);
     *ret_is_call = true;
     return infix(t, op, cnk_sql_call(in, left->at, how.function, left, right),
@@ -162,12 +176,17 @@ bool cnk_sql_comparison_keys(const sql_typing *in, sql_use use, sql_expr *left, 
         of_left = how.left;
         is_chosen = true;
     }
-    cnk_sql_exprs_add(t, to, cnk_sql_read_by(in, left, of_left));
+    sql_expr *key = cnk_sql_read_by(in, left, of_left);
+    sql_exprs untyped = {0};
+    cnk_sql_exprs_add(t, to, key);
     for (size_t i = 0; i < others->count; i++) {
         sql_expr *other = others->at[i];
         const bool is_read = other->type != SQL_TYPE_NULL && find(t, left, other, use, &how);
-        cnk_sql_exprs_add(t, to, is_read ? cnk_sql_read_by(in, other, how.right) : other);
+        if (is_read) other = cnk_sql_read_by(in, other, how.right);
+        if (is_read && is_untyped_equality(&how)) cnk_sql_exprs_add(t, &untyped, other);
+        cnk_sql_exprs_add(t, to, other);
     }
+    if (untyped.count) cnk_sql_equality_between(t, key, &untyped);
     return true;
 }
 
@@ -208,7 +227,9 @@ sql_expr *cnk_sql_type_in_query(const sql_typing *in, sql_expr *left, sql_query 
         if (!find(t, value, *result, SQL_USE_EQUAL, &how)) break;
         changes |= cnk_sql_reading_changes(how.right);
         *result = cnk_sql_read_by(&inside, *result, how.right);
-        cnk_sql_expr_add(t, row, cnk_sql_read_by(in, value, how.left));
+        value = cnk_sql_read_by(in, value, how.left);
+        if (is_untyped_equality(&how)) cnk_sql_equality_between(t, value, &(sql_exprs){result, 1});
+        cnk_sql_expr_add(t, row, value);
     }
     if (!cnk_sql_ok(t->budget)) return left;
     sql_expr *typed = cnk_sql_typed(t, SQL_TYPE_BOOLEAN, EXPR_IN, "", width == 1 ? row->args.at[0] : row, NULL);

@@ -120,7 +120,7 @@ static sql_expr *pick_extreme(const sql_typing *owner) {
     return pick;
 }
 
-/* In a session, a field has the type that the catalog tells. */
+/* In a session or a strict statement, a field has the type that the catalog tells. */
 static sql_expr *read_declared(const sql_typing *in, sql_expr *column) {
     if (cnk_sql_ok(in->tree->budget) && cnk_sql_is_base64(column->from->table, column->number))
         return cnk_sql_call(
@@ -289,7 +289,7 @@ static sql_expr *type_cast(const sql_typing *in, const sql_expr *e) {
     sql_typing inside = *in;
     sql_reading how;
     inside.ignores_declared = e->is_trying && e->args.at[0]->kind == EXPR_COLUMN;
-    inside.ignores_sample = in->tree->request->session && casts_field_to_no_text(e);
+    inside.ignores_sample = cnk_sql_has_column_types(in->tree) && casts_field_to_no_text(e);
     inside.wants_float = e->args.at[0]->kind == EXPR_NUMBER &&
                          !cnk_sql_cast_find(SQL_TYPE_DECIMAL, name, NULL, 0, &how) && how.to == SQL_TYPE_FLOAT;
     sql_expr *value = cnk_sql_type_expr(&inside, e->args.at[0]);

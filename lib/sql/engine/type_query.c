@@ -1,6 +1,7 @@
 /* Goes through the clauses of each query, the tables of FROM first. */
 #include "sql/engine/binder.h"
 #include "sql/engine/declared.h"
+#include "sql/engine/digits.h"
 #include "sql/engine/typer.h"
 
 /* ---- FROM ------------------------------------------------------------------------------------------------------------- */
@@ -170,5 +171,6 @@ void cnk_sql_type_query(sql_tree *t, const sql_typing *outer, sql_query *q) {
 
 bool cnk_sql_type_tree(sql_tree *t) {
     cnk_sql_type_query(t, NULL, t->query);
+    cnk_sql_digits_for_results(t);
     return cnk_sql_ok(t->budget);
 }

@@ -4,6 +4,10 @@
  *     a field          in the reader. The field gets a further column, so conditions on it can still be pushed down
  *     anything else    in SQLite, by a call */
 #include "sql/engine/declared.h"
+#include "sql/engine/digits.h"
+#include "sql/engine/equalities.h"
+#include "sql/engine/field_uses.h"
+#include "sql/engine/origins.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/runtime.h"
 #include "sql/engine/typer.h"
@@ -164,7 +168,7 @@ sql_expr *cnk_sql_retyped(sql_tree *t, const sql_expr *e, sql_type type) {
 
 /* A session sees milliseconds as a timestamptz, also inside a text or JSON. */
 static bool spells_millis(const sql_tree *t, sql_reading how) {
-    return t->request->session && how.from == SQL_TYPE_MILLIS && how.use < SQL_USE_EQUAL &&
+    return cnk_sql_has_column_types(t) && how.from == SQL_TYPE_MILLIS && how.use < SQL_USE_EQUAL &&
            (how.to == SQL_TYPE_TEXT || how.to == SQL_TYPE_ANY);
 }
 
@@ -184,8 +188,15 @@ sql_expr *cnk_sql_read_by(const sql_typing *in, sql_expr *e, sql_reading how) {
     how.cuts |= how.to == SQL_TYPE_TEXT && how.use == SQL_USE_VALUE && !how.is_brief && t->dialect == CNK_SQL_RELEASED;
     if (!cnk_sql_reading_changes(how)) return e->type == how.to ? e : cnk_sql_retyped(t, e, how.to);
     if (e->kind == EXPR_VALUE && (read = read_constant(t, e, how)) != NULL) return read;
+
+    const bool spells =
+        (how.to == SQL_TYPE_TEXT || how.to == SQL_TYPE_BYTES) && how.use < SQL_USE_EQUAL && !how.is_uuid;
+    if (spells && e->type == SQL_TYPE_ANY) cnk_sql_origins_use(t, e, SQL_USED_AS_TEXT);
+    if (spells && !cnk_sql_keeps_digits(t)) e = cnk_sql_digits_for_text(in, e);
+    how.keeps_digits = (spells || (how.to == SQL_TYPE_JSON && how.use < SQL_USE_EQUAL)) && cnk_sql_keeps_digits(t);
+
     if (e->kind == EXPR_COLUMN) read = read_column(in, e, how);
-    if (!read) read = read_in_sqlite(t, e, how);
+    if (!read) read = read_in_sqlite(t, spells ? cnk_sql_digits_for_text(in, e) : e, how);
     read->can_fail |= cnk_sql_reading_can_fail(how);
     return read;
 }
@@ -220,6 +231,7 @@ static bool has_one_form(sql_tree *t, const sql_expr *e) {
 
 /* Most fields have only numbers, only plain texts, or one form of booleans or times. */
 bool cnk_sql_is_key(sql_tree *t, const sql_expr *e, sql_use use) {
+    cnk_sql_use_in_comparison(t, e, e->type, use, NULL);
     if (use == SQL_USE_EQUAL)
         return e->type == SQL_TYPE_NUMBER || e->type == SQL_TYPE_DECIMAL || cnk_sql_assume_without(t, e, SQL_KEYED) ||
                has_one_form(t, e);
@@ -227,7 +239,7 @@ bool cnk_sql_is_key(sql_tree *t, const sql_expr *e, sql_use use) {
            cnk_sql_assume_without(t, e, SQL_NOT_PLAIN_TEXT | SQL_SEEN_NUMERAL) || has_one_form(t, e);
 }
 
-sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use) {
+static sql_expr *key_of(const sql_typing *in, sql_expr *e, sql_use use) {
     const sql_reading how = cnk_sql_key_of(e->type, use);
     if (e->kind == EXPR_VALUE || !cnk_sql_reading_changes(how) || cnk_sql_is_key(in->tree, e, use)) return e;
     if (use == SQL_USE_ORDER && cnk_sql_is_document(e)) return cnk_sql_call(in, e->at, " rank", e, NULL);
@@ -235,10 +247,29 @@ sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use) {
     return use == SQL_USE_ORDER ? read_in_sqlite(in->tree, e, how) : cnk_sql_read_by(in, e, how);
 }
 
+sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use) {
+    sql_expr *key = key_of(in, e, use);
+    if (e->type == SQL_TYPE_TEXT) cnk_sql_use_in_comparison(in->tree, e, e->type, use, NULL);
+    if (use == SQL_USE_EQUAL) cnk_sql_equality_among(in->tree, key);
+    return key;
+}
+
+sql_expr *cnk_sql_compared(sql_tree *t, sql_expr *e) {
+    if (e->type != SQL_TYPE_ANY) return e;
+
+    cnk_sql_use_in_comparison(t, e, e->type, SQL_USE_EQUAL, NULL);
+    const bool is_field = e->kind == EXPR_COLUMN && e->from->table && !e->from->table->columns[e->number].source;
+    if (!is_field) e = read_in_sqlite(t, e, cnk_sql_key_of(e->type, SQL_USE_VALUE));
+    cnk_sql_equality_among(t, e);
+    return e;
+}
+
 sql_expr *cnk_sql_order_by(const sql_typing *in, const sql_expr *term, sql_expr *key) {
     sql_expr *typed = cnk_sql_expr_of(in->tree, EXPR_ORDER, "", key, NULL);
     typed->is_descending = term->is_descending;
     typed->nulls = !term->nulls && in->tree->dialect == CNK_SQL_POSTGRES ? SQL_NULLS_LAST : term->nulls;
+    if (!term->nulls && in->tree->request->is_strict)
+        typed->nulls = term->is_descending ? SQL_NULLS_FIRST : SQL_NULLS_LAST;
     return typed;
 }
 

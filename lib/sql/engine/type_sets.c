@@ -1,6 +1,7 @@
 /* DISTINCT, UNION, EXCEPT and INTERSECT compare whole rows. SQLite does that by itself if each value is its own key.
  * Otherwise the rows are grouped by their keys, so that they keep their values. */
 #include "sql/engine/binder.h"
+#include "sql/engine/equalities.h"
 #include "sql/engine/rewrite.h"
 #include "sql/engine/typer.h"
 
@@ -44,10 +45,12 @@ static sql_query *typed_query_of(sql_tree *t, sql_select *first) {
 
 sql_query *cnk_sql_type_over(sql_tree *t, sql_query *q) { return typed_query_of(t, select_over(t, q)); }
 
+/* A strict statement groups all rows that may have fractions, so that these keep their digits. */
 static bool needs_keys(sql_tree *t, const sql_select *s) {
     const sql_typing in = plainly(t);
     for (size_t i = 0; i < s->results.count; i++) {
         sql_expr *value = cnk_sql_expr_value(s->results.at[i]);
+        if (t->request->is_strict && (value->type == SQL_TYPE_ANY || value->type == SQL_TYPE_DECIMAL)) return true;
         if (cnk_sql_key(&in, value, SQL_USE_EQUAL) != value) return true;
     }
     return false;
@@ -84,10 +87,21 @@ static sql_select *combine_by_keys(sql_tree *t, sql_select *left, sql_select *ri
     return s;
 }
 
+/* SQLite compares the values of each column across the SELECTs. */
+static void add_equalities(sql_tree *t, sql_query *q) {
+    const sql_select *over = select_over(t, q);
+    for (size_t i = 0; i < over->results.count && cnk_sql_ok(t->budget); i++)
+        cnk_sql_equality_among(t, cnk_sql_expr_value(over->results.at[i]));
+}
+
 static void combine(sql_tree *t, sql_query *q) {
     bool compares = false, has_keys = false;
     for (const sql_select *s = q->first->next; s; s = s->next) compares |= strcmp(s->combiner, "UNION ALL") != 0;
-    for (const sql_select *s = q->first; s && compares && !has_keys; s = s->next) has_keys = needs_keys(t, s);
+    if (!compares) return;
+
+    for (const sql_select *s = q->first; s && !q->is_recursive && !has_keys; s = s->next) has_keys = needs_keys(t, s);
+    if (!has_keys) add_equalities(t, q);
+
     for (sql_select *last = q->first; has_keys && last->next && cnk_sql_tree_goes_on(t);) {
         sql_select *right = last->next, *rest = right->next;
         const char *combiner = right->combiner;
@@ -141,6 +155,6 @@ void cnk_sql_type_combination(sql_tree *t, sql_query *q) {
         cnk_sql_select_sink(t, q, s);
         group_by_results(t, s);
     }
-    if (is_combined && !q->is_recursive && cnk_sql_ok(t->budget)) combine(t, q);
+    if (is_combined && cnk_sql_ok(t->budget)) combine(t, q);
     if (is_combined && q->order.count && cnk_sql_ok(t->budget)) order_combination(t, q);
 }

@@ -18,6 +18,7 @@
  *     any           an integer, a real, a text, a tagged blob, or a blob with JSON: an object, a list, true, false, or
  *                   the digits of an integer beyond 64 bits
  *
+ * On its way out of the statement, a fraction may be a blob with its digits too; see digits.h.
  * A tagged blob begins with a byte below 9, so it is never JSON. datum.h has its layout. */
 #ifndef CNK_SQL_TYPES_H
 #define CNK_SQL_TYPES_H
@@ -62,6 +63,7 @@ typedef struct sql_reading {
     bool cuts; /* as in SQLite: a cast to an integer drops the fraction, and a boolean that becomes text is 1 or 0 */
     bool doubts_times; /* the literal beside it may mean a time, in a spelling that is not read */
     bool is_uuid;      /* the text must be a uuid, and gets its usual spelling */
+    bool keeps_digits; /* only in a way: a fraction is read as a blob with the digits of its record */
     bool has_scale;
     int16_t scale;   /* digits behind the point: of DECIMAL(p, s) or TIMESTAMP(s), or of a decimal that becomes text */
     uint16_t length; /* the p of DECIMAL(p, s), the n of VARCHAR(n), or the bits of SMALLINT. 0: none */

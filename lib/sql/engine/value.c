@@ -30,6 +30,10 @@ void cnk_sql_value_put(const cnk_sql_value *v, cnk_writer *to) {
         cnk_put(to, v->integer ? "true" : "false");
         return;
     }
+    if (v->form == CNK_SQL_AS_DIGITS && v->type == CNK_SQL_TEXT) {
+        cnk_write_bytes(to, v->text.p, v->text.len);
+        return;
+    }
     if (v->form == CNK_SQL_AS_JSON && v->type == CNK_SQL_TEXT &&
         cnk_sql_value_of_bytes(v->text.p, v->text.len).type == CNK_SQL_TEXT) {
         put_json(v->text, to);
@@ -99,6 +103,26 @@ cnk_sql_value cnk_sql_value_of_number(cnk_text number) {
     else if (cnk_decimal_read(number, &decimal))
         v.real = cnk_exact_nearest(&decimal);
     return v;
+}
+
+bool cnk_sql_is_too_long(cnk_text number) {
+    size_t digits = 0;
+    for (size_t i = 0; i < number.len && (number.p[i] | 32) != 'e'; i++) {
+        digits += number.p[i] > '0' || (number.p[i] == '0' && digits > 0);
+        if (number.p[i] > '0' && digits > SQL_DOUBLE_DIGITS) return true;
+    }
+    return false;
+}
+
+bool cnk_sql_has_own_digits(cnk_text text) {
+    enum { EXACT_BYTES = 16, BYTES_MAX = 1000 };
+    if (text.len < 3 || text.len > BYTES_MAX) return false;
+
+    const char *first = text.p + (text.p[0] == '-'), last = text.p[text.len - 1];
+    const bool is_tiny = text.len > 6 && memcmp(first, "0.0000", 6) == 0; /* a double would get an exponent */
+    if (last != '0' && text.len <= EXACT_BYTES && !is_tiny) return false;
+
+    return cnk_sql_whole_digits(text) != 0 && memchr(text.p, '.', text.len - 1) && (first[0] != '0' || first[1] == '.');
 }
 
 static bool fits_integer(double real) { return real >= -0x1p63 && real < 0x1p63; }

@@ -12,7 +12,7 @@
 #include "platform/base/port.h"
 #include "sql/engine/budget.h"
 
-enum { SQL_PACKED_ZERO = 5, SQL_PACKED_HEAD_MAX = 11, SQL_COLUMNS_MAX = 640 };
+enum { SQL_PACKED_ZERO = 5, SQL_PACKED_HEAD_MAX = 11, SQL_COLUMNS_MAX = 640, SQL_DOUBLE_DIGITS = 17 };
 #define SQL_TIME_MAX (INT64_C(1) << 53) /* ms, before and after 1970 */
 
 /* A row is an array with a value for each column of its table. This selects some of them. */
@@ -66,6 +66,28 @@ static inline bool cnk_sql_may_be_span(cnk_text text) {
     if (text.len < 3) return false;
     if (text.p[0] == 'P') return (text.p[1] == 'T' ? text.p[2] : text.p[1]) <= '9' && text.p[text.len - 1] >= 'D';
     return text.p[1] == ':' && text.p[0] <= '9';
+}
+
+/* Returns whether a text begins like a duration that is no time of day: 3 days, 100:00:00 or -01:00:00. */
+static inline bool cnk_sql_may_be_duration(cnk_text text) {
+    size_t i = 1;
+    if (text.len < 5 || text.p[0] > '9' || (text.p[0] < '0' && text.p[0] != '-')) return false;
+
+    while (i + 4 < text.len && text.p[i] >= '0' && text.p[i] <= '9') i++;
+    if (text.p[i] == ':') return i > 2 && text.p[i + 3] == ':';
+    for (const char *unit = "secminhoudayweemonyea"; text.p[i] == ' ' && *unit; unit += 3)
+        if (memcmp(text.p + i + 1, unit, 3) == 0) return true;
+    return false;
+}
+
+/* Returns whether a number has more digits than any double needs. Zeros at either end do not count. */
+bool cnk_sql_is_too_long(cnk_text number);
+/* Returns whether a text is a fraction of JSON, without an exponent, that a double may spell otherwise. */
+bool cnk_sql_has_own_digits(cnk_text text);
+
+/* Returns whether a fraction of JSON ends in a zero that the text of its double lacks. */
+static inline bool cnk_sql_is_padded(cnk_text fraction) {
+    return fraction.p[fraction.len - 1] == '0' && fraction.p[fraction.len - 2] != '.';
 }
 
 static inline uint8_t *cnk_sql_pack_number(uint8_t *p, uint64_t n) {

@@ -7,6 +7,8 @@
 
 #include "platform/base/edit_distance.h"
 #include "sql/engine/declared.h"
+#include "sql/engine/equalities.h"
+#include "sql/engine/field_uses.h"
 #include "sql/engine/reading.h"
 
 enum { TEXT = 1 << CNK_SQL_TEXT, NUMBER = 1 << CNK_SQL_INTEGER | 1 << CNK_SQL_REAL };
@@ -83,7 +85,9 @@ static void warn_of_way(warnings *w, const sql_table *t, const sql_column *c) {
 
 size_t cnk_sql_warning_at(const sql_catalog *c, bool only_values, size_t n, char ret_text[SQL_WARNING_BYTES]) {
     warnings w = {n, 0, ret_text};
+    char text[SQL_WARNING_BYTES];
     ret_text[0] = '\0';
+    if (cnk_sql_equality_warning(c, text, sizeof text)) warn(&w, "%s", text);
     if (c->has_odd_join)
         warn(&w, "ANTI, SEMI, ASOF or POSITIONAL before JOIN is read as an alias, so this is a plain join. For the "
                  "first two write NOT EXISTS or EXISTS. If you mean an alias, put AS before it.");
@@ -92,6 +96,7 @@ size_t cnk_sql_warning_at(const sql_catalog *c, bool only_values, size_t n, char
         for (size_t k = SQL_FIRST_FIELD; k < t->column_count; k++) {
             if (!t->columns[k].source && !only_values) warn_of_field(&w, t, &t->columns[k]);
             warn_of_way(&w, t, &t->columns[k]);
+            if (cnk_sql_use_warning(c, t, k, text, sizeof text)) warn(&w, "%s", text);
         }
         if (t->has_odd_times)
             warn(&w, "The windows of %s have times before 1973 or after 9999, since \"%s\" is read as %s.",

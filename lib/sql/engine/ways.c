@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "sql/engine/datum.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/reading.h"
 
@@ -14,7 +15,7 @@ static const uint16_t all_parts[PART_COUNT] = {TABLE, COLUMN, PARTITION, OFFSET,
 static bool is_same(sql_reading a, sql_reading b) {
     return a.from == b.from && a.to == b.to && a.use == b.use && a.is_brief == b.is_brief && a.cuts == b.cuts &&
            a.is_uuid == b.is_uuid && a.doubts_times == b.doubts_times && a.has_scale == b.has_scale &&
-           a.scale == b.scale && a.length == b.length;
+           a.scale == b.scale && a.length == b.length && a.keeps_digits == b.keeps_digits;
 }
 
 int cnk_sql_way_add(sql_budget *b, sql_table *t, size_t source, sql_reading how, bool defers) {
@@ -51,12 +52,23 @@ static int put_mark(const sql_table *t, uint16_t column, cnk_sql_value *row, sql
     return 0;
 }
 
-int cnk_sql_way_fill(const sql_table *t, uint16_t column, cnk_sql_value *row, sql_buffer *room) {
+/* Returns false if the value stays a double that has lost digits. */
+static bool keep_digits(sql_reading how, cnk_text fraction, cnk_sql_value *v) {
+    if (v->type == CNK_SQL_TEXT && how.to == SQL_TYPE_DECIMAL && cnk_sql_has_own_digits(v->text))
+        v->type = CNK_SQL_BLOB;
+    if (v->type == CNK_SQL_REAL && cnk_sql_has_own_digits(fraction)) *v = cnk_sql_blob(fraction);
+    return v->type != CNK_SQL_REAL || fraction.len <= SQL_DOUBLE_DIGITS || !cnk_sql_is_too_long(fraction);
+}
+
+int cnk_sql_way_fill(const sql_table *t, uint16_t column, cnk_sql_value *row, cnk_text fraction, sql_buffer *room) {
     const sql_column *way = &t->columns[column];
     cnk_sql_value_copy(&row[column], &row[way->source]);
+    const bool is_rounded = way->how.keeps_digits && !keep_digits(way->how, fraction, &row[column]);
+    if (way->how.keeps_digits && way->how.to == SQL_TYPE_ANY) return is_rounded << SQL_ROUNDED;
+
     const sql_outcome outcome = cnk_sql_read(NULL, way->how, &row[column], room);
     if (outcome == SQL_UNREADABLE) return put_mark(t, column, row, room);
-    return outcome == SQL_NO_MEMORY ? CHRONIK_ENOMEM : 1 << outcome;
+    return outcome == SQL_NO_MEMORY ? CHRONIK_ENOMEM : 1 << outcome | is_rounded << SQL_ROUNDED;
 }
 
 bool cnk_sql_is_mark(const cnk_sql_value *v) {

@@ -12,8 +12,8 @@
  * Returns -1 if the reader cannot give it, and after an error. */
 int cnk_sql_way_add(sql_budget *b, sql_table *t, size_t source, sql_reading how, bool defers);
 /* Fills a way from its source in the row. The value may lie in `room`. Returns what the answer should warn of, as a bit for each
- * sql_outcome, or ENOMEM. Any thread may call it. */
-int cnk_sql_way_fill(const sql_table *t, uint16_t column, cnk_sql_value *row, sql_buffer *room);
+ * sql_outcome, or ENOMEM. `fraction` is the text of a source that is a real. Any thread may call it. */
+int cnk_sql_way_fill(const sql_table *t, uint16_t column, cnk_sql_value *row, cnk_text fraction, sql_buffer *room);
 
 bool cnk_sql_is_mark(const cnk_sql_value *v); /* of a way */
 /* Fails with the field, the record and the remedy. */

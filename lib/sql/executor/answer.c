@@ -47,7 +47,9 @@ static void put_cell(cnk_writer *to, cnk_text text, cnk_executor_format format) 
 
 static void put_csv(const cnk_sql_value *v, cnk_writer *to, cnk_executor_format format) {
     enum { PLUS = 62 }; /* in base64 */
-    if (v->type == CNK_SQL_TEXT) {
+    if (v->type == CNK_SQL_TEXT && v->form == CNK_SQL_AS_DIGITS) {
+        cnk_sql_value_put(v, to);
+    } else if (v->type == CNK_SQL_TEXT) {
         put_cell(to, v->text, format);
     } else if (v->type == CNK_SQL_BLOB) {
         if (format != CNK_EXECUTOR_CSV_EXACT && v->text.len > 0 && (uint8_t)v->text.p[0] >> 2 == PLUS) cnk_put(to, "'");

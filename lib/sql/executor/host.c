@@ -1,7 +1,9 @@
 /* See host.h. */
 #include "sql/executor/host.h"
 
+#include "replication/meta/view_topic.h"
 #include "sql/engine/pg_types.h"
+#include "sql/engine/stored_types.h"
 #include "sql/executor/cursor.h"
 #include "sql/executor/run.h"
 #include "sql/executor/scratch.h"
@@ -22,6 +24,8 @@ static bool describe(void *arg, size_t n, cnk_sql_topic *ret) {
                            .oid = (uint32_t)(16384 + t->partitions[0].stream % 2000000011),
                            .is_internal = t->internal,
                            .is_readable = run->topics[n].is_readable};
+    ret->types = cnk_sql_stored_types_of_view(cnk_meta_topic_config(t, CNK_VIEW_QUERY),
+                                              cnk_meta_topic_config(t, CNK_VIEW_COLUMNS));
     return true;
 }
 

@@ -35,6 +35,7 @@ pgwire_portal *cnk_pgwire_portal_new(pgwire_connection *c, const char *name, cnk
     cnk_writer_growing(&p->sources, 0);
     cnk_pgwire_query_init(&p->query);
     p->query.stream.x.sources = &p->sources;
+    p->query.request.is_strict = cnk_conf_bool(cnk_pgwire_runtime(c)->conf, CNK_CONF_SQL_STRICT);
     cnk_list_push_back(&c->portals, &p->link);
     c->portal_count += name[0] != '\0';
     statement.p = copy_of(p, statement.p, statement.len);

@@ -218,9 +218,10 @@ static int work(cnk_execution *x, chronik_error *err) {
 }
 
 void cnk_pgwire_query_init(pgwire_query *q) {
-    *q = (pgwire_query){.stream.x = {.work = work, .describes_topics = true},
-                        .request = {.dialect = CNK_SQL_POSTGRES, .rehearses = true, .session = &q->session},
-                        .sink = {.begin = begin_rows, .row = put_row, .warning = put_warning}};
+    *q = (pgwire_query){
+        .stream.x = {.work = work, .describes_topics = true},
+        .request = {.dialect = CNK_SQL_POSTGRES, .shows_digits = true, .rehearses = true, .session = &q->session},
+        .sink = {.begin = begin_rows, .row = put_row, .warning = put_warning}};
     cnk_writer_growing(&q->columns, 0);
     cnk_writer_growing(&q->rows, 0);
     cnk_writer_growing(&q->warnings, 0);

@@ -253,6 +253,7 @@ static void run_command(chronik_post *post) {
     sql_call *c = CNK_CONTAINER(post, sql_call, post);
     c->rest->admin_count++;
     c->command.command.dialect = c->request.dialect;
+    c->command.command.is_strict = c->request.strict;
     cnk_views_command(c->rest->views, &c->command);
 }
 

@@ -10,9 +10,9 @@
 #include "search/match/text.h"
 #include "sql/executor/answer.h"
 
-const cnk_http_param cnk_sql_request_parameters[] = {{.name = "query"},        {.name = "params"},  {.name = "limit"},
-                                                     {.name = "timeout_secs"}, {.name = "format"},  {.name = "exact"},
-                                                     {.name = "typed"},        {.name = "dialect"}, {0}};
+const cnk_http_param cnk_sql_request_parameters[] = {
+    {.name = "query"}, {.name = "params"}, {.name = "limit"},   {.name = "timeout_secs"}, {.name = "format"},
+    {.name = "exact"}, {.name = "typed"},  {.name = "dialect"}, {.name = "strict"},       {0}};
 
 static int wrong(chronik_error *err, const char *why) { return cnk_error(err, CHRONIK_EINVAL, 0, "%s", why); }
 
@@ -100,6 +100,10 @@ static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *
     if (cnk_text_is(m->name, "dialect")) return read_dialect(q, m, err);
     if (cnk_text_is(m->name, "exact")) return read_flag(m, err, &q->exact);
     if (cnk_text_is(m->name, "typed")) return read_flag(m, err, &q->typed);
+    if (cnk_text_is(m->name, "strict")) {
+        q->names_strict = true;
+        return read_flag(m, err, &q->strict);
+    }
     if (cnk_text_is(m->name, "query")) {
         if (m->type == CNK_JSON_STRING) q->text = m->text;
     } else if (cnk_text_is(m->name, "limit")) {
@@ -112,7 +116,7 @@ static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *
     } else {
         return cnk_error(
             err, CHRONIK_EINVAL, 0,
-            "unknown member '%.64s': use query, params, limit, timeout_secs, format, exact, typed and dialect",
+            "unknown member '%.64s': use query, params, limit, timeout_secs, format, exact, typed, strict and dialect",
             m->name.p);
     }
     return 0;
@@ -157,7 +161,7 @@ static int read_body(rest_sql_request *q, cnk_text body, cnk_arena *arena, chron
 
 int cnk_rest_sql_request_read(cnk_text body, const cnk_http_arguments *url, cnk_arena *arena, chronik_error *err,
                               rest_sql_request *ret) {
-    rest_sql_request q = {.limit = UINT64_MAX};
+    rest_sql_request q = {.limit = UINT64_MAX, .shows_digits = true};
     int rc = read_url(&q, url, arena, err);
     if (!rc && body.len > 0) rc = read_body(&q, body, arena, err);
     if (rc) return rc;
@@ -171,6 +175,7 @@ int cnk_rest_sql_request_read(cnk_text body, const cnk_http_arguments *url, cnk_
 void cnk_rest_sql_request_complete(rest_sql_request *q, const cnk_conf *conf) {
     _Static_assert(CNK_SQL_RELEASED == 0 && CNK_SQL_POSTGRES == 1, "the option's choices have this order");
     if (!q->names_dialect) q->dialect = (cnk_sql_dialect)cnk_conf_int(conf, CNK_CONF_SQL_DIALECT);
+    if (!q->names_strict) q->strict = cnk_conf_bool(conf, CNK_CONF_SQL_STRICT);
 }
 
 cnk_sql_request cnk_rest_sql_request_of(const rest_sql_request *q, bool streams) {
@@ -178,6 +183,8 @@ cnk_sql_request cnk_rest_sql_request_of(const rest_sql_request *q, bool streams)
                              .params = q->params,
                              .param_count = q->param_count,
                              .dialect = q->dialect,
+                             .is_strict = q->strict,
+                             .shows_digits = q->shows_digits,
                              .keeps_types = q->typed || q->format != REST_SQL_JSON,
                              .marks_absent = q->format == REST_SQL_NDJSON,
                              .may_restart = !streams,

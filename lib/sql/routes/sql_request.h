@@ -19,6 +19,8 @@ typedef struct rest_sql_request {
     int64_t timeout_ms;
     rest_sql_format format; /* all but JSON are streams */
     bool exact, typed, names_dialect;
+    bool strict, names_strict;
+    bool shows_digits; /* not for the calls in C, which give a fraction as a double */
     cnk_sql_dialect dialect;
 } rest_sql_request;
 
@@ -28,7 +30,7 @@ extern const cnk_http_param cnk_sql_request_parameters[];
  * for members that the body lacks. The request lives in the arena. EINVAL with a sentence, ENOMEM. */
 int cnk_rest_sql_request_read(cnk_text body, const cnk_http_arguments *url, cnk_arena *arena, chronik_error *err,
                               rest_sql_request *ret_request);
-/* Gives the request the node's dialect, unless it names one. */
+/* Gives the request the node's sql.dialect and sql.strict, unless it names its own. */
 void cnk_rest_sql_request_complete(rest_sql_request *request, const cnk_conf *conf);
 /* Returns the request for cnk_executor_prepare, which borrows from this one. */
 cnk_sql_request cnk_rest_sql_request_of(const rest_sql_request *request, bool streams);

@@ -32,7 +32,7 @@ static int name_owner(view_command *c, chronik_error *err) {
     return 0;
 }
 
-/* `start` and `dialect` make the view show other records or fields, so the caller must be allowed to read them, too. */
+/* `start`, `dialect` and `strict` make the view show other records or fields, so the caller must be allowed to read them, too. */
 int cnk_view_alter_choose_owner(view_command *c, const cnk_meta_topic *view, chronik_error *err) {
     const cnk_sql_command *command = &c->asked->command;
     if (command->verb == CNK_SQL_SET_OWNER) return command->owner.len > 0 ? name_owner(c, err) : 0;

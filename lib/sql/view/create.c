@@ -8,6 +8,7 @@
 #include "platform/base/ascii.h"
 #include "platform/base/error.h"
 #include "platform/base/put.h"
+#include "sql/engine/stored_types.h"
 #include "sql/executor/host.h"
 #include "sql/view/alter.h"
 #include "sql/view/checkpoint.h"
@@ -15,8 +16,8 @@
 #include "sql/view/rows.h"
 #include "sql/view/sources.h"
 
-enum { RETRY_MS = 20, SAMPLE_TIMEOUT_MS = 5000, SAMPLE_ROWS_MAX = 100000 };
-enum { GRACE, IDLE, START, DIALECT, UNREADABLE, OWN_OPTIONS };
+enum { RETRY_MS = 20, SAMPLE_TIMEOUT_MS = 5000, SAMPLE_ROWS_MAX = 100000, COLUMNS_BYTES_MAX = 30000 };
+enum { GRACE, IDLE, START, DIALECT, STRICT, UNREADABLE, OWN_OPTIONS };
 
 /* The broker's defaults must neither delete rows nor refuse them. WITH is stronger. */
 static const char *const defaults[][2] = {{"cleanup.policy", "delete"},
@@ -68,15 +69,27 @@ static cnk_text settle(view_command *c, const cnk_meta_topic *view, const char *
     return given;
 }
 
-/* A new query has the dialect of its request. The nodes of an earlier release know none. */
-static int choose_dialect(view_command *c, cnk_text given, chronik_error *err) {
+/* A new query has the dialect of its request, and is strict if that is. The nodes of an earlier release know neither. */
+static int choose_dialect(view_command *c, cnk_text dialect, cnk_text strict, chronik_error *err) {
+    const cnk_sql_command *command = &c->asked->command;
     view_definition *d = &c->definition;
-    c->binds_anew = has_new_query(c) || given.p;
-    if (!c->is_extended) return given.p ? need_upgrade(err, "dialects") : 0;
-    d->dialect = c->binds_anew ? c->asked->command.dialect : c->old.dialect;
-    const int rc = given.p ? cnk_view_dialect_read(given, err, &d->dialect) : 0;
-    if (c->binds_anew) cnk_view_command_set(c, VIEW_DIALECT, cnk_text_of(cnk_view_dialect_name(d->dialect)));
-    return rc;
+    cnk_writer name;
+    c->binds_anew = has_new_query(c) || dialect.p || strict.p;
+    if (!c->is_extended) return dialect.p || strict.p ? need_upgrade(err, "dialects") : 0;
+
+    d->dialect = c->old.dialect;
+    d->is_strict = has_new_query(c) ? command->is_strict : c->old.is_strict;
+    if (!c->binds_anew) return 0;
+
+    if (has_new_query(c) || d->dialect == CNK_SQL_UNTYPED) d->dialect = command->dialect;
+    if (dialect.p && cnk_view_dialect_read(dialect, err, &d->dialect) != 0) return CHRONIK_EINVAL;
+    if (strict.p) d->is_strict = is_word(strict, "true");
+    if (strict.p && !d->is_strict && !is_word(strict, "false"))
+        return cnk_error(err, CHRONIK_EINVAL, 0, "strict must be 'true' or 'false'");
+
+    cnk_writer_growing(&name, 0);
+    cnk_putf(&name, "%s%s", cnk_view_dialect_name(d->dialect), d->is_strict ? VIEW_STRICT : "");
+    return set_written(c, VIEW_DIALECT, &name) ? 0 : CHRONIK_ENOMEM;
 }
 
 static int choose_unreadable(view_command *c, cnk_text given, chronik_error *err) {
@@ -94,7 +107,7 @@ static int choose_unreadable(view_command *c, cnk_text given, chronik_error *err
 
 /* Takes the options of topics as settings, and returns the values of the view's own. */
 static int sort_options(view_command *c, cnk_text own[OWN_OPTIONS], chronik_error *err) {
-    static const char *const names[OWN_OPTIONS] = {"grace", "idle", "start", "dialect", "unreadable"};
+    static const char *const names[OWN_OPTIONS] = {"grace", "idle", "start", "dialect", "strict", "unreadable"};
     const cnk_sql_command *command = &c->asked->command;
     for (size_t i = 0; i < command->option_count; i++) {
         const cnk_text name = command->options[i].name, value = command->options[i].value;
@@ -106,10 +119,10 @@ static int sort_options(view_command *c, cnk_text own[OWN_OPTIONS], chronik_erro
         else if (of_topic)
             cnk_view_command_set(c, of_topic->name, value);
         else
-            return cnk_error(
-                err, CHRONIK_EINVAL, 0,
-                "'%.*s' is no option of a view. Use grace, idle, start, dialect, unreadable, or an option of topics",
-                (int)name.len, name.p);
+            return cnk_error(err, CHRONIK_EINVAL, 0,
+                             "'%.*s' is no option of a view. Use grace, idle, start, dialect, strict, unreadable, or "
+                             "an option of topics",
+                             (int)name.len, name.p);
     }
     return 0;
 }
@@ -127,7 +140,7 @@ static int read_options(view_command *c, const cnk_meta_topic *view, chronik_err
     const cnk_text grace = settle(c, view, VIEW_GRACE, own[GRACE], "2s"),
                    idle = settle(c, view, VIEW_IDLE, own[IDLE], "10s");
     rc = cnk_view_rules_read_times(&c->definition.rules, grace, idle, err);
-    if (rc == 0) rc = choose_dialect(c, own[DIALECT], err);
+    if (rc == 0) rc = choose_dialect(c, own[DIALECT], own[STRICT], err);
     return rc ? rc : choose_unreadable(c, own[UNREADABLE], err);
 }
 
@@ -322,13 +335,35 @@ static const char *old_field(cnk_execution *x, const char *topic, size_t n) {
     return t && n < t->field_count ? t->fields[n] : NULL;
 }
 
+/* V25. The rows of earlier queries stay, and so do their types. If those are unknown, so are the view's. */
+static int set_columns(view_command *c, const cnk_sql *sql) {
+    cnk_writer w;
+    cnk_writer_growing(&w, 0);
+    cnk_sql_stored_types_begin(c->definition.query, &w);
+    if (c->old.columns) cnk_put(&w, c->old.columns);
+    cnk_sql_stored_types_put_results(sql, &w);
+
+    if ((!c->alters || c->old.columns) && w.len <= COLUMNS_BYTES_MAX)
+        return set_written(c, VIEW_COLUMNS, &w) ? 0 : CHRONIK_ENOMEM;
+
+    cnk_writer_free(&w);
+    if (c->alters) cnk_view_command_set(c, VIEW_COLUMNS, (cnk_text){0});
+    return 0;
+}
+
 static int read_query(cnk_execution *x, view_definition *d, chronik_error *err) {
     view_command *c = command_of(x);
     cnk_sql_request request = cnk_view_request_of(d);
     cnk_sql *sql = NULL;
     request.defines_view = c->binds_anew;
+    if (d->is_strict && !c->binds_anew) {
+        request.sources = c->old.sources;
+        request.source_count = c->old.table_count;
+    }
+
     int rc = cnk_executor_prepare(x, request, err, &sql);
     if (rc == 0) rc = cnk_view_definition_of_statement(d, sql, err);
+    if (rc == 0 && c->binds_anew && request.for_view) rc = set_columns(c, sql);
     if (rc == 0 && c->binds_anew && cnk_sql_view_of(sql)->fixes_star)
         cnk_view_command_warn(c, "With windows, * has only the fields that the newest records have now. To keep all "
                                  "fields, select _decoded_value.");

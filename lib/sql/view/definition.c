@@ -7,6 +7,7 @@
 #include "platform/base/error.h"
 #include "platform/base/json_writer.h"
 #include "replication/meta/position.h"
+#include "sql/engine/stored_types.h"
 #include "sql/engine/usage.h"
 
 #define REFUSE(...) cnk_error(err, CHRONIK_EINVAL, 0, __VA_ARGS__)
@@ -51,6 +52,10 @@ cnk_sql_request cnk_view_request_of(const view_definition *d) {
     return (cnk_sql_request){.text = cnk_text_of(d->query),
                              .dialect = d->dialect,
                              .keeps_types = true,
+                             .is_strict = d->is_strict,
+                             .shows_digits = d->is_strict,
+                             .sources = d->sources,
+                             .source_count = d->is_strict ? d->table_count : 0,
                              .may_restart = true,
                              .traits = d->traits,
                              .traits_count = d->traits_count,
@@ -108,13 +113,14 @@ int cnk_view_definition_read_windows(view_definition *d, const cnk_sql *sql, chr
     return first->zone ? copy_zone(d, first->zone) : 0;
 }
 
-static const char *shape_of(view_definition *d, const cnk_sql_table *table) {
+static const char *text_of(view_definition *d, const cnk_sql_table *table,
+                           void (*put)(const cnk_sql_table *table, cnk_writer *to)) {
     cnk_writer w;
     cnk_writer_growing(&w, 0);
-    cnk_sql_table_put_shape(table, &w);
-    const char *shape = w.error ? NULL : cnk_view_definition_copy(d, (cnk_text){(const char *)w.data, w.len});
+    put(table, &w);
+    const char *text = w.error ? NULL : cnk_view_definition_copy(d, (cnk_text){(const char *)w.data, w.len});
     cnk_writer_free(&w);
-    return shape;
+    return text;
 }
 
 int cnk_view_definition_of_statement(view_definition *d, const cnk_sql *sql, chronik_error *err) {
@@ -123,11 +129,13 @@ int cnk_view_definition_of_statement(view_definition *d, const cnk_sql *sql, chr
         view_table *t = &d->tables[d->table_count];
         t->slot = (uint32_t)d->table_count++;
         t->followed = cnk_view_follows(&d->rules, from);
-        t->shape = shape_of(d, from);
+        t->shape = text_of(d, from, cnk_sql_table_put_shape);
         t->topic = cnk_view_definition_copy(d, cnk_text_of(from->topic));
         t->fields = cnk_arena_alloc(&d->arena, (from->field_count + 1) * sizeof *t->fields);
         t->field_count = from->field_count;
-        if (!t->topic || !t->fields || !t->shape) return CHRONIK_ENOMEM;
+        const char *types = d->is_strict ? text_of(d, from, cnk_sql_stored_types_put_fields) : "";
+        d->sources[t - d->tables] = (cnk_sql_topic){.name = t->topic, .types = types};
+        if (!t->topic || !t->fields || !t->shape || !types) return CHRONIK_ENOMEM;
         for (size_t i = 0; i < t->field_count; i++)
             if (!(t->fields[i] = cnk_view_definition_copy(d, cnk_text_of(from->fields[i])))) return CHRONIK_ENOMEM;
     }
@@ -146,6 +154,7 @@ void cnk_view_definition_put_tables(const view_definition *d, cnk_writer *to) {
         cnk_json_array(to, "fields");
         for (size_t i = 0; i < t->field_count; i++) cnk_json_string(to, NULL, t->fields[i]);
         cnk_json_array_end(to);
+        if (d->is_strict) cnk_json_string(to, "types", d->sources[t - d->tables].types);
         if (t->followed) {
             cnk_json_uint(to, "slot", t->slot);
             cnk_json_uint(to, "since", (uint64_t)d->lineage.since[t->slot]);
@@ -225,12 +234,13 @@ static int read_table(view_definition *d, const cnk_json_value *from) {
     const cnk_json_value *fields = member(from, "fields", CNK_JSON_ARRAY);
     if (!topic || !id || !fields || d->table_count == CNK_SQL_TABLES_MAX) return CHRONIK_EINVAL;
     const cnk_json_value *slot = member(from, "slot", CNK_JSON_NUMBER), *since = member(from, "since", CNK_JSON_NUMBER);
-    const cnk_json_value *shape = member(from, "shape", CNK_JSON_STRING);
+    const cnk_json_value *shape = member(from, "shape", CNK_JSON_STRING),
+                         *types = member(from, "types", CNK_JSON_STRING);
     view_table *t = &d->tables[d->table_count];
     t->slot = (uint32_t)(slot ? strtoul(slot->text.p, NULL, 10) : d->table_count);
     if (t->slot >= CNK_SQL_TABLES_MAX) return CHRONIK_EINVAL;
     if (since) d->lineage.since[t->slot] = strtoll(since->text.p, NULL, 10);
-    d->table_count++;
+    d->sources[d->table_count++] = (cnk_sql_topic){.name = topic->text.p, .types = types ? types->text.p : ""};
     t->shape = shape ? shape->text.p : NULL;
     t->topic = topic->text.p;
     t->followed = member(from, "followed", CNK_JSON_TRUE) != NULL;
@@ -283,20 +293,28 @@ int cnk_view_owner_check(const cnk_context *owner, const char *view, int error, 
                      owner->principal.p, view);
 }
 
+static int read_dialect(view_definition *d, cnk_text text, chronik_error *err) {
+    const char *blank = strchr(text.p, ' ');
+    d->is_strict = blank && strcmp(blank, VIEW_STRICT) == 0;
+    if (d->is_strict) text.len -= strlen(VIEW_STRICT);
+    return cnk_view_dialect_read(text, err, &d->dialect);
+}
+
 int cnk_view_definition_of_topic(view_definition *d, const cnk_meta_topic *topic, chronik_error *err) {
     const cnk_text text = option(topic, VIEW_TABLES);
     const cnk_json_value *tables = NULL;
     d->query = cnk_view_definition_copy(d, option(topic, CNK_VIEW_QUERY));
     d->lineage.start = cnk_view_definition_copy(d, option(topic, VIEW_START));
     d->lineage.number = cnk_view_number_of(topic);
-    if (!d->query || !d->lineage.start) return CHRONIK_ENOMEM;
+    const char *columns = cnk_view_definition_copy(d, option(topic, VIEW_COLUMNS));
+    if (!d->query || !d->lineage.start || !columns) return CHRONIK_ENOMEM;
+    d->columns = cnk_sql_stored_types_of_view(d->query, columns);
     int rc = cnk_json_tree(text.p, text.len, &d->arena, NULL, &tables);
     for (const cnk_json_value *t = rc ? NULL : tables->first; t && rc == 0; t = t->next) rc = read_table(d, t);
     if (rc == 0) rc = read_decimals(d, option(topic, VIEW_DECIMALS));
     if (rc == CHRONIK_EINVAL) return REFUSE("this release cannot read the option " VIEW_TABLES " or " VIEW_DECIMALS);
     d->nulls_unreadable = cnk_text_is(option(topic, VIEW_UNREADABLE), "null");
-    if (rc == 0 && option(topic, VIEW_DIALECT).len > 0)
-        rc = cnk_view_dialect_read(option(topic, VIEW_DIALECT), err, &d->dialect);
+    if (rc == 0 && option(topic, VIEW_DIALECT).len > 0) rc = read_dialect(d, option(topic, VIEW_DIALECT), err);
     return rc ? rc : cnk_view_rules_read_times(&d->rules, option(topic, VIEW_GRACE), option(topic, VIEW_IDLE), err);
 }
 

@@ -9,8 +9,10 @@
 #include "sql/view/succession.h"
 
 #define VIEW_TABLES                                                                                                    \
-    CNK_VIEW_TABLES /* JSON: [{topic, id, followed, fields, slot, since, shape}], in the statement's order */
-#define VIEW_DIALECT "view.dialect" /* without it, the view runs as in the release that made it (V12) */
+    CNK_VIEW_TABLES /* JSON: [{topic, id, followed, fields, slot, since, shape, types}], in the statement's order */
+#define VIEW_DIALECT "view.dialect"   /* without it, the view runs as in the release that made it (V12) */
+#define VIEW_STRICT " strict"         /* behind the dialect, so that an earlier release cannot run the view (V24) */
+#define VIEW_COLUMNS CNK_VIEW_COLUMNS /* as sql/engine/stored_types.h has it (V25) */
 /* JSON: [{topic, field, had}], the fields that had fractions when the query was stored, or else "dates" or "numbers". */
 #define VIEW_DECIMALS CNK_VIEW_DECIMALS
 #define VIEW_UNREADABLE "view.unreadable"
@@ -38,12 +40,14 @@ typedef struct view_definition {
     cnk_arena arena; /* has all texts */
     const char *query;
     cnk_sql_dialect dialect;
-    bool nulls_unreadable;
+    const char *columns; /* the list of VIEW_COLUMNS; NULL: the types of its rows are unknown */
+    bool is_strict, nulls_unreadable;
     cnk_sql_traits *traits; /* the stored ones, and what the runs have learned since the load */
     size_t traits_count;
     view_lineage lineage;
     view_rules rules;
     view_table tables[CNK_SQL_TABLES_MAX];
+    cnk_sql_topic sources[CNK_SQL_TABLES_MAX]; /* of a strict view: the types of each table's fields */
     size_t table_count;
 } view_definition;
 

@@ -1,0 +1,143 @@
+/* The catalog has two sides for each place. The second is empty if the values of the first are compared with each other. */
+#include "sql/engine/equalities.h"
+
+#include <stdio.h>
+
+#include "sql/engine/origins.h"
+#include "sql/engine/runtime.h"
+#include "sql/engine/typer.h"
+
+enum { TEXT = 1 << CNK_SQL_TEXT, BLOB = 1 << CNK_SQL_BLOB, NO_TEXT = CNK_SQL_HAS_NUMBERS | BLOB, NAME_BYTES = 140 };
+
+typedef struct side {
+    const sql_expr *value; /* the first. NULL: the side is empty */
+    const char *name;
+    sql_exprs origins;
+    uint16_t seen; /* the traits of the values that SQLite has read */
+} side;
+
+static size_t side_count(const sql_catalog *c) { return c->equalities.len / sizeof(side); }
+static side *side_at(const sql_catalog *c, size_t n) { return &((side *)c->equalities.p)[n]; }
+
+/* ---- typing --------------------------------------------------------------------------------------------------------- */
+
+static bool is_read_in_sqlite(const sql_expr *key) {
+    return cnk_sql_expr_is(key, EXPR_CALL, SQL_READ_FUNCTION) && key->args.count == 3;
+}
+
+static const sql_expr *value_of(const sql_expr *key) { return is_read_in_sqlite(key) ? key->args.at[0] : key; }
+
+static void add_keys(sql_tree *t, size_t n, const sql_exprs *keys) {
+    side *s = side_at(t->catalog, n);
+    s->value = value_of(keys->at[0]);
+    s->name = cnk_sql_describe(t, s->value);
+
+    for (size_t i = 0; i < keys->count && cnk_sql_ok(t->budget); i++) {
+        sql_expr *key = keys->at[i];
+        if (is_read_in_sqlite(key))
+            cnk_sql_expr_add(t, key, cnk_sql_constant(t, key->at, SQL_TYPE_INTEGER, cnk_sql_integer((int64_t)n)));
+        else
+            cnk_sql_origins_add(t, key, &s->origins);
+    }
+}
+
+static bool add_place(sql_tree *t) {
+    const side empty[2] = {{0}};
+    return cnk_sql_ok(t->budget) && cnk_sql_buffer_add(t->budget, &t->catalog->equalities, empty, sizeof empty);
+}
+
+void cnk_sql_equality_between(sql_tree *t, sql_expr *left, const sql_exprs *right) {
+    const size_t n = side_count(t->catalog);
+    if (!add_place(t)) return;
+
+    add_keys(t, n, &(sql_exprs){&left, 1});
+    add_keys(t, n + 1, right);
+}
+
+/* Equal keys share a place, so that SQLite still sorts once for two windows with the same PARTITION BY. */
+static size_t place_of(sql_tree *t, const sql_expr *key) {
+    const sql_catalog *c = t->catalog;
+    const sql_expr *value = value_of(key);
+
+    for (size_t n = 0; is_read_in_sqlite(key) && n < side_count(c); n += 2) {
+        const sql_expr *old = side_at(c, n)->value;
+        if (side_at(c, n + 1)->value || (value->kind != EXPR_COLUMN && old->at != value->at)) continue;
+        if (cnk_sql_expr_equals(t, old, value)) return n;
+    }
+    return side_count(c);
+}
+
+void cnk_sql_equality_among(sql_tree *t, sql_expr *key) {
+    if (!cnk_sql_ok(t->budget) || key->type != SQL_TYPE_ANY) return;
+
+    const size_t n = place_of(t, key);
+    if (n < side_count(t->catalog) || add_place(t)) add_keys(t, n, &(sql_exprs){&key, 1});
+}
+
+/* ---- running -------------------------------------------------------------------------------------------------------- */
+
+void cnk_sql_equality_note(const sql_catalog *c, size_t n, const cnk_sql_value *value) {
+    if (n < side_count(c)) side_at(c, n)->seen |= cnk_sql_traits_of(value);
+}
+
+static unsigned traits_of(const side *s) {
+    unsigned traits = s->seen;
+    for (size_t i = 0; i < s->origins.count; i++) {
+        const sql_column *field = cnk_sql_origin_field(s->origins.at[i]);
+        traits |= field ? field->seen : cnk_sql_traits_of(&s->origins.at[i]->value);
+    }
+    return traits;
+}
+
+/* Among numbers, a text like "n/a" is rightly a value of its own. */
+static bool is_mixed(unsigned traits) {
+    if (traits & BLOB) return traits & TEXT;
+    return traits & CNK_SQL_HAS_NUMBERS && traits & (SQL_SEEN_NUMERAL | SQL_SEEN_TIME | SQL_SEEN_DATE);
+}
+
+static const char *name_of_field(const sql_table *t, const sql_column *field, char room[NAME_BYTES]) {
+    snprintf(room, NAME_BYTES, "\"%.60s\" of %.60s", field->path, t->about.topic);
+    return room;
+}
+
+static const char *name_of(const side *s, unsigned traits, char room[NAME_BYTES]) {
+    for (size_t i = 0; i < s->origins.count; i++) {
+        const sql_column *field = cnk_sql_origin_field(s->origins.at[i]);
+        if (field && field->seen & traits) return name_of_field(s->origins.at[i]->from->table, field, room);
+    }
+    return s->name;
+}
+
+static bool warn_of_sessions(const sql_table *t, char *text, size_t size) {
+    char room[NAME_BYTES];
+    for (size_t i = 0; t->is_typed && i < t->key_count; i++) {
+        const sql_column *key = &t->columns[t->keys[i]];
+        if (!is_mixed(key->seen)) continue;
+
+        snprintf(text, size,
+                 "The key %s has texts and other values. 1 does not equal \"1\", so each has its own sessions.",
+                 name_of_field(t, key, room));
+        return true;
+    }
+    return false;
+}
+
+bool cnk_sql_equality_warning(const sql_catalog *c, char *ret_text, size_t size) {
+    char rooms[2][NAME_BYTES];
+    for (size_t n = 0; n < side_count(c); n++) {
+        const side *texts = side_at(c, n), *others = side_at(c, n ^ 1);
+        if (!others->value && is_mixed(traits_of(texts))) others = texts;
+        if (!(traits_of(texts) & TEXT) || !(traits_of(others) & NO_TEXT)) continue;
+
+        snprintf(ret_text, size,
+                 "Texts in %s are compared with other values in %s, but 1 does not equal \"1\". Cast them to one type, "
+                 "as in "
+                 "x::text.",
+                 name_of(texts, TEXT, rooms[0]), name_of(others, NO_TEXT, rooms[1]));
+        return true;
+    }
+
+    for (size_t i = 0; i < c->count; i++)
+        if (warn_of_sessions(c->tables[i], ret_text, size)) return true;
+    return false;
+}

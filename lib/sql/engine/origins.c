@@ -1,0 +1,82 @@
+/* See origins.h. */
+#include "sql/engine/origins.h"
+
+#include "sql/engine/calls.h"
+#include "sql/engine/datum.h"
+#include "sql/engine/runtime.h"
+#include "sql/engine/ways.h"
+
+enum { STEPS_MAX = 2000 }; /* tables of WITH that each name a column twice have exponentially many paths */
+
+typedef struct walk {
+    sql_tree *tree;
+    sql_exprs *found;
+    bool passes_arithmetic;
+    size_t steps;
+} walk;
+
+static void walk_expr(walk *w, sql_expr *e);
+
+static void walk_query(walk *w, sql_query *q, size_t column) {
+    if (q->is_traced) return;
+
+    q->is_traced = true;
+    for (const sql_select *s = q->first; s && column < s->results.count; s = s->next)
+        walk_expr(w, s->results.at[column]);
+    q->is_traced = false;
+}
+
+/* A cast says what the value is, so the field has no more say. A decimal still has the field's digits. */
+static void walk_column(walk *w, sql_expr *e) {
+    if (e->from->query) walk_query(w, e->from->query, e->number);
+    if (!e->from->table) return;
+
+    const sql_column *column = &e->from->table->columns[e->number];
+    const bool is_cast = column->how.use == SQL_USE_CAST || column->how.use == SQL_USE_TRY;
+    if (column->path && (!is_cast || column->how.to == SQL_TYPE_DECIMAL)) cnk_sql_exprs_add(w->tree, w->found, e);
+}
+
+static bool passes(const walk *w, const sql_expr *e, size_t i) {
+    if (e->kind == EXPR_CASE) return cnk_sql_is_branch(e, i);
+    if (w->passes_arithmetic) return e->type != SQL_TYPE_INTEGER;
+    if (cnk_sql_expr_is(e, EXPR_CALL, SQL_READ_FUNCTION)) return i == 0 && e->type == SQL_TYPE_DECIMAL;
+    if (e->args.at[i]->type != e->type) return false;
+    if (!e->function) return i == 0 && (e->kind == EXPR_TEMPLATE || cnk_sql_expr_is(e, EXPR_CALL, SQL_CHECK_FUNCTION));
+    return cnk_sql_is_among(cnk_text_of(strrchr(e->function->types, ' ') + 1), "same all plain sortable");
+}
+
+static void walk_expr(walk *w, sql_expr *e) {
+    if (++w->steps > STEPS_MAX || !cnk_sql_tree_goes_on(w->tree)) return;
+
+    e = cnk_sql_expr_value(e);
+    if (e->kind == EXPR_VALUE) cnk_sql_exprs_add(w->tree, w->found, e);
+    if (e->kind == EXPR_COLUMN) walk_column(w, e);
+    if (e->kind == EXPR_SUBQUERY) walk_query(w, e->query, 0);
+    for (size_t i = 0; i < e->args.count; i++)
+        if (passes(w, e, i)) walk_expr(w, e->args.at[i]);
+}
+
+void cnk_sql_origins_add(sql_tree *t, const sql_expr *e, sql_exprs *to) {
+    walk_expr(&(walk){.tree = t, .found = to}, (sql_expr *)e);
+}
+
+void cnk_sql_operands_add(sql_tree *t, const sql_expr *e, sql_exprs *to) {
+    walk_expr(&(walk){.tree = t, .found = to, .passes_arithmetic = true}, (sql_expr *)e);
+}
+
+sql_column *cnk_sql_origin_field(const sql_expr *origin) {
+    if (origin->kind != EXPR_COLUMN) return NULL;
+
+    sql_column *columns = origin->from->table->columns;
+    return &columns[columns[origin->number].source ? columns[origin->number].source : origin->number];
+}
+
+void cnk_sql_origins_use(sql_tree *t, const sql_expr *e, unsigned use) {
+    sql_exprs origins = {0};
+    if (e->kind != EXPR_VALUE) cnk_sql_origins_add(t, e, &origins);
+
+    for (size_t i = 0; i < origins.count; i++) {
+        sql_column *field = cnk_sql_origin_field(origins.at[i]);
+        if (field) field->uses |= (uint8_t)use;
+    }
+}

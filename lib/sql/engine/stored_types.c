@@ -1,0 +1,89 @@
+/* See stored_types.h. A name that would need an escape gets no entry, and so no type. */
+#include "sql/engine/stored_types.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "platform/base/crc32c.h"
+#include "platform/base/put.h"
+#include "sql/engine/declared.h"
+#include "sql/engine/lexer.h"
+
+enum { HEAD_BYTES = sizeof "01234567: " };
+
+static sql_type type_named(cnk_text name) {
+    if (cnk_text_is(name, "uuid")) return SQL_TYPE_TEXT;
+
+    for (sql_type type = SQL_TYPE_ANY; type < SQL_TYPE_COUNT; type++)
+        if (cnk_text_is(name, cnk_sql_type_name(type))) return type;
+    return SQL_TYPE_ANY;
+}
+
+void cnk_sql_stored_types_read(sql_budget *b, sql_table *t, const char *list) {
+    sql_lexer l = cnk_sql_lex(cnk_text_of(list));
+    cnk_text path, name;
+
+    while (cnk_sql_lex_name(&l, &path) && cnk_sql_work(b, 2 * t->declared->field_count)) {
+        const bool is_declared = cnk_sql_lex_take(&l, "declared");
+        if (path.len == 0 || !cnk_sql_lex_name(&l, &name) || !cnk_sql_lex_take(&l, ",")) return;
+
+        sql_declared_field *field = cnk_sql_declared_add(b, t, path);
+        if (!field) return;
+
+        if (is_declared) {
+            field->type = type_named(name);
+            field->is_uuid = cnk_text_is(name, "uuid");
+        } else {
+            field->stated |= 1u << type_named(name);
+        }
+    }
+}
+
+static void put_entry(const char *name, bool is_declared, const char *type, cnk_writer *to) {
+    char entry[SQL_NAME_BYTES_MAX + 40];
+    if (!name[0] || strlen(name) > SQL_NAME_BYTES_MAX || strchr(name, '"')) return;
+
+    snprintf(entry, sizeof entry, "\"%s\" %s%s, ", name, is_declared ? "declared " : "", type);
+    if (to->len == 0 || !memmem(to->data, to->len, entry, strlen(entry))) cnk_put(to, entry);
+}
+
+void cnk_sql_stored_types_put_fields(const cnk_sql_table *table, cnk_writer *to) {
+    const sql_table *t = (const sql_table *)table;
+
+    for (size_t i = SQL_FIRST_FIELD; i < t->column_count; i++) {
+        const char *path = t->columns[i].path;
+        const sql_type declared = cnk_sql_declared_type(t, i);
+        const sql_type suggested = cnk_sql_is_base64(t, i) ? SQL_TYPE_BYTES : cnk_sql_suggested_type(t, i);
+
+        if (declared) put_entry(path, true, cnk_sql_is_declared_uuid(t, i) ? "uuid" : cnk_sql_type_name(declared), to);
+        if (suggested) put_entry(path, false, cnk_sql_type_name(suggested), to);
+    }
+}
+
+void cnk_sql_stored_types_put_results(const cnk_sql *sql, cnk_writer *to) {
+    const cnk_sql_view *view = cnk_sql_view_of(sql);
+
+    for (size_t i = 0; i < view->shown_count; i++) {
+        const sql_type type = cnk_sql_result_type(sql, i);
+        const bool is_open = type < SQL_TYPE_ANY || type == SQL_TYPE_NUMBER || type == SQL_TYPE_JSON;
+        if (view->has_fields && view->has_fields[i]) continue;
+
+        put_entry(cnk_sql_column_name(sql, i), false, cnk_sql_type_name(is_open ? SQL_TYPE_ANY : type), to);
+    }
+}
+
+static const char *head_of(const char *query, char room[HEAD_BYTES]) {
+    snprintf(room, HEAD_BYTES, "%08" PRIx32 ": ", cnk_crc32c(0, query, strlen(query)));
+    return room;
+}
+
+void cnk_sql_stored_types_begin(const char *query, cnk_writer *to) {
+    char room[HEAD_BYTES];
+    cnk_put(to, head_of(query, room));
+}
+
+const char *cnk_sql_stored_types_of_view(const char *query, const char *option) {
+    char room[HEAD_BYTES];
+    if (!query || !option || strncmp(option, head_of(query, room), HEAD_BYTES - 1) != 0) return NULL;
+    return option + HEAD_BYTES - 1;
+}

@@ -1,0 +1,369 @@
+"""Mixed, declared and long values at each interface. PostgreSQL gets the same statements, over tables with the declared types."""
+
+import collections
+import contextlib
+import csv
+import itertools
+import json
+import tempfile
+
+import pytest
+from port import PORT, Session, bind, describe, execute, parse
+from postgres import install, postgres
+
+from lib import Daemon, raw, releases, until
+from lib.asking import batch, fill, need_sql, sql
+from lib.embedded import Embedded
+from lib.registry import Registry, record
+from lib.views import AT_ONCE, KEY, WITH_KEY, create, now_ms, reason, rows, shown
+
+LONG = '1234567.123456789012'
+OPTIONS = *PORT, *WITH_KEY, '--offsets-topic-num-partitions', '1'
+TABLES = {
+    'orders': ('id bigint', ['{"id":1}', '{"id":2}', '{"id":3}']),
+    'quoted': ('id bigint', ['{"id":"1"}', '{"id":"2"}']),
+    'mixed': (
+        'id bigint, other bigint, ok boolean, big numeric',
+        [
+            '{"id":"1","other":1,"ok":true,"big":12345678901234567890123}',
+            '{"id":"2","ok":"true","big":"12345678901234567890123"}',
+            '{"id":2,"other":5}',
+        ],
+    ),
+    'ledger': (
+        'id bigint, price numeric, amount numeric, doc jsonb',
+        [
+            f'{{"id":1,"price":10.50,"amount":{LONG},"doc":{{"p":1.10,"o":{{"a":{LONG}}}}}}}',
+            '{"id":2,"price":-9.00,"amount":0.000000120}',
+            '{"id":3,"price":100}',
+        ],
+    ),
+    'events': (
+        'id bigint, at timestamptz, said text, took interval, total numeric',
+        [
+            '{"id":1,"at":"2024-02-03T10:15:00Z","said":"2024-02-03T10:00:00Z","took":"3 days","total":"9"}',
+            '{"id":2,"at":"2024-02-03T11:15:00+01:00","said":"2024-02-03T11:00:00+01:00","took":"72:00:00","total":"9.0"}',
+            '{"id":3,"took":"12 days"}',
+        ],
+    ),
+}
+EQUALITIES = [
+    'SELECT o.id FROM orders o LEFT JOIN quoted q ON q.id = o.id WHERE q.id IS NULL',
+    'SELECT count(*) FROM orders JOIN mixed USING (id)',
+    'SELECT count(*) FROM orders o JOIN (SELECT id FROM quoted GROUP BY id) q ON q.id = o.id',
+    'SELECT id FROM orders WHERE id IN (SELECT id FROM mixed)',
+    'SELECT id FROM orders WHERE (id, 1) NOT IN (SELECT id, 1 FROM quoted)',
+    'SELECT id FROM orders o WHERE EXISTS (SELECT 1 FROM mixed m WHERE m.id = o.id)',
+    'SELECT id FROM orders WHERE id = (SELECT max(id) FROM quoted)',
+    'SELECT count(*) FROM mixed WHERE id <> other',
+    'SELECT count(*) FROM mixed WHERE id IS DISTINCT FROM other',
+    'SELECT count(*) FROM mixed WHERE id IN (other, NULL)',
+    'SELECT CASE id WHEN other THEN 1 ELSE 0 END AS n FROM mixed',
+    'SELECT count(nullif(id, other)) FROM mixed',
+    'SELECT count(*) FROM mixed GROUP BY id',
+    'SELECT count(*) FROM mixed GROUP BY ok',
+    'SELECT count(*) FROM mixed GROUP BY big',
+    'SELECT count(*) FROM mixed GROUP BY coalesce(id, other)',
+    "SELECT count(*) FROM mixed GROUP BY json_build_object('a', id) ->> 'a'",
+    'SELECT DISTINCT id FROM mixed',
+    'SELECT DISTINCT ON (id) id FROM mixed',
+    'SELECT count(DISTINCT id) FROM mixed',
+    'SELECT cardinality(array_agg(DISTINCT id)) FROM mixed',
+    'SELECT count(*) OVER (PARTITION BY id) FROM mixed',
+    'SELECT id FROM orders UNION SELECT id FROM quoted',
+    'SELECT id FROM orders EXCEPT SELECT id FROM quoted',
+    'SELECT id FROM orders INTERSECT SELECT id FROM mixed',
+    'SELECT id FROM quoted UNION SELECT 1',
+    'WITH RECURSIVE r AS (SELECT id FROM orders UNION SELECT q.id FROM quoted q, r) SELECT count(*) FROM r',
+]
+DECLARED = [
+    "SELECT count(*) FROM events WHERE at::text LIKE '2024-02-03 10%'",
+    'SELECT count(DISTINCT said) FROM events',
+    "SELECT id FROM events WHERE said = '2024-02-03T10:00:00Z'",
+    'SELECT count(DISTINCT took) FROM events',
+    "SELECT id FROM events WHERE took > '4 days'",
+    'SELECT count(DISTINCT total) FROM events',
+]
+NULLS = [
+    'SELECT id FROM events ORDER BY at DESC, id LIMIT 1',
+    'SELECT id FROM events ORDER BY at, id LIMIT 1',
+    'SELECT id, rank() OVER (ORDER BY at DESC) FROM events',
+    "SELECT string_agg(id::text, '' ORDER BY at DESC, id) FROM events",
+    'SELECT id FROM events ORDER BY at DESC NULLS LAST, id LIMIT 1',
+]
+DIGITS_IN_RESULTS = [
+    'SELECT price, amount FROM ledger',
+    'SELECT price FROM ledger ORDER BY price LIMIT 2',
+    'SELECT l.amount FROM (SELECT * FROM ledger) l JOIN orders USING (id)',
+    'SELECT coalesce(amount, price), CASE WHEN id < 3 THEN price END AS p FROM ledger',
+    'SELECT lag(amount) OVER (ORDER BY id) FROM ledger',
+    'SELECT price FROM ledger UNION ALL SELECT amount FROM ledger',
+    'SELECT p FROM (SELECT price AS p FROM ledger UNION ALL SELECT id FROM orders) u ORDER BY p LIMIT 5',
+    "SELECT doc ->> 'p' AS p, doc -> 'o' ->> 'a' AS a, amount::numeric FROM ledger",
+]
+DIGITS_IN_TEXTS = [
+    "SELECT price || ' EUR' AS label, md5(amount::text), concat(id, price) FROM ledger",
+    "SELECT string_agg(price::text, ' ' ORDER BY id) FROM ledger",
+    'SELECT price::text FROM ledger GROUP BY 1',
+    "SELECT (doc ->> 'p') || '' AS p, to_json(price)::text FROM ledger",
+    "SELECT array_to_string(array_agg(price ORDER BY id), ' ') FROM ledger",
+]
+DIGITS_IF_STRICT = [
+    'SELECT DISTINCT price FROM ledger',
+    "SELECT p || '' AS p FROM (SELECT price AS p FROM ledger UNION SELECT id FROM orders) u",
+    'SELECT price, count(*) FROM ledger GROUP BY price',
+]
+
+
+def as_written(text):
+    return json.loads(text, parse_float=str, parse_int=str)
+
+
+def bag(found):
+    return collections.Counter(tuple(None if v in (None, '') else str(v) for v in row) for row in found)
+
+
+def load(broker, is_declared):
+    with contextlib.closing(raw.Connection(broker.kafka)) as c:
+        fill(c, 'tick', [(None, {}, 1000)], **{'retention.ms': '-1'})
+        for topic, (columns, values) in TABLES.items():
+            fill(c, topic, [v.encode() for v in values], **({'sql.columns': columns} if is_declared else {}))
+
+
+class Interfaces:
+    """Each returns the rows and the warnings."""
+
+    def __init__(self, broker):
+        self.broker, self.session, self.numbers = broker, Session(broker, 'key', KEY['X-API-Key']), itertools.count()
+
+    def http(self, query, **more):
+        answer = sql(self.broker, query, KEY, **more)
+        assert answer.status == 200, (query, answer.body)
+        return answer
+
+    def json(self, query, **more):
+        body = self.http(query, **more).body
+        return [list(row.values()) for row in body['rows']], body['warnings']
+
+    def ndjson(self, query):
+        _, body, headers = self.http(query, format='ndjson', dialect='postgres')
+        return [as_written(line).values() for line in body.splitlines()], headers.get_all('Chronik-Warning')
+
+    def csv(self, query):
+        _, body, headers = self.http(query, format='csv', exact=True)
+        return [row or [''] for row in csv.reader(body.decode().splitlines()[1:])], headers.get_all('Chronik-Warning')
+
+    def port(self, query):
+        answer = self.session.ask(query)
+        assert not answer.error, (query, answer.error)
+        return answer.rows, answer.warnings
+
+    def view(self, query):
+        name = f'v{next(self.numbers)}'
+        create(self.broker, name, f"SELECT answer.* FROM ({query}) answer, tumble(tick, _timestamp, '1s') w")
+        until(lambda: shown(self.broker, name)['window_end'], f'the view does not run: {query}')
+
+        found = [as_written(value).values() for (value,) in self.json(f'SELECT _value FROM {name}')[0]]
+        warnings = self.json('SHOW VIEWS')[1]
+        self.http(f'DROP MATERIALIZED VIEW {name}')
+        return found, warnings
+
+
+@contextlib.contextmanager
+def interfaces(d, *options, is_declared):
+    with Daemon(f'{d}/data', *OPTIONS, *options) as b:
+        load(b, is_declared)
+        with contextlib.closing((ask := Interfaces(b)).session):
+            yield ask
+
+
+@pytest.fixture(scope='module')
+def compare():
+    """Gives a check: the rows are PostgreSQL's without a warning, unless a warning has the words of `excuse`."""
+
+    def check(ways, queries, excuse=None):
+        wrong = []
+        for way, query in itertools.product(ways, queries):
+            (found, warnings), wanted = way(query), server.ask(query)[1]
+            is_excused = excuse and any(excuse in warning for warning in warnings or ())
+            if not is_excused and (bag(found) != bag(wanted) or warnings):
+                wrong.append(f'{way.__name__}: {query}: {list(bag(found).elements())} {warnings}, not {wanted}')
+        assert not wrong, '\n'.join(wrong)
+
+    if not install():
+        pytest.skip('PostgreSQL is missing')
+    with tempfile.TemporaryDirectory() as folder, postgres(folder) as server:
+        for table, (columns, values) in TABLES.items():
+            server.ask(f"CREATE TABLE {table} AS SELECT * FROM json_to_recordset('[{','.join(values)}]') t ({columns})")
+        yield check
+
+
+def test_mixed_equalities_match_or_warn(d, compare):
+    with interfaces(d, is_declared=False) as ask:
+        compare([ask.json, ask.ndjson, ask.view], EQUALITIES, '1 does not equal')
+        compare([ask.port], [f'SELECT count(*) FROM ({query}) q' for query in EQUALITIES], '1 does not equal')
+        assert 'own sessions' in ask.json("SELECT count(*) FROM session(mixed, _timestamp, '1m', id)")[1][0]
+        compare(
+            [ask.json, ask.ndjson, ask.port],
+            [
+                'SELECT count(*) FROM mixed GROUP BY id::text',
+                'SELECT count(*) FROM orders o JOIN mixed m ON m.id::text = o.id::text',
+                'SELECT count(*) FROM orders o, quoted q GROUP BY o.id, q.id',
+                'SELECT count(*) FROM quoted a JOIN quoted b USING (id)',
+                'SELECT count(*) FROM mixed WHERE id = 2',
+            ],
+        )
+        assert ask.json("SELECT count(*) FROM mixed GROUP BY coalesce(other, 'none')")[1] == []
+
+
+def test_strict_gives_the_results_of_postgres(d, compare):
+    with interfaces(d, '--sql-strict', 'true', is_declared=True) as ask:
+        compare([ask.json, ask.ndjson, ask.csv, ask.port, ask.view], EQUALITIES + DECLARED + NULLS + DIGITS_IN_TEXTS)
+        compare([ask.ndjson, ask.csv, ask.port], DIGITS_IN_RESULTS + DIGITS_IF_STRICT)
+        compare([ask.view], DIGITS_IN_RESULTS[:4] + DIGITS_IF_STRICT)
+        assert ask.json('SELECT id FROM quoted', strict=False)[0] == [['1'], ['2']]
+
+
+def test_unused_types_warn(d, compare):
+    with interfaces(d, is_declared=True) as ask:
+        compare([ask.port], DECLARED)
+        compare([ask.json, ask.csv, ask.view], DECLARED, 'strict=true')
+        compare([ask.json], ["SELECT id, said FROM events WHERE at > '2024-02-03 10:00' AND total > 5 ORDER BY at, id"])
+
+
+def test_numbers_keep_their_digits(d, compare):
+    with interfaces(d, is_declared=False) as ask:
+        compare([ask.ndjson, ask.csv, ask.port], DIGITS_IN_RESULTS + DIGITS_IN_TEXTS)
+        compare([ask.json, ask.port], [DIGITS_IF_STRICT[1], "SELECT min(price) || '' FROM ledger"], 'all their digits')
+        compare([ask.csv], ['SELECT max(amount) FROM ledger', "SELECT max(doc #>> '{o,a}') FROM ledger"], 'rounded')
+        assert ask.json('SELECT price, id || price FROM ledger') == (
+            [[10.5, '110.50'], [-9, '2-9.00'], [100, '3100']],
+            [],
+        )
+        found, warnings = ask.csv('SELECT amount FROM ledger GROUP BY amount')
+        assert [LONG] in found and 'rounded' in warnings[0]  # the groups compare doubles
+
+        c = raw.Connection(ask.broker.kafka)
+        fill(c, 'old', [b'{"n":5.00,"x":1.2345678901234567890123e5}'] + [{'n': 1}] * 300)
+        assert ask.port('SELECT n FROM old LIMIT 1') == ([('5',)], [])
+        assert ask.csv('SELECT n FROM old LIMIT 1') == ([['5.00']], None)
+        assert 'rounded' in ask.json('SELECT x FROM old LIMIT 1')[1][0]
+
+
+def test_the_calls_in_c(d, compare):
+    import chronik_sql  # lib.embedded sets its path
+
+    def call(query):
+        found = chronik_sql.sql(node, query)
+        return found.rows, found.warnings
+
+    def cursor(query):
+        parts = list(chronik_sql.sql_parts(node, query))
+        return [row for part in parts for row in part.rows], parts[-1].warnings
+
+    with Embedded(f'{d}/strict', '--sql-strict', 'true') as node:
+        load(node, True)
+        compare([call, cursor], EQUALITIES + DECLARED + NULLS + DIGITS_IN_TEXTS)
+    with Embedded(f'{d}/loose') as node:
+        load(node, False)
+        compare([call, cursor], EQUALITIES, '1 does not equal')
+        found, warnings = call('SELECT price, amount FROM ledger LIMIT 1')
+        assert list(found[0]) == [10.5, float(LONG)] and 'rounded' in warnings[0]
+
+
+def test_schemas_and_samples_give_types(d):
+    decimal = {'type': 'bytes', 'logicalType': 'decimal', 'precision': 19, 'scale': 12}
+    query = "SELECT length(body) AS n, encode(body, 'hex') AS hex, amount FROM files"
+    with interfaces(d, is_declared=False) as ask:
+        registry = Registry(ask.broker.addresses['http'], headers=KEY)
+        schema = registry.add('files-value', record(('body', 'bytes'), ('amount', decimal)))
+        value = b'\0' + schema.to_bytes(4, 'big') + b'\x06abc\x10' + int(LONG.replace('.', '')).to_bytes(8, 'big')
+        fill(raw.Connection(ask.broker.kafka), 'files', [value])
+
+        assert ask.port(query) == ([('3', '616263', LONG)], [])
+        assert ask.http(query, strict=True, format='csv').body.decode().split()[1] == f'3,616263,{LONG}'
+        assert 'has the type bytea' in ask.json(query)[1][0]
+        assert 'has the type bytea' in ask.json(f'CREATE MATERIALIZED VIEW loose AS {query}')[1][0]
+        create(ask.broker, 'typed', query, "strict='true'")
+        until(lambda: rows(ask.broker, 'typed'))
+        assert ask.port('SELECT n, hex, amount FROM typed') == ([('3', '616263', LONG)], [])
+
+        assert ask.json(DECLARED[0], strict=True) == ([[2]], [])
+        assert 'has the type timestamp' in ask.json(DECLARED[0], dialect='postgres')[1][0]
+        for durations in 'SELECT max(took) FROM events', 'SELECT id FROM events ORDER BY took', DECLARED[4]:
+            assert 'x::interval' in ask.port(durations)[1][0] and 'x::interval' in ask.json(durations)[1][0]
+
+
+def test_a_view_has_the_types_of_its_query(d):
+    select = """SELECT window_start, avg(b - a) AS took, min(a)::time AS clock, count(*) > 1 AS many, sha256('a') AS hash,
+        to_char(min(a), 'YYYY-MM-DD') AS label, count(*)::float AS x FROM tumble(t, a, '1d') GROUP BY 1"""
+    names = 'window_start, took, clock, many, hash, label, x'
+    with interfaces(d, is_declared=False) as ask:
+        c = raw.Connection(ask.broker.kafka)
+        fill(c, 't', [])
+        create(ask.broker, 'v', select)
+        assert (
+            c.produce('t', batch([(None, {'a': '2024-01-01T10:00:00Z', 'b': '2024-01-04T10:00:00Z'}, now_ms())]))[0]
+            == 0
+        )
+        until(lambda: rows(ask.broker, 'v'))
+
+        wanted, found = ask.session.ask(select), ask.session.ask(f'SELECT {names} FROM v')
+        assert found == wanted and found.types[:2] == ['timestamp with time zone', 'interval']
+        listed = "SELECT data_type FROM information_schema.columns WHERE table_name = 'v' ORDER BY ordinal_position"
+        assert ask.session.rows(listed)[4:6] == [('timestamp with time zone',), ('interval',)]
+        assert ask.json('SELECT window_start FROM v') == ([[1704067200000]], [])
+
+        # The older rows stay, so a column that changes its type has none.
+        replace = f'CREATE OR REPLACE MATERIALIZED VIEW v WITH ({AT_ONCE}) AS '
+        ask.http(replace + select.replace('count(*) > 1', 'window_end'))
+        found = ask.session.ask('SELECT many, took FROM v')
+        assert (found.types, found.rows) == (['bigint', 'interval'], [('0', '3 days')])
+
+
+def test_a_parameter_beside_whole_numbers_may_be_a_fraction(d):
+    numeric, bigint = 1700, 20
+    with interfaces(d, is_declared=True) as ask:
+        s = ask.session
+        fill(raw.Connection(ask.broker.kafka), 'goods', [{'price': 15}, {'price': 16}])
+        for rest, *oids in [
+            ('orders WHERE id >= $1 AND _offset > $2', bigint, bigint),
+            ('goods WHERE price::bigint > $1 AND price + 1 > $2 HAVING max(price) > $3', bigint, numeric, numeric),
+            ('goods WHERE price >= $1', numeric),
+        ]:
+            assert not s.exchange(parse(f'SELECT count(*) FROM {rest}'), describe('S')).error
+            assert s.parameter_oids == oids, rest
+        assert s.exchange(bind(b'15.5'), execute()).rows == [('1',)]
+
+
+def test_an_earlier_release_writes_no_other_rows(d):
+    def add(b):
+        assert raw.Connection(b.kafka).produce('t', batch([(None, b'{"n":1.50}', now_ms())]))[0] == 0
+
+    def written(b, view, count):
+        until(lambda: len(rows(b, view)) >= count, f'{view} lacks rows')
+        return [row['x'] for row in rows(b, view)]
+
+    with Daemon(f'{d}/data', *OPTIONS) as b:
+        fill(raw.Connection(b.kafka), 't', [])
+        create(b, 'typed', 'SELECT n::text AS x FROM t', "strict='true'")
+        create(b, 'loose', 'SELECT n::text AS x FROM t')
+        create(b, 'replaced', "SELECT INTERVAL '1 day' AS x FROM t")
+
+    start = [releases.built('6cf6dbc2'), 'start', '--data-dir', f'{d}/data', '--bind', '127.0.0.1', '--http-port', '0']
+    with Daemon(f'{d}/data', *OPTIONS, command=start) as b:
+        assert sql(b, "CREATE OR REPLACE MATERIALIZED VIEW replaced AS SELECT '5' AS x FROM t", KEY).status == 200
+        add(b)
+        assert written(b, 'loose', 1) == ['1.5'] and written(b, 'replaced', 1) == ['5']
+        assert 'dialect' in reason(b, 'typed') and not rows(b, 'typed')
+
+    with Daemon(f'{d}/data', *OPTIONS, '--sql-strict', 'true') as b:
+        assert sql(b, 'ALTER MATERIALIZED VIEW typed RESUME', KEY).status == 200
+        add(b)
+        assert written(b, 'typed', 2) == ['1.50'] * 2 and written(b, 'loose', 2) == ['1.5'] * 2
+        assert sql(b, 'SELECT x FROM replaced LIMIT 1', KEY).body['rows'] == [{'x': '5'}]
+
+
+@pytest.fixture(scope='module', autouse=True)
+def prepared():
+    need_sql()
