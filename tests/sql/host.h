@@ -33,7 +33,7 @@ typedef struct host {
     unsigned left_s;   /* until the deadline, at any time; 0: there is none */
     bool damages_files;
     void (*on_check)(struct host *h);
-    long checks, scans, given, open;
+    long checks, pieces, scans, given, open;
     int64_t reserved_bytes, peak_bytes, scratch_bytes;
     chronik_error error;
     cnk_writer answer;
@@ -128,6 +128,7 @@ static inline int host_give(host *h, host_cursor *c, host_record r) {
 static inline int host_next(void *arg, void *cursor, chronik_error *err, cnk_sql_piece **ret) {
     host *h = arg;
     host_cursor *c = cursor;
+    h->pieces++;
     if (host_fails(h, err)) return CHRONIK_EIO;
     if (c->at == c->topic->count) {
         if (c->scan->sample || c->round++ == h->repeats) return 0;
@@ -219,7 +220,7 @@ static inline int host_run(host *h, cnk_sql_request request) {
     cnk_sql *sql = NULL;
     cnk_writer_free(to);
     cnk_writer_growing(to, 64 << 20);
-    h->checks = h->scans = h->given = h->peak_bytes = h->scratch_bytes = 0;
+    h->checks = h->pieces = h->scans = h->given = h->peak_bytes = h->scratch_bytes = 0;
     h->warnings[0] = h->error.text[0] = '\0';
     int rc = cnk_sql_prepare(&request, &h->error, &sql);
     while (rc >= 0 && (rc = cnk_sql_step(sql, &h->error)) > 0) {

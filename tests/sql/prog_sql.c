@@ -6,13 +6,19 @@
  *     query OFF MEMORY_BYTES TEXT             prints a line of JSON
  *     dialect released|postgres|untyped       of the further queries, also behind `clear`
  *     seconds COUNT                           of the processor, after which a query fails. This too outlasts `clear`
+ *     streams 0|1                             whether a query cannot take back its rows. Likewise
  *     clear */
 #include <time.h>
 
 #include "platform/base/base64.h"
 #include "sql/host.h"
 
+/* The engine checks its deadline after a fixed count of steps, and before each piece. A query's "work" counts the first kind of
+ * checks, and the records that it reads. */
+enum { RECORDS_PER_CHECK = 500 };
+
 static host h;
+static bool streams;
 static cnk_sql_dialect dialect;
 static clock_t begin, ticks_max;
 
@@ -40,14 +46,17 @@ static void query(char *line) {
     const long long off = number(&line), memory_bytes = number(&line);
     cnk_sql_request request = host_request(&h, line);
     request.dialect = dialect;
+    request.may_restart = !streams;
+    request.rehearses = streams;
     request.off = (unsigned)off;
     request.memory_bytes = (size_t)memory_bytes;
     h.on_check = ticks_max ? check_time : NULL;
     h.checks_max = 0;
     begin = clock();
     if (host_run(&h, request) == 0) {
-        printf("{\"rows\":[%s],\"seconds\":%f,\"memory\":%lld,\"scratch\":%lld}\n", h.answer.data,
-               (double)(clock() - begin) / CLOCKS_PER_SEC, (long long)h.peak_bytes, (long long)h.scratch_bytes);
+        printf("{\"rows\":[%s],\"seconds\":%f,\"memory\":%lld,\"scratch\":%lld,\"work\":%ld}\n", h.answer.data,
+               (double)(clock() - begin) / CLOCKS_PER_SEC, (long long)h.peak_bytes, (long long)h.scratch_bytes,
+               h.checks - h.pieces + h.given / RECORDS_PER_CHECK);
     } else {
         char room[2048];
         cnk_writer text;
@@ -69,6 +78,7 @@ int main(void) {
         if (strcmp(verb, "topic") == 0) host_topic_of(&h, rest);
         if (strcmp(verb, "record") == 0) record(rest);
         if (strcmp(verb, "query") == 0) query(rest);
+        if (strcmp(verb, "streams") == 0) streams = number(&rest);
         if (strcmp(verb, "clear") == 0) host_clear(&h);
         if (strcmp(verb, "seconds") == 0) ticks_max = (clock_t)number(&rest) * CLOCKS_PER_SEC;
         if (strcmp(verb, "dialect") == 0)

@@ -182,7 +182,7 @@ static const char *const refusals[][2] = {
     {"SELECT 'a", "Close this quote"},
     {"SELECT count(*) FROM orders WINDOW TUMBLING (SIZE 1 HOUR) EMIT CHANGES", "tumble("},
     {"SELECT id FROM orders EMIT CHANGES", "CREATE MATERIALIZED VIEW"},
-    {"SELECT id FROM orders GROUP BY ROLLUP (id)", "UNION ALL"},
+    {"SELECT id FROM orders GROUP BY CUBE (id)", "UNION ALL"},
     {"SELECT id FROM orders ORDER BY 2", "column 32. Write a number from 1 to 1"},
     {"SELECT 1 UNION SELECT 1, 2", "has 2 columns at line 1, column 16"},
     {"SELECT x FROM (SELECT 1)", "no such column: x at line 1, column 8"},

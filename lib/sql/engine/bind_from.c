@@ -1,6 +1,7 @@
 /* Binds the items of FROM to topics, tables of WITH and functions, and turns USING and NATURAL into ON. */
 #include "sql/engine/align.h"
 #include "sql/engine/binder.h"
+#include "sql/engine/remedies.h"
 #include "sql/engine/grid.h"
 #include "sql/engine/pg_forms.h"
 
@@ -97,8 +98,10 @@ static void add_column(sql_tree *t, sql_from *f, size_t place, const char *label
 
 static const char *remedy_for(const char *function) {
     if (strstr(function, "series") || strstr(function, "range"))
-        return "Write WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < 10)";
+        return "For 1 to 10, write WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < 10)";
     if (strstr(function, "json")) return "Write json_each(x), which has the columns key and value";
+    if (strstr(function, "split_to_table"))
+        return "Write unnest(" SQL_REGEXP_SPLIT_REMEDY "), unless x or a match is empty";
     if (strstr(function, "to_table")) return "Write unnest(string_to_array(x, ','))";
     return "There are latest, tumble, hop, session, generate_series, unnest, json_each and json_tree";
 }
@@ -192,6 +195,7 @@ static sql_from *bind_items(sql_tree *t, const sql_scope *scope, sql_from *items
     sides it = {0};
     for (sql_from *f = items; f && cnk_sql_tree_goes_on(t); f = f->next) {
         if (f->kind == FROM_GROUP) {
+            for (sql_from *inner = f->first; inner; inner = inner->next) inner->group = f;
             it.last = bind_items(t, scope, f->first, end);
         } else {
             f->number = ++t->numbered;

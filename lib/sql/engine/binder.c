@@ -4,6 +4,7 @@
 #include "sql/engine/pg_forms.h"
 
 #include "sql/engine/functions.h"
+#include "sql/engine/rewrite.h"
 
 static void note_spanning(sql_tree *t, bool spans, const char *part) {
     if (spans && !t->spanning) t->spanning = part;
@@ -57,6 +58,8 @@ void cnk_sql_bind_expr(sql_tree *t, const sql_scope *scope, sql_expr **slot) {
     note_spanning(t, is_aggregate, "an aggregate");
     note_spanning(t, e->over, "a window function");
     if (t->dialect == CNK_SQL_UNTYPED) check_untyped(t, e);
+    t->has_volatile |= t->dialect != CNK_SQL_UNTYPED && cnk_sql_is_volatile_call(e);
+    if (scope->select && cnk_sql_expr_is(e, EXPR_CALL, "grouping")) scope->select->rolls_up = true;
     bind_exprs(t, &inside, &e->args);
     bind_exprs(t, &inside, &e->order);
     cnk_sql_bind_expr(t, &inside, &e->filter);

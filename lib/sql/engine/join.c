@@ -1,7 +1,8 @@
 /* The rows are entries of a spool; only the hash table must fit into memory.
  *
  * SQLite does not tell whether it will compare '5' and 5 as numbers, so both have the same hash. Other numbers in texts, such as '5.0',
- * are vague: only SQLite knows their exact value. A lookup that could involve one gives all rows. */
+ * are vague: only SQLite knows their exact value. A lookup that could involve one gives all rows. A statement with types
+ * has no affinity, so none of its texts is vague. */
 #include "sql/engine/join.h"
 
 #include "sql/engine/spool.h"
@@ -18,6 +19,7 @@ struct sql_join {
     sql_columns columns;
     uint16_t keys[SQL_CONDITIONS_MAX];
     size_t key_count;
+    bool has_affinity;
     unsigned kinds; /* KEY_* of all rows */
     sql_spool spool;
     sql_entries entries;
@@ -38,7 +40,7 @@ static uint32_t hash_of(const sql_join *j, const cnk_sql_value *row, unsigned *k
             *kinds |= KEY_NUMBER;
             hash = cnk_sql_hash(hash, &v.integer, sizeof v.integer);
         } else {
-            if (cnk_sql_reads_as_number(v.text)) *kinds |= KEY_VAGUE;
+            if (j->has_affinity && cnk_sql_reads_as_number(v.text)) *kinds |= KEY_VAGUE;
             hash = cnk_sql_hash(hash, v.text.p, v.text.len);
         }
     }
@@ -70,11 +72,12 @@ static bool chain(sql_join *j) {
     return j->buckets != NULL;
 }
 
-sql_join *cnk_sql_join_new(sql_budget *b, sql_source *source, cnk_sql_value *row, sql_columns columns,
-                           sql_columns keys) {
+sql_join *cnk_sql_join_new(sql_budget *b, sql_source *source, cnk_sql_value *row, sql_columns columns, sql_columns keys,
+                           bool has_affinity) {
     sql_join *j = cnk_sql_resize(b, NULL, sizeof *j);
     if (!j) return NULL;
     *j = (sql_join){.budget = b, .columns = columns, .key_count = keys.count, .spool = {.budget = b}};
+    j->has_affinity = has_affinity;
     memcpy(j->keys, keys.at, keys.count * sizeof *keys.at);
     while (cnk_sql_source_next(source, row))
         if (!add_row(j, row)) break;

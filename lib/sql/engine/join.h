@@ -7,8 +7,8 @@
 typedef struct sql_join sql_join;
 
 /* Reads the source to its end, through `row`. Borrows `columns`, and copies `keys`, which may be none. */
-sql_join *cnk_sql_join_new(sql_budget *b, sql_source *source, cnk_sql_value *row, sql_columns columns,
-                           sql_columns keys);
+sql_join *cnk_sql_join_new(sql_budget *b, sql_source *source, cnk_sql_value *row, sql_columns columns, sql_columns keys,
+                           bool has_affinity);
 /* Begins with the rows whose keys may equal those in `row`. */
 void cnk_sql_join_seek(sql_join *j, const cnk_sql_value *row);
 bool cnk_sql_join_next(sql_join *j, cnk_sql_value *row); /* false: the end, or an error */

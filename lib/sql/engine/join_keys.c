@@ -3,6 +3,7 @@
  * still pushed down. */
 #include "sql/engine/calls.h"
 #include "sql/engine/rewrite.h"
+#include "sql/engine/walk.h"
 
 enum { OWN = 1, OTHERS = 2, UNSTEADY = 4 };
 
@@ -15,16 +16,6 @@ static unsigned reads(sql_tree *t, const sql_expr *e, const sql_from *leaf) {
     for (size_t n = 0; cnk_sql_tree_goes_on(t) && (child = cnk_sql_expr_child(e, n)) != NULL; n++)
         found |= reads(t, child, leaf);
     return found;
-}
-
-static void add_conjuncts(sql_tree *t, sql_expr *e, sql_exprs *to) {
-    if (!e || !cnk_sql_tree_goes_on(t)) return;
-    if (!cnk_sql_expr_is(e, EXPR_INFIX, "AND")) {
-        cnk_sql_exprs_add(t, to, e);
-        return;
-    }
-    add_conjuncts(t, e->args.at[0], to);
-    add_conjuncts(t, e->args.at[1], to);
 }
 
 /* Returns the side of an equality that reads only the leaf, if the other side reads only others. */
@@ -70,7 +61,6 @@ static void add_keys(sql_tree *t, sql_from *leaf, const sql_exprs *conditions) {
         key->kind = EXPR_KEY;
         cnk_sql_exprs_add(t, &leaf->keys, *own);
         *own = key;
-        t->has_keys = true;
     }
 }
 
@@ -79,8 +69,8 @@ static void rewrite_leaf(sql_tree *t, const sql_select *s, sql_from *leaf) {
     const bool is_inner = leaf->join == JOIN_INNER || leaf->join == JOIN_CROSS;
     sql_exprs conditions = {0};
     if (leaf->kind != FROM_TABLE && (leaf->kind != FROM_QUERY || leaf->query->is_recursive)) return;
-    add_conjuncts(t, leaf->on, &conditions);
-    if (is_inner) add_conjuncts(t, s->where, &conditions);
+    cnk_sql_conjuncts_add(t, leaf->on, &conditions);
+    if (is_inner) cnk_sql_conjuncts_add(t, s->where, &conditions);
     if (!needs_keys(t, s, leaf, &conditions)) return;
     add_keys(t, leaf, &conditions);
     /* SQLite keeps the order of a CROSS JOIN. It might else look up the other side, by its plain columns alone. */

@@ -28,7 +28,9 @@ static void copy_rows(sql_loop *l) {
     }
     cnk_sql_join_free(l->join);
     sql_source *source = cnk_sql_source_open(l->budget, l->table, l->columns, constant, constant_count);
-    l->join = source ? cnk_sql_join_new(l->budget, source, l->row, l->columns, (sql_columns){keys, key_count}) : NULL;
+    l->join = source ? cnk_sql_join_new(l->budget, source, l->row, l->columns, (sql_columns){keys, key_count},
+                                        !l->table->is_typed)
+                     : NULL;
     cnk_sql_source_close(source);
 }
 

@@ -174,12 +174,39 @@ static sql_expr *parse_result(sql_parser *p) {
     return result;
 }
 
-static void parse_groups(sql_parser *p, sql_select *s) {
+/* Reads a term, or several in parentheses. */
+static void parse_group_terms(sql_parser *p, sql_select *s, size_t level) {
     if (cnk_sql_sees(p, "ROLLUP (") || cnk_sql_sees(p, "CUBE (") || cnk_sql_sees(p, "GROUPING SETS"))
-        cnk_sql_syntax_error(p, "Write a SELECT for each grouping, and combine them with UNION ALL");
+        cnk_sql_syntax_error(p, "GROUP BY takes one ROLLUP. For other groupings, write a SELECT for each, and combine "
+                                "them with UNION ALL");
+
+    sql_expr *e = cnk_sql_parse_expr(p), *place = cnk_sql_expr(p->tree, EXPR_NULL, e->at, "");
+    const sql_exprs terms = e->kind == EXPR_ROW ? e->args : (sql_exprs){&e, 1};
+    place->number = level;
+    for (size_t i = 0; i < terms.count; i++) {
+        cnk_sql_exprs_add(p->tree, &s->groups, terms.at[i]);
+        cnk_sql_exprs_add(p->tree, &s->group_levels, place);
+    }
+}
+
+static void parse_rollup(sql_parser *p, sql_select *s) {
+    size_t level = 0;
+    s->rolls_up = true;
+    do parse_group_terms(p, s, ++level);
+    while (cnk_sql_take(p, ","));
+    cnk_sql_expect(p, ")");
+}
+
+static void parse_groups(sql_parser *p, sql_select *s) {
     s->groups_by_all = cnk_sql_take(p, "ALL");
-    if (!s->groups_by_all) cnk_sql_parse_exprs(p, &s->groups);
-    if (s->groups.count == 1 && s->groups.at[0]->kind == EXPR_ROW) s->groups = s->groups.at[0]->args;
+    if (s->groups_by_all) return;
+
+    do {
+        if (!s->rolls_up && cnk_sql_take(p, "ROLLUP ("))
+            parse_rollup(p, s);
+        else
+            parse_group_terms(p, s, 0);
+    } while (cnk_sql_take(p, ","));
 }
 
 static void parse_windows(sql_parser *p, sql_select *s) {
@@ -204,7 +231,8 @@ static void join_unnest(sql_tree *t, sql_select *s) {
         if (call->kind != EXPR_CALL || !cnk_sql_is_among(cnk_text_of(call->name), SQL_UNNEST_NAMES)) continue;
         if (*end)
             cnk_sql_refuse(t, call->at,
-                           "a SELECT has a second unnest()" SQL_PLACE ". Write FROM t, unnest(a) x, unnest(b) y");
+                           "a SELECT has a second unnest()" SQL_PLACE
+                           ". If a is the longer list, write SELECT e.value, b[e.key::int + 1] FROM t, json_each(a) e");
         *end = cnk_sql_from(t, FROM_FUNCTION, call->at);
         **end = (sql_from){FROM_FUNCTION, call->at, "unnest", " unnest", .args = call->args};
         result->args.at[0] = cnk_sql_expr(t, EXPR_NAME, call->at, " unnest. unnest");

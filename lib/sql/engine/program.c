@@ -2,6 +2,7 @@
 #include "sql/engine/program.h"
 
 #include <sqlite3.h>
+#include <stdlib.h>
 
 #include "platform/base/put.h"
 #include "sql/engine/binder.h"
@@ -10,15 +11,18 @@
 #include "sql/engine/decimal.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/for_view.h"
+#include "sql/engine/hashed.h"
+#include "sql/engine/once.h"
 #include "sql/engine/own_fields.h"
 #include "sql/engine/parser.h"
+#include "sql/engine/plan.h"
 #include "sql/engine/reading.h"
 #include "sql/engine/rewrite.h"
 #include "sql/engine/sandbox.h"
 #include "sql/engine/typer.h"
 #include "sql/engine/system.h"
 
-enum { PLAN_DEPTH_MAX = 32 };
+enum { PLAN_DEPTH_MAX = 32, PLAN_CHECKS_MAX = 8 };
 
 /* Takes SQLite's code. An error that the budget already has is the cause, and stays. */
 static bool succeeds(sql_program *p, int rc) {
@@ -38,18 +42,34 @@ static bool translate(sql_program *p, const cnk_sql_request *r) {
     sql_tree *t = &p->tree;
     if (r->off & CNK_SQL_NO_PARSER) return cnk_sql_buffer_add(t->budget, &p->written.text, r->text.p, r->text.len + 1);
     return cnk_sql_parse(t) && cnk_sql_view_begin(t) && cnk_sql_bind(t) && cnk_sql_view_end(t) &&
-           cnk_sql_own_fields_add(t) && cnk_sql_rewrite_qualify(t) &&
-           (t->dialect == CNK_SQL_UNTYPED || (cnk_sql_type_tree(t) && cnk_sql_rewrite_joins(t))) &&
-           cnk_sql_write(t, &p->written);
+           cnk_sql_own_fields_add(t) && cnk_sql_volatile_share(t) && cnk_sql_rewrite_rollups(t) &&
+           cnk_sql_rewrite_qualify(t) &&
+           (t->dialect == CNK_SQL_UNTYPED || (cnk_sql_type_tree(t) && cnk_sql_rewrite_joins(t)));
 }
 
 static bool add_runtime(sql_program *p) {
     if (p->tree.dialect == CNK_SQL_UNTYPED) return true;
     p->runtime = cnk_sql_runtime_new(p->tree.budget, p->tree.dialect == CNK_SQL_RELEASED);
-    return succeeds(p, p->runtime ? cnk_sql_runtime_attach(p->runtime, p->db) : SQLITE_NOMEM);
+    return succeeds(p, p->runtime ? cnk_sql_runtime_attach(p->runtime, p->db) : SQLITE_NOMEM) &&
+           succeeds(p, cnk_sql_hashed_declare(&p->tree, p->db)) &&
+           (!p->tree.has_volatile || succeeds(p, cnk_sql_once_declare(p->tree.catalog, p->db)));
+}
+
+static void close_database(sql_program *p) {
+    sqlite3_finalize(p->statement);
+    sqlite3_close(p->db);
+    cnk_sql_runtime_free(p->runtime);
+    cnk_sql_vtabs_free(&p->vtabs);
+    p->statement = NULL;
+    p->db = NULL;
+    p->runtime = NULL;
+    p->vtabs = (sql_vtabs){0};
 }
 
 static bool compile(sql_program *p, sql_catalog *c, unsigned off) {
+    close_database(p);
+    if (p->tree.query && !cnk_sql_write(&p->tree, &p->written)) return false;
+
     const char *text = (const char *)p->written.text.p, *rest;
     const bool is_guarded = !(off & CNK_SQL_NO_READONLY);
     cnk_sql_vtabs_init(&p->vtabs, c, &p->written, off);
@@ -88,6 +108,49 @@ static bool bind_parameters(sql_program *p) {
     for (size_t i = 0; i < p->written.values.len / sizeof *values; i++)
         if (!succeeds(p, bind_value(p->statement, (int)i + 1, &values[i]))) return false;
     return true;
+}
+
+/* ---- the plan ------------------------------------------------------------------------------------------------------- */
+
+/* A loop is a line like "SCAN t3 …" or "SEARCH t3 …". The pass for the unmatched rows of a RIGHT JOIN is none. */
+static int list_loops(sql_program *p, sqlite3_stmt *plan, sql_planned *loops) {
+    int rc, unmatched = 0;
+    for (unsigned position = 1; (rc = sqlite3_step(plan)) == SQLITE_ROW; position++) {
+        const char *line = cnk_sql_bytes_from(sqlite3_column_value(plan, 3)).p;
+        if (unmatched && sqlite3_column_int(plan, 1) >= unmatched) continue;
+        unmatched = strstr(line, "RIGHT-JOIN") == line ? sqlite3_column_int(plan, 0) : 0;
+        if (strstr(line, "SCAN t") != line && strstr(line, "SEARCH t") != line) continue;
+
+        const size_t number = strtoul(strchr(line, 't') + 1, NULL, 10);
+        if (number <= p->tree.numbered)
+            loops[number] = (sql_planned){position, cnk_sql_vtabs_lookup(&p->vtabs, &p->tree, line)};
+    }
+    return rc;
+}
+
+static bool improve_plan(sql_program *p) {
+    sql_tree *t = &p->tree;
+    sqlite3_stmt *plan = NULL;
+    sql_planned *loops = cnk_sql_pool_take(t->budget, &t->pool, (t->numbered + 1) * sizeof *loops);
+    const bool ok = loops && compile_behind(p, "EXPLAIN QUERY PLAN", &plan) && succeeds(p, list_loops(p, plan, loops));
+    sqlite3_finalize(plan);
+    return ok && cnk_sql_plan_improve(t, loops);
+}
+
+/* A hash join may change the plan of other items, so the new plan is checked too. */
+static bool replan(sql_program *p, sql_catalog *c, unsigned off) {
+    sql_tree *t = &p->tree;
+    if (t->dialect == CNK_SQL_UNTYPED) return true;
+
+    p->is_replanned = p->written.has_row_in && cnk_sql_rewrite_row_in(t);
+    if (p->is_replanned && !compile(p, c, off)) return false;
+    if (!cnk_sql_plan_is_in_doubt(t, p->vtabs.joins)) return cnk_sql_ok(t->budget);
+
+    for (int i = 0; i < PLAN_CHECKS_MAX && improve_plan(p); i++) {
+        p->is_replanned = true;
+        if (!compile(p, c, off)) return false;
+    }
+    return cnk_sql_ok(t->budget);
 }
 
 /* ---- columns -------------------------------------------------------------------------------------------------------- */
@@ -131,9 +194,10 @@ static bool describe_results(sql_program *p) {
     return cnk_sql_ok(t->budget);
 }
 
-bool cnk_sql_program_make(sql_program *p, sql_catalog *c, const cnk_sql_request *r) {
+bool cnk_sql_program_make(sql_program *p, sql_catalog *c, const cnk_sql_request *r, bool may_replan) {
     p->tree = (sql_tree){.budget = c->budget, .catalog = c, .text = r->text, .dialect = r->dialect, .request = r};
-    return translate(p, r) && name_columns(p) && describe_results(p) && compile(p, c, r->off) &&
+    return translate(p, r) && name_columns(p) && describe_results(p) && cnk_sql_volatile_draw_once(&p->tree) &&
+           compile(p, c, r->off) && (!may_replan || replan(p, c, r->off)) &&
            (sqlite3_stmt_isexplain(p->statement) || weigh(p)) && bind_parameters(p);
 }
 
@@ -176,11 +240,8 @@ void cnk_sql_program_explain(sql_program *p, cnk_writer *to) {
 }
 
 void cnk_sql_program_free(sql_program *p) {
-    sqlite3_finalize(p->statement);
-    sqlite3_close(p->db);
-    cnk_sql_runtime_free(p->runtime);
+    close_database(p);
     for (size_t i = 0; i < p->column_count; i++) cnk_sql_buffer_free(p->tree.budget, &p->headings[i].room);
-    cnk_sql_vtabs_free(&p->vtabs);
     cnk_sql_written_free(p->tree.budget, &p->written);
     cnk_sql_pool_free(p->tree.budget, &p->tree.pool);
     *p = (sql_program){0};

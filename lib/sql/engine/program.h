@@ -20,6 +20,7 @@ typedef struct sql_program {
     sql_written written;
     sql_vtabs vtabs;
     sql_runtime *runtime; /* NULL: the statement has no types */
+    bool is_replanned;    /* it differs from the plan that SQLite has made alone */
     sqlite3 *db;
     sqlite3_stmt *statement;
     size_t column_count;
@@ -29,7 +30,7 @@ typedef struct sql_program {
 } sql_program;
 
 /* Borrows the request. The program must be freed in any case. */
-bool cnk_sql_program_make(sql_program *p, sql_catalog *c, const cnk_sql_request *r);
+bool cnk_sql_program_make(sql_program *p, sql_catalog *c, const cnk_sql_request *r, bool may_replan);
 bool cnk_sql_program_step(sql_program *p); /* fills `row`. False: the end, or an error */
 void cnk_sql_program_explain(sql_program *p, cnk_writer *to);
 void cnk_sql_program_free(sql_program *p); /* also of a zeroed one; it is zeroed again */

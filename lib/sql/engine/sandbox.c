@@ -6,6 +6,8 @@
 #include "sql/engine/convert.h"
 #include "sql/engine/datum.h"
 #include "sql/engine/functions.h"
+#include "sql/engine/hashed.h"
+#include "sql/engine/once.h"
 #include "sql/engine/runtime.h"
 #include "sql/engine/lexer.h"
 #include "sql/engine/ways.h"
@@ -26,9 +28,13 @@ bool cnk_sql_sandbox_admits(sql_budget *b, sqlite3_stmt *statement, const char *
     return (sqlite3_stmt_readonly(statement) && cnk_sql_lex(cnk_text_of(rest)).kind == SQL_END) || refuse(b);
 }
 
+/* These names belong to a table and to a function. */
+static bool is_generated(const char *name) { return cnk_sql_hashed_is_name(name) || strcmp(name, SQL_ONCE_TABLE) == 0; }
+
 static bool may_read(const sql_catalog *c, const char *table, const char *column) {
     if (cnk_sql_catalog_find(c, table) || !sqlite3_stricmp(table, "json_each") || !sqlite3_stricmp(table, "json_tree"))
         return true;
+    if (is_generated(table)) return true;
     /* count(*) names no column, and its table may be one of WITH. */
     return !column[0] && sqlite3_strnicmp(table, "pragma_", 7) != 0 && sqlite3_strnicmp(table, "sqlite_", 7) != 0;
 }
@@ -43,7 +49,7 @@ static int authorize(void *catalog, int action, const char *first, const char *s
         action == SQLITE_SELECT || action == SQLITE_RECURSIVE ||
         (action == SQLITE_READ && may_read(catalog, first, second)) ||
         (action == SQLITE_FUNCTION && (cnk_sql_function_is_offered(second) || cnk_sql_runtime_has(second) ||
-                                       strcmp(second, SQL_CHECK_FUNCTION) == 0));
+                                       is_generated(second) || strcmp(second, SQL_CHECK_FUNCTION) == 0));
     return allowed ? SQLITE_OK : SQLITE_DENY;
 }
 

@@ -3,6 +3,7 @@
 
 #include "platform/base/error.h"
 #include "sql/engine/guess.h"
+#include "sql/engine/hashed.h"
 #include "sql/engine/program.h"
 #include "sql/engine/sample.h"
 #include "sql/engine/system.h"
@@ -16,6 +17,7 @@ struct cnk_sql {
     cnk_sql_request request;
     sql_program program;
     bool has_begun, has_rows, has_ended;
+    bool keeps_plan; /* of SQLite, since ours has failed */
     char warning[SQL_WARNING_BYTES];
 };
 
@@ -39,6 +41,22 @@ static bool copy_parameters(cnk_sql *s) {
     return cnk_sql_ok(b);
 }
 
+/* Our plan nests deeper than SQLite's, takes more memory, and may read values that a condition would have spared.
+ * Returns whether that may have caused the error. The next run then takes SQLite's plan. */
+static bool blames_plan(cnk_sql *s) {
+    const int code = s->budget.error.code;
+    const bool blames = s->program.is_replanned && (code == CHRONIK_EINVAL || code == CHRONIK_ETOOLARGE);
+    s->keeps_plan |= blames;
+    return blames;
+}
+
+static bool restart(cnk_sql *s);
+
+static bool make_program(cnk_sql *s) {
+    return cnk_sql_program_make(&s->program, &s->catalog, &s->request, !s->keeps_plan) ||
+           (blames_plan(s) && restart(s));
+}
+
 static bool prepare(cnk_sql *s) {
     sql_budget *b = &s->budget;
     cnk_text *text = &s->request.text;
@@ -49,7 +67,7 @@ static bool prepare(cnk_sql *s) {
     text->p = cnk_sql_pool_text(b, &s->catalog.pool, *text);
     if (!text->p) return false;
     if (strlen(text->p) != text->len) return cnk_sql_fail(b, CHRONIK_EINVAL, "the query contains a NUL byte");
-    return copy_parameters(s) && cnk_sql_program_make(&s->program, &s->catalog, &s->request);
+    return copy_parameters(s) && make_program(s);
 }
 
 /* Beyond the end of any window, yet safe to compute with. */
@@ -105,14 +123,20 @@ static bool restart(cnk_sql *s) {
     s->budget.error = (chronik_error)CHRONIK_ERROR_INIT;
     s->budget.row_ns_per_kib = s->budget.unreadable = 0;
     s->has_begun = s->has_rows = false;
-    return cnk_sql_program_make(&s->program, &s->catalog, &s->request);
+    return make_program(s);
+}
+
+static bool may_fail_late(const cnk_sql *s) {
+    const sql_hashed *h = s->program.tree.hashed;
+    while (h && !h->may_fail_late) h = h->next;
+    return h != NULL;
 }
 
 /* Makes the passes that come before the first row. */
 static bool begin(cnk_sql *s) {
     for (sql_table *t; (t = table_that(s, cnk_sql_needs_survey)) != NULL;)
         if (!cnk_sql_survey(&s->budget, t) || !restart(s)) return false;
-    if (s->request.rehearses && table_that(s, has_guesses)) {
+    if (s->request.rehearses && (table_that(s, has_guesses) || may_fail_late(s))) {
         for (uint64_t rows = 1; cnk_sql_program_step(&s->program) && rows != s->request.rows_wanted;) rows++;
         s->request.rehearses = !cnk_sql_ok(&s->budget);
         if (s->request.rehearses || !restart(s)) return false;
@@ -124,7 +148,8 @@ static int step(cnk_sql *s) {
     for (;;) {
         if ((s->has_begun || begin(s)) && cnk_sql_program_step(&s->program)) return s->has_rows = true;
         const bool had_rows = s->has_rows;
-        if (!table_that(s, is_refuted) || (had_rows && !s->request.may_restart) || !restart(s)) return 0;
+        if (!table_that(s, is_refuted) && !blames_plan(s)) return 0;
+        if ((had_rows && !s->request.may_restart) || !restart(s)) return 0;
         if (had_rows) return CNK_SQL_AGAIN;
     }
 }

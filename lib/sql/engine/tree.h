@@ -28,6 +28,7 @@ typedef enum sql_expr_kind {
     EXPR_NAME,      /* name: all parts, with points between them; number: the length of the first of several parts */
     EXPR_COLUMN,    /* a bound name. name: for answers; from; number: the column of its table, query or function */
     EXPR_KEY,       /* from; number: one of its keys */
+    EXPR_HASH_KEY,  /* from; number: one of the keys of its hash join */
     EXPR_ALIAS,     /* a name or position that is bound to a result. number: its place; args: the EXPR_RESULT */
     EXPR_PREFIX,    /* name: the operator; args: one */
     EXPR_INFIX,     /* name: the operator; args: two, and a third for ESCAPE */
@@ -39,7 +40,7 @@ typedef enum sql_expr_kind {
     EXPR_CALL,      /* name: in lower case; args; order; filter; over */
     EXPR_ROW,       /* args */
     EXPR_EXISTS,    /* query */
-    EXPR_SUBQUERY,  /* query */
+    EXPR_SUBQUERY,  /* query; number: once it is typed, its column of the query that was written */
     /* These come from the typer. */
     EXPR_VALUE,    /* value; number: from 1, of a parameter whose type the session wants to learn */
     EXPR_TEMPLATE, /* name: SQLite's text, with $1 for an argument as in calls.h; args; filter; over */
@@ -65,6 +66,8 @@ struct sql_expr {
     bool asks_truth;      /* INFIX: IS TRUE or IS FALSE, perhaps with NOT */
     bool is_trying;       /* CAST: TRY_CAST */
     bool is_list;         /* PARAMETER, and its VALUE: it stands in ANY() */
+    bool is_rolled_up;    /* CASE: it gives a term of ROLLUP, or NULL */
+    bool is_planned;      /* IN: row_in.c leaves it alone */
     bool is_descending;   /* ORDER */
     bool is_alias;        /* RESULT: the statement gives its name */
     bool is_starred;      /* RESULT: it comes from `*` */
@@ -149,10 +152,14 @@ struct sql_from {
     unsigned number;     /* unique in the statement. The leaves of one FROM have rising numbers */
     sql_from *next_leaf; /* the items of a SELECT, with its groups opened */
     bool is_starred;     /* a `*` of its SELECT covers it */
+    sql_from *group;     /* the parentheses around it, or NULL */
     /* from join_keys.c */
     sql_exprs keys; /* are computed once for each row that passes `filter` */
     sql_expr *filter;
     bool *is_used; /* of each column */
+    /* from other rewrites */
+    bool stays_last;           /* its loop lies inside those of all items before it */
+    struct sql_hashed *hashed; /* may be NULL */
 };
 
 /* A column of USING. It stands for the columns of its name in the leaves from `first` to `last`. */
@@ -169,6 +176,9 @@ typedef struct sql_select {
     bool is_distinct, groups_by_all;
     bool has_no_rows; /* see cnk_sql_pg_prune */
     sql_exprs distinct_on, results, groups, windows;
+    sql_exprs group_levels; /* the number of each is the place of that term in ROLLUP, from 1, or else 0 */
+    bool rolls_up;          /* it has ROLLUP or GROUPING */
+    sql_from *levels;       /* the leaf with which rollup.c repeats its rows, or NULL */
     sql_from *from;
     sql_expr *where, *having, *qualify;
     struct sql_select *next;
@@ -204,8 +214,9 @@ typedef struct sql_tree {
     sql_exprs names;      /* all that the parser has read */
     sql_exprs parameters; /* likewise */
     sql_query *queries;
+    struct sql_hashed *hashed;
     unsigned numbered;       /* items of FROM, and tables of WITH */
-    bool has_keys;           /* some leaf has */
+    bool has_volatile;       /* it has types, and calls a volatile function */
     bool has_patterns;       /* some WHERE or ON has a LIKE */
     struct sql_match *match; /* room for the typer */
     const char *spanning;    /* as cnk_sql_spans_rows */

@@ -261,6 +261,11 @@ static sql_expr *type_case(const sql_typing *outside, const sql_expr *e) {
     typed->type = type;
     typed->sense = cnk_sql_sense_among(&branches, type);
     typed->is_bigint = cnk_sql_has_bigint(&branches);
+    if (e->is_rolled_up && cnk_sql_ok(t->budget)) {
+        typed->has_scale = branches.at[0]->has_scale;
+        typed->scale = branches.at[0]->scale;
+        typed->oid = branches.at[0]->oid;
+    }
     return typed;
 }
 
@@ -341,6 +346,7 @@ static sql_expr *column_of_subquery(const sql_typing *in, const sql_expr *e, siz
     typed->sense = results->at[column]->sense;
     typed->is_bigint = results->at[column]->is_bigint;
     typed->can_fail = true;
+    typed->number = column;
     if (typed->query == e->query) return typed;
     sql_expr *value = cnk_sql_expr_value(results->at[column]);
     results->at[0] = cnk_sql_expr_result(t, is_single ? value : cnk_sql_call(in, e->at, " single", value, NULL), "");

@@ -33,9 +33,6 @@ static int on_connect(sqlite3 *db, void *arg, int argc, const char *const *argv,
     (void)argc;
     sql_vtabs *all = arg;
     sql_table *t = cnk_sql_catalog_find(all->catalog, argv[0]);
-    vtab *v = sqlite3_malloc(sizeof *v);
-    if (!v) return SQLITE_NOMEM;
-    *v = (vtab){.all = all, .table = t};
     sqlite3_str *text = sqlite3_str_new(db);
     sqlite3_str_appendf(text, "CREATE TABLE %s(", t->module);
     for (size_t i = 0; i < t->column_count; i++)
@@ -44,22 +41,42 @@ static int on_connect(sqlite3 *db, void *arg, int argc, const char *const *argv,
     if (t->about.kind == CNK_SQL_HOP) sqlite3_str_appendf(text, ",c%d", SQL_WINDOW_START);
     sqlite3_str_appendall(text, ")) WITHOUT ROWID");
     char *declaration = sqlite3_str_finish(text);
-    all->catalog->is_declaring = true;
-    const int rc = declaration ? sqlite3_declare_vtab(db, declaration) : SQLITE_NOMEM;
-    all->catalog->is_declaring = false;
+    const int rc = cnk_sql_vtab_connect(all->catalog, db, declaration, sizeof(vtab), ret);
     sqlite3_free(declaration);
-    if (rc != SQLITE_OK) {
+    if (rc == SQLITE_OK)
+        *(vtab *)*ret = (vtab){.all = all, .table = t};
+    else
         *message = sqlite3_mprintf("%s: %s", t->about.topic, sqlite3_errmsg(db));
-        sqlite3_free(v);
-        return rc;
-    }
-    *ret = &v->base;
+    return rc;
+}
+
+int cnk_sql_vtab_connect(sql_catalog *c, sqlite3 *db, const char *declaration, size_t size, sqlite3_vtab **ret) {
+    c->is_declaring = true;
+    const int rc = declaration ? sqlite3_declare_vtab(db, declaration) : SQLITE_NOMEM;
+    c->is_declaring = false;
+    if (rc != SQLITE_OK) return rc;
+
+    sqlite3_vtab *v = sqlite3_malloc64(size);
+    if (!v) return SQLITE_NOMEM;
+    *ret = memset(v, 0, size);
     return SQLITE_OK;
 }
 
-static int on_disconnect(sqlite3_vtab *v) {
+int cnk_sql_vtab_disconnect(sqlite3_vtab *v) {
     sqlite3_free(v);
     return SQLITE_OK;
+}
+
+int cnk_sql_vtab_take_argument(sqlite3_index_info *info, int column) {
+    for (int i = 0; i < info->nConstraint; i++) {
+        const struct sqlite3_index_constraint *c = &info->aConstraint[i];
+        if (!c->usable || c->iColumn != column || c->op != SQLITE_INDEX_CONSTRAINT_EQ) continue;
+
+        info->aConstraintUsage[i].argvIndex = 1;
+        info->aConstraintUsage[i].omit = 1;
+        return SQLITE_OK;
+    }
+    return SQLITE_CONSTRAINT;
 }
 
 /* ---- planning ------------------------------------------------------------------------------------------------------- */
@@ -243,7 +260,7 @@ static int on_rowid(sqlite3_vtab_cursor *base, sqlite3_int64 *ret) {
 int cnk_sql_vtabs_declare(sql_vtabs *v, sqlite3 *db) {
     static const sqlite3_module module = {.xConnect = on_connect,
                                           .xBestIndex = on_best_index,
-                                          .xDisconnect = on_disconnect,
+                                          .xDisconnect = cnk_sql_vtab_disconnect,
                                           .xOpen = on_open,
                                           .xClose = on_close,
                                           .xFilter = on_filter,
@@ -258,15 +275,33 @@ int cnk_sql_vtabs_declare(sql_vtabs *v, sqlite3 *db) {
     return rc;
 }
 
-void cnk_sql_vtabs_explain(const sql_vtabs *v, const char *line, cnk_writer *to) {
-    static const char mark[] = " VIRTUAL TABLE INDEX ";
-    const char *at = strstr(line, mark);
+static const char index_mark[] = " VIRTUAL TABLE INDEX ";
+
+/* Returns NULL unless the line of the plan reads a topic. */
+static const sql_loop *loop_of(const sql_vtabs *v, const char *line) {
+    const char *at = strstr(line, index_mark);
     char *rest = NULL;
-    const size_t number = at ? strtoul(at + strlen(mark), &rest, 0) : SIZE_MAX;
-    if (number < loop_count(v) && strncmp(rest, ":topic", strlen(":topic")) == 0)
-        cnk_sql_loop_explain(loop_at(v, number), to);
+    const size_t number = at ? strtoul(at + strlen(index_mark), &rest, 0) : SIZE_MAX;
+    return number < loop_count(v) && strncmp(rest, ":topic", strlen(":topic")) == 0 ? loop_at(v, number) : NULL;
+}
+
+void cnk_sql_vtabs_explain(const sql_vtabs *v, const char *line, cnk_writer *to) {
+    const sql_loop *l = loop_of(v, line);
+    const char *at = strstr(line, index_mark);
+    if (l)
+        cnk_sql_loop_explain(l, to);
     else
         cnk_write_bytes(to, line, at ? (size_t)(at - line) : strlen(line));
+    if (at && strstr(at, ":hash")) cnk_put(to, " by a hash join");
+}
+
+const char *cnk_sql_vtabs_lookup(const sql_vtabs *v, sql_tree *t, const char *line) {
+    const sql_loop *l = loop_of(v, line);
+    const char *text = l ? "" : cnk_sql_tree_text(t, cnk_text_of(line));
+    for (size_t i = 0; l && i < l->condition_count; i++)
+        if (l->conditions[i].accepts == SQL_EQUAL)
+            text = cnk_sql_tree_print(t, "%s c%d=?", text, l->conditions[i].column);
+    return text;
 }
 
 void cnk_sql_vtabs_free(sql_vtabs *v) {

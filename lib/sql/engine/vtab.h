@@ -16,5 +16,16 @@ void cnk_sql_vtabs_init(sql_vtabs *v, sql_catalog *c, const sql_written *written
 int cnk_sql_vtabs_declare(sql_vtabs *v, sqlite3 *db);                             /* returns SQLite's code */
 void cnk_sql_vtabs_explain(const sql_vtabs *v, const char *line, cnk_writer *to); /* a line of EXPLAIN QUERY PLAN */
 void cnk_sql_vtabs_free(sql_vtabs *v);                                            /* after the database */
+/* Returns a line of EXPLAIN QUERY PLAN as the `lookup` of plan.h. The text lives in the tree. */
+const char *cnk_sql_vtabs_lookup(const sql_vtabs *v, sql_tree *t, const char *line);
+
+/* ---- for all our modules. These return SQLite's code ------------------------------------------------------------------ */
+
+/* Declares a table, and allocates its zeroed structure of `size` bytes. A NULL declaration means that memory ran out. */
+int cnk_sql_vtab_connect(sql_catalog *c, sqlite3 *db, const char *declaration, size_t size, sqlite3_vtab **ret);
+/* Frees that structure. */
+int cnk_sql_vtab_disconnect(sqlite3_vtab *v);
+/* Makes the value of a hidden column the first argument of xFilter. Rejects a plan that lacks it. */
+int cnk_sql_vtab_take_argument(sqlite3_index_info *info, int column);
 
 #endif

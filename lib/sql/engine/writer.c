@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "sql/engine/hashed.h"
 #include "sql/engine/lexer.h"
 
 typedef enum level { ANY, OR, AND, NOT, EQUAL, LESS, BITS, SUM, PRODUCT, CONCAT, COLLATE, SIGN, OPERAND } level;
@@ -20,6 +21,7 @@ typedef struct call_place {
 
 static void write_expr(const writer *w, const sql_expr *e, level least);
 static void write_query(const writer *w, const sql_query *q);
+static void write_items(const writer *w, const sql_from *first, bool precedes_right_join);
 
 static void put_bytes(const writer *w, const char *p, size_t len) {
     (void)cnk_sql_buffer_add(w->tree->budget, &w->to->text, p, len);
@@ -91,10 +93,36 @@ static void write_value(const writer *w, const cnk_sql_value *v) {
         write_parameter(w, v);
 }
 
+/* Returns the hash join from which a leaf's columns come at this place of the text, or NULL. */
+static sql_hashed *holder_of(const sql_from *f) {
+    sql_hashed *outermost = NULL;
+    for (; f; f = f->group)
+        if (f->hashed && !f->hashed->is_filling) outermost = f->hashed;
+    return outermost;
+}
+
+static void write_held_column(const writer *w, sql_hashed *h, const sql_expr *e) {
+    size_t place = 0;
+    while (place < h->columns.count && !cnk_sql_expr_equals(w->tree, h->columns.at[place], e)) place++;
+    if (place == h->columns.count) {
+        sql_expr *copy = cnk_sql_expr_column(w->tree, e->at, e->from, e->number);
+        copy->kind = e->kind;
+        cnk_sql_exprs_add(w->tree, &h->columns, copy);
+        w->to->is_stale = true;
+    }
+    putf(w, "t%u.c%zu", h->number, place);
+}
+
 static void write_column(const writer *w, const sql_expr *e) {
     const sql_from *f = e->from;
-    if (f->is_used) f->is_used[e->number] = true;
-    if (f->column_names.count)
+    sql_hashed *holder = holder_of(f);
+    if (e->kind == EXPR_COLUMN && f->is_used && !f->is_used[e->number]) w->to->is_stale = f->is_used[e->number] = true;
+
+    if (holder)
+        write_held_column(w, holder, e);
+    else if (e->kind == EXPR_KEY)
+        putf(w, "t%u.k%zu", f->number, e->number);
+    else if (f->column_names.count)
         putf(w, "t%u.\"%s\"", f->number, f->column_names.at[e->number]->label);
     else
         putf(w, "t%u.c%zu", f->number, e->number);
@@ -207,8 +235,9 @@ static void write_bare(const writer *w, const sql_expr *e) {
         break;
     case EXPR_PARAMETER: write_value(w, cnk_sql_parameter_value(w->tree, e)); break;
     case EXPR_VALUE: write_value(w, &e->value); break;
-    case EXPR_COLUMN: write_column(w, e); break;
-    case EXPR_KEY: putf(w, "t%u.k%zu", e->from->number, e->number); break;
+    case EXPR_COLUMN:
+    case EXPR_KEY: write_column(w, e); break;
+    case EXPR_HASH_KEY: putf(w, "t%u.k%zu", e->from->hashed->number, e->number); break;
     case EXPR_PREFIX:
         putf(w, "%s ", e->name);
         write_expr(w, e->args.at[0], level_of(e));
@@ -322,6 +351,54 @@ static bool has_right_join(const sql_from *f) {
     return f != NULL;
 }
 
+static void write_item(const writer *w, const sql_from *f, bool precedes_right_join) {
+    if (f->kind == FROM_GROUP) {
+        put(w, "(");
+        write_items(w, f->first, precedes_right_join);
+        put(w, ")");
+    } else {
+        (f->keys.count ? write_keyed_leaf : write_leaf)(w, f);
+    }
+}
+
+/* Writes the expression that fills the table of a hash join; see hashed.h. */
+static void write_filling(const writer *w, const sql_from *f) {
+    enum { COLUMNS_PER_CALL = 100 };
+    sql_hashed *h = f->hashed;
+    h->is_filling = true;
+    putf(w, "coalesce(h%u(), (SELECT 0 * count(h%u(", h->number, h->number);
+    write_list(w, &h->keys, 0);
+    for (size_t i = 0; i < h->columns.count; i++) {
+        if (i % COLUMNS_PER_CALL == COLUMNS_PER_CALL - 1)
+            putf(w, ") + h%u(", h->number);
+        else
+            put(w, ", ");
+        write_expr(w, h->columns.at[i], ANY);
+    }
+
+    put(w, ")) FROM ");
+    write_item(w, f, false);
+    write_clause(w, " WHERE ", h->filter);
+    put(w, "))");
+    h->is_filling = false;
+}
+
+/* SQLite 3.40 gives the table behind RIGHT JOIN its argument only for the unmatched rows. So its ON repeats the argument. */
+static void write_on(const writer *w, const sql_from *f, bool precedes_right_join) {
+    const bool fills = f->hashed && f->join == JOIN_RIGHT;
+    if (fills) {
+        putf(w, " ON t%u.filled = ", f->hashed->number);
+        write_filling(w, f);
+    }
+    if (!f->on) return;
+
+    put(w, fills ? " AND " : " ON ");
+    if (precedes_right_join && w->tree->dialect != CNK_SQL_UNTYPED)
+        write_before_right_join(w, f, f->on);
+    else
+        write_expr(w, f->on, fills ? AND : ANY);
+}
+
 static void write_items(const writer *w, const sql_from *first, bool precedes_right_join) {
     static const char *const joins[] = {[JOIN_INNER] = " JOIN ",
                                         [JOIN_CROSS] = " CROSS JOIN ",
@@ -332,18 +409,14 @@ static void write_items(const writer *w, const sql_from *first, bool precedes_ri
         const bool precedes = precedes_right_join || has_right_join(f->next);
         w->to->has_right_join |= precedes;
         if (f != first) put(w, joins[f->join]);
-        if (f->kind == FROM_GROUP) {
-            put(w, "(");
-            write_items(w, f->first, precedes);
-            put(w, ")");
+        if (f->hashed) {
+            putf(w, "h%u(", f->hashed->number);
+            write_filling(w, f);
+            putf(w, ") AS t%u", f->hashed->number);
         } else {
-            (f->keys.count ? write_keyed_leaf : write_leaf)(w, f);
+            write_item(w, f, precedes);
         }
-        if (f->on) put(w, " ON ");
-        if (f->on && precedes && w->tree->dialect != CNK_SQL_UNTYPED)
-            write_before_right_join(w, f, f->on);
-        else
-            write_clause(w, "", f->on);
+        write_on(w, f, precedes);
     }
 }
 
@@ -412,13 +485,16 @@ static void write_query(const writer *w, const sql_query *q) {
         put(w, " LIMIT -1 OFFSET 0");
 }
 
-/* A leaf with keys lists the columns that the statement uses. A first pass finds them. */
+/* A leaf with keys and a hash join list the columns that the statement uses. Earlier passes find them. */
 bool cnk_sql_write(sql_tree *t, sql_written *to) {
     const writer w = {t, to};
-    if (t->has_keys) write_query(&w, t->query);
-    to->text.len = to->places.len = to->values.len = 0;
     to->has_patterns = t->has_patterns;
-    write_query(&w, t->query);
+    do {
+        to->text.len = to->places.len = to->values.len = 0;
+        to->is_stale = false;
+        write_query(&w, t->query);
+    } while (to->is_stale && cnk_sql_ok(t->budget));
+
     put_bytes(&w, "", 1);
     return cnk_sql_ok(t->budget);
 }

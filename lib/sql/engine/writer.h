@@ -1,6 +1,7 @@
 /* Writes a tree as SQLite's SQL. All names in it are generated:
  *
- *     x0   a table of the catalog     t1   an item of FROM     w2   a table of WITH     c3   a column     k4   a key of a join */
+ *     x0   a table of the catalog     t1   an item of FROM     w2   a table of WITH     c3   a column     k4   a key of a join
+ *     h5   the table of a hash join */
 #ifndef CNK_SQL_WRITER_H
 #define CNK_SQL_WRITER_H
 
@@ -11,6 +12,7 @@ typedef struct sql_written {
     sql_buffer places; /* of the calls, in both texts */
     sql_buffer values; /* the cnk_sql_value of each parameter in the text */
     bool sorts_rows;   /* and not only groups */
+    bool is_stale;     /* a list of columns has grown since it was written */
     bool has_patterns, has_or, has_right_join, has_row_in;
 } sql_written;
 

@@ -1,0 +1,21 @@
+/* Checks SQLite's plan of a typed tree. An item of FROM that the plan scans again and again, though an equality could find
+ * its rows, gets a hash join (hashed.h). All other items keep their plan, and so their cost and the order of their rows. */
+#ifndef CNK_SQL_PLAN_H
+#define CNK_SQL_PLAN_H
+
+#include "sql/engine/tree.h"
+
+/* The loop over one item of FROM. */
+typedef struct sql_planned {
+    unsigned position;  /* inner loops have higher ones. 0: the item has no loop of its own */
+    const char *lookup; /* has "c3=?" or "k0=?" for each column by which it finds its rows */
+} sql_planned;
+
+/* Returns whether the tree has a join whose plan needs the check. */
+bool cnk_sql_plan_is_in_doubt(sql_tree *t, bool topics_have_lookups);
+/* Adds the hash joins that a plan lacks, and returns whether it added any. `loops` has an entry for each number so far. */
+bool cnk_sql_plan_improve(sql_tree *t, const sql_planned *loops);
+/* Returns the collation that SQLite gives to an expression, or NULL for the default. */
+const char *cnk_sql_collation_of(sql_tree *t, sql_expr *e);
+
+#endif
