@@ -180,7 +180,8 @@ static bool is_clear_zone(sql_call *c, cnk_text name) {
     if (name.len > 0 && (name.p[0] == '+' || name.p[0] == '-'))
         return cnk_sql_reject(c,
                               "an offset as a zone's name is ambiguous. Write AT TIME ZONE INTERVAL '+02:00' for two "
-                              "hours east, or a name like 'Europe/Berlin'");
+                              "hours east, or a name like 'Europe/Berlin'. PostgreSQL reads the name '+02:00' as "
+                              "INTERVAL '-02:00'");
     return !cnk_sql_is_among(name, "cet eet met wet") ||
            cnk_sql_reject(c, "this zone's summer time is ambiguous. Write a name like 'Europe/Berlin'");
 }

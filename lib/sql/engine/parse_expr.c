@@ -224,7 +224,8 @@ static sql_expr *parse_comparison(sql_parser *p, const infix *op, sql_expr *left
     const bool is_all = cnk_sql_sees(p, "ALL (");
     if (!is_all && !cnk_sql_sees(p, "ANY (") && !cnk_sql_sees(p, "SOME (")) return parse_plain(p, op, left);
     if (strcmp(op->name, is_all ? "<>" : "=") != 0)
-        cnk_sql_syntax_error(p, "Compare with (SELECT min(x) ...) or (SELECT max(x) ...), or write EXISTS");
+        cnk_sql_syntax_error(p, cnk_sql_tree_print(p->tree, "Write %s IN (SELECT x %s y FROM u)",
+                                                   is_all ? "false NOT" : "true", op->name));
     cnk_sql_lex_next(&p->l);
     cnk_sql_expect(p, "(");
     sql_expr *e = cnk_sql_expr_of(p->tree, EXPR_IN, "", left, NULL);
@@ -235,7 +236,10 @@ static sql_expr *parse_comparison(sql_parser *p, const infix *op, sql_expr *left
     else if (p->tree->request->session)
         cnk_sql_pg_any(p, e);
     else
-        cnk_sql_syntax_error(p, "Write x IN (SELECT value FROM json_each(list))");
+        cnk_sql_syntax_error(
+            p, cnk_sql_tree_print(p->tree,
+                                  "Write CASE WHEN list IS NOT NULL THEN x %s (SELECT value FROM json_each(list)) END",
+                                  is_all ? "NOT IN" : "IN"));
     cnk_sql_expect(p, ")");
     return is_all ? negated(p->tree, e) : e;
 }
@@ -256,7 +260,7 @@ static sql_expr *parse_is(sql_parser *p, const infix *op, sql_expr *left) {
 
 static sql_expr *parse_between(sql_parser *p, const infix *op, sql_expr *left) {
     if (cnk_sql_sees(p, "SYMMETRIC") && p->tree->dialect != CNK_SQL_UNTYPED)
-        cnk_sql_syntax_error(p, "Write BETWEEN least(a, b) AND greatest(a, b)");
+        cnk_sql_syntax_error(p, "Write (x BETWEEN a AND b OR x BETWEEN b AND a)");
     sql_expr *e = cnk_sql_expr_of(p->tree, EXPR_BETWEEN, "", left, parse_from_level(p, IS));
     cnk_sql_expect(p, "AND");
     cnk_sql_expr_add(p->tree, e, parse_right(p, op));
@@ -280,7 +284,9 @@ static sql_expr *parse_collate(sql_parser *p, const infix *op, sql_expr *left) {
     if (strcmp(name, "default") == 0) return left;
     if (cnk_sql_is_among(cnk_text_of(name), "c posix")) name = "binary";
     if (!cnk_sql_is_among(cnk_text_of(name), "binary nocase rtrim"))
-        cnk_sql_refuse(p->tree, at, "no such collation: %.60s" SQL_PLACE ". Texts sort by bytes. Write lower(x)", name);
+        cnk_sql_refuse(p->tree, at,
+                       "no such collation: %.60s" SQL_PLACE ". Texts sort by bytes. To ignore case, write lower(x)",
+                       name);
     return cnk_sql_expr_of(p->tree, EXPR_COLLATE, name, left, NULL);
 }
 
@@ -374,7 +380,7 @@ static sql_expr *parse_subscripts(sql_parser *p, sql_expr *e) {
         cnk_sql_lex_move(&p->l, p->l.begin + 1);
         e = cnk_sql_expr_of(p->tree, EXPR_INFIX, "[]", e, cnk_sql_parse_expr(p));
         if (cnk_sql_sees(p, ":"))
-            cnk_sql_syntax_error(p, "A list has no slices. Write json_each(list), and a condition on its key");
+            cnk_sql_syntax_error(p, "A list has no slices. Write json_each(list), and a condition on key + 1");
         cnk_sql_expect(p, "]");
     }
     return e;

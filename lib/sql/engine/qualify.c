@@ -83,8 +83,7 @@ static const sql_expr *outer_column(sql_tree *t, const sql_select *s, const sql_
 static void refuse_outer_column(sql_tree *t, const sql_select *s, const sql_expr *e, const char *clause) {
     const sql_expr *column = e ? outer_column(t, s, e, false) : NULL;
     if (column)
-        cnk_sql_refuse(t, column->at,
-                       "%s of a subquery names a column of the outer query" SQL_PLACE ". Join the two, or leave it out",
+        cnk_sql_refuse(t, column->at, "%s of a subquery names a column of the outer query" SQL_PLACE ". Join the two",
                        clause);
 }
 

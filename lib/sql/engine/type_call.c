@@ -19,7 +19,9 @@ static sql_expr *type_distance(const sql_typing *in, const sql_expr *e, bool is_
     if (distance->type != SQL_TYPE_INTERVAL) return cnk_sql_read_as(in, distance, SQL_TYPE_NUMBER);
     const sql_interval length = cnk_sql_interval_of(&distance->value);
     if (distance->kind != EXPR_VALUE || length.months)
-        return cnk_sql_refuse_typed(t, e->at, "RANGE takes a fixed length. Write days, as in INTERVAL '30 days'");
+        return cnk_sql_refuse_typed(t, e->at,
+                                    "RANGE takes a fixed length. For months, write a subquery with WHERE b.at BETWEEN "
+                                    "a.at - INTERVAL '1 month' AND a.at OR coalesce(a.at, b.at) IS NULL");
     return cnk_sql_constant(t, e->at, SQL_TYPE_INTEGER, cnk_sql_integer(cnk_sql_interval_length(length)));
 }
 
@@ -100,6 +102,15 @@ static void add_order(const sql_typing *in, sql_expr *call, const sql_expr *e) {
     }
 }
 
+static const char *remedy_for_descending(const char *name) {
+    if (strcmp(name, "percentile_cont") == 0) return "Sort ascending, and write 1 - p";
+    if (strcmp(name, "percentile") == 0) return "Sort ascending, and write 100 - p";
+    if (strcmp(name, "percentile_disc") == 0)
+        return "Write (array_agg(x ORDER BY x DESC NULLS LAST))[greatest(ceil(p * count(x))::int, 1)]";
+    if (strcmp(name, "mode") == 0) return "Write (SELECT x FROM t GROUP BY x ORDER BY count(x) DESC, x DESC LIMIT 1)";
+    return "Write ORDER BY behind its arguments";
+}
+
 static bool check_clauses(const sql_typing *in, const sql_expr *e, unsigned flags) {
     const bool aggregates = flags & (SQL_AGGREGATE | SQL_COLLECTS);
     const char *why = NULL;
@@ -113,8 +124,10 @@ static bool check_clauses(const sql_typing *in, const sql_expr *e, unsigned flag
         why = "is an aggregate, which cannot stand here. Compute it in a subquery, or write its condition in HAVING";
     else if (e->is_distinct && !(flags & SQL_COLLECTS) && (e->over || e->args.count != 1))
         why = "takes DISTINCT only with one argument and without OVER. Select the distinct rows in a subquery";
-    else if (e->is_within_group && (e->order.count > 1 || e->order.at[0]->is_descending))
-        why = "takes one ascending term in WITHIN GROUP. For DESC, write 1 - p";
+    else if (e->is_within_group && e->order.count > 1)
+        why = "takes one term in WITHIN GROUP";
+    else if (e->is_within_group && e->order.at[0]->is_descending)
+        why = cnk_sql_tree_print(in->tree, "takes no DESC in WITHIN GROUP. %s", remedy_for_descending(e->name));
     return !why || !cnk_sql_refuse_typed(in->tree, e->at, cnk_sql_tree_print(in->tree, "%.60s() %s", e->name, why));
 }
 
