@@ -149,7 +149,12 @@ def test_routes(d):
         assert (
             list(csv.reader(io.StringIO(a.body.decode()))) == [["'@a", 'b', 'c', 'd'], ["'=1+1", '-2', 'x,"y"\n', '']]
             and a.headers['Chronik-Truncated']
+            and 'Chronik-Warning' not in a.headers
         )
+        a = sql(b, "SELECT '-5' AS n", {'Accept': 'text/csv'})
+        assert a.body == b"n\r\n'-5\r\n" and 'format=csv' in a.headers['Chronik-Warning']
+        a = sql(b, "SELECT '-5' AS n", format='csv')
+        assert a.body == b'n\r\n-5\r\n' and 'Chronik-Warning' not in a.headers
         for condition, count in (
             ('_partition = 1', 600),
             ('_offset BETWEEN 195 AND 204', 20),

@@ -145,6 +145,14 @@ void cnk_executor_answer_column(cnk_executor_answer *a, const char *name) {
     put_value(a->format, &value, &a->body);
 }
 
+/* The two forms of CSV differ in texts like "-5". Other warnings follow the rows, so this one is the first. */
+static void warn_of_guarded_numbers(cnk_executor_answer *a, const cnk_sql_value *row) {
+    for (size_t i = 0; i < a->column_count && a->warnings.len == 0; i++)
+        if (row[i].type == CNK_SQL_TEXT && needs_guard(row[i].text, CNK_EXECUTOR_CSV) &&
+            !needs_guard(row[i].text, CNK_EXECUTOR_CSV_SAFE))
+            cnk_executor_answer_warning(a, "A text like -5 got a ' in front. With format=csv it stays as it is.");
+}
+
 static void put_row(cnk_executor_answer *a, const cnk_sql_value *row) {
     const bool is_object = has_objects(a->format);
     const char *name = (const char *)a->names.data;
@@ -173,6 +181,7 @@ bool cnk_executor_answer_row(cnk_executor_answer *a, const cnk_sql_value *row) {
         cnk_executor_answer_warning(a, "the answer ends at 15 MiB: select fewer columns or rows, or stream them");
         return false;
     }
+    if (a->format == CNK_EXECUTOR_CSV) warn_of_guarded_numbers(a, row);
     a->row_count++;
     return true;
 }
