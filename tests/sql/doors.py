@@ -9,6 +9,7 @@ import json
 import random
 import re
 
+import forms
 import records
 import statements
 import truth
@@ -23,6 +24,11 @@ from lib.views import AT_ONCE, KEY, WITH_KEY
 REFUSED_MAX = {'json': 0.02, 'ndjson': 0.02, 'port': 0.05, 'view': 0.1}
 VIEWS_AT_ONCE = 20
 BATCHED = b'{"batched":"2020-01-01T00:00:00Z",'  # puts all records into one window
+
+
+def is_strict(seed):
+    """Such a broker has the option sql.strict."""
+    return seed % 4 == 2
 
 
 def of_port(kind, text):
@@ -47,6 +53,7 @@ class Doors:
     def __init__(self, broker, tables, seed):
         self.broker, self.session = broker, Session(broker, password=KEY['X-API-Key'])
         self.views, self.numbers = {}, itertools.count()
+        self.is_strict = is_strict(seed)
         with contextlib.closing(raw.Connection(broker.kafka)) as c:
             fill(c, 'tick', [(None, {}, 1000)], **{'retention.ms': '-1'})
             for topic, rows in tables.items():
@@ -76,7 +83,7 @@ class Doors:
     def ndjson(self, case):
         try:
             answer = self.response(case.ours, dialect=case.dialect, format='ndjson')
-            return [list(json.loads(line).values()) for line in answer.body.splitlines()], answer.headers.get(
+            return [list(json.loads(line).values()) for line in answer.body.splitlines()], answer.headers.get_all(
                 'Chronik-Warning'
             )
         except http.client.IncompleteRead as error:
@@ -136,6 +143,8 @@ class Doors:
             return truth.REFUSED, refusal.args[1]
         if door != 'json':
             case = case._replace(dialect='postgres', ordered=case.ordered and door != 'view')
+        if door == 'view' and not self.is_strict and re.search('has lists|beside an array', str(ours[1])):
+            case = case._replace(theirs=case.theirs + forms.OR_WARNS)  # It keeps the released results of arrays.
         return truth.verdict_of(case, *ours, theirs), ours
 
 
@@ -148,7 +157,11 @@ def doors_for(case):
     )
 
 
-def answer_of(server, case):
+def answer_of(server, doors, case):
+    if doors.is_strict and '/* in ms */' in case.theirs:
+        return None
+    if doors.is_strict:
+        case = case._replace(theirs=case.theirs.replace(forms.DIALECTS[case.dialect]['<desc>'], 'DESC'))
     try:
         return truth.expected(server, case)
     except Refused:
@@ -164,11 +177,11 @@ def report(server, doors, door, tree, case):
     statements.shrink(
         tree,
         lambda: (
-            (theirs := answer_of(server, spelled())) is not None
+            (theirs := answer_of(server, doors, spelled())) is not None
             and doors.judge(door, spelled(), theirs)[0] in truth.BUGS
         ),
     )
-    theirs = answer_of(server, spelled())
+    theirs = answer_of(server, doors, spelled())
     return f'{spelled().ours}\n  {door}: {str(doors.judge(door, spelled(), theirs)[1])[:400]}\n  PostgreSQL: {str(theirs)[:400]}'
 
 
@@ -179,10 +192,12 @@ def run(server, folder, seeds, reports=5):
         tables, made = truth.cases(seed)
         truth.define(server, tables)
         with (
-            Daemon(f'{folder}/broker{seed}', *PORT, *WITH_KEY) as broker,
+            Daemon(f'{folder}/broker{seed}', *PORT, *WITH_KEY, '--sql-strict', json.dumps(is_strict(seed))) as broker,
             contextlib.closing((doors := Doors(broker, tables, seed)).session),
         ):
-            answered = [(tree, case, theirs) for tree, case in made if (theirs := answer_of(server, case)) is not None]
+            answered = [
+                (tree, case, theirs) for tree, case in made if (theirs := answer_of(server, doors, case)) is not None
+            ]
             for at, (tree, case, theirs) in enumerate(answered):
                 for _, later, rows in answered[at : at + VIEWS_AT_ONCE] if at % VIEWS_AT_ONCE == 0 else ():
                     if 'view' in doors_for(later):

@@ -10,7 +10,7 @@ from port import PORT, SYNC, Session, bind, execute, parse
 from postgres import Refused, install, postgres
 
 from lib import Daemon, raw, until
-from lib.asking import fill, rows, sql
+from lib.asking import batch, fill, rows, sql
 from lib.views import AT_ONCE, KEY, WITH_KEY
 
 BOTH, POSTGRES, RELEASED = ('postgres', 'released'), ('postgres',), ('released',)
@@ -35,6 +35,7 @@ DIFFERENT = [
     (BOTH, 'NULLS LAST', f'SELECT id FROM t ORDER BY due DESC{", id DESC" * 40}'),
     (BOTH, 'NULLS LAST', 'SELECT due, count(*) FROM t GROUP BY due ORDER BY due DESC LIMIT 1'),
     (RELEASED, 'NULLS LAST', 'SELECT due, count(*) FROM t GROUP BY due ORDER BY due'),
+    (BOTH, 'NULLS LAST', 'SELECT part, count(*) FROM t GROUP BY ROLLUP (part) ORDER BY part DESC'),
     (BOTH, 'NULLS LAST', 'SELECT DISTINCT due FROM t ORDER BY due DESC'),
     (BOTH, 'NULLS LAST', 'SELECT due FROM t UNION SELECT word FROM u ORDER BY 1 DESC'),
     (BOTH, 'NULLS LAST', 'SELECT DISTINCT ON (id / 2) id FROM t ORDER BY id / 2, due DESC'),
@@ -170,6 +171,14 @@ def test_arrays_at_each_interface(d):
         fill(c, 't', RECORDS)
         fill(c, 'old', RECORDS + [{'id': 9}] * 250)
 
+        fill(c, 'deep', [{'a': RECORDS[0]}])
+        assert sql(b, 'SELECT a.nums || 9 AS n FROM deep', KEY, format='ndjson').body.strip() == b'{"n":[1,2,9]}'
+
+        # The column keeps its digits, so the sort has a key of its own.
+        fill(c, 'prices', [(None, b'{"p":1.50}', 0), (None, b'{}', 0)], **{'retention.ms': '-1'})
+        assert 'NULLS LAST' in sql(b, 'SELECT p FROM prices ORDER BY p', KEY).body['warnings'][0]
+        assert not sql(b, 'SELECT p FROM prices ORDER BY p', KEY, strict=True).body.get('warnings')
+
         for ids in '{1,3}', '[1,3]':
             assert rows(b, 'SELECT id FROM t WHERE id = ANY(?)', KEY, params=[ids]) == [(1,), (3,)]
 
@@ -188,6 +197,20 @@ def test_arrays_at_each_interface(d):
         wanted = [('["a","7","x"]', '[1, 2]9', 1), ('[null,"x"]', None, None)]
         until(lambda: rows(b, 'SELECT a, b, c FROM v', KEY) == wanted, 'the view has other rows')
         until(lambda: 'has lists' in str(sql(b, 'SHOW VIEWS', KEY).body), 'the view does not warn')
+
+
+def test_a_strict_view_remembers_its_arrays(d):
+    create = f'CREATE MATERIALIZED VIEW v WITH ({AT_ONCE}) AS SELECT nums || 9 AS a FROM t'
+    wanted = []
+    for nums in [1], None:
+        with Daemon(f'{d}/data', *WITH_KEY) as b, contextlib.closing(raw.Connection(b.kafka)) as c:
+            if nums:
+                fill(c, 't', [{'nums': nums}])
+                assert sql(b, create, KEY, strict=True).status == 200
+            else:
+                assert c.produce('t', batch([(None, b'{}', 0)]), 0)[0] == 0
+            wanted.append(((nums or []) + [9],))
+            until(lambda b=b: rows(b, 'SELECT a FROM v', KEY, typed=True) == wanted, 'the view has other rows')
 
 
 @pytest.fixture(scope='module', autouse=True)

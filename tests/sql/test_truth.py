@@ -14,7 +14,7 @@ from postgres import install, postgres
 
 from lib import manual
 
-SEEDS, SEEDS_OF_DOORS = range(1, 25), range(3, 5)
+SEEDS, SEEDS_OF_DOORS = range(1, 25), range(2, 5)
 
 
 def fill(engine):

@@ -26,6 +26,8 @@ SECONDS = {'year': 360 * 86400, 'mon': 30 * 86400, 'day': 86400}  # as PostgreSQ
 RIGHT, WRONG, REFUSED, UNANSWERED = 'right', 'wrong', 'refused although PostgreSQL answers', 'refused by PostgreSQL'
 SILENT, WARNED = 'different without a warning', 'different with a warning'
 BUGS = WRONG, SILENT
+# Other warnings, such as those about names or windows, explain no difference.
+EXPLAINS = re.compile('PostgreSQL|dialect=postgres|remainder|array|durations|numbers and|other values|different types')
 
 # translated: only the forms that PostgreSQL lacks are spelled in its way.
 Case = collections.namedtuple('Case', 'ours theirs kinds ordered dialect translated', defaults=[None])
@@ -58,6 +60,7 @@ def expected(server, case):
 
 
 def verdict_of(case, rows, warnings, theirs):
+    warnings = EXPLAINS.search(str(warnings))
     if not same_rows(case, rows, theirs.promised):
         return WARNED if warnings and forms.OR_WARNS in case.theirs else WRONG
     if all(other == theirs.promised or same_rows(case, rows, other) for other in theirs.unchanged):

@@ -12,6 +12,7 @@ typedef struct sql_declared_field {
     bool is_uuid;    /* by the option */
     unsigned kinds;  /* a bit for the sql_type of each value in the sample */
     unsigned stated; /* likewise for each type that the sample's schemas or the view's queries give it */
+    bool is_array;   /* it had only lists when a strict view was defined */
     bool is_refuted; /* an older value cannot be read as the type that these suggest */
     struct sql_declared_field *next;
 } sql_declared_field;

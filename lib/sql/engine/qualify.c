@@ -39,7 +39,7 @@ void cnk_sql_select_sink(sql_tree *t, sql_query *q, sql_select *s) {
         const sql_expr *old = inner->results.at[i];
         sql_expr *column = cnk_sql_expr_column(t, old->at, leaf, i);
         column->type = old->type;
-        if (!t->request->for_view) column->sense = old->sense;
+        if (!t->request->for_view || t->request->is_strict) column->sense = old->sense;
         column->name = old->name;
         sql_expr *result = cnk_sql_expr_result(t, column, old->name);
         result->label = old->label;

@@ -47,6 +47,7 @@ static void show_members(sql_budget *b, sql_table *t, cnk_text valid) {
     cnk_json json;
     cnk_json_open(&json, valid.p, valid.len);
     for (cnk_json_type type; cnk_sql_work(b, 20 + 2 * t->fact_count) && (type = cnk_json_next(&json)) > CNK_JSON_END;) {
+        t->has_nested_lists |= type == CNK_JSON_ARRAY;
         if (type != CNK_JSON_NAME || json.depth != 1) continue;
         cnk_text name = json.text;
         if (json.escaped && name.len <= sizeof room)

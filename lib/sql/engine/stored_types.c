@@ -7,6 +7,7 @@
 #include "platform/base/crc32c.h"
 #include "platform/base/put.h"
 #include "sql/engine/declared.h"
+#include "sql/engine/guess.h"
 #include "sql/engine/lexer.h"
 
 enum { HEAD_BYTES = sizeof "01234567: " };
@@ -30,7 +31,9 @@ void cnk_sql_stored_types_read(sql_budget *b, sql_table *t, const char *list) {
         sql_declared_field *field = cnk_sql_declared_add(b, t, path);
         if (!field) return;
 
-        if (is_declared) {
+        if (cnk_text_is(name, "array")) {
+            field->is_array = true;
+        } else if (is_declared) {
             field->type = type_named(name);
             field->is_uuid = cnk_text_is(name, "uuid");
         } else {
@@ -57,6 +60,10 @@ void cnk_sql_stored_types_put_fields(const cnk_sql_table *table, cnk_writer *to)
 
         if (declared) put_entry(path, true, cnk_sql_is_declared_uuid(t, i) ? "uuid" : cnk_sql_type_name(declared), to);
         if (suggested) put_entry(path, false, cnk_sql_type_name(suggested), to);
+
+        const sql_fact *fact = cnk_sql_fact_of(t, cnk_text_of(path));
+        if (fact && (fact->traits & (SQL_SEEN_LIST | SQL_SEEN_NO_LIST)) == SQL_SEEN_LIST)
+            put_entry(path, false, "array", to);
     }
 }
 

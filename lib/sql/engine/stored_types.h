@@ -3,7 +3,8 @@
  *     "took" interval, "window_start" millis, "geo.zip" declared integer,
  *
  * A type has the name of cnk_sql_type_name, or is uuid. With `declared` it counts like one of sql.columns, and otherwise like a
- * schema's. So a name may have several types, and then its values decide. An unknown type stands for any. */
+ * schema's. So a name may have several types, and then its values decide. An unknown type stands for any.
+ * The type array says that the field had only lists. */
 #ifndef CNK_SQL_STORED_TYPES_H
 #define CNK_SQL_STORED_TYPES_H
 

@@ -34,7 +34,8 @@ enum {
     SQL_SEEN_NO_MILLIS = 2 * SQL_SEEN_NO_SECONDS,  /* 2026-12-24T18:30:00.000Z */
     SQL_SEEN_NO_FORM = SQL_SEEN_NO_BOOLEAN | SQL_SEEN_NO_SECONDS | SQL_SEEN_NO_MILLIS,
     SQL_SEEN_LIST = 1 << 12,
-    SQL_SEEN_OBJECT = 1 << 13
+    SQL_SEEN_OBJECT = 1 << 13,
+    SQL_SEEN_NO_LIST = CNK_SQL_HAS_NUMBERS | 1 << CNK_SQL_TEXT | SQL_SEEN_OBJECT
 };
 
 enum { SQL_SEEN_DURATION = 1 << 11 }; /* as cnk_sql_may_be_duration */
@@ -132,6 +133,7 @@ typedef struct sql_table {
     sql_fact *facts;
     size_t fact_count, shown_count;
     bool lacks_fields;
+    bool has_nested_lists;         /* in the sample, which gives no facts about nested fields */
     struct sql_declared *declared; /* NULL: the statement has no types */
     bool fixes_star;               /* as in a session */
     size_t patience;               /* pieces that are still read behind one that refutes a guess */

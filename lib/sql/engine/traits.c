@@ -1,4 +1,5 @@
 /* Follows a typed expression back to the fields that its values come from, and guesses by what their records have shown. */
+#include "sql/engine/declared.h"
 #include "sql/engine/guess.h"
 #include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
@@ -23,6 +24,18 @@ static bool query_lacks_traits(const trace *it, sql_query *q, size_t column) {
     return lacks;
 }
 
+/* A rehearsal costs a pass, so only a nested field that may well be a list gets one. */
+static void doubt_lists(const trace *it, sql_table *table, sql_column *column, const sql_fact *fact) {
+    const cnk_sql_request *r = it->tree->request;
+    const bool rehearses = r->rehearses && !fact && table->has_nested_lists;
+
+    column->doubted |= (uint16_t)it->traits;
+    if (!it->watches || (!r->may_restart && !rehearses)) return;
+
+    column->refuting |= (uint16_t)it->traits;
+    table->watches_traits = true;
+}
+
 static bool column_lacks_traits(const trace *it, const sql_expr *e) {
     sql_table *table = e->from->table;
     if (e->from->query) return query_lacks_traits(it, e->from->query, e->number);
@@ -30,12 +43,18 @@ static bool column_lacks_traits(const trace *it, const sql_expr *e) {
     if (!column || !column->path || (column->source && !it->through_numbers)) return it->through_numbers;
     if (column->source) column = &table->columns[column->source];
     const sql_fact *fact = cnk_sql_fact_of(table, cnk_text_of(column->path));
-    if (it->doubts) column->doubted |= (uint16_t)it->traits;
+    if (it->doubts) {
+        doubt_lists(it, table, column, fact);
+        return true;
+    }
+    const sql_declared_field *field = it->traits & SQL_SEEN_LIST ? cnk_sql_declared_field(table, column->path) : NULL;
+    if (field && field->is_array) return false;
+
     if (it->watches) column->refuting |= (uint16_t)it->traits;
     const cnk_sql_request *r = it->tree->request;
-    column->stays_whole |= it->watches && !it->doubts && it->through_numbers && r->for_view && !r->defines_view;
+    column->stays_whole |= it->watches && it->through_numbers && r->for_view && !r->defines_view;
     table->watches_traits |= it->watches;
-    return it->doubts || !fact || !(fact->traits & it->traits);
+    return !fact || !(fact->traits & it->traits);
 }
 
 static bool comes_from_dates(sql_tree *t, const sql_expr *e) {
@@ -94,9 +113,8 @@ bool cnk_sql_has_shown(sql_tree *t, const sql_expr *e, unsigned traits) {
 }
 
 void cnk_sql_doubt_lists(sql_tree *t, const sql_expr *e, unsigned traits, bool refutes) {
-    const bool watches = refutes && t->request->may_restart;
     (void)lacks_traits(
-        &(trace){.tree = t, .traits = traits, .through_numbers = true, .watches = watches, .doubts = true}, e);
+        &(trace){.tree = t, .traits = traits, .through_numbers = true, .watches = refutes, .doubts = true}, e);
 }
 
 bool cnk_sql_has_fractions(sql_tree *t, const sql_expr *e) {

@@ -1,23 +1,22 @@
 /* Gives literals, NULL and fields their meaning beside an array. A field is an array if its records have shown only lists.
  * That is a guess: a record that contradicts it lets the statement begin again, or else warn. */
+#include "sql/engine/digits.h"
 #include "sql/engine/nested.h"
 #include "sql/engine/pg_forms.h"
 #include "sql/engine/type_differences.h"
 
-enum { NO_LIST = CNK_SQL_HAS_NUMBERS | 1 << CNK_SQL_TEXT | SQL_SEEN_OBJECT };
-
-/* A stored view keeps its results, so it treats arrays as JSON, and warns. */
-static bool keeps_json(const sql_tree *t) { return t->request->for_view; }
+/* A view that is not strict keeps its released results, so it treats arrays as JSON, and warns. */
+static bool keeps_json(const sql_tree *t) { return t->request->for_view && !t->request->is_strict; }
 
 static bool is_array(sql_tree *t, const sql_expr *e) {
     if (e->type != SQL_TYPE_ANY) return e->sense == SQL_SENSE_ARRAY;
 
-    if (keeps_json(t) || cnk_sql_has_shown(t, e, NO_LIST)) {
+    if (keeps_json(t) || cnk_sql_has_shown(t, e, SQL_SEEN_NO_LIST)) {
         cnk_sql_doubt_lists(t, e, SQL_SEEN_LIST, false);
         return false;
     }
     const bool has_lists = cnk_sql_has_shown(t, e, SQL_SEEN_LIST);
-    cnk_sql_doubt_lists(t, e, has_lists ? NO_LIST : SQL_SEEN_LIST, true);
+    cnk_sql_doubt_lists(t, e, has_lists ? SQL_SEEN_NO_LIST : SQL_SEEN_LIST, true);
     return has_lists;
 }
 
@@ -97,11 +96,12 @@ static bool builds_text(const sql_expr *e, const sql_expr *other) {
 
 static sql_expr *array_of_one(const sql_typing *in, sql_expr *e) {
     if (e->type == SQL_TYPE_NULL) return e;
-    if (e->type != SQL_TYPE_ANY) return cnk_sql_call(in, e->at, "json_array", e, NULL);
 
-    if (!e->sense && !cnk_sql_has_shown(in->tree, e, NO_LIST | 1 << CNK_SQL_BLOB))
+    if (e->type == SQL_TYPE_ANY && !e->sense && !cnk_sql_has_shown(in->tree, e, SQL_SEEN_NO_LIST | 1 << CNK_SQL_BLOB))
         e = cnk_sql_call(in, e->at, " null_element", e, NULL);
-    return cnk_sql_call(in, e->at, " as_list", e, NULL);
+    sql_expr *array = cnk_sql_call(in, e->at, " as_list", e, NULL);
+    cnk_sql_digits_for_call(in, array);
+    return array;
 }
 
 static void join_as_json(const sql_typing *in, const sql_exprs *args) {

@@ -167,12 +167,13 @@ void cnk_sql_type_query(sql_tree *t, const sql_typing *outer, sql_query *q) {
     q->limit = type_limit(&in, q->limit);
     q->offset = type_limit(&in, q->offset);
     if (cnk_sql_ok(t->budget)) cnk_sql_type_combination(t, q);
-    cnk_sql_watch_query_order(t, q);
     q->is_typed = true;
 }
 
 bool cnk_sql_type_tree(sql_tree *t) {
     cnk_sql_type_query(t, NULL, t->query);
     cnk_sql_digits_for_results(t);
+    for (sql_query *q = t->queries; q; q = q->next)
+        if (q->is_typed) cnk_sql_watch_query_order(t, q);
     return cnk_sql_ok(t->budget);
 }

@@ -9,7 +9,8 @@ static bool has_outer_join(const sql_select *s) {
 }
 
 static bool may_be_null(const sql_select *s, const sql_expr *key) {
-    if (key->function) return !cnk_sql_is_among(cnk_text_of(key->function->name), "count row_number rank dense_rank");
+    if (key->function)
+        return !cnk_sql_is_among(cnk_text_of(key->function->name), "count row_number rank dense_rank random");
     if (key->kind != EXPR_COLUMN || !key->from->table) return key->kind != EXPR_VALUE;
 
     const bool is_in_each_record =
@@ -75,6 +76,10 @@ static void watch_aside(sql_tree *t, const sql_select *s, sql_exprs terms, sql_e
         if (may_differ(s, terms.at[i])) cnk_sql_exprs_add(t, to, always_true(t, watched(t, s, terms, i, false)));
 }
 
+static bool is_result(const sql_select *s, const sql_expr *key) {
+    return key->kind == EXPR_ALIAS && key->number < s->results.count && s->results.at[key->number] == key->args.at[0];
+}
+
 /* A result is watched itself, so that it is computed and sorted once. With `keeps_columns`, a plain column stays one. */
 static void watch_in_place(sql_tree *t, const sql_select *s, sql_exprs terms, bool keeps_columns) {
     sql_exprs keys = {0};
@@ -85,7 +90,7 @@ static void watch_in_place(sql_tree *t, const sql_select *s, sql_exprs terms, bo
         if (!keys.at[i]) continue;
 
         sql_expr **key = &terms.at[i]->args.at[0];
-        if ((*key)->kind == EXPR_ALIAS && !(keeps_columns && cnk_sql_expr_value(*key)->kind == EXPR_COLUMN))
+        if (is_result(s, *key) && !(keeps_columns && cnk_sql_expr_value(*key)->kind == EXPR_COLUMN))
             (*key)->args.at[0]->watched = keys.at[i];
         else
             *key = keys.at[i];
