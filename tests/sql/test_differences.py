@@ -172,6 +172,7 @@ def test_arrays_at_each_interface(d):
         fill(c, 'old', RECORDS + [{'id': 9}] * 250)
 
         fill(c, 'deep', [{'a': RECORDS[0]}])
+        assert rows(b, "SELECT a.nums @> '{2}' FROM deep", KEY) == [(1,)]
         assert sql(b, 'SELECT a.nums || 9 AS n FROM deep', KEY, format='ndjson').body.strip() == b'{"n":[1,2,9]}'
 
         # The column keeps its digits, so the sort has a key of its own.

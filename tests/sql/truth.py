@@ -27,7 +27,7 @@ RIGHT, WRONG, REFUSED, UNANSWERED = 'right', 'wrong', 'refused although PostgreS
 SILENT, WARNED = 'different without a warning', 'different with a warning'
 BUGS = WRONG, SILENT
 # Other warnings, such as those about names or windows, explain no difference.
-EXPLAINS = re.compile('PostgreSQL|dialect=postgres|remainder|array|durations|numbers and|other values|different types')
+EXPLAINS = re.compile('PostgreSQL|dialect=postgres|remainder|array|[Dd]urations|other values|different types')
 
 # translated: only the forms that PostgreSQL lacks are spelled in its way.
 Case = collections.namedtuple('Case', 'ours theirs kinds ordered dialect translated', defaults=[None])

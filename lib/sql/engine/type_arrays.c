@@ -141,6 +141,13 @@ static sql_expr *containment(const sql_typing *in, sql_expr *whole, sql_expr *pa
     return cnk_sql_call(in, whole->at, keeps_json(in->tree) ? " view_contains" : " array_contains", whole, part);
 }
 
+/* Beside @>, a literal that is no JSON can only be an array, whatever the records have shown. */
+static sql_expr *beside_operator(const sql_typing *in, const char *name, sql_expr *e, sql_expr *other) {
+    sql_expr *texts = strchr(name, '@') && !is_document(e) && !is_document(other) ? texts_of(in->tree, e) : NULL;
+    if (texts) return as_array(cnk_sql_call(in, e->at, " compared_literal", texts, other));
+    return cnk_sql_beside_array(in, e, other, name[0] != '|');
+}
+
 sql_expr *cnk_sql_array_call(const sql_typing *in, const char *name, const sql_exprs *args) {
     const cnk_text word = cnk_text_of(name);
     if (!cnk_sql_ok(in->tree->budget)) return NULL;
@@ -148,7 +155,7 @@ sql_expr *cnk_sql_array_call(const sql_typing *in, const char *name, const sql_e
     if (cnk_sql_is_among(word, "coalesce ifnull iif least greatest lag lead")) cnk_sql_among_arrays(in, args);
     if (args->count != 2 || !cnk_sql_is_among(word, "|| @> <@ nullif")) return NULL;
 
-    for (size_t i = 0; i < 2; i++) args->at[i] = cnk_sql_beside_array(in, args->at[i], args->at[!i], name[0] != '|');
+    for (size_t i = 0; i < 2; i++) args->at[i] = beside_operator(in, name, args->at[i], args->at[!i]);
     if (name[0] == 'n' || is_document(args->at[0]) || is_document(args->at[1])) return NULL;
     if (name[0] == '|') return concatenation(in, args);
     return containment(in, args->at[name[0] == '<'], args->at[name[0] == '@']);
