@@ -15,10 +15,16 @@ static void put_entry(const sql_function *rows, size_t count) {
     printf("\t%s\t%s\n", rows->example, rows->answer);
 }
 
+static bool has_entries(const sql_section *section) {
+    for (size_t i = 0; i < section->count; i++)
+        if (section->rows[i].answer) return true;
+    return false;
+}
+
 int main(void) {
     const sql_section *section;
     for (size_t n = 0; (section = cnk_sql_section_at(n)) != NULL; n++) {
-        if (section->rows->answer) puts(section->title); /* others have only internal rows */
+        if (has_entries(section)) puts(section->title);
         for (size_t i = 0, count; i < section->count; i += count) {
             const sql_function *row = &section->rows[i];
             for (count = 1; i + count < section->count && strcmp(row[count].name, row->name) == 0;) count++;
