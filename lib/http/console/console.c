@@ -23,6 +23,7 @@
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "platform/codec/codec.h"
+#include "platform/http/accept.h"
 #include "platform/http/server.h"
 #include "platform/http/text.h"
 
@@ -82,7 +83,7 @@ int cnk_console_send_file(cnk_http_request *r) {
 
     r->type = type_of(file);
     r->headers = POLICY;
-    if (page && cnk_http_text_has(cnk_api_header(r, "Accept-Encoding"), cnk_text_of("gzip"))) {
+    if (page && cnk_http_accepts(cnk_api_header(r, "Accept-Encoding"), "gzip")) {
         cnk_writer *packed = &page->packed[file - cnk_console_files];
         if (packed->len == 0) (void)cnk_codec_compress(CNK_CODEC_GZIP, 9, file->bytes, file->len, packed);
         if (packed->len > 0) {

@@ -2,6 +2,7 @@
 #include "http/console/routes.h"
 
 #include "http/console/node.h"
+#include "platform/http/accept.h"
 #include "platform/http/text.h"
 
 #define DATA(path, which)                                                                                              \
@@ -16,7 +17,7 @@
 
 static bool wants_page(const cnk_http_request *r, const cnk_api_match *m) {
     (void)m;
-    return cnk_http_text_has(cnk_api_header(r, "Accept"), cnk_text_of("text/html"));
+    return cnk_http_accepts(cnk_api_header(r, "Accept"), "text/html");
 }
 
 static bool names_file(const cnk_http_request *r, const cnk_api_match *m) {

@@ -11,6 +11,7 @@
 #include "http/gateway/gateway.h"
 #include "http/gateway/read.h"
 #include "platform/base/json_writer.h"
+#include "platform/http/accept.h"
 #include "platform/http/text.h"
 
 #define MS_NS UINT64_C(1000000)
@@ -209,7 +210,7 @@ void cnk_gateway_events_begin(cnk_gateway_read *read) {
 
 bool cnk_gateway_events_are_wanted(const cnk_http_request *r) {
     const cnk_text accept = cnk_api_header(r, "Accept");
-    return accept.p && r->only_reads && cnk_http_text_has(accept, cnk_text_of(MEDIA_TYPE));
+    return accept.p && r->only_reads && cnk_http_accepts(accept, MEDIA_TYPE);
 }
 
 int cnk_gateway_events_put_off(cnk_http_request *r, int status) {

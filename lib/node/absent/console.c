@@ -2,10 +2,11 @@
 #include "http/console/routes.h"
 
 #include "node/absent/refuse.h"
+#include "platform/http/accept.h"
 
 static bool wants_page(const cnk_http_request *r, const cnk_api_match *m) {
     (void)m;
-    return cnk_http_text_has(cnk_api_header(r, "Accept"), cnk_text_of("text/html"));
+    return cnk_http_accepts(cnk_api_header(r, "Accept"), "text/html");
 }
 
 const cnk_api_table cnk_console_routes =

@@ -8,6 +8,7 @@
 
 #include "platform/base/ascii.h"
 #include "platform/base/json_writer.h"
+#include "platform/http/accept.h"
 #include "platform/http/server.h"
 
 void cnk_http_error_put(const cnk_http_style *style, cnk_writer *to, int status, const char *why) {
@@ -74,5 +75,6 @@ bool cnk_http_ignores_status(const cnk_http_request *r) {
 bool cnk_http_wants_text(const char *head) {
     const char *accept = NULL;
     const size_t len = cnk_http_header(head, "Accept", &accept);
-    return len >= 10 && len != SIZE_MAX && strncmp(accept, "text/plain", 10) == 0;
+    return len >= 10 && len != SIZE_MAX && strncmp(accept, "text/plain", 10) == 0 &&
+           cnk_http_accepts((cnk_text){accept, len}, "text/plain");
 }

@@ -18,6 +18,7 @@
 #include "platform/base/error.h"
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
+#include "platform/http/accept.h"
 #include "platform/http/text.h"
 #include "sql/executor/answer.h"
 #include "sql/executor/host.h"
@@ -286,7 +287,7 @@ static cnk_executor_format format_of(const rest_sql_request *q, const cnk_http_r
     cnk_text accept = {NULL, 0};
     if (q->format == REST_SQL_NDJSON) return CNK_EXECUTOR_NDJSON;
     accept.len = cnk_http_header(r->head, "Accept", &accept.p);
-    const bool accepts_csv = accept.len != SIZE_MAX && cnk_http_text_has(accept, cnk_text_of("text/csv"));
+    const bool accepts_csv = accept.len != SIZE_MAX && cnk_http_accepts(accept, "text/csv");
     if (q->format == REST_SQL_JSON && !accepts_csv) return CNK_EXECUTOR_JSON;
     return q->exact ? CNK_EXECUTOR_CSV_EXACT : q->format == REST_SQL_CSV ? CNK_EXECUTOR_CSV_SAFE : CNK_EXECUTOR_CSV;
 }
