@@ -6,6 +6,7 @@
 #include "platform/base/base64.h"
 #include "search/match/text.h"
 #include "sql/engine/call.h"
+#include "sql/engine/lexer.h"
 #include "sql/engine/nested.h"
 #include "sql/engine/strings.h"
 
@@ -124,6 +125,45 @@ static void string_to_array(sql_call *c) {
 }
 
 /* ---- new texts ------------------------------------------------------------------------------------------------------ */
+
+/* The keywords are those that PostgreSQL 15 quotes, and ESCAPE, which only our parser reserves. */
+static bool needs_quotes(sql_call *c, cnk_text name) {
+    static const char keywords[] =
+        "all analyse analyze and any array as asc asymmetric authorization between bigint binary bit boolean both "
+        "case cast char character check coalesce collate collation column concurrently constraint create cross "
+        "current_catalog current_date current_role current_schema current_time current_timestamp current_user dec "
+        "decimal default deferrable desc distinct do else end escape except exists extract false fetch float for "
+        "foreign freeze from full grant greatest group grouping having ilike in initially inner inout int integer "
+        "intersect interval into is isnull join lateral leading least left like limit localtime localtimestamp "
+        "national natural nchar none normalize not notnull null nullif numeric offset on only or order out outer "
+        "overlaps overlay placing position precision primary real references returning right row select "
+        "session_user setof similar smallint some substring symmetric table tablesample then time timestamp to "
+        "trailing treat trim true union unique user using values varchar variadic verbose when where window with "
+        "xmlattributes xmlconcat xmlelement xmlexists xmlforest xmlnamespaces xmlparse xmlpi xmlroot xmlserialize "
+        "xmltable";
+    for (size_t i = 0; i < name.len; i++) {
+        const char it = name.p[i];
+        const bool is_plain = it == '_' || (it >= 'a' && it <= 'z') || (i > 0 && it >= '0' && it <= '9');
+        if (!is_plain) return true;
+    }
+
+    (void)cnk_sql_work(c->budget, sizeof keywords);
+    return name.len == 0 || cnk_sql_is_among(name, keywords);
+}
+
+static void quote_ident(sql_call *c) {
+    const cnk_text name = cnk_sql_text_at(c, 0);
+    c->result = cnk_sql_string(name);
+    if (!needs_quotes(c, name)) return;
+
+    cnk_sql_room_put(&c->room, '"');
+    for (size_t i = 0; i < name.len; i++) {
+        if (name.p[i] == '"') cnk_sql_room_put(&c->room, '"');
+        cnk_sql_room_put(&c->room, name.p[i]);
+    }
+    cnk_sql_room_put(&c->room, '"');
+    cnk_sql_give_text(c);
+}
 
 /* The variant tells whether the first argument separates the others. */
 static void concat(sql_call *c) {
@@ -322,6 +362,7 @@ static const sql_function rows[] = {
     {"lower", "text -> text", change_case, LOWER, 0, "lower('AB')", "ab", NULL},
     {"upper", "text -> text", change_case, UPPER, 0, "upper('ab')", "AB", NULL},
     {"initcap", "text -> text", change_case, CAPITALS, 0, "initcap('new YORK')", "New York", NULL},
+    {"quote_ident", "text -> text", quote_ident, 0, 0, "quote_ident('a-b')", "\"a-b\"", NULL},
     {"substr substring", "text, integer, integer? -> text", substring, 0, FAILS, "substr('hello', 2, 3)", "ell", NULL},
     {"substr substring", "bytes, integer, integer? -> bytes", substring, 0, FAILS, "hex(substr(x'00ff', 2))", "FF", NULL},
     {" substring", "text, integer, integer? -> text", substring, 1, FAILS, "substring('hello' FROM 2 FOR 3)", "ell", NULL},

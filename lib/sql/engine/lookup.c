@@ -1,6 +1,7 @@
 /* Finds what one name means. Where a field that no record has had so far would change that, it sets a watch. */
 #include "sql/engine/binder.h"
 #include "sql/engine/guess.h"
+#include "sql/engine/session.h"
 
 typedef enum fit {
     FIT_NONE,
@@ -388,6 +389,8 @@ sql_expr *cnk_sql_lookup(sql_tree *t, const sql_scope *innermost, const sql_expr
             best = it;
         }
     }
+    if (!owner && t->request->session && *name->at != '"' && cnk_sql_names_match(name->name, "user"))
+        return cnk_sql_expr(t, EXPR_STRING, name->at, t->request->session->user);
     if (!owner) {
         cnk_sql_refuse(t, name->at, "no such column: %.60s" SQL_PLACE "%s", name->name, remedy_for(innermost, name));
         return cnk_sql_expr(t, EXPR_NULL, name->at, "");

@@ -19,7 +19,7 @@ static const sql_pg_table tables[] = {
     {PG, "pg_attribute",
      "SELECT oid attrelid, name attname, type_oid atttypid, -1 attstattarget, bytes attlen, number attnum, 0 "
      "attndims, -1 atttypmod, 'p' attstorage, '' attcompression, never_null attnotnull, false atthasdef, '' "
-     "attidentity, '' attgenerated, false attisdropped, true attislocal, 0 attinhcount, 0 attcollation, NULL "
+     "attidentity, '' attgenerated, false attisdropped, true attislocal, 0 attinhcount, collation attcollation, NULL "
      "attacl, NULL attoptions, NULL attfdwoptions",
      SQL_PG_COLUMNS},
     {PG, "pg_type",
@@ -27,7 +27,9 @@ static const sql_pg_table tables[] = {
      "','::pg_char "
      "typdelim, 0 typrelid, element typelem, array_oid typarray, CASE element WHEN 0 THEN name || 'in' ELSE 'array_in' "
      "END typinput, 'p' typstorage, false "
-     "typnotnull, 0 typbasetype, -1 typtypmod, 0 typndims, 0 typcollation, NULL typdefault",
+     "typnotnull, 0 typbasetype, -1 typtypmod, 0 typndims, collation typcollation, NULL typdefault, category "
+     "typcategory, "
+     "CASE element WHEN 0 THEN name || 'out' ELSE 'array_out' END typoutput",
      SQL_PG_TYPES},
     {PG, "pg_namespace",
      "SELECT column1 oid, column2 nspname, 10 nspowner, NULL nspacl FROM (VALUES (11, 'pg_catalog'), (2200, "
@@ -67,9 +69,14 @@ static const sql_pg_table tables[] = {
      SQL_PG_COLUMNS},
     {PG, "pg_attrdef", "oid adrelid adnum adbin", SQL_PG_NONE},
     {PG, "pg_auth_members", "roleid member grantor admin_option", SQL_PG_NONE},
-    {PG, "pg_collation", "oid collname collnamespace", SQL_PG_NONE},
+    /* Texts sort by bytes. postgres_fdw must know that, or it takes our order for that of its own database. */
+    {PG, "pg_collation",
+     "SELECT 950 oid, 'C' collname, 11 collnamespace, 10 collowner, 'c' collprovider, true collisdeterministic, -1 "
+     "collencoding, 'C' collcollate, 'C' collctype, NULL colliculocale",
+     SQL_PG_NONE},
     {PG, "pg_constraint", "oid conname connamespace contype conrelid contypid conindid confrelid conkey confkey",
      SQL_PG_NONE},
+    {PG, "pg_conversion", "oid conname conforencoding contoencoding", SQL_PG_NONE},
     {PG, "pg_depend", "classid objid objsubid refclassid refobjid refobjsubid deptype", SQL_PG_NONE},
     {PG, "pg_description", "objoid classoid objsubid description", SQL_PG_NONE},
     {PG, "pg_enum", "oid enumtypid enumsortorder enumlabel", SQL_PG_NONE},
@@ -79,11 +86,14 @@ static const sql_pg_table tables[] = {
     {PG, "pg_inherits", "inhrelid inhparent inhseqno", SQL_PG_NONE},
     {PG, "pg_matviews", "schemaname matviewname definition", SQL_PG_NONE},
     {PG, "pg_opclass", "oid opcname opcdefault", SQL_PG_NONE},
+    {PG, "pg_policies", "schemaname tablename policyname", SQL_PG_NONE},
     {PG, "pg_policy", "oid polname polrelid", SQL_PG_NONE},
     {PG, "pg_proc", "oid proname pronamespace prokind", SQL_PG_NONE},
     {PG, "pg_publication", "oid pubname", SQL_PG_NONE},
     {PG, "pg_range", "rngtypid rngsubtype rngmultitypid", SQL_PG_NONE},
+    {PG, "pg_rewrite", "oid rulename ev_class", SQL_PG_NONE},
     {PG, "pg_sequence", "seqrelid seqtypid", SQL_PG_NONE},
+    {PG, "pg_shdescription", "objoid classoid description", SQL_PG_NONE},
     {PG, "pg_statistic_ext", "oid stxrelid stxname", SQL_PG_NONE},
     {PG, "pg_trigger", "oid tgrelid tgname", SQL_PG_NONE},
     {PG, "pg_views", "schemaname viewname definition", SQL_PG_NONE},
@@ -158,10 +168,20 @@ static bool joins_no_rows(const sql_from *first) {
 void cnk_sql_pg_prune(sql_tree *t, sql_select *s) {
     sql_exprs results = {0};
     if (!t->request->session || !cnk_sql_ok(t->budget) || !joins_no_rows(s->from)) return;
+
+    sql_from *starred = NULL;
     for (size_t i = 0; i < s->results.count; i++) {
-        const sql_expr *result = s->results.at[i];
-        if (result->kind == EXPR_STAR || (!s->groups.count && (s->having || cnk_sql_has_aggregate(t, result)))) return;
-        add_null(t, result->at, result->name, &results);
+        sql_expr *result = s->results.at[i];
+        if (!s->groups.count && (s->having || cnk_sql_has_aggregate(t, result))) return;
+        if (result->kind == EXPR_STAR) {
+            starred = s->from;
+            cnk_sql_exprs_add(t, &results, result);
+        } else {
+            add_null(t, result->at, result->name, &results);
+        }
     }
+
     give_no_rows(t, s, results);
+    s->from = starred;
+    for (sql_from *f = starred; f; f = f->next) f->on = NULL;
 }

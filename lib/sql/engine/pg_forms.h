@@ -37,6 +37,7 @@ sql_expr *cnk_sql_pg_expand(sql_parser *p, sql_expr *e);
 typedef enum sql_pg_rows {
     SQL_PG_NONE,
     SQL_PG_TOPICS,
+    SQL_PG_VERSIONS, /* the topics, each with a checksum of its columns */
     SQL_PG_COLUMNS,
     SQL_PG_TYPES,
     SQL_PG_SETTINGS,
@@ -55,7 +56,7 @@ const sql_pg_table *cnk_sql_pg_table_find(const char *schema, const char *name);
 uint32_t cnk_sql_pg_table_oid(const sql_budget *b, const char *schema, const char *name);
 /* Returns a query with the table's columns and no rows, or NULL if the table can have rows. */
 sql_query *cnk_sql_pg_empty_query(sql_tree *t, const sql_from *f, const sql_pg_table *table);
-/* Drops all but the names of the results from a SELECT that joins an empty table of the catalog. So it may name any function. */
+/* Drops all expressions from a SELECT that joins an empty table of the catalog. So it may name any function. */
 void cnk_sql_pg_prune(sql_tree *t, sql_select *s);
 /* Refuses a table of WITH that has the name of a catalog's table. */
 void cnk_sql_pg_check_with(sql_tree *t, const char *at, const char *name);
@@ -64,6 +65,10 @@ void cnk_sql_pg_check_with(sql_tree *t, const char *at, const char *name);
 
 /* Makes a FROM_QUERY of an item that names a table or a function of the catalog. The SELECT's conditions are not bound yet. */
 void cnk_sql_pg_bind(sql_tree *t, const sql_select *s, sql_from *f);
+/* Returns whether the session's search_path has the schema public. If not, it is pg_catalog alone. */
+bool cnk_sql_pg_sees_public(const sql_tree *t);
+/* Refuses a topic without a schema that the search_path does not find. */
+void cnk_sql_pg_check_path(sql_tree *t, const sql_from *f);
 /* Returns the rows for an item of the SELECT, as a subquery. It may leave out rows that the conditions would drop. */
 sql_from *cnk_sql_pg_rows(sql_tree *t, sql_pg_rows which, const sql_select *s, const sql_from *f);
 

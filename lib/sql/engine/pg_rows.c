@@ -1,6 +1,7 @@
 /* The rows of the catalog, from the topics that the user may describe. They reach SQLite as one JSON list of lists.
  *
  * A topic's columns cost a sample. So a condition on the topic's name or oid spares the other topics. SQLite still checks it. */
+#include "platform/base/crc32c.h"
 #include "platform/base/json_writer.h"
 #include "sql/engine/binder.h"
 #include "sql/engine/declared.h"
@@ -8,14 +9,19 @@
 #include "sql/engine/pg_types.h"
 #include "sql/engine/typer.h"
 
+enum { OID_OF_COLLATION_C = 950 };
+
 /* These name the places of a row. */
 static const char *const columns_of[] = {
     [SQL_PG_TOPICS] = "(value->>0)::bigint oid, (value->>1)::text topic",
+    [SQL_PG_VERSIONS] = "(value->>0)::bigint oid, (value->>1)::text topic, (value->>2)::bigint checksum",
     [SQL_PG_COLUMNS] = "(value->>0)::bigint oid, (value->>1)::text topic, (value->>2)::text name, "
                        "(value->>3)::bigint number, (value->>4)::bool never_null, (value->>5)::bigint type_oid, "
-                       "(value->>6)::text type_title, (value->>7)::text type_name, (value->>8)::bigint bytes",
+                       "(value->>6)::text type_title, (value->>7)::text type_name, (value->>8)::bigint bytes, "
+                       "(value->>9)::bigint collation",
     [SQL_PG_TYPES] = "(value->>0)::bigint oid, (value->>1)::text name, (value->>2)::bigint bytes, "
-                     "(value->>3)::bigint array_oid, (value->>4)::bigint element",
+                     "(value->>3)::bigint array_oid, (value->>4)::bigint element, (value->>5)::bigint collation, "
+                     "(value->>6)::text category",
     [SQL_PG_SETTINGS] = "(value->>0)::text name, (value->>1)::text setting",
     [SQL_PG_CURSORS] = "value::text name"};
 
@@ -48,12 +54,36 @@ static bool may_equal(sql_tree *t, const sql_expr *e, const char *name, uint32_t
     return is_like ? may_be_like(name, text) : strcmp(name, text) == 0;
 }
 
+/* Returns false if quote_ident(name) surely differs from a constant, or from an element of parse_ident(). */
+static bool may_equal_quoted(const sql_expr *e, const char *name) {
+    int64_t place;
+    if (cnk_sql_expr_is(e, EXPR_INFIX, "[]") && cnk_sql_names_match(e->args.at[0]->label, "parse_ident") &&
+        e->args.at[1]->kind == EXPR_NUMBER && cnk_sql_integer_read(cnk_text_of(e->args.at[1]->name), &place)) {
+        const sql_exprs *parts = &e->args.at[0]->args;
+        if (place < 1 || (uint64_t)place > parts->count) return false;
+        e = parts->at[place - 1];
+    }
+
+    if (e->kind != EXPR_STRING) return true;
+    const char *bare = e->name + (e->name[0] == '"');
+    return cnk_text_is((cnk_text){bare, strcspn(bare, "\"")}, name);
+}
+
 /* Returns false if WHERE surely drops the rows of this item that belong to the topic. */
 static bool may_pass(sql_tree *t, const sql_expr *where, const sql_from *f, const char *const columns[2],
                      const cnk_sql_topic *topic) {
     if (!where || !cnk_sql_tree_goes_on(t)) return true;
     if (cnk_sql_expr_is(where, EXPR_INFIX, "AND"))
         return may_pass(t, where->args.at[0], f, columns, topic) && may_pass(t, where->args.at[1], f, columns, topic);
+    if (where->kind == EXPR_CASE && where->args.count == 3)
+        return may_pass(t, where->args.at[1], f, columns, topic) || may_pass(t, where->args.at[2], f, columns, topic);
+
+    if (cnk_sql_expr_is(where, EXPR_INFIX, "=") && cnk_sql_expr_is(where->args.at[0], EXPR_CALL, "quote_ident")) {
+        const sql_exprs *quoted = &where->args.at[0]->args;
+        return quoted->count != 1 || !is_column(quoted->at[0], f, columns[1]) ||
+               may_equal_quoted(where->args.at[1], topic->name);
+    }
+
     const bool is_like = cnk_sql_expr_is(where, EXPR_INFIX, "LIKE") && where->args.count == 2;
     if (!is_like && !cnk_sql_expr_is(where, EXPR_INFIX, "=") && (where->kind != EXPR_IN || where->query)) return true;
     const bool is_name = is_column(where->args.at[0], f, columns[1]);
@@ -96,6 +126,23 @@ static void begin_row(const cnk_sql_topic *topic, cnk_writer *to) {
     cnk_json_string(to, NULL, topic->name);
 }
 
+static int collation_of(const sql_pg_type *type) {
+    return cnk_sql_is_among(cnk_text_of(type->name), "text varchar bpchar name") ? OID_OF_COLLATION_C : 0;
+}
+
+static const char *category_of(const sql_pg_type *type) {
+    static const char *const categories[][2] = {{"B", "bool"},
+                                                {"D", "date time timestamp timestamptz"},
+                                                {"N", "int2 int4 int8 oid numeric float4 float8"},
+                                                {"S", "text varchar bpchar name"},
+                                                {"T", "interval"},
+                                                {"X", "unknown"},
+                                                {"Z", "char"}};
+    for (size_t i = 0; i < sizeof categories / sizeof *categories; i++)
+        if (cnk_sql_is_among(cnk_text_of(type->name), categories[i][1])) return categories[i][0];
+    return "U";
+}
+
 static void put_column(sql_tree *t, const sql_expr *result, size_t number, cnk_writer *to) {
     const sql_expr *column = result->args.at[0];
     const sql_pg_type *type = cnk_sql_is_declared_uuid(column->from->table, column->number)
@@ -109,6 +156,7 @@ static void put_column(sql_tree *t, const sql_expr *result, size_t number, cnk_w
     cnk_json_string(to, NULL, type->title);
     cnk_json_string(to, NULL, type->name);
     cnk_json_int(to, NULL, type->bytes);
+    cnk_json_int(to, NULL, collation_of(type));
     cnk_json_array_end(to);
 }
 
@@ -129,13 +177,25 @@ static void put_columns(const sql_tree *outer, const cnk_sql_topic *topic, cnk_w
     cnk_sql_catalog_free(&catalog);
 }
 
-static void put_topics(sql_tree *t, bool with_columns, const sql_select *s, const sql_from *f, cnk_writer *to) {
+static void put_checksum(const sql_tree *t, const cnk_sql_topic *topic, cnk_writer *to) {
+    cnk_writer columns;
+    cnk_writer_growing(&columns, CNK_SQL_VALUE_MAX);
+    cnk_json_array(&columns, NULL);
+    put_columns(t, topic, &columns);
+
+    if (cnk_sql_accept(t->budget, columns.error, NULL))
+        cnk_json_int(to, NULL, cnk_crc32c(0, columns.data, columns.len));
+    cnk_writer_free(&columns);
+}
+
+static void put_topics(sql_tree *t, sql_pg_rows which, const sql_select *s, const sql_from *f, cnk_writer *to) {
     sql_budget *b = t->budget;
     cnk_sql_topic topic;
     for (size_t i = 0; !to->error && cnk_sql_tree_goes_on(t) && b->host->describe(b->arg, i, &topic); i++) {
         if (topic.is_internal) continue;
-        if (!with_columns) {
+        if (which != SQL_PG_COLUMNS) {
             begin_row(&topic, to);
+            if (which == SQL_PG_VERSIONS) put_checksum(t, &topic, to);
             cnk_json_array_end(to);
         } else if (is_wanted(t, s, f, &topic)) {
             put_columns(t, &topic, to);
@@ -150,6 +210,8 @@ static void put_type(const sql_pg_type *type, const char *name, bool is_array, c
     cnk_json_int(to, NULL, is_array ? -1 : type->bytes);
     cnk_json_int(to, NULL, is_array ? 0 : type->array_oid);
     cnk_json_int(to, NULL, is_array ? type->oid : 0);
+    cnk_json_int(to, NULL, collation_of(type));
+    cnk_json_string(to, NULL, is_array ? "A" : category_of(type));
     cnk_json_array_end(to);
 }
 
@@ -174,7 +236,7 @@ static sql_expr *list_of(sql_tree *t, sql_pg_rows which, const sql_select *s, co
     cnk_writer rows;
     cnk_writer_growing(&rows, CNK_SQL_VALUE_MAX);
     cnk_json_array(&rows, NULL);
-    if (which == SQL_PG_TOPICS || which == SQL_PG_COLUMNS) put_topics(t, which == SQL_PG_COLUMNS, s, f, &rows);
+    if (which >= SQL_PG_TOPICS && which <= SQL_PG_COLUMNS && !s->has_no_rows) put_topics(t, which, s, f, &rows);
     if (which == SQL_PG_TYPES) put_types(t, &rows);
     if (which == SQL_PG_SETTINGS) put_settings(t->request->session, &rows);
     for (const char *const *name = t->request->session->cursors; which == SQL_PG_CURSORS && *name; name++)
