@@ -134,11 +134,12 @@ def pypi(*packages):
     )
 
 
-def conda(program):
+def conda(program, package=None):
+    package = package or program
     return (
         installed(
-            program,
-            lambda to: ('micromamba', 'create', '-y', '-p', to, '--override-channels', '-c', 'conda-forge', program),
+            package,
+            lambda to: ('micromamba', 'create', '-y', '-p', to, '--override-channels', '-c', 'conda-forge', package),
         )
         + f'/bin/{program}'
     )

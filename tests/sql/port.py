@@ -177,7 +177,7 @@ class Session:
         kinds, names, types, rows, tags, warnings, error = '', [], [], [], [], [], None
         while not kinds.endswith(tuple(until)) and (head := self.file.read(5)):
             kind, body = chr(head[0]), self.file.read(int.from_bytes(head[1:], 'big') - 4)
-            kinds += kind * (kind not in 'DN')
+            kinds += kind * (kind not in 'DNd')
             fields = {f[:1]: f[1:].decode() for f in body.split(b'\0')} if kind in 'EN' else None
             if kind == 'R':
                 self.authenticate(int.from_bytes(body[:4], 'big'), body[4:])
@@ -193,6 +193,8 @@ class Session:
                 names, types = map(list, zip(*columns_in(body)))
             if kind == 'D':
                 rows.append(tuple(values_in(body)))
+            if kind == 'd':
+                rows.append(body)
             if kind == 'C':
                 tags.append(body[:-1].decode())
             if kind == 'N':

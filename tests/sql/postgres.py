@@ -77,7 +77,7 @@ def install():
 
 
 @contextlib.contextmanager
-def postgres(folder):
+def postgres(folder, *initdb_options):
     """Gives a Client. Texts sort by their bytes, and the time zone is UTC."""
     programs, data = os.path.dirname(max(glob.glob('/usr/lib/postgresql/*/bin/initdb'))), f'{folder}/postgres'
     user = 'nobody' if os.geteuid() == 0 else None  # PostgreSQL refuses to run as root.
@@ -98,6 +98,7 @@ def postgres(folder):
             'UTF8',
             '--locale=C',
             '--lc-ctype=C.UTF-8',
+            *initdb_options,
             data,
         ],
         check=True,

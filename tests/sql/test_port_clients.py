@@ -1,4 +1,4 @@
-"""psql, psycopg 2 and 3, asyncpg, SQLAlchemy with pandas, and JDBC list the topics and query them. Each logs in with SCRAM over TLS."""
+"""psql, psycopg 2 and 3, asyncpg, SQLAlchemy with pandas, JDBC and postgres_fdw list the topics and query them. Each logs in with SCRAM over TLS."""
 
 import asyncio
 import contextlib
@@ -12,8 +12,11 @@ import sys
 import threading
 import uuid
 
+import pytest
+
 HERE = os.path.dirname(os.path.abspath(__file__))
-from port import COLUMNS, PORT, fill_shop
+from port import COLUMNS, PORT, Session, fill_shop
+from postgres import Refused, postgres
 
 from lib import PATIENCE_S, ROOT, Daemon, bare, clean_env, until
 from lib.asking import ENDLESS, fill, need_sql
@@ -64,12 +67,14 @@ def shop(d):
         yield b, f'//{b.addresses["sql"]}/chronik?user=bob&password=secret&sslmode=verify-full&sslrootcert={d}/cert.pem'
 
 
-def test_psql(d):
+@pytest.mark.parametrize('package', [None, 'postgresql=18'], ids=['debian', '18'])
+def test_psql(d, package):
+    program = bare.conda('psql', package) if package else 'psql'
     with shop(d) as (_, url):
 
         def psql(*commands):
             r = subprocess.run(
-                ['psql', '-X', '--csv', f'postgresql:{url}', *(f'-c{c}' for c in commands)],
+                [program, '-X', '--csv', f'postgresql:{url}', *(f'-c{c}' for c in commands)],
                 capture_output=True,
                 text=True,
                 env=clean_env(),
@@ -96,10 +101,74 @@ def test_psql(d):
             rows, errors = psql(command)
             assert [tuple(row[:2]) for row in rows[1:]] == list(COLUMNS.items()) and not errors, (command, errors)
         assert psql(r'\dn')[0][1:] == [['public', 'chronik']] and psql(r'\l')[0][1][0] == 'chronik'
-        for command, names in (r'\dt+', ['public'] * 2), (r'\l+', ['chronik']), (r'\du', ['bob']), (r'\df', []):
+        for command, names in (
+            (r'\dt+', ['public'] * 2),
+            (r'\l+', ['chronik']),
+            (r'\du', ['bob']),
+            (r'\df', []),
+            (r'\dO', []),
+        ):
             rows, errors = psql(command)
             assert [row[0] for row in rows[1:]] == names and not errors, (command, errors)
         assert len(psql(r'\set FETCH_COUNT 700', 'SELECT n FROM "page-views"')[0]) == 3001
+
+
+def test_postgres_fdw(d):
+    """Each statement gives the same rows on foreign tables as on local copies. The database does not sort by bytes."""
+    with shop(d) as (b, _), postgres(d, '--locale-provider=icu', '--icu-locale=en') as server:
+        host, port = b.addresses['sql'].split(':')
+        server.ask(f"""
+            CREATE EXTENSION postgres_fdw; CREATE SCHEMA far; CREATE SCHEMA near;
+            CREATE SERVER s FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '{host}', port '{port}', sslmode 'require');
+            CREATE USER MAPPING FOR tester SERVER s OPTIONS (user 'bob', password 'secret');
+            IMPORT FOREIGN SCHEMA public FROM SERVER s INTO far;
+            CREATE TABLE near.orders AS TABLE far.orders; CREATE TABLE near."page-views" AS TABLE far."page-views" """)
+
+        def rows(text):
+            return [tuple(row) for row in server.ask(text)[1]]
+
+        columns = "FROM information_schema.columns WHERE table_schema = 'far'"
+        assert rows(f'SELECT DISTINCT table_name {columns} ORDER BY 1') == [('orders',), ('page-views',)]
+        assert rows(
+            f"SELECT column_name, data_type {columns} AND table_name = 'orders' ORDER BY ordinal_position"
+        ) == list(COLUMNS.items())
+        assert rows("SELECT at, total, geo ->> 'city' FROM near.orders WHERE id = 1") == [
+            ('2026-01-01 10:00:00+00', '19.5', 'Köln')
+        ]
+
+        conditions = [
+            "note LIKE 'it%'", "note NOT LIKE 'IT%'", "note ILIKE 'IT%'", "note NOT ILIKE 'IT%'", "note > 'Z'",
+            r"note = 'a\b'", "_key IN ('k1', 'k3')", 'id NOT IN (1, 2)', "at > '2026-01-02' AND paid",
+            "_timestamp > '2026-01-01 00:00:00.001'", 'total BETWEEN -1 AND 7.5', 'id / 2 = 1', "geo ->> 'city' = 'Bonn'",
+            'note IS DISTINCT FROM upper(note)', "extract(day FROM at AT TIME ZONE 'UTC') = 2",
+            'id = (SELECT max(id) FROM orders)',
+        ]  # fmt: skip
+        for text in [
+            *(f'SELECT id FROM orders WHERE {condition} ORDER BY id' for condition in conditions),
+            'SELECT * FROM orders ORDER BY note DESC LIMIT 2 OFFSET 1',
+            'SELECT paid, count(*), sum(total) FROM orders GROUP BY 1 HAVING count(*) > 0 ORDER BY 1',
+            'SELECT count(*), sum(n) FROM "page-views"',
+            'SELECT id, n FROM orders LEFT JOIN "page-views" ON n = id AND paid ORDER BY 1',
+            'SELECT id, (SELECT count(*) FROM "page-views" WHERE n < id) FROM orders ORDER BY 1',
+            'SELECT (SELECT count(*) FROM "page-views" WHERE n + random() < i) FROM generate_series(1, 2) i',
+            "SELECT array_agg(id) FROM (SELECT * FROM orders OFFSET 0) o WHERE note LIKE ANY('{i%}')",
+            'ANALYZE orders; SELECT count(*) FROM orders',
+        ]:
+            assert rows(f'SET search_path = far; {text}') == rows(f'SET search_path = near; {text}') != [], text
+
+        with pytest.raises(Refused, match='no such table: hidden'):
+            rows('CREATE FOREIGN TABLE public.hidden (n bigint) SERVER s; TABLE public.hidden')
+        with pytest.raises(Refused, match='only reads'):
+            rows('DELETE FROM far.orders')
+
+
+def test_quote_ident_knows_the_keywords(d):
+    with Daemon(f'{d}/data', *PORT) as b, postgres(d) as server:
+        quoted = dict(server.ask('SELECT word, quote_ident(word) FROM pg_get_keywords()')[1])
+        ours = Session(b).rows(
+            f'SELECT w, quote_ident(w) FROM unnest(string_to_array({" ".join(quoted)!r}, chr(32))) w'
+        )
+        assert dict(ours) == {**quoted, 'escape': '"escape"'}
 
 
 def test_psycopg2(d):
@@ -138,6 +207,9 @@ def test_psycopg3(d):
                 assert [n for (n,) in named.execute('SELECT n FROM "page-views" WHERE n >= %s', [5])] == list(
                     range(5, 3000)
                 )
+        with c.cursor().copy('COPY (SELECT id, total, note FROM orders) TO STDOUT (FORMAT binary)') as copy:
+            copy.set_types(['int8', 'numeric', 'text'])
+            assert list(copy.rows()) == [(1, D('19.5'), "it's"), (2, 7, None), (3, D('0.1'), 'a\\b')]
         with c.pipeline():
             cursors = [c.execute('SELECT total FROM orders WHERE id = %s', [n], prepare=True) for n in (1, 2, 3)]
         assert [cursor.fetchone()[0] for cursor in cursors] == [D('19.5'), 7, D('0.1')]

@@ -104,6 +104,13 @@ static bool take_modes(sql_lexer *l, pgwire_command *c) {
     return true;
 }
 
+/* postgres_fdw and DuckDB begin each transaction with REPEATABLE READ. */
+static bool take_begin(sql_lexer *l, pgwire_command *c) {
+    (void)take_modes(l, c);
+    c->asks_snapshot = cnk_sql_lex_take(l, "ISOLATION LEVEL REPEATABLE READ");
+    return take_modes(l, c);
+}
+
 static bool take_savepoint(sql_lexer *l, pgwire_command *c) {
     (void)cnk_sql_lex_take(l, "SAVEPOINT");
     return take_name(l, c);
@@ -120,6 +127,23 @@ static bool take_select(sql_lexer *l, pgwire_command *c) {
     c->select = (cnk_text){l->begin, (size_t)(l->end - l->begin)};
     cnk_sql_lex_move(l, l->end);
     return c->select.len > 0;
+}
+
+static bool take_copy(sql_lexer *l, pgwire_command *c) {
+    if (!cnk_sql_lex_take(l, "(")) return false;
+
+    const char *begin = l->begin;
+    for (int depth = 0; l->kind != SQL_END; cnk_sql_lex_next(l)) {
+        depth += cnk_sql_lex_sees(*l, "(") - cnk_sql_lex_sees(*l, ")");
+        if (depth < 0) break;
+    }
+    c->select = (cnk_text){begin, (size_t)(l->begin - begin)};
+    if (!cnk_sql_lex_take(l, ") TO STDOUT")) return false;
+
+    (void)cnk_sql_lex_take(l, "WITH");
+    if (!cnk_sql_lex_take(l, "( FORMAT")) return false;
+    take_token(l, c->value, sizeof c->value);
+    return strcmp(c->value, "binary") == 0 && cnk_sql_lex_take(l, ")");
 }
 
 static bool take_declare(sql_lexer *l, pgwire_command *c) {
@@ -171,8 +195,10 @@ static const struct form {
     const char *remedy;
 } forms[] = {
     {"EXPLAIN", PGWIRE_EXPLAIN, "EXPLAIN", take_select, "Write EXPLAIN SELECT ..."},
-    {"BEGIN", PGWIRE_BEGIN, "BEGIN", take_modes, MODES},
-    {"START TRANSACTION", PGWIRE_BEGIN, "START TRANSACTION", take_modes, MODES},
+    {"COPY", PGWIRE_COPY, "COPY", take_copy,
+     "Write COPY (SELECT ...) TO STDOUT (FORMAT binary). For a text file, run the SELECT with psql --csv"},
+    {"BEGIN", PGWIRE_BEGIN, "BEGIN", take_begin, MODES},
+    {"START TRANSACTION", PGWIRE_BEGIN, "START TRANSACTION", take_begin, MODES},
     {"COMMIT", PGWIRE_COMMIT, "COMMIT", take_end, "Write COMMIT"},
     {"END", PGWIRE_COMMIT, "COMMIT", take_end, "Write COMMIT"},
     {"ROLLBACK", PGWIRE_ROLLBACK, "ROLLBACK", take_end, "Write ROLLBACK, or ROLLBACK TO name"},
@@ -203,8 +229,6 @@ static bool check_offered(const sql_lexer *l, pgwire_error *e) {
         return cnk_pgwire_fail(e, "25006", "this port only reads. To change a topic, produce to it");
     if (cnk_sql_is_among(word, "create alter drop grant revoke") || cnk_sql_lex_sees(*l, "SHOW VIEWS"))
         return cnk_pgwire_fail(e, "0A000", "this port only reads topics. Use chronik-ctl for topics, views and rights");
-    if (cnk_sql_is_among(word, "copy"))
-        return cnk_pgwire_fail(e, "0A000", "COPY is not offered. For a file, run the SELECT with psql --csv");
     if (cnk_sql_is_among(word, "listen notify"))
         return cnk_pgwire_fail(e, "0A000", "LISTEN and NOTIFY are not offered. To follow a topic, consume it");
     if (cnk_sql_is_among(word, "prepare execute"))

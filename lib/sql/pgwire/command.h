@@ -10,6 +10,7 @@ typedef enum pgwire_verb {
     PGWIRE_EMPTY,
     PGWIRE_SELECT,
     PGWIRE_EXPLAIN,
+    PGWIRE_COPY,
     PGWIRE_BEGIN,
     PGWIRE_COMMIT,
     PGWIRE_ROLLBACK,
@@ -35,6 +36,7 @@ typedef struct pgwire_command {
     char value[PGWIRE_SETTING_BYTES];
     uint64_t count; /* of rows to fetch */
     bool has_value, is_local, is_held, is_binary;
+    bool asks_snapshot; /* BEGIN with REPEATABLE READ */
 } pgwire_command;
 
 /* Takes the first statement of a script, without its semicolon. Empty ones are passed over, so only the end gives one. */

@@ -16,6 +16,7 @@
 #include "platform/base/base64.h"
 #include "platform/base/mem.h"
 #include "platform/base/put.h"
+#include "sql/engine/lexer.h"
 #include "sql/executor/executor.h"
 
 #define REQUEST_HEAD "POST /_sql HTTP/1.1\r\nHost: localhost\r\n"
@@ -117,7 +118,7 @@ static void begin_session(pgwire_connection *c) {
     put_authentication(c, ADMITTED, cnk_text_of(""));
     if (c->error.state) cnk_pgwire_put_warning(&c->out, c->error.text);
     cnk_pgwire_settings_report(&c->settings, NULL, &c->out);
-    c->initial = c->told = c->settings;
+    c->initial = c->on_rollback = c->told = c->settings;
     const size_t key = cnk_pgwire_begin(&c->out, 'K');
     cnk_write_be32(&c->out, c->process);
     cnk_write_be32(&c->out, c->secret);
@@ -288,7 +289,7 @@ static bool take_setting(pgwire_connection *c, const char *name, const char *val
            strcasecmp(name, "TimeZone") == 0;
 }
 
-/* "-c name=value --name=value", where a backslash protects a blank. */
+/* "-c name=value --name=value", where a backslash protects a blank. A name may have - for _. */
 static bool take_options(pgwire_connection *c, const char *p) {
     while (*(p += strspn(p, " "))) {
         char word[PGWIRE_NAME_BYTES + PGWIRE_SETTING_BYTES];
@@ -302,6 +303,7 @@ static bool take_options(pgwire_connection *c, const char *p) {
         char *equals = strchr(word, '=');
         if (!equals) return cnk_pgwire_fail(&c->error, "42601", "write each of the options as -c name=value");
         *equals = '\0';
+        for (char *dash = word; (dash = strchr(dash, '-')) != NULL;) *dash = '_';
         if (!take_setting(c, word, equals + 1)) return false;
     }
     return true;
@@ -314,6 +316,7 @@ static bool take_parameter(pgwire_connection *c, const char *name, const char *v
         return snprintf(c->login.user, sizeof c->login.user, "%s", value) < (int)sizeof c->login.user ||
                cnk_pgwire_fail(&c->error, "28000", "a user's name has %d bytes at most", CNK_USER_BYTES_MAX);
     if (strcmp(name, "database") == 0) return snprintf(c->database, sizeof c->database, "%s", value) >= 0;
+    if (strcmp(name, "replication") == 0 && cnk_sql_is_among(cnk_text_of(value), "false f off no n 0")) return true;
     return strcmp(name, "options") == 0 ? take_options(c, value) : is_extension(name) || take_setting(c, name, value);
 }
 

@@ -6,10 +6,13 @@
 #include <stdio.h>
 
 #include "sql/engine/pg_types.h"
+#include "sql/pgwire/copy.h"
 #include "sql/pgwire/prepared.h"
 #include "sql/pgwire/value.h"
 
 enum { SAVEPOINTS_MAX = 1000 };
+
+static const uint8_t binary[] = {0, 1}; /* as a list of formats */
 
 static pgwire_outcome outcome_of(bool ok) { return ok ? PGWIRE_DONE : PGWIRE_FAILED; }
 
@@ -51,8 +54,12 @@ static bool check_transaction(const pgwire_portal *p) {
 
 static bool begin(pgwire_portal *p) {
     pgwire_connection *c = p->owner;
+    if (p->command.asks_snapshot) /* whatever client_min_messages says */
+        cnk_pgwire_put_warning(&c->out, "REPEATABLE READ is not offered, so this transaction is READ COMMITTED. "
+                                        "Each statement reads the newest records.");
     if (c->status != 'I') return true;
-    c->on_commit = c->on_rollback = c->settings;
+
+    c->on_commit = c->settings;
     c->begun_ms = cnk_pgwire_loop(c)->ops->wall_ms(cnk_pgwire_loop(c)->self);
     c->status = 'T';
     return true;
@@ -61,7 +68,9 @@ static bool begin(pgwire_portal *p) {
 static bool end(pgwire_portal *p) {
     pgwire_connection *c = p->owner;
     const bool commits = p->command.verb == PGWIRE_COMMIT && c->status != 'E';
-    if (c->status != 'I') c->settings = commits ? c->on_commit : c->on_rollback;
+    if (c->status == 'I') c->on_commit = c->settings;
+    c->settings = commits ? c->on_commit : c->on_rollback;
+    c->on_rollback = c->settings;
     if (!commits) p->command.tag = "ROLLBACK";
     c->status = 'I';
     cnk_writer_free(&c->savepoints);
@@ -156,7 +165,6 @@ static pgwire_portal *cursor_of(const pgwire_portal *p) {
 }
 
 static bool add_cursor(const pgwire_portal *p) {
-    static const uint8_t binary[] = {0, 1};
     pgwire_connection *c = p->owner;
     if (!p->command.is_held && !check_transaction(p)) return false;
     if (cnk_pgwire_portal_find(c, p->command.name))
@@ -212,7 +220,14 @@ static bool deallocate(pgwire_portal *p) {
     return s || !p->command.name[0];
 }
 
-static bool discard(pgwire_portal *p) { return close_cursor(p) && deallocate(p) && set(p); }
+/* It commits at once, so that an error behind it cannot bring back the settings of a pool's last user. */
+static bool discard(pgwire_portal *p) {
+    pgwire_connection *c = p->owner;
+    if (!close_cursor(p) || !deallocate(p) || !set(p)) return false;
+
+    if (c->status == 'I') c->on_rollback = c->settings;
+    return true;
+}
 
 /* ---- all commands --------------------------------------------------------------------------------------------------- */
 
@@ -243,6 +258,21 @@ static pgwire_outcome select_rows(pgwire_portal *p, uint32_t rows_max) {
     return PGWIRE_DONE;
 }
 
+static pgwire_outcome copy_rows(pgwire_portal *p) {
+    pgwire_connection *c = p->owner;
+    if (p->state == PGWIRE_NEW) p->query.formats = (pgwire_numbers){binary, 1};
+    pgwire_outcome outcome = cnk_pgwire_portal_open(p);
+    if (outcome != PGWIRE_DONE) return outcome;
+
+    if (!c->turn.is_copying) cnk_pgwire_copy_begin(&c->out, cnk_pgwire_columns_count(&p->query.columns));
+    c->turn.is_copying = true;
+    outcome = cnk_pgwire_portal_fetch(p, UINT64_MAX, false);
+    if (outcome != PGWIRE_DONE) return outcome;
+
+    cnk_pgwire_copy_end(&c->out, c->turn.row_count == 0);
+    return complete_with_count(p);
+}
+
 pgwire_outcome cnk_pgwire_execute(pgwire_portal *p, uint32_t rows_max) {
     static bool (*const at_once[])(pgwire_portal *) = {[PGWIRE_BEGIN] = begin,
                                                        [PGWIRE_COMMIT] = end,
@@ -260,6 +290,7 @@ pgwire_outcome cnk_pgwire_execute(pgwire_portal *p, uint32_t rows_max) {
     case PGWIRE_EMPTY: cnk_pgwire_put_empty(&p->owner->out, 'I'); return PGWIRE_DONE;
     case PGWIRE_SELECT:
     case PGWIRE_EXPLAIN: return select_rows(p, rows_max);
+    case PGWIRE_COPY: return copy_rows(p);
     case PGWIRE_DECLARE: return declare(p);
     case PGWIRE_FETCH:
     case PGWIRE_MOVE: return fetch(p);

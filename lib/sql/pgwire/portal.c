@@ -6,6 +6,7 @@
 
 #include "node/api/quota.h"
 #include "node/runtime/guards.h"
+#include "sql/pgwire/copy.h"
 #include "sql/routes/sql_request.h"
 
 enum { QUEUE_LOOK_MS = 10 }; /* between two looks for room in the executor's queue */
@@ -228,9 +229,15 @@ static void check_sources(pgwire_portal *p) {
 static void give_rows(pgwire_portal *p, uint64_t limit, bool drops) {
     pgwire_connection *c = p->owner;
     const size_t from = p->rows_at;
+    const bool is_first = c->turn.row_count == 0;
     for (; p->rows_at < p->rows.len && c->turn.row_count < limit; c->turn.row_count++)
         p->rows_at += 1 + (size_t)cnk_load_be32(p->rows.data + p->rows_at + 1);
-    if (!drops && p->rows_at > from) cnk_write_bytes(&c->out, p->rows.data + from, p->rows_at - from);
+    if (drops || p->rows_at == from) return;
+
+    if (c->turn.is_copying)
+        cnk_pgwire_copy_rows(&c->out, p->rows.data + from, p->rows_at - from, is_first);
+    else
+        cnk_write_bytes(&c->out, p->rows.data + from, p->rows_at - from);
 }
 
 /* The warnings leave with the first rows after the statement has ended, since a client may never fetch the last. */

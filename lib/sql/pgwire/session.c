@@ -28,7 +28,11 @@ static pgwire_outcome answer(pgwire_connection *c, bool ok, char kind) {
 }
 
 static void put_ready(pgwire_connection *c) {
-    if (c->status == 'I') cnk_pgwire_portals_close(c, NULL, false);
+    if (c->status == 'I') {
+        cnk_pgwire_portals_close(c, NULL, false);
+        c->on_rollback = c->settings;
+    }
+
     cnk_pgwire_settings_report(&c->settings, &c->told, &c->out);
     c->told = c->settings;
     c->is_skipping = false;
@@ -141,6 +145,7 @@ static pgwire_outcome take_turn(pgwire_connection *c, const pgwire_message *m) {
         cnk_pgwire_put_error(&c->out, "ERROR", &c->error);
         cnk_pgwire_portal_close(c->turn.awaited);
         c->is_skipping = true;
+        if (c->status == 'I') c->settings = c->on_rollback;
         if (c->status == 'T') c->status = 'E';
     }
     cnk_pgwire_portal_close(c->turn.own);

@@ -69,7 +69,8 @@ static cnk_text bare(const char *value, char room[PGWIRE_SETTING_BYTES]) {
 }
 
 static bool read_timeout(const char *value, int64_t *ret_ms) {
-    const cnk_text text = cnk_text_of(value);
+    cnk_text text = cnk_text_of(value);
+    if (text.len > 3 && strcmp(value + text.len - 3, "min") == 0) text.len -= 2; /* PostgreSQL's spelling of m */
     return (cnk_sql_integer_read(text, ret_ms) || cnk_sql_duration_read(text, ret_ms)) && *ret_ms >= 0 &&
            *ret_ms <= INT32_MAX;
 }
@@ -78,7 +79,7 @@ static bool accepts(int n, const char *value) {
     char given[PGWIRE_SETTING_BYTES], own[PGWIRE_SETTING_BYTES];
     const cnk_text word = bare(value, given);
     if (n == PGWIRE_TIMEOUT) return read_timeout(value, &(int64_t){0});
-    if (n == PGWIRE_SEARCH_PATH) return strstr(value, "public") != NULL;
+    if (n == PGWIRE_SEARCH_PATH) return strstr(value, "public") != NULL || cnk_text_is(word, "pg_catalog");
     return !table[n].accepted || cnk_sql_same_name(word, bare(table[n].value, own)) ||
            (word.len > 0 && cnk_sql_is_among(word, table[n].accepted));
 }

@@ -45,6 +45,7 @@ typedef struct pgwire_turn {
     struct pgwire_portal *own;     /* lives only for this turn */
     struct pgwire_portal *awaited; /* an error closes it */
     bool is_described, is_canceled;
+    bool is_copying; /* CopyOutResponse has left */
 } pgwire_turn;
 
 typedef struct pgwire_savepoint {
@@ -83,7 +84,8 @@ typedef struct pgwire_connection {
     pgwire_turn turn;
     cnk_list statements, portals;
     size_t statement_count, statement_bytes, portal_count;
-    pgwire_settings settings, initial, on_commit, on_rollback, told;
+    pgwire_settings settings, initial, on_commit, told;
+    pgwire_settings on_rollback; /* as last committed. Without BEGIN, a simple query or a Sync commits */
 } pgwire_connection;
 
 static inline cnk_runtime *cnk_pgwire_runtime(const pgwire_connection *c) { return c->port->rest->rt; }
