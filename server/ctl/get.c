@@ -45,6 +45,8 @@ static bool suits_http(const char *key) {
 /* Narrows the ranges to the key's record, or to nothing, if the node can tell. */
 static void ask_node(const ctl *c, const lookup *l, ctl_spots *ranges) {
     const char *body = ctl_node_try_get(c, ctl_text("/%s/_doc/%s", l->topic, ctl_url_encoded(l->key.p)), ASK_TIMEOUT_S);
+    if (cnk_json_view_member(cnk_json_view_member(body, "_chronik"), "warnings")) return; /* it lacks a partition */
+
     const char *found = cnk_json_view_member(body, "found"), *source = cnk_json_view_member(body, "_source");
     const char *partition = cnk_json_view_member(source, "partition"), *offset = cnk_json_view_member(source, "offset");
     ctl_spot *s = partition ? ctl_spots_get(ranges, l->topic, (int32_t)strtol(partition, NULL, 10)) : NULL;

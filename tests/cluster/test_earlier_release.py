@@ -408,6 +408,21 @@ def test_documents_are_counted_beside_d4f61e93(d):
             )
 
 
+def test_dotted_words_are_found_beside_6cf6dbc2(d):
+    """Its leaders would miss them, so the new node reads their records itself."""
+    with contextlib.closing(Mixed(d, release='6cf6dbc2')) as c:
+        c.start_all()
+        create(c, 't', 3, 1)
+        for p in range(3):
+            assert (
+                at_leader(c, 't', p, lambda k, p=p: k.produce('t', raw.batch([b'to mail.example.com now']), p))[0] == 0
+            )
+
+        c.upgrade(1)
+        for node, path in (1, 't/_count?q=*.com'), (1, '_documents/t/_count?q=*.com'), (2, '_documents/t/_count?q=now'):
+            until(lambda: ask(c, node, f'GET /{path}')[1]['count'] == 3, f'node {node} miscounts {path}')
+
+
 def test_d4f61e93_is_upgraded_with_its_store(folder):
     """It opens its directories until `cluster upgrade`, and refuses them from then on."""
     os.makedirs(f'{folder}/store')

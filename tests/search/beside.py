@@ -66,13 +66,17 @@ def wait_for_index(port, name):
     )
 
 
+def without_empty_meta(value):
+    return json.loads(json.dumps(value), object_hook=lambda o: {k: v for k, v in o.items() if (k, v) != ('meta', {})})
+
+
 def essence(body, answer):
     """The total, the documents and the buckets."""
     numbers = [hit['_source']['n'] for hit in answer['hits']['hits']]
     return {
         'total': answer['hits'].get('total'),
         'hits': numbers if 'sort' in body else sorted(numbers),
-        'aggregations': answer.get('aggregations'),
+        'aggregations': without_empty_meta(answer.get('aggregations')),
     }
 
 
@@ -115,12 +119,16 @@ class Judge:
         if status != 200:
             return 'wrong', f'refused: {answer["error"]["reason"]}'
         ours = essence(body, answer)
-        if not difference(self.theirs(index, body), ours):
-            return 'same', None
-        for rewrite in differences.REWRITES.values():
+        rows, place = differences.warned_rows(answer), difference(self.theirs(index, body), ours)
+        rewrites = [rewrite for row, rewrite in differences.REWRITES.items() if row in rows]
+        if not place:
+            return 'same, with a needless warning' if rewrites else 'same', None
+
+        for rewrite in rewrites:
             body = rewrite(body, texts_of(corpus.TYPES[index]))
-        place = difference(differences.as_chronik_writes(self.theirs(index, body)), ours)
-        return 'wrong' if place else 'as the manual says', place
+        theirs = self.theirs(index, body)
+        place = difference(differences.as_chronik_writes(theirs) if 'Empty results' in rows else theirs, ours)
+        return ('wrong', f'{place}; warnings: {rows}') if place else ('as its warning says', None)
 
     def compare(self, port, topic, index, body):
         outcome, place = self.outcome(port, topic, index, body)

@@ -1,7 +1,7 @@
-"""The rows of DIFFERENCES FROM ELASTICSEARCH in chronik-search(7). No other difference is excused.
+"""The rows of DIFFERENCES FROM ELASTICSEARCH in chronik-search(7). A result that differs must have its row's warning.
 
-A row with a rewrite changes a search so that Elasticsearch does what the row says of Chronik. The answers must then be the same.
-Each row also has an example, which fails when the difference has gone."""
+A warning alone is not enough. Its rewrite changes the search so that Elasticsearch does what the row says of Chronik, and the results
+must then be the same. Each row also has an example, which fails when the difference or its warning has gone."""
 
 import datetime
 import re
@@ -9,6 +9,7 @@ import re
 LONERS = '\u3040-\u30ff\u3400-\u9fff\uac00-\ud7ff'  # characters that are words of their own
 MARKS = '\u0300-\u036f\u0900-\u0963'
 SPLIT = 'split_'  # Elasticsearch has each text a second time in such a field, with blanks between Chronik's words
+SUFFIX = r'([\w.]+):(\*\S+)'  # a query_string such as message:*.example.com
 
 
 def split(text):
@@ -47,14 +48,14 @@ def pieces(field, text, options):
 
 def words(body, texts):
     def quoted(text):
-        return re.sub(rf'(?<![\w"])[{LONERS}]+(?![\w"*])', lambda m: f'"{m[0]}"', text)
+        return re.sub(rf'(?<![\w"])([{LONERS}]+)\*?(?![\w"*])', lambda m: f'"{m[1]}"', text)
 
     def phrases(text):
         return re.sub(rf'"[^"]*[{LONERS}][^"]*"', lambda m: f'"{split(m[0])}"', text)
 
     def change(kind, options):
         field, given = next(iter(options.items()), (None, None))
-        if kind == 'query_string':
+        if kind == 'query_string' and not re.fullmatch(SUFFIX, options['query']):
             text = re.sub(rf'\b({"|".join(texts)}):', SPLIT + r'\1:', options['query'])
             return {kind: {**options, 'query': phrases(quoted(text))}}
         if kind == 'simple_query_string':
@@ -82,8 +83,8 @@ def words(body, texts):
             return pieces(field, given['query'], given)
         if kind == 'match_phrase_prefix':
             return {kind: {SPLIT + field: {**given, 'query': split(given['query'])}}}
-        if kind in ('term', 'prefix', 'wildcard') and re.search(f'[{LONERS}]', given):
-            return None
+        if kind in ('term', 'terms', 'prefix', 'wildcard'):
+            return {'bool': {'should': [{kind: options}, {kind: {SPLIT + field: given}}]}}
         return {kind: {SPLIT + field: split(given) if kind == 'match_phrase' else given}}
 
     return each_clause(body, change)
@@ -118,6 +119,9 @@ def case(body, _):
 def whole_values(body, texts):
     def change(kind, options):
         field, given = next(iter(options.items()), (None, None))
+        if kind == 'query_string' and (m := re.fullmatch(SUFFIX, options['query'])):
+            whole = {'wildcard': {m[1] + '.keyword': {'value': m[2].replace('\\', ''), 'case_insensitive': True}}}
+            return {'bool': {'should': [{kind: options}, whole]}}
         if kind == 'query_string':
             return {
                 kind: {
@@ -132,7 +136,7 @@ def whole_values(body, texts):
                 }
             }
         return (
-            kind in ('term', 'prefix', 'wildcard')
+            kind in ('term', 'terms', 'prefix', 'wildcard')
             and field in texts
             and {'bool': {'should': [{kind: options}, {kind: {field + '.keyword': given}}]}}
         )
@@ -173,16 +177,22 @@ def as_chronik_writes(value):
     if isinstance(value, list):
         return [as_chronik_writes(v) for v in value]
     if isinstance(value, dict):
-        return {name: as_chronik_writes(v) for name, v in value.items() if (name, v) != ('meta', {})}
+        return {name: as_chronik_writes(v) for name, v in value.items()}
     return None if value == 'NaN' else value
+
+
+def warned_rows(answer):
+    types = [warning['type'] for warning in answer.get('_chronik', {}).get('warnings', [])]
+    return [row for row in EXAMPLES if re.sub('[ -]', '_', row.lower()) in types]
 
 
 def search(index, body, path):
     def seen(port):
         answer = port.ask(f'POST /{index}/_search', body)[1]
+        rows = warned_rows(answer)
         for step in path.split('.'):
             answer = answer[int(step)] if step.isdigit() else answer.get(step)
-        return answer
+        return answer, rows
 
     return seen
 
@@ -192,7 +202,7 @@ def count(index, query):
 
 
 def written_twice(port):
-    return [port.ask('PUT /twice/_doc/a', {'n': n})[1]['result'] for n in (1, 2)]
+    return [port.ask('PUT /twice/_doc/a', {'n': n})[1]['result'] for n in (1, 2)], []
 
 
 REWRITES = {
@@ -203,6 +213,7 @@ REWRITES = {
     'Milliseconds': milliseconds,
     'Terms': exact_terms,
 }
+NO_RESULTS = 'Sort values', 'Writes', 'Topics that are not compacted'  # these change no hit, total or bucket
 EXAMPLES = {
     'Order': search('typed', {'size': 1}, 'hits.hits.0._source.n'),
     'Scores': search('typed', {'query': {'match': {'title': 'card'}}, 'sort': '_score'}, 'hits.max_score'),
@@ -230,5 +241,5 @@ EXAMPLES = {
         'typed', {'query': {'term': {'n': 1}}, 'aggs': {'a': {'extended_stats': {'field': 'n'}}}}, 'aggregations.a'
     ),
     'Writes': written_twice,
-    'Topics that are not compacted': lambda port: port.ask('DELETE /typed/_doc/none')[0],
+    'Topics that are not compacted': lambda port: (port.ask('DELETE /typed/_doc/none')[0], []),
 }

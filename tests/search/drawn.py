@@ -18,6 +18,12 @@ class Searches:
     def __init__(self, rng, documents, types):
         self.rng, self.types = rng, types
         self.values = {field: [v for d in documents for v in values(d, field)] for field in types}
+        self.dotted_words = [
+            (field, word)
+            for field, kind in types.items()
+            if kind == 'text'
+            for word in sorted(set(re.findall(r"\w+(?:[.:,']\w+)+", ' '.join(self.values[field]))))
+        ]
 
     def one(self, *choices):
         return self.rng.choice(choices)
@@ -110,6 +116,20 @@ class Searches:
         word = self.words(field, 1)[0].lower()
         return self.one(
             {'term': {field: word}}, {'prefix': {field: word[:3]}}, {'wildcard': {field: word[:2] + '*' + word[-1]}}
+        )
+
+    def dotted(self):
+        """An address, a host or the like, or the end of one."""
+        field, word = self.rng.choice(self.dotted_words)
+        word = self.one(word, word, word, word.partition('.')[2] or word).lower()
+        head, tail = word.rpartition('.')[0] or word, word.partition('.')[2] or word
+        return self.one(
+            {'term': {field: word}},
+            {'terms': {field: [word, self.words(field, 1)[0].lower()]}},
+            {'match': {field: {'query': word}}},
+            {'prefix': {field: head + '.'}},
+            {'wildcard': {field: self.one(f'*.{tail}', f'{head}.*', word.replace('.', '?'))}},
+            {'query_string': {'query': f'{field}:*.' + tail.replace(':', r'\:')}},
         )
 
     def pattern(self):
@@ -212,6 +232,8 @@ class Searches:
             self.term,
             self.term,
             self.word,
+            self.dotted,
+            self.dotted,
             self.pattern,
             self.network,
             self.range,

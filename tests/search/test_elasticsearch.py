@@ -1,5 +1,5 @@
 """Elasticsearch 7.17 and a broker get the same documents and requests. Below /_documents the answers are the same, on a topic with an index and
-on one without. differences.py has the exceptions, which are the rows of chronik-search(7).
+on one without. Any other result needs a warning that explains it: see differences.py.
 
 CNK_TEST_SEED chooses the drawn searches, and CNK_TEST_SEARCHES says how many there are for each set of documents."""
 
@@ -38,7 +38,7 @@ ADDRESSES = [
         'hits.total&rest_total_hits_as_int=true&track_total_hits=false',
         'hits.total&track_total_hits=1500',
         'hits.total&track_total_hits=1499',
-        'hits.total&q=card+refund&df=title&default_operator=AND&lenient=true&analyze_wildcard',
+        'hits.total&q=declined+refund&df=title&default_operator=AND&lenient=true&analyze_wildcard',
         'hits.total&q=info&df=level.keyword',
         'hits.total&explain=false&version=false&request_cache=true&preference=a&expand_wildcards=open,hidden&allow_partial_search_results=true&terminate_after=0',
     )
@@ -63,7 +63,7 @@ BODIES = [
             {'query': 'key.keyword:[1 TO 2]'},
             {'query': 'user.name:[K TO M]'},
             {'query': 'dark blue', 'fields': ['title', 'tags'], 'default_operator': 'AND'},
-            {'query': 'card green', 'fields': ['title', 'tags'], 'default_operator': 'AND'},
+            {'query': 'declined green', 'fields': ['title', 'tags'], 'default_operator': 'AND'},
         )
     ),
 ]
@@ -101,6 +101,12 @@ def compare_envelopes(es, port):
         assert theirs == ours, (body, theirs[:1], ours[:1])
 
 
+def compare_examples(es, port):
+    for row, seen in differences.EXAMPLES.items():
+        (theirs, _), (ours, warned) = seen(es), seen(port)
+        assert beside.difference(theirs, ours) and (row in warned or row in differences.NO_RESULTS), row
+
+
 def compare_clients(argv, es, port, **more):
     """A client prints the server's number, a call and its result."""
     done = subprocess.run(
@@ -131,7 +137,7 @@ def test_the_answers_are_the_same(d):
         compare_drawn(judge, port, sets, '')
         assert not judge.wrong, '\n'.join(sorted(judge.wrong, key=len)[:10])
         compare_envelopes(es, port)
-        assert not [row for row, seen in differences.EXAMPLES.items() if not beside.difference(seen(es), seen(port))]
+        compare_examples(es, port)
         compare_clients(
             [*elastic.JAVA, '-cp', elastic.class_path(), f'{elastic.HERE}/elasticsearch/Client.java'], es, port
         )
@@ -141,4 +147,5 @@ def test_the_answers_are_the_same(d):
         compare_drawn(judge, port, sets, '-indexed')
         print(dict(judge.outcomes))
         assert not judge.wrong, '\n'.join(sorted(judge.wrong, key=len)[:10])
-        assert judge.outcomes['same'] > 0.8 * 2 * len(sets) * SEARCHES
+        same, needless = judge.outcomes['same'], judge.outcomes['same, with a needless warning']
+        assert same + needless > 0.8 * 2 * len(sets) * SEARCHES and needless < same / 2

@@ -8,6 +8,7 @@
 
 #include "platform/base/error.h"
 #include "search/match/date_format.h"
+#include "search/match/dotted.h"
 
 enum { BOOST_MAX = 1000000000 };
 
@@ -22,6 +23,10 @@ search_node *cnk_search_refuse(search_builder *b, const char *format, ...) {
     va_end(args);
     b->error = cnk_error(b->err, CHRONIK_EINVAL, 0, "%s", text);
     return NULL;
+}
+
+void cnk_search_differs(search_builder *b, search_difference difference) {
+    if (b->documents) atomic_fetch_or(&b->query->differences, (unsigned)difference);
 }
 
 void *cnk_search_take(search_builder *b, size_t size) {
@@ -88,6 +93,7 @@ search_node *cnk_search_not(search_builder *b, search_node *child) {
     if (!node) return NULL;
     node->type = NODE_NOT;
     node->first = child;
+    b->query->negates = true;
     return node;
 }
 
@@ -99,6 +105,7 @@ search_node *cnk_search_leaf(search_builder *b, search_kind kind, const search_f
     if (!node || !leaf) return NULL;
     leaf->kind = kind;
     if (field) leaf->field = *field;
+    if (b->documents && !leaf->field.whole && kind != LEAF_CONTAINS) leaf->differences = &b->query->differences;
     node->boost = field && field->boost > 0 ? field->boost : 1;
     node->leaf = b->query->leaf_count;
     b->query->leaves[b->query->leaf_count++] = leaf;
@@ -172,6 +179,7 @@ bool cnk_query_is_meta(cnk_text name) {
 
 /* Below /_documents the name is a field of the document, and the record's part stands in for it. */
 static void prefer_own(search_builder *b, cnk_text name, search_field *f) {
+    cnk_search_differs(b, DIFFERS_IN_NAMES_OF_FIELDS);
     f->instead.part = f->part;
     f->instead.path = f->path;
     f->part = PART_VALUE;
@@ -261,6 +269,7 @@ static search_node *phrase(search_builder *b, search_kind kind, const search_fie
     if (!leaf->texts) return NULL;
     while (cnk_word_next(&p, end, &word)) leaf->texts[leaf->count++] = cnk_search_keep(b, word, true);
     leaf->open = open;
+    if (leaf->differences) leaf->written = cnk_search_keep(b, text, true);
     leaf->label = labels < count ? labels : 0;
     if (kind == LEAF_WORDS) add_number(b, leaf, trimmed(text));
     return b->error ? NULL : node;
@@ -335,8 +344,9 @@ search_node *cnk_search_text(search_builder *b, const search_field *field, cnk_t
         }
         size_t end = at;
         while (end < text.len && (how->phrase || !separates(b, text, end))) end++;
-        cnk_search_add(
-            some, spellings(b, field, (cnk_text){text.p + at, end - at}, how->open && end == text.len, how->label));
+        const cnk_text part = {text.p + at, end - at};
+        if (!how->phrase && cnk_dotted_count(part) > 1) cnk_search_differs(b, DIFFERS_IN_WORDS);
+        cnk_search_add(some, spellings(b, field, part, how->open && end == text.len, how->label));
         at = end;
     }
     if (!some || b->error) return NULL;
@@ -363,13 +373,13 @@ bool cnk_search_least(search_builder *b, cnk_text text, uint32_t count, uint32_t
 
 /* ---- other conditions --------------------------------------------------------------------------------------------- */
 
-search_node *cnk_search_exact(search_builder *b, search_kind kind, const search_field *field, const cnk_text *texts,
-                              size_t count, bool fold) {
+static bool looks_at_words(search_kind kind, const search_field *field) {
+    return kind != LEAF_CONTAINS && !field->whole && field->part <= PART_HEADER;
+}
+
+static search_node *exact_leaf(search_builder *b, search_kind kind, const search_field *field, const cnk_text *texts,
+                               size_t count, bool fold) {
     search_leaf *leaf;
-    search_field two[2];
-    if (cnk_search_field_split(field, two))
-        return cnk_search_own_or(b, two, cnk_search_exact(b, kind, &two[0], texts, count, fold),
-                                 cnk_search_exact(b, kind, &two[1], texts, count, fold));
     search_node *node = cnk_search_leaf(b, kind, field, &leaf);
     if (!node) return NULL;
     leaf->fold = fold;
@@ -380,11 +390,48 @@ search_node *cnk_search_exact(search_builder *b, search_kind kind, const search_
     for (size_t i = 0; leaf->texts && i < count; i++) {
         for (size_t k = 0; kind != LEAF_CONTAINS && !field->whole && k < texts[i].len; k++)
             b->query->revised |= (uint8_t)texts[i].p[k] >= 0xe0; /* it may be a compound */
+        leaf->dotted |= looks_at_words(kind, field) && (kind == LEAF_GLOB || cnk_dotted_may_be_in(texts[i]));
         if (kind == LEAF_EXACT) add_number(b, leaf, texts[i]);
         if (kind == LEAF_PREFIX || kind == LEAF_GLOB)
             leaf->any_number |= strspn(leaf->texts[i].p, "0123456789+-.eE*?\\") == leaf->texts[i].len;
     }
     return b->error ? NULL : node;
+}
+
+/* As in `spellings`: a word that may be Turkish also counts with the İ of its capitalized forms. */
+static search_node *or_capitals(search_builder *b, search_node *node) {
+    const search_leaf *leaf = b->query->leaves[node->leaf];
+    cnk_text *forms = NULL;
+    size_t count = 0;
+
+    for (const cnk_text *text = leaf->texts; text < leaf->texts + leaf->count; text++) {
+        if (!may_be_turkish(*text) || !memchr(text->p, 'i', text->len)) continue;
+
+        char *room = cnk_search_take(b, 4 * text->len);
+        if (!forms) forms = cnk_search_take(b, 2 * leaf->count * sizeof *forms);
+        if (!room || !forms) return NULL;
+
+        forms[count++] = with_dots(*text, CAPITAL_ALL, room);
+        if (text->p[0] == 'i') forms[count++] = with_dots(*text, CAPITAL_FIRST, room + 2 * text->len);
+    }
+    if (count == 0) return node;
+
+    search_node *best = cnk_search_best(b);
+    cnk_search_add(best, node);
+    cnk_search_add(best, exact_leaf(b, leaf->kind, &leaf->field, forms, count, leaf->fold));
+    return b->error ? NULL : best;
+}
+
+search_node *cnk_search_exact(search_builder *b, search_kind kind, const search_field *field, const cnk_text *texts,
+                              size_t count, bool fold) {
+    search_field two[2];
+    if (cnk_search_field_split(field, two))
+        return cnk_search_own_or(b, two, cnk_search_exact(b, kind, &two[0], texts, count, fold),
+                                 cnk_search_exact(b, kind, &two[1], texts, count, fold));
+
+    search_node *node = exact_leaf(b, kind, field, texts, count, fold);
+    const bool has_room = b->query->leaf_count <= CNK_QUERY_LEAVES_MAX / 2;
+    return node && b->documents && has_room && looks_at_words(kind, field) ? or_capitals(b, node) : node;
 }
 
 search_node *cnk_search_contains(search_builder *b, const search_field *field, cnk_text text) {
@@ -456,6 +503,8 @@ static bool bound_read(search_builder *b, search_leaf *leaf, const search_limits
     const cnk_text time = b->documents && !l->format.p ? cnk_date_dashed(ret->text, room) : ret->text;
     const bool is_time = cnk_date_format_read(l->format, time, &rules, &ret->ms);
     leaf->or_times &= is_time;
+    if (is_time && l->zone.p && cnk_decimal_read(time, &(cnk_decimal){0}))
+        cnk_search_differs(b, DIFFERS_IN_MILLISECONDS);
     return leaf->scale == SCALE_NUMBER ? cnk_decimal_read(ret->text, &ret->number) : is_time;
 }
 

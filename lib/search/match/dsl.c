@@ -148,6 +148,7 @@ static search_node *match_phrase_prefix(search_builder *b, const cnk_json_value 
     search_field field;
     cnk_text text;
     if (!one_field(b, v, "match_phrase_prefix", names, &field, &text, &options)) return NULL;
+    cnk_search_differs(b, DIFFERS_IN_PREFIXES);
     return cnk_search_value(b, &field, text, &(search_words){.phrase = true, .open = true});
 }
 
@@ -190,6 +191,7 @@ static search_node *multi_match(search_builder *b, const cnk_json_value *v) {
     if (!text.p) return cnk_search_refuse(b, "multi_match needs a query");
     how.phrase = kind >= 2;
     how.open = kind == 3;
+    if (how.open) cnk_search_differs(b, DIFFERS_IN_PREFIXES);
     const size_t count = read_fields(b, cnk_json_member(v, "fields"), fields);
     search_node *some = kind == 1 ? cnk_search_some(b, 1) : cnk_search_best(b);
     for (size_t i = 0; i < count; i++) cnk_search_add(some, cnk_search_value(b, &fields[i], text, &how));
@@ -263,6 +265,10 @@ static search_node *exact(search_builder *b, const cnk_json_value *v, const char
     if (!one_field(b, v, clause, names + (kind != LEAF_GLOB), &field, &text, &options) ||
         !flag(b, options, "case_insensitive", &fold))
         return NULL;
+
+    for (size_t i = 0; fold && i < text.len; i++)
+        if (text.p[i] & 0x80) cnk_search_differs(b, DIFFERS_IN_CASE);
+
     search_node *node = cnk_search_exact(b, kind, &field, &text, 1, fold);
     return kind == LEAF_EXACT ? or_ids(b, v->first->name, &text, 1, cnk_search_or_equal(b, &field, &text, 1, node))
                               : node;

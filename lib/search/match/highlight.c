@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "search/match/dotted.h"
 #include "search/match/query.h"
 
 typedef struct marker {
@@ -38,6 +39,16 @@ static int mark_leaf(const marker *m, const search_leaf *leaf) {
         if (met) memset(m->marks + (word.p - m->text.p), 1, word.len);
         marked |= met > 0;
     }
+
+    p = (const uint8_t *)m->text.p;
+    for (cnk_text word; leaf->dotted && cnk_dotted_next(&p, end, &word);) {
+        uint8_t *marks = m->marks + (word.p - m->text.p);
+        met = memchr(marks, 1, word.len) ? 0 : cnk_search_meets(leaf, m->matcher, word);
+        if (met < 0) return met;
+        if (met) memset(marks, 1, word.len);
+        marked |= met > 0;
+    }
+
     if (!marked) memset(m->marks, 1, m->text.len);
     return 0;
 }

@@ -6,6 +6,7 @@
 
 #include "platform/base/list.h"
 #include "search/match/date.h"
+#include "search/match/dotted.h"
 #include "search/match/hidden.h"
 #include "search/match/values.h"
 
@@ -113,7 +114,18 @@ static bool text_is(const search_leaf *leaf, cnk_text text) {
     return false;
 }
 
-/* The value as it is written, a word or a compound of it in lower case, or the same number. */
+typedef bool word_reader(const uint8_t **p, const uint8_t *end, cnk_text *ret_word);
+typedef bool word_test(const search_leaf *leaf, cnk_text lower);
+
+/* Tests each word in lower case. m->folded has room for the value. */
+static bool any_word(const search_leaf *leaf, cnk_matcher *m, cnk_text value, word_reader *next, word_test *fits) {
+    const uint8_t *p = (const uint8_t *)value.p, *end = p + value.len;
+    for (cnk_text word; next(&p, end, &word);)
+        if (fits(leaf, (cnk_text){(const char *)m->folded.p, cnk_text_fold(word, m->folded.p)})) return true;
+    return false;
+}
+
+/* The value as it is written; a word, a compound or a dotted word of it in lower case, or the same number. */
 static int exact_is(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
     struct cnk_matcher_text *folded = &m->folded;
     const uint8_t *p = (const uint8_t *)value.p, *end = p + value.len;
@@ -130,9 +142,8 @@ static int exact_is(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
         if (text_is(leaf, (cnk_text){(char *)folded->p, cnk_text_fold(word, folded->p)})) return true;
         touching |= word.p == behind;
     }
-    for (p = (const uint8_t *)value.p; touching && cnk_compound_next(&p, end, &word);)
-        if (text_is(leaf, (cnk_text){(char *)folded->p, cnk_text_fold(word, folded->p)})) return true;
-    return false;
+    if (touching && any_word(leaf, m, value, cnk_compound_next, text_is)) return true;
+    return leaf->dotted && cnk_dotted_may_be_in(value) && any_word(leaf, m, value, cnk_dotted_next, text_is);
 }
 
 int cnk_search_compare_texts(cnk_text a, cnk_text b) {
@@ -171,15 +182,15 @@ static bool word_is_within(const search_bound *b, int side, cnk_text word) {
     return order == 0 ? b->inclusive : (order > 0) == (side > 0);
 }
 
+static bool word_is_in_range(const search_leaf *leaf, cnk_text lower) {
+    return word_is_within(&leaf->low, 1, lower) && word_is_within(&leaf->high, -1, lower);
+}
+
 /* Below /_documents, a range of texts without .keyword also looks at the words of a value, in lower case. */
 static int range_has_word(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
-    const uint8_t *p = (const uint8_t *)value.p, *end = p + value.len;
     if (!cnk_search_reserve(&m->folded, value.len)) return CHRONIK_ENOMEM;
-    for (cnk_text word; cnk_word_next(&p, end, &word);) {
-        const cnk_text lower = {(const char *)m->folded.p, cnk_text_fold(word, m->folded.p)};
-        if (word_is_within(&leaf->low, 1, lower) && word_is_within(&leaf->high, -1, lower)) return true;
-    }
-    return false;
+    return any_word(leaf, m, value, cnk_word_next, word_is_in_range) ||
+           (cnk_dotted_may_be_in(value) && any_word(leaf, m, value, cnk_dotted_next, word_is_in_range));
 }
 
 static bool spans_have(const search_leaf *leaf, cnk_text value) {
@@ -198,7 +209,7 @@ static bool spans_have(const search_leaf *leaf, cnk_text value) {
     return false;
 }
 
-int cnk_search_meets(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
+static int meets(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
     switch (leaf->kind) {
     case LEAF_WORDS: return terms_in(leaf, value, 1) > 0;
     case LEAF_CONTAINS: return contains(leaf, m, value);
@@ -214,6 +225,67 @@ int cnk_search_meets(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
     case LEAF_IDS: break; /* no value decides these */
     }
     return 0;
+}
+
+/* ---- values that Elasticsearch would not match: it has only dotted words -------------------------------------------- */
+
+static bool dotted_phrase_begins(const search_leaf *leaf, cnk_text word, const uint8_t *p, const uint8_t *end) {
+    const uint8_t *q = (const uint8_t *)leaf->written.p, *q_end = q + leaf->written.len;
+    cnk_text wanted, next;
+    if (!cnk_dotted_next(&q, q_end, &wanted)) return false;
+
+    for (; cnk_dotted_next(&q, q_end, &next); wanted = next)
+        if (!cnk_word_is(word, wanted, false) || !cnk_dotted_next(&p, end, &word)) return false;
+    return cnk_word_is(word, wanted, leaf->open);
+}
+
+/* Looks only at the first place. Most matches are such, and need not be cut into words again. */
+static bool stands_between_blanks(cnk_text text, cnk_text value) {
+    const char *at = memmem(value.p, value.len, text.p, text.len), *end = value.p + value.len;
+    return at && (at == value.p || at[-1] == ' ') && (at + text.len == end || at[text.len] == ' ');
+}
+
+static bool has_dotted_phrase(const search_leaf *leaf, cnk_text value) {
+    if (stands_between_blanks(leaf->written, value)) return true;
+    if (!cnk_dotted_may_be_in(leaf->written) && !cnk_dotted_may_be_in(value)) return true;
+
+    const uint8_t *p = (const uint8_t *)value.p, *end = p + value.len;
+    for (cnk_text word; cnk_dotted_next(&p, end, &word);)
+        if (cnk_word_is(word, leaf->texts[0], true) && dotted_phrase_begins(leaf, word, p, end)) return true;
+    return false;
+}
+
+/* Elasticsearch compares such a value as a whole, too. */
+static bool is_time_or_address(cnk_text value) {
+    uint8_t ip[IP_BYTES];
+    return cnk_date_of_document(value, &(int64_t){0}) || cnk_ip_read(value, ip);
+}
+
+/* The value meets the leaf. Returns a search_difference, 0 or ENOMEM. */
+static int difference_of(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
+    const bool is_pattern = leaf->kind == LEAF_EXACT || leaf->kind == LEAF_PREFIX || leaf->kind == LEAF_GLOB;
+    if (leaf->number_count > 0 && number_is(leaf, value) > 0) return 0;
+    if (leaf->kind == LEAF_WORDS) return has_dotted_phrase(leaf, value) ? 0 : DIFFERS_IN_WORDS;
+    if (!is_pattern && !leaf->low.word.p && !leaf->high.word.p) return 0;
+
+    word_test *fits = is_pattern ? text_is : word_is_in_range;
+    if (!cnk_search_reserve(&m->folded, value.len)) return CHRONIK_ENOMEM;
+    if (any_word(leaf, m, value, cnk_dotted_next, fits)) return 0;
+    if (any_word(leaf, m, value, cnk_word_next, fits)) return DIFFERS_IN_WORDS;
+    return leaf->kind == LEAF_EXACT && is_time_or_address(value) ? 0 : DIFFERS_IN_WHOLE_VALUES;
+}
+
+int cnk_search_meets(const search_leaf *leaf, cnk_matcher *m, cnk_text value) {
+    const int met = meets(leaf, m, value);
+    if (met <= 0 || !leaf->differences) return met;
+
+    const unsigned known = atomic_load_explicit(leaf->differences, memory_order_relaxed);
+    if (leaf->kind == LEAF_WORDS && known & DIFFERS_IN_WORDS) return met;
+
+    const int difference = difference_of(leaf, m, value);
+    if (difference < 0) return difference;
+    if ((unsigned)difference & ~known) atomic_fetch_or(leaf->differences, (unsigned)difference);
+    return met;
 }
 
 /* ---- one value, all conditions -------------------------------------------------------------------------------------- */

@@ -3,7 +3,10 @@
 #ifndef CNK_SEARCH_QUERY_H
 #define CNK_SEARCH_QUERY_H
 
+#include <stdatomic.h>
+
 #include "search/match/address.h"
+#include "search/match/differences.h"
 #include "search/match/search.h"
 #include "search/match/text.h"
 
@@ -115,6 +118,9 @@ typedef struct search_leaf {
     bool any_time; /* SPANS of times: a number counts, too */
     const search_span *spans;
     size_t span_count;
+    bool dotted;              /* EXACT, PREFIX, GLOB: a dotted word may meet it where none of its parts does */
+    atomic_uint *differences; /* the query's, if values may add to them; else NULL */
+    cnk_text written;         /* WORDS with `differences`: in lower case, with their punctuation */
 } search_leaf;
 
 typedef struct search_node {
@@ -146,14 +152,16 @@ struct cnk_query {
     /* A record without any of these does not match; 0: every one has to be judged. */
     search_needle needles[CNK_SCAN_NEEDLES_MAX];
     size_t needle_count;
-    bool never;        /* no record can match */
-    bool numeric_keys; /* a key that is a binary number may match without a needle */
-    bool numerals;     /* a needle may be a piece of a number or a time */
-    bool contains;     /* a leaf is LEAF_CONTAINS */
-    bool revised;      /* an earlier release might answer it by other rules */
-    cnk_text key;      /* .p not NULL: a match must also have exactly these bytes as its key */
-    cnk_text reading;  /* how its typed parts were read, for people */
-    unsigned shadowed; /* a bit for each name of cnk_query_shadowed */
+    bool never;              /* no record can match */
+    bool numeric_keys;       /* a key that is a binary number may match without a needle */
+    bool numerals;           /* a needle may be a piece of a number or a time */
+    bool contains;           /* a leaf is LEAF_CONTAINS */
+    bool revised;            /* an earlier release might answer it by other rules */
+    cnk_text key;            /* .p not NULL: a match must also have exactly these bytes as its key */
+    cnk_text reading;        /* how its typed parts were read, for people */
+    unsigned shadowed;       /* a bit for each name of cnk_query_shadowed */
+    bool negates;            /* it has a NODE_NOT */
+    atomic_uint differences; /* search_difference. The only member that changes while records are matched */
 };
 
 /* ---- build.c: all functions return NULL after an error, which stays in the builder, and take NULL for that -------- */
@@ -171,6 +179,8 @@ typedef struct search_builder {
 
 /* Fails the builder with EINVAL and this message, unless it has failed already. Returns NULL. */
 search_node *cnk_search_refuse(search_builder *b, const char *format, ...) CHRONIK_PRINTF(2, 3);
+/* Notes that Elasticsearch may give another result, if the request came by /_documents. */
+void cnk_search_differs(search_builder *b, search_difference difference);
 /* Returns zeroed memory that lives as long as the query. */
 void *cnk_search_take(search_builder *b, size_t size);
 /* Makes a node that matches if at least `least` of its children do. It has no children yet. */

@@ -9,6 +9,8 @@
 
 #include <string.h>
 
+#include "search/match/dotted.h"
+
 typedef struct parser {
     search_builder *b;
     const char *p, *end;
@@ -43,6 +45,18 @@ static search_node *text_in(parser *q, cnk_text text, bool open) {
     for (size_t i = 0; some && i < q->how.field_count; i++)
         cnk_search_add(some, cnk_search_value(q->b, &q->how.fields[i], text, &how));
     return q->b->error ? NULL : some;
+}
+
+/* Without quotes, Elasticsearch takes the text's words one by one. Before a * it takes the text as one word, with its punctuation. */
+static search_node *unquoted_in(parser *q, cnk_text text, bool open) {
+    const uint8_t *p = (const uint8_t *)text.p;
+    cnk_text first = {NULL, 0};
+    (void)cnk_dotted_next(&p, p + text.len, &first);
+
+    const bool differs = open ? first.len + 1 < text.len : cnk_dotted_count(text) > 1;
+    for (size_t i = 0; differs && i < q->how.field_count; i++)
+        if (!q->how.fields[i].whole) cnk_search_differs(q->b, DIFFERS_IN_WORDS);
+    return text_in(q, text, open);
 }
 
 static search_node *glob_in(parser *q, cnk_text text) {
@@ -213,7 +227,7 @@ static search_node *read_in_field(parser *q, cnk_text name) {
         if (w.text.len == 0) return cnk_search_refuse(q->b, "query_string: there is nothing behind the field");
         node = w.wild && w.text.len == 1 ? cnk_search_exists(q->b, &field)
                : w.wild && !w.open       ? glob_in(&inside, w.text)
-                                         : text_in(&inside, w.text, w.open);
+                                         : unquoted_in(&inside, w.text, w.open);
     }
     q->p = inside.p;
     return node;
@@ -235,7 +249,7 @@ static search_node *read_clause(parser *q) {
     q->p = behind;
     if (w.wild && w.text.len == 1) return cnk_search_some(q->b, 0);
     if (w.wild && !w.open) return glob_in(q, w.text);
-    return text_in(q, w.text, w.open);
+    return unquoted_in(q, w.text, w.open);
 }
 
 /* Passes a word that is only text, and that no operator binds. */
@@ -347,7 +361,7 @@ static search_node *simple_clause(parser *q, unsigned depth) {
     const uint8_t *at = (const uint8_t *)from;
     cnk_text first;
     if (!cnk_word_next(&at, (const uint8_t *)q->p, &first)) return NULL;
-    return text_in(q, text, text.p[text.len - 1] == '*');
+    return unquoted_in(q, text, text.p[text.len - 1] == '*');
 }
 
 /* One behind the other; where + and | change, what has been read so far becomes one side. */

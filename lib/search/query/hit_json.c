@@ -17,6 +17,7 @@
 #include "search/query/hit_decoded.h"
 #include "search/query/hit_fields.h"
 #include "search/query/hits.h"
+#include "search/query/warnings.h"
 
 enum { HEADERS_SHOWN_MAX = 256 };
 
@@ -169,6 +170,7 @@ static void put_hit(cnk_writer *w, query_search *s, const search_hit *hit, bool 
     if (s->kind != SEARCH_DOCUMENT) put_sort(w, s, hit);
     if (!s->form.no_source) put_source(w, s, hit, with_value);
     if (with_value) cnk_query_hit_fields_put(w, s, hit);
+    cnk_query_key_warning_put(w, s);
     cnk_json_object_end(w);
 }
 

@@ -19,6 +19,7 @@
 #include "search/query/hit_json.h"
 #include "search/query/mapping.h"
 #include "search/query/query.h"
+#include "search/query/warnings.h"
 
 /* ---- order ------------------------------------------------------------------------------------------------------------ */
 
@@ -391,6 +392,7 @@ static void put_own(cnk_writer *w, const query_search *s) {
     if (s->page.cut) cnk_json_bool(w, "page_cut", true);
     if (s->form.fields_left_out) cnk_json_bool(w, "source_fields_left_out", true);
     put_reading(w, s);
+    cnk_query_warnings_put(w, s);
     if (s->bars.wanted) cnk_query_histogram_put(w, &s->bars);
     if (s->timed_out) {
         cnk_json_array(w, "left");
@@ -488,6 +490,7 @@ static void answer_document(query_search *s, cnk_writer *w) {
             if (s->by_key) cnk_json_text(w, "_id", s->request.key);
         }
         cnk_json_bool(w, "found", false);
+        cnk_query_key_warning_put(w, s);
         cnk_json_finish(w);
     } else {
         s->status = 504;

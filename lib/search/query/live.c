@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "search/query/jobs.h"
+#include "search/query/partitioners.h"
 #include "search/query/reserve.h"
 
 enum { KEYS_CHUNK_BYTES = 64 << 10 };
@@ -38,6 +39,7 @@ static int take_key(search_live *l, const cnk_record *r) {
         t->replaced[t->replaced_count++] = *newest;
         l->replaced++;
     } else {
+        cnk_query_partitioners_try(t, r->key, len);
         newest = cnk_arena_alloc(&l->keys, sizeof *newest + len);
         if (!newest || cnk_map_put_bytes(&l->newest, memcpy(newest + 1, r->key, len), len, newest))
             return CHRONIK_ENOMEM;

@@ -11,6 +11,7 @@
 #include "replication/cluster/cluster.h"
 #include "schemas/decode/decoder.h"
 #include "search/indexer/indexer.h"
+#include "search/match/differences.h"
 #include "search/match/search.h"
 #include "search/query/names.h"
 
@@ -85,6 +86,8 @@ typedef struct search_target {
     int64_t log_end;    /* `end` may lie before it */
     int64_t *replaced;  /* offsets whose keys have newer records, sorted */
     size_t replaced_count;
+    uint8_t ruled_out; /* the partitioners that would have put one of its keys elsewhere; partitioners.h */
+    int32_t topic_partitions, key_partitions; /* the second as in cnk_meta_key_partitions */
 } search_target;
 
 /* Returns the target's route. With an index it names the topic by id alone, since the index does not fit a later topic
@@ -242,7 +245,7 @@ typedef struct search_share { /* the partitions that one other node searches */
     uint8_t *answer; /* NULL: there is none */
     size_t answer_len;
 } search_share;
-enum { SHARE_BEGIN_BASIC = 1, SHARE_END, SHARE_BEGIN, SHARE_BEGIN_REVISED }; /* rpc.c */
+enum { SHARE_BEGIN_BASIC = 1, SHARE_END, SHARE_BEGIN, SHARE_BEGIN_REVISED, SHARE_BEGIN_DOTTED }; /* rpc.c */
 
 typedef struct search_afar {
     search_share *shares;
@@ -355,6 +358,8 @@ typedef struct query_search {
     uint64_t unindexed;            /* offsets of searchable topics that no split covers */
     uint64_t unreadable;           /* records that are neither JSON nor text */
     uint64_t judged;               /* of those found, by the index alone */
+    search_index_use index_use;    /* the greatest of any target */
+    unsigned differences;          /* search_difference: those that other nodes have met */
     cnk_writer answer;
     cnk_text shape; /* the client's address, while a job applies its filter_path and pretty */
     int status;

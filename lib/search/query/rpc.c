@@ -1,6 +1,6 @@
 /* What one node asks another for a search, and what it gets back. Little-endian; texts as cnk_write_text has them.
  *
- *   question  u8 1, 3 or 4 · u64 number · u8 kind · i64 now, ms · i64 timeout, ms · text address · text body · text key · u32 targets,
+ *   question  u8 1, 3, 4 or 5 · u64 number · u8 kind · i64 now, ms · i64 timeout, ms · text address · text body · text key · u32 targets,
  *             each: uuid topic · i32 partition · i64 start · i64 end · if they change a name in the request: text mappings
  *             for a confined user: the mappings, which may be null · text principal · text host · u8 open
  *   or        u8 2 · u64 number: that search may end
@@ -10,10 +10,12 @@
  *             texts: key, value, headers, rank · with flag 32: text decoded (hit_decoded.c)
  *             the bars and the aggregations, if the search has them · with flag 8: u64 unreadable records · with flag 16: u64 unindexed records
  *             with flag 32, which needs level 7 of the cluster: text note
+ *             to question 5: u32 differences · each target: u8 partitioners that are ruled out
  *
  * Release 0.1.0 matches and aggregates by other rules, and knows only question 1. So a search with conditions, an order or aggregations is
  * asked as 3, and refused as 1. Later releases without question 4 have other rules for times, addresses and documents. A search that depends on these is
- * asked as 4, and refused as 1 or 3. After a refusal the asking node reads the records itself. */
+ * asked as 4, and refused as 1 or 3. Likewise, question 5 is for dotted words and for the warnings about documents.
+ * After a refusal the asking node reads the records itself. */
 #include "search/query/rpc.h"
 
 #include "platform/base/mem.h"
@@ -43,7 +45,8 @@ static int64_t take_offset(cnk_reader *r) {
 
 uint8_t cnk_query_subquery_type(const query_search *s) {
     const bool of_records = s->kind != SEARCH_TOPICS && s->kind != SEARCH_FIELDS && s->kind != SEARCH_FIELD_CAPS;
-    if (s->form.documents && of_records && !s->by_key) return SHARE_BEGIN_REVISED; /* earlier releases take others */
+    if (s->form.documents && of_records && !s->by_key) return SHARE_BEGIN_DOTTED;
+    if (cnk_query_takes_dotted_words(s->query, s->aggs)) return SHARE_BEGIN_DOTTED;
     if (!s->aggs && !s->page.order && !s->page.mirrored && (s->by_key || !cnk_query_has_conditions(s->query)))
         return SHARE_BEGIN_BASIC;
     const bool revised = s->form.documents || cnk_query_is_revised(s->query) ||
@@ -163,6 +166,10 @@ void cnk_query_subquery_answer(const query_search *s, cnk_writer *w) {
     if (s->unreadable) cnk_write_le64(w, s->unreadable);
     if (s->unindexed) cnk_write_le64(w, s->unindexed);
     if (s->decoding.session.decode) cnk_write_text(w, cnk_text_of(s->decoding.note));
+    if (cnk_query_subquery_type(s) < SHARE_BEGIN_DOTTED) return;
+
+    cnk_write_le32(w, cnk_query_differences(s->query, s->aggs, s->index_use));
+    for (size_t i = 0; i < s->target_count; i++) cnk_write_u8(w, s->targets[i].ruled_out);
 }
 
 static void take_target(search_target *t, cnk_reader *r) {
@@ -221,5 +228,9 @@ int cnk_query_subquery_take(query_search *s, const search_share *share, cnk_read
     if (flags & FLAG_UNREADABLE) s->unreadable += cnk_read_le64(r);
     if (flags & FLAG_UNINDEXED) s->unindexed += cnk_read_le64(r);
     if (flags & FLAG_DECODED) take_note(s, cnk_read_text(r));
+    if (cnk_query_subquery_type(s) >= SHARE_BEGIN_DOTTED) {
+        s->differences |= cnk_read_le32(r);
+        for (size_t i = 0; i < share->count; i++) share->targets[i]->ruled_out = cnk_read_u8(r);
+    }
     return rc ? rc : r->error ? CHRONIK_EPROTO : 0;
 }

@@ -6,6 +6,7 @@
 #include "search/query/scan.h"
 
 #include "platform/base/mem.h"
+#include "replication/meta/index_topic.h"
 #include "search/indexer/lookup.h"
 #include "search/query/collect.h"
 #include "search/query/decoding.h"
@@ -93,6 +94,8 @@ static void target_begin(query_search *s, search_target *t) {
     if (s->service->indexer)
         s->unindexed += cnk_indexer_unindexed(s->service->indexer, &key, (cnk_offsets){t->floor, t->low});
     if (s->terms) t->look = cnk_indexer_look_new(s->service->indexer, &t->topic_id, t->partition, exact_from(s, t));
+    if (t->look && s->index_use != SEARCH_INDEX_JUDGES)
+        s->index_use = exact_from(s, t) == INT64_MAX ? SEARCH_INDEX_SKIPS : SEARCH_INDEX_JUDGES;
     cnk_query_schedule_add(s, t);
 }
 
@@ -188,6 +191,10 @@ static void mark_documents(query_search *s) {
         const cnk_meta_topic *topic = cnk_meta_topic_by_id(image, &s->targets[i].topic_id);
         s->targets[i].has_documents = topic && topic->settings.compact;
         s->targets[i].needs_values = topic && (by_place || !topic->settings.searchable);
+        if (!topic) continue;
+
+        s->targets[i].topic_partitions = topic->partition_count;
+        s->targets[i].key_partitions = cnk_meta_key_partitions(topic);
     }
 }
 

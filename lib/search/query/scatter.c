@@ -233,7 +233,7 @@ static int begin(cnk_query_service *service, const cnk_asked *asked, uint64_t nu
 int cnk_query_serve_peer(cnk_query_service *service, const cnk_asked *asked, cnk_reader question) {
     const uint8_t what = cnk_read_u8(&question);
     const uint64_t number = cnk_read_le64(&question);
-    if ((what == SHARE_BEGIN || what == SHARE_BEGIN_BASIC || what == SHARE_BEGIN_REVISED) && number != 0)
+    if ((what == SHARE_BEGIN_BASIC || (what >= SHARE_BEGIN && what <= SHARE_BEGIN_DOTTED)) && number != 0)
         return begin(service, asked, number, what, &question);
     if (what != SHARE_END) return CHRONIK_EUNSUPPORTED;
     CNK_LIST_EACH (l, &service->for_others) {

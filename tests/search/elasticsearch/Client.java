@@ -77,13 +77,13 @@ public class Client {
 
     static void queries() {
         for (QueryBuilder q : List.of(
-                 matchAllQuery(), matchQuery("title", "card refund"), matchQuery("title", "card refund").operator(Operator.AND),
-                 matchPhraseQuery("title", "card declined"), matchPhrasePrefixQuery("title", "card dec"), multiMatchQuery("red ann", "tags", "user.name"),
+                 matchAllQuery(), matchQuery("title", "payment refund"), matchQuery("title", "payment refund").operator(Operator.AND),
+                 matchPhraseQuery("title", "payment declined"), matchPhrasePrefixQuery("title", "payment dec"), multiMatchQuery("red ann", "tags", "user.name"),
                  termQuery("level.keyword", "INFO"), termQuery("ip", "10.0.0.0/24"), termsQuery("count", List.of(1, 2, 3)), prefixQuery("title", "pay"),
                  wildcardQuery("level.keyword", "*rror"), existsQuery("price"), rangeQuery("count").gte(10).lt(20), rangeQuery("at").gt(1711800000000L),
                  rangeQuery("at").from("2024-03-30").to("2024-03-31").format("yyyy-MM-dd").timeZone("Europe/Berlin"),
-                 boolQuery().must(matchQuery("title", "disk")).filter(termQuery("ok", true)).mustNot(termQuery("tags", "red")).should(existsQuery("ip")),
-                 constantScoreQuery(termQuery("tags", "eu")), queryStringQuery("title:disk AND count:>50"), simpleQueryStringQuery("disk + full").field("title")))
+                 boolQuery().must(matchQuery("title", "order")).filter(termQuery("ok", true)).mustNot(termQuery("tags", "red")).should(existsQuery("ip")),
+                 constantScoreQuery(termQuery("tags", "eu")), queryStringQuery("title:order AND count:>50"), simpleQueryStringQuery("order + retry").field("title")))
             call(Strings.toString(q), () -> hits(search(source().query(q).sort("n"))));
     }
 
@@ -113,7 +113,7 @@ public class Client {
             SearchHit last = search(source().sort("n")).getHits().getAt(9);
             return hits(search(source().sort("n").searchAfter(last.getSortValues())));
         });
-        call("count", () -> client.count(new CountRequest("typed").query(matchQuery("title", "card")), options).getCount());
+        call("count", () -> client.count(new CountRequest("typed").query(matchQuery("title", "payment")), options).getCount());
         call("msearch", () -> Arrays.stream(client.msearch(new MultiSearchRequest().add(new SearchRequest("typed").source(source().sort("n")))
             .add(new SearchRequest("typed").source(source().size(0).aggregation(max("a").field("n")))), options).getResponses()).map(
                 r -> List.of(hits(r.getResponse()), r.getResponse().getAggregations() == null ? 0 : r.getResponse().getAggregations().asList().size())).toList());

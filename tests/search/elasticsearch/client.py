@@ -7,12 +7,12 @@ import warnings
 from elasticsearch import Elasticsearch, helpers
 
 warnings.simplefilter('ignore')
-CARD = {'match': {'title': 'card'}}
+PAYMENT = {'match': {'title': 'payment'}}
 CALLS = {
     'ping': lambda c: c.ping(),
     'search': lambda c: c.search(
         index='typed',
-        query=CARD,
+        query=PAYMENT,
         sort='n',
         size=3,
         from_=2,
@@ -20,14 +20,14 @@ CALLS = {
         filter_path=['hits.total', 'hits.hits._source'],
     ),
     'words': lambda c: c.search(
-        index='typed', q='card', df='title', rest_total_hits_as_int=True, track_total_hits=True, request_cache=False
+        index='typed', q='payment', df='title', rest_total_hits_as_int=True, track_total_hits=True, request_cache=False
     )['hits']['total'],
     'typed keys': lambda c: c.search(
         index='typed', size=0, aggs={'a': {'terms': {'field': 'count', 'size': 2}}}, typed_keys=True
     )['aggregations'],
-    'count': lambda c: c.count(index=['typed', 'none'], body={'query': CARD}, ignore_unavailable=True)['count'],
+    'count': lambda c: c.count(index=['typed', 'none'], body={'query': PAYMENT}, ignore_unavailable=True)['count'],
     'msearch': lambda c: c.msearch(
-        body=[{'index': 'typed'}, {'query': CARD}, {}, {}],
+        body=[{'index': 'typed'}, {'query': PAYMENT}, {}, {}],
         index='logs',
         rest_total_hits_as_int=True,
         filter_path='responses.hits.total',

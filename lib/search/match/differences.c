@@ -1,0 +1,112 @@
+/* See differences.h. */
+#include "search/match/differences.h"
+
+#include <math.h>
+
+#include "search/match/aggs_metric.h"
+#include "search/match/date.h"
+
+enum { EXACT_DISTINCT_MAX = 1000 }; /* Elasticsearch's cardinality begins to deviate about here */
+
+/* Elasticsearch gives such a value no field of the type text. */
+static bool has_type(cnk_text value) {
+    return cnk_decimal_read(value, &(cnk_decimal){0}) || cnk_date_of_document(value, &(int64_t){0}) ||
+           cnk_text_is(value, "true") || cnk_text_is(value, "false");
+}
+
+/* ---- queries ---------------------------------------------------------------------------------------------------------- */
+
+static bool names_typed_value(const search_leaf *leaf) {
+    if (leaf->kind == LEAF_RANGE)
+        return (leaf->low.set && has_type(leaf->low.text)) || (leaf->high.set && has_type(leaf->high.text));
+
+    for (size_t i = 0; leaf->texts && i < leaf->count; i++)
+        if (has_type(leaf->texts[i])) return true;
+    return false;
+}
+
+static unsigned of_query(const cnk_query *q, search_index_use use) {
+    /* An index does not know the punctuation around a word. Under a negation, it skips records that have the word. */
+    const bool hides_values = use == SEARCH_INDEX_JUDGES || (use == SEARCH_INDEX_SKIPS && q->negates);
+    unsigned found = atomic_load(&q->differences);
+
+    for (uint32_t i = 0; i < q->leaf_count; i++) {
+        const search_leaf *leaf = q->leaves[i];
+        const bool is_by_terms = leaf->kind == LEAF_WORDS || leaf->kind == LEAF_EXACT || leaf->kind == LEAF_PREFIX;
+        if (leaf->differences && is_by_terms && hides_values) found |= DIFFERS_IN_WORDS;
+        if (leaf->differences && leaf->field.part == PART_ANY) found |= DIFFERS_IN_SEVERAL_FIELDS;
+        if (leaf->field.as_text && names_typed_value(leaf)) found |= DIFFERS_IN_SUB_FIELDS;
+    }
+    return found;
+}
+
+unsigned cnk_query_differences(const cnk_query *query, const cnk_aggs *aggs, search_index_use use) {
+    unsigned found = of_query(query, use);
+    for (uint32_t i = 0; aggs && cnk_aggs_filter(aggs, i); i++) found |= of_query(cnk_aggs_filter(aggs, i), use);
+    return found;
+}
+
+bool cnk_query_takes_dotted_words(const cnk_query *query, const cnk_aggs *aggs) {
+    for (uint32_t i = 0; i < query->leaf_count; i++)
+        if (query->leaves[i]->dotted) return true;
+
+    for (uint32_t i = 0; aggs && cnk_aggs_filter(aggs, i); i++)
+        if (cnk_query_takes_dotted_words(cnk_aggs_filter(aggs, i), NULL)) return true;
+    return false;
+}
+
+/* ---- orders and aggregations ------------------------------------------------------------------------------------------- */
+
+static bool note_field(void *found, const search_field *field, const search_leaf *leaf) {
+    (void)leaf;
+    if (field->instead.part != PART_ANY) *(unsigned *)found |= DIFFERS_IN_NAMES_OF_FIELDS;
+    return true;
+}
+
+unsigned cnk_order_differences(const cnk_order *order) {
+    unsigned found = 0;
+    (void)cnk_order_fields(order, note_field, &found);
+    return found;
+}
+
+static unsigned of_metric(const cnk_aggs *a, const agg *x, const agg_metric *m) {
+    if (x->type == AGG_PERCENTILES) return DIFFERS_IN_ESTIMATES;
+    if (x->type == AGG_CARDINALITY && cnk_sketch_distinct(&m->sketch, &a->budget) > EXACT_DISTINCT_MAX)
+        return DIFFERS_IN_ESTIMATES;
+    return x->type == AGG_EXTENDED_STATS && m->count == 1 ? DIFFERS_IN_EMPTY_RESULTS : 0;
+}
+
+static unsigned of_term(const cnk_aggs *a, const agg *x, const agg_bucket *b) {
+    const bool is_typed = b->is_number || has_type(b->text);
+    unsigned found = 0;
+    if (x->as_written && is_typed) found |= DIFFERS_IN_SUB_FIELDS;
+    if (!x->as_written && !is_typed && !b->is_address) found |= DIFFERS_IN_TYPES;
+
+    double rank = 0;
+    if (x->path.target && (cnk_aggs_path_value(a, &x->path, b, &rank) != 0 || isnan(rank)))
+        found |= DIFFERS_IN_EMPTY_RESULTS;
+    return found;
+}
+
+static unsigned of_result(const cnk_aggs *a, const agg *x, const agg_result *r) {
+    if (!cnk_aggs_has_buckets(x)) return of_metric(a, x, &r->metric);
+
+    const bool is_cut = x->type == AGG_TERMS && r->buckets.count > x->size;
+    const bool is_by_rank = !x->by_key && (x->ascending || x->path.target);
+    unsigned found = is_cut && (x->least > 1 || is_by_rank) ? DIFFERS_IN_TERMS : 0;
+
+    size_t it = 0;
+    for (const agg_bucket *b; (b = cnk_map_next(&r->buckets, &it)) != NULL;) {
+        if (x->type == AGG_TERMS) found |= of_term(a, x, b);
+        for (const agg *child = x->first; child; child = child->next)
+            if (!cnk_aggs_is_pipeline(child)) found |= of_result(a, child, &b->results[child->place]);
+    }
+    return found;
+}
+
+unsigned cnk_aggs_differences(const cnk_aggs *a) {
+    unsigned found = a->request->empty_terms ? DIFFERS_IN_EMPTY_BUCKETS : 0;
+    (void)cnk_aggs_fields(a, note_field, &found);
+    for (const agg *x = a->request->first; x; x = x->next) found |= of_result(a, x, &a->results[x->place]);
+    return found;
+}
