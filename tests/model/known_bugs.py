@@ -4,6 +4,5 @@ Each has a strict expected failure in test_model_known.py. Its fix deletes the l
 A failure of a link has its name in brackets."""
 
 KNOWN = {
-    'latest-twice': 'after partitions are added, latest() has a row of a key from each partition, without a warning',
     'refused-time': 'a write through the C API that is refused for its timestamp creates its topic',
 }

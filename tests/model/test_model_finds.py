@@ -139,3 +139,12 @@ def test_a_plus_in_a_path_is_a_plus(d):
         s.create()
         s.commit(group='a b')
         s.delete_group(via='http', group='a+b')
+
+
+def test_latest_has_a_key_once_after_partitions_are_added(d):
+    with Session(d) as s:
+        s.create()
+        s.produce()
+        s.grow()
+        s.produce()
+        s.latest()

@@ -17,16 +17,6 @@ def known(bug, symptom=None):
     pytest.xfail(KNOWN[bug])
 
 
-def test_latest_has_a_key_once_after_partitions_are_added(d):
-    with Session(d) as s:
-        s.create()
-        s.produce()
-        s.grow()
-        s.produce()
-        with known('latest-twice', 'differs from the newest record'):
-            s.latest()
-
-
 def test_a_program_creates_no_topic_by_a_refused_write(d):
     with Session(d, program='library') as s, known('refused-time', 'the topics differ'):
         s.produce(via='library', flaw='timestamp')

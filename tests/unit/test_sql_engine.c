@@ -45,7 +45,7 @@ static const char *const answers[][2] = {
     {"SELECT level FROM web_logs GROUP BY level ORDER BY level", "[null],[\"error\"],[\"info\"],[\"warn\"]"},
     {"SELECT level FROM web_logs GROUP BY level ORDER BY level DESC", "[\"warn\"],[\"info\"],[\"error\"],[null]"},
     {"SELECT group_concat(typeof(ms)) FROM web_logs WHERE ms < 2 GROUP BY ms", "[\"integer,real\"]"},
-    {"SELECT _partition, _key, ms FROM latest(web-logs)", "[0,\"a\",2.5],[1,\"a\",\"200\"]"},
+    {"SELECT _partition, _key, ms FROM latest(web-logs)", "[1,\"a\",\"200\"]"},
     {"SELECT count(*) FROM latest(web_logs) WHERE level = 'warn' AND _offset < 2", "[0]"},
     {"WITH latest(a) AS (SELECT 'hop(') SELECT a /* tumble( */ FROM latest", "[\"hop(\"]"},
     {"SELECT window_start, window_end, count(*) FROM tumble(web_logs, _timestamp, INTERVAL '1' MINUTE) GROUP BY 1, 2",

@@ -75,6 +75,7 @@ sql_table *cnk_sql_catalog_add(sql_catalog *c, const char *topic, cnk_sql_kind k
     *t = (sql_table){.about = {.kind = kind, .topic = topic},
                      .number = (uint8_t)c->count,
                      .is_typed = c->is_typed,
+                     .is_per_partition = c->is_of_view,
                      .nulls_unreadable = b->nulls_unreadable,
                      .window_end_min = c->window_end_min,
                      .window_end_max = c->window_end_max};

@@ -13,6 +13,7 @@ typedef struct sql_catalog {
     bool has_session;  /* see session.h */
     bool only_lists;   /* no statement reads its tables, so they need no more than their columns */
     bool is_declaring; /* SQLite compiles our own CREATE TABLE, which the authorizer lets pass */
+    bool is_of_view;
     bool has_odd_join; /* an alias before JOIN is a word that DuckDB reads as a kind of join */
     int64_t window_end_min, window_end_max;
 } sql_catalog;

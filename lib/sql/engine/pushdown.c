@@ -8,7 +8,7 @@
 enum { SEARCHED_BYTES_MAX = 255, ZONE_SLACK_MS = 2 * 86400000 /* by which a zone may lengthen a window */ };
 
 bool cnk_sql_may_push(const sql_table *t, size_t column) {
-    if (t->about.kind == CNK_SQL_LATEST) return column == SQL_PARTITION || column == SQL_KEY;
+    if (t->about.kind == CNK_SQL_LATEST) return column == SQL_KEY || (column == SQL_PARTITION && t->is_per_partition);
     if (column == SQL_WINDOW_START || column == SQL_WINDOW_END)
         return t->about.kind != CNK_SQL_SESSION && t->time == SQL_TIMESTAMP;
     return t->about.kind != CNK_SQL_SESSION;

@@ -1,6 +1,7 @@
 /* latest() and session() sort the whole scan by their keys, and then look one row ahead. */
 #include "sql/engine/source.h"
 
+#include "platform/base/assert.h"
 #include "sql/engine/feed.h"
 #include "sql/engine/grid.h"
 #include "sql/engine/groups.h"
@@ -9,7 +10,7 @@
 
 struct sql_source {
     sql_budget *budget;
-    const sql_table *table;
+    sql_table *table;
     sql_feed feed;
     uint16_t columns[SQL_COLUMNS_MAX]; /* the keys come first */
     size_t column_count, key_count;
@@ -19,7 +20,7 @@ struct sql_source {
     int64_t from_ms, to_ms, first, first_end, last, next, next_end;
     /* latest() and session() */
     sql_groups *groups;
-    sql_buffer held;
+    sql_buffer held, rival; /* rival: the newest row of the key's earlier partitions */
     sql_spool session;
     sql_entries entries;
     bool has_ahead;
@@ -30,6 +31,14 @@ static void add_column(sql_source *s, uint16_t column) {
     for (size_t i = 0; i < s->column_count; i++)
         if (s->columns[i] == column) return;
     if (column != SQL_WINDOW_START && column != SQL_WINDOW_END) s->columns[s->column_count++] = column;
+}
+
+/* Returns false if the scan has the timestamps already. */
+static bool add_timestamps(sql_source *s) {
+    const size_t before = s->column_count;
+    add_column(s, SQL_TIMESTAMP);
+    s->feed.scan.columns.count = s->column_count;
+    return s->column_count > before;
 }
 
 static bool sort(sql_source *s) {
@@ -91,8 +100,9 @@ sql_source *cnk_sql_source_open(sql_budget *b, sql_table *t, sql_columns columns
     s->feed.scan = cnk_sql_scan_of(t, (sql_columns){s->columns, s->column_count});
     if (kind == CNK_SQL_TUMBLE || kind == CNK_SQL_HOP) bound_windows(s);
     const bool sorts = kind == CNK_SQL_LATEST || kind == CNK_SQL_SESSION;
-    if (cnk_sql_push(b, &s->feed.scan, conditions, count) && cnk_sql_feed_open(&s->feed) && (!sorts || sort(s)))
-        return s;
+    const bool is_pushed = cnk_sql_push(b, &s->feed.scan, conditions, count);
+    if (kind == CNK_SQL_LATEST && s->feed.scan.query) (void)add_timestamps(s); /* the query serves only one scan */
+    if (is_pushed && cnk_sql_feed_open(&s->feed) && (!sorts || sort(s))) return s;
     cnk_sql_source_close(s);
     return NULL;
 }
@@ -138,11 +148,65 @@ static bool advance_in_key(sql_source *s, const cnk_sql_value *row) {
     return s->has_ahead;
 }
 
+/* Holds the row with the highest offset of the next key and partition. Returns whether the key has a further partition. */
+static bool hold_last_in_partition(sql_source *s, cnk_sql_value *row) {
+    if (!hold(s, row)) return false;
+
+    while ((s->has_ahead = cnk_sql_groups_next(s->groups, s->ahead)) &&
+           cnk_sql_value_compare(&row[SQL_KEY], &s->ahead[SQL_KEY]) == 0) {
+        if (s->ahead[SQL_PARTITION].integer != row[SQL_PARTITION].integer) return true;
+        if (s->ahead[SQL_OFFSET].integer > row[SQL_OFFSET].integer && !hold(s, row)) return false;
+    }
+    return false;
+}
+
+/* Scans and sorts again, and goes on to this key. */
+static bool sort_again(sql_source *s, const cnk_sql_value *key) {
+    CNK_ASSERT(!s->feed.is_open && !s->feed.scan.about.query);
+    const sql_scan scan = s->feed.scan;
+    s->feed = (sql_feed){.budget = s->budget, .scan = scan};
+    cnk_sql_groups_free(s->groups);
+    s->groups = NULL;
+    s->has_ahead = false;
+    if (!cnk_sql_feed_open(&s->feed) || !sort(s)) return false;
+
+    while (s->has_ahead && cnk_sql_value_compare(&s->ahead[SQL_KEY], key) < 0)
+        s->has_ahead = cnk_sql_work(s->budget, 20) && cnk_sql_groups_next(s->groups, s->ahead);
+    return cnk_sql_ok(s->budget);
+}
+
+static void swap_with_rival(sql_source *s) {
+    const sql_buffer held = s->held;
+    s->held = s->rival;
+    s->rival = held;
+}
+
+/* Compares the held row with the key's further partitions. The later timestamp wins, and then the lower partition, as in a search for the key. */
+static void hold_newest(sql_source *s, cnk_sql_value *row) {
+    for (bool has_more = true; has_more;) {
+        const int64_t rival_ms = row[SQL_TIMESTAMP].integer;
+        swap_with_rival(s);
+        has_more = hold_last_in_partition(s, row);
+        if (row[SQL_TIMESTAMP].integer > rival_ms) continue;
+
+        swap_with_rival(s);
+        cnk_sql_unpack(s->held.p, row, s->feed.scan.columns);
+    }
+}
+
+/* Timestamps would cost each scan a sixth more, so they are read only once a key has several partitions. */
 static bool next_latest(sql_source *s, cnk_sql_value *row) {
-    while (s->has_ahead && hold(s, row)) {
-        while (advance_in_key(s, row))
-            if (s->ahead[SQL_OFFSET].integer > row[SQL_OFFSET].integer && !hold(s, row)) return false;
-        if (!row[SQL_MARK].integer) return cnk_sql_ok(s->budget);
+    while (s->has_ahead) {
+        const bool has_moved = hold_last_in_partition(s, row), compares = has_moved && !s->table->is_per_partition;
+        s->table->has_moved_keys |= has_moved;
+        if (compares && add_timestamps(s)) {
+            if (!sort_again(s, &row[SQL_KEY])) return false;
+            continue;
+        }
+
+        if (compares) hold_newest(s, row);
+        if (!cnk_sql_ok(s->budget)) return false;
+        if (!row[SQL_MARK].integer) return true;
     }
     return false;
 }
@@ -185,6 +249,7 @@ void cnk_sql_source_close(sql_source *s) {
     cnk_sql_groups_free(s->groups);
     cnk_sql_spool_free(&s->session);
     cnk_sql_buffer_free(s->budget, &s->held);
+    cnk_sql_buffer_free(s->budget, &s->rival);
     cnk_sql_buffer_free(s->budget, &s->entries.buffer);
     cnk_sql_release(s->budget, s);
 }

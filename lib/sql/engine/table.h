@@ -99,8 +99,10 @@ typedef struct sql_table {
     const char *key_names[SQL_SESSION_KEYS_MAX]; /* likewise */
     char module[8];                              /* its name in SQLite */
     uint8_t number;                              /* in the catalog */
-    bool is_typed;   /* its fields have the type any. Otherwise objects are texts, and booleans are integers */
-    bool in_seconds; /* its time column stands in to_timestamp() */
+    bool is_typed;         /* its fields have the type any. Otherwise objects are texts, and booleans are integers */
+    bool is_per_partition; /* latest() of a view has a key's row from each partition */
+    bool has_moved_keys;   /* latest() has met a key in several partitions */
+    bool in_seconds;       /* its time column stands in to_timestamp() */
     int64_t window_end_min, window_end_max;
     sql_pool pool;
     sql_fact *facts;

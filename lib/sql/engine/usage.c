@@ -44,3 +44,5 @@ uint64_t cnk_sql_table_unreadable(const cnk_sql_table *table) {
     const sql_table *t = (const sql_table *)table;
     return cnk_sql_has_windows(t) && t->time >= SQL_FIRST_FIELD ? 0 : t->not_json;
 }
+
+bool cnk_sql_table_has_moved_keys(const cnk_sql_table *table) { return ((const sql_table *)table)->has_moved_keys; }

@@ -14,4 +14,11 @@ uint16_t cnk_sql_table_traits(const cnk_sql_table *table, size_t it);
 /* Returns the number of rows whose value was not JSON. */
 uint64_t cnk_sql_table_unreadable(const cnk_sql_table *table);
 
+#define CNK_SQL_REPEATED_KEYS_FORMAT                                                                                   \
+    "Keys of %s are in several partitions, so latest() in a view has a row from each. Write tombstones to the keys' "  \
+    "old partitions, and then their values again."
+
+/* Returns whether latest() has met a key in several partitions. */
+bool cnk_sql_table_has_moved_keys(const cnk_sql_table *table);
+
 #endif

@@ -72,3 +72,7 @@ int cnk_view_deletions_merge(view_deletions *d, const cnk_sql_value *record, int
     const bool stamps = d->stamps && record[TIMESTAMP].integer >= 0;
     return cnk_view_rows_add_tombstone(to, &record[KEY], stamps ? record[TIMESTAMP].integer : timestamp);
 }
+
+int cnk_view_deletions_watch(const cnk_sql_value *record, view_moved_keys *keys) {
+    return cnk_view_moved_keys_add(keys, &record[KEY], &record[PARTITION]);
+}

@@ -2,6 +2,7 @@
 #ifndef CNK_VIEW_DELETIONS_H
 #define CNK_VIEW_DELETIONS_H
 
+#include "sql/view/moved_keys.h"
 #include "sql/view/rows.h"
 
 enum { VIEW_DELETIONS_QUERY_BYTES = 512 };
@@ -23,5 +24,7 @@ void cnk_view_deletions_query(view_deletions *deletions, const cnk_sql *sql, con
                               char ret_text[VIEW_DELETIONS_QUERY_BYTES]);
 /* Takes a row of that query, or NULL behind the last one. Adds the rows up to its record. ENOMEM. */
 int cnk_view_deletions_merge(view_deletions *deletions, const cnk_sql_value *record, int64_t timestamp, view_rows *to);
+/* Adds the key of such a row to `keys`. ENOMEM. */
+int cnk_view_deletions_watch(const cnk_sql_value *record, view_moved_keys *keys);
 
 #endif

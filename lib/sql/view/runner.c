@@ -48,6 +48,7 @@ static bool is_altered(const view_runner *r, const cnk_meta_topic *topic) {
 }
 
 static void forget(view_runner *r) {
+    cnk_view_moved_keys_clear(&r->moved_keys);
     for (size_t i = 0; i < CNK_SQL_TABLES_MAX; i++) {
         cnk_sql_probe_free(r->probes[i]);
         r->probes[i] = NULL;

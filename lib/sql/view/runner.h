@@ -3,6 +3,7 @@
 #define CNK_VIEW_RUNNER_H
 
 #include "sql/view/copies.h"
+#include "sql/view/moved_keys.h"
 #include "sql/view/progress.h"
 #include "sql/view/spool.h"
 #include "sql/view/views.h"
@@ -52,6 +53,7 @@ typedef struct view_runner {
     view_definition definition;
     view_state state;
     view_pass pass;
+    view_moved_keys moved_keys;                /* since the view last had no unread records */
     cnk_sql_probe *probes[CNK_SQL_TABLES_MAX]; /* by their slots */
     view_input *reading;
     cnk_decode_session session; /* of the probes in this round */

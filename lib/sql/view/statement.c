@@ -250,7 +250,16 @@ static int check_key(const cnk_sql *sql, chronik_error *err) {
                      "in CREATE OR REPLACE, then RESUME");
 }
 
-static int take_rows(const view_runner *r, view_run *run, cnk_sql *sql, chronik_error *err) {
+/* V24. For a compacted view, pass_deletions meets all keys. */
+static int watch_key(view_runner *r, const cnk_sql *sql) {
+    const cnk_sql_view *view = cnk_sql_view_of(sql);
+    if (!view->key || r->is_compacted || r->state.input_count == 1) return 0;
+
+    const cnk_sql_value *key = cnk_view_row_find(sql, "_key");
+    return key ? cnk_view_moved_keys_add(&r->moved_keys, key, &cnk_sql_row(sql)[view->shown_count]) : 0;
+}
+
+static int take_rows(view_runner *r, view_run *run, cnk_sql *sql, chronik_error *err) {
     int rc;
     while ((rc = cnk_sql_step(sql, err)) > 0) {
         if (rc == CNK_SQL_AGAIN) {
@@ -261,6 +270,7 @@ static int take_rows(const view_runner *r, view_run *run, cnk_sql *sql, chronik_
         if (!run->warning) run->warning = cnk_view_row_warning(sql);
         rc = cnk_sql_view_of(sql)->key ? cnk_view_deletions_hold(&run->deletions, sql, run->timestamp)
                                        : cnk_view_rows_add(run->rows, sql, run->timestamp);
+        if (rc == 0) rc = watch_key(r, sql);
         if (rc == 0) rc = check_size(run->rows->bytes.len - run->before.bytes.len + run->deletions.held.bytes.len, err);
         if (rc != 0) break;
     }
@@ -276,7 +286,21 @@ static void take_warnings(const view_runner *r, cnk_sql *sql, view_run *run) {
         cnk_view_counts_note_warning(&run->counts, query, r->run, warning);
 }
 
+/* V24. A view without a dialect gets this warning too. */
+static void note_repeated_keys(const view_runner *r, const cnk_sql *sql, view_counts *counts) {
+    char text[CNK_TOPIC_NAME_MAX + sizeof CNK_SQL_REPEATED_KEYS_FORMAT];
+    const cnk_sql_table *table;
+
+    for (size_t n = 0; (table = cnk_sql_table_at(sql, n)); n++) {
+        if (!cnk_sql_table_has_moved_keys(table)) continue;
+
+        snprintf(text, sizeof text, CNK_SQL_REPEATED_KEYS_FORMAT, table->topic);
+        cnk_view_counts_note_warning(counts, r->definition.query, r->run, text);
+    }
+}
+
 static int take_notes(view_runner *r, const cnk_sql *sql, view_counts *counts) {
+    note_repeated_keys(r, sql, counts);
     cnk_view_counts_note_fields(counts, sql);
     for (size_t i = 0; i < r->definition.table_count; i++)
         if (r->followed[i]) counts->unreadable += cnk_sql_table_unreadable(r->followed[i]);
@@ -296,8 +320,14 @@ static int pass_deletions(view_runner *r, view_run *run, cnk_sql **sql, chronik_
     if (rc == 0) r->followed[source] = cnk_sql_table_at(*sql, 0);
     while (rc == 0 && (rc = cnk_sql_step(*sql, err)) > 0) {
         rc = cnk_view_deletions_merge(&run->deletions, cnk_sql_row(*sql), run->timestamp, run->rows);
+        if (rc == 0 && r->state.input_count > 1) rc = cnk_view_deletions_watch(cnk_sql_row(*sql), &r->moved_keys);
         if (rc == 0) rc = check_size(run->rows->bytes.len - run->before.bytes.len, err);
     }
+
+    if (r->moved_keys.is_found)
+        cnk_view_counts_note_warning(&run->counts, r->definition.query, r->run,
+                                     "Keys of its source are in several partitions, so a key's last row may not be its "
+                                     "newest. Write the newest records of these keys again.");
     return rc ? rc : cnk_view_deletions_merge(&run->deletions, NULL, 0, run->rows);
 }
 
@@ -363,6 +393,7 @@ static int run_next(view_runner *r, view_rows *rows, chronik_error *err) {
     if (rc != 0) return rc;
     r->state.counts.left_out += skipped;
     cnk_view_round_close(&r->state, end_ms);
+    if (plain && !cnk_view_round_unread(&r->state)) cnk_view_moved_keys_clear(&r->moved_keys);
     if (rows->bytes.len - bytes_before > TURN_BYTES || cnk_view_task_now_ms(&r->task) - begun_ms > TURN_MS) return 0;
     if (plain && r->span < VIEW_NEVER && cnk_view_round_unread(&r->state)) r->span = 2 * r->span + 1;
     return 0;

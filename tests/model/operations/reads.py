@@ -36,17 +36,19 @@ def search(s, topic, key):
 
 @operation('reads', via=('http', 'library'), user=USERS, topic=TOPICS)
 def latest(s, topic):
-    def newest(identity):
-        return sorted((r.key, r.value) for r in {identity(r): r for r in t.visible()}.values() if r.value)
-
     t = s.live(topic)
     if not reads(s, topic, lambda: s.api.sql(f'SELECT _key, _value FROM latest({topic})')):
         return
 
     rows, warnings = s.result
-    seen, expected = sorted((r['_key'], r['_value']) for r in rows), newest(lambda r: r.key)
-    if seen != expected and (any(topic in w and 'partition' in w for w in warnings) or s.excuses('latest-twice')):
-        expected = newest(lambda r: (r.partition, r.key))
+    seen, newest = sorted((r['_key'], r['_value']) for r in rows), {r.key: r.value for r in t.visible()}
+
+    # Timestamps decide between partitions, and the model has none. After a warning, the last record of any may win.
+    if any(f'Keys of {topic} are in several partitions' in w for w in warnings):
+        lasts = {(r.partition, r.key): r for r in t.visible()}.values()
+        newest |= {r.key: r.value for r in lasts if r.value == dict(seen).get(r.key)}
+
+    expected = sorted((key, value) for key, value in newest.items() if value)
     same(seen, expected, 9, 'latest() differs from the newest record of each key')
 
 
