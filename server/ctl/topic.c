@@ -283,7 +283,8 @@ int ctl_topic_alter(const ctl *c) {
     ctl_retention_confirm(c, CTL_RESOURCE_TOPIC, found.topics[0].name, options, count, true);
     if (count) ctl_settings_change(CTL_RESOURCE_TOPIC, found.topics[0].name, options, count, true);
     if (partitions) add_partitions(&found.topics[0], partitions);
-    ctl_done("changed topic %s", found.topics[0].name);
+    ctl_done("changed topic %s%s", found.topics[0].name,
+             partitions ? ". Keys move, and their new records and tombstones do not replace the old ones." : "");
     return CTL_OK;
 }
 

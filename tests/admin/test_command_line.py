@@ -248,7 +248,7 @@ def test_only_a_terminal_hears_of_success(d):
     os.mkdir(f'{d}/store')
     lines = {
         'topic create t': 'created topic t',
-        'topic alter t -p 2': 'changed topic t',
+        'topic alter t -p 2': 'changed topic t. Keys move, and their new records and tombstones do not replace the old ones.',
         'config set t retention.ms=7d': 'set 1 option of topic t',
         'produce t a b': 'stored 2 records in topic t',
         'backup now': 'the backup is complete',

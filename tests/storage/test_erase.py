@@ -308,6 +308,7 @@ def test_a_view_without_rows_is_listed(d: str) -> None:
         b.ctl(*shlex.split(re.findall(r"chronik-ctl (sql '.*?')", detail)[0]), *KEY)
         said = b.ctl('erase', *KEY)
         assert "Not covered: the metadata's history" in said and 'fields that a view has read' in said, said
+        assert 'only in its own partition' in said
         b.check_gone()
 
 

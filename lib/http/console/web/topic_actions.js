@@ -152,7 +152,9 @@ export async function growTopic(topic) {
         ? { says: `It has ${has}, and cannot have fewer.` }
         : {
             says: `It grows from ${has} to ${partitions} partitions, and cannot shrink again.`,
-            warning: 'Keys will go to other partitions, so a key’s new messages may be read before its old ones.',
+            warning:
+              'Keys will go to other partitions, so a key’s new messages may be read before its old ones. ' +
+              'Compaction and tombstones will not remove the old ones.',
             command: ctlCommand('topic', 'alter', topic, '-p', partitions),
             run: call => call('PATCH', topicPath(topic), { partitions: +partitions }),
             done: `${topic} has ${partitions} partitions`,
