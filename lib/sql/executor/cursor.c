@@ -8,6 +8,7 @@
 #include "sql/executor/field_types.h"
 #include "sql/executor/plan.h"
 #include "sql/executor/read.h"
+#include "sql/executor/transactions.h"
 #include "storage/log/sample.h"
 
 enum {
@@ -129,6 +130,7 @@ static int batch_open(executor_cursor *c) {
     const cnk_batch *b = &r->batches.batch;
     int rc = cnk_log_batch_reader_batch(&r->batches);
     if (rc != 1 || b->base_offset >= r->offsets.to) return rc < 0 ? rc : 0;
+    c->plan.run->reads_transactions |= cnk_batch_transactional(b) && !c->plan.scan->sample;
     if (c->seen >= FILTER_PERIOD) c->seen = c->passed = 0;
     const bool filters = c->seen < FILTER_TRIAL || c->passed * FILTER_SHARE <= c->seen;
     const cnk_search_place place = {{r->topic->meta->name, r->topic->meta->name_len}, r->partition};
@@ -255,10 +257,10 @@ int cnk_executor_cursor_open(void *run, const cnk_sql_scan *scan, chronik_error 
 
 int cnk_executor_cursor_next(void *run, void *cursor, chronik_error *err, cnk_sql_piece **ret_piece) {
     executor_cursor *c = cursor;
-    (void)run;
     for (c->has_rows = false;;) {
         int rc = c->stock ? fill_from_stock(c, err) : c->read ? fill(c, err) : 0;
         if (!rc) rc = cnk_executor_schemas_note(c->plan.topic, &c->plan.decoder.schemas, err);
+        if (!rc) rc = cnk_executor_transactions_check(run, err);
         if (rc) return rc;
         if (c->has_rows) break;
         rc = read_next(c, err);

@@ -5,6 +5,7 @@
 #include "sql/executor/cursor.h"
 #include "sql/executor/run.h"
 #include "sql/executor/scratch.h"
+#include "sql/executor/transactions.h"
 
 static const char *topic(void *arg, size_t n) {
     const executor_run *run = arg;
@@ -73,5 +74,5 @@ const char *cnk_executor_warning(const cnk_execution *x, size_t n) {
         if (t->held_note && n-- == 0) return t->held_note;
         if (t->note && n-- == 0) return t->note;
     }
-    return NULL;
+    return x->run->may_split_transaction && n == 0 ? EXECUTOR_SPLIT_TRANSACTION_WARNING : NULL;
 }

@@ -129,7 +129,20 @@ int cnk_executor_topic_open(executor_run *run, executor_topic *topic, chronik_er
     for (size_t i = 0; i < count; i++)
         if (parts[i].unconfirmed) parts[i].error = CHRONIK_ELEADERUNAVAILABLE; /* a replica may be behind */
     topic->bounds = parts;
+    run->has_checked_ends = false;
     return 0;
+}
+
+static void bounds_begin_again(executor_call *call) {
+    bounds_call *c = CNK_CONTAINER(call, bounds_call, call);
+    c->op.context = &call->run->x->caller->context;
+    cnk_service_find_bounds(&call->task, &c->op, on_ended);
+}
+
+int cnk_executor_bounds_find(executor_run *run, cnk_service_bound *parts, size_t count, chronik_error *err) {
+    bounds_call c = {.op = {.parts = parts, .part_count = count}};
+    cnk_executor_call_send(run, &c.call, bounds_begin_again, cancel);
+    return cnk_executor_call_wait(&c.call, err);
 }
 
 /* ---- times ---------------------------------------------------------------------------------------------------------- */

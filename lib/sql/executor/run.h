@@ -41,6 +41,7 @@ typedef struct executor_run {
     uint64_t response_bytes;
     cnk_reservation reservation;
     size_t scratch_files;
+    bool reads_transactions, has_checked_ends, may_split_transaction; /* see transactions.h */
     cnk_sql_host host;
     /* both */
     pthread_mutex_t mutex;
