@@ -131,7 +131,7 @@ static char *request_of(const chronik_config *config, const char *method, const 
     const char *value = key[0] || !http_authorization ? key : http_authorization;
     const char *accept = http_wants_csv ? "text/csv" : http_wants_json ? "application/json" : "text/plain";
     /* The node sends no chunks to a request with this host and without an agent. */
-    const char *agent = streaming ? "User-Agent: chronik\r\nConnection: close\r\n" : "";
+    const char *agent = streaming ? "User-Agent: chronik\r\nTE: trailers\r\nConnection: close\r\n" : "";
     if (json) snprintf(length, sizeof length, "Content-Length: %zu\r\n", strlen(json));
     const int len = asprintf(&request, "%s %s HTTP/1.1\r\nHost: localhost\r\nAccept: %s\r\n%s%s%s%s%s\r\n%s", method,
                              target, accept, agent, length, name, value, name[0] ? "\r\n" : "", json ? json : "");

@@ -32,11 +32,13 @@ PROGRAMS = 'chronikd', 'chronik-ctl'
 
 
 @contextlib.contextmanager
-def streaming(b, query, headers=None, **more):
-    """A response of which only the head has been read."""
+def streaming(b, query, headers=None, te='trailers', **more):
+    """A response of which only the head has been read. With trailers, its rows do not wait for the warnings."""
     with contextlib.closing(http.client.HTTPConnection(b.addresses['http'], timeout=120)) as c:
         c.request(
-            'GET', '/_sql?' + urllib.parse.urlencode({'query': query, 'format': 'csv', **more}), headers=headers or {}
+            'GET',
+            '/_sql?' + urllib.parse.urlencode({'query': query, 'format': 'csv', **more}),
+            headers={'TE': te, **(headers or {})},
         )
         with c.getresponse() as response:
             yield response
@@ -193,6 +195,21 @@ def test_the_timeout_is_for_silence(d):
             assert len(response.read(1 << 20)) == 1 << 20
             time.sleep(0.05)
         assert metric(b, 'chronik_sql_running') == 1
+
+
+def test_rows_wait_for_the_warnings_within_limits(d):
+    if not has_room(d):
+        pytest.skip('the disk is too full for scratch files')
+
+    with Daemon(f'{d}/data') as b:
+        with streaming(b, FAILS.replace('20000', '500'), te='') as response:
+            assert response.status == 400
+
+        for query in WIDE, WIDE + ' WHERE i < 500':
+            with streaming(b, query, te='') as response:
+                assert 'summary=true' in response.headers['Chronik-Warning']
+                assert response.read(len(wide(300))) == wide(300)
+            reaches(b, running=0, streams=0, scratch_bytes=0)
 
 
 def test_a_failed_stream_lacks_its_last_chunk(d):

@@ -7,6 +7,7 @@
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 
+#define WARNING_HEADER "Chronik-Warning: "
 enum { WARNING_HEADERS_BYTES = 2048 }; /* proxies refuse a long head */
 
 static cnk_sql_value text_value(const char *text) {
@@ -179,10 +180,10 @@ bool cnk_executor_answer_row(cnk_executor_answer *a, const cnk_sql_value *row) {
 
 static void put_warning_header(cnk_writer *to, const char *text) {
     if (to->len >= WARNING_HEADERS_BYTES) return;
-    cnk_put(to, "Chronik-Warning: ");
+    cnk_put(to, WARNING_HEADER);
     cnk_json_write(to, text, strlen(text));
     cnk_put(to, "\r\n");
-    if (to->len >= WARNING_HEADERS_BYTES) cnk_put(to, "Chronik-Warning: \"Ask for JSON to see all warnings.\"\r\n");
+    if (to->len >= WARNING_HEADERS_BYTES) cnk_put(to, WARNING_HEADER "\"Ask for JSON to see all warnings.\"\r\n");
 }
 
 void cnk_executor_answer_warning(cnk_executor_answer *a, const char *text) {
@@ -210,6 +211,30 @@ int cnk_executor_answer_end(cnk_executor_answer *a, uint64_t took_ms) {
     if (json) cnk_json_array_end(&a->body);
     if (json) cnk_json_finish(&a->body);
     return a->body.error || a->names.error || a->warnings.error ? CHRONIK_ENOMEM : 0;
+}
+
+int cnk_executor_answer_summarize(cnk_executor_answer *a) {
+    cnk_writer line;
+    cnk_writer_growing(&line, 0);
+    cnk_json_object(&line, NULL);
+    cnk_json_uint(&line, "row_count", a->row_count);
+    cnk_json_bool(&line, "truncated", a->truncated);
+
+    cnk_json_array(&line, "warnings");
+    for (size_t at = 0; at < a->warnings.len;) {
+        const char *json = (const char *)a->warnings.data + at + strlen(WARNING_HEADER);
+        size_t len = 0;
+        while (json[len] != '\r') len++;
+        cnk_json_splice(&line, json, len);
+        at += strlen(WARNING_HEADER "\r\n") + len;
+    }
+    cnk_json_array_end(&line);
+    cnk_json_finish(&line);
+
+    if (!line.error) cnk_write_bytes(&a->body, line.data, line.len);
+    const int rc = line.error || a->body.error ? CHRONIK_ENOMEM : 0;
+    cnk_writer_free(&line);
+    return rc;
 }
 
 void cnk_executor_answer_free(cnk_executor_answer *a) {

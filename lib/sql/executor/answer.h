@@ -39,6 +39,8 @@ bool cnk_executor_answer_row(cnk_executor_answer *answer, const cnk_sql_value *r
 void cnk_executor_answer_warning(cnk_executor_answer *answer, const char *text);
 /* Completes the body. Returns 0, or ENOMEM if any step has failed. */
 int cnk_executor_answer_end(cnk_executor_answer *answer, uint64_t took_ms);
+/* Appends a line of JSON with the count and the warnings to the completed body of CSV or NDJSON. Returns 0 or ENOMEM. */
+int cnk_executor_answer_summarize(cnk_executor_answer *answer);
 /* Frees the answer's buffers, whether it has ended or not. */
 void cnk_executor_answer_free(cnk_executor_answer *answer);
 

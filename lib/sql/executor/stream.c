@@ -16,6 +16,9 @@ enum {
     FILE_SHARE = 8  /* a stream's file has at most this part of sql.scratch.bytes */
 };
 
+#define HOLD_NS UINT64_C(5000000000)
+enum { HOLD_BYTES = 64 << 20 };
+
 typedef struct executor_spool {
     cnk_executor *executor;
     cnk_executor_stream *stream;
@@ -27,8 +30,9 @@ typedef struct executor_spool {
     void *file;                 /* the query thread opens it */
     uint64_t read_at, write_at; /* the file's unread blocks lie between them */
     struct block_offer *parked; /* the query thread waits until the door has taken everything */
-    bool is_executing, is_wanted, counts_file;
-    int error; /* the first one */
+    bool is_wanted, counts_file;
+    bool is_held; /* the first block waits, by `holds_back` */
+    int error;    /* the first one */
     chronik_error err;
     struct {
         chronik_job job;
@@ -52,6 +56,11 @@ static void advance(executor_spool *s);
 static void wake(const executor_spool *s, uint64_t ns) {
     const chronik_loop *loop = cnk_executor_loop(s->executor);
     loop->ops->timer_set(loop->self, s->timer, loop->ops->now_ns(loop->self) + ns);
+}
+
+/* Ends the wait of the first block. */
+static void release(const executor_spool *s) {
+    if (s->is_held) wake(s, 0);
 }
 
 static void fail(executor_spool *s, int error, const chronik_error *why) {
@@ -145,6 +154,7 @@ static void offer_begin(executor_call *call) {
     executor_spool *s = offer->spool;
     note_progress(s);
     if (is_empty(s)) {
+        if (s->is_held && !s->error) wake(s, HOLD_NS);
         offer_accept(offer);
         advance(s);
     } else if (offer->may_write && file_has_room(s, offer->rows->len)) {
@@ -155,6 +165,7 @@ static void offer_begin(executor_call *call) {
     } else {
         offer->was_parked = true;
         s->parked = offer;
+        release(s);
     }
 }
 
@@ -167,6 +178,7 @@ static void offer_written(executor_call *call) {
     block_offer *offer = CNK_CONTAINER(call, block_offer, call);
     offer->spool->write_at = offer->at + sizeof(uint64_t) + offer->rows->len;
     offer->rows->len = 0;
+    if (offer->spool->write_at >= HOLD_BYTES) release(offer->spool);
     cnk_executor_call_done(call);
     advance(offer->spool);
 }
@@ -247,7 +259,7 @@ static void advance(executor_spool *s) {
     if (s->parked && is_empty(s)) offer_accept(s->parked);
     const bool has_unread = !s->error && s->read_at < s->write_at;
     if (has_unread && s->block.len == 0) job_begin(s, read_step);
-    if (has_unread || s->is_executing) return;
+    if (has_unread || !s->stream->is_executed) return;
     if (s->file)
         job_begin(s, delete_step);
     else if (s->error || (s->is_wanted && s->block.len == 0))
@@ -257,12 +269,14 @@ static void advance(executor_spool *s) {
 static void on_wake(void *arg) {
     executor_spool *s = arg;
     s->is_wanted = true;
+    s->is_held = false;
     advance(s);
 }
 
 static void executed(cnk_execution *x) {
     executor_spool *s = CNK_CONTAINER(x, cnk_executor_stream, x)->spool;
-    s->is_executing = false;
+    s->stream->is_executed = true;
+    release(s);
     if (x->error) fail(s, x->error, &x->err);
     advance(s);
 }
@@ -278,7 +292,9 @@ int cnk_executor_stream_begin(cnk_executor *e, cnk_executor_stream *stream) {
     s->stream = stream;
     s->holder = cnk_holder_of(&stream->x.caller->context);
     s->err = s->disk.err = (chronik_error)CHRONIK_ERROR_INIT;
-    s->is_executing = s->is_wanted = true;
+    s->is_held = stream->holds_back;
+    s->is_wanted = !s->is_held;
+    stream->is_executed = false;
     cnk_list_init(&s->link);
     cnk_writer_growing(&s->block, 0);
     cnk_writer_growing(&s->sources, 0);

@@ -22,6 +22,9 @@ struct cnk_executor_stream { /* borrowed until `done` */
     /* Runs once, and may free the stream or begin it again. Without an error, it comes in the place of a further block.
      * An error, a cancel or a stop of the node brings it unasked, and drops the blocks that are left. */
     void (*done)(cnk_executor_stream *stream);
+    /* The first block waits for the end of the execution, but not beyond 5 s, 64 MiB, or the room for its file. */
+    bool holds_back;
+    bool is_executed;             /* answered: `work` has returned, so the door may read what it has left */
     struct executor_spool *spool; /* the executor's */
 };
 

@@ -39,6 +39,7 @@ struct sql_call {
     sql_output *output;
     cnk_executor_stream stream; /* a whole answer uses only its execution */
     bool is_streaming;          /* the response's head has left */
+    bool has_trailers;          /* it has left before the warnings were known */
     uint64_t pause_ns;          /* before the next block, for the user's quota */
     cnk_executor_command command;
     chronik_post post;
@@ -156,7 +157,10 @@ static int end_rows(sql_call *c) {
         return cnk_error(&c->stream.x.err, CHRONIK_ETOOLARGE, 0,
                          "rows beyond 15 MiB need a client that reads chunks: use HTTP/1.1, also in a proxy, and send "
                          "a User-Agent");
-    return cnk_executor_answer_end(&c->answer, (now_ns(c) - c->begun_ns) / 1000000);
+
+    const int rc = cnk_executor_answer_end(&c->answer, (now_ns(c) - c->begun_ns) / 1000000);
+    if (rc || !c->request.has_summary || !cnk_executor_format_is_lines(a->format)) return rc;
+    return cnk_executor_answer_summarize(&c->answer);
 }
 
 static void respond_with_error(sql_call *c, int error, cnk_writer *body) {
@@ -183,7 +187,7 @@ static void respond(sql_call *c, int error) {
         respond_with_error(c, error, body);
     } else if (c->is_streaming) {
         (void)cnk_http_stream_write(c->waiter, body->data, body->len);
-        cnk_http_stream_end_with(c->waiter, (const char *)headers.data);
+        cnk_http_stream_end_with(c->waiter, c->has_trailers ? (const char *)headers.data : "");
     } else {
         cnk_rest_host_sql_count(c->waiter, &c->answer);
         cnk_http_answer_headed(c->waiter, 200, media_type_of(c), (const char *)headers.data, body);
@@ -221,22 +225,47 @@ static void on_drained(void *arg) {
     cnk_executor_stream_more(&c->stream, c->pause_ns);
 }
 
+#define TRAILERS "Trailer: Chronik-Warning, Chronik-Truncated\r\n"
+
+/* Q61 */
+static void send_head(sql_call *c) {
+    static const char unknown[] = TRAILERS "Chronik-Warning: \"The statement still runs, so its warnings follow as "
+                                           "trailers. With summary=true they are in the last line.\"\r\n";
+    const char *headers = c->stream.holds_back ? unknown : TRAILERS;
+
+    cnk_writer known;
+    cnk_writer_growing(&known, 0);
+    c->has_trailers = !c->stream.is_executed || put_headers(&c->answer, &known) != 0;
+    if (!c->has_trailers) headers = (const char *)known.data;
+
+    cnk_http_stream_begin(c->waiter, 200, media_type_of(c), headers, on_drained, c);
+    c->is_streaming = true;
+    cnk_writer_free(&known);
+}
+
 /* The head leaves with the first block, so a statement that fails before it has a status. */
 static void on_block(cnk_executor_stream *stream, cnk_text block) {
-    static const char headers[] = "Trailer: Chronik-Warning, Chronik-Truncated\r\n";
     sql_call *c = CNK_CONTAINER(stream, sql_call, stream);
-    if (!c->is_streaming) cnk_http_stream_begin(c->waiter, 200, media_type_of(c), headers, on_drained, c);
-    c->is_streaming = true;
+    if (!c->is_streaming) send_head(c);
     c->pause_ns = cnk_runtime_caller_charge(&c->caller, CNK_QUOTA_FETCH, block.len);
     if (cnk_http_stream_write(c->waiter, block.p, block.len)) on_drained(c);
 }
 
 static void streamed(cnk_executor_stream *stream) { executed(&stream->x); }
 
-static int execute(sql_call *c) {
+/* RFC 9110, 10.1.4 */
+static bool reads_trailers(const cnk_http_request *r) {
+    cnk_text codings = {NULL, 0};
+    codings.len = cnk_http_header(r->head, "TE", &codings.p);
+    return codings.len != SIZE_MAX && cnk_http_text_has(codings, cnk_text_of("trailers"));
+}
+
+static int execute(sql_call *c, const cnk_http_request *r) {
     if (c->output != put_rows || c->request.format == REST_SQL_JSON || !cnk_http_takes_chunks(c->waiter))
         return cnk_executor_begin(c->rest->executor, &c->stream.x);
+
     c->answer.stream = &c->stream;
+    c->stream.holds_back = !c->request.has_summary && !reads_trailers(r);
     return cnk_executor_stream_begin(c->rest->executor, &c->stream);
 }
 
@@ -326,7 +355,7 @@ static int begin(cnk_http_request *r, sql_output *output) {
     const bool selects = c->command.command.verb == CNK_SQL_SELECT;
     r->only_reads = selects;
     c->stream.x.timeout_ms = c->request.timeout_ms;
-    if (!rc && selects) rc = execute(c);
+    if (!rc && selects) rc = execute(c, r);
     const int status = rc ? put_error(c, rc, r->body) : selects ? 200 : admit_command(c, r);
     if (status != 200) {
         call_free(c);

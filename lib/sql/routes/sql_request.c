@@ -10,9 +10,9 @@
 #include "search/match/text.h"
 #include "sql/executor/answer.h"
 
-const cnk_http_param cnk_sql_request_parameters[] = {{.name = "query"},        {.name = "params"},  {.name = "limit"},
-                                                     {.name = "timeout_secs"}, {.name = "format"},  {.name = "exact"},
-                                                     {.name = "typed"},        {.name = "dialect"}, {0}};
+const cnk_http_param cnk_sql_request_parameters[] = {
+    {.name = "query"}, {.name = "params"}, {.name = "limit"},   {.name = "timeout_secs"}, {.name = "format"},
+    {.name = "exact"}, {.name = "typed"},  {.name = "dialect"}, {.name = "summary"},      {0}};
 
 static int wrong(chronik_error *err, const char *why) { return cnk_error(err, CHRONIK_EINVAL, 0, "%s", why); }
 
@@ -100,6 +100,7 @@ static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *
     if (cnk_text_is(m->name, "dialect")) return read_dialect(q, m, err);
     if (cnk_text_is(m->name, "exact")) return read_flag(m, err, &q->exact);
     if (cnk_text_is(m->name, "typed")) return read_flag(m, err, &q->typed);
+    if (cnk_text_is(m->name, "summary")) return read_flag(m, err, &q->has_summary);
     if (cnk_text_is(m->name, "query")) {
         if (m->type == CNK_JSON_STRING) q->text = m->text;
     } else if (cnk_text_is(m->name, "limit")) {
@@ -112,7 +113,7 @@ static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *
     } else {
         return cnk_error(
             err, CHRONIK_EINVAL, 0,
-            "unknown member '%.64s': use query, params, limit, timeout_secs, format, exact, typed and dialect",
+            "unknown member '%.64s': use query, params, limit, timeout_secs, format, exact, summary, typed and dialect",
             m->name.p);
     }
     return 0;

@@ -20,6 +20,7 @@ typedef struct rest_sql_request {
     rest_sql_format format; /* all but JSON are streams */
     bool exact, typed, names_dialect;
     cnk_sql_dialect dialect;
+    bool has_summary; /* as the last line of CSV or NDJSON */
 } rest_sql_request;
 
 extern const cnk_http_param cnk_sql_request_parameters[];

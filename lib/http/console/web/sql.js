@@ -112,6 +112,8 @@ async function saveCsv(text) {
     throw new Refusal('The rows broke off, so no file was saved');
   });
   saveFile([rows], 'rows.csv');
+  const warnings = answer.headers.get('Chronik-Warning');
+  if (warnings) showToast(`The file has warnings: ${displayText(warnings)}`);
   // Only a node of an earlier release cuts the rows.
   if (answer.headers.has('Chronik-Truncated')) showToast('There are more rows than the file has.');
 }
