@@ -10,9 +10,17 @@
 #include "search/match/text.h"
 #include "sql/executor/answer.h"
 
-const cnk_http_param cnk_sql_request_parameters[] = {
-    {.name = "query"}, {.name = "params"}, {.name = "limit"},   {.name = "timeout_secs"}, {.name = "format"},
-    {.name = "exact"}, {.name = "typed"},  {.name = "dialect"}, {.name = "strict"},       {0}};
+const cnk_http_param cnk_sql_request_parameters[] = {{.name = "query"},
+                                                     {.name = "params"},
+                                                     {.name = "limit"},
+                                                     {.name = "timeout_secs"},
+                                                     {.name = "format"},
+                                                     {.name = "exact"},
+                                                     {.name = "typed"},
+                                                     {.name = "dialect"},
+                                                     {.name = "strict"},
+                                                     {.name = "summary"},
+                                                     {0}};
 
 static int wrong(chronik_error *err, const char *why) { return cnk_error(err, CHRONIK_EINVAL, 0, "%s", why); }
 
@@ -104,6 +112,7 @@ static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *
         q->names_strict = true;
         return read_flag(m, err, &q->strict);
     }
+    if (cnk_text_is(m->name, "summary")) return read_flag(m, err, &q->has_summary);
     if (cnk_text_is(m->name, "query")) {
         if (m->type == CNK_JSON_STRING) q->text = m->text;
     } else if (cnk_text_is(m->name, "limit")) {
@@ -114,10 +123,10 @@ static int read_member(rest_sql_request *q, const cnk_json_value *m, cnk_arena *
         if (ms < 1 || ms > (int)REST_SQL_TIMEOUT_MS_MAX) return wrong(err, "'timeout_secs' must be from 0.001 to 600");
         q->timeout_ms = (int64_t)ms;
     } else {
-        return cnk_error(
-            err, CHRONIK_EINVAL, 0,
-            "unknown member '%.64s': use query, params, limit, timeout_secs, format, exact, typed, strict and dialect",
-            m->name.p);
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "unknown member '%.64s': use query, params, limit, timeout_secs, format, exact, summary, "
+                         "typed, strict and dialect",
+                         m->name.p);
     }
     return 0;
 }

@@ -22,6 +22,7 @@ typedef struct rest_sql_request {
     bool strict, names_strict;
     bool shows_digits; /* not for the calls in C, which give a fraction as a double */
     cnk_sql_dialect dialect;
+    bool has_summary; /* as the last line of CSV or NDJSON */
 } rest_sql_request;
 
 extern const cnk_http_param cnk_sql_request_parameters[];
