@@ -259,8 +259,9 @@ def test_only_a_terminal_hears_of_success(d):
             assert typed(
                 b.kafka, f'CHRONIK_ADMIN_API_KEY=let-me-in chronik-ctl {words} --timeout 50 >{d}/out && cat {d}/out'
             ) == (f'chronik-ctl: {line}\n', 0)
-        for words in lines:
-            assert typed(b.kafka, f'CHRONIK_ADMIN_API_KEY=let-me-in chronik-ctl {words} 2>&1 | cat') == ('', 0)
+        for words, line in lines.items():
+            heard = f'chronik-ctl: {line}\n' if 'for good' in line else ''  # a final deletion is always told
+            assert typed(b.kafka, f'CHRONIK_ADMIN_API_KEY=let-me-in chronik-ctl {words} 2>&1 | cat') == (heard, 0)
 
 
 def test_hints(d):
