@@ -294,6 +294,41 @@ def test_it_tells_when_compaction_can_help(d: str) -> None:
         assert began + day <= due < time.time() + 2 * day, said
 
 
+def test_a_key_in_its_old_partition_is_listed(d: str) -> None:
+    def produce(topic: str, keys: list[str], value: str | None, *words: str) -> None:
+        lines = ''.join(json.dumps({'key': key, 'value': value}) + '\n' for key in keys)
+        b.ctl('produce', topic, '--json', *words, given=lines.encode())
+
+    def remains() -> list[dict]:
+        for _ in range(2):  # the second round removes the tombstones
+            b.seal_and_compact()
+        b.ask('POST /admin/erase')
+        until(lambda: b.ask('GET /admin/erase')['state'] == 'done', 'the erasure does not end', INDEX_PATIENCE_S)
+        return b.ask('GET /admin/erase')['remains']
+
+    keys = [f'key-{n}' for n in range(40)]
+    grown = {'many': keys, 'one': keys[:1]}
+    with broker(d) as b:
+        for topic in *grown, 'steady', 'manual':
+            b.create(topic, [('cleanup.policy', 'compact'), ('delete.retention.ms', '0')])
+            if topic in grown:
+                produce(topic, grown[topic], VALUE.decode())
+            b.ctl('topic', 'alter', topic, '-p', '3')
+
+        produce('steady', keys, 'live')
+        produce('manual', keys, 'live', '-p', '2')
+        for topic in *grown, 'steady':
+            produce(topic, keys[:9], None)
+
+        until(lambda: {r['kind'] for r in remains()} <= {'moved-keys'}, 'tombstones stay', INDEX_PATIENCE_S)
+        assert sorted(detail.split()[2] for detail in b.erase('moved-keys')) == list(grown)
+
+        for topic in grown:
+            produce(topic, keys, None, '-p', '0')
+        until(lambda: not remains(), 'the remedy does not help', INDEX_PATIENCE_S)
+        b.check_gone()
+
+
 def test_a_view_without_rows_is_listed(d: str) -> None:
     with broker(d) as b:
         b.create('t')

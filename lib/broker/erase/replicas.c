@@ -10,7 +10,7 @@
 #include "platform/base/mem.h"
 #include "replication/replica/erase.h"
 
-enum { COLLECT, COLLECTED, ASK, VISITED, BORDERS_FOUND };
+enum { COLLECT, COLLECTED, ASK, VISITED, BORDERS_FOUND, TRIMMED };
 enum { ASK_PARTS_MAX = 1000, ASK_MS = 3000 };
 
 bool cnk_erase_metadata_step(cnk_eraser *e) {
@@ -110,11 +110,8 @@ static bool ask_leaders(cnk_eraser *e) {
                                     .timestamp = CNK_OFFSET_BOUNDS};
     }
     if (op->part_count == 0) return false;
-    r->replicas.context = (cnk_context){.principal = cnk_text_of("User:ANONYMOUS"),
-                                        .listener = cnk_text_of("ERASE"),
-                                        .client_id = cnk_text_of(""),
-                                        .deadline_ns = cnk_shard_now_ns(shard) + ASK_MS * UINT64_C(1000000),
-                                        .anywhere = CNK_ANYWHERE_BROKER};
+    r->replicas.context = cnk_erase_context();
+    r->replicas.context.deadline_ns = cnk_shard_now_ns(shard) + ASK_MS * UINT64_C(1000000);
     const int rc = cnk_broker_list_offsets(shard, op);
     if (rc == CNK_DONE) take_answers(e);
     e->busy = rc == CNK_PENDING;
@@ -202,11 +199,13 @@ static bool visited(cnk_eraser *e) {
         cnk_erase_wait(e, left, "partition %d of %s", (int)first->number, first->topic->name) < ERASE_PATIENCE_MS)
         return cnk_erase_job(e, CHRONIK_LANE_REMOTE, border_step, BORDERS_FOUND);
     cnk_erase_tell_logs(e);
-    return true;
+    r->stage = TRIMMED;
+    return cnk_erase_find_moved_keys(e);
 }
 
 bool cnk_erase_replicas_step(cnk_eraser *e) {
     erase_run *r = &e->run;
+    if (r->stage == TRIMMED) return cnk_erase_find_moved_keys(e);
     if (r->stage == VISITED) return visited(e);
     if (r->stage == COLLECTED) collected(e);
     if (r->stage == COLLECT) {

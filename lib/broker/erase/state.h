@@ -55,6 +55,7 @@ typedef struct erase_run { /* zeroed when an erasure begins */
     cnk_meta_image *image; /* has all that was committed when it began */
     erase_log *logs;
     size_t log_count, log_capacity;
+    size_t surveyed;                              /* logs, by moved_keys.c */
     cnk_map log_of;                               /* by stream */
     uint64_t wal_below, packs_below, index_below; /* files with lower numbers are from before */
     bool backed_up, all_backed_up;                /* no backup of this node is from before; nor of any node */
@@ -107,6 +108,14 @@ static inline cnk_shard *cnk_erase_shard(const cnk_eraser *e) { return &e->broke
 static inline int32_t cnk_erase_node(const cnk_eraser *e) { return e->broker->options.node_id; }
 static inline bool cnk_erase_stops(const cnk_eraser *e) { return atomic_load(&e->stopped); }
 
+/* Returns the context of its requests to leaders, without a deadline. */
+static inline cnk_context cnk_erase_context(void) {
+    return (cnk_context){.principal = cnk_text_of("User:ANONYMOUS"),
+                         .listener = cnk_text_of("ERASE"),
+                         .client_id = cnk_text_of(""),
+                         .anywhere = CNK_ANYWHERE_BROKER};
+}
+
 /* Begins the erasure with this id at the next tick. */
 void cnk_erase_begin(cnk_eraser *e, uint64_t id);
 void cnk_erase_tick_soon(cnk_eraser *e);
@@ -120,6 +129,8 @@ const char *cnk_erase_job_failure(const cnk_eraser *e);
 
 /* Notes the remains in `run.logs`, once the replicas are trimmed (remedies.c). */
 void cnk_erase_tell_logs(cnk_eraser *e);
+/* Reads the next topic whose keys may have moved, and sets `busy`. Returns true once none is left. */
+bool cnk_erase_find_moved_keys(cnk_eraser *e);
 
 /* These set `busy`. When they have ended, the step goes on at `stage`. Both return false, as a step does that is not over. */
 bool cnk_erase_job(cnk_eraser *e, unsigned lane, int64_t (*step)(chronik_job *job), unsigned stage);

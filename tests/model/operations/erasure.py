@@ -11,7 +11,7 @@ from verdicts import given, require
 from lib.waiting import check_settled
 
 # These remains lie in topics that still exist, so they excuse no record of a purged one.
-IN_OTHER_TOPICS = {'restorable-topic', 'batch', 'uncompacted', 'tombstone'}
+IN_OTHER_TOPICS = {'restorable-topic', 'batch', 'uncompacted', 'tombstone', 'moved-keys'}
 
 
 def files(brokers):
