@@ -65,6 +65,22 @@ def test_latest_and_documents(b):
     assert document_warnings(b) == [('moved_keys', 'orders')]
 
 
+def test_a_request_for_a_key_warns_of_a_tie(b):
+    c = raw.Connection(b.kafka)
+    assert c.create_topic('t', 4, -1) == 0
+    for partition, ms, value, status, warns in [
+        (1, NOW, {}, 200, False),
+        (1, NOW, {}, 200, False),
+        (2, NOW, {}, 200, True),
+        (3, NOW + 1, {}, 200, False),
+        (0, NOW + 1, None, 404, True),
+    ]:
+        assert c.produce('t', batch([('k', value, ms)]), partition)[0] == 0
+        until(lambda: send(b, 'GET /t/_count')['_shards']['successful'] == 4)
+        response = ask(b, 'GET /t/_doc/k', KEY)
+        assert (response.status, 'same timestamp' in str(response.body.get('_chronik'))) == (status, warns)
+
+
 def test_an_index_keeps_its_keys(b):
     send(b, 'PUT /orders', {'settings': {'number_of_shards': 2}})
     write(b, {'state': 'open'}, NOW, KEYS[:9])

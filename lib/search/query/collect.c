@@ -38,6 +38,7 @@ int cnk_query_collector_join(search_collector *c, query_search *s) {
     s->unreadable += c->counts.unreadable;
     cnk_query_histogram_join(&s->bars, &c->counts.bars);
     counts_clear(c);
+    if (c->page.count > 0) cnk_query_hits_admit_tie(s, c->page.hits[0]);
     return cnk_query_hits_join(&s->page, &c->page);
 }
 

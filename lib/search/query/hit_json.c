@@ -179,6 +179,7 @@ static bool put_page(cnk_writer *w, query_search *s) {
     s->page.shown = 0;
     for (size_t i = s->from; i < s->page.count; i++, s->page.shown++) {
         const size_t before = w->len;
+        if (i > 0 && s->by_key) break; /* it only shows a tie */
         if (i > s->from) cnk_json_line(w);
         put_hit(w, s, s->page.hits[i], true);
         if (w->len < SEARCH_ANSWER_BYTES && !w->error) continue;

@@ -176,6 +176,11 @@ int cnk_query_hits_offer_hit(search_page *page, const search_hit *offered) {
     return has_place(page, offered->target, &offered->record, offered->rank) ? insert(page, copy(offered)) : 0;
 }
 
+void cnk_query_hits_admit_tie(query_search *s, const search_hit *hit) {
+    if (s->by_key && s->page.count == 1 && s->page.hits[0]->record.timestamp == hit->record.timestamp)
+        s->page.wanted = 2;
+}
+
 static int pack_decoded(const search_page *page, const cnk_record *r, cnk_decoder *decoder, cnk_writer *to) {
     const cnk_record *decoded = cnk_decoder_read_all(decoder, r);
     int32_t from = 0;
@@ -227,7 +232,7 @@ int cnk_query_hits_follow(search_page *part, const search_page *page) {
     part->after = page->after;
     part->kind = page->kind;
     part->mirrored = page->mirrored;
-    if (part->count == 0) part->wanted = page->wanted;
+    if (part->count == 0) part->wanted = part->last_one ? 1 : page->wanted;
     if (page->order && !part->order && cnk_order_fork(page->order, &part->order)) return CHRONIK_ENOMEM;
     if (!last || part->last_one) return 0;
     const cnk_record place = {.offset = last->record.offset, .timestamp = last->record.timestamp};

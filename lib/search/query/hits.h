@@ -10,6 +10,8 @@ int cnk_query_hits_offer(search_page *page, const search_target *target, const c
                          cnk_text rank, float score);
 /* Copies a finished hit onto the page if it belongs there, and does not cut its value. Returns 0 or ENOMEM. */
 int cnk_query_hits_offer_hit(search_page *page, const search_hit *hit);
+/* Makes room for a second record of a requested key, if it has the timestamp of the first. Call it before the offer. */
+void cnk_query_hits_admit_tie(query_search *s, const search_hit *hit);
 /* Limits the page to its first `count` hits, and marks it as cut, since later ones may be missing. */
 void cnk_query_hits_cut(search_page *page, size_t count);
 /* Takes the bare hits off the page. The caller owns them and their array. Returns 0 or ENOMEM. */

@@ -204,6 +204,7 @@ static int take_hit(query_search *s, const search_share *share, uint8_t flags, c
     hit.record.value_len = value.p ? (int32_t)value.len : -1;
     hit.record.headers = (const uint8_t *)headers.p;
     hit.record.headers_len = (uint32_t)headers.len;
+    cnk_query_hits_admit_tie(s, &hit);
     return cnk_query_hits_offer_hit(&s->page, &hit);
 }
 

@@ -88,17 +88,26 @@ void cnk_query_warnings_put(cnk_writer *w, const query_search *s) {
     cnk_json_array_end(w);
 }
 
-void cnk_query_key_warning_put(cnk_writer *w, const query_search *s) {
-    if (!s->by_key) return;
+/* Returns why another record of the key may be its newest, or NULL. */
+static const char *doubt_about_key(const query_search *s) {
+    for (size_t i = 0; i < s->target_count; i++)
+        if (cnk_query_target_error(s, &s->targets[i]) != 0)
+            return "a partition could not be searched, and may have a newer record of the key";
 
-    size_t i = 0;
-    while (i < s->target_count && cnk_query_target_error(s, &s->targets[i]) == 0) i++;
-    if (i == s->target_count) return;
+    search_hit *const *hits = s->page.hits;
+    if (s->page.count > 1 && hits[0]->target != hits[1]->target &&
+        hits[0]->record.timestamp == hits[1]->record.timestamp)
+        return "several partitions have the key with the same timestamp, so the lowest partition counts";
+    return NULL;
+}
+
+void cnk_query_key_warning_put(cnk_writer *w, const query_search *s) {
+    const char *reason = s->by_key ? doubt_about_key(s) : NULL;
+    if (!reason) return;
 
     cnk_json_object(w, "_chronik");
     cnk_json_array(w, "warnings");
-    put_warning(w, "moved_keys", s->targets[i].topic.p,
-                "a partition could not be searched, and may have a newer record of the key");
+    put_warning(w, "moved_keys", s->targets[0].topic.p, reason);
     cnk_json_array_end(w);
     cnk_json_object_end(w);
 }
