@@ -26,7 +26,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static const char *const cursors[] = {"c", NULL};
     static uint32_t oids[sizeof types / sizeof *types];
     static bool has_syntax_error;
-    static const sql_session session = {"bob", "chronik", 1, settings, 1, cursors, types, oids, &has_syntax_error};
+    static const sql_session session = {"bob",   "chronik", 1,    settings, 1,
+                                        cursors, types,     NULL, oids,     &has_syntax_error};
     static host h;
     if (size == 0) return 0;
     for (size_t i = 0; i < sizeof records / sizeof *records; i++)

@@ -301,12 +301,14 @@ def test_a_view_has_the_types_of_its_query(d):
     with interfaces(d, is_declared=False) as ask:
         c = raw.Connection(ask.broker.kafka)
         fill(c, 't', [])
-        create(ask.broker, 'v', select)
+        create(ask.broker, 'v', select, f"{AT_ONCE}, strict='true'")
+        create(ask.broker, 'loose', select)
         assert (
             c.produce('t', batch([(None, {'a': '2024-01-01T10:00:00Z', 'b': '2024-01-04T10:00:00Z'}, now_ms())]))[0]
             == 0
         )
-        until(lambda: rows(ask.broker, 'v'))
+        until(lambda: rows(ask.broker, 'v') and rows(ask.broker, 'loose'))
+        assert ask.session.ask('SELECT window_start, took, many FROM loose').types == ['bigint', 'interval', 'bigint']
 
         wanted, found = ask.session.ask(select), ask.session.ask(f'SELECT {names} FROM v')
         assert found == wanted and found.types[:2] == ['timestamp with time zone', 'interval']
@@ -315,15 +317,35 @@ def test_a_view_has_the_types_of_its_query(d):
         assert ask.json('SELECT window_start FROM v') == ([[1704067200000]], [])
 
         # The older rows stay, so a column that changes its type has none.
-        replace = f'CREATE OR REPLACE MATERIALIZED VIEW v WITH ({AT_ONCE}) AS '
+        replace = f"CREATE OR REPLACE MATERIALIZED VIEW v WITH ({AT_ONCE}, strict='true') AS "
         ask.http(replace + select.replace('count(*) > 1', 'window_end'))
         found = ask.session.ask('SELECT many, took FROM v')
-        assert (found.types, found.rows) == (['bigint', 'interval'], [('0', '3 days')])
+        assert (found.types, found.rows) == (['boolean', 'interval'], [('f', '3 days')])
 
 
-def test_a_parameter_beside_whole_numbers_may_be_a_fraction(d):
-    numeric, bigint = 1700, 20
+def test_a_parameter_beside_whole_numbers_is_a_bigint_and_ranges_warn(d):
+    bigint = 20
     with interfaces(d, is_declared=True) as ask:
+        s = ask.session
+        fill(raw.Connection(ask.broker.kafka), 'goods', [{'price': 15}, {'price': 16}])
+        for rest, types, warns in [
+            ('goods WHERE price = $1', [], False),
+            ('goods WHERE price >= $1', [], True),
+            ('goods WHERE price BETWEEN $1 AND 99', [], True),
+            ('goods WHERE price >= $1', [bigint], False),
+            ('goods WHERE price >= $1::bigint', [], False),
+            ('orders WHERE id >= $1', [], False),
+        ]:
+            assert not s.exchange(parse(f'SELECT count(*) FROM {rest}', types=types), describe('S')).error
+            assert s.parameter_oids == [bigint], rest
+            for value in bind((15).to_bytes(8, 'big'), formats=[1]), bind(b'15'):
+                found = s.exchange(value, execute())
+                assert found.rows and ('cut a fraction' in str(found.warnings)) == warns, rest
+
+
+def test_a_strict_parameter_beside_whole_numbers_may_be_a_fraction(d):
+    numeric, bigint = 1700, 20
+    with interfaces(d, '--sql-strict=true', is_declared=True) as ask:
         s = ask.session
         fill(raw.Connection(ask.broker.kafka), 'goods', [{'price': 15}, {'price': 16}])
         for rest, *oids in [

@@ -73,6 +73,16 @@ DIFFERENT = [
     (BOTH, 'REAL', 'SELECT CAST(16777217 AS real)'),
     (BOTH, 'dimension', 'SELECT to_json(ARRAY[ARRAY[1]] || ARRAY[2])'),
     (BOTH, 'dimension', 'SELECT ARRAY[ARRAY[1]] @> ARRAY[1]'),
+    (BOTH, 'dimension', 'SELECT (ARRAY[ARRAY[1, 2]])[1]'),
+    (BOTH, 'dimension', 'SELECT count(*) FROM unnest(ARRAY[ARRAY[1, 2]])'),
+    (BOTH, 'rounded', "SELECT x::text FROM jsonb_array_elements('[1, 0.10000000000000000001]') x"),
+    (BOTH, 'as texts', """SELECT '{"n":7.0}'::jsonb ->> 'n' = '7'"""),
+    (BOTH, 'as texts', "SELECT '[[7.0]]'::jsonb -> 0 ->> 0 IN ('6', '7')"),
+    (BOTH, 'as texts', "SELECT '[7.50]'::jsonb ->> 0 = '7.5'"),
+    (BOTH, 'as texts', "SELECT n = '7' FROM (SELECT '[7.0]'::jsonb ->> 0 AS n) a"),
+    (BOTH, 'NULLS LAST', 'SELECT upper(due) FROM t GROUP BY 1 ORDER BY 1 DESC LIMIT 1'),
+    (BOTH, 'NULLS LAST', 'SELECT due FROM (SELECT due FROM t) a GROUP BY 1 ORDER BY 1 DESC LIMIT 1'),
+    (BOTH, 'NULLS LAST', 'SELECT t.id FROM u LEFT JOIN t ON t.id = u.id GROUP BY 1 ORDER BY 1 DESC LIMIT 1'),
     (BOTH, 'spelling decided', "SELECT to_json(tags || '{7}') FROM t WHERE id = 2"),
     (BOTH, 'has lists', "SELECT tags || 'x' FROM t"),
     (RELEASED, 'substr()', "SELECT substr('Hello', -2)"),
@@ -87,6 +97,11 @@ DIFFERENT = [
 ]
 
 QUIET = [
+    'SELECT minutes FROM t GROUP BY 1 ORDER BY 1 DESC LIMIT 1',
+    'SELECT due FROM t WHERE due IS NOT NULL GROUP BY 1 ORDER BY 1 DESC LIMIT 1',
+    'SELECT due FROM t WHERE id < 3 GROUP BY 1 ORDER BY 1 DESC LIMIT 1',
+    "SELECT (ARRAY[ARRAY[1, 2]])[1][2], '[7.5]'::jsonb ->> 0 IN ('7', '7.5')",
+    "SELECT count(*) FROM (SELECT jsonb_array_elements('[[0.10000000000000000001], 0.5]')) a",
     'SELECT id FROM t ORDER BY minutes DESC',
     'SELECT id FROM t ORDER BY due DESC NULLS LAST',
     'SELECT id FROM t WHERE id < 3 ORDER BY due DESC',
@@ -198,6 +213,16 @@ def test_arrays_at_each_interface(d):
         wanted = [('["a","7","x"]', '[1, 2]9', 1), ('[null,"x"]', None, None)]
         until(lambda: rows(b, 'SELECT a, b, c FROM v', KEY) == wanted, 'the view has other rows')
         until(lambda: 'has lists' in str(sql(b, 'SHOW VIEWS', KEY).body), 'the view does not warn')
+
+        query = """SELECT window_start, a[1] AS n
+            FROM (SELECT DISTINCT window_start, ARRAY[7, 8] AS a FROM tumble(deep, _timestamp, '1s')) s"""
+        assert sql(b, f'CREATE MATERIALIZED VIEW w WITH ({AT_ONCE}) AS {query}', KEY).status == 200
+        until(lambda: rows(b, 'SELECT n FROM w', KEY) == [(8,)], 'the view has other rows')
+        until(lambda: 'counts from 0' in str(sql(b, 'SHOW VIEWS', KEY).body), 'the view does not warn')
+
+        fill(c, 'long', [b'{"a":[1234567.123456789012],"b":[ [1]]}'])
+        for call, words in ('unnest(a)', 'rounded'), ('unnest(b)', 'dimension'), ('b[1]', 'dimension'):
+            assert words in str(sql(b, f'SELECT {call} FROM long', KEY).body['warnings']), call
 
 
 def test_a_strict_view_remembers_its_arrays(d):

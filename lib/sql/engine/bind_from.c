@@ -133,6 +133,7 @@ static void bind_function(sql_tree *t, sql_from *f) {
         cnk_sql_refuse(t, f->at,
                        "%s() takes one list, and gives one column" SQL_PLACE ". json_each(list) has its place as key",
                        f->name);
+    f->is_unnest = strcmp(f->name, "unnest") == 0;
     if (gives_elements) f->name = "json_each";
     if (!cnk_sql_is_among(cnk_text_of(f->name), "json_each json_tree"))
         cnk_sql_refuse(t, f->at, "no such table function: %.60s" SQL_PLACE ". %s", f->name, remedy_for(f->name));

@@ -12,6 +12,8 @@
 enum { SQL_WARNINGS_MAX = 8, SQL_ZONES_KEPT = 16, SQL_PATTERNS_KEPT = 16, SQL_STATE_BYTES = 256 };
 enum { SQL_SHAPES_KEPT = 16 };
 
+#define SQL_ROUNDED_PART_WARNING "A number in JSON has more than 15 digits, and was rounded."
+
 /* The state that the calls of one statement share. It starts as zeros, with its budget. */
 typedef struct sql_shared {
     sql_budget *budget;
@@ -33,6 +35,7 @@ typedef struct sql_shared {
         cnk_regex *regex;
     } patterns[SQL_PATTERNS_KEPT];
     size_t patterns_made;
+    bool has_respelled_parts;         /* a part of JSON was a number like 7.50 */
     uint64_t shapes[SQL_SHAPES_KEPT]; /* of the first value in each sort by ->>; see differences.c */
 } sql_shared;
 

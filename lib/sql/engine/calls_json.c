@@ -88,11 +88,16 @@ static cnk_text follow(sql_call *c, cnk_text json, cnk_text whole_path, bool nee
     return is_path ? json : none;
 }
 
+/* digits.c chooses the call's type. */
 static void keep_digits(sql_call *c, cnk_text fraction) {
+    c->shared->has_respelled_parts |= cnk_sql_is_padded(fraction);
+    if (c->type == SQL_TYPE_NUMBER && cnk_sql_value_canonical(c->result).type == CNK_SQL_INTEGER)
+        cnk_sql_differs(c->shared, SQL_DIFFERS_EXTRACTED);
+
     if (c->type == SQL_TYPE_DECIMAL && cnk_sql_has_own_digits(fraction))
         c->result = cnk_sql_blob(fraction);
     else if (fraction.len > SQL_DOUBLE_DIGITS && cnk_sql_is_too_long(fraction))
-        cnk_sql_warn(c->shared, "A number in JSON has more than 15 digits, and was rounded.");
+        cnk_sql_warn(c->shared, SQL_ROUNDED_PART_WARNING);
 }
 
 static void give(sql_call *c, cnk_text json, int form) {
@@ -146,13 +151,19 @@ static void arrow_path(sql_call *c) {
     give(c, json, c->variant);
 }
 
-/* The variant tells that the list may be meant as JSON. */
+enum { OF_ARRAY, OF_FIELD, BEFORE_SUBSCRIPT };
+
+/* A field's list may be meant as JSON. PostgreSQL gives NULL unless each dimension has a subscript. */
 static void subscript(sql_call *c) {
     const cnk_sql_value key = cnk_sql_value_canonical(c->args[1]);
     if (c->variant && key.type == CNK_SQL_INTEGER && key.integer < 1) cnk_sql_warn(c->shared, SQL_SUBSCRIPT_WARNING);
     if (key.type == CNK_SQL_TEXT) give(c, member_of(c, cnk_sql_text_at(c, 0), key.text), AS_VALUE);
-    if (key.type == CNK_SQL_INTEGER && key.integer > 0)
-        give(c, element_of(c, cnk_sql_text_at(c, 0), key.integer - 1), AS_VALUE);
+    if (key.type != CNK_SQL_INTEGER || key.integer < 1) return;
+
+    const cnk_text element = element_of(c, cnk_sql_text_at(c, 0), key.integer - 1);
+    if (element.len > 0 && element.p[0] == '[' && c->variant != BEFORE_SUBSCRIPT)
+        cnk_sql_differs(c->shared, SQL_DIFFERS_DIMENSIONS);
+    give(c, element, AS_VALUE);
 }
 
 /* Returns the first argument, or its part that the path in the second one names. */
@@ -433,7 +444,7 @@ static const sql_function rows[] = {
     {"->>", "json, any -> any", arrow, AS_VALUE, 0, ORDER " -> 'a' ->> 1", "b", NULL},
     {"#>", "json, text -> json", arrow_path, AS_JSON, FAILS, ORDER " #> '{a,1}'", "\"b\"", NULL},
     {"#>>", "json, text -> any", arrow_path, AS_VALUE, FAILS, ORDER " #>> '{a,1}'", "b", NULL},
-    {" subscript", "json, any -> any", subscript, 0, 0, "(ARRAY[7, 8])[1]", "7", NULL},
+    {" subscript", "json, any -> any", subscript, OF_ARRAY, 0, "(ARRAY[7, 8])[1]", "7", NULL},
     {"@>", "json, json -> boolean", containment, 0, FAILS, ORDER " @> '{\"a\":[1]}'", "1", NULL},
     {"<@", "json, json -> boolean", containment, 1, FAILS, "'[1]' <@ '[1,2]'", "1", NULL},
     {"? jsonb_exists", "json, text -> boolean", has_key, 0, 0, "jsonb_exists(" ORDER ", 'a')", "1", NULL},
@@ -461,7 +472,8 @@ static const sql_function rows[] = {
     {"json_object json_build_object jsonb_build_object", "any* -> json", object, 0, FAILS | NULLS, "json_build_object('a', 1)", "{\"a\":1}", NULL},
     {"json_remove", "json, text* -> json", NULL, 0, FAILS, "json_remove(" ORDER ", '$.a[0]')", "{\"a\":[\"b\"]}", "json_remove($1+)"},
     {"array_to_string", "json, text -> text", array_to_string, 0, 0, "array_to_string(ARRAY['a', 'b'], '-')", "a-b", NULL},
-    {" field_subscript", "json, any -> any", subscript, 1, SQL_INTERNAL, "items[1]", NULL, NULL},
+    {" field_subscript", "json, any -> any", subscript, OF_FIELD, SQL_INTERNAL, "items[1]", NULL, NULL},
+    {" inner_subscript", "json, any -> any", subscript, BEFORE_SUBSCRIPT, SQL_INTERNAL, "items[1][1]", NULL, NULL},
     {" array_contains", "json, json -> boolean", array_containment, 0, FAILS | SQL_INTERNAL, "items @> ARRAY[1]", NULL, NULL},
     {" view_contains", "json, json -> boolean", array_containment, 1, FAILS | SQL_INTERNAL, "items @> ARRAY[1]", NULL, NULL},
     {" jsonb", "json -> json", doubt_names, 0, SQL_INTERNAL, "x::jsonb", NULL, NULL},

@@ -46,6 +46,11 @@ static const char *const texts[SQL_DIFFERENCE_COUNT] = {
                                "x::jsonb if that is meant.",
     [SQL_DIFFERS_VIEW_ARRAYS] = "This view treats NULL and '{}' beside an array as JSON does, unlike a query. Write "
                                 "coalesce(x, ARRAY[]) and ARRAY[].",
+    [SQL_DIFFERS_VIEW_DISTINCT] = "This view treats an array from SELECT DISTINCT as JSON, which counts from 0, unlike "
+                                  "a query. Write GROUP BY, or set the view's option strict.",
+    [SQL_DIFFERS_CUT_PARAMETER] =
+        "A parameter is a bigint, since the newest values of its field are whole, so a driver may cut a fraction. "
+        "Write $1::numeric or $1::bigint, or set the topic's option sql.columns.",
 };
 
 const char *cnk_sql_difference_text(sql_difference which) { return texts[which]; }
@@ -117,6 +122,8 @@ static bool differs_as_text(sql_call *c) {
 
     const sql_use use = c->variant == BY_EQUALITY ? SQL_USE_EQUAL : SQL_USE_ORDER;
     const int order = cnk_sql_compare(c->shared, SQL_TYPE_ANY, use, true, v[0], v[1]);
+    if (order == 0 && v[0].type == CNK_SQL_REAL && c->shared->has_respelled_parts) return true;
+
     for (size_t i = 0; i < 2; i++)
         if (cnk_sql_read(c->budget, as_text, &v[i], &c->shared->keys[i]) != SQL_READ) return false;
     return order != SQL_MIXED && holds(c->variant, order) != holds(c->variant, cnk_sql_value_compare(&v[0], &v[1]));

@@ -110,11 +110,8 @@ static bool gives_part_of_json(const sql_function *f) {
     return f && !f->text && strncmp(f->types, "json,", strlen("json,")) == 0 && strstr(f->types, "-> any");
 }
 
-static sql_expr *part_with_digits(route r, sql_expr *e) {
-    sql_tree *t = r.tree;
-    if (r.is_costly && !r.becomes_text && !t->request->is_strict) return e;
-
-    const unsigned code = cnk_sql_function_code(e->function, SQL_TYPE_DECIMAL);
+static sql_expr *part_as(sql_tree *t, const sql_expr *e, sql_type type) {
+    const unsigned code = cnk_sql_function_code(e->function, type);
     const char *last_link = e->links ? strrchr(e->links, ',') : NULL;
     sql_expr *copy = cnk_sql_retyped(t, e, e->type);
     copy->links = NULL;
@@ -123,6 +120,19 @@ static sql_expr *part_with_digits(route r, sql_expr *e) {
     else
         copy->name = cnk_sql_tree_print(t, "f(%u,$1+)", code);
     return copy;
+}
+
+static sql_expr *part_with_digits(route r, sql_expr *e) {
+    if (r.is_costly && !r.becomes_text && !r.tree->request->is_strict) return e;
+    return part_as(r.tree, e, SQL_TYPE_DECIMAL);
+}
+
+bool cnk_sql_digits_doubt_wholes(sql_tree *t, sql_expr **part) {
+    if (!gives_part_of_json((*part)->function)) return false;
+
+    if (!(*part)->doubts_wholes) *part = part_as(t, *part, SQL_TYPE_NUMBER);
+    (*part)->doubts_wholes = true;
+    return true;
 }
 
 /* The functions that SQLite computes for any type, such as coalesce() and lag(), choose a value without looking at it. */

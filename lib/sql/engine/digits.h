@@ -14,5 +14,7 @@ sql_expr *cnk_sql_digits_for_text(const sql_typing *in, sql_expr *e);
 void cnk_sql_digits_for_call(const sql_typing *in, sql_expr *call);
 /* Gives their digits to the results of the typed statement, if its request has `shows_digits`. */
 void cnk_sql_digits_for_results(sql_tree *t);
+/* Lets a call of ->> warn of a number like 7.0, at no cost for other values. Returns false if it is no such call. */
+bool cnk_sql_digits_doubt_wholes(sql_tree *t, sql_expr **part);
 
 #endif

@@ -49,7 +49,7 @@ static uint64_t extended(uint64_t tie, sqlite3_value *key) {
 
 static void warn(sql_ties *t) {
     t->rows = ROWS_MAX + 1;
-    cnk_sql_differs(t->shared, SQL_DIFFERS_NULL_ORDER);
+    cnk_sql_catalog_note(t->catalog, SQL_DIFFERS_NULL_ORDER);
 }
 
 static void on_row(sqlite3_context *to, int argc, sqlite3_value **argv) {

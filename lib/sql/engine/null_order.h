@@ -9,13 +9,15 @@
 #define CNK_SQL_NULL_ORDER_H
 
 #include "sql/engine/call.h"
+#include "sql/engine/catalog.h"
 
 #define SQL_SORT_FUNCTION "o"
 enum { SQL_SORT_KEYS_MAX = 30 };
 
-/* A hash set of the ties so far. It starts as zeros, with `shared`. */
+/* A hash set of the ties so far. It starts as zeros, with `shared` and `catalog`. */
 typedef struct sql_ties {
     sql_shared *shared;
+    sql_catalog *catalog;
     uint64_t *slots;
     size_t size, count, rows;
     bool has_null;

@@ -3,6 +3,7 @@
  *     f(code, arguments)   the row of the table that the code names. A text of codes is a chain
  *     r(value, code)       a reading
  *     o(…)                 watches a sort; see null_order.h
+ *     e(…)                 watches a list; see elements.h
  *     a<code>, w<code>     an aggregate, without and with OVER */
 #include "sql/engine/runtime.h"
 
@@ -12,6 +13,7 @@
 #include "platform/base/assert.h"
 #include "sql/engine/call.h"
 #include "sql/engine/convert.h"
+#include "sql/engine/elements.h"
 #include "sql/engine/equalities.h"
 #include "sql/engine/interval.h"
 #include "sql/engine/keys.h"
@@ -232,6 +234,14 @@ sql_runtime *cnk_sql_runtime_new(sql_budget *b, bool is_released) {
     return r;
 }
 
+static void on_elements(sqlite3_context *to, int argc, sqlite3_value **argv) {
+    const cnk_text json = cnk_sql_bytes_from(argv[0]);
+    (void)argc;
+
+    cnk_sql_elements_watch(sqlite3_user_data(to), json, (sql_elements)sqlite3_value_int(argv[1]));
+    sqlite3_result_value(to, argv[0]);
+}
+
 int cnk_sql_runtime_attach(sql_runtime *r, sqlite3 *db) {
     const int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC;
     const sql_section *section;
@@ -239,6 +249,9 @@ int cnk_sql_runtime_attach(sql_runtime *r, sqlite3 *db) {
     int rc = sqlite3_create_function(db, "f", -1, flags, r, on_function, NULL, NULL);
     if (rc == SQLITE_OK) rc = sqlite3_create_function(db, SQL_READ_FUNCTION, -1, flags, r, on_read, NULL, NULL);
     if (rc == SQLITE_OK) rc = cnk_sql_ties_attach(&r->ties, db);
+    if (rc == SQLITE_OK)
+        rc = sqlite3_create_function(db, SQL_ELEMENTS_FUNCTION, 2, SQLITE_UTF8 | SQLITE_DETERMINISTIC, &r->shared,
+                                     on_elements, NULL, NULL);
     for (size_t i = 0; (section = cnk_sql_section_at(i)) != NULL; i++)
         for (size_t k = 0; k < 2 * section->count && rc == SQLITE_OK; k++) {
             const sql_function *f = &section->rows[k / 2];
@@ -250,7 +263,10 @@ int cnk_sql_runtime_attach(sql_runtime *r, sqlite3 *db) {
     return rc;
 }
 
-void cnk_sql_runtime_watch(sql_runtime *r, const sql_catalog *c) { r->catalog = c; }
+void cnk_sql_runtime_watch(sql_runtime *r, sql_catalog *c) {
+    r->ties.catalog = c;
+    r->catalog = c;
+}
 
 void cnk_sql_runtime_free(sql_runtime *r) {
     if (!r) return;
@@ -266,5 +282,6 @@ const char *cnk_sql_runtime_warning(const sql_runtime *r, size_t n) {
 
 bool cnk_sql_runtime_has(const char *name) {
     if ((name[0] == 'a' || name[0] == 'w') && name[1]) return strspn(name + 1, "0123456789") == strlen(name + 1);
-    return strcmp(name, "f") == 0 || strcmp(name, SQL_READ_FUNCTION) == 0 || strcmp(name, SQL_SORT_FUNCTION) == 0;
+    return strcmp(name, "f") == 0 || strcmp(name, SQL_READ_FUNCTION) == 0 || strcmp(name, SQL_SORT_FUNCTION) == 0 ||
+           strcmp(name, SQL_ELEMENTS_FUNCTION) == 0;
 }

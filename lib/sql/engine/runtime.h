@@ -19,7 +19,7 @@ sql_runtime *cnk_sql_runtime_new(sql_budget *b, bool is_released);
 /* Adds the functions to the database, and returns SQLite's code. */
 int cnk_sql_runtime_attach(sql_runtime *r, struct sqlite3 *db);
 /* Lets the readings note their values in the equalities of the catalog, which is borrowed. */
-void cnk_sql_runtime_watch(sql_runtime *r, const struct sql_catalog *c);
+void cnk_sql_runtime_watch(sql_runtime *r, struct sql_catalog *c);
 /* Call it after the database is closed. NULL-safe. */
 void cnk_sql_runtime_free(sql_runtime *r);
 

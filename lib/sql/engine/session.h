@@ -26,6 +26,7 @@ typedef struct sql_session { /* all is borrowed while the statement lives */
     size_t setting_count;
     const char *const *cursors;      /* their names, and then NULL */
     const sql_type *parameter_types; /* of the request's parameters, whose values have the forms of types.h */
+    const bool *is_type_implied;     /* of each parameter: the client has named no type. May be NULL */
     /* The statement writes to these two. Either may be NULL. */
     uint32_t *parameter_oids; /* of all parameters. For one that is NULL, a 0 becomes the type of its first use */
     bool *has_syntax_error;

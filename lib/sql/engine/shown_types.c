@@ -6,6 +6,7 @@
 #include "sql/engine/declared.h"
 #include "sql/engine/origins.h"
 #include "sql/engine/pg_types.h"
+#include "sql/engine/typer.h"
 
 #define KIND(type) (1u << SQL_TYPE_##type)
 #define NUMBERS (KIND(INTEGER) | KIND(DECIMAL))
@@ -54,6 +55,7 @@ static unsigned kinds_of_items(sql_tree *t, const sql_expr *item) {
     const sql_from *f = item->args.at[0]->from;
     const sql_expr *list = f && f->args.count == 1 && !cnk_sql_names_match(f->name, "json_tree") ? f->args.at[0] : NULL;
     unsigned kinds = 0;
+    if (list && list->args.count > 0) list = list->args.at[0]; /* inside cnk_sql_watch_elements */
     if (!list || !list->function || !cnk_sql_is_among(cnk_text_of("json_array"), list->function->name))
         return KIND(TEXT);
     for (size_t i = 0; i < list->args.count; i++) kinds |= kinds_of(t, list->args.at[i]);
@@ -167,12 +169,17 @@ static bool is_typed_by_values(sql_tree *t, const sql_expr *e) {
     return false;
 }
 
-/* A price may be whole by chance, and some drivers cut 15.5 to fit a bigint. */
-void cnk_sql_parameter_compare(sql_tree *t, const sql_expr *e, const sql_expr *beside) {
-    if (e->kind != EXPR_VALUE || !e->number) return;
+/* A price may be whole by chance, and some drivers cut 15.5 to fit a bigint. Others bind no integer to a numeric. */
+void cnk_sql_parameter_compare(sql_tree *t, const sql_expr *e, sql_use use, const sql_expr *beside) {
+    if (e->kind != EXPR_VALUE || (!e->number && !e->may_be_cut)) return;
 
     const bool may_have_fractions = cnk_sql_shown_type(t, beside) == SQL_TYPE_INTEGER && is_typed_by_values(t, beside);
-    cnk_sql_parameter_use(t, e, may_have_fractions ? SQL_TYPE_DECIMAL : SQL_TYPE_ANY, beside);
+    cnk_sql_parameter_use(t, e, may_have_fractions && t->request->is_strict ? SQL_TYPE_DECIMAL : SQL_TYPE_ANY, beside);
+
+    const bool is_whole =
+        e->type == SQL_TYPE_INTEGER || cnk_sql_integer_read(cnk_sql_operand(e).literal, &(int64_t){0});
+    if (may_have_fractions && is_whole && use == SQL_USE_ORDER)
+        cnk_sql_catalog_note(t->catalog, SQL_DIFFERS_CUT_PARAMETER);
 }
 
 bool cnk_sql_value_fits(sql_reading how, const cnk_sql_value *value) {

@@ -67,12 +67,14 @@ void cnk_sql_stored_types_put_fields(const cnk_sql_table *table, cnk_writer *to)
     }
 }
 
-void cnk_sql_stored_types_put_results(const cnk_sql *sql, cnk_writer *to) {
+/* Released programs read window_start as a bigint. Only intervals need their type to compare rightly. */
+void cnk_sql_stored_types_put_results(const cnk_sql *sql, bool is_strict, cnk_writer *to) {
     const cnk_sql_view *view = cnk_sql_view_of(sql);
 
     for (size_t i = 0; i < view->shown_count; i++) {
         const sql_type type = cnk_sql_result_type(sql, i);
-        const bool is_open = type < SQL_TYPE_ANY || type == SQL_TYPE_NUMBER || type == SQL_TYPE_JSON;
+        const bool is_kept = is_strict || type == SQL_TYPE_INTERVAL || type == SQL_TYPE_AMOUNT;
+        const bool is_open = !is_kept || type < SQL_TYPE_ANY || type == SQL_TYPE_NUMBER || type == SQL_TYPE_JSON;
         if (view->has_fields && view->has_fields[i]) continue;
 
         put_entry(cnk_sql_column_name(sql, i), false, cnk_sql_type_name(is_open ? SQL_TYPE_ANY : type), to);

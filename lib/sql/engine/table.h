@@ -112,6 +112,7 @@ typedef struct sql_column {
     uint16_t refuting; /* the traits that the statement assumes it lacks */
     uint16_t doubted;  /* the traits that show that its lists are not read as they should be */
     uint8_t uses;      /* SQL_USED_* */
+    bool doubts_null;  /* as a key of hashed groups, its NULL sorts elsewhere than in PostgreSQL */
     bool stays_whole;  /* a view divides it as a whole number, so a fraction is an error */
     /* of a way; see ways.h */
     uint16_t source; /* 0: it is none */

@@ -72,6 +72,8 @@ struct sql_expr {
     bool asks_truth;      /* INFIX: IS TRUE or IS FALSE, perhaps with NOT */
     bool is_trying;       /* CAST: TRY_CAST */
     bool is_list;         /* PARAMETER, and its VALUE: it stands in ANY() */
+    bool may_be_cut;      /* VALUE: a parameter that the port has described as a bigint */
+    bool doubts_wholes;   /* TEMPLATE: a ->> that warns of a number like 7.0 */
     bool is_rolled_up;    /* CASE: it gives a term of ROLLUP, or NULL */
     bool is_planned;      /* IN: row_in.c leaves it alone */
     bool is_descending;   /* ORDER */
@@ -160,6 +162,7 @@ struct sql_from {
     /* from the binder */
     unsigned number;     /* unique in the statement. The leaves of one FROM have rising numbers */
     sql_from *next_leaf; /* the items of a SELECT, with its groups opened */
+    bool is_unnest;      /* it takes an array, and no JSON */
     bool is_starred;     /* a `*` of its SELECT covers it */
     sql_from *group;     /* the parentheses around it, or NULL */
     /* from join_keys.c */

@@ -190,13 +190,14 @@ static void subtract_as_times(const sql_typing *in, const sql_exprs *args) {
 }
 
 /* Returns the name to call. On a document, a subscript is an arrow. */
-static const char *choose_subscript(const sql_typing *in, const sql_exprs *args) {
+static const char *choose_subscript(const sql_typing *in, const sql_exprs *args, bool is_indexed) {
     sql_expr *list = args->at[0];
     if (cnk_sql_is_document(list)) return "->";
     /* The port describes a field with lists as json, so its clients expect to count from 0. */
     if (in->tree->request->session && list->kind == EXPR_COLUMN && list->type == SQL_TYPE_ANY &&
         cnk_sql_counts(args->at[1]->type))
         args->at[1] = cnk_sql_with_warning(in, args->at[1], SQL_SUBSCRIPT_WARNING);
+    if (is_indexed) return " inner_subscript";
     return list->type == SQL_TYPE_JSON ? " subscript" : " field_subscript";
 }
 
@@ -227,6 +228,7 @@ static sql_typing inside_of(const sql_typing *in, const sql_expr *e, unsigned fl
         inside.is_grouped = inside.is_guarded = false;
     }
     inside.is_guarded |= e->filter || cnk_sql_is_among(cnk_text_of(e->name), "coalesce ifnull iif");
+    if (cnk_sql_expr_is(e, EXPR_INFIX, "[]")) inside.indexed = e->args.at[0];
     return inside;
 }
 
@@ -262,7 +264,7 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     if (strcmp(name, "/") == 0 && args.count == 2) keep_remainders(&inside, &args);
     if (cnk_sql_is_among(cnk_text_of(name), "+ -") && args.count == 2) find_dates(&inside, &args);
     if (strcmp(name, "-") == 0 && args.count == 2) subtract_as_times(&inside, &args);
-    if (strcmp(name, " subscript") == 0 && args.count == 2) name = choose_subscript(&inside, &args);
+    if (strcmp(name, " subscript") == 0 && args.count == 2) name = choose_subscript(&inside, &args, in->indexed == e);
     if (e->is_distinct && args.count == 1 && strcmp(name, "count") == 0)
         args.at[0] = cnk_sql_key(&inside, args.at[0], SQL_USE_EQUAL);
     t->has_patterns |= in->stage == SQL_STAGE_FILTER && cnk_sql_is_among(cnk_text_of(e->name), "like ilike glob");

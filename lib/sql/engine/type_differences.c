@@ -2,6 +2,8 @@
 #include "sql/engine/type_differences.h"
 
 #include "sql/engine/datum.h"
+#include "sql/engine/digits.h"
+#include "sql/engine/elements.h"
 
 /* ---- values of ->> ------------------------------------------------------------------------------------------------------ */
 
@@ -15,16 +17,18 @@ static sql_expr *watched(const sql_typing *in, const char *name, sql_expr *extra
     return call;
 }
 
-/* A literal that can only be a text is compared as one. So is a plain integer, for equality. */
+/* A literal that can only be a text is compared as one. */
 static bool may_differ_from_text(const sql_expr *extracted, const sql_expr *other, bool is_order) {
     sql_comparison how;
     if (!is_extracted(extracted) || extracted->args.count > LINKS_MAX) return false;
     if (other->type != SQL_TYPE_LITERAL) return is_order && is_extracted(other);
 
-    const cnk_text text = other->value.text;
-    if (!is_order && cnk_sql_integer_read(text, &(int64_t){0}) && (text.len == 1 || text.p[0] != '0')) return false;
     return cnk_sql_comparison_find(cnk_sql_operand(extracted), cnk_sql_operand(other), SQL_USE_EQUAL, &how) &&
            how.left.to != SQL_TYPE_LITERAL;
+}
+
+static bool is_plain_integer(cnk_text text) {
+    return cnk_sql_integer_read(text, &(int64_t){0}) && (text.len == 1 || text.p[0] != '0');
 }
 
 void cnk_sql_prepare_operands(const sql_typing *in, const char *op, sql_expr **left, sql_expr **right) {
@@ -35,6 +39,8 @@ void cnk_sql_prepare_operands(const sql_typing *in, const char *op, sql_expr **l
     for (size_t i = 0; i < 2 && cnk_sql_ok(in->tree->budget); i++) {
         *sides[!i] = cnk_sql_beside_array(in, *sides[!i], *sides[i], true);
         if (!may_differ_from_text(*sides[i], *sides[!i], is_order)) continue;
+        if (!is_order && is_plain_integer((*sides[!i])->value.text) && cnk_sql_digits_doubt_wholes(in->tree, sides[i]))
+            return;
 
         const char *order = tests_less == (i == 0) ? " extracted_less" : " extracted_greater";
         *sides[i] = watched(in, is_order ? order : " extracted_equal", *sides[i], *sides[!i]);
@@ -70,6 +76,15 @@ sql_expr *cnk_sql_watch_spelling(const sql_typing *in, sql_expr *value) {
 }
 
 /* ---- calls -------------------------------------------------------------------------------------------------------------- */
+
+sql_expr *cnk_sql_watch_elements(const sql_typing *in, const sql_from *f, sql_expr *value) {
+    sql_elements which = f->is_unnest && !cnk_sql_is_document(value) ? SQL_OF_ARRAY : SQL_OF_MEMBERS;
+    if (f->args.count > 1 || strcmp(f->name, "json_tree") == 0) which = SQL_OF_DESCENDANTS;
+
+    return cnk_sql_typed(in->tree, SQL_TYPE_JSON, EXPR_CALL, SQL_ELEMENTS_FUNCTION,
+                         cnk_sql_read_as(in, value, SQL_TYPE_JSON),
+                         cnk_sql_constant(in->tree, value->at, SQL_TYPE_INTEGER, cnk_sql_integer(which)));
+}
 
 /* To PostgreSQL, a || b -> 'k' is (a || b) -> 'k'. It refuses that unless a is JSON. */
 static void check_binding(sql_tree *t, const sql_expr *bound, const sql_expr *left) {

@@ -24,6 +24,8 @@ void cnk_sql_prepare_operands(const sql_typing *in, const char *op, sql_expr **l
 void cnk_sql_watch_extracted(const sql_typing *in, const sql_exprs *values);
 /* Returns the value of a cast to text, watched if PostgreSQL may spell it differently. */
 sql_expr *cnk_sql_watch_spelling(const sql_typing *in, sql_expr *value);
+/* Returns the JSON that a function of FROM takes apart, watched for long fractions and further dimensions. */
+sql_expr *cnk_sql_watch_elements(const sql_typing *in, const sql_from *f, sql_expr *value);
 /* Watches the arguments of a call. */
 void cnk_sql_watch_arguments(const sql_typing *in, const sql_expr *bound, const sql_exprs *args);
 /* Returns whether arithmetic on the values would be whole if fields were PostgreSQL's integers, but is decimal here. */

@@ -61,6 +61,10 @@ static sql_expr *parameter_of_session(sql_tree *t, const sql_expr *e, const cnk_
     const size_t place = cnk_sql_parameter_place(t, v);
     sql_expr *value = cnk_sql_constant(t, e->at, cnk_sql_declared_parameter(t, v), *v);
     if (oids && oids[place] == SQL_OID_UUID) return cnk_sql_read_uuid(&(sql_typing){.tree = t}, value, SQL_USE_CAST);
+
+    const bool *is_implied = t->request->session->is_type_implied;
+    value->may_be_cut =
+        oids && is_implied && is_implied[place] && oids[place] == cnk_sql_pg_type_for(SQL_TYPE_INTEGER)->oid;
     if (value->type != SQL_TYPE_NULL || !oids) return value;
     value->number = 1 + place;
     value->is_list = e->is_list;
@@ -306,6 +310,7 @@ static sql_expr *type_cast(const sql_typing *in, const sql_expr *e) {
     inside.wants_float = e->args.at[0]->kind == EXPR_NUMBER &&
                          !cnk_sql_cast_find(SQL_TYPE_DECIMAL, name, NULL, 0, &how) && how.to == SQL_TYPE_FLOAT;
     sql_expr *value = cnk_sql_type_expr(&inside, e->args.at[0]);
+    value->may_be_cut = false;
     int64_t numbers[3] = {-1000, -1000, -1000};
     size_t count = 0;
     for (; count < 3 && count + 1 < e->args.count; count++)

@@ -38,9 +38,11 @@ static void type_joins(const sql_typing *in, sql_from *first) {
     for (sql_from *f = first; f && cnk_sql_tree_goes_on(in->tree); f = f->next) {
         type_joins(in, f->first);
         f->on = cnk_sql_type_condition(in, f->on);
-        for (size_t i = 0; f->kind == FROM_FUNCTION && i < f->args.count; i++)
-            f->args.at[i] = cnk_sql_read_as(&of_arguments, cnk_sql_type_expr(&of_arguments, f->args.at[i]),
-                                            i ? SQL_TYPE_TEXT : SQL_TYPE_JSON);
+        for (size_t i = 0; f->kind == FROM_FUNCTION && i < f->args.count; i++) {
+            sql_expr *arg = cnk_sql_type_expr(&of_arguments, f->args.at[i]);
+            f->args.at[i] =
+                i ? cnk_sql_read_as(&of_arguments, arg, SQL_TYPE_TEXT) : cnk_sql_watch_elements(&of_arguments, f, arg);
+        }
     }
 }
 

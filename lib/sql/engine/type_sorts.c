@@ -1,6 +1,7 @@
 /* Puts the calls of null_order.h into the sorts that need them. */
 #include "sql/engine/null_order.h"
 #include "sql/engine/type_differences.h"
+#include "sql/engine/walk.h"
 
 static bool has_outer_join(const sql_select *s) {
     for (const sql_from *f = s->from; f; f = f->next)
@@ -97,13 +98,67 @@ static void watch_in_place(sql_tree *t, const sql_select *s, sql_exprs terms, bo
     }
 }
 
-/* SQLite drops such a sort, and may stop before the last group. So the NULLs that matter must come first. */
+/* SQLite drops such a sort, and may stop before the last group. */
 static bool follows_groups(sql_tree *t, const sql_select *s, const sql_exprs *order) {
     bool follows = s->groups.count == order->count;
     for (size_t i = 0; follows && i < order->count; i++)
-        follows = cnk_sql_expr_equals(t, s->groups.at[i], order->at[i]->args.at[0]) &&
-                  (cnk_sql_sorts_nulls_first(order->at[i]) || !may_differ(s, order->at[i]));
+        follows = cnk_sql_expr_equals(t, s->groups.at[i], order->at[i]->args.at[0]);
     return follows;
+}
+
+static bool has_nulls_last(const sql_select *s, sql_exprs terms) {
+    for (size_t i = 0; i < terms.count; i++)
+        if (may_differ(s, terms.at[i]) && !cnk_sql_sorts_nulls_first(terms.at[i])) return true;
+    return false;
+}
+
+/* Returns the table's column that a key merely passes on, or NULL. */
+static sql_column *column_behind(const sql_expr *key) {
+    while (key->kind == EXPR_COLUMN && key->from->query && !key->from->query->first->next)
+        key = cnk_sql_expr_value(key->from->query->first->results.at[key->number]);
+    return key->kind == EXPR_COLUMN && key->from->table ? &key->from->table->columns[key->number] : NULL;
+}
+
+static bool excludes_null(sql_tree *t, const sql_select *s, const sql_expr *key) {
+    sql_exprs conditions = {0};
+    cnk_sql_conjuncts_add(t, s->where, &conditions);
+
+    for (size_t i = 0; i < conditions.count; i++) {
+        const sql_expr *e = conditions.at[i];
+        if (cnk_sql_expr_is(e, EXPR_INFIX, "IS NOT") && e->args.at[1]->type == SQL_TYPE_NULL &&
+            cnk_sql_expr_equals(t, e->args.at[0], key))
+            return true;
+    }
+    return false;
+}
+
+/* In a join, WHERE may read a key for rows that find no match, so it must not fail. */
+static bool may_watch_rows(const sql_tree *t, const sql_select *s) {
+    const bool is_one_table = s->from && s->from->table && !s->from->next;
+    for (size_t i = 0; !is_one_table && i < s->groups.count; i++) {
+        const sql_column *column = column_behind(s->groups.at[i]);
+        if (column && column->source && cnk_sql_reading_can_fail(column->how)) return false;
+    }
+    return !t->has_collations && !t->has_volatile;
+}
+
+/* Any NULL counts that goes into the groups. A column must stay plain, so that groups.c can take it. That sees all rows
+ * then, and otherwise WHERE does. */
+static void watch_rows(sql_tree *t, sql_select *s, sql_exprs terms) {
+    static const char test[] = "CASE WHEN $1 IS NULL THEN " SQL_SORT_FUNCTION "(1) IS NULL ELSE 1 END";
+
+    for (size_t i = 0; i < terms.count && cnk_sql_ok(t->budget); i++) {
+        sql_expr *key = s->groups.at[i];
+        if (!may_differ(s, terms.at[i]) || excludes_null(t, s, key)) continue;
+
+        sql_column *column = column_behind(key);
+        if (column) {
+            column->doubts_null = true;
+            s->where = cnk_sql_expr_and(t, s->where, written_as(t, test, key, NULL));
+        } else {
+            s->groups.at[i] = terms.at[i]->args.at[0] = watched(t, s, terms, i, false);
+        }
+    }
 }
 
 static void watch_groups(sql_tree *t, sql_select *s, sql_exprs terms, bool sees_all) {
@@ -116,8 +171,12 @@ void cnk_sql_watch_query_order(sql_tree *t, sql_query *q) {
     sql_select *s = q->first;
     if (!cnk_sql_ok(t->budget) || s->next) return;
 
-    if (follows_groups(t, s, &q->order))
+    const bool follows = follows_groups(t, s, &q->order);
+    const bool shows_each_null = q->order.count == 1 && !s->where && !s->having;
+    if (follows && !has_nulls_last(s, q->order))
         watch_groups(t, s, q->order, q == t->query && !q->limit && !t->has_collations);
+    else if (follows && (q->limit || shows_each_null) && may_watch_rows(t, s))
+        watch_rows(t, s, q->order);
     else if (t->has_collations)
         watch_aside(t, s, q->order, &q->order);
     else

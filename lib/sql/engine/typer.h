@@ -31,6 +31,7 @@ typedef struct sql_typing {
     bool wants_float;        /* it is the number of a cast to a float, which may round it */
     bool is_group_term;      /* it is a part of a term of GROUP BY */
     bool sorts_by_least;     /* an ungrouped column stands for its least value, as in GROUP BY date(at) ORDER BY at */
+    const sql_expr *indexed; /* the bound expression that the innermost subscript follows */
     const sql_expr *extreme; /* the SELECT's only min() or max() */
     sql_exprs *checks;       /* takes aggregates that must be computed for the sake of an ungrouped column */
 } sql_typing;

@@ -85,12 +85,14 @@ bool cnk_pgwire_portal_copy_parameters(pgwire_portal *p, const pgwire_portal *fr
     cnk_sql_param *params = copy_of(p, from->query.request.params, count * sizeof *params);
     p->query.request.params = params;
     p->query.session.parameter_types = copy_of(p, from->query.session.parameter_types, count * sizeof(sql_type));
+    p->query.session.is_type_implied = copy_of(p, from->query.session.is_type_implied, count * sizeof(bool));
     p->query.session.parameter_oids = copy_of(p, from->query.session.parameter_oids, count * sizeof(uint32_t));
     for (size_t i = 0; params && i < count; i++) {
         cnk_sql_value *v = &params[i].value;
         if (v->type >= CNK_SQL_TEXT && (v->text.p = copy_of(p, v->text.p, v->text.len)) == NULL) return false;
     }
-    return params && p->query.session.parameter_types && p->query.session.parameter_oids;
+    return params && p->query.session.parameter_types && p->query.session.is_type_implied &&
+           p->query.session.parameter_oids;
 }
 
 /* ---- the stream ----------------------------------------------------------------------------------------------------- */
@@ -174,8 +176,9 @@ static void copy_session(pgwire_portal *p) {
     for (size_t i = 0; i < count; i++) p->setting_list[i] = cnk_pgwire_setting_at(&p->settings, i);
     copy_cursors(p);
     sql_session *s = &p->query.session;
-    *s = (sql_session){p->user,        p->database,        c->process,        p->setting_list,           count,
-                       p->cursor_list, s->parameter_types, s->parameter_oids, &p->query.has_syntax_error};
+    *s = (sql_session){
+        p->user,        p->database,        c->process,         p->setting_list,   count,
+        p->cursor_list, s->parameter_types, s->is_type_implied, s->parameter_oids, &p->query.has_syntax_error};
     p->query.request.now_ms = c->status == 'I' ? 0 : c->begun_ms;
 }
 

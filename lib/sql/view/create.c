@@ -341,7 +341,7 @@ static int set_columns(view_command *c, const cnk_sql *sql) {
     cnk_writer_growing(&w, 0);
     cnk_sql_stored_types_begin(c->definition.query, &w);
     if (c->old.columns) cnk_put(&w, c->old.columns);
-    cnk_sql_stored_types_put_results(sql, &w);
+    cnk_sql_stored_types_put_results(sql, c->definition.is_strict, &w);
 
     if ((!c->alters || c->old.columns) && w.len <= COLUMNS_BYTES_MAX)
         return set_written(c, VIEW_COLUMNS, &w) ? 0 : CHRONIK_ENOMEM;

@@ -1,4 +1,4 @@
-/* Notices a key that has unread records in several partitions (V24). No I/O; one thread at a time. */
+/* Notices a key that has unread records in several partitions (V26). No I/O; one thread at a time. */
 #ifndef CNK_VIEW_MOVED_KEYS_H
 #define CNK_VIEW_MOVED_KEYS_H
 

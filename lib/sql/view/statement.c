@@ -250,7 +250,7 @@ static int check_key(const cnk_sql *sql, chronik_error *err) {
                      "in CREATE OR REPLACE, then RESUME");
 }
 
-/* V24. For a compacted view, pass_deletions meets all keys. */
+/* V26. For a compacted view, pass_deletions meets all keys. */
 static int watch_key(view_runner *r, const cnk_sql *sql) {
     const cnk_sql_view *view = cnk_sql_view_of(sql);
     if (!view->key || r->is_compacted || r->state.input_count == 1) return 0;
@@ -286,7 +286,7 @@ static void take_warnings(const view_runner *r, cnk_sql *sql, view_run *run) {
         cnk_view_counts_note_warning(&run->counts, query, r->run, warning);
 }
 
-/* V24. A view without a dialect gets this warning too. */
+/* V26. A view without a dialect gets this warning too. */
 static void note_repeated_keys(const view_runner *r, const cnk_sql *sql, view_counts *counts) {
     char text[CNK_TOPIC_NAME_MAX + sizeof CNK_SQL_REPEATED_KEYS_FORMAT];
     const cnk_sql_table *table;
