@@ -19,6 +19,7 @@
 #include "search/query/hit_json.h"
 #include "search/query/mapping.h"
 #include "search/query/query.h"
+#include "search/query/warnings.h"
 
 /* ---- order ------------------------------------------------------------------------------------------------------------ */
 
@@ -175,6 +176,11 @@ int cnk_query_hits_offer_hit(search_page *page, const search_hit *offered) {
     return has_place(page, offered->target, &offered->record, offered->rank) ? insert(page, copy(offered)) : 0;
 }
 
+void cnk_query_hits_admit_tie(query_search *s, const search_hit *hit) {
+    if (s->by_key && s->page.count == 1 && s->page.hits[0]->record.timestamp == hit->record.timestamp)
+        s->page.wanted = 2;
+}
+
 static int pack_decoded(const search_page *page, const cnk_record *r, cnk_decoder *decoder, cnk_writer *to) {
     const cnk_record *decoded = cnk_decoder_read_all(decoder, r);
     int32_t from = 0;
@@ -226,7 +232,7 @@ int cnk_query_hits_follow(search_page *part, const search_page *page) {
     part->after = page->after;
     part->kind = page->kind;
     part->mirrored = page->mirrored;
-    if (part->count == 0) part->wanted = page->wanted;
+    if (part->count == 0) part->wanted = part->last_one ? 1 : page->wanted;
     if (page->order && !part->order && cnk_order_fork(page->order, &part->order)) return CHRONIK_ENOMEM;
     if (!last || part->last_one) return 0;
     const cnk_record place = {.offset = last->record.offset, .timestamp = last->record.timestamp};
@@ -391,6 +397,7 @@ static void put_own(cnk_writer *w, const query_search *s) {
     if (s->page.cut) cnk_json_bool(w, "page_cut", true);
     if (s->form.fields_left_out) cnk_json_bool(w, "source_fields_left_out", true);
     put_reading(w, s);
+    cnk_query_warnings_put(w, s);
     if (s->bars.wanted) cnk_query_histogram_put(w, &s->bars);
     if (s->timed_out) {
         cnk_json_array(w, "left");
@@ -488,6 +495,7 @@ static void answer_document(query_search *s, cnk_writer *w) {
             if (s->by_key) cnk_json_text(w, "_id", s->request.key);
         }
         cnk_json_bool(w, "found", false);
+        cnk_query_key_warning_put(w, s);
         cnk_json_finish(w);
     } else {
         s->status = 504;

@@ -1,6 +1,7 @@
 /* Binds the items of FROM to topics, tables of WITH and functions, and turns USING and NATURAL into ON. */
 #include "sql/engine/align.h"
 #include "sql/engine/binder.h"
+#include "sql/engine/remedies.h"
 #include "sql/engine/grid.h"
 #include "sql/engine/pg_forms.h"
 
@@ -60,13 +61,26 @@ static sql_table *table_of_name(sql_catalog *c, const char *name) {
 
 /* ---- other leaves --------------------------------------------------------------------------------------------------- */
 
+/* Returns whether the table stands before all that are being bound. */
+static bool is_earlier(const sql_query *owner, const sql_with *with) {
+    for (const sql_with *w = owner->with; w != with->next; w = w->next)
+        if (w->number && !w->query->is_bound) return false;
+    return true;
+}
+
 /* A table of WITH sees itself once its first SELECT is bound. In PostgreSQL that takes RECURSIVE, as does seeing a later one. */
 static bool is_visible(const sql_tree *t, const sql_query *owner, const sql_with *with) {
     const bool is_binding = with->number && !with->query->is_bound;
     if (t->dialect != CNK_SQL_POSTGRES || owner->says_recursive) return !is_binding || with->query->first->is_bound;
-    for (const sql_with *w = owner->with; w != with->next; w = w->next)
-        if (w->number && !w->query->is_bound) return false;
-    return true;
+    return is_earlier(owner, with);
+}
+
+static void check_hidden_topic(sql_tree *t, const sql_query *owner, const sql_with *with) {
+    const char *topic;
+    if (owner->says_recursive || is_earlier(owner, with)) return;
+
+    for (size_t n = 0; cnk_sql_work(t->budget, 20) && (topic = t->budget->host->topic(t->budget->arg, n)) != NULL; n++)
+        if (cnk_sql_names_match(topic, with->name)) cnk_sql_catalog_note(t->catalog, SQL_DIFFERS_WITH_SCOPE);
 }
 
 /* A table of WITH is bound when it is first read. */
@@ -74,6 +88,7 @@ static bool bind_with(sql_tree *t, const sql_scope *scope, sql_from *f) {
     for (; scope; scope = scope->outer)
         for (sql_with *w = scope->select ? NULL : scope->query->with; w && cnk_sql_work(t->budget, 10); w = w->next) {
             if (!cnk_sql_names_match(w->name, f->name) || !is_visible(t, scope->query, w)) continue;
+            check_hidden_topic(t, scope->query, w);
             f->kind = FROM_QUERY;
             f->with = w;
             f->query = w->query;
@@ -97,8 +112,10 @@ static void add_column(sql_tree *t, sql_from *f, size_t place, const char *label
 
 static const char *remedy_for(const char *function) {
     if (strstr(function, "series") || strstr(function, "range"))
-        return "Write WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < 10)";
+        return "For 1 to 10, write WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < 10)";
     if (strstr(function, "json")) return "Write json_each(x), which has the columns key and value";
+    if (strstr(function, "split_to_table"))
+        return "Write unnest(" SQL_REGEXP_SPLIT_REMEDY "), unless x or a match is empty";
     if (strstr(function, "to_table")) return "Write unnest(string_to_array(x, ','))";
     return "There are latest, tumble, hop, session, generate_series, unnest, json_each and json_tree";
 }
@@ -116,6 +133,7 @@ static void bind_function(sql_tree *t, sql_from *f) {
         cnk_sql_refuse(t, f->at,
                        "%s() takes one list, and gives one column" SQL_PLACE ". json_each(list) has its place as key",
                        f->name);
+    f->is_unnest = strcmp(f->name, "unnest") == 0;
     if (gives_elements) f->name = "json_each";
     if (!cnk_sql_is_among(cnk_text_of(f->name), "json_each json_tree"))
         cnk_sql_refuse(t, f->at, "no such table function: %.60s" SQL_PLACE ". %s", f->name, remedy_for(f->name));
@@ -143,6 +161,7 @@ static void bind_leaf(sql_tree *t, const sql_scope *scope, sql_from *f) {
     if (f->kind == FROM_NAME && cnk_sql_is_among(cnk_text_of(f->name), "json_each json_tree")) f->kind = FROM_FUNCTION;
     if (f->kind == FROM_FUNCTION && t->dialect != CNK_SQL_UNTYPED && cnk_sql_names_match(f->name, "generate_series"))
         cnk_sql_bind_series(t, f);
+    if (f->kind == FROM_NAME) cnk_sql_pg_check_path(t, f);
     switch (f->kind) {
     case FROM_FUNCTION: bind_function(t, f); break;
     case FROM_VALUES: bind_values(t, scope, f); break;
@@ -183,7 +202,10 @@ static void find_common_names(sql_tree *t, sql_from *f, sides it) {
     for (size_t i = 0; i < right.count && cnk_sql_work(t->budget, 10 * left.count); i++) {
         size_t k = 0;
         while (k < left.count && !cnk_sql_names_match(left.at[k]->label, right.at[i]->label)) k++;
-        if (k < left.count) cnk_sql_exprs_add(t, &f->using_names, right.at[i]);
+        if (k == left.count) continue;
+
+        cnk_sql_exprs_add(t, &f->using_names, right.at[i]);
+        if (strcmp(right.at[i]->label, "_offset") == 0) cnk_sql_catalog_note(t->catalog, SQL_DIFFERS_NATURAL_JOIN);
     }
 }
 
@@ -192,6 +214,7 @@ static sql_from *bind_items(sql_tree *t, const sql_scope *scope, sql_from *items
     sides it = {0};
     for (sql_from *f = items; f && cnk_sql_tree_goes_on(t); f = f->next) {
         if (f->kind == FROM_GROUP) {
+            for (sql_from *inner = f->first; inner; inner = inner->next) inner->group = f;
             it.last = bind_items(t, scope, f->first, end);
         } else {
             f->number = ++t->numbered;

@@ -40,8 +40,9 @@ enum {
 enum { ROW_BITS = 7, TYPE_SHIFT = 11, PARAMETERS_MAX = 8 };
 
 static const sql_section *const sections[] = {
-    &cnk_sql_choices, &cnk_sql_numbers, &cnk_sql_texts,      &cnk_sql_patterns,    &cnk_sql_times,  &cnk_sql_formats,
-    &cnk_sql_millis,  &cnk_sql_jsons,   &cnk_sql_aggregates, &cnk_sql_collections, &cnk_sql_windows};
+    &cnk_sql_choices, &cnk_sql_numbers, &cnk_sql_texts,      &cnk_sql_patterns,   &cnk_sql_times,
+    &cnk_sql_formats, &cnk_sql_millis,  &cnk_sql_jsons,      &cnk_sql_aggregates, &cnk_sql_collections,
+    &cnk_sql_windows, &cnk_sql_arrays,  &cnk_sql_differences};
 enum { SECTION_COUNT = sizeof sections / sizeof(const sql_section *) };
 
 const sql_section *cnk_sql_section_at(size_t n) { return n < SECTION_COUNT ? sections[n] : NULL; }
@@ -93,6 +94,16 @@ const sql_function *cnk_sql_function_of(int64_t code, sql_type *ret_type) {
     if (code < 0 || code >> TYPE_SHIFT >= SQL_TYPE_COUNT || !section || row >= section->count) return NULL;
     *ret_type = (sql_type)(code >> TYPE_SHIFT);
     return &section->rows[row];
+}
+
+unsigned cnk_sql_function_code(const sql_function *f, sql_type type) {
+    unsigned code = 0;
+    for (size_t i = 0; i < SECTION_COUNT; i++)
+        for (size_t k = 0; k < sections[i]->count; k++)
+            if (f == &sections[i]->rows[k]) code = code_of(i, k);
+
+    CNK_ASSERT(code != 0);
+    return code | (unsigned)type << TYPE_SHIFT;
 }
 
 void cnk_sql_aggregate_name(size_t section, size_t row, bool is_window, char ret_name[SQL_AGGREGATE_NAME_BYTES]) {

@@ -53,7 +53,8 @@ typedef struct sql_match {
      *
      * With SQL_COLLECTS the writer adds arguments before the last parenthesis: a text, and a SQL_USE_ORDER key for each
      * term of ORDER BY. The text is "u" for DISTINCT or else "-", and then a letter for each key: a or d for ascending or
-     * descending with NULL last, and A or D with NULL first. Without DISTINCT and ORDER BY it is '-'. */
+     * descending with NULL last, and A or D with NULL first. Without DISTINCT and ORDER BY it is '-'.
+     * The next letter of the alphabet means the same, and warns if the place of NULL matters. */
     char text[SQL_CALL_TEXT_BYTES];
     char window_text[SQL_CALL_TEXT_BYTES]; /* takes its place if OVER follows */
     /* Not 0: the call can be a link of a chain. `(a + b) * c` is f('12,14', a, b, c), where 12 and 14 are the links of +
@@ -65,6 +66,9 @@ typedef enum sql_finding { SQL_FOUND, SQL_NO_SUCH_NAME, SQL_NO_SUCH_TYPES } sql_
 
 /* Finds the row that suits the arguments best. The name may be in any case. */
 sql_finding cnk_sql_function_find(cnk_text name, const sql_operand *arguments, size_t count, sql_match *ret);
+
+/* Returns the code that calls a row with this type. With decimal, a row that gives a part of JSON keeps a fraction's digits. */
+unsigned cnk_sql_function_code(const sql_function *f, sql_type type);
 
 /* Returns the flags of the first row with this name that takes so many arguments, or -1 if there is none. */
 int cnk_sql_function_flags(cnk_text name, size_t count);

@@ -2,20 +2,28 @@
 #ifndef CNK_SQL_CATALOG_H
 #define CNK_SQL_CATALOG_H
 
+#include "sql/engine/differences.h"
 #include "sql/engine/table.h"
 
 typedef struct sql_catalog {
     sql_budget *budget;
+    const cnk_sql_request *request; /* NULL with `only_lists` */
     sql_pool pool;
+    sql_buffer equalities; /* of one run; see equalities.h */
     sql_table *tables[CNK_SQL_TABLES_MAX];
     size_t count;
     bool is_typed;
     bool has_session;  /* see session.h */
     bool only_lists;   /* no statement reads its tables, so they need no more than their columns */
     bool is_declaring; /* SQLite compiles our own CREATE TABLE, which the authorizer lets pass */
+    bool is_of_view;
     bool has_odd_join; /* an alias before JOIN is a word that DuckDB reads as a kind of join */
     int64_t window_end_min, window_end_max;
+    uint32_t differences; /* a bit for each sql_difference that the statement itself shows */
 } sql_catalog;
+
+/* Lets the statement warn of a difference, whatever its records are. */
+static inline void cnk_sql_catalog_note(sql_catalog *c, sql_difference which) { c->differences |= 1u << which; }
 
 /* The topic that a name means. Unless it is `exact`, case does not matter, and _ also stands for - and . */
 const char *cnk_sql_catalog_topic(sql_catalog *c, cnk_text name, bool exact);

@@ -42,6 +42,13 @@ static sql_outcome as_number(reader *r) {
 }
 
 static sql_outcome as_integer(reader *r) {
+    /* The digits 5.00 of a result fit a column of integers. */
+    if (r->source == SQL_TYPE_NUMBER && r->value.type == CNK_SQL_BLOB) {
+        cnk_sql_value number;
+        bool is_rounded;
+        if (cnk_sql_number_read(r->value.text, &number, &is_rounded) && !is_rounded) r->value = number;
+    }
+
     if (as_number(r) != SQL_READ) return SQL_UNREADABLE;
     bool is_cut = false;
     if (r->value.type == CNK_SQL_REAL && is_cast(r->how) && (r->source != SQL_TYPE_TEXT || r->how.cuts)) {
@@ -223,7 +230,7 @@ static sql_outcome as_text(reader *r) {
     if (r->how.use == SQL_USE_ORDER && r->source != SQL_TYPE_TEXT && r->source != SQL_TYPE_DATE) return SQL_UNREADABLE;
     const sql_outcome outcome = spell(r, false);
     if (r->how.length > 0) r->value.text.len = cnk_sql_prefix_bytes(r->value.text, r->how.length);
-    return outcome;
+    return r->source == SQL_TYPE_BOOLEAN && r->how.cuts ? SQL_CUT : outcome;
 }
 
 static sql_outcome as_bytes(reader *r) {

@@ -2,6 +2,8 @@
  *
  *     f(code, arguments)   the row of the table that the code names. A text of codes is a chain
  *     r(value, code)       a reading
+ *     o(…)                 watches a sort; see null_order.h
+ *     e(…)                 watches a list; see elements.h
  *     a<code>, w<code>     an aggregate, without and with OVER */
 #include "sql/engine/runtime.h"
 
@@ -11,8 +13,11 @@
 #include "platform/base/assert.h"
 #include "sql/engine/call.h"
 #include "sql/engine/convert.h"
+#include "sql/engine/elements.h"
+#include "sql/engine/equalities.h"
 #include "sql/engine/interval.h"
 #include "sql/engine/keys.h"
+#include "sql/engine/null_order.h"
 
 enum { AGGREGATES_MAX = 48, KEPT_ROOM_BYTES = 64 << 10, CALL_NS = 30, NS_PER_BYTE = 4, STATE_ALIGNMENT = 16 };
 
@@ -24,7 +29,9 @@ typedef struct aggregate {
 
 struct sql_runtime {
     sql_shared shared;
-    sql_buffer rooms[2]; /* the links of a chain take turns */
+    sql_ties ties;
+    const sql_catalog *catalog; /* may be NULL */
+    sql_buffer rooms[2];        /* the links of a chain take turns */
     aggregate aggregates[2 * AGGREGATES_MAX];
 };
 
@@ -176,6 +183,8 @@ static void on_read(sqlite3_context *to, int argc, sqlite3_value **argv) {
     v = given;
     if (cnk_sql_read_or_fail(&r->shared, how, name, &v, &r->rooms[0]) && may_mix && v.type != CNK_SQL_NULL)
         check_kind(r, to, name, given, &v);
+    if (argc > 3 && r->catalog)
+        cnk_sql_equality_note(r->catalog, (size_t)sqlite3_value_int64(argv[3]), how.from == SQL_TYPE_ANY ? &given : &v);
     finish(r, to, &v);
 }
 
@@ -221,7 +230,16 @@ static int add_aggregate(sqlite3 *db, aggregate *a, size_t section, size_t row) 
 sql_runtime *cnk_sql_runtime_new(sql_budget *b, bool is_released) {
     sql_runtime *r = cnk_sql_zeroed(b, sizeof *r);
     if (r) r->shared = (sql_shared){.budget = b, .is_released = is_released};
+    if (r) r->ties.shared = &r->shared;
     return r;
+}
+
+static void on_elements(sqlite3_context *to, int argc, sqlite3_value **argv) {
+    const cnk_text json = cnk_sql_bytes_from(argv[0]);
+    (void)argc;
+
+    cnk_sql_elements_watch(sqlite3_user_data(to), json, (sql_elements)sqlite3_value_int(argv[1]));
+    sqlite3_result_value(to, argv[0]);
 }
 
 int cnk_sql_runtime_attach(sql_runtime *r, sqlite3 *db) {
@@ -230,6 +248,10 @@ int cnk_sql_runtime_attach(sql_runtime *r, sqlite3 *db) {
     aggregate *a = r->aggregates;
     int rc = sqlite3_create_function(db, "f", -1, flags, r, on_function, NULL, NULL);
     if (rc == SQLITE_OK) rc = sqlite3_create_function(db, SQL_READ_FUNCTION, -1, flags, r, on_read, NULL, NULL);
+    if (rc == SQLITE_OK) rc = cnk_sql_ties_attach(&r->ties, db);
+    if (rc == SQLITE_OK)
+        rc = sqlite3_create_function(db, SQL_ELEMENTS_FUNCTION, 2, SQLITE_UTF8 | SQLITE_DETERMINISTIC, &r->shared,
+                                     on_elements, NULL, NULL);
     for (size_t i = 0; (section = cnk_sql_section_at(i)) != NULL; i++)
         for (size_t k = 0; k < 2 * section->count && rc == SQLITE_OK; k++) {
             const sql_function *f = &section->rows[k / 2];
@@ -241,9 +263,15 @@ int cnk_sql_runtime_attach(sql_runtime *r, sqlite3 *db) {
     return rc;
 }
 
+void cnk_sql_runtime_watch(sql_runtime *r, sql_catalog *c) {
+    r->ties.catalog = c;
+    r->catalog = c;
+}
+
 void cnk_sql_runtime_free(sql_runtime *r) {
     if (!r) return;
     for (size_t i = 0; i < 2; i++) cnk_sql_buffer_free(r->shared.budget, &r->rooms[i]);
+    cnk_sql_ties_free(&r->ties);
     cnk_sql_shared_free(&r->shared);
     cnk_sql_release(r->shared.budget, r);
 }
@@ -254,5 +282,6 @@ const char *cnk_sql_runtime_warning(const sql_runtime *r, size_t n) {
 
 bool cnk_sql_runtime_has(const char *name) {
     if ((name[0] == 'a' || name[0] == 'w') && name[1]) return strspn(name + 1, "0123456789") == strlen(name + 1);
-    return strcmp(name, "f") == 0 || strcmp(name, SQL_READ_FUNCTION) == 0;
+    return strcmp(name, "f") == 0 || strcmp(name, SQL_READ_FUNCTION) == 0 || strcmp(name, SQL_SORT_FUNCTION) == 0 ||
+           strcmp(name, SQL_ELEMENTS_FUNCTION) == 0;
 }

@@ -26,6 +26,7 @@ typedef struct sql_session { /* all is borrowed while the statement lives */
     size_t setting_count;
     const char *const *cursors;      /* their names, and then NULL */
     const sql_type *parameter_types; /* of the request's parameters, whose values have the forms of types.h */
+    const bool *is_type_implied;     /* of each parameter: the client has named no type. May be NULL */
     /* The statement writes to these two. Either may be NULL. */
     uint32_t *parameter_oids; /* of all parameters. For one that is NULL, a 0 becomes the type of its first use */
     bool *has_syntax_error;
@@ -40,6 +41,8 @@ typedef struct sql_result {
 
 /* Describes a column. It is valid as long as cnk_sql_column_name's result. */
 sql_result cnk_sql_result_at(const cnk_sql *sql, size_t column);
+/* Returns the type of a column, also without a session. */
+sql_type cnk_sql_result_type(const cnk_sql *sql, size_t column);
 /* Returns false for a value that the reading would change, as true becomes 1, and a time becomes its date. */
 bool cnk_sql_value_fits(sql_reading how, const cnk_sql_value *value);
 

@@ -4,7 +4,9 @@
 #include "sql/engine/calls.h"
 #include "sql/engine/datum.h"
 #include "sql/engine/declared.h"
+#include "sql/engine/origins.h"
 #include "sql/engine/pg_types.h"
+#include "sql/engine/typer.h"
 
 #define KIND(type) (1u << SQL_TYPE_##type)
 #define NUMBERS (KIND(INTEGER) | KIND(DECIMAL))
@@ -53,6 +55,7 @@ static unsigned kinds_of_items(sql_tree *t, const sql_expr *item) {
     const sql_from *f = item->args.at[0]->from;
     const sql_expr *list = f && f->args.count == 1 && !cnk_sql_names_match(f->name, "json_tree") ? f->args.at[0] : NULL;
     unsigned kinds = 0;
+    if (list && list->args.count > 0) list = list->args.at[0]; /* inside cnk_sql_watch_elements */
     if (!list || !list->function || !cnk_sql_is_among(cnk_text_of("json_array"), list->function->name))
         return KIND(TEXT);
     for (size_t i = 0; i < list->args.count; i++) kinds |= kinds_of(t, list->args.at[i]);
@@ -114,7 +117,7 @@ sql_type cnk_sql_type_of_kinds(unsigned kinds) {
 }
 
 static sql_type type_of(const sql_expr *e, unsigned kinds) {
-    if (e->type == SQL_TYPE_MILLIS) return SQL_TYPE_TIMESTAMPTZ;
+    if (e->type == SQL_TYPE_MILLIS || kinds == KIND(MILLIS)) return SQL_TYPE_TIMESTAMPTZ;
     return e->type == SQL_TYPE_NUMBER && !kinds ? SQL_TYPE_DECIMAL : cnk_sql_type_of_kinds(kinds);
 }
 
@@ -153,6 +156,30 @@ void cnk_sql_parameter_use(sql_tree *t, const sql_expr *e, sql_type use, const s
     const sql_pg_type *it =
         beside && beside->sense == SQL_SENSE_UUID ? cnk_sql_pg_type_of_oid(SQL_OID_UUID) : cnk_sql_pg_type_for(type);
     *oid = e->is_list ? it->array_oid : it->oid;
+}
+
+static bool is_typed_by_values(sql_tree *t, const sql_expr *e) {
+    sql_exprs operands = {0};
+    cnk_sql_operands_add(t, e, &operands);
+
+    for (size_t i = 0; i < operands.count; i++) {
+        const sql_column *field = cnk_sql_origin_field(operands.at[i]);
+        if (field && !cnk_sql_known_type(cnk_sql_declared_field(operands.at[i]->from->table, field->path))) return true;
+    }
+    return false;
+}
+
+/* A price may be whole by chance, and some drivers cut 15.5 to fit a bigint. Others bind no integer to a numeric. */
+void cnk_sql_parameter_compare(sql_tree *t, const sql_expr *e, sql_use use, const sql_expr *beside) {
+    if (e->kind != EXPR_VALUE || (!e->number && !e->may_be_cut)) return;
+
+    const bool may_have_fractions = cnk_sql_shown_type(t, beside) == SQL_TYPE_INTEGER && is_typed_by_values(t, beside);
+    cnk_sql_parameter_use(t, e, may_have_fractions && t->request->is_strict ? SQL_TYPE_DECIMAL : SQL_TYPE_ANY, beside);
+
+    const bool is_whole =
+        e->type == SQL_TYPE_INTEGER || cnk_sql_integer_read(cnk_sql_operand(e).literal, &(int64_t){0});
+    if (may_have_fractions && is_whole && use == SQL_USE_ORDER)
+        cnk_sql_catalog_note(t->catalog, SQL_DIFFERS_CUT_PARAMETER);
 }
 
 bool cnk_sql_value_fits(sql_reading how, const cnk_sql_value *value) {

@@ -1,5 +1,7 @@
 /* Follows a typed expression back to the fields that its values come from, and guesses by what their records have shown. */
+#include "sql/engine/declared.h"
 #include "sql/engine/guess.h"
+#include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
 
 typedef struct trace {
@@ -7,6 +9,7 @@ typedef struct trace {
     unsigned traits;
     bool through_numbers; /* it also follows arithmetic, and ignores values that are no fields */
     bool watches;         /* it sets the guess, and does not test it */
+    bool doubts;          /* it asks for the warning about lists */
 } trace;
 
 static bool lacks_traits(const trace *it, const sql_expr *e);
@@ -21,6 +24,18 @@ static bool query_lacks_traits(const trace *it, sql_query *q, size_t column) {
     return lacks;
 }
 
+/* A rehearsal costs a pass, so only a nested field that may well be a list gets one. */
+static void doubt_lists(const trace *it, sql_table *table, sql_column *column, const sql_fact *fact) {
+    const cnk_sql_request *r = it->tree->request;
+    const bool rehearses = r->rehearses && !fact && table->has_nested_lists;
+
+    column->doubted |= (uint16_t)it->traits;
+    if (!it->watches || (!r->may_restart && !rehearses)) return;
+
+    column->refuting |= (uint16_t)it->traits;
+    table->watches_traits = true;
+}
+
 static bool column_lacks_traits(const trace *it, const sql_expr *e) {
     sql_table *table = e->from->table;
     if (e->from->query) return query_lacks_traits(it, e->from->query, e->number);
@@ -28,6 +43,13 @@ static bool column_lacks_traits(const trace *it, const sql_expr *e) {
     if (!column || !column->path || (column->source && !it->through_numbers)) return it->through_numbers;
     if (column->source) column = &table->columns[column->source];
     const sql_fact *fact = cnk_sql_fact_of(table, cnk_text_of(column->path));
+    if (it->doubts) {
+        doubt_lists(it, table, column, fact);
+        return true;
+    }
+    const sql_declared_field *field = it->traits & SQL_SEEN_LIST ? cnk_sql_declared_field(table, column->path) : NULL;
+    if (field && field->is_array) return false;
+
     if (it->watches) column->refuting |= (uint16_t)it->traits;
     const cnk_sql_request *r = it->tree->request;
     column->stays_whole |= it->watches && it->through_numbers && r->for_view && !r->defines_view;
@@ -52,6 +74,11 @@ static bool is_decimal_in_disguise(sql_tree *t, const sql_expr *e) {
 
 static bool lacks_traits(const trace *it, const sql_expr *e) {
     const bool is_open = e->type == SQL_TYPE_ANY || e->type == SQL_TYPE_AMOUNT || e->type == SQL_TYPE_NUMBER;
+    if (it->traits & (SQL_SEEN_LIST | SQL_SEEN_OBJECT)) {
+        if (e->sense == SQL_SENSE_ARRAY) return it->doubts || !(it->traits & SQL_SEEN_LIST);
+        if (e->function && e->type == SQL_TYPE_ANY && strstr(e->function->types, "-> any"))
+            return true; /* a new value */
+    }
     if (!cnk_sql_tree_goes_on(it->tree) || (it->through_numbers && !is_open)) return true;
     if (it->traits == 1 << CNK_SQL_REAL && is_decimal_in_disguise(it->tree, e)) return false;
     if (e->kind == EXPR_COLUMN) return column_lacks_traits(it, e);
@@ -79,6 +106,15 @@ bool cnk_sql_has_dates(sql_tree *t, const sql_expr *e) { return e->type == SQL_T
 
 bool cnk_sql_has_times(sql_tree *t, const sql_expr *e) {
     return !lacks_traits(&(trace){.tree = t, .traits = SQL_SEEN_DATE | SQL_SEEN_TIME, .through_numbers = true}, e);
+}
+
+bool cnk_sql_has_shown(sql_tree *t, const sql_expr *e, unsigned traits) {
+    return !lacks_traits(&(trace){.tree = t, .traits = traits, .through_numbers = true}, e);
+}
+
+void cnk_sql_doubt_lists(sql_tree *t, const sql_expr *e, unsigned traits, bool refutes) {
+    (void)lacks_traits(
+        &(trace){.tree = t, .traits = traits, .through_numbers = true, .watches = refutes, .doubts = true}, e);
 }
 
 bool cnk_sql_has_fractions(sql_tree *t, const sql_expr *e) {

@@ -3,9 +3,12 @@
 
 #include "sql/engine/calls.h"
 #include "sql/engine/decimal.h"
+#include "sql/engine/declared.h"
+#include "sql/engine/digits.h"
 #include "sql/engine/interval.h"
 #include "sql/engine/lexer.h"
 #include "sql/engine/reading.h"
+#include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
 
 /* ---- windows ---------------------------------------------------------------------------------------------------------- */
@@ -19,7 +22,9 @@ static sql_expr *type_distance(const sql_typing *in, const sql_expr *e, bool is_
     if (distance->type != SQL_TYPE_INTERVAL) return cnk_sql_read_as(in, distance, SQL_TYPE_NUMBER);
     const sql_interval length = cnk_sql_interval_of(&distance->value);
     if (distance->kind != EXPR_VALUE || length.months)
-        return cnk_sql_refuse_typed(t, e->at, "RANGE takes a fixed length. Write days, as in INTERVAL '30 days'");
+        return cnk_sql_refuse_typed(t, e->at,
+                                    "RANGE takes a fixed length. For months, write a subquery with WHERE b.at BETWEEN "
+                                    "a.at - INTERVAL '1 month' AND a.at OR coalesce(a.at, b.at) IS NULL");
     return cnk_sql_constant(t, e->at, SQL_TYPE_INTEGER, cnk_sql_integer(cnk_sql_interval_length(length)));
 }
 
@@ -76,6 +81,7 @@ static sql_expr *type_window(const sql_typing *in, const sql_expr *w) {
         cnk_sql_exprs_add(t, &typed->order, cnk_sql_order_by(in, w->order.at[i], key));
     }
     if (key_type == SQL_TYPE_NUMBER && typed->order.count == 1 && cnk_sql_ok(t->budget)) count_in_millionths(in, typed);
+    cnk_sql_watch_window_order(t, in->select, typed);
     return typed;
 }
 
@@ -94,10 +100,20 @@ static void add_order(const sql_typing *in, sql_expr *call, const sql_expr *e) {
     for (size_t i = 0; i < count; i++) {
         sql_expr *key = cnk_sql_key(in, cnk_sql_type_expr(in, e->order.at[i]->args.at[0]), SQL_USE_ORDER);
         const sql_expr *term = cnk_sql_order_by(in, e->order.at[i], key);
-        const bool nulls_first = term->nulls ? term->nulls == SQL_NULLS_FIRST : !term->is_descending;
+        const bool nulls_first = cnk_sql_sorts_nulls_first(term);
         letters[i + 1] = (nulls_first ? "AD" : "ad")[term->is_descending];
+        if (term->has_default_nulls && nulls_first != term->is_descending) letters[i + 1]++;
         cnk_sql_expr_add(t, call, key);
     }
+}
+
+static const char *remedy_for_descending(const char *name) {
+    if (strcmp(name, "percentile_cont") == 0) return "Sort ascending, and write 1 - p";
+    if (strcmp(name, "percentile") == 0) return "Sort ascending, and write 100 - p";
+    if (strcmp(name, "percentile_disc") == 0)
+        return "Write (array_agg(x ORDER BY x DESC NULLS LAST))[greatest(ceil(p * count(x))::int, 1)]";
+    if (strcmp(name, "mode") == 0) return "Write (SELECT x FROM t GROUP BY x ORDER BY count(x) DESC, x DESC LIMIT 1)";
+    return "Write ORDER BY behind its arguments";
 }
 
 static bool check_clauses(const sql_typing *in, const sql_expr *e, unsigned flags) {
@@ -113,8 +129,10 @@ static bool check_clauses(const sql_typing *in, const sql_expr *e, unsigned flag
         why = "is an aggregate, which cannot stand here. Compute it in a subquery, or write its condition in HAVING";
     else if (e->is_distinct && !(flags & SQL_COLLECTS) && (e->over || e->args.count != 1))
         why = "takes DISTINCT only with one argument and without OVER. Select the distinct rows in a subquery";
-    else if (e->is_within_group && (e->order.count > 1 || e->order.at[0]->is_descending))
-        why = "takes one ascending term in WITHIN GROUP. For DESC, write 1 - p";
+    else if (e->is_within_group && e->order.count > 1)
+        why = "takes one term in WITHIN GROUP";
+    else if (e->is_within_group && e->order.at[0]->is_descending)
+        why = cnk_sql_tree_print(in->tree, "takes no DESC in WITHIN GROUP. %s", remedy_for_descending(e->name));
     return !why || !cnk_sql_refuse_typed(in->tree, e->at, cnk_sql_tree_print(in->tree, "%.60s() %s", e->name, why));
 }
 
@@ -149,7 +167,7 @@ static void keep_remainders(const sql_typing *in, const sql_exprs *args) {
         if (args->at[i]->type == SQL_TYPE_DECIMAL || args->at[i]->type == SQL_TYPE_FLOAT) return;
     for (size_t i = 0; i < args->count; i++)
         if (cnk_sql_has_fractions(in->tree, args->at[i]) ||
-            (in->tree->request->session && args->at[i]->type == SQL_TYPE_TEXT)) {
+            (cnk_sql_has_column_types(in->tree) && args->at[i]->type == SQL_TYPE_TEXT)) {
             i += args->at[i]->type == SQL_TYPE_AMOUNT && i == 0; /* which may be an interval */
             args->at[i] = cnk_sql_read_as(in, args->at[i], SQL_TYPE_DECIMAL);
             return;
@@ -165,28 +183,22 @@ static void find_dates(const sql_typing *in, const sql_exprs *args) {
 
 /* A session sees milliseconds as a timestamptz, so the difference of two is an interval. */
 static void subtract_as_times(const sql_typing *in, const sql_exprs *args) {
-    if (!in->tree->request->session || args->at[0]->type != SQL_TYPE_MILLIS || args->at[1]->type != SQL_TYPE_MILLIS)
+    if (!cnk_sql_has_column_types(in->tree) || args->at[0]->type != SQL_TYPE_MILLIS ||
+        args->at[1]->type != SQL_TYPE_MILLIS)
         return;
     for (size_t i = 0; i < 2; i++) args->at[i] = cnk_sql_read_as(in, args->at[i], SQL_TYPE_TIMESTAMPTZ);
 }
 
 /* Returns the name to call. On a document, a subscript is an arrow. */
-static const char *choose_subscript(const sql_typing *in, const sql_exprs *args) {
+static const char *choose_subscript(const sql_typing *in, const sql_exprs *args, bool is_indexed) {
     sql_expr *list = args->at[0];
     if (cnk_sql_is_document(list)) return "->";
     /* The port describes a field with lists as json, so its clients expect to count from 0. */
     if (in->tree->request->session && list->kind == EXPR_COLUMN && list->type == SQL_TYPE_ANY &&
         cnk_sql_counts(args->at[1]->type))
         args->at[1] = cnk_sql_with_warning(in, args->at[1], SQL_SUBSCRIPT_WARNING);
+    if (is_indexed) return " inner_subscript";
     return list->type == SQL_TYPE_JSON ? " subscript" : " field_subscript";
-}
-
-/* A single value beside an array becomes its element. */
-static void wrap_elements(const sql_typing *in, const sql_exprs *args) {
-    for (size_t i = 0; i < 2; i++)
-        if (args->at[!i]->sense == SQL_SENSE_ARRAY && args->at[i]->type != SQL_TYPE_JSON &&
-            args->at[i]->type > SQL_TYPE_LITERAL)
-            args->at[i] = cnk_sql_call(in, args->at[i]->at, "json_quote", args->at[i], NULL);
 }
 
 static sql_sense sense_of(const sql_expr *e, const sql_expr *call, const sql_exprs *args) {
@@ -216,6 +228,7 @@ static sql_typing inside_of(const sql_typing *in, const sql_expr *e, unsigned fl
         inside.is_grouped = inside.is_guarded = false;
     }
     inside.is_guarded |= e->filter || cnk_sql_is_among(cnk_text_of(e->name), "coalesce ifnull iif");
+    if (cnk_sql_expr_is(e, EXPR_INFIX, "[]")) inside.indexed = e->args.at[0];
     return inside;
 }
 
@@ -242,11 +255,16 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     if (is_named && !check_clauses(in, e, (unsigned)flags)) return cnk_sql_expr(t, EXPR_NULL, e->at, "");
     if (e->is_within_group) cnk_sql_exprs_add(t, &args, cnk_sql_type_expr(&inside, e->order.at[0]->args.at[0]));
     for (size_t i = 0; i < e->args.count; i++) cnk_sql_exprs_add(t, &args, cnk_sql_type_expr(&inside, e->args.at[i]));
+
+    cnk_sql_watch_arguments(&inside, e, &args);
+    sql_expr *of_arrays = cnk_sql_array_call(&inside, name, &args);
+    if (of_arrays) return of_arrays;
+
+    const bool takes_whole_sums = cnk_sql_are_whole_sums(t, &args);
     if (strcmp(name, "/") == 0 && args.count == 2) keep_remainders(&inside, &args);
     if (cnk_sql_is_among(cnk_text_of(name), "+ -") && args.count == 2) find_dates(&inside, &args);
     if (strcmp(name, "-") == 0 && args.count == 2) subtract_as_times(&inside, &args);
-    if (strcmp(name, " subscript") == 0 && args.count == 2) name = choose_subscript(&inside, &args);
-    if (strcmp(name, "||") == 0 && args.count == 2) wrap_elements(&inside, &args);
+    if (strcmp(name, " subscript") == 0 && args.count == 2) name = choose_subscript(&inside, &args, in->indexed == e);
     if (e->is_distinct && args.count == 1 && strcmp(name, "count") == 0)
         args.at[0] = cnk_sql_key(&inside, args.at[0], SQL_USE_EQUAL);
     t->has_patterns |= in->stage == SQL_STAGE_FILTER && cnk_sql_is_among(cnk_text_of(e->name), "like ilike glob");
@@ -256,6 +274,10 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
         call = plain_extreme(&inside, e, args.at[0]);
     if (!cnk_sql_ok(t->budget)) return call;
     call->sense = sense_of(e, call, &args);
+    if (!e->is_distinct) cnk_sql_digits_for_call(&inside, call);
+    if (call->function->flags & SQL_COLLECTS && (e->is_distinct || e->is_within_group))
+        call->args.at[0] = cnk_sql_compared(t, call->args.at[0]);
     add_clauses(&inside, call, e);
+    call = cnk_sql_watch_result(&inside, name, call, takes_whole_sums);
     return strcmp(name, "timezone") == 0 ? doubt_zone(&inside, call, args.at[1]) : call;
 }

@@ -6,6 +6,7 @@
 #include "sql/engine/declared.h"
 #include "sql/engine/pg_types.h"
 #include "sql/engine/reading.h"
+#include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
 
 /* ---- literals --------------------------------------------------------------------------------------------------------- */
@@ -60,6 +61,10 @@ static sql_expr *parameter_of_session(sql_tree *t, const sql_expr *e, const cnk_
     const size_t place = cnk_sql_parameter_place(t, v);
     sql_expr *value = cnk_sql_constant(t, e->at, cnk_sql_declared_parameter(t, v), *v);
     if (oids && oids[place] == SQL_OID_UUID) return cnk_sql_read_uuid(&(sql_typing){.tree = t}, value, SQL_USE_CAST);
+
+    const bool *is_implied = t->request->session->is_type_implied;
+    value->may_be_cut =
+        oids && is_implied && is_implied[place] && oids[place] == cnk_sql_pg_type_for(SQL_TYPE_INTEGER)->oid;
     if (value->type != SQL_TYPE_NULL || !oids) return value;
     value->number = 1 + place;
     value->is_list = e->is_list;
@@ -120,7 +125,7 @@ static sql_expr *pick_extreme(const sql_typing *owner) {
     return pick;
 }
 
-/* In a session, a field has the type that the catalog tells. */
+/* In a session or a strict statement, a field has the type that the catalog tells. */
 static sql_expr *read_declared(const sql_typing *in, sql_expr *column) {
     if (cnk_sql_ok(in->tree->budget) && cnk_sql_is_base64(column->from->table, column->number))
         return cnk_sql_call(
@@ -197,6 +202,7 @@ sql_expr *cnk_sql_type_condition(const sql_typing *in, const sql_expr *e) {
 
 static sql_expr *type_comparison(const sql_typing *in, const sql_expr *e) {
     sql_expr *left = cnk_sql_type_row(in, e->args.at[0]), *right = cnk_sql_type_row(in, e->args.at[1]);
+    cnk_sql_prepare_operands(in, e->name, &left, &right);
     return cnk_sql_type_comparison(
         in, e->name, e->asks_truth && left->kind != EXPR_ROW ? cnk_sql_read_as(in, left, SQL_TYPE_BOOLEAN) : left,
         right);
@@ -207,6 +213,10 @@ static sql_expr *type_between_or_in(const sql_typing *in, const sql_expr *e) {
     sql_exprs others = {0};
     for (size_t i = 1; i < e->args.count; i++)
         cnk_sql_exprs_add(in->tree, &others, cnk_sql_type_row(in, e->args.at[i]));
+    for (size_t i = 0; i < others.count; i++) {
+        const char *bound = i ? "<=" : ">=";
+        cnk_sql_prepare_operands(in, e->kind == EXPR_BETWEEN ? bound : "=", &left, &others.at[i]);
+    }
     if (e->kind == EXPR_BETWEEN) return cnk_sql_type_between(in, left, &others);
     if (!e->query) return cnk_sql_type_in_list(in, left, &others);
     cnk_sql_type_query(in->tree, in, e->query);
@@ -236,6 +246,7 @@ static void type_whens(const sql_typing *in, const sql_expr *e, sql_exprs *to) {
     for (size_t i = has_operand; i + 1 < e->args.count; i += 2)
         cnk_sql_exprs_add(in->tree, operand ? &whens : to,
                           (operand ? cnk_sql_type_row : cnk_sql_type_condition)(in, e->args.at[i]));
+    for (size_t i = 0; i < whens.count; i++) cnk_sql_prepare_operands(in, "=", &operand, &whens.at[i]);
     if (!operand || cnk_sql_comparison_keys(in, SQL_USE_EQUAL, operand, &whens, to)) return;
     for (size_t i = 0; i < whens.count; i++)
         cnk_sql_exprs_add(in->tree, to, cnk_sql_type_comparison(in, "=", operand, whens.at[i]));
@@ -250,6 +261,7 @@ static sql_expr *type_case(const sql_typing *outside, const sql_expr *e) {
     for (size_t i = 2 - e->args.count % 2; i < e->args.count; i += 2)
         cnk_sql_exprs_add(t, &branches, cnk_sql_type_expr(&in, e->args.at[i]));
     cnk_sql_exprs_add(t, &branches, cnk_sql_type_expr(&in, e->args.at[e->args.count - 1]));
+    cnk_sql_among_arrays(&in, &branches);
     sql_expr *typed = cnk_sql_expr(t, EXPR_CASE, e->at, "");
     const sql_type type = cnk_sql_common_type(&branches);
     size_t when = 0;
@@ -261,6 +273,11 @@ static sql_expr *type_case(const sql_typing *outside, const sql_expr *e) {
     typed->type = type;
     typed->sense = cnk_sql_sense_among(&branches, type);
     typed->is_bigint = cnk_sql_has_bigint(&branches);
+    if (e->is_rolled_up && cnk_sql_ok(t->budget)) {
+        typed->has_scale = branches.at[0]->has_scale;
+        typed->scale = branches.at[0]->scale;
+        typed->oid = branches.at[0]->oid;
+    }
     return typed;
 }
 
@@ -276,7 +293,7 @@ static sql_expr *read_as_named(const sql_typing *in, sql_expr *value, sql_readin
     if (cnk_text_is(name, "uuid")) return cnk_sql_read_uuid(in, value, how.use);
     if (!is_released && cnk_sql_is_among(name, "smallint int2")) how.length = 16;
     sql_expr *cast = cnk_sql_read_by(in, value, how);
-    if (!is_released && cnk_sql_is_among(name, "real float4")) return cnk_sql_call(in, value->at, " real", cast, NULL);
+    if (cnk_sql_is_among(name, "real float4")) return cnk_sql_call(in, value->at, " real", cast, NULL);
     if (cnk_text_is(name, "jsonb")) return cnk_sql_call(in, value->at, " jsonb", cast, NULL);
     if (!cast->sense) return cast;
     cast = cnk_sql_retyped(in->tree, cast, cast->type);
@@ -289,10 +306,11 @@ static sql_expr *type_cast(const sql_typing *in, const sql_expr *e) {
     sql_typing inside = *in;
     sql_reading how;
     inside.ignores_declared = e->is_trying && e->args.at[0]->kind == EXPR_COLUMN;
-    inside.ignores_sample = in->tree->request->session && casts_field_to_no_text(e);
+    inside.ignores_sample = cnk_sql_has_column_types(in->tree) && casts_field_to_no_text(e);
     inside.wants_float = e->args.at[0]->kind == EXPR_NUMBER &&
                          !cnk_sql_cast_find(SQL_TYPE_DECIMAL, name, NULL, 0, &how) && how.to == SQL_TYPE_FLOAT;
     sql_expr *value = cnk_sql_type_expr(&inside, e->args.at[0]);
+    value->may_be_cut = false;
     int64_t numbers[3] = {-1000, -1000, -1000};
     size_t count = 0;
     for (; count < 3 && count + 1 < e->args.count; count++)
@@ -304,7 +322,12 @@ static sql_expr *type_cast(const sql_typing *in, const sql_expr *e) {
     if (why) return cnk_sql_refuse_typed(in->tree, e->at, why);
     if (e->is_trying) how.use = SQL_USE_TRY;
     how.cuts = is_released && (how.to == SQL_TYPE_INTEGER || how.to == SQL_TYPE_TEXT);
+    if (how.to == SQL_TYPE_TEXT) value = cnk_sql_watch_spelling(in, value);
     sql_expr *cast = read_as_named(in, value, how, name, is_released);
+    if (is_char)
+        cast =
+            cnk_sql_call(in, e->at, " char", cast,
+                         cnk_sql_constant(in->tree, e->at, SQL_TYPE_INTEGER, cnk_sql_integer(count ? numbers[0] : 1)));
     if (how.to == SQL_TYPE_INTEGER) {
         cast = cnk_sql_retyped(in->tree, cast, SQL_TYPE_INTEGER);
         cast->is_bigint = cnk_sql_is_among(cnk_text_of(e->name), "bigint int8 int64 long");
@@ -341,6 +364,7 @@ static sql_expr *column_of_subquery(const sql_typing *in, const sql_expr *e, siz
     typed->sense = results->at[column]->sense;
     typed->is_bigint = results->at[column]->is_bigint;
     typed->can_fail = true;
+    typed->number = column;
     if (typed->query == e->query) return typed;
     sql_expr *value = cnk_sql_expr_value(results->at[column]);
     results->at[0] = cnk_sql_expr_result(t, is_single ? value : cnk_sql_call(in, e->at, " single", value, NULL), "");

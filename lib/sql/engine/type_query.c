@@ -1,6 +1,8 @@
 /* Goes through the clauses of each query, the tables of FROM first. */
 #include "sql/engine/binder.h"
 #include "sql/engine/declared.h"
+#include "sql/engine/digits.h"
+#include "sql/engine/type_differences.h"
 #include "sql/engine/typer.h"
 
 /* ---- FROM ------------------------------------------------------------------------------------------------------------- */
@@ -36,9 +38,11 @@ static void type_joins(const sql_typing *in, sql_from *first) {
     for (sql_from *f = first; f && cnk_sql_tree_goes_on(in->tree); f = f->next) {
         type_joins(in, f->first);
         f->on = cnk_sql_type_condition(in, f->on);
-        for (size_t i = 0; f->kind == FROM_FUNCTION && i < f->args.count; i++)
-            f->args.at[i] = cnk_sql_read_as(&of_arguments, cnk_sql_type_expr(&of_arguments, f->args.at[i]),
-                                            i ? SQL_TYPE_TEXT : SQL_TYPE_JSON);
+        for (size_t i = 0; f->kind == FROM_FUNCTION && i < f->args.count; i++) {
+            sql_expr *arg = cnk_sql_type_expr(&of_arguments, f->args.at[i]);
+            f->args.at[i] =
+                i ? cnk_sql_read_as(&of_arguments, arg, SQL_TYPE_TEXT) : cnk_sql_watch_elements(&of_arguments, f, arg);
+        }
     }
 }
 
@@ -170,5 +174,8 @@ void cnk_sql_type_query(sql_tree *t, const sql_typing *outer, sql_query *q) {
 
 bool cnk_sql_type_tree(sql_tree *t) {
     cnk_sql_type_query(t, NULL, t->query);
+    cnk_sql_digits_for_results(t);
+    for (sql_query *q = t->queries; q; q = q->next)
+        if (q->is_typed) cnk_sql_watch_query_order(t, q);
     return cnk_sql_ok(t->budget);
 }

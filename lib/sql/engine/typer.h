@@ -31,6 +31,7 @@ typedef struct sql_typing {
     bool wants_float;        /* it is the number of a cast to a float, which may round it */
     bool is_group_term;      /* it is a part of a term of GROUP BY */
     bool sorts_by_least;     /* an ungrouped column stands for its least value, as in GROUP BY date(at) ORDER BY at */
+    const sql_expr *indexed; /* the bound expression that the innermost subscript follows */
     const sql_expr *extreme; /* the SELECT's only min() or max() */
     sql_exprs *checks;       /* takes aggregates that must be computed for the sake of an ungrouped column */
 } sql_typing;
@@ -64,6 +65,8 @@ sql_expr *cnk_sql_with_warning(const sql_typing *in, sql_expr *e, const char *te
 sql_sense cnk_sql_sense_among(const sql_exprs *values, sql_type type); /* of those that have the type */
 bool cnk_sql_is_key(sql_tree *t, const sql_expr *e, sql_use use);      /* its values compare rightly with each other */
 sql_expr *cnk_sql_key(const sql_typing *in, sql_expr *e, sql_use use); /* returns `e` if it is its own key */
+/* Returns the same value, for a call that compares its values itself. The statement warns if they are mixed. */
+sql_expr *cnk_sql_compared(sql_tree *t, sql_expr *e);
 sql_expr *cnk_sql_order_by(const sql_typing *in, const sql_expr *term, sql_expr *key); /* in the term's direction */
 sql_type cnk_sql_common_type(const sql_exprs *branches);
 bool cnk_sql_has_bigint(const sql_exprs *values);

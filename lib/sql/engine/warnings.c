@@ -7,7 +7,10 @@
 
 #include "platform/base/edit_distance.h"
 #include "sql/engine/declared.h"
+#include "sql/engine/equalities.h"
+#include "sql/engine/field_uses.h"
 #include "sql/engine/reading.h"
+#include "sql/engine/usage.h"
 
 enum { TEXT = 1 << CNK_SQL_TEXT, NUMBER = 1 << CNK_SQL_INTEGER | 1 << CNK_SQL_REAL };
 
@@ -73,7 +76,12 @@ static void warn_of_way(warnings *w, const sql_table *t, const sql_column *c) {
         warn(w, "The field \"%s\" of %s has numbers with more than 15 digits. They were rounded.", c->name,
              t->about.topic);
     if (c->outcomes & 1 << SQL_CUT)
-        warn(w, "A cast of the field \"%s\" of %s " SQL_CUT_WARNING, c->name, t->about.topic);
+        warn(w, "A cast of the field \"%s\" of %s %s", c->name, t->about.topic, cnk_sql_cut_warning(c->how));
+    if (c->seen & c->doubted)
+        warn(w,
+             "The field \"%s\" of %s has lists, but not all of its values were read as arrays. Write ARRAY[] || "
+             "coalesce(x, ARRAY[]) for an array, or cast it to jsonb or text.",
+             c->name, t->about.topic);
     if (c->outcomes & 1 << SQL_EARLY)
         warn(w,
              "The field \"%s\" of %s is read as milliseconds, and has times before 1973. For seconds, write "
@@ -83,15 +91,20 @@ static void warn_of_way(warnings *w, const sql_table *t, const sql_column *c) {
 
 size_t cnk_sql_warning_at(const sql_catalog *c, bool only_values, size_t n, char ret_text[SQL_WARNING_BYTES]) {
     warnings w = {n, 0, ret_text};
+    char text[SQL_WARNING_BYTES];
     ret_text[0] = '\0';
+    if (cnk_sql_equality_warning(c, text, sizeof text)) warn(&w, "%s", text);
     if (c->has_odd_join)
         warn(&w, "ANTI, SEMI, ASOF or POSITIONAL before JOIN is read as an alias, so this is a plain join. For the "
                  "first two write NOT EXISTS or EXISTS. If you mean an alias, put AS before it.");
+    for (sql_difference it = 0; c->is_typed && it < SQL_DIFFERENCE_COUNT; it++)
+        if (c->differences >> it & 1) warn(&w, "%s", cnk_sql_difference_text(it));
     for (size_t i = 0; i < c->count && w.count <= n; i++) {
         const sql_table *t = c->tables[i];
         for (size_t k = SQL_FIRST_FIELD; k < t->column_count; k++) {
             if (!t->columns[k].source && !only_values) warn_of_field(&w, t, &t->columns[k]);
             warn_of_way(&w, t, &t->columns[k]);
+            if (cnk_sql_use_warning(c, t, k, text, sizeof text)) warn(&w, "%s", text);
         }
         if (t->has_odd_times)
             warn(&w, "The windows of %s have times before 1973 or after 9999, since \"%s\" is read as %s.",
@@ -109,6 +122,12 @@ size_t cnk_sql_warning_at(const sql_catalog *c, bool only_values, size_t n, char
                      "No record of %s has the field \"%s\", so this name belongs to the outer query. Write its table "
                      "before it.",
                      t->about.topic, it->name);
+        if (t->has_moved_keys && t->is_per_partition) warn(&w, CNK_SQL_REPEATED_KEYS_FORMAT, t->about.topic);
+        if (t->has_moved_keys && !t->is_per_partition)
+            warn(&w,
+                 "Keys of %s are in several partitions, which have no common order. So latest() chose their records by "
+                 "timestamp.",
+                 t->about.topic);
         if (t->not_json)
             warn(&w, "Values of %s that are not JSON: %" PRIu64 ". Their fields are NULL.", t->about.topic,
                  t->not_json);

@@ -7,6 +7,7 @@
 #include "platform/base/json_writer.h"
 #include "platform/base/put.h"
 
+#define WARNING_HEADER "Chronik-Warning: "
 enum { WARNING_HEADERS_BYTES = 2048 }; /* proxies refuse a long head */
 
 static cnk_sql_value text_value(const char *text) {
@@ -47,7 +48,9 @@ static void put_cell(cnk_writer *to, cnk_text text, cnk_executor_format format) 
 
 static void put_csv(const cnk_sql_value *v, cnk_writer *to, cnk_executor_format format) {
     enum { PLUS = 62 }; /* in base64 */
-    if (v->type == CNK_SQL_TEXT) {
+    if (v->type == CNK_SQL_TEXT && v->form == CNK_SQL_AS_DIGITS) {
+        cnk_sql_value_put(v, to);
+    } else if (v->type == CNK_SQL_TEXT) {
         put_cell(to, v->text, format);
     } else if (v->type == CNK_SQL_BLOB) {
         if (format != CNK_EXECUTOR_CSV_EXACT && v->text.len > 0 && (uint8_t)v->text.p[0] >> 2 == PLUS) cnk_put(to, "'");
@@ -145,6 +148,14 @@ void cnk_executor_answer_column(cnk_executor_answer *a, const char *name) {
     put_value(a->format, &value, &a->body);
 }
 
+/* The two forms of CSV differ in texts like "-5". Other warnings follow the rows, so this one is the first. */
+static void warn_of_guarded_numbers(cnk_executor_answer *a, const cnk_sql_value *row) {
+    for (size_t i = 0; i < a->column_count && a->warnings.len == 0; i++)
+        if (row[i].type == CNK_SQL_TEXT && needs_guard(row[i].text, CNK_EXECUTOR_CSV) &&
+            !needs_guard(row[i].text, CNK_EXECUTOR_CSV_SAFE))
+            cnk_executor_answer_warning(a, "A text like -5 got a ' in front. With format=csv it stays as it is.");
+}
+
 static void put_row(cnk_executor_answer *a, const cnk_sql_value *row) {
     const bool is_object = has_objects(a->format);
     const char *name = (const char *)a->names.data;
@@ -173,16 +184,17 @@ bool cnk_executor_answer_row(cnk_executor_answer *a, const cnk_sql_value *row) {
         cnk_executor_answer_warning(a, "the answer ends at 15 MiB: select fewer columns or rows, or stream them");
         return false;
     }
+    if (a->format == CNK_EXECUTOR_CSV) warn_of_guarded_numbers(a, row);
     a->row_count++;
     return true;
 }
 
 static void put_warning_header(cnk_writer *to, const char *text) {
     if (to->len >= WARNING_HEADERS_BYTES) return;
-    cnk_put(to, "Chronik-Warning: ");
+    cnk_put(to, WARNING_HEADER);
     cnk_json_write(to, text, strlen(text));
     cnk_put(to, "\r\n");
-    if (to->len >= WARNING_HEADERS_BYTES) cnk_put(to, "Chronik-Warning: \"Ask for JSON to see all warnings.\"\r\n");
+    if (to->len >= WARNING_HEADERS_BYTES) cnk_put(to, WARNING_HEADER "\"Ask for JSON to see all warnings.\"\r\n");
 }
 
 void cnk_executor_answer_warning(cnk_executor_answer *a, const char *text) {
@@ -210,6 +222,30 @@ int cnk_executor_answer_end(cnk_executor_answer *a, uint64_t took_ms) {
     if (json) cnk_json_array_end(&a->body);
     if (json) cnk_json_finish(&a->body);
     return a->body.error || a->names.error || a->warnings.error ? CHRONIK_ENOMEM : 0;
+}
+
+int cnk_executor_answer_summarize(cnk_executor_answer *a) {
+    cnk_writer line;
+    cnk_writer_growing(&line, 0);
+    cnk_json_object(&line, NULL);
+    cnk_json_uint(&line, "row_count", a->row_count);
+    cnk_json_bool(&line, "truncated", a->truncated);
+
+    cnk_json_array(&line, "warnings");
+    for (size_t at = 0; at < a->warnings.len;) {
+        const char *json = (const char *)a->warnings.data + at + strlen(WARNING_HEADER);
+        size_t len = 0;
+        while (json[len] != '\r') len++;
+        cnk_json_splice(&line, json, len);
+        at += strlen(WARNING_HEADER "\r\n") + len;
+    }
+    cnk_json_array_end(&line);
+    cnk_json_finish(&line);
+
+    if (!line.error) cnk_write_bytes(&a->body, line.data, line.len);
+    const int rc = line.error || a->body.error ? CHRONIK_ENOMEM : 0;
+    cnk_writer_free(&line);
+    return rc;
 }
 
 void cnk_executor_answer_free(cnk_executor_answer *a) {

@@ -1,10 +1,13 @@
 /* See host.h. */
 #include "sql/executor/host.h"
 
+#include "replication/meta/view_topic.h"
 #include "sql/engine/pg_types.h"
+#include "sql/engine/stored_types.h"
 #include "sql/executor/cursor.h"
 #include "sql/executor/run.h"
 #include "sql/executor/scratch.h"
+#include "sql/executor/transactions.h"
 
 static const char *topic(void *arg, size_t n) {
     const executor_run *run = arg;
@@ -22,6 +25,8 @@ static bool describe(void *arg, size_t n, cnk_sql_topic *ret) {
                            .oid = (uint32_t)(16384 + t->partitions[0].stream % 2000000011),
                            .is_internal = t->internal,
                            .is_readable = run->topics[n].is_readable};
+    ret->types = cnk_sql_stored_types_of_view(cnk_meta_topic_config(t, CNK_VIEW_QUERY),
+                                              cnk_meta_topic_config(t, CNK_VIEW_COLUMNS));
     return true;
 }
 
@@ -73,5 +78,5 @@ const char *cnk_executor_warning(const cnk_execution *x, size_t n) {
         if (t->held_note && n-- == 0) return t->held_note;
         if (t->note && n-- == 0) return t->note;
     }
-    return NULL;
+    return x->run->may_split_transaction && n == 0 ? EXECUTOR_SPLIT_TRANSACTION_WARNING : NULL;
 }
