@@ -78,6 +78,6 @@ def test_a_stopped_server_is_named():
         finally:
             os.kill(pid, signal.SIGCONT)
 
-        assert [e.name for e in errors] == ['ESTORAGE', 'ETIMEDOUT', 'ELEADERUNAVAILABLE']
+        assert [e.name for e in errors] == ['ESTORAGE', 'ELEADERUNAVAILABLE', 'ELEADERUNAVAILABLE']
         assert all(f'pid {pid}' in str(e) for e in errors)
         assert values(node, 't') in ([b'before'], [b'before', b'open'])

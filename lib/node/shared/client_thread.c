@@ -96,6 +96,8 @@ static int open_first(shared_client *c) {
     int rc = options.error;
     rc = rc ? cnk_error(&c->outage, rc, 0, "cannot pass the options on: %s", chronik_strerror(rc)) : connect_once(c);
 
+    if (rc == CHRONIK_ETIMEDOUT) rc = c->outage.code = CHRONIK_ELEADERUNAVAILABLE; /* wait_ready's means "not yet" */
+
     c->dial.options = (cnk_text){0};
     c->dial.may_create = false;
     cnk_writer_free(&options);
