@@ -183,6 +183,28 @@ def test_a_directory_that_is_gone_is_not_made_again(caplog):
         assert values(node, 't') == [b'a']
 
 
+def test_programs_follow_a_restore():
+    with shared() as node:
+        node.produce('t', b'a')
+        node.backup('copy')
+        os.rename('data', 'old')
+        os.rename('copy', 'data')
+
+        node.produce('t', b'b')
+        with shared() as second:
+            assert values(second, 't') == [b'a', b'b']
+    until(lambda: holder('old') is None, 'the old server stays')
+
+
+def test_a_time_replaces_the_stored_one_in_any_unit():
+    with shared(log_retention_ms=2000):
+        assert 'log.retention.ms' in str(refusal(shared, log_retention_hours=168))
+
+    with shared(log_retention_hours=1000) as node:
+        node.create_topic('t')
+        assert node.settings('t')['retention.ms'] == '3600000000'
+
+
 def open_as(user, *groups):
     """The last line of that user's program."""
     become = f'import encodings.idna; os.setgroups({list(groups)}); os.setgid({user}); os.setuid({user})'

@@ -228,6 +228,13 @@ def test_mistakes_end_the_work(node):
         node.queue('q', share_delivery_count_limit='many').work(id, threads=2)
 
 
+def test_a_generator_finishes_no_job(node):
+    q, stop = node.queue('q'), threading.Event()
+    q.enqueue(b'job')
+    q.work(lambda job: stop.set() or (step for step in [job]), stop=stop)
+    assert q.counts().delayed == 1
+
+
 def test_an_exit_and_a_close_end_the_work(node):
     q = node.queue('q')
     q.enqueue(b'exits')

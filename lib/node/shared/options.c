@@ -92,6 +92,22 @@ static option_value value_of(const cnk_conf *conf, const char *name) {
                           cnk_conf_source_of(conf, o->id) != CNK_CONF_FROM_DEFAULT};
 }
 
+/* Kafka has some times in several units, of which the smallest wins. So each replaces the others. */
+static bool is_named_in_any_unit(const cnk_conf *named, const char *name) {
+    static const char *const units[] = {".ms", ".minutes", ".hours"};
+    const cnk_conf_option *o = cnk_conf_option_find(name);
+    const char *unit = o ? strrchr(o->name, '.') : NULL;
+    bool is_time = false, has_twin = false;
+
+    for (size_t i = 0; unit && i < sizeof units / sizeof *units; i++) {
+        char twin[NAME_BYTES];
+        snprintf(twin, sizeof twin, "%.*s%s", (int)(unit - o->name), o->name, units[i]);
+        is_time |= strcmp(unit, units[i]) == 0;
+        has_twin |= value_of(named, twin).is_named;
+    }
+    return (is_time && has_twin) || value_of(named, name).is_named;
+}
+
 typedef struct comparison {
     const cnk_conf *named, *other;
     bool must_be_named;
@@ -107,12 +123,25 @@ static void compare(void *arg, const char *name, const char *text) {
     if (!is_equal || (c->must_be_named && !other.is_named)) snprintf(c->differs, sizeof c->differs, "%s", name);
 }
 
+static void find_other_unit(void *arg, const char *name, const char *text) {
+    comparison *c = arg;
+    (void)text;
+
+    if (!value_of(c->named, name).is_named && is_named_in_any_unit(c->named, name))
+        snprintf(c->differs, sizeof c->differs, "%s", name);
+}
+
+static void compare_all(comparison *c) {
+    each_named(c->other, find_other_unit, c);
+    each_named(c->named, compare, c);
+}
+
 int cnk_shared_options_check(const cnk_conf *server, cnk_text lines, chronik_error *err) {
     cnk_conf *named;
     int rc = parse(lines, err, &named);
 
     comparison c = {named, server, false, ""};
-    if (!rc) each_named(named, compare, &c);
+    if (!rc) compare_all(&c);
     cnk_conf_free(named);
 
     if (!c.differs[0]) return rc;
@@ -196,7 +225,7 @@ static bool sets_named(const char *line, size_t len, const cnk_conf *named) {
     for (size_t i = 0; i < len && line[i] != '=' && n + 1 < sizeof name; i++)
         if (!strchr(" \t\"'", line[i])) name[n++] = line[i];
     name[n] = 0;
-    return value_of(named, name).is_named;
+    return is_named_in_any_unit(named, name);
 }
 
 /* The new lines come first, so that they stand in no table of a file that was edited. */
@@ -236,7 +265,7 @@ int cnk_shared_options_store(const char *path, int directory, cnk_text lines, ch
     if (!rc) rc = parse(lines, err, &named);
 
     comparison c = {named, stored, true, ""};
-    if (!rc) each_named(named, compare, &c);
+    if (!rc) compare_all(&c);
     if (!rc && (c.differs[0] || !old.p)) rc = rewrite(path, directory, lines, named, old, err);
 
     cnk_conf_free(named);

@@ -1,6 +1,7 @@
 /* A session's life: its login, its frames and its end. */
 #include "node/shared/session.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "node/runtime/state.h"
@@ -185,10 +186,24 @@ void cnk_shared_session_tick(shared_session *s) {
     cnk_shared_session_pump(s);
 }
 
+/* After a restore by mv, new programs use another directory. The old ones must follow them before their next write. */
+static void leave_if_moved(cnk_shared_server *server) {
+    const char *path = cnk_conf_text(server->rt->conf, CNK_CONF_DATA_DIR);
+    struct stat held, named;
+    if (!cnk_shared_server_serves(server) || !cnk_conf_bool(server->rt->conf, CNK_CONF_SHARED_ON_DEMAND)) return;
+    if (stat(path, &named) != 0 || fstat(server->directory, &held) != 0) return;
+    if (held.st_dev == named.st_dev && held.st_ino == named.st_ino) return;
+
+    cnk_runtime_log(server->rt, CHRONIK_LOG_WARN,
+                    "%s was replaced while it was open. Its programs go on in the new one", path);
+    cnk_shared_server_leave(server);
+}
+
 static void on_socket(void *arg, unsigned events) {
     shared_session *s = arg;
     const int rc = events != CHRONIK_WATCH_WRITE ? cnk_shared_stream_receive(&s->stream) : 0;
 
+    leave_if_moved(s->server);
     if (rc && rc != CHRONIK_EAGAIN)
         cnk_shared_session_end(s, false);
     else

@@ -15,6 +15,7 @@ Retention deletes only finished jobs. A job that is running at a crash runs agai
 from __future__ import annotations
 
 import contextlib
+import inspect
 import logging
 import os
 import signal
@@ -251,7 +252,8 @@ class _Pool:
     def _run_job(self, worker: Worker, job: Job) -> None:
         answer: Callable[[], None] = job.release
         try:
-            finished('the handler', self._handler(job))
+            if inspect.isgenerator(finished('the handler', self._handler(job))):
+                raise TypeError('the handler is a generator, so its work has not run. Remove its `yield`')
             answer = job.accept
         except Exception:  # noqa: BLE001
             line = f'queue {self._queue.name}: attempt {job.deliveries} of the job at offset {job.record.offset} has failed'
