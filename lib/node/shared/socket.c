@@ -122,7 +122,7 @@ int cnk_shared_socket_listen(const char *path, int directory) {
     if (fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof address) != 0) return fail(fd);
 
     /* The proof decides, and not the mode. Where a C library lacks this flag, the umask limits the clients. */
-    (void)fchmodat(directory, SHARED_SOCKET_FILE, 0666, AT_SYMLINK_NOFOLLOW);
+    (void)!fchmodat(directory, SHARED_SOCKET_FILE, 0666, AT_SYMLINK_NOFOLLOW);
     return listen(fd, BACKLOG) == 0 ? fd : fail(fd);
 }
 
