@@ -20,6 +20,12 @@ from lib.views import AT_ONCE, KEY, WITH_KEY, create, now_ms, reason, rows, show
 LONG = '1234567.123456789012'
 OPTIONS = *PORT, *WITH_KEY, '--offsets-topic-num-partitions', '1'
 TABLES = {
+    'sales': (
+        'n bigint, price numeric, ts timestamp, plain timestamp, day date, at timestamptz',
+        [
+            '{"n":2,"price":36.35,"ts":"2025-06-24T14:36:25","plain":"2025-06-24 14:36:25","day":"2012-01-01","at":"2025-06-24T14:36:25-02:00"}'
+        ],
+    ),
     'orders': ('id bigint', ['{"id":1}', '{"id":2}', '{"id":3}']),
     'quoted': ('id bigint', ['{"id":"1"}', '{"id":"2"}']),
     'mixed': (
@@ -248,6 +254,39 @@ def test_numbers_keep_their_digits(d, compare):
         assert ask.port('SELECT n FROM old LIMIT 1') == ([('5',)], [])
         assert ask.csv('SELECT n FROM old LIMIT 1') == ([['5.00']], None)
         assert 'rounded' in ask.json('SELECT x FROM old LIMIT 1')[1][0]
+
+
+def of_sales(*values):
+    return [f'SELECT {value} AS a FROM sales' for value in values]
+
+
+def check_warned(ways, queries, words):
+    silent = [(way.__name__, query) for way in ways for query in queries if words not in str(way(query)[1])]
+    assert not silent, str(silent)
+
+
+def test_times_without_an_offset_warn(d, compare):
+    different = of_sales(
+        "date_trunc('hour', ts) AT TIME ZONE 'Asia/Tokyo'",
+        "day + INTERVAL '1 month'",
+        "(day + INTERVAL '1 hour') AT TIME ZONE 'Asia/Tokyo'",
+        "ts > '2025-06-24 15:00+02'",
+        "date_trunc('hour', ts) BETWEEN '2025-06-24 15:00+02' AND '2026-01-01'",
+        "day >= '2012-01-01 10:00'",
+        "(max(ts) + INTERVAL '1 day')::text",
+        "(SELECT h::text FROM (SELECT date_trunc('hour', ts) AS h FROM sales) s)",
+    )
+    same = of_sales(
+        "(ts > '2025-06-24 14:00Z' AND day >= '2012-01-01' AND at > '2025-06-24 15:00+02')::int",
+        "date_trunc('month', day)::text || date_trunc('hour', at)",
+        "date_trunc('hour', ts::timestamp)::text || date_trunc('hour', ts::timestamptz)",
+        "to_char(ts + INTERVAL '1 day', 'DD') || extract(hour FROM ts)",
+    )
+    with interfaces(d, is_declared=False) as ask:
+        check_warned([ask.json, ask.ndjson], different, 'without an offset')
+        check_warned([ask.view], different[:2], 'without an offset')
+        compare([ask.port], different)
+        compare([ask.json, ask.ndjson], same)
 
 
 def test_the_calls_in_c(d, compare):

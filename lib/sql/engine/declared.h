@@ -20,6 +20,8 @@ typedef struct sql_declared_field {
 typedef struct sql_declared { /* in its table's pool */
     sql_declared_field *fields;
     size_t field_count;
+    struct sql_doubt *doubts; /* see doubts.h */
+
     bool applies;         /* if not, only a view's intervals are read as their type */
     bool is_view;         /* so a boolean may be stored as 1 or 0 */
     bool is_fixed;        /* a strict view has stored the types, so no record changes them */

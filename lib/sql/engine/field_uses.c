@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "sql/engine/declared.h"
+#include "sql/engine/doubts.h"
 #include "sql/engine/guess.h"
 #include "sql/engine/origins.h"
 #include "sql/engine/pg_types.h"
@@ -14,6 +15,7 @@ enum { TEXT = 1 << CNK_SQL_TEXT, NO_TEXT = CNK_SQL_HAS_NUMBERS | 1 << CNK_SQL_BL
 void cnk_sql_use_in_comparison(sql_tree *t, const sql_expr *e, sql_type read_as, sql_use use, const sql_expr *other) {
     const cnk_text literal = other ? cnk_sql_operand(other).literal : cnk_text_of("");
     unsigned uses = 0;
+    if (read_as == SQL_TYPE_TIMESTAMPTZ) cnk_sql_doubt_literal(t, e, literal);
     if (e->type != SQL_TYPE_ANY && e->type != SQL_TYPE_TEXT) return;
 
     if (read_as == SQL_TYPE_ANY || read_as == SQL_TYPE_LITERAL || read_as == SQL_TYPE_TEXT)
@@ -95,6 +97,6 @@ bool cnk_sql_use_warning(const sql_catalog *c, const sql_table *t, size_t column
                  "digits, as in x::numeric(12, 2).",
                  it->path, topic);
     else
-        return false;
+        return cnk_sql_doubt_warning(t, it, ret_text, size);
     return true;
 }

@@ -1,5 +1,6 @@
 /* Turns records into packed rows, on any thread. A probe is a reader with a table of its own. */
 #include "sql/engine/decimal.h"
+#include "sql/engine/doubts.h"
 #include "sql/engine/fields.h"
 #include "sql/engine/grid.h"
 #include "sql/engine/guess.h"
@@ -122,7 +123,14 @@ static int read_fields(cnk_sql_reader *r, const cnk_record *record) {
     const int rc = cnk_sql_fields_read(&r->fields, (cnk_text){(const char *)record->value, (size_t)record->value_len});
     r->piece.not_json += rc == 0 && record->value && r->has_fields;
     for (const sql_field *f = r->fields.first; f; f = f->next) {
-        if (f->found) r->piece.seen[f->value - r->row] |= cnk_sql_traits_of(f->value);
+        if (f->found) {
+            const ptrdiff_t column = f->value - r->row;
+            const uint16_t traits = cnk_sql_traits_of(f->value);
+            r->piece.seen[column] |= traits;
+            if (traits & SQL_SEEN_TIME && r->scan->table->columns[column].uses & SQL_USED_IN_DOUBT)
+                r->piece.outcomes[column] |= cnk_sql_time_outcomes(f->value->text);
+        }
+
         _Static_assert(SQL_LOST_DIGITS > 1 << SQL_NO_MEMORY, "no outcome has this bit");
         if (!f->lost_digits) continue;
         r->piece.outcomes[f->value - r->row] |= SQL_LOST_DIGITS;

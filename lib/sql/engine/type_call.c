@@ -5,6 +5,7 @@
 #include "sql/engine/decimal.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/digits.h"
+#include "sql/engine/doubts.h"
 #include "sql/engine/interval.h"
 #include "sql/engine/lexer.h"
 #include "sql/engine/reading.h"
@@ -213,6 +214,8 @@ static sql_sense sense_of(const sql_expr *e, const sql_expr *call, const sql_exp
 
 /* A field is read as an instant. If it has no offset, AT TIME ZONE may be meant the other way. */
 static sql_expr *doubt_zone(const sql_typing *in, sql_expr *call, sql_expr *time) {
+    cnk_sql_doubt_zone(in->tree, time);
+
     const bool has_offsets = time->type != SQL_TYPE_ANY ||
                              cnk_sql_assume_without(in->tree, time, SQL_SEEN_NO_SECONDS) ||
                              cnk_sql_assume_without(in->tree, time, SQL_SEEN_NO_MILLIS);

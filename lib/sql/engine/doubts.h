@@ -1,0 +1,23 @@
+/* Warns where an expression has another type or scale than in PostgreSQL, and its use shows that. The typer leaves a doubt
+ * on the fields behind it, and their values decide. No expression changes. */
+#ifndef CNK_SQL_DOUBTS_H
+#define CNK_SQL_DOUBTS_H
+
+#include "sql/engine/tree.h"
+
+/* Among the uses of a field: it has a doubt, so readers look at its times. */
+enum { SQL_USED_IN_DOUBT = 2 * SQL_USED_BESIDE_DURATION };
+
+/* Notes that it matters whether a typed value is a timestamptz or a timestamp. */
+void cnk_sql_doubt_zone(sql_tree *t, const sql_expr *e);
+/* Does the same for the results of the typed statement. */
+void cnk_sql_doubt_results(sql_tree *t);
+/* Notes that a typed value is compared with a literal as a timestamptz. */
+void cnk_sql_doubt_literal(sql_tree *t, const sql_expr *e, cnk_text literal);
+
+/* Returns the bits for a field's outcomes, of a value with the trait SQL_SEEN_TIME. Any thread. */
+uint8_t cnk_sql_time_outcomes(cnk_text time);
+/* Writes the warning about the doubts of a field. Returns false if there is none. */
+bool cnk_sql_doubt_warning(const sql_table *t, const sql_column *c, char *ret_text, size_t size);
+
+#endif
