@@ -289,6 +289,15 @@ def test_times_without_an_offset_warn(d, compare):
         compare([ask.json, ask.ndjson], same)
 
 
+def test_times_as_text_warn(d, compare):
+    different = of_sales("ts::text LIKE '2025-06-24 14%'", "ts || '!'", 'concat(n, at)', 'max(ts)::text')
+    with interfaces(d, is_declared=False) as ask:
+        check_warned([ask.json, ask.view], different, 'kept their T')
+        compare([ask.port], different)
+        compare([ask.json], of_sales('plain::text', "day || '!'", 'ts::timestamp::text'))
+        assert ask.json("SELECT substr(ts, 1, 4) FROM sales WHERE ts LIKE '2025%'") == ([['2025']], [])
+
+
 def test_the_calls_in_c(d, compare):
     import chronik_sql  # lib.embedded sets its path
 

@@ -18,11 +18,13 @@ enum { DATE_BYTES = 10, OFFSET_BYTES = 6 };
 enum {
     IF_LOCAL = 1,
     IF_DATES = 2,
+    IF_ISO = 4,
 };
 
 /* Only a way has these outcomes, so their bits are free in a field. */
 enum {
     MET_LOCAL = 1 << SQL_UNREADABLE,
+    MET_ISO = 1 << SQL_NO_MEMORY,
 };
 
 typedef struct sql_doubt {
@@ -135,12 +137,17 @@ void cnk_sql_doubt_literal(sql_tree *t, const sql_expr *e, cnk_text literal) {
         doubt_origins(t, e, time.offset ? IF_LOCAL | IF_DATES : IF_DATES);
 }
 
+void cnk_sql_doubt_spelling(sql_tree *t, const sql_expr *e) {
+    if (e->type == SQL_TYPE_ANY && !cnk_sql_has_column_types(t)) doubt_origins(t, e, IF_ISO);
+}
+
 uint8_t cnk_sql_time_outcomes(cnk_text time) {
     const char last = time.p[time.len - 1];
     uint8_t met = last >= '0' && last <= '9' ? MET_LOCAL : 0;
 
     for (size_t i = time.len - OFFSET_BYTES; met && i < time.len; i++)
         if (i > DATE_BYTES && (time.p[i] == '+' || time.p[i] == '-')) met = 0;
+    if (time.p[DATE_BYTES] == 'T' && time.len < sizeof "2026-12-24T18:30:00.123456789+01:00") met |= MET_ISO;
     return met;
 }
 
@@ -154,6 +161,11 @@ static const char *confirmed(const sql_table *t, const sql_column *c, unsigned c
     if (lacks_offset && type != SQL_TYPE_TIMESTAMPTZ)
         return "has dates or times without an offset, but was read as timestamptz in UTC, unlike in PostgreSQL. Cast "
                "the field to date, timestamp or timestamptz, or set strict=true.";
+
+    const sql_fact *fact = cnk_sql_fact_of(t, cnk_text_of(c->path));
+    if (conditions & IF_ISO && c->outcomes & MET_ISO && !type && !(fact && fact->has_no_time))
+        return "has times that kept their T as text, where PostgreSQL writes a blank. Cast the field to timestamp or "
+               "timestamptz first, set strict=true, or declare it as text in sql.columns.";
 
     return NULL;
 }

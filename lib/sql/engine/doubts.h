@@ -14,6 +14,8 @@ void cnk_sql_doubt_zone(sql_tree *t, const sql_expr *e);
 void cnk_sql_doubt_results(sql_tree *t);
 /* Notes that a typed value is compared with a literal as a timestamptz. */
 void cnk_sql_doubt_literal(sql_tree *t, const sql_expr *e, cnk_text literal);
+/* Notes that a typed value becomes text in a place where PostgreSQL takes a time too. */
+void cnk_sql_doubt_spelling(sql_tree *t, const sql_expr *e);
 
 /* Returns the bits for a field's outcomes, of a value with the trait SQL_SEEN_TIME. Any thread. */
 uint8_t cnk_sql_time_outcomes(cnk_text time);

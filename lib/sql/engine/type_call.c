@@ -263,6 +263,9 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     sql_expr *of_arrays = cnk_sql_array_call(&inside, name, &args);
     if (of_arrays) return of_arrays;
 
+    if (cnk_sql_is_among(cnk_text_of(name), "|| concat concat_ws format"))
+        for (size_t i = 0; i < args.count; i++) cnk_sql_doubt_spelling(t, args.at[i]);
+
     const bool takes_whole_sums = cnk_sql_are_whole_sums(t, &args);
     if (strcmp(name, "/") == 0 && args.count == 2) keep_remainders(&inside, &args);
     if (cnk_sql_is_among(cnk_text_of(name), "+ -") && args.count == 2) find_dates(&inside, &args);

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "sql/engine/decimal.h"
+#include "sql/engine/doubts.h"
 #include "sql/engine/lexer.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/pg_types.h"
@@ -322,6 +323,7 @@ static sql_expr *type_cast(const sql_typing *in, const sql_expr *e) {
     if (why) return cnk_sql_refuse_typed(in->tree, e->at, why);
     if (e->is_trying) how.use = SQL_USE_TRY;
     how.cuts = is_released && (how.to == SQL_TYPE_INTEGER || how.to == SQL_TYPE_TEXT);
+    if (how.to == SQL_TYPE_TEXT) cnk_sql_doubt_spelling(in->tree, value);
     if (how.to == SQL_TYPE_TEXT) value = cnk_sql_watch_spelling(in, value);
     sql_expr *cast = read_as_named(in, value, how, name, is_released);
     if (is_char)
