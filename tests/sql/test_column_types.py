@@ -5,6 +5,7 @@ import contextlib
 import csv
 import itertools
 import json
+import os
 import tempfile
 
 import pytest
@@ -296,6 +297,30 @@ def test_times_as_text_warn(d, compare):
         compare([ask.port], different)
         compare([ask.json], of_sales('plain::text', "day || '!'", 'ts::timestamp::text'))
         assert ask.json("SELECT substr(ts, 1, 4) FROM sales WHERE ts LIKE '2025%'") == ([['2025']], [])
+
+
+def test_computed_decimals_as_text_warn(d, compare):
+    different = of_sales(
+        "(price * 2) || ' USD'",
+        "split_part((price * 2)::text, '.', 2)",
+        'concat(sum(price + price))',
+        '(n * 1.50)::text',
+        'avg(n)::text',
+        '(count(*) / 2.0)::text',
+        '(SELECT p::text FROM (SELECT coalesce(price * 2, 0) AS p FROM sales) s)',
+    )
+    same = of_sales(
+        "round(price * 2, 2) || ' USD'",
+        '(price * 2)::numeric(12, 2)::text',
+        'concat(n * 2, n / 2, floor(price * 2), price, coalesce(price, 0.5))',
+        'sum(n)::text',
+    )
+    for is_declared in False, True:
+        os.mkdir(f'{d}/{is_declared}')
+        with interfaces(f'{d}/{is_declared}', is_declared=is_declared) as ask:
+            compare([ask.json, ask.port], different, 'computed decimal')
+            compare([ask.view], different[:1], 'computed decimal')
+            compare([ask.json, ask.port], same)
 
 
 def test_the_calls_in_c(d, compare):

@@ -299,7 +299,7 @@ static const char *const released[][3] = {
     {"CAST(x > 1 AS text), (x > 1) || '', (x > 1)::text, CAST(x AS char(5)) FROM t LIMIT 1",
      "[\"0\",\"0\",\"false\",\"1\"]", "true or false"},
     {"group_concat(DISTINCT 9 - x / 2.0), json_group_array(DISTINCT 9 - x % 2) FROM t", "[\"8.5,8.0,7.0\",\"[8,9]\"]",
-     ""},
+     "computed decimal"},
     {"substring('hello' FROM -1 FOR 3), substring('hello', -1, 3)", "[\"h\",\"o\"]", "counted backwards"},
     {"count(*) FROM t WHERE date(sent) BETWEEN '2026-12' AND '2026-12-32' AND sent > '2026' AND sent < '2026-12-24T19'",
      "[3]", ""},

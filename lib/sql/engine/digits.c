@@ -3,6 +3,7 @@
 #include "sql/engine/digits.h"
 
 #include "sql/engine/datum.h"
+#include "sql/engine/doubts.h"
 #include "sql/engine/guess.h"
 #include "sql/engine/origins.h"
 #include "sql/engine/runtime.h"
@@ -189,6 +190,7 @@ void cnk_sql_digits_for_call(const sql_typing *in, sql_expr *call) {
     /* In a chain, only the last argument is this function's. */
     const size_t first = call->links && call->args.count > 2 ? call->args.count - 1 : 0;
     for (size_t i = first; i < call->args.count; i++) {
+        if (joins) cnk_sql_doubt_scale(in->tree, call->args.at[i]);
         if (joins) cnk_sql_origins_use(in->tree, call->args.at[i], SQL_USED_AS_TEXT);
         call->args.at[i] = with_digits((route){in->tree, &(size_t){0}, in->is_grouped, joins, false}, call->args.at[i]);
     }

@@ -19,6 +19,7 @@ enum {
     IF_LOCAL = 1,
     IF_DATES = 2,
     IF_ISO = 4,
+    IF_FRACTIONS = 8,
 };
 
 /* Only a way has these outcomes, so their bits are free in a field. */
@@ -151,6 +152,27 @@ uint8_t cnk_sql_time_outcomes(cnk_text time) {
     return met;
 }
 
+/* ---- numbers -------------------------------------------------------------------------------------------------------- */
+
+/* Below arithmetic, `conditions` is IF_FRACTIONS. A number that is only passed on is left to digits.c. */
+static void visit_number(walk *w, const sql_expr *e, unsigned conditions) {
+    const bool is_decimal = e->type == SQL_TYPE_DECIMAL;
+    if (!is_decimal && e->type != SQL_TYPE_ANY && e->type != SQL_TYPE_AMOUNT && e->type != SQL_TYPE_NUMBER) return;
+
+    const bool has_places = e->has_scale && e->scale > 0 && (conditions || e->kind != EXPR_VALUE);
+    if (has_places || (is_decimal && calls(e, "/ avg stddev stddev_pop variance var_pop")))
+        w->tree->catalog->differences |= 1u << SQL_DIFFERS_SCALE;
+    if (e->has_scale || calls(e, "sign div extract")) return;
+
+    if (calls(e, "+ - * / % ^ mod abs sum avg round trunc sqrt exp ln log")) conditions = IF_FRACTIONS;
+    walk_sources(w, e, conditions);
+}
+
+void cnk_sql_doubt_scale(sql_tree *t, const sql_expr *e) {
+    _Static_assert(SQL_DIFFERS_SCALE < 32, "the catalog has a bit for it");
+    if (!e->has_scale) walk_expr(&(walk){.tree = t, .visit = visit_number}, e, 0);
+}
+
 /* ---- warnings ------------------------------------------------------------------------------------------------------- */
 
 static const char *confirmed(const sql_table *t, const sql_column *c, unsigned conditions) {
@@ -166,6 +188,9 @@ static const char *confirmed(const sql_table *t, const sql_column *c, unsigned c
     if (conditions & IF_ISO && c->outcomes & MET_ISO && !type && !(fact && fact->has_no_time))
         return "has times that kept their T as text, where PostgreSQL writes a blank. Cast the field to timestamp or "
                "timestamptz first, set strict=true, or declare it as text in sql.columns.";
+
+    if (conditions & IF_FRACTIONS && c->seen & CNK_SQL_HAS_FRACTIONS && type != SQL_TYPE_FLOAT)
+        return "has fractions. " SQL_SCALE_WARNING;
 
     return NULL;
 }

@@ -7,6 +7,12 @@
 
 /* Among the uses of a field: it has a doubt, so readers look at its times. */
 enum { SQL_USED_IN_DOUBT = 2 * SQL_USED_BESIDE_DURATION };
+/* Among the catalog's differences: a decimal of unknown scale becomes text. */
+enum { SQL_DIFFERS_SCALE = SQL_DIFFERENCE_COUNT };
+
+#define SQL_SCALE_WARNING                                                                                              \
+    "A computed decimal became text, and may lack digits that PostgreSQL shows, as 72.70 becomes 72.7. Name the "      \
+    "digits, as in round(x * 2, 2)."
 
 /* Notes that it matters whether a typed value is a timestamptz or a timestamp. */
 void cnk_sql_doubt_zone(sql_tree *t, const sql_expr *e);
@@ -16,6 +22,8 @@ void cnk_sql_doubt_results(sql_tree *t);
 void cnk_sql_doubt_literal(sql_tree *t, const sql_expr *e, cnk_text literal);
 /* Notes that a typed value becomes text in a place where PostgreSQL takes a time too. */
 void cnk_sql_doubt_spelling(sql_tree *t, const sql_expr *e);
+/* Notes that a typed value becomes text, which shows the scale of a decimal. */
+void cnk_sql_doubt_scale(sql_tree *t, const sql_expr *e);
 
 /* Returns the bits for a field's outcomes, of a value with the trait SQL_SEEN_TIME. Any thread. */
 uint8_t cnk_sql_time_outcomes(cnk_text time);

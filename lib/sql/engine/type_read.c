@@ -194,6 +194,7 @@ sql_expr *cnk_sql_read_by(const sql_typing *in, sql_expr *e, sql_reading how) {
     const bool spells =
         (how.to == SQL_TYPE_TEXT || how.to == SQL_TYPE_BYTES) && how.use < SQL_USE_EQUAL && !how.is_uuid;
     if (spells || (how.to == SQL_TYPE_ANY && how.use == SQL_USE_VALUE)) cnk_sql_doubt_zone(t, e);
+    if (spells) cnk_sql_doubt_scale(t, e);
     if (spells && e->type == SQL_TYPE_ANY) cnk_sql_origins_use(t, e, SQL_USED_AS_TEXT);
     if (spells && !cnk_sql_keeps_digits(t)) e = cnk_sql_digits_for_text(in, e);
     how.keeps_digits = (spells || (how.to == SQL_TYPE_JSON && how.use < SQL_USE_EQUAL)) && cnk_sql_keeps_digits(t);

@@ -7,6 +7,7 @@
 
 #include "platform/base/edit_distance.h"
 #include "sql/engine/declared.h"
+#include "sql/engine/doubts.h"
 #include "sql/engine/equalities.h"
 #include "sql/engine/field_uses.h"
 #include "sql/engine/reading.h"
@@ -99,6 +100,7 @@ size_t cnk_sql_warning_at(const sql_catalog *c, bool only_values, size_t n, char
                  "first two write NOT EXISTS or EXISTS. If you mean an alias, put AS before it.");
     for (sql_difference it = 0; c->is_typed && it < SQL_DIFFERENCE_COUNT; it++)
         if (c->differences >> it & 1) warn(&w, "%s", cnk_sql_difference_text(it));
+    if (c->differences >> SQL_DIFFERS_SCALE & 1) warn(&w, SQL_SCALE_WARNING);
     for (size_t i = 0; i < c->count && w.count <= n; i++) {
         const sql_table *t = c->tables[i];
         for (size_t k = SQL_FIRST_FIELD; k < t->column_count; k++) {
