@@ -323,6 +323,20 @@ def test_computed_decimals_as_text_warn(d, compare):
             compare([ask.json, ask.port], same)
 
 
+def test_reading_a_paused_view_warns(d):
+    queries = ['SELECT count(*) FROM v', 'SELECT id FROM orders WHERE id IN (SELECT id FROM v)']
+    with interfaces(d, is_declared=False) as ask:
+        create(ask.broker, 'v', 'SELECT id FROM orders')
+        until(lambda: rows(ask.broker, 'v'))
+
+        ask.http('ALTER MATERIALIZED VIEW v PAUSE')
+        check_warned([ask.json, ask.csv, ask.port], queries, 'The view v is paused')
+        assert not ask.port('SELECT column_name FROM information_schema.columns')[1]
+
+        ask.http('ALTER MATERIALIZED VIEW v RESUME')
+        assert not ask.port(queries[0])[1]
+
+
 def test_the_calls_in_c(d, compare):
     import chronik_sql  # lib.embedded sets its path
 

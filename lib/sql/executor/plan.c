@@ -1,11 +1,25 @@
 /* See plan.h. */
 #include "sql/executor/plan.h"
 
+#include <stdio.h>
+
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "replication/meta/view_topic.h"
 #include "sql/executor/read.h"
 
 enum { SAMPLE_PARTITIONS_MIN = 4 };
+
+/* The reason tells of the view's sources, which the caller may not know. */
+static int note_paused(executor_topic *topic, chronik_error *err) {
+    char text[CNK_TOPIC_NAME_MAX + 160];
+    if (topic->paused_note || !cnk_meta_topic_config(topic->meta, CNK_VIEW_PAUSED)) return 0;
+
+    snprintf(text, sizeof text, "The view %s is paused, so it may lack rows. SHOW VIEWS gives the reason.",
+             topic->meta->name);
+    topic->paused_note = cnk_strdup(text);
+    return topic->paused_note ? 0 : cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+}
 
 int cnk_executor_plan_begin(executor_plan *p, executor_run *run, const cnk_sql_scan *scan, chronik_error *err) {
     executor_topic *topic = run->topics, *end = topic + run->topic_count;
@@ -13,7 +27,9 @@ int cnk_executor_plan_begin(executor_plan *p, executor_run *run, const cnk_sql_s
     if (topic == end) return cnk_error(err, CHRONIK_EUNKNOWNTOPIC, 0, "there is no topic '%s'", scan->table->topic);
     *p = (executor_plan){.run = run, .scan = scan, .topic = topic, .partition = -1};
     if (scan->query) (void)cnk_terms_of(scan->query, &(cnk_terms_use){0}, &p->terms); /* without them all is read */
-    return cnk_executor_topic_open(run, topic, err);
+
+    const int rc = cnk_executor_topic_open(run, topic, err);
+    return rc || scan->sample ? rc : note_paused(topic, err); /* the catalog samples every topic */
 }
 
 void cnk_executor_plan_free(executor_plan *p) {

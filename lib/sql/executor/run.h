@@ -14,6 +14,7 @@ typedef struct executor_topic {
     char *note;                 /* about records that stay bytes; NULL: none */
     char *held_note;            /* about records behind an open transaction, or not yet copied; NULL: none */
     char *expired_note;         /* about records that a scan came too late for; NULL: none */
+    char *paused_note;          /* about a view that is paused; NULL: none */
 } executor_topic;
 
 typedef struct executor_run {
