@@ -337,6 +337,18 @@ def test_reading_a_paused_view_warns(d):
         assert not ask.port(queries[0])[1]
 
 
+def test_a_bigint_that_is_divided_as_numeric_warns(d):
+    records = [{'id': 0, 'x': 307, 'y': 0.5}, {'id': 1, 'x': 97.5}] + [{'id': 2, 'x': 8, 'y': 0.5}] * 200
+    with interfaces(d, is_declared=False) as ask, contextlib.closing(raw.Connection(ask.broker.kafka)) as c:
+        fill(c, 'cars', records)
+        fill(c, 'declared', records, **{'sql.columns': 'x numeric'})
+
+        different = ['SELECT x FROM cars WHERE id = 0 AND x / 8 <> 38', 'SELECT max(x + 1) / 8 FROM cars']
+        check_warned([ask.port], different, 'bigint in the catalog')
+        for query in 'SELECT x / 8.0, x / y, id * 2 / 2, x::numeric / 8 FROM cars', 'SELECT x / 8 FROM declared':
+            assert not ask.port(query)[1], query
+
+
 def test_the_calls_in_c(d, compare):
     import chronik_sql  # lib.embedded sets its path
 

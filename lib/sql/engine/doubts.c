@@ -20,6 +20,7 @@ enum {
     IF_DATES = 2,
     IF_ISO = 4,
     IF_FRACTIONS = 8,
+    IF_OLD_FRACTIONS = 16,
 };
 
 /* Only a way has these outcomes, so their bits are free in a field. */
@@ -173,6 +174,17 @@ void cnk_sql_doubt_scale(sql_tree *t, const sql_expr *e) {
     if (!e->has_scale) walk_expr(&(walk){.tree = t, .visit = visit_number}, e, 0);
 }
 
+void cnk_sql_doubt_division(sql_tree *t, const sql_exprs *operands) {
+    sql_exprs origins = {0};
+    if (!t->request->session) return;
+
+    for (size_t i = 0; i < operands->count; i++) {
+        if (cnk_sql_shown_type(t, operands->at[i]) != SQL_TYPE_INTEGER) return;
+        cnk_sql_operands_add(t, operands->at[i], &origins);
+    }
+    for (size_t i = 0; i < origins.count; i++) doubt_field(t, origins.at[i], IF_OLD_FRACTIONS);
+}
+
 /* ---- warnings ------------------------------------------------------------------------------------------------------- */
 
 static const char *confirmed(const sql_table *t, const sql_column *c, unsigned conditions) {
@@ -188,6 +200,10 @@ static const char *confirmed(const sql_table *t, const sql_column *c, unsigned c
     if (conditions & IF_ISO && c->outcomes & MET_ISO && !type && !(fact && fact->has_no_time))
         return "has times that kept their T as text, where PostgreSQL writes a blank. Cast the field to timestamp or "
                "timestamptz first, set strict=true, or declare it as text in sql.columns.";
+
+    if (conditions & IF_OLD_FRACTIONS && fact && fact->traits & CNK_SQL_HAS_FRACTIONS)
+        return "is a bigint in the catalog, but was divided as numeric, since older records have fractions. Declare it "
+               "as numeric in the topic's option sql.columns.";
 
     if (conditions & IF_FRACTIONS && c->seen & CNK_SQL_HAS_FRACTIONS && type != SQL_TYPE_FLOAT)
         return "has fractions. " SQL_SCALE_WARNING;

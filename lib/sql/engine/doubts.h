@@ -24,6 +24,8 @@ void cnk_sql_doubt_literal(sql_tree *t, const sql_expr *e, cnk_text literal);
 void cnk_sql_doubt_spelling(sql_tree *t, const sql_expr *e);
 /* Notes that a typed value becomes text, which shows the scale of a decimal. */
 void cnk_sql_doubt_scale(sql_tree *t, const sql_expr *e);
+/* Notes that these operands are divided as decimals. */
+void cnk_sql_doubt_division(sql_tree *t, const sql_exprs *operands);
 
 /* Returns the bits for a field's outcomes, of a value with the trait SQL_SEEN_TIME. Any thread. */
 uint8_t cnk_sql_time_outcomes(cnk_text time);

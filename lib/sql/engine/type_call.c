@@ -169,6 +169,7 @@ static void keep_remainders(const sql_typing *in, const sql_exprs *args) {
     for (size_t i = 0; i < args->count; i++)
         if (cnk_sql_has_fractions(in->tree, args->at[i]) ||
             (cnk_sql_has_column_types(in->tree) && args->at[i]->type == SQL_TYPE_TEXT)) {
+            cnk_sql_doubt_division(in->tree, args);
             i += args->at[i]->type == SQL_TYPE_AMOUNT && i == 0; /* which may be an interval */
             args->at[i] = cnk_sql_read_as(in, args->at[i], SQL_TYPE_DECIMAL);
             return;
