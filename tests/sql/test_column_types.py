@@ -5,6 +5,7 @@ import contextlib
 import csv
 import itertools
 import json
+import os
 import tempfile
 
 import pytest
@@ -20,6 +21,12 @@ from lib.views import AT_ONCE, KEY, WITH_KEY, create, now_ms, reason, rows, show
 LONG = '1234567.123456789012'
 OPTIONS = *PORT, *WITH_KEY, '--offsets-topic-num-partitions', '1'
 TABLES = {
+    'sales': (
+        'n bigint, price numeric, ts timestamp, plain timestamp, day date, at timestamptz',
+        [
+            '{"n":2,"price":36.35,"ts":"2025-06-24T14:36:25","plain":"2025-06-24 14:36:25","day":"2012-01-01","at":"2025-06-24T14:36:25-02:00"}'
+        ],
+    ),
     'orders': ('id bigint', ['{"id":1}', '{"id":2}', '{"id":3}']),
     'quoted': ('id bigint', ['{"id":"1"}', '{"id":"2"}']),
     'mixed': (
@@ -248,6 +255,98 @@ def test_numbers_keep_their_digits(d, compare):
         assert ask.port('SELECT n FROM old LIMIT 1') == ([('5',)], [])
         assert ask.csv('SELECT n FROM old LIMIT 1') == ([['5.00']], None)
         assert 'rounded' in ask.json('SELECT x FROM old LIMIT 1')[1][0]
+
+
+def of_sales(*values):
+    return [f'SELECT {value} AS a FROM sales' for value in values]
+
+
+def check_warned(ways, queries, words):
+    silent = [(way.__name__, query) for way in ways for query in queries if words not in str(way(query)[1])]
+    assert not silent, str(silent)
+
+
+def test_times_without_an_offset_warn(d, compare):
+    different = of_sales(
+        "date_trunc('hour', ts) AT TIME ZONE 'Asia/Tokyo'",
+        "day + INTERVAL '1 month'",
+        "(day + INTERVAL '1 hour') AT TIME ZONE 'Asia/Tokyo'",
+        "ts > '2025-06-24 15:00+02'",
+        "date_trunc('hour', ts) BETWEEN '2025-06-24 15:00+02' AND '2026-01-01'",
+        "day >= '2012-01-01 10:00'",
+        "(max(ts) + INTERVAL '1 day')::text",
+        "(SELECT h::text FROM (SELECT date_trunc('hour', ts) AS h FROM sales) s)",
+    )
+    same = of_sales(
+        "(ts > '2025-06-24 14:00Z' AND day >= '2012-01-01' AND at > '2025-06-24 15:00+02')::int",
+        "date_trunc('month', day)::text || date_trunc('hour', at)",
+        "date_trunc('hour', ts::timestamp)::text || date_trunc('hour', ts::timestamptz)",
+        "to_char(ts + INTERVAL '1 day', 'DD') || extract(hour FROM ts)",
+    )
+    with interfaces(d, is_declared=False) as ask:
+        check_warned([ask.json, ask.ndjson], different, 'without an offset')
+        check_warned([ask.view], different[:2], 'without an offset')
+        compare([ask.port], different)
+        compare([ask.json, ask.ndjson], same)
+
+
+def test_times_as_text_warn(d, compare):
+    different = of_sales("ts::text LIKE '2025-06-24 14%'", "ts || '!'", 'concat(n, at)', 'max(ts)::text')
+    with interfaces(d, is_declared=False) as ask:
+        check_warned([ask.json, ask.view], different, 'kept their T')
+        compare([ask.port], different)
+        compare([ask.json], of_sales('plain::text', "day || '!'", 'ts::timestamp::text'))
+        assert ask.json("SELECT substr(ts, 1, 4) FROM sales WHERE ts LIKE '2025%'") == ([['2025']], [])
+
+
+def test_computed_decimals_as_text_warn(d, compare):
+    different = of_sales(
+        "(price * 2) || ' USD'",
+        "split_part((price * 2)::text, '.', 2)",
+        'concat(sum(price + price))',
+        '(n * 1.50)::text',
+        'avg(n)::text',
+        '(count(*) / 2.0)::text',
+        '(SELECT p::text FROM (SELECT coalesce(price * 2, 0) AS p FROM sales) s)',
+    )
+    same = of_sales(
+        "round(price * 2, 2) || ' USD'",
+        '(price * 2)::numeric(12, 2)::text',
+        'concat(n * 2, n / 2, floor(price * 2), price, coalesce(price, 0.5))',
+        'sum(n)::text',
+    )
+    for is_declared in False, True:
+        os.mkdir(f'{d}/{is_declared}')
+        with interfaces(f'{d}/{is_declared}', is_declared=is_declared) as ask:
+            compare([ask.json, ask.port], different, 'computed decimal')
+            compare([ask.view], different[:1], 'computed decimal')
+            compare([ask.json, ask.port], same)
+
+
+def test_reading_a_paused_view_warns(d):
+    queries = ['SELECT count(*) FROM v', 'SELECT id FROM orders WHERE id IN (SELECT id FROM v)']
+    with interfaces(d, is_declared=False) as ask:
+        create(ask.broker, 'v', 'SELECT id FROM orders')
+        until(lambda: rows(ask.broker, 'v'))
+
+        ask.http('ALTER MATERIALIZED VIEW v PAUSE')
+        check_warned([ask.json, ask.csv, ask.port], queries, 'The view v is paused')
+        assert not ask.port('SELECT column_name FROM information_schema.columns')[1]
+
+        ask.http('ALTER MATERIALIZED VIEW v RESUME')
+        assert not ask.port(queries[0])[1]
+
+
+def test_a_bigint_that_is_divided_as_numeric_warns(d):
+    records = [{'id': 0, 'x': 307, 'y': 0.5}, {'id': 1, 'x': 97.5}] + [{'id': 2, 'x': 8, 'y': 0.5}] * 200
+    with interfaces(d, is_declared=False) as ask, contextlib.closing(raw.Connection(ask.broker.kafka)) as c:
+        fill(c, 'cars', records)
+        fill(c, 'declared', records, **{'sql.columns': 'x numeric'})
+
+        different = ['SELECT x FROM cars WHERE id = 0 AND x / 8 <> 38', 'SELECT max(x + 1) / 8 FROM cars']
+        check_warned([ask.port], different, 'bigint in the catalog')
+        for query in 'SELECT x / 8.0, x / y, id * 2 / 2, x::numeric / 8 FROM cars', 'SELECT x / 8 FROM declared':
+            assert not ask.port(query)[1], query
 
 
 def test_the_calls_in_c(d, compare):

@@ -5,6 +5,7 @@
 #include "sql/engine/decimal.h"
 #include "sql/engine/declared.h"
 #include "sql/engine/digits.h"
+#include "sql/engine/doubts.h"
 #include "sql/engine/interval.h"
 #include "sql/engine/lexer.h"
 #include "sql/engine/reading.h"
@@ -168,6 +169,7 @@ static void keep_remainders(const sql_typing *in, const sql_exprs *args) {
     for (size_t i = 0; i < args->count; i++)
         if (cnk_sql_has_fractions(in->tree, args->at[i]) ||
             (cnk_sql_has_column_types(in->tree) && args->at[i]->type == SQL_TYPE_TEXT)) {
+            cnk_sql_doubt_division(in->tree, args);
             i += args->at[i]->type == SQL_TYPE_AMOUNT && i == 0; /* which may be an interval */
             args->at[i] = cnk_sql_read_as(in, args->at[i], SQL_TYPE_DECIMAL);
             return;
@@ -213,6 +215,8 @@ static sql_sense sense_of(const sql_expr *e, const sql_expr *call, const sql_exp
 
 /* A field is read as an instant. If it has no offset, AT TIME ZONE may be meant the other way. */
 static sql_expr *doubt_zone(const sql_typing *in, sql_expr *call, sql_expr *time) {
+    cnk_sql_doubt_zone(in->tree, time);
+
     const bool has_offsets = time->type != SQL_TYPE_ANY ||
                              cnk_sql_assume_without(in->tree, time, SQL_SEEN_NO_SECONDS) ||
                              cnk_sql_assume_without(in->tree, time, SQL_SEEN_NO_MILLIS);
@@ -259,6 +263,9 @@ sql_expr *cnk_sql_type_call(const sql_typing *in, const sql_expr *e) {
     cnk_sql_watch_arguments(&inside, e, &args);
     sql_expr *of_arrays = cnk_sql_array_call(&inside, name, &args);
     if (of_arrays) return of_arrays;
+
+    if (cnk_sql_is_among(cnk_text_of(name), "|| concat concat_ws format"))
+        for (size_t i = 0; i < args.count; i++) cnk_sql_doubt_spelling(t, args.at[i]);
 
     const bool takes_whole_sums = cnk_sql_are_whole_sums(t, &args);
     if (strcmp(name, "/") == 0 && args.count == 2) keep_remainders(&inside, &args);
