@@ -59,7 +59,7 @@ typedef struct shared_handle {
     cnk_list link;
     uint64_t id;
     cnk_writer recipe; /* the frame that makes it again */
-    cnk_writer state;  /* of a consumer: consumer_state.h */
+    cnk_writer state;  /* of a consumer: client/consumer_state.h */
     shared_range *ahead;
     size_t ahead_count, ahead_capacity;
     bool is_busy, is_subscribed;
