@@ -26,6 +26,7 @@ RELEASE = '6cf6dbc2'
 
 # Patterns for a difference, which reads "KIND | CALLER@PORT METHOD TARGET | WHAT: RELEASED -> THIS BUILD".
 ALLOWED = {
+    r' \| body\S*\.(version|chronik): "0\.1\.3" -> "[\d.]+"': 'each release names its own version',
     r'^conflicting \| \S+ (DELETE|PUT \S*/mode|POST /admin).* \| status: \d+ -> 400': 'a change must not guess between two values',
     r'\?(rebalance|upgrade)=(false|wrong|-1) \| status: 409 -> 400': 'only a yes changes the nodes',
     r'[?&](force|permanent|accept-loss)=(yes|wrong|-1) \| status: \d+ -> 400': 'a change must not take an unknown value for a no',
