@@ -60,9 +60,9 @@ class Meter:
                 with contextlib.suppress(OSError):  # it has ended
                     name, fields = text_of(f'{task}/stat').split('(', 1)[1].rsplit(')', 1)
                     found['cpu', name] += sum(map(int, fields.split()[11:13])) / os.sysconf('SC_CLK_TCK')
-                    found['written', name] += int(
-                        re.search(r'^write_bytes: (\d+)', text_of(f'{task}/io'), re.MULTILINE)[1]
-                    )
+                    io = dict(re.findall(r'(\w+): (\d+)', text_of(f'{task}/io')))
+                    found['written', name] += int(io['write_bytes'])
+                    found['read', name] += int(io['read_bytes'])
         for address in self.https:
             with urllib.request.urlopen(f'http://{address}/metrics', timeout=30) as answer:
                 found['syncs'] += int(re.search(rb'^chronik_wal_syncs_total (\d+)', answer.read(), re.MULTILINE)[1])

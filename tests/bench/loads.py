@@ -20,6 +20,8 @@ Figures = dict[str, float]
 CRC = glob.glob(f'{ROOT}/lib/platform/base/crc32c*.c')
 LINKED = {
     'load': ['-lrdkafka', '-lpthread'],
+    'keyed': ['-lpthread'],
+    'capped_disk': ['-shared', '-fPIC'],
     'small': CRC,
     'crowd': CRC,
     'firstack': CRC,
@@ -44,8 +46,8 @@ def scratch(parent: str) -> Iterator[None]:
 
 
 @functools.cache
-def compiled(name: str, build: Build | None = None) -> str:
-    """With a build, the program is linked with its library."""
+def compiled(name: str, build: Build | None = None, *more: str) -> str:
+    """With a build, the program is linked with its library. `more` goes to the linker."""
     program = f'{tempfile.mkdtemp()}/{name}'
     linked = (
         LINKED[name]
@@ -69,6 +71,7 @@ def compiled(name: str, build: Build | None = None) -> str:
             program,
             f'{ROOT}/tests/bench/{name}.c',
             *linked,
+            *more,
         ],
         check=True,
     )
