@@ -8,6 +8,8 @@
  *         └──────────────► backlog ─────────────────────────────────┘  later, when an answer is out
  *
  * A frame's size, key and version are read before memory for it is reserved; the body is not read before. */
+#include "broker/kafka/receive.h"
+
 #include <string.h>
 
 #include "broker/kafka/login.h"
@@ -564,6 +566,10 @@ static bool backlog_space(cnk_kafka_conn *c, void **ret_space, size_t *ret_len) 
     *ret_space = c->backlog->data + end;
     *ret_len = c->backlog->capacity - end;
     return true;
+}
+
+size_t cnk_kafka_conn_missing_bytes(const cnk_kafka_conn *conn) {
+    return conn->frame && conn->backlog_len == 0 ? conn->frame_len - conn->frame_filled : 0;
 }
 
 bool cnk_kafka_conn_recv_space(cnk_kafka_conn *conn, void **ret_space, size_t *ret_len) {

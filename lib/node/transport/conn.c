@@ -11,11 +11,13 @@
 #include <string.h>
 
 #include "broker/core/broker.h"
+#include "broker/kafka/receive.h"
 #include "platform/base/mem.h"
 #include "platform/http/server.h"
 #include "platform/net/certificates.h"
 #include "replication/meta/addresses.h"
 #include "platform/net/socket.h"
+#include "platform/net/tls_expect.h"
 #include "platform/net/tls_stream.h"
 #include "platform/problem/list.h"
 #include "replication/replica/stages.h"
@@ -200,6 +202,7 @@ static bool pump_in(transport_conn *c, bool *ret_empty, size_t *ret_moved) {
     *ret_moved += bytes;
     cnk_counter_add(&s->received_bytes, bytes);
     cnk_kafka_conn_recv_added(c->kafka, bytes);
+    if (c->secure && bytes < room) cnk_net_tls_stream_expect(c->secure, cnk_kafka_conn_missing_bytes(c->kafka));
     return got >= 0;
 }
 

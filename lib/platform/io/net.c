@@ -18,6 +18,7 @@
 
 #include "platform/base/error.h"
 #include "platform/base/port.h"
+#include "platform/io/low_water.h"
 #include "platform/io/posix.h"
 #include "platform/io/unsent.h"
 
@@ -281,6 +282,17 @@ static ssize_t net_send(void *self, int fd, const struct iovec *iov, int iov_cou
 static void net_close(void *self, int fd) {
     if (fd >= 0) (void)shutdown(fd, SHUT_RDWR);
     cnk_descriptors_close(self, fd);
+}
+
+bool cnk_socket_set_low_water(const chronik_io *io, int fd, int bytes) {
+#ifdef __linux__
+    return io->net_ops == &cnk_posix_net_ops && setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof bytes) == 0;
+#else
+    (void)io;
+    (void)fd;
+    (void)bytes;
+    return false;
+#endif
 }
 
 void cnk_socket_discard_unsent(const chronik_io *io, int fd) {

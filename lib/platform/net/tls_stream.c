@@ -20,7 +20,9 @@
 #include "platform/base/error.h"
 #include "platform/base/list.h"
 #include "platform/base/mem.h"
+#include "platform/io/low_water.h"
 #include "platform/net/certificates.h"
+#include "platform/net/tls_expect.h"
 
 enum {
     IN_BYTES = 64 << 10,         /* ciphertext received at a time */
@@ -32,6 +34,12 @@ enum {
     UNSENT_MAX = 2 * SEAL_BYTES, /* more is alerts that the peer provokes and does not read */
     RECORD_HANDSHAKE = 22,       /* the first bytes of a TLS connection */
     RECORD_VERSION = 3
+};
+
+enum {
+    GATHER_BYTES_MIN = 4 << 10,
+    GATHER_BYTES_MAX = 48 << 10, /* for more, Linux would resize the socket's buffer */
+    GATHER_NS = 2000000
 };
 
 struct cnk_net_tls_stream {
@@ -52,7 +60,10 @@ struct cnk_net_tls_stream {
     const cnk_tls_provider *tls; /* its */
     cnk_tls_session *session;
     cnk_tls_wire wire;
-    size_t out_sent; /* of wire.out */
+    size_t out_sent;    /* of wire.out */
+    size_t undecrypted; /* ciphertext that the session has taken since it last gave plaintext */
+    chronik_timer *gather_timer;
+    bool gathers; /* the socket's low-water mark is raised */
     enum { HANDSHAKE, OPEN, BROKEN } state;
     chronik_job job;
     int result; /* the job's */
@@ -140,6 +151,35 @@ static void look_again(cnk_net_tls_stream *s) {
     s->posted = true;
     s->again.run = run_again;
     s->under_loop->ops->defer(s->under_loop->self, &s->again);
+}
+
+/* ---- gathering --------------------------------------------------------------------------------------------------- */
+
+static void gather_end(void *arg) {
+    cnk_net_tls_stream *s = arg;
+    if (!s->gathers) return;
+
+    s->gathers = false;
+    s->under_loop->ops->timer_set(s->under_loop->self, s->gather_timer, UINT64_MAX);
+    if (cnk_socket_set_low_water(s->under, s->fd, 1)) return;
+
+    s->state = BROKEN; /* a short message would never be noticed */
+    look_again(s);
+}
+
+/* librdkafka sends a request as many small records, and each would wake the loop. Ciphertext is longer than its plaintext, so
+ * the request's last record always reaches the mark. The timer is for a peer that waits for TCP's acknowledgement, which Linux
+ * may delay until the bytes are read, and lets the user see a slow peer's progress. */
+void cnk_net_tls_stream_expect(cnk_net_tls_stream *s, size_t bytes) {
+    const chronik_loop *loop = s->under_loop;
+    if (s->state != OPEN || bytes < s->undecrypted + GATHER_BYTES_MIN) return;
+    if (!s->gather_timer && loop->ops->timer_new(loop->self, gather_end, s, &s->gather_timer) != 0) return;
+
+    const size_t coming = bytes - s->undecrypted;
+    if (!cnk_socket_set_low_water(s->under, s->fd, coming < GATHER_BYTES_MAX ? (int)coming : GATHER_BYTES_MAX)) return;
+
+    s->gathers = true;
+    loop->ops->timer_set(loop->self, s->gather_timer, loop->ops->now_ns(loop->self) + GATHER_NS);
 }
 
 /* ---- the handshake ----------------------------------------------------------------------------------------------- */
@@ -244,6 +284,17 @@ static void watch_free(void *self, chronik_watch *ignored) {
     (void)ignored;
     if (s->watch) s->under_loop->ops->watch_free(s->under_loop->self, s->watch);
     s->watch = NULL;
+
+    gather_end(s);
+    if (s->gather_timer) s->under_loop->ops->timer_free(s->under_loop->self, s->gather_timer);
+    s->gather_timer = NULL;
+}
+
+static ssize_t decrypt(cnk_net_tls_stream *s, void *to, size_t len) {
+    const size_t before = s->wire.in_len;
+    const ssize_t n = s->tls->read(s->session, to, len);
+    s->undecrypted = n > 0 ? 0 : s->undecrypted + before - s->wire.in_len;
+    return n;
 }
 
 static ssize_t receive(void *self, int fd, const struct iovec *iov, int iov_count) {
@@ -254,14 +305,17 @@ static ssize_t receive(void *self, int fd, const struct iovec *iov, int iov_coun
     (void)fd;
     (void)iov_count; /* cnk_net_socket_receive gives one */
     check_authority(s);
+    gather_end(s);
     while (s->state == OPEN && done < room) {
-        const ssize_t n = s->tls->read(s->session, (uint8_t *)iov->iov_base + done, room - done);
+        const ssize_t n = decrypt(s, (uint8_t *)iov->iov_base + done, room - done);
         if (n > 0)
             done += (size_t)n;
         else if (n != CHRONIK_EAGAIN || s->wire.out.len > UNSENT_MAX)
             s->state = BROKEN;
         else if (fills++ == FILLS_MAX || !fill(s))
             break;
+        else if (s->wire.in_len < IN_BYTES)
+            fills = FILLS_MAX; /* the socket is empty, and its watch tells when that changes */
     }
     if (done == room || (done > 0 && s->state == BROKEN)) look_again(s);
     return done > 0 ? (ssize_t)done : s->state == BROKEN ? CHRONIK_ECLOSED : CHRONIK_EAGAIN;

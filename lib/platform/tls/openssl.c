@@ -21,6 +21,7 @@ enum {
     CTRL_MODE = 33,
     CTRL_SESS_CACHE_MODE = 44,
     CTRL_TLSEXT_HOSTNAME = 55,
+    CTRL_CLEAR_MODE = 78,
     CTRL_CHAIN_CERT = 89,
     CTRL_MIN_PROTO_VERSION = 123,
     CTRL_MAX_PROTO_VERSION = 124,
@@ -121,6 +122,7 @@ typedef int password_callback(char *buf, int size, int writes, void *arg);
     X(int, PEM_write_bio_PrivateKey, (void *bio, const void *key, const void *cipher, const unsigned char *secret,     \
                                       int len, password_callback *password, void *arg))                                \
     X(void, ERR_clear_error, (void))                                                                                   \
+    X(unsigned long, ERR_peek_error, (void))                                                                           \
     X(unsigned long, ERR_get_error, (void))                                                                            \
     X(const char *, ERR_reason_error_string, (unsigned long error))
 /* clang-format on */
@@ -143,6 +145,7 @@ struct cnk_tls_session {
     const cnk_tls_context *context;
     cnk_tls_wire *wire;
     uint8_t *peer; /* the other side's certificate, once somebody has asked */
+    bool keeps_buffers;
     char host[CNK_TLS_HOST_BYTES];
 };
 
@@ -470,13 +473,22 @@ static int handshake(cnk_tls_session *s, chronik_error *err) {
                      why ? why : "the other side has ended it");
 }
 
+/* OpenSSL would allocate and free a buffer for each record. The read that finds the wire empty frees it. */
+static void keep_buffers(cnk_tls_session *s, bool keeps) {
+    if (keeps != s->keeps_buffers)
+        ssl.SSL_ctrl(s->ssl, keeps ? CTRL_CLEAR_MODE : CTRL_MODE, MODE_RELEASE_BUFFERS, NULL);
+    s->keeps_buffers = keeps;
+}
+
 static ssize_t session_read(cnk_tls_session *s, void *to, size_t len) {
-    ssl.ERR_clear_error();
+    keep_buffers(s, s->wire->in_len > 0);
+    if (ssl.ERR_peek_error()) ssl.ERR_clear_error(); /* which visits every slot of the queue */
     const int n = ssl.SSL_read(s->ssl, to, len > INT32_MAX ? INT32_MAX : (int)len);
     return n > 0 ? n : code_of(s, n);
 }
 
 static ssize_t session_write(cnk_tls_session *s, const void *from, size_t len) {
+    keep_buffers(s, false);
     const int n = ssl.SSL_write(s->ssl, from, len > CNK_TLS_RECORD_BYTES ? CNK_TLS_RECORD_BYTES : (int)len);
     return n > 0 ? n : s->wire->out.error ? CHRONIK_ENOMEM : CHRONIK_EPROTO;
 }
