@@ -1,6 +1,7 @@
 /* Cuts an answer to its size (KIP-74), before any cold data is read. */
 #include "broker/request/fetch.h"
 #include "broker/request/op_fetch.h"
+#include "broker/request/read_stride.h"
 #include "platform/base/assert.h"
 
 /* Keeps whole batches up to the limit; their lengths stand in their headers. */
@@ -26,6 +27,12 @@ static uint32_t trim_hot(cnk_subfetch *g, cnk_fetch_want *w, uint32_t limit) {
     return kept;
 }
 
+/* Returns the cold bytes that one read brings, up to the limit. */
+static uint32_t cold_part(const cnk_subfetch *g, const cnk_fetch_want *w, uint32_t limit) {
+    if (w->cold_bytes < limit) limit = w->cold_bytes;
+    return w->read.piece_count > 0 ? cnk_stride_limit(&g->pieces[w->piece_first], w->read.piece_count, limit) : limit;
+}
+
 static uint64_t cut_part(cnk_fetch_state *state, cnk_fetch_part *part, uint64_t left, bool must) {
     cnk_subfetch *g = &state->subs[part->sub];
     cnk_fetch_want *w = &g->wants[part->slot];
@@ -37,7 +44,7 @@ static uint64_t cut_part(cnk_fetch_state *state, cnk_fetch_part *part, uint64_t 
     if (!w->from_tier && w->first_bytes > limit) limit = must ? w->first_bytes : 0;
     if (limit == 0 && must) limit = 1;
     w->read.one_always = must;
-    w->read.allotted = w->cold_bytes < limit ? w->cold_bytes : limit;
+    w->read.allotted = cold_part(g, w, limit);
     return w->read.allotted;
 }
 
@@ -58,7 +65,7 @@ bool cnk_request_fetch_cut(cnk_fetch_state *state) {
         w->read.allotted = 0;
         if (w->error != 0 || w->hot_bytes + w->cold_bytes == 0) continue;
         bool hot = w->hot_bytes > 0;
-        uint32_t wanted = w->cold_bytes < w->bytes_max ? w->cold_bytes : w->bytes_max;
+        uint32_t wanted = hot ? 0 : cold_part(&state->subs[part->sub], w, w->bytes_max);
         bool waits = !hot && cold && wanted > cold_left;
         uint64_t room = hot || left < cold_left ? left : cold_left;
         uint64_t used = waits ? 0 : cut_part(state, part, room, must && (!op->exact_max || part->bytes_max > 0));

@@ -19,14 +19,22 @@
  *
  * Turns: a commit waits for all reads that are under way on its disk. So while producers wait for that disk
  * (cnk_wal_busy), a shard begins no large read beside another one, unless the pace has room for it. Large reads wait in
- * order. While any waits, one is under way, and its `done` begins the next.
+ * order. While any waits, one is under way, and its `done` begins the next. Reads that skip through a WAL file always take
+ * turns, a few at a time. Those that have queued up for one stride are read together (read_stride.c).
  *
  * Owner: the connection's shard. An extent's `read` belongs to the job until `done`. */
 #include "broker/request/read_cache.h"
+#include "broker/request/read_stride.h"
 #include "broker/shard/damage.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "storage/wal/pace.h"
+
+enum {
+    SKIPPING_READS_MAX = 4,   /* under way, each by itself */
+    TOGETHER_SKIPS_MIN = 128, /* fewer lie too far apart in a stride to share reads */
+    TOGETHER_READS_MAX = 1024 /* of the waiting ones, so many are looked at */
+};
 
 typedef struct reader { /* someone will go on here */
     int64_t offset;
@@ -53,6 +61,7 @@ struct cnk_extent {
     cnk_cold_want *asked_by;       /* while it is read: who began it; NULL: it is read ahead */
     int64_t cleaned;               /* of the want that began it */
     uint32_t pins;
+    uint32_t skips; /* cnk_stride_skips */
     bool ready;
     bool ahead;             /* nobody has been given any of it */
     uint64_t at_ns;         /* unpinned */
@@ -244,15 +253,41 @@ static cnk_extent *extent_new(const cnk_cold_want *w, bool ahead) {
 }
 
 /* So much that it keeps the disk busy. */
-static bool is_large(const cnk_extent *e) { return !e->read.far && e->read.bytes_max > CNK_COLD_SMALL_BYTES; }
+static bool is_large(const cnk_extent *e) {
+    return e->skips > 0 || (!e->read.far && e->read.bytes_max > CNK_COLD_SMALL_BYTES);
+}
+
+/* Chains the waiting reads of the same stride to this one, if they are enough. */
+static void take_company(cnk_extent *e) {
+    cnk_extent *company[TOGETHER_READS_MAX];
+    size_t seen = 0, n = 0, skips = e->skips;
+    CNK_LIST_EACH (node, &e->home->cold.waiting) {
+        cnk_extent *other = CNK_CONTAINER(node, cnk_extent, turn);
+        if (seen++ == TOGETHER_READS_MAX) break;
+        if (other->skips == 0 || !cnk_stride_is_shared(&e->read, &other->read)) continue;
+
+        company[n++] = other;
+        skips += other->skips;
+    }
+    if (skips < TOGETHER_SKIPS_MIN) return;
+
+    while (n-- > 0) {
+        cnk_list_remove(&company[n]->turn);
+        company[n]->read.with = e->read.with;
+        e->read.with = &company[n]->read;
+        e->home->cold.large++;
+    }
+}
 
 static void read_begin(cnk_extent *e) {
     if (is_large(e)) e->home->cold.large++;
+    if (e->skips > 0) take_company(e);
     cnk_cold_read_start(&e->read, e->home->loop, done);
 }
 
 static bool claim_turn(cnk_shard *home, const cnk_extent *e) {
     cnk_wal *wal = home->broker->wal;
+    if (e->skips > 0 && home->cold.large >= SKIPPING_READS_MAX) return false;
     return home->cold.large == 0 || !cnk_wal_busy(wal) || cnk_wal_pace_try(wal, CNK_WORK_READ, e->read.bytes_max);
 }
 
@@ -267,6 +302,7 @@ static void extent_read(cnk_extent *e, uint32_t bytes_max) {
     const cnk_log_cold *cold = e->home->broker->options.cold;
     e->read.bytes_max = bytes_max;
     e->read.far = !e->read.pieces && cold && cold->is_far && cold->is_far(cold->self, e->read.stream, e->read.offset);
+    e->skips = cnk_stride_skips(&e->read);
     pin(e); /* its job's */
     count(e, bytes_max);
     cnk_shard_hold(e->home);
@@ -389,6 +425,12 @@ static size_t pieces_from(const cnk_cold_want *w, int64_t offset, uint32_t limit
     return *ret_pieces ? n : 0;
 }
 
+static uint32_t stride_limit_from(const cnk_cold_want *w, int64_t offset, uint32_t limit) {
+    size_t all = w->piece_count + w->behind_count, first = 0;
+    while (first < all && w->pieces[first].end_offset <= offset) first++;
+    return cnk_stride_limit(w->pieces + first, all - first, limit);
+}
+
 static bool is_there(const cnk_shard *home, uint64_t stream, int64_t offset) {
     const cnk_cold_stream *s = stream_get(home, stream);
     if (!s) return false;
@@ -406,6 +448,7 @@ static void read_ahead(const cnk_cold_want *w, int64_t offset, uint32_t bytes) {
     uint32_t limit = w->ahead_max;
     if (limit > o->fetch_cold_answer_max) limit = o->fetch_cold_answer_max;
     if (limit > bytes) limit = bytes;
+    if (w->pieces) limit = stride_limit_from(w, offset, limit);
     bool fits = limit <= *w->ahead_left;
     *w->ahead_left = fits ? *w->ahead_left - limit : 0;
     if (!fits) return;

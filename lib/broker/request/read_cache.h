@@ -23,8 +23,9 @@ typedef struct cnk_cold_read {
     const cnk_file_piece *pieces; /* where they lie in WAL files; NULL: in the cold tier */
     size_t piece_count;
     uint32_t bytes_max;
-    bool one_always; /* the first batch, even if it does not fit */
-    bool far;        /* the object store has them */
+    bool one_always;            /* the first batch, even if it does not fit */
+    bool far;                   /* the object store has them */
+    struct cnk_cold_read *with; /* the next read of a chain that shares one pass through a stride */
     /* answered */
     int code;
     int64_t next; /* the offset from which a reader goes on */
@@ -67,7 +68,7 @@ struct cnk_cold_want {
     int64_t next; /* the offset behind it; without any: where the next one may be */
 };
 
-/* Submits the read as a job, on the lane for the disk or for the store. `done` runs on `loop`. */
+/* Submits the read as a job, on the lane for the disk or for the store. `done` runs on `loop`, for each read of a chain. */
 void cnk_cold_read_start(cnk_cold_read *read, const chronik_loop *loop, void (*done)(chronik_job *job));
 
 /* Evicts unused data to make room for so many bytes. Returns false if other readers hold too much. */

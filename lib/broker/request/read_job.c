@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "broker/request/read_cache.h"
+#include "broker/request/read_stride.h"
 #include "platform/base/assert.h"
 #include "platform/base/crc32c.h"
 #include "platform/base/error.h"
@@ -32,9 +33,23 @@ static int read_span(cnk_wal *wal, const cnk_file_piece *pieces, size_t n, cnk_r
 static int read_alone(cnk_cold_read *r, const cnk_file_piece *piece);
 static int read_tier(cnk_cold_read *r);
 
+/* Fills the ropes of the chain. Each read then ends as a job of its own. */
+static int64_t step_together(chronik_job *job) {
+    cnk_cold_read *first = CNK_CONTAINER(job, cnk_cold_read, job);
+    cnk_stride_read(first);
+
+    while (first->with) {
+        cnk_cold_read *r = first->with;
+        first->with = r->with;
+        r->with = NULL;
+        cnk_cold_read_start(r, job->loop, job->done);
+    }
+    return step(job);
+}
+
 void cnk_cold_read_start(cnk_cold_read *r, const chronik_loop *loop, void (*when_done)(chronik_job *job)) {
     const chronik_io *io = r->broker->io;
-    r->job = (chronik_job){.loop = loop, .step = step, .done = when_done};
+    r->job = (chronik_job){.loop = loop, .step = r->with ? step_together : step, .done = when_done};
     io->jobs_ops->submit(io->jobs, r->far ? CHRONIK_LANE_REMOTE : CHRONIK_LANE_READ, &r->job);
 }
 
@@ -94,6 +109,12 @@ static int read_pieces(cnk_cold_read *r) {
     size_t count = 0, bytes = 0;
     while (count < r->piece_count && (count == 0 || bytes + pieces[count].bytes <= r->bytes_max))
         bytes += pieces[count++].bytes;
+    if (r->rope.len > 0) { /* step_together has read them */
+        CNK_ASSERT(r->rope.len == bytes);
+        r->next = pieces[count - 1].end_offset;
+        return 0;
+    }
+
     cnk_rope_expect(&r->rope, bytes + 2 * ALIGNMENT);
     for (size_t i = 0; i < count;) {
         size_t n = span_of(pieces + i, count - i), good = 0;
