@@ -16,6 +16,7 @@
 #include "platform/io/file_limits.h"
 #include "storage/store/store.h"
 #include "storage/tier/internal.h"
+#include "storage/tier/reread.h"
 #include "storage/tier/sweep.h"
 
 #define READ_BYTES ((size_t)1 << 20) /* a piece: with what lies before and after it, it fits a chunk */
@@ -207,7 +208,7 @@ static int read_piece(cnk_tier *t, tier_sweep *sweep, const cnk_pack *pack, uint
     if (*ret_bytes) return cnk_rope_add(out, *ret_bytes, len);
     uint8_t *to = cnk_rope_room(out, CNK_PACK_SPAN(pos, len));
     if (!to) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory for a read from a pack");
-    const int rc = cnk_pack_read(pack, pos, len, to, err, &skew);
+    const int rc = cnk_tier_payloads_read(t, pack, pos, len, to, err, &skew);
     *ret_bytes = to + skew;
     return rc ? rc : cnk_rope_add(out, to + skew, len);
 }
@@ -309,11 +310,13 @@ static int cold_read(void *self, uint64_t stream, int64_t offset, int64_t end, u
         if (rc == 0) {
             uint32_t block = cnk_pack_block_of_offset(f.pack, f.s, offset);
             CNK_ASSERT(block != UINT32_MAX);
+            const size_t before = out->len;
             rc = read_block(t, &sweep, &f, block, offset, end, bytes_max - (out->len - start),
                             one_always && out->len == start, out, err, &next, &full, &bad_end);
             if (rc == CHRONIK_ENOTFOUND) bad_end = f.s->end_offset;
             if (rc == CHRONIK_ENOTFOUND) rc = lost(t, &f, err);
             if (rc == 0 && f.pack->io != t->io) fetch_ahead(t, &f, stream, next);
+            if (rc == 0 && f.pack->io == t->io) cnk_tier_reread_note(t, stream, offset, next, out->len - before);
         }
         cnk_tier_pack_unuse(t, f.pack);
         offset = rc || full || next > offset ? next : offset + 1;

@@ -119,6 +119,10 @@ typedef struct tier_stream {
     int64_t compaction_reach; /* see cnk_tier_compaction_reach */
     /* its reads from scattered packs: sweep.c */
     uint64_t place, lately_until_ns, alone_bytes;
+    struct { /* the offsets that were lately read: reread.c */
+        int64_t from, to;
+        uint64_t until_ns;
+    } recent;
 } tier_stream;
 
 typedef struct tier_stored { /* what the object store has of a group */
@@ -400,6 +404,10 @@ struct cnk_tier {
     uint32_t scratch_count;
     tier_window windows[CNK_TIER_WINDOWS];
     uint64_t next_place;
+    struct {
+        uint64_t bytes, counts_until_ns;
+        _Atomic uint64_t cached_until_ns; /* read without the mutex */
+    } reread;
     bool home_listens; /* readers may nudge it */
     cnk_tier_stats stats;
     bool converting; /* between the walk and the release: dropped streams are remembered */

@@ -7,6 +7,7 @@
 #include "storage/tier/windows.h"
 
 #include "platform/base/mem.h"
+#include "storage/tier/reread.h"
 
 #define KEEP_MS 2000u
 #define HELP_WINDOWS 4u /* a reader that waits for a window may read so many behind it */
@@ -40,7 +41,7 @@ static void fill_locked(cnk_tier *t, tier_window *w, const cnk_pack *pack, uint6
     size_t skew = 0;
     cnk_tier_unlock(t);
     if (!bytes) bytes = cnk_pages_alloc(t->options.window_bytes);
-    const bool good = bytes && cnk_pack_read(pack, pack->file_bytes + pos, len, bytes, NULL, &skew) == 0;
+    const bool good = bytes && cnk_tier_payloads_read(t, pack, pack->file_bytes + pos, len, bytes, NULL, &skew) == 0;
     CNK_ASSERT(skew == 0);
     const uint64_t now = now_ns(t);
     cnk_tier_lock(t);

@@ -1,0 +1,115 @@
+"""Readers of a backlog share reads: partitions in a WAL file, and groups in packs."""
+
+import contextlib
+import os
+import pathlib
+import re
+import struct
+
+import pytest
+
+from lib import Daemon, messages, raw, until, web
+
+PARTITIONS = 50
+MARK = b'only this batch has it'
+
+
+def io(broker, field):
+    return int(
+        re.search(rf'^{field}: (\d+)', pathlib.Path(f'/proc/{broker.process.pid}/io').read_text(), re.MULTILINE)[1]
+    )
+
+
+def mixed(c, rounds, marked=None):
+    """Each request has a batch of 4 KB for each partition. Returns the batches of each partition."""
+    assert c.create_topic('t', PARTITIONS) == 0
+    kinds = [raw.batch([os.urandom(4000 + i)]) for i in range(PARTITIONS + 3)]
+    logs = [[kinds[(p + i) % len(kinds)] for i in range(rounds)] for p in range(PARTITIONS)]
+    if marked:
+        logs[marked[0]][marked[1]] = raw.batch([MARK * 200])
+
+    for i in range(rounds):
+        data = [{'Name': 't', 'PartitionData': [{'Index': p, 'Records': log[i]} for p, log in enumerate(logs)]}]
+        response = messages.call(c, 'Produce', 7, Acks=-1, TimeoutMs=30000, TopicData=data)
+        assert {p['BaseOffset'] for p in response['Responses'][0]['PartitionResponses']} == {i}
+    return logs
+
+
+def drain(c, logs):
+    """Checks every byte. Returns partition → the offset at which it has failed."""
+    offsets, failed = dict.fromkeys(range(PARTITIONS), 0), {}
+    while left := [p for p, offset in offsets.items() if offset < len(logs[p]) and p not in failed]:
+        asked = [{'Partition': p, 'FetchOffset': offsets[p], 'PartitionMaxBytes': 1 << 20} for p in left]
+        response = messages.call(
+            c, 'Fetch', 11, MaxWaitMs=1000, MinBytes=1, Topics=[{'Topic': 't', 'Partitions': asked}]
+        )
+        for part in response['Responses'][0]['Partitions']:
+            p, records = part['PartitionIndex'], part['Records']
+            if part['ErrorCode']:
+                failed[p] = offsets[p]
+            while records:
+                batch = logs[p][offsets[p]]
+                assert records[:8] == struct.pack('>q', offsets[p]) and records[16 : len(batch)] == batch[16:]
+                records = records[len(batch) :]
+                offsets[p] += 1
+    return failed
+
+
+def with_large_file(d):
+    """With an object store, the WAL's files grow at any speed of producing. The fourth begins before 16 MB, and has 48 MiB."""
+    os.mkdir(f'{d}/store')
+    return Daemon(f'{d}/data', '--wal-cache-bytes', '1MiB', '--object-store-url', f'file://{d}/store')
+
+
+def test_partitions_share_the_reads_of_a_wal_file(d):
+    with with_large_file(d) as broker:
+        c = raw.Connection(broker.kafka)
+        logs = mixed(c, 200)
+        until(lambda: web.metric(broker, 'chronik_packs_waiting_files') == 0)
+
+        before = io(broker, 'syscr')
+        assert drain(c, logs) == {}
+        reads = io(broker, 'syscr') - before
+
+        cold, packs = (web.metric(broker, f'chronik_{name}_bytes_total') for name in ('fetched_cold', 'packs_read'))
+        batches = (cold - packs) / 4000
+        assert batches > 4000 and reads < batches / 2
+
+
+def test_damage_in_a_shared_read_fails_only_its_batch(d):
+    with with_large_file(d) as broker:
+        c = raw.Connection(broker.kafka)
+        logs = mixed(c, 140, marked=(30, 100))
+        until(lambda: web.metric(broker, 'chronik_packs_waiting_files') == 0)
+
+        for path in pathlib.Path(d).glob('data/wal/*.wal'):
+            with contextlib.suppress(FileNotFoundError), open(path, 'r+b') as f:
+                if (at := f.read(16 << 20).find(MARK)) >= 0:
+                    os.pwrite(f.fileno(), b'X', at)
+                    os.fsync(f.fileno())
+        assert drain(c, logs) == {30: 100}
+
+
+def test_groups_share_the_page_cache_only_beside_producers(d):
+    batch, count = raw.batch([os.urandom(500_000)]), 60
+
+    def times_read(producing):
+        """Each answer is one batch. The reader is done before the next begins, so no shard keeps its data."""
+        before = io(broker, 'read_bytes')
+        for offset in range(count):
+            if producing:
+                assert c.produce('other', raw.batch([b'x']))[0] == 0
+            error, _, records = c.fetch('t', offset, max_bytes=len(batch))
+            assert error == 0 and records[:8] == struct.pack('>q', offset) and records[16:] == batch[16:]
+        return (io(broker, 'read_bytes') - before) / (count * len(batch))
+
+    with Daemon(d, '--wal-cache-bytes', '1MiB', '--wal-rotation-ms', '1000') as broker:
+        c = raw.Connection(broker.kafka)
+        assert c.create_topic('t') == 0 and c.create_topic('other') == 0
+        assert [c.produce('t', batch) for _ in range(count)] == [(0, offset) for offset in range(count)]
+        until(lambda: web.metric(broker, 'chronik_packs_live_bytes') >= count * len(batch))
+
+        if times_read(producing=False) < 0.5:
+            pytest.skip('this file system has no direct reads')
+        assert min(times_read(producing=False) for _ in range(2)) > 0.7
+        assert any(times_read(producing=True) < 0.1 for _ in range(8))
