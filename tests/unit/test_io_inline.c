@@ -164,6 +164,43 @@ START_TEST(a_hindered_loop_backs_off_and_comes_back) {
 }
 END_TEST
 
+/* ---- turns without a poll ---------------------------------------------------------------------------------------- */
+
+static unsigned turns;
+
+static void post_for_ever(chronik_post *post) {
+    if (turns++ == 0) write_socket();
+    l->ops->post(l->self, post);
+}
+
+static void read_and_stop(void *arg, unsigned events) {
+    read_socket(arg, events);
+    cnk_event_loop_stop(loop);
+}
+
+static int64_t step_and_post_for_ever(chronik_job *stepped) {
+    static chronik_post message = {.run = post_for_ever};
+    (void)stepped;
+    l->ops->post(l->self, &message);
+    return CHRONIK_JOB_DONE;
+}
+
+START_TEST(messages_after_a_job_do_not_starve_sockets) {
+    chronik_watch *watch;
+    ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, sockets), 0);
+    ck_assert_int_eq(l->ops->watch_new(l->self, sockets[0], read_and_stop, NULL, &watch), 0);
+    l->ops->watch_set(l->self, watch, CHRONIK_WATCH_READ);
+
+    job.step = step_and_post_for_ever;
+    run_until(at_once, &start);
+    ck_assert_uint_le(turns, 12);
+
+    l->ops->watch_free(l->self, watch);
+    close(sockets[0]);
+    close(sockets[1]);
+}
+END_TEST
+
 /* ---- the stand-in ----------------------------------------------------------------------------------------------- */
 
 static atomic_uint served;   /* by the stand-in */
@@ -263,6 +300,7 @@ int main(void) {
     tcase_add_test(t, a_refusal_holds_for_a_job_that_waits_too);
     tcase_add_test(t, a_job_that_wants_a_delay_moves_to_the_lane);
     tcase_add_loop_test(t, a_hindered_loop_backs_off_and_comes_back, 0, 3);
+    tcase_add_test(t, messages_after_a_job_do_not_starve_sockets);
     tcase_add_test(t, the_loop_runs_on_while_a_job_hangs);
     tcase_add_test(t, a_stop_while_a_job_hangs_ends_the_run);
     tcase_add_test(t, a_job_without_an_end_moves_to_the_lane);

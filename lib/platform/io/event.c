@@ -7,6 +7,7 @@
  * The first callback of a turn makes `turn_end` active; libevent appends it to the queue of active events, so it runs
  * after all that are at hand. It takes what has been posted and deferred until then, once; what these add is left to the
  * next turn, which starts at once (a timer of 0) but polls the sockets first: nobody starves.
+ * Only a few turns after an inline job follow without a poll.
  *
  * Posting from other threads is a push to a lock-free stack; the loop takes the whole stack and reverses it, which keeps
  * each sender's order. The kernel is asked to wake the loop only where it sleeps:
@@ -60,6 +61,7 @@ enum {
     INLINE_SLOW_NS = 2000000, /* beside a longer job, two wake-ups cost little */
     INLINE_POLL_EVERY = 8,    /* after one job in so many, the loop looks whether a socket has had to wait */
     SPIN_NS = 150000,         /* after a job: long enough for a caller to wake up and send its next call */
+    QUICK_TURNS = 8,          /* after a job, so many turns may follow each other without a poll */
     SKIPS_MAX = 256
 };
 
@@ -110,8 +112,9 @@ struct cnk_event_loop {
         bool accepts; /* only with a stand-in */
         cnk_standin *standin;
         const chronik_io *io;
-        chronik_job *next; /* to be stepped when this turn has ended */
-        unsigned count;    /* of all jobs stepped */
+        chronik_job *next;    /* to be stepped when this turn has ended */
+        unsigned count;       /* of all jobs stepped */
+        unsigned quick_turns; /* that are left */
         backoff inlining, spinning;
         uint64_t spin_until_ns;   /* 0: the loop sleeps at once */
         bool judging, hindered;   /* in the turn after a job: it was slow, or other work has waited for it */
@@ -296,22 +299,33 @@ static void turn_again(cnk_event_loop *loop) {
     cnk_wakeup_send(&loop->wake);
 }
 
-static void turn_finish(cnk_event_loop *loop) {
+/* Returns true if the next turn follows without a poll. */
+static bool turn_finish_one(cnk_event_loop *loop) {
     const size_t messages = run_posted(loop);
     if (loop->jobs.judging) job_judge(loop, messages);
     run_deferred(loop);
     if (loop->armed_ns == UINT64_MAX) timer_arm(loop); /* where it failed */
     if (loop->jobs.next && job_is_next(loop)) {
         event_base_loopbreak(loop->base);
-        return;
+        return false;
     }
     bool more = loop->deferred != NULL || (loop->jobs.spin_until_ns && spin(loop));
+    if (loop->jobs.quick_turns > 0) {
+        const bool goes_on = (more || atomic_load(&loop->posted)) && !loop->stopping;
+        loop->jobs.quick_turns = goes_on ? loop->jobs.quick_turns - 1 : 0;
+        if (goes_on) return true;
+    }
     if (!more) {
         atomic_store(&loop->state, ASLEEP);
         more = atomic_load(&loop->posted) != NULL;
     }
     if (more) turn_again(loop);
     if (loop->stopping) event_base_loopbreak(loop->base);
+    return false;
+}
+
+static void turn_finish(cnk_event_loop *loop) {
+    while (turn_finish_one(loop)) continue;
 }
 
 static void on_turn_end(evutil_socket_t fd, short what, void *arg) {
@@ -407,6 +421,7 @@ static bool job_is_next(cnk_event_loop *loop) {
 static void job_judge(cnk_event_loop *loop, size_t messages) {
     loop->jobs.judging = false;
     backoff_note(&loop->jobs.inlining, !loop->jobs.hindered && messages <= 1);
+    loop->jobs.quick_turns = loop->jobs.inlining.penalty == 0 ? QUICK_TURNS : 0;
 }
 
 /* A caller that has just been answered often calls again at once. Returns true if a message has come. */
@@ -426,6 +441,7 @@ static void job_run(cnk_event_loop *loop) {
     loop->jobs.next = NULL;
     if (loop->jobs.spin_until_ns) backoff_note(&loop->jobs.spinning, true); /* no sleep since the last job */
     loop->jobs.spin_until_ns = 0;
+    loop->jobs.quick_turns = 0;
     atomic_store(&loop->state, AWAKE); /* the job's report needs no wake-up */
     const uint64_t begin_ns = cnk_posix_now_ns();
     int64_t delay_ns;
