@@ -17,6 +17,7 @@
 #include "platform/base/crc32c.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "storage/wal/pace_read.h"
 
 #define ALIGNMENT 4096u
 #define SPAN_BYTES_MAX (1u << 20) /* read from a file at once */
@@ -38,13 +39,21 @@ void cnk_cold_read_start(cnk_cold_read *r, const chronik_loop *loop, void (*when
     io->jobs_ops->submit(io->jobs, r->far ? CHRONIK_LANE_REMOTE : CHRONIK_LANE_READ, &r->job);
 }
 
+static int64_t end_wait(chronik_job *job) {
+    (void)job;
+    return CHRONIK_JOB_DONE;
+}
+
 static int64_t step(chronik_job *job) {
     cnk_cold_read *r = CNK_CONTAINER(job, cnk_cold_read, job);
     r->next = r->offset;
     r->code = r->pieces ? read_pieces(r) : read_tier(r);
     if (r->code == 0 && !has_whole_batches(&r->rope)) r->code = read_first_whole(r);
     r->why.code = r->code;
-    return CHRONIK_JOB_DONE;
+
+    const uint64_t wait_ns = r->far ? 0 : cnk_wal_pace_pay_read(r->broker->wal, r->rope.len);
+    job->step = end_wait;
+    return wait_ns > 0 ? (int64_t)wait_ns : CHRONIK_JOB_DONE;
 }
 
 /* Whether the lengths in the headers lead exactly to the end. */

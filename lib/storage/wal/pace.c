@@ -6,10 +6,13 @@
  *
  * Commits are weighted by their time, as producers meet them: a few long ones count for more than many short ones.
  *
+ * On a disk with a bandwidth cap (cap.h), the rate stays below the cap, readers share it, and packs are written only as fast as needed.
+ *
  * wal->pace has a mutex of its own, under which no other one is taken. */
 #include "storage/wal/pace.h"
 
-#include "storage/wal/internal.h"
+#include "storage/wal/pace_read.h"
+#include "storage/wal/tuning.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 #define WINDOW_NS (SECOND_NS / 10)
@@ -21,11 +24,14 @@
 #define RATE_FIRST (UINT64_C(128) << 20)
 #define RATE_MAX (UINT64_C(16) << 30)
 #define KEEP_UP_MAX (UINT64_C(128) << 20)
+#define NEED_MIN (UINT64_C(48) << 20)
 #define STEPS_PER_S 512u
 #define STEP_BYTES_MIN (UINT64_C(128) << 10)
 
 static uint64_t least(uint64_t a, uint64_t b) { return a < b ? a : b; }
 static uint64_t most(uint64_t a, uint64_t b) { return a > b ? a : b; }
+
+static cnk_wal_cap *cap_of(cnk_wal_pace *p) { return &cnk_wal_tuned_of(CNK_CONTAINER(p, cnk_wal, pace))->cap; }
 
 void cnk_wal_pace_init(cnk_wal *wal) {
     pthread_mutex_init(&wal->pace.mutex, NULL);
@@ -44,7 +50,10 @@ static void window_end(cnk_wal_pace *p, uint64_t now) {
     const bool used = w.work_bytes >= p->rate / (SECOND_NS / WINDOW_NS) / 2; /* else a higher rate is untried */
     p->log_rate = (3 * p->log_rate + w.log_bytes * 1000 / ((now - w.begun_ns) / 1000000)) / 4;
     p->window = (struct cnk_wal_window){.begun_ns = now};
+    cnk_wal_cap_note_window(cap_of(p), now - w.begun_ns, commit_ns, p->log_rate, now);
     if (commit_ns == 0) return;
+    if (!quiet && cnk_wal_cap_is_measuring(cap_of(p), now)) return; /* a lower rate would hide the cap */
+
     if (quiet)
         baseline_note(p, commit_ns, now);
     else if (commit_ns > most(QUICK_NS, p->baseline_ns / 2 * 3))
@@ -72,6 +81,12 @@ void cnk_wal_pace_commit_begin(cnk_wal *wal) {
     leave(wal);
 }
 
+/* Lets a capped disk save up some credit. */
+static void pause_work(cnk_wal_pace *p, uint64_t now) {
+    for (unsigned k = 0; k < CNK_WORK_COUNT; k++)
+        if (p->paid_ns[k] + WINDOW_NS > now) p->paid_ns[k] = most(p->paid_ns[k], now) + WINDOW_NS / 2;
+}
+
 /* A commit belongs to the window that was open while it ran, so this ends none. */
 void cnk_wal_pace_commit_end(cnk_wal *wal, uint64_t bytes, uint64_t now) {
     cnk_wal_pace *p = &wal->pace;
@@ -82,16 +97,47 @@ void cnk_wal_pace_commit_end(cnk_wal *wal, uint64_t bytes, uint64_t now) {
     p->window.squares += (double)ns * (double)ns;
     p->window.log_bytes += bytes;
     p->commit_begun_ns = 0;
+    if (ns >= CNK_WAL_STALL_NS_MIN && cnk_wal_cap_note_commit(cap_of(p), ns, p->log_rate, now)) pause_work(p, now);
     leave(wal);
 }
 
 static bool has_commits(const cnk_wal *wal) { return wal->pace.commit_begun_ns != 0 || cnk_wal_busy(wal); }
 
-/* A conversion reads and writes each byte. One that keeps up is a quarter faster than the log. */
-static uint64_t share_of(const cnk_wal_pace *p, cnk_work work, uint64_t now) {
-    unsigned kinds = 1;
-    for (unsigned k = 0; k < CNK_WORK_COUNT; k++) kinds += k != (unsigned)work && p->paid_ns[k] + WINDOW_NS > now;
-    return most(p->rate / kinds, work == CNK_WORK_KEEP_UP ? least(p->log_rate / 2 * 5, KEEP_UP_MAX) : 1);
+/* Returns the rate that the disk's cap leaves beside the log. */
+static uint64_t spare_rate(cnk_wal_pace *p) {
+    const uint64_t limit = cap_of(p)->limit;
+    return limit ? most(limit - least(limit, p->log_rate), RATE_MIN) : RATE_MAX;
+}
+
+static bool writes_packs(cnk_work work) {
+    return work == CNK_WORK_CONVERT || work == CNK_WORK_KEEP_UP || work == CNK_WORK_REWRITE;
+}
+
+/* A conversion, a merge and a thinning may each read and write every byte of the log. */
+static uint64_t need_of_packs(cnk_wal_pace *p) {
+    return cnk_wal_cap_is_likely(cap_of(p)) ? most(6 * p->log_rate, NEED_MIN) : RATE_MAX;
+}
+
+/* Divides a rate equally. The other kinds get the part that packs do not need. */
+static uint64_t part_of(cnk_wal_pace *p, uint64_t rate, cnk_work work, uint64_t now) {
+    unsigned kinds = 1, pack_kinds = 0;
+    for (unsigned k = 0; k < CNK_WORK_COUNT; k++) {
+        if (k == (unsigned)work || p->paid_ns[k] + WINDOW_NS <= now) continue;
+        kinds++;
+        pack_kinds += writes_packs((cnk_work)k);
+    }
+
+    const uint64_t of_packs = least(rate / kinds, need_of_packs(p));
+    return writes_packs(work) ? of_packs : (rate - pack_kinds * of_packs) / (kinds - pack_kinds);
+}
+
+/* Readers and a conversion that keeps up are a quarter faster than the log. A conversion reads and writes each byte. */
+static uint64_t share_of(cnk_wal_pace *p, cnk_work work, uint64_t now) {
+    if (work == CNK_WORK_READ && cap_of(p)->limit)
+        return most(part_of(p, spare_rate(p), work, now), p->log_rate / 4 * 5);
+
+    const uint64_t share = part_of(p, least(p->rate, spare_rate(p)), work, now);
+    return most(share, work == CNK_WORK_KEEP_UP ? least(p->log_rate / 2 * 5, KEEP_UP_MAX) : 1);
 }
 
 static uint64_t wait_of(const cnk_wal_pace *p, cnk_work work, uint64_t now) {
@@ -120,6 +166,7 @@ uint64_t cnk_wal_pace_pay(cnk_wal *wal, cnk_work work, uint64_t bytes) {
     if (has_commits(wal)) {
         charge(&wal->pace, work, bytes, now);
         wait_ns = wait_of(&wal->pace, work, now);
+        if (work != CNK_WORK_SCAN) cap_of(&wal->pace)->moved_bytes += bytes; /* a scan's reads count themselves */
     } else {
         wal->pace.window.bypassed = true;
     }
@@ -127,10 +174,40 @@ uint64_t cnk_wal_pace_pay(cnk_wal *wal, cnk_work work, uint64_t bytes) {
     return wait_ns;
 }
 
+/* For work that only a cap slows down. It does not rest. */
+static uint64_t pay_for_cap(cnk_wal *wal, cnk_work work, uint64_t bytes, uint64_t now) {
+    cnk_wal_pace *p = &wal->pace;
+    if (!has_commits(wal)) return 0;
+
+    cap_of(p)->moved_bytes += bytes;
+    if (!cap_of(p)->limit && !(writes_packs(work) && cnk_wal_cap_is_likely(cap_of(p)))) return 0;
+
+    charge(p, work, bytes, now);
+    return most(p->paid_ns[work], now) - now;
+}
+
+uint64_t cnk_wal_pace_pay_read(cnk_wal *wal, uint64_t bytes) {
+    if (!wal->options.paces || bytes == 0) return 0;
+
+    const uint64_t wait_ns = pay_for_cap(wal, CNK_WORK_READ, bytes, enter(wal));
+    leave(wal);
+    return wait_ns;
+}
+
+/* Zeros do not always wait, so they must not leave a debt to the conversion that keeps up. */
+uint64_t cnk_wal_pace_pay_zeros(cnk_wal *wal, uint64_t bytes) {
+    if (!wal->options.paces) return 0;
+
+    const uint64_t wait_ns = pay_for_cap(wal, CNK_WORK_CONVERT, bytes, enter(wal));
+    wal->pace.window.bypassed = true;
+    leave(wal);
+    return least(wait_ns, bytes * SECOND_NS / RATE_MIN);
+}
+
 bool cnk_wal_pace_try(cnk_wal *wal, cnk_work work, uint64_t bytes) {
     if (!wal->options.paces) return false;
     const uint64_t now = enter(wal);
-    const bool may = wal->pace.rate > RATE_MIN && wait_of(&wal->pace, work, now) == 0;
+    const bool may = !cap_of(&wal->pace)->limit && wal->pace.rate > RATE_MIN && wait_of(&wal->pace, work, now) == 0;
     if (may) charge(&wal->pace, work, bytes, now);
     leave(wal);
     return may;
@@ -139,13 +216,14 @@ bool cnk_wal_pace_try(cnk_wal *wal, cnk_work work, uint64_t bytes) {
 void cnk_wal_pace_bypass(cnk_wal *wal) {
     if (!wal->options.paces) return;
     (void)enter(wal);
+    cap_of(&wal->pace)->stalls.last_ns = 0; /* these bytes are not counted */
     wal->pace.window.bypassed = true;
     leave(wal);
 }
 
 uint64_t cnk_wal_pace_rate(cnk_wal *wal) {
     pthread_mutex_lock(&wal->pace.mutex);
-    const uint64_t rate = wal->options.paces ? wal->pace.rate : 0;
+    const uint64_t rate = wal->options.paces ? least(wal->pace.rate, spare_rate(&wal->pace)) : 0;
     leave(wal);
     return rate;
 }

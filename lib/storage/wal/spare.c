@@ -16,7 +16,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/io/posix.h"
-#include "storage/wal/internal.h"
+#include "storage/wal/tuning.h"
 
 enum { FILL_BYTES = 1 << 20, FILL_CALM_NS = 4000000, KEPT_WEIGHT = 16 };
 
@@ -333,10 +333,15 @@ static void prep_end(cnk_wal *wal, int code, const chronik_error *why) {
 int64_t cnk_wal_spare_pause(cnk_wal *wal) {
     pthread_mutex_lock(&wal->mutex);
     const cnk_wal_file *f = wal->writer.open;
-    bool calm = wal->background.spare.state == SPARE_FILL && !wal->locked.waiting_for_spare &&
-                wal->locked.need_bytes == 0 && !extra_wanted(wal) && !atomic_load(&wal->shutdown) && f &&
-                f->used * 2 < f->bytes && f->rows_count * 2 < CNK_WAL_FILE_ROWS_MAX;
+    const bool fills = wal->background.spare.state == SPARE_FILL;
+    const bool has_time = fills && !wal->locked.waiting_for_spare && wal->locked.need_bytes == 0 &&
+                          !extra_wanted(wal) && !atomic_load(&wal->shutdown) && f && f->used < f->bytes / 4 * 3 &&
+                          f->rows_count < CNK_WAL_FILE_ROWS_MAX / 4 * 3;
+    const bool calm = has_time && f->used * 2 < f->bytes && f->rows_count * 2 < CNK_WAL_FILE_ROWS_MAX;
     pthread_mutex_unlock(&wal->mutex);
+
+    const uint64_t paced_ns = fills && wal->background.spare.filled > 0 ? cnk_wal_pace_pay_zeros(wal, FILL_BYTES) : 0;
+    if (has_time && paced_ns > FILL_CALM_NS) return (int64_t)paced_ns;
     return calm ? FILL_CALM_NS : 0;
 }
 
@@ -435,7 +440,6 @@ void cnk_wal_spare_step(cnk_wal *wal) {
     } else if (wal->background.spare.state == SPARE_IDLE) {
         code = prep_begin(wal, &why);
     } else if (wal->background.spare.filled < f->bytes && !needs_no_zeros && !yield) {
-        cnk_wal_pace_bypass(wal);
         code = prep_fill(wal, &why);
     } else {
         /* A file whose zeros only yielded counts as filled. Else it would be sealed nearly empty, and waste the budget. */

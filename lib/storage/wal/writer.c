@@ -13,7 +13,7 @@
  * the footer; without that memory the file gets no footer.
  *
  * A lone request never waits. Many small ones share a sync, which starts at least linger_us after the last one
- * started. */
+ * started. So do the batches of independent producers (sharing.h). */
 #include <limits.h>
 
 #include "platform/base/assert.h"
@@ -22,7 +22,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/io/posix.h"
-#include "storage/wal/internal.h"
+#include "storage/wal/tuning.h"
 
 enum {
     SMALL_BYTES = 64 << 10,
@@ -195,13 +195,18 @@ void cnk_wal_pending(const cnk_wal *wal, size_t *ret_rows, uint64_t *ret_bytes) 
     }
 }
 
-/* Nanoseconds to wait before the next commit, so that many small writers share it; 0: none. */
-static int64_t linger(const cnk_wal *wal, size_t rows, uint64_t bytes) {
+/* Nanoseconds to wait before the next commit, so that many writers share it; 0: none. */
+static int64_t linger(cnk_wal *wal, size_t rows, uint64_t bytes) {
     bool many = wal->writer.commit_rows_before >= 2 && wal->writer.commit_rows_before + rows >= MANY_ROWS;
     bool small = bytes < SMALL_BYTES && bytes < rows * SMALL_ROW_BYTES;
-    if (!(many && small) && !wal->options.linger_always) return 0;
+    uint64_t linger_ns = wal->options.linger_us * UINT64_C(1000);
+    if (!(many && small) && !wal->options.linger_always) {
+        if (bytes >= SMALL_BYTES || !cnk_wal_tuned_of(wal)->sharing.is_on) return 0;
+        linger_ns = CNK_WAL_SHARING_NS;
+    }
+
     if (atomic_load(&wal->shutdown)) return 0;
-    uint64_t at = wal->writer.last_sync_ns + wal->options.linger_us * UINT64_C(1000), now = now_ns(wal);
+    uint64_t at = wal->writer.last_sync_ns + linger_ns, now = now_ns(wal);
     return at > now ? (int64_t)(at - now) : 0;
 }
 
@@ -335,6 +340,23 @@ static int check_named(const cnk_wal *wal, chronik_error *err) {
     return cnk_error(err, CHRONIK_EIO, 0, "%s was deleted, or moved to another disk, while the log was open", f->path);
 }
 
+/* In a node's log, the `aux` of a batch begins with its producer id. */
+static void note_producers(cnk_wal *wal, uint64_t at_ns) {
+    cnk_wal_sharing *sharing = &cnk_wal_tuned_of(wal)->sharing;
+    if (!cnk_wal_sharing_note_commit(sharing, at_ns)) return;
+
+    for (size_t n = 0; n < wal->writer.commit_count; n++) {
+        const cnk_wal_block *b = wal->writer.commit[n];
+        for (size_t i = 0; i < b->rows_count; i++) {
+            const cnk_wal_row *row = &b->rows[i].row;
+            if (row->frame != CNK_FRAME_ENTRY) continue;
+
+            const bool is_batch = row->e.kind == CNK_ENTRY_DATA;
+            cnk_wal_sharing_note_producer(sharing, is_batch ? (int64_t)cnk_load_le64(row->e.aux) : -1);
+        }
+    }
+}
+
 static int64_t sync_commit(cnk_wal *wal) {
     chronik_error why = CHRONIK_ERROR_INIT;
     uint64_t start = now_ns(wal);
@@ -344,7 +366,10 @@ static int64_t sync_commit(cnk_wal *wal) {
     if (code) return fence_commit(wal, &why);
     const uint64_t end = now_ns(wal);
     cnk_latency_add(&wal->sync_latency, end - start);
-    cnk_wal_pace_commit_end(wal, wal->writer.commit_bytes, end);
+    if (wal->options.paces) {
+        cnk_wal_pace_commit_end(wal, wal->writer.commit_bytes, end);
+        note_producers(wal, end);
+    }
     cnk_counter_add(&wal->syncs, 1);
     wal->writer.state = WRITER_DONE;
     return 0;
