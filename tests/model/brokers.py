@@ -60,10 +60,20 @@ class Brokers(Cluster):
     """program: that of node 1: chronikd, library or release. users, store, clock: whether the nodes have them.
 
     disk: the data directory gets a file system of its own, which needs a mount namespace.
+    large_files: WAL files are large enough to stay beside their packs.
     fast: time runs faster. True, or the FastClock of other brokers."""
 
     def __init__(
-        self, folder, nodes=1, program='chronikd', users=False, store=False, clock=False, disk=False, fast=False
+        self,
+        folder,
+        nodes=1,
+        program='chronikd',
+        users=False,
+        store=False,
+        clock=False,
+        disk=False,
+        fast=False,
+        large_files=False,
     ):
         super().__init__(folder, relayed=False, options=dict(OPTIONS), founders=tuple(range(1, nodes + 1)))
         self.own_disk = disk
@@ -78,6 +88,9 @@ class Brokers(Cluster):
         self.store = store and f'{folder}/store'
         self.changed = {}  # options of the last restart
 
+        self.large_files = large_files
+        if large_files:
+            self.options['wal.rotation.size'] = '10MB'
         if fast:
             self.options |= FAST_OPTIONS
         if users:

@@ -28,6 +28,7 @@ SLICES = {
     'store': ({'store': True}, ('backups',), CORE + DERIVED),
     'copies': ({'program': 'library'}, ('copies',), CORE + DERIVED),
     'disk': ({'disk': True}, ('disk',), CORE + DERIVED),
+    'floods': ({'large_files': True}, ('floods',), CORE + DERIVED),
     'follow': ({'fast': True}, ('links', 'following'), LINKED),
     'forward': ({'fast': True}, ('links', 'forwarding'), LINKED),
     'cluster': ({'nodes': 3}, ('nodes',), CORE + DERIVED),

@@ -24,11 +24,13 @@
 #include "storage/tier/ballast.h"
 #include "storage/tier/erase.h"
 #include "storage/tier/internal.h"
+#include "storage/tier/slack.h"
 #include "storage/tier/tier.h"
 #include "storage/wal/internal.h"
 #include "storage/wal/retire.h"
 
 enum { PORTS_MAX = 3, STREAMS_MAX = 12, ENTRIES_MAX = 20000, PAYLOAD_MAX = 90000, CALLS_MIN = 500, WORLDS_MAX = 60 };
+enum { SLACK_SEEDS_FROM = 9400000 };
 
 typedef struct model_stream {
     uint64_t id;
@@ -370,6 +372,31 @@ static void run_erasure(void *arg) {
     }
 }
 
+/* In these seeds, small and padded files stay, and the disk's free space comes and goes. */
+static bool has_slack(const sim *t) {
+    if (t->seed >= SIM_PACED_SEEDS_END) return sim_seed_is_paced(t->seed) && t->seed % 7 == 0;
+    return t->seed >= SLACK_SEEDS_FROM && t->seed < SIM_SIZED_SEEDS_FROM;
+}
+
+static struct { uint64_t padded, waiting, small, given_back; } slack;
+
+static void run_space_report(void *arg) {
+    sim *t = arg;
+    const chronik_disk_space space = {.total_bytes = 256 << 20, .usable_bytes = chance(t, 1, 4) ? 8 << 20 : 200 << 20};
+
+    slack.given_back += space.usable_bytes < space.total_bytes / 8 && cnk_tier_slack_bytes(t->tier) > 0;
+    cnk_tier_slack_report_space(t->tier, &space);
+}
+
+static void slack_look(const cnk_tier *tier) {
+    slack.small += tier->slack.small_packs;
+    CNK_LIST_EACH (it, &tier->packs) {
+        const tier_pack *p = CNK_CONTAINER(it, tier_pack, link);
+        slack.padded += p->pack->scattered && !p->sort && p->payload_bytes < p->pack->source_bytes / 8 * 7;
+        slack.waiting += p->thin_at_ns > tier->slack.counted_ns;
+    }
+}
+
 static void trim_to(sim *t, model_stream *m, uint64_t to) {
     if (cnk_wal_trim(m->handle, to, base_of(t, m, to))) return;
     if (to > m->trimmed) m->trimmed = to;
@@ -412,7 +439,9 @@ static void run_task(void *arg) {
     (void)arg;
     sim *t = task.t;
     uint64_t w = task.what;
-    if (w < 70)
+    if (w < 12 && has_slack(t))
+        do_trim(t, task.port);
+    else if (w < 70)
         do_append(t, task.port);
     else if (w < 74)
         do_new(t, task.port);
@@ -485,6 +514,7 @@ static void shut(sim *t) {
     t->calls += sim_world_calls(t->world);
     if (sim_world_dead(t->world)) t->crashes++;
     if (t->tier) cnk_tier_stats_get(t->tier, &s);
+    if (t->tier) slack_look(t->tier);
     totals.files += s.files_converted;
     totals.packs += s.packs_written;
     totals.in_place += s.packs_in_place;
@@ -621,6 +651,7 @@ static void work(sim *t, uint64_t steps) {
     for (uint64_t n = 0; n < steps && is_running(t); n++) {
         budget_check(t);
         if (erases(t)) sim_world_on(t->world, 0, run_erasure, t);
+        if (has_slack(t) && chance(t, 1, 10)) sim_world_on(t->world, 0, run_space_report, t);
         task.t = t;
         task.port = (unsigned)below(t, t->ports_count);
         task.what = below(t, 100);
@@ -976,6 +1007,10 @@ static bool run_seed(sim_run *run) {
     if (t->seed % 3 == 0) t->options.merge_bytes_max = 60000; /* so packs are full, and spread */
     if (sim_seed_is_paced(t->seed)) sim_paced_options(&t->wal_options, &t->options);
     if (sim_seed_is_paced(t->seed)) t->options.window_bytes = 4096 * (uint32_t)(t->seed % 4);
+    if (has_slack(t)) {
+        t->options.window_bytes = 8192;
+        t->options.merge_bytes_max = 1 << 20;
+    }
     sim_sized_options(t->seed, &t->wal_options);
     if (sim_seed_has_filler(t->seed)) sim_filler_options(&t->rng, &t->wal_options);
     if (sim_seed_has_ballast(t->seed)) t->options.pressed_bytes = 2048; /* else nobody looks at the free space */
@@ -1035,6 +1070,10 @@ static void print_totals(void) {
            (unsigned long long)totals.spread, (unsigned long long)totals.repaired, (unsigned long long)totals.erasures,
            (unsigned long long)totals.entries_checked);
     sim_filler_print_totals();
+    if (slack.given_back > 0)
+        printf("; worlds ended with %llu padded, %llu waiting and %llu small packs; %llu times slack had to go",
+               (unsigned long long)slack.padded, (unsigned long long)slack.waiting, (unsigned long long)slack.small,
+               (unsigned long long)slack.given_back);
     if (ballasts.held > 0)
         printf("; %llu ballasts, %llu lent", (unsigned long long)ballasts.held, (unsigned long long)ballasts.lent);
 }

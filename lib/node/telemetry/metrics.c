@@ -38,6 +38,8 @@
 #include "search/query/metrics.h"
 #include "sql/executor/metrics.h"
 #include "sql/view/views.h"
+#include "storage/tier/slack.h"
+#include "storage/tier/written.h"
 #include "storage/wal/hang.h"
 #include "storage/wal/pace.h"
 
@@ -65,7 +67,7 @@ typedef struct totals {
     cnk_wal_stats wal;
     cnk_tier_stats tier;
     cnk_members_stats members;
-    uint64_t pace;
+    uint64_t pace, slack_bytes;
     cnk_undo_stats undo;
     uint64_t connections, accepted, received_bytes, sent_bytes, storage_bytes, ready, wal_full, fenced, paused, damaged,
         wal_hung, rights_refused, acls, spans_sent, spans_dropped;
@@ -253,6 +255,8 @@ static const plain_metric plain[] = {
     GAUGE("chronik_packs_open", tier.packs_open, "Packs whose files are open."),
     GAUGE("chronik_packs_bytes", tier.pack_bytes, "Bytes of packs."),
     GAUGE("chronik_packs_live_bytes", tier.live_bytes, "Of these, bytes of topics that still exist."),
+    GAUGE("chronik_packs_slack_bytes", slack_bytes,
+          "Padding and expired records that packs keep while the disk has space."),
     COUNTER("chronik_packs_written_total", tier.packs_written, "Packs written."),
     COUNTER("chronik_packs_in_place_total", tier.packs_in_place,
             "Packs written that keep the file of the write-ahead log which has their entries."),
@@ -416,6 +420,7 @@ static void gather(const cnk_telemetry *telemetry, totals *t) {
     add_pool(&t->budgets[BUDGET_SQL], &telemetry->rt->budget.sql);
     t->storage_bytes = t->wal.bytes_on_disk + t->tier.pack_bytes;
     t->pace = cnk_wal_pace_rate(telemetry->rt->wal);
+    t->slack_bytes = cnk_tier_slack_bytes(telemetry->rt->tier);
     t->wal_full = t->wal.full;
     t->wal_hung = cnk_wal_is_hung(telemetry->rt->wal);
     const cnk_meta_acls *acls = cnk_shard_image(telemetry->rt->shards[0].broker)->acls;
@@ -561,6 +566,19 @@ static void put_backends(cnk_writer *w, const cnk_telemetry *telemetry, const to
     cnk_prometheus_value(w, t->tier.segment_bytes);
 }
 
+static void put_written(cnk_writer *w, const cnk_telemetry *telemetry, const totals *t) {
+    static const char name[] = "chronik_disk_written_bytes_total";
+    cnk_prometheus_head(w, name, "counter", "Bytes written to the write-ahead log and to packs, by cause.");
+    cnk_prometheus_series(w, name, "cause", "wal", 3);
+    cnk_prometheus_value(w, t->wal.bytes_written);
+
+    for (cnk_tier_cause cause = 0; cause < CNK_TIER_CAUSES; cause++) {
+        const char *label = cnk_tier_cause_name(cause);
+        cnk_prometheus_series(w, name, "cause", label, strlen(label));
+        cnk_prometheus_value(w, cnk_tier_written_bytes(telemetry->rt->tier, cause));
+    }
+}
+
 static void put_store_lacking(cnk_writer *w, const cnk_telemetry *telemetry) {
     static const char name[] = "chronik_store_lacking";
     cnk_prometheus_head(w, name, "gauge",
@@ -646,6 +664,7 @@ void cnk_telemetry_metrics_put(cnk_telemetry *telemetry, cnk_writer *to) {
     cnk_prometheus_one(to, "chronik_memory_budget_bytes", "gauge", "The effective value of memory.bytes; 0: none.",
                        telemetry->rt->budget.bytes);
     put_backends(to, telemetry, &t);
+    put_written(to, telemetry, &t);
     put_store_lacking(to, telemetry);
     put_backup(to, telemetry);
     cnk_query_metrics_put(telemetry->searches, to);

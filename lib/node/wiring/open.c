@@ -70,7 +70,7 @@ enum {
     WAL_FILES_OF_DISK = 32, /* by default, a file of the log takes one such part of the disk at most */
     WAL_FILE_BYTES_MIN = 8000000,
     WAL_FILE_MS = 6000,       /* a file of the log is sized to last so long */
-    PRESSED_BYTES = 2 << 10,  /* under pressure, a file stays if its entries average four times as much */
+    PRESSED_BYTES = 1088,     /* a file may stay if it has four times as much for each entry: over a page */
     WINDOW_BYTES = 2 << 20,   /* of an unsorted pack, read at once for all its readers; a huge page */
     PACK_END_BYTES = 64 << 10 /* what is read of a pack when it is opened */
 };

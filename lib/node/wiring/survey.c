@@ -18,6 +18,7 @@
 #include "platform/problem/list.h"
 #include "replication/cluster/cluster.h"
 #include "replication/meta/view_topic.h"
+#include "storage/tier/slack.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 #define PERIOD_NS (10 * SECOND_NS)
@@ -60,6 +61,7 @@ static void on_space_measured(chronik_job *job) {
     node->survey.is_measuring = false;
     node->rt.surveyed.space = node->survey.space;
     judge_space(&node->rt);
+    cnk_tier_slack_report_space(node->rt.tier, &node->survey.space);
     cnk_broker_first_release(node->rt.shards[0].broker);
 }
 

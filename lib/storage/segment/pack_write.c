@@ -20,6 +20,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "storage/segment/pack_layout.h"
+#include "storage/segment/pack_written.h"
 
 #define CHUNK_BYTES CNK_PACK_POOL_CHUNK_BYTES
 #define FRAME_BYTES_MAX (64u << 10)
@@ -41,7 +42,8 @@ typedef struct tail_part {
 struct cnk_pack_writer {
     const chronik_io *io;
     chronik_file *file;
-    pack_layout l; /* each pass sorts its own copies */
+    uint64_t written_bytes; /* and not taken yet */
+    pack_layout l;          /* each pass sorts its own copies */
     size_t copy_next;
     size_t pass_section;
 
@@ -296,6 +298,7 @@ static int64_t write_run(cnk_pack_writer *w, uint32_t block, uint32_t blocks_max
     for (uint32_t i = 0; i < n; i++) {
         uint32_t f = w->frame_of[block + i] - 1;
         w->frame_of[block + i] = 0;
+        w->written_bytes += block_bytes(w, block + i);
         w->frames[f].block = NO_BLOCK;
     }
     w->frames_free += n;
@@ -339,6 +342,12 @@ int cnk_pack_writer_finish(cnk_pack_writer *w, size_t bytes_max, chronik_error *
     if (w->frames_full > 0) return CHRONIK_EAGAIN;
     CNK_ASSERT(w->tail_pos == w->l.file_bytes && w->frames_free == w->frame_count);
     return 0;
+}
+
+uint64_t cnk_pack_writer_take_written(cnk_pack_writer *w) {
+    const uint64_t bytes = w->written_bytes;
+    w->written_bytes = 0;
+    return bytes;
 }
 
 int cnk_pack_writer_sync(cnk_pack_writer *w, chronik_error *err) {

@@ -223,6 +223,7 @@ static int source_flush(tier_job *j, size_t len) {
     const chronik_io *io = j->tier->io;
     struct iovec iov = {g->buffer, len};
     int rc = io->disk_ops->write(io->disk, g->file, &iov, 1, g->written, &j->error);
+    if (rc == 0) cnk_tier_written_add(j, len);
     g->written += len;
     g->buffered = 0;
     return rc;

@@ -8,6 +8,8 @@
  *     sort       a scattered one, if that is needed (sweep.c)       a new pack with copies, stream by stream
  *     erase      one that may have deleted bytes (erase.c)          as for sorting
  *
+ * slack.c puts off some of this work.
+ *
  * Death. A section dies when its stream is dropped or trimmed, or when a new pack holds it too and is durable under its
  * name. Drops and trims are rows of the WAL, and a crash undoes them until they are durable. So the section counts as
  * dead only once the port reports the row as durable. A pack is deleted when all its sections are dead, and for no
@@ -37,15 +39,22 @@ static bool deletion_waits(const cnk_tier *t) { return t->cutting.busy && t->ret
 /* The pack to delete or to thin out next, or NULL. */
 static tier_pack *choose(cnk_tier *t, tier_collecting what) {
     tier_pack *chosen = NULL;
+    uint64_t wake_ms = UINT64_MAX;
     const bool is_short = cnk_tier_is_short_of_space(t);
     cnk_tier_lock(t);
     CNK_LIST_EACH (it, &t->packs) {
         tier_pack *p = CNK_CONTAINER(it, tier_pack, link);
         if (p->live_sections > 0 ? what == TIER_COLLECT_DEAD : deletion_waits(t)) continue;
         if (p->live_sections == 0 && cnk_tier_side_uses(t, p->pack)) continue;
-        if (wanting(p, is_short) && (!chosen || p->live_bytes < chosen->live_bytes)) chosen = p;
+        if (!wanting(p, is_short)) continue;
+
+        const uint64_t wait_ms = cnk_tier_slack_wait_ms_locked(t, p);
+        if (wait_ms > 0 && wait_ms < wake_ms) wake_ms = wait_ms;
+        if (wait_ms == 0 && (!chosen || p->live_bytes < chosen->live_bytes)) chosen = p;
     }
     cnk_tier_unlock(t);
+
+    if (wake_ms != UINT64_MAX) cnk_tier_wake(t, wake_ms);
     return chosen;
 }
 
@@ -55,7 +64,7 @@ static cnk_list *mergeable(const cnk_tier *t, cnk_list *last) {
     cnk_list *l = last;
     for (uint32_t n = 1;; n++, l = l->prev) {
         const tier_pack *p = CNK_CONTAINER(l, tier_pack, link);
-        if (l == &t->packs || p->spoilt) return NULL;
+        if (l == &t->packs || p->spoilt || cnk_tier_slack_spares_locked(t, p)) return NULL;
         bytes += cnk_pack_bytes(p->pack);
         entries += p->entries;
         if (cnk_pack_bytes(p->pack) > largest) largest = cnk_pack_bytes(p->pack);
@@ -86,7 +95,8 @@ static void choose_scattered(cnk_tier *t, tier_job *j) {
     cnk_tier_lock(t);
     for (cnk_list *l = t->packs.prev; l != &t->packs && !j->sorts; l = l->prev) {
         tier_pack *p = CNK_CONTAINER(l, tier_pack, link);
-        j->sorts = p->sort >= least && p->live_sections > 0 && !p->spoilt && !p->sort_tried;
+        const bool is_due = p->sort >= least || cnk_tier_slack_wants_sorted_locked(t, p);
+        j->sorts = is_due && p->live_sections > 0 && !p->spoilt && !p->sort_tried;
         if (j->sorts) j->old[j->old_count++] = cnk_tier_pack_use_locked(t, p);
     }
     cnk_tier_unlock(t);
@@ -100,6 +110,8 @@ bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
     } else if (!TIER_BUG(PACK_SHARED) || t->side.phase != TIER_COMPACTING) {
         what = TIER_COLLECT_DEAD;
     }
+    cnk_tier_slack_count(t);
+
     tier_job *j = &t->job;
     if (t->dead_rosters.count > 0) {
         j->what = JOB_ROSTERS;

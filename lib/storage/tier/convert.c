@@ -212,15 +212,14 @@ static void walk_again(cnk_tier *t) {
 
 /* Where most of a file is not wanted any more, or has left it already, it does not stay. */
 static void walked(cnk_tier *t) {
-    uint64_t entries = 0, stay_bytes = 0, sections = 0;
+    uint64_t entries = 0, stay_bytes = 0;
     t->more = false;
     for (size_t i = 0; i < t->port_count; i++) {
         entries += t->ports[i]->list.entry_count;
         stay_bytes += t->ports[i]->list.stay_bytes;
-        sections += t->ports[i]->list.section_count;
         t->more |= t->ports[i]->more;
     }
-    const bool unsuited = t->stays_unsorted && !cnk_tier_may_stay_unsorted(t, t->file_used, stay_bytes, sections);
+    const bool unsuited = t->stays_unsorted && !cnk_tier_listed_may_stay(t, stay_bytes);
     t->stays_unsorted = false;
     t->may_stay |= unsuited;
     if (t->stay_bytes > 0 && (unsuited || stay_bytes < t->file_used / 2))

@@ -15,6 +15,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/io/posix.h"
+#include "storage/segment/pack_written.h"
 #include "storage/tier/ballast.h"
 #include "storage/tier/intake.h"
 #include "storage/tier/internal.h"
@@ -118,6 +119,7 @@ static int64_t job_step(chronik_job *job) {
     if (atomic_load(&j->read.busy)) return (int64_t)(POLL_NS + (begun_ns - j->read.begun_ns) / 8);
     if (j->code) return job_end(j);
     const int rc = step_run(j);
+    if (j->writer) cnk_tier_written_add(j, cnk_pack_writer_take_written(j->writer));
     if (rc == CHRONIK_EAGAIN) return cnk_tier_pacing_wait(j, begun_ns);
     j->code = rc;
     if (rc && j->read.len > 0) return 0;

@@ -107,7 +107,7 @@ void cnk_tier_erase_choose(cnk_tier *t, tier_job *j) {
         if (!p->suspect || p->live_sections == 0 || p->spreading || has_failed(p)) continue;
         if (!chosen || p->live_bytes < chosen->live_bytes) chosen = p;
     }
-    j->sorts = chosen != NULL;
+    j->sorts = j->erases = chosen != NULL;
     if (chosen) j->old[j->old_count++] = cnk_tier_pack_use_locked(t, chosen);
     cnk_tier_unlock(t);
 }

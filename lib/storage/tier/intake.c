@@ -150,6 +150,7 @@ static int source_write(tier_job *j) {
     memset(j->buf + len, 0, iov.iov_len - len);
     int rc = in->file ? 0 : source_open(j);
     if (rc == 0) rc = io->disk_ops->write(io->disk, in->file, &iov, 1, in->file_bytes + in->written_bytes, &j->error);
+    if (rc == 0) cnk_tier_written_add(j, iov.iov_len);
     in->written_bytes += len;
     j->moved_bytes += len;
     return rc ? rc : CHRONIK_EAGAIN;

@@ -20,6 +20,7 @@
 #include "storage/segment/pack.h"
 #include "storage/tier/pages.h"
 #include "storage/tier/tier.h"
+#include "storage/tier/written.h"
 #include "storage/wal/pace.h"
 
 #ifdef CNK_TEST_HOOKS
@@ -63,6 +64,8 @@ typedef struct tier_pack {
     uint64_t live_bytes, payload_bytes, entries;
     uint64_t place;           /* of its source, if it is scattered: windows.h */
     uint64_t compacted_bytes; /* that compaction has read from a scattered pack */
+    uint64_t seen_ns;         /* when slack.c first counted it */
+    uint64_t thin_at_ns;      /* it is not thinned out before; 0: not decided yet */
     tier_sort sort;           /* whether a scattered pack is to be sorted */
     bool spreading;           /* its streams go to new packs, a part of them after the other */
     bool followed;            /* spreading has been tried with the packs that hold its streams' earlier entries */
@@ -322,6 +325,7 @@ typedef struct tier_job {
     bool cuts;                         /* DELETE: the space may be freed a piece at a time */
     bool outdated;                     /* CONVERT: a WAL file has been freed since the walk */
     bool sorts;                        /* REWRITE: of a scattered pack */
+    bool erases;                       /* REWRITE: it sorts for an erasure */
     bool may_stay;                     /* CONVERT: the file could stay under pressure */
     bool beside;                       /* it runs beside other jobs, up to STEP_NAME: side.c */
     bool source_unnamed;               /* the name of its source is not synced yet */
@@ -462,6 +466,14 @@ struct cnk_tier {
         bool may_exist; /* it belongs to `job` */
         atomic_bool is_wanted, is_lent;
     } ballast;
+    struct {
+        _Atomic uint64_t bytes;
+        _Atomic uint64_t free_bytes, spare_bytes; /* of the disk; 0 before the first look */
+        uint64_t counted_ns;
+        uint64_t first_file_bytes, file_bytes; /* the WAL's usual size: its own, and the one that was set */
+        size_t small_packs;                    /* that stay unsorted */
+    } slack;
+    _Atomic uint64_t written_bytes[CNK_TIER_CAUSES];
 };
 
 static inline void cnk_tier_lock(cnk_tier *t) { CNK_ASSERT(pthread_mutex_lock(&t->mutex) == 0); }
@@ -652,6 +664,17 @@ void cnk_tier_collect_done(cnk_tier *t);
 static inline bool cnk_tier_rewrites_wait(const cnk_tier *t) {
     return t->round.asked || !cnk_list_empty(&t->compactions) || !cnk_list_empty(&t->takings);
 }
+
+/* slack.c: home. The decisions rest on the last count */
+void cnk_tier_slack_count(cnk_tier *t);
+void cnk_tier_slack_note_space(cnk_tier *t, const chronik_disk_space *space); /* any thread; zeros: unknown */
+bool cnk_tier_slack_admits(const cnk_tier *t, uint64_t bytes);
+uint64_t cnk_tier_slack_wait_ms_locked(cnk_tier *t, tier_pack *p);        /* before it is thinned out; 0: none */
+bool cnk_tier_slack_spares_locked(const cnk_tier *t, const tier_pack *p); /* from merging and spreading */
+bool cnk_tier_slack_wants_sorted_locked(const cnk_tier *t, const tier_pack *p);
+
+/* written.c: job */
+void cnk_tier_written_add(const tier_job *j, uint64_t bytes);
 
 /* spread.c: home */
 void cnk_tier_spread_choose(cnk_tier *t, tier_job *j); /* takes the packs into use, if there are any */

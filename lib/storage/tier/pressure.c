@@ -14,6 +14,10 @@
 #define SPAN_NS_MAX UINT64_C(60000000000)
 #define FREE_SHARE_MIN 5u /* a disk with less than a fifth free is crowded */
 
+typedef struct mix { /* sums over sections */
+    uint64_t sections, entries, bytes, largest_bytes;
+} mix;
+
 static uint64_t now_ns(const cnk_tier *t) { return t->io->jobs_ops->now_ns(t->io->jobs); }
 
 void cnk_tier_pressure_sealed(cnk_tier *t) {
@@ -55,32 +59,58 @@ void cnk_tier_pressure_choose(cnk_tier *t) {
     if (t->stays_unsorted) t->may_stay = false;
 }
 
-/* Small packs are merged anyway. Padding
- * would take disk space for good. */
+bool cnk_tier_is_small(const cnk_tier *t, uint64_t bytes) {
+    return t->options.merge_packs > 1 && bytes <= t->options.merge_bytes_max / t->options.merge_packs;
+}
+
+/* The smallest packs are merged anyway. A batch of 8 KiB with a commit of its own fills two of three pages. */
 bool cnk_tier_may_stay_unsorted(const cnk_tier *t, uint64_t bytes, uint64_t payload_bytes, uint64_t sections) {
-    const cnk_tier_options *o = &t->options;
-    const bool small = o->merge_packs > 1 && bytes <= o->merge_bytes_max / o->merge_packs;
-    return o->window_bytes > 0 && !small && payload_bytes >= bytes / 8 * 7 &&
+    return t->options.window_bytes > 0 && !cnk_tier_is_small(t, 4 * bytes) && payload_bytes >= bytes / 8 * 5 &&
            sections <= CNK_TIER_UNSORTED_SECTIONS_MAX;
+}
+
+static void mix_add(mix *m, const cnk_pack_section *sections, size_t count) {
+    m->sections += count;
+    for (size_t i = 0; i < count; i++) {
+        m->bytes += sections[i].data_bytes;
+        m->entries += sections[i].entries;
+        if (sections[i].data_bytes > m->largest_bytes) m->largest_bytes = sections[i].data_bytes;
+    }
 }
 
 /* Half of a file that stays is wanted, so the entries of one that stayed for its long entries average twice stay_bytes. A stream that
  * has nearly all of the file lies in order as it is. */
+static bool mix_is_scattered(const cnk_tier *t, const mix *m) {
+    return m->bytes < m->entries * t->options.stay_bytes * 2 && m->largest_bytes < m->bytes / 8 * 7;
+}
+
+/* slack.c bounds the padding and the number of scattered packs alone. */
+bool cnk_tier_listed_may_stay(const cnk_tier *t, uint64_t stay_bytes) {
+    mix m = {0};
+    for (size_t i = 0; i < t->port_count; i++) mix_add(&m, t->ports[i]->list.sections, t->ports[i]->list.section_count);
+    if (!cnk_tier_may_stay_unsorted(t, t->file_used, stay_bytes, m.sections)) return false;
+
+    const bool is_padded = cnk_tier_is_padded(t->file_used, stay_bytes);
+    if (!mix_is_scattered(t, &m)) return !is_padded && !cnk_tier_is_small(t, t->file_used);
+    return !is_padded || cnk_tier_slack_admits(t, t->file_used - stay_bytes);
+}
+
 bool cnk_tier_is_scattered(const cnk_tier *t, const cnk_pack *pack) {
-    uint64_t bytes = 0, entries = 0, largest = 0;
+    mix m = {0};
     if (t->options.pressed_bytes == 0 || pack->source_bytes == 0) return false;
-    for (const cnk_pack_section *s = pack->sections; s < pack->sections + pack->section_count; s++) {
-        bytes += s->data_bytes;
-        entries += s->entries;
-        if (s->data_bytes > largest) largest = s->data_bytes;
-    }
-    return bytes < entries * t->options.stay_bytes * 2 && largest < bytes / 8 * 7;
+
+    mix_add(&m, pack->sections, pack->section_count);
+    return mix_is_scattered(t, &m);
 }
 
 void cnk_tier_space_look(cnk_tier *t) {
     chronik_disk_space space = {0};
     if (t->options.pressed_bytes == 0 || TIER_BUG(THINS_LATE)) return;
-    if (t->io->disk_ops->space(t->io->disk, t->dir, NULL, &space) != 0) return;
+
+    const int rc = t->io->disk_ops->space(t->io->disk, t->dir, NULL, &space);
+    cnk_tier_slack_note_space(t, &space);
+    if (rc) return;
+
     atomic_store(&t->crowded, space.usable_bytes < space.total_bytes / FREE_SHARE_MIN);
     cnk_tier_ballast_fit(t, &space);
 }

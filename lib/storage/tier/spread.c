@@ -75,6 +75,7 @@ static void begin_round(cnk_tier *t) {
     CNK_LIST_EACH (it, &t->packs) {
         tier_pack *p = CNK_CONTAINER(it, tier_pack, link);
         pack_set set = {p};
+        if (cnk_tier_slack_spares_locked(t, p)) continue;
         if (!find_neighbours(t, p, set)) {
             if (!find_by_stream(t, p, set)) continue;
             p->followed = true;

@@ -2,7 +2,7 @@
  *
  * A reader's company is the streams of the pack, its own included, that were lately read near its place.
  *
- *     the company's share of the source    payloads come from     the pack
+ *     the company's share of the pack      payloads come from     the pack
  *     under a quarter                      a read for each        is sorted
  *     under two thirds                     windows (windows.c)    is sorted
  *     more                                 windows                stays as it is
@@ -59,8 +59,8 @@ static void enter(cnk_tier *t, tier_sweep *sweep, const tier_found *f, uint64_t 
         sweep->entered = true;
         sweep->base = p->place;
         sweep->bytes = 0;
-        sweep->shares = c.bytes >= f->pack->source_bytes / 4;
-        sweep->wastes = c.bytes < f->pack->source_bytes / 3 * 2;
+        sweep->shares = c.bytes >= p->payload_bytes / 4;
+        sweep->wastes = c.bytes < p->payload_bytes / 3 * 2;
         sweep->ahead_to = c.mean + stride + windows(t, AHEAD_WINDOWS);
         if (!sweep->wastes) s->alone_bytes = 0;
         const bool may_gather =

@@ -137,7 +137,7 @@ static uint64_t largest_writable(const cnk_wal *wal) {
 /* On a full disk, the room in these files is all that data has. */
 uint64_t cnk_wal_shrink_due_ns(const cnk_wal *wal) {
     if (!wal->options.file_ms || !wal->locked.open_since_ns || atomic_load(&wal->full)) return UINT64_MAX;
-    if (largest_writable(wal) <= 2 * CNK_WAL_USUAL_FILE_BYTES) return UINT64_MAX;
+    if (largest_writable(wal) <= 2 * most(CNK_WAL_USUAL_FILE_BYTES, wal->usual_bytes)) return UINT64_MAX;
     return wal->locked.open_since_ns + wal->options.file_ms * UINT64_C(1000000) * OVERDUE;
 }
 

@@ -21,5 +21,6 @@ for name in (
     'standby',
     'promotion',
     'forwarding',
+    'floods',
 ):
     importlib.import_module(f'{__name__}.{name}')
