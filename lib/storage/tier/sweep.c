@@ -29,6 +29,12 @@ typedef struct company {
 
 static uint64_t windows(const cnk_tier *t, uint32_t count) { return (uint64_t)count * t->options.window_bytes; }
 
+/* librdkafka rotates its partitions, so some miss a round and fall behind by whole strides. Shorter strides keep them within the cache,
+ * at the price of more fetches. That pays while commits need the disk. */
+static uint64_t stride_bytes(const cnk_tier *t) {
+    return windows(t, t->wal && cnk_wal_busy(t->wal) ? STRIDE_WINDOWS / 2 : STRIDE_WINDOWS);
+}
+
 static company company_locked(cnk_tier *t, const cnk_pack *pack, uint64_t place, uint64_t now) {
     const uint64_t near = windows(t, NEAR_WINDOWS);
     company c = {.mean = place, .front = place};
@@ -47,7 +53,7 @@ static company company_locked(cnk_tier *t, const cnk_pack *pack, uint64_t place,
 }
 
 static void enter(cnk_tier *t, tier_sweep *sweep, const tier_found *f, uint64_t source_pos) {
-    const uint64_t now = t->io->jobs_ops->now_ns(t->io->jobs), stride = windows(t, STRIDE_WINDOWS);
+    const uint64_t now = t->io->jobs_ops->now_ns(t->io->jobs), stride = stride_bytes(t);
     cnk_tier_lock(t);
     const tier_pack *p = f->pack->owner;
     tier_stream *s = cnk_tier_stream_locked(t, f->s->stream, false);
