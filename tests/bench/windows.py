@@ -106,7 +106,7 @@ def summary(windows: list[dict]) -> dict[str, Any]:
     s: collections.Counter = collections.Counter()
     for window in windows:
         s.update(window)
-    seconds, produced = s['seconds'], max(s['bytes'], 1)
+    seconds, produced = s['seconds'], s['bytes'] or float('nan')
 
     def by(kind: str) -> dict[str, float]:
         return {key[1]: n / produced for key, n in s.most_common() if key[0] == kind and n >= produced / 200}
@@ -122,7 +122,7 @@ def summary(windows: list[dict]) -> dict[str, Any]:
     }
 
     found = {
-        'mb_s': produced / 1e6 / seconds,
+        'mb_s': s['bytes'] / 1e6 / seconds,
         'written': s['write_bytes'] / produced,
         'read': s['read_bytes'] / produced,
         'fsyncs_s': s['syncs'] / seconds,
