@@ -61,7 +61,8 @@ class Brokers(Cluster):
 
     disk: the data directory gets a file system of its own, which needs a mount namespace.
     fast: time runs faster. True, or the FastClock of other brokers.
-    shared: the C API is called in other processes, which attach to node 1 and outlive it."""
+    shared: the C API is called in other processes, which attach to node 1 and outlive it.
+    large_files: WAL files are large enough to stay beside their packs."""
 
     def __init__(
         self,
@@ -74,6 +75,7 @@ class Brokers(Cluster):
         disk=False,
         fast=False,
         shared=False,
+        large_files=False,
     ):
         super().__init__(folder, relayed=False, options=dict(OPTIONS), founders=tuple(range(1, nodes + 1)))
         self.own_disk = disk
@@ -91,6 +93,9 @@ class Brokers(Cluster):
 
         if shared:
             self.options['shared'] = 'serve'
+        self.large_files = large_files
+        if large_files:
+            self.options['wal.rotation.size'] = '10MB'
         if fast:
             self.options |= FAST_OPTIONS
         if users:

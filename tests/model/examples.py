@@ -30,6 +30,7 @@ SLICES = {
     'copies': ({'program': 'library'}, ('copies',), CORE + DERIVED),
     'shared': ({'shared': True}, ('sharing', 'restarts'), SHARED),
     'disk': ({'disk': True}, ('disk',), CORE + DERIVED),
+    'floods': ({'large_files': True}, ('floods',), CORE + DERIVED),
     'follow': ({'fast': True}, ('links', 'following'), LINKED),
     'forward': ({'fast': True}, ('links', 'forwarding'), LINKED),
     'cluster': ({'nodes': 3}, ('nodes',), CORE + DERIVED),

@@ -13,10 +13,12 @@
 #include <string.h>
 
 #include "broker/request/read_cache.h"
+#include "broker/request/read_stride.h"
 #include "platform/base/assert.h"
 #include "platform/base/crc32c.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "storage/wal/pace_read.h"
 
 #define ALIGNMENT 4096u
 #define SPAN_BYTES_MAX (1u << 20) /* read from a file at once */
@@ -32,10 +34,29 @@ static int read_span(cnk_wal *wal, const cnk_file_piece *pieces, size_t n, cnk_r
 static int read_alone(cnk_cold_read *r, const cnk_file_piece *piece);
 static int read_tier(cnk_cold_read *r);
 
+/* Fills the ropes of the chain. Each read then ends as a job of its own. */
+static int64_t step_together(chronik_job *job) {
+    cnk_cold_read *first = CNK_CONTAINER(job, cnk_cold_read, job);
+    cnk_stride_read(first);
+
+    while (first->with) {
+        cnk_cold_read *r = first->with;
+        first->with = r->with;
+        r->with = NULL;
+        cnk_cold_read_start(r, job->loop, job->done);
+    }
+    return step(job);
+}
+
 void cnk_cold_read_start(cnk_cold_read *r, const chronik_loop *loop, void (*when_done)(chronik_job *job)) {
     const chronik_io *io = r->broker->io;
-    r->job = (chronik_job){.loop = loop, .step = step, .done = when_done};
+    r->job = (chronik_job){.loop = loop, .step = r->with ? step_together : step, .done = when_done};
     io->jobs_ops->submit(io->jobs, r->far ? CHRONIK_LANE_REMOTE : CHRONIK_LANE_READ, &r->job);
+}
+
+static int64_t end_wait(chronik_job *job) {
+    (void)job;
+    return CHRONIK_JOB_DONE;
 }
 
 static int64_t step(chronik_job *job) {
@@ -44,7 +65,10 @@ static int64_t step(chronik_job *job) {
     r->code = r->pieces ? read_pieces(r) : read_tier(r);
     if (r->code == 0 && !has_whole_batches(&r->rope)) r->code = read_first_whole(r);
     r->why.code = r->code;
-    return CHRONIK_JOB_DONE;
+
+    const uint64_t wait_ns = r->far ? 0 : cnk_wal_pace_pay_read(r->broker->wal, r->rope.len);
+    job->step = end_wait;
+    return wait_ns > 0 ? (int64_t)wait_ns : CHRONIK_JOB_DONE;
 }
 
 /* Whether the lengths in the headers lead exactly to the end. */
@@ -94,6 +118,12 @@ static int read_pieces(cnk_cold_read *r) {
     size_t count = 0, bytes = 0;
     while (count < r->piece_count && (count == 0 || bytes + pieces[count].bytes <= r->bytes_max))
         bytes += pieces[count++].bytes;
+    if (r->rope.len > 0) { /* step_together has read them */
+        CNK_ASSERT(r->rope.len == bytes);
+        r->next = pieces[count - 1].end_offset;
+        return 0;
+    }
+
     cnk_rope_expect(&r->rope, bytes + 2 * ALIGNMENT);
     for (size_t i = 0; i < count;) {
         size_t n = span_of(pieces + i, count - i), good = 0;

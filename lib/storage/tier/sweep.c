@@ -2,7 +2,7 @@
  *
  * A reader's company is the streams of the pack, its own included, that were lately read near its place.
  *
- *     the company's share of the source    payloads come from     the pack
+ *     the company's share of the pack      payloads come from     the pack
  *     under a quarter                      a read for each        is sorted
  *     under two thirds                     windows (windows.c)    is sorted
  *     more                                 windows                stays as it is
@@ -29,6 +29,12 @@ typedef struct company {
 
 static uint64_t windows(const cnk_tier *t, uint32_t count) { return (uint64_t)count * t->options.window_bytes; }
 
+/* librdkafka rotates its partitions, so some miss a round and fall behind by whole strides. Shorter strides keep them within the cache,
+ * at the price of more fetches. That pays while commits need the disk. */
+static uint64_t stride_bytes(const cnk_tier *t) {
+    return windows(t, t->wal && cnk_wal_busy(t->wal) ? STRIDE_WINDOWS / 2 : STRIDE_WINDOWS);
+}
+
 static company company_locked(cnk_tier *t, const cnk_pack *pack, uint64_t place, uint64_t now) {
     const uint64_t near = windows(t, NEAR_WINDOWS);
     company c = {.mean = place, .front = place};
@@ -47,7 +53,7 @@ static company company_locked(cnk_tier *t, const cnk_pack *pack, uint64_t place,
 }
 
 static void enter(cnk_tier *t, tier_sweep *sweep, const tier_found *f, uint64_t source_pos) {
-    const uint64_t now = t->io->jobs_ops->now_ns(t->io->jobs), stride = windows(t, STRIDE_WINDOWS);
+    const uint64_t now = t->io->jobs_ops->now_ns(t->io->jobs), stride = stride_bytes(t);
     cnk_tier_lock(t);
     const tier_pack *p = f->pack->owner;
     tier_stream *s = cnk_tier_stream_locked(t, f->s->stream, false);
@@ -59,8 +65,8 @@ static void enter(cnk_tier *t, tier_sweep *sweep, const tier_found *f, uint64_t 
         sweep->entered = true;
         sweep->base = p->place;
         sweep->bytes = 0;
-        sweep->shares = c.bytes >= f->pack->source_bytes / 4;
-        sweep->wastes = c.bytes < f->pack->source_bytes / 3 * 2;
+        sweep->shares = c.bytes >= p->payload_bytes / 4;
+        sweep->wastes = c.bytes < p->payload_bytes / 3 * 2;
         sweep->ahead_to = c.mean + stride + windows(t, AHEAD_WINDOWS);
         if (!sweep->wastes) s->alone_bytes = 0;
         const bool may_gather =
