@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "storage/wal/pace_read.h"
-#include "storage/wal/tuning.h"
+#include "storage/wal/internal.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define MS UINT64_C(1000000)
@@ -30,7 +30,7 @@ typedef struct outcome {
 } outcome;
 
 static struct world {
-    cnk_wal_tuned log;
+    cnk_wal log;
     disk disk;
     uint64_t now, free_ns, granted_ns, hiccup_ns;
     int64_t credit;
@@ -62,7 +62,7 @@ static uint64_t request(uint64_t bytes) {
 }
 
 static uint64_t commit(void) {
-    if (w.taken > w.acked) cnk_wal_pace_commit_end(&w.log.wal, w.step[COMMITS], read_clock(&w.now));
+    if (w.taken > w.acked) cnk_wal_pace_commit_end(&w.log, w.step[COMMITS], read_clock(&w.now));
     for (; w.acked < w.taken && w.acked < BATCHES; w.acked++) w.latencies[w.acked] = w.now - w.acked * BATCH_NS;
 
     w.taken = w.now / BATCH_NS + 1;
@@ -72,7 +72,7 @@ static uint64_t commit(void) {
     if (hiccups) w.hiccup_ns = w.now;
     w.step[COMMITS] = (w.taken - w.acked + 1) * BATCH_BYTES;
     w.log_bytes += w.step[COMMITS];
-    cnk_wal_pace_commit_begin(&w.log.wal);
+    cnk_wal_pace_commit_begin(&w.log);
     return request(w.step[COMMITS]) + (hiccups ? 30 * MS : w.disk.sync_ns);
 }
 
@@ -98,20 +98,20 @@ static uint64_t work(int actor, backlog b) {
     const uint64_t bytes = w.step[actor];
     if (bytes == 0) {
         if (!has_work(actor, b)) return w.now + 10 * MS;
-        w.step[actor] = reads || actor == ZEROS ? MIB : cnk_wal_pace_step(&w.log.wal, work_of(actor), 2 * MIB);
+        w.step[actor] = reads || actor == ZEROS ? MIB : cnk_wal_pace_step(&w.log, work_of(actor), 2 * MIB);
         return request(w.step[actor]);
     }
 
     w.step[actor] = 0;
     w.moved[actor] += bytes;
     if (actor == PACKS && unconverted() > 1) { /* as tier/pacing.c does */
-        cnk_wal_pace_bypass(&w.log.wal);
+        cnk_wal_pace_bypass(&w.log);
         return w.now;
     }
-    if (reads) return w.now + cnk_wal_pace_pay_read(&w.log.wal, bytes);
-    if (actor != ZEROS) return w.now + cnk_wal_pace_pay(&w.log.wal, work_of(actor), bytes);
+    if (reads) return w.now + cnk_wal_pace_pay_read(&w.log, bytes);
+    if (actor != ZEROS) return w.now + cnk_wal_pace_pay(&w.log, work_of(actor), bytes);
 
-    const uint64_t wait_ns = cnk_wal_pace_pay_zeros(&w.log.wal, bytes);
+    const uint64_t wait_ns = cnk_wal_pace_pay_zeros(&w.log, bytes);
     return w.now + (wait_ns > 4 * MS ? wait_ns : 4 * MS);
 }
 
@@ -123,8 +123,8 @@ static outcome run(disk d, backlog b) {
     memset(&w, 0, sizeof w);
     w.disk = d;
     w.credit = (int64_t)(d.cap * d.credit_ns / SECOND);
-    w.log.wal = (cnk_wal){.io = &clock_io, .options.paces = true, .busy_until_ns = UINT64_MAX};
-    cnk_wal_pace_init(&w.log.wal);
+    w.log = (cnk_wal){.io = &clock_io, .options.paces = true, .busy_until_ns = UINT64_MAX};
+    cnk_wal_pace_init(&w.log);
 
     uint64_t unconverted_max = 0;
     while (w.acked < BATCHES) {

@@ -5,7 +5,7 @@
 
 #include "node/wiring/sizing.h"
 #include "sim/io_sim.h"
-#include "storage/wal/tuning.h"
+#include "storage/wal/internal.h"
 
 #define MB UINT64_C(1000000)
 #define MIB (UINT64_C(1) << 20)
@@ -23,12 +23,12 @@ static uint64_t clock_ns, disk_free_ns;
 static uint64_t read_clock(void *self) { return *(uint64_t *)self; }
 static const chronik_jobs_ops clock_ops = {.size = sizeof clock_ops, .now_ns = read_clock};
 static const chronik_io clock_io = {.size = sizeof clock_io, .jobs_ops = &clock_ops, .jobs = &clock_ns};
-static cnk_wal_tuned tuned;
+static cnk_wal wal;
 
 static void setup(void) {
-    tuned = (cnk_wal_tuned){.wal = {.io = &clock_io, .options.paces = true}};
-    cnk_wal_pace_init(&tuned.wal);
-    atomic_store(&tuned.wal.busy_until_ns, UINT64_MAX);
+    wal = (cnk_wal){.io = &clock_io, .options.paces = true};
+    cnk_wal_pace_init(&wal);
+    atomic_store(&wal.busy_until_ns, UINT64_MAX);
     clock_ns = disk_free_ns = SIM_SECOND;
 }
 
@@ -52,17 +52,17 @@ static outcome run(const load *l, bool works) {
     while (acked < RECORDS) {
         clock_ns = commit_at < work_at ? commit_at : work_at;
         if (clock_ns == commit_at) {
-            if (taken > 0) cnk_wal_pace_commit_end(&tuned.wal, (taken - acked) * record_bytes, clock_ns);
+            if (taken > 0) cnk_wal_pace_commit_end(&wal, (taken - acked) * record_bytes, clock_ns);
             for (; acked < taken && acked < RECORDS; acked++)
                 latencies[acked] = clock_ns - SIM_SECOND - acked * RECORD_NS;
             taken = (clock_ns - SIM_SECOND) / RECORD_NS + 1;
-            cnk_wal_pace_commit_begin(&tuned.wal);
+            cnk_wal_pace_commit_begin(&wal);
             commit_at = request(l, (taken - acked) * record_bytes) + l->sync_ns;
         } else if (step == 0) {
-            step = cnk_wal_pace_step(&tuned.wal, CNK_WORK_REWRITE, 2 * MIB);
+            step = cnk_wal_pace_step(&wal, CNK_WORK_REWRITE, 2 * MIB);
             work_at = request(l, step);
         } else {
-            work_at += cnk_wal_pace_pay(&tuned.wal, CNK_WORK_REWRITE, step);
+            work_at += cnk_wal_pace_pay(&wal, CNK_WORK_REWRITE, step);
             if (acked >= WARM_RECORDS) worked += step;
             step = 0;
         }
@@ -92,15 +92,15 @@ START_TEST(a_slow_disk_is_spared) {
 END_TEST
 
 START_TEST(kinds_of_work_share_the_rate_while_there_are_commits) {
-    const uint64_t tenth = cnk_wal_pace_rate(&tuned.wal) / 10;
-    ck_assert_uint_eq(cnk_wal_pace_pay(&tuned.wal, CNK_WORK_SEND, tenth) / (10 * SIM_MILLISECOND), 9);
-    ck_assert_uint_eq(cnk_wal_pace_pay(&tuned.wal, CNK_WORK_UPLOAD, tenth) / (10 * SIM_MILLISECOND), 19);
-    ck_assert(cnk_wal_pace_try(&tuned.wal, CNK_WORK_READ, MIB));
-    ck_assert(!cnk_wal_pace_try(&tuned.wal, CNK_WORK_READ, MIB));
-    atomic_store(&tuned.wal.busy_until_ns, 0);
-    ck_assert_uint_eq(cnk_wal_pace_pay(&tuned.wal, CNK_WORK_SEND, tenth), 0);
-    cnk_wal_pace_commit_begin(&tuned.wal); /* it may hang for long */
-    ck_assert_uint_gt(cnk_wal_pace_pay(&tuned.wal, CNK_WORK_SEND, tenth), 0);
+    const uint64_t tenth = cnk_wal_pace_rate(&wal) / 10;
+    ck_assert_uint_eq(cnk_wal_pace_pay(&wal, CNK_WORK_SEND, tenth) / (10 * SIM_MILLISECOND), 9);
+    ck_assert_uint_eq(cnk_wal_pace_pay(&wal, CNK_WORK_UPLOAD, tenth) / (10 * SIM_MILLISECOND), 19);
+    ck_assert(cnk_wal_pace_try(&wal, CNK_WORK_READ, MIB));
+    ck_assert(!cnk_wal_pace_try(&wal, CNK_WORK_READ, MIB));
+    atomic_store(&wal.busy_until_ns, 0);
+    ck_assert_uint_eq(cnk_wal_pace_pay(&wal, CNK_WORK_SEND, tenth), 0);
+    cnk_wal_pace_commit_begin(&wal); /* it may hang for long */
+    ck_assert_uint_gt(cnk_wal_pace_pay(&wal, CNK_WORK_SEND, tenth), 0);
 }
 END_TEST
 

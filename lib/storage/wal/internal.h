@@ -15,7 +15,9 @@
 #include "platform/base/metric.h"
 #include "platform/io/cut.h"
 #include "storage/wal/format.h"
+#include "storage/wal/cap.h"
 #include "storage/wal/pace.h"
+#include "storage/wal/sharing.h"
 #include "storage/wal/wal.h"
 
 enum {
@@ -317,6 +319,7 @@ typedef struct cnk_wal_pace { /* the holder of its mutex */
         double squares;      /* and of their squares */
         bool rests, bypassed;
     } window;
+    cnk_wal_cap cap;
 } cnk_wal_pace;
 
 typedef struct cnk_wal_load { /* the bytes of commits, in windows of time: sizes.c */
@@ -349,6 +352,7 @@ struct cnk_wal {
     _Atomic uint64_t oversize; /* `full` only means that an entry needs a file of this size, which is too large; or 0 */
     _Atomic uint64_t next_lsn, durable_lsn, busy_until_ns;
     cnk_wal_pace pace;
+    cnk_wal_sharing sharing; /* [writer] */
     cnk_latency sync_latency;
     cnk_sizes sync_rows, sync_bytes;
     cnk_counter blocks, syncs, bytes_written, payload_bytes, rows, checkpoints;
@@ -509,6 +513,8 @@ void cnk_wal_background_wake(cnk_wal *wal);
 void cnk_wal_pace_init(cnk_wal *wal);
 void cnk_wal_pace_commit_begin(cnk_wal *wal);                                /* [writer] before the write */
 void cnk_wal_pace_commit_end(cnk_wal *wal, uint64_t bytes, uint64_t now_ns); /* [writer] after the sync */
+/* Counts zeros that were written to a new file. Returns the nanoseconds to wait before the next ones. */
+uint64_t cnk_wal_pace_pay_zeros(cnk_wal *wal, uint64_t bytes);
 
 /* slab.c */
 cnk_wal_slab *cnk_wal_slab_new(cnk_wal_port *port, size_t size);

@@ -12,7 +12,7 @@
 #include "storage/wal/pace.h"
 
 #include "storage/wal/pace_read.h"
-#include "storage/wal/tuning.h"
+#include "storage/wal/internal.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 #define WINDOW_NS (SECOND_NS / 10)
@@ -31,8 +31,6 @@
 static uint64_t least(uint64_t a, uint64_t b) { return a < b ? a : b; }
 static uint64_t most(uint64_t a, uint64_t b) { return a > b ? a : b; }
 
-static cnk_wal_cap *cap_of(cnk_wal_pace *p) { return &cnk_wal_tuned_of(CNK_CONTAINER(p, cnk_wal, pace))->cap; }
-
 void cnk_wal_pace_init(cnk_wal *wal) {
     pthread_mutex_init(&wal->pace.mutex, NULL);
     wal->pace.rate = RATE_FIRST;
@@ -50,9 +48,9 @@ static void window_end(cnk_wal_pace *p, uint64_t now) {
     const bool used = w.work_bytes >= p->rate / (SECOND_NS / WINDOW_NS) / 2; /* else a higher rate is untried */
     p->log_rate = (3 * p->log_rate + w.log_bytes * 1000 / ((now - w.begun_ns) / 1000000)) / 4;
     p->window = (struct cnk_wal_window){.begun_ns = now};
-    cnk_wal_cap_note_window(cap_of(p), now - w.begun_ns, commit_ns, p->log_rate, now);
+    cnk_wal_cap_note_window(&p->cap, now - w.begun_ns, commit_ns, p->log_rate, now);
     if (commit_ns == 0) return;
-    if (!quiet && cnk_wal_cap_is_measuring(cap_of(p), now)) return; /* a lower rate would hide the cap */
+    if (!quiet && cnk_wal_cap_is_measuring(&p->cap, now)) return; /* a lower rate would hide the cap */
 
     if (quiet)
         baseline_note(p, commit_ns, now);
@@ -97,7 +95,7 @@ void cnk_wal_pace_commit_end(cnk_wal *wal, uint64_t bytes, uint64_t now) {
     p->window.squares += (double)ns * (double)ns;
     p->window.log_bytes += bytes;
     p->commit_begun_ns = 0;
-    if (ns >= CNK_WAL_STALL_NS_MIN && cnk_wal_cap_note_commit(cap_of(p), ns, p->log_rate, now)) pause_work(p, now);
+    if (ns >= CNK_WAL_STALL_NS_MIN && cnk_wal_cap_note_commit(&p->cap, ns, p->log_rate, now)) pause_work(p, now);
     leave(wal);
 }
 
@@ -105,7 +103,7 @@ static bool has_commits(const cnk_wal *wal) { return wal->pace.commit_begun_ns !
 
 /* Returns the rate that the disk's cap leaves beside the log. */
 static uint64_t spare_rate(cnk_wal_pace *p) {
-    const uint64_t limit = cap_of(p)->limit;
+    const uint64_t limit = p->cap.limit;
     return limit ? most(limit - least(limit, p->log_rate), RATE_MIN) : RATE_MAX;
 }
 
@@ -115,7 +113,7 @@ static bool writes_packs(cnk_work work) {
 
 /* A conversion, a merge and a thinning may each read and write every byte of the log. */
 static uint64_t need_of_packs(cnk_wal_pace *p) {
-    return cnk_wal_cap_is_likely(cap_of(p)) ? most(6 * p->log_rate, NEED_MIN) : RATE_MAX;
+    return cnk_wal_cap_is_likely(&p->cap) ? most(6 * p->log_rate, NEED_MIN) : RATE_MAX;
 }
 
 /* Divides a rate equally. The other kinds get the part that packs do not need. */
@@ -133,8 +131,7 @@ static uint64_t part_of(cnk_wal_pace *p, uint64_t rate, cnk_work work, uint64_t 
 
 /* Readers and a conversion that keeps up are a quarter faster than the log. A conversion reads and writes each byte. */
 static uint64_t share_of(cnk_wal_pace *p, cnk_work work, uint64_t now) {
-    if (work == CNK_WORK_READ && cap_of(p)->limit)
-        return most(part_of(p, spare_rate(p), work, now), p->log_rate / 4 * 5);
+    if (work == CNK_WORK_READ && p->cap.limit) return most(part_of(p, spare_rate(p), work, now), p->log_rate / 4 * 5);
 
     const uint64_t share = part_of(p, least(p->rate, spare_rate(p)), work, now);
     return most(share, work == CNK_WORK_KEEP_UP ? least(p->log_rate / 2 * 5, KEEP_UP_MAX) : 1);
@@ -179,8 +176,8 @@ static uint64_t pay_for_cap(cnk_wal *wal, cnk_work work, uint64_t bytes, uint64_
     cnk_wal_pace *p = &wal->pace;
     if (!has_commits(wal)) return 0;
 
-    cap_of(p)->moved_bytes += bytes;
-    if (!cap_of(p)->limit && !(writes_packs(work) && cnk_wal_cap_is_likely(cap_of(p)))) return 0;
+    p->cap.moved_bytes += bytes;
+    if (!p->cap.limit && !(writes_packs(work) && cnk_wal_cap_is_likely(&p->cap))) return 0;
 
     charge(p, work, bytes, now);
     return most(p->paid_ns[work], now) - now;

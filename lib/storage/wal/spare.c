@@ -16,7 +16,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/io/posix.h"
-#include "storage/wal/tuning.h"
+#include "storage/wal/internal.h"
 
 enum { FILL_BYTES = 1 << 20, FILL_CALM_NS = 4000000, KEPT_WEIGHT = 16 };
 

@@ -5,7 +5,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/io/posix.h"
-#include "storage/wal/tuning.h"
+#include "storage/wal/internal.h"
 
 static int check_options(const cnk_wal_options *o, chronik_error *err) {
     if (o->file_bytes < 100000 || o->file_bytes > UINT64_C(1) << 30)
@@ -37,9 +37,8 @@ int cnk_wal_open(const chronik_io *io, const cnk_wal_options *options,
                  chronik_error *err, cnk_wal **ret_wal) {
     int code = check_options(options, err);
     if (code) return code;
-    cnk_wal_tuned *tuned = cnk_calloc(1, sizeof *tuned);
-    if (!tuned) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory to open the write-ahead log");
-    cnk_wal *wal = &tuned->wal;
+    cnk_wal *wal = cnk_calloc(1, sizeof *wal);
+    if (!wal) return cnk_error(err, CHRONIK_ENOMEM, 0, "no memory to open the write-ahead log");
     pthread_mutex_init(&wal->mutex, NULL);
     cnk_wal_pace_init(wal);
     wal->io = io;

@@ -22,7 +22,7 @@
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/io/posix.h"
-#include "storage/wal/tuning.h"
+#include "storage/wal/internal.h"
 
 enum {
     SMALL_BYTES = 64 << 10,
@@ -201,7 +201,7 @@ static int64_t linger(cnk_wal *wal, size_t rows, uint64_t bytes) {
     bool small = bytes < SMALL_BYTES && bytes < rows * SMALL_ROW_BYTES;
     uint64_t linger_ns = wal->options.linger_us * UINT64_C(1000);
     if (!(many && small) && !wal->options.linger_always) {
-        if (bytes >= SMALL_BYTES || !cnk_wal_tuned_of(wal)->sharing.is_on) return 0;
+        if (bytes >= SMALL_BYTES || !wal->sharing.is_on) return 0;
         linger_ns = CNK_WAL_SHARING_NS;
     }
 
@@ -342,7 +342,7 @@ static int check_named(const cnk_wal *wal, chronik_error *err) {
 
 /* In a node's log, the `aux` of a batch begins with its producer id. */
 static void note_producers(cnk_wal *wal, uint64_t at_ns) {
-    cnk_wal_sharing *sharing = &cnk_wal_tuned_of(wal)->sharing;
+    cnk_wal_sharing *sharing = &wal->sharing;
     if (!cnk_wal_sharing_note_commit(sharing, at_ns)) return;
 
     for (size_t n = 0; n < wal->writer.commit_count; n++) {
