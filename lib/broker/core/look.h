@@ -1,4 +1,4 @@
-/* For the node: the row that makes a broker only look, and the principal of tools. */
+/* For the node: the principal of tools. */
 #ifndef CNK_CORE_LOOK_H
 #define CNK_CORE_LOOK_H
 

@@ -3,12 +3,11 @@
 #ifndef CNK_SHARD_LOOK_H
 #define CNK_SHARD_LOOK_H
 
-#include "broker/shard/context.h"
+#include "broker/shard/shard.h"
 
-#define CNK_LOOK_ROW "look"            /* only such a broker has it among its `configs` */
 #define CNK_TOOL_PRINCIPAL "Host:tool" /* has all rights. No login gives it, since those begin with "User:" */
 
 /* Returns whether a tool has opened the broker. */
-bool cnk_broker_only_looks(const cnk_broker *broker);
+static inline bool cnk_broker_only_looks(const cnk_broker *broker) { return broker->options.only_looks; }
 
 #endif

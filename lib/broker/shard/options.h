@@ -107,6 +107,7 @@ typedef struct cnk_broker_options {
     uint32_t recoveries;                     /* of the directory, from such a copy */
     const struct cnk_authorizer *authorizer; /* for calls that other nodes forward; borrowed; NULL: all is allowed */
     struct cnk_problems *problems;           /* the node's list; borrowed; may be NULL */
+    bool only_looks;                         /* a tool has opened the broker: look.h */
     /* Hooks, all optional, called with `hook_arg`. sealed: on shard 0's thread, a WAL file wants to be converted (on
      * every shard's port). dropped: on the owner's thread, a stream is gone and its packs are garbage. */
     void (*sealed)(void *hook_arg, uint32_t file_seq);

@@ -606,6 +606,7 @@ static int open_broker(chronik_node *node, chronik_error *err) {
     o.store_page_segments = (uint32_t)cnk_conf_int(c, CNK_CONF_DEBUG_PAGE);
     o.store_orphan_ms = cnk_conf_int(c, CNK_CONF_DEBUG_ORPHAN);
     o.backups_only = !cnk_conf_bool(c, CNK_CONF_STORE_TIERING);
+    o.only_looks = cnk_node_only_looks(node);
     o.tiering_unset = cnk_conf_source_of(c, CNK_CONF_STORE_TIERING) == CNK_CONF_FROM_DEFAULT;
     o.backup_ms = cnk_conf_int(c, CNK_CONF_STORE_BACKUP);
     o.backup_keep_ms = cnk_conf_int(c, CNK_CONF_STORE_BACKUP_KEEP);

@@ -6,9 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/core/look.h"
 #include "node/transport/transport.h"
-#include "node/wiring/look.h"
 #include "node/wiring/node.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
@@ -31,11 +29,6 @@ int cnk_node_rows_make(chronik_node *node) {
     int rc = add_options(node);
     if (rc == 0) rc = add_dynamic_options(node);
     if (rc == 0) rc = add_kafkas_names(node);
-    if (rc == 0 && cnk_node_only_looks(node))
-        rc = add(node, (cnk_broker_config_row){.name = CNK_LOOK_ROW,
-                                               .value = "true",
-                                               .type = CNK_CONFIG_BOOLEAN,
-                                               .doc = cnk_conf_option_at(CNK_CONF_LOOK)->doc});
     if (rc == 0 && node->rt.peer_count > 0) cnk_node_rows_cluster(node);
     return rc;
 }

@@ -2,7 +2,6 @@
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
 #include "replication/cluster/internal.h"
-#include "replication/cluster/level.h"
 
 enum { BEATS_UNCOMPARED = 3, EXCUSED_MS_MAX = 8000 };
 
@@ -453,7 +452,7 @@ void cnk_peer_beat(cnk_peer *p) {
         cnk_write_le64(&w, own->disk_bytes);
     }
     if (bits != 0 || h->vouches) {
-        cnk_write_u8(&w, (uint8_t)(bits | CNK_CLUSTER_KNOWS_RETENTION_GROUP));
+        cnk_write_u8(&w, (uint8_t)(bits | CNK_FRAME_KNOWS_RETENTION_GROUP));
         cnk_write_uuid(&w, &own->store_id);
     }
     if (h->vouches) {
@@ -636,8 +635,8 @@ static int beat_heard(cnk_peer *p, cnk_reader r) {
         condition.has_store = bits & CNK_FRAME_HAS_STORE;
         condition.lacks_store = bits & CNK_FRAME_LACKS_STORE;
         condition.unwritable = bits & CNK_FRAME_UNWRITABLE;
-        condition.doubts =
-            bits & (CNK_DOUBT_UNSURE | CNK_DOUBT_DAMAGED | CNK_DOUBT_OLDER | CNK_CLUSTER_KNOWS_RETENTION_GROUP);
+        condition.doubts = bits & (CNK_DOUBT_UNSURE | CNK_DOUBT_DAMAGED | CNK_DOUBT_OLDER);
+        condition.knows_retention_group = bits & CNK_FRAME_KNOWS_RETENTION_GROUP;
         condition.store_id = cnk_read_uuid(&r);
     }
     /* An earlier release vouches for all that it has synced. Its first beats may be from before it has heard this node. */

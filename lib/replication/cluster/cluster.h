@@ -74,10 +74,11 @@ enum {
     CNK_DOUBT_OLDER = 16   /* it has lost synced data, so the partitions that are only there are halted */
 };
 typedef struct cnk_condition {
-    uint8_t disk;        /* a cnk_disk_state */
-    uint16_t level;      /* the newest that it knows of the feature `cluster` */
-    uint8_t headroom;    /* a cnk_headroom, while the disk is full */
-    bool unwritable;     /* the full disk refuses votes and trims, too */
+    uint8_t disk;     /* a cnk_disk_state */
+    uint16_t level;   /* the newest that it knows of the feature `cluster` */
+    uint8_t headroom; /* a cnk_headroom, while the disk is full */
+    bool unwritable;  /* the full disk refuses votes and trims, too */
+    bool knows_retention_group;
     uint32_t release;    /* its CHRONIK_VERSION_NUMBER; 0: unknown, and so is the free space */
     int64_t free_bytes;  /* on its disk; -1: unknown */
     uint64_t disk_bytes; /* 0: unknown */

@@ -15,7 +15,7 @@ bool cnk_cluster_is_outdated(const cnk_cluster *c, int32_t node) {
 }
 
 bool cnk_cluster_knows_retention_group(const cnk_cluster *c, int32_t node) {
-    return node == c->options.self.node || (cnk_cluster_condition(c, node).doubts & CNK_CLUSTER_KNOWS_RETENTION_GROUP);
+    return node == c->options.self.node || cnk_cluster_condition(c, node).knows_retention_group;
 }
 
 void cnk_peer_level_heard(cnk_peer *p, uint16_t level) {

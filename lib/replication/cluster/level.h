@@ -7,9 +7,6 @@
 #define CNK_CLUSTER_OUTDATED_TEXT                                                                                      \
     "runs an earlier release than the cluster needs, so it counts as down. Restart it with this release"
 
-/* A bit of a beat, which a peer's condition keeps beside its doubts. */
-#define CNK_CLUSTER_KNOWS_RETENTION_GROUP 64u
-
 /* Sets the committed level of the feature `cluster`. */
 void cnk_cluster_level_set(cnk_cluster *cluster, uint16_t level);
 /* Returns whether the node is connected, but is ignored because it does not know that level. */

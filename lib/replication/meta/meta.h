@@ -188,7 +188,7 @@ typedef enum cnk_feature {
     CNK_FEATURE_VIEWS,               /* topics of materialized views */
     CNK_FEATURE_GROUP_CONFIGS,       /* options of groups */
     CNK_FEATURE_CONSUMER_GROUPS,     /* records of consumer groups (KIP-848) */
-    CNK_FEATURE_SHARE_GROUPS,        /* of share groups (KIP-932) */
+    CNK_FEATURE_SHARE_GROUPS,        /* of share groups (KIP-932); level 2: retention.group */
     CNK_FEATURE_STREAMS_GROUPS,      /* of streams groups (KIP-1071) */
     CNK_FEATURE_GROUP_VERSION,       /* this and the next two are Kafka's, like TRANSACTION_VERSION */
     CNK_FEATURE_SHARE_VERSION,
