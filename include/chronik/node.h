@@ -24,7 +24,8 @@
  * Order: nodes, queues, consumers and events may be freed in any order. What an event has lent stays readable until the event is freed.
  * fork: in the child, functions that are given a parent's handle answer EFORKED. Events stay readable, and `_free` leaves the memory
  * alone. The fork closes the child's copies of the node's files and sockets, so a child holds neither the directory nor a port. It misses
- * one that was being opened or closed in that instant, and those of an object store or of the host's own io; all are close-on-exec. */
+ * one that was being opened or closed in that instant, and those of an object store or of the host's own io; all are close-on-exec.
+ * A node that was opened with `shared` works in the child, but its other handles do not: chronik-shared(7). */
 #ifndef CHRONIK_NODE_H
 #define CHRONIK_NODE_H
 
@@ -223,9 +224,9 @@ CHRONIK_API int chronik_event_next_value(chronik_event *event, const char **ret_
 typedef struct chronik_node chronik_node;
 
 /* Opens a data directory, made where it is missing, and returns when the node is ready: chronik_node_new, _start and _wait_ready
- * in one call. It opens no socket, unless the settings say `kafka.enable`, `true` or `http.enable`, `true`.
+ * in one call. It opens no port, unless the settings say `kafka.enable`, `true` or `http.enable`, `true`.
  * settings: NULL, or name, value, name, value, …, NULL: options of chronik.toml(5). queue: as below. EBUSY: another node has the
- * directory. EINVAL, ECORRUPT, EIO, ENOSPC, ENOMEM. */
+ * directory; with `shared`, `true` in each, several processes can open it. EINVAL, ECORRUPT, EIO, ENOSPC, ENOMEM. */
 CHRONIK_API int chronik_node_open(const char *data_dir, const char *const *settings, chronik_queue *queue,
                                   chronik_error *err, chronik_node **ret_node);
 

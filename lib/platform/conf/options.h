@@ -60,11 +60,11 @@
       "The node's memory budget. It lowers the defaults of the other limits on memory. 0: the cgroup's limit, or "    \
       "half of that in a program that embeds the node; no budget without such a limit. See chronik-sizing(7).")       \
     X(CALLS_RECORDS, NODE, "calls.records.bytes", BYTES, "128MiB", 1, CNK_INT64_MAX, "", 0, "",                       \
-      "In a program that embeds the node: memory for records that it has produced and that are not answered yet. "    \
+      "In a program that embeds the node: memory for records that it has produced and that are unacknowledged. "    \
       "When it is spent, further ones wait or get EAGAIN. See libchronik(3).")                                        \
     X(CALLS_ANSWERS, NODE, "calls.answers.bytes", BYTES, "0", 0, CNK_INT64_MAX, "", 0, "",                            \
       "In a program that embeds the node: memory for its searches, requests and SQL statements, until it frees "      \
-      "their answers. When it is spent, further ones get EAGAIN. 0: half of the memory. See libchronik(3).")          \
+      "their responses. When it is spent, further ones get EAGAIN. 0: half of the memory. See libchronik(3).")          \
     X(STOP_TIMEOUT, NODE, "shutdown.timeout.ms", MS, "10000", 0, 600000, "", 0, "",                                   \
       "How long a graceful shutdown waits for running requests before it closes their connections. Acknowledged "     \
       "records are durable in any case. A node of a cluster may spend half of it waiting for another that catches "   \
@@ -75,7 +75,7 @@
     X(EMBEDDED, NODE, "node.embedded", BOOL, "true", 0, 0, "", HIDDEN, "",                                            \
       "The directory remembers this program's retention, and a stop does overdue work. chronikd takes false.")        \
     X(DEBUG_LOSSY_DISK, NODE, "debug.lossy.disk", BOOL, "false", 0, 0, "", HIDDEN, "",                                \
-      "For tests: writes stay in the process until they are synced, so that kill -9 loses what was not.")             \
+      "For tests: writes stay in the process until they are fsynced, so that kill -9 loses what was not.")             \
     X(DEBUG_FOLLOWER, NODE, "debug.follower", INT, "-1", -1, CNK_INT32_MAX, "", HIDDEN, "",                           \
       "For tests: new partitions get their leader on another node than this one. Give it to all nodes.")              \
     /* addresses */                                                                                                   \
@@ -109,10 +109,10 @@
       "the listener's advertised host and http.port.")                                                                \
     X(HTTP_ENABLE, NET, "http.enable", BOOL, "true", 0, 0, "", 0, "", "Whether to listen for HTTP at all.")           \
     X(HTTP_OPEN, NET, "http.open", BOOL, "false", 0, 0, "", 0, "",                                                    \
-      "Whether other machines may read and search records over HTTP without a login, as this machine may. It "        \
+      "Whether other machines may read and search records over HTTP unauthenticated, as this machine may. It "        \
       "applies only while there is no admin.api.key, user or authorizer.")                                            \
     X(HTTP_OPEN_WRITE, NET, "http.open.write", BOOL, "false", 0, 0, "", 0, "",                                        \
-      "Whether other machines may produce records over HTTP without a login, as this machine may. It applies only "   \
+      "Whether other machines may produce records over HTTP unauthenticated, as this machine may. It applies only "   \
       "while there is no admin.api.key, user or authorizer.")                                                         \
     X(HTTP_IDEMPOTENCY_STRICT, NET, "http.idempotency.strict", BOOL, "false", 0, 0, "", 0, "",                        \
       "Whether another body under a known Idempotency-Key gets 422. Otherwise it gets 200 with a warning. Neither "   \
@@ -123,11 +123,11 @@
       "HTTP connections at one time, and at most two thirds of those that the limit of open files allows. At the "    \
       "limit, the longest idle one is closed, or a new client gets 503. Probes are still answered.")                  \
     X(HTTP_MEMORY, NET, "http.memory.bytes", BYTES, "128MiB", 1 << 20, CNK_INT64_MAX, "", 0, "",                      \
-      "Memory for the bodies of HTTP requests and for unsent answers. When it is spent, large bodies wait, and "      \
+      "Memory for the bodies of HTTP requests and for unsent responses. When it is spent, large bodies wait, and "      \
       "transfers below 64 KiB/s are ended.")                                                                          \
     X(HTTP_KEEP_ALIVE, NET, "http.keep.alive", BOOL, "true", 0, 0, "", 0, "",                                         \
       "Whether an HTTP connection serves more than one request. Set it to false for a client that reads each "        \
-      "answer until the connection ends.")                                                                            \
+      "response until the connection ends.")                                                                            \
     X(CONSOLE_READ_ONLY, NET, "console.read.only", BOOL, "false", 0, 0, "", 0, "",                                    \
       "Whether the console is read-only: it offers no actions, and changes from browsers are refused.")               \
     X(CONSOLE_HISTORY, NET, "console.history.interval.ms", MS, "30000", 0, 3600000, "", 0, "",                        \
@@ -137,7 +137,7 @@
     X(SQL_PORT, NET, "sql.port", PORT, "", 0, 65535, "", 0, "",                                                       \
       "A port for PostgreSQL's clients, such as 5432. Unset: none. See chronik-postgres(7).")                         \
     X(SQL_CONNECTIONS, NET, "sql.max.connections", INT, "100", 1, 10000, "", 0, "",                                   \
-      "Sessions at sql.port. Further logins are refused.")                                                            \
+      "Sessions at sql.port. Further ones are refused.")                                                            \
     X(METRICS_PORT, NET, "metrics.port", PORT, "", 0, 65535, "", 0, "",                                               \
       "One more port for /metrics. Unset: none.")                                                                     \
     X(METRICS_OPEN, NET, "metrics.open", BOOL, "false", 0, 0, "", 0, "",                                              \
@@ -155,9 +155,9 @@
     X(PER_IP_OVERRIDES, NET, "max.connections.per.ip.overrides", TEXT, "", 0, 4000, "address:count,…", DYNAMIC, "",   \
       "Other limits for single addresses, like 10.0.0.7:500. Host names are not looked up.")                          \
     X(PER_PRINCIPAL, NET, "max.connections.per.principal", INT, "2147483647", 1, CNK_INT32_MAX, "", 0, "",            \
-      "Connections of one user, known by login or certificate; more are closed.")                                     \
+      "Connections of one authenticated user; more are closed.")                                     \
     X(PARTITIONS_PER_PRINCIPAL, NET, "max.partitions.per.principal", INT, "2147483647", 1, CNK_INT32_MAX, "", 0, "",  \
-      "Partitions that one user, known by login or certificate, may make; super users have no limit.")                \
+      "Partitions that one authenticated user may create; super users have no limit.")                \
     X(CREATION_RATE, NET, "max.connection.creation.rate", INT, "2147483647", 0, CNK_INT32_MAX, "", DYNAMIC, "",       \
       "New connections of Kafka clients in a second, at least one; more wait for the next second.")                   \
     X(IDLE_MS, NET, "connections.max.idle.ms", MS, "600000", 0, CNK_INT64_MAX, "", 0, "",                             \
@@ -182,9 +182,10 @@
     CNK_CONF_TRACE_OPTIONS(X)                                                                                         \
     /* the write-ahead log */                                                                                         \
     X(WAL_PROFILE, STORAGE, "wal.profile", CHOICE, "adaptive", 0, 0, "adaptive|low|medium|high|ultra", 0, "",         \
-      "The delay of a group commit (fsync). adaptive: none, and concurrent writes share a sync. low, medium, high, "  \
-      "ultra: 2, 10, 50 or 100 ms after the first write, for fewer and larger syncs. Nothing is acknowledged before " \
-      "its sync.")                                                                                                    \
+      "The delay of a group commit (fsync). adaptive: none for a lone writer; many independent producers wait up " \
+ "to 1.5 ms to share an fsync. low, medium, high, "  \
+      "ultra: 2, 10, 50 or 100 ms after the first write, for fewer and larger fsyncs. Nothing is acknowledged before " \
+      "its fsync.")                                                                                                    \
     X(WAL_ROTATION_SIZE, STORAGE, "wal.rotation.size", BYTES, "250MB", 100000, 1000000000, "", 0, "",                 \
       "Files of the write-ahead log grow up to this size. On a disk below 8 GB the default is a 32nd of the disk, "   \
       "8 MB at least, and the default of wal.budget.bytes shrinks with it.")                                          \
@@ -196,11 +197,11 @@
     X(WAL_CACHE, STORAGE, "wal.cache.bytes", BYTES, "64MiB", 1048576, CNK_INT64_MAX, "", 0, "",                       \
       "Memory for the newest data, for each shard: consumers at the tail are served from it.")                        \
     X(WAL_UNSYNCED, STORAGE, "wal.unsynced.bytes", BYTES, "64MiB", 1048576, CNK_INT64_MAX, "", 0, "",                 \
-      "Memory for data that is not synced yet, for each shard. Beyond it, produce requests wait.")                    \
+      "Memory for data that is not fsynced yet, for each shard. Beyond it, produce requests wait.")                    \
     X(FLUSH_MESSAGES, STORAGE, "log.flush.interval.messages", INT, "9223372036854775807", 1, CNK_INT64_MAX, "", NO_EFFECT | DYNAMIC, "",\
-      "Kafka's number of messages between syncs. Every acknowledged message is synced.")                              \
+      "Kafka's number of messages between fsyncs. Every acknowledged message is fsynced.")                              \
     X(FLUSH_MS, STORAGE, "log.flush.interval.ms", MS, "9223372036854775807", 0, CNK_INT64_MAX, "", NO_EFFECT | DYNAMIC, "",\
-      "Kafka's time between syncs. Every acknowledged message is synced.")                                            \
+      "Kafka's time between fsyncs. Every acknowledged message is fsynced.")                                            \
     CNK_CONF_STORE_OPTIONS(X)                                                                                         \
     /* topics */                                                                                                      \
     X(AUTO_CREATE, TOPICS, "auto.create.topics.enable", BOOL, "true", 0, 0, "", 0, "",                                \
@@ -274,7 +275,7 @@
       "The order of hits below /_documents. A topic's search.order overrides it. See chronik-search(7).")             \
     X(INDEX_BYTES, TOPICS, "search.index.bytes", BYTES, "0", 0, CNK_INT64_MAX, "", 0, "",                             \
       "Disk space for search indexes. Beyond it, the oldest are dropped. 0: a quarter of the disk, less if the log "  \
-      "needs room.")                                                                                                  \
+      "needs space.")                                                                                                  \
     X(SQL_ENABLE, TOPICS, "sql.enable", BOOL, "true", 0, 0, "", 0, "",                                                \
       "Whether this node runs SQL. See chronik-sql(7).")                                                              \
     X(SQL_DIALECT, TOPICS, "sql.dialect", CHOICE, "released", 0, 0, "released|postgres", 0, "",                       \
@@ -340,18 +341,18 @@
       "The API key that gives HTTP requests and the console all permissions. Unset: the first start writes one to "   \
       "admin.key in data.dir.")                                                                                       \
     X(SASL_USERS, SECURITY, "sasl.users", TEXT, "", 0, 65535, "user:password,…", SECRET, "",                          \
-      "The users and their passwords. With kafka.protocol=auto, clients must then log in.")                           \
+      "The users and their passwords. With kafka.protocol=auto, clients must then authenticate.")                           \
     X(SASL_MECHANISMS, SECURITY, "sasl.enabled.mechanisms", TEXT, "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", 0, 1023,       \
       "mechanism,…", LISTENER, "",                                                                                    \
-      "The mechanisms by which clients may log in. Without PLAIN, the HTTP port accepts no password.")                \
+      "The mechanisms by which clients may authenticate. Without PLAIN, the HTTP port accepts no password.")                \
     X(JAAS, SECURITY, "plain.sasl.jaas.config", TEXT, "", 0, 65535, "", SECRET | LISTENER, "",                        \
       "Kafka's JAAS line for PLAIN, usually behind listener.name.NAME. If it names users, PLAIN admits only those.")  \
     X(SASL_NO_DEFAULTS, SECURITY, "sasl.no.defaults", BOOL, "true", 0, 0, "", NO_EFFECT, "",                          \
       "No users exist by default, whatever this says.")                                                               \
     X(SASL_FAILED_DELAY, SECURITY, "connection.failed.authentication.delay.ms", MS, "100", 0, 10000, "", 0, "",       \
-      "How long a client waits for the answer to a login that has failed.")                                           \
+      "How long a client waits for the response to a failed authentication.")                                           \
     X(REAUTH_MS, SECURITY, "connections.max.reauth.ms", MS, "0", 0, CNK_INT64_MAX, "", LISTENER, "",                  \
-      "How long a login is valid. Clients log in again on the same connection before then, or are disconnected. "     \
+      "How long a session is valid. Clients reauthenticate on the same connection before then, or are disconnected. "     \
       "0: as long as the connection.")                                                                                \
     X(AUTHORIZER, SECURITY, "authorizer.class.name", TEXT, "", 0, 255, "", 0, "",                                     \
       "Set it to org.apache.kafka.metadata.authorizer.StandardAuthorizer to enforce ACLs. Unset: every user has all " \
@@ -364,9 +365,9 @@
     X(ALLOW_IF_NO_ACL, SECURITY, "allow.everyone.if.no.acl.found", BOOL, "false", 0, 0, "", 0, "",                    \
       "Whether a resource without ACLs is open to all users.")                                                        \
     X(AUDIT_LOG, SECURITY, "audit.log", TEXT, "", 0, 4000, "path", 0, "",                                             \
-      "The file that records denied operations, changes and logins. The value log means the node's own log.")         \
+      "The file that records denied operations, changes and authentications. The value log means the node's own log.")         \
     X(SSL_KEYSTORE, SECURITY, "ssl.keystore.location", TEXT, "", 0, 4000, "path", LISTENER, "tls.cert",               \
-      "The file with the certificate for TLS, its intermediate authorities, and the key: PEM, JKS or PKCS #12.")      \
+      "The file with the certificate for TLS, its intermediate CAs, and the key: PEM, JKS or PKCS #12.")      \
     X(SSL_KEYSTORE_TYPE, SECURITY, "ssl.keystore.type", TEXT, "PEM", 0, 255, "", LISTENER, "",                        \
       "PEM, JKS or PKCS12. The file's contents decide, whatever this says.")                                          \
     X(SSL_KEYSTORE_PASSWORD, SECURITY, "ssl.keystore.password", TEXT, "", 0, 1023, "", SECRET | LISTENER, "",         \
@@ -374,7 +375,7 @@
     X(SSL_KEYSTORE_KEY, SECURITY, "ssl.keystore.key", TEXT, "", 0, 65535, "PEM", SECRET | LISTENER, "",               \
       "The private key itself, instead of ssl.keystore.location.")                                                    \
     X(SSL_KEYSTORE_CHAIN, SECURITY, "ssl.keystore.certificate.chain", TEXT, "", 0, 65535, "PEM", SECRET | LISTENER, "",\
-      "The certificate of ssl.keystore.key, followed by its intermediate authorities.")                               \
+      "The certificate of ssl.keystore.key, followed by its intermediate CAs.")                               \
     X(TLS_KEY, SECURITY, "tls.key", TEXT, "", 0, 4000, "path", LISTENER, "",                                          \
       "The PEM file with the private key, if the keystore lacks it.")                                                 \
     X(SSL_KEY_PASSWORD, SECURITY, "ssl.key.password", TEXT, "", 0, 1023, "", SECRET | LISTENER, "",                   \
@@ -394,7 +395,7 @@
     X(SSL_PROTOCOLS, SECURITY, "ssl.enabled.protocols", TEXT, "TLSv1.2,TLSv1.3", 0, 1023, "version,…", LISTENER, "",  \
       "The versions of TLS, for clients, HTTP and other nodes. Older ones than these two are never spoken.")          \
     X(PRINCIPAL_RULES, SECURITY, "ssl.principal.mapping.rules", TEXT, "DEFAULT", 0, 65535, "rule,…", LISTENER, "",    \
-      "The rules that map a certificate to a user, for clients without a login. DEFAULT: the whole distinguished "    \
+      "The rules that map a certificate to a user, for mTLS without SASL. DEFAULT: the whole distinguished "    \
       "name. RULE:^CN=(.*?),.*$/$1/L: the captured group, in lower case.")                                            \
     X(TLS_PROVIDER, SECURITY, "tls.provider", CHOICE, "auto", 0, 0, "auto|openssl|mbedtls", 0, "",                    \
       "The TLS library. auto: the faster OpenSSL 3 if the system has it, or else mbedtls.")                           \

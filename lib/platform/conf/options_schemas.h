@@ -13,8 +13,8 @@
       "A registry elsewhere that has the records' schemas, like https://user:password@host:8081. Commas separate "    \
       "several addresses of one registry. Unset: schemas come from the topic _schemas.")                              \
     X(REGISTRY_AUTHORITIES, NET, "schema.registry.ssl.ca.location", TEXT, "", 0, 4000, "path", 0, "",                 \
-      "The PEM file with the authority of the certificate at schema.registry.url. Unset: the file that "              \
-      "SSL_CERT_FILE names, unless s3.ca.file is set; or the system's authorities.")                                  \
+      "The PEM file with the CA of the certificate at schema.registry.url. Unset: the file that "              \
+      "SSL_CERT_FILE names, unless s3.ca.file is set; or the system's CAs.")                                  \
     X(REGISTRY_CERTIFICATE, NET, "schema.registry.ssl.certificate.location", TEXT, "", 0, 4000, "path", 0, "",        \
       "The PEM file with the certificate that this node shows to schema.registry.url.")                               \
     X(REGISTRY_KEY, NET, "schema.registry.ssl.key.location", TEXT, "", 0, 4000, "path", 0, "",                        \

@@ -41,7 +41,7 @@
       "A file with a bearer token, which each fetch of the keys reads and sends. Kubernetes asks for one.")           \
     X(OAUTH_AUTHORITIES, SECURITY, "sasl.oauthbearer.jwks.endpoint.ca.location",                                      \
       TEXT, "", 0, 4000, "path", LISTENER, "",                                                                        \
-      "The PEM file with the authority of the provider's certificate. Unset: the system's authorities, and those "    \
+      "The PEM file with the CA of the provider's certificate. Unset: the system's CAs, and those "    \
       "that SSL_CERT_FILE names, unless s3.ca.file is set.")                                                          \
     X(DELEGATION_SECRET, SECURITY, "delegation.token.secret.key",                                                     \
       TEXT, "", 0, 4000, "", SECRET, "",                                                                              \

@@ -25,7 +25,7 @@
       "It overrides otel.exporter.otlp.protocol.")                                                                    \
     X(OTEL_CERTIFICATE, NET, "otel.exporter.otlp.certificate", TEXT, "", 0, 4000, "path", 0,                          \
       "OTEL_EXPORTER_OTLP_CERTIFICATE",                                                                               \
-      "The PEM file with the authority of the collector's certificate. Unset: the system's authorities.")             \
+      "The PEM file with the CA of the collector's certificate. Unset: the system's CAs.")             \
     X(OTEL_TIMEOUT, NET, "otel.exporter.otlp.timeout", MS, "10000", 0, CNK_INT32_MAX, "", 0,                          \
       "OTEL_EXPORTER_OTLP_TIMEOUT",                                                                                   \
       "How long a request to the collector may take, at most ten minutes; 0: ten minutes.")                           \
