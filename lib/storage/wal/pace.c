@@ -11,8 +11,8 @@
  * wal->pace has a mutex of its own, under which no other one is taken. */
 #include "storage/wal/pace.h"
 
-#include "storage/wal/pace_read.h"
 #include "storage/wal/internal.h"
+#include "storage/wal/pace_read.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 #define WINDOW_NS (SECOND_NS / 10)
@@ -163,7 +163,7 @@ uint64_t cnk_wal_pace_pay(cnk_wal *wal, cnk_work work, uint64_t bytes) {
     if (has_commits(wal)) {
         charge(&wal->pace, work, bytes, now);
         wait_ns = wait_of(&wal->pace, work, now);
-        if (work != CNK_WORK_SCAN) cap_of(&wal->pace)->moved_bytes += bytes; /* a scan's reads count themselves */
+        if (work != CNK_WORK_SCAN) wal->pace.cap.moved_bytes += bytes; /* a scan's reads count themselves */
     } else {
         wal->pace.window.bypassed = true;
     }
@@ -204,7 +204,7 @@ uint64_t cnk_wal_pace_pay_zeros(cnk_wal *wal, uint64_t bytes) {
 bool cnk_wal_pace_try(cnk_wal *wal, cnk_work work, uint64_t bytes) {
     if (!wal->options.paces) return false;
     const uint64_t now = enter(wal);
-    const bool may = !cap_of(&wal->pace)->limit && wal->pace.rate > RATE_MIN && wait_of(&wal->pace, work, now) == 0;
+    const bool may = !wal->pace.cap.limit && wal->pace.rate > RATE_MIN && wait_of(&wal->pace, work, now) == 0;
     if (may) charge(&wal->pace, work, bytes, now);
     leave(wal);
     return may;
@@ -213,7 +213,7 @@ bool cnk_wal_pace_try(cnk_wal *wal, cnk_work work, uint64_t bytes) {
 void cnk_wal_pace_bypass(cnk_wal *wal) {
     if (!wal->options.paces) return;
     (void)enter(wal);
-    cap_of(&wal->pace)->stalls.last_ns = 0; /* these bytes are not counted */
+    wal->pace.cap.stalls.last_ns = 0; /* these bytes are not counted */
     wal->pace.window.bypassed = true;
     leave(wal);
 }
