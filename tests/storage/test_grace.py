@@ -87,6 +87,15 @@ def test_a_start_with_a_shorter_retention_waits_for_a_day(d):
         assert start_of(b, 'kept') == 0
 
 
+def test_a_line_on_producer_ids_delays_none_on_records(d):
+    with Daemon(d, *QUICK, FOR_EVER) as b:
+        fill(b, 't', days=[30])
+        assert b.says('deletes 1 producer ids of topic t'), b.logged()
+
+        ctl(b.kafka, 'config', 'set', 't', 'retention.ms=1d', '--yes')
+        assert b.says('retention deletes 1 offsets of topic t'), b.logged()
+
+
 def test_the_former_limit_goes_on_deleting(d):
     with Daemon(d, '--log-retention-ms=20d') as b:
         fill(b, 't', days=[30, 10, 0])

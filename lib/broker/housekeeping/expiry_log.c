@@ -1,5 +1,5 @@
-/* Notes are added up for GATHER_NS, so a topic gets one line for all its partitions on the shard. Expired data is logged
- * once in GONE_NS at most. The wait of a limit without a topic is logged once in REPEAT_NS; topics' limits note theirs once. */
+/* Notes are added up for GATHER_NS, so a topic gets one line for all its partitions on the shard. A limit's expired data
+ * asks for a line once in GONE_NS. The wait of a limit without a topic is logged once in REPEAT_NS; topics' limits note theirs once. */
 #include "broker/housekeeping/expiry_log.h"
 
 #include <stdio.h>
@@ -47,7 +47,7 @@ typedef struct cnk_expiry_log {
     cnk_shard *shard;
     cnk_deadline deadline;
     cnk_list notes;
-    uint64_t gone_from_ns, held_from_ns[CNK_LIMITS];
+    uint64_t gone_from_ns[CNK_LIMITS], held_from_ns[CNK_LIMITS];
 } cnk_expiry_log;
 
 static void on_due(cnk_deadline *deadline) {
@@ -161,7 +161,7 @@ static void log_note(cnk_expiry_log *log, const expiry_note *n) {
     }
 
     /* A group without its offsets repeats or skips records. */
-    log->gone_from_ns = now_ns + GONE_NS;
+    log->gone_from_ns[n->which] = now_ns + GONE_NS;
     cnk_shard_notice(log->shard, n->which == CNK_LIMIT_OFFSETS ? CHRONIK_ETIMEDOUT : 0, "%s deletes %llu %s%s",
                      words[n->which].rule, (unsigned long long)n->count, words[n->which].items, of);
 }
@@ -225,7 +225,7 @@ void cnk_housekeeping_expiry_log_gone(cnk_shard *shard, cnk_limit which, cnk_tex
     if (count == 0 || subject.len == 0) return;
 
     add(shard->expiry_log, &(expiry_note){.which = which, .count = count}, subject);
-    flush_by(shard->expiry_log, shard->expiry_log->gone_from_ns);
+    flush_by(shard->expiry_log, shard->expiry_log->gone_from_ns[which]);
 }
 
 void cnk_housekeeping_expiry_log_held(cnk_shard *shard, cnk_limit which, const cnk_meta_topic *topic, uint64_t count,
