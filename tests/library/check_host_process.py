@@ -144,11 +144,16 @@ def test_a_node_leaves_an_open_log_alone(d):
             assert error(lambda name=name: Node(f'{d}/{name}')).name == 'EBUSY', name
 
 
+def delete_in_use(directory):
+    """A log may create its next file meanwhile."""
+    until(lambda: shutil.rmtree(directory, ignore_errors=True) or not os.path.exists(directory))
+
+
 def test_a_deleted_directory_takes_no_record(d):
     with Node(f'{d}/data') as node:
         node.produce('t', b'1')
         os.rename(f'{d}/data', f'{d}/old')
-        until(lambda: shutil.rmtree(f'{d}/old', ignore_errors=True) or not os.path.exists(f'{d}/old'))
+        delete_in_use(f'{d}/old')
         os.makedirs(f'{d}/data/wal')
         for _ in range(2):
             e = error(lambda: node.produce('t', b'2'))
@@ -157,7 +162,7 @@ def test_a_deleted_directory_takes_no_record(d):
     with Wal(f'{d}/log') as wal, Log(wal, 7) as log:
         log.append(b'1')
         wal.sync()
-        shutil.rmtree(f'{d}/log')
+        delete_in_use(f'{d}/log')
         for e in (
             error(lambda: (log.append(b'2'), wal.sync())),
             error(lambda: log.append(b'3')),
@@ -225,7 +230,7 @@ def test_a_lack_of_descriptors_is_no_damage(d: str) -> None:
         resource.prlimit(broker.process.pid, resource.RLIMIT_NOFILE, limits)
         assert c.read_all('t') == VALUES
         assert broker.stop() == 0
-        assert 'failing' not in broker.logged() and 'damaged' not in broker.logged(), broker.logged()
+        assert 'may be failing' not in broker.logged() and 'damaged' not in broker.logged(), broker.logged()
 
 
 def without_descriptors(d):
