@@ -26,6 +26,13 @@ def process_counters(pids: list[int]) -> collections.Counter:
     return found
 
 
+def device_counters(path: str) -> dict[str, int]:
+    """They include the file system's metadata and journal, and other programs. A file system without a device has none."""
+    device = os.stat(path).st_dev
+    stat = pathlib.Path(f'/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat')
+    return {'device_bytes': int(stat.read_text().split()[6]) * 512} if stat.exists() else {}
+
+
 class Brokers(Nodes):
     """Without a build they are Kafka's. With `tls`, a single node has a second listener."""
 
@@ -110,6 +117,7 @@ class Brokers(Nodes):
     def counters(self) -> collections.Counter:
         self.look()
         found = process_counters(self.pids)
+        found.update(device_counters(self.folder))
         found['syncs'] = int.from_bytes(self.syncs.read_bytes(), sys.byteorder)
 
         for node in () if self.is_kafka else self.founders:

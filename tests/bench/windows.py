@@ -124,6 +124,7 @@ def summary(windows: list[dict]) -> dict[str, Any]:
     found = {
         'mb_s': s['bytes'] / 1e6 / seconds,
         'written': s['write_bytes'] / produced,
+        'device': s['device_bytes'] / produced,
         'read': s['read_bytes'] / produced,
         'fsyncs_s': s['syncs'] / seconds,
         'cores': (s['cpu_s'] - s['compiler_s']) / seconds,
