@@ -13,9 +13,10 @@ import subprocess
 import types
 
 import pytest
+from mixed import EARLIER, LAST, RELEASED, Mixed
 from spread import Spread, restart
 
-from lib import NODES, Cluster, Daemon, kept, links, messages, raw, releases, secured, until, web
+from lib import NODES, Daemon, kept, links, messages, raw, releases, secured, until, web
 from lib.consumer_groups import Member
 from lib.ctl import ctl
 from lib.leaders import TOPIC_EXISTS, at_leader, create, create_on, partitions, read_all
@@ -24,26 +25,9 @@ from lib.options import INVALID_CONFIG, TOPIC, alter
 from lib.routing import Routed
 from lib.waiting import accepted, check_settled, check_status
 
-EARLIER, RELEASED, LAST = 'b7b3d20', 'd4f61e93', '6cf6dbc2'
 GROUPS = ['a', 'b', 'c']  # one in each partition of __consumer_offsets
 UNSUPPORTED_VERSION = 35
 DOCUMENTS = range(12)  # some in each partition of the index
-
-
-class Mixed(Cluster):
-    def __init__(self, folder, *options, release=EARLIER, **more):
-        super().__init__(folder, relayed=False, options=[*KEY, '--offsets-topic-num-partitions', '3', *options], **more)
-        self.earlier, self.program = set(self.founders), releases.built(release)
-
-    def command(self, node, *more):
-        argv, env = super().command(node, *more)
-        return [self.program if node in self.earlier else argv[0], *argv[1:]], env
-
-    def upgrade(self, node):
-        self.end(node, signal.SIGTERM)
-        self.earlier.remove(node)
-        self.start_all()
-        until(lambda: whole(self, node, list(NODES)), f'node {node} does not catch up')
 
 
 def ask(cluster, node, request, body=None):

@@ -1,0 +1,33 @@
+"""A cluster of the last release is upgraded node by node, while producers, transactions and groups go on."""
+
+import contextlib
+import os
+
+import pytest
+
+from lib import client_python
+
+client_python.need()
+from applications import Applications
+from mixed import LAST, Mixed
+
+from lib import NODES
+from lib.members import change
+
+
+@pytest.mark.parametrize('has_store', [False, True])
+def test_no_error_reaches_an_application(d, has_store):
+    os.mkdir(f'{d}/store')
+    store = f'--object-store-url={d}/store', '--object-store-local-bytes=1'
+    with contextlib.closing(Mixed(d, '--wal-rotation-ms=1000', *store * has_store, release=LAST)) as cluster:
+        cluster.start_all()
+        applications = Applications(cluster)
+
+        for node in NODES:
+            for _ in range(20):
+                applications.await_new_records()
+            cluster.upgrade(node)
+
+        change(cluster, 1, 'upgrade')
+        applications.await_new_records()
+        print(applications.finish(), 'records')
