@@ -31,7 +31,7 @@ KEYS = 5000
 NOISE = {'memory_mb': 4, 'descriptors': 5, 'files': 5, 'disk_mb': 20}  # beside a tenth
 OPTIONS = [
     *KEY,
-    f'--log-retention-ms={SECONDS * 1000 // 12}',
+    f'--log-retention-ms={max(60, SECONDS // 12)}s',
     f'--log-roll-ms={SECONDS * 1000 // 60}',
     '--log-retention-check-interval-ms=5s',
     '--wal-rotation-size=16MiB',
