@@ -24,7 +24,7 @@ FLAGS = QUICK + [word for name, value in OPTIONS.items() for word in ('--' + nam
 def test_the_tasks_of_the_manual(d):
     with Daemon(f'{d}/data', *FLAGS) as b:
         do_tasks(b.kafka)
-        (task,) = manual('Logins and TLS')
+        (task,) = manual('Authentication and TLS')
         seen, code = typed(b.kafka, task, 'secret\nsecret\n')
         assert code == 0 and 'secret' not in seen, seen
         assert {u['mechanism'] for u in listed(b.kafka, 'user', 'list')} == {'SCRAM-SHA-256', 'SCRAM-SHA-512'}
