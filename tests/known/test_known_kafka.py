@@ -1,0 +1,69 @@
+"""The bugs of links in chronik-known-issues(7). Each test asserts the right behaviour."""
+
+import os
+import shutil
+import sys
+
+import pytest
+
+from lib import ROOT, client_python, links, until
+from lib.cutter import Cutter
+
+client_python.need()
+sys.path.append(f'{ROOT}/tests/links')
+from edges import Edge, Target
+from migrating import promote
+from sources import sites
+
+
+@pytest.mark.xfail(strict=True, raises=AssertionError, reason='after 10 s, a commit is copied ahead of its output')
+def test_a_promoted_job_is_not_ahead_of_its_output(d):
+    with sites(d, sync='groups') as s:
+        s.fill('input', 1)
+        s.fill('output', 0)
+        s.proxy.withhold('output')
+        s.old.produce('output', b'result')
+        s.old.commit('job', 'input', 1)
+        s.link.wait(
+            lambda status: 'output' in str(status['notes']) or s.new.committed('job', 'input')[0] == 1, 'no verdict'
+        )
+
+        s.source.kill()
+        promote(s.link, '*', 'promoted by force', force=True)
+        assert s.new.committed('job', 'input')[0] <= len(s.new.values('output'))
+
+
+@pytest.mark.xfail(strict=True, raises=AssertionError, reason="the link compares only the target's end offset")
+def test_a_refilled_target_does_not_hide_its_loss(d):
+    with Target(d) as hq, Cutter(hq.address) as line, Edge(d, line.address, delivery='at-least-once') as edge:
+        edge.put([b'kept'])
+        edge.drain()
+        hq.stop()
+        shutil.copytree(f'{d}/hq', f'{d}/older')
+        hq.start()
+        edge.put([b'lost'])
+        edge.drain()
+
+        line.down()
+        hq.kill()
+        shutil.rmtree(f'{d}/hq')
+        os.rename(f'{d}/older', f'{d}/hq')
+        hq.start()
+        links.fill(hq, 't', 5)
+
+        line.up = True
+        edge.put([b'later'])
+        (row,) = until(lambda: [r for r in edge.rows() if r['state'] == 'diverged' or r['position'] == 3])
+        assert row['state'] == 'diverged'
+
+
+@pytest.mark.xfail(strict=True, raises=AssertionError, reason='only a name without * is reserved for its copy')
+def test_an_early_client_does_not_keep_a_topic_from_being_copied(d):
+    with sites(d) as s:
+        s.fill('first', 1)
+        with s.new.wire() as c:
+            c.metadata('orders', create=True)
+        links.fill(s.source, 'orders', 1)
+
+        until(lambda: s.link.rows('orders') or 'topic:orders' in str(s.link.status()))
+        assert s.link.rows('orders')
