@@ -20,7 +20,7 @@ def iso(ms):
 
 
 def test_the_manuals_ten_questions(d):
-    statements = manual.examples('chronik-sql.7', 'Ten questions')
+    statements = manual.examples('chronik-sql.7', 'Ten questions')[0].split('\n\n')
     orders = [
         ('order-4711', 'new', 30, ['tea']),
         ('order-4712', 'new', 12.5, ['tea']),

@@ -23,7 +23,7 @@ def recipe(folder, broker):
         block.replace('localhost:9092', broker.kafka)
         .replace('localhost:8083', '127.0.0.1:0')
         .replace('/srv/lake', f'{folder}/lake')
-        for block in manual.examples('chronik-sql.7', 'Larger analyses')
+        for block in manual.examples('chronik-sql.7', 'Export to Apache Iceberg')
     ]
 
 
