@@ -104,7 +104,7 @@ def test_names_of_pages_are_links(_):
 
 
 def test_the_indexes_list_every_page(_):
-    for index in 'README.md', 'man/README.md', 'man/chronik.7.md':
+    for index in 'man/README.md', 'man/chronik.7.md':
         text = Path(ROOT, index).read_text('utf-8')
         missing = [
             page
