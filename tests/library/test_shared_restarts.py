@@ -1,14 +1,17 @@
 """What handles of a shared directory do when its server, or another client, ends."""
 
 import itertools
+import os
 import signal
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
-from shared_directory import SMALL, program, refusal, restart, shared, values
+from shared_directory import SMALL, holder, program, refusal, restart, server, shared, values
 
 from lib import PATIENCE_S, until
+from lib.daemon import Daemon
 from lib.embedded import chronik
 
 ENDS = pytest.mark.parametrize('how', [signal.SIGKILL, signal.SIGTERM])
@@ -70,6 +73,63 @@ def test_a_position_belongs_to_its_topics_id(node):
     assert take(consumer) == [b'c', b'd', b'e']
 
 
+def begin_stop():
+    pid = server()
+    os.kill(pid, signal.SIGTERM)
+    until(lambda: 'waits for running jobs' in Path('data/shared.log').read_text(), 'the server does not wait')
+    return pid
+
+
+def test_a_stop_waits_for_running_jobs_and_begins_none(node):
+    node.produce('t', b'running', b'fetched')
+    worker = node.worker('w', 't', lock_renew_ms=-1)
+    running = next(worker.jobs(PATIENCE_MS))
+    pid = begin_stop()
+
+    with shared() as second:
+        second.produce('t', b'new')
+        assert list(second.worker('w', 't').jobs(300)) == []
+    assert holder() == pid
+
+    running.accept()
+    rest = []
+    for job in itertools.islice(worker.jobs(PATIENCE_MS), 2):
+        assert holder() != pid
+        rest.append((job.record.value, job.deliveries))
+        job.accept()
+    worker.commit()
+    assert rest == [(b'fetched', 1), (b'new', 1)]
+
+
+def test_a_stop_waits_no_longer_than_its_timeout(d, monkeypatch):
+    monkeypatch.chdir(d)
+    with shared(shutdown_timeout_ms=200, **SMALL) as node:
+        node.produce('t', b'a')
+        worker = node.worker('w', 't', lock_renew_ms=-1)
+        job = next(worker.jobs(PATIENCE_MS))
+
+        restart(node, signal.SIGTERM)
+        assert refusal(job.accept).name == 'ERECORDSTATE'
+        until(lambda: 'will run again' in Path('data/shared.log').read_text(), 'the server does not tell')
+
+
+def test_a_server_that_somebody_runs_waits_for_jobs(d):
+    with Daemon(d, '--shared', 'serve', '--shutdown-timeout-ms', '600000') as daemon, shared(d) as node:
+        node.produce('t', b'a', b'b')
+        worker = node.worker('w', 't', lock_renew_ms=-1)
+        job = next(worker.jobs(PATIENCE_MS))
+
+        os.kill(holder(d), signal.SIGTERM)
+        until(lambda: 'waits for running jobs' in daemon.log(), 'the server does not wait')
+        job.accept()
+        until(lambda: holder(d) is None, 'the server goes on')
+        daemon.stop()
+
+        daemon.start()
+        worker.commit()
+        assert next(worker.jobs(PATIENCE_MS)).record.value == b'b'
+
+
 @ENDS
 def test_a_worker_hears_of_lost_locks(node, how):
     node.produce('t', b'a', b'b')
@@ -78,6 +138,7 @@ def test_a_worker_hears_of_lost_locks(node, how):
     next(jobs).accept()
     second = next(jobs)
 
+    begin_stop()
     restart(node, how)
     assert refusal(second.accept).name == refusal(worker.commit).name == 'ERECORDSTATE'
     next(j for j in jobs if j.record.value == b'b').accept()

@@ -219,7 +219,10 @@ static void make_all(void *things[KINDS], const char *group) {
 static void free_one(int kind, void *thing) {
     switch (kind) {
     case NODE: chronik_node_free(client); break;
-    case SERVER: server_stop(); break;
+    case SERVER:
+        chronik_node_stop(server, 100); /* nobody acknowledges the taken job */
+        server_stop();
+        break;
     case QUEUE: chronik_queue_free(queue); break;
     case PRODUCER: chronik_producer_free(thing); break;
     case CURSOR: chronik_sql_cursor_free(thing); break;

@@ -126,6 +126,12 @@ static void begin_close(client_worker *w, int poll_error) {
     cnk_client_worker_member_cancel(w);
 }
 
+/* A shared directory's stop waits for the running jobs, so no new ones may begin. */
+static bool may_fetch(client_worker *w) {
+    if (!w->member.assigned || w->poll.error.code != 0 || has_failure_to_tell(w)) return false;
+    return w->takes.user || !cnk_client_worker_is_excused(w);
+}
+
 /* It may free the worker. */
 static void turn(client_worker *w) {
     const uint64_t now = cnk_client_worker_now(w);
@@ -135,7 +141,7 @@ static void turn(client_worker *w) {
     const char *missing = polls ? cnk_client_sources_update(w) : NULL;
     uint64_t next_ns = earlier(now + WORKER_TICK_MS * WORKER_NS_OF_MS, cnk_client_worker_member_advance(w, missing));
     if (w->takes.user) next_ns = earlier(next_ns, cnk_client_takes_advance(w, w->member.assigned && !missing, now));
-    const bool looks = polls && !late && w->member.assigned && w->poll.error.code == 0 && !has_failure_to_tell(w);
+    const bool looks = polls && !late && may_fetch(w);
     next_ns = earlier(next_ns, cnk_client_sources_advance(w, looks));
     const bool may_end = w->closed && w->member.step == STEP_NONE && !cnk_client_sources_are_busy(w) && !w->poll.lease;
     pthread_mutex_lock(&w->mutex);

@@ -151,6 +151,9 @@ static int run_frame(shared_client *c, shared_frame *frame, cnk_list *done) {
     } else if (frame->kind == FRAME_WITHDRAWN) {
         shared_call *sc = cnk_map_get(&c->event_of, frame->id);
         if (sc) sc->is_withdrawn = true;
+    } else if (frame->kind == FRAME_SETTLED) {
+        shared_handle *h = cnk_map_get(&c->handle_of, frame->id);
+        if (h) h->used_id = 0;
     } else if (frame->kind == FRAME_LOG) {
         pass_log_on(c, frame);
     }

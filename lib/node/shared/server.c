@@ -161,6 +161,7 @@ int cnk_shared_server_start(cnk_shared_server *server, const char *addresses) {
 
     server->addresses = cnk_strdup(addresses);
     if (!server->addresses || loop->ops->timer_new(loop->self, on_tick, server, &server->timer) ||
+        loop->ops->timer_new(loop->self, cnk_shared_server_drain_tick, server, &server->drain_timer) ||
         loop->ops->watch_new(loop->self, server->listener, on_listener, server, &server->listener_watch) ||
         loop->ops->watch_new(loop->self, chronik_queue_fd(server->queue), on_queue, server, &server->queue_watch))
         return CHRONIK_ENOMEM;
@@ -195,6 +196,7 @@ bool cnk_shared_server_stop(cnk_shared_server *server, bool is_late) {
     loop->ops->watch_free(loop->self, server->listener_watch);
     loop->ops->watch_free(loop->self, server->queue_watch);
     loop->ops->timer_free(loop->self, server->timer);
+    loop->ops->timer_free(loop->self, server->drain_timer);
     server->loop = NULL;
     return true;
 }

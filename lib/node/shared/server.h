@@ -14,6 +14,8 @@ int cnk_shared_server_open(cnk_runtime *rt, chronik_error *err, cnk_shared_serve
 
 /* Begins to accept clients. `addresses` is the text of the event READY. Returns 0 or ENOMEM. */
 int cnk_shared_server_start(cnk_shared_server *server, const char *addresses);
+/* Returns true if a stop must wait for the clients' jobs. The server then asks for the stop again itself. */
+bool cnk_shared_server_drain(cnk_shared_server *server, int deadline_ms);
 /* Ends the sessions of a stopping node once their replies are sent; if `is_late`, once they are ready. Returns true when
  * all have ended. */
 bool cnk_shared_server_stop(cnk_shared_server *server, bool is_late);

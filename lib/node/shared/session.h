@@ -29,7 +29,8 @@ struct cnk_shared_server {
     cnk_descriptors opened;
     int directory, listener;
     chronik_watch *listener_watch, *queue_watch;
-    chronik_timer *timer;
+    chronik_timer *timer, *drain_timer;
+    uint64_t drain_until_ns; /* 0: no stop waits for jobs */
     char *addresses;
     cnk_list sessions, touched; /* touched: they have new replies */
     size_t logins, clients, tools;
@@ -67,6 +68,8 @@ static inline bool cnk_shared_server_only_looks(const cnk_shared_server *server)
     return cnk_conf_bool(server->rt->conf, CNK_CONF_LOOK);
 }
 
+/* Stops the node once its clients' jobs have ended. It is the callback of `drain_timer`. */
+void cnk_shared_server_drain_tick(void *arg);
 /* Stops the node. */
 void cnk_shared_server_leave(cnk_shared_server *server);
 /* Stops the node if it runs on demand and has no client. Tools count only if it only looks (X8). */

@@ -3,6 +3,7 @@
 
 #include <chronik/jobs.h>
 
+#include "node/client/worker_progress.h"
 #include "node/shared/invoke.h"
 #include "node/shared/reply.h"
 #include "platform/base/error.h"
@@ -75,6 +76,19 @@ void cnk_shared_session_release(shared_session *s, bool is_orderly) {
     }
     cnk_map_free(&s->handles);
     cnk_map_free(&s->events);
+}
+
+size_t cnk_shared_session_settle(shared_session *s, bool confirms) {
+    size_t it = 0, busy_count = 0;
+
+    for (served_handle *h; (h = cnk_map_next(&s->handles, &it));) {
+        if (h->kind != TARGET_CONSUMER) continue;
+
+        const cnk_worker_progress progress = cnk_client_worker_settle(h->object);
+        busy_count += progress == CNK_WORKER_BUSY;
+        if (confirms && progress == CNK_WORKER_SETTLED) cnk_shared_frame_put(&s->stream.out, FRAME_SETTLED, h->id);
+    }
+    return busy_count;
 }
 
 /* Frees the new handle after a failure. */
@@ -214,6 +228,7 @@ static int check_bounds(const shared_session *s, cnk_proxy_op op, chronik_error 
 /* Returns the call's result. */
 static int perform(shared_session *s, served_call *call, uint64_t handle_id, shared_invocation *v) {
     held_event *held = NULL;
+    if (call->op == CNK_PROXY_EVENT_RECORD && s->server->drain_until_ns != 0) return 0; /* no more jobs (X9) */
 
     int rc = check_bounds(s, call->op, &v->error);
     if (!rc) rc = resolve(s, call, handle_id, v, &held);

@@ -10,6 +10,8 @@ int cnk_shared_session_run(shared_session *s, shared_frame *frame);
 shared_session *cnk_shared_session_answer(chronik_event *event);
 /* Appends the replies of such events, up to SESSION_REPLY_BYTES. */
 void cnk_shared_session_reply(shared_session *s);
+/* Returns the number of the session's busy workers. With `confirms`, the client learns which ones are settled. */
+size_t cnk_shared_session_settle(shared_session *s, bool confirms);
 /* Frees the session's handles and events. */
 void cnk_shared_session_release(shared_session *s, bool is_orderly);
 

@@ -17,6 +17,7 @@ typedef enum shared_frame_kind {
     FRAME_LOG,           /* the id is the level; a time, a line, and its values */
     FRAME_HEARTBEAT,
     FRAME_GOODBYE, /* it has begun no call that it has not answered */
+    FRAME_SETTLED, /* all acknowledgements of the worker with this id are durable */
 
     /* from a client */
     FRAME_HELLO = 32, /* the id is its version; the options that it names; its role; whether it starts no server */

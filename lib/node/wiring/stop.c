@@ -1,4 +1,4 @@
-/* How a node stops. Shard 0's thread drives it, in this order: it waits for its workers; in a cluster, it waits for replicas that catch up, and then refuses new
+/* How a node stops. Shard 0's thread drives it, in this order: it waits for the jobs of a shared directory's clients, and for its workers; in a cluster, it waits for replicas that catch up, and then refuses new
  * clients while others take over what it leads; all listeners close; every shard stops reading and lets requests end, and at the deadline
  * closes its connections; when no shard has a connection or a call, a short run does its overdue housekeeping; a last copy goes to the object store; the tier ends its jobs; the broker stops, which drains the WAL's ports;
  * then the loops. */
@@ -279,6 +279,8 @@ static void stop_message(chronik_post *post) {
         if (!node->broker_stopping) stop_tick(node);
         return;
     }
+    if (cnk_shared_server_drain(node->shared, deadline_ms)) return;
+
     node->stop_begun = true;
     cnk_node_start_watch_end(node);
     if (atomic_load(&node->rt.state) == CNK_RUNTIME_READY) node->stopper.begun_ns = loop->ops->now_ns(loop->self);

@@ -1,0 +1,73 @@
+/* Defers a server's stop while its clients run jobs (X9). Shard 0's thread. */
+#include "node/runtime/state.h"
+#include "node/shared/session_calls.h"
+
+#define NS_OF_MS UINT64_C(1000000)
+
+enum {
+    TICK_MS = 50,
+    ON_DEMAND_MS = 600000, /* longer than a service manager waits for the workers */
+    STOP_MS_MIN = 2000     /* for the calls under way, after jobs have used up the deadline */
+};
+
+static int64_t patience_ms(const cnk_conf *conf, int deadline_ms) {
+    const bool is_default = cnk_conf_source_of(conf, CNK_CONF_STOP_TIMEOUT) == CNK_CONF_FROM_DEFAULT;
+    return deadline_ms > 0 && is_default && cnk_conf_bool(conf, CNK_CONF_SHARED_ON_DEMAND) ? ON_DEMAND_MS : deadline_ms;
+}
+
+static size_t busy_workers(cnk_shared_server *server, bool confirms) {
+    size_t count = 0;
+
+    CNK_LIST_EACH (l, &server->sessions) {
+        shared_session *s = CNK_CONTAINER(l, shared_session, link);
+        if (s->state == SESSION_OPEN) count += cnk_shared_session_settle(s, confirms);
+    }
+    return count;
+}
+
+static bool is_fenced(const cnk_shared_server *server) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+
+    cnk_wal_fenced_by(server->rt->wal, &why);
+    return why.code != 0;
+}
+
+/* Returns true if the wait goes on. A fenced log can store no acknowledgement. */
+static bool wait_or_leave(cnk_shared_server *server, uint64_t now_ns) {
+    const chronik_loop *loop = server->loop;
+    if (now_ns < server->drain_until_ns && busy_workers(server, false) > 0 && !is_fenced(server)) {
+        loop->ops->timer_set(loop->self, server->drain_timer, now_ns + TICK_MS * NS_OF_MS);
+        return true;
+    }
+
+    server->is_leaving = true;
+    const size_t count = busy_workers(server, true);
+    if (count > 0)
+        cnk_runtime_log(server->rt, CHRONIK_LOG_WARN,
+                        "the server stops while workers run jobs (%zu). These jobs will run again", count);
+    return false;
+}
+
+void cnk_shared_server_drain_tick(void *arg) {
+    cnk_shared_server *server = arg;
+    const uint64_t now_ns = server->loop->ops->now_ns(server->loop->self);
+    if (!cnk_shared_server_serves(server) || wait_or_leave(server, now_ns)) return;
+
+    const uint64_t left_ms = now_ns < server->drain_until_ns ? (server->drain_until_ns - now_ns) / NS_OF_MS : 0;
+    chronik_node_stop(cnk_runtime_node(server->rt), left_ms > STOP_MS_MIN ? (int)left_ms : STOP_MS_MIN);
+}
+
+bool cnk_shared_server_drain(cnk_shared_server *server, int deadline_ms) {
+    if (!server || !server->loop || !server->drain_timer || !cnk_shared_server_serves(server)) return false;
+
+    const int64_t ms = patience_ms(server->rt->conf, deadline_ms);
+    const uint64_t now_ns = server->loop->ops->now_ns(server->loop->self), until_ns = now_ns + (uint64_t)ms * NS_OF_MS;
+    const bool is_first = server->drain_until_ns == 0;
+    if (is_first || until_ns < server->drain_until_ns) server->drain_until_ns = until_ns;
+    if (!wait_or_leave(server, now_ns)) return false;
+
+    if (is_first)
+        cnk_runtime_log(server->rt, CHRONIK_LOG_INFO, "the stop waits for running jobs, for %lld ms at most",
+                        (long long)ms);
+    return true;
+}
