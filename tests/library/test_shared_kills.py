@@ -1,4 +1,4 @@
-"""Kills the server and the clients of a shared directory under load, and stops the server. CNK_TEST_KILLS sets the count."""
+"""Kills the server and the clients of a shared directory under load, and freezes them. CNK_TEST_KILLS sets the count."""
 
 import contextlib
 import os
@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from shared_directory import end_server, program, refusal, server, shared, values
+from shared_directory import SMALL, end_server, program, refusal, server, shared, values
 
 from lib import until
 from lib.embedded import chronik
@@ -81,3 +81,40 @@ def test_a_stopped_server_is_named():
         assert [e.name for e in errors] == ['ESTORAGE', 'ELEADERUNAVAILABLE', 'ELEADERUNAVAILABLE']
         assert all(f'pid {pid}' in str(e) for e in errors)
         assert values(node, 't') in ([b'before'], [b'before', b'open'])
+
+
+def test_a_frozen_program_loses_its_job_its_partition_and_its_transaction():
+    """A program that is idle for even longer keeps its job."""
+    holds = """
+worker = node.worker('w', 'jobs', lock_renew_ms=-1); job = next(worker.jobs())
+member = node.consumer('jobs', group='g'); records = member.records(); next(records)
+producer = node.producer('p', transaction_timeout_ms=900000); producer.start(); producer.send('t', b'open')
+print('holds'); input()
+for call in job.accept, member.commit, producer.commit:
+    try: call()
+    except chronik.Error as e: print(e.name)
+node.produce('t', b'awake')"""
+
+    with shared(**SMALL) as node, shared() as idle:
+        node.produce('jobs', b'a')
+        patient = idle.worker('other', 'jobs', lock_renew_ms=-1)
+        long_job = next(patient.jobs())
+
+        with program(holds) as frozen:
+            assert frozen.stdout.readline() == 'holds\n'
+            frozen.send_signal(signal.SIGSTOP)
+            node.produce('t', b'behind')
+
+            assert next(node.worker('w', 'jobs').jobs(90000)).deliveries == 2
+            assert until(lambda: values(node, 't'), 'the transaction stays open') == [b'behind']
+            with node.consumer('jobs', group='g') as member:
+                assert next(member.records(60000)).value == b'a'
+            until(lambda: f'(pid {frozen.pid}) was silent' in Path('data/shared.log').read_text())
+
+            frozen.send_signal(signal.SIGCONT)
+            said = frozen.communicate('\n', timeout=60)[0].split()
+            assert said == ['ERECORDSTATE', 'EUNKNOWNMEMBER', 'EPRODUCERMAPPING']
+
+        assert values(node, 't') == [b'behind', b'awake']
+        long_job.accept()
+        patient.commit()

@@ -73,6 +73,20 @@ def test_a_position_belongs_to_its_topics_id(node):
     assert take(consumer) == [b'c', b'd', b'e']
 
 
+def test_a_late_commit_does_not_move_the_group_back(node):
+    node.produce('t', b'a', b'b', b'c')
+    late = node.consumer('t', group='g')
+    assert take(late, 1) == [b'a']
+
+    restart(node, signal.SIGTERM)
+    with node.consumer('t', group='g') as other:
+        assert take(other) == [b'a', b'b', b'c']
+        other.commit()
+
+    restart(node, signal.SIGTERM)  # the group is empty then
+    assert refusal(late.commit).name == 'EUNKNOWNMEMBER'
+
+
 def begin_stop():
     pid = server()
     os.kill(pid, signal.SIGTERM)

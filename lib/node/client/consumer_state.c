@@ -143,6 +143,14 @@ static int import_subscription(chronik_consumer *c, cnk_reader *from) {
     return 0;
 }
 
+/* An empty group accepts a commit without a generation, although another member may have gone further meanwhile. */
+static void lose_membership(chronik_consumer *c) {
+    pthread_mutex_lock(&c->mutex);
+    c->member.lost = CHRONIK_EUNKNOWNMEMBER; /* the shard reads it at the first poll */
+    c->member.generation = 0;
+    pthread_mutex_unlock(&c->mutex);
+}
+
 int cnk_client_consumer_import(chronik_consumer *c, cnk_reader *from) {
     cnk_consumer_place place;
     const size_t count = cnk_read_le32(from);
@@ -157,7 +165,7 @@ int cnk_client_consumer_import(chronik_consumer *c, cnk_reader *from) {
     pthread_mutex_unlock(&c->mutex);
 
     while (!rc && cnk_read_u8(from)) rc = import_subscription(c, from);
-    if (c->group && c->shares) c->member.lost = CHRONIK_EUNKNOWNMEMBER; /* the shard reads it at the first poll */
+    if (c->group && c->shares) lose_membership(c);
     return rc ? rc : from->error;
 }
 

@@ -181,9 +181,19 @@ static uint64_t wait_for(struct pollfd fds[2], int wait_ms) {
     return waited_ns < most_ns ? waited_ns : most_ns;
 }
 
+/* With the mutex. */
+static void beat_if_due(shared_client *c, uint64_t *last_ns) {
+    const uint64_t now_ns = cnk_posix_now_ns();
+    if (now_ns - *last_ns < SHARED_HEARTBEAT_MS * UINT64_C(1000000)) return;
+
+    *last_ns = now_ns;
+    if (cnk_shared_stream_unsent(&c->stream) == 0) cnk_shared_frame_put(&c->stream.out, FRAME_HEARTBEAT, 0);
+}
+
 /* Returns why the connection has ended. Calls that wait in the socket hold up FRAME_BYE, so from then on only the end
  * counts as an answer. */
 static int converse(shared_client *c) {
+    uint64_t beat_ns = cnk_posix_now_ns();
     bool has_said_bye = false;
 
     for (uint64_t silent_ns = 0; silent_ns < SHARED_SILENCE_MS * UINT64_C(1000000);) {
@@ -196,6 +206,7 @@ static int converse(shared_client *c) {
             cnk_shared_note(c, FRAME_BYE, 0);
             has_said_bye = true;
         }
+        if (!has_said_bye) beat_if_due(c, &beat_ns);
         cnk_shared_stream_flush(&c->stream);
         c->is_flushing = cnk_shared_stream_unsent(&c->stream) > 0;
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <unistd.h>
 
 #include <chronik/node.h>
 
@@ -58,6 +59,7 @@ static int log_in(shared_dial *dial, int directory, shared_stream *s, chronik_er
     cnk_write_text(&s->out, dial->options);
     cnk_write_u8(&s->out, (uint8_t)dial->role);
     cnk_write_u8(&s->out, !dial->may_start);
+    cnk_write_varint(&s->out, getpid());
     cnk_shared_frame_end(&s->out, at);
     rc = await_frame(dial, s, FRAME_WELCOME, &frame);
     if (proof_errno == 0) cnk_shared_proof_remove(directory, &challenge);

@@ -12,6 +12,7 @@
 #include "node/transport/tool.h"
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
+#include "platform/io/system.h"
 
 /* ---- the end ------------------------------------------------------------------------------------------------------ */
 
@@ -64,6 +65,7 @@ static int check_login(shared_session *s, cnk_reader *hello, chronik_error *err)
     const cnk_text options = cnk_read_text(hello);
     const unsigned role = cnk_read_u8(hello);
     const bool only_attaches = cnk_read_u8(hello);
+    s->pid = (long)cnk_read_varint(hello);
 
     if (!cnk_shared_proof_check(server->directory, &s->challenge, s->stream.fd))
         return cnk_error(err, CHRONIK_EIO, 0, "only a user who can write the directory may open it");
@@ -175,8 +177,42 @@ void cnk_shared_session_pump(shared_session *s) {
     s->watched = wanted;
 }
 
-/* Events that wait hold memory which all readers share. */
+/* Ticks leave out the server's own pauses. A client is not silent while the server leaves its frames in the socket,
+ * unless replies that it does not read are the cause. */
+static bool has_fallen_silent(shared_session *s) {
+    const bool has_backlog = cnk_shared_stream_unsent(&s->stream) >= SESSION_UNSENT_BYTES;
+    const bool is_excused = has_backlog ? s->stream.sent_bytes != s->sent_at_tick : !takes_frames(s);
+
+    s->silent_ticks = is_excused || s->handles.count == 0 ? 0 : s->silent_ticks + 1;
+    return s->silent_ticks > SESSION_SILENT_TICKS_MAX;
+}
+
+/* The client finds the warning when it wakes up. */
+static void drop_silent(shared_session *s) {
+    cnk_writer *to = &s->stream.out;
+    chronik_error why;
+    cnk_error(&why, CHRONIK_ETIMEDOUT, 0,
+              "a program (pid %ld) was silent for %d s, and has lost its jobs, partitions and transactions", s->pid,
+              SESSION_SILENT_TICKS_MAX * SHARED_HEARTBEAT_MS / 1000);
+    cnk_runtime_log(s->server->rt, CHRONIK_LOG_WARN, "%s", why.text);
+
+    const size_t at = cnk_shared_frame_begin(to, FRAME_LOG, CHRONIK_LOG_WARN);
+    cnk_write_varint(to, cnk_wall_ms());
+    cnk_shared_string_write(to, why.text);
+    cnk_shared_string_write(to, NULL);
+    cnk_shared_frame_end(to, at);
+
+    cnk_shared_stream_flush(&s->stream);
+    cnk_shared_session_end(s, false);
+}
+
 void cnk_shared_session_tick(shared_session *s) {
+    if (has_fallen_silent(s)) {
+        drop_silent(s);
+        return;
+    }
+
+    /* Events that wait hold memory which all readers share. */
     const bool is_stalled = !cnk_list_empty(&s->unanswered) && s->stream.sent_bytes == s->sent_at_tick;
     s->stalled_ticks = is_stalled ? s->stalled_ticks + 1 : 0;
     s->sent_at_tick = s->stream.sent_bytes;
@@ -203,6 +239,7 @@ static void on_socket(void *arg, unsigned events) {
     shared_session *s = arg;
     const int rc = events != CHRONIK_WATCH_WRITE ? cnk_shared_stream_receive(&s->stream) : 0;
 
+    s->silent_ticks = 0;
     leave_if_moved(s->server);
     if (rc && rc != CHRONIK_EAGAIN)
         cnk_shared_session_end(s, false);

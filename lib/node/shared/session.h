@@ -19,6 +19,7 @@ enum {
     SESSION_UNSENT_BYTES = 4 << 20, /* from there on, calls wait in the socket */
     SESSION_REPLY_BYTES = 32 << 20, /* from there on, events wait for their replies */
     SESSION_STALLED_TICKS_MAX = 2,  /* a client that reads nothing meanwhile is dropped */
+    SESSION_SILENT_TICKS_MAX = 6,   /* likewise one that has handles, and sends nothing */
     SESSION_UNSENT_BYTES_MAX = 1 << 29
 };
 
@@ -54,7 +55,8 @@ typedef struct shared_session {
     size_t call_count;
     cnk_list unanswered; /* events of these calls */
     uint64_t sent_at_tick;
-    int stalled_ticks;
+    int stalled_ticks, silent_ticks;
+    long pid; /* as the client sees it */
     cnk_map handles, events;
 } shared_session;
 
@@ -79,7 +81,7 @@ void cnk_shared_server_leave_if_idle(cnk_shared_server *server);
 void cnk_shared_session_begin(cnk_shared_server *server, int fd);
 /* Runs the frames that have come, and sends what it can. It may free the session. */
 void cnk_shared_session_pump(shared_session *s);
-/* Sends a heartbeat, or ends a session that has stalled. It may free the session. */
+/* Sends a heartbeat, or ends a session that has stalled or is silent. It may free the session. */
 void cnk_shared_session_tick(shared_session *s);
 /* Ends a session, and may free it. The taken jobs of a client that has not left in order lose an attempt. */
 void cnk_shared_session_end(shared_session *s, bool is_orderly);

@@ -15,15 +15,16 @@ typedef enum shared_frame_kind {
     FRAME_STATE,         /* of the consumer with this id; also from a client, after FRAME_REMAKE */
     FRAME_WITHDRAWN,     /* the event with this id gives no more records */
     FRAME_LOG,           /* the id is the level; a time, a line, and its values */
-    FRAME_HEARTBEAT,
-    FRAME_GOODBYE, /* it has begun no call that it has not answered */
-    FRAME_SETTLED, /* all acknowledgements of the worker with this id are durable */
+    FRAME_HEARTBEAT,     /* also from a program */
+    FRAME_GOODBYE,       /* it has begun no call that it has not answered */
+    FRAME_SETTLED,       /* all acknowledgements of the worker with this id are durable */
 
     /* from a client */
-    FRAME_HELLO = 32, /* the id is its version; the options that it names; its role; whether it starts no server */
-    FRAME_CALL,       /* a le16 cnk_proxy_op, the le64 id of its handle, its arguments */
-    FRAME_REMAKE,     /* the call that made a handle for an earlier server; it gets no reply */
-    FRAME_TAKEN,      /* the offset up to which the program has taken this event; whether that had records */
+    FRAME_HELLO =
+        32,       /* the id is its version; the options that it names; its role; whether it starts no server; its pid */
+    FRAME_CALL,   /* a le16 cnk_proxy_op, the le64 id of its handle, its arguments */
+    FRAME_REMAKE, /* the call that made a handle for an earlier server; it gets no reply */
+    FRAME_TAKEN,  /* the offset up to which the program has taken this event; whether that had records */
     FRAME_FREE_EVENT, /* the id of an event or a handle is that of the call that made it */
     FRAME_FREE_HANDLE,
     FRAME_BYE /* the server closes the connection; after its last client, once the directory is free */
