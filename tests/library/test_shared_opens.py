@@ -40,7 +40,7 @@ def test_the_last_close_frees_the_directory():
         assert not Path('data/shared.socket').exists()
 
         busy = refusal(shared)
-        assert busy.name == 'EBUSY' and f'pid {os.getpid()}' in str(busy)
+        assert busy.name == 'EBUSY' and f'pid {os.getpid()}' in str(busy) and 'socket was deleted' in str(busy)
 
 
 def test_clients_that_come_and_go_disturb_nobody():
@@ -98,7 +98,7 @@ def test_options_hold_whoever_starts_the_server():
     with shared(num_partitions=3, undo_ms='1h') as node:
         shared(undo_ms=3600000, log_level='error').close()
         other = refusal(shared, num_partitions=4)
-        assert other.name == 'EINVAL' and 'num.partitions' in str(other)
+        assert other.name == 'EINVAL' and "num.partitions='3', not '4'" in str(other)
 
     with shared() as node:
         restart(node)
@@ -109,6 +109,22 @@ def test_options_hold_whoever_starts_the_server():
 
     assert '1h' in Path('data/shared.toml').read_text()
     assert os.stat('data/shared.toml').st_mode & 0o077 == 0
+
+
+def test_the_error_for_another_option_shows_no_secret():
+    with shared(ssl_key_password='hidden-one'):
+        said = str(refusal(shared, ssl_key_password='hidden-two'))
+    assert 'ssl.key.password' in said and 'hidden' not in said
+
+
+def test_a_deleted_socket_comes_back():
+    with shared():
+        pid = server()
+        os.remove('data/shared.socket')
+        until(lambda: 'is created again' in Path('data/shared.log').read_text(), 'the socket stays away')
+
+        shared().close()
+        assert server() == pid
 
 
 def test_an_edited_file_keeps_its_other_lines():

@@ -179,6 +179,19 @@ def test_no_transaction_spans_two_servers(node, how):
     assert values(node, 'out') == [b'a', b'b', b'c']
 
 
+def test_a_read_is_not_sent_to_crashing_servers_for_ever(node):
+    node.create_topic('t')
+    consumer = node.consumer('t')
+
+    with ThreadPoolExecutor() as pool:
+        reading = pool.submit(refusal, list, consumer.records(PATIENCE_MS))
+        until(lambda: reading.done() or restart(node), 'the read goes on')
+    assert reading.result().name == 'ESTORAGE' and '5 times' in str(reading.result())
+
+    node.produce('t', b'a')
+    assert take(consumer) == [b'a']
+
+
 def test_a_cursor_does_not_begin_again(node):
     parts = node.sql_parts('SELECT * FROM generate_series(1, 100000)')
     next(parts)

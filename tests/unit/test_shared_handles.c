@@ -175,7 +175,11 @@ START_TEST(threads_lose_and_repeat_nothing_while_connections_break) {
     for (size_t i = 0; i < WRITERS; i++) OK(pthread_create(&threads[i], NULL, write_numbers, &outcomes[i * WRITES]));
 
     for (int next = 0, ended = 0; ended < WRITERS;) {
-        chronik_event *e = polled(c);
+        chronik_event *e = NULL;
+        const int rc = chronik_consumer_poll_sync(c, PATIENCE_MS, &err, &e);
+        if (rc == CHRONIK_ESTORAGE && strstr(err.text, "times during this call")) continue;
+        ck_assert_msg(rc == 1, "%s", err.text);
+
         while (chronik_event_record(e, &r) == 1) {
             ck_assert_int_eq(r.offset, next++);
             if (r.value) times[*(const uint8_t *)r.value]++;

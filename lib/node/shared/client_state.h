@@ -80,6 +80,7 @@ typedef struct shared_call {
     cnk_writer frame;
     uint64_t stream_end;  /* behind its last byte on this connection; 0: it is not written */
     uint64_t unserved_ns; /* since when it has had no server */
+    int losses;           /* connections in a row that broke while it ran */
 
     cnk_event_tie tie;
     cnk_list taken_link;

@@ -10,6 +10,7 @@
 #include "platform/io/posix.h"
 
 enum { TICK_MS = 1000, STOP_TICK_MS = 5, RETRY_FIRST_MS = 20, RETRY_MAX_MS = 500, LOG_VALUES_MAX = 32 };
+enum { LOSSES_MAX = 5 }; /* of one read, which may be what crashes the server */
 
 static shared_call *call_at(cnk_list *link) { return CNK_CONTAINER(link, shared_call, link); }
 
@@ -154,6 +155,9 @@ static int run_frame(shared_client *c, shared_frame *frame, cnk_list *done) {
     } else if (frame->kind == FRAME_SETTLED) {
         shared_handle *h = cnk_map_get(&c->handle_of, frame->id);
         if (h) h->used_id = 0;
+    } else if (frame->kind == FRAME_HEARTBEAT) { /* a call that waits for days may see many servers end */
+        CNK_LIST_EACH (l, &c->calls)
+            if (cnk_shared_rows[call_at(l)->op].traits & CALL_WAITS) call_at(l)->losses = 0;
     } else if (frame->kind == FRAME_LOG) {
         pass_log_on(c, frame);
     }
@@ -235,7 +239,12 @@ static void sort_out(shared_client *c, shared_call *sc, bool is_orderly, cnk_lis
 
     sc->stream_end = 0;
     sc->unserved_ns = cnk_posix_now_ns();
-    const int refusal = cnk_shared_handle_check(sc, false, &why);
+    sc->losses += may_have_run;
+
+    int refusal = cnk_shared_handle_check(sc, false, &why);
+    if (!refusal && sc->losses >= LOSSES_MAX)
+        refusal = cnk_error(&why, CHRONIK_ESTORAGE, 0,
+                            "the directory's server has ended %d times during this call. See its log", LOSSES_MAX);
 
     if (is_open && (!refusal || refusal == CHRONIK_ECANCELED || sc->op == CNK_PROXY_CONSUMER_PASS_ON))
         cnk_error(&why, CHRONIK_ESTORAGE, 0, "the outcome is unknown: %s", c->outage.text);

@@ -136,19 +136,43 @@ static void compare_all(comparison *c) {
     each_named(c->named, compare, c);
 }
 
+/* Returns false if the value may be a secret, as that of any link's option may. */
+static bool show(const cnk_conf *conf, const char *name, char ret_text[NAME_BYTES]) {
+    const cnk_conf_option *o = cnk_conf_option_find(name);
+    if (!o) conf = cnk_conf_listener_lookup(conf, name, &o);
+    if (!conf || !o || (o->flags & CNK_CONF_SECRET)) return false;
+
+    ret_text[0] = 0;
+    (void)cnk_conf_format(conf, o->id, ret_text, NAME_BYTES);
+    return true;
+}
+
+static int refuse(const comparison *c, chronik_error *err) {
+    char running[NAME_BYTES], named[NAME_BYTES], difference[NAME_BYTES];
+
+    if (!show(c->other, c->differs, running) || !show(c->named, c->differs, named))
+        snprintf(difference, sizeof difference, "another value of %.100s", c->differs);
+    else if (value_of(c->named, c->differs).is_named)
+        snprintf(difference, sizeof difference, "%.100s='%.40s', not '%.40s'", c->differs, running, named);
+    else
+        snprintf(difference, sizeof difference, "%.100s='%.40s', which has another unit", c->differs, running);
+
+    return cnk_error(err, CHRONIK_EINVAL, 0,
+                     "the directory's server (pid %ld) runs with %s. Leave the option out, or first close the "
+                     "directory in all programs",
+                     (long)getpid(), difference);
+}
+
 int cnk_shared_options_check(const cnk_conf *server, cnk_text lines, chronik_error *err) {
     cnk_conf *named;
     int rc = parse(lines, err, &named);
 
     comparison c = {named, server, false, ""};
     if (!rc) compare_all(&c);
-    cnk_conf_free(named);
+    if (c.differs[0]) rc = refuse(&c, err);
 
-    if (!c.differs[0]) return rc;
-    return cnk_error(err, CHRONIK_EINVAL, 0,
-                     "the directory's server (pid %ld) runs with another value of %s. Leave the option out, or first "
-                     "close the directory in all programs",
-                     (long)getpid(), c.differs);
+    cnk_conf_free(named);
+    return rc;
 }
 
 /* ---- the file ----------------------------------------------------------------------------------------------------- */

@@ -6,10 +6,12 @@
 #include <unistd.h>
 
 #include "node/runtime/queue.h"
+#include "node/runtime/state.h"
 #include "node/shared/calls.h"
 #include "node/shared/session_calls.h"
 #include "node/shared/socket.h"
 #include "platform/base/error.h"
+#include "platform/io/lock_holder.h"
 
 enum { LOOK_STOP_MS = 2000 }; /* a program may be waiting */
 enum { EVENTS_IN_A_TURN = 1024, LOGIN_TICKS_MAX = 6, EARLY_LOG_BYTES = 32 << 10, ARGUMENTS_CHUNK = 16 << 10 };
@@ -139,6 +141,28 @@ static void listen_and_wait(cnk_shared_server *server) {
     loop->ops->timer_set(loop->self, server->timer, tick_ns);
 }
 
+/* A cleaner of old files may delete the socket. The lock shows that the path is still this server's (X1). */
+static void replace_deleted_socket(cnk_shared_server *server) {
+    const char *path = cnk_conf_text(server->rt->conf, CNK_CONF_DATA_DIR);
+    const chronik_loop *loop = server->loop;
+    chronik_watch *watch;
+    if (faccessat(server->directory, SHARED_SOCKET_FILE, F_OK, 0) == 0 || errno != ENOENT) return;
+    if (!cnk_shared_server_serves(server) || cnk_lock_holder(path) != getpid()) return;
+
+    const int fd = cnk_descriptors_note(&server->opened, cnk_shared_socket_listen(path, server->directory));
+    if (fd < 0 || loop->ops->watch_new(loop->self, fd, on_listener, server, &watch)) {
+        cnk_descriptors_close(&server->opened, fd);
+        cnk_shared_server_unlink(server); /* the next tick tries again */
+        return;
+    }
+
+    loop->ops->watch_free(loop->self, server->listener_watch);
+    cnk_descriptors_close(&server->opened, server->listener);
+    server->listener_watch = watch;
+    server->listener = fd;
+    cnk_runtime_log(server->rt, CHRONIK_LOG_WARN, "%s/" SHARED_SOCKET_FILE " was deleted, and is created again", path);
+}
+
 static void on_tick(void *arg) {
     cnk_shared_server *server = arg;
 
@@ -152,6 +176,7 @@ static void on_tick(void *arg) {
     }
 
     if (server->logins == 0) cnk_shared_server_leave_if_idle(server); /* its starter has died */
+    replace_deleted_socket(server);
     listen_and_wait(server);
 }
 

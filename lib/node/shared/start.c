@@ -20,6 +20,7 @@
 #include "node/datadir/identity.h"
 #include "node/shared/options.h"
 #include "platform/base/error.h"
+#include "platform/io/lock_holder.h"
 #include "platform/io/posix.h"
 #include "platform/io/system.h"
 
@@ -106,6 +107,16 @@ static int run_server(shared_dial *dial, chronik_error *err) {
 
 /* ---- the directory ------------------------------------------------------------------------------------------------ */
 
+static void explain_busy(const char *path, chronik_error *err) {
+    const long pid = cnk_lock_holder(path);
+    if (pid <= 0) return;
+
+    cnk_error(err, CHRONIK_EBUSY, 0,
+              "%.90s is in use by another node (pid %ld); stop it, or set shared=true there. If it shares already, its "
+              "socket was deleted: try again in %d s",
+              path, pid, SHARED_HEARTBEAT_MS / 1000);
+}
+
 /* Runs under the starters' lock, so that taking the directory's lock disturbs no server's start. A start that fails
  * leaves the options as they were, since the program may then leave the wrong one out. */
 static int start_alone(shared_dial *dial, const chronik_io *io, int directory, chronik_error *err) {
@@ -117,6 +128,7 @@ static int start_alone(shared_dial *dial, const chronik_io *io, int directory, c
     const bool has_options = dial->role != ROLE_TOOL || faccessat(directory, CNK_SHARED_OPTIONS_FILE, F_OK, 0) == 0;
 
     int rc = cnk_directory_lock(io, dial->path, err, &lock);
+    if (rc == CHRONIK_EBUSY) explain_busy(dial->path, err);
     if (!rc && has_options) rc = cnk_shared_options_store(dial->path, directory, dial->options, err, &before);
     io->disk_ops->close(io->disk, lock);
 
