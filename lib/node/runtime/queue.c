@@ -18,6 +18,7 @@
 #include <chronik/admin.h>
 #include <chronik/sql.h>
 
+#include "node/runtime/queue_notify.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/base/process.h"
@@ -36,6 +37,8 @@ struct chronik_queue {
     cnk_bell answered; /* a waiter's, which has no descriptors */
     bool waiter;
     atomic_bool no_wait;
+    void (*notify)(void *arg); /* in place of `wake`; may be NULL */
+    void *notify_arg;
 };
 
 typedef struct log_event {
@@ -118,10 +121,22 @@ void chronik_queue_free(chronik_queue *q) {
 
 int chronik_queue_fd(const chronik_queue *q) { return q && !cnk_queue_forked(q) ? q->wake.read : -1; }
 
+void cnk_queue_notify_set(chronik_queue *q, void (*notify)(void *arg), void *arg) {
+    pthread_mutex_lock(&q->mutex);
+    q->notify = notify;
+    q->notify_arg = arg;
+    pthread_mutex_unlock(&q->mutex);
+}
+
 /* With the mutex held, and the queue open. */
 static void push(chronik_queue *q, chronik_event *event) {
     event->process = q->process;
-    if (!q->waiter && cnk_list_empty(&q->events)) cnk_wakeup_send(&q->wake);
+    if (!q->waiter && cnk_list_empty(&q->events)) {
+        if (q->notify)
+            q->notify(q->notify_arg);
+        else
+            cnk_wakeup_send(&q->wake);
+    }
     cnk_list_push_back(&q->events, &event->link);
 }
 
@@ -207,7 +222,7 @@ static chronik_event *pop(chronik_queue *q) {
     cnk_list *l = cnk_list_pop_front(&q->events);
     chronik_event *event = l ? CNK_CONTAINER(l, chronik_event, link) : NULL;
     if (event && event->type == CHRONIK_EVENT_LOG) q->logs--;
-    if (l && cnk_list_empty(&q->events)) cnk_wakeup_take(&q->wake);
+    if (l && !q->notify && cnk_list_empty(&q->events)) cnk_wakeup_take(&q->wake);
     pthread_mutex_unlock(&q->mutex);
     return event;
 }

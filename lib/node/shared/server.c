@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "node/runtime/queue.h"
+#include "node/runtime/queue_notify.h"
 #include "node/runtime/state.h"
 #include "node/shared/calls.h"
 #include "node/shared/session_calls.h"
@@ -39,7 +40,7 @@ int cnk_shared_server_open(cnk_runtime *rt, chronik_error *err, cnk_shared_serve
     cnk_queue_hold(rt->warnings);
 
     server->directory = cnk_descriptors_note(&server->opened, open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    if (server->directory >= 0)
+    if (server->directory >= 0 && fstat(server->directory, &server->held) == 0)
         server->listener = cnk_descriptors_note(&server->opened, cnk_shared_socket_listen(path, server->directory));
     if (server->listener >= 0) return 0;
     return cnk_error(err, cnk_error_from_errno(errno), errno, "cannot listen at %s/" SHARED_SOCKET_FILE, path);
@@ -81,17 +82,26 @@ static void pass_log_on(cnk_shared_server *server, chronik_event *event) {
     line->len = 0;
 }
 
-static void on_queue(void *arg, unsigned events) {
+/* Any thread. */
+static void post_queue(void *arg) {
     cnk_shared_server *server = arg;
-    chronik_event *event;
-    (void)events;
+    if (!atomic_exchange(&server->is_queue_posted, true))
+        server->loop->ops->post(server->loop->self, &server->queue_post);
+}
 
-    for (int i = 0; i < EVENTS_IN_A_TURN && chronik_queue_poll(server->queue, 0, &event) == 1; i++) {
+static void on_queue(chronik_post *post) {
+    cnk_shared_server *server = CNK_CONTAINER(post, cnk_shared_server, queue_post);
+    chronik_event *event;
+    int count = 0;
+    atomic_store(&server->is_queue_posted, false);
+
+    for (; count < EVENTS_IN_A_TURN && chronik_queue_poll(server->queue, 0, &event) == 1; count++) {
         if (event->type == CHRONIK_EVENT_LOG)
             pass_log_on(server, event);
         else
             touch(cnk_shared_session_answer(event));
     }
+    if (count == EVENTS_IN_A_TURN) post_queue(server);
 
     for (cnk_list *l; (l = cnk_list_pop_front(&server->touched));)
         cnk_shared_session_pump(CNK_CONTAINER(l, shared_session, touched_link));
@@ -187,11 +197,12 @@ int cnk_shared_server_start(cnk_shared_server *server, const char *addresses) {
     server->addresses = cnk_strdup(addresses);
     if (!server->addresses || loop->ops->timer_new(loop->self, on_tick, server, &server->timer) ||
         loop->ops->timer_new(loop->self, cnk_shared_server_drain_tick, server, &server->drain_timer) ||
-        loop->ops->watch_new(loop->self, server->listener, on_listener, server, &server->listener_watch) ||
-        loop->ops->watch_new(loop->self, chronik_queue_fd(server->queue), on_queue, server, &server->queue_watch))
+        loop->ops->watch_new(loop->self, server->listener, on_listener, server, &server->listener_watch))
         return CHRONIK_ENOMEM;
 
-    loop->ops->watch_set(loop->self, server->queue_watch, CHRONIK_WATCH_READ);
+    server->queue_post.run = on_queue;
+    cnk_queue_notify_set(server->queue, post_queue, server);
+    post_queue(server); /* for the warnings of the start */
     listen_and_wait(server);
     return 0;
 }
@@ -218,8 +229,10 @@ bool cnk_shared_server_stop(cnk_shared_server *server, bool is_late) {
     CNK_LIST_EACH (l, &server->sessions) say_goodbye(session_of(l), is_late);
     if (!cnk_list_empty(&server->sessions)) return false;
 
+    cnk_queue_notify_set(server->queue, NULL, NULL);
+    if (atomic_load(&server->is_queue_posted)) return false;
+
     loop->ops->watch_free(loop->self, server->listener_watch);
-    loop->ops->watch_free(loop->self, server->queue_watch);
     loop->ops->timer_free(loop->self, server->timer);
     loop->ops->timer_free(loop->self, server->drain_timer);
     server->loop = NULL;

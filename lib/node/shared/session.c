@@ -225,10 +225,10 @@ void cnk_shared_session_tick(shared_session *s) {
 /* After a restore by mv, new programs use another directory. The old ones must follow them before their next write. */
 static void leave_if_moved(cnk_shared_server *server) {
     const char *path = cnk_conf_text(server->rt->conf, CNK_CONF_DATA_DIR);
-    struct stat held, named;
+    struct stat named;
     if (!cnk_shared_server_serves(server) || !cnk_conf_bool(server->rt->conf, CNK_CONF_SHARED_ON_DEMAND)) return;
-    if (stat(path, &named) != 0 || fstat(server->directory, &held) != 0) return;
-    if (held.st_dev == named.st_dev && held.st_ino == named.st_ino) return;
+    if (stat(path, &named) != 0) return;
+    if (server->held.st_dev == named.st_dev && server->held.st_ino == named.st_ino) return;
 
     cnk_runtime_log(server->rt, CHRONIK_LOG_WARN,
                     "%s was replaced while it was open. Its programs go on in the new one", path);

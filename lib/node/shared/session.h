@@ -6,6 +6,8 @@
 #ifndef CNK_SHARED_SESSION_H
 #define CNK_SHARED_SESSION_H
 
+#include <sys/stat.h>
+
 #include "node/shared/server.h"
 #include "node/shared/stream.h"
 #include "platform/base/mem.h"
@@ -29,7 +31,10 @@ struct cnk_shared_server {
     chronik_queue *queue;     /* the events of all sessions' calls, and copies of the node's warnings */
     cnk_descriptors opened;
     int directory, listener;
-    chronik_watch *listener_watch, *queue_watch;
+    struct stat held; /* of `directory` */
+    chronik_watch *listener_watch;
+    chronik_post queue_post;
+    atomic_bool is_queue_posted;
     chronik_timer *timer, *drain_timer;
     uint64_t drain_until_ns; /* 0: no stop waits for jobs */
     char *addresses;
