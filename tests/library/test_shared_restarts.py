@@ -134,7 +134,7 @@ def test_a_server_that_somebody_runs_waits_for_jobs(d):
         job = next(worker.jobs(PATIENCE_MS))
 
         os.kill(holder(d), signal.SIGTERM)
-        until(lambda: 'waits for running jobs' in daemon.log(), 'the server does not wait')
+        until(lambda: 'waits for running jobs' in daemon.logged(), 'the server does not wait')
         job.accept()
         until(lambda: holder(d) is None, 'the server goes on')
         daemon.stop()

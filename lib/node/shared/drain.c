@@ -25,17 +25,10 @@ static size_t busy_workers(cnk_shared_server *server, bool confirms) {
     return count;
 }
 
-static bool is_fenced(const cnk_shared_server *server) {
-    chronik_error why = CHRONIK_ERROR_INIT;
-
-    cnk_wal_fenced_by(server->rt->wal, &why);
-    return why.code != 0;
-}
-
 /* Returns true if the wait goes on. A fenced log can store no acknowledgement. */
 static bool wait_or_leave(cnk_shared_server *server, uint64_t now_ns) {
     const chronik_loop *loop = server->loop;
-    if (now_ns < server->drain_until_ns && busy_workers(server, false) > 0 && !is_fenced(server)) {
+    if (now_ns < server->drain_until_ns && busy_workers(server, false) > 0 && !cnk_wal_is_fenced(server->rt->wal)) {
         loop->ops->timer_set(loop->self, server->drain_timer, now_ns + TICK_MS * NS_OF_MS);
         return true;
     }
