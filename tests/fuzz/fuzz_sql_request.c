@@ -1,5 +1,6 @@
 /* The body or the URL of a request to /_sql. Its parameters then become a row in each format. */
 #include "sql/routes/sql_request.h"
+#include "node/client/event_rows.h"
 #include "platform/base/assert.h"
 #include "platform/base/json.h"
 #include "platform/http/parse.h"
@@ -25,9 +26,10 @@ static void answer_with(const rest_sql_request *q, cnk_executor_format format, c
         CNK_ASSERT(!memchr(a.body.data, 0, a.body.len) && a.body.data[0] != '=');
     } else {
         cnk_reader r = cnk_reader_of(a.body.data, a.body.len);
-        CNK_ASSERT(cnk_text_is(cnk_executor_value_read(&r).text, q->text.p));
+        const chronik_sql_param name = cnk_client_value_read(&r);
+        CNK_ASSERT(cnk_text_is((cnk_text){name.data, name.len}, q->text.p));
         for (size_t i = 0; i < a.row_count; i++)
-            CNK_ASSERT(cnk_executor_value_read(&r).type == q->params[i].value.type);
+            CNK_ASSERT(cnk_client_value_read(&r).type == (int)q->params[i].value.type);
         CNK_ASSERT(!r.error);
     }
     cnk_executor_answer_free(&a);

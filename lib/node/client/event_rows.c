@@ -1,7 +1,7 @@
 /* See event_rows.h. */
 #include "node/client/event_rows.h"
 
-static chronik_sql_param read_value(cnk_reader *from) {
+chronik_sql_param cnk_client_value_read(cnk_reader *from) {
     chronik_sql_param v = {.type = cnk_read_u8(from)};
 
     if (v.type == CHRONIK_SQL_INTEGER || v.type == CHRONIK_SQL_REAL) {
@@ -17,7 +17,7 @@ static chronik_sql_param read_value(cnk_reader *from) {
 }
 
 static void read_values(cnk_reader *from, chronik_sql_param *values, size_t count) {
-    for (size_t i = 0; i < count; i++) values[i] = read_value(from);
+    for (size_t i = 0; i < count; i++) values[i] = cnk_client_value_read(from);
 }
 
 int cnk_call_table_set(client_call *call, const client_table *table) {

@@ -18,6 +18,8 @@ typedef struct client_table {
     bool has_row;
 } client_table;
 
+/* Reads one value. A text is borrowed, and ends with a NUL. */
+chronik_sql_param cnk_client_value_read(cnk_reader *from);
 /* Gives the call a copy of the table, whose bytes must live as long as the call. Returns 0, ENOMEM or EPROTO. */
 int cnk_call_table_set(client_call *call, const client_table *table);
 

@@ -71,15 +71,6 @@ static void put_binary(const cnk_sql_value *v, cnk_writer *to) {
     cnk_write_u8(to, 0);
 }
 
-cnk_sql_value cnk_executor_value_read(cnk_reader *from) {
-    cnk_sql_value v = {.type = (cnk_sql_type)cnk_read_u8(from)};
-    if (v.type == CNK_SQL_INTEGER || v.type == CNK_SQL_REAL) v.integer = (int64_t)cnk_read_le64(from);
-    if (v.type != CNK_SQL_TEXT && v.type != CNK_SQL_BLOB) return v;
-    v.text = cnk_read_text(from);
-    (void)cnk_read_u8(from);
-    return v;
-}
-
 static const struct {
     const char *begin, *comma, *names_end, *row_end;
 } formats[] = {[CNK_EXECUTOR_JSON] = {"{\"columns\":[", ",", "],\"rows\":[", "}"},

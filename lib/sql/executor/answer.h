@@ -13,7 +13,7 @@ typedef enum cnk_executor_format {
     CNK_EXECUTOR_CSV_SAFE,  /* texts that can only be numbers, such as "-12.50" and "+49 30", get none */
     CNK_EXECUTOR_CSV_EXACT, /* no value is changed */
     CNK_EXECUTOR_NDJSON,
-    CNK_EXECUTOR_VALUES /* for the C API: the names, the rows and the warnings, for cnk_executor_value_read */
+    CNK_EXECUTOR_VALUES /* for the C API: the names, the rows and the warnings, for cnk_client_value_read */
 } cnk_executor_format;
 
 typedef struct cnk_executor_answer {
@@ -48,9 +48,6 @@ void cnk_executor_answer_free(cnk_executor_answer *answer);
 static inline bool cnk_executor_format_is_lines(cnk_executor_format format) {
     return format != CNK_EXECUTOR_JSON && format != CNK_EXECUTOR_VALUES;
 }
-
-/* Reads a value of the format CNK_EXECUTOR_VALUES. A text is borrowed, and ends with a NUL. */
-cnk_sql_value cnk_executor_value_read(cnk_reader *from);
 
 /* A statement about views, on shard 0's thread. All is borrowed until `done`, which may be called at once. */
 typedef struct cnk_executor_command {

@@ -3,6 +3,7 @@
 #include "sql/routes/host_cursor.h"
 
 #include "node/client/call_sync.h"
+#include "node/client/event_rows.h"
 #include "node/client/proxy.h"
 #include "node/runtime/state.h"
 #include "platform/base/error.h"
@@ -53,7 +54,7 @@ static int work(cnk_execution *x, chronik_error *err) {
 
 /* Moves the reader behind a value for each column. */
 static void skip_row(const chronik_sql_cursor *c, cnk_reader *from) {
-    for (size_t i = 0; i < c->answer.column_count; i++) (void)cnk_executor_value_read(from);
+    for (size_t i = 0; i < c->answer.column_count; i++) (void)cnk_client_value_read(from);
 }
 
 /* Answers the waiting call with the block's rows. The last event has the warnings, too. Returns 0 or ENOMEM. */
