@@ -121,9 +121,23 @@ def test_paths():
         assert sorted(os.listdir()) == ['data', 'empty', 'file', 'link']
 
         node.backup('empty/a@b//')
-    assert sorted(os.listdir('empty/a@b')) == ['clock', 'identity', 'packs', 'wal']
+    assert sorted(os.listdir('empty/a@b')) == ['backup.files', 'clock', 'identity', 'packs', 'wal']
     with chronik.Node('empty/a@b', **SMALL) as copy:
         assert copy.produce('t', b'x') == 0
+
+
+def test_a_backup_that_an_earlier_release_has_opened_is_no_mix():
+    """Such a release leaves the manifest, and writes no identity.copy."""
+    with chronik.Node('data', **SMALL) as node:
+        node.backup('copy')
+    manifest = Path('copy/backup.files').read_text()
+    with chronik.Node('copy', **SMALL) as node:
+        node.produce('t', value(1, 9))
+
+    Path('copy/backup.files').write_text(manifest)
+    os.remove('copy/identity.copy')
+    with chronik.Node('copy', **SMALL) as node:
+        assert numbers(node, 't') == [1]
 
 
 def test_damage_is_reported():

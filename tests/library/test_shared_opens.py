@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -12,7 +13,7 @@ from pathlib import Path
 import pytest
 from shared_directory import end_server, holder, program, refusal, restart, server, shared, values
 
-from lib import BUILD, PATIENCE_S, until
+from lib import BUILD, PATIENCE_S, ROOT, clean_env, until
 from lib.daemon import Daemon
 from lib.embedded import chronik
 
@@ -210,6 +211,46 @@ def test_programs_follow_a_restore():
         with shared() as second:
             assert values(second, 't') == [b'a', b'b']
     until(lambda: holder('old') is None, 'the old server stays')
+
+
+def stored_files():
+    return {p: p.read_bytes() for p in Path('data').rglob('*') if p.is_file() and p.name != 'shared.log'}
+
+
+@pytest.mark.parametrize('is_open', [False, True])
+def test_a_backup_over_other_data_is_refused_and_the_manuals_restore_works(is_open):
+    with shared(log_retention_ms=123456789) as node:
+        node.produce('t', b'a')
+        node.backup('backup')
+        node.produce('t', b'b')
+        if not is_open:
+            node.close()
+        subprocess.run(['cp', '-a', 'backup/.', 'data/'], check=True)
+
+    until(lambda: holder() is None, 'the server stays')
+    before = stored_files()
+    for error in refusal(shared), refusal(chronik.Node, 'data'):
+        assert error.name == 'ECORRUPT' and 'Move the directory away' in str(error)
+    fsck = subprocess.run([CHRONIKD, 'fsck', '-d', 'data'], env=clean_env(), capture_output=True, check=False)
+    assert fsck.returncode != 0 and b'copied over' in fsck.stdout
+    assert stored_files() == before
+
+    steps = re.search(r'```sh\n(.*?)```', Path(f'{ROOT}/man/chronik-shared.7.md').read_text(), re.DOTALL)[1]
+    subprocess.run(['sh', '-ec', steps], check=True)
+    assert os.stat('data/shared.toml').st_mode & 0o077 == 0
+    for _ in range(2):
+        with shared() as node:
+            assert values(node, 't') == [b'a'] and node.settings('t')['retention.ms'] == '123456789'
+
+
+def test_a_backup_over_another_backup_is_refused():
+    for name in 'older', 'newer':
+        with chronik.Node('data') as node:
+            node.produce('t', b'a')
+            node.backup(name)
+
+    shutil.copytree('older', 'newer', dirs_exist_ok=True)
+    assert 'copied over' in str(refusal(chronik.Node, 'newer'))
 
 
 def test_a_time_replaces_the_stored_one_in_any_unit():

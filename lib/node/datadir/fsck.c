@@ -7,6 +7,7 @@
 #include <chronik/wal.h>
 
 #include "node/datadir/identity.h"
+#include "node/datadir/mixed.h"
 #include "node/datadir/review.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/cancel.h"
@@ -132,6 +133,13 @@ static int check(const chronik_io *io, const char *dir, unsigned flags, teller *
         return cnk_error(err, CHRONIK_ENOTFOUND, 0, "%s: this is not a node's data directory", dir);
     int rc = cnk_directory_take(io, dir, -1, err, &lock, &id);
     if (rc && rc != CHRONIK_ECORRUPT) return rc;
+
+    const int mixed = rc ? 0 : cnk_directory_mixed_check(io, dir, flags != 0, err);
+    if (mixed) {
+        say(t, err->text);
+        io->disk_ops->close(io->disk, lock);
+        return mixed;
+    }
 
     /* Only the identity tells a cluster's directory from a single node's, whose repair must leave out offsets. */
     if (rc && flags) {

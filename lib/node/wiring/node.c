@@ -24,6 +24,7 @@
 #include "node/client/proxy.h"
 #include "node/datadir/expected.h"
 #include "node/datadir/identity.h"
+#include "node/datadir/mixed.h"
 #include "node/datadir/restore.h"
 #include "node/runtime/config.h"
 #include "node/runtime/runtime.h"
@@ -199,6 +200,7 @@ static int take_world(chronik_node *node, chronik_error *err) {
                             named ? (int32_t)cnk_conf_int(c, CNK_CONF_NODE_ID) : -1, err, &node->lock,
                             &node->rt.identity);
     if (rc == CHRONIK_ECORRUPT) rc = explain_corrupt(node, err);
+    if (!rc) rc = cnk_directory_mixed_check(node->rt.io, cnk_conf_text(c, CNK_CONF_DATA_DIR), true, err);
     if (!rc && cnk_conf_int(c, CNK_CONF_SHARED) == CNK_SHARED_SERVES)
         rc = cnk_shared_server_open(&node->rt, err, &node->shared);
     if (!rc) rc = take_self(node, err);

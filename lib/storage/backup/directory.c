@@ -1,5 +1,5 @@
-/* Write order: PATH.partial-N with wal/ and packs/ → the files of a moment, each synced → both directories, synced → `clock`
- * and `identity` → the directory, synced → rename to PATH → its parent, synced.
+/* Write order: PATH.partial-N with wal/ and packs/ → the files of a moment, each synced → both directories, synced → the manifest,
+ * `shared.toml`, `clock` and `identity` → the directory, synced → rename to PATH → its parent, synced.
  *
  * So PATH is whole or missing. No node opens the files that a crash leaves, unless they are whole, since `identity` comes last. */
 #include "storage/backup/directory.h"
@@ -11,9 +11,12 @@
 #include "platform/base/assert.h"
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
+#include "platform/base/put.h"
 #include "platform/io/posix.h"
 #include "storage/backup/internal.h"
 #include "storage/tier/losses.h"
+
+#define OPTIONS_FILE "shared.toml" /* it may have passwords */
 
 enum {
     TARGET_BYTES = 3900,
@@ -34,6 +37,7 @@ struct cnk_backup_directory {
     backup_moment data, top; /* the files that are left: in wal/ and packs/, and beside them. The last one goes first */
     backup_stock stock;      /* empty: no earlier copy is built upon */
     backup_damage damage;
+    cnk_writer manifest;
     chronik_file *file; /* that is being written */
     uint64_t pos;
     uint8_t *pages;
@@ -59,6 +63,8 @@ int cnk_backup_directory_new(const cnk_backup_options *options, const char *data
     c->data_dir = data_dir;
     c->data.of = c->top.of = &c->of;
     memcpy(c->target, path, len);
+    cnk_writer_growing(&c->manifest, 0);
+    cnk_put(&c->manifest, CNK_BACKUP_MANIFEST_HEAD);
 
     const char *slash = strrchr(c->target, '/');
     c->name = slash ? slash + 1 : c->target;
@@ -131,6 +137,15 @@ static int check_space(const cnk_backup_directory *c, chronik_error *err) {
                      bytes / 1000000 + 1, space.usable_bytes / 1000000, c->parent);
 }
 
+static int take_options(cnk_backup_directory *c, chronik_error *err) {
+    chronik_error why = CHRONIK_ERROR_INIT;
+    char path[PATH_BYTES];
+    snprintf(path, sizeof path, "%s/" OPTIONS_FILE, c->data_dir);
+
+    const int rc = cnk_backup_moment_add_file(&c->top, path, OPTIONS_FILE, &why);
+    return rc && rc != CHRONIK_ENOTFOUND ? cnk_error_because(err, rc, &why) : 0;
+}
+
 /* A new feature or a cluster is noted in the identity before the log has it. So the identity is taken after the log. */
 static int take(cnk_backup_directory *c, chronik_error *err) {
     const char *identity = c->of.identity;
@@ -146,6 +161,8 @@ static int take(cnk_backup_directory *c, chronik_error *err) {
 
     snprintf(clock, sizeof clock, "%s/clock", c->data_dir);
     (void)cnk_backup_moment_add_file(&c->top, clock, "clock", NULL); /* a start can do without it */
+    rc = take_options(c, err);
+    if (rc) return rc;
 
     c->stage = STAGE_DATA;
     rc = cnk_backup_damage_survey(&c->damage, &c->of, &c->stock, 0, err);
@@ -173,20 +190,22 @@ static int write_piece(cnk_backup_directory *c, const backup_moment *m, backup_f
 }
 
 static int copy_piece(cnk_backup_directory *c, backup_moment *m, chronik_error *err) {
-    const unsigned flags = CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_EXCL;
+    unsigned flags = CHRONIK_OPEN_WRITE | CHRONIK_OPEN_CREATE | CHRONIK_OPEN_EXCL;
     const chronik_io *io = c->of.io;
     backup_file *f = &m->files[m->count - 1];
     char path[PATH_BYTES];
+    if (strncmp(f->name, OPTIONS_FILE, strlen(OPTIONS_FILE)) == 0) flags |= CHRONIK_OPEN_PRIVATE;
 
     int rc = cnk_backup_damage_check(&c->damage, m, &c->stock, err);
     if (!rc && !c->file) rc = io->disk_ops->open(io->disk, path_of(c, f->name, path), flags, err, &c->file);
-    if (!rc) rc = write_piece(c, m, f, err);
+    if (!rc && f->len > 0) rc = write_piece(c, m, f, err);
     if (rc || (c->pos < f->len && c->pos % UNSYNCED_BYTES_MAX != 0)) return rc;
 
     rc = io->disk_ops->sync(io->disk, c->file, err);
     io->disk_ops->forget(io->disk, c->file, 0, c->pos);
     if (rc || c->pos < f->len) return rc;
 
+    if (m == &c->data) cnk_putf(&c->manifest, "%.*s %" PRIu64 "\n", (int)strcspn(f->name, "@"), f->name, c->pos);
     io->disk_ops->close(io->disk, c->file);
     c->file = NULL;
     c->pos = 0;
@@ -202,7 +221,7 @@ static int add_note(cnk_backup_directory *c) {
 static int sync_folders(cnk_backup_directory *c, chronik_error *err) {
     const chronik_io *io = c->of.io;
     char path[PATH_BYTES];
-    int rc = 0;
+    int rc = cnk_backup_moment_add(&c->top, CNK_BACKUP_MANIFEST, 0, &c->manifest);
 
     c->stage = STAGE_TOP;
     for (size_t i = 0; !rc && i < FOLDER_COUNT; i++)
@@ -253,6 +272,8 @@ static void delete_partial(const cnk_backup_directory *c) {
     char path[PATH_BYTES];
     (void)io->disk_ops->unlink(io->disk, path_of(c, "identity", path), NULL);
     (void)io->disk_ops->unlink(io->disk, path_of(c, "clock", path), NULL);
+    (void)io->disk_ops->unlink(io->disk, path_of(c, OPTIONS_FILE, path), NULL);
+    (void)io->disk_ops->unlink(io->disk, path_of(c, CNK_BACKUP_MANIFEST, path), NULL);
     (void)cnk_backup_empty(io, c->partial, NULL);
 
     /* chronik_disk_ops cannot remove a directory, so a host's disk keeps the empty ones. */
@@ -267,6 +288,7 @@ void cnk_backup_directory_free(cnk_backup_directory *c) {
     c->of.io->disk_ops->close(c->of.io->disk, c->file);
     if (c->stage != STAGE_NEW && c->stage != STAGE_RENAMED) delete_partial(c);
 
+    cnk_writer_free(&c->manifest);
     cnk_writer_free(&c->damage.note);
     cnk_pages_free(c->pages, PAGES_BYTES);
     cnk_free(c);

@@ -8,6 +8,10 @@
     "a cluster is backed up to an object store, since one node's directory cannot be opened alone. See "               \
     "chronik-recovery(7)"
 
+/* A copy has this file until a node opens it. Behind the head, each file in wal/ and packs/ has a line "PATH BYTES". */
+#define CNK_BACKUP_MANIFEST "backup.files"
+#define CNK_BACKUP_MANIFEST_HEAD "chronik-backup=1\n"
+
 typedef struct cnk_backup_directory cnk_backup_directory;
 
 /* Prepares a copy to `path`, without I/O. It borrows data_dir, and ignores the options' store. EINVAL, ENOMEM. */

@@ -1,0 +1,126 @@
+/* A node deletes a backup's manifest before its first write. So data files that a manifest lacks come from another directory.
+ *
+ * An earlier release opens a backup and leaves the manifest. But it seals the last file of the log, and writes no
+ * identity.copy. Such a directory passes. */
+#include "node/datadir/mixed.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "platform/base/error.h"
+#include "platform/base/mem.h"
+#include "storage/backup/directory.h"
+
+enum { PATH_BYTES = 4400, MANIFEST_BYTES_MAX = 256 << 20 };
+
+typedef struct survey {
+    const chronik_io *io;
+    const char *dir;
+    chronik_error error;
+    char path[PATH_BYTES];
+    size_t found_count, listed_count; /* data files in the directory; those of them that the manifest has */
+    bool is_changed;                  /* a file of the manifest is missing, or has another size */
+} survey;
+
+static const char *path_of(survey *s, const char *name) {
+    snprintf(s->path, sizeof s->path, "%s/%s", s->dir, name);
+    return s->path;
+}
+
+static int size_of(survey *s, const char *name, uint64_t *ret_bytes) {
+    const chronik_io *io = s->io;
+    chronik_file *file = NULL;
+
+    int rc = io->disk_ops->open(io->disk, path_of(s, name), CHRONIK_OPEN_READ, &s->error, &file);
+    if (!rc) rc = io->disk_ops->size_get(io->disk, file, &s->error, ret_bytes);
+    io->disk_ops->close(io->disk, file);
+    return rc;
+}
+
+/* ENOTFOUND also for another program's file of that name. The caller frees *ret_text, also after a failure. */
+static int read_manifest(survey *s, char **ret_text) {
+    const chronik_io *io = s->io;
+    chronik_file *file = NULL;
+    uint64_t bytes = 0;
+    int rc = size_of(s, CNK_BACKUP_MANIFEST, &bytes);
+    if (rc) return rc;
+    if (bytes > MANIFEST_BYTES_MAX) return CHRONIK_ENOTFOUND;
+
+    char *text = *ret_text = cnk_calloc(1, (size_t)bytes + 1);
+    if (!text) return CHRONIK_ENOMEM;
+
+    rc = io->disk_ops->open(io->disk, path_of(s, CNK_BACKUP_MANIFEST), CHRONIK_OPEN_READ, &s->error, &file);
+    const int64_t got = rc ? rc : io->disk_ops->read(io->disk, file, text, (size_t)bytes, 0, &s->error);
+    io->disk_ops->close(io->disk, file);
+    if (got < 0) return (int)got;
+
+    return strncmp(text, CNK_BACKUP_MANIFEST_HEAD, strlen(CNK_BACKUP_MANIFEST_HEAD)) == 0 ? 0 : CHRONIK_ENOTFOUND;
+}
+
+/* Archivers and file managers add hidden files. */
+static bool is_data(const char *name) {
+    static const char *const suffixes[] = {".wal", ".checkpoint", ".used", ".pack", ".roster"};
+    const char *suffix = strchr(name, '.');
+
+    for (size_t i = 0; suffix && i < sizeof suffixes / sizeof *suffixes; i++)
+        if (strcmp(suffix, suffixes[i]) == 0) return true;
+    return false;
+}
+
+static int count_name(void *count, const char *name) {
+    *(size_t *)count += is_data(name);
+    return 0;
+}
+
+static int count_found(survey *s, const char *folder) {
+    const int rc = s->io->disk_ops->list(s->io->disk, path_of(s, folder), count_name, &s->found_count, &s->error);
+    return rc == CHRONIK_ENOTFOUND ? 0 : rc;
+}
+
+static int count_listed(survey *s, char *lines) {
+    char *rest = NULL;
+
+    for (char *name = strtok_r(lines, "\n", &rest); name; name = strtok_r(NULL, "\n", &rest)) {
+        char *space = strchr(name, ' ');
+        uint64_t bytes = 0;
+        if (!space) continue;
+
+        *space = 0;
+        const int rc = size_of(s, name, &bytes);
+        if (rc && rc != CHRONIK_ENOTFOUND) return rc;
+
+        s->listed_count += rc == 0 && is_data(name);
+        s->is_changed |= rc != 0 || bytes != strtoull(space + 1, NULL, 10);
+    }
+    return 0;
+}
+
+static int compare(survey *s, char *manifest) {
+    int rc = count_listed(s, manifest);
+    if (!rc) rc = count_found(s, "wal");
+    if (!rc) rc = count_found(s, "packs");
+    if (rc || s->found_count <= s->listed_count) return rc;
+    if (s->is_changed && size_of(s, "identity.copy", &(uint64_t){0}) == CHRONIK_ENOTFOUND) return 0;
+
+    return cnk_error(&s->error, CHRONIK_ECORRUPT, 0,
+                     "%.100s: a backup was copied over other data; nothing was changed. Move the directory away, and "
+                     "copy the backup to its name; see chronik-shared(7)",
+                     s->dir);
+}
+
+int cnk_directory_mixed_check(const chronik_io *io, const char *dir, bool will_write, chronik_error *err) {
+    survey s = {.io = io, .dir = dir, .error = CHRONIK_ERROR_INIT};
+    char *manifest = NULL;
+
+    int rc = read_manifest(&s, &manifest);
+    if (!rc) rc = compare(&s, manifest);
+    cnk_free(manifest);
+    if (rc == CHRONIK_ENOTFOUND) return 0;
+    if (rc == CHRONIK_ENOMEM) return cnk_error(err, rc, 0, "out of memory");
+    if (rc) return cnk_error_because(err, rc, &s.error);
+    if (!will_write) return 0;
+
+    rc = io->disk_ops->unlink(io->disk, path_of(&s, CNK_BACKUP_MANIFEST), err);
+    return rc ? rc : io->disk_ops->sync_dir(io->disk, dir, err);
+}
