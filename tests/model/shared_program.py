@@ -6,11 +6,13 @@ import ctypes
 import json
 import os
 import pathlib
+import signal
 import sys
+import time
 from ctypes import byref, c_char_p, c_int64, c_size_t, c_void_p
 from multiprocessing.connection import Listener
 
-from host_program import Calls, chronik, serve
+from host_program import Calls, chronik, row, serve
 
 lib = ctypes.CDLL(os.environ['LIBCHRONIK'])
 
@@ -84,8 +86,8 @@ class SharedCalls(Calls):
 
     def copy(self, topic, count):
         rows = self.take(count)
-        for row in rows:
-            record = Record('k', json.dumps(row))
+        for taken in rows:
+            record = Record('k', json.dumps(taken))
             call('producer_send_sync', self.producer, topic, 0, byref(record), c_size_t(1), None, None)
         return rows
 
@@ -98,6 +100,14 @@ class SharedCalls(Calls):
 
     def abort_copy(self):
         call('producer_abort_sync', self.producer, None)
+
+    def work_through_a_stop(self, queue, topic, server):
+        with chronik.Worker(self.node, queue, topic, max_poll_records=1) as worker:
+            job = next(worker.jobs())
+            os.kill(server, signal.SIGTERM)
+            time.sleep(0.2)  # on a slow machine this can miss a bug
+            job.accept()
+            return row(job.record)
 
     def produce_in_a_child(self, topic, key, value):
         """The child also reads and frees the parent's handles, which must change nothing."""

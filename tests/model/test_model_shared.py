@@ -13,3 +13,14 @@ def test_example(d, seed):
     with Session(d, KNOWN, **setup) as s:
         s.play(steps)
         assert s.copied
+
+
+def test_a_job_outlasts_the_signal_to_stop(d):
+    with Session(d, KNOWN, shared=True) as s:
+        s.create()
+        for _ in range(3):
+            s.produce()
+        s.take(limit=1)
+        s.stop_during_a_job()
+        s.drain()
+        assert [r.job for r in s.live('t1').records].count('finished') == 1

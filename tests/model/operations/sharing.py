@@ -6,11 +6,12 @@ import json
 from dataclasses import dataclass, field
 
 from interfaces.library import Library
-from reference import COPIED, KEYS
+from reference import COPIED, KEYS, QUEUE
 from steps import TOPICS, check, operation
-from verdicts import Refused, Unknown, given, require, same
+from verdicts import PATIENCE_S, Refused, Unknown, given, require, same
 
 from .reads import by_partition
+from .takes import delivered, waiting
 
 CLIENTS = 'copier', 'caller'
 COUNTS = 1, 1, 2, 4, 1000
@@ -132,6 +133,19 @@ def kill_client(s, client):
     given(client in s.brokers.clients)
     s.brokers.kill_client(client)
     s.handles.pop(client, None)
+
+
+@operation('sharing', weight=3, blames=7, topic=TOPICS)
+def stop_during_a_job(s, topic):
+    """The server gets SIGTERM, and the worker then accepts its job."""
+    t, server = s.live(topic), s.brokers.processes[1]
+    given(t.queued and waiting(t) and s.brokers.program == 'chronikd')
+
+    job = program(s, 'caller').work_through_a_stop(QUEUE, topic, server.pid)
+    delivered(s, t, job).job = 'finished'
+    same(server.wait(PATIENCE_S), 0, 11, 'the server ends with an error')
+    del s.brokers.processes[1]
+    s.start_nodes()
 
 
 @check
