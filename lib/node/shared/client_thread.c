@@ -10,6 +10,7 @@
 #include "platform/io/posix.h"
 
 enum { TICK_MS = 1000, STOP_TICK_MS = 5, RETRY_FIRST_MS = 20, RETRY_MAX_MS = 500, LOG_VALUES_MAX = 32 };
+enum { LOSSES_MAX = 5 }; /* of one read, which may be what crashes the server */
 
 static shared_call *call_at(cnk_list *link) { return CNK_CONTAINER(link, shared_call, link); }
 
@@ -151,6 +152,12 @@ static int run_frame(shared_client *c, shared_frame *frame, cnk_list *done) {
     } else if (frame->kind == FRAME_WITHDRAWN) {
         shared_call *sc = cnk_map_get(&c->event_of, frame->id);
         if (sc) sc->is_withdrawn = true;
+    } else if (frame->kind == FRAME_SETTLED) {
+        shared_handle *h = cnk_map_get(&c->handle_of, frame->id);
+        if (h) h->used_id = 0;
+    } else if (frame->kind == FRAME_HEARTBEAT) { /* a call that waits for days may see many servers end */
+        CNK_LIST_EACH (l, &c->calls)
+            if (cnk_shared_rows[call_at(l)->op].traits & CALL_WAITS) call_at(l)->losses = 0;
     } else if (frame->kind == FRAME_LOG) {
         pass_log_on(c, frame);
     }
@@ -178,9 +185,19 @@ static uint64_t wait_for(struct pollfd fds[2], int wait_ms) {
     return waited_ns < most_ns ? waited_ns : most_ns;
 }
 
+/* With the mutex. */
+static void beat_if_due(shared_client *c, uint64_t *last_ns) {
+    const uint64_t now_ns = cnk_posix_now_ns();
+    if (now_ns - *last_ns < SHARED_HEARTBEAT_MS * UINT64_C(1000000)) return;
+
+    *last_ns = now_ns;
+    if (cnk_shared_stream_unsent(&c->stream) == 0) cnk_shared_frame_put(&c->stream.out, FRAME_HEARTBEAT, 0);
+}
+
 /* Returns why the connection has ended. Calls that wait in the socket hold up FRAME_BYE, so from then on only the end
  * counts as an answer. */
 static int converse(shared_client *c) {
+    uint64_t beat_ns = cnk_posix_now_ns();
     bool has_said_bye = false;
 
     for (uint64_t silent_ns = 0; silent_ns < SHARED_SILENCE_MS * UINT64_C(1000000);) {
@@ -193,6 +210,7 @@ static int converse(shared_client *c) {
             cnk_shared_note(c, FRAME_BYE, 0);
             has_said_bye = true;
         }
+        if (!has_said_bye) beat_if_due(c, &beat_ns);
         cnk_shared_stream_flush(&c->stream);
         c->is_flushing = cnk_shared_stream_unsent(&c->stream) > 0;
 
@@ -221,7 +239,12 @@ static void sort_out(shared_client *c, shared_call *sc, bool is_orderly, cnk_lis
 
     sc->stream_end = 0;
     sc->unserved_ns = cnk_posix_now_ns();
-    const int refusal = cnk_shared_handle_check(sc, false, &why);
+    sc->losses += may_have_run;
+
+    int refusal = cnk_shared_handle_check(sc, false, &why);
+    if (!refusal && sc->losses >= LOSSES_MAX)
+        refusal = cnk_error(&why, CHRONIK_ESTORAGE, 0,
+                            "the directory's server has ended %d times during this call. See its log", LOSSES_MAX);
 
     if (is_open && (!refusal || refusal == CHRONIK_ECANCELED || sc->op == CNK_PROXY_CONSUMER_PASS_ON))
         cnk_error(&why, CHRONIK_ESTORAGE, 0, "the outcome is unknown: %s", c->outage.text);

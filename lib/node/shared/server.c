@@ -6,10 +6,13 @@
 #include <unistd.h>
 
 #include "node/runtime/queue.h"
+#include "node/runtime/queue_notify.h"
+#include "node/runtime/state.h"
 #include "node/shared/calls.h"
 #include "node/shared/session_calls.h"
 #include "node/shared/socket.h"
 #include "platform/base/error.h"
+#include "platform/io/lock_holder.h"
 
 enum { LOOK_STOP_MS = 2000 }; /* a program may be waiting */
 enum { EVENTS_IN_A_TURN = 1024, LOGIN_TICKS_MAX = 6, EARLY_LOG_BYTES = 32 << 10, ARGUMENTS_CHUNK = 16 << 10 };
@@ -37,7 +40,7 @@ int cnk_shared_server_open(cnk_runtime *rt, chronik_error *err, cnk_shared_serve
     cnk_queue_hold(rt->warnings);
 
     server->directory = cnk_descriptors_note(&server->opened, open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    if (server->directory >= 0)
+    if (server->directory >= 0 && fstat(server->directory, &server->held) == 0)
         server->listener = cnk_descriptors_note(&server->opened, cnk_shared_socket_listen(path, server->directory));
     if (server->listener >= 0) return 0;
     return cnk_error(err, cnk_error_from_errno(errno), errno, "cannot listen at %s/" SHARED_SOCKET_FILE, path);
@@ -79,17 +82,26 @@ static void pass_log_on(cnk_shared_server *server, chronik_event *event) {
     line->len = 0;
 }
 
-static void on_queue(void *arg, unsigned events) {
+/* Any thread. */
+static void post_queue(void *arg) {
     cnk_shared_server *server = arg;
-    chronik_event *event;
-    (void)events;
+    if (!atomic_exchange(&server->is_queue_posted, true))
+        server->loop->ops->post(server->loop->self, &server->queue_post);
+}
 
-    for (int i = 0; i < EVENTS_IN_A_TURN && chronik_queue_poll(server->queue, 0, &event) == 1; i++) {
+static void on_queue(chronik_post *post) {
+    cnk_shared_server *server = CNK_CONTAINER(post, cnk_shared_server, queue_post);
+    chronik_event *event;
+    int count = 0;
+    atomic_store(&server->is_queue_posted, false);
+
+    for (; count < EVENTS_IN_A_TURN && chronik_queue_poll(server->queue, 0, &event) == 1; count++) {
         if (event->type == CHRONIK_EVENT_LOG)
             pass_log_on(server, event);
         else
             touch(cnk_shared_session_answer(event));
     }
+    if (count == EVENTS_IN_A_TURN) post_queue(server);
 
     for (cnk_list *l; (l = cnk_list_pop_front(&server->touched));)
         cnk_shared_session_pump(CNK_CONTAINER(l, shared_session, touched_link));
@@ -139,6 +151,28 @@ static void listen_and_wait(cnk_shared_server *server) {
     loop->ops->timer_set(loop->self, server->timer, tick_ns);
 }
 
+/* A cleaner of old files may delete the socket. The lock shows that the path is still this server's (X1). */
+static void replace_deleted_socket(cnk_shared_server *server) {
+    const char *path = cnk_conf_text(server->rt->conf, CNK_CONF_DATA_DIR);
+    const chronik_loop *loop = server->loop;
+    chronik_watch *watch;
+    if (faccessat(server->directory, SHARED_SOCKET_FILE, F_OK, 0) == 0 || errno != ENOENT) return;
+    if (!cnk_shared_server_serves(server) || cnk_lock_holder(path) != getpid()) return;
+
+    const int fd = cnk_descriptors_note(&server->opened, cnk_shared_socket_listen(path, server->directory));
+    if (fd < 0 || loop->ops->watch_new(loop->self, fd, on_listener, server, &watch)) {
+        cnk_descriptors_close(&server->opened, fd);
+        cnk_shared_server_unlink(server); /* the next tick tries again */
+        return;
+    }
+
+    loop->ops->watch_free(loop->self, server->listener_watch);
+    cnk_descriptors_close(&server->opened, server->listener);
+    server->listener_watch = watch;
+    server->listener = fd;
+    cnk_runtime_log(server->rt, CHRONIK_LOG_WARN, "%s/" SHARED_SOCKET_FILE " was deleted, and is created again", path);
+}
+
 static void on_tick(void *arg) {
     cnk_shared_server *server = arg;
 
@@ -152,6 +186,7 @@ static void on_tick(void *arg) {
     }
 
     if (server->logins == 0) cnk_shared_server_leave_if_idle(server); /* its starter has died */
+    replace_deleted_socket(server);
     listen_and_wait(server);
 }
 
@@ -161,11 +196,13 @@ int cnk_shared_server_start(cnk_shared_server *server, const char *addresses) {
 
     server->addresses = cnk_strdup(addresses);
     if (!server->addresses || loop->ops->timer_new(loop->self, on_tick, server, &server->timer) ||
-        loop->ops->watch_new(loop->self, server->listener, on_listener, server, &server->listener_watch) ||
-        loop->ops->watch_new(loop->self, chronik_queue_fd(server->queue), on_queue, server, &server->queue_watch))
+        loop->ops->timer_new(loop->self, cnk_shared_server_drain_tick, server, &server->drain_timer) ||
+        loop->ops->watch_new(loop->self, server->listener, on_listener, server, &server->listener_watch))
         return CHRONIK_ENOMEM;
 
-    loop->ops->watch_set(loop->self, server->queue_watch, CHRONIK_WATCH_READ);
+    server->queue_post.run = on_queue;
+    cnk_queue_notify_set(server->queue, post_queue, server);
+    post_queue(server); /* for the warnings of the start */
     listen_and_wait(server);
     return 0;
 }
@@ -192,9 +229,12 @@ bool cnk_shared_server_stop(cnk_shared_server *server, bool is_late) {
     CNK_LIST_EACH (l, &server->sessions) say_goodbye(session_of(l), is_late);
     if (!cnk_list_empty(&server->sessions)) return false;
 
+    cnk_queue_notify_set(server->queue, NULL, NULL);
+    if (atomic_load(&server->is_queue_posted)) return false;
+
     loop->ops->watch_free(loop->self, server->listener_watch);
-    loop->ops->watch_free(loop->self, server->queue_watch);
     loop->ops->timer_free(loop->self, server->timer);
+    loop->ops->timer_free(loop->self, server->drain_timer);
     server->loop = NULL;
     return true;
 }

@@ -6,6 +6,8 @@
 #ifndef CNK_SHARED_SESSION_H
 #define CNK_SHARED_SESSION_H
 
+#include <sys/stat.h>
+
 #include "node/shared/server.h"
 #include "node/shared/stream.h"
 #include "platform/base/mem.h"
@@ -19,6 +21,7 @@ enum {
     SESSION_UNSENT_BYTES = 4 << 20, /* from there on, calls wait in the socket */
     SESSION_REPLY_BYTES = 32 << 20, /* from there on, events wait for their replies */
     SESSION_STALLED_TICKS_MAX = 2,  /* a client that reads nothing meanwhile is dropped */
+    SESSION_SILENT_TICKS_MAX = 6,   /* likewise one that has handles, and sends nothing */
     SESSION_UNSENT_BYTES_MAX = 1 << 29
 };
 
@@ -28,8 +31,12 @@ struct cnk_shared_server {
     chronik_queue *queue;     /* the events of all sessions' calls, and copies of the node's warnings */
     cnk_descriptors opened;
     int directory, listener;
-    chronik_watch *listener_watch, *queue_watch;
-    chronik_timer *timer;
+    struct stat held; /* of `directory` */
+    chronik_watch *listener_watch;
+    chronik_post queue_post;
+    atomic_bool is_queue_posted;
+    chronik_timer *timer, *drain_timer;
+    uint64_t drain_until_ns; /* 0: no stop waits for jobs */
     char *addresses;
     cnk_list sessions, touched; /* touched: they have new replies */
     size_t logins, clients, tools;
@@ -53,7 +60,8 @@ typedef struct shared_session {
     size_t call_count;
     cnk_list unanswered; /* events of these calls */
     uint64_t sent_at_tick;
-    int stalled_ticks;
+    int stalled_ticks, silent_ticks;
+    long pid; /* as the client sees it */
     cnk_map handles, events;
 } shared_session;
 
@@ -67,6 +75,8 @@ static inline bool cnk_shared_server_only_looks(const cnk_shared_server *server)
     return cnk_conf_bool(server->rt->conf, CNK_CONF_LOOK);
 }
 
+/* Stops the node once its clients' jobs have ended. It is the callback of `drain_timer`. */
+void cnk_shared_server_drain_tick(void *arg);
 /* Stops the node. */
 void cnk_shared_server_leave(cnk_shared_server *server);
 /* Stops the node if it runs on demand and has no client. Tools count only if it only looks (X8). */
@@ -76,7 +86,7 @@ void cnk_shared_server_leave_if_idle(cnk_shared_server *server);
 void cnk_shared_session_begin(cnk_shared_server *server, int fd);
 /* Runs the frames that have come, and sends what it can. It may free the session. */
 void cnk_shared_session_pump(shared_session *s);
-/* Sends a heartbeat, or ends a session that has stalled. It may free the session. */
+/* Sends a heartbeat, or ends a session that has stalled or is silent. It may free the session. */
 void cnk_shared_session_tick(shared_session *s);
 /* Ends a session, and may free it. The taken jobs of a client that has not left in order lose an attempt. */
 void cnk_shared_session_end(shared_session *s, bool is_orderly);
