@@ -1,5 +1,7 @@
 """With retention.group, a topic's retention deletes only the records that this share group has finished."""
 
+import struct
+
 import pytest
 
 from lib import Daemon, options, queues, raw, until
@@ -47,3 +49,32 @@ def test_compaction_is_refused(d):
         )
         assert c.create_topic('jobs', replication=-1, configs=[KEPT]) == 0
         assert 'unfinished jobs' in options.alter(c, options.TOPIC, 'jobs', {'cleanup.policy': 'compact,delete'})[1]
+
+
+def test_a_deleted_topic_passes_its_protection_on(d):
+    def delete():
+        assert c.request(20, 1, struct.pack('>i', 1) + raw.string('jobs') + struct.pack('>i', 30000))[-2:] == bytes(2)
+
+    def kept():
+        found = until(lambda: options.values(c, options.TOPIC, 'jobs'))
+        assert found['retention.ms'] != '1000'
+        return found['retention.group']
+
+    with Daemon(d) as b:
+        c = raw.Connection(b.kafka)
+        assert c.create_topic('jobs', replication=-1, configs=[KEPT, ('retention.ms', '1000')]) == 0
+        delete()
+        b.kill()
+        b.start()
+        c = raw.Connection(b.kafka)
+        c.metadata('jobs')
+        assert kept() == 'jobs'
+
+        for configs, group in (
+            ([], 'jobs'),
+            ([('retention.group', 'other')], 'other'),
+            ([('cleanup.policy', 'compact')], ''),
+            ([], ''),
+        ):
+            delete()
+            assert c.create_topic('jobs', replication=-1, configs=configs) == 0 and kept() == group

@@ -5,6 +5,7 @@
 
 #include "broker/admin/disk_room.h"
 #include "broker/admin/mutation_quota.h"
+#include "broker/admin/queue_topics.h"
 #include "broker/admin/topics.h"
 #include "broker/coord/share_state_request.h"
 #include "broker/shard/features.h"
@@ -183,6 +184,7 @@ static void propose_deletions(cnk_admin *admin, int marked, const cnk_partition_
         } else {
             cnk_admin_add_purge(broker, item->topic, &command);
         }
+        cnk_admin_queue_topic_remember(admin, item->topic, &command);
         count++;
     }
     if (rc == 0 && count > 0)

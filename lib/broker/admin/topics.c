@@ -9,6 +9,7 @@
 #include "broker/admin/named_resources.h"
 #include "broker/admin/op_topics.h"
 #include "broker/admin/placement.h"
+#include "broker/admin/queue_topics.h"
 #include "broker/admin/retention_group.h"
 #include "broker/admin/shares.h"
 #include "broker/coord/share_state_request.h"
@@ -216,6 +217,7 @@ static void check_topic(cnk_admin *admin, cnk_admin_item *item) {
     int rc = check_name(admin, item);
     if (rc == 0 && admin->view) rc = check_view(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = check_layout(admin, item);
+    if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = cnk_admin_queue_topic_inherit(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = check_settings(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id)) rc = cnk_admin_check_stream_ids(admin, item);
     if (rc == 0 && cnk_uuid_is_zero(&item->id) && !own_topic_of(admin, item))
@@ -421,6 +423,7 @@ static void add_topic(cnk_admin *admin, cnk_admin_item *item, cnk_placer *placer
     }
     const char *link = cnk_admin_link_forwarder(admin, item);
     if (link) configs[count++] = (cnk_meta_config){(char *)(uintptr_t)CNK_LINK_MARK_FORWARD, (char *)(uintptr_t)link};
+    cnk_admin_queue_topic_forget(admin, item->name.p, command);
     cnk_admin_retention_group_add(admin, item, command);
     cnk_admin_link_marks_add(admin, configs, count, &(int64_t){0}, command);
     qsort(configs, count, sizeof *configs, compare_configs);
