@@ -1,11 +1,14 @@
 /* Calls about topics: made, described, altered, deleted. Each is answered by a TOPIC event. */
 #include "node/client/call_topics.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "node/client/call.h"
 #include "node/client/description.h"
 #include "node/client/proxy.h"
+#include "replication/meta/group_config.h"
+#include "replication/meta/retention_group.h"
 
 /* ---- settings: name, value, name, value, …, NULL ------------------------------------------------------------------ */
 
@@ -302,15 +305,39 @@ static int note_setting(void *arg, const cnk_config_row *row) {
     return 0;
 }
 
+/* Returns the own options of the topic's retention.group, or NULL. HTTP's calls, which have a patience, get none. */
+static const cnk_meta_group *retention_group_of(const client_call *call, const cnk_meta_topic *topic) {
+    const char *name = topic && !call->patience_ms ? cnk_meta_retention_group(topic) : NULL;
+    return name ? cnk_meta_group_find(cnk_shard_image(call->shard->broker), cnk_text_of(name)) : NULL;
+}
+
+/* The bindings' queues read these values, so that their defaults replace no stored option. */
+static int note_group_options(client_call *call, const cnk_meta_group *group) {
+    int rc = 0;
+    for (const cnk_meta_config *c = group->configs; c < group->configs + group->config_count && !rc; c++) {
+        cnk_topic_option option;
+        if (!cnk_group_option_find(c->name, &option)) continue;
+
+        char name[128];
+        snprintf(name, sizeof name, CNK_RETENTION_GROUP ".%s", c->name);
+        rc = note_setting(call, &(cnk_config_row){.name = name, .value = c->value});
+    }
+    return rc;
+}
+
 static int describe_settings(client_call *call) {
     const cnk_meta_topic *topic =
         cnk_meta_topic_by_name(cnk_shard_image(call->shard->broker), call->topic, strlen(call->topic));
-    const size_t rows_max = cnk_topic_option_count() + (topic ? topic->config_count : 0);
+    const cnk_meta_group *group = retention_group_of(call, topic);
+    const size_t rows_max =
+        cnk_topic_option_count() + (topic ? topic->config_count : 0) + (group ? group->config_count : 0);
     call->values = cnk_arena_alloc(&call->arena, rows_max * sizeof *call->values);
     if (!call->values) return CHRONIK_ENOMEM;
     if (topic && cnk_shard_may(&call->context, CNK_RIGHT_DESCRIBE_CONFIGS, topic) != 0) return 0;
-    return cnk_broker_topic_configs(call->shard->broker, &call->context, (cnk_text){call->topic, strlen(call->topic)},
-                                    note_setting, call);
+
+    const int rc = cnk_broker_topic_configs(call->shard->broker, &call->context,
+                                            (cnk_text){call->topic, strlen(call->topic)}, note_setting, call);
+    return rc || !group ? rc : note_group_options(call, group);
 }
 
 static void describe_done(cnk_list_offsets *op) {
