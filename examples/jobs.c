@@ -5,7 +5,8 @@
  *     until ./a.out DIRECTORY </dev/null; do :; done
  *
  * Each line of the input becomes a job. The program then works until no job is left, and writes the results to the
- * topic `done`. The job `crash` kills it. After five attempts that job is in `dlq.jobs`, and the others get done. */
+ * topic `done`. The job `crash` kills it. After five attempts that job is in `dlq.jobs`, and the others get done.
+ * These topics have the default retention, which also deletes unfinished jobs. queue.c has the settings for a service. */
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>

@@ -16,7 +16,7 @@
 
 #include <chronik/jobs.h>
 
-enum { THREADS = 4, POLL_MS = 250 };
+enum { THREADS = 4, POLL_MS = 250, LATE_ATTEMPT = 9 };
 
 // clang-format off
 static const char *const job_topic[] = {
@@ -46,6 +46,7 @@ static const char *const worker_settings[] = {
 // clang-format on
 
 static atomic_bool stopping;
+static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
 
 static int set_up_topic(chronik_node *node, const char *name, const char *const *settings, chronik_error *err) {
     chronik_topic_options options = CHRONIK_TOPIC_OPTIONS_INIT;
@@ -85,18 +86,25 @@ static bool handle(const chronik_record *job, int attempt) {
     return *end == '\0' && sleep((unsigned)seconds) == 0;
 }
 
+/* An attempt counts from its poll on. So the threads poll in turn, and a job keeps the turn during its last two attempts.
+ * If it crashes the process, its neighbours still have theirs. */
 static int run_next(chronik_consumer *worker, chronik_error *err) {
-    chronik_event *event;
+    chronik_event *event = NULL;
     chronik_record job = CHRONIK_RECORD_INIT;
-    int rc = chronik_consumer_poll_sync(worker, POLL_MS, err, &event);
-    if (rc != 1) return rc;
 
-    if (!stopping && chronik_event_record(event, &job) == 1) {
+    pthread_mutex_lock(&turn);
+    int rc = stopping ? 0 : chronik_consumer_poll_sync(worker, POLL_MS, err, &event);
+    const bool has_job = rc == 1 && !stopping && chronik_event_record(event, &job) == 1;
+    const bool keeps_turn = has_job && chronik_event_deliveries(event) >= LATE_ATTEMPT;
+    if (!keeps_turn) pthread_mutex_unlock(&turn);
+
+    if (has_job) {
         const int how = handle(&job, chronik_event_deliveries(event)) ? CHRONIK_ACK_ACCEPT : CHRONIK_ACK_RELEASE;
         (void)chronik_consumer_ack(worker, event, job.offset, how, -1, NULL); /* the commit reports a lost lock */
         rc = chronik_consumer_commit_sync(worker, err);
     }
 
+    if (keeps_turn) pthread_mutex_unlock(&turn);
     chronik_event_free(event);
     return rc;
 }

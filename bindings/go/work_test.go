@@ -124,3 +124,71 @@ func TestQueueSetUp(t *testing.T) {
 	is(t, n.Close())
 	is(t, q.Work(t.Context(), 2, (*chronik.Job).Accept), chronik.ErrClosed)
 }
+
+func TestQueueTopicsComeBackProtected(t *testing.T) {
+	n := openForQueues(t)
+	q := must(n.Queue(t.Context(), "q", nil))
+	is(t, n.DeleteTopic(t.Context(), "q"))
+	is(t, n.DeleteTopic(t.Context(), "dlq.q"))
+	must(q.Enqueue(t.Context(), numbered(1)...))
+
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	is(t, q.Work(ctx, 1, func(*chronik.Job) error { cancel(); return nil }))
+	equal(t, must(n.DescribeTopic(t.Context(), "q")).Values["retention.group"], "q")
+	equal(t, must(n.DescribeTopic(t.Context(), "dlq.q")).Values["retention.ms"], "-1")
+}
+
+func TestQueueProtectsItsTopicsAtTheFirstJob(t *testing.T) {
+	n := openForQueues(t)
+	q := must(n.Queue(t.Context(), "q", nil))
+	for _, topic := range []string{"q", "dlq.q"} {
+		is(t, n.AlterTopic(t.Context(), topic, &chronik.TopicOptions{Settings: chronik.Settings{"retention.group": "default", "retention.ms": "default"}}))
+	}
+
+	must(q.Enqueue(t.Context(), numbered(1)...))
+	is(t, failure(n.Queue(t.Context(), "q", nil))) // checks both topics
+}
+
+func TestQueueRunsLastAttemptsOneByOne(t *testing.T) {
+	q := must(openForQueues(t).Queue(t.Context(), "q", chronik.Settings{"share.delivery.count.limit": "2", "share.redelivery.delay.ms": "0"}))
+	must(q.Enqueue(t.Context(), numbered(3)...))
+
+	var running atomic.Int32
+	workUntil(t, q, chronik.QueueCounts{}, func(job *chronik.Job) error {
+		if job.Deliveries == 1 {
+			return errors.New("no luck")
+		}
+		defer running.Add(-1)
+		if running.Add(1) > 1 {
+			t.Error("two last attempts overlap")
+		}
+		time.Sleep(500 * time.Millisecond)
+		return nil
+	})
+}
+
+func TestQueueKeepsStoredOptionsAndCountsNoRetriedJob(t *testing.T) {
+	n := openForQueues(t)
+	given := chronik.Settings{"share.delivery.count.limit": "2", "share.redelivery.delay.ms": "0", "errors.deadletterqueue.topic.name": "dlq.own"}
+
+	for _, settings := range []chronik.Settings{given, nil} {
+		q := must(n.Queue(t.Context(), "q", settings))
+		must(q.Enqueue(t.Context(), numbered(1)...))
+		var runs atomic.Int32
+		workUntil(t, q, chronik.QueueCounts{Dead: 1}, func(*chronik.Job) error { runs.Add(1); return errors.New("no luck") })
+		equal(t, runs.Load(), int32(2))
+
+		c := subscribe(n, "q.retry", "dlq.own")
+		equal(t, len(collect(c.UntilEnd(t.Context()))), 1)
+		is(t, c.Commit(t.Context()))
+		is(t, c.Close())
+		equal(t, must(q.Counts(t.Context())), chronik.QueueCounts{})
+	}
+}
+
+func TestQueueRefusesAnUnknownOption(t *testing.T) {
+	n := openForQueues(t)
+	is(t, failure(n.Queue(t.Context(), "q", chronik.Settings{"retries": "3"})), chronik.EINVAL)
+	is(t, failure(n.DescribeTopic(t.Context(), "q")), chronik.EUNKNOWNTOPIC)
+}

@@ -1,5 +1,6 @@
 """node.queue: its defaults, its set-up, and how its work ends."""
 
+import asyncio
 import contextlib
 import itertools
 import os
@@ -166,9 +167,9 @@ def test_work_goes_on_after_an_outage(node, monkeypatch, step):
             raise chronik.Error(codes.pop())
         return real(*arguments, **keywords)
 
+    q = node.queue('q', share_redelivery_delay_ms=0)
     monkeypatch.setattr(f'chronik.{step}', fail_first)
     monkeypatch.setattr('chronik.queue._PAUSE_S', 0)
-    q = node.queue('q', share_redelivery_delay_ms=0)
     q.enqueue(*[b'job'] * 4)
     with working(q, id):
         reaches(q)
@@ -244,3 +245,74 @@ def test_an_exit_and_a_close_end_the_work(node):
 
     q.enqueue(b'closes')
     q.work(lambda _: node.close(), threads=2)
+
+
+@pytest.mark.parametrize('first', ['enqueue', 'work'])
+def test_deleted_topics_come_back_protected(first):
+    with chronik.Node('data', **OPTIONS, log_retention_ms=1) as node:
+        q = node.queue('q')
+        node.delete_topic('q')
+        node.delete_topic('dlq.q')
+        if first == 'work':
+            with working(q, id):
+                until(lambda: len(node.partitions()) == 2)
+
+        q.enqueue(b'job')
+        assert node.settings('q')['retention.group'] == 'q'
+        with working(q, chronik.Job.reject):
+            until(lambda: len(node.partitions()) == 2)
+            reaches(q, dead=1)
+        assert node.queue('q').counts().dead == 1  # the open checks both topics
+
+
+@pytest.mark.parametrize('is_async', [False, True])
+def test_the_first_job_protects_topics_that_the_broker_has_forgotten(node, is_async):
+    q = node.queue('q')
+    for topic in 'q', 'dlq.q':
+        node.alter_topic(topic, retention_group='default', retention_ms='default')
+        node.delete_topic(topic)
+
+    assert (asyncio.run(q.enqueue_async(b'job')) if is_async else q.enqueue(b'job')) == 0
+    assert node.settings('q')['retention.group'] == 'q' and node.settings('dlq.q')['retention.ms'] == '-1'
+
+
+def test_a_crashing_job_spares_its_neighbours():
+    output = run(f"""import os, threading, time, chronik
+def handle(job):
+    time.sleep(0.5 if job.record.value == b'bad' else 0.8)
+    if job.record.value == b'bad':
+        os._exit(9)
+for start in range(12):
+    if not os.fork():
+        node = chronik.Node('data', **{OPTIONS})
+        q = node.queue('q', share_delivery_count_limit=3, share_redelivery_delay_ms=0)
+        if start == 0:
+            q.enqueue(b'a', b'bad', b'b')
+        threading.Thread(target=q.work, args=(handle, 3), daemon=True).start()
+        while any(q.counts()[:3]):
+            time.sleep(0.05)
+        print({{record.value for record in node.consumer('dlq.q').records(chronik.UNTIL_END)}}, flush=True)
+        node.close()
+        os._exit(0)
+    if os.wait()[1] == 0:
+        break""")
+    assert output == "{b'bad'}\n"
+
+
+def test_defaults_replace_no_stored_option(node):
+    q = node.queue(
+        'q', share_delivery_count_limit=2, share_redelivery_delay_ms=0, errors_deadletterqueue_topic_name='dlq.own'
+    )
+    for dead in 1, 2:
+        assert q.dead_letters == 'dlq.own'
+        q.enqueue(b'fails')
+        with working(q, failing(times := [])):
+            reaches(q, dead=dead)
+        assert len(times) == 2
+        q = node.queue('q')
+
+
+def test_an_unknown_option_fails_the_open(node):
+    with pytest.raises(chronik.Error, match='retries=3'):
+        node.queue('q', retries=3)
+    assert not node.partitions()

@@ -10,10 +10,12 @@
 
 A job may take any time. It gets ten attempts with growing delays, and then stays in the topic `dlq.mails` for ever.
 Retention deletes only finished jobs. A job that is running at a crash runs again.
+During a job's last two attempts, `work` takes no other job. So a job that crashes the process spares its neighbours.
 """
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import inspect
 import logging
@@ -28,20 +30,21 @@ from ._callbacks import check_plain, finished, log
 from ._calls import ask
 from ._guard import join
 from ._lib import EINVAL, ERECORDSTATE, ESHUTDOWN, Error, lib
+from ._outcome import mark_open
 from ._records import Bytes, Record
 from .jobs import Job, Worker
 from .node import Node, Partition, _partitions
 
 T = TypeVar('T')
 _LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
+_ATTEMPTS = 'share.delivery.count.limit'
+_STORED = 'retention.group.'  # the prefix of the group's options among the topic's settings
+_RETRY_DEFAULTS = {_ATTEMPTS: 10, 'share.redelivery.delay.ms': 10_000, 'share.redelivery.delay.max.ms': 3_600_000}
 _WORKER_SETTINGS = {
     'lock.renew.ms': -1,
     'max.poll.interval.ms': 2**31 - 1,
     'max.poll.records': 1,
     'share.auto.offset.reset': 'earliest',
-    'share.delivery.count.limit': 10,
-    'share.redelivery.delay.ms': 10_000,
-    'share.redelivery.delay.max.ms': 3_600_000,
     'share.renew.acknowledge.enable': True,
     'errors.deadletterqueue.copy.record.enable': True,
 }
@@ -79,7 +82,9 @@ _RETRY_S, _STEP_S, _PAUSE_S, _POLL_MS = 30, 0.05, 1, 250
 
 
 class QueueCounts(NamedTuple):
-    """The jobs of a queue. A delayed job waits for its next attempt, or for its dead letter. `trouble` says why a queue stalls."""
+    """The jobs of a queue. A delayed job waits for its next attempt, or for its dead letter.
+
+    `dead` counts the dead letters since the last `chronik-ctl group retry`. `trouble` says why a queue stalls."""
 
     waiting: int
     running: int
@@ -91,26 +96,38 @@ class QueueCounts(NamedTuple):
 class Queue:
     """A topic and a share group with one `name`, and the topic `dead_letters`. `Node.queue` makes one. It needs no closing.
 
+    `work` stores the given attempts, delays and dead-letter topic for all processes. An unknown setting raises EINVAL.
     An existing topic whose options could lose jobs raises EINVAL, which names the options to set."""
 
     def __init__(self, node: Node, name: str, **settings: object) -> None:
         given = {key.replace('_', '.'): value for key, value in settings.items()}
         self._node = node
-        self._settings: dict[str, Any] = {**_WORKER_SETTINGS, _LETTER_TOPIC: f'dlq.{name}', **given}
+        self._settings: dict[str, Any] = {**_WORKER_SETTINGS, **given}
         self.name: str = name
+        if given:  # checks the names, and stores nothing
+            _with_retries(lambda: Worker(node, name, name, **self._settings)).close()
+
+        self._job_settings = {'cleanup.policy': 'delete', 'retention.group': name}
+        jobs = self._at_open = self._set_up(name, self._job_settings)
+        self._settings.setdefault(_LETTER_TOPIC, jobs.get(_STORED + _LETTER_TOPIC) or f'dlq.{name}')
         self.dead_letters: str = str(self._settings[_LETTER_TOPIC])
 
-        jobs = self._set_up(name, {'cleanup.policy': 'delete', 'retention.group': name})
-        letter_bytes = min(2 * int(jobs['max.message.bytes']) + _LETTER_HEADERS_BYTES, 2**31 - 1)
-        self._set_up(self.dead_letters, _LETTER_SETTINGS, max_message_bytes=letter_bytes)
+        self._letter_bytes = min(2 * int(jobs['max.message.bytes']) + _LETTER_HEADERS_BYTES, 2**31 - 1)
+        self._set_up(self.dead_letters, _LETTER_SETTINGS, max_message_bytes=self._letter_bytes)
 
     def enqueue(self, *jobs: Record | Bytes) -> int:
         """Adds jobs as `Node.produce` does, and returns the first one's offset when all are durable."""
-        return self._node.produce(self.name, *jobs)
+        offset = self._node.produce(self.name, *jobs)
+        if offset == 0:
+            self._protect()
+        return offset
 
     async def enqueue_async(self, *jobs: Record | Bytes) -> int:
         """As `enqueue`."""
-        return await self._node.produce_async(self.name, *jobs)
+        offset = await self._node.produce_async(self.name, *jobs)
+        if offset == 0:
+            await asyncio.to_thread(self._protect)
+        return offset
 
     def work(self, handler: Callable[[Job], object], threads: int = 1, stop: threading.Event | None = None) -> None:
         """Calls the handler with each Job. A return accepts the job and an exception releases it, unless the handler has answered it.
@@ -128,7 +145,7 @@ class Queue:
 
     def counts(self) -> QueueCounts:
         """Counts the unfinished and the dead jobs."""
-        rows, values = _with_retries(self._describe_group)
+        rows, values = _with_retries(lambda: self._describe_group(self.name))
         figures = {name: int(value) for name, value in values.items() if value.isdigit()}  # not the group's own name
         waiting, locked, delayed, archiving = (
             figures.get(name, 0) for name in ('waiting', 'locked', 'delayed', 'archiving')
@@ -136,12 +153,40 @@ class Queue:
 
         begun = {p.partition for p in rows if p.topic == self.name and p.offset >= 0}
         waiting += sum(p.end - p.start for p in self._node.partitions(self.name) if p.partition not in begun)
-        dead = sum(p.end - p.start for p in self._node.partitions(self.dead_letters))
-        return QueueCounts(waiting, locked, delayed + archiving, dead, values.get('trouble', ''))
+        return QueueCounts(waiting, locked, delayed + archiving, self._count_dead(), values.get('trouble', ''))
 
-    def _describe_group(self) -> tuple[list[Partition], dict[str, str]]:
+    def _protect(self) -> None:
+        """The broker protects the successor of a deleted topic. But a shared directory that was replaced knows no queue."""
+        letters = {**_LETTER_SETTINGS, 'max.message.bytes': self._letter_bytes}
         try:
-            with ask(self._node._node, lib.chronik_group_describe_sync, self.name) as event:
+            if self._node.settings(self.name).get('retention.group') != self.name:
+                self._node.alter_topic(self.name, -1, **self._job_settings)
+                _with_retries(lambda: self._describe_or_create(self.dead_letters, letters))
+                self._node.alter_topic(self.dead_letters, -1, **letters)
+        except Error as error:
+            mark_open(error)
+            raise
+
+    def _count_dead(self) -> int:
+        rows, _ = _with_retries(lambda: self._describe_group(f'{self.name}.retry'))
+        retried = {p.partition: p.offset for p in rows if p.topic == self.dead_letters and p.offset <= p.end}
+        return sum(p.end - max(p.start, retried.get(p.partition, 0)) for p in self._node.partitions(self.dead_letters))
+
+    def _worker_settings(self) -> tuple[dict[str, Any], int]:
+        """Returns the settings of a new worker, and the number of attempts. No default replaces a stored option."""
+        try:
+            found = self._node.settings(self.name)
+        except Error:  # the worker reports an outage, and creates a deleted topic
+            found = self._at_open
+
+        defaults = {name: value for name, value in _RETRY_DEFAULTS.items() if _STORED + name not in found}
+        settings: dict[str, Any] = {**defaults, **self._settings}
+        attempts = str(settings.get(_ATTEMPTS, found.get(_STORED + _ATTEMPTS)))
+        return settings, int(attempts) if attempts.isdecimal() else 0
+
+    def _describe_group(self, group: str) -> tuple[list[Partition], dict[str, str]]:
+        try:
+            with ask(self._node._node, lib.chronik_group_describe_sync, group) as event:
                 return _partitions(event.whole()), event.values()
         except Error as error:
             if error.name != 'EGROUPNOTFOUND':
@@ -178,11 +223,14 @@ def _with_retries(call: Callable[[], T]) -> T:
 
 
 class _Pool:
-    """The threads of one call of `work`. Each has a Worker of its own."""
+    """The threads of one call of `work`. Each has a Worker of its own.
+
+    An attempt counts from its poll on. So the threads poll in turn, and one whose job is near its last attempt keeps the turn."""
 
     def __init__(self, queue: Queue, handler: Callable[[Job], object], stop: threading.Event) -> None:
         self._queue, self._handler, self._stop = queue, handler, stop
         self._ending = False  # no Event, since a signal handler must take no lock
+        self._turn = threading.Lock()
         self._failure: BaseException | None = None
 
     def run(self, count: int) -> None:
@@ -243,10 +291,20 @@ class _Pool:
 
     def _work(self) -> None:
         queue = self._queue
-        with Worker(queue._node, queue.name, queue.name, **queue._settings) as worker:
+        settings, attempts = queue._worker_settings()
+        takes_turns = str(settings['max.poll.records']) == '1'  # the rest of a larger poll must not wait
+
+        with Worker(queue._node, queue.name, queue.name, **settings) as worker:
             while not self._ends():
-                job = next(worker.jobs(_POLL_MS), None)
-                if job and not self._ends():
+                with contextlib.ExitStack() as turn:
+                    if takes_turns:
+                        turn.enter_context(self._turn)
+                    job = None if self._ends() else next(worker.jobs(_POLL_MS), None)
+                    if not job or self._ends():
+                        continue
+
+                    if job.deliveries < max(2, attempts - 1):
+                        turn.close()
                     self._run_job(worker, job)
 
     def _run_job(self, worker: Worker, job: Job) -> None:

@@ -1,24 +1,24 @@
 //! A job queue with safe defaults.
 use crate::ErrorKind::*;
+use crate::call::block_on;
 use crate::error::of_io;
-use crate::handle::catch;
+use crate::handle::{catch, lock};
 use crate::{ANY_PARTITION, Ack, Description, Error, Node, Partition, Record, Result, Wait};
 use std::collections::BTreeMap;
 use std::io::{self, Write};
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
 use std::{fmt, thread};
 
 const LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
-const WORKER_OPTIONS: [(&str, &str); 9] = [
+const ATTEMPTS: &str = "share.delivery.count.limit";
+const RETRY_DEFAULTS: [(&str, &str); 3] = [(ATTEMPTS, "10"), ("share.redelivery.delay.ms", "10000"), ("share.redelivery.delay.max.ms", "3600000")];
+const WORKER_OPTIONS: [(&str, &str); 6] = [
     ("lock.renew.ms", "-1"),
     ("max.poll.interval.ms", "2147483647"),
     ("max.poll.records", "1"),
     ("share.auto.offset.reset", "earliest"),
-    ("share.delivery.count.limit", "10"),
-    ("share.redelivery.delay.ms", "10000"),
-    ("share.redelivery.delay.max.ms", "3600000"),
     ("share.renew.acknowledge.enable", "true"),
     ("errors.deadletterqueue.copy.record.enable", "true"),
 ];
@@ -38,6 +38,7 @@ type Outcome = std::result::Result<(), Box<dyn std::error::Error>>;
 ///
 /// A job may take any time. It gets ten attempts with growing delays, and then stays in the topic `dlq.NAME` for ever.
 /// Retention deletes only finished jobs. A job that is running at a crash runs again.
+/// During a job's last two attempts, `work` takes no other job. So a job that crashes the process spares its neighbours.
 ///
 /// ```
 /// use std::sync::atomic::{AtomicBool, Ordering};
@@ -57,6 +58,8 @@ pub struct Queue<'node> {
     /// Of the topic and of the share group.
     name: String,
     options: Values,
+    /// The topic's settings.
+    at_open: Values,
 }
 
 /// The jobs of a [`Queue`].
@@ -68,7 +71,7 @@ pub struct QueueCounts {
     pub running: i64,
     /// Jobs that wait for their next attempt, or for their dead letter.
     pub delayed: i64,
-    /// Jobs in the dead-letter topic.
+    /// The dead letters since the last `chronik-ctl group retry`.
     pub dead: i64,
     /// Why the queue stalls.
     pub trouble: Option<String>,
@@ -76,28 +79,40 @@ pub struct QueueCounts {
 
 impl Node {
     /// Opens a job queue, and creates its topics if they are missing. The options are those of its [workers](Self::worker).
+    /// `work` stores the given attempts, delays and dead-letter topic for all processes.
     ///
-    /// `InvalidArgument`: an existing topic could lose jobs. The text names the settings that it needs.
+    /// `InvalidArgument`: an option is unknown, or an existing topic could lose jobs. The text names the settings that it needs.
     pub fn queue(&self, name: &str, options: &[(&str, &str)]) -> Result<Queue<'_>> {
-        let mut all = Values::from([(LETTER_TOPIC.into(), format!("dlq.{name}"))]);
-        all.extend(WORKER_OPTIONS.iter().chain(options).map(|&(name, value)| (name.into(), value.into())));
+        let mut all: Values = WORKER_OPTIONS.iter().chain(options).map(|&(name, value)| (name.into(), value.into())).collect();
+        if !options.is_empty() {
+            drop(with_retries(|| self.worker(name, name, options))?); // checks the names, and stores nothing
+        }
 
-        let jobs = set_up(self, name, &[("cleanup.policy", "delete"), ("retention.group", name)], &[])?;
-        let letter_bytes = (2 * figure(&jobs, "max.message.bytes") + LETTER_HEADERS_BYTES).min(i32::MAX.into());
-        set_up(self, &all[LETTER_TOPIC], &LETTER_SETTINGS, &[("max.message.bytes", &letter_bytes.to_string())])?;
-        Ok(Queue { node: self, name: name.into(), options: all })
+        let jobs = set_up(self, name, &job_settings(name), &[])?;
+        all.entry(LETTER_TOPIC.into()).or_insert_with(|| stored(&jobs, LETTER_TOPIC).map_or_else(|| format!("dlq.{name}"), String::from));
+
+        set_up(self, &all[LETTER_TOPIC], &LETTER_SETTINGS, &[("max.message.bytes", &letter_bytes(&jobs))])?;
+        Ok(Queue { node: self, name: name.into(), options: all, at_open: jobs })
     }
 }
 
 impl Queue<'_> {
-    /// Adds jobs, and returns the first one's offset when all are durable. [`Node::produce`] with the queue's name does the same.
+    /// Adds jobs, and returns the first one's offset when all are durable.
     pub fn enqueue(&self, jobs: &[Record<'_>]) -> Result<i64> {
-        self.node.produce(&self.name, ANY_PARTITION, jobs)
+        let offset = self.node.produce(&self.name, ANY_PARTITION, jobs)?;
+        if offset == 0 {
+            block_on(self.protect()).map_err(unprotected)?;
+        }
+        Ok(offset)
     }
 
     /// As [`enqueue`](Self::enqueue).
     pub async fn enqueue_async(&self, jobs: &[Record<'_>]) -> Result<i64> {
-        self.node.produce_async(&self.name, ANY_PARTITION, jobs).await
+        let offset = self.node.produce_async(&self.name, ANY_PARTITION, jobs).await?;
+        if offset == 0 {
+            self.protect().await.map_err(unprotected)?;
+        }
+        Ok(offset)
     }
 
     /// Calls the handler with each job, on so many threads. `Ok` accepts the job, and an error or a panic releases it.
@@ -110,11 +125,11 @@ impl Queue<'_> {
             return Err(Error::new(InvalidArgument, "work needs at least one thread"));
         }
 
-        let failure = OnceLock::new();
+        let (failure, turn) = (OnceLock::new(), Mutex::new(()));
         let ends = || stop.load(Ordering::SeqCst) || failure.get().is_some();
         let work_through_outages = || {
             while !ends() {
-                match self.work_until(ends, &handler) {
+                match self.work_until(ends, &turn, &handler) {
                     Ok(()) => {}
                     Err(error) if is_fatal(&error) => drop(failure.set(error)),
                     Err(error) => {
@@ -136,28 +151,36 @@ impl Queue<'_> {
 
     /// Counts the unfinished and the dead jobs.
     pub fn counts(&self) -> Result<QueueCounts> {
-        let (group, mut values) = match with_retries(|| self.node.group(Some(&self.name))) {
-            Err(error) if error.kind() == GroupNotFound => Description::default(),
-            other => other?,
-        };
+        let (group, mut values) = self.describe_group(&self.name)?;
 
         Ok(QueueCounts {
             waiting: figure(&values, "waiting") + self.count_unread(&self.name, &group)?,
             running: figure(&values, "locked"),
             delayed: figure(&values, "delayed") + figure(&values, "archiving"),
-            dead: self.count_unread(&self.options[LETTER_TOPIC], &[])?,
+            dead: self.count_dead()?,
             trouble: values.remove("trouble"),
         })
     }
 
-    fn work_until(&self, ends: impl Fn() -> bool, handler: impl Fn(&Record<'_>) -> Outcome) -> Result<()> {
-        let options: Vec<_> = self.options.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
+    /// An attempt counts from its poll on. So the threads poll in turn, and one whose job is near its last attempt keeps the turn.
+    fn work_until(&self, ends: impl Fn() -> bool, turn: &Mutex<()>, handler: impl Fn(&Record<'_>) -> Outcome) -> Result<()> {
+        let (options, attempts) = self.worker_options();
+        let takes_turns = self.options["max.poll.records"] == "1"; // the rest of a larger poll must not wait
         let worker = self.node.worker(&self.name, &self.name, &options)?;
 
-        while !ends() {
+        loop {
+            let mut own_turn = takes_turns.then(|| lock(turn));
+            if ends() {
+                return Ok(());
+            }
+
             let Some(mut batch) = worker.poll(POLL)? else { continue };
-            while !ends() {
-                let Some(job) = batch.record()? else { break };
+            while !ends() && batch.advance()? {
+                if batch.deliveries() < attempts.max(3) - 1 {
+                    drop(own_turn.take());
+                }
+
+                let job = batch.current();
                 let (offset, outcome) = (job.offset, catch("the handler", || handler(&job)).unwrap_or_else(|panic| Err(panic.into())));
                 if let Err(error) = &outcome {
                     self.warn(format_args!("attempt {} of the job at offset {offset} has failed: {error}", batch.deliveries()));
@@ -167,7 +190,50 @@ impl Queue<'_> {
                 worker.commit()?;
             }
         }
-        Ok(())
+    }
+
+    /// The broker protects the successor of a deleted topic. But a shared directory that was replaced knows no queue.
+    async fn protect(&self) -> Result<()> {
+        let (_, jobs) = self.node.topic_async(Some(&self.name)).await?;
+        if jobs.get("retention.group") == Some(&self.name) {
+            return Ok(());
+        }
+        self.node.alter_topic_async(&self.name, ANY_PARTITION, &job_settings(&self.name)).await?;
+
+        let (letters, bytes) = (&self.options[LETTER_TOPIC], letter_bytes(&jobs));
+        let settings = [&LETTER_SETTINGS[..], &[("max.message.bytes", &bytes)]].concat();
+        match self.node.create_topic_async(letters, ANY_PARTITION, &settings).await {
+            Err(error) if error.kind() == TopicExists => self.node.alter_topic_async(letters, ANY_PARTITION, &settings).await,
+            other => other,
+        }
+    }
+
+    /// Returns the options of a new worker, and the number of attempts. No default replaces a stored option.
+    fn worker_options(&self) -> (Vec<(&str, &str)>, i32) {
+        let described = self.node.topic(Some(&self.name)); // the worker reports an outage, and creates a deleted topic
+        let found = described.as_ref().map_or(&self.at_open, |(_, values)| values);
+
+        let mut options: BTreeMap<_, _> = RETRY_DEFAULTS.into_iter().filter(|(name, _)| stored(found, name).is_none()).collect();
+        options.extend(self.options.iter().map(|(name, value)| (name.as_str(), value.as_str())));
+
+        let attempts = options.get(ATTEMPTS).copied().or(stored(found, ATTEMPTS)).and_then(|value| value.parse().ok());
+        (options.into_iter().collect(), attempts.unwrap_or(0))
+    }
+
+    /// Returns an empty description for a missing group.
+    fn describe_group(&self, name: &str) -> Result<Description> {
+        match with_retries(|| self.node.group(Some(name))) {
+            Err(error) if error.kind() == GroupNotFound => Ok(Description::default()),
+            other => other,
+        }
+    }
+
+    fn count_dead(&self) -> Result<i64> {
+        let (retries, _) = self.describe_group(&format!("{}.retry", self.name))?;
+        let (letters, _) = self.node.topic(Some(&self.options[LETTER_TOPIC]))?;
+
+        let retried = |p: &Partition| retries.iter().find(|r| r.topic == p.topic && r.partition == p.partition && r.offset <= p.end);
+        Ok(letters.iter().map(|p| p.end - retried(p).map_or(p.start, |r| r.offset.max(p.start))).sum())
     }
 
     /// Counts the records of the partitions in which a group has not begun.
@@ -179,6 +245,14 @@ impl Queue<'_> {
     fn warn(&self, line: fmt::Arguments<'_>) {
         let _ = writeln!(io::stderr(), "chronik: queue {}: {line}", self.name);
     }
+}
+
+fn job_settings(name: &str) -> [(&str, &str); 2] {
+    [("cleanup.policy", "delete"), ("retention.group", name)]
+}
+
+fn letter_bytes(jobs: &Values) -> String {
+    (2 * figure(jobs, "max.message.bytes") + LETTER_HEADERS_BYTES).min(i32::MAX.into()).to_string()
 }
 
 /// Returns the topic's settings.
@@ -200,21 +274,31 @@ fn set_up(node: &Node, topic: &str, needed: &[(&str, &str)], initial: &[(&str, &
 }
 
 /// Waits while another caller creates a topic, or the node has just started.
-fn with_retries(describe: impl Fn() -> Result<Description>) -> Result<Description> {
+fn with_retries<T>(call: impl Fn() -> Result<T>) -> Result<T> {
     let transient = [CoordinatorLoading, CoordinatorUnavailable, LeaderUnavailable, NotCoordinator, Storage, TimedOut, TopicExists];
     let began = Instant::now();
     loop {
-        match describe() {
+        match call() {
             Err(error) if transient.contains(&error.kind()) && began.elapsed() < RETRY_TIME => thread::sleep(RETRY_PAUSE),
             other => return other,
         }
     }
 }
 
+/// The kind says that the write may have happened.
+fn unprotected(cause: Error) -> Error {
+    Error::new(Storage, format!("the jobs are stored, but the queue's topics cannot be checked: {cause}"))
+}
+
 /// No retry helps a worker after these.
 fn is_fatal(error: &Error) -> bool {
     matches!(error.kind(), Fenced | Forked | Shutdown | Unsupported | UnsupportedVersion)
         || matches!(error.kind(), GroupNotFound | InvalidArgument | InvalidConfig | InvalidGroup | InvalidRequest)
+}
+
+/// Finds an option of the group among the topic's settings.
+fn stored<'a>(topic: &'a Values, name: &str) -> Option<&'a str> {
+    topic.get(&format!("retention.group.{name}")).map(String::as_str).filter(|value| !value.is_empty())
 }
 
 /// Returns 0 for a missing value.

@@ -1,7 +1,7 @@
 use crate::common::kind;
 use crate::{one, until};
 use chronik::testing::TempDir;
-use chronik::{ErrorKind, Node, Queue, QueueCounts, Record};
+use chronik::{ErrorKind, Node, Queue, QueueCounts, Record, START, Wait};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -106,4 +106,84 @@ fn set_up() {
     assert_eq!(work(), Some(ErrorKind::InvalidConfig));
     node.close().unwrap();
     assert_eq!(work(), Some(ErrorKind::Shutdown));
+}
+
+#[test]
+fn deleted_topics_come_back_protected() {
+    let dir = TempDir::new().unwrap();
+    let node = open(&dir);
+    let (queue, stop) = (node.queue("q", &[]).unwrap(), AtomicBool::new(false));
+    node.delete_topic("q").unwrap();
+    node.delete_topic("dlq.q").unwrap();
+    queue.enqueue(&one(b"job")).unwrap();
+
+    let worked = queue.work(1, &stop, |_| {
+        stop.store(true, SeqCst);
+        Ok(())
+    });
+    worked.unwrap();
+    assert_eq!(node.topic(Some("q")).unwrap().1["retention.group"], "q");
+    assert_eq!(node.topic(Some("dlq.q")).unwrap().1["retention.ms"], "-1");
+}
+
+#[test]
+fn the_first_job_protects_the_topics() {
+    let dir = TempDir::new().unwrap();
+    let node = open(&dir);
+    let queue = node.queue("q", &[]).unwrap();
+    for topic in ["q", "dlq.q"] {
+        node.alter_topic(topic, -1, &[("retention.group", "default"), ("retention.ms", "default")]).unwrap();
+    }
+
+    queue.enqueue(&one(b"job")).unwrap();
+    node.queue("q", &[]).unwrap(); // checks both topics
+}
+
+#[test]
+fn last_attempts_run_one_by_one() {
+    let dir = TempDir::new().unwrap();
+    let node = open(&dir);
+    let queue = node.queue("q", &[("share.delivery.count.limit", "2"), ("share.redelivery.delay.ms", "0")]).unwrap();
+    queue.enqueue(&vec![Record::default(); 3]).unwrap();
+
+    let (tried, running, most) = (<[AtomicBool; 3]>::default(), AtomicUsize::new(0), AtomicUsize::new(0));
+    work_until(&queue, 3, QueueCounts::default(), |job, _| {
+        let is_last = tried[job.offset as usize].swap(true, SeqCst);
+        if is_last {
+            most.fetch_max(running.fetch_add(1, SeqCst) + 1, SeqCst);
+            thread::sleep(Duration::from_millis(500));
+            running.fetch_sub(1, SeqCst);
+        }
+        is_last
+    });
+    assert_eq!(most.into_inner(), 1);
+}
+
+#[test]
+fn stored_options_stay_and_a_retried_job_is_not_dead() {
+    let dir = TempDir::new().unwrap();
+    let node = open(&dir);
+    let given = [("share.delivery.count.limit", "2"), ("share.redelivery.delay.ms", "0"), ("errors.deadletterqueue.topic.name", "dlq.own")];
+
+    for options in [&given[..], &[]] {
+        let queue = node.queue("q", options).unwrap();
+        queue.enqueue(&one(b"fails")).unwrap();
+        assert_eq!(work_until(&queue, 1, QueueCounts { dead: 1, ..Default::default() }, |_, _| false), 2);
+
+        let retry = node.consumer(Some("q.retry"), &[]).unwrap();
+        retry.subscribe("dlq.own", -1, START).unwrap();
+        while let Some(mut batch) = retry.poll(Wait::UntilEnd).unwrap() {
+            while batch.record().unwrap().is_some() {}
+        }
+        retry.commit().unwrap();
+        assert_eq!(queue.counts().unwrap(), QueueCounts::default());
+    }
+}
+
+#[test]
+fn an_unknown_option_fails_the_open() {
+    let dir = TempDir::new().unwrap();
+    let node = open(&dir);
+    assert!(node.queue("q", &[("retries", "3")]).unwrap_err().text.contains("retries=3"));
+    assert_eq!(kind(node.topic(Some("q"))), Some(ErrorKind::UnknownTopic));
 }
