@@ -45,7 +45,7 @@ def env(tmp_path_factory):
         runpy.run_path(f'{ROOT}/bindings/python/backend/chronik_build.py'),
     )
     native = {}
-    for name, built in ('LIBRARY', 'libchronik.so'), ('DAEMON', 'bin/chronikd'):
+    for name, built in ('LIBRARY', 'libchronik.so'), ('DAEMON', 'bin/chronikd'), ('CTL', 'bin/chronik-ctl'):
         run('strip', '-o', f'{folder}/stripped', f'{BUILD}/{built}')
         native[backend[name]] = Path(folder, 'stripped').read_bytes()
 
@@ -216,3 +216,27 @@ def test_the_reloader_of_flask(shop):
     until(has_reloaded)
     shop.order()
     assert shop.accepted == {1: 0, 2: 1}
+
+
+def test_the_wheels_ctl_retries_dead_jobs_and_deletes_the_group(env, d):
+    program = """import os, subprocess, threading, chronik
+def ctl(*words):
+    subprocess.run([os.path.expanduser('~/site/bin/chronik-ctl'), '-d', 'data', *words, '--yes'], check=True)
+def reject_one(q):
+    stop = threading.Event()
+    q.work(lambda job: (job.reject(), stop.set()), stop=stop)
+    while q.counts()[2:4] != (0, 1):
+        pass
+
+with chronik.Node('data', shared=True) as node:
+    q = node.queue('q', share_delivery_count_limit=3)
+    q.enqueue(b'job')
+    reject_one(q)
+    ctl('group', 'retry', 'q')
+    assert q.counts()[:4] == (1, 0, 0, 0), q.counts()
+
+    ctl('group', 'delete', 'q')
+    reject_one(node.queue('q'))
+    assert node.settings('q')['retention.group.share.delivery.count.limit'] == '3'
+"""
+    subprocess.run([sys.executable, '-c', program], cwd=d, env=env, timeout=PATIENCE_S, check=True)

@@ -1,4 +1,4 @@
-"""The build backend (PEP 517). It compiles the library and the daemon with the project's Makefile, and packs them with src/.
+"""The build backend (PEP 517). It compiles the library and the programs with the project's Makefile, and packs them with src/.
 
 The C sources are those of the repository around this folder, or those in the folder core/ of an sdist. A wheel that is built here
 is for this machine. tools/package/python_wheel.py packs the wheel for other machines, with write_wheel().
@@ -50,6 +50,7 @@ FIELDS = {
     'requires-python': 'Requires-Python',
 }
 LIBRARY, DAEMON = 'chronik/_native/libchronik.so', 'chronik/_native/chronikd'
+CTL = 'chronik/_native/chronik-ctl'
 # Programs may know the daemon and the library by these paths, too. A wheel cannot hold links.
 OTHER_DAEMON, OTHER_LIBRARY = 'chronik_broker/bin/chronikd', 'chronik_broker/lib/libchronik.so.0.1'
 LICENSES = 'chronik_broker/share/licenses'
@@ -104,7 +105,7 @@ def write_wheel(folder: Path, native: Mapping[str, bytes], platform: str) -> str
     with zipfile.ZipFile(folder / f'{_stem()}-{tag}.whl', 'w') as wheel:
         for name, data in files.items():
             entry = zipfile.ZipInfo(name)
-            entry.external_attr = (stat.S_IFREG | (0o755 if name in (DAEMON, OTHER_DAEMON) else 0o644)) << 16
+            entry.external_attr = (stat.S_IFREG | (0o755 if name in (CTL, DAEMON, OTHER_DAEMON) else 0o644)) << 16
             wheel.writestr(entry, data, zipfile.ZIP_DEFLATED)
     return f'{_stem()}-{tag}.whl'
 
@@ -122,7 +123,7 @@ def _compile() -> Files:
             f'Other systems have packages of similar names. {WITHOUT_A_COMPILER}'
         )
     built = CORE / 'build/release'
-    _run(shutil.which('gmake') or 'make', '-s', 'VARIANT=release', 'lib', 'build/release/bin/chronikd')
+    _make('lib', 'build/release/bin/chronikd')
     with tempfile.TemporaryDirectory() as work:
         library, daemon = Path(work, 'library'), Path(work, 'daemon')
         _run('strip', '-S', '-o', daemon, built / 'bin/chronikd')
@@ -138,7 +139,21 @@ def _compile() -> Files:
                 library,
                 built / ('libchronik.dylib' if sys.platform == 'darwin' else 'libchronik.so'),
             )
-        return {LIBRARY: library.read_bytes(), DAEMON: daemon.read_bytes()}
+        return {LIBRARY: library.read_bytes(), DAEMON: daemon.read_bytes(), **_compile_ctl(Path(work))}
+
+
+def _compile_ctl(work: Path) -> Files:
+    """It needs librdkafka and OpenSSL. Without them, the installed command names the remedy."""
+    if not re.search(r'(?m)^CTL_LIBS *:= *\S', (CORE / 'build/config.mk').read_text('utf-8')):
+        return {}
+
+    _make('build/release/bin/chronik-ctl')
+    _run('strip', '-S', '-o', work / 'ctl', 'build/release/bin/chronik-ctl')
+    return {CTL: (work / 'ctl').read_bytes()}
+
+
+def _make(*targets: str) -> None:
+    _run(shutil.which('gmake') or 'make', '-s', 'VARIANT=release', *targets)
 
 
 def _run(*argv: str | Path) -> str:

@@ -160,5 +160,16 @@ class Broker:
 
 
 def _chronikd() -> None:
-    """The command that the wheel installs."""
+    """A command that the wheel installs."""
     os.execv(CHRONIKD, (CHRONIKD, *sys.argv[1:]))
+
+
+def _chronik_ctl() -> None:
+    """A command that the wheel installs."""
+    program = CHRONIKD.with_name('chronik-ctl')
+    if not program.exists():
+        sys.exit(
+            'This package was built without chronik-ctl, which needs librdkafka and OpenSSL. '
+            'Install them (Debian: librdkafka-dev libssl-dev), and build the package again.'
+        )
+    os.execv(program, (program, *sys.argv[1:]))
