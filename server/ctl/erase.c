@@ -53,7 +53,7 @@ static void print_result(const cnk_json_value *answer, bool complete) {
     puts("Not covered: the metadata's history, internal topics, the nodes' logs, and copies that clients or links have "
          "made.\n"
          "These and their backups may keep names of topics, groups and users, the metadata of commits,\n"
-         "and the names of fields that a view has read. See WHEN DELETED BYTES ARE GONE in chronik(7).");
+         "and the names of fields that a view has read. See WHEN DELETED BYTES ARE GONE in chronik-erase(7).");
     puts("A tombstone deletes a key only in its own partition. Where producers choose partitions themselves, another "
          "may still have the key.");
 }

@@ -1,4 +1,4 @@
-/* GET /admin/topics/{topic}/partitions and /admin/topics/{topic}/options. chronik-console(7) explains the members.
+/* GET /admin/topics/{topic}/partitions and /admin/topics/{topic}/options.
  *
  * The leaders are asked for offsets and for sizes at once, so that a silent one costs one deadline.
  *

@@ -1,4 +1,4 @@
-"""The bytes of deleted records leave all files: "Erasing" in chronik-ctl(1)."""
+"""The bytes of deleted records leave all files: chronik-erase(7)."""
 
 import contextlib
 import json
