@@ -133,6 +133,38 @@ def test_the_index_tells_a_tenant_no_foreign_field(d):
         assert search('bob') == (0, False) and search('alice') == (1000, True)
 
 
+def test_references_hide_other_tenants(d):
+    with Daemon(d, *PORT, *RIGHTS, '--multi-tenant', 'true') as b:
+        alice, bob = own(b, basic('alice')), own(b, basic('bob'))
+        allow(connect(b, 'alice'), 'bob', 'ALL', 'topic', 't')
+        alice.add('t-value', record(('id', 'int')))
+        references = [{'name': 'Order', 'subject': 't-value', 'version': 1}]
+        secret = alice.add('secret', ['Order'], references=references)
+        bob.refuses(42206, 'DELETE /subjects/t-value', words='may not describe')
+        alice.refuses(42206, 'DELETE /subjects/t-value', words=f'id {secret}')
+
+        visible = bob.add('t-key', ['null', 'Order'], references=references)
+        request = 'GET /subjects/t-value/versions/1/referencedby'
+        assert (alice(request), bob(request)) == ([secret, visible], [visible])
+
+
+@pytest.mark.parametrize(
+    ('strategy', 'subject'), [('RecordName', 'Secret'), ('TopicRecordName', 't-Secret'), ('TopicName', 't-value')]
+)
+def test_validation_hides_other_tenants_fields(d, strategy, subject):
+    config = {
+        'value.payload.validation': 'true',
+        'confluent.value.subject.name.strategy': f'io.confluent.kafka.serializers.subject.{strategy}Strategy',
+    }
+    with Daemon(d, *PORT, *RIGHTS, '--multi-tenant', 'true') as b:
+        allow(connect(b, 'alice'), 'bob', 'ALL', 'topic', 't')
+        schema_id = own(b, basic('alice')).add(subject, record(('salary', 'int'), name='Secret'))
+        assert ask(b, 'POST /admin/topics', basic('bob'), {'topic': 't', 'config': config}).status == 201
+
+        error = ask(b, 'POST /_topics/t/records?raw=true', basic('bob'), schema_id.to_bytes(5, 'big')).body['error']
+        assert 'does not match' in error and ('salary' in error) == (subject == 't-value')
+
+
 def test_chronik_request(d):
     with Embedded(d, *RIGHTS) as node:
         request = 'POST /registry/subjects/t-value/versions'

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "broker/shard/op_shard.h"
+#include "broker/shard/rights.h"
 #include "platform/base/mem.h"
 #include "platform/base/prometheus.h"
 #include "schemas/decode/guard_state.h"
@@ -96,6 +97,7 @@ static cnk_guard_check *begin(cnk_produce_guard *hooks, cnk_shard *owner, const 
     c->guard = CNK_CONTAINER(hooks, cnk_guard, hooks);
     c->home = cnk_shard_loop(owner);
     c->begun_ns = now_ns(owner);
+    c->is_multi_tenant = cnk_shard_is_multi_tenant(owner);
     c->topic_id = topic->id;
     memcpy(c->validation, topic->settings.validation, sizeof c->validation);
     snprintf(c->topic, sizeof c->topic, "%s", topic->name);

@@ -37,6 +37,11 @@ static int judge_named(cnk_guard_check *c, unsigned part, const cnk_decode_frame
     const chronik_error cause = *err;
     cnk_decode_name_format(&f->name, id);
     cnk_guard_subject(c, part, subject);
+
+    /* A subject that is named after its record has ACLs of its own, and the cause would quote its schema. */
+    if (!a->problem && c->is_multi_tenant && cnk_guard_goes_by_record(c->validation[part]))
+        return cnk_error(err, rc, 0, "does not match schema %s. With multi.tenant, only TopicNameStrategy tells why",
+                         id);
     if (a->problem != CNK_DECODE_UNKNOWN) return cnk_error(err, rc, 0, "does not match schema %s: %s", id, cause.text);
     return cnk_error(err, rc, 0, "has schema %s, which is not registered under the subject %.150s%s", id, subject,
                      cnk_guard_goes_by_record(c->validation[part]) ? "<the record's name>" : "");

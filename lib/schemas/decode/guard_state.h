@@ -39,6 +39,7 @@ struct cnk_guard_check {
     cnk_guard *guard;
     const chronik_loop *home;
     uint64_t begun_ns;
+    bool is_multi_tenant;
     /* the topic */
     cnk_uuid topic_id;
     uint8_t validation[CNK_DECODE_PARTS];

@@ -4,6 +4,7 @@
 
 #include "platform/base/json_writer.h"
 #include "schemas/registry/api_config.h"
+#include "schemas/registry/rights.h"
 
 /* A softly deleted schema still serves its id, so it keeps its references from being deleted permanently. */
 static int check_unreferenced(cnk_registry_request *q, int32_t first, int32_t last, bool permanent) {
@@ -12,6 +13,11 @@ static int check_unreferenced(cnk_registry_request *q, int32_t first, int32_t la
         const cnk_registry_version *v = all.at[i];
         if ((v->deleted && !permanent) || !cnk_registry_refers(v, q->subject, first, last)) continue;
         if (v->version >= first && v->version <= last && strcmp(v->subject, q->subject) == 0) continue;
+
+        if (q->permit.confined && !cnk_registry_may_describe(&q->permit, v->subject))
+            return cnk_registry_refuse(q, REGISTRY_REFERENCED,
+                                       "A schema that you may not describe refers to '%s'. Ask an administrator.",
+                                       q->subject);
         return cnk_registry_refuse(q, REGISTRY_REFERENCED,
                                    "The schema with the id %d refers to '%s'. Delete it first%s.", (int)v->id,
                                    q->subject, permanent ? ", permanently" : "");

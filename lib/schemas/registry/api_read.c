@@ -296,6 +296,7 @@ int cnk_registry_list_referrers(cnk_registry_request *q) {
     list_open(&l, q, NULL);
     for (const cnk_registry_version *v; rc == 0 && (v = list_next(&l));) {
         if (!cnk_registry_refers(v, q->subject, target->version, target->version)) continue;
+        if (q->permit.confined && !cnk_registry_may_describe(&q->permit, v->subject)) continue;
         if (!cnk_map_get(&seen, (uint32_t)v->id) && list_add(&l)) cnk_json_int(&q->body, NULL, v->id);
         rc = cnk_map_put(&seen, (uint32_t)v->id, q);
     }
