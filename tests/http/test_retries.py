@@ -134,3 +134,15 @@ def test_another_body_of_a_user_who_may_only_write(d):
         make_topic(b, 1, 1000)
         bob = '-u', 'bob:secret', '-H', 'Idempotency-Key: 1'
         assert [curl(b, '/_topics/t/records', *bob, data=text).status for text in 'aab'] == [200, 200, 422]
+
+
+def test_a_softly_deleted_key_schema(d):
+    with Daemon(d, *STRICT) as b:
+        make_topic(b, 8, 1000)
+        registry = Registry(b.addresses['http'])
+        registry.add('t-key', '"int"')
+        assert post(b, 'once', ['x'], 'key=7').status == 200
+
+        registry('DELETE /subjects/t-key')
+        assert post(b, 'once', ['x'], 'key=7').body.get('duplicate') and count(b, 8) == 1
+        assert post(b, 'other', ['x'], 'key=7').status == 200 and count(b, 8) == 2

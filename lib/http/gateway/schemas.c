@@ -41,6 +41,13 @@ static void on_found(chronik_post *post) {
     cnk_service_task_end(&s->call->task, s->error, why);
 }
 
+static bool is_deleted(const cnk_decode_lookup *l) {
+    const cnk_registry_image *image = l->session->image;
+    if (l->version || !l->subject || !image) return false;
+
+    return cnk_registry_versions(image, cnk_registry_subject_for(image, l->subject)).count > 0;
+}
+
 static void on_looked_up(cnk_decode_lookup *l) {
     cnk_gateway_schemas *s = CNK_CONTAINER(l, cnk_gateway_schemas, lookup);
     const cnk_decode *decode = s->session.decode;
@@ -52,6 +59,7 @@ static void on_looked_up(cnk_decode_lookup *l) {
         if (!again) s->error = CHRONIK_ELEADERUNAVAILABLE;
         cnk_decode_session_reset(&s->session);
     } else {
+        s->of[s->part].is_deleted = is_deleted(l);
         s->of[s->part].image = l->image;
         s->of[s->part++].version = l->version;
         if (l->problem != CNK_DECODE_FINE && l->problem != CNK_DECODE_UNKNOWN) s->error = CHRONIK_EPROTO;

@@ -14,6 +14,7 @@ typedef struct cnk_gateway_schema {
     /* answered */
     const cnk_registry_version *version; /* NULL: there is none */
     cnk_registry_image *image;           /* keeps the version alive */
+    bool is_deleted;                     /* the subject has only softly deleted versions */
 } cnk_gateway_schema;
 
 typedef struct cnk_gateway_schemas { /* zeroed at first */

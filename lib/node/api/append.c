@@ -658,7 +658,7 @@ static void begin_writing(cnk_api_call *call, const cnk_meta_topic *topic) {
         run->misfit = place(call, topic, run->stamp_ms, &run->misfit_why);
 
     if (run->key) make_tag(a, topic);
-    const bool may_have_moved = a->key_schema_id && run->is_spread && topic->partition_count > 1;
+    const bool may_have_moved = (a->key_schema_id || a->had_key_schema) && run->is_spread && topic->partition_count > 1;
     if (run->key && run->misfit != CHRONIK_ENOMEM && (run->misfit || may_have_moved || a->dry_run)) {
         run->recall = (cnk_api_recall){.topic = a->topic,
                                        .partition_count = (size_t)topic->partition_count,
