@@ -4,6 +4,8 @@ import pytest
 
 from lib import Daemon, options, queues, raw, until
 from lib.queues import ACCEPT, REJECT, expires_up_to
+from lib.registry import KEY, WITH_KEY
+from lib.secured import ask
 
 QUICK = *queues.OPTIONS, '--log-retention-check-interval-ms=50'
 KEPT = 'retention.group', 'jobs'
@@ -36,6 +38,22 @@ def test_only_finished_jobs_expire(d, limit):
 
         assert options.alter(c, options.TOPIC, 'jobs', {'retention.group': None})[0] == 0
         until(lambda: queues.log_start(c) == 6, 'the jobs stay without the option')
+
+
+def test_a_preview_leaves_out_unfinished_jobs(d):
+    def expiring():
+        return ask(b, 'GET /admin/topics/jobs/expiry?retention.bytes=0', KEY).body['messages']
+
+    with Daemon(d, *QUICK, *WITH_KEY) as b:
+        c = raw.Connection(b.kafka)
+        assert c.create_topic('jobs', replication=-1, configs=[KEPT]) == 0
+        assert c.produce('jobs', raw.batch([b'job'] * 6)) == (0, 0)
+        until(lambda: expiring() == 0, 'the preview counts jobs that no worker has seen')
+
+        worker = queues.Member(queues.Queue(b.kafka, exists=True))
+        worker.take(5)
+        assert worker.ack((0, 1, ACCEPT), (3, 3, ACCEPT)) == 0
+        until(lambda: expiring() == 2, 'the preview does not end at the first unfinished job')
 
 
 def test_compaction_is_refused(d):

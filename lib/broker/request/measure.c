@@ -6,10 +6,12 @@
 #include "broker/request/measure.h"
 
 #include "broker/request/forward_partitions.h"
+#include "broker/request/op_share_state.h"
 #include "broker/shard/early_ack.h"
 #include "broker/shard/peers.h"
 #include "broker/shard/route.h"
 #include "platform/base/mem.h"
+#include "replication/meta/retention_group.h"
 
 typedef struct walk { /* through one part's cold tier */
     chronik_job job;
@@ -18,6 +20,13 @@ typedef struct walk { /* through one part's cold tier */
     int64_t end;
     int error;
 } walk;
+
+typedef struct start_call { /* for the start offset of the topic's retention.group */
+    cnk_share_state_call op;
+    cnk_measure_part *part;
+    int64_t log_start;
+    char group[];
+} start_call;
 
 static void run_at_owner(chronik_post *post);
 
@@ -86,6 +95,56 @@ static int find_leader(cnk_measure_part *part, cnk_partition **ret_partition) {
     return cnk_shard_route_leads(p, -1, &part->route.leader);
 }
 
+/* The bytes are an estimate. */
+static void limit_expiry(cnk_measure_part *part, int64_t finished) {
+    if (finished >= part->expiring_offsets) return;
+
+    part->expiring_bytes = (uint64_t)((double)part->expiring_bytes * (double)finished / (double)part->expiring_offsets);
+    part->expiring_offsets = finished;
+}
+
+/* Without the coordinator's response, all jobs may be finished: a preview must not understate a deletion. */
+static void on_group_start(cnk_share_state_call *op) {
+    start_call *c = CNK_CONTAINER(op, start_call, op);
+    cnk_shard *owner = c->part->route.owner;
+    const bool has_states = cnk_meta_topic_by_name(owner->image, CNK_COORD_SHARE_TOPIC, strlen(CNK_COORD_SHARE_TOPIC));
+
+    if (op->call.head.error == 0)
+        limit_expiry(c->part, op->call.ret.start > c->log_start ? op->call.ret.start - c->log_start : 0);
+    else if (op->call.head.error == CHRONIK_ENOTFOUND || !has_states)
+        limit_expiry(c->part, 0);
+
+    answer(c->part, 0);
+    cnk_broker_share_state_end(op);
+    cnk_free(c);
+    cnk_shard_release(owner);
+}
+
+static void spare_unfinished(cnk_measure_part *part, const char *group, int64_t log_start) {
+    const size_t size = strlen(group) + 1;
+    start_call *c = cnk_malloc(sizeof *c + size);
+    if (c == NULL) {
+        answer(part, CHRONIK_ENOMEM);
+        return;
+    }
+
+    *c = (start_call){.op.done = on_group_start, .part = part, .log_start = log_start};
+    memcpy(c->group, group, size);
+    c->op.call = (cnk_share_state_request){.head = {.kind = CNK_SHARE_STATE_READ, .key = cnk_text_of(c->group)},
+                                           .topic_id = part->route.topic_id,
+                                           .partition = part->route.partition};
+
+    const int rc = cnk_broker_share_state(part->route.owner, &c->op);
+    if (rc < 0) {
+        cnk_free(c);
+        answer(part, rc);
+        return;
+    }
+
+    cnk_shard_hold(part->route.owner);
+    if (rc == CNK_DONE) on_group_start(&c->op);
+}
+
 /* Walks the batches in the WAL, unless an older batch stays. */
 static void conclude(cnk_measure_part *part, const cnk_log *log, cnk_log_keeper *k) {
     const int64_t start = cnk_log_start(log), end = cnk_log_high_watermark(log);
@@ -97,7 +156,13 @@ static void conclude(cnk_measure_part *part, const cnk_log *log, cnk_log_keeper 
     part->bytes = cnk_log_bytes(log);
     part->expiring_offsets = k->start > start ? k->start - start : 0;
     part->expiring_bytes = k->freed < part->bytes ? k->freed : part->bytes;
-    answer(part, 0);
+
+    const cnk_meta_topic *topic = cnk_meta_topic_by_id(part->route.owner->image, &part->route.topic_id);
+    const char *group = topic ? cnk_meta_retention_group(topic) : NULL;
+    if (group && part->expiring_offsets > 0)
+        spare_unfinished(part, group, start);
+    else
+        answer(part, 0);
 }
 
 static int64_t walk_step(chronik_job *job) {
