@@ -2,7 +2,6 @@
 
 import re
 import time
-from decimal import Decimal
 from pathlib import Path
 
 import pytest
@@ -19,33 +18,12 @@ def b(d):
         yield broker
 
 
-def select(b, query):
-    """Returns the only value, and the warnings."""
-    body = sql(b, query, KEY, dialect='postgres', strict=True).body
-    (row,) = body['rows']
-    (value,) = row.values()
-    return value, body['warnings']
-
-
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason='a quotient is a double')
-def test_a_quotient_has_right_digits_or_warns(b):
-    value, warnings = select(b, 'SELECT round(544105369600000 / 7.0, 2)')
-    assert Decimal(str(value)) == Decimal('77729338514285.71') or warnings
-
-
 @pytest.mark.xfail(strict=True, raises=AssertionError, reason='a computed decimal has no scale')
 def test_a_computed_decimal_keeps_its_zeros(b):
     fill(raw.Connection(b.kafka), 't', [{'price': 36.35}])
     result = command(b, '--csv', '--dialect', 'postgres', *WITH_KEY, 'SELECT price * 2 AS x FROM t')
     result.check_returncode()
     assert result.stdout.split() == ['x', '72.70'] or result.stderr
-
-
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason='the result of ->> is read as timestamptz')
-def test_an_extracted_local_time_stays_local(b):
-    fill(raw.Connection(b.kafka), 't', [{'o': {'at': '2026-01-01T10:00:00'}}])
-    value, warnings = select(b, "SELECT date_trunc('hour', o ->> 'at') AT TIME ZONE 'Asia/Tokyo' FROM t")
-    assert value == '2026-01-01T01:00:00Z' or warnings
 
 
 @pytest.mark.xfail(strict=True, raises=AssertionError, reason='nothing estimates how many rows share a key')

@@ -181,6 +181,34 @@ def test_char_warns_of_another_length(_):
     assert warns == [True, False, True]
 
 
+def test_inexact_digits_and_extracted_local_times_warn(d):
+    hour = "date_trunc('hour', {}) AT TIME ZONE 'Asia/Tokyo'".format
+    cases = {
+        'round(544105369600000 / 7.0, 2)': '15 digits',
+        'trunc(1 / 3.0, 20)': '15 digits',
+        "to_char(544105369600000 / 7.0, '99999999999999.99')": '15 digits',
+        'round(544105369600000 / 7.0, 1)': None,
+        'round(1 / 4.0, 20)': None,
+        hour("o ->> 'local'"): 'without an offset',
+        hour("o #>> '{local}'"): 'without an offset',
+        hour("(o ->> 'local')::timestamp"): None,
+        hour("(o ->> 'local')::timestamptz"): None,
+        hour("o ->> 'utc'"): None,
+        hour("o ->> 'west'"): None,
+    }
+    with Daemon(d, *WITH_KEY) as b, contextlib.closing(raw.Connection(b.kafka)) as c:
+        at = '2026-01-01T10:00:00'
+        fill(c, 't', [{'o': {'local': at, 'utc': f'{at}Z', 'west': f'{at}-05:00'}}])
+        for value, words in cases.items():
+            for strict in False, True:
+                body = sql(b, f'SELECT {value} FROM t', KEY, dialect='postgres', strict=strict).body
+                assert 'rows' in body, (value, body)
+                assert words in str(body['warnings']) if words else not body.get('warnings'), value
+
+        query = "SELECT date_trunc('day', o ->> 'local'), count(*) FROM t GROUP BY date_trunc('day', o ->> 'local')"
+        assert rows(b, query, KEY, dialect='postgres') == [('2026-01-01T00:00:00Z', 1)]
+
+
 def test_arrays_at_each_interface(d):
     with Daemon(f'{d}/data', *PORT, *WITH_KEY) as b, contextlib.closing(raw.Connection(b.kafka)) as c:
         fill(c, 't', RECORDS)

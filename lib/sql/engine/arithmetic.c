@@ -35,6 +35,13 @@ static bool is_short(sql_decimal d) {
     return d.digits > -cnk_exact_powers[SQL_EXACT_DIGITS] && d.digits < cnk_exact_powers[SQL_EXACT_DIGITS];
 }
 
+void cnk_sql_check_places(sql_call *c, sql_decimal real, int places) {
+    if (is_short(real) || cnk_sql_decimal_length(real) + real.exponent + places <= SQL_EXACT_DIGITS) return;
+
+    real = cnk_sql_decimal_shortest(real);
+    if (real.exponent < 0 && !is_short(real)) cnk_sql_warn_of_rounding(c);
+}
+
 void cnk_sql_give_decimal(sql_call *c, sql_decimal d) {
     sql_decimal kept;
     cnk_sql_give_real(c, cnk_sql_decimal_real(d));

@@ -22,5 +22,7 @@ void cnk_sql_warn_of_rounding(sql_call *c);
 void cnk_sql_give_real(sql_call *c, double real);
 /* Fails the statement because an integer needs more than 38 digits. */
 void cnk_sql_refuse_digits(sql_call *c);
+/* Warns if so many places reach beyond the exact digits of a real, such as a quotient. */
+void cnk_sql_check_places(sql_call *c, sql_decimal real, int places);
 
 #endif

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "platform/base/ascii.h"
+#include "sql/engine/arithmetic.h"
 #include "sql/engine/call.h"
 #include "sql/engine/decimal.h"
 #include "sql/engine/interval.h"
@@ -271,6 +272,7 @@ static void write_number(sql_call *c, const picture *p) {
     const bool is_float = c->variant == SQL_TYPE_FLOAT;
     const cnk_sql_value number = is_float ? rounded_float(cnk_sql_real_of(&c->args[0]), p->behind) : c->args[0];
     if (!cnk_sql_decimal_of(&number, &d)) d = (sql_decimal){1, 2 * SQL_DIGITS_MAX};
+    if (!is_float) cnk_sql_check_places(c, d, p->behind);
     d = cnk_sql_decimal_round(d, p->behind, SQL_NEAREST);
     const bool is_negative = is_float ? cnk_sql_real_of(&c->args[0]) < 0 : d.digits < 0;
     fill_places(p, d, places);

@@ -33,6 +33,11 @@ static void quotient(sql_call *c) {
         cnk_sql_give_real(c, trunc(real_at(c, 0) / real_at(c, 1)));
 }
 
+static void round_real(sql_call *c, sql_decimal d, int places) {
+    cnk_sql_give_real(c, cnk_sql_decimal_real(cnk_sql_decimal_round(d, places, (sql_rounding)c->variant)));
+    if (c->type != SQL_TYPE_FLOAT) cnk_sql_check_places(c, d, places);
+}
+
 static void round_to(sql_call *c) {
     enum { PLACES_MAX = 350 };
     static double (*const of_real[])(double) = {
@@ -45,7 +50,7 @@ static void round_to(sql_call *c) {
     if (is_real && places == 0)
         c->result.real = (c->variant == SQL_NEAREST && to_even ? rint : of_real[c->variant])(c->result.real) + 0.0;
     else if (is_real && cnk_sql_decimal_of(&c->args[0], &d))
-        cnk_sql_give_real(c, cnk_sql_decimal_real(cnk_sql_decimal_round(d, places, (sql_rounding)c->variant)));
+        round_real(c, d, places);
     else if (places < 0 && cnk_sql_decimal_of(&c->args[0], &d))
         cnk_sql_give_whole(c, cnk_sql_decimal_round(d, places, (sql_rounding)c->variant));
     else if (places < 0 && !is_real)

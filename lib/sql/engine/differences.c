@@ -161,6 +161,17 @@ static void watch_order(sql_call *c) {
     pass(c, shape && shape != *first, SQL_DIFFERS_EXTRACTED);
 }
 
+static void watch_offset(sql_call *c) {
+    static const char warning[] = "A time without an offset from ->> or #>> was read as timestamptz in UTC. Write a "
+                                  "cast, such as (x ->> 'at')::timestamp or (x ->> 'at')::timestamptz.";
+    const cnk_sql_value v = c->result = c->args[0];
+    if (v.type != CNK_SQL_TEXT || !cnk_sql_may_be_time(v.text)) return;
+
+    const char last = v.text.p[v.text.len - 1];
+    if (last >= '0' && last <= '9' && cnk_sql_would_warn(c->shared, (uintptr_t)warning) && offset_of(v.text).len == 0)
+        cnk_sql_warn(c->shared, warning);
+}
+
 enum { VALUES = SQL_INTERNAL, NULLS = SQL_INTERNAL | SQL_TAKES_NULL };
 
 /* clang-format off */
@@ -174,6 +185,7 @@ static const sql_function rows[] = {
     {" extracted_equal", "any, any -> any", watch_comparison, BY_EQUALITY, NULLS, "x ->> 'n' = '07'", NULL, NULL},
     {" extracted_less", "any, any -> any", watch_comparison, BY_LESS, NULLS, "x ->> 'n' < '7'", NULL, NULL},
     {" extracted_greater", "any, any -> any", watch_comparison, BY_GREATER, NULLS, "x ->> 'n' > '7'", NULL, NULL},
+    {" extracted_time", "any -> any", watch_offset, 0, VALUES, "date_trunc('hour', x ->> 'at')", NULL, NULL},
     {" extracted_order", "any, integer -> any", watch_order, 0, VALUES, "max(x ->> 'n')", NULL, NULL},
 };
 /* clang-format on */

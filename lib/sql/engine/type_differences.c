@@ -4,6 +4,8 @@
 #include "sql/engine/datum.h"
 #include "sql/engine/digits.h"
 #include "sql/engine/elements.h"
+#include "sql/engine/reading.h"
+#include "sql/engine/runtime.h"
 
 /* ---- values of ->> ------------------------------------------------------------------------------------------------------ */
 
@@ -59,6 +61,15 @@ void cnk_sql_watch_extracted(const sql_typing *in, const sql_exprs *values) {
             number = cnk_sql_constant(t, values->at[i]->at, SQL_TYPE_INTEGER, cnk_sql_integer(t->extracted_sorts++));
         values->at[i] = watched(in, " extracted_order", values->at[i], number);
     }
+}
+
+/* Watches an argument that becomes a timestamptz without a cast. */
+static void watch_instant(const sql_typing *in, sql_expr *e) {
+    const sql_reading implied = {.from = SQL_TYPE_ANY, .to = SQL_TYPE_TIMESTAMPTZ};
+    if (!cnk_sql_expr_is(e, EXPR_CALL, SQL_READ_FUNCTION) || !is_extracted(e->args.at[0])) return;
+
+    if (e->args.at[1]->value.integer == cnk_sql_reading_code(implied))
+        e->args.at[0] = cnk_sql_call(in, e->at, " extracted_time", e->args.at[0], NULL);
 }
 
 /* ---- texts -------------------------------------------------------------------------------------------------------------- */
@@ -130,6 +141,7 @@ sql_expr *cnk_sql_watch_result(const sql_typing *in, const char *name, sql_expr 
     const cnk_text word = cnk_text_of(name);
     if (!cnk_sql_ok(in->tree->budget)) return call;
 
+    for (size_t i = 0; i < call->args.count; i++) watch_instant(in, call->args.at[i]);
     if (cnk_sql_is_among(word, "->> #>>")) call->sense = SQL_SENSE_EXTRACTED;
     if (is_whole_sum(in->tree, name, call)) call->sense = SQL_SENSE_WHOLE_SUM;
     if (!takes_whole_sums || call->type > SQL_TYPE_DECIMAL) return call;
