@@ -148,3 +148,8 @@ def test_latest_has_a_key_once_after_partitions_are_added(d):
         s.grow()
         s.produce()
         s.latest()
+
+
+def test_a_program_creates_no_topic_by_a_refused_write(d):
+    with Session(d, program='library') as s:
+        s.produce(via='library', flaw='timestamp')

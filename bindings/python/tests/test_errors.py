@@ -185,3 +185,22 @@ with chronik.Wal('wal', file_bytes=100000, budget_bytes=400000) as wal:
         print(error.name)""")
         == 'EFULL\n'
     )
+
+
+@pytest.mark.parametrize('error', ['EINVALIDTIMESTAMP', 'EMESSAGETOOLARGE'])
+def test_a_refused_write_creates_no_topic(node, error):
+    record = chronik.Record(b'x', time_ms=9 * 10**12) if error == 'EINVALIDTIMESTAMP' else b'x' * 1100000
+    with raises(error):
+        node.produce('t', b'x', record)
+
+    with node.producer('p') as producer:
+        producer.start()
+        with raises(error):
+            producer.send('t', record)
+        with raises('ETXNABORTABLE'):
+            producer.commit()
+        with raises('EUNKNOWNTOPIC'):
+            node.partitions('t')
+
+        producer.abort()
+        assert producer.send('t', b'x') == 0

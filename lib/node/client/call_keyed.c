@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/core/broker.h"
 #include "node/client/call.h"
 #include "node/runtime/runtime.h"
 #include "platform/base/bytes.h"
@@ -31,6 +32,9 @@ typedef struct keyed_record {
 
 static void run(chronik_post *post);
 static void keyed_done(cnk_produce *op);
+static void drop_batches(client_call *call);
+static cnk_meta_topic planned_topic(const client_call *call);
+static void create(client_call *call, bool validate_only);
 static void go_on(client_call *call);
 
 /* ---- the caller's thread ------------------------------------------------------------------------------------------- */
@@ -91,7 +95,7 @@ static int take_records(client_call *call, const chronik_record *records, size_t
 }
 
 static void keyed_free(client_call *call) {
-    for (size_t i = 0; i < call->u.keyed.op.part_count; i++) cnk_writer_free(&call->u.keyed.batches[i]);
+    drop_batches(call);
     cnk_free(call->u.keyed.records);
 }
 
@@ -252,11 +256,13 @@ static const char *why_too_large(client_call *call, const cnk_produce_part *part
     char text[200];
     const cnk_view view = cnk_shard_view_of(call->shard->broker, &call->context);
     const cnk_meta_topic *topic = cnk_shard_view_topic(&view, cnk_text_of(call->topic), NULL);
-    if (!topic || part->len <= topic->settings.max_message_bytes) return part->error_text;
+    const uint32_t bytes_max =
+        topic ? topic->settings.max_message_bytes : planned_topic(call).settings.max_message_bytes;
+    if (part->len <= bytes_max) return part->error_text;
     snprintf(text, sizeof text,
              "The batch is larger than max.message.bytes: it has %u bytes, and %u are allowed. Send fewer or smaller "
              "records in one call, or raise that option of the topic",
-             (unsigned)part->len, (unsigned)topic->settings.max_message_bytes);
+             (unsigned)part->len, (unsigned)bytes_max);
     return cnk_call_text(call, text, strlen(text));
 }
 
@@ -305,6 +311,66 @@ void cnk_client_keyed_answer(client_call *call) {
 
 static void keyed_done(cnk_produce *op) { cnk_client_keyed_answer(op->arg); }
 
+/* ---- a missing topic: a refused write creates none ----------------------------------------------------------------- */
+
+static void drop_batches(client_call *call) {
+    while (call->u.keyed.op.part_count > 0) cnk_writer_free(&call->u.keyed.batches[--call->u.keyed.op.part_count]);
+}
+
+static cnk_meta_topic planned_topic(const client_call *call) {
+    cnk_meta_topic topic = {.name = call->topic, .name_len = (uint16_t)strlen(call->topic), .expires = true};
+    cnk_broker_topic_resolve(call->shard->broker, &topic);
+    return topic;
+}
+
+/* Splits the records, and gives each part its error. */
+static bool refuses_all(client_call *call, const cnk_topic_settings *s, uint32_t partitions) {
+    const chronik_loop *loop = call->shard->loop;
+    const cnk_produce *op = &call->u.keyed.op;
+    const cnk_batch_rules rules = {.produce_version = CNK_PRODUCE_VERSION_INTERNAL,
+                                   .bytes_max = s->max_message_bytes,
+                                   .now_ms = loop->ops->wall_ms(loop->self),
+                                   .timestamp_before_max_ms = s->timestamp_before_max_ms,
+                                   .timestamp_after_max_ms = s->timestamp_after_max_ms,
+                                   .append_time = s->append_time,
+                                   .compacted = s->compact};
+    if (cnk_client_keyed_split(call, partitions) != 0) return false;
+
+    for (cnk_produce_part *part = op->parts; part < op->parts + op->part_count; part++) {
+        cnk_batch batch;
+        cnk_batch_fault fault = {0};
+        part->error = cnk_batch_validate(part->data, part->len, &rules, &batch, &fault);
+        if (!part->error) return false;
+
+        part->error_text = fault.text;
+        part->base_offset = part->log_append_time_ms = -1;
+    }
+    return op->part_count > 0;
+}
+
+bool cnk_client_keyed_misfits(client_call *call) {
+    const cnk_meta_topic topic = planned_topic(call);
+    const uint32_t partitions = (uint32_t)cnk_conf_int(call->rt->conf, CNK_CONF_NUM_PARTITIONS);
+    const bool misfits = refuses_all(call, &topic.settings, partitions);
+
+    drop_batches(call);
+    return misfits;
+}
+
+bool cnk_client_keyed_refuse(client_call *call, const cnk_create_topics *op) {
+    if (!op->validate_only || op->topics->error || op->topics->partitions_made <= 0) return false;
+
+    const cnk_meta_topic topic = planned_topic(call);
+    if (!refuses_all(call, &topic.settings, (uint32_t)op->topics->partitions_made)) {
+        drop_batches(call);
+        return false;
+    }
+
+    if (call->u.keyed.op.parts[0].error == CHRONIK_EINVALIDTIMESTAMP)
+        cnk_shard_problem_timestamp(call->shard->broker, &topic);
+    return true;
+}
+
 static void created(cnk_create_topics *op) {
     client_call *call = op->arg;
     /* A retry here could fall behind a later call, so the program repeats it. */
@@ -313,16 +379,21 @@ static void created(cnk_create_topics *op) {
                         "The topic cannot be made while the metadata has no leader. Repeat the call later");
     else if (call->u.keyed.topic.error)
         cnk_call_answer(call, call->u.keyed.topic.error, call->u.keyed.topic.error_text);
+    else if (cnk_client_keyed_refuse(call, op))
+        cnk_client_keyed_answer(call);
+    else if (op->validate_only && !call->canceled)
+        create(call, false);
     else
         go_on(call);
 }
 
-static void create(client_call *call) {
+static void create(client_call *call, bool validate_only) {
     call->u.keyed.created = true;
     call->u.keyed.topic =
         (cnk_create_topic){.name = {call->topic, strlen(call->topic)}, .partitions = -1, .replication = -1};
     call->u.keyed.create = (cnk_create_topics){.context = &call->context,
                                                .timeout_ms = CALL_TIMEOUT_MS,
+                                               .validate_only = validate_only,
                                                .automatic = true,
                                                .topics = &call->u.keyed.topic,
                                                .topic_count = 1,
@@ -342,7 +413,7 @@ static void go_on(client_call *call) {
     else if (call->u.keyed.created)
         cnk_call_answer(call, CHRONIK_EUNKNOWNTOPIC, NULL); /* deleted at once */
     else
-        create(call);
+        create(call, cnk_client_keyed_misfits(call));
 }
 
 static void run(chronik_post *post) {

@@ -21,6 +21,12 @@ int cnk_client_keyed_admit(chronik_node *node, const char *topic, int32_t partit
 int cnk_client_keyed_send(client_call *call);
 /* Encodes the records as the parts of u.keyed.op, for a topic of so many partitions. The shard's thread. */
 int cnk_client_keyed_split(client_call *call, uint32_t partitions);
+/* Returns whether a new topic with this node's defaults would refuse all records. Its creation is then only validated at
+ * first, since the topic may exist already. The shard's thread. */
+bool cnk_client_keyed_misfits(client_call *call);
+/* Returns whether `op` has only validated a new topic, and that would refuse all records. The parts of u.keyed.op then
+ * have their errors. The shard's thread. */
+bool cnk_client_keyed_refuse(client_call *call, const cnk_create_topics *op);
 /* Answers the call with the results of these parts. The first error becomes the event's. The shard's thread. */
 void cnk_client_keyed_answer(client_call *call);
 

@@ -24,6 +24,8 @@ void cnk_client_producer_await(chronik_producer *p, int rc, int *error, producer
 void cnk_client_producer_resume(chronik_producer *p);
 /* Makes a topic and awaits that. `next` finds the result in p->topic. */
 void cnk_client_producer_create(chronik_producer *p, const char *topic, bool coordinator, producer_step *next);
+/* Does the same, but only validates the creation. */
+void cnk_client_producer_validate(chronik_producer *p, const char *topic, producer_step *next);
 
 bool cnk_client_producer_retriable(int error);
 /* Runs `step` after a pause. Returns false if the error is final, the deadline has passed, or the node stops. */

@@ -240,14 +240,31 @@ static void created(chronik_producer *p) {
     }
 }
 
+static void validated(chronik_producer *p) {
+    client_call *call = cnk_client_producer_call(p);
+
+    if (p->topic.error) {
+        created(p);
+    } else if (cnk_client_keyed_refuse(call, &p->create)) {
+        cnk_produce_part *first = call->u.keyed.op.parts;
+        cnk_client_producer_fail(p, "A send", first->error, cnk_client_produce_why(call, first));
+        cnk_client_keyed_answer(cnk_client_producer_pop(p));
+    } else {
+        cnk_client_producer_create(p, call->topic, false, created);
+    }
+}
+
 void cnk_client_producer_send(chronik_producer *p) {
-    const client_call *call = cnk_client_producer_call(p);
+    client_call *call = cnk_client_producer_call(p);
     if (p->state != PRODUCER_READY && p->state != PRODUCER_OPEN) {
         cnk_client_producer_refuse(p);
         return;
     }
     if (call->one.partition == -1 && !topic_of(call)) {
-        cnk_client_producer_create(p, call->topic, false, created);
+        if (cnk_client_keyed_misfits(call))
+            cnk_client_producer_validate(p, call->topic, validated);
+        else
+            cnk_client_producer_create(p, call->topic, false, created);
         return;
     }
     cnk_client_producer_move(p, PRODUCER_OPEN);

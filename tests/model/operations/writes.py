@@ -51,13 +51,6 @@ def produce(s, topic, key, count, flaw):
         lambda: s.api.produce(topic, key, values, **FLAWS[flaw]), bool(t or is_new) and not flaw, [('WRITE', topic)]
     ):
         append(s, t or create(), key, values)
-    elif (
-        is_new
-        and (s.via, flaw) == ('library', 'timestamp')
-        and topic in s.admin('kafka').topics()
-        and s.excuses('refused-time')
-    ):
-        create()
 
 
 @operation(via=('kafka', 'http'), kill_ms=KILLS, topic=TOPICS, key=tuple(KEYS), count=(1, 3))
