@@ -197,6 +197,9 @@ def trial(text, folder):
             )
             change(cluster, 2, 'upgrade')
         until(lambda: quota_error(cluster) == 0 and not status(cluster, 1)['upgrade_due'], 'no quota is taken')
+        until(
+            lambda: 'nothing has changed' in command(cluster, 2, 'upgrade').stdout, 'a needless upgrade claims a change'
+        )
         cluster.kill(*NODES)
         cluster.start_all()
         check(cluster, RECORDS + 3)

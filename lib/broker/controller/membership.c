@@ -52,7 +52,8 @@ static void on_committed(cnk_wait *wait, int code) {
         [CNK_NODE_REMOVE] = "the node's partitions move to other nodes; then it leaves the cluster",
         [CNK_NODE_REPLACE] = "the node is replaced, and gets its replicas from the other nodes",
         [CNK_NODE_REBALANCE] = "partitions move until all nodes have their share",
-        [CNK_NODE_UPGRADE] = "the cluster uses all features of this release; earlier releases cannot run in it",
+        [CNK_NODE_UPGRADE] =
+            "the cluster may use all features of this release; releases with a lower cluster level cannot run in it",
         [CNK_NODE_CANCEL] = "the removal is cancelled; the node stays, and gets its share of the partitions"};
     change *x = CNK_CONTAINER(wait, change, wait);
     if (code == 0 && x->what == CNK_NODE_REPLACE && x->text[0])
@@ -180,6 +181,9 @@ static void propose(change *x, const cnk_change *c) {
     cnk_shard_feature_add_members(x->nodes->broker, &command);
     if (c->what == CNK_NODE_REPLACE && cnk_nodes_head(x->nodes)->deleted_count > 0) purge_deleted_on(x->nodes, c->node);
     if (c->what == CNK_NODE_REPLACE) describe_loss(x, cnk_nodes_head(x->nodes));
+    if (c->what == CNK_NODE_UPGRADE &&
+        cnk_nodes_head(x->nodes)->features[CNK_FEATURE_CLUSTER] >= CNK_META_CLUSTER_LEVEL)
+        snprintf(x->text, sizeof x->text, "the cluster already has this release's cluster level; nothing has changed");
     const bool any = write_change(x->nodes, cnk_nodes_head(x->nodes), c, &command);
     const int rc = any ? cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index) : 0;
     cnk_meta_command_free(&command);
