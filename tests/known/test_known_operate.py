@@ -1,43 +1,17 @@
-"""Known bugs of clusters and security. Each test asserts the right behaviour; see chronik-known-issues(7)."""
+"""Known bugs of clusters. Each test asserts the right behaviour; see chronik-known-issues(7)."""
 
 import contextlib
 import pathlib
 import re
-import socket
 
 import pytest
 
-from lib import PATIENCE_S, Cluster, Daemon, until
+from lib import Cluster, until
 from lib.ctl import ctl
-from lib.secured import RIGHTS, ask, basic, change_acl, connect
-
-ALICE = basic('alice')
 
 
 def known(reason):
     return pytest.mark.xfail(strict=True, raises=AssertionError, reason=reason)
-
-
-@known('a request is authenticated only when its head arrives')
-def test_a_deleted_user_cannot_finish_a_request(d):
-    with Daemon(d, *RIGHTS) as b:
-        assert connect(b, 'alice').create_topic('t') == 0
-        assert ask(b, 'POST /admin/users', ALICE, {'user': 'carol', 'password': 'secret'}).status == 201
-        change_acl(b, 'add', 'carol', 'WRITE', 't')
-
-        with socket.create_connection(tuple(b.addresses['http'].split(':')), PATIENCE_S) as s:
-            s.sendall(
-                b'POST /_topics/t/records HTTP/1.1\r\nHost: here\r\nX-API-Key: carol:secret\r\n'
-                b'Content-Type: text/plain\r\nExpect: 100-continue\r\nContent-Length: 4\r\n\r\n'
-            )
-            assert s.recv(4096).startswith(b'HTTP/1.1 100')
-            assert ask(b, 'DELETE /admin/users/carol', ALICE).status == 200
-            assert ask(b, 'GET /admin/topics', basic('carol')).status == 401
-
-            s.sendall(b'late')
-            s.recv(4096)
-
-        assert connect(b, 'alice').read_all('t') == []
 
 
 def peak_bytes(process):

@@ -23,6 +23,7 @@
     "the node is not ready: it has started, and needs a majority of the cluster's nodes to catch up. If these run, "   \
     "ask one for the status: this node may have been removed. If they are lost for good, see 'chronikd cluster "       \
     "recover', which may lose records"
+#define ADMISSION_NS UINT64_C(1000000000) /* so long does a head vouch for its body */
 #define WARNING_PAUSE_NS (60 * UINT64_C(1000000000))
 
 /* ---- the row -------------------------------------------------------------------------------------------------------- */
@@ -130,14 +131,23 @@ static bool is_open_probe(const cnk_api_match *m) {
     return m->flags & CNK_API_PROBE && m->route->access == API_AREA_OPEN;
 }
 
-static int check_head(cnk_http_request *r, cnk_api_dispatch *d) {
-    r->principal = d->login.principal[0] ? d->login.principal : NULL;
-    r->login_refused = d->login.refused;
+static uint64_t now_ns_of(const cnk_http_request *r) {
+    const chronik_loop *loop = cnk_api_of(r)->rt->shards[r->shard].loop;
+    return loop->ops->now_ns(loop->self);
+}
 
-    if (d->login.busy) {
-        r->headers = "Retry-After: 1\r\n";
-        return cnk_http_refuse(r, 503, r->login_refused);
-    }
+static int take_login(cnk_http_request *r, const api_login *login) {
+    r->principal = login->principal[0] ? login->principal : NULL;
+    r->login_refused = login->refused;
+    if (!login->busy) return 200;
+
+    r->headers = "Retry-After: 1\r\n";
+    return cnk_http_refuse(r, 503, r->login_refused);
+}
+
+static int check_head(cnk_http_request *r, cnk_api_dispatch *d) {
+    const int status = take_login(r, &d->login);
+    if (status != 200) return status;
 
     const bool may_wait = !(d->match.flags & CNK_API_ANY_SHARD);
     const int refused = is_open_probe(&d->match) ? 0 : cnk_api_share_begin(&d->share, r, may_wait);
@@ -155,6 +165,15 @@ static int check_head(cnk_http_request *r, cnk_api_dispatch *d) {
 static void on_login(api_login *login) { cnk_http_resume(login->request->waiter); }
 static void on_login_cancel(void *login) { cnk_api_login_cancel(login); }
 
+/* Returns true if the request waits. Its hook then runs again. */
+static bool awaits_login(const cnk_http_request *r, api_login *login) {
+    *login = (api_login){.done = on_login};
+    if (!cnk_api_login_begin(login, r)) return false;
+
+    cnk_http_on_cancel(r->waiter, on_login_cancel, login);
+    return true;
+}
+
 /* A login belongs to its request, since a proxy sends many users' requests through one connection. */
 int cnk_api_dispatch_head(void *arg, cnk_http_request *r) {
     cnk_api_dispatch *d = cnk_http_state(r->waiter);
@@ -163,13 +182,10 @@ int cnk_api_dispatch_head(void *arg, cnk_http_request *r) {
     r->from_host = r->listener == cnk_transport_tool_listener;
     if (!is_open_probe(&d->match) && !d->login_begun) {
         d->login_begun = true;
-        d->login.done = on_login;
         r->takes_cookie = !(d->match.flags & CNK_API_ANY_SHARD);
-        if (cnk_api_login_begin(&d->login, r)) {
-            cnk_http_on_cancel(r->waiter, on_login_cancel, &d->login);
-            return CNK_HTTP_LATER;
-        }
+        if (awaits_login(r, &d->login)) return CNK_HTTP_LATER;
     }
+    if (d->login_begun) d->admitted_ns = now_ns_of(r);
 
     const int status = check_head(r, d);
     return status == 200 ? CNK_HTTP_GO_ON : finish(r, &d->match, status);
@@ -207,8 +223,7 @@ static int check_quota(cnk_http_request *r, unsigned flags, const cnk_runtime_ca
 /* A response to the host program has no headers. */
 static void log_warning(const cnk_http_request *r) {
     cnk_api *api = cnk_api_of(r);
-    const chronik_loop *loop = api->rt->shards[0].loop;
-    const uint64_t now_ns = loop->ops->now_ns(loop->self);
+    const uint64_t now_ns = now_ns_of(r);
     if (now_ns < api->host_quiet_until_ns) return;
 
     api->host_quiet_until_ns = now_ns + WARNING_PAUSE_NS;
@@ -273,10 +288,23 @@ static int run(cnk_http_request *r, const cnk_api_match *m) {
     return status;
 }
 
+/* Access may have been revoked while a slow body arrived. */
+static int readmit_late(cnk_http_request *r, cnk_api_dispatch *d) {
+    if (!d->is_late) {
+        if (d->admitted_ns == 0 || now_ns_of(r) - d->admitted_ns < ADMISSION_NS) return 200;
+
+        d->is_late = true;
+        if (r->principal && awaits_login(r, &d->login)) return CNK_HTTP_LATER;
+    }
+
+    const int status = take_login(r, &d->login);
+    return status == 200 && d->match.flags & CNK_API_ANY_SHARD ? admit(r, &d->match) : status;
+}
+
 int cnk_api_dispatch_request(void *arg, cnk_http_request *r) {
     cnk_api_dispatch *d = cnk_http_state(r->waiter);
     const cnk_http_local *local = cnk_http_local_of(r->waiter);
-    int status = 200;
+    int status = readmit_late(r, d);
     (void)arg;
 
     if (local) {

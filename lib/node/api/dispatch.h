@@ -13,8 +13,9 @@
 typedef struct cnk_api_dispatch { /* a request's cnk_http_state */
     cnk_api_match match;
     api_login login;
-    api_share share; /* a call takes it over, since its work may outlast the client */
-    bool login_begun;
+    api_share share;      /* a call takes it over, since its work may outlast the client */
+    uint64_t admitted_ns; /* when the head was; 0: the request has no socket, or needs no access */
+    bool login_begun, is_late;
 } cnk_api_dispatch;
 
 /* Returns the row of a request, and its table. */

@@ -299,6 +299,11 @@ static step await_last_answer(http_connection *c) {
 
 /* Reads on, to learn whether the client goes. A next request stays in the input. */
 static step await_handler(http_connection *c) {
+    if (c->exchange->runs_again) {
+        cnk_http_exchange_handle(c);
+        return GO_ON;
+    }
+
     if (c->local) return WAIT;
     if (c->peer_ended) return c->exchange->watches_end ? await_last_answer(c) : WAIT;
     return c->in.len - c->used < HTTP_SMALL_BYTES ? receive_input(c, HTTP_SMALL_BYTES) : WAIT;

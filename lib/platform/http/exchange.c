@@ -304,7 +304,9 @@ void cnk_http_exchange_respond(http_connection *c, int status) {
 void cnk_http_exchange_handle(http_connection *c) {
     const cnk_http_server *server = c->shard->server;
     http_exchange *x = c->exchange;
-    cnk_http_enter(c, HTTP_HANDLING);
+    if (!x->runs_again) cnk_http_enter(c, HTTP_HANDLING);
+    x->runs_again = false;
+
     x->request.content = (cnk_text){(const char *)x->content.data, x->content.len};
     const int status = server->hooks->request(server->arg, &x->request);
     if (status != CNK_HTTP_LATER && c->phase == HTTP_HANDLING) cnk_http_exchange_respond(c, status);
@@ -375,6 +377,7 @@ void cnk_http_keep(http_exchange *x, http_exchange **place) {
 
 void cnk_http_resume(http_exchange *x) {
     x->paused = false;
+    x->runs_again = x->connection->phase == HTTP_HANDLING;
     x->cancel = NULL;
     cnk_http_wake(x->connection);
 }

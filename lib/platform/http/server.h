@@ -140,7 +140,7 @@ typedef struct cnk_http_hooks {
 
 /* Returns the hooks' memory for this request, zeroed at first. */
 void *cnk_http_state(cnk_http_conn *waiter);
-/* Runs the hook `head` again after it returned CNK_HTTP_LATER, and clears the cancel callback. */
+/* Runs the hook `head` or `request` again after it returned CNK_HTTP_LATER, and clears the cancel callback. */
 void cnk_http_resume(cnk_http_conn *waiter);
 /* Counts the request and its memory for a holder, until it is freed. The hook `head` calls it once, after the login. Returns NULL, or
  * the refusal for a tenant whose share is used up. An administrator's request is served beyond the limit of connections. */

@@ -113,6 +113,7 @@ struct http_exchange {
     int status;        /* 0: not answered */
     bool is_read;      /* with all of its body */
     bool paused;       /* by the hook `head` */
+    bool runs_again;   /* the hook `request` was resumed */
     bool watches_end;  /* the end of the client's bytes cancels it */
     bool is_cancelled; /* its handler has no say any more */
     bool may_be_spare; /* a probe, or an administrator's request that is admitted */
