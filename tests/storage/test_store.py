@@ -282,7 +282,7 @@ def test_a_refused_read_does_not_blame_the_disk(directory):
             assert broker.stop() == 0
         for refusal, remedy in (
             ('KMS.DisabledException', 'check its state in KMS'),
-            ('NobodyKnowsThis', 'They are in the object store'),
+            ('NobodyKnowsThis', 'tests the object store. [read-failing]'),
         ):
             with Daemon(f'{directory}/data', *options, env=env) as broker:
                 code, c = refusal, raw.Connection(broker.kafka)
