@@ -252,3 +252,20 @@ def test_compacted_records_stay_away_without_a_roster(d):
         restart(b)
         walk.compact(b, d)
         assert roster.exists()
+
+
+def test_putting_one_pack_back_deletes_no_payloads_of_another(d):
+    data = pathlib.Path(d, 'data')
+    walk.make(str(data))
+    first, second = sorted(data.glob('packs/*.wal'))[:2]
+    for payloads in first, second:
+        payloads.with_suffix('.pack').rename(f'{d}/{payloads.stem}')
+        with Daemon(str(data), *walk.OPTIONS):
+            until((data / 'packs/catalog').exists)
+    assert first.exists()
+
+    pathlib.Path(d, second.stem).rename(second.with_suffix('.pack'))
+    for _ in range(2):
+        with Daemon(str(data), *walk.OPTIONS):
+            until((data / 'packs/catalog').exists)
+    assert first.exists()

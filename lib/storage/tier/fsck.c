@@ -368,7 +368,8 @@ int cnk_tier_check(const chronik_io *io, const char *dir, const cnk_map *outcome
              (ull)k.names.temporary.seqs[i]);
     for (size_t i = 0; i < k.names.sources.count; i++)
         if (cnk_tier_source_alone(&k.names, i) && !description_of(&k, k.names.sources.seqs[i]))
-            tell(&k, "%s/%016llx.wal: no pack needs it; the next start removes it", dir, (ull)k.names.sources.seqs[i]);
+            tell(&k, "%s/%016llx.wal: it has no pack; the next start removes it, unless it may hold missing records",
+                 dir, (ull)k.names.sources.seqs[i]);
     cnk_tier_catalog_packs_free(&k.told);
     cnk_tier_catalog_packs_free(&k.before);
     cnk_tier_names_free(&k.names);

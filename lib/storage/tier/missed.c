@@ -1,12 +1,14 @@
 /* A pack is missed if the catalog file describes it, a start cannot use it, and a stream needs it.
  *
  * Its description names the file for messages, keeps sources from being removed, and tells fsck where its batches are. A new
- * catalog file would lack it. So the old one stays as `catalog.before`, until a start misses no pack.
+ * catalog file would lack it. So the old one stays as `catalog.before`, until a start misses no pack and keeps no lone source.
+ * A later loss replaces that file, so a source without a description is judged by its own rows.
  *
  * Owner: the opening thread. Afterwards t->missed does not change. */
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "storage/tier/internal.h"
+#include "storage/wal/kept.h"
 
 bool cnk_tier_section_is_missing(cnk_tier *t, const cnk_pack_section *x) {
     const tier_stream *s = cnk_tier_stream_locked(t, x->stream, false);
@@ -37,11 +39,76 @@ static int take_needed(cnk_tier *t, const cnk_map *described) {
     return 0;
 }
 
+typedef struct gaps {
+    cnk_tier *tier;
+    cnk_map streams; /* by id: those of which packs lack released entries. Segments are not known yet. */
+} gaps;
+
+static bool packs_have(cnk_tier *t, uint64_t stream, uint64_t first, uint64_t last) {
+    const tier_stream *s = cnk_tier_stream_locked(t, stream, false);
+    while (first <= last) {
+        const size_t behind = s ? cnk_tier_section_from(s, first + 1) : 0;
+        if (behind == 0 || s->sections[behind - 1].s->last_index < first) return false;
+        first = s->sections[behind - 1].s->last_index + 1;
+    }
+    return true;
+}
+
+static int find_gaps(gaps *g) {
+    cnk_wal_stream *stream;
+    for (size_t it = 0; (stream = cnk_wal_recovered_next(g->tier->wal, &it)) != NULL;) {
+        const cnk_wal_state *state = cnk_wal_stream_state(stream);
+        if (packs_have(g->tier, state->id, state->first_index, state->released_index)) continue;
+        if (cnk_map_put(&g->streams, state->id, stream)) return CHRONIK_ENOMEM;
+    }
+    return 0;
+}
+
+static int stop_in_gap(void *arg, uint64_t id, const cnk_wal_place *place) {
+    const gaps *g = arg;
+    const cnk_wal_stream *stream = cnk_map_get(&g->streams, id);
+    if (!stream) return 0;
+
+    const cnk_wal_state *state = cnk_wal_stream_state(stream);
+    const uint64_t index = place->entry.index;
+    if (index < state->first_index || index > state->released_index) return 0;
+    return packs_have(g->tier, id, index, index) ? 0 : CHRONIK_EEXIST;
+}
+
+/* The source of an intake has no rows. Unless a description may be lost, it is that of an unfinished copy. */
+static bool may_fill_gap(gaps *g, uint64_t seq, bool may_lack_description) {
+    if (g->streams.count == 0) return false;
+
+    const chronik_io *io = g->tier->io;
+    chronik_file *file = NULL;
+    char *path = cnk_tier_path(g->tier->dir, seq, ".wal");
+    int rc = path ? io->disk_ops->open(io->disk, path, CHRONIK_OPEN_READ, NULL, &file) : CHRONIK_ENOMEM;
+    if (rc == 0) rc = cnk_wal_kept_entries(io, file, stop_in_gap, g);
+
+    io->disk_ops->close(io->disk, file);
+    cnk_free(path);
+    return rc == CHRONIK_ECORRUPT ? may_lack_description : rc != 0;
+}
+
 /* The directory has been synced, so no crash brings back a pack that needs them. */
-static int remove_lone_sources(const cnk_tier_names *n, chronik_error *err) {
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < n->sources.count; i++)
-        if (cnk_tier_source_alone(n, i)) rc = cnk_tier_name_remove(n, n->sources.seqs[i], ".wal", err);
+static int remove_lone_sources(cnk_tier *t, const cnk_tier_names *n, chronik_error *err) {
+    gaps g = {.tier = t};
+    int rc = n->sources.count > 0 ? find_gaps(&g) : 0;
+    if (rc) cnk_error(err, rc, 0, "%s: no memory to open its packs", t->dir);
+
+    bool keeps = false;
+    for (size_t i = 0; rc == 0 && i < n->sources.count; i++) {
+        if (!cnk_tier_source_alone(n, i)) continue;
+        if (may_fill_gap(&g, n->sources.seqs[i], n->has_catalog_before))
+            keeps = true;
+        else
+            rc = cnk_tier_name_remove(n, n->sources.seqs[i], ".wal", err);
+    }
+
+    char *path = rc == 0 && !keeps && n->has_catalog_before ? cnk_tier_catalog_path(t->dir, TIER_BEFORE) : NULL;
+    if (path) (void)t->io->disk_ops->unlink(t->io->disk, path, NULL);
+    cnk_free(path);
+    cnk_map_free(&g.streams);
     return rc;
 }
 
@@ -72,8 +139,5 @@ int cnk_tier_missed_find(cnk_tier *t, const cnk_tier_names *n, const cnk_map *to
     /* Any source may be needed: a pack's description may be unread, or replaced by that of a later loss. */
     if (rc || unread || t->missed.count > 0) return rc;
 
-    char *path = n->has_catalog_before ? cnk_tier_catalog_path(t->dir, TIER_BEFORE) : NULL;
-    if (path) (void)t->io->disk_ops->unlink(t->io->disk, path, NULL);
-    cnk_free(path);
-    return remove_lone_sources(n, err);
+    return remove_lone_sources(t, n, err);
 }
