@@ -11,10 +11,14 @@ import subprocess
 import tempfile
 import time
 
-from lib import CHRONIKD, NODES, OPTIONS, Cluster, Failed, clean_env, until
+from lib import CHRONIKD, NODES, OPTIONS, Cluster, Daemon, Failed, clean_env, raw, run, until
 from lib.leaders import at_leader, create, partitions
 from lib.losses import LEAP, TOPICS, Model, at_some_node, expect, is_fenced, open_transaction, stable_and_end
-from lib.members import KEY, change, metric, whole
+from lib.members import KEY, change, http_port, metric, whole
+from lib.waiting import check_code
+
+VALUES = [b'<%02d>' % n + bytes(30000) for n in range(30)]
+SMALL = [*KEY, '--wal-rotation-size', '400000']
 
 
 def wait_copied(cluster):
@@ -222,3 +226,45 @@ def test_a_cluster_is_rebuilt_twice(d):
         except Failed:
             print(*(cluster.log(n)[-3000:] for n in NODES), sep='\n')
             raise
+
+
+def append(cluster, values):
+    for n, value in enumerate(values):
+        batch = raw.batch([value], producer=(7, 0, n))
+        at_leader(cluster, 't', 0, lambda c, batch=batch: check_code(c.produce('t', batch)[0]))
+
+
+def holders(folder, pattern, value):
+    return [path for path in pathlib.Path(folder).glob(pattern) if path.is_file() and value in path.read_bytes()]
+
+
+def test_a_restore_takes_damaged_batches_from_an_intact_replica(d):
+    pathlib.Path(d, 'store').mkdir()
+    store = [f'--object-store-url=file://{d}/store', '--object-store-tiering=false']
+    with contextlib.closing(Cluster(d, relayed=False, options=SMALL)) as cluster:
+        cluster.start_all()
+        create(cluster, 't', 1, 3)
+        append(cluster, VALUES)
+        for n in NODES:
+            until(lambda n=n: holders(cluster.path(n, 'data'), 'packs/0*', VALUES[0]))
+            until(lambda n=n: not pathlib.Path(cluster.path(n, f'data/wal/{1:020}.wal')).exists())
+            until(lambda n=n: holders(cluster.path(n, 'data'), '*/*', VALUES[-1]))
+        cluster.kill(*NODES)
+
+        for n in 1, 2:
+            for path in holders(cluster.path(n, 'data'), 'packs/0*', VALUES[0]):
+                path.write_bytes(path.read_bytes().replace(b'<00>', b'<??>'))
+
+        # The intact node 3 makes its last backup before the others take one more record.
+        cluster.options = [*SMALL, *store]
+        cluster.start_all()
+        assert run('backup', 'now', *KEY, '--http-port', str(http_port(cluster, 3))).returncode == 0
+        cluster.kill(3)
+        at_leader(cluster, 't', 0, lambda c: check_code(c.produce('t', raw.batch([b'newest']))[0]))
+        for n in 1, 2:
+            assert run('backup', 'now', *KEY, '--http-port', str(http_port(cluster, n))).returncode == 0
+
+    done = run('backup', 'restore', f'{d}/store', '--yes', '-d', f'{d}/new')
+    assert done.returncode == 0 and holders(d, 'store/backup/**/*', VALUES[0]), done
+    with Daemon(f'{d}/new', *store) as node, contextlib.closing(raw.Connection(node.kafka)) as c:
+        assert c.read_all('t') == [*VALUES, b'newest'], done.stdout

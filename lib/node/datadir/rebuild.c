@@ -28,6 +28,8 @@ typedef struct rebuild {
     size_t open; /* transactions */
     cnk_tier_taking taking;
     bool taken;
+    const cnk_site_stream *matched; /* the last replica with damage */
+    uint64_t *match_indexes;        /* of each source with it */
 } rebuild;
 
 static void tell_partition(const rebuild *b, const cnk_meta_topic *topic, int32_t number, const char *what) {
@@ -53,14 +55,19 @@ static int open_sources(rebuild *b) {
     return rc;
 }
 
+/* NULL: the source has no replica of the group, or is of another cluster. */
+static const cnk_site_stream *replica_at(const rebuild *b, const cnk_site *site, uint64_t group) {
+    const cnk_site_stream *s = cnk_map_get(&site->streams, group);
+    if (!s || !s->replica || cnk_replica_is_new(s->replica)) return NULL;
+    return cnk_uuid_equal(&cnk_meta_image_now(site->meta)->cluster_id, &b->cluster_id) ? s : NULL;
+}
+
 /* As Raft compares logs; its source counts as used. NULL: no copy of this cluster has the group. */
 static const cnk_site_stream *newest(const rebuild *b, uint64_t group) {
     const cnk_site_stream *best = NULL;
     for (const cnk_site *site = b->sources; site < b->sources + b->count; site++) {
-        const cnk_site_stream *s = cnk_map_get(&site->streams, group);
-        if (!s || !s->replica || cnk_replica_is_new(s->replica) ||
-            !cnk_uuid_equal(&cnk_meta_image_now(site->meta)->cluster_id, &b->cluster_id))
-            continue;
+        const cnk_site_stream *s = replica_at(b, site, group);
+        if (!s) continue;
         const cnk_wal_state *x = cnk_wal_stream_state(s->stream), *y = best ? cnk_wal_stream_state(best->stream) : NULL;
         if (!y || x->last_term > y->last_term || (x->last_term == y->last_term && x->last_index > y->last_index))
             best = s;
@@ -154,6 +161,76 @@ static int read_entries(const cnk_site_stream *from, uint64_t *next, cnk_tier_en
     return rc || *next <= state->released_index ? rc : read_log(from, next, e, err);
 }
 
+static bool is_local(const cnk_site_stream *s, uint64_t index) {
+    const cnk_wal_state *state = cnk_wal_stream_state(s->stream);
+    return index >= state->first_index && index <= state->last_index &&
+           cnk_tier_unstored_index(s->site->tier, s->group, index) == index;
+}
+
+/* 0: unknown. */
+static uint32_t term_at(const cnk_site_stream *s, uint64_t index) {
+    const cnk_wal_state *state = cnk_wal_stream_state(s->stream);
+    cnk_wal_place place;
+    if (index == state->released_index) return state->released_term;
+    if (index > state->released_index) return cnk_wal_find_index(s->stream, index, &place) == 0 ? place.entry.term : 0;
+    if (!is_local(s, index)) return 0;
+
+    cnk_tier_entries e = {0};
+    chronik_error why = CHRONIK_ERROR_INIT;
+    (void)cnk_tier_entries_left(s->site->tier, s->group, index, index, TAKE_BYTES, &e, &(uint64_t){0}, &why);
+    const uint32_t term = e.count > 0 && e.rows[0].entry.kind != CNK_PACK_KIND_LOST ? e.rows[0].entry.term : 0;
+    cnk_tier_entries_free(&e);
+    return term;
+}
+
+/* Returns an index up to which both logs are the same, by Raft's Log Matching Property; or 0. */
+static uint64_t match_index(const cnk_site_stream *newer, const cnk_site_stream *older) {
+    const cnk_wal_state *x = cnk_wal_stream_state(newer->stream), *y = cnk_wal_stream_state(older->stream);
+    if (x->last_term == y->last_term) return y->last_index;
+
+    for (uint64_t index = y->last_index; index > 0 && index >= y->released_index; index--) {
+        const uint32_t term = term_at(older, index);
+        if (term != 0 && term == term_at(newer, index)) return index;
+    }
+    return 0;
+}
+
+static int match_sources(rebuild *b, const cnk_site_stream *from) {
+    if (b->matched == from) return 0;
+    if (!b->match_indexes) b->match_indexes = cnk_calloc(b->count, sizeof *b->match_indexes);
+    if (!b->match_indexes) return CHRONIK_ENOMEM;
+
+    for (size_t i = 0; i < b->count; i++) {
+        const cnk_site_stream *other = replica_at(b, &b->sources[i], from->group);
+        b->match_indexes[i] = other && other != from ? match_index(from, other) : 0;
+    }
+    b->matched = from;
+    return 0;
+}
+
+/* Reads consecutive entries from *next on out of another replica. `e` stays empty if none has the first one intact. */
+static int read_elsewhere(rebuild *b, const cnk_site_stream *from, uint64_t *next, cnk_tier_entries *e,
+                          chronik_error *err) {
+    if (match_sources(b, from)) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
+
+    for (const cnk_site *site = b->sources; site < b->sources + b->count && e->count == 0; site++) {
+        const cnk_site_stream *other = replica_at(b, site, from->group);
+        const uint64_t last = b->match_indexes[site - b->sources];
+        if (!other || *next > last || !is_local(other, *next)) continue;
+
+        cnk_tier_entries_free(e);
+        const int rc = read_entries(other, &(uint64_t){*next}, e, err);
+        if (rc && rc != CHRONIK_ECORRUPT && rc != CHRONIK_ENOTFOUND) return rc;
+
+        const size_t count = e->count;
+        for (e->count = 0; e->count < count && *next <= last; e->count++, ++*next) {
+            const cnk_wal_entry *entry = &e->rows[e->count].entry;
+            if (entry->index != *next || entry->kind == CNK_PACK_KIND_LOST) break;
+        }
+    }
+    return 0;
+}
+
 static void on_taken(cnk_tier_taking *taking) { CNK_CONTAINER(taking, rebuild, taking)->taken = true; }
 static bool is_taken(void *arg) { return ((const rebuild *)arg)->taken; }
 
@@ -172,8 +249,9 @@ static int take(rebuild *b, uint64_t group, const cnk_tier_entries *e, uint64_t 
     return b->taking.code ? cnk_error_because(b->err, b->taking.code, &b->taking.error) : 0;
 }
 
-/* From the first one that no segment has. Damaged entries are left out: reads of them fail, as they did before. */
-static int copy_entries(rebuild *b, const cnk_site_stream *from, uint64_t *ret_damaged) {
+/* From the first one that no segment has. Entries that stay damaged are left out: reads of them fail, as they did before.
+ * Replicas of a compacted topic are not mixed, since one may have a value whose tombstone the other has dropped. */
+static int copy_entries(rebuild *b, const cnk_site_stream *from, bool is_compacted, uint64_t *ret_damaged) {
     const cnk_wal_state *state = cnk_wal_stream_state(from->stream);
     const cnk_manifest *m = from->manifest;
     uint64_t next = cnk_tier_unstored_index(from->site->tier, from->group, state->first_index);
@@ -185,9 +263,12 @@ static int copy_entries(rebuild *b, const cnk_site_stream *from, uint64_t *ret_d
         chronik_error why = CHRONIK_ERROR_INIT;
         cnk_tier_entries e = {0};
         const uint64_t first = next;
-        const int code = read_entries(from, &next, &e, &why);
-        const bool damaged = code == CHRONIK_ECORRUPT || code == CHRONIK_ENOTFOUND || (!code && next == first);
-        if (code && !damaged) rc = cnk_error_because(b->err, code, &why);
+        int code = read_entries(from, &next, &e, &why);
+        if (code == CHRONIK_ECORRUPT || code == CHRONIK_ENOTFOUND) code = 0;
+        if (!code && next == first && !is_compacted) code = read_elsewhere(b, from, &next, &e, &why);
+        if (code) rc = cnk_error_because(b->err, code, &why);
+
+        const bool damaged = !code && next == first;
         if (!rc && next > first) rc = take(b, from->group, &e, first, next, offset);
         if (e.count > 0) offset = e.rows[e.count - 1].entry.base_offset + e.rows[e.count - 1].entry.count;
         cnk_tier_entries_free(&e);
@@ -229,7 +310,7 @@ static int copy_partition(rebuild *b, const cnk_meta_topic *topic, int32_t numbe
             tell_partition(b, topic, number, "is in no backup: its records are lost, and it begins empty");
         return create(b, topic->partitions[number].stream, topic->epoch_floor, &empty);
     }
-    const int rc = copy_entries(b, from, &damaged);
+    const int rc = copy_entries(b, from, topic->settings.compact, &damaged);
     snprintf(text, sizeof text, "is taken from backup %zu, where %llu of its batches are damaged",
              (size_t)(from->site - b->sources) + 1, (unsigned long long)damaged);
     if (damaged > 0) tell_partition(b, topic, number, text);
@@ -311,6 +392,7 @@ int cnk_datadir_rebuild(const cnk_rebuild_options *options, chronik_error *err, 
     if (!rc) rc = closed;
     while (b.count > 0) (void)cnk_site_close(&b.sources[--b.count]);
     cnk_free(b.sources);
+    cnk_free(b.match_indexes);
     if (!rc) *ret_cluster_id = b.cluster_id;
     return rc ? cnk_error(err, rc, 0, "%s", why.text[0] ? why.text : chronik_strerror(rc)) : 0;
 }
