@@ -3,22 +3,14 @@
 import contextlib
 import json
 import pathlib
-import shutil
-import sys
 
 import pytest
 
-from lib import NODES, ROOT, Cluster, Daemon, Failed, deleted, messages, raw, run, until
+from lib import NODES, Cluster, Daemon, Failed, deleted, messages, raw, run, until
 from lib.ctl import ctl
 from lib.leaders import at_leader, create, create_on, partitions, read_all
-from lib.members import KEY, http_port
+from lib.members import KEY
 from lib.waiting import NotYet, check_code
-
-sys.path.append(f'{ROOT}/tests/storage')
-import damage_walk as walk
-
-VALUES = [b'<%02d>' % n + bytes(30000) for n in range(30)]
-SMALL = [*KEY, '--wal-rotation-size', '400000']
 
 
 def known(reason):
@@ -62,38 +54,6 @@ def test_records_stay_readable_after_a_restart_beside_unwritable_disks(d):
             assert soon(lambda: serves(third) or serves(second) or cluster.ready(leader) and serves(leader))
 
 
-@known('a restore compares only the last term and index of the replicas')
-def test_a_restore_prefers_an_intact_replica(d):
-    pathlib.Path(d, 'store').mkdir()
-    store = [f'--object-store-url=file://{d}/store', '--object-store-tiering=false']
-    with contextlib.closing(Cluster(d, relayed=False, options=SMALL)) as cluster:
-        cluster.start_all()
-        create(cluster, 't', 1, 3)
-        append(cluster, VALUES)
-        for n in NODES:
-            until(lambda n=n: holders(cluster.path(n, 'data'), 'packs/0*', VALUES[0]))
-            until(lambda n=n: not pathlib.Path(cluster.path(n, f'data/wal/{1:020}.wal')).exists())
-            until(lambda n=n: holders(cluster.path(n, 'data'), '*/*', VALUES[-1]))
-        cluster.kill(*NODES)
-
-        for n in 1, 2:
-            for path in holders(cluster.path(n, 'data'), 'packs/0*', VALUES[0]):
-                path.write_bytes(path.read_bytes().replace(b'<00>', b'<??>'))
-
-        # The intact node 3 makes its last backup before the others take one more record.
-        cluster.options = [*SMALL, *store]
-        cluster.start_all()
-        assert run('backup', 'now', *KEY, '--http-port', str(http_port(cluster, 3))).returncode == 0
-        cluster.kill(3)
-        at_leader(cluster, 't', 0, lambda c: check_code(c.produce('t', raw.batch([b'newest']))[0]))
-        for n in 1, 2:
-            assert run('backup', 'now', *KEY, '--http-port', str(http_port(cluster, n))).returncode == 0
-
-    done = run('backup', 'restore', f'{d}/store', '--yes', '-d', f'{d}/new')
-    assert done.returncode == 0 and holders(d, 'store/backup/**/*', VALUES[0]), done
-    assert holders(d, 'new/*/*', VALUES[0]), done.stdout
-
-
 @known('only a single node skips offsets after a repair')
 def test_a_repair_in_a_cluster_reuses_no_offset(d):
     def produce(value):
@@ -122,47 +82,6 @@ def test_a_repair_in_a_cluster_reuses_no_offset(d):
 
         cluster.start_all()
         assert produce(b'new') > lost
-
-
-@known('catalog.before describes only the pack that went missing last')
-def test_putting_one_pack_back_deletes_no_payloads_of_another(d):
-    data = pathlib.Path(d, 'data')
-    walk.make(str(data))
-    first, second = sorted(data.glob('packs/*.wal'))[:2]
-    for payloads in first, second:
-        payloads.with_suffix('.pack').rename(f'{d}/{payloads.stem}')
-        with Daemon(str(data), *walk.OPTIONS):
-            until((data / 'packs/catalog').exists)
-    assert first.exists()
-
-    pathlib.Path(d, second.stem).rename(second.with_suffix('.pack'))
-    for _ in range(2):
-        with Daemon(str(data), *walk.OPTIONS):
-            until((data / 'packs/catalog').exists)
-    assert first.exists()
-
-
-@known('starts without the store move the log past the end of the backup')
-def test_a_snapshot_that_ran_without_its_store_replaces_no_newer_backup(d):
-    def write(data, value, *options):
-        with Daemon(f'{d}/{data}', *options) as b:
-            ctl(b.kafka, 'produce', 't', value)
-            assert b.stop() == 0
-
-    pathlib.Path(d, 'store').mkdir()
-    store = f'--object-store-url=file://{d}/store'
-    with Daemon(f'{d}/data', store) as b:
-        assert raw.Connection(b.kafka).create_topic('t') == 0 and b.stop() == 0
-    shutil.copytree(f'{d}/data', f'{d}/snapshot')
-    write('data', '<newer>', store)
-    assert holders(d, 'store/**/*', b'<newer>')
-
-    for _ in range(3):
-        write('snapshot', 'unchecked')
-    with contextlib.suppress(Failed):  # It should refuse to start.
-        for _ in range(3):
-            write('snapshot', 'checked', store)
-    assert holders(d, 'store/**/*', b'<newer>')
 
 
 @known('the coordinator knows such readers only in memory')

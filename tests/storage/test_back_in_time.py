@@ -7,6 +7,8 @@ import pathlib
 import shutil
 import struct
 
+import pytest
+
 from lib import Daemon, raw, run, until
 from lib.losses import (
     ADD_PARTITIONS_TO_TXN,
@@ -145,3 +147,30 @@ def test_a_refused_first_start_leaves_the_directory_usable(d):
     )
     with running(d, 'empty', '--recover-from', f'file://{d}/store') as c:
         assert c.read_all('t') == [b'old', b'new']
+
+
+def run_without_store(d, data):
+    for _ in range(4):
+        with Daemon(f'{d}/{data}') as node, contextlib.closing(raw.Connection(node.kafka)) as c:
+            assert c.produce('t', raw.batch([b'unchecked']))[0] == 0 and node.stop() == 0
+
+
+def test_a_snapshot_that_ran_without_its_store_replaces_no_newer_backup(d):
+    snapshot(d)
+    objects = sorted(glob.glob(f'{d}/store/**', recursive=True))
+    run_without_store(d, 'snapshot')
+    for _ in range(2):
+        assert 'older than its backup' in refusal(d, 'snapshot')
+    assert sorted(glob.glob(f'{d}/store/**', recursive=True)) == objects
+
+
+@pytest.mark.parametrize('data', ['data', 'snapshot'])
+def test_the_rightful_directory_returns_to_its_store(d, data):
+    snapshot(d)
+    for turn in range(2):
+        run_without_store(d, data)
+        if (data, turn) == ('snapshot', 0):
+            pathlib.Path(f'{d}/snapshot/accept-loss').touch()
+        with running(d, data) as c:
+            assert c.produce('t', raw.batch([b'checked']))[0] == 0
+        assert not os.path.exists(f'{d}/{data}/wal/unchecked')

@@ -238,12 +238,30 @@ int cnk_runtime_store_check_first(cnk_runtime *rt, chronik_error *err) {
 }
 
 static int check_not_behind(const cnk_runtime *rt, const cnk_store *store, chronik_error *err) {
-    const cnk_backup_options of = {.wal = rt->wal,
+    const cnk_backup_options of = {.io = rt->io,
+                                   .wal = rt->wal,
+                                   .wal_dir = rt->wal_dir,
                                    .store = store->ops,
                                    .store_self = store->self,
                                    .directory_id = rt->identity.directory_id,
                                    .recoveries = rt->identity.recoveries};
     return rt->identity.founding.stage == CNK_FOUND_FRESH ? cnk_backup_behind_check(&of, err) : 0;
+}
+
+/* A full disk must not prevent a start. */
+static void defer_behind_check(cnk_runtime *rt) {
+    const cnk_uuid *store_id = &cnk_shard_image(cnk_broker_shard(rt->broker, 0))->store_id;
+    const bool may_have_backup = rt->store.ops || !cnk_uuid_is_zero(store_id);
+    if (!may_have_backup || rt->identity.founding.stage != CNK_FOUND_FRESH) return;
+
+    const cnk_backup_options of = {
+        .io = rt->io, .wal = rt->wal, .wal_dir = rt->wal_dir, .recoveries = rt->identity.recoveries};
+    const int rc = cnk_backup_behind_defer(&of);
+    if (rc)
+        cnk_runtime_log(
+            rt, CHRONIK_LOG_WARN,
+            "%s/unchecked cannot be written: %s. If this directory is an old snapshot, it may replace newer backups",
+            rt->wal_dir, chronik_strerror(rc));
 }
 
 /* The start goes on, since the object may be lost for good, or other nodes may have deleted it by their retention. */
@@ -276,7 +294,10 @@ int cnk_runtime_store_claim(cnk_runtime *rt, chronik_error *err) {
     chronik_error why = CHRONIK_ERROR_INIT;
     cnk_store store = {0};
     bool unprotected = false;
-    if (!rt->store.ops || cnk_store_url_of(rt->conf, url, sizeof url)) return 0;
+    if (!rt->store.ops || cnk_store_url_of(rt->conf, url, sizeof url)) {
+        defer_behind_check(rt);
+        return 0;
+    }
     if (cnk_backup_is_read_only(rt->store.ops)) return check_read_only(rt, url, err);
     int rc = open_briefly(rt, url, START_TIMEOUT_MS, &why, &store);
     if (!rc) rc = claim(rt, &store, &why, &unprotected);
@@ -286,6 +307,7 @@ int cnk_runtime_store_claim(cnk_runtime *rt, chronik_error *err) {
     cnk_store_close(&store);
     if (rc == CHRONIK_EEXIST || rc == CHRONIK_EFENCED)
         return cnk_error(err, CHRONIK_EACCES, 0, CANNOT_BE_USED, why.text);
+    if (rc) defer_behind_check(rt);
     cnk_broker_record_store(rt->broker);
     if (rc)
         cnk_problem_raise(rt->problems, CNK_PROBLEM_STORE_FAILING, "",

@@ -149,7 +149,7 @@ static int look(cnk_backup *b, chronik_error *err) {
         if (rc) b->lists[0][0] = '\0';
         if (rc == CHRONIK_ECORRUPT) rc = 0;
     }
-    if (!rc && b->opened.files) rc = cnk_backup_log_compare(&b->opened, &b->stock, &why);
+    if (!rc && b->opened.files) rc = cnk_backup_log_compare(&b->of, &b->opened, &b->stock, &why);
     if (!rc) {
         cnk_free(b->opened.files);
         b->opened.files = NULL;

@@ -146,7 +146,14 @@ typedef struct backup_log { /* the log's files at one moment, in order; they are
 } backup_log;
 
 int cnk_backup_log_note(cnk_wal *wal, backup_log *ret_log); /* ENOMEM */
-/* EFENCED: the newest list has bytes that the log lacks. */
-int cnk_backup_log_compare(const backup_log *log, const backup_stock *newest, chronik_error *err);
+/* EFENCED: the newest list has bytes that the log lacks, or lacked at an unchecked start. Success removes that start's note. */
+int cnk_backup_log_compare(const cnk_backup_options *of, const backup_log *log, const backup_stock *newest,
+                           chronik_error *err);
+
+/* ---- unchecked.c ---- */
+
+/* Leaves ret_log untouched if there is no valid note. */
+int cnk_backup_unchecked_read(const cnk_backup_options *of, chronik_error *err, backup_log *ret_log);
+int cnk_backup_unchecked_remove(const cnk_backup_options *of, chronik_error *err);
 
 #endif
