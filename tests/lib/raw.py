@@ -257,8 +257,8 @@ class Connection:
                     end = p + size
                     q = p + 1
                     for _ in range(3):
-                        _, q = _varint(b, q)
-                    n, q = _varint(b, q)
+                        key_length, q = _varint(b, q)
+                    n, q = _varint(b, q + max(0, key_length))
                     values.append(b[q:q + n])
                     p = end
                     offset += 1

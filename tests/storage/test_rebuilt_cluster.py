@@ -11,6 +11,8 @@ import subprocess
 import tempfile
 import time
 
+import pytest
+
 from lib import CHRONIKD, NODES, OPTIONS, Cluster, Daemon, Failed, clean_env, raw, run, until
 from lib.leaders import at_leader, create, partitions
 from lib.losses import LEAP, TOPICS, Model, at_some_node, expect, is_fenced, open_transaction, stable_and_end
@@ -230,7 +232,7 @@ def test_a_cluster_is_rebuilt_twice(d):
 
 def append(cluster, values):
     for n, value in enumerate(values):
-        batch = raw.batch([value], producer=(7, 0, n))
+        batch = raw.batch([value], producer=(7, 0, n), key=b'%d' % n)
         at_leader(cluster, 't', 0, lambda c, batch=batch: check_code(c.produce('t', batch)[0]))
 
 
@@ -238,12 +240,16 @@ def holders(folder, pattern, value):
     return [path for path in pathlib.Path(folder).glob(pattern) if path.is_file() and value in path.read_bytes()]
 
 
-def test_a_restore_takes_damaged_batches_from_an_intact_replica(d):
+KNOWN = pytest.mark.xfail(strict=True, reason='the replicas of a compacted topic are not mixed')
+
+
+@pytest.mark.parametrize('policy', ['delete', pytest.param('compact', marks=KNOWN)])
+def test_a_restore_takes_damaged_batches_from_an_intact_replica(d, policy):
     pathlib.Path(d, 'store').mkdir()
     store = [f'--object-store-url=file://{d}/store', '--object-store-tiering=false']
     with contextlib.closing(Cluster(d, relayed=False, options=SMALL)) as cluster:
         cluster.start_all()
-        create(cluster, 't', 1, 3)
+        create(cluster, 't', 1, 3, [('cleanup.policy', policy)])
         append(cluster, VALUES)
         for n in NODES:
             until(lambda n=n: holders(cluster.path(n, 'data'), 'packs/0*', VALUES[0]))
@@ -260,7 +266,7 @@ def test_a_restore_takes_damaged_batches_from_an_intact_replica(d):
         cluster.start_all()
         assert run('backup', 'now', *KEY, '--http-port', str(http_port(cluster, 3))).returncode == 0
         cluster.kill(3)
-        at_leader(cluster, 't', 0, lambda c: check_code(c.produce('t', raw.batch([b'newest']))[0]))
+        at_leader(cluster, 't', 0, lambda c: check_code(c.produce('t', raw.batch([b'newest'], key=b'k'))[0]))
         for n in 1, 2:
             assert run('backup', 'now', *KEY, '--http-port', str(http_port(cluster, n))).returncode == 0
 
