@@ -57,6 +57,7 @@ typedef struct producing {
     const char *refusal;              /* why `line` ends the run; NULL: it does not */
     batch *batch;                     /* NULL: nothing is encoded */
     int64_t empty;                    /* lines that wait */
+    int64_t tombstones;               /* of `sent` */
     bool yes;
     ctl_key_type key_type;
 } producing;
@@ -125,6 +126,7 @@ static void send_record(producing *p, const record *r) {
     if (error && error != RD_KAFKA_RESP_ERR__QUEUE_FULL && !p->failed++)
         ctl_note("record %" PRId64 ": %s", p->sent + 1, ctl_error(error, NULL));
     p->sent += !error;
+    p->tombstones += !error && r->key && !r->value;
 }
 
 /* ---- encoding ----------------------------------------------------------------------------------------------------- */
@@ -362,17 +364,28 @@ static _Noreturn void tell_missing(const char *topic) {
 }
 
 /* Tells at once what librdkafka would try until the time is up. Returns whether the topic is there. */
-static bool check_topic(const ctl *c) {
+static bool check_topic(const ctl *c, bool *ret_is_partitioned) {
     const ctl_topics found = ctl_topics_of(c->words, 1);
     const int error = found.count ? found.topics[0].error : 0;
     if (error && error != RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART && error != RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE)
         ctl_die(CTL_FAILED, "topic %s: %s", c->words[0], ctl_error(error, NULL));
+
+    *ret_is_partitioned = found.count && found.topics[0].count > 1;
     return error != RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART;
+}
+
+/* Tombstones without any value are meant for records that another producer has placed. */
+static void warn_of_tombstones(const producing *p) {
+    if (p->partition != RD_KAFKA_PARTITION_UA || p->sent == 0 || p->tombstones < p->sent) return;
+
+    ctl_note("a tombstone deletes only in its own partition, which Java's partitioner has chosen. If another client "
+             "wrote the key, or partitions were added, find it with 'chronik-ctl search', and repeat this with -p");
 }
 
 int ctl_produce(const ctl *c) {
     producing p = begin(c);
-    const bool exists = check_topic(c);
+    bool is_partitioned;
+    const bool exists = check_topic(c, &is_partitioned);
     if (!exists && ctl_undo_tell_deleted(p.topic))
         ctl_die(CTL_FAILED, "nothing was written. To begin a new topic instead: chronik-ctl topic create %s", p.topic);
     p.batch = open_batch(c);
@@ -402,6 +415,7 @@ int ctl_produce(const ctl *c) {
                  p.batch ? "stored" : "sent");
     if (!p.refusal && !p.failed && !ctl_interrupted)
         ctl_done("stored %s in topic %s", ctl_counted(p.sent, "record"), p.topic);
+    if (is_partitioned) warn_of_tombstones(&p);
     if (p.headers) rd_kafka_headers_destroy(p.headers);
     rd_kafka_destroy(p.rk);
     if (p.refusal) return p.separator && !p.batch ? CTL_USAGE : CTL_FAILED;

@@ -30,6 +30,7 @@ def test_one_person_is_erased(d, store):
         for topic, policy in ('customers', 'compact'), ('orders', 'delete'):
             ctl(b.kafka, 'topic', 'create', topic, '-p', '3', '-c', f'cleanup.policy={policy}')
             ctl(b.kafka, 'produce', topic, '-K', ':', 'alice:{"mail":"alice@example.org"}', 'bob:kept')
+        ctl(b.kafka, 'produce', 'customers', '-K', ':', '-p', '2', 'alice:as librdkafka places it')
         assert b.stop() == 0 and holders() == ({'data', 'store'} if store else {'data'})
 
         b.start()
@@ -39,6 +40,20 @@ def test_one_person_is_erased(d, store):
         assert ctl(b.kafka, 'consume', 'customers') == ctl(b.kafka, 'consume', 'orders-v2') == 'kept\n'
         b.kill()
         assert not holders()
+
+
+def test_a_tombstone_that_may_miss_its_key_gets_a_warning(d):
+    def warns(arguments, value='null'):
+        said, code = typed(
+            b.kafka, f"""echo '{{"key":"k","value":{value}}}' | chronik-ctl produce --json {arguments}"""
+        )
+        assert code == 0, said
+        return 'only in its own partition' in said
+
+    with Daemon(d) as b:
+        for topic, count in ('one', '1'), ('three', '3'):
+            ctl(b.kafka, 'topic', 'create', topic, '-p', count)
+        assert [warns('three'), warns('three -p 1'), warns('one'), warns('three', '"v"')] == [True, False, False, False]
 
 
 def test_a_node_without_a_store_is_restored(d):
