@@ -136,6 +136,20 @@ def test_erase_lists_a_moved_key_of_a_custom_partitioner(d):
         ctl(b.kafka, 'erase', *KEY, code=3, words=['moved-keys'])
 
 
+@known('a few keys also fit another partitioner with fewer partitions')
+def test_erase_passes_a_topic_with_few_keys(d):
+    with Daemon(d, *KEY) as b:
+        ctl(b.kafka, 'topic', 'create', 't', '-p', '3', '-c', 'cleanup.policy=compact', '-c', 'delete.retention.ms=0')
+        ctl(b.kafka, 'produce', 't', '-K', ':', 'alice:gone', 'bob:kept')
+        for partition in '012':
+            ctl(b.kafka, 'produce', 't', '--json', '-p', partition, given=b'{"key":"alice","value":null}')
+        for _ in range(2):
+            assert run('compact', 'now', *KEY, '--http-port', b.addresses['http'].split(':')[1]).returncode == 0
+
+        assert ctl(b.kafka, 'consume', 't') == 'kept\n'
+        ctl(b.kafka, 'erase', *KEY)
+
+
 @known('a node names no leader that it cannot reach itself')
 def test_clients_find_a_leader_that_only_one_node_cannot_reach(d):
     with contextlib.closing(Cluster(d, relayed=True)) as cluster:

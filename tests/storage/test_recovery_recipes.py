@@ -10,6 +10,8 @@ from lib import Daemon, manual
 from lib.ctl import ctl, environment, typed
 from lib.members import KEY
 
+OTHERS = [f'customer-{n}:kept' for n in range(30)]
+
 
 def type_block(b, block):
     """A block with prompts also shows a line of the output, which must match but for its digits."""
@@ -29,7 +31,7 @@ def test_one_person_is_erased(d, store):
     with Daemon(f'{d}/data', *KEY, *[f'--object-store-url=file://{d}/store'] * store) as b:
         for topic, policy in ('customers', 'compact'), ('orders', 'delete'):
             ctl(b.kafka, 'topic', 'create', topic, '-p', '3', '-c', f'cleanup.policy={policy}')
-            ctl(b.kafka, 'produce', topic, '-K', ':', 'alice:{"mail":"alice@example.org"}', 'bob:kept')
+            ctl(b.kafka, 'produce', topic, '-K', ':', 'alice:{"mail":"alice@example.org"}', *OTHERS)
         ctl(b.kafka, 'produce', 'customers', '-K', ':', '-p', '2', 'alice:as librdkafka places it')
         assert b.stop() == 0 and holders() == ({'data', 'store'} if store else {'data'})
 
@@ -37,7 +39,7 @@ def test_one_person_is_erased(d, store):
         for block in manual.examples('chronik-erase.7'):
             type_block(b, block)
 
-        assert ctl(b.kafka, 'consume', 'customers') == ctl(b.kafka, 'consume', 'orders-v2') == 'kept\n'
+        assert ctl(b.kafka, 'consume', 'customers') == ctl(b.kafka, 'consume', 'orders-v2') == 'kept\n' * len(OTHERS)
         b.kill()
         assert not holders()
 
