@@ -14,7 +14,7 @@ from typing import Any
 
 import costs
 import loads
-from brokers import Brokers, process_counters
+from servers import Brokers, process_counters
 
 from lib import CACHE, ROOT, RUN_KAFKA, Failed, bare
 
