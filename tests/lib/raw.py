@@ -238,7 +238,7 @@ class Connection:
             raise (ConnectionError if error in RETRIABLE_CODES else OSError)(f'OffsetCommit: error {error}')
 
     def read_all(self, topic, partition=0):
-        """Values of all records from 0 to the end; raises where anything is amiss."""
+        """Values of all records from 0 to the end; raises where anything is amiss. A compressed record gives None."""
         values, offset = [], 0
         while True:
             error, high, records = self.fetch(topic, offset, partition)
@@ -251,8 +251,10 @@ class Connection:
                 b = records[at:at + 12 + length]
                 if base != offset:
                     raise AssertionError(f'offset {base}, {offset} was due')
-                p = 61
-                for i in range(struct.unpack_from('>i', b, 57)[0]):
+                p, count, codec = 61, struct.unpack_from('>i', b, 57)[0], b[22] & 7
+                if codec:
+                    values += [None] * count
+                for i in range(0 if codec else count):
                     size, p = _varint(b, p)
                     end = p + size
                     q = p + 1
