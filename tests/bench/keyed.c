@@ -341,6 +341,11 @@ static bool all_read_back(void) {
     return same;
 }
 
+static void command_rate(int n) {
+    batches_s = n;
+    printf("batches_s=%d\n", n);
+}
+
 int main(int argc, char **argv) {
     if (argc < 4) die("usage", "keyed TOPIC RECORDS BATCHES_S [NAME=VALUE…]");
     topic = argv[1];
@@ -360,7 +365,7 @@ int main(int argc, char **argv) {
         if (strcmp(line, "window\n") == 0)
             command_window();
         else if (sscanf(line, "rate %d", &n) == 1)
-            printf("batches_s=%d\n", batches_s = n);
+            command_rate(n);
         else if (sscanf(line, "drain %d %d %d", &n, &back_s, &mb_s) == 3)
             command_drain(n, back_s, mb_s);
         else
