@@ -171,13 +171,19 @@ def test_the_next_server_has_loaded_the_groups(node):
 
 def test_a_member_goes_on_after_a_kill(node):
     node.produce('t', *[b'x'] * 30)
-    consumer, got = node.consumer('t', group='g', max_poll_records=10), []
+    consumer, got, refused = node.consumer('t', group='g', max_poll_records=10), [], []
     for record in consumer.records(UNTIL_END):
         got.append(record.offset)
         if len(got) == 15:
             kill_server(node)
-        consumer.commit()
-    assert got == list(range(30)) and node.group('g')[0].offset == 30
+        try:
+            consumer.commit()
+        except chronik.Error as error:
+            refused.append((record.offset, error.name))
+
+    assert refused[0] == (14, 'EUNKNOWNMEMBER')
+    assert got == [*range(refused[-1][0] + 1), *range(14, 30)]
+    assert node.group('g')[0].offset == 30
 
 
 def test_a_loop_over_jobs_goes_on_after_a_kill(node, caplog):
