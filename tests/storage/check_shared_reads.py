@@ -111,5 +111,7 @@ def test_groups_share_the_page_cache_only_beside_producers(d):
 
         if times_read(producing=False) < 0.5:
             pytest.skip('this file system has no direct reads')
-        assert min(times_read(producing=False) for _ in range(2)) > 0.7
-        assert any(times_read(producing=True) < 0.1 for _ in range(8))
+
+        # The first reads may follow the last write closely, and then the page cache is used for some seconds.
+        until(lambda: min(times_read(producing=False) for _ in range(3)) > 0.7, 'idle nodes use the page cache')
+        until(lambda: times_read(producing=True) < 0.1, 'each reader reads the disk')
