@@ -54,16 +54,23 @@ func TestLoopsOutliveAKilledServer(t *testing.T) {
 	must(n.Produce(ctx, "t", chronik.AnyPartition, numbered(4)...))
 
 	for _, group := range []string{"", "g"} {
-		c, got := subscribe(n, group, "t"), ""
+		c, got, committed := subscribe(n, group, "t"), "", ""
 		for r, err := range c.UntilEnd(ctx) {
 			if got += string(must(r, err).Value); got == "01" {
 				killServer(n, dir)
 			}
+
 			if group != "" {
-				is(t, c.Commit(ctx))
+				err = c.Commit(ctx)
+			}
+			if err != nil {
+				is(t, err, chronik.EUNKNOWNMEMBER) // the record comes again
+			} else {
+				committed += string(r.Value)
 			}
 		}
-		equal(t, got, "0123")
+		equal(t, committed, "0123")
+		equal(t, got != committed, group != "")
 	}
 
 	got := ""

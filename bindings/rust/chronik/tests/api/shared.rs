@@ -48,7 +48,7 @@ fn loops_outlive_a_killed_server() -> Result<()> {
     node.produce("t", ANY_PARTITION, &vec![Record::default(); 4])?;
 
     for group in [None, Some("g")] {
-        let (consumer, mut got) = (node.consumer(group, &[])?, Vec::new());
+        let (consumer, mut got, mut committed) = (node.consumer(group, &[])?, Vec::new(), Vec::new());
         consumer.subscribe("t", ANY_PARTITION, START)?;
         while let Some(mut batch) = consumer.poll(Wait::UntilEnd)? {
             while let Some(record) = batch.record()? {
@@ -56,12 +56,15 @@ fn loops_outlive_a_killed_server() -> Result<()> {
                 if got == [0, 1] {
                     kill_server(&node, &dir);
                 }
-                if group.is_some() {
-                    consumer.commit()?;
+
+                match group.and_then(|_| kind(consumer.commit())) {
+                    Some(refusal) => assert_eq!(refusal, UnknownMember), // the record comes again
+                    None => committed.push(record.offset),
                 }
             }
         }
-        assert_eq!(got, [0, 1, 2, 3]);
+        assert_eq!(committed, [0, 1, 2, 3]);
+        assert_eq!(got != committed, group.is_some());
     }
 
     let (worker, mut got) = (node.worker("w", "t", &[])?, Vec::new());
