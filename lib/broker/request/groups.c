@@ -120,6 +120,8 @@ int cnk_broker_group(cnk_shard *shard, cnk_group_call *op) {
         else
             ids_fill(shard, &op->call);
     }
+    if (BROKER_BUG(RESUME) && head->kind == CNK_GROUP_OFFSET_COMMIT)
+        for (size_t i = 0; i < op->call.topic_count; i++) op->call.topics[i].id = (cnk_uuid){0};
     if (head->kind == CNK_GROUP_MEMBER_HEARTBEAT && op->context) asker_fill(op->context->asker, &op->call.heartbeat);
     cnk_request_coordinator_ask(&op->trip);
     return CNK_PENDING;
@@ -202,7 +204,7 @@ static void over(cnk_coordinator_trip *trip) {
 static void ids_fill(const cnk_shard *shard, cnk_group_request *call) {
     for (size_t i = 0; i < call->topic_count; i++) {
         cnk_coord_topic *t = &call->topics[i];
-        if (!cnk_uuid_is_zero(&t->id) || BROKER_BUG(RESUME)) continue;
+        if (!cnk_uuid_is_zero(&t->id)) continue;
         const cnk_meta_topic *now = cnk_meta_topic_by_name(shard->image, t->name.p, t->name.len);
         if (now) t->id = now->id;
     }
