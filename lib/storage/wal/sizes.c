@@ -3,8 +3,9 @@
  * A young log has written so little that it gets files below the usual size. Any other log has at least that size, and with it
  * the whole reserve. With `file_ms`, the load decides how much larger files are. Without it they grow until they have `file_bytes`.
  *
- * The log's mutex is held. */
+ * The log's mutex is held, except by the callers of usual.h. */
 #include "storage/wal/internal.h"
+#include "storage/wal/usual.h"
 
 enum {
     GROWTH = 4, /* from one file to the next */
@@ -17,6 +18,19 @@ enum {
 
 static uint64_t least(uint64_t a, uint64_t b) { return a < b ? a : b; }
 static uint64_t most(uint64_t a, uint64_t b) { return a > b ? a : b; }
+
+uint64_t cnk_wal_usual_get(cnk_wal *wal) {
+    pthread_mutex_lock(&wal->mutex);
+    const uint64_t bytes = wal->usual_bytes;
+    pthread_mutex_unlock(&wal->mutex);
+    return bytes;
+}
+
+void cnk_wal_usual_set(cnk_wal *wal, uint64_t bytes) {
+    pthread_mutex_lock(&wal->mutex);
+    wal->usual_bytes = bytes < wal->options.file_bytes ? bytes : wal->options.file_bytes;
+    pthread_mutex_unlock(&wal->mutex);
+}
 
 /* The peak falls slowly, so that a burst after a pause finds the large files of the last one. */
 void cnk_wal_load_note(cnk_wal *wal, uint64_t bytes, uint64_t now_ns) {
