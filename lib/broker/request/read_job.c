@@ -115,9 +115,8 @@ static int read_tier(cnk_cold_read *r) {
  * answer there: the reader asks again from that place. */
 static int read_pieces(cnk_cold_read *r) {
     const cnk_file_piece *pieces = r->pieces;
-    size_t count = 0, bytes = 0;
-    while (count < r->piece_count && (count == 0 || bytes + pieces[count].bytes <= r->bytes_max))
-        bytes += pieces[count++].bytes;
+    size_t bytes;
+    const size_t count = cnk_stride_count_fitting(r, &bytes);
     if (r->rope.len > 0) { /* step_together has read them */
         CNK_ASSERT(r->rope.len == bytes);
         r->next = pieces[count - 1].end_offset;

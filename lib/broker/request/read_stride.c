@@ -35,8 +35,7 @@ static bool is_skip(const cnk_file_piece *before, const cnk_file_piece *piece) {
     return piece->bytes <= SMALL_BYTES && !follows_within(before, piece, piece->bytes + PAGE_BYTES);
 }
 
-/* As in read_job.c, the first piece always fits. */
-static size_t fitting(const cnk_cold_read *r, size_t *ret_bytes) {
+size_t cnk_stride_count_fitting(const cnk_cold_read *r, size_t *ret_bytes) {
     size_t n = 0, bytes = 0;
     while (n < r->piece_count && (n == 0 || bytes + r->pieces[n].bytes <= r->bytes_max)) bytes += r->pieces[n++].bytes;
     *ret_bytes = bytes;
@@ -60,7 +59,7 @@ uint32_t cnk_stride_skips(const cnk_cold_read *r) {
     if (!r->pieces) return 0;
 
     size_t bytes;
-    const size_t count = fitting(r, &bytes);
+    const size_t count = cnk_stride_count_fitting(r, &bytes);
     if (bytes > CNK_ROPE_CHUNK_BYTES_MAX) return 0;
 
     uint32_t skips = 0;
@@ -79,7 +78,7 @@ bool cnk_stride_is_shared(const cnk_cold_read *a, const cnk_cold_read *b) {
 static bool plan(cnk_cold_read *chain, copy *copies) {
     for (cnk_cold_read *r = chain; r; r = r->with) {
         size_t bytes;
-        const size_t count = fitting(r, &bytes);
+        const size_t count = cnk_stride_count_fitting(r, &bytes);
         CNK_ASSERT(count > 0 && r->rope.len == 0);
 
         uint8_t *to = cnk_rope_room(&r->rope, bytes);
@@ -121,7 +120,7 @@ static size_t copy_span(cnk_wal *wal, const copy *copies, size_t count, uint8_t 
 
 void cnk_stride_read(cnk_cold_read *chain) {
     size_t count = 0, bytes;
-    for (const cnk_cold_read *r = chain; r; r = r->with) count += fitting(r, &bytes);
+    for (const cnk_cold_read *r = chain; r; r = r->with) count += cnk_stride_count_fitting(r, &bytes);
 
     cnk_rope scratch = CNK_ROPE_INIT(chain->rope.pool);
     uint8_t *span = cnk_rope_room(&scratch, SPAN_BYTES);
