@@ -9,6 +9,7 @@
  *   STALLS    most entries are trimmed, and the others never: thinning out waits, but not for ever
  *   NEEDED    the same, and the disk fills: the wait ends
  *   DROPS     most streams are dropped: thinning out does not wait
+ *   TRICKLES  as EXPIRES, but two quiet streams keep their entries: the remnants of thinning out are merged
  *
  * In the end all wanted entries are read.
  *
@@ -18,17 +19,19 @@
 
 #include "cold_read.h"
 #include "platform/base/crc32c.h"
+#include "platform/base/rng.h"
 #include "sim/paced.h"
 #include "sim/program.h"
 #include "storage/tier/slack.h"
 #include "storage/tier/written.h"
 
-enum { ENTRY_BYTES = 8400, FILE_BYTES = 512 << 10, STREAMS = 8, RETAINED = 64 /* entries a stream */ };
-enum { EXPIRES, KEEPS, FIXED, SHORT, FILLS, STALLS, NEEDED, DROPS, SCENES };
+enum { ENTRY_BYTES = 8400, FILE_BYTES = 512 << 10, STREAMS = 8, QUIET = 2, RETAINED = 64 /* entries a stream */ };
+enum { EXPIRES, KEEPS, FIXED, SHORT, FILLS, STALLS, NEEDED, DROPS, TRICKLES, SCENES };
 
 static struct sim {
     sim_run *run;
     unsigned scene;
+    cnk_rng rng;
     sim_disk *disk;
     sim_world *world;
     cnk_wal *wal;
@@ -83,9 +86,16 @@ static void trim(cnk_wal_stream *stream, uint64_t first_index) {
     cnk_tier_stream_trimmed(t.port, stream);
 }
 
+static uint64_t next_stream(void) {
+    const uint64_t n = t.appended++;
+    if (t.scene != TRICKLES) return n % STREAMS;
+
+    return cnk_rng_chance(&t.rng, 1, 24) ? cnk_rng_below(&t.rng, QUIET) : QUIET + n % (STREAMS - QUIET);
+}
+
 static void run_commit(void *arg) {
     static uint8_t payload[ENTRY_BYTES];
-    const uint64_t s = t.appended++ % STREAMS;
+    const uint64_t s = next_stream();
     const cnk_wal_state *state = cnk_wal_stream_state(t.streams[s]);
     const cnk_wal_entry e = {state->last_index + 1, 1, CNK_ENTRY_DATA, 1, state->next_offset, .len = ENTRY_BYTES};
     (void)arg;
@@ -94,8 +104,8 @@ static void run_commit(void *arg) {
     const cnk_wal_payload p = {{{payload, ENTRY_BYTES}}, 1, cnk_crc32c(0, payload, ENTRY_BYTES)};
     check(cnk_wal_append(t.streams[s], &e, &p) == 0, "an entry is refused");
 
-    if (t.scene == EXPIRES && e.index > RETAINED && (e.index + s) % (RETAINED / 16) == 0)
-        trim(t.streams[s], e.index - RETAINED);
+    const bool expires = t.scene == EXPIRES || (t.scene == TRICKLES && s >= QUIET);
+    if (expires && e.index > RETAINED && (e.index + s) % (RETAINED / 16) == 0) trim(t.streams[s], e.index - RETAINED);
     cnk_wal_kick(t.wal_port);
 }
 
@@ -167,6 +177,11 @@ static void play_expires(void) {
     produce(2000);
     check_written_once();
     check(stats().pack_bytes < 2 * RETAINED * STREAMS * ENTRY_BYTES, "expired packs stay");
+}
+
+static void play_trickles(void) {
+    produce(8000);
+    check(stats().packs_rewritten > 100 && stats().packs < 50, "remnants pile up");
 }
 
 static void play_keeps(void) {
@@ -259,12 +274,14 @@ static void stop(void) {
 }
 
 static bool run_seed(sim_run *run) {
-    static void (*const plays[SCENES])(void) = {play_expires, play_keeps,     play_fixed,     play_short,
-                                                play_fills,   play_deletions, play_deletions, play_deletions};
+    static void (*const plays[SCENES])(void) = {play_expires,   play_keeps,     play_fixed,
+                                                play_short,     play_fills,     play_deletions,
+                                                play_deletions, play_deletions, play_trickles};
     sim_world_options options = SIM_WORLD_OPTIONS_INIT;
     options.seed = run->seed;
     t = (struct sim){.run = run, .scene = (unsigned)(run->seed % SCENES), .disk = sim_disk_new(run->seed, NULL)};
     t.world = sim_world_new(t.disk, &options);
+    cnk_rng_seed(&t.rng, run->seed);
 
     start(sim_world_io(t.world));
     plays[t.scene]();

@@ -3,7 +3,7 @@
  *     work       packs                                              result
  *     delete     one without live sections                          its files are deleted
  *     thin out   one with under half live; 7/8 if space is short    a new pack with the live entries
- *     merge      merge_packs small neighbours                       one new pack
+ *     merge      merge_packs small packs (merge.c)                  one new pack
  *     spread     merge_packs packs with small sections (spread.c)   as many new packs, each with some of the streams
  *     sort       a scattered one, if that is needed (sweep.c)       a new pack with copies, stream by stream
  *     erase      one that may have deleted bytes (erase.c)          as for sorting
@@ -13,11 +13,7 @@
  * Death. A section dies when its stream is dropped or trimmed, or when a new pack holds it too and is durable under its
  * name. Drops and trims are rows of the WAL, and a crash undoes them until they are durable. So the section counts as
  * dead only once the port reports the row as durable. A pack is deleted when all its sections are dead, and for no
- * other reason.
- *
- * Merging. The largest of the neighbours has at most half of their bytes. So each time a payload is written again, its
- * new pack is at least twice as large as the old one. The number of small packs grows only with the logarithm of their
- * bytes. */
+ * other reason. */
 #include "platform/base/error.h"
 #include "platform/base/mem.h"
 #include "platform/io/file_limits.h"
@@ -56,35 +52,6 @@ static tier_pack *choose(cnk_tier *t, tier_collecting what) {
 
     if (wake_ms != UINT64_MAX) cnk_tier_wake(t, wake_ms);
     return chosen;
-}
-
-/* Do the packs that end with this one make a good one? The first one's place in the list, or NULL. */
-static cnk_list *mergeable(const cnk_tier *t, cnk_list *last) {
-    uint64_t bytes = 0, entries = 0, largest = 0;
-    cnk_list *l = last;
-    for (uint32_t n = 1;; n++, l = l->prev) {
-        const tier_pack *p = CNK_CONTAINER(l, tier_pack, link);
-        if (l == &t->packs || p->spoilt || cnk_tier_slack_spares_locked(t, p)) return NULL;
-        bytes += cnk_pack_bytes(p->pack);
-        entries += p->entries;
-        if (cnk_pack_bytes(p->pack) > largest) largest = cnk_pack_bytes(p->pack);
-        if (bytes > t->options.merge_bytes_max || entries > CNK_TIER_WALK_ROWS_MAX) return NULL;
-        if (n == t->options.merge_packs) return largest * 2 <= bytes ? l : NULL;
-        if (p->apart) return NULL;
-    }
-}
-
-/* Takes the packs into use that are to be merged. */
-static void choose_small(cnk_tier *t, tier_job *j) {
-    cnk_tier_lock(t);
-    bool room =
-        t->options.budget_bytes == 0 || t->stats.pack_bytes + t->options.merge_bytes_max <= t->options.budget_bytes;
-    cnk_list *first = NULL;
-    if (t->options.merge_packs > 1 && room)
-        for (cnk_list *l = t->packs.prev; l != &t->packs && !first; l = l->prev) first = mergeable(t, l);
-    for (; first && j->old_count < t->options.merge_packs; first = first->next)
-        j->old[j->old_count++] = cnk_tier_pack_use_locked(t, CNK_CONTAINER(first, tier_pack, link));
-    cnk_tier_unlock(t);
 }
 
 /* The newest comes first: the oldest may expire before anybody reads them. Compaction waits only for packs of
@@ -126,7 +93,7 @@ bool cnk_tier_collect(cnk_tier *t, tier_collecting what) {
         j->old[j->old_count++] = cnk_tier_pack_use_locked(t, p);
         cnk_tier_unlock(t);
     } else if (t->retries == 0 && !t->cutting.busy) { /* else some may be dead */
-        choose_small(t, j);
+        cnk_tier_merge_choose(t, j);
         if (j->old_count == 0) cnk_tier_spread_choose(t, j);
         if (j->old_count == 0) choose_scattered(t, j);
         if (j->old_count == 0) cnk_tier_erase_choose(t, j);

@@ -201,7 +201,6 @@ static size_t stop_at_gaps(kept *all, size_t count) {
 static int cut_streams(tier_job *j, kept *all, size_t *count) {
     size_t streams = 0, from = 0, end;
     uint64_t bytes = 0, entries = 0;
-    *count = stop_at_gaps(all, *count);
     for (size_t i = 0; i < *count; i++) streams += i == 0 || all[i].s->stream != all[i - 1].s->stream;
     /* A stream may end up in two packs: unless there are fewer sections afterwards, this would go on for ever. */
     if (j->stream_from == 0 && (streams * 2 > *count || streams + j->old_count + 1 >= *count)) {
@@ -260,6 +259,7 @@ static int list_old(tier_job *j) {
     size_t count = 0;
     uint8_t *buf = cnk_pages_alloc(CNK_PACK_BLOCK_BUFFER_BYTES);
     int rc = buf ? keep_live(j, &all, &count) : CHRONIK_ENOMEM;
+    if (rc == 0 && j->stops_at_gaps) count = stop_at_gaps(all, count);
     if (rc == 0 && j->spreads) rc = cut_streams(j, all, &count);
     for (uint32_t i = 0; rc == 0 && i < j->old_count; i++)
         rc = cnk_tier_pack_load(j->tier, j->old[j->old_at = i], &j->error);

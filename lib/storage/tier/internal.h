@@ -68,7 +68,7 @@ typedef struct tier_pack {
     uint64_t thin_at_ns;      /* it is not thinned out before; 0: not decided yet */
     tier_sort sort;           /* whether a scattered pack is to be sorted */
     bool spreading;           /* its streams go to new packs, a part of them after the other */
-    bool followed;            /* spreading has been tried with the packs that hold its streams' earlier entries */
+    bool followed;            /* it has been tried with the packs that hold its streams' earlier entries */
     bool sort_tried;          /* it is scattered, and is not sorted again before the next start */
     bool suspect;             /* it may have bytes of deleted records, and is to be written anew: erase.c */
     bool spoilt;              /* damaged, which has been told: neither thinned out, merged nor deleted */
@@ -319,8 +319,9 @@ typedef struct tier_job {
     size_t source_count, source_capacity;
     cnk_pack *old[CNK_TIER_MERGE_MAX]; /* REWRITE, DELETE: in use */
     uint32_t old_count;
-    uint32_t old_at; /* the one at hand when something was wrong */
-    bool spreads;    /* REWRITE: of several full packs the streams from `stream_from` on, as many as make a pack; */
+    uint32_t old_at;    /* the one at hand when something was wrong */
+    bool stops_at_gaps; /* REWRITE: sections behind a gap in their stream stay in the old packs */
+    bool spreads;       /* REWRITE: of several full packs the streams from `stream_from` on, as many as make a pack; */
     uint64_t stream_from, stream_next; /* and where the next one begins; 0: there is none */
     cnk_pack_list list;                /* REWRITE, CLEAN, TAKE: its own */
     const cnk_tier_taking *taking;     /* TAKE */
@@ -683,6 +684,9 @@ bool cnk_tier_slack_wants_sorted_locked(const cnk_tier *t, const tier_pack *p);
 
 /* written.c: job */
 void cnk_tier_written_add(const tier_job *j, uint64_t bytes);
+
+/* merge.c: home */
+void cnk_tier_merge_choose(cnk_tier *t, tier_job *j); /* takes the packs into use, if there are any */
 
 /* spread.c: home */
 void cnk_tier_spread_choose(cnk_tier *t, tier_job *j); /* takes the packs into use, if there are any */

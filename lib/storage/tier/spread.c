@@ -101,7 +101,7 @@ void cnk_tier_spread_choose(cnk_tier *t, tier_job *j) {
         use_spreading(t, j);
     }
     cnk_tier_unlock(t);
-    j->spreads = j->old_count > 0;
+    j->spreads = j->stops_at_gaps = j->old_count > 0;
     j->stream_from = t->spread_from;
 }
 
