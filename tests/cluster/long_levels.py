@@ -36,6 +36,7 @@ OPTIONS = [
     '--log-retention-check-interval-ms=5s',
     '--wal-rotation-size=16MiB',
     '--wal-cache-bytes=8MiB',
+    '--memory-bytes=512MiB',  # without a budget, each thread's freed memory comes and goes in steps that would hide a leak
 ]
 
 
