@@ -21,6 +21,9 @@
 
 #define DELETED_PATH "/admin/deleted-topics"
 #define NO_UNDO "this broker keeps no deleted topics; that needs a recent release of chronikd"
+#define SEND_KEY                                                                                                       \
+    "Send the key in the variable CHRONIK_ADMIN_API_KEY: it is admin.api.key, or the content of the file admin.key "   \
+    "in the data directory"
 #define STOP_READERS "stop these consumers first; nothing was changed. --accept-skips restores in spite of them"
 
 enum { TRY_TIMEOUT_S = 5, TOPICS_A_SECOND = 50 };
@@ -211,9 +214,7 @@ void ctl_undo_tell(const ctl *c, const ctl_change *changes, const ctl_outlook *o
 
     for (int i = 0; i < count; i++)
         needs_key |= !changes[i].error && outlooks[i].anonymous && outlooks[i].restorable_for_ms > 0;
-    if (needs_key)
-        ctl_note("a restore needs the admin key: add --admin-api-key KEY, or --data-dir with the broker's data "
-                 "directory, which has it in admin.key");
+    if (needs_key) ctl_note("a restore needs the admin key. " SEND_KEY);
 }
 
 /* A broker without the option undo.ms, or with 0, deletes for good in any case. */
@@ -224,8 +225,8 @@ bool ctl_undo_needs_purge(const char *topic, const ctl_outlook *outlook) {
     for (const ctl_setting *s = settings; s < settings + count; s++)
         if (strcmp(s->name, "undo.ms") == 0 && s->value && strcmp(s->value, "0") != 0)
             ctl_die(CTL_FAILED,
-                    "--purge needs the broker's HTTP port, which does not answer or admit you; nothing was deleted. "
-                    "Or first type: chronik-ctl config set %s undo.ms=0",
+                    "--purge needs the broker's HTTP port, which does not answer or admit you; nothing was "
+                    "deleted. " SEND_KEY ". Or first type: chronik-ctl config set %s undo.ms=0",
                     topic);
     return false;
 }

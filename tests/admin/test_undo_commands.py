@@ -35,6 +35,7 @@ HOUR_MS = 3600000
 KEY = {'X-API-Key': 'secret'}
 OPTIONS = ['--admin-api-key', 'secret', '--offsets-topic-num-partitions', '2']
 UNDO = [*OPTIONS, '--undo-ms', '1d']
+KEY_ADVICE = 'the key in the variable CHRONIK_ADMIN_API_KEY: it is admin.api.key, or the content of the file admin.key'
 
 
 def access(b: Daemon) -> dict[str, str]:
@@ -190,7 +191,7 @@ def test_a_deletion_says_what_it_knows(d: str) -> None:
         assert [t['topic'] for t in deleted(b)] == ['c', 'b']
         no_http = f'CHRONIK_HTTP_PORT={closed.getsockname()[1]} chronik-ctl topic delete -y'
         seen, code = commands.typed(b.kafka, f'{no_http} e --purge')
-        assert code == 1 and 'nothing was deleted' in seen, seen
+        assert code == 1 and 'nothing was deleted' in seen and KEY_ADVICE in seen, seen
         assert commands.typed(b.kafka, f'{no_http} f --purge') == ('chronik-ctl: deleted topic f for good\n', 0)
         assert commands.typed(b.kafka, f'{no_http} e') == (
             'chronik-ctl: deleted topic e. The broker has not told whether that can be undone\n',
@@ -212,7 +213,10 @@ def test_a_script_hears_of_a_final_deletion_and_of_the_key(d: str) -> None:
         for topic in 'abc':
             ctl(b, 'topic', 'create', topic, *['-c', 'undo.ms=0'] * (topic == 'a'))
         commands.ctl(b.kafka, 'topic', 'delete', 'a', '-y', words=['deleted topic a for good: undo.ms is 0'])
-        commands.ctl(b.kafka, 'topic', 'delete', 'b', '-y', words=['To undo that', 'a restore needs the admin key'])
+        commands.ctl(
+            b.kafka, 'topic', 'delete', 'b', '-y', words=['To undo that', 'a restore needs the admin key', KEY_ADVICE]
+        )
+        commands.ctl(b.kafka, 'topic', 'delete', 'c', '-y', '--purge', code=1, words=[KEY_ADVICE])
         commands.ctl(b.kafka, 'topic', 'delete', 'c', '-y', '--purge', '--admin-api-key=wrong', code=1)
         commands.ctl(b.kafka, 'topic', 'delete', '--admin-api-key', 'secret', 'c', '-y', '--purge')
         listed = commands.ctl(b.kafka, 'topic', 'list', '--deleted', '--json', '--admin-api-key=secret')
