@@ -149,6 +149,19 @@ def test_a_refused_first_start_leaves_the_directory_usable(d):
         assert c.read_all('t') == [b'old', b'new']
 
 
+def test_a_snapshot_from_before_the_first_store_is_refused(d):
+    with Daemon(f'{d}/data') as node:
+        assert raw.Connection(node.kafka).create_topic('t') == 0 and node.stop() == 0
+    shutil.copytree(f'{d}/data', f'{d}/snapshot')
+    with running(d, 'data') as c:
+        assert c.produce('t', raw.batch([b'new']))[0] == 0
+
+    objects = sorted(glob.glob(f'{d}/store/**', recursive=True))
+    for _ in range(3):
+        assert 'older than its backup' in refusal(d, 'snapshot')
+    assert sorted(glob.glob(f'{d}/store/**', recursive=True)) == objects
+
+
 def run_without_store(d, data):
     for _ in range(4):
         with Daemon(f'{d}/{data}') as node, contextlib.closing(raw.Connection(node.kafka)) as c:
