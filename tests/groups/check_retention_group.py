@@ -4,20 +4,32 @@ import struct
 
 import pytest
 
-from lib import Daemon, options, queues, raw, until
+from lib import Daemon, options, queues, raw, setups, until
 from lib.queues import ACCEPT, REJECT, expires_up_to
 from lib.registry import KEY, WITH_KEY
 from lib.secured import ask
 
 QUICK = *queues.OPTIONS, '--log-retention-check-interval-ms=50'
+LONG_LOCKS = '--group-share-max-record-lock-duration-ms=1h', '--group-share-record-lock-duration-ms=1h'
 KEPT = 'retention.group', 'jobs'
+
+
+def create_jobs(c, *configs):
+    """A new cluster refuses the option until its controller has had a heartbeat from each node."""
+
+    def is_created():
+        error = c.create_topic('jobs', replication=-1, configs=[KEPT, *configs])
+        assert error == 0 or (setups.IS_CLUSTER and error == options.INVALID_CONFIG), error
+        return error == 0
+
+    until(is_created, 'retention.group is refused')
 
 
 @pytest.mark.parametrize('limit', ['retention.ms', 'retention.bytes'])
 def test_only_finished_jobs_expire(d, limit):
-    with Daemon(d, *QUICK) as b:
+    with Daemon(d, *QUICK, *LONG_LOCKS) as b:
         c = raw.Connection(b.kafka)
-        assert c.create_topic('jobs', replication=-1, configs=[KEPT, (limit, '0')]) == 0
+        create_jobs(c, (limit, '0'))
         assert c.produce('jobs', raw.batch([b'%d' % i for i in range(6)])) == (0, 0)
         expires_up_to(c, 0)
 
@@ -48,7 +60,7 @@ def test_a_preview_leaves_out_unfinished_jobs(d):
 
     with Daemon(d, *QUICK, *WITH_KEY) as b:
         c = raw.Connection(b.kafka)
-        assert c.create_topic('jobs', replication=-1, configs=[KEPT]) == 0
+        create_jobs(c)
         assert c.produce('jobs', raw.batch([b'job'] * 6)) == (0, 0)
         until(lambda: expiring() == 0, 'the preview counts jobs that no worker has seen')
 
@@ -65,7 +77,7 @@ def test_compaction_is_refused(d):
             c.create_topic('jobs', replication=-1, configs=[KEPT, ('cleanup.policy', 'compact')])
             == options.INVALID_CONFIG
         )
-        assert c.create_topic('jobs', replication=-1, configs=[KEPT]) == 0
+        create_jobs(c)
         assert 'unfinished jobs' in options.alter(c, options.TOPIC, 'jobs', {'cleanup.policy': 'compact,delete'})[1]
 
 
@@ -80,12 +92,12 @@ def test_a_deleted_topic_passes_its_protection_on(d):
 
     with Daemon(d) as b:
         c = raw.Connection(b.kafka)
-        assert c.create_topic('jobs', replication=-1, configs=[KEPT, ('retention.ms', '1000')]) == 0
+        create_jobs(c, ('retention.ms', '1000'))
         delete()
         b.kill()
         b.start()
         c = raw.Connection(b.kafka)
-        c.metadata('jobs')
+        until(lambda: c.metadata('jobs')[1]['jobs'], 'the topic is not auto-created')
         assert kept() == 'jobs'
 
         for configs, group in (

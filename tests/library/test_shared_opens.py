@@ -169,7 +169,7 @@ def test_options_of_listeners_and_links_reach_the_server():
 def test_programs_get_the_servers_warnings(caplog):
     with shared(node_role='query'):
         until(lambda: 'has no effect' in caplog.text, 'the warning is missing')
-    assert 'has no effect' in Path('data/shared.log').read_text()
+    until(lambda: 'has no effect' in Path('data/shared.log').read_text(), 'the log lacks the warning')
 
 
 def test_nobody_replaces_a_server_that_somebody_runs(caplog):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from lib import Daemon, raw, until
+from lib import Daemon, options, raw, until
 from lib.asking import batch, fill, need_sql, sql
 from lib.tokens import configure
 from lib.views import AT_ONCE, KEY, WITH_KEY, create, now_ms
@@ -20,6 +20,13 @@ def ask(b, query, **more):
 def stored(b, view, count):
     until(lambda: ask(b, f'SELECT count(*) FROM {view}')[0] == [(count,)], f'{view} lacks rows')
     return [value for (value,) in ask(b, f'SELECT _value FROM {view} ORDER BY _offset')[0]]
+
+
+def wait_until_strict(c, view):
+    """The view's leader runs it, and may learn of a change later than the node that took the statement."""
+    for address in c.metadata(view, create=False)[0].values():
+        node = c.aside(address)
+        until(lambda node=node: 'strict' in options.values(node, options.TOPIC, view)['view.dialect'], 'a node lags')
 
 
 def test_durations_of_a_view_are_intervals(d):
@@ -56,6 +63,7 @@ def test_a_strict_view_keeps_its_types_and_others_warn(d):
         until(lambda: ask(b, 'SELECT amount FROM t', strict=True)[0] == [(LONG,)])
         ask(b, "ALTER MATERIALIZED VIEW typed SET (grace='1s')")
         ask(b, "ALTER MATERIALIZED VIEW loose SET (strict='true')")
+        wait_until_strict(c, 'loose')
         assert c.produce('t', batch([(None, first, now_ms())]))[0] == 0
         assert stored(b, 'typed', 2) == [strict, strict]
         assert stored(b, 'loose', 2) == [loose, strict.replace(LONG, f'"{LONG}"')]

@@ -127,4 +127,5 @@ def test_views_warn(b):
         until(lambda: words in warnings_of(view), f'{view} does not warn')
 
     until(lambda: len(views.rows(b, 'caught_up')) == 60)
-    assert warnings_of('caught_up') == ''
+    # A run's warning stays. Only that of a coordinator which is still loading goes away.
+    until(lambda: warnings_of('caught_up') == '', lambda: warnings_of('caught_up'))

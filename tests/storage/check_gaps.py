@@ -255,12 +255,13 @@ def test_compacted_records_stay_away_without_a_roster(d):
 
 
 def test_putting_one_pack_back_deletes_no_payloads_of_another(d):
+    """Compaction would add packs, and a merge could then remove the second one."""
     data = pathlib.Path(d, 'data')
     walk.make(str(data))
     first, second = sorted(data.glob('packs/*.wal'))[:2]
     for payloads in first, second:
         payloads.with_suffix('.pack').rename(f'{d}/{payloads.stem}')
-        with Daemon(str(data), *walk.OPTIONS):
+        with Daemon(str(data), *walk.OPTIONS, '--log-cleaner-enable=false'):
             until((data / 'packs/catalog').exists)
     assert first.exists()
 
