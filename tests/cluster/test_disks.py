@@ -151,6 +151,12 @@ def test_records_stay_readable_while_two_disks_take_no_write(folder):
             b'x',
         )
 
+    def stays_readable():
+        end = time.monotonic() + 5  # ten election timeouts
+        while time.monotonic() < end:
+            assert read_all(c, 't', 0) == [value(n) for n in range(10)]
+            time.sleep(0.2)
+
     with filled(folder, 10, ['--shards', '2', *KEY]) as (cluster, (first, second, _)):
         assert post(second, 'other', {'Idempotency-Key': 'first'})[0] == 200
         address = cluster.address_of(first)
@@ -158,14 +164,12 @@ def test_records_stay_readable_while_two_disks_take_no_write(folder):
         with cluster.disk(first, 'full'), cluster.disk(second, 'full'):
             assert c.produce('t', raw.batch([value(10)], producer=(7, 0, 10)))[0] == 56  # KAFKA_STORAGE_ERROR
 
+            stays_readable()  # meanwhile the third node learns of both disks, and stands for no election
+
             cluster.pause(first)
             until(lambda: status(cluster, second)['nodes'][first - 1]['state'] == 'down')
             cluster.resume(first)
-
-            end = time.monotonic() + 5  # ten election timeouts
-            while time.monotonic() < end:
-                assert read_all(c, 't', 0) == [value(n) for n in range(10)]
-                time.sleep(0.2)
+            stays_readable()
 
             ctl(address, 'topic', 'trim', 't', '--to', '5', '-y', code=1, words=['chronik-ctl check'])
             ctl(address, 'config', 'set', 't', 'retention.ms=1h', '-y', code=1, words=['chronik-ctl check'])
