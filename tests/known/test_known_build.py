@@ -5,14 +5,11 @@ import shutil
 import pytest
 
 from lib import Daemon
+from lib.known import known
 from lib.registry import KEY, WITH_KEY, Registry
 from lib.secured import ask
 
 RECORDS = '/_topics/t/records'
-
-
-def known(reason):
-    return pytest.mark.xfail(strict=True, raises=AssertionError, reason=reason)
 
 
 def succeed(broker, request, body=None, headers=KEY):

@@ -4,10 +4,9 @@ import os
 import shutil
 import sys
 
-import pytest
-
 from lib import ROOT, client_python, links, until
 from lib.cutter import Cutter
+from lib.known import known
 
 client_python.need()
 sys.path.append(f'{ROOT}/tests/links')
@@ -16,7 +15,7 @@ from migrating import promote
 from sources import sites
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason='after 10 s, a commit is copied ahead of its output')
+@known('after 10 s, a commit is copied ahead of its output')
 def test_a_promoted_job_is_not_ahead_of_its_output(d):
     with sites(d, sync='groups') as s:
         s.fill('input', 1)
@@ -33,7 +32,7 @@ def test_a_promoted_job_is_not_ahead_of_its_output(d):
         assert s.new.committed('job', 'input')[0] <= len(s.new.values('output'))
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason="the link compares only the target's end offset")
+@known("the link compares only the target's end offset")
 def test_a_refilled_target_does_not_hide_its_loss(d):
     with Target(d) as hq, Cutter(hq.address) as line, Edge(d, line.address, delivery='at-least-once') as edge:
         edge.put([b'kept'])
@@ -57,7 +56,7 @@ def test_a_refilled_target_does_not_hide_its_loss(d):
         assert row['state'] == 'diverged'
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason='only a name without * is reserved for its copy')
+@known('only a name without * is reserved for its copy')
 def test_an_early_client_does_not_keep_a_topic_from_being_copied(d):
     with sites(d) as s:
         s.fill('first', 1)

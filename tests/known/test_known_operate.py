@@ -4,14 +4,9 @@ import contextlib
 import pathlib
 import re
 
-import pytest
-
 from lib import Cluster, until
 from lib.ctl import ctl
-
-
-def known(reason):
-    return pytest.mark.xfail(strict=True, raises=AssertionError, reason=reason)
+from lib.known import known
 
 
 def peak_bytes(process):

@@ -8,6 +8,7 @@ import pytest
 
 from lib import Daemon, raw, until, views
 from lib.asking import ENDLESS, batch, command, fill, sql
+from lib.known import known
 from lib.secured import ask
 from lib.views import KEY, WITH_KEY
 
@@ -18,7 +19,7 @@ def b(d):
         yield broker
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason='a computed decimal has no scale')
+@known('a computed decimal has no scale')
 def test_a_computed_decimal_keeps_its_zeros(b):
     fill(raw.Connection(b.kafka), 't', [{'price': 36.35}])
     result = command(b, '--csv', '--dialect', 'postgres', *WITH_KEY, 'SELECT price * 2 AS x FROM t')
@@ -26,7 +27,7 @@ def test_a_computed_decimal_keeps_its_zeros(b):
     assert result.stdout.split() == ['x', '72.70'] or result.stderr
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason='nothing estimates how many rows share a key')
+@known('nothing estimates how many rows share a key')
 def test_the_order_of_joins_does_not_matter(b):
     """The poor order has 1,500 times as many intermediate rows."""
 
@@ -39,7 +40,7 @@ def test_the_order_of_joins_does_not_matter(b):
     assert poor <= 10 * (good + 1)
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason='all views of a node share one thread')
+@known('all views of a node share one thread')
 def test_a_slow_view_does_not_delay_others(b):
     c = raw.Connection(b.kafka)
     for topic in 'a', 'b':
@@ -59,7 +60,7 @@ def test_a_slow_view_does_not_delay_others(b):
 
 
 @pytest.mark.skipif(not Path('/proc/self/status').exists(), reason='needs /proc')
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason='views are outside the memory budget')
+@known('views are outside the memory budget')
 def test_a_view_stays_within_the_memory_budget(d):
     with Daemon(d, *WITH_KEY, '--memory-bytes', '64MiB') as b:
         c = raw.Connection(b.kafka)
@@ -73,7 +74,7 @@ def test_a_view_stays_within_the_memory_budget(d):
         assert peak_kib <= 64 * 1024
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason='in a view, latest() works on each partition alone')
+@known('in a view, latest() works on each partition alone')
 def test_latest_in_a_view_has_a_moved_key_once(b):
     c, now = raw.Connection(b.kafka), views.now_ms()
     fill(c, 'orders', [('k', {'state': 'open'}, now - 1), ('k', {'state': 'paid'}, now)], partitions=2, size=1)
@@ -82,7 +83,7 @@ def test_latest_in_a_view_has_a_moved_key_once(b):
     assert until(lambda: views.rows(b, 'v')) == [{'state': 'paid'}]
 
 
-@pytest.mark.xfail(strict=True, raises=AssertionError, reason='live documents are found in each partition alone')
+@known('live documents are found in each partition alone')
 def test_a_moved_key_is_one_document(b):
     now = views.now_ms()
     records = [('k', {'state': 'open'}, now - 1), ('k', {'state': 'paid'}, now)]

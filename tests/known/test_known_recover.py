@@ -2,34 +2,14 @@
 
 import contextlib
 import json
-import pathlib
 
-import pytest
-
-from lib import NODES, Cluster, Daemon, Failed, deleted, messages, raw, run, until
+from lib import NODES, Cluster, Daemon, deleted, messages, raw, run, until
 from lib.ctl import ctl
+from lib.known import known, soon
 from lib.leaders import at_leader, create, create_on, partitions, read_all
+from lib.marked import append, holders
 from lib.members import KEY
 from lib.waiting import NotYet, check_code
-
-
-def known(reason):
-    return pytest.mark.xfail(strict=True, raises=AssertionError, reason=reason)
-
-
-def soon(condition):
-    with contextlib.suppress(Failed):
-        return until(condition, 'it does not happen', 10)
-
-
-def append(cluster, values):
-    for n, value in enumerate(values):
-        batch = raw.batch([value], producer=(7, 0, n))
-        at_leader(cluster, 't', 0, lambda c, batch=batch: check_code(c.produce('t', batch)[0]))
-
-
-def holders(folder, pattern, value):
-    return [path for path in pathlib.Path(folder).glob(pattern) if path.is_file() and value in path.read_bytes()]
 
 
 @known('an election needs a write on most disks')

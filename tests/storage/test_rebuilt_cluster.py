@@ -16,6 +16,7 @@ import pytest
 from lib import CHRONIKD, NODES, OPTIONS, Cluster, Daemon, Failed, clean_env, raw, run, until
 from lib.leaders import at_leader, create, partitions
 from lib.losses import LEAP, TOPICS, Model, at_some_node, expect, is_fenced, open_transaction, stable_and_end
+from lib.marked import append, holders
 from lib.members import KEY, change, http_port, metric, whole
 from lib.waiting import check_code
 
@@ -228,16 +229,6 @@ def test_a_cluster_is_rebuilt_twice(d):
         except Failed:
             print(*(cluster.log(n)[-3000:] for n in NODES), sep='\n')
             raise
-
-
-def append(cluster, values):
-    for n, value in enumerate(values):
-        batch = raw.batch([value], producer=(7, 0, n), key=b'%d' % n)
-        at_leader(cluster, 't', 0, lambda c, batch=batch: check_code(c.produce('t', batch)[0]))
-
-
-def holders(folder, pattern, value):
-    return [path for path in pathlib.Path(folder).glob(pattern) if path.is_file() and value in path.read_bytes()]
 
 
 KNOWN = pytest.mark.xfail(strict=True, reason='the replicas of a compacted topic are not mixed')
