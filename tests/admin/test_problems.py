@@ -3,15 +3,34 @@
 import os
 
 import pytest
-from problem_cases import CASES, KEY, World, ctl, entries, play, slowly, sql, write
+from problem_cases import CASES, KEY, World, ctl, entries, member, play, slowly, sql, write
 
-from lib import PATIENCE_S, links, secured, until
+from lib import PATIENCE_S, consumer_groups, leaders, links, secured, until
 from lib.browser import Browser, need_chromium
+from lib.ctl import ctl as kafka_ctl
 
 
 @pytest.mark.parametrize('name', [name for name, case in CASES.items() if not case.quick and name != 'an_open_port'])
 def test_a_problem_comes_and_goes(d, name):
     play(d, name)
+
+
+def test_internal_topics_with_one_replica_are_counted_apart(d):
+    def causes():
+        return {p['cause'] for p in entries(member(c, 1), 'one-replica', '/admin/check') if p['node_id'] == 1}
+
+    with World(d) as w:
+        c = w.cluster('--default-replication-factor=1', '--offsets-topic-num-partitions=1')
+        leaders.create(c, 'Orders', 1, 1)
+        consumer_groups.Member(c.address_of(1), 'g', 'm', 'Orders').heartbeat()
+        kafka_ctl(c.address, 'topic', 'alter', '__consumer_offsets', '-r', '1', '-y')
+        until(lambda: len(leaders.partitions(c, 1, '__consumer_offsets')[0][1]) == 1)
+        assert causes() == {'topics with only one replica: 1, such as Orders'}
+
+        kafka_ctl(c.address, 'topic', 'alter', 'Orders', '-r', '3', '-y')
+        until(lambda: causes() == {'internal topics with only one replica: 1, such as __consumer_offsets'})
+        kafka_ctl(c.address, 'topic', 'alter', '__consumer_offsets', '-r', '3', '-y')
+        until(lambda: not causes())
 
 
 def test_a_blocked_store_holds_up_neither_sql_nor_a_stop(d):

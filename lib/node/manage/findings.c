@@ -76,19 +76,23 @@ static const char *exposure_of(const cnk_api *rest, const transport_listener *l)
     return NULL;
 }
 
-static void write_single_replicas(const cnk_meta_image *image, cnk_writer *to) {
+/* Counts either the internal topics or the others. Returns whether it has written a finding. */
+static bool write_single_replicas(const cnk_meta_image *image, bool internal, cnk_writer *to) {
     const char *example = NULL;
     size_t count = 0;
 
     for (size_t t = 0; t < image->topic_count; t++)
         for (int32_t i = 0; i < image->by_name[t]->partition_count; i++) {
-            if (image->by_name[t]->partitions[i].replica_count > 1) continue;
+            if (image->by_name[t]->internal != internal || image->by_name[t]->partitions[i].replica_count > 1) continue;
             example = image->by_name[t]->name;
             count++;
             break;
         }
-    if (example)
-        write_unfit(to, CNK_PROBLEM_ONE_REPLICA, "", "topics with only one replica: %zu, such as %s", count, example);
+    if (!example) return false;
+
+    write_unfit(to, CNK_PROBLEM_ONE_REPLICA, "", "%s with only one replica: %zu, such as %s",
+                internal ? "internal topics" : "topics", count, example);
+    return true;
 }
 
 void cnk_manage_findings_write(const cnk_api *rest, cnk_writer *to) {
@@ -108,7 +112,10 @@ void cnk_manage_findings_write(const cnk_api *rest, cnk_writer *to) {
 
     if (!rt->store.ops || cnk_broker_settings(rt->broker)->backup_ms == 0)
         write_unfit(to, CNK_PROBLEM_NO_BACKUP, "", "no backups are made");
-    write_single_replicas(cnk_shard_image(rt->shards[0].broker), to);
+
+    /* Internal topics usually gain replicas by themselves, so the user's topics come first. */
+    const cnk_meta_image *image = cnk_shard_image(rt->shards[0].broker);
+    if (!write_single_replicas(image, false, to)) (void)write_single_replicas(image, true, to);
 
     if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < DESCRIPTORS_MIN)
         write_unfit(to, CNK_PROBLEM_FEW_DESCRIPTORS, "", "the limit of open files and connections is %u",
