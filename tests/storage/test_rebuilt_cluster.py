@@ -14,8 +14,10 @@ import time
 import pytest
 
 from lib import CHRONIKD, NODES, OPTIONS, Cluster, Daemon, Failed, clean_env, raw, run, until
+from lib.known import known
 from lib.leaders import at_leader, create, partitions
 from lib.losses import LEAP, TOPICS, Model, at_some_node, expect, is_fenced, open_transaction, stable_and_end
+from lib.marked import append, holders
 from lib.members import KEY, change, http_port, metric, whole
 from lib.waiting import check_code
 
@@ -230,17 +232,7 @@ def test_a_cluster_is_rebuilt_twice(d):
             raise
 
 
-def append(cluster, values):
-    for n, value in enumerate(values):
-        batch = raw.batch([value], producer=(7, 0, n), key=b'%d' % n)
-        at_leader(cluster, 't', 0, lambda c, batch=batch: check_code(c.produce('t', batch)[0]))
-
-
-def holders(folder, pattern, value):
-    return [path for path in pathlib.Path(folder).glob(pattern) if path.is_file() and value in path.read_bytes()]
-
-
-KNOWN = pytest.mark.xfail(strict=True, reason='the replicas of a compacted topic are not mixed')
+KNOWN = known('the replicas of a compacted topic are not mixed')
 
 
 @pytest.mark.parametrize('policy', ['delete', pytest.param('compact', marks=KNOWN)])
