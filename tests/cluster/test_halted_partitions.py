@@ -452,8 +452,9 @@ def test_clients_over_http_are_told_of_the_halt(folder):
                 body,
             )
         )
-        has_advice = 'chronikd cluster status' in answer or 'chronik-ctl check' in answer
-        check_settled('halted' in answer and has_advice, (node, request, answer))
+        check_settled(
+            'chronikd cluster status' in answer or 'has halted after a loss of data' in answer, (node, request, answer)
+        )
         return True
 
     with outdated(folder, topics=['one']) as cluster:

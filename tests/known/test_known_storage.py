@@ -9,11 +9,8 @@ import pytest
 from lib import Cluster, Daemon, copies, raw, run, until
 from lib.ctl import ctl
 from lib.embedded import chronik
+from lib.known import known
 from lib.members import KEY
-
-
-def known(reason):
-    return pytest.mark.xfail(strict=True, raises=AssertionError, reason=reason)
 
 
 @known('only the roster says that an older section was replaced')
