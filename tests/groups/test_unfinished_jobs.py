@@ -119,7 +119,7 @@ def test_a_stored_directory_keeps_its_jobs(d):
     with Daemon(d, *QUICK, *SMALL, '--expiry-grace-ms=0') as b:
         q = queues.Queue(b.kafka, exists=True)
         alter(q.c, 'retention.bytes', '0')
-        expires_up_to(q.c, 2)
+        expires_up_to(q.c, 2, 'retention.bytes')  # after a long stop, nothing expires by age for an hour
         assert sorted(queues.Member(q).take(2)) == [2, 3]
 
 

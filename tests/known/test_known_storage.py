@@ -4,8 +4,6 @@ import contextlib
 import shutil
 from pathlib import Path
 
-import pytest
-
 from lib import Cluster, Daemon, copies, raw, run, until
 from lib.ctl import ctl
 from lib.embedded import chronik

@@ -206,17 +206,20 @@ def log_start(c, topic='jobs'):
     return until(lambda: [accepted(c.end_offset(topic, at=-2))], 'the topic has no leader')[0]
 
 
-def let_retention_run(c):
+def let_retention_run(c, limit='retention.ms'):
     """Returns after retention has emptied another topic twice."""
     witness = f'witness-{uuid.uuid4()}'
-    assert c.create_topic(witness, replication=-1, configs=[('retention.ms', '1')]) == 0
+    assert (
+        c.create_topic(witness, replication=-1, configs=[(limit, {'retention.ms': '1', 'retention.bytes': '0'}[limit])])
+        == 0
+    )
     for end in 1, 2:
         assert c.produce(witness, raw.batch([b'expires']))[0] == 0
         until(lambda end=end: log_start(c, witness) == end, 'retention does not run')
 
 
-def expires_up_to(c, offset):
+def expires_up_to(c, offset, limit='retention.ms'):
     """Checks that retention deletes the jobs before the offset, and no others."""
     until(lambda: log_start(c) >= offset, 'finished jobs stay')
-    let_retention_run(c)
+    let_retention_run(c, limit)
     assert log_start(c) == offset, 'LOST: unfinished jobs'
