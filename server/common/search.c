@@ -38,7 +38,7 @@ typedef struct searching {
     char *only;  /* what is still to be looked at; NULL: all */
     long page, timeout_s, left;
     uint64_t found, bytes, unreadable;
-    bool terminal, partial, warned;
+    bool terminal, partial, warned, told_cut;
 } searching;
 
 /* ---- options -------------------------------------------------------------------------------------------------------- */
@@ -291,6 +291,21 @@ static void warn_of_copies(searching *s, const char *body) {
     }
 }
 
+/* The node ends `read_as` with these words if it has cut the query. */
+static void warn_of_cut(searching *s, const char *body) {
+    size_t len;
+    char *reading = text_from_json(cnk_json_view_member(cnk_json_view_member(body, "_chronik"), "read_as"), &len);
+    const char *cut = reading ? strstr(reading, "the text is too long, and only its first ") : NULL;
+
+    if (cut) {
+        fprintf(stderr, "%s: ", program_name);
+        text_put_shown(stderr, cut, strlen(cut), false);
+        fputc('\n', stderr);
+        s->told_cut = true;
+    }
+    free(reading);
+}
+
 static bool ask_for(searching *s, bool ends, http_response *a) {
     char *json = request_of(s, ends);
     memset(a, 0, sizeof *a);
@@ -298,6 +313,7 @@ static bool ask_for(searching *s, bool ends, http_response *a) {
     free(json);
     if (failed) return false;
     if (!s->warned) warn_of_copies(s, a->body);
+    if (!s->told_cut) warn_of_cut(s, a->body);
     if (a->status == 200) return true;
     tell_error(a->body);
     free(a->all);
@@ -351,8 +367,9 @@ static bool go_on(searching *s, const char *body, long hits) {
 }
 
 static void tell_partial(void) {
-    program_fail(
-        "some records were not searched: their node or the schema registry does not answer, or they are damaged", NULL);
+    program_fail("some records were not searched: their node or the schema registry does not answer, or they are "
+                 "damaged or too large",
+                 NULL);
 }
 
 static int backwards(searching *s) {
