@@ -3,10 +3,14 @@
 import contextlib
 import pathlib
 import re
+import shutil
 
 from lib import Cluster, until
 from lib.ctl import ctl
 from lib.known import known
+from lib.leaders import create
+from lib.marked import append
+from lib.members import KEY, command
 
 
 def peak_bytes(process):
@@ -28,3 +32,23 @@ def test_replication_stays_within_the_memory_budget(d):
             cluster.start(node)
         until(lambda: ', 0 of them with a replica missing' in ctl(cluster.address_of(1), 'cluster', 'status'))
         assert max(map(peak_bytes, cluster.processes.values())) < budget
+
+
+@known('only removals are checked for disk space')
+def test_a_replacement_notices_a_small_disk(d):
+    def verdict():
+        done = command(cluster, 1, 'replace-node', '3')
+        text = done.stdout + done.stderr
+        return (done.returncode == 0 or no_space.search(text)) and text
+
+    no_space = re.compile(r'\b(room|space|fit)\b')
+    with contextlib.closing(Cluster(d, relayed=False, options=KEY, disk_faults=True)) as cluster:
+        cluster.start_all()
+        create(cluster, 't', 1, 3)
+        append(cluster, [b'x' * 500_000])
+
+        cluster.kill(3)
+        shutil.rmtree(cluster.path(3, 'data'))
+        pathlib.Path(cluster.path(3, 'disk.used')).write_bytes(bytes(100))  # It reports no free space.
+        cluster.start(3)
+        assert no_space.search(until(verdict))

@@ -8,7 +8,8 @@ import pytest
 
 from lib import Daemon, raw, until, views
 from lib.asking import ENDLESS, batch, command, fill, sql
-from lib.known import known
+from lib.browser import Browser, need_chromium
+from lib.known import known, soon
 from lib.secured import ask
 from lib.views import KEY, WITH_KEY
 
@@ -25,6 +26,15 @@ def test_a_computed_decimal_keeps_its_zeros(b):
     result = command(b, '--csv', '--dialect', 'postgres', *WITH_KEY, 'SELECT price * 2 AS x FROM t')
     result.check_returncode()
     assert result.stdout.split() == ['x', '72.70'] or result.stderr
+
+
+@known('only a strict statement carries the digits through a group')
+@pytest.mark.parametrize('query', ['SELECT p FROM t GROUP BY p', 'SELECT p FROM (SELECT DISTINCT p FROM t) x'])
+def test_a_grouped_field_keeps_its_zeros(b, query):
+    fill(raw.Connection(b.kafka), 't', [b'{"p":10.50}'])
+    result = command(b, '--csv', '--dialect', 'postgres', *WITH_KEY, query)
+    result.check_returncode()
+    assert result.stdout.split() == ['p', '10.50'] or result.stderr
 
 
 @known('nothing estimates how many rows share a key')
@@ -89,3 +99,50 @@ def test_a_moved_key_is_one_document(b):
     records = [('k', {'state': 'open'}, now - 1), ('k', {'state': 'paid'}, now)]
     fill(raw.Connection(b.kafka), 'orders', records, partitions=2, size=1, **{'cleanup.policy': 'compact'})
     assert ask(b, 'GET /_documents/orders/_count', KEY).body['count'] == 1
+
+
+@known('an index counts tombstones like other records')
+def test_a_tombstone_is_no_document(b):
+    now = views.now_ms()
+    fill(raw.Connection(b.kafka), 't', [('kept', {'n': 1}, now), ('gone', None, now)], searchable='true')
+    assert ask(b, 'GET /_documents/t/_count', KEY).body['count'] == 1
+
+
+@known('only memory knows that the splits have to go')
+def test_unwanted_splits_leave_the_store(d):
+    """The node's default turns the index off, so that no deletion can precede the stop."""
+
+    def splits():
+        return list(Path(d).glob('store/segments/t/0/index/*.index'))
+
+    Path(d, 'store').mkdir()
+    options = [f'--object-store-url=file://{d}/store', '--wal-rotation-ms=1000']
+    with Daemon(f'{d}/data', *options, '--default-searchable=true') as b:
+        c, records = raw.Connection(b.kafka), raw.batch([b'word'.ljust(9000)] * 100)
+        fill(c, 't', [])
+        for _ in range(100):  # Only large splits are uploaded.
+            c.produce('t', records)
+        until(splits, 'no split is uploaded')
+
+    with Daemon(f'{d}/data', *options, '--default-searchable=false'):
+        assert soon(lambda: not splits())
+
+
+@known('the list ignores batches_not_opened')
+def test_the_console_admits_a_skipped_batch(b):
+    need_chromium()
+    c = raw.Connection(b.kafka)
+    fill(c, 't', [])
+    c.produce('t', batch([(None, b'needle'.ljust(1 << 20), views.now_ms())] * 65, packed=True))
+
+    with Browser() as browser:
+        page = browser.page()
+        page.open(f'http://{b.addresses["http"]}/#keys')
+        page.log_in('', KEY['X-API-Key'])
+        page.until('!document.querySelector("#login-name")?.checkVisibility()')
+        page.run('document.querySelector("#q").select()')
+        page.type('needle')
+        page.key('Enter')
+
+        until(lambda: 'No message has' in page.run('document.body.innerText'))
+        assert 'Everything was looked at' not in page.run('document.body.innerText')
