@@ -8,7 +8,6 @@ import pytest
 
 from lib import Daemon, raw, until, views
 from lib.asking import ENDLESS, batch, command, fill, sql
-from lib.browser import Browser, need_chromium
 from lib.known import known, soon
 from lib.secured import ask
 from lib.views import KEY, WITH_KEY
@@ -126,23 +125,3 @@ def test_unwanted_splits_leave_the_store(d):
 
     with Daemon(f'{d}/data', *options, '--default-searchable=false'):
         assert soon(lambda: not splits())
-
-
-@known('the list ignores batches_not_opened')
-def test_the_console_admits_a_skipped_batch(b):
-    need_chromium()
-    c = raw.Connection(b.kafka)
-    fill(c, 't', [])
-    c.produce('t', batch([(None, b'needle'.ljust(1 << 20), views.now_ms())] * 65, packed=True))
-
-    with Browser() as browser:
-        page = browser.page()
-        page.open(f'http://{b.addresses["http"]}/#keys')
-        page.log_in('', KEY['X-API-Key'])
-        page.until('!document.querySelector("#login-name")?.checkVisibility()')
-        page.run('document.querySelector("#q").select()')
-        page.type('needle')
-        page.key('Enter')
-
-        until(lambda: 'No message has' in page.run('document.body.innerText'))
-        assert 'Everything was looked at' not in page.run('document.body.innerText')

@@ -1,10 +1,11 @@
-"""`search` tells when it ignores a part of its query, or skips records."""
+"""A search tells when it ignores a part of its query, or skips records."""
 
 import pytest
 
-from lib import Daemon, raw, run
+from lib import Daemon, raw, run, until
 from lib.asking import batch, fill
-from lib.views import WITH_KEY, now_ms
+from lib.browser import Browser, need_chromium
+from lib.views import KEY, WITH_KEY, now_ms
 
 
 @pytest.fixture
@@ -33,3 +34,23 @@ def test_the_command_tells_of_a_skipped_batch(b):
 
     done = search(b, '--count', 'needle')
     assert (done.returncode, done.stdout) == (2, '1\n') and 'too large' in done.stderr, done
+
+
+def test_the_console_admits_a_skipped_batch(b):
+    need_chromium()
+    c = raw.Connection(b.kafka)
+    fill(c, 't', [])
+    c.produce('t', batch([(None, b'needle'.ljust(1 << 20), now_ms())] * 65, packed=True))
+
+    with Browser() as browser:
+        page = browser.page()
+        page.open(f'http://{b.addresses["http"]}/#keys')
+        page.log_in('', KEY['X-API-Key'])
+        page.until('!document.querySelector("#login-name")?.checkVisibility()')
+        page.run('document.querySelector("#q").select()')
+        page.type('needle')
+        page.key('Enter')
+
+        until(lambda: 'No message has' in page.run('document.body.innerText'))
+        text = page.run('document.body.innerText')
+        assert 'batches were skipped' in text and 'Everything was looked at' not in text

@@ -65,7 +65,8 @@ export async function openFieldMenu({ field: name, text, cut }, topic) {
     ),
     softText(
       others > 0 && `${formatCount(others)} have other values. `,
-      (answer.timed_out || answer._shards.failed > 0) && 'Only a part of the messages was counted.',
+      (answer.timed_out || answer._shards.failed > 0 || answer._chronik.batches_not_opened > 0) &&
+        'Only a part of the messages was counted.',
     ),
   );
 }

@@ -149,6 +149,7 @@ export async function searchFurther(results, again) {
       ? `contains “${scanText()}”, by a scan${results.instead ? '. No message has it as whole words' : ''}`
       : extras.read_as;
     results.notes = extras.notes;
+    results.skipped ||= extras.batches_not_opened;
     results.missing = answer._shards.failed;
     results.held = extras.partitions_behind_open_transactions;
     results.full = hits.length === PAGE_HITS || extras.page_cut;
@@ -314,6 +315,7 @@ function nextStep(results) {
       element('span', `Up to ${describeUnsearched(results)} not looked at yet.`),
     ];
   }
+  if (results.skipped) return 'Damaged or too large batches were skipped.';
   return `These are all: everything was looked at, in ${formatDuration(Date.now() - results.began)}.`;
 }
 

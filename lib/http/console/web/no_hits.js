@@ -69,9 +69,10 @@ export async function showNoHits(results) {
           ? `${describeUnsearched(results)} were not looked at.`
           : results.missing
             ? `${plural(results.missing, 'partition')} could not be looked at: other nodes have them.`
-            : results.binary
+            : results.binary || results.skipped
               ? ''
               : 'Everything was looked at.',
+        results.skipped ? ' Damaged or too large batches were skipped.' : '',
         results.binary
           ? ` ${plural(results.binary, 'binary message')} could not be decoded: only the texts in them were searched.`
           : '',
