@@ -28,7 +28,8 @@ from lib.waiting import NotYet
 
 SECONDS, SAMPLES = 60 * int(os.environ.get('MINUTES', '60')), 120
 KEYS = 5000
-NOISE = {'memory_mb': 4, 'descriptors': 5, 'files': 5, 'disk_mb': 20}  # beside a tenth
+WAITING = 2 * 7  # packs are merged in eights, so seven of each size may wait; an hour gives two sizes
+NOISE = {'memory_mb': 4, 'descriptors': WAITING, 'files': WAITING, 'disk_mb': 20}  # beside a tenth
 OPTIONS = [
     *KEY,
     f'--log-retention-ms={max(60, SECONDS // 12)}s',
