@@ -21,6 +21,7 @@ def asan_library(name):
             'VARIANT=asan',
             'build/asan/libchronik.so',
             'build/asan/libchronik.a',
+            'build/asan/bin/chronikd',  # the library starts it for a shared directory
             cwd=ROOT,
         )
     return f'{ROOT}/build/asan/{name}'
