@@ -18,6 +18,7 @@ TOPIC = security.RESOURCES['topic']
 GROUP_CONFIG = 32
 OWN_SOURCES = 1, 8  # of a topic's and a group's options
 DENY = 2
+TRANSACTIONAL_ID_NOT_FOUND = 105
 RETRIABLE = {5, 6, 14, 15, 16, 19, 41, 51, 56, 74, 75, 78, 88}
 TIMED_OUT = {7, 20}
 TIMEOUT_MS = 30000
@@ -205,9 +206,13 @@ class Kafka:
 
     def transaction_state(self):
         node = self.coordinator(TRANSACTIONAL_ID, TRANSACTION)
-        states = self.call('ListTransactions', 0, node)['TransactionStates']
-        states = [state for state in states if state['TransactionalId'].decode() == TRANSACTIONAL_ID]
-        return states[0]['TransactionState'].decode() if states else 'Empty'
+        try:
+            response = self.call('DescribeTransactions', 0, node, TransactionalIds=[TRANSACTIONAL_ID])
+        except Refused as refusal:
+            if refusal.args[0] != TRANSACTIONAL_ID_NOT_FOUND:
+                raise
+            return 'Empty'
+        return response['TransactionStates'][0]['TransactionState'].decode()
 
     # ACLs
 
