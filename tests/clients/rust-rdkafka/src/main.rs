@@ -230,12 +230,12 @@ impl Suite {
         let me = self.member(topic)?;
         let mut said = BufReader::new(other.stdout.take().unwrap());
         let (mut line, mut rest, deadline) = (String::new(), String::new(), Instant::now() + TIMEOUT);
-        said.read_line(&mut line)?;
-        expect!(line == "joined\n", "the other member did not join");
         while ![1, 2].contains(&me.assignment()?.count()) {
             expect!(Instant::now() < deadline, "assigned: {:?}", me.assignment()?);
             expect!(me.poll(Duration::from_millis(100)).is_none(), "a record in an empty topic");
         }
+        said.read_line(&mut line)?;
+        expect!(line == "joined\n", "the other member did not join");
         self.produce(topic, "none", 0, RECORDS)?;
         said.read_to_string(&mut rest)?;
         expect!(other.wait()?.signal() == Some(9), "the other member was not killed: {rest}");
