@@ -333,7 +333,9 @@ class Namespace:
         return [pod for pod in list(self.kubernetes.kubelet.pods.values()) if pod.namespace == self.name]
 
     def pod(self, name):
-        return [pod for pod in self.history() if pod.name == name][-1]
+        pod = [pod for pod in self.history() if pod.name == name][-1]
+        until(lambda: pod.sandbox, f'{name} gets no network')
+        return pod
 
     def log(self, name):
         return (self.pod(name).folder / 'log').read_text()

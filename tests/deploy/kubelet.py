@@ -74,7 +74,7 @@ class Pod:
         (self.folder / 'etc').mkdir(parents=True)
         (self.folder / 'log').touch()
         (self.folder / 'log').chmod(0o666)  # a hook may write to the container's output
-        self.container, self.reported, self.projected, self.restarts = None, None, {}, 0
+        self.sandbox, self.container, self.reported, self.projected, self.restarts = None, None, None, {}, 0
 
     def grace_s(self):
         """None until the pod is deleted."""
