@@ -40,6 +40,7 @@ class Topic:
     commits: dict = field(default_factory=dict)  # (group, partition) → offset
     compacted: bool = False  # now or earlier
     replaced: bool = False  # a restore has deleted it
+    undeleted: bool = False  # a restore has brought it back
     expendable: bool = False  # it was deleted when the disk was full
     queued: bool = False  # the queue has asked for its jobs
 
@@ -140,7 +141,7 @@ class Model:
             self.delete(topic.name, replaced=True)
 
         self.deleted.remove(topic)
-        self.topics[topic.name], topic.replaced = topic, False
+        self.topics[topic.name], topic.replaced, topic.undeleted = topic, False, True
 
     def purge(self, name):
         self.purged += self.deletions(name)

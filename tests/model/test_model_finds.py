@@ -35,6 +35,21 @@ def test_a_restore_splits_no_transaction(d):
         s.end_transaction()
 
 
+def test_a_replaced_topic_keeps_its_part_of_a_transaction(d):
+    with Session(d) as s:
+        s.create(topic='t2')
+        s.produce_in_transaction(topic='t2')
+        s.create()
+        s.delete()
+        s.create()
+        s.produce_in_transaction()
+        s.restore(replace=True)
+        s.delete()
+        s.end_transaction()
+        s.restore(which=0)
+        s.restore(which=0, replace=True)
+
+
 def test_a_recreated_topic_takes_commits(d):
     with Session(d) as s:
         s.create()

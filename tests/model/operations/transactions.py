@@ -74,10 +74,11 @@ def end_transaction(s, how):
     elif goes_on(s, end):
         s.model.end_transaction(how == 'commit')
 
-        # Only a topic that its user has deleted takes its part of a transaction with it.
+        # Only a topic that its user has deleted takes its part of a transaction with it. That includes the part in a
+        # replaced topic, once the user deletes the name again.
         due = [(t, r) for t, r in transaction.records if r.state == 'committed' and t not in s.model.purged]
         readable = {t.name for t, _ in due if t not in s.model.deleted}
-        hidden = {t.name for t, _ in due if t.replaced}
+        hidden = {t.name for t, _ in due if t.replaced} & {t.name for t in s.model.topics.values() if t.undeleted}
         require(not (readable and hidden), 4, 'a transaction commits in part', f'in {readable}, not in {hidden}')
 
 
