@@ -352,8 +352,11 @@ def test_records_in_an_object_store(d):
         c = connect(b, 't', 2)
         for i in range(20):
             put(c, 't', *(f'{i * 100 + n:0300}' for n in range(100)), partition=i % 2)
-        first = b'0' * 300
-        until(lambda: has(f'{d}/store', first) and not has(f'{d}/data/packs', first), 'the records stay on the disk')
+        firsts = b'%0300d' % 0, b'%0300d' % 100
+        until(
+            lambda: all(has(f'{d}/store', v) and not has(f'{d}/data/packs', v) for v in firsts),
+            'the records stay on the disk',
+        )
         assert b.stop() == 0
         os.rename(f'{d}/store/segments', f'{d}/away')
         b.start()
