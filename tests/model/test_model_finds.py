@@ -50,6 +50,19 @@ def test_a_replaced_topic_keeps_its_part_of_a_transaction(d):
         s.restore(which=0, replace=True)
 
 
+def test_a_cluster_lists_no_offset_of_a_purged_topic(d):
+    with Session(d, nodes=3) as s:
+        s.create()
+        s.commit()
+        s.delete()
+        s.create()
+        s.commit_in_transaction()
+        s.restore(which=0, replace=True)
+        s.purge()
+        s.delete()
+        s.end_transaction()
+
+
 def test_a_recreated_topic_takes_commits(d):
     with Session(d) as s:
         s.create()

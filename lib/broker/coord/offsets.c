@@ -42,10 +42,13 @@ static bool is_hidden(const cnk_groups *m, const cnk_uuid *topic) {
     return image->deleted_count > 0 && cnk_meta_deleted_by_id(image, topic) != NULL;
 }
 
+static bool seems_purged(const cnk_groups *m, const cnk_uuid *topic) {
+    return !cnk_uuid_is_zero(topic) && cnk_meta_position_is_purged(cnk_coord_image(m->instance), topic);
+}
+
 /* A purge writes tombstones, but a crash or a full disk may leave offsets. Those wait for their expiry. */
 static bool is_purged(const cnk_groups *m, const cnk_uuid *topic) {
-    return !cnk_uuid_is_zero(topic) && cnk_meta_position_is_purged(cnk_coord_image(m->instance), topic) &&
-           cnk_coord_image_current(m->instance);
+    return seems_purged(m, topic) && cnk_coord_image_current(m->instance);
 }
 
 static bool is_deleted(const cnk_groups *m, const cnk_uuid *topic) {
@@ -491,6 +494,8 @@ static int fetch_topic(const cnk_groups *m, const cnk_group *g, cnk_group_reques
     for (size_t it = 0; (o = cnk_map_next(&from->offsets, &it)) != NULL;) {
         if (is_deleted(m, &o->topic_id) || is_outdated(g, from, o)) continue;
         if (plain.len < from->name_len && !cnk_meta_topic_by_id(cnk_coord_image(m->instance), &o->topic_id)) continue;
+        if (seems_purged(m, &o->topic_id)) return CHRONIK_ECOORDINATORLOADING; /* only a current image can tell */
+
         cnk_coord_offset *at = &to->offsets[to->offset_count++];
         const cnk_coord_key key = {.group = call->head.key, .topic = to->name, .partition = o->partition};
         int rc = fill(call, o, at);
@@ -517,6 +522,8 @@ static int fetch_all(const cnk_groups *m, const cnk_group *g, cnk_group_request 
             if (at == call->topic_count) call->topics[call->topic_count++] = (cnk_coord_topic){.offset_count = 0};
             rc = fetch_topic(m, g, call, t, &call->topics[at]);
         }
+
+    if (rc != 0) call->topic_count = 0;
     return rc;
 }
 
