@@ -203,7 +203,8 @@ def test_acls(d):
             run(source, 'topic delete t -y')
             link.reaches('gone', 't')
             deny(source, 'DeleteAcls')
-            until(lambda: 'a denial on t stays here' in b.logged())
+            others = getattr(b.setup, 'OTHERS', ())  # any node may run the link
+            until(lambda: 'a denial on t stays here' in b.logged() + ''.join(b.setup.cluster.log(n) for n in others))
             assert deny(b, 'DescribeAcls')['Resources']
 
 
