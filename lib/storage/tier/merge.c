@@ -11,8 +11,9 @@
 #include "storage/tier/slack.h"
 
 enum {
-    REMNANTS_SHARE = 16, /* of `merge_bytes_max`, for all of a set; larger packs are left to expire */
-    GUIDES_MAX = 16      /* streams of a remnant that are followed */
+    REMNANTS_SHARE = 16,       /* of `merge_bytes_max`, for all of a set; larger packs are left to expire */
+    LOCAL_BYTES_MIN = 2 << 20, /* its share has room for a set of the smallest packs */
+    GUIDES_MAX = 16            /* streams of a remnant that are followed */
 };
 
 typedef tier_pack *pack_set[CNK_TIER_MERGE_MAX]; /* the last is the newest */
@@ -64,9 +65,17 @@ static bool ends_run(cnk_tier *t, const cnk_pack *pack, const cnk_pack_section *
     return true;
 }
 
+/* Eviction takes whole sections, so a large pack would empty much of the local space at once. */
+static uint64_t remnants_bytes_max(const cnk_tier *t) {
+    const uint64_t local = t->options.local_bytes > LOCAL_BYTES_MIN ? t->options.local_bytes : LOCAL_BYTES_MIN;
+    const bool is_tight = t->options.local_bytes > 0 && local < t->options.merge_bytes_max;
+
+    return (is_tight ? local : t->options.merge_bytes_max) / REMNANTS_SHARE;
+}
+
 /* Each pack ends one set at most, so a merge that fails is not repeated. */
 static bool find_remnants(cnk_tier *t, pack_set ret_set) {
-    const uint64_t bytes_max = t->options.merge_bytes_max / REMNANTS_SHARE;
+    const uint64_t bytes_max = remnants_bytes_max(t);
 
     CNK_LIST_EACH (it, &t->packs) {
         tier_pack *p = CNK_CONTAINER(it, tier_pack, link);
