@@ -94,7 +94,7 @@ def test_groups_share_the_page_cache_only_beside_producers(d):
     batch, count = raw.batch([os.urandom(500_000)]), 60
 
     def times_read(producing):
-        """Each answer is one batch. The reader is done before the next begins, so no shard keeps its data."""
+        """Each answer is one batch. The shard may keep data for a reader, but the memory budget leaves it only 8 MB."""
         before = io(broker, 'read_bytes')
         for offset in range(count):
             if producing:
@@ -103,7 +103,7 @@ def test_groups_share_the_page_cache_only_beside_producers(d):
             assert error == 0 and records[:8] == struct.pack('>q', offset) and records[16:] == batch[16:]
         return (io(broker, 'read_bytes') - before) / (count * len(batch))
 
-    with Daemon(d, '--wal-cache-bytes', '1MiB', '--wal-rotation-ms', '1000') as broker:
+    with Daemon(d, '--wal-cache-bytes', '1MiB', '--wal-rotation-ms', '1000', '--memory-bytes', '128MiB') as broker:
         c = raw.Connection(broker.kafka)
         assert c.create_topic('t') == 0 and c.create_topic('other') == 0
         assert [c.produce('t', batch) for _ in range(count)] == [(0, offset) for offset in range(count)]
