@@ -1,11 +1,13 @@
 """The comparison of both sides, and what a copy keeps: options, schemas and ACLs."""
 
 import contextlib
+import threading
 
 import pytest
 
 from lib import Cluster, Daemon, client_python, links, orders, raw, releases, security, until, views
 from lib.ctl import ctl
+from lib.cutter import Cutter
 from lib.messages import call
 from lib.web import ask
 
@@ -17,6 +19,7 @@ ACLS = ['--authorizer-class-name', security.AUTHORIZER, '--super-users', 'User:A
 OPEN = [*ACLS, '--allow-everyone-if-no-acl-found=true']
 VALIDATION = 'confluent.value.schema.validation'
 INVALID_RECORD = 87
+DESCRIBE_ACLS = 29
 
 
 @pytest.fixture
@@ -185,6 +188,11 @@ def deny(broker, api):
         return call(c, api, 1, **({'Filters': [wanted]} if api == 'DeleteAcls' else wanted))
 
 
+def has_kept_the_denial(b):
+    others = getattr(b.setup, 'OTHERS', ())  # any node may run the link
+    return 'a denial on t stays here' in b.logged() + ''.join(b.setup.cluster.log(n) for n in others)
+
+
 def test_acls(d):
     with links.other_side(f'{d}/old', *SMALL, *KEY, *OPEN) as source:
         for topic in ('t', 'u'):
@@ -203,8 +211,38 @@ def test_acls(d):
             run(source, 'topic delete t -y')
             link.reaches('gone', 't')
             deny(source, 'DeleteAcls')
-            others = getattr(b.setup, 'OTHERS', ())  # any node may run the link
-            until(lambda: 'a denial on t stays here' in b.logged() + ''.join(b.setup.cluster.log(n) for n in others))
+            until(lambda: has_kept_the_denial(b))
+            assert deny(b, 'DescribeAcls')['Resources']
+
+
+def test_a_denial_stays_if_its_topic_is_deleted_during_a_round(d):
+    """The round has listed the topic, and then finds its denial deleted."""
+    is_armed, is_asked, is_deleted = (threading.Event() for _ in range(3))
+
+    class Delaying(Cutter):
+        def translate(self, frame):
+            if frame[5] == DESCRIBE_ACLS and is_armed.is_set():
+                is_asked.set()
+                is_deleted.wait()
+            return super().translate(frame)
+
+    with links.other_side(f'{d}/old', *SMALL, *KEY, *OPEN) as source, Delaying(source.kafka) as proxy:
+        for topic in ('t', 'u'):
+            links.fill(source, topic, 1)
+        deny(source, 'CreateAcls')
+
+        with Daemon(f'{d}/new', *SMALL, *OPEN, *links.flags('old', proxy.address, follow='*', sync='acls')) as b:
+            link = links.Link(b, 'old')
+            link.caught_up('t', {0: 1})
+            until(lambda: link.status().get('compared_ms_ago') is not None)  # a comparison reads ACLs too
+
+            is_armed.set()
+            until(is_asked.is_set)
+            run(source, 'topic delete t -y')
+            deny(source, 'DeleteAcls')
+            is_deleted.set()
+
+            until(lambda: has_kept_the_denial(b) or not deny(b, 'DescribeAcls')['Resources'])
             assert deny(b, 'DescribeAcls')['Resources']
 
 

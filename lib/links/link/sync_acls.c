@@ -12,6 +12,7 @@
 
 #include "broker/shard/rights.h"
 #include "links/link/sync_round.h"
+#include "platform/base/assert.h"
 #include "platform/base/siphash.h"
 
 enum { TAG_BYTES = 8, COPIED_MAX = 4000, TEXT_BYTES_MAX = 1024 };
@@ -193,9 +194,33 @@ int cnk_sync_acls_differ(const cnk_link *link, const cnk_describe_acls_response 
     return differ;
 }
 
+static bool is_outdated(const cnk_sync *s) {
+    return !is_wanted(s) || s->round.image->acls != s->link->shard->image->acls;
+}
+
+static bool is_denial(const void *arg, const cnk_acl *acl) {
+    (void)arg;
+    return acl->permission == CNK_PERMISSION_DENY;
+}
+
+/* guards_last_copy needs a list of topics that is newer than the list of ACLs. */
+static void keep_acls(cnk_sync *s) {
+    cnk_sync_round *r = &s->round;
+    CNK_ASSERT(r->kept_acls == NULL);
+
+    r->source_acls = s->response;
+    r->kept_acls = s->kept;
+    s->response = s->kept = NULL;
+
+    if (cnk_sync_acls_differ(s->link, r->source_acls, is_denial, NULL) != 0)
+        cnk_sync_read_topics(s);
+    else
+        cnk_sync_continue(s);
+}
+
 static void on_described(cnk_sync *s) {
     const cnk_describe_acls_response *response = s->response;
-    if (!is_wanted(s) || s->round.image->acls != s->link->shard->image->acls)
+    if (is_outdated(s))
         cnk_sync_continue(s);
     else if (response == NULL)
         fail(s, s->why);
@@ -206,7 +231,7 @@ static void on_described(cnk_sync *s) {
     else if (response->error_code != 0)
         fail(s, cnk_kafka_error_name(response->error_code));
     else
-        take_acls(s, response);
+        keep_acls(s);
 }
 
 cnk_describe_acls_request cnk_sync_acls_request(void) {
@@ -246,7 +271,7 @@ static void note_foreign_principals(cnk_sync *s) {
                            (int)named->name.len, named->name.p);
 }
 
-void cnk_sync_copy_acls(cnk_sync *s) {
+void cnk_sync_read_acls(cnk_sync *s) {
     const cnk_describe_acls_request all = cnk_sync_acls_request();
     bool is_source = s->link->awaits_acls;
     for (size_t i = 0; i < s->round.partition_count; i++) is_source |= s->round.partitions[i].leader >= 0;
@@ -261,4 +286,11 @@ void cnk_sync_copy_acls(cnk_sync *s) {
     else
         cnk_sync_ask(s, (cnk_kclient_call){.node = CNK_KCLIENT_ANY_NODE, .version_min = 1},
                      &cnk_describe_acls_request_message, &all, on_described);
+}
+
+void cnk_sync_copy_acls(cnk_sync *s) {
+    if (s->round.source_acls == NULL || is_outdated(s))
+        cnk_sync_continue(s);
+    else
+        take_acls(s, s->round.source_acls);
 }

@@ -46,6 +46,7 @@ static cnk_sync_step *const listing[] = {cnk_sync_read_topics, end_round, NULL};
 static cnk_sync_step *const comparing[] = {COMPARE, end_round, NULL};
 /* The commits are read before the ends (L6). */
 static cnk_sync_step *const ordinary[] = {identify_source,
+                                          cnk_sync_read_acls,
                                           cnk_sync_copy_acls,
                                           cnk_sync_read_groups,
                                           cnk_sync_read_topics,
@@ -242,6 +243,7 @@ static void end_round(cnk_sync *s) {
 
     if (!s->interrupted && (!r->given_up || r->only_compares)) cnk_link_duty_sweep(s->duty);
     if (!s->interrupted && !r->groups_shown) cnk_sync_clear(&s->groups); /* no group may move on old news */
+    cnk_kclient_response_free(r->kept_acls);
     cnk_kclient_response_free(s->kept);
     s->response = s->kept = NULL;
     cnk_map_free(&s->round.by_name);

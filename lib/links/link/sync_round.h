@@ -106,6 +106,8 @@ typedef struct cnk_sync_round {
     int64_t begun_ms, waits_since_ms;
     cnk_list_offsets_part *bounds; /* two for each partition */
     cnk_sync_step *measured, *checked;
+    const cnk_describe_acls_response *source_acls; /* NULL: they are not copied in this round */
+    cnk_kclient_response *kept_acls;               /* its memory */
     cnk_alter_acls acls;
     bool ends_with_comparison, only_compares, is_comparing;
 } cnk_sync_round;
@@ -235,6 +237,8 @@ void cnk_sync_survey(cnk_sync *s, cnk_sync_step *next);
 void cnk_sync_read_groups(cnk_sync *s);
 /* Writes the commits that differ here, once the copy has passed the source's ends (L6). Then it trims (L5). */
 void cnk_sync_write_commits(cnk_sync *s);
+/* Reads the source's ACLs. If a denial has changed, it then reads the topics again. */
+void cnk_sync_read_acls(cnk_sync *s);
 /* Adds the source's ACLs, and removes the copied ones that it has deleted. */
 void cnk_sync_copy_acls(cnk_sync *s);
 
