@@ -10,6 +10,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "platform/base/port.h"
 #include "platform/io/descriptors.h"
 
 #define PROOF_PREFIX "shared.login."
@@ -92,7 +93,7 @@ static int prepare(int fd) {
     return fd;
 }
 
-#ifdef __linux__
+#ifdef CNK_LINUX
 static int socket_new(void) { return prepare(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)); }
 int cnk_shared_socket_accept(int listener) { return prepare(accept4(listener, NULL, NULL, SOCK_CLOEXEC)); }
 #else

@@ -9,6 +9,8 @@
 #include <sys/vfs.h>
 #endif
 
+#include "platform/base/port.h"
+
 const char *cnk_file_system_doubt(const char *path) {
 #ifdef __linux__
     struct statfs fs;
@@ -34,7 +36,7 @@ const char *cnk_file_system_doubt(const char *path) {
 }
 
 uint64_t cnk_file_birth_ns(const char *path) {
-#ifdef STATX_BTIME
+#if defined(CNK_LINUX) && defined(STATX_BTIME)
     struct statx st;
     if (statx(AT_FDCWD, path, 0, STATX_BTIME, &st) == 0 && (st.stx_mask & STATX_BTIME))
         return (uint64_t)st.stx_btime.tv_sec * 1000000000 + st.stx_btime.tv_nsec;
