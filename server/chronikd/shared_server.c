@@ -71,6 +71,14 @@ static void reset_signals(void) {
     sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
+static int join_groups(const struct passwd *user) {
+#ifdef __APPLE__
+    return initgroups(user->pw_name, (int)user->pw_gid);
+#else
+    return initgroups(user->pw_name, user->pw_gid);
+#endif
+}
+
 static bool become_owner(void) {
     struct stat st;
     if (!cnk_shared_owner(AT_FDCWD, &st)) return false;
@@ -78,8 +86,7 @@ static bool become_owner(void) {
 
     const struct passwd *user = getpwuid(st.st_uid);
     const gid_t group = user ? user->pw_gid : st.st_gid;
-    return (user ? initgroups(user->pw_name, group) : setgroups(0, NULL)) == 0 && setgid(group) == 0 &&
-           setuid(st.st_uid) == 0;
+    return (user ? join_groups(user) : setgroups(0, NULL)) == 0 && setgid(group) == 0 && setuid(st.st_uid) == 0;
 }
 
 /* The library's defaults hold, as in a plain open. The starter's variables do not count. */
