@@ -72,10 +72,10 @@ def check_kinds_of_topics(kafka, copy):
     kafka.start(1)
     for topic, start in (('k-trimmed', 33), ('k-emptied', 50)):  # a kill may move Kafka's starts back
         until(lambda: there.trim(topic, start) is None, 'Kafka deletes no records')
+    until(lambda: read(copy.kafka, 'k-trimmed')[1][0][1] == 33, 'the trim does not arrive')
     for topic in topics:
         send(kafka.address, topic, [b'later'], keys=['later'])
         alike(kafka.address, copy, topic)
-    assert read(copy.kafka, 'k-trimmed')[1][0][1] == 33
 
 
 def check_stops(kafka, copy):
@@ -101,6 +101,7 @@ def check_stops(kafka, copy):
     has(copy, 'k-table', [b'deleted', *values(kafka.address, 'k-table')])
     copy.reaches('k-emptied', 'overtaken', 'offsets 51 to 59')
     until(lambda: 'Leaves out the offsets 51 to 59' in copy.skip('k-emptied'), 'the skip is not taken')
+    has(copy, 'k-emptied', [])  # The trim follows the skip.
     alike(kafka.address, copy, 'k-emptied')
     there.delete('k-packed')
     copy.reaches('k-packed', 'gone', 'has deleted the topic.')
