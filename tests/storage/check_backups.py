@@ -61,6 +61,19 @@ def test_backups_alone_change_no_retention(d: str, store: str) -> None:
         assert b.says('records for 5 h: the options log.retention.* say so')
 
 
+def test_a_short_run_records_tiering(d: str, store: str) -> None:
+    with Daemon(f'{d}/data', *WITH_KEY, '--object-store-url', store, *ONLY_BACKUPS) as b:
+        assert raw.Connection(b.kafka).create_topic('t') == 0
+        until(lambda: 'object.store.tiering' in pathlib.Path(d, 'data/in-force').read_text())
+        assert retention(b) == WEEK_MS and b.stop() == 0
+
+    with Daemon(f'{d}/data', '--object-store-url', store, '--object-store-tiering', 'true', '--shards', '4') as b:
+        assert b.stop() == 0
+
+    with Daemon(f'{d}/data') as b:
+        assert retention(b) == b'-1'
+
+
 @pytest.mark.parametrize('backup_has_schemas', [True, False])
 def test_a_restore_reuses_no_schema_id(d: str, store: str, backup_has_schemas: bool) -> None:
     def register(b: Daemon, field: str) -> int:

@@ -283,16 +283,6 @@ static void propose(const watch *w, const cnk_uuid *id) {
     cnk_meta_command_free(&command);
 }
 
-/* Tiering has been switched on for a store that had only backups. The record never goes back, since that would delete. */
-static void record_tiering(const watch *w) {
-    cnk_publisher *pub = w->shard->broker->publisher;
-    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
-    if (!cnk_uuid_is_zero(&head->store_id) && !head->store_tiers &&
-        cnk_meta_has_tiering(head, cnk_publisher_meta_options(pub)) &&
-        cnk_replica_role_of(cnk_publisher_replica(pub)) == CNK_ROLE_LEADER)
-        propose(w, &head->store_id);
-}
-
 static void record(watch *w) {
     const cnk_nodes *n = w->shard->image->nodes ? w->shard->nodes : NULL;
     cnk_publisher *pub = w->shard->broker->publisher;
@@ -369,7 +359,6 @@ static void on_due(cnk_deadline *deadline) {
         look(w);
     tell_others(w);
     if (!chosen) record(w);
-    record_tiering(w);
     if (!w->told_retention && cnk_shard_peers_confirmed(shard)) tell_retention(w);
     cnk_housekeeping_backup_keep_record(shard);
     cnk_housekeeping_backup_if_wanted(shard->broker);
