@@ -442,9 +442,10 @@ $(B)/sim/sim_wal $(B)/sim/sim_broker: private WRAP_LOOP := clock_gettime cnk_wak
 $(FUZZ_NAMES:%=$(B)/fuzz/replay_%): $(B)/fuzz/replay_%: $(B)/obj/tests/fuzz/%.o $(B)/obj/tests/fuzz/replay_main.o $(B)/libsim.a $(B)/libchronik.a
 	@mkdir -p $(@D)
 	$(call say,LINK)$(CC) -o $@ $< $(B)/obj/tests/fuzz/replay_main.o $(TEST_LIBS)
+# gold warns of each local symbol in the ASan runtime of clang.
 $(FUZZ_NAMES:%=$(B)/fuzz/%): $(B)/fuzz/%: $(B)/obj/tests/fuzz/%.o $(B)/libsim.a $(B)/libchronik.a
 	@mkdir -p $(@D)
-	$(call say,LINK)$(CC) -fsanitize=fuzzer -o $@ $< $(TEST_LIBS)
+	$(call say,LINK)$(CC) -fsanitize=fuzzer -o $@ $< $(filter-out -fuse-ld=gold,$(TEST_LIBS))
 $(TEST_PROGRAMS) $(BENCH_PROGRAMS): $(B)/%: $(B)/obj/tests/%.o $(B)/libsim.a $(B)/libchronik.a
 	@mkdir -p $(@D)
 	$(call say,LINK)$(CC) -o $@ $(filter %.o,$^) $(TEST_LIBS) $(if $(filter yes,$(HAVE_RDKAFKA)),-lrdkafka)
