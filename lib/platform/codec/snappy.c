@@ -64,10 +64,11 @@ static int add_copy(history *h, size_t back, size_t len) {
     if (back > CNK_CODEC_SNAPPY_HISTORY) return CHRONIK_EBOMB;
     int error = HISTORY_BYTES - h->len < len ? history_turn(h) : 0;
     uint8_t *to = h->data + h->len;
+    const uint8_t *from = to - back;
     if (back >= COPY_MAX) /* of a constant size: no call */
-        memcpy(to, to - back, COPY_MAX);
+        memcpy(to, from, COPY_MAX);
     else
-        for (size_t i = 0; i < len; i++) to[i] = to[i - back];
+        for (size_t i = 0; i < len; i++) to[i] = from[i];
     h->len += len;
     h->total += len;
     return error;
