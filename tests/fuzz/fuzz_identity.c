@@ -86,6 +86,11 @@ static int f_list(void *d, const char *path, int (*each)(void *, const char *), 
     return each(arg, "identity");
 }
 
+static void f_entropy(void *self, void *buf, size_t len) {
+    (void)self;
+    memset(buf, 0x5a, len);
+}
+
 static const chronik_disk_ops disk = {.size = sizeof disk,
                                       .list = f_list,
                                       .mkdir = f_mkdir,
@@ -99,7 +104,7 @@ static const chronik_disk_ops disk = {.size = sizeof disk,
                                       .rename = f_rename,
                                       .unlink = f_unlink,
                                       .sync_dir = f_sync_dir};
-static const chronik_io io = {.size = sizeof io, .disk_ops = &disk};
+static const chronik_io io = {.size = sizeof io, .disk_ops = &disk, .entropy = f_entropy};
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size == 0 || size > FILE_BYTES_MAX) return 0;
