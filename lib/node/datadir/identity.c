@@ -129,10 +129,15 @@ static int corrupt(chronik_error *err, const char *path, const char *why) {
     return cnk_error(err, CHRONIK_ECORRUPT, 0, "%s: %s" ADVICE " from a backup, or give another data.dir", path, why);
 }
 
-/* The text after "name=" on a line of its own. */
+/* Where the line of the checksum begins: after the newline found. NULL: there is none. */
+static const char *crc_newline(const char *text) { return strstr(text, "\ncrc32c="); }
+
+/* The text after "name=" on a line of its own. Lines that follow the checksum are unverified, so they do not count. */
 static const char *field(const char *text, const char *name, char *buf, size_t size) {
+    const char *end = crc_newline(text);
     size_t n = strlen(name);
     for (const char *line = text; line && *line; line = strchr(line, '\n') ? strchr(line, '\n') + 1 : NULL) {
+        if (end && line > end) break;
         if (strncmp(line, name, n) != 0 || line[n] != '=') continue;
         size_t len = strcspn(line + n + 1, "\n");
         if (len >= size) return NULL;
@@ -142,9 +147,6 @@ static const char *field(const char *text, const char *name, char *buf, size_t s
     }
     return NULL;
 }
-
-/* Where the line of the checksum begins: after the newline found. NULL: there is none. */
-static const char *crc_newline(const char *text) { return strstr(text, "\ncrc32c="); }
 
 static bool is_read_only(const char *text) { return strncmp(text, FORM_READ_ONLY, strlen(FORM_READ_ONLY)) == 0; }
 
