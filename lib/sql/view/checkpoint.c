@@ -51,7 +51,8 @@ static void write_version_2(view_state *s, cnk_writer *w) {
                                c->knows_fields};
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) cnk_write_varint(w, numbers[i]);
     cnk_write_text(w, (cnk_text){c->unseen, c->unseen_len});
-    for (const view_input *in = s->inputs; in < s->inputs + s->input_count; in++) {
+    for (size_t i = 0; i < s->input_count; i++) {
+        const view_input *in = &s->inputs[i];
         cnk_write_varint(w, in->max_ms - in->time_ms);
         cnk_write_varint(w, in->ahead_ms + VIEW_NEVER);
         cnk_write_varint(w, in->was_ahead);
@@ -130,7 +131,8 @@ static void read_version_2(view_state *s, cnk_reader *r) {
     s->from_ms = read_within(r, -VIEW_NEVER, VIEW_NEVER);
     s->next_end_ms = read_within(r, -VIEW_NEVER, VIEW_NEVER);
     read_counts(&s->counts, r);
-    for (view_input *in = s->inputs; in < s->inputs + s->input_count; in++) {
+    for (size_t i = 0; i < s->input_count; i++) {
+        view_input *in = &s->inputs[i];
         in->time_ms = in->max_ms - read_within(r, in->max_ms - VIEW_NEVER, in->max_ms + VIEW_NEVER);
         in->ahead_ms = read_within(r, 0, 2 * VIEW_NEVER) - VIEW_NEVER;
         in->was_ahead = read_within(r, 0, 1);
