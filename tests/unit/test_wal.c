@@ -1412,6 +1412,25 @@ START_TEST(test_no_age) {
 }
 END_TEST
 
+START_TEST(test_only_entries_make_it_busy) {
+    world w;
+    world_new(&w);
+    stream_new(&w, 1);
+    append_patiently(&w, 1);
+    wait_durable(&w, 1, 1);
+    spin(&w, witnessed);
+    const uint64_t until_ns = atomic_load(&w.wal->busy_until_ns);
+    ck_assert_uint_gt(until_ns, 0);
+
+    ck_assert_int_eq(cnk_wal_trim(w.streams[1], 2, 1), 0);
+    (void)checkpoint(&w);
+    spin(&w, witnessed);
+    ck_assert_uint_eq(cnk_wal_port_durable(w.port), cnk_wal_port_appended(w.port));
+    ck_assert_uint_eq(atomic_load(&w.wal->busy_until_ns), until_ns);
+    world_remove(&w);
+}
+END_TEST
+
 /* The disk fills after the log has sealed its file for its age (0), or before (1). Either way it takes a deletion. */
 START_TEST(test_an_idle_log_keeps_its_reserve) {
     world w;
@@ -1933,6 +1952,7 @@ int main(void) {
     tcase_add_test(t, test_trailer_proves_a_file);
     tcase_add_test(t, test_no_job_starts_after_the_drain);
     tcase_add_loop_test(t, test_no_age, 0, 2);
+    tcase_add_test(t, test_only_entries_make_it_busy);
     tcase_add_loop_test(t, test_an_idle_log_keeps_its_reserve, 0, 2);
     tcase_add_test(t, test_nothing_leads_to_the_last_file);
     tcase_add_test(t, test_damaged_payload_takes_one_stream_offline);

@@ -44,7 +44,7 @@ enum {
     CNK_WAL_MOVES_MAX = 64,                            /* entries that are read at once, to be moved */
     CNK_WAL_OVER_FILES = 2, /* by so many files at most the budget is exceeded: see spare.c */
     CNK_WAL_WITNESS_MS = 100,
-    CNK_WAL_BUSY_MS = 100, /* after a commit */
+    CNK_WAL_BUSY_MS = 100, /* after a commit of entries */
     CNK_WAL_FULL_RETRY_MS = 1000,
     CNK_WAL_SHRINK_RETRY_MS = 5000,
     CNK_WAL_WRITE_RETRY_MS = 10,            /* of a commit that found no space; then twice as long, up to the above */

@@ -389,6 +389,16 @@ static void note_load(cnk_wal *wal, uint64_t at_ns) {
     cnk_wal_load_note(wal, bytes, at_ns);
 }
 
+/* An idle log commits rows too, such as those of checkpoints and trims. They do not mean that more will come. */
+static bool commit_has_entries(const cnk_wal *wal) {
+    for (size_t n = 0; n < wal->writer.commit_count; n++) {
+        const cnk_wal_block *b = wal->writer.commit[n];
+        for (size_t i = 0; i < b->rows_count; i++)
+            if (b->rows[i].row.frame == CNK_FRAME_ENTRY) return true;
+    }
+    return false;
+}
+
 static void finish_commit(cnk_wal *wal) {
     uint64_t last = atomic_load(&wal->next_lsn) - 1, payload = 0;
     for (size_t n = 0; n < wal->writer.commit_count; n++) payload += wal->writer.commit[n]->payload_bytes;
@@ -411,7 +421,7 @@ static void finish_commit(cnk_wal *wal) {
     }
     if (wal->locked.used_lsn < wal->writer.open->first_lsn) cnk_wal_used_note(wal, wal->writer.open->first_lsn);
     atomic_store_explicit(&wal->durable_lsn, last, memory_order_release);
-    if (wal->writer.commit_count > 0)
+    if (commit_has_entries(wal))
         atomic_store_explicit(&wal->busy_until_ns, wal->locked.last_activity_ns + CNK_WAL_BUSY_MS * UINT64_C(1000000),
                               memory_order_relaxed);
     /* The witness is due sooner than what the timer may be set for. */
