@@ -17,6 +17,7 @@ import urllib.request
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'))
 from lib import CHRONIKD, NODES, Cluster, Daemon, clean_env, main, messages, raw, until
+from lib.embedded import chronik
 from lib.leaders import TOPIC_EXISTS, at_leader, create_on, partitions, read_all
 from lib.members import KEY, change, http_port, metric, status, whole
 from lib.unpacked import unpack
@@ -259,6 +260,49 @@ def test_a_single_node_knows_its_store_before_the_first_segment(d):
     with Daemon(*options) as broker:
         assert retention_ms(broker.kafka, 't') == [b'-1']
     assert 'it lacks id/' in refusal(d, 'wrong') and os.listdir(f'{d}/wrong') == []
+
+
+def break_store(folder, name):
+    """A file stands in the place of the id's folder, so the store cannot get an id."""
+    os.mkdir(f'{folder}/{name}')
+    pathlib.Path(folder, name, 'id').touch()
+
+
+def test_a_single_node_records_tiering_without_its_stores_id(d):
+    break_store(d, 'broken')
+    with Daemon(f'{d}/other', *store(d, 'taken')), Daemon(f'{d}/data') as broker:
+        assert raw.Connection(broker.kafka).create_topic('t') == 0
+
+    assert 'cannot be used' in refusal(d, 'taken')
+    with Daemon(f'{d}/data') as broker:
+        assert retention_ms(broker.kafka, 't') == [b'604800000']
+
+    chronik.Node(f'{d}/data', object_store_url=f'file://{d}/broken').close()
+    with Daemon(f'{d}/data') as broker:
+        assert retention_ms(broker.kafka, 't') == [b'-1'] and broker.says('Records still expire only where')
+
+    with Daemon(f'{d}/data', *store(d, 'right')):
+        until(lambda: has_recorded_store(d, 'right', f'{d}/data'), 'the store is not recorded')
+
+
+def test_a_cluster_records_tiering_without_its_stores_id(d):
+    def is_recorded():
+        return all('log.retention.hours\t-1' in pathlib.Path(c.path(n, 'data'), 'in-force').read_text() for n in NODES)
+
+    break_store(d, 'broken')
+    with contextlib.closing(Stores(d, 'broken', 'broken', None)) as c:
+        c.options = ['--wal-rotation-size', '2MB', *KEY]  # No segment gets due.
+        c.start_all()
+        c.fill('t', [3, 1, 2])
+        c.restart(3, 'broken')
+        until(is_recorded, 'tiering is not recorded')
+
+        c.kill(*NODES)
+        c.stores = dict.fromkeys(NODES)
+        c.start_all()
+        for n in NODES:
+            c.said(n, 'Records still expire only where')
+            assert retention_ms(c.address_of(n), 't') == [b'-1']
 
 
 def make(d):

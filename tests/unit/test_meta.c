@@ -448,6 +448,31 @@ START_TEST(test_a_user_differs_from_a_deleted_one) {
 }
 END_TEST
 
+/* Tiering (0) or the store's id (1) comes first. Neither a snapshot nor the other record takes it back. */
+START_TEST(test_store) {
+    const cnk_uuid ids[2] = {{{0}}, {{7}}};
+    cnk_meta *m = new_meta(), *copy = new_meta();
+    cnk_meta_command c;
+    cnk_meta_command_init(&c);
+    cnk_meta_command_store(&c, &ids[_i], _i == 0);
+    ck_assert_int_eq(apply(m, 1, &c), 0);
+
+    cnk_writer s = snapshot_of(cnk_meta_image_now(m));
+    ck_assert_int_eq(cnk_meta_restore(copy, s.data, s.len, 1), 0);
+    ck_assert(cnk_meta_image_now(copy)->store_tiers == (_i == 0));
+
+    cnk_meta_command_init(&c);
+    cnk_meta_command_store(&c, &ids[1 - _i], _i == 1);
+    ck_assert_int_eq(apply(copy, 2, &c), 0);
+    ck_assert(cnk_meta_image_now(copy)->store_tiers);
+    ck_assert(cnk_uuid_equal(&cnk_meta_image_now(copy)->store_id, &ids[1]));
+
+    cnk_writer_free(&s);
+    cnk_meta_free(m);
+    cnk_meta_free(copy);
+}
+END_TEST
+
 /* Features: once in force they are in snapshots, and a release that does not know one says which. */
 START_TEST(test_features) {
     static const uint8_t unknown[] = {1, 9, 0, 1, 0, 8, 0, 0, 0, 1, 0, 3, 'n', 'e', 'w', 2, 0};
@@ -775,6 +800,7 @@ static Suite *suite(void) {
     tcase_add_test(tc, test_damaged_commands);
     tcase_add_test(tc, test_unknown_records);
     tcase_add_test(tc, test_options_of_brokers);
+    tcase_add_loop_test(tc, test_store, 0, 2);
     tcase_add_test(tc, test_features);
     tcase_add_test(tc, test_users);
     tcase_add_test(tc, test_a_user_differs_from_a_deleted_one);

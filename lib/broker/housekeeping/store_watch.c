@@ -4,7 +4,6 @@
  *                                ─► it reads its store's id, or gives it one, and names it in its beats
  *                                ─► the metadata's leader records the id that most of them have ─► uploads begin
  *
- * The record also tells a node without a store that no record expires by default (meta/topic_config.c).
  * From then on each node looks for that id, every ten seconds. A node *lacks the store* if its store answers and does not have the id, or if it
  * has segments and no store. Its beats say so, and other nodes lead (controller/disk_health.c). A store that does not answer changes nothing.
  * Uploads, deletions and backups do not rely on this verdict: each looks for the id itself. If one misses it, the next look comes at once.
@@ -25,11 +24,11 @@
 #include "broker/housekeeping/backup.h"
 #include "broker/housekeeping/backup_keep.h"
 #include "broker/housekeeping/op_backup.h"
-#include "replication/meta/roles.h"
 #include "replication/meta/keeps.h"
 #include "replication/meta/tiering.h"
 #include "broker/shard/peers.h"
 #include "broker/shard/problems.h"
+#include "broker/shard/store_record.h"
 
 #define LOOK_NS UINT64_C(10000000000)
 
@@ -132,7 +131,7 @@ void cnk_housekeeping_store_watch_start(cnk_shard *shard) {
     if (shard->index != 0 || cnk_backup_is_read_only(shard->broker->options.store)) return;
     if (cnk_broker_only_looks(shard->broker)) return;
     const bool founded = !cnk_uuid_is_zero(&image->cluster_id) && (shard->nodes == NULL || image->nodes != NULL);
-    if (image->features[CNK_FEATURE_SEGMENTS] > 0 || !cnk_uuid_is_zero(&image->store_id) || (founded && w && w->wanted))
+    if (image->features[CNK_FEATURE_SEGMENTS] > 0 || cnk_meta_knows_store(image) || (founded && w && w->wanted))
         due_in(w, 0);
 }
 
@@ -246,16 +245,6 @@ static void look(watch *w) {
 
 /* ---- the metadata's leader ---- */
 
-/* A store is switched on node by node. Until the first segment, the others are fine without it. */
-static bool all_have_a_store(const cnk_nodes *n) {
-    const cnk_meta_image *image = n->shard->image;
-    for (const cnk_meta_node *at = image->nodes->at; at < image->nodes->at + image->nodes->count; at++)
-        if (cnk_cluster_up(n->cluster, at->who.node) && cnk_meta_node_stores(image, at) &&
-            !cnk_cluster_condition(n->cluster, at->who.node).has_store)
-            return false;
-    return true;
-}
-
 /* The id of more than half of the nodes that are up and have a store. Zero: there is none. */
 static cnk_uuid id_of_most(const cnk_nodes *n) {
     const cnk_meta_nodes *all = n->shard->image->nodes;
@@ -273,16 +262,6 @@ static cnk_uuid id_of_most(const cnk_nodes *n) {
     return (cnk_uuid){{0}};
 }
 
-static void propose(const watch *w, const cnk_uuid *id) {
-    cnk_publisher *pub = w->shard->broker->publisher;
-    cnk_meta_command command;
-    uint64_t index;
-    cnk_meta_command_init(&command);
-    cnk_meta_command_store(&command, id, !w->shard->broker->options.backups_only);
-    (void)cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index); /* else later */
-    cnk_meta_command_free(&command);
-}
-
 static void record(watch *w) {
     const cnk_nodes *n = w->shard->image->nodes ? w->shard->nodes : NULL;
     cnk_publisher *pub = w->shard->broker->publisher;
@@ -290,21 +269,21 @@ static void record(watch *w) {
         !cnk_uuid_is_zero(&cnk_meta_image_head(cnk_publisher_meta(pub))->store_id))
         return;
     const cnk_uuid id = n ? id_of_most(n) : w->found;
-    if (cnk_uuid_is_zero(&id) || (n && !has_segments(w) && !all_have_a_store(n))) {
+    if (cnk_uuid_is_zero(&id) || (n && !has_segments(w) && !cnk_shard_all_have_a_store(w->shard))) {
         if (n && ++w->undecided == UNDECIDED_TICKS)
             cnk_shard_notice(w->shard, CHRONIK_EIO,
                              "no records go to the object store until the nodes reach the same one: give all of them "
                              "the same object.store.url");
         return;
     }
-    propose(w, &id);
+    (void)cnk_shard_store_propose(w->shard->broker, &id); /* else later */
 }
 
 /* Without segments it can serve all records, so a store may be given up. */
 static void judge_storeless(watch *w) {
     const bool lacks = has_segments(w);
     judge(w, lacks ? "it has been started without one. Set object.store.url as it was before" : NULL);
-    if (lacks || w->told_none || cnk_uuid_is_zero(&w->shard->image->store_id)) return;
+    if (lacks || w->told_none || !cnk_meta_knows_store(w->shard->image)) return;
     w->told_none = true;
     cnk_shard_notice(w->shard, CHRONIK_EEXIST,
                      "this node has been started without the object store, so it makes no backups. %sSet "

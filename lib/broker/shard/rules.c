@@ -13,11 +13,11 @@
 #include "broker/shard/look.h"
 #include "broker/shard/op_peers.h"
 #include "broker/shard/publish.h"
+#include "broker/shard/store_record.h"
 #include "replication/cluster/cluster.h"
 #include "replication/cluster/guards.h"
 #include "replication/meta/rules.h"
 #include "replication/meta/tiering.h"
-#include "storage/backup/read_only.h"
 
 /* A node may lack the record after its upgrade, since an earlier release leaves it out of its snapshots. */
 #define REPEAT_NS (UINT64_C(86400) * 1000000000)
@@ -140,31 +140,13 @@ static cnk_rules current_rules(const cnk_broker *broker, const cnk_meta_image *h
     return rules;
 }
 
-/* Tiering has been switched on for a store that had only backups. The record never goes back, since that would delete. */
-static int record_tiering(cnk_broker *broker) {
-    cnk_publisher *pub = broker->publisher;
-    const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
-    if (cnk_uuid_is_zero(&head->store_id) || head->store_tiers) return 0;
-    if (!cnk_meta_has_tiering(head, cnk_publisher_meta_options(pub))) return 0;
-    if (cnk_backup_is_read_only(broker->options.store)) return 0;
-
-    cnk_meta_command command;
-    uint64_t index;
-    cnk_meta_command_init(&command);
-    cnk_meta_command_store(&command, &head->store_id, true);
-    const int rc = cnk_meta_propose(cnk_publisher_meta(pub), cnk_publisher_replica(pub), &command, &index);
-    cnk_meta_command_free(&command);
-    return rc;
-}
-
 bool cnk_shard_rules_record(cnk_broker *broker) {
     cnk_publisher *pub = broker->publisher;
     const cnk_shard *shard = &broker->shards[0];
-    if (cnk_publisher_epoch(pub) < 0 || shard->stopping || shard->fenced) return false;
+    if (!broker->options.graces || cnk_publisher_epoch(pub) < 0 || shard->stopping || shard->fenced) return false;
     if (cnk_broker_only_looks(broker)) return false;
 
-    if (record_tiering(broker) != 0) return true;
-    if (!broker->options.graces) return false;
+    if (cnk_shard_tiering_record(broker) != 0) return true;
 
     const cnk_meta_image *head = cnk_meta_image_head(cnk_publisher_meta(pub));
     if (cnk_uuid_is_zero(&head->cluster_id)) return true;

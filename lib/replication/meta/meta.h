@@ -491,7 +491,7 @@ typedef struct cnk_meta_image {
     uint64_t version; /* the index of the last entry applied */
     cnk_uuid cluster_id;
     cnk_uuid store_id; /* of the object store that has the segments; zero: none is recorded */
-    bool store_tiers;  /* that store has been used for tiering, and not for backups alone */
+    bool store_tiers;  /* tiering has been on; it is recorded before the id */
     size_t topic_count;
     cnk_meta_topic *
         *by_name;           /* topic_count, sorted bytewise; with those that are being created, without deleted ones */

@@ -5,7 +5,7 @@
  *     u16 kind; bit 15: a reader that does not know the kind may skip it · u16 version (1) · u32 length of the body ·
  * body
  *   CLUSTER         16 cluster id
- *   STORE           may be skipped · 16 id of the object store (backup/store_id.c) · u8 1, only if it is for backups alone
+ *   STORE           may be skipped · 16 id of the object store (backup/store_id.c); 0: not known yet · u8 1, only if it is for backups alone
  *   BACKUP_KEEP     may be skipped · i64 ms for which older backups are kept (housekeeping/backup_keep.c)
  *   COUNTERS        u64 next stream · i64 next producer id · u32 epoch floor (none goes back) · u32 feature level
  *   TOPIC           16 id · u8 flags (1 internal, 2 online, 4 grows although it has founders, 8 made since records expire, 16 refounded)
@@ -53,6 +53,7 @@
 #include "replication/meta/logouts.h"
 #include "replication/meta/subscriptions.h"
 #include "replication/meta/tokens.h"
+#include "replication/meta/tiering.h"
 
 #define FRAME_VERSION 1
 #define RECORD_VERSION 1
@@ -502,7 +503,7 @@ void cnk_meta_image_write(const cnk_meta_image *image, cnk_writer *out) {
         cnk_meta_node_write(&image->nodes->at[i], out);
         record_close(out, at);
     }
-    if (!cnk_uuid_is_zero(&image->store_id)) write_store(out, &image->store_id, image->store_tiers);
+    if (cnk_meta_knows_store(image)) write_store(out, &image->store_id, image->store_tiers);
     if (image->backup_keep_ms > 0) write_backup_keep(out, image->backup_keep_ms);
     if (image->rules) write_rules(out, &image->rules->now, 0, false);
     if (image->rules) write_holds(out, &(cnk_uuid){{0}}, &image->rules->holds);
@@ -568,17 +569,21 @@ static int newer(char *ret_newer, const char *what, unsigned number) {
     return CHRONIK_EUNSUPPORTED;
 }
 
+/* Tiering never goes back, since the default retention would then delete records. */
+static int apply_store(cnk_meta_image *image, const cnk_meta_options *options, cnk_reader *body) {
+    const cnk_uuid id = cnk_read_uuid(body);
+    if (!cnk_uuid_is_zero(&id)) image->store_id = id;
+    if (cnk_reader_left(body) == 0 || cnk_read_u8(body) != 1) image->store_tiers = true;
+
+    return !options->stores || options->tiering_unset ? resolve_topics(image, options, NULL) : 0;
+}
+
 static int apply_record(cnk_meta_image *image, const cnk_meta_options *options, uint16_t kind, cnk_reader *body,
                         char *ret_newer) {
     int rc = 0;
     switch (kind) {
     case RECORD_CLUSTER: image->cluster_id = cnk_read_uuid(body); break;
-    case RECORD_STORE: /* with tiering, retention is as with a store from now on */
-        image->store_id = cnk_read_uuid(body);
-        image->store_tiers =
-            !cnk_uuid_is_zero(&image->store_id) && (cnk_reader_left(body) == 0 || cnk_read_u8(body) != 1);
-        if (!options->stores || options->tiering_unset) rc = resolve_topics(image, options, NULL);
-        break;
+    case RECORD_STORE: rc = apply_store(image, options, body); break;
     case RECORD_BACKUP_KEEP:
         image->backup_keep_ms = (int64_t)cnk_read_le64(body);
         if (image->backup_keep_ms < 0 || image->backup_keep_ms > CNK_KEEP_BACKUP_MS_MAX) rc = CHRONIK_ECORRUPT;

@@ -4,6 +4,11 @@
 
 #include "replication/meta/meta.h"
 
+/* Returns true if a store is recorded, though perhaps not its id yet. */
+static inline bool cnk_meta_knows_store(const cnk_meta_image *image) {
+    return image->store_tiers || !cnk_uuid_is_zero(&image->store_id);
+}
+
 /* Returns true if the recorded store has been used for backups alone. */
 static inline bool cnk_meta_is_backups_only(const cnk_meta_image *image) {
     return !cnk_uuid_is_zero(&image->store_id) && !image->store_tiers && image->features[CNK_FEATURE_SEGMENTS] == 0;
