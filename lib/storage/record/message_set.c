@@ -253,7 +253,7 @@ static int add_all(conversion *c, const void *data, size_t len) {
 int cnk_message_set_to_batch(const void *data, size_t len, const cnk_batch_rules *rules, unsigned codec, int level,
                              cnk_writer *out, cnk_batch_fault *ret_fault) {
     conversion c = {.rules = rules, .fault = ret_fault, .oldest = INT64_MIN, .newest = INT64_MAX};
-    outer o;
+    outer o = {0};
     int rc = check_outer(data, len, rules, &o, ret_fault);
     if (rc) return rc;
     if (o.count == 0) return fault(ret_fault, CHRONIK_EINVALIDRECORD, -1, "There is no whole message");
