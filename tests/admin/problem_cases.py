@@ -48,6 +48,7 @@ SEVERITIES = {
     )
 }
 EXIT_CODES = {'unfit': 3, 'warning': 4, 'error': 5}
+EARLIEST_LOCAL = -4
 CASES = {}
 
 
@@ -103,6 +104,9 @@ class World(contextlib.ExitStack):
         until(lambda: write(b, 3) and web.metric(b, 'chronik_store_evicted_bytes_total') > 1e6)
         assert b.stop() == 0
         b.start()
+
+        # Evicted packs that were not yet deleted at the stop are back for a moment.
+        until(lambda: first_local_offset(b) > 0)
         return b
 
     def cluster(self, *options):
@@ -116,6 +120,12 @@ def member(cluster, node):
     return types.SimpleNamespace(
         addresses={'http': f'127.0.0.1:{members.http_port(cluster, node)}'}, logged=lambda: cluster.log(node)
     )
+
+
+def first_local_offset(b):
+    topics = [{'Name': 't', 'Partitions': [{'CurrentLeaderEpoch': -1, 'Timestamp': EARLIEST_LOCAL}]}]
+    with contextlib.closing(raw.Connection(b.kafka)) as c:
+        return call(c, 'ListOffsets', 8, ReplicaId=-1, Topics=topics)['Topics'][0]['Partitions'][0]['Offset']
 
 
 def write(b, count=1, value=b'x' * 100_000):
