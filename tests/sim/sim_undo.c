@@ -16,7 +16,7 @@
 #include "sim/bugs.h"
 #include "sim/undo.h"
 
-enum { BUSY_STEPS = 3000, LOOK_MS = 50, LOOK_STEPS = 150, ELECTION_STEPS = 8000 };
+enum { BUSY_STEPS = 3000, LOOK_MS = 50, LOOK_STEPS = 150, PURGER_STEPS = 1500, ELECTION_STEPS = 8000 };
 #define TRUSTED_JUMP_MS (UNDO_HOUR_MS / 2) /* retention doubts a clock that jumps by an hour */
 
 static bool clients_work;
@@ -118,6 +118,13 @@ static void let_expire(sim *t) {
     /* An idle single node reads its clock every ten minutes. It may take all jumps for one, and doubt that for an hour. */
     for (int i = 0; i < 8 && t->count == 1 && !t->failed && !all_purged(t); i++)
         sim_world_run(t->nodes[0].world, 600 * SIM_SECOND);
+
+    /* So may a cluster's purger, which reads it every second. The hour passes in steps that it sees one by one. */
+    for (int i = 0; i < 3 && t->count > 1 && !t->failed && !all_purged(t); i++) {
+        cluster_steps(t, PURGER_STEPS);
+        if (!all_purged(t)) jump(t, TRUSTED_JUMP_MS);
+    }
+
     for (const uint64_t since = t->step; !all_purged(t);)
         if (!undo_wait(t, since, "the expiry of a deleted topic")) return;
 }
