@@ -72,7 +72,7 @@ static inline void run_drain(void *arg) { (void)arg, cnk_tier_drain(w.tier, on_d
 static inline void run_stop(void *arg) { (void)arg, cnk_broker_stop(w.broker, on_stopped, NULL); }
 static inline void run_tier_start(void *arg) { (void)arg, cnk_tier_start(w.tier); }
 
-static inline void boot(unsigned shards) {
+static inline void boot_begin(unsigned shards) {
     static const cnk_tier_events events = {on_paused, on_nothing, on_damaged, NULL, NULL};
     chronik_error err = CHRONIK_ERROR_INIT;
     const chronik_loop *loops[SHARDS_MAX];
@@ -117,6 +117,10 @@ static inline void boot(unsigned shards) {
     ck_assert_msg(cnk_broker_open(sim_world_io(w.sim), w.wal, &bo, &err, &w.broker) == 0, "%s", err.text);
     cnk_link_hooks_set(w.broker, w.links);
     sim_world_on(w.sim, 0, run_tier_start, NULL);
+}
+
+static inline void boot(unsigned shards) {
+    boot_begin(shards);
     ck_assert(sim_world_run_until(w.sim, is, &w.ready, 100 * SIM_SECOND));
 }
 

@@ -333,6 +333,23 @@ static int leap(cnk_partition *p, const cnk_meta_topic *topic, cnk_wal_stream *s
                      topic->name, chronik_strerror(rc));
 }
 
+/* Only the whole metadata proves that no topic has the stream. */
+static int drop_unknown(cnk_broker *broker, cnk_wal_stream *stream, chronik_error *err) {
+    const uint64_t id = CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id);
+    const cnk_replica *meta = cnk_publisher_replica(broker->publisher);
+    if (cnk_replica_commit_index(meta) < cnk_wal_stream_state(cnk_replica_stream(meta))->last_index)
+        return cnk_error(err, CHRONIK_EINVAL, 0,
+                         "the metadata has other voters than this node and directory; check that the WAL and the "
+                         "identity file belong together");
+
+    const int rc = cnk_replica_drop_stream(cnk_shard_owner(broker, id)->replicas, stream);
+    if (rc != 0)
+        return cnk_error(err, rc, 0, "stream %llu has no metadata and cannot be dropped", (unsigned long long)id);
+
+    if (broker->options.dropped) broker->options.dropped(broker->options.hook_arg, id);
+    return 0;
+}
+
 static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *where, chronik_error *err) {
     uint64_t id = CNK_STREAM_GROUP(cnk_wal_stream_state(stream)->id);
     cnk_shard *shard = cnk_shard_owner(broker, id);
@@ -341,13 +358,7 @@ static int recover_stream(cnk_broker *broker, cnk_wal_stream *stream, place *whe
         const int rc = cnk_controller_park(broker, stream);
         return rc == 0 ? 0 : cnk_error(err, rc, 0, "out of memory for the partitions");
     } /* it may be newer than what was recovered of the metadata */
-    if (where == NULL) {
-        int rc = cnk_replica_drop_stream(shard->replicas, stream);
-        if (rc == 0 && broker->options.dropped) broker->options.dropped(broker->options.hook_arg, id);
-        return rc == 0
-                   ? 0
-                   : cnk_error(err, rc, 0, "stream %llu has no metadata and cannot be dropped", (unsigned long long)id);
-    }
+    if (where == NULL) return drop_unknown(broker, stream, err);
     where->found = true;
     int rc = cnk_partition_new(shard, where->topic, where->number, &p);
     if (rc != 0) return cnk_error(err, rc, 0, "out of memory for the partitions");

@@ -64,8 +64,13 @@ int cnk_members_ready(cnk_replica *r, const cnk_replica_config *config, cnk_repl
     return cnk_replica_config_share(r->shard, config, ret_shared);
 }
 
+/* A stream's first entry has no predecessor, even if a checkpoint from before its commit has brought a configuration. */
 void cnk_members_adopt(cnk_replica *r, cnk_replica_shared *shared, uint64_t index) {
-    if (r->config) r->past[r->past_count++] = (cnk_replica_past){r->config, r->config_index};
+    if (r->config && index > 1)
+        r->past[r->past_count++] = (cnk_replica_past){r->config, r->config_index};
+    else
+        cnk_replica_config_unref(r->config);
+
     r->config = shared;
     r->config_index = index;
 }
