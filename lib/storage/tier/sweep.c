@@ -15,7 +15,7 @@
 #include "storage/tier/windows.h"
 
 #define STRIDE_WINDOWS (CNK_TIER_WINDOWS / 4)
-#define NEAR_WINDOWS (CNK_TIER_WINDOWS / 2)
+#define NEAR_WINDOWS (STRIDE_WINDOWS * 5 / 2) /* one missed round leaves a stream a little over two strides behind */
 #define ALONE_WINDOWS 2u
 #define AHEAD_WINDOWS 2u /* that one reader reads for the others */
 #define ROOM_BYTES ((size_t)64 << 10)
