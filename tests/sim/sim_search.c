@@ -341,12 +341,9 @@ static bool differ(sim *t) {
     return true;
 }
 
-/* While a compaction is under way, one read may get a record that another has missed already. */
 static void compare(sim *t) {
     draw_question(t);
-    if (!differ(t)) return;
-    if (t->compacted) sim_world_run(t->node.world, 300 * SIM_MILLISECOND);
-    if (!t->compacted || differ(t)) sim_node_wrong(&t->node, "the index and the scan differ for %s", t->body);
+    if (differ(t)) sim_node_wrong(&t->node, "the index and the scan differ for %s", t->body);
 }
 
 /* Searches that each go on with what the last one has left count every record once. */

@@ -132,7 +132,7 @@ static void collect_want(cnk_subfetch *g, cnk_fetch_want *w) {
     if (g->read_committed) w->error = list_aborted(g, w, log);
     if (w->error == 0) w->error = gather(g, w, log);
     if (BROKER_BUG(BY_WATERMARK) && w->read.end < w->high_watermark) return;
-    w->read.cleaned = w->from_tier ? cnk_replica_dirt(p->replica, 0).clean_to : 0;
+    w->read.version = w->from_tier ? cnk_replica_dirt(p->replica, 0).version : 0;
     cnk_list_push_back(&p->fetch.waiting, &w->armed);
 }
 

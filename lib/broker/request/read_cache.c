@@ -12,7 +12,8 @@
  *
  * Visibility: an extent holds committed data only, and each request decides how much of it its reader may see. The
  * reader gets whole batches that fit, from the one with its offset on, and none that ends beyond the visible end.
- * An extent from before a compaction serves no later fetch: it may have aborted records that the log no longer names.
+ * An extent from before a step of compaction serves no later fetch. It would bring back removed records, even aborted
+ * ones that the log no longer names.
  *
  * Memory: all extents count against one limit. Pinned ones stay. A fetch that needs room drops others, the least
  * recently used first. Reading ahead drops only extents that are not pinned and have been used.
@@ -59,7 +60,7 @@ struct cnk_extent {
     cnk_shard *home;               /* NULL: the broker is gone */
     cnk_cold_stream *stream;       /* NULL: nobody finds it */
     cnk_cold_want *asked_by;       /* while it is read: who began it; NULL: it is read ahead */
-    int64_t cleaned;               /* of the want that began it */
+    uint64_t version;              /* of the want that began it */
     uint32_t pins;
     uint32_t skips; /* cnk_stride_skips */
     bool ready;
@@ -242,7 +243,7 @@ static cnk_extent *extent_new(const cnk_cold_want *w, bool ahead) {
     e->client = w->client;
     e->home = home;
     e->ahead = ahead;
-    e->cleaned = w->cleaned;
+    e->version = w->version;
     cnk_list_init(&e->wants);
     cnk_list_init(&e->of_stream);
     e->stream = stream_make(home, w->stream);
@@ -399,7 +400,7 @@ static cnk_extent *find(const cnk_cold_want *w) {
     CNK_LIST_EACH (node, &s->extents) {
         cnk_extent *e = CNK_CONTAINER(node, cnk_extent, of_stream);
         const cnk_cold_read *r = &e->read;
-        if (e->cleaned < w->cleaned && !BROKER_BUG(COLD_STALE)) continue;
+        if (e->version < w->version && !BROKER_BUG(COLD_STALE)) continue;
         const bool same = r->offset == w->offset && r->bytes_max >= w->allotted / 2;
         if (same && (!e->ready || (r->code == 0 && r->piece_count == 0 && r->rope.len > 0 && r->next < r->end)))
             return e;

@@ -47,7 +47,7 @@ struct cnk_cold_want {
     cnk_shard *home;
     uint64_t stream;
     int64_t offset, end;          /* end: the first offset that the reader may not see */
-    int64_t cleaned;              /* the log is compacted up to there, and has forgotten what was aborted before */
+    uint64_t version;             /* of the log's packs: see cnk_tier_dirt */
     const cnk_file_piece *pieces; /* where it lies in WAL files; NULL: in the cold tier */
     size_t piece_count;
     size_t behind_count;  /* pieces that follow those, for reading ahead */

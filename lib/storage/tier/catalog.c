@@ -214,6 +214,8 @@ static void section_put(cnk_tier *t, tier_stream *s, tier_section new) {
         section_dead(t, s, &s->sections[end]);
     }
     if (end == at && at < s->count && wanted_from(s, s->sections[at].s) == first) return;
+
+    if (end > at && s->compaction_reach > 0) s->version = t->next_instance;
     memmove(s->sections + at + 1, s->sections + end, (s->count - end) * sizeof *s->sections);
     s->sections[at] = new;
     s->count = s->count - (end - at) + 1;

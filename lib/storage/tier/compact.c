@@ -98,6 +98,7 @@ cnk_tier_dirt cnk_tier_dirt_of(cnk_tier *t, uint64_t id, int64_t end) {
     const tier_stream *s = cnk_tier_found_locked(t, id);
     const tier_cleaned *cleaned = cnk_map_get(&t->cleaned, s ? s->id : id);
     const int64_t to = dirt.clean_to = cleaned ? cleaned->to : 0;
+    dirt.version = s ? s->version : 0;
     if (cleaned && cleaned->horizon_count > 0) {
         dirt.tombstones_end = cleaned->horizons[0].end;
         dirt.tombstones_ms = cleaned->horizons[0].at_ms;

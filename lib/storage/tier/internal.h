@@ -120,6 +120,7 @@ typedef struct tier_stream {
     uint32_t hole_count;
     uint64_t missing_to;      /* the last index of the last hole that has offsets; 0: there is none */
     int64_t compaction_reach; /* see cnk_tier_compaction_reach */
+    uint64_t version;         /* see cnk_tier_dirt */
     /* its reads from scattered packs: sweep.c */
     uint64_t place, lately_until_ns, alone_bytes;
     struct { /* the offsets that were lately read: reread.c */

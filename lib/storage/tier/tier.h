@@ -161,6 +161,7 @@ typedef struct cnk_tier_dirt {
     uint64_t clean_bytes, dirty_bytes;
     int64_t clean_ms; /* the newest record that was there when it was compacted last; -1: never, or there is none */
     int64_t clean_to; /* the offset up to which it has been compacted */
+    uint64_t version; /* grows at each moment at which compaction removes records */
     int64_t tombstones_end, tombstones_ms; /* the oldest tombstones end here, and may go then; end 0: none waits */
 } cnk_tier_dirt;
 cnk_tier_dirt cnk_tier_dirt_of(cnk_tier *tier, uint64_t id, int64_t end); /* any thread */
