@@ -5,9 +5,8 @@ import shutil
 import sys
 
 from lib import ROOT, client_python, links, until
-from lib.ctl import ctl
 from lib.cutter import Cutter
-from lib.known import known, soon
+from lib.known import known
 
 client_python.need()
 sys.path.append(f'{ROOT}/tests/links')
@@ -55,22 +54,6 @@ def test_a_refilled_target_does_not_hide_its_loss(d):
         edge.put([b'later'])
         (row,) = until(lambda: [r for r in edge.rows() if r['state'] == 'diverged' or r['position'] == 3])
         assert row['state'] == 'diverged'
-
-
-@known('an idle link checks its target only after a connection has ended')
-def test_an_idle_link_notices_a_deleted_target(d):
-    def has_diverged():
-        return any(row['state'] == 'diverged' for row in edge.rows())
-
-    with Target(d) as hq, Edge(d, hq.address) as edge:
-        edge.put([b'lost'])
-        edge.drain()
-        ctl(hq.address, 'topic', 'delete', 't', '-y')
-        is_noticed_while_idle = soon(has_diverged)
-
-        edge.put([b'later'])
-        until(has_diverged)
-        assert is_noticed_while_idle
 
 
 @known('only a name without * is reserved for its copy')

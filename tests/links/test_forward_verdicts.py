@@ -22,6 +22,8 @@ from lib import (
     setups,
     until,
 )
+from lib.clock import FastClock
+from lib.ctl import ctl
 from lib.web import ask
 
 client_python.need()
@@ -106,6 +108,26 @@ def test_other_producers_do_not_hide_the_loss(d, habits, receipts):
         assert [origin(m)[2] for m in read_stable(hq.address, 't') if m.headers()] == [*range(5), *range(10, 15)]
         assert edge.total('lost') == 5
         assert ('no topic ids' in edge.rows()[0]['reason']) == bool(habits)
+
+
+@pytest.mark.parametrize('delivery', DELIVERIES)
+def test_an_idle_link_notices_a_deleted_target(d, delivery):
+    with (
+        Target(d) as hq,
+        Cutter(hq.address) as line,
+        Edge(d, line.address, partitions=20, delivery=delivery, env=FastClock(10).env) as edge,
+    ):
+        for partition in range(edge.partitions):
+            edge.put([b'lost'], partition=partition)
+        edge.drain()
+
+        asked = line.seen['Metadata']
+        until(lambda: line.seen['Metadata'] > asked + 1)
+        if setups.NAME == 'single':  # elections cause requests too
+            assert line.seen['Metadata'] < asked + edge.partitions / 2
+
+        ctl(hq.address, 'topic', 'delete', 't', '-y')
+        until(lambda: [row['state'] for row in edge.rows()] == ['diverged'] * edge.partitions)
 
 
 def test_a_recovery_without_a_loss_stops_nothing(d):

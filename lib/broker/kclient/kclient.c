@@ -239,6 +239,15 @@ void cnk_kclient_refresh(cnk_kclient *k, cnk_kclient_call *call, const char *con
     cnk_free(request.topics.items);
 }
 
+bool cnk_kclient_claim_refresh(cnk_kclient *k, const char *topic, uint64_t period_ns) {
+    cnk_kclient_topic *t = cnk_map_get_bytes(&k->metadata.topics, topic, strlen(topic));
+    const uint64_t now = cnk_kclient_now(k);
+    if (!t || now < t->claimed_until_ns) return false;
+
+    t->claimed_until_ns = now + period_ns;
+    return true;
+}
+
 /* From version 4 on, the keys are a list. */
 void cnk_kclient_find_coordinator(cnk_kclient *k, cnk_kclient_call *call, cnk_kclient_key_type type, const char *key) {
     const cnk_find_coordinator_request request = {.key = cnk_kafka_string_of(key), .key_type = (int8_t)type};

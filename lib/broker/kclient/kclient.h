@@ -119,7 +119,11 @@ typedef struct cnk_kclient_topic {
     bool internal;
     int32_t partition_count;
     const cnk_kclient_partition *partitions; /* by index */
+    uint64_t claimed_until_ns;
 } cnk_kclient_topic;
+
+/* Lets callers share their refreshes of a cached topic: returns true to one of them in each period. */
+bool cnk_kclient_claim_refresh(cnk_kclient *client, const char *topic, uint64_t period_ns);
 
 /* Asks any node for the brokers and these topics, or for all topics if `count` is -1. It creates none. The call needs only `done`;
  * its response is a cnk_metadata_response. Every Metadata response updates the cache before `done`. */

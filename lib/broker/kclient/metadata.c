@@ -85,14 +85,20 @@ static int learn_topic(cnk_kclient_metadata *m, const cnk_metadata_response_meta
     if (from->name.len <= 0 || !is_printable(from->name)) return 0; /* an unknown id, or the echo of an invalid name */
     const size_t len = (size_t)from->name.len;
     cnk_kclient_topic *old = cnk_map_remove_bytes(&m->topics, from->name.data, len);
+    const uint64_t claimed_until_ns = old ? old->claimed_until_ns : 0;
     if (old) m->topic_bytes -= topic_bytes(len, old->partition_count);
     cnk_free(old);
     cnk_kclient_topic *topic = cnk_calloc(1, topic_bytes(len, from->partitions.count));
     if (!topic) return CHRONIK_ENOMEM;
     cnk_kclient_partition *partitions = (void *)(topic + 1);
     char *name = memcpy(partitions + from->partitions.count, from->name.data, len);
-    *topic = (cnk_kclient_topic){name,      from->topic_id, from->error_code, from->is_internal, from->partitions.count,
-                                 partitions};
+    *topic = (cnk_kclient_topic){.name = name,
+                                 .id = from->topic_id,
+                                 .error = from->error_code,
+                                 .internal = from->is_internal,
+                                 .partition_count = from->partitions.count,
+                                 .partitions = partitions,
+                                 .claimed_until_ns = claimed_until_ns};
     int rc = place_partitions(from, partitions);
     if (!rc) rc = cnk_map_put_bytes(&m->topics, name, len, topic);
     if (rc)

@@ -357,9 +357,10 @@ static void stop(cnk_link_worker *worker) {
     worker->own = NULL;
 }
 
-/* An idle worker learns here that its connection has ended, since each tick asks for its row. */
+/* An idle worker learns here that its connection or its topic is gone, since each tick asks for its row. */
 static bool awaits_check(cnk_forward *f) {
     if (f->check != CNK_FORWARD_CHECKED) return true;
+    if (!f->round.open && !first_ready(f)) cnk_forward_watch_topic(f);
     if (!cnk_forward_tail_is_stale(f)) return false;
 
     cnk_forward_wake(f);

@@ -235,6 +235,8 @@ void cnk_forward_release(cnk_forward *f, cnk_forward_chunk *chunk);
 
 /* Looks up the target topic and the receipts, and creates a missing one. Only between rounds. */
 void cnk_forward_find_topics(cnk_forward *f);
+/* Has a worker without records look them up again when that is due, since a topic's deletion ends no connection. */
+void cnk_forward_watch_topic(cnk_forward *f);
 /* Returns a partition's leader. Without one it fails, and returns -1. */
 int32_t cnk_forward_need_leader(cnk_forward *f, const char *topic, int32_t partition);
 

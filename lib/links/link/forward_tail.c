@@ -1,7 +1,8 @@
 /* Notices a target that has lost acknowledged records (L18).
  *
- * A target loses records only in a restart or an election, which ends a connection or fails a request. So the questions
- * come only then, and a steady round only compares the offsets in its acknowledgements. Owner: the partition's shard. */
+ * A topic loses records only in a restart or an election, which ends a connection or fails a request. So the questions
+ * come only then, and a steady round only compares the offsets in its acknowledgements. The topic's id is compared once a
+ * minute (forward_topics.c). Owner: the partition's shard. */
 #include "links/link/forward.h"
 #include "platform/base/crc32c.h"
 #include "storage/log/leap.h"

@@ -164,3 +164,14 @@ void cnk_forward_find_topics(cnk_forward *f) {
     cnk_kclient_refresh(f->link->client, cnk_forward_call(f, CNK_KCLIENT_ANY_NODE, on_metadata), names,
                         cnk_forward_transacts(f) ? 2 : 1);
 }
+
+/* One worker asks for all with that target topic. The others ask only if the response has another id. */
+void cnk_forward_watch_topic(cnk_forward *f) {
+    const uint32_t topic = f->state.annex.tail.topic;
+    if (!topic || !f->found_until_ns || cnk_forward_now_ns(f) <= f->found_until_ns) return;
+    if (topic == cnk_forward_topic_hash(f, f->to) && !cnk_kclient_claim_refresh(f->link->client, f->to, FOUND_NS))
+        return;
+
+    f->found_until_ns = 0;
+    cnk_forward_wake(f);
+}
