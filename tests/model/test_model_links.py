@@ -228,6 +228,29 @@ def test_an_edge_notices_a_deleted_topic_at_its_target(d):
         s.forwarding_status()
 
 
+def test_an_idle_edge_notices_a_deleted_topic_at_its_target(d):
+    with Session(d, fast=True) as s:
+        s.create()
+        s.forward()
+        s.produce()
+        s.forwarding_status()
+        s.delete_at_target()
+        s.forwarding_status()
+
+
+def test_a_copy_waits_for_a_source_whose_epoch_has_gone_back(d):
+    with Session(d, fast=True) as s:
+        s.create()
+        s.follow()
+        s.copy_directory()
+        for _ in range(3):
+            s.restart(how='stop')
+        s.produce()
+        s.standby_status()
+        s.start_on_copy()
+        s.standby_status()
+
+
 def test_an_edge_warns_of_foreign_schema_ids(d):
     with Session(d, fast=True) as s:
         s.register()

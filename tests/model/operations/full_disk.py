@@ -22,6 +22,11 @@ def large_batch():
     return raw.batch([bytes(100000)])
 
 
+def produce_large(s):
+    data = [{'Name': FILLER, 'PartitionData': [{'Index': 0, 'Records': large_batch()}]}]
+    s.api.call('Produce', 11, Acks=-1, TimeoutMs=30000, TopicData=data)
+
+
 def resize(s, size):
     subprocess.run(['mount', '-o', f'remount,size={size}', f'{s.brokers.folder}/disk'], check=True)
 
@@ -35,10 +40,9 @@ def fill(s):
     resize(s, shutil.disk_usage(s.brokers.path(1, 'data')).used)
     s.brokers.resume(1)
 
-    data = [{'Name': FILLER, 'PartitionData': [{'Index': 0, 'Records': large_batch()}]}]
     with contextlib.suppress(NotYet):
         for _ in range(5000):
-            s.api.call('Produce', 11, Acks=-1, TimeoutMs=30000, TopicData=data)
+            produce_large(s)
         require(False, 1, 'a full disk takes any amount')
 
 
@@ -58,4 +62,6 @@ def produce_on_full_disk(s, topic, key, then):
         s.brokers.stop(then)
     resize(s, '16g')
     s.start_nodes()
-    s.wait(lambda: s.api.produce(FILLER, key, ['x']), 'the node takes no records after a full disk')
+
+    # The log looks for space once a second. Until then, a few small records may still fit into its open file.
+    s.wait(lambda: produce_large(s), 'the node takes no records after a full disk')

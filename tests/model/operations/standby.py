@@ -101,10 +101,15 @@ def compare(s):
     return source, standby, found
 
 
+def doubts_source(row):
+    """A lower epoch may also come from stale metadata, so the copy waits instead of stopping."""
+    return row['state'] == 'waiting' and 'epoch has gone back' in row['reason']
+
+
 def has_cause(s, row, source):
     """Whether the state in a partition's status is true."""
     topic, state = row['topic'], row['state']
-    if state in ('gone', 'diverged'):
+    if state in ('gone', 'diverged') or doubts_source(row):
         return not has_one_history(s, topic) or (topic, state) == (CLEANED, 'diverged')
     if state == 'overtaken':
         return not has_one_history(s, topic) or source.topics[topic].logs[row['partition']].start > row['position']
@@ -117,7 +122,7 @@ def has_cause(s, row, source):
 
 def explains(row, d):
     """A stop explains missing data. It explains other settings only if the copy belongs to another topic."""
-    return row['state'] == 'gone' or (row['stopped'] and d.kind not in SETTINGS)
+    return row['state'] == 'gone' or ((row['stopped'] or doubts_source(row)) and d.kind not in SETTINGS)
 
 
 def is_told(link, status, d):
