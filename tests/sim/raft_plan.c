@@ -77,18 +77,26 @@ static bool in_config(const chronik_raft_config *c, uint64_t id) {
     return false;
 }
 
-/* May one more voter be harmed for good? Not while another one is, nor in groups that survive no failure. */
+/* Whether any configuration in the log has no majority without the voter. */
+static bool depends_on(const raft_world *w, const rw_log *log, const rw_node *voter) {
+    for (uint64_t k = log->first - 1; k <= log->last; k++) {
+        const int config = k < log->first ? log->snapshot.config : log->entry[rw_slot(k)].config;
+        if (config < 0) continue;
+
+        const chronik_raft_config *c = &w->configs[config];
+        if (in_config(c, (uint64_t)voter->id) && (c->voter_count < 3 || (c->old_count > 0 && c->old_count < 3)))
+            return true;
+    }
+    return false;
+}
+
+/* May one more voter be harmed for good? Not while another one is, nor in groups that survive no failure. A crash brings back
+ * the configurations whose truncation is not on the disk. */
 static bool may_harm(raft_world *w, const rw_node *victim) {
     for (unsigned i = 1; i <= w->pool; i++) {
         rw_node *n = &w->node[i];
         if (n != victim && (n->damaged || n->gone || n->disk.lost)) return false;
-        for (uint64_t k = n->log.first - 1; k <= n->log.last; k++) { /* any configuration that is about */
-            int config = k < n->log.first ? n->log.snapshot.config : n->log.entry[rw_slot(k)].config;
-            if (config < 0) continue;
-            const chronik_raft_config *c = &w->configs[config];
-            if (in_config(c, (uint64_t)victim->id) && (c->voter_count < 3 || (c->old_count > 0 && c->old_count < 3)))
-                return false;
-        }
+        if (depends_on(w, &n->log, victim) || depends_on(w, &n->disk, victim)) return false;
     }
     return !victim->gone;
 }

@@ -162,11 +162,18 @@ static void live(world *w) {
     for (unsigned i = 0; i < REGISTRIES; i++) cnk_registry_free(w->registries[i]);
 }
 
+/* Tombstones outlast one load of the topic, as the registry requires, but not the pauses between requests. */
+static const cnk_broker_config_row configs[] = {
+    {.name = "log.cleaner.delete.retention.ms", .value = "1000", .type = CNK_CONFIG_LONG, .set = true},
+    {.name = "log.cleaner.min.cleanable.ratio", .value = "0", .type = CNK_CONFIG_DOUBLE, .set = true}};
+
 static bool run_seed(sim_run *run) {
     world *w = calloc(1, sizeof *w);
     if (!w) abort();
     cnk_rng_seed(&w->rng, run->seed);
     sim_node_init(&w->node, run, &w->rng);
+    w->node.options.configs = configs;
+    w->node.options.config_count = sizeof configs / sizeof configs[0];
     w->client_count = 1 + (unsigned)cnk_rng_below(&w->rng, CLIENTS);
     for (unsigned i = 0; i < CLIENTS; i++) w->clients[i] = (client){.world = w, .schema = ++w->newest_schema};
     while (sim_node_goes_on(&w->node, 6, 6, 0)) {
