@@ -174,11 +174,12 @@ def commit_differences(source, standby):
         if not (t and copy and partition < min(len(t.logs), len(copy.logs))):
             continue
 
+        start = copy.logs[partition].start
         if there is None:
-            yield Difference('deleted-commit', group, (named(group),), False, topic, at)
+            if here > start:  # otherwise it hides no record
+                yield Difference('deleted-commit', group, (named(group),), False, topic, at)
             continue
 
-        start = copy.logs[partition].start
         if any(there <= row[1] < start for row in t.logs[partition].rows):
             yield Difference('unread-commit', group, (named(group),), True, topic, at)
         elif here is not None and here < start <= there and group != QUEUE:  # its consumers would jump to the end

@@ -181,3 +181,12 @@ def test_latest_has_a_key_once_after_partitions_are_added(d):
 def test_a_program_creates_no_topic_by_a_refused_write(d):
     with Session(d, program='library') as s:
         s.produce(via='library', flaw='timestamp')
+
+
+def test_a_denied_user_gets_no_record_from_ctl(d):
+    with Session(d, users=True) as s:
+        s.deny()
+        s.create()
+        s.read(via='ctl', user='bob')
+        s.produce()
+        s.read(via='ctl', user='bob')

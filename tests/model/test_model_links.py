@@ -3,6 +3,9 @@
 import pytest
 import test_model
 from session import Session
+from sites import read_topics
+
+from lib import until
 
 
 @pytest.mark.parametrize(('name', 'seed'), [('follow', 1), ('follow', 2), ('forward', 2), ('forward', 4)])
@@ -268,3 +271,18 @@ def test_a_link_names_a_deleted_commit(d):
         s.standby_status()
         s.delete_group()
         s.promote()
+
+
+def test_a_deleted_commit_that_skips_no_record_is_no_difference(d):
+    with Session(d, fast=True) as s:
+        s.create()
+        s.produce()
+        s.commit()
+        s.follow()
+        s.standby_status()
+        s.overtake()
+        s.standby_status()
+        s.skip_stopped()
+        until(lambda: read_topics(s.link.other)['t1'].logs[0].start > 0)
+        s.delete_group()
+        s.standby_status()

@@ -23,7 +23,11 @@ def read(s, topic):
     t = s.model.topics.get(topic)
     given(t or s.via != 'library')  # its consumer waits for a missing topic
 
-    if reads(s, topic, lambda: s.api.read(topic), bool(t)):
+    if t and s.via == 'ctl' and not s.model.may(s.user, 'READ', topic):
+        # Where the offsets show an empty range, it fetches nothing, and so meets no denial.
+        if s.attempt(lambda: s.api.read(topic), False if t.expected([]) else None, repeatable=True):
+            same(s.result, [], 10, 'a denied user can read')
+    elif reads(s, topic, lambda: s.api.read(topic), bool(t)):
         same(by_partition(s.result), t.expected(s.result), 3, f'{s.via} gives other records')
 
 

@@ -41,7 +41,9 @@ def produce(s, topic, key, count, flaw):
     given(s.via != 'rest' or flaw != 'timestamp')
     if not t:
         # Creating and writing are two changes. chronik-ctl sends two requests for them, like any client of Kafka.
-        given(not s.kill_ms and (s.via != 'ctl' or (not flaw and s.user == 'admin')))
+        # The last release creates the topic before it checks the write.
+        is_one_step = s.via != 'ctl' and s.brokers.program != 'release'
+        given(not s.kill_ms and (is_one_step or (not flaw and s.user == 'admin')))
 
     def create():
         return s.model.create(topic, s.brokers.changed.get('num.partitions', 1), {})
