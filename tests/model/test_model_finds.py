@@ -190,3 +190,15 @@ def test_a_denied_user_gets_no_record_from_ctl(d):
         s.read(via='ctl', user='bob')
         s.produce()
         s.read(via='ctl', user='bob')
+
+
+def test_a_cursor_tells_of_trimmed_records_of_an_open_transaction(d):
+    with Session(d) as s:
+        s.create()
+        s.grow()
+        s.poll()
+        s.produce_in_transaction()
+        s.trim(partition=1)
+        s.poll()
+        s.end_transaction()
+        s.poll()

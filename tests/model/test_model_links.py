@@ -286,3 +286,14 @@ def test_a_deleted_commit_that_skips_no_record_is_no_difference(d):
         until(lambda: read_topics(s.link.other)['t1'].logs[0].start > 0)
         s.delete_group()
         s.standby_status()
+
+
+def test_a_forced_promotion_names_a_transaction_whose_commit_it_has_missed(d):
+    with Session(d, fast=True) as s:
+        s.follow()
+        s.produce(via='http')
+        s.produce_in_transaction()
+        s.standby_status()
+        s.interrupt()
+        s.end_transaction()
+        s.promote(force=True)

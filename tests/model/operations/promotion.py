@@ -65,7 +65,12 @@ def order(s, body):
 def is_reported(s, d, report):
     """For a forced promotion. Without the source, it cannot know of a change."""
     if d.kind == 'records':
-        pattern = rf'Partition {d.at[0]} of {named(d.topic)} loses .*? from offset (\d+) on'
+        place = f'Partition {d.at[0]} of {named(d.topic)}'
+        aborts = re.findall(rf'{place} aborts .*? began at offset (\d+)', '\n'.join(report))
+        if any(int(offset) <= d.at[1] for offset in aborts):
+            return True
+
+        pattern = rf'{place} loses .*? from offset (\d+) on'
         report = [
             line
             for line in report

@@ -84,6 +84,11 @@ def poll(s, topic, limit, keep):
         if told or r in t.visible():
             positions[r.partition] = r.offset + 1
 
+    # A gap is told once, even if the transaction of its records is still open.
+    for r in t.records:
+        if covers(skipped, r.row) and t.is_trimmed(r):
+            positions[r.partition] = max(positions.get(r.partition, 0), r.offset + 1)
+
     stored = {r.row for r in t.records}
     require(not any(covers(lost, row) for row in stored), 6, 'a cursor calls a record lost', lost)
     for row in seen - stored:
