@@ -238,6 +238,14 @@ static int find_rows(check *k, const cnk_pack_section *s, const cnk_pack_section
     return 0;
 }
 
+/* The lost ranges between found rows. Each gets an empty entry, by which later checks name it. */
+static uint64_t count_holes(const finds *f) {
+    uint64_t count = 0;
+    for (size_t i = 1; i < f->count && !f->is_all; i++)
+        count += f->rows[i].base_offset > f->rows[i - 1].base_offset + f->rows[i - 1].count;
+    return count;
+}
+
 /* Lists a stretch without rows. Found entries get the highest indexes possible, so that no trim takes one too early. */
 static int list_gap(check *k, const cnk_pack_section *s, const cnk_pack_section *gap) {
     finds f = {0};
@@ -253,6 +261,9 @@ static int list_gap(check *k, const cnk_pack_section *s, const cnk_pack_section 
     }
 
     uint64_t index = gap->last_index + 1 - ends_early - f.count;
+    const bool lists_holes = count_holes(&f) > 0 && count_holes(&f) <= index - gap->first_index;
+    if (lists_holes) index -= count_holes(&f);
+
     int64_t offset = gap->first_offset;
     if (index > gap->first_index)
         rc = cnk_pack_list_lost(k->whole, gap->first_index, gap->first_term, offset,
@@ -260,12 +271,15 @@ static int list_gap(check *k, const cnk_pack_section *s, const cnk_pack_section 
 
     for (size_t i = 0; rc == 0 && i < f.count; i++) {
         cnk_pack_row row = f.rows[i];
-        row.index = index++;
         if (row.term < gap->first_term) row.term = gap->first_term;
         if (row.term > gap->last_term) row.term = gap->last_term;
         if (!f.is_all) tell_loss(k, s, offset, row.base_offset);
+        if (lists_holes && i > 0 && row.base_offset > offset)
+            rc = cnk_pack_list_lost(k->whole, index++, row.term, offset, row.base_offset);
+
+        row.index = index++;
         offset = row.base_offset + row.count;
-        rc = check_row(k, s, &row);
+        if (rc == 0) rc = check_row(k, s, &row);
     }
     if (rc || !ends_early) return rc;
 

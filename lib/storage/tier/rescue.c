@@ -3,7 +3,7 @@
  *     the pack                    its batches
  *     has copied them             lie back to back in the section's data part
  *     was made by compaction      lie back to back in its source
- *     has kept a file of the WAL  have rows in that file's blocks
+ *     has kept a file of the WAL  have rows in that file's blocks; those from other files are among the pack's copies
  *
  * A transaction's marker is rebuilt from its row. An abort's row follows from the log's list of aborted transactions. */
 #include "storage/tier/rescue.h"
@@ -165,25 +165,32 @@ static int note_of_log(void *arg, uint64_t stream, const cnk_wal_place *place) {
     return note(r, s, &place->entry, place->crc, r->pack->file_bytes + place->file_pos);
 }
 
+/* Notes the batch at `pos` if it is whole. *ret_len: its length; 0 if there is no batch's header. */
+static int note_batch(cnk_tier_rescue *r, const cnk_pack_section *s, uint64_t pos, uint64_t end, uint64_t *ret_len) {
+    const uint8_t *bytes = NULL;
+    *ret_len = 0;
+    if (end - pos < CNK_BATCH_HEADER_BYTES) return 0;
+    int rc = bytes_at(r, pos, CNK_BATCH_HEADER_BYTES, end, &bytes);
+    if (rc) return rc;
+
+    cnk_batch batch;
+    const uint64_t len = UINT64_C(12) + cnk_load_be32(bytes + 8);
+    if (len > end - pos) return 0;
+    rc = bytes_at(r, pos, (size_t)len, end, &bytes);
+    if (rc || cnk_batch_parse(bytes, (size_t)len, &batch) != 0) return rc;
+
+    cnk_wal_entry entry;
+    *ret_len = batch.len;
+    if (!cnk_batch_crc_valid(&batch)) return 0;
+    cnk_log_entry_of(&batch, &entry);
+    return note(r, s, &entry, cnk_crc32c(0, bytes, batch.len), pos);
+}
+
 /* It ends at the first damaged header. A search beyond that might take a record's value for a batch. */
 static int walk_batches(cnk_tier_rescue *r, const cnk_pack_section *s, uint64_t pos) {
     const uint64_t end = pos + s->data_bytes;
     int rc = 0;
-    for (cnk_batch batch; rc == 0 && end - pos >= CNK_BATCH_HEADER_BYTES; pos += batch.len) {
-        const uint8_t *bytes = NULL;
-        cnk_wal_entry entry;
-        rc = bytes_at(r, pos, CNK_BATCH_HEADER_BYTES, end, &bytes);
-        if (rc) break;
-
-        const uint64_t len = UINT64_C(12) + cnk_load_be32(bytes + 8);
-        if (len > end - pos) break;
-        rc = bytes_at(r, pos, (size_t)len, end, &bytes);
-        if (rc || cnk_batch_parse(bytes, (size_t)len, &batch) != 0) break;
-        if (!cnk_batch_crc_valid(&batch)) continue;
-
-        cnk_log_entry_of(&batch, &entry);
-        rc = note(r, s, &entry, cnk_crc32c(0, bytes, batch.len), pos);
-    }
+    for (uint64_t len = 1; rc == 0 && len > 0; pos += len) rc = note_batch(r, s, pos, end, &len);
     return rc;
 }
 
@@ -232,11 +239,43 @@ static void put_in_order(found *f) {
     f->count = kept;
 }
 
+static uint64_t bytes_of(const found *f) {
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < f->count; i++) bytes += f->rows[i].len;
+    return bytes;
+}
+
+/* Other payloads lie between the copied batches, so each position is tried. That might take a record's value for its damaged
+ * batch, which is longer. So the finds count only if they make up all bytes of the section. */
+static int search_copies(cnk_tier_rescue *r, const cnk_pack_section *s, found *f) {
+    put_in_order(f);
+    if (bytes_of(f) == s->data_bytes) return 0;
+
+    const size_t count = f->count;
+    cnk_pack_row *before = count > 0 ? cnk_memdup(f->rows, count * sizeof *before) : NULL;
+    int rc = count > 0 && !before ? CHRONIK_ENOMEM : 0;
+
+    for (uint64_t pos = s->pos, end = pos + s->control_bytes, len; rc == 0 && pos < end;) {
+        const size_t noted = f->count;
+        rc = note_batch(r, s, pos, end, &len);
+        pos += f->count > noted ? len : 1;
+    }
+
+    put_in_order(f);
+    if (bytes_of(f) != s->data_bytes) {
+        if (before) memcpy(f->rows, before, count * sizeof *before);
+        f->count = count;
+    }
+    cnk_free(before);
+    return rc;
+}
+
 int cnk_tier_rescue_find(void *rescue, const cnk_pack_section *s, const cnk_pack_row **ret_rows, size_t *ret_count) {
     cnk_tier_rescue *r = rescue;
     found *f = &r->sections[s - r->pack->sections];
     if (!f->is_complete) {
         int rc = search(r, s);
+        if (rc == 0 && r->pack->in_place) rc = search_copies(r, s, f);
         if (rc == 0) rc = note_aborts(r, s);
         if (rc) return rc;
         put_in_order(f);
