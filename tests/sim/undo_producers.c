@@ -141,6 +141,9 @@ static int take_produced(sim *t, producer *p) {
 
 static void idempotent_answered(sim *t, producer *p) {
     const int error = take_produced(t, p);
+    /* A failed batch may be stored, so its sequence is used up in that topic. */
+    if (error != CHRONIK_EUNKNOWNTOPIC && p->part.route.stream != 0) p->stream = p->part.route.stream;
+
     const undo_topic *last = undo_topic_by_stream(p->stream);
     const bool restarts =
         number(p) == RESTARTER && error == CHRONIK_EUNKNOWNTOPIC && last && undo_topic_hidden_everywhere(t, last);
