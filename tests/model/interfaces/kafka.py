@@ -79,13 +79,13 @@ class Kafka:
 
     # Topics
 
-    def create(self, topic, partitions, config):
+    def create(self, topic, partitions, config, dry_run=False):
         new = {'Name': topic, 'NumPartitions': partitions, 'ReplicationFactor': -1, 'Configs': pairs(config)}
-        self.call('CreateTopics', 4, Topics=[new], timeoutMs=TIMEOUT_MS)
+        self.call('CreateTopics', 4, Topics=[new], timeoutMs=TIMEOUT_MS, validateOnly=dry_run)
 
-    def grow(self, topic, partitions):
+    def grow(self, topic, partitions, dry_run=False):
         topics = [{'Name': topic, 'Count': partitions, 'Assignments': None}]
-        self.call('CreatePartitions', 3, Topics=topics, TimeoutMs=TIMEOUT_MS)
+        self.call('CreatePartitions', 3, Topics=topics, TimeoutMs=TIMEOUT_MS, ValidateOnly=dry_run)
 
     def configure(self, topic, config, kind=TOPIC):
         resource = {'ResourceType': kind, 'ResourceName': topic, 'Configs': pairs(config)}

@@ -4,7 +4,7 @@ import base64
 
 from reference import UNMODELLED, Partition
 from steps import ANY_TOPIC, EVERYWHERE, KILLS, TOPICS, USERS, check, operation
-from verdicts import given, same
+from verdicts import Refused, given, same
 
 from lib.waiting import check_settled
 
@@ -36,12 +36,27 @@ def unless_backlog(s, topic):
     return None if s.link and s.link.forwards and topic in s.model.topics else True
 
 
+def await_partitions(s, topic, count, try_again):
+    """After an unknown outcome, new partitions may be committed but hidden, until each has a leader."""
+
+    def is_decided():
+        try:
+            try_again(s.admin('kafka'))
+        except Refused:
+            listed = s.agreed('kafka', lambda api: api.topics())
+            check_settled(topic in listed and len(listed[topic][1]) == count)
+
+    if s.alternative:
+        s.wait(is_decided, 'new partitions stay hidden')
+
+
 @operation(
     weight=4, via=EVERYWHERE, user=USERS, kill_ms=KILLS, topic=ANY_TOPIC, partitions=(1, 2), config=({},) * 4 + CONFIGS
 )
 def create(s, topic, partitions, config):
     valid = topic in TOPICS and topic not in s.model.topics and config != INVALID
     if s.attempt(lambda: s.api.create(topic, partitions, config), valid, [('CREATE', topic)]):
+        await_partitions(s, topic, partitions, lambda api: api.create(topic, partitions, config, dry_run=True))
         s.model.create(topic, partitions, config)
 
 
@@ -52,6 +67,7 @@ def grow(s, topic, partitions):
     given(added)
 
     if s.attempt(lambda: s.api.grow(topic, partitions), added > 0):
+        await_partitions(s, topic, partitions, lambda api: api.grow(topic, partitions, dry_run=True))
         t.partitions += [Partition() for _ in range(added)]
 
 
