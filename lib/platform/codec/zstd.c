@@ -40,15 +40,33 @@ static int stream_frames(ZSTD_DCtx *ctx, const uint8_t *src, size_t len, cnk_cod
     return 0;
 }
 
+/* Decompressing in one go checks neither the window nor the sizes of blocks, as a stream does (RFC 8878, 3.1.1). Returns the
+ * window of a single frame without a stated size, rounded down. 0: it is no such frame, or may break these limits. */
+static size_t checked_window(const uint8_t *src, size_t len) {
+    enum { HEADER_BYTES = 6, OPTIONAL_FIELDS = 0xe3, BLOCK_RLE = 1 };
+    if (ZSTD_findFrameCompressedSize(src, len) != len || src[0] != (ZSTD_MAGICNUMBER & 0xff)) return 0;
+    if ((src[4] & OPTIONAL_FIELDS) || src[5] > (WINDOW_LOG_MAX - 10) << 3) return 0;
+
+    const size_t window = (size_t)1 << (10 + (src[5] >> 3));
+    for (size_t at = HEADER_BYTES; at + 3 <= len;) {
+        const size_t header = src[at] | (size_t)src[at + 1] << 8 | (size_t)src[at + 2] << 16, size = header >> 3;
+        if (size > window || size > ZSTD_BLOCKSIZE_MAX) return 0;
+        if (header & 1) return window;
+        at += 3 + ((header >> 1 & 3) == BLOCK_RLE ? 1 : size);
+    }
+    return 0;
+}
+
 /* Piece by piece, a frame that does not say its size: in one go, if that is enough; EAGAIN: it is not. */
 static int at_once(ZSTD_DCtx *ctx, const uint8_t *src, size_t len, cnk_codec_sink *sink) {
     const uint64_t left = cnk_codec_sink_left(sink);
     const size_t max = left < cnk_codec_whole_bytes ? (size_t)left : cnk_codec_whole_bytes;
-    if (len > cnk_codec_whole_bytes) return CHRONIK_EAGAIN;
+    const size_t window = len > cnk_codec_whole_bytes ? 0 : checked_window(src, len);
+    if (window == 0) return CHRONIK_EAGAIN;
     int error = cnk_writer_reserve(sink->out, max ? max : 1);
     if (error) return error;
     size_t n = ZSTD_decompressDCtx(ctx, sink->out->data, max, src, len);
-    if (!ZSTD_isError(n)) return cnk_codec_sink_took(sink, n);
+    if (!ZSTD_isError(n)) return n > window ? CHRONIK_EAGAIN : cnk_codec_sink_took(sink, n);
     if (ZSTD_getErrorCode(n) != ZSTD_error_dstSize_tooSmall) return failure(n, CHRONIK_ECORRUPTMESSAGE);
     return left <= cnk_codec_whole_bytes ? CHRONIK_EBOMB : CHRONIK_EAGAIN;
 }
