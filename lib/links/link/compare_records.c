@@ -83,7 +83,7 @@ static void compare_starts(cnk_sync *s, const cnk_sync_topic *t) {
 static void compare_commits(cnk_sync *s, const cnk_sync_group *g) {
     const cnk_difference_severity severity = g->active ? CNK_DIFFERENCE_LISTED : CNK_DIFFERENCE_BLOCKS;
 
-    for (const cnk_sync_commit *c = g->commits; c < g->commits + g->commit_count; c++) {
+    for (const cnk_sync_commit *c = g->commits; c && c < g->commits + g->commit_count; c++) {
         const cnk_sync_partition *p = c->partition;
         const char *topic = p->topic->meta->name;
         const int64_t offset = c->local > c->offset ? c->local : c->offset; /* it may have moved */

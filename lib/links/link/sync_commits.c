@@ -64,7 +64,7 @@ static void remember_moved(cnk_sync *s, const cnk_sync_group *g) {
 
 /* Returns whether the group would miss records here, and writes why. */
 static bool would_miss_records(const cnk_sync_group *g, char text[CNK_LINK_REASON_BYTES]) {
-    for (const cnk_sync_commit *c = g->commits; c < g->commits + g->commit_count; c++) {
+    for (const cnk_sync_commit *c = g->commits; c && c < g->commits + g->commit_count; c++) {
         const cnk_sync_topic *t = c->partition->topic;
         if (t->unwell)
             snprintf(text, CNK_LINK_REASON_BYTES, "It reads %s, whose partition %d is %s.", t->meta->name,
@@ -203,7 +203,7 @@ static void call_group(cnk_sync *s, cnk_group_kind kind, cnk_sync_step *next) {
     cnk_coord_offset *o = topics ? cnk_sync_array(s, g->commit_count, sizeof *o) : NULL;
     size_t count = 0;
     if (o == NULL) return;
-    for (const cnk_sync_commit *c = g->commits; c < g->commits + g->commit_count; c++) {
+    for (const cnk_sync_commit *c = g->commits; c && c < g->commits + g->commit_count; c++) {
         const cnk_meta_topic *meta = c->partition->topic->meta;
         if (!c->due) continue;
         if (count == 0 || topics[count - 1].name.p != meta->name)

@@ -100,7 +100,7 @@ cnk_sync_partition *cnk_sync_partition_of(const cnk_sync *s, cnk_text topic, int
 /* A group that has moved is usually ahead here, so the commit that is furthest behind tells most. */
 void cnk_sync_tell_difference(const cnk_sync_group *g, char text[CNK_LINK_REASON_BYTES]) {
     const cnk_sync_commit *told = NULL;
-    for (const cnk_sync_commit *c = g->commits; c < g->commits + g->commit_count; c++)
+    for (const cnk_sync_commit *c = g->commits; c && c < g->commits + g->commit_count; c++)
         if (c->offset >= 0 && c->local >= 0 && c->local != c->offset &&
             (!told || c->local - c->offset < told->local - told->offset))
             told = c;
