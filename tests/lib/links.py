@@ -23,12 +23,13 @@ def flags(name, servers, **options):
     ]
 
 
-def other_side(directory, *options):
+def other_side(directory, *options, env=None):
     """A single chronikd in every set-up. It keeps its port while it is stopped."""
     return Daemon(
         directory,
         *options,
         port='kept',
+        env=env,
         command=[CHRONIKD, 'start', '--data-dir', directory, '--bind', '127.0.0.1', '--http-port', '0'],
     )
 
