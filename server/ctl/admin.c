@@ -11,6 +11,7 @@
 
 #include <librdkafka/rdkafka.h>
 
+#include "broker/protocol/stored_form.h"
 #include "common/date.h"
 #include "client.h"
 #include "options.h"
@@ -290,7 +291,7 @@ void ctl_ask_leaders(ctl_leader_request *ask, ctl_spot *spots, int count, int ro
 const cnk_fetch_response *ctl_spot_fetch(int32_t node, ctl_spot *s, int32_t bytes, cnk_reader *ret_batches) {
     enum { FETCH_WAIT_MS = 5000 };
     cnk_fetch_request q;
-    cnk_kafka_defaults(cnk_fetch_request_message.root, &q);
+    cnk_kafka_stored_fetch_init(&q);
     q.max_wait_ms = FETCH_WAIT_MS;
     q.min_bytes = 1;
     q.max_bytes = bytes;

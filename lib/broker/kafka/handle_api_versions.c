@@ -96,6 +96,7 @@ int cnk_kafka_handle_api_versions(cnk_kafka_request *r) {
     if (r->version >= 3 && (!name_is_legal(in.client_software_name) || !name_is_legal(in.client_software_version))) {
         out.error_code = CNK_KAFKA_INVALID_REQUEST;
     } else if ((out.error_code = check_meant(r, &in)) == CNK_KAFKA_NONE) {
+        r->conn->has_asked_versions = true;
         if (r->version >= 3) keep_software(r->conn, in.client_software_name, in.client_software_version);
         code = fill_apis(r, &out);
         if (code == 0) code = fill_features(r, &out);

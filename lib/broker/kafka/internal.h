@@ -527,6 +527,7 @@ struct cnk_kafka_conn {
     size_t fetch_rotation;
     struct cnk_kafka_share_session *share_sessions; /* share_session.h */
     char software[48], software_version[48];        /* as ApiVersions has named them; "": it has not */
+    bool has_asked_versions;
 };
 
 static inline bool cnk_kafka_is_fetch(int key) {

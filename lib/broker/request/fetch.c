@@ -4,6 +4,7 @@
  *                                   │ yes, error, deadline, cancel
  *                                   ▼
  *                      cut to max_bytes ──cold──► READING ──► DONE ──_end──► RELEASING ──► freed
+ *                                          sparse batches ├──► SHAPING ─────┤ no record is left: COLLECTING
  *                                              old format └──► CONVERTING ──┘
  *
  * Data read from files is capped for each shard. Fetches that find no room wait in order. At its deadline such a fetch
@@ -13,6 +14,7 @@
 #include "broker/request/fetch.h"
 #include "broker/request/forward.h"
 #include "broker/request/fetch_forward.h"
+#include "broker/request/fetch_shape.h"
 #include "broker/request/op_fetch.h"
 #include "broker/request/rack_reads.h"
 #include "broker/request/read_cache.h"
@@ -35,6 +37,7 @@ static bool enough(const cnk_fetch_state *state);
 static void finish(cnk_fetch_state *state);
 static bool cold_begin(cnk_fetch_state *state);
 static void complete(cnk_fetch_state *state);
+static void respond(cnk_fetch_state *state);
 static void end(cnk_fetch_state *state);
 static void give_answers(cnk_fetch_state *state);
 static void release(cnk_fetch_state *state);
@@ -86,7 +89,9 @@ void cnk_broker_fetch_cancel(cnk_fetch *op) {
 void cnk_broker_fetch_hurry(cnk_fetch *op) {
     cnk_fetch_state *state = op->state;
     if (state == NULL && op->forwarded) cnk_request_forward_fetch_hurry(op->forwarded);
-    if (state == NULL || state->done || state->finishing) return;
+    if (state == NULL || state->done) return;
+    state->hurried = true; /* behind a gap it might wait again */
+    if (state->finishing) return;
     state->expired = true;
     advance(state);
 }
@@ -193,6 +198,7 @@ static int state_new(cnk_shard *shard, cnk_fetch *op, cnk_fetch_state **ret_stat
         g->tenant = state->tenant;
         g->bytes_max = op->bytes_max;
         g->read_committed = op->read_committed;
+        g->shape = op->shape;
         g->any_replica = op->any_replica;
         g->rack = op->rack;
         if (op->context) g->listener = op->context->listener;
@@ -213,6 +219,7 @@ static void state_free(cnk_fetch_state *state) {
 }
 
 static void free_memory(cnk_fetch_state *state) {
+    if (state->shaping) cnk_fetch_shape_free(state);
     for (size_t i = 0; i < state->sub_count; i++) {
         cnk_subfetch *g = &state->subs[i];
         cnk_free(g->wants);
@@ -220,7 +227,7 @@ static void free_memory(cnk_fetch_state *state) {
         cnk_free(g->slabs);
         cnk_free(g->pieces);
         cnk_free(g->aborted);
-        if (g->fillers) cnk_free(g->fillers);
+        if (g->endings) cnk_free(g->endings);
     }
     cnk_fetch_convert_free(state);
     cnk_free(state->subs);
@@ -267,6 +274,7 @@ static int add_want(cnk_subfetch *g, cnk_fetch_part *part) {
     part->slot = (uint32_t)g->want_count;
     g->wants[g->want_count++] = (cnk_fetch_want){.read.stream = part->route.stream,
                                                  .read.offset = part->offset,
+                                                 .asked_offset = part->offset,
                                                  .bytes_max = part->bytes_max,
                                                  .leader_epoch = part->leader_epoch < 0 ? -1 : part->leader_epoch,
                                                  .sub = g};
@@ -345,7 +353,7 @@ static void advance(cnk_fetch_state *state) {
         complete(state);
         return;
     }
-    while (!state->finishing && !state->canceled && !state->expired && !enough(state)) {
+    while (!state->finishing && !state->canceled && !state->expired && !enough(state) && !state->hurried) {
         if (!state->waiting) cnk_counter_add(&state->home->stats.waiting_fetches, 1);
         state->waiting = true;
         if (!collect_woken(state) || state->collecting > 0) return;
@@ -479,8 +487,13 @@ static bool cold_begin(cnk_fetch_state *state) {
 static bool pass_over(cnk_fetch_want *w) {
     if (w->read.code != 0 || w->read.len > 0 || w->read.next <= w->read.offset) return false;
     w->read.offset = w->read.next;
-    w->has_passed_gap = true;
     return true;
+}
+
+static void collect_anew(cnk_fetch_state *state) {
+    cold_return(state);
+    collect_all(state);
+    advance(state);
 }
 
 static void on_read(cnk_cold_want *want) {
@@ -497,10 +510,7 @@ static void on_read(cnk_cold_want *want) {
     if (((moved && !state->retried) || passed) && !state->canceled) {
         state->retried |= moved;
         if (passed) state->finishing = false; /* there may be nothing yet behind it */
-        cold_return(state);
-        collect_all(state);
-        if (state->collecting > 0) return;
-        advance(state);
+        collect_anew(state);
         return;
     }
     complete(state);
@@ -520,6 +530,26 @@ static void cold_return(cnk_fetch_state *state) {
 
 static void complete(cnk_fetch_state *state) {
     cnk_list_remove(&state->cold_node);
+    const bool shapes = state->may_be_sparse && state->op->shape != CNK_SHAPE_STORED && !state->canceled;
+    if (!shapes || !cnk_fetch_shape_begin(state)) respond(state);
+}
+
+void cnk_fetch_shape_done(cnk_fetch_state *state, bool has_passed) {
+    cnk_shard *home = state->home;
+    state->jobs--;
+    CNK_ASSERT(state->jobs == 0 && state->collecting == 0);
+    if (!has_passed || state->canceled) {
+        respond(state);
+        return;
+    }
+
+    cnk_fetch_shape_free(state);
+    state->finishing = false; /* there may be nothing yet behind the gap */
+    collect_anew(state);
+    cnk_fetch_admit(home); /* its buffers are free */
+}
+
+static void respond(cnk_fetch_state *state) {
     cnk_shard_deadline_clear(state->home, &state->deadline);
     give_answers(state);
     if (state->op->format == CNK_FETCH_AS_STORED || !cnk_fetch_convert_begin(state)) end(state);
@@ -558,7 +588,11 @@ static void give_answers(cnk_fetch_state *state) {
         if (part->error != 0) continue;
         part->redirected = w->read_replica >= 0;
         part->read_replica = w->read_replica;
-        if (w->hot_bytes > 0) {
+        if (w->shaped) {
+            part->slices = w->shaped->slices;
+            part->slice_count = w->shaped->slice_count;
+            part->bytes = w->shaped->bytes;
+        } else if (w->hot_bytes > 0) {
             part->slices = &g->slices[w->slice_first];
             part->slice_count = w->slice_count;
             part->bytes = w->slice_count ? w->hot_bytes : 0;

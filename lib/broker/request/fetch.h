@@ -23,6 +23,7 @@
 
 #include "broker/request/op_fetch.h"
 #include "broker/request/read_cache.h"
+#include "storage/record/marker.h"
 
 #define CNK_FETCH_ABORTED_MAX                                                                                          \
     4096u /* aborted transactions told for one partition of one answer; it is cut to fewer offsets where there are more */
@@ -34,6 +35,7 @@ typedef struct cnk_subfetch cnk_subfetch;
 typedef struct cnk_fetch_want {
     cnk_cold_want read; /* what is asked, and what is read of it from files */
     /* asked */
+    int64_t asked_offset; /* read.offset moves on from here, over offsets without records */
     uint32_t bytes_max;
     int32_t leader_epoch;
     uint32_t doubt; /* the owner's: cnk_shard_route_raise_doubt */
@@ -47,13 +49,14 @@ typedef struct cnk_fetch_want {
     uint32_t hot_bytes, first_bytes;     /* first_bytes: of the first batch */
     uint32_t cold_bytes;                 /* of the pieces, or a hint */
     bool from_tier;                      /* cold data is in the cold tier, not in WAL files */
-    bool has_passed_gap;                 /* home has moved read.offset over offsets without records */
+    bool is_hot_sparse;                  /* a hot batch has fewer records than offsets */
     size_t piece_first;                  /* in the subfetch */
     size_t aborted_first, aborted_count; /* likewise */
     /* the owner's waiter */
     cnk_list armed; /* in the partition's list */
     cnk_subfetch *sub;
-    uint32_t given; /* bytes that were answered; the owner counts them when it is released */
+    const struct cnk_fetch_shaped *shaped; /* home's: replaces the data; NULL: it goes as it is */
+    uint32_t given;                        /* bytes that were answered; the owner counts them when it is released */
 } cnk_fetch_want;
 
 struct cnk_subfetch {
@@ -69,7 +72,7 @@ struct cnk_subfetch {
     size_t slice_count, slice_capacity, slab_count, slab_capacity;
     cnk_file_piece *pieces;
     size_t piece_count, piece_capacity;
-    uint8_t (*fillers)[CNK_BATCH_HEADER_BYTES]; /* one for each want; NULL until one is needed */
+    uint8_t (*endings)[CNK_MARKER_BYTES]; /* one for each want; NULL until one is needed */
     cnk_log_aborted *aborted;
     size_t aborted_count, aborted_capacity;
     uint64_t pinned;          /* bytes that count against the owner's cap */
@@ -79,6 +82,7 @@ struct cnk_subfetch {
     const char *rack; /* of the fetch */
     cnk_text listener;
     cnk_barrier barrier;
+    cnk_fetch_shape shape;
     bool read_committed, any_replica;
     bool woken;          /* the owner's: WAKE is out, nothing more to say */
     uint64_t wakes_sent; /* the owner's */
@@ -105,7 +109,9 @@ struct cnk_fetch_state {
     uint64_t skipped_bytes;                  /* cold ones for which the answer has no room */
     uint32_t ahead_left;                     /* bytes that may still be read for the fetch after it */
     struct cnk_fetch_conversion *conversion; /* NULL: none */
-    bool starting, waiting, expired, canceled, finishing, retried, done, part_error;
+    struct cnk_fetch_shaping *shaping;       /* NULL: none */
+    bool may_be_sparse;                      /* the cut has met cold data, or a sparse batch */
+    bool starting, waiting, expired, hurried, canceled, finishing, retried, done, part_error;
 };
 
 #define NO_SUBFETCH UINT32_MAX /* of a part that is answered without its owner */

@@ -5,6 +5,7 @@
  *
  * Owner: the partition's shard. */
 #include "broker/request/fetch.h"
+#include "broker/request/fetch_shape.h"
 #include "broker/request/rack_reads.h"
 #include "broker/request/read_cache.h"
 #include "broker/request/watch.h"
@@ -12,7 +13,6 @@
 #include "broker/shard/route.h"
 #include "platform/base/assert.h"
 #include "platform/base/mem.h"
-#include "storage/log/link.h"
 
 static void clear(cnk_subfetch *g);
 static void collect_want(cnk_subfetch *g, cnk_fetch_want *w);
@@ -117,7 +117,7 @@ static void collect_want(cnk_subfetch *g, cnk_fetch_want *w) {
     w->slice_count = w->read.piece_count = w->read.behind_count = 0;
     w->aborted_count = 0;
     w->hot_bytes = w->cold_bytes = w->first_bytes = 0;
-    w->from_tier = w->from_follower = false;
+    w->from_tier = w->from_follower = w->is_hot_sparse = false;
     w->read_replica = -1;
     w->error = check_want(g, w, &p);
     if (w->error != 0 && w->error != CHRONIK_EOFFSETRANGE) return;
@@ -128,6 +128,7 @@ static void collect_want(cnk_subfetch *g, cnk_fetch_want *w) {
     if (w->error != 0) return;
     if (g->rack) w->read_replica = cnk_request_rack_choose(p, g->rack, g->listener, w->read.offset);
     if (w->read_replica >= 0) return;
+    if (w->asked_offset < w->read.offset || w->read.offset < p->fetch.gap.end) cnk_fetch_shape_skip_gap(p, w);
     w->read.end = g->read_committed ? w->last_stable : w->high_watermark;
     if (g->read_committed) w->error = list_aborted(g, w, log);
     if (w->error == 0) w->error = gather(g, w, log);
@@ -136,11 +137,24 @@ static void collect_want(cnk_subfetch *g, cnk_fetch_want *w) {
     cnk_list_push_back(&p->fetch.waiting, &w->armed);
 }
 
+/* Returns the greatest end that keeps the limit. A transaction begins there, so no batch spans it. */
+static int64_t end_with_fewer_aborted(const cnk_log *log, int64_t offset, int64_t end) {
+    int64_t low = offset < end ? offset + 1 : end;
+    while (end - low > 1) {
+        const int64_t middle = low + (end - low) / 2;
+        if (cnk_log_aborted_in(log, offset, middle, NULL, 0) > CNK_FETCH_ABORTED_MAX)
+            end = middle;
+        else
+            low = middle;
+    }
+    return low;
+}
+
 /* Whoever reads committed records is told which of them are aborted. Where that are too many, the answer ends earlier. */
 static int list_aborted(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) {
     size_t count = cnk_log_aborted_in(log, w->read.offset, w->read.end, NULL, 0);
-    while (count > CNK_FETCH_ABORTED_MAX && w->read.end > w->read.offset + 1) {
-        w->read.end = w->read.offset + (w->read.end - w->read.offset) / 2;
+    if (count > CNK_FETCH_ABORTED_MAX) {
+        w->read.end = end_with_fewer_aborted(log, w->read.offset, w->read.end);
         count = cnk_log_aborted_in(log, w->read.offset, w->read.end, NULL, 0);
     }
     w->aborted_first = g->aborted_count;
@@ -189,19 +203,20 @@ static bool has_right_length(const cnk_log_piece *piece) {
     return piece->bytes >= CNK_BATCH_HEADER_BYTES && cnk_load_be32(piece->data + 8) == piece->bytes - 12;
 }
 
-/* No record is left between the reader and the end. A batch without records takes it there; else it would wait before the end. */
-static __attribute__((cold, noinline)) int add_filler(cnk_subfetch *g, cnk_fetch_want *w) {
-    cnk_batch batch;
-    if (!g->fillers) g->fillers = cnk_calloc(g->want_count, sizeof *g->fillers);
-    if (!g->fillers ||
+/* No record is left between the reader and the end. A made-up batch takes it there; else it would wait before the end. */
+static __attribute__((cold, noinline)) int add_ending(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) {
+    if (!g->endings) g->endings = cnk_calloc(g->want_count, sizeof *g->endings);
+    if (!g->endings ||
         cnk_array_reserve((void **)&g->slices, &g->slice_capacity, g->slice_count + 1, sizeof *g->slices) != 0)
         return CHRONIK_ENOMEM;
 
-    uint8_t *bytes = g->fillers[w - g->wants];
-    cnk_log_filler(w->read.end - 1, 1, bytes, &batch);
-    g->slices[g->slice_count++] = (struct iovec){bytes, batch.len};
+    uint8_t *bytes = g->endings[w - g->wants];
+    const uint32_t len = cnk_fetch_shape_ending(w, log, bytes);
+    if (len == 0) return 0;
+
+    g->slices[g->slice_count++] = (struct iovec){bytes, len};
     w->slice_count = 1;
-    w->hot_bytes = w->first_bytes = batch.len;
+    w->hot_bytes = w->first_bytes = len;
     return 0;
 }
 
@@ -212,10 +227,10 @@ static int gather(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log *log) {
     for (int64_t offset = w->read.offset;;) {
         cnk_log_piece piece;
         uint32_t taken = w->hot_bytes + w->cold_bytes;
-        if (offset >= w->read.end) return w->has_passed_gap && taken == 0 ? add_filler(g, w) : 0;
+        if (offset >= w->read.end) return taken == 0 && w->asked_offset < w->read.end ? add_ending(g, w, log) : 0;
 
         cnk_log_find(log, offset, w->read.end, limit, &piece);
-        if (piece.where == CNK_LOG_NOWHERE && taken == 0) return add_filler(g, w);
+        if (piece.where == CNK_LOG_NOWHERE && taken == 0) return add_ending(g, w, log);
         if (piece.where == CNK_LOG_NOWHERE || (taken > 0 && (taken >= limit || piece.bytes > limit - taken))) {
             if (w->read.piece_count > 0) look_behind(g, w, log, offset, limit);
             return 0;
@@ -257,6 +272,7 @@ static int add_hot(cnk_subfetch *g, cnk_fetch_want *w, const cnk_log_piece *piec
         cnk_wal_slab_ref(piece->slab);
         g->slabs[g->slab_count++] = piece->slab;
     }
+    if (cnk_load_be32(piece->data + 57) != piece->end_offset - piece->base_offset) w->is_hot_sparse = true;
     w->hot_bytes += piece->bytes;
     g->pinned += piece->bytes;
     g->owner->fetch.pinned_bytes += piece->bytes;

@@ -32,6 +32,14 @@ typedef struct cnk_fetch_part {
 
 typedef enum cnk_fetch_format { CNK_FETCH_AS_STORED, CNK_FETCH_FORMAT_0, CNK_FETCH_FORMAT_1 } cnk_fetch_format;
 
+/* The form of offsets without records (K16). The three forms for Kafka's consumers differ in a gap at the end. */
+typedef enum cnk_fetch_shape {
+    CNK_SHAPE_STORED,     /* all batches as they are */
+    CNK_SHAPE_END_MARKER, /* a reader in that gap gets a commit marker at the last offset */
+    CNK_SHAPE_END_EMPTY,  /* it gets an empty batch there */
+    CNK_SHAPE_END_WAIT    /* it waits, as at the end */
+} cnk_fetch_shape;
+
 struct cnk_fetch {
     /* asked */
     const cnk_context *context;
@@ -47,6 +55,7 @@ struct cnk_fetch {
     bool watching; /* waits although it asks for nothing: cnk_broker_fetch_hurry may come */
     bool no_zstd;  /* versions below 4: topics whose compression.type is zstd are refused (EUNSUPPORTEDCODEC) */
     cnk_fetch_format format; /* versions below 4: what is answered are message sets (record/message_set.h) */
+    cnk_fetch_shape shape;   /* a forwarded fetch gets the stored one */
     size_t first;            /* the part to start with; the next fetch of the same parts starts with `next` */
     cnk_fetch_part *parts;
     size_t part_count;

@@ -364,6 +364,7 @@ static bool give(cnk_extent *e, cnk_cold_want *w) {
     pin(e);
     w->extent = e;
     w->len = (uint32_t)len;
+    w->is_sparse = e->read.is_sparse;
     if (e->ahead) {
         e->home->cold.ahead -= e->bytes;
         e->ahead = false;

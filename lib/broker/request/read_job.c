@@ -24,7 +24,7 @@
 #define SPAN_BYTES_MAX (1u << 20) /* read from a file at once */
 
 static int64_t step(chronik_job *job);
-static bool has_whole_batches(const cnk_rope *rope);
+static bool check_headers(cnk_cold_read *r);
 static int read_first_whole(cnk_cold_read *r);
 static int read_pieces(cnk_cold_read *r);
 static size_t span_of(const cnk_file_piece *pieces, size_t count);
@@ -63,7 +63,7 @@ static int64_t step(chronik_job *job) {
     cnk_cold_read *r = CNK_CONTAINER(job, cnk_cold_read, job);
     r->next = r->offset;
     r->code = r->pieces ? read_pieces(r) : read_tier(r);
-    if (r->code == 0 && !has_whole_batches(&r->rope)) r->code = read_first_whole(r);
+    if (r->code == 0 && !check_headers(r)) r->code = read_first_whole(r);
     r->why.code = r->code;
 
     const uint64_t wait_ns = r->far ? 0 : cnk_wal_pace_pay_read(r->broker->wal, r->rope.len);
@@ -71,15 +71,21 @@ static int64_t step(chronik_job *job) {
     return wait_ns > 0 ? (int64_t)wait_ns : CHRONIK_JOB_DONE;
 }
 
-/* Whether the lengths in the headers lead exactly to the end. */
-static bool has_whole_batches(const cnk_rope *rope) {
-    cnk_slices at = {rope->slices, 0, rope->len};
+/* Returns whether the lengths in the headers lead exactly to the end. Notes a sparse batch on the way. */
+static bool check_headers(cnk_cold_read *r) {
+    cnk_slices at = {r->rope.slices, 0, r->rope.len};
     while (at.left >= CNK_BATCH_HEADER_BYTES) {
-        uint8_t head[12];
-        cnk_slices_copy(&at, head, sizeof head);
-        const uint32_t rest = cnk_load_be32(head + 8);
-        if (rest < CNK_BATCH_HEADER_BYTES - sizeof head || rest > at.left) return false;
-        cnk_slices_copy(&at, NULL, rest);
+        uint8_t copy[CNK_BATCH_HEADER_BYTES];
+        const uint8_t *header = cnk_slices_take(&at, sizeof copy);
+        if (header == NULL) {
+            cnk_slices_copy(&at, copy, sizeof copy);
+            header = copy;
+        }
+
+        const uint64_t len = UINT64_C(12) + cnk_load_be32(header + 8);
+        if (len < sizeof copy || len - sizeof copy > at.left) return false;
+        r->is_sparse |= cnk_load_be32(header + 57) != cnk_load_be32(header + 23) + 1;
+        cnk_slices_copy(&at, NULL, len - sizeof copy);
     }
     return at.left == 0;
 }
@@ -91,7 +97,7 @@ static int read_first_whole(cnk_cold_read *r) {
     const int rc = r->pieces
                        ? read_alone(r, r->pieces)
                        : cold->read(cold->self, r->stream, r->offset, r->end, 1, true, &r->rope, &r->next, &r->why);
-    if (rc == 0 && has_whole_batches(&r->rope)) return 0;
+    if (rc == 0 && check_headers(r)) return 0;
     const long long last = r->next - 1;
     cnk_rope_cut(&r->rope, 0);
     return rc ? rc : cnk_error(&r->why, CHRONIK_ECORRUPT, 0, "the batch up to offset %lld has a wrong length", last);

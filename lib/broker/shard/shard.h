@@ -41,6 +41,12 @@
 typedef struct cnk_publisher cnk_publisher;     /* shard 0's; publish.c */
 typedef struct cnk_coordinator cnk_coordinator; /* request/coordinators.c */
 
+/* Committed offsets without records, which a fetch has passed. */
+typedef struct cnk_known_gap {
+    int64_t first, end;
+    int32_t leader_epoch;
+} cnk_known_gap;
+
 /* A partition on the shard that owns its stream. Each nested struct is its part's alone (tests/lint/check_layers). */
 typedef struct cnk_partition {
     cnk_shard *shard;
@@ -94,6 +100,7 @@ typedef struct cnk_partition {
     } refill;
     struct {
         cnk_list waiting; /* wants that wait for data */
+        cnk_known_gap gap;
     } fetch;
     struct {
         uint64_t index; /* the last entry that was acknowledged before this disk had it */

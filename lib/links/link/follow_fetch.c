@@ -7,6 +7,7 @@
  * Owner: the link's shard. */
 #include "links/link/follow_fetch.h"
 
+#include "broker/protocol/stored_form.h"
 #include "links/link/follow_copy.h"
 #include "platform/base/backoff.h"
 
@@ -95,7 +96,7 @@ int cnk_follow_fetch_send(follow_fetcher *fetcher) {
     if (fetcher->session_outdated) fetcher->session_epoch = 0;
     fetcher->session_outdated = false;
     cnk_fetch_request request;
-    cnk_kafka_defaults(cnk_fetch_request_message.root, &request);
+    cnk_kafka_stored_fetch_init(&request);
     request.max_wait_ms = WAIT_MS;
     request.min_bytes = 1;
     request.max_bytes = (int32_t)fetcher->taken_bytes;

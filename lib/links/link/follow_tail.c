@@ -6,6 +6,7 @@
  * Owner: the link's shard. */
 #include "links/link/follow_tail.h"
 
+#include "broker/protocol/stored_form.h"
 #include "links/link/bugs.h"
 #include "links/link/follow_copy.h"
 #include "platform/base/backoff.h"
@@ -138,7 +139,7 @@ void cnk_follow_tail_check(follower *f) {
 int cnk_follow_tail_send(follow_fetcher *fetcher) {
     follow_source *s = fetcher->source;
     cnk_fetch_request request;
-    cnk_kafka_defaults(cnk_fetch_request_message.root, &request);
+    cnk_kafka_stored_fetch_init(&request);
     cnk_fetch_request_fetch_partition *part = cnk_arena_alloc(&s->arena, FETCH_PARTITIONS * sizeof *part);
     request.topics.items = cnk_arena_alloc(&s->arena, FETCH_PARTITIONS * sizeof *request.topics.items);
     if (!part || !request.topics.items) return CHRONIK_ENOMEM;

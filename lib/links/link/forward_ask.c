@@ -1,4 +1,5 @@
 /* Reads one partition of the target: its batches, or its end. Owner: the partition's shard. */
+#include "broker/protocol/stored_form.h"
 #include "links/link/forward.h"
 
 enum { FETCH_VERSION_MAX = 12, LIST_VERSION_MAX = 7, LATEST = -1 }; /* these versions name their topics */
@@ -17,7 +18,7 @@ void cnk_forward_fetch(cnk_forward *f, const char *topic, int32_t partition, int
                                               .high_watermark = INT64_MAX};
     cnk_fetch_request_fetch_topic asked = {.topic = cnk_kafka_string_of(topic), .partitions = {&part, 1}};
     cnk_fetch_request request;
-    cnk_kafka_defaults(cnk_fetch_request_message.root, &request);
+    cnk_kafka_stored_fetch_init(&request);
     request.isolation_level = (int8_t)committed;
     request.topics.items = &asked;
     request.topics.count = 1;

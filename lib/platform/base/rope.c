@@ -264,8 +264,7 @@ const uint8_t *cnk_slices_take(cnk_slices *from, size_t len) {
     return data;
 }
 
-/* The next run of at most `len` bytes that lie side by side. */
-static struct iovec slices_next(cnk_slices *from, size_t len) {
+struct iovec cnk_slices_next(cnk_slices *from, size_t len) {
     size_t n = at_hand(from, len);
     struct iovec run = {(uint8_t *)from->slices->iov_base + from->at, n < len ? n : len};
     from->at += run.iov_len;
@@ -275,7 +274,7 @@ static struct iovec slices_next(cnk_slices *from, size_t len) {
 
 void cnk_slices_copy(cnk_slices *from, void *to, size_t len) {
     for (size_t done = 0; done < len;) {
-        struct iovec run = slices_next(from, len - done);
+        struct iovec run = cnk_slices_next(from, len - done);
         if (to) memcpy((uint8_t *)to + done, run.iov_base, run.iov_len);
         done += run.iov_len;
     }
@@ -284,6 +283,6 @@ void cnk_slices_copy(cnk_slices *from, void *to, size_t len) {
 size_t cnk_slices_cut(cnk_slices *from, size_t len, struct iovec *ret_slices) {
     size_t count = 0;
     for (size_t done = 0; done < len; done += ret_slices[count++].iov_len)
-        ret_slices[count] = slices_next(from, len - done);
+        ret_slices[count] = cnk_slices_next(from, len - done);
     return count;
 }

@@ -66,6 +66,8 @@ typedef struct cnk_slices {
 void cnk_slices_copy(cnk_slices *from, void *to, size_t len);
 /* The next `len` bytes where they lie, and goes on behind them; NULL: they lie in more than one slice, and it stays. */
 const uint8_t *cnk_slices_take(cnk_slices *from, size_t len);
+/* Returns the next run of at most `len` bytes that lie side by side, and goes on behind it. */
+struct iovec cnk_slices_next(cnk_slices *from, size_t len);
 /* Slices of the next `len` bytes, no more than lie there; gives their number, and goes on behind them. */
 size_t cnk_slices_cut(cnk_slices *from, size_t len, struct iovec *ret_slices);
 

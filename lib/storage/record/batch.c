@@ -79,6 +79,15 @@ void cnk_batch_stamp_producer(const cnk_batch *b, int64_t id, int16_t epoch, int
     derive_crc(b, ret_header);
 }
 
+void cnk_batch_set_last_offset_delta(uint8_t header[CNK_BATCH_HEADER_BYTES], int32_t delta) {
+    uint8_t old[CNK_BATCH_HEADER_BYTES];
+    memcpy(old, header, sizeof old);
+    const cnk_batch b = {.data = old, .len = LENGTH_FROM + cnk_load_be32(old + 8), .crc = cnk_load_be32(old + 17)};
+
+    cnk_store_be32(header + 23, (uint32_t)delta);
+    derive_crc(&b, header);
+}
+
 void cnk_batch_stamp_append_time(const cnk_batch *b, int64_t now_ms, uint8_t ret_header[CNK_BATCH_HEADER_BYTES]) {
     stamp(b, b->attributes | 8u, now_ms, ret_header);
 }

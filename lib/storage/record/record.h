@@ -78,6 +78,9 @@ int cnk_batch_find_timestamp_from(const cnk_batch *batch, int64_t at_ms, int64_t
 int cnk_batch_find_max_timestamp(const cnk_batch *batch, uint64_t decompressed_bytes_max, int64_t *ret_offset,
                                  int64_t *ret_timestamp);
 
+/* Finds the offset of the last record, which compaction may have left below the batch's last offset. As above. */
+int cnk_batch_find_last_offset(const cnk_batch *batch, uint64_t decompressed_bytes_max, int64_t *ret_offset);
+
 /* ---- compaction -------------------------------------------------------------------------------------------------- */
 
 typedef bool cnk_record_wanted(void *arg, const cnk_record *record);

@@ -13,6 +13,7 @@ typedef struct search {
     const cnk_batch *batch;
     int64_t at_ms, from_offset;
     bool greatest; /* the first of the greatest, not the first */
+    bool last;     /* only the last record counts */
     int32_t seen;  /* records */
     uint32_t rest; /* bytes of the record at hand that are still to come */
     unsigned held;
@@ -29,6 +30,7 @@ static int look(search *s, const cnk_record_head *head) {
                                   ? batch->max_timestamp
                                   : (int64_t)((uint64_t)batch->base_timestamp + (uint64_t)head->timestamp_delta);
     s->seen++;
+    if (s->last && s->seen < batch->count) return 0;
     if (timestamp >= s->at_ms && offset >= s->from_offset && (!s->found || timestamp > s->timestamp)) {
         s->found = true;
         s->offset = offset;
@@ -93,4 +95,9 @@ int cnk_batch_find_max_timestamp(const cnk_batch *batch, uint64_t decompressed_b
                                  int64_t *ret_timestamp) {
     search s = {.batch = batch, .at_ms = INT64_MIN, .from_offset = INT64_MIN, .greatest = true};
     return find(&s, decompressed_bytes_max, ret_offset, ret_timestamp);
+}
+
+int cnk_batch_find_last_offset(const cnk_batch *batch, uint64_t decompressed_bytes_max, int64_t *ret_offset) {
+    search s = {.batch = batch, .at_ms = INT64_MIN, .from_offset = INT64_MIN, .last = true};
+    return find(&s, decompressed_bytes_max, ret_offset, &(int64_t){0});
 }

@@ -3,7 +3,7 @@
 import struct
 import time
 
-from lib import queues, raw
+from lib import queues, raw, record_batches
 
 TRANSACTIONAL, CONTROL = 0x10, 0x20
 
@@ -19,6 +19,15 @@ def encode(key, values, producer, attributes=0, timestamp=None):
     for i, value in enumerate(values):
         tail += sized(b'\0\0' + raw.varint(i) + sized(key.encode()) + sized(value and value.encode()) + b'\0')
     return struct.pack('>qiibI', 0, len(tail) + 9, -1, 2, raw.crc32c(tail)) + tail
+
+
+def check_shape(fetched, position):
+    """A consumer gets no empty batch, something from its position on, and a record or marker at the last offset."""
+    if found := record_batches.decode(fetched['Records']):
+        assert all(batch.records for batch in found), f'an empty batch: {found}'
+
+        last, end = found[-1].records[-1].offset, fetched['LastStableOffset']
+        assert last >= position and (found[-1].last < end - 1 or last == end - 1), f'{position} to {end}: {found}'
 
 
 def decode(fetched, position):

@@ -145,8 +145,11 @@ class Kafka:
         rows, position = [], start
         while True:
             asked = [{'Partition': partition, 'FetchOffset': position, 'PartitionMaxBytes': 1 << 20}]
-            response = self.call('Fetch', 4, leader, IsolationLevel=1, Topics=[{'Topic': topic, 'Partitions': asked}])
+            response = self.call('Fetch', 11, leader, IsolationLevel=1, Topics=[{'Topic': topic, 'Partitions': asked}])
             fetched = response['Responses'][0]['Partitions'][0]
+            if self.brokers.program != 'release':
+                batches.check_shape(fetched, position)
+
             more, reached = batches.decode(fetched, position)
             rows += more
             if reached >= fetched['LastStableOffset']:

@@ -1,0 +1,40 @@
+/* Chooses the form in which a Fetch shows offsets without records (K16). The connection's thread. */
+#ifndef CNK_KAFKA_FETCH_READER_H
+#define CNK_KAFKA_FETCH_READER_H
+
+#include "broker/kafka/session.h"
+#include "broker/protocol/stored_form.h"
+
+enum {
+    FETCH_WITH_BATCHES = 4,
+    FETCH_OF_KAFKA_GO = 10, /* and of chronik-ctl up to 0.1.4 */
+    FETCH_WITH_MARKER = 11,
+    FETCH_OF_LINKS_MIN = 12, /* up to 0.1.4 */
+    FETCH_OF_LINKS_MAX = 13
+};
+
+/* Links and chronik-ctl up to 0.1.4 do not ask for the stored form. With another client id, such a link still stands
+ * out: it names no software (KIP-511), although its Fetch is newer than that KIP. */
+static inline bool cnk_kafka_fetch_is_of_earlier_release(const cnk_kafka_request *r) {
+    if (r->version == FETCH_OF_KAFKA_GO) return cnk_text_is(r->context.client_id, "chronik-ctl");
+    if (cnk_text_is(r->context.client_id, "chronik-link")) return true;
+
+    return r->version >= FETCH_OF_LINKS_MIN && r->version <= FETCH_OF_LINKS_MAX && r->conn->has_asked_versions &&
+           !r->conn->software[0];
+}
+
+/* Below version 11, some clients hand markers to their application. Two of these also fail on an empty batch: kafka-go,
+ * which has no sessions, and kafka-python 2.0, which asks for versions only at its bootstrap. The others need that
+ * batch to reach the end. */
+static inline cnk_fetch_shape cnk_kafka_fetch_shape(const cnk_kafka_request *r, const cnk_fetch_request *in) {
+    const bool asks_for_stored =
+        in->rack_id.len > 0 && cnk_text_is(cnk_kafka_text_of(in->rack_id), CNK_KAFKA_STORED_FORM_RACK);
+    if (asks_for_stored || cnk_kafka_fetch_is_of_earlier_release(r)) return CNK_SHAPE_STORED;
+    if (r->version >= FETCH_WITH_MARKER) return CNK_SHAPE_END_MARKER;
+
+    if (r->version < FETCH_WITH_BATCHES || !r->conn->has_asked_versions) return CNK_SHAPE_END_WAIT;
+    const bool may_be_kafka_go = r->version == FETCH_OF_KAFKA_GO && in->session_epoch == CNK_KAFKA_SESSION_EPOCH_FINAL;
+    return may_be_kafka_go ? CNK_SHAPE_END_WAIT : CNK_SHAPE_END_EMPTY;
+}
+
+#endif
