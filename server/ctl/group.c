@@ -79,13 +79,6 @@ void ctl_group_commit(const ctl_group *g, const ctl_spots *to) {
     ctl_response_free(a);
 }
 
-/* A partition that is gone has no end, and no lag. */
-static int64_t lag_of(const ctl_spot *s) {
-    if (s->error || s->at < 0) return 0;
-    if (s->topic_id && s->lag >= 0) return s->lag;
-    return s->end > s->at ? s->end - s->at : 0;
-}
-
 static void note_commits_beyond(const char *group, const ctl_spots *own) {
     for (int i = 0; i < own->count; i++) {
         const ctl_spot *s = &own->spots[i];
@@ -202,10 +195,11 @@ int ctl_group_list(const ctl *c) {
     for (int i = 0; i < count; i++) {
         int64_t lag = 0;
         note_commits_beyond(groups[i].name, &own[i]);
+        ctl_lag_note_gaps(groups[i].name, &own[i]);
         bool known = true;
         for (int k = 0; k < own[i].count; k++) {
             known &= !ctl_spot_is_missing(&own[i].spots[k]);
-            lag += lag_of(&own[i].spots[k]);
+            lag += ctl_lag_of(&own[i].spots[k]);
         }
         ctl_cell(t, "%s", groups[i].name);
         ctl_cell(t, "%s", groups[i].state);
@@ -263,7 +257,7 @@ static void print_places(const ctl_group *g, const ctl_spots *own, bool ages) {
         ctl_cell_number(t, true, s->partition);
         ctl_cell_number(t, s->at >= 0, s->at);
         ctl_cell_number(t, !s->error, s->end);
-        ctl_cell_number(t, !s->error && s->at >= 0, lag_of(s));
+        ctl_cell_number(t, !s->error && s->at >= 0, ctl_lag_of(s));
         if (ages) ctl_cell_age(t, !s->error && s->at >= 0 ? s->answer : -1);
         if (g->share) continue;
         ctl_cell(t, "%s", r ? r->client : "");
@@ -303,6 +297,7 @@ int ctl_group_describe(const ctl *c) {
         missing |= ctl_spots_note_missing(own.spots, own.count);
         missing |= note_lost_states(&own);
         note_commits_beyond(g.name, &own);
+        ctl_lag_note_gaps(g.name, &own);
         if (more) ctl_lag_find_ages(&own);
         const char *cause = explains ? ctl_lag_cause(c, g.name) : NULL;
         if (more && !cause) ctl_note("the cause of the lag is missing; it needs access to chronikd's HTTP port");

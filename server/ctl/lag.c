@@ -13,6 +13,7 @@
 
 enum { BATCHES_MAX = 100, CAUSE_TIMEOUT_S = 5 };
 enum { BATCH_HEADER_BYTES = 61, MAGIC = 2, CODEC = 7, APPEND_TIME = 8, CONTROL = 32 };
+enum { LEAP = 1 << 30 }; /* the offsets that a recovery skips, with one empty batch */
 
 /* Finds the time of the first record from *offset on. A compressed batch gives the time of its first record. False: the batch has no such record, and *offset moves behind it. */
 static bool read_time(cnk_reader *r, int64_t *offset, int64_t *ret_ms) {
@@ -80,6 +81,57 @@ void ctl_lag_find_ages(const ctl_spots *own) {
         noted |= s->error != 0;
     }
     free(behind.spots);
+}
+
+int64_t ctl_lag_of(const ctl_spot *s) {
+    if (s->error || s->at < 0) return 0;
+    if (s->topic_id && s->lag >= 0) return s->lag;
+    return s->end > s->at ? s->end - s->at : 0;
+}
+
+/* Counts the skipped offsets from `start` on. Reads at the distance of a leap meet each leap once. */
+static void ask_gaps(int32_t node, const ctl_spots *own) {
+    for (ctl_spot *s = own->spots; s < own->spots + own->count; s++) {
+        s->answer = s->error = 0;
+        s->at = s->start;
+
+        for (int i = 0; i < BATCHES_MAX && !s->error && s->at < s->end; i++, s->at += LEAP) {
+            cnk_reader batches;
+            const cnk_fetch_response *a = ctl_spot_fetch(node, s, 1, &batches);
+            const uint8_t *header = cnk_read_bytes(&batches, BATCH_HEADER_BYTES);
+            const bool is_leap = header && cnk_load_be32(header + 57) == 0 && cnk_load_be32(header + 23) == LEAP - 1;
+
+            const int64_t first = is_leap ? (int64_t)cnk_load_be64(header) : INT64_MAX;
+            if (first <= s->at) s->answer += first + LEAP - (first > s->start ? first : s->start);
+            ctl_response_free(a);
+        }
+    }
+}
+
+/* A commit from before the recovery may lie a little way into its leap. */
+void ctl_lag_note_gaps(const char *group, const ctl_spots *own) {
+    ctl_spots far = {0};
+    int64_t lag = 0, gap = 0;
+    for (int i = 0; i < own->count; i++) {
+        ctl_spot s = own->spots[i];
+        s.lag = ctl_lag_of(&s);
+        s.answer = 0;
+        if (s.at > s.start) s.start = s.at;
+
+        lag += s.lag;
+        if (s.lag > LEAP / 2) ctl_spots_add(&far, s);
+    }
+    if (far.count == 0) return;
+
+    ctl_sort(far.spots, far.count, sizeof *far.spots, ctl_spot_compare);
+    ctl_ask_leaders(ask_gaps, far.spots, far.count, CTL_LOOKS);
+    for (const ctl_spot *s = far.spots; s < far.spots + far.count; s++) gap += s->answer < s->lag ? s->answer : s->lag;
+    free(far.spots);
+
+    if (gap > 0)
+        ctl_note("group %s: %" PRId64
+                 " of its lag is a gap without records, which a recovery has left; the rest is %" PRId64,
+                 group, gap, lag - gap);
 }
 
 /* The node's counts are differences of offsets, and an offset may hold a marker, an aborted record, or nothing. */

@@ -1,4 +1,4 @@
-/* A group's lag in time, and its cause. */
+/* A group's lag in time, its gaps, and its cause. */
 #ifndef CTL_LAG_H
 #define CTL_LAG_H
 
@@ -6,6 +6,10 @@
 
 /* Sets `answer` of each spot to the age of the record at `at`, in milliseconds. 0: none waits; -1: unknown. The spots need their ends. */
 void ctl_lag_find_ages(const ctl_spots *own);
+/* Returns the lag of a spot with its ends. A partition that is gone has none. */
+int64_t ctl_lag_of(const ctl_spot *spot);
+/* Says on standard error how much of the lag a recovery has skipped, if any. That needs READ on the topics. */
+void ctl_lag_note_gaps(const char *group, const ctl_spots *own);
 const char *ctl_lag_cause(const ctl *c,
                           const char *group); /* the sentences of chronikd's page; NULL: it does not tell */
 

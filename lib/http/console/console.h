@@ -65,6 +65,7 @@ typedef struct page_offset {
     int32_t partition;
     int64_t offset, at_ms;         /* committed; -1: nothing is */
     int64_t start, end, stable;    /* of the partition; end -1: not known */
+    int64_t skipped;               /* offsets of its lag that a recovery has skipped */
     size_t member;                 /* the number of its reader, from 1; 0: none */
     bool missing;                  /* its leader did not answer */
     bool waits;                    /* a message that has not just come */
@@ -87,6 +88,8 @@ static inline int64_t cnk_console_lag(const page_offset *o) {
     if (o->queue) return o->queue->lag;
     return o->end > cnk_console_next(o) ? o->end - cnk_console_next(o) : 0;
 }
+/* Returns the lag without the offsets that a recovery has skipped. */
+static inline int64_t cnk_console_unread(const page_offset *o) { return cnk_console_lag(o) - o->skipped; }
 /* Returns whether the committed offset lies behind the partition's known end. */
 static inline bool cnk_console_is_beyond_end(const page_offset *o) {
     return !o->queue && !o->missing && o->end >= 0 && o->offset > o->end;
@@ -96,15 +99,19 @@ static inline bool cnk_console_is_beyond_end(const page_offset *o) {
 static inline bool cnk_console_is_uncommitted(const page_offset *o) { return !o->queue && o->offset < 0 && !o->member; }
 
 typedef struct page_lag {
-    int64_t lag;
+    int64_t lag, skipped;                      /* skipped: a part of the lag */
     int64_t uncommitted, uncommitted_messages; /* partitions with messages that `lag` lacks */
 } page_lag;
 
 /* Adds a partition's lag to the sum, or to its uncommitted part. */
 static inline void cnk_console_lag_add(page_lag *sum, const page_offset *o) {
-    const int64_t lag = cnk_console_lag(o);
-    *(cnk_console_is_uncommitted(o) ? &sum->uncommitted_messages : &sum->lag) += lag;
-    sum->uncommitted += cnk_console_is_uncommitted(o) && lag > 0;
+    if (cnk_console_is_uncommitted(o)) {
+        sum->uncommitted_messages += cnk_console_unread(o);
+        sum->uncommitted += cnk_console_unread(o) > 0;
+    } else {
+        sum->lag += cnk_console_lag(o);
+        sum->skipped += o->skipped;
+    }
 }
 
 /* Closes the sampler of the history. Call it after the stop, while the loop exists. */

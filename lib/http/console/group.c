@@ -7,7 +7,7 @@
  * look: the message that is to be read next, where that may explain it. at: of the last commit; -1: there is none. waits: for longer than a moment. The
  * rows that lag most come first; `filter` finds topics and partitions.
  * Every partition of a topic with a commit has a row. Those without a commit and a member are not in the group's lag: "uncommitted" counts the ones with
- * messages, and "uncommitted_messages" their messages.
+ * messages, and "uncommitted_messages" their messages. "skipped", if present, is the part of a lag that a recovery has skipped.
  * A share group's rows also have the figures of client/queue_survey.h, and `next` is the oldest unfinished offset.
  * Its "dead_letter_topic" is "" if it has none, and null if the user may not describe that topic. A row has its commit's "metadata", if any.
  *
@@ -23,6 +23,7 @@
 #include "http/console/console.h"
 #include "http/console/gaps.h"
 #include "http/console/lag.h"
+#include "http/console/leaps.h"
 #include "http/console/rights.h"
 #include "node/client/consumer_protocol.h"
 #include "node/client/stalled_members.h"
@@ -132,6 +133,7 @@ int cnk_console_offsets_take(page_ask *ask, page_offsets *to, const cnk_group_re
 
 void cnk_console_lag_put(cnk_writer *to, bool known, const page_lag *sum) {
     cnk_json_int_or_null(to, "lag", known, sum->lag);
+    if (known && sum->skipped > 0) cnk_json_int(to, "skipped", sum->skipped);
     cnk_json_int_or_null(to, "uncommitted", known, sum->uncommitted);
     cnk_json_int_or_null(to, "uncommitted_messages", known, sum->uncommitted_messages);
 }
@@ -183,7 +185,11 @@ static void ends_answered(cnk_list_offsets *op) {
         o->end = bounds->offset;
         o->stable = stable->error ? o->end : stable->offset;
     }
-    s->then(ask);
+
+    if (ask->history)
+        s->then(ask);
+    else
+        cnk_console_leaps_find(ask, s->offsets, s->then);
 }
 
 void cnk_console_offsets_ends(page_ask *ask, page_offsets *offsets, void (*then)(page_ask *ask)) {
@@ -232,7 +238,7 @@ static int by_place(const void *a, const void *b) {
 }
 
 static int by_lag(const void *a, const void *b) {
-    const int64_t x = cnk_console_lag(a), y = cnk_console_lag(b);
+    const int64_t x = cnk_console_unread(a), y = cnk_console_unread(b);
     return x != y ? (x > y ? -1 : 1) : by_place(a, b);
 }
 
@@ -246,6 +252,7 @@ static void put_row(page_ask *ask, const page_offset *o) {
     cnk_json_int(w, "partition", o->partition);
     cnk_json_int(w, "next", cnk_console_next(o));
     cnk_json_int_or_null(w, "lag", !o->missing, cnk_console_lag(o));
+    if (o->skipped > 0) cnk_json_int(w, "skipped", o->skipped);
     cnk_json_int(w, "committed", o->offset);
     cnk_json_int_or_null(w, "end", !o->missing, o->end);
     cnk_json_int(w, "at", o->at_ms);
@@ -332,7 +339,7 @@ static void fresh_answered(cnk_list_offsets *op) {
     group_state *s = ask->state;
     for (size_t i = 0, part = 0; i < s->offsets.count && part < op->part_count; i++) {
         page_offset *o = &s->offsets.at[i];
-        if (cnk_console_lag(o) == 0) continue;
+        if (cnk_console_unread(o) == 0) continue;
         const cnk_list_offsets_part *p = &op->parts[part++];
         o->waits = p->error == 0 && (p->offset < 0 || cnk_console_next(o) < p->offset);
     }
@@ -346,7 +353,7 @@ static void look_for_waiting(page_ask *ask) {
     cnk_list_offsets_part *parts = cnk_arena_alloc(&ask->arena, (LOOKS_MAX + 1) * sizeof *parts);
     for (size_t i = 0; i < s->offsets.count && parts && count < LOOKS_MAX; i++) {
         const page_offset *o = &s->offsets.at[i];
-        if (cnk_console_lag(o) == 0) continue;
+        if (cnk_console_unread(o) == 0) continue;
         parts[count++] = (cnk_list_offsets_part){.route.topic = o->topic,
                                                  .route.partition = o->partition,
                                                  .leader_epoch = -1,

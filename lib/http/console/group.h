@@ -11,7 +11,7 @@ void cnk_console_group(page_ask *ask);
 int cnk_console_offsets_take(page_ask *ask, page_offsets *to, const cnk_group_request *from, size_t group);
 /* The same for a share group. */
 int cnk_console_queue_take(page_ask *ask, page_offsets *to, const cnk_queue_survey *from, size_t group);
-/* Writes the members lag, uncommitted and uncommitted_messages; as null unless they are `known`. */
+/* Writes the members lag, uncommitted and uncommitted_messages; as null unless they are `known`. A gap adds skipped. */
 void cnk_console_lag_put(cnk_writer *to, bool known, const page_lag *sum);
 /* Prepares the survey of a share group, but for its `done`. */
 void cnk_console_queue_ask(page_ask *ask, cnk_queue_survey *queue, cnk_text group);

@@ -56,7 +56,8 @@ typedef struct groups_state {
 
 static int by_lag(const void *a, const void *b) {
     const group_row *x = a, *y = b;
-    const int64_t x_lag = x->sum.lag + x->sum.uncommitted_messages, y_lag = y->sum.lag + y->sum.uncommitted_messages;
+    const int64_t x_lag = x->sum.lag - x->sum.skipped + x->sum.uncommitted_messages;
+    const int64_t y_lag = y->sum.lag - y->sum.skipped + y->sum.uncommitted_messages;
     if (x_lag != y_lag) return x_lag > y_lag ? -1 : 1;
     const size_t len = x->name.len < y->name.len ? x->name.len : y->name.len;
     const int names = len ? memcmp(x->name.p, y->name.p, len) : 0;
@@ -67,7 +68,7 @@ static void count(groups_state *s) {
     for (size_t i = 0; i < s->offsets.count; i++) {
         const page_offset *o = &s->offsets.at[i];
         group_row *g = &s->groups[o->group];
-        const int64_t lag = cnk_console_is_uncommitted(o) ? 0 : cnk_console_lag(o);
+        const int64_t lag = cnk_console_is_uncommitted(o) ? 0 : cnk_console_unread(o);
         cnk_console_lag_add(&g->sum, o);
         g->missing |= o->missing;
         g->offset = o->offset;

@@ -6,6 +6,7 @@
  *     it keeps up · one partition gets most of the messages · it reads less than is produced · it catches up
  *
  * Further sentences say what the sum lacks: commits beyond the end, partitions without a commit, and topics that the user may not describe.
+ * The gap of a recovery counts in the lag, but not as messages.
  *
  * Rates need two looks. Samples of the last minute are kept for the groups that somebody looks at, LAG_GROUPS_MAX of them.
  *
@@ -69,7 +70,7 @@ static void put_partition(lag_says *to, const lag_view *v, const page_offset *o)
 
 /* ---- what is known ---------------------------------------------------------------------------------------------------- */
 
-static bool is_held(const page_offset *o) { return cnk_console_lag(o) > 0 && o->offset >= o->stable; }
+static bool is_held(const page_offset *o) { return cnk_console_unread(o) > 0 && o->offset + o->skipped >= o->stable; }
 
 static bool is_still(const lag_view *v, const page_offset *o) {
     return !o->queue && o->waits && !is_held(o) && v->now_ms - o->at_ms > STILL_MS;
@@ -81,7 +82,7 @@ static const page_offset *first_that(const lag_view *v, bool (*is)(const lag_vie
     *ret_count = 0;
     for (size_t i = 0; i < v->count; i++) {
         if (!is(v, &v->rows[i])) continue;
-        if (!first || cnk_console_lag(&v->rows[i]) > cnk_console_lag(first)) first = &v->rows[i];
+        if (!first || cnk_console_unread(&v->rows[i]) > cnk_console_unread(first)) first = &v->rows[i];
         ++*ret_count;
     }
     return first;
@@ -89,7 +90,7 @@ static const page_offset *first_that(const lag_view *v, bool (*is)(const lag_vie
 
 static bool lags(const lag_view *v, const page_offset *o) {
     (void)v;
-    return cnk_console_lag(o) > 0 && !cnk_console_is_uncommitted(o);
+    return cnk_console_unread(o) > 0 && !cnk_console_is_uncommitted(o);
 }
 static bool waits(const lag_view *v, const page_offset *o) {
     (void)v;
@@ -97,7 +98,7 @@ static bool waits(const lag_view *v, const page_offset *o) {
 }
 static bool is_orphan(const lag_view *v, const page_offset *o) {
     (void)v;
-    return cnk_console_lag(o) > 0 && o->member == 0;
+    return cnk_console_unread(o) > 0 && o->member == 0;
 }
 static bool held(const lag_view *v, const page_offset *o) {
     (void)v;
@@ -137,7 +138,7 @@ static int64_t progress(const page_offset *o) { return o->queue ? o->end - o->qu
 static const page_offset *crowded(const lag_view *v, int64_t lag) {
     for (size_t i = 0; i < v->count && v->rates.known && v->count > 2; i++) {
         const page_offset *o = &v->rows[i];
-        if (!o->queue && o->made * 5 > v->rates.made * 3 && cnk_console_lag(o) * 2 > lag) return o;
+        if (!o->queue && o->made * 5 > v->rates.made * 3 && cnk_console_unread(o) * 2 > lag) return o;
     }
     return NULL;
 }
@@ -246,7 +247,7 @@ static bool say_by_type(lag_says *to, const lag_view *v) {
 
 static void say_cause(const lag_view *v, const page_lag *sum, lag_says *ret) {
     size_t count;
-    const int64_t lag = sum->lag;
+    const int64_t lag = sum->lag - sum->skipped;
     *ret = (lag_says){.title = "It keeps up.", .at = first_that(v, lags, &count)};
     const page_offset *o;
     if (say_by_type(ret, v)) return;
@@ -264,7 +265,7 @@ static void say_cause(const lag_view *v, const page_lag *sum, lag_says *ret) {
     } else if ((o = first_that(v, is_orphan, &count))) {
         ret->title = "Nobody reads one of the partitions.";
         ret->at = o;
-        put_count(ret, cnk_console_lag(o), "message");
+        put_count(ret, cnk_console_unread(o), "message");
         put(ret, " in ");
         put_partition(ret, v, o);
         put(ret, ", which no member of the group has.");
@@ -292,7 +293,8 @@ static void say_beyond_end(const lag_view *v, const page_lag *sum, lag_says *to)
     size_t count;
     const page_offset *o = first_that(v, is_beyond_end, &count);
     if (!o) return;
-    if (sum->lag == 0 && !v->settles && !v->lacks_topic) *to = (lag_says){.title = "A commit is out of range."};
+    if (sum->lag == sum->skipped && !v->settles && !v->lacks_topic)
+        *to = (lag_says){.title = "A commit is out of range."};
     put(to, "%sIn ", to->because[0] ? " " : "");
     put_partition(to, v, o);
     put(to, " it has committed %" PRId64 ", but the end is %" PRId64 ".", o->offset, o->end);
@@ -305,6 +307,11 @@ void cnk_console_lag_say(const lag_view *v, lag_says *ret) {
     for (size_t i = 0; i < v->count; i++) cnk_console_lag_add(&sum, &v->rows[i]);
     say_cause(v, &sum, ret);
     say_beyond_end(v, &sum, ret);
+    if (sum.skipped > 0) {
+        put(ret, "%sOf the lag, ", ret->because[0] ? " " : "");
+        put_count(ret, sum.skipped, "offset");
+        put(ret, " are a gap without records, which a recovery has left.");
+    }
     if (sum.uncommitted > 0) {
         put(ret, " The lag does not count ");
         put_count(ret, sum.uncommitted_messages, "message");

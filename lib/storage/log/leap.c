@@ -1,7 +1,7 @@
 /* Leaves out offsets that a lost node may have given to other records.
  *
- * A batch without records spans them, as compaction leaves one. A consumer at any offset in there gets the batch, and goes on behind it.
- * A mere gap would keep it waiting before the log's end.
+ * A batch without records spans them, as compaction leaves one. Links and internal readers get that batch, and detect the loss by it.
+ * Kafka's consumers do not see it (K16).
  *
  * Owner: the thread of the stream's shard. */
 #include "storage/log/leap.h"
@@ -68,12 +68,16 @@ bool cnk_log_is_leap(const uint8_t header[CNK_BATCH_HEADER_BYTES]) {
     return cnk_load_be32(header + 57) == 0 && cnk_load_be32(header + 23) == CNK_LOG_LEAP - 1;
 }
 
-int64_t cnk_log_leap_before(const cnk_log_batch_reader *fetched) {
+int64_t cnk_log_leap_first(const cnk_log_batch_reader *fetched) {
     uint8_t head[CNK_BATCH_HEADER_BYTES];
     cnk_slices at = fetched->at;
     if (at.left < sizeof head) return -1;
 
     cnk_slices_copy(&at, head, sizeof head);
-    const int64_t first = (int64_t)cnk_load_be64(head);
-    return cnk_log_is_leap(head) && first < fetched->wanted ? first : -1;
+    return cnk_log_is_leap(head) ? (int64_t)cnk_load_be64(head) : -1;
+}
+
+int64_t cnk_log_leap_before(const cnk_log_batch_reader *fetched) {
+    const int64_t first = cnk_log_leap_first(fetched);
+    return first < fetched->wanted ? first : -1;
 }

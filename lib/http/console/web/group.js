@@ -10,6 +10,7 @@ import {
   countOrUnknown,
   filterInput,
   gapCards,
+  gapNote,
   groupTable,
   limitNote,
   meter,
@@ -19,6 +20,7 @@ import {
 } from './parts.js';
 import { fetchNamedGroup, nullOnStatus, poll } from './requests.js';
 import { showFailure, showPage } from './router.js';
+import { unread } from './sidebar.js';
 import { displayText } from './values.js';
 
 async function showGroups() {
@@ -84,7 +86,7 @@ function partitionRows(group, waits) {
   const committed = row =>
     row.committed < 0
       ? 'nothing'
-      : row.lag
+      : unread(row)
         ? element(
             'a',
             { href: `#/${row.topic}/${row.partition}/${row.next}?in=${row.topic}`, title: 'Open the next message' },
@@ -92,7 +94,7 @@ function partitionRows(group, waits) {
           )
         : formatCount(row.committed);
   const queue = group.type === 'share';
-  const most = group.rows[0]?.lag;
+  const most = Math.max(...group.rows.map(unread));
   return table(
     [
       'Partition',
@@ -103,9 +105,14 @@ function partitionRows(group, waits) {
     ],
     group.rows.map(row => [
       [topicLink(row.topic), `/${row.partition}`],
-      !queue && row.committed < 0 && row.lag > 0 ? softText(`up to ${formatCount(row.lag)}`) : countOrUnknown(row.lag),
-      meter(row.lag / most, row.waits),
-      row.lag ? waits[`${row.topic}${row.partition}-${row.next}`] || '?' : '',
+      [
+        !queue && row.committed < 0 && row.lag > 0
+          ? softText(`up to ${formatCount(row.lag)}`)
+          : countOrUnknown(row.lag),
+        gapNote(row),
+      ],
+      meter(unread(row) / most, row.waits),
+      unread(row) ? waits[`${row.topic}${row.partition}-${row.next}`] || '?' : '',
       ...(queue
         ? QUEUE_COLUMNS.map(column => countOrUnknown(row[column[1]]))
         : [committed(row), countOrUnknown(row.end), member(row)]),
@@ -116,7 +123,7 @@ function partitionRows(group, waits) {
 // How long the next message of each partition has waited.
 async function waitingTimes(group, signal) {
   const only = group.rows
-    .filter(row => row.lag)
+    .filter(unread)
     .map(row => ({ topic: row.topic, partition: row.partition, from: row.next, to: row.next + 1 }));
   const answer =
     only.length &&

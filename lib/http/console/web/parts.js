@@ -87,12 +87,16 @@ export async function rightsNote(resource, needed) {
   );
 }
 
+export const gapNote = ({ skipped }) =>
+  skipped > 0 && element('span.soft.wraps', ` (${formatCount(skipped)} of it is a gap)`);
+
 function groupLag(group) {
   if (group.lag !== null && !group.partitions) {
     return softText(nodeInfo.limits.topics ? 'not shown to you' : 'no commits');
   }
   return [
     countOrUnknown(group.lag),
+    gapNote(group),
     group.uncommitted > 0 &&
       element('span.soft.wraps', ` and up to ${formatCount(group.uncommitted_messages)} without a commit`),
   ];

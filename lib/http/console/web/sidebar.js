@@ -6,8 +6,12 @@ import { byId, element, updateChildren } from './dom.js';
 import { formatBytes, formatCompact, formatCount, plural } from './format.js';
 import { loadModule } from './loader.js';
 
+// A group's or a partition's lag, without the offsets that a recovery has skipped.
+export const unread = ({ lag, skipped = 0 }) => lag - skipped;
+
 export const isBehind = (group, time) =>
-  group.lag > 0 && (group.state === 'Empty' || group.lag >= 10000 || (group.since >= 0 && time - group.since > 20000));
+  unread(group) > 0 &&
+  (group.state === 'Empty' || unread(group) >= 10000 || (group.since >= 0 && time - group.since > 20000));
 
 const DISK_TROUBLE = {
   full: 'The disk is full: producers wait.',

@@ -23,7 +23,7 @@ import {
 } from './parts.js';
 import { fetchPartitions, nullOnStatus, poll } from './requests.js';
 import { showPage, topicHeader } from './router.js';
-import { isBehind } from './sidebar.js';
+import { isBehind, unread } from './sidebar.js';
 import { displayText } from './values.js';
 
 const PARTITIONS_SHOWN = 200;
@@ -43,7 +43,7 @@ function readerVerdict({ groups, now, total, gaps }) {
     return [
       named(behind, ' is behind.'),
       [
-        `It has ${plural(behind.lag, 'message')} to read here`,
+        `It has ${plural(unread(behind), 'message')} to read here`,
         behind.uncommitted ? ` behind its commits. ${uncommitted(behind)}` : '.',
       ],
     ];

@@ -8,6 +8,7 @@ import { element } from './dom.js';
 import { MINUTE, formatBytes, formatCount, formatDuration, formatTime, plural, sumOf } from './format.js';
 import { optionInWords } from './parts.js';
 import { fetchDeletion, fetchPartitions, refuseIfMissing } from './requests.js';
+import { unread } from './sidebar.js';
 import { displayText } from './values.js';
 
 const topicPath = topic => `admin/topics/${encodeURIComponent(topic)}`;
@@ -168,17 +169,17 @@ async function unreadWarning(topic) {
   }
   const groups = (
     await requestJson(`_page/groups?partial=true&topic=${encodeURIComponent(topic)}`, null, currentView.signal)
-  ).groups.filter(group => group.lag !== 0 || group.uncommitted);
-  const unread = group =>
+  ).groups.filter(group => group.lag === null || unread(group) > 0 || group.uncommitted);
+  const amount = group =>
     group.lag === null
       ? 'an unknown number'
-      : `${group.uncommitted ? 'up to ' : ''}${formatCount(group.lag + group.uncommitted_messages)}`;
+      : `${group.uncommitted ? 'up to ' : ''}${formatCount(unread(group) + group.uncommitted_messages)}`;
   const hidden = nodeInfo.limits.groups && ' Groups that you may not see can have unread messages here.';
   if (!groups.length) return hidden;
   return displayText(
     `Not read yet: ${groups
       .slice(0, 5)
-      .map(group => `${unread(group)} by ${group.group}`)
+      .map(group => `${amount(group)} by ${group.group}`)
       .join(', ')}${groups.length > 5 ? ', and more' : ''}.${hidden || ''}`,
   );
 }
