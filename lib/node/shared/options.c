@@ -21,15 +21,13 @@ enum { FILE_BYTES_MAX = 1 << 20, NAME_BYTES = 512 };
 
 /* ---- the named options -------------------------------------------------------------------------------------------- */
 
-typedef void option_visit(void *arg, const char *name, const char *value);
-
 static bool is_clients_own(cnk_conf_id id) {
     return id == CNK_CONF_CONFIG || id == CNK_CONF_DATA_DIR || id == CNK_CONF_LOG_LEVEL || id == CNK_CONF_SHARED ||
            id == CNK_CONF_SHARED_PROGRAM || id == CNK_CONF_SHARED_ON_DEMAND || id == CNK_CONF_LOOK ||
            id == CNK_CONF_CALLS_RECORDS || id == CNK_CONF_CALLS_ANSWERS;
 }
 
-static void each_of_table(const cnk_conf *conf, const char *listener, option_visit *visit, void *arg) {
+static void each_of_table(const cnk_conf *conf, const char *listener, cnk_shared_option_visit *visit, void *arg) {
     char name[NAME_BYTES];
 
     for (size_t i = 0; i < CNK_CONF_COUNT; i++) {
@@ -41,7 +39,7 @@ static void each_of_table(const cnk_conf *conf, const char *listener, option_vis
     }
 }
 
-static void each_named(const cnk_conf *conf, option_visit *visit, void *arg) {
+void cnk_shared_options_each(const cnk_conf *conf, cnk_shared_option_visit *visit, void *arg) {
     const cnk_conf_scope *scope;
     const cnk_conf_link_option *link;
 
@@ -62,10 +60,9 @@ static void write_line(void *to, const char *name, const char *value) {
     cnk_put(to, "\"\n");
 }
 
-void cnk_shared_options_write(const cnk_conf *conf, cnk_writer *to) { each_named(conf, write_line, to); }
+void cnk_shared_options_write(const cnk_conf *conf, cnk_writer *to) { cnk_shared_options_each(conf, write_line, to); }
 
-/* The caller frees *ret_conf, also after a failure. */
-static int parse(cnk_text lines, chronik_error *err, cnk_conf **ret_conf) {
+int cnk_shared_options_parse(cnk_text lines, chronik_error *err, cnk_conf **ret_conf) {
     *ret_conf = NULL;
     if (cnk_conf_new(ret_conf)) return cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory");
     return lines.len > 0 ? cnk_conf_load_file(*ret_conf, lines.p, lines.len, CNK_SHARED_OPTIONS_FILE, err) : 0;
@@ -109,70 +106,33 @@ static bool is_named_in_any_unit(const cnk_conf *named, const char *name) {
 }
 
 typedef struct comparison {
-    const cnk_conf *named, *other;
-    bool must_be_named;
-    char differs[NAME_BYTES]; /* "": all are equal */
+    const cnk_conf *named, *stored;
+    bool differs;
 } comparison;
 
 static void compare(void *arg, const char *name, const char *text) {
     comparison *c = arg;
-    const option_value other = value_of(c->other, name);
-    const bool is_equal =
-        other.is_number ? other.number == value_of(c->named, name).number : other.text && strcmp(other.text, text) == 0;
+    const option_value stored = value_of(c->stored, name);
 
-    if (!is_equal || (c->must_be_named && !other.is_named)) snprintf(c->differs, sizeof c->differs, "%s", name);
+    if (!stored.is_named)
+        c->differs = true;
+    else
+        c->differs |=
+            stored.is_number ? stored.number != value_of(c->named, name).number : strcmp(stored.text, text) != 0;
 }
 
 static void find_other_unit(void *arg, const char *name, const char *text) {
     comparison *c = arg;
     (void)text;
 
-    if (!value_of(c->named, name).is_named && is_named_in_any_unit(c->named, name))
-        snprintf(c->differs, sizeof c->differs, "%s", name);
+    c->differs |= !value_of(c->named, name).is_named && is_named_in_any_unit(c->named, name);
 }
 
-static void compare_all(comparison *c) {
-    each_named(c->other, find_other_unit, c);
-    each_named(c->named, compare, c);
-}
-
-/* Returns false if the value may be a secret, as that of any link's option may. */
-static bool show(const cnk_conf *conf, const char *name, char ret_text[NAME_BYTES]) {
-    const cnk_conf_option *o = cnk_conf_option_find(name);
-    if (!o) conf = cnk_conf_listener_lookup(conf, name, &o);
-    if (!conf || !o || (o->flags & CNK_CONF_SECRET)) return false;
-
-    ret_text[0] = 0;
-    (void)cnk_conf_format(conf, o->id, ret_text, NAME_BYTES);
-    return true;
-}
-
-static int refuse(const comparison *c, chronik_error *err) {
-    char running[NAME_BYTES], named[NAME_BYTES], difference[NAME_BYTES];
-
-    if (!show(c->other, c->differs, running) || !show(c->named, c->differs, named))
-        snprintf(difference, sizeof difference, "another value of %.100s", c->differs);
-    else if (value_of(c->named, c->differs).is_named)
-        snprintf(difference, sizeof difference, "%.100s='%.40s', not '%.40s'", c->differs, running, named);
-    else
-        snprintf(difference, sizeof difference, "%.100s='%.40s', which has another unit", c->differs, running);
-
-    return cnk_error(err, CHRONIK_EINVAL, 0,
-                     "the directory's server (pid %ld) runs with %s. Leave the option out, or first close the "
-                     "directory in all programs",
-                     (long)getpid(), difference);
-}
-
-int cnk_shared_options_check(const cnk_conf *server, cnk_text lines, chronik_error *err) {
-    cnk_conf *named;
-    int rc = parse(lines, err, &named);
-
-    comparison c = {named, server, false, ""};
-    if (!rc) compare_all(&c);
-    if (c.differs[0]) rc = refuse(&c, err);
-
-    cnk_conf_free(named);
-    return rc;
+static bool changes_stored(const cnk_conf *named, const cnk_conf *stored) {
+    comparison c = {named, stored, false};
+    cnk_shared_options_each(stored, find_other_unit, &c);
+    cnk_shared_options_each(named, compare, &c);
+    return c.differs;
 }
 
 /* ---- the file ----------------------------------------------------------------------------------------------------- */
@@ -272,7 +232,7 @@ static int rewrite(const char *path, int directory, cnk_text lines, const cnk_co
     merge(lines, named, old, &text);
 
     int rc = text.error ? cnk_error(err, CHRONIK_ENOMEM, 0, "out of memory")
-                        : parse((cnk_text){(const char *)text.data, text.len}, err, &merged);
+                        : cnk_shared_options_parse((cnk_text){(const char *)text.data, text.len}, err, &merged);
     if (!rc) rc = write_file(path, directory, &text, err);
 
     cnk_conf_free(merged);
@@ -285,12 +245,10 @@ int cnk_shared_options_store(const char *path, int directory, cnk_text lines, ch
 
     int rc = read_file(path, directory, before, err);
     const cnk_text old = {(const char *)before->data, before->len};
-    if (!rc) rc = parse(old, err, &stored);
-    if (!rc) rc = parse(lines, err, &named);
+    if (!rc) rc = cnk_shared_options_parse(old, err, &stored);
+    if (!rc) rc = cnk_shared_options_parse(lines, err, &named);
 
-    comparison c = {named, stored, true, ""};
-    if (!rc) compare_all(&c);
-    if (!rc && (c.differs[0] || !old.p)) rc = rewrite(path, directory, lines, named, old, err);
+    if (!rc && (!old.p || changes_stored(named, stored))) rc = rewrite(path, directory, lines, named, old, err);
 
     cnk_conf_free(named);
     cnk_conf_free(stored);

@@ -17,10 +17,14 @@ static inline bool cnk_shared_is_client(const cnk_conf *conf) {
     return mode == CNK_SHARED_STARTS || mode == CNK_SHARED_ATTACHES;
 }
 
-/* Appends a line of TOML for each option that is set and concerns the server. */
+typedef void cnk_shared_option_visit(void *arg, const char *name, const char *value);
+
+/* Visits each option that is set and concerns the server. */
+void cnk_shared_options_each(const cnk_conf *conf, cnk_shared_option_visit *visit, void *arg);
+/* Appends a line of TOML for each of them. */
 void cnk_shared_options_write(const cnk_conf *conf, cnk_writer *to);
-/* Compares such lines with the server's options. EINVAL: one has another value. ENOMEM. */
-int cnk_shared_options_check(const cnk_conf *server, cnk_text lines, chronik_error *err);
+/* Reads such lines. The caller frees *ret_conf, also after a failure. */
+int cnk_shared_options_parse(cnk_text lines, chronik_error *err, cnk_conf **ret_conf);
 /* Puts such lines into the directory's file, durably, and keeps its others. For the holder of the lock. The growing
  * writer `before` gets the file's earlier text. */
 int cnk_shared_options_store(const char *path, int directory, cnk_text lines, chronik_error *err, cnk_writer *before);

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "node/runtime/state.h"
-#include "node/shared/options.h"
+#include "node/shared/option_check.h"
 #include "node/shared/session_calls.h"
 #include "node/shared/socket.h"
 #include "node/shared/tool.h"
@@ -80,7 +80,7 @@ static int check_login(shared_session *s, cnk_reader *hello, chronik_error *err)
         return cnk_error(err, CHRONIK_EAGAIN, 0, "the directory is open %d times already. Close some nodes",
                          SHARED_CLIENTS_MAX);
 
-    const int rc = cnk_shared_options_check(server->rt->conf, options, err);
+    const int rc = cnk_shared_options_check(server->rt, options, err);
     if (rc == 0) s->role = (shared_role)role;
     return rc;
 }
