@@ -5,6 +5,9 @@
  * after its commit (a simple group), or after the group became empty. A group that is left with nothing goes with a
  * tombstone.
  *
+ * Chronik's own positions last as long as their topic. Views and producers commit theirs with an unlimited retention.
+ * Retries of dead letters commit as ordinary clients, so the expiry recognizes theirs.
+ *
  * An offset is hidden while its topic is deleted and can be restored: no call shows or deletes it, and it does not expire.
  *
  * A record's key has the topic's name, so a commit on another topic of that name would destroy a hidden offset. The commit
@@ -19,6 +22,7 @@
 #include "broker/coord/members.h"
 #include "broker/coord/readers.h"
 #include "replication/meta/deleted.h"
+#include "replication/meta/group_settings.h"
 #include "replication/meta/position.h"
 #include "replication/meta/promotion.h"
 
@@ -714,6 +718,21 @@ static bool expired(const cnk_groups *m, const cnk_group *g, const cnk_group_off
     return false;
 }
 
+/* The group QUEUE.retry marks the dead letters that were sent again. Without its offset, finished jobs would run again. */
+static bool is_retry_position(const cnk_group *g, const cnk_group_topic *t, const cnk_group_offset *o) {
+    const cnk_text id = cnk_group_id(g), suffix = cnk_text_of(".retry");
+    if (id.len <= suffix.len || memcmp(id.p + id.len - suffix.len, suffix.p, suffix.len) != 0) return false;
+
+    const cnk_meta_image *image = cnk_coord_image(g->groups->instance);
+    const cnk_position position = {plain_name(t), o->topic_id, o->partition, o->offset};
+    const cnk_position_verdict v = cnk_meta_position_judge(image, &position);
+    if (v.state == CNK_POSITION_CURRENT) {
+        const cnk_group_settings queue = cnk_meta_group_settings(image, (cnk_text){id.p, id.len - suffix.len});
+        if (v.topic->settings.dead_letters || strcmp(queue.dead_letter_topic, v.topic->name) == 0) return true;
+    }
+    return !cnk_coord_image_current(g->groups->instance);
+}
+
 static int expire_group(cnk_groups *m, cnk_group *g, const cnk_limit_verdict *verdict, cnk_coord_out *out,
                         size_t *looks) {
     const cnk_group_topic *t;
@@ -724,7 +743,8 @@ static int expire_group(cnk_groups *m, cnk_group *g, const cnk_limit_verdict *ve
     for (size_t it = 0; (t = cnk_map_next(&g->topics, &it)) != NULL;) {
         bool subscribed = cnk_group_subscribed(g, plain_name(t));
         for (size_t at = 0; (o = cnk_map_next(&t->offsets, &at)) != NULL; ++*looks) {
-            const bool is_expired = !spare(m, o) && !subscribed && expired(m, g, o, verdict, out->now_ms);
+            const bool is_expired =
+                !spare(m, o) && !subscribed && !is_retry_position(g, t, o) && expired(m, g, o, verdict, out->now_ms);
             if ((!is_expired && !is_outdated(g, t, o)) || (is_undecided(g, t, o) && !CNK_COORD_BUG(EXPIRE_PENDING))) {
                 left++;
                 continue;
